@@ -18,9 +18,9 @@ AT_ONCE     := $(shell echo $$(( $$(nproc) + 1 )))
 # What hangs has to end, but not what waits for a processor. Some packages take minutes
 # even alone, and in CI they have what other lanes leave; Go's own limit is ten.
 TEST        := $(GO) test -timeout 30m
-# What has no goroutines (a rule of tidy/), and the simulator, whose worlds have one
+# What has no goroutines (a rule of test/lint/), and the simulator, whose worlds have one
 # each: there the race detector finds nothing, and takes ten times as long.
-ALONE       := ./proto/... ./lock/... ./consensus ./node ./sim
+ALONE       := ./proto/... ./lock/... ./consensus ./node ./test/sim
 # What `make fuzz` gives to each fuzz target: inputs, since the end of a time is
 # a failure now and then before Go 1.27 (go.dev/issue/75804). And the worlds of `make sim`.
 FUZZTIME    ?= 100000x
@@ -62,19 +62,19 @@ test: need-go ## all tests that need only Go and this machine
 race: need-go ## the same tests, the long ones shortened, with race detector and costly checks (needs gcc)
 	@command -v gcc >/dev/null || { echo "the race detector needs gcc (Debian: apt-get install gcc libc6-dev)" >&2; exit 1; }
 	$(STATIC) $(TEST) -p $(AT_ONCE) -short -tags invariants $(ALONE)
-	CGO_ENABLED=1 $(TEST) -race -short -tags invariants ./sim -run TestASingleServer # many worlds at a time
+	CGO_ENABLED=1 $(TEST) -race -short -tags invariants ./test/sim -run TestASingleServer # many worlds at a time
 	CGO_ENABLED=1 $(TEST) -p $(AT_ONCE) -race -short -tags invariants \
-	  $$($(GO) list ./... | grep -vxFf <($(GO) list $(ALONE) ./tidy))
+	  $$($(GO) list ./... | grep -vxFf <($(GO) list $(ALONE) ./test/lint))
 
 .PHONY: lint
-lint: need-go ## gofmt, vet, staticcheck, the rules of tidy/, module files
+lint: need-go ## gofmt, vet, staticcheck, the rules of test/lint/, module files
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r ls -d 2>/dev/null | xargs -r gofmt -l); \
 	  [ -z "$$bad" ] || { echo "gofmt -w these: $$bad" >&2; exit 1; }
 	$(GO) vet ./...
 	$(GO) vet -tags invariants,canary,browser ./...
 	$(GO) run $(STATICCHECK) -tags invariants,canary,browser ./...
 	$(GO) run $(STATICCHECK) -checks inherit,-U1000 ./... # the stand-ins of the costly checks look unused
-	$(TEST) -count=1 ./tidy
+	$(TEST) -count=1 ./test/lint
 	$(GO) mod tidy -diff
 	$(GO) mod verify
 
@@ -87,7 +87,7 @@ fuzz: need-go ## every fuzz target, so many inputs for each (FUZZTIME=100000x)
 
 .PHONY: interop
 interop: build ## the published Python and Rust clients, and their own tests, against our server
-	interop/run
+	test/interop/run
 
 .PHONY: bench
 bench: build ## side by side with Redis and etcd; writes results as data and pictures (BENCH=short: in minutes, elsewhere)
@@ -99,16 +99,16 @@ bench-guard: build ## in half a minute: has the server fallen far behind what th
 
 .PHONY: sim
 sim: build ## so many worlds in the simulator (SEEDS=1000), from SEED (1) on
-	$(TEST) ./sim -count=1 -run TestWhatOnceFailedPasses
+	$(TEST) ./test/sim -count=1 -run TestWhatOnceFailedPasses
 	bin/ticketsim --seed $(SEED) --seeds $(SEEDS)
 
 .PHONY: demo
 demo: build ## three nodes on this machine, clients at work, the leader killed and brought back
-	$(GO) run ./demo bin/ticketd
+	$(GO) run ./test/demo bin/ticketd
 
 .PHONY: sim-canary
 sim-canary: need-go ## planted bugs that the simulator must catch
-	$(TEST) -tags canary ./planted ./sim -run 'TestOneBugIsPlantedAtATime|TestThePlantedBugsOfOldStoriesAreStillFound'
+	$(TEST) -tags canary ./planted ./test/sim -run 'TestOneBugIsPlantedAtATime|TestThePlantedBugsOfOldStoriesAreStillFound'
 	.ci/canaries
 
 .PHONY: jepsen

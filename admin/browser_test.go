@@ -16,7 +16,7 @@ import (
 	"sync"
 	"testing"
 
-	"ticketing/browser"
+	"ticketing/test/browser"
 )
 
 // These tests load the page into a real browser: .ci/report-browser sees to it that

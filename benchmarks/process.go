@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/process"
+	"ticketing/test/process"
 )
 
 // Server is a process that Start began. One goroutine at a time may use it.

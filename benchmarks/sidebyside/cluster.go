@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
-	"ticketing/fleet"
+	"ticketing/test/fleet"
 )
 
 // ticketdThree is a cluster of three on this machine.

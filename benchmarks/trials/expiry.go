@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/fleet"
+	"ticketing/test/fleet"
 )
 
 const (

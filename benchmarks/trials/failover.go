@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/fleet"
+	"ticketing/test/fleet"
 )
 
 const (

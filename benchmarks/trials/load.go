@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/fleet"
+	"ticketing/test/fleet"
 )
 
 // load is clients that acquire and release keys that nobody else wants. They are in

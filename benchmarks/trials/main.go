@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/fleet"
+	"ticketing/test/fleet"
 )
 
 const trialLimit = 10 * time.Minute

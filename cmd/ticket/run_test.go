@@ -15,7 +15,7 @@ import (
 
 	"ticketing/benchmarks"
 	"ticketing/client"
-	"ticketing/process"
+	"ticketing/test/process"
 )
 
 // wantFree checks that nobody holds the key.

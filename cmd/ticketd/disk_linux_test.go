@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"ticketing/fleet"
+	"ticketing/test/fleet"
 )
 
 // diskBytes holds a member's store, several of the engine's log files, and what

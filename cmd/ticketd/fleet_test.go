@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"ticketing/admin"
-	"ticketing/fleet"
 	"ticketing/storage"
+	"ticketing/test/fleet"
 )
 
 // patientElection is long against what a busy machine adds to it, for tests that a

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/process"
 	"ticketing/proto"
+	"ticketing/test/process"
 )
 
 // The tests run this very binary as the server: with the race detector, if

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	ticketclient "ticketing/client"
-	"ticketing/register"
+	"ticketing/test/register"
 )
 
 const (

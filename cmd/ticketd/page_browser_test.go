@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"ticketing/browser"
+	"ticketing/test/browser"
 )
 
 // The page of a real server: who holds what is there, and a key that is released on

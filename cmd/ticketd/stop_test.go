@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/process"
+	"ticketing/test/process"
 )
 
 // Decision 22: a signal stops the server within 5 s, with exit code 0; who

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"ticketing/credentials/certtest"
-	"ticketing/fleet"
+	"ticketing/test/fleet"
 )
 
 // authority signs what these tests trust.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	goclient "ticketing/client"
-	"ticketing/fleet"
 	"ticketing/proto/wire3"
+	"ticketing/test/fleet"
 )
 
 // fingerprintIn is what version shows of a store.

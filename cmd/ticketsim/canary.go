@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ticketing/planted"
-	"ticketing/sim"
+	"ticketing/test/sim"
 )
 
 // catchesWanted of one bug are enough: then the next is planted.

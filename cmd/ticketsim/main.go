@@ -11,7 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"ticketing/sim"
+	"ticketing/test/sim"
 )
 
 // Exit codes.

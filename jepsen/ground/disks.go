@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"ticketing/fleet"
+	"ticketing/test/fleet"
 )
 
 // makeDisks returns where the stores go, nil if they have no disks of their own.

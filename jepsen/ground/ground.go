@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/fleet"
+	"ticketing/test/fleet"
 )
 
 // Options say what a ground is made of.

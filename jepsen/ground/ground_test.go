@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/fleet"
+	"ticketing/test/fleet"
 )
 
 // inEachWay runs a test with proxies, and with namespaces where that can be.

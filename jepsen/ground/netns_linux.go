@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"ticketing/fleet"
+	"ticketing/test/fleet"
 )
 
 // namespaces are network namespaces, one for each node, and one for a router that

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"ticketing/fleet"
 	"ticketing/peer"
+	"ticketing/test/fleet"
 )
 
 // proxies stand before the nodes: what one sends to another goes through them. A

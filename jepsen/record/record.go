@@ -3,7 +3,7 @@
 // follow. It is data only, so that a run can be judged and drawn again later.
 package record
 
-import "ticketing/history"
+import "ticketing/test/history"
 
 // Run is a whole run. All times are nanoseconds since its start, on the
 // harness's one monotonic clock.

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/browser"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/report"
+	"ticketing/test/browser"
 )
 
 // These tests load pages into a real browser: .ci/report-browser sees to it that

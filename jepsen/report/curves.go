@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"ticketing/history"
 	"ticketing/jepsen/record"
+	"ticketing/test/history"
 )
 
 // curves are what is drawn over time, a value for each Step from 0 on.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/history"
 	"ticketing/jepsen/record"
+	"ticketing/test/history"
 )
 
 // drawing is what the page's script draws. All times are in seconds.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"ticketing/history"
 	"ticketing/jepsen"
 	"ticketing/jepsen/record"
+	"ticketing/test/history"
 )
 
 const second = int64(time.Second)

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"ticketing/history"
 	"ticketing/jepsen/record"
+	"ticketing/test/history"
 )
 
 // lane is a line of the picture that clients of one workload share, one after the

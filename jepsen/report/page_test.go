@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/history"
 	"ticketing/jepsen"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/report"
+	"ticketing/test/history"
 )
 
 func htmlOf(t *testing.T, r *record.Run) string {

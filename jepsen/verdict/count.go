@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"ticketing/history"
 	"ticketing/jepsen/record"
+	"ticketing/test/history"
 )
 
 // Names of what is counted. Beside these, each kind of fault is counted, under

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"ticketing/history"
 	"ticketing/jepsen/record"
+	"ticketing/test/history"
 )
 
 // The checks beside those of package history.

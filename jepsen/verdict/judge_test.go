@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/history"
-	"ticketing/history/historytest"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/verdict"
+	"ticketing/test/history"
+	"ticketing/test/history/historytest"
 )
 
 func TestAllChecksAreToldInOneOrder(t *testing.T) {

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/history"
-	"ticketing/history/historytest"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/verdict"
+	"ticketing/test/history"
+	"ticketing/test/history/historytest"
 )
 
 var firstSeed = flag.Uint64("seed", 1, "seed of the first random run")

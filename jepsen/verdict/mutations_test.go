@@ -3,10 +3,10 @@ package verdict_test
 import (
 	"slices"
 
-	"ticketing/history"
-	"ticketing/history/historytest"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/verdict"
+	"ticketing/test/history"
+	"ticketing/test/history/historytest"
 )
 
 // mutations are ways to make a right run wrong. Each reports whether the run had

@@ -3,8 +3,8 @@ package verdict
 import (
 	"slices"
 
-	"ticketing/history"
 	"ticketing/jepsen/record"
+	"ticketing/test/history"
 )
 
 // register is one that a lock guards, as its facts up to now make it.

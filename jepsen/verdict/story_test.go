@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/history"
-	"ticketing/history/historytest"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/verdict"
+	"ticketing/test/history"
+	"ticketing/test/history/historytest"
 )
 
 // story is a run to be read by people, and what must be said of it. A file has

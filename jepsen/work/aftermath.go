@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"ticketing/history"
+	"ticketing/test/history"
 )
 
 // A node that has said that it leads no more, or that another does, has nothing

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/history"
 	"ticketing/jepsen/record"
 	"ticketing/proto"
+	"ticketing/test/history"
 )
 
 func TestAnAnswerOfAReignThatIsOverIsInTheRecord(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"ticketing/history"
+	"ticketing/test/history"
 )
 
 // Why a turn is cut short.

@@ -7,8 +7,8 @@ import (
 	"os"
 	"sync"
 
-	"ticketing/history"
 	"ticketing/jepsen/record"
+	"ticketing/test/history"
 )
 
 // Why a connection ended, beside what the network says.

@@ -1,6 +1,6 @@
 package work
 
-import "ticketing/history"
+import "ticketing/test/history"
 
 // contend: many clients want few keys, for moments. Holders do all that holders
 // may do: keep, release with another token, release twice, forget.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/history"
 	"ticketing/jepsen/record"
+	"ticketing/test/history"
 )
 
 // settledSince counts answers to requests that were sent after at.

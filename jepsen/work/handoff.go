@@ -1,6 +1,6 @@
 package work
 
-import "ticketing/history"
+import "ticketing/test/history"
 
 // handoff: a line of waiters for one key, whose order is known: behind each
 // acquire, on the same connection, goes a release that changes nothing, and once

@@ -15,9 +15,9 @@ import (
 	"go.uber.org/goleak"
 
 	lockclient "ticketing/client"
-	"ticketing/history"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/verdict"
+	"ticketing/test/history"
 )
 
 // ticketd is the program, built once, for all tests.

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
-	"ticketing/fleet"
-	"ticketing/history"
 	"ticketing/jepsen/record"
 	"ticketing/proto/wire3"
+	"ticketing/test/fleet"
+	"ticketing/test/history"
 )
 
 // single is a lone ticketd, which may come back at another address.

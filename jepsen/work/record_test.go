@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/history"
 	"ticketing/jepsen/record"
 	"ticketing/proto"
+	"ticketing/test/history"
 )
 
 func TestTimesEncloseWhatTheServerSaw(t *testing.T) {

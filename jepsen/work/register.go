@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"ticketing/history"
 	"ticketing/jepsen/record"
+	"ticketing/test/history"
 )
 
 // guarded: each lock guards a register, which its holder reads and then writes.

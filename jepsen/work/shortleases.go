@@ -3,7 +3,7 @@ package work
 import (
 	"time"
 
-	"ticketing/history"
+	"ticketing/test/history"
 )
 
 // shortLeases: leases of a second or two that end by themselves. Some holders

@@ -1,6 +1,6 @@
 package work
 
-import "ticketing/history"
+import "ticketing/test/history"
 
 // soak: many keys that hardly anybody else wants, acquired and released, many
 // requests in flight on a connection at once.

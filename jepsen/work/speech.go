@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"net"
 
-	"ticketing/history"
 	"ticketing/proto/wire3"
+	"ticketing/test/history"
 )
 
 // speech is one of the wires, as a client speaks it. What is open on a connection, and

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/history"
 	"ticketing/jepsen/record"
 	"ticketing/proto/wire3"
+	"ticketing/test/history"
 )
 
 func TestBothWiresWantTheSameKeys(t *testing.T) {

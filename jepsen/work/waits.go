@@ -1,6 +1,6 @@
 package work
 
-import "ticketing/history"
+import "ticketing/test/history"
 
 // waits: some seconds in queues that hardly move, so that waits end in vain.
 // Whoever gets a key holds it until its own other waits are over.

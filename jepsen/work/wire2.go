@@ -6,9 +6,9 @@ import (
 	"net"
 
 	lockclient "ticketing/client"
-	"ticketing/history"
-	"ticketing/history/frames"
 	"ticketing/proto"
+	"ticketing/test/history"
+	"ticketing/test/history/frames"
 )
 
 // wire2 is the wire for single keys.

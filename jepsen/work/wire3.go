@@ -6,9 +6,9 @@ import (
 	"net"
 
 	lockclient "ticketing/client"
-	"ticketing/history"
-	"ticketing/history/frames"
 	"ticketing/proto/wire3"
+	"ticketing/test/history"
+	"ticketing/test/history/frames"
 )
 
 // wire3Speech is the wire that also has sets of keys, and tells of each request what

@@ -1,0 +1,91 @@
+package historytest
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"ticketing/test/history"
+)
+
+// Second is nanoseconds of a story's time.
+const Second = 1_000_000_000
+
+// Story returns the history that a text tells, a request a line (see Line);
+// empty lines are skipped.
+func Story(text string) ([]history.Op, error) {
+	var ops []history.Op
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); line == "" {
+			continue
+		}
+		o, err := Line(line)
+		if err != nil {
+			return nil, fmt.Errorf("%q: %w", line, err)
+		}
+		ops = append(ops, o)
+	}
+	return ops, nil
+}
+
+// Line returns the request of one line, which people can read:
+//
+//	from to conn key request = answer
+//
+// Times are seconds, requests are A/wait/lease, R/token, K/token/lease and gone,
+// answers are those of the wire, A with its token, mismatch, and ? for none. A set
+// is its keys with a plus between them. Owner and client are the connection's
+// number.
+func Line(line string) (o history.Op, err error) {
+	request, answer, _ := strings.Cut(line, "=")
+	f := strings.Fields(request)
+	if len(f) != 5 {
+		return o, fmt.Errorf("%d words before the answer, want 5", len(f))
+	}
+	o = history.Op{Call: Seconds(f[0], &err), Return: Seconds(f[1], &err), Conn: int(Number(f[2], &err)), Key: f[3]}
+	o.Client, o.Owner = o.Conn, uint64(o.Conn)
+	if strings.Contains(o.Key, "+") {
+		o.Key, o.Set = "", strings.Split(o.Key, "+")
+	}
+	parts := append(strings.Split(f[4], "/"), "", "")
+	switch parts[0] {
+	case "A":
+		o.Kind, o.Wait, o.Lease = history.Acquire, uint16(Number(parts[1], &err)), uint16(Number(parts[2], &err))
+	case "R":
+		o.Kind, o.Token = history.Release, Number(parts[1], &err)
+	case "K":
+		o.Kind, o.Token, o.Lease = history.Keep, Number(parts[1], &err), uint16(Number(parts[2], &err))
+	case "gone":
+		o.Kind = history.Gone
+	default:
+		return o, fmt.Errorf("unknown request %q", parts[0])
+	}
+	a := append(strings.Fields(answer), "", "")
+	switch {
+	case a[0] == "" || a[0] == "?":
+	case a[0] == "A":
+		o.Outcome, o.Token = history.Granted, Number(a[1], &err)
+	default:
+		o.Outcome = history.Outcome(a[0])
+	}
+	return o, err
+}
+
+// Seconds reads a time, and leaves it to err to tell that it is none.
+func Seconds(s string, err *error) int64 {
+	f, e := strconv.ParseFloat(s, 64)
+	if e != nil {
+		*err = e
+	}
+	return int64(math.Round(f * Second))
+}
+
+// Number reads a number as Seconds does a time.
+func Number(s string, err *error) uint64 {
+	n, e := strconv.ParseUint(s, 10, 64)
+	if e != nil {
+		*err = e
+	}
+	return n
+}

@@ -1,0 +1,140 @@
+package lint
+
+import (
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+const module = "ticketing"
+
+const (
+	gnet      = "github.com/panjf2000/gnet/v2"
+	pebble    = "github.com/cockroachdb/pebble/v2"
+	metrics   = "github.com/VictoriaMetrics/metrics"
+	kong      = "github.com/alecthomas/kong"
+	porcupine = "github.com/anishathalye/porcupine"
+	sys       = "golang.org/x/sys"
+	hdr       = "github.com/HdrHistogram/hdrhistogram-go"
+	etcd      = "go.etcd.io/etcd/server/v3"
+)
+
+// mayImport is the table of the rooms: which package of the project, and which
+// module of others, each package may import beside the standard library. A
+// package that is not in it may not exist. `pure` packages are narrowed
+// further by checkPureImports.
+var mayImport = map[string][]string{
+	"planted":                   {}, // constants in an ordinary build
+	"proto":                     {},
+	"proto/wire3":               {"proto"},
+	"proto/prototest":           {},
+	"lock":                      {"planted"},
+	"lock/lockmodel":            {},
+	"consensus":                 {"planted"},
+	"node":                      {"proto", "proto/wire3", "lock", "consensus", "planted"},
+	"storage":                   {"consensus", "planted", pebble},
+	"storage/storagetest":       {"consensus"},
+	"peer":                      {"consensus"},
+	"loop":                      {"node", "proto", "proto/wire3", "consensus", "peer", gnet, metrics, sys},
+	"admin":                     {metrics},
+	"credentials":               {},
+	"credentials/certtest":      {},
+	"client":                    {"proto", "proto/wire3", sys},
+	"test/history":              {porcupine},
+	"test/history/frames":       {"test/history", "proto", "proto/wire3"},
+	"test/history/historytest":  {"test/history", "lock/lockmodel"},
+	"test/process":              {},
+	"test/fleet":                {"admin", "test/process", sys},
+	"test/interop/certificates": {"credentials/certtest"},
+	"test/register":             {},
+	"test/demo":                 {"test/fleet", "client", "test/register"},
+	"test/sim":                  {"test/history", "test/history/frames", "node", "lock", "lock/lockmodel", "consensus", "proto", "proto/wire3", "storage", "planted", pebble, porcupine},
+	"test/browser":              {}, // for tests
+	"jepsen/record":             {"test/history"},
+	"jepsen/verdict":            {"test/history", "jepsen/record"},
+	"jepsen/work":               {"jepsen/record", "test/history", "test/history/frames", "client", "proto", "proto/wire3"},
+	"jepsen/ground":             {"test/fleet", "peer", sys},
+	"jepsen":                    {"admin", "jepsen/record", "jepsen/verdict", "jepsen/work"},
+	"jepsen/report":             {"test/history", "jepsen/record"},
+	"benchmarks":                {"client", "test/process", "proto", "proto/wire3", hdr, sys},
+	"benchmarks/sidebyside":     {"benchmarks", "test/fleet"},
+	"benchmarks/etcdserver":     {etcd}, // a module of its own
+	"benchmarks/echoserver":     {gnet},
+	"benchmarks/trials":         {"test/fleet", "client"},
+	"cmd/ticketd":               {"*"},
+	"cmd/ticket":                {"client", "proto", kong},
+	"cmd/ticketbench":           {"benchmarks", kong},
+	"cmd/ticketsim":             {"test/sim", "planted", kong},
+	"cmd/ticketjepsen":          {"jepsen", "jepsen/ground", "jepsen/record", "jepsen/report", "jepsen/work", kong},
+	"test/lint":                 {},
+}
+
+// testsMayImport is what test files may use beside that.
+var testsMayImport = []string{"pgregory.net/rapid", "go.uber.org/goleak"}
+
+func checkImports(t *tree) []string {
+	var findings []string
+	for _, s := range t.code {
+		allowed, known := mayImport[s.dir()]
+		if !known {
+			findings = append(findings, at(s.path, 1, "package %s has no row in the import table of test/lint/imports_test.go", s.dir()))
+			continue
+		}
+		for _, spec := range s.ast.Imports {
+			name, _ := strconv.Unquote(spec.Path.Value)
+			if !importAllowed(s, name, allowed) {
+				findings = append(findings, at(s.path, t.line(spec.Pos()), "%s may not import %s", s.dir(), name))
+			}
+		}
+	}
+	return findings
+}
+
+func importAllowed(s *source, name string, allowed []string) bool {
+	if slices.Contains(allowed, "*") {
+		return true
+	}
+	if own, ok := strings.CutPrefix(name, module+"/"); ok {
+		// Tests may look into any room but a program; what ships may not.
+		return slices.Contains(allowed, own) || s.isTest() && !strings.HasPrefix(own, "cmd/")
+	}
+	if first, _, _ := strings.Cut(name, "/"); !strings.Contains(first, ".") {
+		return true // standard library
+	}
+	if s.isTest() && slices.ContainsFunc(testsMayImport, func(m string) bool { return within(name, m) }) {
+		return true
+	}
+	return slices.ContainsFunc(allowed, func(m string) bool { return within(name, m) })
+}
+
+// within reports whether the package name is the module or a package of it.
+func within(name, module string) bool {
+	return name == module || strings.HasPrefix(name, module+"/")
+}
+
+// The rooms that are not built yet need no folder, but a row that names a
+// package by mistake would allow nothing and forbid nothing.
+func TestImportTableNamesRoomsThatItKnows(t *testing.T) {
+	for room, allowed := range mayImport {
+		for _, name := range allowed {
+			_, known := mayImport[name]
+			if !known && name != "*" && !strings.Contains(path.Dir(name), ".") {
+				t.Errorf("row %s names %s, which has no row", room, name)
+			}
+		}
+	}
+}
+
+func TestImportRuleCatches(t *testing.T) {
+	catches(t, checkImports, "lock/x.go", "package lock\nimport \"ticketing/storage\"", "lock may not import ticketing/storage")
+	catches(t, checkImports, "node/x.go", "package node\nimport \"ticketing/loop\"", "node may not import ticketing/loop")
+	catches(t, checkImports, "client/x.go", "package client\nimport \"github.com/panjf2000/gnet/v2\"", "client may not import")
+	catches(t, checkImports, "lock/x.go", "package lock\nimport \"go.uber.org/goleak\"", "may not import")
+	catches(t, checkImports, "lock/x_test.go", "package lock\nimport \"ticketing/cmd/ticketd\"", "may not import")
+	catches(t, checkImports, "helpers/x.go", "package helpers", "has no row")
+	passes(t, checkImports, "node/x.go", "package node\nimport (\"fmt\"; \"ticketing/lock\")")
+	passes(t, checkImports, "storage/x.go", "package storage\nimport \"github.com/cockroachdb/pebble/v2/vfs\"")
+	passes(t, checkImports, "lock/x_test.go", "package lock\nimport (\"ticketing/lock/lockmodel\"; \"pgregory.net/rapid\")")
+}

@@ -1,0 +1,290 @@
+package sim
+
+import (
+	"fmt"
+	"runtime/debug"
+
+	"ticketing/consensus"
+	"ticketing/node"
+	"ticketing/proto"
+	"ticketing/proto/wire3"
+	"ticketing/test/history"
+)
+
+// violation is a safety promise that was broken.
+type violation string
+
+func failf(format string, args ...any) { panic(violation(fmt.Sprintf(format, args...))) }
+
+// checks are all that watches over a world. Each checker has a file of its own,
+// named by when what it checks must hold: always, at the end, or after healing.
+type checks struct {
+	w     *World
+	stats Stats
+
+	log        alwaysAgreement
+	counts     alwaysEffective
+	members    alwaysMembers
+	promises   alwaysPromises
+	digests    alwaysEqualDigests
+	replay     alwaysReplay
+	told       alwaysTold
+	whole      alwaysWhole
+	vows       alwaysVows
+	givenBack  alwaysGivenBack
+	handedOver eventuallyHandedOver
+	clock      alwaysLogTime
+	holders    alwaysOneHolder
+	tokens     alwaysRisingTokens
+}
+
+// Stats tell whether a world was worth living in.
+type Stats struct {
+	Grants, TimeOuts, Busy, Unknown int
+	Refusals                        int // of frames that were bad
+	Sets, SetsWaited, Mismatches    int // granted, after a wait, and releases that named other keys
+	Indeterminate                   int // requests on wire 3
+	Reserved                        int // rounds in which a key was
+	HalfClosed                      int // grants that came after the client had closed its side
+	Vanished                        int // clients that left without a word
+	CutOff                          int // clients that did not read
+	Crashes, Leaders                int
+	TwoLeaders                      int // times that a process began to lead while another thought that it led
+	Snapshots, Installed            int // put in force; of these, fetched from another member
+	Slots                           int
+	Wiped, Replaced                 int // stores
+	OldCopies, Twins                int // that were started
+	HandedOver                      int // reigns, after healing
+	Cores                           int // that had to do without the others
+	KeptOut                         int // hellos
+	NotAdmitted                     int // messages
+	ZombieStarts, ZombieBatches     int // chosen though their leader was no longer the last
+	Faults                          [faultKinds]int
+}
+
+// started: a process begins with what its disk holds.
+func (c *checks) started(h *host, rec *consensus.Recovered, process uint64) {
+	c.members.started(h, process)
+	if h.outcast {
+		return
+	}
+	c.promises.recovered(h, rec)
+	h.voter = len(c.w.hosts) == 1
+	if r, ok := h.disk.roster(); ok {
+		h.voter = r.Standing == consensus.StandingVoter
+	}
+	if !h.voter {
+		return
+	}
+	for i := range rec.Entries { // some came through the crash without an ack
+		c.log.accepted(c.w, h, &rec.Entries[i])
+	}
+}
+
+// crashed: a process has ended.
+func (c *checks) crashed(h *host) {
+	c.stats.Crashes++
+	c.givenBack.ended(h)
+}
+
+// durable: a write has reached a disk.
+func (c *checks) durable(h *host, w *consensus.Write) {
+	if h.outcast {
+		return
+	}
+	c.promises.durable(h, w)
+	for i := range w.Entries {
+		if h.voter {
+			c.log.accepted(c.w, h, &w.Entries[i])
+		}
+	}
+	if w.Snapshot != nil {
+		c.stats.Snapshots++
+	}
+}
+
+// flushed: a round of a process has ended.
+func (c *checks) flushed(h *host, out *node.Output) {
+	st := h.node.Status().Consensus
+	c.w.trace.mix(uint64(c.w.now)<<8 | uint64(h.place))
+	if h.outcast {
+		c.members.flushed(h, &st)
+		return
+	}
+	if !h.voter {
+		c.grow(h)
+	}
+	ended := c.leads(h, &st)
+	c.givenBack.wrote(h, out.Writes)
+	c.told.wrote(h, out.Writes)
+	c.whole.flushed(h)
+	if h.node.Status().Reserved > 0 {
+		c.stats.Reserved++
+	}
+	for i := range out.Writes {
+		for j := range out.Writes[i].Entries {
+			c.clock.stamped(c.w.now, &out.Writes[i].Entries[j])
+		}
+	}
+	c.replay.begin()
+	for i := range out.Applied {
+		e := &out.Applied[i]
+		if c.w.trace.wanted() {
+			c.w.trace.line(c.w.now, h.name, "apply", "%s", describeEntry(e))
+		}
+		chosen := c.log.applied(h, e)
+		c.counts.applied(c.w, h, e, chosen)
+		answered := e.Effective && st.Role == consensus.RoleLeader && st.Ballot == e.Origin
+		grants := answered && chosen.Kind == consensus.KindCommands
+		c.clock.applied(c.w, e, grants)
+		c.replay.applied(c.w, h, answered, e)
+		c.stats.Slots = max(c.stats.Slots, int(e.Slot))
+	}
+	for i := range out.Replies {
+		r := &out.Replies[i]
+		c.w.trace.mixBytes(r.Bytes)
+		c.replay.replied(h, r)
+	}
+	c.replay.end(h)
+	if ended || out.Idle {
+		c.told.ended(h)
+	}
+	d := h.node.Digest()
+	if d.Slot > h.applied+consensus.Slot(len(out.Applied)) {
+		c.stats.Installed++
+	}
+	h.applied = d.Slot
+	c.digests.at(h, d)
+	c.w.trace.mix(d.Hash)
+}
+
+// grow notices that a store votes now.
+func (c *checks) grow(h *host) {
+	r := h.node.Roster()
+	if h.voter = r.Standing == consensus.StandingVoter; !h.voter {
+		h.floor = r.Floor
+		return
+	}
+	c.log.grown(c.w, h, h.floor)
+	h.gone, h.floor = nil, consensus.Ballot{}
+}
+
+// wiped: h has an empty store in the place of its own.
+func (c *checks) wiped(h *host) {
+	c.stats.Wiped++
+	c.promises.wiped(h)
+}
+
+// sends: a process sends a message to another member.
+func (c *checks) sends(h *host, m *consensus.Message) {
+	if !h.outcast {
+		c.vows.leaves(c.w, h, m)
+	}
+}
+
+// leads notices that a process has begun or ceased to lead, and reports whether
+// a reign has ended.
+func (c *checks) leads(h *host, st *consensus.State) (ended bool) {
+	reign := consensus.Ballot{}
+	if st.Role == consensus.RoleLeader {
+		reign = st.Ballot
+	}
+	if reign == h.reign {
+		return false
+	}
+	if ended = h.leads(); ended {
+		c.givenBack.ended(h)
+	}
+	h.reign = consensus.Ballot{}
+	if reign != h.reign {
+		c.vows.leads(h, reign)
+		c.stats.Leaders++
+		if c.w.leader() != nil {
+			c.stats.TwoLeaders++
+		}
+	}
+	h.reign = reign
+	c.w.trace.line(c.w.now, h.name, "role", "%s b=%v", roleNames[st.Role], ballot(st.Ballot))
+	return ended
+}
+
+var roleNames = [...]string{
+	consensus.RoleFollower:  "follower",
+	consensus.RoleCandidate: "candidate",
+	consensus.RoleLeader:    "leader",
+	consensus.RoleLearner:   "learner",
+}
+
+// dropped: a node has given up on a connection because it costs too much. No
+// client of these worlds does.
+func (c *checks) dropped(s *session) {
+	failf("%s dropped the connection of c%d", s.host.name, s.client.id)
+}
+
+// turnedAway: a client has been sent elsewhere, or told that there is no answer.
+func (c *checks) turnedAway(s *session, r *reply) {
+	known := r.text == string(proto.NoLeader) || r.text == string(proto.NotActive)
+	if s.three {
+		known = r.code == wire3.NoLeader || r.code == wire3.NotActive
+	}
+	switch {
+	case r.op == 'E' && !known:
+		failf("c%d is told %q (%d) by %s, and has given no cause", s.client.id, r.text, r.code, s.host.name)
+	case r.op == 'M' && (len(c.w.hosts) == 1 || r.text == address(s.host.id) || s.three && int(r.slot) == s.host.place):
+		failf("c%d is sent from %s to %q (%d)", s.client.id, s.host.name, r.text, r.slot)
+	}
+}
+
+// answered: a client has an outcome.
+func (c *checks) answered(o *op) {
+	switch o.Outcome {
+	case history.Granted:
+		c.stats.Grants++
+		c.tokens.granted(&o.Op)
+		if o.Set != nil {
+			c.stats.Sets++
+			if o.Return-o.Call > int64(second) {
+				c.stats.SetsWaited++
+			}
+		}
+	case history.Mismatched:
+		c.stats.Mismatches++
+	case history.TimedOut:
+		c.stats.TimeOuts++
+	case history.Busy:
+		c.stats.Busy++
+	}
+}
+
+// disconnected: a connection has ended, as far as one of its sides knows.
+func (c *checks) disconnected(s *session) {
+	if c.w.params.mayReleaseOnGone() {
+		c.w.history = append(c.w.history, &op{Op: history.Op{
+			Client: s.client.id, Conn: s.id, Kind: history.Gone, Call: int64(c.w.now), Return: int64(c.w.now),
+		}})
+		c.holders.disconnected(s.id)
+	}
+}
+
+// late: an answer has not come for far longer than it may take.
+func (c *checks) late(o *op) {
+	if int64(o.Call) > c.calmFrom() {
+		failf("c%d waits in vain: %v", o.Client, &o.Op)
+	}
+}
+
+// held: a client has got a grant and may believe in it.
+func (c *checks) held(h *hold) { c.holders.held(c.w, h) }
+
+// settling is how long after healing things may still be astir.
+const settling = 5 * second
+
+func (c *checks) calmFrom() int64 { return int64(c.w.params.Duration + settling) }
+
+// finally checks what can only be judged at the end.
+func (c *checks) finally() (unjudged string) { return finallyExplained(c.w) }
+
+// stack shows where our own code panicked.
+func (c *checks) stack(v violation) {
+	c.w.trace.line(c.w.now, "--", "panic", "%s\n%s", v, debug.Stack())
+}

@@ -1,0 +1,320 @@
+package sim
+
+import (
+	"fmt"
+
+	"ticketing/proto/wire3"
+	"ticketing/test/history"
+)
+
+// client speaks frames of one of the wires over one connection at a time, several tasks at once,
+// and does all that clients do: wait, keep, forget, give up, vanish, retry.
+type client struct {
+	w       *World
+	id      int
+	session *session
+	tasks   []*task
+	target  int     // host to try next
+	rate    float64 // of its clock
+	three   bool    // it speaks wire 3
+	owners  uint64
+
+	suspended bool
+	backlog   []func() // what has come while suspended
+}
+
+func (c *client) start() {
+	c.dial()
+	for range c.w.params.Client.Tasks {
+		t := &task{c: c}
+		c.tasks = append(c.tasks, t)
+		t.plan(c.think(), t.acquire)
+	}
+}
+
+func (c *client) name() string { return fmt.Sprintf("c%d", c.id) }
+
+func (c *client) think() Time { return c.w.clientRand.around(c.w.params.Client.Think) }
+
+// awake lets f happen now, or, if the client stands still, when it goes on.
+func (c *client) awake(f func()) {
+	if c.suspended {
+		c.backlog = append(c.backlog, f)
+		return
+	}
+	f()
+}
+
+// suspend makes the client stand still: it neither reads nor sends, and
+// believes what it believes, by a clock that goes on.
+func (c *client) suspend() { c.suspended = true }
+
+func (c *client) resume() {
+	c.suspended = false
+	late := c.backlog
+	c.backlog = nil
+	for _, f := range late {
+		c.awake(f)
+	}
+}
+
+// dial connects to the next host. One that is ending turns everybody away.
+func (c *client) dial() {
+	h := c.w.hosts[c.target%len(c.w.hosts)]
+	c.w.sessions++
+	s := &session{w: c.w, id: c.w.sessions, client: c, host: h, life: h.life}
+	if s.three = c.three; s.three {
+		s.proposed, s.refused = map[uint64]bool{}, map[uint64]wire3.Code{}
+	}
+	c.session = s
+	s.later(&s.toServer, func() {
+		if h.node == nil || h.life != s.life || h.stopping {
+			c.w.after(c.w.clientRand.around(100*millisecond), func() { c.redial(s, c.target+1) })
+			return
+		}
+		h.deliver(s.life, func() { h.accept(s) })
+		s.later(&s.toClient, func() {
+			s.up = c.session == s && !s.deaf
+			c.patient(s)
+		})
+	})
+}
+
+// patient gives up on a server that takes connections and answers nothing.
+func (c *client) patient(s *session) {
+	c.w.after(c.w.params.Client.Patience, func() {
+		if s.conn == 0 && s.up {
+			c.leaveIf(s)
+		}
+	})
+}
+
+// redial tries host next in place of s.
+func (c *client) redial(s *session, next int) {
+	c.awake(func() {
+		if c.session == s {
+			c.target = next
+			c.dial()
+		}
+	})
+}
+
+// leave ends the connection, with everything open on it unknown.
+func (c *client) leave(next int) {
+	s := c.session
+	r, p := c.w.clientRand, &c.w.params.Client
+	vanish := c.w.faulty && r.chance(p.Vanish)
+	half := r.chance(p.HalfClose) && !vanish
+	s.hangUp(half, vanish)
+	if vanish {
+		c.w.checks.stats.Vanished++
+	}
+	c.disconnected(s)
+	c.w.after(r.around(20*millisecond), func() { c.redial(s, next) })
+}
+
+func (c *client) leaveIf(s *session) {
+	if c.session == s && s.up {
+		c.leave(c.target + c.w.clientRand.IntN(2))
+	}
+}
+
+// ended is the server's end of the connection, or the network's.
+func (c *client) ended(s *session) {
+	if c.session != s || !s.up {
+		return
+	}
+	s.up = false
+	c.disconnected(s)
+	c.w.after(c.w.clientRand.around(50*millisecond), func() { c.redial(s, c.target+1) })
+}
+
+// disconnected leaves everything open without a known outcome. An answer may
+// come all the same, if the client still reads.
+func (c *client) disconnected(s *session) {
+	c.w.checks.disconnected(s)
+	for _, o := range s.open {
+		o.Return = int64(c.w.now)
+		if t := o.task; t != nil {
+			o.task = nil
+			t.unknown(o)
+		}
+	}
+}
+
+// submit sends a request if there is a connection; false if there is none.
+func (c *client) submit(t *task, o *op) bool {
+	s := c.session
+	if !s.up {
+		return false
+	}
+	r, p := c.w.clientRand, &c.w.params.Client
+	if r.chance(p.Garbage) && !c.sendGarbage(s) {
+		return false
+	}
+	o.Client, o.Conn, o.Call, o.task = c.id, s.id, int64(c.w.now), t
+	if s.three {
+		s.lastID++
+		o.id = s.lastID
+		if o.Kind == history.Acquire && o.Wait > 0 {
+			o.Early = int64(100 * millisecond)
+		}
+	}
+	t.op = o
+	s.open = append(s.open, o)
+	c.w.history = append(c.w.history, o)
+	c.w.requests++
+	s.send(s.encode(o))
+	t.plan(Time(o.Wait)*second+p.Patience, func() { c.lostPatience(o) })
+	if r.chance(p.Reset) {
+		c.w.after(r.around(50*millisecond), func() { c.awake(func() { c.leaveIf(s) }) })
+	}
+	return true
+}
+
+// lostPatience gives up on an answer that should have come long ago.
+func (c *client) lostPatience(o *op) {
+	if !c.blocksForever(o) {
+		c.w.checks.late(o)
+	}
+	if s := c.session; s.id == o.Conn {
+		c.leaveIf(s)
+	}
+}
+
+func (c *client) blocksForever(o *op) bool {
+	return o.Kind == history.Acquire && o.Wait == 0 && o.id == 0 && c.w.params.mayBlock()
+}
+
+// received takes in bytes from the server.
+func (c *client) received(s *session, b []byte) {
+	s.replies = append(s.replies, b...)
+	for {
+		r, n := s.parse(s.replies)
+		if n == 0 {
+			return
+		}
+		c.reply(s, &r)
+		s.replies = s.replies[n:]
+	}
+}
+
+func (c *client) reply(s *session, r *reply) {
+	switch {
+	case r.op == 0:
+	case r.op == 'L':
+		c.w.trace.line(c.w.now, c.name(), "hear", "%s%d leads", r.text, r.slot)
+	case s.three:
+		c.reply3(s, r)
+	case r.op == 'E' && len(s.refusals) > 0 && string(s.refusals[0]) == r.text:
+		s.refusals = s.refusals[1:]
+		c.w.checks.stats.Refusals++
+	case r.op == 'M', r.op == 'E':
+		c.w.trace.line(c.w.now, c.name(), "got", "%c %s", r.op, r.text)
+		c.w.checks.turnedAway(s, r)
+		if c.session == s && s.up {
+			if len(s.open) == 1 && r.op == 'M' {
+				s.open[0].Outcome = history.Moved
+			}
+			c.turnedAway(r)
+		}
+	default:
+		c.answer(s, r)
+	}
+}
+
+// reply3 takes in a reply on wire 3: each names its request.
+func (c *client) reply3(s *session, r *reply) {
+	if code, refused := s.refused[r.id]; refused {
+		if r.op != 'E' || r.code != code {
+			failf("c%d got %c %d for a frame that must be refused with code %d", c.id, r.op, r.code, code)
+		}
+		delete(s.refused, r.id)
+		c.w.checks.stats.Refusals++
+		return
+	}
+	if s.isOutcome(r) {
+		c.answer(s, r)
+		return
+	}
+	c.w.trace.line(c.w.now, c.name(), "got", "%c id=%d slot=%d code=%d", r.op, r.id, r.slot, r.code)
+	o := s.take(r)
+	if o == nil {
+		failf("c%d is told %c of request %d, which is not open", c.id, r.op, r.id)
+	}
+	o.Return = int64(c.w.now)
+	if r.op != 'I' {
+		c.w.checks.turnedAway(s, r)
+		o.Outcome = history.Moved // it has no effect, now and later
+	}
+	if t := o.task; t != nil {
+		o.task = nil
+		t.unknown(o)
+	}
+	if c.session == s && s.up {
+		c.turnedAway(r)
+	}
+}
+
+// turnedAway goes where the server says, or anywhere.
+func (c *client) turnedAway(r *reply) {
+	next := c.target + 1 + c.w.clientRand.IntN(len(c.w.hosts))
+	for i, h := range c.w.hosts {
+		if r.op == 'M' && (address(h.id) == r.text || c.session.three && h.place == int(r.slot)) {
+			next = i
+		}
+	}
+	c.leave(next)
+}
+
+// answer finds the request that r answers.
+func (c *client) answer(s *session, r *reply) {
+	o := s.take(r)
+	if o == nil {
+		failf("c%d got an answer that it did not wait for: %c token=%d owner=%d id=%d %q", c.id, r.op, r.token, r.owner, r.id, r.text)
+	}
+	c.settle(s, o, r)
+}
+
+// take takes the request that r is about from those that are open.
+func (s *session) take(r *reply) *op {
+	for i, o := range s.open {
+		if s.answers(o, r) {
+			s.open = append(s.open[:i:i], s.open[i+1:]...)
+			return o
+		}
+	}
+	return nil
+}
+
+// settle records the outcome and goes on with the task. Where the client has
+// given up on the request, it knows the outcome now after all.
+func (c *client) settle(s *session, o *op, r *reply) {
+	o.Return, o.Outcome, o.settled = int64(c.w.now), r.outcome(), true
+	c.w.trace.line(c.w.now, c.name(), "got", "%c %s token=%d owner=%d id=%d", r.op, r.text, r.token, r.owner, r.id)
+	c.w.trace.mix(uint64(c.w.now) ^ uint64(r.op) ^ r.token)
+	if o.Outcome == history.Granted {
+		o.Token = r.token
+	}
+	c.w.checks.answered(o)
+	if t := o.task; t != nil {
+		o.task = nil
+		t.settled(o)
+		return
+	}
+	if o.Outcome == history.Granted && !c.w.params.mayReleaseOnGone() {
+		c.w.checks.stats.HalfClosed++
+		c.w.checks.held(c.believe(o))
+	}
+}
+
+// believe is what the client may believe after a grant: its lease runs from the
+// sending of the request, on its own clock.
+func (c *client) believe(o *op) *hold {
+	return &hold{client: c.id, conn: o.Conn, keys: o.Keys(), token: o.Token, until: c.safeUntil(o)}
+}
+
+func (c *client) safeUntil(o *op) Time {
+	d := c.w.params.Drift
+	return Time(o.Call) + Time(float64(o.Lease)*float64(second)*(1-d)/(1+d)/c.rate)
+}

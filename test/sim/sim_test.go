@@ -1,0 +1,79 @@
+package sim
+
+import (
+	"flag"
+	"reflect"
+	"runtime"
+	"testing"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "seed of the first world")
+	worlds    = flag.Int("worlds", 40, "how many worlds")
+)
+
+func alone(uint64) Options { return Options{Members: 1} }
+
+func asDrawn(uint64) Options { return Options{} }
+
+// keepTheirPromises lives through worlds and demands that all is well.
+func keepTheirPromises(t *testing.T, opt func(uint64) Options) {
+	t.Helper()
+	n := *worlds
+	if testing.Short() {
+		n = max(1, n/4) // with the race detector a world takes ten times as long
+	}
+	Many(*firstSeed, n, 0, opt, func(r Result) bool {
+		if r.Failed() {
+			t.Errorf("seed %d: %s%s%s (again: go test ./test/sim -run %s -seed %d -worlds 1)",
+				r.Seed, r.Violation, r.Stuck, r.Unjudged, t.Name(), r.Seed)
+		}
+		return true
+	})
+}
+
+func TestASingleServerKeepsItsPromises(t *testing.T) { keepTheirPromises(t, alone) }
+
+func TestClustersKeepTheirPromises(t *testing.T) { keepTheirPromises(t, asDrawn) }
+
+func TestTheSameSeedGivesTheSameWorld(t *testing.T) {
+	for seed := *firstSeed; seed < *firstSeed+5; seed++ {
+		var hashes []uint64
+		for _, processors := range []int{4, 4, 1} {
+			before := runtime.GOMAXPROCS(processors)
+			hashes = append(hashes, Run(seed, asDrawn(seed)).Hash)
+			runtime.GOMAXPROCS(before)
+		}
+		if hashes[0] != hashes[1] || hashes[0] != hashes[2] {
+			t.Errorf("seed %d: hashes %016x with 4 processors, 4 and 1", seed, hashes)
+		}
+	}
+}
+
+// A world in which nothing happens proves nothing: over some worlds everything
+// that is counted has happened.
+func TestTheWorldsAreWorthLivingIn(t *testing.T) {
+	if testing.Short() {
+		return // it counts over a hundred worlds, which the run that is not shortened does
+	}
+	sum := map[string]int{}
+	Many(*firstSeed, 100, 0, asDrawn, func(r Result) bool {
+		v := reflect.ValueOf(r.Stats)
+		for i := range v.NumField() {
+			name := v.Type().Field(i).Name
+			if f := v.Field(i); f.Kind() == reflect.Int {
+				sum[name] += int(f.Int())
+				continue
+			}
+			for k, n := range r.Stats.Faults {
+				sum[name+" "+faultNames[k]] += n
+			}
+		}
+		return true
+	})
+	for name, n := range sum {
+		if n == 0 {
+			t.Errorf("seeds %d to %d: no %s in any of them", *firstSeed, *firstSeed+99, name)
+		}
+	}
+}

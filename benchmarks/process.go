@@ -13,12 +13,12 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/test/process"
+	"ticketing/test/cluster"
 )
 
 // Server is a process that Start began. One goroutine at a time may use it.
 type Server struct {
-	*process.Process
+	*cluster.Process
 
 	Addr string // where clients connect
 	TLS  string // where clients of ticketd connect by TLS, if it was told to listen
@@ -130,7 +130,7 @@ func killAll(servers []*Server) error {
 
 // freeAddr is an address on loopback that is this process's, whoever listens there.
 func freeAddr() (string, error) {
-	ports, err := process.FreePorts(1)
+	ports, err := cluster.FreePorts(1)
 	if err != nil {
 		return "", err
 	}
@@ -138,7 +138,7 @@ func freeAddr() (string, error) {
 }
 
 func (s *Server) start(isReady func(line string) bool) (err error) {
-	s.Process, err = process.Start(s.cmd, &process.Log{}, isReady)
+	s.Process, err = cluster.Start(s.cmd, &cluster.Log{}, isReady)
 	return err
 }
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 // ticketdThree is a cluster of three on this machine.
@@ -19,7 +19,7 @@ func (c *comparison) ticketdThree(loads ...load) *contestant {
 		target: "ticketd", loads: loads,
 		said: "ticketd serve --cluster=NAME --data-dir=DIR, three of them (ticketd init before)",
 		start: func() (*running, error) {
-			f, err := fleet.New(fleet.Options{Program: c.program("ticketd"), Dir: filepath.Join(c.scratch, "ticketd-three"), Nodes: 3})
+			f, err := cluster.New(cluster.Options{Program: c.program("ticketd"), Dir: filepath.Join(c.scratch, "ticketd-three"), Nodes: 3})
 			if err != nil {
 				return nil, err
 			}
@@ -38,7 +38,7 @@ func (c *comparison) ticketdThree(loads ...load) *contestant {
 }
 
 // comeBack starts a node and waits until it follows.
-func comeBack(f *fleet.Fleet, number int) error {
+func comeBack(f *cluster.Cluster, number int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), gapTimeout)
 	defer cancel()
 	if err := f.Start(number); err != nil {

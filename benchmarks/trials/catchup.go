@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 // then once more with an empty store, and tells how long it takes each time to
 // have what it lacks, and how long the acquires of others take before and
 // meanwhile.
-func catchup(ctx context.Context, f *fleet.Fleet, c *client.Client) (any, error) {
+func catchup(ctx context.Context, f *cluster.Cluster, c *client.Client) (any, error) {
 	if err := holdKeys(ctx, c); err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func catchup(ctx context.Context, f *fleet.Fleet, c *client.Client) (any, error)
 	if err := f.Kill(away); err != nil {
 		return nil, err
 	}
-	empty, err := comeBack(ctx, f, l, leader, away, func() error { return f.StartEmpty(ctx, away) })
+	empty, err := comeBack(ctx, f, l, leader, away, func() error { return f.StartWithNewStore(ctx, away) })
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (r returned) against(calm spread) map[string]any {
 
 // comeBack starts a node and waits until it is of use and has all that the
 // leader has, nearly.
-func comeBack(ctx context.Context, f *fleet.Fleet, l *load, leader, n int, start func() error) (returned, error) {
+func comeBack(ctx context.Context, f *cluster.Cluster, l *load, leader, n int, start func() error) (returned, error) {
 	began := time.Now()
 	if err := start(); err != nil {
 		return returned{}, err

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 // holder has the key: from the asking of the first, so a little more than it is.
 // Beside it is how long an acquire of a free key takes, which is a commit and the
 // way there and back.
-func expiry(ctx context.Context, f *fleet.Fleet, c *client.Client) (any, error) {
+func expiry(ctx context.Context, f *cluster.Cluster, c *client.Client) (any, error) {
 	l, err := startLoad(f, expiryWorkers, expiryPause)
 	if err != nil {
 		return nil, err

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 const (
@@ -15,7 +15,7 @@ const (
 
 // failover kills the leader under load, again and again, and tells how long
 // after that the next leader's first grant came.
-func failover(ctx context.Context, f *fleet.Fleet, c *client.Client) (any, error) {
+func failover(ctx context.Context, f *cluster.Cluster, c *client.Client) (any, error) {
 	l, err := startLoad(f, failoverLoad, 0)
 	if err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func failover(ctx context.Context, f *fleet.Fleet, c *client.Client) (any, error
 }
 
 // settled waits until all nodes are of use and nearly at the same slot.
-func settled(ctx context.Context, f *fleet.Fleet) error {
+func settled(ctx context.Context, f *cluster.Cluster) error {
 	const near = 1000
 	for {
 		least, most := ^uint64(0), uint64(0)

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 // load is clients that acquire and release keys that nobody else wants. They are in
@@ -35,7 +35,7 @@ const loadLease = 30 * time.Second
 // workers, their pause after each pair, and the servers.
 const loadCommand = "load"
 
-func startLoad(f *fleet.Fleet, workers int, pause time.Duration) (*load, error) {
+func startLoad(f *cluster.Cluster, workers int, pause time.Duration) (*load, error) {
 	args := append([]string{loadCommand, strconv.Itoa(workers), pause.String()}, f.Addrs()...)
 	c, err := startChild(0, args...)
 	if err != nil {

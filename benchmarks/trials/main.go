@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 const trialLimit = 10 * time.Minute
@@ -34,7 +34,7 @@ var trials = []trial{
 
 type trial struct {
 	name string
-	run  func(context.Context, *fleet.Fleet, *client.Client) (any, error)
+	run  func(context.Context, *cluster.Cluster, *client.Client) (any, error)
 }
 
 func main() {
@@ -76,7 +76,7 @@ func run(program, name string) (err error) {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	f, err := fleet.New(fleet.Options{Program: program, Dir: dir, Nodes: 3})
+	f, err := cluster.New(cluster.Options{Program: program, Dir: dir, Nodes: 3})
 	if err != nil {
 		return err
 	}

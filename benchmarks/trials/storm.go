@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 const (
@@ -26,7 +26,7 @@ const (
 // storm holds many keys, on half of which somebody waits, lets all their leases
 // end together, and tells how long that takes to be dealt with, and how long the
 // acquires of others took before and meanwhile; again and again.
-func storm(ctx context.Context, f *fleet.Fleet, _ *client.Client) (any, error) {
+func storm(ctx context.Context, f *cluster.Cluster, _ *client.Client) (any, error) {
 	l, err := startLoad(f, stormWorkers, time.Millisecond)
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ type stormed struct {
 	Storm spread  `json:"others_storm"`
 }
 
-func oneStorm(ctx context.Context, f *fleet.Fleet, l *load, i int) (s stormed, err error) {
+func oneStorm(ctx context.Context, f *cluster.Cluster, l *load, i int) (s stormed, err error) {
 	crowd, first, last, err := startCrowd(f, i)
 	if err != nil {
 		return s, err
@@ -79,7 +79,7 @@ func oneStorm(ctx context.Context, f *fleet.Fleet, l *load, i int) (s stormed, e
 }
 
 // stormIsOver waits until nobody waits and only they hold keys.
-func stormIsOver(ctx context.Context, f *fleet.Fleet) error {
+func stormIsOver(ctx context.Context, f *cluster.Cluster) error {
 	leader, err := f.Leader(ctx)
 	if err != nil {
 		return err
@@ -106,7 +106,7 @@ const (
 
 // startCrowd returns when all keys are held, with the times at which the first and
 // the last of the leases end.
-func startCrowd(f *fleet.Fleet, i int) (c *child, first, last time.Time, err error) {
+func startCrowd(f *cluster.Cluster, i int) (c *child, first, last time.Time, err error) {
 	if c, err = startChild(crowdNiceness, append([]string{crowdCommand, fmt.Sprint(i)}, f.Addrs()...)...); err != nil {
 		return nil, first, last, err
 	}

@@ -15,7 +15,7 @@ import (
 
 	"ticketing/benchmarks"
 	"ticketing/client"
-	"ticketing/test/process"
+	"ticketing/test/cluster"
 )
 
 // wantFree checks that nobody holds the key.
@@ -138,7 +138,7 @@ func TestALostLockEndsTheCommand(t *testing.T) {
 func TestALockOutlivesTheServerThatGaveIt(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
-	ports, err := process.FreePorts(1)
+	ports, err := cluster.FreePorts(1)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,7 +31,7 @@ func TestADamagedMemberIsRefusedAndReplaced(t *testing.T) {
 			changeLog(t, c.Dir(n), tc.change)
 			tc.refused(c, n)
 			c.grant("meanwhile")
-			c.must(c.StartEmpty(t.Context(), n))
+			c.must(c.StartWithNewStore(t.Context(), n))
 			c.wait("the new store votes", func() bool { return c.ready(n) })
 			c.must(c.Kill(other))
 			for _, key := range granted {

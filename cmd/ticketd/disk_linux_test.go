@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 // diskBytes holds a member's store, several of the engine's log files, and what
@@ -33,19 +33,19 @@ const (
 // process may make one.
 type diskTrio struct {
 	*trio
-	disks []*fleet.Disk // by number less one; nil: it may not
-	given atomic.Int64  // grants under busy
+	disks []*cluster.Disk // by number less one; nil: it may not
+	given atomic.Int64    // grants under busy
 }
 
 func servingDiskTrio(t *testing.T, args ...string) *diskTrio {
 	t.Helper()
 	c := &diskTrio{}
 	var dirs []string
-	if lack := fleet.DiskMissing(); lack != "" {
+	if lack := cluster.DiskMissing(); lack != "" {
 		t.Logf("a smaller check, with the process in the disk's place: this process lacks %s", lack)
 	} else {
 		for n := 1; n <= 3; n++ {
-			d, err := fleet.NewDisk(filepath.Join(t.TempDir(), "disk"), diskBytes)
+			d, err := cluster.NewDisk(filepath.Join(t.TempDir(), "disk"), diskBytes)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -143,13 +143,13 @@ func (c *diskTrio) comesBack(n int, granted []string) {
 func TestTheLeadersDiskFails(t *testing.T) {
 	for _, tc := range []struct {
 		name       string
-		harm, mend func(*fleet.Disk) error
+		harm, mend func(*cluster.Disk) error
 		smaller    func(c *diskTrio, n int)
 		advice     string
 	}{
-		{"full", (*fleet.Disk).Fill, (*fleet.Disk).Free, (*diskTrio).failWrites, "the disk is full: free space, then start again"},
-		{"sync fails", (*fleet.Disk).Break, (*fleet.Disk).Remount, (*diskTrio).failWrites, "the disk reports an error"},
-		{"power", (*fleet.Disk).ShutDown, (*fleet.Disk).Remount, func(c *diskTrio, n int) { c.must(c.Kill(n)) }, "the disk reports an error"},
+		{"full", (*cluster.Disk).Fill, (*cluster.Disk).Free, (*diskTrio).failWrites, "the disk is full: free space, then start again"},
+		{"sync fails", (*cluster.Disk).Break, (*cluster.Disk).Remount, (*diskTrio).failWrites, "the disk reports an error"},
+		{"power", (*cluster.Disk).ShutDown, (*cluster.Disk).Remount, func(c *diskTrio, n int) { c.must(c.Kill(n)) }, "the disk reports an error"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			c := servingDiskTrio(t)

@@ -13,7 +13,7 @@ import (
 
 	"ticketing/admin"
 	"ticketing/storage"
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 // patientElection is long against what a busy machine adds to it, for tests that a
@@ -22,7 +22,7 @@ const patientElection = 5 * time.Second
 
 // trio is a cluster of three processes.
 type trio struct {
-	*fleet.Fleet
+	*cluster.Cluster
 	t *testing.T
 }
 
@@ -35,14 +35,14 @@ func newTrio(t *testing.T, args ...string) *trio {
 // newTrioIn puts each node's store into one of dirs, unless there are none.
 func newTrioIn(t *testing.T, dirs []string, args ...string) *trio {
 	t.Helper()
-	return newTrioOf(t, fleet.Options{Dirs: dirs, Args: args})
+	return newTrioOf(t, cluster.Options{Dirs: dirs, Args: args})
 }
 
 // newTrioOf takes from opt what is not the same in all tests.
-func newTrioOf(t *testing.T, opt fleet.Options) *trio {
+func newTrioOf(t *testing.T, opt cluster.Options) *trio {
 	t.Helper()
 	opt.Program, opt.Dir, opt.Nodes, opt.Env = os.Args[0], t.TempDir(), 3, []string{runAsServer + "=1"}
-	f, err := fleet.New(opt)
+	f, err := cluster.New(opt)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -211,7 +211,7 @@ func (c *trio) equal() (index uint64) {
 	}
 	ctx, cancel := context.WithTimeout(c.t.Context(), 10*patience) // a thousand entries take as long as the disk does
 	defer cancel()
-	index, err := c.Equal(ctx, from)
+	index, err := c.AwaitEqualDigests(ctx, from)
 	c.must(err)
 	return index
 }

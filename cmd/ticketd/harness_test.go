@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"ticketing/proto"
-	"ticketing/test/process"
+	"ticketing/test/cluster"
 )
 
 // The tests run this very binary as the server: with the race detector, if
@@ -59,13 +59,13 @@ func outcome(t *testing.T, cmd *exec.Cmd) (code int, stdout, stderr string) {
 
 // server is a running ticketd.
 type server struct {
-	*process.Process
+	*cluster.Process
 	t          *testing.T
 	addr, http string
 	tls        string
 	wire3      string
 	wire3TLS   string
-	log        process.Log
+	log        cluster.Log
 }
 
 var readyLine = regexp.MustCompile(`msg=ready listen=(\S+) tls=(\S+) listen3=(\S+) listen3_tls=(\S+) http=(\S+) `)
@@ -96,7 +96,7 @@ func serveCommand(t *testing.T, cmd *exec.Cmd) *server {
 	t.Helper()
 	s := &server{t: t}
 	var err error
-	if s.Process, err = process.Start(cmd, &s.log, s.isReady); err != nil {
+	if s.Process, err = cluster.Start(cmd, &s.log, s.isReady); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.kill)

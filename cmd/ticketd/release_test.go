@@ -88,7 +88,7 @@ func TestAForcedReleaseIsForTheLeader(t *testing.T) {
 	c.settle(func() error {
 		leader := c.leader()
 		f := leader%3 + 1
-		code, body, err := c.Change(t.Context(), f, releasePath(key, token))
+		code, body, err := c.AdminPost(t.Context(), f, releasePath(key, token))
 		if err != nil || code != http.StatusMisdirectedRequest || !strings.Contains(body, "http://"+c.HTTP(leader)) {
 			return fmt.Errorf("node %d, and %d leads: %d, %q, %w", f, leader, code, body, err)
 		}
@@ -96,7 +96,7 @@ func TestAForcedReleaseIsForTheLeader(t *testing.T) {
 	})
 	c.held(key)
 	c.settle(func() error {
-		code, body, err := c.Change(t.Context(), c.leader(), releasePath(key, token))
+		code, body, err := c.AdminPost(t.Context(), c.leader(), releasePath(key, token))
 		// The outcome of a first try may have got lost with the lead.
 		if err != nil || code != http.StatusOK && !strings.Contains(body, "nobody holds") {
 			return fmt.Errorf("%d, %q, %w", code, body, err)

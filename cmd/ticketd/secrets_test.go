@@ -230,7 +230,7 @@ func TestPortsThatCannotBeHad(t *testing.T) {
 
 func TestAPortForMembersThatIsTaken(t *testing.T) {
 	c := newTrio(t)
-	taken, err := net.Listen("tcp", c.Back(1))
+	taken, err := net.Listen("tcp", c.PeerListenAddr(1))
 	if err != nil {
 		t.Fatal(err)
 	}

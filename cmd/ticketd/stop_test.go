@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/test/process"
+	"ticketing/test/cluster"
 )
 
 // Decision 22: a signal stops the server within 5 s, with exit code 0; who
@@ -106,7 +106,7 @@ func TestPortInUse(t *testing.T) {
 // After kill -9 the same port can be had again at once, with connections of
 // before still in the kernel's tables.
 func TestSamePortAfterAKill(t *testing.T) {
-	ports, err := process.FreePorts(1) // or somebody else could have it in between
+	ports, err := cluster.FreePorts(1) // or somebody else could have it in between
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"ticketing/credentials/certtest"
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 // authority signs what these tests trust.
@@ -154,7 +154,7 @@ func TestHangUpEndsNothing(t *testing.T) {
 func TestRedirectsByTLSLeadToTLS_Decision25(t *testing.T) {
 	t.Parallel()
 	args := append(issue(t, authority(), certtest.Wish{}).args(), "--election-timeout", patientElection.String())
-	c := newTrioOf(t, fleet.Options{TLS: true, Args: args})
+	c := newTrioOf(t, cluster.Options{TLS: true, Args: args})
 	c.must(c.StartAll())
 	c.whole()
 	c.settle(func() error {

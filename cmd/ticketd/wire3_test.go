@@ -10,7 +10,7 @@ import (
 
 	goclient "ticketing/client"
 	"ticketing/proto/wire3"
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 // fingerprintIn is what version shows of a store.
@@ -111,7 +111,7 @@ func TestTheWrongPortOfTwoWires(t *testing.T) {
 // A set outlives the leader that granted it, at whichever member the client asks.
 func TestASetOutlivesItsLeader(t *testing.T) {
 	t.Parallel()
-	c := newTrioOf(t, fleet.Options{Wire3: true, Args: []string{"--election-timeout", patientElection.String()}})
+	c := newTrioOf(t, cluster.Options{Wire3: true, Args: []string{"--election-timeout", patientElection.String()}})
 	c.must(c.StartAll())
 	c.whole()
 	fingerprint := fingerprintIn(t, c.Dir(1))

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 // makeDisks returns where the stores go, nil if they have no disks of their own.
@@ -16,7 +16,7 @@ func (g *Ground) makeDisks(opt Options) (dirs []string, err error) {
 		return nil, nil
 	}
 	for n := range opt.Nodes {
-		d, err := fleet.NewDisk(filepath.Join(opt.Dir, fmt.Sprint("disk", n+1)), diskBytes)
+		d, err := cluster.NewDisk(filepath.Join(opt.Dir, fmt.Sprint("disk", n+1)), diskBytes)
 		if err != nil {
 			return nil, err
 		}
@@ -28,7 +28,7 @@ func (g *Ground) makeDisks(opt Options) (dirs []string, err error) {
 
 var errNoDisk = errors.New("the nodes have no disks of their own")
 
-func (g *Ground) onDisk(n int, do func(*fleet.Disk) error) error {
+func (g *Ground) onDisk(n int, do func(*cluster.Disk) error) error {
 	if g.disks == nil {
 		return errNoDisk
 	}
@@ -39,12 +39,12 @@ func (g *Ground) onDisk(n int, do func(*fleet.Disk) error) error {
 // The disk comes back at once, the process with Start. If the disk was frozen, that
 // is all that was written since, and none of what was written before.
 func (g *Ground) PowerLoss(n int) error {
-	return g.onDisk(n, func(d *fleet.Disk) error {
+	return g.onDisk(n, func(d *cluster.Disk) error {
 		// The disk first: nothing that the process has written may reach it any more.
 		if err := errors.Join(d.ShutDown(), d.Thaw()); err != nil {
 			return err
 		}
-		if err := g.Fleet.Kill(n); err != nil && g.Running(n) {
+		if err := g.Cluster.Kill(n); err != nil && g.Running(n) {
 			return err // else it has ended over its disk, or did not run
 		}
 		return d.Remount()
@@ -64,7 +64,7 @@ func (g *Ground) FillDisk(n int) error {
 	if err := g.thawed(n); err != nil {
 		return err
 	}
-	return g.onDisk(n, (*fleet.Disk).Fill)
+	return g.onDisk(n, (*cluster.Disk).Fill)
 }
 
 // FreeDisk gives the room back, and returns when the process has ended for want of
@@ -73,7 +73,7 @@ func (g *Ground) FreeDisk(n int) error {
 	if err := g.thawed(n); err != nil {
 		return err
 	}
-	err := g.onDisk(n, (*fleet.Disk).Free)
+	err := g.onDisk(n, (*cluster.Disk).Free)
 	g.awaitExit(n)
 	return err
 }
@@ -81,12 +81,12 @@ func (g *Ground) FreeDisk(n int) error {
 // FreezeDisk lets all writes of node n wait until ThawDisk. Its process can't be
 // killed meanwhile, and Start, Stop, Kill, Wipe and
 // FillDisk fail.
-func (g *Ground) FreezeDisk(n int) error { return g.onDisk(n, (*fleet.Disk).Freeze) }
+func (g *Ground) FreezeDisk(n int) error { return g.onDisk(n, (*cluster.Disk).Freeze) }
 
 // ThawDisk lets the writes go on, and returns when the process has ended over
 // them, or will not.
 func (g *Ground) ThawDisk(n int) error {
-	err := g.onDisk(n, (*fleet.Disk).Thaw)
+	err := g.onDisk(n, (*cluster.Disk).Thaw)
 	g.awaitExit(n)
 	return err
 }
@@ -108,5 +108,5 @@ func (g *Ground) Wipe(ctx context.Context, n int) error {
 			return err
 		}
 	}
-	return g.StartEmpty(ctx, n, g.clockArgs(n)...)
+	return g.StartWithNewStore(ctx, n, g.clockArgs(n)...)
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 // Options say what a ground is made of.
@@ -33,10 +33,10 @@ const Secret = "known to the clients of a run"
 // numbered from 1. Any goroutine may use it, but no two may do something to the
 // same node at a time.
 type Ground struct {
-	*fleet.Fleet
+	*cluster.Cluster
 	dir   string
 	links links
-	disks []*fleet.Disk // by number less one; nil: none
+	disks []*cluster.Disk // by number less one; nil: none
 	bent  bool
 }
 
@@ -44,7 +44,7 @@ type Ground struct {
 type links interface {
 	// fronts are where nodes find each other; nil: where they listen.
 	fronts() []string
-	places() []fleet.Place
+	places() []cluster.Host
 	// begin is called when it is known where the nodes listen.
 	begin(back func(n int) string)
 	cut(from, to int) error
@@ -75,18 +75,18 @@ func New(opt Options) (g *Ground, err error) {
 	if err := os.WriteFile(secret, []byte(Secret+"\n"), 0o600); err != nil {
 		return g, err
 	}
-	f := fleet.Options{
+	f := cluster.Options{
 		Program: opt.Program, Dir: opt.Dir, Dirs: dirs, Nodes: opt.Nodes, Wire3: true, Logs: opt.Dir,
-		Args:   append([]string{"--auth-token-file", secret}, opt.Args...),
-		Fronts: g.links.fronts(), Places: g.links.places(),
+		Args:       append([]string{"--auth-token-file", secret}, opt.Args...),
+		ProxyAddrs: g.links.fronts(), Hosts: g.links.places(),
 	}
 	if opt.Bug != "" {
 		f.Env = append(f.Env, bugVariable+"="+opt.Bug)
 	}
-	if g.Fleet, err = fleet.New(f); err != nil {
+	if g.Cluster, err = cluster.New(f); err != nil {
 		return g, err
 	}
-	g.links.begin(g.Back)
+	g.links.begin(g.PeerListenAddr)
 	return g, g.rightClocks()
 }
 
@@ -123,7 +123,7 @@ func (g *Ground) Start(n int) error {
 	if err := g.thawed(n); err != nil {
 		return err
 	}
-	return g.Fleet.Start(n, g.clockArgs(n)...)
+	return g.Cluster.Start(n, g.clockArgs(n)...)
 }
 
 // Kill ends a node at once (SIGKILL).
@@ -131,7 +131,7 @@ func (g *Ground) Kill(n int) error {
 	if err := g.thawed(n); err != nil {
 		return err
 	}
-	return g.Fleet.Kill(n)
+	return g.Cluster.Kill(n)
 }
 
 // Stop ends a node in the orderly way (SIGTERM): it hands leadership over first.
@@ -139,7 +139,7 @@ func (g *Ground) Stop(n int) error {
 	if err := g.thawed(n); err != nil {
 		return err
 	}
-	return g.Fleet.Stop(n)
+	return g.Cluster.Stop(n)
 }
 
 // StartAll starts every node.
@@ -209,8 +209,8 @@ func (g *Ground) Close() error {
 	for _, d := range g.disks {
 		errs = append(errs, d.Thaw()) // or a process could not even be killed
 	}
-	if g.Fleet != nil {
-		errs = append(errs, g.Fleet.Close())
+	if g.Cluster != nil {
+		errs = append(errs, g.Cluster.Close())
 	}
 	if g.links != nil {
 		errs = append(errs, g.links.close())
@@ -228,7 +228,7 @@ func Missing(what string) string {
 	case "netns":
 		return missingForNamespaces()
 	case "disks":
-		return fleet.DiskMissing()
+		return cluster.DiskMissing()
 	case "wall-clock":
 		if os.Geteuid() != 0 {
 			return "root, to set the clock"

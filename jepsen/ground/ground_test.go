@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 // inEachWay runs a test with proxies, and with namespaces where that can be.
@@ -130,7 +130,7 @@ func TestWithoutMeans(t *testing.T) {
 
 // With disks of their own.
 func TestDisks(t *testing.T) {
-	if lack := fleet.DiskMissing(); lack != "" {
+	if lack := cluster.DiskMissing(); lack != "" {
 		t.Logf("nothing is tested here: this process lacks %s", lack)
 		return
 	}

@@ -61,7 +61,7 @@ func (w *wires) at(n int, f func(host string)) {
 		f("127.0.0.1")
 		return
 	}
-	w.must(places[n-1].Enter(func() error { f(places[n-1].Host()); return nil }))
+	w.must(places[n-1].Enter(func() error { f(places[n-1].IP()); return nil }))
 }
 
 // dial has node from dial node to.

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 // namespaces are network namespaces, one for each node, and one for a router that
@@ -113,7 +113,7 @@ func (ns *namespaces) fronts() []string { return nil }
 
 func (ns *namespaces) begin(func(n int) string) {}
 
-func (ns *namespaces) places() (places []fleet.Place) {
+func (ns *namespaces) places() (places []cluster.Host) {
 	for n := 1; n <= ns.nodes; n++ {
 		places = append(places, place{ns.host(n), ns.of(n)})
 	}
@@ -159,7 +159,7 @@ func ip(args ...string) error {
 // place is a node's namespace.
 type place struct{ host, name string }
 
-func (p place) Host() string { return p.host }
+func (p place) IP() string { return p.host }
 
 func (p place) Enter(f func() error) error { return enter(p.name, f) }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ticketing/peer"
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 // proxies stand before the nodes: what one sends to another goes through them. A
@@ -47,7 +47,7 @@ func (p *proxies) fronts() (addresses []string) {
 	return addresses
 }
 
-func (p *proxies) places() []fleet.Place { return nil }
+func (p *proxies) places() []cluster.Host { return nil }
 
 func (p *proxies) begin(back func(n int) string) {
 	p.back = back

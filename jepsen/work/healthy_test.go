@@ -13,7 +13,7 @@ import (
 	"ticketing/benchmarks"
 	"ticketing/jepsen/record"
 	"ticketing/proto/wire3"
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 	"ticketing/test/history"
 )
 
@@ -70,7 +70,7 @@ func (s *single) begin(t *testing.T, args ...string) (kill func()) {
 
 // trio is a cluster of three processes.
 type trio struct {
-	*fleet.Fleet
+	*cluster.Cluster
 	shown string
 }
 
@@ -80,7 +80,7 @@ func (c trio) fingerprint() string { return c.shown }
 
 func newTrio(t *testing.T) trio {
 	t.Helper()
-	f, err := fleet.New(fleet.Options{Program: ticketd, Dir: t.TempDir(), Nodes: 3, Wire3: true})
+	f, err := cluster.New(cluster.Options{Program: ticketd, Dir: t.TempDir(), Nodes: 3, Wire3: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +92,7 @@ func newTrio(t *testing.T) trio {
 	if err := f.StartAll(); err != nil {
 		t.Fatal(err)
 	}
-	c := trio{Fleet: f}
+	c := trio{Cluster: f}
 	eventually(t, "a node shows its fingerprint", func() bool {
 		s, err := f.Status(t.Context(), c.mustLead(t))
 		c.shown = s.Fingerprint

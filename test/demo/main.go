@@ -8,7 +8,7 @@ import (
 	"os/signal"
 	"time"
 
-	"ticketing/test/fleet"
+	"ticketing/test/cluster"
 )
 
 const (
@@ -46,7 +46,7 @@ func run(ctx context.Context, program string) (err error) {
 	}
 	defer os.RemoveAll(dir)
 	t := teller{time.Now()}
-	f, err := fleet.New(fleet.Options{Program: program, Dir: dir, Nodes: nodes})
+	f, err := cluster.New(cluster.Options{Program: program, Dir: dir, Nodes: nodes})
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func run(ctx context.Context, program string) (err error) {
 	return errors.Join(err, crowd.end())
 }
 
-func story(ctx context.Context, t teller, f *fleet.Fleet, crowd *crowd) error {
+func story(ctx context.Context, t teller, f *cluster.Cluster, crowd *crowd) error {
 	leader, err := f.Leader(ctx)
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func story(ctx context.Context, t teller, f *fleet.Fleet, crowd *crowd) error {
 	if err := rollOver(ctx, t, f, crowd, leader); err != nil {
 		return err
 	}
-	index, err := f.Equal(ctx, 0) // while they work: nodes compare each 1,024th entry only
+	index, err := f.AwaitEqualDigests(ctx, 0) // while they work: nodes compare each 1,024th entry only
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func story(ctx context.Context, t teller, f *fleet.Fleet, crowd *crowd) error {
 
 // killLeader kills the leader, waits for work to go on under another, and
 // brings it back.
-func killLeader(ctx context.Context, t teller, f *fleet.Fleet, crowd *crowd, leader int) (next int, err error) {
+func killLeader(ctx context.Context, t teller, f *cluster.Cluster, crowd *crowd, leader int) (next int, err error) {
 	if err := f.Kill(leader); err != nil {
 		return 0, err
 	}
@@ -119,7 +119,7 @@ func killLeader(ctx context.Context, t teller, f *fleet.Fleet, crowd *crowd, lea
 }
 
 // rollOver stops the leader in the orderly way and starts it again.
-func rollOver(ctx context.Context, t teller, f *fleet.Fleet, crowd *crowd, leader int) error {
+func rollOver(ctx context.Context, t teller, f *cluster.Cluster, crowd *crowd, leader int) error {
 	crowd.longestGap()
 	if err := f.Stop(leader); err != nil {
 		return err

@@ -1,4 +1,4 @@
-package process
+package cluster
 
 import (
 	"errors"
@@ -78,7 +78,7 @@ func TestEverythingIsHeard(t *testing.T) {
 	if kept := log.String(); len(kept) > 2*logKeptBytes || !strings.HasSuffix(kept, end[2:]) {
 		t.Errorf("%d bytes are kept, the last are %q", len(kept), kept[max(0, len(kept)-30):])
 	}
-	if got := log.End(); got != end[2:] {
+	if got := log.Tail(); got != end[2:] {
 		t.Errorf("the end is %d bytes: %.30q", len(got), got)
 	}
 }

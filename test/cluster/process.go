@@ -1,6 +1,4 @@
-// Package process runs programs beside this one, keeps what they say, and finds ports
-// for them.
-package process
+package cluster
 
 import (
 	"bytes"
@@ -13,8 +11,8 @@ import (
 )
 
 const (
-	readyTimeout = 30 * time.Second // until a process is ready
-	stopTimeout  = 20 * time.Second // until it has ended after SIGTERM
+	readyTimeout = 2 * time.Minute // until a process is ready
+	stopTimeout  = time.Minute     // until it has ended after SIGTERM
 
 	// restTimeout is how long a process that has ended is listened to, should
 	// another one that it started hold its output open.
@@ -85,9 +83,9 @@ func (p *Process) Await(ready <-chan struct{}) error {
 	case <-ready:
 		return nil
 	case <-p.ended:
-		return fmt.Errorf("%s ended at once: %w; it said:\n%s", p.cmd.Path, p.how(), p.log.End())
+		return fmt.Errorf("%s ended at once: %w; it said:\n%s", p.cmd.Path, p.how(), p.log.Tail())
 	case <-time.After(readyTimeout):
-		return errors.Join(fmt.Errorf("%s was not ready within %v; it said:\n%s", p.cmd.Path, readyTimeout, p.log.End()), p.Kill())
+		return errors.Join(fmt.Errorf("%s was not ready within %v; it said:\n%s", p.cmd.Path, readyTimeout, p.log.Tail()), p.Kill())
 	}
 }
 
@@ -138,10 +136,10 @@ func (p *Process) Stop() error {
 	select {
 	case <-p.ended:
 	case <-time.After(stopTimeout):
-		return errors.Join(fmt.Errorf("%s did not stop within %v; it said:\n%s", p.cmd.Path, stopTimeout, p.log.End()), p.Kill())
+		return errors.Join(fmt.Errorf("%s did not stop within %v; it said:\n%s", p.cmd.Path, stopTimeout, p.log.Tail()), p.Kill())
 	}
 	if p.err != nil {
-		return fmt.Errorf("%s: %w; it said:\n%s", p.cmd.Path, p.err, p.log.End())
+		return fmt.Errorf("%s: %w; it said:\n%s", p.cmd.Path, p.err, p.log.Tail())
 	}
 	return nil
 }

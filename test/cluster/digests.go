@@ -1,35 +1,29 @@
-package fleet
+package cluster
 
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"ticketing/admin"
 )
 
-// Equal waits until all nodes, which must run, have the digest of the table
-// after one and the same entry, not before from, and returns its index. The
-// error says how they differ, or that ctx was over before: digests are of every
-// 1,024th entry, so something must go on writing them.
-func (f *Fleet) Equal(ctx context.Context, from uint64) (index uint64, err error) {
-	for {
-		index, err := f.compare(ctx, from)
-		if index != 0 || err != nil {
-			return index, err
-		}
-		select {
-		case <-ctx.Done():
-			return 0, fmt.Errorf("the nodes do not come to the same entry from %d on: %w", from, ctx.Err())
-		case <-time.After(lookInterval):
-		}
+// AwaitEqualDigests waits until all nodes have a digest of the lock table at the same
+// log entry, from or later, and returns its index. Different digests are an error.
+// Digests are taken every 1,024 entries, so something must keep writing.
+func (c *Cluster) AwaitEqualDigests(ctx context.Context, from uint64) (index uint64, err error) {
+	if late := Poll(ctx, func() bool {
+		index, err = c.compare(ctx, from)
+		return index != 0 || err != nil
+	}); late != nil {
+		return 0, fmt.Errorf("the nodes have no common digest from entry %d on: %w", from, late)
 	}
+	return index, err
 }
 
-func (f *Fleet) compare(ctx context.Context, from uint64) (index uint64, err error) {
+func (c *Cluster) compare(ctx context.Context, from uint64) (index uint64, err error) {
 	var digests [][]admin.Digest
-	for _, n := range f.nodes {
-		s, err := f.Status(ctx, n.number)
+	for _, n := range c.nodes {
+		s, err := c.Status(ctx, n.number)
 		if err != nil {
 			return 0, nil // not up yet
 		}

@@ -1,4 +1,4 @@
-package fleet
+package cluster
 
 import (
 	"bytes"
@@ -30,8 +30,11 @@ const (
 	noLogFlush = 2
 )
 
-// brokenBytes of a broken disk are left.
-const brokenBytes = 4096
+const (
+	brokenBytes = 4096    // what is left of a broken disk
+	fillStep    = 1 << 30 // the largest step in which a disk is filled
+	fillLeast   = 4096    // the smallest: one block
+)
 
 // DiskMissing says what this process lacks for a Disk, or "" if it lacks nothing.
 func DiskMissing() string {
@@ -98,7 +101,7 @@ func (d *Disk) mount() error {
 
 // Fill leaves no room on it: writes that need some get ENOSPC until Free.
 func (d *Disk) Fill() error {
-	f, err := os.Create(d.ballast())
+	f, err := os.Create(d.fillerFile())
 	if err != nil {
 		return err
 	}
@@ -118,9 +121,9 @@ func (d *Disk) Fill() error {
 }
 
 // Free gives back the room that Fill took, unless a loss of power has.
-func (d *Disk) Free() error { return os.RemoveAll(d.ballast()) }
+func (d *Disk) Free() error { return os.RemoveAll(d.fillerFile()) }
 
-func (d *Disk) ballast() string { return filepath.Join(d.dir, "ballast") }
+func (d *Disk) fillerFile() string { return filepath.Join(d.dir, "filler") }
 
 // Freeze lets all writes and syncs wait until Thaw. A process in one of them
 // can't even be killed.

@@ -1,4 +1,4 @@
-package process
+package cluster
 
 import (
 	"bytes"
@@ -29,8 +29,8 @@ func (l *Log) String() string {
 	return string(l.text)
 }
 
-// End is the last of it, a page or two.
-func (l *Log) End() string {
+// Tail is the last of it, a page or two.
+func (l *Log) Tail() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return string(lastLines(l.text, logEndBytes))

@@ -1,0 +1,50 @@
+package cluster
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+)
+
+var (
+	builds sync.Map // package and flags -> func() (string, error)
+	// Tests may leave the module with t.Chdir.
+	startDir, _ = os.Getwd()
+)
+
+// Build compiles the main package pkg with the given flags of go build, once per test
+// binary, and returns the program's path.
+func Build(t testing.TB, pkg string, flags ...string) string {
+	t.Helper()
+	once, _ := builds.LoadOrStore(fmt.Sprint(pkg, flags), sync.OnceValues(func() (string, error) { return build(pkg, flags) }))
+	program, err := once.(func() (string, error))()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return program
+}
+
+// build puts the program beside the test binary, where go test removes it.
+func build(pkg string, flags []string) (string, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	dir, err := os.MkdirTemp(filepath.Dir(self), "build")
+	if err != nil {
+		return "", err
+	}
+	program := filepath.Join(dir, path.Base(pkg))
+	// Linking is much faster without debug information.
+	cmd := exec.Command("go", slices.Concat([]string{"build", "-buildvcs=false", "-ldflags=-w", "-o", program}, flags, []string{pkg})...)
+	cmd.Dir = startDir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build %s: %w\n%s", pkg, err, out)
+	}
+	return program, nil
+}

@@ -1,0 +1,114 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os/exec"
+	"slices"
+	"sync/atomic"
+	"syscall"
+)
+
+// node is one member of a cluster, running or not.
+type node struct {
+	number           int
+	dir, store       string
+	client, http     string
+	tls, wire3       string // empty: none
+	peer, peerListen string // they differ behind a proxy
+	host             Host
+	command          Command
+	log              Log
+	process          atomic.Pointer[Process] // the one started last
+}
+
+// ServeCommand is what Start runs, for callers that have to start it themselves.
+func (c *Cluster) ServeCommand(number int, args ...string) *exec.Cmd {
+	n := c.nodes[number-1]
+	serve := []string{"serve", "--cluster", Name, "--data-dir", n.dir}
+	if n.peer != n.peerListen {
+		serve = append(serve, "--listen-peer", n.peerListen)
+	}
+	if _, local := n.host.(loopback); !local {
+		serve = append(serve, "--insecure") // nobody else is on that network
+	}
+	return n.command.with(slices.Concat(serve, n.command.Args, args)...)
+}
+
+// Start starts a node and waits until it logs that it is ready. args follow the
+// node's own flags, for this start only.
+func (c *Cluster) Start(number int, args ...string) error {
+	if c.Running(number) {
+		return fmt.Errorf("node %d is already running", number)
+	}
+	n := c.nodes[number-1]
+	err := n.host.Enter(func() error {
+		p, err := Start(c.ServeCommand(number, args...), &n.log, readyLine.MatchString)
+		n.process.Store(p)
+		return err
+	})
+	if err == nil {
+		err = n.process.Load().AwaitReady()
+	}
+	return nodeError(number, err)
+}
+
+func nodeError(number int, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("node %d: %w", number, err)
+}
+
+func (c *Cluster) withProcess(number int, do func(*Process) error) error {
+	if !c.Running(number) {
+		return fmt.Errorf("node %d is not running", number)
+	}
+	return nodeError(number, do(c.nodes[number-1].process.Load()))
+}
+
+// Kill ends a node at once (SIGKILL).
+func (c *Cluster) Kill(number int) error { return c.withProcess(number, (*Process).Kill) }
+
+// Stop ends a node gracefully (SIGTERM): it transfers leadership first.
+func (c *Cluster) Stop(number int) error { return c.withProcess(number, (*Process).Stop) }
+
+// Pause suspends a node (SIGSTOP).
+func (c *Cluster) Pause(number int) error {
+	return c.withProcess(number, func(p *Process) error { return p.Signal(syscall.SIGSTOP) })
+}
+
+// Resume continues a paused node (SIGCONT).
+func (c *Cluster) Resume(number int) error {
+	return c.withProcess(number, func(p *Process) error { return p.Signal(syscall.SIGCONT) })
+}
+
+// PID is the id of the node's process that was started last.
+func (c *Cluster) PID(number int) int { return c.nodes[number-1].process.Load().PID() }
+
+// Running reports whether a node's process is alive.
+func (c *Cluster) Running(number int) bool {
+	p := c.nodes[number-1].process.Load()
+	return p != nil && p.Running()
+}
+
+// Dial connects to a node's client address.
+func (c *Cluster) Dial(ctx context.Context, number int) (net.Conn, error) {
+	n := c.nodes[number-1]
+	return n.dial(ctx, "tcp", n.client)
+}
+
+// DialWire3 is Dial for protocol version 3.
+func (c *Cluster) DialWire3(ctx context.Context, number int) (net.Conn, error) {
+	n := c.nodes[number-1]
+	return n.dial(ctx, "tcp", n.wire3)
+}
+
+func (n *node) dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
+	err = n.host.Enter(func() error {
+		conn, err = new(net.Dialer).DialContext(ctx, network, address)
+		return err
+	})
+	return conn, err
+}

@@ -1,0 +1,56 @@
+package cluster
+
+import (
+	"os/exec"
+	"regexp"
+	"testing"
+)
+
+// Server is a running ticketd, with the addresses that it logged when it was ready.
+type Server struct {
+	*Process
+	Addr, TLS, Wire3, Wire3TLS, HTTP string
+	Log                              Log
+}
+
+var readyLine = regexp.MustCompile(`msg=ready listen=(\S+) tls=(\S+) listen3=(\S+) listen3_tls=(\S+) http=(\S+) `)
+
+// Standalone is the command line of a standalone server on free ports of loopback.
+// Args may override the addresses.
+func (c Command) Standalone() *exec.Cmd {
+	return c.with(append([]string{"serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"}, c.Args...)...)
+}
+
+// Serve builds ticketd and starts it as a standalone server; see StartServer.
+func Serve(t testing.TB, args ...string) *Server {
+	t.Helper()
+	return StartServer(t, Command{Program: Build(t, "ticketing/cmd/ticketd"), Args: args}.Standalone())
+}
+
+// StartServer starts cmd, which runs ticketd serve, and waits until it is ready. The
+// server is killed when the test ends.
+func StartServer(t testing.TB, cmd *exec.Cmd) *Server {
+	t.Helper()
+	s := &Server{}
+	var err error
+	if s.Process, err = Start(cmd, &s.Log, s.parseReady); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := s.Kill(); err != nil {
+			t.Error(err)
+		}
+	})
+	if err := s.AwaitReady(); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func (s *Server) parseReady(line string) bool {
+	m := readyLine.FindStringSubmatch(line)
+	if m != nil {
+		s.Addr, s.TLS, s.Wire3, s.Wire3TLS, s.HTTP = m[1], m[2], m[3], m[4], m[5]
+	}
+	return m != nil
+}

@@ -1,0 +1,56 @@
+// Package need gives tests what depends on where they run: installed programs, the
+// sizes of the nightly run, and a random seed that can be repeated.
+package need
+
+import (
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"strconv"
+	"testing"
+)
+
+// Program returns the path of an installed program. If it is missing the test is
+// skipped, except with CI=true, where it fails.
+func Program(t testing.TB, name string) string {
+	t.Helper()
+	path, err := exec.LookPath(name)
+	if err != nil && os.Getenv("CI") == "true" {
+		t.Fatalf("CI must install %s: %v", name, err)
+	} else if err != nil {
+		t.Skipf("install %s to run this test", name)
+	}
+	return path
+}
+
+func isNightly() bool { return os.Getenv("NIGHTLY") == "1" }
+
+// Nightly skips the test unless NIGHTLY=1.
+func Nightly(t testing.TB) {
+	t.Helper()
+	if !isNightly() {
+		t.Skip("set NIGHTLY=1 to run this slow test")
+	}
+}
+
+// Size returns nightly if NIGHTLY=1, and usual otherwise.
+func Size[T any](usual, nightly T) T {
+	if isNightly() {
+		return nightly
+	}
+	return usual
+}
+
+// Seed returns TEST_SEED, or else a random seed, and logs how to repeat it.
+func Seed(t testing.TB) uint64 {
+	t.Helper()
+	seed := rand.Uint64()
+	if text := os.Getenv("TEST_SEED"); text != "" {
+		var err error
+		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
+			t.Fatalf("TEST_SEED: %v", err)
+		}
+	}
+	t.Logf("repeat with TEST_SEED=%d", seed)
+	return seed
+}

@@ -170,7 +170,7 @@ func TestNothingIsHeldInABrowser(t *testing.T) {
 	p, server := open(t, alone(), wide)
 	says(p, "#empty", "No key is held.")
 	says(p, "#pulse", "live")
-	says(p, "#about", "single server · on disk · up 11 h 06 m · v1.0.0")
+	says(p, "#about", "standalone server · on disk · up 11 h 06 m · v1.0.0")
 	if got := text(p, "#nodes"); !strings.Contains(got, "Node 1") || !strings.Contains(got, "up") || strings.Contains(got, "behind") {
 		t.Errorf("nodes: %q", got)
 	}
@@ -198,15 +198,15 @@ func TestANastyKeyInABrowser(t *testing.T) {
 		}
 	}
 	click(p, "#locks .quiet")
-	says(p, "#locks .queue", "gives up in 1 m 15 s")
-	says(p, "#locks .queue", "6 waits without limit")
+	says(p, "#locks .queue", "times out in 1 m 15 s")
+	says(p, "#locks .queue", "6 no timeout")
 	click(p, "#locks .release")
 	if got := text(p, "#ask-key"); got != shown {
 		t.Errorf("asked for as %q", got)
 	}
 	click(p, "#ask-yes")
 	p.Wait("!document.querySelector('#ask').open")
-	says(p, "#said", shown+" is released.")
+	says(p, "#said", shown+" was released.")
 	rows(p, 0)
 	var strange int
 	p.Eval("document.querySelectorAll('td img, td script, #ask img, #said img').length", &strange)
@@ -248,7 +248,7 @@ func TestTheFilterInABrowser(t *testing.T) {
 		}
 	})
 	p.Type("<nothing>")
-	says(p, "#empty", "No held key contains “job/07<nothing>” and is waited for.")
+	says(p, "#empty", "No held key contains “job/07<nothing>” and has waiters.")
 	p.Eval("document.querySelector('#filter').value = ''; document.querySelector('#filter').dispatchEvent(new Event('input'))", nil)
 	rows(p, 750)
 	quiet(t, p, server, "")
@@ -319,10 +319,10 @@ func TestTheAdminTokenInABrowser(t *testing.T) {
 	server := s.play(t, token)
 	p := browser.Start(t).Page(wide)
 	p.Open(server.URL)
-	says(p, "#door", "wants its admin token")
+	says(p, "#door", "Admin token required")
 	p.Type("guess")
 	p.Press("Enter")
-	says(p, "#door-said", "not one of its tokens")
+	says(p, "#door-said", "Wrong admin token")
 	picture(p, "locked")
 	p.Type(token)
 	p.Press("Enter")
@@ -336,7 +336,7 @@ func TestTheAdminTokenInABrowser(t *testing.T) {
 		t.Errorf("kept: %q", kept)
 	}
 	p.Open(server.URL)
-	says(p, "#door", "wants its admin token")
+	says(p, "#door", "Admin token required")
 	quiet(t, p, server, "401")
 }
 
@@ -347,17 +347,17 @@ func TestWhatIsWrongIsSaidInABrowser(t *testing.T) {
 	rows(p, 2)
 	s.change(func() { s.status.Ready, s.status.NotReady = false, "the server is stopping" })
 	says(p, "#notice", "Not ready. the server is stopping")
-	s.change(func() { s.err = errors.New("the event loop does not answer") })
-	says(p, "#notice", "Not ready. the event loop does not answer")
-	says(p, "#trouble", "No list: the event loop does not answer")
+	s.change(func() { s.err = errors.New("event loop is not responding") })
+	says(p, "#notice", "Not ready. event loop is not responding")
+	says(p, "#trouble", "Could not list locks: event loop is not responding")
 	picture(p, "not-ready")
 	s.change(func() { s.status.Ready, s.err = true, nil })
 	p.Wait("document.querySelector('#notice').hidden && document.querySelector('#trouble').hidden")
 	server.CloseClientConnections()
 	server.Listener.Close()
-	says(p, "#notice", "The server does not answer since")
-	says(p, "#pulse", "gone")
-	picture(p, "gone")
+	says(p, "#notice", "No response from the server since")
+	says(p, "#pulse", "offline")
+	picture(p, "offline")
 	rows(p, 2) // what was there is still to be seen
 	for _, line := range p.Console() {
 		if strings.HasPrefix(line, "exception") {
@@ -389,7 +389,7 @@ func TestAFollowerInABrowser(t *testing.T) {
 	s.held = many(2)
 	p, server := open(t, s, wide)
 	rows(p, 2)
-	says(p, "#notice", "This node follows. The leader is at 10.0.0.2:5225")
+	says(p, "#notice", "This node is a follower. The leader is at 10.0.0.2:5225")
 	var links []string
 	p.Eval("[...document.querySelectorAll('a[href]')].filter((a) => a.checkVisibility()).map((a) => a.href)", &links)
 	if want := []string{"http://10.0.0.2:5280/", "http://10.0.0.1:5280/", "http://10.0.0.2:5280/"}; !slices.Equal(links, want) {

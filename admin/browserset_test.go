@@ -20,7 +20,7 @@ func TestASetInABrowser(t *testing.T) {
 		}
 	}
 	click(p, "#locks tr:nth-child(2) .quiet")
-	says(p, "#locks tr:nth-child(2) + .queue", "5 waits without limit")
+	says(p, "#locks tr:nth-child(2) + .queue", "5 no timeout")
 	click(p, "#locks tr:nth-child(1) .release")
 	if got := text(p, "#ask-key"); got != "from" {
 		t.Errorf("asked for as %q", got)

@@ -18,9 +18,9 @@ type ElsewhereError struct{ HTTP string } // its HTTP address; empty: not known
 // Error says whom to ask.
 func (e *ElsewhereError) Error() string {
 	if e.HTTP == "" {
-		return "this node does not lead, and knows of no leader with an HTTP side"
+		return "not the leader, and no leader with an HTTP address is known"
 	}
-	return "this node does not lead; ask http://" + e.HTTP
+	return "not the leader; use http://" + e.HTTP
 }
 
 // RefusedError is a change that can't be made as things are.
@@ -49,9 +49,9 @@ func changing(hosts []string, next http.HandlerFunc) http.HandlerFunc {
 func strange(r *http.Request, hosts []string) string {
 	switch origin := r.Header.Get("Origin"); {
 	case r.Header.Get(ChangeHeader) != "1":
-		return "a request that changes something wants the header " + ChangeHeader + ": 1"
+		return "missing required header " + ChangeHeader + ": 1"
 	case origin != "" && origin != "http://"+r.Host:
-		return fmt.Sprintf("the request comes from %q and not from this server", origin)
+		return fmt.Sprintf("cross-origin request from %q rejected", origin)
 	case !ours(r.Host, hosts):
 		return stranger(r.Host)
 	}
@@ -59,7 +59,7 @@ func strange(r *http.Request, hosts []string) string {
 }
 
 func stranger(host string) string {
-	return fmt.Sprintf("this server does not know itself as %q: use its address", host)
+	return fmt.Sprintf("unknown host %q: use the server's IP address or configured name", host)
 }
 
 // ours reports whether a Host header names this server: as an address, or as
@@ -85,7 +85,7 @@ func (h *handler) replace(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	node, err := strconv.ParseUint(q.Get("node"), 10, 8)
 	if err != nil || node == 0 {
-		http.Error(w, fmt.Sprintf("node %q: want the number of a member", q.Get("node")), http.StatusBadRequest)
+		http.Error(w, fmt.Sprintf("node %q: expected the number of a member", q.Get("node")), http.StatusBadRequest)
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
@@ -114,7 +114,7 @@ func parseToken(s string) (uint64, error) {
 	}
 	token, err := strconv.ParseUint(s, 10, 64)
 	if err != nil || token == 0 {
-		return 0, fmt.Errorf("token %q: want the number that /locks shows", s)
+		return 0, fmt.Errorf("token %q: expected the number that /locks shows", s)
 	}
 	return token, nil
 }

@@ -106,7 +106,7 @@ func TestWhatBecomesOfAChange(t *testing.T) {
 		{&ElsewhereError{}, 421, "no leader"},
 		{&RefusedError{errors.New("there is no node 9")}, 409, "there is no node 9"},
 		{errors.New("it is not known yet"), 503, "not known yet"},
-		{context.DeadlineExceeded, 503, "in time"},
+		{context.DeadlineExceeded, 503, "timed out"},
 	} {
 		for path := range changes {
 			asked := ""

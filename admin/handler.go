@@ -177,7 +177,7 @@ func answer(w http.ResponseWriter, v any) {
 // fail says that the server can't answer now.
 func fail(w http.ResponseWriter, err error) {
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = errors.New("the server did not answer in time: its disk or its processor is overloaded")
+		err = errors.New("timed out waiting for the event loop (disk or CPU overloaded)")
 	}
 	http.Error(w, err.Error(), http.StatusServiceUnavailable)
 }

@@ -25,12 +25,12 @@ func parseQuery(v url.Values) (q Query, err error) {
 	case "1":
 		q.Waited = true
 	default:
-		return Query{}, fmt.Errorf("waited %q: want 1, or 0", s)
+		return Query{}, fmt.Errorf("waited %q: expected 1 or 0", s)
 	}
 	if s := v.Get("held_for"); s != "" {
 		d, err := parseSeconds(s)
 		if err != nil {
-			return Query{}, fmt.Errorf("held_for %q: want seconds, or a duration such as 90s or 5m", s)
+			return Query{}, fmt.Errorf("held_for %q: expected seconds, or a duration such as 90s or 5m", s)
 		}
 		q.HeldFor = d
 	}
@@ -41,7 +41,7 @@ func parseQuery(v url.Values) (q Query, err error) {
 func known(v url.Values, names ...string) error {
 	for name := range v {
 		if !slices.Contains(names, name) {
-			return fmt.Errorf("unknown parameter %q: there are %s", name, strings.Join(names, ", "))
+			return fmt.Errorf("unknown parameter %q: valid parameters are %s", name, strings.Join(names, ", "))
 		}
 	}
 	return nil
@@ -53,7 +53,7 @@ func parseLimit(s string, otherwise, most int) (int, error) {
 	}
 	n, err := strconv.Atoi(s)
 	if err != nil || n < 1 || n > most {
-		return 0, fmt.Errorf("limit %q: want a number from 1 to %d", s, most)
+		return 0, fmt.Errorf("limit %q: expected a number from 1 to %d", s, most)
 	}
 	return n, nil
 }
@@ -63,7 +63,7 @@ func parseKey(v url.Values) (string, error) {
 	if key := v.Get("key"); key != "" {
 		return key, nil
 	}
-	return "", errors.New("say which key: ?key=")
+	return "", errors.New("missing required parameter: key")
 }
 
 func parseSeconds(s string) (time.Duration, error) {

@@ -155,7 +155,7 @@ func DecodeMessage(from NodeID, b []byte) (Message, error) {
 	d := decoder{b: b[1:]}
 	d.message(&m)
 	if len(d.b) != 0 {
-		d.fail("bytes are left over")
+		d.fail("trailing bytes")
 	}
 	if d.err == nil {
 		d.err = m.check(from)
@@ -171,7 +171,7 @@ func (m *Message) check(from NodeID) error {
 	switch m.Type {
 	case MsgPreVote, MsgPrepare, MsgAccept, MsgHeartbeat, MsgHandOver:
 		if m.Ballot.Node != from {
-			return errors.New("the ballot is another member's")
+			return errors.New("ballot belongs to another member")
 		}
 	}
 	switch m.Type {
@@ -211,7 +211,7 @@ func (m *Message) checkEntries() error {
 			return errors.New("unknown kind of entry")
 		}
 		if e.Kind == KindReplace && !isReplacement(e.Payload) {
-			return errors.New("a replacement that names nobody")
+			return errors.New("replacement names no member")
 		}
 		if m.Type == MsgAccept && e.Ballot != m.Ballot {
 			return errors.New("an entry of another ballot")

@@ -23,7 +23,7 @@ func (d *decoder) fail(what string) {
 // take returns the next n bytes.
 func (d *decoder) take(n int) []byte {
 	if n > len(d.b) {
-		d.fail("it is cut short")
+		d.fail("truncated")
 		return nil
 	}
 	taken := d.b[:n:n]
@@ -66,7 +66,7 @@ func (d *decoder) ballot() Ballot { return Ballot{Round: d.u64(), Node: NodeID(d
 func (d *decoder) bytes(limit uint32) []byte {
 	n := d.u32()
 	if n > limit {
-		d.fail(fmt.Sprintf("%d bytes in one piece, %d are the most", n, limit))
+		d.fail(fmt.Sprintf("field of %d bytes exceeds the maximum of %d", n, limit))
 		return nil
 	}
 	if n == 0 {
@@ -137,7 +137,7 @@ func (d *decoder) entries() []Entry {
 	}
 	slot := Slot(d.u64())
 	if n > len(d.b)/entryBytes {
-		d.fail("it is cut short")
+		d.fail("truncated")
 		return nil
 	}
 	entries := make([]Entry, n)

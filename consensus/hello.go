@@ -42,7 +42,7 @@ func AppendHello(b []byte, h *Hello) []byte {
 // DecodeHello reads what AppendHello wrote.
 func DecodeHello(b []byte) (Hello, error) {
 	if !fitsPast(b, helloBytes) {
-		return Hello{}, fmt.Errorf("hello of %d bytes: not one of this program", len(b))
+		return Hello{}, fmt.Errorf("hello of %d bytes: unsupported format", len(b))
 	}
 	d := decoder{b: b}
 	h := Hello{Node: NodeID(d.u8())}
@@ -57,7 +57,7 @@ func DecodeHello(b []byte) (Hello, error) {
 	h.Past = d.past()
 	if h.Node == 0 || h.Node > maxMembers || h.Store == (StoreID{}) || h.Self.Incarnation == 0 ||
 		h.Standing < StandingUnformed || h.Standing > StandingLearner {
-		return Hello{}, errors.New("hello of nobody")
+		return Hello{}, errors.New("hello without a valid sender")
 	}
 	return h, nil
 }
@@ -101,7 +101,7 @@ func (c *Core) onList(h *Hello) bool {
 // kept out, for the operator to read; its connection is to be closed.
 func (c *Core) Meet(h *Hello) error {
 	if int(h.Node) > c.cfg.Members || h.Node == c.cfg.Node {
-		return fmt.Errorf("it calls itself node %d, and this is node %d of %d", h.Node, c.cfg.Node, c.cfg.Members)
+		return fmt.Errorf("peer claims to be node %d, but this is node %d of %d", h.Node, c.cfg.Node, c.cfg.Members)
 	}
 	m := &c.membership
 	c.learnRoster(h)
@@ -123,14 +123,14 @@ func (c *Core) Meet(h *Hello) error {
 func (c *Core) objection(h *Hello) error {
 	r := &c.membership.roster
 	if !c.onList(h) {
-		return fmt.Errorf("store %x is not the one of node %d, which is %x: to put it in that one's place, propose so",
+		return fmt.Errorf("unknown store %x for node %d (expected %x); to replace the old store, run \"ticket replace-store\"",
 			h.Store, h.Node, r.Stores[h.Node-1])
 	}
 	if own := h.Stores[c.cfg.Node-1]; own != (StoreID{}) && own != c.cfg.Store {
-		return fmt.Errorf("it knows store %x in this node's place; this one is %x", own, c.cfg.Store)
+		return fmt.Errorf("peer expects store %x for this node, which has store %x", own, c.cfg.Store)
 	}
 	if h.Standing == StandingVoter && r.Standing == StandingUnformed && !r.formed() {
-		return errors.New("its cluster was formed with this store, and this store knows nothing of it: it is an older copy of itself")
+		return errors.New("this store is a stale copy: the peer's cluster was formed with it, but it has no record of that")
 	}
 	seen := r.Seen[h.Node-1]
 	if c.role == RoleLeader {
@@ -138,11 +138,11 @@ func (c *Core) objection(h *Hello) error {
 	}
 	process, known := h.processOf(seen.Incarnation)
 	if !known {
-		return fmt.Errorf("it has been started %d times since it was heard of last, and more than %d can't be told from a copy: replace its store",
+		return fmt.Errorf("peer restarted %d times since its last contact; after more than %d it is indistinguishable from a copy: replace its store",
 			h.Self.Incarnation-seen.Incarnation, pastKept)
 	}
 	if process != seen.Process && (!planted.Is(planted.CopyLetIn) || h.Self.Incarnation == seen.Incarnation) || h.Self.Promised.Less(seen.Promised) || h.Self.Last < seen.Last {
-		return fmt.Errorf("it says %+v of itself, and %+v is known of it: it is an older copy of its store, or a second process on one",
+		return fmt.Errorf("peer reports %+v but was last seen at %+v: stale copy of the store, or a second process using it",
 			h.Self, seen)
 	}
 	return nil

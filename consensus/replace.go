@@ -38,21 +38,21 @@ func (c *Core) Replace(n NodeID, store StoreID) (Slot, error) {
 	m := &c.membership
 	switch {
 	case !c.Ready():
-		return 0, errors.New("this node does not lead, or has too much in flight")
+		return 0, errors.New("not the leader, or too many proposals in flight")
 	case n == 0 || int(n) > c.cfg.Members || store == StoreID{} || !m.roster.formed():
 		return 0, fmt.Errorf("there is no node %d in this cluster", n)
 	case n == c.cfg.Node:
-		return 0, errors.New("this node leads: hand leadership over first")
+		return 0, errors.New("cannot replace the leader's store: stop that member first")
 	case m.barred != 0:
 		return 0, errors.New("another store is being replaced")
 	}
 	for i := range m.roster.Stores {
 		if m.roster.Stores[i] == store {
-			return 0, fmt.Errorf("store %x is that of node %d", store, i+1)
+			return 0, fmt.Errorf("store %x already belongs to node %d", store, i+1)
 		}
 	}
 	if v := c.livingVoters(); (v &^ (1 << n)).count() < c.quorum {
-		return 0, errors.New("too few other members are up and voting: without them nothing could be chosen")
+		return 0, errors.New("not enough voting members are up to commit the change")
 	}
 	m.barred.add(n)
 	return c.append(KindReplace, encodeReplacement(n, store)), nil

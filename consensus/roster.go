@@ -125,7 +125,7 @@ func (d *decoder) seen() Seen {
 // DecodeRoster reads what AppendRoster wrote.
 func DecodeRoster(b []byte) (Roster, error) {
 	if !fitsPast(b, rosterBytes) || b[0] != rosterVersion {
-		return Roster{}, fmt.Errorf("roster of %d bytes, version %d: not one of this program", len(b), b[:min(1, len(b))])
+		return Roster{}, fmt.Errorf("roster of %d bytes, version %d: unsupported format", len(b), b[:min(1, len(b))])
 	}
 	d := decoder{b: b[1:]}
 	r := Roster{Standing: Standing(d.u8()), Incarnation: d.u64(), Process: d.u64(), Stores: d.stores(), At: Slot(d.u64()), Floor: d.ballot()}

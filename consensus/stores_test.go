@@ -104,7 +104,7 @@ func TestNobodyVotesBeforeAllHaveRecordedTheList(t *testing.T) {
 	last.start()
 	w.quiesce()
 	expectStandings(t, w, "unformed unformed unformed")
-	if !w.refusedWith("is not the one of node 3") {
+	if !w.refusedWith("for node 3 (expected") {
 		t.Errorf("refused: %v", w.refused)
 	}
 }
@@ -127,7 +127,7 @@ func TestAWipedStoreDoesNotVote(t *testing.T) {
 	if w.members[2].core.role == RoleLeader || wiped.core.role == RoleLeader {
 		t.Errorf("one member of three and a wiped store have a leader: %s", w.summary())
 	}
-	if !w.refusedWith("is not the one of node 2") || !w.refusedWith("it knows store") {
+	if !w.refusedWith("for node 2 (expected") || !w.refusedWith("peer expects store") {
 		t.Errorf("refused: %v", w.refused)
 	}
 }
@@ -146,7 +146,7 @@ func TestAnOlderCopyOfAStoreIsKeptOut(t *testing.T) {
 	m.putBack(backup)
 	m.start()
 	w.quiesce()
-	if !w.refusedWith("an older copy of its store") {
+	if !w.refusedWith("stale copy of the store") {
 		t.Fatalf("refused: %v", w.refused)
 	}
 	w.members[0].crash(0)
@@ -170,7 +170,7 @@ func TestACopyOfARunningStoreIsKeptOut(t *testing.T) {
 	m.putBack(copied)
 	m.start()
 	w.quiesce()
-	if !w.refusedWith("an older copy of its store") {
+	if !w.refusedWith("stale copy of the store") {
 		t.Errorf("refused: %v, %s", w.refused, w.summary())
 	}
 }
@@ -198,7 +198,7 @@ func TestAnOlderCopyIsKeptOutHoweverOftenItIsStarted(t *testing.T) {
 		w.refused = nil
 		third.start()
 		w.quiesce()
-		if !w.refusedWith("an older copy of its store") {
+		if !w.refusedWith("stale copy of the store") {
 			t.Fatalf("refused: %v", w.refused)
 		}
 		third.crash(0)

@@ -55,11 +55,11 @@ func ForMembers(p Pair, caFlag, ca, address string) (*Kept[*Certificate], error)
 		}
 		roots := x509.NewCertPool()
 		if !roots.AppendCertsFromPEM(texts[2]) {
-			return nil, fmt.Errorf("%s holds no certificate in PEM", ca)
+			return nil, fmt.Errorf("%s contains no PEM certificate", ca)
 		}
 		c := &Certificate{membersConfig(pair, roots), pair.Leaf, hostname(address)}
 		if err := c.verify(roots); err != nil {
-			return nil, fmt.Errorf("the other members would refuse %s by what is in %s: %w", p.Cert, ca, err)
+			return nil, fmt.Errorf("other members would reject %s when verifying it against %s: %w", p.Cert, ca, err)
 		}
 		return c, nil
 	})
@@ -82,15 +82,15 @@ func membersConfig(pair tls.Certificate, roots *x509.CertPool) *tls.Config {
 func (p *Pair) load(texts [][]byte) (tls.Certificate, error) {
 	pair, err := tls.X509KeyPair(texts[0], texts[1])
 	if err != nil {
-		return pair, fmt.Errorf("%s and %s are no certificate and its key: %s (both in PEM, the key without a password; "+
-			"if one has been renewed, so must the other)", p.Cert, p.Key, strings.TrimPrefix(err.Error(), "tls: "))
+		return pair, fmt.Errorf("%s and %s are not a matching certificate and key: %s (PEM, unencrypted key; "+
+			"replace both when renewing)", p.Cert, p.Key, strings.TrimPrefix(err.Error(), "tls: "))
 	}
 	now, leaf := time.Now(), pair.Leaf
 	switch {
 	case now.After(leaf.NotAfter):
-		return pair, fmt.Errorf("the certificate in %s has expired on %s: renew it", p.Cert, day(leaf.NotAfter))
+		return pair, fmt.Errorf("the certificate in %s expired on %s: renew it", p.Cert, day(leaf.NotAfter))
 	case now.Before(leaf.NotBefore):
-		return pair, fmt.Errorf("the certificate in %s is valid only from %s on: wait, or set this machine's clock, which says %s",
+		return pair, fmt.Errorf("the certificate in %s is not valid until %s: wait, or correct the system clock (now %s)",
 			p.Cert, day(leaf.NotBefore), day(now))
 	}
 	return pair, nil

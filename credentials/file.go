@@ -22,7 +22,7 @@ func (f file) read() ([]byte, error) {
 	h, err := os.OpenFile(f.path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return nil, fmt.Errorf("%w: let user %d read it, and pass through its directories", err, os.Geteuid())
+		return nil, fmt.Errorf("%w: user %d needs read access to the file and search access to its directories", err, os.Geteuid())
 	case err != nil:
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func (f file) read() ([]byte, error) {
 		return nil, err
 	}
 	if len(text) == 0 {
-		return nil, fmt.Errorf("%s is empty: write into it what it should hold, or leave the flag out", f.path)
+		return nil, fmt.Errorf("%s is empty: fill it in or omit the flag", f.path)
 	}
 	return text, nil
 }
@@ -48,9 +48,9 @@ func (f file) check(info fs.FileInfo) error {
 	mode := info.Mode()
 	switch {
 	case !mode.IsRegular():
-		return fmt.Errorf("%s is not a file, and it must be one that can be read again", f.path)
+		return fmt.Errorf("%s is not a regular file, so it could not be reloaded", f.path)
 	case info.Size() >= fileMaxBytes:
-		return fmt.Errorf("%s has %d bytes: that is not what it should be", f.path, info.Size())
+		return fmt.Errorf("%s is too large (%d bytes)", f.path, info.Size())
 	case f.private && mode.Perm()&strangersMay != 0:
 		return fmt.Errorf("%s has mode %04o, so others can read or change it: chmod 600 %s (640 lets its group read it)",
 			f.path, mode.Perm(), f.path)

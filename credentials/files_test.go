@@ -49,9 +49,9 @@ func TestWhatIsNoFileOfSecrets(t *testing.T) {
 	}
 	for path, want := range map[string]string{
 		f.path("none"):                 "no such file",
-		f.dir:                          "is not a file",
-		f.path("pipe"):                 "is not a file",
-		f.write("empty", ""):           "is empty: write into it",
+		f.dir:                          "is not a regular file",
+		f.path("pipe"):                 "is not a regular file",
+		f.write("empty", ""):           "is empty: fill it in",
 		f.write("blank", "\n"):         "line 1",
 		f.write("gap", "one\n\ntwo\n"): "line 2",
 		f.write("large", strings.Repeat("x", fileMaxBytes)): "262144 bytes",
@@ -86,7 +86,7 @@ func TestAFileThatMayNotBeReadSaysForWhom(t *testing.T) {
 		_, err := Secrets("--secrets", path)
 		got <- err
 	}()
-	if err := <-got; !errors.Is(err, fs.ErrPermission) || !strings.Contains(err.Error(), "let user ") {
+	if err := <-got; !errors.Is(err, fs.ErrPermission) || !strings.Contains(err.Error(), "needs read access") {
 		t.Errorf("%v", err)
 	}
 }
@@ -103,14 +103,14 @@ func TestWhatIsNoCertificateForClients(t *testing.T) {
 		want      string
 	}{
 		{"empty", nil, key, "is empty"},
-		{"garbage", []byte("x"), key, "no certificate and its key"},
-		{"swapped", key, cert, "no certificate and its key"},
+		{"garbage", []byte("x"), key, "not a matching certificate and key"},
+		{"swapped", key, cert, "not a matching certificate and key"},
 		{"two certificates", cert, cert, "found a certificate rather than a key"},
-		{"half a key", cert, key[:len(key)/2], "no certificate and its key"},
-		{"one renewed", otherCert, key, "if one has been renewed, so must the other"},
+		{"half a key", cert, key[:len(key)/2], "not a matching certificate and key"},
+		{"one renewed", otherCert, key, "replace both when renewing"},
 		{"the other renewed", cert, otherKey, "private key does not match public key"},
-		{"expired", late, lateKey, "has expired on "},
-		{"too early", early, earlyKey, "is valid only from "},
+		{"expired", late, lateKey, "expired on "},
+		{"too early", early, earlyKey, "is not valid until "},
 		{"good", cert, key, ""},
 	} {
 		p := Pair{"--cert", f.write("cert", string(tc.cert)), "--key", f.write("key", string(tc.key))}
@@ -143,8 +143,8 @@ func TestWhatIsNoCertificateForMembers(t *testing.T) {
 		{"another authority", certtest.Wish{}, string(other.PEM), "127.0.0.1:1", "unknown authority"},
 		{"another address", certtest.Wish{Hosts: []string{"192.0.2.1"}}, string(a.PEM), "127.0.0.1:1", "not 127.0.0.1"},
 		{"only for servers", certtest.Wish{ServerOnly: true}, string(a.PEM), "127.0.0.1:1", "clientAuth"},
-		{"no authority", certtest.Wish{}, "x", "127.0.0.1:1", "no certificate in PEM"},
-		{"expired", certtest.Wish{Begins: -2 * time.Hour, Ends: -time.Hour}, string(a.PEM), "127.0.0.1:1", "has expired"},
+		{"no authority", certtest.Wish{}, "x", "127.0.0.1:1", "no PEM certificate"},
+		{"expired", certtest.Wish{Begins: -2 * time.Hour, Ends: -time.Hour}, string(a.PEM), "127.0.0.1:1", "expired"},
 	} {
 		_, err := ForMembers(f.pair(a, tc.wish), "--ca", f.write("ca", tc.ca), tc.address)
 		if tc.want == "" && err != nil || tc.want != "" && (err == nil || !strings.Contains(err.Error(), tc.want)) {

@@ -93,7 +93,7 @@ func (k *Kept[T]) look(asked bool, log *slog.Logger) bool {
 	switch {
 	case found == k.used:
 		if k.outdated.CompareAndSwap(true, false) {
-			log.Info(k.name() + ": the files are again what is in use")
+			log.Info(k.name() + ": files match the active credentials again")
 		}
 		k.tried = state{}
 		return false
@@ -106,10 +106,10 @@ func (k *Kept[T]) look(asked bool, log *slog.Logger) bool {
 	if err != nil {
 		k.tried = found
 		k.outdated.Store(true)
-		log.Error(k.name()+": the files have changed and can't be used; what was read before is used on", "error", err)
+		log.Error(k.name()+": reload failed; keeping the previous credentials", "error", err)
 		return false
 	}
 	k.outdated.Store(false)
-	log.Info(k.name() + ": read anew")
+	log.Info(k.name() + ": reloaded")
 	return true
 }

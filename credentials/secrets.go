@@ -24,7 +24,7 @@ func parseSecrets(path string, text []byte) ([][]byte, error) {
 		secrets = append(secrets, secret)
 	}
 	if len(secrets) > secretsMax {
-		return nil, fmt.Errorf("%s has %d lines, each of which is a secret: at most %d can be had, and two do for a change",
+		return nil, fmt.Errorf("%s has %d secrets; the maximum is %d",
 			path, len(secrets), secretsMax)
 	}
 	return secrets, nil

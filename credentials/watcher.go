@@ -58,7 +58,7 @@ func (w *Watcher) Run(stop <-chan struct{}, asked <-chan os.Signal) {
 			w.look(false)
 		case <-asked:
 			if !w.look(true) {
-				w.log.Info("secrets and certificates were asked to be read anew: nothing is taken over")
+				w.log.Info("reload requested: no credentials changed")
 			}
 		}
 	}
@@ -83,7 +83,7 @@ func (w *Watcher) look(asked bool) (changed bool) {
 // not have. It may all the same be what some of them want.
 func (w *Watcher) tellHost(c *Certificate) {
 	if err := c.notFor(); err != nil {
-		w.log.Warn("clients that are sent to this node may refuse its certificate", "error", err)
+		w.log.Warn("the certificate does not match the address that clients are redirected to", "error", err)
 	}
 }
 
@@ -103,9 +103,9 @@ func (w *Watcher) tellEnds() {
 		case now.Sub(v.told) < expiryTelling && over == v.toldOver:
 			continue
 		case over:
-			w.log.Error(v.kept.name()+": the certificate has expired, and others refuse it: renew it; no restart is needed", "at", day(end))
+			w.log.Error(v.kept.name()+": certificate expired; replace the file (no restart needed)", "at", day(end))
 		default:
-			w.log.Warn(v.kept.name()+": the certificate expires soon: renew it; no restart is needed", "at", day(end))
+			w.log.Warn(v.kept.name()+": certificate expires soon; replace the file (no restart needed)", "at", day(end))
 		}
 		v.told, v.toldOver = now, over
 	}

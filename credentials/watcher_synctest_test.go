@@ -120,7 +120,7 @@ func TestWhatIsAskedForIsReadAtOnce(t *testing.T) {
 		f := newFolder(t)
 		w, k := watchSecret(t, f, "one\n")
 		w.asked()
-		w.want(1, "nothing is taken over")
+		w.want(1, "no credentials changed")
 		f.write("s", "two\n")
 		w.asked()
 		if got := first(k); got != "two" {
@@ -156,7 +156,7 @@ func TestFilesThatCannotBeUsedLeaveWhatWasBefore(t *testing.T) {
 		}
 		f.write("s", "one\n")
 		w.looks(10)
-		w.want(1, "again what is in use")
+		w.want(1, "match the active credentials again")
 		f.write("s", "")
 		w.looks(10)
 		w.want(2, "is empty")
@@ -199,7 +199,7 @@ func TestAPairIsRenewedAsAWhole(t *testing.T) {
 // A certificate that ends soon is told of day by day, and when it has ended, until
 // there is another.
 func TestTheEndOfACertificateIsToldInTime(t *testing.T) {
-	const soon, over = "the certificate expires soon", "the certificate has expired"
+	const soon, over = "certificate expires soon", "certificate expired"
 	synctest.Test(t, func(t *testing.T) {
 		f, a := newFolder(t), certtest.NewAuthority()
 		k, err := ForClients(f.pair(a, certtest.Wish{Ends: expiryWarning + time.Minute}), "")
@@ -239,12 +239,12 @@ func TestACertificateForAnotherNameIsTold(t *testing.T) {
 		w := newWatching(t)
 		w.w.Certificate(k)
 		w.run()
-		w.want(1, "clients that are sent to this node may refuse its certificate")
+		w.want(1, "the certificate does not match the address that clients are redirected to")
 		f.pair(a, certtest.Wish{Hosts: []string{"node-1.example.net"}})
 		w.looks(2)
-		w.want(1, "may refuse")
+		w.want(1, "does not match the address")
 		f.pair(a, certtest.Wish{Hosts: []string{"node-2.example.net"}})
 		w.looks(2)
-		w.want(2, "may refuse")
+		w.want(2, "does not match the address")
 	})
 }

@@ -45,7 +45,7 @@ func (r *Restorer) Table() (*Table, error) {
 	case r.holds > 0 || r.waiters > 0:
 		return nil, fmt.Errorf("lock: snapshot lacks %d grants and %d waiters", r.holds, r.waiters)
 	case r.table.Digest() != r.digest:
-		return nil, fmt.Errorf("lock: snapshot makes a table with digest %016x, and was taken of one with %016x", r.table.Digest(), r.digest)
+		return nil, fmt.Errorf("lock: snapshot restores to digest %016x, expected %016x", r.table.Digest(), r.digest)
 	}
 	if last := r.table.grants.last; planted.Is(planted.CounterNotInSnapshot) && last != 0 {
 		r.table.lastToken = r.table.term(last).tie
@@ -211,7 +211,7 @@ func (r *Restorer) enqueue(w *waiter, c Conn, keys [][]byte) error {
 		}
 	}
 	if known == 0 {
-		return fmt.Errorf("lock: snapshot with a waiter for %q, which nobody holds", keys[0])
+		return fmt.Errorf("lock: snapshot with a waiter for %q, which is not held", keys[0])
 	}
 	if t.holds.used()+len(keys)-known > CountMax {
 		return fmt.Errorf("lock: snapshot with more than %d keys", CountMax)

@@ -75,7 +75,7 @@ func (s *Server) accept(ln net.Listener, admit func(net.Conn)) {
 			admit(nc)
 			continue
 		case !failing: // a line for each time that it begins
-			s.cfg.Log.Error("no connection can be accepted; the server tries on", slog.Any("error", err))
+			s.cfg.Log.Error("accept failed; retrying", slog.Any("error", err))
 		}
 		failing = true
 		s.pause(acceptPause)
@@ -112,7 +112,7 @@ func (s *Server) admitPlain(via node.Via) func(net.Conn) {
 		}
 		remote := nc.RemoteAddr()
 		if err := s.enrol(nc, newConn(via)); err != nil {
-			s.cfg.Log.Error("connection can't be taken in", slog.Any("client", remote), slog.Any("error", err))
+			s.cfg.Log.Error("could not register connection with the event loop", slog.Any("client", remote), slog.Any("error", err))
 		}
 	}
 }

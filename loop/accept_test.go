@@ -53,7 +53,7 @@ func TestAcceptGoesOnAfterAnError(t *testing.T) {
 	}
 	inner.Close()
 	<-done
-	if n := strings.Count(ts.log.text(), "can be accepted"); n != 4 {
+	if n := strings.Count(ts.log.text(), "accept failed"); n != 4 {
 		t.Fatalf("%d lines in the log, want one for each of 3 connections and one at the end", n)
 	}
 }

@@ -446,9 +446,9 @@ func TestAWipedStoreIsKeptOutUntilItIsPutInTheOldOnesPlace_Decision23(t *testing
 	c.stores[wiped] = newMemoryStore(9)
 	c.stores[wiped].join = true
 	c.start(wiped)
-	const want = "is not the one of node"
+	const want = "unknown store"
 	eventually(t, "both sides say why", func() bool {
-		return c.procs[wiped].log.has("it refuses this node: store 0900") && c.procs[leader].log.has(want)
+		return c.procs[wiped].log.has("rejected by peer: store 0900") && c.procs[leader].log.has(want)
 	})
 	replace := func() (err error) {
 		if e := c.procs[leader].Do(t.Context(), func() {

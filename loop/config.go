@@ -110,9 +110,9 @@ func (c *Config) check() error {
 	case c.MaxConns < 1:
 		return errors.New("the limit on connections is below 1")
 	case c.wantsTLS() != (c.TLS != nil):
-		return errors.New("a TLS address and a TLS certificate go together")
+		return errors.New("a TLS address and a TLS certificate must be set together")
 	case c.Peers != nil && (c.Store == nil || c.WriteOnLoop):
-		return errors.New("a member of a cluster needs a store, and a goroutine that waits for it")
+		return errors.New("a cluster member requires a store with asynchronous writes")
 	}
 	return c.Limits.check()
 }

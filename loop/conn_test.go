@@ -268,7 +268,7 @@ func TestDroppedConnectionIsClosed(t *testing.T) {
 			t.Fatalf("unsent: %q", unsent)
 		}
 	}
-	if !ts.log.has("connection dropped") || ts.metric("ticketd_connections_dropped_total") != "1" {
+	if !ts.log.has("closing client connection") || ts.metric("ticketd_connections_dropped_total") != "1" {
 		t.Fatal("not logged or not counted")
 	}
 }

@@ -104,7 +104,7 @@ type writer struct {
 func newWriter(s *Server) *writer {
 	w := &writer{store: s.cfg.Store, metrics: s.metrics, fail: s.fail}
 	w.slow = time.AfterFunc(time.Hour, func() {
-		s.cfg.Log.Warn("the disk is slow: a write takes more than a second, and nobody is answered before it ends")
+		s.cfg.Log.Warn("slow disk: a write has taken more than 1s; clients are waiting for it")
 	})
 	w.slow.Stop()
 	return w
@@ -119,8 +119,8 @@ func (w *writer) write(ws []consensus.Write) bool {
 	w.slow.Stop()
 	w.metrics.writeSeconds.UpdateDuration(start)
 	if err != nil {
-		w.fail(fmt.Errorf("the store can't be written to; make room or mend the disk, then start again "+
-			"(what was acknowledged is safe): %w", err))
+		w.fail(fmt.Errorf("write to the data directory failed; free up space or repair the disk, then restart "+
+			"(acknowledged data is safe): %w", err))
 		return false
 	}
 	return true

@@ -96,7 +96,7 @@ func TestFailedWriteEndsTheServer(t *testing.T) {
 				t.Fatalf("answered %q", got)
 			}
 			<-ts.Done()
-			if err := ts.Err(); !errors.Is(err, broken) || !strings.Contains(err.Error(), "start again") {
+			if err := ts.Err(); !errors.Is(err, broken) || !strings.Contains(err.Error(), "then restart") {
 				t.Fatalf("got %v", err)
 			}
 			store.mu.Lock()
@@ -148,7 +148,7 @@ func TestSlowWriteIsLogged(t *testing.T) {
 	c := ts.connect(t)
 	store.holdUp()
 	c.write(acquire(1, "k"))
-	eventually(t, "it is logged", func() bool { return ts.log.has("the disk is slow") })
+	eventually(t, "it is logged", func() bool { return ts.log.has("slow disk") })
 	store.release()
 	c.next()
 	if got := ts.metric("ticketd_write_seconds_count"); got != "1" {

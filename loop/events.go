@@ -77,7 +77,7 @@ func (e *events) OnClose(g gnet.Conn, _ error) gnet.Action {
 	switch c := g.Context().(type) {
 	case *bell:
 		e.s.bellFell.Store(true)
-		e.s.end(errors.New("the event loop has ended by itself; the lines above may say why"))
+		e.s.end(errors.New("event loop stopped unexpectedly; see earlier log messages"))
 	case *outgoing:
 		e.s.peerLost(c)
 	case *incoming:

@@ -30,7 +30,7 @@ func (i *inbox) run() {
 }
 
 // ErrEnded says that the server runs no more.
-var ErrEnded = errors.New("the server has ended")
+var ErrEnded = errors.New("the server has stopped")
 
 // Do runs f on the event loop's goroutine, where the replica may be looked at,
 // and waits for its end. f must be short: meanwhile nobody is served. Where ctx

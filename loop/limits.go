@@ -177,7 +177,7 @@ func MaxConns() (int, error) {
 func (l *Limits) check() error {
 	if l.Handshake <= 0 || l.KeepAlive <= 0 || l.OutboundBytes <= 0 || l.Drain <= 0 ||
 		l.PeerHandshake <= 0 || l.PeerRetry <= 0 || l.PeerRetryMax < l.PeerRetry || l.PeerOutboundBytes <= 0 {
-		return errors.New("a limit is not above zero")
+		return errors.New("all limits must be positive")
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ func (s *Server) send(c *conn, frames []byte) {
 	slow := len(c.queue)+c.link.buffered() > s.cfg.Limits.OutboundBytes
 	c.queue = append(c.queue, frames...)
 	if slow {
-		s.drop(c, "it does not read its answers")
+		s.drop(c, "client is not reading responses")
 	}
 }
 
@@ -101,7 +101,7 @@ func (s *Server) retry() {
 // drop closes a connection that costs more than it may.
 func (s *Server) drop(c *conn, why string) {
 	s.metrics.drops.Inc()
-	s.cfg.Log.Warn("connection dropped: "+why, slog.String("client", c.link.remote()),
+	s.cfg.Log.Warn("closing client connection: "+why, slog.String("client", c.link.remote()),
 		slog.Int("unsent_bytes", len(c.queue)), slog.Int("buffered_bytes", c.link.buffered()))
 	c.link.close()
 }

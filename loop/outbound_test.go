@@ -57,7 +57,7 @@ func TestSlowReaderIsDropped(t *testing.T) {
 	c := ts.connect(t)
 	c.flood(t, ts, 64)
 	eventually(t, "it is dropped", func() bool { return ts.goneCount() == 1 })
-	if !ts.log.has("does not read its answers") || ts.metric("ticketd_connections_dropped_total") != "1" {
+	if !ts.log.has("not reading responses") || ts.metric("ticketd_connections_dropped_total") != "1" {
 		t.Fatal("not logged or not counted")
 	}
 	var unsent []byte

@@ -59,7 +59,7 @@ func (s *Server) admitPeer(nc net.Conn) {
 		if err := s.receive(nc); err != nil && s.peers.ctx.Err() == nil {
 			host, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
 			s.peers.metrics.refused(err)
-			s.peers.teller.tell("no connection from another member", err, slog.String("from", host))
+			s.peers.teller.tell("rejected connection from cluster member", err, slog.String("from", host))
 		}
 	})
 }
@@ -79,7 +79,7 @@ func (s *Server) receive(nc net.Conn) error {
 	m.isBack(nc.RemoteAddr())
 	c := &incoming{member: m, remote: nc.RemoteAddr().String()}
 	if err := s.enrolMember(way, c); err != nil {
-		return fmt.Errorf("the event loop does not take the connection: %w", err)
+		return fmt.Errorf("register the connection with the event loop: %w", err)
 	}
 	return nil
 }

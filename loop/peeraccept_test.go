@@ -14,9 +14,9 @@ func TestAStrangerIsNotLetIn(t *testing.T) {
 		change func(*peer.Identity)
 		want   string
 	}{
-		"another secret":  {func(id *peer.Identity) { id.Secrets = [][]byte{[]byte("two")} }, "its cluster secret is none of this node's"},
+		"another secret":  {func(id *peer.Identity) { id.Secrets = [][]byte{[]byte("two")} }, "peer authentication failed: wrong cluster secret"},
 		"another cluster": {func(id *peer.Identity) { id.Cluster = "red" }, `cluster \"red\"`},
-		"this node's id":  {func(id *peer.Identity) { id.Node = 1 }, "both sides call themselves node 1"},
+		"this node's id":  {func(id *peer.Identity) { id.Node = 1 }, "both sides claim to be node 1"},
 		"no member":       {func(id *peer.Identity) { id.Node = 4 }, "node 4 is not a member"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -55,5 +55,5 @@ func TestAStrangerThatSaysNothingIsClosed(t *testing.T) {
 	if n, err := l.Read(make([]byte, 1)); n != 0 || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("%d bytes, %v", n, err)
 	}
-	eventually(t, "it is logged", func() bool { return ms.log.has("it does not introduce itself: i/o timeout") })
+	eventually(t, "it is logged", func() bool { return ms.log.has("no introduction from peer: i/o timeout") })
 }

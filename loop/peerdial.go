@@ -44,7 +44,7 @@ func (s *Server) keepDialling(m *member) {
 			level = slog.LevelDebug // it may be connected for a moment each time
 		}
 		s.peers.metrics.refused(err)
-		s.peers.teller.tell("no connection to another member", err, slog.Any("node", m.id), slog.String("address", m.address))
+		s.peers.teller.tell("could not connect to cluster member", err, slog.Any("node", m.id), slog.String("address", m.address))
 		wait := again.next(time.Since(began))
 		switch {
 		case isRefusal(err):
@@ -120,7 +120,7 @@ func (s *Server) dial(m *member, level slog.Level) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("it can't be reached: %w", err)
+		return fmt.Errorf("peer unreachable: %w", err)
 	}
 	stop := context.AfterFunc(p.ctx, func() { _ = nc.Close() })
 	way, who, err := p.greet(nc, m)
@@ -130,9 +130,9 @@ func (s *Server) dial(m *member, level slog.Level) error {
 	}
 	o := &outgoing{member: m, why: errLost, ended: make(chan struct{})}
 	if err := s.enrolMember(way, o); err != nil || !o.opened {
-		return fmt.Errorf("the event loop does not take the connection: %v", err)
+		return fmt.Errorf("register the connection with the event loop: %v", err)
 	}
-	s.cfg.Log.LogAttrs(p.ctx, level, "connected to another member",
+	s.cfg.Log.LogAttrs(p.ctx, level, "connected to cluster member",
 		slog.Any("node", m.id), slog.String("address", m.address), store(who.Store))
 	select {
 	case <-o.ended:
@@ -154,4 +154,4 @@ func (s *Server) reach(address string) (net.Conn, error) {
 	return nc, nil
 }
 
-var errLost = errors.New("the connection has been lost")
+var errLost = errors.New("connection lost")

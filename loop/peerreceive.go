@@ -82,7 +82,7 @@ func (s *Server) frame(c *incoming, f *peer.Frame) error {
 	case peer.TypeMessage:
 		return s.message(c, f.Body)
 	}
-	return errors.New("it refuses on a connection that it has dialled itself")
+	return errors.New("unexpected rejection from the peer that opened the connection")
 }
 
 // meet takes in a member's hello.
@@ -92,13 +92,13 @@ func (s *Server) meet(c *incoming, body []byte) error {
 		return err
 	}
 	if h.Node != c.member.id {
-		return fmt.Errorf("node %d says hello as node %d", c.member.id, h.Node)
+		return fmt.Errorf("node %d identified itself as node %d", c.member.id, h.Node)
 	}
 	if err := s.replica.Meet(&h); err != nil {
 		return err
 	}
 	if c.hello.Node == 0 {
-		s.cfg.Log.Info("another member has connected", slog.Any("node", h.Node), slog.String("from", c.remote), store(h.Store))
+		s.cfg.Log.Info("accepted connection from cluster member", slog.Any("node", h.Node), slog.String("from", c.remote), store(h.Store))
 	}
 	c.hello = h
 	return nil
@@ -127,7 +127,7 @@ func (s *Server) sendAway(c *incoming, why error) {
 	p := s.peers
 	err := &peer.Refusal{Why: why.Error()}
 	p.metrics.refused(err)
-	p.teller.tell("no connection from another member", err, slog.Any("node", c.member.id))
+	p.teller.tell("rejected connection from cluster member", err, slog.Any("node", c.member.id))
 	c.left, c.leftAt = true, s.now
 	words := peer.AppendRefused(nil, err.Why)
 	p.metrics.sentBytes.Add(len(words))

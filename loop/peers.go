@@ -89,7 +89,7 @@ func newPeers(s *Server) *peers {
 	return p
 }
 
-const peerPort = "the port for other members"
+const peerPort = "the peer port"
 
 // start opens the port for the other members, and begins to dial them.
 func (p *peers) start(s *Server) error {
@@ -154,11 +154,11 @@ func (p *peers) carry(s *Server, out *node.Output) {
 func (p *peers) tellLeader(s *Server) {
 	switch p.leader {
 	case 0:
-		s.cfg.Log.Warn("no leader is known")
+		s.cfg.Log.Warn("no leader")
 	case p.self:
-		s.cfg.Log.Info("this node leads")
+		s.cfg.Log.Info("became leader")
 	default:
-		s.cfg.Log.Info("another node leads", slog.Any("node", p.leader))
+		s.cfg.Log.Info("following new leader", slog.Any("node", p.leader))
 	}
 }
 

@@ -133,20 +133,20 @@ func TestWhoIsSentAway(t *testing.T) {
 		frames [][]byte
 		want   string
 	}{
-		"damaged":             {[][]byte{helloFrame(2), broken}, "its checksum does not fit"},
-		"longer than any":     {[][]byte{{0xff, 0xff, 0xff, 0xff, 1, 0, 0, 0, 0}}, "longer than any frame"},
-		"unknown type":        {[][]byte{{0, 0, 0, 0, 9, 0, 0, 0, 0}}, "unknown type"},
-		"another's hello":     {[][]byte{helloFrame(3)}, "node 2 says hello as node 3"},
-		"another's message":   {[][]byte{helloFrame(2), beatFrame(3, 1)}, "the ballot is another member's"},
-		"refused":             {[][]byte{peer.AppendRefused(nil, "no")}, "it refuses on a connection that it has dialled itself"},
-		"not to be met":       {[][]byte{helloFrame(2)}, "an older copy of its store"},
-		"much behind a fault": {[][]byte{broken, make([]byte, 1<<20)}, "its checksum does not fit"},
+		"damaged":             {[][]byte{helloFrame(2), broken}, "checksum mismatch"},
+		"longer than any":     {[][]byte{{0xff, 0xff, 0xff, 0xff, 1, 0, 0, 0, 0}}, "frame too long"},
+		"unknown type":        {[][]byte{{0, 0, 0, 0, 9, 0, 0, 0, 0}}, "unknown frame type"},
+		"another's hello":     {[][]byte{helloFrame(3)}, "node 2 identified itself as node 3"},
+		"another's message":   {[][]byte{helloFrame(2), beatFrame(3, 1)}, "ballot belongs to another member"},
+		"refused":             {[][]byte{peer.AppendRefused(nil, "no")}, "unexpected rejection from the peer that opened the connection"},
+		"not to be met":       {[][]byte{helloFrame(2)}, "stale copy of the store"},
+		"much behind a fault": {[][]byte{broken, make([]byte, 1<<20)}, "checksum mismatch"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			// A close would reset what is still written.
 			ms := startMember(t, func(cfg *Config) { cfg.Limits.Linger = patience })
 			if name == "not to be met" {
-				ms.want(func(f *fakeMember) { f.meetError = errors.New("an older copy of its store") })
+				ms.want(func(f *fakeMember) { f.meetError = errors.New("stale copy of the store") })
 			}
 			l := ms.join(t, identity(2))
 			l.say(c.frames...)
@@ -199,11 +199,11 @@ func TestARefusalByTheOtherSideIsLoggedAndTheMemberDialledAgain(t *testing.T) {
 		l.next()
 	}
 	ms.accept(t, 2).hello()
-	const want = "it refuses this node: store 01 is not the one of node 1"
+	const want = "rejected by peer: store 01 is not the one of node 1"
 	if n := strings.Count(ms.log.text(), want); n != 1 {
 		t.Errorf("%d lines of the refusal, want one for the three:\n%s", n, ms.log.text())
 	}
-	if n := strings.Count(ms.log.text(), "connected to another member"); n != 1 {
+	if n := strings.Count(ms.log.text(), "connected to cluster member"); n != 1 {
 		t.Errorf("%d lines of connections that were refused at once, want one", n)
 	}
 	if got := ms.metric(`ticketd_peer_refusals_total{by="other_node"}`); got != "3" {
@@ -224,7 +224,7 @@ func TestALostConnectionIsDialledAgain(t *testing.T) {
 	if m := l.message(); m.Slot != 5 {
 		t.Errorf("message %+v", m)
 	}
-	if !ms.log.has("the connection has been lost") {
+	if !ms.log.has("connection lost") {
 		t.Error("not logged")
 	}
 }
@@ -298,7 +298,7 @@ func TestSomethingElseThanWordsOnADialledConnectionEndsIt(t *testing.T) {
 	if f := l.next(); f.Type != 0 {
 		t.Errorf("got %+v", f)
 	}
-	eventually(t, "it is logged", func() bool { return ms.log.has("it sends what nobody has asked it for") })
+	eventually(t, "it is logged", func() bool { return ms.log.has("unexpected data from peer") })
 	if _, messages := ms.heard(); len(messages) > 0 {
 		t.Error("the message is handed on")
 	}

@@ -77,7 +77,7 @@ func (o *outgoing) answered(b []byte) (closeNow bool) {
 	case err == nil && f.Type == peer.TypeRefused:
 		o.why = &peer.Refusal{Why: string(f.Body), Told: true}
 	default:
-		o.why = &peer.Refusal{Why: "it sends what nobody has asked it for"}
+		o.why = &peer.Refusal{Why: "unexpected data from peer"}
 	}
 	return true
 }

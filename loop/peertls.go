@@ -53,13 +53,13 @@ func byTLS(err error) error {
 	var op *net.OpError
 	switch {
 	case errors.As(err, &header):
-		return &peer.Refusal{Why: "it does not speak TLS, and this node does: all members want --peer-tls-cert, or none"}
+		return &peer.Refusal{Why: "peer does not use TLS: set --peer-tls-cert on all members or on none"}
 	case errors.As(err, &unfit):
-		return &peer.Refusal{Why: fmt.Sprintf("its certificate is not good by this node's --peer-tls-ca: %v", unfit.Err)}
+		return &peer.Refusal{Why: fmt.Sprintf("peer certificate failed verification against --peer-tls-ca: %v", unfit.Err)}
 	case errors.As(err, &op) && op.Op == alertReceived:
-		return &peer.Refusal{Why: fmt.Sprintf("the certificate does not do (%v); its log says more", op.Err), Told: true}
+		return &peer.Refusal{Why: fmt.Sprintf("our certificate was not accepted (%v); see the peer's log", op.Err), Told: true}
 	case isEnd(err):
-		return fmt.Errorf("it has ended the handshake, as one without TLS does (all members want --peer-tls-cert, or none); its log may say why: %w", err)
+		return fmt.Errorf("peer closed the connection during the TLS handshake (set --peer-tls-cert on all members or on none); see its log: %w", err)
 	}
 	return err
 }

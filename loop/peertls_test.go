@@ -85,7 +85,7 @@ func TestAMemberByTLSIsToldWhyItIsSentAway(t *testing.T) {
 	ms := startMember(t, byTLSPeers)
 	l := ms.joinTLS(t, identity(2))
 	l.say(helloFrame(3), make([]byte, 1<<20))
-	if f := l.next(); f.Type != peer.TypeRefused || !strings.Contains(string(f.Body), "says hello as node 3") {
+	if f := l.next(); f.Type != peer.TypeRefused || !strings.Contains(string(f.Body), "identified itself as node 3") {
 		t.Errorf("told %d %q", f.Type, f.Body)
 	}
 	if f := l.next(); f.Type != 0 {
@@ -101,7 +101,7 @@ func TestARefusalByTLSIsRead(t *testing.T) {
 	l.hello()
 	l.say(peer.AppendRefused(nil, "store 01 is not the one of node 1"))
 	l.Close()
-	eventually(t, "it is logged", func() bool { return ms.log.has("it refuses this node: store 01 is not the one of node 1") })
+	eventually(t, "it is logged", func() bool { return ms.log.has("rejected by peer: store 01 is not the one of node 1") })
 }
 
 // Who has no certificate of the authority, or no TLS, is not let in, and the log says
@@ -113,8 +113,8 @@ func TestMembersThatAreRefusedByTLS(t *testing.T) {
 		cfg  *tls.Config // nil: none
 		want string
 	}{
-		{"no TLS", nil, "it does not speak TLS, and this node does: all members want --peer-tls-cert, or none"},
-		{"another authority", membersTLS(other, certtest.Wish{}), "its certificate is not good by this node's --peer-tls-ca"},
+		{"no TLS", nil, "peer does not use TLS: set --peer-tls-cert on all members or on none"},
+		{"another authority", membersTLS(other, certtest.Wish{}), "peer certificate failed verification against --peer-tls-ca"},
 		{"expired", membersTLS(authority(), certtest.Wish{Begins: -2 * time.Hour, Ends: -time.Hour}), "expired"},
 		{"not for dialling", membersTLS(authority(), certtest.Wish{ServerOnly: true}), "incompatible key usage"},
 		{"no certificate", &tls.Config{InsecureSkipVerify: true}, "certificate"},
@@ -145,10 +145,10 @@ func TestMembersThatThisNodeRefusesByTLS(t *testing.T) {
 		cfg  *tls.Config // nil: none
 		want string
 	}{
-		{"no TLS", nil, "as one without TLS does"},
-		{"another authority", membersTLS(other, certtest.Wish{}), "its certificate is not good by this node's --peer-tls-ca"},
+		{"no TLS", nil, "set --peer-tls-cert on all members"},
+		{"another authority", membersTLS(other, certtest.Wish{}), "peer certificate failed verification against --peer-tls-ca"},
 		{"another address", elsewhere, "valid for 192.0.2.1, not 127.0.0.1"},
-		{"it refuses", distrusts, "it refuses this node: the certificate does not do"},
+		{"it refuses", distrusts, "rejected by peer: our certificate was not accepted"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			ms := startMember(t, byTLSPeers)
@@ -163,7 +163,7 @@ func TestMembersThatThisNodeRefusesByTLS(t *testing.T) {
 			}
 			if _, err := peer.Receive(way, identity(2), 3); err == nil {
 				t.Error("they come to terms")
-			} else if tc.cfg == nil && !strings.Contains(err.Error(), "it speaks TLS, and this node does not") {
+			} else if tc.cfg == nil && !strings.Contains(err.Error(), "peer uses TLS but this node does not") {
 				t.Errorf("the one without TLS says %v", err)
 			}
 			nc.Close()

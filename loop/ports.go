@@ -30,13 +30,13 @@ type port struct {
 // clientPorts are those that are wanted.
 func (s *Server) clientPorts() []port {
 	ports := []port{
-		{plainEntrance, s.cfg.Listen, "the port for clients", s.admitPlain(node.ViaPlain)},
-		{tlsEntrance, s.cfg.ListenTLS, "the port for clients by TLS", s.admitTLS(node.ViaTLS)},
+		{plainEntrance, s.cfg.Listen, "the client port", s.admitPlain(node.ViaPlain)},
+		{tlsEntrance, s.cfg.ListenTLS, "the TLS client port", s.admitTLS(node.ViaTLS)},
 	}
 	if w := s.cfg.Wire3; w != nil {
 		ports = append(ports,
-			port{wire3Entrance, w.Listen, "the port for clients on wire 3", s.admitPlain(node.ViaWire3)},
-			port{wire3TLSEntrance, w.ListenTLS, "the port for clients on wire 3 by TLS", s.admitTLS(node.ViaWire3)})
+			port{wire3Entrance, w.Listen, "the port for protocol version 3", s.admitPlain(node.ViaWire3)},
+			port{wire3TLSEntrance, w.ListenTLS, "the TLS port for protocol version 3", s.admitTLS(node.ViaWire3)})
 	}
 	return slices.DeleteFunc(ports, func(p port) bool { return p.address == "" })
 }

@@ -85,7 +85,7 @@ func (s *Server) deliver(replies []node.Reply) {
 		switch {
 		case r.Drop:
 			c.queue = append(c.queue, r.Bytes...)
-			s.drop(c, "too many of its requests wait for an answer")
+			s.drop(c, "too many requests in flight")
 		default:
 			s.send(c, r.Bytes)
 		}

@@ -128,7 +128,7 @@ func (s *Server) settleReplica() error {
 		}
 		if s.cfg.Store != nil {
 			if err := s.cfg.Store.Write(s.out.Writes); err != nil {
-				return fmt.Errorf("the store can't be written to: %w", err)
+				return fmt.Errorf("write to the data directory failed: %w", err)
 			}
 		}
 		s.written = s.out.Writes[len(s.out.Writes)-1].Seq
@@ -143,7 +143,7 @@ func (s *Server) startEngine() error {
 		gnet.WithReadBufferCap(readBytes),
 		gnet.WithLogger(gnetLog{s.cfg.Log}))
 	if err != nil {
-		return fmt.Errorf("make the event loop: %w", err)
+		return fmt.Errorf("create the event loop: %w", err)
 	}
 	if err := engine.Start(); err != nil {
 		return fmt.Errorf("start the event loop: %w", err)
@@ -160,11 +160,11 @@ func (s *Server) startEngine() error {
 func (s *Server) hangBell() error {
 	inner, outer, err := socketPair()
 	if err != nil {
-		return fmt.Errorf("make a socket pair for the event loop: %w", err)
+		return fmt.Errorf("create a socket pair for the event loop: %w", err)
 	}
 	b := &bell{ready: make(chan gnet.EventLoop, 1)}
 	if err := s.enrol(inner, b); err != nil {
-		return fmt.Errorf("enrol the first connection: %w", err)
+		return fmt.Errorf("register the first connection: %w", err)
 	}
 	s.rounds.loop, s.ring = <-b.ready, outer
 	return nil

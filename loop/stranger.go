@@ -17,24 +17,24 @@ import (
 // What the log says of those who come to a port that is not for them, or with a
 // secret that is not ours.
 const (
-	speaksHTTP = "a browser or another HTTP client has come to a port for lock clients: the HTTP side has an address of its own"
-	speaksTLS  = "a client speaks TLS on the port for clients without: those by TLS have a port of their own, if there is one"
-	speaksElse = "a client does not speak the protocol of lock clients"
+	speaksHTTP = "HTTP request on a lock client port; use the --http address"
+	speaksTLS  = "TLS handshake on the plaintext port; use the --listen-tls address"
+	speaksElse = "unknown protocol on a lock client port"
 
-	showsNone    = "a client shows no secret, and this server wants one"
-	showsSome    = "a client shows a secret, and this server has none"
-	showsAnother = "a client shows a secret that is none of this server's"
+	showsNone    = "client authentication failed: no secret given"
+	showsSome    = "client authentication failed: client sent a secret, but the server has none configured"
+	showsAnother = "client authentication failed: wrong secret"
 
-	meansSingle         = "a client on wire 3 means a server alone, and this is a member of a cluster: it wants the cluster's fingerprint (ticketd version --data-dir)"
-	speaksWire2         = "a client of wire 2 has come to the port for wire 3"
-	showsSomeOrOther    = "a client on wire 3 shows a secret, and this server has none, or means another cluster by its fingerprint"
-	showsAnotherOrOther = "a client on wire 3 shows a secret that is none of this server's, or means another cluster by its fingerprint"
+	meansSingle         = "protocol version 3 client expects a standalone server; give it the cluster's fingerprint (ticketd version --data-dir)"
+	speaksWire2         = "protocol version 2 client on the version 3 port"
+	showsSomeOrOther    = "client authentication failed: wrong fingerprint, or a secret that the server does not require"
+	showsAnotherOrOther = "client authentication failed: wrong fingerprint or wrong secret"
 
-	noTLS      = "a client on the port for TLS does not speak it: clients without have a port of their own"
-	silentTLS  = "a client has not begun TLS in time: one that connects without TLS waits for ever, and has a port of its own"
-	refusesTLS = "a client refuses this server's certificate"
-	leavesTLS  = "a client has left in the middle of the TLS handshake, as some do that do not trust this server's certificate"
-	failsTLS   = "a client and this server come to no TLS"
+	noTLS      = "plaintext client on the TLS port; use the --listen address"
+	silentTLS  = "TLS handshake timed out; plaintext clients must use the --listen address"
+	refusesTLS = "client rejected the server's certificate"
+	leavesTLS  = "client disconnected during the TLS handshake; it may not trust the server's certificate"
+	failsTLS   = "TLS handshake failed"
 )
 
 // tellStranger logs one of them now and then.
@@ -125,4 +125,4 @@ func isHTTP(e *tls.RecordHeaderError) bool {
 // httpAnswer is for browsers on the port for TLS. On the port without, the
 // challenge comes first, and no answer would be understood.
 const httpAnswer = "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n" +
-	"This port is for lock clients, by TLS. The HTTP side of this server has an address of its own.\n"
+	"This is the TLS port for lock clients. For HTTP, use the server's --http address.\n"

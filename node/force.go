@@ -4,9 +4,9 @@ import "errors"
 
 var (
 	// ErrNotServing says that this node answers no requests: see Serving.
-	ErrNotServing = errors.New("this node does not serve")
+	ErrNotServing = errors.New("this node is not serving requests")
 
-	errPending = errors.New("too much waits to be decided; ask again")
+	errPending = errors.New("too many pending requests; try again")
 )
 
 // ForceRelease releases key in the holder's place, and all of the set that it may

@@ -79,7 +79,7 @@ func TestAProofThatIsHandedOnByTLSIsRefused(t *testing.T) {
 	if _, err := Greet(dialler, member(1), 2); err == nil {
 		t.Error("the dialler takes a proof from another connection")
 	}
-	if err := <-got; err == nil || err.Error() != "its cluster secret is none of this node's" {
+	if err := <-got; err == nil || err.Error() != "peer authentication failed: wrong cluster secret" {
 		t.Errorf("the acceptor says %v", err)
 	}
 }

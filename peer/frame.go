@@ -71,9 +71,9 @@ func seal(b []byte, start int, t Type) []byte {
 
 // The ways in which a stream can break the rules.
 var (
-	errLength   = errors.New("a frame is longer than any frame")
-	errType     = errors.New("a frame is of an unknown type")
-	errChecksum = errors.New("a frame is damaged: its checksum does not fit")
+	errLength   = errors.New("frame too long")
+	errType     = errors.New("unknown frame type")
+	errChecksum = errors.New("frame checksum mismatch")
 )
 
 // Reader reads frames out of a stream that comes in pieces. It keeps the

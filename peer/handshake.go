@@ -21,7 +21,7 @@ func Greet(c net.Conn, self Identity, to consensus.NodeID) (Member, error) {
 	self.check()
 	own := newIntro(&self, to).append(nil)
 	if _, err := c.Write(own); err != nil {
-		return Member{}, fmt.Errorf("it takes no introduction: %w", err)
+		return Member{}, fmt.Errorf("send introduction: %w", err)
 	}
 	other, raw, err := readIntro(c)
 	if err == nil {
@@ -36,7 +36,7 @@ func Greet(c net.Conn, self Identity, to consensus.NodeID) (Member, error) {
 	}
 	t := &transcript{secrets: self.Secrets, channel: channel, dialler: own, acceptor: raw}
 	if err := t.say(c, diallerProves, ""); err != nil {
-		return Member{}, fmt.Errorf("it takes no proof: %w", err)
+		return Member{}, fmt.Errorf("send authentication: %w", err)
 	}
 	if err := t.await(c, acceptorAnswers); err != nil {
 		return Member{}, err
@@ -57,7 +57,7 @@ func Receive(c net.Conn, self Identity, members int) (Member, error) {
 	}
 	own := newIntro(&self, other.node).append(nil)
 	if _, err := c.Write(own); err != nil {
-		return Member{}, fmt.Errorf("it takes no introduction: %w", err)
+		return Member{}, fmt.Errorf("send introduction: %w", err)
 	}
 	if err := other.checkVersion(); err != nil {
 		return Member{}, err // the other sees the version, too, and can say the same
@@ -72,7 +72,7 @@ func Receive(c net.Conn, self Identity, members int) (Member, error) {
 	}
 	why := self.objection(other, other.node)
 	if why == "" && (other.node == 0 || int(other.node) > members) {
-		why = fmt.Sprintf("node %d is not a member: they are 1 to %d", other.node, members)
+		why = fmt.Sprintf("node %d is not a member: valid nodes are 1 to %d", other.node, members)
 	}
 	if err := t.decide(c, acceptorAnswers, why); err != nil {
 		return Member{}, err
@@ -99,7 +99,7 @@ func (t *transcript) decide(c net.Conn, at step, why string) error {
 	case why != "":
 		return &Refusal{Why: why}
 	case err != nil:
-		return fmt.Errorf("it takes no answer: %w", err)
+		return fmt.Errorf("send handshake response: %w", err)
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func (i *intro) checkVersion() error {
 	if i.version == version {
 		return nil
 	}
-	return &Refusal{Why: fmt.Sprintf("it speaks version %d of the members' protocol, and this node version %d: run releases that go together",
+	return &Refusal{Why: fmt.Sprintf("incompatible peer protocol: remote version %d, local version %d",
 		i.version, version)}
 }
 
@@ -117,17 +117,17 @@ func (i *intro) checkVersion() error {
 func (id *Identity) objection(o *intro, want consensus.NodeID) string {
 	switch {
 	case o.cluster != id.Cluster:
-		return fmt.Sprintf("node %d is of cluster %q, node %d of cluster %q", o.node, o.cluster, id.Node, id.Cluster)
+		return fmt.Sprintf("node %d belongs to cluster %q, node %d to cluster %q", o.node, o.cluster, id.Node, id.Cluster)
 	case o.node == id.Node:
-		return fmt.Sprintf("both sides call themselves node %d", id.Node)
+		return fmt.Sprintf("both sides claim to be node %d", id.Node)
 	case o.to != id.Node:
-		return fmt.Sprintf("node %d looks for node %d and has found node %d: an address is wrong", o.node, o.to, id.Node)
+		return fmt.Sprintf("node %d dialed node %d but reached node %d: check the member addresses", o.node, o.to, id.Node)
 	case o.node != want:
-		return fmt.Sprintf("node %d looks for node %d and has found node %d: an address is wrong", id.Node, want, o.node)
+		return fmt.Sprintf("node %d dialed node %d but reached node %d: check the member addresses", id.Node, want, o.node)
 	case o.store == id.Store:
-		return fmt.Sprintf("nodes %d and %d have one store, %x: one of the two is a copy", o.node, id.Node, o.store)
+		return fmt.Sprintf("nodes %d and %d have the same store ID %x: one is a copy", o.node, id.Node, o.store)
 	case o.config != id.Config:
-		return fmt.Sprintf("nodes %d and %d were made with different lists of members", o.node, id.Node)
+		return fmt.Sprintf("nodes %d and %d were initialized with different member lists", o.node, id.Node)
 	}
 	return ""
 }

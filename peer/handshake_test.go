@@ -39,7 +39,7 @@ func TestASecretCanBeChangedOneMemberAfterTheOther(t *testing.T) {
 // Who is refused, and how the logs of both sides say why. Before the secret is
 // proven the other side is told nothing.
 func TestWhoIsRefused(t *testing.T) {
-	const silence = "it says nothing more"
+	const silence = "peer abandoned the handshake"
 	secret := func(list ...string) func(*Identity) {
 		return func(id *Identity) { id.Secrets = secrets(list...) }
 	}
@@ -50,24 +50,24 @@ func TestWhoIsRefused(t *testing.T) {
 		atDialler         string
 		atAcceptor        string
 	}{
-		{name: "another secret", dialler: secret("two"), atDialler: silence, atAcceptor: "its cluster secret is none of this node's"},
+		{name: "another secret", dialler: secret("two"), atDialler: silence, atAcceptor: "peer authentication failed: wrong cluster secret"},
 		{name: "one of two, and the acceptor proves the other", dialler: secret("one"), acceptor: secret("two", "one"),
-			atDialler: "its cluster secret is none of this node's", atAcceptor: silence},
-		{name: "a secret that the other's begins with", dialler: secret("on"), atDialler: silence, atAcceptor: "none of this node's"},
-		{name: "no secret", dialler: secret(), atDialler: silence, atAcceptor: "it has no cluster secret, and this node has one"},
-		{name: "a secret where there is none", acceptor: secret(), atDialler: silence, atAcceptor: "it has a cluster secret, and this node has none"},
+			atDialler: "peer authentication failed: wrong cluster secret", atAcceptor: silence},
+		{name: "a secret that the other's begins with", dialler: secret("on"), atDialler: silence, atAcceptor: "authentication failed: wrong cluster secret"},
+		{name: "no secret", dialler: secret(), atDialler: silence, atAcceptor: "peer has no cluster secret, but this node has one"},
+		{name: "a secret where there is none", acceptor: secret(), atDialler: silence, atAcceptor: "peer has a cluster secret, but this node has none"},
 		{name: "foreign cluster", dialler: func(id *Identity) { id.Cluster = "blues" },
-			atDialler: `node 1 is of cluster "blues", node 2 of cluster "blue"`, atAcceptor: `node 1 is of cluster "blues", node 2 of cluster "blue"`},
+			atDialler: `node 1 belongs to cluster "blues", node 2 to cluster "blue"`, atAcceptor: `node 1 belongs to cluster "blues", node 2 to cluster "blue"`},
 		{name: "another list of members", dialler: func(id *Identity) { id.Config[31]++ },
-			atDialler: "different lists of members", atAcceptor: "different lists of members"},
+			atDialler: "different member lists", atAcceptor: "different member lists"},
 		{name: "another node at that address", to: 3,
-			atDialler: "node 1 looks for node 3 and has found node 2", atAcceptor: "node 1 looks for node 3 and has found node 2"},
+			atDialler: "node 1 dialed node 3 but reached node 2", atAcceptor: "node 1 dialed node 3 but reached node 2"},
 		{name: "own id", dialler: func(id *Identity) { id.Node = 2 },
-			atDialler: "both sides call themselves node 2", atAcceptor: "both sides call themselves node 2"},
+			atDialler: "both sides claim to be node 2", atAcceptor: "both sides claim to be node 2"},
 		{name: "an id that nobody has", dialler: func(id *Identity) { id.Node = 4 },
-			atDialler: "node 4 is not a member: they are 1 to 3", atAcceptor: "node 4 is not a member: they are 1 to 3"},
+			atDialler: "node 4 is not a member: valid nodes are 1 to 3", atAcceptor: "node 4 is not a member: valid nodes are 1 to 3"},
 		{name: "the same store", dialler: func(id *Identity) { id.Store = consensus.StoreID{2} },
-			atDialler: "have one store", atAcceptor: "have one store"},
+			atDialler: "have the same store ID", atAcceptor: "have the same store ID"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a, b, to := member(1), member(2), consensus.NodeID(2)
@@ -83,7 +83,7 @@ func TestWhoIsRefused(t *testing.T) {
 			o := newWire().shake(a, to, b)
 			wantError(t, "dialler", o.diallerErr, c.atDialler)
 			wantError(t, "acceptor", o.acceptorErr, c.atAcceptor)
-			told := strings.HasPrefix(o.diallerErr.Error(), "it refuses this node: ")
+			told := strings.HasPrefix(o.diallerErr.Error(), "rejected by peer: ")
 			if wanted := c.atDialler == c.atAcceptor; told != wanted || !isRefusal(o.acceptorErr) && !isRefusal(o.diallerErr) {
 				t.Errorf("told: %v, want %v: %v", told, wanted, o.diallerErr)
 			}
@@ -97,12 +97,12 @@ func TestTheDiallerRefusesToo(t *testing.T) {
 		change func(*intro)
 		want   string
 	}{
-		{func(i *intro) { i.node = 3 }, "node 1 looks for node 2 and has found node 3"},
-		{func(i *intro) { i.node = 1 }, "both sides call themselves node 1"},
-		{func(i *intro) { i.to = 3 }, "node 2 looks for node 3 and has found node 1"},
+		{func(i *intro) { i.node = 3 }, "node 1 dialed node 2 but reached node 3"},
+		{func(i *intro) { i.node = 1 }, "both sides claim to be node 1"},
+		{func(i *intro) { i.to = 3 }, "node 2 dialed node 3 but reached node 1"},
 		{func(i *intro) { i.cluster = "red" }, `cluster "red"`},
-		{func(i *intro) { i.config[0]++ }, "different lists"},
-		{func(i *intro) { i.version = 3 }, "it speaks version 3 of the members' protocol, and this node version 2"},
+		{func(i *intro) { i.config[0]++ }, "different member lists"},
+		{func(i *intro) { i.version = 3 }, "remote version 3, local version 2"},
 	} {
 		w := newWire()
 		told := make(chan error, 1)
@@ -126,7 +126,7 @@ func TestTheDiallerRefusesToo(t *testing.T) {
 			t.Errorf("%v is no refusal", err)
 		}
 		if c.want[:2] != "it" {
-			wantError(t, "acceptor", <-told, "it refuses this node: ")
+			wantError(t, "acceptor", <-told, "rejected by peer: ")
 		}
 	}
 }
@@ -138,7 +138,7 @@ func TestMembersOfTwoVersionsBothSaySo(t *testing.T) {
 		i.version = 9
 		return i.append(nil)
 	}
-	const want = "it speaks version 9 of the members' protocol, and this node version 2"
+	const want = "remote version 9, local version 2"
 	s := newStranger(newer())
 	_, err := Receive(s, member(2), 3)
 	wantError(t, "acceptor", err, want)
@@ -157,9 +157,9 @@ func TestAReplayedHandshakeIsRefused(t *testing.T) {
 		t.Fatal(o.diallerErr, o.acceptorErr)
 	}
 	_, err := Receive(newStranger(d.sent.Bytes()), member(2), 3)
-	wantError(t, "acceptor", err, "its cluster secret is none of this node's")
+	wantError(t, "acceptor", err, "peer authentication failed: wrong cluster secret")
 	_, err = Greet(newStranger(a.sent.Bytes()), member(1), 2)
-	wantError(t, "dialler", err, "its cluster secret is none of this node's")
+	wantError(t, "dialler", err, "peer authentication failed: wrong cluster secret")
 }
 
 // Whoever sends a member's own words back to it proves nothing.
@@ -171,15 +171,15 @@ func TestAReflectedHandshakeIsRefused(t *testing.T) {
 	}()
 	_, err := Greet(w.dialler, member(1), 2)
 	_ = w.dialler.Close()
-	wantError(t, "dialler", err, "its cluster secret is none of this node's")
+	wantError(t, "dialler", err, "peer authentication failed: wrong cluster secret")
 }
 
 // Somebody in between who joins a member's two sides gets neither to take the
 // other for another member.
 func TestAMemberThatIsLedToItselfIsRefused(t *testing.T) {
 	o := newWire().shake(member(1), 2, member(1))
-	wantError(t, "dialler", o.diallerErr, "both sides call themselves node 1")
-	wantError(t, "acceptor", o.acceptorErr, "both sides call themselves node 1")
+	wantError(t, "dialler", o.diallerErr, "both sides claim to be node 1")
+	wantError(t, "acceptor", o.acceptorErr, "both sides claim to be node 1")
 }
 
 // No step's proof is good for another step, other words, or another order.
@@ -273,7 +273,7 @@ func TestALongReasonIsCut(t *testing.T) {
 	w := newWire()
 	d := member(1).with(func(id *Identity) { id.Cluster = strings.Repeat("\x01", clusterMax) })
 	o := w.shake(d, 2, member(2))
-	wantError(t, "dialler", o.diallerErr, `it refuses this node: node 1 is of cluster "\x01\x01`)
+	wantError(t, "dialler", o.diallerErr, `rejected by peer: node 1 belongs to cluster "\x01\x01`)
 	if n := len(o.diallerErr.Error()); n > wordsMax+50 {
 		t.Errorf("told in %d bytes", n)
 	}

@@ -43,7 +43,7 @@ type Refusal struct {
 // Error says why.
 func (r *Refusal) Error() string {
 	if r.Told {
-		return "it refuses this node: " + r.Why
+		return "rejected by peer: " + r.Why
 	}
 	return r.Why
 }

@@ -64,24 +64,24 @@ func (i *intro) append(b []byte) []byte {
 func readIntro(r io.Reader) (*intro, []byte, error) {
 	raw := make([]byte, introHead, introAtMost)
 	if _, err := io.ReadFull(r, raw); err != nil {
-		return nil, nil, fmt.Errorf("it does not introduce itself: %w", err)
+		return nil, nil, fmt.Errorf("no introduction from peer: %w", err)
 	}
 	if raw[0] == recordHandshake {
-		return nil, nil, &Refusal{Why: "it speaks TLS, and this node does not: all members want --peer-tls-cert, or none"}
+		return nil, nil, &Refusal{Why: "peer uses TLS but this node does not: set --peer-tls-cert on all members or on none"}
 	}
 	if !bytes.HasPrefix(raw, []byte(magic)) {
-		return nil, nil, &Refusal{Why: "it does not speak the members' protocol"}
+		return nil, nil, &Refusal{Why: "unknown protocol on a peer connection"}
 	}
 	if v := binary.BigEndian.Uint16(raw[len(magic):]); v != version {
 		return &intro{version: v}, nil, nil
 	}
 	n := int(binary.BigEndian.Uint16(raw[len(magic)+2:]))
 	if n <= introFixed || n > introMax {
-		return nil, nil, &Refusal{Why: fmt.Sprintf("it introduces itself in %d bytes, and %d to %d make sense", n, introFixed+1, introMax)}
+		return nil, nil, &Refusal{Why: fmt.Sprintf("peer introduction has %d bytes, expected %d to %d", n, introFixed+1, introMax)}
 	}
 	raw = raw[:introHead+n]
 	if _, err := io.ReadFull(r, raw[introHead:]); err != nil {
-		return nil, nil, fmt.Errorf("it does not introduce itself to the end: %w", err)
+		return nil, nil, fmt.Errorf("incomplete introduction from peer: %w", err)
 	}
 	return parseIntro(raw[introHead:]), raw, nil
 }

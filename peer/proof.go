@@ -47,7 +47,7 @@ func binding(c net.Conn) ([]byte, error) {
 	state := secure.ConnectionState()
 	key, err := state.ExportKeyingMaterial("EXPORTER-ticketing-members", nil, sha256.Size)
 	if err != nil {
-		return nil, fmt.Errorf("a TLS connection that proofs can't be bound to: %w", err)
+		return nil, fmt.Errorf("TLS channel binding failed: %w", err)
 	}
 	return append([]byte(purposeByTLS), key...), nil
 }
@@ -98,15 +98,15 @@ func cut(words string) string {
 func (t *transcript) hear(c net.Conn, at step) (words string, err error) {
 	var head [2]byte
 	if _, err := io.ReadFull(c, head[:]); err != nil {
-		return "", fmt.Errorf("it says nothing more, as it does to one without its cluster secret; its log may say why: %w", err)
+		return "", fmt.Errorf("peer abandoned the handshake, possibly because of a wrong cluster secret; see its log: %w", err)
 	}
 	n := int(binary.BigEndian.Uint16(head[:]))
 	if n > wordsMax {
-		return "", &Refusal{Why: fmt.Sprintf("it says %d bytes before it has proved itself, and %d make sense", n, wordsMax)}
+		return "", &Refusal{Why: fmt.Sprintf("peer sent %d bytes before authenticating; the maximum is %d", n, wordsMax)}
 	}
 	b := make([]byte, n+sha256.Size)
 	if _, err := io.ReadFull(c, b); err != nil {
-		return "", fmt.Errorf("it does not prove that it knows the cluster secret: %w", err)
+		return "", fmt.Errorf("peer authentication failed: no proof of the cluster secret: %w", err)
 	}
 	if err := t.check(at, b[:n], b[n:]); err != nil {
 		return "", err
@@ -125,9 +125,9 @@ func (t *transcript) check(at step, words, proof []byte) error {
 	case fits, none && len(t.secrets) == 0:
 		return nil
 	case none:
-		return &Refusal{Why: "it has no cluster secret, and this node has one"}
+		return &Refusal{Why: "peer has no cluster secret, but this node has one"}
 	case len(t.secrets) == 0:
-		return &Refusal{Why: "it has a cluster secret, and this node has none"}
+		return &Refusal{Why: "peer has a cluster secret, but this node has none"}
 	}
-	return &Refusal{Why: "its cluster secret is none of this node's"}
+	return &Refusal{Why: "peer authentication failed: wrong cluster secret"}
 }

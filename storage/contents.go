@@ -34,7 +34,7 @@ func load(file string, db pebble.Reader, codec codec) (*contents, error) {
 			return nil, ioError(file, "can't be read", err)
 		}
 		if !c.take(iter.Key(), value) {
-			return nil, damaged(file, "the record %q is not as it was written", iter.Key())
+			return nil, damaged(file, "the record %q fails its checksum", iter.Key())
 		}
 	}
 	if err := iter.Error(); err != nil {
@@ -91,7 +91,7 @@ func (c *contents) chunk(key, data []byte) bool {
 // check holds the records against each other.
 func (c *contents) check(file string) error {
 	if c.state.batch == 0 || c.identity == nil {
-		return damaged(file, "the records of its state and identity are missing")
+		return damaged(file, "the state and identity records are missing")
 	}
 	var base consensus.Slot
 	if m := c.recovered.Snapshot; m != nil {
@@ -101,7 +101,7 @@ func (c *contents) check(file string) error {
 			size += uint64(len(data))
 		}
 		if m.Gen != c.state.gen || uint32(len(c.chunks)) != m.Chunks || size != m.Bytes {
-			return damaged(file, "of snapshot %d there are %d of %d chunks and %d of %d bytes, and %d should be in force",
+			return damaged(file, "snapshot %d has %d of %d chunks and %d of %d bytes; the current snapshot should be %d",
 				m.Gen, len(c.chunks), m.Chunks, size, m.Bytes, c.state.gen)
 		}
 	} else if c.state.gen != 0 {
@@ -109,7 +109,7 @@ func (c *contents) check(file string) error {
 	}
 	for _, e := range c.recovered.Entries {
 		if e.Slot != base+1 {
-			return damaged(file, "the log goes from slot %d to %d", base, e.Slot)
+			return damaged(file, "the log skips from slot %d to %d", base, e.Slot)
 		}
 		base = e.Slot
 	}

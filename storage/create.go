@@ -61,8 +61,8 @@ func Create(dir string, opt Options) error {
 	}
 	switch what {
 	case present:
-		return &Error{File: dir, What: "there is a store already", Kind: ErrExists,
-			Advice: "use it, or name another directory"}
+		return &Error{File: dir, What: "already contains a store", Kind: ErrExists,
+			Advice: "use it, or choose another directory"}
 	case foreign:
 		return foreignError(dir, names)
 	}
@@ -71,8 +71,8 @@ func Create(dir string, opt Options) error {
 
 func foreignError(dir string, names []string) error {
 	return &Error{File: dir, Kind: ErrForeign,
-		What:   fmt.Sprintf("holds %q, which is not a store's", names[0]),
-		Advice: "name an empty directory, or the right one"}
+		What:   fmt.Sprintf("contains %q, which is not part of a store", names[0]),
+		Advice: "check the path, or choose an empty directory"}
 }
 
 // create makes a store where look found none, or an unfinished one.
@@ -121,7 +121,7 @@ func build(dir string, opt Options, id Identity, lock *pebble.Lock) error {
 // have made some of them and not come that far.
 func makeDir(fsys vfs.FS, dir string) error {
 	if err := fsys.MkdirAll(dir, 0o700); err != nil {
-		return ioError(dir, "can't be made", err)
+		return ioError(dir, "can't be created", err)
 	}
 	for d := dir; ; {
 		parent := fsys.PathDir(d)
@@ -166,15 +166,15 @@ func buildEngine(dir string, opt Options, id Identity, lock *pebble.Lock) error 
 	o.ErrorIfExists, o.Lock = true, lock
 	db, err := pebble.Open(dir, o)
 	if err != nil {
-		return ioError(dir, "can't be made a store", err)
+		return ioError(dir, "can't be initialized", err)
 	}
 	b := db.NewBatch()
 	putFirst(b, id)
 	if err := b.Commit(pebble.Sync); err != nil {
-		return ioError(dir, "can't be made a store", err)
+		return ioError(dir, "can't be initialized", err)
 	}
 	if err := db.Close(); err != nil {
-		return ioError(dir, "can't be made a store", err)
+		return ioError(dir, "can't be initialized", err)
 	}
 	return nil
 }
@@ -204,5 +204,5 @@ func lockDir(dir string, fsys vfs.FS) (*pebble.Lock, error) {
 		return nil, ioError(file, "can't be opened", err)
 	}
 	return nil, &Error{File: file, What: "another process uses this store", Kind: ErrLocked, Err: err,
-		Advice: "stop that one first, or name another directory; don't remove the file"}
+		Advice: "stop it first, or choose another directory; don't remove the file"}
 }

@@ -16,7 +16,7 @@ var (
 	ErrMismatch = errors.New("store of another server")
 	ErrNewer    = errors.New("store of a newer version")
 	ErrLocked   = errors.New("store in use")
-	ErrDamaged  = errors.New("store damaged")
+	ErrDamaged  = errors.New("store corrupt")
 	ErrClosed   = errors.New("store closed")
 	ErrGone     = fmt.Errorf("chunk of a dropped snapshot: %w", fs.ErrNotExist)
 )
@@ -57,12 +57,12 @@ func (e *Error) Unwrap() []error {
 // restoreAdvice is all that can be done about a damaged store: there is no
 // second copy on this machine, half of a store is worse than none, and an old
 // copy gives tokens out again.
-const restoreAdvice = "nothing has been changed; stop, check the disk, and see \"Damage\" in docs/STORAGE.md:" +
+const restoreAdvice = "no files were modified. Check the disk, then see \"Corruption\" in docs/STORAGE.md:" +
 	" start on a new directory, or in a cluster replace this member's store"
 
 // damaged says that file is not as it was written.
 func damaged(file, format string, args ...any) error {
-	return &Error{File: file, What: "damaged: " + fmt.Sprintf(format, args...), Advice: restoreAdvice, Kind: ErrDamaged}
+	return &Error{File: file, What: "corrupt: " + fmt.Sprintf(format, args...), Advice: restoreAdvice, Kind: ErrDamaged}
 }
 
 // ioError puts advice to an error of the disk's own.
@@ -73,15 +73,15 @@ func ioError(file, what string, err error) error {
 func ioAdvice(err error) string {
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return "the disk is full: free space, then start again"
+		return "the disk is full: free space, then restart"
 	case errors.Is(err, syscall.EROFS):
-		return "the file system is read-only: see the kernel's log for why, mount it for writing, then start again"
+		return "the file system is read-only: check the kernel log, remount it read-write, then restart"
 	case errors.Is(err, fs.ErrPermission):
-		return "let the server's user read and write the directory and all files in it"
+		return "give the server's user read and write access to the directory and its files"
 	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
-		return "raise the limit on open files, then start again"
+		return "raise the limit on open files, then restart"
 	case errors.Is(err, syscall.EIO):
-		return "the disk reports an error: see the kernel's log, replace the disk if it is failing, then start again"
+		return "the disk reports an error: check the kernel log, replace the disk if it is failing, then restart"
 	}
-	return "check the disk, then start again"
+	return "check the disk, then restart"
 }

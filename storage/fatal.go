@@ -52,17 +52,17 @@ func (l engineLogger) Errorf(format string, args ...any) {
 
 // Fatalf does not return: the engine counts on it.
 func (l engineLogger) Fatalf(format string, args ...any) {
-	l.fatal.raise(&Error{File: l.dir, What: fmt.Sprintf(format, args...), Advice: "check the disk, then start again"})
+	l.fatal.raise(&Error{File: l.dir, What: fmt.Sprintf(format, args...), Advice: "check the disk, then restart"})
 }
 
 // listener turns the engine's events into log lines and failures.
 func listener(log *slog.Logger, dir string, f *fatal) *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: func(err error) {
-			f.raise(ioError(dir, "the engine could not write in the background", err))
+			f.raise(ioError(dir, "background write failed", err))
 		},
 		DataCorruption: func(info pebble.DataCorruptionInfo) {
-			f.raise(&Error{File: info.Path, What: "damaged", Kind: ErrDamaged, Err: info.Details, Advice: restoreAdvice})
+			f.raise(&Error{File: info.Path, What: "corrupt", Kind: ErrDamaged, Err: info.Details, Advice: restoreAdvice})
 		},
 		DiskSlow: func(info pebble.DiskSlowInfo) {
 			log.Warn("disk is slow", "file", info.Path, "operation", info.OpType.String(), "for", info.Duration)
@@ -71,7 +71,7 @@ func listener(log *slog.Logger, dir string, f *fatal) *pebble.EventListener {
 			log.Warn("disk is filling up", "dir", dir, "free_bytes", info.AvailBytes, "total_bytes", info.TotalBytes)
 		},
 		WriteStallBegin: func(info pebble.WriteStallBeginInfo) {
-			log.Warn("writes wait for the disk", "dir", dir, "why", info.Reason)
+			log.Warn("writes stalled, waiting for the disk", "dir", dir, "why", info.Reason)
 		},
 	}
 }

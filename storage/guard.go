@@ -39,7 +39,7 @@ func (g *guardFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File,
 		}
 	}
 	f, err := g.FS.Create(name, category)
-	g.check(name, "can't be made", err)
+	g.check(name, "can't be created", err)
 	made := &guardFile{f, name, g}
 	if strings.HasSuffix(name, ".log") {
 		_, _ = made.WriteAt(make([]byte, g.logFill), 0)
@@ -56,7 +56,7 @@ func (g *guardFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opt
 
 func (g *guardFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := g.FS.ReuseForWrite(oldname, newname, category)
-	g.check(oldname, "can't be made "+newname, err)
+	g.check(oldname, "can't be reused as "+newname, err)
 	return &guardFile{f, newname, g}, nil
 }
 

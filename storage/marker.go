@@ -82,7 +82,7 @@ func parseIdentity(file string, text []byte) (Identity, error) {
 		}
 	}
 	if !bytes.Equal(identityText(id), text) {
-		return Identity{}, damaged(file, "not as it was written")
+		return Identity{}, damaged(file, "unexpected contents")
 	}
 	return id, nil
 }
@@ -127,7 +127,7 @@ func parseWatermark(file string, text []byte) (watermark, error) {
 	batch, err2 := strconv.ParseUint(f["batch"], 10, 64)
 	w := watermark{log: log, batch: batch}
 	if err1 != nil || err2 != nil || !bytes.Equal(watermarkText(w), text) {
-		return watermark{}, damaged(file, "not as it was written")
+		return watermark{}, damaged(file, "unexpected contents")
 	}
 	return w, nil
 }
@@ -142,11 +142,11 @@ func parseMarker(file string, text []byte, title string, names ...string) (map[s
 	format, err := strconv.ParseUint(strings.TrimSuffix(number, "\n"), 10, 32)
 	if err == nil && format > formatVersion {
 		return nil, &Error{File: file, Kind: ErrNewer,
-			What:   fmt.Sprintf("written by a newer version: format %d, and this one knows up to %d", format, formatVersion),
+			What:   fmt.Sprintf("written by a newer version: format %d, but this version supports up to %d", format, formatVersion),
 			Advice: "run the version that wrote it, or a newer one"}
 	}
 	if err != nil || len(lines) != len(names)+3 || lines[len(lines)-1] != "" {
-		return nil, damaged(file, "it has not the lines that it was written with")
+		return nil, damaged(file, "missing or unexpected lines")
 	}
 	whole := strings.Join(lines[:len(lines)-2], "")
 	if string(appendCheck([]byte(whole))) != string(text) {
@@ -185,7 +185,7 @@ func readMarker(fsys vfs.FS, path string) ([]byte, error) {
 func writeMarker(fsys vfs.FS, path string, text []byte) error {
 	f, err := fsys.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
-		return ioError(path, "can't be made", err)
+		return ioError(path, "can't be created", err)
 	}
 	_, err = f.Write(bytes.Clone(text)) // a vfs.File may change what it is given
 	if err == nil {

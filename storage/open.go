@@ -72,12 +72,12 @@ func find(dir string, opt Options) error {
 	}
 	e := &Error{File: dir, What: "no store here", Kind: ErrMissing}
 	if opt.Identity.Mode == ModeCluster {
-		e.Advice = "if the volume is not mounted, mount it; if this member is new, make its store with `ticketd init`"
+		e.Advice = "if the volume is not mounted, mount it; if this member is new, create its store with `ticketd init`"
 	} else {
 		e.Advice = "if the volume is not mounted, mount it; if this server is new, start it once without --require-store"
 	}
 	if what == unfinished {
-		e.What = "the making of this store was cut short, and nothing was ever in it"
+		e.What = "creation of this store was interrupted; it never held any data"
 	}
 	return e
 }
@@ -91,10 +91,10 @@ func checkIdentity(dir string, opt Options) (Identity, error) {
 	}
 	want := opt.Identity
 	if want.Mode != id.Mode {
-		return Identity{}, mismatch(file, fmt.Sprintf("the store of a %s server", id.Mode), id)
+		return Identity{}, mismatch(file, fmt.Sprintf("this store was created in %s mode", id.Mode), id)
 	}
 	if want.Cluster != id.Cluster {
-		return Identity{}, mismatch(file, fmt.Sprintf("the store of cluster %q", id.Cluster), id)
+		return Identity{}, mismatch(file, fmt.Sprintf("this store belongs to cluster %q", id.Cluster), id)
 	}
 	return id, nil
 }
@@ -105,7 +105,7 @@ func mismatch(file, what string, id Identity) error {
 		how = fmt.Sprintf("with --cluster %s", id.Cluster)
 	}
 	return &Error{File: file, What: what, Kind: ErrMismatch,
-		Advice: "start " + how + ", or name another directory"}
+		Advice: "start " + how + ", or choose another directory"}
 }
 
 // start verifies what there is, opens the engine for writing, and clears away

@@ -40,7 +40,7 @@ func (o Options) withDefaults() Options {
 	if o.OnFatal == nil {
 		log := o.Logger
 		o.OnFatal = func(err error) {
-			log.Error("the store has failed", "error", err)
+			log.Error("storage failure", "error", err)
 			os.Exit(1)
 		}
 	}

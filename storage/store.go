@@ -53,7 +53,7 @@ func (s *Store) Write(ws []consensus.Write) error {
 
 func (s *Store) usable() error {
 	if err := s.fatal.failure(); err != nil {
-		return fmt.Errorf("the store has failed before: %w", err)
+		return fmt.Errorf("store unusable after an earlier failure: %w", err)
 	}
 	if s.closed {
 		return &Error{File: s.dir, What: "closed", Kind: ErrClosed}
@@ -135,7 +135,7 @@ func (s *Store) ReadChunk(gen uint64, index uint32) ([]byte, error) {
 	key := chunkKey(gen, index)
 	value, closer, err := s.db.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
-		return nil, &Error{File: s.dir, What: fmt.Sprintf("chunk %d of snapshot %d is not there", index, gen), Kind: ErrGone}
+		return nil, &Error{File: s.dir, What: fmt.Sprintf("chunk %d of snapshot %d not found", index, gen), Kind: ErrGone}
 	}
 	if err != nil {
 		return nil, ioError(s.dir, fmt.Sprintf("chunk %d of snapshot %d", index, gen), err)
@@ -143,7 +143,7 @@ func (s *Store) ReadChunk(gen uint64, index uint32) ([]byte, error) {
 	defer closer.Close()
 	data, ok := s.codec.parseChunk(key, value)
 	if !ok {
-		return nil, damaged(s.dir, "chunk %d of snapshot %d is not as it was written", index, gen)
+		return nil, damaged(s.dir, "chunk %d of snapshot %d fails its checksum", index, gen)
 	}
 	return data, nil
 }

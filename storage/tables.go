@@ -71,7 +71,7 @@ func checkBlocks(f vfs.File, path string, r *sstable.Reader) error {
 		}
 		// A block is its contents, a byte, and the checksum of both.
 		if engineChecksum(buf[:h.Length+1]) != binary.LittleEndian.Uint32(buf[h.Length+1:]) {
-			return damaged(path, "the block at byte %d is not as it was written", h.Offset)
+			return damaged(path, "the block at byte %d fails its checksum", h.Offset)
 		}
 	}
 	return nil

@@ -78,7 +78,7 @@ func (v *verifier) checkEngine(db *pebble.DB) (*contents, error) {
 		return nil, err
 	}
 	if !bytes.Equal(c.identity, identityText(v.identity)) {
-		return nil, damaged(v.opt.FS.PathJoin(v.dir, identityFile), "it is not the identity file of the store beside it")
+		return nil, damaged(v.opt.FS.PathJoin(v.dir, identityFile), "this identity file belongs to a different store")
 	}
 	flushed, err := flushedBatch(db, codec)
 	if err != nil {
@@ -96,7 +96,7 @@ func (v *verifier) account(flushed, read uint64) error {
 	for _, l := range v.logs {
 		for _, r := range l.runs {
 			if r.first > have+1 {
-				return damaged(file, "batches %d to %d are missing: the next that is there is in %s",
+				return damaged(file, "batches %d to %d are missing: the next one is in %s",
 					have+1, r.first-1, l.path)
 			}
 			if r.last > have {
@@ -109,9 +109,9 @@ func (v *verifier) account(flushed, read uint64) error {
 	case v.mark.log != 0 && v.log(v.mark.log) == nil:
 		return damaged(newest, "missing: it was the newest log file")
 	case v.mark.batch > have:
-		return damaged(file, "batches %d to %d are missing: %s speaks of them", have+1, v.mark.batch, watermarkFile)
+		return damaged(file, "batches %d to %d are missing: %s refers to them", have+1, v.mark.batch, watermarkFile)
 	case read != have:
-		return damaged(file, "the engine finds batches up to %d only, and %d is there", read, have)
+		return damaged(file, "the storage engine recovers batches only up to %d, but batch %d exists", read, have)
 	}
 	return nil
 }
@@ -149,7 +149,7 @@ func (v *verifier) explain(err error) error {
 	}
 	if m := missingTable.FindStringSubmatch(err.Error()); m != nil {
 		return damaged(v.opt.FS.PathJoin(v.dir, m[1]+".sst"),
-			"missing, unless it is the end of %s that is damaged", v.manifest)
+			"missing, or the end of %s is corrupt", v.manifest)
 	}
 	if err := v.brokenLog(); err != nil {
 		return err
@@ -157,19 +157,19 @@ func (v *verifier) explain(err error) error {
 	if err := v.brokenOptions(); err != nil {
 		return err
 	}
-	return damaged(v.dir, "the engine refuses it: %v", err)
+	return damaged(v.dir, "rejected by the storage engine: %v", err)
 }
 
 // brokenLog says where a log file is broken that the engine has refused.
 func (v *verifier) brokenLog() error {
 	for _, l := range v.logs {
 		if l.found.hole >= 0 {
-			return damaged(l.path, "at byte %d: what follows can be read again", l.found.hole)
+			return damaged(l.path, "unreadable at byte %d, with valid records after it", l.found.hole)
 		}
 	}
 	for _, l := range v.logs[:max(0, len(v.logs)-1)] {
 		if !l.found.closed {
-			return damaged(l.path, "it breaks off, and only the newest log file may do that")
+			return damaged(l.path, "truncated; only the newest log file may be incomplete")
 		}
 	}
 	return nil

@@ -51,7 +51,7 @@ func (v *verifier) checkNames() error {
 		_, number, _ := strings.Cut(rest, ".")
 		if n, err := strconv.ParseUint(number, 10, 32); err == nil && pebble.FormatMajorVersion(n) > pebble.FormatNewest {
 			return &Error{File: v.opt.FS.PathJoin(v.dir, name), Kind: ErrNewer,
-				What:   fmt.Sprintf("the engine's files are of format %d, and this version knows up to %d", n, pebble.FormatNewest),
+				What:   fmt.Sprintf("the storage engine's files have format %d, but this version supports up to %d", n, pebble.FormatNewest),
 				Advice: "run the version that wrote it, or a newer one"}
 		}
 	}
@@ -73,9 +73,9 @@ func (v *verifier) checkManifest() error {
 	case err != nil:
 		return ioError(v.manifest, "can't be read", err)
 	case found.records == 0:
-		return damaged(v.manifest, "nothing in it can be read")
+		return damaged(v.manifest, "no readable records")
 	case found.hole >= 0:
-		return damaged(v.manifest, "at byte %d: what follows can be read again", found.hole)
+		return damaged(v.manifest, "unreadable at byte %d, with valid records after it", found.hole)
 	}
 	return nil
 }

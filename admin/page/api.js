@@ -31,7 +31,7 @@ export async function ask(path, { method = "GET", within = 5000, signal } = {}) 
     text = await answer.text();
   } catch (error) {
     if (signal?.aborted) throw error;
-    throw new Failure(0, "the server does not answer");
+    throw new Failure(0, "the server is not responding");
   }
   if (!answer.ok) throw new Failure(answer.status, text.trim());
   return answer.headers.get("Content-Type") === "application/json" ? JSON.parse(text) : text;

@@ -26,7 +26,7 @@ export class Chart {
     this.values = []; // { at, value }; at in seconds, rising
     this.last = make("b", "", "–");
     this.svg = draw("svg", { role: "img" });
-    figure.append(make("figcaption", "", make("span", "", what + " a second"), this.last), this.svg);
+    figure.append(make("figcaption", "", make("span", "", what + " per second"), this.last), this.svg);
     new ResizeObserver(() => this.draw()).observe(figure);
   }
 
@@ -78,6 +78,6 @@ export class Chart {
   tell(most) {
     const last = this.values.at(-1);
     this.last.textContent = last ? rate(last.value) : "–";
-    this.svg.setAttribute("aria-label", last ? `${this.what} a second: now ${rate(last.value)}, most ${rate(most)} in two minutes` : `${this.what} a second: nothing known yet`);
+    this.svg.setAttribute("aria-label", last ? `${this.what} per second: now ${rate(last.value)}, peak ${rate(most)} in two minutes` : `${this.what} per second: no data yet`);
   }
 }

@@ -52,7 +52,7 @@ function newRow(lock) {
 function update(r, lock) {
   r.lock = lock;
   put(r.held, duration(lock.held_s));
-  put(r.left, lock.remaining_s > 0 ? duration(lock.remaining_s) : "over");
+  put(r.left, lock.remaining_s > 0 ? duration(lock.remaining_s) : "expired");
   r.left.classList.toggle("warn", lock.remaining_s <= 0);
   r.waiting.hidden = lock.waiters === 0;
   r.nobody.hidden = lock.waiters > 0;
@@ -81,9 +81,9 @@ function showQueue(r, waiters) {
     r.queue.append(td);
   }
   r.list.replaceChildren(...waiters.map((w) => make("li", "", make("span", "mono", w.owner), " ",
-    make("span", "soft", w.remaining_s === null ? "waits without limit" : "gives up in " + duration(w.remaining_s)))));
+    make("span", "soft", w.remaining_s === null ? "no timeout" : "times out in " + duration(w.remaining_s)))));
   const more = r.lock.waiters - waiters.length;
-  r.note.textContent = !waiters.length ? "Nobody waits any more." : more > 0 ? "and " + count(more) + " behind them" : "";
+  r.note.textContent = !waiters.length ? "No waiters left." : more > 0 ? "and " + count(more) + " more" : "";
 }
 
 // place brings the rows into the table's body, and moves none that is where it
@@ -117,7 +117,7 @@ function showList(locks, contains) {
 function caption(n, filtered) {
   if (n === 0) return "";
   const what = filtered ? (n === 1 ? " matches" : " match") : n === limit && total > n ? " of " + count(total) : "";
-  return (n === limit ? "the first " : "") + count(n) + what + (n > 1 ? ", the longest held first" : "");
+  return (n === limit ? "the first " : "") + count(n) + what + (n > 1 ? ", oldest first" : "");
 }
 
 function showEmpty(empty, filtered, contains) {
@@ -125,7 +125,7 @@ function showEmpty(empty, filtered, contains) {
   e.hidden = !empty;
   if (!empty) return;
   const text = !filtered ? ["No key is held."]
-    : contains === "" ? ["Nobody waits for a key."] : ["No held key contains “", make("bdi", "key", ...key(contains)), "”", one("#waited").checked ? " and is waited for." : "."];
+    : contains === "" ? ["No key has waiters."] : ["No held key contains “", make("bdi", "key", ...key(contains)), "”", one("#waited").checked ? " and has waiters." : "."];
   e.replaceChildren(make("p", "", ...text), ...(filtered ? [] : [make("p", "soft", "To see one here: ", make("code", "", "ticket run demo -- sleep 30"))]));
 }
 

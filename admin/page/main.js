@@ -31,7 +31,7 @@ function pulse(kind, text) {
 
 function showAbout(s) {
   put(one("#name"), s.cluster || "ticketd");
-  const who = s.mode === "single" ? "single server" : `node ${s.node} of ${s.members.length}, ${s.role}`;
+  const who = s.mode === "single" ? "standalone server" : `node ${s.node} of ${s.members.length}, ${s.role}`;
   put(one("#about"), [who, s.durable ? "on disk" : "in memory only", "up " + duration(s.uptime_s), s.version].join(" · "));
   put(one("#keys"), count(s.keys));
   put(one("#waiting"), count(s.waiters));
@@ -55,12 +55,12 @@ function showState(s) {
   if (!s.ready) {
     notice("bad", make("b", "", "Not ready. "), s.not_ready);
   } else if (!leads) {
-    const parts = [`This node follows. The leader is at ${s.leader}`];
+    const parts = [`This node is a follower. The leader is at ${s.leader}`];
     if (s.leader_http) {
       const link = make("a", "", "its page");
       link.href = "http://" + s.leader_http + "/";
       link.rel = "noreferrer";
-      parts.push("; keys are released on ", link, ".");
+      parts.push("; to release a key, use ", link, ".");
     } else parts.push(", and has no page.");
     notice("calm", ...parts);
   } else notice();
@@ -92,8 +92,8 @@ function showFailure(error) {
     return pulse("bad", error.status === 503 ? "not ready" : "refused");
   }
   goneSince ??= new Date();
-  notice("bad", make("b", "", "The server does not answer"), ` since ${clock(goneSince)}. This page goes on asking; what it shows below is from before.`);
-  pulse("bad", "gone");
+  notice("bad", make("b", "", "No response from the server"), ` since ${clock(goneSince)}. Retrying; the data below is stale.`);
+  pulse("bad", "offline");
 }
 
 async function poll() {
@@ -119,7 +119,7 @@ function askForToken() {
   pulse("warn", "locked");
   one("#main").hidden = true;
   one("#door").hidden = false;
-  put(one("#door-said"), tried ? "That is not one of its tokens." : "");
+  put(one("#door-said"), tried ? "Wrong admin token." : "");
   one("#token").focus();
 }
 
@@ -144,7 +144,7 @@ locks.start(release.askToRelease, (error) => {
   if (error instanceof Failure && error.status === 401) return askForToken();
   const trouble = one("#trouble");
   trouble.hidden = !error || goneSince !== null || error.status === 0;
-  put(trouble, error ? "No list: " + error.message : "");
+  put(trouble, error ? "Could not list locks: " + error.message : "");
   if (error && !(error instanceof Failure)) throw error;
 });
 release.start(locks.refresh, askForToken);

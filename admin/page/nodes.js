@@ -18,8 +18,8 @@ function newCard(node) {
 // lag is how far behind a member is, in words.
 function lag(m) {
   if (m.role === "single") return "";
-  if (m.lag === null) return m.up && m.role !== "leader" ? "its lag: see the leader" : "";
-  if (m.lag === 0) return "has everything";
+  if (m.lag === null) return m.up && m.role !== "leader" ? "lag is shown on the leader" : "";
+  if (m.lag === 0) return "up to date";
   return count(m.lag) + (m.lag === 1 ? " entry behind" : " entries behind");
 }
 
@@ -36,7 +36,7 @@ export function showNodes(status) {
     c.name.title = self ? "this page" : m.http ? "its page" : "";
     put(c.client, m.client);
     c.dot.className = "dot " + (m.up ? "good" : "bad");
-    put(c.health, m.up ? "up" : self ? "not ready" : "does not answer");
+    put(c.health, m.up ? "up" : self ? "not ready" : "not responding");
     put(c.lag, lag(m));
     return c.item;
   });

@@ -11,7 +11,7 @@ export function askToRelease(l) {
   lock = l;
   one("#ask-key").replaceChildren(make("bdi", "", ...key(l.key)));
   one("#ask-held").textContent = duration(l.held_s);
-  one("#ask-waiting").textContent = l.waiters ? count(l.waiters) + ", the first gets it" : "nobody";
+  one("#ask-waiting").textContent = l.waiters ? count(l.waiters) + ", the first gets it" : "none";
   one("#ask-owner").textContent = l.owner;
   one("#ask-token").textContent = l.token;
   one("#ask-said").textContent = "";
@@ -34,11 +34,11 @@ async function release(done, refused) {
   try {
     await ask("locks/release?" + new URLSearchParams({ key: mine.key, token: mine.token }), { method: "POST" });
     if (isAsked(mine)) one("#ask").close();
-    say(make("bdi", "key", ...key(mine.key)), " is released.");
+    say(make("bdi", "key", ...key(mine.key)), " was released.");
     done();
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
-    const unknown = error.status === 0 ? "The server has not answered: whether the key was released is not known. Look again." : error.message;
+    const unknown = error.status === 0 ? "No response from the server: the key may or may not have been released. Check the list." : error.message;
     if (isAsked(mine)) one("#ask-said").textContent = unknown;
     else say(unknown);
     one("#ask-yes").disabled = false;

@@ -81,9 +81,9 @@ func (f *serveFlags) checkAddresses(at addresses, c checked) error {
 	}
 	switch {
 	case at.tls != "" && c.tls == nil:
-		return usage("--listen-tls %s wants --tls-cert and --tls-key", at.tls)
+		return usage("--listen-tls %s requires --tls-cert and --tls-key", at.tls)
 	case at.tls == "" && at.wire3TLS == "" && c.tls != nil:
-		return usage("--tls-cert and --tls-key are of no use: this member was made without an address for TLS; give --listen-tls")
+		return usage("--tls-cert and --tls-key have no effect: the member has no TLS address; set --listen-tls")
 	}
 	return nil
 }
@@ -93,7 +93,7 @@ func (f *serveFlags) checkAddresses(at addresses, c checked) error {
 func unresolved(flag string, err error) error {
 	var lookup *net.DNSError
 	if errors.As(err, &lookup) && !lookup.IsNotFound {
-		return fmt.Errorf("%s: %w: start again when names can be looked up", flag, err)
+		return fmt.Errorf("%s: %w: restart once DNS is available", flag, err)
 	}
 	return usage("%s: %w", flag, err)
 }
@@ -103,7 +103,7 @@ func (at *addresses) distinct() error {
 	seen := map[string]string{}
 	for _, a := range at.flags() {
 		if other, taken := seen[a.value]; taken && !strings.HasSuffix(a.value, ":0") {
-			return usage("%s and %s are both %s: each wants a port of its own", other, a.flag, a.value)
+			return usage("%s and %s use the same address %s", other, a.flag, a.value)
 		}
 		if a.value != "" {
 			seen[a.value] = a.flag
@@ -126,11 +126,11 @@ func (f *serveFlags) checkReach(at addresses, c checked) error {
 		{"--listen-peer", at.peer, c.clusterSecrets, "--cluster-secret-file"},
 	} {
 		if a.value != "" && a.secrets == nil && !f.Insecure && !onLoopback(a.value) {
-			return usage("%s %s can be reached from other machines: give %s, or an address on 127.0.0.1, or --insecure", a.flag, a.value, a.want)
+			return usage("%s %s is not a loopback address: set %s, bind to 127.0.0.1, or pass --insecure", a.flag, a.value, a.want)
 		}
 	}
 	if at.http != "" && c.adminTokens == nil && !onLoopback(at.http) {
-		return usage("--http %s can be reached from other machines: give --admin-token-file, or an address on 127.0.0.1", at.http)
+		return usage("--http %s is not a loopback address: set --admin-token-file or bind to 127.0.0.1", at.http)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func (f *serveFlags) clock(log *slog.Logger) (func() consensus.Mono, error) {
 		return nil, err
 	}
 	bent.Bend(how.rate, 0) // the jump was one of the process before
-	log.Warn("the clock is bent, for a test: no lease of this server can be relied on", "file", f.BentClock, "rate", how.rate)
+	log.Warn("clock skew injection is enabled (testing only): leases are not reliable", "file", f.BentClock, "rate", how.rate)
 	go follow(f.BentClock, how, bent, log)
 	return bent.Now, nil
 }
@@ -54,7 +54,7 @@ func readBend(file string) (b bend, err error) {
 		return b, err
 	}
 	if n, err := fmt.Sscan(string(text), &b.rate, &b.jump); n != 2 || b.rate <= 0 || b.jump < 0 {
-		return b, fmt.Errorf("%s: want a positive rate and a jump ahead in nanoseconds, not %q (%v)", file, text, err)
+		return b, fmt.Errorf("%s: expected a positive rate and a jump ahead in nanoseconds, not %q (%v)", file, text, err)
 	}
 	return b, nil
 }
@@ -69,6 +69,6 @@ func follow(file string, now bend, clock *loop.BentClock, log *slog.Logger) {
 		}
 		now = next
 		clock.Bend(now.rate, now.jump)
-		log.Warn("the clock is bent", "rate", now.rate, "jump_ns", now.jump)
+		log.Warn("clock skew changed", "rate", now.rate, "jump_ns", now.jump)
 	}
 }

@@ -307,7 +307,7 @@ func TestDiskThatIsFull(t *testing.T) {
 		t.Fatalf("exit code %d:\n%s", code, &s.log)
 	}
 	wg.Wait()
-	if log := s.log.String(); !strings.Contains(log, dir) || !strings.Contains(log, "what was acknowledged is kept") {
+	if log := s.log.String(); !strings.Contains(log, dir) || !strings.Contains(log, "acknowledged data is safe") {
 		t.Fatalf("log:\n%s", log)
 	}
 	t.Logf("%d answers before", clients[0].answers.Load())

@@ -45,9 +45,9 @@ func (f *serveFlags) checkTLS() error {
 	case (f.TLSCert == "") != (f.TLSKey == ""),
 		f.Cluster == "" && f.ListenTLS == "" && f.Listen3TLS == "" && f.TLSCert != "",
 		(f.ListenTLS != "" || f.Listen3TLS != "") && f.TLSCert == "":
-		return usage("--listen-tls or --listen3-tls, --tls-cert and --tls-key go together")
+		return usage("--listen-tls or --listen3-tls, --tls-cert and --tls-key must be set together")
 	case (f.PeerTLSCert == "") != (f.PeerTLSKey == ""), (f.PeerTLSCert == "") != (f.PeerTLSCA == ""):
-		return usage("--peer-tls-cert, --peer-tls-key and --peer-tls-ca go together")
+		return usage("--peer-tls-cert, --peer-tls-key and --peer-tls-ca must be set together")
 	}
 	return nil
 }

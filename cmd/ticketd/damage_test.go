@@ -45,7 +45,7 @@ func TestADamagedMemberIsRefusedAndReplaced(t *testing.T) {
 func (c *trio) findsDamage(n int) {
 	c.t.Helper()
 	before := contents(c.t, c.Dir(n))
-	if err := c.Start(n); err == nil || !strings.Contains(err.Error(), "nothing has been changed") {
+	if err := c.Start(n); err == nil || !strings.Contains(err.Error(), "no files were modified") {
 		c.t.Fatalf("it starts: %v", err)
 	}
 	if after := contents(c.t, c.Dir(n)); after != before {
@@ -57,7 +57,7 @@ func (c *trio) findsDamage(n int) {
 func (c *trio) isFoundOut(n int) {
 	c.t.Helper()
 	c.must(c.Start(n))
-	c.says(n, "older copy of its store")
+	c.says(n, "stale copy of the store")
 	if c.ready(n) {
 		c.t.Error("it counts")
 	}

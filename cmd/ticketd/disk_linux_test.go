@@ -147,7 +147,7 @@ func TestTheLeadersDiskFails(t *testing.T) {
 		smaller    func(c *diskTrio, n int)
 		advice     string
 	}{
-		{"full", (*cluster.Disk).Fill, (*cluster.Disk).Free, (*diskTrio).failWrites, "the disk is full: free space, then start again"},
+		{"full", (*cluster.Disk).Fill, (*cluster.Disk).Free, (*diskTrio).failWrites, "the disk is full: free space, then restart"},
 		{"sync fails", (*cluster.Disk).Break, (*cluster.Disk).Remount, (*diskTrio).failWrites, "the disk reports an error"},
 		{"power", (*cluster.Disk).ShutDown, (*cluster.Disk).Remount, func(c *diskTrio, n int) { c.must(c.Kill(n)) }, "the disk reports an error"},
 	} {

@@ -9,11 +9,11 @@ import (
 )
 
 type initFlags struct {
-	DataDir string   `required:"" type:"path" placeholder:"DIR" help:"Where the store is to be; empty or not there yet."`
+	DataDir string   `required:"" type:"path" placeholder:"DIR" help:"Data directory to create; must be empty or not exist."`
 	Cluster string   `required:"" placeholder:"NAME" help:"The cluster's name, the same on all members."`
-	Node    int      `required:"" placeholder:"N" help:"Which member this is, from 1."`
-	Join    bool     `help:"The store is to take the place of one that was lost, or is to be given up: see ticket replace-store."`
-	Member  []string `required:"" sep:" " placeholder:"N=CLIENT,PEER[,http=A][,tls=A][,wire3=A]" help:"One member, with the addresses at which clients and the other members reach it; once for each of three or five, the same on all."`
+	Node    int      `required:"" placeholder:"N" help:"Number of this member, starting at 1."`
+	Join    bool     `help:"Create a replacement for a lost or retired store; activate it with \"ticket replace-store\"."`
+	Member  []string `required:"" sep:" " placeholder:"N=CLIENT,PEER[,http=A][,tls=A][,wire3=A]" help:"A member and its client and peer addresses. Repeat for each of the three or five members, with the same list on all of them."`
 }
 
 // nameMaxBytes bounds a cluster's name.
@@ -22,7 +22,7 @@ const nameMaxBytes = 64
 // Run makes a store for one member of a cluster, once.
 func (f *initFlags) Run(out *output) error {
 	if f.Cluster == "" || len(f.Cluster) > nameMaxBytes || strings.ContainsFunc(f.Cluster, notInName) {
-		return usage("--cluster %q: want 1 to %d letters, digits, dots, dashes and underscores", f.Cluster, nameMaxBytes)
+		return usage("--cluster %q: expected 1 to %d letters, digits, dots, dashes and underscores", f.Cluster, nameMaxBytes)
 	}
 	m, err := newMembership(f.Cluster, f.Node, f.Join, f.Member)
 	if err != nil {
@@ -42,9 +42,9 @@ func (f *initFlags) Run(out *output) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out.stdout, "store %s of node %d in cluster %s is made in %s\n", made.Identity.Store, m.self, m.cluster, f.DataDir)
+	fmt.Fprintf(out.stdout, "store %s of node %d in cluster %s created in %s\n", made.Identity.Store, m.self, m.cluster, f.DataDir)
 	if f.Join {
-		fmt.Fprintf(out.stdout, "start it, then: ticket replace-store %d %s\n", m.self, made.Identity.Store)
+		fmt.Fprintf(out.stdout, "start it, then run: ticket replace-store %d %s\n", m.self, made.Identity.Store)
 	}
 	return nil
 }

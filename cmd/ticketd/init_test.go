@@ -42,7 +42,7 @@ func TestInitMakesAStoreOnce(t *testing.T) {
 	before := contents(t, dir)
 	code, _, stderr := outcome(t, command("init", "--data-dir", dir, "--cluster", "blue", "--node", "2",
 		"--member", strings.Join(threeMembers, " ")))
-	if code != exitFailure || !strings.Contains(stderr, "there is a store already") || contents(t, dir) != before {
+	if code != exitFailure || !strings.Contains(stderr, "already contains a store") || contents(t, dir) != before {
 		t.Errorf("made again: exit code %d, %q", code, stderr)
 	}
 }
@@ -56,7 +56,7 @@ func TestInitOfAReplacement(t *testing.T) {
 	if code != 0 || !strings.Contains(stdout, "ticket replace-store 3 ") {
 		t.Errorf("exit code %d, %q, %q", code, stdout, stderr)
 	}
-	if _, stdout, _ = outcome(t, command("version", "--data-dir", dir)); !strings.Contains(stdout, "waits to take another store's place") {
+	if _, stdout, _ = outcome(t, command("version", "--data-dir", dir)); !strings.Contains(stdout, "waiting to replace another store") {
 		t.Errorf("version: %q", stdout)
 	}
 }
@@ -133,11 +133,11 @@ func TestWhenAMemberIsReady(t *testing.T) {
 		want   string
 	}{
 		{status(consensus.RoleLeader, 2, true), ""},
-		{status(consensus.RoleLeader, 2, false), "no majority"},
+		{status(consensus.RoleLeader, 2, false), "lost contact with a majority"},
 		{status(consensus.RoleFollower, 1, false), ""},
 		{status(consensus.RoleFollower, 0, false), "no leader"},
 		{status(consensus.RoleCandidate, 0, false), "no leader"},
-		{status(consensus.RoleLearner, 1, false), "does not vote"},
+		{status(consensus.RoleLearner, 1, false), "not a voting member"},
 	} {
 		got := ""
 		if err := memberReady(tc.status); err != nil {
@@ -152,8 +152,8 @@ func TestWhenAMemberIsReady(t *testing.T) {
 // A client that comes by a port of its own kind must find whoever leads.
 func TestAnAddressForTLSOrWire3IsForAllMembersOrNone(t *testing.T) {
 	for third, want := range map[string]string{
-		"3=127.0.0.1:7003,127.0.0.1:7103,wire3=127.0.0.1:7403": "node 2 has an address tls= and node 3 has none",
-		"3=127.0.0.1:7003,127.0.0.1:7103,tls=127.0.0.1:7303":   "node 2 has an address wire3= and node 3 has none",
+		"3=127.0.0.1:7003,127.0.0.1:7103,wire3=127.0.0.1:7403": "node 2 has tls= but node 3 does not",
+		"3=127.0.0.1:7003,127.0.0.1:7103,tls=127.0.0.1:7303":   "node 2 has wire3= but node 3 does not",
 	} {
 		args := []string{"init", "--data-dir", filepath.Join(t.TempDir(), "data"), "--cluster", "blue", "--node", "1",
 			"--member", threeMembers[0], "--member", threeMembers[1], "--member", third}

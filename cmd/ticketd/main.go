@@ -26,7 +26,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	exited := -1
 	parser := kong.Must(&flags,
 		kong.Name("ticketd"),
-		kong.Description("A lock server: clients acquire keys for a time, and wait for them in fair queues."),
+		kong.Description("A distributed lock server with leases, fencing tokens and fair queues."),
 		kong.DefaultEnvars("TICKETD"),
 		kong.Vars{"version": version},
 		kong.Writers(stdout, stderr),

@@ -32,18 +32,18 @@ func parseMember(text string) (member, error) {
 	id, rest, found := strings.Cut(text, "=")
 	number, err := strconv.ParseUint(id, 10, 8)
 	if !found || err != nil || number == 0 {
-		return member{}, fmt.Errorf("%q does not begin with a node's number and =", text)
+		return member{}, fmt.Errorf("%q must start with a node number and =", text)
 	}
 	fields := strings.Split(rest, ",")
 	if len(fields) < 2 {
-		return member{}, fmt.Errorf("%q: want two addresses, for clients and for the other members", text)
+		return member{}, fmt.Errorf("%q: expected two addresses, for clients and for the other members", text)
 	}
 	m := member{node: consensus.NodeID(number), client: fields[0], peer: fields[1]}
 	for _, field := range fields[2:] {
 		kind, address, _ := strings.Cut(field, "=")
 		to := map[string]*string{"http": &m.http, "tls": &m.tls, "wire3": &m.wire3}[kind]
 		if to == nil || *to != "" {
-			return member{}, fmt.Errorf("%q: %q is not http=, tls= or wire3= with an address, once", text, field)
+			return member{}, fmt.Errorf("%q: unexpected %q: http=, tls= and wire3= may each be given once", text, field)
 		}
 		*to = address
 		if address == "" {
@@ -66,7 +66,7 @@ func checkAddress(address string) error {
 	}
 	number, err := strconv.ParseUint(port, 10, 16)
 	if err != nil || number == 0 || host == "" || len(address) > addressMaxBytes || strings.ContainsAny(address, " \r\n\t,=") {
-		return fmt.Errorf("address %q: want a host and a port from 1 to 65535, in at most %d bytes", address, addressMaxBytes)
+		return fmt.Errorf("address %q: expected a host and a port from 1 to 65535, in at most %d bytes", address, addressMaxBytes)
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func newMembership(cluster string, self int, join bool, texts []string) (*member
 		return nil, fmt.Errorf("%d members: a cluster has three or five", len(m.members))
 	}
 	if self < 1 || self > len(m.members) {
-		return nil, fmt.Errorf("node %d is none of the %d members", self, len(m.members))
+		return nil, fmt.Errorf("node %d is not one of the %d members", self, len(m.members))
 	}
 	m.self = consensus.NodeID(self)
 	return m, m.check()
@@ -130,11 +130,11 @@ func (m *membership) check() error {
 	for i := range m.members {
 		one := &m.members[i]
 		if int(one.node) != i+1 {
-			return fmt.Errorf("the members are not numbered from 1 to %d, each once", len(m.members))
+			return fmt.Errorf("members must be numbered from 1 to %d without duplicates", len(m.members))
 		}
 		for _, a := range one.addresses() {
 			if other, taken := owner[a]; taken {
-				return fmt.Errorf("address %s is given to node %d and again to node %d", a, other, one.node)
+				return fmt.Errorf("address %s is used by both node %d and node %d", a, other, one.node)
 			}
 			owner[a] = one.node
 		}
@@ -161,7 +161,7 @@ func (m *membership) checkEntrances() error {
 			}
 		}
 		if with != 0 && without != 0 {
-			return fmt.Errorf("node %d has an address %s= and node %d has none: give it to all or to none", with, kind.name, without)
+			return fmt.Errorf("node %d has %s= but node %d does not: set it for all members or for none", with, kind.name, without)
 		}
 	}
 	return nil
@@ -209,7 +209,7 @@ func decodeMembership(id storage.Identity) (*membership, error) {
 func decodeRoster(b []byte) (consensus.Roster, error) {
 	r, err := consensus.DecodeRoster(b)
 	if err != nil {
-		return r, fmt.Errorf("what the store knows of its cluster: %w; run a version at least as new as the one that wrote it", err)
+		return r, fmt.Errorf("read the store's membership record: %w; run a version at least as new as the one that wrote it", err)
 	}
 	return r, nil
 }

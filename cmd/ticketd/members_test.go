@@ -64,18 +64,18 @@ func TestWrongUseOfInit(t *testing.T) {
 		{[]string{"--data-dir=" + dir, "--cluster=blue", three}, "--node"},
 		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=1"}, "--member"},
 		{[]string{"--data-dir=" + dir, "--cluster=a b", "--node=1", three}, "--cluster"},
-		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=4", three}, "none of the 3 members"},
-		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=0", three}, "none of the 3 members"},
+		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=4", three}, "not one of the 3 members"},
+		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=0", three}, "not one of the 3 members"},
 		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=1", "--member=" + threeMembers[0]}, "three or five"},
 		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=1", three, "--member=3=127.0.0.1:1,127.0.0.1:2"}, "three or five"},
 		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=1", "--member=1=127.0.0.1:1,127.0.0.1:2 2=127.0.0.1:3,127.0.0.1:4 2=127.0.0.1:5,127.0.0.1:6"}, "numbered from 1 to 3"},
-		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=1", "--member=1=127.0.0.1:1,127.0.0.1:2 2=127.0.0.1:3,127.0.0.1:4 3=127.0.0.1:5,127.0.0.1:1"}, "again to node 3"},
+		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=1", "--member=1=127.0.0.1:1,127.0.0.1:2 2=127.0.0.1:3,127.0.0.1:4 3=127.0.0.1:5,127.0.0.1:1"}, "both node 1 and node 3"},
 		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=1", "--member=1=127.0.0.1:1 2=127.0.0.1:3,127.0.0.1:4 3=127.0.0.1:5,127.0.0.1:6"}, "two addresses"},
-		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=1", "--member=one=127.0.0.1:1,127.0.0.1:2"}, "node's number"},
+		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=1", "--member=one=127.0.0.1:1,127.0.0.1:2"}, "node number"},
 		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=1", "--member=1=127.0.0.1:1,127.0.0.1:2,ftp=x:1"}, "ftp"},
 		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=1", "--member=1=127.0.0.1:1,127.0.0.1:2,tls="}, "no address"},
 		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=1", "--member=1=127.0.0.1:0,127.0.0.1:2"}, "from 1 to 65535"},
-		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=1", "--member=1=:1,127.0.0.1:2"}, "want a host"},
+		{[]string{"--data-dir=" + dir, "--cluster=blue", "--node=1", "--member=1=:1,127.0.0.1:2"}, "expected a host"},
 	} {
 		t.Run(strings.Join(tc.args, " "), func(t *testing.T) {
 			code, stdout, stderr := outcome(t, command(append([]string{"init"}, tc.args...)...))

@@ -36,7 +36,7 @@ func TestThePageOfAServerInABrowser(t *testing.T) {
 		t.Errorf("the console says %q", said)
 	}
 	s.stop()
-	p.Wait("document.querySelector('#notice').innerText.startsWith('The server does not answer')")
+	p.Wait("document.querySelector('#notice').innerText.startsWith('No response from the server')")
 }
 
 // The page of each member of a real cluster: who leads, and that the others follow.
@@ -54,7 +54,7 @@ func TestThePagesOfAClusterInABrowser(t *testing.T) {
 			p.Eval("document.querySelector('#notice').innerText", &notice)
 			want := ""
 			if n != leader {
-				want = "This node follows. The leader is at " + c.Addrs()[leader-1] + "; keys are released on its page."
+				want = "This node is a follower. The leader is at " + c.Addrs()[leader-1] + "; to release a key, use its page."
 			}
 			if role != "leader" || notice != want || len(p.Console()) > 0 {
 				return fmt.Errorf("node %d, and %d leads: role %q, notice %q, console %q", n, leader, role, notice, p.Console())

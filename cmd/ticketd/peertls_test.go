@@ -59,11 +59,11 @@ func TestMembersThatTLSKeepsOut(t *testing.T) {
 		here, says []string
 	}{
 		{"another authority's", memberArgs(t, other, other.PEM, certtest.Wish{}),
-			[]string{"its certificate is not good by this node's --peer-tls-ca"},
-			[]string{"its certificate is not good by this node's --peer-tls-ca"}},
+			[]string{"peer certificate failed verification against --peer-tls-ca"},
+			[]string{"peer certificate failed verification against --peer-tls-ca"}},
 		{"no TLS", nil,
-			[]string{"it does not speak TLS, and this node does: all members want --peer-tls-cert, or none"},
-			[]string{"it speaks TLS, and this node does not: all members want --peer-tls-cert, or none"}},
+			[]string{"peer does not use TLS: set --peer-tls-cert on all members or on none"},
+			[]string{"peer uses TLS but this node does not: set --peer-tls-cert on all members or on none"}},
 	} {
 		out := c.leader()%3 + 1 // a follower
 		in := out%3 + 1
@@ -88,11 +88,11 @@ func TestCertificatesThatNoMemberWouldTake(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	initStore(t, dir, "blue", "1")
 	for want, args := range map[string][]string{
-		"unknown authority":    memberArgs(t, a, other.PEM, certtest.Wish{}),
-		"has expired on ":      memberArgs(t, a, a.PEM, certtest.Wish{Begins: -2 * hour, Ends: -hour}),
-		"not 127.0.0.1":        memberArgs(t, a, a.PEM, certtest.Wish{Hosts: []string{"192.0.2.1"}}),
-		"clientAuth":           memberArgs(t, a, a.PEM, certtest.Wish{ServerOnly: true}),
-		"holds no certificate": memberArgs(t, a, []byte("x"), certtest.Wish{}),
+		"unknown authority":           memberArgs(t, a, other.PEM, certtest.Wish{}),
+		"expired on ":                 memberArgs(t, a, a.PEM, certtest.Wish{Begins: -2 * hour, Ends: -hour}),
+		"not 127.0.0.1":               memberArgs(t, a, a.PEM, certtest.Wish{Hosts: []string{"192.0.2.1"}}),
+		"clientAuth":                  memberArgs(t, a, a.PEM, certtest.Wish{ServerOnly: true}),
+		"contains no PEM certificate": memberArgs(t, a, []byte("x"), certtest.Wish{}),
 	} {
 		code, _, stderr := outcome(t, command(append([]string{"serve", "--cluster=blue", "--data-dir", dir}, args...)...))
 		if code != exitUsage || !strings.Contains(stderr, want) || !strings.Contains(stderr, "--peer-tls-cert") {

@@ -33,7 +33,7 @@ func (s *source) release(ctx context.Context, r admin.Release) error {
 		}
 		select {
 		case <-ctx.Done():
-			s.log.Warn("whether the forced release was chosen is not known", "key", r.Key, "token", h.Token)
+			s.log.Warn("outcome of forced release is unknown", "key", r.Key, "token", h.Token)
 			return errOpen
 		case <-time.After(lookInterval):
 		}
@@ -64,9 +64,9 @@ func (s *source) forceRelease(n *node.Node, r *admin.Release) (lock.Held, error)
 	h, held := n.Find(r.Key)
 	switch {
 	case !held:
-		return h, &admin.RefusedError{Why: fmt.Errorf("nobody holds %q", r.Key)}
+		return h, &admin.RefusedError{Why: fmt.Errorf("%q is not held", r.Key)}
 	case r.Token != 0 && r.Token != h.Token:
-		return h, &admin.RefusedError{Why: fmt.Errorf("%q has changed hands: it is held under token %d now", r.Key, h.Token)}
+		return h, &admin.RefusedError{Why: fmt.Errorf("%q is now held with a different token (%d)", r.Key, h.Token)}
 	}
 	s.log.Warn("forced release", "key", r.Key, "token", h.Token, "owner", h.Owner, "waiters", h.Waiters, "by", r.By)
 	return h, n.ForceRelease(r.Key, h.Token)
@@ -80,7 +80,7 @@ func (s *source) notServing(n *node.Node) error {
 	if leader := n.Status().Consensus.Leader; leader != s.member.self {
 		return &admin.ElsewhereError{HTTP: s.member.httpOf(leader)}
 	}
-	return errors.New("this node leads, and no majority has confirmed it lately, or it is stopping")
+	return errors.New("leader has lost contact with a majority or is shutting down")
 }
 
 // find returns whose a key is, as this node has applied the log.

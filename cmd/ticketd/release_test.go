@@ -51,7 +51,7 @@ func TestAForcedRelease(t *testing.T) {
 	if code, body := s.post(releasePath(key, held.token+1)); code != http.StatusConflict || !strings.Contains(body, fmt.Sprint(held.token)) {
 		t.Errorf("under another token: %d, %q", code, body)
 	}
-	if code, body := s.post(releasePath("free", 0)); code != http.StatusConflict || !strings.Contains(body, "nobody holds") {
+	if code, body := s.post(releasePath("free", 0)); code != http.StatusConflict || !strings.Contains(body, "is not held") {
 		t.Errorf("a free key: %d, %q", code, body)
 	}
 	if code, body := s.post(releasePath(key, held.token)); code != http.StatusOK {
@@ -98,7 +98,7 @@ func TestAForcedReleaseIsForTheLeader(t *testing.T) {
 	c.settle(func() error {
 		code, body, err := c.AdminPost(t.Context(), c.leader(), releasePath(key, token))
 		// The outcome of a first try may have got lost with the lead.
-		if err != nil || code != http.StatusOK && !strings.Contains(body, "nobody holds") {
+		if err != nil || code != http.StatusOK && !strings.Contains(body, "is not held") {
 			return fmt.Errorf("%d, %q, %w", code, body, err)
 		}
 		return nil

@@ -14,7 +14,7 @@ import (
 // lookInterval is how often this node is looked at while a change is waited for.
 const lookInterval = 20 * time.Millisecond
 
-var errOpen = errors.New("it is proposed, and whether it is chosen is not known yet: ask again")
+var errOpen = errors.New("request submitted but not confirmed yet; check again")
 
 // replace puts a store in a member's place: it proposes that, and waits until
 // this node has applied it.
@@ -73,7 +73,7 @@ func (l *live) stores(ctx context.Context) ([]consensus.StoreID, error) {
 		return append([]consensus.StoreID(nil), roster.Stores[:]...)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("the event loop does not answer: %w", err)
+		return nil, fmt.Errorf("event loop is not responding: %w", err)
 	}
 	return stores, nil
 }

@@ -61,7 +61,7 @@ func openReplica(f *serveFlags, m *membership, log *slog.Logger) (*replica, erro
 // new start can find out. What was acknowledged is durable.
 func storeFailed(log *slog.Logger) func(error) {
 	return func(err error) {
-		log.Error("the store has failed; the server ends, and what was acknowledged is kept", "error", err)
+		log.Error("storage failure; exiting (acknowledged data is safe)", "error", err)
 		os.Exit(exitFailure)
 	}
 }

@@ -51,7 +51,7 @@ func (f *serveFlags) Run(out *output) error {
 }
 
 func logged(log *slog.Logger, err error) error {
-	log.Error("ticketd ends", "error", err)
+	log.Error("ticketd exiting", "error", err)
 	return errLogged
 }
 
@@ -99,23 +99,23 @@ func (f *serveFlags) run(p plan, log *slog.Logger) error {
 
 // announce says what an operator should not have to find out.
 func (f *serveFlags) announce(p *plan, log *slog.Logger) {
-	log.Info("ticketd starts", "version", version, "pid", os.Getpid())
+	log.Info("starting ticketd", "version", version, "pid", os.Getpid())
 	if f.Insecure {
-		log.Warn("secrets are not a must (--insecure): without --auth-token-file whoever can reach this server can take and release every lock")
+		log.Warn("running with --insecure and no --auth-token-file: anyone who can reach this server can acquire and release any lock")
 	}
 	if m := p.member; m != nil {
-		log.Info("this is a member of a cluster", "cluster", m.cluster, "node", m.self, "members", len(m.members), "store", storage.ID(m.store).String())
+		log.Info("running as a cluster member", "cluster", m.cluster, "node", m.self, "members", len(m.members), "store", storage.ID(m.store).String())
 	}
 	if f.Memory {
-		log.Warn("nothing is kept on disk (--memory): when this process ends, every lock is free")
+		log.Warn("running with --memory: all locks are lost when the process exits")
 	} else {
-		log.Info("locks are kept on disk", "dir", f.DataDir)
+		log.Info("using data directory", "dir", f.DataDir)
 	}
 	if f.ReleaseOnDisconnect {
-		log.Warn("locks end with the connection that got them (--release-on-disconnect); published clients drop healthy connections at times")
+		log.Warn("locks are released on disconnect (--release-on-disconnect); published clients sometimes close healthy connections")
 	}
 	if f.WaitZero == "block" {
-		log.Info("an acquire with wait 0 waits without limit (--wait-zero=block)")
+		log.Info("an acquire with wait=0 waits forever (--wait-zero=block)")
 	}
 }
 
@@ -145,9 +145,9 @@ func (p *plan) loopConfig(r *replica, set *metrics.Set, log *slog.Logger) loop.C
 func portError(err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%w: another server runs there; stop it, or choose another address", err)
+		return fmt.Errorf("%w: stop the process that uses it, or choose another address", err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return fmt.Errorf("%w: this machine has no such address; choose one that it has, or 0.0.0.0 for all", err)
+		return fmt.Errorf("%w: this machine has no such address; use one of its addresses, or 0.0.0.0 for all", err)
 	case errors.Is(err, syscall.EACCES):
 		return fmt.Errorf("%w: choose a port above 1023, or give the program CAP_NET_BIND_SERVICE", err)
 	}
@@ -177,7 +177,7 @@ func (f *serveFlags) serveHTTP(p plan, src *source, log *slog.Logger) (web, erro
 	server.ErrorLog = slog.NewLogLogger(log.Handler(), slog.LevelDebug)
 	go func() {
 		if err := server.Serve(admin.Greeter(ln, httpPortLine, lostTeller(p.at.listen, log))); !errors.Is(err, http.ErrServerClosed) {
-			log.Error("HTTP has ended; locks are served on", "error", err)
+			log.Error("HTTP server failed; lock service continues", "error", err)
 		}
 	}()
 	return web{server, ln.Addr()}, nil
@@ -210,7 +210,7 @@ func awaitEnd(src *source, server *loop.Server, signals <-chan os.Signal, log *s
 	case <-server.Done():
 		return server.Err()
 	case sig := <-signals:
-		log.Info("stopping: what is in flight is answered first; a second signal ends it at once", "signal", sig.String())
+		log.Info("shutting down: finishing in-flight requests (signal again to exit immediately)", "signal", sig.String())
 	}
 	src.stopping.Store(true)
 	server.Drain()
@@ -221,9 +221,9 @@ func awaitEnd(src *source, server *loop.Server, signals <-chan os.Signal, log *s
 		}
 		return server.Err()
 	case sig := <-signals:
-		log.Warn("ended at once by a second signal; what was acknowledged is kept", "signal", sig.String())
+		log.Warn("forced exit on second signal; acknowledged data is safe", "signal", sig.String())
 	case <-time.After(stopTimeout):
-		log.Error("the server does not stop, most likely because its disk hangs; it is ended, and what was acknowledged is kept")
+		log.Error("shutdown timed out, probably because the disk is not responding; exiting (acknowledged data is safe)")
 	}
 	os.Exit(exitFailure)
 	return nil

@@ -115,7 +115,7 @@ func TestAWrongSecretTakesItsTimeAndIsCounted(t *testing.T) {
 		t.Errorf("refused after %v", took)
 	}
 	s.wantMetric(`ticketd_handshake_failures_total{why="digest"}`, "1")
-	s.says("a client shows a secret that is none of this server's")
+	s.says("client authentication failed: wrong secret")
 }
 
 // The secret of a cluster is changed while it works, on one member after the other.
@@ -149,7 +149,7 @@ func TestASecretOfAClusterIsRotated(t *testing.T) {
 	}
 	c.held(key)
 	for n := 1; n <= 3; n++ {
-		if strings.Contains(c.Log(n), "its cluster secret is none") {
+		if strings.Contains(c.Log(n), "authentication failed: wrong cluster secret") {
 			t.Errorf("node %d was without a secret for a while:\n%s", n, c.Log(n))
 		}
 	}
@@ -175,7 +175,7 @@ func TestAnAdminTokenIsRotated(t *testing.T) {
 	if code, _ := ask("new"); code != http.StatusUnauthorized || time.Since(began) < 900*time.Millisecond {
 		t.Errorf("%d after %v", code, time.Since(began))
 	}
-	s.says("somebody shows a wrong admin token")
+	s.says("request rejected: wrong admin token")
 	write(t, file, "new\n")
 	s.signal(syscall.SIGHUP)
 	s.says("--admin-token-file: read anew")
@@ -191,7 +191,7 @@ func TestAnAdminTokenIsRotated(t *testing.T) {
 // With --insecure the server does without a secret that is a must, and says so.
 func TestInsecureIsSaidAloud(t *testing.T) {
 	s := serveCommand(t, command("serve", "--memory", "--listen", "0.0.0.0:0", "--http=", "--insecure"))
-	if log := s.log.String(); !strings.Contains(log, "level=WARN") || !strings.Contains(log, "take and release every lock") {
+	if log := s.log.String(); !strings.Contains(log, "level=WARN") || !strings.Contains(log, "acquire and release any lock") {
 		t.Errorf("not said: %s", log)
 	}
 	s.stop()
@@ -210,10 +210,10 @@ func TestPortsThatCannotBeHad(t *testing.T) {
 	for _, tc := range []struct {
 		args, want []string
 	}{
-		{[]string{"--listen", port}, []string{"the port for clients: ", "stop it, or choose another address"}},
-		{[]string{"--http", port}, []string{"the HTTP port: ", "stop it, or choose another address"}},
-		{append(files.args(), "--listen-tls", port), []string{"the port for clients by TLS: ", "stop it, or choose another address"}},
-		{[]string{"--listen", "192.0.2.1:5225", "--insecure"}, []string{"the port for clients: ", "this machine has no such address"}},
+		{[]string{"--listen", port}, []string{"the client port: ", "stop the process that uses it, or choose another address"}},
+		{[]string{"--http", port}, []string{"the HTTP port: ", "stop the process that uses it, or choose another address"}},
+		{append(files.args(), "--listen-tls", port), []string{"the TLS client port: ", "stop the process that uses it, or choose another address"}},
+		{[]string{"--listen", "192.0.2.1:5225", "--insecure"}, []string{"the client port: ", "this machine has no such address"}},
 	} {
 		args := append([]string{"serve", "--memory", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"}, tc.args...)
 		code, _, stderr := outcome(t, command(args...))
@@ -235,8 +235,8 @@ func TestAPortForMembersThatIsTaken(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	if err := c.Start(1); err == nil || !strings.Contains(err.Error(), "the port for other members: ") ||
-		!strings.Contains(err.Error(), "stop it, or choose another address") {
+	if err := c.Start(1); err == nil || !strings.Contains(err.Error(), "the peer port: ") ||
+		!strings.Contains(err.Error(), "stop the process that uses it, or choose another address") {
 		t.Errorf("%v", err)
 	}
 }
@@ -251,17 +251,17 @@ func TestTheWrongPort(t *testing.T) {
 	}
 	defer browser.Close()
 	fmt.Fprintf(browser, "GET / HTTP/1.1\r\nHost: %s\r\n\r\n", s.addr)
-	s.says("a browser or another HTTP client has come to a port for lock clients")
+	s.says("HTTP request on a lock client port")
 	r, err := http.Get("http://" + s.tls + "/")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Body.Close()
-	if body, _ := io.ReadAll(r.Body); r.StatusCode != http.StatusBadRequest || !strings.Contains(string(body), "for lock clients, by TLS") {
+	if body, _ := io.ReadAll(r.Body); r.StatusCode != http.StatusBadRequest || !strings.Contains(string(body), "TLS port for lock clients") {
 		t.Errorf("%d, %s", r.StatusCode, body)
 	}
 	if _, err := dial(s.http, ""); err == nil || !strings.Contains(err.Error(), "this_is_the_http_port") {
 		t.Errorf("a lock client at the HTTP port: %v", err)
 	}
-	s.says("somebody waits at the HTTP port for the server to speak, as lock clients do")
+	s.says("a lock client connected to the HTTP port")
 }

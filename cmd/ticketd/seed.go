@@ -7,8 +7,8 @@ import "fmt"
 // before it.
 func seed(micros int64, builtMicros int64, floor uint64) (uint64, error) {
 	if micros < builtMicros {
-		return 0, fmt.Errorf("the clock is wrong: it is before the build of this program, and tokens must begin above " +
-			"all that were issued before; set the clock and start again")
+		return 0, fmt.Errorf("system clock is before the build date of this binary; " +
+			"new tokens could repeat old ones. Set the clock and restart")
 	}
 	return max(uint64(micros), floor), nil
 }

@@ -24,11 +24,11 @@ func (f *serveFlags) check() (checked, error) {
 	var c checked
 	switch {
 	case f.Memory && f.RequireStore:
-		return c, usage("--memory and --require-store can't be had together: there is no store to require")
+		return c, usage("--memory and --require-store are mutually exclusive")
 	case f.MaxKeys < 1 || f.MaxWaitersPerKey < 1 || f.MaxWaiters < 1 || f.MaxInflight < 1 || f.MaxConns < 0:
 		return c, usage("--max-keys, --max-waiters, --max-waiters-per-key, --max-conns and --max-inflight must be at least 1")
 	case f.Pprof && f.HTTP != nil && *f.HTTP == "":
-		return c, usage("--pprof wants --http")
+		return c, usage("--pprof requires --http")
 	}
 	if err := f.checkCluster(); err != nil {
 		return c, err
@@ -48,9 +48,9 @@ func (f *serveFlags) check() (checked, error) {
 func (f *serveFlags) checkCluster() error {
 	switch {
 	case f.Cluster == "" && (f.ListenPeer != "" || f.ClusterSecretFile != "" || f.PeerTLSCert != "" || f.PeerTLSKey != "" || f.PeerTLSCA != ""):
-		return usage("--listen-peer, --cluster-secret-file and --peer-tls-... want --cluster")
+		return usage("--listen-peer, --cluster-secret-file and --peer-tls-... require --cluster")
 	case f.Cluster != "" && f.Memory:
-		return usage("--cluster and --memory can't be had together: a member must not forget what it has promised")
+		return usage("--cluster cannot be combined with --memory: cluster members need durable storage")
 	case f.Heartbeat < heartbeatMin || f.ElectionTimeout > electionTimeoutMax:
 		return usage("--heartbeat must be at least %v, and --election-timeout at most %v", heartbeatMin, electionTimeoutMax)
 	case f.ElectionTimeout < 3*f.Heartbeat:
@@ -65,7 +65,7 @@ func (f *serveFlags) checkConns() (int, error) {
 		return 0, err
 	}
 	if f.MaxConns > most {
-		return 0, usage("--max-conns %d: at most %d can be had with this limit on open files (ulimit -n)", f.MaxConns, most)
+		return 0, usage("--max-conns %d: the open-file limit allows at most %d (see ulimit -n)", f.MaxConns, most)
 	}
 	if f.MaxConns == 0 {
 		return most, nil

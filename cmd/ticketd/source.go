@@ -79,7 +79,7 @@ func (s *source) ready(ctx context.Context) error {
 	}
 	v, err := l.visit(ctx)
 	if err != nil {
-		return fmt.Errorf("the event loop does not answer: %w", err)
+		return fmt.Errorf("event loop is not responding: %w", err)
 	}
 	return s.judge(&v.node)
 }
@@ -107,11 +107,11 @@ func memberReady(n *node.Status) error {
 	case n.Serving, role == consensus.RoleFollower && n.Consensus.Leader != 0:
 		return nil
 	case role == consensus.RoleLeader:
-		return errors.New("this node leads, and no majority has confirmed it lately")
+		return errors.New("leader has lost contact with a majority")
 	case role == consensus.RoleLearner:
-		return errors.New("this store does not vote yet: not all members have met, or it waits to take another's place (ticket replace-store)")
+		return errors.New("not a voting member yet: waiting for the other members, or for \"ticket replace-store\"")
 	}
-	return errors.New("this node hears of no leader")
+	return errors.New("no leader")
 }
 
 func (s *source) status(ctx context.Context) (admin.Status, error) {

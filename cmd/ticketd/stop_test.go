@@ -52,7 +52,7 @@ func TestSecondSignal(t *testing.T) {
 	s.signal(syscall.SIGCONT)
 	s.exit()
 	log := s.log.String()
-	if !strings.Contains(log, "second signal; what") && !strings.Contains(log, "msg=stopped") {
+	if !strings.Contains(log, "forced exit on second signal") && !strings.Contains(log, "msg=stopped") {
 		t.Fatalf("log:\n%s", log)
 	}
 }
@@ -97,7 +97,7 @@ func TestPortInUse(t *testing.T) {
 		{"--listen", "127.0.0.1:0", "--http", port},
 	} {
 		code, _, stderr := outcome(t, command(append([]string{"serve", "--memory"}, flags...)...))
-		if code != exitFailure || !strings.Contains(stderr, port) || !strings.Contains(stderr, "another server runs there") {
+		if code != exitFailure || !strings.Contains(stderr, port) || !strings.Contains(stderr, "stop the process that uses it") {
 			t.Errorf("%s: exit code %d, %q", flags, code, stderr)
 		}
 	}

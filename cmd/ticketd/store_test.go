@@ -22,13 +22,13 @@ func TestDataDirectoriesThatAreRefused(t *testing.T) {
 		{"missing, and required", func(*testing.T, string) {}, []string{"--require-store"},
 			[]string{"no store here", "--require-store"}},
 		{"somebody else's", func(t *testing.T, dir string) { write(t, filepath.Join(dir, "photo.jpg"), "x") }, nil,
-			[]string{"photo.jpg", "not a store"}},
+			[]string{"photo.jpg", "not part of a store"}},
 		{"a file", func(t *testing.T, dir string) { write(t, dir, "x") }, nil,
 			[]string{"data"}},
 		{"a cluster's", makeClusterStore, nil,
 			[]string{"cluster", "--cluster blue"}},
 		{"damaged", damagedStore, nil,
-			[]string{"nothing has been changed", "docs/STORAGE.md"}},
+			[]string{"no files were modified", "docs/STORAGE.md"}},
 		{"in use", func(t *testing.T, dir string) { serve(t, "--data-dir", dir) }, nil,
 			[]string{"LOCK"}},
 	} {
@@ -133,7 +133,7 @@ func TestWhatARestartKeeps(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			s := serve(t, tc.store)
 			first := must(t)(s.connect().ask(acquire(0, 600, 1, "k")))
-			if kept := strings.Contains(s.log.String(), "nothing is kept on disk"); kept != (tc.store == "--memory") {
+			if kept := strings.Contains(s.log.String(), "running with --memory"); kept != (tc.store == "--memory") {
 				t.Fatalf("said aloud: %t", kept)
 			}
 			s.stop()

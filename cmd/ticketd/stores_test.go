@@ -24,7 +24,7 @@ func TestAWipedDiskStaysOutUntilItIsReplaced(t *testing.T) {
 			c.must(os.RemoveAll(c.Dir(wiped)))
 			c.must(c.Init(wiped, join))
 			c.must(c.Start(wiped))
-			c.says(wiped, "is not the one of node")
+			c.says(wiped, "unknown store")
 			if s := c.status(wiped); s.Role != "learner" || c.ready(wiped) {
 				t.Errorf("the new store says %+v", s)
 			}
@@ -105,7 +105,7 @@ func TestAnOlderCopyOfAStoreIsRefused(t *testing.T) {
 	c.must(os.Rename(older, c.Dir(n)))
 	for range 2 { // a supervisor starts it again
 		c.must(c.Start(n))
-		c.says(n, "older copy of its store")
+		c.says(n, "stale copy of the store")
 		c.wait("it is refused", func() bool { return !strings.Contains(c.metrics(n), `refusals_total{by="other_node"} 0`) })
 		if c.ready(n) {
 			t.Error("an older copy is ready")
@@ -140,7 +140,7 @@ func TestTwoProcessesWithOneID(t *testing.T) {
 	c.wait("it is back", func() bool { return c.ready(n) })
 
 	s := serve(t, "--cluster", "fleet", "--data-dir", twin, "--listen-peer", "127.0.0.1:0")
-	c.wait("the twin is refused", func() bool { return strings.Contains(s.log.String(), "second process on one") })
+	c.wait("the twin is refused", func() bool { return strings.Contains(s.log.String(), "second process using it") })
 	if code, _ := s.get("/readyz"); code != http.StatusServiceUnavailable {
 		t.Errorf("the twin is ready")
 	}

@@ -40,7 +40,7 @@ func lostTeller(listen string, log *slog.Logger) func(from net.Addr) {
 	var line seldom
 	return func(from net.Addr) {
 		if line.now() {
-			log.Warn("somebody waits at the HTTP port for the server to speak, as lock clients do: they connect elsewhere",
+			log.Warn("a lock client connected to the HTTP port; lock clients must use --listen",
 				"from", from, "listen", listen)
 		}
 	}
@@ -53,7 +53,7 @@ func refusedTeller(set *metrics.Set, log *slog.Logger) func(*http.Request) {
 	return func(r *http.Request) {
 		count.Inc()
 		if line.now() {
-			log.Warn("somebody shows a wrong admin token", "from", r.RemoteAddr, "path", r.URL.Path)
+			log.Warn("request rejected: wrong admin token", "from", r.RemoteAddr, "path", r.URL.Path)
 		}
 	}
 }

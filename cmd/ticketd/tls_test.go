@@ -113,7 +113,7 @@ func TestACertificateIsRenewed(t *testing.T) {
 	expiry := s.metric(`ticketd_certificate_expiry_timestamp_seconds{flag="tls-cert"}`)
 	cert, key := next.Issue(certtest.Wish{Ends: 1000 * 24 * hour})
 	write(t, files.cert, string(cert))
-	s.says("if one has been renewed, so must the other")
+	s.says("replace both when renewing")
 	s.wantMetric(`ticketd_credentials_outdated{flag="tls-cert"}`, "1")
 	shows := func(a *certtest.Authority) {
 		t.Helper()
@@ -133,8 +133,8 @@ func TestACertificateIsRenewed(t *testing.T) {
 	}
 	files.write(old.Issue(certtest.Wish{}))
 	s.signal(syscall.SIGHUP)
-	s.until("the certificate is renewed again", func() bool { return strings.Count(s.log.String(), "read anew") == 2 })
-	s.says("the certificate expires soon")
+	s.until("the certificate is renewed again", func() bool { return strings.Count(s.log.String(), ": reloaded") == 2 })
+	s.says("certificate expires soon")
 	shows(old)
 	if got := must(t)(in.ask(acquire(0, 60, 1, "k"))); got.op != 'A' {
 		t.Errorf("who is in got %+v", got)
@@ -146,7 +146,7 @@ func TestACertificateIsRenewed(t *testing.T) {
 func TestHangUpEndsNothing(t *testing.T) {
 	s := serve(t, "--memory")
 	s.signal(syscall.SIGHUP)
-	s.says("nothing is taken over")
+	s.says("no credentials changed")
 	s.stop()
 }
 

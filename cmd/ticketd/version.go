@@ -75,12 +75,12 @@ func (f *versionFlags) printMember(out *output, options storage.Options) error {
 	b, err := storage.Roster(f.DataDir, options)
 	switch {
 	case errors.Is(err, storage.ErrLocked):
-		fmt.Fprintln(out.stdout, "standing not known while a server uses the store: ask for its status")
+		fmt.Fprintln(out.stdout, "standing unknown while the store is in use; see ticket status")
 		return nil
 	case err != nil:
 		return err
 	case b == nil && m.join:
-		fmt.Fprintln(out.stdout, "standing never started; it waits to take another store's place")
+		fmt.Fprintln(out.stdout, "standing never started; waiting to replace another store")
 		return nil
 	case b == nil:
 		fmt.Fprintln(out.stdout, "standing never started")

@@ -91,7 +91,7 @@ func TestTheWrongPortOfTwoWires(t *testing.T) {
 	if b, err := io.ReadAll(two); err != nil || string(b) != string([]byte{wire3.Refused}) {
 		t.Errorf("got %q, %v", b, err)
 	}
-	s.says("a client of wire 2 has come to the port for wire 3")
+	s.says("protocol version 2 client on the version 3 port")
 	if _, err := goclient.Dial(t.Context(), []string{s.wire3}); err == nil {
 		t.Error("a client of wire 2 takes the other port for its own")
 	}

@@ -41,7 +41,7 @@ func TestSlowClocksOverRestarts(t *testing.T) {
 		if s.Running(n) {
 			t.Errorf("node %d runs", n)
 		}
-		if starts := strings.Count(s.wholeLog(n), `msg="ticketd starts"`); starts != 2 {
+		if starts := strings.Count(s.wholeLog(n), `msg="starting ticketd"`); starts != 2 {
 			t.Errorf("node %d was started twice, and its log has %d starts", n, starts)
 		}
 	}

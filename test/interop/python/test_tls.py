@@ -62,7 +62,7 @@ class Modes(Case):
         for tls in (self.certificates.other_ca, "system-roots"):
             broker = TicketBroker([self.server.tls], token=SECRET, tls=tls)
             self.assertEqual(await self.failure(broker, "wrapped", 2), "timeout")
-        await self.until(lambda: "do not trust this server's certificate" in self.server.log())
+        await self.until(lambda: "may not trust the server's certificate" in self.server.log())
 
     async def test_tls_does_not_replace_the_secret(self) -> None:
         broker = TicketBroker([self.server.tls], token="wrong", tls=self.certificates.ca)

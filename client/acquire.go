@@ -19,11 +19,11 @@ type acquiring struct {
 	err   error
 }
 
-// AcquireOption says what an acquire asks for.
+// AcquireOption configures an acquire.
 type AcquireOption func(*acquiring)
 
-// WithWait is how long Acquire waits for the key, in whole seconds from 1 to
-// 65535. Without it Acquire waits until its context ends.
+// WithWait sets how long Acquire waits for the lock, in whole seconds from 1 to
+// 65535. By default it waits until its context is done.
 func WithWait(d time.Duration) AcquireOption {
 	return func(a *acquiring) {
 		if a.wait == 0 {
@@ -35,9 +35,9 @@ func WithWait(d time.Duration) AcquireOption {
 	}
 }
 
-// WithLease is the time after which the key is free again unless it is kept or
-// released, counted by the server from the grant; in whole seconds from 1 to
-// 65535. Without it the lease is DefaultLease.
+// WithLease sets the time after which the lock expires unless it is renewed, in
+// whole seconds from 1 to 65535. The server counts it from the grant. The default
+// is DefaultLease.
 func WithLease(d time.Duration) AcquireOption {
 	return func(a *acquiring) {
 		a.lease = d
@@ -45,31 +45,30 @@ func WithLease(d time.Duration) AcquireOption {
 	}
 }
 
-// Acquire asks for key and waits in its queue while it is held, first come first
-// served. key is 1 to 128 bytes of UTF-8 without space or line end.
+// Acquire locks key. If the key is held, it waits in a first-come, first-served
+// queue. A key is 1 to 128 bytes of UTF-8 without spaces or line breaks.
 //
-// It returns when the key is granted, when the wait is over (ErrTimeout), or when
-// ctx ends. While no server can be reached it goes on trying, for a few seconds
-// longer than the wait (ErrUnavailable).
+// It returns when the lock is granted, the wait times out (ErrTimeout) or ctx is
+// done. If no server can be reached, it retries for a few seconds longer than the
+// wait and then returns ErrUnavailable.
 //
-// Other errors: ErrBusy, ErrLost if the key was granted but so late that nothing
-// was left of the lease, ErrAuth, ErrProtocol, ErrClosed, ErrArgument. Each is
-// ErrUnknownOutcome too if an earlier try got no answer: that one may hold the key
-// until its lease is over. When ctx ends the call and the grant comes all the same,
-// it is given back.
+// Other errors are ErrBusy, ErrAuth, ErrProtocol, ErrClosed, ErrArgument, and
+// ErrLost if the grant arrived too late for any of the lease to be left. An error
+// also matches ErrUnknownOutcome if an earlier attempt got no answer; that attempt
+// may hold the key until its lease expires. A grant that arrives after ctx is done
+// is released.
 //
-// After a wait that may have used up part of the lease (the client can't know
-// when the grant was made, only when it asked), the lease is renewed before
-// Acquire returns.
+// The client knows when it sent the request, but not when the lease began. After a
+// long wait, Acquire therefore renews the lease before it returns.
 func (c *Client) Acquire(ctx context.Context, key string, options ...AcquireOption) (*Lock, error) {
 	return c.acquire(ctx, key, acquiring{wait: forever, lease: DefaultLease}, options)
 }
 
-// TryAcquire asks for key and does not wait: ErrTimeout says that it is held. All
-// else is as with Acquire. No server at all is an error after a few seconds.
+// TryAcquire is like Acquire, but returns ErrTimeout at once if the key is held.
+// If no server can be reached, it fails after a few seconds.
 //
-// A server that runs with --wait-zero=block would let it wait without limit: it
-// ends with ErrUnavailable after a few seconds.
+// A server that runs with --wait-zero=block queues the request instead; TryAcquire
+// then returns ErrUnavailable after a few seconds.
 func (c *Client) TryAcquire(ctx context.Context, key string, options ...AcquireOption) (*Lock, error) {
 	return c.acquire(ctx, key, acquiring{lease: DefaultLease}, options)
 }
@@ -136,7 +135,7 @@ func newOwner() uint64 { return rand.Uint64() }
 
 func checkKey(key string) error {
 	if !proto.ValidKey([]byte(key)) {
-		return fmt.Errorf("%w: key %q, want 1 to %d bytes of UTF-8 without space or line end", ErrArgument, key, proto.KeyMaxBytes)
+		return fmt.Errorf("%w: key %q must be 1 to %d bytes of UTF-8 without spaces or line breaks", ErrArgument, key, proto.KeyMaxBytes)
 	}
 	return nil
 }
@@ -144,7 +143,7 @@ func checkKey(key string) error {
 // wholeSeconds refuses what the wire can't say, rather than to round it.
 func wholeSeconds(what string, d time.Duration) error {
 	if d%time.Second != 0 || d < time.Second || d > durationMaxSeconds*time.Second {
-		return fmt.Errorf("%w: a %s of %v, want whole seconds from 1 to %d", ErrArgument, what, d, durationMaxSeconds)
+		return fmt.Errorf("%w: %s %v is not a whole number of seconds from 1 to %d", ErrArgument, what, d, durationMaxSeconds)
 	}
 	return nil
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Client acquires and releases tickets. See Dial. Any goroutine may call its
-// methods.
+// Client acquires and releases locks. Create one with Dial. It is safe for
+// concurrent use.
 type Client struct {
 	addrs  []string
 	secret []byte
@@ -41,18 +41,18 @@ type wire interface {
 	CloseWrite() error
 }
 
-// Option says how a Client connects.
+// Option configures how a Client connects.
 type Option func(*Client)
 
-// WithSecret is the secret that the servers ask for; without it they must ask
-// for none.
+// WithSecret sets the client secret. Without it, the Client can only use servers
+// that require none.
 func WithSecret(secret []byte) Option {
 	return func(c *Client) { c.secret = slices.Clone(secret) }
 }
 
-// WithTLS has the Client connect by TLS. Where cfg has no ServerName, each
-// server's certificate must be for the host of its address. nil is the standard
-// library's default. The addresses must be those of TLS listeners.
+// WithTLS makes the Client connect over TLS; its addresses must be those of TLS
+// listeners. If cfg has no ServerName, each server's certificate must match the
+// host in its address. A nil cfg selects the defaults of crypto/tls.
 func WithTLS(cfg *tls.Config) Option {
 	return func(c *Client) {
 		if c.tls = cfg.Clone(); c.tls == nil {
@@ -61,16 +61,15 @@ func WithTLS(cfg *tls.Config) Option {
 	}
 }
 
-// Dial returns a Client for one server, or for the nodes of a cluster, and
-// connects to one of them.
+// Dial connects to a standalone server or to one member of a cluster.
 //
-// addrs are host:port, in any order. List all nodes of a cluster, as they know
-// themselves (ticketd init --member): a Client follows redirects only to the
-// addresses that it was given.
+// addrs are host:port pairs in any order. For a cluster, list all members exactly
+// as they were given to ticketd init --member: a Client follows redirects only to
+// addresses in this list.
 //
-// It goes on from address to address until ctx ends, or for a few seconds if ctx
-// has no deadline; then the error is ErrUnavailable. ErrArgument and ErrProtocol
-// come at once. A wrong secret is found out by the first request.
+// Dial tries the addresses in turn until ctx is done, or for a few seconds if ctx
+// has no deadline, and then returns ErrUnavailable. It returns ErrArgument and
+// ErrProtocol at once. A wrong secret is not detected until the first request.
 func Dial(ctx context.Context, addrs []string, options ...Option) (*Client, error) {
 	c, err := newClient(addrs, options...)
 	if err != nil {
@@ -102,7 +101,7 @@ func newClient(addrs []string, options ...Option) (*Client, error) {
 	}
 	for _, addr := range addrs {
 		if _, _, err := net.SplitHostPort(addr); err != nil {
-			return nil, fmt.Errorf("%w: %w (want host:port)", ErrArgument, err)
+			return nil, fmt.Errorf("%w: %w (expected host:port)", ErrArgument, err)
 		}
 	}
 	c := &Client{
@@ -116,10 +115,10 @@ func newClient(addrs []string, options ...Option) (*Client, error) {
 	return c, c.finishSets()
 }
 
-// Close ends all connections. Requests that are open fail with ErrClosed, what
-// waits at the server leaves its queue, and locks that are held run to the end
-// of their leases. A grant that nobody got is given back, for which Close may
-// take a few seconds if the servers don't answer.
+// Close closes all connections. Pending requests fail with ErrClosed and leave
+// their queues. Held locks are not released; they expire with their leases. Grants
+// that never reached a caller are released, which can take a few seconds if the
+// servers do not answer.
 func (c *Client) Close() {
 	if c.sets != nil {
 		c.sets.Close()

@@ -266,7 +266,7 @@ func (c *conn) frames(b []byte) (taken int, err error) {
 		var h heard
 		n, ok := c.client.speech.next(b[taken:], &h)
 		if !ok {
-			return taken, fmt.Errorf("%w: a frame that can't be read: %q", ErrProtocol, b[taken:])
+			return taken, fmt.Errorf("%w: malformed frame: %q", ErrProtocol, b[taken:])
 		}
 		if n == 0 {
 			return taken, nil
@@ -300,7 +300,7 @@ func (c *conn) decide(h *heard) error {
 	defer c.mu.Unlock()
 	queue := c.calls[h.match]
 	if len(queue) == 0 || !h.answers(&queue[0].request) {
-		return fmt.Errorf("%w: %v answers nothing that was asked", ErrProtocol, h)
+		return fmt.Errorf("%w: response %v matches no request", ErrProtocol, h)
 	}
 	cl := queue[0]
 	if len(queue) == 1 {

@@ -1,4 +1,4 @@
-// Package client acquires, keeps and releases tickets on a ticketd server or
+// Package client acquires, renews and releases locks on a ticketd server or
 // cluster.
 //
 //	c, err := client.Dial(ctx, []string{"127.0.0.1:5225"})
@@ -11,23 +11,23 @@
 //		return writeInvoices(ctx, lock.Token())
 //	})
 //
-// A lock is a lease: it ends when it is released or when its time is over,
-// whatever its holder thinks. The token of a grant is larger than that of any
-// grant before it; whatever the lock guards should refuse a token smaller than
-// one that it has seen. That is the only protection against a holder that
-// sleeps through the end of its lease. Lost tells a holder that is awake.
+// A lock is a lease: it ends when it is released or expires, whether or not its
+// holder notices. Each grant has a fencing token that is higher than all earlier
+// ones. The protected resource should reject any token lower than one it has
+// already seen; nothing else protects against a holder that is paused past the end
+// of its lease. A running holder learns of the end from Lock.Lost.
 //
-// A Client keeps one connection to each server that it needs and sends all
-// requests over it, many at a time. It follows a cluster's leader, among the
-// addresses that it was given, and comes back after a lost connection, so long
-// as the request it works for has time left. It never renews a lease unless it
-// is asked to, keeps nothing on disk, and never decides that a lock is held:
-// only a server does. A call that its context ends leaves nothing held and, in
-// a moment, nothing queued; Close does the same for all.
+// A Client sends concurrent requests over one connection per server. It follows
+// the cluster's leader among the addresses it was given, and reconnects for as
+// long as a request has time left. It renews leases only when asked to, stores
+// nothing on disk, and treats a lock as held only after a server has granted it.
+// When a call is cancelled or the Client is closed, waiting acquires leave their
+// queues shortly afterwards, and grants that arrive too late are released.
 //
-// docs/CLIENT.md says what a holder may believe, and what to do about each
-// error. All methods may be called from any goroutine. Start reading at
-// client.go; then acquire.go, retry.go (one request, until it is answered),
-// node.go (which server, when to dial), conn.go and retire.go (one connection),
-// and lock.go (what a holder may believe).
+// All methods are safe for concurrent use. [Lock] explains how long a lock is
+// valid.
+//
+// To read the source, start at client.go, then acquire.go, retry.go (one request,
+// until it is answered), node.go (which server to dial, and when), conn.go and
+// retire.go (one connection), and lock.go.
 package client

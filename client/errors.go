@@ -7,42 +7,43 @@ import (
 	"ticketing/proto"
 )
 
-// Errors, to be told apart with errors.Is. An error is that of a context only if
-// the caller's context ended the call.
+// Test for these errors with errors.Is. An error wraps context.Canceled or
+// context.DeadlineExceeded only if the caller's context ended the call.
 var (
-	// ErrTimeout: the key stayed held for the whole wait.
+	// ErrTimeout means that the key stayed locked for the whole wait.
 	ErrTimeout = errors.New("the key is held")
-	// ErrBusy: the server is at one of its caps, on keys or on waiters.
-	ErrBusy = errors.New("the server is at a cap")
-	// ErrNotHeld: the token does not hold the key: the lease is over, or it was
-	// released.
-	ErrNotHeld = errors.New("the token does not hold the key")
-	// ErrLost: the lock may not be believed in any more.
-	ErrLost = errors.New("the lock is lost")
-	// ErrUnavailable: no server gave an answer in time. It wraps the last thing
-	// that went wrong, and the context's error if that set the time.
+	// ErrBusy means that the server has reached its limit on keys or waiters.
+	ErrBusy = errors.New("server limit reached")
+	// ErrNotHeld means that the key is not held with this token: the lease has expired
+	// or the lock was released.
+	ErrNotHeld = errors.New("lock not held with this token")
+	// ErrLost means that the lock is no longer guaranteed to be held.
+	ErrLost = errors.New("lock lost")
+	// ErrUnavailable means that no server answered in time. The error also wraps the
+	// last failure, and the context's error if the context ended the call.
 	ErrUnavailable = errors.New("no server answered")
-	// ErrNoLeader comes with ErrUnavailable: a node was reached, and knew of no
-	// leader. No majority of the cluster's nodes can reach each other.
+	// ErrNoLeader accompanies ErrUnavailable if a member was reached but knew of no
+	// leader, usually because it cannot reach a majority of the cluster.
 	ErrNoLeader = errors.New("the cluster has no leader")
-	// ErrUnknownOutcome: the request had been sent, and it is not known whether
-	// it took effect. An acquire may then hold the key until its lease is over.
-	ErrUnknownOutcome = errors.New("the request may have taken effect")
-	// ErrAuth: the server wants another secret, or none.
-	ErrAuth = errors.New("the server refused the secret")
-	// ErrProtocol: the other side does not speak this protocol.
-	ErrProtocol = errors.New("protocol violated")
-	// ErrClosed: the Client was closed.
+	// ErrUnknownOutcome means that the request was sent and may or may not have taken
+	// effect. After an acquire, the key may stay locked until the lease expires.
+	ErrUnknownOutcome = errors.New("outcome unknown: the request may have taken effect")
+	// ErrAuth means that the server expects a different secret, or none.
+	ErrAuth = errors.New("authentication failed")
+	// ErrProtocol means that the remote end does not follow the protocol.
+	ErrProtocol = errors.New("protocol error")
+	// ErrClosed means that the Client was closed.
 	ErrClosed = errors.New("the client is closed")
-	// ErrArgument: a key or duration that can't be sent. Nothing was sent.
-	ErrArgument = errors.New("bad argument")
+	// ErrArgument means that an argument, such as a key or a duration, is invalid.
+	// Nothing was sent.
+	ErrArgument = errors.New("invalid argument")
 )
 
 // Why a connection ended, beside what the network says.
 var (
-	errSilent    = errors.New("the server fell silent")
+	errSilent    = errors.New("server stopped responding")
 	errNotActive = errors.New("the server is shutting down")
-	errRetired   = errors.New("nobody waits on this connection any more")
+	errRetired   = errors.New("no requests left on this connection")
 )
 
 // movedError: the server does not lead, but addr does.
@@ -72,7 +73,7 @@ func (e abortedError) Error() string {
 	if e.named {
 		return e.cause.Error()
 	}
-	return "connection ended: " + e.cause.Error()
+	return "connection closed: " + e.cause.Error()
 }
 
 func (e abortedError) Unwrap() error { return e.cause }
@@ -88,7 +89,7 @@ func errorOfReason(reason proto.Reason) error {
 	case proto.NotActive:
 		return errNotActive
 	}
-	return fmt.Errorf("%w: the server says %q", ErrProtocol, reason)
+	return fmt.Errorf("%w: server reported %q", ErrProtocol, reason)
 }
 
 // final reports whether trying again can't help.

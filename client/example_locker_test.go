@@ -9,24 +9,24 @@ import (
 	"ticketing/client"
 )
 
-// mutex is a sync.Locker over a key: for code that has one and is to run on
-// several machines. A Locker can neither fail nor be lost, and a lease can: so it
-// panics if it can't have the key, and ends the program if it loses it.
+// mutex implements sync.Locker with a distributed lock. A Locker has no way to
+// report errors, so mutex panics if it cannot acquire the lock, and exits the
+// program if it loses it.
 type mutex struct {
 	client *client.Client
 	key    string
 	unlock func()
 }
 
-// Lock waits for the key, for as long as it takes, and then keeps it.
+// Lock waits for the lock without a time limit, then renews it in the background.
 func (m *mutex) Lock() {
 	lock, err := m.client.Acquire(context.Background(), m.key)
 	if err != nil {
 		panic(fmt.Errorf("%s: %w", m.key, err))
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	var keeping sync.WaitGroup
-	keeping.Go(func() {
+	var renewing sync.WaitGroup
+	renewing.Go(func() {
 		lock.Hold(ctx, func(held context.Context) error {
 			<-held.Done()
 			if ctx.Err() == nil {
@@ -37,14 +37,14 @@ func (m *mutex) Lock() {
 	})
 	m.unlock = func() {
 		cancel()
-		keeping.Wait()
+		renewing.Wait()
 		if err := lock.Release(context.Background()); err != nil {
-			log.Printf("%s: %v", m.key, err) // it is free when its lease is over
+			log.Printf("%s: %v", m.key, err) // the lease will expire
 		}
 	}
 }
 
-// Unlock gives the key to the next who waits.
+// Unlock releases the lock.
 func (m *mutex) Unlock() {
 	unlock := m.unlock
 	m.unlock = nil

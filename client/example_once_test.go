@@ -9,9 +9,9 @@ import (
 	"ticketing/client"
 )
 
-// records stands for where it is written down what has been done: a table, an
-// object store. The lock sees to it that two don't do a job at a time; only such
-// a record can say that it has been done.
+// records stands in for a table or object store that lists finished jobs. The lock
+// only keeps two processes from running a job concurrently; it does not remember
+// that the job is done.
 type records struct {
 	mu   sync.Mutex
 	done map[string]uint64
@@ -29,8 +29,8 @@ func (r *records) add(job string, token uint64) {
 	r.done[job] = max(r.done[job], token)
 }
 
-// once does a job unless it has been done, or waits for whoever is at it. If they
-// fail, the next tries.
+// once runs a job unless it is already done. If another process is running it,
+// once waits, and takes over if that process fails.
 func once(ctx context.Context, c *client.Client, r *records, job string, do func(context.Context) error) error {
 	lock, err := c.Acquire(ctx, "job/"+job)
 	if err != nil {
@@ -49,8 +49,8 @@ func once(ctx context.Context, c *client.Client, r *records, job string, do func
 	})
 }
 
-// A job that several processes are told to do, such as a report for each day, and
-// that must be done once.
+// Run a job, such as a daily report, only once although several processes start
+// it.
 func Example_once() {
 	ctx := context.Background()
 	c, err := client.Dial(ctx, servers())

@@ -10,7 +10,7 @@ import (
 	"ticketing/client"
 )
 
-// accounts stands for a table of a database:
+// accounts stands in for a database table:
 //
 //	CREATE TABLE accounts (id TEXT PRIMARY KEY, balance INTEGER, token INTEGER)
 type accounts struct {
@@ -23,9 +23,8 @@ type account struct {
 	token   uint64 // of the latest holder that wrote
 }
 
-// update is what makes the guard: a condition that the database checks in the
-// same step as it writes. No row is changed for a holder after which another has
-// written.
+// update does the fencing: the database checks the token atomically with the
+// write, and changes nothing if a later holder has already written.
 //
 //	UPDATE accounts SET balance = ?, token = ? WHERE id = ? AND token <= ?
 func (a *accounts) update(id string, balance int, token uint64) (rowsChanged int) {
@@ -38,8 +37,8 @@ func (a *accounts) update(id string, balance int, token uint64) (rowsChanged int
 	return 1
 }
 
-// A row of a database that only the latest holder of a lock can change, even when
-// an earlier one does not know yet that it has lost it.
+// Fence a database row, so that a former holder cannot overwrite the work of a
+// later one, even if it has not noticed that it lost the lock.
 func ExampleLock_Token() {
 	ctx := context.Background()
 	c, err := client.Dial(ctx, servers())
@@ -49,14 +48,14 @@ func ExampleLock_Token() {
 	defer c.Close()
 	table := &accounts{rows: map[string]account{"alice": {balance: 100}}}
 
-	// The first holder reads the balance, and is held up: by a slow disk, the
-	// garbage collector, a virtual machine that moves house.
+	// The first holder reads the balance and then stalls: a slow disk, a garbage
+	// collection, a virtual machine migration.
 	first, err := c.Acquire(ctx, "accounts/alice", client.WithLease(time.Second))
 	if err != nil {
 		log.Fatal(err)
 	}
 
-	// Its lease ends, and the second one has its turn.
+	// Its lease expires, and the second holder gets the lock.
 	second, err := c.Acquire(ctx, "accounts/alice")
 	if err != nil {
 		log.Fatal(err)
@@ -64,7 +63,7 @@ func ExampleLock_Token() {
 	defer second.Release(ctx)
 	fmt.Println("second:", table.update("alice", 150, second.Token()), "row changed")
 
-	// The first goes on as if nothing had happened.
+	// The first holder resumes, unaware that it has lost the lock.
 	fmt.Println("first:", table.update("alice", 90, first.Token()), "rows changed")
 	fmt.Println("balance:", table.rows["alice"].balance)
 	// Output:

@@ -10,7 +10,7 @@ import (
 	"ticketing/client"
 )
 
-// Work that runs under a lock, and stops when the lock is lost.
+// Work under a lock, and stop if the lock is lost.
 func Example() {
 	ctx := context.Background()
 	c, err := client.Dial(ctx, servers()) // such as []string{"127.0.0.1:5225"}
@@ -21,15 +21,15 @@ func Example() {
 
 	lock, err := c.Acquire(ctx, "invoices", client.WithWait(10*time.Second))
 	if errors.Is(err, client.ErrTimeout) {
-		return // somebody else is at it
+		return // another client holds the lock
 	}
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer lock.Release(ctx)
 	err = lock.Hold(ctx, func(ctx context.Context) error {
-		// ctx ends when the lock is lost. What is written here should carry
-		// lock.Token(): see the example of Token.
+		// ctx is cancelled when the lock is lost. Writes should carry lock.Token(); see
+		// the example for Token.
 		fmt.Println("writing invoices")
 		return ctx.Err()
 	})

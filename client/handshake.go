@@ -12,11 +12,11 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// Handshake proves to the server at the other end of nc that this client knows
-// the secret; nil is none. It is for those who speak frames themselves: a Client
-// does it for each of its connections. A right proof is not answered, so that
-// requests may follow at once; a wrong one comes back as an E frame. It takes as
-// long as the deadlines of nc allow, and does not close nc when it fails.
+// Handshake authenticates to the server on nc with secret (nil for none). It is
+// for programs that send protocol frames themselves; a Client does it for each
+// connection. The server does not acknowledge success, so requests may follow at
+// once; it reports failure with an E frame. Handshake is limited only by the
+// deadlines of nc, and does not close nc on failure.
 func Handshake(nc net.Conn, secret []byte) error {
 	line := make([]byte, 0, proto.LineMaxBytes+1)
 	for {
@@ -29,22 +29,23 @@ func Handshake(nc net.Conn, secret []byte) error {
 		taken, ok := proto.ParseChallenge(line, &ch)
 		switch {
 		case !ok:
-			return fmt.Errorf("%w: a server that greets with %q", ErrProtocol, line)
+			return fmt.Errorf("%w: unexpected server greeting %q", ErrProtocol, line)
 		case taken == 0:
 			continue
 		case ch.TurnedAway != nil:
-			return fmt.Errorf("turned away: %s", ch.TurnedAway)
+			return fmt.Errorf("connection rejected: %s", ch.TurnedAway)
 		case taken != len(line):
-			return fmt.Errorf("%w: the server spoke out of turn", ErrProtocol)
+			return fmt.Errorf("%w: unexpected data from server", ErrProtocol)
 		}
 		_, err = nc.Write(append(proto.Digest(secret, ch.Nonce), '\n'))
 		return err
 	}
 }
 
-// HandshakeWire3 is Handshake on wire 3, and returns once the server has let this
-// client in: ErrAuth if it has not. An error of expected, which is called with what
-// the server says of itself before anything is sent, ends the handshake.
+// HandshakeWire3 is Handshake for protocol version 3. It waits for the server's
+// answer, and returns ErrAuth if the client is rejected. Before sending anything,
+// it calls expected with the server's greeting; an error from expected aborts the
+// handshake.
 func HandshakeWire3(nc net.Conn, secret []byte, f *wire3.Fingerprint, expected func(*wire3.Hello) error) error {
 	b := make([]byte, wire3.HelloBytes)
 	if _, err := io.ReadFull(nc, b); err != nil {
@@ -52,7 +53,7 @@ func HandshakeWire3(nc net.Conn, secret []byte, f *wire3.Fingerprint, expected f
 	}
 	var hello wire3.Hello
 	if _, ok := wire3.ParseHello(b, &hello); !ok {
-		return fmt.Errorf("%w: a server that greets with %q; wire 3 has a port of its own", ErrProtocol, b)
+		return fmt.Errorf("%w: unexpected server greeting %q; protocol version 3 uses a separate port", ErrProtocol, b)
 	}
 	if err := expected(&hello); err != nil {
 		return err
@@ -69,9 +70,9 @@ func HandshakeWire3(nc net.Conn, secret []byte, f *wire3.Fingerprint, expected f
 	case wire3.Accepted:
 		return nil
 	case wire3.Refused:
-		return fmt.Errorf("%w, or the fingerprint", ErrAuth)
+		return fmt.Errorf("%w: wrong secret or fingerprint", ErrAuth)
 	}
-	return fmt.Errorf("%w: a handshake answered with %q", ErrProtocol, verdict)
+	return fmt.Errorf("%w: unexpected handshake response %q", ErrProtocol, verdict)
 }
 
 // dialTCP is how a Client connects, except in tests.
@@ -91,7 +92,7 @@ func (c *Client) dial(ctx context.Context, addr string) (wire, error) {
 	nc, err := c.open(ctx, addr)
 	if err != nil && ctx.Err() != nil && !errors.Is(err, ErrProtocol) {
 		// The context is not the caller's, and should not look like it.
-		return nil, fmt.Errorf("no connection to %s within %v: %v", addr, dialTimeout, err)
+		return nil, fmt.Errorf("could not connect to %s within %v: %v", addr, dialTimeout, err)
 	}
 	return nc, err
 }
@@ -132,7 +133,7 @@ func (c *Client) shake(ctx context.Context, raw wire, addr string) (wire, error)
 
 func tlsError(err error) error {
 	if plain := (tls.RecordHeaderError{}); errors.As(err, &plain) {
-		return fmt.Errorf("%w: the other side does not speak TLS: %w", ErrProtocol, err)
+		return fmt.Errorf("%w: this port does not use TLS: %w", ErrProtocol, err)
 	}
 	return fmt.Errorf("TLS: %w", err)
 }

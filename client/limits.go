@@ -2,9 +2,8 @@ package client
 
 import "time"
 
-// DriftPPM is how much faster or slower than real time, in millionths, a clock
-// is taken to run at most, here and at the servers. What a holder may believe
-// of its lease is shorter than the lease by twice as much.
+// DriftPPM is the assumed maximum drift of client and server clocks from real
+// time, in parts per million. The client shortens each lease by twice as much.
 const DriftPPM = 1000
 
 // DefaultLease is the lease of a lock that was acquired without WithLease.

@@ -8,17 +8,16 @@ import (
 	"ticketing/proto"
 )
 
-// Lock is a key that was granted. It is over when its lease is, when it was
-// released, or when a keep found that it is gone; it does not come back.
+// Lock is a granted lock. It ends for good when its lease expires, when it is
+// released, or when a renewal finds that it is no longer held.
 //
-// What its holder may believe: the server counts the lease from the grant, on
-// its own clock. The grant was made after the acquire was sent, and the clocks
-// drift apart by no more than DriftPPM each. So the key is surely held until
+// The server counts the lease from the grant, on its own clock. The grant happens
+// after the acquire was sent, and each clock drifts by at most ρ (DriftPPM). So
+// whatever the network does, the lease cannot expire before
 //
-//	sending of the acquire (or keep) + lease · (1-ρ)/(1+ρ)
+//	time the acquire (or renewal) was sent + lease · (1-ρ)/(1+ρ)
 //
-// on the client's own clock, whatever the network does, and Lost is closed at
-// that moment.
+// on the client's clock. The Lost channel is closed at that moment.
 type Lock struct {
 	tenure
 	client *Client
@@ -31,12 +30,12 @@ func newLock(c *Client, key string, token uint64, lease uint16, since time.Durat
 	return l
 }
 
-// Key is what is held.
+// Key returns the locked key.
 func (l *Lock) Key() string { return l.key }
 
-// Keep renews the lease once: it ends no earlier than one lease from now. The
-// error is ErrLost when the lock is over; otherwise it is one of Release's,
-// and the lock is still held until Lost.
+// Keep renews the lease once, so that it expires no earlier than one lease
+// duration from now. It returns ErrLost if the lock has ended. Other errors are
+// those of Release; after them the lock stays valid until Lost is closed.
 func (l *Lock) Keep(ctx context.Context) error {
 	left := l.left()
 	if left <= 0 {
@@ -61,12 +60,12 @@ func (l *Lock) Keep(ctx context.Context) error {
 	return nil
 }
 
-// Hold runs work and keeps the lease while it runs: a keep for each third of
-// it. The context that work gets ends when the lock is lost (its cause is
-// ErrLost), or when ctx does. Hold returns what work returns.
+// Hold calls work and returns its result. Meanwhile it renews the lease three
+// times per lease duration. The context passed to work is cancelled when the lock
+// is lost (with the cause ErrLost) or ctx is done.
 //
-// When work returns, panics or ends its goroutine, keeping ends with it. The
-// lock is not released: that is for the caller to do, or the lease will lapse.
+// Renewal stops when work returns, panics or exits its goroutine. Hold does not
+// release the lock: call Release, or let the lease expire.
 func (l *Lock) Hold(ctx context.Context, work func(context.Context) error) error {
 	return hold(ctx, work, l.keepOn)
 }
@@ -96,9 +95,9 @@ func (l *Lock) keepOn(ctx context.Context) error {
 	}
 }
 
-// Release gives the key back, to the first of those who wait for it. Lost is
-// closed before the release is sent, whatever comes of it. Errors are those of
-// Client.Release; ErrNotHeld says that the lease had ended before.
+// Release releases the lock, which passes to the first waiter. Lost is closed
+// before the request is sent, whatever its outcome. The errors are those of
+// Client.Release; ErrNotHeld means that the lock had already ended.
 func (l *Lock) Release(ctx context.Context) error {
 	l.finish()
 	return l.client.Release(ctx, l.key, l.token)

@@ -96,7 +96,7 @@ func TestTLSThatCanNotBe(t *testing.T) {
 		t.Errorf("a certificate that nobody vouches for: %v", err)
 	}
 	_, err = client.Dial(t.Context(), servers(), client.WithTLS(server.trust))
-	if !errors.Is(err, client.ErrProtocol) || !strings.Contains(err.Error(), "does not speak TLS") {
+	if !errors.Is(err, client.ErrProtocol) || !strings.Contains(err.Error(), "does not use TLS") {
 		t.Errorf("TLS to a plain port: %v", err)
 	}
 	ctx, cancel = context.WithTimeout(t.Context(), 5*time.Second)

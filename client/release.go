@@ -8,13 +8,13 @@ import (
 	"ticketing/proto"
 )
 
-// Release gives back key, which was granted with token, by whichever Client. It
-// needs no Lock.
+// Release releases the lock on key that was granted with token, to this or any
+// other Client.
 //
-// Errors: ErrNotHeld if token does not hold key. If an earlier try got no
-// answer the error is ErrUnknownOutcome too, since that try may have released it.
-// ErrUnavailable, ErrAuth, ErrProtocol, ErrClosed, ErrArgument, and that of
-// ctx: if it is ErrUnknownOutcome too, the release may still take effect.
+// It returns ErrNotHeld if key is not held with token. Other errors are
+// ErrUnavailable, ErrAuth, ErrProtocol, ErrClosed, ErrArgument and that of ctx. An
+// error also matches ErrUnknownOutcome if an attempt got no answer; that attempt
+// may have released the lock, or may still do so.
 func (c *Client) Release(ctx context.Context, key string, token uint64) error {
 	if err := checkKey(key); err != nil {
 		return err

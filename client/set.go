@@ -11,29 +11,29 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// SetKeysMax is how many keys a set has at most.
+// SetKeysMax is the maximum number of keys in a Set.
 const SetKeysMax = wire3.SetMaxKeys
 
-// Set is several keys that were granted at once, with one token and one lease. What
-// its holder may believe is as with a Lock, but that the lease can't be lengthened.
+// Set is a lock on several keys, granted atomically with one token and one lease.
+// It gives the same guarantees as a Lock, but cannot be renewed.
 type Set struct {
 	tenure
 	client *Client // on wire 3
 	keys   []string
 }
 
-// Keys are what is held, in the order of their bytes.
+// Keys returns the locked keys, sorted bytewise.
 func (s *Set) Keys() []string { return slices.Clone(s.keys) }
 
-// Hold runs work with a context that ends when the set is lost (its cause is
-// ErrLost), or when ctx does, and returns what work returns. The set is not
-// released: that is for the caller to do.
+// Hold calls work and returns its result. The context passed to work is cancelled
+// when the set is lost (with the cause ErrLost) or ctx is done. Hold does not
+// release the set.
 func (s *Set) Hold(ctx context.Context, work func(context.Context) error) error {
 	return hold(ctx, work, s.awaitEnd)
 }
 
-// Release gives all keys back. Lost is closed before the release is sent, whatever
-// comes of it. Errors are those of Client.ReleaseSet.
+// Release releases all keys. Lost is closed before the request is sent, whatever
+// its outcome. The errors are those of Client.ReleaseSet.
 func (s *Set) Release(ctx context.Context) error {
 	s.finish()
 	return s.client.release(ctx, releaseOfSet(s.keys, s.token))
@@ -43,13 +43,13 @@ func releaseOfSet(keys []string, token uint64) request {
 	return request{Request: proto.Request{Op: proto.OpRelease, Token: token}, Keys: keys}
 }
 
-// WithWire3 tells a Client where the servers listen for wire 3, which sets of keys
-// want: host:port, of a cluster those of all members, in the members' order. The
-// secret and TLS are as for the other addresses.
+// WithWire3 sets the servers' addresses (host:port) for protocol version 3, which
+// key sets require. For a cluster, list all members in the order of their node
+// numbers. WithSecret and WithTLS apply to these addresses too.
 //
-// fingerprint is what ticketd version --data-dir and /status show of a cluster, 64
-// hexadecimal digits: the Client speaks to no other. It may be empty for a server
-// on its own.
+// fingerprint identifies the cluster, and the Client talks to no other. It is the
+// 64 hexadecimal digits shown by ticketd version --data-dir and by /status, and
+// may be empty for a standalone server.
 func WithWire3(addrs []string, fingerprint string) Option {
 	return func(c *Client) { c.wire3 = &wire3Option{slices.Clone(addrs), fingerprint} }
 }
@@ -79,32 +79,31 @@ func (c *Client) finishSets() error {
 	return nil
 }
 
-// AcquireSet acquires all of keys at once, or none: 1 to SetKeysMax of them, in any
-// order, none twice. It waits in the queues of all of them, as long as WithWait or
-// ctx lets it. It never comes to a deadlock with others that
-// do the same, and while it waits it keeps others from the keys that are its own
-// already in turn.
+// AcquireSet locks all of keys atomically, or none. It takes 1 to SetKeysMax
+// distinct keys in any order, and waits in all their queues for as long as
+// WithWait and ctx allow. Concurrent calls cannot deadlock. While it waits, it
+// reserves each key in whose queue it has reached the front.
 //
-// A lease is at most 250 s, and a wait longer than 255 s is asked for anew then, from
-// the end of the queues. Errors are those of Acquire; ErrArgument too without
-// WithWire3.
+// The lease is at most 250 s. A wait of more than 255 s is split into several
+// requests, each of which starts at the back of the queues. The errors are those
+// of Acquire, and ErrArgument if the Client was created without WithWire3.
 func (c *Client) AcquireSet(ctx context.Context, keys []string, options ...AcquireOption) (*Set, error) {
 	return c.acquireSet(ctx, keys, acquiring{wait: forever, lease: DefaultLease}, options)
 }
 
-// TryAcquireSet is AcquireSet that does not wait: ErrTimeout says that one of keys is
-// held, or that somebody waits for it.
+// TryAcquireSet is like AcquireSet, but returns ErrTimeout at once if one of the
+// keys is held or has waiters.
 func (c *Client) TryAcquireSet(ctx context.Context, keys []string, options ...AcquireOption) (*Set, error) {
 	return c.acquireSet(ctx, keys, acquiring{lease: DefaultLease}, options)
 }
 
-// ReleaseSet gives back keys, which were granted as a set with token, by whichever
-// Client: all keys of the set, in any order. It needs no Set. Errors are those of
-// Release; ErrNotHeld also if the token holds another set.
+// ReleaseSet releases the set that was granted with token, to this or any other
+// Client. keys must be all keys of the set, in any order. The errors are those of
+// Release, including ErrNotHeld if the token belongs to a different set.
 func (c *Client) ReleaseSet(ctx context.Context, keys []string, token uint64) error {
 	sorted, err := c.checkSet(keys)
 	if err == nil && token == 0 {
-		err = fmt.Errorf("%w: no grant has token 0", ErrArgument)
+		err = fmt.Errorf("%w: token must not be 0", ErrArgument)
 	}
 	if err != nil {
 		return err
@@ -153,10 +152,10 @@ func (c *Client) acquireSet(ctx context.Context, keys []string, a acquiring, opt
 // checkSet wants keys that can be sent, and sorts them.
 func (c *Client) checkSet(keys []string) ([]string, error) {
 	if c.sets == nil {
-		return nil, fmt.Errorf("%w: sets of keys want WithWire3", ErrArgument)
+		return nil, fmt.Errorf("%w: key sets require WithWire3", ErrArgument)
 	}
 	if len(keys) < 1 || len(keys) > SetKeysMax {
-		return nil, fmt.Errorf("%w: %d keys, want 1 to %d", ErrArgument, len(keys), SetKeysMax)
+		return nil, fmt.Errorf("%w: got %d keys, a key set must have 1 to %d", ErrArgument, len(keys), SetKeysMax)
 	}
 	sorted := slices.Sorted(slices.Values(keys))
 	for i, key := range sorted {
@@ -164,7 +163,7 @@ func (c *Client) checkSet(keys []string) ([]string, error) {
 			return nil, err
 		}
 		if i > 0 && sorted[i-1] == key {
-			return nil, fmt.Errorf("%w: key %q twice", ErrArgument, key)
+			return nil, fmt.Errorf("%w: duplicate key %q", ErrArgument, key)
 		}
 	}
 	return sorted, nil
@@ -172,7 +171,7 @@ func (c *Client) checkSet(keys []string) ([]string, error) {
 
 func checkSetLease(d time.Duration) error {
 	if d > wire3.LeaseMaxSeconds*time.Second {
-		return fmt.Errorf("%w: a lease of %v for a set, want at most %d seconds", ErrArgument, d, wire3.LeaseMaxSeconds)
+		return fmt.Errorf("%w: lease %v exceeds the maximum of %d seconds for a key set", ErrArgument, d, wire3.LeaseMaxSeconds)
 	}
 	return nil
 }

@@ -19,12 +19,14 @@ type tenure struct {
 	watch *time.Timer   // looks at the clock; calls look
 }
 
-// Token is larger than that of any grant before this one, of any key.
+// Token returns the fencing token, which is higher than that of every earlier
+// grant of any key.
 func (t *tenure) Token() uint64 { return t.token }
 
-// Lost is closed as soon as the grant may not be believed in any more: before
-// its lease is over at the server, when a keep finds that it is gone, and by
-// Release. After a suspension of the machine it may come up to a second late.
+// Lost returns a channel that is closed as soon as the lock is no longer
+// guaranteed to be held: just before its lease can expire on the server, when a
+// renewal finds it gone, or on Release. After the machine resumes from suspend,
+// this can be up to a second late.
 func (t *tenure) Lost() <-chan struct{} { return t.lost }
 
 // begin is called once: the lease began at since or later.

@@ -25,7 +25,7 @@ func parseFingerprint(text string) (mode wire3.Mode, f wire3.Fingerprint, err er
 	}
 	b, err := hex.DecodeString(text)
 	if err != nil || len(b) != len(f) {
-		return 0, f, fmt.Errorf("%w: a fingerprint %q, want %d hexadecimal digits", ErrArgument, text, 2*len(f))
+		return 0, f, fmt.Errorf("%w: fingerprint %q must be %d hexadecimal digits", ErrArgument, text, 2*len(f))
 	}
 	if f = wire3.Fingerprint(b); f == wire3.SingleFingerprint() {
 		return wire3.Single, f, nil
@@ -46,11 +46,11 @@ func (s *wire3Speech) expected(h *wire3.Hello, addr string) error {
 	place := slices.Index(s.addrs, addr)
 	switch {
 	case h.Mode != s.mode && s.mode == wire3.Single:
-		return fmt.Errorf("%w: %s is a member of a cluster: the cluster's fingerprint is wanted", ErrProtocol, addr)
+		return fmt.Errorf("%w: %s belongs to a cluster: its fingerprint is required", ErrProtocol, addr)
 	case h.Mode != s.mode:
-		return fmt.Errorf("%w: %s is a server alone, and a cluster's fingerprint was given", ErrProtocol, addr)
+		return fmt.Errorf("%w: %s is a standalone server, but a cluster fingerprint was given", ErrProtocol, addr)
 	case s.mode == wire3.Cluster && int(h.Slot) != place:
-		return fmt.Errorf("%w: %s is node %d, and stands in place %d of the addresses: they must be in the order of the members",
+		return fmt.Errorf("%w: %s is node %d but is listed at position %d: list the addresses in the order of the node numbers",
 			ErrProtocol, addr, h.Slot+1, place+1)
 	}
 	return nil
@@ -127,8 +127,8 @@ func (*wire3Speech) refusal(code wire3.Code, h *heard) {
 	case wire3.NoLeader:
 		h.refused = ErrNoLeader
 	default:
-		h.refused = fmt.Errorf("%w: the server says code %d", ErrProtocol, code)
+		h.refused = fmt.Errorf("%w: server reported error code %d", ErrProtocol, code)
 	}
 }
 
-var errIndeterminate = errors.New("the server does not know what becomes of it")
+var errIndeterminate = errors.New("server reports an indeterminate outcome")

@@ -29,7 +29,7 @@ func TestAKeyIsAcquiredAndReleased(t *testing.T) {
 	}
 	wantCode(t, ticket(t, s, "release", "k", "1"), exitNo)
 	wantCode(t, ticket(t, s, "release", "k", token), 0)
-	if _, stderr := wantCode(t, ticket(t, s, "release", "k", token), exitNo); !strings.Contains(stderr, "the token does not hold the key") {
+	if _, stderr := wantCode(t, ticket(t, s, "release", "k", token), exitNo); !strings.Contains(stderr, "lock not held with this token") {
 		t.Errorf("says %q", stderr)
 	}
 	stdout, _ := wantCode(t, ticket(t, s, "acquire", "k", "--lease=7s", "--json"), 0)
@@ -192,7 +192,7 @@ func TestTicketByTLS(t *testing.T) {
 	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s", "--addr="+s.TLS, "--tls"), exitNotAcquired); !strings.Contains(stderr, "certificate") {
 		t.Errorf("says %q", stderr)
 	}
-	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--tls"), exitNotAcquired); !strings.Contains(stderr, "does not speak TLS") {
+	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--tls"), exitNotAcquired); !strings.Contains(stderr, "does not use TLS") {
 		t.Errorf("says %q", stderr)
 	}
 	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--tls", "--tls-ca="+key), exitUsage); !strings.Contains(stderr, "--tls-ca") {

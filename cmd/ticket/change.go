@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// Run releases a key whoever holds it.
+// Run releases a lock regardless of its holder.
 func (f *forceFlags) Run(g *globals, out *output) error {
 	if _, err := g.ask(http.MethodPost, "/locks/release", url.Values{"key": {string(f.Key)}}); err != nil {
 		return err
@@ -26,5 +26,5 @@ func (f *replaceFlags) Run(g *globals, out *output) error {
 	return out.result(struct {
 		Node  int    `json:"node"`
 		Store string `json:"store"`
-	}{f.Node, f.Store}, "store %s is node %d's from now on\n", f.Store, f.Node)
+	}{f.Node, f.Store}, "node %d now uses store %s\n", f.Node, f.Store)
 }

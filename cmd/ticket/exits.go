@@ -1,7 +1,6 @@
 package main
 
-// Exit codes. Those of run are for what ticket itself has to say; otherwise it
-// ends as its command did.
+// Exit codes of ticket itself. Otherwise, run passes on that of its command.
 const (
 	exitNo          = 1
 	exitUsage       = 2
@@ -12,23 +11,22 @@ const (
 	exitSignal      = 128
 )
 
-// exits is what a code means, for the man page.
+// exits explains the codes in the man page.
 var exits = []struct {
 	code  int
 	means string
 }{
-	{0, "done; run: the command ended with 0"},
-	{exitNo, "release: not held by that token; other commands: the server says no, or can't be asked"},
-	{exitUsage, "bad usage"},
-	{exitNotAcquired, "run, acquire: not acquired, for whatever reason; release: no server answered"},
+	{0, "Success; for run, the command exited with 0"},
+	{exitNo, "release: the lock is not held with that token. Other commands: the server refused the request or could not be reached"},
+	{exitUsage, "Invalid usage"},
+	{exitNotAcquired, "run, acquire: the lock was not acquired, for any reason. release: no server answered"},
 	{exitLost, "run: the lock was lost while the command ran"},
-	{exitCannotRun, "run: the command can't be executed"},
-	{exitNoCommand, "run: there is no such command"},
-	{exitSignal, "and the number of a signal: run: it ended the command; run, acquire: it ended the wait"},
+	{exitCannotRun, "run: the command cannot be executed"},
+	{exitNoCommand, "run: the command was not found"},
+	{exitSignal, "Added to the number of the signal that killed the command (run) or interrupted the wait for the lock (run, acquire)"},
 }
 
-// exitError ends the program with a code of its own. An err of nil has nothing
-// to say.
+// exitError sets the exit code. If err is nil, no message is printed.
 type exitError struct {
 	code int
 	err  error

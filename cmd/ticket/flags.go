@@ -15,32 +15,32 @@ import (
 	"ticketing/proto"
 )
 
-// cli is the command line. Each flag has an environment twin: --addr is
-// TICKET_ADDR; the flag wins. What a person reads about a command (--help, the
-// man page, completions) is all made of this.
+// cli is the command line, and the source of --help, the man page and the
+// completion scripts. Each flag has an environment variable (TICKET_ADDR for
+// --addr); the flag wins.
 type cli struct {
 	globals
 
-	Run     runFlags     `cmd:"" help:"Run a command while a key is held."`
-	Acquire acquireFlags `cmd:"" help:"Acquire a key and print its token. The key stays held until it is released or its lease is over."`
-	Release releaseFlags `cmd:"" help:"Release a key."`
-	Status  statusFlags  `cmd:"" help:"Show what a server says of itself."`
-	Locks   locksFlags   `cmd:"" help:"List the keys that are held, the oldest grant first."`
+	Run     runFlags     `cmd:"" help:"Run a command while holding a lock."`
+	Acquire acquireFlags `cmd:"" help:"Acquire a lock and print its token. The lock is held until released or until its lease expires."`
+	Release releaseFlags `cmd:"" help:"Release a lock."`
+	Status  statusFlags  `cmd:"" help:"Show the status of a server."`
+	Locks   locksFlags   `cmd:"" help:"List held locks, oldest first."`
 
-	ForceRelease forceFlags   `cmd:"" help:"Release a key whoever holds it. In a cluster ask the leader (--http)."`
-	ReplaceStore replaceFlags `cmd:"" help:"Put another store in the place of a cluster member's, which is lost or is to be given up. Ask the leader (--http)."`
+	ForceRelease forceFlags   `cmd:"" help:"Release a lock regardless of its holder. In a cluster, --http must point to the leader."`
+	ReplaceStore replaceFlags `cmd:"" help:"Replace the store of a cluster member that was lost or is being retired. --http must point to the leader."`
 
-	Completion completionFlags `cmd:"" help:"Print what a shell needs to complete this command line."`
+	Completion completionFlags `cmd:"" help:"Print a shell completion script."`
 	Man        manFlags        `cmd:"" help:"Print the man page."`
 }
 
 type globals struct {
-	Addr           []string `default:"127.0.0.1:5225" placeholder:"HOST:PORT" help:"Server, or all nodes of a cluster in any order (default ${default})."`
-	HTTP           string   `name:"http" default:"127.0.0.1:5280" placeholder:"HOST:PORT" help:"HTTP side of a server, for status, locks, force-release and replace-store (default ${default})."`
-	AuthTokenFile  string   `type:"path" placeholder:"FILE" help:"File with the secret of the servers, in its first line (default: none)."`
-	AdminTokenFile string   `type:"path" placeholder:"FILE" help:"File with the token for --http, in its first line (default: none)."`
-	TLS            bool     `name:"tls" help:"Connect to --addr by TLS."`
-	TLSCA          string   `name:"tls-ca" type:"path" placeholder:"FILE" help:"Certificates, in PEM, of the authorities that --tls trusts (default: the system's)."`
+	Addr           []string `default:"127.0.0.1:5225" placeholder:"HOST:PORT" help:"Address of the server, or of all cluster members, separated by commas (default ${default})."`
+	HTTP           string   `name:"http" default:"127.0.0.1:5280" placeholder:"HOST:PORT" help:"HTTP address of the server, used by status, locks, force-release and replace-store (default ${default})."`
+	AuthTokenFile  string   `type:"path" placeholder:"FILE" help:"File whose first line is the client secret (default: none)."`
+	AdminTokenFile string   `type:"path" placeholder:"FILE" help:"File whose first line is the admin token for --http (default: none)."`
+	TLS            bool     `name:"tls" help:"Connect to --addr over TLS."`
+	TLSCA          string   `name:"tls-ca" type:"path" placeholder:"FILE" help:"PEM file with the CA certificates that --tls trusts (default: the system's)."`
 	JSON           bool     `name:"json" help:"Print JSON: results on standard output, errors on standard error."`
 
 	Version kong.VersionFlag `env:"-" help:"Print the version."`
@@ -48,24 +48,26 @@ type globals struct {
 
 // lockFlags are what an acquire needs.
 type lockFlags struct {
-	Wait  waitTime  `default:"30s" placeholder:"DURATION" help:"How long to wait for the key, in whole seconds; 0s is one try (default ${default}, at most 65535s)."`
-	Lease leaseTime `default:"30s" placeholder:"DURATION" help:"After this the key is free unless it is kept, in whole seconds (default ${default}, 1s to 65535s)."`
+	Wait  waitTime  `default:"30s" placeholder:"DURATION" help:"Maximum time to wait for the lock, in whole seconds; 0s tries once (default ${default}, at most 65535s)."`
+	Lease leaseTime `default:"30s" placeholder:"DURATION" help:"Lease duration in whole seconds; the lock expires unless renewed (default ${default}, 1s to 65535s)."`
 }
 
 type runFlags struct {
-	Key     lockKey  `arg:"" help:"Key to hold."`
+	Key     lockKey  `arg:"" help:"Key to lock."`
 	Command []string `arg:"" passthrough:"" help:"Command and its arguments."`
 	lockFlags
-	NoKeep bool `help:"Don't renew the lease: the command has until it is over."`
+	NoKeep bool `help:"Do not renew the lease while the command runs."`
 }
 
 // Help is printed below the flags.
 func (*runFlags) Help() string {
-	return `The lease is renewed while COMMAND runs, and the key is released when it ends. COMMAND finds the token in TICKET_TOKEN: what the lock guards should refuse a token smaller than one it has seen.
+	return `The lease is renewed while COMMAND runs, and the lock is released when it exits. COMMAND receives the fencing token in TICKET_TOKEN; the protected resource should reject any token lower than one it has already seen.
 
-ticket ends as COMMAND did (128 and the signal's number if a signal ended it; 127 if there is none, 126 if it can't be run), with 75 if the key was not acquired, and with 76 if the lock was lost while COMMAND ran.
+The exit code is that of COMMAND (128 plus the signal number if a signal killed it, 127 if it was not found, 126 if it cannot be executed), 75 if the lock was not acquired, or 76 if the lock was lost while COMMAND ran.
 
-When the lock is lost, because no server could be reached before the lease was over or because somebody released it, COMMAND gets SIGTERM, and SIGKILL 5 seconds later. Signals that ticket gets are passed on to COMMAND. Without a terminal COMMAND has a process group of its own, and signals go to all of it. If ticket is killed, COMMAND gets SIGTERM (Linux), and nobody renews the lease.
+The lock is lost if its lease expires before it is renewed, or if another client releases it. COMMAND then receives SIGTERM, and SIGKILL 5 seconds later.
+
+Signals sent to ticket are forwarded to COMMAND. Without a terminal, COMMAND runs in its own process group and signals go to the whole group. If ticket is killed, the lease is no longer renewed and, on Linux, COMMAND receives SIGTERM.
 
 Examples:
 
@@ -74,28 +76,28 @@ Examples:
 }
 
 type acquireFlags struct {
-	Key lockKey `arg:"" help:"Key to acquire."`
+	Key lockKey `arg:"" help:"Key to lock."`
 	lockFlags
 }
 
 // Help is printed below the flags.
 func (*acquireFlags) Help() string {
-	return `Exit code 75: not acquired. Don't use it with a server that runs with --release-on-disconnect: the lock ends with this program.
+	return `Exits with 75 if the lock was not acquired. Do not use this command if the server runs with --release-on-disconnect: the lock would be released as soon as ticket exits.
 
 Examples:
 
     ticket acquire report --lease 60s
-    ticket acquire report --wait 0s --json || echo "somebody else is at it"`
+    ticket acquire report --wait 0s --json || echo "not acquired"`
 }
 
 type releaseFlags struct {
 	Key   lockKey `arg:"" help:"Key to release."`
-	Token uint64  `arg:"" help:"Token that acquire printed."`
+	Token uint64  `arg:"" help:"Token printed by acquire."`
 }
 
 // Help is printed below the flags.
 func (*releaseFlags) Help() string {
-	return `Exit code 0: released; 1: not held by that token, its lease may be over; 75: no server answered.
+	return `Exits with 0 if the lock was released, 1 if it is not held with that token (its lease may have expired), or 75 if no server answered.
 
 Examples:
 
@@ -103,7 +105,7 @@ Examples:
 }
 
 type statusFlags struct {
-	Ready bool `help:"Only ask whether the server is ready: exit code 0 if it is, 1 with the reason if not."`
+	Ready bool `help:"Only check readiness: exit 0 if ready, otherwise print the reason and exit 1."`
 }
 
 // Help is printed below the flags.
@@ -115,9 +117,9 @@ func (*statusFlags) Help() string {
 }
 
 type locksFlags struct {
-	Prefix  string        `placeholder:"TEXT" help:"Only keys that begin so (default: all)."`
-	HeldFor time.Duration `default:"0s" placeholder:"DURATION" help:"Only keys that have been held for so long (default ${default})."`
-	Limit   int           `default:"100" placeholder:"N" help:"At most so many keys (default ${default})."`
+	Prefix  string        `placeholder:"TEXT" help:"List only keys with this prefix (default: all)."`
+	HeldFor time.Duration `default:"0s" placeholder:"DURATION" help:"List only locks held for at least this long (default ${default})."`
+	Limit   int           `default:"100" placeholder:"N" help:"Maximum number of locks to list (default ${default})."`
 }
 
 // Help is printed below the flags.
@@ -134,7 +136,7 @@ type forceFlags struct {
 
 // Help is printed below the flags.
 func (*forceFlags) Help() string {
-	return `Whoever holds the key is not told: it goes on in the belief that it holds it, until it keeps or its lease is over. Only a check of tokens at what the lock guards holds it off.
+	return `The holder is not notified. It may keep working until its next renewal or until its lease expires; only fencing (checking tokens at the protected resource) stops its writes.
 
 Examples:
 
@@ -142,31 +144,31 @@ Examples:
 }
 
 type replaceFlags struct {
-	Node  int    `arg:"" help:"The member, by number."`
-	Store string `arg:"" help:"The id of the new store, which ticketd init --join has printed."`
+	Node  int    `arg:"" help:"Node number of the member."`
+	Store string `arg:"" help:"ID of the new store, as printed by ticketd init --join."`
 }
 
 // Help is printed below the flags.
 func (*replaceFlags) Help() string {
-	return `The old store counts for nothing from then on, and can't come back. The new one begins to vote when it has caught up.
+	return `The old store is permanently removed from the cluster. The new one votes once it has caught up.
 
 Examples:
 
     ticket replace-store 2 9f86d081884c7d659a2feaa0c55ad015`
 }
 
-// lockKey is a key that can be sent.
+// lockKey is a key that the protocol accepts.
 type lockKey string
 
-// Validate is asked by the parser.
+// Validate is called by the parser.
 func (k lockKey) Validate() error {
 	if !proto.ValidKey([]byte(k)) {
-		return fmt.Errorf("key %q: want 1 to %d bytes of UTF-8 without space or line end", string(k), proto.KeyMaxBytes)
+		return fmt.Errorf("key %q must be 1 to %d bytes of UTF-8 without spaces or line breaks", string(k), proto.KeyMaxBytes)
 	}
 	return nil
 }
 
-// waitTime and leaseTime are durations that can be sent.
+// waitTime and leaseTime are durations that the protocol can express.
 type (
 	waitTime  time.Duration
 	leaseTime time.Duration
@@ -174,14 +176,14 @@ type (
 
 const longestTime = (1<<16 - 1) * time.Second
 
-// UnmarshalText is what the parser reads it with.
+// UnmarshalText is called by the parser.
 func (w *waitTime) UnmarshalText(text []byte) error {
 	d, err := wholeSeconds(string(text), 0)
 	*w = waitTime(d)
 	return err
 }
 
-// UnmarshalText is what the parser reads it with.
+// UnmarshalText is called by the parser.
 func (l *leaseTime) UnmarshalText(text []byte) error {
 	d, err := wholeSeconds(string(text), time.Second)
 	*l = leaseTime(d)
@@ -191,7 +193,7 @@ func (l *leaseTime) UnmarshalText(text []byte) error {
 func wholeSeconds(text string, least time.Duration) (time.Duration, error) {
 	d, err := time.ParseDuration(text)
 	if err == nil && (d%time.Second != 0 || d < least || d > longestTime) {
-		err = fmt.Errorf("%v: want whole seconds from %v to %.0fs", d, least, longestTime.Seconds())
+		err = fmt.Errorf("%v is not a whole number of seconds from %v to %.0fs", d, least, longestTime.Seconds())
 	}
 	return d, err
 }
@@ -205,10 +207,10 @@ func (f *lockFlags) acquire(ctx context.Context, c *client.Client, key lockKey) 
 	return c.Acquire(ctx, string(key), client.WithWait(time.Duration(f.Wait)), lease)
 }
 
-// dialPatience is how long a server is looked for, beyond the wait for the key.
+// dialPatience is how long to try to connect, in addition to --wait.
 const dialPatience = 6 * time.Second
 
-// dial makes a Client of the flags.
+// dial connects as the flags say.
 func (g *globals) dial(ctx context.Context, wait time.Duration) (*client.Client, error) {
 	var options []client.Option
 	secret, err := firstLine(g.AuthTokenFile)
@@ -230,7 +232,8 @@ func (g *globals) dial(ctx context.Context, wait time.Duration) (*client.Client,
 	return client.Dial(ctx, g.Addr, options...)
 }
 
-// pool is the certificates in file; without one it is nil, the system's.
+// pool reads the certificates in file. Without a file it returns nil, which stands
+// for the system's.
 func pool(file string) (*x509.CertPool, error) {
 	if file == "" {
 		return nil, nil
@@ -241,13 +244,12 @@ func pool(file string) (*x509.CertPool, error) {
 	}
 	authorities := x509.NewCertPool()
 	if !authorities.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%s holds no certificate in PEM", file)
+		return nil, fmt.Errorf("%s contains no PEM certificate", file)
 	}
 	return authorities, nil
 }
 
-// firstLine is what a file of secrets says to those who send one. No file is no
-// secret.
+// firstLine reads the secret to send. Without a file it returns nil.
 func firstLine(file string) ([]byte, error) {
 	if file == "" {
 		return nil, nil
@@ -259,7 +261,7 @@ func firstLine(file string) ([]byte, error) {
 	line, _, _ := bytes.Cut(text, []byte("\n"))
 	line = bytes.TrimRight(line, "\r")
 	if len(line) == 0 {
-		return nil, fmt.Errorf("the first line of %s is empty: it should hold the secret", file)
+		return nil, fmt.Errorf("the first line of %s is empty; it must contain the secret", file)
 	}
 	return line, nil
 }

@@ -43,7 +43,7 @@ func (j *job) supervise() error {
 			j.told, lost = true, nil
 			j.signal(syscall.SIGTERM)
 			kill = time.After(killAfter)
-			j.out.say("the lock is lost: SIGTERM to the command, SIGKILL in %v", killAfter) // who listens may stand still
+			j.out.say("lock lost: sent SIGTERM to the command, SIGKILL follows in %v", killAfter) // who listens may stand still
 		case <-kill:
 			j.signal(syscall.SIGKILL)
 			kill = nil
@@ -73,7 +73,7 @@ func (j *job) signal(s syscall.Signal) {
 		pid = -pid
 	}
 	if err := syscall.Kill(pid, s); err != nil && err != syscall.ESRCH {
-		j.out.say("%v to the command: %v", s, err)
+		j.out.say("could not send signal %d to the command: %v", s, err)
 	}
 }
 

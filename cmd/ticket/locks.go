@@ -34,14 +34,14 @@ func (f *locksFlags) Run(g *globals, out *output) error {
 	}
 	var locks []heldLock
 	if err := json.Unmarshal(body, &locks); err != nil {
-		return fmt.Errorf("%s does not answer like ticketd: %w", g.HTTP, err)
+		return fmt.Errorf("unexpected response from %s (is it ticketd?): %w", g.HTTP, err)
 	}
 	var t table
 	t.add(bold, "KEY", "TOKEN", "OWNER", "HELD", "LEFT", "WAITERS")
 	for _, l := range locks {
 		seen := plain
 		if l.RemainingS == 0 {
-			seen = dim // its lease is over, and nobody has asked for it since
+			seen = dim // expired, and not requested since
 		}
 		t.add(seen, printable(l.Key), strconv.FormatUint(l.Token, 10), strconv.FormatUint(l.Owner, 10),
 			fmt.Sprintf("%.1fs", l.HeldS), fmt.Sprintf("%.1fs", l.RemainingS), strconv.Itoa(l.Waiters))
@@ -49,7 +49,7 @@ func (f *locksFlags) Run(g *globals, out *output) error {
 	return t.write(out)
 }
 
-// printable quotes a key that would do something to a terminal.
+// printable quotes a key that contains control characters.
 func printable(key string) string {
 	if quoted := strconv.Quote(key); quoted[1:len(quoted)-1] != key {
 		return quoted

@@ -1,7 +1,7 @@
-// Ticket is the user's side of a lock server on the command line: run a command
-// while a key is held, acquire and release keys from scripts, and look at who
-// holds what. What a lock is and what its holder may believe is in package
-// client. Start reading at flags.go, then run.go.
+// Ticket is the command-line client of ticketd: it runs a command while holding a
+// lock, acquires and releases locks from scripts, and shows who holds what.
+// Package client describes what a lock guarantees. Start reading at flags.go, then
+// run.go.
 package main
 
 import (

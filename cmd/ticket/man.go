@@ -35,16 +35,16 @@ func manPage(app *kong.Application) string {
 		p.line("%s", synopsis(c))
 	}
 	p.section("DESCRIPTION")
-	p.line("ticketd is a server of locks with leases: who acquires a key has it until it is released or its lease is over, and gets a token that only ever rises. ticket is its command line.")
+	p.line("ticketd is a lock server with leases: a client holds a key until it releases it or the lease expires, and gets a token that increases with every grant. ticket is its command-line client.")
 	p.section("COMMANDS")
 	for _, c := range commands(app) {
 		p.command(c)
 	}
 	p.section("OPTIONS")
-	p.line("These go with every command, before or behind its name.")
+	p.line("Global options; they may come before or after the command.")
 	p.flags(shown(app.Node))
 	p.section("ENVIRONMENT")
-	p.line("Every option has a twin in the environment, which counts where the option is not given: with --addr it is TICKET_ADDR. Colours are used on a terminal only, and not if NO_COLOR is set.")
+	p.line("Every option can also be set by an environment variable, such as TICKET_ADDR for --addr; the option wins. Output is coloured only on a terminal, and never if NO_COLOR is set.")
 	p.section("EXIT STATUS")
 	for _, e := range exits {
 		p.item(fmt.Sprint(e.code), e.means+".")

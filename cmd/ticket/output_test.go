@@ -56,7 +56,7 @@ func TestJSONOfALostLock(t *testing.T) {
 	s := serve(t)
 	_, stderr := wantCode(t, ticket(t, s, "--json", "run", "k", "--lease=1s", "--no-keep", "--", "sleep", "100"), exitLost)
 	lines := strings.Split(strings.TrimSpace(stderr), "\n")
-	if len(lines) != 2 || !strings.Contains(lines[0], `"message":"the lock is lost`) || !strings.Contains(lines[1], `"exit_code":76`) {
+	if len(lines) != 2 || !strings.Contains(lines[0], `"message":"lock lost`) || !strings.Contains(lines[1], `"exit_code":76`) {
 		t.Errorf("got %q", stderr)
 	}
 	for _, line := range lines {

@@ -33,7 +33,7 @@ func TestAStoreIsReplacedThroughHTTP(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	args := []string{"replace-store", "2", "abcd", "--http", strings.TrimPrefix(server.URL, "http://"), "--admin-token-file", token}
-	if stdout, _ := wantCode(t, ticket(t, nil, args...), 0); !strings.Contains(stdout, "abcd is node 2's") {
+	if stdout, _ := wantCode(t, ticket(t, nil, args...), 0); !strings.Contains(stdout, "node 2 now uses store abcd") {
 		t.Errorf("says %q", stdout)
 	}
 	follows.Store(true)

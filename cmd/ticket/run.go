@@ -68,7 +68,7 @@ func release(lock *client.Lock) error {
 // Validate is asked by the parser, which takes a -- for a command if nothing follows.
 func (f *runFlags) Validate() error {
 	if slices.Equal(f.Command, []string{"--"}) {
-		return errors.New("no command behind --")
+		return errors.New("no command after --")
 	}
 	return nil
 }

@@ -126,7 +126,7 @@ func TestALostLockEndsTheCommand(t *testing.T) {
 	}
 	eventually(t, "the command's child has ended", func() bool { return gone(child) || zombie(child) })
 	waitFor(t, cmd, exitLost, stderr)
-	for _, want := range []string{"the lock is lost: SIGTERM to the command", "the command ended with: signal: terminated"} {
+	for _, want := range []string{"lock lost: sent SIGTERM to the command", "the command ended with: signal: terminated"} {
 		if !strings.Contains(stderr.String(), want) {
 			t.Errorf("no %q in %q", want, stderr)
 		}

@@ -24,13 +24,12 @@ func (f *statusFlags) Run(g *globals, out *output) error {
 		text := oneLine(value)
 		t.add(statusLook(name, text), name, text)
 	}); err != nil {
-		return fmt.Errorf("%s does not answer like ticketd: %w", g.HTTP, err)
+		return fmt.Errorf("unexpected response from %s (is it ticketd?): %w", g.HTTP, err)
 	}
 	return t.write(out)
 }
 
-// statusLook is green for a server that is of use, and yellow for one that may
-// be so later.
+// statusLook shows the role in green if the server can serve, else in yellow.
 func statusLook(name, value string) look {
 	if name != "role" {
 		return plain
@@ -47,7 +46,7 @@ func statusLook(name, value string) look {
 func eachField(object []byte, f func(name string, value json.RawMessage)) error {
 	d := json.NewDecoder(bytes.NewReader(object))
 	if open, err := d.Token(); err != nil || open != json.Delim('{') {
-		return fmt.Errorf("no JSON object: %.100q", object)
+		return fmt.Errorf("not a JSON object: %.100q", object)
 	}
 	for d.More() {
 		name, err := d.Token()

@@ -55,7 +55,7 @@ func TestWhatIsNoFileOfSecrets(t *testing.T) {
 		f.write("blank", "\n"):         "line 1",
 		f.write("gap", "one\n\ntwo\n"): "line 2",
 		f.write("large", strings.Repeat("x", fileMaxBytes)): "262144 bytes",
-		f.write("many", strings.Repeat("x\n", 17)):          "17 lines",
+		f.write("many", strings.Repeat("x\n", 17)):          "17 secrets",
 		mode("0604", 0o604):                                 "mode 0604, so others can read or change it: chmod 600",
 		mode("0620", 0o620):                                 "chmod 600",
 		mode("0602", 0o602):                                 "chmod 600",

@@ -80,7 +80,7 @@ func TestAChangedFileIsTakenOnceItRests(t *testing.T) {
 			t.Fatalf("%q", got)
 		}
 		w.looks(10)
-		w.want(1, "--secrets: read anew")
+		w.want(1, "--secrets: reloaded")
 	})
 }
 
@@ -189,7 +189,7 @@ func TestAPairIsRenewedAsAWhole(t *testing.T) {
 		}
 		f.write("key", string(key))
 		w.looks(2)
-		w.want(1, "--cert, --key: read anew")
+		w.want(1, "--cert, --key: reloaded")
 		if bytes.Equal(k.Get().Leaf.Raw, old.Leaf.Raw) || k.Outdated() {
 			t.Error("the new pair is not used")
 		}

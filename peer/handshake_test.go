@@ -125,7 +125,7 @@ func TestTheDiallerRefusesToo(t *testing.T) {
 		if !isRefusal(err) {
 			t.Errorf("%v is no refusal", err)
 		}
-		if c.want[:2] != "it" {
+		if !strings.Contains(c.want, "version") {
 			wantError(t, "acceptor", <-told, "rejected by peer: ")
 		}
 	}

@@ -83,7 +83,7 @@ func TestASecretIsRotated(t *testing.T) {
 	}
 	write(t, file, "old\nnew\n")
 	s.signal(syscall.SIGHUP)
-	s.says("--auth-token-file: read anew")
+	s.says("--auth-token-file: reloaded")
 	between := at("new")
 	works(between, "2")
 	works(at("old"), "3")
@@ -139,7 +139,7 @@ func TestASecretOfAClusterIsRotated(t *testing.T) {
 	for step, text := range []string{"old\nnew\n", "new\nold\n", "new\n"} {
 		put(text)
 		for n := 1; n <= 3; n++ {
-			c.wait("it is read anew", func() bool { return strings.Count(c.Log(n), "--cluster-secret-file: read anew") == step+1 })
+			c.wait("it is read anew", func() bool { return strings.Count(c.Log(n), "--cluster-secret-file: reloaded") == step+1 })
 		}
 	}
 	for n := 1; n <= 3; n++ { // each must prove itself again
@@ -178,7 +178,7 @@ func TestAnAdminTokenIsRotated(t *testing.T) {
 	s.says("request rejected: wrong admin token")
 	write(t, file, "new\n")
 	s.signal(syscall.SIGHUP)
-	s.says("--admin-token-file: read anew")
+	s.says("--admin-token-file: reloaded")
 	code, page := ask("new")
 	if code != http.StatusOK || !strings.Contains(page, "ticketd_admin_token_failures_total 1\n") {
 		t.Errorf("%d, %s", code, page)

@@ -125,7 +125,7 @@ func TestACertificateIsRenewed(t *testing.T) {
 	}
 	shows(old)
 	write(t, files.key, string(key))
-	s.says("--tls-cert, --tls-key: read anew")
+	s.says("--tls-cert, --tls-key: reloaded")
 	shows(next)
 	s.wantMetric(`ticketd_credentials_outdated{flag="tls-cert"}`, "0")
 	if got := s.metric(`ticketd_certificate_expiry_timestamp_seconds{flag="tls-cert"}`); got <= expiry {

@@ -448,7 +448,7 @@ func TestAWipedStoreIsKeptOutUntilItIsPutInTheOldOnesPlace_Decision23(t *testing
 	c.start(wiped)
 	const want = "unknown store"
 	eventually(t, "both sides say why", func() bool {
-		return c.procs[wiped].log.has("rejected by peer: store 0900") && c.procs[leader].log.has(want)
+		return c.procs[wiped].log.has("rejected by peer: unknown store 0900") && c.procs[leader].log.has(want)
 	})
 	replace := func() (err error) {
 		if e := c.procs[leader].Do(t.Context(), func() {

@@ -3,7 +3,6 @@ package loop
 import (
 	"fmt"
 	"log/slog"
-	"os"
 )
 
 // gnetLog hands gnet's log lines to ours.
@@ -13,7 +12,8 @@ func (l gnetLog) Debugf(format string, args ...any) { l.log.Debug(fmt.Sprintf(fo
 func (l gnetLog) Infof(format string, args ...any)  { l.log.Debug(fmt.Sprintf(format, args...)) }
 func (l gnetLog) Warnf(format string, args ...any)  { l.log.Warn(fmt.Sprintf(format, args...)) }
 func (l gnetLog) Errorf(format string, args ...any) { l.log.Error(fmt.Sprintf(format, args...)) }
+
+// Fatalf is not called on Linux.
 func (l gnetLog) Fatalf(format string, args ...any) {
-	l.log.Error(fmt.Sprintf(format, args...))
-	os.Exit(1)
+	panic("BUG: gnet: " + fmt.Sprintf(format, args...))
 }

@@ -21,7 +21,9 @@ type usageError struct{ error }
 
 func usage(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
-func run(args []string, stdout, stderr io.Writer) int {
+func run(args []string, stdout, rawStderr io.Writer) int {
+	stderr := newLogWriter(rawStderr)
+	defer stderr.flush()
 	var flags cli
 	exited := -1
 	parser := kong.Must(&flags,
@@ -64,4 +66,7 @@ func exitCode(err error, stderr io.Writer) int {
 }
 
 // output is where a command writes.
-type output struct{ stdout, stderr io.Writer }
+type output struct {
+	stdout io.Writer
+	stderr *logWriter
+}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,53 +12,42 @@ import (
 	"ticketing/node"
 )
 
-// release releases a key in its holder's place: it proposes that, and waits until
-// this node has applied it. Each proposal is a line in the log before it can take
-// effect.
+const forcedRelease = "forced release"
+
+// release takes a key from its holder. It writes the audit line off the event loop,
+// then proposes the release of that very token and waits until it is applied.
 func (s *source) release(ctx context.Context, r admin.Release) error {
 	l := s.live.Load()
 	if l == nil {
 		return errStarting
 	}
-	h, err := s.proposeRelease(ctx, l, &r)
-	if err != nil {
+	n := l.replica.node
+	var h lock.Held
+	refused, err := onLoop(ctx, l, func() (err error) {
+		h, err = s.checkRelease(n, r)
+		return err
+	})
+	if err := cmp.Or(err, refused); err != nil {
 		return err
 	}
-	for {
-		now, held, err := l.find(ctx, r.Key)
-		if err == nil && (!held || now.Token != h.Token) {
-			return nil
-		}
-		if err != nil && ctx.Err() == nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			s.log.Warn("outcome of forced release is unknown", "key", r.Key, "token", h.Token)
-			return errOpen
-		case <-time.After(lookInterval):
-		}
+	attrs := []any{"key", r.Key, "token", h.Token, "owner", h.Owner, "waiters", h.Waiters, "by", r.By}
+	if err := s.log.audit(forcedRelease, attrs...); err != nil {
+		return err
 	}
+	refused, err = onLoop(ctx, l, func() error { return n.ForceRelease(r.Key, h.Token) })
+	if refused != nil {
+		s.log.retract(forcedRelease, refused, attrs...)
+		return refused
+	}
+	if err != nil || !l.awaitReleased(ctx, r.Key, h.Token) {
+		s.log.amend("outcome of forced release is unknown", attrs...)
+		return errOpen
+	}
+	return nil
 }
 
-// proposeRelease returns whose the key was.
-func (s *source) proposeRelease(ctx context.Context, l *live, r *admin.Release) (lock.Held, error) {
-	type proposal struct {
-		held lock.Held
-		err  error
-	}
-	p, err := onLoop(ctx, l, func() proposal {
-		h, err := s.forceRelease(l.replica.node, r)
-		return proposal{h, err}
-	})
-	if err != nil {
-		return lock.Held{}, err
-	}
-	return p.held, p.err
-}
-
-// forceRelease is the part that runs on the loop.
-func (s *source) forceRelease(n *node.Node, r *admin.Release) (lock.Held, error) {
+// checkRelease returns the lock that r would release. It runs on the event loop.
+func (s *source) checkRelease(n *node.Node, r admin.Release) (lock.Held, error) {
 	if !n.Serving() {
 		return lock.Held{}, s.notServing(n)
 	}
@@ -68,8 +58,7 @@ func (s *source) forceRelease(n *node.Node, r *admin.Release) (lock.Held, error)
 	case r.Token != 0 && r.Token != h.Token:
 		return h, &admin.RefusedError{Why: fmt.Errorf("%q is now held with a different token (%d)", r.Key, h.Token)}
 	}
-	s.log.Warn("forced release", "key", r.Key, "token", h.Token, "owner", h.Owner, "waiters", h.Waiters, "by", r.By)
-	return h, n.ForceRelease(r.Key, h.Token)
+	return h, nil
 }
 
 // notServing says whom to ask instead.
@@ -83,15 +72,16 @@ func (s *source) notServing(n *node.Node) error {
 	return errors.New("leader has lost contact with a majority or is shutting down")
 }
 
-// find returns whose a key is, as this node has applied the log.
-func (l *live) find(ctx context.Context, key string) (lock.Held, bool, error) {
-	type found struct {
-		lock.Held
-		held bool
+// awaitReleased reports whether token stopped holding key before ctx or the server ended.
+func (l *live) awaitReleased(ctx context.Context, key string, token uint64) bool {
+	for ; ctx.Err() == nil; time.Sleep(lookInterval) {
+		released, err := onLoop(ctx, l, func() bool {
+			h, held := l.replica.node.Find(key)
+			return !held || h.Token != token
+		})
+		if released || err != nil {
+			return released
+		}
 	}
-	f, err := onLoop(ctx, l, func() found {
-		h, held := l.replica.node.Find(key)
-		return found{h, held}
-	})
-	return f.Held, f.held, err
+	return false
 }

@@ -70,6 +70,7 @@ func TestAForcedRelease(t *testing.T) {
 	if st := s.status(); st.Keys != 0 || st.WaitsTotal != 1 || st.LastToken != got.token {
 		t.Errorf("%+v", st)
 	}
+	s.stop() // so that all of its log has been read
 	log := s.log.String()
 	for _, want := range []string{"forced release", fmt.Sprintf("key=%q token=%d owner=7 waiters=1 by=127.0.0.1:", key, held.token)} {
 		if !strings.Contains(log, want) {

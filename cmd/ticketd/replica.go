@@ -2,8 +2,6 @@ package main
 
 import (
 	"errors"
-	"log/slog"
-	"os"
 	"time"
 
 	"ticketing/consensus"
@@ -24,8 +22,8 @@ type replica struct {
 }
 
 // openReplica opens the store and brings the node to where the store left it.
-func openReplica(f *serveFlags, m *membership, log *slog.Logger) (*replica, error) {
-	clock, err := f.clock(log)
+func openReplica(f *serveFlags, m *membership, log *logger) (*replica, error) {
+	clock, err := f.clock(log.Logger)
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +35,7 @@ func openReplica(f *serveFlags, m *membership, log *slog.Logger) (*replica, erro
 		r.store, recovered, chunks, err = storage.Open(f.DataDir, storage.Options{
 			Identity: f.identity(),
 			Create:   m == nil && !f.RequireStore,
-			Logger:   log,
+			Logger:   log.Logger,
 			OnFatal:  storeFailed(log),
 		})
 		if err != nil {
@@ -59,10 +57,10 @@ func openReplica(f *serveFlags, m *membership, log *slog.Logger) (*replica, erro
 
 // storeFailed ends the process: what the disk holds now is unknown, and only a
 // new start can find out. What was acknowledged is durable.
-func storeFailed(log *slog.Logger) func(error) {
+func storeFailed(log *logger) func(error) {
 	return func(err error) {
 		log.Error("storage failure; exiting (acknowledged data is safe)", "error", err)
-		os.Exit(exitFailure)
+		log.exit()
 	}
 }
 

@@ -32,7 +32,7 @@ func (f *serveFlags) Run(out *output) error {
 	if err != nil {
 		return err
 	}
-	log := f.logger(out.stderr)
+	log := newLogger(out.stderr, f.LogFormat, f.LogLevel)
 	m, err := f.membership()
 	if err != nil {
 		return logged(log, err)
@@ -50,7 +50,7 @@ func (f *serveFlags) Run(out *output) error {
 	return nil
 }
 
-func logged(log *slog.Logger, err error) error {
+func logged(log *logger, err error) error {
 	log.Error("ticketd exiting", "error", err)
 	return errLogged
 }
@@ -62,19 +62,20 @@ type plan struct {
 	at     addresses
 }
 
-func (f *serveFlags) run(p plan, log *slog.Logger) error {
+func (f *serveFlags) run(p plan, log *logger) error {
 	defer spareSomeGarbage()()
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	again := make(chan os.Signal, 1)
 	signal.Notify(again, syscall.SIGHUP)
-	signal.Ignore(syscall.SIGPIPE) // else the end of whoever reads the log is ours
-	f.announce(&p, log)
+	signal.Ignore(syscall.SIGPIPE) // the server outlives the reader of its log
+	slog.SetDefault(log.Logger)    // for libraries that use package log
+	f.announce(&p, log.Logger)
 	src := &source{set: metrics.NewSet(), log: log, started: time.Now(), member: p.member}
 	ended := make(chan struct{})
 	defer close(ended)
-	go p.watch(src.set, log).Run(ended, again)
-	web, err := f.serveHTTP(p, src, log)
+	go p.watch(src.set, log.Logger).Run(ended, again)
+	web, err := f.serveHTTP(p, src, log.Logger)
 	if err != nil {
 		return err
 	}
@@ -83,7 +84,7 @@ func (f *serveFlags) run(p plan, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	server, err := loop.Start(p.loopConfig(replica, src.set, log))
+	server, err := loop.Start(p.loopConfig(replica, src.set, log.Logger))
 	if err != nil {
 		return errors.Join(portError(err), replica.close())
 	}
@@ -205,7 +206,7 @@ func shown(a net.Addr) string {
 }
 
 // awaitEnd returns when the server has ended: as asked, or by a failure.
-func awaitEnd(src *source, server *loop.Server, signals <-chan os.Signal, log *slog.Logger) error {
+func awaitEnd(src *source, server *loop.Server, signals <-chan os.Signal, log *logger) error {
 	select {
 	case <-server.Done():
 		return server.Err()
@@ -225,6 +226,6 @@ func awaitEnd(src *source, server *loop.Server, signals <-chan os.Signal, log *s
 	case <-time.After(stopTimeout):
 		log.Error("shutdown timed out, probably because the disk is not responding; exiting (acknowledged data is safe)")
 	}
-	os.Exit(exitFailure)
+	log.exit()
 	return nil
 }

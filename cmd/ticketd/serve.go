@@ -1,8 +1,6 @@
 package main
 
 import (
-	"io"
-	"log/slog"
 	"time"
 
 	"ticketing/loop"
@@ -71,12 +69,4 @@ func (f *serveFlags) checkConns() (int, error) {
 		return most, nil
 	}
 	return f.MaxConns, nil
-}
-
-func (f *serveFlags) logger(w io.Writer) *slog.Logger {
-	options := &slog.HandlerOptions{Level: f.LogLevel}
-	if f.LogFormat == "json" {
-		return slog.New(slog.NewJSONHandler(w, options))
-	}
-	return slog.New(slog.NewTextHandler(w, options))
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -22,7 +21,7 @@ import (
 // source answers for HTTP, out of short visits to the event loop.
 type source struct {
 	set     *metrics.Set
-	log     *slog.Logger
+	log     *logger
 	started time.Time
 	member  *membership // nil: a server on its own
 	// live is nil until the server has started.
@@ -164,6 +163,7 @@ func (s *source) status(ctx context.Context) (admin.Status, error) {
 // The former does not need the loop: it comes even if that hangs.
 func (s *source) metrics(ctx context.Context, w io.Writer) {
 	s.set.WritePrometheus(w)
+	metrics.WriteCounterUint64(w, "ticketd_log_lines_dropped_total", s.log.out.dropped.Load())
 	if l := s.live.Load(); l != nil {
 		if v, err := l.visit(ctx); err == nil {
 			writeNodeMetrics(w, &v.node, v.now)

@@ -69,6 +69,7 @@ var mayImport = map[string][]string{
 	"cmd/ticketsim":             {"test/sim", "planted", kong},
 	"cmd/ticketjepsen":          {"jepsen", "jepsen/ground", "jepsen/record", "jepsen/report", "jepsen/work", kong},
 	"test/lint":                 {},
+	"test/module":               {"golang.org/x/mod"},
 }
 
 // testsMayImport is what test files may use beside that.

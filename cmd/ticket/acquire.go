@@ -73,7 +73,7 @@ func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, key lockK
 }
 
 func endedBy(s os.Signal) error {
-	return exitError{exitSignal + int(s.(syscall.Signal)), fmt.Errorf("not acquired: %v", s)}
+	return signalError{s.(syscall.Signal), "not acquired: " + s.String()}
 }
 
 func notAcquired(key lockKey, err error) error {

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/benchmarks"
 	"ticketing/credentials/certtest"
+	"ticketing/test/cluster"
 )
 
 func TestAKeyIsAcquiredAndReleased(t *testing.T) {
@@ -65,10 +65,7 @@ func TestAnAcquireWaitsItsTurn(t *testing.T) {
 	cmd := ticket(t, s, "acquire", "k")
 	done := make(chan int)
 	go func() { code, _, _ := finish(t, cmd); done <- code }()
-	eventually(t, "one waits", func() bool {
-		stdout, _ := wantCode(t, ticket(t, s, "locks"), 0)
-		return strings.HasSuffix(strings.TrimSpace(stdout), " 1")
-	})
+	eventually(t, "one waits", func() bool { return hasWaiter(t, s) })
 	if err := lock.Release(context.Background()); err != nil {
 		t.Error(err)
 	}
@@ -162,17 +159,14 @@ func TestASignalEndsTheWait(t *testing.T) {
 	}
 }
 
-func signalEndsTheWait(t *testing.T, s *benchmarks.Server, cmd *exec.Cmd) {
+func signalEndsTheWait(t *testing.T, s *cluster.Server, cmd *exec.Cmd) {
 	t.Helper()
 	var said strings.Builder
 	cmd.Stderr = &said
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	waiting := func() bool {
-		stdout, _ := wantCode(t, ticket(t, s, "locks"), 0)
-		return strings.HasSuffix(strings.TrimSpace(stdout), " 1")
-	}
+	waiting := func() bool { return hasWaiter(t, s) }
 	eventually(t, "one waits", waiting)
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)

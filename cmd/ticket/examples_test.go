@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/benchmarks"
+	"ticketing/test/cluster"
 )
 
 // examples are the lines below "Examples:" in a command's help.
@@ -29,7 +29,7 @@ func examples(help string) (lines []string) {
 }
 
 // shell runs a line of a user's, with ticket in the path.
-func shell(t *testing.T, s *benchmarks.Server, http, line string) *exec.Cmd {
+func shell(t *testing.T, s *cluster.Server, http, line string) *exec.Cmd {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
@@ -47,7 +47,7 @@ func shell(t *testing.T, s *benchmarks.Server, http, line string) *exec.Cmd {
 
 // changes stands before a server's HTTP side and takes the changes on itself,
 // which a lone server does not make.
-func changes(t *testing.T, s *benchmarks.Server) (addr string) {
+func changes(t *testing.T, s *cluster.Server) (addr string) {
 	behind := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.HTTP})
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {

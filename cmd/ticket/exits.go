@@ -1,5 +1,15 @@
 package main
 
+import (
+	"errors"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"ticketing/client"
+)
+
 // Exit codes of ticket itself. Otherwise, run passes on that of its command.
 const (
 	exitNo          = 1
@@ -40,3 +50,50 @@ func (e exitError) Error() string {
 }
 
 func (e exitError) Unwrap() error { return e.err }
+
+// signalError reports the signal that killed the command or interrupted the wait
+// for the lock. The message may be empty.
+type signalError struct {
+	signal  syscall.Signal
+	message string
+}
+
+func (e signalError) Error() string { return e.message }
+
+// exit prints err and returns its exit code, or dies if err reports SIGINT.
+func (o *output) exit(err error) int {
+	if err == nil {
+		return 0
+	}
+	code := exitNo
+	var coded exitError
+	var signalled signalError
+	switch {
+	case errors.Is(err, client.ErrArgument):
+		code = exitUsage
+	case errors.As(err, &coded):
+		code = coded.code
+	case errors.As(err, &signalled):
+		code = exitSignal + int(signalled.signal)
+	}
+	if text := err.Error(); text != "" {
+		o.complain(text, code)
+	}
+	if signalled.signal == syscall.SIGINT {
+		dieOfInterrupt()
+	}
+	return code
+}
+
+// dieOfInterrupt kills this process with SIGINT. A shell takes any exit code,
+// even 130, to mean that Ctrl-C was handled, and continues its loop or script.
+// It returns where SIGINT cannot kill: if it is ignored, and in process 1.
+func dieOfInterrupt() {
+	if signal.Ignored(syscall.SIGINT) || os.Getpid() == 1 {
+		return
+	}
+	signal.Reset(syscall.SIGINT)
+	if syscall.Kill(os.Getpid(), syscall.SIGINT) == nil {
+		time.Sleep(time.Minute) // another thread may get the signal; do not exit first
+	}
+}

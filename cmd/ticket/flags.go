@@ -63,7 +63,7 @@ type runFlags struct {
 func (*runFlags) Help() string {
 	return `The lease is renewed while COMMAND runs, and the lock is released when it exits. COMMAND receives the fencing token in TICKET_TOKEN; the protected resource should reject any token lower than one it has already seen.
 
-The exit code is that of COMMAND (128 plus the signal number if a signal killed it, 127 if it was not found, 126 if it cannot be executed), 75 if the lock was not acquired, or 76 if the lock was lost while COMMAND ran.
+The exit code is that of COMMAND (128 plus the signal number if a signal killed it, 127 if it was not found, 126 if it cannot be executed), 75 if the lock was not acquired, or 76 if the lock was lost while COMMAND ran. If SIGINT (Ctrl-C) kills COMMAND, ticket releases the lock and then dies of SIGINT too, so that a shell loop around it stops.
 
 The lock is lost if its lease expires before it is renewed, or if another client releases it. COMMAND then receives SIGTERM, and SIGKILL 5 seconds later.
 

@@ -89,7 +89,7 @@ func (j *job) exit(err error) error {
 		return exitError{exitCannotRun, err}
 	}
 	if status := failed.Sys().(syscall.WaitStatus); status.Signaled() {
-		return exitError{code: exitSignal + int(status.Signal())}
+		return signalError{signal: status.Signal()}
 	}
 	return exitError{code: failed.ExitCode()}
 }

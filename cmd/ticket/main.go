@@ -5,15 +5,12 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
 
 	"github.com/alecthomas/kong"
-
-	"ticketing/client"
 )
 
 // version is stamped by the build.
@@ -45,23 +42,4 @@ func run(args []string, stdout, stderr io.Writer) int {
 		return out.exit(exitError{exitUsage, fmt.Errorf("%w (see ticket --help)", err)})
 	}
 	return out.exit(command.Run())
-}
-
-// exit says why the program ends, and returns its exit code.
-func (o *output) exit(err error) int {
-	if err == nil {
-		return 0
-	}
-	code := exitNo
-	var coded exitError
-	switch {
-	case errors.Is(err, client.ErrArgument):
-		code = exitUsage
-	case errors.As(err, &coded):
-		code = coded.code
-	}
-	if text := err.Error(); text != "" {
-		o.complain(text, code)
-	}
-	return code
 }

@@ -7,14 +7,16 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	"ticketing/benchmarks"
 	"ticketing/client"
+	"ticketing/test/cluster"
+	"ticketing/test/need"
 )
 
 // beTicket makes the test program be ticket itself.
@@ -23,47 +25,28 @@ const beTicket = "TICKET_TEST_IS_TICKET"
 // patience is how long a test waits for what should come soon.
 const patience = time.Minute
 
-var ticketdProgram string
-
 func TestMain(m *testing.M) {
 	if os.Getenv(beTicket) != "" {
 		main()
 	}
-	dir, err := os.MkdirTemp("", "ticket-test-")
-	if err == nil {
-		ticketdProgram = filepath.Join(dir, "ticketd")
-		var out []byte
-		if out, err = exec.Command("go", "build", "-o", ticketdProgram, "ticketing/cmd/ticketd").CombinedOutput(); err != nil {
-			err = fmt.Errorf("%w\n%s", err, out)
+	// Children inherit ignored signals, but not handled ones. The tests need the
+	// default actions even under nohup or in a background job.
+	for _, s := range []os.Signal{syscall.SIGHUP, syscall.SIGINT} {
+		if signal.Ignored(s) {
+			signal.Notify(make(chan os.Signal, 1), s)
 		}
 	}
-	code := 1
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-	} else {
-		code = m.Run()
-	}
-	os.RemoveAll(dir)
-	os.Exit(code)
+	m.Run()
 }
 
 // serve starts a server for one test.
-func serve(t *testing.T, args ...string) *benchmarks.Server {
+func serve(t *testing.T, args ...string) *cluster.Server {
 	t.Helper()
-	s, err := benchmarks.StartTicketd(ticketdProgram, append([]string{"--memory"}, args...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := s.Kill(); err != nil {
-			t.Error(err)
-		}
-	})
-	return s
+	return cluster.Serve(t, append([]string{"--memory"}, args...)...)
 }
 
 // ticket is the program, to be started, with both ends of a server.
-func ticket(t *testing.T, s *benchmarks.Server, args ...string) *exec.Cmd {
+func ticket(t *testing.T, s *cluster.Server, args ...string) *exec.Cmd {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
@@ -72,7 +55,9 @@ func ticket(t *testing.T, s *benchmarks.Server, args ...string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	t.Cleanup(cancel)
 	cmd := exec.CommandContext(ctx, self, args...)
-	cmd.WaitDelay = patience // or who has ended is not heard out
+	cmd.WaitDelay = patience
+	// ticket must not see the terminal that the tests may be running in.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	cmd.Env = append(os.Environ(), beTicket+"=1")
 	if s != nil {
 		cmd.Env = append(cmd.Env, "TICKET_ADDR="+s.Addr, "TICKET_HTTP="+s.HTTP)
@@ -145,7 +130,7 @@ func eventually(t *testing.T, what string, f func() bool) {
 }
 
 // take acquires a key from outside; the test fails if it can't be had in time.
-func take(t *testing.T, s *benchmarks.Server, key string, wait, lease time.Duration) *client.Lock {
+func take(t *testing.T, s *cluster.Server, key string, wait, lease time.Duration) *client.Lock {
 	t.Helper()
 	c, err := client.Dial(t.Context(), []string{s.Addr})
 	if err != nil {
@@ -157,6 +142,20 @@ func take(t *testing.T, s *benchmarks.Server, key string, wait, lease time.Durat
 		t.Fatal(err)
 	}
 	return lock
+}
+
+// hasWaiter reports whether one client waits for the newest lock.
+func hasWaiter(t *testing.T, s *cluster.Server) bool {
+	t.Helper()
+	stdout, _ := wantCode(t, ticket(t, s, "locks"), 0)
+	return strings.HasSuffix(strings.TrimSpace(stdout), " 1")
+}
+
+// inShell makes a shell run script, in which "$@" is the command line of cmd.
+func inShell(t *testing.T, shell, script string, cmd *exec.Cmd) *exec.Cmd {
+	cmd.Path = need.Program(t, shell)
+	cmd.Args = append([]string{shell, "-c", script, shell}, cmd.Args...)
+	return cmd
 }
 
 func gone(pid int) bool { return syscall.Kill(pid, 0) == syscall.ESRCH }

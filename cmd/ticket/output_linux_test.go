@@ -11,24 +11,31 @@ import (
 	"unsafe"
 )
 
-// onTerminal runs cmd with a terminal of its own for its output, and returns
-// what came there.
-func onTerminal(t *testing.T, cmd *exec.Cmd) string {
+// openTerminal opens both ends of a new pseudo-terminal.
+func openTerminal(t *testing.T) (master, slave *os.File) {
 	t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer master.Close()
+	t.Cleanup(func() { master.Close() })
 	var number, unlock int32
 	ioctl(t, master, syscall.TIOCSPTLCK, &unlock)
 	ioctl(t, master, syscall.TIOCGPTN, &number)
-	slave, err := os.OpenFile("/dev/pts/"+strconv.Itoa(int(number)), os.O_RDWR|syscall.O_NOCTTY, 0)
+	slave, err = os.OpenFile("/dev/pts/"+strconv.Itoa(int(number)), os.O_RDWR|syscall.O_NOCTTY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { slave.Close() })
+	return master, slave
+}
+
+// onTerminal runs cmd with its output on a terminal, and returns that output.
+func onTerminal(t *testing.T, cmd *exec.Cmd) string {
+	t.Helper()
+	master, slave := openTerminal(t)
 	cmd.Stdout, cmd.Stderr = slave, slave
-	err = cmd.Start()
+	err := cmd.Start()
 	slave.Close()
 	if err != nil {
 		t.Fatal(err)

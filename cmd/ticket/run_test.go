@@ -5,7 +5,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/benchmarks"
 	"ticketing/client"
 	"ticketing/test/cluster"
 )
@@ -75,9 +73,6 @@ func TestACommandThatASignalEnds(t *testing.T) {
 
 func TestSignalsArePassedOn(t *testing.T) {
 	t.Parallel()
-	// Whoever runs the tests in the background may have them ignore some of
-	// these, and what is ignored is handed down, unless it is listened for.
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGINT)
 	s := serve(t)
 	for i, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGUSR1} {
 		cmd := ticket(t, s, "run", "k", "--", "sh", "-c",
@@ -95,15 +90,13 @@ func TestSignalsArePassedOn(t *testing.T) {
 func TestAnIgnoredSignalStaysIgnored(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	inner := ticket(t, s, "run", "k", "--", "sh", "-c", "echo on; read line; exit 5")
-	cmd := exec.Command("sh", append([]string{"-c", `trap "" HUP; exec "$@"`, "sh"}, inner.Args...)...)
-	cmd.Env = inner.Env
+	cmd := inShell(t, "sh", `trap "" HUP INT; exec "$@"`, ticket(t, s, "run", "k", "--", "sh", "-c", "echo on; read line; exit 5"))
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, stderr := running(t, cmd)
-	if err := cmd.Process.Signal(syscall.SIGHUP); err != nil {
+	if err := errors.Join(cmd.Process.Signal(syscall.SIGHUP), cmd.Process.Signal(syscall.SIGINT)); err != nil {
 		t.Fatal(err)
 	}
 	in.Close()
@@ -142,12 +135,8 @@ func TestALockOutlivesTheServerThatGaveIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	start := func() *benchmarks.Server {
-		s, err := benchmarks.StartTicketd(ticketdProgram, "--data-dir="+dir, "--listen=127.0.0.1:"+strconv.Itoa(ports[0]))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return s
+	start := func() *cluster.Server {
+		return cluster.Serve(t, "--data-dir="+dir, "--listen=127.0.0.1:"+strconv.Itoa(ports[0]))
 	}
 	s := start()
 	cmd := ticket(t, s, "run", "k", "--lease=12s", "--", "sh", "-c", "echo on; read line; exit 0")
@@ -198,8 +187,10 @@ func TestALostLockEndsACommandThatHoldsOut(t *testing.T) {
 // A shell ends at SIGTERM, and what it has started may hold out without it.
 func TestALostLockEndsAChildThatHoldsOut(t *testing.T) {
 	t.Parallel()
-	cmd := ticket(t, serve(t), "run", "k", "--lease=1s", "--no-keep", "--", "sh", "-c", `(trap "" TERM; exec sleep 60) & echo $!; wait`)
+	s := serve(t)
+	cmd := ticket(t, s, "run", "k", "--lease=9s", "--", "sh", "-c", `sh -c 'trap "" TERM; echo $$; exec sleep 1000' & wait`)
 	line, stderr := running(t, cmd)
+	wantCode(t, ticket(t, s, "force-release", "k"), 0) // the next renewal notices
 	child, err := strconv.Atoi(line)
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,8 @@ import (
 	"slices"
 
 	"github.com/alecthomas/kong"
+
+	"ticketing/cmd/internal/rawargs"
 )
 
 // version is stamped by the build.
@@ -27,6 +29,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 		kong.Description("Hold locks on a ticketd server or cluster."),
 		kong.DefaultEnvars("TICKET"),
 		kong.Vars{"version": version},
+		rawargs.Option(),
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(code int) { exited = code }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),

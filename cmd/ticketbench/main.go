@@ -15,6 +15,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/benchmarks"
+	"ticketing/cmd/internal/rawargs"
 )
 
 const (
@@ -53,6 +54,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 		kong.Description("Measure how many locks a server grants and takes back: one loop of pairs of acquire and release, closed or at a fixed rate."),
 		kong.DefaultEnvars("TICKETBENCH"),
 		kong.Vars{"version": version},
+		rawargs.Option(),
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(code int) { exited = code }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),

@@ -7,6 +7,8 @@ import (
 	"os"
 
 	"github.com/alecthomas/kong"
+
+	"ticketing/cmd/internal/rawargs"
 )
 
 const (
@@ -31,6 +33,7 @@ func run(args []string, stdout, rawStderr io.Writer) int {
 		kong.Description("A distributed lock server with leases, fencing tokens and fair queues."),
 		kong.DefaultEnvars("TICKETD"),
 		kong.Vars{"version": version},
+		rawargs.Option(),
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(code int) { exited = code }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),

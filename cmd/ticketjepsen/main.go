@@ -18,6 +18,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"ticketing/cmd/internal/rawargs"
 	"ticketing/jepsen"
 	"ticketing/jepsen/ground"
 	"ticketing/jepsen/record"
@@ -38,6 +39,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 		kong.Description("Real processes, real faults, a verdict."),
 		kong.DefaultEnvars("TICKETJEPSEN"),
 		kong.Vars{"faults": jepsen.KindNames(), "workloads": strings.Join(work.Names, ", ")},
+		rawargs.Option(),
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(code int) { exited = code }),
 	)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"ticketing/cmd/internal/rawargs"
 	"ticketing/test/sim"
 )
 
@@ -41,6 +42,7 @@ func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
 func run(args []string, stdout, stderr io.Writer) int {
 	var f flags
 	parser := kong.Must(&f, kong.Name("ticketsim"), kong.Writers(stdout, stderr),
+		rawargs.Option(),
 		kong.Description("Simulated clusters, all of it out of one seed: the same seed, the same world."))
 	if _, err := parser.Parse(args); err != nil {
 		fmt.Fprintln(stderr, "ticketsim:", err)

@@ -63,11 +63,12 @@ var mayImport = map[string][]string{
 	"benchmarks/etcdserver":     {etcd}, // a module of its own
 	"benchmarks/echoserver":     {gnet},
 	"benchmarks/trials":         {"test/cluster", "client"},
+	"cmd/internal/rawargs":      {kong},
 	"cmd/ticketd":               {"*"},
-	"cmd/ticket":                {"client", "proto", kong},
-	"cmd/ticketbench":           {"benchmarks", kong},
-	"cmd/ticketsim":             {"test/sim", "planted", kong},
-	"cmd/ticketjepsen":          {"jepsen", "jepsen/ground", "jepsen/record", "jepsen/report", "jepsen/work", kong},
+	"cmd/ticket":                {"client", "proto", "cmd/internal/rawargs", kong},
+	"cmd/ticketbench":           {"benchmarks", "cmd/internal/rawargs", kong},
+	"cmd/ticketsim":             {"test/sim", "planted", "cmd/internal/rawargs", kong},
+	"cmd/ticketjepsen":          {"jepsen", "jepsen/ground", "jepsen/record", "jepsen/report", "jepsen/work", "cmd/internal/rawargs", kong},
 	"test/lint":                 {},
 	"test/module":               {"golang.org/x/mod"},
 }

@@ -26,10 +26,9 @@ import (
 // kinds are not empty and each is there once. nodes is from 3 to 5, clients is how
 // many are at work, and length is at least Shortest. Else Draw panics.
 func Draw(seed uint64, length time.Duration, kinds []Kind, nodes, clients int, l Limits) Plan {
-	if len(kinds) == 0 || nodes < nodesLeast || nodes > nodesMost || length < Shortest(l) ||
-		clients < clientsAtOnce && slices.Contains(kinds, KindClient) {
-		panic(fmt.Sprintf("BUG: a plan of %v with %v for %d nodes and %d clients; at least %v, %d nodes, and %d clients to be disturbed",
-			length, kinds, nodes, clients, Shortest(l), nodesLeast, clientsAtOnce))
+	if len(kinds) == 0 || nodes < nodesLeast || nodes > nodesMost || length < Shortest(l) || clients < 1 {
+		panic(fmt.Sprintf("BUG: a plan of %v with %v for %d nodes and %d clients; at least %v, %d nodes and one client",
+			length, kinds, nodes, clients, Shortest(l), nodesLeast))
 	}
 	d := &drawer{Rand: rand.New(rand.NewPCG(seed, 0)), nodes: nodes, clients: clients, limits: l}
 	n := min(int((length+roundTypical/2)/roundTypical), int(length/Shortest(l)))
@@ -99,16 +98,10 @@ func (d *drawer) dealShort(kinds []Kind, n int) [][]Kind {
 		kinds = slices.DeleteFunc(kinds, func(k Kind) bool { return k == KindWipe })
 		wipes = -1
 	}
-	slices.SortStableFunc(kinds, func(a, b Kind) int { // those first that have fewer rounds to go to
-		switch {
-		case a.besideWipe() == b.besideWipe():
-			return 0
-		case b.besideWipe():
-			return -1
-		}
-		return 1
-	})
-	for _, k := range kinds {
+	// The kinds that fit into fewer rounds choose first.
+	first := slices.DeleteFunc(slices.Clone(kinds), Kind.besideWipe)
+	rest := slices.DeleteFunc(kinds, func(k Kind) bool { return !k.besideWipe() })
+	for _, k := range append(first, rest...) {
 		to := -1
 		for i := range hands {
 			fits := k == KindWipe && i == wipes || k != KindWipe && (i != wipes || k.besideWipe())
@@ -139,7 +132,7 @@ func (d *drawer) round(begin, end time.Duration, hand []Kind) Round {
 	most := min(calmMost, end-begin-d.limits.settle()-d.limits.faultsLeast())
 	r := Round{Calm: end - d.between(span{calmLeast, most}), End: end}
 	window := span{begin + leadIn, r.Calm - d.limits.settle()}
-	wanted := wanted(hand)
+	wanted := d.wanted(hand)
 	for range roundTries {
 		if faults := d.place(wanted, window); len(faults) > len(r.Faults) {
 			r.Faults = faults
@@ -154,14 +147,14 @@ func (d *drawer) round(begin, end time.Duration, hand []Kind) Round {
 
 // wanted are the kinds of the faults that a hand stands for, those first that may
 // hit all nodes and so find room only as long as there is little else.
-func wanted(hand []Kind) []Kind {
+func (d *drawer) wanted(hand []Kind) []Kind {
 	var first, rest []Kind
 	for _, k := range hand {
 		switch k {
 		case KindKillAll, KindPower:
 			first = append(first, k)
 		case KindClient:
-			rest = append(rest, slices.Repeat([]Kind{k}, clientsAtOnce)...)
+			rest = append(rest, slices.Repeat([]Kind{k}, min(clientsAtOnce, d.clients))...)
 		default:
 			rest = append(rest, k)
 		}

@@ -307,3 +307,14 @@ func TestAPlanAsText(t *testing.T) {
 		t.Errorf("seed 7 gives\n%s\nwant, as in %s,\n%s\n(go test ./jepsen -rewrite writes it anew)", got, file, want)
 	}
 }
+
+func TestEveryKindCanBePlannedWithFewClients(t *testing.T) {
+	for clients := 1; clients <= 4; clients++ {
+		for _, kind := range Kinds {
+			faults := Draw(1, time.Minute, []Kind{kind}, 3, clients, ordinary).Rounds[0].Faults
+			if len(faults) == 0 || slices.ContainsFunc(faults, func(f Fault) bool { return f.Client >= clients }) {
+				t.Errorf("%s with %d clients: %v", kind, clients, faults)
+			}
+		}
+	}
+}

@@ -4,15 +4,13 @@ import (
 	"crypto/tls"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"sync"
 	"testing"
 
 	"go.uber.org/goleak"
 
-	"ticketing/benchmarks"
 	"ticketing/credentials/certtest"
+	"ticketing/test/cluster"
 )
 
 func TestMain(m *testing.M) { os.Exit(testsAndLeaks(m)) }
@@ -38,7 +36,7 @@ var server realServer
 type realServer struct {
 	start sync.Once
 	dir   string
-	*benchmarks.Server
+	*cluster.Server
 	err error
 	// trust is what a client of its TLS side needs.
 	trust *tls.Config
@@ -60,9 +58,9 @@ func (s *realServer) begin() (err error) {
 	if s.dir, err = os.MkdirTemp("", "client-test-"); err != nil {
 		return err
 	}
-	program := filepath.Join(s.dir, "ticketd")
-	if out, err := exec.Command("go", "build", "-o", program, "ticketing/cmd/ticketd").CombinedOutput(); err != nil {
-		return fmt.Errorf("go build: %w\n%s", err, out)
+	program, err := cluster.Compile("ticketing/cmd/ticketd")
+	if err != nil {
+		return err
 	}
 	authority := certtest.NewAuthority()
 	cert, key, _, err := authority.Files(s.dir, certtest.Wish{})
@@ -70,8 +68,9 @@ func (s *realServer) begin() (err error) {
 		return err
 	}
 	s.trust = &tls.Config{RootCAs: authority.Pool()}
-	s.Server, err = benchmarks.StartTicketd(program, "--memory", "--listen-tls=127.0.0.1:0", "--tls-cert="+cert, "--tls-key="+key,
-		"--listen3=127.0.0.1:0", "--listen3-tls=127.0.0.1:0")
+	args := []string{"--memory", "--listen-tls=127.0.0.1:0", "--tls-cert=" + cert, "--tls-key=" + key,
+		"--listen3=127.0.0.1:0", "--listen3-tls=127.0.0.1:0"}
+	s.Server, err = cluster.Launch(cluster.Command{Program: program, Args: args}.Standalone())
 	return err
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -75,10 +76,7 @@ func (d *diary) fill(r *record.Run) {
 	defer d.mu.Unlock()
 	r.Events = slices.Clone(d.events)
 	slices.SortStableFunc(r.Events, func(a, b record.Event) int { return cmp.Compare(a.From, b.From) })
-	for g := range d.digests {
-		r.Digests = append(r.Digests, g)
-	}
-	slices.SortFunc(r.Digests, func(a, b record.Digest) int {
+	r.Digests = slices.SortedFunc(maps.Keys(d.digests), func(a, b record.Digest) int {
 		return cmp.Or(cmp.Compare(a.Index, b.Index), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Hash, b.Hash))
 	})
 }

@@ -2,6 +2,7 @@ package jepsen
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -101,20 +102,20 @@ func (f Fault) String() string {
 	case KindPartition, KindResetLinks:
 		return fmt.Sprintf("%s %s", f.Kind, f.where())
 	case KindSlowLinks:
-		return fmt.Sprintf("%s %s, late by %v", f.Kind, f.where(), f.Delay)
+		return fmt.Sprintf("%s %s, delayed by %v", f.Kind, f.where(), f.Delay)
 	case KindClock:
 		return fmt.Sprintf("clock of %s at rate %.6f, %v ahead", f.whom(), f.Rate, f.Jump)
 	case KindWallClock:
-		return fmt.Sprintf("wall-clock set off by %v", f.Jump)
+		return fmt.Sprintf("wall-clock stepped by %v", f.Jump)
 	case KindPower:
 		if f.Stall > 0 {
-			return fmt.Sprintf("power %s, with the disk standing still for %v before", f.whom(), f.Stall)
+			return fmt.Sprintf("power %s, after a disk stall of %v", f.whom(), f.Stall)
 		}
 	case KindClient:
 		if f.From == f.Until {
-			return fmt.Sprintf("client %d is cut off by a reset", f.Client)
+			return fmt.Sprintf("client %d has its connection reset", f.Client)
 		}
-		return fmt.Sprintf("client %d reads and sends nothing", f.Client)
+		return fmt.Sprintf("client %d stops reading and sending", f.Client)
 	case KindKillAll:
 		return string(f.Kind)
 	}
@@ -177,17 +178,8 @@ func (f Fault) apart(other Fault) bool {
 // sameNode reports whether two faults hit the same node, as far as that is known
 // before the run.
 func sameNode(a, b Fault) bool {
-	if a.AtLeader || b.AtLeader {
-		return a.AtLeader == b.AtLeader || a.everywhere() || b.everywhere()
-	}
-	for _, n := range a.Nodes {
-		for _, m := range b.Nodes {
-			if n == m {
-				return true
-			}
-		}
-	}
-	return a.everywhere() || b.everywhere()
+	return a.everywhere() || b.everywhere() || a.AtLeader && b.AtLeader ||
+		slices.ContainsFunc(a.Nodes, func(n int) bool { return slices.Contains(b.Nodes, n) })
 }
 
 func (f Fault) everywhere() bool { return len(f.Nodes) == 0 && !f.AtLeader }

@@ -15,9 +15,9 @@ func TestKindsAreReadAndWrongOnesListed(t *testing.T) {
 		t.Errorf("%v, %v, want %v", got, err, want)
 	}
 	for list, want := range map[string]string{
-		"":               `no kind of fault ""; there are kill, kill-all, pause,`,
-		"kill,pauses":    `no kind of fault "pauses"; there are kill,`,
-		"kill,,pause":    `no kind of fault ""`,
+		"":               `unknown fault ""; choose from kill, kill-all, pause,`,
+		"kill,pauses":    `unknown fault "pauses"; choose from kill,`,
+		"kill,,pause":    `unknown fault ""`,
 		"kill,wipe,kill": `"kill" is named twice`,
 	} {
 		if _, err := ParseKinds(list); err == nil || !strings.Contains(err.Error(), want) {

@@ -118,10 +118,10 @@ func (m *nemesis) links(f Fault, nodes []int, do func(from, to int) error) error
 // harness's.
 func (m *nemesis) start(n int) error {
 	if err := m.cluster.Start(n); err != nil {
-		m.diary.note(record.ExitKind, []int{n}, fmt.Sprintf("node %d does not start again: %v", n, err))
+		m.diary.note(record.ExitKind, []int{n}, fmt.Sprintf("node %d failed to restart: %v", n, err))
 		return nil
 	}
-	m.diary.note(record.StartKind, []int{n}, fmt.Sprintf("node %d is started", n))
+	m.diary.note(record.StartKind, []int{n}, fmt.Sprintf("node %d restarted", n))
 	return nil
 }
 

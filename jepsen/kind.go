@@ -38,9 +38,9 @@ func ParseKinds(list string) ([]Kind, error) {
 		k := Kind(strings.TrimSpace(name))
 		switch {
 		case !slices.Contains(Kinds, k):
-			return nil, fmt.Errorf("there is no kind of fault %q; there are %s", k, KindNames())
+			return nil, fmt.Errorf("unknown fault %q; choose from %s", k, KindNames())
 		case slices.Contains(kinds, k):
-			return nil, fmt.Errorf("the kind of fault %q is named twice", k)
+			return nil, fmt.Errorf("the fault %q is named twice", k)
 		}
 		kinds = append(kinds, k)
 	}

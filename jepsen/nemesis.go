@@ -57,11 +57,11 @@ func (m *nemesis) calm(ctx context.Context, number int, r Round) {
 	switch {
 	case ctx.Err() != nil:
 	case stood > standsStill:
-		m.diary.tell("round %d is not calm: this machine stood still for %v", number, stood)
+		m.diary.tell("round %d has no calm phase: this machine stalled for %v", number, stood)
 	case late:
-		m.diary.tell("round %d is not calm: its faults were undone too late", number)
+		m.diary.tell("round %d has no calm phase: its faults were healed too late", number)
 	default:
-		m.diary.write(record.Event{From: from, Until: m.diary.now(), Kind: record.CalmKind, What: fmt.Sprintf("round %d is calm", number)})
+		m.diary.write(record.Event{From: from, Until: m.diary.now(), Kind: record.CalmKind, What: fmt.Sprintf("round %d: calm phase, no faults", number)})
 	}
 }
 
@@ -72,7 +72,7 @@ func (m *nemesis) rest(ctx context.Context, t time.Duration) (longest time.Durat
 		next := min(now+beatInterval, t)
 		m.until(ctx, next)
 		if err := m.cluster.Sync(); err != nil {
-			m.failed("a look at the disk", err)
+			m.failed("probe the disk", err)
 		}
 		now = time.Since(m.diary.start)
 		longest = max(longest, now-next)
@@ -98,26 +98,26 @@ func (m *nemesis) fault(ctx context.Context, f Fault) {
 	nodes := m.targets(ctx, f)
 	if f.Kind.takesNode() {
 		if nodes = m.holds.take(nodes); len(nodes) == 0 {
-			m.diary.tell("left out, as another fault holds the node: %v", f)
+			m.diary.tell("skipped, because the node already has a fault: %v", f)
 			return
 		}
 		defer m.holds.give(nodes)
 	}
 	e := record.Event{From: m.diary.now(), Kind: string(f.Kind), Nodes: nodes, What: f.String()}
-	m.diary.tell("begins: %v %v", f, nodes)
+	m.diary.tell("injecting: %v %v", f, nodes)
 	err := m.inflict(ctx, f, nodes)
 	m.until(ctx, f.Until)
 	err = errors.Join(err, m.undo(ctx, f, nodes))
 	e.Until = m.diary.now()
 	m.diary.write(e)
-	m.diary.tell("is over: %v %v", f, nodes)
+	m.diary.tell("healed: %v %v", f, nodes)
 	if err != nil {
 		m.failed(f.String(), err)
 	}
 }
 
 func (m *nemesis) failed(what string, err error) {
-	m.diary.tell("could not be done: %s: %v", what, err)
+	m.diary.tell("failed: %s: %v", what, err)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.errs = append(m.errs, fmt.Errorf("%s: %w", what, err))
@@ -154,4 +154,47 @@ func (m *nemesis) leader(ctx context.Context) int {
 		return 1
 	}
 	return n
+}
+
+// holds is which nodes a fault holds that stops a process or its disk. While one
+// does, the end of the process is that fault's doing.
+type holds struct {
+	mu   sync.Mutex
+	held map[int]bool
+	gone map[int]bool // ended by itself, which is known by now
+}
+
+func newHolds() *holds { return &holds{held: map[int]bool{}, gone: map[int]bool{}} }
+
+// take returns those of nodes that nothing holds yet, and holds them.
+func (h *holds) take(nodes []int) (taken []int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, n := range nodes {
+		if !h.held[n] {
+			h.held[n] = true
+			delete(h.gone, n)
+			taken = append(taken, n)
+		}
+	}
+	return taken
+}
+
+func (h *holds) give(nodes []int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, n := range nodes {
+		delete(h.held, n)
+	}
+}
+
+// ended reports, once, that a node which nothing holds does not run.
+func (h *holds) ended(n int, running func() bool) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.held[n] || h.gone[n] || running() {
+		return false
+	}
+	h.gone[n] = true
+	return true
 }

@@ -3,10 +3,10 @@ package jepsen
 import (
 	"context"
 	"io"
-	"net"
 	"time"
 
 	"ticketing/admin"
+	"ticketing/jepsen/work"
 )
 
 // Options say what a run is.
@@ -24,10 +24,7 @@ type Options struct {
 // Package ground has the real one. Any goroutine calls it, but no two of them
 // change the same node at a time.
 type Cluster interface {
-	Size() int
-	Addr(n int) string
-	Dial(ctx context.Context, n int) (net.Conn, error)
-	DialWire3(ctx context.Context, n int) (net.Conn, error)
+	work.Ground
 	Leader(ctx context.Context) (int, error)
 	Status(ctx context.Context, n int) (admin.Status, error)
 	Log(n int) string

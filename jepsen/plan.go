@@ -40,7 +40,7 @@ type Limits struct {
 // String prints the plan for people, a line for each fault, times in seconds.
 func (p Plan) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "plan of seed %d: %v, %d nodes\n", p.Seed, p.Length, p.Nodes)
+	fmt.Fprintf(&b, "plan for seed %d: %v, %d nodes\n", p.Seed, p.Length, p.Nodes)
 	for i, r := range p.Rounds {
 		fmt.Fprintf(&b, "round %d, calm from %.3f to %.3f\n", i+1, r.Calm.Seconds(), r.End.Seconds())
 		for _, f := range r.Faults {

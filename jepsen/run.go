@@ -1,3 +1,6 @@
+// Package jepsen puts a cluster of real processes under real faults, has clients
+// work on it meanwhile, and judges what they were answered. What will be done to
+// the nodes, and when, is drawn before a run begins: see Draw.
 package jepsen
 
 import (
@@ -11,6 +14,7 @@ import (
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/verdict"
 	"ticketing/jepsen/work"
+	"ticketing/test/cluster"
 )
 
 // Run lets clients work on a cluster, of which all nodes run, while the plan is
@@ -60,12 +64,7 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 func (w *watch) compare(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, comparePatience)
 	defer cancel()
-	for w.diary.common(w.cluster.Size()) == 0 && ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-time.After(watchInterval):
-		}
-	}
+	_ = cluster.Poll(ctx, func() bool { return w.diary.common(w.cluster.Size()) != 0 }) // the verdict reports a lack
 }
 
 // least is what must have happened in a run for its verdict to mean anything.
@@ -103,11 +102,8 @@ func lastLine(log string) string {
 func Missing(kinds []Kind, missing func(what string) string) error {
 	var errs []error
 	for _, k := range kinds {
-		what := needs[k]
-		if lack := ""; what != "" {
-			if lack = missing(what); lack != "" {
-				errs = append(errs, fmt.Errorf("faults of kind %s need %s", k, lack))
-			}
+		if what := needs[k]; what != "" && missing(what) != "" {
+			errs = append(errs, fmt.Errorf("the fault %s requires %s", k, missing(what)))
 		}
 	}
 	return errors.Join(errs...)

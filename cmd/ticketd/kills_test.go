@@ -215,5 +215,5 @@ func TestKillRandomNodesUnderLoad(t *testing.T) {
 	index := c.equal()
 	k.load.end()
 	t.Logf("%d kills, %d of them of a leader, %d left no majority; %d turns at %d registers; %d grants and %d answers in the books; "+
-		"equal after entry %d", k.kills, k.leaders, k.minorities, k.load.turns(), loadKeys, clients[0].grants.Load(), clients[0].answers.Load(), index)
+		"equal after entry %d", k.kills, k.leaders, k.minorities, k.load.Writes(), loadKeys, clients[0].grants.Load(), clients[0].answers.Load(), index)
 }

@@ -1,85 +1,40 @@
 package main
 
 import (
-	"context"
 	"fmt"
-	"sync"
 	"testing"
-	"time"
 
-	ticketclient "ticketing/client"
 	"ticketing/test/register"
 )
 
 const (
 	loadWorkers = 6
 	loadKeys    = 2
-	loadLease   = time.Second // how long a key may be lost with a grant that nobody heard of
 )
 
-// load is workers that take turns at registers.
+// load is clients that increment counters under locks.
 type load struct {
-	c         *trio
-	registers []*register.Register
-	end       func()
+	*register.Load
+	c *trio
 }
 
-// startLoad has the workers run until end is called, or the test's end.
+// startLoad runs the clients until end is called or the test ends.
 func startLoad(c *trio) *load {
-	l := &load{c: c}
-	for i := range loadKeys {
-		l.registers = append(l.registers, register.New(fmt.Sprint("load", i)))
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	var workers sync.WaitGroup
-	for i := range loadWorkers {
-		workers.Go(func() { l.work(ctx, l.registers[i%loadKeys]) })
-	}
-	l.end = sync.OnceFunc(func() {
-		cancel()
-		workers.Wait()
-		for _, r := range l.registers {
-			if err := r.Broken(); err != nil {
-				c.t.Error(err)
-			}
-		}
-	})
+	c.t.Helper()
+	running, err := register.StartLoad(c.t.Context(), c.Addrs(), loadWorkers, loadKeys, 0)
+	c.must(err)
+	l := &load{running, c}
 	c.t.Cleanup(l.end)
 	return l
 }
 
-func (l *load) work(ctx context.Context, r *register.Register) {
-	cl, err := ticketclient.Dial(ctx, l.c.Addrs())
-	if err != nil {
-		l.c.t.Error(err)
-		return
-	}
-	defer cl.Close()
-	for ctx.Err() == nil {
-		lock, err := cl.Acquire(ctx, r.Key(), ticketclient.WithWait(10*time.Second), ticketclient.WithLease(loadLease))
-		if err != nil {
-			continue // nobody leads; or the end
-		}
-		if value, ok := r.Enter(lock.Token(), lock.Lost()); ok {
-			r.Leave(lock.Token(), value+1)
-		}
-		_ = lock.Release(ctx) // or its lease ends it
-	}
-}
-
-// turns that were taken so far.
-func (l *load) turns() (n int) {
-	for _, r := range l.registers {
-		n += r.Writes()
-	}
-	return n
-}
+func (l *load) end() { l.c.must(l.Stop()) }
 
 // more waits for so many turns more, however long they take together.
 func (l *load) more(n int) {
 	l.c.t.Helper()
-	for now, want := l.turns(), l.turns()+n; now < want; now = l.turns() {
-		l.c.wait("another turn", func() bool { return l.turns() > now })
+	for now, want := l.Writes(), l.Writes()+n; now < want; now = l.Writes() {
+		l.c.wait("another turn", func() bool { return l.Writes() > now })
 	}
 }
 

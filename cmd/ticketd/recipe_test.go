@@ -10,11 +10,11 @@ import (
 	"testing"
 
 	"ticketing/credentials"
+	"ticketing/test/need"
 )
 
 // What docs/SECURITY.md tells to run makes files that a server takes, for clients
-// and for members. On a machine without the program that it uses, only the recipe
-// itself is looked for.
+// and for members.
 func TestTheRecipesForSecretsAndCertificates(t *testing.T) {
 	page, err := os.ReadFile("../../docs/SECURITY.md")
 	if err != nil {
@@ -28,10 +28,7 @@ func TestTheRecipesForSecretsAndCertificates(t *testing.T) {
 	if strings.Count(script.String(), "openssl") < 4 {
 		t.Fatalf("no recipe: %s", script.String())
 	}
-	if _, err := exec.LookPath("openssl"); err != nil {
-		t.Logf("the recipe is not tried: %v", err)
-		return
-	}
+	need.Program(t, "openssl")
 	dir := t.TempDir()
 	cmd := exec.Command("sh", "-ec", script.String())
 	cmd.Dir = dir

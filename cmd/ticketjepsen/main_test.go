@@ -26,7 +26,7 @@ func TestWrongUsage(t *testing.T) {
 		"--for soon":               "--for",
 		"--nodes 4":                "--nodes 4",
 		"--clients 0":              "--clients 0",
-		"--faults kill,flood":      `there is no kind of fault "flood"; there are kill, `,
+		"--faults kill,flood":      `unknown fault "flood"; choose from kill, `,
 		"--workloads contend,golf": `there is no workload "golf"; there are contend, `,
 		"--proxy --netns":          "can't be used together",
 		"--program /none/of/this":  "--program",
@@ -46,7 +46,7 @@ func TestWrongUsage(t *testing.T) {
 func TestNoVerdict(t *testing.T) {
 	var out, errs strings.Builder
 	code := run([]string{"ticketjepsen", "--proxy", "--faults", "kill", "--program", program(t), "--out", t.TempDir()}, &out, &errs)
-	if code != exitNoVerdict || !strings.HasSuffix(out.String(), "no verdict\n") || !strings.Contains(errs.String(), "make the store of node 1") {
+	if code != exitNoVerdict || !strings.HasSuffix(out.String(), "no verdict\n") || !strings.Contains(errs.String(), "create the store of node 1") {
 		t.Errorf("exit %d\n%s%s", code, out.String(), errs.String())
 	}
 }

@@ -5,16 +5,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"ticketing/test/cluster"
 )
 
 // A bug that would be planted nowhere would let every run pass.
 func TestABugThatCanNotBePlanted(t *testing.T) {
-	canary, err := canary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	canary := cluster.Build(t, ticketd, "-tags", "canary")
 	for _, c := range []struct{ program, bug, says string }{
-		{ticketd, "release-by-any-token", "-tags canary"},
+		{cluster.Build(t, ticketd), "release-by-any-token", "-tags canary"},
 		{canary, "fly", `no bug "fly"`},
 		{filepath.Join(t.TempDir(), "none"), "release-by-any-token", "no such file"},
 	} {
@@ -31,10 +30,7 @@ func TestABugThatCanNotBePlanted(t *testing.T) {
 }
 
 func TestAPlantedBug(t *testing.T) {
-	canary, err := canary()
-	if err != nil {
-		t.Fatal(err)
-	}
+	canary := cluster.Build(t, ticketd, "-tags", "canary")
 	for bug, planted := range map[string]bool{"": false, "release-by-any-token": true} {
 		s := begin(t, Options{Program: canary, Bug: bug})
 		c, lock := s.grant("k", time.Hour)

@@ -10,6 +10,11 @@ import (
 	"ticketing/test/cluster"
 )
 
+const (
+	diskBytes = 256 << 20
+	exitGrace = 2 * time.Second // how long a node may take to exit after a disk fault
+)
+
 // makeDisks returns where the stores go, nil if they have no disks of their own.
 func (g *Ground) makeDisks(opt Options) (dirs []string, err error) {
 	if !opt.Disks {
@@ -54,7 +59,7 @@ func (g *Ground) PowerLoss(n int) error {
 // thawed fails if the disk of node n is frozen.
 func (g *Ground) thawed(n int) error {
 	if g.disks != nil && g.disks[n-1].Frozen() {
-		return fmt.Errorf("the disk of node %d is frozen, and this would wait for it: thaw it first", n)
+		return fmt.Errorf("the disk of node %d is frozen: thaw it first", n)
 	}
 	return nil
 }
@@ -79,8 +84,7 @@ func (g *Ground) FreeDisk(n int) error {
 }
 
 // FreezeDisk lets all writes of node n wait until ThawDisk. Its process can't be
-// killed meanwhile, and Start, Stop, Kill, Wipe and
-// FillDisk fail.
+// killed meanwhile, and Start, Kill, Wipe and FillDisk fail.
 func (g *Ground) FreezeDisk(n int) error { return g.onDisk(n, (*cluster.Disk).Freeze) }
 
 // ThawDisk lets the writes go on, and returns when the process has ended over
@@ -108,5 +112,5 @@ func (g *Ground) Wipe(ctx context.Context, n int) error {
 			return err
 		}
 	}
-	return g.StartWithNewStore(ctx, n, g.clockArgs(n)...)
+	return g.StartWithNewStore(ctx, n)
 }

@@ -1,3 +1,13 @@
+// Package ground is the real processes of a run and what is done to them: nodes
+// are killed, paused and wiped, their disks lose power, fill and freeze, their
+// clocks are bent, and the links between them are cut.
+//
+// Each node may have a network namespace of its own, and a disk of its own: both
+// want Linux and root. Without, the links between nodes go through proxies in
+// this process. Everything that is made is removed by Close.
+//
+// Start reading at ground.go; then proxy.go or netns_linux.go (links), disks.go,
+// clock.go.
 package ground
 
 import (
@@ -6,7 +16,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
@@ -34,8 +43,8 @@ const Secret = "known to the clients of a run"
 // same node at a time.
 type Ground struct {
 	*cluster.Cluster
-	dir   string
-	links links
+	dir string
+	links
 	disks []*cluster.Disk // by number less one; nil: none
 	bent  bool
 }
@@ -47,8 +56,13 @@ type links interface {
 	places() []cluster.Host
 	// begin is called when it is known where the nodes listen.
 	begin(back func(n int) string)
-	cut(from, to int) error
-	mend(from, to int) error
+	// Cut silently stops what node from sends to node to, until Mend.
+	Cut(from, to int) error
+	Mend(from, to int) error
+	// Delay holds that traffic back for d. It requires proxies.
+	Delay(from, to int, d time.Duration) error
+	// Reset ends its connections with RST. It requires proxies.
+	Reset(from, to int) error
 	close() error
 }
 
@@ -71,23 +85,33 @@ func New(opt Options) (g *Ground, err error) {
 	if err != nil {
 		return g, err
 	}
+	commands, err := g.commands(opt)
+	if err != nil {
+		return g, err
+	}
+	g.Cluster, err = cluster.New(cluster.Options{
+		Commands: commands, Dir: opt.Dir, Dirs: dirs, Nodes: opt.Nodes, Wire3: true, Logs: opt.Dir,
+		ProxyAddrs: g.fronts(), Hosts: g.places(),
+	})
+	if err == nil {
+		g.begin(g.PeerListenAddr)
+	}
+	return g, err
+}
+
+// commands returns how each node is run, and writes the files that their flags name.
+func (g *Ground) commands(opt Options) (all []cluster.Command, err error) {
 	secret := filepath.Join(opt.Dir, "secret")
-	if err := os.WriteFile(secret, []byte(Secret+"\n"), 0o600); err != nil {
-		return g, err
+	err = os.WriteFile(secret, []byte(Secret+"\n"), 0o600)
+	for n := 1; n <= opt.Nodes && err == nil; n++ {
+		args := append([]string{"--auth-token-file", secret}, opt.Args...)
+		if opt.Clocks {
+			args = append(args, "--bent-clock", g.clockFile(n))
+			err = g.BendClock(n, 1, 0)
+		}
+		all = append(all, cluster.Command{Program: opt.Program, Args: args, Env: []string{bugVariable + "=" + opt.Bug}})
 	}
-	f := cluster.Options{
-		Program: opt.Program, Dir: opt.Dir, Dirs: dirs, Nodes: opt.Nodes, Wire3: true, Logs: opt.Dir,
-		Args:       append([]string{"--auth-token-file", secret}, opt.Args...),
-		ProxyAddrs: g.links.fronts(), Hosts: g.links.places(),
-	}
-	if opt.Bug != "" {
-		f.Env = append(f.Env, bugVariable+"="+opt.Bug)
-	}
-	if g.Cluster, err = cluster.New(f); err != nil {
-		return g, err
-	}
-	g.links.begin(g.PeerListenAddr)
-	return g, g.rightClocks()
+	return all, err
 }
 
 // bugVariable names the bug to a build that can be made to fail.
@@ -106,7 +130,7 @@ func checkBug(opt Options) error {
 	case err == nil:
 		return fmt.Errorf("no bug can be planted in %s: build it with -tags canary", opt.Program)
 	case !strings.Contains(string(out), `no bug "?"`):
-		return fmt.Errorf("ask %s whether a bug can be planted: %w: %s", opt.Program, err, out)
+		return fmt.Errorf("check whether %s supports planted bugs: %w: %s", opt.Program, err, out)
 	}
 	return nil
 }
@@ -123,7 +147,7 @@ func (g *Ground) Start(n int) error {
 	if err := g.thawed(n); err != nil {
 		return err
 	}
-	return g.Cluster.Start(n, g.clockArgs(n)...)
+	return g.Cluster.Start(n)
 }
 
 // Kill ends a node at once (SIGKILL).
@@ -132,24 +156,6 @@ func (g *Ground) Kill(n int) error {
 		return err
 	}
 	return g.Cluster.Kill(n)
-}
-
-// Stop ends a node in the orderly way (SIGTERM): it hands leadership over first.
-func (g *Ground) Stop(n int) error {
-	if err := g.thawed(n); err != nil {
-		return err
-	}
-	return g.Cluster.Stop(n)
-}
-
-// StartAll starts every node.
-func (g *Ground) StartAll() error {
-	for n := 1; n <= g.Size(); n++ {
-		if err := g.Start(n); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // Sync returns when something more is on the disk that holds all that is the
@@ -165,42 +171,6 @@ func (g *Ground) Sync() error {
 
 // Addr is where clients connect to node n.
 func (g *Ground) Addr(n int) string { return g.Addrs()[n-1] }
-
-// LogFile has all that node n has said.
-func (g *Ground) LogFile(n int) string {
-	return filepath.Join(g.dir, "node"+strconv.Itoa(n)+".log")
-}
-
-// Cut lets what node from sends to node to go nowhere, without a word, until
-// Mend.
-func (g *Ground) Cut(from, to int) error { return g.links.cut(from, to) }
-
-// Mend lets what node from sends to node to arrive again.
-func (g *Ground) Mend(from, to int) error { return g.links.mend(from, to) }
-
-// Delay holds back what node from sends to node to for d; 0: not any more. It wants
-// proxies.
-func (g *Ground) Delay(from, to int, d time.Duration) error {
-	p, ok := g.links.(*proxies)
-	if !ok {
-		return errNoProxies
-	}
-	p.ways[[2]int{from, to}].setDelay(d)
-	return nil
-}
-
-// Reset ends the connections on which node from sends to node to, by RST. It wants
-// proxies.
-func (g *Ground) Reset(from, to int) error {
-	p, ok := g.links.(*proxies)
-	if !ok {
-		return errNoProxies
-	}
-	p.ways[[2]int{from, to}].reset()
-	return nil
-}
-
-var errNoProxies = errors.New("the nodes are linked without proxies")
 
 // Close kills what runs, and removes all but the nodes' logs, and their stores
 // where they have no disks of their own. It may be called again.

@@ -11,16 +11,16 @@ import (
 
 	"ticketing/client"
 	"ticketing/test/cluster"
+	"ticketing/test/need"
 )
 
 // inEachWay runs a test with proxies, and with namespaces where that can be.
 func inEachWay(t *testing.T, test func(t *testing.T, netns bool)) {
 	t.Run("proxies", func(t *testing.T) { test(t, false) })
-	if lack := Missing("netns"); lack != "" {
-		t.Logf("not with namespaces: this process lacks %s", lack)
-		return
-	}
-	t.Run("namespaces", func(t *testing.T) { test(t, true) })
+	t.Run("namespaces", func(t *testing.T) {
+		need.Capability(t, Missing("netns"))
+		test(t, true)
+	})
 }
 
 func TestALeaderThatIsCutOff(t *testing.T) {
@@ -130,10 +130,7 @@ func TestWithoutMeans(t *testing.T) {
 
 // With disks of their own.
 func TestDisks(t *testing.T) {
-	if lack := cluster.DiskMissing(); lack != "" {
-		t.Logf("nothing is tested here: this process lacks %s", lack)
-		return
-	}
+	need.Capability(t, cluster.DiskMissing())
 	s := begin(t, Options{Disks: true})
 	for name, test := range map[string]func(*testing.T, *scene){"power loss": powerLoss, "power loss of stalled disks": powerLossOfStalledDisks, "full": full, "frozen": frozen} {
 		if !t.Run(name, func(t *testing.T) { test(t, &scene{s.Ground, t}) }) {
@@ -147,7 +144,7 @@ func TestDisks(t *testing.T) {
 		t.Error("a frozen disk is frozen")
 	}
 	for what, err := range map[string]error{
-		"start": s.Start(1), "kill": s.Kill(1), "stop": s.Stop(1), "wipe": s.Wipe(t.Context(), 1), "fill": s.FillDisk(1), "free": s.FreeDisk(1),
+		"start": s.Start(1), "kill": s.Kill(1), "wipe": s.Wipe(t.Context(), 1), "fill": s.FillDisk(1), "free": s.FreeDisk(1),
 	} {
 		if err == nil || !strings.Contains(err.Error(), "frozen") {
 			t.Errorf("%s with a frozen disk: %v", what, err)

@@ -4,51 +4,17 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"ticketing/admin"
 	"ticketing/client"
+	"ticketing/test/cluster"
 )
 
-// ticketd is the program, built once, for all tests; canary, beside it, is one
-// that can be made to fail, built when it is wanted first.
-var (
-	ticketd string
-	canary  = sync.OnceValues(func() (string, error) {
-		program := ticketd + "-canary"
-		return program, build(program, "-tags", "canary")
-	})
-)
-
-func TestMain(m *testing.M) { os.Exit(buildAndRun(m)) }
-
-func buildAndRun(m *testing.M) int {
-	dir, err := os.MkdirTemp("", "ground-test-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	defer os.RemoveAll(dir)
-	ticketd = filepath.Join(dir, "ticketd")
-	if err := build(ticketd); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return m.Run()
-}
-
-func build(program string, args ...string) error {
-	args = append(append([]string{"build", "-o", program}, args...), "ticketing/cmd/ticketd")
-	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("go %q: %w\n%s", args, err, out)
-	}
-	return nil
-}
+const ticketd = "ticketing/cmd/ticketd"
 
 // patience is how long a test waits for what should come soon.
 const patience = 90 * time.Second
@@ -63,7 +29,7 @@ type scene struct {
 func begin(t *testing.T, opt Options) *scene {
 	t.Helper()
 	if opt.Program == "" {
-		opt.Program = ticketd
+		opt.Program = cluster.Build(t, ticketd)
 	}
 	opt.Dir, opt.Nodes = t.TempDir(), 3
 	g, err := New(opt)
@@ -195,7 +161,7 @@ func (s *scene) grant(key string, lease time.Duration) (*client.Client, *client.
 // wholeLog is all that a node has said.
 func (s *scene) wholeLog(n int) string {
 	s.t.Helper()
-	b, err := os.ReadFile(s.LogFile(n))
+	b, err := os.ReadFile(filepath.Join(s.dir, fmt.Sprintf("node%d.log", n)))
 	s.must(err)
 	return string(b)
 }

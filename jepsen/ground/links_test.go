@@ -164,7 +164,7 @@ func TestACutHoldsOneDirectionBack(t *testing.T) {
 		w := newWires(t, netns)
 		one, two := w.connect(1, 2) // on each the ends of nodes 1 and 2
 		twoToo, oneToo := w.connect(2, 1)
-		w.must(errors.Join(w.cut(1, 2), w.cut(1, 2)))
+		w.must(errors.Join(w.Cut(1, 2), w.Cut(1, 2)))
 		for range 2 {
 			say(t, one, "held")
 			say(t, oneToo, "held")
@@ -179,7 +179,7 @@ func TestACutHoldsOneDirectionBack(t *testing.T) {
 		say(t, third, "hello")
 		hears(t, first, "hello")
 
-		w.must(errors.Join(w.mend(1, 2), w.mend(1, 2)))
+		w.must(errors.Join(w.Mend(1, 2), w.Mend(1, 2)))
 		hears(t, two, "heldheld")
 		hears(t, twoToo, "heldheld")
 		say(t, one, "again")
@@ -193,20 +193,20 @@ func TestEndsKeepToACut(t *testing.T) {
 		w := newWires(t, netns)
 		one, two := w.connect(1, 2)
 		twoToo, oneToo := w.connect(2, 1)
-		w.must(w.cut(1, 2))
+		w.must(w.Cut(1, 2))
 		say(t, one, "last")
 		one.Close()
 		oneToo.Close()
 		hearsNothing(t, two)
 		hearsNothing(t, twoToo)
-		w.must(w.mend(1, 2))
+		w.must(w.Mend(1, 2))
 		hears(t, two, "last")
 		hearsTheEnd(t, two)
 		hearsTheEnd(t, twoToo)
 
 		one, two = w.connect(1, 2)
 		twoToo, oneToo = w.connect(2, 1)
-		w.must(w.cut(1, 2))
+		w.must(w.Cut(1, 2))
 		two.Close() // which the other direction tells
 		twoToo.Close()
 		hearsTheEnd(t, one)
@@ -218,7 +218,7 @@ func TestEndsKeepToACut(t *testing.T) {
 func TestNoNewConnectionOverACut(t *testing.T) {
 	w := newWires(t, false)
 	for _, cut := range [][2]int{{1, 2}, {2, 1}} {
-		w.must(w.cut(cut[0], cut[1]))
+		w.must(w.Cut(cut[0], cut[1]))
 		dialler := w.dial(1, 2)
 		greeted := make(chan error, 1)
 		go func() {
@@ -235,7 +235,7 @@ func TestNoNewConnectionOverACut(t *testing.T) {
 			_, err := peer.Receive(w.accept(2), identity(2), 3)
 			received <- err
 		}()
-		w.must(w.mend(cut[0], cut[1]))
+		w.must(w.Mend(cut[0], cut[1]))
 		w.must(errors.Join(<-greeted, <-received))
 	}
 }
@@ -244,7 +244,7 @@ func TestNoNewConnectionOverACut(t *testing.T) {
 func TestNobodyBehindAProxy(t *testing.T) {
 	w := newWires(t, false)
 	w.listeners[1].Close()
-	w.must(w.cut(2, 1))
+	w.must(w.Cut(2, 1))
 	dialler := w.dial(1, 2)
 	refused := make(chan error, 1)
 	go func() {
@@ -256,7 +256,7 @@ func TestNobodyBehindAProxy(t *testing.T) {
 		t.Fatalf("told over the cut: %v", err)
 	case <-time.After(100 * time.Millisecond): // it must not come at all
 	}
-	w.must(w.mend(2, 1))
+	w.must(w.Mend(2, 1))
 	if err := <-refused; !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("of a node that is not there it hears %v", err)
 	}
@@ -268,8 +268,7 @@ func TestADelay(t *testing.T) {
 	w := newWires(t, false)
 	const delay, long = 300 * time.Millisecond, 2 * time.Second
 	one, two := w.connect(1, 2)
-	way := w.links.(*proxies).ways[[2]int{1, 2}]
-	way.setDelay(delay)
+	w.must(w.Delay(1, 2, delay))
 	began := time.Now()
 	say(t, one, "a")
 	hears(t, two, "a")
@@ -278,10 +277,10 @@ func TestADelay(t *testing.T) {
 	}
 	say(t, two, "back")
 	hears(t, one, "back")
-	way.setDelay(long)
+	w.must(w.Delay(1, 2, long))
 	say(t, one, "b")
 	hearsNothing(t, two) // by now the proxy has read it: what follows is another piece
-	way.setDelay(0)
+	w.must(w.Delay(1, 2, 0))
 	say(t, one, "c")
 	one.Close()
 	hears(t, two, "bc")
@@ -294,16 +293,15 @@ func TestAReset(t *testing.T) {
 	w := newWires(t, false)
 	one, two := w.connect(1, 2)
 	other, end := w.connect(2, 1)
-	p := w.links.(*proxies)
-	p.ways[[2]int{1, 2}].reset()
+	w.must(w.Reset(1, 2))
 	hearsAReset(t, one)
 	hearsAReset(t, two)
 	say(t, other, "still here")
 	hears(t, end, "still here")
 
 	one, two = w.connect(1, 2)
-	w.must(errors.Join(w.cut(1, 2), w.cut(2, 1)))
-	p.ways[[2]int{1, 2}].reset()
+	w.must(errors.Join(w.Cut(1, 2), w.Cut(2, 1)))
+	w.must(w.Reset(1, 2))
 	hearsAReset(t, one)
 	hearsAReset(t, two)
 }
@@ -352,8 +350,8 @@ func TestCloseWaitsForNobody(t *testing.T) {
 	silent := w.dial(1, 2)
 	one, two := w.connect(1, 2)
 	third, first := w.connect(3, 1)
-	w.links.(*proxies).ways[[2]int{3, 1}].setDelay(time.Hour)
-	w.must(w.cut(1, 2))
+	w.must(w.Delay(3, 1, time.Hour))
+	w.must(w.Cut(1, 2))
 	say(t, one, "held")
 	say(t, third, "held")
 	hearsNothing(t, two)

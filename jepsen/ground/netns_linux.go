@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -34,7 +35,7 @@ const netnsDir = "/run/netns"
 // missingForNamespaces tries it out, once: root need not have the right.
 var missingForNamespaces = sync.OnceValue(func() string {
 	if os.Geteuid() != 0 {
-		return "root, to make network namespaces"
+		return "root, to create network namespaces"
 	}
 	if _, err := exec.LookPath("ip"); err != nil {
 		return "the program ip (Debian: apt-get install iproute2)"
@@ -44,7 +45,7 @@ var missingForNamespaces = sync.OnceValue(func() string {
 		err = ns.close()
 	}
 	if err != nil {
-		return fmt.Sprintf("the right to make network namespaces: %v", err)
+		return fmt.Sprintf("permission to create network namespaces: %v", err)
 	}
 	return ""
 })
@@ -52,7 +53,7 @@ var missingForNamespaces = sync.OnceValue(func() string {
 func newNamespaces(nodes int) (links, error) {
 	ns := &namespaces{name: fmt.Sprintf("tk%d-%s-", os.Getpid(), rand.Text()[:4]), nodes: nodes, cuts: map[[2]int]bool{}}
 	if err := ns.make(); err != nil {
-		return nil, errors.Join(fmt.Errorf("make network namespaces: %w", err), ns.close())
+		return nil, errors.Join(fmt.Errorf("create network namespaces: %w", err), ns.close())
 	}
 	return ns, nil
 }
@@ -120,9 +121,15 @@ func (ns *namespaces) places() (places []cluster.Host) {
 	return places
 }
 
-func (ns *namespaces) cut(from, to int) error { return ns.rule("add", from, to, true) }
+func (ns *namespaces) Cut(from, to int) error { return ns.rule("add", from, to, true) }
 
-func (ns *namespaces) mend(from, to int) error { return ns.rule("del", from, to, false) }
+func (ns *namespaces) Mend(from, to int) error { return ns.rule("del", from, to, false) }
+
+var errNoProxies = errors.New("this fault requires proxies between the nodes")
+
+func (ns *namespaces) Delay(_, _ int, _ time.Duration) error { return errNoProxies }
+
+func (ns *namespaces) Reset(_, _ int) error { return errNoProxies }
 
 // rule lets the router drop what from sends to, or not any more. Each link has a
 // priority for itself, before the ordinary rules.

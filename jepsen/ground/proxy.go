@@ -12,6 +12,13 @@ import (
 	"ticketing/test/cluster"
 )
 
+const (
+	introTimeout = 5 * time.Second // for a member to introduce itself
+	dialTimeout  = 2 * time.Second
+	pumpBytes    = 32 << 10 // the size of one read
+	pumpPieces   = 64       // how many reads a proxy buffers
+)
+
 // proxies stand before the nodes: what one sends to another goes through them. A
 // member sends on the connections that it has dialled, so a connection is a link,
 // and what comes back on it is of the link the other way.
@@ -34,7 +41,7 @@ func newProxies(nodes int) (links, error) {
 		}
 		p.fronted = append(p.fronted, ln)
 		for from := 1; from <= nodes; from++ {
-			p.ways[[2]int{from, to}] = newWay()
+			p.ways[[2]int{from, to}] = &way{}
 		}
 	}
 	return p, nil
@@ -90,8 +97,8 @@ func (p *proxies) serve(c *net.TCPConn, to int) {
 	d := nc.(*net.TCPConn)
 	defer d.Close()
 	defer context.AfterFunc(p.ctx, func() { _ = d.Close() })()
-	there.add(c, d)
-	defer there.remove(c, d)
+	there.conns.Store(c, d)
+	defer there.conns.Delete(c)
 	if _, err := d.Write(intro); err != nil {
 		return
 	}
@@ -132,7 +139,7 @@ func (w *way) carry(ctx context.Context, src, dst *net.TCPConn) {
 	for w.pass(ctx) {
 		b := make([]byte, pumpBytes)
 		n, err := src.Read(b)
-		due := time.Now().Add(w.lag())
+		due := time.Now().Add(time.Duration(w.delay.Load()))
 		if n > 0 {
 			pieces <- piece{bytes: b[:n], due: due}
 		}
@@ -165,16 +172,6 @@ func (w *way) release(ctx context.Context, piece piece, dst *net.TCPConn) bool {
 		abort(dst)
 	}
 	return false
-}
-
-func (p *proxies) cut(from, to int) error {
-	p.ways[[2]int{from, to}].shut()
-	return nil
-}
-
-func (p *proxies) mend(from, to int) error {
-	p.ways[[2]int{from, to}].unshut()
-	return nil
 }
 
 func (p *proxies) close() error {

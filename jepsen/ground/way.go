@@ -4,87 +4,43 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"ticketing/test/cluster"
 )
 
-// way is what happens to all that one node sends another, through proxies. Any
-// goroutine.
+// way holds the faults of the traffic from one node to another, through proxies.
 type way struct {
-	mu    sync.Mutex
-	open  chan struct{} // closed while anything gets through
-	cut   bool
-	delay time.Duration
-	conns map[*net.TCPConn]bool // on which one has dialled the other
+	cut   atomic.Bool
+	delay atomic.Int64 // a time.Duration
+	conns sync.Map     // the connections that the sender has dialled -> those to the receiver
 }
 
-func newWay() *way {
-	w := &way{open: make(chan struct{}), conns: map[*net.TCPConn]bool{}}
-	close(w.open)
-	return w
-}
-
-// pass waits until the way is open. It fails once ctx is done.
+// pass waits until the way is not cut. It fails once ctx is done.
 func (w *way) pass(ctx context.Context) bool {
-	w.mu.Lock()
-	open := w.open
-	w.mu.Unlock()
-	select {
-	case <-open:
-	case <-ctx.Done():
+	return ctx.Err() == nil && cluster.Poll(ctx, func() bool { return !w.cut.Load() }) == nil
+}
+
+func (p *proxies) Cut(from, to int) error {
+	p.ways[[2]int{from, to}].cut.Store(true)
+	return nil
+}
+
+func (p *proxies) Mend(from, to int) error {
+	p.ways[[2]int{from, to}].cut.Store(false)
+	return nil
+}
+
+func (p *proxies) Delay(from, to int, d time.Duration) error {
+	p.ways[[2]int{from, to}].delay.Store(int64(d))
+	return nil
+}
+
+func (p *proxies) Reset(from, to int) error {
+	for in, out := range p.ways[[2]int{from, to}].conns.Range {
+		abort(in.(*net.TCPConn))
+		abort(out.(*net.TCPConn))
 	}
-	return ctx.Err() == nil
-}
-
-func (w *way) shut() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if !w.cut {
-		w.cut, w.open = true, make(chan struct{})
-	}
-}
-
-func (w *way) unshut() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.cut {
-		w.cut = false
-		close(w.open)
-	}
-}
-
-func (w *way) setDelay(d time.Duration) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.delay = d
-}
-
-func (w *way) lag() time.Duration {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.delay
-}
-
-func (w *way) add(conns ...*net.TCPConn) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, c := range conns {
-		w.conns[c] = true
-	}
-}
-
-func (w *way) remove(conns ...*net.TCPConn) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, c := range conns {
-		delete(w.conns, c)
-	}
-}
-
-// reset ends its connections by RST, both ways and even if it is cut.
-func (w *way) reset() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for c := range w.conns {
-		abort(c)
-	}
+	return nil
 }

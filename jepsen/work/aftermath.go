@@ -60,16 +60,15 @@ func (n *conn) turnReader() { n.nc.SetReadDeadline(time.Unix(1, 0)) }
 // there.
 func (n *conn) overhear(b []byte) (taken int, ok bool) {
 	for {
-		var h heard
-		size, ok := n.client.speech.next(b[taken:], &h)
+		h, size, err := n.client.parse(b[taken:])
 		switch {
-		case !ok:
-			_ = n.stray(fmt.Sprintf("what is no reply, after %v: %q", n.cause, b[taken:]))
+		case err != nil:
+			_ = n.stray(fmt.Sprintf("%v after %v", err, n.cause))
 			return taken, false
 		case size == 0:
 			return taken, true
 		case !n.mayHear(&h):
-			_ = n.stray(fmt.Sprintf("%v after %v", h.frame, n.cause))
+			_ = n.stray(fmt.Sprintf("%v after %v", h.Reply, n.cause))
 			return taken, false
 		}
 		taken += size
@@ -82,7 +81,7 @@ func (n *conn) mayHear(h *heard) bool {
 	if h.news {
 		return true
 	}
-	if h.end == nil && (n.owed == nil || !h.answers(n.owed)) {
+	if h.end == nil && (n.owed == nil || !n.answers(h, n.owed)) {
 		return false
 	}
 	n.owed = nil

@@ -7,6 +7,7 @@ import (
 	"ticketing/jepsen/record"
 	"ticketing/proto"
 	"ticketing/test/history"
+	"ticketing/test/rawclient"
 )
 
 func TestAnAnswerOfAReignThatIsOverIsInTheRecord(t *testing.T) {
@@ -19,7 +20,7 @@ func TestAnAnswerOfAReignThatIsOverIsInTheRecord(t *testing.T) {
 	works(t, c, 50)
 	r := finish(t, c)
 	// On wire 3 only what was asked is over, and not the connection.
-	if len(r.Strays) != 1 || !strings.Contains(r.Strays[0], "after no leader") && !strings.Contains(r.Strays[0], "nothing that was asked") {
+	if len(r.Strays) != 1 || !strings.Contains(r.Strays[0], "after no leader") && !strings.Contains(r.Strays[0], "matches no request") {
 		t.Errorf("strays: %q, want one", r.Strays)
 	}
 }
@@ -52,10 +53,10 @@ func TestWhatMayBeHeardOnAConnectionThatIsOver(t *testing.T) {
 		"another's":                {&release, proto.AppendReleased(nil, 8, key), "R token 8"},
 		"a grant of another's":     {nil, join(news, proto.AppendAcquired(nil, 9, 1, key)), "A token 9"},
 		"a time-out of another's":  {nil, proto.AppendTimedOut(nil, 1, key), "T token 0"},
-		"what is no frame of wire": {nil, []byte("?"), "no reply"},
+		"what is no frame of wire": {nil, []byte("?"), "malformed"},
 	} {
-		crew := &Crew{}
-		n := &conn{client: &client{crew: crew, speech: &wire2{ground: &fake{}}}, cause: errTurnedAway}
+		crew := &Crew{ground: &fake{}}
+		n := &conn{client: &client{crew: crew, version: rawclient.V2}, cause: errTurnedAway}
 		if c.owed != nil {
 			n.owed = &call{op: record.Op{Op: *c.owed}}
 		}

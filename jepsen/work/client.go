@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"ticketing/test/history"
+	"ticketing/test/rawclient"
 )
 
 // Why a turn is cut short.
 var (
-	errStopping = errors.New("the crew stops")
+	errStopping = errors.New("the clients are stopping")
 	errUnknown  = errors.New("the outcome is unknown")
 )
 
@@ -22,12 +23,12 @@ var (
 // time. To the history it is a new client, with a new number, after each request
 // whose outcome stayed unknown.
 type client struct {
-	crew   *Crew
-	place  int    // in Crew.clients
-	name   string // of the workload
-	work   workload
-	rand   *rand.Rand
-	speech speech
+	crew    *Crew
+	place   int    // in Crew.clients
+	name    string // of the workload
+	work    workload
+	rand    *rand.Rand
+	version rawclient.Version
 
 	// Only the client's own goroutine looks at these.
 	number   int    // in the history
@@ -42,8 +43,8 @@ type client struct {
 	dark bool
 }
 
-func newClient(crew *Crew, place int, name string, work workload, s speech) *client {
-	c := &client{crew: crew, place: place, name: name, work: work, speech: s, lit: make(chan struct{})}
+func newClient(crew *Crew, place int, name string, work workload, v rawclient.Version) *client {
+	c := &client{crew: crew, place: place, name: name, work: work, version: v, lit: make(chan struct{})}
 	c.rand = crew.randomness(fmt.Sprint("client ", place))
 	c.probes = newKeyring(crew, fmt.Sprintf("%s-probe-%d", name, place), 1)
 	c.number = int(crew.numbers.Add(1))
@@ -55,7 +56,7 @@ func newClient(crew *Crew, place int, name string, work workload, s speech) *cli
 // live takes turn after turn until the crew stops.
 func (c *client) live() {
 	for c.crew.stopping.Err() == nil {
-		if c.work.turn(c) != nil {
+		if c.work(c) != nil {
 			_ = c.pause(afterTrouble)
 		}
 	}
@@ -99,7 +100,7 @@ func (c *client) percent(p int) bool { return c.rand.IntN(100) < p }
 // acquiring is a request for key. No two have the same owner.
 func (c *client) acquiring(key string, wait, lease uint16) history.Op {
 	o := history.Op{Kind: history.Acquire, Key: key, Owner: c.newNumber(), Wait: wait, Lease: lease}
-	if c.speech.wire() == 3 && wait > 0 {
+	if c.version == rawclient.V3 && wait > 0 {
 		o.Early = int64(wire3Early)
 	}
 	return o
@@ -128,7 +129,7 @@ func (c *client) release(key string, token uint64) (history.Op, error) {
 
 // keep lengthens a lease, on the wire that can; on the other nothing is asked.
 func (c *client) keep(key string, token uint64, lease uint16) (history.Op, error) {
-	if c.speech.wire() == 3 {
+	if c.version == rawclient.V3 {
 		return history.Op{}, nil
 	}
 	return c.ask(history.Op{Kind: history.Keep, Key: key, Token: token, Lease: lease})

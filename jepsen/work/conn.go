@@ -14,10 +14,10 @@ import (
 // Why a connection ended, beside what the network says.
 var (
 	errKilled     = errors.New("killed")
-	errImpatient  = errors.New("no answer in time")
-	errMoved      = errors.New("another node leads")
+	errImpatient  = errors.New("a time-out")
+	errMoved      = errors.New("a redirect")
 	errTurnedAway = errors.New("no leader")
-	errStray      = errors.New("a reply that nobody waits for")
+	errStray      = errors.New("an unexpected reply")
 )
 
 // conn is one connection, after the handshake. The client writes to it, a
@@ -73,11 +73,11 @@ func (n *conn) expect(ops []history.Op) (calls []*call, frames []byte, ok bool) 
 		if cl.number == 0 {
 			cl.number = n.client.newNumber()
 		}
-		cl.op = record.Op{Op: o, Workload: n.client.name, Node: n.node, Wire: n.client.speech.wire()}
+		cl.op = record.Op{Op: o, Workload: n.client.name, Node: n.node, Wire: int(n.client.version)}
 		cl.place = n.client.crew.book.asked(cl.op)
 		n.open = append(n.open, cl)
 		calls = append(calls, cl)
-		frames = n.client.speech.append(frames, cl)
+		frames = n.client.version.Append(frames, cl.number, &o)
 	}
 	return calls, frames, true
 }
@@ -174,10 +174,9 @@ func (n *conn) frames(b []byte) (taken int, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for n.cause == nil {
-		var h heard
-		size, ok := n.client.speech.next(b[taken:], &h)
-		if !ok {
-			return taken, n.stray(fmt.Sprintf("what is no reply: %q", b[taken:]))
+		h, size, err := n.client.parse(b[taken:])
+		if err != nil {
+			return taken, n.stray(err.Error())
 		}
 		if size == 0 {
 			break
@@ -204,24 +203,28 @@ func (n *conn) reply(h *heard, at int64) error {
 		return h.end
 	}
 	for i, cl := range n.open {
-		if !h.answers(cl) {
+		if !n.answers(h, cl) {
 			continue
 		}
 		n.open = append(n.open[:i:i], n.open[i+1:]...)
 		token := cl.op.Token
-		if h.outcome == history.Granted {
-			token = h.token
+		if h.Outcome() == history.Granted {
+			token = h.Token
 		}
-		cl.op.Indeterminate = h.outcome == history.Unknown
+		cl.op.Indeterminate = h.Outcome() == history.Unknown
 		n.away, n.lost = n.away || h.away, n.lost || cl.op.Indeterminate
-		n.settle(cl, h.outcome, token, at)
+		n.settle(cl, h.Outcome(), token, at)
 		return nil
 	}
-	return n.stray(h.String() + " to nothing that was asked")
+	return n.stray(h.String() + " matches no request")
 }
 
 func (n *conn) stray(what string) error {
 	n.client.crew.book.stray(fmt.Sprintf("[%.6fs] client %d, connection %d, node %d: %s",
 		float64(n.client.crew.now())/1e9, n.client.place, n.id, n.node, what))
 	return errStray
+}
+
+func (n *conn) answers(h *heard, cl *call) bool {
+	return n.client.version.Answers(h.Reply, cl.number, &cl.op.Op)
 }

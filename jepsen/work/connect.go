@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"time"
+
+	"ticketing/test/rawclient"
 )
 
 // connection returns one with a node that is known to lead.
@@ -58,12 +60,16 @@ func (c *client) connect() {
 func (c *client) dial() (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(c.crew.stopping, dialTimeout)
 	defer cancel()
-	nc, err := c.speech.dial(ctx, c.aim)
+	dial := c.crew.ground.Dial
+	if c.version == rawclient.V3 {
+		dial = c.crew.ground.DialWire3
+	}
+	nc, err := dial(ctx, c.aim)
 	if err != nil {
 		return nil, err
 	}
 	unhang := context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })
-	err = c.speech.greet(nc, c.aim)
+	err = c.handshake(nc)
 	if !unhang() && err == nil {
 		err = ctx.Err()
 	}

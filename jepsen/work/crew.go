@@ -1,8 +1,22 @@
+// Package work is the clients of a run with real processes: many at a time,
+// each with a connection of its own over one of the two wires, raw, and the workloads
+// that they carry out. What they ask and are answered, with the times of both, is the
+// history that is judged afterwards.
+//
+// A client keeps nothing to itself: every request that it sends is in the
+// history, also those whose outcome it never learns. It judges nothing and
+// starts nothing; the servers are there, and may be killed, paused or cut off at
+// any time, and so may the clients.
+//
+// Start reading at crew.go, then client.go (how one finds a leader, asks and
+// waits), conn.go (one connection) and protocol.go (what differs between the protocol
+// versions). The workloads are in workloads.go and register.go.
 package work
 
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
@@ -13,6 +27,8 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
+	"ticketing/proto/wire3"
+	"ticketing/test/rawclient"
 )
 
 // Ground is the servers, as clients see them: numbered from 1. Any goroutine
@@ -44,30 +60,26 @@ type Options struct {
 	Clients int
 	// Secret is what clients must know; nil: none.
 	Secret []byte
-	// Fingerprint is by what clients on wire 3 know the servers, as these show it. If
-	// it is empty, all clients speak wire 2.
+	// Fingerprint identifies the servers in protocol version 3, as /status shows it.
 	Fingerprint string
 }
 
 // Names are all workloads.
 var Names = []string{"contend", "waits", "short-leases", "register", "handoff", "sets", "soak"}
 
-// workload is what a client does over and over. All clients of a workload share
-// one.
-type workload interface {
-	// turn does it once. An error says that it was cut short.
-	turn(c *client) error
-}
+// workload is one turn of what its clients do repeatedly. An error means that the turn
+// was cut short.
+type workload func(c *client) error
 
 // makers make the workloads by their names.
-var makers = map[string]func(*Crew) workload{
-	"contend":      newContend,
-	"waits":        newWaits,
-	"short-leases": newShortLeases,
+var makers = map[string]func(crew *Crew, name string) workload{
+	"contend":      onKeys(contendKeys, contend),
+	"waits":        onKeys(waitsKeys, waits),
+	"short-leases": onKeys(shortKeys, shortLeases),
 	"register":     newRegister,
-	"handoff":      newHandoff,
+	"handoff":      onKeys(handoffKeys, handoff),
 	"sets":         newSets,
-	"soak":         newSoak,
+	"soak":         onKeys(soakKeys, soak),
 }
 
 // Crew is clients at work. Any goroutine may call its methods.
@@ -76,6 +88,9 @@ type Crew struct {
 	seed   uint64
 	start  time.Time
 	book   book
+
+	secret      []byte
+	fingerprint wire3.Fingerprint
 
 	clients []*client
 	numbers atomic.Int64 // the last client number given out
@@ -103,7 +118,11 @@ func Start(g Ground, o Options) *Crew {
 	if len(o.Names) == 0 || o.Clients < 1 || o.Start.IsZero() {
 		panic(fmt.Sprintf("BUG: a crew of %d clients with workloads %q from %v on", o.Clients, o.Names, o.Start))
 	}
-	c := &Crew{ground: g, seed: o.Seed, start: o.Start}
+	fingerprint, err := hex.DecodeString(o.Fingerprint)
+	if err != nil || len(fingerprint) != wire3.FingerprintBytes {
+		panic(fmt.Sprintf("BUG: the fingerprint %q", o.Fingerprint))
+	}
+	c := &Crew{ground: g, seed: o.Seed, start: o.Start, secret: o.Secret, fingerprint: wire3.Fingerprint(fingerprint)}
 	c.stopping, c.stop = context.WithCancel(context.Background())
 	c.over, c.end = context.WithCancel(context.Background())
 	var works []workload
@@ -112,13 +131,12 @@ func Start(g Ground, o Options) *Crew {
 		if !known {
 			panic(fmt.Sprintf("BUG: there is no workload %q", name))
 		}
-		works = append(works, newWorkload(c))
+		works = append(works, newWorkload(c, name))
 	}
-	wires := speeches(g, &o)
 	for k := range o.Clients {
 		which := k % len(works)
 		name := o.Names[which]
-		c.clients = append(c.clients, newClient(c, k, name, works[which], c.speechOf(wires, name, k/len(works))))
+		c.clients = append(c.clients, newClient(c, k, name, works[which], c.versionOf(name, k/len(works))))
 	}
 	for _, each := range c.clients {
 		c.running.Go(each.live)
@@ -126,14 +144,13 @@ func Start(g Ground, o Options) *Crew {
 	return c
 }
 
-// speechOf is the wire that a workload's client speaks, by its place among them: in
-// turn, so that both wires want the same keys, and who begins is drawn. Only wire 3 has
-// sets, and most clients that are there for them speak it.
-func (c *Crew) speechOf(wires []speech, workload string, place int) speech {
+// versionOf alternates the protocol version among a workload's clients, so that both
+// versions compete for the same keys. Only version 3 has key sets.
+func (c *Crew) versionOf(workload string, place int) rawclient.Version {
 	if workload == "sets" && place%setsCrew < setsCrew-1 {
-		return wires[len(wires)-1]
+		return rawclient.V3
 	}
-	return wires[(c.randomness("wires of "+workload).IntN(len(wires))+place)%len(wires)]
+	return rawclient.V2 + rawclient.Version((c.randomness("wires of "+workload).IntN(2)+place)%2)
 }
 
 // Clients is how many work at a time: they are numbered from 0 for Kill and

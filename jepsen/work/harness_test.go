@@ -2,13 +2,7 @@ package work
 
 import (
 	"context"
-	"fmt"
-	"math/rand/v2"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -18,54 +12,17 @@ import (
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/verdict"
 	"ticketing/test/history"
+	"ticketing/test/need"
 )
 
-// ticketd is the program, built once, for all tests.
-var ticketd string
-
 func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "work-test-")
-	if err == nil {
-		ticketd = filepath.Join(dir, "ticketd")
-		var out []byte
-		if out, err = exec.Command("go", "build", "-o", ticketd, "ticketing/cmd/ticketd").CombinedOutput(); err != nil {
-			err = fmt.Errorf("%w\n%s", err, out)
-		}
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	// A server in these tests stands still only if the machine does.
+	// A server in these tests stalls only if the machine does.
 	answerTime = span{6 * time.Second, 12 * time.Second}
-	goleak.VerifyTestMain(m, goleak.IgnoreCurrent(), goleak.Cleanup(func(code int) {
-		os.RemoveAll(dir)
-		os.Exit(code)
-	}))
+	goleak.VerifyTestMain(m, goleak.IgnoreCurrent())
 }
 
 // patience is how long a test waits for what should come soon.
 const patience = 90 * time.Second
-
-// seedVariable gives a test the seed of one that failed.
-const seedVariable = "WORK_SEED"
-
-func seed(t *testing.T) uint64 {
-	t.Helper()
-	n := rand.Uint64()
-	if text := os.Getenv(seedVariable); text != "" {
-		var err error
-		if n, err = strconv.ParseUint(text, 10, 64); err != nil {
-			t.Fatalf("%s: %v", seedVariable, err)
-		}
-	}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("again with %s=%d", seedVariable, n)
-		}
-	})
-	return n
-}
 
 // ground is one in a test: what its servers show to clients on wire 3 is known.
 type ground interface {
@@ -76,7 +33,7 @@ type ground interface {
 // begin starts a crew; the end of the test makes sure that it has stopped.
 func begin(t *testing.T, g ground, clients int, names ...string) *Crew {
 	t.Helper()
-	c := Start(g, Options{Seed: seed(t), Start: time.Now(), Names: names, Clients: clients, Fingerprint: g.fingerprint()})
+	c := Start(g, Options{Seed: need.Seed(t), Start: time.Now(), Names: names, Clients: clients, Fingerprint: g.fingerprint()})
 	t.Cleanup(func() {
 		c.stop()
 		c.end()

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/benchmarks"
 	"ticketing/jepsen/record"
 	"ticketing/proto/wire3"
 	"ticketing/test/cluster"
@@ -52,20 +51,15 @@ func (s *single) fingerprint() string {
 // begin starts a server; the function that it returns kills it.
 func (s *single) begin(t *testing.T, args ...string) (kill func()) {
 	t.Helper()
-	p, err := benchmarks.StartTicketd(ticketd, append(args, "--listen3=127.0.0.1:0")...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	kill = sync.OnceFunc(func() {
-		if err := p.Kill(); err != nil {
-			t.Error(err)
-		}
-	})
-	t.Cleanup(kill)
+	p := cluster.Serve(t, append(args, "--listen3=127.0.0.1:0")...)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.addr, s.addr3 = p.Addr, p.Wire3
-	return kill
+	return func() {
+		if err := p.Kill(); err != nil {
+			t.Error(err)
+		}
+	}
 }
 
 // trio is a cluster of three processes.
@@ -80,7 +74,7 @@ func (c trio) fingerprint() string { return c.shown }
 
 func newTrio(t *testing.T) trio {
 	t.Helper()
-	f, err := cluster.New(cluster.Options{Program: ticketd, Dir: t.TempDir(), Nodes: 3, Wire3: true})
+	f, err := cluster.New(cluster.Options{Program: cluster.Build(t, "ticketing/cmd/ticketd"), Dir: t.TempDir(), Nodes: 3, Wire3: true})
 	if err != nil {
 		t.Fatal(err)
 	}

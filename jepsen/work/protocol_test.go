@@ -9,6 +9,7 @@ import (
 	"ticketing/jepsen/record"
 	"ticketing/proto/wire3"
 	"ticketing/test/history"
+	"ticketing/test/rawclient"
 )
 
 func TestBothWiresWantTheSameKeys(t *testing.T) {
@@ -34,9 +35,8 @@ func TestBothWiresWantTheSameKeys(t *testing.T) {
 // requests are open.
 func conn3(t *testing.T, ops ...history.Op) (*conn, []*call) {
 	t.Helper()
-	crew := &Crew{start: time.Now()}
-	s := &wire3Speech{ground: newFake(t, 3)}
-	n := &conn{client: &client{crew: crew, speech: s, place: 6}, node: 1, ended: make(chan struct{})}
+	crew := &Crew{start: time.Now(), ground: newFake(t, 3)}
+	n := &conn{client: &client{crew: crew, version: rawclient.V3, place: 6}, node: 1, ended: make(chan struct{})}
 	calls, _, ok := n.expect(ops)
 	if !ok {
 		t.Fatal("a new connection takes no requests")

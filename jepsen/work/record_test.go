@@ -11,6 +11,8 @@ import (
 	"ticketing/jepsen/record"
 	"ticketing/proto"
 	"ticketing/test/history"
+	"ticketing/test/need"
+	"ticketing/test/rawclient"
 )
 
 func TestTimesEncloseWhatTheServerSaw(t *testing.T) {
@@ -127,7 +129,7 @@ func TestAnAnswerToNothingIsInTheRecord(t *testing.T) {
 	f.look(func() bool { f.double = true; return true })()
 	works(t, c, 50)
 	r := finish(t, c)
-	if len(r.Strays) != 1 || !strings.Contains(r.Strays[0], "nothing that was asked") {
+	if len(r.Strays) != 1 || !strings.Contains(r.Strays[0], "matches no request") {
 		t.Errorf("strays: %q, want one", r.Strays)
 	}
 	// The client has turned to a new connection.
@@ -137,7 +139,7 @@ func TestAnAnswerToNothingIsInTheRecord(t *testing.T) {
 }
 
 func TestKeysLiveForSoManyRequests(t *testing.T) {
-	c := &Crew{seed: seed(t)}
+	c := &Crew{seed: need.Seed(t)}
 	k := newKeyring(c, "x", 3)
 	uses := map[string]int{}
 	for range 5000 {
@@ -198,7 +200,7 @@ func TestARegisterRefusesTokensThatItHasSeenTheSuccessorOf(t *testing.T) {
 // The others on the connection may still be answered.
 func TestAnAnswerThatIsThereIsNotLate(t *testing.T) {
 	crew := &Crew{start: time.Now().Add(-time.Hour), over: context.Background()}
-	c := &client{crew: crew, speech: &wire2{}, rand: crew.randomness("patience")}
+	c := &client{crew: crew, version: rawclient.V2, rand: crew.randomness("patience")}
 	n := &conn{client: c, ended: make(chan struct{})}
 	calls, _, ok := n.expect([]history.Op{releasing("a", 1), releasing("b", 1)})
 	if !ok {
@@ -220,7 +222,7 @@ func TestAnAnswerThatIsThereIsNotLate(t *testing.T) {
 }
 
 func TestTheSeedDecidesWhatIsDrawn(t *testing.T) {
-	n := seed(t)
+	n := need.Seed(t)
 	draw := func(seed uint64, purpose string) uint64 { return (&Crew{seed: seed}).randomness(purpose).Uint64() }
 	first, again := draw(n, "a"), draw(n, "a")
 	if first != again || first == draw(n, "b") || first == draw(n+1, "a") {

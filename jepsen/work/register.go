@@ -1,11 +1,13 @@
 package work
 
 import (
+	"slices"
 	"sync"
 	"time"
 
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
+	"ticketing/test/rawclient"
 )
 
 // guarded: each lock guards a register, which its holder reads and then writes.
@@ -17,13 +19,12 @@ type guarded struct {
 	work      span // between the read and the write
 }
 
-func newRegister(c *Crew) workload {
-	w := guard(c, "register", registerKeys, registerHold)
-	return &w
+func newRegister(c *Crew, name string) workload {
+	return guard(c, name, registerKeys, registerHold).turn
 }
 
-func guard(c *Crew, prefix string, keys int, work span) guarded {
-	return guarded{
+func guard(c *Crew, prefix string, keys int, work span) *guarded {
+	return &guarded{
 		work:      work,
 		keys:      newKeyring(c, prefix, keys),
 		registers: &registers{now: c.now, note: c.book.fact, byKey: map[string]*register{}},
@@ -135,4 +136,46 @@ func (r *registers) admit(client int, keys []string, token uint64, values []int)
 
 func (r *registers) tell(client int, key, kind string, token uint64, value int) {
 	r.note(record.Fact{At: r.now(), Client: client, Key: key, Kind: kind, Token: token, Value: value})
+}
+
+// newSets: turns at several registers at once, each of which has a lock of its own.
+// Clients on wire 3 want two to four of a few keys, whichever, at one instant; the
+// others want one. Each acquire is known to be queued once a release behind it is
+// answered, as in handoff.
+// Keys that share sets are checked together, so they are replaced together: the
+// keyring holds their common prefix.
+func newSets(c *Crew, name string) workload { return guard(c, name, 1, setsHold).setTurn }
+
+func (w *guarded) setTurn(c *client) error {
+	keys, wait, lease := w.some(c), c.seconds(setsWait), c.seconds(setsLease)
+	if c.percent(setsTryPercent) {
+		wait = 0
+	}
+	granted, err := c.granted(
+		c.acquiring("", wait, lease).About(keys),
+		releasing("", nobodys).About(keys),
+	)
+	if err != nil {
+		return err
+	}
+	for _, o := range granted {
+		if err := w.hold(c, keys, o.Token, lease); err != nil {
+			return err
+		}
+	}
+	return c.pause(setsThink)
+}
+
+// some are the keys that a client wants, in the order of their bytes.
+func (w *guarded) some(c *client) (keys []string) {
+	names := w.keys.take(0, 3)
+	count := 1
+	if c.version == rawclient.V3 && !c.percent(setsSinglePercent) {
+		count = setsLeast + c.rand.IntN(setsMost-setsLeast+1)
+	}
+	for _, i := range c.rand.Perm(setsKeys)[:count] {
+		keys = append(keys, names+string(rune('a'+i)))
+	}
+	slices.Sort(keys)
+	return keys
 }

@@ -21,7 +21,7 @@ var (
 // binary, and returns the program's path.
 func Build(t testing.TB, pkg string, flags ...string) string {
 	t.Helper()
-	once, _ := builds.LoadOrStore(fmt.Sprint(pkg, flags), sync.OnceValues(func() (string, error) { return build(pkg, flags) }))
+	once, _ := builds.LoadOrStore(fmt.Sprint(pkg, flags), sync.OnceValues(func() (string, error) { return Compile(pkg, flags...) }))
 	program, err := once.(func() (string, error))()
 	if err != nil {
 		t.Fatal(err)
@@ -29,8 +29,9 @@ func Build(t testing.TB, pkg string, flags ...string) string {
 	return program
 }
 
-// build puts the program beside the test binary, where go test removes it.
-func build(pkg string, flags []string) (string, error) {
+// Compile is Build for examples, and builds on every call. The program goes beside
+// the test binary, where go test removes it.
+func Compile(pkg string, flags ...string) (string, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return "", err

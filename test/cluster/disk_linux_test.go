@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"ticketing/test/need"
 )
 
 func newDisk(t *testing.T) *Disk {
@@ -34,20 +36,8 @@ func put(d *Disk, name, text string) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// What a disk can be made to do. Without the means for one NewDisk says so, and
-// leaves nothing behind.
 func TestDisk(t *testing.T) {
-	if lack := DiskMissing(); lack != "" {
-		t.Logf("only that it is refused: this process lacks %s", lack)
-		dir := filepath.Join(t.TempDir(), "disk")
-		if _, err := NewDisk(dir, 16<<20); err == nil {
-			t.Error("a disk without the means for it")
-		}
-		if _, err := os.Stat(dir + ".ext4"); !os.IsNotExist(err) {
-			t.Errorf("it leaves an image: %v", err)
-		}
-		return
-	}
+	need.Capability(t, DiskMissing())
 	for name, test := range map[string]func(*testing.T, *Disk){
 		"full": diskFull, "frozen": diskFrozen, "broken": diskBroken, "shut down": diskShutDown,
 		"mounted elsewhere too": diskMountedElsewhere,

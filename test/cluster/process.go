@@ -83,9 +83,9 @@ func (p *Process) Await(ready <-chan struct{}) error {
 	case <-ready:
 		return nil
 	case <-p.ended:
-		return fmt.Errorf("%s ended at once: %w; it said:\n%s", p.cmd.Path, p.how(), p.log.Tail())
+		return fmt.Errorf("%s exited before it was ready: %w; its output:\n%s", p.cmd.Path, p.how(), p.log.Tail())
 	case <-time.After(readyTimeout):
-		return errors.Join(fmt.Errorf("%s was not ready within %v; it said:\n%s", p.cmd.Path, readyTimeout, p.log.Tail()), p.Kill())
+		return errors.Join(fmt.Errorf("%s was not ready within %v; its output:\n%s", p.cmd.Path, readyTimeout, p.log.Tail()), p.Kill())
 	}
 }
 
@@ -136,10 +136,10 @@ func (p *Process) Stop() error {
 	select {
 	case <-p.ended:
 	case <-time.After(stopTimeout):
-		return errors.Join(fmt.Errorf("%s did not stop within %v; it said:\n%s", p.cmd.Path, stopTimeout, p.log.Tail()), p.Kill())
+		return errors.Join(fmt.Errorf("%s did not stop within %v; its output:\n%s", p.cmd.Path, stopTimeout, p.log.Tail()), p.Kill())
 	}
 	if p.err != nil {
-		return fmt.Errorf("%s: %w; it said:\n%s", p.cmd.Path, p.err, p.log.Tail())
+		return fmt.Errorf("%s: %w; its output:\n%s", p.cmd.Path, p.err, p.log.Tail())
 	}
 	return nil
 }

@@ -31,9 +31,8 @@ func Serve(t testing.TB, args ...string) *Server {
 // server is killed when the test ends.
 func StartServer(t testing.TB, cmd *exec.Cmd) *Server {
 	t.Helper()
-	s := &Server{}
-	var err error
-	if s.Process, err = Start(cmd, &s.Log, s.parseReady); err != nil {
+	s, err := Launch(cmd)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
@@ -41,10 +40,16 @@ func StartServer(t testing.TB, cmd *exec.Cmd) *Server {
 			t.Error(err)
 		}
 	})
-	if err := s.AwaitReady(); err != nil {
-		t.Fatal(err)
-	}
 	return s
+}
+
+// Launch is StartServer outside a test: the caller stops the server.
+func Launch(cmd *exec.Cmd) (s *Server, err error) {
+	s = &Server{}
+	if s.Process, err = Start(cmd, &s.Log, s.parseReady); err != nil {
+		return nil, err
+	}
+	return s, s.AwaitReady()
 }
 
 func (s *Server) parseReady(line string) bool {

@@ -1,3 +1,7 @@
+// Demo runs three nodes on this machine, lets clients compete for locks, and kills and
+// restarts the leader. It prints what happens, and exits with 0 if the locks held.
+//
+//	go run ./test/demo bin/ticketd
 package main
 
 import (
@@ -9,13 +13,22 @@ import (
 	"time"
 
 	"ticketing/test/cluster"
+	"ticketing/test/register"
 )
 
 const (
-	nodes     = 3
-	calm      = 3 * time.Second // of work before and after the kill
-	demoLimit = 2 * time.Minute
+	nodes, clients, keys = 3, 8, 3
+
+	holdTime = 2 * time.Millisecond
+	workTime = 3 * time.Second // between two faults
+	timeout  = 5 * time.Minute
 )
+
+var started = time.Now()
+
+func logf(format string, args ...any) {
+	fmt.Printf("%5.1f s  %s\n", time.Since(started).Seconds(), fmt.Sprintf(format, args...))
+}
 
 func main() {
 	if len(os.Args) != 2 {
@@ -24,7 +37,7 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	ctx, cancel := context.WithTimeout(ctx, demoLimit)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err := run(ctx, os.Args[1]); err != nil {
 		fmt.Fprintln(os.Stderr, "demo:", err)
@@ -32,11 +45,9 @@ func main() {
 	}
 }
 
-// teller prints the story, each line with the time since it began.
-type teller struct{ began time.Time }
-
-func (t teller) tell(format string, args ...any) {
-	fmt.Printf("%5.1f s  %s\n", time.Since(t.began).Seconds(), fmt.Sprintf(format, args...))
+type demo struct {
+	*cluster.Cluster
+	load *register.Load
 }
 
 func run(ctx context.Context, program string) (err error) {
@@ -45,97 +56,68 @@ func run(ctx context.Context, program string) (err error) {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	t := teller{time.Now()}
-	f, err := cluster.New(cluster.Options{Program: program, Dir: dir, Nodes: nodes})
-	if err != nil {
+	var d demo
+	if d.Cluster, err = cluster.New(cluster.Options{Program: program, Dir: dir, Nodes: nodes}); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	t.tell("%d nodes with a store each; clients connect to %v", nodes, f.Addrs())
-	if err := f.StartAll(); err != nil {
+	defer func() { err = errors.Join(err, d.Close()) }()
+	if err := d.StartAll(); err != nil {
 		return err
 	}
-	crowd, err := newCrowd(ctx, f.Addrs())
-	if err != nil {
+	logf("started %d nodes; clients connect to %v", nodes, d.Addrs())
+	if d.load, err = register.StartLoad(ctx, d.Addrs(), clients, keys, holdTime); err != nil {
 		return err
 	}
-	err = story(ctx, t, f, crowd)
-	return errors.Join(err, crowd.end())
-}
-
-func story(ctx context.Context, t teller, f *cluster.Cluster, crowd *crowd) error {
-	leader, err := f.Leader(ctx)
-	if err != nil {
+	logf("%d clients compete for %d locks, and each lock guards a counter", clients, keys)
+	if err := errors.Join(d.injectFaults(ctx), d.load.Stop()); err != nil {
 		return err
 	}
-	t.tell("they have met and formed a cluster; node %d leads", leader)
-	crowd.start()
-	t.tell("%d workers take turns with %d locks, and each lock guards a counter", workers, len(crowd.registers))
-	if err := crowd.work(ctx, calm); err != nil {
-		return err
-	}
-	t.tell("%d turns taken", crowd.turns())
-
-	if leader, err = killLeader(ctx, t, f, crowd, leader); err != nil {
-		return err
-	}
-	if err := crowd.work(ctx, calm); err != nil {
-		return err
-	}
-	if err := rollOver(ctx, t, f, crowd, leader); err != nil {
-		return err
-	}
-	index, err := f.AwaitEqualDigests(ctx, 0) // while they work: nodes compare each 1,024th entry only
-	if err != nil {
-		return err
-	}
-	crowd.stop()
-	t.tell("all nodes have applied the same entries: the hashes of their tables at entry %d are equal", index)
-	t.tell("%d turns in all; never two holders of a lock, no token ever went back, no count was lost", crowd.turns())
+	logf("%d increments and none lost; no lock had two holders, and tokens only increased", d.load.Writes())
 	return nil
 }
 
-// killLeader kills the leader, waits for work to go on under another, and
-// brings it back.
-func killLeader(ctx context.Context, t teller, f *cluster.Cluster, crowd *crowd, leader int) (next int, err error) {
-	if err := f.Kill(leader); err != nil {
-		return 0, err
+func (d demo) injectFaults(ctx context.Context) error {
+	if err := d.restartLeader(ctx, d.Kill, "killed (SIGKILL)"); err != nil {
+		return err
 	}
-	killed := time.Now()
-	t.tell("node %d is killed (SIGKILL), with all it had in its hands", leader)
-	gap, err := crowd.firstTurnAfter(ctx, killed)
+	if err := d.restartLeader(ctx, d.Stop, "gracefully stopped (SIGTERM)"); err != nil {
+		return err
+	}
+	status, err := d.Status(ctx, 1)
 	if err != nil {
-		return 0, err
+		return err
 	}
-	if next, err = f.Leader(ctx); err != nil {
-		return 0, err
+	index, err := d.AwaitEqualDigests(ctx, status.Commit)
+	if err == nil {
+		logf("all nodes have the same lock table at log entry %d", index)
 	}
-	t.tell("node %d leads; the first lock was granted %d ms after the kill", next, gap.Milliseconds())
-	if err := f.Start(leader); err != nil {
-		return 0, err
-	}
-	t.tell("node %d is back, and catches up", leader)
-	return next, nil
+	return err
 }
 
-// rollOver stops the leader in the orderly way and starts it again.
-func rollOver(ctx context.Context, t teller, f *cluster.Cluster, crowd *crowd, leader int) error {
-	crowd.longestGap()
-	if err := f.Stop(leader); err != nil {
-		return err
-	}
-	if _, err := crowd.firstTurnAfter(ctx, time.Now()); err != nil {
-		return err
-	}
-	next, err := f.Leader(ctx)
+func (d demo) restartLeader(ctx context.Context, stop func(node int) error, stopped string) error {
+	leader, err := d.work(ctx)
 	if err != nil {
 		return err
 	}
-	t.tell("node %d was told to stop (SIGTERM): it gave leadership to node %d; the longest time without a grant was %d ms",
-		leader, next, crowd.longestGap().Milliseconds())
-	if err := f.Start(leader); err != nil {
+	d.load.LongestGap()
+	if err := stop(leader); err != nil {
 		return err
 	}
-	t.tell("node %d is back", leader)
-	return crowd.work(ctx, calm)
+	logf("%s node %d, the leader, after %d increments", stopped, leader, d.load.Writes())
+	next, err := d.work(ctx)
+	if err != nil {
+		return err
+	}
+	logf("node %d took over; the longest time without a grant was %d ms", next, d.load.LongestGap().Milliseconds())
+	logf("restarting node %d", leader)
+	return d.Start(leader)
+}
+
+// work lets the clients make progress for a while, and returns the leader.
+func (d demo) work(ctx context.Context) (leader int, err error) {
+	since, inFlight := time.Now(), d.load.Writes()+clients
+	if err := cluster.Poll(ctx, func() bool { return time.Since(since) > workTime && d.load.Writes() > inFlight }); err != nil {
+		return 0, fmt.Errorf("wait for grants: %w", err)
+	}
+	return d.Leader(ctx)
 }

@@ -100,7 +100,7 @@ class Cluster:
                 if self.processes[node] is not None and self._leads(node):
                     return node
             time.sleep(0.02)
-        raise RuntimeError("no node leads\n" + "\n".join(self.log(node) for node in range(NODES)))
+        raise RuntimeError("no leader\n" + "\n".join(self.log(node) for node in range(NODES)))
 
     def addrs_from(self, node: int) -> list[str]:
         """All addresses, that of this node (counted round) first."""
@@ -153,4 +153,4 @@ class Supervisor(threading.Thread):
         self.ending.set()
         self.join()
         if kind is None and self.kills < self.LEAST:
-            sys.exit(f"only {self.kills} kills: the test has shown nothing")
+            sys.exit(f"only {self.kills} kills: too few to prove anything")

@@ -46,7 +46,7 @@ def need_port(port: int) -> None:
         try:
             s.bind(("127.0.0.1", port))
         except OSError as err:
-            sys.exit(f"a published client's tests want our server on 127.0.0.1:{port}, and that port is taken: {err}")
+            sys.exit(f"a published client's tests require our server on 127.0.0.1:{port}, and that port is taken: {err}")
 
 
 def secret_file(folder: str, secret: str) -> pathlib.Path:
@@ -112,7 +112,7 @@ class Server:
     def stop(self) -> None:
         """SIGTERM; anything but a clean and timely exit is an error."""
         if self.process.poll() is not None:
-            raise RuntimeError(f"ticketd ended by itself with {self.process.returncode}\n{self.log()}")
+            raise RuntimeError(f"ticketd exited unexpectedly with {self.process.returncode}\n{self.log()}")
         self.process.send_signal(signal.SIGTERM)
         try:
             code = self.process.wait(STOP_LIMIT_S)

@@ -23,6 +23,15 @@ func Program(t testing.TB, name string) string {
 	return path
 }
 
+// Capability skips the test unless missing, which names a privilege or kernel feature
+// that this process lacks, is empty. Unlike a program, CI can't install those.
+func Capability(t testing.TB, missing string) {
+	t.Helper()
+	if missing != "" {
+		t.Skipf("this test requires %s", missing)
+	}
+}
+
 func isNightly() bool { return os.Getenv("NIGHTLY") == "1" }
 
 // Nightly skips the test unless NIGHTLY=1.

@@ -1,5 +1,4 @@
-// Package frames has the requests of a history as clients send them, on either wire.
-package frames
+package rawclient
 
 import (
 	"fmt"
@@ -9,49 +8,107 @@ import (
 	"ticketing/test/history"
 )
 
-// AppendWire2 appends to b a request for one key. It panics if o is none.
-func AppendWire2(b []byte, o *history.Op) []byte {
-	switch o.Kind {
-	case history.Acquire:
-		return proto.AppendAcquire(b, o.Wait, o.Lease, o.Owner, []byte(o.Key))
-	case history.Release:
-		return proto.AppendRelease(b, o.Token, []byte(o.Key))
-	case history.Keep:
-		return proto.AppendKeep(b, o.Token, o.Lease, []byte(o.Key))
-	}
-	panic(fmt.Sprintf("BUG: %q can't be sent", o.Kind))
+// Version is a version of the client protocol.
+type Version int
+
+const (
+	V2 Version = 2
+	V3 Version = 3
+)
+
+// Reply is one frame from a server. It does not point into a read buffer.
+type Reply struct {
+	Op    byte // as on the wire; 0 is a keep-alive
+	Token uint64
+	Owner uint64     // version 2
+	Text  string     // version 2: a key, an address or a reason
+	ID    uint64     // version 3
+	Slot  uint8      // version 3
+	Code  wire3.Code // version 3
 }
 
-// AppendWire3 appends to b a request, named by id. It panics if o is none that wire 3
-// has.
-func AppendWire3(b []byte, id uint64, o *history.Op) []byte {
+// String shows all fields.
+func (r Reply) String() string {
+	return fmt.Sprintf("%c token %d owner %d %q id %d slot %d code %d", r.Op, r.Token, r.Owner, r.Text, r.ID, r.Slot, r.Code)
+}
+
+// Parse decodes the first reply in b and returns its length, 0 if it is incomplete.
+func (v Version) Parse(b []byte) (r Reply, n int, err error) {
+	var ok bool
+	if v == V3 {
+		var f wire3.Reply
+		n, ok = wire3.ParseReply(b, &f)
+		r = Reply{Op: f.Op, Token: f.Token, ID: f.ID, Slot: f.Slot, Code: f.Code}
+	} else {
+		var f proto.Reply
+		n, ok = proto.ParseReply(b, &f)
+		r = Reply{Op: f.Op, Token: f.Token, Owner: f.Owner, Text: string(f.Text)}
+	}
+	if !ok {
+		return Reply{}, 0, fmt.Errorf("malformed reply %.200q", b)
+	}
+	return r, n, nil
+}
+
+// Append appends the request o to b. Only version 3 sends id. It panics if the
+// version has no such request.
+func (v Version) Append(b []byte, id uint64, o *history.Op) []byte {
 	var keys [][]byte
 	for _, key := range o.Keys() {
 		keys = append(keys, []byte(key))
 	}
-	switch Wire3Op(o) {
-	case wire3.OpAcquire:
-		return wire3.AppendAcquire(b, id, uint8(o.Wait), uint8(o.Lease), keys[0])
-	case wire3.OpAcquireSet:
+	switch set := o.Set != nil; {
+	case v == V2 && o.Kind == history.Acquire:
+		return proto.AppendAcquire(b, o.Wait, o.Lease, o.Owner, []byte(o.Key))
+	case v == V2 && o.Kind == history.Release:
+		return proto.AppendRelease(b, o.Token, []byte(o.Key))
+	case v == V2 && o.Kind == history.Keep:
+		return proto.AppendKeep(b, o.Token, o.Lease, []byte(o.Key))
+	case o.Kind == history.Acquire && set:
 		return wire3.AppendAcquireSet(b, id, uint8(o.Wait), uint8(o.Lease), keys)
-	case wire3.OpRelease:
-		return wire3.AppendRelease(b, id, o.Token, keys[0])
-	default:
+	case o.Kind == history.Acquire:
+		return wire3.AppendAcquire(b, id, uint8(o.Wait), uint8(o.Lease), keys[0])
+	case o.Kind == history.Release && set:
 		return wire3.AppendReleaseSet(b, id, o.Token, keys)
+	case o.Kind == history.Release:
+		return wire3.AppendRelease(b, id, o.Token, keys[0])
 	}
+	panic(fmt.Sprintf("BUG: protocol version %d has no request %q", v, o.Kind))
 }
 
-// Wire3Op is what a request is on wire 3. It panics if it is nothing there.
-func Wire3Op(o *history.Op) wire3.Op {
-	switch {
-	case o.Kind == history.Acquire && o.Set != nil:
-		return wire3.OpAcquireSet
-	case o.Kind == history.Acquire:
-		return wire3.OpAcquire
-	case o.Kind == history.Release && o.Set != nil:
-		return wire3.OpReleaseSet
-	case o.Kind == history.Release:
-		return wire3.OpRelease
+// Answers reports whether r can be the reply to the request o, sent with id.
+func (v Version) Answers(r Reply, id uint64, o *history.Op) bool {
+	if v == V3 {
+		f := wire3.Reply{Op: r.Op, Code: r.Code}
+		return r.ID == id && f.Answers(wire3.Op(v.Append(nil, id, o)[0])) // a frame starts with its opcode
 	}
-	panic(fmt.Sprintf("BUG: %q can't be sent on wire 3", o.Kind))
+	if r.Text != o.Key {
+		return false
+	}
+	switch r.Op {
+	case proto.ReplyAcquired, proto.ReplyTimedOut, proto.ReplyBusy:
+		return o.Kind == history.Acquire && o.Owner == r.Owner
+	case proto.ReplyReleased:
+		return o.Kind == history.Release && o.Token == r.Token
+	case proto.ReplyKept:
+		return o.Kind == history.Keep && o.Token == r.Token
+	}
+	return o.Kind != history.Acquire && o.Token == r.Token
+}
+
+// Outcome is what a history records for a reply that answers a request.
+func (r Reply) Outcome() history.Outcome {
+	switch {
+	case r.Op == wire3.ReplyAcquiredSet:
+		return history.Granted
+	case r.Op == wire3.ReplyReleasedSet:
+		return history.Released
+	case r.Op == wire3.ReplyIndeterminate:
+		return history.Unknown
+	case r.Op != wire3.ReplyError:
+		return history.Outcome(rune(r.Op))
+	case r.Code == wire3.GroupMismatch:
+		return history.Mismatched
+	}
+	return history.Moved // rejected without effect
 }

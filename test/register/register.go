@@ -1,3 +1,7 @@
+// Package register is what a lock guards in demonstrations and tests: a number
+// in memory that is changed by reading it and writing one more a little later.
+// It refuses whoever comes late, as whatever is guarded by a lock should, and
+// notices promises that the locks have broken.
 package register
 
 import (
@@ -35,12 +39,12 @@ func (r *Register) Enter(token uint64, lost <-chan struct{}) (value int, ok bool
 	case over(lost):
 		return 0, false
 	case token < r.highest:
-		r.breaks("token %d comes after %d, and its lease is not over", token, r.highest)
+		r.breaks("token %d comes after %d, and its lease has not expired", token, r.highest)
 		return 0, false
 	case token == r.highest:
-		r.breaks("token %d was given out twice", token)
+		r.breaks("token %d was granted twice", token)
 	case r.inside != 0 && !over(r.lost):
-		r.breaks("granted with token %d while the holder of %d is at work and its lease is not over", token, r.inside)
+		r.breaks("granted with token %d while the holder of %d still has a valid lease", token, r.inside)
 	}
 	r.highest, r.inside, r.lost = token, token, lost
 	return r.value, true
@@ -60,7 +64,7 @@ func (r *Register) Leave(token uint64, value int) bool {
 		return false
 	}
 	if value != r.value+1 {
-		r.breaks("the holder of %d writes %d over %d: a turn is lost", token, value, r.value)
+		r.breaks("the holder of %d writes %d over %d: an update is lost", token, value, r.value)
 	}
 	r.value = value
 	r.writes++
@@ -75,7 +79,7 @@ func (r *Register) Writes() int {
 }
 
 // Broken is the first promise that was broken: a lock with two holders, a token
-// that was given out twice or too late, a turn that is lost.
+// that was granted twice or too late, a turn that is lost.
 func (r *Register) Broken() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -104,7 +104,7 @@ func TestATokenThatIsGivenTwiceIsNoticed(t *testing.T) {
 	now := enters(t, r, 5)
 	r.Leave(now.token, now.value+1)
 	enters(t, r, 5)
-	breaks(t, r, "token 5 was given out twice")
+	breaks(t, r, "token 5 was granted twice")
 }
 
 func TestATurnThatIsLostIsNoticed(t *testing.T) {

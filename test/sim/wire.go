@@ -8,7 +8,7 @@ import (
 	"ticketing/proto"
 	"ticketing/proto/wire3"
 	"ticketing/test/history"
-	"ticketing/test/history/frames"
+	"ticketing/test/rawclient"
 )
 
 // Sessions speak one of two wires. Here is what differs between them in bytes.
@@ -106,9 +106,9 @@ func outcomeFrame3(o *lockmodel.Outcome) []byte {
 // encode is the frame of a request.
 func (s *session) encode(o *op) []byte {
 	if s.three {
-		return frames.AppendWire3(nil, o.id, &o.Op)
+		return rawclient.V3.Append(nil, o.id, &o.Op)
 	}
-	return frames.AppendWire2(nil, &o.Op)
+	return rawclient.V2.Append(nil, 0, &o.Op)
 }
 
 // answers reports whether r is to o.

@@ -40,7 +40,7 @@ class Crate:
         # cargo keeps registry/src/INDEX/NAME beside registry/cache/INDEX/NAME.crate
         crate = source.parents[2] / "cache" / source.parent.name / f"{NAME}-{self.version}.crate"
         if hashlib.sha256(crate.read_bytes()).hexdigest() != self.sha256:
-            sys.exit(f"{crate} is not the crate that was pinned")
+            sys.exit(f"{crate} does not match its pinned checksum")
         return source
 
     def manifest(self, name: str) -> str:

@@ -16,7 +16,7 @@ def main(folder: pathlib.Path) -> None:
     for crate in (WIRE2, WIRE3):
         documented = f"`cargo add {NAME}@={crate.version}`"
         if documented not in (ROOT / "docs/CLIENTS.md").read_text():
-            sys.exit(f"docs/CLIENTS.md does not say {documented}")
+            sys.exit(f"docs/CLIENTS.md does not contain {documented}")
     for number, (where, code) in enumerate(examples("rust")):
         with Server() as server:
             run(WIRE2, folder / "documents", number, where, against(code, server.addr))

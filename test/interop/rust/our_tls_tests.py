@@ -44,11 +44,11 @@ def main(folder: pathlib.Path) -> None:
         certificates = Certificates(files)
         secret = secret_file(files, SECRET)
         flags = [f"--auth-token-file={secret}", *certificates.flags]
-        print("-- a server by TLS", flush=True)
+        print("-- a standalone server over TLS", flush=True)
         addr = f"127.0.0.1:{free_port()}"
         with Server(f"--listen-tls={addr}", *flags):
             run(crate, certificates, [addr])
-        print("-- a cluster by TLS", flush=True)
+        print("-- a cluster over TLS", flush=True)
         with Cluster(*flags, tls=True) as cluster:
             follower = (cluster.leader() + 1) % len(cluster.tls)
             run(crate, certificates, cluster.tls[follower:] + cluster.tls[:follower])

@@ -28,7 +28,7 @@ def run(program: str, *arguments: str, **settings: str) -> None:
 
 
 def against_a_server(program: str, flags: list[str], ca: str) -> None:
-    print("-- a server", flush=True)
+    print("-- a standalone server", flush=True)
     plain, tls = f"127.0.0.1:{free_port()}", f"127.0.0.1:{free_port()}"
     with Server(f"--listen3={plain}", f"--listen3-tls={tls}", *flags) as server:
         settings = {"WIRE3_ADDRS": plain, "WIRE3_TLS_ADDRS": tls, "WIRE3_TOKEN": SECRET, "WIRE3_CA": ca}

@@ -90,10 +90,10 @@ def chaos(crate: pathlib.Path) -> None:
 def judge(told: str) -> None:
     result = re.search(r"RESULT .* kills=(\d+) total=(\d+) .* excl=(\d+) fence=(\d+) err=(\d+) timeout=(\d+) busy=(\d+)", told)
     if not result:
-        sys.exit("the chaos test came to no result")
+        sys.exit("the chaos test produced no result")
     kills, total, excl, fence, err, timeouts, busy = (int(n) for n in result.groups())
     if kills < 2 or not total or excl or fence or err or busy:
-        sys.exit("the chaos test failed, and not for want of time")
+        sys.exit("the chaos test failed for a reason other than time-outs")
     unexplained, since_kill = 0, None
     for line in told.splitlines():
         if "-- kill" in line:
@@ -106,7 +106,7 @@ def judge(told: str) -> None:
                 unexplained += int(second[1])
     print(f"   {kills} kills, {timeouts} time-outs, of which {unexplained} later than a lease and a wait after a kill", flush=True)
     if unexplained:
-        sys.exit("some time-outs are not those of orphaned grants")
+        sys.exit("some time-outs are not explained by orphaned grants")
 
 
 def main(folder: pathlib.Path) -> None:

@@ -56,9 +56,9 @@ def judge(soak: str, chaos: str) -> None:
     totals = re.findall(r"total +(\d+)  excl (\d+)  fence (\d+)", soak)
     result = re.search(r"RESULT .* total=(\d+) .* excl=(\d+) fence=(\d+) fatal=(\d+)", chaos)
     if not totals or not result:
-        sys.exit("a test came to no result")
+        sys.exit("a test produced no result")
     if any(int(n) for n in (*totals[-1][1:], *result.groups()[1:])) or not int(totals[-1][0]) or not int(result[1]):
-        sys.exit("a test has passed that should not have")
+        sys.exit("a test passed that was expected to fail")
 
 
 def cluster(crate: pathlib.Path) -> None:
@@ -67,7 +67,7 @@ def cluster(crate: pathlib.Path) -> None:
         secret = secret_file(files, SECRET)
         print("-- nc_cluster_test", flush=True)
         print(with_cluster(programs["nc_cluster_test"], secret, PORTS, False), flush=True)
-        print(f"-- nc_cluster_soak_test, {SOAK_S} s, and nc_cluster_chaos_test, {CHAOS_S} s, nodes killed meanwhile", flush=True)
+        print(f"-- nc_cluster_soak_test, {SOAK_S} s, and nc_cluster_chaos_test, {CHAOS_S} s, while nodes are killed", flush=True)
         with concurrent.futures.ThreadPoolExecutor() as both:
             soak = both.submit(
                 with_cluster, programs["nc_cluster_soak_test"], secret, PORTS, True, soak_secs=str(SOAK_S)

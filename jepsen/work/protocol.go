@@ -1,0 +1,77 @@
+package work
+
+import (
+	"fmt"
+	"net"
+
+	lockclient "ticketing/client"
+	"ticketing/proto"
+	"ticketing/proto/wire3"
+	"ticketing/test/rawclient"
+)
+
+// handshake authenticates a new connection to the node that c aims at.
+func (c *client) handshake(nc net.Conn) error {
+	if c.version == rawclient.V2 {
+		return lockclient.Handshake(nc, c.crew.secret)
+	}
+	return lockclient.HandshakeWire3(nc, c.crew.secret, &c.crew.fingerprint, func(h *wire3.Hello) error {
+		if h.Slot != wire3.NoSlot && int(h.Slot) != c.aim-1 {
+			return fmt.Errorf("node %d claims to be node %d", c.aim, h.Slot+1)
+		}
+		return nil
+	})
+}
+
+// heard is a reply and what it means for its connection.
+type heard struct {
+	rawclient.Reply
+	news  bool  // it answers no request
+	away  bool  // it answers one undecided, and the node takes no more
+	end   error // why no open request will be answered
+	leads int   // the leader that it names; 0: none
+}
+
+// noNode is a leader that is not in the cluster.
+const noNode = -1
+
+// parse is rawclient's Parse. A redirect or an error ends the connection in version
+// 2, but only one request in version 3.
+func (c *client) parse(b []byte) (h heard, n int, err error) {
+	h.Reply, n, err = c.version.Parse(b)
+	switch h.Op {
+	case 0:
+		h.news = true
+	case proto.ReplyLeader:
+		h.news, h.leads = true, c.leaderIn(h.Reply)
+	case proto.ReplyMoved:
+		h.away, h.leads = true, c.leaderIn(h.Reply)
+		if c.version == rawclient.V2 {
+			h.end = errMoved
+		}
+	case wire3.ReplyIndeterminate:
+		h.away = true
+	case proto.ReplyError:
+		switch reason := proto.Reason(h.Text); {
+		case reason == proto.NoLeader || reason == proto.NotActive:
+			h.end = errTurnedAway
+		case h.Code == wire3.NoLeader || h.Code == wire3.NotActive:
+			h.away = true
+		case h.Code != wire3.GroupMismatch:
+			h.end = errStray
+		}
+	}
+	return h, n, err
+}
+
+func (c *client) leaderIn(r rawclient.Reply) int {
+	if c.version == rawclient.V3 && r.Slot == wire3.NoSlot {
+		return 0
+	}
+	for n := 1; n <= c.crew.ground.Size(); n++ {
+		if c.version == rawclient.V3 && int(r.Slot) == n-1 || r.Text == c.crew.ground.Addr(n) {
+			return n
+		}
+	}
+	return noNode
+}

@@ -1,0 +1,73 @@
+package rawclient
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"ticketing/proto"
+	"ticketing/proto/wire3"
+	"ticketing/test/history"
+)
+
+func TestRepliesAreReadHoweverTheyAreSplit(t *testing.T) {
+	for _, tc := range []struct {
+		version Version
+		frame   []byte
+		want    Reply
+	}{
+		{V2, proto.AppendAcquired(proto.AppendKeepAlive(nil), 7, 1, []byte("k")), Reply{Op: 'A', Token: 7, Owner: 1, Text: "k"}},
+		{V3, wire3.AppendAcquired(nil, 1, 7), Reply{Op: 'A', Token: 7, ID: 1}},
+	} {
+		stream := string(slices.Concat(tc.frame, tc.frame)) + "?"
+		for _, in := range []io.Reader{strings.NewReader(stream), iotest.OneByteReader(strings.NewReader(stream))} {
+			nc, _ := net.Pipe()
+			c := &Conn{nc, bufio.NewReader(in), tc.version}
+			for range 2 {
+				if got, err := c.Next(); got != tc.want || err != nil {
+					t.Errorf("version %d: got %v, %v, want %v", tc.version, got, err, tc.want)
+				}
+			}
+			if _, err := c.Next(); err == nil || !strings.Contains(err.Error(), "malformed") {
+				t.Errorf("version %d: garbage gives %v", tc.version, err)
+			}
+		}
+	}
+}
+
+func TestAReplyAnswersOnlyItsRequest(t *testing.T) {
+	const id, token = 1, 7
+	acquire, release := history.Op{Kind: history.Acquire, Owner: id}, history.Op{Kind: history.Release, Token: token}
+	key, set := []string{"k"}, []string{"k", "l"}
+	requests := []history.Op{acquire.About(key), release.About(key), acquire.About(set), release.About(set)}
+	for _, tc := range []struct {
+		version Version
+		frame   []byte
+		request int // -1: none
+		outcome history.Outcome
+	}{
+		{V2, proto.AppendAcquired(nil, token, id, []byte("k")), 0, history.Granted},
+		{V2, proto.AppendTimedOut(nil, id+1, []byte("k")), -1, history.TimedOut},
+		{V2, proto.AppendNotHeld(nil, token, []byte("k")), 1, history.NotHeld},
+		{V2, proto.AppendKept(nil, token, []byte("k")), -1, history.Kept},
+		{V3, wire3.AppendAcquired(nil, id, token), 0, history.Granted},
+		{V3, wire3.AppendReleased(nil, id), 1, history.Released},
+		{V3, wire3.AppendAcquiredSet(nil, id, token), 2, history.Granted},
+		{V3, wire3.AppendReleasedSet(nil, id), 3, history.Released},
+		{V3, wire3.AppendError(nil, id+1, wire3.GroupMismatch), -1, history.Mismatched},
+	} {
+		r, _, err := tc.version.Parse(tc.frame)
+		if err != nil || r.Outcome() != tc.outcome {
+			t.Errorf("%v: outcome %q, %v, want %q", r, r.Outcome(), err, tc.outcome)
+		}
+		for i := range requests {
+			if got := tc.version.Answers(r, id, &requests[i]); got != (i == tc.request) {
+				t.Errorf("%v answers request %d: %v", r, i, got)
+			}
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package register
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"ticketing/client"
+)
+
+// lease is how long a key is unusable after a grant that was lost in a failover.
+const lease = time.Second
+
+// Load is a set of clients that compete for locks and increment the registers that
+// these guard. It is safe for concurrent use.
+type Load struct {
+	registers []*Register
+	cancel    context.CancelFunc
+	workers   sync.WaitGroup
+
+	mu   sync.Mutex
+	last time.Time     // of the latest grant
+	gap  time.Duration // see LongestGap
+}
+
+// StartLoad starts the clients, spread over the keys. Each holds its lock for hold.
+func StartLoad(ctx context.Context, addrs []string, clients, keys int, hold time.Duration) (*Load, error) {
+	l := &Load{last: time.Now()}
+	ctx, l.cancel = context.WithCancel(ctx)
+	for i := range keys {
+		l.registers = append(l.registers, New(fmt.Sprint("load", i)))
+	}
+	for i := range clients {
+		c, err := client.Dial(ctx, addrs)
+		if err != nil {
+			return nil, errors.Join(err, l.Stop())
+		}
+		l.workers.Go(func() {
+			defer c.Close()
+			for ctx.Err() == nil {
+				l.increment(ctx, c, l.registers[i%keys], hold)
+			}
+		})
+	}
+	return l, nil
+}
+
+func (l *Load) increment(ctx context.Context, c *client.Client, r *Register, hold time.Duration) {
+	lock, err := c.Acquire(ctx, r.Key(), client.WithWait(10*time.Second), client.WithLease(lease))
+	if err != nil {
+		return // there is no leader, or the load is stopping
+	}
+	l.mu.Lock()
+	l.gap, l.last = max(l.gap, time.Since(l.last)), time.Now()
+	l.mu.Unlock()
+	if value, ok := r.Enter(lock.Token(), lock.Lost()); ok {
+		time.Sleep(hold)
+		r.Leave(lock.Token(), value+1)
+	}
+	_ = lock.Release(ctx) // if that fails, the lease expires
+}
+
+// Writes counts the increments so far.
+func (l *Load) Writes() (n int) {
+	for _, r := range l.registers {
+		n += r.Writes()
+	}
+	return n
+}
+
+// LongestGap returns the longest time between two grants since the previous call.
+func (l *Load) LongestGap() (gap time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	gap, l.gap = l.gap, 0
+	return gap
+}
+
+// Stop ends the load and returns the violations that the registers have seen. It may
+// be called again.
+func (l *Load) Stop() (err error) {
+	l.cancel()
+	l.workers.Wait()
+	for _, r := range l.registers {
+		err = errors.Join(err, r.Broken())
+	}
+	return err
+}

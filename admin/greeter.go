@@ -65,6 +65,11 @@ func (v *visitor) Read(b []byte) (int, error) {
 	if n == 0 && errors.Is(err, os.ErrDeadlineExceeded) {
 		_ = v.SetWriteDeadline(time.Now().Add(silenceTimeout))
 		_, _ = v.Write(v.greeter.words) // it may have gone
+		// This may be a browser's spare connection. After a plain close it would take
+		// the words for the response to its next request; after a reset it reconnects.
+		if tcp, ok := v.Conn.(*net.TCPConn); ok {
+			_ = tcp.SetLinger(0)
+		}
 		v.greeter.told(v.RemoteAddr())
 		return 0, err
 	}

@@ -35,13 +35,18 @@ func reach(t *testing.T, address string) net.Conn {
 	return nc
 }
 
-// A lock client waits for the server's first line, and gets one that it understands.
+// A lock client waits for the server's first line, and gets one that it understands. A
+// browser that connected ahead of time must fail to send its request: only then does
+// it retry, instead of taking that line for the response.
 func TestWhoSaysNothingIsTold(t *testing.T) {
 	address, serve, told := greeted(t)
 	serve()
 	nc := reach(t, address)
-	if got, err := io.ReadAll(nc); string(got) != "elsewhere\n" || err != nil {
+	if got, err := io.ReadAll(nc); string(got) != "elsewhere\n" {
 		t.Errorf("%q, %v", got, err)
+	}
+	if _, err := fmt.Fprint(nc, "GET / HTTP/1.1\r\nHost: x\r\n\r\n"); err == nil {
+		t.Error("a late request could still be sent")
 	}
 	if from := <-told; from.String() != nc.LocalAddr().String() {
 		t.Errorf("told of %v", from)

@@ -10,8 +10,10 @@ require (
 	github.com/cockroachdb/pebble/v2 v2.1.7
 	github.com/panjf2000/gnet/v2 v2.9.7
 	go.uber.org/goleak v1.3.0
+	golang.org/x/crypto v0.21.0
 	golang.org/x/mod v0.21.0
 	golang.org/x/sys v0.50.0
+	golang.org/x/time v0.14.0
 	pgregory.net/rapid v1.3.0
 )
 

@@ -144,7 +144,7 @@ func (c *cluster) start(i int) {
 		c.t.Fatal(err)
 	}
 	for j := range c.links {
-		c.links[j][i].lead(p.AddrPeers().String())
+		c.links[j][i].lead(p.peers.ln.Addr().String())
 	}
 	c.procs[i] = p
 	c.t.Cleanup(func() { p.stop(c.t) })

@@ -102,7 +102,7 @@ type writer struct {
 }
 
 func newWriter(s *Server) *writer {
-	w := &writer{store: s.cfg.Store, metrics: s.metrics, fail: s.fail}
+	w := &writer{store: s.cfg.Store, metrics: s.metrics, fail: s.end}
 	w.slow = time.AfterFunc(time.Hour, func() {
 		s.cfg.Log.Warn("slow disk: a write has taken more than 1s; clients are waiting for it")
 	})

@@ -2,6 +2,8 @@ package loop
 
 import (
 	"errors"
+	"fmt"
+	"log/slog"
 
 	"github.com/panjf2000/gnet/v2"
 )
@@ -87,4 +89,17 @@ func (e *events) OnClose(g gnet.Conn, _ error) gnet.Action {
 		e.s.conns.Add(-1)
 	}
 	return gnet.None
+}
+
+// gnetLog hands gnet's log lines to ours.
+type gnetLog struct{ log *slog.Logger }
+
+func (l gnetLog) Debugf(format string, args ...any) { l.log.Debug(fmt.Sprintf(format, args...)) }
+func (l gnetLog) Infof(format string, args ...any)  { l.log.Debug(fmt.Sprintf(format, args...)) }
+func (l gnetLog) Warnf(format string, args ...any)  { l.log.Warn(fmt.Sprintf(format, args...)) }
+func (l gnetLog) Errorf(format string, args ...any) { l.log.Error(fmt.Sprintf(format, args...)) }
+
+// Fatalf is not called on Linux.
+func (l gnetLog) Fatalf(format string, args ...any) {
+	panic("BUG: gnet: " + fmt.Sprintf(format, args...))
 }

@@ -191,7 +191,7 @@ func (ms *memberServer) join(t *testing.T, who peer.Identity) *line {
 // reach connects and says nothing.
 func (ms *memberServer) reach(t *testing.T) net.Conn {
 	t.Helper()
-	nc, err := net.Dial("tcp", ms.AddrPeers().String())
+	nc, err := net.Dial("tcp", ms.peers.ln.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,8 @@
 package loop
 
 import (
+	"crypto/rand"
+
 	"ticketing/node"
 	"ticketing/proto"
 	"ticketing/proto/wire3"
@@ -68,3 +70,20 @@ func (s *Server) refuseHandshake(c *conn) {
 }
 
 var authFailedFrame = proto.AppendError(nil, proto.AuthFailed)
+
+// nonces draws the random bytes of challenges, many at a time: a connection
+// storm should not cost a system call each.
+type nonces struct {
+	pool [128 * proto.NonceBytes]byte
+	left []byte
+}
+
+func (n *nonces) draw() (random [proto.NonceBytes]byte) {
+	if len(n.left) == 0 {
+		rand.Read(n.pool[:]) // never fails: the process ends instead
+		n.left = n.pool[:]
+	}
+	copy(random[:], n.left)
+	n.left = n.left[proto.NonceBytes:]
+	return random
+}

@@ -25,7 +25,7 @@ func (r *chunkReader) start(s *Server) {
 		for want := range r.wanted {
 			data, err := s.cfg.Store.ReadChunk(want.Gen, want.Index)
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
-				s.fail(fmt.Errorf("read snapshot for another member: %w", err))
+				s.end(fmt.Errorf("read snapshot for another member: %w", err))
 				continue
 			}
 			s.later(func() { s.replica.ChunkRead(want, data) })

@@ -55,7 +55,7 @@ func (s *Server) flush() (quiet bool) {
 	for range flushesPerRound {
 		s.replica.Flush(s.now, &s.out)
 		if s.out.Err != nil {
-			s.fail(s.out.Err)
+			s.end(s.out.Err)
 			return false
 		}
 		s.deliver(s.out.Replies)

@@ -196,15 +196,6 @@ func (s *Server) startDisk() {
 	}
 }
 
-// AddrPeers is where other members connect to; nil if there are none. Any
-// goroutine.
-func (s *Server) AddrPeers() net.Addr {
-	if s.peers == nil {
-		return nil
-	}
-	return s.peers.ln.Addr()
-}
-
 // Done is closed when the server has ended; Err then says why.
 func (s *Server) Done() <-chan struct{} { return s.done }
 
@@ -212,10 +203,7 @@ func (s *Server) Done() <-chan struct{} { return s.done }
 // after Done.
 func (s *Server) Err() error { return s.err }
 
-// fail ends the server without another answer. Any goroutine.
-func (s *Server) fail(err error) { s.end(err) }
-
-// end begins the end, once. Any goroutine.
+// end stops the server without another answer; the first error counts. Any goroutine.
 func (s *Server) end(err error) {
 	s.endOnce.Do(func() {
 		s.err = err

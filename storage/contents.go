@@ -52,11 +52,9 @@ func (c *contents) take(key, value []byte) (ok bool) {
 		e, ok = c.codec.parseEntry(key, value)
 		c.recovered.Entries = append(c.recovered.Entries, e)
 	case bytes.Equal(key, keyIdent):
-		ok = c.codec.sealed(key, value)
-		c.identity = bytes.Clone(value[min(len(value), valueHeaderLen):])
+		c.identity, ok = c.codec.unseal(key, bytes.Clone(value))
 	case bytes.Equal(key, keyRoster):
-		ok = c.codec.sealed(key, value)
-		c.recovered.Roster = bytes.Clone(value[min(len(value), valueHeaderLen):])
+		c.recovered.Roster, ok = c.codec.unseal(key, bytes.Clone(value))
 	case bytes.Equal(key, keySnap):
 		var m consensus.SnapshotMeta
 		m, ok = c.codec.parseSnap(value)

@@ -82,7 +82,7 @@ func (c *crasher) crash(percent int, where string) (*vfs.MemFS, *storagetest.Mod
 		return nil, nil
 	}
 	defer s.Close()
-	if c.exists && s.Identity().Store != c.id {
+	if c.exists && s.identity.Store != c.id {
 		c.t.Errorf("crash before %s, %d%%: another identity", where, percent)
 	}
 	for _, m := range c.states[c.acked:] {
@@ -109,7 +109,7 @@ func (c *crasher) run(n int) {
 		c.t.Fatal(diff)
 	}
 	c.mu.Lock()
-	c.exists, c.id = true, s.Identity().Store
+	c.exists, c.id = true, s.identity.Store
 	c.mu.Unlock()
 	w := storagetest.NewWrites(c.rng, m, 20<<10)
 	for range n {

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 
+	"golang.org/x/crypto/cryptobyte"
+
 	"ticketing/consensus"
 )
 
@@ -72,10 +74,6 @@ func entryKey(s consensus.Slot) []byte {
 	return key
 }
 
-func slotOfKey(key []byte) consensus.Slot {
-	return consensus.Slot(binary.BigEndian.Uint64(key[len(prefixEntry):]))
-}
-
 func putChunkKey(key []byte, gen uint64, index uint32) {
 	copy(key, prefixChunk)
 	binary.BigEndian.PutUint64(key[len(prefixChunk):], gen)
@@ -104,10 +102,13 @@ func (c codec) seal(key, value []byte) {
 	binary.BigEndian.PutUint32(value[1:], c.checksum(key, value))
 }
 
-// sealed reports whether value is whole and belongs to key.
-func (c codec) sealed(key, value []byte) bool {
-	return len(value) >= valueHeaderLen && value[0] == valueVersion &&
-		binary.BigEndian.Uint32(value[1:]) == c.checksum(key, value)
+// unseal returns the body of value, if value is intact and belongs to key.
+func (c codec) unseal(key, value []byte) (body cryptobyte.String, ok bool) {
+	var version uint8
+	var sum uint32
+	body = value
+	ok = body.ReadUint8(&version) && version == valueVersion && body.ReadUint32(&sum) && sum == c.checksum(key, value)
+	return body, ok
 }
 
 func (c codec) checksum(key, value []byte) uint32 {
@@ -121,29 +122,8 @@ func appendBallot(dst []byte, b consensus.Ballot) []byte {
 	return append(dst, byte(b.Node))
 }
 
-// reader takes fields off the front of a value whose length has been checked.
-type reader []byte
-
-func (r *reader) u8() byte {
-	v := (*r)[0]
-	*r = (*r)[1:]
-	return v
-}
-
-func (r *reader) u32() uint32 {
-	v := binary.BigEndian.Uint32(*r)
-	*r = (*r)[4:]
-	return v
-}
-
-func (r *reader) u64() uint64 {
-	v := binary.BigEndian.Uint64(*r)
-	*r = (*r)[8:]
-	return v
-}
-
-func (r *reader) ballot() consensus.Ballot {
-	return consensus.Ballot{Round: r.u64(), Node: consensus.NodeID(r.u8())}
+func readBallot(r *cryptobyte.String, b *consensus.Ballot) bool {
+	return r.ReadUint64(&b.Round) && r.ReadUint8((*uint8)(&b.Node))
 }
 
 // state is the value of m/state.
@@ -164,18 +144,11 @@ func (c codec) putState(value []byte, s state) {
 	c.seal(keyState, value)
 }
 
-func (c codec) parseState(value []byte) (state, bool) {
-	if len(value) != stateLen || !c.sealed(keyState, value) {
-		return state{}, false
-	}
-	r := reader(value[valueHeaderLen:])
-	return state{
-		batch:    r.u64(),
-		promised: r.ballot(),
-		commit:   consensus.Slot(r.u64()),
-		last:     consensus.Slot(r.u64()),
-		gen:      r.u64(),
-	}, true
+func (c codec) parseState(value []byte) (s state, ok bool) {
+	r, ok := c.unseal(keyState, value)
+	ok = ok && len(value) == stateLen && r.ReadUint64(&s.batch) && readBallot(&r, &s.promised) &&
+		r.ReadUint64((*uint64)(&s.commit)) && r.ReadUint64((*uint64)(&s.last)) && r.ReadUint64(&s.gen)
+	return s, ok
 }
 
 func (c codec) putSnap(value []byte, m *consensus.SnapshotMeta) {
@@ -188,19 +161,11 @@ func (c codec) putSnap(value []byte, m *consensus.SnapshotMeta) {
 	c.seal(keySnap, value)
 }
 
-func (c codec) parseSnap(value []byte) (consensus.SnapshotMeta, bool) {
-	if len(value) != snapLen || !c.sealed(keySnap, value) {
-		return consensus.SnapshotMeta{}, false
-	}
-	r := reader(value[valueHeaderLen:])
-	return consensus.SnapshotMeta{
-		Gen:    r.u64(),
-		Slot:   consensus.Slot(r.u64()),
-		Mark:   r.ballot(),
-		Now:    consensus.Stamp(r.u64()),
-		Chunks: r.u32(),
-		Bytes:  r.u64(),
-	}, true
+func (c codec) parseSnap(value []byte) (m consensus.SnapshotMeta, ok bool) {
+	r, ok := c.unseal(keySnap, value)
+	ok = ok && r.ReadUint64(&m.Gen) && r.ReadUint64((*uint64)(&m.Slot)) && readBallot(&r, &m.Mark) &&
+		r.ReadUint64((*uint64)(&m.Now)) && r.ReadUint32(&m.Chunks) && r.ReadUint64(&m.Bytes) && r.Empty()
+	return m, ok
 }
 
 // putEntry fills key and value, which have the lengths entryKeyLen and
@@ -216,20 +181,14 @@ func (c codec) putEntry(key, value []byte, e *consensus.Entry) {
 }
 
 // parseEntry copies the payload out of value.
-func (c codec) parseEntry(key, value []byte) (consensus.Entry, bool) {
-	if len(key) != entryKeyLen || len(value) < entryHeadLen || !c.sealed(key, value) {
-		return consensus.Entry{}, false
-	}
-	r := reader(value[valueHeaderLen:])
-	e := consensus.Entry{
-		Slot:   slotOfKey(key),
-		Ballot: r.ballot(),
-		Origin: r.ballot(),
-		Stamp:  consensus.Stamp(r.u64()),
-		Kind:   consensus.Kind(r.u8()),
-	}
+func (c codec) parseEntry(key, value []byte) (e consensus.Entry, ok bool) {
+	k := cryptobyte.String(key)
+	r, ok := c.unseal(key, value)
+	ok = ok && k.Skip(len(prefixEntry)) && k.ReadUint64((*uint64)(&e.Slot)) && k.Empty() &&
+		readBallot(&r, &e.Ballot) && readBallot(&r, &e.Origin) &&
+		r.ReadUint64((*uint64)(&e.Stamp)) && r.ReadUint8((*uint8)(&e.Kind))
 	e.Payload = append([]byte(nil), r...)
-	return e, true
+	return e, ok
 }
 
 // putRoster fills value, which has the length valueHeaderLen plus that of the
@@ -249,8 +208,6 @@ func (c codec) putChunk(key, value []byte, chunk *consensus.Chunk) {
 
 // parseChunk copies the data out of value.
 func (c codec) parseChunk(key, value []byte) ([]byte, bool) {
-	if len(key) != chunkKeyLen || !c.sealed(key, value) {
-		return nil, false
-	}
-	return append([]byte(nil), value[valueHeaderLen:]...), true
+	data, ok := c.unseal(key, value)
+	return append([]byte(nil), data...), ok && len(key) == chunkKeyLen
 }

@@ -18,7 +18,11 @@ func TestTheRosterOnDisk(t *testing.T) {
 	if got := fmt.Sprintf("%s %x", keyRoster, value); got != "m/roster 01ab871b34abcd" {
 		t.Errorf("got %s", got)
 	}
-	if newCodec(ID{1, 2, 4}).sealed(keyRoster, value) || c.sealed(keySnap, value) {
+	sealed := func(c codec, key, value []byte) bool {
+		_, ok := c.unseal(key, value)
+		return ok
+	}
+	if sealed(newCodec(ID{1, 2, 4}), keyRoster, value) || sealed(c, keySnap, value) {
 		t.Error("it passes in another store, or under another key")
 	}
 }
@@ -51,7 +55,7 @@ func TestAStoreAtRestTellsItsIdentityAndItsRoster(t *testing.T) {
 	if err := s.Write([]consensus.Write{{Seq: 1, Roster: []byte("two")}}); err != nil {
 		t.Fatal(err)
 	}
-	if id, err := Identify("/data", blue); err != nil || id.Node != 2 || string(id.Members) != "a list" || id.Store != s.Identity().Store {
+	if id, err := Identify("/data", blue); err != nil || id.Node != 2 || string(id.Members) != "a list" || id.Store != s.identity.Store {
 		t.Errorf("in use: %+v, %v", id, err)
 	}
 	if _, err := Roster("/data", blue); !errors.Is(err, ErrLocked) {

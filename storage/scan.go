@@ -31,7 +31,6 @@ const (
 	scanBlock     = 32 << 10
 	chunkFull     = 1 // and first, middle, last; each kind of file has its own four
 	chunkFirst    = 2
-	chunkMiddle   = 3
 	chunkLast     = 4
 	chunkKinds    = 4
 	scanHeadBytes = 256 // of a record that its reader gets to see

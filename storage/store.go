@@ -61,7 +61,7 @@ func (s *Store) usable() error {
 	return nil
 }
 
-// encode fills s.batch with ws. The state comes first: see wal.go.
+// encode fills s.batch with ws. The state comes first: see scan.go.
 func (s *Store) encode(ws []consensus.Write) {
 	b := s.batch
 	b.Reset()
@@ -147,9 +147,6 @@ func (s *Store) ReadChunk(gen uint64, index uint32) ([]byte, error) {
 	}
 	return data, nil
 }
-
-// Identity returns whose store it is. Any goroutine.
-func (s *Store) Identity() Identity { return s.identity }
 
 // Close releases the directory. Everything written stays. After a failure it
 // releases nothing: the process is about to end.

@@ -34,7 +34,7 @@ var mayImport = map[string][]string{
 	"lock/lockmodel":            {},
 	"consensus":                 {"planted"},
 	"node":                      {"proto", "proto/wire3", "lock", "consensus", "planted"},
-	"storage":                   {"consensus", "planted", pebble},
+	"storage":                   {"consensus", "planted", pebble, "golang.org/x/crypto"},
 	"storage/storagetest":       {"consensus"},
 	"peer":                      {"consensus"},
 	"loop":                      {"node", "proto", "proto/wire3", "consensus", "peer", gnet, metrics, sys},

@@ -90,7 +90,14 @@ func (h *handler) replace(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
 	defer cancel()
-	changed(w, h.source.Replace(ctx, int(node), q.Get("store")))
+	changed(w, h.source.Replace(ctx, Replacement{Node: int(node), Store: q.Get("store"), Force: q.Get("force") == "true"}))
+}
+
+// upgrade activates the newest rules.
+func (h *handler) upgrade(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
+	defer cancel()
+	changed(w, h.source.Upgrade(ctx))
 }
 
 // release releases a key in its holder's place.

@@ -13,27 +13,25 @@ import (
 // changes are the requests that change something, as they should be, and what the
 // source is asked for by them.
 var changes = map[string]string{
-	"/members/replace?node=2&store=ab":            "2 ab",
+	"/members/replace?node=2&store=ab":            "{2 ab false}",
+	"/members/replace?node=2&store=ab&force=true": "{2 ab true}",
+	"/upgrade": "upgrade",
 	"/locks/release?key=%3Cb%3E%26%0A%22&token=9": `{<b>&` + "\n" + `" 9 192.0.2.1:1234}`,
 }
 
 // replacing is a handler that notes what it is asked for and answers with err.
 func replacing(err error, asked *string) http.Handler {
 	source := (&fakeSource{}).source()
-	source.Replace = func(ctx context.Context, node int, store string) error {
+	note := func(ctx context.Context, what any) error {
 		if _, limited := ctx.Deadline(); !limited {
 			return errors.New("no time limit")
 		}
-		*asked = fmt.Sprint(node, " ", store)
+		*asked = fmt.Sprint(what)
 		return err
 	}
-	source.Release = func(ctx context.Context, r Release) error {
-		if _, limited := ctx.Deadline(); !limited {
-			return errors.New("no time limit")
-		}
-		*asked = fmt.Sprint(r)
-		return err
-	}
+	source.Replace = func(ctx context.Context, r Replacement) error { return note(ctx, r) }
+	source.Release = func(ctx context.Context, r Release) error { return note(ctx, r) }
+	source.Upgrade = func(ctx context.Context) error { return note(ctx, "upgrade") }
 	return Handler(Config{Source: source, Tokens: oneToken, Refused: func(*http.Request) {}, Hosts: []string{"db-1.example.net:5280"}})
 }
 

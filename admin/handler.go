@@ -43,6 +43,7 @@ func Handler(cfg Config) http.Handler {
 	private("GET /locks", h.locks)
 	private("GET /locks/waiters", h.waiters)
 	private("POST /locks/release", changing(cfg.Hosts, h.release))
+	private("POST /upgrade", changing(cfg.Hosts, h.upgrade))
 	if cfg.Source.Replace != nil {
 		private("POST /members/replace", changing(cfg.Hosts, h.replace))
 	}

@@ -26,7 +26,25 @@ type Source struct {
 	// and returns when that is chosen. Its error is an *ElsewhereError, a
 	// *RefusedError, or says that the outcome is not known. Nil for a server on
 	// its own.
-	Replace func(ctx context.Context, node int, store string) error
+	Replace func(ctx context.Context, r Replacement) error
+	// Upgrade activates the newest rules, and returns when that has taken effect.
+	// Its errors are those of Replace.
+	Upgrade func(ctx context.Context) error
+}
+
+// Replacement says which store is to take a member's place.
+type Replacement struct {
+	Node  int
+	Store string
+	Force bool // even if it looks like a typo
+}
+
+// Rules says which version of the log's rules is in use.
+type Rules struct {
+	Active uint32 `json:"active"`
+	Newest uint32 `json:"newest"` // that this program knows
+	// WaitingFor is what holds up the switch to Newest; empty if that is active.
+	WaitingFor string `json:"waiting_for"`
 }
 
 // Status is what a server says of itself.
@@ -69,6 +87,7 @@ type Status struct {
 	Fingerprint string `json:"fingerprint"`
 	// Members are the nodes, this one included, as this one knows them.
 	Members []Member `json:"members"`
+	Rules   Rules    `json:"rules"`
 }
 
 // Member is one node as another knows it.
@@ -79,8 +98,7 @@ type Member struct {
 	// Role is what Status.Role may be. Empty: not known here, which only a
 	// leader is sure of others' to know.
 	Role string `json:"role"`
-	// Up: it answers the leader's heartbeats; where this node does not lead, it
-	// can be sent to. This node itself is ready.
+	// Up: it has answered this node lately. This node itself is up if it is ready.
 	Up bool `json:"up"`
 	// Lag is how many chosen log entries it lacks. Nil: not known here.
 	Lag *uint64 `json:"lag"`

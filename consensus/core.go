@@ -18,8 +18,9 @@ type Config struct {
 	// Join: the store was made to take another's place. It counts only until
 	// the store has a roster.
 	Join bool
-	// Start is the payload of this node's LeaderStart entries.
-	Start []byte
+	// Start returns the payload of this node's LeaderStart entry in a slot.
+	// Nil: there is none.
+	Start func(Slot) []byte
 	// Heartbeat and ElectionTimeout in nanoseconds; unused with one member.
 	Heartbeat       Mono
 	ElectionTimeout Mono
@@ -91,6 +92,9 @@ func New(cfg Config, rec Recovered, now Mono) *Core {
 	if cfg.DriftPPM == 0 {
 		cfg.DriftPPM = defaultDriftPPM
 	}
+	if cfg.Start == nil {
+		cfg.Start = func(Slot) []byte { return nil }
+	}
 	cfg.Limits = cfg.Limits.withDefaults()
 	if planted.Is(planted.PromiseLostAtStart) {
 		rec.Promised = Ballot{}
@@ -146,7 +150,7 @@ func (c *Core) Step(from NodeID, m *Message) {
 	if from == 0 || int(from) > c.cfg.Members || from == c.cfg.Node {
 		panic(fmt.Sprintf("BUG: message of member %d to member %d of %d", from, c.cfg.Node, c.cfg.Members))
 	}
-	if !c.hears(m) {
+	if c.stepPing(from, m) || !c.hears(m) {
 		return
 	}
 	if c.promised.Less(m.Promised) {

@@ -53,7 +53,7 @@ func (c *Core) lead() {
 	}
 	c.membership.barred = c.replaced(c.log.last()+1, nil)
 	c.candidacy = candidacy{}
-	c.append(KindLeaderStart, c.cfg.Start)
+	c.append(KindLeaderStart, c.cfg.Start(c.log.last()+1))
 }
 
 // startClock sets log time going: from what the recovered log amounts to, or

@@ -35,27 +35,35 @@ func (e *Entry) replacement() (NodeID, StoreID) {
 // Replace proposes that store takes the place of member n's, and returns the
 // slot of the entry. An error says why that can't be done, or not now.
 func (c *Core) Replace(n NodeID, store StoreID) (Slot, error) {
+	if err := c.CheckReplace(n, store); err != nil {
+		return 0, err
+	}
+	c.membership.barred.add(n)
+	return c.append(KindReplace, encodeReplacement(n, store)), nil
+}
+
+// CheckReplace returns the error that Replace would.
+func (c *Core) CheckReplace(n NodeID, store StoreID) error {
 	m := &c.membership
 	switch {
 	case !c.Ready():
-		return 0, errors.New("not the leader, or too many proposals in flight")
+		return errors.New("not the leader, or too many proposals in flight")
 	case n == 0 || int(n) > c.cfg.Members || store == StoreID{} || !m.roster.formed():
-		return 0, fmt.Errorf("there is no node %d in this cluster", n)
+		return fmt.Errorf("there is no node %d in this cluster", n)
 	case n == c.cfg.Node:
-		return 0, errors.New("cannot replace the leader's store: stop that member first")
+		return errors.New("cannot replace the leader's store: stop that member first")
 	case m.barred != 0:
-		return 0, errors.New("another store is being replaced")
+		return errors.New("another store is being replaced")
 	}
 	for i := range m.roster.Stores {
 		if m.roster.Stores[i] == store {
-			return 0, fmt.Errorf("store %x already belongs to node %d", store, i+1)
+			return fmt.Errorf("store %x already belongs to node %d", store, i+1)
 		}
 	}
 	if v := c.livingVoters(); (v &^ (1 << n)).count() < c.quorum {
-		return 0, errors.New("not enough voting members are up to commit the change")
+		return errors.New("not enough voting members are up to commit the change")
 	}
-	m.barred.add(n)
-	return c.append(KindReplace, encodeReplacement(n, store)), nil
+	return nil
 }
 
 // livingVoters is who could choose something now.

@@ -24,7 +24,7 @@ func newSingle(snapshotBytes uint64) *single {
 
 func (s *single) start(snapshotBytes uint64) {
 	s.got = nil
-	s.core = New(Config{Node: 1, Members: 1, Start: []byte("settings"), SnapshotBytes: snapshotBytes}, s.disk.crash(), s.now)
+	s.core = New(Config{Node: 1, Members: 1, Start: func(Slot) []byte { return []byte("settings") }, SnapshotBytes: snapshotBytes}, s.disk.crash(), s.now)
 	s.take()
 }
 

@@ -8,6 +8,7 @@ type snapshots struct {
 	inForce SnapshotMeta // durably; zero: none
 	gen     uint64       // the newest generation used
 	grown   uint64       // cost of the entries handed out above the newest
+	urgent  bool         // the next is due however little the log has grown
 
 	taking bool         // one has been asked for and is not all here
 	meta   SnapshotMeta // of the one being taken, or put in force
@@ -19,15 +20,19 @@ type snapshots struct {
 // be of what has just been handed out.
 func (c *Core) wantSnapshot() bool {
 	s := &c.snapshot
-	if c.cfg.SnapshotBytes == 0 || s.taking || s.seq != 0 || c.fetch.active() || s.grown < c.snapshotDue() {
+	due := s.grown >= c.snapshotDue() || s.urgent && c.applied > s.inForce.Slot
+	if c.cfg.SnapshotBytes == 0 || s.taking || s.seq != 0 || c.fetch.active() || !due {
 		return false
 	}
 	s.gen++
 	s.taking = true
-	s.grown = 0
+	s.grown, s.urgent = 0, false
 	s.meta = SnapshotMeta{Gen: s.gen, Slot: c.applied, Mark: c.state.mark, Now: c.state.now}
 	return true
 }
+
+// RequestSnapshot makes the next snapshot due now.
+func (c *Core) RequestSnapshot() { c.snapshot.urgent = true }
 
 // snapshotDue is how far the log may grow before the next snapshot. While the
 // one in force is being fetched it stays as long as it can: a member that is

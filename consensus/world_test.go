@@ -86,7 +86,7 @@ func (m *member) start() {
 	m.w.ghost.started(m, &rec)
 	cfg := m.w.cfg
 	cfg.Node = m.id
-	cfg.Start = fmt.Appendf(nil, "start of %d", m.id)
+	cfg.Start = func(Slot) []byte { return fmt.Appendf(nil, "start of %d", m.id) }
 	m.sm, m.parts, m.reads, m.said, m.met = machine{}, nil, nil, nil, [maxMembers]Seen{}
 	if m.store != (StoreID{}) {
 		m.w.processes++

@@ -128,7 +128,7 @@ func TestSettingsThatCannotBeReadAreRefused(t *testing.T) {
 		}
 	}
 	// A newer version may have another length.
-	if _, err := DecodeSettings(append(newer, 0, 0)); err == nil || !strings.Contains(err.Error(), "at least as new") {
+	if _, err := DecodeSettings(append(newer, 0, 0)); err == nil || !strings.Contains(err.Error(), "run a newer ticketd") {
 		t.Errorf("settings of a newer version: %v", err)
 	}
 }

@@ -1,12 +1,9 @@
 package lock
 
-// Version is the version of this state machine: of its rules, its commands
-// and its snapshots. Settings carry the version that is in force.
-//
-// Version 2 brought sets of keys. What version 1 wrote is read as it was, and a
-// table with settings of version 1 in force answers as it did.
-const Version = 2
+// BaseVersion is the version of the rules that every released program knows.
+const BaseVersion = 2
 
+// versionOfSets brought key sets. Under version 1 a table answers as it always did.
 const versionOfSets = 2
 
 // SetMax is how many keys a set has at most. A set of one is that key.

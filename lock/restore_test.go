@@ -121,7 +121,7 @@ func TestARestorerSaysWhatIsWrong(t *testing.T) {
 		{"than 33554430", header, 13 + settingsLen + 16, []byte{1}},
 		{"than 33554430", header, 13 + settingsLen + 24, []byte{1}},
 		{"lacks 0 grants and 1 waiters", header, 13 + settingsLen + 31, []byte{3}},
-		{"makes a table with digest", header, 13 + settingsLen + 32, []byte{0xff, 0xff}},
+		{"restores to digest", header, 13 + settingsLen + 32, []byte{0xff, 0xff}},
 		{"token 0 between 0 and 3", holds, 1, make([]byte, 8)},
 		{"token 72057594037927938 between", holds, 1, []byte{1}},
 		{"a grant from 9 to 10000000002, taken at 2", holds, 1 + 8 + 8 + 7, []byte{9}},
@@ -130,7 +130,7 @@ func TestARestorerSaysWhatIsWrong(t *testing.T) {
 		{"a broken held key", holds, holdLengthAt, []byte{KeyMax + 1}},
 		{"arrival 0 between 0 and 2", waiters, 1, make([]byte, 8)},
 		{"arrival 3 between 0 and 2", waiters, 8, []byte{3}},
-		{`a waiter for "alphb", which nobody holds`, waiters, waiterLengthAt + 5, []byte{'b'}},
+		{`a waiter for "alphb", which is not held`, waiters, waiterLengthAt + 5, []byte{'b'}},
 		{"a broken waiter", waiters, waiterLengthAt, []byte{0}},
 		{"kind 0x0 out of place", waiters, 0, []byte{0}},
 	} {
@@ -157,7 +157,7 @@ func TestSetsThatCannotBeAreRefused(t *testing.T) {
 		{"a broken held key", set, holdLengthAt + 2, []byte{'d'}},
 		{"a broken waiter", party, waiterLengthAt, []byte{0}},
 		{"a broken waiter", party, waiterLengthAt + 4, []byte{'a'}},
-		{`a waiter for "b", which nobody holds`, party, waiterLengthAt + 4, []byte{'d'}},
+		{`a waiter for "b", which is not held`, party, waiterLengthAt + 4, []byte{'d'}},
 		{"arrival 0", party, 1, make([]byte, 8)},
 	} {
 		chunks := records(tableWithSets())

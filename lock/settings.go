@@ -54,9 +54,10 @@ func (s *Settings) flags() byte {
 // DecodeSettings reads what AppendSettings wrote, and refuses what a newer
 // version wrote.
 func DecodeSettings(b []byte) (Settings, error) {
-	if len(b) >= 4 && binary.BigEndian.Uint32(b) > Version {
-		return Settings{}, fmt.Errorf("lock: settings of version %d, and this program knows versions up to %d: run one at least as new as the one that wrote them",
-			binary.BigEndian.Uint32(b), Version)
+	if len(b) >= 4 {
+		if err := checkVersion(binary.BigEndian.Uint32(b)); err != nil {
+			return Settings{}, err
+		}
 	}
 	if len(b) != settingsLen {
 		return Settings{}, fmt.Errorf("lock: settings of %d bytes, want %d", len(b), settingsLen)

@@ -36,7 +36,7 @@ const (
 
 func (t *Table) appendHeader(b []byte) []byte {
 	b = append(b, recordHeader)
-	b = binary.BigEndian.AppendUint32(b, Version)
+	b = binary.BigEndian.AppendUint32(b, max(t.settings.Version, BaseVersion)) // not Version: older programs must read it
 	b = binary.BigEndian.AppendUint64(b, uint64(t.now))
 	b = AppendSettings(b, t.settings)
 	b = binary.BigEndian.AppendUint64(b, t.lastToken)

@@ -82,6 +82,7 @@ func (t *Table) Start(now Time, s Settings) {
 	if planted.Is(planted.TokensGoBack) && t.lastToken > 1000 {
 		t.lastToken -= 1000
 	}
+	s.Version = max(s.Version, t.settings.Version) // an upgrade is never undone
 	t.settings = s
 	t.checkNow()
 }

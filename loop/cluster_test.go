@@ -158,8 +158,9 @@ func (c *cluster) nodeConfig(i int) node.Config {
 			SnapshotBytes: testSnapshotBytes, Seed: rand.Uint64(),
 			Limits: consensus.Limits{AwaitedBytes: testSnapshotBytes, KeptBytes: testSnapshotBytes},
 		},
-		Settings:    lock.Settings{Version: lock.Version, MaxKeys: 1 << 20, MaxWaiters: 1 << 16, MaxWaitersPerKey: 1 << 10, TokenSeed: 1000},
-		MaxInflight: 1 << 16,
+		Settings:     lock.Settings{Version: lock.Version, MaxKeys: 1 << 20, MaxWaiters: 1 << 16, MaxWaitersPerKey: 1 << 10, TokenSeed: 1000},
+		MaxInflight:  1 << 16,
+		PingInterval: consensus.Mono(testElectionTimeout),
 	}
 	for i := range 3 {
 		cfg.Addresses = append(cfg.Addresses, node.Address{Plain: clientAddress(i)})
@@ -452,7 +453,7 @@ func TestAWipedStoreIsKeptOutUntilItIsPutInTheOldOnesPlace_Decision23(t *testing
 	})
 	replace := func() (err error) {
 		if e := c.procs[leader].Do(t.Context(), func() {
-			_, err = c.procs[leader].node.Replace(consensus.NodeID(wiped+1), c.stores[wiped].id)
+			_, err = c.procs[leader].node.Replace(consensus.NodeID(wiped+1), c.stores[wiped].id, false)
 		}); e != nil {
 			t.Fatal(e)
 		}

@@ -30,9 +30,10 @@ type Replica interface {
 
 	// Only where there are other members.
 	Hello() (consensus.Hello, bool)
-	Meet(h *consensus.Hello) error
+	Meet(h *consensus.Hello, p node.Program) error
 	Admits(h *consensus.Hello) bool
 	Message(from consensus.NodeID, m *consensus.Message)
+	Connected(to consensus.NodeID)
 	Lost(from consensus.NodeID)
 	ChunkRead(r consensus.ChunkRead, data []byte)
 }

@@ -284,9 +284,10 @@ func (f *fakeReplica) markDropped(out *node.Output) {
 // Alone, it is asked none of these.
 
 func (f *fakeReplica) Hello() (consensus.Hello, bool)               { panic("BUG: no members") }
-func (f *fakeReplica) Meet(*consensus.Hello) error                  { panic("BUG: no members") }
+func (f *fakeReplica) Meet(*consensus.Hello, node.Program) error    { panic("BUG: no members") }
 func (f *fakeReplica) Admits(*consensus.Hello) bool                 { panic("BUG: no members") }
 func (f *fakeReplica) Message(consensus.NodeID, *consensus.Message) { panic("BUG: no members") }
+func (f *fakeReplica) Connected(consensus.NodeID)                   {}
 func (f *fakeReplica) Lost(consensus.NodeID)                        { panic("BUG: no members") }
 func (f *fakeReplica) ChunkRead(consensus.ChunkRead, []byte)        { panic("BUG: no members") }
 func (d *fakeStore) ReadChunk(uint64, uint32) ([]byte, error)       { panic("BUG: no members") }

@@ -38,7 +38,7 @@ func helloOf(n consensus.NodeID) consensus.Hello {
 
 func (f *fakeMember) Hello() (consensus.Hello, bool) { return helloOf(1), true }
 
-func (f *fakeMember) Meet(h *consensus.Hello) error {
+func (f *fakeMember) Meet(h *consensus.Hello, _ node.Program) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.met = append(f.met, *h)

@@ -77,7 +77,7 @@ func (s *Server) receive(nc net.Conn) error {
 	}
 	m := p.members[who.Node-1]
 	m.isBack(nc.RemoteAddr())
-	c := &incoming{member: m, remote: nc.RemoteAddr().String()}
+	c := &incoming{member: m, program: who.Program, remote: nc.RemoteAddr().String()}
 	if err := s.enrolMember(way, c); err != nil {
 		return fmt.Errorf("register the connection with the event loop: %w", err)
 	}

@@ -45,6 +45,9 @@ func (s *Server) keepDialling(m *member) {
 		}
 		s.peers.metrics.refused(err)
 		s.peers.teller.tell("could not connect to cluster member", err, slog.Any("node", m.id), slog.String("address", m.address))
+		if errors.Is(err, errSilent) {
+			again.last = 0 // the watchdog has waited already
+		}
 		wait := again.next(time.Since(began))
 		switch {
 		case isRefusal(err):

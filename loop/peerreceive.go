@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ticketing/consensus"
+	"ticketing/node"
 	"ticketing/peer"
 )
 
@@ -17,10 +18,11 @@ import (
 // at most once, to say why it ends. A member has several if some of them have
 // ended without a sign.
 type incoming struct {
-	member *member
-	remote string
-	sock   gnet.Conn // from OnOpen to OnClose
-	reader peer.Reader
+	member  *member
+	program peer.Program
+	remote  string
+	sock    gnet.Conn // from OnOpen to OnClose
+	reader  peer.Reader
 	// hello is the last that came over this connection, and was met. Its Node
 	// is 0 before that.
 	hello consensus.Hello
@@ -94,7 +96,7 @@ func (s *Server) meet(c *incoming, body []byte) error {
 	if h.Node != c.member.id {
 		return fmt.Errorf("node %d identified itself as node %d", c.member.id, h.Node)
 	}
-	if err := s.replica.Meet(&h); err != nil {
+	if err := s.replica.Meet(&h, node.Program(c.program)); err != nil {
 		return err
 	}
 	if c.hello.Node == 0 {

@@ -143,6 +143,9 @@ func (p *peers) carry(s *Server, out *node.Output) {
 			p.hand(m)
 		}
 	}
+	for _, id := range out.Redials {
+		p.members[id-1].hangUp()
+	}
 	for _, r := range out.Reads {
 		if !p.chunks.read(r) {
 			s.replica.ChunkRead(r, nil)
@@ -160,17 +163,4 @@ func (p *peers) tellLeader(s *Server) {
 	default:
 		s.cfg.Log.Info("following new leader", slog.Any("node", p.leader))
 	}
-}
-
-// Connected says by NodeID-1 which members can be sent to; nil where there are no
-// other members. This node can. Only the loop's goroutine may call it: see Do.
-func (s *Server) Connected() []bool {
-	if s.peers == nil {
-		return nil
-	}
-	list := make([]bool, len(s.peers.members))
-	for i, m := range s.peers.members {
-		list[i] = m == nil || m.out != nil
-	}
-	return list
 }

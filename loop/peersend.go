@@ -1,6 +1,8 @@
 package loop
 
 import (
+	"errors"
+
 	"github.com/panjf2000/gnet/v2"
 
 	"ticketing/consensus"
@@ -17,6 +19,8 @@ func (s *Server) peerOpened(o *outgoing, g gnet.Conn) []byte {
 	o.sock, o.opened = g, true
 	o.member.out = o
 	s.peers.metrics.connected.Add(1)
+	s.replica.Connected(o.member.id)
+	s.post()
 	h, _ := s.replica.Hello() // there is one: see start
 	hello := peer.AppendHello(nil, &h)
 	s.peers.metrics.sentBytes.Add(len(hello))
@@ -30,6 +34,17 @@ func (s *Server) peerLost(o *outgoing) {
 	o.member.batch = o.member.batch[:0]
 	s.peers.metrics.connected.Add(-1)
 	close(o.ended)
+}
+
+var errSilent = errors.New("no answers on the connection; dialling again")
+
+// hangUp closes the connection to a member that has stopped answering, which makes
+// keepDialling open a new one.
+func (m *member) hangUp() {
+	if o := m.out; o != nil {
+		o.why = errSilent
+		_ = o.sock.EventLoop().Close(o.sock)
+	}
 }
 
 // sayHello puts this node's hello in front of what goes to each member.

@@ -1,7 +1,6 @@
 package loop
 
 import (
-	"io"
 	"net"
 	"sync"
 	"testing"
@@ -16,7 +15,7 @@ type proxy struct {
 	mu    sync.Mutex
 	to    string // empty: nobody is there
 	off   bool
-	conns map[net.Conn]bool
+	conns map[net.Conn]bool // false: see swallow
 }
 
 func newProxy(t *testing.T) *proxy {
@@ -90,9 +89,38 @@ func (p *proxy) carry(in net.Conn) {
 		return
 	}
 	var both sync.WaitGroup
-	both.Go(func() { _, _ = io.Copy(out, in); out.Close() })
-	both.Go(func() { _, _ = io.Copy(in, out); in.Close() })
+	both.Go(func() { p.forward(out, in) })
+	both.Go(func() { p.forward(in, out) })
 	both.Wait()
+}
+
+// swallow makes the open connections take bytes and pass nothing on, not even their end.
+func (p *proxy) swallow() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for nc := range p.conns {
+		p.conns[nc] = false
+	}
+}
+
+func (p *proxy) forward(to, from net.Conn) {
+	buf := make([]byte, 32<<10)
+	for err := error(nil); err == nil; {
+		var n int
+		n, err = from.Read(buf)
+		if err == nil && p.passes(from) {
+			_, err = to.Write(buf[:n])
+		}
+	}
+	if p.passes(from) {
+		to.Close()
+	}
+}
+
+func (p *proxy) passes(nc net.Conn) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.conns[nc]
 }
 
 // keep remembers connections, unless the way has been cut meanwhile.

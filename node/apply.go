@@ -37,11 +37,16 @@ func (n *Node) applyEffective(e *consensus.Chosen) {
 		}
 		n.table.Start(now, s)
 	case consensus.KindCommands:
+		batch := e.Payload
+		if version, ok := lock.DecodeUpgrade(batch); ok {
+			n.applyUpgrade(e.Slot, version)
+			batch = nil // time passes as with any entry
+		}
 		n.routing = n.reigning() && e.Origin == n.reign && !n.drained ||
 			planted.Is(planted.AnswerOfOldReign)
-		n.table.Apply(now, e.Payload, (*router)(n))
+		n.table.Apply(now, batch, (*router)(n))
 		if planted.Is(planted.AppliedTwice) && n.counts.Entries < 4 {
-			n.table.Apply(now, e.Payload, (*router)(n))
+			n.table.Apply(now, batch, (*router)(n))
 		}
 	default:
 		panic(fmt.Sprintf("BUG: kind %d in slot %d", e.Kind, e.Slot))

@@ -13,7 +13,11 @@ type trio struct {
 	replicas [3]*replica
 	cut      consensus.NodeID // gets nothing and sends nothing
 	ended    *replica         // was idle: its process is gone
+	silent   map[link]bool    // carry nothing until they are dialled again
+	redials  int
 }
+
+type link struct{ from, to consensus.NodeID }
 
 const (
 	testHeartbeat = second / 10
@@ -21,7 +25,7 @@ const (
 )
 
 func newTrio(t *testing.T, change ...func(*Config)) *trio {
-	tr := &trio{t: t}
+	tr := &trio{t: t, silent: map[link]bool{}}
 	addresses := []Address{{"a:1", "a:2"}, {"b:1", "b:2"}, {"c:1", "c:2"}}
 	for i := range tr.replicas {
 		s := settings()
@@ -29,7 +33,7 @@ func newTrio(t *testing.T, change ...func(*Config)) *trio {
 		cfg := Config{
 			Consensus: consensus.Config{Node: consensus.NodeID(i + 1), Members: 3,
 				Heartbeat: testHeartbeat, ElectionTimeout: testElection, Seed: uint64(i)},
-			Settings: s, MaxInflight: 10, Addresses: addresses,
+			Settings: s, MaxInflight: 10, Addresses: addresses, PingInterval: testElection,
 		}
 		for _, f := range change {
 			f(&cfg)
@@ -58,10 +62,18 @@ func (tr *trio) round() (busy bool) {
 		busy = busy || len(r.written) > 0 || len(r.out.Sends) > 0
 		r.sync()
 		from := r.node.cfg.Consensus.Node
+		if r.out.Hello && from != tr.cut {
+			tr.sayHello(r)
+		}
 		for _, s := range r.out.Sends {
-			if from != tr.cut && s.To != tr.cut {
+			if from != tr.cut && s.To != tr.cut && !tr.silent[link{from, s.To}] {
 				tr.replicas[s.To-1].node.Message(from, &s.Message)
 			}
+		}
+		for _, to := range r.out.Redials {
+			tr.redials++
+			delete(tr.silent, link{from, to})
+			r.node.Connected(to)
 		}
 	}
 	return busy

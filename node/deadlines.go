@@ -71,6 +71,14 @@ func (n *Node) wake() consensus.Mono {
 			at = t
 		}
 	}
+	for i := range n.others {
+		if t := n.others[i].watchdog.pingAt; t != 0 {
+			earlier(t)
+		}
+	}
+	if t := n.upgradeWake(); t != 0 {
+		earlier(t)
+	}
 	if n.snapshot.wantsRound(n.core) {
 		earlier(n.now)
 	}

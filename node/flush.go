@@ -11,6 +11,8 @@ func (n *Node) Flush(now consensus.Mono, out *Output) {
 	n.now = now
 	n.core.Tick(now)
 	n.follow(n.core.State())
+	n.watchMembers(out)
+	n.tickUpgrade()
 	n.propose()
 	n.snapshot.pump(n.core)
 	n.take(out)
@@ -48,6 +50,9 @@ func (n *Node) take(out *Output) {
 	n.core.Take(t)
 	out.Writes = append(out.Writes, t.Writes...)
 	out.Sends = append(out.Sends, t.Sends...)
+	for i := range t.Sends {
+		n.member(t.Sends[i].To).watchdog.carried(&t.Sends[i].Message)
+	}
 	out.Reads = append(out.Reads, t.Reads...)
 	out.Hello = t.Hello
 	for i := range t.Restores {

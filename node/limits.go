@@ -46,6 +46,13 @@ const (
 	// from one round to the next.
 	replyBufferKeepBytes = 64 << 10
 
+	// silentIntervals is after how many ping intervals without an answer a member
+	// counts as down and is dialled again. After a message of bulkBytes or more the
+	// connection gets bulkIntervals: by default 10 s, for at most 1 MiB.
+	silentIntervals = 3
+	bulkIntervals   = 20
+	bulkBytes       = 64 << 10
+
 	// digestInterval and digestsKept: every node remembers the digest of its
 	// table at the last digestsKept multiples of digestInterval slots.
 	digestInterval = 1024

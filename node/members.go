@@ -1,28 +1,105 @@
 package node
 
-import "ticketing/consensus"
+import (
+	"fmt"
 
-// Hello is what this node says of itself to another member, at the begin of
+	"ticketing/consensus"
+)
+
+// member is what a node knows of another member, beyond what consensus needs.
+type member struct {
+	id       consensus.NodeID
+	watchdog watchdog
+	process  uint64 // the one met last; 0: none yet
+	program  Program
+	// rejected is the last store that was rejected under this member's id: a new
+	// store waits like that for Replace.
+	rejected consensus.StoreID
+}
+
+func otherMembers(cfg *consensus.Config) (others []member) {
+	for id := consensus.NodeID(1); int(id) <= cfg.Members; id++ {
+		if id != cfg.Node {
+			others = append(others, member{id: id})
+		}
+	}
+	return others
+}
+
+// member returns the other member with that id.
+func (n *Node) member(id consensus.NodeID) *member {
+	for i := range n.others {
+		if n.others[i].id == id {
+			return &n.others[i]
+		}
+	}
+	panic(fmt.Sprintf("BUG: node %d is not another member of node %d's cluster", id, n.cfg.Consensus.Node))
+}
+
+// Hello is what this node says of itself to another member, at the start of
 // each connection and whenever Output.Hello is set. False: not yet.
 func (n *Node) Hello() (consensus.Hello, bool) { return n.core.Hello() }
 
-// Meet takes in another member's hello. An error says why that member is kept
-// out: its connection is to be closed.
-func (n *Node) Meet(h *consensus.Hello) error { return n.core.Meet(h) }
+// Meet takes in the hello of another member, which runs program. An error says
+// why that member is rejected: its connection is to be closed.
+func (n *Node) Meet(h *consensus.Hello, program Program) error {
+	m := n.member(h.Node)
+	if err := n.core.Meet(h); err != nil {
+		m.rejected = h.Store
+		return err
+	}
+	if m.process != h.Self.Process {
+		n.upgrade.due = 0 // a member that keeps restarting has not proved its program
+	}
+	m.process, m.program = h.Self.Process, program
+	return nil
+}
 
 // Admits reports whether messages of the member that has said h may be given to
 // Message. Ask before each one.
 func (n *Node) Admits(h *consensus.Hello) bool { return n.core.Admits(h) }
 
 // Message takes in a message of another member.
-func (n *Node) Message(from consensus.NodeID, m *consensus.Message) { n.core.Step(from, m) }
+func (n *Node) Message(from consensus.NodeID, m *consensus.Message) {
+	w := &n.member(from).watchdog
+	w.answered = w.answered || m.IsAnswer()
+	w.carried(m)
+	n.core.Step(from, m)
+}
+
+// Connected says that this node has a new connection for sending to a member.
+func (n *Node) Connected(to consensus.NodeID) { n.member(to).watchdog.connected = true }
 
 // Lost says that the connection on which a member sends has ended by itself.
-func (n *Node) Lost(from consensus.NodeID) { n.core.Lost(from) }
+func (n *Node) Lost(from consensus.NodeID) {
+	w := &n.member(from).watchdog
+	w.up, w.answered = false, false
+	n.core.Lost(from)
+}
+
+// Up says by NodeID-1 which of the other members have answered lately.
+func (n *Node) Up() []bool {
+	up := make([]bool, n.cfg.Consensus.Members)
+	for i := range n.others {
+		up[n.others[i].id-1] = n.others[i].watchdog.up
+	}
+	return up
+}
 
 // Replace proposes that store takes the place of a member's, and returns the
-// slot of the entry. An error says why that can't be done, or not now.
-func (n *Node) Replace(id consensus.NodeID, store consensus.StoreID) (consensus.Slot, error) {
+// slot of the entry. An error says why that can't be done, or not now. Without
+// force it also refuses what looks like a typo in id or store.
+func (n *Node) Replace(id consensus.NodeID, store consensus.StoreID, force bool) (consensus.Slot, error) {
+	if err := n.core.CheckReplace(id, store); err != nil {
+		return 0, err
+	}
+	switch m := n.member(id); {
+	case force:
+	case m.watchdog.up:
+		return 0, fmt.Errorf("node %d still answers with its current store: check the node number, stop that node first, or use --force", id)
+	case m.rejected != store:
+		return 0, fmt.Errorf("store %x has not connected as node %d: check the store id, start the node with the new store first, or use --force", store, id)
+	}
 	return n.core.Replace(id, store)
 }
 

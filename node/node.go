@@ -12,8 +12,12 @@ type Config struct {
 	// Consensus is handed on; its Start is filled in from Settings.
 	Consensus consensus.Config
 	// Settings decide answers; they go into the log with the first entry of
-	// each reign.
+	// each reign. Their Version is the newest that this node knows.
 	Settings lock.Settings
+	Upgrade  UpgradeConfig
+	// PingInterval is how long another member may be quiet before it is pinged.
+	// 0: never, and none counts as up.
+	PingInterval consensus.Mono
 	// MaxInflight is how many requests of one connection may be unanswered:
 	// above it an acquire gets B at once.
 	MaxInflight int
@@ -29,6 +33,10 @@ type Node struct {
 	table *lock.Table
 	conns conns
 	batch batch
+
+	others  []member
+	upgrade upgrade
+
 	// proposed are the entries of this reign that are not applied yet, in order.
 	proposed []proposal
 
@@ -77,15 +85,17 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 		}
 		table = restored
 	}
-	cfg.Consensus.Start = lock.AppendSettings(nil, cfg.Settings)
-	return &Node{
+	n := &Node{
 		cfg:       cfg,
-		core:      consensus.New(cfg.Consensus, rec, now),
+		others:    otherMembers(&cfg.Consensus),
 		table:     table,
 		now:       now,
 		lastEntry: now,
 		lastSweep: now,
-	}, nil
+	}
+	cfg.Consensus.Start = n.leaderStart
+	n.core = consensus.New(cfg.Consensus, rec, now)
+	return n, nil
 }
 
 func restore(chunks [][]byte) (*lock.Table, error) {

@@ -355,7 +355,7 @@ func TestALogOfANewerVersionIsAnError(t *testing.T) {
 	for n.Flush(second, &out); len(out.Writes) > 0; n.Flush(second, &out) {
 		n.Persisted(out.Writes[len(out.Writes)-1].Seq)
 	}
-	if out.Err == nil || !strings.Contains(out.Err.Error(), "run one at least as new") {
+	if out.Err == nil || !strings.Contains(out.Err.Error(), "run a newer ticketd") {
 		t.Errorf("it says %v", out.Err)
 	}
 }

@@ -20,6 +20,9 @@ type Output struct {
 	Writes []consensus.Write
 	Sends  []consensus.Send
 	Reads  []consensus.ChunkRead
+	// Redials are members that have stopped answering: close the connection to
+	// each, if there is one, and dial again.
+	Redials []consensus.NodeID
 	// Hello says that Node.Hello has changed: send it on every connection to
 	// another member.
 	Hello   bool
@@ -42,6 +45,7 @@ func (o *Output) reset() {
 	o.Writes = o.Writes[:0]
 	o.Sends = o.Sends[:0]
 	o.Reads = o.Reads[:0]
+	o.Redials = o.Redials[:0]
 	o.Hello = false
 	o.Replies = o.Replies[:0]
 	o.Applied = o.Applied[:0]

@@ -41,6 +41,7 @@ func (n *Node) endReign() {
 		n.refuseOpen(proto.NoLeader)
 	}
 	n.proposed = nil
+	n.upgrade.requested, n.upgrade.proposed = false, false
 }
 
 // announce tells all clients who leads now.

@@ -9,8 +9,9 @@ import (
 
 // Member is who is at the other end.
 type Member struct {
-	Node  consensus.NodeID
-	Store consensus.StoreID
+	Node    consensus.NodeID
+	Store   consensus.StoreID
+	Program Program
 }
 
 // Greet is the handshake of the side that has dialled, and wants to find member
@@ -44,7 +45,7 @@ func Greet(c net.Conn, self Identity, to consensus.NodeID) (Member, error) {
 	if err := t.decide(c, diallerAnswers, self.objection(other, to)); err != nil {
 		return Member{}, err
 	}
-	return Member{other.node, other.store}, nil
+	return Member{other.node, other.store, programOf(&other.nonce)}, nil
 }
 
 // Receive is the handshake of the side that has accepted, in a cluster of so many
@@ -80,7 +81,7 @@ func Receive(c net.Conn, self Identity, members int) (Member, error) {
 	if err := t.await(c, diallerAnswers); err != nil {
 		return Member{}, err
 	}
-	return Member{other.node, other.store}, nil
+	return Member{other.node, other.store, programOf(&other.nonce)}, nil
 }
 
 // await waits for the other side's proof. Words with it are a refusal.

@@ -14,7 +14,7 @@ func TestTwoMembersLearnWhoTheOtherIs(t *testing.T) {
 	o := newWire().shake(member(1), 2, member(2))
 	wantError(t, "dialler", o.diallerErr, "")
 	wantError(t, "acceptor", o.acceptorErr, "")
-	if o.dialled != (Member{2, consensus.StoreID{2}}) || o.accepted != (Member{1, consensus.StoreID{1}}) {
+	if o.dialled != (Member{Node: 2, Store: consensus.StoreID{2}}) || o.accepted != (Member{Node: 1, Store: consensus.StoreID{1}}) {
 		t.Errorf("the dialler has found %v, the acceptor %v", o.dialled, o.accepted)
 	}
 }

@@ -18,6 +18,7 @@ type Identity struct {
 	// that a secret can be changed one member after the other. None: the others
 	// must have none.
 	Secrets [][]byte
+	Program Program
 }
 
 // check panics on an identity that no store and no secret file gives.

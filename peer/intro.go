@@ -45,6 +45,7 @@ type intro struct {
 func newIntro(self *Identity, to consensus.NodeID) *intro {
 	i := &intro{version: version, node: self.Node, to: to, store: self.Store, config: self.Config, cluster: self.Cluster}
 	rand.Read(i.nonce[:]) // never fails: the process ends instead
+	self.Program.stamp(&i.nonce)
 	return i
 }
 

@@ -112,6 +112,10 @@ const (
 	OpenToldCertain
 	// IDsMixedUp: on wire 3 an answer names the request before.
 	IDsMixedUp
+	// SilenceIgnored: a member never hangs up on a connection that has gone silent.
+	SilenceIgnored
+	// NewRulesAtOnce: a leader writes its newest rules with its first entry.
+	NewRulesAtOnce
 	count
 )
 
@@ -166,6 +170,8 @@ var names = [count]string{
 	CertainToldOpen:       "certain-told-open",
 	OpenToldCertain:       "open-told-certain",
 	IDsMixedUp:            "ids-mixed-up",
+	SilenceIgnored:        "silence-ignored",
+	NewRulesAtOnce:        "new-rules-at-once",
 }
 
 // Names lists the bugs that can be planted.

@@ -20,6 +20,9 @@ func (f *forceFlags) Run(g *globals, out *output) error {
 // Run replaces a store.
 func (f *replaceFlags) Run(g *globals, out *output) error {
 	query := url.Values{"node": {strconv.Itoa(f.Node)}, "store": {f.Store}}
+	if f.Force {
+		query.Set("force", "true")
+	}
 	if _, err := g.ask(http.MethodPost, "/members/replace", query); err != nil {
 		return err
 	}
@@ -27,4 +30,14 @@ func (f *replaceFlags) Run(g *globals, out *output) error {
 		Node  int    `json:"node"`
 		Store string `json:"store"`
 	}{f.Node, f.Store}, "node %d now uses store %s\n", f.Node, f.Store)
+}
+
+// Run activates the newest rules.
+func (*upgradeFlags) Run(g *globals, out *output) error {
+	if _, err := g.ask(http.MethodPost, "/upgrade", nil); err != nil {
+		return err
+	}
+	return out.result(struct {
+		Upgraded bool `json:"upgraded"`
+	}{true}, "the newest rules are active\n")
 }

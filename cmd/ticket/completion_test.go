@@ -55,7 +55,7 @@ func TestShellsOfferWhatThereIs(t *testing.T) {
 		line string
 		want []string
 	}{
-		{"ticket ", []string{"acquire", "completion", "force-release", "locks", "man", "release", "replace-store", "run", "status"}},
+		{"ticket ", []string{"acquire", "completion", "force-release", "locks", "man", "release", "replace-store", "run", "status", "upgrade"}},
 		{"ticket re", []string{"release", "replace-store"}},
 		{"ticket --json re", []string{"release", "replace-store"}},
 		{"ticket run k --no", []string{"--no-keep"}},

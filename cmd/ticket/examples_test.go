@@ -57,7 +57,7 @@ func changes(t *testing.T, s *cluster.Server) (addr string) {
 			http.Error(w, "who is that", http.StatusForbidden)
 		case r.URL.Path == "/locks/release" && r.URL.Query().Get("key") == "nobody's":
 			http.Error(w, "nobody holds it", http.StatusNotFound)
-		case r.URL.Path == "/locks/release", r.URL.Path == "/members/replace":
+		case r.URL.Path == "/locks/release", r.URL.Path == "/members/replace", r.URL.Path == "/upgrade":
 			fmt.Fprintln(w, "done")
 		default:
 			http.NotFound(w, r)

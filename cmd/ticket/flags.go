@@ -29,6 +29,7 @@ type cli struct {
 
 	ForceRelease forceFlags   `cmd:"" help:"Release a lock regardless of its holder. In a cluster, --http must point to the leader."`
 	ReplaceStore replaceFlags `cmd:"" help:"Replace the store of a cluster member that was lost or is being retired. --http must point to the leader."`
+	Upgrade      upgradeFlags `cmd:"" help:"Switch to the newest rules now. Older releases cannot take over afterwards. Send to the leader (--http)."`
 
 	Completion completionFlags `cmd:"" help:"Print a shell completion script."`
 	Man        manFlags        `cmd:"" help:"Print the man page."`
@@ -36,7 +37,7 @@ type cli struct {
 
 type globals struct {
 	Addr           []string `default:"127.0.0.1:5225" placeholder:"HOST:PORT" help:"Address of the server, or of all cluster members, separated by commas (default ${default})."`
-	HTTP           string   `name:"http" default:"127.0.0.1:5280" placeholder:"HOST:PORT" help:"HTTP address of the server, used by status, locks, force-release and replace-store (default ${default})."`
+	HTTP           string   `name:"http" default:"127.0.0.1:5280" placeholder:"HOST:PORT" help:"HTTP address of the server, used by status, locks, force-release, replace-store and upgrade (default ${default})."`
 	AuthTokenFile  string   `type:"path" placeholder:"FILE" help:"File whose first line is the client secret (default: none)."`
 	AdminTokenFile string   `type:"path" placeholder:"FILE" help:"File whose first line is the admin token for --http (default: none)."`
 	TLS            bool     `name:"tls" help:"Connect to --addr over TLS."`
@@ -146,6 +147,7 @@ Examples:
 type replaceFlags struct {
 	Node  int    `arg:"" help:"Node number of the member."`
 	Store string `arg:"" help:"ID of the new store, as printed by ticketd init --join."`
+	Force bool   `env:"-" help:"Replace the store even if the old member still answers or the new store has not connected yet."`
 }
 
 // Help is printed below the flags.
@@ -155,6 +157,17 @@ func (*replaceFlags) Help() string {
 Examples:
 
     ticket replace-store 2 9f86d081884c7d659a2feaa0c55ad015`
+}
+
+type upgradeFlags struct{}
+
+// Help is printed below the flags.
+func (*upgradeFlags) Help() string {
+	return `Without this command the switch happens once all members have run the new program for ten minutes. "ticket status" shows the active version and what the switch is waiting for.
+
+Examples:
+
+    ticket upgrade`
 }
 
 // lockKey is a key that the protocol accepts.

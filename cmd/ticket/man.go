@@ -44,7 +44,7 @@ func manPage(app *kong.Application) string {
 	p.line("Global options; they may come before or after the command.")
 	p.flags(shown(app.Node))
 	p.section("ENVIRONMENT")
-	p.line("Every option can also be set by an environment variable, such as TICKET_ADDR for --addr; the option wins. Output is coloured only on a terminal, and never if NO_COLOR is set.")
+	p.line("Every option but --force can also be set by an environment variable, such as TICKET_ADDR for --addr; the option wins. Output is coloured only on a terminal, and never if NO_COLOR is set.")
 	p.section("EXIT STATUS")
 	for _, e := range exits {
 		p.item(fmt.Sprint(e.code), e.means+".")

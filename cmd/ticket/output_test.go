@@ -38,6 +38,7 @@ func TestJSONEverywhere(t *testing.T) {
 		{"locks", 0, `"key"`, ""},
 		{"locks --limit=0", exitNo, "", `"error"`},
 		{"force-release k", 0, `"released":true`, ""},
+		{"upgrade", 0, `"upgraded":true`, ""},
 		{"replace-store 2 abc", 0, `"store":"abc"`, ""},
 	} {
 		args := append([]string{"--json"}, strings.Fields(c.args)...)

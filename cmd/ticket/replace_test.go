@@ -36,6 +36,9 @@ func TestAStoreIsReplacedThroughHTTP(t *testing.T) {
 	if stdout, _ := wantCode(t, ticket(t, nil, args...), 0); !strings.Contains(stdout, "node 2 now uses store abcd") {
 		t.Errorf("says %q", stdout)
 	}
+	if _, stderr := wantCode(t, ticket(t, nil, append(args, "--force")...), exitNo); !strings.Contains(stderr, "asked: POST /members/replace?force=true&") {
+		t.Errorf("says %q", stderr)
+	}
 	follows.Store(true)
 	if _, stderr := wantCode(t, ticket(t, nil, args...), exitNo); !strings.Contains(stderr, refusal) {
 		t.Errorf("says %q", stderr)

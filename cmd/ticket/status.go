@@ -22,6 +22,9 @@ func (f *statusFlags) Run(g *globals, out *output) error {
 	var t table
 	if err := eachField(body, func(name string, value json.RawMessage) {
 		text := oneLine(value)
+		if name == "rules" {
+			text = describeRules(value)
+		}
 		t.add(statusLook(name, text), name, text)
 	}); err != nil {
 		return fmt.Errorf("unexpected response from %s (is it ticketd?): %w", g.HTTP, err)
@@ -73,4 +76,19 @@ func oneLine(value json.RawMessage) string {
 		return string(value)
 	}
 	return line.String()
+}
+
+// describeRules puts the state of an upgrade into words.
+func describeRules(value json.RawMessage) string {
+	var r struct {
+		Active, Newest int
+		WaitingFor     string `json:"waiting_for"`
+	}
+	switch {
+	case json.Unmarshal(value, &r) != nil:
+		return oneLine(value)
+	case r.WaitingFor == "":
+		return fmt.Sprintf("version %d", r.Active)
+	}
+	return fmt.Sprintf("version %d; the switch to version %d is waiting for %s", r.Active, r.Newest, r.WaitingFor)
 }

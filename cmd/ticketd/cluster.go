@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"ticketing/consensus"
+	"ticketing/lock"
 	"ticketing/loop"
 	"ticketing/peer"
 	"ticketing/storage"
@@ -60,6 +61,7 @@ func (p *plan) loopPeers() *loop.Peers {
 		Self: func() peer.Identity {
 			return peer.Identity{
 				Cluster: m.cluster, Node: m.self, Store: m.store, Config: m.hash(), Secrets: p.clusterSecrets.Get(),
+				Program: peer.Program{Rules: lock.Version, Stay: p.stayOnVersion},
 			}
 		},
 		TLS:     configOf(p.peerTLS),

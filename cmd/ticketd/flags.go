@@ -27,6 +27,8 @@ type serveFlags struct {
 	RequireStore bool   `help:"Fail if --data-dir contains no store instead of creating one."`
 	TokenFloor   uint64 `placeholder:"N" help:"Lowest token for a new store or --memory. The first token is above both N and the current time in microseconds (default 0)."`
 
+	StayOnVersion bool `help:"Do not switch to newer rules automatically, so that the previous release can still take over. On one member it holds for the whole cluster."`
+
 	Cluster           string        `placeholder:"NAME" help:"Run as a member of this cluster, using the store created by \"ticketd init\"."`
 	ListenPeer        string        `placeholder:"HOST:PORT" help:"Address for connections from other members (default: the member's configured address)."`
 	ClusterSecretFile string        `type:"path" placeholder:"FILE" help:"Cluster secrets, one per line. The first is sent, any is accepted. Required unless bound to loopback (default: none)."`

@@ -84,10 +84,12 @@ func (f *serveFlags) nodeConfig(m *membership, recovered consensus.Recovered) (n
 			Lazy:             m == nil,
 			TokenSeed:        tokenSeed,
 		},
+		Upgrade:     f.upgradeConfig(),
 		MaxInflight: int(f.MaxInflight),
 	}
 	if m != nil {
 		cfg.Addresses = m.known()
+		cfg.PingInterval = cfg.Consensus.ElectionTimeout
 	}
 	if !f.Memory {
 		cfg.Consensus.SnapshotBytes = snapshotBytes

@@ -45,7 +45,7 @@ func (f *serveFlags) Run(out *output) error {
 	if err := f.checkAddresses(at, c); err != nil {
 		return err
 	}
-	if err := f.run(plan{c, m, at}, log); err != nil {
+	if err := f.run(plan{c, m, at, f.StayOnVersion}, log); err != nil {
 		return logged(log, err)
 	}
 	return nil
@@ -61,6 +61,8 @@ type plan struct {
 	checked
 	member *membership // nil: a server on its own
 	at     addresses
+
+	stayOnVersion bool
 }
 
 func (f *serveFlags) run(p plan, log *logger) error {

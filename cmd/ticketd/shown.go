@@ -23,7 +23,7 @@ func (s *source) members(self *admin.Status, v *glimpse) []admin.Member {
 		case v.node.Followers != nil:
 			follows(&one, &v.node.Followers[i], st.Commit)
 		default:
-			one.Up = v.connected[i]
+			one.Up = v.up[i]
 			if m.node == st.Leader {
 				one.Role = consensus.RoleLeader.String()
 			}

@@ -41,6 +41,7 @@ var errStarting = errors.New("the server is starting")
 func (s *source) admin() admin.Source {
 	src := admin.Source{
 		Ready: s.ready, Metrics: s.metrics, Status: s.status, Locks: s.locks, Waiters: s.waiters, Release: s.release,
+		Upgrade: s.upgrade,
 	}
 	if s.member != nil {
 		src.Replace = s.replace
@@ -50,9 +51,10 @@ func (s *source) admin() admin.Source {
 
 // glimpse is what a visit to the loop has found.
 type glimpse struct {
-	node      node.Status
-	now       lock.Time
-	connected []bool // see loop.Server.Connected
+	node  node.Status
+	now   lock.Time
+	up    []bool
+	rules node.Rules
 }
 
 // onLoop returns what f finds in a visit to the event loop, which waits for it.
@@ -67,7 +69,8 @@ func onLoop[T any](ctx context.Context, l *live, f func() T) (found T, err error
 // visit returns what the node shows of itself.
 func (l *live) visit(ctx context.Context) (glimpse, error) {
 	return onLoop(ctx, l, func() glimpse {
-		return glimpse{l.replica.node.Status(), l.replica.node.LogTime(), l.server.Connected()}
+		n := l.replica.node
+		return glimpse{n.Status(), n.LogTime(), n.Up(), n.Rules()}
 	})
 }
 
@@ -125,6 +128,7 @@ func (s *source) status(ctx context.Context) (admin.Status, error) {
 	n := &v.node
 	status := admin.Status{
 		Version:    version,
+		Rules:      admin.Rules(v.rules),
 		Mode:       storage.ModeSingle.String(),
 		Node:       1,
 		Role:       storage.ModeSingle.String(),

@@ -41,6 +41,29 @@ func TestAWipedDiskStaysOutUntilItIsReplaced(t *testing.T) {
 	}
 }
 
+func TestAHealthyMemberIsReplacedOnlyByForce(t *testing.T) {
+	t.Parallel()
+	c := servingTrio(t)
+	typo := strings.Repeat("ab", 16)
+	var n int
+	c.wait("the leader refuses", func() bool {
+		n, _ = c.followers()
+		code, body := c.replaceStore(c.leader(), n, typo)
+		if code == http.StatusOK {
+			t.Fatal("a typo has removed a healthy member")
+		}
+		return code == http.StatusConflict && strings.Contains(body, "still answers")
+	})
+	c.wait("the leader gives in", func() bool {
+		leader := c.leader()
+		if leader == n { // after an unplanned election
+			n, _ = c.followers()
+		}
+		code, _ := c.replaceStore(leader, n, typo+"&force=true")
+		return code == http.StatusOK
+	})
+}
+
 // replaceWiped puts a node's new store in the old one's place. A follower says
 // whom to ask, and nobody else's store is taken for it.
 func (c *trio) replaceWiped(wiped int) {

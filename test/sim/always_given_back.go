@@ -2,7 +2,6 @@ package sim
 
 import (
 	"ticketing/consensus"
-	"ticketing/lock"
 )
 
 // alwaysGivenBack: a grant that can't have reached its client is released by the
@@ -58,7 +57,7 @@ func (a *alwaysGivenBack) wrote(h *host, ws []consensus.Write) {
 }
 
 func (a *alwaysGivenBack) proposed(h *host, e *consensus.Entry) {
-	commands, err := lock.Decode(e.Payload)
+	commands, err := commandsOf(e.Payload)
 	if err != nil {
 		failf("%s proposes what is no batch in slot %d: %v", h.name, e.Slot, err)
 	}

@@ -63,7 +63,7 @@ func (a *alwaysReplay) replay(w *World, e *consensus.Chosen) []lockmodel.Outcome
 		a.model.Start(uint64(e.Now), modelSettings(s))
 		return nil
 	}
-	commands, err := lock.Decode(e.Payload)
+	commands, err := commandsOf(e.Payload)
 	if err != nil {
 		failf("commands in slot %d: %v", e.Slot, err)
 	}

@@ -20,7 +20,7 @@ func (alwaysTold) wrote(h *host, ws []consensus.Write) {
 	for i := range ws {
 		for j := range ws[i].Entries {
 			e := &ws[i].Entries[j]
-			if e.Kind != consensus.KindCommands || e.Origin != h.reign {
+			if e.Kind != consensus.KindCommands || e.Origin != h.reign || rulesOf(e) != 0 {
 				continue
 			}
 			lock.EachOfSet(e.Payload, func(c lock.Conn, request uint64, _ int) {

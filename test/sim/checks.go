@@ -36,6 +36,7 @@ type checks struct {
 	clock      alwaysLogTime
 	holders    alwaysOneHolder
 	tokens     alwaysRisingTokens
+	rules      alwaysOldRules
 }
 
 // Stats tell whether a world was worth living in.
@@ -56,6 +57,7 @@ type Stats struct {
 	OldCopies, Twins                int // that were started
 	HandedOver                      int // reigns, after healing
 	Cores                           int // that had to do without the others
+	Upgrades                        int // switches to newer rules
 	KeptOut                         int // hellos
 	NotAdmitted                     int // messages
 	ZombieStarts, ZombieBatches     int // chosen though their leader was no longer the last
@@ -124,6 +126,7 @@ func (c *checks) flushed(h *host, out *node.Output) {
 	for i := range out.Writes {
 		for j := range out.Writes[i].Entries {
 			c.clock.stamped(c.w.now, &out.Writes[i].Entries[j])
+			c.rules.wrote(h, &out.Writes[i].Entries[j])
 		}
 	}
 	c.replay.begin()

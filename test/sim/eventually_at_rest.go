@@ -49,7 +49,7 @@ func eventuallyAtRest(w *World) string {
 	if serving != 1 {
 		return fmt.Sprintf("%d nodes serve", serving)
 	}
-	return ""
+	return stuckUpgrade(w)
 }
 
 func (h *host) connections() int {

@@ -30,13 +30,14 @@ const (
 	faultCorrupt                      // the process ends, and the store can't be opened for a while
 	faultDrift                        // the clock changes its speed
 	faultSuspend                      // a client stands still, its clock does not
+	faultSilence                      // some open connections swallow everything, for good; new ones work
 	faultKinds
 )
 
 var faultNames = [faultKinds]string{
 	"crash", "crash-all", "stop", "stop-all", "pause", "partition", "clog", "lag", "exile", "short-reigns",
 	"wipe", "old-copy", "twin", "revenant",
-	"stall", "sync-fail", "full", "corrupt", "drift", "suspend",
+	"stall", "sync-fail", "full", "corrupt", "drift", "suspend", "silence",
 }
 
 // fault is one entry of the schedule. The schedule is drawn before the world
@@ -93,6 +94,7 @@ func schedule(seed uint64, p *Params) []fault {
 		add(faultWipe, f.Wipe)
 		add(faultOldCopy, f.OldCopy)
 		add(faultTwin, f.Twin)
+		add(faultSilence, f.Silence)
 	}
 	slices.SortStableFunc(list, func(a, b fault) int { return cmp.Compare(a.at, b.at) })
 	return list

@@ -10,13 +10,14 @@ import (
 // host is a machine with a server process on it, or without one while it is
 // down. It does around node.Node what the server's loop does.
 type host struct {
-	w     *World
-	id    consensus.NodeID
-	name  string
-	place int        // no two hosts share one; the members' are NodeID-1
-	node  *node.Node // nil: no process
-	disk  *disk
-	clock clock
+	w       *World
+	id      consensus.NodeID
+	name    string
+	place   int        // no two hosts share one; the members' are NodeID-1
+	node    *node.Node // nil: no process
+	disk    *disk
+	clock   clock
+	program node.Program // that the process runs
 
 	store   consensus.StoreID // of disk; zero where there is one member
 	join    bool              // it was made to take another's place
@@ -105,8 +106,9 @@ func (h *host) config(empty bool) node.Config {
 	}
 	s.Lazy = p.Members == 1
 	cfg := node.Config{
-		Settings:    s,
-		MaxInflight: p.MaxInflight[r.IntN(len(p.MaxInflight))],
+		Settings:     s,
+		PingInterval: consensus.Mono(p.PingInterval),
+		MaxInflight:  p.MaxInflight[r.IntN(len(p.MaxInflight))],
 		Consensus: consensus.Config{
 			Node:            h.id,
 			Members:         p.Members,
@@ -125,6 +127,7 @@ func (h *host) config(empty bool) node.Config {
 			cfg.Addresses = append(cfg.Addresses, node.Address{Plain: address(consensus.NodeID(i + 1))})
 		}
 	}
+	h.installProgram(&cfg)
 	return cfg
 }
 

@@ -84,6 +84,8 @@ func (w *World) disturbLinks(h *host, f fault) {
 	switch f.kind {
 	case faultPartition:
 		w.after(f.long, w.network.cut(w.shape(h, f.pick)))
+	case faultSilence:
+		w.network.silence(w.shape(h, f.pick))
 	case faultClog:
 		to := w.hosts[f.pick%uint64(len(w.hosts))]
 		l := w.network.link(h, to)

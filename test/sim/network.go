@@ -13,6 +13,7 @@ type link struct {
 
 	conn    int              // rises when a connection begins, and when one ends
 	said    *consensus.Hello // what the sender has said on it last; nil: there is none
+	silent  bool             // the connection swallows what is sent; only a new one helps
 	greeted Time             // when the last hello arrives
 }
 
@@ -28,7 +29,7 @@ const maxMembers = 5
 func (n *network) send(from *host, s *consensus.Send) {
 	r, p := n.w.netRand, &n.w.params.Network
 	l := n.link(from, n.w.hosts[s.To-1])
-	if l.said == nil {
+	if l.said == nil || l.silent {
 		return
 	}
 	if n.w.faulty && r.chance(p.Loss) {
@@ -108,13 +109,21 @@ func (n *network) cut(apart func(from, to *host) bool) (mend func()) {
 	}
 }
 
+// silence makes the open connections on the chosen links swallow everything. Not
+// even heal mends them: the members have to.
+func (n *network) silence(chosen func(from, to *host) bool) {
+	n.each(func(from, to *host, l *link) {
+		l.silent = l.silent || l.said != nil && chosen(from, to)
+	})
+}
+
 // heal removes all that is wrong with the links. A connection that is clogged
 // ends with what waits in it, as it would by its own time limit, and another
 // begins: nothing that comes later may stay behind the clog.
 func (n *network) heal() {
 	n.each(func(from, to *host, l *link) {
 		clogged := l.clogged > n.w.now
-		*l = link{last: l.last, breaks: l.breaks, conn: l.conn, said: l.said, greeted: l.greeted}
+		*l = link{last: l.last, breaks: l.breaks, conn: l.conn, said: l.said, greeted: l.greeted, silent: l.silent}
 		if clogged {
 			l.breaks++
 			l.last, l.greeted = n.w.now, n.w.now

@@ -20,6 +20,8 @@ type Params struct {
 	MaxInflight []int
 
 	Heartbeat, ElectionTimeout Time
+	PingInterval               Time
+	UpgradeDelay               Time // 0: there is only the new program
 	SnapshotBytes              uint64
 	Limits                     consensus.Limits
 
@@ -101,7 +103,7 @@ type FaultParams struct {
 	Crash, Stop, Pause, Partition, Clog, Lag, Exile Time
 	ShortReigns, Revenant, Wipe, OldCopy, Twin      Time
 	Stall, SyncFail, Full, Corrupt                  Time
-	Drift, Suspend                                  Time
+	Drift, Suspend, Silence                         Time
 
 	RestartAll float64 // of crashes and stops that take all nodes
 	AtLeader   float64 // of faults that hit who leads
@@ -145,6 +147,7 @@ func draw(seed uint64) Params {
 	drawClients(r, &p.Client)
 	drawFaults(r, &p.Fault)
 	drawWire3(newStream(seed, streamWire3), &p)
+	drawAdditions(newStream(seed, streamAdditions), &p)
 	p.Rolling = r.chance(0.5)
 	p.Core = r.chance(0.3)
 	if p.Drift >= 0.1 && p.Fault.Exile == 0 {

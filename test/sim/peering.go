@@ -1,6 +1,9 @@
 package sim
 
-import "ticketing/consensus"
+import (
+	"ticketing/consensus"
+	"ticketing/node"
+)
 
 // Members talk over connections, one for each direction, as the server's loop
 // has them: the sender says hello before anything else and whenever what it says
@@ -45,7 +48,7 @@ func (h *host) leaveNetwork() {
 // the network lets it.
 func (h *host) tellLost(to *host, l *link) {
 	said := l.said
-	if said == nil || l.cuts > 0 {
+	if said == nil || l.cuts > 0 || l.silent {
 		return
 	}
 	h.w.after(h.w.network.delay(l), func() {
@@ -64,13 +67,23 @@ func (h *host) tellLost(to *host, l *link) {
 func (h *host) connect(to *host) {
 	if h.node != nil {
 		h.w.network.link(h, to).hangUp()
+		h.node.Connected(to.id)
 		h.greet(to)
 	}
 }
 
 func (l *link) hangUp() {
 	l.conn++
-	l.said = nil
+	l.said, l.silent = nil, false
+}
+
+// giveUp ends a connection on which no answers come, and begins another.
+func (h *host) giveUp(to *host) {
+	if l := h.w.network.link(h, to); l.said != nil {
+		h.w.trace.line(h.w.now, h.name, "redial", "%s does not answer", to.name)
+		h.tellLost(to, l)
+		h.redial(to, l.conn)
+	}
 }
 
 // greet says hello to another member, if that is possible yet.
@@ -83,22 +96,22 @@ func (h *host) greet(to *host) {
 	l.said = &hello
 	l.greeted = max(w.now+w.network.delay(l), l.clogged, l.greeted)
 	l.last = max(l.last, l.greeted)
-	conn := l.conn
+	conn, program := l.conn, h.program
 	lost := w.faulty && w.netRand.chance(w.params.Network.Loss)
 	w.at(l.greeted, func() {
 		switch {
-		case l.conn != conn:
+		case l.conn != conn, l.silent:
 		case lost, l.cuts > 0, to.node == nil:
 			h.redial(to, conn)
 		default:
-			to.deliver(to.life, func() { to.meet(h, hello, conn) })
+			to.deliver(to.life, func() { to.meet(h, hello, program, conn) })
 		}
 	})
 }
 
 // meet takes in the hello of another member, or closes the connection.
-func (h *host) meet(from *host, hello consensus.Hello, conn int) {
-	err := h.node.Meet(&hello)
+func (h *host) meet(from *host, hello consensus.Hello, program node.Program, conn int) {
+	err := h.node.Meet(&hello, program)
 	if err != nil {
 		h.w.checks.stats.KeptOut++
 		h.w.trace.line(h.w.now, h.name, "refuse", "%s: %v", from.name, err)

@@ -9,13 +9,20 @@ import (
 
 // regression is a line of testdata/regressions.txt.
 type regression struct {
-	line   string
-	seed   uint64
-	faults []int // of the schedule; the others do not happen
-	bug    string
+	line         string
+	seed         uint64
+	faults       []int // of the schedule; the others do not happen
+	bug          string
+	withoutPings bool
 }
 
-func (r *regression) live() Result { return Run(r.seed, Options{Keep: Among(r.faults)}) }
+func (r *regression) live() Result {
+	return Run(r.seed, Options{Keep: Among(r.faults), params: func(p *Params) {
+		if r.withoutPings {
+			p.PingInterval, p.Fault.Silence, p.UpgradeDelay = 0, 0, 0
+		}
+	}})
+}
 
 func regressions(t *testing.T) []regression {
 	t.Helper()
@@ -24,15 +31,17 @@ func regressions(t *testing.T) []regression {
 		t.Fatal(err)
 	}
 	var list []regression
+	withoutPings := false
 	for line := range strings.Lines(string(text)) {
 		f := strings.Fields(line)
+		withoutPings = withoutPings || strings.HasPrefix(line, "# Without pings")
 		if strings.HasPrefix(line, "#") || len(f) == 0 {
 			continue
 		}
 		if len(f) < 5 {
 			t.Fatalf("a line without a story: %s", line)
 		}
-		r := regression{line: strings.TrimSpace(line), bug: strings.Trim(f[2], "-")}
+		r := regression{line: strings.TrimSpace(line), bug: strings.Trim(f[2], "-"), withoutPings: withoutPings}
 		if r.seed, err = strconv.ParseUint(f[0], 10, 64); err != nil {
 			t.Fatalf("%v: %s", err, line)
 		}

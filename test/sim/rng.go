@@ -18,6 +18,7 @@ const (
 	streamStore
 	streamHarm // what a fault does depends on what happens then
 	streamWire3
+	streamAdditions
 )
 
 func newStream(seed, name uint64) stream {

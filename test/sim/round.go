@@ -27,7 +27,7 @@ func (h *host) endRound(life int) {
 	h.inRound = false
 	h.node.Flush(h.clock.read(h.w.now), &h.out)
 	if h.out.Err != nil {
-		panic(fmt.Sprintf("BUG: there is one version here: %v", h.out.Err))
+		panic(fmt.Sprintf("BUG: the log can't be followed: %v", h.out.Err))
 	}
 	before := h.reign
 	h.w.checks.flushed(h, &h.out)
@@ -41,6 +41,9 @@ func (h *host) endRound(life int) {
 	for i := range h.out.Sends {
 		h.w.checks.sends(h, &h.out.Sends[i].Message)
 		h.w.network.send(h, &h.out.Sends[i])
+	}
+	for _, id := range h.out.Redials {
+		h.giveUp(h.w.hosts[id-1])
 	}
 	for _, r := range h.out.Reads {
 		h.readChunk(r)

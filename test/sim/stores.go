@@ -68,7 +68,7 @@ func (w *World) replace(h *host, store consensus.StoreID) {
 	}
 	if l := w.leader(); l != nil {
 		l.deliver(l.life, func() {
-			if _, err := l.node.Replace(h.id, store); err != nil {
+			if _, err := l.node.Replace(h.id, store, true); err != nil {
 				w.trace.line(w.now, l.name, "refuse", "store of %s: %v", h.name, err)
 				return
 			}

@@ -1,0 +1,57 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"ticketing/admin"
+	"ticketing/consensus"
+	"ticketing/node"
+)
+
+// lookInterval is how often the node is looked at while a change is under way.
+const lookInterval = 20 * time.Millisecond
+
+var errOpen = errors.New("request submitted but not confirmed yet; check again")
+
+// change makes an operator's change through the log: it calls propose, then waits
+// until this node has applied it. Both functions run on the event loop.
+func (s *source) change(ctx context.Context, propose func(*node.Node) error, applied func(*node.Node) bool) error {
+	l := s.live.Load()
+	if l == nil {
+		return errStarting
+	}
+	refused, err := onLoop(ctx, l, func() error { return propose(l.replica.node) })
+	if err := cmp.Or(err, refused); err != nil {
+		return err
+	}
+	for {
+		done, err := onLoop(ctx, l, func() bool { return applied(l.replica.node) })
+		if done || err != nil && ctx.Err() == nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return errOpen
+		case <-time.After(lookInterval):
+		}
+	}
+}
+
+// refusal marks an error, if there is one, as the reason why nothing was changed.
+func refusal(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &admin.RefusedError{Why: err}
+}
+
+// httpOf is a member's HTTP address; empty if it has none.
+func (m *membership) httpOf(n consensus.NodeID) string {
+	if n == 0 {
+		return ""
+	}
+	return m.members[n-1].http
+}

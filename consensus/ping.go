@@ -1,0 +1,43 @@
+package consensus
+
+import "math"
+
+// A ping is a pre-vote for round 0. Older programs reject unknown message types,
+// but they answer this one, never grant it, and change nothing because of it.
+
+// Ping returns the message by which member from asks another for a sign of life.
+func Ping(from NodeID) Message {
+	// An older program would offer a snapshot to a sender that seems to be behind.
+	return Message{Type: MsgPreVote, Ballot: Ballot{Node: from}, Commit: math.MaxInt64}
+}
+
+// stepPing handles a ping or its answer, and reports whether m was one. Learners
+// answer too.
+func (c *Core) stepPing(from NodeID, m *Message) bool {
+	if m.Ballot.Round != 0 {
+		return false
+	}
+	if m.Type == MsgPreVote {
+		c.send(from, Message{Type: MsgPreVoteAnswer, Ballot: m.Ballot})
+	}
+	return m.Type == MsgPreVote || m.Type == MsgPreVoteAnswer
+}
+
+// IsAnswer reports whether m is only ever sent in reply to another message, and
+// so shows that both directions between two members work.
+func (m *Message) IsAnswer() bool {
+	switch m.Type {
+	case MsgPreVoteAnswer, MsgPromise, MsgAccepted, MsgAlive, MsgNack, MsgChunk:
+		return true
+	}
+	return false
+}
+
+// Size is roughly how many bytes m takes on the wire.
+func (m *Message) Size() uint64 {
+	size := uint64(len(m.Data))
+	for i := range m.Entries {
+		size += cost(&m.Entries[i])
+	}
+	return size
+}

@@ -1,0 +1,21 @@
+package loop
+
+import "testing"
+
+// Package node checks how long this takes, in virtual time.
+func TestMembersDialAgainWhenAProxySwallowsEverything(t *testing.T) {
+	c := newCluster(t)
+	before, _ := c.status(c.leader(-1))
+	for i := range c.links {
+		eventually(t, "all members are connected", func() bool { return c.procs[i].peers.metrics.connected.Load() == 2 })
+	}
+	for i := range c.links {
+		for _, p := range c.links[i] {
+			p.swallow()
+		}
+	}
+	eventually(t, "a new leader serves", func() bool {
+		after, _ := c.status(c.leader(-1))
+		return after.Serving && before.Consensus.Ballot.Less(after.Consensus.Ballot)
+	})
+}

@@ -1,0 +1,176 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"ticketing/consensus"
+	"ticketing/lock"
+	"ticketing/planted"
+)
+
+// A program ends when it meets rules that are newer than its own, so a newer
+// program keeps writing the active version until nobody needs the way back. Every
+// member keeps the countdown, so that a change of leader does not restart it.
+
+// UpgradeConfig says when the newest rules, those of Config.Settings, are activated.
+type UpgradeConfig struct {
+	// From is the version that every program in the cluster can be taken to know.
+	// 0: the newest.
+	From uint32
+	// Delay is how long all members must have run a program that knows the newest
+	// rules, without interruption.
+	Delay consensus.Mono
+	// Stay prevents the automatic switch.
+	Stay bool
+}
+
+// Program is what a member says about the program that it runs.
+type Program struct {
+	Rules uint32 // the newest version that it knows; 0: it does not say
+	Stay  bool   // it objects to the automatic switch
+}
+
+// Rules is the state of an upgrade.
+type Rules struct {
+	Active, Newest uint32
+	WaitingFor     string // empty if the newest version is active
+}
+
+type upgrade struct {
+	due       consensus.Mono // of the automatic switch; 0: something prevents it
+	requested bool           // by an operator, from this leader
+	proposed  bool           // by this leader
+	applied   bool           // in this round
+}
+
+// obstacle is what prevents a switch, as a format for the node that causes it.
+type obstacle string
+
+const (
+	noObstacle   obstacle = ""
+	memberSilent obstacle = "node %d to answer"
+	memberOlder  obstacle = "node %d to run the new program"
+	memberStays  obstacle = "ticket upgrade (node %d runs with --stay-on-version)"
+)
+
+func (o obstacle) describe(id consensus.NodeID) string { return fmt.Sprintf(string(o), id) }
+
+// unsafe reports whether a switch might end a member.
+func (o obstacle) unsafe() bool { return o == memberSilent || o == memberOlder }
+
+func (n *Node) newestRules() uint32 { return n.cfg.Settings.Version }
+
+func (n *Node) upgradePending() bool { return n.table.Version() < n.newestRules() }
+
+// upgradeObstacle returns the most serious obstacle, and who causes it.
+func (n *Node) upgradeObstacle() (o obstacle, id consensus.NodeID) {
+	if n.cfg.Upgrade.Stay {
+		o, id = memberStays, n.cfg.Consensus.Node
+	}
+	for i := range n.others {
+		switch m := &n.others[i]; {
+		case !m.watchdog.up:
+			return memberSilent, m.id
+		case m.program.Rules < n.newestRules():
+			return memberOlder, m.id
+		case m.program.Stay:
+			o, id = memberStays, m.id
+		}
+	}
+	return o, id
+}
+
+// leaderStart returns the payload of this node's LeaderStart in slot. If an upgrade
+// is in the log but not yet applied, it names an outdated version, which
+// Table.Start ignores.
+func (n *Node) leaderStart(slot consensus.Slot) []byte {
+	s := n.cfg.Settings
+	version := n.table.Version()
+	if slot == 1 { // a new store starts with the newest rules that all members know
+		version = s.Version
+		for i := range n.others {
+			version = min(version, n.others[i].program.Rules)
+		}
+	}
+	if !planted.Is(planted.NewRulesAtOnce) {
+		s.Version = max(version, cmp.Or(n.cfg.Upgrade.From, s.Version))
+	}
+	return lock.AppendSettings(nil, s)
+}
+
+// Upgrade asks for the newest rules without delay. Rules shows when they are
+// active. The error says why nothing will be proposed.
+func (n *Node) Upgrade() error {
+	if !n.Serving() {
+		return ErrNotServing
+	}
+	if o, id := n.upgradeObstacle(); n.upgradePending() && o.unsafe() {
+		return errors.New("can't upgrade yet: waiting for " + o.describe(id))
+	}
+	n.upgrade.requested = true
+	return nil
+}
+
+// tickUpgrade keeps the countdown and, on the leader, proposes the switch.
+func (n *Node) tickUpgrade() {
+	u := &n.upgrade
+	if !n.upgradePending() {
+		*u = upgrade{}
+		return
+	}
+	switch o, _ := n.upgradeObstacle(); {
+	case o != noObstacle:
+		u.due, u.requested = 0, u.requested && !o.unsafe()
+	case u.due == 0:
+		u.due = n.now + n.cfg.Upgrade.Delay
+	}
+	u.applied = false
+	if at := n.upgradeWake(); at != 0 && at <= n.now {
+		n.core.Propose(lock.EncodeUpgrade(n.newestRules()))
+		u.proposed = true
+	}
+}
+
+// upgradeWake returns when the upgrade needs a round; 0 is never.
+func (n *Node) upgradeWake() consensus.Mono {
+	switch u := &n.upgrade; {
+	case u.applied:
+		return n.now // to begin the snapshot
+	case !n.upgradePending() || u.proposed || !n.Serving() || !n.core.Ready():
+		return 0
+	case u.requested:
+		return n.now
+	default:
+		return u.due
+	}
+}
+
+// applyUpgrade applies the entry that activates version.
+func (n *Node) applyUpgrade(slot consensus.Slot, version uint32) {
+	if err := n.table.Upgrade(version); err != nil {
+		n.lost = fmt.Errorf("log entry %d: %w", slot, err)
+		return
+	}
+	// The first release panics on this entry, but explains a snapshot that is too new.
+	n.core.RequestSnapshot()
+	n.upgrade.applied = true
+}
+
+// Rules returns the state of the upgrade as of the last round.
+func (n *Node) Rules() Rules {
+	r := Rules{Active: n.table.Version(), Newest: n.newestRules()}
+	switch o, id := n.upgradeObstacle(); {
+	case !n.upgradePending():
+	case r.Active == 0:
+		r.WaitingFor = "the first log entry"
+	case o != noObstacle:
+		r.WaitingFor = o.describe(id)
+	case n.upgrade.due > n.now:
+		r.WaitingFor = fmt.Sprintf("another %d s with the new program, or ticket upgrade", (n.upgrade.due-n.now+second-1)/second)
+	default:
+		r.WaitingFor = "the leader to switch"
+	}
+	return r
+}

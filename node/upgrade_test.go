@@ -1,0 +1,147 @@
+package node
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"ticketing/consensus"
+	"ticketing/lock"
+)
+
+// These tests upgrade from version 1 to version 2.
+const testDelay = 10 * second
+
+func oldProgram(c *Config) { c.Settings.Version = 1 }
+
+func newProgram(c *Config) {
+	c.Settings.Version, c.Upgrade = 2, UpgradeConfig{From: 1, Delay: testDelay}
+}
+
+func (r *replica) expectRules(active uint32, waitingFor string) {
+	r.t.Helper()
+	got := r.node.Rules()
+	if got.Active != active || !strings.Contains(got.WaitingFor, waitingFor) || (got.WaitingFor == "") != (waitingFor == "") {
+		r.t.Errorf("node %d: %+v, want version %d, waiting for %q", r.id(), got, active, waitingFor)
+	}
+}
+
+// introduce tells the others that the members with these ids run p.
+func (tr *trio) introduce(p Program, ids ...consensus.NodeID) {
+	for _, r := range tr.replicas {
+		for _, id := range ids {
+			if id != r.id() {
+				r.node.member(id).program = p
+			}
+		}
+	}
+}
+
+// upgradedTrio has version 1 active, and all its members have just got the new program.
+func upgradedTrio(t *testing.T) (tr *trio, leader *replica) {
+	tr = newTrio(t, newProgram)
+	leader = tr.leader(nil)
+	tr.introduce(Program{Rules: 2}, 1, 2, 3)
+	return tr, leader
+}
+
+func TestANewStoreStartsWithTheNewestRulesThatAllKnow(t *testing.T) {
+	newReplica(t, newProgram).expectRules(2, "")
+
+	tr := newTrio(t, newProgram)
+	tr.introduce(Program{Rules: 2}, 1, 2, 3)
+	tr.leader(nil).expectRules(2, "")
+
+	newTrio(t, newProgram).leader(nil).expectRules(1, "to run the new program")
+}
+
+func TestAStandaloneServerSwitchesAfterTheDelayAndKeepsItsWaiters(t *testing.T) {
+	r := newReplica(t, oldProgram)
+	r.reopen(newProgram)
+	c := r.node.Open(ViaPlain)
+	r.acquire(c, "k", 0, 60, 1)
+	r.acquire(c, "k", 60, 60, 2)
+	r.pass(testDelay - 1)
+	r.expectRules(1, "another 1 s")
+	r.pass(1)
+	r.expectRules(2, "")
+	r.release(c, "k", 1001)
+	r.settle()
+	r.expect(c, "A 1001 1 k, R 1001 k, A 1002 2 k")
+}
+
+func TestAnIdleServerWakesForTheSwitchAndTakesASnapshot(t *testing.T) {
+	r := newReplica(t, oldProgram)
+	r.reopen(newProgram, func(c *Config) { c.Consensus.SnapshotBytes = 1 << 30 })
+	if want := r.now + testDelay; r.out.Wake != want {
+		t.Errorf("wakes at %d, want %d", r.out.Wake, want)
+	}
+	r.now += testDelay
+	r.settle()
+	if !slices.ContainsFunc(r.disk, func(w consensus.Write) bool { return w.Snapshot != nil }) {
+		t.Error("no snapshot follows the switch")
+	}
+}
+
+func TestARestartDoesNotUndoTheSwitch(t *testing.T) {
+	r := newReplica(t, newProgram)
+	r.reopen() // writes its LeaderStart before it has applied the log
+	r.expectRules(2, "")
+}
+
+func TestAChangeOfLeaderNeitherSwitchesNorRestartsTheCountdown(t *testing.T) {
+	tr, old := upgradedTrio(t)
+	due := old.now + testDelay
+	tr.wait(testDelay / 2)
+	tr.follower(old).node.Message(old.id(), &consensus.Message{Type: consensus.MsgHandOver, Ballot: old.node.reign})
+	leader := tr.leader(old)
+	tr.wait(due - leader.now - testHeartbeat)
+	leader.expectRules(1, "another 1 s")
+	tr.wait(3 * testHeartbeat)
+	for _, r := range tr.replicas {
+		r.expectRules(2, "")
+	}
+}
+
+func TestWhatHoldsUpTheSwitch(t *testing.T) {
+	for _, c := range []struct {
+		waitingFor string
+		cause      func(tr *trio, leader, follower *replica)
+		byHand     bool // Upgrade works all the same
+	}{
+		{"to answer", func(tr *trio, _, f *replica) { tr.cut = f.id() }, false},
+		{"to run the new program", func(tr *trio, _, f *replica) { tr.introduce(Program{}, f.id()) }, false},
+		{"--stay-on-version", func(tr *trio, _, f *replica) { tr.introduce(Program{Rules: 2, Stay: true}, f.id()) }, true},
+		{"--stay-on-version", func(_ *trio, l, _ *replica) { l.node.cfg.Upgrade.Stay = true }, true},
+	} {
+		tr, leader := upgradedTrio(t)
+		c.cause(tr, leader, tr.follower(leader))
+		tr.wait(2 * testDelay)
+		leader.expectRules(1, c.waitingFor)
+		err := leader.node.Upgrade()
+		tr.wait(testHeartbeat)
+		if active := leader.node.Rules().Active; (err == nil) != c.byHand || (active == 2) != c.byHand {
+			t.Errorf("waiting for %q: Upgrade says %v, and version %d is active", c.waitingFor, err, active)
+		}
+	}
+}
+
+func TestAnOutageRestartsTheCountdown(t *testing.T) {
+	tr, leader := upgradedTrio(t)
+	tr.cut = tr.follower(leader).id()
+	tr.wait(testDelay / 2)
+	tr.cut = 0
+	tr.wait(testDelay - second)
+	leader.expectRules(1, "another")
+	tr.wait(2 * second)
+	leader.expectRules(2, "")
+}
+
+func TestAnUpgradeToUnknownRulesEndsTheNode(t *testing.T) {
+	r := newReplica(t)
+	r.node.core.Propose(lock.EncodeUpgrade(lock.Version + 1))
+	r.settle()
+	if r.out.Err == nil || !strings.Contains(r.out.Err.Error(), "run a newer ticketd") {
+		t.Errorf("error %v", r.out.Err)
+	}
+}

@@ -1,0 +1,70 @@
+package node
+
+import (
+	"ticketing/consensus"
+	"ticketing/planted"
+)
+
+// watchdog notices that the connection to another member has gone silent.
+//
+// TCP can't: a proxy between two members may keep acknowledging bytes that it no
+// longer forwards. Nor can the receiver help, since its hanging up may not get
+// through either. So the sender, which has dialled, expects answers, pings when
+// there are none, and dials again when that does not help.
+type watchdog struct {
+	// Events of this round; tick dates them.
+	answered, connected, bulk bool
+
+	up         bool
+	answeredAt consensus.Mono
+	waitFrom   consensus.Mono // silence counts from here
+	pingAt     consensus.Mono
+	// bulkUntil delays hanging up: on a slow link answers queue behind a large
+	// message, and a new connection would only start it over.
+	bulkUntil consensus.Mono
+}
+
+// carried notes a message in either direction.
+func (w *watchdog) carried(m *consensus.Message) { w.bulk = w.bulk || m.Size() >= bulkBytes }
+
+// tick ends a round, and says what is to be done about the connection.
+func (w *watchdog) tick(now, interval consensus.Mono) (ping, redial bool) {
+	paused := now > w.pingAt+interval // this process was, so the silence is its own
+	switch {
+	case w.answered:
+		w.up, w.answeredAt, w.waitFrom, w.pingAt = true, now, now, now+interval
+	case w.connected, paused:
+		w.waitFrom, w.pingAt = now, now
+	}
+	if w.bulk {
+		w.bulkUntil = w.waitFrom + bulkIntervals*interval
+	}
+	w.answered, w.connected, w.bulk = false, false, false
+	if now < w.pingAt {
+		return false, false
+	}
+	w.pingAt = now + interval
+	w.up = w.up && now < w.answeredAt+silentIntervals*interval
+	if now < max(w.waitFrom+silentIntervals*interval, w.bulkUntil) {
+		return true, false
+	}
+	w.waitFrom = now
+	return false, true
+}
+
+// watchMembers adds the pings and redials that are due to out.
+func (n *Node) watchMembers(out *Output) {
+	if n.cfg.PingInterval == 0 {
+		return
+	}
+	for i := range n.others {
+		m := &n.others[i]
+		ping, redial := m.watchdog.tick(n.now, n.cfg.PingInterval)
+		if ping {
+			out.Sends = append(out.Sends, consensus.Send{To: m.id, Message: consensus.Ping(n.cfg.Consensus.Node)})
+		}
+		if redial && !planted.Is(planted.SilenceIgnored) {
+			out.Redials = append(out.Redials, m.id)
+		}
+	}
+}

@@ -1,0 +1,37 @@
+package peer
+
+import (
+	"bytes"
+	"encoding/binary"
+)
+
+// Program is what a member says about the program that it runs. The first release
+// rejects any change to the protocol, so this travels at the start of the nonce,
+// where the proofs cover it too:
+//
+//	"rules" 5 | version 2 | stay 1 | random 24
+//
+// The random nonce of an older program is mistaken for this once in 2^47 times.
+type Program struct {
+	Rules uint32 // the newest version of the rules that it knows; 0: it does not say
+	Stay  bool   // it objects to the automatic switch to newer rules
+}
+
+const programMagic = "rules"
+
+func (p Program) stamp(nonce *[nonceBytes]byte) {
+	rest := nonce[copy(nonce[:], programMagic):]
+	binary.BigEndian.PutUint16(rest, uint16(p.Rules))
+	rest[2] = 0
+	if p.Stay {
+		rest[2] = 1
+	}
+}
+
+func programOf(nonce *[nonceBytes]byte) Program {
+	rest, ok := bytes.CutPrefix(nonce[:], []byte(programMagic))
+	if !ok || rest[2] > 1 {
+		return Program{}
+	}
+	return Program{Rules: uint32(binary.BigEndian.Uint16(rest)), Stay: rest[2] == 1}
+}

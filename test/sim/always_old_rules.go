@@ -1,0 +1,66 @@
+package sim
+
+import (
+	"fmt"
+
+	"ticketing/consensus"
+	"ticketing/lock"
+)
+
+// alwaysOldRules: nothing of the new rules is written until every member has had the
+// new program for the upgrade delay. The first entry of a log needs no delay.
+type alwaysOldRules struct {
+	newSince map[consensus.NodeID]Time // when each member first ran the new program
+	written  bool
+}
+
+// started: h begins to run h.program.
+func (a *alwaysOldRules) started(h *host) {
+	if a.newSince == nil {
+		a.newSince = map[consensus.NodeID]Time{}
+	}
+	if _, ok := a.newSince[h.id]; !ok && h.program.Rules > oldRules {
+		a.newSince[h.id] = h.w.now
+	}
+}
+
+// wrote: h hands e to its disk.
+func (a *alwaysOldRules) wrote(h *host, e *consensus.Entry) {
+	if a.written || rulesOf(e) <= oldRules {
+		return
+	}
+	a.written = true
+	var delay Time
+	if e.Slot > 1 {
+		delay = Time(float64(h.w.params.UpgradeDelay) * (1 - h.w.params.Drift))
+		h.w.checks.stats.Upgrades++
+	}
+	for _, other := range h.w.hosts {
+		if since, ok := a.newSince[other.id]; !ok || h.w.now-since < delay {
+			failf("%s writes the new rules in slot %d before %s has run the new program long enough", h.name, e.Slot, other.name)
+		}
+	}
+}
+
+// rulesOf returns the version that e activates, or 0.
+func rulesOf(e *consensus.Entry) uint32 {
+	if e.Kind == consensus.KindLeaderStart {
+		s, _ := lock.DecodeSettings(e.Payload) // alwaysReplay reports an error
+		return s.Version
+	}
+	version, _ := lock.DecodeUpgrade(e.Payload)
+	return version
+}
+
+// stuckUpgrade says what a switch waits for though all members run the new program.
+func stuckUpgrade(w *World) string {
+	for _, h := range w.hosts {
+		if h.program.Rules == oldRules {
+			return ""
+		}
+	}
+	if r := w.leader().node.Rules(); r.Active != r.Newest {
+		return fmt.Sprintf("the switch to rules version %d still waits for %s", r.Newest, r.WaitingFor)
+	}
+	return ""
+}

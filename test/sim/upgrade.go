@@ -1,0 +1,44 @@
+package sim
+
+import (
+	"ticketing/consensus"
+	"ticketing/lock"
+	"ticketing/node"
+)
+
+// In a world with an upgrade, each start of a process may bring the new program or
+// take it back, until the cluster switches. The old program knows rules version 1.
+const oldRules = 1
+
+// drawAdditions draws from a stream of its own, so that older seeds keep the rest
+// of their parameters.
+func drawAdditions(r stream, p *Params) {
+	p.PingInterval = p.ElectionTimeout
+	if r.chance(0.4) {
+		p.Fault.Silence = r.span(5*second, 40*second)
+	}
+	if r.chance(0.5) && p.Client.Wire3 == 0 { // the old rules have no key sets
+		p.UpgradeDelay = r.span(100*millisecond, 5*second)
+	}
+}
+
+// installProgram chooses the program for the next process of h.
+func (h *host) installProgram(cfg *node.Config) {
+	w := h.w
+	if w.params.UpgradeDelay != 0 {
+		cfg.Upgrade = node.UpgradeConfig{From: oldRules, Delay: consensus.Mono(w.params.UpgradeDelay)}
+		if w.faulty && !w.checks.rules.written && w.hostRand.chance(0.4) {
+			cfg.Settings.Version = oldRules
+		}
+	}
+	h.program = node.Program{Rules: cfg.Settings.Version}
+	w.checks.rules.started(h)
+}
+
+// commandsOf decodes the payload of an entry. An upgrade has no commands.
+func commandsOf(payload []byte) ([]lock.Command, error) {
+	if _, ok := lock.DecodeUpgrade(payload); ok {
+		return nil, nil
+	}
+	return lock.Decode(payload)
+}

@@ -45,15 +45,15 @@ func TestDependencyRule(t *testing.T) {
 		"Makefile":             "STATICCHECK := example.org/x/tools/cmd/staticcheck@v0.8.2\n",
 		"docs/DEPENDENCIES.md": "| `github.com/a/b` | v1.2.3 | MIT |\n| `example.org/x/tools` (a tool) | v0.8.2 | MIT |\n",
 	}
-	if got := checkDependencies(plant(files)); len(got) != 0 {
+	if got := checkDependencies(fakeTree(files)); len(got) != 0 {
 		t.Errorf("want nothing, got %q", got)
 	}
 	files["docs/DEPENDENCIES.md"] = "| `github.com/a/b` | v1.2.4 | MIT |\n| `example.org/x/tools` | v0.8.2 | MIT |\n"
-	if got := checkDependencies(plant(files)); len(got) != 2 {
+	if got := checkDependencies(fakeTree(files)); len(got) != 2 {
 		t.Errorf("another version: want two findings, got %q", got)
 	}
 	delete(files, "docs/DEPENDENCIES.md")
-	if got := checkDependencies(plant(files)); len(got) != 2 {
+	if got := checkDependencies(fakeTree(files)); len(got) != 2 {
 		t.Errorf("no document: want two findings, got %q", got)
 	}
 }

@@ -84,7 +84,7 @@ func TestDeployedFlagRule(t *testing.T) {
 		"ExecStart=/usr/bin/ticketd serve --max=7":  1,
 		"HEALTHCHECK --interval=5s\nTICKETD_LOCKS=": 1,
 	} {
-		if got := deployedNamesMissingIn(plant(map[string]string{"deploy/a": text}), help); len(got) != want {
+		if got := deployedNamesMissingIn(fakeTree(map[string]string{"deploy/a": text}), help); len(got) != want {
 			t.Errorf("of %q want %d findings, got %q", text, want, got)
 		}
 	}
@@ -97,7 +97,7 @@ func TestRunbookRule(t *testing.T) {
 		"- alert: A\n": 1,
 		"- alert: A\n- alert: B\n  runbook: docs/O.md#the-end\n": 1,
 	} {
-		planted := plant(map[string]string{"deploy/monitoring/alerts.yaml": alerts, "docs/O.md": "# The end\n"})
+		planted := fakeTree(map[string]string{"deploy/monitoring/alerts.yaml": alerts, "docs/O.md": "# The end\n"})
 		if got := checkRunbooks(planted); len(got) != want {
 			t.Errorf("of %q want %d findings, got %q", alerts, want, got)
 		}

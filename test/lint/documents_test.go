@@ -143,31 +143,22 @@ func checkMakeTargets(t *tree) []string {
 	})
 }
 
-func sortedKeys[V any](m map[string]V) []string {
-	var keys []string
-	for key := range m {
-		keys = append(keys, key)
-	}
-	slices.Sort(keys)
-	return keys
-}
-
 func TestLinkRule(t *testing.T) {
-	catches(t, checkLinks, "docs/a.md", "x\n[b](B.md)", "a.md:2: broken link to B.md")
-	catches(t, checkLinks, "docs/a.md", "# One\n[b](#two)", "no heading")
-	passes(t, checkLinks, "docs/a.md", "# The one, and only\n[b](#the-one-and-only) [c](a.md) [d](../docs/) [e](https://example.org/x)")
+	wantFinding(t, checkLinks, "docs/a.md", "x\n[b](B.md)", "a.md:2: broken link to B.md")
+	wantFinding(t, checkLinks, "docs/a.md", "# One\n[b](#two)", "no heading")
+	wantNoFinding(t, checkLinks, "docs/a.md", "# The one, and only\n[b](#the-one-and-only) [c](a.md) [d](../docs/) [e](https://example.org/x)")
 }
 
 func TestDocumentsInCodeRule(t *testing.T) {
-	catches(t, checkDocumentsInCode, "p/x.go", "package p\n\n// See docs/GONE.md.", "there is no docs/GONE.md")
-	p := plant(map[string]string{"p/x.go": "package p\n\n// See docs/HERE.md, NEAR.md.", "docs/HERE.md": "", "p/NEAR.md": ""})
+	wantFinding(t, checkDocumentsInCode, "p/x.go", "package p\n\n// See docs/GONE.md.", "there is no docs/GONE.md")
+	p := fakeTree(map[string]string{"p/x.go": "package p\n\n// See docs/HERE.md, NEAR.md.", "docs/HERE.md": "", "p/NEAR.md": ""})
 	if got := checkDocumentsInCode(p); len(got) != 0 {
 		t.Errorf("want no finding, got %q", got)
 	}
 }
 
 func TestNamedFunctionRule(t *testing.T) {
-	p := plant(map[string]string{
+	p := fakeTree(map[string]string{
 		"p/x.go": "package p\ntype T struct{}\nfunc (t *T) Run() {}\nfunc Free() {}\nvar V int",
 		"a.md":   "`p/x.go:T.Run` `p/x.go:Free` `p/x.go:T` `p/x.go:V` `p/x.go`",
 		"b.md":   "`p/x.go:Gone`",
@@ -180,7 +171,7 @@ func TestNamedFunctionRule(t *testing.T) {
 }
 
 func TestMakeTargetRule(t *testing.T) {
-	p := plant(map[string]string{
+	p := fakeTree(map[string]string{
 		"Makefile": ".PHONY: x\nsim demo: build\nrun: build ## run",
 		"a.md":     "`make run`, `make sim`\n\n    make demo\n",
 		"b.md":     "`make x`",

@@ -2,14 +2,14 @@ package lint
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	"ticketing/test/cluster"
 )
 
 var (
@@ -61,21 +61,11 @@ func namesMissingIn(t *tree, help string) []string {
 // programHelp builds the programs and returns the help of each and of each of
 // its commands.
 var programHelp = sync.OnceValues(func() (string, error) {
-	bin, err := os.MkdirTemp("", "tidy-bin-")
-	if err != nil {
-		return "", err
-	}
-	defer os.RemoveAll(bin)
-	build := exec.Command("go", "build", "-o", bin+"/", "./cmd/...")
-	build.Dir = "../.."
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build ./cmd/...: %v\n%s", err, out)
-	}
 	var all strings.Builder
 	for _, dir := range ourPrograms {
-		program := filepath.Join(bin, filepath.Base(dir))
-		if _, err := os.Stat(program); err != nil {
-			continue // not built yet in this state of the project
+		program, err := cluster.Compile(module + "/" + dir)
+		if err != nil {
+			return "", err
 		}
 		text, err := exec.Command(program, "--help").CombinedOutput()
 		if err != nil {
@@ -104,7 +94,7 @@ func TestFlagRule(t *testing.T) {
 		"a dash -- and a rule\n---\n|--|":                  0,
 		"([--fast|--slow])":                                2,
 	} {
-		if got := namesMissingIn(plant(map[string]string{"a.md": text}), help); len(got) != want {
+		if got := namesMissingIn(fakeTree(map[string]string{"a.md": text}), help); len(got) != want {
 			t.Errorf("of %q want %d findings, got %q", text, want, got)
 		}
 	}

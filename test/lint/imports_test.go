@@ -1,14 +1,17 @@
 package lint
 
 import (
-	"path"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 )
 
-const module = "ticketing"
+const (
+	module      = "ticketing"
+	importTable = "test/lint/imports_test.go"
+)
 
 const (
 	gnet      = "github.com/panjf2000/gnet/v2"
@@ -21,7 +24,7 @@ const (
 	etcd      = "go.etcd.io/etcd/server/v3"
 )
 
-// mayImport is the table of the rooms: which package of the project, and which
+// mayImport says which package of the project, and which
 // module of others, each package may import beside the standard library. A
 // package that is not in it may not exist. `pure` packages are narrowed
 // further by checkPureImports.
@@ -34,14 +37,14 @@ var mayImport = map[string][]string{
 	"lock/lockmodel":            {},
 	"consensus":                 {"planted"},
 	"node":                      {"proto", "proto/wire3", "lock", "consensus", "planted"},
-	"storage":                   {"consensus", "planted", pebble, "golang.org/x/crypto"},
+	"storage":                   {"consensus", pebble, "golang.org/x/crypto"},
 	"storage/storagetest":       {"consensus"},
 	"peer":                      {"consensus"},
 	"loop":                      {"node", "proto", "proto/wire3", "consensus", "peer", gnet, metrics, sys},
-	"admin":                     {metrics},
+	"admin":                     {},
 	"credentials":               {},
 	"credentials/certtest":      {},
-	"client":                    {"proto", "proto/wire3", sys},
+	"client":                    {"proto", "proto/wire3"},
 	"test/history":              {porcupine},
 	"test/rawclient":            {"client", "test/history", "proto", "proto/wire3"},
 	"test/history/historytest":  {"test/history", "lock/lockmodel"},
@@ -50,7 +53,7 @@ var mayImport = map[string][]string{
 	"test/interop/certificates": {"credentials/certtest"},
 	"test/register":             {"client"},
 	"test/demo":                 {"test/cluster", "test/register"},
-	"test/sim":                  {"test/history", "test/rawclient", "node", "lock", "lock/lockmodel", "consensus", "proto", "proto/wire3", "storage", "planted", pebble, porcupine},
+	"test/sim":                  {"test/history", "test/rawclient", "node", "lock", "lock/lockmodel", "consensus", "proto", "proto/wire3", "storage", pebble},
 	"test/browser":              {}, // for tests
 	"jepsen/record":             {"test/history"},
 	"jepsen/verdict":            {"test/history", "jepsen/record"},
@@ -81,7 +84,7 @@ func checkImports(t *tree) []string {
 	for _, s := range t.code {
 		allowed, known := mayImport[s.dir()]
 		if !known {
-			findings = append(findings, at(s.path, 1, "package %s has no row in the import table of test/lint/imports_test.go", s.dir()))
+			findings = append(findings, at(s.path, 1, "package %s has no row in the import table", s.dir()))
 			continue
 		}
 		for _, spec := range s.ast.Imports {
@@ -99,7 +102,7 @@ func importAllowed(s *source, name string, allowed []string) bool {
 		return true
 	}
 	if own, ok := strings.CutPrefix(name, module+"/"); ok {
-		// Tests may look into any room but a program; what ships may not.
+		// Tests may import any package but a program; what ships may not.
 		return slices.Contains(allowed, own) || s.isTest() && !strings.HasPrefix(own, "cmd/")
 	}
 	if first, _, _ := strings.Cut(name, "/"); !strings.Contains(first, ".") {
@@ -116,27 +119,54 @@ func within(name, module string) bool {
 	return name == module || strings.HasPrefix(name, module+"/")
 }
 
-// The rooms that are not built yet need no folder, but a row that names a
-// package by mistake would allow nothing and forbid nothing.
-func TestImportTableNamesRoomsThatItKnows(t *testing.T) {
-	for room, allowed := range mayImport {
-		for _, name := range allowed {
-			_, known := mayImport[name]
-			if !known && name != "*" && !strings.Contains(path.Dir(name), ".") {
-				t.Errorf("row %s names %s, which has no row", room, name)
+// checkImportTable finds rows and entries that permit nothing, such as misspelt ones.
+func checkImportTable(t *tree, table map[string][]string) []string {
+	var findings []string
+	for _, dir := range slices.Sorted(maps.Keys(table)) {
+		files := slices.DeleteFunc(slices.Clone(t.code), func(s *source) bool { return s.dir() != dir })
+		if len(files) == 0 {
+			findings = append(findings, at(importTable, 1, "there is no package %s", dir))
+			continue
+		}
+		for _, entry := range table[dir] {
+			if !slices.ContainsFunc(files, func(s *source) bool { return needsEntry(s, entry) }) {
+				findings = append(findings, at(importTable, 1, "%s does not need %s", dir, entry))
 			}
 		}
+	}
+	return findings
+}
+
+func needsEntry(s *source, entry string) bool {
+	for _, spec := range s.ast.Imports {
+		name, _ := strconv.Unquote(spec.Path.Value)
+		if importAllowed(s, name, []string{entry}) && !importAllowed(s, name, nil) {
+			return true
+		}
+	}
+	return false
+}
+
+func TestImportTableRule(t *testing.T) {
+	const file = "package node\nimport (\"ticketing/lock\"; \"golang.org/x/sys/unix\")"
+	row := func(dir string, entries ...string) func(*tree) []string {
+		return func(t *tree) []string { return checkImportTable(t, map[string][]string{dir: entries}) }
+	}
+	wantNoFinding(t, row("node", "lock", sys), "node/x.go", file)
+	wantFinding(t, row("nod"), "node/x.go", file, "no package nod")
+	for _, entry := range []string{"lokc", "proto", "lock/model", "golang.org/x/sy"} {
+		wantFinding(t, row("node", entry), "node/x.go", file, "does not need "+entry)
 	}
 }
 
 func TestImportRuleCatches(t *testing.T) {
-	catches(t, checkImports, "lock/x.go", "package lock\nimport \"ticketing/storage\"", "lock may not import ticketing/storage")
-	catches(t, checkImports, "node/x.go", "package node\nimport \"ticketing/loop\"", "node may not import ticketing/loop")
-	catches(t, checkImports, "client/x.go", "package client\nimport \"github.com/panjf2000/gnet/v2\"", "client may not import")
-	catches(t, checkImports, "lock/x.go", "package lock\nimport \"go.uber.org/goleak\"", "may not import")
-	catches(t, checkImports, "lock/x_test.go", "package lock\nimport \"ticketing/cmd/ticketd\"", "may not import")
-	catches(t, checkImports, "helpers/x.go", "package helpers", "has no row")
-	passes(t, checkImports, "node/x.go", "package node\nimport (\"fmt\"; \"ticketing/lock\")")
-	passes(t, checkImports, "storage/x.go", "package storage\nimport \"github.com/cockroachdb/pebble/v2/vfs\"")
-	passes(t, checkImports, "lock/x_test.go", "package lock\nimport (\"ticketing/lock/lockmodel\"; \"pgregory.net/rapid\")")
+	wantFinding(t, checkImports, "lock/x.go", "package lock\nimport \"ticketing/storage\"", "lock may not import ticketing/storage")
+	wantFinding(t, checkImports, "node/x.go", "package node\nimport \"ticketing/loop\"", "node may not import ticketing/loop")
+	wantFinding(t, checkImports, "client/x.go", "package client\nimport \"github.com/panjf2000/gnet/v2\"", "client may not import")
+	wantFinding(t, checkImports, "lock/x.go", "package lock\nimport \"go.uber.org/goleak\"", "may not import")
+	wantFinding(t, checkImports, "lock/x_test.go", "package lock\nimport \"ticketing/cmd/ticketd\"", "may not import")
+	wantFinding(t, checkImports, "helpers/x.go", "package helpers", "has no row")
+	wantNoFinding(t, checkImports, "node/x.go", "package node\nimport (\"fmt\"; \"ticketing/lock\")")
+	wantNoFinding(t, checkImports, "storage/x.go", "package storage\nimport \"github.com/cockroachdb/pebble/v2/vfs\"")
+	wantNoFinding(t, checkImports, "lock/x_test.go", "package lock\nimport (\"ticketing/lock/lockmodel\"; \"pgregory.net/rapid\")")
 }

@@ -112,7 +112,7 @@ func (c *typeChecker) ranges(s *source, info *types.Info) {
 		case of == nil || of == types.Typ[types.Invalid]:
 			c.findings = append(c.findings, at(s.path, line, "can't tell what is ranged over (does it compile?)"))
 		case isMap(of) && !excused[line]:
-			c.findings = append(c.findings, at(s.path, line, "range over a map: sort the keys, or say why not with %swhy", unordered))
+			c.findings = append(c.findings, at(s.path, line, "range over a map"))
 		}
 		return true
 	})
@@ -153,11 +153,11 @@ func TestMapRangeRuleCatches(t *testing.T) {
 	body := func(stmt string) string {
 		return "package lock\ntype set map[string]int\nfunc f(m set, s []int) {\n" + stmt + "\n}\n"
 	}
-	catches(t, checkMapRanges, "lock/x.go", body("for k := range m { _ = k }"), "x.go:4: range over a map")
-	catches(t, checkMapRanges, "lock/x.go", body("//tidy:unordered\nfor range m {}"), "range over a map")
-	catches(t, checkMapRanges, "lock/x.go", body("//tidy:unordered a sum\n\nfor range m {}"), "range over a map")
-	catches(t, checkMapRanges, "lock/x.go", body("for range nowhere {}"), "can't tell")
-	passes(t, checkMapRanges, "lock/x.go", body("//tidy:unordered a sum\nfor range m {}"))
-	passes(t, checkMapRanges, "lock/x.go", body("for range s {}; for range 3 {}"))
-	passes(t, checkMapRanges, "loop/x.go", "package loop\nfunc f(m map[int]int) { for range m {} }")
+	wantFinding(t, checkMapRanges, "lock/x.go", body("for k := range m { _ = k }"), "x.go:4: range over a map")
+	wantFinding(t, checkMapRanges, "lock/x.go", body("//tidy:unordered\nfor range m {}"), "range over a map")
+	wantFinding(t, checkMapRanges, "lock/x.go", body("//tidy:unordered a sum\n\nfor range m {}"), "range over a map")
+	wantFinding(t, checkMapRanges, "lock/x.go", body("for range nowhere {}"), "can't tell")
+	wantNoFinding(t, checkMapRanges, "lock/x.go", body("//tidy:unordered a sum\nfor range m {}"))
+	wantNoFinding(t, checkMapRanges, "lock/x.go", body("for range s {}; for range 3 {}"))
+	wantNoFinding(t, checkMapRanges, "loop/x.go", "package loop\nfunc f(m map[int]int) { for range m {} }")
 }

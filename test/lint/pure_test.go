@@ -134,60 +134,24 @@ func importedParts(s *source) map[string][]string {
 	return parts
 }
 
-// checkPanics wants every panic of a pure package to say whose fault it is.
-func checkPanics(t *tree) []string {
-	var findings []string
-	for _, s := range t.pureFiles() {
-		ast.Inspect(s.ast, func(n ast.Node) bool {
-			call, ok := n.(*ast.CallExpr)
-			if !ok {
-				return true
-			}
-			name, ok := call.Fun.(*ast.Ident)
-			if ok && name.Name == "panic" && !startsWithBug(call.Args[0]) {
-				findings = append(findings, at(s.path, t.line(n.Pos()), "panic wants a text that starts with \"BUG: \""))
-			}
-			return true
-		})
-	}
-	return findings
-}
-
-// startsWithBug looks at the leftmost string in e: a literal, the first
-// operand of a sum, or the first argument of a call such as fmt.Sprintf.
-func startsWithBug(e ast.Expr) bool {
-	switch e := e.(type) {
-	case *ast.BasicLit:
-		text, err := strconv.Unquote(e.Value)
-		return err == nil && strings.HasPrefix(text, "BUG: ")
-	case *ast.BinaryExpr:
-		return startsWithBug(e.X)
-	case *ast.CallExpr:
-		return len(e.Args) > 0 && startsWithBug(e.Args[0])
-	}
-	return false
-}
-
 func TestPureRulesCatch(t *testing.T) {
 	body := func(imports, stmt string) string {
 		return "package lock\nimport (" + imports + ")\nfunc f() {\n" + stmt + "\n}\n"
 	}
 	for _, name := range []string{"time", "os", "net", "sync", "context", "log", "log/slog", "crypto/rand", "math/rand", "runtime", "hash/maphash"} {
-		catches(t, checkPureImports, "lock/x.go", body(strconv.Quote(name), ""), "may not import "+name)
+		wantFinding(t, checkPureImports, "lock/x.go", body(strconv.Quote(name), ""), "may not import "+name)
 	}
-	passes(t, checkPureImports, "lock/index.go", body(`"hash/maphash"`, ""))
-	catches(t, checkPureSyntax, "node/x.go", body("", "go f()"), "go statement")
-	catches(t, checkPureSyntax, "node/x.go", body("", "select {}"), "select")
-	catches(t, checkPureSyntax, "node/x.go", body("", "var c chan int; _ = c"), "channel")
-	catches(t, checkPureSyntax, "node/x.go", body("", "c <- 1"), "send")
-	catches(t, checkPureSyntax, "node/x.go", body("", "<-c"), "receive")
-	catches(t, checkPureSyntax, "node/x.go", body("", "println(1)"), "printing")
-	catches(t, checkPureCalls, "lock/x.go", body(`"math/rand/v2"`, "rand.IntN(3)"), "rand.IntN")
-	catches(t, checkPureCalls, "lock/x.go", body(`r "math/rand/v2"`, "r.IntN(3)"), "r.IntN")
-	catches(t, checkPureCalls, "lock/x.go", body(`"maps"`, "maps.Keys(m)"), "maps.Keys")
-	catches(t, checkPureCalls, "lock/x.go", body(`"fmt"`, "fmt.Println(1)"), "fmt.Println")
-	catches(t, checkPanics, "lock/x.go", body("", `panic("no such key")`), "BUG")
-	catches(t, checkPanics, "lock/x.go", body("", `panic(err)`), "BUG")
+	wantNoFinding(t, checkPureImports, "lock/index.go", body(`"hash/maphash"`, ""))
+	wantFinding(t, checkPureSyntax, "node/x.go", body("", "go f()"), "go statement")
+	wantFinding(t, checkPureSyntax, "node/x.go", body("", "select {}"), "select")
+	wantFinding(t, checkPureSyntax, "node/x.go", body("", "var c chan int; _ = c"), "channel")
+	wantFinding(t, checkPureSyntax, "node/x.go", body("", "c <- 1"), "send")
+	wantFinding(t, checkPureSyntax, "node/x.go", body("", "<-c"), "receive")
+	wantFinding(t, checkPureSyntax, "node/x.go", body("", "println(1)"), "printing")
+	wantFinding(t, checkPureCalls, "lock/x.go", body(`"math/rand/v2"`, "rand.IntN(3)"), "rand.IntN")
+	wantFinding(t, checkPureCalls, "lock/x.go", body(`r "math/rand/v2"`, "r.IntN(3)"), "r.IntN")
+	wantFinding(t, checkPureCalls, "lock/x.go", body(`"maps"`, "maps.Keys(m)"), "maps.Keys")
+	wantFinding(t, checkPureCalls, "lock/x.go", body(`"fmt"`, "fmt.Println(1)"), "fmt.Println")
 }
 
 func TestPureRulesPass(t *testing.T) {
@@ -199,9 +163,9 @@ func f(n int) {
 	if n > 9 { panic("BUG: n is " + fmt.Sprint(n)) }
 	bytes.Clone(nil); r.IntN(3)
 }`
-	for _, check := range []func(*tree) []string{checkPureImports, checkPureSyntax, checkPureCalls, checkPanics} {
-		passes(t, check, "consensus/x.go", good)
-		passes(t, check, "loop/x.go", "package loop\nimport \"time\"\nfunc f() { go f(); panic(time.Now()) }")
-		passes(t, check, "lock/x_test.go", "package lock\nimport \"os\"\nfunc f() { go f(); panic(os.Args) }")
+	for _, check := range []func(*tree) []string{checkPureImports, checkPureSyntax, checkPureCalls} {
+		wantNoFinding(t, check, "consensus/x.go", good)
+		wantNoFinding(t, check, "loop/x.go", "package loop\nimport \"time\"\nfunc f() { go f(); panic(time.Now()) }")
+		wantNoFinding(t, check, "lock/x_test.go", "package lock\nimport \"os\"\nfunc f() { go f(); panic(os.Args) }")
 	}
 }

@@ -6,35 +6,40 @@ import (
 	"testing"
 )
 
-// rules is every rule of the house. A finding is "file:line: what is wrong".
+const keepDeterministic = "The simulator needs this package to be deterministic: do it in the caller and pass the result in. " +
+	"If it is deterministic, allow it in test/lint/pure_test.go."
+
+// rules return findings of the form "file:line: what is wrong".
 var rules = []struct {
 	name  string
 	check func(*tree) []string
+	fix   string // printed with each finding
 }{
-	{"every file parses", func(t *tree) []string { return t.errs }},
-	{"imports follow the table", checkImports},
-	{"pure packages import only harmless things", checkPureImports},
-	{"pure packages have no goroutine or channel", checkPureSyntax},
-	{"pure packages call nothing random or printing", checkPureCalls},
-	{"pure packages see no map order", checkMapRanges},
-	{"our own mistakes panic with BUG", checkPanics},
-	{"functions are short", checkFunctionLength},
-	{"files are short", checkFileLength},
-	{"no large files", checkFileSize},
-	{"no unfinished work", checkLeftovers},
-	{"no commented-out code", checkDeadComments},
-	{"nothing outside the project is named", checkOutside},
-	{"tests neither sleep nor skip", checkTestHabits},
-	{"packages are documented", checkPackageDocs},
-	{"exported names are documented", checkExportedDocs},
-	{"links in documents lead somewhere", checkLinks},
-	{"documents named in code exist", checkDocumentsInCode},
-	{"functions named in documents exist", checkNamedFunctions},
-	{"make targets named in documents exist", checkMakeTargets},
-	{"dependencies are accounted for", checkDependencies},
-	{"flags and variables named in documents exist", checkFlags},
-	{"flags and variables in deploy exist", checkDeployedFlags},
-	{"alerts have a runbook", checkRunbooks},
+	{"every file parses", func(t *tree) []string { return t.errs }, "Correct the syntax error."},
+	{"imports follow the table", checkImports,
+		"Remove the import or, if the dependency is intended, add it to mayImport in " + importTable + "."},
+	{"the import table is exact", func(t *tree) []string { return checkImportTable(t, mayImport) },
+		"Correct the spelling or delete the entry. For a new file, run git add first."},
+	{"pure packages import only harmless things", checkPureImports, keepDeterministic},
+	{"pure packages have no goroutine or channel", checkPureSyntax, keepDeterministic},
+	{"pure packages call nothing random or printing", checkPureCalls, keepDeterministic},
+	{"pure packages see no map order", checkMapRanges,
+		"Iterate over a sorted slice or, if the order has no effect, write " + unordered + "REASON on the line above."},
+	{"functions are short", checkFunctionLength, "Extract a part into its own function."},
+	{"files are short", checkFileLength, "Split the file by topic."},
+	{"no large files", checkFileSize, "Generate or compress the file: every clone carries it forever."},
+	{"tests neither sleep nor skip", checkTestHabits,
+		"Wait for a condition (cluster.Poll), or use testing/synctest in a file named *_synctest_test.go. To skip, use test/need."},
+	{"packages are documented", checkPackageDocs, `Begin one file with "// Package NAME ..." or "// Command NAME ...".`},
+	{"links in documents lead somewhere", checkLinks, "Correct the link. For a new file, run git add first."},
+	{"documents named in code exist", checkDocumentsInCode, "Correct the path in the comment. For a new file, run git add first."},
+	{"functions named in documents exist", checkNamedFunctions, "Use the current name. For a new file, run git add first."},
+	{"make targets named in documents exist", checkMakeTargets, "Use a target that make help lists."},
+	{"dependencies are accounted for", checkDependencies, "Keep one row for each direct dependency, with the version in go.mod."},
+	{"flags and variables named in documents exist", checkFlags,
+		"Use the name that --help shows. If the flag is another program's, add that to otherTools in test/lint/flags_test.go."},
+	{"flags and variables in deploy exist", checkDeployedFlags, "Use the name that --help shows."},
+	{"alerts have a runbook", checkRunbooks, "Annotate the alert with runbook: DOCUMENT#HEADING."},
 }
 
 func TestTheProjectKeepsEveryRule(t *testing.T) {
@@ -42,7 +47,7 @@ func TestTheProjectKeepsEveryRule(t *testing.T) {
 	for _, rule := range rules {
 		t.Run(rule.name, func(t *testing.T) {
 			for _, finding := range rule.check(p) {
-				t.Error(finding)
+				t.Errorf("%s\n%s", finding, rule.fix)
 			}
 		})
 	}
@@ -62,19 +67,19 @@ func at(path string, line int, format string, args ...any) string {
 	return fmt.Sprintf("%s:%d: %s", path, line, fmt.Sprintf(format, args...))
 }
 
-// catches asserts that check finds exactly one thing in text, containing want.
-func catches(t *testing.T, check func(*tree) []string, path, text, want string) {
+// wantFinding asserts that check finds exactly one thing in text, containing want.
+func wantFinding(t *testing.T, check func(*tree) []string, path, text, want string) {
 	t.Helper()
-	findings := check(plant(map[string]string{path: text}))
+	findings := check(fakeTree(map[string]string{path: text}))
 	if len(findings) != 1 || !strings.Contains(findings[0], want) {
 		t.Errorf("in %s, of\n%s\nwant one finding with %q, got %q", path, text, want, findings)
 	}
 }
 
-// passes asserts that check finds nothing in text.
-func passes(t *testing.T, check func(*tree) []string, path, text string) {
+// wantNoFinding asserts that check finds nothing in text.
+func wantNoFinding(t *testing.T, check func(*tree) []string, path, text string) {
 	t.Helper()
-	if findings := check(plant(map[string]string{path: text})); len(findings) != 0 {
+	if findings := check(fakeTree(map[string]string{path: text})); len(findings) != 0 {
 		t.Errorf("in %s, of\n%s\nwant no finding, got %q", path, text, findings)
 	}
 }

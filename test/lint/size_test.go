@@ -66,11 +66,11 @@ func TestSizeRulesCatch(t *testing.T) {
 	function := func(lines int) string {
 		return "package p\n\nfunc f() {\n" + strings.Repeat("\tf()\n", lines-2) + "}\n"
 	}
-	catches(t, checkFunctionLength, "p/x.go", function(71), "f is 71 lines long")
-	passes(t, checkFunctionLength, "p/x.go", function(70))
-	catches(t, checkFileLength, "p/x.py", strings.Repeat("\n", 501), "501 lines")
-	passes(t, checkFileLength, "p/x.py", strings.Repeat("\n", 500))
-	passes(t, checkFileLength, "p/x.jsonl", strings.Repeat("\n", 501))
-	catches(t, checkFileSize, "a.bin", strings.Repeat("x", 256<<10+1), "256 KiB")
-	passes(t, checkFileSize, "a.bin", strings.Repeat("x", 256<<10))
+	wantFinding(t, checkFunctionLength, "p/x.go", function(71), "f is 71 lines long")
+	wantNoFinding(t, checkFunctionLength, "p/x.go", function(70))
+	wantFinding(t, checkFileLength, "p/x.py", strings.Repeat("\n", 501), "501 lines")
+	wantNoFinding(t, checkFileLength, "p/x.py", strings.Repeat("\n", 500))
+	wantNoFinding(t, checkFileLength, "p/x.jsonl", strings.Repeat("\n", 501))
+	wantFinding(t, checkFileSize, "a.bin", strings.Repeat("x", 256<<10+1), "256 KiB")
+	wantNoFinding(t, checkFileSize, "a.bin", strings.Repeat("x", 256<<10))
 }

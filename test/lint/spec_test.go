@@ -32,6 +32,8 @@ const casesDocument = "docs/TESTING.md"
 var caseRows = strings.Fields(`A1 A2 A3 A4 A6 A7 A8 A9 A10 B1 B2 B5 C1 C3 C4 C5 C6 C7 C8 D1 D2 D3 D5 D7 D9
 	E1 E2 E3 E4 E5 E6 E7 E8 E9 E10 E11 E13 E15 F1 F3 F4`)
 
+const fixRow = "Keep one row for each id, and name its tests in the last column, as `folder.TestName` or as a file."
+
 func numbered(letter string, n int) []string {
 	var ids []string
 	for i := 1; i <= n; i++ {
@@ -153,14 +155,14 @@ func hasLiteral(file *ast.File, text string) bool {
 
 func TestEveryRuleOfTheSpecificationHasATest(t *testing.T) {
 	for _, finding := range checkSpec(mustProject(t), specRows) {
-		t.Error(finding)
+		t.Errorf("%s\n%s", finding, fixRow)
 	}
 }
 
 func TestEveryCaseHasATest(t *testing.T) {
 	anyTest := func(string) []string { return []string{""} }
 	for _, finding := range checkRows(mustProject(t), casesDocument, caseRows, anyTest) {
-		t.Error(finding)
+		t.Errorf("%s\n%s", finding, fixRow)
 	}
 }
 
@@ -183,7 +185,7 @@ func TestSpecRuleCatches(t *testing.T) {
 		strings.Replace(good, "test_b", "test_c", 1):           "no test q.py:test_c",
 	} {
 		files[specDocument] = text
-		got := checkSpec(plant(files), []string{"A1", "D1"})
+		got := checkSpec(fakeTree(files), []string{"A1", "D1"})
 		if want == "" && len(got) == 0 || want != "" && len(got) == 1 && strings.Contains(got[0], want) {
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"os"
 	"os/exec"
 	"path"
@@ -12,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // tree is the files that a rule looks at: the project's own, or a few lines
@@ -19,7 +22,7 @@ import (
 type tree struct {
 	root string // "" in a self-test
 	fset *token.FileSet
-	// files has every file that git would keep, by slash-separated path.
+	// files has every file that git tracks, by slash-separated path.
 	files map[string][]byte
 	code  []*source // the Go files among them, sorted by path
 	// errs are files that do not parse.
@@ -37,8 +40,8 @@ func (s *source) isTest() bool       { return strings.HasSuffix(s.path, "_test.g
 func (s *source) isMain() bool       { return s.ast.Name.Name == "main" }
 func (t *tree) line(n token.Pos) int { return t.fset.Position(n).Line }
 
-// plant makes a tree of what a self-test gives it.
-func plant(files map[string]string) *tree {
+// fakeTree makes a tree of what a self-test gives it.
+func fakeTree(files map[string]string) *tree {
 	t := &tree{fset: token.NewFileSet(), files: map[string][]byte{}}
 	for name, text := range files {
 		t.files[name] = []byte(text)
@@ -61,14 +64,7 @@ func (t *tree) parse() {
 	}
 }
 
-func (t *tree) names() []string {
-	var names []string
-	for name := range t.files {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
-}
+func (t *tree) names() []string { return slices.Sorted(maps.Keys(t.files)) }
 
 // withSuffix lists the files whose names end so.
 func (t *tree) withSuffix(suffix string) []string {
@@ -113,9 +109,9 @@ func readProject() (*tree, error) {
 	return t, nil
 }
 
-// listFiles asks git what belongs to the project, new files included.
+// listFiles returns the files that git tracks: scratch files must not fail a test.
 func listFiles(root string) ([]string, error) {
-	cmd := exec.Command("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
+	cmd := exec.Command("git", "ls-files", "-z")
 	cmd.Dir = root
 	out, err := cmd.Output()
 	if err != nil {
@@ -126,9 +122,29 @@ func listFiles(root string) ([]string, error) {
 
 func mustProject(t *testing.T) *tree {
 	t.Helper()
+	if _, err := os.Stat("../../.git"); err != nil {
+		need.Capability(t, "a git clone")
+	}
 	p, err := project()
 	if err != nil {
-		t.Fatalf("reading the project (is this a git work tree?): %v", err)
+		t.Fatalf("reading the project: %v", err)
 	}
 	return p
+}
+
+func TestOnlyTrackedFilesAreChecked(t *testing.T) {
+	need.Program(t, "git")
+	dir := t.TempDir()
+	// A git hook sets these, and they would lead to the real repository.
+	t.Setenv("GIT_DIR", filepath.Join(dir, ".git"))
+	t.Setenv("GIT_INDEX_FILE", filepath.Join(dir, ".git", "index"))
+	t.Setenv("GIT_WORK_TREE", dir)
+	cmd := exec.Command("sh", "-ec", "git init -q; touch tracked.go scratch.go; git add tracked.go")
+	cmd.Dir = dir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if got, err := listFiles(dir); err != nil || !slices.Equal(got, []string{"tracked.go"}) {
+		t.Errorf("got %q, %v", got, err)
+	}
 }

@@ -1,42 +1,29 @@
 package loop
 
 import (
-	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ticketing/consensus"
 	"ticketing/node"
 )
 
-// Decision 17: the replica is flushed when it asked to be, within a few
-// milliseconds of what a timer of this process can do at that moment, and not
-// before, though nothing happens.
+// Decision 17: the loop sets its alarm to exactly the time that the replica asks for,
+// and the alarm alone starts a round. The clock is stopped, so it rings repeatedly.
 func TestWakeIsPrompt(t *testing.T) {
-	ts := start(t, nil)
-	var late []time.Duration
-	for range 20 {
-		want := after(BootClock(), 20*time.Millisecond)
-		look(ts.fake, func() int { ts.fake.wake, ts.fake.flushed = want, nil; return 0 })
-		ts.post()
-		<-time.After(time.Duration(want - BootClock()))
-		timer := BootClock()
+	now := BootClock()
+	want := after(now, 20*time.Millisecond)
+	ts := start(t, func(cfg *Config) { cfg.Clock = func() consensus.Mono { return now } })
+	look(ts.fake, func() int { ts.fake.wake, ts.fake.flushed = want, nil; return 0 })
+	ts.post()
+	eventually(t, "the alarm starts rounds", func() bool {
+		return look(ts.fake, func() int { return len(ts.fake.flushed) }) >= 10
+	})
+	eventually(t, "the alarm is set to the wake time", func() bool {
 		var at consensus.Mono
-		eventually(t, "the replica is flushed", func() bool {
-			flushed := look(ts.fake, func() []consensus.Mono { return slices.Clone(ts.fake.flushed) })
-			if i := slices.IndexFunc(flushed, func(m consensus.Mono) bool { return m >= want }); i >= 0 {
-				at = flushed[i]
-			}
-			return at != 0
-		})
-		look(ts.fake, func() int { ts.fake.wake = 0; return 0 })
-		late = append(late, time.Duration(at-timer))
-	}
-	slices.Sort(late)
-	t.Logf("later than a timer by %v (median), %v (most)", late[len(late)/2], late[len(late)-1])
-	if median := late[len(late)/2]; median > 5*time.Millisecond {
-		t.Fatalf("the median is %v late", median)
-	}
+		return ts.Do(t.Context(), func() { at = ts.alarm.at }) == nil && at == want
+	})
 }
 
 // A wake that is due already is a round at once; without one an idle server
@@ -70,17 +57,31 @@ func TestReplicaThatIsNeverDoneHoldsUpNobody(t *testing.T) {
 }
 
 func TestAlarmKeepsTheEarliest(t *testing.T) {
-	rang := make(chan bool, 10)
-	a := newAlarm(func() { rang <- true })
-	defer a.stop()
-	now := BootClock()
-	a.set(after(now, time.Millisecond), now)
-	a.set(after(now, time.Hour), now) // does not put it off
-	a.set(0, now)                     // nor does never
-	<-rang
-	a.hush()
-	a.set(after(now, -time.Second), BootClock()) // overdue
-	<-rang
+	const now, ms, never = consensus.Mono(time.Hour), time.Millisecond, -time.Hour
+	synctest.Test(t, func(t *testing.T) {
+		rang := make(chan time.Time)
+		a := newAlarm(func() { rang <- time.Now() })
+		defer a.stop()
+		for _, tc := range []struct {
+			set  []time.Duration // from now
+			want time.Duration
+		}{
+			{[]time.Duration{ms, 5 * ms}, ms},
+			{[]time.Duration{5 * ms, ms}, ms},
+			{[]time.Duration{2 * ms, never}, 2 * ms},
+			{[]time.Duration{-time.Second}, 0},
+			{[]time.Duration{time.Hour}, alarmMax},
+		} {
+			began := time.Now()
+			for _, d := range tc.set {
+				a.set(after(now, d), now)
+			}
+			if got := (<-rang).Sub(began); got != tc.want {
+				t.Errorf("set to %v, it rang after %v, want %v", tc.set, got, tc.want)
+			}
+			a.hush()
+		}
+	})
 }
 
 func TestDeadlinesComeInOrder(t *testing.T) {

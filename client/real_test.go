@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/test/cluster"
 )
 
 func dial(t *testing.T, addrs []string, options ...client.Option) *client.Client {
@@ -110,7 +111,11 @@ func TestNobodyIsThere(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
-	_, err := client.Dial(ctx, []string{"127.0.0.1:1"})
+	ports, err := cluster.FreePorts(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = client.Dial(ctx, []string{fmt.Sprint("127.0.0.1:", ports[0])})
 	if !errors.Is(err, client.ErrUnavailable) || !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "refused") {
 		t.Errorf("error %v", err)
 	}

@@ -3,14 +3,13 @@ package lock
 import (
 	"runtime"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // many is how many keys make a crowd.
 func many() int {
-	if testing.Short() {
-		return 100_000
-	}
-	return 1_000_000
+	return need.Size(100_000, 1_000_000)
 }
 
 // A million leases end in one instant. The Expires come in slices, in order,

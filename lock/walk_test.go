@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"ticketing/test/need"
 )
 
 // A walk makes up a log entry by entry, each with a look at the table that the
@@ -341,7 +343,7 @@ func TestASnapshotMayBeGivenUp(t *testing.T) {
 func TestALongWalkOverManyKeys(t *testing.T) {
 	w := &walk{dice: seeded(t), table: New(), keys: 20_000, conns: 300}
 	other := New()
-	for round := range 6 {
+	for round := range need.Size(2, 6) {
 		w.manyKeys(t, other, 300+300*(round%2))
 		equalDigests(t, fmt.Sprintf("round %d", round), w.table, other)
 		equalDigests(t, fmt.Sprintf("round %d, copy", round), w.table, copyOf(t, w.table))

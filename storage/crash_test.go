@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ticketing/storage/storagetest"
+	"ticketing/test/need"
 )
 
 // smallMemTable makes the engine change its log and flush every few writes.
@@ -131,10 +132,7 @@ func (c *crasher) run(n int) {
 
 func TestEveryCrashLeavesAPrefixWithAllThatWasAcknowledged(t *testing.T) {
 	rng := rand.New(rand.NewPCG(storagetest.Seed(t, 1), 0))
-	generations, writes, every := 2, 6, 1
-	if testing.Short() {
-		generations, writes, every = 2, 6, 8
-	}
+	generations, writes, every := 2, 6, need.Size(8, 1)
 	fs, states := vfs.NewCrashableMem(), []*storagetest.Model{storagetest.NewModel()}
 	for g := range generations {
 		c := &crasher{t: t, fs: fs, every: every, rng: rng, states: states, exists: g > 0}

@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ticketing/storage/storagetest"
+	"ticketing/test/need"
 )
 
 // image is a directory as a killed process left it, and what is in it.
@@ -282,10 +283,7 @@ func TestADamagedManifestIsBlamedOnceTheLogsAreGone(t *testing.T) {
 
 // positions are all of a small file, and some of a large one.
 func positions(rng *rand.Rand, size int) []int {
-	limit := 120
-	if testing.Short() {
-		limit = 40
-	}
+	limit := need.Size(40, 120)
 	if size <= limit {
 		all := make([]int, size)
 		for i := range all {

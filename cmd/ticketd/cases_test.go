@@ -161,6 +161,7 @@ func ghost(p *play) {
 // Case A9: the holder and the leader end at the same instant; the next leader
 // frees the key when the lease is over.
 func TestHolderAndLeaderEndTogether_CaseA9(t *testing.T) {
+	t.Parallel()
 	c := servingTrio(t)
 	leader := c.leader()
 	holder, err := dial(c.Addrs()[leader-1], "")

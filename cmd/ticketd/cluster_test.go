@@ -10,6 +10,7 @@ import (
 // Decisions 23, 25: three members with fresh stores form a cluster; the leader
 // answers, and the others say who leads.
 func TestThreeMembersFormAClusterAndServe(t *testing.T) {
+	t.Parallel()
 	secret := filepath.Join(t.TempDir(), "secret")
 	write(t, secret, "one\ntwo\n")
 	c := servingTrio(t, "--cluster-secret-file", secret)

@@ -13,10 +13,11 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"ticketing/test/need"
 )
 
 const (
-	crashes       = 20
 	crashClients  = 16
 	keysPerClient = 8
 	crashLease    = 3600 // seconds: nothing expires during the test
@@ -252,6 +253,7 @@ func TestKillInTheMiddleOfLoad(t *testing.T) {
 	clients := newCrashClients(crashClients)
 	answers := &clients[0].answers
 	var working atomic.Int64
+	crashes := need.Size(6, 20)
 	for round := range crashes {
 		s := serve(t, "--data-dir", dir)
 		verifyAll(s, clients)
@@ -277,7 +279,7 @@ func TestKillInTheMiddleOfLoad(t *testing.T) {
 		}
 	}
 	t.Logf("%d answers, %d kills", answers.Load(), crashes)
-	if n := answers.Load(); n < crashes*100 {
+	if n := answers.Load(); n < int64(crashes)*100 {
 		t.Fatalf("only %d answers: the load was none", n)
 	}
 }

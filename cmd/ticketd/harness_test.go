@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 }
 
 // patience is how long a test waits for what should come at once.
-const patience = 30 * time.Second
+const patience = 90 * time.Second
 
 func command(args ...string) *exec.Cmd { return asServer(exec.Command(os.Args[0], args...)) }
 

@@ -8,16 +8,13 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"ticketing/test/need"
 )
 
-var (
-	killsFor  = flag.Duration("kills-for", 0, "how long TestKillRandomNodesUnderLoad lasts; 0: a few kills")
-	killsSeed = flag.Uint64("kills-seed", 0, "of TestKillRandomNodesUnderLoad; 0: a new one")
-)
+var killsFor = flag.Duration("kills-for", 0, "how long TestKillRandomNodesUnderLoad lasts; 0: a few kills")
 
 const (
-	killsLeast    = 10
-	killsShort    = 4 // with -short
 	killBooks     = 6 // clients that remember what was acknowledged
 	killTurnsMost = 200
 	killPauseMost = 700 * time.Millisecond // between two kills or starts
@@ -183,19 +180,13 @@ func (k *killer) startAll() {
 // again, no lock has two holders, tokens only rise, nothing that was
 // acknowledged is lost, and the nodes agree.
 func TestKillRandomNodesUnderLoad(t *testing.T) {
-	seed := *killsSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("-kills-seed %d", seed)
+	t.Parallel()
+	seed := need.Seed(t)
 	c := servingTrio(t)
 	key, token := c.grant("kept")
 	clients, stop := c.startBooks()
 	k := &killer{trio: c, load: startLoad(c), rng: rand.New(rand.NewPCG(seed, 0)), down: map[int]bool{}}
-	least := killsLeast
-	if testing.Short() {
-		least = killsShort
-	}
+	least := need.Size(4, 10)
 	for began := time.Now(); !t.Failed() && (k.kills < least || time.Since(began) < *killsFor); {
 		k.step()
 	}
@@ -205,13 +196,10 @@ func TestKillRandomNodesUnderLoad(t *testing.T) {
 		c.closeBooks(client)
 	}
 	c.held(key)
-	c.settle(func() error {
-		got, err := c.ask(c.leader(), release(token, key))
-		if err == nil && got.op == 'N' {
-			t.Fatalf("%s was granted for an hour, and its token is worth nothing", key)
-		}
-		return err
-	})
+	// A release that got no answer may have worked, so only the first try counts.
+	if got, err := c.ask(c.leader(), release(token, key)); err == nil && got.op == 'N' {
+		t.Fatalf("%s was granted for an hour, and its token does not release it", key)
+	}
 	index := c.equal()
 	k.load.end()
 	t.Logf("%d kills, %d of them of a leader, %d left no majority; %d turns at %d registers; %d grants and %d answers in the books; "+

@@ -3,7 +3,9 @@ package main
 import (
 	"fmt"
 	"testing"
+	"time"
 
+	"ticketing/test/need"
 	"ticketing/test/register"
 )
 
@@ -42,10 +44,8 @@ func (l *load) more(n int) {
 // no lock has two holders, tokens only rise, what was granted is still held, and
 // the nodes agree.
 func TestKillTheLeaderUnderLoad(t *testing.T) {
-	kills := 3
-	if testing.Short() {
-		kills = 1
-	}
+	t.Parallel()
+	kills := need.Size(1, 3)
 	c := servingTrio(t)
 	key, token := c.grant("kept")
 	l := startLoad(c)
@@ -69,20 +69,18 @@ func TestKillTheLeaderUnderLoad(t *testing.T) {
 }
 
 // Decisions 3, 22, 27: a rolling restart under load. Each leader gives leadership
-// away, so no election time-out passes: it is far longer than the test waits. New
-// caps come into force with it, and what was granted stays.
+// away, so no election time-out passes. New limits take effect with the restart,
+// and what was granted stays.
 func TestRollingRestartUnderLoad(t *testing.T) {
+	t.Parallel()
 	settings := [][]string{
 		{"--election-timeout", "1m", "--max-keys", "100"},
 		{"--election-timeout", "1m", "--max-keys", "3"}, // one that is held, and the load's
 	}
-	if testing.Short() {
-		settings = settings[1:]
-	}
 	c := servingTrio(t, "--election-timeout", patientElection.String())
 	key, _ := c.grant("held")
 	l := startLoad(c)
-	for _, args := range settings {
+	for _, args := range need.Size(settings[1:], settings) {
 		a, b := c.followers()
 		for _, n := range []int{a, b, 6 - a - b} {
 			l.more(50)
@@ -94,6 +92,9 @@ func TestRollingRestartUnderLoad(t *testing.T) {
 	}
 	l.more(50)
 	l.end()
+	if gap := l.LongestGap(); gap > 55*time.Second {
+		t.Errorf("no grant for %v: the cluster waited for an election time-out", gap)
+	}
 	c.held(key)
 	granted := 0
 	c.wait("a new key is one too many", func() bool {

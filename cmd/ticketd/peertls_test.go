@@ -46,6 +46,7 @@ func TestMembersByTLS(t *testing.T) {
 // One whose certificate is another authority's, or that has none, stays out, and
 // both logs say what to do; the others go on without it.
 func TestMembersThatTLSKeepsOut(t *testing.T) {
+	t.Parallel()
 	a, other := certtest.NewAuthority(), certtest.NewAuthority()
 	args := memberArgs(t, a, a.PEM, certtest.Wish{})
 	c := newTrio(t)

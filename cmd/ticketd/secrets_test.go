@@ -59,6 +59,7 @@ func lets(t *testing.T, addr, secret string) bool {
 // A secret is changed while clients are at work: the new one beside the old, then
 // the clients, then the old one is taken away. Who is in stays in.
 func TestASecretIsRotated(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "secrets")
 	write(t, file, "old\n")
 	s := serve(t, "--memory", "--auth-token-file", file)
@@ -120,6 +121,7 @@ func TestAWrongSecretTakesItsTimeAndIsCounted(t *testing.T) {
 
 // The secret of a cluster is changed while it works, on one member after the other.
 func TestASecretOfAClusterIsRotated(t *testing.T) {
+	t.Parallel()
 	files := make([]string, 3)
 	c := newTrio(t)
 	put := func(text string) {

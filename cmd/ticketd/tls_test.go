@@ -102,6 +102,7 @@ func TestVersionsOfTLS(t *testing.T) {
 // A certificate is renewed without a restart: when the files have changed, and at
 // once on SIGHUP. Half a pair changes nothing, and who is in stays in.
 func TestACertificateIsRenewed(t *testing.T) {
+	t.Parallel()
 	old, next := certtest.NewAuthority(), certtest.NewAuthority()
 	files := issue(t, old, certtest.Wish{})
 	s := serve(t, append(files.args(), "--memory", "--listen-tls", "127.0.0.1:0")...)

@@ -75,6 +75,7 @@ func TestClientsOfBothWiresCompete(t *testing.T) {
 
 // Whoever comes to the wrong port is refused there, and the log says so.
 func TestTheWrongPortOfTwoWires(t *testing.T) {
+	t.Parallel()
 	s := serve(t, "--memory", "--listen3", "127.0.0.1:0")
 	two, err := net.Dial("tcp", s.wire3)
 	if err != nil {

@@ -30,6 +30,7 @@ func TestABugThatCanNotBePlanted(t *testing.T) {
 }
 
 func TestAPlantedBug(t *testing.T) {
+	t.Parallel()
 	canary := cluster.Build(t, ticketd, "-tags", "canary")
 	for bug, planted := range map[string]bool{"": false, "release-by-any-token": true} {
 		s := begin(t, Options{Program: canary, Bug: bug})

@@ -67,6 +67,7 @@ func TestALinkThatIsCutOneWay(t *testing.T) {
 }
 
 func TestAPausedLeader(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{})
 	old := s.leader()
 	s.must(s.Pause(old))
@@ -83,6 +84,7 @@ func TestAPausedLeader(t *testing.T) {
 }
 
 func TestAWipedNode(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{})
 	n := s.leader()
 	s.must(s.Wipe(t.Context(), n))
@@ -94,6 +96,7 @@ func TestAWipedNode(t *testing.T) {
 // time. A leader that loses its place over its jump has not passed it on, and the
 // next one jumps.
 func TestABentClock(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Clocks: true})
 	jump := func() {
 		s.wait("an hour of a leader's clock is in the log", func() bool {
@@ -130,6 +133,7 @@ func TestWithoutMeans(t *testing.T) {
 
 // With disks of their own.
 func TestDisks(t *testing.T) {
+	t.Parallel()
 	need.Capability(t, cluster.DiskMissing())
 	s := begin(t, Options{Disks: true})
 	for name, test := range map[string]func(*testing.T, *scene){"power loss": powerLoss, "power loss of stalled disks": powerLossOfStalledDisks, "full": full, "frozen": frozen} {

@@ -265,6 +265,7 @@ func TestNobodyBehindAProxy(t *testing.T) {
 // A delay holds back each piece and the end, keeps their order, and is of one
 // direction.
 func TestADelay(t *testing.T) {
+	t.Parallel()
 	w := newWires(t, false)
 	const delay, long = 300 * time.Millisecond, 2 * time.Second
 	one, two := w.connect(1, 2)

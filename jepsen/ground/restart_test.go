@@ -19,6 +19,7 @@ func (s *scene) logTime(key string) (most time.Duration) {
 // With slow clocks time goes slowly in the log, over restarts too; and a node's log
 // is kept whole over them.
 func TestSlowClocksOverRestarts(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Clocks: true})
 	s.abreast()
 	for n := 1; n <= 3; n++ {

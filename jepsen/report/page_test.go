@@ -11,6 +11,7 @@ import (
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/report"
 	"ticketing/test/history"
+	"ticketing/test/need"
 )
 
 func htmlOf(t *testing.T, r *record.Run) string {
@@ -88,10 +89,7 @@ func TestAPageLoadsNothing(t *testing.T) {
 
 // A long run with much in it still makes a small page.
 func TestThePageOfALongRunIsSmall(t *testing.T) {
-	requests := 1_000_000
-	if testing.Short() {
-		requests = 100_000
-	}
+	requests := need.Size(100_000, 1_000_000)
 	r := badRun(1, 30*time.Minute, 100, requests)
 	if len(r.Ops) < requests/2 {
 		t.Fatalf("only %d requests", len(r.Ops))

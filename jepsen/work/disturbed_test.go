@@ -208,13 +208,11 @@ func TestAClientKilledInABlackHole(t *testing.T) {
 func TestRedirectsAreFollowed(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, 3)
-	c := begin(t, f, 8, "contend", "soak")
+	c := begin(t, f, 20, "contend", "soak") // not all of them begin at the leader
+	eventually(t, "a client is redirected", func() bool { return count(c.soFar().Ops, outcome(history.Moved)) > 0 })
 	works(t, c, 100)
 	r := finish(t, c)
 	wantExplained(t, r, false, true)
-	if count(r.Ops, outcome(history.Moved)) == 0 {
-		t.Error("of eight clients none began at a node that does not lead")
-	}
 	for i := range r.Ops {
 		if o := &r.Ops[i]; (o.Node == 1) == (o.Outcome == history.Moved) {
 			t.Errorf("node %d, where 1 leads: %v", o.Node, &o.Op)

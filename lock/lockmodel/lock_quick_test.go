@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"ticketing/lock"
+	"ticketing/test/need"
 )
 
 // firstSeed is the first world to play: LOCK_SEED, or any.
@@ -26,12 +27,10 @@ func firstSeed(t *testing.T) uint64 {
 }
 
 // mustAgree plays worlds until so many commands were compared; a tenth of it
-// in a short run.
+// except in the nightly run.
 func mustAgree(t *testing.T, c contest, volume int) {
 	t.Helper()
-	if testing.Short() {
-		volume /= 10
-	}
+	volume /= need.Size(10, 1)
 	for seed := firstSeed(t); volume > 0; seed++ {
 		log, difference := c.world(seed)
 		volume -= commands(log)

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"runtime"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 var (
@@ -37,7 +39,7 @@ func TestASingleServerKeepsItsPromises(t *testing.T) { keepTheirPromises(t, alon
 func TestClustersKeepTheirPromises(t *testing.T) { keepTheirPromises(t, asDrawn) }
 
 func TestTheSameSeedGivesTheSameWorld(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+5; seed++ {
+	for seed := *firstSeed; seed < *firstSeed+need.Size[uint64](2, 5); seed++ {
 		var hashes []uint64
 		for _, processors := range []int{4, 4, 1} {
 			before := runtime.GOMAXPROCS(processors)
@@ -53,9 +55,7 @@ func TestTheSameSeedGivesTheSameWorld(t *testing.T) {
 // A world in which nothing happens proves nothing: over some worlds everything
 // that is counted has happened.
 func TestTheWorldsAreWorthLivingIn(t *testing.T) {
-	if testing.Short() {
-		return // it counts over a hundred worlds, which the run that is not shortened does
-	}
+	need.Nightly(t)
 	sum := map[string]int{}
 	Many(*firstSeed, 100, 0, asDrawn, func(r Result) bool {
 		v := reflect.ValueOf(r.Stats)

@@ -6,6 +6,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/storage/storagetest"
+	"ticketing/test/need"
 )
 
 // suiteStore is a disk of the simulator as the suite of all stores sees it.
@@ -48,7 +49,7 @@ func TestTheDisksOfTheWorldAreStores(t *testing.T) {
 // The real store must change nothing: neither what happens nor when.
 func TestAWorldOnTheRealStoreIsTheSameWorld(t *testing.T) {
 	crashes := 0
-	for seed := *firstSeed; seed < *firstSeed+8; seed++ {
+	for seed := *firstSeed; seed < *firstSeed+need.Size[uint64](3, 8); seed++ {
 		on := func(real bool) Result {
 			return Run(seed, Options{params: func(p *Params) { p.RealStore = real }})
 		}

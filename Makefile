@@ -5,27 +5,30 @@ SHELL := /bin/bash
 
 GO          ?= go
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
-# What is shipped is what is tested: without cgo, without paths of this machine.
-STATIC      := CGO_ENABLED=0
-BUILD       := -trimpath
+# Test what is shipped: no cgo, no local paths. Exported, so that the programs that
+# tests build share one build cache with everything else.
+export CGO_ENABLED := 0
+override GOFLAGS += -trimpath
+export GOFLAGS
 VERSION     := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 LDFLAGS     := -X main.version=$(VERSION)
-# What `make build` builds; `make run` takes what a newcomer uses, which is sooner there.
 PROGRAMS    := ./cmd/...
-# How many packages are tested at a time: one more than processors, since some
-# tests mostly wait.
-AT_ONCE     := $(shell echo $$(( $$(nproc) + 1 )))
-# What hangs has to end, but not what waits for a processor. Some packages take minutes
-# even alone, and in CI they have what other lanes leave; Go's own limit is ten.
-TEST        := $(GO) test -timeout 30m
-# What has no goroutines (a rule of test/lint/), and the simulator, whose worlds have one
-# each: there the race detector finds nothing, and takes ten times as long.
-ALONE       := ./proto/... ./lock/... ./consensus ./node ./test/sim
-# What `make fuzz` gives to each fuzz target: inputs, since the end of a time is
-# a failure now and then before Go 1.27 (go.dev/issue/75804). And the worlds of `make sim`.
+# One package more than processors, since some tests mostly wait. Go's own time limit
+# of ten minutes is too short on a machine that runs other targets as well.
+TEST        := $(GO) test -timeout 30m -p $(shell echo $$(( $$(nproc) + 1 )))
+# Packages without goroutines, where the race detector would only cost time; the rest
+# of the product; and the test tools.
+PURE        := ./proto/... ./lock/... ./consensus ./node ./test/sim
+CONCURRENT  := ./admin ./client ./credentials/... ./loop ./peer ./storage/... ./cmd/ticket ./cmd/ticketd
+TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) ./test/lint),$(shell $(GO) list ./...))
+TAGS        := invariants,canary,browser,compat,nextrules
+# Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
 FUZZTIME    ?= 100000x
 SEED        ?= 1
+SIM_SEED    ?= $(SEED)
 SEEDS       ?= 1000
+# CI's sample of seeds changes with every change, and is the same when it is run again.
+TREE_SEED    = $(shell echo $$(( 0x$$(git rev-parse 'HEAD^{tree}' | cut -c1-8) )))
 # What `make bench` measures: some parts, or "short"; all of it if empty.
 BENCH       ?=
 
@@ -40,7 +43,7 @@ need-go:
 .PHONY: build
 build: need-go ## build the programs into bin/, static, version stamped
 	@mkdir -p bin
-	$(STATIC) $(GO) build $(BUILD) -ldflags '$(LDFLAGS)' -o bin/ $(PROGRAMS)
+	$(GO) build -ldflags '$(LDFLAGS)' -o bin/ $(PROGRAMS)
 
 .PHONY: run
 run: PROGRAMS := ./cmd/ticketd ./cmd/ticket
@@ -56,30 +59,41 @@ run: build ## build and run one server: locks 127.0.0.1:5225, HTTP 127.0.0.1:528
 
 .PHONY: test
 test: need-go ## all tests that need only Go and this machine
-	$(STATIC) $(TEST) -p $(AT_ONCE) $(BUILD) ./...
+	@echo "Compiling and testing; this takes a few minutes."
+	$(TEST) ./...
+
+.PHONY: need-gcc
+need-gcc:
+	@command -v gcc >/dev/null || { echo "the race detector needs gcc (Debian: apt-get install gcc libc6-dev)" >&2; exit 1; }
 
 .PHONY: race
-race: need-go ## the same tests, the long ones shortened, with race detector and costly checks (needs gcc)
-	@command -v gcc >/dev/null || { echo "the race detector needs gcc (Debian: apt-get install gcc libc6-dev)" >&2; exit 1; }
-	$(STATIC) $(TEST) -p $(AT_ONCE) -short -tags invariants $(ALONE)
-	CGO_ENABLED=1 $(TEST) -race -short -tags invariants ./test/sim -run TestASingleServer # many worlds at a time
-	CGO_ENABLED=1 $(TEST) -p $(AT_ONCE) -race -short -tags invariants \
-	  $$($(GO) list ./... | grep -vxFf <($(GO) list $(ALONE) ./test/lint))
+race: need-go need-gcc ## the product's tests, shortened, with the race detector and expensive checks
+	$(TEST) -short -tags invariants $(PURE)
+	CGO_ENABLED=1 $(TEST) -race -short -tags invariants $(CONCURRENT)
+
+.PHONY: race-tools
+race-tools: need-go need-gcc ## the same for the test and benchmark tools
+	CGO_ENABLED=1 $(TEST) -race -short -tags invariants ./test/sim -run TestASingleServer # many runs at a time
+	CGO_ENABLED=1 $(TEST) -race -short -tags invariants $(TOOLS)
+
+.PHONY: compat
+compat: need-go ## check today's programs against the released ones: fixtures, upgrades and downgrades
+	$(TEST) -count=1 -tags compat ./test/compat
 
 .PHONY: lint
 lint: need-go ## gofmt, vet, staticcheck, the rules of test/lint/, module files
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r ls -d 2>/dev/null | xargs -r gofmt -l); \
 	  [ -z "$$bad" ] || { echo "gofmt -w these: $$bad" >&2; exit 1; }
 	$(GO) vet ./...
-	$(GO) vet -tags invariants,canary,browser ./...
-	$(GO) run $(STATICCHECK) -tags invariants,canary,browser ./...
-	$(GO) run $(STATICCHECK) -checks inherit,-U1000 ./... # the stand-ins of the costly checks look unused
+	$(GO) vet -tags $(TAGS) ./...
+	$(GO) run $(STATICCHECK) -tags $(TAGS) ./...
+	$(GO) run $(STATICCHECK) -checks inherit,-U1000 ./... # the stubs of the expensive checks look unused
 	$(TEST) -count=1 ./test/lint
 	$(GO) mod tidy -diff
 	$(GO) mod verify
 
 .PHONY: fuzz
-fuzz: need-go ## every fuzz target, so many inputs for each (FUZZTIME=100000x)
+fuzz: need-go ## run every fuzz target (FUZZTIME=100000x inputs each)
 	@git grep -o '^func Fuzz[A-Za-z0-9]*' -- '*_test.go' | sed 's,/[^/]*:func , ,' | while read -r folder target; do \
 	  echo "== $$folder $$target"; \
 	  $(TEST) -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) ./$$folder; \
@@ -90,17 +104,18 @@ interop: build ## the published Python and Rust clients, and their own tests, ag
 	test/interop/run
 
 .PHONY: bench
-bench: build ## side by side with Redis and etcd; writes results as data and pictures (BENCH=short: in minutes, elsewhere)
+bench: build ## compare with Redis and etcd, and record results and charts (BENCH=short: a quick trial run)
 	benchmarks/run $(BENCH)
 
 .PHONY: bench-guard
-bench-guard: build ## in half a minute: has the server fallen far behind what the results say against Redis?
-	.ci/bench-guard
+bench-guard: build ## a half-minute check for a large slowdown relative to Redis
+	@.ci/install redis-server
+	benchmarks/run guard
 
 .PHONY: sim
-sim: build ## so many worlds in the simulator (SEEDS=1000), from SEED (1) on
+sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED (1)
 	$(TEST) ./test/sim -count=1 -run TestWhatOnceFailedPasses
-	bin/ticketsim --seed $(SEED) --seeds $(SEEDS)
+	bin/ticketsim --seed $(SIM_SEED) --seeds $(SEEDS)
 
 .PHONY: demo
 demo: build ## three nodes on this machine, clients at work, the leader killed and brought back
@@ -112,7 +127,7 @@ sim-canary: need-go ## planted bugs that the simulator must catch
 	.ci/canaries
 
 .PHONY: jepsen
-jepsen: build ## real processes, real faults, a verdict, and a page of it in .cache/jepsen (SEED=1)
+jepsen: build ## real processes, real faults, a verdict, and a report in .cache/jepsen (SEED=1)
 	rm -rf .cache/jepsen
 	bin/ticketjepsen --for 90s --seed $(SEED) --out .cache/jepsen
 
@@ -121,26 +136,43 @@ jepsen-canary: build ## planted bugs that runs with real processes must catch
 	.ci/jepsen-canaries
 
 .PHONY: report-browser
-report-browser: need-go ## the server's page and jepsen's reports in a real browser (installs Debian's chromium if it is missing)
-	.ci/report-browser
+report-browser: need-go ## test the web page and jepsen's reports in Chromium; screenshots go to .cache/pages
+	@.ci/install chromium
+	mkdir -p .cache/pages
+	$(TEST) -count=1 -tags browser ./test/browser
+	$(TEST) -count=1 -tags browser ./jepsen/report ./admin -args -pages "$$PWD/.cache/pages"
+	$(TEST) -count=1 -tags browser -run InABrowser ./cmd/ticketd
 
 .PHONY: release
-release: need-go ## what is published, into dist/: archives, .deb, SBOM, checksums, the same bytes anywhere (VERSION=1.2.3)
+release: need-go ## build a reproducible release into dist/: archives, .deb, SBOM, checksums (VERSION=1.2.3)
 	deploy/release $(VERSION)
 
 .PHONY: release-check
-release-check: need-go ## two releases of this commit, built in different folders, are equal
+release-check: need-go ## check that two builds of a release are identical
 	deploy/release-check $(VERSION)
 
 .PHONY: deploy-check
-deploy-check: need-go ## does what docs/DEPLOY.md says: service and package under systemd, container and Compose (Debian, root)
+deploy-check: need-go ## follow docs/DEPLOY.md: service and package under systemd, container and Compose (Debian, root)
 	deploy/trials/systemd
 	deploy/trials/container
 
+.PHONY: test-programs
+test-programs:
+	@.ci/install openssl redis-server
+
 .PHONY: ci
-ci: ## what CI runs, and how long each part took
-	@.ci/parts "build lint bench-guard"
-	@FUZZTIME=20000x .ci/parts \
-	  "interop demo jepsen jepsen-canary deploy-check" \
-	  "test race report-browser" \
-	  "fuzz sim sim-canary"
+ci: test-programs ## what CI runs, and how long each part took
+	@.ci/parts build
+	@SIM_SEED=$(TREE_SEED) SEEDS=200 .ci/parts \
+	  "interop demo jepsen compat" \
+	  "test race" \
+	  "lint sim sim-canary"
+
+.PHONY: nightly
+nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, browser, packages
+	@.ci/install chromium
+	@.ci/parts "build bench-guard"
+	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
+	  "jepsen-canary deploy-check" \
+	  "report-browser test compat race-tools" \
+	  "fuzz sim"

@@ -1,4 +1,4 @@
-# The image of ticketd and ticket: nothing in it but two static programs.
+# An image that contains only the static binaries ticketd and ticket.
 #   docker build -f deploy/Dockerfile -t ticketd:VERSION --build-arg VERSION=VERSION .
 FROM golang:1.26-bookworm AS build
 ARG VERSION=unknown
@@ -6,7 +6,7 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-# A volume that is made new takes its owner from the folder data.
+# A new volume inherits its owner from the data directory.
 RUN mkdir -p /out/data && CGO_ENABLED=0 go build -trimpath -buildvcs=false \
   -ldflags "-X main.version=${VERSION}" -o /out/ ./cmd/ticketd ./cmd/ticket
 
@@ -17,7 +17,7 @@ USER 65532:65532
 VOLUME /var/lib/ticketd
 ENV TICKETD_DATA_DIR=/var/lib/ticketd
 EXPOSE 5225 5226 5280
-# There is no shell in the image: the program asks /readyz itself.
+# The image has no shell or curl, so ticket queries /readyz.
 HEALTHCHECK --interval=5s --timeout=3s --start-period=10s --retries=3 CMD ["/usr/bin/ticket", "status", "--ready"]
 ENTRYPOINT ["/usr/bin/ticketd"]
 CMD ["serve"]

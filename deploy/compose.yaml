@@ -1,4 +1,4 @@
-# Three nodes on one machine, to try a cluster out: one machine is one fate.
+# A three-node cluster for trying things out. It does not survive the loss of its one machine.
 # How to start it: docs/DEPLOY.md.
 name: ticketd
 
@@ -14,7 +14,8 @@ x-node: &node
     - --cluster-secret-file=/run/secrets/cluster
     - --admin-token-file=/run/secrets/admin
   secrets: [auth, cluster, admin]
-  # A failed disk ends the process and a start on it is refused: five tries, then a person looks.
+  # ticketd exits on a disk failure and will not start on that disk, so give up
+  # after five tries.
   restart: on-failure:5
   read_only: true
   cap_drop: [ALL]
@@ -37,7 +38,7 @@ x-init: &init
 services:
   node1:
     <<: *node
-    # One builds the image for all.
+    # This service builds the image for all three.
     build:
       context: ..
       dockerfile: deploy/Dockerfile
@@ -70,8 +71,8 @@ volumes:
   node2:
   node3:
 
-# They must belong to the image's user 65532 and be nobody else's to read: compose mounts these
-# files with their own rights.
+# Compose mounts these files with their own permissions. They must be owned by the
+# image's user (65532) and not be readable by others.
 secrets:
   auth:
     file: ./secrets/auth

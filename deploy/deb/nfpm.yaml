@@ -1,4 +1,4 @@
-# The package, made by deploy/release, which sets the variables.
+# The Debian package, built by deploy/release, which sets the variables.
 name: ticketd
 arch: ${ARCH}
 platform: linux
@@ -8,8 +8,8 @@ priority: optional
 maintainer: The ticketing authors <ticketing@example.invalid>
 description: |
   Lock server with fair queues and fencing tokens
-  ticketd grants keys for a time, alone or as a cluster of three or five;
-  ticket is its command line.
+  ticketd grants locks with leases, standalone or as a cluster of three or five.
+  ticket is its command-line client.
 license: Apache-2.0
 depends:
   - adduser

@@ -1,5 +1,5 @@
-# Makes the three stores, once. A store that is there is left as it is, and
-# the Job then fails: init never writes over one.
+# Creates the three stores; apply it once. If a store already exists, its Job
+# fails: init never overwrites one.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -36,7 +36,7 @@ spec:
       restartPolicy: Never
       enableServiceLinks: false
       automountServiceAccountToken: false
-      # Where the volume is tied to a machine, the member is too: three of them.
+      # A local volume ties its member to a machine, so use three different machines.
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -92,7 +92,7 @@ spec:
       restartPolicy: Never
       enableServiceLinks: false
       automountServiceAccountToken: false
-      # Where the volume is tied to a machine, the member is too: three of them.
+      # A local volume ties its member to a machine, so use three different machines.
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -148,7 +148,7 @@ spec:
       restartPolicy: Never
       enableServiceLinks: false
       automountServiceAccountToken: false
-      # Where the volume is tied to a machine, the member is too: three of them.
+      # A local volume ties its member to a machine, so use three different machines.
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:

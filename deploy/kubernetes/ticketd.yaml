@@ -1,4 +1,4 @@
-# Three members. The secret `ticketd` and the stores of init.yaml come first.
+# A three-member cluster. Create the secret `ticketd` and apply init.yaml first.
 apiVersion: v1
 kind: Service
 metadata:
@@ -35,7 +35,7 @@ spec:
   replicas: 3
   # Pod ticketd-N is node N.
   ordinals: {start: 1}
-  # The first is not ready before the others are there.
+  # The first pod cannot become ready until the others are running.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   selector:
@@ -79,16 +79,17 @@ spec:
             - {name: locks, containerPort: 5225}
             - {name: peers, containerPort: 5226}
             - {name: http, containerPort: 5280}
-          # A member is of use once both others have found it. They dial it where it
-          # connects from; where pods are hidden behind other addresses, the third goes by
-          # the cluster's DNS, which may be half a minute old, and were the leader stopped
-          # then, the two could not agree. So nothing is stopped before.
-          # (minReadySeconds would say it, and is not heeded where pods start in parallel.)
+          # The delay keeps a rolling update from stopping the next pod before both other
+          # members have reconnected to this one. They dial the address it connects from.
+          # Behind NAT they depend on cluster DNS instead, which can be 30 seconds stale;
+          # stopping the leader in that time would leave no majority. (minReadySeconds is
+          # ignored when pods are managed in parallel.)
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             initialDelaySeconds: 40
             periodSeconds: 2
-          # Slow on purpose: a restart mends no disk, and costs a leader its lead.
+          # Deliberately slow: a restart does not repair a disk, and restarting the leader
+          # forces an election.
           livenessProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 10

@@ -1,6 +1,5 @@
-# Alerts for Prometheus. Each runbook is a heading of a document, and each
-# metric is one that ticketd has: tests hold both. The job is expected to
-# be called ticketd, and to scrape every member.
+# Prometheus alerting rules. They expect a job named ticketd that scrapes every
+# member. Tests check that the metrics and the runbook headings exist.
 groups:
   - name: ticketd
     rules:
@@ -9,28 +8,28 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} is not responding"
           runbook: docs/OPERATIONS.md#when-a-disk-is-full-stalls-or-fails
       - alert: TicketdAllDown
-        # Where nobody answers, nobody says either that there is no leader.
+        # TicketdNoLeader cannot fire if no member can be scraped.
         expr: max(up{job="ticketd"}) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "no server answers: most likely nobody gets a lock"
+          summary: "no server is responding: locks probably cannot be acquired"
           runbook: docs/OPERATIONS.md#lines-in-the-log
       - alert: TicketdNoLeader
         expr: count(ticketd_leader_node) > 0 and max(ticketd_leader_node) == 0
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: "no member knows a leader: nobody gets a lock"
+          summary: "no leader: locks cannot be acquired"
           runbook: docs/OPERATIONS.md#lines-in-the-log
       - alert: TicketdLeaderChangesOften
         expr: max(increase(ticketd_leader_changes_total[15m])) > 5
         labels: {severity: warning}
         annotations:
-          summary: "the lead changes often: a slow disk, a full processor or a bad link"
+          summary: "frequent leader changes: check for a slow disk, an overloaded CPU or an unreliable network"
           runbook: docs/OPERATIONS.md#watch
       - alert: TicketdMemberNotConnected
         expr: ticketd_peers_connected < scalar(count(ticketd_peers_connected)) - 1
@@ -44,60 +43,60 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has entries that no majority has taken"
+          summary: "{{ $labels.instance }} has uncommitted log entries: a majority is not keeping up"
           runbook: docs/OPERATIONS.md#watch
       - alert: TicketdNodeBehind
         expr: ticketd_log_commit_slot - ticketd_log_applied_slot > 1000
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not apply what is chosen"
+          summary: "{{ $labels.instance }} is behind in applying committed log entries"
           runbook: docs/OPERATIONS.md#watch
       - alert: TicketdDiskFillsUp
         expr: ticketd_disk_free_bytes / ticketd_disk_size_bytes < 0.1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has less than a tenth of its disk left; a full disk ends it"
+          summary: "{{ $labels.instance }} has less than 10% free disk space; ticketd exits when the disk is full"
           runbook: docs/OPERATIONS.md#when-a-disk-is-full-stalls-or-fails
       - alert: TicketdDiskSlow
-        # A mean: the histogram's buckets are VictoriaMetrics' own.
+        # Uses the mean, because the histogram has VictoriaMetrics-style buckets.
         expr: rate(ticketd_write_seconds_sum[5m]) / rate(ticketd_write_seconds_count[5m]) > 0.1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "a write of {{ $labels.instance }} takes {{ $value }} s on average; a leader loses the lead at half an election time-out"
+          summary: "disk writes on {{ $labels.instance }} take {{ $value }} s on average; a leader steps down if one takes half the election timeout"
           runbook: docs/OPERATIONS.md#when-a-disk-is-full-stalls-or-fails
       - alert: TicketdStoreStalls
         expr: increase(ticketd_store_stalls_total[5m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "the store of {{ $labels.instance }} held up its writes"
+          summary: "the store of {{ $labels.instance }} has stalled writes"
           runbook: docs/OPERATIONS.md#when-a-disk-is-full-stalls-or-fails
       - alert: TicketdBusy
         expr: rate(ticketd_busy_total[5m]) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is at a cap and refuses requests"
+          summary: "{{ $labels.instance }} has reached a limit and is rejecting requests"
           runbook: docs/OPERATIONS.md#watch
       - alert: TicketdConnectionsNearTheCap
         expr: ticketd_connections / ticketd_connections_max > 0.9
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has few connections left"
+          summary: "{{ $labels.instance }} is close to its connection limit"
           runbook: docs/OPERATIONS.md#watch
       - alert: TicketdCredentialsOutdated
         expr: ticketd_credentials_outdated == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} can't use what {{ $labels.flag }} names now, and goes on with what it has read before"
+          summary: "{{ $labels.instance }} could not reload {{ $labels.flag }} and is still using the previous credentials"
           runbook: docs/SECURITY.md#renewal-without-a-restart
       - alert: TicketdCertificateExpires
         expr: ticketd_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "the certificate that {{ $labels.instance }} has from {{ $labels.flag }} expires within two weeks, or has: then others refuse it"
+          summary: "the {{ $labels.flag }} certificate of {{ $labels.instance }} has expired or expires within two weeks"
           runbook: docs/SECURITY.md#renewal-without-a-restart

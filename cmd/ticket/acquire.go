@@ -83,7 +83,7 @@ func notAcquired(key lockKey, err error) error {
 	return exitError{exitNotAcquired, fmt.Errorf("%s not acquired: %w", printable(string(key)), err)}
 }
 
-// Run gives a key back.
+// Run releases a lock.
 func (f *releaseFlags) Run(g *globals, out *output) error {
 	c, err := g.dial(context.Background(), 0)
 	if err != nil {

@@ -37,14 +37,11 @@ func TestCompletionsAreWholeAndCanBeRead(t *testing.T) {
 				t.Errorf("%s: no flag %s", shell, want)
 			}
 		}
-		program, err := exec.LookPath(shell)
-		if err != nil {
-			t.Logf("not read: this machine has no %s", shell)
-			continue
-		}
-		if out, err := exec.Command(program, "-n", file).CombinedOutput(); err != nil || len(out) > 0 {
-			t.Errorf("%s -n: %v\n%s", shell, err, out)
-		}
+		t.Run(shell, func(t *testing.T) {
+			if out, err := exec.Command(optionalProgram(t, shell), "-n", file).CombinedOutput(); err != nil || len(out) > 0 {
+				t.Errorf("%s -n: %v\n%s", shell, err, out)
+			}
+		})
 	}
 	wantCode(t, ticket(t, nil, "completion", "tcsh"), exitUsage)
 }
@@ -66,30 +63,28 @@ func TestShellsOfferWhatThereIs(t *testing.T) {
 		{"ticket --auth-token-file /etc/pass", []string{"passwd"}},
 	}
 	for shell, flags := range map[string][]string{"bash": {"--norc"}, "zsh": {"-f"}, "fish": {"--no-config"}} {
-		if _, err := exec.LookPath(shell); err != nil {
-			t.Logf("not asked: this machine has no %s", shell)
-			continue
-		}
-		_, file := completion(t, shell)
-		args := append(flags, "testdata/complete."+shell, file)
-		for _, c := range cases {
-			args = append(args, c.line)
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		defer cancel()
-		cmd := exec.CommandContext(ctx, shell, args...)
-		cmd.Env = append(os.Environ(), "HOME="+t.TempDir())
-		out, err := cmd.CombinedOutput()
-		answers := strings.Split(string(out), "---\n")
-		if err != nil || len(answers) != len(cases)+1 {
-			t.Errorf("%s: %v\n%s", shell, err, out)
-			continue
-		}
-		for i, c := range cases {
-			if got := words(answers[i]); !slices.Equal(got, c.want) && !(len(c.want) == 1 && slices.Contains(got, c.want[0])) {
-				t.Errorf("%s offers %q behind %q, want %q", shell, got, c.line, c.want)
+		t.Run(shell, func(t *testing.T) {
+			program := optionalProgram(t, shell)
+			_, file := completion(t, shell)
+			args := append(flags, "testdata/complete."+shell, file)
+			for _, c := range cases {
+				args = append(args, c.line)
 			}
-		}
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			defer cancel()
+			cmd := exec.CommandContext(ctx, program, args...)
+			cmd.Env = append(os.Environ(), "HOME="+t.TempDir())
+			out, err := cmd.CombinedOutput()
+			answers := strings.Split(string(out), "---\n")
+			if err != nil || len(answers) != len(cases)+1 {
+				t.Fatalf("%v\n%s", err, out)
+			}
+			for i, c := range cases {
+				if got := words(answers[i]); !slices.Equal(got, c.want) && !(len(c.want) == 1 && slices.Contains(got, c.want[0])) {
+					t.Errorf("%s offers %q after %q, want %q", shell, got, c.line, c.want)
+				}
+			}
+		})
 	}
 }
 

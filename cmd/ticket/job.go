@@ -21,8 +21,8 @@ type job struct {
 	told    bool // that the lock is lost
 }
 
-// supervise waits for the command. Signals are passed on; when the lock is lost
-// the command is told to end, and then ended.
+// supervise waits for the command and forwards signals to it. If the lock is lost,
+// it sends SIGTERM and later SIGKILL.
 func (j *job) supervise() error {
 	ended := make(chan error, 1)
 	go func() { ended <- j.cmd.Wait() }()
@@ -43,7 +43,7 @@ func (j *job) supervise() error {
 			j.told, lost = true, nil
 			j.signal(syscall.SIGTERM)
 			kill = time.After(killAfter)
-			j.out.say("lock lost: sent SIGTERM to the command, SIGKILL follows in %v", killAfter) // who listens may stand still
+			j.out.say("lock lost: sent SIGTERM to the command, SIGKILL follows in %v", killAfter) // last, because it may block
 		case <-kill:
 			j.signal(syscall.SIGKILL)
 			kill = nil
@@ -99,8 +99,9 @@ func (j *job) wasLost() error {
 	return exitError{exitLost, fmt.Errorf("%w; the command ended with: %s", client.ErrLost, j.cmd.ProcessState)}
 }
 
-// catchSignals are those that are passed on. What is ignored (nohup) stays so. Whoever
-// holds a lock has more to do than to write: a pipe that is closed must not end it.
+// catchSignals subscribes to the signals that are forwarded. Ignored ones (nohup)
+// stay ignored. SIGPIPE is discarded, so that a closed pipe cannot kill ticket
+// while it holds a lock.
 func catchSignals() <-chan os.Signal {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	c := make(chan os.Signal, 16)

@@ -158,6 +158,16 @@ func inShell(t *testing.T, shell, script string, cmd *exec.Cmd) *exec.Cmd {
 	return cmd
 }
 
+// optionalProgram is need.Program for a program that only the nightly run insists on.
+func optionalProgram(t *testing.T, name string) string {
+	t.Helper()
+	if _, err := exec.LookPath(name); err != nil {
+		t.Logf("install %s to run this test", name)
+		need.Nightly(t)
+	}
+	return need.Program(t, name)
+}
+
 func gone(pid int) bool { return syscall.Kill(pid, 0) == syscall.ESRCH }
 
 func TestBadUsage(t *testing.T) {

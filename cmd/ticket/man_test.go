@@ -18,14 +18,11 @@ func TestTheManPageIsWholeAndCanBeFormatted(t *testing.T) {
 			t.Errorf("no %q in the page", want)
 		}
 	}
-	groff, err := exec.LookPath("groff")
-	if err != nil {
-		t.Log("not formatted: this machine has no groff")
-		return
-	}
-	cmd := exec.Command(groff, "-man", "-Tutf8", "-ww", "-z")
-	cmd.Stdin = strings.NewReader(page)
-	if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 {
-		t.Errorf("groff: %v\n%s", err, out)
-	}
+	t.Run("groff", func(t *testing.T) {
+		cmd := exec.Command(optionalProgram(t, "groff"), "-man", "-Tutf8", "-ww", "-z")
+		cmd.Stdin = strings.NewReader(page)
+		if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 {
+			t.Errorf("groff: %v\n%s", err, out)
+		}
+	})
 }

@@ -15,8 +15,8 @@ import (
 	"ticketing/client"
 )
 
-// killAfter is how long a command has to end by itself once its lock is lost, with
-// all that it has started. Every groupCheck is looked whether that is so.
+// killAfter is how long the command and its children have to exit after the lock
+// is lost. groupCheck is the interval at which the children are polled.
 const (
 	killAfter  = 5 * time.Second
 	groupCheck = 20 * time.Millisecond
@@ -31,8 +31,8 @@ func (f *runFlags) Run(g *globals, out *output) error {
 	}
 	defer c.Close()
 	cmd := f.command(out, lock.Token())
-	// The kernel tells the command of the end of the thread that started it,
-	// not of the process: so this thread must stay.
+	// The parent-death signal is sent when the thread that started the command exits,
+	// not the process, so this thread must stay alive.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	if err := cmd.Start(); err != nil {
@@ -50,14 +50,14 @@ func (f *runFlags) Run(g *globals, out *output) error {
 	}
 	switch free := release(lock); {
 	case errors.Is(free, client.ErrNotHeld) && !errors.Is(free, client.ErrUnknownOutcome):
-		return job.wasLost() // since the last keep
+		return job.wasLost() // since the last renewal
 	case free != nil:
 		out.say("%v", free)
 	}
 	return err
 }
 
-// release gives the lock back, which a command that has ended needs no more.
+// release releases lock and names its key in the error.
 func release(lock *client.Lock) error {
 	if err := lock.Release(context.Background()); err != nil {
 		return fmt.Errorf("%s not released: %w", printable(lock.Key()), err)
@@ -65,7 +65,7 @@ func release(lock *client.Lock) error {
 	return nil
 }
 
-// Validate is asked by the parser, which takes a -- for a command if nothing follows.
+// Validate is called by the parser, which would take a lone -- for the command.
 func (f *runFlags) Validate() error {
 	if slices.Equal(f.Command, []string{"--"}) {
 		return errors.New("no command after --")

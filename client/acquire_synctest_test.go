@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/proto"
+	"ticketing/test/need"
 )
 
 func TestAnAcquireSaysWhatWasAsked(t *testing.T) {
@@ -67,7 +68,7 @@ func TestEachDecisionHasItsError(t *testing.T) {
 // Many goroutines share one connection, and answers come in any order.
 func TestAnswersAreMatchedInAnyOrder(t *testing.T) {
 	const n = 200
-	seed := seedFor(t)
+	seed := need.Seed(t)
 	inWorld(t, []string{"a:1"}, func(t *testing.T, w *world) {
 		w.serve("a:1", func(s *session) {
 			requests := make([]proto.Request, n)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/proto"
+	"ticketing/test/need"
 )
 
 const lease30 = 29940059940 * time.Nanosecond // 30 s · (1-ρ)/(1+ρ), rounded down
@@ -276,7 +277,7 @@ func leaseServer(w *world, rate float64, delay func() time.Duration, over *sync.
 // Whatever the network delays and the clocks drift, Lost comes before the
 // server frees the key.
 func TestLostComesBeforeTheServerFreesTheKey(t *testing.T) {
-	seed := seedFor(t)
+	seed := need.Seed(t)
 	const rho = DriftPPM / 1e6
 	for run := range uint64(300) {
 		random := rand.New(rand.NewPCG(seed, run))

@@ -22,7 +22,7 @@ func (c *Client) exchange(ctx context.Context, r request, wait time.Duration) (d
 	var got decided
 	failed, err := c.persist(ctx, wait+patience, func(limited context.Context) (err error) {
 		if wait > 0 {
-			longest, _ := c.speech.longest()
+			longest := c.speech.maxWait()
 			r.Wait = waitLeft(ctx, wait-(c.now()-began), longest)
 		}
 		got.answer, err = c.try(limited, r)

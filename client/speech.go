@@ -34,8 +34,8 @@ type speech interface {
 	next(b []byte, h *heard) (n int, ok bool)
 	// keepsAlive reports whether both sides send keep-alives.
 	keepsAlive() bool
-	// longest are the longest wait and lease that the wire can carry, in seconds.
-	longest() (wait, lease uint16)
+	// maxWait is the longest wait that the protocol can express, in seconds.
+	maxWait() uint16
 }
 
 // heard is one frame of a server: one of end, leader and isAnswer, or nothing of

@@ -14,7 +14,7 @@ func (wire2) handshake(nc net.Conn, _ string, secret []byte) error { return Hand
 
 func (wire2) keepsAlive() bool { return true }
 
-func (wire2) longest() (wait, lease uint16) { return durationMaxSeconds, durationMaxSeconds }
+func (wire2) maxWait() uint16 { return durationMaxSeconds }
 
 func (wire2) append(b []byte, cl *call) ([]byte, match) {
 	r := &cl.request

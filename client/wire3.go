@@ -35,7 +35,7 @@ func parseFingerprint(text string) (mode wire3.Mode, f wire3.Fingerprint, err er
 
 func (*wire3Speech) keepsAlive() bool { return false }
 
-func (*wire3Speech) longest() (wait, lease uint16) { return 1<<8 - 1, wire3.LeaseMaxSeconds }
+func (*wire3Speech) maxWait() uint16 { return 1<<8 - 1 }
 
 func (s *wire3Speech) handshake(nc net.Conn, addr string, secret []byte) error {
 	return HandshakeWire3(nc, secret, &s.fingerprint, func(h *wire3.Hello) error { return s.expected(h, addr) })

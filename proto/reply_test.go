@@ -110,22 +110,3 @@ func TestReplyEncodersRefuseWhatWouldBreakTheStream(t *testing.T) {
 		mustPanic(t, func() { proto.AppendError(nil, proto.Reason(text)) })
 	}
 }
-
-func TestAddresses(t *testing.T) {
-	for addr, want := range map[string]bool{
-		"127.0.0.1:5225":                   true,
-		"[::1]:5225":                       true,
-		"locks.example.org:5225":           true,
-		strings.Repeat("a", 185) + ":5225": true,
-		strings.Repeat("a", 186) + ":5225": false,
-		"":                                 false,
-		"a b:5225":                         false,
-		"host:5225\n":                      false,
-		"host:5225\r":                      false,
-		"\xff:5225":                        false,
-	} {
-		if got := proto.ValidAddress(addr); got != want {
-			t.Errorf("ValidAddress(%q) = %v", addr, got)
-		}
-	}
-}

@@ -11,11 +11,6 @@ import (
 // sequences of bytes are the same key.
 func ValidKey(key []byte) bool { return validText(key, KeyMaxBytes) }
 
-// ValidAddress says whether addr can be sent to clients in M and L: what
-// ValidKey asks for, but of 1 to TextMaxBytes bytes. Whether it leads anywhere
-// is not looked at.
-func ValidAddress(addr string) bool { return validText([]byte(addr), TextMaxBytes) }
-
 func validText(t []byte, maxBytes int) bool {
 	if len(t) == 0 || len(t) > maxBytes {
 		return false

@@ -26,17 +26,17 @@ const (
 )
 
 type flags struct {
-	For       time.Duration `default:"60s" placeholder:"DURATION" help:"How long faults are made (default ${default})."`
-	Faults    string        `placeholder:"KIND,..." help:"Kinds of faults (default: all that this process can make, but wall-clock): ${faults}."`
-	Workloads string        `placeholder:"NAME,..." help:"What the clients do (default: everything): ${workloads}."`
-	Nodes     int           `default:"3" placeholder:"3|5" help:"How many servers (default ${default})."`
-	Clients   int           `default:"28" placeholder:"N" help:"How many clients, half of them on each wire (default ${default})."`
-	Seed      uint64        `placeholder:"N" help:"Decides the faults and what the clients draw (default: a new one)."`
-	Proxy     bool          `xor:"links" help:"The links between nodes go through proxies in this process."`
-	Netns     bool          `xor:"links" help:"Each node is in a network namespace of its own. Wants Linux and root, and is the default there."`
-	Bug       string        `placeholder:"NAME" help:"Plant this bug, which should be found; --program must be built with the tag canary."`
-	Out       string        `type:"path" placeholder:"DIR" help:"Where the record, the report and the nodes' logs go (default: a new directory)."`
-	Program   string        `type:"path" placeholder:"FILE" help:"The server (default: ticketd beside this program)."`
+	For       time.Duration `default:"60s" placeholder:"DURATION" help:"How long to inject faults (default ${default})."`
+	Faults    string        `placeholder:"KIND,..." help:"Faults to inject (default: all that are possible on this machine, except wall-clock): ${faults}."`
+	Workloads string        `placeholder:"NAME,..." help:"Client workloads (default: all): ${workloads}."`
+	Nodes     int           `default:"3" placeholder:"3|5" help:"Number of servers (default ${default})."`
+	Clients   int           `default:"28" placeholder:"N" help:"Number of clients, half for each protocol version (default ${default})."`
+	Seed      uint64        `placeholder:"N" help:"Random seed for faults and client operations (default: random)."`
+	Proxy     bool          `xor:"links" help:"Route traffic between nodes through in-process proxies."`
+	Netns     bool          `xor:"links" help:"Run each node in its own network namespace. Requires Linux and root, and is then the default."`
+	Bug       string        `placeholder:"NAME" help:"Enable this planted bug, which the checks should catch; --program must be built with -tags canary."`
+	Out       string        `type:"path" placeholder:"DIR" help:"Directory for the history, the report and the nodes' logs (default: a new temporary directory)."`
+	Program   string        `type:"path" placeholder:"FILE" help:"Server binary (default: ticketd next to this program)."`
 }
 
 // settings are what the flags come to.
@@ -58,13 +58,13 @@ func (f flags) check() (s settings, err error) {
 	limits := jepsen.Limits{Election: election, Lease: lease, Drift: drift}
 	switch shortest := jepsen.Shortest(limits); {
 	case f.Nodes != 3 && f.Nodes != 5:
-		err = fmt.Errorf("--nodes %d: 3 or 5 make sense", f.Nodes)
+		err = fmt.Errorf("--nodes %d: must be 3 or 5", f.Nodes)
 	case f.Clients < 1 || f.Clients > 1000:
-		err = fmt.Errorf("--clients %d: 1 to 1000 make sense", f.Clients)
+		err = fmt.Errorf("--clients %d: must be from 1 to 1000", f.Clients)
 	case f.For < shortest:
-		err = fmt.Errorf("--for %v: faults and a calm phase take %v at least", f.For, shortest)
+		err = fmt.Errorf("--for %v: must be at least %v, to fit faults and a fault-free phase", f.For, shortest)
 	case f.Netns && ground.Missing("netns") != "":
-		err = errors.New("--netns wants " + ground.Missing("netns"))
+		err = errors.New("--netns requires " + ground.Missing("netns"))
 	}
 	if err != nil {
 		return s, err
@@ -106,7 +106,7 @@ func (f *flags) missing(what string) string {
 	case what != "proxies":
 		return ground.Missing(what)
 	case f.Netns:
-		return "links through proxies (--proxy)"
+		return "proxies between the nodes (--proxy)"
 	}
 	return ""
 }
@@ -118,7 +118,7 @@ func (f *flags) works() ([]string, error) {
 	names := strings.Split(f.Workloads, ",")
 	for _, name := range names {
 		if !slices.Contains(work.Names, name) {
-			return nil, fmt.Errorf("there is no workload %q; there are %s", name, strings.Join(work.Names, ", "))
+			return nil, fmt.Errorf("unknown workload %q; choose from %s", name, strings.Join(work.Names, ", "))
 		}
 	}
 	return names, nil
@@ -142,7 +142,7 @@ func (f *flags) complete() (err error) {
 		f.Program = filepath.Join(filepath.Dir(own), "ticketd")
 	}
 	if _, err := exec.LookPath(f.Program); err != nil {
-		return fmt.Errorf("%w: build it, or say where it is with --program", err)
+		return fmt.Errorf("%w: build it, or give its path with --program", err)
 	}
 	return nil
 }

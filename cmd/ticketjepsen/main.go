@@ -1,6 +1,6 @@
-// Ticketjepsen puts a cluster of real ticketd processes under real faults while
-// clients work on it, and judges what they were answered. It ends with 0 if all
-// promises were kept, 1 if one was broken, 2 if that can't be said.
+// Ticketjepsen injects faults into a cluster of real ticketd processes under load
+// and checks the responses that clients got. It exits with 0 if all checks pass,
+// 1 on a violation, and 2 if the run is inconclusive or vacuous.
 //
 //	ticketjepsen --for 60s --faults kill,pause,partition --out DIR
 package main
@@ -36,7 +36,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	exited := -1
 	parser := kong.Must(&f,
 		kong.Name("ticketjepsen"),
-		kong.Description("Real processes, real faults, a verdict."),
+		kong.Description("Run a real cluster under fault injection and check the results."),
 		kong.DefaultEnvars("TICKETJEPSEN"),
 		kong.Vars{"faults": jepsen.KindNames(), "workloads": strings.Join(work.Names, ", ")},
 		rawargs.Option(),
@@ -115,7 +115,7 @@ func tell(r *record.Run, err error, s settings, stdout io.Writer) int {
 		return exitNoVerdict
 	}
 	for _, c := range r.Counts {
-		fmt.Fprintf(stdout, "%8d  %s (at least %d)\n", c.Value, c.Name, c.Least)
+		fmt.Fprintf(stdout, "%8d  %s (minimum %d)\n", c.Value, c.Name, c.Least)
 	}
 	for _, v := range r.Verdicts {
 		fmt.Fprintf(stdout, "%s: %s\n", v.Check, v.Result)
@@ -123,14 +123,14 @@ func tell(r *record.Run, err error, s settings, stdout io.Writer) int {
 			fmt.Fprintf(stdout, "    %s\n", told)
 		}
 	}
-	fmt.Fprintf(stdout, "the record and report.html are in %s\n", s.Out)
+	fmt.Fprintf(stdout, "the history and report.html are in %s\n", s.Out)
 	outcome, exit := record.Outcome(r.Verdicts)
 	if err != nil && exit == 0 {
-		fmt.Fprintln(stdout, "inconclusive: not all that was planned could be done")
+		fmt.Fprintln(stdout, "inconclusive: part of the run could not be carried out")
 		return exitNoVerdict
 	}
 	if exit != 0 {
-		fmt.Fprintf(stdout, "to do the same again: %s\n", s.command)
+		fmt.Fprintf(stdout, "to reproduce: %s\n", s.command)
 	}
 	fmt.Fprintln(stdout, outcome)
 	return exit

@@ -27,7 +27,7 @@ func TestWrongUsage(t *testing.T) {
 		"--nodes 4":                "--nodes 4",
 		"--clients 0":              "--clients 0",
 		"--faults kill,flood":      `unknown fault "flood"; choose from kill, `,
-		"--workloads contend,golf": `there is no workload "golf"; there are contend, `,
+		"--workloads contend,golf": `unknown workload "golf"; choose from contend, `,
 		"--proxy --netns":          "can't be used together",
 		"--program /none/of/this":  "--program",
 	} {

@@ -10,34 +10,30 @@ import (
 	"ticketing/test/sim"
 )
 
-// catchesWanted of one bug are enough: then the next is planted.
+// catchesWanted is how often a bug is caught before the next one is tried.
 const catchesWanted = 3
 
 // caught is how one bug fared.
 type caught struct {
-	name   string
-	worlds int
-	in     int    // of them it was caught
-	first  uint64 // seed of one
-	by     string // what was said there
-	took   time.Duration
+	name  string
+	runs  int
+	in    int    // runs that caught it
+	first uint64 // seed of the first of those
+	by    string // its failure message
+	took  time.Duration
 }
 
-// canaries plants one bug after the other, and wants each to be caught.
-func canaries(f *flags, stdout, stderr io.Writer) int {
-	if !planted.Possible {
-		fmt.Fprintln(stderr, "ticketsim: this build can't plant bugs; build it with -tags canary")
-		return exitUsage
-	}
+// canaries enables each planted bug in turn, and fails unless all are caught.
+func canaries(f *flags, stdout io.Writer) int {
 	missed := 0
 	for _, name := range planted.Names() {
 		c := hunt(name, f)
 		if c.in == 0 {
 			missed++
-			fmt.Fprintf(stdout, "%-24s NOT CAUGHT in %d seeds, %.0f s\n", c.name, c.worlds, c.took.Seconds())
+			fmt.Fprintf(stdout, "%-24s NOT CAUGHT in %d seeds, %.0f s\n", c.name, c.runs, c.took.Seconds())
 			continue
 		}
-		fmt.Fprintf(stdout, "%-24s caught in %d of %3d seeds, %2.0f s; in %d: %.90s\n", c.name, c.in, c.worlds, c.took.Seconds(), c.first, c.by)
+		fmt.Fprintf(stdout, "%-24s caught in %d of %3d seeds, %2.0f s; seed %d: %.90s\n", c.name, c.in, c.runs, c.took.Seconds(), c.first, c.by)
 	}
 	if missed > 0 {
 		fmt.Fprintf(stdout, "%d of %d bugs were not caught\n", missed, len(planted.Names()))
@@ -47,15 +43,14 @@ func canaries(f *flags, stdout, stderr io.Writer) int {
 	return exitFine
 }
 
-// hunt lives through worlds with a bug until it has been caught often enough: a
-// promise was broken, or nothing went on. A history that is too hard to judge
-// has caught nothing.
+// hunt runs simulations with a bug until enough of them have violated safety or
+// stopped making progress. An inconclusive run does not count.
 func hunt(name string, f *flags) caught {
 	planted.Plant(name)
 	c := caught{name: name}
 	began := time.Now()
 	sim.Many(f.Seed, f.Seeds, f.For, func(uint64) sim.Options { return sim.Options{} }, func(r sim.Result) bool {
-		c.worlds++
+		c.runs++
 		said := cmp.Or(r.Violation, r.Stuck)
 		if said == "" {
 			return true

@@ -1,5 +1,5 @@
-// Command ticketsim lives through simulated worlds and says whether every
-// promise was kept.
+// Command ticketsim runs the deterministic cluster simulator and reports
+// violations of safety or liveness.
 package main
 
 import (
@@ -12,29 +12,30 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/rawargs"
+	"ticketing/planted"
 	"ticketing/test/sim"
 )
 
 // Exit codes.
 const (
 	exitFine   = 0
-	exitUnsafe = 1 // a safety promise was broken
+	exitUnsafe = 1 // a safety property was violated
 	exitStuck  = 2 // no progress after healing
 	exitUsage  = 3
 )
 
-// shrinkTries bounds the worlds that --shrink lives through.
+// shrinkTries limits the simulations that --shrink runs.
 const shrinkTries = 400
 
 type flags struct {
-	Seed    uint64        `help:"Seed of the world, or of the first of several." default:"1"`
-	Seeds   int           `help:"How many worlds to live through, from --seed on." default:"1"`
-	For     time.Duration `help:"Live through as many worlds as fit in this time, from --seed on." placeholder:"60s"`
-	Verbose bool          `short:"v" help:"Print what happens, a line each (one world only)."`
-	Faults  []int         `help:"Let only these faults of the schedule happen, by their numbers (one world only)." placeholder:"N"`
-	Shrink  bool          `help:"If the world fails, look for the few faults that it takes."`
-	Bug     string        `help:"Plant this bug; 'help' lists them." placeholder:"NAME"`
-	Canary  bool          `help:"Plant each bug in turn and fail unless all are caught, each within --seeds worlds."`
+	Seed    uint64        `help:"Seed of the simulation, or of the first of several (default ${default})." default:"1"`
+	Seeds   int           `help:"Number of simulations to run, starting at --seed (default ${default})." default:"1"`
+	For     time.Duration `help:"Run as many simulations as fit in this time, starting at --seed." placeholder:"60s"`
+	Verbose bool          `short:"v" help:"Print every event (single run only)."`
+	Faults  []int         `help:"Inject only the faults with these numbers (single run only)." placeholder:"N"`
+	Shrink  bool          `help:"If the run fails, search for a minimal set of faults that reproduces it."`
+	Bug     string        `help:"Enable this planted bug; 'help' lists them." placeholder:"NAME"`
+	Canary  bool          `help:"Enable each planted bug in turn, and fail unless each is caught within --seeds simulations."`
 }
 
 func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
@@ -43,16 +44,23 @@ func run(args []string, stdout, stderr io.Writer) int {
 	var f flags
 	parser := kong.Must(&f, kong.Name("ticketsim"), kong.Writers(stdout, stderr),
 		rawargs.Option(),
-		kong.Description("Simulated clusters, all of it out of one seed: the same seed, the same world."))
+		kong.Description("Deterministic cluster simulator: the same seed always gives the same run."))
 	if _, err := parser.Parse(args); err != nil {
 		fmt.Fprintln(stderr, "ticketsim:", err)
 		return exitUsage
 	}
-	if f.Canary {
-		return canaries(&f, stdout, stderr)
-	}
-	if code, done := plant(f.Bug, stdout, stderr); done {
-		return code
+	switch {
+	case f.Bug == "help":
+		fmt.Fprintln(stdout, strings.Join(planted.Names(), "\n"))
+		return exitFine
+	case (f.Canary || f.Bug != "") && !planted.Possible:
+		fmt.Fprintln(stderr, "ticketsim: planted bugs require a build with -tags canary")
+		return exitUsage
+	case f.Canary:
+		return canaries(&f, stdout)
+	case f.Bug != "" && !planted.Plant(f.Bug):
+		fmt.Fprintf(stderr, "ticketsim: unknown bug %q; --bug help lists them\n", f.Bug)
+		return exitUsage
 	}
 	if f.Seeds == 1 && f.For == 0 {
 		return one(&f, stdout)
@@ -60,7 +68,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	return several(&f, stdout)
 }
 
-// one lives through a single world, with its story if wanted.
+// one runs a single simulation.
 func one(f *flags, stdout io.Writer) int {
 	opt := options(f)
 	if f.Verbose {
@@ -72,7 +80,7 @@ func one(f *flags, stdout io.Writer) int {
 	code := verdict(r)
 	if code != exitFine && f.Shrink {
 		needed := sim.Shrink(f.Seed, options(f), shrinkTries)
-		fmt.Fprintf(stdout, "it takes the faults %s\n", strings.Trim(fmt.Sprint(needed), "[]"))
+		fmt.Fprintf(stdout, "minimal set of faults: %s\n", strings.Trim(fmt.Sprint(needed), "[]"))
 	}
 	if code != exitFine {
 		complain(f, r, stdout)
@@ -90,13 +98,13 @@ func options(f *flags) sim.Options {
 	return opt
 }
 
-// several lives through many worlds and stops at the first that fails.
+// several runs many simulations and stops at the first that fails.
 func several(f *flags, stdout io.Writer) int {
-	var worlds int
+	var runs int
 	var hours float64
 	var failed *sim.Result
 	sim.Many(f.Seed, f.Seeds, f.For, func(uint64) sim.Options { return sim.Options{} }, func(r sim.Result) bool {
-		worlds++
+		runs++
 		hours += seconds(r) / 3600
 		if verdict(r) != exitFine {
 			failed = &r
@@ -107,7 +115,7 @@ func several(f *flags, stdout io.Writer) int {
 		complain(f, *failed, stdout)
 		return verdict(*failed)
 	}
-	fmt.Fprintf(stdout, "%d seeds, %.1f simulated hours, 0 violations\n", worlds, hours)
+	fmt.Fprintf(stdout, "%d seeds, %.1f simulated hours, 0 violations\n", runs, hours)
 	return exitFine
 }
 
@@ -123,7 +131,7 @@ func verdict(r sim.Result) int {
 	return exitFine
 }
 
-// complain says what failed; the command that shows it again comes last.
+// complain prints the failure, and last the command that reproduces it.
 func complain(f *flags, r sim.Result, stdout io.Writer) {
 	switch {
 	case r.Violation != "":
@@ -137,5 +145,5 @@ func complain(f *flags, r sim.Result, stdout io.Writer) {
 	if f.Bug != "" {
 		again += " --bug " + f.Bug
 	}
-	fmt.Fprintf(stdout, "failing seed %d; to see it again: %s -v\n", r.Seed, again)
+	fmt.Fprintf(stdout, "failing seed %d; to reproduce: %s -v\n", r.Seed, again)
 }

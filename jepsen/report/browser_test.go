@@ -169,7 +169,7 @@ func TestThePartThatIsShown(t *testing.T) {
 		note("dragged", range());
 		press("all");
 		send(one("#p-grants svg"), "pointermove", { clientX: x(60) });
-		note("told", / grants a second$/.test(one("#said").textContent));`)
+		note("told", / grants per second$/.test(one("#said").textContent));`)
 	wants(t, got, map[string]any{
 		"all": "0.00 s to 120.00 s of 120.00 s", "half": "30.00 s to 90.00 s of 120.00 s", "front": "0.00 s to 60.00 s of 120.00 s",
 		"stop": "0.00 s to 60.00 s of 120.00 s", "later": "30.00 s to 90.00 s of 120.00 s", "wider": "0.00 s to 120.00 s of 120.00 s",

@@ -1,7 +1,7 @@
 package report
 
 import (
-	"embed"
+	_ "embed"
 	"fmt"
 	"html/template"
 	"io"
@@ -11,8 +11,14 @@ import (
 	"ticketing/jepsen/record"
 )
 
-//go:embed page.html page.css page.js
-var parts embed.FS
+var (
+	//go:embed page.html
+	pageHTML string
+	//go:embed page.css
+	pageCSS template.CSS
+	//go:embed page.js
+	pageJS template.JS
+)
 
 // page is what the template shows.
 type page struct {
@@ -53,19 +59,12 @@ func HTML(w io.Writer, r *record.Run) error {
 	if err != nil {
 		return err
 	}
-	text := func(name string) string {
-		b, err := parts.ReadFile(name)
-		if err != nil {
-			panic(fmt.Sprintf("BUG: %v", err))
-		}
-		return string(b)
-	}
 	outcome, exit := record.Outcome(r.Verdicts)
 	d := draw(r, checks)
-	return template.Must(template.New("page").Parse(text("page.html"))).Execute(w, page{
+	return template.Must(template.New("page").Parse(pageHTML)).Execute(w, page{
 		Run: r, Outcome: outcome, Exit: exit, Length: d.End, Clients: len(d.Lanes), Checks: checks,
 		Events: d.Events, LeftOut: len(r.Events) - len(d.Events), Drawing: d,
-		Style: template.CSS(text("page.css")), Script: template.JS(text("page.js")),
+		Style: pageCSS, Script: pageJS,
 		Violated: outcome == record.Violated,
 	})
 }
@@ -85,7 +84,7 @@ func checksOf(r *record.Run) ([]check, error) {
 			c.MoreTold = len(v.Told) - len(c.Told)
 			for _, i := range v.Ops {
 				if i < 0 || i >= len(r.Ops) {
-					return nil, fmt.Errorf("the verdict on %q names request %d, and there are %d", v.Check, i, len(r.Ops))
+					return nil, fmt.Errorf("the verdict on %q names request %d, but the run has only %d", v.Check, i, len(r.Ops))
 				}
 			}
 			for _, i := range v.Ops[:min(len(v.Ops), requestsMost)] {
@@ -100,23 +99,18 @@ func checksOf(r *record.Run) ([]check, error) {
 
 // words is a request and its answer, and where it came from.
 func words(o *record.Op) string {
-	s := fmt.Sprintf("%s, workload %s, wire %d", cut(o.String()), o.Workload, o.Wire)
+	s := fmt.Sprintf("%s, workload %s, protocol version %d", cut(o.String()), o.Workload, o.Wire)
 	if o.Indeterminate {
-		s += ", told that it is open"
+		s += ", reported as indeterminate"
 	}
 	if o.Node != 0 {
-		s += fmt.Sprintf(", asked node %d", o.Node)
+		s += fmt.Sprintf(", sent to node %d", o.Node)
 	}
 	return s
 }
 
 // Whom lists the nodes that an event concerns, for the template.
-func (e event) Whom() string {
-	if len(e.Nodes) == 0 {
-		return ""
-	}
-	return strings.Trim(fmt.Sprint(e.Nodes), "[]")
-}
+func (e event) Whom() string { return strings.Trim(fmt.Sprint(e.Nodes), "[]") }
 
 // Short reports whether there is less of something than is wanted, for the template.
 func (p page) Short(c record.Count) bool { return c.Value < c.Least }

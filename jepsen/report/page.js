@@ -96,7 +96,7 @@
     const clients = faults.some((e) => !e.nodes.length);
     const rows = 1 + Math.max(0, ...faults.map((e) => e.row));
     const high = Math.max(nodeHigh, rows * 15 + 8), top = 14;
-    const svg = begin("p-nodes", top + high * (data.nodes + (clients ? 1 : 0)), "nodes: faults, leaders, starts and ends", false);
+    const svg = begin("p-nodes", top + high * (data.nodes + (clients ? 1 : 0)), "nodes: faults, leaders, starts and exits", false);
     for (const e of calms.filter((e) => shown(e) && x(e.until) - x(e.from) > 36)) make(svg, "text", { class: "calm-text", x: Math.max(x(e.from), left) + 3, y: 10 }, "calm");
     const y = (node) => top + (node - 1) * high;
     for (let n = 1; n <= data.nodes + (clients ? 1 : 0); n++) {
@@ -127,7 +127,7 @@
     }
   }
 
-  // drawSign draws what has no length: who begins to lead, starts and ends.
+  // drawSign draws what has no length: who begins to lead, starts and exits.
   function drawSign(g, e, y, high) {
     const at = x(e.from), low = y + high - 3;
     if (at < left) return;
@@ -144,7 +144,7 @@
   }
 
   function drawClients() {
-    const svg = begin("p-clients", Math.max(data.lanes.length * laneHigh + 8, 30), "clients: what became of their requests", false);
+    const svg = begin("p-clients", Math.max(data.lanes.length * laneHigh + 8, 30), "clients: request outcomes", false);
     const d = { answered: "", timedout: "", unknown: "" };
     let workload = "";
     data.lanes.forEach((lane, i) => {
@@ -231,11 +231,11 @@
     const low = decade(Math.max(Math.min(...c.p50.filter((v) => v > 0), 1000), 10), Math.floor);
     const top = decade(Math.max(...known, low * 10), Math.ceil);
     chart("p-latency", "latency over time", [[c.max, "max"], [c.p99, "p99"], [c.p50, "p50"]], low, top, true, micro,
-      (i) => `p50 ${micro(c.p50[i])}, p99 ${micro(c.p99[i])}, longest ${micro(c.max[i])}`);
+      (i) => `p50 ${micro(c.p50[i])}, p99 ${micro(c.p99[i])}, max ${micro(c.max[i])}`);
     for (const name of ["grants", "unknowns"]) {
       const values = perSecond(c[name]);
-      chart("p-" + name, name + " a second over time", [[values, name, true]], 0, Math.max(...values, 1), false,
-        (v) => String(+v.toPrecision(3)), (i) => `${+values[i].toPrecision(3)} ${name} a second`);
+      chart("p-" + name, name + " per second over time", [[values, name, true]], 0, Math.max(...values, 1), false,
+        (v) => String(+v.toPrecision(3)), (i) => `${+values[i].toPrecision(3)} ${name} per second`);
     }
   }
 

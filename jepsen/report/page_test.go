@@ -52,7 +52,7 @@ func TestAPageTellsTheOutcome(t *testing.T) {
 	contains(t, htmlOf(t, good), `class="badge vacuous">vacuous</span>`, "too few: at least 1000000", `class="short"`)
 	good.Verdicts[4].Result = record.Inconclusive
 	contains(t, htmlOf(t, good), `class="badge inconclusive">inconclusive</span>`)
-	contains(t, htmlOf(t, &record.Run{}), `class="badge vacuous">vacuous</span>`, "Nothing was judged", "Nothing was counted")
+	contains(t, htmlOf(t, &record.Run{}), `class="badge vacuous">vacuous</span>`, "No checks were run", "Nothing was counted")
 }
 
 func TestWhatOthersWroteIsText(t *testing.T) {
@@ -171,5 +171,5 @@ func TestARequestOnWire3IsShownWithAllThatIsKnownOfIt(t *testing.T) {
 	o := record.Op{Op: history.Op{Kind: history.Acquire, Set: []string{"left", "right"}, Return: second}, Workload: "sets", Wire: 3, Indeterminate: true}
 	contains(t, htmlOf(t, &record.Run{Nodes: 3, End: second, Ops: []record.Op{o}, Verdicts: []record.Verdict{
 		{Check: "fair", Result: record.Violated, Told: []string{"why"}, Ops: []int{0}},
-	}}), "left right", "no answer, workload sets, wire 3, told that it is open")
+	}}), "left right", "no answer, workload sets, protocol version 3, reported as indeterminate")
 }

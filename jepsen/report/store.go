@@ -4,8 +4,6 @@ import (
 	"bufio"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 
@@ -40,25 +38,6 @@ func WriteRun(dir string, r *record.Run) error {
 	return os.WriteFile(filepath.Join(dir, runFile), append(text, '\n'), 0o644)
 }
 
-// ReadRun reads what WriteRun has written. An error names the file, and the line
-// if it is about one.
-func ReadRun(dir string) (*record.Run, error) {
-	name := filepath.Join(dir, runFile)
-	text, err := os.ReadFile(name)
-	if err != nil {
-		return nil, err
-	}
-	r := &record.Run{}
-	if err := json.Unmarshal(text, r); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	if r.Ops, err = readLines[record.Op](filepath.Join(dir, opsFile)); err != nil {
-		return nil, err
-	}
-	r.Facts, err = readLines[record.Fact](filepath.Join(dir, factsFile))
-	return r, err
-}
-
 func writeLines[T any](name string, list []T) error {
 	file, err := os.Create(name)
 	if err != nil {
@@ -72,25 +51,4 @@ func writeLines[T any](name string, list []T) error {
 		}
 	}
 	return errors.Join(err, buffer.Flush(), file.Close())
-}
-
-func readLines[T any](name string) ([]T, error) {
-	file, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	var list []T
-	decoder := json.NewDecoder(bufio.NewReader(file))
-	for {
-		var one T
-		switch err := decoder.Decode(&one); err {
-		case nil:
-			list = append(list, one)
-		case io.EOF:
-			return list, nil
-		default:
-			return nil, fmt.Errorf("%s, line %d: %w", name, len(list)+1, err)
-		}
-	}
 }

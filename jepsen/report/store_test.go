@@ -1,6 +1,7 @@
 package report_test
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -24,40 +25,33 @@ func TestARunComesBackAsItWasWritten(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		got, err := report.ReadRun(dir)
-		if err != nil {
+		got := &record.Run{}
+		if err := json.Unmarshal([]byte(readFile(t, dir, "run.json")), got); err != nil {
 			t.Fatal(err)
 		}
+		got.Ops = readLines[record.Op](t, dir, "ops.jsonl")
+		got.Facts = readLines[record.Fact](t, dir, "facts.jsonl")
 		if !reflect.DeepEqual(got, run) {
 			t.Errorf("%s: wrote\n%+v\nread\n%+v", name, run, got)
 		}
 	}
 }
 
-func TestDamagedFilesAreNamed(t *testing.T) {
-	for file, want := range map[string]string{"run.json": "run.json: ", "ops.jsonl": "ops.jsonl, line 2001: ", "facts.jsonl": "facts.jsonl, line 1: "} {
-		dir := t.TempDir()
-		run := goodRun(1, time.Minute, 8, 3000)
-		run.Ops = run.Ops[:2000]
-		if err := report.WriteRun(dir, run); err != nil {
-			t.Fatal(err)
-		}
-		f, err := os.OpenFile(filepath.Join(dir, file), os.O_APPEND|os.O_WRONLY, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := f.WriteString("{\"call\":"); err != nil {
-			t.Fatal(err)
-		}
-		f.Close()
-		if _, err := report.ReadRun(dir); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %s", err, want)
-		}
-		if err := os.Remove(filepath.Join(dir, file)); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := report.ReadRun(dir); err == nil || !strings.Contains(err.Error(), file) {
-			t.Errorf("%v, want the name of %s", err, file)
-		}
+func readFile(t *testing.T, dir, name string) string {
+	text, err := os.ReadFile(filepath.Join(dir, name))
+	if err != nil {
+		t.Fatal(err)
 	}
+	return string(text)
+}
+
+func readLines[T any](t *testing.T, dir, name string) (list []T) {
+	for line := range strings.Lines(readFile(t, dir, name)) {
+		var one T
+		if err := json.Unmarshal([]byte(line), &one); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		list = append(list, one)
+	}
+	return list
 }

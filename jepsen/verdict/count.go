@@ -17,11 +17,11 @@ const (
 	Unknowns       = "unknowns"       // requests without an answer from the log
 	Expiries       = "expiries"       // grants whose holder was told that they had ended, and had not released them
 	HandOffs       = "hand-offs"      // releases that served somebody who was waiting
-	SetGrants      = "grants of sets" // of several keys at once
-	Wire3Answers   = "answers on wire 3"
-	Indeterminates = "indeterminate"   // unknowns of which the node itself has said so
-	RegisterWrites = "register writes" // increments that a register took
-	LeaderChanges  = "leader changes"  // how often a node began to lead, the first one too
+	SetGrants      = "key set grants" // of several keys at once
+	Wire3Answers   = "version 3 responses"
+	Indeterminates = "indeterminate"  // unknowns of which the node itself has said so
+	RegisterWrites = "fenced writes"  // increments that a register took
+	LeaderChanges  = "leader changes" // how often a node began to lead, the first one too
 	CalmPhases     = "calm phases"
 	Faults         = "faults" // of all kinds
 	FaultCount     = "fault " // and its kind
@@ -136,7 +136,7 @@ func judgeCounts(counts []record.Count) record.Verdict {
 	v := fine(NotVacuous)
 	for _, c := range counts {
 		if c.Value < c.Least {
-			tell(&v, record.Vacuous, nil, "%s: %d, at least %d are wanted", c.Name, c.Value, c.Least)
+			tell(&v, record.Vacuous, nil, "%s: %d, at least %d required", c.Name, c.Value, c.Least)
 		}
 	}
 	return v

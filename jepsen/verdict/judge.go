@@ -12,12 +12,15 @@ import (
 
 // The checks beside those of package history.
 const (
-	Register   = "register"    // the registers behind the locks lost no increment
-	Digests    = "digests"     // equal tables after equal entries
-	Nodes      = "nodes"       // no process ended by itself
-	Strays     = "strays"      // every reply answers what was asked, once
-	NotVacuous = "not vacuous" // enough happened
+	Register   = "fenced counter"     // the registers behind the locks lost no increment
+	Digests    = "digests"            // equal tables after equal entries
+	Nodes      = "nodes"              // no process ended by itself
+	Strays     = "unexpected replies" // every reply answers what was asked, once
+	NotVacuous = "not vacuous"        // enough happened
 )
+
+// maxTold limits the findings that one check reports.
+const maxTold = 20
 
 // Options are what a run is measured by.
 type Options struct {

@@ -28,7 +28,7 @@ func judgeDigests(r *record.Run) record.Verdict {
 		compared = compared || len(told) == r.Nodes
 	}
 	if !compared {
-		tell(&v, record.Vacuous, nil, "there is no entry after which all %d nodes have told their digest", r.Nodes)
+		tell(&v, record.Vacuous, nil, "no log entry has a digest from all %d nodes", r.Nodes)
 	}
 	return v
 }
@@ -38,7 +38,7 @@ func judgeNodes(r *record.Run) record.Verdict {
 	v := fine(Nodes)
 	for _, e := range r.Events {
 		if e.Kind == record.ExitKind {
-			tell(&v, record.Violated, nil, "at %.6fs the process of node %v ended by itself: %s", float64(e.From)/1e9, e.Nodes, e.What)
+			tell(&v, record.Violated, nil, "at %.6fs node %v exited unexpectedly: %s", float64(e.From)/1e9, e.Nodes, e.What)
 		}
 	}
 	return v

@@ -32,7 +32,7 @@ func judgeRegisters(r *record.Run) record.Verdict {
 			if len(v.Told) < maxTold {
 				ops = grantOf(r.Ops, f)
 			}
-			tell(&v, record.Violated, ops, "%s: at %.6fs the register of %q, of value %d, and highest token %d, was %s: token %d, value %d",
+			tell(&v, record.Violated, ops, "%s: at %.6fs counter %q (value %d, highest token %d) recorded %q with token %d, value %d",
 				why, float64(f.At)/1e9, f.Key, reg.value, reg.highest, f.Kind, f.Token, f.Value)
 		}
 		reg.take(f)
@@ -45,21 +45,21 @@ func (reg *register) wrong(f *record.Fact) string {
 	read, has := reg.read[f.Token]
 	switch {
 	case f.Kind == record.FactRefused && f.Token >= reg.highest:
-		return "refused without a higher token"
+		return "rejected a current token"
 	case f.Kind == record.FactRefused:
 		return ""
 	case f.Kind == record.FactWritten && has && read != reg.value:
 		return "another write in between"
 	case f.Token < reg.highest:
-		return "served below a higher token"
+		return "accepted a stale token"
 	case f.Kind == record.FactRead && f.Value != reg.value:
-		return "read what is not there"
+		return "read a wrong value"
 	case f.Kind == record.FactRead:
 		return ""
 	case !has:
 		return "written without a read"
 	case f.Value != read+1:
-		return "written is not one more than read"
+		return "write did not increment the value read"
 	}
 	return ""
 }

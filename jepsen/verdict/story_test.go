@@ -196,7 +196,7 @@ func TestStories(t *testing.T) {
 	}
 	verdicts, _ := verdict.Judge(&record.Run{}, verdict.Options{})
 	for _, v := range verdicts {
-		if !caught[v.Check] && v.Check != "tenures" {
+		if !caught[v.Check] && v.Check != "mutual exclusion" {
 			t.Errorf("no story that only the check %q catches", v.Check)
 		}
 	}

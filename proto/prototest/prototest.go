@@ -6,23 +6,16 @@ import (
 	"encoding/hex"
 	"math/rand/v2"
 	"os"
-	"strconv"
 	"strings"
 	"testing"
+
+	"ticketing/test/need"
 )
 
-// Rand is seeded with PROTO_SEED or anew; a test that fails prints the seed.
+// Rand returns a generator seeded by need.Seed.
 func Rand(t *testing.T) *rand.Rand {
 	t.Helper()
-	seed := rand.Uint64()
-	if s := os.Getenv("PROTO_SEED"); s != "" {
-		var err error
-		if seed, err = strconv.ParseUint(s, 10, 64); err != nil {
-			t.Fatalf("PROTO_SEED: %v", err)
-		}
-	}
-	t.Logf("PROTO_SEED=%d", seed)
-	return rand.New(rand.NewPCG(seed, 0))
+	return rand.New(rand.NewPCG(need.Seed(t), 0))
 }
 
 // Golden reads the frames in testdata/frames.txt of the package under test, by

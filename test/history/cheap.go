@@ -11,12 +11,12 @@ func (f *findings) oddAnswer(o *Op, r *Rules) {
 	switch {
 	case !o.known():
 	case took < 0:
-		f.add(Answers, o.name(), "answered before it was asked: %v", o)
+		f.add(Answers, o.name(), "answered before it was sent: %v", o)
 	case o.Outcome == Busy && !r.Busy:
-		f.add(Answers, o.name(), "busy, though there is no cap: %v", o)
+		f.add(Answers, o.name(), "busy, although no limit is set: %v", o)
 	case r.mayBlock(o): // from one restart to the next, maybe not in this one
 	case o.Outcome == TimedOut && took < r.least(o.Wait)-o.Early:
-		f.add(Answers, o.name(), "timed out before its wait was over: %v", o)
+		f.add(Answers, o.name(), "timed out before its wait had elapsed: %v", o)
 	}
 }
 
@@ -59,7 +59,7 @@ func (f *findings) tokensOutOfOrder() {
 			byReturn = byReturn[1:]
 		}
 		if highest != nil && o.Token < highest.Token {
-			f.add(Tokens, o.name(), "%v, though before it there was %v", o, highest)
+			f.add(Tokens, o.name(), "%v, out of token order after %v", o, highest)
 		}
 	}
 }

@@ -27,17 +27,25 @@ func (v Verdict) String() string {
 
 // The checks, each a promise.
 const (
-	Answers      = "answers"      // each answer is possible by itself
-	InTime       = "in time"      // in calm, every request is answered when its wait is over at the latest
-	Tokens       = "tokens"       // tokens rise, over all keys
-	Tenures      = "tenures"      // a grant ends before the next one of its key begins
-	Fair         = "fair"         // nobody overtakes a waiter that is known to be queued
-	Prompt       = "prompt"       // in calm, a key that is free and wanted is granted at once
-	Linearizable = "linearizable" // some order of all requests explains their answers
+	Answers      = "answers"          // each answer is possible by itself
+	InTime       = "in time"          // in calm, every request is answered when its wait is over at the latest
+	Tokens       = "tokens"           // tokens rise, over all keys
+	Tenures      = "mutual exclusion" // a grant ends before the next one of its key begins
+	Fair         = "fair"             // nobody overtakes a waiter that is known to be queued
+	Prompt       = "prompt"           // in calm, a key that is free and wanted is granted at once
+	Linearizable = "linearizable"     // some order of all requests explains their answers
 )
 
 // Checks are the names of all checks: the cheap ones, then the search.
 var Checks = []string{Answers, InTime, Tokens, Tenures, Fair, Prompt, Linearizable}
+
+// maxFindings limits the findings that one check reports: for a server that is
+// wrong all the time, the first few are enough.
+const maxFindings = 20
+
+// maxJoined limits how many keys connected by key sets are searched together: the
+// state space is the product of those of the keys.
+const maxJoined = 8
 
 // Finding is a verdict and, unless all is well, its reason.
 type Finding struct {
@@ -115,7 +123,7 @@ func search(ops []Op, keys []*keyLog, r *Rules) iter.Seq[Finding] {
 				found.Verdict = Violated
 				found.Why = fmt.Sprintf("no order of %d answered requests explains their answers", len(searched))
 				if o := unexplained(model, searched, r); o != nil {
-					found.Why += fmt.Sprintf("; there is no place for %v", o)
+					found.Why += fmt.Sprintf("; cannot linearize %v", o)
 					found.Ops = []int{placeOf(ops, o)}
 				}
 			case porcupine.Unknown:

@@ -186,7 +186,7 @@ func TestWrongStoriesAreRefused(t *testing.T) {
 	f("timed out on a key long free, whatever an unanswered acquire did", calm, search, `
 		0.0 0.1 1 k A/0/5 = ?
 		9.0 9.1 2 k A/0/5 = T`)
-	f("timed out too early", strict, "before its wait was over", `
+	f("timed out too early", strict, "before its wait had elapsed", `
 		0.0 0.1 1 k A/0/9 = A 10
 		0.2 1.1 2 k A/1/5 = T`)
 	f("a wait that does not end", calm, "took too long", `
@@ -249,12 +249,12 @@ func TestMoreWrongStoriesAreRefused(t *testing.T) {
 		0.2 0.3 2 j A/0/5 = A 10`)
 	f("token 0", strict, "token 0", `
 		0.0 0.1 1 k A/0/5 = A 0`)
-	f("tokens of two keys in the wrong order", strict, "though before it there was", `
+	f("tokens of two keys in the wrong order", strict, "out of token order after", `
 		0.0 0.1 1 k A/0/5 = A 11
 		0.2 0.3 2 j A/0/5 = A 10`)
-	f("busy without caps", strict, "no cap", `
+	f("busy without caps", strict, "no limit", `
 		0.0 0.1 1 k A/0/5 = B`)
-	f("answered before asked", strict, "before it was asked", `
+	f("answered before asked", strict, "before it was sent", `
 		1.0 0.9 1 k A/0/5 = T`)
 	f("overtaken in the queue", strict, overtook, `
 		0.0 0.1 1 k A/0/1 = A 10

@@ -15,11 +15,11 @@ func (k *keyLog) idle(f *findings, r *Rules) {
 			asked := max(from, next.Call)
 			due := r.by(asked, 0)
 			if due < next.Return && !k.excused(next, asked, due) {
-				f.add(Prompt, k.name, "the key was free, and not granted at once: %v", next)
+				f.add(Prompt, k.name, "the key was free, but not granted at once: %v", next)
 			}
 		}
 		if w := crowd.inVain(r, k, from, until); w != nil {
-			f.add(Prompt, k.name, "the key was free from %.6fs on, and not granted to %v", float64(from)/1e9, w)
+			f.add(Prompt, k.name, "the key was free since %.6fs, but not granted to %v", float64(from)/1e9, w)
 		}
 	}
 }

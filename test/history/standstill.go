@@ -22,7 +22,7 @@ func (f *findings) standStill(keys []*keyLog, r *Rules, queued map[*Op]int64) {
 			until = min(until, r.waits(w))
 		}
 		if from, free := stoodStill(byName, r, w, since, until); free > 0 {
-			f.add(Prompt, w.name(), "the %d keys that sets waited for were free from %.6fs on, and none was granted: %v", free, float64(from)/1e9, w)
+			f.add(Prompt, w.name(), "the %d keys that sets waited for were free since %.6fs, but none was granted: %v", free, float64(from)/1e9, w)
 		}
 	}
 }

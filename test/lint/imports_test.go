@@ -32,7 +32,7 @@ var mayImport = map[string][]string{
 	"planted":                   {}, // constants in an ordinary build
 	"proto":                     {},
 	"proto/wire3":               {"proto"},
-	"proto/prototest":           {},
+	"proto/prototest":           {"test/need"},
 	"lock":                      {"planted"},
 	"lock/lockmodel":            {},
 	"consensus":                 {"planted"},

@@ -202,7 +202,7 @@ func TestAKeyIsReleasedInItsHoldersPlace(t *testing.T) {
 		t.Errorf("says %q", stdout)
 	}
 	wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s"), 0)
-	if _, stderr := wantCode(t, ticket(t, s, "force-release", "nobodys"), exitNo); !strings.Contains(stderr, `nobody holds "nobodys"`) {
+	if _, stderr := wantCode(t, ticket(t, s, "force-release", "nobodys"), exitNo); !strings.Contains(stderr, `"nobodys" is not held`) {
 		t.Errorf("says %q", stderr)
 	}
 }

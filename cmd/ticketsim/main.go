@@ -28,8 +28,8 @@ const (
 const shrinkTries = 400
 
 type flags struct {
-	Seed    uint64        `help:"Seed of the simulation, or of the first of several (default ${default})." default:"1"`
-	Seeds   int           `help:"Number of simulations to run, starting at --seed (default ${default})." default:"1"`
+	Seed    uint64        `help:"Seed of the simulation, or of the first of several." default:"1"`
+	Seeds   int           `help:"Number of simulations to run, starting at --seed." default:"1"`
 	For     time.Duration `help:"Run as many simulations as fit in this time, starting at --seed." placeholder:"60s"`
 	Verbose bool          `short:"v" help:"Print every event (single run only)."`
 	Faults  []int         `help:"Inject only the faults with these numbers (single run only)." placeholder:"N"`

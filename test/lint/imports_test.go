@@ -72,6 +72,7 @@ var mayImport = map[string][]string{
 	"cmd/ticketbench":           {"benchmarks", "cmd/internal/rawargs", kong},
 	"cmd/ticketsim":             {"test/sim", "planted", "cmd/internal/rawargs", kong},
 	"cmd/ticketjepsen":          {"jepsen", "jepsen/ground", "jepsen/record", "jepsen/report", "jepsen/work", "cmd/internal/rawargs", kong},
+	"test/compat":               {},
 	"test/lint":                 {},
 	"test/module":               {"golang.org/x/mod"},
 }

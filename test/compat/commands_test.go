@@ -1,0 +1,133 @@
+//go:build compat
+
+package compat
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"ticketing/test/cluster"
+)
+
+// observeCommands notes exit codes, and the output that scripts read.
+func observeCommands(t *testing.T, v version, f *facts) {
+	// A child inherits an ignored SIGINT, unless its parent handles the signal.
+	if signal.Ignored(os.Interrupt) {
+		signal.Notify(make(chan os.Signal, 1), os.Interrupt)
+	}
+	s := v.serveInMemory(t)
+	observeTicket(t, v, f, s)
+	observeTicketRun(t, v, f, s)
+	observeInterruptedWait(t, v, f)
+	observeAuthentication(t, v, f)
+	observeTicketd(t, v, f, s)
+	bench := exec.Command(v.program(t, "ticketbench"), "--addr", s.Addr, "--conns", "1", "--rate", "50", "--for", "1s", "--json")
+	f.addResult("ticketbench --json", run(t, bench))
+}
+
+// addResult adds how a command ended and, if it has --json, the fields that it printed.
+func (f *facts) addResult(command string, r result) {
+	f.add(command, r.end)
+	switch {
+	case !strings.Contains(command, "--json"):
+	case r.end == succeeded:
+		f.addJSON(command+": stdout", r.stdout)
+	default:
+		f.addJSON(command+": stderr", r.stderr)
+	}
+}
+
+func observeTicket(t *testing.T, v version, f *facts, s *cluster.Server) {
+	token := string(run(t, v.ticket(t, s, "acquire", "first", "--lease", "1h")).stdout)
+	f.add("ticket acquire: stdout", strconv.Quote(token))
+	r := run(t, v.ticket(t, s, "run", "job", "--", "sh", "-c", "echo $TICKET_TOKEN"))
+	f.add("ticket run: $TICKET_TOKEN", strconv.Quote(string(r.stdout)))
+	for _, line := range []string{
+		"--version", "man", "completion bash", "completion zsh", "completion fish", "no-such-command",
+		"release first 1", "release first --json " + strings.TrimSpace(token), "release first no-number",
+		"acquire held --lease 1h --json", "acquire held --wait 0s --json", "acquire --json",
+		"acquire free --lease 0s", "acquire free --wait 1500ms", "acquire free --auth-token-file no-such-file",
+		"run held --wait 0s -- true", "run free --", "run free --no-keep --lease 1h -- true",
+		"status", "status --ready", "status --json",
+		"locks --prefix h --held-for 1s --limit 1", "locks --json",
+		"force-release held --json", "force-release free", "replace-store 2 " + unseenStore,
+	} {
+		f.addResult("ticket "+line, run(t, v.ticket(t, s, strings.Fields(line)...)))
+	}
+}
+
+func observeTicketRun(t *testing.T, v version, f *facts, s *cluster.Server) {
+	for _, c := range [][]string{
+		{"exits with 7", "sh", "-c", "exit 7"},
+		{"dies of SIGTERM", "sh", "-c", "kill -TERM $$"},
+		{"dies of SIGINT", "sh", "-c", "kill -INT $$"},
+		{"does not exist", "./no-such-command"},
+		{"is not executable", secretFile(t)},
+		{"loses the lock", v.program(t, "ticket"), "force-release", "job"},
+	} {
+		args := append([]string{"run", "job", "--"}, c[1:]...)
+		f.add("ticket run, the command "+c[0], run(t, v.ticket(t, s, args...)).end)
+	}
+}
+
+func observeInterruptedWait(t *testing.T, v version, f *facts) {
+	for _, line := range []string{"acquire held --wait 1h", "run held --wait 1h -- true"} {
+		for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
+			s := v.serveInMemory(t)
+			connect2(t, s.Addr, "").exchange(acquire2(0, 3600, 1, "held"), 1)
+			cmd := v.ticket(t, s, strings.Fields(line)...)
+			wait := start(t, cmd)
+			await(t, "ticket to join the queue", func() bool { return statusOf(t, s).Waiters > 0 })
+			must(t, cmd.Process.Signal(sig))
+			f.add(fmt.Sprintf("ticket %s, signal %d while waiting", cmd.Args[1], sig), wait().end)
+
+			must(t, s.Signal(sig))
+			await(t, "ticketd to stop", func() bool { return !s.Running() })
+			f.add(fmt.Sprintf("ticketd serve, signal %d", sig), fmt.Sprint("exit status ", s.ExitCode()))
+		}
+	}
+}
+
+func observeAuthentication(t *testing.T, v version, f *facts) {
+	file := secretFile(t)
+	command := v.server(t, "--memory")
+	command.Env = []string{"TICKETD_AUTH_TOKEN_FILE=" + file, "TICKETD_ADMIN_TOKEN_FILE=" + file}
+	s := cluster.StartServer(t, command.Standalone())
+	for _, line := range []string{"acquire key", "release key 1", "status"} {
+		f.add("ticket "+line+", without the secret", run(t, v.ticket(t, s, strings.Fields(line)...)).end)
+		cmd := v.ticket(t, s, strings.Fields(line)...)
+		cmd.Env = append(cmd.Env, "TICKET_AUTH_TOKEN_FILE="+file, "TICKET_ADMIN_TOKEN_FILE="+file)
+		f.add("ticket "+line+", with the secret", run(t, cmd).end)
+	}
+}
+
+func observeTicketd(t *testing.T, v version, f *facts, other *cluster.Server) {
+	dir := t.TempDir()
+	serve := v.server(t, "--wait-zero", "block", "--log-format", "text", "--log-level", "debug").Standalone()
+	serve.Dir = dir
+	cluster.StartServer(t, serve)
+	_, err := os.Stat(filepath.Join(dir, "data"))
+	f.add("ticketd serve creates ./data", err == nil)
+
+	expand := strings.NewReplacer("MEMBERS", strings.Join(fixtureMemberFlags(), " "), "IN_USE", other.Addr)
+	for _, line := range []string{
+		"version", "version --data-dir data", "version --data-dir missing",
+		"init --data-dir member --cluster c --node 1 MEMBERS",
+		"init --data-dir data --cluster c --node 1 MEMBERS",
+		"init --data-dir missing --cluster c --node 4 MEMBERS",
+		"serve --data-dir data", "serve --data-dir member",
+		"serve --data-dir missing --require-store", "serve --data-dir missing --cluster c",
+		"serve --memory --listen IN_USE", "serve --memory --require-store", "serve --memory --max-keys 0",
+	} {
+		cmd := exec.Command(v.program(t, "ticketd"), strings.Fields(expand.Replace(line))...)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "TICKETD_LISTEN="+anyPort, "TICKETD_HTTP="+anyPort)
+		f.add("ticketd "+line, run(t, cmd).end)
+	}
+}

@@ -1,0 +1,56 @@
+//go:build compat
+
+package compat
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var (
+	helpCommand = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) `)
+	helpFlag    = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[\w-]+)(=?)(.*)$`)
+	helpEnv     = regexp.MustCompile(`\$TICKET\w+`)
+	// By convention "(default 30s" gives a value, and "(default: none" is prose.
+	helpDefault = regexp.MustCompile(`\(default (\S+?)(?:\)|[,;] )`)
+)
+
+// observeFlags reads commands, flags, defaults and environment variables from --help.
+func observeFlags(t *testing.T, v version, f *facts) {
+	for _, name := range []string{"ticketd", "ticket", "ticketbench", "ticketsim", "ticketjepsen"} {
+		help := func(command ...string) string {
+			cmd := exec.Command(v.program(t, name), append(command, "--help")...)
+			cmd.Env = append(os.Environ(), "COLUMNS=10000") // one line for each flag
+			return string(output(t, "", cmd))
+		}
+		f.add(name+" with an unknown flag", run(t, exec.Command(v.program(t, name), "--no-such-flag")).end)
+		flags, commands, _ := strings.Cut(help(), "\nCommands:\n")
+		addFlags(f, name, flags)
+		for _, m := range helpCommand.FindAllStringSubmatch(commands, -1) {
+			addFlags(f, name+" "+m[1], help(m[1]))
+		}
+	}
+}
+
+func addFlags(f *facts, command, help string) {
+	for _, m := range helpFlag.FindAllStringSubmatch(help, -1) {
+		short, subject, takesValue, text := m[1], command+" "+m[2], m[3] != "", m[4]
+		if takesValue {
+			f.add(subject, "takes a value")
+		} else {
+			f.add(subject, "switch")
+		}
+		if short != "" {
+			f.add(subject, short)
+		}
+		if m := helpDefault.FindStringSubmatch(text); m != nil {
+			f.add(subject, "default "+m[1])
+		}
+		for _, variable := range helpEnv.FindAllString(text, -1) {
+			f.add(subject, variable)
+		}
+	}
+}

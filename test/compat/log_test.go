@@ -1,0 +1,54 @@
+//go:build compat
+
+package compat
+
+import (
+	"bytes"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"ticketing/test/cluster"
+)
+
+// observeLog notes the log lines that supervisors and auditors look for.
+func observeLog(t *testing.T, v version, f *facts) {
+	addrs := freeAddrs(t, 2)
+	command := v.server(t, "--memory", "--log-format", "json", "--listen", addrs[0], "--http", addrs[1])
+	forceRelease := func() (accepted bool) {
+		get(t, addrs[1], "/readyz")
+		connect2(t, addrs[0], "").exchange(acquire2(0, 3600, 1, "held"), 1)
+		return request(t, addrs[1], "POST /locks/release?key=held", adminHeader).code == http.StatusOK
+	}
+
+	var log cluster.Log
+	p, err := cluster.Start(command.Standalone(), &log, nil)
+	must(t, err)
+	t.Cleanup(func() { _ = p.Kill() })
+	forceRelease()
+	f.add("ticketd serve --log-format json stops cleanly", p.Stop() == nil)
+	for line := range strings.Lines(log.String()) {
+		for _, message := range []string{`"ready"`, `"forced release"`, `"stopped"`} {
+			if strings.Contains(line, `"msg":`+message) {
+				f.addJSON(message, []byte(line))
+			}
+		}
+	}
+
+	cmd := command.Standalone()
+	cmd.Stderr = brokenPipe(t)
+	wait := start(t, cmd)
+	f.add("a forced release that can't be logged is accepted", forceRelease())
+	f.add("a forced release that can't be logged frees the key", !bytes.Contains(get(t, addrs[1], "/locks"), []byte(`"held"`)))
+	must(t, cmd.Process.Kill())
+	wait()
+}
+
+func brokenPipe(t *testing.T) *os.File {
+	r, w, err := os.Pipe()
+	must(t, err)
+	must(t, r.Close())
+	t.Cleanup(func() { _ = w.Close() })
+	return w
+}

@@ -1,0 +1,38 @@
+//go:build compat
+
+package compat
+
+import (
+	"regexp"
+	"slices"
+	"testing"
+
+	"ticketing/credentials/certtest"
+	"ticketing/test/cluster"
+)
+
+var (
+	// The library's go_ and process_ metrics depend on the toolchain and the kernel.
+	metricName  = regexp.MustCompile(`(?m)^ticketd_\S+`)
+	bucketRange = regexp.MustCompile(`vmrange="[^"]*"`)
+)
+
+// observeMetrics gives a standalone server a reason to export every metric that it has.
+func observeMetrics(t *testing.T, v version, f *facts) {
+	cert, key, _, err := certtest.NewAuthority().Files(t.TempDir(), certtest.Wish{})
+	must(t, err)
+	s := cluster.StartServer(t, v.server(t, "--data-dir", t.TempDir(), "--max-conns", "1",
+		"--listen-tls", anyPort, "--tls-cert", cert, "--tls-key", key,
+		"--auth-token-file", secretFile(t), "--admin-token-file", secretFile(t)).Standalone())
+	connect2(t, s.Addr, secret).exchange(acquire2(0, 60, 1, "key"), 1)
+	dialWire(t, s.Addr, nil).readLine() // one connection too many
+	f.addMetrics("standalone", get(t, s.HTTP, "/metrics", bearerHeader))
+}
+
+func (f *facts) addMetrics(mode string, page []byte) {
+	names := metricName.FindAllString(bucketRange.ReplaceAllString(string(page), "vmrange"), -1)
+	slices.Sort(names)
+	for _, name := range names {
+		f.add(name, mode)
+	}
+}

@@ -1,0 +1,129 @@
+//go:build compat
+
+package compat
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"syscall"
+	"testing"
+
+	"ticketing/credentials/certtest"
+	"ticketing/test/need"
+)
+
+func TestRollingUpgradeAndBack(t *testing.T) {
+	t.Parallel()
+	// In an order, 0 is the member that leads at the beginning.
+	orders := [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
+	random := rand.New(rand.NewPCG(need.Seed(t), 0))
+	up, down := random.Perm(len(orders)), random.Perm(len(orders))
+	for i := range need.Size(2, len(orders)) {
+		useTLS := i%2 == 1
+		t.Run(fmt.Sprint("up", orders[up[i]], "down", orders[down[i]], "tls=", useTLS), func(t *testing.T) {
+			t.Parallel()
+			var flags []string
+			if useTLS {
+				flags = peerTLSFlags(t)
+			}
+			d := newCluster(t, released, flags...)
+			d.startAll(released.server(t))
+			l := startLoad(d)
+			roll(l, today, orders[up[i]])
+			roll(l, released, orders[down[i]])
+		})
+	}
+}
+
+// roll moves one member after the other to v. Each version leads each mixture.
+func roll(l *load, v version, order []int) {
+	first := l.leader()
+	nodes := append([]*node{first}, l.except(first)...)
+	for _, i := range order {
+		l.t.Logf("node %d changes to %s", nodes[i].number, v)
+		nodes[i].start(v.server(l.t))
+		l.check()
+		leading := l.leader().command.Program
+		if other := slices.IndexFunc(nodes, func(n *node) bool { return n.command.Program != leading }); other >= 0 {
+			l.elect(nodes[other])
+			l.check()
+		}
+	}
+}
+
+func peerTLSFlags(t *testing.T) []string {
+	cert, key, ca, err := certtest.NewAuthority().Files(t.TempDir(), certtest.Wish{})
+	must(t, err)
+	return []string{"--peer-tls-cert", cert, "--peer-tls-key", key, "--peer-tls-ca", ca}
+}
+
+func TestStandaloneUpgradeAndBack(t *testing.T) {
+	t.Parallel()
+	d := newStandalone(t, t.TempDir())
+	d.startAll(released.server(t))
+	l := startLoad(d)
+	d.startAll(today.server(t))
+	d.snapshot(l.c)
+	l.check()
+	d.stopAll(syscall.SIGKILL)
+	d.startAll(released.server(t))
+	l.check()
+}
+
+func TestMemberCatchesUpFromSnapshotOfOtherVersion(t *testing.T) {
+	t.Parallel()
+	for sender, receiver := range map[version]version{released: today, today: released} {
+		t.Run(fmt.Sprintf("%s to %s", sender, receiver), func(t *testing.T) {
+			t.Parallel()
+			d := newCluster(t, released)
+			d.startAll(released.server(t))
+			d.startAll(sender.server(t))
+			l, late := startLoad(d), d.nodes[2]
+			late.stop(syscall.SIGKILL)
+			d.snapshot(l.c)
+			late.start(receiver.server(t))
+			l.check()
+
+			// From here on both versions apply the same entries.
+			from := late.status().Applied
+			for range digestInterval {
+				d.writeEntry(l.c)
+			}
+			_, err := d.cluster.AwaitEqualDigests(patiently(t), from)
+			must(t, err)
+		})
+	}
+}
+
+// A member hangs up after three election time-outs of silence, and the released program
+// sends nothing from one follower to the other.
+func TestIdleMixedClusterKeepsItsConnections(t *testing.T) {
+	t.Parallel()
+	d := newCluster(t, released)
+	for i, v := range []version{released, today, today} {
+		d.nodes[i].start(v.server(t))
+	}
+	for _, leader := range d.nodes[:2] {
+		// A stall may cause a redial, but only a bug causes one in every period.
+		await(t, "a period without a dial", func() bool {
+			d.elect(leader)
+			before := dialCounts(d)
+			return staysTrue(t, leader.Server, 8*electionTimeout, status.leads) && slices.Equal(before, dialCounts(d))
+		})
+	}
+}
+
+var dialsMetric = regexp.MustCompile(`ticketd_peer_dials_total \d+`)
+
+func dialCounts(d *deployment) (counts []string) {
+	for _, n := range d.nodes {
+		count := dialsMetric.Find(get(d.t, n.HTTP, "/metrics"))
+		if count == nil {
+			d.t.Fatalf("node %d does not count its dials", n.number)
+		}
+		counts = append(counts, string(count))
+	}
+	return counts
+}

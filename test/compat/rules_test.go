@@ -1,0 +1,246 @@
+//go:build compat
+
+package compat
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"syscall"
+	"testing"
+	"time"
+
+	"ticketing/test/cluster"
+)
+
+const (
+	oldRules = 2
+	newRules = 3
+	// shortDelay replaces the ten minutes before the automatic switch.
+	shortDelay = 2 * time.Second
+)
+
+func withShortDelay(t *testing.T, args ...string) cluster.Command {
+	c := nextRules.server(t, args...)
+	c.Env = []string{"TICKETD_TEST_UPGRADE_DELAY=" + shortDelay.String()}
+	return c
+}
+
+// inBothModes runs test on a standalone server and on a cluster, each newly set up with v.
+func inBothModes(t *testing.T, v version, test func(*testing.T, *deployment)) {
+	t.Parallel()
+	for mode, deploy := range map[string]func(*testing.T) *deployment{
+		"standalone": func(t *testing.T) *deployment { return newStandalone(t, t.TempDir()) },
+		"cluster":    func(t *testing.T) *deployment { return newCluster(t, v) },
+	} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			d := deploy(t)
+			d.startAll(v.server(t))
+			test(t, d)
+		})
+	}
+}
+
+func TestReleaseCanTakeOverBeforeTheSwitch(t *testing.T) {
+	inBothModes(t, released, func(t *testing.T, d *deployment) {
+		l := startLoad(d)
+		// The log alone comes first, since a snapshot would hide the entries before it.
+		for _, snapshot := range []bool{false, true} {
+			d.startAll(nextRules.server(t))
+			if snapshot {
+				d.snapshot(l.c)
+			}
+			d.elect(d.nodes[d.leader().number%len(d.nodes)])
+			l.check()
+			wantSwitchPending(d)
+			d.stopAll(syscall.SIGKILL)
+			d.startAll(released.server(t))
+			l.check()
+		}
+	})
+}
+
+func TestUpgradeCommandSwitches(t *testing.T) {
+	inBothModes(t, released, func(t *testing.T, d *deployment) {
+		l := startLoad(d)
+		d.startAll(nextRules.server(t, "--stay-on-version"))
+		wantSwitchPending(d)
+		upgrade(d)
+		awaitNewRules(d)
+		l.check()
+		upgrade(d) // succeeds when there is nothing to do
+		wantReleaseRefusesStores(d)
+		l.check()
+
+		d.snapshot(l.c)
+		wantReleaseRefusesStores(d)
+		l.check()
+	})
+}
+
+func TestWaiterKeepsItsPlaceThroughTheSwitch(t *testing.T) {
+	t.Parallel()
+	d := newStandalone(t, t.TempDir()) // in a cluster any election empties the queues
+	d.startAll(released.server(t, "--token-floor", tokenFloor))
+	d.writeEntry(d.client())
+	d.startAll(nextRules.server(t))
+	c := connect2(t, d.leader().Addr, "")
+	c.exchange(acquire2(0, 3600, 1, "a")+acquire2(3600, 3600, 2, "a"), 1)
+	await(t, "the waiter", func() bool { return d.leader().status().Waiters == 1 })
+	upgrade(d)
+	awaitNewRules(d)
+	want := fmt.Sprintf("[%x %x]", "R"+u64(nthToken(1))+"a\n", "A"+u64(nthToken(2))+u64(2)+"a\n")
+	if got := c.exchange(release2(nthToken(1), "a"), 2); got != want {
+		t.Errorf("got %s, want the release and the waiter's grant, %s", got, want)
+	}
+}
+
+func TestAutomaticSwitchWaitsForStayOnVersion(t *testing.T) {
+	inBothModes(t, released, func(t *testing.T, d *deployment) {
+		l, staying := startLoad(d), d.nodes[len(d.nodes)-1]
+		staying.start(withShortDelay(t, "--stay-on-version"))
+		for _, n := range d.except(staying) {
+			n.start(withShortDelay(t))
+		}
+		d.elect(d.nodes[0])
+		wantNoAutomaticSwitch(d.nodes[0])
+		wantSwitchPending(d)
+		staying.start(withShortDelay(t))
+		awaitNewRules(d)
+		l.check()
+		wantReleaseRefusesStores(d)
+		l.check()
+	})
+}
+
+func TestAutomaticSwitchWaitsForLastNodeAndDelay(t *testing.T) {
+	inBothModes(t, released, func(t *testing.T, d *deployment) {
+		l, last := startLoad(d), d.nodes[0]
+		if others := d.except(last); len(others) > 0 {
+			for _, n := range others {
+				n.start(withShortDelay(t))
+			}
+			d.elect(others[0])
+			wantNoAutomaticSwitch(others[0])
+		}
+		last.start(withShortDelay(t))
+		awaitNewRules(d)
+		// A slow machine only makes this longer.
+		if uptime := last.status().Uptime; uptime < shortDelay.Seconds() {
+			t.Errorf("switched when the last node had run for %.2fs, want at least %v", uptime, shortDelay)
+		}
+		l.check()
+	})
+}
+
+func TestUpgradeIsRefusedWhileAMemberIsDownOrOld(t *testing.T) {
+	t.Parallel()
+	d := newCluster(t, released)
+	d.startAll(released.server(t))
+	l, odd := startLoad(d), d.nodes[2]
+	// The others see the member run the new program first, and must not rely on that.
+	d.startAll(nextRules.server(t))
+	odd.stop(syscall.SIGKILL)
+	for _, n := range d.running() {
+		await(t, "the member to be down", func() bool { return !n.status().Members[odd.number-1].Up })
+	}
+	wantUpgradeRefused(d, odd)
+	odd.start(released.server(t))
+	d.settle()
+	wantUpgradeRefused(d, odd)
+	d.elect(odd)
+	l.check()
+}
+
+func TestNewStoreStartsWithNewestRules(t *testing.T) {
+	inBothModes(t, nextRules, func(t *testing.T, d *deployment) {
+		awaitNewRules(d)
+		wantReleaseRefusesStores(d)
+	})
+}
+
+func TestNewClusterWithAnOldMemberStartsWithOldRules(t *testing.T) {
+	t.Parallel()
+	d := newCluster(t, released)
+	d.nodes[0].start(nextRules.server(t))
+	d.nodes[1].start(nextRules.server(t))
+	// The longer time-out lets a new member write the first entry.
+	d.nodes[2].start(released.server(t, "--election-timeout", "2s"))
+	d.settle()
+	startLoad(d)
+	if rules := d.nodes[0].status().Rules; rules.Active != oldRules {
+		t.Errorf("rules are %+v, want version %d", rules, oldRules)
+	}
+}
+
+func upgrade(d *deployment) {
+	d.t.Helper()
+	await(d.t, "ticket upgrade to succeed", func() bool {
+		return run(d.t, today.ticket(d.t, d.leader().Server, "upgrade")).end == succeeded
+	})
+}
+
+func wantUpgradeRefused(d *deployment, odd *node) {
+	t := d.t
+	t.Helper()
+	await(t, "the upgrade to be refused", func() bool {
+		leader := d.leader()
+		if leader == odd {
+			d.elect(d.except(odd)[0])
+			return false
+		}
+		code := request(t, leader.HTTP, "POST /upgrade", adminHeader).code
+		if r := run(t, today.ticket(t, leader.Server, "upgrade")); code == http.StatusOK || r.end != "exit status 1" {
+			t.Fatalf("POST /upgrade: %d; ticket upgrade: %s: %s", code, r.end, r.stderr)
+		}
+		return code == http.StatusConflict
+	})
+}
+
+func wantSwitchPending(d *deployment) {
+	d.t.Helper()
+	for _, n := range d.nodes {
+		if rules := n.status().Rules; rules.Active != oldRules || rules.Newest != newRules {
+			d.t.Fatalf("node %d has rules %+v, want %d active and %d newest", n.number, rules, oldRules, newRules)
+		}
+	}
+	await(d.t, "ticket status to say what the switch waits for", func() bool {
+		leader := d.leader()
+		reason := leader.status().Rules.WaitingFor
+		return reason != "" && bytes.Contains(run(d.t, today.ticket(d.t, leader.Server, "status")).stdout, []byte(reason))
+	})
+}
+
+func wantNoAutomaticSwitch(n *node) {
+	n.t.Helper()
+	if !staysTrue(n.t, n.Server, 2*shortDelay, func(s status) bool { return s.Rules.Active == oldRules }) {
+		n.t.Fatalf("node %d has switched to %+v", n.number, n.status().Rules)
+	}
+}
+
+func awaitNewRules(d *deployment) {
+	d.t.Helper()
+	for _, n := range d.nodes {
+		await(d.t, fmt.Sprintf("node %d to switch", n.number), func() bool {
+			rules := n.status().Rules
+			return rules.Active == newRules && rules.WaitingFor == ""
+		})
+	}
+}
+
+// wantReleaseRefusesStores also verifies that the attempt does a store no harm.
+func wantReleaseRefusesStores(d *deployment) {
+	t := d.t
+	t.Helper()
+	for _, n := range d.nodes {
+		n.stop(syscall.SIGTERM)
+		r := run(t, n.serve(released.server(t)))
+		if r.end != "exit status 1" || !bytes.Contains(r.stderr, fmt.Append(nil, "version ", newRules)) {
+			t.Fatalf("the released program on the store of node %d: %s, want a refusal of version %d:\n%s", n.number, r.end, newRules, r.stderr)
+		}
+		n.start(n.command)
+		d.settle()
+	}
+	awaitNewRules(d)
+}

@@ -1,0 +1,75 @@
+//go:build compat
+
+package compat
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"sync"
+	"syscall"
+
+	"ticketing/client"
+	"ticketing/consensus"
+	"ticketing/storage"
+)
+
+// snapshotBytes is how much log makes a server take a snapshot.
+const snapshotBytes = 16 << 20
+
+// snapshot writes to the log until every running node has stored its first snapshot.
+// It restarts the nodes, so the entries before it are gone from memory too.
+func (d *deployment) snapshot(c *client.Client) {
+	d.t.Helper()
+	d.padLog(c, snapshotBytes)
+	for _, n := range d.running() {
+		for tries := 0; !d.hasSnapshot(n); tries++ {
+			if tries == 20 {
+				d.t.Fatalf("node %d takes no snapshot", n.number)
+			}
+			d.padLog(c, snapshotBytes/4)
+		}
+	}
+	d.settle()
+}
+
+func (d *deployment) hasSnapshot(n *node) bool {
+	d.settle()
+	n.stop(syscall.SIGTERM)
+	found := n.stored().Snapshot != nil
+	n.start(n.command)
+	return found
+}
+
+// padLog releases key sets that nobody holds: the largest requests that change nothing.
+func (d *deployment) padLog(c *client.Client, bytes int) {
+	const writers, keyBytes = 64, 128
+	keys := make([]string, client.SetKeysMax)
+	for i := range keys {
+		keys[i] = fmt.Sprintf("%0*d", keyBytes, i)
+	}
+	ctx := patiently(d.t)
+	var wg sync.WaitGroup
+	for range writers {
+		wg.Go(func() {
+			for range bytes / (writers * len(keys) * keyBytes) {
+				_ = c.ReleaseSet(ctx, keys, 1) // the caller checks the store
+			}
+		})
+	}
+	wg.Wait()
+}
+
+// stored reads a stopped node's store. It opens a copy, because opening writes.
+func (n *node) stored() consensus.Recovered {
+	dir := n.t.TempDir()
+	must(n.t, os.CopyFS(dir, os.DirFS(n.dir)))
+	options := storage.Options{Logger: slog.New(slog.DiscardHandler), OnFatal: func(err error) { panic(err) }}
+	summary, err := storage.Inspect(dir, options)
+	must(n.t, err)
+	options.Identity = summary.Identity
+	store, recovered, _, err := storage.Open(dir, options)
+	must(n.t, err)
+	must(n.t, store.Close())
+	return recovered
+}

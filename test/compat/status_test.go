@@ -1,0 +1,49 @@
+//go:build compat
+
+package compat
+
+import (
+	"encoding/json"
+	"testing"
+	"time"
+
+	"ticketing/test/cluster"
+)
+
+// digestInterval is the number of log entries between two digests in /status.
+const digestInterval = 1024
+
+// status is the part of /status that the tests steer by. It is not admin.Status, which
+// would follow a renamed field.
+type status struct {
+	Role, Ballot, Fingerprint string
+	Ready                     bool
+	Applied                   uint64
+	Waiters                   int
+	Uptime                    float64 `json:"uptime_s"`
+	Members                   []struct{ Up bool }
+	Rules                     struct {
+		Active, Newest int
+		WaitingFor     string `json:"waiting_for"`
+	}
+}
+
+func (s status) leads() bool { return s.Ready && (s.Role == "leader" || s.Role == "single") }
+
+func statusOf(t *testing.T, server *cluster.Server) (s status) {
+	t.Helper()
+	must(t, json.Unmarshal(get(t, server.HTTP, "/status"), &s))
+	return s
+}
+
+// staysTrue reports whether a condition holds for a period on the server's own clock.
+func staysTrue(t *testing.T, server *cluster.Server, period time.Duration, condition func(status) bool) (holds bool) {
+	t.Helper()
+	end := statusOf(t, server).Uptime + period.Seconds()
+	await(t, "the server's uptime to advance", func() bool {
+		s := statusOf(t, server)
+		holds = condition(s)
+		return !holds || s.Uptime >= end
+	})
+	return holds
+}

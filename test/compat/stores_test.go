@@ -1,0 +1,157 @@
+//go:build compat
+
+package compat
+
+import (
+	"archive/zip"
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"ticketing/client"
+)
+
+// fixtureAddr is an address in the recorded stores. Members can't be given others later,
+// so these are on a loopback address and ports that nothing else uses.
+func fixtureAddr(number, kind int) string { return fmt.Sprint("127.82.25.8:", 18200+10*number+kind) }
+
+func fixtureMemberFlags() (flags []string) {
+	for n := 1; n <= 3; n++ {
+		flags = append(flags, fmt.Sprintf("--member=%d=%s,%s,http=%s,wire3=%s",
+			n, fixtureAddr(n, 0), fixtureAddr(n, 1), fixtureAddr(n, 2), fixtureAddr(n, 3)))
+	}
+	return flags
+}
+
+// reserveFixtureAddrs makes concurrent test runs take turns.
+func reserveFixtureAddrs(t *testing.T) {
+	await(t, fixtureAddr(0, 0)+" to be free", func() bool {
+		ln, err := net.Listen("tcp", fixtureAddr(0, 0))
+		if err == nil {
+			t.Cleanup(func() { _ = ln.Close() })
+		}
+		return err == nil
+	})
+}
+
+func observeStandaloneStore(t *testing.T, v version, f *facts) {
+	dir := t.TempDir()
+	observeStores(newStandalone(t, dir), v, f, dir, "testdata/store-standalone.zip")
+}
+
+func observeMemberStores(t *testing.T, v version, f *facts) {
+	program := v.program(t, "ticketd")
+	reserveFixtureAddrs(t)
+	d, root := &deployment{t: t}, t.TempDir()
+	for _, number := range []string{"1", "2", "3"} {
+		d.addNode(filepath.Join(root, number), "--cluster", "fixture")
+		if *record {
+			args := []string{"init", "--data-dir", number, "--cluster", "fixture", "--node", number}
+			output(t, root, exec.Command(program, append(args, fixtureMemberFlags()...)...))
+		}
+	}
+	observeStores(d, v, f, root, "testdata/store-members.zip")
+}
+
+// observeStores starts servers on the recorded stores. Leases don't run while no server
+// does, so the locks are still held however old the archive is.
+func observeStores(d *deployment, v version, f *facts, root, archive string) {
+	t := d.t
+	if *record {
+		fillStores(d)
+		moveToArchive(t, root, archive)
+	}
+	stores, err := zip.OpenReader(archive)
+	must(t, err)
+	defer stores.Close()
+	must(t, os.CopyFS(root, stores))
+	d.startAll(v.server(t))
+	tokens := map[string]uint64{}
+	for _, n := range d.nodes {
+		f.add(fmt.Sprintf("node %d: fingerprint", n.number), n.status().Fingerprint)
+		locks := locksOf(n)
+		f.add(fmt.Sprintf("node %d: keys", n.number), len(locks))
+		for _, l := range locks {
+			tokens[l.Key] = l.Token
+			f.add(fmt.Sprintf("node %d: %s", n.number, l.Key),
+				fmt.Sprintf("token %d, owner %s, keys %d, hours left %.0f", l.Token, l.Owner, l.Keys, math.Round(l.Remaining/3600)))
+		}
+	}
+	c := d.client()
+	if lock, err := c.TryAcquire(t.Context(), "new"); err == nil {
+		f.add("next token", lock.Token())
+	}
+	for _, part := range []string{"snapshot", "log"} {
+		f.add("release "+part+"/held", c.Release(t.Context(), part+"/held", tokens[part+"/held"]) == nil)
+		set := []string{part + "/set-a", part + "/set-b"}
+		f.add("release "+part+"/set", c.ReleaseSet(t.Context(), set, tokens[set[0]]) == nil)
+	}
+}
+
+type listedLock struct {
+	Key, Owner string
+	Token      uint64  `json:",string"`
+	Remaining  float64 `json:"remaining_s"`
+	Keys       int
+}
+
+func locksOf(n *node) (locks []listedLock) {
+	must(n.t, json.Unmarshal(get(n.t, n.HTTP, "/locks"), &locks))
+	return locks
+}
+
+// fillStores leaves stores as after a crash, with every kind of lock and waiter both in
+// a snapshot and in the log after it.
+func fillStores(d *deployment) {
+	d.startAll(released.server(d.t, "--token-floor", tokenFloor))
+	c := d.client()
+	fillTable(d, c, "snapshot")
+	d.snapshot(c)
+	// Another start lets the engine delete its files with the padding.
+	d.startAll(released.server(d.t))
+	fillTable(d, c, "log")
+	d.settle()
+	d.stopAll(syscall.SIGKILL)
+	c.Close()
+}
+
+func fillTable(d *deployment, c *client.Client, part string) {
+	t, leader := d.t, d.leader()
+	acquire := func(key string, lease time.Duration) *client.Lock {
+		lock, err := c.Acquire(patiently(t), part+key, client.WithLease(lease))
+		must(t, err)
+		return lock
+	}
+	acquire("/held", 10*time.Hour)
+	acquire("/clé", 2*time.Hour)
+	acquire("/after-expiry", time.Second)
+	acquire("/after-expiry", time.Hour)
+	_, err := c.TryAcquireSet(t.Context(), []string{part + "/set-a", part + "/set-b"}, client.WithLease(longestSetLease))
+	must(t, err)
+	c2 := connect2(t, leader.Addr, "")
+	c2.exchange(renew2(acquire("/renewed", time.Hour).Token(), 5*3600, part+"/renewed"), 1)
+	acquire("/forced", time.Hour)
+	output(t, "", released.ticket(t, leader.Server, "force-release", part+"/forced"))
+	must(t, acquire("/released", time.Hour).Release(t.Context()))
+
+	c2.send(acquire2(3600, 3600, 1, part+"/held"))
+	connect3(t, leader.Server, "").send(acquireSet3(1, 255, 250, part+"/held", part+"/reserved"))
+	await(t, "two waiters", func() bool { return leader.status().Waiters >= 2 })
+}
+
+func moveToArchive(t *testing.T, dir, archive string) {
+	var b bytes.Buffer
+	w := zip.NewWriter(&b)
+	must(t, w.AddFS(os.DirFS(dir)))
+	must(t, w.Close())
+	must(t, os.WriteFile(archive, b.Bytes(), 0o644))
+	must(t, os.RemoveAll(dir))
+}

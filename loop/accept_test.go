@@ -47,7 +47,7 @@ func TestAcceptGoesOnAfterAnError(t *testing.T) {
 		}
 		c := ts.adopt(t, nc)
 		c.write(answer("", c.nonce()))
-		if got := c.acquire(uint64(i), "k"); got.owner != uint64(i) {
+		if got := c.acquire(uint64(i), "k"); got.Owner != uint64(i) {
 			t.Fatalf("got %+v", got)
 		}
 	}

@@ -237,7 +237,7 @@ func (c *cluster) fill(prefix string, keys int) {
 	cl := c.procs[c.leader(-1)].connect(c.t)
 	cl.write(b)
 	for range keys {
-		if got := cl.next(); got.op == 'M' || got.op == 'E' {
+		if got := cl.next(); got.Op == 'M' || got.Op == 'E' {
 			return // the lead has changed: what is missing is not missed
 		}
 	}
@@ -249,18 +249,18 @@ func TestThreeServersFormAClusterAndServe_Decision23(t *testing.T) {
 	leader := c.leader(-1)
 	cl := c.procs[leader].connect(t)
 	got := cl.acquire(1, "k")
-	if got.op != 'A' || got.owner != 1 {
+	if got.Op != 'A' || got.Owner != 1 {
 		t.Fatalf("the leader answers %+v", got)
 	}
-	cl.write(proto.AppendRelease(nil, got.token, []byte("k")))
-	if got := cl.next(); got.op != 'R' {
+	cl.write(proto.AppendRelease(nil, got.Token, []byte("k")))
+	if got := cl.next(); got.Op != 'R' {
 		t.Fatalf("the leader answers %+v", got)
 	}
 	for i := range c.procs {
 		if i == leader {
 			continue
 		}
-		if got := c.procs[i].connect(t).acquire(2, "k"); got.op != 'M' || got.text != clientAddress(leader) {
+		if got := c.procs[i].connect(t).acquire(2, "k"); got.Op != 'M' || got.Text != clientAddress(leader) {
 			t.Errorf("a follower answers %+v", got)
 		}
 	}
@@ -311,10 +311,10 @@ func TestABrokenStreamInAClusterIsRefusedAfterWhatCameBefore(t *testing.T) {
 		all = append(all, cl)
 	}
 	for i, cl := range all {
-		if got := cl.next(); (got.op != 'A' || got.owner != uint64(i)) && got.text != string(proto.NoLeader) {
+		if got := cl.next(); (got.Op != 'A' || got.Owner != uint64(i)) && got.Text != string(proto.NoLeader) {
 			t.Errorf("first %+v", got)
 		}
-		if got := cl.next(); got.text != string(proto.BadFrame) {
+		if got := cl.next(); got.Text != string(proto.BadFrame) {
 			t.Errorf("then %+v", got)
 		}
 	}
@@ -327,17 +327,17 @@ func TestClientsAreToldOfALeaderThatIsStopped_Decision27(t *testing.T) {
 	follower := (old + 1) % 3
 	held := c.procs[old].connect(t).acquire(1, "k")
 	told := c.procs[follower].connect(t)
-	if got := told.acquire(2, "k"); got.op != 'M' {
+	if got := told.acquire(2, "k"); got.Op != 'M' {
 		t.Fatalf("got %+v", got)
 	}
 	c.end(old)
 	leader := c.leader(-1)
-	if got := told.next(); got.op != 'L' || got.text != clientAddress(leader) {
+	if got := told.next(); got.Op != 'L' || got.Text != clientAddress(leader) {
 		t.Errorf("the follower's client is told %+v, and %s leads", got, clientAddress(leader))
 	}
 	cl := c.procs[leader].connect(t)
-	if got := cl.acquire(3, "other"); got.op != 'A' || got.token <= held.token {
-		t.Errorf("the new leader answers %+v, and the old one's token was %d", got, held.token)
+	if got := cl.acquire(3, "other"); got.Op != 'A' || got.Token <= held.Token {
+		t.Errorf("the new leader answers %+v, and the old one's token was %d", got, held.Token)
 	}
 	c.start(old)
 	c.leader(-1)
@@ -365,7 +365,7 @@ func TestMembersFindEachOtherAgain(t *testing.T) {
 		eventually(t, "both others are connected", func() bool { return p.metric("ticketd_peers_connected") == "2" })
 	}
 	leader = c.leader(-1)
-	if got := c.procs[leader].connect(t).acquire(1, "after"); got.op != 'A' {
+	if got := c.procs[leader].connect(t).acquire(1, "after"); got.Op != 'A' {
 		t.Fatalf("got %+v", got)
 	}
 	c.alike()
@@ -388,12 +388,12 @@ func TestALeaderThatIsCutOffIsReplacedAndComesBack_Decision25(t *testing.T) {
 		}
 		return false
 	})
-	if got := c.procs[leader].connect(t).acquire(2, "meanwhile"); got.op != 'A' {
+	if got := c.procs[leader].connect(t).acquire(2, "meanwhile"); got.Op != 'A' {
 		t.Fatalf("got %+v", got)
 	}
 	eventually(t, "the old one serves no more", func() bool { st, _ := c.status(old); return !st.Serving })
 	cl.write(acquire(1, "late"))
-	if got := cl.next(); got.op == 'A' {
+	if got := cl.next(); got.Op == 'A' {
 		t.Errorf("it answers %+v", got)
 	}
 	c.cut(old, false)

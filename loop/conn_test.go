@@ -22,7 +22,7 @@ func TestHalfCloseEndsTheConnection(t *testing.T) {
 	ts := start(t, nil)
 	c := ts.connect(t)
 	c.write(append(acquire(1, "one"), acquire(2, "wait")...))
-	if err := c.Conn.(*net.TCPConn).CloseWrite(); err != nil {
+	if err := c.Conn.Conn.(*net.TCPConn).CloseWrite(); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })
@@ -44,7 +44,7 @@ func TestClosedConnectionIsNoticed(t *testing.T) {
 			c := ts.connect(t)
 			c.write(acquire(1, "wait"))
 			eventually(t, "it waits", func() bool { return len(ts.fake.keys()) == 1 })
-			_ = c.Conn.(*net.TCPConn).SetLinger(linger)
+			_ = c.Conn.Conn.(*net.TCPConn).SetLinger(linger)
 			c.Close()
 			eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })
 		})
@@ -64,7 +64,7 @@ func TestReplyToAResetConnectionCountsAsUnsent(t *testing.T) {
 	fd := ts.onlySocket(t)
 	c.write(acquire(7, "k"))
 	eventually(t, "the request is taken in", func() bool { return len(ts.fake.keys()) == 1 })
-	_ = c.Conn.(*net.TCPConn).SetLinger(0)
+	_ = c.Conn.Conn.(*net.TCPConn).SetLinger(0)
 	c.Close()
 	eventually(t, "the reset has come", func() bool {
 		info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
@@ -113,7 +113,7 @@ func TestNewConnectionGetsNothingOfAnOldOne(t *testing.T) {
 	store.release()
 	ts.pass(t, clock, DefaultLimits().Linger)
 	for i, c := range fresh {
-		if got := c.acquire(uint64(1000+i), "new"); got.op != 'A' || got.owner != uint64(1000+i) {
+		if got := c.acquire(uint64(1000+i), "new"); got.Op != 'A' || got.Owner != uint64(1000+i) {
 			t.Fatalf("got %+v", got)
 		}
 	}
@@ -132,10 +132,10 @@ func TestTooManyConnectionsAreTurnedAway(t *testing.T) {
 	}
 	first.Close()
 	eventually(t, "there is room", func() bool { return ts.conns.Load() == 1 })
-	if got := ts.connect(t).acquire(1, "k"); got.op != 'A' {
+	if got := ts.connect(t).acquire(1, "k"); got.Op != 'A' {
 		t.Fatalf("got %+v", got)
 	}
-	if got := second.acquire(1, "k"); got.op != 'A' {
+	if got := second.acquire(1, "k"); got.Op != 'A' {
 		t.Fatalf("got %+v", got)
 	}
 }
@@ -166,7 +166,7 @@ func TestThousandsOfConnections(t *testing.T) {
 		return
 	}
 	for i, c := range clients {
-		if got := c.next(); got.op != 'A' || got.owner != uint64(i) {
+		if got := c.next(); got.Op != 'A' || got.Owner != uint64(i) {
 			t.Fatalf("connection %d got %+v", i, got)
 		}
 	}
@@ -209,16 +209,16 @@ func TestKeepAliveIsSentAfterSilence(t *testing.T) {
 	c := ts.connect(t)
 	c.acquire(1, "k")
 	ts.pass(t, clock, 6*time.Second)
-	if got := c.acquire(2, "k"); got.op != 'A' { // the silence begins anew
+	if got := c.acquire(2, "k"); got.Op != 'A' { // the silence begins anew
 		t.Fatalf("got %+v", got)
 	}
 	ts.pass(t, clock, 9*time.Second)
-	if got := c.acquire(3, "k"); got.op != 'A' {
+	if got := c.acquire(3, "k"); got.Op != 'A' {
 		t.Fatalf("a keep-alive after 9 s: %+v", got)
 	}
 	for range 3 {
 		ts.pass(t, clock, 10*time.Second)
-		if got := c.next(); got.op != 0 {
+		if got := c.next(); got.Op != 0 {
 			t.Fatalf("got %+v", got)
 		}
 	}
@@ -227,7 +227,7 @@ func TestKeepAliveIsSentAfterSilence(t *testing.T) {
 	c.write([]byte("\n")) // a client that is not silent, and is told nothing
 	eventually(t, "it arrives", func() bool { return ts.metric("ticketd_received_bytes_total") != received })
 	ts.pass(t, clock, 4*time.Second)
-	if got := c.next(); got.op != 0 {
+	if got := c.next(); got.Op != 0 {
 		t.Fatalf("got %+v", got)
 	}
 }
@@ -259,7 +259,7 @@ func TestDroppedConnectionIsClosed(t *testing.T) {
 	look(ts.fake, func() int { ts.fake.dropKey = "greedy"; return 0 })
 	c := ts.connect(t)
 	c.write(acquire(1, "greedy"))
-	if b, _ := c.in.Peek(1); len(b) != 0 {
+	if b, _ := c.In.Peek(1); len(b) != 0 {
 		t.Fatalf("got %q", b)
 	}
 	eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })

@@ -27,12 +27,12 @@ func TestNothingIsAnsweredBeforeItIsDurable(t *testing.T) {
 			c.write(acquire(2, "k"))
 			eventually(t, "it is taken in", func() bool { return len(ts.fake.keys()) == 2 })
 			_ = c.SetReadDeadline(time.Now().Add(20 * time.Millisecond))
-			if b, err := c.in.Peek(1); err == nil {
+			if b, err := c.In.Peek(1); err == nil {
 				t.Fatalf("answered while the write is under way: %q", b)
 			}
 			_ = c.SetReadDeadline(time.Now().Add(patience))
 			store.release()
-			if got := c.next(); got.op != 'A' || got.owner != 2 {
+			if got := c.next(); got.Op != 'A' || got.Owner != 2 {
 				t.Fatalf("got %+v", got)
 			}
 		})
@@ -135,7 +135,7 @@ func TestReplicaIsSettledBeforeTheFirstClient(t *testing.T) {
 	if seq != 1 {
 		t.Fatalf("seq %d is durable", seq)
 	}
-	if got := ts.connect(t).acquire(1, "k"); got.op != 'A' {
+	if got := ts.connect(t).acquire(1, "k"); got.Op != 'A' {
 		t.Fatalf("got %+v", got)
 	}
 }

@@ -34,10 +34,10 @@ func TestDrainAnswersWhatIsInFlight(t *testing.T) {
 			}
 			late.write(acquire(4, "late"))
 			store.release()
-			if got := inFlight.next(); got.op != 'A' || got.owner != 3 {
+			if got := inFlight.next(); got.Op != 'A' || got.Owner != 3 {
 				t.Fatalf("what was in flight got %+v", got)
 			}
-			if got := waiting.next(); got.text != string(proto.NoLeader) {
+			if got := waiting.next(); got.Text != string(proto.NoLeader) {
 				t.Fatalf("the waiter got %+v", got)
 			}
 			<-ts.Done()
@@ -61,7 +61,7 @@ func TestRequestWhileDrainingIsRefused(t *testing.T) {
 	look(ts.fake, func() int { ts.fake.stuck = true; return 0 })
 	ts.Drain()
 	eventually(t, "the replica drains", func() bool { return look(ts.fake, func() bool { return ts.fake.draining }) })
-	if got := c.acquire(2, "k"); got.text != string(proto.NotActive) {
+	if got := c.acquire(2, "k"); got.Text != string(proto.NotActive) {
 		t.Fatalf("got %+v", got)
 	}
 	look(ts.fake, func() int { ts.fake.stuck = false; return 0 })
@@ -106,8 +106,8 @@ func TestDrainFlushesQueues(t *testing.T) {
 	all := look(ts.fake, func() uint64 { return ts.fake.token })
 	ts.Drain()
 	for want := uint64(1); want <= all; want++ {
-		if got := c.next(); got.token != want {
-			t.Fatalf("token %d where %d was due", got.token, want)
+		if got := c.next(); got.Token != want {
+			t.Fatalf("token %d where %d was due", got.Token, want)
 		}
 	}
 	<-ts.Done()

@@ -60,17 +60,17 @@ func answersTo(t *testing.T, b []byte, cuts ...int) string {
 func (c *client) answers() string {
 	var b, refusals strings.Builder
 	for {
-		r, err := c.read()
+		r, err := c.ReadReply()
 		if err != nil {
 			c.t.Errorf("after %d bytes: %v", b.Len(), err)
 			return ""
 		}
-		if r.op == 'E' {
+		if r.Op == 'E' {
 			fmt.Fprintln(&refusals, r)
 			continue
 		}
 		fmt.Fprintln(&b, r)
-		if r.text == "the-end" {
+		if r.Text == "the-end" {
 			return b.String() + refusals.String()
 		}
 	}
@@ -145,10 +145,10 @@ func TestBadFramesThatCanBeSkipped(t *testing.T) {
 			ts := start(t, nil)
 			c := ts.connect(t)
 			c.write([]byte(frame))
-			if got := c.next(); got.op != 'E' || got.text != name {
+			if got := c.next(); got.Op != 'E' || got.Text != name {
 				t.Fatalf("got %+v", got)
 			}
-			if got := c.acquire(5, "k"); got.op != 'A' || got.owner != 5 {
+			if got := c.acquire(5, "k"); got.Op != 'A' || got.Owner != 5 {
 				t.Fatalf("after it: %+v", got)
 			}
 		})
@@ -177,10 +177,10 @@ func TestBrokenStreamIsAnsweredAndClosed(t *testing.T) {
 				b := append(acquire(1, "before"), garbage...)
 				b = append(b, acquire(2, "behind")...)
 				go c.Write(b) // it may be cut off in the middle
-				if got := c.next(); got.op != 'A' || got.text != "before" {
+				if got := c.next(); got.Op != 'A' || got.Text != "before" {
 					t.Fatalf("got %+v", got)
 				}
-				if got, _ := io.ReadAll(c.in); string(got) != "Ebad_frame\n" {
+				if got, _ := io.ReadAll(c.In); string(got) != "Ebad_frame\n" {
 					t.Fatalf("got %q", got)
 				}
 				c.Close()
@@ -219,7 +219,7 @@ func TestKeepAliveIsIgnored(t *testing.T) {
 	ts := start(t, nil)
 	c := ts.connect(t)
 	c.write(bytes.Repeat([]byte("\n"), 1000))
-	if got := c.acquire(5, "k"); got.op != 'A' {
+	if got := c.acquire(5, "k"); got.Op != 'A' {
 		t.Fatalf("got %+v", got)
 	}
 }
@@ -240,8 +240,8 @@ func TestRequestsOfOneRoundShareAnEntry(t *testing.T) {
 	}
 	c.write(b)
 	for i := range requests {
-		if got := c.next(); got.owner != uint64(i) {
-			t.Fatalf("reply %d is for %d", i, got.owner)
+		if got := c.next(); got.Owner != uint64(i) {
+			t.Fatalf("reply %d is for %d", i, got.Owner)
 		}
 	}
 	if n := look(ts.fake, func() int { return ts.fake.largest }); n < requests/5 {

@@ -42,7 +42,7 @@ func TestRequestsMayFollowTheAnswerInOneSegment(t *testing.T) {
 	ts := start(t, nil)
 	c := ts.dial(t)
 	c.write(append(answer("", c.nonce()), acquire(3, "k")...))
-	if got := c.next(); got.op != 'A' || got.owner != 3 {
+	if got := c.next(); got.Op != 'A' || got.Owner != 3 {
 		t.Fatalf("got %+v", got)
 	}
 }
@@ -72,7 +72,7 @@ func TestSecretsMustMatch(t *testing.T) {
 			c := ts.dial(t)
 			c.write(append(answer(tc.client, c.nonce()), acquire(1, "k")...))
 			if tc.ok {
-				if got := c.next(); got.op != 'A' {
+				if got := c.next(); got.Op != 'A' {
 					t.Fatalf("got %+v", got)
 				}
 				return
@@ -202,7 +202,7 @@ func TestBrokenAnswersAreRefused(t *testing.T) {
 			c := ts.dial(t)
 			c.nonce()
 			go io.WriteString(c, line) // it may be cut off in the middle
-			got, _ := io.ReadAll(c.in)
+			got, _ := io.ReadAll(c.In)
 			if string(got) != "Eauth_failed\n" {
 				t.Fatalf("got %q", got)
 			}
@@ -219,7 +219,7 @@ func TestRecordedAnswerIsRefused(t *testing.T) {
 	c := ts.dial(t)
 	recorded := answer("", c.nonce())
 	c.write(recorded)
-	if got := c.acquire(1, "k"); got.op != 'A' {
+	if got := c.acquire(1, "k"); got.Op != 'A' {
 		t.Fatalf("got %+v", got)
 	}
 	again := ts.dial(t)

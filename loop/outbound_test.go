@@ -67,7 +67,7 @@ func TestSlowReaderIsDropped(t *testing.T) {
 	if n := len(unsent); n < 1<<20 || n > 2<<20 {
 		t.Fatalf("%d bytes were queued, want a little over the limit", n)
 	}
-	got, _ := io.ReadAll(c.in) // ends in a reset, perhaps
+	got, _ := io.ReadAll(c.In) // ends in a reset, perhaps
 	back := tokens(t, unsent)
 	seen := tokens(t, got)
 	if last := seen[len(seen)-1]; last >= back[0] {
@@ -92,8 +92,8 @@ func TestBackedUpRepliesArriveInOrder(t *testing.T) {
 	eventually(t, "answers queue up", func() bool { return ts.queued(t) > 1<<20 })
 	all := look(ts.fake, func() uint64 { return ts.fake.token })
 	for want := uint64(1); want <= all; want++ {
-		if got := c.next(); got.token != want {
-			t.Fatalf("token %d where %d was due", got.token, want)
+		if got := c.next(); got.Token != want {
+			t.Fatalf("token %d where %d was due", got.Token, want)
 		}
 	}
 	eventually(t, "nothing waits any more", func() bool { return ts.queued(t) == 0 })
@@ -129,7 +129,7 @@ func TestSlowReadersDoNotHoldUpOthers(t *testing.T) {
 	}
 	c := ts.connect(t)
 	for i := range 1000 {
-		if got := c.acquire(uint64(i), "k"); got.owner != uint64(i) {
+		if got := c.acquire(uint64(i), "k"); got.Owner != uint64(i) {
 			t.Fatalf("got %+v", got)
 		}
 	}
@@ -142,7 +142,7 @@ func TestClientThatGoesWithRepliesQueued(t *testing.T) {
 	c := ts.connect(t)
 	c.flood(t, ts, 16)
 	eventually(t, "answers queue up", func() bool { return ts.queued(t) > 1<<20 })
-	_ = c.Conn.(*net.TCPConn).SetLinger(0)
+	_ = c.Conn.Conn.(*net.TCPConn).SetLinger(0)
 	c.Close()
 	eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })
 	for _, unsent := range look(ts.fake, func() map[node.Conn][]byte { return ts.fake.gone }) {
@@ -165,7 +165,7 @@ func TestNoKeepAliveWhereRepliesWait(t *testing.T) {
 	ts.pass(t, clock, 30*time.Second)
 	all := look(ts.fake, func() uint64 { return ts.fake.token })
 	for want := uint64(1); want <= all; want++ {
-		if got := c.next(); got.token != want {
+		if got := c.next(); got.Token != want {
 			t.Fatalf("%+v where token %d was due", got, want)
 		}
 	}

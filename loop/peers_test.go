@@ -335,7 +335,7 @@ func TestAMemberThatNeverReadsDoesNotGrowMemory(t *testing.T) {
 		return ms.metric(`ticketd_peer_dropped_messages_total{why="backed_up"}`) > "1"
 	}
 	eventually(t, "messages are dropped", full)
-	if got := ms.connect(t).acquire(1, "k"); got.op != 'A' {
+	if got := ms.connect(t).acquire(1, "k"); got.Op != 'A' {
 		t.Fatalf("a client got %+v", got)
 	}
 	var last consensus.Slot

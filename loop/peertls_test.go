@@ -210,8 +210,8 @@ func TestThreeServersByTLS(t *testing.T) {
 	c.fill("some", 500)
 	c.end(old)
 	leader := c.leader(-1)
-	if got := c.procs[leader].connect(t).acquire(3, "other"); got.op != 'A' || got.token <= held.token {
-		t.Errorf("the new leader answers %+v, and the old one's token was %d", got, held.token)
+	if got := c.procs[leader].connect(t).acquire(3, "other"); got.Op != 'A' || got.Token <= held.Token {
+		t.Errorf("the new leader answers %+v, and the old one's token was %d", got, held.Token)
 	}
 	c.start(old)
 	c.leader(-1)

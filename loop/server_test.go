@@ -1,7 +1,6 @@
 package loop
 
 import (
-	"bufio"
 	"errors"
 	"io"
 	"log/slog"
@@ -15,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"ticketing/proto"
+	"ticketing/test/rawclient"
 )
 
 func TestMain(m *testing.M) {
@@ -102,8 +102,7 @@ func (ts *testServer) metric(name string) string {
 // client is the raw side of a test.
 type client struct {
 	t *testing.T
-	net.Conn
-	in *bufio.Reader
+	*rawclient.Conn
 }
 
 func (ts *testServer) dial(t *testing.T) *client {
@@ -117,14 +116,13 @@ func (ts *testServer) dial(t *testing.T) *client {
 
 func (ts *testServer) adopt(t *testing.T, nc net.Conn) *client {
 	t.Cleanup(func() { nc.Close() })
-	_ = nc.SetDeadline(time.Now().Add(patience))
-	return &client{t, nc, bufio.NewReader(nc)}
+	return &client{t, rawclient.New(nc, rawclient.V2)}
 }
 
 // nonce reads the challenge.
 func (c *client) nonce() []byte {
 	c.t.Helper()
-	line, err := c.in.ReadBytes('\n')
+	line, err := c.In.ReadBytes('\n')
 	if err != nil {
 		c.t.Fatalf("no challenge: %v", err)
 	}
@@ -154,47 +152,22 @@ func (c *client) write(b []byte) {
 	}
 }
 
-// reply is one reply as text.
-type reply struct {
-	op           byte
-	token, owner uint64
-	text         string
-}
+type reply = rawclient.Reply
 
 // next reads one reply, or fails.
 func (c *client) next() reply {
 	c.t.Helper()
-	r, err := c.read()
+	r, err := c.ReadReply()
 	if err != nil {
 		c.t.Fatalf("no reply: %v", err)
 	}
 	return r
 }
 
-func (c *client) read() (reply, error) {
-	for n := 1; ; n++ {
-		if _, err := c.in.Peek(n); err != nil {
-			return reply{}, err
-		}
-		b, _ := c.in.Peek(c.in.Buffered())
-		var r proto.Reply
-		used, ok := proto.ParseReply(b, &r)
-		if !ok {
-			c.t.Fatalf("not a reply: %q", b)
-		}
-		if used > 0 {
-			got := reply{r.Op, r.Token, r.Owner, string(r.Text)}
-			_, _ = c.in.Discard(used)
-			return got, nil
-		}
-		n = len(b)
-	}
-}
-
 // rest reads to the end of the stream.
 func (c *client) rest() string {
 	c.t.Helper()
-	b, err := io.ReadAll(c.in)
+	b, err := io.ReadAll(c.In)
 	if err != nil {
 		c.t.Fatalf("the stream does not end cleanly: %v", err)
 	}

@@ -158,7 +158,7 @@ func TestSecretsAndCertificatesMayChange(t *testing.T) {
 	})
 	in := ts.dial(t)
 	in.write(append(answer("old", in.nonce()), acquire(1, "k")...))
-	if got := in.next(); got.op != 'A' {
+	if got := in.next(); got.Op != 'A' {
 		t.Fatalf("got %+v", got)
 	}
 	other := certtest.NewAuthority()
@@ -170,7 +170,7 @@ func TestSecretsAndCertificatesMayChange(t *testing.T) {
 	if got := late.rest(); got != "Eauth_failed\n" {
 		t.Errorf("got %q", got)
 	}
-	if got := in.acquire(2, "other"); got.op != 'A' {
+	if got := in.acquire(2, "other"); got.Op != 'A' {
 		t.Errorf("who is in got %+v", got)
 	}
 	shown.Store(&tls.Config{Certificates: []tls.Certificate{pairOf(other, certtest.Wish{})}})

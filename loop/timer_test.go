@@ -45,7 +45,7 @@ func TestReplicaThatIsNeverDoneHoldsUpNobody(t *testing.T) {
 	ts.post()
 	c := ts.connect(t)
 	for i := range 100 {
-		if got := c.acquire(uint64(i), "k"); got.owner != uint64(i) {
+		if got := c.acquire(uint64(i), "k"); got.Owner != uint64(i) {
 			t.Fatalf("got %+v", got)
 		}
 	}

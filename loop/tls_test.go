@@ -59,7 +59,7 @@ func TestClientsByTLSAndWithout(t *testing.T) {
 	plain, secure := ts.connect(t), ts.connectTLS(t)
 	for i := range 100 {
 		for _, c := range []*client{plain, secure} {
-			if got := c.acquire(uint64(i), "k"); got.op != 'A' || got.owner != uint64(i) {
+			if got := c.acquire(uint64(i), "k"); got.Op != 'A' || got.Owner != uint64(i) {
 				t.Fatalf("got %+v", got)
 			}
 		}
@@ -145,7 +145,7 @@ func TestTheSilentDoNotHoldUpTLS(t *testing.T) {
 		}
 		ts.adopt(t, nc)
 	}
-	if got := ts.connectTLS(t).acquire(1, "k"); got.op != 'A' {
+	if got := ts.connectTLS(t).acquire(1, "k"); got.Op != 'A' {
 		t.Fatalf("got %+v", got)
 	}
 }
@@ -162,7 +162,7 @@ func TestTheCapHoldsByTLSWhileTheLoopIsBusy(t *testing.T) {
 	var clients []*client
 	for range 3 * ts.cfg.MaxConns {
 		c := ts.dialTLS(t)
-		if err := c.Conn.(*tls.Conn).Handshake(); err != nil {
+		if err := c.Conn.Conn.(*tls.Conn).Handshake(); err != nil {
 			t.Fatal(err)
 		}
 		clients = append(clients, c)
@@ -170,7 +170,7 @@ func TestTheCapHoldsByTLSWhileTheLoopIsBusy(t *testing.T) {
 	close(goOn)
 	in := 0
 	for _, c := range clients {
-		if line, _ := c.in.ReadString('\n'); strings.HasPrefix(line, "sha256 ") {
+		if line, _ := c.In.ReadString('\n'); strings.HasPrefix(line, "sha256 ") {
 			in++
 		}
 	}
@@ -195,7 +195,7 @@ func TestSlowReaderByTLSIsDropped(t *testing.T) {
 			t.Fatalf("%d bytes unsent, beginning with %q", n, unsent[:min(n, 20)])
 		}
 		back := tokens(t, unsent)
-		got, _ := io.ReadAll(c.in) // ends in a cut, perhaps
+		got, _ := io.ReadAll(c.In) // ends in a cut, perhaps
 		seen := tokens(t, got)
 		if last := seen[len(seen)-1]; last >= back[0] {
 			t.Fatalf("token %d was given back from, and the client read up to %d", back[0], last)
@@ -214,8 +214,8 @@ func TestBackedUpRepliesByTLSArriveInOrder(t *testing.T) {
 	eventually(t, "answers queue up", func() bool { return ts.queued(t) > 1<<20 })
 	all := look(ts.fake, func() uint64 { return ts.fake.token })
 	for want := uint64(1); want <= all; want++ {
-		if got := c.next(); got.token != want {
-			t.Fatalf("token %d where %d was due", got.token, want)
+		if got := c.next(); got.Token != want {
+			t.Fatalf("token %d where %d was due", got.Token, want)
 		}
 	}
 }
@@ -241,7 +241,7 @@ func TestHalfCloseByTLS(t *testing.T) {
 	ts := start(t, withTLS)
 	c := ts.connectTLS(t)
 	c.write(acquire(1, "wait"))
-	if err := c.Conn.(*tls.Conn).CloseWrite(); err != nil {
+	if err := c.Conn.Conn.(*tls.Conn).CloseWrite(); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 && len(ts.fake.keys()) == 1 })
@@ -258,11 +258,11 @@ func TestAHalfClosedTLSClientGetsWhatWasTaken(t *testing.T) {
 	c := ts.connectTLS(t)
 	c.flood(t, ts, 16)
 	eventually(t, "answers queue up", func() bool { return ts.queued(t) > 1<<20 })
-	if err := c.Conn.(*tls.Conn).CloseWrite(); err != nil {
+	if err := c.Conn.Conn.(*tls.Conn).CloseWrite(); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })
-	got, err := io.ReadAll(c.in)
+	got, err := io.ReadAll(c.In)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -282,7 +282,7 @@ func TestManyTLSConnections(t *testing.T) {
 	var left []*client
 	for i := range 100 {
 		c := ts.connectTLS(t)
-		if got := c.acquire(uint64(i), "k"); got.owner != uint64(i) {
+		if got := c.acquire(uint64(i), "k"); got.Owner != uint64(i) {
 			t.Fatalf("got %+v", got)
 		}
 		if i%2 == 0 {

@@ -54,7 +54,7 @@ func answersTo3(t *testing.T, b []byte, cuts ...int) string {
 	}()
 	var said, refusals strings.Builder
 	for {
-		r, err := c.read3()
+		r, err := c.ReadReply()
 		if err != nil {
 			t.Fatalf("after %d bytes: %v", said.Len(), err)
 		}
@@ -133,7 +133,7 @@ func TestBadRequestsOnWire3HaveCodes(t *testing.T) {
 			ts := start(t, withWire3)
 			c := ts.connect3(t)
 			c.write(tc.frame)
-			if got := c.next3(); got.Op != wire3.ReplyError || got.ID != 1 || got.Code != tc.code {
+			if got := c.next(); got.Op != wire3.ReplyError || got.ID != 1 || got.Code != tc.code {
 				t.Fatalf("got %+v, want code %d", got, tc.code)
 			}
 			c.mustAcquire3(1, "k")
@@ -166,10 +166,10 @@ func TestABrokenStreamOnWire3IsClosed(t *testing.T) {
 			go c.Write(append(b, acquire3(2, "behind")...)) // it may be cut off in the middle
 			eventually(t, "it is noticed", func() bool { return ts.metric("ticketd_bad_frames_total") == "1" })
 			store.release()
-			if got := c.next3(); got.ID != 1 || got.Op != wire3.ReplyAcquired {
+			if got := c.next(); got.ID != 1 || got.Op != wire3.ReplyAcquired {
 				t.Fatalf("got %+v", got)
 			}
-			if got, _ := io.ReadAll(c.in); len(got) > 0 {
+			if got, _ := io.ReadAll(c.In); len(got) > 0 {
 				t.Fatalf("got %q", got)
 			}
 			c.Close()

@@ -12,6 +12,7 @@ import (
 	"ticketing/node"
 	"ticketing/proto"
 	"ticketing/proto/wire3"
+	"ticketing/test/rawclient"
 )
 
 // withWire3 lets clients on wire 3 in, as a member in the third place.
@@ -34,14 +35,20 @@ func (ts *testServer) dial3(t *testing.T) *client3 {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &client3{client: ts.adopt(t, nc)}
+	return ts.adopt3(t, nc)
+}
+
+func (ts *testServer) adopt3(t *testing.T, nc net.Conn) *client3 {
+	c := ts.adopt(t, nc)
+	c.Version = rawclient.V3
+	return &client3{client: c}
 }
 
 // digest reads the hello and returns the answer to it.
 func (c *client3) digest(secret string) []byte {
 	c.t.Helper()
 	b := make([]byte, wire3.HelloBytes)
-	if _, err := io.ReadFull(c.in, b); err != nil {
+	if _, err := io.ReadFull(c.In, b); err != nil {
 		c.t.Fatalf("no hello: %v", err)
 	}
 	if n, ok := wire3.ParseHello(b, &c.hello); n != len(b) || !ok || c.hello.Mode != wire3.Cluster || c.hello.Slot != 2 {
@@ -62,36 +69,9 @@ func (ts *testServer) connect3(t *testing.T) *client3 {
 
 func (c *client3) welcome() {
 	c.t.Helper()
-	if b, err := c.in.ReadByte(); err != nil || b != wire3.Accepted {
+	if b, err := c.In.ReadByte(); err != nil || b != wire3.Accepted {
 		c.t.Fatalf("let in with %d, %v", b, err)
 	}
-}
-
-func (c *client3) read3() (r wire3.Reply, err error) {
-	for n := 1; ; n++ {
-		if _, err := c.in.Peek(n); err != nil {
-			return r, err
-		}
-		b, _ := c.in.Peek(c.in.Buffered())
-		used, ok := wire3.ParseReply(b, &r)
-		if !ok {
-			c.t.Fatalf("not a reply: %q", b)
-		}
-		if used > 0 {
-			_, _ = c.in.Discard(used)
-			return r, nil
-		}
-		n = len(b)
-	}
-}
-
-func (c *client3) next3() wire3.Reply {
-	c.t.Helper()
-	r, err := c.read3()
-	if err != nil {
-		c.t.Fatalf("no reply: %v", err)
-	}
-	return r
 }
 
 func acquire3(id uint64, keys ...string) []byte {
@@ -108,7 +88,7 @@ func acquire3(id uint64, keys ...string) []byte {
 func (c *client3) mustAcquire3(id uint64, keys ...string) {
 	c.t.Helper()
 	c.write(acquire3(id, keys...))
-	if got := c.next3(); got.ID != id || got.Token == 0 {
+	if got := c.next(); got.ID != id || got.Token == 0 {
 		c.t.Fatalf("got %+v", got)
 	}
 }
@@ -124,13 +104,13 @@ func TestClientsOfBothWires(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	secure := &client3{client: ts.adopt(t, tls.Client(raw, &tls.Config{InsecureSkipVerify: true}))}
+	secure := ts.adopt3(t, tls.Client(raw, &tls.Config{InsecureSkipVerify: true}))
 	secure.write(secure.digest(""))
 	secure.welcome()
 	two, twoTLS, three := ts.connect(t), ts.connectTLS(t), ts.connect3(t)
 	for i := range uint64(50) {
 		for _, c := range []*client{two, twoTLS} {
-			if got := c.acquire(i, "k"); got.op != 'A' || got.owner != i {
+			if got := c.acquire(i, "k"); got.Op != 'A' || got.Owner != i {
 				t.Fatalf("got %+v", got)
 			}
 		}
@@ -197,7 +177,7 @@ func TestSecretsMustMatchOnWire3(t *testing.T) {
 			c.write(append(digest, acquire3(1, "k")...))
 			if tc.ok {
 				c.welcome()
-				if got := c.next3(); got.Op != wire3.ReplyAcquired || got.ID != 1 {
+				if got := c.next(); got.Op != wire3.ReplyAcquired || got.ID != 1 {
 					t.Fatalf("got %+v", got)
 				}
 				return
@@ -235,7 +215,7 @@ func TestWhoComesAtABadTimeIsClosedWithoutAByte_Wire3(t *testing.T) {
 		c.write(c.digest("")[:wire3.DigestBytes-1])
 		eventually(t, "it is known", func() bool { return ts.conns.Load() == 1 })
 		ts.pass(t, clock, DefaultLimits().Handshake)
-		if got, _ := io.ReadAll(c.in); len(got) > 0 { // the end is a reset, perhaps
+		if got, _ := io.ReadAll(c.In); len(got) > 0 { // the end is a reset, perhaps
 			t.Errorf("got %q", got)
 		}
 	})
@@ -259,7 +239,7 @@ func TestTheDigestMayComeInPieces_Wire3(t *testing.T) {
 		c.write(b[i : i+1])
 	}
 	c.welcome()
-	if got := c.next3(); got.ID != 7 {
+	if got := c.next(); got.ID != 7 {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -279,7 +259,7 @@ func TestWire3OnThePortOfWire2(t *testing.T) {
 	if got := c.rest(); got != "Eauth_failed\n" {
 		t.Errorf("got %q", got)
 	}
-	if got := ts.connect(t).acquire(1, "k"); got.op != 'A' {
+	if got := ts.connect(t).acquire(1, "k"); got.Op != 'A' {
 		t.Errorf("another client got %+v", got)
 	}
 }
@@ -320,7 +300,7 @@ func TestSlowReaderOnWire3IsDropped(t *testing.T) {
 				})
 			}
 			eventually(t, "it is dropped", func() bool { return ts.goneCount() == 1 })
-			got, _ := io.ReadAll(c.in) // ends in a reset, perhaps
+			got, _ := io.ReadAll(c.In) // ends in a reset, perhaps
 			seen := tokens3(t, got)
 			for _, unsent := range look(ts.fake, func() map[node.Conn][]byte { return ts.fake.gone }) {
 				back := tokens3(t, unsent)
@@ -341,7 +321,7 @@ func (ts *testServer) dialEither3(t *testing.T, byTLS bool) *client3 {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &client3{client: ts.adopt(t, tls.Client(raw, &tls.Config{InsecureSkipVerify: true}))}
+	return ts.adopt3(t, tls.Client(raw, &tls.Config{InsecureSkipVerify: true}))
 }
 
 // tokens3 is tokens on wire 3.
@@ -376,14 +356,14 @@ func TestDrainOnWire3(t *testing.T) {
 	ts.Drain()
 	eventually(t, "the replica drains", func() bool { return look(ts.fake, func() bool { return ts.fake.draining }) })
 	late.write(acquire3(4, "late"))
-	if got := late.next3(); got.Op != wire3.ReplyError || got.Code != wire3.NotActive {
+	if got := late.next(); got.Op != wire3.ReplyError || got.Code != wire3.NotActive {
 		t.Errorf("got %+v", got)
 	}
 	store.release()
-	if got := inFlight.next3(); got.Op != wire3.ReplyAcquiredSet || got.ID != 3 {
+	if got := inFlight.next(); got.Op != wire3.ReplyAcquiredSet || got.ID != 3 {
 		t.Errorf("what was in flight got %+v", got)
 	}
-	if got := waiting.next3(); got.Op != wire3.ReplyIndeterminate || got.ID != 1 {
+	if got := waiting.next(); got.Op != wire3.ReplyIndeterminate || got.ID != 1 {
 		t.Errorf("the waiter got %+v", got)
 	}
 	<-ts.Done()

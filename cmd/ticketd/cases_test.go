@@ -6,6 +6,8 @@ import (
 	"net"
 	"sync"
 	"testing"
+
+	"ticketing/test/rawclient"
 )
 
 // Cases from elsewhere about waiters and their connections (docs/TESTING.md),
@@ -45,7 +47,7 @@ func (q *queue) join(owner uint64) *actor {
 func (q *queue) release(a *actor) {
 	q.p.Helper()
 	q.holder.gives(q.token, q.key)
-	if got := a.hears(); got.op != 'A' || got.token <= q.token {
+	if got := a.hears(); got.Op != 'A' || got.Token <= q.token {
 		q.p.Fatalf("the waiter got %+v after token %d", got, q.token)
 	}
 }
@@ -84,11 +86,11 @@ func halfOfACrowd(p *play) {
 				a.conn.Close()
 				return
 			}
-			got, err := a.conn.next()
-			if err == nil && got.op == 'A' {
-				got, err = a.conn.ask(release(got.token, q.key))
+			got, err := a.conn.Next()
+			if err == nil && got.Op == 'A' {
+				got, err = a.conn.Ask(release(got.Token, q.key))
 			}
-			if err != nil || got.op != 'R' {
+			if err != nil || got.Op != 'R' {
 				failed <- fmt.Errorf("waiter %d got %+v, %w", i, got, err)
 			}
 		})
@@ -141,7 +143,7 @@ func leavesAll(own byte) func(*play) {
 		other.gives(token, first)
 		other.takes(long, 3, first)
 		other.sends(acquire(1, long, 3, third)) // 0 may mean for ever
-		if got := other.hears(); got.op != own {
+		if got := other.hears(); got.Op != own {
 			p.Errorf("its own key: got %+v, want %c", got, own)
 		}
 	}
@@ -164,14 +166,14 @@ func TestHolderAndLeaderEndTogether_CaseA9(t *testing.T) {
 	t.Parallel()
 	c := servingTrio(t)
 	leader := c.leader()
-	holder, err := dial(c.Addrs()[leader-1], "")
+	holder, err := rawclient.Dial(c.Addrs()[leader-1], "")
 	c.must(err)
-	must(t)(holder.ask(acquire(0, 1, 1, "k")))
+	must(t)(holder.Ask(acquire(0, 1, 1, "k")))
 	holder.Close()
 	c.must(c.Kill(leader))
 	c.settle(func() error {
 		got, err := c.ask(c.leader(), acquire(60, 60, 2, "k"))
-		if err == nil && got.op != 'A' {
+		if err == nil && got.Op != 'A' {
 			err = fmt.Errorf("got %+v", got)
 		}
 		return err
@@ -201,7 +203,7 @@ func anything(p *play) {
 	}
 	connects := []func() (net.Conn, error){
 		func() (net.Conn, error) { return net.Dial("tcp", addr) }, // in place of the handshake
-		func() (net.Conn, error) { return dial(addr, "") },
+		func() (net.Conn, error) { return rawclient.Dial(addr, "") },
 	}
 	whole := acquire(0, long, 1, p.key("k"))
 	for op := range 256 {

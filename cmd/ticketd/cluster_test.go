@@ -39,7 +39,7 @@ func (c *trio) knowsLeader(n, leader int) error {
 	role, addr := "follower", c.Addrs()[leader-1]
 	if n == leader {
 		role = "leader"
-	} else if got, err := c.ask(n, acquire(0, 600, 1, "k")); err != nil || got.op != 'M' || got.text != addr {
+	} else if got, err := c.ask(n, acquire(0, 600, 1, "k")); err != nil || got.Op != 'M' || got.Text != addr {
 		return fmt.Errorf("node %d answers %+v (%v), and node %d at %s leads", n, got, err, leader, addr)
 	}
 	s, err := c.Status(c.t.Context(), n)
@@ -67,7 +67,7 @@ func TestTwoOfThreeFreshMembersDoNothing(t *testing.T) {
 	if s := c.status(1); s.Role != "learner" || s.Leader != "" || c.ready(1) || c.ready(2) {
 		t.Errorf("node 1 says %+v", s)
 	}
-	if got := must(t)(c.ask(1, acquire(0, 60, 1, "k"))); got.op != 'E' || got.text != "no_leader" {
+	if got := must(t)(c.ask(1, acquire(0, 60, 1, "k"))); got.Op != 'E' || got.Text != "no_leader" {
 		t.Errorf("it answers %+v", got)
 	}
 	c.must(c.Start(3))

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"ticketing/test/need"
+	"ticketing/test/rawclient"
 )
 
 const (
@@ -82,14 +83,14 @@ var errNotServed = errors.New("not served")
 // ask says what is wrong with a token that does not rise.
 func (c *crashClient) ask(conn *client, request []byte) (reply, error) {
 	before := c.token()
-	got, err := conn.ask(request)
+	got, err := conn.Ask(request)
 	switch {
-	case err != nil || got.op == 'M' || got.op == 'E' && got.text == "no_leader":
+	case err != nil || got.Op == 'M' || got.Op == 'E' && got.Text == "no_leader":
 		return got, fmt.Errorf("%w: %+v, %w", errNotServed, got, err)
-	case got.op == 'A' && got.token <= before:
-		return got, fmt.Errorf("token %d of %s, and %d was known before it was asked for", got.token, got.text, before)
-	case got.op == 'A':
-		c.raise(got.token)
+	case got.Op == 'A' && got.Token <= before:
+		return got, fmt.Errorf("token %d of %s, and %d was known before it was asked for", got.Token, got.Text, before)
+	case got.Op == 'A':
+		c.raise(got.Token)
 		c.grants.Add(1)
 	}
 	c.answers.Add(1)
@@ -98,7 +99,7 @@ func (c *crashClient) ask(conn *client, request []byte) (reply, error) {
 
 // workAt works at a server until that is killed.
 func (c *crashClient) workAt(addr string) error {
-	conn, err := dial(addr, "")
+	conn, err := rawclient.Dial(addr, "")
 	if err != nil {
 		return nil // killed before we came
 	}
@@ -144,9 +145,9 @@ func (c *crashClient) allOpen() bool {
 // learn takes in the answer to what was asked.
 func (k *belief) learn(got reply) error {
 	switch {
-	case k.token == 0 && got.op == 'A':
-		k.token = got.token
-	case k.token != 0 && got.op == 'R' && got.token == k.token:
+	case k.token == 0 && got.Op == 'A':
+		k.token = got.Token
+	case k.token != 0 && got.Op == 'R' && got.Token == k.token:
 		k.token = 0
 	default:
 		return fmt.Errorf("%+v, believed %+v", got, *k)
@@ -174,15 +175,15 @@ func (c *crashClient) verifyKey(conn *client, k *belief) error {
 			k.retire() // who knows what has become of this one
 		}
 		return err
-	case got.op == 'A' && k.token != 0 && !k.open:
+	case got.Op == 'A' && k.token != 0 && !k.open:
 		return fmt.Errorf("%s was acknowledged under token %d, and is free", k.key, k.token)
-	case got.op == 'T' && k.token == 0 && !k.open:
+	case got.Op == 'T' && k.token == 0 && !k.open:
 		return fmt.Errorf("%s was acknowledged as released, and is held", k.key)
-	case got.op == 'A':
-		k.token, k.open = got.token, false
-	case got.op == 'T' && k.open:
+	case got.Op == 'A':
+		k.token, k.open = got.Token, false
+	case got.Op == 'T' && k.open:
 		return c.settle(conn, k)
-	case got.op != 'T':
+	case got.Op != 'T':
 		return fmt.Errorf("%+v for %s", got, k.key)
 	}
 	return nil
@@ -228,7 +229,7 @@ func acquireMany(conn *client, prefix string, many int) (granted []string, serve
 		return nil, false
 	}
 	for _, key := range keys {
-		if got, err := conn.next(); err != nil || got.op != 'A' {
+		if got, err := conn.Next(); err != nil || got.Op != 'A' {
 			return granted, false
 		}
 		granted = append(granted, key)
@@ -263,7 +264,7 @@ func TestKillInTheMiddleOfLoad(t *testing.T) {
 			working.Add(1)
 			wg.Go(func() {
 				defer working.Add(-1)
-				if err := c.workAt(s.addr); err != nil {
+				if err := c.workAt(s.Addr); err != nil {
 					t.Errorf("start %d, client %d: %v", round, i, err)
 				}
 			})
@@ -275,7 +276,7 @@ func TestKillInTheMiddleOfLoad(t *testing.T) {
 		s.kill()
 		wg.Wait()
 		if t.Failed() || answers.Load() == before {
-			t.Fatalf("start %d: %d answers:\n%s", round, answers.Load()-before, &s.log)
+			t.Fatalf("start %d: %d answers:\n%s", round, answers.Load()-before, &s.Log)
 		}
 	}
 	t.Logf("%d answers, %d kills", answers.Load(), crashes)
@@ -298,7 +299,7 @@ func TestDiskThatIsFull(t *testing.T) {
 	var wg sync.WaitGroup
 	for _, c := range clients {
 		wg.Go(func() {
-			if err := c.workAt(s.addr); err != nil {
+			if err := c.workAt(s.Addr); err != nil {
 				t.Error(err)
 			}
 		})
@@ -306,10 +307,10 @@ func TestDiskThatIsFull(t *testing.T) {
 	s.until("clients are at work", func() bool { return clients[0].answers.Load() > 100*crashClients })
 	fillLog(s.connect())
 	if code := s.exit(); code != exitFailure {
-		t.Fatalf("exit code %d:\n%s", code, &s.log)
+		t.Fatalf("exit code %d:\n%s", code, &s.Log)
 	}
 	wg.Wait()
-	if log := s.log.String(); !strings.Contains(log, dir) || !strings.Contains(log, "acknowledged data is safe") {
+	if log := s.Log.String(); !strings.Contains(log, dir) || !strings.Contains(log, "acknowledged data is safe") {
 		t.Fatalf("log:\n%s", log)
 	}
 	t.Logf("%d answers before", clients[0].answers.Load())

@@ -14,6 +14,7 @@ import (
 
 	"ticketing/test/cluster"
 	"ticketing/test/need"
+	"ticketing/test/rawclient"
 )
 
 // diskBytes holds a member's store, several of the engine's log files, and what
@@ -95,7 +96,7 @@ func (c *diskTrio) busy() (stop func() []string) {
 // acquireAll goes from node to node when it is not served.
 func (c *diskTrio) acquireAll(ctx context.Context, worker int) (granted []string) {
 	for n := 0; ctx.Err() == nil; n++ {
-		conn, err := dial(c.Addrs()[n%3], "")
+		conn, err := rawclient.Dial(c.Addrs()[n%3], "")
 		if err != nil {
 			continue
 		}
@@ -161,7 +162,7 @@ func TestTheLeadersDiskFails(t *testing.T) {
 			} else {
 				c.must(tc.harm(c.disks[n-1]))
 			}
-			if conn, err := dial(c.Addrs()[n-1], ""); err == nil { // it may have ended
+			if conn, err := rawclient.Dial(c.Addrs()[n-1], ""); err == nil { // it may have ended
 				fillLog(conn)
 				conn.Close()
 			}

@@ -14,6 +14,7 @@ import (
 	"ticketing/admin"
 	"ticketing/storage"
 	"ticketing/test/cluster"
+	"ticketing/test/rawclient"
 )
 
 // patientElection is long against what a busy machine adds to it, for tests that a
@@ -82,7 +83,7 @@ func (c *trio) whole() {
 
 func (c *trio) metrics(n int) string {
 	c.t.Helper()
-	s := server{t: c.t, http: c.HTTP(n)}
+	s := server{&cluster.Server{HTTP: c.HTTP(n)}, c.t}
 	code, page := s.get("/metrics")
 	if code != http.StatusOK {
 		c.t.Fatalf("%d, %s", code, page)
@@ -160,12 +161,12 @@ func (c *trio) abreast(n int) {
 
 // ask asks a node on a connection of its own.
 func (c *trio) ask(n int, request []byte) (reply, error) {
-	conn, err := dial(c.Addrs()[n-1], "")
+	conn, err := rawclient.Dial(c.Addrs()[n-1], "")
 	if err != nil {
 		return reply{}, err
 	}
 	defer conn.Close()
-	return conn.ask(request)
+	return conn.Ask(request)
 }
 
 // grant acquires a key of this prefix from whoever leads, for long. Each try is
@@ -177,10 +178,10 @@ func (c *trio) grant(prefix string) (key string, token uint64) {
 		tries++
 		key = fmt.Sprint(prefix, tries)
 		got, err := c.ask(c.leader(), acquire(0, 3600, 1, key))
-		if err == nil && got.op != 'A' {
+		if err == nil && got.Op != 'A' {
 			err = fmt.Errorf("%s: %+v", key, got)
 		}
-		token = got.token
+		token = got.Token
 		return err
 	})
 	return key, token
@@ -191,10 +192,10 @@ func (c *trio) held(key string) {
 	c.t.Helper()
 	c.settle(func() error {
 		got, err := c.ask(c.leader(), acquire(0, 1, 1, key))
-		if got.op == 'A' {
+		if got.Op == 'A' {
 			c.t.Fatalf("%s was granted for an hour, and is free", key)
 		}
-		if err == nil && got.op != 'T' {
+		if err == nil && got.Op != 'T' {
 			err = fmt.Errorf("%s: %+v", key, got)
 		}
 		return err

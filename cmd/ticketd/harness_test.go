@@ -1,20 +1,18 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
-	"regexp"
 	"testing"
 	"time"
 
 	"ticketing/proto"
 	"ticketing/test/cluster"
+	"ticketing/test/rawclient"
 )
 
 // The tests run this very binary as the server: with the race detector, if
@@ -59,16 +57,9 @@ func outcome(t *testing.T, cmd *exec.Cmd) (code int, stdout, stderr string) {
 
 // server is a running ticketd.
 type server struct {
-	*cluster.Process
-	t          *testing.T
-	addr, http string
-	tls        string
-	wire3      string
-	wire3TLS   string
-	log        cluster.Log
+	*cluster.Server
+	t *testing.T
 }
-
-var readyLine = regexp.MustCompile(`msg=ready listen=(\S+) tls=(\S+) listen3=(\S+) listen3_tls=(\S+) http=(\S+) `)
 
 func withEnv(cmd *exec.Cmd, env ...string) *exec.Cmd {
 	cmd.Env = append(cmd.Env, env...)
@@ -94,25 +85,7 @@ func serveArgs(args ...string) []string {
 // listens.
 func serveCommand(t *testing.T, cmd *exec.Cmd) *server {
 	t.Helper()
-	s := &server{t: t}
-	var err error
-	if s.Process, err = cluster.Start(cmd, &s.log, s.isReady); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(s.kill)
-	if err := s.AwaitReady(); err != nil {
-		t.Fatal(err)
-	}
-	return s
-}
-
-func (s *server) isReady(line string) bool {
-	m := readyLine.FindStringSubmatch(line)
-	if m == nil {
-		return false
-	}
-	s.addr, s.tls, s.wire3, s.wire3TLS, s.http = m[1], m[2], m[3], m[4], m[5]
-	return true
+	return &server{cluster.StartServer(t, cmd), t}
 }
 
 func (s *server) kill() {
@@ -134,7 +107,7 @@ func (s *server) exit() int {
 	select {
 	case <-s.Ended():
 	case <-time.After(patience):
-		s.t.Fatalf("does not end:\n%s", &s.log)
+		s.t.Fatalf("does not end:\n%s", &s.Log)
 	}
 	return s.ExitCode()
 }
@@ -150,7 +123,7 @@ func (s *server) stop() {
 // get returns what HTTP says.
 func (s *server) get(path string) (status int, body string) {
 	s.t.Helper()
-	return s.answer(http.Get("http://" + s.http + path))
+	return s.answer(http.Get("http://" + s.HTTP + path))
 }
 
 // answer reads the whole answer to a request.
@@ -167,40 +140,9 @@ func (s *server) answer(r *http.Response, err error) (status int, body string) {
 	return r.StatusCode, string(b)
 }
 
-// client is a connection that has answered the challenge.
-type client struct {
-	net.Conn
-	in *bufio.Reader
-}
-
-func dial(addr, secret string) (*client, error) {
-	nc, err := net.Dial("tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	_ = nc.SetDeadline(time.Now().Add(patience))
-	return handshake(nc, secret)
-}
-
-func handshake(nc net.Conn, secret string) (*client, error) {
-	c := &client{nc, bufio.NewReader(nc)}
-	line, err := c.in.ReadBytes('\n')
-	if err != nil {
-		nc.Close()
-		return nil, err
-	}
-	var ch proto.Challenge
-	if _, ok := proto.ParseChallenge(line, &ch); !ok || ch.Nonce == nil {
-		nc.Close()
-		return nil, errors.New("turned away: " + string(line))
-	}
-	_, err = c.Write(append(proto.Digest([]byte(secret), ch.Nonce), '\n'))
-	return c, err
-}
-
 func (s *server) connect() *client {
 	s.t.Helper()
-	c, err := dial(s.addr, "")
+	c, err := rawclient.Dial(s.Addr, "")
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -208,45 +150,10 @@ func (s *server) connect() *client {
 	return c
 }
 
-// reply is one reply with its own bytes.
-type reply struct {
-	op           byte
-	token, owner uint64
-	text         string
-}
-
-// next reads one reply, with patience anew, keep-alives passed over.
-func (c *client) next() (reply, error) {
-	_ = c.SetReadDeadline(time.Now().Add(patience))
-	for n := 1; ; {
-		if _, err := c.in.Peek(n); err != nil {
-			return reply{}, err
-		}
-		b, _ := c.in.Peek(c.in.Buffered())
-		var r proto.Reply
-		used, ok := proto.ParseReply(b, &r)
-		if !ok {
-			return reply{}, errors.New("not a reply: " + string(b))
-		}
-		got := reply{r.Op, r.Token, r.Owner, string(r.Text)}
-		_, _ = c.in.Discard(used)
-		switch {
-		case used == 0:
-			n = len(b) + 1
-		case got.op != 0:
-			return got, nil
-		}
-	}
-}
-
-// ask sends one request and reads one reply.
-func (c *client) ask(request []byte) (reply, error) {
-	_ = c.SetWriteDeadline(time.Now().Add(patience))
-	if _, err := c.Write(request); err != nil {
-		return reply{}, err
-	}
-	return c.next()
-}
+type (
+	client = rawclient.Conn
+	reply  = rawclient.Reply
+)
 
 func acquire(wait, lease uint16, owner uint64, key string) []byte {
 	return proto.AppendAcquire(nil, wait, lease, owner, []byte(key))

@@ -42,8 +42,8 @@ func TestHTTP(t *testing.T) {
 	s := serve(t, "--data-dir", t.TempDir())
 	c := s.connect()
 	ask := must(t)
-	held := ask(c.ask(acquire(0, 600, 1<<63, "a/one")))
-	ask(c.ask(acquire(0, 60, 2, "b/two")))
+	held := ask(c.Ask(acquire(0, 600, 1<<63, "a/one")))
+	ask(c.Ask(acquire(0, 60, 2, "b/two")))
 	if _, err := c.Write(acquire(600, 60, 3, "a/one")); err != nil {
 		t.Fatal(err)
 	}
@@ -55,9 +55,9 @@ func TestHTTP(t *testing.T) {
 		}
 	}
 	got := s.status()
-	if got.Mode != "single" || got.Role != "single" || got.Leader != s.addr || !got.Durable || got.Keys != 2 ||
+	if got.Mode != "single" || got.Role != "single" || got.Leader != s.Addr || !got.Durable || got.Keys != 2 ||
 		got.Waiters != 1 || got.Conns != 1 || got.Applied == 0 || got.Commit < got.Applied || got.UptimeS <= 0 ||
-		!got.Ready || got.LastToken < held.token || got.WaitsTotal != 1 || len(got.Members) != 1 || got.Members[0].Client != s.addr ||
+		!got.Ready || got.LastToken < held.Token || got.WaitsTotal != 1 || len(got.Members) != 1 || got.Members[0].Client != s.Addr ||
 		!got.Members[0].Up || *got.Members[0].Lag != 0 {
 		t.Errorf("status %+v", got)
 	}
@@ -67,7 +67,7 @@ func TestHTTP(t *testing.T) {
 		t.Fatalf("locks %q: %v", body, err)
 	}
 	l := locks[0]
-	if l["key"] != "a/one" || l["token"] != fmt.Sprint(held.token) || l["owner"] != "9223372036854775808" ||
+	if l["key"] != "a/one" || l["token"] != fmt.Sprint(held.Token) || l["owner"] != "9223372036854775808" ||
 		l["waiters"] != 1.0 || l["remaining_s"].(float64) > 600 || l["remaining_s"].(float64) < 500 || l["held_s"].(float64) < 0 {
 		t.Errorf("lock %v", l)
 	}
@@ -110,7 +110,7 @@ func TestAdminToken(t *testing.T) {
 		{"/status", "Bearer one", 200}, {"/metrics", "Bearer two", 200}, {"/locks", "", 401},
 		{"/debug/pprof/", "", 401}, {"/debug/pprof/", "Bearer one", 200},
 	} {
-		r, _ := http.NewRequest("GET", "http://"+s.http+tc.path, nil)
+		r, _ := http.NewRequest("GET", "http://"+s.HTTP+tc.path, nil)
 		r.Header.Set("Authorization", tc.token)
 		answer, err := http.DefaultClient.Do(r)
 		if err != nil {
@@ -135,7 +135,7 @@ func TestListOfManyLocks(t *testing.T) {
 	}
 	go c.Write(b)
 	for range keys {
-		if got, err := c.next(); err != nil || got.op != 'A' {
+		if got, err := c.Next(); err != nil || got.Op != 'A' {
 			t.Fatalf("got %+v, %v", got, err)
 		}
 	}
@@ -160,8 +160,8 @@ func TestListOfManyLocks(t *testing.T) {
 	var worst time.Duration
 	for done := false; !done; {
 		began := time.Now()
-		got := must(t)(other.ask(acquire(0, 60, 1, "other")))
-		must(t)(other.ask(release(got.token, "other")))
+		got := must(t)(other.Ask(acquire(0, 60, 1, "other")))
+		must(t)(other.Ask(release(got.Token, "other")))
 		worst = max(worst, time.Since(began))
 		select {
 		case <-listed:

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ticketing/test/need"
+	"ticketing/test/rawclient"
 )
 
 var killsFor = flag.Duration("kills-for", 0, "how long TestKillRandomNodesUnderLoad lasts; 0: a few kills")
@@ -23,8 +24,8 @@ const (
 // dialLeader goes from node to node until one serves. Nil: ctx is over.
 func (c *trio) dialLeader(ctx context.Context) *client {
 	for n := 0; ctx.Err() == nil; n++ {
-		if conn, err := dial(c.Addrs()[n%3], ""); err == nil {
-			if got, err := conn.ask(release(1, "nobody's")); err == nil && got.op == 'N' {
+		if conn, err := rawclient.Dial(c.Addrs()[n%3], ""); err == nil {
+			if got, err := conn.Ask(release(1, "nobody's")); err == nil && got.Op == 'N' {
 				return conn
 			}
 			conn.Close()
@@ -197,7 +198,7 @@ func TestKillRandomNodesUnderLoad(t *testing.T) {
 	}
 	c.held(key)
 	// A release that got no answer may have worked, so only the first try counts.
-	if got, err := c.ask(c.leader(), release(token, key)); err == nil && got.op == 'N' {
+	if got, err := c.ask(c.leader(), release(token, key)); err == nil && got.Op == 'N' {
 		t.Fatalf("%s was granted for an hour, and its token does not release it", key)
 	}
 	index := c.equal()

@@ -99,10 +99,10 @@ func TestRollingRestartUnderLoad(t *testing.T) {
 	granted := 0
 	c.wait("a new key is one too many", func() bool {
 		got, err := c.ask(c.leader(), acquire(0, 3600, 1, fmt.Sprint("new", granted)))
-		if err == nil && got.op == 'A' {
+		if err == nil && got.Op == 'A' {
 			granted++
 		}
-		return err == nil && got.op == 'B'
+		return err == nil && got.Op == 'B'
 	})
 	if granted > 2 {
 		t.Errorf("%d new keys are held besides one, and three are allowed", granted)

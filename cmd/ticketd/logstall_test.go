@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"ticketing/test/cluster"
+	"ticketing/test/rawclient"
 )
 
 // stalledLog is a pipe that is full before any server writes to it.
@@ -73,13 +74,13 @@ func (l *stalledLog) serve(args ...string) *server {
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	s := &server{t: l.t, addr: fmt.Sprint("127.0.0.1:", ports[0]), http: fmt.Sprint("127.0.0.1:", ports[1])}
-	s.Process = l.start(command(append([]string{"serve", "--listen", s.addr, "--http", s.http}, args...)...))
+	s := &server{&cluster.Server{Addr: fmt.Sprint("127.0.0.1:", ports[0]), HTTP: fmt.Sprint("127.0.0.1:", ports[1])}, l.t}
+	s.Process = l.start(command(append([]string{"serve", "--listen", s.Addr, "--http", s.HTTP}, args...)...))
 	s.until("it is ready", func() bool {
-		r, err := http.Get("http://" + s.http + "/readyz")
+		r, err := http.Get("http://" + s.HTTP + "/readyz")
 		return err == nil && r.Body.Close() == nil && r.StatusCode == http.StatusOK
 	})
-	if got := must(l.t)(s.connect().ask(acquire(0, 3600, 1, "k"))); got.op != 'A' {
+	if got := must(l.t)(s.connect().Ask(acquire(0, 3600, 1, "k"))); got.Op != 'A' {
 		l.t.Fatalf("%+v", got)
 	}
 	return s
@@ -94,7 +95,7 @@ func wantReleaseRefused(t *testing.T, s *server) {
 		}
 		return strings.Contains(body, "audit log") // else the machine is overloaded
 	})
-	if got := must(t)(s.connect().ask(acquire(0, 1, 2, "k"))); got.op != 'T' {
+	if got := must(t)(s.connect().Ask(acquire(0, 1, 2, "k"))); got.Op != 'T' {
 		t.Fatalf("the key is no longer held: %+v", got)
 	}
 }
@@ -102,12 +103,12 @@ func wantReleaseRefused(t *testing.T, s *server) {
 // At level debug, gnet and Pebble log too.
 func TestStalledLogStopsNeitherLocksNorShutdown(t *testing.T) {
 	s := newStalledLog(t).serve("--data-dir", t.TempDir(), "--log-level", "debug")
-	wrongSecret, err := dial(s.addr, "wrong") // logged on the event loop
+	wrongSecret, err := rawclient.Dial(s.Addr, "wrong") // logged on the event loop
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer wrongSecret.Close()
-	if got := must(t)(wrongSecret.next()); got.op != 'E' {
+	if got := must(t)(wrongSecret.Next()); got.Op != 'E' {
 		t.Fatalf("%+v", got)
 	}
 	wantReleaseRefused(t, s)
@@ -126,7 +127,7 @@ func TestStalledLogShowsOnlyReleasesThatHappened(t *testing.T) {
 				text, _ := io.ReadAll(l.reader)
 				log <- text
 			}()
-			must(t)(s.connect().ask(acquire(0, 3600, 1, "later")))
+			must(t)(s.connect().Ask(acquire(0, 3600, 1, "later")))
 			s.until("a release succeeds", func() bool {
 				code, _ := s.post(releasePath("later", 0))
 				return code != http.StatusServiceUnavailable

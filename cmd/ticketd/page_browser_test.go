@@ -16,21 +16,21 @@ func TestThePageOfAServerInABrowser(t *testing.T) {
 	const key = "<b>orders</b>"
 	s := serve(t, "--data-dir", t.TempDir())
 	holder, next := s.connect(), s.connect()
-	held := must(t)(holder.ask(acquire(0, 600, 7, key)))
+	held := must(t)(holder.Ask(acquire(0, 600, 7, key)))
 	if _, err := next.Write(acquire(600, 600, 8, key)); err != nil {
 		t.Fatal(err)
 	}
 	p := browser.Start(t).Page(browser.View{Width: 1280, Height: 900})
-	p.Open("http://" + s.http)
+	p.Open("http://" + s.HTTP)
 	p.Wait(fmt.Sprintf("document.querySelector('#locks tbody .key')?.innerText === %q && document.querySelector('.quiet').innerText === '1'", key))
 	p.Eval("document.querySelector('.quiet').click()", nil)
 	p.Wait("document.querySelector('.queue')?.innerText.startsWith('8 gives up in')")
 	p.Eval("document.querySelector('.release').click(); document.querySelector('#ask-yes').click()", nil)
-	got := must(t)(next.next())
-	if got.op != 'A' || got.token <= held.token || got.text != key {
+	got := must(t)(next.Next())
+	if got.Op != 'A' || got.Token <= held.Token || got.Text != key {
 		t.Errorf("the next was told %+v", got)
 	}
-	p.Wait(fmt.Sprintf("document.querySelector('#locks tbody').innerText.includes(%d)", got.token))
+	p.Wait(fmt.Sprintf("document.querySelector('#locks tbody').innerText.includes(%d)", got.Token))
 	p.Wait("document.querySelector('#grants b').innerText !== '–'")
 	if said := p.Console(); len(said) > 0 {
 		t.Errorf("the console says %q", said)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"ticketing/test/rawclient"
 )
 
 // What a server alone answers, a cluster answers too. Each story is told on a
@@ -168,12 +170,12 @@ var servers = []struct {
 
 func startAlone(t *testing.T, args []string) []*stage {
 	s := serve(t, slices.Concat(args, []string{"--data-dir", filepath.Join(t.TempDir(), "data")})...)
-	return []*stage{{name: "client", addr: s.addr, http: s.http}}
+	return []*stage{{name: "client", addr: s.Addr, http: s.HTTP}}
 }
 
 func startInMemory(t *testing.T, args []string) []*stage {
 	s := serve(t, slices.Concat(args, []string{"--memory"})...)
-	return []*stage{{name: "client", addr: s.addr, http: s.http}}
+	return []*stage{{name: "client", addr: s.Addr, http: s.HTTP}}
 }
 
 func startCluster(t *testing.T, args []string) []*stage {
@@ -223,24 +225,24 @@ func TestAChangeOfLeaderIsTold(t *testing.T) {
 	t.Parallel()
 	c := servingTrio(t, "--election-timeout", patientElection.String())
 	lead := c.leader()
-	waiter, err := dial(c.Addrs()[lead-1], "")
+	waiter, err := rawclient.Dial(c.Addrs()[lead-1], "")
 	c.must(err)
-	must(t)(waiter.ask(acquire(0, 600, 1, "k")))
+	must(t)(waiter.Ask(acquire(0, 600, 1, "k")))
 	_, err = waiter.Write(acquire(600, 600, 2, "k"))
 	c.must(err)
-	must(t)(waiter.ask(release(1, "k"))) // N: the acquire before it waits
+	must(t)(waiter.Ask(release(1, "k"))) // N: the acquire before it waits
 	follower, _ := c.followers()
-	told, err := dial(c.Addrs()[follower-1], "")
+	told, err := rawclient.Dial(c.Addrs()[follower-1], "")
 	c.must(err)
-	if got := must(t)(told.ask(acquire(0, 600, 3, "k"))); got.op != 'M' {
+	if got := must(t)(told.Ask(acquire(0, 600, 3, "k"))); got.Op != 'M' {
 		t.Fatalf("a follower answers %+v", got)
 	}
 	c.must(c.Stop(lead))
-	if got := must(t)(waiter.next()); got.op != 'E' || got.text != "no_leader" {
+	if got := must(t)(waiter.Next()); got.Op != 'E' || got.Text != "no_leader" {
 		t.Errorf("the waiter got %+v", got)
 	}
 	next := c.leader()
-	if got := must(t)(told.next()); got.op != 'L' || got.text != c.Addrs()[next-1] {
+	if got := must(t)(told.Next()); got.Op != 'L' || got.Text != c.Addrs()[next-1] {
 		t.Errorf("a client of a follower got %+v, and %s leads", got, c.Addrs()[next-1])
 	}
 }

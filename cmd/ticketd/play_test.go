@@ -10,6 +10,8 @@ import (
 
 	"ticketing/admin"
 	"ticketing/proto"
+	"ticketing/test/cluster"
+	"ticketing/test/rawclient"
 )
 
 // stage is where stories are told.
@@ -48,7 +50,7 @@ func (p *play) otherwise() bool {
 
 func (p *play) connect(addr string) *client {
 	p.Helper()
-	c, err := dial(addr, "")
+	c, err := rawclient.Dial(addr, "")
 	if err != nil {
 		p.Fatal(err)
 	}
@@ -59,7 +61,7 @@ func (p *play) connect(addr string) *client {
 // waits returns when so many wait for a key that is held.
 func (p *play) waits(key string, want int) {
 	p.Helper()
-	at := server{t: p.T, http: p.http}
+	at := server{&cluster.Server{HTTP: p.http}, p.T}
 	for end := time.Now().Add(patience); ; time.Sleep(2 * time.Millisecond) {
 		_, body := at.get("/locks?prefix=" + key)
 		var locks []admin.Lock
@@ -96,10 +98,10 @@ func (p *play) enter() *actor {
 func (a *actor) sends(requests ...[]byte) {
 	a.p.Helper()
 	if a.first != nil {
-		a.first.writes(a.p, bytes.Join(requests, nil))
+		a.p.write(a.first, bytes.Join(requests, nil))
 		a.isRedirected(len(requests))
 	}
-	a.conn.writes(a.p, bytes.Join(requests, nil))
+	a.p.write(a.conn, bytes.Join(requests, nil))
 }
 
 // isRedirected wants so many requests to be answered by the leader's address, if
@@ -108,7 +110,7 @@ func (a *actor) isRedirected(requests int) {
 	a.p.Helper()
 	for range requests {
 		if a.first != nil {
-			a.first.reads(a.p, reply{op: 'M', text: a.p.addr})
+			a.p.expect(a.first, reply{Op: 'M', Text: a.p.addr})
 		}
 	}
 }
@@ -124,7 +126,7 @@ func (a *actor) sendsBadly(frame []byte, want proto.Reason) {
 func (a *actor) sendsAll(b []byte) {
 	a.p.Helper()
 	for _, c := range a.conns() {
-		c.writes(a.p, b)
+		a.p.write(c, b)
 	}
 }
 
@@ -132,7 +134,7 @@ func (a *actor) sendsAll(b []byte) {
 func (a *actor) isRefused(want proto.Reason) {
 	a.p.Helper()
 	for _, c := range a.conns() {
-		c.reads(a.p, reply{op: 'E', text: string(want)})
+		a.p.expect(c, reply{Op: 'E', Text: string(want)})
 	}
 }
 
@@ -147,7 +149,7 @@ func (a *actor) conns() []*client {
 func (a *actor) isClosed() {
 	a.p.Helper()
 	for _, c := range a.conns() {
-		if b, err := io.ReadAll(c.in); len(b) > 0 || err != nil {
+		if b, err := io.ReadAll(c.In); len(b) > 0 || err != nil {
 			a.p.Fatalf("in place of its end came %q, %v", b, err)
 		}
 	}
@@ -156,23 +158,23 @@ func (a *actor) isClosed() {
 // hears reads one reply.
 func (a *actor) hears() reply {
 	a.p.Helper()
-	return must(a.p.T)(a.conn.next())
+	return must(a.p.T)(a.conn.Next())
 }
 
 // gets wants this very reply next.
 func (a *actor) gets(want reply) {
 	a.p.Helper()
-	a.conn.reads(a.p, want)
+	a.p.expect(a.conn, want)
 }
 
 // isGranted wants a grant next, and returns its token.
 func (a *actor) isGranted(owner uint64, key string) (token uint64) {
 	a.p.Helper()
 	got := a.hears()
-	if got.token == 0 || got != (reply{'A', got.token, owner, key}) {
+	if got.Token == 0 || got != (reply{Op: 'A', Token: got.Token, Owner: owner, Text: key}) {
 		a.p.Fatalf("got %+v, want a grant of %s to %d", got, key, owner)
 	}
-	return got.token
+	return got.Token
 }
 
 // takes acquires a key that is free.
@@ -194,7 +196,7 @@ func (a *actor) queues(wait, lease uint16, owner uint64, key string) {
 func (a *actor) gives(token uint64, key string) {
 	a.p.Helper()
 	a.sends(release(token, key))
-	a.gets(reply{op: 'R', token: token, text: key})
+	a.gets(reply{Op: 'R', Token: token, Text: key})
 }
 
 // findsHeld wants a key to be held by somebody.
@@ -204,16 +206,16 @@ func (a *actor) findsHeld(owner uint64, key string) {
 	a.gets(timedOut(owner, key))
 }
 
-func timedOut(owner uint64, key string) reply { return reply{op: 'T', owner: owner, text: key} }
-func busy(owner uint64, key string) reply     { return reply{op: 'B', owner: owner, text: key} }
-func notHeld(token uint64, key string) reply  { return reply{op: 'N', token: token, text: key} }
-func kept(token uint64, key string) reply     { return reply{op: 'K', token: token, text: key} }
+func timedOut(owner uint64, key string) reply { return reply{Op: 'T', Owner: owner, Text: key} }
+func busy(owner uint64, key string) reply     { return reply{Op: 'B', Owner: owner, Text: key} }
+func notHeld(token uint64, key string) reply  { return reply{Op: 'N', Token: token, Text: key} }
+func kept(token uint64, key string) reply     { return reply{Op: 'K', Token: token, Text: key} }
 
 func keep(token uint64, lease uint16, key string) []byte {
 	return proto.AppendKeep(nil, token, lease, []byte(key))
 }
 
-func (c *client) writes(p *play, b []byte) {
+func (p *play) write(c *client, b []byte) {
 	p.Helper()
 	_ = c.SetWriteDeadline(time.Now().Add(patience))
 	if _, err := c.Write(b); err != nil {
@@ -221,9 +223,9 @@ func (c *client) writes(p *play, b []byte) {
 	}
 }
 
-func (c *client) reads(p *play, want reply) {
+func (p *play) expect(c *client, want reply) {
 	p.Helper()
-	if got := must(p.T)(c.next()); got != want {
+	if got := must(p.T)(c.Next()); got != want {
 		p.Fatalf("got %+v, want %+v", got, want)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"ticketing/credentials"
 	"ticketing/test/need"
+	"ticketing/test/rawclient"
 )
 
 // What docs/SECURITY.md tells to run makes files that a server takes, for clients
@@ -52,16 +53,16 @@ func TestTheRecipesForSecretsAndCertificates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nc, err := tls.Dial("tcp", s.tls, &tls.Config{RootCAs: trust})
+	nc, err := tls.Dial("tcp", s.TLS, &tls.Config{RootCAs: trust})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer nc.Close()
-	c, err := handshake(nc, strings.TrimSpace(string(secret)))
+	c, err := rawclient.Open(nc, strings.TrimSpace(string(secret)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := must(t)(c.ask(acquire(0, 60, 1, "k"))); got.op != 'A' {
+	if got := must(t)(c.Ask(acquire(0, 60, 1, "k"))); got.Op != 'A' {
 		t.Errorf("got %+v", got)
 	}
 }

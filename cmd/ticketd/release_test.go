@@ -14,7 +14,7 @@ import (
 // post asks for a change, as package admin wants to be asked.
 func (s *server) post(path string) (code int, body string) {
 	s.t.Helper()
-	r, err := http.NewRequest(http.MethodPost, "http://"+s.http+path, nil)
+	r, err := http.NewRequest(http.MethodPost, "http://"+s.HTTP+path, nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestAForcedRelease(t *testing.T) {
 	const key = "<script>alert(\"1\")</script>\x1b[31m&%00"
 	s := serve(t, "--data-dir", t.TempDir())
 	holder, next := s.connect(), s.connect()
-	held := must(t)(holder.ask(acquire(0, 600, 7, key)))
+	held := must(t)(holder.Ask(acquire(0, 600, 7, key)))
 	if _, err := next.Write(acquire(600, 600, 8, key)); err != nil {
 		t.Fatal(err)
 	}
@@ -48,31 +48,31 @@ func TestAForcedRelease(t *testing.T) {
 		t.Errorf("waiters %q: %v", body, err)
 	}
 
-	if code, body := s.post(releasePath(key, held.token+1)); code != http.StatusConflict || !strings.Contains(body, fmt.Sprint(held.token)) {
+	if code, body := s.post(releasePath(key, held.Token+1)); code != http.StatusConflict || !strings.Contains(body, fmt.Sprint(held.Token)) {
 		t.Errorf("under another token: %d, %q", code, body)
 	}
 	if code, body := s.post(releasePath("free", 0)); code != http.StatusConflict || !strings.Contains(body, "is not held") {
 		t.Errorf("a free key: %d, %q", code, body)
 	}
-	if code, body := s.post(releasePath(key, held.token)); code != http.StatusOK {
+	if code, body := s.post(releasePath(key, held.Token)); code != http.StatusOK {
 		t.Fatalf("%d, %q", code, body)
 	}
-	got := must(t)(next.next())
-	if got.op != 'A' || got.token <= held.token || got.text != key {
+	got := must(t)(next.Next())
+	if got.Op != 'A' || got.Token <= held.Token || got.Text != key {
 		t.Errorf("the next was told %+v", got)
 	}
-	if got := must(t)(holder.ask(release(held.token, key))); got.op != 'N' {
+	if got := must(t)(holder.Ask(release(held.Token, key))); got.Op != 'N' {
 		t.Errorf("the holder's own release: %+v", got)
 	}
 	if code, body := s.post(releasePath(key, 0)); code != http.StatusOK {
 		t.Errorf("under any token: %d, %q", code, body)
 	}
-	if st := s.status(); st.Keys != 0 || st.WaitsTotal != 1 || st.LastToken != got.token {
+	if st := s.status(); st.Keys != 0 || st.WaitsTotal != 1 || st.LastToken != got.Token {
 		t.Errorf("%+v", st)
 	}
 	s.stop() // so that all of its log has been read
-	log := s.log.String()
-	for _, want := range []string{"forced release", fmt.Sprintf("key=%q token=%d owner=7 waiters=1 by=127.0.0.1:", key, held.token)} {
+	log := s.Log.String()
+	for _, want := range []string{"forced release", fmt.Sprintf("key=%q token=%d owner=7 waiters=1 by=127.0.0.1:", key, held.Token)} {
 		if !strings.Contains(log, want) {
 			t.Errorf("the log lacks %q", want)
 		}
@@ -106,7 +106,7 @@ func TestAForcedReleaseIsForTheLeader(t *testing.T) {
 	})
 	c.settle(func() error {
 		got, err := c.ask(c.leader(), acquire(0, 1, 1, key)) // soon over, if its answer gets lost
-		if err == nil && got.op != 'A' {
+		if err == nil && got.Op != 'A' {
 			err = fmt.Errorf("%+v", got)
 		}
 		return err

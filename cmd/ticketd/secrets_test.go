@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/credentials/certtest"
+	"ticketing/test/rawclient"
 )
 
 // until waits until cond holds.
@@ -19,7 +20,7 @@ func (s *server) until(what string, cond func() bool) {
 	s.t.Helper()
 	for end := time.Now().Add(patience); !cond(); time.Sleep(2 * time.Millisecond) {
 		if time.Now().After(end) {
-			s.t.Fatalf("never: %s; the log:\n%s", what, &s.log)
+			s.t.Fatalf("never: %s; the log:\n%s", what, &s.Log)
 		}
 	}
 }
@@ -44,16 +45,16 @@ func (s *server) wantMetric(name, want string) {
 // lets reports whether a client with this secret is let in.
 func lets(t *testing.T, addr, secret string) bool {
 	t.Helper()
-	c, err := dial(addr, secret)
+	c, err := rawclient.Dial(addr, secret)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	got, err := c.ask(acquire(0, 60, 1, "k"))
+	got, err := c.Ask(acquire(0, 60, 1, "k"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return got.op != 'E'
+	return got.Op != 'E'
 }
 
 // A secret is changed while clients are at work: the new one beside the old, then
@@ -64,7 +65,7 @@ func TestASecretIsRotated(t *testing.T) {
 	write(t, file, "old\n")
 	s := serve(t, "--memory", "--auth-token-file", file)
 	at := func(secret string) *client {
-		c, err := dial(s.addr, secret)
+		c, err := rawclient.Dial(s.Addr, secret)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -73,13 +74,13 @@ func TestASecretIsRotated(t *testing.T) {
 	}
 	works := func(c *client, key string) {
 		t.Helper()
-		if got := must(t)(c.ask(acquire(0, 60, 1, key))); got.op != 'A' {
+		if got := must(t)(c.Ask(acquire(0, 60, 1, key))); got.Op != 'A' {
 			t.Errorf("got %+v", got)
 		}
 	}
 	before := at("old")
 	works(before, "1")
-	if lets(t, s.addr, "new") {
+	if lets(t, s.Addr, "new") {
 		t.Fatal("the new secret is known too early")
 	}
 	write(t, file, "old\nnew\n")
@@ -89,7 +90,7 @@ func TestASecretIsRotated(t *testing.T) {
 	works(between, "2")
 	works(at("old"), "3")
 	write(t, file, "new\n") // and no signal
-	s.until("the old secret is forgotten", func() bool { return !lets(t, s.addr, "old") })
+	s.until("the old secret is forgotten", func() bool { return !lets(t, s.Addr, "old") })
 	works(before, "4")
 	works(between, "5")
 	works(at("new"), "6")
@@ -97,7 +98,7 @@ func TestASecretIsRotated(t *testing.T) {
 	s.says("is empty")
 	s.wantMetric(`ticketd_credentials_outdated{flag="auth-token-file"}`, "1")
 	works(at("new"), "7")
-	if lets(t, s.addr, "") {
+	if lets(t, s.Addr, "") {
 		t.Error("an empty file lets in everybody")
 	}
 	s.stop()
@@ -109,7 +110,7 @@ func TestAWrongSecretTakesItsTimeAndIsCounted(t *testing.T) {
 	write(t, file, "right\n")
 	s := serve(t, "--memory", "--auth-token-file", file)
 	began := time.Now()
-	if lets(t, s.addr, "wrong") {
+	if lets(t, s.Addr, "wrong") {
 		t.Fatal("let in")
 	}
 	if took := time.Since(began); took < 900*time.Millisecond {
@@ -163,7 +164,7 @@ func TestAnAdminTokenIsRotated(t *testing.T) {
 	write(t, file, "old\n")
 	s := serve(t, "--memory", "--admin-token-file", file)
 	ask := func(token string) (code int, body string) {
-		r, _ := http.NewRequest("GET", "http://"+s.http+"/metrics", nil)
+		r, _ := http.NewRequest("GET", "http://"+s.HTTP+"/metrics", nil)
 		r.Header.Set("Authorization", "Bearer "+token)
 		answer, err := http.DefaultClient.Do(r)
 		if err != nil {
@@ -193,7 +194,7 @@ func TestAnAdminTokenIsRotated(t *testing.T) {
 // With --insecure the server does without a secret that is a must, and says so.
 func TestInsecureIsSaidAloud(t *testing.T) {
 	s := serveCommand(t, command("serve", "--memory", "--listen", "0.0.0.0:0", "--http=", "--insecure"))
-	if log := s.log.String(); !strings.Contains(log, "level=WARN") || !strings.Contains(log, "acquire and release any lock") {
+	if log := s.Log.String(); !strings.Contains(log, "level=WARN") || !strings.Contains(log, "acquire and release any lock") {
 		t.Errorf("not said: %s", log)
 	}
 	s.stop()
@@ -247,14 +248,14 @@ func TestAPortForMembersThatIsTaken(t *testing.T) {
 func TestTheWrongPort(t *testing.T) {
 	files := issue(t, authority(), certtest.Wish{})
 	s := serve(t, append(files.args(), "--memory", "--listen-tls", "127.0.0.1:0")...)
-	browser, err := net.Dial("tcp", s.addr)
+	browser, err := net.Dial("tcp", s.Addr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer browser.Close()
-	fmt.Fprintf(browser, "GET / HTTP/1.1\r\nHost: %s\r\n\r\n", s.addr)
+	fmt.Fprintf(browser, "GET / HTTP/1.1\r\nHost: %s\r\n\r\n", s.Addr)
 	s.says("HTTP request on a lock client port")
-	r, err := http.Get("http://" + s.tls + "/")
+	r, err := http.Get("http://" + s.TLS + "/")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -262,7 +263,7 @@ func TestTheWrongPort(t *testing.T) {
 	if body, _ := io.ReadAll(r.Body); r.StatusCode != http.StatusBadRequest || !strings.Contains(string(body), "TLS port for lock clients") {
 		t.Errorf("%d, %s", r.StatusCode, body)
 	}
-	if _, err := dial(s.http, ""); err == nil || !strings.Contains(err.Error(), "this_is_the_http_port") {
+	if _, err := rawclient.Dial(s.HTTP, ""); err == nil || !strings.Contains(err.Error(), "this_is_the_http_port") {
 		t.Errorf("a lock client at the HTTP port: %v", err)
 	}
 	s.says("a lock client connected to the HTTP port")

@@ -21,23 +21,23 @@ func TestSignalStopsTheServer(t *testing.T) {
 		t.Run(sig.String(), func(t *testing.T) {
 			s := serve(t, "--data-dir", t.TempDir())
 			holder, waiter := s.connect(), s.connect()
-			must(t)(holder.ask(acquire(0, 600, 1, "k")))
+			must(t)(holder.Ask(acquire(0, 600, 1, "k")))
 			if _, err := waiter.Write(acquire(600, 600, 2, "k")); err != nil {
 				t.Fatal(err)
 			}
 			s.waitFor("waiters", 1)
 			began := time.Now()
 			s.signal(sig)
-			if got, err := waiter.next(); err != nil || got.op != 'E' || got.text != "no_leader" {
+			if got, err := waiter.Next(); err != nil || got.Op != 'E' || got.Text != "no_leader" {
 				t.Fatalf("the waiter got %+v, %v", got, err)
 			}
 			if code := s.exit(); code != 0 {
-				t.Fatalf("exit code %d:\n%s", code, &s.log)
+				t.Fatalf("exit code %d:\n%s", code, &s.Log)
 			}
 			if d := time.Since(began); d > need.Size(patience, 5*time.Second) { // the real bound needs an idle machine
 				t.Fatalf("took %v", d)
 			}
-			if log := s.log.String(); !strings.Contains(log, "msg=stopped") {
+			if log := s.Log.String(); !strings.Contains(log, "msg=stopped") {
 				t.Fatalf("log:\n%s", log)
 			}
 		})
@@ -52,7 +52,7 @@ func TestSecondSignal(t *testing.T) {
 	s.signal(syscall.SIGINT)
 	s.signal(syscall.SIGCONT)
 	s.exit()
-	log := s.log.String()
+	log := s.Log.String()
 	if !strings.Contains(log, "forced exit on second signal") && !strings.Contains(log, "msg=stopped") {
 		t.Fatalf("log:\n%s", log)
 	}
@@ -74,7 +74,7 @@ func TestTheServerOutlivesTheReaderOfItsLog(t *testing.T) {
 	kill := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
 	defer kill.Stop()
 	w.Close()
-	for log := bufio.NewScanner(r); log.Scan() && !readyLine.Match(log.Bytes()); {
+	for log := bufio.NewScanner(r); log.Scan() && !strings.Contains(log.Text(), "msg=ready "); {
 	}
 	r.Close()
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -113,8 +113,8 @@ func TestSamePortAfterAKill(t *testing.T) {
 	}
 	addr := fmt.Sprint("127.0.0.1:", ports[0])
 	s := serve(t, "--memory", "--listen", addr)
-	must(t)(s.connect().ask(acquire(0, 60, 1, "k")))
+	must(t)(s.connect().Ask(acquire(0, 60, 1, "k")))
 	s.kill()
 	again := serve(t, "--memory", "--listen", addr)
-	must(t)(again.connect().ask(acquire(0, 60, 1, "k")))
+	must(t)(again.connect().Ask(acquire(0, 60, 1, "k")))
 }

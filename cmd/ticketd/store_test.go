@@ -79,7 +79,7 @@ func damagedStore(t *testing.T, dir string) {
 	s := serve(t, "--data-dir", dir)
 	c := s.connect()
 	for i := range 100 {
-		must(t)(c.ask(acquire(0, 60, uint64(i), strings.Repeat("k", 1+i))))
+		must(t)(c.Ask(acquire(0, 60, uint64(i), strings.Repeat("k", 1+i))))
 	}
 	s.kill()
 	changeLog(t, dir, func(log []byte) { log[2000] ^= 1 })
@@ -132,18 +132,18 @@ func TestWhatARestartKeeps(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			s := serve(t, tc.store)
-			first := must(t)(s.connect().ask(acquire(0, 600, 1, "k")))
-			if kept := strings.Contains(s.log.String(), "running with --memory"); kept != (tc.store == "--memory") {
+			first := must(t)(s.connect().Ask(acquire(0, 600, 1, "k")))
+			if kept := strings.Contains(s.Log.String(), "running with --memory"); kept != (tc.store == "--memory") {
 				t.Fatalf("said aloud: %t", kept)
 			}
 			s.stop()
 			s = serve(t, tc.store)
 			c := s.connect()
-			if got := must(t)(c.ask(acquire(0, 600, 2, "k"))); got.op != tc.want {
+			if got := must(t)(c.Ask(acquire(0, 600, 2, "k"))); got.Op != tc.want {
 				t.Fatalf("got %+v, want %c", got, tc.want)
 			}
-			if got := must(t)(c.ask(acquire(0, 600, 2, "other"))); got.token <= first.token {
-				t.Fatalf("token %d after %d", got.token, first.token)
+			if got := must(t)(c.Ask(acquire(0, 600, 2, "other"))); got.Token <= first.Token {
+				t.Fatalf("token %d after %d", got.Token, first.Token)
 			}
 			s.stop()
 		})
@@ -158,8 +158,8 @@ func TestARestartBeforeTheFirstGrantKeepsWhereTokensBegin(t *testing.T) {
 	s := serve(t, dir)
 	s.stop()
 	s = serve(t, dir)
-	if got := must(t)(s.connect().ask(acquire(0, 600, 1, "k"))); got.token <= began {
-		t.Fatalf("token %d, and the clock was at %d before", got.token, began)
+	if got := must(t)(s.connect().Ask(acquire(0, 600, 1, "k"))); got.Token <= began {
+		t.Fatalf("token %d, and the clock was at %d before", got.Token, began)
 	}
 	s.stop()
 }
@@ -167,8 +167,8 @@ func TestARestartBeforeTheFirstGrantKeepsWhereTokensBegin(t *testing.T) {
 // Decision 15: --token-floor lifts the first token of a new store.
 func TestTokenFloor(t *testing.T) {
 	s := serve(t, "--memory", "--token-floor", "9000000000000000000")
-	if got := must(t)(s.connect().ask(acquire(0, 60, 1, "k"))); got.token != 9000000000000000001 {
-		t.Fatalf("token %d", got.token)
+	if got := must(t)(s.connect().Ask(acquire(0, 60, 1, "k"))); got.Token != 9000000000000000001 {
+		t.Fatalf("token %d", got.Token)
 	}
 }
 

@@ -163,7 +163,7 @@ func TestTwoProcessesWithOneID(t *testing.T) {
 	c.wait("it is back", func() bool { return c.ready(n) })
 
 	s := serve(t, "--cluster", "fleet", "--data-dir", twin, "--listen-peer", "127.0.0.1:0")
-	c.wait("the twin is refused", func() bool { return strings.Contains(s.log.String(), "second process using it") })
+	c.wait("the twin is refused", func() bool { return strings.Contains(s.Log.String(), "second process using it") })
 	if code, _ := s.get("/readyz"); code != http.StatusServiceUnavailable {
 		t.Errorf("the twin is ready")
 	}

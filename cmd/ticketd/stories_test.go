@@ -63,8 +63,8 @@ func ownerAsksTwice(p *play) {
 	a.findsHeld(1, k)
 	a.sends(release(token, k))
 	got := []reply{a.hears(), a.hears()} // in either order
-	next := got[slices.IndexFunc(got, func(r reply) bool { return r.op != 'R' })]
-	if next.token <= token || !slices.Contains(got, reply{op: 'R', token: token, text: k}) || next != (reply{'A', next.token, 1, k}) {
+	next := got[slices.IndexFunc(got, func(r reply) bool { return r.Op != 'R' })]
+	if next.Token <= token || !slices.Contains(got, reply{Op: 'R', Token: token, Text: k}) || next != (reply{Op: 'A', Token: next.Token, Owner: 1, Text: k}) {
 		p.Fatalf("got %+v", got)
 	}
 }
@@ -121,7 +121,7 @@ func expiredKey(p *play) {
 		if p.otherwise() && got == timedOut(2, k) && time.Now().Before(end) {
 			continue
 		}
-		if got.token <= token || got != (reply{'A', got.token, 2, k}) {
+		if got.Token <= token || got != (reply{Op: 'A', Token: got.Token, Owner: 2, Text: k}) {
 			p.Fatalf("got %+v after token %d", got, token)
 		}
 		return
@@ -143,7 +143,7 @@ func expiredToken(p *play) {
 		a.isGranted(3, later)
 		a.sends(keep(token, long, k), release(token, k))
 		a.gets(notHeld(token, k)) // an end is an end for a keep
-		got[i] = a.hears().op
+		got[i] = a.hears().Op
 	}
 	want := []byte{'R', 'N'}
 	if p.otherwise() {
@@ -429,10 +429,10 @@ func fullTable(p *play) {
 		if p.otherwise() && got == busy(5, held[0]) && time.Now().Before(end) {
 			continue
 		}
-		if got != (reply{'A', got.token, 5, held[0]}) {
+		if got != (reply{Op: 'A', Token: got.Token, Owner: 5, Text: held[0]}) {
 			p.Fatalf("got %+v", got)
 		}
-		tokens[0] = got.token
+		tokens[0] = got.Token
 		break
 	}
 	a.givesAll(tokens, held) // for the next who tells this
@@ -448,7 +448,7 @@ func (a *actor) givesAll(tokens []uint64, keys []string) {
 		}
 		a.sends(requests...)
 		for i, token := range some {
-			a.gets(reply{op: 'R', token: token, text: keys[i]})
+			a.gets(reply{Op: 'R', Token: token, Text: keys[i]})
 		}
 		keys = keys[len(some):]
 	}
@@ -464,8 +464,8 @@ func (a *actor) takesSome(keys []string) (tokens []uint64) {
 	a.sends(requests...)
 	for _, k := range keys {
 		switch got := a.hears(); got {
-		case reply{'A', got.token, 1, k}:
-			tokens = append(tokens, got.token)
+		case reply{Op: 'A', Token: got.Token, Owner: 1, Text: k}:
+			tokens = append(tokens, got.Token)
 		case busy(1, k):
 		default:
 			a.p.Fatalf("got %+v", got)

@@ -13,6 +13,7 @@ import (
 
 	"ticketing/credentials/certtest"
 	"ticketing/test/cluster"
+	"ticketing/test/rawclient"
 )
 
 // authority signs what these tests trust.
@@ -44,7 +45,7 @@ func (i *issued) args() []string { return []string{"--tls-cert", i.cert, "--tls-
 // says waits until the log has these words.
 func (s *server) says(words string) {
 	s.t.Helper()
-	s.until("it says "+words, func() bool { return strings.Contains(s.log.String(), words) })
+	s.until("it says "+words, func() bool { return strings.Contains(s.Log.String(), words) })
 }
 
 // dialTLS connects by TLS and answers the challenge.
@@ -53,7 +54,7 @@ func dialTLS(addr string, trust *x509.CertPool, secret string) (*client, error) 
 	if err != nil {
 		return nil, err
 	}
-	return handshake(nc, secret)
+	return rawclient.Open(nc, secret)
 }
 
 // Interface: --listen-tls, beside --listen, with a secret.
@@ -62,22 +63,22 @@ func TestClientsByTLS(t *testing.T) {
 	write(t, secrets, "old\nnew\n")
 	args := append(issue(t, authority(), certtest.Wish{}).args(), "--memory", "--auth-token-file", secrets, "--listen-tls", "127.0.0.1:0")
 	s := serve(t, args...)
-	secure, err := dialTLS(s.tls, authority().Pool(), "new")
+	secure, err := dialTLS(s.TLS, authority().Pool(), "new")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer secure.Close()
-	plain, err := dial(s.addr, "old")
+	plain, err := rawclient.Dial(s.Addr, "old")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer plain.Close()
 	ask := must(t)
-	got := ask(secure.ask(acquire(0, 60, 1, "k")))
-	if got.op != 'A' {
+	got := ask(secure.Ask(acquire(0, 60, 1, "k")))
+	if got.Op != 'A' {
 		t.Fatalf("got %+v", got)
 	}
-	if other := ask(plain.ask(release(got.token, "k"))); other.op != 'R' {
+	if other := ask(plain.Ask(release(got.Token, "k"))); other.Op != 'R' {
 		t.Fatalf("got %+v", other)
 	}
 	s.stop()
@@ -89,7 +90,7 @@ func TestVersionsOfTLS(t *testing.T) {
 	for version, want := range map[uint16]bool{
 		tls.VersionTLS10: false, tls.VersionTLS11: false, tls.VersionTLS12: true, tls.VersionTLS13: true,
 	} {
-		nc, err := tls.Dial("tcp", s.tls, &tls.Config{RootCAs: authority().Pool(), MinVersion: version, MaxVersion: version})
+		nc, err := tls.Dial("tcp", s.TLS, &tls.Config{RootCAs: authority().Pool(), MinVersion: version, MaxVersion: version})
 		if (err == nil) != want {
 			t.Errorf("%s: %v", tls.VersionName(version), err)
 		}
@@ -106,7 +107,7 @@ func TestACertificateIsRenewed(t *testing.T) {
 	old, next := certtest.NewAuthority(), certtest.NewAuthority()
 	files := issue(t, old, certtest.Wish{})
 	s := serve(t, append(files.args(), "--memory", "--listen-tls", "127.0.0.1:0")...)
-	in, err := dialTLS(s.tls, old.Pool(), "")
+	in, err := dialTLS(s.TLS, old.Pool(), "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +119,7 @@ func TestACertificateIsRenewed(t *testing.T) {
 	s.wantMetric(`ticketd_credentials_outdated{flag="tls-cert"}`, "1")
 	shows := func(a *certtest.Authority) {
 		t.Helper()
-		c, err := dialTLS(s.tls, a.Pool(), "")
+		c, err := dialTLS(s.TLS, a.Pool(), "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -134,10 +135,10 @@ func TestACertificateIsRenewed(t *testing.T) {
 	}
 	files.write(old.Issue(certtest.Wish{}))
 	s.signal(syscall.SIGHUP)
-	s.until("the certificate is renewed again", func() bool { return strings.Count(s.log.String(), ": reloaded") == 2 })
+	s.until("the certificate is renewed again", func() bool { return strings.Count(s.Log.String(), ": reloaded") == 2 })
 	s.says("certificate expires soon")
 	shows(old)
-	if got := must(t)(in.ask(acquire(0, 60, 1, "k"))); got.op != 'A' {
+	if got := must(t)(in.Ask(acquire(0, 60, 1, "k"))); got.Op != 'A' {
 		t.Errorf("who is in got %+v", got)
 	}
 	s.stop()
@@ -166,11 +167,11 @@ func TestRedirectsByTLSLeadToTLS_Decision25(t *testing.T) {
 				return err
 			}
 			defer secure.Close()
-			got, err := secure.ask(acquire(0, 1, 1, "k"))
+			got, err := secure.Ask(acquire(0, 1, 1, "k"))
 			switch {
 			case err != nil:
 				return err
-			case n == leader && got.op != 'A' && got.op != 'T', n != leader && (got.op != 'M' || got.text != c.AddrsTLS()[leader-1]):
+			case n == leader && got.Op != 'A' && got.Op != 'T', n != leader && (got.Op != 'M' || got.Text != c.AddrsTLS()[leader-1]):
 				return fmt.Errorf("node %d answers %+v, and node %d leads", n, got, leader)
 			}
 		}
@@ -182,11 +183,11 @@ func TestRedirectsByTLSLeadToTLS_Decision25(t *testing.T) {
 	}
 	defer told.Close()
 	old := c.leader()
-	if got := must(t)(told.ask(acquire(0, 1, 1, "k"))); got.op != 'M' {
+	if got := must(t)(told.Ask(acquire(0, 1, 1, "k"))); got.Op != 'M' {
 		t.Fatalf("a follower answers %+v", got)
 	}
 	c.must(c.Stop(old))
-	if got := must(t)(told.next()); got.op != 'L' || !slices.Contains(c.AddrsTLS(), got.text) {
+	if got := must(t)(told.Next()); got.Op != 'L' || !slices.Contains(c.AddrsTLS(), got.Text) {
 		t.Errorf("a client of a follower is told %+v", got)
 	}
 	leader := c.leader()
@@ -196,8 +197,8 @@ func TestRedirectsByTLSLeadToTLS_Decision25(t *testing.T) {
 			return err
 		}
 		defer secure.Close()
-		got, err := secure.ask(acquire(0, 1, 1, "new"))
-		if err == nil && got.op != 'A' && got.op != 'T' {
+		got, err := secure.Ask(acquire(0, 1, 1, "new"))
+		if err == nil && got.Op != 'A' && got.Op != 'T' {
 			err = fmt.Errorf("the new leader answers %+v", got)
 		}
 		return err

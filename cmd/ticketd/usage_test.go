@@ -163,13 +163,13 @@ func TestEnvironmentTwins(t *testing.T) {
 	s := serveEnv(t, []string{"TICKETD_MAX_KEYS=1", "TICKETD_MEMORY=true", "TICKETD_WAIT_ZERO=block"}, "--wait-zero=try")
 	c := s.connect()
 	ask := must(t)
-	if got := ask(c.ask(acquire(0, 60, 1, "one"))); got.op != 'A' {
+	if got := ask(c.Ask(acquire(0, 60, 1, "one"))); got.Op != 'A' {
 		t.Fatalf("got %+v", got)
 	}
-	if got := ask(c.ask(acquire(0, 60, 1, "two"))); got.op != 'B' {
+	if got := ask(c.Ask(acquire(0, 60, 1, "two"))); got.Op != 'B' {
 		t.Fatalf("the twin of --max-keys has no effect: %+v", got)
 	}
-	if got := ask(c.ask(acquire(0, 60, 1, "one"))); got.op != 'T' {
+	if got := ask(c.Ask(acquire(0, 60, 1, "one"))); got.Op != 'T' {
 		t.Fatalf("the flag does not win: %+v", got)
 	}
 }

@@ -34,7 +34,7 @@ func TestClientsOfBothWiresCompete(t *testing.T) {
 	if got, want := s.status().Fingerprint, fingerprintIn(t, dir); got != want || len(got) != 64 {
 		t.Errorf("status shows %q, version %q", got, want)
 	}
-	c, err := goclient.Dial(t.Context(), []string{s.addr}, goclient.WithWire3([]string{s.wire3}, s.status().Fingerprint))
+	c, err := goclient.Dial(t.Context(), []string{s.Addr}, goclient.WithWire3([]string{s.Wire3}, s.status().Fingerprint))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func TestClientsOfBothWiresCompete(t *testing.T) {
 func TestTheWrongPortOfTwoWires(t *testing.T) {
 	t.Parallel()
 	s := serve(t, "--memory", "--listen3", "127.0.0.1:0")
-	two, err := net.Dial("tcp", s.wire3)
+	two, err := net.Dial("tcp", s.Wire3)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,10 +93,10 @@ func TestTheWrongPortOfTwoWires(t *testing.T) {
 		t.Errorf("got %q, %v", b, err)
 	}
 	s.says("protocol version 2 client on the version 3 port")
-	if _, err := goclient.Dial(t.Context(), []string{s.wire3}); err == nil {
+	if _, err := goclient.Dial(t.Context(), []string{s.Wire3}); err == nil {
 		t.Error("a client of wire 2 takes the other port for its own")
 	}
-	c, err := goclient.Dial(t.Context(), []string{s.addr}, goclient.WithWire3([]string{s.addr}, ""))
+	c, err := goclient.Dial(t.Context(), []string{s.Addr}, goclient.WithWire3([]string{s.Addr}, ""))
 	if err != nil {
 		t.Fatal(err)
 	}

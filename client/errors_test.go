@@ -22,8 +22,8 @@ func TestEveryErrorIsInTheTable(t *testing.T) {
 		return found
 	}
 	has := names("errors.go", `(?m)^\t(Err\w+) +=`)
-	says := names("../docs/CLIENT.md", "(?m)^\\| `(Err\\w+)` \\|")
+	says := names("../docs/CLIENTS.md", "(?m)^\\| `(Err\\w+)` \\|")
 	if len(has) == 0 || !slices.Equal(has, says) {
-		t.Errorf("the package has %q, the table in docs/CLIENT.md %q", has, says)
+		t.Errorf("the package has %q, the table in docs/CLIENTS.md %q", has, says)
 	}
 }

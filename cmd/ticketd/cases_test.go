@@ -10,7 +10,7 @@ import (
 	"ticketing/test/rawclient"
 )
 
-// Cases from elsewhere about waiters and their connections (docs/TESTING.md),
+// Cases from elsewhere about waiters and their connections (docs/REGRESSIONS.md),
 // against real processes: what a fake replica, a table or the simulator would
 // not see of sockets. TestParity tells most of them.
 

@@ -91,12 +91,12 @@ var casts = []cast{{
 
 // The rows of the table of differences.
 const (
-	expiredNotTaken = "an expired key that nobody has taken"
-	expiredUnwanted = "keys that expire without waiters"
-	brokenStream    = "a stream that is no protocol"
-	notLeading      = "a node that does not lead"
-	changeOfLeader  = "a change of leader"
-	lostGrant       = "a grant whose answer went down with the leader"
+	expiredNotTaken = "Key that has just expired"
+	expiredUnwanted = "Expired keys without waiters"
+	brokenStream    = "Malformed stream"
+	notLeading      = "Request to a non-leader"
+	changeOfLeader  = "Leader change"
+	lostGrant       = "Grant whose response is lost in a crash"
 	inMemory        = "`--memory`"
 )
 
@@ -117,7 +117,7 @@ var differences = []struct {
 // The table of differences in the documents is the one above, and no story
 // differs in anything else.
 func TestDifferencesAreThoseOfTheDocuments(t *testing.T) {
-	const document, heading = "../../docs/OPERATIONS.md", "\n## What differs from a server on its own\n"
+	const document, heading = "../../docs/OPERATIONS.md", "\n## Differences from a standalone server\n"
 	b, err := os.ReadFile(document)
 	if err != nil {
 		t.Fatal(err)

@@ -9,7 +9,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is not responding"
-          runbook: docs/OPERATIONS.md#when-a-disk-is-full-stalls-or-fails
+          runbook: docs/OPERATIONS.md#disk-failures
       - alert: TicketdAllDown
         # TicketdNoLeader cannot fire if no member can be scraped.
         expr: max(up{job="ticketd"}) == 0
@@ -17,48 +17,48 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "no server is responding: locks probably cannot be acquired"
-          runbook: docs/OPERATIONS.md#lines-in-the-log
+          runbook: docs/OPERATIONS.md#log-messages
       - alert: TicketdNoLeader
         expr: count(ticketd_leader_node) > 0 and max(ticketd_leader_node) == 0
         for: 10s
         labels: {severity: critical}
         annotations:
           summary: "no leader: locks cannot be acquired"
-          runbook: docs/OPERATIONS.md#lines-in-the-log
+          runbook: docs/OPERATIONS.md#log-messages
       - alert: TicketdLeaderChangesOften
         expr: max(increase(ticketd_leader_changes_total[15m])) > 5
         labels: {severity: warning}
         annotations:
           summary: "frequent leader changes: check for a slow disk, an overloaded CPU or an unreliable network"
-          runbook: docs/OPERATIONS.md#watch
+          runbook: docs/OPERATIONS.md#monitoring
       - alert: TicketdMemberNotConnected
         expr: ticketd_peers_connected < scalar(count(ticketd_peers_connected)) - 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is not connected to all other members"
-          runbook: docs/OPERATIONS.md#lines-in-the-log
+          runbook: docs/OPERATIONS.md#log-messages
       - alert: TicketdMajorityDoesNotKeepUp
         expr: ticketd_log_last_slot - ticketd_log_commit_slot > 1000
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has uncommitted log entries: a majority is not keeping up"
-          runbook: docs/OPERATIONS.md#watch
+          runbook: docs/OPERATIONS.md#monitoring
       - alert: TicketdNodeBehind
         expr: ticketd_log_commit_slot - ticketd_log_applied_slot > 1000
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is behind in applying committed log entries"
-          runbook: docs/OPERATIONS.md#watch
+          runbook: docs/OPERATIONS.md#monitoring
       - alert: TicketdDiskFillsUp
         expr: ticketd_disk_free_bytes / ticketd_disk_size_bytes < 0.1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has less than 10% free disk space; ticketd exits when the disk is full"
-          runbook: docs/OPERATIONS.md#when-a-disk-is-full-stalls-or-fails
+          runbook: docs/OPERATIONS.md#disk-failures
       - alert: TicketdDiskSlow
         # Uses the mean, because the histogram has VictoriaMetrics-style buckets.
         expr: rate(ticketd_write_seconds_sum[5m]) / rate(ticketd_write_seconds_count[5m]) > 0.1
@@ -66,37 +66,37 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "disk writes on {{ $labels.instance }} take {{ $value }} s on average; a leader steps down if one takes half the election timeout"
-          runbook: docs/OPERATIONS.md#when-a-disk-is-full-stalls-or-fails
+          runbook: docs/OPERATIONS.md#disk-failures
       - alert: TicketdStoreStalls
         expr: increase(ticketd_store_stalls_total[5m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "the store of {{ $labels.instance }} has stalled writes"
-          runbook: docs/OPERATIONS.md#when-a-disk-is-full-stalls-or-fails
+          runbook: docs/OPERATIONS.md#disk-failures
       - alert: TicketdBusy
         expr: rate(ticketd_busy_total[5m]) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has reached a limit and is rejecting requests"
-          runbook: docs/OPERATIONS.md#watch
+          runbook: docs/OPERATIONS.md#monitoring
       - alert: TicketdConnectionsNearTheCap
         expr: ticketd_connections / ticketd_connections_max > 0.9
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is close to its connection limit"
-          runbook: docs/OPERATIONS.md#watch
+          runbook: docs/OPERATIONS.md#monitoring
       - alert: TicketdCredentialsOutdated
         expr: ticketd_credentials_outdated == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} could not reload {{ $labels.flag }} and is still using the previous credentials"
-          runbook: docs/SECURITY.md#renewal-without-a-restart
+          runbook: docs/SECURITY.md#rotating-secrets-and-certificates
       - alert: TicketdCertificateExpires
         expr: ticketd_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
           summary: "the {{ $labels.flag }} certificate of {{ $labels.instance }} has expired or expires within two weeks"
-          runbook: docs/SECURITY.md#renewal-without-a-restart
+          runbook: docs/SECURITY.md#rotating-secrets-and-certificates

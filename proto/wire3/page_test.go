@@ -92,8 +92,8 @@ func tellReply(wire []byte) (n int, told string) {
 
 // The tables of frames on the page have the lengths of the code.
 func TestTablesOfFramesOnThePage(t *testing.T) {
-	_, section, _ := strings.Cut(readPage(t), "### Frames of wire 3")
-	section, _, _ = strings.Cut(section, "| code |")
+	_, section, _ := strings.Cut(readPage(t), "### Version 3 frames")
+	section, _, _ = strings.Cut(section, "| Code |")
 	rows := regexp.MustCompile("(?m)^\\| ((?:`.` ?)+) \\|(.*?)\\|").FindAllStringSubmatch(section, -1)
 	seen := 0
 	for i, row := range rows {

@@ -26,7 +26,7 @@ var specRows = slices.Concat(
 )
 
 // casesDocument says where each case from elsewhere is tested.
-const casesDocument = "docs/TESTING.md"
+const casesDocument = "docs/REGRESSIONS.md"
 
 // caseRows are the cases that apply.
 var caseRows = strings.Fields(`A1 A2 A3 A4 A6 A7 A8 A9 A10 B1 B2 B5 C1 C3 C4 C5 C6 C7 C8 D1 D2 D3 D5 D7 D9

@@ -7,7 +7,7 @@ import (
 )
 
 // trace is the story of a world: its hash always, its lines if somebody wants
-// to read them. docs/TESTING.md has the legend.
+// to read them. docs/SIMULATOR.md has the legend.
 type trace struct {
 	hash uint64
 	out  io.Writer // nil: not wanted

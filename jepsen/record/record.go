@@ -17,7 +17,7 @@ type Run struct {
 	Version  string    `json:"version"` // of the servers
 	Bug      string    `json:"bug,omitempty"`
 	Nodes    int       `json:"nodes"`
-	Started  string    `json:"started"` // wall clock, RFC 3339
+	Started  string    `json:"started"` // wall clock at time 0, RFC 3339 with nanoseconds
 	End      int64     `json:"end"`
 	Ops      []Op      `json:"-"`      // a line each in ops.jsonl
 	Facts    []Fact    `json:"-"`      // a line each in facts.jsonl, by time
@@ -26,6 +26,28 @@ type Run struct {
 	Events   []Event   `json:"events"`
 	Verdicts []Verdict `json:"verdicts"`
 	Counts   []Count   `json:"counts"`
+
+	Asked []string `json:"asked,omitempty"` // kinds of faults that were asked for
+	// LeftOut says for such a kind why it was not injected or had no effect.
+	LeftOut map[string]string `json:"left_out,omitempty"`
+	Phases  []Phase           `json:"phases,omitempty"`
+	Logs    []LogLine         `json:"-"` // a line each in logs.jsonl, by time
+}
+
+// LogLine is a line of a node's log, on the run's clock.
+type LogLine struct {
+	At   int64  `json:"at"` // negative before the run's start
+	Node int    `json:"node"`
+	Text string `json:"text"`
+}
+
+// Phase counts the requests of one calm phase or one fault.
+type Phase struct {
+	Event      int `json:"event"` // index in Run.Events
+	Requests   int `json:"requests"`
+	Grants     int `json:"grants"`
+	Open       int `json:"open"` // whose outcome is unknown
+	TurnedAway int `json:"turned_away"`
 }
 
 // Op is a request of one client, and where it came from.
@@ -37,6 +59,8 @@ type Op struct {
 	// Indeterminate: the node itself has said that the outcome is open. Only wire 3
 	// tells.
 	Indeterminate bool `json:"indeterminate,omitempty"`
+	// TurnedAway says why no node took the request, such as "no_leader".
+	TurnedAway string `json:"turned_away,omitempty"`
 }
 
 // Fact is what became of a turn at a register that a lock guards. The register
@@ -71,6 +95,10 @@ type Event struct {
 	Kind  string `json:"kind"`  // of the fault (kill, pause, partition, …), or one of those below
 	Nodes []int  `json:"nodes"` // that it concerns; empty for all
 	What  string `json:"what"`  // in words
+	// Effect is what the fault was seen to cause. A fault without one does not count.
+	Effect string `json:"effect,omitempty"`
+	// Log is, for an exit, the node's panic or its last lines.
+	Log []string `json:"log,omitempty"`
 }
 
 // Verdict is the outcome of one check.

@@ -24,6 +24,9 @@ const (
 	// what clients need to find the next leader.
 	beatInterval = 250 * time.Millisecond
 	standsStill  = 2 * time.Second
+	// stallLeast is the shortest stall that is recorded. With beatInterval it is below
+	// an election timeout, so no stall that can cause an election is missed.
+	stallLeast = 100 * time.Millisecond
 
 	// apart is between two faults that can't be at the same time: a process that
 	// was down needs a moment until it can be taken down again.

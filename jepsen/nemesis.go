@@ -51,7 +51,7 @@ func (m *nemesis) carryOut(ctx context.Context, p Plan) error {
 // in time for everything to settle, and the machine itself was no fault.
 func (m *nemesis) calm(ctx context.Context, number int, r Round) {
 	late := m.diary.now() > int64(r.Calm)
-	m.until(ctx, r.Calm)
+	m.rest(ctx, r.Calm)
 	from := m.diary.now()
 	stood := m.rest(ctx, r.End)
 	switch {
@@ -66,7 +66,8 @@ func (m *nemesis) calm(ctx context.Context, number int, r Round) {
 }
 
 // rest waits until so much of the run is over, and returns for how long the
-// machine's processors or its disk stood still meanwhile, at most.
+// machine's processors or its disk stood still meanwhile, at most. It records the
+// stalls, so that the cluster is not blamed for them.
 func (m *nemesis) rest(ctx context.Context, t time.Duration) (longest time.Duration) {
 	for now := time.Since(m.diary.start); now < t && ctx.Err() == nil; {
 		next := min(now+beatInterval, t)
@@ -76,6 +77,9 @@ func (m *nemesis) rest(ctx context.Context, t time.Duration) (longest time.Durat
 		}
 		now = time.Since(m.diary.start)
 		longest = max(longest, now-next)
+		if now-next >= stallLeast {
+			m.diary.write(record.Event{From: int64(next), Until: int64(now), Kind: record.StallKind, What: "the test machine stalled"})
+		}
 	}
 	return longest
 }

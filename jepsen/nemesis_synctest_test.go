@@ -274,7 +274,7 @@ func TestARoundInWhichTheMachineStandsStillHasNoCalm(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFake()
 			f.slow = slow
-			c := carryOut(t, f, Round{Calm: seconds(1), End: seconds(9)}, Round{Calm: seconds(10), End: seconds(12)})
+			c := carryOut(t, f, Round{End: seconds(9)}, Round{Calm: seconds(10), End: seconds(12)})
 			if e := c.events(record.CalmKind); len(e) != calm || e[calm-1].From != int64(seconds(10)) {
 				t.Errorf("the disk being slow for %v: %+v", slow, e)
 			}

@@ -107,6 +107,8 @@ type Verdict struct {
 	Result string   `json:"result"` // ok, violated, inconclusive or vacuous
 	Told   []string `json:"told"`   // what is wrong, with the requests that show it
 	Ops    []int    `json:"ops"`    // those requests, by their place in Run.Ops
+	// First is the earliest violation, which Told begins with.
+	First *Violation `json:"first,omitempty"`
 }
 
 // Results of a check.
@@ -130,12 +132,14 @@ const (
 	// ends as a fault asks, and one that ends because its disk is full, frozen or
 	// gone by a fault, is part of that fault and no event of its own.
 	ExitKind = "exit"
+	// StallKind: the processors or the disk of the test machine stood still.
+	StallKind = "stall"
 )
 
 // IsFault reports whether e is something that was done to the nodes or clients.
 func (e *Event) IsFault() bool {
 	switch e.Kind {
-	case CalmKind, LeaderKind, StartKind, ExitKind:
+	case CalmKind, LeaderKind, StartKind, ExitKind, StallKind:
 		return false
 	}
 	return true

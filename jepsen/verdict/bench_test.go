@@ -2,6 +2,7 @@ package verdict_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -73,6 +74,8 @@ func BenchmarkJudge(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				verdicts, _ := verdict.Judge(run, verdict.Options{Slack: slack, Search: time.Minute})
+				// Generated clients give up at random.
+				verdicts = slices.DeleteFunc(verdicts, func(v record.Verdict) bool { return v.Check == verdict.Serves })
 				if result, _ := record.Outcome(verdicts); result != record.OK {
 					b.Fatal(verdicts)
 				}

@@ -23,7 +23,9 @@ const (
 	RegisterWrites = "fenced writes"  // increments that a register took
 	LeaderChanges  = "leader changes" // how often a node began to lead, the first one too
 	CalmPhases     = "calm phases"
-	Faults         = "faults" // of all kinds
+	Faults         = "faults" // of all kinds, whose effect was seen
+	NoEffect       = "faults without effect"
+	Stalls         = "machine stalls"
 	FaultCount     = "fault " // and its kind
 )
 
@@ -38,6 +40,10 @@ func count(r *record.Run, least map[string]int) []record.Count {
 	}
 	for i := range r.Events {
 		switch e := &r.Events[i]; {
+		case e.Kind == record.StallKind:
+			of[Stalls]++
+		case e.IsFault() && e.Effect == "":
+			of[NoEffect]++
 		case e.IsFault():
 			of[Faults]++
 			of[FaultCount+e.Kind]++
@@ -136,7 +142,7 @@ func judgeCounts(counts []record.Count) record.Verdict {
 	v := fine(NotVacuous)
 	for _, c := range counts {
 		if c.Value < c.Least {
-			tell(&v, record.Vacuous, nil, "%s: %d, at least %d required", c.Name, c.Value, c.Least)
+			tell(&v, record.Vacuous, "%s: %d, at least %d required", c.Name, c.Value, c.Least)
 		}
 	}
 	return v

@@ -16,11 +16,15 @@ const (
 	Digests    = "digests"            // equal tables after equal entries
 	Nodes      = "nodes"              // no process ended by itself
 	Strays     = "unexpected replies" // every reply answers what was asked, once
+	Serves     = "serves in calm"     // without a fault there are grants, and no request fails
 	NotVacuous = "not vacuous"        // enough happened
 )
 
 // maxTold limits the findings that one check reports.
 const maxTold = 20
+
+// maxExamples limits the requests that one finding names.
+const maxExamples = 5
 
 // Options are what a run is measured by.
 type Options struct {
@@ -33,9 +37,12 @@ type Options struct {
 	Slack time.Duration
 	// Least is below which counts the run is vacuous, by Count.Name; absent: 0.
 	Least map[string]int
+	// Recorded says that nobody may have watched the nodes. The checks of digests and
+	// exits are then left out unless the run has some.
+	Recorded bool
 }
 
-// Judge returns one verdict for each check, always all of them in the same order,
+// Judge returns one verdict for each check, always in the same order,
 // and what was counted. It neither changes nor keeps r. It panics if calm times
 // overlap. The search takes one core.
 func Judge(r *record.Run, o Options) ([]record.Verdict, []record.Count) {
@@ -43,21 +50,28 @@ func Judge(r *record.Run, o Options) ([]record.Verdict, []record.Count) {
 	for i := range r.Ops {
 		ops[i] = r.Ops[i].Op
 	}
-	rules := history.Rules{Drift: o.Drift, Slack: o.Slack, Search: o.Search, Calm: calm(r.Events)}
+	rules := history.Rules{Drift: o.Drift, Slack: o.Slack, Search: o.Search, Calm: spansOf(r.Events, record.CalmKind)}
 	found := slices.Concat(history.Cheap(ops, rules), history.Search(ops, rules))
 	var verdicts []record.Verdict
 	for _, check := range history.Checks {
-		verdicts = append(verdicts, ofHistory(check, found))
+		verdicts = append(verdicts, ofHistory(r, check, found))
+	}
+	verdicts = append(verdicts, judgeRegisters(r))
+	if !o.Recorded || len(r.Digests) > 0 {
+		verdicts = append(verdicts, judgeDigests(r))
+	}
+	if v := judgeNodes(r); !o.Recorded || v.Result != record.OK {
+		verdicts = append(verdicts, v)
 	}
 	counts := count(r, o.Least)
-	return append(verdicts, judgeRegisters(r), judgeDigests(r), judgeNodes(r), judgeStrays(r), judgeCounts(counts)), counts
+	return append(verdicts, judgeStrays(r), judgeService(r, o.Slack), judgeCounts(counts)), counts
 }
 
-// calm returns the calm times of a run, by time.
-func calm(events []record.Event) []history.Span {
+// spansOf returns the times of the events of one kind, sorted.
+func spansOf(events []record.Event, kind string) []history.Span {
 	var spans []history.Span
 	for _, e := range events {
-		if e.Kind == record.CalmKind {
+		if e.Kind == kind {
 			spans = append(spans, history.Span{From: e.From, Until: e.Until})
 		}
 	}
@@ -66,17 +80,21 @@ func calm(events []record.Event) []history.Span {
 }
 
 // ofHistory is the verdict of one check of package history.
-func ofHistory(check string, found []history.Finding) record.Verdict {
+func ofHistory(r *record.Run, check string, found []history.Finding) record.Verdict {
 	v := fine(check)
 	for _, f := range found {
 		if f.Check != check {
 			continue
 		}
-		result := record.Violated
 		if f.Verdict == history.Inconclusive {
-			result = record.Inconclusive
+			tell(&v, record.Inconclusive, "key %q: %s", f.Key, f.Why)
+			continue
 		}
-		tell(&v, result, f.Ops, "key %q: %s", f.Key, f.Why)
+		keys := []string{f.Key}
+		if len(f.Ops) > 0 && !slices.Contains(r.Ops[f.Ops[0]].Keys(), f.Key) { // it names several
+			keys = slices.Clone(r.Ops[f.Ops[0]].Keys())
+		}
+		violate(&v, record.Violation{At: f.At, Summary: f.Summary, Keys: keys, Ops: f.Ops}, "key %q: %s", f.Key, f.Why)
 	}
 	slices.Sort(v.Ops)
 	v.Ops = slices.Compact(v.Ops)
@@ -88,12 +106,26 @@ func fine(check string) record.Verdict {
 }
 
 // tell adds what a check has found. A violation stays one.
-func tell(v *record.Verdict, result string, ops []int, format string, args ...any) {
+func tell(v *record.Verdict, result string, format string, args ...any) {
 	if v.Result != record.Violated {
 		v.Result = result
 	}
 	if len(v.Told) < maxTold {
 		v.Told = append(v.Told, fmt.Sprintf(format, args...))
-		v.Ops = append(v.Ops, ops...)
 	}
 }
+
+// violate adds a violation. The earliest one is told first.
+func violate(v *record.Verdict, found record.Violation, format string, args ...any) {
+	if len(v.Told) < maxTold {
+		v.Ops = append(v.Ops, found.Ops...)
+	}
+	if v.First != nil && v.First.At <= found.At {
+		tell(v, record.Violated, format, args...)
+		return
+	}
+	v.Result, v.First = record.Violated, &found
+	v.Told = slices.Insert(v.Told[:min(len(v.Told), maxTold-1)], 0, fmt.Sprintf(format, args...))
+}
+
+func seconds(ns int64) float64 { return float64(ns) / 1e9 }

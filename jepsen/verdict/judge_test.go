@@ -12,7 +12,7 @@ import (
 )
 
 func TestAllChecksAreToldInOneOrder(t *testing.T) {
-	want := append(slices.Clone(history.Checks), verdict.Register, verdict.Digests, verdict.Nodes, verdict.Strays, verdict.NotVacuous)
+	want := append(slices.Clone(history.Checks), verdict.Register, verdict.Digests, verdict.Nodes, verdict.Strays, verdict.Serves, verdict.NotVacuous)
 	for _, run := range []*record.Run{{Nodes: 3}, {
 		Nodes: 3,
 		Ops: []record.Op{

@@ -148,6 +148,9 @@ func (g *generated) add(o record.Op) { g.Ops = append(g.Ops, o) }
 func (g *generated) violated(t *testing.T, seed uint64) (checks []string) {
 	verdicts, _ := verdict.Judge(&g.Run, verdict.Options{Slack: slack, Search: 20 * time.Second})
 	for _, v := range verdicts {
+		if v.Check == verdict.Serves { // generated clients give up at random
+			continue
+		}
 		switch v.Result {
 		case record.Violated:
 			checks = append(checks, v.Check)

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -22,13 +23,14 @@ func judgeDigests(r *record.Run) record.Verdict {
 		for _, d := range byIndex[index] {
 			told[d.Node] = true
 			if d.Hash != first.Hash {
-				tell(&v, record.Violated, nil, "after entry %d node %d has %s and node %d has %s", index, first.Node, first.Hash, d.Node, d.Hash)
+				violate(&v, record.Violation{At: r.End, Summary: "Lock tables differ after the same log entry", Nodes: []int{first.Node, d.Node}},
+					"after entry %d node %d has %s and node %d has %s", index, first.Node, first.Hash, d.Node, d.Hash)
 			}
 		}
 		compared = compared || len(told) == r.Nodes
 	}
 	if !compared {
-		tell(&v, record.Vacuous, nil, "no log entry has a digest from all %d nodes", r.Nodes)
+		tell(&v, record.Vacuous, "no log entry has a digest from all %d nodes", r.Nodes)
 	}
 	return v
 }
@@ -38,7 +40,8 @@ func judgeNodes(r *record.Run) record.Verdict {
 	v := fine(Nodes)
 	for _, e := range r.Events {
 		if e.Kind == record.ExitKind {
-			tell(&v, record.Violated, nil, "at %.6fs node %v exited unexpectedly: %s", float64(e.From)/1e9, e.Nodes, e.What)
+			violate(&v, record.Violation{At: e.From, Summary: "A node exited unexpectedly", Nodes: e.Nodes},
+				"at %.6fs node %v exited unexpectedly: %s", seconds(e.From), e.Nodes, e.What)
 		}
 	}
 	return v
@@ -48,7 +51,14 @@ func judgeNodes(r *record.Run) record.Verdict {
 func judgeStrays(r *record.Run) record.Verdict {
 	v := fine(Strays)
 	for _, s := range r.Strays {
-		tell(&v, record.Violated, nil, "%s", s)
+		found := record.Violation{At: r.End, Summary: "A node sent a reply that answers no open request"}
+		var at float64
+		var client, conn, node int
+		// The harness's own clients begin with this; other workloads need not.
+		if _, err := fmt.Sscanf(s, "[%fs] client %d, connection %d, node %d:", &at, &client, &conn, &node); err == nil {
+			found.At, found.Nodes = int64(at*1e9), []int{node}
+		}
+		violate(&v, found, "%s", s)
 	}
 	return v
 }

@@ -28,12 +28,12 @@ func judgeRegisters(r *record.Run) record.Verdict {
 			registers[f.Key] = reg
 		}
 		if why := reg.wrong(f); why != "" {
-			var ops []int
+			found := record.Violation{At: f.At, Summary: "A fenced counter went wrong: " + why, Keys: []string{f.Key}}
 			if len(v.Told) < maxTold {
-				ops = grantOf(r.Ops, f)
+				found.Ops = grantOf(r.Ops, f)
 			}
-			tell(&v, record.Violated, ops, "%s: at %.6fs counter %q (value %d, highest token %d) recorded %q with token %d, value %d",
-				why, float64(f.At)/1e9, f.Key, reg.value, reg.highest, f.Kind, f.Token, f.Value)
+			violate(&v, found, "%s: at %.6fs counter %q (value %d, highest token %d) recorded %q with token %d, value %d",
+				why, seconds(f.At), f.Key, reg.value, reg.highest, f.Kind, f.Token, f.Value)
 		}
 		reg.take(f)
 	}

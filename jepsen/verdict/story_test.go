@@ -28,7 +28,7 @@ import (
 //
 //	slack 0.1 · drift 0.05 · nodes 3 · search 0.01
 //	calm 10 20
-//	event 1.0 2.0 kill 2,3
+//	event 1.0 2.0 kill 2,3             with an effect, unless "harmless" follows
 //	stray what nobody asked for
 //	fact 0.3 k read 10 0               time, key, kind, token, value
 //	digest 1 1024 hash                 node, index; without any, all have the same
@@ -36,7 +36,8 @@ import (
 //	tells why                          what some check must say
 //
 // and requests as historytest.Line reads them, those on wire 3 behind "wire3": there I
-// is an answer too.
+// is an answer too, and no_leader is one on both. Only the stories in serves.txt have
+// enough traffic for the check "serves in calm".
 type story struct {
 	name    string
 	bad     []string // "check result"
@@ -107,6 +108,9 @@ func (s *story) read(line string) (err error) {
 		s.run.Strays = append(s.run.Strays, rest)
 	case "event":
 		s.event(f[0], f[1], f[2], f[3], &err)
+		if f[4] != "harmless" {
+			s.run.Events[len(s.run.Events)-1].Effect = "seen"
+		}
 	case "fact":
 		s.run.Facts = append(s.run.Facts, record.Fact{
 			At: historytest.Seconds(f[0], &err), Key: f[1], Kind: f[2],
@@ -131,6 +135,9 @@ func (s *story) op(line string, wire int) error {
 	o := record.Op{Op: op, Wire: wire}
 	if o.Outcome == "I" {
 		o.Outcome, o.Indeterminate = history.Unknown, true
+	}
+	if o.Outcome == "no_leader" {
+		o.Outcome, o.TurnedAway = history.Moved, "no_leader"
 	}
 	s.run.Ops = append(s.run.Ops, o)
 	return err
@@ -161,7 +168,7 @@ func (s *story) judge() (bad []string, told string, err error) {
 	}
 	verdicts, _ := verdict.Judge(&s.run, s.options)
 	for _, v := range verdicts {
-		if v.Result != record.OK {
+		if v.Result != record.OK && (v.Check != verdict.Serves || strings.HasPrefix(s.name, "serves.txt")) {
 			bad = append(bad, v.Check+" "+v.Result)
 			told += fmt.Sprintf("%s: %s\n", v.Check, strings.Join(v.Told, "; "))
 		}

@@ -238,8 +238,8 @@ func TestTheSearchNamesTheAnswerThatHasNoPlace(t *testing.T) {
 		0.4 0.5 1 k R/11  = R
 		0.6 0.7 2 k A/0/5 = T
 		0.8 0.9 2 i A/0/5 = T`), strict)
-	if len(found) != 2 || found[0].Key != "i" || found[1].Key != "k" || !slices.Equal(found[1].Ops, []int{3}) {
-		t.Errorf("found %+v, want keys i and k, and the fourth request", found)
+	if len(found) != 2 || found[0].Key != "k" || found[1].Key != "i" || !slices.Equal(found[0].Ops, []int{3}) {
+		t.Errorf("found %+v, want keys k and i, and the fourth request", found)
 	}
 }
 

@@ -1,8 +1,9 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
-	"iter"
+	"slices"
 
 	"github.com/anishathalye/porcupine"
 )
@@ -47,11 +48,17 @@ const maxFindings = 20
 // state space is the product of those of the keys.
 const maxJoined = 8
 
+// maxSearched limits the requests of one search. Its memory grows with their square,
+// to more than a gigabyte here.
+const maxSearched = 100_000
+
 // Finding is a verdict and, unless all is well, its reason.
 type Finding struct {
 	Verdict Verdict
 	Check   string
 	Key     string // that it is about, if it is about one
+	At      int64  // when a violation became visible
+	Summary string // of a violation, without the details in Why
 	Why     string
 	Ops     []int // that show it, by their places in the history
 }
@@ -65,22 +72,24 @@ func Check(ops []Op, r Rules) Finding {
 		return found[0]
 	}
 	var undecided Finding
-	for f := range search(ops, keys, &r) {
-		if f.Verdict == Violated {
+	for _, g := range joined(keys) {
+		switch f := g.search(ops, &r); f.Verdict {
+		case Violated:
 			return f
+		case Inconclusive:
+			undecided = f
 		}
-		undecided = f
 	}
 	return undecided
 }
 
 // Cheap judges a history by everything but the search, and returns what each
-// check finds, up to a limit. It takes little more time than sorting. It neither
+// check finds first in time. It takes little more time than sorting. It neither
 // changes nor keeps ops.
 func Cheap(ops []Op, r Rules) []Finding { return cheap(ops, byKey(ops, &r), &r) }
 
 func cheap(ops []Op, keys []*keyLog, r *Rules) []Finding {
-	f := &findings{ops: ops, of: map[string]int{}}
+	f := &findings{ops: ops, keys: keys, drafts: map[string][]draft{}}
 	for i := range ops {
 		f.oddAnswer(&ops[i], r)
 		f.late(&ops[i], r)
@@ -93,77 +102,58 @@ func cheap(ops []Op, keys []*keyLog, r *Rules) []Finding {
 		k.idle(f, r)
 	}
 	f.standStill(keys, r, queued)
-	return f.list
+	return f.list()
 }
 
 // Search looks, key by key, and for keys together that sets have joined (as long
 // as they are not too many), for an order that explains the answers, and returns
 // the keys for which there is none, and those on which the search was cut short,
-// up to a limit of both together. One key is searched at a time, so that it takes
-// one core. It neither changes nor keeps ops.
+// up to a limit of both together, the earliest violation first. One key is searched
+// at a time, so that it takes one core. It neither changes nor keeps ops.
 func Search(ops []Op, r Rules) []Finding {
-	var list []Finding
-	for f := range search(ops, byKey(ops, &r), &r) {
-		if list = append(list, f); len(list) == maxFindings {
+	groups := joined(byKey(ops, &r))
+	slices.SortStableFunc(groups, func(a, b *group) int { return cmp.Compare(a.firstCall(), b.firstCall()) })
+	var violated, undecided []Finding
+	earliest := int64(Never)
+	for _, g := range groups {
+		if len(undecided) == maxFindings || len(violated) >= maxFindings && g.firstCall() >= earliest {
 			break
 		}
-	}
-	return list
-}
-
-func search(ops []Op, keys []*keyLog, r *Rules) iter.Seq[Finding] {
-	return func(yield func(Finding) bool) {
-		for _, g := range joined(keys) {
-			found := Finding{Check: Linearizable, Key: g.name()}
-			searched, model := g.searched(), g.model(r)
-			switch porcupine.CheckOperationsTimeout(model, searched, r.Search) {
-			case porcupine.Ok:
-				continue
-			case porcupine.Illegal:
-				found.Verdict = Violated
-				found.Why = fmt.Sprintf("no order of %d answered requests explains their answers", len(searched))
-				if o := unexplained(model, searched, r); o != nil {
-					found.Why += fmt.Sprintf("; cannot linearize %v", o)
-					found.Ops = []int{placeOf(ops, o)}
-				}
-			case porcupine.Unknown:
-				found.Verdict = Inconclusive
-				found.Why = fmt.Sprintf("no verdict on %d requests within %v", len(searched), r.Search)
-			}
-			if !yield(found) {
-				return
-			}
+		switch f := g.search(ops, &r); f.Verdict {
+		case Violated:
+			violated, earliest = append(violated, f), min(earliest, f.At)
+		case Inconclusive:
+			undecided = append(undecided, f)
 		}
 	}
+	slices.SortStableFunc(violated, func(a, b Finding) int { return cmp.Compare(a.At, b.At) })
+	list := append(violated, undecided...)
+	return list[:min(len(list), maxFindings)]
 }
 
-// findings collects what the checks find, the first few of each.
-type findings struct {
-	ops  []Op
-	list []Finding
-	of   map[string]int // how many of each check
-}
-
-// add takes a violation; the requests among args are those that show it.
-func (f *findings) add(check, key, format string, args ...any) {
-	if f.of[check]++; f.of[check] > maxFindings {
-		return
+func (g *group) search(ops []Op, r *Rules) Finding {
+	found := Finding{Verdict: Inconclusive, Check: Linearizable, Key: g.name()}
+	searched, model := g.searched(), g.model(r)
+	if len(searched) > maxSearched {
+		found.Why = fmt.Sprintf("%d requests are too many to search; move to a new key before %d", len(searched), maxSearched)
+		return found
 	}
-	found := Finding{Verdict: Violated, Check: check, Key: key, Why: fmt.Sprintf(format, args...)}
-	for _, arg := range args {
-		if o, ok := arg.(*Op); ok {
-			found.Ops = append(found.Ops, placeOf(f.ops, o))
-		}
+	switch porcupine.CheckOperationsTimeout(model, searched, r.Search) {
+	case porcupine.Ok:
+		return Finding{}
+	case porcupine.Unknown:
+		found.Why = fmt.Sprintf("no verdict on %d requests within %v", len(searched), r.Search)
+		return found
 	}
-	f.list = append(f.list, found)
-}
-
-// placeOf returns where o is in ops. It looks at each, and is only for findings.
-func placeOf(ops []Op, o *Op) int {
-	for i := range ops {
-		if &ops[i] == o {
-			return i
-		}
+	found.Verdict, found.At = Violated, searched[len(searched)-1].Return
+	found.Summary = "The answers about a key contradict each other"
+	found.Why = fmt.Sprintf("no order of %d answered requests explains their answers", len(searched))
+	if o := unexplained(model, searched, r); o != nil {
+		found.Why += fmt.Sprintf("; cannot linearize %v", o)
+		found.At, found.Summary, found.Ops = o.Return, unexplainable[o.Outcome], []int{placeOf(ops, o)}
 	}
-	panic(fmt.Sprintf("BUG: no request of this history: %v", o))
+	for _, k := range g.keys {
+		found.At = max(found.At, k.disorder)
+	}
+	return found
 }

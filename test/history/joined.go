@@ -80,6 +80,17 @@ func (g *group) name() string {
 	return strings.Join(names, " ")
 }
 
+// firstCall is when the first answered request about the group was sent.
+func (g *group) firstCall() int64 {
+	first := int64(Never)
+	for _, k := range g.keys {
+		if len(k.ops) > 0 {
+			first = min(first, k.ops[0].Call)
+		}
+	}
+	return first
+}
+
 // mine are the places of those keys of o that are in the group.
 func (g *group) mine(o *Op) (places []int) {
 	for _, name := range o.Keys() {

@@ -153,10 +153,11 @@ func unexplained(m porcupine.Model, ops []porcupine.Operation, r *Rules) *Op {
 			longest = order
 		}
 	}
+	slices.Sort(longest)
 	var first *Op
 	for i := range ops {
 		o := ops[i].Input.(*Op)
-		if !slices.Contains(longest, i) && (first == nil || o.Return < first.Return) {
+		if _, placed := slices.BinarySearch(longest, i); !placed && (first == nil || o.Return < first.Return) {
 			first = o
 		}
 	}

@@ -53,6 +53,10 @@ type keyLog struct {
 	sure      times // when it is surely held
 	// free is from when on it was surely free, before each grant and after the last.
 	free []int64
+	// disorder is when a token of this key first went back or came again; 0: never.
+	// Grants are ordered by token, so that makes correct answers before it look wrong,
+	// and what relies on the order is dated no earlier.
+	disorder int64
 }
 
 // byKey sorts a history into its keys, in the order of their names.
@@ -82,6 +86,7 @@ func byKey(ops []Op, r *Rules) []*keyLog {
 	slices.SortFunc(list, func(a, b *keyLog) int { return cmp.Compare(a.name, b.name) })
 	for _, k := range list {
 		k.findTenures(r, gone)
+		k.findDisorder()
 		k.findSure()
 		k.findBegan()
 		k.findGhosts(r)
@@ -128,6 +133,22 @@ func (k *keyLog) findTenures(r *Rules, gone map[int]int64) {
 		case o.Kind == Keep && o.mayHaveActed():
 			t.over = max(t.over, r.by(r.settled(o), o.Lease))
 		}
+	}
+}
+
+func (k *keyLog) findDisorder() {
+	var times []int64
+	higher := int64(Never) // when a higher token was first seen
+	for i, t := range slices.Backward(k.tenures) {
+		if higher = min(higher, t.grant.Return); higher < t.grant.Call {
+			times = append(times, t.grant.Return)
+		}
+		if i > 0 && k.tenures[i-1].grant.Token == t.grant.Token {
+			times = append(times, max(k.tenures[i-1].grant.Return, t.grant.Return))
+		}
+	}
+	if len(times) > 0 {
+		k.disorder = slices.Min(times)
 	}
 }
 

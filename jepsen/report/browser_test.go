@@ -173,7 +173,7 @@ func TestThePartThatIsShown(t *testing.T) {
 	wants(t, got, map[string]any{
 		"all": "0.00 s to 120.00 s of 120.00 s", "half": "30.00 s to 90.00 s of 120.00 s", "front": "0.00 s to 60.00 s of 120.00 s",
 		"stop": "0.00 s to 60.00 s of 120.00 s", "later": "30.00 s to 90.00 s of 120.00 s", "wider": "0.00 s to 120.00 s of 120.00 s",
-		"closest": "59.60 s to 60.40 s of 120.00 s", "dragged": "30.00 s to 60.00 s of 120.00 s", "told": true,
+		"closest": "59.99 s to 60.01 s of 120.00 s", "dragged": "30.00 s to 60.00 s of 120.00 s", "told": true,
 	})
 }
 
@@ -192,6 +192,24 @@ func TestMarksAreReachedByKeys(t *testing.T) {
 		one("[data-move=closer]").click();
 		note("named", all("#p-nodes [data-id]").every((e) => e.getAttribute("aria-label").length > 10));`)
 	wants(t, got, map[string]any{"stops": 1.0, "moved": true, "back": true, "stays": true, "still": 1.0, "named": true})
+}
+
+func TestKeysAndLogsAreFiltered(t *testing.T) {
+	r := twoHolders(t)
+	got := drive(t, r, `
+		const type = (id, text) => { one(id).value = text; one(id).dispatchEvent(new Event("input")); };
+		const keys = () => all("#p-keys .name").map((e) => e.firstChild.data).join();
+		for (const filter of ["oth", "c2", "7001", "nothing", ""]) { type("#key-filter", filter); note("=" + filter, keys()); }
+		one("#overlaps-only").click(); note("overlapping", keys());
+		note("color", getComputedStyle(one("#p-keys .overlap")).fill);
+		one("#p-keys .overlap").focus(); note("said", one("#said").textContent);
+		type("#log-filter", "node 1"); note("node 1", one("#logs").rows.length);
+		one("#show-first").click(); note("near", one("#logs").rows.length);`)
+	wants(t, got, map[string]any{
+		"=": "job,other", "=oth": "other", "=c2": "job", "=7001": "other", "=nothing": "", "overlapping": "job",
+		"color": "rgb(207, 34, 46)", "node 1": 2.0, "near": 1.0,
+		"said": "12.100 s to 14.000 s: job held at once by client 1 (token 7002, from node 1) and client 2 (token 7003, from node 2)",
+	})
 }
 
 // Runs with nearly nothing in them, and one with a lot, raise no error.

@@ -12,13 +12,17 @@ import (
 
 // drawing is what the page's script draws. All times are in seconds.
 type drawing struct {
-	End    float64 `json:"end"`
-	Nodes  int     `json:"nodes"`
-	Events []event `json:"events"`
-	Lanes  []lane  `json:"lanes"`
-	Cell   float64 `json:"cell"` // of a lane
-	Curves curves  `json:"curves"`
-	Marks  []mark  `json:"marks"`
+	End    float64    `json:"end"`
+	Nodes  int        `json:"nodes"`
+	Events []event    `json:"events"`
+	Lanes  []lane     `json:"lanes"`
+	Cell   float64    `json:"cell"` // of a lane
+	Curves curves     `json:"curves"`
+	Marks  []mark     `json:"marks"`
+	Keys   []*keyLane `json:"keys"`
+	Logs   []logLine  `json:"logs"`
+	// First is when the first violation happened, if there is one.
+	First *float64 `json:"first"`
 }
 
 // event is one of record.Run's, and where it is drawn.
@@ -33,7 +37,9 @@ type event struct {
 	Nodes []int `json:"nodes"`
 	// Row is the place among faults that overlap, of nodes or of clients: no two in
 	// one row do.
-	Row int `json:"row"`
+	Row    int    `json:"row"`
+	Effect string `json:"effect,omitempty"`
+	Lane   string `json:"lane,omitempty"` // see ownLane
 }
 
 // mark is a request that a violated verdict names.
@@ -45,17 +51,28 @@ type mark struct {
 	Text  string  `json:"text"`
 }
 
-// clientFault is the kind of what is done to clients and to no node.
-const clientFault = "client"
+// ownLane names the lane of an event that is not drawn on nodes, or returns "".
+func ownLane(e *record.Event) string {
+	switch e.Kind {
+	case "client", "client-pause":
+		return "clients"
+	case "script":
+		return "script"
+	case record.StallKind:
+		return "test machine"
+	}
+	return ""
+}
 
-func draw(r *record.Run, checks []check) drawing {
+func draw(r *record.Run, checks []check, holds map[string][]*hold, first record.Violation) drawing {
 	end := endOf(r)
 	cell := max(end/cellsMost+1, 1e6)
 	lanes, of := assign(r.Ops, end)
 	fill(lanes, of, r.Ops, end, cell)
 	d := drawing{
-		End: seconds(end), Nodes: r.Nodes, Events: eventsOf(r), Lanes: lanes, Cell: seconds(cell),
+		End: seconds(end), Nodes: r.Nodes, Events: eventsOf(r, first.At), Lanes: lanes, Cell: seconds(cell),
 		Curves: curvesOf(r.Ops, end), Marks: []mark{},
+		Keys: keyLanes(holds, first, end), Logs: logsNear(r.Logs, first.At, logsMost/max(r.Nodes, 1)),
 	}
 	marked := map[int]bool{}
 	for _, c := range checks {
@@ -93,25 +110,32 @@ func endOf(r *record.Run) int64 {
 	return end
 }
 
-func eventsOf(r *record.Run) []event {
+func byTime(events []record.Event) []record.Event {
+	return slices.SortedStableFunc(slices.Values(events), func(a, b record.Event) int { return cmp.Compare(a.From, b.From) })
+}
+
+// eventsOf returns the events that are nearest to a moment.
+func eventsOf(r *record.Run, at int64) []event {
 	list := []event{}
-	var nodeRows, clientRows rows
-	byTime := slices.Clone(r.Events)
-	slices.SortStableFunc(byTime, func(a, b record.Event) int { return cmp.Compare(a.From, b.From) })
-	for _, e := range byTime[:min(len(byTime), eventsMost)] {
-		row := 0
+	var nodeRows, otherRows rows
+	for _, e := range eventsNear(byTime(r.Events), at, eventsMost) {
+		drawn := eventOf(&e, r.Nodes)
 		switch {
-		case e.Kind == clientFault:
-			row = clientRows.place(&e)
-		case e.IsFault():
-			row = nodeRows.place(&e)
+		case drawn.Fault && drawn.Lane != "":
+			drawn.Row = otherRows.place(&e)
+		case drawn.Fault:
+			drawn.Row = nodeRows.place(&e)
 		}
-		list = append(list, event{
-			From: seconds(e.From), Until: seconds(e.Until), Kind: e.Kind, What: cut(e.What),
-			Fault: e.IsFault(), Nodes: nodesOf(&e, r.Nodes), Row: row,
-		})
+		list = append(list, drawn)
 	}
 	return list
+}
+
+func eventOf(e *record.Event, nodes int) event {
+	return event{
+		From: seconds(e.From), Until: seconds(e.Until), Kind: e.Kind, What: cut(e.What),
+		Fault: e.IsFault(), Nodes: nodesOf(e, nodes), Effect: cut(e.Effect), Lane: ownLane(e),
+	}
 }
 
 // rows are when the last fault in each row of a lane ends.
@@ -133,7 +157,7 @@ func nodesOf(e *record.Event, size int) []int {
 		return e.Nodes
 	}
 	all := []int{}
-	for n := 1; n <= size && e.Kind != clientFault && e.Kind != record.CalmKind; n++ {
+	for n := 1; n <= size && ownLane(e) == "" && e.Kind != record.CalmKind; n++ {
 		all = append(all, n)
 	}
 	return all

@@ -58,6 +58,7 @@ func badRun(seed uint64, length time.Duration, clients, requests int) *record.Ru
 	r.Verdicts[1] = record.Verdict{Check: "mutual exclusion", Result: record.Violated, Ops: grants[:2], Told: []string{
 		fmt.Sprintf("key %q: granted while it was held: %v, and then %v", first.Key, first, then),
 	}}
+	r.Verdicts[1].First = &record.Violation{At: then.Return, Summary: "Two holders", Keys: then.Keys(), Ops: grants[:2]}
 	return r
 }
 

@@ -1,10 +1,12 @@
 package report
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"html/template"
 	"io"
+	"path"
 	"slices"
 	"strings"
 
@@ -14,6 +16,8 @@ import (
 var (
 	//go:embed page.html
 	pageHTML string
+	//go:embed first.html
+	firstHTML string
 	//go:embed page.css
 	pageCSS template.CSS
 	//go:embed page.js
@@ -25,15 +29,22 @@ type page struct {
 	Run      *record.Run
 	Outcome  string
 	Exit     int
-	Length   float64 // seconds
-	Clients  int
 	Checks   []check
-	Events   []event
 	LeftOut  int // of the events
 	Drawing  drawing
 	Style    template.CSS
 	Script   template.JS
 	Violated bool
+	First    *firstViolation
+	Crashes  []crash
+	Phases   []phase
+	Keys     int // that were granted
+}
+
+// phase is a calm phase or a fault, with its counts.
+type phase struct {
+	record.Phase
+	Of event
 }
 
 // check is a verdict as it is shown.
@@ -53,20 +64,39 @@ type request struct {
 
 // HTML writes the page of a run: one file, which loads nothing. It needs verdicts
 // and counts, if there are any, to be in r, and does not change it. The error is
-// w's, or says that a verdict names a request that is not in the run.
+// w's, or says that r names a request or an event that it does not have.
 func HTML(w io.Writer, r *record.Run) error {
 	checks, err := checksOf(r)
 	if err != nil {
 		return err
 	}
 	outcome, exit := record.Outcome(r.Verdicts)
-	d := draw(r, checks)
-	return template.Must(template.New("page").Parse(pageHTML)).Execute(w, page{
-		Run: r, Outcome: outcome, Exit: exit, Length: d.End, Clients: len(d.Lanes), Checks: checks,
-		Events: d.Events, LeftOut: len(r.Events) - len(d.Events), Drawing: d,
-		Style: pageCSS, Script: pageJS,
-		Violated: outcome == record.Violated,
-	})
+	holds := holdsOf(r)
+	p := page{
+		Run: r, Outcome: outcome, Exit: exit, Checks: checks, Style: pageCSS, Script: pageJS,
+		Violated: outcome == record.Violated, First: firstOf(r, holds), Crashes: crashesOf(r), Keys: len(holds),
+	}
+	if p.Phases, err = phasesOf(r); err != nil {
+		return err
+	}
+	if p.First == nil {
+		p.Drawing = draw(r, checks, holds, record.Violation{})
+	} else {
+		p.Drawing = draw(r, checks, holds, p.First.Violation)
+		p.Drawing.First = &p.First.Seconds
+	}
+	p.LeftOut = len(r.Events) - len(p.Drawing.Events)
+	return template.Must(template.New("page").Funcs(template.FuncMap{"join": join}).Parse(pageHTML+firstHTML)).Execute(w, p)
+}
+
+func phasesOf(r *record.Run) (list []phase, err error) {
+	for _, p := range r.Phases[:min(len(r.Phases), eventsMost)] {
+		if p.Event < 0 || p.Event >= len(r.Events) {
+			return nil, fmt.Errorf("a phase names event %d, but the run has only %d", p.Event, len(r.Events))
+		}
+		list = append(list, phase{p, eventOf(&r.Events[p.Event], r.Nodes)})
+	}
+	return list, nil
 }
 
 // checksOf are the verdicts, the worst first.
@@ -82,7 +112,11 @@ func checksOf(r *record.Run) ([]check, error) {
 				c.Told = append(c.Told, cut(told))
 			}
 			c.MoreTold = len(v.Told) - len(c.Told)
-			for _, i := range v.Ops {
+			named := v.Ops
+			if v.First != nil {
+				named = slices.Concat(named, v.First.Ops)
+			}
+			for _, i := range named {
 				if i < 0 || i >= len(r.Ops) {
 					return nil, fmt.Errorf("the verdict on %q names request %d, but the run has only %d", v.Check, i, len(r.Ops))
 				}
@@ -109,8 +143,16 @@ func words(o *record.Op) string {
 	return s
 }
 
-// Whom lists the nodes that an event concerns, for the template.
-func (e event) Whom() string { return strings.Trim(fmt.Sprint(e.Nodes), "[]") }
+// join lists node numbers.
+func join(nodes []int) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(nodes), "[]"), " ", ", ")
+}
+
+// Program is the tool that made the run, for the title.
+func (p page) Program() string {
+	program, _, _ := strings.Cut(p.Run.Command, " ")
+	return path.Base(cmp.Or(program, "ticketjepsen"))
+}
 
 // Short reports whether there is less of something than is wanted, for the template.
 func (p page) Short(c record.Count) bool { return c.Value < c.Least }
@@ -118,7 +160,7 @@ func (p page) Short(c record.Count) bool { return c.Value < c.Least }
 // Kinds are the kinds of faults in the run, for the legend.
 func (p page) Kinds() []string {
 	var kinds []string
-	for _, e := range p.Events {
+	for _, e := range p.Drawing.Events {
 		if e.Fault && !slices.Contains(kinds, e.Kind) {
 			kinds = append(kinds, e.Kind)
 		}

@@ -2,14 +2,16 @@
 // Draws the pictures from the data in the page, again after each change of the
 // part that is shown or of the window's width. Nothing is kept in the pictures.
 (() => {
-  const data = JSON.parse(document.getElementById("data").textContent);
+  const byId = (id) => document.getElementById(id);
+  const data = JSON.parse(byId("data").textContent);
   const left = 104, right = 28, axis = 20; // room around each picture, pixels
   const laneHigh = 6, nodeHigh = 34, chartHigh = 110;
-  const shortest = Math.max(data.cell * 20, 0.2); // seconds that can be shown
+  const shortest = 0.02; // seconds that can be shown
+  const keyHigh = 16, keysAtOnce = 15, logsAtOnce = 500;
   const kindsOf = (kind) => data.events.filter((e) => e.kind === kind);
   const calms = kindsOf("calm"), reigns = kindsOf("leader"), faults = data.events.filter((e) => e.fault);
-  const said = document.getElementById("said");
-  let from = 0, until = data.end, width = 0, chosen = -1;
+  const said = byId("said");
+  let from = 0, until = data.end, width = 0, chosen = -1, keysShown = keysAtOnce;
 
   const x = (t) => left + (t - from) / (until - from) * (width - left - right);
   const time = (px) => from + (px - left) / (width - left - right) * (until - from);
@@ -68,7 +70,7 @@
   // begin makes an empty picture of so many pixels in height, with its axis of time
   // and what is behind everything.
   function begin(panel, high, label, shaded) {
-    const svg = make(document.getElementById(panel), "svg", { height: high + axis, role: "group", "aria-label": label });
+    const svg = make(byId(panel), "svg", { height: high + axis, role: "group", "aria-label": label });
     svg.setAttribute("viewBox", `0 0 ${width} ${high + axis}`);
     svg.addEventListener("keydown", arrows);
     svg.addEventListener("pointerdown", drag);
@@ -83,6 +85,9 @@
       make(svg, "text", { x: x(t), y: high + 15, "text-anchor": "middle" }, +t.toFixed(3) + " s");
     }
     make(svg, "line", { class: "axis", x1: left, x2: width - right, y1: high, y2: high });
+    if (data.first !== null && shown({ from: data.first, until: data.first })) {
+      make(svg, "line", { class: "moment", x1: x(data.first), x2: x(data.first), y1: 0, y2: high });
+    }
     return svg;
   }
 
@@ -93,33 +98,35 @@
   }
 
   function drawNodes() {
-    const clients = faults.some((e) => !e.nodes.length);
+    const lanesOf = (e) => e.lane ? [e.lane] : e.nodes.length ? e.nodes.map((n) => "node " + n) : ["all nodes"];
+    const nodes = Array.from({ length: data.nodes }, (_, i) => "node " + (i + 1));
+    const lanes = [...new Set([...nodes, ...data.events.filter((e) => e.kind !== "calm").flatMap(lanesOf)])];
     const rows = 1 + Math.max(0, ...faults.map((e) => e.row));
     const high = Math.max(nodeHigh, rows * 15 + 8), top = 14;
-    const svg = begin("p-nodes", top + high * (data.nodes + (clients ? 1 : 0)), "nodes: faults, leaders, starts and exits", false);
+    const svg = begin("p-nodes", top + high * lanes.length, "nodes: faults, leaders, starts and exits", false);
     for (const e of calms.filter((e) => shown(e) && x(e.until) - x(e.from) > 36)) make(svg, "text", { class: "calm-text", x: Math.max(x(e.from), left) + 3, y: 10 }, "calm");
-    const y = (node) => top + (node - 1) * high;
-    for (let n = 1; n <= data.nodes + (clients ? 1 : 0); n++) {
-      make(svg, "text", { class: "name", x: 4, y: y(n) + high / 2 + 4 }, n <= data.nodes ? "node " + n : "clients");
+    const y = (lane) => top + lanes.indexOf(lane) * high;
+    for (const n of lanes) {
+      make(svg, "text", { class: "name", x: 4, y: y(n) + high / 2 + 4 }, n);
       make(svg, "line", { class: "axis", x1: 0, x2: width - right, y1: y(n), y2: y(n) });
     }
     reigns.forEach((e, i) => {
       const end = i + 1 < reigns.length ? reigns[i + 1].from : data.end;
-      if (end >= from && e.from <= until) for (const n of e.nodes) box(svg, e.from, end, y(n) + high - 5, 4, { class: "leads" });
+      if (end >= from && e.from <= until) for (const n of lanesOf(e)) box(svg, e.from, end, y(n) + high - 5, 4, { class: "leads" });
     });
     data.events.forEach((e, i) => {
       if (e.kind === "calm" || !shown(e)) return;
-      for (const n of e.nodes.length ? e.nodes : [data.nodes + 1]) {
+      for (const n of lanesOf(e)) {
         const g = make(svg, "g");
-        e.fault ? drawFault(g, e, y(n) + 2 + e.row * (high - 8) / rows, (high - 8) / rows - 1) : drawSign(g, e, y(n), high);
-        const who = n <= data.nodes ? "node " + n : "clients";
-        reachable(g, `e${i}-${n}`, words(e, `${e.kind}, ${who}. ${e.what}`));
+        e.fault || e.kind === "stall" ? drawFault(g, e, y(n) + 2 + e.row * (high - 8) / rows, (high - 8) / rows - 1) : drawSign(g, e, y(n), high);
+        const effect = e.effect ? `. Effect: ${e.effect}` : e.fault ? ". No effect was seen" : "";
+        reachable(g, `e${i}-${n}`, words(e, `${e.kind}, ${n}. ${e.what}${effect}`));
       }
     });
   }
 
   function drawFault(g, e, y, high) {
-    g.setAttribute("class", "fault");
+    g.setAttribute("class", e.fault && !e.effect ? "fault harmless" : "fault");
     g.setAttribute("data-kind", e.kind);
     const r = box(g, e.from, e.until, y, high, { rx: 2 }, 3);
     if (r.getAttribute("width") > 7 * e.kind.length + 6) {
@@ -140,6 +147,61 @@
         break;
       default:
         make(g, "path", { class: "start", d: `M${at} ${low - 9}l5 9h-10z` });
+    }
+  }
+
+  // matches reports whether a word is part of a key, the end of one of its tokens, or one of its clients.
+  const matches = (lane, word) => lane.key.includes(word) ||
+    (lane.holds || []).some(([, , client, , token]) => word === "c" + client || token.endsWith(word));
+
+  function drawKeys() {
+    const wanted = byId("key-filter").value.split(" ").filter(Boolean), overlapsOnly = byId("overlaps-only").checked;
+    const found = data.keys.filter((l) => shown(l) && (l.overlaps || !overlapsOnly) && (!wanted.length || wanted.some((w) => matches(l, w))));
+    const lanes = found.slice(0, keysShown);
+    byId("keys-shown").textContent = `${lanes.length} of ${found.length} keys in this time range`;
+    byId("more-keys").hidden = lanes.length === found.length;
+    byId("p-keys").replaceChildren();
+    const svg = begin("p-keys", Math.max(lanes.length, 1) * keyHigh + 4, "keys: who held them", false);
+    lanes.forEach((lane, i) => drawKey(svg, lane, 2 + i * keyHigh));
+  }
+
+  function drawKey(svg, lane, y) {
+    const holds = (lane.holds || []).map(([from, until, client, node, token]) => ({ from, until, client, node, token }));
+    const holder = (h) => `client ${h.client} (token ${h.token}${h.node ? ", from node " + h.node : ""})`;
+    const name = make(svg, "text", { class: "name", x: 4, y: y + 11 }, lane.key.length > 15 ? "…" + lane.key.slice(-14) : lane.key);
+    reachable(name, `k${y}`, words(lane, `${lane.key}, ${lane.grants} grants`), () => show(lane.from, lane.until));
+    if (holds.length < lane.grants) box(svg, lane.from, lane.until, y + 3, keyHigh - 8, { class: "omitted" });
+    visible(holds).forEach((h, i) => {
+      const g = make(svg, "g", { class: i % 2 ? "hold next" : "hold" }), r = box(g, h.from, h.until, y, keyHigh - 2, {});
+      if (r.getAttribute("width") > 38) make(g, "text", { x: +r.getAttribute("x") + 3, y: y + 11 }, "c" + h.client);
+      reachable(g, `h${y}-${i}`, words(h, `${lane.key} held by ${holder(h)}`));
+    });
+    visible((lane.overlaps || []).map(([from, until]) => ({ from, until }))).forEach((o, i) => {
+      const both = holds.filter((h) => h.from <= o.from && h.until >= o.until).slice(-5).map(holder).join(" and ");
+      reachable(box(svg, o.from, o.until, y, keyHigh - 2, { class: "overlap" }, 3), `o${y}-${i}`, words(o, `${lane.key} held at once by ${both}`));
+    });
+  }
+
+  // visible drops the spans that are out of range, or would add no pixel to those before.
+  function visible(spans) {
+    let covered = -Infinity;
+    return spans.filter((s) => {
+      if (!shown(s) || x(s.until) < covered + 1) return false;
+      covered = x(s.until);
+      return true;
+    });
+  }
+
+  function drawLogs() {
+    const wanted = byId("log-filter").value.toLowerCase();
+    // Lines from before the start and after the end belong to the edges.
+    const inRange = (l) => (l.at >= from || from === 0) && (l.at <= until || until >= data.end);
+    const found = data.logs.filter((l) => inRange(l) && `node ${l.node} ${l.text}`.toLowerCase().includes(wanted));
+    byId("logs-shown").textContent = found.length > logsAtOnce ? `the first ${logsAtOnce} of ${found.length} lines; zoom in for the others` : `${found.length} lines`;
+    byId("logs").replaceChildren();
+    for (const l of found.slice(0, logsAtOnce)) {
+      const row = byId("logs").insertRow();
+      for (const text of [l.at.toFixed(3) + " s", "node " + l.node, l.text]) row.insertCell().textContent = text;
     }
   }
 
@@ -242,11 +304,13 @@
   function draw() {
     const focus = document.activeElement && document.activeElement.getAttribute("data-id");
     for (const panel of document.querySelectorAll(".panel")) panel.replaceChildren();
-    width = document.getElementById("p-nodes").clientWidth;
+    width = byId("p-nodes").clientWidth;
     drawNodes();
+    drawKeys();
     drawClients();
     drawCharts();
-    document.getElementById("range").textContent = `${from.toFixed(2)} s to ${until.toFixed(2)} s of ${data.end.toFixed(2)} s`;
+    drawLogs();
+    byId("range").textContent = `${from.toFixed(2)} s to ${until.toFixed(2)} s of ${data.end.toFixed(2)} s`;
     const again = focus && document.querySelector(`[data-id="${focus}"]`);
     if (again) again.focus();
   }
@@ -278,6 +342,15 @@
     });
   }
 
+  byId("key-filter").addEventListener("input", drawKeys);
+  byId("overlaps-only").addEventListener("input", drawKeys);
+  byId("log-filter").addEventListener("input", drawLogs);
+  byId("more-keys").addEventListener("click", () => { keysShown *= 2; drawKeys(); });
+  byId("show-first")?.addEventListener("click", () => {
+    show(data.first - 6, data.first + 3);
+    byId("time").scrollIntoView();
+  });
+
   // drag enlarges the stretch that the pointer is drawn over.
   function drag(down) {
     const svg = down.currentTarget, start = pixel(down, svg);
@@ -298,6 +371,6 @@
     window.addEventListener("pointerup", up);
   }
 
-  new ResizeObserver(() => { if (document.getElementById("p-nodes").clientWidth !== width) draw(); }).observe(document.getElementById("time"));
+  new ResizeObserver(() => { if (byId("p-nodes").clientWidth !== width) draw(); }).observe(byId("time"));
   draw();
 })();

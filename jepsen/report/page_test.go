@@ -61,8 +61,11 @@ func TestWhatOthersWroteIsText(t *testing.T) {
 	r.Command, r.Version, r.Bug, r.Started = nasty, nasty, nasty, nasty
 	r.Verdicts[1].Check, r.Verdicts[1].Told[0] = nasty, nasty
 	r.Counts[0].Name = nasty
+	r.Verdicts[1].First.Summary, r.Verdicts[1].First.Keys = nasty, []string{nasty}
+	r.Logs, r.LeftOut = []record.LogLine{{Node: 1, Text: nasty}}, map[string]string{nasty: nasty}
+	r.Events = append(r.Events, record.Event{Kind: record.ExitKind, Log: []string{nasty}})
 	for i := range r.Events {
-		r.Events[i].What = nasty
+		r.Events[i].What, r.Events[i].Effect = nasty, nasty
 	}
 	r.Events[0].Kind = nasty
 	for i := range r.Ops {
@@ -89,8 +92,8 @@ func TestAPageLoadsNothing(t *testing.T) {
 
 // A long run with much in it still makes a small page.
 func TestThePageOfALongRunIsSmall(t *testing.T) {
-	requests := need.Size(100_000, 1_000_000)
-	r := badRun(1, 30*time.Minute, 100, requests)
+	requests := need.Size(100_000, 3_000_000)
+	r := badRun(1, time.Hour, 100, requests)
 	if len(r.Ops) < requests/2 {
 		t.Fatalf("only %d requests", len(r.Ops))
 	}
@@ -105,8 +108,15 @@ func TestThePageOfALongRunIsSmall(t *testing.T) {
 	for i := range 10_000 {
 		r.Events = append(r.Events, record.Event{From: int64(i), Until: int64(i), Kind: record.ExitKind, Nodes: []int{1 + i%3}, What: "ended"})
 	}
+	at := r.Verdicts[1].First.At
+	for i := range int64(50_000) {
+		r.Logs = append(r.Logs, record.LogLine{At: i, Node: 1, Text: strings.Repeat("early ", 20)})
+	}
+	r.Logs = append(r.Logs, record.LogLine{At: at, Node: 1, Text: "near"})
+	r.Events = append(r.Events, record.Event{From: at, Until: at, Kind: "kill", What: "near"})
 	page := htmlOf(t, r)
-	if len(page) > 2<<20 || len(page) < 100<<10 {
+	contains(t, page, `"text":"near"`, `"what":"near"`, `"keys":[{"key":"`+r.Verdicts[1].First.Keys[0])
+	if len(page) > 6<<20 || len(page) < 100<<10 {
 		t.Errorf("%d requests and %d events make %d KiB", len(r.Ops), len(r.Events), len(page)>>10)
 	}
 	contains(t, page, "more requests in run.json", "more in run.json")

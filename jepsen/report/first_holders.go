@@ -1,0 +1,79 @@
+package report
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"ticketing/jepsen/record"
+	"ticketing/test/history"
+)
+
+// holders is a small chart of who held the keys of the first violation.
+type holders struct {
+	From, Until float64 // seconds
+	Moment      float64 // of the violation, in percent of the width
+	Rows        []holderRow
+}
+
+type holderRow struct {
+	Key         string
+	Grant       *record.Op
+	From, Until float64
+	Released    bool // or else the lease ended
+	Named       bool // by the violation
+	Bar         bar
+	Overlaps    []bar
+}
+
+// bar is a stretch of the chart, in percent of its width.
+type bar struct{ Left, Width float64 }
+
+func holdersAround(r *record.Run, v *record.Violation, byKey map[string][]*hold) holders {
+	tokens := tokensOf(r, v)
+	var holds []*hold
+	for key, list := range byKey {
+		for _, h := range list {
+			if tokens[h.grant.Token] || slices.Contains(v.Keys, key) {
+				holds = append(holds, h)
+			}
+		}
+	}
+	slices.SortStableFunc(holds, func(a, b *hold) int {
+		return cmp.Or(cmp.Compare(a.grant.Return, b.grant.Return), cmp.Compare(a.key, b.key))
+	})
+	holds = nearest(holds, firstHoldersMost, func(h *hold) int64 {
+		switch named := tokens[h.grant.Token]; {
+		case named && slices.Contains(v.Keys, h.key):
+			return -2
+		case named:
+			return -1
+		}
+		return gap(v.At, h.span())
+	})
+	window := history.Span{From: v.At, Until: v.At + 1}
+	for _, h := range holds {
+		window = history.Span{From: min(window.From, h.span().From), Until: max(window.Until, h.span().Until)}
+	}
+	chart := holders{From: seconds(window.From), Until: seconds(window.Until), Moment: percent(window, v.At-window.From)}
+	for _, h := range holds {
+		s := h.span()
+		row := holderRow{
+			Key: cut(h.key), Grant: h.grant, From: seconds(s.From), Until: seconds(s.Until),
+			Released: h.released < h.expires, Named: tokens[h.grant.Token], Bar: barIn(window, s),
+		}
+		for _, overlap := range h.overlaps {
+			row.Overlaps = append(row.Overlaps, barIn(window, overlap))
+		}
+		chart.Rows = append(chart.Rows, row)
+	}
+	return chart
+}
+
+func barIn(window, s history.Span) bar {
+	return bar{percent(window, s.From-window.From), percent(window, s.Until-s.From)}
+}
+
+func percent(window history.Span, length int64) float64 {
+	return math.Round(1e4*float64(length)/float64(window.Until-window.From)) / 100
+}

@@ -1,0 +1,83 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ticketing/jepsen/record"
+	"ticketing/test/history"
+)
+
+// requestRow is a request around the first violation, in plain words.
+type requestRow struct {
+	Sent, Ended     float64
+	Client, Node    int
+	Request, Answer string
+	Named           bool // by the violation
+}
+
+// requestsAround returns the requests that show a violation, and the nearest others
+// about its keys, in the order of their answers.
+func requestsAround(r *record.Run, v *record.Violation) (rows []requestRow) {
+	named, tokens := v.Ops[:min(len(v.Ops), firstRequestsMost)], tokensOf(r, v)
+	var about []int
+	for i := range r.Ops {
+		if slices.Contains(named, i) || slices.ContainsFunc(r.Ops[i].Keys(), func(key string) bool { return slices.Contains(v.Keys, key) }) {
+			about = append(about, i)
+		}
+	}
+	about = nearest(about, firstRequestsMost, func(i int) int64 {
+		switch o := &r.Ops[i]; {
+		case slices.Contains(named, i):
+			return -2
+		case tokens[o.Token] && o.Outcome != history.Kept && o.Outcome != history.Moved:
+			return -1
+		default:
+			return causeDistance(v.At, o.Return)
+		}
+	})
+	for _, i := range about {
+		o := &r.Ops[i]
+		rows = append(rows, requestRow{seconds(o.Call), seconds(o.Return), o.Client, o.Node, cut(asked(o)), cut(answered(o)), slices.Contains(named, i)})
+	}
+	slices.SortStableFunc(rows, func(a, b requestRow) int { return cmp.Compare(a.Ended, b.Ended) })
+	return rows
+}
+
+// tokensOf are the tokens in the requests that show a violation.
+func tokensOf(r *record.Run, v *record.Violation) map[uint64]bool {
+	tokens := map[uint64]bool{}
+	for _, i := range v.Ops {
+		tokens[r.Ops[i].Token] = true
+	}
+	delete(tokens, 0)
+	return tokens
+}
+
+func asked(o *record.Op) string {
+	keys := strings.Join(o.Keys(), " + ")
+	switch o.Kind {
+	case history.Acquire:
+		return fmt.Sprintf("acquire %s, wait %d s, lease %d s", keys, o.Wait, o.Lease)
+	case history.Keep:
+		return fmt.Sprintf("renew %s, token %d, lease %d s", keys, o.Token, o.Lease)
+	}
+	return fmt.Sprintf("%s %s, token %d", o.Kind, keys, o.Token)
+}
+
+var answers = map[history.Outcome]string{
+	history.Unknown: "unknown", history.TimedOut: "timed out", history.Busy: "busy", history.Released: "released",
+	history.NotHeld: "not held", history.Kept: "renewed", history.Moved: "redirected", history.Mismatched: "wrong key set",
+}
+
+func answered(o *record.Op) string {
+	switch {
+	case o.Outcome == history.Granted:
+		return fmt.Sprintf("granted, token %d", o.Token)
+	case o.TurnedAway != "":
+		return "turned away: " + o.TurnedAway
+	}
+	return answers[o.Outcome]
+}

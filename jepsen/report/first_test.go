@@ -1,0 +1,82 @@
+package report_test
+
+import (
+	"strings"
+	"testing"
+
+	"ticketing/jepsen/record"
+	"ticketing/jepsen/verdict"
+	"ticketing/test/history/historytest"
+)
+
+// judged is a run in which client n talks to node n.
+func judged(t *testing.T, story string, events ...record.Event) *record.Run {
+	t.Helper()
+	ops, err := historytest.Story(story)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &record.Run{Nodes: 3, End: 30 * second, Started: "2026-03-01T12:00:00.5Z", Events: events}
+	for _, o := range ops {
+		r.Ops = append(r.Ops, record.Op{Op: o, Node: o.Client})
+	}
+	r.Verdicts, r.Counts = verdict.Judge(r, verdict.Options{Recorded: true})
+	r.Phases = verdict.Phases(r)
+	return r
+}
+
+func twoHolders(t *testing.T, events ...record.Event) *record.Run {
+	r := judged(t, `
+		1 1.1 3 other A/0/1 = A 7001
+		10 10.1 1 job A/0/9 = A 7002
+		12 12.1 2 job A/0/9 = A 7003
+		14 14.1 1 job R/7002 = ?`, events...)
+	r.Logs = []record.LogLine{
+		{At: -second, Node: 1, Text: "msg=ready"},
+		{At: 12 * second, Node: 2, Text: "time=2026-03-01T12:00:12.500Z msg=elected"},
+		{At: 13 * second, Node: 1, Text: "msg=deposed"},
+	}
+	return r
+}
+
+func TestThePageBeginsWithTheFirstViolation(t *testing.T) {
+	page := htmlOf(t, twoHolders(t,
+		record.Event{From: 2 * second, Until: 3 * second, Kind: "disk-full", Nodes: []int{3}},
+		record.Event{From: 11 * second, Until: 13 * second, Kind: "pause", Nodes: []int{1}, Effect: "a new leader"},
+		record.Event{From: 12 * second, Until: 12 * second, Kind: record.LeaderKind, Nodes: []int{2}},
+		record.Event{From: 20 * second, Until: 20 * second, Kind: record.ExitKind, Nodes: []int{3}, Log: []string{"panic: BUG", "goroutine 7"}},
+	))
+	for _, want := range []string{
+		"<main>", "A key was granted while it was still held", "12.100000 s (12:00:12.600Z)", "<code>job</code>", "<dd>1, 2</dd>",
+		"node 2 at 12.000 s", "Active since 11.000 s: pause on node 1", "a new leader", "Healed 9.100 s earlier: disk-full",
+		"<td>7002</td>", `class="overlap"`, "<td>7003</td>", `class="overlap"`, "granted, token 7003", "release job, token 7002",
+		"<td>12.000 s</td><td>node 2</td><td>msg=elected", "still held", "msg=deposed",
+		"panic: BUG\ngoroutine 7", "Verdicts", `id="phases"`, "none, so it does not count",
+	} {
+		var found bool
+		if _, page, found = strings.Cut(page, want); !found {
+			t.Fatalf("%q is missing or out of order", want)
+		}
+	}
+	contains(t, htmlOf(t, twoHolders(t, record.Event{From: 13 * second, Until: 14 * second, Kind: "kill"})), "no fault had been injected yet")
+}
+
+func TestOnlyRealOverlapsAreRed(t *testing.T) {
+	for before, want := range map[string]bool{
+		"1 1 1 k A/0/9 = A 1":                           true,
+		"1 1 1 k A/0/2 = A 1":                           false,
+		"1 4 1 k A/3/2 = A 1":                           false, // the lease may have begun at 1
+		"1 1 1 k A/0/2 = A 1\n2 2 1 k K/1/9 = K":        true,
+		"1 1 1 k A/0/2 = A 1\n2 2 1 k K/1/9 = ?":        false,
+		"1 1 1 k A/0/9 = A 1\n2 7 1 k R/1 = R":          false,
+		"1 1 1 k A/0/9 = A 1\n2 7 1 k R/1 = ?":          false,
+		"1 1 1 k A/0/9 = A 1\n2 2 1 k R/1 = M":          true,
+		"1 1 1 j+k A/0/9 = A 1\n2 2 1 j+k R/1 = R":      false,
+		"1 1 1 j+k A/0/9 = A 1\n2 2 1 k R/1 = mismatch": true,
+	} {
+		page := htmlOf(t, judged(t, before+"\n5 5 2 k A/0/1 = A 2", record.Event{Kind: record.ExitKind}))
+		if got := strings.Contains(page, `"overlaps":[[5,`); got != want {
+			t.Errorf("an overlap after %q: %v", before, got)
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+
+	"ticketing/jepsen/record"
+	"ticketing/test/history"
+)
+
+// hold is the time in which a client could rely on a key: from the arrival of the grant
+// until it sent the release, or until the earliest moment that the lease could expire.
+type hold struct {
+	key      string
+	grant    *record.Op
+	expires  int64
+	released int64 // history.Never if it was not
+	// overlaps are the times in which another client could rely on the key too.
+	overlaps []history.Span
+}
+
+func (h *hold) span() history.Span {
+	return history.Span{From: h.grant.Return, Until: max(h.grant.Return, min(h.expires, h.released))}
+}
+
+// holdsOf returns the holds of each key, by time.
+func holdsOf(r *record.Run) map[string][]*hold {
+	byKey := map[string][]*hold{}
+	byToken := map[uint64][]*hold{}
+	for i := range r.Ops {
+		if o := &r.Ops[i]; o.Outcome == history.Granted {
+			for _, key := range o.Keys() {
+				h := &hold{key: key, grant: o, expires: expiry(o), released: history.Never}
+				byKey[key], byToken[o.Token] = append(byKey[key], h), append(byToken[o.Token], h)
+			}
+		}
+	}
+	for i := range r.Ops {
+		holds := byToken[r.Ops[i].Token]
+		for _, h := range holds[:min(len(holds), holdsPerTokenMost)] {
+			h.follow(&r.Ops[i])
+		}
+	}
+	// Only the checks know how far clocks drifted and whether a disconnect releases.
+	outcome, _ := record.Outcome(r.Verdicts)
+	for _, holds := range byKey {
+		slices.SortStableFunc(holds, func(a, b *hold) int { return cmp.Compare(a.grant.Return, b.grant.Return) })
+		if outcome == record.Violated {
+			findOverlaps(holds)
+		}
+	}
+	return byKey
+}
+
+func expiry(o *record.Op) int64 { return o.Call + int64(float64(o.Lease)*1e9/(1+clockDrift)) }
+
+// follow applies a request that names the token of h.
+func (h *hold) follow(o *record.Op) {
+	switch {
+	case o.Return < h.grant.Call || !slices.Equal(o.Keys(), h.grant.Keys()):
+	case o.Outcome == history.Kept:
+		h.expires = max(h.expires, expiry(o))
+	case o.Outcome == history.NotHeld && o.Call < h.grant.Return: // a guessed token
+	case o.Kind == history.Release && o.Outcome != history.Moved:
+		h.released = min(h.released, o.Call)
+	}
+}
+
+func findOverlaps(holds []*hold) {
+	longest := holds[0]
+	for _, h := range holds[1:] {
+		both := h.span()
+		if both.Until = min(both.Until, longest.span().Until); both.From < both.Until {
+			h.overlaps = append(h.overlaps, both)
+			if len(longest.overlaps) < overlapsMost {
+				longest.overlaps = append(longest.overlaps, both)
+			}
+		}
+		if h.span().Until > longest.span().Until {
+			longest = h
+		}
+	}
+}

@@ -72,7 +72,7 @@ func TestStoresThatAMemberRefuses(t *testing.T) {
 		want string
 	}{
 		{"no store", func(*testing.T, string) {}, []string{"--cluster=blue"}, exitFailure, "ticketd init"},
-		{"a lone server's", func(t *testing.T, dir string) { serve(t, "--data-dir", dir).stop() }, []string{"--cluster=blue"}, exitFailure, "a single server"},
+		{"a lone server's", func(t *testing.T, dir string) { serve(t, "--data-dir", dir).stop() }, []string{"--cluster=blue"}, exitFailure, "created in single mode"},
 		{"another cluster's", makeMember, []string{"--cluster=green"}, exitFailure, `cluster \"blue\"`},
 		{"a member's, alone", makeMember, nil, exitFailure, "--cluster blue"},
 		{"seen from other machines", makeMember, []string{"--cluster=blue", "--listen-peer=0.0.0.0:0"}, exitUsage, "--cluster-secret-file"},

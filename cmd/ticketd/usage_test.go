@@ -47,7 +47,7 @@ func TestWrongUsage(t *testing.T) {
 		{"serve --pprof --http=", "--http"},
 		{"serve --listen-peer 127.0.0.1:0", "--cluster"},
 		{"serve --cluster-secret-file " + blank, "--cluster"},
-		{"serve --listen 127.0.0.1:5225 --http 127.0.0.1:5225", "--listen and --http are both"},
+		{"serve --listen 127.0.0.1:5225 --http 127.0.0.1:5225", "--listen and --http use the same address"},
 		{"serve --cluster blue --memory", "--memory"},
 		{"serve --cluster blue --heartbeat 1ms", "--heartbeat"},
 		{"serve --cluster blue --election-timeout 299ms", "three times"},

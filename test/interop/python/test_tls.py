@@ -107,7 +107,7 @@ class Modes(Case):
         return ssl.get_server_certificate((host, int(port)), ca_certs=self.certificates.ca)
 
     def reads(self) -> int:
-        return self.server.log().count("--auth-token-file: read anew")
+        return self.server.log().count("--auth-token-file: reloaded")
 
 
 class ClusterByTLS(Case):

@@ -78,7 +78,7 @@ race-tools: need-go need-gcc ## the same for the test and benchmark tools
 
 .PHONY: compat
 compat: need-go ## check today's programs against the released ones: fixtures, upgrades and downgrades
-	$(TEST) -count=1 -tags compat ./test/compat
+	$(TEST) -count=1 -parallel 4 -tags compat ./test/compat
 
 .PHONY: lint
 lint: need-go ## gofmt, vet, staticcheck, the rules of test/lint/, module files

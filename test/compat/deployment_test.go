@@ -154,6 +154,9 @@ func (d *deployment) settle() {
 	d.t.Helper()
 	applied := d.leader().status().Applied
 	for _, n := range d.running() {
+		applied = max(applied, n.status().Applied) // the leader may have been deposed
+	}
+	for _, n := range d.running() {
 		await(d.t, fmt.Sprintf("node %d to catch up", n.number), func() bool {
 			s := n.status()
 			return s.Ready && s.Applied >= applied
@@ -201,13 +204,18 @@ func (d *deployment) writeEntry(c *client.Client) {
 	await(d.t, "a log entry", func() bool { return errors.Is(c.Release(d.t.Context(), "free", 1), client.ErrNotHeld) })
 }
 
-// client connects today's Go client. All nodes have to be running.
-func (d *deployment) client() *client.Client {
-	d.t.Helper()
-	var addrs, addrs3 []string
+// addrs are the client addresses of both protocol versions. All nodes have to be running.
+func (d *deployment) addrs() (addrs, addrs3 []string) {
 	for _, n := range d.nodes {
 		addrs, addrs3 = append(addrs, n.Addr), append(addrs3, n.Wire3)
 	}
+	return addrs, addrs3
+}
+
+// client connects today's Go client.
+func (d *deployment) client() *client.Client {
+	d.t.Helper()
+	addrs, addrs3 := d.addrs()
 	c, err := client.Dial(patiently(d.t), addrs, client.WithWire3(addrs3, d.nodes[0].status().Fingerprint))
 	must(d.t, err)
 	d.t.Cleanup(c.Close)

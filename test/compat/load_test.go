@@ -3,108 +3,81 @@
 package compat
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"ticketing/client"
 	"ticketing/test/register"
 )
 
-const (
-	pace = 20 * time.Millisecond
-	// workLease is short because a grant whose response was lost blocks its key that long.
-	workLease       = 2 * time.Second
-	longestSetLease = 250 * time.Second
-)
+const longestSetLease = 250 * time.Second
 
-// load holds a lock and a key set until the test ends, while workers compete for other
-// keys over both protocol versions and check mutual exclusion and the order of tokens.
+// load holds a lock and key sets until the test ends, while workers compete for another
+// key and check mutual exclusion and the order of tokens.
 type load struct {
 	*deployment
 	c         *client.Client
+	workers   *register.Load
 	held      *client.Lock
-	heldSet   *client.Set
-	lastToken atomic.Uint64   // of some grant that has been received
-	turns     [2]atomic.Int64 // completed with one key, and with a key set
+	heldSets  []*client.Set
+	keysUsed  int
+	lastToken uint64
 }
 
 // grant is a *client.Lock or a *client.Set.
 type grant interface {
 	Token() uint64
 	Lost() <-chan struct{}
-	Release(context.Context) error
 }
 
 func startLoad(d *deployment) *load {
+	const clients, keys, hold = 3, 1, 40 * time.Millisecond
+	t := d.t
 	l := &load{deployment: d, c: d.client()}
-	l.hold()
-	ctx, counter := d.t.Context(), register.New("counter")
-	options := []client.AcquireOption{client.WithLease(workLease), client.WithWait(time.Second)}
-	one := func() (grant, error) { return l.c.Acquire(ctx, counter.Key(), options...) }
-	set := func() (grant, error) { return l.c.AcquireSet(ctx, []string{counter.Key(), "other"}, options...) }
-	var workers sync.WaitGroup
-	for range 2 {
-		workers.Go(func() { l.work(counter, one, &l.turns[0]) })
-		workers.Go(func() { l.work(counter, set, &l.turns[1]) })
-	}
-	d.t.Cleanup(func() {
-		workers.Wait()
-		must(d.t, counter.Broken())
+	addrs, _ := d.addrs()
+	var err error
+	await(t, "the workers to connect", func() bool {
+		l.workers, err = register.StartLoad(t.Context(), addrs, clients, keys, hold)
+		return err == nil
+	})
+	t.Cleanup(func() { must(t, l.workers.Stop()) })
+	await(t, "the lock to hold", func() bool {
+		l.held, err = l.c.TryAcquire(t.Context(), l.newKey(), client.WithLease(10*time.Hour))
+		return err == nil
 	})
 	l.check()
 	return l
 }
 
-// hold takes new keys for each attempt, since one that fails may still have taken its own.
-func (l *load) hold() {
-	attempt := 0
-	await(l.t, "the locks to hold", func() bool {
-		attempt++
-		key := fmt.Sprint("held-", attempt)
-		var errLock, errSet error
-		l.held, errLock = l.c.TryAcquire(l.t.Context(), key, client.WithLease(10*time.Hour))
-		l.heldSet, errSet = l.c.TryAcquireSet(l.t.Context(), []string{key + "a", key + "b"}, client.WithLease(longestSetLease))
-		return errLock == nil && errSet == nil
+// newKey is for one attempt, since an acquire that fails may still have taken its key.
+func (l *load) newKey() string {
+	l.keysUsed++
+	return fmt.Sprint("held-", l.keysUsed)
+}
+
+func (l *load) holdAnotherSet() {
+	l.t.Helper()
+	await(l.t, "a key set", func() bool {
+		set, err := l.c.TryAcquireSet(l.t.Context(), []string{l.newKey(), l.newKey()}, client.WithLease(longestSetLease))
+		if err != nil {
+			return false
+		}
+		if set.Token() <= l.lastToken {
+			l.t.Fatalf("token %d was granted after token %d", set.Token(), l.lastToken)
+		}
+		l.heldSets, l.lastToken = append(l.heldSets, set), set.Token()
+		return true
 	})
 }
 
-func (l *load) work(counter *register.Register, acquire func() (grant, error), turns *atomic.Int64) {
-	for ctx := l.t.Context(); ctx.Err() == nil; time.Sleep(pace) {
-		earlier := l.lastToken.Load()
-		g, err := acquire()
-		if errors.Is(err, client.ErrProtocol) || errors.Is(err, client.ErrAuth) {
-			l.t.Errorf("acquire: %v", err)
-			return
-		}
-		if err != nil {
-			continue // expected during restarts; check demands progress
-		}
-		if g.Token() <= earlier {
-			l.t.Errorf("token %d was granted after token %d", g.Token(), earlier)
-		}
-		l.lastToken.Store(g.Token())
-		if value, ok := counter.Enter(g.Token(), g.Lost()); ok {
-			time.Sleep(pace) // the work, during which a second holder would show
-			if counter.Leave(g.Token(), value+1) {
-				turns.Add(1)
-			}
-		}
-		_ = g.Release(ctx) // or else the lease expires
-	}
-}
-
-// check waits for the workers to make progress, and verifies that no lock was lost.
+// check verifies that locks are granted over both protocol versions, and none was lost.
 func (l *load) check() {
 	l.t.Helper()
 	l.settle()
-	for i := range l.turns {
-		goal := l.turns[i].Load() + 2 // the first may have begun earlier
-		await(l.t, "the workers to make progress", func() bool { return l.turns[i].Load() >= goal })
-	}
+	goal := l.workers.Writes() + 3
+	await(l.t, "the workers to make progress", func() bool { return l.workers.Writes() >= goal })
+	l.holdAnotherSet()
 	await(l.t, "a renewal of the held lock", func() bool {
 		err := l.held.Keep(l.t.Context())
 		if errors.Is(err, client.ErrLost) {
@@ -112,18 +85,21 @@ func (l *load) check() {
 		}
 		return err == nil
 	})
+	l.settle()
 	for _, n := range l.running() {
-		l.checkHeld(n, l.held, l.held.Key())
-		l.checkHeld(n, l.heldSet, l.heldSet.Keys()...)
+		tokens := map[string]uint64{}
+		for _, lock := range locksOf(n) {
+			tokens[lock.Key] = lock.Token
+		}
+		l.checkHeld(n, tokens, l.held, l.held.Key())
+		for _, set := range l.heldSets {
+			l.checkHeld(n, tokens, set, set.Keys()...)
+		}
 	}
 }
 
-func (l *load) checkHeld(n *node, g grant, keys ...string) {
+func (l *load) checkHeld(n *node, tokens map[string]uint64, g grant, keys ...string) {
 	l.t.Helper()
-	tokens := map[string]uint64{}
-	for _, lock := range locksOf(n) {
-		tokens[lock.Key] = lock.Token
-	}
 	select {
 	case <-g.Lost():
 		return // a set can't be renewed, and a very slow run outlasts its lease

@@ -88,7 +88,7 @@ func TestMemberCatchesUpFromSnapshotOfOtherVersion(t *testing.T) {
 
 			// From here on both versions apply the same entries.
 			from := late.status().Applied
-			for range digestInterval {
+			for range digestInterval - from%digestInterval {
 				d.writeEntry(l.c)
 			}
 			_, err := d.cluster.AwaitEqualDigests(patiently(t), from)

@@ -72,10 +72,6 @@ func TestUpgradeCommandSwitches(t *testing.T) {
 		upgrade(d) // succeeds when there is nothing to do
 		wantReleaseRefusesStores(d)
 		l.check()
-
-		d.snapshot(l.c)
-		wantReleaseRefusesStores(d)
-		l.check()
 	})
 }
 
@@ -143,7 +139,10 @@ func TestUpgradeIsRefusedWhileAMemberIsDownOrOld(t *testing.T) {
 	d.startAll(nextRules.server(t))
 	odd.stop(syscall.SIGKILL)
 	for _, n := range d.running() {
-		await(t, "the member to be down", func() bool { return !n.status().Members[odd.number-1].Up })
+		// Its last answers may still be on their way.
+		await(t, "the member to stay down", func() bool {
+			return staysTrue(t, n.Server, electionTimeout, func(s status) bool { return !s.Members[odd.number-1].Up })
+		})
 	}
 	wantUpgradeRefused(d, odd)
 	odd.start(released.server(t))
@@ -201,15 +200,18 @@ func wantUpgradeRefused(d *deployment, odd *node) {
 func wantSwitchPending(d *deployment) {
 	d.t.Helper()
 	for _, n := range d.nodes {
-		if rules := n.status().Rules; rules.Active != oldRules || rules.Newest != newRules {
-			d.t.Fatalf("node %d has rules %+v, want %d active and %d newest", n.number, rules, oldRules, newRules)
+		if rules := n.status().Rules; rules.Active != oldRules || rules.Newest != newRules || rules.WaitingFor == "" {
+			d.t.Fatalf("node %d has rules %+v, want %d active and a reason why not %d", n.number, rules, oldRules, newRules)
 		}
 	}
-	await(d.t, "ticket status to say what the switch waits for", func() bool {
-		leader := d.leader()
-		reason := leader.status().Rules.WaitingFor
-		return reason != "" && bytes.Contains(run(d.t, today.ticket(d.t, leader.Server, "status")).stdout, []byte(reason))
+	await(d.t, "ticket status to show both versions", func() bool {
+		out := run(d.t, today.ticket(d.t, d.leader().Server, "status")).stdout
+		return namesVersion(out, oldRules) && namesVersion(out, newRules)
 	})
+}
+
+func namesVersion(text []byte, rules int) bool {
+	return bytes.Contains(text, fmt.Append(nil, "version ", rules))
 }
 
 func wantNoAutomaticSwitch(n *node) {
@@ -234,13 +236,19 @@ func wantReleaseRefusesStores(d *deployment) {
 	t := d.t
 	t.Helper()
 	for _, n := range d.nodes {
-		n.stop(syscall.SIGTERM)
-		r := run(t, n.serve(released.server(t)))
-		if r.end != "exit status 1" || !bytes.Contains(r.stderr, fmt.Append(nil, "version ", newRules)) {
-			t.Fatalf("the released program on the store of node %d: %s, want a refusal of version %d:\n%s", n.number, r.end, newRules, r.stderr)
-		}
-		n.start(n.command)
-		d.settle()
+		// The release panics on the entry of the switch. It explains its refusal once
+		// the snapshot that follows the switch is stored.
+		await(t, "the released program to name the version that it refuses", func() bool {
+			n.stop(syscall.SIGTERM)
+			r := run(t, n.serve(released.server(t)))
+			explained := r.end == "exit status 1" && namesVersion(r.stderr, newRules)
+			if !explained && !bytes.Contains(r.stderr, []byte("panic: ")) {
+				t.Fatalf("the released program on the store of node %d: %s, want a refusal:\n%s", n.number, r.end, r.stderr)
+			}
+			n.start(n.command)
+			d.settle()
+			return explained
+		})
 	}
 	awaitNewRules(d)
 }

@@ -104,7 +104,7 @@ type listedLock struct {
 }
 
 func locksOf(n *node) (locks []listedLock) {
-	must(n.t, json.Unmarshal(get(n.t, n.HTTP, "/locks"), &locks))
+	must(n.t, json.Unmarshal(get(n.t, n.HTTP, "/locks?limit=10000"), &locks))
 	return locks
 }
 

@@ -24,7 +24,7 @@ func TestThePageOfAServerInABrowser(t *testing.T) {
 	p.Open("http://" + s.HTTP)
 	p.Wait(fmt.Sprintf("document.querySelector('#locks tbody .key')?.innerText === %q && document.querySelector('.quiet').innerText === '1'", key))
 	p.Eval("document.querySelector('.quiet').click()", nil)
-	p.Wait("document.querySelector('.queue')?.innerText.startsWith('8 gives up in')")
+	p.Wait("document.querySelector('.queue')?.innerText.startsWith('8 times out in')")
 	p.Eval("document.querySelector('.release').click(); document.querySelector('#ask-yes').click()", nil)
 	got := must(t)(next.Next())
 	if got.Op != 'A' || got.Token <= held.Token || got.Text != key {

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // example is a fenced block of a document.
@@ -75,7 +77,7 @@ func TestExamplesAreMarked(t *testing.T) {
 
 func TestExamples(t *testing.T) {
 	if testing.Short() {
-		return // documents are the same with the race detector
+		need.Capability(t, "a run without -short") // documents are the same with the race detector
 	}
 	ran := map[string]int{}
 	for _, e := range documentedExamples(t) {

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"ticketing/test/need"
 )
 
 // documentedAddr is where the documents' programs connect.
@@ -16,7 +18,7 @@ const documentedAddr = "127.0.0.1:5225"
 // which finds this one beside it, against a server that is just its own.
 func TestGoExamples(t *testing.T) {
 	if testing.Short() {
-		return // documents are the same with the race detector
+		need.Capability(t, "a run without -short") // documents are the same with the race detector
 	}
 	ran := 0
 	for _, e := range documentedExamples(t) {

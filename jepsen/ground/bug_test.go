@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"ticketing/test/cluster"
+	"ticketing/test/need"
 )
 
 // A bug that would be planted nowhere would let every run pass.
 func TestABugThatCanNotBePlanted(t *testing.T) {
+	need.Nightly(t) // it compiles the server a second time
 	canary := cluster.Build(t, ticketd, "-tags", "canary")
 	for _, c := range []struct{ program, bug, says string }{
 		{cluster.Build(t, ticketd), "release-by-any-token", "-tags canary"},
@@ -31,6 +33,7 @@ func TestABugThatCanNotBePlanted(t *testing.T) {
 
 func TestAPlantedBug(t *testing.T) {
 	t.Parallel()
+	need.Nightly(t) // it compiles the server a second time
 	canary := cluster.Build(t, ticketd, "-tags", "canary")
 	for bug, planted := range map[string]bool{"": false, "release-by-any-token": true} {
 		s := begin(t, Options{Program: canary, Bug: bug})

@@ -153,13 +153,9 @@ func (c *Crew) versionOf(workload string, place int) rawclient.Version {
 	return rawclient.V2 + rawclient.Version((c.randomness("wires of "+workload).IntN(2)+place)%2)
 }
 
-// Clients is how many work at a time: they are numbered from 0 for Kill and
-// Blackhole, which is not the number that they have in the history.
-func (c *Crew) Clients() int { return len(c.clients) }
-
 // Kill ends the connection of client k by a reset, at once, with everything open
 // on it unknown. The client begins anew, as another one. It does nothing while
-// the client has no connection.
+// the client has no connection. k counts from 0 and is not its number in the history.
 func (c *Crew) Kill(k int) { c.clients[k].kill() }
 
 // Blackhole makes client k read nothing and send nothing, while its connection
@@ -173,17 +169,9 @@ func (c *Crew) Blackhole(k int, on bool) { c.clients[k].blackhole(on) }
 // closed. It is called once.
 func (c *Crew) Stop(ctx context.Context) Result {
 	c.stop()
-	done := make(chan struct{})
-	go func() {
-		c.running.Wait()
-		close(done)
-	}()
-	select {
-	case <-done:
-	case <-ctx.Done():
-	}
-	c.end()
-	<-done
+	defer c.end()
+	defer context.AfterFunc(ctx, c.end)()
+	c.running.Wait()
 	return c.book.result()
 }
 

@@ -93,7 +93,7 @@ func TestClientsKilledOneAfterTheOther(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, 1)
 	c := begin(t, f, 6, "handoff", "contend")
-	for k := range c.Clients() {
+	for k := range len(c.clients) {
 		works(t, c, 20)
 		killed := 0
 		eventually(t, "a client is killed while it waits", func() bool {
@@ -113,7 +113,7 @@ func TestClientsKilledOneAfterTheOther(t *testing.T) {
 				resets++
 			}
 		}
-		return resets >= c.Clients()
+		return resets >= len(c.clients)
 	}))
 }
 
@@ -173,11 +173,11 @@ func TestABlackHoleThatEndsInTimeLosesNothing(t *testing.T) {
 	c := begin(t, f, 2, "soak", "contend")
 	for range 20 {
 		works(t, c, 5)
-		for k := range c.Clients() {
+		for k := range len(c.clients) {
 			c.Blackhole(k, true)
 			c.Blackhole(k, true)
 		}
-		for k := range c.Clients() {
+		for k := range len(c.clients) {
 			c.Blackhole(k, false)
 		}
 	}
@@ -274,7 +274,7 @@ func TestNodesThatCannotBeTalkedToArePassedBy(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, 3)
 	c := begin(t, deaf{f, 2, 3}, 6, "contend")
-	eventually(t, "all clients work", func() bool { return c.soFar().clients() == c.Clients() })
+	eventually(t, "all clients work", func() bool { return c.soFar().clients() == len(c.clients) })
 	r := finish(t, c)
 	wantExplained(t, r, false, true)
 }

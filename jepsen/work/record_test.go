@@ -59,7 +59,7 @@ func TestConnectionsOwnersAndKeysAreNobodyElses(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, 1)
 	c := begin(t, f, 12, Names...)
-	for k := range c.Clients() {
+	for k := range len(c.clients) {
 		works(t, c, 100)
 		c.Kill(k)
 	}

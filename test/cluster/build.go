@@ -44,8 +44,6 @@ func Compile(pkg string, flags ...string) (string, error) {
 	// Linking is much faster without debug information.
 	cmd := exec.Command("go", slices.Concat([]string{"build", "-buildvcs=false", "-ldflags=-w", "-o", program}, flags, []string{pkg})...)
 	cmd.Dir = startDir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build %s: %w\n%s", pkg, err, out)
-	}
-	return program, nil
+	_, err = run(cmd)
+	return program, err
 }

@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"strings"
 )
 
 // Options describe a cluster. Slices with one element per node begin with node 1.
@@ -138,12 +137,12 @@ func (c *Cluster) Init(number int, join bool) error {
 		}
 		args = append(args, "--member", member)
 	}
-	out, err := n.command.with(args...).CombinedOutput()
+	out, err := run(n.command.with(args...))
 	if err == nil {
-		_, err = fmt.Sscanf(string(out), "store %s", &n.store)
+		_, err = fmt.Sscanf(out, "store %s", &n.store)
 	}
 	if err != nil {
-		return fmt.Errorf("create the store of node %d: %w: %s", number, err, strings.TrimSpace(string(out)))
+		return fmt.Errorf("create the store of node %d: %w", number, err)
 	}
 	return nil
 }

@@ -1,13 +1,11 @@
 package cluster
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -18,6 +16,7 @@ import (
 // at a time.
 type Disk struct {
 	image, dir      string
+	device          string // the loop device, while mounted
 	mounted, frozen bool
 }
 
@@ -70,7 +69,7 @@ func (d *Disk) make(size int64) error {
 	if err := errors.Join(f.Truncate(size), f.Close()); err != nil {
 		return err
 	}
-	if _, err := do("mkfs.ext4", "-q", "-F", "-m", "0", d.image); err != nil {
+	if _, err := Run("mkfs.ext4", "-q", "-F", "-m", "0", d.image); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(d.dir, 0o700); err != nil {
@@ -89,13 +88,13 @@ func (d *Disk) Store() string { return filepath.Join(d.dir, "store") }
 // again, and with it the file system as it broke, as long as any process with mounts
 // of its own, such as a container, has it among them.
 func (d *Disk) mount() error {
-	device, err := do("losetup", "--find", "--show", d.image)
+	device, err := Run("losetup", "--find", "--show", d.image)
 	if err != nil {
 		return err
 	}
-	_, err = do("mount", device, d.dir)
-	d.mounted = err == nil
-	_, detach := do("losetup", "--detach", device) // once it is mounted nowhere
+	_, err = Run("mount", device, d.dir)
+	d.device, d.mounted = device, err == nil
+	_, detach := Run("losetup", "--detach", device) // once it is mounted nowhere
 	return errors.Join(err, detach)
 }
 
@@ -164,7 +163,7 @@ func (d *Disk) unmount() error {
 	if err := d.Thaw(); err != nil {
 		return err
 	}
-	_, err := do("umount", d.dir)
+	_, err := Run("umount", d.dir)
 	d.mounted = err != nil
 	return err
 }
@@ -181,38 +180,20 @@ func (d *Disk) Close() error {
 // taken into memory, and the sync after it fails. Only the process that has it
 // mounted knows; what was on the disk stays there. Remount ends it.
 func (d *Disk) Break() error {
-	device, err := d.device()
-	if err != nil {
-		return err
-	}
-	f, err := os.OpenFile(device, os.O_RDWR, 0)
+	f, err := os.OpenFile(d.device, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
 	info, err := unix.IoctlLoopGetStatus64(int(f.Fd()))
 	if err != nil {
-		return fmt.Errorf("%s: %w", device, err)
+		return fmt.Errorf("%s: %w", d.device, err)
 	}
 	info.Sizelimit = brokenBytes
 	if err := unix.IoctlLoopSetStatus64(int(f.Fd()), info); err != nil {
-		return fmt.Errorf("%s: %w", device, err)
+		return fmt.Errorf("%s: %w", d.device, err)
 	}
 	return nil
-}
-
-// device is the loop device that the disk is mounted from.
-func (d *Disk) device() (string, error) {
-	mounts, err := os.ReadFile("/proc/self/mounts")
-	if err != nil {
-		return "", err
-	}
-	for line := range bytes.Lines(mounts) {
-		if f := strings.Fields(string(line)); len(f) > 1 && f[1] == d.dir {
-			return f[0], nil
-		}
-	}
-	return "", fmt.Errorf("%s is not mounted", d.dir)
 }
 
 func (d *Disk) control(request uint, arg int) error {
@@ -225,14 +206,4 @@ func (d *Disk) control(request uint, arg int) error {
 		return fmt.Errorf("ioctl %#x on %s: %w", request, d.dir, err)
 	}
 	return nil
-}
-
-// do runs a program and returns what it says.
-func do(program string, args ...string) (string, error) {
-	out, err := exec.Command(program, args...).CombinedOutput()
-	said := strings.TrimSpace(string(out))
-	if err != nil {
-		return "", fmt.Errorf("%s %s: %w: %s", program, strings.Join(args, " "), err, said)
-	}
-	return said, nil
 }

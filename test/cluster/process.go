@@ -152,3 +152,14 @@ func (p *Process) Kill() error {
 	<-p.ended
 	return nil
 }
+
+// Run runs a program to its end and returns its output, which an error includes.
+func Run(program string, args ...string) (string, error) { return run(exec.Command(program, args...)) }
+
+func run(cmd *exec.Cmd) (string, error) {
+	out, err := cmd.CombinedOutput()
+	if out = bytes.TrimSpace(out); err != nil {
+		return "", fmt.Errorf("%v: %w: %s", cmd, err, out)
+	}
+	return string(out), nil
+}

@@ -117,7 +117,7 @@ var wide = browser.View{Width: 1280, Height: 900}
 func open(t *testing.T, s *stage, v browser.View) (*browser.Page, *httptest.Server) {
 	t.Helper()
 	server := s.play(t)
-	p := browser.Start(t).Page(v)
+	p := browser.Start(t, v)
 	p.Open(server.URL)
 	return p, server
 }
@@ -145,7 +145,7 @@ func says(p *browser.Page, selector, want string) {
 // picture keeps a picture, if pictures are wanted.
 func picture(p *browser.Page, name string) {
 	if *pages != "" {
-		p.Picture(filepath.Join(*pages, "page-"+name+".png"))
+		p.Screenshot(filepath.Join(*pages, "page-"+name+".png"))
 	}
 }
 
@@ -159,7 +159,7 @@ func quiet(t *testing.T, p *browser.Page, server *httptest.Server, but string) {
 			t.Errorf("the console says %q", line)
 		}
 	}
-	for _, url := range p.Asked() {
+	for _, url := range p.Requests() {
 		if !strings.HasPrefix(url, server.URL+"/") {
 			t.Errorf("it asks for %q", url)
 		}
@@ -267,7 +267,7 @@ func TestAReleaseByKeyboardInABrowser(t *testing.T) {
 	}
 	var path []string
 	for range 12 {
-		p.Press("Tab")
+		p.Press(browser.Tab)
 		path = append(path, focused())
 		if focused() == "release b/two" {
 			break
@@ -281,20 +281,20 @@ func TestAReleaseByKeyboardInABrowser(t *testing.T) {
 	if outline != "solid" {
 		t.Errorf("the focus is seen as %q", outline)
 	}
-	p.Press("Enter")
+	p.Press(browser.Enter)
 	p.Wait("document.querySelector('#ask').open")
 	if focused() != "ask-no" {
 		t.Errorf("the focus is on %q", focused())
 	}
-	p.Press("Escape")
+	p.Press(browser.Escape)
 	p.Wait("!document.querySelector('#ask').open")
 	if focused() != "release b/two" {
 		t.Errorf("the focus is on %q", focused())
 	}
 	s.change(func() { s.refusal = &RefusedError{errors.New("“b/two” has changed hands")} })
-	p.Press("Enter")
+	p.Press(browser.Enter)
 	p.Wait("document.querySelector('#ask').open")
-	p.Press("Tab")
+	p.Press(browser.Tab)
 	p.Press(" ")
 	says(p, "#ask-said", "has changed hands")
 	s.change(func() {
@@ -305,7 +305,7 @@ func TestAReleaseByKeyboardInABrowser(t *testing.T) {
 	})
 	p.Wait("!document.querySelector('#ask-yes').disabled")
 	p.Eval("document.querySelector('#ask-yes').focus()", nil)
-	p.Press("Enter")
+	p.Press(browser.Enter)
 	p.Wait("!document.querySelector('#ask').open")
 	rows(p, 1)
 	quiet(t, p, server, "409")
@@ -317,15 +317,15 @@ func TestTheAdminTokenInABrowser(t *testing.T) {
 	s.held = many(3)
 	const token = "sésame 9" // bytes, not letters
 	server := s.play(t, token)
-	p := browser.Start(t).Page(wide)
+	p := browser.Start(t, wide)
 	p.Open(server.URL)
 	says(p, "#door", "Admin token required")
 	p.Type("guess")
-	p.Press("Enter")
+	p.Press(browser.Enter)
 	says(p, "#door-said", "Wrong admin token")
 	picture(p, "locked")
 	p.Type(token)
-	p.Press("Enter")
+	p.Press(browser.Enter)
 	rows(p, 3)
 	click(p, "#locks .release")
 	click(p, "#ask-yes")
@@ -467,7 +467,7 @@ func TestPicturesInABrowser(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := filled(t, v)
 			file := filepath.Join(dir, "page-"+name+".png")
-			p.Picture(file)
+			p.Screenshot(file)
 			if info, err := os.Stat(file); err != nil || info.Size() < 10_000 {
 				t.Errorf("no picture: %v", err)
 			}
@@ -482,7 +482,7 @@ func TestPicturesInABrowser(t *testing.T) {
 				t.Errorf("the page is %s", colour)
 			}
 			click(p, "#locks .release")
-			p.Picture(filepath.Join(dir, "page-"+name+"-question.png"))
+			p.Screenshot(filepath.Join(dir, "page-"+name+"-question.png"))
 			var question float64
 			p.Eval("document.querySelector('#ask').getBoundingClientRect().width", &question)
 			if question == 0 || question > float64(v.Width) {

@@ -20,7 +20,7 @@ func TestThePageOfAServerInABrowser(t *testing.T) {
 	if _, err := next.Write(acquire(600, 600, 8, key)); err != nil {
 		t.Fatal(err)
 	}
-	p := browser.Start(t).Page(browser.View{Width: 1280, Height: 900})
+	p := browser.Start(t, browser.View{Width: 1280, Height: 900})
 	p.Open("http://" + s.HTTP)
 	p.Wait(fmt.Sprintf("document.querySelector('#locks tbody .key')?.innerText === %q && document.querySelector('.quiet').innerText === '1'", key))
 	p.Eval("document.querySelector('.quiet').click()", nil)
@@ -42,11 +42,11 @@ func TestThePageOfAServerInABrowser(t *testing.T) {
 // The page of each member of a real cluster: who leads, and that the others follow.
 func TestThePagesOfAClusterInABrowser(t *testing.T) {
 	c := servingTrio(t)
-	b := browser.Start(t)
+	p := browser.Start(t, browser.View{Width: 1280, Height: 900})
 	c.settle(func() error {
 		leader := c.leader()
 		for n := 1; n <= 3; n++ {
-			p := b.Page(browser.View{Width: 1280, Height: 900})
+			logged := len(p.Console())
 			p.Open("http://" + c.HTTP(n))
 			var role, notice string
 			p.Wait("document.querySelectorAll('.node').length === 3")
@@ -56,7 +56,7 @@ func TestThePagesOfAClusterInABrowser(t *testing.T) {
 			if n != leader {
 				want = "This node is a follower. The leader is at " + c.Addrs()[leader-1] + "; to release a key, use its page."
 			}
-			if role != "leader" || notice != want || len(p.Console()) > 0 {
+			if role != "leader" || notice != want || len(p.Console()) > logged {
 				return fmt.Errorf("node %d, and %d leads: role %q, notice %q, console %q", n, leader, role, notice, p.Console())
 			}
 		}

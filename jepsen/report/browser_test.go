@@ -52,7 +52,7 @@ func drive(t *testing.T, r *record.Run, steps string) map[string]any {
 		const one = (s) => document.querySelector(s), all = (s) => [...document.querySelectorAll(s)];
 		const send = (e, type, p) => e.dispatchEvent(new (type.startsWith("key") ? KeyboardEvent : PointerEvent)(type, { bubbles: true, ...p }));
 		const focus = () => document.activeElement.dataset.id;`
-	p := browser.Start(t).Page(browser.View{Width: 1400, Height: 1000})
+	p := browser.Start(t, browser.View{Width: 1400, Height: 1000})
 	p.Open("file://" + write(t, "driven", r))
 	noted := map[string]any{}
 	p.Eval("(() => {"+tools+steps+"; return noted; })()", &noted)
@@ -73,10 +73,10 @@ func pictures(t *testing.T, name string, r *record.Run) {
 	t.Helper()
 	file := write(t, name, r)
 	for theme, dark := range map[string]bool{"light": false, "dark": true} {
-		p := browser.Start(t).Page(browser.View{Width: 1400, Height: 1600, Dark: dark})
+		p := browser.Start(t, browser.View{Width: 1400, Height: 1600, Dark: dark})
 		p.Open("file://" + file)
 		shot := strings.TrimSuffix(file, ".html") + "-" + theme + ".png"
-		p.Picture(shot)
+		p.Screenshot(shot)
 		quiet(t, p)
 		if info, err := os.Stat(shot); err != nil || info.Size() < 10_000 {
 			t.Errorf("%s: no picture: %v", theme, err)

@@ -26,7 +26,7 @@ func open(t *testing.T, v browser.View, body string) (p *browser.Page, url strin
 		_, _ = w.Write([]byte("<!doctype html><link rel=icon href=data:,>" + body))
 	}))
 	t.Cleanup(server.Close)
-	p = browser.Start(t).Page(v)
+	p = browser.Start(t, v)
 	p.Open(server.URL)
 	return p, server.URL
 }
@@ -34,9 +34,9 @@ func open(t *testing.T, v browser.View, body string) (p *browser.Page, url strin
 // If this test fails, those of pages see no error either.
 func TestAnErrorOfAPageIsSeen(t *testing.T) {
 	for body, want := range map[string]string{
-		"<script>missing()</script>":                            "exception: Uncaught ReferenceError",
+		"<script>missing()</script>":                            "ReferenceError",
 		"<script>Promise.reject(new Error('late'))</script>":    "late",
-		"<script>console.log('said', 1)</script>":               "log: [{said",
+		"<script>console.log('said', 1)</script>":               `log: "said"`,
 		"<img src=/none.png>":                                   "404",
 		"<script>fetch('/none').then((r) => r.text())</script>": "404",
 	} {
@@ -48,7 +48,7 @@ func TestAnErrorOfAPageIsSeen(t *testing.T) {
 		if said := p.Console(); !strings.Contains(said[0], want) {
 			t.Errorf("%s: the console says %q", body, said)
 		}
-		if asked := p.Asked(); !slices.Contains(asked, url+"/") {
+		if asked := p.Requests(); !slices.Contains(asked, url+"/") {
 			t.Errorf("%s: asked for %q", body, asked)
 		}
 	}
@@ -58,11 +58,11 @@ func TestAPageIsDriven(t *testing.T) {
 	p, _ := open(t, browser.View{Width: 360, Height: 700, Dark: true, Phone: true, Before: "window.early = 7;"}, `<meta name=viewport content="width=device-width">
 		<input id=a><button onclick="this.dataset.hit = 1">b</button><dialog open>d</dialog>
 		<script>const seen = []; document.onkeydown = (e) => seen.push(e.key);</script>`)
-	p.Press("Tab")
+	p.Press(browser.Tab)
 	p.Type("<text>")
-	p.Press("Tab")
-	p.Press("Enter")
-	p.Press("Escape")
+	p.Press(browser.Tab)
+	p.Press(browser.Enter)
+	p.Press(browser.Escape)
 	p.Press("/")
 	var got []any
 	p.Eval(`[early, document.querySelector("#a").value, document.querySelector("button").dataset.hit, innerWidth,
@@ -72,7 +72,7 @@ func TestAPageIsDriven(t *testing.T) {
 		t.Errorf("%v, want %v", got, want)
 	}
 	file := filepath.Join(t.TempDir(), "x.png")
-	p.Picture(file)
+	p.Screenshot(file)
 	if b, err := os.ReadFile(file); err != nil || !strings.HasPrefix(string(b), "\x89PNG") {
 		t.Errorf("%d bytes: %v", len(b), err)
 	}

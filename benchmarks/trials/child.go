@@ -1,41 +1,54 @@
 package main
 
 import (
-	"bufio"
-	"io"
+	"context"
+	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"strconv"
+	"syscall"
+	"time"
+
+	"ticketing/client"
+	"ticketing/test/cluster"
 )
 
-// child is this program once more, as another process. It ends when its standard
-// input does.
-type child struct {
-	process *exec.Cmd
-	stdin   io.Closer
-	said    *bufio.Scanner
-}
+// children are the roles in which this program runs itself, so that clients do not
+// share a Go scheduler with the code that observes them. The role is followed by its
+// parameters, as one argument, and the servers' addresses.
+var children = map[string]func(ctx context.Context, c *client.Client, params string) error{"load": runLoad, "crowd": runCrowd}
 
-// startChild starts one that gives way to others by niceness.
-func startChild(niceness int, args ...string) (*child, error) {
-	own, err := os.Executable()
+// interval is what children report, one per line.
+type interval struct{ from, to time.Time }
+
+func reportSince(from time.Time) { fmt.Println(from.UnixNano(), time.Now().UnixNano()) }
+
+// startChild passes the child's reports to isReady until that returns true.
+func startChild(f *cluster.Cluster, niceness int, role, params string, isReady func(interval) bool) (*cluster.Process, error) {
+	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	c := &child{process: exec.Command("nice", append([]string{"-n", strconv.Itoa(niceness), own}, args...)...)}
-	c.process.Stderr = os.Stderr
-	if c.stdin, err = c.process.StdinPipe(); err != nil {
-		return nil, err
-	}
-	said, err := c.process.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	c.said = bufio.NewScanner(said)
-	return c, c.process.Start()
+	cmd := exec.Command("nice", append([]string{"-n", strconv.Itoa(niceness), self, role, params}, f.Addrs()...)...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	return cluster.Start(cmd, &cluster.Log{}, func(line string) bool {
+		var from, to int64
+		if _, err := fmt.Sscan(line, &from, &to); err != nil {
+			fmt.Fprintln(os.Stderr, line)
+			return false
+		}
+		return isReady(interval{time.Unix(0, from), time.Unix(0, to)})
+	})
 }
 
-func (c *child) end() {
-	c.stdin.Close()
-	_ = c.process.Wait() // what it has to say, it has said
+func runChild(role, params string, addrs []string) error {
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	c, err := client.Dial(context.Background(), addrs)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return children[role](ctx, c, params)
 }

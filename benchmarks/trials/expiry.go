@@ -2,8 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"sync"
+	"slices"
 	"time"
 
 	"ticketing/client"
@@ -11,52 +12,107 @@ import (
 )
 
 const (
-	expiries      = 300
-	expiryEvery   = 20 * time.Millisecond
-	expiryLease   = time.Second
-	expiryWait    = 20 * time.Second
-	expiryWorkers = 2
-	expiryPause   = 5 * time.Millisecond // between the pairs of the light load
+	expiries    = 300
+	expiryEvery = 20 * time.Millisecond
+	expiryLease = time.Second
+	expiryWait  = time.Minute
+
+	storms       = 5
+	stormKeys    = 20_000
+	stormLease   = 15 * time.Second
+	stormWorkers = 4
+	stormCalm    = 3 * time.Second
+	// The storm's clients would run on other machines, so here they yield to the servers.
+	crowdNiceness = 15
 )
 
-// expiry lets leases end under which somebody waits, and tells how late the next
-// holder has the key: from the asking of the first, so a little more than it is.
-// Beside it is how long an acquire of a free key takes, which is a commit and the
-// way there and back.
-func expiry(ctx context.Context, f *cluster.Cluster, c *client.Client) (any, error) {
-	l, err := startLoad(f, expiryWorkers, expiryPause)
-	if err != nil {
-		return nil, err
-	}
-	defer l.end()
+// expiry measures how long after a lease's deadline a waiter gets the key. The
+// deadline is counted from the holder's request, so the result is slightly too high.
+func (b *testbed) expiry(ctx context.Context) (any, error) {
 	began := time.Now()
-	var all sync.WaitGroup
-	late, errs := make([]time.Duration, expiries), make([]error, expiries)
-	for i := range expiries {
-		all.Go(func() { late[i], errs[i] = lateness(ctx, c, fmt.Sprintf("expiry-%d", i)) })
-		if err := pause(ctx, expiryEvery); err != nil {
-			return nil, err
+	delays := make([]interval, expiries)
+	err := concurrently(expiries, expiries, func(i int) error {
+		time.Sleep(time.Duration(i) * expiryEvery)
+		key, deadline := fmt.Sprint("expiry-", i), time.Now().Add(expiryLease)
+		if _, err := b.client.TryAcquire(ctx, key, client.WithLease(expiryLease)); err != nil {
+			return err
 		}
-	}
-	all.Wait()
-	for _, err := range errs {
+		next, err := b.client.Acquire(ctx, key, client.WithWait(expiryWait), client.WithLease(loadLease))
+		if err != nil {
+			return err
+		}
+		delays[i] = interval{deadline, time.Now()}
+		return next.Release(ctx)
+	})
+	acquire, late := spreadOf(b.load.between(began, time.Now())), spreadOf(delays)
+	return map[string]any{"late": late, "acquire": acquire, "late_p99_by_acquire_p50": late.P99 / acquire.P50}, err
+}
+
+type stormResult struct {
+	Spent float64 `json:"leases_ended_within_s"`
+	Late  float64 `json:"done_s_after_last_deadline"`
+	Calm  spread  `json:"others_calm"`
+	Storm spread  `json:"others_storm"`
+}
+
+// storm lets many leases expire together, half of them with a waiter. It measures
+// how long that takes, and the latency of other clients before and meanwhile.
+func (b *testbed) storm(ctx context.Context) (any, error) {
+	var all []stormResult
+	var ratios []float64
+	for i := range storms {
+		s, err := b.oneStorm(ctx, fmt.Sprintf("storm-%d-", i))
 		if err != nil {
 			return nil, err
 		}
+		all, ratios = append(all, s), append(ratios, s.Storm.P99/s.Calm.P99)
 	}
-	commit, lateSpread := spreadOf(l.between(began, time.Now())), spreadOf(late)
-	return map[string]any{"late": lateSpread, "acquire": commit, "late_p99_by_acquire_p50": lateSpread.P99 / commit.P50}, nil
+	slices.Sort(ratios)
+	return map[string]any{"keys": stormKeys, "storms": all, "p99_by_calm_median": ratios[storms/2]}, nil
 }
 
-func lateness(ctx context.Context, c *client.Client, key string) (time.Duration, error) {
-	asked := time.Now()
-	if _, err := c.TryAcquire(ctx, key, client.WithLease(expiryLease)); err != nil {
-		return 0, err
-	}
-	next, err := c.Acquire(ctx, key, client.WithWait(expiryWait), client.WithLease(loadLease))
+func (b *testbed) oneStorm(ctx context.Context, prefix string) (s stormResult, err error) {
+	var first, last time.Time // deadlines
+	crowd, err := startChild(b.Cluster, crowdNiceness, "crowd", prefix, func(acquired interval) bool {
+		first, last = acquired.from.Add(stormLease), acquired.to.Add(stormLease)
+		return true
+	})
 	if err != nil {
-		return 0, err
+		return s, err
 	}
-	late := time.Since(asked) - expiryLease
-	return late, next.Release(ctx)
+	defer func() { err = errors.Join(err, crowd.Stop()) }()
+	if err := crowd.AwaitReady(); err != nil {
+		return s, err
+	}
+	time.Sleep(time.Until(first))
+	leader, err := b.Leader(ctx)
+	if err != nil {
+		return s, err
+	}
+	err = cluster.Poll(ctx, func() bool {
+		status, err := b.Status(ctx, leader)
+		return err == nil && status.Waiters == 0 && status.Keys <= stormKeys/2+stormWorkers
+	})
+	over := time.Now()
+	return stormResult{
+		last.Sub(first).Seconds(), over.Sub(last).Seconds(),
+		spreadOf(b.load.between(first.Add(-stormCalm), first)), spreadOf(b.load.between(first, over)),
+	}, err
+}
+
+// runCrowd is the process of a storm's holders and waiters. The waiters release
+// their locks when it is stopped.
+func runCrowd(ctx context.Context, c *client.Client, prefix string) error {
+	began := time.Now()
+	if err := holdKeys(ctx, c, prefix, stormKeys, stormLease); err != nil {
+		return err
+	}
+	reportSince(began)
+	return concurrently(stormKeys/2, stormKeys/2, func(i int) error {
+		if lock, err := c.Acquire(ctx, fmt.Sprint(prefix, i), client.WithWait(expiryWait), client.WithLease(expiryWait)); err == nil {
+			<-ctx.Done()
+			_ = lock.Release(context.Background()) // or it expires
+		}
+		return nil
+	})
 }

@@ -1,10 +1,6 @@
-// Trials measures what a cluster of three does when something happens to it: how
-// long nobody is granted a lock after the leader was killed, how late a lease
-// ends, what twenty thousand leases that end together do to the others, and what
-// a node does to them that was away for a million commands. It prints one line
-// of JSON for each trial.
-//
-//	go run ./benchmarks/trials bin/ticketd [failover|expiry|storm|catchup ...]
+// Trials measures a three-node cluster during failover, lease expiry, a storm of
+// expiries and a follower's catch-up. It prints one line of JSON per trial; see
+// benchmarks/TRIALS.md.
 package main
 
 import (
@@ -13,61 +9,68 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
-	"strings"
 	"time"
 
 	"ticketing/client"
 	"ticketing/test/cluster"
 )
 
-const trialLimit = 10 * time.Minute
+const (
+	usage      = "usage: trials TICKETD [failover|expiry|storm|catchup ...]"
+	trialLimit = 10 * time.Minute
+)
 
-// trials in the order in which they are made. Each gets a cluster of its own,
-// under no load.
-var trials = []trial{
-	{"failover", failover},
-	{"expiry", expiry},
-	{"storm", storm},
-	{"catchup", catchup},
+// trial is a measurement on a new cluster under background load.
+type trial struct {
+	measure func(*testbed, context.Context) (any, error)
+	workers int           // of the background load
+	pause   time.Duration // of a worker after each pair
 }
 
-type trial struct {
-	name string
-	run  func(context.Context, *cluster.Cluster, *client.Client) (any, error)
+var trials = map[string]trial{
+	"failover": {(*testbed).failover, 8, 0},
+	"expiry":   {(*testbed).expiry, 2, 5 * time.Millisecond},
+	"storm":    {(*testbed).storm, stormWorkers, time.Millisecond},
+	"catchup":  {(*testbed).catchup, 4, time.Millisecond},
+}
+
+// testbed is what a trial works with.
+type testbed struct {
+	*cluster.Cluster
+	client *client.Client
+	load   load
 }
 
 func main() {
-	var names []string
-	for _, t := range trials {
-		names = append(names, t.name)
-	}
 	if len(os.Args) < 2 {
-		fmt.Fprintf(os.Stderr, "usage: trials TICKETD [%s ...]\n", strings.Join(names, "|"))
+		fmt.Fprintln(os.Stderr, usage)
 		os.Exit(2)
 	}
-	if be := map[string]func([]string) error{loadCommand: beLoad, crowdCommand: beCrowd}[os.Args[1]]; be != nil {
-		if err := be(os.Args[2:]); err != nil {
-			fmt.Fprintf(os.Stderr, "trials: %s: %v\n", os.Args[1], err)
-			os.Exit(1)
-		}
-		return
-	}
-	if chosen := os.Args[2:]; len(chosen) > 0 {
-		names = chosen
-	}
-	for _, name := range names {
-		if err := run(os.Args[1], name); err != nil {
-			fmt.Fprintf(os.Stderr, "trials: %s: %v\n", name, err)
-			os.Exit(1)
-		}
+	if err := run(os.Args[1], os.Args[2:]); err != nil {
+		fmt.Fprintln(os.Stderr, "trials:", err)
+		os.Exit(1)
 	}
 }
 
-func run(program, name string) (err error) {
-	i := slices.IndexFunc(trials, func(t trial) bool { return t.name == name })
-	if i < 0 {
-		return errors.New("there is no such trial")
+func run(program string, args []string) error {
+	if children[program] != nil && len(args) > 0 {
+		return runChild(program, args[0], args[1:])
+	}
+	if len(args) == 0 {
+		args = []string{"failover", "expiry", "storm", "catchup"}
+	}
+	for _, name := range args {
+		if err := runTrial(program, name); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+func runTrial(program, name string) error {
+	t, ok := trials[name]
+	if !ok {
+		return errors.New("unknown trial; " + usage)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), trialLimit)
 	defer cancel()
@@ -76,45 +79,32 @@ func run(program, name string) (err error) {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	f, err := cluster.New(cluster.Options{Program: program, Dir: dir, Nodes: 3})
+	var b testbed
+	if b.Cluster, err = cluster.New(cluster.Options{Program: program, Dir: dir, Nodes: 3}); err != nil {
+		return err
+	}
+	defer b.Close()
+	if err := b.StartAll(); err != nil {
+		return err
+	}
+	if _, err := b.Leader(ctx); err != nil {
+		return err
+	}
+	if b.client, err = client.Dial(ctx, b.Addrs()); err != nil {
+		return err
+	}
+	defer b.client.Close()
+	child, err := startChild(b.Cluster, 0, "load", fmt.Sprintf("%d %d", t.workers, t.pause), func(acquire interval) bool {
+		b.load.add(acquire)
+		return false
+	})
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	if err := f.StartAll(); err != nil {
-		return err
-	}
-	c, err := client.Dial(ctx, f.Addrs())
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	if _, err := f.Leader(ctx); err != nil {
-		return err
-	}
-	result, err := trials[i].run(ctx, f, c)
+	defer child.Kill()
+	result, err := t.measure(&b, ctx)
 	if err != nil {
 		return err
 	}
 	return json.NewEncoder(os.Stdout).Encode(map[string]any{"trial": name, "result": result})
-}
-
-// spread is some times in milliseconds.
-type spread struct {
-	Count int     `json:"count"`
-	P50   float64 `json:"p50_ms"`
-	P95   float64 `json:"p95_ms"`
-	P99   float64 `json:"p99_ms"`
-	Max   float64 `json:"max_ms"`
-}
-
-func spreadOf(times []time.Duration) spread {
-	if len(times) == 0 {
-		return spread{}
-	}
-	sorted := slices.Sorted(slices.Values(times))
-	at := func(q float64) float64 {
-		return float64(sorted[min(len(sorted)-1, int(q*float64(len(sorted))))]) / float64(time.Millisecond)
-	}
-	return spread{len(sorted), at(0.5), at(0.95), at(0.99), at(1)}
 }

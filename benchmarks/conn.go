@@ -2,6 +2,7 @@ package benchmarks
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"syscall"
 )
@@ -14,12 +15,14 @@ type conn struct {
 	file  *os.File // keeps fd open
 	fd    int
 	pairs []pair
-	// order: for dialects whose replies come in order, which slots have asked. Each
+	// order: for drivers whose replies come in order, which slots have asked. Each
 	// has at most one request open.
 	order ring[uint16]
 	set   [][]byte // for wire 3: the keys of a set
-	h2    h2conn   // for etcd, as is
-	lease uint64
+
+	grpc     *grpcConn // for etcd, as are the next two
+	lease    uint64
+	response []byte // the last message received
 
 	in     []byte // the start of a reply that is not whole
 	out    []byte // what is to be written
@@ -28,8 +31,40 @@ type conn struct {
 	touched bool // pace: has something to write
 }
 
-// random is for values, of no other use than to differ.
-func (c *conn) random() uint64 { return c.w.random.Uint64() }
+func newConn(w *worker, slots int) *conn {
+	return &conn{w: w, index: len(w.conns), pairs: make([]pair, slots), order: newRing[uint16](slots)}
+}
+
+// slotOf finds the pair with this token or stream, or returns -1.
+func (c *conn) slotOf(token uint64) int {
+	for slot := range c.pairs {
+		if c.pairs[slot].token == token {
+			return slot
+		}
+	}
+	return -1
+}
+
+// roundTrip sends c.out on a blocking connection and returns the next reply.
+func (c *conn) roundTrip(nc net.Conn) (reply, error) {
+	for {
+		r, n, err := c.w.driver.parse(c.in, c)
+		c.in = c.in[n:]
+		if err != nil || r.verdict != 0 {
+			return r, err
+		}
+		if n > 0 {
+			continue
+		}
+		if _, err := nc.Write(c.out); err != nil {
+			return r, err
+		}
+		if n, err = nc.Read(c.w.buf); err != nil {
+			return r, err
+		}
+		c.in, c.out = append(c.in, c.w.buf[:n]...), c.out[:0]
+	}
+}
 
 // begin starts the next pair in a slot, if there is to be another. It counts from
 // now.
@@ -46,7 +81,7 @@ func (c *conn) begin(slot int, now int64) {
 
 func (c *conn) acquire(slot int) {
 	c.pairs[slot].state = acquiring
-	c.out = c.w.dialect.acquire(c.out, c, slot)
+	c.out = c.w.driver.acquire(c.out, c, slot)
 }
 
 // turn takes in what there is to read, at the time now, and writes what follows
@@ -55,9 +90,6 @@ func (c *conn) turn(now int64) error {
 	b := c.w.buf
 	kept := copy(b, c.in)
 	n, err := syscall.Read(c.fd, b[kept:])
-	if n < 0 {
-		n = 0
-	}
 	switch {
 	case err == syscall.EAGAIN || err == syscall.EINTR:
 		return nil
@@ -77,7 +109,7 @@ func (c *conn) turn(now int64) error {
 // replies acts on all whole replies in b.
 func (c *conn) replies(b []byte, now int64) (taken int, err error) {
 	for {
-		r, n, err := c.w.dialect.parse(b[taken:], c)
+		r, n, err := c.w.driver.parse(b[taken:], c)
 		if n == 0 || err != nil {
 			return taken, err
 		}
@@ -107,14 +139,14 @@ func (c *conn) act(r reply, now int64) error {
 			c.finish(r.slot, true, now)
 			return nil
 		}
-		if p.vain {
+		if p.timesOut {
 			return errNotHeld
 		}
 		p.state = releasing
-		c.out = c.w.dialect.release(c.out, c, r.slot)
+		c.out = c.w.driver.release(c.out, c, r.slot)
 	case held:
-		if p.vain {
-			c.inVain(r.slot, now)
+		if p.timesOut {
+			c.countTimeout(r.slot, now)
 		} else {
 			c.ask(r.slot, now)
 		}
@@ -140,12 +172,12 @@ func (c *conn) ask(slot int, now int64) {
 	}
 }
 
-// inVain counts an acquire that timed out, as it was to, and how much later than
+// countTimeout counts an acquire that timed out, as it was to, and how much later than
 // it had asked for.
-func (c *conn) inVain(slot int, now int64) {
+func (c *conn) countTimeout(slot int, now int64) {
 	if c.w.counting() {
 		c.w.timedOut++
-		c.w.late.add(now - c.pairs[slot].began - int64(c.w.vainWait))
+		c.w.late.add(now - c.pairs[slot].began - int64(c.w.timeoutWait))
 	}
 	c.next(slot, now)
 }

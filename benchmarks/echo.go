@@ -7,29 +7,27 @@ import (
 	"ticketing/proto"
 )
 
-// echoDialect is the load on a server that gives back what it gets (echoserver):
+// echoDriver is the load on a server that gives back what it gets (echoserver):
 // the requests are ticketd's own, and its replies as long as they are. What it can
 // do no lock server on the same sockets can beat.
-type echoDialect struct{ lease uint16 }
+type echoDriver struct{ lease uint16 }
 
-func (d *echoDialect) find(addrs []string) (string, error) { return addrs[0], nil }
+func (d *echoDriver) open(net.Conn, *conn) error { return nil }
 
-func (d *echoDialect) open(net.Conn, *conn) error { return nil }
-
-func (d *echoDialect) acquire(b []byte, c *conn, slot int) []byte {
+func (d *echoDriver) acquire(b []byte, c *conn, slot int) []byte {
 	return proto.AppendAcquire(b, 0, d.lease, uint64(slot), c.pairs[slot].key[:])
 }
 
 // release names the slot where ticketd has the token.
-func (d *echoDialect) release(b []byte, c *conn, slot int) []byte {
+func (d *echoDriver) release(b []byte, c *conn, slot int) []byte {
 	return proto.AppendRelease(b, uint64(slot), c.pairs[slot].key[:])
 }
 
-func (d *echoDialect) parse(b []byte, c *conn) (reply, int, error) {
+func (d *echoDriver) parse(b []byte, c *conn) (reply, int, error) {
 	var r proto.Request
 	n, reason := proto.ParseRequest(b, &r)
 	if reason != "" {
-		return reply{}, 0, fmt.Errorf("no echo: %s: %q", reason, b[:min(len(b), proto.ReplyMaxBytes)])
+		return reply{}, 0, fmt.Errorf("not an echo: %s: %q", reason, b[:min(len(b), proto.ReplyMaxBytes)])
 	}
 	if n == 0 {
 		return reply{}, 0, nil

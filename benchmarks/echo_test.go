@@ -3,19 +3,22 @@ package benchmarks
 import (
 	"testing"
 	"time"
+
+	"ticketing/test/cluster"
 )
 
 // The echo of a request is its answer, whichever way it is cut.
 func TestTheEchoServer(t *testing.T) {
-	s := started(t)(StartEcho(echoProgram))
+	addr := freeAddr(t)
+	start(t, cluster.Build(t, "ticketing/benchmarks/echoserver"), addr)
 	for _, rate := range []float64{0, 500} {
-		cfg := Config{Target: "echo", Addrs: []string{s.Addr}, Conns: 3, Pipeline: 100, For: 100 * time.Millisecond, Rate: rate}
+		cfg := Config{Target: "echo", Addrs: []string{addr}, Conns: 3, Pipeline: 100, For: 100 * time.Millisecond, Rate: rate}
 		checkResult(t, cfg, runLongEnough(t, cfg))
 	}
 }
 
 func TestWhatIsNoEcho(t *testing.T) {
-	d := &echoDialect{lease: leaseSeconds}
+	d := &echoDriver{lease: leaseSeconds}
 	c := &conn{pairs: make([]pair, 2)}
 	c.pairs[1].name(7)
 	good := d.acquire(nil, c, 1)

@@ -7,90 +7,71 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"time"
+
+	"ticketing/test/cluster"
+	"ticketing/test/need"
 )
 
-// The programs are built once, for all tests.
-var ticketdProgram, echoProgram string
-
 func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "benchmarks-test-")
-	if err == nil {
-		ticketdProgram, echoProgram = filepath.Join(dir, "ticketd"), filepath.Join(dir, "echoserver")
-		var out []byte
-		if out, err = exec.Command("go", "build", "-o", dir, "ticketing/cmd/ticketd", "ticketing/benchmarks/echoserver").CombinedOutput(); err != nil {
-			err = fmt.Errorf("%w\n%s", err, out)
-		}
-	}
-	code := 1
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-	} else {
-		code = m.Run()
-	}
-	os.RemoveAll(dir)
-	os.Exit(code)
+	drainTimeout, openTimeout, leaderTimeout = patience, patience, patience
+	m.Run()
+}
+
+// shortDrain is for tests whose requests are never answered.
+func shortDrain(t *testing.T) {
+	drainTimeout = 50 * time.Millisecond
+	t.Cleanup(func() { drainTimeout = patience })
 }
 
 // serving is a server under test.
-type serving struct{ name, target, addr string }
+type serving struct{ target, addr string }
 
-// allServers starts ticketd, a Redis and an etcd made of Go, and the real ones
-// where there are any: all must serve the load alike.
-func allServers(t *testing.T) []serving {
-	servers := []serving{
-		{"ticketd", "ticketd", started(t)(StartTicketd(ticketdProgram, "--memory")).Addr},
-		{"fake redis", "redis", fakeRedis(t)},
-		{"fake etcd", "etcd", fakeEtcd(t)},
-	}
-	if _, err := exec.LookPath("redis-server"); err == nil {
-		redis := started(t)(StartRedis("--save", "", "--appendonly", "no"))
-		servers = append(servers, serving{"redis", "redis", redis.Addr})
-	} else {
-		t.Log("no redis-server on this machine: only its stand-in is tried")
-	}
-	if _, err := os.Stat(etcdProgram); err == nil {
-		servers = append(servers, serving{"etcd", "etcd", startedEtcd(t, 1)[0].Addr})
-	} else {
-		t.Log("no etcdserver was built (make bench does): only its stand-in is tried")
-	}
-	return servers
+// onAllServers runs a test against ticketd, and against fake and real Redis and etcd.
+func onAllServers(t *testing.T, test func(*testing.T, serving)) {
+	t.Run("ticketd", func(t *testing.T) { test(t, serving{"ticketd", cluster.Serve(t, "--memory").Addr}) })
+	t.Run("fake redis", func(t *testing.T) { test(t, serving{"redis", fakeRedis(t)}) })
+	t.Run("fake etcd", func(t *testing.T) { test(t, serving{"etcd", fakeEtcd(t, true)}) })
+	t.Run("redis", func(t *testing.T) {
+		addr := freeAddr(t)
+		host, port, _ := net.SplitHostPort(addr)
+		start(t, need.Program(t, "redis-server"), "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir())
+		test(t, serving{"redis", addr})
+	})
+	t.Run("etcd", func(t *testing.T) {
+		need.Nightly(t)
+		addr := freeAddr(t)
+		if out, err := exec.Command("go", "build", "-C", "etcdserver", "-o", "../../bin/etcdserver").CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		start(t, "../bin/etcdserver", "--dir="+t.TempDir(), "--client=http://"+addr, "--peer=http://"+freeAddr(t))
+		test(t, serving{"etcd", addr})
+	})
 }
 
-// etcdProgram is there after `make bench`.
-const etcdProgram = "../bin/etcdserver"
-
-func startedEtcd(t *testing.T, nodes int) []*Server {
-	t.Helper()
-	servers, err := StartEtcd(etcdProgram, t.TempDir(), nodes)
+// freeAddr is reserved for this test, and nothing listens there.
+func freeAddr(t *testing.T) string {
+	ports, err := cluster.FreePorts(1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		if err := killAll(servers); err != nil {
-			t.Error(err)
-		}
-	})
-	return servers
+	return fmt.Sprint("127.0.0.1:", ports[0])
 }
 
-func started(t *testing.T) func(*Server, error) *Server {
-	return func(s *Server, err error) *Server {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			if err := s.Stop(); err != nil {
-				t.Error(err)
-			}
-		})
-		return s
+func start(t *testing.T, program string, args ...string) {
+	p, err := cluster.Start(exec.Command(program, args...), &cluster.Log{}, func(line string) bool {
+		return line == "ready" || strings.Contains(line, "Ready to accept")
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { p.Kill() })
+	if err := p.AwaitReady(); err != nil {
+		t.Fatal(err)
 	}
 }
 

@@ -9,12 +9,12 @@ import (
 	"strings"
 )
 
-// redisDialect takes a lock as people do on one Redis: SET with NX, PX and a
+// redisDriver takes a lock as people do on one Redis: SET with NX, PX and a
 // random value, and a script that deletes the key if it still has that value.
 // Redis has no queue for a held key: an acquire that finds one is sent again at
 // once, and counted as a retry. Real clients pause before that, which costs less
 // and waits longer.
-type redisDialect struct {
+type redisDriver struct {
 	setEnd      []byte // the end of a SET, from NX on
 	eval        []byte // the start of an EVALSHA
 	leaseMillis int
@@ -24,12 +24,10 @@ const releaseScript = `if redis.call("get",KEYS[1]) == ARGV[1] then return redis
 
 const redisSetStart = "*6\r\n$3\r\nSET\r\n"
 
-func newRedis(lease int) *redisDialect { return &redisDialect{leaseMillis: lease * 1000} }
-
-func (d *redisDialect) find(addrs []string) (string, error) { return addrs[0], nil }
+func newRedis(lease int) *redisDriver { return &redisDriver{leaseMillis: lease * 1000} }
 
 // open loads the script. All connections get the same digest of it.
-func (d *redisDialect) open(nc net.Conn, _ *conn) error {
+func (d *redisDriver) open(nc net.Conn, _ *conn) error {
 	fmt.Fprintf(nc, "*3\r\n$6\r\nSCRIPT\r\n$4\r\nLOAD\r\n$%d\r\n%s\r\n", len(releaseScript), releaseScript)
 	in := bufio.NewReader(nc)
 	head, err := in.ReadString('\n')
@@ -49,16 +47,16 @@ func (d *redisDialect) open(nc net.Conn, _ *conn) error {
 	return nil
 }
 
-func (d *redisDialect) acquire(b []byte, c *conn, slot int) []byte {
+func (d *redisDriver) acquire(b []byte, c *conn, slot int) []byte {
 	p := &c.pairs[slot]
-	p.token = c.random()
+	p.token = c.w.random.Uint64()
 	c.order.push(uint16(slot))
 	b = append(b, redisSetStart...)
 	b = appendArguments(b, p)
 	return append(b, d.setEnd...)
 }
 
-func (d *redisDialect) release(b []byte, c *conn, slot int) []byte {
+func (d *redisDriver) release(b []byte, c *conn, slot int) []byte {
 	c.order.push(uint16(slot))
 	b = append(b, d.eval...)
 	return appendArguments(b, &c.pairs[slot])
@@ -77,7 +75,7 @@ func appendArguments(b []byte, p *pair) []byte {
 const _ = uint(keyBytes-22) + uint(22-keyBytes) // appendArguments has it in its text
 
 // parse: replies come in the order of the requests.
-func (d *redisDialect) parse(b []byte, c *conn) (reply, int, error) {
+func (d *redisDriver) parse(b []byte, c *conn) (reply, int, error) {
 	end := bytes.IndexByte(b, '\n')
 	if end < 0 {
 		return reply{}, 0, nil
@@ -98,7 +96,7 @@ func (d *redisDialect) parse(b []byte, c *conn) (reply, int, error) {
 	case ":0":
 		r.verdict = notHeld
 	default:
-		return r, 0, fmt.Errorf("redis says %q", line)
+		return r, 0, fmt.Errorf("unexpected reply from Redis: %q", line)
 	}
 	return r, end + 1, nil
 }

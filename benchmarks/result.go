@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
 // Result is what a run came to. As JSON it is one line.
@@ -74,7 +76,7 @@ func (c *Config) result(workers []*worker) Result {
 
 // String is a Result for people.
 func (r Result) String() string {
-	what := "pairs of acquire and release"
+	what := "acquire/release pairs"
 	if r.Held > 0 {
 		what = "keys acquired and left held"
 	}
@@ -84,7 +86,38 @@ func (r Result) String() string {
 	return fmt.Sprintf(`%s: %d connections, %d in flight on each, keys: %s
 %d %s in %.2f s: %.0f per second
 %d errors, %d retries
-latency: median %.0f µs, 99 %% within %.0f µs, 99.9 %% within %.0f µs, longest %.0f µs`,
+latency: p50 %.0f µs, p99 %.0f µs, p99.9 %.0f µs, max %.0f µs`,
 		r.Target, r.Conns, r.Pipeline, r.Keys, r.Pairs, what, r.Seconds, r.PairsPerSec,
 		r.Errors, r.Retries, r.P50, r.P99, r.P999, r.Max)
+}
+
+// percentiles are those that Result.Curve has.
+var percentiles = []float64{0, 10, 25, 50, 75, 90, 95, 99, 99.5, 99.9, 99.95, 99.99, 99.999, 100}
+
+// latencies counts how long things took, in nanoseconds, to three digits.
+// Counting allocates nothing.
+type latencies struct{ *hdrhistogram.Histogram }
+
+func newLatencies() latencies {
+	return latencies{hdrhistogram.New(1, int64(latencyMax), 3)}
+}
+
+// add counts what is longer than latencyMax as that.
+func (l latencies) add(ns int64) {
+	// Within these bounds it has no errors.
+	_ = l.RecordValue(min(max(ns, 0), int64(latencyMax)))
+}
+
+// micros returns a percentile in microseconds; 0 of an empty histogram.
+func (l latencies) micros(percentile float64) float64 {
+	return float64(time.Duration(l.ValueAtPercentile(percentile))) / float64(time.Microsecond)
+}
+
+// curve is a percentile and its microseconds, for each of percentiles.
+func (l latencies) curve() [][2]float64 {
+	points := make([][2]float64, len(percentiles))
+	for i, p := range percentiles {
+		points[i] = [2]float64{p, l.micros(p)}
+	}
+	return points
 }

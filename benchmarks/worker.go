@@ -13,11 +13,11 @@ var errHungUp = errors.New("the server closed the connection")
 
 // worker is one thread of the generator, with an epoll over its connections.
 type worker struct {
-	dialect dialect
-	conns   []*conn
-	poll    int
-	buf     []byte
-	random  *rand.PCG
+	driver driver
+	conns  []*conn
+	poll   int
+	buf    []byte
+	random *rand.PCG
 
 	shared  uint64 // number of keys that all share; 0: each pair has its own
 	holding bool   // pairs end with the grant
@@ -25,8 +25,8 @@ type worker struct {
 	counter uint64 // names the next key of its own
 	last    uint64 // holding: the first name that is not for this worker
 
-	vain     uint64        // so many of a hundred pairs are to time out
-	vainWait time.Duration // after so long
+	timeoutPercent uint64 // see Config
+	timeoutWait    time.Duration
 
 	start  time.Time     // the worker's clock counts from here
 	ending bool          // no pair begins any more
@@ -46,12 +46,12 @@ func (w *worker) now() int64 { return int64(time.Since(w.start)) }
 
 // next names the key of the next pair. false: there is none.
 func (w *worker) next(p *pair) bool {
-	p.vain = w.vain > 0 && w.random.Uint64()%100 < w.vain
+	p.timesOut = w.timeoutPercent > 0 && w.random.Uint64()%100 < w.timeoutPercent
 	switch {
 	case !w.counting() || w.holding && w.counter == w.last:
 		return false
-	case p.vain:
-		p.name(w.random.Uint64() % VainKeys)
+	case p.timesOut:
+		p.name(w.random.Uint64() % TimeoutKeys)
 	case w.shared > 0:
 		p.name(sharedKeys + w.random.Uint64()%w.shared)
 	default:

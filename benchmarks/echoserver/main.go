@@ -1,6 +1,5 @@
-// Echoserver gives back what it gets, with gnet as ticketd has it and nothing
-// else: what the sockets and the event loop cost alone, for benchmarks to compare
-// with.
+// Echoserver echoes its input, with gnet configured as in ticketd. It shows what
+// the sockets and the event loop cost alone.
 //
 //	echoserver HOST:PORT
 package main
@@ -8,8 +7,6 @@ package main
 import (
 	"fmt"
 	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/panjf2000/gnet/v2"
 )
@@ -19,7 +16,13 @@ const readBytes = 8 << 10
 
 type echo struct{ gnet.BuiltinEventEngine }
 
-// OnTraffic writes what there is.
+// OnBoot reports that the server listens.
+func (*echo) OnBoot(gnet.Engine) gnet.Action {
+	fmt.Println("ready")
+	return gnet.None
+}
+
+// OnTraffic echoes what has arrived.
 func (*echo) OnTraffic(c gnet.Conn) gnet.Action {
 	b, err := c.Next(-1)
 	if err == nil {
@@ -36,15 +39,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "usage: echoserver HOST:PORT")
 		os.Exit(2)
 	}
-	stop := make(chan os.Signal, 1)
-	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
-	failed := make(chan error, 1)
-	go func() {
-		failed <- gnet.Run(&echo{}, "tcp://"+os.Args[1], gnet.WithNumEventLoop(1), gnet.WithReadBufferCap(readBytes))
-	}()
-	select {
-	case <-stop:
-	case err := <-failed:
+	if err := gnet.Run(&echo{}, "tcp://"+os.Args[1], gnet.WithNumEventLoop(1), gnet.WithReadBufferCap(readBytes)); err != nil {
 		fmt.Fprintln(os.Stderr, "echoserver:", err)
 		os.Exit(1)
 	}

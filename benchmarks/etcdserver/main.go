@@ -1,5 +1,5 @@
-// Etcdserver runs one etcd node, as the benchmarks want it: durable, as it comes,
-// and quiet. It has a module of its own, so that ours does not depend on etcd.
+// Etcdserver runs one etcd node with the default settings until it is killed. It has
+// its own module, so that the project does not depend on etcd.
 package main
 
 import (
@@ -7,9 +7,6 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"os/signal"
-	"syscall"
-	"time"
 
 	"go.etcd.io/etcd/server/v3/embed"
 )
@@ -48,21 +45,7 @@ func run(cfg *embed.Config) error {
 	if err != nil {
 		return err
 	}
-	defer etcd.Close()
-	stop := make(chan os.Signal, 1)
-	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
-	select {
-	case <-etcd.Server.ReadyNotify():
-		fmt.Println("ready")
-	case <-time.After(time.Minute):
-		return fmt.Errorf("not ready within a minute")
-	case <-stop:
-		return nil
-	}
-	select {
-	case <-stop:
-		return nil
-	case err := <-etcd.Err():
-		return err
-	}
+	<-etcd.Server.ReadyNotify()
+	fmt.Println("ready")
+	return <-etcd.Err()
 }

@@ -1,137 +1,100 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
-	"slices"
+	"strings"
+	"time"
 
 	"ticketing/benchmarks"
 )
 
-// comparison is one of them on the way.
+// comparison is one run of this program.
 type comparison struct {
-	bin     string // where the programs are
-	scratch string // for the data of the servers; is emptied
+	bin     string // directory of the programs
+	scratch string // directory for the servers' data; it is deleted
 	size    size
-	say     func(format string, args ...any)
-	// keep is given the records of each part as soon as it is done.
-	keep func([]record) error
-
+	logf    func(format string, args ...any)
+	// bench makes one run and returns its command line.
+	bench   func(s *server, length time.Duration, args []string) (benchmarks.Result, string, error)
 	machine machine
 }
 
-// peersOf are the peers that a part needs.
-func peersOf(name string) []string {
-	switch name {
-	case "memory", "hot", "vain", "held", "idle":
-		return []string{"redis"}
-	case "disk":
-		return []string{"redis", "etcd"}
-	case "three", "failover":
-		return []string{"etcd"}
+func newComparison(bin, scratch string, size size, logf func(string, ...any)) *comparison {
+	c := &comparison{bin: bin, scratch: scratch, size: size, logf: logf}
+	c.bench = c.ticketbench
+	return c
+}
+
+// run measures parts, and passes the records of each to keep as soon as it is done.
+func (c *comparison) run(parts []part, keep func(results) error) (err error) {
+	defer func() { err = errors.Join(err, os.RemoveAll(c.scratch)) }()
+	if err := errors.Join(c.emptyScratch(), c.inspectMachine(parts)); err != nil {
+		return err
+	}
+	for _, p := range parts {
+		records, err := c.runPart(p)
+		if err != nil {
+			return fmt.Errorf("%s: %w", p.name, err)
+		}
+		if err := errors.Join(keep(records), c.emptyScratch()); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// run makes those parts of the comparison that are named.
-func (c *comparison) run(named []string) error {
-	return c.prepared(named, func() error {
-		for _, p := range parts {
-			if !slices.Contains(named, p.name) {
-				continue
-			}
-			// Nobody is to find what another part left.
-			err := c.empty()
-			var records []record
-			if err == nil {
-				records, err = p.run(c)
-			}
-			if err == nil {
-				err = c.keep(records)
-			}
-			if err != nil {
-				return fmt.Errorf("%s: %w", p.name, err)
-			}
-		}
-		return nil
-	})
-}
-
-// prepared looks at the machine and at what the named parts need, and has a place
-// for the data of the servers while do is at work.
-func (c *comparison) prepared(named []string, do func() error) (err error) {
-	if err := c.empty(); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(c.scratch)) }()
-	if c.machine, err = look(c.scratch); err != nil {
-		return err
-	}
-	needs := func(peer string) bool {
-		return slices.ContainsFunc(named, func(name string) bool { return slices.Contains(peersOf(name), peer) })
-	}
-	if needs("redis") {
-		if c.machine.Redis, err = redisVersion(); err != nil {
-			return err
-		}
-	}
-	if needs("etcd") {
-		if c.machine.Etcd, err = etcdVersion(c.program("etcdserver")); err != nil {
-			return err
-		}
-	}
-	return do()
-}
-
-func (c *comparison) empty() error {
+func (c *comparison) emptyScratch() error {
 	return errors.Join(os.RemoveAll(c.scratch), os.MkdirAll(c.scratch, 0o755))
 }
 
-// idle weighs servers with many connections that do nothing.
-func (c *comparison) idle() (records []record, err error) {
-	contest := c.contest("idle", inMemory, []*contestant{c.ticketd([]string{"--memory"}), c.redis(redisInMemory)})
-	err = contest.started(func() error {
-		for _, entrant := range contest.contestants {
-			r := contest.record(entrant, idleMemory)
-			r.Conns, r.Command = c.size.idle, fmt.Sprintf("%d connections that do nothing (benchmarks.Idle)", c.size.idle)
-			if r.EmptyBytes, err = entrant.server.resident(); err != nil {
-				return err
-			}
-			err := benchmarks.Idle(entrant.target, entrant.server.addrs, c.size.idle, func() error {
-				r.ResidentBytes, err = entrant.server.resident()
-				return err
-			})
-			if err != nil {
-				return err
-			}
-			c.say("%s, %d idle connections: %d MiB", r.Target, r.Conns, r.ResidentBytes>>20)
-			records = append(records, r)
+func (c *comparison) runPart(p part) (_ results, err error) {
+	for _, s := range p.servers {
+		if s.nodes, err = s.create(); err != nil {
+			return nil, err
 		}
-		return nil
-	})
-	return records, err
+		defer func() { err = errors.Join(err, s.Close()) }()
+		if err := s.StartAll(); err != nil {
+			return nil, err
+		}
+	}
+	return p.measure(p)
 }
 
-// trial runs one of the program benchmarks/trials.
-func (c *comparison) trial(name string) ([]record, error) {
-	out, err := exec.Command(c.program("trials"), c.program("ticketd"), name).Output()
-	var said struct{ Result json.RawMessage }
-	if err == nil {
-		err = json.Unmarshal(out, &said)
+func (c *comparison) record(p part, s *server, load string) record {
+	return record{machine: c.machine, Part: p.name, Regime: p.regime, Load: load, Target: s.target, Server: s.command, Held: s.held}
+}
+
+// ticketbench runs that program as a user would.
+func (c *comparison) ticketbench(s *server, length time.Duration, args []string) (result benchmarks.Result, command string, err error) {
+	if s.target == "disk" {
+		result, err = benchmarks.Syncs(c.scratch, commitBytes, length)
+		return result, s.command, err
 	}
-	var failed *exec.ExitError
-	if errors.As(err, &failed) {
-		err = fmt.Errorf("%w: %s", err, failed.Stderr)
-	}
+	args = append([]string{"--target=" + s.target, "--json", "--for=" + length.String()}, args...)
+	err = outputJSON(&result, c.program("ticketbench"), append(args, "--addr="+strings.Join(s.Addrs(), ","))...)
+	return result, "ticketbench --addr=ADDR " + strings.Join(args, " "), err
+}
+
+func output(program string, args ...string) (string, error) {
+	var stderr bytes.Buffer
+	cmd := exec.Command(program, args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
 	if err != nil {
-		return nil, err
+		return "", fmt.Errorf("%v: %w\n%s", cmd, err, &stderr)
 	}
-	c.say("%s: %s", name, said.Result)
-	return []record{{
-		machine: c.machine, Part: name, Regime: threeNodes, Load: name, Target: "ticketd",
-		Server: "three of them", Command: "trials ticketd " + name, Trial: said.Result,
-	}}, nil
+	return strings.TrimSpace(string(out)), nil
+}
+
+func outputJSON(into any, program string, args ...string) error {
+	out, err := output(program, args...)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal([]byte(out), into)
 }

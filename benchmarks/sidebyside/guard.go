@@ -5,55 +5,48 @@ import (
 	"fmt"
 )
 
-// guardShare of the ratio to Redis that stands in the results is a loss that neither
-// noise nor another machine explains, if it is not reached in any round: on two hosts
-// of one model the same commit came to ratios that are 1.6 apart.
+// guardShare of the recorded ratio to Redis must be reached in at least one round.
+// It is this low because one commit gave ratios 1.6 times apart on two equal hosts.
 const guardShare = 0.4
 
-// guard compares with Redis in half a minute, and fails where ticketd has fallen
-// far behind what the results say.
-func (c *comparison) guard(b book) error {
-	return c.prepared([]string{"memory"}, func() error {
-		var lost []error
-		for _, p := range []struct {
-			name, regime string
-			contestants  []*contestant
-		}{{"memory", inMemory, c.memory()[:2]}, {"disk", onDisk, c.disk()[:2]}} {
-			for _, entrant := range p.contestants {
-				entrant.loads = []load{abreast, pipelined}
-			}
-			records, err := c.contest(p.name, p.regime, p.contestants).closed()
-			if err != nil {
-				return err
-			}
-			for _, l := range []load{abreast, pipelined} {
-				now, ok := book(records).duel(p.name, l.name, "redis", 0)
-				if !ok {
-					return fmt.Errorf("%s, %s: not measured", p.name, l.name)
-				}
-				lost = append(lost, c.judge(b, now))
-			}
-		}
-		return errors.Join(lost...)
+// guard fails on a large performance regression relative to Redis.
+func (c *comparison) guard(recorded results) error {
+	parts, loads := c.parts()[:2], []load{parallel, pipelined} // in memory and on disk
+	for i, p := range parts {
+		ticketd, redis := p.servers[0], p.servers[1]
+		ticketd.loads, redis.loads = loads, loads
+		parts[i] = part{p.name, p.regime, c.rounds, []*server{ticketd, redis}}
+	}
+	var now results
+	err := c.run(parts, func(records results) error {
+		now = append(now, records...)
+		return nil
 	})
+	if err != nil {
+		return err
+	}
+	for _, p := range parts {
+		for _, l := range loads {
+			err = errors.Join(err, c.judge(recorded, now, key{p.name, l.name, "redis", 0}))
+		}
+	}
+	return err
 }
 
-// judge takes the best round: one that nobody else disturbed more on one side than
-// on the other.
-func (c *comparison) judge(b book, now duel) error {
-	ours, theirs := now.ticketd, now.peer
-	before, ok := b.duel(ours.Part, ours.Load, theirs.Target, 0)
-	if !ok {
-		return fmt.Errorf("%s, %s: the results have nothing to compare with", ours.Part, ours.Load)
+// judge uses the best round, in which noise has hurt ticketd least.
+func (c *comparison) judge(recorded, measured results, redis key) error {
+	before, now := recorded.against(redis), measured.against(redis)
+	if before == nil || now == nil {
+		return fmt.Errorf("%s, %s: no figures to compare", redis.part, redis.load)
 	}
 	best := 0.0
-	for i := range ours.Runs {
-		best = max(best, ours.Runs[i]/theirs.Runs[i])
+	for i := range min(len(now.Ours.Runs), len(now.Peer.Runs)) {
+		best = max(best, now.Ours.Runs[i]/now.Peer.Runs[i])
 	}
-	said := fmt.Sprintf("%s, %s: at best %.2f times Redis, the results say %.2f", ours.Part, ours.Load, best, before.ratio())
-	c.say("%s", said)
-	if best < guardShare*before.ratio() {
-		return fmt.Errorf("%s: less than %v of it", said, guardShare)
+	summary := fmt.Sprintf("%s, %s: at best %.2f times Redis, recorded %.2f", redis.part, redis.load, best, before.Ratio())
+	c.logf("%s", summary)
+	if best < guardShare*before.Ratio() {
+		return fmt.Errorf("%s: below %v of the recorded ratio", summary, guardShare)
 	}
 	return nil
 }

@@ -1,10 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"debug/buildinfo"
 	"fmt"
 	"os"
-	"os/exec"
 	"runtime"
 	"strings"
 	"time"
@@ -28,34 +28,42 @@ type machine struct {
 	Busy float64 `json:"busy"`
 }
 
-// look finds out about the machine. dir is on the disk that the servers use.
-func look(dir string) (machine, error) {
-	m := machine{
-		Time: time.Now().UTC().Format(time.RFC3339), CPU: cpuName(), CPUs: runtime.NumCPU(),
-		Go: runtime.Version(),
+// inspectMachine fills in c.machine. It fails if a peer that parts need is missing.
+func (c *comparison) inspectMachine(parts []part) (err error) {
+	commit, _ := output("git", "describe", "--always", "--dirty") // fails outside a clone
+	c.machine = machine{
+		Time: time.Now().UTC().Format(time.RFC3339), Commit: cmp.Or(commit, "unknown"), Go: runtime.Version(),
+		CPU: cmp.Or(procValue("cpuinfo", "model name"), runtime.GOARCH), CPUs: runtime.NumCPU(),
+		Kernel: "Linux " + procValue("sys/kernel/osrelease", ""),
 	}
-	var err error
-	if m.Commit, err = output("git", "describe", "--always", "--dirty"); err != nil {
-		m.Commit = "unknown"
+	if _, err := fmt.Sscan(procValue("loadavg", ""), &c.machine.Busy); err != nil {
+		return fmt.Errorf("read the load average: %w", err)
 	}
-	if m.Kernel, err = output("uname", "-sr"); err != nil {
-		return m, err
+	for _, p := range parts {
+		for _, s := range p.servers {
+			switch s.target {
+			case "redis":
+				c.machine.Redis, err = redisVersion()
+			case "etcd":
+				c.machine.Etcd, err = etcdVersion(c.program("etcdserver"))
+			}
+			if err != nil {
+				return err
+			}
+		}
 	}
-	if m.Busy, err = loadAverage(); err != nil {
-		return m, err
-	}
-	syncs, err := benchmarks.Syncs(dir, blockBytes, 200*time.Millisecond)
-	m.FsyncUS = syncs.P50 / 2
-	return m, err
+	syncs, err := benchmarks.Syncs(c.scratch, 4096, 200*time.Millisecond)
+	c.machine.FsyncUS = syncs.P50 / 2 // a pair is two syncs
+	return err
 }
 
 // redisVersion fails where there is no Redis.
 func redisVersion() (string, error) {
-	said, err := output("redis-server", "--version")
+	out, err := output("redis-server", "--version")
 	if err != nil {
-		return "", fmt.Errorf("redis-server is missing, and there is nothing to compare with (Debian: apt-get install redis-server): %w", err)
+		return "", fmt.Errorf("redis-server is missing (Debian: apt-get install redis-server): %w", err)
 	}
-	_, version, _ := strings.Cut(said, "v=")
+	_, version, _ := strings.Cut(out, "v=")
 	version, _, _ = strings.Cut(version, " ")
 	return version, nil
 }
@@ -74,29 +82,10 @@ func etcdVersion(program string) (string, error) {
 	return "", fmt.Errorf("%s was not built from etcd", program)
 }
 
-// loadAverage is that of the last minute.
-func loadAverage() (busy float64, err error) {
-	text, err := os.ReadFile("/proc/loadavg")
-	if err == nil {
-		_, err = fmt.Sscan(string(text), &busy)
-	}
-	return busy, err
-}
-
-func output(name string, args ...string) (string, error) {
-	out, err := exec.Command(name, args...).Output()
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", name, err)
-	}
-	return strings.TrimSpace(string(out)), nil
-}
-
-func cpuName() string {
-	info, err := os.ReadFile("/proc/cpuinfo")
-	if err != nil {
-		return runtime.GOARCH
-	}
-	_, rest, _ := strings.Cut(string(info), "model name")
-	name, _, _ := strings.Cut(strings.TrimLeft(rest, "\t :"), "\n")
-	return strings.TrimSpace(name)
+// procValue returns what follows name on its line in a file of /proc, or "".
+func procValue(file, name string) string {
+	text, _ := os.ReadFile("/proc/" + file)
+	_, rest, _ := strings.Cut(string(text), name)
+	value, _, _ := strings.Cut(rest, "\n")
+	return strings.Trim(value, "\t :")
 }

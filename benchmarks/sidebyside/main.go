@@ -1,83 +1,79 @@
-// Sidebyside compares ticketd with Redis and etcd on one machine, and with what
-// sockets and disk do alone. It writes what it found as data (a file for each
-// comparison in benchmarks/results, every figure with the command that made it)
-// and draws from the data benchmarks/RESULTS.md, its pictures, and the numbers in
-// README.md. `make bench` runs it, by benchmarks/run, which builds what it needs:
-//
-//	sidebyside [PART ...]        all of it, or some parts
-//	sidebyside short [PART ...]  a minute or two instead, to benchmarks/out/short
-//	sidebyside draw              only draw again
-//	sidebyside guard             has ticketd fallen far behind what the data say?
-//
-// It starts all servers itself, on loopback. Those of a part run at the same time,
-// and the load goes to one after the other, round by round, so that what else the
-// machine does falls on all. What the parts are is in plan.go.
+// Sidebyside compares ticketd with Redis, etcd and two baselines on this machine.
+// It appends every figure and its command to benchmarks/results, and generates
+// benchmarks/RESULTS.md, the charts and the figures in README.md from that data.
+// The script benchmarks/run builds it and describes its arguments; plan.go lists
+// what is measured.
 package main
 
 import (
+	"errors"
 	"fmt"
+	"log"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 )
 
-const (
-	home    = "benchmarks"
-	page    = "README.md"
-	scratch = "benchmarks/out/scratch"
-)
-
 func main() {
-	err := run(os.Args[1:])
-	if err != nil {
-		fmt.Fprintf(os.Stderr, "sidebyside: %v\n", err)
-		os.Exit(1)
+	log.SetFlags(0)
+	if err := run(os.Args[1:]); err != nil {
+		log.Fatal("sidebyside: ", err)
 	}
 }
 
 func run(args []string) error {
-	c := &comparison{bin: "bin", scratch: scratch, size: fullSize, say: say}
-	to, page := home, page
+	c := newComparison("bin", "benchmarks/out/scratch", fullSize, log.Printf)
+	home, readme := "benchmarks", "README.md"
 	switch {
 	case slices.Equal(args, []string{"draw"}):
-		return draw(home, page)
+		return draw(home, readme)
 	case slices.Equal(args, []string{"guard"}):
 		c.size = guardSize
-		b, err := read(filepath.Join(home, "results"))
+		recorded, err := readResults(home)
 		if err != nil {
 			return err
 		}
-		return c.guard(b)
+		return c.guard(recorded)
 	case len(args) > 0 && args[0] == "short":
-		args, c.size, to, page = args[1:], shortSize, filepath.Join(home, "out", "short"), ""
+		args, c.size, home, readme = args[1:], shortSize, "benchmarks/out/short", ""
 	}
-	named, err := choose(args)
+	parts, err := c.choose(args)
 	if err != nil {
 		return err
 	}
-	c.keep = func(records []record) error { return add(filepath.Join(to, "results"), records) }
-	if err := c.run(named); err != nil {
+	if err := c.run(parts, func(records results) error { return records.appendTo(home) }); err != nil {
 		return err
 	}
-	return draw(to, page)
+	return draw(home, readme)
 }
 
-func say(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
-
-// choose are all parts if none is named.
-func choose(named []string) ([]string, error) {
-	var all []string
-	for _, p := range parts {
-		all = append(all, p.name)
-	}
-	for _, name := range named {
-		if !slices.Contains(all, name) {
-			return nil, fmt.Errorf("there is no part %q: want short, draw, guard, or some of %s", name, strings.Join(all, ", "))
+// choose returns the named parts, or all if none is named.
+func (c *comparison) choose(names []string) (chosen []part, err error) {
+	var known []string
+	for _, p := range c.parts() {
+		known = append(known, p.name)
+		if len(names) == 0 || slices.Contains(names, p.name) {
+			chosen = append(chosen, p)
 		}
 	}
-	if len(named) == 0 {
-		return all, nil
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return nil, fmt.Errorf("unknown part %q: use short, draw, guard, or some of %s", name, strings.Join(known, ", "))
+		}
 	}
-	return named, nil
+	return chosen, nil
+}
+
+// draw regenerates the report and charts in home, and the figures in readme, if any.
+func draw(home, readme string) error {
+	all, err := readResults(home)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(writeReport(all, filepath.Join(home, "RESULTS.md")), drawCharts(all, filepath.Join(home, "results")))
+	if readme != "" {
+		err = errors.Join(err, updateSummary(all, readme))
+	}
+	return err
 }

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"fmt"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"time"
+
+	"ticketing/benchmarks"
 )
 
 // size is how long a comparison takes, and how much it puts on the servers.
@@ -19,117 +22,86 @@ type size struct {
 var (
 	fullSize  = size{rounds: 5, length: 5 * time.Second, warm: time.Second, many: 1_000_000, idle: 10_000, kills: 20}
 	shortSize = size{rounds: 1, length: 500 * time.Millisecond, warm: 100 * time.Millisecond, many: 20_000, idle: 500, kills: 2}
-	// guardSize is in seconds what make ci has for it.
 	guardSize = size{rounds: 3, length: 700 * time.Millisecond, warm: 200 * time.Millisecond}
 )
 
-// load is what a run of ticketbench asks for.
-type load struct {
-	name string
-	args []string
-	// share, if not 0, is that of a contestant's own maximum at which an open
-	// loop goes.
-	share float64
+const (
+	fewKeys     = benchmarks.TimeoutKeys
+	spareKeys   = 10_000 // for the pairs in flight beside the held keys
+	spareConns  = 1000   // that Redis accepts beside the idle ones
+	repeatsMax  = 2      // of a failed run
+	commitBytes = 128    // roughly what one request adds to a log
+)
+
+// load is a run of ticketbench. Its name identifies it in the recorded results.
+type load struct{ name, flags string }
+
+func (l load) at(rate float64) load {
+	return load{l.name, fmt.Sprintf("%s --rate=%.0f", l.flags, max(rate, 1))}
 }
 
 var (
-	alone     = load{name: "one at a time", args: []string{"--conns=1", "--pipeline=1"}}
-	abreast   = load{name: "64 connections", args: []string{"--conns=64", "--pipeline=1"}}
-	pipelined = load{name: "64 connections, 16 in flight on each", args: []string{"--conns=64", "--pipeline=16"}}
-	wide      = load{name: "16 connections, 128 in flight on each", args: []string{"--conns=16", "--pipeline=128"}}
-	contended = load{name: "64 connections that want 8 keys", args: []string{"--conns=64", "--pipeline=1", "--keys=8"}}
+	serial    = load{"one at a time", "--conns=1 --pipeline=1"}
+	parallel  = load{"64 connections", "--conns=64 --pipeline=1"}
+	pipelined = load{"64 connections, 16 in flight on each", "--conns=64 --pipeline=16"}
+	deep      = load{"16 connections, 128 in flight on each", "--conns=16 --pipeline=128"}
+	contended = load{"64 connections contending for 8 keys", "--conns=64 --pipeline=1 --keys=8"}
 
-	hotFew  = load{name: "10 connections that want one key", args: []string{"--conns=10", "--pipeline=1", "--keys=1"}}
-	hotMany = load{name: "200 connections that want one key", args: []string{"--conns=200", "--pipeline=1", "--keys=1"}}
+	hotFew  = load{"10 connections contending for one key", "--conns=10 --pipeline=1 --keys=1"}
+	hotMany = load{"200 connections contending for one key", "--conns=200 --pipeline=1 --keys=1"}
 
-	tried = load{name: "half of it finds the key held, and does not wait",
-		args: []string{"--conns=64", "--pipeline=16", "--vain=50"}}
+	tried = load{"half of the acquires find the key held and do not wait", "--conns=64 --pipeline=16 --vain=50"}
 	// waited goes at a fixed rate: in a closed loop all would soon wait for the
 	// same second to pass.
-	waited = load{name: "20,000 a second, and half of them time out after a second",
-		args: []string{"--conns=64", "--pipeline=256", "--vain=50", "--vain-wait=1s", "--rate=20000"}}
+	waited = load{"20,000 acquires per second, half of which time out after 1 s", "--conns=64 --pipeline=256 --vain=50 --vain-wait=1s --rate=20000"}
 
-	half = load{name: "open loop at 50 % of its maximum", args: []string{"--conns=64", "--pipeline=64"}, share: 0.5}
-	most = load{name: "open loop at 80 % of its maximum", args: []string{"--conns=64", "--pipeline=64"}, share: 0.8}
+	half = load{"open loop at 50 % of its maximum", "--conns=64 --pipeline=64"}
+	most = load{"open loop at 80 % of its maximum", "--conns=64 --pipeline=64"}
 )
 
-// shapes are the loads that all take.
-var shapes = []load{alone, abreast, pipelined, wide}
+// shapes are the loads that every server gets.
+var shapes = []load{serial, parallel, pipelined, deep}
 
-// Names of loads that ticketbench has no part in.
+// Names of the memory measurements.
 const (
 	heldMemory = "memory of the held keys"
 	idleMemory = "memory of idle connections"
 )
 
-// regimes: what is promised of a lock that was granted, the same of all.
+// Regimes: the durability that all servers of a part provide.
 const (
 	inMemory   = "in memory: lost with the process"
 	onDisk     = "on disk: synced before the answer"
 	threeNodes = "three nodes, on one disk"
 )
 
-// part is what can be asked for by name.
+// part is a measurement on servers that run at the same time.
 type part struct {
-	name string
-	run  func(c *comparison) ([]record, error)
+	name, regime string
+	measure      func(part) (results, error)
+	servers      []*server
 }
 
-// parts of a comparison, in their order.
-var parts = []part{
-	{"memory", func(c *comparison) ([]record, error) { return c.contest("memory", inMemory, c.memory()).all() }},
-	{"disk", func(c *comparison) ([]record, error) { return c.contest("disk", onDisk, c.disk()).all() }},
-	{"three", func(c *comparison) ([]record, error) { return c.contest("three", threeNodes, c.three()).all() }},
-	{"hot", func(c *comparison) ([]record, error) { return c.contest("hot", inMemory, c.hot()).closed() }},
-	{"vain", func(c *comparison) ([]record, error) { return c.contest("vain", inMemory, c.vain()).closed() }},
-	{"held", func(c *comparison) ([]record, error) { return c.contest("held", inMemory, c.held()).closed() }},
-	{"idle", (*comparison).idle},
-	{"failover", (*comparison).failover},
-	{"expiry", func(c *comparison) ([]record, error) { return c.trial("expiry") }},
-	{"storm", func(c *comparison) ([]record, error) { return c.trial("storm") }},
-}
-
-func (c *comparison) memory() []*contestant {
-	return []*contestant{
-		c.ticketd([]string{"--memory"}, append(shapes, contended)...),
-		c.redis(redisInMemory, append(shapes, contended)...),
-		c.echo(shapes...),
-	}
-}
-
-func (c *comparison) disk() []*contestant {
-	return []*contestant{
-		c.ticketd([]string{"--data-dir=" + filepath.Join(c.scratch, "ticketd")}, append(shapes, contended)...),
-		c.redis(redisOnDisk, append(shapes, contended)...),
-		c.etcd(1, shapes...),
-		c.syncs(alone),
-	}
-}
-
-func (c *comparison) three() []*contestant {
-	return []*contestant{c.ticketdThree(shapes...), c.etcd(3, shapes...)}
-}
-
-func (c *comparison) hot() []*contestant {
-	return []*contestant{
-		c.ticketd([]string{"--memory"}, alone, hotFew, hotMany),
-		c.redis(redisInMemory, alone, hotFew, hotMany),
-	}
-}
-
-func (c *comparison) vain() []*contestant {
-	return []*contestant{
-		c.ticketd([]string{"--memory"}, tried, waited).holding(fewKeys),
-		c.redis(redisInMemory, tried).holding(fewKeys),
-	}
-}
-
-func (c *comparison) held() []*contestant {
-	room := "--max-keys=" + strconv.Itoa(c.size.many+roomKeys)
-	return []*contestant{
-		c.ticketd([]string{"--memory", room}, abreast, pipelined).holding(fewKeys),
-		c.ticketd([]string{"--memory", room}, abreast, pipelined).holding(c.size.many),
-		c.redis(redisInMemory, abreast, pipelined).holding(fewKeys),
-		c.redis(redisInMemory, abreast, pipelined).holding(c.size.many),
+func (c *comparison) parts() []part {
+	memory := []string{"--memory"}
+	large := []string{"--memory", fmt.Sprint("--max-keys=", c.size.many+spareKeys)}
+	durable := []string{"--data-dir=" + filepath.Join(c.scratch, "ticketd")}
+	redisMemory := []string{"--save", "", "--appendonly", "no"}
+	redisDurable := []string{"--save", "", "--appendonly", "yes", "--appendfsync", "always"}
+	all := append(slices.Clone(shapes), contended)
+	return []part{
+		{"memory", inMemory, c.closedAndOpen, []*server{c.ticketd(memory, all...), c.redis(redisMemory, all...), c.echo(shapes...)}},
+		{"disk", onDisk, c.closedAndOpen, []*server{c.ticketd(durable, all...), c.redis(redisDurable, all...), c.etcd(1, shapes...), disk(serial)}},
+		{"three", threeNodes, c.closedAndOpen, []*server{c.ticketdCluster(shapes...), c.etcd(3, shapes...)}},
+		{"hot", inMemory, c.rounds, []*server{c.ticketd(memory, serial, hotFew, hotMany), c.redis(redisMemory, serial, hotFew, hotMany)}},
+		{"vain", inMemory, c.withHeldKeys, []*server{c.ticketd(memory, tried, waited).holding(fewKeys), c.redis(redisMemory, tried).holding(fewKeys)}},
+		{"held", inMemory, c.withHeldKeys, []*server{
+			c.ticketd(large, parallel, pipelined).holding(fewKeys), c.ticketd(large, parallel, pipelined).holding(c.size.many),
+			c.redis(redisMemory, parallel, pipelined).holding(fewKeys), c.redis(redisMemory, parallel, pipelined).holding(c.size.many),
+		}},
+		{"idle", inMemory, c.idle, []*server{c.ticketd(memory), c.redis(redisMemory)}},
+		{"failover", threeNodes, c.failover, []*server{c.ticketdCluster(), c.etcd(3)}},
+		{"expiry", threeNodes, c.trial, nil},
+		{"storm", threeNodes, c.trial, nil},
 	}
 }

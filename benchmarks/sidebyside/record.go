@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"slices"
 
 	"ticketing/benchmarks"
@@ -47,12 +46,12 @@ type record struct {
 	ResidentBytes uint64 `json:"resident_bytes,omitempty"`
 	EmptyBytes    uint64 `json:"empty_bytes,omitempty"`
 
-	// Trial is as the program benchmarks/trials says it.
-	Trial json.RawMessage `json:"trial,omitempty"`
+	// Trial is the result of a failover or of benchmarks/trials.
+	Trial map[string]any `json:"trial,omitempty"`
 }
 
-// take fills in the figures of the rounds.
-func (r *record) take(rounds []benchmarks.Result) {
+// summarise fills in the figures of the rounds.
+func (r *record) summarise(rounds []benchmarks.Result) {
 	of := func(f func(benchmarks.Result) float64) float64 {
 		values := make([]float64, len(rounds))
 		for i, round := range rounds {
@@ -86,4 +85,39 @@ func median(values []float64) float64 {
 		return 0
 	}
 	return (sorted[(n-1)/2] + sorted[n/2]) / 2
+}
+
+var (
+	serverOrder = []string{"ticketd", "redis", "etcd", "echo", "disk"}
+	serverNames = map[string]string{"ticketd": "ticketd", "redis": "Redis", "etcd": "etcd", "echo": "bare gnet echo", "disk": "disk alone"}
+)
+
+// The exported methods are for report.tmpl.
+
+func (r record) Name() string              { return serverNames[r.Target] }
+func (r record) ResidentMB() float64       { return float64(r.ResidentBytes) / 1e6 }
+func (r record) EmptyMB() float64          { return float64(r.EmptyBytes) / 1e6 }
+func (r record) TimeoutsPerRound() float64 { return float64(r.TimedOut) / float64(len(r.Runs)) }
+
+// BytesEach is the memory per held key or idle connection.
+func (r record) BytesEach() float64 {
+	return max(r.ResidentMB()-r.EmptyMB(), 0) * 1e6 / float64(r.Held+r.Conns)
+}
+
+// Content is what took the memory.
+func (r record) Content() string {
+	if r.Conns > 0 {
+		return thousands(float64(r.Conns)) + " idle connections"
+	}
+	return thousands(float64(r.Held)) + " keys held"
+}
+
+// gaps are the sorted failover times of a record that was read from a file.
+func (r record) gaps() (ms []float64) {
+	list, _ := r.Trial["gaps_ms"].([]any)
+	for _, gap := range list {
+		ms = append(ms, gap.(float64))
+	}
+	slices.Sort(ms)
+	return ms
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,42 +11,8 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
+	"ticketing/test/need"
 )
-
-// programs is where they are, built once for all tests.
-var programs string
-
-func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "sidebyside-test-")
-	if err == nil {
-		err = build(dir)
-	}
-	code := 1
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-	} else {
-		programs = dir
-		code = m.Run()
-	}
-	os.RemoveAll(dir)
-	os.Exit(code)
-}
-
-func build(dir string) error {
-	out, err := exec.Command("go", "build", "-o", dir, "ticketing/cmd/ticketd", "ticketing/cmd/ticketbench",
-		"ticketing/benchmarks/echoserver", "ticketing/benchmarks/trials").CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("%w\n%s", err, out)
-	}
-	etcd, err := filepath.Abs("../../bin/etcdserver")
-	if err != nil {
-		return err
-	}
-	if _, missing := os.Stat(etcd); missing != nil {
-		return nil // make bench builds it
-	}
-	return os.Symlink(etcd, filepath.Join(dir, "etcdserver"))
-}
 
 func TestMedian(t *testing.T) {
 	for _, c := range []struct {
@@ -64,7 +29,7 @@ func TestMedian(t *testing.T) {
 func TestARecordTakesTheMedians(t *testing.T) {
 	var r record
 	curve := func(a, b float64) [][2]float64 { return [][2]float64{{50, a}, {100, b}} }
-	r.take([]benchmarks.Result{
+	r.summarise([]benchmarks.Result{
 		{PairsPerSec: 100, P50: 5, P99: 9, P999: 30, Max: 70, Errors: 1, Curve: curve(5, 70), Rate: 150},
 		{PairsPerSec: 300, P50: 1, P99: 8, P999: 10, Max: 90, Retries: 4, Curve: curve(1, 90), Rate: 150},
 		{PairsPerSec: 200, P50: 3, P99: 7, P999: 20, Max: 80, Errors: 2, TimedOut: 6, LateP99: 4, Curve: curve(3, 80), Rate: 150},
@@ -76,42 +41,49 @@ func TestARecordTakesTheMedians(t *testing.T) {
 }
 
 func TestPartsAreChosenByName(t *testing.T) {
-	if got, err := choose(nil); err != nil || len(got) != len(parts) {
+	var c comparison
+	if got, err := c.choose(nil); err != nil || len(got) != len(c.parts()) {
 		t.Errorf("got %v, error %v", got, err)
 	}
-	if got, err := choose([]string{"idle", "hot"}); err != nil || !slices.Equal(got, []string{"idle", "hot"}) {
+	if got, err := c.choose([]string{"idle", "hot"}); err != nil || len(got) != 2 || got[0].name != "hot" || got[1].name != "idle" {
 		t.Errorf("got %v, error %v", got, err)
 	}
-	if _, err := choose([]string{"idle", "mysql"}); err == nil || !strings.Contains(err.Error(), `"mysql"`) {
+	if _, err := c.choose([]string{"idle", "mysql"}); err == nil || !strings.Contains(err.Error(), `"mysql"`) {
 		t.Errorf("error %v", err)
 	}
 }
 
-// fakeContestant notes when it is asked, and does more pairs from run to run.
-func fakeContestant(target string, asked *[]string, loads ...load) *contestant {
-	return &contestant{target: target, loads: loads, start: func() (*running, error) {
-		n := 0
-		return &running{
-			stop: func() error { *asked = append(*asked, target+" stops"); return nil },
-			bench: func(length time.Duration, args []string) (benchmarks.Result, string, error) {
-				n++
-				*asked = append(*asked, strings.Join(append([]string{target, length.String()}, args...), " "))
-				return benchmarks.Result{Pairs: 1, PairsPerSec: float64(100 * n), Curve: [][2]float64{{50, 1}}}, "command", nil
-			},
-		}, nil
-	}}
+// fakeNodes note when they are stopped.
+type fakeNodes struct {
+	processes
+	target string
+	events *[]string
+}
+
+func (f *fakeNodes) Close() error {
+	*f.events = append(*f.events, f.target+" stops")
+	return nil
+}
+
+func fakeServer(target string, events *[]string, loads ...load) *server {
+	return &server{target: target, loads: loads, create: func() (nodes, error) { return &fakeNodes{target: target, events: events}, nil }}
 }
 
 // All take turns, in each round for each load, every other round the other way;
 // the first round is short and does not count. Then come the open loops, at shares
 // of what each did at most, but not on the floor.
-func TestTheOrderOfAContest(t *testing.T) {
+func TestServersTakeTurns(t *testing.T) {
 	var asked []string
-	one := load{name: "one", args: []string{"-one"}}
-	c := &comparison{size: size{rounds: 2, length: time.Second, warm: time.Millisecond}, say: t.Logf}
-	records, err := c.contest("p", "r", []*contestant{
-		fakeContestant("ticketd", &asked, one, pipelined), fakeContestant("redis", &asked, pipelined), fakeContestant("echo", &asked, pipelined),
-	}).all()
+	c := &comparison{size: size{rounds: 2, length: time.Second, warm: time.Millisecond}, logf: t.Logf}
+	rates := map[*server]float64{}
+	c.bench = func(s *server, length time.Duration, args []string) (benchmarks.Result, string, error) {
+		rates[s] += 100
+		asked = append(asked, fmt.Sprint(s.target, " ", length, " ", strings.Join(args, " ")))
+		return benchmarks.Result{Pairs: 1, PairsPerSec: rates[s]}, "command", nil
+	}
+	records, err := c.runPart(part{"p", "r", c.closedAndOpen, []*server{
+		fakeServer("ticketd", &asked, load{"one", "-one"}, pipelined), fakeServer("redis", &asked, pipelined), fakeServer("echo", &asked, pipelined),
+	}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,21 +113,19 @@ func TestTheOrderOfAContest(t *testing.T) {
 	}
 }
 
-func TestAContestEndsWithTheFirstError(t *testing.T) {
-	failed := errors.New("no more")
-	stopped, runs := 0, 0
-	bad := &contestant{target: "ticketd", loads: shapes, start: func() (*running, error) {
-		return &running{stop: func() error { stopped++; return nil }, bench: func(time.Duration, []string) (benchmarks.Result, string, error) {
-			runs++
-			return benchmarks.Result{}, "", failed
-		}}, nil
-	}}
-	unborn := &contestant{start: func() (*running, error) { return nil, failed }}
-	c := &comparison{size: shortSize, say: t.Logf}
-	for want, contestants := range [][]*contestant{{unborn, bad}, {bad, unborn}, {bad, bad}} {
-		stopped = 0
-		if _, err := c.contest("p", "r", contestants).all(); !errors.Is(err, failed) || stopped != want {
-			t.Errorf("%d stopped, error %v", stopped, err)
+func TestAPartEndsAtTheFirstErrorAndStopsItsServers(t *testing.T) {
+	failed, runs := errors.New("failed"), 0
+	c := &comparison{size: shortSize, logf: t.Logf}
+	c.bench = func(*server, time.Duration, []string) (benchmarks.Result, string, error) {
+		runs++
+		return benchmarks.Result{}, "", failed
+	}
+	var stopped []string
+	good, broken := fakeServer("ticketd", &stopped, shapes...), &server{create: func() (nodes, error) { return nil, failed }}
+	for want, servers := range [][]*server{{broken, good}, {good, broken}, {good, good}} {
+		stopped = nil
+		if _, err := c.runPart(part{"p", "r", c.closedAndOpen, servers}); !errors.Is(err, failed) || len(stopped) != want {
+			t.Errorf("%q, error %v", stopped, err)
 		}
 	}
 	if runs != 1+repeatsMax {
@@ -163,106 +133,103 @@ func TestAContestEndsWithTheFirstError(t *testing.T) {
 	}
 }
 
-// A run that fails is made again, and that is told.
-func TestARunThatFailsIsMadeAgain(t *testing.T) {
-	runs := 0
-	lame := &contestant{target: "ticketd", loads: shapes[:1], start: func() (*running, error) {
-		return &running{stop: func() error { return nil }, bench: func(time.Duration, []string) (benchmarks.Result, string, error) {
-			if runs++; runs%2 == 1 {
-				return benchmarks.Result{}, "", errors.New("no leader")
-			}
-			return benchmarks.Result{Pairs: 1}, "", nil
-		}}, nil
-	}}
-	c := &comparison{size: shortSize, say: t.Logf}
-	records, err := c.contest("p", "r", []*contestant{lame}).closed()
+func TestAFailedRunIsRepeatedAndCounted(t *testing.T) {
+	c, runs := &comparison{size: shortSize, logf: t.Logf}, 0
+	c.bench = func(*server, time.Duration, []string) (benchmarks.Result, string, error) {
+		if runs++; runs%2 == 1 {
+			return benchmarks.Result{}, "", errors.New("no leader")
+		}
+		return benchmarks.Result{Pairs: 1}, "", nil
+	}
+	records, err := c.rounds(part{servers: []*server{{loads: shapes[:1]}}})
 	if err != nil || len(records) != 1 || records[0].Repeated != 2 || len(records[0].Runs) != 1 {
 		t.Errorf("got %+v, error %v", records, err)
 	}
 }
 
-// testSize makes a whole comparison of figures that mean nothing: all that a
-// run's length has to be is long enough for one pair.
-var testSize = size{rounds: 1, length: 150 * time.Millisecond, warm: 10 * time.Millisecond, many: 2000, idle: 50, kills: 1}
-
-// patience is how long a run may get.
-const patience = 10 * time.Second
-
-// tryParts runs parts with real servers.
-func tryParts(t *testing.T, size size, named ...string) (book, error) {
-	t.Helper()
-	dir := t.TempDir()
-	results := filepath.Join(dir, "results")
-	c := &comparison{bin: programs, scratch: filepath.Join(dir, "scratch"), size: size, say: t.Logf,
-		keep: func(records []record) error { return add(results, records) }}
-	failed := c.run(named)
-	if _, err := os.Stat(c.scratch); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("the data of the servers is still there: %v", err)
+func TestTheGuardJudgesByTheBestRound(t *testing.T) {
+	judge := func(recorded results, ours ...float64) error {
+		now := results{
+			{Part: "memory", Load: parallel.name, Target: "ticketd", Runs: ours},
+			{Part: "memory", Load: parallel.name, Target: "redis", Runs: []float64{100, 100, 100}},
+		}
+		return (&comparison{logf: t.Logf}).judge(recorded, now, now[1].key())
 	}
-	b, err := read(results)
-	if err != nil {
+	if err := judge(sample(), 1, 26, 2, 3); err != nil { // a round of Redis was omitted
 		t.Error(err)
 	}
-	return b, failed
+	if err := judge(sample(), 19, 3, 19); err == nil || !strings.Contains(err.Error(), "at best 0.19 times Redis, recorded 0.50") {
+		t.Errorf("error %v", err)
+	}
+	if err := judge(nil, 100, 100, 100); err == nil {
+		t.Error("passes without anything to compare with")
+	}
 }
 
-// Where there is no Redis it says so, and that is all.
-func TestTheParts(t *testing.T) {
-	for part, want := range map[string]int{"memory": 18, "hot": 6, "vain": 3, "held": 10, "idle": 2} {
-		t.Run(part, func(t *testing.T) {
-			size := testSize
-			records, err := tryParts(t, size, part)
-			for err == nil && len(records) < want && size.length < patience { // a busy machine had no pair done in time
-				size.length *= 4
-				records, err = tryParts(t, size, part)
-			}
-			if _, missing := exec.LookPath("redis-server"); missing != nil {
-				if !errors.Is(err, exec.ErrNotFound) || !strings.Contains(err.Error(), "redis-server is missing") {
-					t.Errorf("without redis-server: %v", err)
-				}
-				return
+// tryPart runs a part with real servers, too briefly for meaningful figures.
+func tryPart(t *testing.T, bin, name string, length time.Duration) (records results, err error) {
+	brief := size{rounds: 1, length: length, warm: 10 * time.Millisecond, many: 2000, idle: 50, kills: 1}
+	c := newComparison(bin, filepath.Join(t.TempDir(), "scratch"), brief, t.Logf)
+	parts, err := c.choose([]string{name})
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = c.run(parts, func(r results) error { records = r; return nil })
+	if _, err := os.Stat(c.scratch); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the servers' data is still there: %v", err)
+	}
+	return records, err
+}
+
+func TestAMissingPeerIsReported(t *testing.T) {
+	empty := t.TempDir()
+	t.Setenv("PATH", empty)
+	for name, want := range map[string]string{"hot": "redis-server is missing", "three": "etcd's server is missing"} {
+		if _, err := tryPart(t, empty, name, 0); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: error %v, want %q", name, err, want)
+		}
+	}
+}
+
+func TestThePartsWithRealServers(t *testing.T) {
+	need.Nightly(t)
+	need.Program(t, "redis-server")
+	bin := t.TempDir()
+	_, err1 := output("go", "build", "-o", bin, "../../cmd/ticketd", "../../cmd/ticketbench", "../echoserver", "../trials")
+	_, err2 := output("go", "build", "-C", "../etcdserver", "-o", filepath.Join(bin, "etcdserver"), ".")
+	if err := errors.Join(err1, err2); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]int{"memory": 18, "disk": 21, "three": 12, "hot": 6, "vain": 3, "held": 10, "idle": 2, "failover": 2, "expiry": 1} {
+		t.Run(name, func(t *testing.T) {
+			var records results
+			var err error
+			// On a busy machine no pair may finish in a short run, which is then omitted.
+			for length := 150 * time.Millisecond; err == nil && len(records) < want && length < time.Minute; length *= 4 {
+				records, err = tryPart(t, bin, name, length)
 			}
 			if err != nil || len(records) != want {
-				t.Errorf("%d records, error %v", len(records), err)
+				t.Fatalf("%d records, error %v", len(records), err)
 			}
-			checkRecords(t, records)
+			for _, r := range records {
+				checkRecord(t, r)
+			}
+			generated(t, writeReport, records, "")
 		})
 	}
 }
 
-// Clusters under load, and new ones whose leaders are killed; all are gone
-// afterwards. Where etcd was not built it says so.
-func TestThePartsWithEtcd(t *testing.T) {
-	size := testSize
-	size.length = time.Second
-	all, err := tryParts(t, size, "three", "failover")
-	if _, missing := os.Stat("../../bin/etcdserver"); missing != nil {
-		if !errors.Is(err, os.ErrNotExist) || !strings.Contains(err.Error(), "etcd's server is missing") {
-			t.Errorf("without etcd: %v", err)
-		}
-		return
-	}
-	if err != nil || len(all) < 10 || len(all) > 14 || all[0].Etcd == "" { // a busy machine may have none done in time
-		t.Fatalf("%d records, error %v", len(all), err)
-	}
-	loads := len(all) - 2
-	checkRecords(t, all[:loads])
-	for i, target := range []string{"ticketd", "etcd"} {
-		r := all[loads+i]
-		if gaps := gapsOf(r); r.Target != target || len(gaps) != 1 || gaps[0] <= 0 {
-			t.Errorf("got %+v", r)
-		}
-	}
-}
-
-func checkRecords(t *testing.T, records []record) {
+func checkRecord(t *testing.T, r record) {
 	t.Helper()
-	for _, r := range records {
-		weighed := r.ResidentBytes > r.EmptyBytes && r.Held+r.Conns > 0
-		measured := len(r.Runs) == 1 && r.PairsPerSec > 0 && r.P50 > 0 && r.P50 <= r.Max && len(r.Curve) > 0
-		if weighed == measured || r.Errors > 0 || r.Go == "" || r.Redis+r.Etcd == "" || r.FsyncUS <= 0 || r.Command == "" ||
-			(r.Rate > 0) != (strings.HasPrefix(r.Load, "open loop") || r.Load == waited.name) || (r.TimedOut > 0) != (r.Part == "vain") {
-			t.Errorf("got %+v", r)
-		}
+	complete := len(r.Runs) == 1 && r.P50 <= r.Max && len(r.Curve) > 0 && (r.PairsPerSec > 0 || r.TimedOut > 0)
+	switch r.Load {
+	case heldMemory, idleMemory:
+		complete = r.ResidentBytes > 1<<20 && r.EmptyBytes > 1<<20 && r.Held+r.Conns > 0
+	case "failover", "expiry":
+		complete = strings.Contains(figures(r.Trial), "p50_ms")
+	}
+	if !complete || r.Go == "" || r.FsyncUS <= 0 || r.Command == "" ||
+		(r.Rate > 0) != (strings.HasPrefix(r.Load, "open loop") || r.Load == waited.name) || (r.TimedOut > 0) != (r.Part == "vain") {
+		t.Errorf("got %+v", r)
 	}
 }

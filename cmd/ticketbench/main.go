@@ -1,7 +1,5 @@
-// Ticketbench measures a lock server by one loop of acquires and releases, closed
-// or at a fixed rate, and prints how many there were and how long they took. The same
-// generator drives ticketd, Redis and etcd, so that they can be compared. What it
-// does is package benchmarks; here is only the command line.
+// Ticketbench measures the throughput and latency of ticketd, Redis or etcd as a
+// lock server. It is the command line of package benchmarks.
 package main
 
 import (
@@ -27,18 +25,18 @@ const (
 var version = "unknown"
 
 type cli struct {
-	Target   string        `enum:"ticketd,redis,etcd,echo" default:"ticketd" placeholder:"ticketd|redis|etcd|echo" help:"What listens at --addr (default ${default}). Redis: SET NX PX, and a script that compares and deletes. Etcd: a transaction that creates the key, bound to a lease, and a delete. Echo: a server that gives the bytes back."`
-	Addr     []string      `default:"127.0.0.1:5225" placeholder:"HOST:PORT" help:"Server, or nodes of a cluster, whose leader is found (default ${default})."`
-	Wire     int           `default:"2" placeholder:"2|3" help:"What ticketd is spoken to in: wire 3, on a port of its own, only to a server on its own (default ${default})."`
-	Set      int           `default:"0" placeholder:"N" help:"Each pair acquires and releases N keys at once, on wire 3 (default: one key)."`
-	Conns    int           `default:"64" placeholder:"N" help:"Connections (default ${default})."`
+	Target   string        `enum:"ticketd,redis,etcd,echo" default:"ticketd" placeholder:"ticketd|redis|etcd|echo" help:"Kind of server at --addr (default ${default}). Redis: SET NX PX, then a compare-and-delete script. Etcd: a transaction that creates the key with a lease, then a delete. Echo: a server that echoes its input."`
+	Addr     []string      `default:"127.0.0.1:5225" placeholder:"HOST:PORT" help:"Address of the server, or of cluster nodes; the leader is found automatically (default ${default})."`
+	Wire     int           `default:"2" placeholder:"2|3" help:"Protocol version to use with ticketd; version 3 needs its own port and a standalone server (default ${default})."`
+	Set      int           `default:"0" placeholder:"N" help:"Acquire and release N keys atomically in each pair; requires --wire 3 (default: one key)."`
+	Conns    int           `default:"64" placeholder:"N" help:"Number of connections (default ${default})."`
 	Pipeline int           `default:"1" placeholder:"N" help:"Pairs in flight on each connection (default ${default})."`
-	Keys     string        `default:"unique" placeholder:"unique|N" help:"A key of its own for each pair, or N keys that all share: ticketd queues, the others are asked again at once (default ${default})."`
-	For      time.Duration `default:"5s" placeholder:"DURATION" help:"How long pairs are begun (default ${default})."`
-	Rate     float64       `default:"0" placeholder:"N" help:"Open loop: begin N pairs a second, evenly spread, whatever the server does; latencies count from when a pair should have begun (default: a closed loop)."`
-	Vain     int           `default:"0" placeholder:"PERCENT" help:"So many of a hundred pairs ask for a key that --hold 1000 left held, and time out (default: none)."`
-	VainWait time.Duration `default:"0s" placeholder:"DURATION" help:"How long these wait before that, in whole seconds; ticketd only (default: not at all)."`
-	Hold     int           `default:"0" placeholder:"N" help:"Instead: acquire N keys and leave them held, for 18 hours, also when this program ends (default: none)."`
+	Keys     string        `default:"unique" placeholder:"unique|N" help:"Use a unique key for each pair, or contend for N keys: ticketd queues the acquires, other servers are retried at once (default ${default})."`
+	For      time.Duration `default:"5s" placeholder:"DURATION" help:"Duration of the run (default ${default})."`
+	Rate     float64       `default:"0" placeholder:"N" help:"Start N evenly spaced pairs per second (open loop) and measure latency from the scheduled start (default: closed loop)."`
+	Vain     int           `default:"0" placeholder:"PERCENT" help:"Percentage of acquires that target keys already held by a previous '--hold 1000' run, and so time out (default 0)."`
+	VainWait time.Duration `default:"0s" placeholder:"DURATION" help:"How long those acquires wait, in whole seconds; ticketd only (default 0s)."`
+	Hold     int           `default:"0" placeholder:"N" help:"Instead of running pairs, acquire N keys and exit; they stay held for 18 hours (default: none)."`
 	JSON     bool          `name:"json" help:"Print one line of JSON."`
 
 	Version kong.VersionFlag `env:"-" help:"Print the version."`
@@ -51,7 +49,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	exited := -1
 	parser := kong.Must(&flags,
 		kong.Name("ticketbench"),
-		kong.Description("Measure how many locks a server grants and takes back: one loop of pairs of acquire and release, closed or at a fixed rate."),
+		kong.Description("Benchmark a lock server with acquire/release pairs, in a closed loop or at a fixed rate."),
 		kong.DefaultEnvars("TICKETBENCH"),
 		kong.Vars{"version": version},
 		rawargs.Option(),
@@ -71,42 +69,36 @@ func run(args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintf(stderr, "ticketbench: %v (see ticketbench --help)\n", err)
 		return exitUsage
 	}
-	result, err := benchmarks.Run(cfg)
-	if err != nil {
+	if err := flags.measure(cfg, stdout); err != nil {
 		fmt.Fprintf(stderr, "ticketbench: %v\n", err)
 		return exitFailure
 	}
-	return flags.print(result, stdout, stderr)
+	return 0
 }
 
 func (f *cli) config() (benchmarks.Config, error) {
 	cfg := benchmarks.Config{
 		Target: f.Target, Addrs: f.Addr, Wire: f.Wire, Set: f.Set, Conns: f.Conns, Pipeline: f.Pipeline, For: f.For, Hold: f.Hold,
-		Rate: f.Rate, Vain: f.Vain, VainWait: f.VainWait,
+		Rate: f.Rate, TimeoutPercent: f.Vain, TimeoutWait: f.VainWait,
 	}
 	if f.Keys != "unique" {
 		n, err := strconv.ParseUint(f.Keys, 10, 31)
 		if err != nil || n == 0 {
-			return cfg, fmt.Errorf("--keys %q: want unique, or a number of keys", f.Keys)
+			return cfg, fmt.Errorf("--keys must be \"unique\" or a positive number, not %q", f.Keys)
 		}
 		cfg.Keys = int(n)
 	}
 	return cfg, cfg.Check()
 }
 
-func (f *cli) print(r benchmarks.Result, stdout, stderr io.Writer) int {
-	line := r.String()
+func (f *cli) measure(cfg benchmarks.Config, stdout io.Writer) error {
+	result, err := benchmarks.Run(cfg)
+	if err != nil {
+		return err
+	}
 	if f.JSON {
-		b, err := json.Marshal(r)
-		if err != nil {
-			fmt.Fprintf(stderr, "ticketbench: %v\n", err)
-			return exitFailure
-		}
-		line = string(b)
+		return json.NewEncoder(stdout).Encode(result)
 	}
-	if _, err := fmt.Fprintln(stdout, line); err != nil {
-		fmt.Fprintf(stderr, "ticketbench: %v\n", err)
-		return exitFailure
-	}
-	return 0
+	_, err = fmt.Fprintln(stdout, result)
+	return err
 }

@@ -1,17 +1,15 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
-	"fmt"
+	"io"
 	"net"
 	"strings"
 	"testing"
 )
 
-// redis answers each SET and EVALSHA as a Redis without any other client.
-func redis(t *testing.T) string {
+func echoServer(t *testing.T) string {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -23,24 +21,10 @@ func redis(t *testing.T) string {
 			if err != nil {
 				return
 			}
-			go answer(nc)
+			go func() { io.Copy(nc, nc); nc.Close() }()
 		}
 	}()
 	return ln.Addr().String()
-}
-
-func answer(nc net.Conn) {
-	defer nc.Close()
-	for scan := bufio.NewScanner(nc); scan.Scan(); {
-		switch scan.Text() {
-		case "LOAD":
-			fmt.Fprintf(nc, "$40\r\n%040d\r\n", 0)
-		case "SET":
-			fmt.Fprint(nc, "+OK\r\n")
-		case "EVALSHA":
-			fmt.Fprint(nc, ":1\r\n")
-		}
-	}
 }
 
 func bench(args ...string) (code int, stdout, stderr string) {
@@ -50,29 +34,20 @@ func bench(args ...string) (code int, stdout, stderr string) {
 }
 
 func TestARunIsPrinted(t *testing.T) {
-	addr := redis(t)
-	args := []string{"--target=redis", "--addr=" + addr, "--conns=2", "--pipeline=3", "--for=300ms"}
-	code, stdout, stderr := bench(append(args, "--json", "--for=2s")...) // in which a busy machine does a pair, too
-	if code != 0 || strings.Count(stdout, "\n") != 1 {
-		t.Fatalf("ended with %d: %s%s", code, stdout, stderr)
-	}
-	var got map[string]any
-	if err := json.Unmarshal([]byte(stdout), &got); err != nil {
-		t.Fatal(err)
-	}
-	if got["target"] != "redis" || got["conns"] != 2.0 || got["pipeline"] != 3.0 || got["errors"] != 0.0 || got["pairs"].(float64) < 1 {
-		t.Errorf("got %s", stdout)
-	}
-	if code, stdout, _ := bench(args...); code != 0 || !strings.Contains(stdout, "pairs of acquire and release") {
-		t.Errorf("ended with %d: %s", code, stdout)
-	}
-	code, stdout, _ = bench(append(args, "--json", "--rate=100")...)
-	if code != 0 || !strings.Contains(stdout, `"pairs":30,`) || !strings.Contains(stdout, `"rate":100,`) {
-		t.Errorf("ended with %d: %s", code, stdout)
-	}
-	code, stdout, _ = bench("--target=redis", "--addr="+addr, "--conns=1", "--hold=100", "--json")
-	if code != 0 || !strings.Contains(stdout, `"held":100,`) || !strings.Contains(stdout, `"pairs":100,`) {
-		t.Errorf("ended with %d: %s", code, stdout)
+	common := "--target=echo --conns=2 --pipeline=3 --for=10ms --addr=" + echoServer(t) + " "
+	for args, want := range map[string]string{
+		"":                  "acquire/release pairs",
+		"--json":            `{"target":"echo","conns":2,"pipeline":3,"keys":"unique",`,
+		"--json --keys=4":   `"keys":"4",`,
+		"--json --rate=100": `"rate":100,`,
+		"--json --hold=100": `"pairs":100,"errors":0,`,
+		"--hold=100":        "100 keys acquired and left held",
+	} {
+		code, stdout, stderr := bench(strings.Fields(common + args)...)
+		oneJSONLine := json.Valid([]byte(stdout)) && strings.Count(stdout, "\n") == 1
+		if code != 0 || !strings.Contains(stdout, want) || oneJSONLine != strings.Contains(args, "--json") {
+			t.Errorf("%q ended with %d, want %q in: %s%s", args, code, want, stdout, stderr)
+		}
 	}
 }
 
@@ -83,9 +58,9 @@ func TestWhatCannotBeRun(t *testing.T) {
 		"--hold=1 --keys=1": exitUsage, "--rate=-1": exitUsage, "--rate=NaN": exitUsage, "--rate=1 --hold=1": exitUsage,
 		"--wire=4": exitUsage, "--wire=3 --target=redis": exitUsage, "--wire=3 --hold=1": exitUsage,
 		"--set=4": exitUsage, "--wire=3 --set=1": exitUsage, "--wire=3 --set=17": exitUsage,
-		"--vain=101": exitUsage, "--vain=50 --vain-wait=1500ms": exitUsage, "--vain-wait=1s": exitUsage, "--addr=127.0.0.1:1 --target=redis": exitFailure,
+		"--vain=101": exitUsage, "--vain=50 --vain-wait=1500ms": exitUsage, "--vain-wait=1s": exitUsage, "--target=redis": exitFailure,
 	} {
-		if code, stdout, stderr := bench(strings.Fields(args)...); code != want || !strings.HasPrefix(stderr, "ticketbench: ") {
+		if code, stdout, stderr := bench(append(strings.Fields(args), "--addr=no-port")...); code != want || !strings.HasPrefix(stderr, "ticketbench: ") {
 			t.Errorf("%q ended with %d, want %d: %s%s", args, code, want, stdout, stderr)
 		}
 	}

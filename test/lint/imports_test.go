@@ -54,14 +54,15 @@ var mayImport = map[string][]string{
 	"test/register":             {"client"},
 	"test/demo":                 {"test/cluster", "test/register"},
 	"test/sim":                  {"test/history", "test/rawclient", "node", "lock", "lock/lockmodel", "consensus", "proto", "proto/wire3", "storage", pebble},
-	"test/browser":              {}, // for tests
+	"test/browser":              {"test/need", "github.com/chromedp/chromedp", "github.com/chromedp/cdproto"},
 	"jepsen/record":             {"test/history"},
 	"jepsen/verdict":            {"test/history", "jepsen/record"},
 	"jepsen/work":               {"jepsen/record", "test/history", "test/rawclient", "client", "proto", "proto/wire3"},
 	"jepsen/ground":             {"test/cluster", "peer", sys},
 	"jepsen":                    {"admin", "test/cluster", "jepsen/record", "jepsen/verdict", "jepsen/work"},
 	"jepsen/report":             {"test/history", "jepsen/record"},
-	"benchmarks":                {"client", "test/cluster", "proto", "proto/wire3", hdr, sys},
+	"benchmarks":                {"client", "test/cluster", "proto", "proto/wire3", hdr, sys, "golang.org/x/net", "google.golang.org/protobuf"},
+	"benchmarks/charts":         {"gonum.org/v1/plot"}, // a module of its own
 	"benchmarks/sidebyside":     {"benchmarks", "test/cluster"},
 	"benchmarks/etcdserver":     {etcd}, // a module of its own
 	"benchmarks/echoserver":     {gnet},

@@ -27,7 +27,7 @@ func TestPercentilesAreThoseOfTheSortedValues(t *testing.T) {
 	}
 	slices.Sort(values)
 	curve := all.curve()
-	for i, percentile := range Percentiles {
+	for i, percentile := range percentiles {
 		want := values[max(int(percentile*100+0.5), 1)-1]
 		if got := curve[i][1]; curve[i][0] != percentile || got < want || got > want*1.001+0.001 {
 			t.Errorf("%v: got %v, want %v µs", percentile, curve[i], want)

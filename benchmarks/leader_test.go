@@ -12,33 +12,34 @@ import (
 
 // All servers are asked as they want it, and what is granted is held.
 func TestTheFirstGrant(t *testing.T) {
-	for _, s := range allServers(t) {
-		t.Run(s.name, func(t *testing.T) {
-			began := time.Now()
-			at, err := FirstGrant(t.Context(), s.target, []string{s.addr})
-			if err != nil || at.Before(began) || at.After(time.Now()) {
-				t.Errorf("granted at %v, begun at %v: error %v", at, began, err)
-			}
-			if leader, err := Leader(s.target, []string{s.addr}); err != nil || leader != s.addr {
-				t.Errorf("%s leads, error %v", leader, err)
-			}
-		})
-	}
+	onAllServers(t, func(t *testing.T, s serving) {
+		began := time.Now()
+		at, err := FirstGrant(t.Context(), s.target, []string{s.addr})
+		if err != nil || at.Before(began) || at.After(time.Now()) {
+			t.Errorf("granted at %v, begun at %v: error %v", at, began, err)
+		}
+		if leader, err := Leader(s.target, []string{s.addr}); err != nil || leader != s.addr {
+			t.Errorf("%s leads, error %v", leader, err)
+		}
+	})
 }
 
 // It goes on asking, also while nobody is there, or nobody answers, until it is
 // granted.
 func TestTheFirstGrantComesAfterWhatFails(t *testing.T) {
-	asked := make(chan bool, 1000)
+	asked := make(chan bool, 5)
 	electing := fakeTicketd(t, func(*proto.Request) []byte {
-		asked <- true
+		select {
+		case asked <- true:
+		default:
+		}
 		return proto.AppendError(nil, proto.NoLeader)
 	})
 	dumb := fakeTicketd(t, func(*proto.Request) []byte { return []byte{'\n'} })
 	ctx, cancel := context.WithCancel(t.Context())
 	failed := make(chan error)
 	go func() {
-		_, err := FirstGrant(ctx, "ticketd", []string{electing, dumb, "127.0.0.1:1"})
+		_, err := FirstGrant(ctx, "ticketd", []string{electing, dumb, freeAddr(t)})
 		failed <- err
 	}()
 	for range 5 {
@@ -48,7 +49,7 @@ func TestTheFirstGrantComesAfterWhatFails(t *testing.T) {
 	if err := <-failed; !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v", err)
 	}
-	if _, err := FirstGrant(t.Context(), "ticketd", []string{electing, dumb, "127.0.0.1:1", fakeTicketd(t, nil)}); err != nil {
+	if _, err := FirstGrant(t.Context(), "ticketd", []string{electing, dumb, freeAddr(t), fakeTicketd(t, nil)}); err != nil {
 		t.Error(err)
 	}
 	if _, err := FirstGrant(t.Context(), "mysql", []string{dumb}); err == nil || !strings.Contains(err.Error(), "mysql") {

@@ -6,11 +6,9 @@ import (
 	"net"
 )
 
-// dialect is how one kind of server is spoken to. Nothing else differs between
+// driver speaks the protocol of one kind of server. Nothing else differs between
 // the targets of a comparison.
-type dialect interface {
-	// find returns which of the addresses serves, given the list of the user.
-	find(addrs []string) (string, error)
+type driver interface {
 	// open does on a fresh, blocking connection what comes before the load, and
 	// notes in c what belongs to the connection.
 	open(nc net.Conn, c *conn) error
@@ -42,12 +40,12 @@ const (
 // pair is one acquire and release. Its key is of fixed length, so that every
 // request of a run has the same size.
 type pair struct {
-	state state
-	began int64   // by the worker's clock, when the acquire was made
-	token uint64  // ticketd: of the grant; Redis: the value that we set; etcd: the stream
-	said  verdict // etcd: what has been answered on the stream
-	vain  bool    // it is to time out
-	key   [keyBytes]byte
+	state    state
+	began    int64   // by the worker's clock, when the acquire was made
+	token    uint64  // ticketd: of the grant; Redis: the value that we set; etcd: the stream
+	pending  verdict // etcd: the response, until its stream ends
+	timesOut bool    // its key is held on purpose
+	key      [keyBytes]byte
 }
 
 type state uint8
@@ -86,6 +84,6 @@ func (p *pair) name(n uint64) {
 }
 
 var (
-	errStray   = errors.New("a reply to nothing that was asked")
-	errNotHeld = fmt.Errorf("granted what was to time out: there is no key held (hold %d before)", VainKeys)
+	errStray   = errors.New("a reply matches no request")
+	errNotHeld = fmt.Errorf("an acquire that should time out was granted: run with --hold %d first", TimeoutKeys)
 )

@@ -1,0 +1,121 @@
+package benchmarks
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ticketing/proto/wire3"
+)
+
+const (
+	connsMax    = 10_000
+	pipelineMax = 4096
+	// etcdPipelineMax requests of under 96 bytes fit into three quarters of HTTP/2's
+	// initial window; etcd refills it a quarter at a time. So no request waits in the
+	// generator, where the wait would be blamed on the server.
+	etcdPipelineMax = 512
+	rateMax         = 10_000_000
+	timeoutWaitMax  = 2 * time.Second // well below drainTimeout
+
+	// TimeoutKeys is how many keys must be held before a run with TimeoutPercent.
+	TimeoutKeys = 1000
+
+	leaseSeconds = 30     // of a pair
+	holdSeconds  = 65_535 // lease of a key that stays held
+	waitSeconds  = 60     // in ticketd's queue, if keys are shared
+
+	latencyMax   = 2 * time.Minute      // longer latencies count as this
+	holdTimeout  = 10 * time.Minute     // to acquire all keys of Config.Hold
+	attemptEvery = 5 * time.Millisecond // of FirstGrant
+	readBytes    = 64 << 10
+)
+
+// Tests raise these, to pass on a machine of any speed.
+var (
+	drainTimeout  = 5 * time.Second // for the pairs in flight at the end of a run
+	openTimeout   = 5 * time.Second // for a connection and its handshake
+	leaderTimeout = 10 * time.Second
+)
+
+// Config describes a run. Its errors name the flags of ticketbench.
+type Config struct {
+	Target   string   // "ticketd", "redis", "etcd" or "echo"
+	Addrs    []string // the server, or any nodes of a cluster
+	Wire     int      // ticketd's protocol version; 0 means 2
+	Set      int      // keys per pair with protocol version 3; 0 means one
+	Conns    int
+	Pipeline int // pairs in flight on each connection
+	Keys     int // shared by all pairs; 0 gives each pair a unique key
+	For      time.Duration
+	Rate     float64 // pairs per second of an open loop; 0 means a closed loop
+	// TimeoutPercent of the acquires ask for a held key and time out after TimeoutWait.
+	TimeoutPercent int
+	TimeoutWait    time.Duration
+	// Hold, if not 0, is a number of keys to acquire and leave held. For is then ignored.
+	Hold int
+}
+
+// Check returns what is wrong with c.
+func (c *Config) Check() error {
+	switch {
+	case !slices.Contains(targets, c.Target):
+		return fmt.Errorf("unknown --target %q: use one of %s", c.Target, strings.Join(targets, ", "))
+	case len(c.Addrs) == 0:
+		return errors.New("--addr is required")
+	case c.Conns < 1 || c.Conns > connsMax:
+		return fmt.Errorf("--conns must be between 1 and %d", connsMax)
+	case c.Pipeline < 1 || c.Pipeline > pipelineMax:
+		return fmt.Errorf("--pipeline must be between 1 and %d", pipelineMax)
+	case c.Target == "etcd" && c.Pipeline > etcdPipelineMax:
+		return fmt.Errorf("--pipeline must be at most %d for etcd", etcdPipelineMax)
+	case c.Keys < 0 || c.Hold < 0:
+		return errors.New("--keys and --hold must not be negative")
+	case c.Hold > 0 && (c.Keys > 0 || c.Rate != 0):
+		return errors.New("--hold cannot be combined with --keys or --rate")
+	case c.Hold == 0 && c.For <= 0:
+		return errors.New("--for must be positive")
+	case !(c.Rate >= 0 && c.Rate <= rateMax): // also NaN
+		return fmt.Errorf("--rate must be between 0 and %d", rateMax)
+	case c.Wire != 0 && c.Wire != 2 && c.Wire != 3, c.Wire == 3 && c.Target != "ticketd":
+		return errors.New("--wire must be 2, or 3 with --target ticketd")
+	case c.Wire == 3 && (c.TimeoutPercent > 0 || c.Hold > 0 || len(c.Addrs) > 1):
+		return errors.New("--wire 3 cannot be combined with --vain, --hold or several addresses")
+	case c.Set != 0 && (c.Wire != 3 || c.Set < wire3.SetMinKeys || c.Set > wire3.SetMaxKeys):
+		return fmt.Errorf("--set must be between %d and %d, and requires --wire 3", wire3.SetMinKeys, wire3.SetMaxKeys)
+	case c.TimeoutPercent < 0 || c.TimeoutPercent > 100 || c.TimeoutPercent > 0 && (c.Keys > 0 || c.Hold > 0):
+		return errors.New("--vain must be between 0 and 100, and cannot be combined with --keys or --hold")
+	case c.TimeoutWait < 0 || c.TimeoutWait%time.Second != 0 || c.TimeoutWait > timeoutWaitMax:
+		return fmt.Errorf("--vain-wait must be whole seconds, at most %v", timeoutWaitMax)
+	case c.TimeoutWait > 0 && (c.TimeoutPercent == 0 || c.Target != "ticketd"):
+		return errors.New("--vain-wait requires --vain and --target ticketd")
+	}
+	return nil
+}
+
+// targets are what can be measured.
+var targets = []string{"ticketd", "redis", "etcd", "echo"}
+
+func (c *Config) driver() driver {
+	lease, wait := leaseSeconds, 0
+	if c.Hold > 0 {
+		lease = holdSeconds
+	}
+	if c.Keys > 0 {
+		wait = waitSeconds
+	}
+	if c.Wire == 3 {
+		return &wire3Driver{wait: uint8(wait), lease: uint8(lease), set: max(c.Set, 1)}
+	}
+	switch c.Target {
+	case "redis":
+		return newRedis(lease)
+	case "etcd":
+		return &etcdDriver{lease: lease + int(c.For/time.Second)}
+	case "echo":
+		return &echoDriver{lease: uint16(lease)}
+	}
+	return &ticketdDriver{wait: uint16(wait), lease: uint16(lease), timeoutWait: uint16(c.TimeoutWait / time.Second)}
+}

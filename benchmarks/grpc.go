@@ -1,0 +1,115 @@
+package benchmarks
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
+)
+
+const (
+	frameHeaderBytes   = 9 // HTTP/2: the first three are the length
+	messageHeaderBytes = 5 // gRPC: a compression flag and the length
+
+	windowMax     = 1<<31 - 1
+	windowInitial = 1<<16 - 1
+	windowRefill  = 1 << 24 // received bytes after which the server's window is refilled
+)
+
+// grpcConn frames unary gRPC calls in memory, so that the generator's event loop
+// drives etcd as cheaply as the other servers. Writes to memory cannot fail.
+type grpcConn struct {
+	framer       *http2.Framer
+	headers      *hpack.Encoder
+	in           bytes.Reader
+	out, scratch bytes.Buffer
+
+	calls    uint32
+	window   int    // bytes that may still be sent
+	received uint32 // bytes since the last refill
+}
+
+func newGRPC() *grpcConn {
+	g := &grpcConn{window: windowInitial}
+	g.framer, g.headers = http2.NewFramer(&g.out, &g.in), hpack.NewEncoder(&g.scratch)
+	g.framer.SetReuseFrames()
+	g.out.WriteString(http2.ClientPreface)
+	_ = g.framer.WriteSettings(http2.Setting{ID: http2.SettingEnablePush}, http2.Setting{ID: http2.SettingInitialWindowSize, Val: windowMax})
+	_ = g.framer.WriteWindowUpdate(0, windowMax-windowInitial)
+	return g
+}
+
+// drain moves the frames that wait to be sent to b.
+func (g *grpcConn) drain(b []byte) []byte { return append(b, g.out.Next(g.out.Len())...) }
+
+// call queues a call on a new stream.
+func (g *grpcConn) call(method string, message []byte) (stream uint32) {
+	stream = 2*g.calls + 1
+	g.calls++
+	g.scratch.Reset()
+	for _, field := range [...][2]string{
+		{":method", "POST"}, {":scheme", "http"}, {":path", method}, {":authority", "etcd"},
+		{"content-type", "application/grpc"}, {"te", "trailers"},
+	} {
+		_ = g.headers.WriteField(hpack.HeaderField{Name: field[0], Value: field[1]})
+	}
+	_ = g.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: stream, BlockFragment: g.scratch.Bytes(), EndHeaders: true})
+	g.scratch.Reset()
+	g.scratch.Write(binary.BigEndian.AppendUint32(append(g.scratch.AvailableBuffer(), 0), uint32(len(message))))
+	g.scratch.Write(message)
+	_ = g.framer.WriteData(stream, true, g.scratch.Bytes())
+	g.window -= g.scratch.Len()
+	return stream
+}
+
+// read returns the first frame of b and its length, which is 0 if it is incomplete.
+func (g *grpcConn) read(b []byte) (f http2.Frame, n int, err error) {
+	if len(b) < frameHeaderBytes || len(b) < frameHeaderBytes+int(binary.BigEndian.Uint32(b)>>8) {
+		return nil, 0, nil
+	}
+	g.in.Reset(b)
+	if f, err = g.framer.ReadFrame(); err != nil {
+		return nil, 0, err
+	}
+	return f, len(b) - g.in.Len(), g.control(f)
+}
+
+// control does flow control and queues acknowledgements.
+func (g *grpcConn) control(f http2.Frame) error {
+	switch f := f.(type) {
+	case *http2.SettingsFrame:
+		if !f.IsAck() {
+			return g.framer.WriteSettingsAck()
+		}
+	case *http2.PingFrame:
+		return g.framer.WritePing(true, f.Data)
+	case *http2.WindowUpdateFrame:
+		if f.StreamID == 0 {
+			g.window += int(f.Increment)
+		}
+		if g.window < 0 {
+			return errors.New("the server's flow-control window is exhausted")
+		}
+	case *http2.DataFrame:
+		if g.received += f.Length; g.received >= windowRefill {
+			g.received -= windowRefill
+			return g.framer.WriteWindowUpdate(0, windowRefill)
+		}
+	case *http2.GoAwayFrame:
+		return fmt.Errorf("the server is closing the connection: %v %q", f.ErrCode, f.DebugData())
+	case *http2.RSTStreamFrame:
+		return fmt.Errorf("the server reset stream %d: %v", f.StreamID, f.ErrCode)
+	}
+	return nil
+}
+
+// grpcMessage unwraps a data frame. Etcd's responses are small enough for one frame.
+func grpcMessage(b []byte) ([]byte, error) {
+	if len(b) < messageHeaderBytes || b[0] != 0 || int(binary.BigEndian.Uint32(b[1:])) != len(b)-messageHeaderBytes {
+		return nil, fmt.Errorf("a frame does not hold exactly one gRPC message: %x", b)
+	}
+	return b[messageHeaderBytes:], nil
+}

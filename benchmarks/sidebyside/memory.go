@@ -1,0 +1,60 @@
+package main
+
+import (
+	"fmt"
+	"time"
+
+	"ticketing/benchmarks"
+)
+
+// withHeldKeys fills the servers with keys and then runs their loads. It records the
+// memory only of those with many keys: a few vanish in a process's overhead.
+func (c *comparison) withHeldKeys(p part) (records results, err error) {
+	for _, s := range p.servers {
+		r := c.record(p, s, heldMemory)
+		if err := s.readResident(&r.EmptyBytes); err != nil {
+			return nil, err
+		}
+		var result benchmarks.Result
+		if result, r.Command, err = c.bench(s, time.Second, []string{fmt.Sprint("--hold=", s.held)}); err != nil {
+			return nil, err
+		}
+		if result.Pairs != uint64(s.held) {
+			return nil, fmt.Errorf("%s granted only %d of %d keys", s.target, result.Pairs, s.held)
+		}
+		if err := s.readResident(&r.ResidentBytes); err != nil {
+			return nil, err
+		}
+		if s.held == c.size.many {
+			c.logf("%s, %s: %.0f MB", s.target, r.Content(), r.ResidentMB())
+			records = append(records, r)
+		}
+	}
+	more, err := c.rounds(p)
+	return append(records, more...), err
+}
+
+// idle measures the memory of idle connections.
+func (c *comparison) idle(p part) (records results, err error) {
+	for _, s := range p.servers {
+		r := c.record(p, s, idleMemory)
+		r.Conns, r.Command = c.size.idle, fmt.Sprintf("%d idle connections (benchmarks.Idle)", c.size.idle)
+		if err := s.readResident(&r.EmptyBytes); err != nil {
+			return nil, err
+		}
+		if err := benchmarks.Idle(s.target, s.Addrs(), r.Conns, func() error { return s.readResident(&r.ResidentBytes) }); err != nil {
+			return nil, err
+		}
+		c.logf("%s, %s: %.0f MB", s.target, r.Content(), r.ResidentMB())
+		records = append(records, r)
+	}
+	return records, nil
+}
+
+func (s *server) readResident(size *uint64) error {
+	if _, err := fmt.Sscanf(procValue(fmt.Sprint(s.PID(1), "/status"), "VmRSS"), "%d kB", size); err != nil {
+		return fmt.Errorf("read the memory of %s: %w", s.target, err)
+	}
+	*size <<= 10
+	return nil
+}

@@ -1,0 +1,121 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// results are records, oldest first.
+type results []record
+
+// key identifies a figure within a comparison.
+type key struct {
+	part, load, target string
+	held               int
+}
+
+func (r record) key() key { return key{r.Part, r.Load, r.Target, r.Held} }
+
+func readResults(home string) (all results, err error) {
+	files, err := filepath.Glob(filepath.Join(home, "results", "*.jsonl"))
+	if len(files) == 0 {
+		return nil, errors.Join(fmt.Errorf("no results in %s", home), err)
+	}
+	for _, file := range files {
+		data, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		for d := json.NewDecoder(bytes.NewReader(data)); d.More(); {
+			var r record
+			if err := d.Decode(&r); err != nil {
+				return nil, fmt.Errorf("%s: %w", file, err)
+			}
+			all = append(all, r)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b record) int { return strings.Compare(a.Time, b.Time) })
+	return all, nil
+}
+
+// appendTo appends each record to the file of its comparison.
+func (all results) appendTo(home string) error {
+	dir := filepath.Join(home, "results")
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	for _, r := range all {
+		f, err := os.OpenFile(filepath.Join(dir, strings.ReplaceAll(r.Time, ":", "")+".jsonl"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(json.NewEncoder(f).Encode(r), f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// groupBy groups items by name, in the order in which the names first appear.
+func groupBy[S ~[]T, T any](items S, name func(T) string) (groups []S) {
+	for _, item := range items {
+		if i := slices.IndexFunc(groups, func(g S) bool { return name(g[0]) == name(item) }); i >= 0 {
+			groups[i] = append(groups[i], item)
+		} else {
+			groups = append(groups, S{item})
+		}
+	}
+	return groups
+}
+
+// Comparisons groups the records by the run that made them.
+func (all results) Comparisons() []results {
+	return groupBy(all, func(r record) string { return r.Time })
+}
+
+// latest returns a record for each key from the last comparison that has them all,
+// or nil. Figures of different comparisons are not comparable.
+func (all results) latest(keys ...key) results {
+	for _, records := range slices.Backward(all.Comparisons()) {
+		var found results
+		for _, k := range keys {
+			if i := slices.IndexFunc(records, func(r record) bool { return r.key() == k }); i >= 0 {
+				found = append(found, records[i])
+			}
+		}
+		if len(found) == len(keys) {
+			return found
+		}
+	}
+	return nil
+}
+
+// ofEachServer returns each server's latest records for some loads of a part.
+func (all results) ofEachServer(part string, held int, loads ...string) (found results) {
+	for _, target := range serverOrder {
+		for _, load := range loads {
+			found = append(found, all.latest(key{part, load, target, held})...)
+		}
+	}
+	return found
+}
+
+// pairing is one load on ticketd and on a peer, in the same comparison.
+type pairing struct{ Ours, Peer record }
+
+// Ratio is above 1 if ticketd is faster.
+func (p pairing) Ratio() float64 { return p.Ours.PairsPerSec / p.Peer.PairsPerSec }
+
+// against returns the latest pairing with a peer, or nil.
+func (all results) against(peer key) *pairing {
+	if found := all.latest(key{peer.part, peer.load, "ticketd", peer.held}, peer); found != nil {
+		return &pairing{found[0], found[1]}
+	}
+	return nil
+}

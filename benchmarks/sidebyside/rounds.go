@@ -1,0 +1,86 @@
+package main
+
+import (
+	"slices"
+	"strings"
+
+	"ticketing/benchmarks"
+)
+
+// closedAndOpen runs the closed loops, then open loops at shares of each lock
+// server's maximum.
+func (c *comparison) closedAndOpen(p part) (results, error) {
+	closed, err := c.rounds(p)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range p.servers {
+		s.loads = nil
+		if found := closed.latest(key{p.name, pipelined.name, s.target, 0}); found != nil && s.target != "echo" {
+			s.loads = []load{half.at(0.5 * found[0].PairsPerSec), most.at(0.8 * found[0].PairsPerSec)}
+		}
+	}
+	open, err := c.rounds(p)
+	return append(closed, open...), err
+}
+
+// cell collects the runs of one load on one server.
+type cell struct {
+	record
+	server *server
+	args   []string
+	runs   []benchmarks.Result
+}
+
+// rounds runs each load on one server after the other, so that noise affects all of
+// them alike. The order is reversed in every round, and round 0 only warms up.
+func (c *comparison) rounds(p part) (records results, err error) {
+	var cells []*cell
+	for _, s := range p.servers {
+		for _, l := range s.loads {
+			cells = append(cells, &cell{record: c.record(p, s, l.name), server: s, args: strings.Fields(l.flags)})
+		}
+	}
+	byLoad := groupBy(cells, func(c *cell) string { return c.Load })
+	for round := range 1 + c.size.rounds {
+		for _, turn := range byLoad {
+			slices.Reverse(turn)
+			for _, cell := range turn {
+				if err := c.runCell(cell, round == 0); err != nil {
+					return nil, err
+				}
+			}
+		}
+	}
+	for _, r := range cells {
+		if r.runs != nil {
+			r.summarise(r.runs)
+			c.logf("%s, %s: %s, %d keys held: %.0f pairs/s, p50 %.0f µs, p99 %.0f µs", p.name, r.Load, r.Target, r.Held, r.PairsPerSec, r.P50, r.P99)
+			records = append(records, r.record)
+		}
+	}
+	return records, nil
+}
+
+func (c *comparison) runCell(cell *cell, warmUp bool) error {
+	length := c.size.length
+	if warmUp {
+		length = c.size.warm
+	}
+	result, command, err := c.bench(cell.server, length, cell.args)
+	// On a busy machine the leader may change in the middle of a run.
+	for again := 0; err != nil && again < repeatsMax; again++ {
+		c.logf("repeating a failed run: %v", err)
+		cell.Repeated++
+		result, command, err = c.bench(cell.server, length, cell.args)
+	}
+	if err != nil || warmUp {
+		return err
+	}
+	if result.Pairs+result.TimedOut == 0 {
+		c.logf("omitting a run in which no pair finished: %s", command)
+		return nil
+	}
+	cell.Command, cell.runs = command, append(cell.runs, result)
+	return nil
+}

@@ -1,0 +1,65 @@
+package benchmarks
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"ticketing/test/cluster"
+)
+
+// Half of the pairs want a key that is held: they time out, and all the others
+// are served. Ticketd lets them wait before that, no shorter than they asked for.
+func TestALoadHalfOfWhichTimesOut(t *testing.T) {
+	onAllServers(t, func(t *testing.T, s serving) {
+		cfg := Config{Target: s.target, Addrs: []string{s.addr}, Conns: 4, Pipeline: 50, Hold: TimeoutKeys}
+		if r, err := Run(cfg); err != nil || r.Pairs != TimeoutKeys {
+			t.Fatalf("%+v, error %v", r, err)
+		}
+		// At a fixed rate all counts, however slow the machine is.
+		cfg.Hold, cfg.For, cfg.TimeoutPercent, cfg.Rate = 0, 20*time.Millisecond, 50, 10_000
+		r, err := Run(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		checkResult(t, cfg, r)
+		if r.Retries != 0 || r.Pairs+r.TimedOut != 200 || r.TimedOut < 50 || r.TimedOut > 150 {
+			t.Errorf("got %+v", r)
+		}
+		if s.target != "ticketd" {
+			return
+		}
+		cfg.TimeoutPercent, cfg.TimeoutWait, cfg.For, cfg.Rate = 100, time.Second, 100*time.Millisecond, 200
+		if r, err = Run(cfg); err != nil || r.Errors != 0 || r.Pairs != 0 || r.TimedOut != 20 || r.LateP99 <= 0 {
+			t.Errorf("got %+v, error %v", r, err)
+		}
+	})
+}
+
+// Nobody would time out: the run is not what it says.
+func TestTimeoutsRequireHeldKeys(t *testing.T) {
+	s := cluster.Serve(t, "--memory")
+	_, err := Run(Config{Target: "ticketd", Addrs: []string{s.Addr}, Conns: 1, Pipeline: 1, For: time.Minute, TimeoutPercent: 100})
+	if !errors.Is(err, errNotHeld) {
+		t.Errorf("error %v", err)
+	}
+}
+
+// They are there while the caller looks, and gone afterwards.
+func TestIdleConnections(t *testing.T) {
+	s := cluster.Serve(t, "--memory", "--max-conns=50")
+	looked := false
+	err := Idle("ticketd", []string{s.Addr}, 40, func() error {
+		looked = true
+		if err := Idle("ticketd", []string{s.Addr}, 40, func() error { return nil }); err == nil {
+			t.Error("80 connections at a server that takes 50")
+		}
+		return nil
+	})
+	if err != nil || !looked {
+		t.Errorf("looked: %v, error %v", looked, err)
+	}
+	if err := Idle("ticketd", []string{s.Addr}, connsMax+1, nil); err == nil {
+		t.Error("too many connections pass")
+	}
+}

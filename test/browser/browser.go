@@ -73,6 +73,8 @@ func Start(t testing.TB, v View) *Page {
 		Width: int64(v.Width), Height: int64(v.Height), DeviceScaleFactor: scale, Mobile: v.Phone})
 	call(p, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
+	// A tab without the focus gets no focus events.
+	call(p, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true})
 	call(p, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: v.Before})
 	return p
 }

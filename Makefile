@@ -158,7 +158,7 @@ deploy-check: need-go ## follow docs/DEPLOY.md: service and package under system
 
 .PHONY: test-programs
 test-programs:
-	@.ci/install openssl redis-server
+	@.ci/install openssl redis-server ip=iproute2 mkfs.ext4=e2fsprogs
 
 .PHONY: ci
 ci: test-programs ## what CI runs, and how long each part took
@@ -170,7 +170,7 @@ ci: test-programs ## what CI runs, and how long each part took
 
 .PHONY: nightly
 nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, browser, packages
-	@.ci/install chromium
+	@.ci/install chromium zsh fish groff=groff-base
 	@.ci/parts "build bench-guard"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
 	  "jepsen-canary deploy-check" \

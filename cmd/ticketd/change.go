@@ -27,6 +27,11 @@ func (s *source) change(ctx context.Context, propose func(*node.Node) error, app
 	if err := cmp.Or(err, refused); err != nil {
 		return err
 	}
+	return l.await(ctx, applied)
+}
+
+// await waits until applied, which runs on the event loop, reports true.
+func (l *live) await(ctx context.Context, applied func(*node.Node) bool) error {
 	for {
 		done, err := onLoop(ctx, l, func() bool { return applied(l.replica.node) })
 		if done || err != nil && ctx.Err() == nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"ticketing/admin"
 	"ticketing/lock"
@@ -39,7 +38,11 @@ func (s *source) release(ctx context.Context, r admin.Release) error {
 		s.log.retract(forcedRelease, refused, attrs...)
 		return refused
 	}
-	if err != nil || !l.awaitReleased(ctx, r.Key, h.Token) {
+	released := func(n *node.Node) bool {
+		now, held := n.Find(r.Key)
+		return !held || now.Token != h.Token
+	}
+	if err != nil || l.await(ctx, released) != nil {
 		s.log.amend("outcome of forced release is unknown", attrs...)
 		return errOpen
 	}
@@ -70,18 +73,4 @@ func (s *source) notServing(n *node.Node) error {
 		return &admin.ElsewhereError{HTTP: s.member.httpOf(leader)}
 	}
 	return errors.New("leader has lost contact with a majority or is shutting down")
-}
-
-// awaitReleased reports whether token stopped holding key before ctx or the server ended.
-func (l *live) awaitReleased(ctx context.Context, key string, token uint64) bool {
-	for ; ctx.Err() == nil; time.Sleep(lookInterval) {
-		released, err := onLoop(ctx, l, func() bool {
-			h, held := l.replica.node.Find(key)
-			return !held || h.Token != token
-		})
-		if released || err != nil {
-			return released
-		}
-	}
-	return false
 }

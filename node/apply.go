@@ -42,8 +42,7 @@ func (n *Node) applyEffective(e *consensus.Chosen) {
 			n.applyUpgrade(e.Slot, version)
 			batch = nil // time passes as with any entry
 		}
-		n.routing = n.reigning() && e.Origin == n.reign && !n.drained ||
-			planted.Is(planted.AnswerOfOldReign)
+		n.routing = n.reigning() && e.Origin == n.reign && !n.drained
 		n.table.Apply(now, batch, (*router)(n))
 		if planted.Is(planted.AppliedTwice) && n.counts.Entries < 4 {
 			n.table.Apply(now, batch, (*router)(n))
@@ -84,6 +83,9 @@ type router Node
 func (r *router) Outcome(o *lock.Outcome) {
 	n := (*Node)(r)
 	if !n.routing {
+		if planted.Is(planted.AnswerOfOldReign) {
+			n.answerDeposed(o)
+		}
 		return
 	}
 	c := n.conns.get(Conn(o.Conn))
@@ -101,6 +103,15 @@ func (r *router) Outcome(o *lock.Outcome) {
 		c.out = appendAnswer(c.out, o)
 	}
 	n.conns.touch(c)
+}
+
+// answerDeposed is a planted bug. It leaves the node's bookkeeping alone, so that a
+// client gets the wrong answer and no assertion fails first.
+func (n *Node) answerDeposed(o *lock.Outcome) {
+	if c := n.conns.get(Conn(o.Conn)); n.counts.Reigns > 0 && c != nil && c.wire3 == nil && o.Keys == 1 {
+		c.out = appendAnswer(c.out, o)
+		n.conns.touch(c)
+	}
 }
 
 // appendAnswer writes an outcome as on wire 2.

@@ -30,7 +30,7 @@ const (
 	KeepAfterExpiry
 	// TakeOverInCluster: an acquire takes an expired key over in cluster mode too.
 	TakeOverInCluster
-	// AnswerOfOldReign: an entry of an earlier reign, or of another node, is answered.
+	// AnswerOfOldReign: a deposed leader goes on answering from the log.
 	AnswerOfOldReign
 	// NeverExpires: nobody proposes an Expire.
 	NeverExpires

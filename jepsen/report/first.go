@@ -83,11 +83,11 @@ func faultsBefore(r *record.Run, at int64) (list []string) {
 		if e.Until < at {
 			s = fmt.Sprintf("Healed %.3f s earlier", seconds(at-e.Until))
 		}
-		s += ": " + e.Kind
+		s += ": " + cmp.Or(e.What, e.Kind)
 		if len(e.Nodes) > 0 {
-			s += " on node " + join(e.Nodes)
+			s += " (node " + join(e.Nodes) + ")"
 		}
-		list = append(list, cut(fmt.Sprintf("%s (%s). Effect: %s", s, e.What, cmp.Or(e.Effect, "none seen"))))
+		list = append(list, cut(s+". Effect: "+cmp.Or(e.Effect, "none seen")))
 	}
 	if more := len(faults) - len(list); more > 0 {
 		list = append(list, fmt.Sprintf("and %d more", more))

@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 
@@ -14,6 +15,7 @@ type holders struct {
 	From, Until float64 // seconds
 	Moment      float64 // of the violation, in percent of the width
 	Rows        []holderRow
+	Clash       string // the overlap that is the violation, if it is one
 }
 
 type holderRow struct {
@@ -34,7 +36,7 @@ func holdersAround(r *record.Run, v *record.Violation, byKey map[string][]*hold)
 	var holds []*hold
 	for key, list := range byKey {
 		for _, h := range list {
-			if tokens[h.grant.Token] || slices.Contains(v.Keys, key) {
+			if tokens[h.grant.Token] || slices.Contains(v.Keys, key) && h.grant.Call <= v.At {
 				holds = append(holds, h)
 			}
 		}
@@ -65,9 +67,18 @@ func holdersAround(r *record.Run, v *record.Violation, byKey map[string][]*hold)
 		for _, overlap := range h.overlaps {
 			row.Overlaps = append(row.Overlaps, barIn(window, overlap))
 		}
+		if h.rival != nil && s.From == v.At {
+			chart.Clash = cut(clash(h))
+		}
 		chart.Rows = append(chart.Rows, row)
 	}
 	return chart
+}
+
+func clash(h *hold) string {
+	old := h.rival.grant
+	return fmt.Sprintf("Client %d was granted %s at %.3f s. Client %d had held it since %.3f s, had not released it, and had at least %.3f s of its lease left.",
+		h.grant.Client, h.key, seconds(h.grant.Return), old.Client, seconds(old.Return), seconds(h.rival.expires-h.grant.Return))
 }
 
 func barIn(window, s history.Span) bar {

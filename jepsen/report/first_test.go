@@ -47,8 +47,9 @@ func TestThePageBeginsWithTheFirstViolation(t *testing.T) {
 		record.Event{From: 20 * second, Until: 20 * second, Kind: record.ExitKind, Nodes: []int{3}, Log: []string{"panic: BUG", "goroutine 7"}},
 	))
 	for _, want := range []string{
-		"<main>", "A key was granted while it was still held", "12.100000 s (12:00:12.600Z)", "<code>job</code>", "<dd>1, 2</dd>",
-		"node 2 at 12.000 s", "Active since 11.000 s: pause on node 1", "a new leader", "Healed 9.100 s earlier: disk-full",
+		"<main>", "A key was granted while it was still held", "Client 1 had held it since 10.100 s", "6.882 s of its lease left",
+		"12.100000 s (12:00:12.600Z)", "<code>job</code>", "<dd>1, 2</dd>",
+		"node 2 at 12.000 s", "Active since 11.000 s: pause (node 1)", "a new leader", "Healed 9.100 s earlier: disk-full",
 		"<td>7002</td>", `class="overlap"`, "<td>7003</td>", `class="overlap"`, "granted, token 7003", "release job, token 7002",
 		"<td>12.000 s</td><td>node 2</td><td>msg=elected", "still held", "msg=deposed",
 		"panic: BUG\ngoroutine 7", "Verdicts", `id="phases"`, "none, so it does not count",
@@ -66,6 +67,7 @@ func TestOnlyRealOverlapsAreRed(t *testing.T) {
 		"1 1 1 k A/0/9 = A 1":                           true,
 		"1 1 1 k A/0/2 = A 1":                           false,
 		"1 4 1 k A/3/2 = A 1":                           false, // the lease may have begun at 1
+		"1 1 3 k A/0/3 = A 1\n1 4 1 k A/3/2 = A 2":      true,  // but not while another held the key
 		"1 1 1 k A/0/2 = A 1\n2 2 1 k K/1/9 = K":        true,
 		"1 1 1 k A/0/2 = A 1\n2 2 1 k K/1/9 = ?":        false,
 		"1 1 1 k A/0/9 = A 1\n2 7 1 k R/1 = R":          false,
@@ -74,7 +76,7 @@ func TestOnlyRealOverlapsAreRed(t *testing.T) {
 		"1 1 1 j+k A/0/9 = A 1\n2 2 1 j+k R/1 = R":      false,
 		"1 1 1 j+k A/0/9 = A 1\n2 2 1 k R/1 = mismatch": true,
 	} {
-		page := htmlOf(t, judged(t, before+"\n5 5 2 k A/0/1 = A 2", record.Event{Kind: record.ExitKind}))
+		page := htmlOf(t, judged(t, before+"\n5 5 2 k A/0/1 = A 3", record.Event{Kind: record.ExitKind}))
 		if got := strings.Contains(page, `"overlaps":[[5,`); got != want {
 			t.Errorf("an overlap after %q: %v", before, got)
 		}

@@ -17,6 +17,7 @@ type hold struct {
 	released int64 // history.Never if it was not
 	// overlaps are the times in which another client could rely on the key too.
 	overlaps []history.Span
+	rival    *hold // that still held the key when this one was granted
 }
 
 func (h *hold) span() history.Span {
@@ -30,7 +31,7 @@ func holdsOf(r *record.Run) map[string][]*hold {
 	for i := range r.Ops {
 		if o := &r.Ops[i]; o.Outcome == history.Granted {
 			for _, key := range o.Keys() {
-				h := &hold{key: key, grant: o, expires: expiry(o), released: history.Never}
+				h := &hold{key: key, grant: o, expires: o.Call + lease(o), released: history.Never}
 				byKey[key], byToken[o.Token] = append(byKey[key], h), append(byToken[o.Token], h)
 			}
 		}
@@ -44,6 +45,7 @@ func holdsOf(r *record.Run) map[string][]*hold {
 	// Only the checks know how far clocks drifted and whether a disconnect releases.
 	outcome, _ := record.Outcome(r.Verdicts)
 	for _, holds := range byKey {
+		startLeasesInTurn(holds)
 		slices.SortStableFunc(holds, func(a, b *hold) int { return cmp.Compare(a.grant.Return, b.grant.Return) })
 		if outcome == record.Violated {
 			findOverlaps(holds)
@@ -52,17 +54,29 @@ func holdsOf(r *record.Run) map[string][]*hold {
 	return byKey
 }
 
-func expiry(o *record.Op) int64 { return o.Call + int64(float64(o.Lease)*1e9/(1+clockDrift)) }
+// lease is the shortest time that the lease which o asks for can last.
+func lease(o *record.Op) int64 { return int64(float64(o.Lease) * 1e9 / (1 + clockDrift)) }
 
 // follow applies a request that names the token of h.
 func (h *hold) follow(o *record.Op) {
 	switch {
 	case o.Return < h.grant.Call || !slices.Equal(o.Keys(), h.grant.Keys()):
 	case o.Outcome == history.Kept:
-		h.expires = max(h.expires, expiry(o))
+		h.expires = max(h.expires, o.Call+lease(o))
 	case o.Outcome == history.NotHeld && o.Call < h.grant.Return: // a guessed token
 	case o.Kind == history.Release && o.Outcome != history.Moved:
 		h.released = min(h.released, o.Call)
+	}
+}
+
+// startLeasesInTurn accounts for queueing: a lease starts no earlier than the hold
+// before it ends.
+func startLeasesInTurn(holds []*hold) {
+	slices.SortStableFunc(holds, func(a, b *hold) int { return cmp.Compare(a.grant.Token, b.grant.Token) })
+	var free int64
+	for _, h := range holds {
+		h.expires = max(h.expires, min(free, h.grant.Return)+lease(h.grant))
+		free = min(h.expires, h.released)
 	}
 }
 
@@ -71,7 +85,7 @@ func findOverlaps(holds []*hold) {
 	for _, h := range holds[1:] {
 		both := h.span()
 		if both.Until = min(both.Until, longest.span().Until); both.From < both.Until {
-			h.overlaps = append(h.overlaps, both)
+			h.rival, h.overlaps = longest, append(h.overlaps, both)
 			if len(longest.overlaps) < overlapsMost {
 				longest.overlaps = append(longest.overlaps, both)
 			}

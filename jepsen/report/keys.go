@@ -47,7 +47,7 @@ func keyLanes(byKey map[string][]*hold, first record.Violation, end int64) []*ke
 	for _, h := range nearest(all, holdsMost, func(h *hold) int64 { return laneOf[h.key].rank*end + gap(first.At, h.span()) }) {
 		l, s := laneOf[h.key], h.span()
 		l.Holds = append(l.Holds, [5]any{seconds(s.From), seconds(s.Until), h.grant.Client, h.grant.Node, strconv.FormatUint(h.grant.Token, 10)})
-		if len(h.overlaps) > 0 && h.overlaps[0].From == s.From { // the later holder brings it, so it is drawn once
+		if h.rival != nil {
 			l.Overlaps = append(l.Overlaps, [2]float64{seconds(s.From), seconds(h.overlaps[0].Until)})
 		}
 	}

@@ -44,14 +44,14 @@ func TestRequestsThatShowAViolationAreNamed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	run := &record.Run{Nodes: 3, Facts: []record.Fact{
+	run := &record.Run{Nodes: 3, Strays: []string{"[1.0s] client 0, connection 1, node 2: R"}, Facts: []record.Fact{
 		{Key: "k", Kind: record.FactRead, Token: 12}, {Key: "k", Kind: record.FactRead, Token: 10},
 	}}
 	for _, o := range ops {
 		run.Ops = append(run.Ops, record.Op{Op: o})
 	}
 	verdicts, _ := verdict.Judge(run, verdict.Options{})
-	for check, want := range map[string][]int{history.Tenures: {1, 2, 3}, history.Linearizable: {2}, verdict.Register: {3}, history.Tokens: {0, 3}, history.Fair: {}} {
+	for check, want := range map[string][]int{history.Tenures: {1, 2, 3}, history.Linearizable: {2}, verdict.Register: {3}, verdict.Strays: {3}, history.Tokens: {0, 3}, history.Fair: {}} {
 		i := slices.IndexFunc(verdicts, func(v record.Verdict) bool { return v.Check == check })
 		if !slices.Equal(verdicts[i].Ops, want) {
 			t.Errorf("%s names %v, want %v", check, verdicts[i].Ops, want)

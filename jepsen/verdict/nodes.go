@@ -57,8 +57,21 @@ func judgeStrays(r *record.Run) record.Verdict {
 		// The harness's own clients begin with this; other workloads need not.
 		if _, err := fmt.Sscanf(s, "[%fs] client %d, connection %d, node %d:", &at, &client, &conn, &node); err == nil {
 			found.At, found.Nodes = int64(at*1e9), []int{node}
+			if len(v.Told) < maxTold {
+				found.Ops = lastOn(r.Ops, conn)
+			}
 		}
 		violate(&v, found, "%s", s)
 	}
 	return v
+}
+
+// lastOn returns the index of the last request on a connection, if there is one.
+func lastOn(ops []record.Op, conn int) []int {
+	for i := len(ops) - 1; i >= 0; i-- {
+		if ops[i].Conn == conn {
+			return []int{i}
+		}
+	}
+	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ticketing/jepsen/record"
@@ -14,8 +15,9 @@ import (
 
 // diary is what happened in a run, with the times since its start. Any goroutine.
 type diary struct {
-	start time.Time
-	log   io.Writer
+	start  time.Time
+	log    io.Writer
+	leader atomic.Int64 // the node that was last seen to become it
 
 	mu      sync.Mutex
 	events  []record.Event
@@ -32,6 +34,29 @@ func (d *diary) now() int64 { return int64(time.Since(d.start)) }
 func (d *diary) note(kind string, nodes []int, what string) {
 	d.write(record.Event{From: d.now(), Until: d.now(), Kind: kind, Nodes: nodes, What: what})
 	d.tell("%s", what)
+}
+
+// exit writes down that a node has ended, or not started, through no fault's doing.
+func (d *diary) exit(n int, how, log string) {
+	lines, summary := lastWords(log)
+	now, what := d.now(), fmt.Sprintf("node %d %s: %s", n, how, summary)
+	d.write(record.Event{From: now, Until: now, Kind: record.ExitKind, Nodes: []int{n}, What: what, Log: lines})
+	d.tell("%s", what)
+}
+
+// count is how many events of a kind are over, and how many of them had an effect.
+func (d *diary) count(k Kind) (injected, effective int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, e := range d.events {
+		if e.Kind == string(k) {
+			injected++
+			if e.Effect != "" {
+				effective++
+			}
+		}
+	}
+	return injected, effective
 }
 
 // write writes down an event that is over.

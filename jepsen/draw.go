@@ -18,10 +18,9 @@ import (
 //
 // Progress is never made impossible for good. Any number of nodes may be down, cut
 // off or without a disk at a time, since all of them come back, before the round
-// settles, with everything that they had synced. Only a wipe takes that from a
-// node: it happens once in a round, to one node, and nothing else in that round
-// stops a process, a disk or a link, so that all others run until the store is
-// replaced.
+// settles, with everything that they had synced. Only a wipe or corruption takes that
+// from a node, one node at a time, and nothing else in that round stops a process, a
+// disk or a link, so that all others run until the store is replaced.
 //
 // kinds are not empty and each is there once. nodes is from 3 to 5, clients is how
 // many are at work, and length is at least Shortest. Else Draw panics.
@@ -33,7 +32,7 @@ func Draw(seed uint64, length time.Duration, kinds []Kind, nodes, clients int, l
 	d := &drawer{Rand: rand.New(rand.NewPCG(seed, 0)), nodes: nodes, clients: clients, limits: l}
 	n := min(int((length+roundTypical/2)/roundTypical), int(length/Shortest(l)))
 	n = max(n, 1)
-	p := Plan{Seed: seed, Length: length, Nodes: nodes}
+	p := Plan{Seed: seed, Length: length, Nodes: nodes, Settle: l.settle()}
 	for i, hand := range d.deal(kinds, n) {
 		begin, end := length*time.Duration(i)/time.Duration(n), length*time.Duration(i+1)/time.Duration(n)
 		p.Rounds = append(p.Rounds, d.round(begin.Truncate(time.Millisecond), end.Truncate(time.Millisecond), hand))
@@ -53,7 +52,7 @@ func (l Limits) faultsLeast() time.Duration { return max(faultsLeast, leadIn+l.o
 
 // length is the range of lengths of a kind of fault.
 func (l Limits) length(k Kind) span {
-	if k == KindPause || k == KindClient {
+	if k == KindPause || k == KindClient || k == KindClientPause {
 		return span{l.outlast(), l.outlast() + 3*time.Second}
 	}
 	return lengths[k]
@@ -75,10 +74,15 @@ func (d *drawer) deal(kinds []Kind, n int) [][]Kind {
 	var hands [][]Kind
 	for _, k := range kinds {
 		hand := []Kind{k}
-		if k != KindWipe && d.IntN(2) == 0 {
+		if !k.wipes() && d.IntN(2) == 0 {
 			hand = append(hand, k)
 		}
 		hands = append(hands, hand)
+	}
+	for _, k := range kinds { // late links with each kind of failing disk; see cover
+		if k.onDisk() && slices.Contains(kinds, KindSlowLinks) && len(hands) < n {
+			hands = append(hands, []Kind{KindSlowLinks, k})
+		}
 	}
 	for len(hands) < n {
 		hands = append(hands, d.combine(kinds))
@@ -92,10 +96,10 @@ func (d *drawer) deal(kinds []Kind, n int) [][]Kind {
 func (d *drawer) dealShort(kinds []Kind, n int) [][]Kind {
 	hands := make([][]Kind, n)
 	wipes := d.IntN(n) // the round that has the wipe
-	if !slices.Contains(kinds, KindWipe) {
+	if !slices.ContainsFunc(kinds, Kind.wipes) {
 		wipes = -1
-	} else if n == 1 {
-		kinds = slices.DeleteFunc(kinds, func(k Kind) bool { return k == KindWipe })
+	} else if n == 1 && slices.ContainsFunc(kinds, func(k Kind) bool { return !k.besideWipe() }) {
+		kinds = slices.DeleteFunc(kinds, Kind.wipes)
 		wipes = -1
 	}
 	// The kinds that fit into fewer rounds choose first.
@@ -104,7 +108,7 @@ func (d *drawer) dealShort(kinds []Kind, n int) [][]Kind {
 	for _, k := range append(first, rest...) {
 		to := -1
 		for i := range hands {
-			fits := k == KindWipe && i == wipes || k != KindWipe && (i != wipes || k.besideWipe())
+			fits := k.wipes() && i == wipes || !k.wipes() && (i != wipes || k.besideWipe())
 			if fits && (to < 0 || len(hands[i]) < len(hands[to])) {
 				to = i
 			}
@@ -117,9 +121,9 @@ func (d *drawer) dealShort(kinds []Kind, n int) [][]Kind {
 // combine draws the kinds of a round that has several.
 func (d *drawer) combine(kinds []Kind) []Kind {
 	hand := []Kind{kinds[d.IntN(len(kinds))]}
-	wipe := hand[0] == KindWipe
+	wipe := hand[0].wipes()
 	others := slices.DeleteFunc(slices.Clone(kinds), func(k Kind) bool {
-		return k == KindWipe || wipe && !k.besideWipe()
+		return k.wipes() || wipe && !k.besideWipe()
 	})
 	for n := togetherLeast + d.IntN(togetherMost-togetherLeast+1); len(hand) < n && len(others) > 0; {
 		hand = append(hand, others[d.IntN(len(others))])
@@ -141,8 +145,26 @@ func (d *drawer) round(begin, end time.Duration, hand []Kind) Round {
 			break
 		}
 	}
+	cover(r.Faults)
 	slices.SortStableFunc(r.Faults, func(a, b Fault) int { return cmp.Compare(a.From, b.From) })
 	return r
+}
+
+// cover stretches slow links over the disk faults of their round, where nothing
+// clashes with that.
+func cover(faults []Fault) {
+	i := slices.IndexFunc(faults, KindSlowLinks.is)
+	if i < 0 {
+		return
+	}
+	others := slices.Delete(slices.Clone(faults), i, i+1)
+	for _, f := range others {
+		slow := faults[i]
+		slow.From, slow.Until = min(slow.From, f.From), max(slow.Until, f.Until)
+		if f.Kind.onDisk() && !slices.ContainsFunc(others, func(other Fault) bool { return clash(slow, other) }) {
+			faults[i] = slow
+		}
+	}
 }
 
 // wanted are the kinds of the faults that a hand stands for, those first that may
@@ -151,6 +173,8 @@ func (d *drawer) wanted(hand []Kind) []Kind {
 	var first, rest []Kind
 	for _, k := range hand {
 		switch k {
+		case KindScript, KindUpgrade: // asked for by a flag of their own
+			first = slices.Insert(first, 0, k)
 		case KindKillAll, KindPower:
 			first = append(first, k)
 		case KindClient:
@@ -184,8 +208,9 @@ func (d *drawer) fault(k Kind, window span) Fault {
 	long := d.between(d.limits.length(k))
 	switch k {
 	case KindWipe:
-		long = room
 		f = d.at(f, 1)
+	case KindCorrupt:
+		f.Seed = d.Uint64()
 	case KindKill, KindPause, KindDiskFull, KindDiskFreeze:
 		f = d.at(f, 1+d.IntN(4)/3)
 	case KindPower: // of all nodes, too: what one has not synced another may still have
@@ -193,9 +218,12 @@ func (d *drawer) fault(k Kind, window span) Fault {
 		if d.IntN(2) == 0 {
 			f.Stall = d.between(stallBefore)
 		}
-	case KindPartition, KindSlowLinks, KindResetLinks:
+	case KindPartition, KindSlowLinks, KindResetLinks, KindSilentHop:
 		f.Shape = shapes[d.IntN(len(shapes))]
-		if f.AtLeader = f.Shape.atLeader(); !f.AtLeader {
+		if k == KindSilentHop && d.IntN(2) == 0 {
+			f.Shape = AllLinks // no majority is left unless members dial again
+		}
+		if f.AtLeader = f.Shape.atLeader(); !f.AtLeader && f.Shape != AllLinks {
 			f.Nodes = d.some(1)
 		}
 		if k == KindSlowLinks {

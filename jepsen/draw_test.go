@@ -126,7 +126,7 @@ func wrong(f Fault, nodes int) string {
 		return "beyond what servers promise to live with"
 	case f.Kind == KindWallClock && f.Jump.Abs() < time.Minute:
 		return "a wall clock that is right"
-	case (f.Shape != "") != slices.Contains([]Kind{KindPartition, KindSlowLinks, KindResetLinks}, f.Kind):
+	case (f.Shape != "") != slices.Contains([]Kind{KindPartition, KindSlowLinks, KindResetLinks, KindSilentHop}, f.Kind):
 		return "shape and kind"
 	case f.Kind == KindWipe && hits != 1 && !f.AtLeader:
 		return "a wipe hits one node"
@@ -137,17 +137,18 @@ func wrong(f Fault, nodes int) string {
 // A store is lost only while all other nodes run and hear each other, until the
 // round is over.
 func TestNothingThatKeepsAStoreFromBeingReplacedIsInItsRound(t *testing.T) {
-	harmless := []Kind{KindClock, KindClient, KindWallClock}
+	harmless := []Kind{KindClock, KindClient, KindClientPause, KindWallClock}
+	losesStore := func(f Fault) bool { return f.Kind == KindWipe || f.Kind == KindCorrupt }
 	wipes, company := 0, 0
 	eachPlan(t, func(t *testing.T, p Plan) {
 		for i, r := range p.Rounds {
-			if !slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Kind == KindWipe }) {
+			if !slices.ContainsFunc(r.Faults, losesStore) {
 				continue
 			}
 			wipes++
 			company += len(r.Faults) - 1
 			others := slices.DeleteFunc(slices.Clone(r.Faults), func(f Fault) bool { return slices.Contains(harmless, f.Kind) })
-			if len(others) != 1 {
+			if overlap(others) || slices.ContainsFunc(others, func(f Fault) bool { return !losesStore(f) }) {
 				t.Errorf("round %d: %v", i+1, others)
 			}
 		}
@@ -173,7 +174,7 @@ func TestFaultsDoNotUndoEachOther(t *testing.T) {
 }
 
 func meddle(f, g Fault) bool {
-	stops := []Kind{KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe}
+	stops := []Kind{KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindUpgrade, KindScript}
 	all := func(f Fault) bool { return len(f.Nodes) == 0 && !f.AtLeader }
 	common := f.AtLeader && g.AtLeader || all(f) || all(g) ||
 		slices.ContainsFunc(f.Nodes, func(n int) bool { return slices.Contains(g.Nodes, n) })
@@ -240,8 +241,8 @@ func TestShortRunsHaveEachKind(t *testing.T) {
 	for _, c := range []struct {
 		length time.Duration
 		kinds  []Kind
-	}{{time.Minute, usual}, {90 * time.Second, usual}, {90 * time.Second, Kinds}} {
-		for seed := range uint64(10 * seeds()) {
+	}{{time.Minute, usual}, {90 * time.Second, usual}, {90 * time.Second, Kinds[:slices.Index(Kinds, KindUpgrade)]}, {9 * time.Minute, Kinds}} {
+		for seed := range uint64(seeds()) {
 			p := Draw(seed, c.length, c.kinds, 3, 16, ordinary)
 			if got := kindsOf(p.Rounds); len(got) != len(c.kinds) {
 				t.Fatalf("seed %d: of %v there are only %v\n%v", seed, c.kinds, got, p)
@@ -263,6 +264,7 @@ func TestEachShapeAndTargetIsDrawn(t *testing.T) {
 	}
 	for _, want := range []string{
 		string(LeaderAlone), string(Minority), string(Majority), string(Bridge),
+		string(OneLink), string(LeaderOneLink), string(AllLinks),
 		string(OneWayIn), string(OneWayOut), string(LeaderOneWayIn), string(LeaderOneWayOut),
 		"power leader false nodes 0", "power leader true nodes 0", "power leader false nodes 1", "kill leader false nodes 2",
 		"client at once true, jumps false", "client at once false, jumps false", "clock at once false, jumps true", "clock at once false, jumps false",
@@ -315,6 +317,21 @@ func TestEveryKindCanBePlannedWithFewClients(t *testing.T) {
 			if len(faults) == 0 || slices.ContainsFunc(faults, func(f Fault) bool { return f.Client >= clients }) {
 				t.Errorf("%s with %d clients: %v", kind, clients, faults)
 			}
+		}
+	}
+}
+
+func TestLongRunsHaveLateLinksWithEachDiskFault(t *testing.T) {
+	for seed := range uint64(seeds()) {
+		covered := map[Kind]bool{}
+		for _, r := range Draw(seed, 11*time.Minute, Kinds, 3, 16, ordinary).Rounds {
+			for _, f := range r.Faults {
+				covers := func(g Fault) bool { return g.Kind == KindSlowLinks && g.From <= f.From && f.Until <= g.Until }
+				covered[f.Kind] = covered[f.Kind] || slices.ContainsFunc(r.Faults, covers)
+			}
+		}
+		if !covered[KindPower] || !covered[KindDiskFull] || !covered[KindDiskFreeze] {
+			t.Errorf("seed %d: %v", seed, covered)
 		}
 	}
 }

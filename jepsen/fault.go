@@ -8,17 +8,15 @@ import (
 )
 
 // Fault is something that is done to nodes, network or clients, and undone.
-// Which fields count besides From, Until and Kind depends on the kind. A wipe is
-// to be over, with the store replaced, by Until: that is later than it should take.
+// Which fields count besides From, Until and Kind depends on the kind.
 type Fault struct {
 	From, Until time.Duration // since the run's start, whole milliseconds
 	Kind        Kind
 	// Nodes are those that are hit, numbered from 1, rising. Empty: all of them,
 	// or none, or who leads.
 	Nodes []int
-	// AtLeader: it hits who leads at From; any node if nobody is known to. If
-	// that node is already held by another fault which stops a process or its
-	// disk, this one is to be left out.
+	// AtLeader: it hits the latest leader. If both this fault and another stop that
+	// node's process or disk, the later one waits.
 	AtLeader bool
 	Shape    Shape         // of a partition; of links that are slow or reset, those that it would cut
 	Delay    time.Duration // of all that slow links deliver
@@ -28,7 +26,10 @@ type Fault struct {
 	// Client is the place among the clients at work, from 0. From equal to Until:
 	// its connection is reset. Else nothing is read or sent on it meanwhile.
 	Client int
+	Seed   uint64 // chooses the follower and the byte to corrupt
 }
+
+func (f Fault) length() time.Duration { return f.Until - f.From }
 
 // Shape is which links a partition cuts.
 type Shape string
@@ -44,19 +45,25 @@ const (
 	OneWayOut       Shape = "one-way-out"        // a node is heard by nobody and hears all
 	LeaderOneWayIn  Shape = "leader-one-way-in"  // the leader hears nobody and is heard
 	LeaderOneWayOut Shape = "leader-one-way-out" // the leader is heard by nobody and hears all
+	OneLink         Shape = "one-link"           // a node is not heard by the next one
+	LeaderOneLink   Shape = "leader-one-link"    // the leader is not heard by the next node
+	AllLinks        Shape = "all-links"          // nobody hears anybody
 )
 
 // shapes are all, by what draws them.
-var shapes = []Shape{LeaderAlone, Minority, Majority, Bridge, OneWayIn, OneWayOut, LeaderOneWayIn, LeaderOneWayOut}
+var shapes = []Shape{LeaderAlone, Minority, Majority, Bridge, OneWayIn, OneWayOut, LeaderOneWayIn, LeaderOneWayOut,
+	OneLink, LeaderOneLink, AllLinks}
 
-func (s Shape) atLeader() bool { return s != Bridge && s != OneWayIn && s != OneWayOut }
+func (s Shape) atLeader() bool {
+	return s != Bridge && s != OneWayIn && s != OneWayOut && s != OneLink && s != AllLinks
+}
 
 // Cuts returns the links that a fault of links is done to in a cluster of so many
 // nodes, each from the first node to the second. A partition lets the second not
-// hear the first. leader matters with AtLeader
-// only, and is then one of the nodes.
+// hear the first. leader matters only if the fault names
+// no node, and is then one of the nodes.
 func (f Fault) Cuts(leader, size int) [][2]int {
-	if !f.AtLeader {
+	if len(f.Nodes) > 0 {
 		leader = f.Nodes[0]
 	}
 	if leader < 1 || leader > size {
@@ -74,6 +81,10 @@ func (f Fault) Cuts(leader, size int) [][2]int {
 		return bothWays(ring[:less], ring[less:])
 	case Majority:
 		return bothWays(ring[:size-less], ring[size-less:])
+	case OneLink, LeaderOneLink:
+		return oneWay(ring[:1], ring[1:2])
+	case AllLinks:
+		return allLinks(ring)
 	case Bridge:
 		return bothWays(ring[1:1+less], ring[1+less:])
 	case OneWayIn, LeaderOneWayIn:
@@ -82,6 +93,10 @@ func (f Fault) Cuts(leader, size int) [][2]int {
 		return oneWay(ring[:1], ring[1:])
 	}
 	panic(fmt.Sprintf("BUG: a partition without a shape: %+v", f))
+}
+
+func allLinks(nodes []int) [][2]int {
+	return slices.DeleteFunc(oneWay(nodes, nodes), func(link [2]int) bool { return link[0] == link[1] })
 }
 
 func bothWays(a, b []int) [][2]int { return append(oneWay(a, b), oneWay(b, a)...) }
@@ -99,7 +114,7 @@ func oneWay(from, to []int) [][2]int {
 // String says what is done and to whom, without the time.
 func (f Fault) String() string {
 	switch f.Kind {
-	case KindPartition, KindResetLinks:
+	case KindPartition, KindResetLinks, KindSilentHop:
 		return fmt.Sprintf("%s %s", f.Kind, f.where())
 	case KindSlowLinks:
 		return fmt.Sprintf("%s %s, delayed by %v", f.Kind, f.where(), f.Delay)
@@ -116,7 +131,9 @@ func (f Fault) String() string {
 			return fmt.Sprintf("client %d has its connection reset", f.Client)
 		}
 		return fmt.Sprintf("client %d stops reading and sending", f.Client)
-	case KindKillAll:
+	case KindCorrupt:
+		return "corrupt a follower's store"
+	case KindKillAll, KindClientPause, KindUpgrade, KindScript:
 		return string(f.Kind)
 	}
 	return fmt.Sprintf("%s %s", f.Kind, f.whom())
@@ -124,7 +141,7 @@ func (f Fault) String() string {
 
 // where says which links.
 func (f Fault) where() string {
-	if f.AtLeader {
+	if len(f.Nodes) == 0 {
 		return string(f.Shape)
 	}
 	return fmt.Sprintf("%s, %s", f.Shape, f.whom())
@@ -146,14 +163,17 @@ func (f Fault) whom() string {
 // the same process or disk, or undo what the other does, at the same time; or a
 // wipe and anything that keeps the other nodes from replacing the store.
 func clash(a, b Fault) bool {
-	if a.Kind == KindWipe {
-		return !b.Kind.besideWipe()
+	if a.Kind.wipes() && !b.Kind.besideWipe() || b.Kind.wipes() && !a.Kind.besideWipe() {
+		return true
 	}
-	if b.Kind == KindWipe {
-		return !a.Kind.besideWipe()
-	}
-	if a.apart(b) {
-		return false
+	return !a.apart(b) && conflict(a, b)
+}
+
+// conflict reports whether a and b must not be active at the same time. A script runs
+// alone, so that what is seen meanwhile is its effect.
+func conflict(a, b Fault) bool {
+	if a.Kind == KindScript || b.Kind == KindScript || a.Kind.wipes() && b.Kind.wipes() {
+		return true
 	}
 	if a.Kind.takesNode() && b.Kind.takesNode() {
 		return sameNode(a, b)

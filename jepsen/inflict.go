@@ -6,89 +6,115 @@ import (
 	"fmt"
 	"sync"
 	"time"
-
-	"ticketing/jepsen/record"
 )
 
-// inflict begins a fault of some nodes. A wipe it also ends.
-func (m *nemesis) inflict(ctx context.Context, f Fault, nodes []int) error {
-	c := m.cluster
+// injection is a fault that has begun.
+type injection struct {
+	err error // of beginning it
+	// effect says what the fault was seen to cause; "": nothing yet.
+	effect func() string
+	heal   func() error // nil: there is nothing to undo
+}
+
+// inject begins a fault of some nodes.
+func (m *nemesis) inject(ctx context.Context, f Fault, nodes []int) injection {
 	switch f.Kind {
 	case KindKill, KindKillAll:
-		return each(nodes, c.Kill)
+		return injection{each(nodes, m.cluster.Kill), m.ended(nodes), onEach(nodes, m.start)}
 	case KindPause:
-		return each(nodes, c.Pause)
-	case KindPartition:
-		return m.links(f, nodes, c.Cut)
-	case KindSlowLinks:
-		return m.links(f, nodes, func(from, to int) error { return c.Delay(from, to, f.Delay) })
-	case KindResetLinks:
-		return m.links(f, nodes, c.Reset)
+		return injection{each(nodes, m.cluster.Pause), anyNode(nodes, m.cluster.Suspended, "stood still"), onEach(nodes, m.cluster.Resume)}
 	case KindPower:
-		return m.power(ctx, f, nodes)
+		return injection{m.power(ctx, f, nodes), m.ended(nodes), func() error { return m.powerIsBack(ctx, f, nodes) }}
 	case KindDiskFull:
-		return each(nodes, c.FillDisk)
+		return injection{each(nodes, m.cluster.FillDisk), m.ended(nodes), m.repair(nodes, m.cluster.FreeDisk)}
 	case KindDiskFreeze:
-		return each(nodes, c.FreezeDisk)
+		late := anyNode(nodes, m.cluster.WaitsForDisk, "waited for a write")
+		return injection{each(nodes, m.cluster.FreezeDisk), late, m.repair(nodes, m.cluster.ThawDisk)}
+	case KindPartition, KindSlowLinks, KindResetLinks, KindSilentHop:
+		return m.disturbLinks(ctx, f, f.Cuts(nodes[0], m.cluster.Size()))
 	case KindWipe:
-		ctx, cancel := context.WithTimeout(ctx, wipeTimeout)
-		defer cancel()
-		return each(nodes, func(n int) error { return c.Wipe(ctx, n) })
+		return finished(fmt.Sprintf("node %d rejoined with an empty store", nodes[0]), m.wipe(ctx, nodes[0]))
+	case KindCorrupt:
+		return finished(m.corrupt(ctx, nodes[0], f.Seed))
+	case KindUpgrade:
+		return finished(m.rollBackAndUpgrade(ctx, f, nodes), nil)
 	case KindClock:
-		return each(nodes, func(n int) error { return c.BendClock(n, f.Rate, f.Jump) })
-	case KindClient:
-		if f.From == f.Until {
-			m.clients.Kill(f.Client)
-		} else {
-			m.clients.Blackhole(f.Client, true)
-		}
-		return nil
+		bend := func(n int) error { return m.cluster.BendClock(n, f.Rate, f.Jump) }
+		return injection{each(nodes, bend), m.loggedRate(nodes, f.Rate), onEach(nodes, func(n int) error { return m.cluster.BendClock(n, 1, 0) })}
 	case KindWallClock:
-		return c.StepWallClock(f.Jump)
+		stepped := wallClockStep()
+		return injection{m.cluster.StepWallClock(f.Jump), stepped, func() error { return m.cluster.StepWallClock(-f.Jump) }}
+	case KindClient:
+		return m.disturbClient(f)
+	case KindClientPause:
+		effect, resume := m.clients.Pause()
+		return injection{nil, effect, resume}
+	case KindScript:
+		return m.runScript(ctx, nodes)
 	}
 	panic(fmt.Sprintf("BUG: a fault of kind %q", f.Kind))
 }
 
-// undo ends a fault.
-func (m *nemesis) undo(ctx context.Context, f Fault, nodes []int) error {
+// finished is a fault that has healed itself.
+func finished(effect string, err error) injection {
+	return injection{err: err, effect: func() string { return effect }}
+}
+
+func (m *nemesis) disturbLinks(ctx context.Context, f Fault, links [][2]int) injection {
 	c := m.cluster
-	switch f.Kind {
-	case KindKill, KindKillAll:
-		return each(nodes, m.start)
-	case KindPower:
-		return m.powerIsBack(ctx, f, nodes)
-	case KindPause:
-		return each(nodes, c.Resume)
-	case KindPartition:
-		return m.links(f, nodes, c.Mend)
-	case KindSlowLinks:
-		return m.links(f, nodes, func(from, to int) error { return c.Delay(from, to, 0) })
-	case KindDiskFull:
-		return errors.Join(each(nodes, c.FreeDisk), each(nodes, m.startIfDown))
-	case KindDiskFreeze:
-		return errors.Join(each(nodes, c.ThawDisk), each(nodes, m.startIfDown))
-	case KindClock:
-		return each(nodes, func(n int) error { return c.BendClock(n, 1, 0) })
-	case KindClient:
-		if f.From != f.Until {
-			m.clients.Blackhole(f.Client, false)
+	onLinks := func(do func(from, to int) error) (err error) {
+		for _, link := range links {
+			err = errors.Join(err, do(link[0], link[1]))
 		}
-	case KindWallClock:
-		return c.StepWallClock(-f.Jump)
+		return err
 	}
-	return nil
+	delay := func(d time.Duration) error { return onLinks(func(from, to int) error { return c.Delay(from, to, d) }) }
+	counted := m.countedByProxies(f.Kind)
+	switch f.Kind {
+	case KindSlowLinks:
+		return injection{delay(f.Delay), counted, func() error { return delay(0) }}
+	case KindResetLinks:
+		return injection{onLinks(c.Reset), counted, nil}
+	case KindSilentHop: // only the members can heal it, by dialling again
+		return injection{onLinks(c.Silence), counted, nil}
+	}
+	return injection{onLinks(c.Cut), func() string { return lostContact(m.statuses(ctx), links) }, func() error { return onLinks(c.Mend) }}
+}
+
+func (m *nemesis) disturbClient(f Fault) injection {
+	if f.From == f.Until { // tried until the client has a connection
+		return injection{effect: func() string { return sayIf(m.clients.Kill(f.Client), "its connection was reset") }}
+	}
+	m.clients.Blackhole(f.Client, true)
+	return injection{
+		effect: func() string { return sayIf(m.clients.HeldUp(f.Client), "a request was held up") },
+		heal:   func() error { m.clients.Blackhole(f.Client, false); return nil },
+	}
+}
+
+// runScript numbers the user's faults from 1. No two of them overlap.
+func (m *nemesis) runScript(ctx context.Context, nodes []int) injection {
+	m.scripts++
+	call := func(ctx context.Context, verb string) error {
+		ctx, cancel := context.WithTimeout(ctx, repairTimeout)
+		defer cancel()
+		return m.script(ctx, verb, m.scripts)
+	}
+	trouble := m.anyTrouble(ctx)
+	return injection{call(ctx, "inject"), trouble, func() error {
+		return errors.Join(call(context.WithoutCancel(ctx), "heal"), each(nodes, m.startIfDown))
+	}}
 }
 
 // power takes the power from nodes. With a stall the disks of all but the last
 // stand still for so long before: what they have acknowledged meanwhile and not
 // written, the last has answered, and is the only one that has it.
-func (m *nemesis) power(ctx context.Context, f Fault, nodes []int) error {
-	var errs []error
+func (m *nemesis) power(ctx context.Context, f Fault, nodes []int) (err error) {
 	if f.Stall > 0 {
-		errs = append(errs, each(stalled(nodes), m.cluster.FreezeDisk))
-		m.until(ctx, time.Since(m.diary.start)+f.Stall)
+		err = each(stalled(nodes), m.cluster.FreezeDisk)
+		m.until(ctx, m.now()+f.Stall)
 	}
-	return errors.Join(append(errs, each(nodes, m.cluster.PowerLoss))...)
+	return errors.Join(err, each(nodes, m.cluster.PowerLoss))
 }
 
 // powerIsBack starts nodes again. After a stall the last comes when the others have
@@ -98,39 +124,16 @@ func (m *nemesis) powerIsBack(ctx context.Context, f Fault, nodes []int) error {
 		return each(nodes, m.start)
 	}
 	err := each(stalled(nodes), m.start)
-	m.until(ctx, time.Since(m.diary.start)+lastComesAfter)
+	m.until(ctx, m.now()+lastComesAfter)
 	return errors.Join(err, m.start(nodes[len(nodes)-1]))
 }
 
 // stalled are the nodes whose disks stand still: all but the last, or the one.
 func stalled(nodes []int) []int { return nodes[:max(1, len(nodes)-1)] }
 
-// links does something to each link that a fault of links is about.
-func (m *nemesis) links(f Fault, nodes []int, do func(from, to int) error) error {
-	var errs []error
-	for _, link := range f.Cuts(nodes[0], m.cluster.Size()) {
-		errs = append(errs, do(link[0], link[1]))
-	}
-	return errors.Join(errs...)
-}
-
-// start starts a node again. One that can't is the servers' fault, not the
-// harness's.
-func (m *nemesis) start(n int) error {
-	if err := m.cluster.Start(n); err != nil {
-		m.diary.note(record.ExitKind, []int{n}, fmt.Sprintf("node %d failed to restart: %v", n, err))
-		return nil
-	}
-	m.diary.note(record.StartKind, []int{n}, fmt.Sprintf("node %d restarted", n))
-	return nil
-}
-
-// startIfDown starts a node again that has ended for want of its disk.
-func (m *nemesis) startIfDown(n int) error {
-	if m.cluster.Running(n) {
-		return nil
-	}
-	return m.start(n)
+// repair heals a fault of disks, over which the nodes may have exited.
+func (m *nemesis) repair(nodes []int, disk func(n int) error) func() error {
+	return onEach(nodes, func(n int) error { return errors.Join(disk(n), m.startIfDown(n)) })
 }
 
 // each does something to all nodes at once.
@@ -142,4 +145,8 @@ func each(nodes []int, do func(n int) error) error {
 	}
 	all.Wait()
 	return errors.Join(errs...)
+}
+
+func onEach(nodes []int, do func(n int) error) func() error {
+	return func() error { return each(nodes, do) }
 }

@@ -24,11 +24,18 @@ const (
 	KindClock      Kind = "clock"       // the node's monotonic clock runs at another rate, then at 1
 	KindClient     Kind = "client"      // a client's connection is reset, or carries nothing for a while
 	KindWallClock  Kind = "wall-clock"  // the machine's wall clock is set off, then set right
+
+	KindSilentHop   Kind = "silent-hop"   // open connections take bytes and pass nothing on, for good; new ones work: Fault.Cuts
+	KindCorrupt     Kind = "corrupt"      // a byte of a follower's store is flipped, then the store is replaced
+	KindClientPause Kind = "client-pause" // a client process is stopped while it holds a lock, then goes on
+	KindUpgrade     Kind = "upgrade"      // node after node is restarted with the old program, then with the new one
+	KindScript      Kind = "script"       // whatever Options.Script does
 )
 
 // Kinds are all that there are.
 var Kinds = []Kind{KindKill, KindKillAll, KindPause, KindPartition, KindPower, KindDiskFull, KindDiskFreeze,
-	KindWipe, KindClock, KindClient, KindSlowLinks, KindResetLinks, KindWallClock}
+	KindWipe, KindCorrupt, KindClock, KindClient, KindClientPause, KindSlowLinks, KindResetLinks, KindSilentHop,
+	KindUpgrade, KindScript, KindWallClock}
 
 // ParseKinds reads kinds from a list with commas between them. The error lists
 // those that there are.
@@ -60,7 +67,7 @@ func KindNames() string {
 // working, so that no other such fault may hit the same node meanwhile.
 func (k Kind) takesNode() bool {
 	switch k {
-	case KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe:
+	case KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindUpgrade, KindScript:
 		return true
 	}
 	return false
@@ -68,10 +75,17 @@ func (k Kind) takesNode() bool {
 
 // onLinks reports whether a fault of this kind is done to links between nodes.
 func (k Kind) onLinks() bool {
-	return k == KindPartition || k == KindSlowLinks || k == KindResetLinks
+	return k == KindPartition || k == KindSlowLinks || k == KindResetLinks || k == KindSilentHop
 }
+
+func (k Kind) is(f Fault) bool { return f.Kind == k }
+
+func (k Kind) onDisk() bool { return slices.Contains(needs[k], NeedDisks) }
+
+// wipes reports whether a fault of this kind costs a node its store.
+func (k Kind) wipes() bool { return k == KindWipe || k == KindCorrupt }
 
 // besideWipe reports whether a fault of this kind may be in one round with a wipe:
 // a store is lost only while all other nodes run and hear each other, and they do
-// so until it is replaced.
-func (k Kind) besideWipe() bool { return !k.onLinks() && !k.takesNode() }
+// so until it is replaced. Wipes may follow each other.
+func (k Kind) besideWipe() bool { return k.wipes() || !k.onLinks() && !k.takesNode() }

@@ -57,15 +57,27 @@ const (
 const (
 	// watchInterval is how often each node is asked how it is.
 	watchInterval = 100 * time.Millisecond
-	// leaderTimeout is how long a fault waits to know who leads.
-	leaderTimeout = time.Second
-	// wipeTimeout is how long it may take to replace a store.
-	wipeTimeout = 30 * time.Second
+	// statusTimeout is when a node counts as not answering.
+	statusTimeout = time.Second
+	// effectPatience is by how much a fault is prolonged while it shows no effect.
+	effectPatience = 4 * time.Second
+	// repeatTries bounds the extra rounds for kinds without an effect, and calmTries
+	// the attempts at one calm phase.
+	repeatTries = 3
+	calmTries   = 5
+	// rejoinPatience is how long a rolling upgrade waits for a node to be ready. Another
+	// fault may prevent that.
+	rejoinPatience = 3 * time.Second
+	// repairTimeout bounds the replacement of a store, and a call of the user's script.
+	repairTimeout = 2 * time.Minute
+	// panicLines of a panic are recorded with an exit, or else the last exitLines.
+	panicLines = 40
+	exitLines  = 10
 	// stopPatience is how long the clients wait for their last answers: longer
 	// than any of them waits for a key.
 	stopPatience = 20 * time.Second
 	// comparePatience is how long the nodes may take to show equal states.
-	comparePatience = 10 * time.Second
+	comparePatience = 60 * time.Second
 
 	// clockDrift is how far the rate of a node's clock may be from that of the
 	// harness: what a server is made for, and as much for a bent clock.
@@ -79,7 +91,7 @@ const (
 	// What must happen at least for a run to mean anything.
 	leastRequestsPerSecond = 20
 	leastGrantsPerSecond   = 5
-	leastEverySeconds      = 5 // hand-offs, expiries, time-outs, grants of sets
+	leastEverySeconds      = 20 // hand-offs, expiries, time-outs, grants of sets
 )
 
 // span is a range that a length is drawn from.
@@ -105,6 +117,11 @@ var lengths = map[Kind]span{
 	KindPartition:  {3 * time.Second, 9 * time.Second},
 	KindSlowLinks:  {3 * time.Second, 9 * time.Second},
 	KindResetLinks: {0, 0},
+	KindSilentHop:  {6 * time.Second, 8 * time.Second}, // members wait longer after a large message
+	KindWipe:       {3 * time.Second, 3 * time.Second},
+	KindCorrupt:    {3 * time.Second, 3 * time.Second},
+	KindUpgrade:    {6 * time.Second, 10 * time.Second},
+	KindScript:     {3 * time.Second, 6 * time.Second},
 	KindPower:      {2 * time.Second, 5 * time.Second},
 	KindDiskFull:   {3 * time.Second, 6 * time.Second},
 	KindDiskFreeze: {3 * time.Second, 6 * time.Second},

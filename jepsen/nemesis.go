@@ -1,6 +1,7 @@
 package jepsen
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,20 +10,27 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
+	"ticketing/test/cluster"
 )
 
 // clients are those at work, as far as faults go.
 type clients interface {
-	Kill(k int)
+	Kill(k int) bool
 	Blackhole(k int, on bool)
+	HeldUp(k int) bool
+	Pause() (effect func() string, resume func() error)
+	Troubled() int64
 }
 
-// nemesis carries a plan out.
+// nemesis carries a plan out. What takes longer than planned, as on a busy machine,
+// postpones what follows instead of shortening a fault or a calm phase.
 type nemesis struct {
 	cluster Cluster
 	clients clients
 	diary   *diary
 	holds   *holds
+	script  func(ctx context.Context, verb string, n int) error
+	scripts int // injected so far
 
 	mu   sync.Mutex
 	errs []error // of the harness: what could not be done
@@ -31,39 +39,94 @@ type nemesis struct {
 // carryOut does all that is planned, and returns at the plan's end or when ctx is
 // done, with everything undone.
 func (m *nemesis) carryOut(ctx context.Context, p Plan) error {
+	var behind time.Duration
 	for i, r := range p.Rounds {
-		var faults sync.WaitGroup
-		for _, f := range r.Faults {
-			faults.Go(func() { m.fault(ctx, f) })
+		m.faults(ctx, r.Faults, behind)
+		for range calmTries {
+			if m.calm(ctx, fmt.Sprint("round ", i+1), r, p.Settle) || m.enoughCalm(i+1) {
+				break
+			}
 		}
-		faults.Wait()
-		m.calm(ctx, i+1, r)
-		if ctx.Err() != nil {
-			break
+		behind = m.now() - r.End
+		if m.now() >= p.Length && m.enoughCalm(len(p.Rounds)) && m.ineffective(p) == nil {
+			break // delays have used up the time
 		}
 	}
+	m.repeatIneffective(ctx, p)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return errors.Join(append(m.errs, ctx.Err())...)
 }
 
-// calm lets the rest of a round pass. It is a calm phase if all faults were undone
-// in time for everything to settle, and the machine itself was no fault.
-func (m *nemesis) calm(ctx context.Context, number int, r Round) {
-	late := m.diary.now() > int64(r.Calm)
-	m.rest(ctx, r.Calm)
-	from := m.diary.now()
-	stood := m.rest(ctx, r.End)
-	switch {
-	case ctx.Err() != nil:
-	case stood > standsStill:
-		m.diary.tell("round %d has no calm phase: this machine stalled for %v", number, stood)
-	case late:
-		m.diary.tell("round %d has no calm phase: its faults were healed too late", number)
-	default:
-		m.diary.write(record.Event{From: from, Until: m.diary.now(), Kind: record.CalmKind, What: fmt.Sprintf("round %d: calm phase, no faults", number)})
+func (m *nemesis) enoughCalm(rounds int) bool {
+	phases, _ := m.diary.count(record.CalmKind)
+	return phases >= leastCalm(rounds)
+}
+
+// ineffective returns a fault of each planned kind that has had no effect yet.
+func (m *nemesis) ineffective(p Plan) (faults []Fault) {
+	for _, f := range p.firstOfEachKind() {
+		if _, effective := m.diary.count(f.Kind); effective == 0 {
+			faults = append(faults, f)
+		}
+	}
+	return faults
+}
+
+// faults injects and heals those of a round. Two that conflict keep their order.
+func (m *nemesis) faults(ctx context.Context, faults []Fault, behind time.Duration) {
+	running := make([]sync.WaitGroup, len(faults))
+	for i, f := range faults {
+		running[i].Go(func() {
+			for j, earlier := range faults[:i] {
+				if conflict(earlier, f) {
+					running[j].Wait()
+				}
+			}
+			m.until(ctx, f.From+behind)
+			m.fault(ctx, f)
+		})
+	}
+	for i := range running {
+		running[i].Wait()
 	}
 }
+
+// repeatIneffective tries the kinds again that have had no effect, one at a time:
+// another fault may have hidden it. A script always runs alone anyway.
+func (m *nemesis) repeatIneffective(ctx context.Context, p Plan) {
+	for try := range uint64(repeatTries) {
+		faults := slices.DeleteFunc(m.ineffective(p), KindScript.is)
+		if len(faults) == 0 || !m.allRun() {
+			return
+		}
+		for _, f := range faults {
+			f.Seed += try + 1
+			m.fault(ctx, f)
+			m.until(ctx, m.now()+apart)
+		}
+		m.calm(ctx, "extra round", Round{End: calmLeast}, p.Settle)
+	}
+}
+
+// calm lets the cluster settle and records the calm phase of a round. It returns false
+// if the machine itself was a fault.
+func (m *nemesis) calm(ctx context.Context, name string, r Round, settle time.Duration) bool {
+	if m.rest(ctx, max(r.Calm, m.now()+settle)) > standsStill {
+		m.rest(ctx, m.now()+settle) // the cluster has to recover from that too
+	}
+	from := m.now()
+	if stood := m.rest(ctx, from+r.End-r.Calm); stood > standsStill {
+		m.diary.tell("%s was not calm: this machine stalled for %v", name, stood)
+		return false
+	}
+	if ctx.Err() == nil {
+		m.diary.write(record.Event{From: int64(from), Until: m.diary.now(), Kind: record.CalmKind, What: name + ": calm phase, no faults"})
+	}
+	return true
+}
+
+func (m *nemesis) now() time.Duration { return time.Since(m.diary.start) }
 
 // rest waits until so much of the run is over, and returns for how long the
 // machine's processors or its disk stood still meanwhile, at most. It records the
@@ -94,29 +157,47 @@ func (m *nemesis) until(ctx context.Context, t time.Duration) {
 	}
 }
 
-// fault does one thing, and undoes it.
+// poll reports whether done comes true within patience.
+func (m *nemesis) poll(ctx context.Context, patience time.Duration, done func() bool) bool {
+	for end := m.now() + patience; ctx.Err() == nil; m.until(ctx, m.now()+watchInterval) {
+		if is := done(); is || m.now() >= end {
+			return is
+		}
+	}
+	return false
+}
+
+// fault injects one fault, looks for its effect, and heals it.
 func (m *nemesis) fault(ctx context.Context, f Fault) {
-	if m.until(ctx, f.From); ctx.Err() != nil {
+	var nodes []int
+	free := func() bool {
+		nodes = m.targets(f)
+		return !f.Kind.takesNode() || m.holds.take(nodes)
+	}
+	if ctx.Err() != nil || cluster.Poll(ctx, free) != nil {
 		return
 	}
-	nodes := m.targets(ctx, f)
 	if f.Kind.takesNode() {
-		if nodes = m.holds.take(nodes); len(nodes) == 0 {
-			m.diary.tell("skipped, because the node already has a fault: %v", f)
-			return
-		}
 		defer m.holds.give(nodes)
 	}
-	e := record.Event{From: m.diary.now(), Kind: string(f.Kind), Nodes: nodes, What: f.String()}
+	from := m.now()
+	e := record.Event{From: int64(from), Kind: string(f.Kind), Nodes: nodes, What: f.String()}
 	m.diary.tell("injecting: %v %v", f, nodes)
-	err := m.inflict(ctx, f, nodes)
-	m.until(ctx, f.Until)
-	err = errors.Join(err, m.undo(ctx, f, nodes))
+	in := m.inject(ctx, f, nodes)
+	if in.err == nil {
+		// At first, what is seen may still be due to the fault before.
+		m.until(ctx, from+f.length()/2)
+		m.poll(ctx, f.length()/2+effectPatience, func() bool { e.Effect = in.effect(); return e.Effect != "" })
+	}
+	m.until(ctx, from+f.length())
+	if in.heal != nil {
+		in.err = errors.Join(in.err, in.heal())
+	}
 	e.Until = m.diary.now()
 	m.diary.write(e)
-	m.diary.tell("healed: %v %v", f, nodes)
-	if err != nil {
-		m.failed(f.String(), err)
+	m.diary.tell("healed: %v %v: %s", f, nodes, cmp.Or(e.Effect, "no effect was seen"))
+	if in.err != nil {
+		m.failed(f.String(), in.err)
 	}
 }
 
@@ -129,76 +210,29 @@ func (m *nemesis) failed(what string, err error) {
 
 // targets are the nodes that a fault hits; none, if it is not about nodes. Where the
 // order matters the leader is the last.
-func (m *nemesis) targets(ctx context.Context, f Fault) []int {
+func (m *nemesis) targets(f Fault) []int {
+	leader := int(m.diary.leader.Load())
 	switch {
-	case f.Kind == KindClient || f.Kind == KindWallClock:
+	case f.Kind == KindClient || f.Kind == KindClientPause || f.Kind == KindWallClock:
 		return nil
+	case f.Kind == KindCorrupt:
+		followers := slices.Delete(m.allNodes(), leader-1, leader)
+		return []int{followers[f.Seed%uint64(len(followers))]}
 	case f.AtLeader:
-		return []int{m.leader(ctx)}
+		return []int{leader}
 	case len(f.Nodes) > 0:
 		return f.Nodes
+	case f.Stall > 0: // see power
+		return append(slices.Delete(m.allNodes(), leader-1, leader), leader)
 	}
-	var all []int
-	for n := 1; n <= m.cluster.Size(); n++ {
-		all = append(all, n)
-	}
-	if f.Stall > 0 { // see power
-		leader := m.leader(ctx)
-		all = append(slices.Delete(all, leader-1, leader), leader)
+	return m.allNodes()
+}
+
+func (m *nemesis) allNodes() (all []int) {
+	for n := range m.cluster.Size() {
+		all = append(all, n+1)
 	}
 	return all
 }
 
-// leader is who leads, or any node if nobody is known to in time.
-func (m *nemesis) leader(ctx context.Context) int {
-	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
-	defer cancel()
-	n, err := m.cluster.Leader(ctx)
-	if err != nil {
-		return 1
-	}
-	return n
-}
-
-// holds is which nodes a fault holds that stops a process or its disk. While one
-// does, the end of the process is that fault's doing.
-type holds struct {
-	mu   sync.Mutex
-	held map[int]bool
-	gone map[int]bool // ended by itself, which is known by now
-}
-
-func newHolds() *holds { return &holds{held: map[int]bool{}, gone: map[int]bool{}} }
-
-// take returns those of nodes that nothing holds yet, and holds them.
-func (h *holds) take(nodes []int) (taken []int) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, n := range nodes {
-		if !h.held[n] {
-			h.held[n] = true
-			delete(h.gone, n)
-			taken = append(taken, n)
-		}
-	}
-	return taken
-}
-
-func (h *holds) give(nodes []int) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, n := range nodes {
-		delete(h.held, n)
-	}
-}
-
-// ended reports, once, that a node which nothing holds does not run.
-func (h *holds) ended(n int, running func() bool) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.held[n] || h.gone[n] || running() {
-		return false
-	}
-	h.gone[n] = true
-	return true
-}
+func (m *nemesis) allRun() bool { return m.ended(m.allNodes())() == "" }

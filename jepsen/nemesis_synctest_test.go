@@ -1,6 +1,7 @@
 package jepsen
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,13 +22,18 @@ import (
 type fake struct {
 	began time.Time
 
-	mu      sync.Mutex
-	done    []string
-	down    map[int]bool
-	badly   string        // what fails
-	takes   time.Duration // to start a node
-	slow    time.Duration // the disk, once
-	leading int
+	mu       sync.Mutex
+	done     []string
+	down     map[int]bool
+	badly    string        // what fails
+	takes    time.Duration // to start a node
+	slow     time.Duration // the disk, once
+	slowFrom time.Duration
+	leading  int
+	length   time.Duration // of the plan
+	numb     bool          // nothing that is done has an effect
+	logged   string        // after the usual lines
+	flipped  bool
 }
 
 func newFake() *fake { return &fake{began: time.Now(), down: map[int]bool{}, leading: 2} }
@@ -46,12 +52,14 @@ func (f *fake) did(format string, args ...any) error {
 func (f *fake) setDown(n int, down bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.down[n] = down
+	f.down[n] = down && !f.numb
 }
 
 func (f *fake) Size() int         { return 3 }
 func (f *fake) Addr(n int) string { return fmt.Sprint("node", n) }
-func (f *fake) Log(n int) string  { return "one\nthe last\n" }
+func (f *fake) Log(n int) string {
+	return "one\nthe last\n" + f.logged + sayIf(f.felt("bend"), "rate=1.5\n") + sayIf(f.felt("flip"), "corrupt\n")
+}
 func (f *fake) Dial(context.Context, int) (net.Conn, error) {
 	return nil, errors.New("nobody is there")
 }
@@ -79,9 +87,40 @@ func (f *fake) BendClock(n int, r float64, j time.Duration) error {
 	return f.did("bend %d %v %v", n, r, j)
 }
 
+// felt reports whether something was done, and has an effect.
+func (f *fake) felt(what string) bool { return f.times(what) > 0 }
+
+func (f *fake) times(what string) int64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.numb {
+		return 0
+	}
+	return int64(strings.Count(strings.Join(f.done, "|"), "s "+what))
+}
+
+func (f *fake) Suspended(int) bool            { return f.felt("pause") }
+func (f *fake) WaitsForDisk(int) bool         { return f.felt("freeze") }
+func (f *fake) HeldUp(int) bool               { return f.felt("blackhole") }
+func (f *fake) Troubled() int64               { return f.times("inject") }
+func (f *fake) Silence(from, to int) error    { return f.did("silence %d>%d", from, to) }
+func (f *fake) Stop(n int) error              { f.setDown(n, true); return f.did("end %d", n) }
+func (f *fake) UseOldProgram(n int, old bool) { _ = f.did("old %v", old) }
+
+func (f *fake) Disturbed() (delayed, discarded, reset int64) {
+	return f.times("delay"), f.times("silence"), f.times("reset")
+}
+
+func (f *fake) FlipByte(n int, _ uint64) (string, error) {
+	f.flipped = !f.numb
+	return "a byte", f.did("flip %d", n)
+}
+
 func (f *fake) Sync() error {
-	time.Sleep(f.slow)
-	f.slow = 0
+	if time.Since(f.began) >= f.slowFrom {
+		time.Sleep(f.slow)
+		f.slow = 0
+	}
 	return nil
 }
 
@@ -92,6 +131,7 @@ func (f *fake) Status(_ context.Context, n int) (admin.Status, error) {
 		return admin.Status{}, errors.New("it is down")
 	}
 	s := admin.Status{Role: "follower", Digests: []admin.Digest{{Index: 1024, Hash: "h"}}}
+	s.Ready, s.Members = !f.numb, []admin.Member{{Node: f.leading, Up: !f.felt("cut")}}
 	if n == f.leading {
 		s.Role, s.Ballot = "leader", "5.2"
 	}
@@ -106,6 +146,9 @@ func (f *fake) Running(n int) bool {
 
 func (f *fake) Start(n int) error {
 	time.Sleep(f.takes)
+	if f.flipped {
+		return errors.New("exit status 1")
+	}
 	err := f.did("start %d", n)
 	f.setDown(n, err != nil)
 	return err
@@ -114,7 +157,12 @@ func (f *fake) Start(n int) error {
 // fakeClients stands between the two Kills.
 type fakeClients struct{ *fake }
 
-func (f fakeClients) Kill(k int) { _ = f.did("reset %d", k) }
+func (f fakeClients) Kill(k int) bool { return f.did("reset %d", k) == nil }
+
+func (f fakeClients) Pause() (func() string, func() error) {
+	_ = f.did("stop client")
+	return func() string { return sayIf(!f.numb, "lost") }, func() error { return f.did("continue client") }
+}
 
 func (f *fake) Kill(n int) error {
 	f.setDown(n, true)
@@ -136,7 +184,10 @@ func carryOut(t *testing.T, f *fake, rounds ...Round) (c carriedOut) {
 	w := &watch{cluster: f, diary: d, holds: h, ballots: map[string]bool{}}
 	w.begin(ctx)
 	m := &nemesis{cluster: f, clients: fakeClients{f}, diary: d, holds: h}
-	c = carriedOut{fake: f, err: m.carryOut(ctx, Plan{Nodes: 3, Rounds: rounds})}
+	m.script = func(_ context.Context, verb string, n int) error { return f.did("%s %d", verb, n) }
+	plan := Plan{Nodes: 3, Length: cmp.Or(f.length, time.Hour), Settle: seconds(0.5), Rounds: rounds}
+	c = carriedOut{fake: f, err: m.carryOut(ctx, plan)}
+	c.run.Asked, c.run.LeftOut = leftOut(Options{Plan: plan, Asked: Kinds}, d)
 	done()
 	w.asking.Wait()
 	d.fill(&c.run)
@@ -174,7 +225,10 @@ func TestEachFaultIsMadeAndUndone(t *testing.T) {
 		{Fault{Kind: KindWipe, Nodes: []int{1}}, "2s wipe 1"},
 		{Fault{Kind: KindClock, Nodes: []int{1}, Rate: 1.5, Jump: time.Second}, "2s bend 1 1.5 1s|4s bend 1 1 0s"},
 		{Fault{Kind: KindClient, Client: 7}, "2s blackhole 7 true|4s blackhole 7 false"},
-		{Fault{Kind: KindWallClock, Jump: -time.Hour}, "2s step -1h0m0s|4s step 1h0m0s"},
+		{Fault{Kind: KindSilentHop, AtLeader: true, Shape: LeaderOneLink}, "2s silence 2>3"},
+		{Fault{Kind: KindCorrupt, Seed: 1}, "2s flip 3|2s wipe 3"},
+		{Fault{Kind: KindClientPause}, "2s stop client|4s continue client"},
+		{Fault{Kind: KindScript}, "2s inject 1|4s heal 1"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			tc.fault.From, tc.fault.Until = seconds(2), seconds(4)
@@ -187,7 +241,7 @@ func TestEachFaultIsMadeAndUndone(t *testing.T) {
 			if tc.fault.Kind == KindPower && len(tc.fault.Nodes) == 0 {
 				until += lastComesAfter
 			}
-			if e := c.events(string(tc.fault.Kind)); len(e) != 1 || e[0].From != int64(seconds(2)) || e[0].Until != int64(until) {
+			if e := c.events(string(tc.fault.Kind)); len(e) != 1 || e[0].From != int64(seconds(2)) || e[0].Until != int64(until) || e[0].Effect == "" {
 				t.Errorf("%v is written down as %+v", tc.fault, e)
 			}
 			if e := c.events(record.CalmKind); len(e) != 1 || e[0].From != int64(seconds(6)) || e[0].Until != int64(seconds(9)) {
@@ -209,15 +263,15 @@ func TestAClientIsResetAtOnce(t *testing.T) {
 	})
 }
 
-func TestANodeThatAFaultHoldsIsLeftToIt(t *testing.T) {
+func TestAFaultWaitsForTheNodeThatAnotherHolds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := carryOut(t, newFake(), Round{Faults: []Fault{
 			{From: seconds(1), Until: seconds(4), Kind: KindKill, Nodes: []int{2}},
-			{From: seconds(2), Until: seconds(3), Kind: KindPause, AtLeader: true},
-			{From: seconds(2), Until: seconds(3), Kind: KindPower},
+			{From: 2010 * time.Millisecond, Until: 3010 * time.Millisecond, Kind: KindPause, AtLeader: true},
+			{From: seconds(3), Until: seconds(4), Kind: KindPower, AtLeader: true},
 		}, Calm: seconds(6), End: seconds(9)})
 		slices.Sort(c.done)
-		if got := strings.Join(c.done, "|"); got != "1s kill 2|2s power 1|2s power 3|3s start 1|3s start 3|4s start 2" {
+		if got := strings.Join(c.done, "|"); got != "1s kill 2|4.01s pause 2|4s start 2|5.01s power 2|5.01s resume 2|6.01s start 2" {
 			t.Errorf("got %s", got)
 		}
 	})
@@ -257,28 +311,99 @@ func TestWhatTheHarnessCanNotDoIsAnError(t *testing.T) {
 	})
 }
 
-func TestARoundThatIsNotOverInTimeHasNoCalm(t *testing.T) {
+func (c *carriedOut) calmPhases() (text string) {
+	for _, e := range c.events(record.CalmKind) {
+		text += fmt.Sprintf("%v-%v ", time.Duration(e.From), time.Duration(e.Until))
+	}
+	return text
+}
+
+func TestLateHealingPostponesWhatFollows(t *testing.T) {
+	for length, want := range map[time.Duration]string{seconds(12): "7.5s-10.5s 11s-13s ", seconds(10): "7.5s-10.5s "} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFake()
+			f.takes, f.length = seconds(5), length
+			kill := Fault{From: seconds(1), Until: seconds(2), Kind: KindKill, Nodes: []int{1}}
+			c := carryOut(t, f, Round{Faults: []Fault{kill}, Calm: seconds(6), End: seconds(9)}, Round{Calm: seconds(10), End: seconds(12)})
+			if got := c.calmPhases(); got != want {
+				t.Errorf("a run of %v is calm at %s, want %s", length, got, want)
+			}
+		})
+	}
+}
+
+func TestACalmPhaseInWhichTheMachineStallsIsRepeated(t *testing.T) {
+	for slow, want := range map[time.Duration]string{standsStill: "1s-9s ", standsStill + 1: "9.5s-17.5s "} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFake()
+			f.slow, f.slowFrom = slow, seconds(2)
+			c := carryOut(t, f, Round{Calm: seconds(1), End: seconds(9)})
+			if got := c.calmPhases(); got != want {
+				t.Errorf("a stall of %v: calm at %s, want %s", slow, got, want)
+			}
+		})
+	}
+}
+
+func TestAFaultWithoutEffectIsRepeatedAndLeftOut(t *testing.T) {
+	for _, kind := range Kinds {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFake()
+			f.numb, f.badly = true, "wipe"
+			fault := Fault{From: seconds(1), Until: seconds(2), Kind: kind, Nodes: []int{2}, Shape: OneWayOut, Rate: 1.5}
+			c := carryOut(t, f, Round{Faults: []Fault{fault}, Calm: seconds(6), End: seconds(9)})
+			want := 1 + repeatTries
+			if kind == KindScript {
+				want = 1
+			}
+			if got := c.events(string(kind)); len(got) != want {
+				t.Errorf("%s: %+v, want %d", kind, got, want)
+			}
+			for _, asked := range c.run.Asked {
+				if why := c.run.LeftOut[asked]; why != cmp.Or(sayIf(asked == string(kind), "no effect was seen"), "the run is too short") {
+					t.Errorf("with only %s planned, %s is left out because %q", kind, asked, why)
+				}
+			}
+		})
+	}
+}
+
+func TestTheWallClockIsSetBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFake()
-		f.takes = seconds(5)
-		kill := Fault{From: seconds(1), Until: seconds(2), Kind: KindKill, Nodes: []int{1}}
-		c := carryOut(t, f, Round{Faults: []Fault{kill}, Calm: seconds(6), End: seconds(9)}, Round{Calm: seconds(10), End: seconds(12)})
-		if e := c.events(record.CalmKind); len(e) != 1 || e[0].From != int64(seconds(10)) {
-			t.Errorf("got %+v", e)
+		err := (&nemesis{cluster: f}).inject(t.Context(), Fault{Kind: KindWallClock, Jump: time.Hour}, nil).heal()
+		if got := strings.Join(f.done, "|"); got != "0s step 1h0m0s|0s step -1h0m0s" || err != nil {
+			t.Errorf("got %s, %v", got, err)
 		}
 	})
 }
 
-func TestARoundInWhichTheMachineStandsStillHasNoCalm(t *testing.T) {
-	for slow, calm := range map[time.Duration]int{standsStill: 2, standsStill + 1: 1} {
-		synctest.Test(t, func(t *testing.T) {
-			f := newFake()
-			f.slow = slow
-			c := carryOut(t, f, Round{End: seconds(9)}, Round{Calm: seconds(10), End: seconds(12)})
-			if e := c.events(record.CalmKind); len(e) != calm || e[calm-1].From != int64(seconds(10)) {
-				t.Errorf("the disk being slow for %v: %+v", slow, e)
-			}
-		})
+func TestAnUpgradeRestartsOneNodeAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := carryOut(t, newFake(), Round{Faults: []Fault{{From: seconds(1), Until: seconds(7), Kind: KindUpgrade}}, Calm: seconds(8), End: seconds(9)})
+		var want []string
+		for i := range 6 {
+			want = append(want, fmt.Sprintf("%[1]ds end %[2]d|%[1]ds old %[3]v|%[1]ds start %[2]d", i+1, i%3+1, i < 3))
+		}
+		if got := strings.Join(c.done, "|"); got != strings.Join(want, "|") || c.run.LeftOut["upgrade"] != "" {
+			t.Errorf("got %s, left out: %v", got, c.run.LeftOut)
+		}
+	})
+}
+
+func TestAPanicIsNoEffectOfAFault(t *testing.T) {
+	const crash = "panic: boom\ngoroutine 1\n"
+	for _, kind := range []Kind{KindDiskFull, KindCorrupt} {
+		for logged, exits := range map[string]int{crash: 1, crash + `msg="starting ticketd"`: 0} {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFake()
+				f.logged = logged
+				c := carryOut(t, f, Round{Faults: []Fault{{From: seconds(1), Until: seconds(2), Kind: kind, Nodes: []int{1}}}, Calm: seconds(6), End: seconds(9)})
+				if e := c.events(record.ExitKind); len(e) != exits || exits > 0 && e[0].Log[0] != "panic: boom" {
+					t.Errorf("%s with the log %q: %+v", kind, logged, e)
+				}
+			})
+		}
 	}
 }
 

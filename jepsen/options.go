@@ -16,6 +16,10 @@ type Options struct {
 	Workloads []string // out of work.Names
 	Clients   int
 	Secret    []byte // that clients must know
+	// Asked are the kinds that the plan was drawn from.
+	Asked []Kind
+	// Script carries out KindScript. verb is "inject" or "heal", and n counts from 1.
+	Script func(ctx context.Context, verb string, n int) error
 	// Log is told what happens, a line each.
 	Log io.Writer
 }
@@ -33,18 +37,25 @@ type Cluster interface {
 
 	Start(n int) error
 	Kill(n int) error
+	Stop(n int) error
+	UseOldProgram(n int, old bool)
 	Running(n int) bool
 	Pause(n int) error
 	Resume(n int) error
+	Suspended(n int) bool
 	Cut(from, to int) error
 	Mend(from, to int) error
 	Delay(from, to int, d time.Duration) error
 	Reset(from, to int) error
+	Silence(from, to int) error
+	Disturbed() (delayed, discarded, reset int64)
 	PowerLoss(n int) error
 	FillDisk(n int) error
 	FreeDisk(n int) error
 	FreezeDisk(n int) error
 	ThawDisk(n int) error
+	WaitsForDisk(n int) bool
+	FlipByte(n int, seed uint64) (where string, err error)
 	Wipe(ctx context.Context, n int) error
 	BendClock(n int, rate float64, jump time.Duration) error
 	StepWallClock(by time.Duration) error

@@ -13,6 +13,7 @@ type Plan struct {
 	Seed   uint64
 	Length time.Duration
 	Nodes  int
+	Settle time.Duration // between the last fault of a round and its calm phase
 	Rounds []Round
 }
 
@@ -50,23 +51,14 @@ func (p Plan) String() string {
 	return b.String()
 }
 
-// sure are the kinds of which at least one fault will be there for certain: none
-// that may be left out since another holds the node of the leader.
-func (p Plan) sure() []Kind {
-	var kinds []Kind
+// firstOfEachKind returns one fault for each kind in the plan.
+func (p Plan) firstOfEachKind() (faults []Fault) {
 	for _, r := range p.Rounds {
-		for i, f := range r.Faults {
-			others := append(slices.Clone(r.Faults[:i]), r.Faults[i+1:]...)
-			if !slices.Contains(kinds, f.Kind) && !slices.ContainsFunc(others, f.mayMeet) {
-				kinds = append(kinds, f.Kind)
+		for _, f := range r.Faults {
+			if !slices.ContainsFunc(faults, f.Kind.is) {
+				faults = append(faults, f)
 			}
 		}
 	}
-	return kinds
-}
-
-// mayMeet reports whether f and other may turn out to be about the same node at the
-// same time, as one of them is about who leads then.
-func (f Fault) mayMeet(other Fault) bool {
-	return f.Kind.takesNode() && other.Kind.takesNode() && (f.AtLeader || other.AtLeader) && !f.apart(other)
+	return faults
 }

@@ -5,10 +5,7 @@ package jepsen
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"ticketing/jepsen/record"
@@ -32,6 +29,7 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	}
 	start := time.Now()
 	d, h := newDiary(start, o.Log), newHolds()
+	d.leader.Store(int64(leader))
 	watching, done := context.WithCancel(ctx)
 	defer done()
 	w := &watch{cluster: c, diary: d, holds: h, ballots: map[string]bool{}}
@@ -39,20 +37,24 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	crew := work.Start(c, work.Options{
 		Seed: o.Seed, Start: start, Names: o.Workloads, Clients: o.Clients, Secret: o.Secret, Fingerprint: status.Fingerprint,
 	})
-	m := &nemesis{cluster: c, clients: crew, diary: d, holds: h}
+	m := &nemesis{cluster: c, clients: crew, diary: d, holds: h, script: o.Script}
 	err = m.carryOut(ctx, o.Plan)
+	if m.allRun() {
+		w.compare(ctx) // while the clients still add entries
+	}
 	stopping, cancel := context.WithTimeout(ctx, stopPatience)
 	defer cancel()
 	result := crew.Stop(stopping)
-	w.compare(ctx)
 	done()
 	w.asking.Wait()
 
 	run := &record.Run{
-		Seed: o.Seed, Nodes: c.Size(), Started: start.Format(time.RFC3339), End: d.now(),
+		Seed: o.Seed, Nodes: c.Size(), Started: start.Format(time.RFC3339Nano), End: d.now(),
 		Ops: result.Ops, Facts: result.Facts, Strays: result.Strays,
 	}
 	d.fill(run)
+	run.Asked, run.LeftOut = leftOut(o, d)
+	run.Phases = verdict.Phases(run)
 	run.Verdicts, run.Counts = verdict.Judge(run, verdict.Options{
 		Drift: clockDrift, Search: searchTimeout, Slack: calmSlack, Least: least(o),
 	})
@@ -73,44 +75,44 @@ func least(o Options) map[string]int {
 	least := map[string]int{
 		verdict.Requests:     seconds * leastRequestsPerSecond,
 		verdict.Grants:       seconds * leastGrantsPerSecond,
-		verdict.CalmPhases:   (len(o.Plan.Rounds) + 1) / 2,
-		verdict.HandOffs:     seconds / leastEverySeconds,
-		verdict.Expiries:     seconds / leastEverySeconds,
-		verdict.TimeOuts:     seconds / leastEverySeconds,
+		verdict.CalmPhases:   leastCalm(len(o.Plan.Rounds)),
 		verdict.Wire3Answers: seconds * leastGrantsPerSecond,
 	}
-	if slices.Contains(o.Workloads, "sets") {
-		least[verdict.SetGrants] = seconds / leastEverySeconds
+	for _, workload := range o.Workloads {
+		if count := purposes[workload]; count != "" {
+			least[count] = seconds / leastEverySeconds
+		}
 	}
-	for _, kind := range o.Plan.sure() {
-		least[verdict.FaultCount+string(kind)] = 1
-		switch kind {
-		case KindKill, KindKillAll, KindPause, KindPower, KindPartition:
+	for _, f := range o.Plan.firstOfEachKind() {
+		least[verdict.FaultCount+string(f.Kind)] = 1
+		if f.Kind == KindKillAll {
 			least[verdict.LeaderChanges] = 2
-			least[verdict.Unknowns] = 1
 		}
 	}
 	return least
 }
 
-func lastLine(log string) string {
-	log = strings.TrimSpace(log)
-	return log[strings.LastIndexByte(log, '\n')+1:]
+func leastCalm(rounds int) int { return (rounds + 1) / 2 }
+
+// purposes are the counts that show that a workload has done its job.
+var purposes = map[string]string{
+	"handoff": verdict.HandOffs, "short-leases": verdict.Expiries, "waits": verdict.TimeOuts, "sets": verdict.SetGrants,
 }
 
-// Missing says in one error what a plan needs and this process lacks.
-func Missing(kinds []Kind, missing func(what string) string) error {
-	var errs []error
-	for _, k := range kinds {
-		if what := needs[k]; what != "" && missing(what) != "" {
-			errs = append(errs, fmt.Errorf("the fault %s requires %s", k, missing(what)))
+// leftOut names the kinds that were asked for, and says why some do not count.
+func leftOut(o Options, d *diary) (asked []string, why map[string]string) {
+	why = map[string]string{}
+	for _, k := range o.Asked {
+		asked = append(asked, string(k))
+		switch injected, effective := d.count(k); {
+		case effective > 0:
+		case injected > 0:
+			why[string(k)] = "no effect was seen"
+		case slices.ContainsFunc(o.Plan.firstOfEachKind(), k.is):
+			why[string(k)] = "the run was interrupted"
+		default:
+			why[string(k)] = "the run is too short"
 		}
 	}
-	return errors.Join(errs...)
-}
-
-// needs are the kinds of faults that not every process can do.
-var needs = map[Kind]string{
-	KindPower: "disks", KindDiskFull: "disks", KindDiskFreeze: "disks", KindWallClock: "wall-clock",
-	KindSlowLinks: "proxies", KindResetLinks: "proxies",
+	return asked, why
 }

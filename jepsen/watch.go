@@ -41,7 +41,7 @@ func (w *watch) begin(ctx context.Context) {
 
 func (w *watch) look(ctx context.Context, n int) {
 	if w.holds.ended(n, func() bool { return w.cluster.Running(n) }) {
-		w.diary.note(record.ExitKind, []int{n}, fmt.Sprintf("node %d exited unexpectedly; its last log line: %s", n, lastLine(w.cluster.Log(n))))
+		w.diary.exit(n, "exited unexpectedly", w.cluster.Log(n))
 		return
 	}
 	s, err := w.cluster.Status(ctx, n)
@@ -64,5 +64,6 @@ func (w *watch) leads(n int, ballot string) {
 		return
 	}
 	w.ballots[ballot] = true
+	w.diary.leader.Store(int64(n))
 	w.diary.note(record.LeaderKind, []int{n}, fmt.Sprintf("node %d is the leader with ballot %s", n, ballot))
 }

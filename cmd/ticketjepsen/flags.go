@@ -103,6 +103,9 @@ func (f *flags) kinds() (kinds []jepsen.Kind, err error) {
 // lacks, links through proxies if it does without them.
 func (f *flags) missing(what string) string {
 	switch {
+	case what == jepsen.NeedNodes:
+	case what == jepsen.NeedOldProgram || what == jepsen.NeedScript:
+		return what
 	case what != "proxies":
 		return ground.Missing(what)
 	case f.Netns:

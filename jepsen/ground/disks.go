@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	diskBytes = 256 << 20
-	exitGrace = 2 * time.Second // how long a node may take to exit after a disk fault
+	diskBytes      = 512 << 20       // sparse
+	exitGrace      = 2 * time.Second // how long a node may take to exit after a disk fault
+	remountTimeout = 30 * time.Second
 )
 
 // makeDisks returns where the stores go, nil if they have no disks of their own.
@@ -52,8 +53,20 @@ func (g *Ground) PowerLoss(n int) error {
 		if err := g.Cluster.Kill(n); err != nil && g.Running(n) {
 			return err // else it has ended over its disk, or did not run
 		}
-		return d.Remount()
+		return remount(d)
 	})
+}
+
+// remount retries: a child that this process is starting holds copies of its
+// descriptors for a moment, which can keep the disk busy.
+func remount(d *cluster.Disk) (err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), remountTimeout)
+	defer cancel()
+	_ = cluster.Poll(ctx, func() bool {
+		err = d.Remount()
+		return err == nil
+	})
+	return err
 }
 
 // thawed fails if the disk of node n is frozen.
@@ -64,12 +77,13 @@ func (g *Ground) thawed(n int) error {
 	return nil
 }
 
-// FillDisk leaves no room on the disk of node n, until FreeDisk.
+// FillDisk leaves no room on the disk of node n, until FreeDisk. The node runs out
+// of space within a few writes.
 func (g *Ground) FillDisk(n int) error {
 	if err := g.thawed(n); err != nil {
 		return err
 	}
-	return g.onDisk(n, (*cluster.Disk).Fill)
+	return g.onDisk(n, func(d *cluster.Disk) error { return errors.Join(g.trimLogs(n), d.Fill()) })
 }
 
 // FreeDisk gives the room back, and returns when the process has ended for want of
@@ -99,18 +113,4 @@ func (g *Ground) awaitExit(n int) {
 	for end := time.Now().Add(exitGrace); g.Running(n) && time.Now().Before(end); {
 		time.Sleep(exitGrace / 100)
 	}
-}
-
-// Wipe takes the store of node n away, and starts it with an empty one, which it
-// puts in the old one's place. All other nodes must run.
-func (g *Ground) Wipe(ctx context.Context, n int) error {
-	if err := g.thawed(n); err != nil {
-		return err
-	}
-	if g.Running(n) {
-		if err := g.Kill(n); err != nil {
-			return err
-		}
-	}
-	return g.StartWithNewStore(ctx, n)
 }

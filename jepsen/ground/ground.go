@@ -7,7 +7,7 @@
 // this process. Everything that is made is removed by Close.
 //
 // Start reading at ground.go; then proxy.go or netns_linux.go (links), disks.go,
-// clock.go.
+// store.go, clock.go.
 package ground
 
 import (
@@ -16,6 +16,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 
@@ -32,6 +33,9 @@ type Options struct {
 	Clocks  bool     // clocks can be bent
 	Args    []string // for each node's serve
 	Bug     string   // to be planted; Program must be a build with the tag canary
+	TLS     bool     // members use mutual TLS
+	// OldProgram is another ticketd that nodes can run; see UseOldProgram.
+	OldProgram string
 }
 
 // Secret is what clients of the nodes must know, on both wires: off loopback clients on
@@ -47,6 +51,9 @@ type Ground struct {
 	links
 	disks []*cluster.Disk // by number less one; nil: none
 	bent  bool
+
+	commands   []cluster.Command // by number less one
+	oldProgram string
 }
 
 // links are the ways from each node to each other one.
@@ -55,7 +62,7 @@ type links interface {
 	fronts() []string
 	places() []cluster.Host
 	// begin is called when it is known where the nodes listen.
-	begin(back func(n int) string)
+	begin(back func(n int) string, dialler identify)
 	// Cut silently stops what node from sends to node to, until Mend.
 	Cut(from, to int) error
 	Mend(from, to int) error
@@ -63,19 +70,24 @@ type links interface {
 	Delay(from, to int, d time.Duration) error
 	// Reset ends its connections with RST. It requires proxies.
 	Reset(from, to int) error
+	// Silence makes the connections that from has dialled to to discard everything,
+	// for good. New ones work. It requires proxies.
+	Silence(from, to int) error
+	// Disturbed counts the bytes delayed, bytes discarded and connections reset so far.
+	Disturbed() (delayed, discarded, reset int64)
 	close() error
 }
 
 // New makes everything and starts nothing. Close removes it again; after an error
 // nothing is left.
 func New(opt Options) (g *Ground, err error) {
-	g = &Ground{dir: opt.Dir, bent: opt.Clocks}
+	g = &Ground{dir: opt.Dir, bent: opt.Clocks, oldProgram: opt.OldProgram}
 	defer func() {
 		if err != nil {
 			g, err = nil, errors.Join(err, g.Close())
 		}
 	}()
-	if err := checkBug(opt); err != nil {
+	if err := errors.Join(checkDir(opt.Dir), checkBug(opt)); err != nil {
 		return g, err
 	}
 	if g.links, err = newLinks(opt); err != nil {
@@ -85,33 +97,35 @@ func New(opt Options) (g *Ground, err error) {
 	if err != nil {
 		return g, err
 	}
-	commands, err := g.commands(opt)
-	if err != nil {
+	if err := g.makeCommands(opt); err != nil {
 		return g, err
 	}
 	g.Cluster, err = cluster.New(cluster.Options{
-		Commands: commands, Dir: opt.Dir, Dirs: dirs, Nodes: opt.Nodes, Wire3: true, Logs: opt.Dir,
+		Commands: g.commands, Dir: opt.Dir, Dirs: dirs, Nodes: opt.Nodes, Wire3: true, Logs: opt.Dir,
 		ProxyAddrs: g.fronts(), Hosts: g.places(),
 	})
+	dialler := introduced
+	if opt.TLS {
+		dialler = g.socketOwner
+	}
 	if err == nil {
-		g.begin(g.PeerListenAddr)
+		g.begin(g.PeerListenAddr, dialler)
 	}
 	return g, err
 }
 
-// commands returns how each node is run, and writes the files that their flags name.
-func (g *Ground) commands(opt Options) (all []cluster.Command, err error) {
-	secret := filepath.Join(opt.Dir, "secret")
-	err = os.WriteFile(secret, []byte(Secret+"\n"), 0o600)
-	for n := 1; n <= opt.Nodes && err == nil; n++ {
-		args := append([]string{"--auth-token-file", secret}, opt.Args...)
-		if opt.Clocks {
-			args = append(args, "--bent-clock", g.clockFile(n))
-			err = g.BendClock(n, 1, 0)
+// ownNames are the files that a ground creates in its directory, and may remove.
+var ownNames = regexp.MustCompile(`^(node\d(\.log)?|disk\d(\.ext4)?|clock\d(\.next)?|secret|sync|(cert|key|ca)\.pem)$`)
+
+// checkDir fails if a file in dir would be overwritten or removed.
+func checkDir(dir string) error {
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		if ownNames.MatchString(entry.Name()) {
+			return fmt.Errorf("%s: %w", filepath.Join(dir, entry.Name()), os.ErrExist)
 		}
-		all = append(all, cluster.Command{Program: opt.Program, Args: args, Env: []string{bugVariable + "=" + opt.Bug}})
 	}
-	return all, err
+	return err
 }
 
 // bugVariable names the bug to a build that can be made to fail.

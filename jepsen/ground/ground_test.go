@@ -1,15 +1,14 @@
 package ground
 
 import (
-	"fmt"
+	"crypto/rand"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"ticketing/client"
 	"ticketing/test/cluster"
 	"ticketing/test/need"
 )
@@ -25,7 +24,7 @@ func inEachWay(t *testing.T, test func(t *testing.T, netns bool)) {
 
 func TestALeaderThatIsCutOff(t *testing.T) {
 	inEachWay(t, func(t *testing.T, netns bool) {
-		s := begin(t, Options{Netns: netns})
+		s := begin(t, Options{Netns: netns, TLS: true}) // which hides from a proxy who has dialled
 		old := s.leader()
 		both := func(do func(from, to int) error) {
 			for n := 1; n <= 3; n++ {
@@ -70,7 +69,11 @@ func TestAPausedLeader(t *testing.T) {
 	t.Parallel()
 	s := begin(t, Options{})
 	old := s.leader()
+	if s.Suspended(old) {
+		t.Error("a running node is suspended")
+	}
 	s.must(s.Pause(old))
+	s.wait("it stands still", func() bool { return s.Suspended(old) })
 	s.wait("another node leads", func() bool {
 		for n := 1; n <= 3; n++ {
 			if n != old && s.role(n) == "leader" {
@@ -193,19 +196,14 @@ func powerLossOfStalledDisks(t *testing.T, s *scene) {
 func full(t *testing.T, s *scene) {
 	n := s.leader()
 	s.must(s.FillDisk(n))
-	c, _ := s.grant("while-full", time.Second)
-	var all sync.WaitGroup
-	for w := range 64 {
-		all.Go(func() {
-			for i := 0; s.Running(n); i++ { // until its log needs room
-				lock, err := c.TryAcquire(t.Context(), fmt.Sprintf("full-%d-%d", w, i), client.WithLease(time.Second))
-				if err == nil {
-					_ = lock.Release(t.Context()) // or its lease ends it
-				}
-			}
-		})
+	s.wait("it has run out of space", func() bool {
+		c, _ := s.grant(rand.Text(), time.Second)
+		c.Close()
+		return !s.Running(n)
+	})
+	if !strings.Contains(s.Log(n), "the disk is full") {
+		t.Errorf("node %d does not say why it ended", n)
 	}
-	all.Wait()
 	s.must(s.FreeDisk(n))
 	s.must(s.Start(n))
 	s.abreast()
@@ -215,7 +213,37 @@ func frozen(t *testing.T, s *scene) {
 	n := s.leader()
 	s.must(s.FreezeDisk(n))
 	s.grant("while-frozen", time.Second)
+	s.wait("a write waits", func() bool { return s.WaitsForDisk(n) })
 	s.wait("another node leads", func() bool { return s.role(n) != "leader" })
 	s.must(s.ThawDisk(n))
 	s.abreast()
+}
+
+func TestAFlippedByteIsFound(t *testing.T) {
+	need.Nightly(t) // a starved node may write most of its log as one last record
+	t.Parallel()
+	s := begin(t, Options{})
+	for range 20 {
+		s.grant(rand.Text(), time.Hour)
+	}
+	s.abreast()
+	where, err := s.FlipByte(1, 1)
+	s.must(err)
+	if err := s.Start(1); err == nil || !strings.Contains(err.Error(), "corrupt") {
+		t.Fatalf("start with %q flipped: %v", where, err)
+	}
+}
+
+func TestFilesThatWereThereAreLeftAlone(t *testing.T) {
+	for _, name := range []string{"disk1/mine", "disk2.ext4", "node3/mine", "node1.log", "clock1", "secret", "sync", "key.pem"} {
+		dir := t.TempDir()
+		file := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte("mine"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		_, err := New(Options{Dir: dir, Nodes: 3, Disks: Missing("disks") == "", Clocks: true, TLS: true})
+		if kept, _ := os.ReadFile(file); string(kept) != "mine" || !errors.Is(err, os.ErrExist) {
+			t.Errorf("%s contains %q; %v", name, kept, err)
+		}
+	}
 }

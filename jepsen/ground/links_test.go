@@ -42,7 +42,7 @@ func newWires(t *testing.T, netns bool) *wires {
 		w.at(i+1, func(host string) { w.listeners[i], err = net.Listen("tcp", host+":0") })
 		w.must(err)
 	}
-	l.begin(func(n int) string { return w.listeners[n-1].Addr().String() })
+	l.begin(func(n int) string { return w.listeners[n-1].Addr().String() }, introduced)
 	return w
 }
 
@@ -364,4 +364,19 @@ func TestCloseWaitsForNobody(t *testing.T) {
 		}
 	}
 	w.must(w.close())
+}
+
+func TestASilentHopPassesOnlyNewConnections(t *testing.T) {
+	w := newWires(t, false)
+	one, two := w.connect(1, 2)
+	w.must(w.Silence(1, 2))
+	say(t, one, string(make([]byte, 16*pumpBytes*pumpPieces))) // more than all buffers hold
+	one.Close()
+	hearsNothing(t, two)
+	if _, discarded, _ := w.Disturbed(); discarded == 0 {
+		t.Error("no bytes were counted")
+	}
+	one, two = w.connect(1, 2)
+	say(t, one, "new")
+	hears(t, two, "new")
 }

@@ -111,7 +111,7 @@ func (ns *namespaces) link(n int) error {
 
 func (ns *namespaces) fronts() []string { return nil }
 
-func (ns *namespaces) begin(func(n int) string) {}
+func (ns *namespaces) begin(func(n int) string, identify) {}
 
 func (ns *namespaces) places() (places []cluster.Host) {
 	for n := 1; n <= ns.nodes; n++ {
@@ -129,6 +129,10 @@ var errNoProxies = errors.New("this fault requires proxies between the nodes")
 func (ns *namespaces) Delay(_, _ int, _ time.Duration) error { return errNoProxies }
 
 func (ns *namespaces) Reset(_, _ int) error { return errNoProxies }
+
+func (ns *namespaces) Silence(_, _ int) error { return errNoProxies }
+
+func (ns *namespaces) Disturbed() (delayed, discarded, reset int64) { return 0, 0, 0 }
 
 // rule lets the router drop what from sends to, or not any more. Each link has a
 // priority for itself, before the ordinary rules.

@@ -1,6 +1,7 @@
 package ground
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -25,6 +26,7 @@ const (
 type proxies struct {
 	fronted []net.Listener // before each node, by number less one
 	back    func(n int) string
+	dialler identify
 	ways    map[[2]int]*way // by who sends and who is sent to
 	ctx     context.Context // until close
 	end     context.CancelFunc
@@ -56,8 +58,8 @@ func (p *proxies) fronts() (addresses []string) {
 
 func (p *proxies) places() []cluster.Host { return nil }
 
-func (p *proxies) begin(back func(n int) string) {
-	p.back = back
+func (p *proxies) begin(back func(n int) string, dialler identify) {
+	p.back, p.dialler = back, dialler
 	for i, ln := range p.fronted {
 		p.running.Go(func() {
 			for {
@@ -71,18 +73,24 @@ func (p *proxies) begin(back func(n int) string) {
 	}
 }
 
+// identify returns the node that has dialled c, and what it read to find that out.
+type identify func(c *net.TCPConn) (from int, read []byte, err error)
+
+func introduced(c *net.TCPConn) (from int, read []byte, err error) {
+	_ = c.SetDeadline(time.Now().Add(introTimeout)) // fails only if the read does
+	id, read, err := peer.Introduced(c)
+	return int(id), read, errors.Join(err, c.SetDeadline(time.Time{}))
+}
+
 // serve hands on what is said on a connection to node to.
 func (p *proxies) serve(c *net.TCPConn, to int) {
 	defer c.Close()
 	defer context.AfterFunc(p.ctx, func() { _ = c.Close() })()
-	if c.SetDeadline(time.Now().Add(introTimeout)) != nil {
+	from, intro, err := p.dialler(c)
+	if err != nil {
 		return
 	}
-	from, intro, err := peer.Introduced(c)
-	if err != nil || c.SetDeadline(time.Time{}) != nil {
-		return
-	}
-	there, back := p.ways[[2]int{int(from), to}], p.ways[[2]int{to, int(from)}]
+	there, back := p.ways[[2]int{from, to}], p.ways[[2]int{to, from}]
 	if there == nil || !there.pass(p.ctx) {
 		return
 	}
@@ -97,14 +105,15 @@ func (p *proxies) serve(c *net.TCPConn, to int) {
 	d := nc.(*net.TCPConn)
 	defer d.Close()
 	defer context.AfterFunc(p.ctx, func() { _ = d.Close() })()
-	there.conns.Store(c, d)
-	defer there.conns.Delete(c)
+	r := &relay{in: c, out: d}
+	there.conns.Store(r, nil)
+	defer there.conns.Delete(r)
 	if _, err := d.Write(intro); err != nil {
 		return
 	}
 	var both sync.WaitGroup
-	both.Go(func() { there.carry(p.ctx, c, d) })
-	both.Go(func() { back.carry(p.ctx, d, c) })
+	both.Go(func() { there.carry(p.ctx, r, c, d) })
+	both.Go(func() { back.carry(p.ctx, r, d, c) })
 	both.Wait()
 }
 
@@ -122,7 +131,7 @@ type piece struct {
 }
 
 // carry hands on to dst what src says, and how it ends.
-func (w *way) carry(ctx context.Context, src, dst *net.TCPConn) {
+func (w *way) carry(ctx context.Context, r *relay, src, dst *net.TCPConn) {
 	pieces := make(chan piece, pumpPieces)
 	var writing sync.WaitGroup
 	writing.Go(func() {
@@ -136,12 +145,22 @@ func (w *way) carry(ctx context.Context, src, dst *net.TCPConn) {
 	})
 	defer writing.Wait()
 	defer close(pieces)
+	b := make([]byte, pumpBytes)
 	for w.pass(ctx) {
-		b := make([]byte, pumpBytes)
 		n, err := src.Read(b)
-		due := time.Now().Add(time.Duration(w.delay.Load()))
+		if r.silent.Load() {
+			if w.discarded.Add(int64(n)); err != nil {
+				return
+			}
+			continue
+		}
+		delay := time.Duration(w.delay.Load())
+		if delay > 0 {
+			w.delayed.Add(int64(n))
+		}
+		due := time.Now().Add(delay)
 		if n > 0 {
-			pieces <- piece{bytes: b[:n], due: due}
+			pieces <- piece{bytes: bytes.Clone(b[:n]), due: due}
 		}
 		if err != nil {
 			pieces <- piece{end: err, due: due}

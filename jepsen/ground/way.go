@@ -14,7 +14,15 @@ import (
 type way struct {
 	cut   atomic.Bool
 	delay atomic.Int64 // a time.Duration
-	conns sync.Map     // the connections that the sender has dialled -> those to the receiver
+	conns sync.Map     // the set of *relay that the sender has dialled
+
+	delayed, discarded, reset atomic.Int64 // see Disturbed
+}
+
+// relay is one connection through a proxy.
+type relay struct {
+	in, out *net.TCPConn
+	silent  atomic.Bool
 }
 
 // pass waits until the way is not cut. It fails once ctx is done.
@@ -38,9 +46,27 @@ func (p *proxies) Delay(from, to int, d time.Duration) error {
 }
 
 func (p *proxies) Reset(from, to int) error {
-	for in, out := range p.ways[[2]int{from, to}].conns.Range {
-		abort(in.(*net.TCPConn))
-		abort(out.(*net.TCPConn))
+	w := p.ways[[2]int{from, to}]
+	for r := range w.conns.Range {
+		abort(r.(*relay).in)
+		abort(r.(*relay).out)
+		w.reset.Add(1)
 	}
 	return nil
+}
+
+func (p *proxies) Silence(from, to int) error {
+	for r := range p.ways[[2]int{from, to}].conns.Range {
+		r.(*relay).silent.Store(true)
+	}
+	return nil
+}
+
+func (p *proxies) Disturbed() (delayed, discarded, reset int64) {
+	for _, w := range p.ways {
+		delayed += w.delayed.Load()
+		discarded += w.discarded.Load()
+		reset += w.reset.Load()
+	}
+	return delayed, discarded, reset
 }

@@ -41,6 +41,8 @@ type client struct {
 	conn *conn         // nil: none
 	lit  chan struct{} // closed while the client may read and send
 	dark bool
+	// stuck: it has tried to send since it became dark.
+	stuck bool
 }
 
 func newClient(crew *Crew, place int, name string, work workload, v rawclient.Version) *client {
@@ -60,6 +62,10 @@ func (c *client) live() {
 			_ = c.pause(afterTrouble)
 		}
 	}
+	c.hangUp()
+}
+
+func (c *client) hangUp() {
 	c.mu.Lock()
 	n := c.conn
 	c.mu.Unlock()

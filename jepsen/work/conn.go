@@ -112,6 +112,9 @@ func (n *conn) end(cause error) {
 func (n *conn) settle(cl *call, outcome history.Outcome, token uint64, at int64) {
 	cl.op.Outcome, cl.op.Token, cl.op.Return = outcome, token, at
 	n.client.crew.book.settled(cl.place, cl.op)
+	if outcome == history.Unknown || cl.op.TurnedAway != "" || cl.op.Wait == 0 && at-cl.op.Call > int64(lateAnswer) {
+		n.client.crew.troubled.Add(1)
+	}
 	close(cl.done)
 }
 
@@ -199,6 +202,11 @@ func (n *conn) reply(h *heard, at int64) error {
 	case h.leads != 0:
 		n.goal = h.leads
 	}
+	if h.end == errTurnedAway {
+		for _, cl := range n.open {
+			cl.op.TurnedAway = string(h.refusal)
+		}
+	}
 	if h.news || h.end != nil {
 		return h.end
 	}
@@ -211,6 +219,7 @@ func (n *conn) reply(h *heard, at int64) error {
 		if h.Outcome() == history.Granted {
 			token = h.Token
 		}
+		cl.op.TurnedAway = string(h.refusal)
 		cl.op.Indeterminate = h.Outcome() == history.Unknown
 		n.away, n.lost = n.away || h.away, n.lost || cl.op.Indeterminate
 		n.settle(cl, h.Outcome(), token, at)

@@ -5,6 +5,8 @@ import (
 	"net"
 	"time"
 
+	"ticketing/jepsen/record"
+	"ticketing/test/history"
 	"ticketing/test/rawclient"
 )
 
@@ -13,6 +15,7 @@ func (c *client) connection() (*conn, error) {
 	for c.crew.stopping.Err() == nil {
 		c.mu.Lock()
 		n := c.conn
+		c.stuck = c.dark
 		c.mu.Unlock()
 		switch {
 		case !c.light(c.crew.stopping.Done()):
@@ -43,6 +46,7 @@ func (c *client) connect() {
 	nc, err := c.dial()
 	if err != nil {
 		c.failures++
+		c.noteUnreachable()
 		c.aimElsewhere()
 		return
 	}
@@ -54,6 +58,19 @@ func (c *client) connect() {
 	}
 	c.mu.Unlock()
 	c.crew.running.Go(n.read)
+}
+
+// noteUnreachable records a request that had no effect, once as many attempts in a
+// row have failed as there are nodes. An outage would otherwise leave no trace.
+func (c *client) noteUnreachable() {
+	if c.failures%c.crew.ground.Size() != 0 || c.crew.stopping.Err() != nil {
+		return
+	}
+	o := releasing(c.probes.take(0, 1), nobodys)
+	o.Client, o.Conn, o.Outcome = c.number, int(c.crew.conns.Add(1)), history.Moved
+	o.Call = c.crew.now()
+	o.Return = o.Call + 1
+	c.crew.book.asked(record.Op{Op: o, Workload: c.name, Wire: int(c.version), TurnedAway: "unreachable"})
 }
 
 // dial opens a connection, handshake included.

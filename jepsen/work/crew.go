@@ -92,9 +92,11 @@ type Crew struct {
 	secret      []byte
 	fingerprint wire3.Fingerprint
 
-	clients []*client
-	numbers atomic.Int64 // the last client number given out
-	conns   atomic.Int64 // the last connection number given out
+	clients  []*client
+	numbers  atomic.Int64 // the last client number given out
+	conns    atomic.Int64 // the last connection number given out
+	pauses   atomic.Int64 // calls of Pause
+	troubled atomic.Int64
 
 	stopping context.Context // done: no new requests
 	stop     context.CancelFunc
@@ -155,14 +157,22 @@ func (c *Crew) versionOf(workload string, place int) rawclient.Version {
 
 // Kill ends the connection of client k by a reset, at once, with everything open
 // on it unknown. The client begins anew, as another one. It does nothing while
-// the client has no connection. k counts from 0 and is not its number in the history.
-func (c *Crew) Kill(k int) { c.clients[k].kill() }
+// the client has no connection, and then returns false. k counts from 0 and is not
+// its number in the history.
+func (c *Crew) Kill(k int) bool { return c.clients[k].kill() }
 
 // Blackhole makes client k read nothing and send nothing, while its connection
 // stays open; or lets it go on. It gives up requests meanwhile when their time
 // is over, as always. It takes effect before Blackhole returns, but for a
 // handshake that is under way.
 func (c *Crew) Blackhole(k int, on bool) { c.clients[k].blackhole(on) }
+
+// HeldUp reports whether a black hole keeps client k from sending a request or reading
+// an answer.
+func (c *Crew) HeldUp(k int) bool { return c.clients[k].heldUp() }
+
+// Troubled counts the requests so far that were rejected, unanswered or answered late.
+func (c *Crew) Troubled() int64 { return c.troubled.Load() }
 
 // Stop lets the clients send nothing more and waits for the answers to what is
 // under way; when ctx is done the rest are unknown. Then all connections are
@@ -187,8 +197,10 @@ func (c *Crew) randomness(purpose string) *rand.Rand {
 
 // book is where everything is written down.
 type book struct {
-	mu     sync.Mutex
-	ops    []record.Op // in the order in which they were sent, on each connection
+	mu sync.Mutex
+	// ops are in the order sent. They are pointers because growing a slice of millions
+	// of values would stall every client.
+	ops    []*record.Op
 	facts  []record.Fact
 	strays []string
 }
@@ -197,7 +209,7 @@ type book struct {
 func (b *book) asked(o record.Op) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.ops = append(b.ops, o)
+	b.ops = append(b.ops, &o)
 	return len(b.ops) - 1
 }
 
@@ -205,7 +217,7 @@ func (b *book) asked(o record.Op) int {
 func (b *book) settled(place int, o record.Op) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.ops[place] = o
+	*b.ops[place] = o
 }
 
 func (b *book) fact(f record.Fact) {
@@ -223,7 +235,16 @@ func (b *book) stray(what string) {
 func (b *book) result() Result {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	slices.SortStableFunc(b.ops, func(x, y record.Op) int { return cmp.Compare(x.Call, y.Call) })
+	slices.SortStableFunc(b.ops, func(x, y *record.Op) int { return cmp.Compare(x.Call, y.Call) })
 	slices.SortStableFunc(b.facts, func(x, y record.Fact) int { return cmp.Compare(x.At, y.At) })
-	return Result{b.ops, b.facts, b.strays}
+	return Result{b.copyOps(), b.facts, b.strays}
+}
+
+// copyOps holds mu.
+func (b *book) copyOps() []record.Op {
+	ops := make([]record.Op, len(b.ops))
+	for i, o := range b.ops {
+		ops[i] = *o
+	}
+	return ops
 }

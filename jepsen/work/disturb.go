@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// kill resets the connection.
-func (c *client) kill() {
+// kill resets the connection, and reports whether there was one.
+func (c *client) kill() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n := c.conn
 	if n == nil {
-		return
+		return false
 	}
 	resettable, ok := n.nc.(interface{ SetLinger(int) error })
 	if !ok {
@@ -19,7 +19,18 @@ func (c *client) kill() {
 	}
 	n.end(errKilled) // before the reader sees the end, and takes it for another
 	resettable.SetLinger(0)
-	n.nc.Close()
+	return n.nc.Close() == nil
+}
+
+func (c *client) heldUp() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.dark || c.stuck || c.conn == nil {
+		return c.stuck
+	}
+	c.conn.mu.Lock()
+	defer c.conn.mu.Unlock()
+	return len(c.conn.open) > 0
 }
 
 func (c *client) blackhole(on bool) {
@@ -31,7 +42,7 @@ func (c *client) blackhole(on bool) {
 		c.lit = make(chan struct{})
 		c.interrupt()
 	case !on && c.dark:
-		c.dark = false
+		c.dark, c.stuck = false, false
 		if c.conn != nil {
 			c.conn.nc.SetReadDeadline(time.Time{})
 		}

@@ -78,7 +78,7 @@ func eventually(t *testing.T, what string, f func() bool) {
 func (c *Crew) soFar() Result {
 	c.book.mu.Lock()
 	defer c.book.mu.Unlock()
-	return Result{slices.Clone(c.book.ops), slices.Clone(c.book.facts), slices.Clone(c.book.strays)}
+	return Result{c.book.copyOps(), slices.Clone(c.book.facts), slices.Clone(c.book.strays)}
 }
 
 // clients is how many clients the history has.

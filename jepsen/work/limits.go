@@ -22,6 +22,14 @@ const (
 	// answer is there in time.
 	wire3Early = 100 * time.Millisecond
 
+	// A client process works for longer than its lease, so it has to renew.
+	childLease = 1 // second
+	childWork  = 2 * time.Second
+	childRenew = 300 * time.Millisecond
+
+	// lateAnswer is when a request without a wait counts as troubled.
+	lateAnswer = 250 * time.Millisecond
+
 	// readBufferBytes holds many frames, and more than the longest one.
 	readBufferBytes = 4 << 10
 	// A key is used for so many requests, and then a new one takes its place:

@@ -30,6 +30,8 @@ type heard struct {
 	away  bool  // it answers one undecided, and the node takes no more
 	end   error // why no open request will be answered
 	leads int   // the leader that it names; 0: none
+	// refusal is why the node takes no requests, if it says so.
+	refusal proto.Reason
 }
 
 // noNode is a leader that is not in the cluster.
@@ -54,9 +56,11 @@ func (c *client) parse(b []byte) (h heard, n int, err error) {
 	case proto.ReplyError:
 		switch reason := proto.Reason(h.Text); {
 		case reason == proto.NoLeader || reason == proto.NotActive:
-			h.end = errTurnedAway
-		case h.Code == wire3.NoLeader || h.Code == wire3.NotActive:
-			h.away = true
+			h.end, h.refusal = errTurnedAway, reason
+		case h.Code == wire3.NoLeader:
+			h.away, h.refusal = true, proto.NoLeader
+		case h.Code == wire3.NotActive:
+			h.away, h.refusal = true, proto.NotActive
 		case h.Code != wire3.GroupMismatch:
 			h.end = errStray
 		}

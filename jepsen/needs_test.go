@@ -1,0 +1,44 @@
+package jepsen
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestTheDocsSayWhichFaultWorksWhere(t *testing.T) {
+	page, err := os.ReadFile("../docs/JEPSEN.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	lacksByColumn := [][]string{
+		{NeedProxies},
+		{},
+		{NeedDisks, NeedWallClock},
+		{NeedNodes},
+	}
+	flags := map[string]string{NeedOldProgram: "`--old-program` ", NeedScript: "`--fault-script` "}
+	table := "| Fault | `--netns` (root) | `--proxy`, root | `--proxy`, unprivileged | `--attach` | Also requires |\n|---|---|---|---|---|---|\n"
+	for _, k := range Kinds {
+		if needs[k] == nil {
+			t.Errorf("the needs of %s are not listed", k)
+		}
+		table += fmt.Sprintf("| `%s` | ", k)
+		for _, lacks := range lacksByColumn {
+			if Missing([]Kind{k}, func(need string) string { return sayIf(slices.Contains(lacks, need), "it") }) == nil {
+				table += "yes | "
+			} else {
+				table += "no | "
+			}
+		}
+		for _, need := range needs[k] {
+			table += flags[need]
+		}
+		table += "|\n"
+	}
+	if !strings.Contains(string(page), table+"\n") {
+		t.Errorf("docs/JEPSEN.md lacks this table:\n%s", table)
+	}
+}

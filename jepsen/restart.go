@@ -1,0 +1,86 @@
+package jepsen
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"ticketing/jepsen/record"
+)
+
+// start starts a node again. One that can't is the servers' fault, not the
+// harness's.
+func (m *nemesis) start(n int) error {
+	if err := m.cluster.Start(n); err != nil {
+		m.exited(n, "failed to restart", err)
+		return nil
+	}
+	m.diary.note(record.StartKind, []int{n}, fmt.Sprintf("node %d restarted", n))
+	return nil
+}
+
+// startIfDown starts a node that a fault may have ended. No fault excuses a panic.
+func (m *nemesis) startIfDown(n int) error {
+	if m.cluster.Running(n) {
+		return nil
+	}
+	if log := m.cluster.Log(n); panicIn(log) != nil {
+		m.diary.exit(n, "crashed during a fault", log)
+	}
+	return m.start(n)
+}
+
+func (m *nemesis) exited(n int, how string, err error) {
+	cause, _, _ := strings.Cut(err.Error(), "; its output:")
+	m.diary.exit(n, fmt.Sprintf("%s (%s)", how, cause), m.cluster.Log(n))
+}
+
+func (m *nemesis) wipe(ctx context.Context, n int) error {
+	ctx, cancel := context.WithTimeout(ctx, repairTimeout)
+	defer cancel()
+	return m.cluster.Wipe(ctx, n)
+}
+
+// corrupt flips a byte in a store, and replaces the store if the node refuses it. A
+// node that starts stays in the cluster, where the checks show whether the byte mattered.
+func (m *nemesis) corrupt(ctx context.Context, n int, seed uint64) (effect string, err error) {
+	where, err := m.cluster.FlipByte(n, seed)
+	if err != nil {
+		_ = m.startIfDown(n)
+		return "", err
+	}
+	refusal := m.cluster.Start(n)
+	if refusal == nil {
+		m.diary.note(record.StartKind, []int{n}, fmt.Sprintf("node %d restarted and found no corruption (flipped: %q)", n, where))
+		return "", nil
+	}
+	if log := m.cluster.Log(n); panicIn(log) != nil || !refusedStore.MatchString(lastProcess(log)) {
+		m.exited(n, "did not report the flipped "+where+" as corruption", refusal)
+	}
+	return fmt.Sprintf("node %d refused to start with %s flipped, and got a new store", n, where), m.wipe(ctx, n)
+}
+
+// rollBackAndUpgrade restarts the nodes one by one with the old program, and then
+// with the new one. Each mix of programs runs for a share of the fault's time.
+func (m *nemesis) rollBackAndUpgrade(ctx context.Context, f Fault, nodes []int) (effect string) {
+	share, served := f.length()/time.Duration(2*len(nodes)), 0
+	for _, old := range []bool{true, false} {
+		for _, n := range nodes {
+			if ctx.Err() != nil {
+				return ""
+			}
+			next := m.now() + share
+			if err := m.cluster.Stop(n); err != nil {
+				m.exited(n, "did not stop cleanly", err)
+			}
+			m.cluster.UseOldProgram(n, old)
+			_ = m.start(n)
+			if m.poll(ctx, rejoinPatience, func() bool { return m.statuses(ctx)[n].Ready }) && old {
+				served++
+			}
+			m.until(ctx, next)
+		}
+	}
+	return sayIf(served > 0, "%d nodes were ready with the old program before the upgrade", served)
+}

@@ -50,7 +50,7 @@ var missingForNamespaces = sync.OnceValue(func() string {
 })
 
 func newNamespaces(nodes int) (links, error) {
-	ns := &namespaces{name: fmt.Sprintf("tk%d-%s-", os.Getpid(), rand.Text()[:4]), nodes: nodes, cuts: map[[2]int]bool{}}
+	ns := &namespaces{name: namespacePrefix + rand.Text()[:4] + "-", nodes: nodes, cuts: map[[2]int]bool{}}
 	if err := ns.make(); err != nil {
 		return nil, errors.Join(fmt.Errorf("create network namespaces: %w", err), ns.close())
 	}

@@ -184,6 +184,9 @@ func (c *Cluster) Store(number int) string { return c.nodes[number-1].store }
 // Log is the tail of a node's output, across restarts.
 func (c *Cluster) Log(number int) string { return c.nodes[number-1].log.String() }
 
+// LogLines is all of a node's output. It requires Options.Logs.
+func (c *Cluster) LogLines(number int) []Line { return c.nodes[number-1].log.Lines() }
+
 // StartAll starts every node.
 func (c *Cluster) StartAll() error {
 	for _, n := range c.nodes {

@@ -52,27 +52,29 @@ func DiskMissing() string {
 }
 
 // NewDisk makes an image of size bytes beside dir, with an empty ext4 in it,
-// and mounts it on dir, which it makes. Close unmounts it and removes both.
+// and mounts it on dir. Neither may exist yet. Close unmounts it and removes both.
 func NewDisk(dir string, size int64) (*Disk, error) {
-	d := &Disk{image: dir + ".ext4", dir: dir}
-	if err := d.make(size); err != nil {
+	d := diskAt(dir)
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return nil, err
+	}
+	image, err := os.OpenFile(d.image, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return nil, errors.Join(err, os.Remove(dir))
+	}
+	if err := d.make(image, size); err != nil {
 		return nil, errors.Join(fmt.Errorf("make a disk for %s: %w", dir, err), d.Close())
 	}
 	return d, nil
 }
 
-func (d *Disk) make(size int64) error {
-	f, err := os.Create(d.image)
-	if err != nil {
-		return err
-	}
+func diskAt(dir string) *Disk { return &Disk{image: dir + ".ext4", dir: dir} }
+
+func (d *Disk) make(f *os.File, size int64) error {
 	if err := errors.Join(f.Truncate(size), f.Close()); err != nil {
 		return err
 	}
 	if _, err := Run("mkfs.ext4", "-q", "-F", "-m", "0", d.image); err != nil {
-		return err
-	}
-	if err := os.MkdirAll(d.dir, 0o700); err != nil {
 		return err
 	}
 	if err := d.mount(); err != nil {
@@ -173,7 +175,14 @@ func (d *Disk) Close() error {
 	if err := d.unmount(); err != nil {
 		return err
 	}
-	return errors.Join(os.RemoveAll(d.dir), os.RemoveAll(d.image))
+	// Whatever is in the directory now was never on the disk, and stays.
+	if err := unix.Rmdir(d.dir); err != nil && !os.IsNotExist(err) {
+		return fmt.Errorf("remove %s: %w", d.dir, err)
+	}
+	if err := os.Remove(d.image); !os.IsNotExist(err) {
+		return err
+	}
+	return nil
 }
 
 // Break lets everything that reaches the device fail with EIO: a write is still

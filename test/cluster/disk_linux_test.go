@@ -141,3 +141,35 @@ func diskMountedElsewhere(t *testing.T, d *Disk) {
 		kept(t, d)
 	}
 }
+
+func TestNewDiskLeavesExistingFilesAlone(t *testing.T) {
+	for _, name := range []string{"disk", "disk/mine", "disk.ext4"} {
+		dir := t.TempDir()
+		mine := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(mine), 0o700), os.WriteFile(mine, []byte("mine"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		if d, err := NewDisk(filepath.Join(dir, "disk"), 16<<20); err == nil {
+			t.Errorf("made a disk over %s (closing it: %v)", name, d.Close())
+		}
+		_ = RemoveAbandonedDisk(t.Context(), filepath.Join(dir, "disk"), 16<<20)
+		if text, err := os.ReadFile(mine); string(text) != "mine" {
+			t.Errorf("%s: %q, %v", name, text, err)
+		}
+	}
+}
+
+func TestAnotherFileSystemIsNotUnmounted(t *testing.T) {
+	need.Capability(t, DiskMissing())
+	d := newDisk(t)
+	// The image of that name is no longer the one that is mounted.
+	if err := errors.Join(os.Rename(d.image, d.image+".other"), os.WriteFile(d.image, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if err := RemoveAbandonedDisk(t.Context(), d.dir, 16<<20); err == nil {
+		t.Error("no error")
+	}
+	if err := put(d, "still", "mounted"); err != nil {
+		t.Error(err)
+	}
+}

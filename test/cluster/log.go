@@ -3,7 +3,10 @@ package cluster
 import (
 	"bytes"
 	"os"
+	"slices"
+	"strings"
 	"sync"
+	"time"
 )
 
 const (
@@ -18,8 +21,22 @@ type Log struct {
 	// the first process starts.
 	File string
 
-	mu   sync.Mutex
-	text []byte
+	mu    sync.Mutex
+	text  []byte
+	lines []Line // only with File
+}
+
+// Line is a line of output, with its newline, and when its first byte arrived.
+type Line struct {
+	Arrived time.Time
+	Text    string
+}
+
+// Lines returns everything that went to File.
+func (l *Log) Lines() []Line {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.lines)
 }
 
 // String is all that is kept: the last of it, 256 KiB at least.
@@ -57,6 +74,13 @@ func (l *Log) keep(b []byte) {
 	}
 	if l.File == "" {
 		return
+	}
+	for text := range strings.Lines(string(b)) {
+		if last := len(l.lines) - 1; last >= 0 && !strings.HasSuffix(l.lines[last].Text, "\n") {
+			l.lines[last].Text += text
+		} else {
+			l.lines = append(l.lines, Line{time.Now(), text})
+		}
 	}
 	// What can't be written is missing there.
 	if f, err := os.OpenFile(l.File, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644); err == nil {

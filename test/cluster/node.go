@@ -43,13 +43,10 @@ func (c *Cluster) Start(number int, args ...string) error {
 		return fmt.Errorf("node %d is already running", number)
 	}
 	n := c.nodes[number-1]
-	err := n.host.Enter(func() error {
-		p, err := Start(c.ServeCommand(number, args...), &n.log, readyLine.MatchString)
-		n.process.Store(p)
-		return err
-	})
+	p, err := startOn(n.host, c.ServeCommand(number, args...), &n.log, readyLine.MatchString)
 	if err == nil {
-		err = n.process.Load().AwaitReady()
+		n.process.Store(p)
+		err = p.AwaitReady()
 	}
 	return nodeError(number, err)
 }

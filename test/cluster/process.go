@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"syscall"
 	"time"
 )
@@ -28,22 +29,37 @@ type Process struct {
 	err   error         // how it ended, once it has
 }
 
-// Start starts cmd, with both of its outputs to log. isReady knows the line that says
-// that the process is ready; it is called with each line up to that one, from another
-// goroutine. nil: nothing says so. An error that is exec.ErrNotFound says that there
-// is no such program.
+// Start starts cmd. Its stderr goes to log, and so does stdout unless it is set.
+// isReady, if not nil, is called from another goroutine with each line until it reports
+// true. On Linux the process is killed when this one dies.
 func Start(cmd *exec.Cmd, log *Log, isReady func(line string) bool) (*Process, error) {
+	return startOn(loopback{}, cmd, log, isReady)
+}
+
+func startOn(host Host, cmd *exec.Cmd, log *Log, isReady func(line string) bool) (*Process, error) {
 	p := &Process{cmd: cmd, log: log, ready: make(chan struct{}), ended: make(chan struct{})}
 	out := &output{p: p, isReady: isReady}
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = out, out, restTimeout
-	if err := cmd.Start(); err != nil {
-		return nil, err
+	cmd.Stderr, cmd.WaitDelay = out, restTimeout
+	if cmd.Stdout == nil {
+		cmd.Stdout = out
 	}
+	killWithParent(cmd)
+	started := make(chan error)
 	go func() {
+		// The kernel's "parent" is the thread, so no other goroutine may get to end it.
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		err := host.Enter(cmd.Start)
+		if started <- err; err != nil {
+			return
+		}
 		p.err = cmd.Wait() // and for the last of what it says
 		log.endLine()
 		close(p.ended)
 	}()
+	if err := <-started; err != nil {
+		return nil, err
+	}
 	return p, nil
 }
 

@@ -98,7 +98,7 @@ func (s *settings) run(ctx context.Context, log io.Writer) (r *record.Run, err e
 
 // keep writes the run and its page.
 func (s *settings) keep(r *record.Run) error {
-	if err := report.WriteRun(s.Out, r); err != nil {
+	if err := record.Write(s.Out, r); err != nil {
 		return err
 	}
 	page, err := os.Create(filepath.Join(s.Out, "report.html"))

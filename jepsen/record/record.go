@@ -1,6 +1,6 @@
 // Package record is what a run of the harness leaves behind: what the clients
 // asked and were answered, what was done to the nodes, and which verdicts
-// follow. It is data only, so that a run can be judged and drawn again later.
+// follow. Write and Read store it, so that it can be judged and drawn again later.
 package record
 
 import (
@@ -32,6 +32,16 @@ type Run struct {
 	LeftOut map[string]string `json:"left_out,omitempty"`
 	Phases  []Phase           `json:"phases,omitempty"`
 	Logs    []LogLine         `json:"-"` // a line each in logs.jsonl, by time
+
+	Clients   int      `json:"clients,omitempty"`
+	Workloads []string `json:"workloads,omitempty"`
+	Setup     []string `json:"setup,omitempty"` // how the nodes were run, such as "netns"
+	Machine   string   `json:"machine,omitempty"`
+	Error     string   `json:"error,omitempty"` // what the harness could not carry out
+
+	// These two widen what a server may answer; see history.Rules.Lazy and Busy.
+	Standalone bool `json:"standalone,omitempty"`
+	Limits     bool `json:"limits,omitempty"`
 }
 
 // LogLine is a line of a node's log, on the run's clock.

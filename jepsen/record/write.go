@@ -1,4 +1,4 @@
-package report
+package record
 
 import (
 	"bufio"
@@ -6,8 +6,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-
-	"ticketing/jepsen/record"
 )
 
 // The files of a run.
@@ -15,20 +13,17 @@ const (
 	runFile   = "run.json"
 	opsFile   = "ops.jsonl"
 	factsFile = "facts.jsonl"
+	logsFile  = "logs.jsonl"
 )
 
-// WriteRun writes a run into dir, which is made if it is missing: run.json, and
-// the requests and facts, a line each, in ops.jsonl and facts.jsonl. What such
-// files held before is lost. run.json comes last: where it is, the others are
-// whole. Keys that are not UTF-8 do not survive.
-func WriteRun(dir string, r *record.Run) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	if err := writeLines(filepath.Join(dir, opsFile), r.Ops); err != nil {
-		return err
-	}
-	if err := writeLines(filepath.Join(dir, factsFile), r.Facts); err != nil {
+// Write writes a run into dir, in the format of docs/HISTORY.md. run.json comes last,
+// so that the other files are complete if it exists.
+func Write(dir string, r *Run) error {
+	if err := errors.Join(
+		writeLines(filepath.Join(dir, opsFile), r.Ops),
+		writeLines(filepath.Join(dir, factsFile), r.Facts),
+		writeLines(filepath.Join(dir, logsFile), r.Logs),
+	); err != nil {
 		return err
 	}
 	text, err := json.MarshalIndent(r, "", "  ")

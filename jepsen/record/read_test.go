@@ -1,0 +1,97 @@
+package record_test
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+
+	"ticketing/jepsen/record"
+	"ticketing/test/history"
+)
+
+func TestARunComesBackAsItWasWritten(t *testing.T) {
+	whole := &record.Run{
+		Seed: 1<<64 - 1, Nodes: 3, End: 9, LeftOut: map[string]string{"wipe": "no room"},
+		Ops:      []record.Op{{Wire: 3, Op: history.Op{Kind: history.Acquire, Set: []string{"a", "b"}, Lease: 1, Token: 1<<64 - 1, Outcome: history.Granted}}},
+		Facts:    []record.Fact{{At: 1, Key: "k\n\"<é", Kind: record.FactRead, Token: 1 << 63, Value: -3}},
+		Logs:     []record.LogLine{{At: -5, Node: 2, Text: "ready"}},
+		Events:   []record.Event{{Until: 4, Kind: "kill", Nodes: []int{3}}, {From: 5, Until: 9, Kind: record.CalmKind}},
+		Verdicts: []record.Verdict{{Check: "tokens", Result: record.OK}},
+	}
+	for _, run := range []*record.Run{whole, {}} {
+		dir := t.TempDir()
+		if err := record.Write(dir, run); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := record.Read(dir); !reflect.DeepEqual(got, run) {
+			t.Errorf("wrote\n%+v\nread\n%+v, %v", run, got, err)
+		}
+	}
+}
+
+const grant = `{"client":1,"conn":1,"kind":"acquire","key":"k","lease":5,"call":10,"return":20,"outcome":"A","token":"7"}`
+
+func wantRejected(t *testing.T, file, text, want string) {
+	t.Helper()
+	dir, files := t.TempDir(), map[string]string{"ops.jsonl": grant}
+	files[file] = text
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := record.Read(dir); err == nil || !strings.Contains(err.Error(), file+":"+want) {
+		t.Errorf("%s\ngot %v, want %s", text, err, want)
+	}
+}
+
+func TestMalformedRequests(t *testing.T) {
+	for _, c := range [][3]string{
+		{`"outcome"`, `"result"`, `unknown field "result"`},
+		{`"outcome"`, `"Outcome"`, `unknown field "Outcome"`},
+		{`"call":10`, `"call":10,"call":11`, `field "call" is repeated`},
+		{`"call":10,`, ``, `field "call" is missing`},
+		{`10`, `null`, `field "call": must not be null`},
+		{`10`, `1.5`, `field "call": 1.5 is not`},
+		{`10`, `30`, `"return" is before "call"`},
+		{`10`, `-1`, `"call" is -1`},
+		{`20`, `1700000000000000000`, `"return" is 17`},
+		{`"7"`, `7`, `field "token": must be`},
+		{`"A"`, `"T"`, `"token" is required`},
+		{`,"token":"7"`, ``, `"token" is required`},
+		{`"A"`, `"R"`, `"outcome" is "R"`},
+		{`acquire`, `lock`, `"kind" is "lock"`},
+		{`"lease":5,`, ``, `"lease" is required`},
+		{`:5`, `:65536`, `field "lease"`},
+		{`:1`, `:-1`, `"client"`},
+		{`"key":"k",`, ``, `exactly one of`},
+		{`"key":"k"`, `"set":[]`, `"set" must`},
+		{`"key":"k"`, `"set":["b","a"]`, `"set" must`},
+		{`"key":"k"`, `"set":["a","a"]`, `"set" must`},
+		{`"k"`, "\"\xff\"", `not valid UTF-8`},
+		{`}`, ``, `unexpected end`},
+		{`}`, `}{}`, `invalid character`},
+		{grant, `null`, `must be a JSON object`},
+	} {
+		wantRejected(t, "ops.jsonl", grant+"\n"+strings.Replace(grant, c[0], c[1], 1), "2: "+c[2])
+	}
+}
+
+func TestMalformedOptionalFiles(t *testing.T) {
+	const calm = `{"kind":"calm","from":1,"until":2}`
+	for text, want := range map[string]string{
+		`{"nodes":-1}`:                                             `"nodes"`,
+		`{"started":"today"}`:                                      `"started"`,
+		`{"verdicts":[{"result":"fine"}]}`:                         `"result"`,
+		`{"events":[{"kind":"calm","to":1}]}`:                      `field "events": item 1: unknown field "to"`,
+		`{"events":[` + calm + `,` + calm + `]}`:                   `event 2: calm phases`,
+		`{"events":[{"kind":"exit","from":1,"until":1}]}`:          `event 1: "nodes"`,
+		`{"events":[{"kind":"x","from":1,"until":1,"nodes":[1]}]}`: `event 1: node 1`,
+	} {
+		wantRejected(t, "run.json", text, " "+want)
+	}
+	wantRejected(t, "facts.jsonl", `{"at":1,"client":1,"key":"k","kind":"write","token":"1","value":1}`, `1: "kind"`)
+	wantRejected(t, "logs.jsonl", `{"at":1,"node":0,"text":""}`, "1: node 0")
+}

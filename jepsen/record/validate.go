@@ -1,0 +1,136 @@
+package record
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ticketing/test/history"
+)
+
+const (
+	// maxTime catches times that count from 1970 instead of from the run's start.
+	maxTime  = int64(365 * 24 * time.Hour)
+	maxNodes = 99
+)
+
+// outcomes are the answers that each kind of request can get.
+var outcomes = map[history.Kind][]history.Outcome{
+	history.Acquire: {history.Granted, history.TimedOut, history.Busy, history.Moved, history.Unknown},
+	history.Release: {history.Released, history.NotHeld, history.Mismatched, history.Moved, history.Unknown},
+	history.Keep:    {history.Kept, history.NotHeld, history.Moved, history.Unknown},
+	history.Gone:    {history.Unknown},
+}
+
+func (o *Op) validate() error {
+	switch allowed := outcomes[o.Kind]; {
+	case allowed == nil:
+		return fmt.Errorf(`"kind" is %q: must be acquire, release, keep or gone`, o.Kind)
+	case !slices.Contains(allowed, o.Outcome):
+		return fmt.Errorf(`"outcome" is %q: for %s it must be one of %q`, o.Outcome, o.Kind, allowed)
+	case min(o.Client, o.Conn, o.Node) < 0 || o.Early < 0:
+		return errors.New(`"client", "conn", "node" and "early" must not be negative`)
+	case o.Wire != 0 && o.Wire != 2 && o.Wire != 3:
+		return errors.New(`"wire" must be 2 or 3`)
+	case o.Kind == history.Gone:
+		return validSpan("call", o.Call, "return", o.Return)
+	}
+	return cmp.Or(validSpan("call", o.Call, "return", o.Return), o.validKeys(), o.validArguments())
+}
+
+func (o *Op) validKeys() error {
+	if (o.Key == "") == (o.Set == nil) {
+		return errors.New(`exactly one of "key" and "set" is required`)
+	}
+	if o.Set != nil && (len(o.Set) < 2 || o.Set[0] == "" || !slices.IsSorted(o.Set) || len(slices.Compact(slices.Clone(o.Set))) < len(o.Set)) {
+		return errors.New(`"set" must be two or more different keys in byte order`)
+	}
+	return nil
+}
+
+func (o *Op) validArguments() error {
+	switch acquire := o.Kind == history.Acquire; {
+	case (o.Lease == 0) != (o.Kind == history.Release):
+		return errors.New(`"lease" is required for acquire and keep, and not allowed for release`)
+	case (o.Token == 0) != (acquire && o.Outcome != history.Granted):
+		return errors.New(`"token" is required for a grant, a release and a keep, and not allowed otherwise`)
+	case o.Wait != 0 && !acquire:
+		return errors.New(`"wait" is only allowed for acquire`)
+	}
+	return nil
+}
+
+func validTime(name string, t int64) error {
+	if t < 0 || t > maxTime {
+		return fmt.Errorf("%q is %d: must be nanoseconds since the start of the run, at most a year", name, t)
+	}
+	return nil
+}
+
+func validSpan(first string, from int64, last string, until int64) error {
+	if until < from {
+		return fmt.Errorf("%q is before %q", last, first)
+	}
+	return cmp.Or(validTime(first, from), validTime(last, until))
+}
+
+func validNodes(most int, nodes ...int) error {
+	for _, n := range nodes {
+		if n < 1 || n > most {
+			return fmt.Errorf("node %d is not between 1 and %d", n, most)
+		}
+	}
+	return nil
+}
+
+func (f *Fact) validate() error {
+	if f.Kind != FactRead && f.Kind != FactWritten && f.Kind != FactRefused {
+		return fmt.Errorf(`"kind" is %q: must be read, written or refused`, f.Kind)
+	}
+	return validTime("at", f.At)
+}
+
+func (l *LogLine) validate() error { return validNodes(maxNodes, l.Node) }
+
+func (r *Run) validate() error {
+	if r.Nodes < 0 || r.Nodes > maxNodes {
+		return fmt.Errorf(`"nodes" must be from 0 to %d`, maxNodes)
+	}
+	if _, err := time.Parse(time.RFC3339, r.Started); err != nil && r.Started != "" {
+		return errors.New(`"started" must be an RFC 3339 time`)
+	}
+	for i := range r.Events {
+		if err := r.validEvent(i); err != nil {
+			return fmt.Errorf("event %d: %w", i+1, err)
+		}
+	}
+	for i, d := range r.Digests {
+		if err := validNodes(r.Nodes, d.Node); err != nil {
+			return fmt.Errorf("digest %d: %w", i+1, err)
+		}
+	}
+	for _, v := range r.Verdicts {
+		if !slices.Contains(results[:], v.Result) {
+			return fmt.Errorf(`"result" is %q: must be one of %q`, v.Result, results)
+		}
+	}
+	return validTime("end", r.End)
+}
+
+func (r *Run) validEvent(i int) error {
+	e := &r.Events[i]
+	touches := func(other Event) bool {
+		return other.Kind == CalmKind && other.From <= e.Until && e.From <= other.Until
+	}
+	switch {
+	case e.Kind == "":
+		return errors.New(`"kind" is empty`)
+	case e.Kind == CalmKind && slices.ContainsFunc(r.Events[:i], touches):
+		return errors.New("calm phases must not overlap or touch")
+	case e.Kind != CalmKind && !e.IsFault() && len(e.Nodes) != 1:
+		return fmt.Errorf(`"nodes" must name one node for %s`, e.Kind)
+	}
+	return cmp.Or(validSpan("from", e.From, "until", e.Until), validNodes(r.Nodes, e.Nodes...))
+}

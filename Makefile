@@ -128,6 +128,7 @@ sim-canary: need-go ## planted bugs that the simulator must catch
 
 .PHONY: jepsen
 jepsen: build ## real processes, real faults, a verdict, and a report in .cache/jepsen (SEED=1)
+	bin/ticketjepsen clean .cache/jepsen
 	rm -rf .cache/jepsen
 	bin/ticketjepsen --for 90s --seed $(SEED) --out .cache/jepsen
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ticketing/admin"
+	"ticketing/jepsen/record"
 	"ticketing/jepsen/work"
 )
 
@@ -22,7 +23,15 @@ type Options struct {
 	Script func(ctx context.Context, verb string, n int) error
 	// Log is told what happens, a line each.
 	Log io.Writer
+
+	KeyPrefix    string // see work.Options
+	OnlyVersion2 bool
+	Sources      []Source
 }
+
+// Source contributes to the record. It is called at the start of a run, and finish is
+// called before the run is judged.
+type Source func(start time.Time) (finish func(*record.Run) error, err error)
 
 // Cluster is the nodes of a run, numbered from 1, and what can be done to them.
 // Package ground has the real one. Any goroutine calls it, but no two of them

@@ -5,6 +5,7 @@ package jepsen
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -28,6 +29,14 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 		return nil, err
 	}
 	start := time.Now()
+	var finishers []func(*record.Run) error
+	for _, source := range o.Sources {
+		finish, err := source(start)
+		if err != nil {
+			return nil, err
+		}
+		finishers = append(finishers, finish)
+	}
 	d, h := newDiary(start, o.Log), newHolds()
 	d.leader.Store(int64(leader))
 	watching, done := context.WithCancel(ctx)
@@ -36,6 +45,7 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	w.begin(watching)
 	crew := work.Start(c, work.Options{
 		Seed: o.Seed, Start: start, Names: o.Workloads, Clients: o.Clients, Secret: o.Secret, Fingerprint: status.Fingerprint,
+		KeyPrefix: o.KeyPrefix, OnlyVersion2: o.OnlyVersion2,
 	})
 	m := &nemesis{cluster: c, clients: crew, diary: d, holds: h, script: o.Script}
 	err = m.carryOut(ctx, o.Plan)
@@ -49,15 +59,16 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	w.asking.Wait()
 
 	run := &record.Run{
-		Seed: o.Seed, Nodes: c.Size(), Started: start.Format(time.RFC3339Nano), End: d.now(),
+		Seed: o.Seed, Version: status.Version, Nodes: c.Size(), Started: start.Format(time.RFC3339Nano), End: d.now(),
 		Ops: result.Ops, Facts: result.Facts, Strays: result.Strays,
 	}
 	d.fill(run)
 	run.Asked, run.LeftOut = leftOut(o, d)
-	run.Phases = verdict.Phases(run)
-	run.Verdicts, run.Counts = verdict.Judge(run, verdict.Options{
-		Drift: clockDrift, Search: searchTimeout, Slack: calmSlack, Least: least(o),
-	})
+	for _, finish := range finishers {
+		err = errors.Join(err, finish(run))
+	}
+	run.Sort()
+	judge(run, verdict.Options{Least: least(o)})
 	return run, err
 }
 
@@ -77,6 +88,9 @@ func least(o Options) map[string]int {
 		verdict.Grants:       seconds * leastGrantsPerSecond,
 		verdict.CalmPhases:   leastCalm(len(o.Plan.Rounds)),
 		verdict.Wire3Answers: seconds * leastGrantsPerSecond,
+	}
+	if o.OnlyVersion2 {
+		delete(least, verdict.Wire3Answers)
 	}
 	for _, workload := range o.Workloads {
 		if count := purposes[workload]; count != "" {

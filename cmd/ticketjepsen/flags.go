@@ -3,26 +3,11 @@ package main
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
-	"ticketing/jepsen"
-	"ticketing/jepsen/ground"
-	"ticketing/jepsen/work"
-)
-
-const (
-	// election is the servers' own election time-out, and lease one that a pause is
-	// to outlast.
-	election = 500 * time.Millisecond
-	lease    = 3 * time.Second
-	// drift is how far off a clock may run, as servers are made for.
-	drift = 0.001
+	"github.com/alecthomas/kong"
 )
 
 type flags struct {
@@ -35,135 +20,46 @@ type flags struct {
 	Proxy     bool          `xor:"links" help:"Route traffic between nodes through in-process proxies."`
 	Netns     bool          `xor:"links" help:"Run each node in its own network namespace. Requires Linux and root, and is then the default."`
 	Bug       string        `placeholder:"NAME" help:"Enable this planted bug, which the checks should catch; --program must be built with -tags canary."`
-	Out       string        `type:"path" placeholder:"DIR" help:"Directory for the history, the report and the nodes' logs (default: a new temporary directory)."`
+	Out       string        `type:"path" placeholder:"DIR" help:"Empty or new directory for the history, the report and the nodes' logs (default: a new temporary directory)."`
 	Program   string        `type:"path" placeholder:"FILE" help:"Server binary (default: ticketd next to this program)."`
+
+	OldProgram      string `type:"path" placeholder:"FILE" help:"Older server binary, for the fault upgrade."`
+	PeerTLS         bool   `name:"peer-tls" help:"Connect the nodes with mutual TLS."`
+	FaultScript     string `type:"path" placeholder:"FILE" help:"Executable for the fault script, called with 'inject N' and 'heal N' for its Nth fault."`
+	WorkloadProgram string `type:"path" placeholder:"FILE" help:"Executable that runs beside the workloads and prints the history of its requests. Implies --proxy."`
+	Attach          string `placeholder:"N=HTTP[/WIRE3],..." help:"Use a running cluster: each member's HTTP address and, optionally, its address for protocol version 3."`
+	AuthTokenFile   string `type:"path" placeholder:"FILE" help:"Client secret of the attached cluster."`
+	AdminTokenFile  string `type:"path" placeholder:"FILE" help:"HTTP token of the attached cluster."`
 }
 
-// settings are what the flags come to.
-type settings struct {
-	flags
-	plan          jepsen.Plan
-	workloads     []string
-	disks, clocks bool
-	command       string
-}
-
-// check holds the flags against each other and against the machine.
-func (f flags) check() (s settings, err error) {
-	f.Netns = f.Netns || !f.Proxy && ground.Missing("netns") == ""
-	kinds, err := f.kinds()
-	if err != nil {
-		return s, err
-	}
-	limits := jepsen.Limits{Election: election, Lease: lease, Drift: drift}
-	switch shortest := jepsen.Shortest(limits); {
-	case f.Nodes != 3 && f.Nodes != 5:
-		err = fmt.Errorf("--nodes %d: must be 3 or 5", f.Nodes)
-	case f.Clients < 1 || f.Clients > 1000:
-		err = fmt.Errorf("--clients %d: must be from 1 to 1000", f.Clients)
-	case f.For < shortest:
-		err = fmt.Errorf("--for %v: must be at least %v, to fit faults and a fault-free phase", f.For, shortest)
-	case f.Netns && ground.Missing("netns") != "":
-		err = errors.New("--netns requires " + ground.Missing("netns"))
-	}
-	if err != nil {
-		return s, err
-	}
-	s.workloads, err = f.works()
-	if err == nil {
-		err = f.complete()
-	}
-	s.flags = f
-	s.plan = jepsen.Draw(f.Seed, f.For, kinds, f.Nodes, f.Clients, limits)
-	s.disks = ground.Missing("disks") == ""
-	s.clocks = slices.Contains(kinds, jepsen.KindClock)
-	return s, err
-}
-
-// kinds are those of --faults, or all that can be made here.
-func (f *flags) kinds() (kinds []jepsen.Kind, err error) {
-	if f.Faults != "" {
-		if kinds, err = jepsen.ParseKinds(f.Faults); err != nil {
-			return nil, err
+// checkCombinations rejects flags that would be ignored because of others.
+func (f *flags) checkCombinations(k *kong.Context) error {
+	for _, flag := range k.Flags() {
+		if !given(k, flag) {
+			continue
 		}
-		return kinds, jepsen.Missing(kinds, f.missing)
-	}
-	var names []string
-	for _, k := range jepsen.Kinds {
-		if k != jepsen.KindWallClock && jepsen.Missing([]jepsen.Kind{k}, f.missing) == nil {
-			kinds = append(kinds, k)
-			names = append(names, string(k))
+		switch flag.Name {
+		case "nodes", "proxy", "netns", "bug", "program", "old-program", "peer-tls":
+			if f.Attach != "" {
+				return fmt.Errorf("--%s has no effect with --attach, which starts no server", flag.Name)
+			}
+		case "auth-token-file", "admin-token-file":
+			if f.Attach == "" {
+				return fmt.Errorf("--%s has no effect without --attach", flag.Name)
+			}
 		}
 	}
-	f.Faults = strings.Join(names, ",")
-	return kinds, nil
-}
-
-// missing says what is missing for kinds of faults: besides what this process
-// lacks, links through proxies if it does without them.
-func (f *flags) missing(what string) string {
-	switch {
-	case what == jepsen.NeedNodes:
-	case what == jepsen.NeedOldProgram || what == jepsen.NeedScript:
-		return what
-	case what != "proxies":
-		return ground.Missing(what)
-	case f.Netns:
-		return "proxies between the nodes (--proxy)"
-	}
-	return ""
-}
-
-func (f *flags) works() ([]string, error) {
-	if f.Workloads == "" {
-		return work.Names, nil
-	}
-	names := strings.Split(f.Workloads, ",")
-	for _, name := range names {
-		if !slices.Contains(work.Names, name) {
-			return nil, fmt.Errorf("unknown workload %q; choose from %s", name, strings.Join(work.Names, ", "))
-		}
-	}
-	return names, nil
-}
-
-// complete puts in what was not said.
-func (f *flags) complete() (err error) {
-	if f.Seed == 0 {
-		f.Seed = rand.Uint64()>>32 + 1
-	}
-	if f.Out == "" {
-		if f.Out, err = os.MkdirTemp("", "ticketjepsen-"); err != nil {
-			return err
-		}
-	}
-	if f.Program == "" {
-		own, err := os.Executable()
-		if err != nil {
-			return err
-		}
-		f.Program = filepath.Join(filepath.Dir(own), "ticketd")
-	}
-	if _, err := exec.LookPath(f.Program); err != nil {
-		return fmt.Errorf("%w: build it, or give its path with --program", err)
+	if f.Netns && f.WorkloadProgram != "" {
+		return errors.New("--workload-program can't reach the nodes with --netns; use --proxy")
 	}
 	return nil
 }
 
-// again are the flags that lead to the same run.
-func (s *settings) again() []string {
-	args := []string{"--for", s.For.String(), "--faults", s.Faults, "--nodes", fmt.Sprint(s.Nodes), "--clients", fmt.Sprint(s.Clients),
-		"--seed", fmt.Sprint(s.Seed)}
-	if s.Workloads != "" {
-		args = append(args, "--workloads", s.Workloads)
+// given reports whether the command line or the environment turns a flag on.
+func given(k *kong.Context, flag *kong.Flag) bool {
+	if !flag.HasDefault {
+		return !flag.Target.IsZero()
 	}
-	if s.Netns {
-		args = append(args, "--netns")
-	} else {
-		args = append(args, "--proxy")
-	}
-	if s.Bug != "" {
-		args = append(args, "--bug", s.Bug)
-	}
-	return args
+	return slices.ContainsFunc(k.Path, func(p *kong.Path) bool { return p.Flag == flag }) ||
+		slices.ContainsFunc(flag.Envs, func(name string) bool { return os.Getenv(name) != "" })
 }

@@ -2,84 +2,182 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
+	"reflect"
 	"strings"
+	"sync"
 	"testing"
 
+	"ticketing/jepsen/ground"
 	"ticketing/jepsen/record"
 )
 
-// program is a file that can be run, in the place of the server.
-func program(t *testing.T) string {
+func write(t *testing.T, path, text string) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "ticketd")
-	if err := os.WriteFile(path, []byte("#!/bin/sh\nexit 3\n"), 0o700); err != nil {
+	if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	return path
 }
 
+// program is an executable that fails, with a name that needs quoting.
+func program(t *testing.T) string {
+	return write(t, filepath.Join(t.TempDir(), `it's "$a" *`), "#!/bin/sh\nexit 3\n")
+}
+
+// expect runs ticketjepsen, checks its exit code and a part of its output, and returns that.
+func expect(t *testing.T, exit int, part string, args ...string) string {
+	t.Helper()
+	var out lockedBuffer
+	if got := run(append([]string{"ticketjepsen"}, args...), &out, &out); got != exit || !strings.Contains(out.text, part) {
+		t.Errorf("%q: exit %d, want %d and %q:\n%s", args, got, exit, part, out.text)
+	}
+	return out.text
+}
+
+type lockedBuffer struct {
+	sync.Mutex
+	text string
+}
+
+func (b *lockedBuffer) Write(p []byte) (int, error) {
+	b.Lock()
+	defer b.Unlock()
+	b.text += string(p)
+	return len(p), nil
+}
+
+// Nothing can listen on port 0.
+const attach = "--attach=1=127.0.0.1:0,2=127.0.0.1:0,3=127.0.0.1:0"
+
 func TestWrongUsage(t *testing.T) {
 	for args, want := range map[string]string{
-		"--fly":                    "unknown flag --fly",
-		"--for 1s":                 "--for 1s",
-		"--for soon":               "--for",
-		"--nodes 4":                "--nodes 4",
-		"--clients 0":              "--clients 0",
-		"--faults kill,flood":      `unknown fault "flood"; choose from kill, `,
-		"--workloads contend,golf": `unknown workload "golf"; choose from contend, `,
-		"--proxy --netns":          "can't be used together",
-		"--program /none/of/this":  "--program",
+		"--fly":                                "unknown flag --fly",
+		"--for 1s":                             "--for 1s",
+		"--for soon":                           "--for",
+		"--nodes 4":                            "--nodes 4",
+		"--clients 0":                          "--clients 0",
+		"--faults kill,flood":                  `unknown fault "flood"; choose from kill, `,
+		"--workloads contend,golf":             `unknown workload "golf"; choose from contend, `,
+		"--workloads contend,soak --clients 1": "no client for the workload soak",
+		"--proxy --netns":                      "can't be used together",
+		"--program /none/of/this":              "--program",
+		"--faults script":                      "requires --fault-script",
+		"--faults upgrade":                     "requires --old-program",
+		"--faults kill --fault-script x":       "--fault-script has no effect",
+		"--faults kill --old-program x":        "--old-program has no effect",
+		"--netns --workload-program x":         "can't reach",
+		"--auth-token-file x":                  "no effect without --attach",
+		"--admin-token-file x":                 "no effect without --attach",
+		attach + " --faults kill":              "no --attach",
+		attach + " --workloads sets":           "version 3",
+		attach + " --fault-script /none":       "--fault-script must name",
+		"judge":                                "<dir>",
+		"judge /none":                          "ops.jsonl",
+		"judge . --for 60s":                    "unknown flag --for",
+		"jugde":                                "judge",
 	} {
-		var out, errs strings.Builder
-		args := append([]string{"ticketjepsen"}, strings.Fields(args)...)
-		if !strings.Contains(strings.Join(args, " "), "--program") {
-			args = append(args, "--program", program(t))
-		}
-		if code := run(args, &out, &errs); code != exitNoVerdict || !strings.Contains(errs.String(), want) {
-			t.Errorf("%v: exit %d, want %d and %q:\n%s", args, code, exitNoVerdict, want, errs.String())
+		expect(t, exitNoVerdict, want, strings.Fields(args)...)
+	}
+	for _, flag := range strings.Fields("--nodes=3 --proxy --netns --bug=b --program=p --old-program=p --peer-tls") {
+		expect(t, exitNoVerdict, "no effect with --attach", attach, flag)
+	}
+	t.Setenv("TICKETJEPSEN_NODES", "5")
+	expect(t, exitNoVerdict, "--nodes has no effect", attach)
+}
+
+func TestAServerThatCannotStartGivesNoVerdict(t *testing.T) {
+	dir := t.TempDir()
+	out := expect(t, exitNoVerdict, "create the store of node 1", "--proxy", "--faults", "kill", "--program", program(t), "--out", dir)
+	if !strings.HasSuffix(out, "no verdict\n") {
+		t.Error(out)
+	}
+	expect(t, 0, "nothing to clean", "clean", dir)
+}
+
+func TestOtherFilesAreLeftAlone(t *testing.T) {
+	for name, cleanExit := range map[string]int{"disk1.ext4": 0, ".hidden": 0, "ticketjepsen.lock": exitNoVerdict} {
+		dir := t.TempDir()
+		mine := write(t, filepath.Join(dir, name), "{}")
+		expect(t, exitNoVerdict, "is not empty", "--proxy", "--program", program(t), "--out", dir)
+		expect(t, cleanExit, dir, "clean", dir)
+		entries, _ := os.ReadDir(dir)
+		if text, _ := os.ReadFile(mine); string(text) != "{}" || len(entries) != 1 {
+			t.Errorf("%s holds %q, among %v", name, text, entries)
 		}
 	}
 }
 
-// A server that can't be started gives no verdict.
-func TestNoVerdict(t *testing.T) {
-	var out, errs strings.Builder
-	code := run([]string{"ticketjepsen", "--proxy", "--faults", "kill", "--program", program(t), "--out", t.TempDir()}, &out, &errs)
-	if code != exitNoVerdict || !strings.HasSuffix(out.String(), "no verdict\n") || !strings.Contains(errs.String(), "create the store of node 1") {
-		t.Errorf("exit %d\n%s%s", code, out.String(), errs.String())
-	}
-}
-
-// The same flags again give the same run.
-func TestTheCommandThatIsTold(t *testing.T) {
-	s, err := flags{For: 90e9, Nodes: 5, Clients: 7, Seed: 3, Faults: "kill,clock", Workloads: "soak", Bug: "b", Proxy: true, Program: program(t), Out: "x"}.check()
+func TestCleanSkipsALiveRun(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	dir := filepath.Join(os.TempDir(), "ticketjepsen-1")
+	claim, err := ground.NewClaim(dir, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := strings.Join(s.again(), " "), "--for 1m30s --faults kill,clock --nodes 5 --clients 7 --seed 3 --workloads soak --proxy --bug b"; got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
+	expect(t, 0, "still alive", "clean")
+	expect(t, exitNoVerdict, "still alive", "clean", dir)
+	if err := claim.Release(); err != nil {
+		t.Error(err)
 	}
-	if !s.clocks || len(s.workloads) != 1 || len(s.plan.Rounds) == 0 {
-		t.Errorf("%+v", s)
+}
+
+func settingsOf(t *testing.T, args []string) *settings {
+	t.Helper()
+	cmd, k, err := parse(args)
+	if err == nil {
+		err = cmd.(*settings).check(k)
+	}
+	if err != nil {
+		t.Fatalf("%q: %v", args, err)
+	}
+	return cmd.(*settings)
+}
+
+func TestTheCommandLineRepeatsTheRun(t *testing.T) {
+	p := program(t)
+	for _, args := range [][]string{
+		{"--program", p},
+		{"--program", p, "--old-program", p, "--workload-program", p, "--peer-tls", "--nodes=5", "--for=90s", "--bug=b", "--workloads=soak"},
+		{attach, "--fault-script", p, "--faults=script", "--clients=2", "--auth-token-file=a\n\xff", "--admin-token-file=b;c"},
+	} {
+		first := settingsOf(t, args)
+		out, err := exec.Command("sh", "-c", `printf '%s\0' `+first.commandLine()).Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		words := strings.Split(string(out), "\x00")
+		second := settingsOf(t, words[1:len(words)-1])
+		second.Faults = first.Faults // spelled out; kinds are compared
+		if words[0] != first.self || !reflect.DeepEqual(first, second) {
+			t.Errorf("%s\n%+v\n%+v", first.commandLine(), first, second)
+		}
 	}
 }
 
 func TestTheOutcomeComesLast(t *testing.T) {
-	for result, want := range map[string]int{record.OK: 0, record.Violated: 1, record.Inconclusive: 2, record.Vacuous: 2} {
+	for _, c := range []struct {
+		result, failure, last string
+		leftOut               map[string]string
+		exit                  int
+	}{
+		{record.OK, "", "ok", nil, 0},
+		{record.OK, "", "ok - faults left out: kill (a; b), wipe (c)", map[string]string{"wipe": "c", "kill": "a\nb"}, 0},
+		{record.OK, "no disk", "inconclusive: part of the run could not be carried out", nil, 2},
+		{record.Violated, "no disk", "violated", nil, 1},
+		{record.Inconclusive, "", "inconclusive", nil, 2},
+		{record.Vacuous, "", "vacuous", nil, 2},
+	} {
 		var out strings.Builder
-		r := &record.Run{Verdicts: []record.Verdict{{Check: "tokens", Result: result, Told: []string{"why"}}}}
-		code := tell(r, nil, settings{command: "ticketjepsen --seed 1"}, &out)
-		if lines := strings.Split(strings.TrimSpace(out.String()), "\n"); code != want || lines[len(lines)-1] != result {
-			t.Errorf("%s: exit %d\n%s", result, code, out.String())
+		exit := printResult(&out, &record.Run{
+			Command: "again", Error: c.failure, LeftOut: c.leftOut, Verdicts: []record.Verdict{{Result: c.result}},
+			Events: []record.Event{{Kind: record.CalmKind}, {Until: 2e9, Kind: "kill", Nodes: []int{3}}},
+			Phases: []record.Phase{{}, {Event: 1, Requests: 9, Grants: 4, Open: 2, TurnedAway: 1}},
+		}, "")
+		words := strings.Join(strings.Fields(out.String()), " ")
+		if exit != c.exit || !strings.HasSuffix(out.String(), ": again\n"+c.last+"\n") || !strings.Contains(words, "calm 0.0s 2.0s 9 4 2 1 kill [3]: no effect seen") {
+			t.Errorf("%+v: exit %d\n%s", c, exit, &out)
 		}
-		if again := strings.Contains(out.String(), "ticketjepsen --seed 1"); again != (want != 0) {
-			t.Errorf("%s: the command is told: %v", result, again)
-		}
-	}
-	var out strings.Builder
-	r := &record.Run{Verdicts: []record.Verdict{{Check: "tokens", Result: record.OK}}}
-	if code := tell(r, os.ErrPermission, settings{}, &out); code != exitNoVerdict {
-		t.Errorf("a run of which a part could not be done: exit %d", code)
 	}
 }

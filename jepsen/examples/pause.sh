@@ -1,6 +1,11 @@
 #!/bin/sh
-# A fault for ticketjepsen --fault-script: suspends node $2 of a cluster that the run started.
-case $1 in
-  inject) kill -STOP "${JEPSEN_NODE_PID:?}" ;;
-  heal) kill -CONT "${JEPSEN_NODE_PID:?}" ;;
+# A fault for ticketjepsen --fault-script: suspends each node in turn.
+set -eu
+verb=$1 number=$2
+IFS=,
+set -- ${JEPSEN_PIDS:?}
+shift $(((number - 1) % $#))
+case $verb in
+  inject) kill -STOP "$1" ;;
+  heal) kill -CONT "$1" ;;
 esac

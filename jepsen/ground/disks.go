@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"ticketing/test/cluster"
@@ -22,7 +21,7 @@ func (g *Ground) makeDisks(opt Options) (dirs []string, err error) {
 		return nil, nil
 	}
 	for n := range opt.Nodes {
-		d, err := cluster.NewDisk(filepath.Join(opt.Dir, fmt.Sprint("disk", n+1)), diskBytes)
+		d, err := cluster.NewDisk(diskDir(opt.Dir, n+1), diskBytes)
 		if err != nil {
 			return nil, err
 		}

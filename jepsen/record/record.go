@@ -177,6 +177,14 @@ func Outcome(verdicts []Verdict) (result string, exit int) {
 	return results[worst], exits[worst]
 }
 
+// Outcome is that of the run's verdicts, except that a run with an Error does not pass.
+func (r *Run) Outcome() (result string, exit int) {
+	if result, exit = Outcome(r.Verdicts); result == OK && r.Error != "" {
+		return Inconclusive, 2
+	}
+	return result, exit
+}
+
 // From the best to the worst.
 var (
 	results = [...]string{OK, Vacuous, Inconclusive, Violated}

@@ -70,7 +70,7 @@ func HTML(w io.Writer, r *record.Run) error {
 	if err != nil {
 		return err
 	}
-	outcome, exit := record.Outcome(r.Verdicts)
+	outcome, exit := r.Outcome()
 	holds := holdsOf(r)
 	p := page{
 		Run: r, Outcome: outcome, Exit: exit, Checks: checks, Style: pageCSS, Script: pageJS,

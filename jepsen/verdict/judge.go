@@ -50,7 +50,10 @@ func Judge(r *record.Run, o Options) ([]record.Verdict, []record.Count) {
 	for i := range r.Ops {
 		ops[i] = r.Ops[i].Op
 	}
-	rules := history.Rules{Drift: o.Drift, Slack: o.Slack, Search: o.Search, Calm: spansOf(r.Events, record.CalmKind)}
+	rules := history.Rules{
+		Drift: o.Drift, Slack: o.Slack, Search: o.Search, Calm: spansOf(r.Events, record.CalmKind),
+		Lazy: r.Standalone, Busy: r.Limits,
+	}
 	found := slices.Concat(history.Cheap(ops, rules), history.Search(ops, rules))
 	var verdicts []record.Verdict
 	for _, check := range history.Checks {

@@ -62,6 +62,10 @@ type Options struct {
 	Secret []byte
 	// Fingerprint identifies the servers in protocol version 3, as /status shows it.
 	Fingerprint string
+	// KeyPrefix begins every key, to keep clear of a cluster's other users.
+	KeyPrefix string
+	// OnlyVersion2 is for servers without protocol version 3. It rules out "sets".
+	OnlyVersion2 bool
 }
 
 // Names are all workloads.
@@ -89,8 +93,10 @@ type Crew struct {
 	start  time.Time
 	book   book
 
-	secret      []byte
-	fingerprint wire3.Fingerprint
+	secret       []byte
+	fingerprint  wire3.Fingerprint
+	keyPrefix    string
+	onlyVersion2 bool
 
 	clients  []*client
 	numbers  atomic.Int64 // the last client number given out
@@ -125,6 +131,7 @@ func Start(g Ground, o Options) *Crew {
 		panic(fmt.Sprintf("BUG: the fingerprint %q", o.Fingerprint))
 	}
 	c := &Crew{ground: g, seed: o.Seed, start: o.Start, secret: o.Secret, fingerprint: wire3.Fingerprint(fingerprint)}
+	c.keyPrefix, c.onlyVersion2 = o.KeyPrefix, o.OnlyVersion2
 	c.stopping, c.stop = context.WithCancel(context.Background())
 	c.over, c.end = context.WithCancel(context.Background())
 	var works []workload
@@ -149,6 +156,9 @@ func Start(g Ground, o Options) *Crew {
 // versionOf alternates the protocol version among a workload's clients, so that both
 // versions compete for the same keys. Only version 3 has key sets.
 func (c *Crew) versionOf(workload string, place int) rawclient.Version {
+	if c.onlyVersion2 {
+		return rawclient.V2
+	}
 	if workload == "sets" && place%setsCrew < setsCrew-1 {
 		return rawclient.V3
 	}

@@ -24,7 +24,7 @@ type ringKey struct {
 }
 
 func newKeyring(c *Crew, prefix string, size int) *keyring {
-	return &keyring{prefix: prefix, rand: c.randomness(prefix), keys: make([]ringKey, size)}
+	return &keyring{prefix: c.keyPrefix + prefix, rand: c.randomness(prefix), keys: make([]ringKey, size)}
 }
 
 // take returns the key in a place, for so many requests more.

@@ -20,6 +20,7 @@ var fixtures = map[string]observer{
 	"api":              observeAPI,
 	"flags":            observeFlags,
 	"commands":         observeCommands,
+	"ticketjepsen":     observeTicketjepsen,
 	"http":             observeHTTP,
 	"metrics":          observeMetrics,
 	"log":              observeLog,

@@ -1,0 +1,37 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// commandLine repeats the run from any directory. It omits --out, which is then in use.
+func (s *settings) commandLine() string {
+	var kinds []string
+	for _, k := range s.kinds {
+		kinds = append(kinds, string(k))
+	}
+	options := []option{
+		{"for", s.For.String()}, {"faults", strings.Join(kinds, ",")}, {"nodes", when(s.Attach == "", fmt.Sprint(s.Nodes))},
+		{"clients", fmt.Sprint(s.Clients)}, {"seed", fmt.Sprint(s.Seed)}, {"workloads", s.Workloads}, {"bug", s.Bug},
+		{"attach", s.Attach}, {"auth-token-file", s.AuthTokenFile}, {"admin-token-file", s.AdminTokenFile},
+	}
+	words := nonEmpty(quote(s.self), when(s.Proxy, "--proxy"), when(s.Netns, "--netns"), when(s.PeerTLS, "--peer-tls"))
+	for _, o := range append(options, s.programs()...) {
+		if o.value != "" {
+			words = append(words, "--"+o.name, quote(o.value))
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+var plainWord = regexp.MustCompile(`^[\w./][\w./,:=@+-]*$`)
+
+// quote makes one word for a POSIX shell.
+func quote(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}

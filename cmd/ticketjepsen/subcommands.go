@@ -1,0 +1,75 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/alecthomas/kong"
+
+	"ticketing/jepsen"
+	"ticketing/jepsen/ground"
+	"ticketing/jepsen/record"
+	"ticketing/jepsen/runs"
+)
+
+type judgeCommand struct {
+	Dir string `arg:"" type:"path" help:"Directory with ops.jsonl, in the format of docs/HISTORY.md."`
+}
+
+func (c *judgeCommand) execute(k *kong.Context) (int, error) {
+	r, err := record.Read(c.Dir)
+	if err != nil {
+		return 0, err
+	}
+	jepsen.JudgeRecord(r)
+	noteError(k.Stderr, r, writeReport(c.Dir, r))
+	return printResult(k.Stdout, r, c.Dir), nil
+}
+
+type cleanCommand struct {
+	Dirs []string `arg:"" optional:"" name:"dir" help:"The --out directory of a run (default: those of all runs without --out)."`
+}
+
+func (c *cleanCommand) execute(k *kong.Context) (_ int, failed error) {
+	named := len(c.Dirs) > 0
+	if !named {
+		fmt.Fprintf(k.Stdout, "looking in %s; for a run with --out, name its directory\n", os.TempDir())
+		names, _ := fs.Glob(os.DirFS(os.TempDir()), tempPattern) // the pattern is valid
+		for _, name := range names {
+			c.Dirs = append(c.Dirs, filepath.Join(os.TempDir(), name))
+		}
+	}
+	for _, dir := range c.Dirs {
+		switch err := ground.Clean(context.Background(), kong.ExpandPath(dir)); {
+		case err == nil:
+			fmt.Fprintf(k.Stdout, "%s: cleaned; the logs are kept\n", dir)
+		case errors.Is(err, ground.ErrNoClaim), errors.Is(err, ground.ErrAlive) && !named:
+			fmt.Fprintf(k.Stdout, "%s: %v\n", dir, err)
+		default:
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", dir, err))
+		}
+	}
+	return 0, failed
+}
+
+type runsCommand struct {
+	Dirs []string `arg:"" optional:"" name:"dir" help:"The --out directory of a finished run."`
+	Docs string   `default:"docs" type:"path" placeholder:"DIR" help:"Directory of RUNS.md and of the summaries in runs/ (default ${default})."`
+}
+
+func (c *runsCommand) execute(*kong.Context) (int, error) {
+	for _, dir := range c.Dirs {
+		if err := runs.Add(c.Docs, dir); err != nil {
+			return 0, err
+		}
+	}
+	page, err := runs.Page(c.Docs)
+	if err != nil {
+		return 0, err
+	}
+	return 0, os.WriteFile(filepath.Join(c.Docs, "RUNS.md"), page, 0o644)
+}

@@ -1,0 +1,110 @@
+package external
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/jepsen/record"
+	"ticketing/test/cluster"
+	"ticketing/test/history"
+)
+
+func executable(t *testing.T, text string) string {
+	path := filepath.Join(t.TempDir(), "my file")
+	if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func wantError(t *testing.T, err error, want string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+}
+
+func TestScript(t *testing.T) {
+	s := Script{
+		Path: executable(t, "#!/bin/sh\necho $2 $WHERE; test $1 = heal\n"), Log: filepath.Join(t.TempDir(), "log"),
+		Env: func() []string { return []string{"WHERE=here"} },
+	}
+	ctx := t.Context()
+	wantError(t, s.Call(ctx, "inject", 2), "inject 2: exit status 1")
+	err := s.Call(ctx, "heal", 2)
+	if log, _ := os.ReadFile(s.Log); err != nil || string(log) != "--- inject 2\n2 here\n--- heal 2\n2 here\n" {
+		t.Errorf("%v\n%s", err, log)
+	}
+}
+
+func TestWorkloadHistory(t *testing.T) {
+	const grant = `echo '{"client":0,"conn":0,"kind":"acquire","key":"k","lease":5,"call":1,"return":2,"outcome":"A","token":"7"}'`
+	for script, want := range map[string]string{
+		grant:                  "",
+		grant + "; exit 3":     "exit status 3",
+		grant + "; echo hello": "workload.jsonl:2:",
+		"true":                 "no grant",
+		strings.Replace(grant, "2", "9000000000000000", 1): "in the future",
+	} {
+		w, err := StartWorkload(executable(t, "#!/bin/sh\n"+script), t.TempDir(), time.Now(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		<-w.process.Ended()
+		r := &record.Run{Ops: []record.Op{{Op: history.Op{Client: 4, Conn: 8}}}}
+		if err := w.Finish(r); want != "" {
+			wantError(t, err, want)
+			if len(r.Ops) != 1 {
+				t.Errorf("%s: its requests were added", script)
+			}
+		} else if o := r.Ops[len(r.Ops)-1]; err != nil || o.Client != 5 || o.Conn != 9 || o.Workload != "my file" {
+			t.Errorf("%+v, %v", o, err)
+		}
+	}
+}
+
+func TestMalformedMembers(t *testing.T) {
+	for list, want := range map[string]string{
+		"1=a:1": "three or five", "1=a:1,2=a:2,2=a:3": "once", "1=a:1,2=a:2,4=a:3": "once",
+		"a:1,a:2,a:3": "is not N=", "1=a:1,2=a:2,3=http://a:3": "is not N=", "1=a:1,2=a:2,3=a:3/a:4": "all members",
+	} {
+		_, err := ParseMembers(list)
+		wantError(t, err, want)
+	}
+}
+
+func TestAttach(t *testing.T) {
+	secret, token := []byte("the secret of the clients"), []byte("the-token-of-the-admin")
+	own, err := cluster.New(cluster.Options{
+		Program: cluster.Build(t, "ticketing/cmd/ticketd"), Nodes: 3, Dir: t.TempDir(), Wire3: true,
+		Args: []string{"--auth-token-file", executable(t, string(secret)), "--admin-token-file", executable(t, string(token))},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer own.Close()
+	var m []Member
+	for i, wire3 := range own.AddrsWire3() {
+		m = append(m, Member{HTTP: own.HTTP(i + 1), Wire3: wire3})
+	}
+	started := own.StartAll()
+	c, err := Attach(t.Context(), m, secret, token)
+	if err := errors.Join(started, err); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Leader(t.Context()); err != nil || c.Addr(2) != own.Addrs()[1] {
+		t.Errorf("%v; node 2 is at %s", err, c.Addr(2))
+	}
+	_, err = Attach(t.Context(), []Member{m[0], m[2], m[1]}, secret, token)
+	wantError(t, err, "it is node 3 of 3")
+	_, err = Attach(t.Context(), []Member{{HTTP: m[0].HTTP, Wire3: m[1].Wire3}, m[1], m[2]}, secret, token)
+	wantError(t, err, "another node")
+	_, err = Attach(t.Context(), m, secret, nil)
+	wantError(t, err, "401")
+	_, err = Attach(t.Context(), m, nil, token)
+	wantError(t, err, "secret was rejected")
+}

@@ -1,0 +1,42 @@
+package runs
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+
+	"ticketing/jepsen/record"
+)
+
+func TestTheCommittedPageIsCurrent(t *testing.T) {
+	want, err := Page("../../docs")
+	if got, _ := os.ReadFile("../../docs/RUNS.md"); err != nil || string(got) != string(want) {
+		t.Errorf("docs/RUNS.md is out of date: go run ./cmd/ticketjepsen runs (error: %v)", err)
+	}
+}
+
+func TestPageShowsWhatWasRunAndWhatWasNot(t *testing.T) {
+	docs, dir := t.TempDir(), t.TempDir()
+	r := &record.Run{
+		Started: "2026-01-02T03:04:05Z", Version: "abc1234", End: 1800e9, Nodes: 3, Setup: []string{"proxy"}, Workloads: []string{"soak"},
+		Counts: []record.Count{{Name: "fault kill", Value: 7}}, LeftOut: map[string]string{"wipe": "no room"},
+		Verdicts: []record.Verdict{{Result: record.OK}}, Error: "interrupted",
+	}
+	if err := errors.Join(record.Write(dir, r), Add(docs, dir), Add(docs, dir)); err != nil {
+		t.Fatal(err)
+	}
+	page, err := Page(docs)
+	for _, want := range []string{
+		"| 2026-01-02 | abc1234 | 0.50 | 3 |", "| wipe |", "| inconclusive |", "| `kill` | 7 | 0 |", "| `soak` | 0.50 | 0.00 |",
+		"- Faults: `kill` with five nodes, `kill-all`,", "- Setups: `proxy` with five nodes, `netns`,",
+	} {
+		if !strings.Contains(string(page), want) {
+			t.Fatalf("no %q (%v) in\n%s", want, err, page)
+		}
+	}
+	r.Bug = "tokens-go-back"
+	if err := record.Write(dir, r); err != nil || Add(docs, dir) == nil {
+		t.Errorf("a run with a planted bug was added (%v)", err)
+	}
+}

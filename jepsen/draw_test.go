@@ -6,6 +6,7 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -28,16 +29,21 @@ var (
 	lengths = []time.Duration{24 * time.Second, 45 * time.Second, time.Minute, 90 * time.Second, 7 * time.Minute, 30 * time.Minute}
 )
 
-// eachPlan calls f with plans of all lengths and sizes.
-func eachPlan(t *testing.T, f func(t *testing.T, p Plan)) {
-	t.Helper()
+// plans are of all lengths and sizes. Drawing crowded ones is slow, so tests share them.
+var plans = sync.OnceValue(func() (all []Plan) {
 	for seed := range uint64(seeds()) {
 		for i, length := range lengths {
-			nodes := 3 + 2*((int(seed)+i)%2)
-			p := Draw(seed, length, Kinds, nodes, 16, ordinary)
-			if f(t, p); t.Failed() {
-				t.Fatalf("that was the\n%v", p)
-			}
+			all = append(all, Draw(seed, length, Kinds, 3+2*((int(seed)+i)%2), 16, ordinary))
+		}
+	}
+	return all
+})
+
+func eachPlan(t *testing.T, f func(t *testing.T, p Plan)) {
+	t.Helper()
+	for _, p := range plans() {
+		if f(t, p); t.Failed() {
+			t.Fatalf("that was the\n%v", p)
 		}
 	}
 }

@@ -18,6 +18,10 @@ type injection struct {
 
 // inject begins a fault of some nodes.
 func (m *nemesis) inject(ctx context.Context, f Fault, nodes []int) injection {
+	if f.Kind.wipes() && !m.allVote(ctx) {
+		m.diary.tell("skipped, because not all nodes are healthy: %v", f)
+		return finished("", nil)
+	}
 	switch f.Kind {
 	case KindKill, KindKillAll:
 		return injection{each(nodes, m.cluster.Kill), m.ended(nodes), onEach(nodes, m.start)}

@@ -68,8 +68,10 @@ const (
 	// rejoinPatience is how long a rolling upgrade waits for a node to be ready. Another
 	// fault may prevent that.
 	rejoinPatience = 3 * time.Second
+	// healthPatience is how long a wipe waits for all nodes to be healthy.
+	healthPatience = 15 * time.Second
 	// repairTimeout bounds the replacement of a store, and a call of the user's script.
-	repairTimeout = 2 * time.Minute
+	repairTimeout = 5 * time.Minute
 	// panicLines of a panic are recorded with an exit, or else the last exitLines.
 	panicLines = 40
 	exitLines  = 10

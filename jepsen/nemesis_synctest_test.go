@@ -435,3 +435,16 @@ func TestARunThatIsEndedIsUndone(t *testing.T) {
 		}
 	})
 }
+
+func TestNoStoreIsLostWhileANodeIsDown(t *testing.T) {
+	for _, kind := range []Kind{KindWipe, KindCorrupt} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFake()
+			f.setDown(3, true)
+			c := carryOut(t, f, Round{Faults: []Fault{{From: seconds(1), Until: seconds(2), Kind: kind, Nodes: []int{1}}}, Calm: seconds(6), End: seconds(9)})
+			if len(c.done) > 0 || c.run.LeftOut[string(kind)] == "" {
+				t.Errorf("%s: done %q, left out %v", kind, c.done, c.run.LeftOut)
+			}
+		})
+	}
+}

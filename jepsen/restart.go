@@ -3,6 +3,7 @@ package jepsen
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,6 +35,15 @@ func (m *nemesis) startIfDown(n int) error {
 func (m *nemesis) exited(n int, how string, err error) {
 	cause, _, _ := strings.Cut(err.Error(), "; its output:")
 	m.diary.exit(n, fmt.Sprintf("%s (%s)", how, cause), m.cluster.Log(n))
+}
+
+// allVote waits until every node is a working member. Otherwise a lost store could not
+// be replaced, and might be the second.
+func (m *nemesis) allVote(ctx context.Context) bool {
+	return m.allRun() && m.poll(ctx, healthPatience, func() bool {
+		of := m.statuses(ctx)
+		return !slices.ContainsFunc(m.allNodes(), func(n int) bool { return of[n].Role != "leader" && of[n].Role != "follower" })
+	})
 }
 
 func (m *nemesis) wipe(ctx context.Context, n int) error {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
+	"ticketing/proto"
 	"ticketing/proto/wire3"
 	"ticketing/test/history"
 	"ticketing/test/rawclient"
@@ -93,6 +94,24 @@ func TestRepliesOfWire3ThatAreNone(t *testing.T) {
 		_, err := n.frames(frame(calls[0].number))
 		if strays := n.client.crew.book.strays; err != errStray || len(strays) != 1 || !strings.Contains(strays[0], "client 6") {
 			t.Errorf("%s: %v, strays %q", name, err, strays)
+		}
+	}
+}
+
+func TestARefusalIsRecordedWithItsReason(t *testing.T) {
+	for reason, code := range map[proto.Reason]wire3.Code{proto.NoLeader: wire3.NoLeader, proto.NotActive: wire3.NotActive} {
+		for _, version := range []rawclient.Version{rawclient.V2, rawclient.V3} {
+			n, calls := conn3(t, releasing("k", 7))
+			frame := wire3.AppendError(nil, calls[0].number, code)
+			if n.client.version = version; version == rawclient.V2 {
+				frame = proto.AppendError(nil, reason)
+			}
+			if _, err := n.frames(frame); err != nil {
+				n.end(err)
+			}
+			if crew := n.client.crew; crew.soFar().Ops[0].TurnedAway != string(reason) || crew.Troubled() != 1 {
+				t.Errorf("%s in version %d: %+v", reason, version, crew.soFar().Ops)
+			}
 		}
 	}
 }

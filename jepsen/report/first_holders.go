@@ -67,7 +67,7 @@ func holdersAround(r *record.Run, v *record.Violation, byKey map[string][]*hold)
 		for _, overlap := range h.overlaps {
 			row.Overlaps = append(row.Overlaps, barIn(window, overlap))
 		}
-		if h.rival != nil && s.From == v.At {
+		if h.rival != nil && chart.Clash == "" && (s.From == v.At || h.rival.grant.Return == v.At) {
 			chart.Clash = cut(clash(h))
 		}
 		chart.Rows = append(chart.Rows, row)

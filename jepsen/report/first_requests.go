@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -34,6 +35,8 @@ func requestsAround(r *record.Run, v *record.Violation) (rows []requestRow) {
 			return -2
 		case tokens[o.Token] && o.Outcome != history.Kept && o.Outcome != history.Moved:
 			return -1
+		case o.Token == math.MaxUint64: // a client probing its connection
+			return history.Never
 		default:
 			return causeDistance(v.At, o.Return)
 		}

@@ -73,6 +73,8 @@ func TestOnlyRealOverlapsAreRed(t *testing.T) {
 		"1 1 1 k A/0/9 = A 1\n2 7 1 k R/1 = R":          false,
 		"1 1 1 k A/0/9 = A 1\n2 7 1 k R/1 = ?":          false,
 		"1 1 1 k A/0/9 = A 1\n2 2 1 k R/1 = M":          true,
+		"1 1 3 j A/0/3 = A 1\n1 4 1 j+k A/3/2 = A 2":    true,
+		"4 4 3 j A/0/3 = A 1\n1 4 1 k A/3/2 = A 2":      true,
 		"1 1 1 j+k A/0/9 = A 1\n2 2 1 j+k R/1 = R":      false,
 		"1 1 1 j+k A/0/9 = A 1\n2 2 1 k R/1 = mismatch": true,
 	} {

@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"ticketing/jepsen/record"
@@ -42,10 +43,10 @@ func holdsOf(r *record.Run) map[string][]*hold {
 			h.follow(&r.Ops[i])
 		}
 	}
+	startLeasesInTurn(byToken)
 	// Only the checks know how far clocks drifted and whether a disconnect releases.
 	outcome, _ := record.Outcome(r.Verdicts)
 	for _, holds := range byKey {
-		startLeasesInTurn(holds)
 		slices.SortStableFunc(holds, func(a, b *hold) int { return cmp.Compare(a.grant.Return, b.grant.Return) })
 		if outcome == record.Violated {
 			findOverlaps(holds)
@@ -64,19 +65,33 @@ func (h *hold) follow(o *record.Op) {
 	case o.Outcome == history.Kept:
 		h.expires = max(h.expires, o.Call+lease(o))
 	case o.Outcome == history.NotHeld && o.Call < h.grant.Return: // a guessed token
-	case o.Kind == history.Release && o.Outcome != history.Moved:
+	case o.Kind == history.Release && o.Outcome != history.Moved && o.Outcome != history.Mismatched:
 		h.released = min(h.released, o.Call)
 	}
 }
 
-// startLeasesInTurn accounts for queueing: a lease starts no earlier than the hold
-// before it ends.
-func startLeasesInTurn(holds []*hold) {
-	slices.SortStableFunc(holds, func(a, b *hold) int { return cmp.Compare(a.grant.Token, b.grant.Token) })
-	var free int64
-	for _, h := range holds {
-		h.expires = max(h.expires, min(free, h.grant.Return)+lease(h.grant))
-		free = min(h.expires, h.released)
+// startLeasesInTurn accounts for queueing: a lease starts no earlier than the one with
+// the token before it, nor before its keys are free. A bound that the grant's arrival
+// contradicts is a violation, and says nothing about the start.
+func startLeasesInTurn(byToken map[uint64][]*hold) {
+	var previous int64
+	free := map[string]int64{}
+	for _, token := range slices.Sorted(maps.Keys(byToken)) {
+		for _, h := range byToken[token] {
+			start := h.grant.Call
+			if previous <= h.grant.Return {
+				start = max(start, previous)
+			}
+			for _, key := range h.grant.Keys() {
+				if free[key] <= h.grant.Return {
+					start = max(start, free[key])
+				}
+			}
+			h.expires, previous = max(h.expires, start+lease(h.grant)), start
+		}
+		for _, h := range byToken[token] {
+			free[h.key] = min(h.expires, h.released)
+		}
 	}
 }
 

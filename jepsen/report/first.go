@@ -96,5 +96,11 @@ func faultsBefore(r *record.Run, at int64) (list []string) {
 }
 
 func eventsNear(events []record.Event, at int64, n int) []record.Event {
-	return nearest(events, n, func(e record.Event) int64 { return gap(at, history.Span{From: e.From, Until: e.Until}) })
+	return nearest(events, n, func(e record.Event) int64 {
+		distance := gap(at, history.Span{From: e.From, Until: e.Until})
+		if e.Kind == record.StallKind && distance > int64(time.Minute) { // a busy machine has thousands
+			return history.Never
+		}
+		return distance
+	})
 }

@@ -7,7 +7,7 @@ import (
 
 var (
 	startLine    = regexp.MustCompile(`msg="?(starting|ready)`)
-	panicLine    = regexp.MustCompile(`(?m)^(panic|fatal error): `)
+	panicLine    = regexp.MustCompile(`(?m)^(panic|fatal error|SIG[A-Z]+): `)
 	refusedStore = regexp.MustCompile(`corrupt|damaged`) // the first release says the latter
 )
 

@@ -33,7 +33,7 @@ func firstOf(r *record.Run, holds map[string][]*hold) *firstViolation {
 	at := v.First.At
 	f := &firstViolation{
 		Violation: *v.First, Check: v.Check, Seconds: seconds(at), Leader: leaderAt(r, at), Faults: faultsBefore(r, at),
-		Holders: holdersAround(r, v.First, holds), Requests: requestsAround(r, v.First), Logs: logsNear(r.Logs, at, firstLogsPerNode),
+		Holders: holdersAround(r, v.First, holds), Requests: requestsAround(r, v.First), Logs: logsNear(withoutTraces(r.Logs), at, firstLogsPerNode),
 	}
 	f.Summary, f.Nodes = cut(f.Summary), nodesInvolved(r, v.First)
 	if len(v.Told) > 0 {

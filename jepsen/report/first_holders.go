@@ -77,8 +77,12 @@ func holdersAround(r *record.Run, v *record.Violation, byKey map[string][]*hold)
 
 func clash(h *hold) string {
 	old := h.rival.grant
-	return fmt.Sprintf("Client %d was granted %s at %.3f s. Client %d had held it since %.3f s, had not released it, and had at least %.3f s of its lease left.",
-		h.grant.Client, h.key, seconds(h.grant.Return), old.Client, seconds(old.Return), seconds(h.rival.expires-h.grant.Return))
+	who := fmt.Sprint("Client ", old.Client)
+	if old.Client == h.grant.Client {
+		who = "Locks are not reentrant, and the same client"
+	}
+	return fmt.Sprintf("Client %d was granted %s at %.3f s. %s had held it since %.3f s, had not released it, and had at least %.3f s of its lease left.",
+		h.grant.Client, h.key, seconds(h.grant.Return), who, seconds(old.Return), seconds(h.rival.expires-h.grant.Return))
 }
 
 func barIn(window, s history.Span) bar {

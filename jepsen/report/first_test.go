@@ -62,6 +62,14 @@ func TestThePageBeginsWithTheFirstViolation(t *testing.T) {
 	contains(t, htmlOf(t, twoHolders(t, record.Event{From: 13 * second, Until: 14 * second, Kind: "kill"})), "no fault had been injected yet")
 }
 
+func TestAStackTraceDoesNotHideItsPanic(t *testing.T) {
+	r := twoHolders(t)
+	for i, text := range []string{"panic: BUG", "", "goroutine 7:", "a()", "b()", "c()", "d()", "time=now msg=restarted"} {
+		r.Logs = append(r.Logs, record.LogLine{At: int64(i) * second, Node: 3, Text: text})
+	}
+	contains(t, htmlOf(t, r), "<td>panic: BUG", "<td>msg=restarted")
+}
+
 func TestOnlyRealOverlapsAreRed(t *testing.T) {
 	for before, want := range map[string]bool{
 		"1 1 1 k A/0/9 = A 1":                           true,

@@ -34,6 +34,18 @@ func logsNear(logs []record.LogLine, at int64, perNode int) []logLine {
 	return lines
 }
 
+// withoutTraces drops Go's stack traces, which would crowd out the lines before a crash.
+func withoutTraces(logs []record.LogLine) (kept []record.LogLine) {
+	inTrace := map[int]bool{}
+	for _, l := range logs {
+		inTrace[l.Node] = strings.HasPrefix(l.Text, "goroutine ") || inTrace[l.Node] && !strings.HasPrefix(l.Text, "time=")
+		if !inTrace[l.Node] && l.Text != "" {
+			kept = append(kept, l)
+		}
+	}
+	return kept
+}
+
 // crash is a node's exit, with its panic or last lines.
 type crash struct {
 	At        float64

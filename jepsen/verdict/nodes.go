@@ -41,7 +41,7 @@ func judgeNodes(r *record.Run) record.Verdict {
 	for _, e := range r.Events {
 		if e.Kind == record.ExitKind {
 			violate(&v, record.Violation{At: e.From, Summary: "A node exited unexpectedly", Nodes: e.Nodes},
-				"at %.6fs node %v exited unexpectedly: %s", seconds(e.From), e.Nodes, e.What)
+				"at %.6fs %s", seconds(e.From), e.What)
 		}
 	}
 	return v

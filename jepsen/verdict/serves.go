@@ -131,7 +131,7 @@ func (s *service) judgeEnd() {
 	for _, i := range s.byCall {
 		switch o := &s.ops[i]; {
 		case hasFailed(o) || o.Outcome == history.Moved:
-			outage.Until = max(outage.Until, o.Call, o.Return-waitOf(o))
+			outage.Until = max(outage.Until, o.Call, o.Return-waitOf(o)-s.slack) // an open request counts once it is overdue
 		case o.Outcome != history.Busy: // which takes no majority
 			outage.From = max(outage.From, o.Return)
 		}

@@ -24,7 +24,10 @@ func observeMetrics(t *testing.T, v version, f *facts) {
 	s := cluster.StartServer(t, v.server(t, "--data-dir", t.TempDir(), "--max-conns", "1",
 		"--listen-tls", anyPort, "--tls-cert", cert, "--tls-key", key,
 		"--auth-token-file", secretFile(t), "--admin-token-file", secretFile(t)).Standalone())
-	connect2(t, s.Addr, secret).exchange(acquire2(0, 60, 1, "key"), 1)
+	c := connect2(t, s.Addr, secret)
+	c.exchange(acquire2(0, 60, 1, "key"), 1)
+	// A round enters the histograms after its replies, so wait for another one.
+	c.exchange(release2(1, "key"), 1)
 	dialWire(t, s.Addr, nil).readLine() // one connection too many
 	f.addMetrics("standalone", get(t, s.HTTP, "/metrics", bearerHeader))
 }

@@ -123,7 +123,7 @@ demo: build ## three nodes on this machine, clients at work, the leader killed a
 
 .PHONY: sim-canary
 sim-canary: need-go ## planted bugs that the simulator must catch
-	$(TEST) -tags canary ./planted ./test/sim -run 'TestOneBugIsPlantedAtATime|TestThePlantedBugsOfOldStoriesAreStillFound'
+	$(TEST) -tags canary ./planted ./test/sim ./cmd/ticketsim -run 'TestPlanted|TestOneBugIsPlantedAtATime|TestThePlantedBugsOfOldStoriesAreStillFound'
 	.ci/canaries
 
 .PHONY: jepsen

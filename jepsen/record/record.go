@@ -71,6 +71,9 @@ type Op struct {
 	Indeterminate bool `json:"indeterminate,omitempty"`
 	// TurnedAway says why no node took the request, such as "no_leader".
 	TurnedAway string `json:"turned_away,omitempty"`
+	// ValidUntil, if not 0, is when a grant stops being reliable at the latest. The
+	// simulator sets it: its clocks drift further, and a disconnect may release.
+	ValidUntil int64 `json:"-"`
 }
 
 // Fact is what became of a turn at a register that a lock guards. The register

@@ -22,7 +22,7 @@ type hold struct {
 }
 
 func (h *hold) span() history.Span {
-	return history.Span{From: h.grant.Return, Until: max(h.grant.Return, min(h.expires, h.released))}
+	return history.Span{From: h.grant.Return, Until: max(h.grant.Return, min(h.expires, h.released, cmp.Or(h.grant.ValidUntil, history.Never)))}
 }
 
 // holdsOf returns the holds of each key, by time.

@@ -15,6 +15,10 @@ const (
 // Model is the lock table. Start must come before the first Apply. One
 // goroutine at a time.
 type Model struct {
+	// Watch, if set, is called after each command with its outcomes, and with a nil
+	// command after each time-out.
+	Watch func(*Command, []Outcome)
+
 	timeoutsPerEntry int
 	now              uint64
 	settings         Settings
@@ -50,10 +54,18 @@ func (m *Model) Apply(now uint64, batch []Command) []Outcome {
 	m.advance(now)
 	m.outcomes = nil
 	m.timeOut()
-	for _, c := range batch {
-		m.apply(c)
+	for i, c := range batch {
+		m.step(&batch[i], func() { m.apply(c) })
 	}
 	return m.outcomes
+}
+
+func (m *Model) step(c *Command, do func()) {
+	before := len(m.outcomes)
+	do()
+	if m.Watch != nil {
+		m.Watch(c, m.outcomes[before:])
+	}
 }
 
 func (m *Model) advance(now uint64) {
@@ -237,7 +249,7 @@ func (m *Model) timeOut() {
 		if w == nil || m.now < w.Until {
 			return
 		}
-		m.serve(m.turnAway(*w))
+		m.step(nil, func() { m.serve(m.turnAway(*w)) })
 	}
 }
 

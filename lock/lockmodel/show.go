@@ -17,6 +17,17 @@ func (m *Model) List() []Key {
 	return list
 }
 
+// Key returns a copy of a held or reserved key, or the zero Key for a free one.
+func (m *Model) Key(name string) (shown Key, held bool) {
+	k := m.find(name)
+	if k == nil {
+		return Key{}, false
+	}
+	shown = *k
+	shown.Queue = slices.Clone(k.Queue)
+	return shown, m.held(k)
+}
+
 // Keys is how many keys are held, expired ones that nothing has freed included.
 func (m *Model) Keys() int { return len(m.keys) }
 

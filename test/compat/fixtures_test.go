@@ -21,6 +21,7 @@ var fixtures = map[string]observer{
 	"flags":            observeFlags,
 	"commands":         observeCommands,
 	"ticketjepsen":     observeTicketjepsen,
+	"simulator":        observeSimulator,
 	"http":             observeHTTP,
 	"metrics":          observeMetrics,
 	"log":              observeLog,

@@ -35,6 +35,15 @@ func observeFlags(t *testing.T, v version, f *facts) {
 	}
 }
 
+// observeSimulator runs ticketsim with flags that have no effect.
+func observeSimulator(t *testing.T, v version, f *facts) {
+	for _, args := range []string{
+		"--seeds 2 -v", "--seeds 2 --faults 0", "--seeds 2 --for 1ms", "--bug help --shrink", "--faults 9999", "--seeds 0",
+	} {
+		f.add("ticketsim "+args, run(t, exec.Command(v.program(t, "ticketsim"), strings.Fields(args)...)).end)
+	}
+}
+
 func addFlags(f *facts, command, help string) {
 	for _, m := range helpFlag.FindAllStringSubmatch(help, -1) {
 		short, subject, takesValue, text := m[1], command+" "+m[2], m[3] != "", m[4]

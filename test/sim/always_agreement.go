@@ -68,7 +68,7 @@ func (s *slotVotes) vote(e *consensus.Entry) *vote {
 		v := &s.votes[i]
 		if v.entry.Ballot == e.Ballot {
 			if !sameValue(&v.entry, e) {
-				failf("two values in slot %d under ballot %v: %v and %v", e.Slot, e.Ballot, v.entry, *e)
+				checkAgreement.failf("slot %d has two values under ballot %v: %s and %s", e.Slot, ballot(e.Ballot), describeValue(&v.entry), describeValue(e))
 			}
 			return v
 		}
@@ -83,7 +83,23 @@ func (s *slotVotes) choose(e *consensus.Entry) {
 		s.chosen = &c
 	}
 	if !sameValue(s.chosen, e) {
-		failf("two values chosen in slot %d: %v and %v", e.Slot, *s.chosen, *e)
+		checkAgreement.failf("two values were chosen for slot %d: %s and %s", e.Slot, describeValue(s.chosen), describeValue(e))
+	}
+}
+
+// proposes checks that a later ballot proposes only the chosen value. A receiver's own
+// assertion would otherwise fail before any check. Paxos promises this only as long as
+// no acceptor has lost its store.
+func (a *alwaysAgreement) proposes(h *host, m *consensus.Message) {
+	if m.Type != consensus.MsgAccept || h.w.checks.stats.Wiped > 0 {
+		return
+	}
+	for i := range m.Entries {
+		e := &m.Entries[i]
+		if c := a.slot(e.Slot).chosen; c != nil && c.Ballot.Less(m.Ballot) && !sameValue(c, e) {
+			checkAgreement.failf("%v proposed %s for slot %d under ballot %v, but %s was already chosen",
+				h, describeValue(e), e.Slot, ballot(m.Ballot), describeValue(c))
+		}
 	}
 }
 
@@ -92,14 +108,15 @@ func (s *slotVotes) choose(e *consensus.Entry) {
 func (a *alwaysAgreement) applied(h *host, e *consensus.Chosen) *consensus.Entry {
 	c := a.slot(e.Slot).chosen
 	if c == nil {
-		failf("%s applied slot %d, which is not chosen on the disks", h.name, e.Slot)
+		checkAgreement.failf("%v applied slot %d before a majority had it on disk", h, e.Slot)
 	}
 	kind, payload := c.Kind, c.Payload
 	if kind == consensus.KindReplace { // nothing to the table
 		kind, payload = consensus.KindCommands, nil
 	}
 	if c.Origin != e.Origin || kind != e.Kind || !bytes.Equal(payload, e.Payload) {
-		failf("%s applied another value in slot %d than was chosen", h.name, e.Slot)
+		checkAgreement.failf("%v applied [%s, from ballot %v] in slot %d, but %s was chosen",
+			h, describePayload(e.Kind, e.Payload), ballot(e.Origin), e.Slot, describeValue(c))
 	}
 	return c
 }
@@ -116,7 +133,7 @@ func (a *alwaysAgreement) answering(w *World, h *host, e *consensus.Chosen) {
 		}
 	}
 	if on <= len(w.hosts)/2 {
-		failf("%s answers what slot %d decided, and only %d of %d disks have it", h.name, e.Slot, on, len(w.hosts))
+		checkAgreement.failf("%v answered from slot %d, which only %d of %d disks have", h, e.Slot, on, len(w.hosts))
 	}
 }
 

@@ -8,19 +8,25 @@ import (
 // alwaysEqualDigests: two tables after the same slot are equal, on whatever
 // node and in whatever life of it, grown by the log or out of a snapshot.
 type alwaysEqualDigests struct {
-	at0 map[consensus.Slot]uint64
+	at0 map[consensus.Slot]firstDigest
+}
+
+type firstDigest struct {
+	host *host
+	hash uint64
 }
 
 func (a *alwaysEqualDigests) at(h *host, d node.Digest) {
 	if a.at0 == nil {
-		a.at0 = map[consensus.Slot]uint64{}
+		a.at0 = map[consensus.Slot]firstDigest{}
 	}
 	first, ok := a.at0[d.Slot]
 	if !ok {
-		a.at0[d.Slot] = d.Hash
+		a.at0[d.Slot] = firstDigest{h, d.Hash}
 		return
 	}
-	if first != d.Hash {
-		failf("%s has digest %x after slot %d, another table had %x", h.name, d.Hash, d.Slot, first)
+	if first.hash != d.Hash {
+		checkDigests.failf("the lock table of %v after slot %d differs from the one that %v had there (digest %x, not %x)",
+			h, d.Slot, first.host, d.Hash, first.hash)
 	}
 }

@@ -25,14 +25,19 @@ func (a *alwaysEffective) applied(w *World, h *host, e *consensus.Chosen, chosen
 		a.slots = append(a.slots, a.judge(w, chosen))
 	}
 	if int(e.Slot) > len(a.slots) {
-		failf("%s applied slot %d before any node applied slot %d", h.name, e.Slot, len(a.slots)+1)
+		checkEffective.failf("%v applied slot %d before any node applied slot %d", h, e.Slot, len(a.slots)+1)
 	}
 	j := a.slots[e.Slot-1]
 	if e.Effective != j.counts {
-		failf("%s lets slot %d of %v count: %v; it should: %v", h.name, e.Slot, ballot(e.Origin), e.Effective, j.counts)
+		did := "skipped"
+		if e.Effective {
+			did = "executed"
+		}
+		checkEffective.failf("%v wrongly %s slot %d, which is from ballot %v; the log is in the term of ballot %v",
+			h, did, e.Slot, ballot(e.Origin), ballot(a.reign))
 	}
 	if e.Now != j.now {
-		failf("%s reads log time %d after slot %d, it is %d", h.name, e.Now, e.Slot, j.now)
+		checkEffective.failf("%v has log time %.9f s after slot %d, not %.9f s", h, Time(e.Now).Seconds(), e.Slot, Time(j.now).Seconds())
 	}
 }
 

@@ -22,8 +22,8 @@ type debt struct {
 func (a *alwaysGivenBack) lost(h *host, s *session) {
 	for unsent := s.unsent; len(unsent) > 0; {
 		r, n := s.parse(unsent)
-		if r.op == 'A' || r.op == 'S' {
-			a.undelivered(h, r.token)
+		if r.Op == 'A' || r.Op == 'S' {
+			a.undelivered(h, r.Token)
 		}
 		unsent = unsent[n:]
 	}
@@ -59,7 +59,7 @@ func (a *alwaysGivenBack) wrote(h *host, ws []consensus.Write) {
 func (a *alwaysGivenBack) proposed(h *host, e *consensus.Entry) {
 	commands, err := commandsOf(e.Payload)
 	if err != nil {
-		failf("%s proposes what is no batch in slot %d: %v", h.name, e.Slot, err)
+		checkUndelivered.failf("%v proposed a malformed batch for slot %d: %v", h, e.Slot, err)
 	}
 	released := map[uint64]bool{}
 	for _, c := range commands {
@@ -69,7 +69,9 @@ func (a *alwaysGivenBack) proposed(h *host, e *consensus.Entry) {
 	}
 	a.settle(func(d *debt) bool {
 		if d.host == h && !released[d.token] {
-			failf("%s does not give back token %d, which nobody was told of, in slot %d", h.name, d.token, e.Slot)
+			f := checkUndelivered.failure("%v could not deliver the grant with %v, but its next batch, slot %d, does not free it", h, token(d.token), e.Slot)
+			f.add(h.w.narrator.grants[d.token])
+			panic(f)
 		}
 		return d.host == h
 	})

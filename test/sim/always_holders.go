@@ -44,9 +44,9 @@ func (a *alwaysOneHolder) check(w *World, h *hold) {
 		return
 	}
 	for _, key := range h.keys {
-		if token := a.tokens[key]; token != h.token {
-			failf("c%d may believe for another %.3fs to hold %q with token %d, but its holder is %d",
-				h.client, float64(h.until-w.now)/1e9, key, h.token, token)
+		if a.tokens[key] != h.token {
+			checkHolders.failf("c%d may rely on %v with %v until %.3f s, but has lost it in the log",
+				h.client, keyList{key}, token(h.token), h.until.Seconds())
 		}
 	}
 }

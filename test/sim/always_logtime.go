@@ -2,6 +2,7 @@ package sim
 
 import (
 	"math"
+	"time"
 
 	"ticketing/consensus"
 )
@@ -54,7 +55,8 @@ func (a *alwaysLogTime) applied(w *World, e *consensus.Chosen, grants bool) {
 	a.least = min(a.least, v)
 	for i, later := range a.ahead[e.Slot:] { // it may be answered late
 		if later > v+slack {
-			failf("log time is %.0f ns ahead of true time at slot %d, as slot %d shows, which is answered", later-v, int(e.Slot)+1+i, e.Slot)
+			checkLogTime.failf("log time gained %v on real time between slots %d and %d, so a lease could expire early",
+				time.Duration(later-v), e.Slot, e.Slot+consensus.Slot(1+i))
 		}
 	}
 }
@@ -67,7 +69,7 @@ func (a *alwaysLogTime) judge(w *World, e *consensus.Chosen) {
 	}
 	v := float64(e.Now) - (1+w.params.Drift)*float64(a.stampedAt[stampKey{e.Origin, e.Slot}])
 	if v > a.least+slack {
-		failf("log time runs ahead of true time by %.0f ns at slot %d", v-a.least, e.Slot)
+		checkLogTime.failf("log time has gained %v on real time by slot %d, so a lease could expire early", time.Duration(v-a.least), e.Slot)
 	}
 	a.ahead = append(a.ahead, v)
 }

@@ -60,25 +60,25 @@ func (a *alwaysMembers) heard(h *host, as *consensus.Hello) {
 		return // it knows only what it knew
 	}
 	if a.outcasts[as.Self.Process] {
-		failf("%s hears a process of n%d that runs on a copy", h.name, as.Node)
+		checkMembers.failf("%v accepted a message from a process that runs on a copy of the store of n%d", h, as.Node)
 	}
 	place := a.place(as.Node, as.Store)
 	if place < 0 {
-		failf("%s hears a store of n%d that nobody has put on the list", h.name, as.Node)
+		checkMembers.failf("%v accepted a message from n%d, whose store is not a member", h, as.Node)
 	}
 	list := a.lists[as.Node-1]
 	if place+1 == len(list) {
 		return
 	}
-	if applied := h.node.Status().Consensus.Applied; applied >= list[place+1].from {
-		failf("%s hears the old store of n%d, though it has applied slot %d, and it was replaced in %d",
-			h.name, as.Node, applied, list[place+1].from)
+	if h.node.Status().Consensus.Applied >= list[place+1].from {
+		checkMembers.failf("%v accepted a message from the old store of n%d after applying its replacement in slot %d",
+			h, as.Node, list[place+1].from)
 	}
 }
 
 // flushed: a round of a process has ended that runs on a copy.
 func (a *alwaysMembers) flushed(h *host, st *consensus.State) {
 	if st.Role == consensus.RoleLeader || h.node.Serving() {
-		failf("%s leads on a copy of its store", h.name)
+		checkMembers.failf("%v leads while running on a copy of its store", h)
 	}
 }

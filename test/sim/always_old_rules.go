@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"fmt"
-
 	"ticketing/consensus"
 	"ticketing/lock"
 )
@@ -37,7 +35,7 @@ func (a *alwaysOldRules) wrote(h *host, e *consensus.Entry) {
 	}
 	for _, other := range h.w.hosts {
 		if since, ok := a.newSince[other.id]; !ok || h.w.now-since < delay {
-			failf("%s writes the new rules in slot %d before %s has run the new program long enough", h.name, e.Slot, other.name)
+			checkRules.failf("%v activated the new rules in slot %d before %v had run the new binary for the upgrade delay", h, e.Slot, other)
 		}
 	}
 }
@@ -53,14 +51,14 @@ func rulesOf(e *consensus.Entry) uint32 {
 }
 
 // stuckUpgrade says what a switch waits for though all members run the new program.
-func stuckUpgrade(w *World) string {
+func stuckUpgrade(w *World) *Failure {
 	for _, h := range w.hosts {
 		if h.program.Rules == oldRules {
-			return ""
+			return nil
 		}
 	}
 	if r := w.leader().node.Rules(); r.Active != r.Newest {
-		return fmt.Sprintf("the switch to rules version %d still waits for %s", r.Newest, r.WaitingFor)
+		return Recovery.failure("the switch to rules version %d still waits for %s", r.Newest, r.WaitingFor)
 	}
-	return ""
+	return nil
 }

@@ -12,7 +12,7 @@ type alwaysPromises struct {
 func (a *alwaysPromises) durable(h *host, w *consensus.Write) {
 	if p := w.Promised; p != (consensus.Ballot{}) {
 		if p.Less(a.promised[h.id]) {
-			failf("%s took back its promise %v for %v", h.name, a.promised[h.id], p)
+			checkPromises.failf("%v lowered its promise on disk from ballot %v to %v", h, ballot(a.promised[h.id]), ballot(p))
 		}
 		a.promised[h.id] = p
 	}
@@ -26,7 +26,7 @@ func (a *alwaysPromises) durable(h *host, w *consensus.Write) {
 
 func (a *alwaysPromises) recovered(h *host, rec *consensus.Recovered) {
 	if rec.Promised.Less(a.promised[h.id]) {
-		failf("%s lost its promise %v: %v", h.name, a.promised[h.id], rec.Promised)
+		checkPromises.failf("%v had promised ballot %v, but restarted with %v", h, ballot(a.promised[h.id]), ballot(rec.Promised))
 	}
 	last := consensus.Slot(0)
 	if rec.Snapshot != nil {
@@ -34,7 +34,7 @@ func (a *alwaysPromises) recovered(h *host, rec *consensus.Recovered) {
 	}
 	last += consensus.Slot(len(rec.Entries))
 	if last < a.last[h.id] {
-		failf("%s lost slots: it had %d, it has %d", h.name, a.last[h.id], last)
+		checkPromises.failf("%v had synced up to slot %d, but restarted with a log that ends at %d", h, a.last[h.id], last)
 	}
 	// What the crash kept beyond the last sync counts from now on.
 	a.promised[h.id], a.last[h.id] = rec.Promised, last

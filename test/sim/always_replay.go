@@ -33,7 +33,7 @@ func (a *alwaysReplay) applied(w *World, h *host, answered bool, e *consensus.Ch
 		w.checks.holders.judge(w, a.model)
 	}
 	if int(e.Slot) > len(a.slots) {
-		failf("%s applied slot %d before any node applied slot %d", h.name, e.Slot, len(a.slots)+1)
+		checkAnswers.failf("%v applied slot %d before any node applied slot %d", h, e.Slot, len(a.slots)+1)
 	}
 	if answered {
 		outcomes := a.slots[e.Slot-1]
@@ -48,8 +48,8 @@ func (a *alwaysReplay) applied(w *World, h *host, answered bool, e *consensus.Ch
 
 // replay gives e to the model.
 func (a *alwaysReplay) replay(w *World, e *consensus.Chosen) []lockmodel.Outcome {
-	if a.model == nil {
-		a.model = lockmodel.New(lock.TimeoutsPerEntry)
+	if e.Effective {
+		w.narrator.entry = *e
 	}
 	switch {
 	case !e.Effective:
@@ -57,19 +57,18 @@ func (a *alwaysReplay) replay(w *World, e *consensus.Chosen) []lockmodel.Outcome
 	case e.Kind == consensus.KindLeaderStart:
 		s, err := lock.DecodeSettings(e.Payload)
 		if err != nil {
-			failf("settings in slot %d: %v", e.Slot, err)
+			checkAnswers.failf("slot %d has malformed settings: %v", e.Slot, err)
 		}
 		w.checks.tokens.started(s.TokenSeed)
 		a.model.Start(uint64(e.Now), modelSettings(s))
+		if w.trace.wanted() {
+			w.narrator.termStarted(s)
+		}
 		return nil
 	}
-	commands, err := commandsOf(e.Payload)
+	batch, err := modelCommands(e.Payload)
 	if err != nil {
-		failf("commands in slot %d: %v", e.Slot, err)
-	}
-	var batch []lockmodel.Command
-	for _, c := range commands {
-		batch = append(batch, modelCommand(c))
+		checkAnswers.failf("slot %d has malformed commands: %v", e.Slot, err)
 	}
 	outcomes := a.model.Apply(uint64(e.Now), batch)
 	for i := range outcomes {
@@ -82,24 +81,28 @@ func (a *alwaysReplay) replay(w *World, e *consensus.Chosen) []lockmodel.Outcome
 func (a *alwaysReplay) replied(h *host, r *node.Reply) {
 	s := h.sessionOf(r.Conn)
 	if s == nil {
-		failf("%s answers connection %d, which is gone", h.name, r.Conn.Index())
+		checkAnswers.failf("%v answered on connection %d, which is closed", h, r.Conn.Index())
 	}
 	for b := r.Bytes; len(b) > 0; {
 		f, n := s.parse(b)
 		if n == 0 {
-			failf("%s sends half a frame: %q", h.name, b)
+			checkProtocol.failf("%v sent an incomplete frame: %q", h, b)
 		}
 		b = b[n:]
+		if h.w.trace.wanted() {
+			s.traceReply(f)
+		}
 		h.w.checks.told.replied(s, &f)
 		if s.isOutcome(&f) {
-			a.claim(h, s, &f)
+			a.claim(s, &f)
 		}
 	}
 }
 
 // claim finds the outcome that f tells: the first of its connection that is not
 // told yet. A Busy may also stand for the connection's own cap.
-func (a *alwaysReplay) claim(h *host, s *session, f *reply) {
+func (a *alwaysReplay) claim(s *session, f *reply) {
+	var due *reply
 	for i := range a.due {
 		d := &a.due[i]
 		if d.given || d.Conn != uint64(s.conn) {
@@ -109,12 +112,37 @@ func (a *alwaysReplay) claim(h *host, s *session, f *reply) {
 			d.given = true
 			return
 		}
+		due = s.replyFor(&d.Outcome)
 		break
 	}
-	if f.op != 'B' {
-		failf("%s answers %c token=%d owner=%d id=%d %q, which is not what the log says next to that connection",
-			h.name, f.op, f.token, f.owner, f.id, f.text)
+	if f.Op != 'B' {
+		panic(wrongAnswer(s, f, due))
 	}
+}
+
+// wrongAnswer describes the reply got. due is what the log has next for s, or nil.
+func wrongAnswer(s *session, got, due *reply) *Failure {
+	h, o := s.host, s.answering
+	if !h.w.trace.wanted() {
+		o = s.requestOf(got)
+	}
+	var f *Failure
+	switch {
+	case o == nil:
+		f = checkAnswers.failure("%v sent c%d the answer %v, which fits none of its requests", h, s.client.id, *got)
+		if got.Text != "" {
+			f.add(keyList{got.Text})
+		}
+	case due != nil && s.answers(o, due):
+		f = checkAnswers.failure("%v answered %v with %v, but the log says %v", h, o, *got, due)
+	case due != nil:
+		f = checkAnswers.failure("%v answered %v with %v, but the log's next answer to c%d is %v for %v",
+			h, o, *got, s.client.id, due, s.requestOf(due))
+	default:
+		f = checkAnswers.failure("%v answered %v with %v, but according to the log no answer is due", h, o, *got)
+	}
+	f.site = "wrong answer"
+	return f
 }
 
 // end: everything that the round decided for an open connection has been told.
@@ -124,7 +152,8 @@ func (a *alwaysReplay) end(h *host) {
 		s := h.sessionOf(node.Conn(d.Conn))
 		switch {
 		case s != nil && !d.given:
-			failf("%s did not tell c%d the outcome %+v", h.name, s.client.id, d.Outcome)
+			r := s.replyFor(&d.Outcome)
+			checkAnswers.failf("%v did not give %v the answer that the log requires, %v", h, s.requestOf(r), r)
 		case s == nil && d.Verdict == lockmodel.Granted:
 			h.w.checks.givenBack.undelivered(h, d.Token)
 		}
@@ -147,6 +176,14 @@ func modelSettings(s lock.Settings) lockmodel.Settings {
 		MaxKeys: s.MaxKeys, MaxWaiters: s.MaxWaiters, MaxWaitersPerKey: s.MaxWaitersPerKey,
 		WaitZeroBlocks: s.WaitZeroBlocks, ReleaseOnGone: s.ReleaseOnGone, Lazy: s.Lazy, TokenSeed: s.TokenSeed,
 	}
+}
+
+func modelCommands(payload []byte) (batch []lockmodel.Command, err error) {
+	commands, err := commandsOf(payload)
+	for _, c := range commands {
+		batch = append(batch, modelCommand(c))
+	}
+	return batch, err
 }
 
 func modelCommand(c lock.Command) lockmodel.Command {

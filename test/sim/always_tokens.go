@@ -1,10 +1,6 @@
 package sim
 
-import (
-	"sort"
-
-	"ticketing/test/history"
-)
+import "sort"
 
 // alwaysRisingTokens: no token is given twice, none is at or below where the log
 // says that they begin, and a grant that was answered
@@ -29,19 +25,19 @@ func (a *alwaysRisingTokens) started(seed uint64) {
 	}
 }
 
-func (a *alwaysRisingTokens) granted(o *history.Op) {
+func (a *alwaysRisingTokens) granted(o *op) {
 	if a.seen == nil {
 		a.seen = map[uint64]bool{}
 	}
 	if o.Token <= a.begin {
-		failf("token %d was granted, and tokens begin above %d", o.Token, a.begin)
+		checkTokens.failf("%v got token %d, but tokens start above %d", o, o.Token, a.begin)
 	}
 	if o.Token == 0 || a.seen[o.Token] {
-		failf("token %d was given twice", o.Token)
+		checkTokens.failf("%v got token %d, which was granted before", o, o.Token)
 	}
 	a.seen[o.Token] = true
 	if before := a.greatestBefore(Time(o.Call)); o.Token <= before {
-		failf("token %d was granted after %d had been answered", o.Token, before)
+		checkTokens.failf("%v got token %d, but the higher token %d was granted before it was sent", o, o.Token, before)
 	}
 	most := o.Token
 	if n := len(a.answers); n > 0 {

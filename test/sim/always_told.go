@@ -38,26 +38,26 @@ func (a alwaysTold) replied(s *session, f *reply) {
 		a.replied3(s, f)
 		return
 	}
-	switch f.op {
+	switch f.Op {
 	case 'A', 'T', 'B', 'R', 'K', 'N':
 		s.asked--
 	case 'M':
 		s.sentOff = true
 	case 'E':
-		reason := proto.Reason(f.text)
+		reason := proto.Reason(f.Text)
 		s.sentOff = s.sentOff || reason == proto.NoLeader || reason == proto.NotActive
 	}
 }
 
 func (alwaysTold) replied3(s *session, f *reply) {
 	switch {
-	case f.op == 'L', f.op == 'E' && isRefusal3(f.code):
+	case f.Op == 'L', f.Op == 'E' && isRefusal3(f.Code):
 		return
-	case f.op == 'I' && !s.proposed[f.id]:
-		failf("%s says that request %d of c%d is open, and has put it into no entry", s.host.name, f.id, s.client.id)
-	case (f.op == 'M' || f.op == 'E' && f.code != wire3.GroupMismatch) && s.proposed[f.id]:
-		failf("%s says that request %d of c%d has no effect, and has put it into an entry", s.host.name, f.id, s.client.id)
-	case f.op == 'I':
+	case f.Op == 'I' && !s.proposed[f.ID]:
+		checkOpenRequests.failf("%v answered %v with %v, but never proposed it", s.host, s.requestOf(f), *f)
+	case (f.Op == 'M' || f.Op == 'E' && f.Code != wire3.GroupMismatch) && s.proposed[f.ID]:
+		checkOpenRequests.failf("%v answered %v with %v, which rules out any effect, but has proposed it", s.host, s.requestOf(f), *f)
+	case f.Op == 'I':
 		s.host.w.checks.stats.Indeterminate++
 	}
 	s.asked--
@@ -77,7 +77,11 @@ func isRefusal3(code wire3.Code) bool {
 func (alwaysTold) ended(h *host) {
 	for _, s := range h.sessions {
 		if s != nil && s.asked > 0 && (s.three || !s.sentOff) {
-			failf("%s no longer leads, and lets c%d wait for %d answers", h.name, s.client.id, s.asked)
+			f := checkOpenRequests.failure("%v stopped leading without telling c%d, which still waits for %d of its requests", h, s.client.id, s.asked)
+			for _, o := range s.open {
+				f.add(o)
+			}
+			panic(f)
 		}
 	}
 }

@@ -33,8 +33,8 @@ func (a *alwaysVows) leaves(w *World, h *host, m *consensus.Message) {
 		return
 	}
 	if d := &h.disk.image; d.promised.Less(m.Ballot) {
-		failf("%s sends a %s of ballot %v, and its disk has the promise %v",
-			h.name, messageNames[m.Type], ballot(m.Ballot), ballot(d.promised))
+		checkVotes.failf("%v sent %q for ballot %v before that promise was durable; its disk has promised=%v",
+			h, messageNames[m.Type], ballot(m.Ballot), ballot(d.promised))
 	}
 }
 
@@ -51,7 +51,7 @@ func (a *alwaysVows) acknowledges(w *World, h *host, m *consensus.Message) {
 			continue
 		}
 		if w.checks.log.slot(k).chosen == nil {
-			failf("%s acknowledges slot %d at %v, which is neither chosen nor on its disk", h.name, k, ballot(m.Ballot))
+			checkVotes.failf("%v acknowledged slot %d under ballot %v, but that entry is neither chosen nor on its disk", h, k, ballot(m.Ballot))
 		}
 	}
 	s.slot = max(s.slot, m.Slot)
@@ -71,7 +71,7 @@ func (a *alwaysVows) leads(h *host, b consensus.Ballot) {
 	now := leading{h, h.life}
 	before, known := a.leaders[b]
 	if known && before != now || b.Node != h.id {
-		failf("%s leads under ballot %v, which is that of another node or process", h.name, ballot(b))
+		checkVotes.failf("%v leads under ballot %v, which belongs to another node or an earlier process", h, ballot(b))
 	}
 	a.leaders[b] = now
 }

@@ -18,7 +18,7 @@ func (a *alwaysWhole) flushed(h *host) {
 	})
 	h.node.Locks(func(l *lock.Held) bool {
 		if a.held[l.Token] != l.Keys {
-			failf("%s holds %d keys with token %d, and %q says that they are %d", h.name, a.held[l.Token], l.Token, l.Key, l.Keys)
+			checkKeySets.failf("on %v, %v is one of a set of %d keys, but its %v holds %d", h, keyList{l.Key}, l.Keys, token(l.Token), a.held[l.Token])
 		}
 		return true
 	})

@@ -1,20 +1,13 @@
 package sim
 
 import (
-	"fmt"
-	"runtime/debug"
-
 	"ticketing/consensus"
+	"ticketing/jepsen/record"
 	"ticketing/node"
 	"ticketing/proto"
 	"ticketing/proto/wire3"
 	"ticketing/test/history"
 )
-
-// violation is a safety promise that was broken.
-type violation string
-
-func failf(format string, args ...any) { panic(violation(fmt.Sprintf(format, args...))) }
 
 // checks are all that watches over a world. Each checker has a file of its own,
 // named by when what it checks must hold: always, at the end, or after healing.
@@ -94,6 +87,9 @@ func (c *checks) durable(h *host, w *consensus.Write) {
 	if h.outcast {
 		return
 	}
+	if c.w.trace.wanted() {
+		h.traceSync(w)
+	}
 	c.promises.durable(h, w)
 	for i := range w.Entries {
 		if h.voter {
@@ -117,6 +113,9 @@ func (c *checks) flushed(h *host, out *node.Output) {
 		c.grow(h)
 	}
 	ended := c.leads(h, &st)
+	if c.w.trace.wanted() {
+		c.w.narrator.wrote(h, out.Writes)
+	}
 	c.givenBack.wrote(h, out.Writes)
 	c.told.wrote(h, out.Writes)
 	c.whole.flushed(h)
@@ -133,7 +132,7 @@ func (c *checks) flushed(h *host, out *node.Output) {
 	for i := range out.Applied {
 		e := &out.Applied[i]
 		if c.w.trace.wanted() {
-			c.w.trace.line(c.w.now, h.name, "apply", "%s", describeEntry(e))
+			c.w.trace.line(c.w.now, h.name, "apply", "%v", describeEntry(e))
 		}
 		chosen := c.log.applied(h, e)
 		c.counts.applied(c.w, h, e, chosen)
@@ -142,6 +141,9 @@ func (c *checks) flushed(h *host, out *node.Output) {
 		c.clock.applied(c.w, e, grants)
 		c.replay.applied(c.w, h, answered, e)
 		c.stats.Slots = max(c.stats.Slots, int(e.Slot))
+	}
+	if c.w.trace.wanted() && len(out.Applied) > 0 && int(st.Applied) == len(c.replay.slots) {
+		c.w.narrator.compare(h, slotRange{out.Applied[0].Slot, st.Applied})
 	}
 	for i := range out.Replies {
 		r := &out.Replies[i]
@@ -182,6 +184,7 @@ func (c *checks) wiped(h *host) {
 func (c *checks) sends(h *host, m *consensus.Message) {
 	if !h.outcast {
 		c.vows.leaves(c.w, h, m)
+		c.log.proposes(h, m)
 	}
 }
 
@@ -201,6 +204,7 @@ func (c *checks) leads(h *host, st *consensus.State) (ended bool) {
 	h.reign = consensus.Ballot{}
 	if reign != h.reign {
 		c.vows.leads(h, reign)
+		c.w.mark(h, record.LeaderKind, "leads under ballot "+ballot(reign).String())
 		c.stats.Leaders++
 		if c.w.leader() != nil {
 			c.stats.TwoLeaders++
@@ -221,20 +225,20 @@ var roleNames = [...]string{
 // dropped: a node has given up on a connection because it costs too much. No
 // client of these worlds does.
 func (c *checks) dropped(s *session) {
-	failf("%s dropped the connection of c%d", s.host.name, s.client.id)
+	checkProtocol.failf("%v dropped the connection of c%d, which was within its limits", s.host, s.client.id)
 }
 
 // turnedAway: a client has been sent elsewhere, or told that there is no answer.
 func (c *checks) turnedAway(s *session, r *reply) {
-	known := r.text == string(proto.NoLeader) || r.text == string(proto.NotActive)
+	known := r.Text == string(proto.NoLeader) || r.Text == string(proto.NotActive)
 	if s.three {
-		known = r.code == wire3.NoLeader || r.code == wire3.NotActive
+		known = r.Code == wire3.NoLeader || r.Code == wire3.NotActive
 	}
 	switch {
-	case r.op == 'E' && !known:
-		failf("c%d is told %q (%d) by %s, and has given no cause", s.client.id, r.text, r.code, s.host.name)
-	case r.op == 'M' && (len(c.w.hosts) == 1 || r.text == address(s.host.id) || s.three && int(r.slot) == s.host.place):
-		failf("c%d is sent from %s to %q (%d)", s.client.id, s.host.name, r.text, r.slot)
+	case r.Op == 'E' && !known:
+		checkProtocol.failf("%v sent c%d the error %v for a valid request", s.host, s.client.id, *r)
+	case r.Op == 'M' && (len(c.w.hosts) == 1 || r.Text == address(s.host.id) || s.three && int(r.Slot) == s.host.place):
+		checkProtocol.failf("%v redirected c%d to itself: %v", s.host, s.client.id, *r)
 	}
 }
 
@@ -243,7 +247,7 @@ func (c *checks) answered(o *op) {
 	switch o.Outcome {
 	case history.Granted:
 		c.stats.Grants++
-		c.tokens.granted(&o.Op)
+		c.tokens.granted(o)
 		if o.Set != nil {
 			c.stats.Sets++
 			if o.Return-o.Call > int64(second) {
@@ -272,7 +276,7 @@ func (c *checks) disconnected(s *session) {
 // late: an answer has not come for far longer than it may take.
 func (c *checks) late(o *op) {
 	if int64(o.Call) > c.calmFrom() {
-		failf("c%d waits in vain: %v", o.Client, &o.Op)
+		checkLate.failf("%v did not answer %v in time, although all faults had ended", o.session.host, o)
 	}
 }
 
@@ -283,11 +287,3 @@ func (c *checks) held(h *hold) { c.holders.held(c.w, h) }
 const settling = 5 * second
 
 func (c *checks) calmFrom() int64 { return int64(c.w.params.Duration + settling) }
-
-// finally checks what can only be judged at the end.
-func (c *checks) finally() (unjudged string) { return finallyExplained(c.w) }
-
-// stack shows where our own code panicked.
-func (c *checks) stack(v violation) {
-	c.w.trace.line(c.w.now, "--", "panic", "%s\n%s", v, debug.Stack())
-}

@@ -24,15 +24,25 @@ type client struct {
 }
 
 func (c *client) start() {
+	if !selected(c.w.reduction.Clients, c.id) {
+		c.session = &session{} // never connected
+		return
+	}
 	c.dial()
 	for range c.w.params.Client.Tasks {
 		t := &task{c: c}
 		c.tasks = append(c.tasks, t)
-		t.plan(c.think(), t.acquire)
+		t.plan(c.w.reduction.Idle+c.think(), t.acquire)
 	}
 }
 
 func (c *client) name() string { return fmt.Sprintf("c%d", c.id) }
+
+func (c *client) trace(event, format string, args ...any) {
+	if c.w.trace.wanted() {
+		c.w.trace.line(c.w.now, c.name(), event, format, args...)
+	}
+}
 
 func (c *client) think() Time { return c.w.clientRand.around(c.w.params.Client.Think) }
 
@@ -134,6 +144,7 @@ func (c *client) ended(s *session) {
 func (c *client) disconnected(s *session) {
 	c.w.checks.disconnected(s)
 	for _, o := range s.open {
+		c.trace("lost", "the connection closed with %v unanswered", o)
 		o.Return = int64(c.w.now)
 		if t := o.task; t != nil {
 			o.task = nil
@@ -164,7 +175,9 @@ func (c *client) submit(t *task, o *op) bool {
 	s.open = append(s.open, o)
 	c.w.history = append(c.w.history, o)
 	c.w.requests++
-	s.send(s.encode(o))
+	o.number, o.session, s.sent = c.w.requests, s, append(s.sent, o)
+	c.trace("send", "%v to %v", o, s.host)
+	s.send(s.version().Append(nil, o.id, &o.Op))
 	t.plan(Time(o.Wait)*second+p.Patience, func() { c.lostPatience(o) })
 	if r.chance(p.Reset) {
 		c.w.after(r.around(50*millisecond), func() { c.awake(func() { c.leaveIf(s) }) })
@@ -201,19 +214,19 @@ func (c *client) received(s *session, b []byte) {
 
 func (c *client) reply(s *session, r *reply) {
 	switch {
-	case r.op == 0:
-	case r.op == 'L':
-		c.w.trace.line(c.w.now, c.name(), "hear", "%s%d leads", r.text, r.slot)
+	case r.Op == 0:
+	case r.Op == 'L':
+		c.trace("hear", "%v", *r)
 	case s.three:
 		c.reply3(s, r)
-	case r.op == 'E' && len(s.refusals) > 0 && string(s.refusals[0]) == r.text:
+	case r.Op == 'E' && len(s.refusals) > 0 && string(s.refusals[0]) == r.Text:
 		s.refusals = s.refusals[1:]
 		c.w.checks.stats.Refusals++
-	case r.op == 'M', r.op == 'E':
-		c.w.trace.line(c.w.now, c.name(), "got", "%c %s", r.op, r.text)
+	case r.Op == 'M', r.Op == 'E':
+		c.trace("got", "%v from %v", *r, s.host)
 		c.w.checks.turnedAway(s, r)
 		if c.session == s && s.up {
-			if len(s.open) == 1 && r.op == 'M' {
+			if len(s.open) == 1 && r.Op == 'M' {
 				s.open[0].Outcome = history.Moved
 			}
 			c.turnedAway(r)
@@ -225,11 +238,11 @@ func (c *client) reply(s *session, r *reply) {
 
 // reply3 takes in a reply on wire 3: each names its request.
 func (c *client) reply3(s *session, r *reply) {
-	if code, refused := s.refused[r.id]; refused {
-		if r.op != 'E' || r.code != code {
-			failf("c%d got %c %d for a frame that must be refused with code %d", c.id, r.op, r.code, code)
+	if code, refused := s.refused[r.ID]; refused {
+		if r.Op != 'E' || r.Code != code {
+			checkProtocol.failf("%v answered a malformed request of c%d with %v, not with the error %q", s.host, c.id, *r, errorNames[code])
 		}
-		delete(s.refused, r.id)
+		delete(s.refused, r.ID)
 		c.w.checks.stats.Refusals++
 		return
 	}
@@ -237,13 +250,13 @@ func (c *client) reply3(s *session, r *reply) {
 		c.answer(s, r)
 		return
 	}
-	c.w.trace.line(c.w.now, c.name(), "got", "%c id=%d slot=%d code=%d", r.op, r.id, r.slot, r.code)
 	o := s.take(r)
+	c.trace("got", "%v for %v", *r, o)
 	if o == nil {
-		failf("c%d is told %c of request %d, which is not open", c.id, r.op, r.id)
+		checkProtocol.failf("c%d got %v from %v for %v, which expects no such answer", c.id, *r, s.host, s.requestOf(r))
 	}
 	o.Return = int64(c.w.now)
-	if r.op != 'I' {
+	if r.Op != 'I' {
 		c.w.checks.turnedAway(s, r)
 		o.Outcome = history.Moved // it has no effect, now and later
 	}
@@ -260,7 +273,7 @@ func (c *client) reply3(s *session, r *reply) {
 func (c *client) turnedAway(r *reply) {
 	next := c.target + 1 + c.w.clientRand.IntN(len(c.w.hosts))
 	for i, h := range c.w.hosts {
-		if r.op == 'M' && (address(h.id) == r.text || c.session.three && h.place == int(r.slot)) {
+		if r.Op == 'M' && (address(h.id) == r.Text || c.session.three && h.place == int(r.Slot)) {
 			next = i
 		}
 	}
@@ -271,7 +284,7 @@ func (c *client) turnedAway(r *reply) {
 func (c *client) answer(s *session, r *reply) {
 	o := s.take(r)
 	if o == nil {
-		failf("c%d got an answer that it did not wait for: %c token=%d owner=%d id=%d %q", c.id, r.op, r.token, r.owner, r.id, r.text)
+		checkProtocol.failf("c%d got %v from %v for %v, which expects no such answer", c.id, *r, s.host, s.requestOf(r))
 	}
 	c.settle(s, o, r)
 }
@@ -290,11 +303,11 @@ func (s *session) take(r *reply) *op {
 // settle records the outcome and goes on with the task. Where the client has
 // given up on the request, it knows the outcome now after all.
 func (c *client) settle(s *session, o *op, r *reply) {
-	o.Return, o.Outcome, o.settled = int64(c.w.now), r.outcome(), true
-	c.w.trace.line(c.w.now, c.name(), "got", "%c %s token=%d owner=%d id=%d", r.op, r.text, r.token, r.owner, r.id)
-	c.w.trace.mix(uint64(c.w.now) ^ uint64(r.op) ^ r.token)
+	o.Return, o.Outcome, o.settled = int64(c.w.now), r.Outcome(), true
+	c.trace("got", "%v for %v", *r, o)
+	c.w.trace.mix(uint64(c.w.now) ^ uint64(r.Op) ^ r.Token)
 	if o.Outcome == history.Granted {
-		o.Token = r.token
+		o.Token = r.Token
 	}
 	c.w.checks.answered(o)
 	if t := o.task; t != nil {
@@ -311,7 +324,8 @@ func (c *client) settle(s *session, o *op, r *reply) {
 // believe is what the client may believe after a grant: its lease runs from the
 // sending of the request, on its own clock.
 func (c *client) believe(o *op) *hold {
-	return &hold{client: c.id, conn: o.Conn, keys: o.Keys(), token: o.Token, until: c.safeUntil(o)}
+	o.hold = &hold{client: c.id, conn: o.Conn, keys: o.Keys(), token: o.Token, until: c.safeUntil(o)}
+	return o.hold
 }
 
 func (c *client) safeUntil(o *op) Time {

@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"ticketing/consensus"
+	"ticketing/lock"
 )
 
 // messageNames are the words of the trace, by type.
@@ -35,8 +37,10 @@ func (b ballot) String() string {
 	return fmt.Sprintf("%d.%d", b.Round, b.Node)
 }
 
-// describe is a message in few words: what is zero is left out.
-func describe(m *consensus.Message) string {
+type message consensus.Message
+
+// String leaves out the fields that are zero.
+func (m *message) String() string {
 	var s strings.Builder
 	s.WriteString(messageNames[m.Type])
 	say := func(name string, v uint64) {
@@ -55,8 +59,8 @@ func describe(m *consensus.Message) string {
 	say("slot", uint64(m.Slot))
 	say("last", uint64(m.Last))
 	say("commit", uint64(m.Commit))
-	if n := len(m.Entries); n > 0 {
-		fmt.Fprintf(&s, " entries=%d..%d", m.Entries[0].Slot, m.Entries[n-1].Slot)
+	if len(m.Entries) > 0 {
+		fmt.Fprintf(&s, " entries=%v", slotsOf(m.Entries))
 	}
 	if m.Meta != (consensus.SnapshotMeta{}) {
 		fmt.Fprintf(&s, " snapshot=%d chunk=%d/%d", m.Meta.Slot, m.Index, m.Meta.Chunks)
@@ -70,14 +74,97 @@ func describe(m *consensus.Message) string {
 	return s.String()
 }
 
-// describeEntry is what a slot holds, in few words.
-func describeEntry(e *consensus.Chosen) string {
-	what := fmt.Sprintf("commands %d bytes", len(e.Payload))
-	if e.Kind == consensus.KindLeaderStart {
-		what = "leader-start"
-	}
+type slotRange struct{ first, last consensus.Slot }
+
+func slotsOf(entries []consensus.Entry) slotRange {
+	return slotRange{entries[0].Slot, entries[len(entries)-1].Slot}
+}
+
+// String is first..last.
+func (r slotRange) String() string { return fmt.Sprintf("%d..%d", r.first, r.last) }
+
+func describeEntry(e *consensus.Chosen) phrase {
+	what := describePayload(e.Kind, e.Payload)
 	if !e.Effective {
-		what += " (without effect)"
+		what += " (skipped: from a past term)"
 	}
-	return fmt.Sprintf("slot=%d b=%v now=%.6fs %s", e.Slot, ballot(e.Origin), float64(e.Now)/1e9, what)
+	return phrasef("slot=%d b=%v log-time=%.6f %s", e.Slot, ballot(e.Origin), Time(e.Now).Seconds(), what)
+}
+
+func describeValue(e *consensus.Entry) string {
+	return fmt.Sprintf("[%s, from ballot %v at log time %.6f]", describePayload(e.Kind, e.Payload), ballot(e.Origin), Time(e.Stamp).Seconds())
+}
+
+var commandNames = map[byte]string{
+	'A': "acquire", 'a': "acquire", 'R': "release", 'r': "release", 'K': "renew", 'G': "disconnect", 'E': "expire", 'F': "free",
+}
+
+// describePayload summarizes an entry. It leaves decoding errors to alwaysReplay.
+func describePayload(kind consensus.Kind, payload []byte) string {
+	switch kind {
+	case consensus.KindLeaderStart:
+		return "leader-start"
+	case consensus.KindReplace:
+		return fmt.Sprintf("replace the store of n%d", payload[0])
+	}
+	if version, ok := lock.DecodeUpgrade(payload); ok {
+		return fmt.Sprintf("activate rules version %d", version)
+	}
+	commands, _ := lock.Decode(payload)
+	if len(commands) == 0 {
+		return "no commands"
+	}
+	var parts []string
+	for _, c := range commands {
+		if c.Set != nil {
+			c.Key = keyList(c.Set).String()
+		}
+		parts = append(parts, strings.TrimSpace(commandNames[c.Op]+" "+c.Key))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (w *World) describeFault(h *host, f fault) string {
+	what := faultNames[f.kind]
+	switch f.kind {
+	case faultDrift:
+		return fmt.Sprintf("drift to %.6f times real time", f.speed)
+	case faultSilence:
+		return "silence on " + w.describeLinks(w.shape(h, f.pick))
+	case faultPartition:
+		what += " cuts " + w.describeLinks(w.shape(h, f.pick))
+	case faultClog:
+		what += fmt.Sprintf(" %v>%v", h, picked(f, w.hosts))
+	case faultSuspend:
+		what += " " + picked(f, w.clients).name()
+	}
+	return fmt.Sprintf("%s for %.3f s", what, f.long.Seconds())
+}
+
+// describeLinks writes n1>n2 for one direction and n1-n2 for both.
+func (w *World) describeLinks(chosen func(from, to *host) bool) string {
+	var links []string
+	w.network.each(func(from, to *host, _ *link) {
+		switch {
+		case !chosen(from, to):
+		case !chosen(to, from):
+			links = append(links, from.name+">"+to.name)
+		case from.id < to.id:
+			links = append(links, from.name+"-"+to.name)
+		}
+	})
+	return cmp.Or(strings.Join(links, " "), "no link")
+}
+
+// traceSync traces the parts of a durable write that votes depend on.
+func (h *host) traceSync(w *consensus.Write) {
+	if w.Promised != (consensus.Ballot{}) {
+		h.w.trace.line(h.w.now, h.name, "sync", "promised=%v", ballot(w.Promised))
+	}
+	if len(w.Entries) > 0 {
+		h.w.trace.line(h.w.now, h.name, "sync", "entries=%v b=%v", slotsOf(w.Entries), ballot(w.Entries[0].Ballot))
+	}
+	if w.Snapshot != nil {
+		h.w.trace.line(h.w.now, h.name, "sync", "snapshot=%d", w.Snapshot.Slot)
+	}
 }

@@ -10,5 +10,6 @@
 // production, disk.go, network.go, session.go and clock.go what surrounds it,
 // faults.go what befalls it, client.go and task.go who uses it. Each checker
 // has a file that is named by when it must hold: always_, eventually_,
-// finally_.
+// finally_. narrator.go, explain.go and timeline.go explain a failure, and
+// shrink.go makes it smaller.
 package sim

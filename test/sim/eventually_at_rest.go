@@ -1,53 +1,57 @@
 package sim
 
 import (
-	"fmt"
-
 	"ticketing/consensus"
+	"ticketing/lock"
 )
 
 // eventuallyAtRest: some time after all faults have ended every request has its
 // answer, every node has applied the same log to its end, one of them leads, and
 // no key is held or waited for any more: all leases have long been over. It says
 // what is not so.
-func eventuallyAtRest(w *World) string {
+func eventuallyAtRest(w *World) *Failure {
 	for _, c := range w.clients {
 		for _, o := range c.session.open {
-			return fmt.Sprintf("c%d still waits: %v", c.id, &o.Op)
+			return Recovery.failure("%v never answered %v", c.session.host, o)
 		}
 		if len(c.session.refused) > 0 && c.session.up {
-			return fmt.Sprintf("c%d was not told that %d frames are bad", c.id, len(c.session.refused))
+			return Recovery.failure("c%d got no error for %d malformed requests", c.id, len(c.session.refused))
 		}
 		if len(c.session.refusals) > 0 && c.session.up {
-			return fmt.Sprintf("c%d was not told %s", c.id, c.session.refusals[0])
+			return Recovery.failure("c%d never got the error %s", c.id, c.session.refusals[0])
 		}
 	}
 	serving := 0
 	for _, h := range w.hosts {
 		if h.node == nil {
-			return fmt.Sprintf("%s does not run", h.name)
+			return Recovery.failure("%s is not running", h)
 		}
 		if h.node.Serving() {
 			serving++
 		}
 		if r := h.node.Roster(); len(w.hosts) > 1 && (r.Standing != consensus.StandingVoter || r.Stores[h.id-1] != h.store) {
-			return fmt.Sprintf("the store of %s is a %v", h.name, r.Standing)
+			return Recovery.failure("the store of %s does not vote: its standing is %v", h, r.Standing)
 		}
 		a, b := h.node.Status(), w.hosts[0].node.Status()
 		switch {
 		// The last entries may be on their way.
 		case a.Consensus.Applied+3 < b.Consensus.Applied:
-			return fmt.Sprintf("%s has applied %d, n1 %d", h.name, a.Consensus.Applied, b.Consensus.Applied)
+			return Recovery.failure("%s does not catch up: it has applied slot %d, and n1 slot %d", h, a.Consensus.Applied, b.Consensus.Applied)
 		case a.Keys > 0 || a.Waiters > 0:
-			return fmt.Sprintf("%s has %d keys and %d waiters", h.name, a.Keys, a.Waiters)
+			f := Recovery.failure("%s still has locks long after all leases should have expired (keys: %d, waiters: %d)", h, a.Keys, a.Waiters)
+			h.node.Locks(func(l *lock.Held) bool {
+				f.add(keyList{l.Key})
+				return false // one example is enough
+			})
+			return f
 		case a.Reserved > 0:
-			return fmt.Sprintf("%s keeps %d keys for nobody", h.name, a.Reserved)
+			return Recovery.failure("%s still reserves %d keys, but nobody waits", h, a.Reserved)
 		case a.Conns != h.connections():
-			return fmt.Sprintf("%s counts %d connections, it has %d", h.name, a.Conns, h.connections())
+			return Recovery.failure("%s counts %d connections, but has %d", h, a.Conns, h.connections())
 		}
 	}
 	if serving != 1 {
-		return fmt.Sprintf("%d nodes serve", serving)
+		return Recovery.failure("%d nodes serve clients instead of one", serving)
 	}
 	return stuckUpgrade(w)
 }

@@ -28,7 +28,7 @@ func (e *eventuallyHandedOver) ended(w *World, h *host) {
 		return
 	}
 	if took := w.now - a.at; took >= 2*w.params.ElectionTimeout {
-		failf("%s took %.3fs to hand leadership over", h.name, float64(took)/1e9)
+		checkHandOver.failf("%v took %.3f s to hand over leadership", h, took.Seconds())
 	}
 	for _, other := range w.hosts {
 		if other != h && other.leads() {
@@ -36,5 +36,5 @@ func (e *eventuallyHandedOver) ended(w *World, h *host) {
 			return
 		}
 	}
-	failf("%s led, was asked to end, and has ended before anybody else leads", h.name)
+	checkHandOver.failf("the leader %v stopped gracefully without a successor", h)
 }

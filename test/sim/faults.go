@@ -2,7 +2,6 @@ package sim
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 )
 
@@ -43,6 +42,7 @@ var faultNames = [faultKinds]string{
 // fault is one entry of the schedule. The schedule is drawn before the world
 // begins, so that a part of it can be left out to find what matters.
 type fault struct {
+	number   int // its place in the schedule
 	at       Time
 	kind     faultKind
 	host     int
@@ -54,13 +54,7 @@ type fault struct {
 	speed float64
 }
 
-func (f fault) String() string {
-	where := fmt.Sprintf("n%d", f.host+1)
-	if f.atLeader {
-		where = "leader"
-	}
-	return fmt.Sprintf("%s %s for %.3fs", faultNames[f.kind], where, float64(f.long)/1e9)
-}
+func picked[T any](f fault, list []T) T { return list[f.pick%uint64(len(list))] }
 
 // schedule draws the faults of a world, in order of time.
 func schedule(seed uint64, p *Params) []fault {
@@ -97,6 +91,9 @@ func schedule(seed uint64, p *Params) []fault {
 		add(faultSilence, f.Silence)
 	}
 	slices.SortStableFunc(list, func(a, b fault) int { return cmp.Compare(a.at, b.at) })
+	for i := range list {
+		list[i].number = i
+	}
 	return list
 }
 

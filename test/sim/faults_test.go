@@ -38,6 +38,9 @@ func TestEveryFaultAndCheckerIsInTheDocument(t *testing.T) {
 		t.Fatal(err)
 	}
 	names := faultNames[:]
+	for _, c := range Checks {
+		names = append(names, string(c))
+	}
 	for _, pattern := range []string{"always_*.go", "eventually_*.go", "finally_*.go"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {

@@ -14,7 +14,7 @@ const searchTime = 60 * time.Second
 
 // finallyExplained: what the clients have seen has an explanation. It knows
 // nothing of the log; always_replay.go compares with that.
-func finallyExplained(w *World) (unjudged string) {
+func finallyExplained(w *World) *Failure {
 	p := &w.params
 	var ops []history.Op
 	for _, o := range w.history {
@@ -35,9 +35,17 @@ func finallyExplained(w *World) (unjudged string) {
 	})
 	switch f.Verdict {
 	case history.Violated:
-		failf("what the clients saw, key %q: %s", f.Key, f.Why)
+		failure := checkHistory.failure("no correct server could have given the answers that clients saw: %s", f.Summary)
+		failure.visibleAt = Time(f.At)
+		failure.detail("because", "%s", f.Why)
+		for _, i := range f.Ops {
+			if o := w.history[i]; o.Kind != history.Gone {
+				failure.add(o)
+			}
+		}
+		return failure
 	case history.Inconclusive:
-		return "key " + f.Key + ": " + f.Why
+		return Inconclusive.failure("the history of %v could not be checked: %s", keyList{f.Key}, f.Why)
 	}
-	return ""
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"ticketing/test/history"
+	"ticketing/test/rawclient"
 )
 
 // op is one request of a client and what became of it.
@@ -12,6 +13,16 @@ type op struct {
 	id      uint64 // on wire 3
 	task    *task  // that waits for the answer; nil: nobody does any more
 	settled bool   // answered
+	number  int    // from 1; 0 for a disconnect
+	session *session
+	hold    *hold // what the client made of a grant
+
+	// Known only while tracing.
+	logSays   string // the model's last decision
+	queued    bool   // in the log and not yet decided
+	answers   string // all that the node has sent
+	lastReply *rawclient.Reply
+	replied   bool // the node has sent an outcome
 }
 
 // hold is keys that a client believes to hold until a true time.

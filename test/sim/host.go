@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"ticketing/consensus"
+	"ticketing/jepsen/record"
 	"ticketing/node"
 )
 
@@ -38,8 +39,9 @@ type host struct {
 	// life rises whenever a process starts or ends: what was on its way to an
 	// earlier one is dropped.
 	life     int
-	sessions []*session // by node.Conn.Index()
-	broken   []*session // whose stream can't be read on, in order
+	sessions []*session             // by node.Conn.Index()
+	conns    map[node.Conn]*session // of this process, including closed ones
+	broken   []*session             // whose stream can't be read on, in order
 	out      node.Output
 	inRound  bool
 	wake     consensus.Mono
@@ -49,6 +51,9 @@ type host struct {
 	paused  bool
 	backlog []func()
 }
+
+// String is the name in the trace.
+func (h *host) String() string { return h.name }
 
 // supervise is how soon a process that could not start is started again.
 const supervise = 700 * millisecond
@@ -84,6 +89,7 @@ func (h *host) start() {
 	h.applied = h.disk.image.first() - 1
 	h.w.trace.line(h.w.now, h.name, "start", "promised=%v commit=%d snapshot=%d log=%d",
 		ballot(rec.Promised), rec.Commit, h.disk.image.first()-1, len(rec.Entries))
+	h.w.mark(h, record.StartKind, h.name+" starts")
 	h.openRound()
 	h.joinNetwork()
 }
@@ -91,6 +97,7 @@ func (h *host) start() {
 // begin forgets what was of an earlier process.
 func (h *host) begin() {
 	h.life++
+	h.conns = map[node.Conn]*session{}
 	h.sessions, h.broken, h.backlog = nil, nil, nil
 	h.inRound, h.wake = false, 0
 	h.reign, h.stopping, h.paused = consensus.Ballot{}, false, false
@@ -168,7 +175,7 @@ func (h *host) stop() {
 	h.deliver(life, func() { h.node.Drain() })
 	h.w.after(stopTime, func() {
 		if h.life == life {
-			h.crash("asked to stop, and it took too long")
+			h.crash("killed: the graceful stop took too long")
 		}
 	})
 }

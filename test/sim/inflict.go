@@ -8,8 +8,11 @@ func (w *World) inflict(f fault) {
 			h = l
 		}
 	}
-	w.trace.line(w.now, h.name, "fault", "%v", f)
+	w.traceFault(h, f)
 	w.checks.stats.Faults[f.kind]++
+	if w.skips(h, f) {
+		return
+	}
 	switch f.kind {
 	case faultCrash:
 		w.down(h, f.long, func() { h.crash("killed") })
@@ -29,7 +32,7 @@ func (w *World) inflict(f fault) {
 	case faultDrift:
 		h.setRate(f.speed)
 	case faultSuspend:
-		c := w.clients[f.pick%uint64(len(w.clients))]
+		c := picked(f, w.clients)
 		c.suspend()
 		w.after(f.long, c.resume)
 	case faultWipe:
@@ -87,7 +90,7 @@ func (w *World) disturbLinks(h *host, f fault) {
 	case faultSilence:
 		w.network.silence(w.shape(h, f.pick))
 	case faultClog:
-		to := w.hosts[f.pick%uint64(len(w.hosts))]
+		to := picked(f, w.hosts)
 		l := w.network.link(h, to)
 		l.clogged = max(l.clogged, w.now+f.long)
 	case faultLag:
@@ -149,7 +152,7 @@ func (w *World) exile(h *host, f fault) {
 		mend()
 		w.after(Time(f.pick>>8)%(2*second), func() {
 			if l := w.leader(); l != nil && w.faulty {
-				w.down(l, w.params.Fault.DownFor, func() { l.crash("killed: the exile is back") })
+				w.down(l, w.params.Fault.DownFor, func() { l.crash("killed as the exiled node returns") })
 			}
 		})
 	})

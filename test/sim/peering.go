@@ -144,7 +144,7 @@ func (h *host) hear(from *host, as *consensus.Hello, m *consensus.Message) {
 	}
 	h.w.checks.members.heard(h, as)
 	if h.w.trace.wanted() {
-		h.w.trace.line(h.w.now, h.name, "recv", "%s %s", from.name, describe(m))
+		h.w.trace.line(h.w.now, h.name, "recv", "%s %v", from.name, (*message)(m))
 	}
 	h.node.Message(from.id, m)
 }

@@ -9,6 +9,9 @@ const (
 	second           = 1_000 * millisecond
 )
 
+// Seconds returns t in seconds.
+func (t Time) Seconds() float64 { return float64(t) / float64(second) }
+
 // event is something that happens at an instant. Those of one instant happen in
 // the order in which they were planned.
 type event struct {

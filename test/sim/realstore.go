@@ -48,14 +48,14 @@ func (s *realStore) open(rec consensus.Recovered, chunks [][]byte) {
 		LogFill:  realStoreLogFill,
 	})
 	if err != nil {
-		failf("the store does not open: %v", err)
+		checkStorage.failf("opening the store failed: %v", err)
 	}
 	s.store = store
 	if diff := differ(&got, &rec); diff != "" {
-		failf("the store comes back with another %s", diff)
+		checkStorage.failf("the store and the simulated disk recovered a different %s", diff)
 	}
 	if !slices.EqualFunc(gotChunks, chunks, bytes.Equal) {
-		failf("the store comes back with other chunks")
+		checkStorage.failf("the store and the simulated disk recovered different snapshot chunks")
 	}
 }
 
@@ -82,7 +82,7 @@ func sameEntry(a, b consensus.Entry) bool {
 
 func (s *realStore) write(ws []consensus.Write) {
 	if err := s.store.Write(ws); err != nil {
-		failf("the store does not take a write: %v", err)
+		checkStorage.failf("writing to the store failed: %v", err)
 	}
 }
 
@@ -91,7 +91,7 @@ func (s *realStore) check(gen uint64, index uint32, want []byte, there bool) {
 	got, err := s.store.ReadChunk(gen, index)
 	gone := errors.Is(err, storage.ErrGone)
 	if gone == there || err != nil && !gone || !bytes.Equal(got, want) {
-		failf("chunk %d of snapshot %d is another in the store: %d bytes, %v, not %d", index, gen, len(got), err, len(want))
+		checkStorage.failf("chunk %d of snapshot %d differs: the store has %d bytes (error: %v), the simulated disk %d", index, gen, len(got), err, len(want))
 	}
 }
 
@@ -112,7 +112,7 @@ func (s *realStore) close() {
 		return
 	}
 	if err := s.store.Close(); err != nil {
-		failf("the store does not close: %v", err)
+		checkStorage.failf("closing the store failed: %v", err)
 	}
 	s.store = nil
 }

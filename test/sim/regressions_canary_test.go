@@ -5,6 +5,7 @@ package sim
 import (
 	"os"
 	"os/exec"
+	"slices"
 	"testing"
 
 	"ticketing/planted"
@@ -21,7 +22,7 @@ func TestThePlantedBugsOfOldStoriesAreStillFound(t *testing.T) {
 		}
 		for _, r := range regressions(t) {
 			if r.bug == name && !fails(&r) {
-				t.Errorf("all is well, in spite of the bug: %s", r.line)
+				t.Errorf("no check catches the bug: %s", r.line)
 			}
 		}
 		return
@@ -40,5 +41,5 @@ func TestThePlantedBugsOfOldStoriesAreStillFound(t *testing.T) {
 
 func fails(r *regression) bool {
 	res := r.live()
-	return res.Failed()
+	return res.Failed() && slices.Contains(Checks, res.Failure.Check)
 }

@@ -17,7 +17,7 @@ type regression struct {
 }
 
 func (r *regression) live() Result {
-	return Run(r.seed, Options{Keep: Among(r.faults), params: func(p *Params) {
+	return Run(r.seed, Options{Reduction: Reduction{Faults: append([]int{}, r.faults...)}, params: func(p *Params) {
 		if r.withoutPings {
 			p.PingInterval, p.Fault.Silence, p.UpgradeDelay = 0, 0, 0
 		}
@@ -60,7 +60,7 @@ func regressions(t *testing.T) []regression {
 func TestWhatOnceFailedPasses(t *testing.T) {
 	for _, r := range regressions(t) {
 		if res := r.live(); res.Failed() {
-			t.Errorf("%s%s%s\n%s", res.Violation, res.Stuck, res.Unjudged, r.line)
+			t.Errorf("%v\n%s", res.Failure, r.line)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func (w *World) shorten(h *host) {
 		life := h.life
 		w.after(r.around(4*(w.params.Network.Delay+w.params.SyncTime)), func() {
 			if h.life == life && w.faulty {
-				w.down(h, r.around(d), func() { h.crash("killed: a short reign") })
+				w.down(h, r.around(d), func() { h.crash("killed by the fault short-reigns") })
 			}
 		})
 	}

@@ -70,6 +70,6 @@ func (r *revenant) endWhenServing(w *World, h *host, life int) {
 	default:
 		r.until = w.now
 		r.mend()
-		w.down(h, 4*w.params.ElectionTimeout, func() { h.crash("killed: the revenant's turn") })
+		w.down(h, 4*w.params.ElectionTimeout, func() { h.crash("killed by the fault revenant") })
 	}
 }

@@ -22,10 +22,11 @@ type session struct {
 	broken bool      // received what is no frame
 	asked  int       // requests taken in and not answered
 	// proposed are those on wire 3 that the host has put into entries.
-	proposed map[uint64]bool
-	sentOff  bool   // told to go elsewhere, or that there is no answer
-	unsent   []byte // replies not handed to the socket layer
-	slow     bool   // the client's side takes nothing just now
+	proposed  map[uint64]bool
+	sentOff   bool   // told to go elsewhere, or that there is no answer
+	unsent    []byte // replies not handed to the socket layer
+	slow      bool   // the client's side takes nothing just now
+	answering *op    // the request of the last reply; known only while tracing
 
 	// The client's side.
 	up       bool                  // usable: established and not ended
@@ -35,6 +36,7 @@ type session struct {
 	refusals []proto.Reason        // that must come, in order
 	refused  map[uint64]wire3.Code // likewise, on wire 3
 	lastID   uint64
+	sent     []*op // answered or not
 
 	toServer, toClient Time // when the last byte arrives
 }

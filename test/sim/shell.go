@@ -19,6 +19,7 @@ func (h *host) accept(s *session) {
 		h.sessions = append(h.sessions, nil)
 	}
 	h.sessions[s.conn.Index()] = s
+	h.conns[s.conn] = s
 }
 
 // received takes in bytes from a client.

@@ -27,8 +27,8 @@ func keepTheirPromises(t *testing.T, opt func(uint64) Options) {
 	}
 	Many(*firstSeed, n, 0, opt, func(r Result) bool {
 		if r.Failed() {
-			t.Errorf("seed %d: %s%s%s (again: go test ./test/sim -run %s -seed %d -worlds 1)",
-				r.Seed, r.Violation, r.Stuck, r.Unjudged, t.Name(), r.Seed)
+			t.Errorf("seed %d: %v (again: go test ./test/sim -run %s -seed %d -worlds 1)",
+				r.Seed, r.Failure, t.Name(), r.Seed)
 		}
 		return true
 	})

@@ -55,8 +55,8 @@ func TestAWorldOnTheRealStoreIsTheSameWorld(t *testing.T) {
 		}
 		plain, real := on(false), on(true)
 		if plain.Hash != real.Hash || real.Failed() {
-			t.Errorf("seed %d: hash %016x on the plain image, %016x on the real store: %s%s",
-				seed, plain.Hash, real.Hash, real.Violation, real.Stuck)
+			t.Errorf("seed %d: hash %016x on the plain image, %016x on the real store: %v",
+				seed, plain.Hash, real.Hash, real.Failure)
 		}
 		crashes += real.Stats.Crashes
 	}
@@ -85,20 +85,20 @@ func TestAStoreThatForgetsIsNoticed(t *testing.T) {
 		write(d, 1)
 		spoil(d)
 		d.crash(newStream(1, streamDisk))
-		if violationOf(func() { d.open() }) == "" {
+		if violationOf(func() { d.open() }) == nil {
 			t.Errorf("%s that the store does not have was not missed", name)
 		}
 		d.close()
 	}
 }
 
-// violationOf returns what f fails with, "" if it does not.
-func violationOf(f func()) (v violation) {
+// violationOf returns what f fails with, nil if it does not.
+func violationOf(f func()) (v *Failure) {
 	defer func() {
 		if r := recover(); r != nil {
-			v = r.(violation)
+			v = r.(*Failure)
 		}
 	}()
 	f()
-	return ""
+	return nil
 }

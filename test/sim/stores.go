@@ -23,7 +23,7 @@ func (d *disk) roster() (consensus.Roster, bool) {
 	}
 	r, err := consensus.DecodeRoster(d.image.roster)
 	if err != nil {
-		failf("a roster on a disk can't be read: %v", err)
+		checkStorage.failf("the member list on a disk is malformed: %v", err)
 	}
 	return r, true
 }
@@ -43,13 +43,23 @@ func (w *World) bearsLoss(h *host) bool {
 	return len(w.hosts) > 1
 }
 
+// skips reports whether f is more than the cluster promises to survive just now.
+func (w *World) skips(h *host, f fault) bool {
+	switch f.kind {
+	case faultWipe:
+		return !w.bearsLoss(h)
+	case faultOldCopy:
+		return !w.tellsApart(h)
+	case faultTwin:
+		return h.node == nil || !w.tellsApart(h)
+	}
+	return false
+}
+
 // wipe destroys a store and puts an empty one in its place. After a time the
 // operator has it put on the list.
 func (w *World) wipe(h *host, f fault) {
-	if !w.bearsLoss(h) {
-		return
-	}
-	h.crash("killed, and its disk is gone")
+	h.crash("killed; its store is wiped")
 	h.disk.close()
 	h.gone = &h.disk.image
 	h.disk = newDisk(w.params.RealStore, w.seed)
@@ -101,10 +111,7 @@ func (w *World) tellsApart(h *host) bool {
 
 // putBack runs a member on an old copy of its store, until the operator sees it.
 func (w *World) putBack(h *host, f fault) {
-	if !w.tellsApart(h) {
-		return
-	}
-	h.crash("killed, and an old copy of its disk put in")
+	h.crash("killed; a stale copy of its store is restored")
 	h.aside, h.disk = h.disk, &disk{image: h.copy.clone()}
 	h.outcast = true
 	w.checks.stats.OldCopies++
@@ -119,7 +126,7 @@ func (h *host) tryAgain(long Time) {
 	for i := range Time(2) {
 		h.w.after((i+1)*long/3, func() {
 			if h.outcast && h.node != nil {
-				h.crash("kept out, and restarted")
+				h.crash("restarted after being rejected")
 				h.restart()
 			}
 		})
@@ -131,7 +138,7 @@ func (h *host) rightDisk() {
 	if h.aside == nil {
 		return
 	}
-	h.crash("stopped, and its own disk put in")
+	h.crash("stopped; its real store is put back")
 	h.disk, h.aside = h.aside, nil
 	h.outcast = false
 	h.restart()
@@ -139,9 +146,6 @@ func (h *host) rightDisk() {
 
 // double runs a second process of a member on a copy of its store.
 func (w *World) double(h *host, f fault) {
-	if h.node == nil || !w.tellsApart(h) {
-		return
-	}
 	w.checks.stats.Twins++
 	w.twin = &host{
 		w: w, id: h.id, place: len(w.hosts), name: fmt.Sprintf("%s'", h.name), store: h.store, outcast: true,
@@ -154,7 +158,7 @@ func (w *World) double(h *host, f fault) {
 
 func (w *World) endTwin() {
 	if w.twin != nil {
-		w.twin.crash("stopped: it should never have run")
+		w.twin.crash("the duplicate process is stopped")
 		w.twin = nil
 	}
 }

@@ -43,7 +43,7 @@ func (t *task) again() {
 func (t *task) acquire() {
 	c, p := t.c, &t.c.w.params.Client
 	r := c.w.clientRand
-	if c.w.closing {
+	if most := c.w.reduction.Requests; c.w.closing || most != 0 && c.w.requests >= most {
 		return
 	}
 	if t.owner == 0 {

@@ -4,16 +4,21 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+
+	"ticketing/jepsen/record"
 )
 
 // trace is the story of a world: its hash always, its lines if somebody wants
 // to read them. docs/SIMULATOR.md has the legend.
 type trace struct {
-	hash uint64
-	out  io.Writer // nil: not wanted
+	hash   uint64
+	out    io.Writer // may be nil
+	keep   bool
+	lines  []Line         // if keep
+	events []record.Event // for the timeline
 }
 
-func (t *trace) wanted() bool { return t.out != nil }
+func (t *trace) wanted() bool { return t.out != nil || t.keep }
 
 // mix takes a number into the hash.
 func (t *trace) mix(v uint64) {
@@ -28,10 +33,41 @@ func (t *trace) mixBytes(b []byte) {
 	t.mix(h.Sum64())
 }
 
-// line writes one line: when, where, what, and more of it.
-func (t *trace) line(now Time, where, what, format string, args ...any) {
+// line writes one line: when, where, the event, and details. The types of args give its Subject.
+func (t *trace) line(now Time, where, event, format string, args ...any) {
 	if !t.wanted() {
 		return
 	}
-	fmt.Fprintf(t.out, "%12.6f  %-3s %-7s %s\n", float64(now)/1e9, where, what, fmt.Sprintf(format, args...))
+	l := Line{At: now, Where: where, Event: event, Text: fmt.Sprintf(format, args...)}
+	if t.out != nil {
+		fmt.Fprintln(t.out, l)
+	}
+	if t.keep {
+		l.add(args...)
+		t.lines = append(t.lines, l)
+	}
+}
+
+// Line is one line of a trace.
+type Line struct {
+	At                 Time
+	Where, Event, Text string
+	Subject
+}
+
+// failureEvent is the last line of a run that fails.
+const failureEvent = "WRONG"
+
+// String lays the line out in columns.
+func (l Line) String() string {
+	return fmt.Sprintf("%12.6f  %-3s %-7s %s", l.At.Seconds(), l.Where, l.Event, l.Text)
+}
+
+// isClusterEvent reports whether l may matter to every key and request.
+func (l *Line) isClusterEvent() bool {
+	switch l.Event {
+	case "fault", "heal", "start", "crash", "role", "term", "replace":
+		return true
+	}
+	return false
 }

@@ -7,7 +7,6 @@ import (
 	"ticketing/lock/lockmodel"
 	"ticketing/proto"
 	"ticketing/proto/wire3"
-	"ticketing/test/history"
 	"ticketing/test/rawclient"
 )
 
@@ -15,43 +14,34 @@ import (
 
 // reply is one frame of a server.
 type reply struct {
-	op    byte   // as on the wire; 0 is a keep-alive
-	id    uint64 // on wire 3, of the request
-	owner uint64
-	token uint64
-	text  string // a key, an address or a reason; wire 2
-	slot  uint8
-	code  wire3.Code
+	rawclient.Reply
 	frame []byte
 }
 
-// parse reads the first reply of b; n is 0 while it is not whole.
-func (s *session) parse(b []byte) (r reply, n int) {
-	ok := false
+func (s *session) version() rawclient.Version {
 	if s.three {
-		var f wire3.Reply
-		n, ok = wire3.ParseReply(b, &f)
-		r = reply{op: f.Op, id: f.ID, token: f.Token, slot: f.Slot, code: f.Code}
-	} else {
-		var f proto.Reply
-		n, ok = proto.ParseReply(b, &f)
-		r = reply{op: f.Op, owner: f.Owner, token: f.Token, text: string(f.Text)}
+		return rawclient.V3
 	}
-	if !ok {
-		failf("%s sends what is no frame: %q", s.host.name, b)
+	return rawclient.V2
+}
+
+// parse reads the first reply of b and returns its length, 0 if it is incomplete.
+func (s *session) parse(b []byte) (reply, int) {
+	r, n, err := s.version().Parse(b)
+	if err != nil {
+		checkProtocol.failf("%v sent a %v", s.host, err)
 	}
-	r.frame = b[:n]
-	return r, n
+	return reply{r, b[:n]}, n
 }
 
 // isOutcome reports whether r tells what the log has decided: it may also be a B that
 // it has not.
 func (s *session) isOutcome(r *reply) bool {
-	switch r.op {
+	switch r.Op {
 	case 0, 'M', 'L', 'I':
 		return false
 	case 'E':
-		return s.three && r.code == wire3.GroupMismatch
+		return s.three && r.Code == wire3.GroupMismatch
 	}
 	return true
 }
@@ -103,46 +93,8 @@ func outcomeFrame3(o *lockmodel.Outcome) []byte {
 	panic(fmt.Sprintf("BUG: verdict %d on wire 3", o.Verdict))
 }
 
-// encode is the frame of a request.
-func (s *session) encode(o *op) []byte {
-	if s.three {
-		return rawclient.V3.Append(nil, o.id, &o.Op)
-	}
-	return rawclient.V2.Append(nil, 0, &o.Op)
-}
-
 // answers reports whether r is to o.
-func (s *session) answers(o *op, r *reply) bool {
-	if s.three {
-		return o.id == r.id
-	}
-	if o.Key != r.text {
-		return false
-	}
-	switch r.op {
-	case 'A', 'T', 'B':
-		return o.Kind == history.Acquire && o.Owner == r.owner
-	case 'R':
-		return o.Kind == history.Release && o.Token == r.token
-	case 'K':
-		return o.Kind == history.Keep && o.Token == r.token
-	default:
-		return o.Kind != history.Acquire && o.Token == r.token
-	}
-}
-
-// outcome is what r says, as histories have it.
-func (r *reply) outcome() history.Outcome {
-	switch r.op {
-	case 'S':
-		return history.Granted
-	case 'G':
-		return history.Released
-	case 'E':
-		return history.Mismatched
-	}
-	return history.Outcome(rune(r.op))
-}
+func (s *session) answers(o *op, r *reply) bool { return s.version().Answers(r.Reply, o.id, &o.Op) }
 
 // isOf reports whether frame is how s is told of o.
 func (s *session) isOf(o *lockmodel.Outcome, frame []byte) bool {

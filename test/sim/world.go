@@ -6,6 +6,9 @@ import (
 	"math"
 
 	"ticketing/consensus"
+	"ticketing/jepsen/record"
+	"ticketing/lock"
+	"ticketing/lock/lockmodel"
 )
 
 // World is one simulated cluster with its clients, and all that befalls it.
@@ -25,6 +28,10 @@ type World struct {
 	requests int
 	checks   checks
 	trace    trace
+	narrator narrator
+
+	reduction Reduction
+	faults    []fault // that the reduction leaves
 
 	netRand, diskRand, clockRand, clientRand, hostRand, harmRand, wire3Rand stream
 
@@ -44,11 +51,13 @@ type Options struct {
 	Trace io.Writer
 	// Members takes the place of what the seed would draw, if not 0: 1, 3 or 5.
 	Members int
-	// Keep decides which faults of the schedule happen, by index; nil: all.
-	Keep func(i int) bool
+	// Explain keeps the trace, for Failure.Details and for Timeline, Filter and LeadUp of the Result.
+	Explain bool
+	Reduction
 
-	params func(*Params) // changes what was drawn
-	watch  func(*World)  // is called after each fault
+	params   func(*Params) // changes what was drawn
+	watch    func(*World)  // is called after each fault
+	giveUpAt Time          // if not 0, the run ends then without a failure
 }
 
 // Result is what became of a world.
@@ -58,53 +67,65 @@ type Result struct {
 	Simulated Time
 	Members   int
 	Requests  int
-	Faults    int // that happened
-	// Violation is what safety promise was broken, Stuck what did not come
-	// to rest after healing, Unjudged why the clients' history has no verdict.
-	// All empty: all is well.
-	Violation string
-	Stuck     string
-	Unjudged  string
+	Faults    []int    // that happened
+	Clients   []int    // that took part
+	Failure   *Failure // nil if all is well
 	Stats     Stats
+	Timeline  *record.Run
+
+	lines []Line
 }
 
 // Failed reports whether something is wrong.
-func (r *Result) Failed() bool { return r.Violation != "" || r.Stuck != "" || r.Unjudged != "" }
+func (r *Result) Failed() bool { return r.Failure != nil }
 
-// Run lives through the world of a seed.
-func Run(seed uint64, opt Options) (res Result) {
+// Run simulates the run of a seed.
+func Run(seed uint64, opt Options) Result {
 	w := newWorld(seed, opt)
-	defer func() {
-		if r := recover(); r != nil {
-			v, ok := r.(violation)
-			if !ok {
-				v = violation(fmt.Sprintf("panic: %v", r))
-				w.checks.stack(v)
-			}
-			w.trace.line(w.now, "--", "WRONG", "%s", v)
-			res.Violation = string(v)
-		}
-		res.Seed, res.Hash, res.Simulated = seed, w.trace.hash, w.now
-		res.Members, res.Requests = len(w.hosts), w.requests
-		res.Stats = w.checks.stats
-		w.close()
-	}()
-	for i, f := range w.schedule() {
-		if opt.Keep == nil || opt.Keep(i) {
-			res.Faults++
-			w.at(f.at, func() {
-				w.inflict(f)
-				if opt.watch != nil {
-					opt.watch(w)
-				}
-			})
+	defer w.close()
+	res := Result{Seed: seed, Members: len(w.hosts)}
+	for _, c := range w.clients {
+		if selected(opt.Clients, c.id) {
+			res.Clients = append(res.Clients, c.id)
 		}
 	}
-	res.Stuck = w.live()
-	if res.Stuck == "" {
-		res.Unjudged = w.checks.finally()
+	for _, f := range w.faults {
+		w.at(f.at, func() {
+			res.Faults = append(res.Faults, f.number)
+			w.inflict(f)
+			if opt.watch != nil {
+				opt.watch(w)
+			}
+		})
+	}
+	if opt.giveUpAt != 0 {
+		w.at(opt.giveUpAt, func() { panic(givenUp{}) })
+	}
+	if res.Failure = w.run(); res.Failed() && w.trace.wanted() {
+		w.trace.line(w.now, "--", failureEvent, "%v", res.Failure)
+		w.explain(res.Failure)
+	}
+	res.Hash, res.Simulated, res.Requests, res.Stats = w.trace.hash, w.now, w.requests, w.checks.stats
+	if opt.Explain {
+		res.lines, res.Timeline = w.trace.lines, w.timeline(res.Failure)
 	}
 	return res
+}
+
+// givenUp is the panic that ends a run at Options.giveUpAt.
+type givenUp struct{}
+
+// run returns the first failure, or nil.
+func (w *World) run() (f *Failure) {
+	defer func() {
+		if r := recover(); r != nil && r != (givenUp{}) {
+			f = failureOf(r)
+		}
+	}()
+	if stuck := w.live(); stuck != nil {
+		return stuck
+	}
+	return finallyExplained(w)
 }
 
 // paramsOf draws what the world of a seed is like.
@@ -131,9 +152,17 @@ func newWorld(seed uint64, opt Options) *World {
 		harmRand:   newStream(seed, streamHarm),
 		wire3Rand:  newStream(seed, streamWire3),
 		faulty:     true,
-		trace:      trace{out: opt.Trace, hash: seed},
+		trace:      trace{out: opt.Trace, keep: opt.Explain, hash: seed},
+		reduction:  opt.Reduction,
 	}
 	p := &w.params
+	w.faults = opt.faults(schedule(seed, p))
+	opt.apply(p)
+	w.narrator = newNarrator(w)
+	w.checks.replay.model = lockmodel.New(lock.TimeoutsPerEntry)
+	if w.trace.wanted() {
+		w.checks.replay.model.Watch = w.narrator.step
+	}
 	w.keys = newKeyring(p.Client.Keys, p.Client.KeyLife)
 	w.network.w = w
 	w.checks.w = w
@@ -148,8 +177,6 @@ func newWorld(seed uint64, opt Options) *World {
 	}
 	return w
 }
-
-func (w *World) schedule() []fault { return schedule(w.seed, &w.params) }
 
 // drawRate draws the rate of a clock.
 func (w *World) drawRate() float64 { return 1 + w.params.Drift*(2*w.clockRand.Float64()-1) }
@@ -183,8 +210,8 @@ func (w *World) wallMicros(h *host) uint64 {
 const calmMost = 30
 
 // live is the phases of a world: faults, calm, rest. It says what has not come
-// to rest, "" if all has.
-func (w *World) live() (stuck string) {
+// to rest, nil if all has.
+func (w *World) live() (stuck *Failure) {
 	for _, h := range w.hosts {
 		w.after(w.hostRand.span(0, 100*millisecond), h.restart)
 	}
@@ -200,7 +227,7 @@ func (w *World) live() (stuck string) {
 	w.until(end)
 	for w.requests < w.params.Requests {
 		if end > calmMost*w.params.Duration {
-			return fmt.Sprintf("only %d requests have been made in all this time", w.requests)
+			return Recovery.failure("clients could make only %d requests", w.requests)
 		}
 		end += second
 		w.until(end)
@@ -212,13 +239,13 @@ func (w *World) live() (stuck string) {
 
 // rest waits for everything to come to rest: for as long as that may take, and
 // again so long for as long as the last of the members gets on, so that slow is not
-// taken for stuck. It says what has not come to rest, "" if all has.
-func (w *World) rest(end Time) (stuck string) {
+// taken for stuck. It says what has not come to rest, nil if all has.
+func (w *World) rest(end Time) (stuck *Failure) {
 	for range restsMax {
 		before := w.leastApplied()
 		end += w.params.Rest
 		w.until(end)
-		if stuck = eventuallyAtRest(w); stuck == "" || w.leastApplied() == before {
+		if stuck = eventuallyAtRest(w); stuck == nil || w.leastApplied() == before {
 			return stuck
 		}
 	}
@@ -244,7 +271,7 @@ func (w *World) until(t Time) {
 
 // heal ends all faults and runs what is down.
 func (w *World) heal() {
-	w.trace.line(w.now, "--", "heal", "")
+	w.trace.line(w.now, "--", "heal", "all faults end")
 	w.faulty = false
 	w.shortUntil, w.revenant = 0, nil
 	w.network.heal()
@@ -272,7 +299,7 @@ func (w *World) leaveCore() bool {
 	for i := range (len(w.hosts) - 1) / 2 {
 		h := w.hosts[(first+i)%len(w.hosts)]
 		h.away = true
-		h.crash("killed, and stays away")
+		h.crash("killed; the majority must serve without it")
 	}
 	w.checks.stats.Cores++
 	return true

@@ -1,0 +1,156 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"ticketing/cmd/internal/rawargs"
+	"ticketing/planted"
+	"ticketing/test/sim"
+)
+
+// The flags in a group need a single run.
+type flags struct {
+	Seed   uint64        `help:"Seed of the simulation, or of the first of several." default:"1"`
+	Seeds  int           `help:"Number of simulations to run, starting at --seed." default:"1"`
+	For    time.Duration `help:"Run as many simulations as fit in this time, starting at --seed." placeholder:"60s"`
+	Shrink bool          `help:"If a run fails, search for one that fails alike with fewer faults, clients and requests in less time, and show that."`
+	Bug    string        `help:"Enable this planted bug; 'help' lists them." placeholder:"NAME"`
+	Canary bool          `help:"Require each planted bug, or just --bug, to be caught by the check named for it: with its recorded seed, or else within --seeds simulations."`
+
+	Verbose bool     `group:"show" short:"v" help:"Print every event."`
+	Key     []string `group:"show" help:"Print only the events of these keys." placeholder:"KEY"`
+	Request []int    `group:"show" help:"Print only the events of the requests with these numbers." placeholder:"N"`
+	HTML    string   `group:"show" help:"Write a timeline to this file." placeholder:"FILE"`
+
+	Faults      []string      `group:"reduce" help:"Inject only the faults with these numbers, or 'none'." placeholder:"N"`
+	Clients     []string      `group:"reduce" help:"Run only the clients with these numbers, or 'none'." placeholder:"N"`
+	Tasks       int           `group:"reduce" help:"Limit each client to this many concurrent requests." placeholder:"N"`
+	MaxRequests int           `group:"reduce" help:"Acquire nothing more after this many requests." placeholder:"N"`
+	Idle        time.Duration `group:"reduce" help:"Send no requests before this time." placeholder:"TIME"`
+	Skip        time.Duration `group:"reduce" help:"Skip this much of the fault schedule, so that later faults come earlier." placeholder:"TIME"`
+	HealAt      time.Duration `group:"reduce" help:"End all faults at this time." placeholder:"TIME"`
+
+	reduction sim.Reduction
+}
+
+func parse(args []string, stdout, stderr io.Writer) (*flags, error) {
+	var f flags
+	parser := kong.Must(&f, kong.Name("ticketsim"), kong.Writers(stdout, stderr), rawargs.Option(),
+		kong.Groups{"show": "Showing a single run:", "reduce": "Reducing a single run (--shrink finds these):"},
+		kong.Description("Deterministic cluster simulator: the same seed always gives the same run."))
+	ctx, err := parser.Parse(args)
+	if err != nil {
+		return nil, err
+	}
+	for _, given := range ctx.Path {
+		if given.Flag == nil {
+			continue
+		}
+		if other := f.overriding(given.Flag); other != "" {
+			return nil, fmt.Errorf("--%s has no effect with %s", given.Flag.Name, other)
+		}
+		if v := given.Flag.Target; v.CanInt() && v.Int() <= 0 {
+			return nil, fmt.Errorf("--%s must be positive", given.Flag.Name)
+		}
+	}
+	if err := f.checkBug(); err != nil {
+		return nil, err
+	}
+	return &f, f.reduce()
+}
+
+// overriding names the flag that would leave a given one without effect, if any.
+func (f *flags) overriding(given *kong.Flag) string {
+	single := given.Group != nil
+	switch name := given.Name; {
+	case f.Bug == "help" && name != "bug":
+		return "--bug help"
+	case f.Canary && (single || name == "shrink"):
+		return "--canary"
+	case f.For > 0 && (single || name == "seeds"):
+		return "--for"
+	case f.Seeds > 1 && single:
+		return "--seeds"
+	case name == "skip" && isNone(f.Faults):
+		return "--faults none"
+	case (name == "tasks" || name == "max-requests" || name == "idle") && isNone(f.Clients):
+		return "--clients none"
+	}
+	return ""
+}
+
+func (f *flags) checkBug() error {
+	switch {
+	case f.Bug == "help":
+	case f.Bug != "" && !slices.Contains(planted.Names(), f.Bug):
+		return fmt.Errorf("unknown bug %q; --bug help lists them", f.Bug)
+	case (f.Canary || f.Bug != "") && !planted.Possible:
+		return errors.New("planted bugs require a build with -tags canary")
+	}
+	return nil
+}
+
+func (f *flags) reduce() (err error) {
+	r := sim.Reduction{Tasks: f.Tasks, Requests: f.MaxRequests, Idle: sim.Time(f.Idle), Skip: sim.Time(f.Skip), HealAt: sim.Time(f.HealAt)}
+	if r.Faults, err = numbers("--faults", f.Faults); err != nil {
+		return err
+	}
+	if r.Clients, err = numbers("--clients", f.Clients); err != nil {
+		return err
+	}
+	f.reduction = r
+	return r.Validate(f.Seed)
+}
+
+func isNone(words []string) bool { return slices.Equal(words, []string{"none"}) }
+
+func numbers(flag string, words []string) (list []int, err error) {
+	if isNone(words) {
+		return []int{}, nil
+	}
+	for _, word := range words {
+		n, err := strconv.Atoi(word)
+		if err != nil {
+			return nil, fmt.Errorf("%s takes numbers or just 'none', not %q", flag, word)
+		}
+		list = append(list, n)
+	}
+	return list, nil
+}
+
+// command returns the command line that repeats a single run.
+func (f *flags) command() string {
+	line := fmt.Sprintf("ticketsim --seed %d", f.Seed)
+	add := func(wanted bool, flag string, value any) {
+		if wanted {
+			line += fmt.Sprintf(" --%s %v", flag, value)
+		}
+	}
+	r := &f.reduction
+	faults, clients := join(r.Faults) != "none", join(r.Clients) != "none"
+	add(f.Bug != "", "bug", f.Bug)
+	add(r.Faults != nil, "faults", join(r.Faults))
+	add(r.Clients != nil, "clients", join(r.Clients))
+	add(clients && r.Tasks != 0, "tasks", r.Tasks)
+	add(clients && r.Requests != 0, "max-requests", r.Requests)
+	add(clients && r.Idle != 0, "idle", time.Duration(r.Idle))
+	add(faults && r.Skip != 0, "skip", time.Duration(r.Skip))
+	add(r.HealAt != 0, "heal-at", time.Duration(r.HealAt))
+	return line
+}
+
+// join is the inverse of numbers.
+func join(list []int) string {
+	if list != nil && len(list) == 0 {
+		return "none"
+	}
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(list), "[]"), " ", ",")
+}

@@ -1,0 +1,117 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+
+	"ticketing/lock/lockmodel"
+	"ticketing/proto/wire3"
+	"ticketing/test/history"
+)
+
+// phrase is a part of a message that keeps its arguments for Subject.add.
+type phrase struct {
+	format string
+	args   []any
+}
+
+func phrasef(format string, args ...any) phrase { return phrase{format, args} }
+
+// String formats the phrase.
+func (p phrase) String() string { return fmt.Sprintf(p.format, p.args...) }
+
+type token uint64
+
+// String keeps the last digits, which are enough to compare tokens by eye.
+func (t token) String() string {
+	if t < 10_000 {
+		return fmt.Sprintf("token %d", uint64(t))
+	}
+	return fmt.Sprintf("token …%04d", uint64(t)%10_000)
+}
+
+type keyList []string
+
+// String joins the keys of a set.
+func (k keyList) String() string { return strings.Join(k, "+") }
+
+// String is the request without its answer.
+func (o *op) String() string {
+	if o == nil {
+		return "an unknown request"
+	}
+	keys := keyList(o.Keys())
+	switch o.Kind {
+	case history.Acquire:
+		return fmt.Sprintf("#%d (c%d acquire %v, wait %d s, lease %d s)", o.number, o.Client, keys, o.Wait, o.Lease)
+	case history.Keep:
+		return fmt.Sprintf("#%d (c%d renew %v, %v, lease %d s)", o.number, o.Client, keys, token(o.Token), o.Lease)
+	}
+	return fmt.Sprintf("#%d (c%d release %v, %v)", o.number, o.Client, keys, token(o.Token))
+}
+
+var (
+	replyNames = map[byte]string{
+		'T': "timed out", 'B': "busy", 'R': "released", 'G': "released", 'K': "renewed", 'N': "not held", 'I': "indeterminate",
+	}
+	errorNames = map[wire3.Code]string{
+		wire3.BadKey: "bad key", wire3.BadLease: "bad lease", wire3.NotActive: "not active", wire3.NoLeader: "no leader",
+		wire3.BadKeySet: "bad key set", wire3.GroupMismatch: "wrong key set", wire3.BadToken: "bad token",
+	}
+)
+
+// String is the opcode and its meaning.
+func (r reply) String() string {
+	meaning := replyNames[r.Op]
+	switch r.Op {
+	case 'A', 'S':
+		meaning = fmt.Sprintf("granted, %v", token(r.Token))
+	case 'E':
+		meaning = r.Text + errorNames[r.Code]
+	case 'M', 'L':
+		meaning = "the leader is " + r.leader()
+	}
+	return fmt.Sprintf("%c (%s)", r.Op, meaning)
+}
+
+func (r reply) leader() string {
+	if name, _, ok := strings.Cut(r.Text, ":"); ok {
+		return name
+	}
+	if r.Slot == wire3.NoSlot {
+		return "unknown"
+	}
+	return fmt.Sprintf("n%d", r.Slot+1)
+}
+
+// replyFor returns the reply that tells s of an outcome.
+func (s *session) replyFor(o *lockmodel.Outcome) *reply {
+	r, _ := s.parse(s.outcomeFrame(o))
+	return &r
+}
+
+// request returns the first request sent on s that matches, or nil. s may be nil.
+func (s *session) request(matches func(*op) bool) *op {
+	if s == nil {
+		return nil
+	}
+	for _, o := range s.sent {
+		if matches(o) {
+			return o
+		}
+	}
+	return nil
+}
+
+// requestOf returns the request that r answers, or nil. In protocol version 2 several
+// can look alike, so an unanswered one is preferred.
+func (s *session) requestOf(r *reply) (found *op) {
+	for _, o := range s.sent {
+		if s.three && o.id == r.ID || s.answers(o, r) {
+			if found = o; !o.settled && !o.replied {
+				break
+			}
+		}
+	}
+	return found
+}

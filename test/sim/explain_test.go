@@ -1,0 +1,106 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// short keeps a run cheap.
+var short = Reduction{Requests: 500, HealAt: 10 * second}
+
+func TestTheExplanationIsTrueAndLeavesTheRunAlone(t *testing.T) {
+	for seed := *firstSeed; seed < *firstSeed+8; seed++ {
+		w := newWorld(seed, Options{Explain: true, Reduction: short})
+		for _, f := range w.faults {
+			w.at(f.at, func() { w.inflict(f) })
+		}
+		if f := w.run(); f != nil {
+			t.Fatalf("seed %d: %v", seed, f)
+		}
+		w.close()
+		if w.trace.hash != Run(seed, Options{Reduction: short}).Hash {
+			t.Errorf("seed %d: tracing changes the run", seed)
+		}
+		for _, l := range w.trace.lines {
+			if l.Event == "diverge" || strings.Contains(l.Text, "unknown request") || strings.Contains(l.Text, "%!") {
+				t.Fatalf("seed %d: %v", seed, l)
+			}
+		}
+		for _, o := range w.history {
+			// A node answers busy by itself if a connection has too many requests.
+			if o.settled && o.lastReply.Op != 'B' && !strings.HasPrefix(o.logSays, reply{Reply: *o.lastReply}.String()) {
+				t.Fatalf("seed %d: %v got %s, but the explanation is %q", seed, o, o.answers, o.logSays)
+			}
+		}
+	}
+}
+
+func TestFiltersFollowARequestOrAKey(t *testing.T) {
+	r := Run(2, Options{Explain: true, Reduction: short})
+	grant := r.lines[slices.IndexFunc(r.lines, func(l Line) bool { return l.Event == "got" && strings.Contains(l.Text, "granted") })]
+	var events []string
+	for _, l := range r.Filter(nil, grant.Requests) {
+		if !l.isClusterEvent() {
+			events = append(events, l.Event)
+		}
+	}
+	if got := fmt.Sprint(events); got != "[send propose log reply got]" {
+		t.Errorf("the events of %v are %s", grant, got)
+	}
+	lines := slices.DeleteFunc(r.Filter(grant.Keys, nil), func(l Line) bool { return l.isClusterEvent() })
+	if len(lines) <= len(events) || slices.ContainsFunc(lines, func(l Line) bool { return !strings.Contains(l.Text, grant.Keys[0]) }) {
+		t.Errorf("the lines of %v are %v", grant.Keys, lines)
+	}
+	if lines := r.Filter([]string{"key-"}, nil); lines != nil {
+		t.Errorf("a prefix of a key matches %v", lines)
+	}
+}
+
+// Otherwise shrinking could produce a failure of its own.
+func TestReducedRunsPass(t *testing.T) {
+	for i, r := range []Reduction{
+		{Faults: []int{}, Clients: []int{}},
+		{Clients: []int{3}, Tasks: 1},
+		{Requests: 1, HealAt: millisecond},
+		{Idle: 60 * second, HealAt: second},
+		{Skip: 30 * second, Idle: 4 * second, HealAt: 5 * second},
+	} {
+		if res := Run(*firstSeed+uint64(i), Options{Reduction: r}); res.Failed() {
+			t.Errorf("seed %d with %+v: %v", res.Seed, r, res.Failure)
+		}
+	}
+}
+
+func TestShrinkingDropsEverythingAndKeepsTheFailure(t *testing.T) {
+	opt := Options{watch: func(w *World) {
+		if w.requests == 0 {
+			checkTokens.failf("a smaller failure of another kind")
+		}
+		if w.now+w.reduction.Skip > 5*second {
+			checkTokens.failf("the wanted failure")
+		}
+	}}
+	before := Run(2, opt)
+	opt.Reduction = Shrink(before, opt, 100)
+	after := Run(2, opt)
+	if !after.Failed() || after.Failure.Summary != "the wanted failure" || len(after.Faults) != 1 || len(after.Clients)*2 > len(before.Clients) ||
+		after.Requests*10 > before.Requests || after.Simulated*10 > before.Simulated {
+		t.Errorf("%+v shrinks\n%+v to\n%+v", opt.Reduction, before, after)
+	}
+}
+
+func failAnAssertion(*World) { panic("BUG: on purpose") }
+
+func TestAPanicIsNoCheck(t *testing.T) {
+	for want, watch := range map[Check]func(*World){
+		"assertion in sim.failAnAssertion": failAnAssertion,
+		crash:                              func(w *World) { w.hosts[maxMembers].pause() },
+	} {
+		f := Run(2, Options{watch: watch}).Failure
+		if f == nil || f.Check != want || !strings.Contains(fmt.Sprint(f.Details), "explain_test.go") {
+			t.Errorf("got %v, want %s with its stack", f, want)
+		}
+	}
+}

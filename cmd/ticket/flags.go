@@ -95,9 +95,9 @@ func (*statusFlags) Help() string {
 }
 
 type locksFlags struct {
-	Prefix  string        `placeholder:"TEXT" help:"List only keys with this prefix (default: all)."`
-	HeldFor time.Duration `default:"0s" placeholder:"DURATION" help:"List only locks held for at least this long (default ${default})."`
-	Limit   int           `default:"100" placeholder:"N" help:"Maximum number of locks to list (default ${default})."`
+	Prefix  string   `placeholder:"TEXT" help:"List only keys with this prefix (default: all)."`
+	HeldFor duration `default:"0s" placeholder:"DURATION" help:"List only locks held for at least this long (default ${default})."`
+	Limit   int      `default:"100" placeholder:"N" help:"Maximum number of locks to list (default ${default})."`
 }
 
 // Help is printed below the flags.
@@ -156,36 +156,6 @@ func (k lockKey) Validate() error {
 		return fmt.Errorf("key %q must be 1 to %d bytes of UTF-8 without spaces or line breaks", string(k), proto.KeyMaxBytes)
 	}
 	return nil
-}
-
-// waitTime and leaseTime are durations that the protocol can express.
-type (
-	waitTime  time.Duration
-	leaseTime time.Duration
-)
-
-const longestTime = (1<<16 - 1) * time.Second
-
-// UnmarshalText is called by the parser.
-func (w *waitTime) UnmarshalText(text []byte) error {
-	d, err := wholeSeconds(string(text), 0)
-	*w = waitTime(d)
-	return err
-}
-
-// UnmarshalText is called by the parser.
-func (l *leaseTime) UnmarshalText(text []byte) error {
-	d, err := wholeSeconds(string(text), time.Second)
-	*l = leaseTime(d)
-	return err
-}
-
-func wholeSeconds(text string, least time.Duration) (time.Duration, error) {
-	d, err := time.ParseDuration(text)
-	if err == nil && (d%time.Second != 0 || d < least || d > longestTime) {
-		err = fmt.Errorf("%v is not a whole number of seconds from %v to %.0fs", d, least, longestTime.Seconds())
-	}
-	return d, err
 }
 
 // acquire asks for key.

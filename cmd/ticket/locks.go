@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
+	"time"
 )
 
 type heldLock struct {
@@ -23,7 +24,7 @@ func (f *locksFlags) Run(g *globals, out *output) error {
 		query.Set("prefix", f.Prefix)
 	}
 	if f.HeldFor != 0 {
-		query.Set("held_for", f.HeldFor.String())
+		query.Set("held_for", time.Duration(f.HeldFor).String())
 	}
 	body, err := g.get("/locks", query)
 	if err != nil {

@@ -177,8 +177,8 @@ func TestBadUsage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, args := range []string{
-		"", "fly", "run", "run k", "run k --", "acquire", "acquire k --wait=1", "acquire k --wait=1500ms", "acquire k --lease=0s",
-		"acquire k --wait=65536s", "acquire k --lease=-1s", "release k", "release k x", "release k -1",
+		"", "fly", "run", "run k", "run k --", "acquire", "acquire k --wait=x", "acquire k --wait=1500ms", "acquire k --lease=0s",
+		"acquire k --lease=65536s", "acquire k --lease=-1s", "release k", "release k x", "release k -1",
 		"acquire k --addr=nowhere", "run k --lease=0s -- true", "status --fly", "acquire k --auth-token-file=/does/not/exist",
 		"acquire k --auth-token-file=" + empty, "status --admin-token-file=" + empty, "locks --limit=x",
 	} {

@@ -27,7 +27,7 @@ func TestJSONEverywhere(t *testing.T) {
 		stdout, stderr string // must be in there
 	}{
 		{"acquire k", 0, `"token":"`, ""},
-		{"acquire k --wait=1", exitUsage, "", `"exit_code":2`},
+		{"acquire k --wait=x", exitUsage, "", `"exit_code":2`},
 		{"acquire held --wait=0s", exitNotAcquired, "", `{"error":"held not acquired: the key is held","exit_code":75}`},
 		{"run held --wait=0s -- true", exitNotAcquired, "", `"exit_code":75`},
 		{"run r -- false", 1, "", ""},

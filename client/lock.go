@@ -33,6 +33,10 @@ func newLock(c *Client, key string, token uint64, lease uint16, since time.Durat
 // Key returns the locked key.
 func (l *Lock) Key() string { return l.key }
 
+// Remaining returns how long the lock is guaranteed to last without a renewal,
+// unless somebody releases it. It returns 0 once the lock has ended.
+func (l *Lock) Remaining() time.Duration { return max(l.left(), 0) }
+
 // Keep renews the lease once, so that it expires no earlier than one lease
 // duration from now. It returns ErrLost if the lock has ended. Other errors are
 // those of Release; after them the lock stays valid until Lost is closed.

@@ -13,12 +13,16 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/rawargs"
+	"ticketing/cmd/ticket/internal/guard"
 )
 
 // version is stamped by the build.
 var version = "unknown"
 
-func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
+func main() {
+	guard.Main()
+	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
+}
 
 func run(args []string, stdout, stderr io.Writer) int {
 	var flags cli

@@ -6,55 +6,143 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"runtime"
-	"slices"
 	"strconv"
 	"syscall"
 	"time"
 
 	"ticketing/client"
-)
-
-// killAfter is how long the command and its children have to exit after the lock
-// is lost. groupCheck is the interval at which the children are polled.
-const (
-	killAfter  = 5 * time.Second
-	groupCheck = 20 * time.Millisecond
+	"ticketing/cmd/ticket/internal/guard"
 )
 
 // Run holds the key while the command runs.
 func (f *runFlags) Run(g *globals, out *output) error {
+	guard.CollectOrphans()
 	signals := catchSignals()
 	c, lock, err := f.lock(g, f.Key, signals)
 	if err != nil {
-		return err
+		restoreSignals(signals)
+		return f.onConflict(err)
 	}
-	defer c.Close()
-	cmd := f.command(out, lock.Token())
-	// The parent-death signal is sent when the thread that started the command exits,
-	// not the process, so this thread must stay alive.
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	if err := cmd.Start(); err != nil {
-		return errors.Join(notStarted(err), release(lock))
+	h := &holder{flags: f, lock: lock, signals: signals, notices: newNotices(out, f.Quiet)}
+	err = h.run()
+	c.Close()
+	interrupted := restoreSignals(signals) || h.result.MissedSIGINT
+	h.notices.flush()
+	if h.warning != nil {
+		out.say("%v", h.warning)
 	}
-	job := &job{cmd: cmd, signals: signals, lost: lock.Lost(), out: out}
-	supervise := func(context.Context) error { return job.supervise() }
-	if f.NoKeep {
-		err = supervise(context.Background())
-	} else {
-		err = lock.Hold(context.Background(), supervise)
-	}
-	if job.told {
-		return err // there is nothing left to release
-	}
-	switch free := release(lock); {
-	case errors.Is(free, client.ErrNotHeld) && !errors.Is(free, client.ErrUnknownOutcome):
-		return job.wasLost() // since the last renewal
-	case free != nil:
-		out.say("%v", free)
+	if interrupted && !h.result.Lost {
+		return signalError{syscall.SIGINT, exitError{err: err}.Error()}
 	}
 	return err
+}
+
+// onConflict applies --conflict-exit-code and --quiet if somebody else holds the key.
+func (f *runFlags) onConflict(err error) error {
+	if !errors.Is(err, client.ErrTimeout) {
+		return err
+	}
+	if f.Quiet {
+		err = nil
+	}
+	return exitError{code: int(f.ConflictExitCode), err: err}
+}
+
+// holder is ticket run from the grant to the release. It never waits for output.
+type holder struct {
+	flags   *runFlags
+	lock    *client.Lock
+	signals chan os.Signal
+	notices notices
+
+	result  guard.Result
+	warning error // printed at the end, without changing the exit code
+}
+
+func (h *holder) run() error {
+	granted := guard.Now()
+	switch err := h.supervise(); {
+	case errors.Is(err, guard.ErrGuardDied): // survivors get the rest of the lease
+		return exitError{exitLost, err}
+	case err != nil:
+		return errors.Join(notStarted(err), release(h.lock))
+	case h.result.Prevented != 0:
+		return errors.Join(signalError{signal: h.result.Prevented}, release(h.lock))
+	}
+	if rest := time.Duration(h.flags.AtLeast) - (guard.Now() - granted); rest > 0 && !h.result.Lost && !h.result.Interrupted {
+		h.linger(rest)
+	} else {
+		h.releaseAndCheck()
+	}
+	return commandExit(h.result)
+}
+
+// supervise runs the command and renews the lease meanwhile.
+func (h *holder) supervise() error {
+	args := h.flags.commandLine()
+	path, err := exec.LookPath(args[0])
+	if err != nil {
+		return err
+	}
+	if changesUser(path, os.Geteuid()) {
+		h.notices.say(printable(path) + " is set-user-ID: ticket may be unable to stop it if the lock is lost")
+	}
+	if err := os.Setenv("TICKET_TOKEN", strconv.FormatUint(h.lock.Token(), 10)); err != nil {
+		return err
+	}
+	job := guard.Job{
+		Path: path, Args: args, Revoked: h.lock.Lost(), Signals: h.signals, Say: h.notices.say,
+		Timing: guard.Timing{Deadline: deadlineOf(h.lock), Lease: time.Duration(h.flags.Lease), StopBefore: h.flags.stopBefore()},
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	if !h.flags.NoKeep {
+		job.Renewed = keepRenewing(ctx, h.lock, job.Lease)
+	}
+	h.result, err = job.Run()
+	return err
+}
+
+// releaseAndCheck also finds out if the lock was lost since the last renewal.
+func (h *holder) releaseAndCheck() {
+	if h.result.Lost {
+		ctx, cancel := context.WithTimeout(context.Background(), h.lock.Remaining())
+		defer cancel()
+		_ = h.lock.Release(ctx) // in case the server is back; otherwise the lease expires
+		return
+	}
+	err := release(h.lock)
+	if h.result.Lost = errors.Is(err, client.ErrNotHeld) && !errors.Is(err, client.ErrUnknownOutcome); !h.result.Lost {
+		h.warning = err
+	}
+}
+
+// linger holds the lock for the rest of --at-least or until a stop signal, and then
+// releases it. Only a loss before the command's end changes the exit code.
+func (h *holder) linger(rest time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), rest)
+	defer cancel()
+	deadline := deadlineOf(h.lock)
+	if errors.Is(h.lock.Keep(ctx), client.ErrLost) && guard.Now() < deadline {
+		h.result.Lost = true // the server says so; the lease has not expired
+		return
+	}
+	keepRenewing(ctx, h.lock, time.Duration(h.flags.Lease))
+	for {
+		select {
+		case <-h.lock.Lost():
+			h.warning = errors.New("the lock was lost after the command had ended, before --at-least had passed")
+			return
+		case s := <-h.signals:
+			if !guard.IsStop(s) {
+				continue
+			}
+			h.result.MissedSIGINT = s == syscall.SIGINT
+		case <-ctx.Done():
+		}
+		h.warning = release(h.lock)
+		return
+	}
 }
 
 // release releases lock and names its key in the error.
@@ -65,29 +153,30 @@ func release(lock *client.Lock) error {
 	return nil
 }
 
-// Validate is called by the parser, which would take a lone -- for the command.
-func (f *runFlags) Validate() error {
-	if slices.Equal(f.Command, []string{"--"}) {
-		return errors.New("no command after --")
-	}
-	return nil
+// changesUser reports whether the program runs as somebody whom uid cannot signal.
+func changesUser(path string, uid int) bool {
+	var stat syscall.Stat_t
+	return uid != 0 && syscall.Stat(path, &stat) == nil && stat.Mode&syscall.S_ISUID != 0 && int(stat.Uid) != uid
 }
 
-func (f *runFlags) command(out *output, token uint64) *exec.Cmd {
-	args := f.Command
-	if args[0] == "--" {
-		args = args[1:]
+// commandExit is how ticket ends after its command.
+func commandExit(r guard.Result) error {
+	var exit error = exitError{code: r.Status.ExitStatus()}
+	how := fmt.Sprint("exit status ", r.Status.ExitStatus())
+	if r.Status.Signaled() {
+		exit, how = signalError{signal: r.Status.Signal()}, fmt.Sprint("signal: ", r.Status.Signal())
 	}
-	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Env = append(os.Environ(), "TICKET_TOKEN="+strconv.FormatUint(token, 10))
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, out.stdout, out.stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: !controllingTerminal().there}
-	endWithParent(cmd.SysProcAttr)
-	return cmd
+	if r.Lost {
+		return exitError{exitLost, fmt.Errorf("%w; the command ended with: %s", client.ErrLost, how)}
+	}
+	return exit
 }
 
 func notStarted(err error) error {
-	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) {
+	switch {
+	case errors.Is(err, guard.ErrTooLate):
+		return exitError{exitLost, err}
+	case errors.Is(err, exec.ErrNotFound), errors.Is(err, os.ErrNotExist):
 		return exitError{exitNoCommand, err}
 	}
 	return exitError{exitCannotRun, err}

@@ -1,24 +1,69 @@
 package main
 
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ticketing/cmd/ticket/internal/guard"
+)
+
 type runFlags struct {
 	Key     lockKey  `arg:"" help:"Key to lock."`
 	Command []string `arg:"" passthrough:"" help:"Command and its arguments."`
 	lockFlags
-	NoKeep bool `help:"Do not renew the lease while the command runs."`
+	NoKeep           bool      `help:"Do not renew the lease while the command runs."`
+	StopBefore       *duration `placeholder:"DURATION" help:"Send SIGTERM this long before the lease expires (default: a quarter of the lease, at most 10s; 0s with --no-keep)."`
+	AtLeast          duration  `default:"0s" placeholder:"DURATION" help:"Hold the lock for at least this long after the grant; ticket waits if the command exits earlier (default ${default})."`
+	ConflictExitCode uint8     `short:"E" default:"75" placeholder:"N" help:"Exit code if somebody else holds the lock; other failures to acquire it still give 75 (default ${default})."`
+	Quiet            bool      `short:"q" help:"Print only errors. A lock that somebody else holds is not an error."`
 }
 
 // Help is printed below the flags.
 func (*runFlags) Help() string {
-	return `The lease is renewed while COMMAND runs, and the lock is released when it exits. COMMAND receives the fencing token in TICKET_TOKEN; the protected resource should reject any token lower than one it has already seen.
+	return `The lease is renewed while COMMAND runs, and the lock is released when it exits. Signals sent to ticket are forwarded. If COMMAND was asked to stop, the lock is held until all processes that it started have exited too; they are killed one lease after COMMAND has exited.
 
-The exit code is that of COMMAND (128 plus the signal number if a signal killed it, 127 if it was not found, 126 if it cannot be executed), 75 if the lock was not acquired, or 76 if the lock was lost while COMMAND ran. If SIGINT (Ctrl-C) kills COMMAND, ticket releases the lock and then dies of SIGINT too, so that a shell loop around it stops.
+If the lease cannot be renewed, COMMAND and all processes that it started receive SIGTERM before the lease expires (--stop-before) and SIGKILL when it does. By default a server may be away for 0.4 of a lease before that happens. A separate process, lock-guard, does this even if ticket is killed or stopped.
 
-The lock is lost if its lease expires before it is renewed, or if another client releases it. COMMAND then receives SIGTERM, and SIGKILL 5 seconds later.
+Nothing stops COMMAND in time if lock-guard is killed too or the machine freezes. COMMAND therefore receives the fencing token in TICKET_TOKEN; the protected resource should reject any token lower than one it has already seen. ` + guard.Limits + `
 
-Signals sent to ticket are forwarded to COMMAND. Without a terminal, COMMAND runs in its own process group and signals go to the whole group. If ticket is killed, the lease is no longer renewed and, on Linux, COMMAND receives SIGTERM.
+The exit code is that of COMMAND (128 plus the signal number if a signal killed it, 127 if it was not found, 126 if it cannot be executed), 75 if the lock was not acquired (see -E), or 76 if the lock was lost or about to expire while COMMAND ran. If SIGINT (Ctrl-C) kills COMMAND, ticket releases the lock and then dies of SIGINT too, so that a shell loop around it stops.
+
+The second example is for cron: it skips the job silently if another host has the lock, but fails if no server answers. Add --at-least 60s so that a short job does not run again on a host whose clock is behind.
 
 Examples:
 
     ticket run nightly -- sh -c 'echo "working with token $TICKET_TOKEN"'
-    ticket run nightly --wait 0s -- true || test $? -eq 75`
+    ticket run nightly --wait 0s -E 0 --quiet -- true`
+}
+
+// Validate is called by the parser, which would take a lone -- for the command.
+func (f *runFlags) Validate() error {
+	switch lease := time.Duration(f.Lease); {
+	case slices.Equal(f.Command, []string{"--"}):
+		return errors.New("no command after --")
+	case f.NoKeep && f.stopBefore() >= lease:
+		return fmt.Errorf("--stop-before must be shorter than --lease (%v)", lease)
+	case !f.NoKeep && f.stopBefore() > lease/2:
+		return fmt.Errorf("--stop-before must be at most half of --lease (%v), to leave time for renewals", lease)
+	}
+	return nil
+}
+
+func (f *runFlags) stopBefore() time.Duration {
+	switch {
+	case f.StopBefore != nil:
+		return time.Duration(*f.StopBefore)
+	case f.NoKeep:
+		return 0
+	}
+	return min(time.Duration(f.Lease)/4, 10*time.Second)
+}
+
+func (f *runFlags) commandLine() []string {
+	if f.Command[0] == "--" {
+		return f.Command[1:]
+	}
+	return f.Command
 }

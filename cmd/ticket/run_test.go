@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/client"
 	"ticketing/test/cluster"
 )
 
@@ -37,7 +35,7 @@ func TestACommandRunsUnderTheLock(t *testing.T) {
 func TestTheKeyIsHeldWhileTheCommandRuns(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	cmd := ticket(t, s, "run", "k", "--lease=8s", "--", "sh", "-c", "echo on; read line; exit 0")
+	cmd := ticket(t, s, "run", "k", "--lease=8s", "--stop-before=0s", "--", "sh", "-c", "echo on; read line; exit 0")
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -108,7 +106,7 @@ func TestAnIgnoredSignalStaysIgnored(t *testing.T) {
 func TestALostLockEndsTheCommand(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	cmd := ticket(t, s, "run", "k", "--lease=3s", "--", "sh", "-c", `sleep 1000 & echo $!; wait`)
+	cmd := ticket(t, s, "run", "k", "--lease=8s", "--", "sh", "-c", `sleep 1000 & echo $!; wait`)
 	line, stderr := running(t, cmd)
 	if err := s.Kill(); err != nil {
 		t.Fatal(err)
@@ -119,7 +117,7 @@ func TestALostLockEndsTheCommand(t *testing.T) {
 	}
 	eventually(t, "the command's child has ended", func() bool { return gone(child) || zombie(child) })
 	waitFor(t, cmd, exitLost, stderr)
-	for _, want := range []string{"lock lost: sent SIGTERM to the command", "the command ended with: signal: terminated"} {
+	for _, want := range []string{"sent SIGTERM to the command", "the command ended with: signal: "} {
 		if !strings.Contains(stderr.String(), want) {
 			t.Errorf("no %q in %q", want, stderr)
 		}
@@ -139,7 +137,7 @@ func TestALockOutlivesTheServerThatGaveIt(t *testing.T) {
 		return cluster.Serve(t, "--data-dir="+dir, "--listen=127.0.0.1:"+strconv.Itoa(ports[0]))
 	}
 	s := start()
-	cmd := ticket(t, s, "run", "k", "--lease=12s", "--", "sh", "-c", "echo on; read line; exit 0")
+	cmd := ticket(t, s, "run", "k", "--lease=12s", "--stop-before=0s", "--", "sh", "-c", "echo on; read line; exit 0")
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -166,22 +164,11 @@ func zombie(pid int) bool {
 	return err == nil && strings.Contains(string(stat), ") Z ")
 }
 
-// One that holds out against SIGTERM is killed, and its own exit code is not
-// taken for success.
-func TestALostLockEndsACommandThatHoldsOut(t *testing.T) {
+// The exit code of a command that was stopped is not taken for success.
+func TestALostLockOverridesTheExitCode(t *testing.T) {
 	t.Parallel()
-	s := serve(t)
-	// Leases are long enough for the shell to begin.
-	cmd := ticket(t, s, "run", "k", "--lease=5s", "--no-keep", "--", "sh", "-c", `trap "" TERM; echo on; while :; do sleep 0.1; done`)
-	began := time.Now()
-	_, stderr := running(t, cmd)
-	waitFor(t, cmd, exitLost, stderr)
-	if took := time.Since(began); took < killAfter {
-		t.Errorf("killed after %v", took)
-	}
-	cmd = ticket(t, s, "run", "k", "--lease=5s", "--no-keep", "--", "sh", "-c", `trap "exit 0" TERM; echo on; while :; do sleep 0.02; done`)
-	_, stderr = running(t, cmd)
-	waitFor(t, cmd, exitLost, stderr)
+	wantCode(t, ticket(t, serve(t), "run", "k", "--lease=2s", "--no-keep", "--stop-before=1s", "--",
+		"sh", "-c", `trap "exit 0" TERM; sleep 1000 & wait`), exitLost)
 }
 
 // A shell ends at SIGTERM, and what it has started may hold out without it.
@@ -197,40 +184,6 @@ func TestALostLockEndsAChildThatHoldsOut(t *testing.T) {
 	}
 	waitFor(t, cmd, exitLost, stderr)
 	eventually(t, "the child has ended", func() bool { return gone(child) || zombie(child) })
-}
-
-// Nobody reads what ticket says any more: it looks after its lock all the same.
-func TestALostLockEndsTheCommandThoughNobodyListens(t *testing.T) {
-	t.Parallel()
-	cmd := ticket(t, serve(t), "run", "k", "--lease=1s", "--no-keep", "--", "sh", "-c", `trap "" TERM; sleep 60`)
-	closed := closedPipe(t)
-	cmd.Stdout, cmd.Stderr = closed, closed
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	waitFor(t, cmd, exitLost, cmd)
-}
-
-// Whoever listens may stand still, as a terminal does at Ctrl-S. The command is told
-// all the same.
-func TestALostLockEndsTheCommandBeforeItIsSaid(t *testing.T) {
-	t.Parallel()
-	heard, said := io.Pipe()
-	cmd := exec.Command("sleep", "60")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	lost := make(chan struct{})
-	close(lost)
-	j := &job{cmd: cmd, lost: lost, out: newOutput(io.Discard, said)}
-	ended := make(chan error)
-	go func() { ended <- j.supervise() }()
-	eventually(t, "the command has ended", func() bool { return gone(cmd.Process.Pid) })
-	go io.Copy(io.Discard, heard)
-	if err := <-ended; !errors.Is(err, client.ErrLost) {
-		t.Errorf("error %v", err)
-	}
 }
 
 // closedPipe is one whose reader is gone.
@@ -260,42 +213,14 @@ func TestALockThatIsGoneAtTheEndWasLost(t *testing.T) {
 	waitFor(t, cmd, exitLost, stderr)
 }
 
-// When ticket itself is killed, its command is told to end, and the key is free
-// after one lease.
-func TestNothingKeepsTheLockOfADeadParent(t *testing.T) {
-	t.Parallel()
-	s := serve(t)
-	cmd := ticket(t, s, "run", "k", "--lease=8s", "--", "sh", "-c", `echo $$; exec sleep 1000`)
-	line, _ := running(t, cmd)
-	pid, err := strconv.Atoi(line)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the command has ended", func() bool { return gone(pid) || zombie(pid) })
-	take(t, s, "k", patience, time.Minute)
-	cmd.Wait()
-}
-
-func TestTheTerminalIsReadFromStat(t *testing.T) {
-	t.Parallel()
-	for stat, want := range map[string]terminal{
-		"7 (ticket) S 1 7 7 0 -1 4194304":       {},
-		"7 (ticket) S 1 7 7 34816 7 4194304":    {there: true, foreground: true},
-		"7 (ticket) S 1 7 7 34816 9 4194304":    {there: true},
-		"7 (a) S 1 (b) R 1 7 7 34816 7 4194304": {there: true, foreground: true},
-	} {
-		if got, err := parseStat([]byte(stat)); err != nil || got != want {
-			t.Errorf("of %q: %+v, error %v", stat, got, err)
+func TestTheDefaultNotice(t *testing.T) {
+	for lease, want := range map[time.Duration]time.Duration{time.Second: 250 * time.Millisecond, time.Hour: 10 * time.Second} {
+		f := runFlags{lockFlags: lockFlags{Lease: leaseTime(lease)}}
+		if got := f.stopBefore(); got != want {
+			t.Errorf("lease %v: got %v, want %v", lease, got, want)
 		}
-	}
-	if _, err := parseStat([]byte("7 (ticket) S")); err == nil {
-		t.Error("a line without these fields passes")
-	}
-	typed := terminal{there: true, foreground: true}
-	if !typed.sent(syscall.SIGINT) || typed.sent(syscall.SIGTERM) || (terminal{there: true}).sent(syscall.SIGINT) {
-		t.Error("wrong about who sent what")
+		if f.NoKeep = true; f.stopBefore() != 0 {
+			t.Errorf("lease %v with --no-keep: got %v", lease, f.stopBefore())
+		}
 	}
 }

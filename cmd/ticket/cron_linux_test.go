@@ -1,0 +1,96 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"syscall"
+	"testing"
+	"time"
+
+	"ticketing/test/cluster"
+)
+
+func TestAShortCronJobRunsOnOneHost(t *testing.T) {
+	s := newScene(t)
+	// The script has no #!. A shell writes it, so that no fork of ours holds it open.
+	wantCode(t, s.command(`sh -c 'echo "./work \$1" >job; chmod +x job'`), 0)
+	host := func() *exec.Cmd {
+		cmd := s.command("./ticket run k --lease=1h --wait=0s -E 0 --quiet --at-least=1h -- ./job brief")
+		cmd.Env = []string{"PATH=/usr/bin:/bin", "SHELL=/bin/sh", beTicket + "=1", "TICKET_ADDR=" + s.server.Addr}
+		return cmd
+	}
+	first := s.launch(host())
+	s.awaitExit(s.await("done").pid)
+	if stdout, stderr := wantCode(t, host(), 0); stdout+stderr != "" {
+		t.Errorf("the second host printed %q", stdout+stderr)
+	}
+	s.wantCount("start", 1)
+	next := s.queue()
+	s.must(first.Process.Signal(syscall.SIGTERM))
+	s.wantNoOverlap(next)
+}
+
+func TestAtLeastWaitsAndKeepsTheExitCode(t *testing.T) {
+	s := newScene(t)
+	began := time.Now()
+	s.wantEnd(s.start("ticket run k --at-least=1s -- sh -c 'exit 7'"), "exit status 7")
+	if took := time.Since(began); took < time.Second {
+		t.Errorf("ticket exited after %v", took)
+	}
+	s.wantEnd(s.start("ticket run k --at-least=1h -- ticket force-release k"), "exit status 76")
+	s.wantEnd(s.start("ticket run k --at-least=1h -- ./missing"), "exit status 127")
+	wantFree(t, ticket(t, s.server))
+}
+
+func TestSIGINTAfterTheCommandHasExitedIsNotSwallowed(t *testing.T) {
+	s := newScene(t)
+	cmd := s.start("ticket run k --at-least=1h -- work brief")
+	worker := s.await("done").pid
+	eventually(t, "the command is collected", func() bool { return gone(worker) })
+	s.must(cmd.Process.Signal(syscall.SIGINT))
+	s.wantEnd(cmd, diedOfSIGINT)
+	wantFree(t, ticket(t, s.server))
+}
+
+func TestTheConflictExitCodeIsOnlyForAHeldLock(t *testing.T) {
+	s := newScene(t)
+	take(t, s.server, "k", patience, time.Hour)
+	for line, want := range map[string]int{
+		"k --wait=0s -- true":                        exitNotAcquired,
+		"k --wait=0s -E 9 -- true":                   9,
+		"k --wait=1s --conflict-exit-code=0 -- true": 0,
+		"free -E 9 -- sh -c 'exit 75'":               75,
+	} {
+		wantCode(t, s.command("ticket run "+line), want)
+	}
+	ports, err := cluster.FreePorts(1)
+	s.must(err)
+	dead := s.command(fmt.Sprintf("ticket run k --addr=127.0.0.1:%d --wait=0s -E 0 --quiet -- true", ports[0]))
+	if _, stderr := wantCode(t, dead, exitNotAcquired); stderr == "" {
+		t.Error("--quiet hides that no server answers")
+	}
+}
+
+func TestRunRejectsImpossibleFlags(t *testing.T) {
+	s := newScene(t)
+	for _, flags := range []string{"-E 256", "--at-least=-1s", "--stop-before=-1s", "--stop-before=31m", "--no-keep --stop-before=1h"} {
+		wantCode(t, s.command("ticket run k "+flags+" -- true"), exitUsage)
+	}
+	for _, flags := range []string{"--stop-before=0", "--stop-before=1800", "--no-keep --stop-before=50m"} {
+		wantCode(t, s.command("ticket run k "+flags+" -- true"), 0)
+	}
+}
+
+func TestSetUserIDProgramsAreRecognised(t *testing.T) {
+	file, owner := t.TempDir()+"/program", os.Geteuid()
+	if err := os.WriteFile(file, nil, 0o600); err != nil || changesUser(file, owner+1) {
+		t.Fatalf("an ordinary file counts; error %v", err)
+	}
+	if err := os.Chmod(file, 0o600|os.ModeSetuid); err != nil {
+		t.Fatal(err)
+	}
+	if !changesUser(file, owner+1) || changesUser(file, owner) || changesUser(file, 0) {
+		t.Error("only users other than the owner and root need the warning")
+	}
+}

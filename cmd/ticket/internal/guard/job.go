@@ -1,0 +1,209 @@
+package guard
+
+import (
+	"errors"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+)
+
+// Errors of Job.Run, besides those of starting a program.
+var (
+	ErrTooLate   = errors.New("too little of the lease was left to start the command")
+	ErrGuardDied = errors.New(guardName + " died; processes of the command may still be running")
+)
+
+// Job is a command to run under a guard. It inherits this process's environment
+// and descriptors.
+type Job struct {
+	Path string
+	Args []string
+	Timing
+	Renewed <-chan time.Duration // later deadlines
+	Revoked <-chan struct{}      // closed when the lock is gone
+	Signals chan os.Signal       // Run subscribes it to all that it forwards
+	Say     func(text string)    // must not block
+
+	guard, witness helper
+	tty            terminal
+	placement      placement
+	command        int // process id
+	result         Result
+
+	sawSIGINT, gotSIGINT bool // ticket and the command, respectively
+}
+
+// Result is how a Job ended.
+type Result struct {
+	Status       syscall.WaitStatus
+	Prevented    syscall.Signal // if not 0, this came first and the command never ran
+	Lost         bool           // it was stopped for lack of a lease
+	Interrupted  bool           // it was asked to stop by a signal
+	MissedSIGINT bool           // SIGINT came too late for the command to handle it
+}
+
+// Run returns when the lock is no longer needed, except with ErrGuardDied.
+func (j *Job) Run() (Result, error) {
+	j.tty = openTerminal()
+	j.placement = j.tty.placement()
+	defer j.cleanUp()
+	if err := j.startHelpers(); err != nil {
+		return Result{}, err
+	}
+	for _, s := range Pending(j.Signals) {
+		if IsStop(s) {
+			return Result{Prevented: s}, nil
+		}
+	}
+	j.guard.sendPlan(plan{settings{j.Timing, j.placement, int64(syscall.Getpgrp())}, j.Path, j.Args})
+	if err := j.awaitStart(); err != nil {
+		return Result{}, err
+	}
+	err := j.relay()
+	return j.result, err
+}
+
+func (j *Job) startHelpers() (err error) {
+	// In a shared group the guard stays until the command has inherited the group.
+	if j.guard, err = startHelper(guardName, j.placement != sharedGroup); err != nil {
+		return err
+	}
+	// Without a subreaper, a witness in the command's own group would count as a stray.
+	if j.placement == sharedGroup || j.placement == foregroundGroup && hasSubreaper {
+		if j.witness, err = startHelper(witnessName, j.placement != sharedGroup); err != nil {
+			return err
+		}
+	}
+	j.catchSignals() // while the helpers start
+	<-j.guard.reports
+	if j.witness.pid != 0 {
+		<-j.witness.reports
+	}
+	return nil
+}
+
+func (j *Job) catchSignals() {
+	catchForwarded(j.Signals)
+	switch {
+	case j.tty == noTerminal:
+		signal.Notify(j.Signals, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU)
+	case j.placement != sharedGroup:
+		signal.Ignore(syscall.SIGTTOU) // ticket uses the terminal from the background
+		catchSuspend(j.Signals)
+	}
+}
+
+func (j *Job) awaitStart() error {
+	switch m := <-j.guard.reports; m.Kind {
+	case msgStarted:
+		j.command = int(m.Value)
+		if j.placement == foregroundGroup && j.witness.pid != 0 {
+			j.witness.send(msgJoin, m.Value)
+		}
+		return nil
+	case msgFailed:
+		return &os.PathError{Op: "exec", Path: j.Path, Err: syscall.Errno(m.Value)}
+	case msgLost:
+		return ErrTooLate
+	}
+	return ErrGuardDied
+}
+
+// relay keeps the guard informed until it has finished.
+func (j *Job) relay() error {
+	for revoked, witnessed := j.Revoked, j.witness.reports; ; {
+		select {
+		case deadline := <-j.Renewed:
+			j.guard.send(msgRenewed, int64(deadline))
+		case <-revoked:
+			revoked = nil
+			j.guard.send(msgRevoked, 0)
+		case s := <-j.Signals:
+			j.forward(s.(syscall.Signal))
+		case m, open := <-witnessed:
+			if !open {
+				witnessed = nil
+				continue
+			}
+			j.guard.send(m.Kind, m.Value)
+		case m, open := <-j.guard.reports:
+			if !open {
+				j.killUnguarded()
+				return ErrGuardDied
+			}
+			if j.handle(m); m.Kind == msgFinished {
+				return nil
+			}
+		}
+	}
+}
+
+func (j *Job) forward(s syscall.Signal) {
+	j.sawSIGINT = j.sawSIGINT || s == syscall.SIGINT
+	j.result.Interrupted = j.result.Interrupted || IsStop(s)
+	// On a terminal, SIGCONT reaches the command through the shell or followSuspension.
+	if s != syscall.SIGCONT || j.tty == noTerminal {
+		j.guard.send(msgSignal, int64(s))
+	}
+}
+
+func (j *Job) handle(m message) {
+	switch m.Kind {
+	case msgSuspended:
+		j.followSuspension(syscall.Signal(m.Value))
+	case msgLost:
+		j.result.Lost = true
+		j.Say("lock lost or about to expire: sent SIGTERM to the command, SIGKILL follows")
+	case msgDraining:
+		j.Say("the command has ended; waiting for the processes that it started")
+	case msgInterrupted:
+		j.result.Interrupted = true
+	case msgGotSIGINT:
+		j.gotSIGINT = true
+	case msgFinished:
+		for _, s := range Pending(j.Signals) {
+			j.forward(s)
+		}
+		j.result.Status = syscall.WaitStatus(m.Value)
+		// In a shared group the command may handle Ctrl-C and exit before the guard hears of it.
+		j.result.MissedSIGINT = j.sawSIGINT && !j.gotSIGINT && j.placement != sharedGroup
+	}
+}
+
+// followSuspension shows the shell that the command has stopped by stopping ticket
+// too, and continues the command when ticket continues.
+func (j *Job) followSuspension(s syscall.Signal) {
+	wantsTerminal := s == syscall.SIGTTIN || s == syscall.SIGTTOU
+	switch {
+	case j.tty == noTerminal, j.placement == sharedGroup:
+		return
+	case s == syscall.SIGSTOP && j.tty.foreground() != j.command:
+		return // not job control; the sender will continue it
+	case !wantsTerminal || !j.tty.ours():
+		j.tty.takeBack(j.command)
+		suspendGroup()
+	}
+	if (wantsTerminal || j.placement == foregroundGroup) && j.tty.ours() { // fg, not bg
+		j.tty.give(j.command)
+	}
+	j.guard.send(msgSignal, int64(syscall.SIGCONT))
+}
+
+// killUnguarded kills what ticket can find without the guard.
+func (j *Job) killUnguarded() {
+	id := -j.command
+	if j.placement == sharedGroup {
+		id = j.command
+	}
+	_ = syscall.Kill(id, syscall.SIGKILL)
+}
+
+func (j *Job) cleanUp() {
+	if j.placement != sharedGroup {
+		j.tty.takeBack(j.command)
+	}
+	j.tty.close()
+	j.witness.end()
+	j.guard.end()
+}

@@ -1,0 +1,105 @@
+package guard
+
+import (
+	"encoding/binary"
+	"io"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// Timing says how long a command may run.
+type Timing struct {
+	Deadline   time.Duration // when the lease expires, by Now
+	Lease      time.Duration
+	StopBefore time.Duration // SIGTERM comes this long before Deadline
+}
+
+type settings struct {
+	Timing
+	Placement   placement
+	TicketGroup int64
+}
+
+// plan is the first thing that ticket sends to the guard. It is not passed as
+// arguments, where pkill -f would match it.
+type plan struct {
+	settings
+	path string
+	args []string
+}
+
+type planHeader struct {
+	Settings settings
+	Size     int64
+}
+
+type kind int64
+
+// The comments name each message's value.
+const (
+	// From ticket.
+	msgRenewed kind = iota + 1 // the deadline
+	msgRevoked
+	msgSignal // a signal that ticket received
+	msgJoin   // the process group for the witness
+
+	// From the helpers.
+	msgReady
+	msgWitnessed // the signal; ticket relays this to the guard
+	msgStarted   // the process id
+	msgFailed    // the errno
+	msgSuspended // the signal
+	msgLost
+	msgDraining
+	msgInterrupted
+	msgGotSIGINT
+	msgFinished // the wait status
+)
+
+type message struct {
+	Kind  kind
+	Value int64
+}
+
+// link is one end of the socket between ticket and a helper. Write errors are
+// ignored: they mean that the other end is dead, which the reader notices.
+type link struct{ *os.File }
+
+func newLink(fd int) link {
+	syscall.CloseOnExec(fd)
+	_ = syscall.SetNonblock(fd, true) // so that Close interrupts a read
+	return link{os.NewFile(uintptr(fd), "link")}
+}
+
+func (l link) send(k kind, value int64) { _ = binary.Write(l, binary.BigEndian, message{k, value}) }
+
+// receive returns a channel that is closed when either end is.
+func (l link) receive() <-chan message {
+	c := make(chan message, 16)
+	go func() {
+		defer close(c)
+		for m := (message{}); binary.Read(l, binary.BigEndian, &m) == nil; {
+			c <- m
+		}
+	}()
+	return c
+}
+
+func (l link) sendPlan(p plan) {
+	words := p.path + "\x00" + strings.Join(p.args, "\x00")
+	_ = binary.Write(l, binary.BigEndian, planHeader{p.settings, int64(len(words))})
+	_, _ = l.WriteString(words)
+}
+
+func (l link) receivePlan() (plan, error) {
+	var h planHeader
+	if err := binary.Read(l, binary.BigEndian, &h); err != nil {
+		return plan{}, err
+	}
+	text := make([]byte, h.Size)
+	_, err := io.ReadFull(l, text)
+	words := strings.Split(string(text), "\x00")
+	return plan{h.Settings, words[0], words[1:]}, err
+}

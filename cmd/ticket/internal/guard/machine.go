@@ -1,0 +1,219 @@
+package guard
+
+import (
+	"math"
+	"slices"
+	"syscall"
+	"time"
+)
+
+const (
+	// signalWindow is how long the sightings of a signal count as one signal.
+	signalWindow = 30 * time.Millisecond
+	// killMargin lets SIGKILL take effect before the server can grant the key again.
+	killMargin = 50 * time.Millisecond
+	// resumeGrace is for a command that was suspended when its lease expired.
+	resumeGrace = 2 * time.Second
+	// revokeGrace is for a command whose lock somebody else has released.
+	revokeGrace = 5 * time.Second
+	// clockCheck bounds every sleep: Go's timers stop while the machine is suspended.
+	clockCheck = 100 * time.Millisecond
+
+	never = time.Duration(math.MaxInt64)
+)
+
+// target selects among the command and its descendants.
+type target int
+
+const (
+	everyone     target = iota
+	insideGroup         // the command's process group
+	outsideGroup        // all other groups
+	unaware             // those that ignore the stop signal or did not get it
+	unsuspended         // those that were not suspended with the command
+)
+
+// action is a signal to send.
+type action struct {
+	signal syscall.Signal
+	to     target
+}
+
+// observers is a set of processes that received a signal. Go does not reveal the
+// sender, but who else got a signal shows whether the command did.
+type observers int
+
+const (
+	byTicket observers = 1 << iota
+	byGuard
+	byWitness
+)
+
+type sighting struct {
+	signal syscall.Signal
+	by     observers
+	until  time.Duration
+}
+
+// machine makes the guard's decisions. It makes no system calls: events come in
+// through its methods, and step returns what to do. Times are readings of Now.
+type machine struct {
+	settings
+	limit     time.Duration // an end that renewals do not move, or never
+	graceEnd  time.Duration // of resumeGrace, once granted
+	settled   time.Duration // when the signal that ended the command has been seen, if any
+	sightings []sighting
+
+	suspended bool
+	exited    bool
+	empty     bool           // the command and all its descendants have exited
+	diedOf    syscall.Signal // 0 if the command exited normally
+	stop      syscall.Signal // the latest stop signal
+
+	revoked    bool // the lock is gone, or nobody is left to renew it
+	abandoned  bool // ticket is dead
+	terminated bool // everyone has had SIGTERM
+	draining   bool // waiting for what a stopped command left behind
+	lost       bool // the command was stopped for lack of a lease
+	gotSIGINT  bool // the command had a chance to handle it
+	done       bool
+}
+
+func newMachine(s settings) *machine { return &machine{settings: s, limit: never} }
+
+func (m *machine) renew(deadline time.Duration) { m.Deadline = max(m.Deadline, deadline) }
+
+func (m *machine) revoke(now time.Duration) {
+	m.revoked, m.limit = true, min(m.limit, now+revokeGrace)
+}
+
+func (m *machine) abandon() { m.revoked, m.abandoned = true, true }
+
+func (m *machine) see(now time.Duration, s syscall.Signal, by observers) {
+	if IsStop(s) {
+		m.stop = s
+	}
+	if by == byWitness && m.Placement != sharedGroup {
+		return // typed at the terminal or sent by the guard: ticket has no copy
+	}
+	if i := slices.IndexFunc(m.sightings, func(g sighting) bool { return g.signal == s }); i >= 0 {
+		m.sightings[i].by |= by
+		return
+	}
+	m.sightings = append(m.sightings, sighting{s, by, now + signalWindow})
+}
+
+func (m *machine) resume(now time.Duration) {
+	if m.suspended && !m.abandoned && m.graceEnd == 0 && now >= m.killTime() {
+		m.graceEnd = now + resumeGrace
+	}
+	m.suspended = false
+}
+
+func (m *machine) exit(now time.Duration, diedOf syscall.Signal) {
+	m.resume(now) // wait reports only the latest change
+	m.exited, m.diedOf, m.settled = true, diedOf, now+signalWindow
+}
+
+func (m *machine) notice() time.Duration { return max(m.StopBefore, 2*killMargin) }
+
+func (m *machine) termTime() time.Duration { return min(m.Deadline, m.limit) - m.notice() }
+
+func (m *machine) killTime() time.Duration {
+	return max(min(m.Deadline, m.limit)-killMargin, m.graceEnd)
+}
+
+// step returns the signals that are due. It is called after every event and at wake.
+func (m *machine) step(now time.Duration) (due []action) {
+	for len(m.sightings) > 0 && now >= m.sightings[0].until {
+		due = append(due, m.forward(m.sightings[0])...)
+		m.sightings = m.sightings[1:]
+	}
+	undecided := slices.ContainsFunc(m.sightings, func(g sighting) bool { return IsStop(g.signal) })
+	byItself := m.exited && m.stop == 0 && m.diedOf == 0 && !m.lost
+	if m.empty || byItself {
+		m.done = !undecided && (m.empty || now >= m.settled)
+		return due
+	}
+	if m.exited && !m.draining && !undecided && now >= m.settled {
+		due = append(due, m.drain(now)...)
+	}
+	return append(due, m.enforce(now)...)
+}
+
+// forward sends a signal to those that have not received it.
+func (m *machine) forward(g sighting) []action {
+	broadcast := g.by&byTicket != 0 && g.by&byGuard != 0 // as by systemd
+	witnessed := g.by&byWitness != 0
+	if g.signal == syscall.SIGINT && (broadcast || witnessed || !m.exited) {
+		m.gotSIGINT = true
+	}
+	term := g.signal == syscall.SIGTERM
+	m.terminated = m.terminated || term
+	switch {
+	case m.empty, broadcast, witnessed && !term:
+		return nil
+	case witnessed:
+		return []action{{g.signal, outsideGroup}}
+	case term:
+		return []action{{g.signal, everyone}}
+	}
+	return []action{{g.signal, insideGroup}}
+}
+
+// drain gives the survivors of a stopped command one lease to exit. Those that are
+// already handling a stop signal are not disturbed by a second one.
+func (m *machine) drain(now time.Duration) []action {
+	m.draining, m.limit = true, min(m.limit, now+m.Lease)
+	if m.diedOf == syscall.SIGINT {
+		m.stop = m.diedOf // Ctrl-C, even if there was no witness
+	}
+	if m.stop == 0 || m.terminated {
+		return m.terminate()
+	}
+	return []action{{syscall.SIGTERM, unaware}}
+}
+
+func (m *machine) terminate() []action {
+	if m.terminated {
+		return nil
+	}
+	m.terminated = true
+	return []action{{syscall.SIGTERM, everyone}}
+}
+
+// enforce applies the deadline. SIGKILL is repeated until nobody is left, which
+// catches processes that were forked meanwhile.
+func (m *machine) enforce(now time.Duration) (due []action) {
+	m.lost = m.lost || m.revoked || now >= m.Deadline-m.notice()
+	if m.lost || now >= m.termTime() {
+		due = m.terminate()
+	}
+	switch expired := now >= m.killTime(); {
+	case expired && m.suspended && !m.abandoned:
+		return append(due, action{syscall.SIGKILL, unsuspended})
+	case expired:
+		return append(due, action{syscall.SIGKILL, everyone})
+	case m.suspended && m.abandoned: // nobody can type fg any more
+		m.suspended = false
+		return append(due, action{syscall.SIGCONT, everyone})
+	}
+	return due
+}
+
+// wake returns when step is due if nothing happens.
+func (m *machine) wake(now time.Duration) time.Duration {
+	next := now + clockCheck
+	if m.suspended && now >= m.killTime() {
+		next = now + time.Second // this may last for days, and each step lists all processes
+	}
+	for _, t := range []time.Duration{m.termTime(), m.killTime(), m.settled} {
+		if t > now {
+			next = min(next, t)
+		}
+	}
+	if len(m.sightings) > 0 {
+		next = min(next, m.sightings[0].until)
+	}
+	return next
+}

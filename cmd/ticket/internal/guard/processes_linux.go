@@ -1,0 +1,77 @@
+package guard
+
+import (
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// Limits tells users what supervision cannot do on this system.
+const Limits = "Processes of another user (sudo) cannot be stopped."
+
+const hasSubreaper = true
+
+func becomeSubreaper() bool { return unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == nil }
+
+func endWithParent(attr *syscall.SysProcAttr) { attr.Pdeathsig = syscall.SIGTERM }
+
+// processIDs returns nil if /proc is missing or belongs to another PID namespace.
+func processIDs() (ids []int) {
+	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
+		return nil
+	}
+	dir, err := os.Open("/proc")
+	if err != nil {
+		return nil
+	}
+	defer dir.Close()
+	// The kernel's order usually has parents first, so one that exits hides no child.
+	names, _ := dir.Readdirnames(0)
+	for _, name := range names {
+		if pid, err := strconv.Atoi(name); err == nil {
+			ids = append(ids, pid)
+		}
+	}
+	return ids
+}
+
+func groupHasOthers() bool {
+	self, ours := os.Getpid(), syscall.Getpgrp()
+	return slices.ContainsFunc(processIDs(), func(pid int) bool {
+		group, err := syscall.Getpgid(pid)
+		return err == nil && group == ours && pid != self
+	})
+}
+
+func descendants() []process {
+	children := map[int][]process{}
+	for _, pid := range processIDs() {
+		stat, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
+		if p, ok := parseStat(pid, string(stat)); ok && pid != os.Getpid() {
+			children[p.parent] = append(children[p.parent], p)
+		}
+	}
+	found := children[os.Getpid()]
+	for i := 0; i < len(found); i++ {
+		found = append(found, children[found[i].pid]...)
+	}
+	return found
+}
+
+// parseStat counts fields from the end of the name, which may contain anything.
+func parseStat(pid int, stat string) (p process, ok bool) {
+	const state, parent, group, ignored = 0, 1, 2, 30
+	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
+	if len(fields) <= ignored {
+		return p, false
+	}
+	p.pid, p.running = pid, fields[state] != "T"
+	p.parent, _ = strconv.Atoi(fields[parent])
+	p.group, _ = strconv.Atoi(fields[group])
+	p.ignored, _ = strconv.ParseUint(fields[ignored], 10, 64)
+	return p, true
+}

@@ -1,0 +1,253 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"ticketing/test/need"
+)
+
+func TestAStoppedCommandHoldsTheLockUntilItsDescendantsExit(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		needs, line string
+		signal      syscall.Signal
+		end         string
+	}{
+		"child":                     {"sh", `ticket run k -- sh -c 'work slow; true'`, syscall.SIGTERM, "exit status 143"},
+		"shell exits with 0":        {"sh", `ticket run k -- sh -c 'trap "exit 0" TERM; work slow & wait'`, syscall.SIGTERM, "exit status 0"},
+		"child that ignores SIGINT": {"sh", `ticket run k -- sh -c 'work plain & exec sleep 1000'`, syscall.SIGINT, diedOfSIGINT},
+		"daemon":                    {"setsid", `ticket run k -- sh -c '(setsid work slow &); exec sleep 1000'`, syscall.SIGTERM, "exit status 143"},
+		"SIGHUP and a session":      {"setsid", `ticket run k -- sh -c 'setsid work slow & wait'`, syscall.SIGHUP, "exit status 129"},
+		"nested":                    {"sh", `ticket run outer -- ticket run k -- work slow`, syscall.SIGTERM, "exit status 0"},
+		"timeout":                   {"timeout", `timeout 1000 ticket run k -- sh -c 'work slow; true'`, syscall.SIGTERM, "exit status 143"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			need.Program(t, c.needs)
+			s := newScene(t)
+			first := s.start(c.line)
+			s.await("start")
+			next := s.queue()
+			s.must(first.Process.Signal(c.signal))
+			s.wantEnd(first, c.end)
+			s.wantNoOverlap(next)
+			s.wantCount("done", 1+strings.Count(c.line, "slow"))
+		})
+	}
+}
+
+func TestTheChildrenOfAKilledShellAreStopped(t *testing.T) {
+	s := newScene(t)
+	first := s.start(`ticket run k -- sh -c 'work slow; true'`)
+	shell := s.ancestor(s.await("start").pid, "sh")
+	next := s.queue()
+	s.must(syscall.Kill(shell, syscall.SIGKILL))
+	s.wantEnd(first, "exit status 137")
+	s.wantNoOverlap(next)
+}
+
+func TestACommandThatExitsByItselfMayLeaveADaemon(t *testing.T) {
+	s := newScene(t)
+	s.wantEnd(s.start(`ticket run k -- sh -c 'work plain &'`), "exit status 0")
+	wantFree(t, ticket(t, s.server))
+	s.awaitWork()
+}
+
+// stuckPipe is full, and nobody reads it.
+func stuckPipe(t *testing.T) *os.File {
+	var fds [2]int
+	if err := syscall.Pipe2(fds[:], syscall.O_CLOEXEC|syscall.O_NONBLOCK); err != nil {
+		t.Fatal(err)
+	}
+	for err := error(nil); err == nil; {
+		_, err = syscall.Write(fds[1], make([]byte, 4096))
+	}
+	if err := syscall.SetNonblock(fds[1], false); err != nil {
+		t.Fatal(err)
+	}
+	w := os.NewFile(uintptr(fds[1]), "stuck")
+	t.Cleanup(func() { w.Close(); syscall.Close(fds[0]) })
+	return w
+}
+
+// failure is a way in which ticket stops renewing the lease.
+type failure struct {
+	signal syscall.Signal
+	group  bool
+	flags  string
+	output func(*testing.T) *os.File
+}
+
+var failures = map[string]failure{
+	"SIGKILL":              {signal: syscall.SIGKILL},
+	"SIGKILL to the group": {signal: syscall.SIGKILL, group: true},
+	"SIGSTOP":              {signal: syscall.SIGSTOP},
+	"SIGSTOP to the group": {signal: syscall.SIGSTOP, group: true},
+	"closed pipe":          {flags: "--no-keep --stop-before=1s", output: closedPipe},
+	"stuck pipe":           {flags: "--no-keep --stop-before=1s", output: stuckPipe},
+}
+
+// inject starts a holder whose worker has its own session and survives SIGTERM, and
+// makes it fail. If the machine is too slow for the lease, it tries a longer one.
+func (f failure) inject(s *scene, lease time.Duration) *exec.Cmd {
+	need.Program(s, "setsid")
+	cmd := s.command(fmt.Sprintf(`ticket run k --lease=%v %s -- sh -c 'setsid work stubborn & wait'`, lease, f.flags))
+	if f.output != nil {
+		cmd.Stderr = f.output(s.T)
+	}
+	id, began := s.launch(cmd).Process.Pid, time.Now()
+	eventually(s.T, "the work starts", func() bool { return s.read("log") != "" || time.Since(began) > lease })
+	if s.read("log") == "" {
+		s.must(cmd.Process.Kill())
+		return f.inject(s, 2*lease)
+	}
+	if f.group {
+		id = -id
+	}
+	s.must(syscall.Kill(id, f.signal))
+	return cmd
+}
+
+func TestTheGuardEndsTheWorkWhenTicketFails(t *testing.T) {
+	t.Parallel()
+	for name, f := range failures {
+		t.Run(name, func(t *testing.T) {
+			s := newScene(t)
+			f.inject(s, 2*time.Second)
+			s.awaitExit(s.await("start").pid)
+		})
+	}
+}
+
+func TestTheGuardEndsTheWorkBeforeTheNextHolderStarts(t *testing.T) {
+	need.Nightly(t)
+	for name, f := range failures {
+		t.Run(name, func(t *testing.T) {
+			s := newScene(t)
+			first := f.inject(s, 4*time.Second)
+			s.wantNoOverlap(s.start(nextHolder))
+			s.wantCount(got(syscall.SIGTERM), 1)
+			if f.signal == syscall.SIGSTOP {
+				s.must(first.Process.Signal(syscall.SIGCONT))
+				s.wantEnd(first, "exit status 76")
+			}
+		})
+	}
+}
+
+func TestACommandThatIsCutOffHasTimeToCleanUp(t *testing.T) {
+	need.Nightly(t)
+	s := newScene(t)
+	first := s.start("ticket run k --lease=8s -- work slow")
+	s.await("start")
+	next := s.queue()
+	s.must(s.server.Signal(syscall.SIGSTOP))
+	s.await(got(syscall.SIGTERM))
+	s.must(s.server.Signal(syscall.SIGCONT))
+	s.wantEnd(first, "exit status 76")
+	s.wantNoOverlap(next)
+	s.wantCount("done", 2)
+}
+
+func TestTheLockIsNotReleasedIfTheGuardDies(t *testing.T) {
+	s := newScene(t)
+	first := s.start("ticket run k -- work stubborn")
+	worker := s.await("start").pid
+	s.must(first.Process.Signal(syscall.SIGUSR1))
+	s.await(got(syscall.SIGUSR1)) // so ticket knows that the command has started
+	s.must(syscall.Kill(s.ancestor(worker, "lock-guard"), syscall.SIGKILL))
+	s.wantEnd(first, "exit status 76")
+	s.awaitExit(worker)
+	s.wantEnd(s.start("ticket acquire k --wait=0s"), "exit status 75")
+}
+
+func TestEverySignalIsForwardedOnce(t *testing.T) {
+	s := newScene(t)
+	cmd := s.start("ticket run k -- work stubborn")
+	worker := s.await("start").pid
+	for _, sig := range forwardable() {
+		s.must(cmd.Process.Signal(sig))
+	}
+	for _, sig := range forwardable() {
+		s.await(got(sig))
+	}
+	s.must(cmd.Process.Signal(syscall.SIGTSTP))
+	s.awaitSuspended(worker)
+	s.must(cmd.Process.Signal(syscall.SIGCONT))
+	s.awaitWork()
+	for _, sig := range forwardable() {
+		s.wantCount(got(sig), 1)
+	}
+}
+
+func TestASignalToSeveralProcessesArrivesOnce(t *testing.T) {
+	need.Nightly(t)
+	s := newScene(t)
+	cmd := s.start("ticket run k -- work stubborn")
+	worker := s.await("start").pid
+	s.awaitWork()
+	for sig, ids := range map[syscall.Signal][]int{
+		syscall.SIGTERM: {cmd.Process.Pid, s.ancestor(worker, "lock-guard"), worker}, // as systemd does
+		syscall.SIGHUP:  {cmd.Process.Pid, -cmd.Process.Pid},                         // as timeout does
+	} {
+		for _, id := range ids {
+			s.must(syscall.Kill(id, sig))
+		}
+		s.await(got(sig))
+		s.awaitWork()
+		s.wantCount(got(sig), 1)
+	}
+}
+
+// The server is suspended, so the release cannot finish before the signal is sent.
+func TestSIGINTDuringTheReleaseIsNotSwallowed(t *testing.T) {
+	need.Nightly(t) // the release gives up after some seconds
+	s := newScene(t)
+	cmd := s.start("ticket run k -- work slow")
+	worker := s.await("start").pid
+	guard := s.ancestor(worker, "lock-guard")
+	s.must(s.server.Signal(syscall.SIGSTOP))
+	s.must(syscall.Kill(worker, syscall.SIGTERM))
+	eventually(t, "the guard is collected", func() bool { return gone(guard) })
+	s.must(cmd.Process.Signal(syscall.SIGINT))
+	s.must(s.server.Signal(syscall.SIGCONT))
+	s.wantEnd(cmd, diedOfSIGINT)
+	wantFree(t, ticket(t, s.server))
+}
+
+func TestAsProcess1(t *testing.T) {
+	need.Nightly(t)
+	if exec.Command(need.Program(t, "unshare"), "--pid", "--fork", "--mount-proc", "true").Run() != nil {
+		need.Capability(t, "the right to create namespaces")
+	}
+	s := newScene(t)
+	// One orphan is ticket's child, like those of docker exec; the other is the guard's.
+	s.must(os.WriteFile(s.path("job"), []byte(`inner=$(true & echo $!)
+		kill $1
+		while [ -e /proc/$1 ] || [ -e /proc/$inner ]; do sleep 0.01; done
+		work slow &
+		until [ -e stop ]; do sleep 0.01; done
+		kill 1; wait`), 0o600))
+	first := s.start(`unshare --pid --fork --kill-child --mount-proc sh -c 'sleep 1000 & exec ticket run k -- sh job $!'`)
+	s.await("start")
+	next := s.queue()
+	s.must(os.WriteFile(s.path("stop"), nil, 0o600))
+	s.wantEnd(first, "exit status 143")
+	s.wantNoOverlap(next)
+	s.wantCount("done", 2)
+}
+
+func TestTheCommandInheritsEverythingButTheGuard(t *testing.T) {
+	s := newScene(t)
+	const show = `sh -c 'ls /proc/self/fd; env | grep -v -e ^TICKET_TOKEN= -e ^_= | sort; cat <&3' 3<input 7<input`
+	s.must(os.WriteFile(s.path("input"), []byte("hello\n"), 0o600))
+	want, _ := wantCode(t, s.command(show), 0)
+	if have, _ := wantCode(t, s.command("ticket run k -- "+show), 0); have != want {
+		t.Errorf("under ticket:\n%s\nwithout it:\n%s", have, want)
+	}
+}

@@ -147,6 +147,7 @@ func TestQueries(t *testing.T) {
 		"prefix=a%2Fb&limit=10000": {Prefix: "a/b", Limit: 10_000},
 		"held_for=90":              {Limit: locksDefault, HeldFor: 90 * time.Second},
 		"held_for=1m30s":           {Limit: locksDefault, HeldFor: 90 * time.Second},
+		"after=7:a:b":              {Limit: locksDefault, AfterToken: 7, AfterKey: "a:b"},
 		"held_for=0":               {Limit: locksDefault},
 		"contains=%3Cb&waited=1":   {Limit: locksDefault, Contains: "<b", Waited: true},
 		"waited=0":                 {Limit: locksDefault},
@@ -158,7 +159,7 @@ func TestQueries(t *testing.T) {
 		}
 	}
 	for _, query := range []string{"limit=0", "limit=10001", "limit=1e3", "limit=-1", "held_for=soon", "held_for=-1s",
-		"held_for=-1", "held_for=99999999999", "waited=yes", "key=a"} {
+		"held_for=-1", "held_for=99999999999", "waited=yes", "after=7", "after=x:k", "key=a"} {
 		values, err := url.ParseQuery(query)
 		if err != nil {
 			t.Fatal(err)

@@ -11,9 +11,9 @@ import (
 )
 
 // parseQuery reads prefix, contains, waited (1: only keys that somebody waits
-// for), limit and held_for (30s, 5m, or plain seconds).
+// for), limit, after (TOKEN:KEY) and held_for (30s, 5m, or plain seconds).
 func parseQuery(v url.Values) (q Query, err error) {
-	if err := known(v, "prefix", "contains", "waited", "limit", "held_for"); err != nil {
+	if err := known(v, "prefix", "contains", "waited", "limit", "held_for", "after"); err != nil {
 		return Query{}, err
 	}
 	q = Query{Prefix: v.Get("prefix"), Contains: v.Get("contains")}
@@ -33,6 +33,13 @@ func parseQuery(v url.Values) (q Query, err error) {
 			return Query{}, fmt.Errorf("held_for %q: expected seconds, or a duration such as 90s or 5m", s)
 		}
 		q.HeldFor = d
+	}
+	if s := v.Get("after"); s != "" {
+		token, key, _ := strings.Cut(s, ":")
+		if q.AfterToken, err = strconv.ParseUint(token, 10, 64); err != nil || key == "" {
+			return Query{}, fmt.Errorf("after %q: expected TOKEN:KEY of the last lock listed", s)
+		}
+		q.AfterKey = key
 	}
 	return q, nil
 }

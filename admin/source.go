@@ -137,6 +137,9 @@ type Query struct {
 	HeldFor  time.Duration // at least
 	Waited   bool          // only those that somebody waits for
 	Limit    int           // at most
+	// AfterToken and AfterKey are the last lock of the previous page, if any.
+	AfterToken uint64
+	AfterKey   string
 }
 
 // Release says which key is to be released.

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"ticketing/internal/dial"
 )
 
 // Client acquires and releases locks. Create one with Dial. It is safe for
@@ -19,8 +21,9 @@ type Client struct {
 	speech speech
 	wire3  *wire3Option
 	sets   *Client // for sets of keys, on wire 3; nil: there is none
-	// now and dialer are the real ones except in tests.
+	// now, lookup and dialer are the real ones except in tests.
 	now    func() time.Duration
+	lookup dial.Lookup
 	dialer func(ctx context.Context, addr string) (wire, error)
 
 	life    context.Context // over as soon as Close is called
@@ -69,7 +72,9 @@ func WithTLS(cfg *tls.Config) Option {
 //
 // Dial tries the addresses in turn until ctx is done, or for a few seconds if ctx
 // has no deadline, and then returns ErrUnavailable. It returns ErrArgument and
-// ErrProtocol at once. A wrong secret is not detected until the first request.
+// ErrProtocol at once, and so ErrUnavailable if every address has an untrusted
+// certificate or an invalid port. All IP addresses of a name are tried.
+// A wrong secret is not detected until the first request.
 func Dial(ctx context.Context, addrs []string, options ...Option) (*Client, error) {
 	c, err := newClient(addrs, options...)
 	if err != nil {
@@ -82,19 +87,6 @@ func Dial(ctx context.Context, addrs []string, options ...Option) (*Client, erro
 	return c, nil
 }
 
-// reach connects to some server.
-func (c *Client) reach(ctx context.Context) error {
-	limit := time.Duration(patience)
-	if _, ok := ctx.Deadline(); ok {
-		limit = forever
-	}
-	_, err := c.persist(ctx, limit, func(ctx context.Context) error {
-		_, err := c.connection(ctx)
-		return err
-	})
-	return err
-}
-
 func newClient(addrs []string, options ...Option) (*Client, error) {
 	if len(addrs) == 0 {
 		return nil, fmt.Errorf("%w: no server address", ErrArgument)
@@ -105,7 +97,7 @@ func newClient(addrs []string, options ...Option) (*Client, error) {
 		}
 	}
 	c := &Client{
-		addrs: slices.Clone(addrs), speech: wire2{}, now: now, dialer: dialTCP,
+		addrs: slices.Clone(addrs), speech: wire2{}, now: now, lookup: net.DefaultResolver.LookupHost, dialer: dialTCP,
 		nodes: map[string]*node{}, conns: map[*conn]struct{}{}, aim: addrs[0],
 	}
 	c.life, c.endLife = context.WithCancel(context.Background())

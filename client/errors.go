@@ -94,7 +94,7 @@ func errorOfReason(reason proto.Reason) error {
 
 // final reports whether trying again can't help.
 func final(err error) bool {
-	return errors.Is(err, ErrAuth) || errors.Is(err, ErrProtocol) || errors.Is(err, ErrClosed)
+	return errors.Is(err, ErrAuth) || errors.Is(err, ErrProtocol) || errors.Is(err, ErrClosed) || errors.As(err, new(hopelessError))
 }
 
 // failures is what went wrong with the tries of one request.
@@ -102,6 +102,7 @@ type failures struct {
 	last       error // nil: nothing
 	open       bool  // a try may have taken effect
 	leaderless bool  // a node knew of no leader
+	setup      error // the latest failure of a misconfigured address
 }
 
 // add takes in how a try ended; over is set if its time was over.
@@ -112,10 +113,13 @@ func (f *failures) add(err, over error) {
 	switch {
 	case over == nil || !errors.Is(err, over):
 		f.last = err
+		if misconfigured(err) {
+			f.setup = err
+		}
 		f.leaderless = f.leaderless || errors.Is(err, ErrNoLeader)
 	case asked:
 		// It was waiting at a server: whatever was wrong before is mended.
-		f.last, f.leaderless = nil, false
+		f.last, f.leaderless, f.setup = nil, false, nil
 	}
 }
 
@@ -129,6 +133,9 @@ func (f *failures) because(why error) error {
 		err = fmt.Errorf("%w: %w", ErrUnavailable, f.last)
 	default:
 		err = fmt.Errorf("%w: %w (%w)", ErrUnavailable, f.last, why)
+	}
+	if f.setup != nil && !misconfigured(f.last) {
+		err = fmt.Errorf("%w (%w)", err, f.setup)
 	}
 	if f.leaderless && !errors.Is(err, ErrNoLeader) {
 		err = fmt.Errorf("%w (%w)", err, ErrNoLeader)

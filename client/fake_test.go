@@ -57,7 +57,10 @@ func inWorld(t *testing.T, addrs []string, test func(t *testing.T, w *world), op
 }
 
 // owns gives a client the time and the servers of this world.
-func (w *world) owns(c *Client) { c.now, c.dialer = w.elapsed, w.dial }
+func (w *world) owns(c *Client) {
+	c.now, c.dialer = w.elapsed, w.dial
+	c.lookup = func(_ context.Context, host string) ([]string, error) { return []string{host}, nil }
+}
 
 func (w *world) elapsed() time.Duration { return time.Since(w.begun) }
 

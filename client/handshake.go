@@ -89,16 +89,17 @@ func dialTCP(ctx context.Context, addr string) (wire, error) {
 func (c *Client) dial(ctx context.Context, addr string) (wire, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	nc, err := c.open(ctx, addr)
-	if err != nil && ctx.Err() != nil && !errors.Is(err, ErrProtocol) {
+	nc, err := c.openAny(ctx, addr)
+	if err != nil && ctx.Err() != nil && !errors.Is(err, ErrProtocol) && !misconfigured(err) {
 		// The context is not the caller's, and should not look like it.
 		return nil, fmt.Errorf("could not connect to %s within %v: %v", addr, dialTimeout, err)
 	}
 	return nc, err
 }
 
-func (c *Client) open(ctx context.Context, addr string) (wire, error) {
-	raw, err := c.dialer(ctx, addr)
+// open connects to endpoint, which is one of the IP addresses of addr.
+func (c *Client) open(ctx context.Context, addr, endpoint string) (wire, error) {
+	raw, err := c.dialer(ctx, endpoint)
 	if err != nil {
 		return nil, err
 	}

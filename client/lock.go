@@ -64,6 +64,20 @@ func (l *Lock) Keep(ctx context.Context) error {
 	return nil
 }
 
+// Keep renews the lease of the lock on key that was granted with token, to this or
+// any other Client, so that it expires no earlier than lease from now. It does not
+// postpone Lost of a Lock; use Lock.Keep for that. The errors are those of Release.
+func (c *Client) Keep(ctx context.Context, key string, token uint64, lease time.Duration) error {
+	if err := errors.Join(checkKey(key), wholeSeconds("lease", lease)); err != nil {
+		return err
+	}
+	got, err := c.exchange(ctx, request{Request: proto.Request{Op: proto.OpKeep, Token: token, Lease: uint16(lease / time.Second), Key: []byte(key)}}, 0)
+	if err == nil && got.op == proto.ReplyNotHeld {
+		return ErrNotHeld
+	}
+	return err
+}
+
 // Hold calls work and returns its result. Meanwhile it renews the lease three
 // times per lease duration. The context passed to work is cancelled when the lock
 // is lost (with the cause ErrLost) or ctx is done.

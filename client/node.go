@@ -16,6 +16,9 @@ type node struct {
 	// failures in a row: attempts that failed and connections that ended before
 	// the server had decided anything.
 	failures int
+
+	endpoint      string // the ip:port of the latest connection
+	misconfigured bool   // according to the latest attempt
 }
 
 // attempt is a dial that any number of requests wait for. conn or err is set
@@ -90,7 +93,7 @@ func (c *Client) connect(n *node, a *attempt, delay time.Duration) {
 // finish ends an attempt and tells those who wait for it.
 func (c *Client) finish(n *node, a *attempt, cn *conn, err error) {
 	c.mu.Lock()
-	n.attempt = nil
+	n.attempt, n.misconfigured = nil, misconfigured(err)
 	closed := c.life.Err() != nil
 	switch {
 	case closed:

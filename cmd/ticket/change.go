@@ -1,14 +1,13 @@
 package main
 
 import (
-	"net/http"
 	"net/url"
 	"strconv"
 )
 
 // Run releases a lock regardless of its holder.
-func (f *forceFlags) Run(g *globals, out *output) error {
-	if _, err := g.ask(http.MethodPost, "/locks/release", url.Values{"key": {string(f.Key)}}); err != nil {
+func (f *forceFlags) Run(a *adminClient, out *output) error {
+	if err := a.change(out, "/locks/release", url.Values{"key": {string(f.Key)}}); err != nil {
 		return err
 	}
 	return out.result(struct {
@@ -18,12 +17,15 @@ func (f *forceFlags) Run(g *globals, out *output) error {
 }
 
 // Run replaces a store.
-func (f *replaceFlags) Run(g *globals, out *output) error {
+func (f *replaceFlags) Run(a *adminClient, out *output) error {
+	if a.guessed { // scripts run this command on a member, whatever their --addr
+		a.servers = []url.URL{{Scheme: "http", Host: "127.0.0.1:" + defaultHTTPPort}}
+	}
 	query := url.Values{"node": {strconv.Itoa(f.Node)}, "store": {f.Store}}
 	if f.Force {
 		query.Set("force", "true")
 	}
-	if _, err := g.ask(http.MethodPost, "/members/replace", query); err != nil {
+	if err := a.change(out, "/members/replace", query); err != nil {
 		return err
 	}
 	return out.result(struct {
@@ -33,8 +35,8 @@ func (f *replaceFlags) Run(g *globals, out *output) error {
 }
 
 // Run activates the newest rules.
-func (*upgradeFlags) Run(g *globals, out *output) error {
-	if _, err := g.ask(http.MethodPost, "/upgrade", nil); err != nil {
+func (*upgradeFlags) Run(a *adminClient, out *output) error {
+	if err := a.change(out, "/upgrade", nil); err != nil {
 		return err
 	}
 	return out.result(struct {

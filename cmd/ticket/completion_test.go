@@ -52,10 +52,10 @@ func TestShellsOfferWhatThereIs(t *testing.T) {
 		line string
 		want []string
 	}{
-		{"ticket ", []string{"acquire", "completion", "force-release", "locks", "man", "release", "replace-store", "run", "status", "upgrade"}},
-		{"ticket re", []string{"release", "replace-store"}},
-		{"ticket --json re", []string{"release", "replace-store"}},
-		{"ticket run k --no", []string{"--no-keep"}},
+		{"ticket ", []string{"acquire", "completion", "force-release", "help", "locks", "man", "release", "renew", "replace-store", "run", "status", "upgrade", "version"}},
+		{"ticket re", []string{"release", "renew", "replace-store"}},
+		{"ticket --json re", []string{"release", "renew", "replace-store"}},
+		{"ticket run k --no-", []string{"--no-keep"}},
 		{"ticket acquire --le", []string{"--lease"}},
 		{"ticket locks --json --p", []string{"--prefix"}},
 		{"ticket completion ", []string{"bash", "fish", "zsh"}},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -28,7 +29,8 @@ func (d *duration) UnmarshalText(text []byte) error {
 
 // UnmarshalText is called by the parser.
 func (w *waitTime) UnmarshalText(text []byte) error {
-	if strings.TrimSpace(string(text)) == "forever" {
+	word := strings.TrimSpace(string(text))
+	if n, _ := strconv.ParseUint(word, 10, 64); word == "forever" || n > uint64(forever/time.Second) {
 		*w = waitTime(forever)
 		return nil
 	}

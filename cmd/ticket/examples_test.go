@@ -83,7 +83,7 @@ func TestTheExamplesRun(t *testing.T) {
 		}
 		help, _ := wantCode(t, ticket(t, nil, name, "--help"), 0)
 		lines := examples(help)
-		if len(lines) == 0 {
+		if len(lines) == 0 && name != "help" && name != "version" {
 			t.Errorf("%s has no examples", name)
 		}
 		for _, example := range lines {

@@ -27,9 +27,9 @@ var exits = []struct {
 	means string
 }{
 	{0, "Success; for run, the command exited with 0"},
-	{exitNo, "release: the lock is not held with that token. Other commands: the server refused the request or could not be reached"},
+	{exitNo, "renew, release: the lock is not held with that token. Other commands: the server refused the request or could not be reached"},
 	{exitUsage, "Invalid usage"},
-	{exitNotAcquired, "run, acquire: the lock was not acquired, for any reason (but see run -E). release: no server answered"},
+	{exitNotAcquired, "run, acquire: the lock was not acquired, for any reason (but see run -E). renew, release: no server answered"},
 	{exitLost, "run: the lock was lost or about to expire while the command ran"},
 	{exitCannotRun, "run: the command cannot be executed"},
 	{exitNoCommand, "run: the command was not found"},
@@ -77,7 +77,7 @@ func (o *output) exit(err error) int {
 		code = exitSignal + int(signalled.signal)
 	}
 	if text := err.Error(); text != "" {
-		o.complain(text, code)
+		o.complain(text, reasonOf(err), code)
 	}
 	if signalled.signal == syscall.SIGINT {
 		dieOfInterrupt()

@@ -1,17 +1,11 @@
 package main
 
 import (
-	"bytes"
-	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
-	"os"
-	"time"
 
 	"github.com/alecthomas/kong"
 
-	"ticketing/client"
+	"ticketing/cmd/internal/help"
 	"ticketing/proto"
 )
 
@@ -23,21 +17,24 @@ type cli struct {
 
 	Run     runFlags     `cmd:"" help:"Run a command while holding a lock."`
 	Acquire acquireFlags `cmd:"" help:"Acquire a lock and print its token. The lock is held until released or until its lease expires."`
+	Renew   renewFlags   `cmd:"" help:"Renew the lease of a lock."`
 	Release releaseFlags `cmd:"" help:"Release a lock."`
-	Status  statusFlags  `cmd:"" help:"Show the status of a server."`
-	Locks   locksFlags   `cmd:"" help:"List held locks, oldest first."`
+	Status  statusFlags  `cmd:"" help:"Show whether a server or cluster is healthy."`
+	Locks   locksFlags   `cmd:"" aliases:"ls" help:"List held locks, oldest first."`
 
-	ForceRelease forceFlags   `cmd:"" help:"Release a lock regardless of its holder. In a cluster, --http must point to the leader."`
-	ReplaceStore replaceFlags `cmd:"" help:"Replace the store of a cluster member that was lost or is being retired. --http must point to the leader."`
-	Upgrade      upgradeFlags `cmd:"" help:"Switch to the newest rules now. Older releases cannot take over afterwards. Send to the leader (--http)."`
+	ForceRelease forceFlags   `cmd:"" help:"Release a lock regardless of its holder."`
+	ReplaceStore replaceFlags `cmd:"" help:"Replace the store of a cluster member that was lost or is being retired."`
+	Upgrade      upgradeFlags `cmd:"" help:"Switch to the newest rules now. Older releases cannot take over afterwards."`
 
-	Completion completionFlags `cmd:"" help:"Print a shell completion script."`
-	Man        manFlags        `cmd:"" help:"Print the man page."`
+	Completion  completionFlags `cmd:"" help:"Print a shell completion script."`
+	Man         manFlags        `cmd:"" help:"Print the man page."`
+	Help        help.Command    `cmd:"" help:"Show help for a command."`
+	ShowVersion versionFlags    `cmd:"" name:"version" help:"Print the version."`
 }
 
 type globals struct {
 	Addr           []string `default:"127.0.0.1:5225" placeholder:"HOST:PORT" help:"Address of the server, or of all cluster members, separated by commas (default ${default})."`
-	HTTP           string   `name:"http" default:"127.0.0.1:5280" placeholder:"HOST:PORT" help:"HTTP address of the server, used by status, locks, force-release, replace-store and upgrade (default ${default})."`
+	HTTP           []string `name:"http" placeholder:"URL" help:"HTTP addresses for the administrative commands, as URLs or HOST:PORT, separated by commas. Without it, port 5280 of the hosts in --addr (default 127.0.0.1:5280)."`
 	AuthTokenFile  string   `type:"path" placeholder:"FILE" help:"File whose first line is the client secret (default: none)."`
 	AdminTokenFile string   `type:"path" placeholder:"FILE" help:"File whose first line is the admin token for --http (default: none)."`
 	TLS            bool     `name:"tls" help:"Connect to --addr over TLS."`
@@ -49,8 +46,9 @@ type globals struct {
 
 // lockFlags are what an acquire needs.
 type lockFlags struct {
-	Wait  waitTime  `default:"30s" placeholder:"DURATION" help:"Maximum time to wait for the lock, in whole seconds; 0s tries once (default ${default}, at most 65535s)."`
-	Lease leaseTime `default:"30s" placeholder:"DURATION" help:"Lease duration in whole seconds; the lock expires unless renewed (default ${default}, 1s to 65535s)."`
+	Wait     waitTime  `short:"w" default:"30s" placeholder:"DURATION" help:"Maximum time to wait for the lock: whole seconds such as 90 or 5m, or forever; 0 tries once (default ${default})."`
+	Nonblock bool      `short:"n" env:"-" help:"Try once, whatever --wait says."`
+	Lease    leaseTime `default:"30s" placeholder:"DURATION" help:"Lease duration in whole seconds; the lock expires unless renewed (default ${default}, 1s to 65535s)."`
 }
 
 type acquireFlags struct {
@@ -68,6 +66,21 @@ Examples:
     ticket acquire report --wait 0s --json || echo "not acquired"`
 }
 
+type renewFlags struct {
+	Key   lockKey   `arg:"" help:"Key to renew."`
+	Token uint64    `arg:"" help:"Token printed by acquire."`
+	Lease leaseTime `default:"30s" placeholder:"DURATION" help:"New lease in whole seconds, counted from now (default ${default}, 1s to 65535s)."`
+}
+
+// Help is printed below the flags.
+func (*renewFlags) Help() string {
+	return `The lock then lasts for at least --lease from now; the lease given to acquire is not remembered. Exits with 0 if the lease was renewed, 1 if the lock is not held with that token (stop the work), or 75 if no server answered.
+
+Examples:
+
+    token=$(ticket acquire deploy --lease 5m) && ticket renew deploy "$token" --lease 5m`
+}
+
 type releaseFlags struct {
 	Key   lockKey `arg:"" help:"Key to release."`
 	Token uint64  `arg:"" help:"Token printed by acquire."`
@@ -83,12 +96,14 @@ Examples:
 }
 
 type statusFlags struct {
-	Ready bool `help:"Only check readiness: exit 0 if ready, otherwise print the reason and exit 1."`
+	Ready bool `help:"Only check readiness: exit 0 if any of the servers is ready, otherwise print the reason and exit 1."`
 }
 
 // Help is printed below the flags.
 func (*statusFlags) Help() string {
-	return `Examples:
+	return `The first line starts with OK, DEGRADED or NOT READY; the exit code is 0 whenever a server answered. One address shows that server's own view, several show the leader's. Scripts should use --json or --ready.
+
+Examples:
 
     ticket status
     ticket status --json`
@@ -97,7 +112,7 @@ func (*statusFlags) Help() string {
 type locksFlags struct {
 	Prefix  string   `placeholder:"TEXT" help:"List only keys with this prefix (default: all)."`
 	HeldFor duration `default:"0s" placeholder:"DURATION" help:"List only locks held for at least this long (default ${default})."`
-	Limit   int      `default:"100" placeholder:"N" help:"Maximum number of locks to list (default ${default})."`
+	Limit   *int     `placeholder:"N" help:"Maximum number of locks to list (default all)."`
 }
 
 // Help is printed below the flags.
@@ -129,7 +144,7 @@ type replaceFlags struct {
 
 // Help is printed below the flags.
 func (*replaceFlags) Help() string {
-	return `The old store is permanently removed from the cluster. The new one votes once it has caught up.
+	return `The old store is permanently removed from the cluster. The new one votes once it has caught up. Without --http, this command asks 127.0.0.1:5280, whatever --addr says.
 
 Examples:
 
@@ -156,72 +171,4 @@ func (k lockKey) Validate() error {
 		return fmt.Errorf("key %q must be 1 to %d bytes of UTF-8 without spaces or line breaks", string(k), proto.KeyMaxBytes)
 	}
 	return nil
-}
-
-// acquire asks for key.
-func (f *lockFlags) acquire(ctx context.Context, c *client.Client, key lockKey) (*client.Lock, error) {
-	lease := client.WithLease(time.Duration(f.Lease))
-	if f.Wait == 0 {
-		return c.TryAcquire(ctx, string(key), lease)
-	}
-	return c.Acquire(ctx, string(key), client.WithWait(time.Duration(f.Wait)), lease)
-}
-
-// dialPatience is how long to try to connect, in addition to --wait.
-const dialPatience = 6 * time.Second
-
-// dial connects as the flags say.
-func (g *globals) dial(ctx context.Context, wait time.Duration) (*client.Client, error) {
-	var options []client.Option
-	secret, err := firstLine(g.AuthTokenFile)
-	if err != nil {
-		return nil, exitError{exitUsage, fmt.Errorf("--auth-token-file: %w", err)}
-	}
-	if secret != nil {
-		options = append(options, client.WithSecret(secret))
-	}
-	if g.TLS {
-		authorities, err := pool(g.TLSCA)
-		if err != nil {
-			return nil, exitError{exitUsage, fmt.Errorf("--tls-ca: %w", err)}
-		}
-		options = append(options, client.WithTLS(&tls.Config{RootCAs: authorities}))
-	}
-	ctx, cancel := context.WithTimeout(ctx, wait+dialPatience)
-	defer cancel()
-	return client.Dial(ctx, g.Addr, options...)
-}
-
-// pool reads the certificates in file. Without a file it returns nil, which stands
-// for the system's.
-func pool(file string) (*x509.CertPool, error) {
-	if file == "" {
-		return nil, nil
-	}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
-	authorities := x509.NewCertPool()
-	if !authorities.AppendCertsFromPEM(text) {
-		return nil, fmt.Errorf("%s contains no PEM certificate", file)
-	}
-	return authorities, nil
-}
-
-// firstLine reads the secret to send. Without a file it returns nil.
-func firstLine(file string) ([]byte, error) {
-	if file == "" {
-		return nil, nil
-	}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
-	line, _, _ := bytes.Cut(text, []byte("\n"))
-	line = bytes.TrimRight(line, "\r")
-	if len(line) == 0 {
-		return nil, fmt.Errorf("the first line of %s is empty; it must contain the secret", file)
-	}
-	return line, nil
 }

@@ -1,10 +1,15 @@
 package main
 
 import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 )
@@ -12,43 +17,89 @@ import (
 const (
 	// httpTimeout is for a whole answer; a list may take the server 10 s.
 	httpTimeout = 20 * time.Second
-	// answerMaxBytes is more than the longest list.
+	// answerMaxBytes is more than the longest page of a list.
 	answerMaxBytes = 64 << 20
 )
 
-// get asks the server's HTTP side.
-func (g *globals) get(path string, query url.Values) ([]byte, error) {
-	return g.ask(http.MethodGet, path, query)
+// adminClient talks to the HTTP side of the servers.
+type adminClient struct {
+	servers []url.URL
+	guessed bool // there was no --http
+	token   []byte
+	http    http.Client
 }
 
-// ask sends a request to the server's HTTP side and returns the answer's body.
-func (g *globals) ask(method, path string, query url.Values) ([]byte, error) {
+// responseError is a response other than 200.
+type responseError struct {
+	error
+	code int
+}
+
+func (g *globals) adminClient(n network) (*adminClient, error) {
+	servers, err := g.httpServers()
+	if err != nil {
+		return nil, err
+	}
 	token, err := firstLine(g.AdminTokenFile)
 	if err != nil {
 		return nil, exitError{exitUsage, fmt.Errorf("--admin-token-file: %w", err)}
 	}
-	u := url.URL{Scheme: "http", Host: g.HTTP, Path: path, RawQuery: query.Encode()}
-	request, err := http.NewRequest(method, u.String(), nil)
+	var secure *tls.Config
+	if slices.ContainsFunc(servers, func(u url.URL) bool { return u.Scheme == "https" }) {
+		if secure, err = g.tlsConfig(); err != nil {
+			return nil, err
+		}
+	}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: n.dial, TLSClientConfig: secure}
+	return &adminClient{servers, len(splitList(g.HTTP)) == 0, token, http.Client{Transport: transport, Timeout: httpTimeout}}, nil
+}
+
+// ask sends one request and returns the body of the response.
+func (a *adminClient) ask(ctx context.Context, server url.URL, method, path string, query url.Values) ([]byte, error) {
+	server.Path, server.RawQuery = path, query.Encode()
+	request, err := http.NewRequestWithContext(ctx, method, server.String(), nil)
 	if err != nil {
-		return nil, exitError{exitUsage, fmt.Errorf("--http: %w", err)}
+		return nil, err
 	}
 	if method != http.MethodGet {
 		request.Header.Set("Ticketd-Admin", "1") // see package admin
 	}
-	if token != nil {
-		request.Header.Set("Authorization", "Bearer "+string(token))
+	if a.token != nil {
+		request.Header.Set("Authorization", "Bearer "+string(a.token))
 	}
-	answer, err := (&http.Client{Timeout: httpTimeout}).Do(request)
+	answer, err := a.http.Do(request)
 	if err != nil {
 		return nil, err
 	}
 	defer answer.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(answer.Body, answerMaxBytes))
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%s: %w", server.Host, err)
 	}
 	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s: %s: %s", u.Host, answer.Status, strings.TrimSpace(string(body)))
+		return nil, responseError{fmt.Errorf("%s: %s: %s", server.Host, answer.Status, strings.TrimSpace(string(body))), answer.StatusCode}
 	}
 	return body, nil
+}
+
+func decode(server url.URL, body []byte, v any) error {
+	if err := json.Unmarshal(body, v); err != nil {
+		return fmt.Errorf("unexpected response from %s (is it ticketd?): %w", server.Host, err)
+	}
+	return nil
+}
+
+// explain also points to --http if a default address did not respond.
+func (a *adminClient) explain(err error) error {
+	if a.guessed && !errors.As(err, new(responseError)) {
+		err = fmt.Errorf("%w; if the server's HTTP address is another, pass it with --http", err)
+	}
+	return explain(err)
+}
+
+// announce names the server that answered, unless the user named just that one.
+func (a *adminClient) announce(out *output, server url.URL) {
+	if a.guessed || !slices.Equal(a.servers, []url.URL{server}) {
+		out.say("answered by %s", &server)
+	}
 }

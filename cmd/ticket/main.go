@@ -37,9 +37,11 @@ func run(args []string, stdout, stderr io.Writer) int {
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(code int) { exited = code }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
+		kong.Help(printHelp),
 		kong.Bind(out, &flags.globals),
+		kong.BindToProvider(func() (*adminClient, error) { return flags.adminClient(realNetwork) }),
 	)
-	command, err := parser.Parse(args)
+	command, err := parse(parser, args)
 	if exited >= 0 {
 		return exited // --help, --version
 	}

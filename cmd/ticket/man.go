@@ -44,7 +44,7 @@ func manPage(app *kong.Application) string {
 	p.line("Global options; they may come before or after the command.")
 	p.flags(shown(app.Node))
 	p.section("ENVIRONMENT")
-	p.line("Every option but --force can also be set by an environment variable, such as TICKET_ADDR for --addr; the option wins. Output is coloured only on a terminal, and never if NO_COLOR is set.")
+	p.line("Every option but --force and --nonblock can also be set by an environment variable, such as TICKET_ADDR for --addr; the option wins, and an empty variable counts as unset. Output is coloured only on a terminal, and never if NO_COLOR is set.")
 	p.section("EXIT STATUS")
 	for _, e := range exits {
 		p.item(fmt.Sprint(e.code), e.means+".")
@@ -81,6 +81,9 @@ func (p *page) command(c *kong.Node) {
 func (p *page) flags(flags []*kong.Flag) {
 	for _, f := range flags {
 		term := "--" + f.Name
+		if f.Short != 0 {
+			term = fmt.Sprintf("-%c, %s", f.Short, term)
+		}
 		if !f.IsBool() {
 			term += "=" + f.FormatPlaceHolder()
 		}
@@ -115,6 +118,9 @@ func synopsis(c *kong.Node) string {
 		if v.Passthrough {
 			last = ` \-\- ` + name + "..."
 			continue
+		}
+		if !v.Required {
+			name = "[" + name + "]"
 		}
 		line += " " + name
 	}

@@ -11,6 +11,7 @@ import (
 type output struct {
 	stdout, stderr io.Writer
 	json           bool // --json
+	quiet          bool // run --quiet
 	// paint and paintErrors are for standard output and standard error.
 	paint, paintErrors painter
 }
@@ -48,9 +49,13 @@ func (o *output) say(format string, args ...any) {
 }
 
 // complain writes why the program ends with code.
-func (o *output) complain(text string, code int) {
+func (o *output) complain(text, reason string, code int) {
 	if o.json {
-		o.sayJSON(map[string]any{"error": text, "exit_code": code})
+		fields := map[string]any{"error": text, "exit_code": code}
+		if reason != "" {
+			fields["reason"] = reason
+		}
+		o.sayJSON(fields)
 		return
 	}
 	fmt.Fprintf(o.stderr, "%s %s\n", o.paintErrors.as(red, "ticket:"), text)

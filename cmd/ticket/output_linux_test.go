@@ -80,7 +80,7 @@ func TestColoursAreForTerminals(t *testing.T) {
 			t.Errorf("%q: colours without a terminal: %q", args, stdout+stderr)
 		}
 	}
-	if text := onTerminal(t, inEnv(ticket(t, s, "status"), "TERM=xterm", "NO_COLOR=")); !strings.Contains(text, string(green)+"role") {
+	if text := onTerminal(t, inEnv(ticket(t, s, "status"), "TERM=xterm", "NO_COLOR=")); !strings.Contains(text, string(green)+"OK: ") {
 		t.Errorf("got %q", text)
 	}
 	if text := onTerminal(t, inEnv(ticket(t, s, "acquire", "k", "--wait=0s"), "TERM=xterm", "NO_COLOR=")); !strings.Contains(text, string(red)+"ticket:") {

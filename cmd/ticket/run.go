@@ -18,7 +18,8 @@ import (
 func (f *runFlags) Run(g *globals, out *output) error {
 	guard.CollectOrphans()
 	signals := catchSignals()
-	c, lock, err := f.lock(g, f.Key, signals)
+	out.quiet = f.Quiet
+	c, lock, err := f.lock(g, out, f.Key, signals)
 	if err != nil {
 		restoreSignals(signals)
 		return f.onConflict(err)
@@ -39,7 +40,7 @@ func (f *runFlags) Run(g *globals, out *output) error {
 
 // onConflict applies --conflict-exit-code and --quiet if somebody else holds the key.
 func (f *runFlags) onConflict(err error) error {
-	if !errors.Is(err, client.ErrTimeout) {
+	if reasonOf(err) != reasonHeld {
 		return err
 	}
 	if f.Quiet {

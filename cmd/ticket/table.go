@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"strings"
 	"text/tabwriter"
 )
@@ -17,21 +16,15 @@ func (t *table) add(l look, cells ...string) {
 	t.lines = append(t.lines, strings.Join(cells, "\t"))
 }
 
-// write lines the cells up, and only then paints them: a terminal gives the
+// render lines the cells up, and only then paints them: a terminal gives the
 // colours no width.
-func (t *table) write(out *output) error {
-	var aligned bytes.Buffer
+func (t *table) render(paint painter) string {
+	var aligned, painted strings.Builder
 	w := tabwriter.NewWriter(&aligned, 0, 0, 2, ' ', 0)
-	if _, err := w.Write([]byte(strings.Join(t.lines, "\n"))); err != nil {
-		return err
+	_, _ = w.Write([]byte(strings.Join(t.lines, "\n"))) // a Builder does not fail
+	_ = w.Flush()
+	for i, line := range strings.SplitN(aligned.String(), "\n", len(t.looks)) {
+		painted.WriteString(paint.as(t.looks[i], line) + "\n")
 	}
-	if err := w.Flush(); err != nil {
-		return err
-	}
-	for i, line := range strings.Split(aligned.String(), "\n") {
-		if err := out.print("%s\n", out.paint.as(t.looks[i], line)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return painted.String()
 }

@@ -3,6 +3,10 @@ package main
 import (
 	"log/slog"
 	"time"
+
+	"github.com/alecthomas/kong"
+
+	"ticketing/cmd/internal/help"
 )
 
 // cli is the command line. Each flag has an environment twin: --max-keys is
@@ -11,6 +15,9 @@ type cli struct {
 	Serve   serveFlags   `cmd:"" help:"Run a standalone server, or with --cluster one cluster member. Logs \"ready\" once it accepts clients."`
 	Init    initFlags    `cmd:"" help:"Create the data directory of a cluster member (run once)."`
 	Version versionFlags `cmd:"" help:"Print the version and, with --data-dir, the identity of that store."`
+	Help    help.Command `cmd:"" help:"Show help for a command."`
+
+	ShowVersion kong.VersionFlag `name:"version" env:"-" help:"Print the version."`
 }
 
 type serveFlags struct {

@@ -65,7 +65,9 @@ func (l *listing) visit() {
 			return
 		}
 	}
-	l.node.Locks(look)
+	if !l.node.LocksAfter(l.query.AfterKey, l.query.AfterToken, look) {
+		l.node.Locks(look)
+	}
 }
 
 // look takes in one held key and reports whether to go on in this visit.
@@ -85,14 +87,17 @@ func (l *listing) look(h *lock.Held, now lock.Time) bool {
 	return len(l.found) < l.query.Limit
 }
 
-// seen reports whether h was looked at before: the keys of a set are in the order of
-// their bytes.
+// seen reports whether h was looked at before.
 func (l *listing) seen(h *lock.Held) bool {
 	if len(l.places) == 0 {
 		return false
 	}
-	last := &l.places[len(l.places)-1]
-	return h.Token < last.token || h.Token == last.token && h.Key <= last.key
+	return !l.places[len(l.places)-1].precedes(h)
+}
+
+// precedes follows the order of a listing: by token, and within a key set by key.
+func (p place) precedes(h *lock.Held) bool {
+	return p.token < h.Token || p.token == h.Token && p.key < h.Key
 }
 
 func (l *listing) remember(h *lock.Held) {
@@ -103,7 +108,7 @@ func (l *listing) remember(h *lock.Held) {
 }
 
 func wanted(h *lock.Held, now lock.Time, q *admin.Query) bool {
-	return (h.Waiters > 0 || !q.Waited) && held(h, now) >= q.HeldFor &&
+	return (h.Waiters > 0 || !q.Waited) && held(h, now) >= q.HeldFor && place{q.AfterKey, q.AfterToken}.precedes(h) &&
 		strings.HasPrefix(h.Key, q.Prefix) && strings.Contains(h.Key, q.Contains)
 }
 

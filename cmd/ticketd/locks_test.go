@@ -150,3 +150,24 @@ func TestListingStopsAtItsLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestListingContinuesAfterAPage(t *testing.T) {
+	m := newMemoryNode(t)
+	for i := range visitLocks + 3 {
+		m.acquire(fmt.Sprint("key-", i))
+	}
+	m.settle()
+	last := fmt.Sprint("key-", visitLocks)
+	query := admin.Query{Limit: 10, AfterKey: last, AfterToken: m.tokens[last]}
+	for _, wantVisits := range []int{1, 2} { // the second time, the last lock is gone
+		l, visits := &listing{node: m.Node, query: query}, 0
+		for ; !l.done; visits++ {
+			l.visit()
+		}
+		if len(l.found) != 2 || l.found[0].Token != query.AfterToken+1 || visits != wantVisits {
+			t.Errorf("%d visits found %+v", visits, l.found)
+		}
+		m.release(last)
+		m.settle()
+	}
+}

@@ -32,7 +32,7 @@ func run(args []string, stdout, rawStderr io.Writer) int {
 		kong.Name("ticketd"),
 		kong.Description("A distributed lock server with leases, fencing tokens and fair queues."),
 		kong.DefaultEnvars("TICKETD"),
-		kong.Vars{"version": version},
+		kong.Vars{"version": versionLine()},
 		rawargs.Option(),
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(code int) { exited = code }),
@@ -41,7 +41,7 @@ func run(args []string, stdout, rawStderr io.Writer) int {
 	)
 	command, err := parser.Parse(args)
 	if exited >= 0 {
-		return exited // --help
+		return exited // --help, --version
 	}
 	if err != nil {
 		fmt.Fprintf(stderr, "ticketd: %v (see ticketd --help)\n", err)

@@ -36,9 +36,13 @@ func builtAfter() time.Time {
 	return firstBuild
 }
 
+func versionLine() string {
+	return fmt.Sprintf("ticketd %s, %s %s/%s", version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+}
+
 // Run prints the version.
 func (f *versionFlags) Run(out *output) error {
-	fmt.Fprintf(out.stdout, "ticketd %s, %s %s/%s\n", version, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	fmt.Fprintln(out.stdout, versionLine())
 	if f.DataDir == "" {
 		return nil
 	}

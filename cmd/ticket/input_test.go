@@ -1,0 +1,98 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/client"
+)
+
+func TestWaitValues(t *testing.T) {
+	for text, want := range map[string]time.Duration{
+		"0": 0, "90": 90 * time.Second, " 5m\r": 5 * time.Minute, "720h": 720 * time.Hour, "forever": forever, "99999999999": forever,
+		"": -1, "-1": -1, "1.5": -1, "1m30": -1, "soon": -1,
+	} {
+		var got waitTime
+		if err := got.UnmarshalText([]byte(text)); (err != nil) != (want < 0) || err == nil && time.Duration(got) != want {
+			t.Errorf("%q: got %v, %v", text, time.Duration(got), err)
+		}
+	}
+}
+
+func TestALongWaitIsSplit(t *testing.T) {
+	all := []time.Duration{longestTime, longestTime, time.Second}
+	interrupted := errors.Join(client.ErrUnavailable, context.Canceled)
+	for outcome, requests := range map[error]int{client.ErrTimeout: 3, client.ErrUnavailable: 3, client.ErrAuth: 1, interrupted: 1, nil: 1} {
+		var parts []time.Duration
+		_, err := waitInParts(2*longestTime+time.Second, func(part time.Duration) (*client.Lock, error) {
+			parts = append(parts, part)
+			return nil, outcome
+		})
+		if err != outcome || !slices.Equal(parts, all[:requests]) {
+			t.Errorf("%v: waited %v and got %v", outcome, parts, err)
+		}
+	}
+}
+
+func TestAddressLists(t *testing.T) {
+	for _, text := range []string{"a:1,[::1]:2", " a:1 , [::1]:2 ,", "\uFEFFa:1\r\n[::1]:2\r", "a:1\t[::1]:2,,a:1"} {
+		g := globals{Addr: strings.Split(text, ",")}
+		if got, err := g.lockAddrs(); err != nil || !slices.Equal(got, []string{"a:1", "[::1]:2"}) {
+			t.Errorf("%q: got %q, %v", text, got, err)
+		}
+	}
+	for _, text := range []string{",", "a", "a:", "a:0", "a:99999", "a:-1", "a:1,b:99999", "a:1;b:2", `"a:1"`, "http://a:1", "::1:2"} {
+		g := globals{Addr: strings.Split(text, ",")}
+		if got, err := g.lockAddrs(); err == nil || !strings.Contains(err.Error(), "--addr") {
+			t.Errorf("%q: got %q, %v", text, got, err)
+		}
+	}
+	for text, want := range map[string]string{
+		"":                               "http://a:5280 http://[::1]:5280 ",
+		"b:1, http://c:2/,https://d/x\r": "http://b:1 http://c:2 https://d ",
+		"b:99999":                        "", "ftp://b:1": "", "http://": "", "b:1;c:2": "",
+	} {
+		g, got := globals{Addr: []string{"a:1", "a:2", "[::1]:2"}, HTTP: strings.Split(text, ",")}, ""
+		servers, err := g.httpServers()
+		for _, server := range servers {
+			got += server.String() + " "
+		}
+		if got != want || (err != nil) != (want == "") {
+			t.Errorf("--http %q: got %q, %v", text, got, err)
+		}
+	}
+}
+
+func TestUntidyVariablesAreForgivenAndPassedOn(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	cmd := ticket(t, s, "run", "k", "--", "sh", "-c", `printf %s "${TICKET_WAIT-unset}$TICKET_JSON"`)
+	for name := range strings.FieldsSeq("WAIT LEASE TLS TLS_CA AUTH_TOKEN_FILE LIMIT NO_KEEP CONFLICT_EXIT_CODE") {
+		inEnv(cmd, fmt.Sprintf("TICKET_%s=", name))
+	}
+	if stdout, _ := wantCode(t, inEnv(cmd, "TICKET_JSON=true\r", "TICKET_ADDR= "+s.Addr+",\r"), 0); stdout != "true\r" {
+		t.Errorf("the command saw %q", stdout)
+	}
+}
+
+func TestFamiliarWordsAndFlags(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	for short, long := range map[string]string{"ls": "locks", "help": "--help", "help run": "run --help", "version": "--version"} {
+		got, _ := wantCode(t, ticket(t, s, strings.Fields(short)...), 0)
+		if want, _ := wantCode(t, ticket(t, s, strings.Fields(long)...), 0); got != want || got == "" {
+			t.Errorf("%s prints %q, want %q", short, got, want)
+		}
+		if short == "help run" && !strings.HasPrefix(got, "Usage: ticket run <key> [flags] -- <command> ...\n\nRun") {
+			t.Errorf("got %q", got)
+		}
+	}
+	wantCode(t, ticket(t, s, "help", "fly"), exitUsage)
+	wantCode(t, ticket(t, s, "acquire", "-w", "100000", "--lease", "3600", "k"), 0)
+	wantCode(t, inEnv(ticket(t, s, "run", "-n", "k", "true"), "TICKET_WAIT=forever"), exitNotAcquired)
+}

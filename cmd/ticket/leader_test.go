@@ -1,0 +1,108 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+)
+
+// fakeMembers serves all hosts but "down" from one listener, and counts the changes
+// that reach a leader. The name of a host says how it behaves.
+func fakeMembers(t *testing.T, g globals) (*adminClient, *atomic.Int32) {
+	var changes atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		host, _, _ := net.SplitHostPort(r.Host)
+		leader, follows := strings.CutPrefix(host, "follows-")
+		switch {
+		case r.URL.Path == "/status" && follows:
+			fmt.Fprintf(w, `{"role":"follower","ready":true,"leader_http":"%s:5280","fingerprint":"false"}`, leader)
+		case r.URL.Path == "/status":
+			fmt.Fprintf(w, `{"role":"leader","ready":true,"fingerprint":"%t"}`, host == "stranger")
+		case r.Method == http.MethodGet:
+			fmt.Fprint(w, "[]")
+		case follows:
+			http.Error(w, "not the leader", http.StatusMisdirectedRequest)
+		default:
+			if changes.Add(1); host == "crashes" {
+				panic(http.ErrAbortHandler)
+			}
+		}
+	}))
+	t.Cleanup(server.Close)
+	a, err := g.adminClient(network{
+		lookup: func(_ context.Context, host string) ([]string, error) {
+			if host == "down" {
+				return nil, syscall.EHOSTUNREACH
+			}
+			return []string{"127.0.0.1"}, nil
+		},
+		connect: func(context.Context, string, string) (net.Conn, error) {
+			return net.Dial("tcp", server.Listener.Addr().String())
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.http.Transport.(*http.Transport).Proxy = nil
+	return a, &changes
+}
+
+func TestCommandsFindAndNameTheirServer(t *testing.T) {
+	t.Parallel()
+	force := (&forceFlags{Key: "k"}).Run
+	locks, status, ready := new(locksFlags).Run, new(statusFlags).Run, (&statusFlags{Ready: true}).Run
+	for i, c := range []struct {
+		run              func(*adminClient, *output) error
+		addr, http, says string
+		changes          int32
+	}{
+		{force, "a:1", "", "answered by http://a:5280", 1},
+		{force, "b:1", "http://follows-a:1/", "answered by http://a:5280", 1},
+		{force, "b:1", "down:1 follows-down:1 a:2", "answered by http://a:2", 1},
+		{force, "crashes:1 follows-crashes:1", "", "crashes:5280", 1},
+		{force, "follows-localhost:1", "", "not the leader", 0},
+		{force, "follows-stranger:1", "", "not the leader", 0},
+		{force, "down:1", "", "pass it with --http", 0},
+		{locks, "down:1 follows-a:1", "", "answered by http://a:5280", 0},
+		{locks, "follows-down:1", "", "http://follows-down:5280, whose list may be out of date", 0},
+		{status, "b:1", "follows-a:1", " http://follows-a:1\n", 0},
+		{status, "down:1 follows-a:1", "", " http://a:5280\n", 0},
+		{ready, "down:1 a:1", "", "answered by http://a:5280", 0},
+		{new(replaceFlags).Run, "a:1", "", "answered by http://127.0.0.1:5280", 1},
+	} {
+		a, changes := fakeMembers(t, globals{Addr: []string{c.addr}, HTTP: []string{c.http}})
+		var said strings.Builder
+		out := newOutput(&said, &said)
+		out.exit(c.run(a, out))
+		if !strings.Contains(said.String(), c.says) || changes.Load() != c.changes {
+			t.Errorf("case %d: %d changes and %q, want %d and %q", i, changes.Load(), &said, c.changes, c.says)
+		}
+	}
+}
+
+func TestStatusSaysWhetherAllIsWell(t *testing.T) {
+	const member = `{"ready":true,"cluster":"c","members":[{"node":2,"client":"a:1","http":"a:2",`
+	for body, want := range map[string][2]string{
+		`{"ready":true}`:                                {"OK:", ""},
+		`{"not_ready":"no leader"}`:                     {"NOT READY: no leader", ""},
+		member + `"up":true,"role":"leader","lag":0}]}`: {"OK:", "2 leader up 0 a:1 http://a:2"},
+		member + `"up":false}]}`:                        {"DEGRADED:", "2 - down -"},
+		member + `"up":true,"role":"learner"}]}`:        {"DEGRADED:", "2 learner up"},
+	} {
+		var s serverStatus
+		if err := json.Unmarshal([]byte(body), &s); err != nil {
+			t.Fatal(err)
+		}
+		_, verdict := s.verdict()
+		if table := stable(s.memberTable().render(false)); !strings.HasPrefix(verdict, want[0]) || !strings.Contains(table, want[1]) {
+			t.Errorf("%s gives\n%s\n%s", body, verdict, table)
+		}
+	}
+}

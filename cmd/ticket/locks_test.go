@@ -1,0 +1,60 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"ticketing/client"
+)
+
+func TestLocksListsMoreThanAPage(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	c, err := client.Dial(t.Context(), []string{s.Addr})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	const workers, all = 100, locksPerPage + 100
+	var wg sync.WaitGroup
+	for first := range workers {
+		wg.Go(func() {
+			for i := first; i < all; i += workers {
+				_, _ = c.TryAcquire(t.Context(), fmt.Sprint("k:&é", i), client.WithLease(time.Hour)) // counted below
+			}
+		})
+	}
+	wg.Wait()
+	stdout, _ := wantCode(t, ticket(t, s, "locks"), 0)
+	header, rows, _ := strings.Cut(stdout, "\n")
+	if n := strings.Count(rows, "\n"); n != all || !strings.HasPrefix(stable(header), "KEY TOKEN OWNER HELD LEFT WAITERS") {
+		t.Errorf("%d rows below %q", n, header)
+	}
+	var locks []heldLock
+	stdout, _ = wantCode(t, ticket(t, s, "locks", "--json", fmt.Sprint("--limit=", all-1)), 0)
+	if err := json.Unmarshal([]byte(stdout), &locks); err != nil || len(locks) != all-1 {
+		t.Errorf("%d locks, %v", len(locks), err)
+	}
+}
+
+// Here an older server stands behind a proxy that passes on only /locks.
+func TestLocksWarnsIfTheServerHasNoPages(t *testing.T) {
+	t.Parallel()
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/locks" || r.URL.Query().Has("after") {
+			http.Error(w, "unknown", http.StatusBadRequest)
+			return
+		}
+		fmt.Fprint(w, "[", strings.Repeat("{},", locksPerPage-1), "{}]")
+	}))
+	defer old.Close()
+	if _, stderr := wantCode(t, ticket(t, nil, "locks", "--http", old.URL), 0); !strings.Contains(stderr, "only the oldest 10000") {
+		t.Errorf("says %q", stderr)
+	}
+}

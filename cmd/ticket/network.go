@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"time"
+
+	"ticketing/client"
+	"ticketing/internal/dial"
+)
+
+const (
+	// A single try gives up after probeTicks ticks if nothing accepts a connection.
+	// Unlike a deadline, ticks do not run out while this process is stalled.
+	probeTick  = 50 * time.Millisecond
+	probeTicks = 15
+)
+
+// network opens the TCP connections that package client does not. Tests replace it.
+type network struct {
+	lookup  dial.Lookup
+	connect func(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
+var realNetwork = network{net.DefaultResolver.LookupHost, new(net.Dialer).DialContext}
+
+// dial connects to any IP address of addr.
+func (n network) dial(ctx context.Context, kind, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialPatience)
+	defer cancel()
+	endpoints, err := dial.Resolve(ctx, n.lookup, addr)
+	if err != nil {
+		return nil, err
+	}
+	conn, _, err := dial.First(ctx, endpoints,
+		func(ctx context.Context, endpoint string) (net.Conn, error) { return n.connect(ctx, kind, endpoint) },
+		func(conn net.Conn) { _ = conn.Close() })
+	return conn, err
+}
+
+// probe returns ErrUnavailable within a second, name lookups aside, if nothing
+// listens at any of addrs. It starts a tick late, when ctx has normally ended.
+func (n network) probe(ctx context.Context, addrs []string) error {
+	if !sleep(ctx, probeTick) {
+		return nil
+	}
+	err := anySucceeds(addrs, func(addr string) error {
+		endpoints, err := dial.Resolve(ctx, n.lookup, addr)
+		if err != nil {
+			return err
+		}
+		return anySucceeds(endpoints, func(endpoint string) error { return n.listens(ctx, endpoint) })
+	})
+	if err != nil {
+		return fmt.Errorf("%w: %w", client.ErrUnavailable, err)
+	}
+	return nil
+}
+
+func (n network) listens(ctx context.Context, endpoint string) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		for range probeTicks {
+			sleep(ctx, probeTick)
+		}
+		cancel()
+	}()
+	conn, err := n.connect(ctx, "tcp", endpoint)
+	switch {
+	case err == nil:
+		_ = conn.Close()
+	case ctx.Err() != nil:
+		return fmt.Errorf("%s does not respond", endpoint)
+	}
+	return err
+}
+
+// anySucceeds tries all addresses at the same time.
+func anySucceeds(addrs []string, try func(string) error) error {
+	results := make(chan error, len(addrs))
+	for _, addr := range addrs {
+		go func() { results <- try(addr) }()
+	}
+	var errs dial.Errors
+	for range addrs {
+		err := <-results
+		if err == nil {
+			return nil
+		}
+		errs = append(errs, err)
+	}
+	return errs
+}
+
+// sleep reports false if ctx ended first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"net"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ticketing/client"
+)
+
+// In fakeNetwork only 127.0.0.3 accepts, 127.0.0.2 is silent, and names stand for both.
+var fakeNetwork = network{
+	lookup: func(context.Context, string) ([]string, error) { return []string{"127.0.0.2", "127.0.0.3"}, nil },
+	connect: func(ctx context.Context, _, addr string) (net.Conn, error) {
+		switch host, _, _ := net.SplitHostPort(addr); host {
+		case "127.0.0.2":
+			<-ctx.Done()
+			return nil, ctx.Err()
+		case "127.0.0.3":
+			conn, _ := net.Pipe()
+			return conn, nil
+		}
+		return nil, syscall.ECONNREFUSED
+	},
+}
+
+func TestOneTryKnowsWithinASecondIfNoServerIsThere(t *testing.T) {
+	for addrs, want := range map[string]error{
+		"127.0.0.1:1":                         client.ErrUnavailable,
+		"127.0.0.2:1 127.0.0.2:2 127.0.0.2:3": client.ErrUnavailable,
+		"127.0.0.1:1 127.0.0.2:1 127.0.0.3:1": nil,
+		"locks.test:1":                        nil,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			if err := fakeNetwork.probe(t.Context(), strings.Fields(addrs)); !errors.Is(err, want) || time.Since(began) >= time.Second {
+				t.Errorf("%s: %v after %v", addrs, err, time.Since(began))
+			}
+		})
+	}
+}
+
+func TestHTTPTriesAllAddressesOfAName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		if _, err := fakeNetwork.dial(t.Context(), "tcp", "locks.test:1"); err != nil || time.Since(began) >= time.Second {
+			t.Errorf("%v after %v", err, time.Since(began))
+		}
+	})
+}

@@ -1,0 +1,45 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/alecthomas/kong"
+)
+
+// parse treats blank environment variables as unset, and ignores the CR of a Windows
+// line end. The parser reads the real environment, so that is changed, and then
+// restored for the command of run.
+func parse(parser *kong.Kong, args []string) (*kong.Context, error) {
+	for _, entry := range os.Environ() {
+		name, value, _ := strings.Cut(entry, "=")
+		switch {
+		case !strings.HasPrefix(name, "TICKET_"):
+			continue
+		case strings.TrimSpace(value) == "":
+			_ = os.Unsetenv(name)
+		default:
+			_ = os.Setenv(name, strings.TrimSuffix(value, "\r"))
+		}
+		defer os.Setenv(name, value)
+	}
+	return parser.Parse(args)
+}
+
+// printHelp corrects the usage line of run: flags after the command would be the
+// command's own.
+func printHelp(options kong.HelpOptions, k *kong.Context) error {
+	if node := k.Selected(); node != nil && runsCommand(node) {
+		fmt.Fprintf(k.Stdout, "Usage: %s <key> [flags] -- <command> ...\n", node.FullPath())
+		options.NoAppSummary = true
+	}
+	return kong.DefaultHelpPrinter(options, k)
+}
+
+type versionFlags struct{}
+
+// Run prints what --version prints.
+func (*versionFlags) Run(out *output) error {
+	return out.result(map[string]string{"version": version}, "%s\n", version)
+}

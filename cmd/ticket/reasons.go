@@ -1,0 +1,70 @@
+package main
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"ticketing/client"
+)
+
+// The values of "reason" in an error printed with --json.
+const (
+	reasonHeld        = "held"        // somebody else has the lock
+	reasonUnreachable = "unreachable" // no server decided the request
+	reasonRefused     = "refused"     // a server said no, or cannot be trusted
+)
+
+// requestError is a failed request to a server.
+type requestError struct {
+	error
+	reason string
+}
+
+func (e requestError) Unwrap() error { return e.error }
+
+// reasonOf returns "" unless err is a failed request.
+func reasonOf(err error) string {
+	failed, _ := errors.AsType[requestError](err)
+	return failed.reason
+}
+
+// explain adds the reason for a failed request, and what to do about it.
+func explain(err error) error {
+	reason, advice := diagnose(err)
+	if advice != "" {
+		err = fmt.Errorf("%w; %s", err, advice)
+	}
+	return requestError{err, reason}
+}
+
+func diagnose(err error) (reason, advice string) {
+	response, _ := errors.AsType[responseError](err)
+	switch {
+	case errors.Is(err, client.ErrTimeout) && !errors.Is(err, client.ErrUnknownOutcome):
+		return reasonHeld, "" // otherwise the holder may be our own unanswered attempt
+	case errors.As(err, new(x509.HostnameError)):
+		return reasonRefused, "address the server by a name in its certificate"
+	case errors.As(err, new(x509.CertificateInvalidError)):
+		return reasonRefused, "check this machine's clock, or replace the server's certificate"
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return reasonRefused, "pass the CA certificate that signed it with --tls-ca"
+	case errors.Is(err, client.ErrAuth):
+		return reasonRefused, "pass the server's secret with --auth-token-file, or none if it has none"
+	case errors.Is(err, client.ErrProtocol):
+		return reasonRefused, "check the port in --addr, and whether it needs --tls"
+	case response.code == http.StatusUnauthorized:
+		return reasonRefused, "pass the server's admin token with --admin-token-file"
+	case response.code == http.StatusMisdirectedRequest:
+		return reasonUnreachable, ""
+	case errors.Is(err, client.ErrBusy), errors.Is(err, client.ErrNotHeld), response.code/100 == 4:
+		return reasonRefused, ""
+	case errors.Is(err, client.ErrNoLeader):
+		return reasonUnreachable, "check that a majority of its members is running"
+	case errors.Is(err, client.ErrUnavailable):
+		return reasonUnreachable, "check --addr and --tls, and that the server is running"
+	}
+	return reasonUnreachable, ""
+}

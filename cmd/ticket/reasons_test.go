@@ -1,0 +1,99 @@
+package main
+
+import (
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/client"
+	"ticketing/credentials/certtest"
+	"ticketing/test/cluster"
+)
+
+func wantFailure(t *testing.T, s *cluster.Server, code int, reason, advice string, args ...string) {
+	t.Helper()
+	_, stderr := wantCode(t, ticket(t, s, append(args, "--json")...), code)
+	var got struct{ Error, Reason string }
+	if err := json.Unmarshal([]byte(stderr), &got); err != nil || got.Reason != reason || !strings.Contains(got.Error, advice) {
+		t.Errorf("%q: got %s, want the reason %q and %q", args, stderr, reason, advice)
+	}
+}
+
+// These would never end if ticket waited.
+func TestWhatCanNeverWorkFailsAtOnce(t *testing.T) {
+	t.Parallel()
+	for advice, wish := range map[string]certtest.Wish{
+		"--tls-ca":      {},
+		"a name in its": {Hosts: []string{"other.test"}},
+	} {
+		cert, key, _, err := certtest.NewAuthority().Files(t.TempDir(), wish)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := serve(t, "--listen-tls=127.0.0.1:0", "--tls-cert="+cert, "--tls-key="+key)
+		wantFailure(t, s, exitNotAcquired, reasonRefused, advice, "acquire", "k", "--wait=forever", "--tls", "--addr", s.TLS)
+		wantFailure(t, s, exitNotAcquired, reasonRefused, "--auth-token-file", "acquire", "k", "--wait=forever", "--auth-token-file", cert)
+	}
+	wantFailure(t, nil, exitUsage, "", "1 to 65535", "acquire", "k", "--wait=forever", "--addr=127.0.0.1:99999")
+}
+
+func TestReasons(t *testing.T) {
+	t.Parallel()
+	s := serve(t, "--max-keys=1")
+	take(t, s, "k", time.Second, time.Hour)
+	wantFailure(t, s, exitNotAcquired, reasonHeld, "held", "acquire", "k", "-n")
+	wantFailure(t, s, exitNotAcquired, reasonRefused, "limit", "acquire", "other", "-n")
+	wantFailure(t, s, exitNo, reasonRefused, "not held", "force-release", "other")
+	wantFailure(t, s, exitNotAcquired, reasonUnreachable, "--addr", "acquire", "k", "-n", "--addr", refusingAddr(t))
+	wantFailure(t, s, exitNo, reasonUnreachable, "refused", "locks", "--http", refusingAddr(t))
+	if reason, advice := diagnose(x509.CertificateInvalidError{Reason: x509.Expired}); reason != reasonRefused || !strings.Contains(advice, "clock") {
+		t.Errorf("an expired certificate: %s, %s", reason, advice)
+	}
+	if reasonOf(explain(errors.Join(client.ErrTimeout, client.ErrUnknownOutcome))) == reasonHeld {
+		t.Error("our own unanswered attempt counts as somebody else")
+	}
+}
+
+func TestRenew(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	token, _ := wantCode(t, ticket(t, s, "acquire", "k", "--lease=10m"), 0)
+	token = strings.TrimSpace(token)
+	wantCode(t, ticket(t, s, "renew", "k", token, "--lease=10h"), 0)
+	if got, _ := wantCode(t, ticket(t, s, "renew", "k", token, "--json"), 0); got != `{"key":"k","token":"`+token+`","lease_s":30}`+"\n" {
+		t.Errorf("got %s", got)
+	}
+	var locks []heldLock
+	stdout, _ := wantCode(t, ticket(t, s, "locks", "--json"), 0)
+	if err := json.Unmarshal([]byte(stdout), &locks); err != nil || len(locks) != 1 || locks[0].RemainingS < 3600 {
+		t.Errorf("the lease was not extended, or shortened again: %s", stdout)
+	}
+	wantFailure(t, s, exitNo, reasonRefused, "not renewed", "renew", "k", "1")
+	wantCode(t, ticket(t, s, "release", "k", token), 0)
+	wantCode(t, ticket(t, s, "renew", "k", token), exitNo)
+}
+
+// refusingAddr is the client end of a connection: nothing listens there, and no other
+// test is given the port.
+func refusingAddr(t *testing.T) string {
+	conn, err := net.Dial("tcp", silentAddr(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	return conn.LocalAddr().String()
+}
+
+// silentAddr accepts connections and never answers.
+func silentAddr(t *testing.T) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	return l.Addr().String()
+}

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"ticketing/client"
+)
+
+// noticeableWait is how long ticket waits before it says what for.
+const noticeableWait = 500 * time.Millisecond
+
+// showWaiting tells a person at a terminal what takes so long, unless stop is called
+// first. stop never waits for the terminal.
+func (o *output) showWaiting(what string, wait time.Duration) (stop func() bool) {
+	return time.AfterFunc(noticeableWait, func() {
+		switch {
+		case o.quiet, o.json, !isWatched(o.stderr):
+		case wait == forever:
+			o.say("waiting for %s", what)
+		default:
+			o.say("waiting up to %v for %s", wait, what)
+		}
+	}).Stop
+}
+
+// isWatched reports whether w is a terminal on which ticket is not a background
+// job, which writing might stop.
+func isWatched(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	if _, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ); err != nil {
+		return false
+	}
+	foreground, err := unix.IoctlGetInt(int(f.Fd()), unix.TIOCGPGRP)
+	return err != nil || foreground == syscall.Getpgrp()
+}
+
+// waitInParts splits a wait that is too long for one request.
+func waitInParts(wait time.Duration, acquire func(time.Duration) (*client.Lock, error)) (*client.Lock, error) {
+	for ; ; wait -= longestTime {
+		lock, err := acquire(min(wait, longestTime))
+		ranOut := errors.Is(err, client.ErrTimeout) || errors.Is(err, client.ErrUnavailable) && !errors.Is(err, context.Canceled)
+		if wait <= longestTime || !ranOut {
+			return lock, err
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package main
+
+import (
+	"bufio"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestATerminalShowsWhatIsAwaited(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	take(t, s, "k", time.Second, time.Hour)
+	silent := silentAddr(t)
+	for args, want := range map[string]string{
+		"run k -w forever -- true":           "waiting for the lock k",
+		"acquire k -w 100h --addr " + silent: "waiting up to 100h0m0s for a server at " + silent,
+	} {
+		master, slave := openTerminal(t)
+		cmd := ticket(t, s, strings.Fields(args)...)
+		cmd.Stderr = slave
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		slave.Close()
+		for lines := bufio.NewScanner(master); !strings.Contains(lines.Text(), want); {
+			if !lines.Scan() {
+				t.Fatalf("%s never said %q", args, want)
+			}
+		}
+		cmd.Process.Kill()
+		cmd.Wait()
+	}
+}
+
+func TestWaitingIsShownOnlyToAPersonWhoWaits(t *testing.T) {
+	master, slave := openTerminal(t)
+	var piped strings.Builder
+	synctest.Test(t, func(*testing.T) {
+		for _, out := range []*output{{stderr: slave, quiet: true}, {stderr: slave, json: true}, {stderr: &piped}} {
+			out.showWaiting("nothing", forever)
+		}
+		out := &output{stderr: slave}
+		out.showWaiting("a moment", forever)()
+		<-time.After(time.Minute)
+		out.showWaiting("this", forever)
+		<-time.After(time.Minute)
+	})
+	slave.Close()
+	if line, _ := bufio.NewReader(master).ReadString('\n'); line != "ticket: waiting for this\r\n" || piped.Len() > 0 {
+		t.Errorf("the terminal shows %q, the pipe %q", line, &piped)
+	}
+}

@@ -182,7 +182,7 @@ func wantTwins(t *testing.T, what string) {
 	}
 	for line := range strings.Lines(help) {
 		name, isFlag := strings.CutPrefix(strings.TrimSpace(line), "--")
-		if !isFlag {
+		if !isFlag || strings.HasPrefix(name, "version ") { // an action like --help, not a setting
 			continue
 		}
 		name, _, _ = strings.Cut(strings.TrimSuffix(strings.Fields(name)[0], ","), "=")

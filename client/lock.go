@@ -33,6 +33,10 @@ func newLock(c *Client, key string, token uint64, lease uint16, since time.Durat
 // Key returns the locked key.
 func (l *Lock) Key() string { return l.key }
 
+// Remaining returns how long the lock is guaranteed to last without a renewal,
+// unless somebody releases it. It returns 0 once the lock has ended.
+func (l *Lock) Remaining() time.Duration { return max(l.left(), 0) }
+
 // Keep renews the lease once, so that it expires no earlier than one lease
 // duration from now. It returns ErrLost if the lock has ended. Other errors are
 // those of Release; after them the lock stays valid until Lost is closed.
@@ -58,6 +62,20 @@ func (l *Lock) Keep(ctx context.Context) error {
 		return ErrLost
 	}
 	return nil
+}
+
+// Keep renews the lease of the lock on key that was granted with token, to this or
+// any other Client, so that it expires no earlier than lease from now. It does not
+// postpone Lost of a Lock; use Lock.Keep for that. The errors are those of Release.
+func (c *Client) Keep(ctx context.Context, key string, token uint64, lease time.Duration) error {
+	if err := errors.Join(checkKey(key), wholeSeconds("lease", lease)); err != nil {
+		return err
+	}
+	got, err := c.exchange(ctx, request{Request: proto.Request{Op: proto.OpKeep, Token: token, Lease: uint16(lease / time.Second), Key: []byte(key)}}, 0)
+	if err == nil && got.op == proto.ReplyNotHeld {
+		return ErrNotHeld
+	}
+	return err
 }
 
 // Hold calls work and returns its result. Meanwhile it renews the lease three

@@ -13,12 +13,16 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/rawargs"
+	"ticketing/cmd/ticket/internal/guard"
 )
 
 // version is stamped by the build.
 var version = "unknown"
 
-func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
+func main() {
+	guard.Main()
+	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
+}
 
 func run(args []string, stdout, stderr io.Writer) int {
 	var flags cli
@@ -33,9 +37,11 @@ func run(args []string, stdout, stderr io.Writer) int {
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(code int) { exited = code }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
+		kong.Help(printHelp),
 		kong.Bind(out, &flags.globals),
+		kong.BindToProvider(func() (*adminClient, error) { return flags.adminClient(realNetwork) }),
 	)
-	command, err := parser.Parse(args)
+	command, err := parse(parser, args)
 	if exited >= 0 {
 		return exited // --help, --version
 	}

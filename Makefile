@@ -81,7 +81,7 @@ compat: need-go ## check today's programs against the released ones: fixtures, u
 	$(TEST) -count=1 -parallel 4 -tags compat ./test/compat
 
 .PHONY: lint
-lint: need-go ## gofmt, vet, staticcheck, the rules of test/lint/, module files
+lint: need-go ## gofmt, vet, staticcheck, mypy, the rules of test/lint/, module files
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r ls -d 2>/dev/null | xargs -r gofmt -l); \
 	  [ -z "$$bad" ] || { echo "gofmt -w these: $$bad" >&2; exit 1; }
 	$(GO) vet ./...
@@ -91,6 +91,7 @@ lint: need-go ## gofmt, vet, staticcheck, the rules of test/lint/, module files
 	$(GO) run $(STATICCHECK) -tags $(TAGS) ./...
 	$(GO) run $(STATICCHECK) -checks inherit,-U1000 ./... # the stubs of the expensive checks look unused
 	$(TEST) -count=1 ./test/lint
+	.ci/mypy
 	$(GO) mod tidy -diff
 	$(GO) mod verify
 
@@ -173,7 +174,7 @@ ci: test-programs ## what CI runs, and how long each part took
 
 .PHONY: nightly
 nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, browser, packages
-	@.ci/install chromium zsh fish groff=groff-base
+	@.ci/install chromium tmux zsh fish groff=groff-base
 	@.ci/parts "build bench-guard"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
 	  "jepsen-canary deploy-check" \

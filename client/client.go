@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"ticketing/internal/dial"
+	"ticketing/client/dial"
 )
 
 // Client acquires and releases locks. Create one with Dial. It is safe for

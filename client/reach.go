@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/internal/dial"
+	"ticketing/client/dial"
 )
 
 // reach connects to some server. It gives up early only if every address is

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/internal/dial"
+	"ticketing/client/dial"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/internal/dial"
+	"ticketing/client/dial"
 )
 
 // serverStatus is the part of /status that ticket uses.

@@ -20,7 +20,7 @@ import (
 type flags struct {
 	Seed   uint64        `help:"Seed of the simulation, or of the first of several." default:"1"`
 	Seeds  int           `help:"Number of simulations to run, starting at --seed." default:"1"`
-	For    time.Duration `help:"Run as many simulations as fit in this time, starting at --seed." placeholder:"60s"`
+	For    time.Duration `help:"Run as many simulations as fit in this time, starting at --seed. Takes precedence over --seeds." placeholder:"60s"`
 	Shrink bool          `help:"If a run fails, search for one that fails alike with fewer faults, clients and requests in less time, and show that."`
 	Bug    string        `help:"Enable this planted bug; 'help' lists them." placeholder:"NAME"`
 	Canary bool          `help:"Require each planted bug, or just --bug, to be caught by the check named for it: with its recorded seed, or else within --seeds simulations."`
@@ -75,7 +75,7 @@ func (f *flags) overriding(given *kong.Flag) string {
 		return "--bug help"
 	case f.Canary && (single || name == "shrink"):
 		return "--canary"
-	case f.For > 0 && (single || name == "seeds"):
+	case f.For > 0 && single:
 		return "--for"
 	case f.Seeds > 1 && single:
 		return "--seeds"

@@ -32,7 +32,6 @@ func TestFlagsWithoutEffectAreRefused(t *testing.T) {
 		}
 	}
 	for args, want := range map[string]string{
-		"--seeds 1 --for 1s":       "--seeds has no effect with --for",
 		"--canary --shrink":        "--shrink has no effect with --canary",
 		"--faults none --skip 1s":  "--skip has no effect",
 		"--clients none --tasks 1": "--tasks has no effect",

@@ -86,14 +86,18 @@ lint: need-go ## gofmt, vet, staticcheck, mypy, the rules of test/lint/, module 
 	  [ -z "$$bad" ] || { echo "gofmt -w these: $$bad" >&2; exit 1; }
 	$(GO) vet ./...
 	$(GO) vet -tags $(TAGS) ./...
-	GOOS=darwin $(GO) vet ./cmd/ticket/...
-	GOOS=freebsd $(GO) vet ./cmd/ticket/...
 	$(GO) run $(STATICCHECK) -tags $(TAGS) ./...
 	$(GO) run $(STATICCHECK) -checks inherit,-U1000 ./... # the stubs of the expensive checks look unused
 	$(TEST) -count=1 ./test/lint
 	.ci/mypy
 	$(GO) mod tidy -diff
 	$(GO) mod verify
+
+.PHONY: lint-other
+lint-other: need-go ## vet what needs builds of its own: ticket for macOS and FreeBSD, and the charts
+	GOOS=darwin $(GO) vet ./cmd/ticket/...
+	GOOS=freebsd $(GO) vet ./cmd/ticket/...
+	$(GO) vet -C benchmarks/charts .
 
 .PHONY: fuzz
 fuzz: need-go ## run every fuzz target (FUZZTIME=100000x inputs each)
@@ -179,4 +183,4 @@ nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, 
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
 	  "jepsen-canary deploy-check" \
 	  "report-browser test compat race-tools" \
-	  "fuzz sim"
+	  "fuzz sim lint-other"

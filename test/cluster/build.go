@@ -44,6 +44,7 @@ func Compile(pkg string, flags ...string) (string, error) {
 	// Linking is much faster without debug information.
 	cmd := exec.Command("go", slices.Concat([]string{"build", "-buildvcs=false", "-ldflags=-w", "-o", program}, flags, []string{pkg})...)
 	cmd.Dir = startDir
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as shipped, also under the race detector
 	_, err = run(cmd)
 	return program, err
 }

@@ -13,7 +13,7 @@ import time
 import urllib.error
 import urllib.request
 
-from ticketd import BINARY, START_LIMIT_S, STOP_LIMIT_S, free_port, told
+from ticketd import BINARY, START_LIMIT_S, STOP_LIMIT_S, STORES, free_port, told
 
 NAME = "interop"
 NODES = 3
@@ -34,7 +34,7 @@ class Cluster:
         self.addrs = [f"127.0.0.1:{port}" for port in ports]
         self.https = [f"127.0.0.1:{free_port()}" for _ in range(NODES)]
         self.tls = [f"127.0.0.1:{free_port()}" for _ in range(NODES)] if tls else []
-        self.dir = tempfile.mkdtemp(prefix="ticketd-interop-")
+        self.dir = tempfile.mkdtemp(prefix="ticketd-interop-", dir=STORES)
         self.flags, self.each = flags, each or [[]] * NODES
         self.processes: list[subprocess.Popen | None] = [None] * NODES
         peers = [f"127.0.0.1:{free_port()}" for _ in range(NODES)]

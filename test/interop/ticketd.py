@@ -1,6 +1,7 @@
 """Starts and ends bin/ticketd for the interop tests."""
 
 import json
+import os
 import pathlib
 import random
 import shutil
@@ -15,6 +16,9 @@ import urllib.request
 from collections.abc import Callable
 
 BINARY = pathlib.Path(__file__).parents[2] / "bin" / "ticketd"
+# The Rust crates' tests allow 30 s for 10,000 syncs in a row, which a busy disk does
+# not manage. So stores go to a file system in memory, where there is one.
+STORES = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
 START_LIMIT_S = 20
 STOP_LIMIT_S = 20
 
@@ -78,7 +82,7 @@ class Server:
     def __init__(self, *flags: str, durable: bool = False, port: int = 0):
         self.addr = f"127.0.0.1:{port or free_port()}"
         self.http = f"127.0.0.1:{free_port()}"
-        self.dir = tempfile.mkdtemp(prefix="ticketd-interop-")
+        self.dir = tempfile.mkdtemp(prefix="ticketd-interop-", dir=STORES)
         store = ["--data-dir", f"{self.dir}/data"] if durable else ["--memory"]
         self.command = [BINARY, "serve", "--listen", self.addr, "--http", self.http, *store, *flags]
         self.process: subprocess.Popen | None = None

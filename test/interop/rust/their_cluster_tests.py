@@ -20,7 +20,7 @@ import tempfile
 
 from cluster import Cluster, Supervisor
 from crate import WIRE2, cargo, test_program
-from ticketd import BINARY
+from ticketd import BINARY, STORES
 
 PORTS = (5225, 5226, 5227)
 SOAK_S = 30
@@ -68,7 +68,7 @@ def chaos(crate: pathlib.Path) -> None:
     (server / "Cargo.toml").write_text(SERVER_TOML)
     (server / "src" / "main.rs").write_text(SERVER_MAIN)
     program = test_program(crate, "nc_cluster_chaos_test")
-    with tempfile.TemporaryDirectory(prefix="ticketd-interop-") as folder:
+    with tempfile.TemporaryDirectory(prefix="ticketd-interop-", dir=STORES) as folder:
         environment = os.environ | {
             "TICKETD_ADAPTER": str(pathlib.Path(__file__).with_name("adapter.py").resolve()),
             "TICKETD_ADAPTER_BINARY": str(BINARY),

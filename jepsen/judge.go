@@ -17,6 +17,6 @@ func JudgeRecord(r *record.Run) {
 
 func judge(r *record.Run, o verdict.Options) {
 	o.Drift, o.Search, o.Slack = clockDrift, searchTimeout, calmSlack
-	r.Phases = verdict.Phases(r)
+	r.Phases = verdict.Phases(r, calmSlack)
 	r.Verdicts, r.Counts = verdict.Judge(r, o)
 }

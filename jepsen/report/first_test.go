@@ -21,7 +21,7 @@ func judged(t *testing.T, story string, events ...record.Event) *record.Run {
 		r.Ops = append(r.Ops, record.Op{Op: o, Node: o.Client})
 	}
 	r.Verdicts, r.Counts = verdict.Judge(r, verdict.Options{Recorded: true})
-	r.Phases = verdict.Phases(r)
+	r.Phases = verdict.Phases(r, 0)
 	return r
 }
 

@@ -4,15 +4,17 @@ import (
 	"cmp"
 	"slices"
 	"sort"
+	"time"
 
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
 )
 
 // Phases counts, for each calm phase and each fault, the requests that were sent
-// during it, and the grants that arrived during it.
-func Phases(r *record.Run) []record.Phase {
-	t := newTraffic(r.Ops)
+// during it, and the grants that arrived during it. A calm phase is not charged with
+// waiters that the next fault hit; slack is as in Options.
+func Phases(r *record.Run, slack time.Duration) []record.Phase {
+	t := &service{traffic: newTraffic(r.Ops), slack: int64(slack)}
 	var phases []record.Phase
 	for i, e := range r.Events {
 		if !e.IsFault() && e.Kind != record.CalmKind {
@@ -23,6 +25,7 @@ func Phases(r *record.Run) []record.Phase {
 		p := record.Phase{Event: i, Requests: len(sent), Grants: t.grants(span)}
 		for _, op := range sent {
 			switch o := &r.Ops[op]; {
+			case !e.IsFault() && t.failedAt(o) > span.Until:
 			case o.TurnedAway != "":
 				p.TurnedAway++
 			case o.Outcome == history.Unknown:

@@ -99,7 +99,7 @@ func TestUTF8IsParsedAsByKong(t *testing.T) {
 }
 
 func TestEveryProgramUsesTheOption(t *testing.T) {
-	programs, err := filepath.Glob("../../*/main.go")
+	programs, err := filepath.Glob("../../*/*.go")
 	if err != nil || len(programs) == 0 {
 		t.Fatalf("found no programs, error %v", err)
 	}
@@ -108,7 +108,7 @@ func TestEveryProgramUsesTheOption(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !bytes.Contains(source, []byte("rawargs.Option()")) {
+		if !strings.HasSuffix(file, "_test.go") && bytes.Contains(source, []byte("kong.Must(")) && !bytes.Contains(source, []byte("rawargs.Option()")) {
 			t.Errorf("%s: pass rawargs.Option() to kong", file)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 var (
 	helpCommand = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) `)
-	helpFlag    = regexp.MustCompile(`(?m)^  (?:(-\w), |    )(--[\w-]+)(=?)(.*)$`)
+	helpFlag    = regexp.MustCompile(`(?m)^  (?:(-\w), |    )?(--[\w-]+)(=?)(.*)$`)
 	helpEnv     = regexp.MustCompile(`\$TICKET\w+`)
 	// By convention "(default 30s" gives a value, and "(default: none" is prose.
 	helpDefault = regexp.MustCompile(`\(default (\S+?)(?:\)|[,;] )`)

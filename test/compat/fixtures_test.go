@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ticketing/test/cluster"
 )
 
 var record = flag.Bool("record", false, "rewrite the fixtures from the released commit")
@@ -40,7 +42,7 @@ func TestFixtures(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if *record {
-				f := facts{"# Recorded from commit " + releasedCommit[:7] + ". Do not edit: see ../doc.go."}
+				f := facts{"# Recorded from commit " + cluster.Release100.Commit[:7] + ". Do not edit: see ../doc.go."}
 				observe(t, released, &f)
 				must(t, os.WriteFile(fixtureFile(name), []byte(strings.Join(f, "\n")+"\n"), 0o644))
 				return

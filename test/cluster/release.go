@@ -1,0 +1,93 @@
+package cluster
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// Release is a released version of the project. Its programs are built from its commit,
+// which a shallow clone lacks, so tests that use one carry the build tag compat.
+type Release struct {
+	Name   string // such as "1.0.0"
+	Commit string
+	Rules  int // the newest version of the rules that it knows
+}
+
+// The releases that today's programs must stay compatible with.
+var (
+	Release100 = Release{"1.0.0", "8f22b58191e8248ab2e5d86bf919f2978923cfa3", 2}
+	Release110 = Release{"1.1.0", "0411a11c4c84848b704fa50bedcb73d4f1763efb", 3}
+	// Releases lists them, oldest first.
+	Releases = []Release{Release100, Release110}
+)
+
+var buildingRelease sync.Mutex
+
+// Program returns the path of the release's cmd/name, such as "ticketd". It is built
+// once, and kept in the repository's .cache/compat.
+func (r Release) Program(t testing.TB, name string) string {
+	t.Helper()
+	buildingRelease.Lock()
+	defer buildingRelease.Unlock()
+	program := filepath.Join(mustFindRoot(t), ".cache", "compat", r.Commit, name)
+	if _, err := os.Stat(program); err == nil {
+		return program
+	}
+	// An interrupted or concurrent run must not find half a program.
+	partial := fmt.Sprint(program, ".", os.Getpid())
+	build := exec.Command("go", "build", "-buildvcs=false", "-trimpath", "-ldflags=-w", "-o", partial, "./cmd/"+name)
+	build.Dir, build.Env = r.Source(t), append(os.Environ(), "CGO_ENABLED=0")
+	if _, err := run(build); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Rename(partial, program); err != nil {
+		t.Fatal(err)
+	}
+	return program
+}
+
+// Source unpacks the release into a temporary directory, and returns that.
+func (r Release) Source(t testing.TB) string {
+	t.Helper()
+	if err := r.findCommit(); err != nil {
+		t.Fatal(err)
+	}
+	dir, archive := t.TempDir(), filepath.Join(t.TempDir(), "source.tar")
+	for _, cmd := range []*exec.Cmd{
+		exec.Command("git", "-C", mustFindRoot(t), "archive", "--output", archive, r.Commit),
+		exec.Command("tar", "-C", dir, "-xf", archive),
+	} {
+		if _, err := run(cmd); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func (r Release) findCommit() error {
+	if out, err := exec.Command("git", "-C", startDir, "cat-file", "-e", r.Commit+"^{commit}").CombinedOutput(); err != nil {
+		return fmt.Errorf("the commit of release %s is not in this clone: run `git fetch origin %s`, "+
+			"or `git fetch --unshallow` in a shallow clone (%w: %s)", r.Name, r.Commit, err, bytes.TrimSpace(out))
+	}
+	return nil
+}
+
+var findRoot = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("git", "-C", startDir, "rev-parse", "--show-toplevel").CombinedOutput()
+})
+
+// mustFindRoot returns the root of the repository that the test was started in.
+func mustFindRoot(t testing.TB) string {
+	t.Helper()
+	out, err := findRoot()
+	if err != nil {
+		t.Fatalf("releases are built from the project's history, so this test needs a git clone (%v: %s)", err, out)
+	}
+	return strings.TrimSpace(string(out))
+}

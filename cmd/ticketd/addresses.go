@@ -1,8 +1,6 @@
 package main
 
 import (
-	"errors"
-	"fmt"
 	"net"
 	"strings"
 )
@@ -59,21 +57,22 @@ func (p *resolvedConfig) httpHosts() []string {
 	return hosts
 }
 
-// checkAddresses requires valid, distinct addresses, and secrets for those beyond
-// loopback.
-func (f *serveFlags) checkAddresses(at addresses, c validatedFlags) error {
+// check requires well-formed, distinct addresses, and a certificate exactly if one of them
+// uses TLS. What depends on the network is left to awaitAddresses.
+func (at *addresses) check(c validatedFlags) error {
 	for _, a := range at.flags() {
 		if a.value == "" {
 			continue
 		}
-		if _, err := net.ResolveTCPAddr("tcp", a.value); err != nil {
-			return unresolved(a.flag, err)
+		_, port, err := net.SplitHostPort(a.value)
+		if err == nil {
+			_, err = net.LookupPort("tcp", port)
+		}
+		if err != nil {
+			return usage("%s: %w", a.flag, err)
 		}
 	}
 	if err := at.distinct(); err != nil {
-		return err
-	}
-	if err := f.checkReach(at, c); err != nil {
 		return err
 	}
 	switch {
@@ -83,16 +82,6 @@ func (f *serveFlags) checkAddresses(at addresses, c validatedFlags) error {
 		return usage("--tls-cert and --tls-key have no effect: the member has no TLS address; set --listen-tls")
 	}
 	return nil
-}
-
-// unresolved distinguishes a wrong address from a DNS outage, for which a supervisor
-// should restart the server.
-func unresolved(flag string, err error) error {
-	var lookup *net.DNSError
-	if errors.As(err, &lookup) && !lookup.IsNotFound {
-		return fmt.Errorf("%s: %w: restart once DNS is available", flag, err)
-	}
-	return usage("%s: %w", flag, err)
 }
 
 // distinct rejects an address that is used twice.
@@ -109,8 +98,8 @@ func (at *addresses) distinct() error {
 	return nil
 }
 
-// checkReach requires secrets for non-loopback addresses.
-func (f *serveFlags) checkReach(at addresses, c validatedFlags) error {
+// checkReach requires secrets for the addresses that are not in the set loopback.
+func (f *serveFlags) checkReach(at addresses, c validatedFlags, loopback map[string]bool) error {
 	for _, a := range []struct {
 		flag, value string
 		hasSecrets  bool
@@ -123,17 +112,12 @@ func (f *serveFlags) checkReach(at addresses, c validatedFlags) error {
 		{"--listen-https", at.https, c.clients.Required(), "--auth-token-file"},
 		{"--listen-peer", at.peer, c.clusterSecrets != nil, "--cluster-secret-file"},
 	} {
-		if a.value != "" && !a.hasSecrets && !f.Insecure && !onLoopback(a.value) {
+		if a.value != "" && !a.hasSecrets && !f.Insecure && !loopback[a.value] {
 			return usage("%s %s is not a loopback address: set %s, bind to 127.0.0.1, or pass --insecure", a.flag, a.value, a.want)
 		}
 	}
-	if at.http != "" && c.adminTokens == nil && c.clients.Rights == nil && !onLoopback(at.http) {
+	if at.http != "" && c.adminTokens == nil && c.clients.Rights == nil && !loopback[at.http] {
 		return usage("--http %s is not a loopback address: set --admin-token-file or bind to 127.0.0.1", at.http)
 	}
 	return nil
-}
-
-func onLoopback(address string) bool {
-	a, err := net.ResolveTCPAddr("tcp", address)
-	return err == nil && a.IP.IsLoopback()
 }

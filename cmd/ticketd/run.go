@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -40,11 +41,22 @@ func (f *serveFlags) Run(out *output, parsed *kong.Context) error {
 	if err := c.readCertificates(f, m); err != nil {
 		return err
 	}
-	at := f.addresses(m)
-	if err := f.checkAddresses(at, c); err != nil {
+	p := resolvedConfig{c, m, f.addresses(m), f.StayOnVersion, f.ElectionTimeout}
+	if err := p.at.check(c); err != nil {
 		return err
 	}
-	if err := f.run(resolvedConfig{c, m, at, f.StayOnVersion, f.ElectionTimeout}, log); err != nil {
+	reload := make(chan os.Signal, 1)
+	signal.Notify(reload, syscall.SIGHUP) // before the wait, which a reload must not end
+	signal.Ignore(syscall.SIGPIPE)        // the server outlives the reader of its log
+	if err = f.awaitAddresses(&p, realNetwork(), log.Logger); err == nil {
+		err = f.run(p, reload, log)
+	} else if errors.Is(err, context.Canceled) {
+		err = nil // stopped while it waited
+	}
+	if errors.As(err, new(usageError)) {
+		return err
+	}
+	if err != nil {
 		return logged(log, err)
 	}
 	log.Info("stopped")
@@ -66,14 +78,11 @@ type resolvedConfig struct {
 	electionTimeout time.Duration
 }
 
-func (f *serveFlags) run(p resolvedConfig, log *logger) error {
+func (f *serveFlags) run(p resolvedConfig, reload <-chan os.Signal, log *logger) error {
 	defer allocGCBallast()()
 	ctx, stop := stopContext(log)
 	defer stop()
-	reload := make(chan os.Signal, 1)
-	signal.Notify(reload, syscall.SIGHUP)
-	signal.Ignore(syscall.SIGPIPE) // the server outlives the reader of its log
-	slog.SetDefault(log.Logger)    // for libraries that use package log
+	slog.SetDefault(log.Logger) // for libraries that use package log
 	f.logStartup(&p, log.Logger)
 	limitHeap(ctx, memlimit.FromCgroup, log.Logger)
 	src := &source{set: metrics.NewSet(), log: log, started: time.Now(), member: p.member}
@@ -100,6 +109,7 @@ func (f *serveFlags) run(p resolvedConfig, log *logger) error {
 		"https", addrOrNone(web.httpsAddr), "max_conns", p.maxConns, "io_loops", p.ioLoops)
 
 	go notifySystemd(ctx, src, f.ElectionTimeout)
+	unreachable := stopIfUnreachable(ctx, stop, &p, src)
 	select {
 	case <-server.Done():
 		stop()
@@ -113,7 +123,7 @@ func (f *serveFlags) run(p resolvedConfig, log *logger) error {
 	}
 	src.running.Store(nil)
 	web.close()
-	return errors.Join(server.Err(), replica.close())
+	return errors.Join(unreachable(), server.Err(), replica.close())
 }
 
 // logStartup logs the mode, and the settings that could surprise an operator.
@@ -173,8 +183,6 @@ func portError(err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("%w: stop the process that uses it, or choose another address", err)
-	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return fmt.Errorf("%w: this machine has no such address; use one of its addresses, or 0.0.0.0 for all", err)
 	case errors.Is(err, syscall.EACCES):
 		return fmt.Errorf("%w: choose a port above 1023, or give the program CAP_NET_BIND_SERVICE", err)
 	}

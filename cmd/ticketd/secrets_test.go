@@ -215,7 +215,7 @@ func TestStartupWarningsNameWhatIsUnprotected(t *testing.T) {
 	}
 }
 
-// An address that is in use, or not this machine's, gives exit code 1 and advice.
+// An address that is in use gives exit code 1 and advice.
 func TestUnavailablePorts(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -230,7 +230,6 @@ func TestUnavailablePorts(t *testing.T) {
 		{[]string{"--listen", port}, []string{"the client port: ", "stop the process that uses it, or choose another address"}},
 		{[]string{"--http", port}, []string{"the HTTP port: ", "stop the process that uses it, or choose another address"}},
 		{append(files.args(), "--listen-tls", port), []string{"the TLS client port: ", "stop the process that uses it, or choose another address"}},
-		{[]string{"--listen", "192.0.2.1:5225", "--insecure"}, []string{"the client port: ", "this machine has no such address"}},
 	} {
 		args := append([]string{"serve", "--memory", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0"}, tc.args...)
 		code, _, stderr := outcome(t, command(args...))

@@ -14,6 +14,10 @@ const (
 	lastLineTimeout = 200 * time.Millisecond  // for logging that this timed out
 )
 
+// echoWindow is how long repetitions of a stop signal count as that one signal. GNU timeout
+// sends it to the server and then to the process group, so that it arrives twice.
+const echoWindow = 500 * time.Millisecond
+
 // stopContext returns a context that ends on SIGTERM, SIGINT or a call of stop. From
 // then on the process has five seconds to live, whatever it is waiting for.
 func stopContext(log *logger) (ctx context.Context, stop func()) {
@@ -21,20 +25,36 @@ func stopContext(log *logger) (ctx context.Context, stop func()) {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	go func() {
+		var first os.Signal
 		select {
 		case <-ctx.Done():
-		case sig := <-signals:
-			log.Info("shutting down: finishing in-flight requests (signal again to exit immediately)", "signal", sig.String())
+		case first = <-signals:
+			log.Info("shutting down: finishing in-flight requests (signal again to exit immediately)", "signal", first.String())
 			stop()
 		}
-		select {
-		case sig := <-signals:
+		if sig := awaitSecondSignal(signals, first); sig != nil {
 			log.Warn("forced exit on second signal; acknowledged data is safe", "signal", sig.String())
-		case <-time.After(stopTimeout):
+		} else {
 			log.Error("shutdown timed out, probably because the disk is not responding; exiting (acknowledged data is safe)")
 		}
 		time.AfterFunc(lastLineTimeout, func() { os.Exit(exitFailure) })
 		log.exit()
 	}()
 	return ctx, stop
+}
+
+// awaitSecondSignal returns the next signal that is not an echo of first, or nil after
+// stopTimeout. first is nil if the server stops by itself.
+func awaitSecondSignal(signals <-chan os.Signal, first os.Signal) os.Signal {
+	began, timeout := time.Now(), time.After(stopTimeout)
+	for {
+		select {
+		case sig := <-signals:
+			if sig != first || time.Since(began) >= echoWindow {
+				return sig
+			}
+		case <-timeout:
+			return nil
+		}
+	}
 }

@@ -128,3 +128,30 @@ func TestSamePortAfterAKill(t *testing.T) {
 	again := serve(t, "--memory", "--listen", addr)
 	must(t)(again.connect().Ask(acquire(0, 60, 1, "k")))
 }
+
+// A server that waits for its address says so, survives a reload, and stops cleanly.
+func TestSignalsWhileTheAddressIsMissing(t *testing.T) {
+	if canBind(net.IPAddr{IP: net.ParseIP("192.0.2.201")}) {
+		need.Capability(t, "a machine that cannot bind 192.0.2.201")
+	}
+	cmd := command(serveArgs("--memory", "--insecure", "--listen", "192.0.2.201:5225")...)
+	stderr, err := cmd.StderrPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	kill := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
+	defer kill.Stop()
+	var log string
+	for lines := bufio.NewScanner(stderr); lines.Scan(); {
+		if log += lines.Text() + "\n"; strings.Contains(lines.Text(), "waiting for the network") {
+			_ = cmd.Process.Signal(syscall.SIGHUP) // a failure shows in the exit status
+			_ = cmd.Process.Signal(syscall.SIGTERM)
+		}
+	}
+	if err := cmd.Wait(); err != nil || !strings.Contains(log, "this machine has no such address") || !strings.Contains(log, "msg=stopped") {
+		t.Errorf("%v, log:\n%s", err, log)
+	}
+}

@@ -1,13 +1,9 @@
 package main
 
 import (
-	"context"
-	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -99,20 +95,6 @@ func TestWrongCredentials(t *testing.T) {
 		{"serve --cluster blue --peer-tls-cert " + cert + " --peer-tls-key " + key, "--peer-tls-ca"},
 		{"serve --cluster blue --cluster-secret-file " + empty, "is empty"},
 	})
-}
-
-// A DNS outage is a failure and not a usage error, since the next start may succeed.
-func TestADNSOutageIsNoUsageError(t *testing.T) {
-	real := net.DefaultResolver
-	defer func() { net.DefaultResolver = real }()
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
-		return nil, syscall.ECONNREFUSED
-	}}
-	var output strings.Builder
-	code := run([]string{"serve", "--memory", "--listen", "locks.test:5225"}, io.Discard, &output)
-	if code != exitFailure || !strings.Contains(output.String(), "--listen") {
-		t.Fatalf("exit code %d, output %q", code, output.String())
-	}
 }
 
 type usageCase struct{ args, want string }

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"ticketing/internal/sleep"
+)
+
+const (
+	// loopbackGrace is how long a member that listens on loopback has to show that the others
+	// reach it all the same, as they do through a proxy on its machine.
+	loopbackGrace = 10 * time.Second
+	// loopbackRetry is the pause between two lookups of the other members.
+	loopbackRetry = 2 * time.Second
+)
+
+// loopbackCheck finds a member that listens on loopback by accident, while the others are
+// elsewhere. Debian, for one, maps a host's own name to 127.0.1.1 in /etc/hosts.
+type loopbackCheck struct {
+	network
+	member *membership
+	at     addresses
+	ready  func() bool
+	log    *slog.Logger
+}
+
+// run returns an error if the other members cannot reach this one, and nil as soon as that
+// is ruled out or ctx ends. It runs beside the server, because /etc/hosts answers for the
+// member's own name long before DNS may answer for the others.
+func (c loopbackCheck) run(ctx context.Context) error {
+	own := c.member.ownEntry()
+	var deaf error
+	var causes []error
+	for _, a := range c.at.flags() {
+		// An address that is not from the member list was chosen with a flag, on purpose.
+		if !slices.Contains(own.addresses(), a.value) {
+			continue
+		}
+		if ip, err := c.resolve(ctx, a.value); err == nil && ip.IP.IsLoopback() {
+			cause := fmt.Errorf("this member's address %s resolves to the loopback address %s, which other machines cannot reach: "+
+				"correct the name in /etc/hosts, or set %s to the address to listen on, such as 0.0.0.0 and the same port", a.value, ip.String(), a.flag)
+			if a.flag == "--listen-peer" {
+				deaf = cause
+			}
+			if a.flag != "--http" { // often on loopback on purpose, and the cluster does not need it
+				causes = append(causes, cause)
+			}
+		}
+	}
+	if causes == nil {
+		return nil
+	}
+	found, remote := c.awaitMemberBeyondLoopback(ctx)
+	if !found {
+		return nil
+	}
+	for _, cause := range causes {
+		c.log.Warn("listening on loopback, although other members do not", "error", cause)
+	}
+	if deaf == nil || !remote {
+		return nil
+	}
+	for began := time.Now(); !c.ready() && sleep.For(ctx, networkRetry); {
+		if time.Since(began) >= loopbackGrace {
+			return deaf
+		}
+	}
+	return nil
+}
+
+// awaitMemberBeyondLoopback reports whether a member has an address that is not loopback,
+// and whether one such address belongs to another machine. It waits while that depends on
+// names that do not resolve.
+func (c loopbackCheck) awaitMemberBeyondLoopback(ctx context.Context) (found, remote bool) {
+	for {
+		unknown := false
+		for _, address := range c.member.peers() {
+			ip, err := c.resolve(ctx, address)
+			if err != nil {
+				unknown = true
+			} else if !ip.IP.IsLoopback() {
+				found, remote = true, remote || !c.has(ip)
+			}
+		}
+		if remote || !unknown || !sleep.For(ctx, loopbackRetry) {
+			return found, remote
+		}
+	}
+}
+
+// stopIfUnreachable runs a loopbackCheck for a member, and calls stop if it fails. The
+// returned function waits for the result, which comes at the latest when ctx ends.
+func stopIfUnreachable(ctx context.Context, stop func(), p *resolvedConfig, src *source) (result func() error) {
+	if p.member == nil {
+		return func() error { return nil }
+	}
+	ready := func() bool {
+		_, notReady := src.health(ctx)
+		return notReady == nil
+	}
+	done := make(chan error, 1)
+	go func() {
+		err := loopbackCheck{realNetwork(), p.member, p.at, ready, src.log.Logger}.run(ctx)
+		if done <- err; err != nil {
+			stop()
+		}
+	}()
+	return func() error { return <-done }
+}

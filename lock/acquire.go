@@ -15,7 +15,7 @@ func (t *Table) acquire(c *command, predecessor waiterID) {
 	}
 	t.assess(&a)
 	switch {
-	case a.available && (predecessor != 0 || t.fitsKeyCap(&a)):
+	case a.available && (predecessor != 0 || t.fitsKeyCap(&a)) && t.TokensLeft() > 0:
 		t.grantAtOnce(&a)
 	case a.available:
 		t.answer(Busy, c)
@@ -156,6 +156,8 @@ func (t *Table) repeatGrant(c *command, id grantID) {
 	case t.expired(id):
 		t.forgetRequest(id)
 		t.acquire(c, 0)
+	case t.TokensLeft() == 0:
+		t.answer(Busy, c)
 	default: // a new token for the same places, with no hand-off in between
 		t.endGrant(id, EndReplaced)
 		t.grant(t.applicantOf(c), t.now, t.addMissingKeys(c, t.findKeys(c, new(keyBuffer))))

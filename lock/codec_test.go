@@ -234,19 +234,6 @@ func TestEachCutOfACommandIsRefused(t *testing.T) {
 	}
 }
 
-func TestTokensEndWithAPanicAndNotAtTheBeginning(t *testing.T) {
-	table := New()
-	s := roomy(true)
-	s.TokenSeed = ^uint64(0) - 1
-	table.Start(0, s)
-	var got transcript
-	table.Apply(0, AppendAcquire(nil, 1, 2, 0, 9, []byte("a")), &got)
-	if table.LastToken() != ^uint64(0) || len(got) != 1 {
-		t.Fatalf("last token %d, %q", table.LastToken(), got)
-	}
-	mustPanic(t, func() { table.Apply(0, AppendAcquire(nil, 1, 2, 0, 9, []byte("b")), &got) }, "no token is left")
-}
-
 // A deadline beyond the range of log time never comes, instead of wrapping around.
 func TestTimeDoesNotWrapAround(t *testing.T) {
 	table := New()

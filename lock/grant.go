@@ -98,15 +98,11 @@ func (t *Table) grant(a applicant, since Time, keys []keyID) {
 }
 
 func (t *Table) nextToken() uint64 {
-	last := &t.grants.lastToken
-	if *last == 0 {
-		*last = t.settings.TokenSeed
+	if t.TokensLeft() == 0 {
+		panic(fmt.Sprintf("BUG: lock: a grant although no token is left above %d", t.tokenCounter()))
 	}
-	if *last == ^uint64(0) {
-		panic(fmt.Sprintf("BUG: lock: no token is left above %d", *last))
-	}
-	*last++
-	return *last
+	t.grants.lastToken = t.tokenCounter() + 1
+	return t.grants.lastToken
 }
 
 // insertGrant enters a new record into its keys and all indexes.

@@ -93,6 +93,9 @@ func (t *Table) serveFront(key keyID) {
 	case t.overdue(front):
 		t.dismiss(front)
 	case !t.isNext(front):
+	case t.TokensLeft() == 0:
+		t.answerWaiter(Busy, t.waiters.At(front))
+		t.removeWaiter(front)
 	case t.holderCount(key) == 0:
 		t.grantWaiter(front)
 	case t.handOffs.sharers < SharersPerEntry:

@@ -36,9 +36,14 @@ func (t *Table) Start(now Time, s Settings) {
 
 func (t *Table) adopt(s Settings) {
 	s.Version = max(s.Version, t.settings.Version) // an upgrade is never undone
-	if t.grants.lastToken == 0 {
+	// Releases 1.0.0 and 1.1.0 log a seed of TokenMax if they are given one. No token was
+	// issued above it, so a standalone server can go on without it. A member can't: the
+	// others may run those releases, and all must have the same table.
+	switch {
+	case t.grants.lastToken == 0 && s.TakeOverExpired && t.settings.TokenSeed == TokenMax:
+	case t.grants.lastToken == 0:
 		s.TokenSeed = max(s.TokenSeed, t.settings.TokenSeed) // only the first leader may have had one
-	} else if s.TakeOverExpired && s.Version >= SharingVersion {
+	case s.TakeOverExpired && s.Version >= SharingVersion && s.TokenSeed != TokenMax:
 		t.grants.lastToken = max(t.grants.lastToken, s.TokenSeed) // the store may be a restored copy
 	}
 	t.settings = s

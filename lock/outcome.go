@@ -36,9 +36,11 @@ func (t *Table) answer(v Result, c *command) {
 	t.observers.sink.Outcome(o)
 }
 
-func (t *Table) answerTimedOut(w *waiter) {
+func (t *Table) answerTimedOut(w *waiter) { t.answerWaiter(TimedOut, w) }
+
+func (t *Table) answerWaiter(v Result, w *waiter) {
 	keys := t.waiterKeys(w, new(keyBuffer))
-	t.observers.sink.Outcome(t.newOutcome(TimedOut, w.conn, w.owner, t.keys.Bytes(keys[0]), len(keys)))
+	t.observers.sink.Outcome(t.newOutcome(v, w.conn, w.owner, t.keys.Bytes(keys[0]), len(keys)))
 }
 
 // newOutcome reuses one Outcome, since whatever is passed to a Sink escapes to the heap.

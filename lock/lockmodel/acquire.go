@@ -22,6 +22,8 @@ func (m *Model) request(c Command) {
 	case g != nil && m.expired(g):
 		g.superseded = true
 		m.acquire(c, nil)
+	case g != nil && m.outOfTokens():
+		m.answer(Busy, c)
 	case g != nil:
 		m.end(g, "replaced")
 		m.grant(m.claim(c))
@@ -52,6 +54,8 @@ func (m *Model) acquire(c Command, predecessor *Waiter) {
 	}
 	switch available := !slices.ContainsFunc(w.Keys, is(unavailable)); {
 	case available && capped && !m.makeSpace(w.Keys, is(open)):
+		m.answer(Busy, c)
+	case available && m.outOfTokens():
 		m.answer(Busy, c)
 	case available:
 		m.endExpired(filter(w.Keys, is(byTakeover)))

@@ -5,11 +5,11 @@ import "math"
 // Start applies a leader's first entry, stamped now. It has no outcomes.
 func (m *Model) Start(now uint64, s Settings) {
 	s.Version = max(s.Version, m.settings.Version)
-	if m.lastToken == 0 {
+	if m.lastToken == 0 && !(s.TakeOverExpired && m.outOfTokens()) {
 		s.TokenSeed = max(s.TokenSeed, m.settings.TokenSeed)
 	}
 	m.settings = s
-	if m.sharing() && s.TakeOverExpired && m.lastToken != 0 {
+	if m.sharing() && s.TakeOverExpired && m.lastToken != 0 && s.TokenSeed != math.MaxUint64 {
 		m.lastToken = max(m.lastToken, s.TokenSeed)
 	}
 	if m.sharing() {

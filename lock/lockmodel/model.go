@@ -135,6 +135,9 @@ func (m *Model) handOff() {
 		case m.overdue(w):
 			m.timeOut(w)
 		case !m.ready(w):
+		case m.outOfTokens():
+			m.answer(Busy, Command{Conn: w.Conn, Owner: w.Owner, Set: w.Keys})
+			m.leave(w)
 		case len(holders) > 0 && m.sharers == m.perEntry:
 			m.paused = append(m.paused, key)
 		default:
@@ -154,6 +157,10 @@ func (m *Model) ready(w *Waiter) bool {
 		}
 	}
 	return true
+}
+
+func (m *Model) outOfTokens() bool {
+	return m.lastToken == math.MaxUint64 || m.lastToken == 0 && m.settings.TokenSeed == math.MaxUint64
 }
 
 func (m *Model) grant(c Claim) {

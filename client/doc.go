@@ -33,5 +33,5 @@
 //
 // To read the source, start at client.go, then acquire.go, retry.go (one request,
 // until it is answered), pool.go (which server to dial, and when), conn.go (one
-// connection), codec.go (what differs between protocol versions) and lock.go.
+// connection), codec.go (what differs between protocol versions), lock.go and hold.go.
 package client

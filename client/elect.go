@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -22,6 +23,10 @@ import (
 // campaigns again after lead has returned. Otherwise Elect resigns when lead returns,
 // and returns its result. While it campaigns, the errors are those of Acquire.
 //
+// The lock is renewed until lead has returned, even after ctx is done, so that no
+// successor starts while this leader is still shutting down. If it is lost during that
+// time, or turns out to be gone when Elect resigns, the error also matches ErrLost.
+//
 // WithLease sets how long a dead leader blocks the role. WithNote sets what Leader
 // tells others, such as an address; the default is the host name and process ID.
 func (c *Client) Elect(ctx context.Context, role string, lead func(ctx context.Context, token uint64) error, options ...AcquireOption) error {
@@ -32,24 +37,26 @@ func (c *Client) Elect(ctx context.Context, role string, lead func(ctx context.C
 		if err != nil {
 			return err
 		}
-		if lost, err := leadOnce(ctx, lock, lead); !lost {
+		if again, err := leadOnce(ctx, lock, lead); !again {
 			return err
 		}
 	}
 }
 
-// leadOnce renews until lead has returned, even after ctx is done, so that no
-// successor starts while this leader is still shutting down.
-func leadOnce(ctx context.Context, lock *Lock, lead func(context.Context, uint64) error) (lost bool, err error) {
-	lasting := context.WithoutCancel(ctx)
-	defer lock.Release(lasting) // if that fails, the lease expires
-	err = lock.Hold(lasting, func(held context.Context) error {
-		ctx, cancel := context.WithCancelCause(ctx)
-		defer cancel(nil)
-		defer context.AfterFunc(held, func() { cancel(ErrLost) })()
-		return lead(ctx, lock.Token())
-	})
-	return lock.Remaining() == 0, err
+// leadOnce leads until lead has returned, resigns, and reports whether to campaign again.
+func leadOnce(ctx context.Context, lock *Lock, lead func(context.Context, uint64) error) (again bool, err error) {
+	var loss error
+	defer func() { // also if lead panics
+		_ = lock.Release(context.WithoutCancel(ctx)) // if that fails, the lease expires
+		if loss == nil && lock.lease.isForgotten() {
+			err = joinLoss(lock.lease.whyEnded(), err)
+		}
+	}()
+	loss, err = lock.hold(ctx, func(ctx context.Context) error { return lead(ctx, lock.Token()) })
+	if loss == nil {
+		return false, err
+	}
+	return ctx.Err() == nil, errors.Join(joinLoss(loss, err), ctx.Err())
 }
 
 // Holder describes who holds a key.

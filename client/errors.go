@@ -8,7 +8,8 @@ import (
 )
 
 // Test for these errors with errors.Is. An error wraps context.Canceled or
-// context.DeadlineExceeded only if the caller's context ended the call.
+// context.DeadlineExceeded only if the caller's context ended the call, or if the
+// function passed to Hold or Elect returned it.
 var (
 	// ErrTimeout means that the key stayed locked for the whole wait.
 	ErrTimeout = errors.New("the key is held")
@@ -17,7 +18,8 @@ var (
 	// ErrNotHeld means that the key is not held with this token: the lease has expired
 	// or the lock was released.
 	ErrNotHeld = errors.New("lock not held with this token")
-	// ErrLost means that the lock is no longer guaranteed to be held.
+	// ErrLost means that the lock is no longer guaranteed to be held. Hold and Elect add
+	// the cause, which matches ErrNotHeld if a server said that the lock is gone.
 	ErrLost = errors.New("lock lost")
 	// ErrUnavailable means that no server answered in time. The error also wraps the
 	// last failure, and the context's error if the context ended the call.

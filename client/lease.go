@@ -1,8 +1,21 @@
 package client
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"sync"
 	"time"
+)
+
+// ending is how a lock has ended.
+type ending int
+
+const (
+	notEnded  ending = iota
+	expired          // its deadline has passed
+	forgotten        // a server has answered "not held"
+	givenUp          // its holder gave it up while it was valid
 )
 
 // leaseTracker knows until when a lock is guaranteed to be held.
@@ -11,9 +24,11 @@ type leaseTracker struct {
 	duration time.Duration
 	lost     chan struct{}
 
-	mu    sync.Mutex
-	until time.Duration // by the client's clock
-	timer *time.Timer   // calls check
+	mu      sync.Mutex
+	until   time.Duration // by the client's clock
+	timer   *time.Timer   // calls check
+	ending  ending
+	failure error // of the latest renewal; nil if that succeeded
 }
 
 // trackLease tracks a lease that began at since or later.
@@ -34,19 +49,29 @@ func guaranteedPart(lease time.Duration) time.Duration {
 func (t *leaseTracker) left() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if isClosed(t.lost) {
+	return t.leftLocked()
+}
+
+// leftLocked ends a lease whose deadline has passed, so that a late answer cannot revive
+// a lock that somebody has seen ended.
+func (t *leaseTracker) leftLocked() time.Duration {
+	if t.ending != notEnded {
 		return 0
 	}
-	return max(t.until-t.now(), 0)
+	if left := t.until - t.now(); left > 0 {
+		return left
+	}
+	t.endLocked(expired)
+	return 0
 }
 
 // extend records a renewal at since or later. It reports false if the lease has
 // ended anyway: the machine may have been suspended meanwhile.
 func (t *leaseTracker) extend(since time.Duration) bool {
 	t.mu.Lock()
-	t.until = max(t.until, since+guaranteedPart(t.duration))
-	t.mu.Unlock()
-	return t.left() > 0
+	defer t.mu.Unlock()
+	t.until, t.failure = max(t.until, since+guaranteedPart(t.duration)), nil
+	return t.leftLocked() > 0
 }
 
 // untilRenewal is the time until a third of the lease has passed.
@@ -60,18 +85,76 @@ func renewalRetry(lease time.Duration) time.Duration {
 }
 
 func (t *leaseTracker) check() {
-	if left := t.left(); left > 0 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if left := t.leftLocked(); left > 0 {
 		t.timer.Reset(min(left, suspendCheck))
-	} else {
-		t.end()
 	}
 }
 
-func (t *leaseTracker) end() {
+// end reports whether the lease was valid until now. If not, its first ending stands.
+func (t *leaseTracker) end(how ending) (wasValid bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !isClosed(t.lost) {
-		t.timer.Stop()
-		close(t.lost)
+	if wasValid = t.leftLocked() > 0; wasValid {
+		t.endLocked(how)
 	}
+	return wasValid
+}
+
+func (t *leaseTracker) endLocked(how ending) {
+	t.ending = how
+	t.timer.Stop()
+	close(t.lost)
+}
+
+// releaseRefused records that the lock was already gone when its holder released it.
+func (t *leaseTracker) releaseRefused() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.ending = forgotten
+}
+
+// renewalFailed keeps err for whyEnded. A context's error is not wrapped, because that
+// context is not the one of the caller who will get the error.
+func (t *leaseTracker) renewalFailed(err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded):
+		t.failure = err
+	case errors.Is(err, ErrUnavailable):
+		t.failure = errors.New(err.Error())
+	case t.failure == nil: // an earlier error says more
+		t.failure = ErrUnavailable
+	}
+}
+
+// isLost reports whether the lease has ended against its holder's will.
+func (t *leaseTracker) isLost() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.leftLocked() == 0 && t.ending != givenUp
+}
+
+// isForgotten reports whether a server has said that the lock is gone.
+func (t *leaseTracker) isForgotten() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.ending == forgotten
+}
+
+// whyEnded returns ErrLost with the cause. The lease must have ended.
+func (t *leaseTracker) whyEnded() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case t.ending == givenUp:
+		return fmt.Errorf("%w: it has been released", ErrLost)
+	case t.ending == forgotten:
+		return fmt.Errorf("%w: the server no longer knows it (%w)", ErrLost, ErrNotHeld)
+	case t.failure != nil:
+		return fmt.Errorf("%w: the lease ran out while renewal failed: %w", ErrLost, t.failure)
+	}
+	return fmt.Errorf("%w: the lease ran out before it was renewed", ErrLost)
 }

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"ticketing/proto"
@@ -71,17 +70,24 @@ func (l *Lock) Renewed() <-chan struct{} { return l.renewed }
 func (l *Lock) Keep(ctx context.Context) error {
 	left := l.Remaining()
 	if left == 0 {
-		l.lease.end()
 		return ErrLost
 	}
 	inTime, cancel := context.WithTimeout(ctx, left)
 	defer cancel()
 	got, err := l.pool.ask(inTime, request{op: proto.OpKeep, keys: l.keys, id: l.token, lease: l.lease.duration})
-	if err != nil && (ctx.Err() != nil || inTime.Err() == nil) {
-		return err
+	if err != nil {
+		l.lease.renewalFailed(err)
 	}
-	if err != nil || got.op == proto.ReplyNotHeld || !l.lease.extend(got.since) {
-		l.lease.end()
+	switch {
+	case err != nil && (ctx.Err() != nil || inTime.Err() == nil):
+		return err
+	case err != nil:
+		l.lease.end(expired)
+		return ErrLost
+	case got.op == proto.ReplyNotHeld:
+		l.lease.end(forgotten)
+		return ErrLost
+	case !l.lease.extend(got.since):
 		return ErrLost
 	}
 	select {
@@ -91,38 +97,6 @@ func (l *Lock) Keep(ctx context.Context) error {
 	return nil
 }
 
-// Hold calls work and returns its result. Meanwhile it renews the lease three
-// times per lease duration. The context passed to work is cancelled when the lock
-// is lost (with the cause ErrLost) or ctx is done.
-//
-// Renewal stops when work returns, panics or exits its goroutine. Hold does not
-// release the lock: call Release, or let the lease expire.
-func (l *Lock) Hold(ctx context.Context, work func(context.Context) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	var renewing sync.WaitGroup
-	renewing.Go(func() { cancel(l.keepRenewing(ctx)) })
-	defer renewing.Wait()
-	defer cancel(nil)
-	return work(ctx)
-}
-
-// keepRenewing returns nil when ctx is done, or ErrLost when the lock has ended.
-func (l *Lock) keepRenewing(ctx context.Context) error {
-	for pause := l.lease.untilRenewal(); ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-l.Lost():
-			return ErrLost
-		case <-time.After(min(pause, suspendCheck)):
-		}
-		retryAt := time.Now().Add(renewalRetry(l.lease.duration))
-		if pause = l.lease.untilRenewal(); pause <= 0 && l.Keep(ctx) != nil {
-			pause = time.Until(retryAt)
-		}
-	}
-}
-
 // Release releases the lock, which passes to the first waiter. Lost is closed
 // before the request is sent, whatever its outcome. The errors are those of
 // Client.Release; ErrNotHeld means that the lock had already ended.
@@ -130,11 +104,13 @@ func (l *Lock) keepRenewing(ctx context.Context) error {
 // If an answer is lost and the retry finds the lock gone, Release succeeds,
 // provided that it was called before the lease ran out.
 func (l *Lock) Release(ctx context.Context) error {
-	inTime := l.Remaining() > 0
-	l.lease.end()
+	inTime := l.lease.end(givenUp)
 	err := l.pool.release(ctx, l.keys, l.token)
-	if inTime && errors.Is(err, ErrNotHeld) && errors.Is(err, ErrUnknownOutcome) {
-		return nil
+	if inTime && errors.Is(err, ErrNotHeld) {
+		if errors.Is(err, ErrUnknownOutcome) {
+			return nil
+		}
+		l.lease.releaseRefused()
 	}
 	return err
 }

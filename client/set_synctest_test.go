@@ -447,10 +447,6 @@ func TestHoldOfASetEndsWithIt(t *testing.T) {
 		})
 		wantErrors(t, err, ErrLost)
 		wantAt(t, "lost", env.elapsed(), guaranteedPart(2*time.Second))
-		want := errors.New("done")
-		if err := set.Hold(t.Context(), func(context.Context) error { return want }); err != want {
-			t.Error(err)
-		}
 	})
 }
 

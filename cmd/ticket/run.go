@@ -102,14 +102,24 @@ func (h *holder) supervise() error {
 		Path: path, Args: args, Lock: h.lock, Signals: h.signals, Warn: h.notices.warn,
 		Timing: guard.Timing{Deadline: guard.DeadlineOf(h.lock), Lease: time.Duration(h.flags.Lease), StopBefore: h.flags.stopBefore()},
 	}
-	run := func(context.Context) (err error) { // the job watches the lock itself
+	if h.flags.NoKeep {
 		h.result, err = job.Run()
 		return err
 	}
-	if h.flags.NoKeep {
-		return run(context.Background())
-	}
-	return h.lock.Hold(context.Background(), run)
+	return h.runRenewing(&job)
+}
+
+// runRenewing runs the job, which watches the lock itself. Whether the command ended before
+// the deadline is for the job to say, because ticket may learn of that end much later.
+func (h *holder) runRenewing(job *guard.Job) error {
+	err := guard.ErrTooLate // stays if the lock has ended before the job can start
+	loss := h.lock.Hold(context.Background(), func(context.Context) error {
+		h.result, err = job.Run()
+		return nil
+	})
+	// A server's "not held" can arrive too late for the job to act on it.
+	h.result.Lost = h.result.Lost || errors.Is(loss, client.ErrNotHeld)
+	return err
 }
 
 // exportGrant sets the command's variables. Without --limit, the place from an

@@ -18,7 +18,8 @@ import (
 // returns work's result.
 //
 // Hold does not release the lock: call Release, or let the lease expire. A Release that
-// ends a valid lock while work runs is not a loss.
+// ends a valid lock while work runs is not a loss, but it cancels work's context, so
+// give it another one.
 func (l *Lock) Hold(ctx context.Context, work func(context.Context) error) error {
 	return joinLoss(l.hold(ctx, work))
 }

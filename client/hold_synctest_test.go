@@ -122,8 +122,8 @@ func TestWorkMayReleaseItsOwnLock(t *testing.T) {
 		withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 			env.serve("a:1", server)
 			lock := env.mustAcquire()
-			err := lock.Hold(t.Context(), func(ctx context.Context) error {
-				_ = lock.Release(ctx) // Hold must report its "not held"
+			err := lock.Hold(t.Context(), func(context.Context) error {
+				_ = lock.Release(t.Context()) // Hold must report its "not held"
 				pass(2 * lease30)
 				return nil
 			})

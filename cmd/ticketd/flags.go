@@ -36,7 +36,7 @@ type serveFlags struct {
 	DataDir      string `default:"./data" type:"path" placeholder:"DIR" help:"Data directory, created on first start (default ./data)."`
 	Memory       bool   `help:"Keep all state in memory: faster, but a restart loses every lock."`
 	RequireStore bool   `help:"Fail if --data-dir contains no store instead of creating one."`
-	TokenFloor   uint64 `placeholder:"N" help:"Lowest token for a new cluster, or for this start of a standalone server. The next token is above both N and the current time in microseconds (default 0)."`
+	TokenFloor   uint64 `placeholder:"N" help:"Lowest token for a new cluster, or for this start of a standalone server. The next token is above both N and a seed that is derived from the current time in microseconds. At most 2^64 - 2^53 (default 0)."`
 
 	StayOnVersion bool `help:"Do not switch to newer rules automatically, so that the previous release can still take over. On one member it holds for the whole cluster."`
 

@@ -108,6 +108,7 @@ func (f *serveFlags) run(p resolvedConfig, reload <-chan os.Signal, log *logger)
 		"listen3", addrOrNone(server.AddrWire3()), "listen3_tls", addrOrNone(server.AddrWire3TLS()), "http", addrOrNone(web.httpAddr),
 		"https", addrOrNone(web.httpsAddr), "max_conns", p.maxConns, "io_loops", p.ioLoops)
 
+	go warnAboutTokens(ctx, src.running.Load(), f.TokenFloor, log.Logger)
 	go notifySystemd(ctx, src, f.ElectionTimeout)
 	unreachable := stopIfUnreachable(ctx, stop, &p, src)
 	select {

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"crypto/rand"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -21,19 +23,61 @@ func TestSeed(t *testing.T) {
 		{last, false, false},
 		{last.Add(time.Second), false, true},
 	} {
-		clock, micros := tokenClock{tc.now, built}, uint64(tc.now.UnixMicro())
-		if seed, err := clock.seedForNewStore(); (err != nil) != tc.refused || err == nil && seed != micros {
+		clock := tokenClock{tc.now, built}
+		want := clock.seed()
+		if seed, err := clock.seedForNewStore(); (err != nil) != tc.refused || err == nil && seed != want {
 			t.Errorf("at %v a new store gets seed %d, %v", tc.now, seed, err)
 		}
 		if tc.ignored {
-			micros = 0
+			want = 0
 		}
 		var log strings.Builder
 		seed := clock.seedForRestart(slog.New(slog.NewTextHandler(&log, nil)))
-		if seed != micros || strings.Contains(log.String(), "WARN") != tc.ignored {
+		if seed != want || strings.Contains(log.String(), "WARN") != tc.ignored {
 			t.Errorf("at %v a restart gets seed %d and logs %q", tc.now, seed, &log)
 		}
 	}
+}
+
+func TestSeedRisesByEightEveryMicrosecond(t *testing.T) {
+	const date = 1_796_083_200_000_000 // 1 December 2026, which the changelog's formula relies on
+	for micros, want := range map[int64]uint64{
+		date - 1e6: date - 1e6,
+		date:       date,
+		date + 1:   date + 8,
+		date + 1e6: date + 8e6,
+	} {
+		if got := (tokenClock{now: time.UnixMicro(micros)}).seed(); got != want {
+			t.Errorf("at %d microseconds the seed is %d, want %d", micros, got, want)
+		}
+	}
+	if seed := (tokenClock{now: time.Date(2055, time.June, 1, 0, 0, 0, 0, time.UTC)}).seed(); seed >= 1<<53 {
+		t.Errorf("seed %d is too high for a JavaScript number before the documented date", seed)
+	}
+}
+
+// A floor stands in for a load that a busy machine could not produce: it leaves the counter
+// where four grants a microsecond since the fixed date would.
+func TestTokensRiseAfterGrantsHaveOutrunTheClock(t *testing.T) {
+	outrun := fasterSince.UnixMicro() + 4*time.Since(fasterSince).Microseconds()
+	before := grantOnce(t, "--memory", fmt.Sprint("--token-floor=", outrun))
+	for _, store := range []string{"--memory", "--data-dir=" + t.TempDir()} {
+		if token := grantOnce(t, store); token <= before {
+			t.Errorf("with %s, token %d follows %d", store, token, before)
+		}
+	}
+}
+
+// grantOnce runs a server for one grant, and returns the token.
+func grantOnce(t *testing.T, args ...string) uint64 {
+	t.Helper()
+	s := serve(t, args...)
+	defer s.stop()
+	got := must(t)(s.connect().Ask(acquire(0, 600, 1, rand.Text())))
+	if got.Op != 'A' {
+		t.Fatalf("with %q an acquire gets %+v", args, got)
+	}
+	return got.Token
 }
 
 func TestARestoredCopyIssuesNoTokenAgain(t *testing.T) {

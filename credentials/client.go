@@ -1,12 +1,14 @@
 package credentials
 
 import (
+	"bytes"
 	"crypto/x509"
+	"fmt"
 	"os"
 )
 
 // ClientSecret returns the spellings of a file's first secret, in the order in which
-// a client should try them. Without a path, the only one is nil.
+// a client should try them. It skips comments. Without a path, the only spelling is nil.
 func ClientSecret(path string, warn func(string)) ([][]byte, error) {
 	if path == "" {
 		return [][]byte{nil}, nil
@@ -15,16 +17,21 @@ func ClientSecret(path string, warn func(string)) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	secrets, err := parseSecrets(path, text)
+	lines, err := parseLines(path, text)
 	if err != nil {
 		return nil, err
 	}
-	first := secrets[0]
-	if !first.ambiguous() {
-		return [][]byte{first.written}, nil
+	for _, s := range lines {
+		s.report(path, warn)
+		switch {
+		case s.isComment():
+		case bytes.Equal(s.bare(), trimMark(s.written)): // servers ignore a byte order mark
+			return [][]byte{s.written}, nil
+		default:
+			return s.spellings(), nil
+		}
 	}
-	warn(first.warning(path))
-	return first.spellings(), nil
+	return nil, fmt.Errorf("%s contains only comments: put a secret that starts with # in quotes", path)
 }
 
 // Authorities reads a PEM file of CA certificates. Without a path it returns nil,

@@ -16,10 +16,13 @@ import (
 // LoadRights loads a rights file: TOML with one table per name. flag names the file in
 // messages.
 func LoadRights(flag, path string) (*Reloadable[*Rights], error) {
-	return newReloadable([]string{flag}, []file{{path, true}}, func(texts [][]byte, _ func(string)) (*Rights, error) {
+	return newReloadable([]string{flag}, []file{{path, true}}, func(texts [][]byte, warn func(string)) (*Rights, error) {
 		rights, err := parseRights(texts[0])
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		for _, repeated := range repeatedFields(texts[0]) {
+			warn(fmt.Sprintf("%s: %s are the same field, and only the last of them in the file counts", path, repeated))
 		}
 		return rights, nil
 	})
@@ -37,7 +40,7 @@ type rightsTable struct {
 func parseRights(text []byte) (*Rights, error) {
 	var tables map[string]rightsTable
 	if err := toml.NewDecoder(bytes.NewReader(trimMark(text))).DisallowUnknownFields().Decode(&tables); err != nil {
-		return nil, explainTOML(err)
+		return nil, explainTOML(err, trimMark(text))
 	}
 	r := &Rights{identities: map[secretHash]*Identity{}}
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
@@ -51,13 +54,41 @@ func parseRights(text []byte) (*Rights, error) {
 	return r, nil
 }
 
-// explainTOML gives the line but not its text, which may be a secret.
-func explainTOML(err error) error {
+// repeatedFields finds the fields that a table of a valid file has in several spellings, such
+// as write and Write. TOML tells them apart, but the decoder ignores case and keeps the last.
+func repeatedFields(text []byte) (repeated []string) {
+	var tables map[string]map[string]any
+	_ = toml.Unmarshal(trimMark(text), &tables) // parseRights has accepted it
+	for name, table := range tables {
+		spellings := map[string][]string{}
+		for _, field := range slices.Sorted(maps.Keys(table)) {
+			spellings[strings.ToLower(field)] = append(spellings[strings.ToLower(field)], field)
+		}
+		for _, same := range spellings {
+			if len(same) > 1 {
+				repeated = append(repeated, fmt.Sprintf("[%s]: %s", name, strings.Join(same, " and ")))
+			}
+		}
+	}
+	slices.Sort(repeated)
+	return repeated
+}
+
+// unquotedName matches the header of a table whose name TOML allows only in quotes.
+var unquotedName = regexp.MustCompile(`^\s*\[\s*([\w-]*[^\w\s"'\]-][^\s"'\]]*)\s*\]`)
+
+// explainTOML gives the line but, unless it is a name, not its text, which may be a secret.
+func explainTOML(err error, text []byte) error {
 	located, ok := errors.AsType[*toml.DecodeError](err)
 	if !ok {
 		return err
 	}
 	line, _ := located.Position()
+	if lines := bytes.Split(text, []byte("\n")); line <= len(lines) {
+		if header := unquotedName.FindSubmatch(lines[line-1]); header != nil && validName.Match(header[1]) {
+			return fmt.Errorf("line %d: this name must be put in quotes: [%q]", line, header[1])
+		}
+	}
 	problem, _, _ := strings.Cut(strings.TrimPrefix(located.Error(), "toml: "), " into ") // a Go type follows
 	return fmt.Errorf("line %d: %s (%s)", line, problem, rightsLayout)
 }
@@ -82,6 +113,11 @@ func (r *Rights) add(name string, t rightsTable) error {
 		}
 		r.identities[hash] = id
 		r.secrets = append(r.secrets, s.accepted()...)
+		if startsComment(s.written) { // a client's file has it in quotes, which some clients send along
+			for _, quote := range []string{`"`, `'`} {
+				r.secrets = append(r.secrets, secret{written: []byte(quote + value.text + quote)}.accepted()...)
+			}
+		}
 	}
 	return nil
 }

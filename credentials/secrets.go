@@ -6,48 +6,66 @@ import (
 	"slices"
 )
 
-// Secrets loads a server's secret file, which has one secret per line. The value
-// lists every accepted spelling of every secret; a cluster member sends the first.
+// Secrets loads a server's secret file, which has one secret or comment per line. The
+// value lists every accepted spelling of every secret; a cluster member sends the first.
 // flag names the file in messages.
 func Secrets(flag, path string) (*Reloadable[[][]byte], error) {
 	return newReloadable([]string{flag}, []file{{path, true}}, func(texts [][]byte, warn func(string)) ([][]byte, error) {
-		secrets, err := parseSecrets(path, texts[0])
+		lines, err := parseLines(path, texts[0])
 		if err != nil {
 			return nil, err
 		}
-		if len(secrets) > secretsMax {
-			return nil, fmt.Errorf("%s has %d secrets; the maximum is %d", path, len(secrets), secretsMax)
+		if first := lines[0]; first.isComment() {
+			return nil, fmt.Errorf(leadingCommentError, path, first.line)
 		}
 		var accepted [][]byte
-		for _, s := range secrets {
-			if s.ambiguous() {
-				warn(s.warning(path))
+		secrets := 0
+		for _, s := range lines {
+			s.report(path, warn)
+			if !s.isComment() {
+				secrets++
+				accepted = append(accepted, s.accepted()...)
 			}
-			accepted = append(accepted, s.accepted()...)
+		}
+		if secrets > secretsMax {
+			return nil, fmt.Errorf("%s has %d secrets; the maximum is %d", path, secrets, secretsMax)
 		}
 		return accepted, nil
 	})
 }
 
-// secret is a line of a secret file that is not blank.
+// leadingCommentError explains why a server does not just skip the line: it would then turn
+// away the released clients and members that have a copy of the file. The steps are a
+// rotation. The copy in quotes is needed beside the line because release 1.0.0 takes quotes literally.
+const leadingCommentError = `%s begins with a comment (line %d starts with #), which clients and members of releases 1.0.0 and 1.1.0 ` +
+	`would send as their secret. If none of them has this line first, move it below a secret. Otherwise, to change the file without an outage: ` +
+	`(1) on every server, append a copy of the line in quotes, and a new secret that does not start with #; ` +
+	`(2) move the new secret to the first line on every server, and give it to every client; ` +
+	`(3) remove the line and its copy. A server accepts the file after its step 2. Until then, a reload revokes nothing`
+
+// secret is a line of a secret file that is not blank. It may be a comment.
 type secret struct {
 	line    int
 	written []byte // everything but the line ending
 }
 
-// parseSecrets returns at least one secret: a blank file must never mean that no
+// parseLines returns at least one line: a blank file must never mean that no
 // secret is required.
-func parseSecrets(path string, text []byte) (secrets []secret, err error) {
+func parseLines(path string, text []byte) (lines []secret, err error) {
 	for i, line := range bytes.Split(text, []byte("\n")) {
 		if s := (secret{i + 1, bytes.TrimRight(line, "\r")}); len(s.bare()) > 0 {
-			secrets = append(secrets, s)
+			lines = append(lines, s)
 		}
 	}
-	if secrets == nil {
+	if lines == nil {
 		return nil, fmt.Errorf("%s is empty or blank: it must contain a secret", path)
 	}
-	return secrets, nil
+	return lines, nil
 }
+
+func (s secret) isComment() bool { return startsComment(bytes.TrimSpace(trimMark(s.written))) }
+
+func startsComment(text []byte) bool { return bytes.HasPrefix(text, []byte("#")) }
 
 // bare returns the secret without a byte order mark, and without the spaces and
 // quotes around it, such as cmd.exe's echo leaves.
@@ -79,9 +97,22 @@ func (s secret) accepted() [][]byte {
 }
 
 // ambiguous reports whether the line has spaces or quotes that may or may not be meant.
-func (s secret) ambiguous() bool { return !bytes.Equal(s.bare(), trimMark(s.written)) }
+// The quotes around a secret that starts with # are required, and so leave no doubt.
+func (s secret) ambiguous() bool {
+	unmarked := trimMark(s.written)
+	if startsComment(s.bare()) {
+		return !bytes.Equal(bytes.TrimSpace(unmarked), unmarked)
+	}
+	return !bytes.Equal(s.bare(), unmarked)
+}
 
-// warning names an ambiguous line without revealing it.
-func (s secret) warning(path string) string {
-	return fmt.Sprintf("the secret in line %d of %s has spaces or quotes around it; it is used with and without them", s.line, path)
+// report warns if the line may not mean what its author thinks. It never reveals the line.
+func (s secret) report(path string, warn func(string)) {
+	if bytes.Contains(s.bare(), []byte("\r")) {
+		warn(fmt.Sprintf("line %d of %s contains a carriage return, which does not end a line, so all of it is one secret or comment; "+
+			"if several were meant, save the file with LF or CRLF line ends", s.line, path))
+	}
+	if !s.isComment() && s.ambiguous() {
+		warn(fmt.Sprintf("the secret in line %d of %s has spaces or quotes around it; it is used with and without them", s.line, path))
+	}
 }

@@ -36,7 +36,10 @@ func (w *Watcher) Secrets(r *Reloadable[[][]byte]) {
 }
 
 // Rights watches r.
-func (w *Watcher) Rights(r *Reloadable[*Rights]) { w.values = append(w.values, &watched{value: r}) }
+func (w *Watcher) Rights(r *Reloadable[*Rights]) {
+	w.values = append(w.values, &watched{value: r})
+	r.logWarnings(w.log)
+}
 
 // Certificate watches r and its expiry, unless it is nil.
 func (w *Watcher) Certificate(r *Reloadable[*Certificate]) {

@@ -39,7 +39,7 @@ type loadCommand struct {
 	WarmUp    time.Duration `placeholder:"DURATION" help:"Run the load for this long before measuring (default 0s)."`
 	Threads   int           `placeholder:"N" help:"Threads that generate load (default: half the processors)."`
 
-	AuthTokenFile string `type:"path" placeholder:"FILE" help:"File whose first line is the client secret, or the password of Redis (default: none)."`
+	AuthTokenFile string `type:"path" placeholder:"FILE" help:"File with the client secret or the password of Redis: its first line that is not a # comment (default: none)."`
 	TLS           bool   `name:"tls" help:"Connect to --addr over TLS."`
 	TLSCA         string `name:"tls-ca" type:"path" placeholder:"FILE" help:"PEM file with the CA certificates that --tls trusts (default: the system's)."`
 

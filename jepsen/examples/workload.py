@@ -22,7 +22,8 @@ from pathlib import Path
 
 ADDRS = os.environ["JEPSEN_ADDRS"].split(",")
 SECRET_FILE = os.environ.get("JEPSEN_SECRET_FILE")
-SECRET = Path(SECRET_FILE).read_bytes().splitlines()[0] if SECRET_FILE else b""
+SECRET_LINES = Path(SECRET_FILE).read_bytes().splitlines() if SECRET_FILE else []
+SECRET = next((line for line in SECRET_LINES if line.strip() and not line.lstrip().startswith(b"#")), b"")
 KEY = os.environ.get("JEPSEN_KEY_PREFIX", f"{uuid.uuid4()}-") + "example"
 START = int(os.environ.get("JEPSEN_START_NS", time.monotonic_ns()))
 CLIENTS, WAIT, LEASE, TIMEOUT = 3, 1, 3, 5

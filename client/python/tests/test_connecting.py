@@ -41,6 +41,18 @@ class Connecting(Case):
                 use(from_environment(ADDR=server.addr, AUTH_TOKEN_FILE=self.file(text)))
             self.assertRaisesRegex(AuthFailed, "rejected", use, Client(server.addr, secret="wrong"))
 
+    def test_comments_in_the_secret_file(self):
+        with Server(f"--auth-token-file={secret_file(self.dir, repr('#word'))}") as server:
+            for text in '"#word"', "\ufeff# production\r\n  #retired\n'#word'\n":
+                use(from_environment(ADDR=server.addr, AUTH_TOKEN_FILE=self.file(text)))
+        self.assertRaisesRegex(ValueError, "in quotes", from_environment, AUTH_TOKEN_FILE=self.file("#word\n"))
+
+    def test_secret_file_with_carriage_returns_only(self):
+        with self.assertLogs("ticketlock", "WARNING") as logged:
+            from_environment(AUTH_TOKEN_FILE=self.file("hunter2\rnext\r"))
+        self.assertIn("carriage return", logged.output[0])
+        self.assertNotIn("hunter2", logged.output[0])
+
     def test_rights(self):
         rights = secret_file(self.dir, '[team-a]\nsecrets = ["s"]\nwrite = ["a/"]')
         with Server(f"--rights-file={rights}") as server:

@@ -15,7 +15,7 @@ class Client:
 
     Args:
         addresses: HOST:PORT of the server or of every member. Default: TICKET_ADDR, or 127.0.0.1:5225.
-        secret: The client secret. Default: the first line of TICKET_AUTH_TOKEN_FILE, or none.
+        secret: The client secret. Default: the first secret in TICKET_AUTH_TOKEN_FILE, or none.
         tls: Whether to use TLS, or the file of CAs to trust, or a context. Default: TICKET_TLS and TICKET_TLS_CA.
     """
 

@@ -8,6 +8,8 @@ import re
 import ssl
 from collections.abc import Iterable
 
+from ._errors import log
+
 TLS = bool | str | os.PathLike[str] | ssl.SSLContext
 
 
@@ -41,7 +43,11 @@ def load_secret(given: str | bytes | None) -> bytes:
         return given.encode() if isinstance(given, str) else given
     if not (path := os.environ.get("TICKET_AUTH_TOKEN_FILE")):
         return b""
-    secret = _read_lines(path)[0]
+    secret = next((line for line in _read_lines(path) if not line.startswith(b"#")), None)
+    if secret is None:
+        raise ValueError(f"{path} contains only comments: put a secret that starts with # in quotes")
+    if b"\r" in secret:
+        log.warning("the secret in %s contains a carriage return: save the file with LF or CRLF line ends", path)
     quoted = re.fullmatch(rb"""(["'])(.+)\1""", secret)
     return quoted[2] if quoted else secret  # servers accept it without quotes, whether or not their file has them
 

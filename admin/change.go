@@ -30,19 +30,39 @@ var ErrForeignSet = errors.New("the key is part of a set acquired under another 
 
 // replace replaces a member's store.
 func (h *handler) replace(w http.ResponseWriter, r *http.Request) {
-	q := r.URL.Query()
-	node, err := strconv.ParseUint(q.Get("node"), 10, 8)
-	if err != nil || node == 0 {
-		http.Error(w, fmt.Sprintf("node %q: expected the number of a member", q.Get("node")), http.StatusBadRequest)
+	replacement, err := readReplacement(w, r)
+	if err != nil {
+		badRequest(w, err)
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
 	defer cancel()
-	writeOutcome(w, h.source.Replace(ctx, Replacement{Node: int(node), Store: q.Get("store"), Force: q.Get("force") == "true"}))
+	writeOutcome(w, h.source.Replace(ctx, replacement))
+}
+
+func readReplacement(w http.ResponseWriter, r *http.Request) (Replacement, error) {
+	v, err := readParams(w, r, "node", "store", "force")
+	if err != nil {
+		return Replacement{}, err
+	}
+	node, err := strconv.ParseUint(v.Get("node"), 10, 8)
+	if err != nil || node == 0 {
+		return Replacement{}, fmt.Errorf("node %q: expected the number of a member", v.Get("node"))
+	}
+	// Other words for true have never forced a replacement, and must not start to.
+	force := v.Get("force")
+	if yes, err := strconv.ParseBool(force); force != "" && force != "true" && (yes || err != nil) {
+		return Replacement{}, fmt.Errorf("force %q: expected true or false", force)
+	}
+	return Replacement{Node: int(node), Store: v.Get("store"), Force: force == "true"}, nil
 }
 
 // upgrade activates the newest rules.
 func (h *handler) upgrade(w http.ResponseWriter, r *http.Request) {
+	if _, err := readParams(w, r); err != nil {
+		badRequest(w, err)
+		return
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
 	defer cancel()
 	writeOutcome(w, h.source.Upgrade(ctx))

@@ -11,6 +11,7 @@ import (
 	"net/http/pprof"
 
 	"ticketing/credentials"
+	"ticketing/internal/safejson"
 )
 
 // Config configures Handler. Its functions may be called concurrently.
@@ -40,10 +41,10 @@ func Handler(cfg Config) http.Handler {
 	page(mux)
 	private := func(pattern string, f http.HandlerFunc) { mux.Handle(pattern, h.auth.wrap(f)) }
 	operators := func(pattern string, f http.HandlerFunc) { private(pattern, requireOperator(f)) }
-	private("GET /rights", ownRights)
-	private("GET /metrics", h.metrics)
-	private("GET /status", h.status)
-	private("GET /status/rates", h.rates)
+	private("GET /rights", ignoringParams(ownRights))
+	private("GET /metrics", ignoringParams(h.metrics))
+	private("GET /status", ignoringParams(h.status))
+	private("GET /status/rates", ignoringParams(h.rates))
 	private("GET /locks", aboutKeys(credentials.Read, locksParams, listOf(h.locks, locksTimeout)))
 	private("GET /locks/waiters", aboutKeys(credentials.Read, waitersParams, listOf(h.source.Waiters, answerTimeout)))
 	private("GET /locks/history", aboutKeys(credentials.Read, historyParams, listOf(h.source.History, answerTimeout)))
@@ -131,7 +132,7 @@ func writeJSON(w http.ResponseWriter, v any) {
 		panic(fmt.Sprintf("BUG: no JSON of %+v: %v", v, err))
 	}
 	setContentType(w, "application/json")
-	_, _ = w.Write(append(b, '\n')) // the client may have disconnected
+	_, _ = w.Write(append(safejson.Escape(b), '\n')) // the client may have disconnected
 }
 
 func setContentType(w http.ResponseWriter, contentType string) {

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -161,12 +160,8 @@ func TestQueries(t *testing.T) {
 	}
 	for _, query := range []string{"limit=0", "limit=10001", "limit=1e3", "limit=-1", "held_for=soon", "held_for=-1s",
 		"held_for=-1", "held_for=99999999999", "waited=yes", "after=7", "after=x:k", "key=", "token=1", "sort=age", "sort=-", "sort=key&after=7:k"} {
-		values, err := url.ParseQuery(query)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if q, err := locksParams.parse(values); err == nil {
-			t.Errorf("%q is %+v", query, q)
+		if code, body := get(t, Handler(Config{Source: (&fakeSource{}).source()}), "/locks?"+query); code != 400 {
+			t.Errorf("%q: %d, %q", query, code, body)
 		}
 	}
 }

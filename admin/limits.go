@@ -14,6 +14,9 @@ const (
 	idleTimeout       = time.Minute
 	headerMaxBytes    = 16 << 10
 
+	// emptyBodyMaxBytes is how much of a body is read to see that it says nothing.
+	emptyBodyMaxBytes = 64
+
 	// connsReserved and watchersMax connections come out of the file
 	// descriptors that the server does not give to lock clients.
 	connsReserved = 100

@@ -66,9 +66,9 @@ type EndedLock struct {
 // aboutKeys wraps every route that reveals or changes a key.
 func aboutKeys(right credentials.Right, p params, next func(http.ResponseWriter, *http.Request, Query)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		q, err := p.parse(r.URL.Query())
+		q, err := p.parse(w, r)
 		if err != nil {
-			http.Error(w, err.Error(), http.StatusBadRequest)
+			badRequest(w, err)
 			return
 		}
 		who := callerOf(r)

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/url"
-	"slices"
+	"net/http"
 	"strconv"
 	"strings"
 	"time"
 
 	"ticketing/credentials"
+	"ticketing/internal/timetext"
 )
 
 // Query holds the parameters of a request about keys. Zero fields match everything.
@@ -75,13 +75,16 @@ var (
 	releaseParams = params{names: []string{"key", "token"}, needsKey: true}
 )
 
-func (p params) parse(v url.Values) (Query, error) {
-	if err := rejectUnknownParams(v, p.names); err != nil {
+func (p params) parse(w http.ResponseWriter, r *http.Request) (Query, error) {
+	v, err := readParams(w, r, p.names...)
+	if err != nil {
 		return Query{}, err
 	}
 	q := Query{Key: v.Get("key"), Prefix: v.Get("prefix"), Contains: v.Get("contains"), Limit: rowsDefault}
 	for _, name := range p.names {
-		if value := v.Get(name); value != "" {
+		// An empty filter is no filter, as forms send it. An empty token is most likely an
+		// unset variable, and must not stand for whoever holds the key.
+		if value := v.Get(name); value != "" || name == "token" && v.Has(name) {
 			if expected, ok := p.set(&q, name, value); !ok {
 				return Query{}, fmt.Errorf("%s %q: expected %s", name, value, expected)
 			}
@@ -110,8 +113,8 @@ func (p params) set(q *Query, name, value string) (expected string, ok bool) {
 		q.Waited = value == "1"
 		return "1 or 0", q.Waited || value == "0"
 	case "held_for":
-		q.HeldFor, err = parseSeconds(value)
-		return "seconds, or a duration such as 90s or 5m", err == nil && q.HeldFor >= 0
+		q.HeldFor, ok = timetext.Parse(value)
+		return "seconds, or a duration such as 90s or 5m", ok
 	case "sort":
 		if value != "-held" { // the table's own order, which needs no scan
 			q.Sort = value
@@ -124,20 +127,4 @@ func (p params) set(q *Query, name, value string) (expected string, ok bool) {
 		return "TOKEN:KEY of the last lock listed", err == nil && key != ""
 	}
 	return "", true
-}
-
-func rejectUnknownParams(v url.Values, names []string) error {
-	for name := range v {
-		if !slices.Contains(names, name) {
-			return fmt.Errorf("unknown parameter %q: valid parameters are %s", name, strings.Join(names, ", "))
-		}
-	}
-	return nil
-}
-
-func parseSeconds(s string) (time.Duration, error) {
-	if n, err := strconv.ParseUint(s, 10, 32); err == nil {
-		return time.Duration(n) * time.Second, nil
-	}
-	return time.ParseDuration(s)
 }

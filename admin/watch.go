@@ -2,13 +2,13 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"time"
 
 	"ticketing/credentials"
+	"ticketing/internal/safejson"
 )
 
 // The kinds of Event.
@@ -132,7 +132,7 @@ func (s *stream) heartbeat() { s.writeLine(nil) }
 
 func (s *stream) send(e Event) {
 	e.Key = s.query.Key
-	line, err := json.Marshal(e)
+	line, err := safejson.Marshal(e)
 	if err != nil {
 		panic(fmt.Sprintf("BUG: no JSON of %+v: %v", e, err))
 	}

@@ -10,6 +10,8 @@ import (
 	"mime/multipart"
 	"net/http"
 	"net/url"
+	"regexp"
+	"slices"
 	"unicode/utf8"
 )
 
@@ -61,8 +63,8 @@ func parseJSON(body []byte) (url.Values, error) {
 	if !bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
 		return nil, errors.New("expected {")
 	}
-	var fields map[string]json.RawMessage
-	if err := json.Unmarshal(body, &fields); err != nil {
+	fields, err := objectFields(body)
+	if err != nil {
 		return nil, err
 	}
 	values := url.Values{}
@@ -74,20 +76,67 @@ func parseJSON(body []byte) (url.Values, error) {
 		case 'n': // null
 			continue
 		case '"':
-			_ = json.Unmarshal(raw, &text) // validated above
+			// A note is only shown, and JavaScript leaves half a pair when it shortens one.
+			if name != "note" && hasLoneSurrogate(raw) {
+				return nil, fmt.Errorf("%.40q contains half of a surrogate pair, which is not a character", name)
+			}
+			_ = json.Unmarshal(raw, &text) // validated by objectFields
 		}
 		values.Set(name, text)
 	}
 	return values, nil
 }
 
-func parseMultipart(body []byte, boundary string) (url.Values, error) {
-	form, err := multipart.NewReader(bytes.NewReader(body), boundary).ReadForm(bodyMaxBytes)
-	if err != nil {
+// objectFields refuses a name that occurs twice, of which json.Unmarshal would keep the last.
+func objectFields(object []byte) (map[string]json.RawMessage, error) {
+	if err := json.Unmarshal(object, new(json.RawMessage)); err != nil {
 		return nil, err
 	}
-	if len(form.File) > 0 {
-		return nil, errors.New("it contains a file")
+	// The syntax has been checked, so the decoder cannot fail.
+	decoder, fields := json.NewDecoder(bytes.NewReader(object)), map[string]json.RawMessage{}
+	_, _ = decoder.Token() // the opening brace
+	for decoder.More() {
+		token, _ := decoder.Token()
+		name := token.(string)
+		if fields[name] != nil {
+			return nil, fmt.Errorf("%.40q is given more than once", name)
+		}
+		var value json.RawMessage
+		_ = decoder.Decode(&value)
+		fields[name] = value
 	}
-	return form.Value, nil
+	return fields, nil
+}
+
+// jsonEscape matches one escape in a JSON string: a surrogate pair, or else half of one,
+// which it captures, or else any other.
+var jsonEscape = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)|\\.`)
+
+// hasLoneSurrogate reports whether a JSON string has an escape such as \udc80 without its
+// other half. The decoder turns each into U+FFFD, and so different keys into the same.
+func hasLoneSurrogate(quoted []byte) bool {
+	return slices.ContainsFunc(jsonEscape.FindAllSubmatch(quoted, -1), func(match [][]byte) bool { return match[1] != nil })
+}
+
+// parseMultipart does not use ReadForm, which skips a part whose name it cannot read.
+func parseMultipart(body []byte, boundary string) (url.Values, error) {
+	values, parts := url.Values{}, multipart.NewReader(bytes.NewReader(body), boundary)
+	for {
+		part, err := parts.NextPart()
+		switch {
+		case errors.Is(err, io.EOF) && bytes.Contains(body, []byte("--"+boundary+"--")):
+			return values, nil // without that last line, EOF means that the body was cut short
+		case err != nil:
+			return nil, err
+		case part.FormName() == "":
+			return nil, errors.New("it contains a part without a name")
+		case part.FileName() != "":
+			return nil, errors.New("it contains a file")
+		}
+		value, err := io.ReadAll(part)
+		if err != nil {
+			return nil, err
+		}
+		values.Add(part.FormName(), string(value))
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/internal/timetext"
 	"ticketing/proto"
 )
 
@@ -58,15 +59,18 @@ func (p *params) set(name, value string) (expected string, ok bool) {
 		p.key = value
 		return fmt.Sprintf("1 to %d bytes of UTF-8 without spaces or line breaks", proto.KeyMaxBytes), proto.ValidKey([]byte(value))
 	case "token":
+		// With an exponent, it has been a float and may have been rounded to another holder's token.
 		p.token, err = strconv.ParseUint(value, 10, 64)
-		return "the token that /acquire returned", err == nil
+		return "the token that /acquire returned, digit for digit", err == nil
 	case "wait":
 		return setDuration(&p.wait, value, 0)
 	case "lease":
 		return setDuration(&p.lease, value, client.MinLease)
 	case "limit":
-		p.limit, err = strconv.Atoi(value)
-		return fmt.Sprintf("a number from 1 to %d; for no limit, use shared=true", proto.HoldersMax), err == nil && p.limit >= 1 && p.limit <= proto.HoldersMax
+		n, err := strconv.ParseFloat(value, 64) // JSON has no integers, so 10 may arrive as 10.0 or 1e1
+		p.limit = int(n)
+		return fmt.Sprintf("a whole number from 1 to %d; for no limit, use shared=true", proto.HoldersMax),
+			err == nil && n >= 1 && n <= proto.HoldersMax && n == float64(p.limit)
 	case "shared":
 		p.shared, err = strconv.ParseBool(value)
 		return "true or false", err == nil
@@ -77,10 +81,6 @@ func (p *params) set(name, value string) (expected string, ok bool) {
 }
 
 func setDuration(d *time.Duration, value string, least time.Duration) (expected string, ok bool) {
-	_, err := strconv.ParseFloat(value, 64)
-	if err == nil {
-		value += "s"
-	}
-	*d, err = time.ParseDuration(value)
-	return fmt.Sprintf("seconds or a duration such as 500ms or 5m, from %v to 49 days", least), err == nil && *d >= least && *d <= client.MaxLease
+	*d, ok = timetext.Parse(value)
+	return fmt.Sprintf("seconds or a duration such as 500ms or 5m, from %v to 49 days", least), ok && *d >= least && *d <= client.MaxLease
 }

@@ -3,9 +3,12 @@ package gateway
 import (
 	"math"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/VictoriaMetrics/metrics"
 )
 
 const asJSON = "Content-Type: application/json; charset=utf-8"
@@ -24,6 +27,31 @@ func TestAllEncodingsMeanTheSame(t *testing.T) {
 		if got, err := routes[1].parse(req); got != want || err != nil {
 			t.Errorf("request %d: %+v, %v", i, got, err)
 		}
+	}
+}
+
+func TestValuesAsLibrariesWriteThem(t *testing.T) {
+	for body, want := range map[string]params{
+		`{"key":"k","lease":1e2,"wait":1e-05}`:     {key: "k", lease: 100 * time.Second, wait: 10 * time.Microsecond},
+		`{"key":"k","lease":1.0E+2,"limit":1e1}`:   {key: "k", lease: 100 * time.Second, limit: 10},
+		`key=k&lease=49d&wait=1e-05&limit=2.0`:     {key: "k", lease: 49 * 24 * time.Hour, wait: 10 * time.Microsecond, limit: 2},
+		`{"key":1e2,"lease":1}`:                    {key: "1e2", lease: time.Second},
+		`{"key":"\ud83d\uDE00\ufffd","lease":1}`:   {key: "😀\ufffd", lease: time.Second},
+		`{"key":"\\udc80","lease":1}`:              {key: `\udc80`, lease: time.Second},
+		`{"key":"k","note":"cut\ud83d","lease":1}`: {key: "k", note: "cut\ufffd", lease: time.Second},
+	} {
+		if got, err := routes[0].parse(post("/", body)); got != want || err != nil {
+			t.Errorf("%s: %+v, %v", body, got, err)
+		}
+	}
+}
+
+func TestAResponseCannotControlATerminal(t *testing.T) {
+	w := httptest.NewRecorder()
+	c := &call{g: &Gateway{cfg: Config{Metrics: metrics.NewSet()}}, route: &routes[2], w: w, r: post("/", "")}
+	c.respond(http.StatusOK, released{Key: "é\u009b2J\u202e"})
+	if got := w.Body.String(); got != `{"key":"é\u009b2J\u202e"}`+"\n" {
+		t.Errorf("got %q", got)
 	}
 }
 
@@ -49,6 +77,33 @@ func TestBadInputIsExplained(t *testing.T) {
 			"{\"key\":\"\xff\"}":     "invalid UTF-8",
 		} {
 			r.start(post("/acquire", body))(400, message)
+		}
+		for body, message := range map[string]string{
+			`{"key":"f\udc80"}`:                    "surrogate",
+			`{"key":"f\ud83dx"}`:                   "surrogate",
+			`{"key":"\ude00\ud83d"}`:               "surrogate",
+			`{"key":"\ud83d\ud83d\ude00"}`:         "surrogate",
+			`{"key":"a","key":"b"}`:                "more than once",
+			`{"key":"a","k\u0065y":"b"}`:           "more than once",
+			`{"key":"k","lease":600,"lease":null}`: "more than once",
+			`{"key":"k","lease":1e999}`:            "to 49 days",
+			`{"key":"k","limit":2.5}`:              "from 1 to 65535",
+			`{"key":"k","lease":"50d"}`:            "to 49 days",
+		} {
+			r.start(post("/acquire", body, asJSON))(400, message)
+		}
+		for disposition, message := range map[string]string{
+			"form-data":                        "without a name",
+			"form-data; name=lease; name=wait": "without a name",
+			"attachment; name=lease":           "without a name",
+			"form-data; name=note; filename=x": "a file",
+		} {
+			body := "--x\r\nContent-Disposition: " + disposition + "\r\n\r\n600\r\n--x--\r\n"
+			r.start(post("/acquire?key=k", body, "Content-Type: multipart/form-data; boundary=x"))(400, message)
+		}
+		const part = "--x\r\nContent-Disposition: form-data; name=key\r\n\r\nk"
+		for _, cutShort := range []string{part, part + "\r\n--x\r\n", part + "\r\n--x\r\nContent-Disposition: form-data; name=lease\r\n"} {
+			r.start(post("/acquire", cutShort, "Content-Type: multipart/form-data; boundary=x"))(400, "neither a valid form")
 		}
 		r.start(post("/renew", "key=k"))(400, "missing required parameter: token")
 		r.start(post("/release", "key=k&token=1.7e15"))(400, "the token that /acquire returned")

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -10,6 +9,7 @@ import (
 
 	"ticketing/admin"
 	"ticketing/client"
+	"ticketing/internal/safejson"
 )
 
 // grant answers an acquire or a renewal.
@@ -103,7 +103,7 @@ const statusCallerLeft = 499
 
 // respond reports whether the socket took the whole response.
 func (c *call) respond(status int, body any) bool {
-	b, err := json.Marshal(body)
+	b, err := safejson.Marshal(body)
 	if err != nil {
 		panic(fmt.Sprintf("BUG: no JSON of %+v: %v", body, err))
 	}

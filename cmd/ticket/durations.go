@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/internal/timetext"
 )
 
 // The durations of flags. A number without a unit is seconds.
@@ -51,12 +52,8 @@ func (l *leaseTime) UnmarshalText(text []byte) error {
 }
 
 func parseDuration(text string) (time.Duration, error) {
-	withUnit := strings.TrimSpace(text)
-	if strings.Trim(withUnit, "0123456789.") == "" {
-		withUnit += "s"
-	}
-	d, err := time.ParseDuration(withUnit)
-	if err != nil || d < 0 {
+	d, ok := timetext.Parse(strings.TrimSpace(text))
+	if !ok {
 		return 0, fmt.Errorf("%q: expected seconds, or a duration such as 90s or 5m", text)
 	}
 	return d, nil

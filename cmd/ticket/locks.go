@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/admin"
+	"ticketing/internal/safejson"
 )
 
 const locksPerPage = admin.RowsMax
@@ -34,7 +35,7 @@ func (r rawLock) cursor() string {
 // Run lists held keys.
 func (f *locksFlags) Run(a *adminClient, out *output) error {
 	if out.json {
-		encoder := json.NewEncoder(out.stdout)
+		encoder := json.NewEncoder(safejson.Writer{To: out.stdout})
 		encoder.SetIndent("", "  ")
 		return listLocks(f, a, out, func(locks []rawLock) error { return encoder.Encode(locks) })
 	}

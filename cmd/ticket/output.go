@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+
+	"ticketing/internal/safejson"
 )
 
 // output holds a command's streams and output settings.
@@ -20,9 +22,14 @@ func newOutput(stdout, stderr io.Writer) *output {
 	return &output{stdout: stdout, stderr: stderr, paint: painterFor(stdout), paintErrors: painterFor(stderr)}
 }
 
-// print writes to standard output.
+// print writes to standard output. It escapes JSON itself, since much of that is passed
+// on from a server, which may be too old to have done so.
 func (o *output) print(format string, args ...any) error {
-	_, err := fmt.Fprintf(o.stdout, format, args...)
+	to := o.stdout
+	if o.json {
+		to = safejson.Writer{To: to}
+	}
+	_, err := fmt.Fprintf(to, format, args...)
 	return err
 }
 
@@ -62,7 +69,7 @@ func (o *output) printError(text, reason string, code int) {
 }
 
 func (o *output) warnJSON(v map[string]any) {
-	b, err := json.Marshal(v)
+	b, err := safejson.Marshal(v)
 	if err != nil {
 		panic(fmt.Sprintf("BUG: no JSON of %v: %v", v, err))
 	}

@@ -6,6 +6,8 @@ import (
 	"io"
 	"log/slog"
 	"os"
+
+	"ticketing/internal/safejson"
 )
 
 // logger is the server's log. Only audit and exit ever wait for its reader.
@@ -24,7 +26,7 @@ func newLogger(out *logWriter, format string, level slog.Level) *logger {
 func newSlog(w io.Writer, format string, level slog.Level) *slog.Logger {
 	options := &slog.HandlerOptions{Level: level}
 	if format == "json" {
-		return slog.New(slog.NewJSONHandler(w, options))
+		return slog.New(slog.NewJSONHandler(safejson.Writer{To: w}, options))
 	}
 	return slog.New(slog.NewTextHandler(w, options))
 }

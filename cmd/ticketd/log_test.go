@@ -25,3 +25,14 @@ func TestALogInJSONNamesTheStoreAsOthersDo(t *testing.T) {
 	}
 	t.Errorf("no store in %s", out.Bytes())
 }
+
+// Clients choose the keys in the audit log.
+func TestTheLogCannotControlATerminal(t *testing.T) {
+	for _, format := range []string{"text", "json"} {
+		var out bytes.Buffer
+		newSlog(&out, format, slog.LevelInfo).Warn(forcedRelease, "key", "é\u009b2J\u202e")
+		if !bytes.Contains(out.Bytes(), []byte(`"é\u009b2J\u202e"`)) {
+			t.Errorf("%s: %q", format, &out)
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+)
+
+// A script's "$token" may be empty or hold anything, and must not mean "whoever holds the key".
+func TestForceReleaseWithAnUnreadableTokenEndsNoLock(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	held, _ := wantCode(t, ticket(t, s, "acquire", "k", "--lease", "1h"), 0)
+	for token, code := range map[string]int{"": exitUsage, " ": exitUsage, "null": exitUsage, "7;": exitUsage, "-": exitUsage, "0": exitNo} {
+		wantCode(t, ticket(t, s, "force-release", "k", token), code)
+	}
+	wantCode(t, ticket(t, s, "release", "k", strings.TrimSpace(held)), 0)
+}
+
+// The server here is an older one, which does not escape these characters itself.
+func TestJSONOutputCannotControlATerminal(t *testing.T) {
+	t.Parallel()
+	const key, escaped = "é\u009b2J\u202e", `é\u009b2J\u202e`
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/status":
+			fmt.Fprintf(w, `{"mode":"single","ready":true,"not_ready":"%s"}`, key)
+		case "/locks/watch":
+			fmt.Fprintf(w, `{"event":"state","key":"%s"}`+"\n", key)
+		case "/upgrade":
+			http.Error(w, key, http.StatusConflict)
+		default:
+			fmt.Fprintf(w, `[{"key":"%s"}]`, key)
+		}
+	}))
+	defer old.Close()
+	for command, code := range map[string]int{
+		"locks": 0, "history": 0, "status": 0, "watch k --count 1": 0, "force-release " + key: 0, "upgrade": exitNo,
+	} {
+		stdout, stderr := wantCode(t, ticket(t, nil, append(strings.Split(command, " "), "--json", "--http", old.URL)...), code)
+		if printed := stdout + stderr; !strings.Contains(printed, escaped) || strings.ContainsAny(printed, "\u009b\u202e") {
+			t.Errorf("%q printed %q", command, printed)
+		}
+	}
+}
+
+func TestALeaseInDays(t *testing.T) {
+	var lease leaseTime
+	if err := lease.UnmarshalText([]byte("49d")); err != nil || time.Duration(lease) != 49*24*time.Hour {
+		t.Errorf("%v, %v", time.Duration(lease), err)
+	}
+}

@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
@@ -27,9 +26,7 @@ var errLogged = errors.New("failed")
 // Run runs a server until it is stopped or fails.
 func (f *serveFlags) Run(out *output, parsed *kong.Context) error {
 	log := newLogger(out.stderr, f.LogFormat, f.LogLevel)
-	if names := unknownVariables(parsed.Model.Node, os.Environ()); names != nil {
-		log.Warn(unknownVariablesWarning, "names", strings.Join(names, ","))
-	}
+	warnOfSettings(parsed, log.Logger)
 	c, err := f.check()
 	if err != nil {
 		return err

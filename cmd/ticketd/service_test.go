@@ -1,0 +1,87 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// serviceScript is a copy of the script of ticketd.service whose paths lead into dir, and
+// whose server prints its arguments.
+type serviceScript struct {
+	t   *testing.T
+	dir string
+}
+
+func newServiceScript(t *testing.T) serviceScript {
+	s := serviceScript{t, t.TempDir()}
+	text, err := os.ReadFile("../../deploy/systemd/ticketd-service")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.write("script", strings.NewReplacer(
+		"/etc/default/ticketd", s.dir+"/settings", "/var/lib/ticketd", s.dir+"/data", "/run/ticketd.env", s.dir+"/env", "/usr/bin/ticketd", "echo",
+	).Replace(string(text)))
+	return s
+}
+
+func (s serviceScript) write(name, text string) {
+	if err := os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o600); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// run fails the test if the step fails: a warning must not stop the service.
+func (s serviceScript) run(step string, env ...string) (stdout, stderr string) {
+	s.t.Helper()
+	cmd := exec.Command("sh", s.dir+"/script", step)
+	code, stdout, stderr := outcome(s.t, withEnv(cmd, append(env, "PATH="+os.Getenv("PATH"))...))
+	if code != 0 {
+		s.t.Fatalf("%s exited with %d: %s", step, code, stderr)
+	}
+	return stdout, stderr
+}
+
+func TestTheServiceWarnsOfSettingsThatItDrops(t *testing.T) {
+	s := newServiceScript(t)
+	for _, tc := range []struct{ settings, passedOn, warnedLines string }{
+		{"export TICKETD_X=hunter2\n", "", "1"},
+		{"A=1\r\n\r\nTICKETD_X: hunter2\r\nTICKETD_X hunter2\r\n", "", "3 4"},
+		{"--max-keys=5\nTICKETD-X=1\nset TICKETD_X=1\n$env:TICKETD_X=1\nTICKETD_MEMORY\n", "", "1 2 3 4 5"},
+		{"# settings\rTICKETD_X=hunter2\r", "\n", "1"},
+		{"A=1\rexport B=2\r", "A=1\rexport B=2\r\n", "1"},
+		{"A=1\rB=2\r# comment\r", "A=1\rB=2\r# comment\r\n", ""}, // systemd ends a line at a carriage return
+		{"\ufeff# a: b\r\n ; export A=1\r\n TICKETD_X = 'a: b'\r\n \r\nB=\n", "\n\n TICKETD_X = 'a: b'\r\n \r\nB=\n", ""},
+		{"A=one \\\n  two\nB: 3\n", "", "3"},
+	} {
+		s.write("settings", tc.settings)
+		_, stderr := s.run("load-settings")
+		var lines []string
+		for _, match := range regexp.MustCompile(`line (\d+)`).FindAllStringSubmatch(stderr, -1) {
+			lines = append(lines, match[1])
+		}
+		if strings.Join(lines, " ") != tc.warnedLines || strings.Contains(stderr, "hunter2") {
+			t.Errorf("%q: want warnings about lines %q, got %q", tc.settings, tc.warnedLines, stderr)
+		}
+		want := tc.passedOn
+		if want == "" {
+			want = tc.settings
+		}
+		if got, err := os.ReadFile(s.dir + "/env"); string(got) != want || err != nil {
+			t.Errorf("%q: systemd gets %q, %v", tc.settings, got, err)
+		}
+	}
+}
+
+func TestTheServiceKeepsItsDataDirectoryAndSaysSo(t *testing.T) {
+	s := newServiceScript(t)
+	for dir, warns := range map[string]bool{"/srv/locks": true, s.dir + "/data": false, s.dir + "/data/": false, "": false} {
+		stdout, stderr := s.run("serve", "TICKETD_DATA_DIR="+dir)
+		if stdout != "serve --data-dir "+s.dir+"/data\n" || strings.Contains(stderr, "TICKETD_DATA_DIR") != warns {
+			t.Errorf("%q: ran %q and warned %q", dir, stdout, stderr)
+		}
+	}
+}

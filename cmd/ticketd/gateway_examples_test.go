@@ -99,3 +99,36 @@ func TestHTTPExamplesNoticeALostLock(t *testing.T) {
 		})
 	}
 }
+
+// The lock is gone after the last step, where no renewal for a next step would notice it.
+func TestHTTPExamplesDoNotSucceedAfterALoss(t *testing.T) {
+	t.Parallel()
+	for file := range httpExamples {
+		t.Run(file, func(t *testing.T) {
+			h := newHTTPCaller(t, "http://"+serve(t, "--memory").HTTP, "")
+			e := startHTTPExample(t, file, "", h.url)
+			h.want(http.StatusOK, "/release key=report&token="+e.step())
+			e.in.Close()
+			if err := e.Wait(); e.ProcessState.ExitCode() <= 0 {
+				t.Errorf("the example ended with %v", err)
+			}
+		})
+	}
+}
+
+// After a blocked event loop the deadline has passed, but no timer has fired yet. Here each
+// step moves Node's clock by an hour instead.
+func TestTheNodeExampleAsksTheClock(t *testing.T) {
+	preload := filepath.Join(t.TempDir(), "slow.cjs")
+	write(t, preload, `const log = console.log, now = performance.now.bind(performance);
+console.log = (line) => { log(line); performance.now = () => now() + 3600e3; };`)
+	t.Setenv("NODE_OPTIONS", "--require="+preload)
+	e := startHTTPExample(t, "lock.mjs", "", "http://"+serve(t, "--memory").HTTP)
+	if first, second := e.step(), e.step(); first == "" || second != "" {
+		t.Errorf("steps under the tokens %q and %q, want only the first", first, second)
+	}
+	e.in.Close()
+	if err := e.Wait(); e.ProcessState.ExitCode() <= 0 {
+		t.Errorf("the example ended with %v", err)
+	}
+}

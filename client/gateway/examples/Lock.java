@@ -39,6 +39,11 @@ public class Lock {
         throw failure;
     }
 
+    static void renew(String token) throws Exception {
+        var renewal = call("/renew", "token=" + token + "&lease=" + LEASE, 0);
+        if (renewal.statusCode() != 200) throw new IOException("lock lost: " + renewal.body());
+    }
+
     public static void main(String[] args) throws Exception {
         nodes = Arrays.asList(args);
         // The wait is longer than the lease, so a repeat outlasts a grant whose response was lost.
@@ -48,11 +53,11 @@ public class Lock {
         String token = grant.body().replaceFirst("(?s).*\"token\":\"(\\d+)\".*", "$1"); // or use your JSON library
         try (var input = new Scanner(System.in)) {
             while (input.hasNextLine()) {
-                var renewal = call("/renew", "token=" + token + "&lease=" + LEASE, 0);
-                if (renewal.statusCode() != 200) throw new IOException("lock lost: " + renewal.body());
+                renew(token);
                 // Your work; each step must be well within the lease.
                 System.out.println(input.nextLine() + " under token " + token);
             }
+            renew(token); // fails if the lock did not outlast the last step
         } finally {
             call("/release", "token=" + token, 0);
         }

@@ -26,17 +26,23 @@ function call(string $path, array $params): array
     throw new RuntimeException($body['message'] ?? 'no node answers');
 }
 
+function renew(string $token, int $lease): void
+{
+    $renewal = call('renew', ['token' => $token, 'lease' => $lease]);
+    if (!isset($renewal['lease_s'])) {
+        throw new RuntimeException("lock lost: $renewal[message]");
+    }
+}
+
 // The wait is longer than the lease, so a repeat outlasts a grant whose response was lost.
 $grant = call('acquire', ['lease' => $lease, 'wait' => 3 * $lease]);
 $token = $grant['token'] ?? throw new RuntimeException("not acquired: $grant[message]");
 try {
     while (($line = fgets(STDIN)) !== false) {
-        $renewal = call('renew', ['token' => $token, 'lease' => $lease]);
-        if (!isset($renewal['lease_s'])) {
-            throw new RuntimeException("lock lost: $renewal[message]");
-        }
+        renew($token, $lease);
         echo rtrim($line), " under token $token\n"; // your work; each step must be well within the lease
     }
+    renew($token, $lease); // fails if the lock did not outlast the last step
 } finally {
     call('release', ['token' => $token]);
 }

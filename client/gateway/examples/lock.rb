@@ -25,16 +25,21 @@ rescue IOError, SystemCallError, SocketError, Timeout::Error, OpenSSL::SSL::SSLE
   retry
 end
 
+def renew(token)
+  renewal = call("/renew", token:, lease: LEASE)
+  abort "lock lost: #{renewal['message']}" unless renewal["lease_s"]
+end
+
 # The wait is longer than the lease, so a repeat outlasts a grant whose response was lost.
 grant = call("/acquire", lease: LEASE, wait: 3 * LEASE)
 token = grant["token"] or abort "not acquired: #{grant['message']}"
 $stdout.sync = true
 begin
   $stdin.each_line(chomp: true) do |line|
-    renewal = call("/renew", token:, lease: LEASE)
-    abort "lock lost: #{renewal['message']}" unless renewal["lease_s"]
+    renew(token)
     puts "#{line} under token #{token}" # your work; each step must be well within the lease
   end
+  renew(token) # fails if the lock did not outlast the last step
 ensure
   call("/release", token:)
 end

@@ -33,8 +33,13 @@ call $((3 * lease + 10)) acquire -d wait=$((3 * lease)) -d lease="$lease"
 token=$(printf %s "$body" | jq -r .token)
 trap 'call 3 release -d token="$token"' EXIT
 
-while read -r line; do
+renew() {
   call 3 renew -d token="$token" -d lease="$lease"
   [ "$status" = 200 ] || fail "lock lost"
+}
+
+while read -r line; do
+  renew
   echo "$line under token $token" # your work; each step must be well within the lease
 done
+renew # fails if the lock did not outlast the last step

@@ -35,6 +35,7 @@ type conn struct {
 	handshake handshake  // in phaseChallenged
 	edge      *edge.Conn // in phaseOpen and phaseMalformed
 	phase     phase
+	requested bool // its first request has been read
 	lastSent  consensus.MonotonicTime
 
 	queuedBytes  int // of edge.Output, when it last had to wait
@@ -58,7 +59,11 @@ func (f *frontend) handleBytes(c *conn, b []byte) (used int) {
 	switch c.phase {
 	case phaseChallenged:
 	case phaseOpen:
-		used += f.edge.Receive(c.edge, b[used:])
+		n := f.edge.Receive(c.edge, b[used:])
+		if !c.requested && n > 0 {
+			f.checkFirstRequest(c, b[used:])
+		}
+		used += n
 		if c.edge.State() == edge.Malformed {
 			f.s.metrics.badFrames.Inc()
 			f.enter(c, phaseMalformed, f.s.cfg.Limits.Linger)

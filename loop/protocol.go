@@ -19,7 +19,8 @@ type protocol struct {
 
 	welcome, authFailed, authTimedOut, malformed, keepAlive []byte
 
-	gateway bool // see protocolGateway
+	gateway   bool // see protocolGateway
+	hasOwners bool // its clients may send the acquire frame A
 }
 
 // handshake authenticates one connection.
@@ -44,6 +45,7 @@ func protocolV2(overTLS bool) *protocol {
 		authTimedOut: authFailed,
 		malformed:    proto.AppendError(nil, proto.BadFrame),
 		keepAlive:    proto.AppendKeepAlive(nil),
+		hasOwners:    true,
 	}
 }
 

@@ -14,9 +14,8 @@ x-node: &node
     - --cluster-secret-file=/run/secrets/cluster
     - --admin-token-file=/run/secrets/admin
   secrets: [auth, cluster, admin]
-  # ticketd exits on a disk failure and will not start on that disk, so give up
-  # after five tries.
-  restart: on-failure:5
+  # Without a limit, because a failure such as a full disk may pass.
+  restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

@@ -37,7 +37,9 @@ spec:
   ordinals: {start: 1}
   # The first pod cannot become ready until the others are running.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  # Run deploy/kubernetes/roll after a change. Kubernetes' own rolling update ignores the
+  # disruption budget, and with parallel pods it stops a member while another one is down.
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {app.kubernetes.io/name: ticketd}
   template:
@@ -79,11 +81,11 @@ spec:
             - {name: locks, containerPort: 5225}
             - {name: peers, containerPort: 5226}
             - {name: http, containerPort: 5280}
-          # The delay keeps a rolling update from stopping the next pod before both other
+          # The delay keeps an update from stopping the next pod before both other
           # members have reconnected to this one. They dial the address it connects from.
           # Behind NAT they depend on cluster DNS instead, which can be 30 seconds stale;
-          # stopping the leader in that time would leave no majority. (minReadySeconds is
-          # ignored when pods are managed in parallel.)
+          # stopping the leader in that time would leave no majority. (The disruption budget
+          # ignores minReadySeconds.)
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             initialDelaySeconds: 40

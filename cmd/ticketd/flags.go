@@ -49,7 +49,7 @@ type serveFlags struct {
 	Heartbeat         time.Duration `default:"100ms" placeholder:"DURATION" help:"Interval between leader heartbeats (default ${default})."`
 	ElectionTimeout   time.Duration `default:"500ms" placeholder:"DURATION" help:"Time without a heartbeat before an election starts; at least three times --heartbeat (default ${default})."`
 
-	AuthTokenFile  string `type:"path" placeholder:"FILE" help:"Client secrets, one per line; any is accepted. This or --rights-file is required unless bound to loopback (default: none)."`
+	AuthTokenFile  string `type:"path" placeholder:"FILE" help:"Client secrets, one per line; any is accepted. In all secret files, a line that starts with # is a comment, and must not come first. This or --rights-file is required unless bound to loopback (default: none)."`
 	AdminTokenFile string `type:"path" placeholder:"FILE" help:"Admin tokens for --http, one per line, sent as Authorization: Bearer TOKEN (default: none)."`
 	RightsFile     string `type:"path" placeholder:"FILE" help:"TOML file of named client secrets and the key prefixes that each may read or write. With it, every port requires a secret, on loopback too (default: none)."`
 	Insecure       bool   `help:"Allow non-loopback addresses without secrets: anyone who can reach the port can acquire and release any lock."`

@@ -1,0 +1,88 @@
+package edge_test
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+
+	"ticketing/consensus"
+	"ticketing/lock"
+	"ticketing/node/edge"
+	"ticketing/node/exchange"
+	"ticketing/proto"
+	"ticketing/proto/wire3"
+)
+
+// A command is in the log before it is applied, so one that made the table panic would end
+// every member, at every later start too. Whatever bytes a client sends must therefore become
+// commands that the active rules can apply, also when the tokens run out.
+func FuzzEveryRequestCanBeApplied(f *testing.F) {
+	for _, stream := range extremeRequests() {
+		f.Add(stream)
+	}
+	f.Fuzz(func(t *testing.T, stream []byte) {
+		for rules, codecs := range map[uint32][]edge.Codec{
+			lock.BaseVersion:    {edge.V2{}, edge.V3{}},
+			lock.SharingVersion: {edge.V2{Extended: true}, edge.V3{}, edge.Gateway{}},
+		} {
+			for _, codec := range codecs {
+				batch := commandsFor(codec, rules, stream)
+				for _, seed := range []uint64{0, lock.TokenMax - 1} {
+					table := lock.New()
+					table.Start(0, lock.Settings{Version: rules, MaxKeys: 100, MaxWaiters: 100, MaxWaitersPerKey: 100, TokenSeed: seed})
+					table.Apply(0, batch, discard{})
+					table.Apply(math.MaxUint64, batch, discard{})
+				}
+			}
+		}
+	})
+}
+
+type discard struct{}
+
+func (discard) Outcome(*lock.Outcome) {}
+
+// commandsFor returns what a leader's edge proposes for a connection that sends stream and closes.
+func commandsFor(codec edge.Codec, rules uint32, stream []byte) []byte {
+	e := edge.New(0)
+	e.Deliver(&exchange.Down{View: &exchange.View{
+		Ballot: consensus.Ballot{Round: 1, Node: 1}, Sharing: rules >= lock.SharingVersion, MaxInflight: 1000,
+	}})
+	c := e.Open(codec, edge.Client{Address: strings.Repeat("a", 2*lock.NameMax), SecretName: strings.Repeat("n", 2*lock.NameMax)})
+	e.Receive(c, stream)
+	e.Close(c)
+	var up exchange.Up
+	e.TakeUp(&up)
+	return up.Commands
+}
+
+// extremeRequests are streams with every kind of request at the limits of a command.
+func extremeRequests() (streams [][]byte) {
+	const most = math.MaxUint64
+	for _, count := range []int{1, 2, lock.SetMax} {
+		for _, keyLen := range []int{2, lock.KeyMax} {
+			var keys [][]byte
+			for i := range count {
+				keys = append(keys, fmt.Appendf(nil, "%0*d", keyLen, i))
+			}
+			v2 := proto.AppendAcquire(nil, math.MaxUint16, math.MaxUint16, most, keys[0])
+			v2 = proto.AppendRelease(proto.AppendKeep(v2, most, math.MaxUint16, keys[0]), 0, keys[0])
+			v3 := wire3.AppendRelease(wire3.AppendAcquire(nil, most, math.MaxUint8, 250, keys[0]), most, most, keys[0])
+			if count > 1 {
+				v3 = wire3.AppendReleaseSet(wire3.AppendAcquireSet(v3, most, math.MaxUint8, 250, keys), most, most, keys)
+			}
+			streams = append(streams, v2, v3)
+			for try, noteLen := range []int{0, lock.NoteMax, lock.NoteMax + 1} {
+				v2 = proto.AppendAcquireExtended(bytes.Clone(v2), &proto.Request{
+					WaitMillis: math.MaxUint32, LeaseMillis: math.MaxUint32, Try: uint16(try),
+					Keys: bytes.Join(keys, []byte(" ")), Note: bytes.Repeat([]byte("n"), noteLen),
+				})
+			}
+			v2 = proto.AppendWithdraw(proto.AppendRenew(v2, most, math.MaxUint32, keys[0]), 0, keys[0])
+			streams = append(streams, v2, append(proto.AppendCaller(nil, &proto.Caller{Address: strings.Repeat("a", 500)}), v2...))
+		}
+	}
+	return streams
+}

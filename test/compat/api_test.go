@@ -14,17 +14,24 @@ import (
 	"testing"
 )
 
-// observeAPI lists what package client exports, and the types of this module's other
-// packages that its signatures mention.
+// publicPackages are the only ones whose Go API is promised.
+var publicPackages = []string{"ticketing/client", "ticketing/proto", "ticketing/proto/wire3"}
+
+// observeAPI lists what the public packages export, and the types of this module's other
+// packages that their signatures mention.
 func observeAPI(t *testing.T, v version, f *facts) {
-	pkg, err := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
-		file := output(t, v.source(t), exec.Command("go", "list", "-export", "-f", "{{.Export}}", path))
+	source := v.source(t)
+	compiled := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
+		file := output(t, source, exec.Command("go", "list", "-export", "-f", "{{.Export}}", path))
 		return os.Open(strings.TrimSpace(string(file)))
-	}).Import("ticketing/client")
-	must(t, err)
+	})
 	a := api{f, map[types.Object]bool{}}
-	for _, name := range pkg.Scope().Names() {
-		a.addObject(pkg.Scope().Lookup(name))
+	for _, path := range publicPackages {
+		pkg, err := compiled.Import(path)
+		must(t, err)
+		for _, name := range pkg.Scope().Names() {
+			a.addObject(pkg.Scope().Lookup(name))
+		}
 	}
 }
 

@@ -122,6 +122,15 @@ func (d *deployment) startAll(c cluster.Command) {
 	d.settle()
 }
 
+// startNew starts v on new stores, which begin with the newest rules that v knows.
+func (d *deployment) startNew(v version) {
+	d.t.Helper()
+	d.startAll(v.server(d.t))
+	if v.Rules == newRules {
+		awaitNewRules(d)
+	}
+}
+
 func (d *deployment) stopAll(sig syscall.Signal) {
 	for _, n := range d.running() {
 		n.stop(sig)

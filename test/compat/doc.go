@@ -1,10 +1,15 @@
-// Package compat checks that today's programs keep the promises of the released
-// version, and that servers of both versions work together. Run it with make compat.
+// Package compat checks that today's programs keep the promises of every release in
+// cluster.Releases, and that servers of all those versions work together. Run it with
+// make compat.
 //
-// The fixtures in testdata record what the release does, one fact a line. Every fact
-// must still hold, unless testdata/exceptions.txt lists it. Additions pass, and the
-// wording of messages is not compared. To record more, extend an observe function and
-// run this, which observes the released commit and never the working tree:
+// The fixtures record what a release does, one fact a line: those of release 1.0.0 in
+// testdata, and those of a later one in a folder with its number. Every fact must still
+// hold, unless testdata/exceptions.txt lists it. Additions pass, and the wording of
+// messages is not compared.
 //
-//	go test -tags compat ./test/compat -run TestFixtures/NAME -record
+// A fixture is never edited or recorded again. To record more, add an observe function
+// to the table in fixtures_test.go, or a release to cluster.Releases. Then run this, which
+// writes the missing files from the released commits and never from the working tree:
+//
+//	go test -tags compat ./test/compat -run TestFixtures -record
 package compat

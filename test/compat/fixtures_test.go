@@ -5,75 +5,119 @@ package compat
 import (
 	"flag"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-
-	"ticketing/test/cluster"
 )
 
-var record = flag.Bool("record", false, "rewrite the fixtures from the released commit")
+var record = flag.Bool("record", false, "record the fixtures that are missing, each from its release")
 
 // observer runs the programs of a version and notes what they do.
 type observer func(t *testing.T, v version, f *facts)
 
-// fixtures are the files testdata/NAME.txt.
-var fixtures = map[string]observer{
-	"api":              observeAPI,
-	"flags":            observeFlags,
-	"commands":         observeCommands,
-	"ticketjepsen":     observeTicketjepsen,
-	"simulator":        observeSimulator,
-	"http":             observeHTTP,
-	"metrics":          observeMetrics,
-	"log":              observeLog,
-	"protocol2":        observeProtocol2,
-	"protocol3":        observeProtocol3,
-	"cluster":          observeCluster,
-	"store-standalone": observeStandaloneStore,
-	"store-members":    observeMemberStores,
+// fixture is an observer, and the releases whose behaviour it has recorded.
+type fixture struct {
+	observe observer
+	of      []version
 }
 
-func fixtureFile(name string) string { return "testdata/" + name + ".txt" }
+var fixtures = map[string]fixture{
+	"api":          {observeAPI, releases(oldRules)},
+	"flags":        {observeFlags, releases(oldRules)},
+	"commands":     {observeCommands, releases(oldRules)},
+	"ticketjepsen": {observeTicketjepsen, releases(oldRules)},
+	"simulator":    {observeSimulator, releases(oldRules)},
+	"http":         {observeHTTP, releases(oldRules)},
+	"metrics":      {observeMetrics, releases(oldRules)},
+	"log":          {observeLog, releases(oldRules)},
+	"protocol2":    {observeProtocol2, releases(oldRules)},
+	"protocol3":    {observeProtocol3, releases(oldRules)},
+	"cluster":      {observeCluster, releases(oldRules)},
+
+	// What came with rules 3.
+	"python":             {observePython, releases(newRules)},
+	"commands-sharing":   {observeSharingCommands, releases(newRules)},
+	"http-calls":         {observeLockCalls, releases(newRules)},
+	"http-inspect":       {observeInspection, releases(newRules)},
+	"http-rights":        {observeRights, releases(newRules)},
+	"protocol2-extended": {observeExtendedRequests, releases(newRules)},
+
+	// The facts of a store are those of one archive, so each has one release.
+	"store-standalone":        {rules2Stores.observeStandalone, []version{rules2Stores.release}},
+	"store-members":           {rules2Stores.observeMembers, []version{rules2Stores.release}},
+	"store-rules3-standalone": {rules3Stores.observeStandalone, []version{rules3Stores.release}},
+	"store-rules3-members":    {rules3Stores.observeMembers, []version{rules3Stores.release}},
+}
+
+const exceptionsFile = "testdata/exceptions.txt"
+
+// testdata returns the path of a file that was recorded from the release v.
+func (v version) testdata(name string) string {
+	if v == release100 {
+		return filepath.Join("testdata", name)
+	}
+	return filepath.Join("testdata", v.Name, name)
+}
 
 func TestFixtures(t *testing.T) {
 	t.Parallel()
-	for name, observe := range fixtures {
+	for name, fixture := range fixtures {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if *record {
-				f := facts{"# Recorded from commit " + cluster.Release100.Commit[:7] + ". Do not edit: see ../doc.go."}
-				observe(t, released, &f)
-				must(t, os.WriteFile(fixtureFile(name), []byte(strings.Join(f, "\n")+"\n"), 0o644))
-				return
+				fixture.recordMissing(t, name)
+			} else {
+				fixture.check(t, name)
 			}
-			checkFixture(t, readLines(t, fixtureFile(name)), observe)
 		})
 	}
 }
 
-// checkFixture confirms a difference before it reports it. The programs have time-outs
-// of a few seconds, so a stalled machine can change a response once, while an
-// incompatibility shows every time.
-func checkFixture(t *testing.T, recorded facts, observe observer) {
+// recordMissing never replaces a file, so that a promise can't be lost by recording again.
+func (x fixture) recordMissing(t *testing.T, name string) {
+	for _, release := range x.of {
+		file := release.testdata(name + ".txt")
+		if _, err := os.Stat(file); err == nil {
+			continue
+		}
+		t.Run(release.Name, func(t *testing.T) {
+			must(t, os.MkdirAll(filepath.Dir(file), 0o755))
+			f := facts{"# Recorded from commit " + release.Commit[:7] + ". Do not edit: see test/compat/doc.go."}
+			x.observe(t, release, &f)
+			must(t, os.WriteFile(file, []byte(strings.Join(f, "\n")+"\n"), 0o644))
+		})
+	}
+}
+
+// check observes today's programs once for all releases. It confirms a difference before
+// it reports it. The programs have time-outs of a few seconds, so a stalled machine can
+// change a response once, while an incompatibility shows every time.
+func (x fixture) check(t *testing.T, name string) {
 	var problems []string
 	for range 3 {
 		var observed facts
-		if !t.Run("observe", func(t *testing.T) { observe(t, today, &observed) }) {
+		if !t.Run("observe", func(t *testing.T) { x.observe(t, today, &observed) }) {
 			return
 		}
-		if problems = compare(recorded, observed, readExceptions(t)); problems == nil {
+		problems = nil
+		for _, release := range x.of {
+			for _, problem := range compare(readLines(t, release.testdata(name+".txt")), observed, readExceptions(t)) {
+				problems = append(problems, release.Name+": "+problem)
+			}
+		}
+		if problems == nil {
 			return
 		}
 		t.Logf("differences: %d, beginning with %s", len(problems), problems[0])
 	}
-	t.Errorf("today's programs differ from the release; a deliberate change belongs in %s and the changelog:\n%s",
-		fixtureFile("exceptions"), strings.Join(problems, "\n"))
+	t.Errorf("today's programs differ from a release; a deliberate change belongs in %s and the changelog:\n%s",
+		exceptionsFile, strings.Join(problems, "\n"))
 }
 
 func readExceptions(t *testing.T) map[string]string {
 	exceptions := map[string]string{}
-	for _, line := range readLines(t, fixtureFile("exceptions")) {
+	for _, line := range readLines(t, exceptionsFile) {
 		fact, value, ok := strings.Cut(line, " | now ")
 		if !ok {
 			t.Fatalf("exception %q: want RECORDED LINE | now VALUE", line)
@@ -85,8 +129,10 @@ func readExceptions(t *testing.T) map[string]string {
 
 func TestExceptionsNameRecordedFacts(t *testing.T) {
 	var recorded facts
-	for name := range fixtures {
-		recorded = append(recorded, readLines(t, fixtureFile(name))...)
+	for name, fixture := range fixtures {
+		for _, release := range fixture.of {
+			recorded = append(recorded, readLines(t, release.testdata(name+".txt"))...)
+		}
 	}
 	for fact := range readExceptions(t) {
 		if !slices.Contains(recorded, fact) {

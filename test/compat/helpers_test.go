@@ -64,11 +64,16 @@ type response struct {
 // request sends a route such as "GET /status" with headers such as "Name: value".
 func request(t *testing.T, addr, route string, headers ...string) response {
 	t.Helper()
+	return requestWithBody(t, addr, route, "", headers...)
+}
+
+func requestWithBody(t *testing.T, addr, route, body string, headers ...string) response {
+	t.Helper()
 	method, path, _ := strings.Cut(route, " ")
 	var r response
 	// A server hangs up on a client that is silent for a second, as a starved one can be.
 	await(t, "a response to "+route+" from "+addr, func() bool {
-		req, err := http.NewRequestWithContext(patiently(t), method, "http://"+addr+path, nil)
+		req, err := http.NewRequestWithContext(patiently(t), method, "http://"+addr+path, strings.NewReader(body))
 		must(t, err)
 		for _, header := range headers {
 			name, value, _ := strings.Cut(header, ": ")

@@ -15,7 +15,7 @@ import (
 // A lock that the release granted ends after the switch. Its record survives a crash of
 // all nodes in the log, and a restart in a snapshot. Ends before the switch have none.
 func TestHistoryIsInTheStoreAfterTheSwitch(t *testing.T) {
-	inBothModes(t, released, func(t *testing.T, d *deployment) {
+	inBothModes(t, release100, func(t *testing.T, d *deployment) {
 		c := d.client()
 		before, after := holdForLong(d, c, "before"), holdForLong(d, c, "after")
 		d.startAll(today.server(t))

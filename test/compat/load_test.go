@@ -5,6 +5,7 @@ package compat
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"ticketing/client"
@@ -21,6 +22,8 @@ type load struct {
 	workers   *fencing.Load
 	held      *client.Lock
 	heldSets  []*client.Set
+	places    []*client.Lock // of semaphores and shared locks, under rules 3
+	forced    []uint64       // tokens that the history must have, under rules 3
 	keysUsed  int
 	lastToken uint64
 }
@@ -42,10 +45,7 @@ func startLoad(d *deployment) *load {
 		return err == nil
 	})
 	t.Cleanup(func() { must(t, l.workers.Stop()) })
-	await(t, "the lock to hold", func() bool {
-		l.held, err = l.c.TryAcquire(t.Context(), l.newKey(), client.WithLease(10*time.Hour))
-		return err == nil
-	})
+	l.held = l.hold(l.newKey)
 	l.check()
 	return l
 }
@@ -71,6 +71,47 @@ func (l *load) holdAnotherSet() {
 	})
 }
 
+// useNewRules takes one more place of a semaphore and of a shared lock, and adds a record
+// to the history.
+func (l *load) useNewRules() {
+	l.t.Helper()
+	for key, sharing := range map[string]client.AcquireOption{"semaphore": client.WithLimit(1000), "shared": client.Shared()} {
+		l.places = append(l.places, l.hold(func() string { return key }, sharing, client.WithNote("load")))
+	}
+	lock := l.hold(l.newKey)
+	await(l.t, "a forced release", func() bool {
+		request(l.t, l.leader().HTTP, fmt.Sprintf("POST /locks/release?key=%s&token=%d", lock.Key(), lock.Token()), adminHeader)
+		l.settle()
+		_, held := listed(l.deployment, lock.Key())
+		return !held
+	})
+	l.forced = append(l.forced, lock.Token())
+}
+
+// hold acquires a lock for longer than any test, and asks for a key before each attempt.
+func (l *load) hold(key func() string, options ...client.AcquireOption) (lock *client.Lock) {
+	l.t.Helper()
+	await(l.t, "a lock to hold", func() bool {
+		var err error
+		lock, err = l.c.TryAcquire(l.t.Context(), key(), append(options, client.WithLease(10*time.Hour))...)
+		return err == nil
+	})
+	return lock
+}
+
+func (l *load) checkHistory(n *node) {
+	l.t.Helper()
+	if len(l.forced) == 0 {
+		return // release 1.0.0 has no such route
+	}
+	history := historyOf(n)
+	for _, token := range l.forced {
+		if !slices.ContainsFunc(history, func(e listedEnd) bool { return e.Token == token && e.Reason == "forced" }) {
+			l.t.Fatalf("the history of node %d lacks the forced release of token %d: %+v", n.number, token, history)
+		}
+	}
+}
+
 // check verifies that locks are granted over both protocol versions, and none was lost.
 func (l *load) check() {
 	l.t.Helper()
@@ -78,6 +119,9 @@ func (l *load) check() {
 	goal := l.workers.Writes() + 3
 	await(l.t, "the workers to make progress", func() bool { return l.workers.Writes() >= goal })
 	l.holdAnotherSet()
+	if l.leader().status().Rules.Active >= newRules {
+		l.useNewRules()
+	}
 	await(l.t, "a renewal of the held lock", func() bool {
 		err := l.held.Keep(l.t.Context())
 		if errors.Is(err, client.ErrLost) {
@@ -87,18 +131,22 @@ func (l *load) check() {
 	})
 	l.settle()
 	for _, n := range l.running() {
-		tokens := map[string]uint64{}
+		tokens := map[string][]uint64{}
 		for _, lock := range locksOf(n) {
-			tokens[lock.Key] = lock.Token
+			tokens[lock.Key] = append(tokens[lock.Key], lock.Token)
 		}
 		l.checkHeld(n, tokens, l.held, l.held.Key())
 		for _, set := range l.heldSets {
 			l.checkHeld(n, tokens, set, set.Keys()...)
 		}
+		for _, place := range l.places {
+			l.checkHeld(n, tokens, place, place.Key())
+		}
+		l.checkHistory(n)
 	}
 }
 
-func (l *load) checkHeld(n *node, tokens map[string]uint64, g grant, keys ...string) {
+func (l *load) checkHeld(n *node, tokens map[string][]uint64, g grant, keys ...string) {
 	l.t.Helper()
 	select {
 	case <-g.Lost():
@@ -106,8 +154,8 @@ func (l *load) checkHeld(n *node, tokens map[string]uint64, g grant, keys ...str
 	default:
 	}
 	for _, key := range keys {
-		if tokens[key] != g.Token() {
-			l.t.Fatalf("node %d has token %d for %s, want %d", n.number, tokens[key], key, g.Token())
+		if !slices.Contains(tokens[key], g.Token()) {
+			l.t.Fatalf("node %d has tokens %d for %s, want %d", n.number, tokens[key], key, g.Token())
 		}
 	}
 }

@@ -5,6 +5,7 @@ package compat
 import (
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"ticketing/credentials/certtest"
@@ -30,6 +31,17 @@ func observeMetrics(t *testing.T, v version, f *facts) {
 	c.exchange(release2(1, "key"), 1)
 	dialWire(t, s.Addr, nil).readLine() // one connection too many
 	f.addMetrics("standalone", get(t, s.HTTP, "/metrics", bearerHeader))
+}
+
+// linesWith returns the lines of a page that have one of the words, so that a fixture
+// does not repeat the metrics that every server has.
+func linesWith(page []byte, words ...string) (lines []byte) {
+	for line := range strings.Lines(string(page)) {
+		if slices.ContainsFunc(words, func(word string) bool { return strings.Contains(line, word) }) {
+			lines = append(lines, line...)
+		}
+	}
+	return lines
 }
 
 func (f *facts) addMetrics(mode string, page []byte) {

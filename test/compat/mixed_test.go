@@ -17,36 +17,54 @@ import (
 )
 
 func TestRollingUpgradeAndBack(t *testing.T) {
-	t.Parallel()
 	// In an order, 0 is the member that leads at the beginning.
 	orders := [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
-	random := rand.New(rand.NewPCG(need.Seed(t), 0))
-	up, down := random.Perm(len(orders)), random.Perm(len(orders))
-	for i := range need.Size(2, len(orders)) {
-		useTLS := i%2 == 1
-		t.Run(fmt.Sprint("up", orders[up[i]], "down", orders[down[i]], "tls=", useTLS), func(t *testing.T) {
-			t.Parallel()
-			var flags []string
-			if useTLS {
-				flags = peerTLSFlags(t)
-			}
-			d := newCluster(t, released, flags...)
-			d.startAll(released.server(t))
-			l := startLoad(d)
-			roll(l, today, orders[up[i]])
-			roll(l, released, orders[down[i]])
-		})
+	forEachRelease(t, func(t *testing.T, released version) {
+		random := rand.New(rand.NewPCG(need.Seed(t), 0))
+		up, down := random.Perm(len(orders)), random.Perm(len(orders))
+		for i := range need.Size(2, len(orders)) {
+			useTLS := i%2 == 1
+			t.Run(fmt.Sprint("up", orders[up[i]], "down", orders[down[i]], "tls=", useTLS), func(t *testing.T) {
+				t.Parallel()
+				var flags []string
+				if useTLS {
+					flags = peerTLSFlags(t)
+				}
+				d := newCluster(t, released, flags...)
+				d.startNew(released)
+				l := startLoad(d)
+				roll(l, today, orders[up[i]])
+				roll(l, released, orders[down[i]])
+			})
+		}
+	})
+}
+
+// An operator may skip a release on some members, or be halfway through its rollout.
+func TestClusterOfThreeVersions(t *testing.T) {
+	t.Parallel()
+	d := newCluster(t, release100)
+	d.startNew(release100)
+	l := startLoad(d)
+	d.nodes[1].start(release110.server(t))
+	l.check()
+	d.nodes[2].start(today.server(t))
+	for _, n := range d.nodes {
+		d.elect(n)
+		l.check()
 	}
 }
 
-// The release takes the byte order mark, quotes and space for part of the secret.
+// Release 1.0.0 takes the byte order mark, quotes and space for part of the secret, and
+// later versions still send them.
 func TestMixedClusterWithASecretSavedOnWindows(t *testing.T) {
-	t.Parallel()
-	secret := filepath.Join(t.TempDir(), "secret")
-	must(t, os.WriteFile(secret, []byte("\ufeff\"word\" \r\n"), 0o600))
-	d := newCluster(t, released, "--cluster-secret-file", secret)
-	d.startAll(released.server(t))
-	roll(startLoad(d), today, []int{0})
+	forEachRelease(t, func(t *testing.T, released version) {
+		secret := filepath.Join(t.TempDir(), "secret")
+		must(t, os.WriteFile(secret, []byte("\ufeff\"word\" \r\n"), 0o600))
+		d := newCluster(t, released, "--cluster-secret-file", secret)
+		d.startNew(released)
+		roll(startLoad(d), today, []int{0})
+	})
 }
 
 // roll moves one member after the other to v. Each version leads each mixture.
@@ -72,59 +90,68 @@ func peerTLSFlags(t *testing.T) []string {
 }
 
 func TestStandaloneUpgradeAndBack(t *testing.T) {
-	t.Parallel()
-	d := newStandalone(t, t.TempDir())
-	d.startAll(released.server(t))
-	l := startLoad(d)
-	d.startAll(today.server(t))
-	d.snapshot(l.c)
-	l.check()
-	d.stopAll(syscall.SIGKILL)
-	d.startAll(released.server(t))
-	l.check()
+	forEachRelease(t, func(t *testing.T, released version) {
+		d := newStandalone(t, t.TempDir())
+		d.startNew(released)
+		l := startLoad(d)
+		// The log alone comes first, since a snapshot would hide the entries before it.
+		for _, snapshot := range []bool{false, true} {
+			d.startAll(today.server(t))
+			l.check()
+			if snapshot {
+				d.snapshot(l.c)
+				l.check()
+			}
+			d.stopAll(syscall.SIGKILL)
+			d.startAll(released.server(t))
+			l.check()
+		}
+	})
 }
 
 func TestMemberCatchesUpFromSnapshotOfOtherVersion(t *testing.T) {
-	t.Parallel()
-	for sender, receiver := range map[version]version{released: today, today: released} {
-		t.Run(fmt.Sprintf("%s to %s", sender, receiver), func(t *testing.T) {
-			t.Parallel()
-			d := newCluster(t, released)
-			d.startAll(released.server(t))
-			d.startAll(sender.server(t))
-			l, late := startLoad(d), d.nodes[2]
-			late.stop(syscall.SIGKILL)
-			d.snapshot(l.c)
-			late.start(receiver.server(t))
-			l.check()
+	forEachRelease(t, func(t *testing.T, released version) {
+		for sender, receiver := range map[version]version{released: today, today: released} {
+			t.Run(fmt.Sprintf("%s to %s", sender, receiver), func(t *testing.T) {
+				t.Parallel()
+				d := newCluster(t, released)
+				d.startNew(released)
+				d.startAll(sender.server(t))
+				l, late := startLoad(d), d.nodes[2]
+				late.stop(syscall.SIGKILL)
+				d.snapshot(l.c)
+				late.start(receiver.server(t))
+				l.check()
 
-			// From here on both versions apply the same entries.
-			from := late.status().Applied
-			for range digestInterval - from%digestInterval {
-				d.writeEntry(l.c)
-			}
-			_, err := d.cluster.AwaitEqualDigests(patiently(t), from)
-			must(t, err)
-		})
-	}
+				// From here on both versions apply the same entries.
+				from := late.status().Applied
+				for range digestInterval - from%digestInterval {
+					d.writeEntry(l.c)
+				}
+				_, err := d.cluster.AwaitEqualDigests(patiently(t), from)
+				must(t, err)
+			})
+		}
+	})
 }
 
-// A member hangs up after three election time-outs of silence, and the released program
+// A member hangs up after three election time-outs of silence, and release 1.0.0
 // sends nothing from one follower to the other.
 func TestIdleMixedClusterKeepsItsConnections(t *testing.T) {
-	t.Parallel()
-	d := newCluster(t, released)
-	for i, v := range []version{released, today, today} {
-		d.nodes[i].start(v.server(t))
-	}
-	for _, leader := range d.nodes[:2] {
-		// A stall may cause a redial, but only a bug causes one in every period.
-		await(t, "a period without a dial", func() bool {
-			d.elect(leader)
-			before := dialCounts(d)
-			return staysTrue(t, leader.Server, 8*electionTimeout, status.leads) && slices.Equal(before, dialCounts(d))
-		})
-	}
+	forEachRelease(t, func(t *testing.T, released version) {
+		d := newCluster(t, released)
+		for i, v := range []version{released, today, today} {
+			d.nodes[i].start(v.server(t))
+		}
+		for _, leader := range d.nodes[:2] {
+			// A stall may cause a redial, but only a bug causes one in every period.
+			await(t, "a period without a dial", func() bool {
+				d.elect(leader)
+				before := dialCounts(d)
+				return staysTrue(t, leader.Server, 8*electionTimeout, status.leads) && slices.Equal(before, dialCounts(d))
+			})
+		}
+	})
 }
 
 var dialsMetric = regexp.MustCompile(`ticketd_peer_dials_total \d+`)

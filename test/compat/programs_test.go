@@ -24,19 +24,43 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// version selects the source that programs are built from.
-type version string
+// version selects the source that programs are built from: a release, or the working tree.
+type version struct{ cluster.Release }
 
-const (
-	released version = "released"
-	today    version = "today"
+var (
+	release100 = version{cluster.Release100}
+	release110 = version{cluster.Release110}
+	today      = version{cluster.Release{Name: "today", Rules: newRules}}
 )
+
+func (v version) String() string { return v.Name }
+
+// releases returns the releases that know the given rules, oldest first.
+func releases(rules int) (all []version) {
+	for _, r := range cluster.Releases {
+		if r.Rules >= rules {
+			all = append(all, version{r})
+		}
+	}
+	return all
+}
+
+// forEachRelease runs test once for each release, in parallel.
+func forEachRelease(t *testing.T, test func(t *testing.T, released version)) {
+	t.Parallel()
+	for _, released := range releases(oldRules) {
+		t.Run(released.Name, func(t *testing.T) {
+			t.Parallel()
+			test(t, released)
+		})
+	}
+}
 
 // program builds cmd/name and returns its path.
 func (v version) program(t *testing.T, name string) string {
 	t.Helper()
-	if v == released {
-		return cluster.Release100.Program(t, name)
+	if v != today {
+		return v.Program(t, name)
 	}
 	return cluster.Build(t, "ticketing/cmd/"+name)
 }
@@ -50,10 +74,10 @@ func (v version) server(t *testing.T, args ...string) cluster.Command {
 // source returns the root of the version's module.
 func (v version) source(t *testing.T) string {
 	t.Helper()
-	if v != released {
+	if v == today {
 		return repositoryRoot
 	}
-	return cluster.Release100.Source(t)
+	return v.Source(t)
 }
 
 // output runs cmd in dir and returns its standard output. It has to succeed.

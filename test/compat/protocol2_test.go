@@ -54,7 +54,7 @@ func connect2(t *testing.T, addr, secret string) *wire {
 }
 
 func readFrame2(w *wire) string {
-	headerBytes := map[string]int{"A": 16, "T": 8, "B": 8, "R": 8, "N": 8, "K": 8}
+	headerBytes := map[string]int{"A": 16, "T": 8, "B": 8, "R": 8, "N": 8, "K": 8, "W": 8}
 	op := w.read(1)
 	for ctx := patiently(w.t); op == "\n"; op = w.read(1) {
 		if ctx.Err() != nil {

@@ -13,6 +13,7 @@ import (
 	"ticketing/test/cluster"
 )
 
+// The switch from rules 2 to rules 3 concerns only stores of release 1.0.0, which knows no others.
 const (
 	oldRules = 2
 	newRules = 3
@@ -42,7 +43,7 @@ func inBothModes(t *testing.T, v version, test func(*testing.T, *deployment)) {
 }
 
 func TestReleaseCanTakeOverBeforeTheSwitch(t *testing.T) {
-	inBothModes(t, released, func(t *testing.T, d *deployment) {
+	inBothModes(t, release100, func(t *testing.T, d *deployment) {
 		l := startLoad(d)
 		// The log alone comes first, since a snapshot would hide the entries before it.
 		for _, snapshot := range []bool{false, true} {
@@ -54,14 +55,14 @@ func TestReleaseCanTakeOverBeforeTheSwitch(t *testing.T) {
 			l.check()
 			wantSwitchPending(d)
 			d.stopAll(syscall.SIGKILL)
-			d.startAll(released.server(t))
+			d.startAll(release100.server(t))
 			l.check()
 		}
 	})
 }
 
 func TestUpgradeCommandSwitches(t *testing.T) {
-	inBothModes(t, released, func(t *testing.T, d *deployment) {
+	inBothModes(t, release100, func(t *testing.T, d *deployment) {
 		l := startLoad(d)
 		d.startAll(today.server(t, "--stay-on-version"))
 		wantSwitchPending(d)
@@ -79,7 +80,7 @@ func TestUpgradeCommandSwitches(t *testing.T) {
 func TestWaiterKeepsItsPlaceThroughTheSwitch(t *testing.T) {
 	t.Parallel()
 	d := newStandalone(t, t.TempDir()) // in a cluster any election empties the queues
-	d.startAll(released.server(t, "--token-floor", tokenFloor))
+	d.startAll(release100.server(t, "--token-floor", tokenFloor))
 	d.writeEntry(d.client())
 	d.startAll(today.server(t))
 	c := connect2(t, d.leader().Addr, "")
@@ -94,7 +95,7 @@ func TestWaiterKeepsItsPlaceThroughTheSwitch(t *testing.T) {
 }
 
 func TestAutomaticSwitchWaitsForStayOnVersion(t *testing.T) {
-	inBothModes(t, released, func(t *testing.T, d *deployment) {
+	inBothModes(t, release100, func(t *testing.T, d *deployment) {
 		l, staying := startLoad(d), d.nodes[len(d.nodes)-1]
 		staying.start(withShortDelay(t, "--stay-on-version"))
 		for _, n := range d.except(staying) {
@@ -112,7 +113,7 @@ func TestAutomaticSwitchWaitsForStayOnVersion(t *testing.T) {
 }
 
 func TestAutomaticSwitchWaitsForLastNodeAndDelay(t *testing.T) {
-	inBothModes(t, released, func(t *testing.T, d *deployment) {
+	inBothModes(t, release100, func(t *testing.T, d *deployment) {
 		l, last := startLoad(d), d.nodes[0]
 		if others := d.except(last); len(others) > 0 {
 			for _, n := range others {
@@ -133,8 +134,8 @@ func TestAutomaticSwitchWaitsForLastNodeAndDelay(t *testing.T) {
 
 func TestUpgradeIsRefusedWhileAMemberIsDownOrOld(t *testing.T) {
 	t.Parallel()
-	d := newCluster(t, released)
-	d.startAll(released.server(t))
+	d := newCluster(t, release100)
+	d.startAll(release100.server(t))
 	l, odd := startLoad(d), d.nodes[2]
 	// The others see the member run the new program first, and must not rely on that.
 	d.startAll(today.server(t))
@@ -146,7 +147,7 @@ func TestUpgradeIsRefusedWhileAMemberIsDownOrOld(t *testing.T) {
 		})
 	}
 	wantUpgradeRefused(d, odd)
-	odd.start(released.server(t))
+	odd.start(release100.server(t))
 	d.settle()
 	wantUpgradeRefused(d, odd)
 	d.elect(odd)
@@ -162,11 +163,11 @@ func TestNewStoreStartsWithNewestRules(t *testing.T) {
 
 func TestNewClusterWithAnOldMemberStartsWithOldRules(t *testing.T) {
 	t.Parallel()
-	d := newCluster(t, released)
+	d := newCluster(t, release100)
 	d.nodes[0].start(today.server(t))
 	d.nodes[1].start(today.server(t))
 	// The longer time-out lets a new member write the first entry.
-	d.nodes[2].start(released.server(t, "--election-timeout", "2s"))
+	d.nodes[2].start(release100.server(t, "--election-timeout", "2s"))
 	d.settle()
 	startLoad(d)
 	if rules := d.nodes[0].status().Rules; rules.Active != oldRules {
@@ -249,7 +250,7 @@ func wantReleaseRefusesStores(d *deployment) {
 		// the snapshot that follows the switch is stored.
 		await(t, "the released program to name the version that it refuses", func() bool {
 			n.stop(syscall.SIGTERM)
-			r := run(t, n.serve(released.server(t)))
+			r := run(t, n.serve(release100.server(t)))
 			explained := r.end == "exit status 1" && namesVersion(r.stderr, newRules)
 			if !explained && !bytes.Contains(r.stderr, []byte("panic: ")) {
 				t.Fatalf("the released program on the store of node %d: %s, want a refusal:\n%s", n.number, r.end, r.stderr)

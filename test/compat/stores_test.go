@@ -42,12 +42,27 @@ func reserveFixtureAddrs(t *testing.T) {
 	})
 }
 
-func observeStandaloneStore(t *testing.T, v version, f *facts) {
-	dir := t.TempDir()
-	observeStores(newStandalone(t, dir), v, f, dir, "testdata/store-standalone.zip")
+// recordedStores are a standalone store and the stores of three members, which a release wrote.
+type recordedStores struct {
+	release version
+	name    string // of the archives, before "-standalone.zip" and "-members.zip"
+	// fill makes locks whose keys begin with part.
+	fill func(d *deployment, c *client.Client, part string)
+	// observe notes what the servers that were started on the stores know.
+	observe func(d *deployment, f *facts)
 }
 
-func observeMemberStores(t *testing.T, v version, f *facts) {
+var rules2Stores = recordedStores{release100, "store", fillRules2Table, observeRules2Table}
+
+// storeParts are where a store has its locks. Each part has every kind.
+var storeParts = []string{"snapshot", "log"}
+
+func (s recordedStores) observeStandalone(t *testing.T, v version, f *facts) {
+	dir := t.TempDir()
+	s.observeIn(newStandalone(t, dir), v, f, dir, "-standalone.zip")
+}
+
+func (s recordedStores) observeMembers(t *testing.T, v version, f *facts) {
 	program := v.program(t, "ticketd")
 	reserveFixtureAddrs(t)
 	d, root := &deployment{t: t}, t.TempDir()
@@ -58,15 +73,15 @@ func observeMemberStores(t *testing.T, v version, f *facts) {
 			output(t, root, exec.Command(program, append(args, fixtureMemberFlags()...)...))
 		}
 	}
-	observeStores(d, v, f, root, "testdata/store-members.zip")
+	s.observeIn(d, v, f, root, "-members.zip")
 }
 
-// observeStores starts servers on the recorded stores. Leases don't run while no server
+// observeIn starts servers on the recorded stores. Leases don't run while no server
 // does, so the locks are still held however old the archive is.
-func observeStores(d *deployment, v version, f *facts, root, archive string) {
-	t := d.t
+func (s recordedStores) observeIn(d *deployment, v version, f *facts, root, suffix string) {
+	t, archive := d.t, s.release.testdata(s.name+suffix)
 	if *record {
-		fillStores(d)
+		s.write(d)
 		moveToArchive(t, root, archive)
 	}
 	stores, err := zip.OpenReader(archive)
@@ -74,6 +89,11 @@ func observeStores(d *deployment, v version, f *facts, root, archive string) {
 	defer stores.Close()
 	must(t, os.CopyFS(root, stores))
 	d.startAll(v.server(t))
+	s.observe(d, f)
+}
+
+func observeRules2Table(d *deployment, f *facts) {
+	t := d.t
 	tokens := map[string]uint64{}
 	for _, n := range d.nodes {
 		f.add(fmt.Sprintf("node %d: fingerprint", n.number), n.status().Fingerprint)
@@ -89,7 +109,7 @@ func observeStores(d *deployment, v version, f *facts, root, archive string) {
 	if lock, err := c.TryAcquire(t.Context(), "new"); err == nil {
 		f.add("next token", lock.Token())
 	}
-	for _, part := range []string{"snapshot", "log"} {
+	for _, part := range storeParts {
 		f.add("release "+part+"/held", c.Release(t.Context(), part+"/held", tokens[part+"/held"]) == nil)
 		set := []string{part + "/set-a", part + "/set-b"}
 		f.add("release "+part+"/set", c.ReleaseSet(t.Context(), set, tokens[set[0]]) == nil)
@@ -101,6 +121,11 @@ type listedLock struct {
 	Token      uint64  `json:",string"`
 	Remaining  float64 `json:"remaining_s"`
 	Keys       int
+
+	// Since rules 3.
+	Holders, Limit int
+	Place          json.RawMessage
+	Note, Address  string
 }
 
 func locksOf(n *node) (locks []listedLock) {
@@ -108,22 +133,22 @@ func locksOf(n *node) (locks []listedLock) {
 	return locks
 }
 
-// fillStores leaves stores as after a crash, with every kind of lock and waiter both in
+// write leaves stores as after a crash, with every kind of lock and waiter both in
 // a snapshot and in the log after it.
-func fillStores(d *deployment) {
-	d.startAll(released.server(d.t, "--token-floor", tokenFloor))
+func (s recordedStores) write(d *deployment) {
+	d.startAll(s.release.server(d.t, "--token-floor", tokenFloor))
 	c := d.client()
-	fillTable(d, c, "snapshot")
+	s.fill(d, c, storeParts[0])
 	d.snapshot(c)
 	// Another start lets the engine delete its files with the padding.
-	d.startAll(released.server(d.t))
-	fillTable(d, c, "log")
+	d.startAll(s.release.server(d.t))
+	s.fill(d, c, storeParts[1])
 	d.settle()
 	d.stopAll(syscall.SIGKILL)
 	c.Close()
 }
 
-func fillTable(d *deployment, c *client.Client, part string) {
+func fillRules2Table(d *deployment, c *client.Client, part string) {
 	t, leader := d.t, d.leader()
 	acquire := func(key string, lease time.Duration) *client.Lock {
 		lock, err := c.Acquire(patiently(t), part+key, client.WithLease(lease))
@@ -139,7 +164,7 @@ func fillTable(d *deployment, c *client.Client, part string) {
 	c2 := connect2(t, leader.Addr, "")
 	c2.exchange(renew2(acquire("/renewed", time.Hour).Token(), 5*3600, part+"/renewed"), 1)
 	acquire("/forced", time.Hour)
-	output(t, "", released.ticket(t, leader.Server, "force-release", part+"/forced"))
+	output(t, "", release100.ticket(t, leader.Server, "force-release", part+"/forced"))
 	must(t, acquire("/released", time.Hour).Release(t.Context()))
 
 	c2.send(acquire2(3600, 3600, 1, part+"/held"))

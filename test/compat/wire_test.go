@@ -85,4 +85,5 @@ func nthToken(n uint64) uint64 { return 1<<62 + n }
 
 func u8(n int) string     { return string([]byte{byte(n)}) }
 func u16(n int) string    { return string(binary.BigEndian.AppendUint16(nil, uint16(n))) }
+func u32(n int) string    { return string(binary.BigEndian.AppendUint32(nil, uint32(n))) }
 func u64(n uint64) string { return string(binary.BigEndian.AppendUint64(nil, n)) }

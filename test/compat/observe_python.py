@@ -1,0 +1,84 @@
+"""Prints the facts of the package ticketlock for python_test.go, one "subject => value" a line."""
+
+import asyncio
+import inspect
+from collections.abc import Callable
+
+import ticketlock
+from ticketlock import Client, lock
+
+PROTOCOL_METHODS = {"__enter__", "__exit__", "__aenter__", "__aexit__"}
+
+
+def fact(subject: str, value: object) -> None:
+    print(f"{subject} => {value}")
+
+
+def observe_function(name: str, function: Callable[..., object]) -> None:
+    """Each parameter is a fact of its own, so that an optional one can be added."""
+    fact(name, "coroutine function" if inspect.iscoroutinefunction(function) else "function")
+    required = []
+    for position, p in enumerate(inspect.signature(function).parameters.values()):
+        by_name = p.kind in (p.KEYWORD_ONLY, p.VAR_KEYWORD)
+        fact(f"{name}({p.name})", p.kind.name if by_name else f"{p.kind.name} at {position}")
+        if p.default is not p.empty:
+            fact(f"{name}({p.name})", f"default {p.default!r}")
+        elif p.kind not in (p.VAR_POSITIONAL, p.VAR_KEYWORD):
+            required.append(p.name)
+    fact(f"{name} requires", required)
+
+
+def observe_class(name: str, cls: type) -> None:
+    for base in cls.__mro__[1:]:
+        fact(name, f"subclass of {base.__name__}")
+    for attribute, member in inspect.getmembers(cls):
+        if attribute in PROTOCOL_METHODS:
+            fact(f"{name}.{attribute}", "defined")
+        elif attribute.startswith("_"):
+            continue
+        elif isinstance(member, property):
+            fact(f"{name}.{attribute}", "property")
+        elif inspect.isfunction(member):
+            observe_function(f"{name}.{attribute}", member)
+
+
+def observe_api() -> None:
+    for name in sorted(ticketlock.__all__):
+        exported = getattr(ticketlock, name)
+        if inspect.isclass(exported):
+            observe_class(name, exported)
+        elif inspect.isfunction(exported):
+            observe_function(name, exported)
+    observe_function("Client()", Client)  # users get a Lock from lock(), and never construct one
+
+
+def outcome(attempt: Callable[[], ticketlock.Lock]) -> str:
+    try:
+        with attempt():
+            return "granted"
+    except (ticketlock.LockError, ValueError) as error:
+        return type(error).__name__
+
+
+async def observe_async() -> None:
+    async with lock("async") as held:
+        fact("async with: token", held.token)
+
+
+def observe_use() -> None:
+    with lock("a", "b") as held:
+        fact("with: token", held.token)
+        fact("with: place of a set", held.place)
+        fact("a key of a held set", outcome(lambda: lock("b", wait=0)))
+    fact("remaining after the block", float(held.remaining))
+    with lock("gpu", limit=2) as first, lock("gpu", limit=2) as second:
+        fact("places of a semaphore", [first.place, second.place])
+    with lock("doc", shared=True):
+        fact("a second reader", outcome(lambda: lock("doc", shared=True, wait=0)))
+    asyncio.run(observe_async())
+    fact("no key", outcome(lock))
+    fact("a wrong secret", outcome(lambda: lock("a", client=Client(secret="wrong"))))
+
+
+observe_api()
+observe_use()

@@ -125,7 +125,8 @@ bench: build ## compare with Redis and etcd, and record results and charts (BENC
 	benchmarks/run $(BENCH)
 
 .PHONY: bench-guard
-bench-guard: build ## check for a large slowdown relative to Redis, and for cliffs with a million keys
+bench-guard: build ## check for a large slowdown relative to Redis, for cliffs with a million keys, and for costs that grow
+	$(TEST) ./cmd/ticketd -run '^$$' -bench SequencerCosts -benchtime 1x
 	@.ci/install redis-server
 	benchmarks/run guard
 

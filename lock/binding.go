@@ -15,10 +15,11 @@ type bindings struct {
 	container.Slab[bindingID, connBinding]
 	byGrant map[grantID]bindingID
 	byConn  container.Lists[Conn, bindingID] // in token order
+	digest  uint64                           // how much they add to the digest of the grants
 }
 
-func newBindings() bindings {
-	return bindings{byGrant: map[grantID]bindingID{}, byConn: container.Lists[Conn, bindingID]{}}
+func newBindings() *bindings {
+	return &bindings{byGrant: map[grantID]bindingID{}, byConn: container.Lists[Conn, bindingID]{}}
 }
 
 func (bs *bindings) links(id bindingID) *container.Links[bindingID] { return &bs.At(id).ofConn }
@@ -56,12 +57,9 @@ func (bs *bindings) firstOf(conn Conn) grantID {
 	return 0
 }
 
+// unbindAll touches no grant, however many are bound. A snapshot that is being read keeps
+// the old bindings.
 func (t *Table) unbindAll() {
-	for id := t.grants.byToken.First; t.bindings.Len() > 0; id = t.grants.links(id).Next {
-		if g := t.grants.At(id); t.bindings.connOf(id) != 0 {
-			t.grantWillChange(id, g)
-			t.bindings.unbind(id)
-			t.grantChanged(id, g)
-		}
-	}
+	t.grants.digest -= t.bindings.digest
+	t.bindings = newBindings()
 }

@@ -18,17 +18,17 @@ func (t *Table) NextWait() (Time, bool) {
 // NextExpiry returns the earliest deadline of a grant; with onlyWaited, of one that has a
 // queue at one of its keys.
 func (t *Table) NextExpiry(onlyWaited bool) (Time, bool) {
-	if onlyWaited {
-		at, ok := t.keys.contended.Next()
-		return Time(at), ok
+	at, ok := t.keys.contended.Next() // this covers the grants that are set aside
+	if first, held := t.grants.deadlines.Next(); !onlyWaited && held && (!ok || first < at) {
+		return Time(first), true
 	}
-	at, ok := t.grants.deadlines.Next()
 	return Time(at), ok
 }
 
 // AppendExpires appends to b an Expire for up to max grants that are expired at now, and
 // returns how many. Those that somebody waits for come first, so that a mass expiry does
-// not delay them; with onlyWaited there are no others. It does not change the table.
+// not delay them; with onlyWaited there are no others. It also stops at ExpiresBytes, and
+// does not change the table.
 func (t *Table) AppendExpires(b []byte, now Time, onlyWaited bool, max int) (out []byte, n int) {
 	due := &t.grants.due
 	due.ids = due.ids[:0]
@@ -53,32 +53,18 @@ func (t *Table) AppendExpires(b []byte, now Time, onlyWaited bool, max int) (out
 			return len(due.ids) < max
 		})
 	}
+	end := len(b) + ExpiresBytes
 	for _, id := range due.ids {
-		g := t.grants.At(id)
-		b = AppendExpire(b, g.token(), t.keys.Bytes(g.firstKey))
+		if g := t.grants.At(id); len(b) < end {
+			b = AppendExpire(b, g.token(), t.keys.Bytes(g.firstKey))
+			n++
+		}
 		delete(due.seen, id)
 	}
-	return b, len(due.ids)
+	return b, n
 }
 
 type dueGrants struct {
 	ids  []grantID
 	seen map[grantID]bool // those of ids that somebody waits for
-}
-
-// endFirstUnwanted ends the first expired grant that nobody waits for, if there is one.
-// It has few to skip, since the leader ends the others at their deadlines.
-func (t *Table) endFirstUnwanted() bool {
-	var first grantID
-	hasQueue := func(key keyID) bool { return t.queueLen(key) > 0 }
-	t.grants.deadlines.EachDue(uint64(t.now), func(id grantID) bool {
-		if !slices.ContainsFunc(t.grantKeys(t.grants.At(id), new(keyBuffer)), hasQueue) {
-			first = id
-		}
-		return first == 0
-	})
-	if first != 0 {
-		t.endGrant(first, EndExpired)
-	}
-	return first != 0
 }

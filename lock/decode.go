@@ -16,12 +16,13 @@ type layout struct {
 }
 
 const (
+	acquireHeadLen = 21
 	requestHeadLen = 29
 	expireHeadLen  = 9
 )
 
 var layouts = [256]layout{
-	opAcquire:    {head: 21, keys: 1},
+	opAcquire:    {head: acquireHeadLen, keys: 1},
 	opAcquireSet: {head: 23, keys: SetMax, since: multiKeyVersion},
 	opRequest:    {head: requestHeadLen, keys: SetMax, texts: 1, textMax: NoteMax, since: SharingVersion},
 	opRelease:    {head: 17, keys: 1},

@@ -73,7 +73,7 @@ func (t *Table) mixKeys(h uint64, keys []keyID) uint64 {
 	return h
 }
 
-func (t *Table) grantDigest(id grantID, g *grant) (h uint64) {
+func (t *Table) grantDigest(g *grant, boundTo Conn) (h uint64) {
 	p := t.profiles.At(g.profile)
 	if p.keys == 1 {
 		h = mixBytes(seedGrant, t.keys.Bytes(g.firstKey))
@@ -84,11 +84,26 @@ func (t *Table) grantDigest(id grantID, g *grant) (h uint64) {
 	h = mixHash(h, g.owner)
 	h = mixHash(h, uint64(g.granted))
 	h = mixHash(h, uint64(g.deadline()))
-	h = mixHash(h, uint64(t.bindings.connOf(id))^p.digest)
+	h = mixHash(h, uint64(boundTo)^p.digest)
 	if p.numbered() {
 		h = mixHash(h, uint64(t.grants.details[g.token()].place))
 	}
 	return h
+}
+
+// grantDigests returns the hash of a grant, and how much less it would be without its binding.
+func (t *Table) grantDigests(id grantID, g *grant) (whole, ofBinding uint64) {
+	boundTo := t.bindings.connOf(id)
+	if whole = t.grantDigest(g, boundTo); boundTo != 0 {
+		ofBinding = whole - t.grantDigest(g, 0)
+	}
+	return whole, ofBinding
+}
+
+func (t *Table) addToDigest(id grantID, g *grant) {
+	whole, ofBinding := t.grantDigests(id, g)
+	t.grants.digest += whole
+	t.bindings.digest += ofBinding
 }
 
 // grantWillChange must be called before a grant changes or ends.
@@ -97,14 +112,16 @@ func (t *Table) grantWillChange(id grantID, g *grant) {
 		t.snapshot.grants.willChange(id)
 	}
 	if t.grants.hashed(g) {
-		t.grants.digest -= t.grantDigest(id, g)
+		whole, ofBinding := t.grantDigests(id, g)
+		t.grants.digest -= whole
+		t.bindings.digest -= ofBinding
 	}
 }
 
 // grantChanged must be called once a new or changed grant is complete.
 func (t *Table) grantChanged(id grantID, g *grant) {
 	if t.grants.hashed(g) {
-		t.grants.digest += t.grantDigest(id, g)
+		t.addToDigest(id, g)
 	} else if g.token()-t.grants.hashedToken > unhashedMax {
 		t.hashNewGrants()
 	}
@@ -120,7 +137,7 @@ func (t *Table) hashNewGrants() {
 	gs := &t.grants
 	newest := gs.hashedToken
 	for id := gs.byToken.Last; id != 0 && !gs.hashed(gs.At(id)); id = gs.links(id).Prev {
-		gs.digest += t.grantDigest(id, gs.At(id))
+		t.addToDigest(id, gs.At(id))
 		newest = max(newest, gs.At(id).token())
 	}
 	gs.hashedToken = newest

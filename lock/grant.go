@@ -36,6 +36,7 @@ type grants struct {
 	byToken   container.List[grantID]
 	byRequest container.Index[grantID]
 	deadlines container.DeadlineQueue[grantID]
+	aside     map[grantID]bool        // those that are not in deadlines; see reclaim.go
 	details   map[uint64]grantDetails // by token
 	lastToken uint64
 	due       dueGrants // scratch of AppendExpires
@@ -48,6 +49,7 @@ func (gs *grants) init() {
 	gs.byRequest = container.NewIndex(gs.requestHash)
 	gs.deadlines = container.NewDeadlineQueue(func(id grantID) *container.Timer[grantID] { return &gs.At(id).lease })
 	gs.details = map[uint64]grantDetails{}
+	gs.aside = map[grantID]bool{}
 	gs.due.seen = map[grantID]bool{}
 }
 
@@ -151,7 +153,9 @@ func (t *Table) endGrant(id grantID, reason EndReason) {
 	if t.bindings.Len() > 0 {
 		t.bindings.unbind(id)
 	}
+	t.moveScansOff(id)
 	t.grants.byToken.Remove(id, t.grants.links)
+	t.grants.putBack(id)
 	t.grants.deadlines.Remove(id, &g.lease)
 	t.profiles.release(g.profile)
 	t.grants.Remove(id)

@@ -41,17 +41,7 @@ func (t *Table) full(key keyID) bool {
 // expired. If any holder goes, the others' limits allow a new one.
 func (t *Table) hasRoomWithoutExpired(key keyID, l limit) bool {
 	mustGo := max(1, t.holderCount(key)+1-l.holders())
-	if mustGo == t.holderCount(key) {
-		return false
-	}
-	t.eachHolder(key, func(id grantID) bool {
-		if !t.expired(id) {
-			return false
-		}
-		mustGo--
-		return mustGo > 0
-	})
-	return mustGo == 0
+	return mustGo < t.holderCount(key) && t.sharersOf(key).expiredAt(t.now) >= mustGo
 }
 
 // handOffs is the work of passing keys on to their waiters.

@@ -87,7 +87,7 @@ func (t *Table) checkKeyOrder(keys []keyID, p profileID) {
 }
 
 func (t *Table) checkGrants(c census) {
-	var token, digest uint64
+	var token, digest, unboundDigest uint64
 	var details, bound int
 	n := checkList(t.grants.byToken, t.grants.links, func(id grantID) {
 		g := t.grants.At(id)
@@ -112,12 +112,18 @@ func (t *Table) checkGrants(c census) {
 		}
 		c.refs[g.profile]++
 		if t.grants.hashed(g) {
-			digest += t.grantDigest(id, g)
+			digest += t.grantDigest(g, t.bindings.connOf(id))
+			unboundDigest += t.grantDigest(g, 0)
+		}
+		if t.grants.aside[id] {
+			wanted := func(key keyID) bool { return t.queueLen(key) > 0 && t.crowdOf(key).hasAside }
+			assert(t.expired(id) && slices.ContainsFunc(keys, wanted), "a grant that is set aside is expired and has a queue", token)
 		}
 	})
 	assert(n == t.grants.Len() && details == len(t.grants.details), "all grants are listed", uint64(n))
 	assert(digest == t.grants.digest, "the digest of the grants is up to date", digest)
-	checkDeadlines(&t.grants.deadlines, n, func(id grantID) container.Timer[grantID] { return t.grants.At(id).lease })
+	assert(digest-unboundDigest == t.bindings.digest, "the digest of the bindings is up to date", t.bindings.digest)
+	checkDeadlines(&t.grants.deadlines, n-len(t.grants.aside), func(id grantID) container.Timer[grantID] { return t.grants.At(id).lease })
 	assert(bound == t.bindings.Len() && (bound == 0 || t.settings.ReleaseOnDisconnect), "bindings belong to grants", uint64(bound))
 	//tidy:unordered only checks
 	for conn, list := range t.bindings.byConn {
@@ -164,7 +170,10 @@ func (t *Table) checkRoster(r roster, links waiterLinks, f func(waiterID)) int {
 	searched := r.term == t.term
 	return checkList(r.List, links, func(id waiterID) {
 		searched = searched && id != r.from
-		assert(!searched || t.attached(t.waiters.At(id)), "a roster passes no detached waiter", uint64(id))
+		if w := t.waiters.At(id); r.term == t.term {
+			behind := r.behind != nil && r.behind.Has(w.arrival())
+			assert(behind == (searched && !t.attached(w)), "a roster knows the detached waiters that it has passed", uint64(id))
+		}
 		f(id)
 	})
 }
@@ -244,12 +253,16 @@ func (t *Table) checkCrowd(key keyID, k keyCensus) {
 func (t *Table) checkSharers(key keyID, s *sharers) {
 	_, first, _ := s.Min()
 	assert(t.keys.At(key).holder == first, "a key knows its first holder", uint64(key))
-	withLimit, numbered := map[int]int{}, 0
+	withLimit, numbered, expired := map[int]int{}, 0, 0
 	s.All(func(e expiry, id grantID) bool {
 		g := t.grants.At(id)
 		most := t.profiles.At(g.profile).limit.holders()
 		assert(e == expiryOf(g) && t.holderWithToken(key, e.token) == id, "sharers are sorted by their leases", e.token)
+		assert(s.byToken.Has(e.token) && s.byToken.Len() == s.Len(), "sharers are sorted by their tokens too", e.token)
 		withLimit[most]++
+		if e.deadline < s.countedTo {
+			expired++
+		}
 		if place, ok := t.placeOf(g); ok {
 			assert(place < most && s.places.has(place), "a place number is taken, and below the limit", e.token)
 			numbered++
@@ -259,6 +272,7 @@ func (t *Table) checkSharers(key keyID, s *sharers) {
 	for _, word := range s.places {
 		numbered -= bits.OnesCount64(word)
 	}
+	assert(expired == s.expired, "a key knows its expired holders", uint64(key))
 	assert(numbered == 0, "each place number has one holder", uint64(key))
 	assert(maps.Equal(withLimit, s.withLimit), "a key knows its holders' limits", uint64(key))
 }

@@ -22,11 +22,12 @@ type keyRecord struct {
 
 // crowd is the rest of a key that has several holders, or waiters.
 type crowd struct {
-	key     keyID
-	changed bool     // see markChanged
-	sharers *sharers // all holders, from when a second one comes until the last one goes
-	queue   queue
-	claims  container.List[claimID] // of all waiters, detached ones too, by arrival
+	key      keyID
+	changed  bool     // see markChanged
+	hasAside bool     // a holder was set aside because of its queue; see reclaim.go
+	sharers  *sharers // all holders, from when a second one comes until the last one goes
+	queue    queue
+	claims   container.List[claimID] // of all waiters, detached ones too, by arrival
 }
 
 // keys is all keys.

@@ -57,6 +57,7 @@ func (t *Table) detachAll() {
 	t.waiters.queued, t.waiters.byConn = 0, container.Lists[Conn, waiterID]{}
 	t.keys.reserved, t.handOffs.paused = 0, nil
 	t.keys.contended.Clear()
+	t.grants.putBackAll()
 	for t.waiters.transient.First != 0 {
 		t.removeWaiter(t.waiters.transient.First)
 	}
@@ -88,45 +89,4 @@ func (t *Table) trimDetached() {
 	for t.Detached() > t.settings.waiterCap() {
 		t.dismiss(t.firstDetached(&t.waiters.all, t.waiters.allLinks))
 	}
-}
-
-// roster is a list of waiters by arrival. It remembers how far it was searched for a
-// detached one, so that the attached ones are not passed again and again.
-type roster struct {
-	container.List[waiterID]
-	from waiterID // no waiter before it is detached; 0: none is
-	term uint64   // in which from is valid
-}
-
-type waiterLinks = func(waiterID) *container.Links[waiterID]
-
-func (r *roster) remove(id waiterID, links waiterLinks) {
-	if r.from == id {
-		r.from = links(id).Next
-	}
-	r.Remove(id, links)
-}
-
-// rewind tells a roster that one of its waiters was detached.
-func (t *Table) rewind(r *roster, id waiterID) {
-	if r.from == 0 || t.waiters.At(id).arrival() < t.waiters.At(r.from).arrival() {
-		r.from = id
-	}
-}
-
-func (t *Table) firstDetached(r *roster, links waiterLinks) waiterID {
-	if r.term != t.term {
-		r.from, r.term = r.First, t.term
-	}
-	for r.from != 0 && t.attached(t.waiters.At(r.from)) {
-		r.from = links(r.from).Next
-	}
-	return r.from
-}
-
-func (t *Table) firstDetachedOf(owner ownerAtKey) waiterID {
-	r := t.waiters.byOwner[owner]
-	id := t.firstDetached(&r, t.waiters.originLinks)
-	t.waiters.setRoster(owner, r)
-	return id
 }

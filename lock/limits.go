@@ -23,6 +23,7 @@ const (
 
 	CommandMaxBytes = requestHeadLen + 1 + SetMax*(1+KeyMax) + 1 + NoteMax
 	ExpireMaxBytes  = expireHeadLen + 1 + KeyMax
+	AcquireMinBytes = acquireHeadLen + 1 + 1
 )
 
 // Limits on the work of one entry, so that no request waits behind a crowd. The next
@@ -31,6 +32,9 @@ const (
 	TimeoutsPerEntry = 4096 // overdue waiters, and again detached ones after the grace period
 	SharersPerEntry  = 4096 // waiters that are granted a key beside other holders
 )
+
+// ExpiresBytes is where AppendExpires stops. It exceeds that by less than one Expire.
+const ExpiresBytes = 640 << 10
 
 // CountMax is how many keys, and how many waiters, a table can hold, whatever the caps.
 const CountMax = container.KeysMax

@@ -1,10 +1,8 @@
 package lock
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
-	"slices"
 )
 
 // The listings call f until it returns false. f must not change the table.
@@ -52,22 +50,9 @@ func publicOwner(owner uint64, o origin) uint64 {
 }
 
 // List calls f for each place that is held, by token and then by key.
-func (t *Table) List(f func(h *LockInfo) bool) { t.listFrom(t.grants.byToken.First, 0, f) }
-
-// ListAfter continues a List behind the place of token in key. If that grant has ended it
-// lists nothing and returns false.
-func (t *Table) ListAfter(key string, token uint64, f func(h *LockInfo) bool) bool {
-	k := t.keys.find([]byte(key))
-	id := t.holderWithToken(k, token)
-	if id != 0 {
-		t.listFrom(id, 1+slices.Index(t.grantKeys(t.grants.At(id), new(keyBuffer)), k), f)
-	}
-	return id != 0
-}
-
-func (t *Table) listFrom(id grantID, skipKeys int, f func(h *LockInfo) bool) {
-	for ; id != 0; id, skipKeys = t.grants.links(id).Next, 0 {
-		for _, key := range t.grantKeys(t.grants.At(id), new(keyBuffer))[skipKeys:] {
+func (t *Table) List(f func(h *LockInfo) bool) {
+	for id := t.grants.byToken.First; id != 0; id = t.grants.links(id).Next {
+		for _, key := range t.grantKeys(t.grants.At(id), new(keyBuffer)) {
 			if info := t.describe(key, id); !f(&info) {
 				return
 			}
@@ -106,18 +91,20 @@ func (t *Table) FindToken(key string, token uint64) (h LockInfo, held bool) {
 }
 
 // Holders calls f for the holders of key, by token.
-func (t *Table) Holders(key string, f func(h *LockInfo) bool) {
+func (t *Table) Holders(key string, f func(h *LockInfo) bool) { t.HoldersFrom(key, 0, f) }
+
+// HoldersFrom is Holders without those whose token is below from. It looks at no holder
+// that it does not pass to f.
+func (t *Table) HoldersFrom(key string, from uint64, f func(h *LockInfo) bool) {
 	k := t.keys.find([]byte(key))
-	var ids []grantID
-	t.eachHolder(k, func(id grantID) bool {
-		ids = append(ids, id)
-		return true
-	})
-	slices.SortFunc(ids, func(a, b grantID) int { return cmp.Compare(t.grants.At(a).token(), t.grants.At(b).token()) })
-	for _, id := range ids {
-		if info := t.describe(k, id); !f(&info) {
-			return
-		}
+	visit := func(_ uint64, id grantID) bool {
+		info := t.describe(k, id)
+		return info.Token < from || f(&info)
+	}
+	if s := t.sharersOf(k); s != nil {
+		s.byToken.From(from, visit)
+	} else if t.holderCount(k) == 1 {
+		visit(0, t.keys.At(k).holder)
 	}
 }
 
@@ -131,26 +118,18 @@ func (t *Table) Contended(f func(h *LockInfo) bool) {
 	})
 }
 
-// Queue calls f for the attached waiters of key, from the front.
-func (t *Table) Queue(key string, f func(w *WaiterInfo) bool) { t.listWaiters(key, true, f) }
-
-// DetachedAt calls f for the detached waiters of key, by arrival.
-func (t *Table) DetachedAt(key string, f func(w *WaiterInfo) bool) { t.listWaiters(key, false, f) }
-
-func (t *Table) listWaiters(key string, attached bool, f func(w *WaiterInfo) bool) {
+// Queue calls f for the waiters of key by arrival, the detached ones included.
+func (t *Table) Queue(key string, f func(w *WaiterInfo) bool) {
 	c := t.crowdOf(t.keys.find([]byte(key)))
 	if c == nil {
 		return
 	}
 	for id := c.claims.First; id != 0; id = t.waiters.keyLinks(id).Next {
 		w := t.waiters.At(t.waiters.claims.At(id).waiter)
-		if t.attached(w) != attached {
-			continue
-		}
 		p := t.profiles.At(w.profile)
 		info := WaiterInfo{
 			Owner: publicOwner(w.owner, p.origin), Name: p.Name, Since: w.since, Limited: w.deadline() != never,
-			Deadline: w.deadline(), Limit: int(p.limit), Keys: int(p.keys), Detached: !attached,
+			Deadline: w.deadline(), Limit: int(p.limit), Keys: int(p.keys), Detached: !t.attached(w),
 		}
 		if !f(&info) {
 			return

@@ -87,8 +87,11 @@ func (t *Table) watched() bool { return len(t.observers.watchers) > 0 }
 
 func (t *Table) notifyWatchers(id grantID, keys []keyID, ended EndReason) {
 	for _, key := range keys {
-		for _, w := range t.observers.watchers[string(t.keys.Bytes(key))] {
-			w.notify(Change{Holder: t.describe(key, id), Ended: ended, At: t.now})
+		if watchers := t.observers.watchers[string(t.keys.Bytes(key))]; len(watchers) > 0 {
+			change := Change{Holder: t.describe(key, id), Ended: ended, At: t.now}
+			for _, w := range watchers {
+				w.notify(change)
+			}
 		}
 	}
 }

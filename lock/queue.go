@@ -76,6 +76,7 @@ func (t *Table) leaveQueue(id claimID) {
 	}
 	t.waiters.queued--
 	if q.len--; q.len == 0 {
+		t.putBackHolders(key)
 		t.untrackQueue(t.keys.At(key))
 		*q = queue{}
 	}

@@ -155,7 +155,6 @@ func (p *player) step(lines []string) {
 		}
 	case "queue":
 		p.table.Queue(args.values["key"], p.showWaiter)
-		p.table.DetachedAt(args.values["key"], p.showWaiter)
 	case "history":
 		p.table.History(args.values["key"], p.showEnd)
 	case "counts":

@@ -10,8 +10,13 @@ import (
 // sharers is the holders of a key that has several.
 type sharers struct {
 	*container.Tree[expiry, grantID]
+	byToken   *container.Tree[uint64, grantID]
 	withLimit map[int]int // how many have each limit
 	places    placeSet
+
+	// expired is how many have a deadline before countedTo. See expiredAt.
+	expired   int
+	countedTo Time
 }
 
 // expiry sorts grants by deadline, then by token.
@@ -30,7 +35,11 @@ func (a expiry) compare(b expiry) int {
 }
 
 func newSharers() *sharers {
-	return &sharers{Tree: container.NewTree[expiry, grantID](expiry.compare), withLimit: map[int]int{}}
+	return &sharers{
+		Tree:      container.NewTree[expiry, grantID](expiry.compare),
+		byToken:   container.NewTree[uint64, grantID](cmp.Compare[uint64]),
+		withLimit: map[int]int{},
+	}
 }
 
 func (t *Table) sharersOf(key keyID) *sharers {
@@ -43,6 +52,10 @@ func (t *Table) sharersOf(key keyID) *sharers {
 func (t *Table) addSharer(s *sharers, id grantID) {
 	g := t.grants.At(id)
 	s.ReplaceOrInsert(expiryOf(g), id)
+	s.byToken.ReplaceOrInsert(g.token(), id)
+	if g.deadline() < s.countedTo {
+		s.expired++
+	}
 	s.withLimit[t.profiles.At(g.profile).limit.holders()]++
 	if place, ok := t.placeOf(g); ok {
 		s.places.add(place)
@@ -52,6 +65,10 @@ func (t *Table) addSharer(s *sharers, id grantID) {
 func (t *Table) removeSharer(s *sharers, id grantID) {
 	g := t.grants.At(id)
 	s.Delete(expiryOf(g))
+	s.byToken.Delete(g.token())
+	if g.deadline() < s.countedTo {
+		s.expired--
+	}
 	most := t.profiles.At(g.profile).limit.holders()
 	if s.withLimit[most]--; s.withLimit[most] == 0 {
 		delete(s.withLimit, most)
@@ -59,6 +76,19 @@ func (t *Table) removeSharer(s *sharers, id grantID) {
 	if place, ok := t.placeOf(g); ok {
 		s.places.remove(place)
 	}
+}
+
+// expiredAt returns how many of the holders are expired. It counts each only once, however
+// many acquires ask. The count stays true because an expired lease is never renewed.
+func (s *sharers) expiredAt(now Time) int {
+	s.From(expiry{deadline: s.countedTo}, func(e expiry, _ grantID) bool {
+		if e.deadline <= now {
+			s.expired++
+		}
+		return e.deadline <= now
+	})
+	s.countedTo = now + 1
+	return s.expired
 }
 
 // placeTaken reports whether a holder of key has that place number.

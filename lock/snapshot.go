@@ -27,9 +27,11 @@ func (t *Table) Snapshot() *Snapshot {
 		panic("BUG: lock: a second snapshot at a time")
 	}
 	s := &Snapshot{table: t, preamble: t.preamble()}
+	bindings := t.bindings // see unbindAll
+	appendGrant := func(b []byte, id grantID) []byte { return t.appendGrant(b, id, bindings.connOf(id)) }
 	s.grants = recordCursor[grantID]{
 		number: func(id grantID) uint64 { return t.grants.At(id).token() },
-		links:  t.grants.links, encode: t.appendGrant, overlay: newOverlay(),
+		links:  t.grants.links, encode: appendGrant, overlay: newOverlay(),
 		bound: t.grants.lastToken, next: t.grants.byToken.First, left: t.grants.Len(),
 	}
 	s.waiters = recordCursor[waiterID]{

@@ -77,11 +77,11 @@ func appendEnd(b []byte, r *endRecord) []byte {
 	return appendKey(appendName(append(b, byte(r.Reason), byte(r.origin)), r.Name), r.key)
 }
 
-func (t *Table) appendGrant(b []byte, id grantID) []byte {
+func (t *Table) appendGrant(b []byte, id grantID, boundTo Conn) []byte {
 	g := t.grants.At(id)
 	p := &t.profiles.At(g.profile).profile
 	kind := p.recordKind(recordGrant, recordOldGrant, recordOldMultiKeyGrant)
-	b = appendNumbers(append(b, kind), g.token(), g.owner, uint64(g.granted), uint64(g.deadline()), uint64(t.bindings.connOf(id)))
+	b = appendNumbers(append(b, kind), g.token(), g.owner, uint64(g.granted), uint64(g.deadline()), uint64(boundTo))
 	if kind == recordGrant {
 		place, _ := t.placeOf(g)
 		b = appendProfile(binary.BigEndian.AppendUint16(b, uint16(place)), p)

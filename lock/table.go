@@ -25,12 +25,13 @@ type Table struct {
 	keys     keys
 	waiters  waiters
 	profiles profiles
-	bindings bindings
+	bindings *bindings
 	handOffs handOffs
 	history  history
 
 	observers observers // not replicated
 	snapshot  *Snapshot // the one being read, or nil
+	scans     []*Scan   // the open ones
 	checks    checks
 }
 

@@ -182,12 +182,7 @@ func (t *Table) detach(id waiterID) {
 	t.unlinkWaiter(id)
 	w.conn, w.term = 0, noTerm
 	t.linkWaiter(id)
-	t.rewind(&t.waiters.all, id)
-	if t.profiles.At(w.profile).origin == fromAcquire {
-		owner, r := t.waiters.rosterOf(w)
-		t.rewind(&r, id)
-		t.waiters.setRoster(owner, r)
-	}
+	t.noteDetached(id)
 }
 
 // resume lets an acquire wait in the position of a detached waiter.
@@ -231,5 +226,7 @@ func (t *Table) unlinkWaiter(id waiterID) {
 		for c := w.firstClaim; c != 0; c = ws.claims.At(c).next {
 			t.leaveQueue(c)
 		}
+	} else if w.term == noTerm {
+		t.forgetDetached(w)
 	}
 }

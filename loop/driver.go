@@ -76,10 +76,13 @@ func (d *driver) halt() {
 func (d *driver) round(self *mailbox) {
 	d.timer.ack()
 	flushed := d.frontendsFlushed() // first: their last commands belong to this round
-	calls := d.calls.take()         // likewise: a call sees what was submitted before it
+	calls, slices := d.calls.take() // likewise: a call sees what was submitted before it
 	d.collect()
 	for _, f := range calls {
 		f()
+	}
+	if slices > 0 && d.calls.runSlices(slices, d.s.cfg.Clock) {
+		d.wanted.Store(true)
 	}
 	now := d.s.cfg.Clock() // after the round's last event: see node.Flush
 	d.notePersisted()

@@ -83,6 +83,9 @@ const (
 	// mailboxBytesMax of unfetched answers stop the sequencer from taking a frontend's commands.
 	mailboxBytesMax = 8 << 20
 
+	// sliceTimePerRound is when a round leaves further slices of listings to the next.
+	sliceTimePerRound = 500 * time.Microsecond
+
 	// roundsInARow and turnsInARow bound what a goroutine does before it returns to its sockets.
 	roundsInARow = 4
 	turnsInARow  = 4

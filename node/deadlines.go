@@ -26,9 +26,12 @@ func (n *Node) collectExpires() (count int) {
 	}
 	now := n.logTime()
 	onlyWaited := n.cfg.Settings.TakeOverExpired && !n.sweepIsDue()
-	n.expiry.commands, count = n.table.AppendExpires(n.expiry.commands, now, onlyWaited, expiresPerEntry)
+	size := n.expiry.throttle.sliceSize()
+	n.expiry.commands, count = n.table.AppendExpires(n.expiry.commands, now, onlyWaited, size)
+	full := count == size || len(n.expiry.commands) >= lock.ExpiresBytes
+	n.expiry.throttle.collected(full)
 	n.stats.Expires += uint64(count)
-	if n.cfg.Settings.TakeOverExpired && !onlyWaited && count < expiresPerEntry {
+	if n.cfg.Settings.TakeOverExpired && !onlyWaited && !full {
 		n.expiry.lastSweep = n.now // the last slice of this sweep
 	}
 	return count

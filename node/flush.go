@@ -30,7 +30,7 @@ func (n *Node) Flush(now consensus.MonotonicTime, out *Output) {
 // mayPropose lets commands gather while the previous entry is being synced. They would
 // wait for the disks anyway, and each entry costs messages and wake-ups on all members.
 func (n *Node) mayPropose() bool {
-	return n.core.Ready() && (!n.core.Syncing() || n.pending.queuedBytes() >= entryBytes)
+	return n.core.Ready() && (!n.core.Syncing() || n.pending.queuedBytes() >= entryBytes) && !n.expiry.throttle.holdsCommands()
 }
 
 // propose makes the next entry of what waits, if there is cause and room for
@@ -44,11 +44,9 @@ func (n *Node) propose() {
 		return
 	}
 	// Expires go last: a release or keep that arrived before them goes first.
-	slot := n.pending.propose(n.core, n.expiry.commands)
+	slot, commandBytes := n.pending.propose(n.core, n.expiry.commands)
 	n.expiry.lastEntry = n.now
-	if expires > 0 {
-		n.expiry.throttle.proposed(slot, n.now, expires == expiresPerEntry)
-	}
+	n.expiry.throttle.proposed(slot, n.now, commandBytes, expires)
 }
 
 // take carries the core's work over to out and applies what was chosen.

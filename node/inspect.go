@@ -5,13 +5,15 @@ import "ticketing/lock"
 // TableReader is the part of lock.Table that shows locks without changing them.
 type TableReader interface {
 	List(f func(*lock.LockInfo) bool)
-	ListAfter(key string, token uint64, f func(*lock.LockInfo) bool) bool
+	Step(s *lock.Scan, most int, f func(*lock.LockInfo) bool) (end bool)
 	Contended(f func(*lock.LockInfo) bool)
 	Holders(key string, f func(*lock.LockInfo) bool)
+	HoldersFrom(key string, from uint64, f func(*lock.LockInfo) bool)
 	Queue(key string, f func(*lock.WaiterInfo) bool)
-	DetachedAt(key string, f func(*lock.WaiterInfo) bool)
 	History(key string, f func(*lock.End) bool)
 	Watch(key string, f func(lock.Change)) (cancel func())
+	Keys() int
+	LastToken() uint64
 	Detached() int
 	Stats() lock.Stats
 }

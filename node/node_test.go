@@ -185,7 +185,7 @@ func TestTheSweepComesEveryFiveSeconds(t *testing.T) {
 func TestAMillionExpiredKeysAreSweptInSlices(t *testing.T) {
 	r := newReplica(t, func(c *Config) { c.Settings.MaxKeys = 1 << 20; c.MaxInflight = 1 << 20 })
 	c := r.open(edge.V2{})
-	keys := 3*expiresPerEntry + 17
+	keys := 7*expiresPerEntry + 17
 	for i := range keys {
 		r.acquire(c, string(rune('a'+i%26))+string(rune(0x4e00+i)), 0, 1, uint64(i))
 	}

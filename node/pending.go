@@ -39,7 +39,7 @@ func (p *pending) add(commands []byte) {
 
 // propose makes an entry of the oldest commands, followed by extra. The log keeps the
 // payload for long and accounts for its length only, so it gets no spare capacity.
-func (p *pending) propose(core *consensus.Core, extra []byte) consensus.Slot {
+func (p *pending) propose(core *consensus.Core, extra []byte) (slot consensus.Slot, commandBytes int) {
 	commands := p.filling
 	if len(p.full) > 0 {
 		commands, p.full[0] = p.full[0], nil
@@ -48,10 +48,10 @@ func (p *pending) propose(core *consensus.Core, extra []byte) consensus.Slot {
 		p.filling = p.filling[:0]
 	}
 	payload := bytes.Join([][]byte{commands, extra}, nil)
-	slot := core.Propose(payload)
+	slot = core.Propose(payload)
 	p.taken += uint64(len(commands))
 	p.proposed = append(p.proposed, proposal{slot, payload, p.taken})
-	return slot
+	return slot, len(commands)
 }
 
 // applied forgets the proposals up to a slot.

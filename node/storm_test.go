@@ -9,7 +9,11 @@ import (
 	"ticketing/node/edge"
 )
 
-const stormKeys = 5*expiresPerEntry + 17
+// stormKeys fill the slices that double in size, and two of the largest.
+const (
+	largestSlice = expiresPerEntry << expiresDoublings
+	stormKeys    = 3*largestSlice - expiresPerEntry + 100
+)
 
 func roomForStorm(c *Config) {
 	c.Settings.MaxKeys, c.Settings.MaxWaiters = 2*stormKeys, 2*stormKeys
@@ -47,8 +51,9 @@ func TestAStormOfExpiresHoldsUpACommandByOneSliceAtMost(t *testing.T) {
 			slices, rounds := 0, 0
 			for ended := 0; ended < stormKeys && rounds < stormKeys; rounds++ {
 				n := r.proposes()
-				if n > expiresPerEntry {
-					t.Errorf("an entry with %d Expires, at most %d are to be", n, expiresPerEntry)
+				const commandsShare = 2
+				if most := min(expiresPerEntry<<slices, largestSlice) + commandsShare; n > most {
+					t.Errorf("an entry with %d Expires, at most %d are to be", n, most)
 				}
 				if n > 0 {
 					slices++
@@ -62,7 +67,7 @@ func TestAStormOfExpiresHoldsUpACommandByOneSliceAtMost(t *testing.T) {
 				r.acquire(other, fmt.Sprintf("other-%d", rounds), 0, 60, uint64(rounds))
 				r.sync()
 			}
-			if want := stormKeys/expiresPerEntry + 1; slices != want {
+			if want := expiresDoublings + 3; slices != want {
 				t.Errorf("the storm took %d entries, want %d", slices, want)
 			}
 		})
@@ -118,7 +123,7 @@ func TestAStormTakesHalfOfTheTime(t *testing.T) {
 			if r.now += rest - 1; r.proposes() != 0 {
 				t.Errorf("lazy=%v: Expires before %v ns have passed", lazy, rest)
 			}
-			if r.now++; r.proposes() != expiresPerEntry {
+			if r.now++; r.proposes() != 2*expiresPerEntry {
 				t.Errorf("lazy=%v: no Expires when %v ns have passed", lazy, rest)
 			}
 		}

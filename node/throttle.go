@@ -1,19 +1,47 @@
 package node
 
-import "ticketing/consensus"
+import (
+	"ticketing/consensus"
+	"ticketing/lock"
+)
 
-// expiryThrottle says when Expires may be proposed: those of one entry at a time, since
-// the next ones would name the same keys; and while there are more than fit into
-// one, at most half of the time, so that what clients ask gets through.
+// expiryThrottle says when a slice of Expires may be proposed, and how large it may be.
+//
+// Only one slice is under way at a time, since the next would name the same grants. Many
+// entries of commands may be, so each slice has room for as many Expires as the commands
+// since the last one can have made grants. Where those would not fit into an entry, the
+// commands wait. Expiry therefore keeps up with any rate of grants.
+//
+// Beyond that share, a backlog is freed in slices that double in size, and in at most half
+// of the time, so that what clients ask gets through.
 type expiryThrottle struct {
 	slot  consensus.Slot          // of the last entry that carried Expires; 0: it is applied
 	began consensus.MonotonicTime // when that was proposed
-	full  bool                    // it had no room for more
-	next  consensus.MonotonicTime // none are proposed before
+	next  consensus.MonotonicTime // the end of the rest after a full slice
+
+	fullSlices   int // how many in a row had no room for all that was due
+	commandBytes int // proposed since the last slice was collected
 }
 
-func (p *expiryThrottle) proposed(slot consensus.Slot, now consensus.MonotonicTime, full bool) {
-	p.slot, p.began, p.full = slot, now, full
+// sliceSize is how many Expires the next slice may have.
+func (p *expiryThrottle) sliceSize() int {
+	return expiresPerEntry<<min(p.fullSlices, expiresDoublings) + p.commandBytes/lock.AcquireMinBytes
+}
+
+// collected notes a new slice, which may be empty.
+func (p *expiryThrottle) collected(full bool) {
+	p.commandBytes = 0
+	if p.fullSlices++; !full {
+		p.fullSlices = 0
+	}
+}
+
+// proposed notes an entry.
+func (p *expiryThrottle) proposed(slot consensus.Slot, now consensus.MonotonicTime, commandBytes, expires int) {
+	p.commandBytes += commandBytes
+	if expires > 0 {
+		p.slot, p.began = slot, now
+	}
 }
 
 // applied notes up to which slot entries are applied.
@@ -22,7 +50,7 @@ func (p *expiryThrottle) applied(upTo consensus.Slot, now consensus.MonotonicTim
 		return
 	}
 	p.slot = 0
-	if p.full {
+	if p.fullSlices > 0 {
 		p.next = now + min(now-p.began, expireRestMax)
 	}
 }
@@ -30,5 +58,14 @@ func (p *expiryThrottle) applied(upTo consensus.Slot, now consensus.MonotonicTim
 // underWay reports whether the last Expires proposed are not applied yet.
 func (p *expiryThrottle) underWay() bool { return p.slot != 0 }
 
+// outpaced reports whether there is a backlog, and further commands might make more grants
+// than the next slice can end.
+func (p *expiryThrottle) outpaced() bool { return p.fullSlices > 0 && p.commandBytes >= entryBytes }
+
 // may reports whether Expires may be proposed now.
-func (p *expiryThrottle) may(now consensus.MonotonicTime) bool { return !p.underWay() && now >= p.next }
+func (p *expiryThrottle) may(now consensus.MonotonicTime) bool {
+	return !p.underWay() && (now >= p.next || p.outpaced())
+}
+
+// holdsCommands reports whether commands must wait for the slice that is under way.
+func (p *expiryThrottle) holdsCommands() bool { return p.underWay() && p.outpaced() }

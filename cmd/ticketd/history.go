@@ -6,6 +6,7 @@ import (
 
 	"ticketing/admin"
 	"ticketing/lock"
+	"ticketing/node"
 )
 
 // history lists notable locks that have ended, newest first.
@@ -14,15 +15,22 @@ func (s *source) history(ctx context.Context, q admin.Query) ([]admin.EndedLock,
 	if l == nil {
 		return nil, errStarting
 	}
-	return onLoop(ctx, l, func() (list []admin.EndedLock) {
-		l.replica.node.Table().History(q.Key, func(e *lock.End) bool {
-			if q.Matches(e.Key) {
-				list = append(list, showEnd(e))
-			}
-			return len(list) < q.Limit
-		})
-		return list
+	var list []admin.EndedLock
+	if err := l.server.DoSlice(ctx, func() { list = listHistory(l.replica.node, &q) }); err != nil {
+		return nil, err
+	}
+	return list, nil
+}
+
+// listHistory runs on the loop. The history has a fixed size, whatever the table holds.
+func listHistory(n *node.Node, q *admin.Query) (list []admin.EndedLock) {
+	n.Table().History(q.Key, func(e *lock.End) bool {
+		if q.Matches(e.Key) {
+			list = append(list, showEnd(e))
+		}
+		return len(list) < q.Limit
 	})
+	return list
 }
 
 func showEnd(e *lock.End) admin.EndedLock {

@@ -11,15 +11,9 @@ import (
 	"ticketing/node"
 )
 
-const (
-	// visitLocks is how many held keys one visit to the loop looks at: a few
-	// tenths of a millisecond.
-	visitLocks = 2048
-
-	// cursorsKept is how many recently examined keys are remembered. The next visit
-	// resumes after the latest one that is still held.
-	cursorsKept = 64
-)
+// visitLocks is how many held keys one visit to the loop looks at: a few tenths of a
+// millisecond.
+const visitLocks = 2048
 
 // listing collects held keys in the order of their grants, in many short visits
 // to the loop, between which locks come and go.
@@ -27,17 +21,25 @@ type listing struct {
 	node  *node.Node
 	query admin.Query
 
-	found    []admin.Lock
-	sorted   int      // how many of found keepBest has kept
-	cursors  []cursor // the last ones looked at, latest last
-	examined int      // in this visit
-	done     bool
+	found  []admin.Lock
+	sorted int // how many of found keepBest has kept
+	done   bool
 	// contended, unless nil, has all holders of keys with waiters. The scan then only fills
 	// up the list with the oldest others.
-	contended map[cursor]bool
+	contended map[place]bool
+
+	scan      *lock.Scan // nil before the first visit
+	nextToken uint64     // where the holders of query.Key go on
+
+	// A key that changes hands all the time is only found among the grants that are newer
+	// than the listing. They may come faster than it proceeds, so it looks at no more of
+	// them than the table had locks.
+	lastOldToken uint64
+	newLeft      int
 }
 
-type cursor struct {
+// place is one key of one grant.
+type place struct {
 	key   string
 	token uint64
 }
@@ -50,13 +52,18 @@ func (s *source) locks(ctx context.Context, q admin.Query) ([]admin.Lock, error)
 	}
 	l := &listing{node: running.replica.node, query: q}
 	for !l.done {
-		// If this fails, a late visit only changes a listing that nobody reads.
-		if err := running.server.Do(ctx, l.visit); err != nil {
+		if err := running.server.DoSlice(ctx, l.visit); err != nil {
+			running.later(l.close)
 			return nil, err
 		}
 		l.keepBest()
 	}
 	return l.found, nil
+}
+
+// later runs f on the loop without waiting for it, since the loop may hang.
+func (l *runningServer) later(f func()) {
+	go func() { _ = l.server.Do(context.Background(), f) }() // this fails only if the server has stopped
 }
 
 // keepBest reduces a sorted listing to its limit. It runs between visits, off the loop.
@@ -99,27 +106,56 @@ func (l *listing) add(h *lock.LockInfo, now lock.Time) bool {
 // visit does the next step of the listing, on the loop.
 func (l *listing) visit() {
 	table, now := l.node.Table(), l.node.LogTime()
-	l.examined = 0
-	l.done = true // unless examine finds that there is more
-	if l.query.Key != "" {
-		table.Holders(l.query.Key, func(h *lock.LockInfo) bool { return l.add(h, now) })
-		return
+	if l.scan == nil {
+		l.begin(table, now)
 	}
-	if l.query.Sort == admin.ContendedFirst && len(l.cursors) == 0 {
+	switch {
+	case l.query.Key != "":
+		l.visitHolders(table, now)
+	case l.contended != nil && l.query.Waited:
+		l.done = true
+	case table.Step(l.scan, visitLocks, func(h *lock.LockInfo) bool { return l.examine(h, now) }):
+		l.done = true
+	}
+	if l.done {
+		l.close()
+	}
+}
+
+func (l *listing) begin(table node.TableReader, now lock.Time) {
+	l.scan, l.nextToken = lock.NewScan(l.query.AfterToken, l.query.AfterKey), l.query.AfterToken
+	l.lastOldToken, l.newLeft = table.LastToken(), max(table.Keys(), visitLocks)
+	if l.query.Key == "" && l.query.Sort == admin.ContendedFirst {
 		l.addContended(table, now)
 	}
-	if l.contended == nil || !l.query.Waited {
-		l.scan(table, now)
+}
+
+// close runs on the loop.
+func (l *listing) close() {
+	if l.scan != nil {
+		l.scan.Close()
 	}
+}
+
+func (l *listing) visitHolders(table node.TableReader, now lock.Time) {
+	left := visitLocks
+	table.HoldersFrom(l.query.Key, l.nextToken, func(h *lock.LockInfo) bool {
+		if left--; left < 0 {
+			l.nextToken = h.Token
+			return false
+		}
+		return l.examine(h, now)
+	})
+	l.done = l.done || left >= 0
 }
 
 // addContended spares the page's default order a scan of all keys, if the contended ones
 // fit into one visit.
 func (l *listing) addContended(table node.TableReader, now lock.Time) {
-	l.contended = map[cursor]bool{}
+	l.contended = map[place]bool{}
 	add := func(h *lock.LockInfo) bool {
 		l.add(h, now)
-		l.contended[cursor{h.Key, h.Token}] = true
+		l.contended[place{h.Key, h.Token}] = true
 		return len(l.contended) < visitLocks
 	}
 	table.Contended(func(h *lock.LockInfo) bool {
@@ -131,56 +167,22 @@ func (l *listing) addContended(table node.TableReader, now lock.Time) {
 	}
 }
 
-// scan resumes after the last visit. If all cursors have been released, it starts over and
-// skips the keys that it has seen.
-func (l *listing) scan(table node.TableReader, now lock.Time) {
-	examine := func(h *lock.LockInfo) bool { return l.examine(h, now) }
-	for i := len(l.cursors) - 1; i >= 0; i-- {
-		if p := l.cursors[i]; table.ListAfter(p.key, p.token, examine) {
-			return
-		}
-	}
-	if !table.ListAfter(l.query.AfterKey, l.query.AfterToken, examine) {
-		table.List(examine)
-	}
-}
-
-// examine handles one held key and reports whether this visit continues.
+// examine handles one held key and reports whether the listing goes on.
 func (l *listing) examine(h *lock.LockInfo, now lock.Time) bool {
-	if l.seen(h) {
-		return true // only after the latest cursors were released
+	if h.Token > l.lastOldToken {
+		l.newLeft--
 	}
-	if l.examined == visitLocks {
-		l.done = false
-		return false
-	}
-	l.examined++
-	l.remember(h)
-	return l.contended[cursor{h.Key, h.Token}] || l.add(h, now)
-}
-
-// seen reports whether h was looked at before.
-func (l *listing) seen(h *lock.LockInfo) bool {
-	if len(l.cursors) == 0 {
-		return false
-	}
-	return !l.cursors[len(l.cursors)-1].precedes(h)
+	l.done = l.newLeft < 0 || !l.contended[place{h.Key, h.Token}] && !l.add(h, now)
+	return !l.done
 }
 
 // precedes follows the order of a listing: by token, and within a key set by key.
-func (p cursor) precedes(h *lock.LockInfo) bool {
+func (p place) precedes(h *lock.LockInfo) bool {
 	return p.token < h.Token || p.token == h.Token && p.key < h.Key
 }
 
-func (l *listing) remember(h *lock.LockInfo) {
-	if len(l.cursors) == 2*cursorsKept {
-		l.cursors = append(l.cursors[:0], l.cursors[cursorsKept:]...)
-	}
-	l.cursors = append(l.cursors, cursor{h.Key, h.Token})
-}
-
 func wanted(h *lock.LockInfo, now lock.Time, q *admin.Query) bool {
-	return (h.Waiters > 0 || !q.Waited) && held(h, now) >= q.HeldFor && cursor{q.AfterKey, q.AfterToken}.precedes(h) &&
+	return (h.Waiters > 0 || !q.Waited) && held(h, now) >= q.HeldFor && place{q.AfterKey, q.AfterToken}.precedes(h) &&
 		q.Matches(h.Key)
 }
 

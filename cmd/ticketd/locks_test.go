@@ -25,11 +25,14 @@ type memoryNode struct {
 	now  consensus.MonotonicTime
 	// tokens of the keys held, by key
 	tokens map[string]uint64
+
+	ballot   consensus.Ballot
+	requests uint64 // the last request number
 }
 
-func newMemoryNode(t *testing.T) *memoryNode {
+func newMemoryNode(t testing.TB) *memoryNode {
 	t.Helper()
-	settings := lock.Settings{Version: lock.Version, MaxKeys: 1 << 20, MaxWaiters: 1 << 20, MaxWaitersPerKey: 2, TakeOverExpired: true}
+	settings := lock.Settings{Version: lock.Version, MaxKeys: 1 << 20, MaxWaiters: 1 << 20, MaxWaitersPerKey: 1 << 16, TakeOverExpired: true}
 	n, err := node.New(node.Config{
 		Consensus:   consensus.Config{Node: 1, Members: 1},
 		Settings:    settings,
@@ -41,6 +44,7 @@ func newMemoryNode(t *testing.T) *memoryNode {
 	m := &memoryNode{Node: n, edge: edge.New(n.AddEdge()), now: 1, tokens: map[string]uint64{}}
 	m.conn = m.edge.Open(edge.V2{}, edge.Client{})
 	m.settle()
+	m.ballot = n.Status().Consensus.Ballot
 	return m
 }
 
@@ -55,10 +59,11 @@ func (m *memoryNode) settle() {
 		m.edge.Deliver(&m.out.Downs[0])
 		m.take(m.conn.Output())
 		m.conn.Sent()
-		if len(m.out.Writes) == 0 {
+		if len(m.out.Writes) > 0 {
+			m.Persisted(m.out.Writes[len(m.out.Writes)-1].Seq)
+		} else if m.Status().PendingBytes == 0 {
 			return
 		}
-		m.Persisted(m.out.Writes[len(m.out.Writes)-1].Seq)
 	}
 }
 
@@ -98,7 +103,7 @@ func TestListingWhileLocksComeAndGo(t *testing.T) {
 			rng := rand.New(rand.NewPCG(1, 2))
 			m := newMemoryNode(t)
 			const keys = 5 * visitLocks
-			stays := func(i int) bool { return i%(2*cursorsKept+5) == 0 }
+			stays := func(i int) bool { return i%133 == 0 }
 			for i := range keys {
 				m.acquire(fmt.Sprint("key-", i))
 			}
@@ -107,8 +112,8 @@ func TestListingWhileLocksComeAndGo(t *testing.T) {
 			visits := 0
 			for ; !l.done; visits++ {
 				l.visit()
-				if l.examined > visitLocks {
-					t.Fatalf("a visit looked at %d", l.examined)
+				if len(l.found) > (visits+1)*visitLocks {
+					t.Fatalf("%d visits listed %d", visits+1, len(l.found))
 				}
 				for i := range keys {
 					key := fmt.Sprint("key-", i)
@@ -118,8 +123,8 @@ func TestListingWhileLocksComeAndGo(t *testing.T) {
 					}
 				}
 				m.settle()
-				if visits > 100 {
-					t.Fatal("it does not end")
+				if visits > 2*keys/visitLocks {
+					t.Fatal("it starts over, or follows the new locks without end")
 				}
 			}
 			var last uint64
@@ -214,4 +219,89 @@ func TestSortingCoversTheWholeTable(t *testing.T) {
 		wait(1000 + i)
 	}
 	check(admin.Query{Sort: admin.ContendedFirst}, 3, "4999 0001 1000 1001 1002", idle)
+}
+
+// share lets n more readers hold key, with leases that end in another order than their tokens.
+func (m *memoryNode) share(key string, n int) {
+	for range n {
+		m.requests++
+		m.submit(lock.AppendRequest(nil, 0, &lock.Request{
+			Number: m.requests, LeaseMillis: 600_000 - uint32(m.requests*7919%100_000), Keys: [][]byte{[]byte(key)},
+		}))
+	}
+	m.settle()
+}
+
+// submit passes commands to the node as an edge would.
+func (m *memoryNode) submit(commands []byte) {
+	m.Submit(0, &exchange.Up{Commands: commands, Batches: []exchange.Batch{{Ballot: m.ballot, Bytes: len(commands)}}})
+}
+
+func tokensOf(locks []admin.Lock) (tokens []uint64) {
+	for _, l := range locks {
+		tokens = append(tokens, l.Token)
+	}
+	return tokens
+}
+
+// tokenRange is the tokens from first to last.
+func tokenRange(first, last uint64) (tokens []uint64) {
+	for token := first; token <= last; token++ {
+		tokens = append(tokens, token)
+	}
+	return tokens
+}
+
+func TestTheHoldersOfOneKeyAreListedInVisits(t *testing.T) {
+	const readers = 2*visitLocks + 10
+	m := newMemoryNode(t)
+	m.share("k", readers)
+	for _, tc := range []struct {
+		query  admin.Query
+		visits int
+		want   []uint64
+	}{
+		{admin.Query{Limit: 1}, 1, []uint64{1}},
+		{admin.Query{Limit: admin.RowsMax}, 3, tokenRange(1, readers)},
+		{admin.Query{Limit: 5, AfterKey: "k", AfterToken: readers - 2}, 1, tokenRange(readers-1, readers)},
+		{admin.Query{Limit: 2, Sort: "held"}, 3, []uint64{readers, readers - 1}},
+		{admin.Query{Limit: 1, Waited: true}, 3, nil},
+	} {
+		tc.query.Key = "k"
+		l, visits := &listing{node: m.Node, query: tc.query}, 0
+		for ; !l.done; visits++ {
+			l.visit()
+			l.keepBest()
+		}
+		if got := tokensOf(l.found); visits != tc.visits || !slices.Equal(got, tc.want) {
+			t.Errorf("%+v: %d locks in %d visits, want %d in %d", tc.query, len(got), visits, len(tc.want), tc.visits)
+		}
+	}
+}
+
+// The first holders of a watch are those of the moment at which its events begin.
+func TestAWatchReadsManyHoldersWhileTheyChange(t *testing.T) {
+	const readers = 2*visitLocks + 10
+	for _, limit := range []int{admin.RowsMax, visitLocks + 5} {
+		m := newMemoryNode(t)
+		m.share("k", readers)
+		events := 0
+		w := &subscription{node: m.Node, query: admin.Query{Key: "k", Limit: limit}, notify: func(admin.Event) { events++ }}
+		w.visit()
+		if len(w.read) != visitLocks {
+			t.Fatalf("the first visit read %d holders", len(w.read))
+		}
+		m.share("k", 2)
+		for _, token := range []uint64{1, visitLocks, visitLocks + 1, readers, readers + 1} { // read, not read yet, and new
+			m.submit(lock.AppendRelease(nil, 0, token, []byte("k")))
+		}
+		m.settle()
+		for !w.done {
+			w.visit()
+		}
+		got := w.holders()
+		if !slices.Equal(tokensOf(got), tokenRange(1, uint64(min(readers, limit)))) || got[len(got)-1].Holders != readers || events != 7 {
+			t.Errorf("limit %d: %d holders up to %+v, and %d events", limit, len(got), got[len(got)-1], events)
+		}
+	}
 }

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"cmp"
 	"context"
-	"slices"
 
 	"ticketing/admin"
 	"ticketing/lock"
@@ -16,19 +14,21 @@ func (s *source) waiters(ctx context.Context, q admin.Query) ([]admin.Waiter, er
 	if l == nil {
 		return nil, errStarting
 	}
-	list, err := onLoop(ctx, l, func() (list []admin.Waiter) {
-		table, now := l.replica.node.Table(), l.replica.node.LogTime()
-		for _, each := range []func(string, func(*lock.WaiterInfo) bool){table.DetachedAt, table.Queue} {
-			end := len(list) + q.Limit
-			each(q.Key, func(w *lock.WaiterInfo) bool {
-				list = append(list, showWaiter(w, now))
-				return len(list) < end
-			})
-		}
-		return list
+	var list []admin.Waiter
+	if err := l.server.DoSlice(ctx, func() { list = listWaiters(l.replica.node, &q) }); err != nil {
+		return nil, err
+	}
+	return list, nil
+}
+
+// listWaiters runs on the loop. One visit is enough for the most that a query may ask for.
+func listWaiters(n *node.Node, q *admin.Query) (list []admin.Waiter) {
+	now := n.LogTime()
+	n.Table().Queue(q.Key, func(w *lock.WaiterInfo) bool {
+		list = append(list, showWaiter(w, now))
+		return len(list) < q.Limit
 	})
-	slices.SortStableFunc(list, func(a, b admin.Waiter) int { return cmp.Compare(b.WaitedS, a.WaitedS) })
-	return list[:min(len(list), q.Limit)], err
+	return list
 }
 
 func showWaiter(w *lock.WaiterInfo, now lock.Time) admin.Waiter {

@@ -3,38 +3,92 @@ package main
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"ticketing/admin"
 	"ticketing/lock"
+	"ticketing/node"
 )
 
-// watch reads a key's holders and subscribes to its changes in one visit to the loop, so
-// that no change falls in between.
+// watch subscribes to the changes of a key, and returns its holders as of that moment.
 func (s *source) watch(ctx context.Context, q admin.Query, notify func(admin.Event)) (holders []admin.Lock, stop func(), err error) {
 	l := s.running.Load()
 	if l == nil {
 		return nil, nil, errStarting
 	}
-	cancel := func() {} // used only on the loop
-	stop = func() {
-		// Without waiting: if the loop hangs, the watcher must hear of it.
-		go func() { _ = l.server.Do(context.Background(), func() { cancel() }) }()
-	}
-	holders, err = onLoop(ctx, l, func() []admin.Lock {
-		if ctx.Err() != nil {
-			return nil // stop may have run already
+	w := &subscription{node: l.replica.node, query: q, notify: notify}
+	stop = func() { l.later(w.close) }
+	for !w.done {
+		if err := l.server.DoSlice(ctx, w.visit); err != nil {
+			stop()
+			return nil, nil, err
 		}
-		n := l.replica.node
-		cancel = n.Table().Watch(q.Key, func(c lock.Change) { notify(showChange(&c)) })
-		list := listing{node: n, query: q}
-		list.visit()
-		return list.found
-	})
-	if err := cmp.Or(err, ctx.Err()); err != nil {
-		stop()
-		return nil, nil, err
 	}
-	return holders, stop, nil
+	return w.holders(), stop, nil
+}
+
+// subscription reads the first holders of a watched key in short visits to the loop. Those
+// that come meanwhile are left to the events. Those that go before they were read are taken
+// from their last event, so that no change is missed or reported twice.
+type subscription struct {
+	node   *node.Node
+	query  admin.Query
+	notify func(admin.Event)
+
+	// Set by the first visit.
+	cancel    func()
+	since     lock.Time
+	lastToken uint64
+
+	nextToken  uint64
+	read, gone []admin.Lock
+	done       bool
+}
+
+// visit runs on the loop.
+func (w *subscription) visit() {
+	table := w.node.Table()
+	if w.cancel == nil {
+		w.cancel, w.since, w.lastToken = table.Watch(w.query.Key, w.changed), w.node.LogTime(), table.LastToken()
+	}
+	left := visitLocks
+	table.HoldersFrom(w.query.Key, w.nextToken, func(h *lock.LockInfo) bool {
+		if h.Token > w.lastToken || len(w.read) == w.query.Limit {
+			return false
+		}
+		if left--; left < 0 {
+			w.nextToken = h.Token
+			return false
+		}
+		w.read = append(w.read, show(h, w.since))
+		return true
+	})
+	w.done = left >= 0
+}
+
+// changed runs on the loop.
+func (w *subscription) changed(c lock.Change) {
+	if token := c.Holder.Token; !w.done && c.Ended != 0 && w.nextToken <= token && token <= w.lastToken {
+		w.gone = append(w.gone, show(&c.Holder, w.since))
+	}
+	w.notify(showChange(&c))
+}
+
+// close runs on the loop.
+func (w *subscription) close() {
+	if w.cancel != nil {
+		w.cancel()
+	}
+}
+
+// holders returns the result of the visits, oldest first, with the counts of the first visit.
+func (w *subscription) holders() []admin.Lock {
+	all := slices.Concat(w.read, w.gone)
+	slices.SortFunc(all, func(a, b admin.Lock) int { return cmp.Compare(a.Token, b.Token) })
+	for i := range all {
+		all[i].Holders, all[i].Waiters = w.read[0].Holders, w.read[0].Waiters
+	}
+	return all[:min(len(all), w.query.Limit)]
 }
 
 func showChange(c *lock.Change) admin.Event {

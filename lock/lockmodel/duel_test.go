@@ -1,6 +1,7 @@
 package lockmodel
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -135,7 +136,9 @@ func (m *Model) view(p probe) view {
 		for _, g := range m.Holders(key) {
 			v.Holders = append(v.Holders, m.held(key, &g))
 		}
-		for _, w := range append(k.Queue, m.DetachedAt(key)...) {
+		waiters := slices.Concat(k.Queue, m.DetachedAt(key))
+		slices.SortFunc(waiters, func(a, b Waiter) int { return cmp.Compare(a.Arrival, b.Arrival) })
+		for _, w := range waiters {
 			if w.legacy {
 				w.Since = unspecified
 			}

@@ -234,9 +234,7 @@ func (b *table) view(p probe) view {
 			v.Holders = append(v.Holders, heldOf(&h))
 		}
 		t.Holders(key, collect(&v.Holders, heldOf))
-		add := collect(&v.Waiting, func(w *lock.WaiterInfo) waiting { return waitingOf(key, w) })
-		t.Queue(key, add)
-		t.DetachedAt(key, add)
+		t.Queue(key, collect(&v.Waiting, func(w *lock.WaiterInfo) waiting { return waitingOf(key, w) }))
 	}
 	t.History("", collect(&v.History, endedOf))
 	b.checkObservers()

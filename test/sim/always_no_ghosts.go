@@ -47,7 +47,7 @@ func (a *alwaysNoGhosts) callEnded(o *op) {
 		return true
 	})
 	table.Queue(key, func(waiter *lock.WaiterInfo) bool {
-		if waiter.Owner == owner {
+		if waiter.Owner == owner && !waiter.Detached {
 			checkGhosts.failf("%v has answered %v, but an earlier try still waits for the key", h, o)
 		}
 		return true

@@ -15,3 +15,8 @@ func NewTree[K, V any](compare func(a, b K) int) *Tree[K, V] {
 func (t *Tree[K, V]) All(yield func(K, V) bool) {
 	t.AscendFunc(btreemap.Min[K](), btreemap.Max[K](), yield)
 }
+
+// From yields the entries from key on, in ascending order.
+func (t *Tree[K, V]) From(key K, yield func(K, V) bool) {
+	t.AscendFunc(btreemap.GE(key), btreemap.Max[K](), yield)
+}

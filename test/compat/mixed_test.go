@@ -22,7 +22,7 @@ func TestRollingUpgradeAndBack(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, released version) {
 		random := rand.New(rand.NewPCG(need.Seed(t), 0))
 		up, down := random.Perm(len(orders)), random.Perm(len(orders))
-		for i := range need.Size(2, len(orders)) {
+		for i := range need.Size(1, len(orders)) {
 			useTLS := i%2 == 1
 			t.Run(fmt.Sprint("up", orders[up[i]], "down", orders[down[i]], "tls=", useTLS), func(t *testing.T) {
 				t.Parallel()
@@ -40,10 +40,11 @@ func TestRollingUpgradeAndBack(t *testing.T) {
 	})
 }
 
-// An operator may skip a release on some members, or be halfway through its rollout.
+// An operator may skip a release on some members, or be halfway through its rollout. This
+// cluster uses TLS, which the single order of a short TestRollingUpgradeAndBack does not.
 func TestClusterOfThreeVersions(t *testing.T) {
 	t.Parallel()
-	d := newCluster(t, release100)
+	d := newCluster(t, release100, peerTLSFlags(t)...)
 	d.startNew(release100)
 	l := startLoad(d)
 	d.nodes[1].start(release110.server(t))

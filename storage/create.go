@@ -134,7 +134,14 @@ func makeDir(fsys vfs.FS, dir string) error {
 }
 
 // engineNames are the names that the engine gives to its files.
-var engineNames = []string{"*.log", "*.sst", "*.dbtmp", "MANIFEST-*", "OPTIONS-*", "marker.*.*.*"}
+var engineNames = []string{"[0-9]*.log", "*.sst", "*.dbtmp", "MANIFEST-*", "OPTIONS-*", "marker.*.*.*"}
+
+func isEngineFile(name string) bool {
+	return slices.ContainsFunc(engineNames, func(pattern string) bool {
+		ok, _ := path.Match(pattern, name) // the patterns are well-formed
+		return ok
+	})
+}
 
 // clearUnfinished removes what an earlier build left, and nothing else.
 func clearUnfinished(dir string, fsys vfs.FS) error {
@@ -143,11 +150,7 @@ func clearUnfinished(dir string, fsys vfs.FS) error {
 		return ioError(dir, "can't be read", err)
 	}
 	for _, name := range names {
-		ours := name == watermarkFile || slices.ContainsFunc(engineNames, func(pattern string) bool {
-			ok, _ := path.Match(pattern, name) // the patterns are well-formed
-			return ok
-		})
-		if !ours {
+		if name != watermarkFile && !isEngineFile(name) {
 			continue
 		}
 		if err := fsys.Remove(fsys.PathJoin(dir, name)); err != nil {

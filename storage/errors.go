@@ -16,6 +16,7 @@ var (
 	ErrNewer        = errors.New("store of a newer version")
 	ErrLocked       = errors.New("store in use")
 	ErrDamaged      = errors.New("store corrupt")
+	ErrLost         = errors.New("store lost while in use")
 	ErrClosed       = errors.New("store closed")
 	ErrChunkDropped = fmt.Errorf("chunk of a dropped snapshot: %w", fs.ErrNotExist)
 )
@@ -61,6 +62,12 @@ const restoreAdvice = "no files were modified. Check the disk, then see \"Corrup
 // damaged reports that file is corrupt.
 func damaged(file, format string, args ...any) error {
 	return &Error{File: file, What: "corrupt: " + fmt.Sprintf(format, args...), Advice: restoreAdvice, Kind: ErrDamaged}
+}
+
+// lost reports what has happened to a file of an open store.
+func lost(file, how string) error {
+	return &Error{File: file, What: how + " while the store was in use", Kind: ErrLost,
+		Advice: "see \"Disk failures\" in docs/OPERATIONS.md before you restart"}
 }
 
 // ioError adds advice to an I/O error.

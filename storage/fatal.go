@@ -10,16 +10,21 @@ import (
 )
 
 // fatal passes the first failure to a hook that ends the process. If the hook returns,
-// as in tests, each goroutine that hits a failure blocks forever.
+// as for a lost store, each goroutine that hits a failure blocks forever.
 type fatal struct {
 	hook func(error)
-	once sync.Once
-	err  atomic.Pointer[error]
+	// rootCause, if set, may replace the failure with what has led to it.
+	rootCause func(error) error
+	once      sync.Once
+	err       atomic.Pointer[error]
 }
 
 // raise never returns.
 func (f *fatal) raise(err error) {
 	f.once.Do(func() {
+		if f.rootCause != nil {
+			err = f.rootCause(err)
+		}
 		f.err.Store(&err)
 		f.hook(err)
 	})

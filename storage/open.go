@@ -119,11 +119,13 @@ func (s *Store) start() (*contents, error) {
 		return nil, err
 	}
 	s.progress, s.durable = c.progress(), c.state.batch
+	s.files = takeInventory(s.opt.FS, s.dir, v.names)
+	s.fatal.rootCause = s.rootCause
 	// No log file is required to exist until the engine has created a new one.
 	if err := s.writeWatermark(watermark{batch: v.mark.batch}); err != nil {
 		return nil, err
 	}
-	s.prefill = &prefillFS{FS: s.opt.FS, stepBytes: int64(s.opt.LogFill)}
+	s.prefill = &prefillFS{FS: s.files, stepBytes: int64(s.opt.LogFill)}
 	s.paced = &pacedFS{FS: s.prefill, logBytes: &s.prefill.records}
 	o := engineOptions(&failStopFS{s.paced, s.fatal}, s.opt.memTable, engineLogger{s.opt.Logger, s.dir, s.fatal}, s.listener())
 	o.ErrorIfNotExists, o.Lock = true, s.lock
@@ -133,7 +135,8 @@ func (s *Store) start() (*contents, error) {
 		return nil, ioError(s.dir, "can't be opened", err)
 	}
 	s.batch = s.db.NewBatch()
-	return c, s.dropLeftovers(c)
+	s.dropLeftovers(c)
+	return c, nil
 }
 
 // removeUnfinishedName removes the identity file's temporary name, which a crash may
@@ -164,6 +167,7 @@ func (s *Store) listener() *pebble.EventListener {
 		if info.Err != nil {
 			return // failStopFS has reported it
 		}
+		s.logFile = s.opt.FS.PathBase(info.Path)
 		if err := s.writeWatermark(watermark{log: uint64(info.FileNum), batch: s.durable}); err != nil {
 			s.fatal.raise(err)
 		}
@@ -172,8 +176,8 @@ func (s *Store) listener() *pebble.EventListener {
 }
 
 func (s *Store) writeWatermark(w watermark) error {
-	if err := writeTextFile(s.opt.FS, s.opt.FS.PathJoin(s.dir, watermarkTemp), watermarkText(w)); err != nil {
+	if err := writeTextFile(s.files, s.opt.FS.PathJoin(s.dir, watermarkTemp), watermarkText(w)); err != nil {
 		return err
 	}
-	return rename(s.opt.FS, s.dir, watermarkTemp, watermarkFile)
+	return rename(s.files, s.dir, watermarkTemp, watermarkFile)
 }

@@ -19,8 +19,8 @@ type Options struct {
 	Create bool
 	// Logger gets warnings; slog.Default if nil.
 	Logger *slog.Logger
-	// OnFatal gets the first fatal error, on any goroutine: a failed write or sync, or
-	// corruption. If it returns, that goroutine blocks for ever. The default logs the error
+	// OnFatal gets the first fatal error, on any goroutine: a failed write or sync,
+	// corruption or ErrLost. If it returns, that goroutine blocks for ever. The default logs the error
 	// and exits with 1.
 	OnFatal func(error)
 	// FS is the file system; the operating system's if nil.

@@ -13,31 +13,38 @@ import (
 
 // Store is an open store. Close it when done.
 type Store struct {
-	dir      string
-	opt      Options
-	identity Identity
-	codec    recordCodec
-	fatal    *fatal
-	lock     *pebble.Lock
-	db       *pebble.DB
-	prefill  *prefillFS
-	paced    *pacedFS
-	stalls   atomic.Uint64 // times that writes waited for a flush
-	writing  atomic.Bool
+	dir               string
+	opt               Options
+	identity          Identity
+	codec             recordCodec
+	fatal             *fatal
+	lock              *pebble.Lock
+	db                *pebble.DB
+	prefill           *prefillFS
+	paced             *pacedFS
+	stalls            atomic.Uint64 // times that writes waited for a flush
+	files             *inventoryFS
+	writing, checking stopwatch
 
-	mu       sync.Mutex // one writer at a time; guards what follows
-	progress progress
-	durable  uint64 // number of the last batch that is on disk
-	batch    *pebble.Batch
-	closed   bool
+	mu          sync.Mutex // one writer at a time; guards what follows
+	progress    progress
+	durable     uint64 // number of the last batch that is on disk
+	batch       *pebble.Batch
+	closed      bool
+	logFile     string // base name of the log file that writes go to
+	probedBatch uint64 // the last batch when Probe last ran
 }
 
 // Write makes ws durable atomically and in order. A failure goes to Options.OnFatal
-// and is final. A write that is inconsistent with the store's contents panics. Write
-// does not retain ws, and concurrent calls are serialized.
+// and is final. Once the store is lost, Write blocks for ever, as on a disk that hangs. A
+// write that is inconsistent with the store's contents panics. Write does not retain ws,
+// and concurrent calls are serialized.
 func (s *Store) Write(ws []consensus.Write) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if err := s.Lost(); err != nil {
+		s.fatal.raise(err)
+	}
 	if err := s.usable(); err != nil {
 		return err
 	}
@@ -49,7 +56,8 @@ func (s *Store) Write(ws []consensus.Write) error {
 	}
 	s.progress.batch++
 	s.encode(ws)
-	return s.sync()
+	s.sync()
+	return nil
 }
 
 func (s *Store) usable() error {
@@ -118,22 +126,20 @@ func (s *Store) deleteRange(start, end []byte) {
 	}
 }
 
-// Writing reports whether a write is waiting for the disk. It is safe for concurrent
-// use.
-func (s *Store) Writing() bool { return s.writing.Load() }
-
-// sync commits s.batch.
-func (s *Store) sync() error {
-	s.writing.Store(true)
-	defer s.writing.Store(false)
+// sync commits s.batch. It returns only if a restart would find it.
+func (s *Store) sync() {
+	s.writing.start()
+	defer s.writing.stop()
 	if err := s.db.ApplyNoSyncWait(s.batch, pebble.Sync); err != nil {
 		s.fatal.raise(ioError(s.dir, "write failed", err))
 	}
 	if err := s.batch.SyncWait(); err != nil {
 		s.fatal.raise(ioError(s.dir, "write failed", err))
 	}
+	if err := s.files.check(s.logFile); err != nil {
+		s.fatal.raise(err)
+	}
 	s.durable = s.progress.batch
-	return nil
 }
 
 // ReadChunk returns a chunk of the snapshot with generation gen, or ErrChunkDropped if
@@ -158,6 +164,9 @@ func (s *Store) ReadChunk(gen uint64, index uint32) ([]byte, error) {
 // Close releases the directory. Everything written stays. After a failure it
 // releases nothing: the process is about to end.
 func (s *Store) Close() error {
+	if err := s.Lost(); err != nil {
+		return err // a blocked write may hold s.mu
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.usable(); err != nil {
@@ -178,12 +187,12 @@ func (s *Store) Close() error {
 }
 
 // dropLeftovers deletes the chunks of snapshots that were never activated.
-func (s *Store) dropLeftovers(c *contents) error {
+func (s *Store) dropLeftovers(c *contents) {
 	if !c.leftovers {
-		return nil
+		return
 	}
 	s.progress.batch++
 	s.encode(nil)
 	s.dropChunks(s.progress.gen)
-	return s.sync()
+	s.sync()
 }

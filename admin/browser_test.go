@@ -413,3 +413,18 @@ func TestAFollowerInABrowser(t *testing.T) {
 	s.change(func() { s.status.Role, s.status.Node = "leader", 2 })
 	p.Wait("document.querySelector('.release')?.checkVisibility() && document.querySelector('#follower').hidden")
 }
+
+func TestSickMembersInABrowser(t *testing.T) {
+	s := trio(2, "leader")
+	s.held = many(2)
+	s.status.Members[0].Unreached = []int{3}
+	p, server := open(t, s, wide)
+	awaitText(p, "#notice", "Nodes 1 and 3 do not reach each other: locks still work, but not if another node fails")
+	awaitText(p, "#nodes", "no link to 1")
+	awaitText(p, "#nodes", "no link to 3")
+	s.change(func() { s.status.Members[2].Condition = ConditionDiskHung })
+	awaitText(p, "#notice", "The disk of node 3 hangs")
+	awaitText(p, "#nodes", "disk hangs")
+	picture(p, "sick-members")
+	quiet(t, p, server, "")
+}

@@ -13,9 +13,11 @@ import (
 type Monitor struct {
 	status func(context.Context) (Status, error)
 
-	mu        sync.Mutex
-	samples   []sample          // oldest first
-	downSince map[int]time.Time // by node
+	mu           sync.Mutex
+	samples      []sample          // oldest first
+	downSince    map[int]time.Time // by node
+	problem      string            // the latest Problem.What
+	problemSince time.Time
 }
 
 // sample is what was counted in one interval.
@@ -103,7 +105,7 @@ func average(samples []sample) Rate {
 	return r
 }
 
-// Status returns the current status, with Member.DownS and Problem filled in.
+// Status returns the current status, with Member.DownS, SurvivesLoss and Problem filled in.
 func (m *Monitor) Status(ctx context.Context) (Status, error) {
 	s, err := m.status(ctx)
 	if err != nil {
@@ -121,6 +123,19 @@ func (m *Monitor) Status(ctx context.Context) (Status, error) {
 			m.downSince[member.Node] = time.Now()
 		}
 	}
-	s.Problem = diagnose(&s)
+	s.SurvivesLoss, s.Problem = s.Ready && Assess(s.Members).SurvivesLoss, diagnose(&s)
+	m.date(s.Problem)
 	return s, nil
+}
+
+// date gives an age to a problem that no Member.DownS measures, such as a broken link.
+func (m *Monitor) date(p *Problem) {
+	if p == nil {
+		m.problem = ""
+		return
+	}
+	if p.What != m.problem {
+		m.problem, m.problemSince = p.What, time.Now()
+	}
+	p.ForS = max(p.ForS, time.Since(m.problemSince).Seconds())
 }

@@ -58,6 +58,7 @@ func TestProblemSaysWhatAndSinceWhen(t *testing.T) {
 		"uuu uud ddd":       {"2 of 3 nodes do not answer: nobody gets a lock until one is back; held locks stay held", 50},
 		"uuu duu":           {"This node is not ready (no leader)", 50},
 		"uuu ulu":           {"Node 2 does not vote yet: locks still work, but not", 50},
+		"uuh uuu uuh uuh":   {"The disk of node 3 hangs: locks still work, but not", 150},
 		"uuuuu uuuud":       {"Node 5 does not answer: locks still work, even if", 50},
 		"uuuuu uuuud uduud": {"Nodes 2 and 5 do not answer: locks still work, but not", 50},
 		"uuuuu ddddd":       {"4 of 5 nodes do not answer: nobody gets a lock until 2 are back", 50},

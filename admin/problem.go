@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -17,27 +18,32 @@ type Problem struct {
 
 // diagnose returns nil if all is well.
 func diagnose(s *Status) *Problem {
-	var silent, learners []Member
-	for _, m := range s.Members {
-		if !m.Up && m.Node != s.Node {
-			silent = append(silent, m)
-		} else if m.Role == "learner" {
-			learners = append(learners, m)
-		}
+	if !s.Ready {
+		return outage(s)
 	}
-	spare := (len(s.Members)-1)/2 - len(silent) - len(learners) // more failures that it survives
+	if s.Mode == "single" {
+		return nil
+	}
+	a := Assess(s.Members)
 	switch {
-	case !s.Ready:
-		return outage(s, silent)
-	case len(silent) > 0:
-		return degraded(silent, "down", "not answer", spare)
-	case len(learners) > 0:
-		return degraded(learners, "joining", "not vote yet", spare)
+	case a.Doubt != "":
+		return &Problem{Title: "Health unknown", What: capitalize(a.Doubt), Meaning: "locks work, but might not if a node fails. " +
+			"Members of an older release do not report their health; \"ticket status\" asks them."}
+	case a.Faults == nil:
+		return nil
 	}
-	return nil
+	p := &Problem{Title: capitalize(a.Faults[0].Title), What: capitalize(a.Summary()), ForS: a.Faults[0].forS,
+		Meaning: "locks still work, but not if another node fails."}
+	if a.SurvivesLoss {
+		p.Meaning = "locks still work, even if another node fails."
+	}
+	return p
 }
 
-func outage(s *Status, silent []Member) *Problem {
+func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
+
+func outage(s *Status) *Problem {
+	silent := slices.DeleteFunc(slices.Clone(s.Members), func(m Member) bool { return m.Up || m.Node == s.Node })
 	p := &Problem{Title: "Not ready", What: "This node is not ready (" + s.NotReady + ")", ForS: s.self().DownS}
 	switch missing := len(silent) - (len(s.Members)-1)/2; {
 	case s.Mode == "single":
@@ -53,23 +59,5 @@ func outage(s *Status, silent []Member) *Problem {
 	default:
 		p.Meaning = "nobody gets a lock through it; held locks stay held. Check its log, and whether another node leads."
 	}
-	return p
-}
-
-func degraded(members []Member, state, fault string, spare int) *Problem {
-	p := &Problem{Meaning: "locks still work, but not if another node fails.", ForS: members[0].DownS}
-	if spare > 0 {
-		p.Meaning = "locks still work, even if another node fails."
-	}
-	var numbers []string
-	for _, m := range members {
-		numbers = append(numbers, fmt.Sprint(m.Node))
-		p.ForS = min(p.ForS, m.DownS)
-	}
-	who, verb := "Node "+numbers[0], " does "
-	if len(members) > 1 {
-		who, verb = "Nodes "+strings.Join(numbers, " and "), " do "
-	}
-	p.Title, p.What = who+" "+state, who+verb+fault
 	return p
 }

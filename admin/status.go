@@ -48,6 +48,9 @@ type Status struct {
 	Members []Member `json:"members"`
 	Rules   Rules    `json:"rules"`
 	Places  Places   `json:"places"`
+	// SurvivesLoss is true if this node is ready, and knows that its cluster would go on
+	// serving without any one member.
+	SurvivesLoss bool `json:"survives_loss"`
 	// Problem is nil if all is well.
 	Problem *Problem `json:"problem"`
 }
@@ -74,7 +77,26 @@ type Member struct {
 	DownS float64 `json:"down_s"`
 	// Lag is how many chosen log entries it lacks. Nil: not known here.
 	Lag *uint64 `json:"lag"`
+	// Condition is what keeps it from standing in for a member that fails. Empty: nothing known.
+	Condition string `json:"condition"`
+	// Unreached are the nodes that do not answer it, by its own report.
+	Unreached []int `json:"unreached"`
+	// Unreported: this node has no report from it, because it is down or runs release 1.0.0
+	// or 1.1.0. Its links and its disk are then known only as far as the others see them.
+	Unreported bool `json:"unreported"`
 }
+
+// The values of Member.Condition.
+const (
+	ConditionBehind    = "behind"
+	ConditionLearner   = "learner"
+	ConditionStopping  = "stopping"
+	ConditionDiskHung  = "disk_hung"
+	ConditionStoreLost = "store_lost"
+)
+
+// FarBehind reports whether the member is known to lack so many entries that its table is stale.
+func (m *Member) FarBehind() bool { return m.Lag != nil && *m.Lag > lagMaxEntries }
 
 // Digest is the hash of the lock table after the entry at Index.
 type Digest struct {
@@ -93,6 +115,6 @@ func (s *Status) self() Member {
 
 // catchingUp reports whether this node's table is far behind the leader's.
 func (s *Status) catchingUp() bool {
-	lag := s.self().Lag
-	return lag != nil && *lag > lagMaxEntries
+	self := s.self()
+	return self.FarBehind()
 }

@@ -309,6 +309,9 @@ type Follower struct {
 	Alive   bool // it has answered a heartbeat within an election timeout
 	Learner bool
 	Has     Slot // its last reported position; 0: none yet
+	// Durable is the last slot that it has reported to be on its disk. Has can be higher,
+	// because it includes chosen entries that the member holds only in memory.
+	Durable Slot
 }
 
 // Followers returns the leader's view of the members, by NodeID-1, or nil on any other
@@ -320,7 +323,7 @@ func (c *Core) Followers() []Follower {
 	list := make([]Follower, len(c.leadership.followers))
 	for i := range list {
 		f := &c.leadership.followers[i]
-		list[i] = Follower{Alive: c.alive(f), Learner: f.learner, Has: f.has}
+		list[i] = Follower{Alive: c.alive(f), Learner: f.learner, Has: f.has, Durable: f.durable}
 	}
 	return list
 }

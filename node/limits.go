@@ -54,6 +54,13 @@ const (
 	bulkIntervals   = 20
 	bulkBytes       = 64 << 10
 
+	// A node looks for a change in its health checksPerInterval times in a ping interval.
+	checksPerInterval = 10
+	// A member is behind if it lacks an entry that was chosen behindIntervals ping intervals
+	// ago (by default 1 s), or more than behindEntries.
+	behindIntervals = 2
+	behindEntries   = 1000
+
 	// digestInterval and digestsKept: every node remembers the digest of its
 	// table at the last digestsKept multiples of digestInterval slots.
 	digestInterval = 1024

@@ -28,6 +28,8 @@ type Config struct {
 	Addresses []exchange.Address
 	// WallClock returns Unix nanoseconds. It only dates the history, and may be nil.
 	WallClock func() int64
+	// StoreCondition returns Healthy, DiskHung or StoreLost at once. Nil: always Healthy.
+	StoreCondition func() Condition
 	// SnapshotChunkBytes lets the simulator's small tables take several chunks. 0 is the default.
 	SnapshotChunkBytes int
 }
@@ -49,6 +51,7 @@ type Node struct {
 	upgrade  upgrade
 	snapshot snapshotter
 	stats    stats
+	health   health
 
 	// fatalErr is why the log can't be followed any further; see Output.Err.
 	fatalErr error

@@ -74,6 +74,8 @@ type Status struct {
 	// Followers are what a leader knows of the members, by NodeID-1; nil where
 	// this node does not lead.
 	Followers []consensus.Follower
+	// Health is that of all members of a cluster, by NodeID-1.
+	Health []MemberHealth
 	// PendingBytes wait to be proposed.
 	PendingBytes int
 	Counts       Counts
@@ -95,6 +97,7 @@ func (n *Node) Status() Status {
 		LastToken:    n.table.LastToken(),
 		Waits:        n.table.Arrivals(),
 		Followers:    n.core.Followers(),
+		Health:       n.clusterHealth(),
 		PendingBytes: n.pending.queuedBytes(),
 		Counts:       n.stats.Counts,
 		Digests:      append([]Digest(nil), n.stats.digests.list...),

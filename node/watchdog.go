@@ -19,10 +19,17 @@ type watchdog struct {
 	// bulkUntil delays hanging up: on a slow link answers queue behind a large
 	// message, and a new connection would only start it over.
 	bulkUntil consensus.MonotonicTime
+
+	reports reportExchange // what the pings carry
 }
 
-// carried notes a message in either direction.
-func (w *watchdog) carried(m *consensus.Message) { w.bulk = w.bulk || m.Size() >= bulkBytes }
+// carried notes a message in either direction, other than this node's own pings.
+func (w *watchdog) carried(m *consensus.Message) {
+	w.bulk = w.bulk || m.Size() >= bulkBytes
+	if r, ok := reportIn(m); ok {
+		w.reports.received, w.reports.arrived = r, true
+	}
+}
 
 // tick ends a round, and says what is to be done about the connection.
 func (w *watchdog) tick(now, interval consensus.MonotonicTime) (ping, redial bool) {
@@ -54,11 +61,12 @@ func (n *Node) watchMembers(out *Output) {
 	if n.cfg.PingInterval == 0 {
 		return
 	}
+	n.checkHealth()
 	for i := range n.others {
 		m := &n.others[i]
 		ping, redial := m.watchdog.tick(n.now, n.cfg.PingInterval)
-		if ping {
-			out.Sends = append(out.Sends, consensus.Send{To: m.id, Message: consensus.Ping(n.cfg.Consensus.Node)})
+		if reportDue := n.exchangeReports(m); ping || reportDue {
+			out.Sends = append(out.Sends, consensus.Send{To: m.id, Message: n.health.own.ping(n.cfg.Consensus.Node)})
 		}
 		if redial {
 			out.Redials = append(out.Redials, m.id)

@@ -18,10 +18,22 @@ function newCard(node) {
 // lag says how far behind a member is, or for how long it has been down.
 function lag(m) {
   if (!m.up) return "for " + duration(m.down_s);
-  if (m.role === "single") return "";
+  if (m.role === "single" || m.condition === "disk_hung" || m.condition === "store_lost") return ""; // the lag counts memory
   if (m.lag === null) return m.role !== "leader" ? "lag is shown on the leader" : "";
   if (m.lag === 0) return "up to date";
   return count(m.lag) + (m.lag === 1 ? " entry behind" : " entries behind");
+}
+
+const conditions = { store_lost: "store lost", disk_hung: "disk hangs", stopping: "stopping", learner: "no vote yet", behind: "behind" };
+
+// health returns how bad a member's state is, and its name.
+function health(m, status) {
+  if (m.condition === "store_lost" || m.condition === "disk_hung") return ["bad", conditions[m.condition]];
+  if (!m.up) return ["bad", m.node === status.node ? "not ready" : "not responding"];
+  if (m.condition) return ["warn", conditions[m.condition]];
+  const cutOff = status.members.filter((o) => o.up && (m.unreached?.includes(o.node) || o.unreached?.includes(m.node)));
+  if (cutOff.length > 0) return ["warn", "no link to " + cutOff.map((o) => o.node).join(", ")];
+  return ["good", "up"];
 }
 
 // showNodes shows what the server knows of the members.
@@ -31,13 +43,14 @@ export function showNodes(status) {
     const self = m.node === status.node;
     put(c.role, m.role || "member"); // only the leader knows the others' roles
     c.role.className = "role " + m.role;
-    c.item.className = "node" + (m.up ? "" : " down");
+    const [kind, state] = health(m, status);
+    c.item.className = "node" + { good: "", warn: " sick", bad: " down" }[kind];
     if (self || !m.http) c.name.removeAttribute("href");
     else c.name.href = "http://" + m.http + "/";
     c.name.title = self ? "this page" : m.http ? "its page" : "";
     put(c.client, m.client);
-    c.dot.className = "dot " + (m.up ? "good" : "bad");
-    put(c.health, m.up ? "up" : self ? "not ready" : "not responding");
+    c.dot.className = "dot " + kind;
+    put(c.health, state);
     put(c.lag, lag(m));
     return c.item;
   });

@@ -32,17 +32,27 @@ func (a *adminClient) leaderVia(ctx context.Context, server url.URL) (*serverSta
 	if err != nil || s.leads() {
 		return s, err
 	}
-	// A loopback address from another machine does not mean this one. Through a
-	// tunnel, the address may still lead to another cluster.
-	named := url.URL{Scheme: server.Scheme, Host: s.LeaderHTTP}
-	if named.Host != "" && (isLocal(server) || !isLocal(named)) {
-		ctx, cancel := context.WithTimeout(ctx, dialPatience)
-		defer cancel()
-		if leader, err := a.status(ctx, named); err == nil && leader.leads() && leader.Fingerprint == s.Fingerprint {
-			return leader, nil
-		}
+	if leader := a.statusOfMember(ctx, s, s.LeaderHTTP); leader != nil && leader.leads() {
+		return leader, nil
 	}
 	return nil, notLeaderError{s}
+}
+
+// statusOfMember asks the member whose HTTP address the status s names. It returns nil if
+// there is no address, or no answer from that cluster.
+func (a *adminClient) statusOfMember(ctx context.Context, s *serverStatus, address string) *serverStatus {
+	// A loopback address from another machine does not mean this one. Through a
+	// tunnel, the address may still lead to another cluster.
+	named := url.URL{Scheme: s.server.Scheme, Host: address}
+	if address == "" || !isLocal(s.server) && isLocal(named) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, dialPatience)
+	defer cancel()
+	if member, err := a.status(ctx, named); err == nil && member.Fingerprint == s.Fingerprint {
+		return member
+	}
+	return nil
 }
 
 func isLocal(server url.URL) bool {

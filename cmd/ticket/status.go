@@ -26,18 +26,20 @@ type serverStatus struct {
 	LeaderHTTP string  `json:"leader_http"`
 	NotReady   string  `json:"not_ready"`
 	UptimeS    float64 `json:"uptime_s"`
-	Members    []struct {
-		Node               int
-		Client, HTTP, Role string
-		Up                 bool
-		Lag                *uint64
-	}
-	Rules struct {
+	Members    []admin.Member
+	Rules      struct {
 		Active, Newest int
 		WaitingFor     string `json:"waiting_for"`
 	}
-	Places *admin.Places // nil from the first release
+	Places       *admin.Places // nil from the first release
+	SurvivesLoss *bool         `json:"survives_loss"` // nil from releases 1.0.0 and 1.1.0
+
+	// hasUncheckedDisk is set by askUnreported if some member does not check its own disk.
+	hasUncheckedDisk bool
 }
+
+// released reports whether the server runs release 1.0.0 or 1.1.0.
+func (s *serverStatus) released() bool { return s.SurvivesLoss == nil }
 
 func (s *serverStatus) leads() bool { return s.Role == "single" || s.Role == "leader" && s.Ready }
 
@@ -58,6 +60,9 @@ func (f *statusFlags) Run(a *adminClient, out *output) (err error) {
 	if out.json {
 		a.announce(out, s.server)
 		return out.print("%s", s.body)
+	}
+	if s.Cluster != "" && s.Ready {
+		a.askUnreported(s)
 	}
 	parts := []string{out.paint.as(s.verdict()) + "\n"}
 	if s.Cluster != "" {
@@ -80,35 +85,43 @@ func checkReady(a *adminClient, out *output) error {
 
 // verdict says in one line whether all is well.
 func (s *serverStatus) verdict() (textStyle, string) {
-	var problems []string
-	for _, m := range s.Members {
-		if !m.Up {
-			problems = append(problems, fmt.Sprintf("node %d is down", m.Node))
-		} else if m.Role == "learner" {
-			problems = append(problems, fmt.Sprintf("node %d does not vote yet", m.Node))
-		}
-	}
+	cluster := admin.Assess(s.Members)
 	switch {
 	case !s.Ready:
 		return red, "NOT READY: " + s.NotReady
 	case s.Cluster == "":
 		return green, "OK: the standalone server is ready"
-	case len(problems) > 0:
-		return yellow, fmt.Sprintf("DEGRADED: cluster %s has a leader, but %s", s.Cluster, strings.Join(problems, " and "))
+	case cluster.Summary() != "":
+		return yellow, fmt.Sprintf("DEGRADED: cluster %s has a leader, but %s", s.Cluster, cluster.Summary())
 	}
-	return green, fmt.Sprintf("OK: cluster %s has a leader, and all %d members are up", s.Cluster, len(s.Members))
+	verdict := fmt.Sprintf("OK: cluster %s has a leader, and all %d members are up", s.Cluster, len(s.Members))
+	if s.hasUncheckedDisk {
+		return green, verdict + "; members of an older release do not check their disks"
+	}
+	return green, verdict + "; it would survive the loss of any one"
+}
+
+// memberState is the column STATE.
+func (s *serverStatus) memberState(m *admin.Member) (textStyle, string) {
+	switch {
+	case m.Condition == admin.ConditionDiskHung, m.Condition == admin.ConditionStoreLost:
+		return red, m.Condition
+	case !m.Up && m.Node == s.Node:
+		return yellow, "unready"
+	case !m.Up:
+		return red, "down"
+	case m.Condition != "" && m.Condition != m.Role:
+		return yellow, m.Condition
+	}
+	return plain, "up"
 }
 
 func (s *serverStatus) memberTable() *table {
 	var t table
 	t.add(bold, "NODE", "ROLE", "STATE", "LAG", "ADDRESS", "HTTP")
 	for _, m := range s.Members {
-		seen, state, lag, link := plain, "up", "-", "-"
-		if !m.Up && m.Node == s.Node {
-			seen, state = yellow, "unready"
-		} else if !m.Up {
-			seen, state = red, "down"
-		}
+		seen, state := s.memberState(&m)
+		lag, link := "-", "-"
 		if m.Lag != nil {
 			lag = strconv.FormatUint(*m.Lag, 10)
 		}

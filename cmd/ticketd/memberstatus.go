@@ -3,6 +3,7 @@ package main
 import (
 	"ticketing/admin"
 	"ticketing/consensus"
+	"ticketing/node"
 	"ticketing/storage"
 )
 
@@ -11,7 +12,8 @@ func (s *source) members(self *admin.Status, v *loopSnapshot) []admin.Member {
 	st := &v.node.Consensus
 	lag := uint64(st.Heard - st.Applied)
 	if s.member == nil {
-		return []admin.Member{{Node: 1, Client: self.Leader, Role: storage.ModeSingle.String(), Up: self.Ready, Lag: &lag}}
+		return []admin.Member{{Node: 1, Client: self.Leader, Role: storage.ModeSingle.String(), Up: self.Ready, Lag: &lag,
+			Condition: conditionNames[v.node.Health[0].Condition], Unreached: []int{}}}
 	}
 	var list []admin.Member
 	for i := range s.member.members {
@@ -28,6 +30,7 @@ func (s *source) members(self *admin.Status, v *loopSnapshot) []admin.Member {
 				one.Role = consensus.RoleLeader.String()
 			}
 		}
+		describeHealth(&one, &v.node.Health[i])
 		list = append(list, one)
 	}
 	return list
@@ -42,5 +45,23 @@ func describeFollower(m *admin.Member, f *consensus.Follower, commit consensus.S
 	if f.Has != 0 {
 		lag := uint64(commit - min(commit, f.Has))
 		m.Lag = &lag
+	}
+}
+
+var conditionNames = map[node.Condition]string{
+	node.Behind:    admin.ConditionBehind,
+	node.Learner:   admin.ConditionLearner,
+	node.Stopping:  admin.ConditionStopping,
+	node.DiskHung:  admin.ConditionDiskHung,
+	node.StoreLost: admin.ConditionStoreLost,
+}
+
+// describeHealth fills in what the members have reported.
+func describeHealth(m *admin.Member, h *node.MemberHealth) {
+	m.Condition, m.Unreached, m.Unreported = conditionNames[h.Condition], []int{}, h.Reaches == nil
+	for i, reaches := range h.Reaches {
+		if !reaches {
+			m.Unreached = append(m.Unreached, i+1)
+		}
 	}
 }

@@ -5,10 +5,10 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"ticketing/admin"
 	"ticketing/consensus"
 	"ticketing/lock"
 	"ticketing/node"
-	"ticketing/storage"
 )
 
 func writeNodeMetrics(w io.Writer, n *node.Status, now lock.Time) {
@@ -43,21 +43,34 @@ func writeNodeMetrics(w io.Writer, n *node.Status, now lock.Time) {
 }
 
 // writeClusterMetrics writes the metrics that only cluster members have.
-func writeClusterMetrics(w io.Writer, n *node.Status) {
+func writeClusterMetrics(w io.Writer, n *node.Status, cluster admin.Assessment) {
+	metrics.WriteGaugeUint64(w, "ticketd_cluster_faults", uint64(len(cluster.Faults)))
 	metrics.WriteGaugeUint64(w, "ticketd_ballot_round", n.Consensus.Ballot.Round)
 	metrics.WriteGaugeUint64(w, "ticketd_leader_node", uint64(n.Consensus.Leader))
 	metrics.WriteCounterUint64(w, "ticketd_reigns_total", n.Counts.Terms)
 	metrics.WriteCounterUint64(w, "ticketd_leader_changes_total", n.Counts.LeaderChanges)
 	for role := consensus.RoleFollower; role <= consensus.RoleLearner; role++ {
-		is := uint64(0)
-		if n.Consensus.Role == role {
-			is = 1
-		}
-		metrics.WriteGaugeUint64(w, `ticketd_role{role="`+role.String()+`"}`, is)
+		writeFlag(w, `ticketd_role{role="`+role.String()+`"}`, n.Consensus.Role == role)
 	}
 }
 
-func writeStoreMetrics(w io.Writer, f storage.Stats) {
+// writeFlag writes a gauge that is 1 or 0.
+func writeFlag(w io.Writer, name string, set bool) {
+	value := uint64(0)
+	if set {
+		value = 1
+	}
+	metrics.WriteGaugeUint64(w, name, value)
+}
+
+func writeStoreMetrics(w io.Writer, h *storeHealth) {
+	condition := h.condition()
+	writeFlag(w, "ticketd_disk_hung", condition == node.DiskHung)
+	writeFlag(w, "ticketd_store_lost", condition == node.StoreLost)
+	if condition != node.Healthy {
+		return // Stats could block, and the failed scrape would hide the cause
+	}
+	f := h.store.Stats()
 	metrics.WriteGaugeUint64(w, "ticketd_disk_free_bytes", f.FreeBytes)
 	metrics.WriteGaugeUint64(w, "ticketd_disk_size_bytes", f.TotalBytes)
 	metrics.WriteGaugeUint64(w, "ticketd_store_bytes", f.StoreBytes)

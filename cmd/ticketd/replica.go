@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -30,6 +31,9 @@ type replica struct {
 	node  *node.Node
 	store *storage.Store // nil with --memory
 	clock func() consensus.MonotonicTime
+
+	health     *storeHealth // nil with --memory
+	stopProbes context.CancelFunc
 }
 
 // openReplica opens the store and recovers the node from it.
@@ -49,8 +53,13 @@ func openReplica(f *serveFlags, m *membership, log *logger) (*replica, error) {
 		if err != nil {
 			return nil, err
 		}
+		r.health = &storeHealth{r.store, max(diskPatience, f.ElectionTimeout)}
+		var probing context.Context
+		probing, r.stopProbes = context.WithCancel(context.Background())
+		go r.health.probe(probing)
 	}
 	cfg, err := f.nodeConfig(m, recovered, log)
+	cfg.StoreCondition = r.health.condition
 	if err == nil && recovered.Membership != nil {
 		_, err = decodeMembershipRecord(recovered.Membership)
 	}
@@ -65,8 +74,15 @@ func openReplica(f *serveFlags, m *membership, log *logger) (*replica, error) {
 
 // storeFailed exits the process: the disk's state is unknown until a restart reads it.
 // Acknowledged data is durable.
+//
+// A server whose store is lost stays up instead, with its writes blocked. Its supervisor
+// would restart it, and a standalone server would then create a store with every lock free.
 func storeFailed(log *logger) func(error) {
 	return func(err error) {
+		if errors.Is(err, storage.ErrLost) {
+			log.Error("the store is lost; this server acknowledges nothing more", "error", err)
+			return
+		}
 		log.Error("storage failure; exiting (acknowledged data is safe)", "error", err)
 		log.exit()
 	}
@@ -113,5 +129,6 @@ func (r *replica) close() error {
 	if r.store == nil {
 		return nil
 	}
+	r.stopProbes()
 	return r.store.Close()
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,18 +91,21 @@ func (s *source) health(ctx context.Context) (alive bool, notReady error) {
 	if l == nil {
 		return false, errStarting
 	}
+	if err := l.replica.health.fault(); err != nil {
+		return true, err
+	}
 	v, err := l.visit(ctx)
 	switch {
 	case err == nil:
 		return true, s.readiness(&v.node)
-	case l.replica.store != nil && l.replica.store.Writing():
+	case l.replica.store != nil && l.replica.store.Waiting() > 0:
 		return true, errors.New("event loop is not responding: it is waiting for the disk")
 	}
 	return false, fmt.Errorf("event loop is not responding: %w", err)
 }
 
 // readiness returns nil if the node can serve or redirect clients, or the reason why
-// not.
+// not. It leaves the store aside, because a follower forwards HTTP lock calls without it.
 func (s *source) readiness(n *node.Status) error {
 	switch {
 	case s.stopping.Load():
@@ -136,8 +140,13 @@ func (s *source) status(ctx context.Context) (admin.Status, error) {
 	}
 	v, err := l.visit(ctx)
 	if err != nil {
-		return admin.Status{}, err
+		return admin.Status{}, cmp.Or(l.replica.health.fault(), err)
 	}
+	return s.describe(l, &v), nil
+}
+
+// describe puts a copy of the node's state into the terms of the HTTP API.
+func (s *source) describe(l *runningServer, v *loopSnapshot) admin.Status {
 	n := &v.node
 	status := admin.Status{
 		Version:    version,
@@ -163,21 +172,22 @@ func (s *source) status(ctx context.Context) (admin.Status, error) {
 
 		Fingerprint: hexFingerprint(s.member),
 	}
-	if err := s.readiness(n); err != nil {
+	if err := cmp.Or(l.replica.health.fault(), s.readiness(n)); err != nil {
 		status.Ready, status.NotReady = false, err.Error()
 	}
 	if m := s.member; m != nil {
 		status.Mode, status.Cluster, status.Node = storage.ModeCluster.String(), m.cluster, int(m.self)
 		status.Role, status.Leader, status.LeaderHTTP = n.Consensus.Role.String(), n.Leader, m.httpOf(n.Consensus.Leader)
 	}
-	status.Members = s.members(&status, &v)
+	status.Members = s.members(&status, v)
 	for _, d := range n.Digests {
 		status.Digests = append(status.Digests, admin.Digest{Index: uint64(d.Slot), Hash: fmt.Sprintf("%016x", d.Hash)})
 	}
-	return status, nil
+	return status
 }
 
-// metrics writes all metrics. Only the node's are missing if the event loop hangs.
+// metrics writes all metrics. The node's are missing if the event loop hangs, and most of
+// the store's if the disk does.
 func (s *source) metrics(ctx context.Context, w io.Writer) {
 	s.set.WritePrometheus(w)
 	metrics.WriteCounterUint64(w, "ticketd_log_lines_dropped_total", s.log.out.dropped.Load())
@@ -186,11 +196,11 @@ func (s *source) metrics(ctx context.Context, w io.Writer) {
 			writeNodeMetrics(w, &v.node, v.now)
 			v.table.write(w, v.node.Serving)
 			if s.member != nil {
-				writeClusterMetrics(w, &v.node)
+				writeClusterMetrics(w, &v.node, admin.Assess(s.describe(l, &v).Members))
 			}
 		}
 		if l.replica.store != nil {
-			writeStoreMetrics(w, l.replica.store.Stats())
+			writeStoreMetrics(w, l.replica.health)
 		}
 	}
 	metrics.WriteProcessMetrics(w)

@@ -14,15 +14,16 @@ import (
 	"ticketing/test/need"
 )
 
-// stallVariable names a file. Once it exists, the server's disk hangs.
+// stallVariable names a file. While it exists, the server's disk hangs.
 const stallVariable = "STALL_DISK_IF_EXISTS"
 
 func stallingFS(trigger string) vfs.FS {
 	return errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(errorfs.Op) error {
-		if _, err := os.Stat(trigger); err == nil {
-			select {}
+		for ; ; <-time.After(50 * time.Millisecond) {
+			if _, err := os.Stat(trigger); err != nil {
+				return nil
+			}
 		}
-		return nil
 	}))
 }
 
@@ -37,7 +38,7 @@ func serveAndStall(t *testing.T) (*server, *fakeSystemd) {
 	return s, systemd
 }
 
-// The server is idle, so closing the store is the first thing to hang.
+// The server is idle, so only closing the store waits for the disk.
 func TestStopDoesNotWaitForAStalledDisk(t *testing.T) {
 	t.Parallel()
 	s, systemd := serveAndStall(t)

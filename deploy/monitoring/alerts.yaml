@@ -25,6 +25,44 @@ groups:
         annotations:
           summary: "no leader: locks cannot be acquired"
           runbook: docs/OPERATIONS.md#log-messages
+      - alert: TicketdDegraded
+        # Each member reports the whole cluster. The window bridges a fault that comes and goes.
+        expr: max(avg_over_time(ticketd_cluster_faults[1m])) > 0.25
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "a member or a link is faulty, and another failure may stop the cluster: run ticket status, and restart no healthy member"
+          runbook: docs/OPERATIONS.md#cluster-health
+      - alert: TicketdMemberKeepsDialling
+        # Releases 1.0.0 and 1.1.0 do not report their links, and one that is refused or silent
+        # counts as connected for much of the time.
+        expr: increase(ticketd_peer_dials_total[1m]) > 2 unless ticketd_cluster_faults
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot keep a connection to another member: run ticket status"
+          runbook: docs/OPERATIONS.md#cluster-health
+      - alert: TicketdDiskHung
+        expr: ticketd_disk_hung == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "the disk of {{ $labels.instance }} does not answer: this server can neither grant nor vote"
+          runbook: docs/OPERATIONS.md#disk-failures
+      - alert: TicketdStoreLost
+        expr: ticketd_store_lost == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "the store of {{ $labels.instance }} was deleted or replaced: read the runbook before you restart it"
+          runbook: docs/OPERATIONS.md#disk-failures
+      - alert: TicketdStuck
+        # The number of keys is missing while the event loop does not respond.
+        expr: up{job="ticketd"} == 1 unless ticketd_keys unless ticketd_disk_hung == 1 unless ticketd_store_lost == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} answers HTTP but decides no requests: check its disk, its CPU and its log"
+          runbook: docs/OPERATIONS.md#disk-failures
       - alert: TicketdLeaderChangesOften
         expr: max(increase(ticketd_leader_changes_total[15m])) > 5
         labels: {severity: warning}

@@ -33,3 +33,29 @@ tests:
           - {labels: '{alertname="TicketdHoldsLong"}', value: 1}
           - {labels: '{alertname="TicketdWaitsLong"}', value: 1}
       - {eval_time: 55m, expr: 'ALERTS{alertname="TicketdLockHeldTooLong"}', exp_samples: []}
+  # Sick servers. Each fault begins after ten minutes and ends after twenty.
+  - interval: 15s
+    input_series:
+      - {series: 'up{job="ticketd",instance="hung"}', values: 1x120}
+      - {series: 'ticketd_keys{job="ticketd",instance="hung"}', values: 0x39 stale _x39 0x40}
+      - {series: 'ticketd_disk_hung{job="ticketd",instance="hung"}', values: 0x39 1x39 0x40}
+      - {series: 'up{job="ticketd",instance="lost"}', values: 1x120}
+      - {series: 'ticketd_keys{job="ticketd",instance="lost"}', values: 0x39 stale _x39 0x40}
+      - {series: 'ticketd_store_lost{job="ticketd",instance="lost"}', values: 0x39 1x39 0x40}
+      - {series: 'up{job="ticketd",instance="released"}', values: 1x120}
+      - {series: 'ticketd_keys{job="ticketd",instance="released"}', values: 0x39 stale _x39 0x40}
+      - {series: 'ticketd_peer_dials_total{job="ticketd",instance="released"}', values: 2x39 2+5x39 200x40}
+      # A restart of 45 seconds, in the third minute, raises nothing.
+      - {series: 'ticketd_cluster_faults{job="ticketd",instance="member"}', values: 0x7 1x2 0x28 1x39 0x40}
+      - {series: 'ticketd_peer_dials_total{job="ticketd",instance="member"}', values: 2x39 2+5x39 200x40}
+    promql_expr_test:
+      - {eval_time: 9m, expr: 'count_over_time(ALERTS{alertstate="firing"}[9m])', exp_samples: []}
+      - eval_time: 15m
+        expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="TicketdDegraded"}', value: 1}
+          - {labels: '{alertname="TicketdMemberKeepsDialling", instance="released"}', value: 1}
+          - {labels: '{alertname="TicketdDiskHung", instance="hung"}', value: 1}
+          - {labels: '{alertname="TicketdStoreLost", instance="lost"}', value: 1}
+          - {labels: '{alertname="TicketdStuck", instance="released"}', value: 1}
+      - {eval_time: 25m, expr: ALERTS, exp_samples: []}

@@ -1,0 +1,137 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Assessment says how a cluster would cope with a failure.
+type Assessment struct {
+	// Faults are what is known to be wrong, worst first.
+	Faults []Fault
+	// SurvivesLoss is true if, whichever member is lost, another can lead a healthy majority.
+	SurvivesLoss bool
+	// Doubt says why SurvivesLoss is false although no fault is known. It is empty otherwise.
+	Doubt string
+}
+
+// Fault is one thing that is wrong with some members. The texts begin in lower case.
+type Fault struct {
+	Title, What string
+	forS        float64 // 0: not known
+}
+
+// memberFaults are the faults of single members, worst first. In the texts, %s is the members.
+var memberFaults = []struct {
+	state, title, one, several string
+}{
+	{ConditionStoreLost, "without a store", "%s has lost its store", "%s have lost their stores"},
+	{ConditionDiskHung, "stalled", "the disk of %s hangs", "the disks of %s hang"},
+	{stateDown, "down", "%s does not answer", "%s do not answer"},
+	{ConditionStopping, "stopping", "%s is stopping", "%s are stopping"},
+	{ConditionLearner, "joining", "%s does not vote yet", "%s do not vote yet"},
+	{ConditionBehind, "behind", "%s is behind", "%s are behind"},
+}
+
+const stateDown = "down"
+
+// state returns the worst that is known about a member, or "" if it is healthy.
+func (m *Member) state() string {
+	switch {
+	case m.Condition == ConditionStoreLost, m.Condition == ConditionDiskHung:
+		return m.Condition // it may be why the member does not answer
+	case !m.Up:
+		return stateDown
+	case m.Role == "learner":
+		return ConditionLearner
+	}
+	return m.Condition
+}
+
+// Assess judges a cluster by what one of its members knows.
+func Assess(members []Member) Assessment {
+	a := Assessment{Faults: append(faultsOfMembers(members), faultsOfLinks(members)...), SurvivesLoss: true}
+	var unreported []Member
+	for _, m := range members {
+		a.SurvivesLoss = a.SurvivesLoss && survivesWithout(members, m.Node)
+		if m.Unreported {
+			unreported = append(unreported, m)
+		}
+	}
+	if !a.SurvivesLoss && a.Faults == nil && len(unreported) > 1 {
+		a.Doubt = "it is unknown whether " + nameNodes(unreported) + " reach each other"
+	}
+	return a
+}
+
+// Summary lists the faults, or else gives the doubt. It is empty if all is well.
+func (a *Assessment) Summary() string {
+	var texts []string
+	for _, f := range a.Faults {
+		texts = append(texts, f.What)
+	}
+	return strings.Join(texts, ", and ") + a.Doubt
+}
+
+func faultsOfMembers(members []Member) (faults []Fault) {
+	for _, kind := range memberFaults {
+		sick := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.state() != kind.state })
+		if len(sick) == 0 {
+			continue
+		}
+		text, forS := kind.one, sick[0].DownS
+		for _, m := range sick[1:] {
+			text, forS = kind.several, min(forS, m.DownS)
+		}
+		faults = append(faults, Fault{nameNodes(sick) + " " + kind.title, fmt.Sprintf(text, nameNodes(sick)), forS})
+	}
+	return faults
+}
+
+// faultsOfLinks leaves out members that are down, which nobody is expected to reach.
+func faultsOfLinks(members []Member) (faults []Fault) {
+	for i, a := range members {
+		for _, b := range members[i+1:] {
+			if a.Up && b.Up && separated(&a, &b) {
+				pair := nameNodes([]Member{a, b})
+				faults = append(faults, Fault{Title: pair + " disconnected", What: pair + " do not reach each other"})
+			}
+		}
+	}
+	return faults
+}
+
+// separated needs the word of only one side: a member reaches another if it gets answers,
+// and that takes both directions.
+func separated(a, b *Member) bool {
+	return slices.Contains(a.Unreached, b.Node) || slices.Contains(b.Unreached, a.Node)
+}
+
+// survivesWithout reports whether some healthy member is known to reach a healthy majority.
+func survivesWithout(members []Member, lost int) bool {
+	voters := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.Node == lost || m.state() != "" })
+	return slices.ContainsFunc(voters, func(leader Member) bool {
+		votes := 0
+		for _, m := range voters {
+			if m.Node == leader.Node || !separated(&leader, &m) && !(leader.Unreported && m.Unreported) {
+				votes++
+			}
+		}
+		return votes > len(members)/2
+	})
+}
+
+// nameNodes returns "node 1", "nodes 1 and 2" or "nodes 1, 2 and 3".
+func nameNodes(members []Member) string {
+	var numbers []string
+	for _, m := range members {
+		numbers = append(numbers, strconv.Itoa(m.Node))
+	}
+	last := len(numbers) - 1
+	if last == 0 {
+		return "node " + numbers[0]
+	}
+	return "nodes " + strings.Join(numbers[:last], ", ") + " and " + numbers[last]
+}

@@ -1,0 +1,43 @@
+package admin
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestAssessSaysWhatIsWrongAndWhetherALossIsSurvived(t *testing.T) {
+	for _, c := range []struct {
+		members  string   // see clusterStatus
+		cut      [][2]int // the first does not reach the second
+		summary  string
+		survives bool
+	}{
+		{"uuu", nil, "", true},
+		{"uuu", [][2]int{{3, 2}}, "nodes 2 and 3 do not reach each other", false},
+		{"uud", [][2]int{{1, 3}, {2, 3}}, "node 3 does not answer", false},
+		{"uhu", nil, "the disk of node 2 hangs", false},
+		{"ubx", nil, "node 3 has lost its store, and node 2 is behind", false},
+		{"uls", nil, "node 3 is stopping, and node 2 does not vote yet", false},
+		{"uur", nil, "", true},
+		{"uur", [][2]int{{2, 3}}, "nodes 2 and 3 do not reach each other", false},
+		{"urr", nil, "it is unknown whether nodes 2 and 3 reach each other", false},
+		{"uuuuh", nil, "the disk of node 5 hangs", true},
+		{"uuuhh", nil, "the disks of nodes 4 and 5 hang", false},
+		{"uuuuu", [][2]int{{2, 3}}, "nodes 2 and 3 do not reach each other", true},
+		{"uuuud", [][2]int{{2, 3}, {2, 4}}, "node 5 does not answer, and nodes 2 and 3 do not reach each other, and nodes 2 and 4 do not reach each other", false},
+		{"uurrr", nil, "", true},
+		{"urrrr", nil, "it is unknown whether nodes 2, 3, 4 and 5 reach each other", false},
+	} {
+		s := clusterStatus(c.members)
+		for _, link := range c.cut {
+			m := &s.Members[link[0]-1]
+			m.Unreached = append(m.Unreached, link[1])
+		}
+		if a := Assess(s.Members); a.Summary() != c.summary || a.SurvivesLoss != c.survives {
+			t.Errorf("%s with %v cut: %q, survives: %v", c.members, c.cut, a.Summary(), a.SurvivesLoss)
+		}
+		if p := diagnose(&s); (p == nil) != (c.summary == "") || p != nil && !strings.EqualFold(p.What, c.summary) {
+			t.Errorf("%s with %v cut: the problem is %+v", c.members, c.cut, p)
+		}
+	}
+}

@@ -1,0 +1,144 @@
+package node
+
+import "ticketing/consensus"
+
+// health lets each member see the whole cluster. A leader cannot tell from its own traffic
+// that two followers do not reach each other, or that an idle follower's disk hangs, so all
+// members exchange reports.
+type health struct {
+	own     report // as of the last check
+	checkAt consensus.MonotonicTime
+
+	// A member that lacks the slot overdue is behind. At markAt, marked takes its place,
+	// and the newest chosen slot is marked.
+	overdue, marked consensus.Slot
+	markAt          consensus.MonotonicTime
+}
+
+// reportExchange is the reports to and from one other member.
+type reportExchange struct {
+	sent   report
+	sendAt consensus.MonotonicTime // when to repeat it
+
+	received report
+	arrived  bool                    // in this round
+	expires  consensus.MonotonicTime // when received stops counting
+	wasUp    bool
+}
+
+// MemberHealth is what a node knows about a member, from all reports and its own view.
+type MemberHealth struct {
+	Condition Condition
+	// Reaches says by NodeID-1 which members answer it, including itself. It is nil if the
+	// member does not report: it is down, or runs release 1.0.0 or 1.1.0.
+	Reaches []bool
+}
+
+// checkHealth renews this node's report when that is due.
+func (n *Node) checkHealth() {
+	h := &n.health
+	if n.now < h.checkAt {
+		return
+	}
+	if n.now >= h.markAt {
+		h.overdue, h.marked = h.marked, n.core.State().Heard
+		h.markAt = n.now + behindIntervals*n.cfg.PingInterval
+	}
+	h.own, h.checkAt = n.ownReport(), n.now+n.cfg.PingInterval/checksPerInterval
+}
+
+// exchangeReports dates what m has reported, and says whether to send it this node's report:
+// after each change, and once in a ping interval because messages may be lost.
+func (n *Node) exchangeReports(m *member) (send bool) {
+	x := &m.watchdog.reports
+	switch {
+	case x.arrived:
+		x.expires = n.now + silentIntervals*n.cfg.PingInterval
+	case x.wasUp && !m.watchdog.up:
+		x.expires = 0 // it may come back as another process
+	}
+	x.arrived, x.wasUp = false, m.watchdog.up
+	if x.sent == n.health.own && n.now < x.sendAt {
+		return false
+	}
+	x.sent, x.sendAt = n.health.own, n.now+n.cfg.PingInterval
+	return true
+}
+
+// reportOf returns another member's report, or nil if there is no current one.
+func (n *Node) reportOf(m *member) *report {
+	if x := &m.watchdog.reports; m.watchdog.up && n.now < x.expires {
+		return &x.received
+	}
+	return nil
+}
+
+// ownReport says what this node sees for itself. It passes on nothing that it was told.
+func (n *Node) ownReport() (r report) {
+	self := &r[n.cfg.Consensus.Node-1]
+	self.reaches, self.condition = true, n.ownCondition()
+	followers := n.core.Followers()
+	for i := range n.others {
+		m := &n.others[i]
+		r[m.id-1].reaches = m.watchdog.up
+		if followers != nil && m.watchdog.up {
+			r[m.id-1].condition = n.followerCondition(m, &followers[m.id-1])
+		}
+	}
+	return r
+}
+
+func (n *Node) ownCondition() Condition {
+	if n.cfg.StoreCondition != nil {
+		if c := n.cfg.StoreCondition(); c != Healthy {
+			return c
+		}
+	}
+	switch st := n.core.State(); {
+	case n.drain.started:
+		return Stopping
+	case st.Role == consensus.RoleLearner:
+		return Learner
+	case n.behind(st.Applied):
+		return Behind
+	}
+	return Healthy
+}
+
+// followerCondition is the leader's judgement of a member that answers its pings.
+func (n *Node) followerCondition(m *member, f *consensus.Follower) Condition {
+	switch {
+	case f.Learner:
+		return Learner
+	case !f.Alive || n.behind(f.Has):
+		return Behind
+	case n.reportOf(m) == nil && f.Durable < n.health.overdue:
+		// It receives entries but does not sync them. A lost acknowledgement looks the same
+		// until the next entry, so a member that reports on its own disk is believed.
+		return DiskHung
+	}
+	return Healthy
+}
+
+// behind reports whether a member that has the log up to a slot is behind.
+func (n *Node) behind(has consensus.Slot) bool {
+	return has < n.health.overdue || has+behindEntries < n.core.State().Heard
+}
+
+// clusterHealth combines the current reports.
+func (n *Node) clusterHealth() []MemberHealth {
+	members := make([]MemberHealth, n.cfg.Consensus.Members)
+	add := func(from consensus.NodeID, r *report) {
+		for i := range members {
+			members[from-1].Reaches = append(members[from-1].Reaches, r[i].reaches)
+			members[i].Condition = max(members[i].Condition, r[i].condition)
+		}
+	}
+	add(n.cfg.Consensus.Node, new(n.ownReport()))
+	for i := range n.others {
+		if r := n.reportOf(&n.others[i]); r != nil {
+			add(n.others[i].id, r)
+		}
+	}
+	return members
+}

@@ -1,0 +1,125 @@
+package node
+
+import (
+	"math"
+	"reflect"
+	"testing"
+
+	"ticketing/consensus"
+	"ticketing/node/edge"
+)
+
+// noticeTime is how long the members may take to learn of a fault, or of its end.
+const noticeTime = 6 * testElection
+
+// healthyTrio returns a cluster with its leader and its followers.
+func healthyTrio(t *testing.T, change ...func(*Config)) (tr *trio, leader, a, b *replica) {
+	tr = newTrio(t, change...)
+	leader = tr.leader(nil)
+	tr.wait(noticeTime)
+	tr.expectHealth(tr.replicas[:], func([]MemberHealth) {})
+	return tr, leader, tr.replicas[leader.id()%3], tr.replicas[(leader.id()+1)%3]
+}
+
+// expectHealth checks that the observers see a healthy cluster, except for the faults.
+func (tr *trio) expectHealth(observers []*replica, faults func(want []MemberHealth)) {
+	tr.t.Helper()
+	want := make([]MemberHealth, 3)
+	for i := range want {
+		want[i].Reaches = []bool{true, true, true}
+	}
+	faults(want)
+	for _, r := range observers {
+		if got := r.node.Status().Health; !reflect.DeepEqual(got, want) {
+			tr.t.Errorf("node %d sees %v, want %v", r.id(), got, want)
+		}
+	}
+}
+
+func (tr *trio) write(leader *replica) {
+	leader.acquire(leader.open(edge.V2{}), "k", 0, 60, 1)
+	tr.wait(noticeTime)
+}
+
+func TestTheLeaderLearnsOfAOneWayLinkBetweenItsFollowers(t *testing.T) {
+	tr, leader, a, b := healthyTrio(t)
+	tr.drop = func(from consensus.NodeID, s *consensus.Send) bool { return from == a.id() && s.To == b.id() }
+	tr.wait(noticeTime)
+	tr.expectHealth([]*replica{leader}, func(want []MemberHealth) {
+		want[a.id()-1].Reaches[b.id()-1], want[b.id()-1].Reaches[a.id()-1] = false, false
+	})
+	tr.drop = nil
+	tr.wait(noticeTime)
+	tr.expectHealth(tr.replicas[:], func([]MemberHealth) {})
+}
+
+func TestAllMembersLearnOfASickStoreInAnIdleCluster(t *testing.T) {
+	var stores [3]Condition
+	tr, _, _, _ := healthyTrio(t, func(cfg *Config) {
+		cfg.StoreCondition = func() Condition { return stores[cfg.Consensus.Node-1] }
+	})
+	for i := range stores {
+		for _, stores[i] = range []Condition{DiskHung, StoreLost, Healthy} {
+			tr.wait(testElection / 2) // a change does not wait for the next ping
+			tr.expectHealth(tr.replicas[:], func(want []MemberHealth) { want[i].Condition = stores[i] })
+		}
+	}
+}
+
+func TestAFollowerThatGetsNoEntriesIsBehind(t *testing.T) {
+	tr, leader, a, _ := healthyTrio(t)
+	tr.drop = func(_ consensus.NodeID, s *consensus.Send) bool {
+		return s.To == a.id() && s.Message.Type == consensus.MsgAccept
+	}
+	tr.write(leader)
+	tr.expectHealth(tr.replicas[:], func(want []MemberHealth) { want[a.id()-1].Condition = Behind })
+	tr.drop = nil
+	tr.wait(noticeTime)
+	tr.expectHealth(tr.replicas[:], func([]MemberHealth) {})
+}
+
+func TestMissingAcknowledgementsMeanAHungDiskOnlyInAReleasedMember(t *testing.T) {
+	tr, leader, a, b := healthyTrio(t)
+	released := false
+	tr.drop = func(from consensus.NodeID, s *consensus.Send) bool {
+		if _, isReport := reportIn(&s.Message); isReport && released && from == a.id() {
+			s.Message = consensus.Ping(from)
+		}
+		return from == a.id() && s.Message.Type == consensus.MsgAccepted
+	}
+	tr.write(leader)
+	tr.expectHealth(tr.replicas[:], func([]MemberHealth) {})
+	released = true
+	tr.wait(noticeTime)
+	tr.expectHealth([]*replica{leader, b}, func(want []MemberHealth) { want[a.id()-1] = MemberHealth{Condition: DiskHung} })
+}
+
+func TestTheReportOfAMemberThatIsDownDoesNotCount(t *testing.T) {
+	tr, leader, a, b := healthyTrio(t)
+	tr.cut = a.id()
+	tr.wait(noticeTime)
+	tr.expectHealth([]*replica{leader, b}, func(want []MemberHealth) {
+		want[a.id()-1].Reaches = nil
+		want[leader.id()-1].Reaches[a.id()-1], want[b.id()-1].Reaches[a.id()-1] = false, false
+	})
+}
+
+// Release 1.0.0 treats a ping as a pre-vote. It offers a snapshot if the commit index plus 1
+// is below its log, and campaigns if the promise is above its own.
+func TestAReportIsAHarmlessPingToAReleasedMember(t *testing.T) {
+	for _, r := range []report{{}, {{true, StoreLost}, {false, Behind}, {true, Healthy}, {true, Learner}, {true, DiskHung}}} {
+		m := r.ping(2)
+		if got, ok := reportIn(&m); !ok || got != r {
+			t.Errorf("%v arrives as %v, %v", r, got, ok)
+		}
+		if m.Commit < 1<<62 || m.Commit > math.MaxInt64 {
+			t.Errorf("the commit index is %#x", m.Commit)
+		}
+		if m.Commit = consensus.Ping(2).Commit; !reflect.DeepEqual(m, consensus.Ping(2)) {
+			t.Errorf("more than the commit index differs from a ping: %+v", m)
+		}
+	}
+	if r, ok := reportIn(new(consensus.Ping(2))); ok {
+		t.Errorf("a released member's ping is taken for the report %v", r)
+	}
+}

@@ -1,0 +1,62 @@
+package node
+
+import "ticketing/consensus"
+
+// Condition is what keeps a running member from standing in for one that fails. Of two
+// that apply, the higher is reported. The values are sent between members.
+type Condition uint8
+
+// The conditions of a member.
+const (
+	Healthy Condition = iota
+	Behind            // it lacks entries that were chosen a while ago
+	Learner           // it has no vote
+	Stopping
+	DiskHung
+	StoreLost
+)
+
+// report is what one member tells the others about the cluster's health. It only informs
+// operators: no decision of the cluster depends on it.
+//
+// Released members reject new messages, so it travels in the commit index of a ping, which
+// they only require to be huge. From the top, that has the bits 0110 and, in the low five
+// bytes, one byte for each member: reachesBit, and the condition below it.
+type report [membersMax]struct {
+	reaches   bool // the member answers the sender, or is the sender
+	condition Condition
+}
+
+const (
+	membersMax = 5
+
+	reportMark      = 0b0110
+	reportMarkShift = 60
+	reachesBit      = 0x80
+)
+
+// ping returns a ping that carries r.
+func (r *report) ping(from consensus.NodeID) consensus.Message {
+	m := consensus.Ping(from)
+	m.Commit = reportMark << reportMarkShift
+	for i, member := range r {
+		b := consensus.Slot(member.condition)
+		if member.reaches {
+			b |= reachesBit
+		}
+		m.Commit |= b << (8 * i)
+	}
+	return m
+}
+
+// reportIn returns the report that m carries, if any.
+func reportIn(m *consensus.Message) (r report, ok bool) {
+	if m.Type != consensus.MsgPreVote || m.Ballot.Round != 0 || m.Commit>>reportMarkShift != reportMark {
+		return r, false
+	}
+	for i := range r {
+		b := byte(m.Commit >> (8 * i))
+		r[i].reaches, r[i].condition = b&reachesBit != 0, Condition(b&^reachesBit)
+	}
+	return r, true
+}

@@ -57,7 +57,8 @@ func (e *Error) Unwrap() []error {
 // restoreAdvice is the only remedy for corruption: a partial store is worse than none,
 // and an old copy has forgotten held locks.
 const restoreAdvice = "no files were modified. Check the disk, then see \"Corruption\" in docs/STORAGE.md:" +
-	" start on a new directory, or in a cluster replace this member's store"
+	" in a cluster replace this member's store; otherwise start on a new directory," +
+	" which gives two holders unless you first stop the holders or wait for the longest lease"
 
 // damaged reports that file is corrupt.
 func damaged(file, format string, args ...any) error {

@@ -67,7 +67,7 @@ func ensureStore(dir string, opt Options) error {
 		return nil
 	case opt.Create:
 		opt.Logger.Warn("creating a NEW, EMPTY store in which every lock is free; "+
-			"if this server has run before, stop it and check --data-dir and its mount", "dir", dir)
+			"if this server has run before, that gives two holders: stop it and check --data-dir and its mount", "dir", dir)
 		return create(dir, opt)
 	}
 	e := &Error{File: dir, What: "no store here", Kind: ErrMissing}

@@ -145,7 +145,7 @@ func (c *Core) Step(from NodeID, m *Message) {
 	if from == 0 || int(from) > c.cfg.Members || from == c.cfg.Node {
 		panic(fmt.Sprintf("BUG: message of member %d to member %d of %d", from, c.cfg.Node, c.cfg.Members))
 	}
-	if c.stepPing(from, m) || !c.acceptsMessage(m) {
+	if c.stepPing(from, m) || c.onProbation() || !c.acceptsMessage(m) {
 		return
 	}
 	if c.promised.Less(m.Promised) {
@@ -216,6 +216,7 @@ func (c *Core) Take(out *Output) {
 	out.WantSnapshot = c.wantSnapshot()
 	out.Writes = c.barrier.take(c.commit, c.log.last(), c.now)
 	out.Hello, c.membership.changed = c.membership.changed, false
+	out.Copies, c.membership.copies = c.membership.copies, nil
 	out.Wake = c.wake()
 	if at := c.snapshot.resumeAt; at != 0 && (out.Wake == 0 || at < out.Wake) {
 		out.Wake = at

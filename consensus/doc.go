@@ -61,7 +61,9 @@
 //	logtime.go     effective entries and log time; apply.go delivers chosen entries
 //	snapshot.go    local snapshots; download.go and upload.go transfer them
 //	transfer.go    leadership transfer
-//	membership.go  the members' stores; hello.go forms the cluster, replace.go changes it
+//	membership.go  the members' stores; forming.go forms the cluster, replace.go changes it
+//	hello.go       how a process introduces itself; admission.go tells it from a copy
+//	probation.go   a new process waits for the others' verdicts
 //	message.go     messages; codec.go and decoder.go encode them
 //	limits.go      all limits
 package consensus

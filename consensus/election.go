@@ -25,11 +25,11 @@ func (c *Core) learnOf(b Ballot) {
 	}
 }
 
-// standForElection starts a pre-vote, unless this node can't vote or its disk is
-// stalled.
+// standForElection starts a pre-vote, unless this node can't vote, is on probation, or
+// has a stalled disk.
 func (c *Core) standForElection() {
 	c.resetElection()
-	if c.stalled() || !c.votes() {
+	if c.stalled() || !c.votes() || c.onProbation() {
 		return
 	}
 	c.preVote()

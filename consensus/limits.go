@@ -9,6 +9,15 @@ const (
 	// it from a stale copy.
 	processHistoryLen = 256
 
+	// helloInterval is how often a member tells the others how far its store has come. An
+	// older state of the store goes unnoticed if it is not older than this. Each hello
+	// costs its receivers a write.
+	helloInterval = oneSecond
+
+	// answersAgainstNewcomer is how many pings in a row a member's process must answer to
+	// show that another one, which has connected meanwhile, runs on a copy.
+	answersAgainstNewcomer = 2
+
 	// MaxPayload is the largest payload of one entry, in bytes.
 	MaxPayload = 1 << 20
 

@@ -149,11 +149,18 @@ func (d *decoder) stores() (stores [maxMembers]StoreID) {
 // stores. It is idle where Config.Store is zero.
 type membership struct {
 	record          MembershipRecord
-	writing         uint64            // the write that makes record durable
-	hello           Hello             // as it is on disk; Node 0: not yet
-	changed         bool              // hello, or whom it is for, has changed since the last Take
-	peers           [maxMembers]Hello // the hellos that this process has accepted
-	replacedMembers votes             // while leading: the members that unapplied entries replace
+	writing         uint64 // the write that makes record durable
+	hello           Hello  // as it is on disk; Node 0: not yet
+	changed         bool   // hello, or whom it is for, has changed since the last Take
+	replacedMembers votes  // while leading: the members that unapplied entries replace
+
+	repeated LastSeen      // what repeatHello reported last
+	repeatAt MonotonicTime // when it may report again
+
+	peers     [maxMembers]Hello    // the last hello of each member's admitted process
+	newcomers [maxMembers]newcomer // never the admitted process
+	copies    []Copy               // found since the last Take
+	probation probation            // of this process
 }
 
 // recoverMembership begins a new incarnation on what the store holds.
@@ -173,6 +180,7 @@ func (c *Core) recoverMembership(stored []byte) {
 	}
 	r.begin(c.cfg.Seed)
 	c.membership.record = r
+	c.membership.probation.waiting = true
 	c.writeMembership()
 }
 

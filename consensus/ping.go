@@ -12,12 +12,15 @@ func Ping(from NodeID) Message {
 }
 
 // stepPing handles a ping or its answer, and reports whether m was one. Learners
-// answer too.
+// answer too. A process that is rejected as stale does not, so that it counts as down.
 func (c *Core) stepPing(from NodeID, m *Message) bool {
 	if m.Ballot.Round != 0 {
 		return false
 	}
-	if m.Type == MsgPreVote {
+	switch {
+	case m.Type == MsgPreVoteAnswer:
+		c.pingAnswered(from)
+	case m.Type == MsgPreVote && c.RejectedAsStale() == 0:
 		c.send(from, Message{Type: MsgPreVoteAnswer, Ballot: m.Ballot})
 	}
 	return m.Type == MsgPreVote || m.Type == MsgPreVoteAnswer

@@ -69,6 +69,7 @@ func TestALearnerCountsForNothing(t *testing.T) {
 	m := replaceStore3(t, sim)
 	sim.quiesceBut(func(p packet) bool { return p.from == 2 && p.to == 3 })
 	sim.members[1].crash(0) // so the learner never hears what it has promised
+	m.endProbation()
 	leader := sim.members[0]
 	commit := leader.core.commit
 	for range 3 {

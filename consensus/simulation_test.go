@@ -149,6 +149,9 @@ func (m *member) handleHello(h *Hello) {
 	}
 	if err := m.core.HandleHello(h); err != nil {
 		m.sim.refused = append(m.sim.refused, err)
+		if from := m.sim.members[h.Node-1].core; from != nil && from.Membership().Process == h.Self.Process {
+			from.RejectedBy(m.id, err.Error())
+		}
 	}
 }
 
@@ -211,6 +214,9 @@ func (m *member) finish() {
 				m.sendHello(other.id)
 			}
 		}
+	}
+	for _, found := range m.out.Copies {
+		m.sim.refused = append(m.sim.refused, found)
 	}
 	for _, s := range m.out.Sends {
 		m.sim.checker.leaves(m, &s)

@@ -162,8 +162,7 @@ func TestAnOlderCopyOfAStoreIsRejected(t *testing.T) {
 func TestACopyOfARunningStoreIsRejected(t *testing.T) {
 	sim := formedCluster(t, 3)
 	m := sim.members[1]
-	copied := m.disk.state
-	copied.entries = slices.Clone(copied.entries)
+	copied := m.cloneDisk()
 	sim.members[0].propose()
 	sim.quiesce()
 	sim.refused = nil
@@ -180,8 +179,7 @@ func TestACopyOfARunningStoreIsRejected(t *testing.T) {
 func TestAnOlderCopyIsRejectedHoweverOftenItIsStarted(t *testing.T) {
 	sim := formedCluster(t, 3)
 	leader, second, third := sim.members[0], sim.members[1], sim.members[2]
-	copied := third.disk.state
-	copied.entries = slices.Clone(copied.entries)
+	copied := third.cloneDisk()
 	third.crash(0)
 	third.start()
 	sim.quiesce()

@@ -69,8 +69,10 @@ func (m *member) replaceLost() {
 	m.finish()
 }
 
-// reconnect begins a connection to another member again.
+// reconnect begins a connection to another member again. A walk has no timers, so this
+// also ends the wait for verdicts.
 func (m *member) reconnect(rng *rand.Rand) {
+	m.endProbation()
 	other := m.sim.members[rng.IntN(len(m.sim.members))]
 	if other != m && other.core != nil {
 		m.sendHello(other.id)

@@ -48,6 +48,8 @@ func (c *Core) Tick(now MonotonicTime) {
 	c.tickSnapshot()
 	if c.cfg.Members > 1 {
 		c.timestampEvents(gap)
+		c.tickProbation()
+		c.repeatHello()
 	}
 	if c.elected() {
 		c.lead()
@@ -129,6 +131,9 @@ func (c *Core) wake() MonotonicTime {
 		if c.leadership.nextPieceAt != 0 {
 			at = min(at, c.leadership.nextPieceAt)
 		}
+	}
+	if p := &c.membership.probation; p.waiting && p.until != 0 {
+		at = min(at, p.until)
 	}
 	if c.download.active() {
 		at = min(at, c.download.retryAt)

@@ -188,6 +188,8 @@ type Output struct {
 	// Hello says that Core.Hello has changed: send it on every connection to
 	// another member. Only where Config.Store is set.
 	Hello bool
+	// Copies are to be turned away: close their connections, with the Copy as the reason.
+	Copies []Copy
 	// WantSnapshot asks the state machine to begin a snapshot of itself as
 	// it is after the last of Chosen, and to hand it over by SnapshotChunk.
 	WantSnapshot bool

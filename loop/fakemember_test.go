@@ -2,6 +2,7 @@ package loop
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"net"
 	"os"
@@ -18,11 +19,13 @@ import (
 // fakeMember is node 1 of three. It sends what the test sets, and records what it receives.
 type fakeMember struct {
 	*fakeReplica
-	sends     []consensus.Send // of the next flush
-	reads     []consensus.ChunkRead
-	sayHello  bool
-	meetError error
-	keptOut   bool
+	sends      []consensus.Send // of the next flush
+	reads      []consensus.ChunkRead
+	sayHello   bool
+	meetError  error
+	keptOut    bool
+	copies     []consensus.Copy // of the next flush
+	rejections []string
 
 	met      []consensus.Hello
 	messages []consensus.Message
@@ -33,7 +36,7 @@ type fakeMember struct {
 // helloOf is the hello of node n.
 func helloOf(n consensus.NodeID) consensus.Hello {
 	return consensus.Hello{Node: n, Store: consensus.StoreID{byte(n)},
-		State: consensus.MemberVoter, Self: consensus.LastSeen{Incarnation: 1}}
+		State: consensus.MemberVoter, Self: consensus.LastSeen{Incarnation: 1, Process: 1}}
 }
 
 func (f *fakeMember) Hello() (consensus.Hello, bool) { return helloOf(1), true }
@@ -45,8 +48,14 @@ func (f *fakeMember) HandleHello(h *consensus.Hello, _ node.Program) error {
 	return f.meetError
 }
 
-func (f *fakeMember) AcceptsFrom(*consensus.Hello) bool {
-	return look(f.fakeReplica, func() bool { return !f.keptOut })
+func (f *fakeMember) AcceptsFrom(h *consensus.Hello) bool {
+	return look(f.fakeReplica, func() bool { return !f.keptOut && h.Self.Process != copyProcess })
+}
+
+func (f *fakeMember) RejectedBy(from consensus.NodeID, why string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.rejections = append(f.rejections, fmt.Sprint(from, ": ", why))
 }
 
 func (f *fakeMember) Message(from consensus.NodeID, m *consensus.Message) {
@@ -77,6 +86,7 @@ func (f *fakeMember) Flush(now consensus.MonotonicTime, out *node.Output) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	out.Sends, f.sends = f.sends, nil
+	out.Copies, f.copies = f.copies, nil
 	out.Reads, f.reads = f.reads, nil
 	out.Hello, f.sayHello = f.sayHello, false
 }
@@ -258,6 +268,15 @@ func (l *line) say(frames ...[]byte) {
 
 func helloFrame(n consensus.NodeID) []byte {
 	h := helloOf(n)
+	return peer.AppendHello(nil, &h)
+}
+
+// copyProcess runs on a copy of a store, so the fake never accepts its messages.
+const copyProcess = 99
+
+func copyHelloFrame(n consensus.NodeID) []byte {
+	h := helloOf(n)
+	h.Self.Process = copyProcess
 	return peer.AppendHello(nil, &h)
 }
 

@@ -21,6 +21,15 @@ func (s *Server) enrolMember(nc net.Conn, secure *socket.TLS, c *members.Incomin
 	return s.loops[0].enrol(nc, &memberConn{link: newLink(secure), incoming: c})
 }
 
+// Fallbacks returns by NodeID-1 the address at which each member is connected in place of
+// its listed one, or "". It is nil on a standalone server. Call it only inside Do.
+func (s *Server) Fallbacks() []string {
+	if s.peers == nil {
+		return nil
+	}
+	return s.peers.Fallbacks()
+}
+
 func (m *memberConn) WriteLast(b []byte) {
 	_ = m.link.sock.AsyncWrite(nil, func(_ gnet.Conn, err error) error {
 		if err == nil {

@@ -239,17 +239,6 @@ func TestAMemberThatComesBackIsDialledAtOnce(t *testing.T) {
 	ms.accept(t, 2).hello()
 }
 
-// A member's name may resolve to its old address while that is cached.
-func TestAMemberThatHasMovedIsDialledWhereItConnectsFrom(t *testing.T) {
-	ms := startMember(t, func(cfg *Config) {
-		longBackOff(cfg)
-		_, port, _ := net.SplitHostPort(cfg.Peers.Members[1])
-		cfg.Peers.Members[1] = net.JoinHostPort("127.0.0.9", port) // where nobody listens
-	})
-	ms.join(t, identity(2))
-	ms.accept(t, 2).hello()
-}
-
 // Two members that reject each other would otherwise redial without pause.
 func TestAMemberThatRefusesIsNotDialledBecauseItConnects(t *testing.T) {
 	ms := startMember(t, longBackOff)

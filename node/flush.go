@@ -59,7 +59,7 @@ func (n *Node) take(out *Output) {
 		n.member(t.Sends[i].To).watchdog.carried(&t.Sends[i].Message)
 	}
 	out.Reads = append(out.Reads, t.Reads...)
-	out.Hello = t.Hello
+	out.Hello, out.Copies = t.Hello, t.Copies
 	for i := range t.Restores {
 		n.restoreChunk(&t.Restores[i])
 	}

@@ -46,8 +46,13 @@ func (n *Node) Hello() (consensus.Hello, bool) { return n.core.Hello() }
 func (n *Node) HandleHello(h *consensus.Hello, program Program) error {
 	m := n.member(h.Node)
 	if err := n.core.HandleHello(h); err != nil {
-		m.rejected = h.Store
+		if h.Store != n.core.Membership().Stores[h.Node-1] {
+			m.rejected = h.Store
+		}
 		return err
+	}
+	if !n.core.Admitted(h) {
+		return nil // it may be a copy, whose program must not decide an upgrade
 	}
 	if m.process != h.Self.Process {
 		n.upgrade.due = 0 // a member that keeps restarting has not proved its program
@@ -55,6 +60,13 @@ func (n *Node) HandleHello(h *consensus.Hello, program Program) error {
 	m.process, m.program = h.Self.Process, program
 	return nil
 }
+
+// RejectedBy records that a member has closed the connection from this one, and why.
+func (n *Node) RejectedBy(from consensus.NodeID, why string) { n.core.RejectedBy(from, why) }
+
+// RejectedAsStale returns a member whose rejection keeps this process from taking part in
+// the cluster, or 0.
+func (n *Node) RejectedAsStale() consensus.NodeID { return n.core.RejectedAsStale() }
 
 // AcceptsFrom reports whether messages of the member that sent h may be given to
 // Message. Ask before each one.

@@ -17,6 +17,8 @@ type Output struct {
 	// Hello says that Node.Hello has changed: send it on every connection to
 	// another member.
 	Hello bool
+	// Copies are to be turned away: close their connections, with the Copy as the reason.
+	Copies []consensus.Copy
 	// Downs are by edge. They accumulate until the caller moves or delivers them.
 	Downs []exchange.Down
 	// Leader is who leads as far as this node knows; 0 means unknown.

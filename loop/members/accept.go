@@ -38,7 +38,7 @@ func (t *Transport) serve(nc net.Conn) error {
 		return nil
 	}
 	c := &Incoming{t: t, member: t.members[who.Node-1], program: who.Program, remote: nc.RemoteAddr().String()}
-	c.member.signalReconnect(nc.RemoteAddr())
+	c.member.signalReconnect()
 	if err := t.driver.Poll(nc, secure, c); err != nil {
 		return fmt.Errorf("register the connection with the event loop: %w", err)
 	}

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
-	"slices"
 	"time"
 
 	"ticketing/loop/socket"
@@ -62,11 +61,8 @@ func (t *Transport) pause(d time.Duration, interrupt <-chan struct{}) bool {
 	return false
 }
 
-// signalReconnect records that the member has connected, and from where. Any goroutine.
-func (m *member) signalReconnect(from net.Addr) {
-	host, _, _ := net.SplitHostPort(from.String())
-	_, port, _ := net.SplitHostPort(m.address)
-	m.lastSeenAddr.Store(net.JoinHostPort(host, port))
+// signalReconnect has the member dialled without the usual pause. Any goroutine.
+func (m *member) signalReconnect() {
 	select {
 	case m.reconnected <- struct{}{}:
 	default: // already signalled
@@ -100,7 +96,7 @@ func (b *backOff) next(held time.Duration) time.Duration {
 // dial connects to a member, logs that at level, and returns why the connection ended.
 func (t *Transport) dial(m *member, level slog.Level) error {
 	t.metrics.dials.Inc()
-	nc, err := t.dialMember(t.ctx, m)
+	nc, address, err := t.dialMember(t.ctx, m)
 	if err != nil {
 		return fmt.Errorf("peer unreachable: %w", err)
 	}
@@ -116,13 +112,17 @@ func (t *Transport) dial(m *member, level slog.Level) error {
 	}
 	_ = nc.SetDeadline(time.Time{})
 	t.driver.Log.LogAttrs(t.ctx, level, "connected to cluster member",
-		slog.Any("node", m.id), slog.String("address", m.address), store(who.Store))
-	o := &outgoing{conn: conn, writer: w}
+		slog.Any("node", m.id), slog.String("address", address), store(who.Store))
+	o := &outgoing{conn: conn, writer: w, address: address}
 	t.inRound(func() { t.connected(m, o) })
 	defer t.inRound(func() { t.disconnected(m) })
 	stop = context.AfterFunc(t.ctx, func() { w.CloseFlushed(time.Now().Add(stopFlush)) })
 	defer stop()
-	return o.awaitEnd()
+	err = o.awaitEnd()
+	if r, ok := errors.AsType[*peer.RejectedError](err); ok && r.ByRemote {
+		t.inRound(func() { t.driver.Replica.RejectedBy(m.id, r.Why) })
+	}
+	return err
 }
 
 // awaitEnd returns why the connection has ended. The other side sends nothing on it but
@@ -143,19 +143,6 @@ func (o *outgoing) awaitEnd() error {
 			return errLost
 		}
 	}
-}
-
-// dialMember falls back to the address that m last connected from, because its name may
-// still resolve to where it ran before a restart. Members on one machine can have the same
-// source address, so one that is in the member list is no hint.
-func (t *Transport) dialMember(ctx context.Context, m *member) (net.Conn, error) {
-	nc, err := t.dialTCP(ctx, m.address)
-	if from, ok := m.lastSeenAddr.Load().(string); err != nil && ok && !slices.Contains(t.cfg.Members, from) {
-		if nc, err := t.dialTCP(ctx, from); err == nil {
-			return nc, nil
-		}
-	}
-	return nc, err
 }
 
 // dialTCP returns a connection whose deadline is that of the handshake.

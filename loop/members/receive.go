@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 
 	"ticketing/consensus"
@@ -34,7 +35,8 @@ type Incoming struct {
 	malformed bool
 
 	// These belong to the driving goroutine.
-	hello    consensus.Hello // the last one accepted; Node is 0 before that
+	hello    consensus.Hello // the last one that was not rejected; Node is 0 before that
+	logged   bool            // that it is accepted
 	rejected bool
 	closeAt  consensus.MonotonicTime
 }
@@ -45,10 +47,43 @@ func (c *Incoming) Opened(s Stream) {
 	c.t.driver.Call(func() {
 		m := c.member
 		c.t.metrics.incoming.Inc()
-		if m.in = append(m.in, c); len(m.in) > IncomingMax {
-			m.in[len(m.in)-1-IncomingMax].stream.Close()
-		}
+		m.in = append(m.in, c)
+		m.closeSurplus()
 	})
+}
+
+// closeSurplus keeps IncomingMax connections: the one that is in use, which a copy that
+// keeps dialling must not push out, and the newest of the others.
+func (m *member) closeSurplus() {
+	room, inUse := IncomingMax-1, m.inUse()
+	for _, c := range slices.Backward(m.in) {
+		if c == inUse {
+			continue
+		}
+		if room--; room < 0 {
+			c.stream.Close()
+		}
+	}
+}
+
+// inUse returns the newest connection whose messages count, or nil.
+func (m *member) inUse() *Incoming {
+	for _, c := range slices.Backward(m.in) {
+		if c.accepted() {
+			return c
+		}
+	}
+	return nil
+}
+
+// turnAway rejects the connections of a process that runs on a copy of m's store.
+func (m *member) turnAway(found consensus.Copy) {
+	m.lastCopy = found.Process
+	for _, c := range m.in {
+		if c.hello.Self.Process == found.Process {
+			c.reject(found)
+		}
+	}
 }
 
 // Closed unregisters c.
@@ -56,9 +91,10 @@ func (c *Incoming) Closed() {
 	c.t.driver.Call(func() {
 		m := c.member
 		m.in = slices.DeleteFunc(m.in, func(o *Incoming) bool { return o == c })
-		if len(m.in) == 0 && c.accepted() {
+		if c.accepted() && m.inUse() == nil {
 			c.t.driver.Replica.PeerDisconnected(m.id)
 		}
+		m.updateFallback()
 		c.t.metrics.incoming.Dec()
 	})
 }
@@ -113,10 +149,12 @@ func (c *Incoming) handleHello(body []byte) error {
 	if err := c.t.driver.Replica.HandleHello(&h, node.Program(c.program)); err != nil {
 		return err
 	}
-	if c.hello.Node == 0 {
+	c.hello = h
+	c.member.updateFallback()
+	if !c.logged && c.accepted() {
+		c.logged = true
 		c.t.driver.Log.Info("accepted connection from cluster member", slog.Any("node", h.Node), slog.String("from", c.remote), store(h.Store))
 	}
-	c.hello = h
 	return nil
 }
 
@@ -143,8 +181,10 @@ func (c *Incoming) reject(why error) {
 	}
 	t, err := c.t, &peer.RejectedError{Why: why.Error()}
 	c.rejected, t.rejected = true, append(t.rejected, c)
+	c.member.updateFallback()
 	t.metrics.countRejection(err)
-	t.warnings.warn(rejectedConnection, err, slog.Any("node", c.member.id))
+	host, _, _ := net.SplitHostPort(c.remote)
+	t.warnings.warn(rejectedConnection, err, slog.Any("node", c.member.id), slog.String("from", host))
 	frame := peer.AppendRejected(nil, err.Why)
 	t.metrics.sentBytes.Add(len(frame))
 	c.stream.WriteLast(frame)

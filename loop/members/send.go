@@ -13,9 +13,10 @@ import (
 
 // outgoing is a connection that this node has dialled.
 type outgoing struct {
-	conn   net.Conn // writer, or TLS on top of it
-	writer *socket.Writer
-	silent atomic.Bool // it was closed because the member had stopped answering
+	conn    net.Conn // writer, or TLS on top of it
+	writer  *socket.Writer
+	address string      // that was dialled
+	silent  atomic.Bool // it was closed because the member had stopped answering
 }
 
 // Send carries out what a round has for the other members, with one write to each. It
@@ -42,6 +43,9 @@ func (t *Transport) Send(out *node.Output) {
 			o.silent.Store(true)
 			_ = o.writer.Close() // maintainConnection notices
 		}
+	}
+	for _, found := range out.Copies {
+		t.members[found.Node-1].turnAway(found)
 	}
 	for _, r := range out.Reads {
 		select {

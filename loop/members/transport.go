@@ -47,6 +47,7 @@ type Replica interface {
 	Hello() (consensus.Hello, bool)
 	HandleHello(h *consensus.Hello, p node.Program) error
 	AcceptsFrom(h *consensus.Hello) bool
+	RejectedBy(from consensus.NodeID, why string)
 	Message(from consensus.NodeID, m *consensus.Message)
 	PeerConnected(to consensus.NodeID)
 	PeerDisconnected(from consensus.NodeID)
@@ -100,14 +101,17 @@ type Transport struct {
 type member struct {
 	id      consensus.NodeID
 	address string
-	// reconnected holds a signal if it has connected to this node, from lastSeenAddr.
-	reconnected  chan struct{}
-	lastSeenAddr atomic.Value // with the port of address
+	// reconnected holds a signal if it has connected to this node.
+	reconnected chan struct{}
+	// fallback is a string: where to dial if address does not answer, or "". See fallback.go.
+	fallback atomic.Value
 
 	// These belong to the driving goroutine.
 	out   *outgoing   // nil: not connected
 	in    []*Incoming // oldest first
 	batch []byte      // frames of this round
+	// lastCopy is the process that was last turned away as a copy of this member; 0: none.
+	lastCopy uint64
 
 	roundTrips roundTrips
 }

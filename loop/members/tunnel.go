@@ -14,7 +14,7 @@ import (
 func (t *Transport) DialTunnel(ctx context.Context, to consensus.NodeID) (net.Conn, error) {
 	m, self := t.members[to-1], t.cfg.Self()
 	self.Tunnel = true
-	nc, err := t.dialMember(ctx, m)
+	nc, _, err := t.dialMember(ctx, m)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,8 @@ import "ticketing/consensus"
 
 // alwaysMembers checks that messages are accepted only from a member's current store, as far
 // as the receiver has applied the log. A process on a copy of a store exchanges no messages,
-// and never leads.
+// never leads, and is in no member's record. The exception is a reverted member, which those
+// who can't tell may take for the member: it sends them nothing but pings and their answers.
 type alwaysMembers struct {
 	// lists are the stores of each member, by NodeID-1, in the order in which
 	// they were its own.
@@ -48,14 +49,14 @@ func (a *alwaysMembers) started(h *host, process uint64) {
 	if a.copies == nil {
 		a.copies = map[uint64]bool{}
 	}
-	if h.onCopy {
+	if h.onCopy && !h.reverted {
 		a.copies[process] = true
 	}
 }
 
 // heard is called when h accepts a message that was sent under the hello as.
 func (a *alwaysMembers) heard(h *host, as *consensus.Hello) {
-	if h.onCopy {
+	if h.onCopy && !h.reverted {
 		checkMembers.failf("%v runs on a copy of its store, but accepted a message that n%d sent to another process", h, as.Node)
 	}
 	if a.copies[as.Self.Process] {
@@ -72,6 +73,23 @@ func (a *alwaysMembers) heard(h *host, as *consensus.Hello) {
 	if h.node.Status().Consensus.Applied >= list[place+1].from {
 		checkMembers.failf("%v accepted a message from the old store of n%d after applying its replacement in slot %d",
 			h, as.Node, list[place+1].from)
+	}
+}
+
+// recorded is called when h has made its record of the other members durable.
+func (a *alwaysMembers) recorded(h *host) {
+	r, _ := h.disk.membership()
+	for i, seen := range r.LastSeen {
+		if a.copies[seen.Process] {
+			checkMembers.failf("%v has recorded a process on a copy of the store of n%d as that member", h, i+1)
+		}
+	}
+}
+
+// copySends is called when a process on a copy sends m.
+func (a *alwaysMembers) copySends(h *host, m *consensus.Message) {
+	if isPing := m.Ballot.Round == 0; h.reverted && !isPing {
+		checkMembers.failf("%v takes part although its disk was reverted: it sends %v", h, (*message)(m))
 	}
 }
 

@@ -89,6 +89,9 @@ func (c *checks) durable(h *host, w *consensus.Write) {
 		h.traceSync(w)
 	}
 	c.promises.durable(h, w)
+	if w.Membership != nil {
+		c.members.recorded(h)
+	}
 	for i := range w.Entries {
 		if h.voter {
 			c.log.accepted(c.sim, h, &w.Entries[i])
@@ -202,10 +205,12 @@ func (c *checks) wiped(h *host) {
 
 // sends: a process sends a message to another member.
 func (c *checks) sends(h *host, m *consensus.Message) {
-	if !h.onCopy {
-		c.votes.leaves(c.sim, h, m)
-		c.log.proposes(h, m)
+	if h.onCopy {
+		c.members.copySends(h, m)
+		return
 	}
+	c.votes.leaves(c.sim, h, m)
+	c.log.proposes(h, m)
 }
 
 // leads notices that a process has begun or ceased to lead, and reports whether

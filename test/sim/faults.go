@@ -21,7 +21,8 @@ const (
 	faultShortTerms                     // for a while every new leader is soon deposed
 	faultWipe                           // a store is lost, and an empty one takes its place
 	faultOldCopy                        // an old copy of the store is put back for a while
-	faultDuplicate                      // a second process runs on a copy of the store
+	faultDuplicate                      // second processes run on copies of stores
+	faultRevert                         // the disk is reverted to a snapshot, and the store is then replaced
 	faultStaleLeader                    // a leader comes back with entries that no other node has
 	faultStall                          // the disk takes nothing for a while
 	faultSyncFail                       // the next sync fails
@@ -36,7 +37,7 @@ const (
 
 var faultNames = [faultKinds]string{
 	"crash", "crash-all", "stop", "stop-all", "pause", "partition", "clog", "lag", "exile", "short-reigns",
-	"wipe", "old-copy", "twin", "revenant",
+	"wipe", "old-copy", "twin", "revert", "revenant",
 	"stall", "sync-fail", "full", "corrupt", "drift", "suspend", "silence", "depose",
 }
 
@@ -91,6 +92,7 @@ func schedule(seed uint64, p *Params) []fault {
 		add(faultDuplicate, f.Duplicate)
 		add(faultSilence, f.Silence)
 		add(faultDepose, f.Depose)
+		add(faultRevert, f.Revert)
 	}
 	slices.SortStableFunc(list, func(a, b fault) int { return cmp.Compare(a.at, b.at) })
 	for i := range list {

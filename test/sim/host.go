@@ -32,6 +32,10 @@ type host struct {
 	// one, is the member's own disk.
 	onCopy   bool
 	realDisk *disk
+	// reverted: the copy is a snapshot that has taken the place of realDisk for good.
+	// needsVerdict: that ends early unless a member rejects the process in time, which
+	// toldStale records.
+	reverted, needsVerdict, toldStale bool
 	// gone is the lost store until its replacement is a voter, and floor that one's minimum
 	// ballot.
 	gone  *image
@@ -62,7 +66,7 @@ const supervise = 700 * millisecond
 
 // restart runs a process if there is none.
 func (h *host) restart() {
-	if h.node != nil || h.away || h.place == len(h.sim.hosts) && h.sim.duplicate != h {
+	if h.node != nil || h.away {
 		return
 	}
 	if why := h.disk.refuses(h.sim.now); why != "" {
@@ -95,6 +99,9 @@ func (h *host) start() {
 	h.sim.mark(h, record.StartKind, h.name+" starts")
 	h.openRound()
 	h.joinNetwork()
+	if h.needsVerdict {
+		h.limitWaitForVerdict()
+	}
 }
 
 // begin resets the state of the process.
@@ -102,7 +109,7 @@ func (h *host) begin() {
 	h.life++
 	h.conns = map[lock.Conn]*session{}
 	h.edges, h.backlog = nil, nil
-	h.inRound, h.wake = false, 0
+	h.inRound, h.wake, h.toldStale = false, 0, false
 	h.term, h.shutdown, h.answers, h.paused = consensus.Ballot{}, shutdown{}, alwaysDeposed{}, false
 }
 

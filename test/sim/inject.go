@@ -41,7 +41,9 @@ func (sim *Simulation) inject(f fault) {
 	case faultOldCopy:
 		sim.restoreOldCopy(h, f)
 	case faultDuplicate:
-		sim.startDuplicateProcess(h, f)
+		sim.startDuplicates(h, f)
+	case faultRevert:
+		sim.revertLater(h, f)
 	case faultStall, faultSyncFail, faultFull, faultCorrupt:
 		sim.breakDisk(h, f)
 	default:

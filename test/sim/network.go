@@ -20,7 +20,7 @@ type link struct {
 // network carries messages between members.
 type network struct {
 	sim   *Simulation
-	links [maxMembers + 1][maxMembers + 1]link // by host.place; the last is for a second process of a member
+	links [2 * maxMembers][2 * maxMembers]link // by host.place; the second half is for duplicates
 }
 
 const maxMembers = 5

@@ -114,7 +114,7 @@ type FaultParams struct {
 	Crash, Stop, Pause, Partition, Clog, Lag, LongIsolation Time
 	ShortTerms, StaleLeader, Wipe, OldCopy, Duplicate       Time
 	Stall, SyncFail, Full, Corrupt                          Time
-	Drift, Suspend, Silence, Depose                         Time
+	Drift, Suspend, Silence, Depose, Revert                 Time
 
 	RestartAll float64 // of crashes and stops that take all nodes
 	AtLeader   float64 // of faults that hit the leader
@@ -306,11 +306,14 @@ func drawFaults(r rng, p *FaultParams) {
 	p.Duplicate = every(5*second, 40*second)
 }
 
-// drawSilence draws the fault that pings between members must detect.
+// drawSilence draws the faults that pings and hellos between members must detect.
 func drawSilence(r rng, p *Params) {
 	p.PingInterval = p.ElectionTimeout
 	if r.chance(0.4) {
 		p.Fault.Silence = r.span(5*second, 40*second)
+	}
+	if r.chance(0.4) {
+		p.Fault.Revert = r.span(5*second, 40*second)
 	}
 }
 

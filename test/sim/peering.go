@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"slices"
+
 	"ticketing/consensus"
 	"ticketing/node"
 )
@@ -111,12 +113,43 @@ func (h *host) sendHello(to *host) {
 func (h *host) handleHello(from *host, hello consensus.Hello, program node.Program, conn int) {
 	err := h.node.HandleHello(&hello, program)
 	if err != nil {
-		h.sim.checks.stats.Rejected++
-		h.sim.trace.line(h.sim.now, h.name, "refuse", "%s: %v", from.name, err)
-		from.redial(h, conn)
+		h.reject(from, conn, err)
 		return
 	}
 	h.sim.trace.line(h.sim.now, h.name, "meet", "%s, %v, incarnation %d", from.name, hello.State, hello.Self.Incarnation)
+}
+
+// reject closes a connection from another member, which is told why if the network lets it.
+func (h *host) reject(from *host, conn int, why error) {
+	sim, back, life := h.sim, h.sim.network.link(h, from), from.life
+	sim.checks.stats.Rejected++
+	sim.trace.line(sim.now, h.name, "refuse", "%s: %v", from.name, why)
+	if sim.network.link(from, h).conn != conn {
+		return
+	}
+	from.redial(h, conn)
+	sim.after(sim.network.delay(back), func() {
+		if back.cuts > 0 {
+			return
+		}
+		from.deliver(life, func() {
+			from.node.RejectedBy(h.id, why.Error())
+			if from.reverted && !from.toldStale {
+				from.toldStale = true
+				sim.checks.stats.RejectedAsStale++
+			}
+		})
+	})
+}
+
+// turnAway closes the connection of a process that the node takes for a copy.
+func (h *host) turnAway(found consensus.Copy) {
+	for _, from := range slices.Concat(h.sim.hosts, h.sim.duplicates) {
+		if l := h.sim.network.link(from, h); l.said != nil && l.said.Self.Process == found.Process && !from.reverted {
+			h.sim.checks.stats.CopiesTurnedAway++
+			h.reject(from, l.conn, found)
+		}
+	}
 }
 
 // redial begins the connection again some time after it has ended.

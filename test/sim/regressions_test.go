@@ -18,6 +18,7 @@ var regressions = []struct {
 }{
 	{"stopping-candidate-exits", checkHandOver, 4, leaderStopsWhileRaisingBallot},
 	{"catch-up-credit-per-message", Recovery, 1, memberCatchesUpInSlowRounds},
+	{"hello-not-repeated", checkMembers, 2, leaderIsReverted},
 }
 
 func TestWhatOnceFailedPasses(t *testing.T) {
@@ -85,6 +86,23 @@ func memberCatchesUpInSlowRounds(seed uint64) *Failure {
 			if behind.applied < missed {
 				Recovery.failf("%v has applied only %d of the %d slots that it missed", behind, behind.applied, missed)
 			}
+		})
+	})
+	return sim.run()
+}
+
+// A leader is reverted to a snapshot of its disk that is three seconds old, and one follower
+// has been cut off since then. Random runs revert only what a member is known to have noticed.
+func leaderIsReverted(seed uint64) *Failure {
+	sim := quietCluster(seed, 20*second)
+	sim.reduction.Clients, sim.params.SnapshotBytes, sim.params.SyncTime = nil, 1<<30, millisecond
+	sim.at(5*second, func() {
+		leader, lagging := sim.leader(), sim.follower()
+		snapshot := leader.disk.image.clone()
+		heal := sim.network.cut(func(from, to *host) bool { return from == lagging || to == lagging })
+		sim.after(3*second, func() {
+			heal()
+			leader.revert(snapshot, 9*second)
 		})
 	})
 	return sim.run()

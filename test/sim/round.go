@@ -48,6 +48,9 @@ func (h *host) endRound(life int) {
 	for _, id := range h.out.Redials {
 		h.giveUp(h.sim.hosts[id-1])
 	}
+	for _, found := range h.out.Copies {
+		h.turnAway(found)
+	}
 	for _, r := range h.out.Reads {
 		h.readChunk(r)
 	}

@@ -12,21 +12,21 @@ import (
 // Simulation is one simulated cluster with its clients and faults.
 type Simulation struct {
 	queue
-	seed      uint64
-	params    Params
-	hosts     []*host
-	clients   []*client
-	sessions  int   // ever made
-	stores    int   // ever made
-	duplicate *host // a second process of a member; nil: there is none
-	keys      keyring
-	lastSet   *heldLock // that was granted; nil: none yet
-	network   network
-	history   []*op
-	requests  int
-	checks    checks
-	trace     trace
-	narrator  narrator
+	seed       uint64
+	params     Params
+	hosts      []*host
+	clients    []*client
+	sessions   int     // ever made
+	stores     int     // ever made
+	duplicates []*host // second processes of members
+	keys       keyring
+	lastSet    *heldLock // that was granted; nil: none yet
+	network    network
+	history    []*op
+	requests   int
+	checks     checks
+	trace      trace
+	narrator   narrator
 
 	reduction Reduction
 	faults    []fault // that the reduction leaves
@@ -274,8 +274,9 @@ func (sim *Simulation) heal() {
 	sim.faulty = false
 	sim.shortUntil, sim.staleLeader = 0, nil
 	sim.network.heal()
-	sim.stopDuplicate()
+	sim.stopDuplicates()
 	for _, h := range sim.hosts {
+		h.replaceReverted()
 		h.restoreRealDisk()
 		h.resume()
 		h.healDisk()

@@ -37,6 +37,8 @@ type Stats struct {
 	Slots                       int
 	Wiped, Replaced             int // stores
 	OldCopies, Duplicates       int // that were started
+	CopiesTurnedAway            int // while their members answered
+	Reverted, RejectedAsStale   int // stores; processes on them that were told so
 	BareMajorities              int
 	Upgrades                    int // switches to newer rules
 	Rejected, NotAdmitted       int // hellos; messages

@@ -1,13 +1,9 @@
 package sim
 
-import (
-	"fmt"
+import "ticketing/consensus"
 
-	"ticketing/consensus"
-)
-
-// Faults of stores: one is lost and replaced, an old copy is restored, or a duplicate process
-// runs on a copy. They never overlap, and happen only while all members vote.
+// A store is lost and replaced. This fault and those of copies.go never overlap, and happen
+// only while all members vote.
 
 // newStore returns an unused store ID.
 func (sim *Simulation) newStore() consensus.StoreID {
@@ -30,7 +26,7 @@ func (d *disk) membership() (consensus.MembershipRecord, bool) {
 // canLoseStore reports whether h's store may be lost, or stay away for long: every
 // member votes, durably, with the store that it should have.
 func (sim *Simulation) canLoseStore(h *host) bool {
-	if sim.duplicate != nil {
+	if len(sim.duplicates) > 0 {
 		return false
 	}
 	for _, other := range sim.hosts {
@@ -45,12 +41,10 @@ func (sim *Simulation) canLoseStore(h *host) bool {
 // skips reports whether f is more than the cluster promises to survive just now.
 func (sim *Simulation) skips(h *host, f fault) bool {
 	switch f.kind {
-	case faultWipe:
+	case faultWipe, faultDuplicate, faultRevert:
 		return !sim.canLoseStore(h)
 	case faultOldCopy:
 		return !sim.canDetectCopy(h)
-	case faultDuplicate:
-		return h.node == nil || !sim.canDetectCopy(h)
 	}
 	return false
 }
@@ -87,74 +81,3 @@ func (sim *Simulation) replace(h *host, store consensus.StoreID) {
 
 // operatorAgain is how soon an operator tries again what did not work.
 const operatorAgain = 500 * millisecond
-
-// canDetectCopy reports whether every other member can tell the copy of h's store
-// from the store: it has recorded that the store was started since, or is in a
-// process other than the one that would run on the copy.
-func (sim *Simulation) canDetectCopy(h *host) bool {
-	if h.copy == nil || h.copy.membership == nil || !sim.canLoseStore(h) {
-		return false
-	}
-	copied := disk{image: *h.copy}
-	old, _ := copied.membership()
-	for _, other := range sim.hosts {
-		r, _ := other.disk.membership()
-		if other != h && r.LastSeen[h.id-1].Incarnation <= old.Incarnation {
-			return false
-		}
-	}
-	return old.State == consensus.MemberVoter
-}
-
-// restoreOldCopy runs a member on an old copy of its store, until the operator sees it.
-func (sim *Simulation) restoreOldCopy(h *host, f fault) {
-	h.crash("killed; a stale copy of its store is restored")
-	h.realDisk, h.disk = h.disk, &disk{image: h.copy.clone()}
-	h.onCopy = true
-	sim.checks.stats.OldCopies++
-	h.restart()
-	h.tryAgain(f.long)
-	sim.after(f.long, h.restoreRealDisk)
-}
-
-// tryAgain restarts a process on a copy, as an operator might who sees it rejected.
-func (h *host) tryAgain(long Time) {
-	for i := range Time(2) {
-		h.sim.after((i+1)*long/3, func() {
-			if h.onCopy && h.node != nil {
-				h.crash("restarted after being rejected")
-				h.restart()
-			}
-		})
-	}
-}
-
-// restoreRealDisk ends restoreOldCopy.
-func (h *host) restoreRealDisk() {
-	if h.realDisk == nil {
-		return
-	}
-	h.crash("stopped; its real store is put back")
-	h.disk, h.realDisk = h.realDisk, nil
-	h.onCopy = false
-	h.restart()
-}
-
-// startDuplicateProcess runs a second process of a member on a copy of its store.
-func (sim *Simulation) startDuplicateProcess(h *host, f fault) {
-	sim.checks.stats.Duplicates++
-	sim.duplicate = &host{
-		sim: sim, id: h.id, place: len(sim.hosts), name: fmt.Sprintf("%s'", h.name), store: h.store, onCopy: true,
-		disk: &disk{image: h.copy.clone()}, clock: clock{base: h.clock.base, rate: sim.drawRate()},
-	}
-	sim.duplicate.restart()
-	sim.duplicate.tryAgain(f.long)
-	sim.after(f.long, sim.stopDuplicate)
-}
-
-func (sim *Simulation) stopDuplicate() {
-	if sim.duplicate != nil {
-		sim.duplicate.crash("the duplicate process is stopped")
-		sim.duplicate = nil
-	}
-}

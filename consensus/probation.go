@@ -1,0 +1,76 @@
+package consensus
+
+import "strings"
+
+// A store that was put back to an older state has forgotten promises and votes. It is not
+// enough that the member who can tell rejects it: it and a member who lags could elect a
+// leader between them, and issue tokens a second time.
+//
+// So each process begins on probation, in which it answers only pings. That lasts until
+// every other member has accepted it, but at most an election timeout, since a member
+// may be down. If one rejects it as stale, it takes no part for as long as that member
+// does not accept it.
+
+// The words by which a process knows that it is rejected as stale. The peer protocol
+// carries only the text of a rejection, so neither may ever change.
+const (
+	staleCopy             = "stale copy of the store"
+	staleCopyFirstRelease = "older copy of its store"
+)
+
+type probation struct {
+	accepted votes // the members that have named this process
+	rejected votes // the members that call it stale, and have never named it
+	// waiting is set until all have accepted it, or until the time is up.
+	waiting bool
+	until   MonotonicTime // 0: the process can't say hello yet
+	// over is set once the process has had a leader. A member that rejects it after that
+	// may have been away with a record that a copy has spoilt, and must not end the service.
+	over bool
+}
+
+func (p *probation) acceptedBy(n NodeID) {
+	p.accepted.add(n)
+	p.rejected &^= 1 << n
+}
+
+// RejectedBy reports that a member has closed the connection from this one, for the
+// reason that its HandleHello gave.
+func (c *Core) RejectedBy(from NodeID, why string) {
+	p := &c.membership.probation
+	stale := strings.Contains(why, staleCopy) || strings.Contains(why, staleCopyFirstRelease)
+	if stale && !p.over && !p.accepted.has(from) {
+		p.rejected.add(from)
+		c.follow(0)
+	}
+}
+
+// RejectedAsStale returns a member whose rejection keeps this process from taking part,
+// or 0.
+func (c *Core) RejectedAsStale() NodeID {
+	for n := NodeID(1); int(n) <= c.cfg.Members; n++ {
+		if c.membership.probation.rejected.has(n) {
+			return n
+		}
+	}
+	return 0
+}
+
+// onProbation reports whether this process must neither promise, accept nor lead.
+func (c *Core) onProbation() bool {
+	p := &c.membership.probation
+	return p.rejected != 0 || p.waiting && p.accepted.count() < c.cfg.Members-1
+}
+
+func (c *Core) tickProbation() {
+	p := &c.membership.probation
+	if p.until == 0 && c.membership.hello.Node != 0 {
+		// The time runs from here, because loading a large store takes longer than a timeout.
+		p.until = c.now + c.cfg.ElectionTimeout
+		c.timers.elect = max(c.timers.elect, p.until+c.jitter(c.cfg.ElectionTimeout))
+	}
+	if p.until != 0 && c.now >= p.until {
+		p.waiting = false
+	}
+	p.over = p.over || c.leader != 0
+}

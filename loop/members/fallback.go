@@ -1,0 +1,56 @@
+package members
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+)
+
+// A member that restarts with another IP address, as a pod does, can't be dialled by its
+// name for as long as the old address is cached. It is then dialled at the address from
+// which it connects. That is the only way for a copy of its store to be dialled too, and
+// a copy that is dialled counts as the member. So a member that is listed by its IP
+// address has no fallback, and a process that was turned away is never dialled.
+
+// dialMember connects to m, and returns the address that has answered.
+func (t *Transport) dialMember(ctx context.Context, m *member) (nc net.Conn, address string, err error) {
+	nc, err = t.dialTCP(ctx, m.address)
+	// Members on one machine have the same source address, so a listed one is no hint.
+	if from, _ := m.fallback.Load().(string); err != nil && from != "" && !slices.Contains(t.cfg.Members, from) {
+		if nc, err := t.dialTCP(ctx, from); err == nil {
+			return nc, from, nil
+		}
+	}
+	return nc, m.address, err
+}
+
+// updateFallback follows a change among the connections from m.
+func (m *member) updateFallback() {
+	name, port, _ := net.SplitHostPort(m.address)
+	if _, err := netip.ParseAddr(name); err == nil {
+		return
+	}
+	fallback := ""
+	for _, c := range m.in {
+		if c.hello.Node != 0 && !c.rejected && c.hello.Self.Process != m.lastCopy {
+			host, _, _ := net.SplitHostPort(c.remote)
+			fallback = net.JoinHostPort(host, port)
+		}
+	}
+	if m.fallback.Swap(fallback) != fallback && fallback != "" {
+		m.signalReconnect()
+	}
+}
+
+// Fallbacks returns by NodeID-1 the address at which each member is connected in place of
+// its listed one, or "". Only the driving goroutine may call it.
+func (t *Transport) Fallbacks() []string {
+	addresses := make([]string, len(t.members))
+	for i, m := range t.members {
+		if m != nil && m.out != nil && m.out.address != m.address {
+			addresses[i] = m.out.address
+		}
+	}
+	return addresses
+}

@@ -1,0 +1,59 @@
+package members
+
+import (
+	"net"
+	"testing"
+	"time"
+
+	"ticketing/consensus"
+)
+
+func TestFallbackIsWhereTheMemberConnectsFrom(t *testing.T) {
+	from := func(host string, process uint64) *Incoming {
+		return &Incoming{remote: host + ":4000", hello: consensus.Hello{Node: 2, Self: consensus.LastSeen{Process: process}}}
+	}
+	const lastCopy = 9
+	rejected := from("192.0.2.3", 3)
+	rejected.rejected = true
+	for name, c := range map[string]struct {
+		address string
+		in      []*Incoming
+		want    string
+	}{
+		"a name":                {"n2:7", []*Incoming{from("192.0.2.1", 1)}, "192.0.2.1:7"},
+		"the newest":            {"n2:7", []*Incoming{from("192.0.2.1", 1), from("[2001:db8::2]", 2)}, "[2001:db8::2]:7"},
+		"no connection":         {"n2:7", nil, ""},
+		"no hello yet":          {"n2:7", []*Incoming{{remote: "192.0.2.1:4000"}}, ""},
+		"not a rejected one":    {"n2:7", []*Incoming{from("192.0.2.1", 1), rejected}, "192.0.2.1:7"},
+		"not a known copy":      {"n2:7", []*Incoming{from("192.0.2.9", lastCopy)}, ""},
+		"a listed IPv4 address": {"192.0.2.2:7", []*Incoming{from("192.0.2.1", 1)}, ""},
+		"a listed IPv6 address": {"[2001:db8::2]:7", []*Incoming{from("192.0.2.1", 1)}, ""},
+	} {
+		m := &member{address: c.address, in: c.in, lastCopy: lastCopy}
+		m.updateFallback()
+		if got, _ := m.fallback.Load().(string); got != c.want {
+			t.Errorf("%s: the fallback is %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestFallbackNeverDialsAnotherMember(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	lastSeen := ln.Addr().String()
+	m := &member{address: "undialable"}
+	m.fallback.Store(lastSeen)
+	for other, want := range map[string]bool{"elsewhere": true, lastSeen: false} {
+		transport := &Transport{cfg: &Config{Members: []string{m.address, other}}, limits: Limits{Handshake: time.Minute}}
+		nc, _, err := transport.dialMember(t.Context(), m)
+		if err == nil {
+			nc.Close()
+		}
+		if got := err == nil; got != want {
+			t.Errorf("with another member at %s: fell back = %v, want %v", other, got, want)
+		}
+	}
+}

@@ -256,6 +256,18 @@ func TestHandOverLeavesNothingOpen(t *testing.T) {
 	}
 }
 
+// A leader raises its ballot, as it does for a new store, just as it is asked to stop.
+func TestHandOverAfterAReelectionLeavesNothingOpen(t *testing.T) {
+	s := newSuccession(t)
+	s.old.acquire(s.v2, "held", 60, 60, 3)
+	s.wait(0)
+	s.reelect()
+	s.old.node.Drain()
+	s.wait(2 * testHeartbeat)
+	s.next = s.leader(s.old)
+	s.expect("M NEXT, end", "")
+}
+
 // queueAndDrain lets owners 11 and 12 wait for "held". The first disconnects during the drain.
 func (r *replica) queueAndDrain() {
 	first := r.open(edge.V2{})

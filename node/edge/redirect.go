@@ -48,8 +48,11 @@ func (e *Edge) redirect(c *Conn, id uint64, why refusal) {
 func (e *Edge) settled(c *Conn) bool { return c.inflight == 0 && !e.view.Settling }
 
 // outlived reports whether only later terms are unsettled than the one that c's redirect
-// was deferred for. Waiting for those too might never end.
-func (e *Edge) outlived(c *Conn) bool { return c.inflight == 0 && c.awaited.Less(e.view.Oldest) }
+// was deferred for. Waiting for those too might never end. A drain does end, and only
+// then is there a successor to send the client to.
+func (e *Edge) outlived(c *Conn) bool {
+	return c.inflight == 0 && c.awaited.Less(e.view.Oldest) && !e.view.Draining
+}
 
 // sendDeferred sends the redirects that are due. An M ends its connection: this node may
 // lead again, and must not carry out a request that has crossed the M.

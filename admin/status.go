@@ -69,6 +69,9 @@ type Member struct {
 	Node   int    `json:"node"`
 	Client string `json:"client"` // where clients connect
 	HTTP   string `json:"http"`   // empty: none
+	// Fallback is where this node has dialled it, because its listed name does not answer.
+	// Empty: it is not connected in that way.
+	Fallback string `json:"fallback"`
 	// Role is what Status.Role may be. Empty: unknown. Only the leader knows all roles.
 	Role string `json:"role"`
 	// Up: it has answered this node lately. This node itself is up if it is ready.

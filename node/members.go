@@ -64,10 +64,6 @@ func (n *Node) HandleHello(h *consensus.Hello, program Program) error {
 // RejectedBy records that a member has closed the connection from this one, and why.
 func (n *Node) RejectedBy(from consensus.NodeID, why string) { n.core.RejectedBy(from, why) }
 
-// RejectedAsStale returns a member whose rejection keeps this process from taking part in
-// the cluster, or 0.
-func (n *Node) RejectedAsStale() consensus.NodeID { return n.core.RejectedAsStale() }
-
 // AcceptsFrom reports whether messages of the member that sent h may be given to
 // Message. Ask before each one.
 func (n *Node) AcceptsFrom(h *consensus.Hello) bool { return n.core.AcceptsFrom(h) }

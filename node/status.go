@@ -76,6 +76,9 @@ type Status struct {
 	Followers []consensus.Follower
 	// Health is that of all members of a cluster, by NodeID-1.
 	Health []MemberHealth
+	// RejectedBy is a member that takes this store for a stale copy, which keeps this
+	// node from taking part in the cluster; 0: none.
+	RejectedBy consensus.NodeID
 	// PendingBytes wait to be proposed.
 	PendingBytes int
 	Counts       Counts
@@ -98,6 +101,7 @@ func (n *Node) Status() Status {
 		Waits:        n.table.Arrivals(),
 		Followers:    n.core.Followers(),
 		Health:       n.clusterHealth(),
+		RejectedBy:   n.core.RejectedAsStale(),
 		PendingBytes: n.pending.queuedBytes(),
 		Counts:       n.stats.Counts,
 		Digests:      append([]Digest(nil), n.stats.digests.list...),

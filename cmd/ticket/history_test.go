@@ -54,6 +54,15 @@ func TestStatusShowsKeptPlaces(t *testing.T) {
 	}
 }
 
+func TestStatusShowsAFallbackAddress(t *testing.T) {
+	var s serverStatus
+	err := json.Unmarshal([]byte(`{"members": [{"node": 1}, {"node": 2, "fallback": "192.0.2.7:5226"}]}`), &s)
+	got := s.details().render(false)
+	if err != nil || strings.Count(got, "fallback") != 1 || !strings.Contains(got, "node 2 is dialled at 192.0.2.7:5226") {
+		t.Errorf("%s, %v", got, err)
+	}
+}
+
 func TestAnEmptyHistoryNamesTheUpgradeIfThatIsWhy(t *testing.T) {
 	for rules, want := range map[int]string{2: "ticket upgrade", 3: "only recent locks"} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -140,6 +140,11 @@ func (s *serverStatus) details() *table {
 	add("server", &s.server)
 	add("role", s.Role)
 	add("leader", s.Leader)
+	for _, m := range s.Members {
+		if m.Fallback != "" {
+			add("fallback", fmt.Sprintf("node %d is dialled at %s, because its listed name does not answer", m.Node, m.Fallback))
+		}
+	}
 	add("version", s.Version)
 	if r := s.Rules; r.WaitingFor != "" {
 		add("rules", fmt.Sprintf("version %d; the switch to version %d is waiting for %s", r.Active, r.Newest, r.WaitingFor))

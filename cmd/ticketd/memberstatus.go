@@ -18,7 +18,7 @@ func (s *source) members(self *admin.Status, v *loopSnapshot) []admin.Member {
 	var list []admin.Member
 	for i := range s.member.members {
 		m := &s.member.members[i]
-		one := admin.Member{Node: int(m.node), Client: m.client, HTTP: m.http}
+		one := admin.Member{Node: int(m.node), Client: m.client, HTTP: m.http, Fallback: v.fallbacks[i]}
 		switch {
 		case m.node == s.member.self:
 			one.Role, one.Up, one.Lag = self.Role, self.Ready, &lag

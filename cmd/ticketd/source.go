@@ -60,6 +60,8 @@ type loopSnapshot struct {
 	rules  node.Rules
 	places admin.Places
 	table  tableMetrics
+	// fallbacks are the addresses at which members are connected in place of their own.
+	fallbacks []string
 }
 
 // onLoop runs f on the event loop and returns its result. f must be quick.
@@ -75,7 +77,7 @@ func onLoop[T any](ctx context.Context, l *runningServer, f func() T) (found T, 
 func (l *runningServer) visit(ctx context.Context) (loopSnapshot, error) {
 	return onLoop(ctx, l, func() loopSnapshot {
 		n := l.replica.node
-		return loopSnapshot{n.Status(), n.LogTime(), n.Up(), n.Rules(), showPlaces(n.Table()), readTableMetrics(n)}
+		return loopSnapshot{n.Status(), n.LogTime(), n.Up(), n.Rules(), showPlaces(n.Table()), readTableMetrics(n), l.server.Fallbacks()}
 	})
 }
 
@@ -125,6 +127,9 @@ func memberReady(n *node.Status) error {
 	switch {
 	case n.Serving, role == consensus.RoleFollower && n.Consensus.Leader != 0:
 		return nil
+	case n.RejectedBy != 0:
+		return fmt.Errorf("node %d rejects this store as a stale copy, so this node takes no part: "+
+			"if it is a second process, stop it; otherwise replace the store", n.RejectedBy)
 	case role == consensus.RoleLeader:
 		return errors.New("leader has lost contact with a majority")
 	case role == consensus.RoleLearner:

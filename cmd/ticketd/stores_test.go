@@ -129,9 +129,7 @@ func TestAnOlderCopyOfAStoreIsRefused(t *testing.T) {
 		c.must(c.Start(n))
 		c.awaitLog(n, "stale copy of the store")
 		c.wait("it is refused", func() bool { return !strings.Contains(c.metrics(n), `refusals_total{by="other_node"} 0`) })
-		if c.ready(n) {
-			t.Error("an older copy is ready")
-		}
+		c.member(n).awaitPage("/readyz", http.StatusServiceUnavailable, "rejects this store as a stale copy")
 		c.must(c.Kill(n))
 	}
 	c.must(c.Start(n))

@@ -155,7 +155,9 @@ func (t *Table) endGrant(id grantID, reason EndReason) {
 	}
 	t.moveScansOff(id)
 	t.grants.byToken.Remove(id, t.grants.links)
-	t.grants.putBack(id)
+	if len(t.grants.aside) > 0 {
+		t.grants.putBack(id)
+	}
 	t.grants.deadlines.Remove(id, &g.lease)
 	t.profiles.release(g.profile)
 	t.grants.Remove(id)

@@ -27,7 +27,7 @@ func (t *Table) endFirstUnwanted() bool {
 
 // putBack returns a grant to the deadlines if it was set aside.
 func (gs *grants) putBack(id grantID) {
-	if len(gs.aside) > 0 && gs.aside[id] {
+	if gs.aside[id] {
 		delete(gs.aside, id)
 		gs.deadlines.Add(id, &gs.At(id).lease)
 	}

@@ -18,10 +18,12 @@ const (
 	// anything else is dropped.
 	pendingBytesMax = 256 << 20
 
-	// expiresPerEntry bounds the Expires in one entry, so that any number of
-	// deadlines at one instant hold up a request by no more than these. Each
-	// also grants a key to its next waiter, so it costs more than a request.
-	expiresPerEntry = 256
+	// expiresPerEntry is the size of the first slice of Expires, so that any number of
+	// deadlines at one instant hold up a request by no more than these. While slices are
+	// full, the size doubles up to expiresDoublings times. See expiryThrottle for the
+	// share that commands add.
+	expiresPerEntry  = 256
+	expiresDoublings = 4
 
 	// expireRestMax bounds how long after a full entry of Expires the next one
 	// waits: it does as long as the last one took to be applied.
@@ -68,4 +70,8 @@ const (
 )
 
 // The largest entry, with the Expires behind its commands, must fit into the log.
-const _ = uint(consensus.MaxPayload - entryBytes - exchange.BatchBytes - lock.CommandMaxBytes - expiresPerEntry*lock.ExpireMaxBytes)
+const _ = uint(consensus.MaxPayload - entryBytes - exchange.BatchBytes - lock.CommandMaxBytes - lock.ExpiresBytes - lock.ExpireMaxBytes)
+
+// An Expire is shorter than its acquire, and one slice must be able to end the grants of
+// the two entries that expiryThrottle lets through.
+const _ = uint(lock.ExpiresBytes - 2*(entryBytes+exchange.BatchBytes+lock.CommandMaxBytes))

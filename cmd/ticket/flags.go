@@ -123,7 +123,7 @@ type statusFlags struct {
 
 // Help is printed below the flags.
 func (*statusFlags) Help() string {
-	return `The first line starts with OK, DEGRADED or NOT READY; the exit code is 0 whenever a server answered. One address shows that server's own view, several show the leader's. Scripts should use --json or --ready.
+	return `The first line starts with OK, DEGRADED or NOT READY; the exit code is 0 whenever a server answered. A cluster is OK only if it would survive the loss of any one member. One address shows that server's own view, several show the leader's. Scripts should use --json or --ready.
 
 Examples:
 

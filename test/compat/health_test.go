@@ -1,0 +1,69 @@
+//go:build compat
+
+package compat
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"ticketing/test/cluster"
+)
+
+// Released members take today's health reports for plain pings, and send none themselves.
+func TestStatusJudgesAMixedCluster(t *testing.T) {
+	t.Parallel()
+	current := cluster.Build(t, "ticketing/cmd/ticketd")
+	first, second := cluster.Release100.Program(t, "ticketd"), cluster.Release110.Program(t, "ticketd")
+	for name, followers := range map[string][2]string{
+		"today's followers": {current, current}, "one of 1.0.0": {current, first}, "one of each release": {first, second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, err := cluster.New(cluster.Options{Program: first, Nodes: 3, Dir: t.TempDir()})
+			must(t, err)
+			t.Cleanup(func() { must(t, c.Close()) })
+			must(t, c.StartAll()) // so that the rules are ones that every release knows
+			_, err = c.Leader(patiently(t))
+			must(t, err)
+			for node := 1; node <= 3; node++ {
+				must(t, c.Stop(node))
+			}
+			secrets := t.TempDir()
+			start := func(node int, program, secret string) {
+				file := filepath.Join(secrets, fmt.Sprint(node))
+				must(t, os.WriteFile(file, []byte(secret), 0o600))
+				c.SetCommand(node, cluster.Command{Program: program, Args: []string{"--cluster-secret-file", file, "--election-timeout=2s"}})
+				must(t, c.Start(node))
+			}
+			awaitVerdict := func(node int, verdict string) {
+				await(t, fmt.Sprintf("node %d to say %q", node, verdict), func() bool {
+					status := exec.Command(cluster.Build(t, "ticketing/cmd/ticket"), "status", "--http", c.HTTP(node))
+					return strings.Contains(string(run(t, status).stdout), verdict)
+				})
+			}
+			for node := 1; node <= 3; node++ {
+				start(node, current, "common\none\nother\n")
+			}
+			leader, err := c.Leader(patiently(t))
+			must(t, err)
+			a, b := leader%3+1, (leader+1)%3+1
+			restartFollowers := func(secretA, secretB string) {
+				awaitVerdict(leader, "OK: ")
+				must(t, c.Stop(a))
+				start(a, followers[0], secretA)
+				awaitVerdict(a, "OK: ")
+				must(t, c.Stop(b))
+				start(b, followers[1], secretB)
+			}
+			restartFollowers("common\none\nother\n", "common\none\nother\n")
+			awaitVerdict(b, "OK: ")
+			// Each follower now has a secret that only the leader accepts.
+			restartFollowers("one\ncommon\n", "other\ncommon\n")
+			awaitVerdict(leader, fmt.Sprintf("but nodes %d and %d do not reach each other", min(a, b), max(a, b)))
+		})
+	}
+}

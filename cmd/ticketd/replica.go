@@ -7,7 +7,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"ticketing/cmd/internal/build"
 	"ticketing/consensus"
 	"ticketing/lock"
 	"ticketing/loop"
@@ -58,7 +57,7 @@ func openReplica(f *serveFlags, m *membership, log *logger) (*replica, error) {
 		probing, r.stopProbes = context.WithCancel(context.Background())
 		go r.health.probe(probing)
 	}
-	cfg, err := f.nodeConfig(m, recovered, log)
+	cfg, err := f.nodeConfig(m, recovered, chunks, log)
 	cfg.StoreCondition = r.health.condition
 	if err == nil && recovered.Membership != nil {
 		_, err = decodeMembershipRecord(recovered.Membership)
@@ -88,15 +87,10 @@ func storeFailed(log *logger) func(error) {
 	}
 }
 
-func (f *serveFlags) nodeConfig(m *membership, recovered consensus.Recovered, log *logger) (node.Config, error) {
-	var tokenSeed uint64
-	if clock := (tokenClock{time.Now(), build.Date()}); recovered.Snapshot == nil && len(recovered.Entries) == 0 {
-		var err error
-		if tokenSeed, err = clock.seedForNewStore(); err != nil {
-			return node.Config{}, err
-		}
-	} else if m == nil {
-		tokenSeed = clock.seedForRestart(log.Logger)
+func (f *serveFlags) nodeConfig(m *membership, recovered consensus.Recovered, chunks [][]byte, log *logger) (node.Config, error) {
+	tokenSeed, err := f.tokenSeed(recovered, chunks, log.Logger)
+	if err != nil {
+		return node.Config{}, err
 	}
 	cfg := node.Config{
 		Consensus: f.consensus(m),
@@ -108,7 +102,7 @@ func (f *serveFlags) nodeConfig(m *membership, recovered consensus.Recovered, lo
 			WaitZeroBlocks:      f.WaitZero == "block",
 			ReleaseOnDisconnect: f.ReleaseOnDisconnect,
 			TakeOverExpired:     m == nil,
-			TokenSeed:           max(tokenSeed, f.TokenFloor),
+			TokenSeed:           tokenSeed,
 		},
 		Upgrade:     f.upgradeConfig(),
 		MaxInflight: int(f.MaxInflight),

@@ -4,7 +4,27 @@ import (
 	"errors"
 	"log/slog"
 	"time"
+
+	"ticketing/cmd/internal/build"
+	"ticketing/consensus"
 )
+
+// tokenSeed returns the seed that this node logs whenever it begins to lead.
+func (f *serveFlags) tokenSeed(recovered consensus.Recovered, chunks [][]byte, log *slog.Logger) (uint64, error) {
+	floor, err := f.usableFloor(recovered, chunks, log)
+	if err != nil {
+		return 0, err
+	}
+	var seed uint64
+	if clock := (tokenClock{time.Now(), build.Date()}); isEmpty(recovered) {
+		seed, err = clock.seedForNewStore()
+	} else if f.Cluster == "" {
+		seed = clock.seedForRestart(log)
+	}
+	return max(seed, floor), err
+}
+
+func isEmpty(store consensus.Recovered) bool { return store.Snapshot == nil && len(store.Entries) == 0 }
 
 // tokenClock derives token seeds from the wall clock, so that tokens keep increasing when
 // a store is lost or an old copy of it is restored.

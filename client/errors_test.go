@@ -22,8 +22,8 @@ func TestEveryErrorIsInTheTable(t *testing.T) {
 		return found
 	}
 	has := names("errors.go", `(?m)^\t(Err\w+) +=`)
-	documented := names("../docs/CLIENTS.md", "(?m)^\\| `(Err\\w+)` \\|")
+	documented := names("../docs/GO.md", "(?m)^\\| `(Err\\w+)` \\|")
 	if len(has) == 0 || !slices.Equal(has, documented) {
-		t.Errorf("the package has %q, the table in docs/CLIENTS.md %q", has, documented)
+		t.Errorf("the package has %q, the table in docs/GO.md %q", has, documented)
 	}
 }

@@ -32,7 +32,7 @@ func startHTTPExample(t *testing.T, file, secret string, urls ...string) httpExa
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	cmd := exec.CommandContext(ctx, httpExamples[file][0], append([]string{file}, urls...)...)
-	cmd.Dir, cmd.Stderr = "../../client/gateway/examples", t.Output()
+	cmd.Dir, cmd.Stderr = "../../docs/examples", t.Output()
 	cmd.Env = append(os.Environ(), "LEASE=15", "TICKET_SECRET="+secret, "JDK_JAVA_OPTIONS=-XX:TieredStopAtLevel=1")
 	in, _ := cmd.StdinPipe()
 	out, _ := cmd.StdoutPipe()

@@ -18,8 +18,8 @@ import (
 //
 // Progress is never made impossible for good. Any number of nodes may be down, cut
 // off or without a disk at a time, since all of them come back, before the round
-// settles, with everything that they had synced. Only a wipe or corruption takes that
-// from a node, one node at a time, and nothing else in that round stops a process, a
+// settles, with everything that they had synced. Only a wipe, corruption or revert takes
+// that from a node, one node at a time, and nothing else in that round stops a process, a
 // disk or a link, so that all others run until the store is replaced.
 //
 // kinds are not empty and each is there once. nodes is from 3 to 5, clients is how
@@ -209,6 +209,10 @@ func (d *planner) fault(k Kind, window span) Fault {
 	switch k {
 	case KindWipe:
 		f = d.at(f, 1)
+	case KindRevert:
+		f.AtLeader = true
+	case KindCopy:
+		f = d.at(f, []int{1, 2, d.nodes}[d.IntN(3)])
 	case KindCorrupt:
 		f.Seed = d.Uint64()
 	case KindKill, KindPause, KindDiskFull, KindDiskFreeze:

@@ -134,6 +134,8 @@ func wrong(f Fault, nodes int) string {
 		return "a wall clock that is right"
 	case (f.Shape != "") != slices.Contains([]Kind{KindPartition, KindSlowLinks, KindResetLinks, KindSilentHop}, f.Kind):
 		return "shape and kind"
+	case f.Kind == KindRevert && !f.AtLeader:
+		return "a revert hits the leader"
 	case f.Kind == KindWipe && hits != 1 && !f.AtLeader:
 		return "a wipe hits one node"
 	}
@@ -143,7 +145,7 @@ func wrong(f Fault, nodes int) string {
 // A store is wiped only if all other nodes stay up and connected until the round ends.
 func TestNothingThatKeepsAStoreFromBeingReplacedIsInItsRound(t *testing.T) {
 	harmless := []Kind{KindClock, KindClient, KindClientPause, KindWallClock}
-	losesStore := func(f Fault) bool { return f.Kind == KindWipe || f.Kind == KindCorrupt }
+	losesStore := func(f Fault) bool { return f.Kind == KindWipe || f.Kind == KindCorrupt || f.Kind == KindRevert }
 	wipes, company := 0, 0
 	eachPlan(t, func(t *testing.T, p Plan) {
 		for i, r := range p.Rounds {
@@ -179,13 +181,15 @@ func TestFaultsDoNotUndoEachOther(t *testing.T) {
 }
 
 func meddle(f, g Fault) bool {
-	stops := []Kind{KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindUpgrade, KindScript}
+	stops := []Kind{KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindRevert, KindUpgrade, KindScript}
 	all := func(f Fault) bool { return len(f.Nodes) == 0 && !f.AtLeader }
 	common := f.AtLeader && g.AtLeader || all(f) || all(g) ||
 		slices.ContainsFunc(f.Nodes, func(n int) bool { return slices.Contains(g.Nodes, n) })
 	switch {
 	case slices.Contains(stops, f.Kind) && slices.Contains(stops, g.Kind):
 		return common
+	case f.Kind == KindCopy && g.Kind == KindUpgrade, f.Kind == KindUpgrade && g.Kind == KindCopy:
+		return true
 	case f.Kind != g.Kind:
 		return false
 	case f.Kind == KindClient:
@@ -259,7 +263,7 @@ func TestShortRunsHaveEachKind(t *testing.T) {
 func TestEachShapeAndTargetIsDrawn(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(seeds()) {
-		for _, r := range Draw(seed, 10*time.Minute, []Kind{KindPartition, KindPower, KindKill, KindClient, KindClock}, 5, 16, ordinary).Rounds {
+		for _, r := range Draw(seed, 10*time.Minute, []Kind{KindPartition, KindPower, KindKill, KindClient, KindClock, KindCopy}, 5, 16, ordinary).Rounds {
 			for _, f := range r.Faults {
 				seen[string(f.Shape)] = true
 				seen[fmt.Sprint(f.Kind, " leader ", f.AtLeader, " nodes ", len(f.Nodes))] = true
@@ -272,6 +276,7 @@ func TestEachShapeAndTargetIsDrawn(t *testing.T) {
 		string(OneLink), string(LeaderOneLink), string(AllLinks),
 		string(OneWayIn), string(OneWayOut), string(LeaderOneWayIn), string(LeaderOneWayOut),
 		"power leader false nodes 0", "power leader true nodes 0", "power leader false nodes 1", "kill leader false nodes 2",
+		"copy leader true nodes 0", "copy leader false nodes 1", "copy leader false nodes 2", "copy leader false nodes 0",
 		"client at once true, jumps false", "client at once false, jumps false", "clock at once false, jumps true", "clock at once false, jumps false",
 	} {
 		if !seen[want] {
@@ -329,7 +334,7 @@ func TestEveryKindCanBePlannedWithFewClients(t *testing.T) {
 func TestLongRunsHaveLateLinksWithEachDiskFault(t *testing.T) {
 	for seed := range uint64(seeds()) {
 		covered := map[Kind]bool{}
-		for _, r := range Draw(seed, 11*time.Minute, Kinds, 3, 16, ordinary).Rounds {
+		for _, r := range Draw(seed, 12*time.Minute, Kinds, 3, 16, ordinary).Rounds {
 			for _, f := range r.Faults {
 				covers := func(g Fault) bool { return g.Kind == KindSlowLinks && g.From <= f.From && f.Until <= g.Until }
 				covered[f.Kind] = covered[f.Kind] || slices.ContainsFunc(r.Faults, covers)

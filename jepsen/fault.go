@@ -173,6 +173,9 @@ func conflict(a, b Fault) bool {
 	if a.Kind == KindScript || b.Kind == KindScript || a.Kind.wipes() && b.Kind.wipes() {
 		return true
 	}
+	if a.Kind == KindCopy && b.Kind == KindUpgrade || a.Kind == KindUpgrade && b.Kind == KindCopy {
+		return true // the old program may take a copy for its original
+	}
 	if a.Kind.takesNode() && b.Kind.takesNode() {
 		return sameNode(a, b)
 	}

@@ -40,6 +40,10 @@ func (m *nemesis) inject(ctx context.Context, f Fault, nodes []int) injection {
 		return finished(fmt.Sprintf("node %d rejoined with an empty store", nodes[0]), m.wipe(ctx, nodes[0]))
 	case KindCorrupt:
 		return finished(m.corrupt(ctx, nodes[0], f.Seed))
+	case KindCopy:
+		return m.startCopies(ctx, nodes)
+	case KindRevert:
+		return finished(m.revert(ctx, nodes[0]))
 	case KindUpgrade:
 		return finished(m.rollBackAndUpgrade(ctx, f, nodes), nil)
 	case KindClock:
@@ -66,12 +70,7 @@ func finished(effect string, err error) injection {
 
 func (m *nemesis) disturbLinks(ctx context.Context, f Fault, links [][2]int) injection {
 	c := m.cluster
-	onLinks := func(do func(from, to int) error) (err error) {
-		for _, link := range links {
-			err = errors.Join(err, do(link[0], link[1]))
-		}
-		return err
-	}
+	onLinks := func(do func(from, to int) error) error { return eachLink(links, do) }
 	delay := func(d time.Duration) error { return onLinks(func(from, to int) error { return c.Delay(from, to, d) }) }
 	counted := m.countedByProxies(f.Kind)
 	switch f.Kind {
@@ -154,6 +153,13 @@ func each(nodes []int, do func(n int) error) error {
 	}
 	all.Wait()
 	return errors.Join(errs...)
+}
+
+func eachLink(links [][2]int, do func(from, to int) error) (err error) {
+	for _, link := range links {
+		err = errors.Join(err, do(link[0], link[1]))
+	}
+	return err
 }
 
 func onEach(nodes []int, do func(n int) error) func() error {

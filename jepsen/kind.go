@@ -27,6 +27,8 @@ const (
 
 	KindSilentHop   Kind = "silent-hop"   // open connections take bytes and pass nothing on, for good; new ones work: Fault.Cuts
 	KindCorrupt     Kind = "corrupt"      // a byte of a follower's store is flipped, then the store is replaced
+	KindCopy        Kind = "copy"         // copies of stores run beside their originals, then are killed
+	KindRevert      Kind = "revert"       // the leader is restarted on an old snapshot of its disk, then its store is replaced
 	KindClientPause Kind = "client-pause" // a client process is stopped while it holds a lock, then goes on
 	KindUpgrade     Kind = "upgrade"      // node after node is restarted with the old program, then with the new one
 	KindScript      Kind = "script"       // whatever Options.Script does
@@ -34,8 +36,8 @@ const (
 
 // Kinds lists every kind of fault.
 var Kinds = []Kind{KindKill, KindKillAll, KindPause, KindPartition, KindPower, KindDiskFull, KindDiskFreeze,
-	KindWipe, KindCorrupt, KindClock, KindClient, KindClientPause, KindSlowLinks, KindResetLinks, KindSilentHop,
-	KindUpgrade, KindScript, KindWallClock}
+	KindWipe, KindCorrupt, KindCopy, KindRevert, KindClock, KindClient, KindClientPause, KindSlowLinks, KindResetLinks,
+	KindSilentHop, KindUpgrade, KindScript, KindWallClock}
 
 // ParseKinds reads kinds from a list with commas between them. The error lists
 // those that there are.
@@ -67,7 +69,8 @@ func KindNames() string {
 // working, so that no other such fault may hit the same node meanwhile.
 func (k Kind) takesNode() bool {
 	switch k {
-	case KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindUpgrade, KindScript:
+	case KindKill, KindKillAll, KindPause, KindPower, KindDiskFull, KindDiskFreeze, KindWipe, KindCorrupt, KindRevert,
+		KindUpgrade, KindScript:
 		return true
 	}
 	return false
@@ -83,9 +86,9 @@ func (k Kind) is(f Fault) bool { return f.Kind == k }
 func (k Kind) onDisk() bool { return slices.Contains(needs[k], NeedDisks) }
 
 // wipes reports whether a fault of this kind costs a node its store.
-func (k Kind) wipes() bool { return k == KindWipe || k == KindCorrupt }
+func (k Kind) wipes() bool { return k == KindWipe || k == KindCorrupt || k == KindRevert }
 
 // besideWipe reports whether a fault of this kind may share a round with a wipe. All
 // other nodes must stay up and connected until the store is replaced. Wipes may follow
-// each other.
-func (k Kind) besideWipe() bool { return k.wipes() || !k.onLinks() && !k.takesNode() }
+// each other. A copy would go on connecting with the store that is to be replaced.
+func (k Kind) besideWipe() bool { return k.wipes() || !k.onLinks() && !k.takesNode() && k != KindCopy }

@@ -9,6 +9,8 @@ var (
 	startLine    = regexp.MustCompile(`msg="?(starting|ready)`)
 	panicLine    = regexp.MustCompile(`(?m)^(panic|fatal error|SIG[A-Z]+): `)
 	refusedStore = regexp.MustCompile(`corrupt|damaged`) // the first release says the latter
+	staleStore   = regexp.MustCompile(`rejected by peer.*stale copy`)
+	metMember    = regexp.MustCompile(`connected to cluster member|rejected by peer`)
 )
 
 // lastProcess is what a node has logged since its last start.
@@ -17,6 +19,11 @@ func lastProcess(log string) string {
 		return log[starts[len(starts)-1][0]:]
 	}
 	return log
+}
+
+// sinceLastStart is lastProcess with what a running node has logged before "ready".
+func sinceLastStart(log string) string {
+	return log[max(0, strings.LastIndex(log, `msg="starting`)):]
 }
 
 // panicIn returns the first lines of the panic that ended a node's last process, or nil.

@@ -66,8 +66,14 @@ const (
 	// rejoinPatience is how long a rolling upgrade waits for a node to be ready. Another
 	// fault may prevent that.
 	rejoinPatience = 3 * time.Second
-	// healthPatience is how long a wipe waits for all nodes to be healthy.
+	// healthPatience is how long all nodes may take to be healthy, before a wipe or after
+	// a copy, and how long the members may take to reject a reverted node.
 	healthPatience = 15 * time.Second
+	// helloRepeated is a time in which a leader surely repeats its hello: twice the interval.
+	helloRepeated = 2 * time.Second
+	// electionsTried is how long a reverted node is left with the lagging ones: four
+	// election time-outs.
+	electionsTried = 2 * time.Second
 	// repairTimeout bounds the replacement of a store, and a call of the user's script.
 	repairTimeout = 5 * time.Minute
 	// panicLines of a panic are recorded with an exit, or else the last exitLines.
@@ -118,8 +124,10 @@ var lengths = map[Kind]span{
 	KindSlowLinks:  {3 * time.Second, 9 * time.Second},
 	KindResetLinks: {0, 0},
 	KindSilentHop:  {6 * time.Second, 8 * time.Second}, // members wait longer after a large message
-	KindWipe:       {3 * time.Second, 3 * time.Second},
-	KindCorrupt:    {3 * time.Second, 3 * time.Second},
+	KindWipe:       {2 * time.Second, 2 * time.Second}, // these three take as long as they need
+	KindCorrupt:    {2 * time.Second, 2 * time.Second},
+	KindRevert:     {2 * time.Second, 2 * time.Second},
+	KindCopy:       {3 * time.Second, 8 * time.Second},
 	KindUpgrade:    {6 * time.Second, 10 * time.Second},
 	KindScript:     {3 * time.Second, 6 * time.Second},
 	KindPower:      {2 * time.Second, 5 * time.Second},

@@ -28,6 +28,8 @@ var needs = map[Kind][]string{
 	KindDiskFreeze:  {NeedNodes, NeedDisks},
 	KindWipe:        {NeedNodes},
 	KindCorrupt:     {NeedNodes},
+	KindCopy:        {NeedNodes},
+	KindRevert:      {NeedNodes},
 	KindClock:       {NeedNodes, NeedClocks},
 	KindClient:      {},
 	KindClientPause: {},

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ticketing/jepsen/record"
@@ -30,7 +31,8 @@ type nemesis struct {
 	eventLog *eventLog
 	reserved *nodeReservations
 	script   func(ctx context.Context, verb string, n int) error
-	scripts  int // injected so far
+	scripts  int         // injected so far
+	copied   atomic.Bool // a copy has run since the last calm phase
 
 	mu   sync.Mutex
 	errs []error // of the harness: what could not be done
@@ -123,6 +125,7 @@ func (m *nemesis) calm(ctx context.Context, name string, r Round, settle time.Du
 	if ctx.Err() == nil {
 		m.eventLog.write(record.Event{From: int64(from), Until: m.eventLog.now(), Kind: record.CalmKind, What: name + ": calm phase, no faults"})
 	}
+	m.checkWholeAfterCopies(ctx)
 	return true
 }
 

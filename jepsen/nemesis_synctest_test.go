@@ -35,6 +35,11 @@ type fake struct {
 	numb     bool          // nothing that is done has an effect
 	logged   string        // after the usual lines
 	flipped  bool
+	idle     bool // no entry is applied
+	// Of a reverted node: gullible members admit it, and a stubborn one serves although it
+	// was rejected.
+	gullible, stubborn bool
+	damaged            bool // a copy makes the members reject node 2 for good
 }
 
 func newFake() *fake { return &fake{began: time.Now(), down: map[int]bool{}, leading: 2} }
@@ -59,7 +64,8 @@ func (f *fake) setDown(n int, down bool) {
 func (f *fake) Size() int         { return 3 }
 func (f *fake) Addr(n int) string { return fmt.Sprint("node", n) }
 func (f *fake) Log(n int) string {
-	return "one\nthe last\n" + f.logged + sayIf(f.felt("bend"), "rate=1.5\n") + sayIf(f.felt("flip"), "corrupt\n")
+	return "one\nthe last\n" + f.logged + sayIf(f.felt("bend"), "rate=1.5\n") + sayIf(f.felt("flip"), "corrupt\n") +
+		sayIf(f.felt("revert") && !f.gullible, "rejected by peer: stale copy\n")
 }
 func (f *fake) Dial(context.Context, int) (net.Conn, error) {
 	return nil, errors.New("nobody is there")
@@ -112,6 +118,14 @@ func (f *fake) Disturbed() (delayed, discarded, reset int64) {
 	return f.times("delay"), f.times("silence"), f.times("reset")
 }
 
+func (f *fake) Snapshot(n int) error   { return f.did("snapshot %d", n) }
+func (f *fake) Revert(n int) error     { f.setDown(n, true); return f.did("revert %d", n) }
+func (f *fake) StartCopy(n int) error  { return f.did("copy %d", n) }
+func (f *fake) RemoveCopy(n int) error { return f.did("remove copy %d", n) }
+func (f *fake) CopyLog(int) string {
+	return sayIf(f.felt("copy"), "connected to cluster member\n") + f.logged
+}
+
 func (f *fake) FlipByte(n int, _ uint64) (string, error) {
 	f.flipped = !f.numb
 	return "a byte", f.did("flip %d", n)
@@ -132,7 +146,13 @@ func (f *fake) Status(_ context.Context, n int) (admin.Status, error) {
 		return admin.Status{}, errors.New("it is down")
 	}
 	s := admin.Status{Role: "follower", Digests: []admin.Digest{{Index: 1024, Hash: "h"}}}
-	s.Ready, s.Members = !f.numb, []admin.Member{{Node: f.leading, Up: !f.felt("cut")}}
+	s.Ready, s.Members = !f.numb, []admin.Member{{Node: f.leading, Up: !f.felt("cut") && !(f.damaged && f.felt("copy"))}}
+	if n == f.leading && f.felt("revert") && !f.felt("wipe") {
+		s.Ready = f.gullible || f.stubborn && f.felt("start 1")
+	}
+	if !f.numb && !f.idle {
+		s.Applied = uint64(time.Since(f.began))
+	}
 	if n == f.leading {
 		s.Role, s.Ballot = "leader", "5.2"
 	}
@@ -228,6 +248,7 @@ func TestEachFaultIsMadeAndUndone(t *testing.T) {
 		{Fault{Kind: KindClient, Client: 7}, "2s blackhole 7 true|4s blackhole 7 false"},
 		{Fault{Kind: KindSilentHop, AtLeader: true, Shape: LeaderOneLink}, "2s silence 2>3"},
 		{Fault{Kind: KindCorrupt, Seed: 1}, "2s flip 3|2s wipe 3"},
+		{Fault{Kind: KindCopy, Nodes: []int{1, 3}}, "2s copy 1|2s copy 3|2s snapshot 1|2s snapshot 3|4s remove copy 1|4s remove copy 3"},
 		{Fault{Kind: KindClientPause}, "2s stop client|4s continue client"},
 		{Fault{Kind: KindScript}, "2s inject 1|4s heal 1"},
 	} {
@@ -402,7 +423,7 @@ func TestAnUpgradeRestartsOneNodeAtATime(t *testing.T) {
 
 func TestAPanicIsNoEffectOfAFault(t *testing.T) {
 	const crash = "panic: boom\ngoroutine 1\n"
-	for _, kind := range []Kind{KindDiskFull, KindCorrupt} {
+	for _, kind := range []Kind{KindDiskFull, KindCorrupt, KindCopy} {
 		for logged, exits := range map[string]int{crash: 1, crash + `msg="starting ticketd"`: 0} {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFake()
@@ -446,7 +467,7 @@ func TestARunThatIsEndedIsUndone(t *testing.T) {
 }
 
 func TestNoStoreIsLostWhileANodeIsDown(t *testing.T) {
-	for _, kind := range []Kind{KindWipe, KindCorrupt} {
+	for _, kind := range []Kind{KindWipe, KindCorrupt, KindRevert} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFake()
 			f.setDown(3, true)

@@ -66,6 +66,11 @@ type Cluster interface {
 	WaitsForDisk(n int) bool
 	FlipByte(n int, seed uint64) (where string, err error)
 	Wipe(ctx context.Context, n int) error
+	Snapshot(n int) error
+	Revert(n int) error
+	StartCopy(n int) error
+	CopyLog(n int) string
+	RemoveCopy(n int) error
 	SkewClock(n int, rate float64, jump time.Duration) error
 	StepWallClock(by time.Duration) error
 }

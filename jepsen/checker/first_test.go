@@ -38,6 +38,7 @@ func TestTheFirstViolationIsTheEarliest(t *testing.T) {
 		{overlaps, history.Exclusion, 140, "[k60] []"},
 		{releases, history.Linearizable, 140, "[k60] []"},
 		{overlaps + "event 70 70 exit 2", checker.Nodes, 70, "[] [2]"},
+		{overlaps + "event 70 70 misjudged 2", checker.Nodes, 70, "[] [2]"},
 		{overlaps + "fact 70 j refused 1 0", checker.Register, 70, "[j] []"},
 		{overlaps + "stray [70.000000s] client 1, connection 9, node 3: R", checker.UnexpectedReplies, 70, "[] [3]"},
 		// A token that goes back makes the correct answers before it look wrong.

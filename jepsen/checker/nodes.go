@@ -35,12 +35,17 @@ func judgeDigests(r *record.Run) record.Verdict {
 	return v
 }
 
-// judgeNodes: no process ends unless a fault asks for it.
+// judgeNodes: no process ends unless a fault asks for it, and the members tell a store
+// from its copies.
 func judgeNodes(r *record.Run) record.Verdict {
 	v := fine(Nodes)
+	summaries := map[string]string{
+		record.ExitKind:      "A node exited unexpectedly",
+		record.MisjudgedKind: "The members mistook a copy of a store for the original",
+	}
 	for _, e := range r.Events {
-		if e.Kind == record.ExitKind {
-			violate(&v, record.Violation{At: e.From, Summary: "A node exited unexpectedly", Nodes: e.Nodes},
+		if summary := summaries[e.Kind]; summary != "" {
+			violate(&v, record.Violation{At: e.From, Summary: summary, Nodes: e.Nodes},
 				"at %.6fs %s", seconds(e.From), e.What)
 		}
 	}

@@ -166,6 +166,8 @@ const (
 	// ExitKind: a process exited unexpectedly. An exit caused by a fault, including a disk
 	// fault, is part of that fault instead.
 	ExitKind = "exit"
+	// MisjudgedKind: the members admitted a node's stale store, or rejected its true one.
+	MisjudgedKind = "misjudged"
 	// StallKind: the processors or the disk of the test machine stalled.
 	StallKind = "stall"
 )
@@ -173,7 +175,7 @@ const (
 // IsFault reports whether e is something that was done to the nodes or clients.
 func (e *Event) IsFault() bool {
 	switch e.Kind {
-	case CalmKind, LeaderKind, StartKind, ExitKind, StallKind:
+	case CalmKind, LeaderKind, StartKind, ExitKind, MisjudgedKind, StallKind:
 		return false
 	}
 	return true

@@ -148,7 +148,7 @@ func (r *Run) validEvent(i int) error {
 		return errors.New(`"kind" is empty`)
 	case e.Kind == CalmKind && slices.ContainsFunc(r.Events[:i], touches):
 		return errors.New("calm phases must not overlap or touch")
-	case slices.Contains([]string{LeaderKind, StartKind, ExitKind}, e.Kind) && len(e.Nodes) != 1:
+	case slices.Contains([]string{LeaderKind, StartKind, ExitKind, MisjudgedKind}, e.Kind) && len(e.Nodes) != 1:
 		return fmt.Errorf(`"nodes" must name one node for %s`, e.Kind)
 	}
 	return cmp.Or(validSpan("from", e.From, "until", e.Until), validNodes(r.Nodes, e.Nodes...))

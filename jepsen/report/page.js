@@ -143,6 +143,7 @@
         make(g, "path", { class: "leads", d: `M${at} ${low - 6}l5 6l-5 6l-5 -6z` });
         break;
       case "exit":
+      case "misjudged":
         make(g, "path", { class: "exit", d: `M${at - 4} ${y + 6}l8 10m0 -10l-8 10` });
         break;
       default:

@@ -1,5 +1,5 @@
 // Package testbed is the real processes of a run and what is done to them: nodes
-// are killed, paused and wiped, their disks lose power, fill and freeze, their
+// are killed, paused, wiped and copied, their disks lose power, fill and freeze, their
 // clocks are skewed, and the links between them are cut.
 //
 // Each node may have a network namespace of its own, and a disk of its own: both
@@ -7,7 +7,7 @@
 // this process. Everything that is made is removed by Close.
 //
 // Start reading at cluster.go; then proxy.go or netns_linux.go (links), disks.go,
-// store.go, clock.go.
+// store.go, copies.go, clock.go.
 package testbed
 
 import (
@@ -18,6 +18,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"ticketing/test/cluster"
@@ -35,6 +36,8 @@ type Options struct {
 	Args    []string // for each node's serve
 	Bug     string   // the mutation to enable; Program must be a mutant build
 	TLS     bool     // members use mutual TLS
+	// Names: the member list has host names instead of addresses. It requires proxies.
+	Names bool
 	// OldProgram is another ticketd that nodes can run; see UseOldProgram.
 	OldProgram string
 }
@@ -55,6 +58,8 @@ type Cluster struct {
 
 	commands   []cluster.Command // by number less one
 	oldProgram string
+
+	copies []atomic.Pointer[cluster.Server] // by number less one; nil: none runs
 }
 
 // links lead from each node to each other one.
@@ -74,6 +79,12 @@ type links interface {
 	// Silence makes the connections that from has dialled to to discard everything,
 	// for good. New ones work. It requires proxies.
 	Silence(from, to int) error
+	// Masquerade makes node n's new connections come from ip, an address on loopback, as
+	// NAT would. It requires proxies.
+	Masquerade(n int, ip string) error
+	// Move is Masquerade, and node n is also reached only at ip from now on. The member
+	// list still leads to its old address. It requires proxies.
+	Move(n int, ip string) error
 	// Disturbed counts the bytes delayed, bytes discarded and connections reset so far.
 	Disturbed() (delayed, discarded, reset int64)
 	close() error
@@ -91,6 +102,7 @@ func New(opt Options) (g *Cluster, err error) {
 	if err := errors.Join(checkDir(opt.Dir), checkBug(opt)); err != nil {
 		return g, err
 	}
+	g.copies = make([]atomic.Pointer[cluster.Server], opt.Nodes)
 	if g.links, err = newLinks(opt); err != nil {
 		return g, err
 	}
@@ -116,7 +128,7 @@ func New(opt Options) (g *Cluster, err error) {
 }
 
 // ownNames are the files that a cluster creates in its directory, and may remove.
-var ownNames = regexp.MustCompile(`^(node\d(\.log)?|disk\d(\.ext4)?|clock\d(\.next)?|secret|sync|(cert|key|ca)\.pem)$`)
+var ownNames = regexp.MustCompile(`^(node\d(\.log)?|copy\d\.log|snapshot\d|disk\d(\.ext4)?|clock\d(\.next)?|secret|sync|(cert|key|ca)\.pem)$`)
 
 // checkDir fails if a file in dir would be overwritten or removed.
 func checkDir(dir string) error {
@@ -151,7 +163,7 @@ func newLinks(opt Options) (links, error) {
 	if opt.Netns {
 		return newNamespaces(opt.Nodes)
 	}
-	return newProxies(opt.Nodes)
+	return newProxies(opt.Nodes, opt.Names)
 }
 
 // Start starts a node and returns when it says that it is ready.
@@ -193,6 +205,9 @@ func (g *Cluster) Close() error {
 	}
 	if g.Cluster != nil {
 		errs = append(errs, g.Cluster.Close())
+	}
+	for i := range g.copies {
+		errs = append(errs, g.RemoveCopy(i+1))
 	}
 	if g.links != nil {
 		errs = append(errs, g.links.close())

@@ -132,6 +132,10 @@ func (ns *namespaces) Reset(_, _ int) error { return errNoProxies }
 
 func (ns *namespaces) Silence(_, _ int) error { return errNoProxies }
 
+func (ns *namespaces) Masquerade(int, string) error { return errNoProxies }
+
+func (ns *namespaces) Move(int, string) error { return errNoProxies }
+
 func (ns *namespaces) Disturbed() (delayed, discarded, reset int64) { return 0, 0, 0 }
 
 // rule lets the router drop what from sends to, or not any more. Each link has a

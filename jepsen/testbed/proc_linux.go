@@ -13,7 +13,11 @@ func (g *Cluster) proc(n int, pattern string) []string {
 	if !g.Running(n) {
 		return nil
 	}
-	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/%s", g.PID(n), pattern))
+	return procFiles(g.PID(n), pattern)
+}
+
+func procFiles(pid int, pattern string) []string {
+	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/%s", pid, pattern))
 	return files
 }
 
@@ -37,10 +41,10 @@ func (g *Cluster) Suspended(n int) bool {
 // WaitsForDisk reports whether a thread of node n is blocked in I/O.
 func (g *Cluster) WaitsForDisk(n int) bool { return strings.Contains(g.threadStates(n), "D") }
 
-// openFiles maps the names of node n's open files to their descriptors.
-func (g *Cluster) openFiles(n int) map[string]string {
+// openFiles maps the names of a process's open files to their descriptors.
+func openFiles(pid int) map[string]string {
 	files := map[string]string{}
-	for _, link := range g.proc(n, "fd/*") {
+	for _, link := range procFiles(pid, "fd/*") {
 		if name, err := os.Readlink(link); err == nil {
 			files[name] = filepath.Base(link)
 		}

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"strconv"
 	"sync"
 	"time"
 
@@ -25,6 +27,8 @@ const (
 // and what comes back on it is of the link the other way.
 type proxies struct {
 	fronted []net.Listener // before each node, by number less one
+	listed  []string       // their addresses in the member list
+	sources sync.Map       // node -> the *net.TCPAddr that its connections come from; see Masquerade
 	back    func(n int) string
 	dialler identify
 	links   map[[2]int]*link // by who sends and who is sent to
@@ -33,15 +37,25 @@ type proxies struct {
 	running sync.WaitGroup
 }
 
-func newProxies(nodes int) (links, error) {
+func newProxies(nodes int, names bool) (links, error) {
 	p := &proxies{links: map[[2]int]*link{}}
 	p.ctx, p.end = context.WithCancel(context.Background())
+	ports, err := cluster.FreePorts(nodes) // they stay reserved after a Move
+	if err != nil {
+		return nil, errors.Join(err, p.close())
+	}
+	host := "127.0.0.1"
+	if names {
+		host = "localhost"
+	}
 	for to := 1; to <= nodes; to++ {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
+		port := strconv.Itoa(ports[to-1])
+		ln, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", port))
 		if err != nil {
 			return nil, errors.Join(err, p.close())
 		}
 		p.fronted = append(p.fronted, ln)
+		p.listed = append(p.listed, net.JoinHostPort(host, port))
 		for from := 1; from <= nodes; from++ {
 			p.links[[2]int{from, to}] = &link{}
 		}
@@ -49,28 +63,50 @@ func newProxies(nodes int) (links, error) {
 	return p, nil
 }
 
-func (p *proxies) proxyAddrs() (addresses []string) {
-	for _, ln := range p.fronted {
-		addresses = append(addresses, ln.Addr().String())
-	}
-	return addresses
-}
+func (p *proxies) proxyAddrs() []string { return p.listed }
 
 func (p *proxies) hosts() []cluster.Host { return nil }
 
 func (p *proxies) begin(back func(n int) string, dialler identify) {
 	p.back, p.dialler = back, dialler
 	for i, ln := range p.fronted {
-		p.running.Go(func() {
-			for {
-				c, err := ln.Accept()
-				if err != nil {
-					return
-				}
-				p.running.Go(func() { p.serve(c.(*net.TCPConn), i+1) })
-			}
-		})
+		p.running.Go(func() { p.accept(ln, i+1) })
 	}
+}
+
+// accept serves the connections to node to, until ln is closed.
+func (p *proxies) accept(ln net.Listener, to int) {
+	for {
+		c, err := ln.Accept()
+		if err != nil {
+			return
+		}
+		p.running.Go(func() { p.serve(c.(*net.TCPConn), to) })
+	}
+}
+
+func (p *proxies) Masquerade(n int, ip string) error {
+	source := net.ParseIP(ip)
+	if !source.IsLoopback() {
+		return fmt.Errorf("%q is not an address on loopback", ip)
+	}
+	p.sources.Store(n, &net.TCPAddr{IP: source})
+	return nil
+}
+
+func (p *proxies) Move(n int, ip string) error {
+	if err := p.Masquerade(n, ip); err != nil {
+		return err
+	}
+	_, port, _ := net.SplitHostPort(p.listed[n-1])
+	ln, err := net.Listen("tcp", net.JoinHostPort(ip, port))
+	if err != nil {
+		return err
+	}
+	old := p.fronted[n-1]
+	p.fronted[n-1] = ln
+	p.running.Go(func() { p.accept(ln, n) })
+	return old.Close()
 }
 
 // identify returns the node that has dialled c, and what it read to find that out.
@@ -95,6 +131,9 @@ func (p *proxies) serve(c *net.TCPConn, to int) {
 		return
 	}
 	dialler := net.Dialer{Timeout: dialTimeout}
+	if source, set := p.sources.Load(from); set {
+		dialler.LocalAddr = source.(*net.TCPAddr)
+	}
 	nc, err := dialler.DialContext(p.ctx, "tcp", p.back(to))
 	if err != nil {
 		if back.pass(p.ctx) {

@@ -16,8 +16,12 @@ func (g *Cluster) socketOwner(c *net.TCPConn) (from int, _ []byte, err error) {
 	if err != nil {
 		return 0, nil, err
 	}
+	owns := func(pid int) bool { return openFiles(pid)[fmt.Sprintf("socket:[%d]", inode)] != "" }
 	for n := 1; n <= g.Size(); n++ {
-		if g.openFiles(n)[fmt.Sprintf("socket:[%d]", inode)] != "" {
+		if g.Running(n) && owns(g.PID(n)) {
+			return n, nil, nil
+		}
+		if server := g.Copy(n); server != nil && owns(server.PID()) {
 			return n, nil, nil
 		}
 	}

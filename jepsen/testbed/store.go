@@ -16,17 +16,22 @@ import (
 
 const suspendTimeout = time.Minute
 
-// suspendAtLogs pauses node n, and returns how much it has written to each open
-// write-ahead log. The files are longer, because they are preallocated and recycled.
-func (g *Cluster) suspendAtLogs(n int) (map[string]int64, error) {
+// suspend pauses node n, and waits until none of its threads can write any more.
+func (g *Cluster) suspend(n int) error {
 	if err := g.Pause(n); err != nil {
-		return nil, err
+		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), suspendTimeout)
 	defer cancel()
-	err := cluster.Poll(ctx, func() bool { return g.Suspended(n) || !g.Running(n) })
+	return cluster.Poll(ctx, func() bool { return g.Suspended(n) || !g.Running(n) })
+}
+
+// suspendAtLogs pauses node n, and returns how much it has written to each open
+// write-ahead log. The files are longer, because they are preallocated and recycled.
+func (g *Cluster) suspendAtLogs(n int) (map[string]int64, error) {
+	err := g.suspend(n)
 	written := map[string]int64{}
-	for name, fd := range g.openFiles(n) {
+	for name, fd := range openFiles(g.PID(n)) {
 		// The process may have inherited files that are none of ours.
 		inStore := filepath.Join(g.Dir(n), filepath.Base(name))
 		if err == nil && filepath.Ext(name) == ".log" && sameFile(name, inStore) {

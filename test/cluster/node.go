@@ -36,6 +36,22 @@ func (c *Cluster) ServeCommand(number int, args ...string) *exec.Cmd {
 	return n.command.with(slices.Concat(serve, n.command.Args, args)...)
 }
 
+// CopyCommand runs a node on the copy of its store in dir, and on free ports of its
+// host's loopback, so that the original can go on running.
+func (c *Cluster) CopyCommand(number int, dir string) *exec.Cmd {
+	const anyPort = "127.0.0.1:0"
+	n := c.nodes[number-1]
+	// Of a repeated flag, the last one counts.
+	args := []string{"--data-dir", dir, "--listen", anyPort, "--listen-peer", anyPort, "--http", anyPort}
+	if n.tls != "" {
+		args = append(args, "--listen-tls", anyPort)
+	}
+	if n.wire3 != "" {
+		args = append(args, "--listen3", anyPort)
+	}
+	return c.ServeCommand(number, args...)
+}
+
 // Start starts a node and waits until it logs that it is ready. args follow the
 // node's own flags, for this start only.
 func (c *Cluster) Start(number int, args ...string) error {

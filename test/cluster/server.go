@@ -44,9 +44,12 @@ func StartServer(t testing.TB, cmd *exec.Cmd) *Server {
 }
 
 // Launch is StartServer outside a test: the caller stops the server.
-func Launch(cmd *exec.Cmd) (s *Server, err error) {
-	s = &Server{}
-	if s.Process, err = Start(cmd, &s.Log, s.parseReady); err != nil {
+func Launch(cmd *exec.Cmd) (*Server, error) { return LaunchOn(loopback{}, cmd, "") }
+
+// LaunchOn is Launch on a given host. See Log.File for logFile.
+func LaunchOn(host Host, cmd *exec.Cmd, logFile string) (s *Server, err error) {
+	s = &Server{Log: Log{File: logFile}}
+	if s.Process, err = StartOn(host, cmd, &s.Log, s.parseReady); err != nil {
 		return nil, err
 	}
 	return s, s.AwaitReady()

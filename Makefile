@@ -85,6 +85,7 @@ race-tools: need-go need-gcc ## the same for the test and benchmark tools
 .PHONY: compat
 compat: need-go ## check today's programs against the released ones: fixtures, upgrades and downgrades
 	$(TEST) -count=1 -parallel 4 -tags compat ./test/compat
+	$(TEST) -count=1 -parallel 4 -tags compat -run AmongReleases ./test/membership
 
 .PHONY: lint
 lint: need-go ## gofmt, vet, staticcheck, mypy, Ruff, the rules of test/lint/, module files

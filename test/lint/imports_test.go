@@ -95,6 +95,7 @@ var mayImport = map[string][]string{
 	"cmd/ticketjepsen":          {"credentials", "jepsen", "jepsen/external", "jepsen/runs", "jepsen/testbed", "jepsen/record", "jepsen/report", "jepsen/workload", "cmd/internal/rawargs", kong},
 	"test/compat":               {},
 	"test/failover":             {},
+	"test/membership":           {},
 	"test/lint":                 {},
 	"test/release":              {},
 	"test/module":               {"golang.org/x/mod"},

@@ -74,7 +74,10 @@ func observeRoles(d *deployment, f *facts) {
 				f.addResponse(role+": "+route, request(t, n.HTTP, route, adminHeader))
 			}
 		}
-		f.addMetrics("member", get(t, leader.HTTP, "/metrics"))
+		// A member has series for its peers but not for itself, so one member's would depend on who leads.
+		for _, n := range d.nodes {
+			f.addMetrics("member", get(t, n.HTTP, "/metrics"))
+		}
 	})
 }
 

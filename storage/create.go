@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path"
+	"regexp"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -133,15 +133,13 @@ func makeDir(fsys vfs.FS, dir string) error {
 	}
 }
 
-// engineNames are the names that the engine gives to its files.
-var engineNames = []string{"[0-9]*.log", "*.sst", "*.dbtmp", "MANIFEST-*", "OPTIONS-*", "marker.*.*.*"}
+// engineFile matches the names that the engine gives to its files, and no more. An operator's
+// file that passed for one would be deleted with an unfinished store, and its removal from
+// an open store would stop the server.
+var engineFile = regexp.MustCompile(`^(\d+\.(log|sst)|temporary\.\d+\.dbtmp|(MANIFEST|OPTIONS)-\d+|` +
+	`marker\.[a-z-]+\.\d+\.(MANIFEST-)?\d+)$`)
 
-func isEngineFile(name string) bool {
-	return slices.ContainsFunc(engineNames, func(pattern string) bool {
-		ok, _ := path.Match(pattern, name) // the patterns are well-formed
-		return ok
-	})
-}
+func isEngineFile(name string) bool { return engineFile.MatchString(name) }
 
 // clearUnfinished removes what an earlier build left, and nothing else.
 func clearUnfinished(dir string, fsys vfs.FS) error {

@@ -124,17 +124,28 @@ func TestProbeNoticesAnotherStoreCopiedOverThisOne(t *testing.T) {
 	w.expectLoss(w.Probe)
 }
 
-// Log files are recycled and tables compacted meanwhile, and a file of somebody else goes.
+func TestAnOperatorsFilesMayComeAndGo(t *testing.T) {
+	for _, name := range []string{"ticketd.log", "2026-12-24.log", "MANIFEST-000001.bak", "OPTIONS-old", "copy-of-000007.sst"} {
+		dir := t.TempDir()
+		file := filepath.Join(dir, name)
+		if err := errors.Join(openWatched(t, dir, nil).Close(), os.WriteFile(file, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		w := openWatched(t, dir, nil)
+		if err := errors.Join(os.Remove(file), w.outcome(w.Probe), w.Close()); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// Log files are recycled and tables compacted meanwhile.
 func TestProbesFindNoFaultInAWorkingStoreAndLoseNothing(t *testing.T) {
 	const entries = 200
 	dir := t.TempDir()
-	if err := errors.Join(openWatched(t, dir, nil).Close(), os.WriteFile(filepath.Join(dir, "ticketd.log"), nil, 0o600)); err != nil {
+	if err := openWatched(t, dir, nil).Close(); err != nil { // so that it finds files that it has not made
 		t.Fatal(err)
 	}
 	w := openWatched(t, dir, nil)
-	if err := removeMatching(dir, "ticketd.log"); err != nil {
-		t.Fatal(err)
-	}
 	var written atomic.Bool
 	go func() {
 		for range entries {

@@ -134,7 +134,8 @@ func (c *Core) noteNewcomer(h *Hello) {
 
 // pingAnswered notes that the admitted process of a member is alive. Pings have no
 // number, so the first answer may be one that the process sent before it died and the
-// newcomer started. A mistake would only make the newcomer dial again.
+// newcomer started. A newcomer that is turned away by mistake is still admitted once it is
+// dialled at its listed address.
 func (c *Core) pingAnswered(from NodeID) {
 	m := &c.membership
 	n := &m.newcomers[from-1]

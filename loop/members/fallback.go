@@ -33,7 +33,7 @@ func (m *member) updateFallback() {
 	}
 	fallback := ""
 	for _, c := range m.in {
-		if c.hello.Node != 0 && !c.rejected && c.hello.Self.Process != m.lastCopy {
+		if c.hello.Node != 0 && !c.rejected && !slices.Contains(m.copies, c.hello.Self.Process) {
 			host, _, _ := net.SplitHostPort(c.remote)
 			fallback = net.JoinHostPort(host, port)
 		}

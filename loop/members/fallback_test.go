@@ -12,7 +12,7 @@ func TestFallbackIsWhereTheMemberConnectsFrom(t *testing.T) {
 	from := func(host string, process uint64) *Incoming {
 		return &Incoming{remote: host + ":4000", hello: consensus.Hello{Node: 2, Self: consensus.LastSeen{Process: process}}}
 	}
-	const lastCopy = 9
+	const olderCopy, newerCopy = 8, 9
 	rejected := from("192.0.2.3", 3)
 	rejected.rejected = true
 	for name, c := range map[string]struct {
@@ -25,11 +25,17 @@ func TestFallbackIsWhereTheMemberConnectsFrom(t *testing.T) {
 		"no connection":         {"n2:7", nil, ""},
 		"no hello yet":          {"n2:7", []*Incoming{{remote: "192.0.2.1:4000"}}, ""},
 		"not a rejected one":    {"n2:7", []*Incoming{from("192.0.2.1", 1), rejected}, "192.0.2.1:7"},
-		"not a known copy":      {"n2:7", []*Incoming{from("192.0.2.9", lastCopy)}, ""},
+		"not a known copy":      {"n2:7", []*Incoming{from("192.0.2.9", newerCopy)}, ""},
+		"nor an older copy":     {"n2:7", []*Incoming{from("192.0.2.8", olderCopy)}, ""},
 		"a listed IPv4 address": {"192.0.2.2:7", []*Incoming{from("192.0.2.1", 1)}, ""},
 		"a listed IPv6 address": {"[2001:db8::2]:7", []*Incoming{from("192.0.2.1", 1)}, ""},
 	} {
-		m := &member{address: c.address, in: c.in, lastCopy: lastCopy}
+		m := &member{address: c.address}
+		m.turnAway(consensus.Copy{Node: 2, Process: olderCopy})
+		for range 100 { // it keeps dialling
+			m.turnAway(consensus.Copy{Node: 2, Process: newerCopy})
+		}
+		m.in = c.in
 		m.updateFallback()
 		if got, _ := m.fallback.Load().(string); got != c.want {
 			t.Errorf("%s: the fallback is %q, want %q", name, got, c.want)

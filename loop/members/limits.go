@@ -39,9 +39,13 @@ const (
 	// HandshakesMax bounds the unauthenticated connections. One more ends the oldest.
 	HandshakesMax = 64
 
-	// IncomingMax bounds the connections from one member. One more ends the oldest,
-	// which is most likely dead.
+	// IncomingMax bounds the connections from one member. One more ends the oldest that is
+	// not in use, which is most likely dead.
 	IncomingMax = 4
+
+	// copiesRemembered is how many processes on copies of one member's store are kept from
+	// becoming its fallback. A template can be cloned many times.
+	copiesRemembered = 64
 
 	// ReconnectPause is how soon a member is dialled after it has connected to this one.
 	ReconnectPause = 20 * time.Millisecond

@@ -78,7 +78,10 @@ func (m *member) inUse() *Incoming {
 
 // turnAway rejects the connections of a process that runs on a copy of m's store.
 func (m *member) turnAway(found consensus.Copy) {
-	m.lastCopy = found.Process
+	if !slices.Contains(m.copies, found.Process) {
+		m.copies = append(m.copies, found.Process)
+		m.copies = m.copies[max(0, len(m.copies)-copiesRemembered):]
+	}
 	for _, c := range m.in {
 		if c.hello.Self.Process == found.Process {
 			c.reject(found)

@@ -110,8 +110,8 @@ type member struct {
 	out   *outgoing   // nil: not connected
 	in    []*Incoming // oldest first
 	batch []byte      // frames of this round
-	// lastCopy is the process that was last turned away as a copy of this member; 0: none.
-	lastCopy uint64
+	// copies are the processes that were turned away as copies of this member, oldest first.
+	copies []uint64
 
 	roundTrips roundTrips
 }

@@ -36,7 +36,7 @@ type MemberHealth struct {
 
 // checkHealth renews this node's report when that is due.
 func (n *Node) checkHealth() {
-	h := &n.health
+	h := &n.stats.health
 	if n.now < h.checkAt {
 		return
 	}
@@ -58,10 +58,10 @@ func (n *Node) exchangeReports(m *member) (send bool) {
 		x.expires = 0 // it may come back as another process
 	}
 	x.arrived, x.wasUp = false, m.watchdog.up
-	if x.sent == n.health.own && n.now < x.sendAt {
+	if x.sent == n.stats.health.own && n.now < x.sendAt {
 		return false
 	}
-	x.sent, x.sendAt = n.health.own, n.now+n.cfg.PingInterval
+	x.sent, x.sendAt = n.stats.health.own, n.now+n.cfg.PingInterval
 	return true
 }
 
@@ -112,7 +112,7 @@ func (n *Node) followerCondition(m *member, f *consensus.Follower) Condition {
 		return Learner
 	case !f.Alive || n.behind(f.Has):
 		return Behind
-	case n.reportOf(m) == nil && f.Durable < n.health.overdue:
+	case n.reportOf(m) == nil && f.Durable < n.stats.health.overdue:
 		// It receives entries but does not sync them. A lost acknowledgement looks the same
 		// until the next entry, so a member that reports on its own disk is believed.
 		return DiskHung
@@ -122,7 +122,7 @@ func (n *Node) followerCondition(m *member, f *consensus.Follower) Condition {
 
 // behind reports whether a member that has the log up to a slot is behind.
 func (n *Node) behind(has consensus.Slot) bool {
-	return has < n.health.overdue || has+behindEntries < n.core.State().Heard
+	return has < n.stats.health.overdue || has+behindEntries < n.core.State().Heard
 }
 
 // clusterHealth combines the current reports.

@@ -51,7 +51,6 @@ type Node struct {
 	upgrade  upgrade
 	snapshot snapshotter
 	stats    stats
-	health   health
 
 	// fatalErr is why the log can't be followed any further; see Output.Err.
 	fatalErr error

@@ -57,6 +57,7 @@ func (d *digests) add(slot consensus.Slot, hash uint64) {
 type stats struct {
 	Counts
 	digests digests
+	health  health
 }
 
 // Status is a summary of a Node.

@@ -66,7 +66,7 @@ func (n *Node) watchMembers(out *Output) {
 		m := &n.others[i]
 		ping, redial := m.watchdog.tick(n.now, n.cfg.PingInterval)
 		if reportDue := n.exchangeReports(m); ping || reportDue {
-			out.Sends = append(out.Sends, consensus.Send{To: m.id, Message: n.health.own.ping(n.cfg.Consensus.Node)})
+			out.Sends = append(out.Sends, consensus.Send{To: m.id, Message: n.stats.health.own.ping(n.cfg.Consensus.Node)})
 		}
 		if redial {
 			out.Redials = append(out.Redials, m.id)

@@ -75,7 +75,8 @@ func TestStoresThatAMemberRefuses(t *testing.T) {
 		{"a lone server's", func(t *testing.T, dir string) { serve(t, "--data-dir", dir).stop() }, []string{"--cluster=blue"}, exitFailure, "created in single mode"},
 		{"another cluster's", makeMember, []string{"--cluster=green"}, exitFailure, `cluster \"blue\"`},
 		{"a member's, standalone", makeMember, nil, exitFailure, "--cluster blue"},
-		{"seen from other machines", makeMember, []string{"--cluster=blue", "--listen-peer=0.0.0.0:0"}, exitUsage, "--cluster-secret-file"},
+		{"seen from other machines", func(t *testing.T, dir string) { initStore(t, dir, "blue", "1") },
+			[]string{"--cluster=blue", "--listen-peer=0.0.0.0:0"}, exitUsage, "--cluster-secret-file"},
 		{"with an address for TLS", makeMember, []string{"--cluster=blue"}, exitUsage, "--tls-cert"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

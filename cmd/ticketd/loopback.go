@@ -14,6 +14,8 @@ const (
 	// loopbackGrace is how long a member that listens on loopback has to show that the others
 	// reach it all the same, as they do through a proxy on its machine.
 	loopbackGrace = 10 * time.Second
+	// loopbackReminder is the pause between two errors about a member that has not shown that.
+	loopbackReminder = time.Minute
 	// loopbackRetry is the pause between two lookups of the other members.
 	loopbackRetry = 2 * time.Second
 )
@@ -28,10 +30,11 @@ type loopbackCheck struct {
 	log    *slog.Logger
 }
 
-// run returns an error if the other members cannot reach this one, and nil as soon as that
-// is ruled out or ctx ends. It runs beside the server, because /etc/hosts answers for the
-// member's own name long before DNS may answer for the others.
-func (c loopbackCheck) run(ctx context.Context) error {
+// run logs an error for as long as it seems that the other members cannot reach this one.
+// It never stops the server: behind a proxy, the member may only be waiting for the others.
+// It runs beside the server, because /etc/hosts answers for the member's own name long
+// before DNS may answer for the others.
+func (c loopbackCheck) run(ctx context.Context) {
 	own := c.member.ownEntry()
 	var deaf error
 	var causes []error
@@ -52,24 +55,21 @@ func (c loopbackCheck) run(ctx context.Context) error {
 		}
 	}
 	if causes == nil {
-		return nil
+		return
 	}
 	found, remote := c.awaitMemberBeyondLoopback(ctx)
 	if !found {
-		return nil
+		return
 	}
 	for _, cause := range causes {
 		c.log.Warn("listening on loopback, although other members do not", "error", cause)
 	}
 	if deaf == nil || !remote {
-		return nil
+		return
 	}
-	for began := time.Now(); !c.ready() && sleep.For(ctx, networkRetry); {
-		if time.Since(began) >= loopbackGrace {
-			return deaf
-		}
+	for pause := loopbackGrace; sleep.For(ctx, pause) && !c.ready(); pause = loopbackReminder {
+		c.log.Error("not ready, probably because the other members cannot reach this one", "error", deaf)
 	}
-	return nil
 }
 
 // awaitMemberBeyondLoopback reports whether a member has an address that is not loopback,
@@ -92,22 +92,10 @@ func (c loopbackCheck) awaitMemberBeyondLoopback(ctx context.Context) (found, re
 	}
 }
 
-// stopIfUnreachable runs a loopbackCheck for a member, and calls stop if it fails. The
-// returned function waits for the result, which comes at the latest when ctx ends.
-func stopIfUnreachable(ctx context.Context, stop func(), p *resolvedConfig, src *source) (result func() error) {
-	if p.member == nil {
-		return func() error { return nil }
+// checkLoopback runs a loopbackCheck if the server is a member.
+func checkLoopback(ctx context.Context, p *resolvedConfig, src *source) {
+	if p.member != nil {
+		ready := func() bool { return src.ready(ctx) == nil }
+		loopbackCheck{realNetwork(), p.member, p.at, ready, src.log.Logger}.run(ctx)
 	}
-	ready := func() bool {
-		_, notReady := src.health(ctx)
-		return notReady == nil
-	}
-	done := make(chan error, 1)
-	go func() {
-		err := loopbackCheck{realNetwork(), p.member, p.at, ready, src.log.Logger}.run(ctx)
-		if done <- err; err != nil {
-			stop()
-		}
-	}()
-	return func() error { return <-done }
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -122,10 +123,10 @@ func TestAMemberWhoseNameResolvesToLoopback(t *testing.T) {
 		flags       serveFlags
 		ready       bool
 		warnings    int
-		fails       bool
+		errors      int
 	}{
-		"the others are elsewhere":    {own: "127.0.1.1", others: "192.0.2.2", warnings: 2, fails: true},
-		"and DNS is late":             {own: "127.0.1.1", others: "192.0.2.2", late: time.Minute, warnings: 2, fails: true},
+		"the others are elsewhere":    {own: "127.0.1.1", others: "192.0.2.2", warnings: 2, errors: 2},
+		"and DNS is late":             {own: "127.0.1.1", others: "192.0.2.2", late: time.Minute, warnings: 2, errors: 2},
 		"a proxy passes them on":      {own: "127.0.1.1", others: "192.0.2.2", ready: true, warnings: 2},
 		"only clients cannot connect": {own: "127.0.1.1", others: "192.0.2.2", flags: serveFlags{ListenPeer: "0.0.0.0:2"}, warnings: 1},
 		"loopback by choice":          {own: "192.0.2.1", others: "192.0.2.2", flags: serveFlags{Listen: "127.0.0.1:1", ListenPeer: "127.0.0.1:2"}},
@@ -135,12 +136,15 @@ func TestAMemberWhoseNameResolvesToLoopback(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var log strings.Builder
-			err := loopbackCheck{
+			ctx, cancel := context.WithTimeout(t.Context(), tc.late+loopbackGrace+loopbackReminder*3/2)
+			defer cancel()
+			loopbackCheck{
 				namedNetwork(tc.own, tc.others, tc.late), m, tc.flags.addresses(m),
 				func() bool { return tc.ready }, slog.New(slog.NewTextHandler(&log, nil)),
-			}.run(t.Context())
-			if (err != nil) != tc.fails || err != nil && !strings.Contains(err.Error(), "n1.test:2 resolves to the loopback address 127.0.1.1") {
-				t.Errorf("%s: %v", name, err)
+			}.run(ctx)
+			cause := regexp.MustCompile(`level=ERROR .*n1.test:2 resolves to the loopback address 127.0.1.1`)
+			if got := len(cause.FindAllString(log.String(), -1)); got != tc.errors {
+				t.Errorf("%s: want %d errors, got:\n%s", name, tc.errors, &log)
 			}
 			if got := strings.Count(log.String(), "level=WARN"); got != tc.warnings {
 				t.Errorf("%s: want %d warnings, got:\n%s", name, tc.warnings, &log)

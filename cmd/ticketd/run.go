@@ -107,7 +107,7 @@ func (f *serveFlags) run(p resolvedConfig, reload <-chan os.Signal, log *logger)
 
 	go warnAboutTokens(ctx, src.running.Load(), f.TokenFloor, log.Logger)
 	go notifySystemd(ctx, src, f.ElectionTimeout)
-	unreachable := stopIfUnreachable(ctx, stop, &p, src)
+	go checkLoopback(ctx, &p, src)
 	select {
 	case <-server.Done():
 		stop()
@@ -121,7 +121,7 @@ func (f *serveFlags) run(p resolvedConfig, reload <-chan os.Signal, log *logger)
 	}
 	src.running.Store(nil)
 	web.close()
-	return errors.Join(unreachable(), server.Err(), replica.close())
+	return errors.Join(server.Err(), replica.close())
 }
 
 // logStartup logs the mode, and the settings that could surprise an operator.

@@ -66,7 +66,7 @@ func bodySaysNothing(w http.ResponseWriter, r *http.Request) bool {
 	conn := http.NewResponseController(w)
 	_ = conn.SetReadDeadline(time.Now().Add(readHeaderTimeout)) // if this fails, so does the read
 	body, err := io.ReadAll(io.LimitReader(r.Body, emptyBodyMaxBytes+1))
-	if err != nil || len(body) > emptyBodyMaxBytes || !slices.Contains([]string{"", "{}", "null"}, strings.TrimSpace(string(body))) {
+	if err != nil || len(body) > emptyBodyMaxBytes || !slices.Contains([]string{"", "{}", "null"}, strings.Join(strings.Fields(string(body)), "")) {
 		return false
 	}
 	_ = conn.SetReadDeadline(time.Time{})

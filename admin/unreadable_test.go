@@ -53,7 +53,7 @@ func TestAChangeWithAnUnreadablePartIsRefused(t *testing.T) {
 // Some HTTP libraries cannot POST without a body.
 func TestABodyThatSaysNothingIsAccepted(t *testing.T) {
 	for path, want := range changes {
-		for _, sent := range []string{"", "\r\n", "{}", "null\n"} {
+		for _, sent := range []string{"", "\r\n", "{}", "{ }", "null\n"} {
 			for _, chunked := range []bool{false, true} {
 				asked := ""
 				if code, body := do(replacing(nil, &asked), withBody(change(path), sent, chunked)); code != 200 || asked != want {

@@ -87,7 +87,7 @@ func parseJSON(body []byte) (url.Values, error) {
 	return values, nil
 }
 
-// objectFields refuses a name that occurs twice, of which json.Unmarshal would keep the last.
+// objectFields refuses a name with two different values, of which json.Unmarshal would keep the last.
 func objectFields(object []byte) (map[string]json.RawMessage, error) {
 	if err := json.Unmarshal(object, new(json.RawMessage)); err != nil {
 		return nil, err
@@ -98,11 +98,11 @@ func objectFields(object []byte) (map[string]json.RawMessage, error) {
 	for decoder.More() {
 		token, _ := decoder.Token()
 		name := token.(string)
-		if fields[name] != nil {
-			return nil, fmt.Errorf("%.40q is given more than once", name)
-		}
 		var value json.RawMessage
 		_ = decoder.Decode(&value)
+		if earlier := fields[name]; earlier != nil && !bytes.Equal(earlier, value) {
+			return nil, fmt.Errorf("%.40q is given more than once", name)
+		}
 		fields[name] = value
 	}
 	return fields, nil

@@ -119,3 +119,10 @@ func TestBadInputIsExplained(t *testing.T) {
 		}
 	})
 }
+
+// The releases took this, and nothing of it is lost.
+func TestAJSONFieldMayBeRepeatedWithTheSameValue(t *testing.T) {
+	if fields, err := objectFields([]byte(`{"key":"a", "key": "a"}`)); err != nil || string(fields["key"]) != `"a"` {
+		t.Errorf("%s, %v", fields, err)
+	}
+}

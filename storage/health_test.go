@@ -23,13 +23,17 @@ type watchedStore struct {
 	last   consensus.Slot
 }
 
-func openWatched(t *testing.T, dir string, fsys vfs.FS) *watchedStore {
+func openWatched(t *testing.T, dir string, fsys vfs.FS, change ...func(*Options)) *watchedStore {
 	t.Helper()
 	w := &watchedStore{t: t, failed: make(chan error, 1)}
-	s, recovered, _, err := Open(dir, Options{
+	opt := Options{
 		Identity: Identity{Mode: ModeSingle}, Create: true, FS: fsys, Logger: slog.New(slog.DiscardHandler),
 		OnFatal: func(err error) { w.failed <- err }, LogFill: 8 << 10, memTable: 64 << 10,
-	})
+	}
+	for _, f := range change {
+		f(&opt)
+	}
+	s, recovered, _, err := Open(dir, opt)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +110,8 @@ func TestAFailureToBeginANewLogFileIsReportedAsTheLoss(t *testing.T) {
 func TestProbeNoticesTheLossOfAnyFile(t *testing.T) {
 	for _, pattern := range []string{"STORE", "WATERMARK", "*.log", "*.sst", "MANIFEST-*", "OPTIONS-*", "marker.*"} {
 		t.Run(pattern, func(t *testing.T) {
-			w := openWatched(t, t.TempDir(), nil)
+			// A lost store can't be closed, so a compaction would still write while the directory is removed.
+			w := openWatched(t, t.TempDir(), nil, func(o *Options) { o.noCompactions = true })
 			w.append(1)
 			if err := errors.Join(w.db.Flush(), removeMatching(w.dir, pattern)); err != nil {
 				t.Fatal(err)

@@ -75,8 +75,7 @@ func TestStoresThatAMemberRefuses(t *testing.T) {
 		{"a lone server's", func(t *testing.T, dir string) { serve(t, "--data-dir", dir).stop() }, []string{"--cluster=blue"}, exitFailure, "created in single mode"},
 		{"another cluster's", makeMember, []string{"--cluster=green"}, exitFailure, `cluster \"blue\"`},
 		{"a member's, standalone", makeMember, nil, exitFailure, "--cluster blue"},
-		{"seen from other machines", func(t *testing.T, dir string) { initStore(t, dir, "blue", "1") },
-			[]string{"--cluster=blue", "--listen-peer=0.0.0.0:0"}, exitUsage, "--cluster-secret-file"},
+		{"seen from other machines", makeMemberWithoutTLS, []string{"--cluster=blue", "--listen-peer=0.0.0.0:0"}, exitUsage, "--cluster-secret-file"},
 		{"with an address for TLS", makeMember, []string{"--cluster=blue"}, exitUsage, "--tls-cert"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -97,6 +96,15 @@ func TestStoresThatAMemberRefuses(t *testing.T) {
 
 // makeMember makes the store of the member that has an address for TLS.
 func makeMember(t *testing.T, dir string) { initStore(t, dir, "blue", "2") }
+
+// makeMemberWithoutTLS makes a store that needs no certificate, whose absence would be reported first.
+func makeMemberWithoutTLS(t *testing.T, dir string) {
+	code, _, stderr := outcome(t, command("init", "--data-dir", dir, "--cluster=blue", "--node=1",
+		"--member=1=127.0.0.1:7001,127.0.0.1:7101", "--member=2=127.0.0.1:7002,127.0.0.1:7102", "--member=3=127.0.0.1:7003,127.0.0.1:7103"))
+	if code != 0 {
+		t.Fatalf("exit code %d, %q", code, stderr)
+	}
+}
 
 // --listen and similar flags change only the bound addresses.
 func TestFlagsOverrideWhatIsBound(t *testing.T) {

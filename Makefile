@@ -23,8 +23,8 @@ TEMP_DIR    := TMPDIR="$$(.ci/temp-dir)"
 TEST        := $(TEMP_DIR) $(GO) test -timeout 30m -p $(shell echo $$(( $$(nproc) + 1 )))
 # Packages without goroutines, where the race detector would only cost time; the rest
 # of the product; and the test tools.
-PURE        := ./proto/... ./lock/... ./consensus ./node ./test/sim
-CONCURRENT  := ./admin ./client ./client/gateway ./credentials/... ./loop ./peer ./storage/... ./cmd/ticket ./cmd/ticketd
+PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./test/sim
+CONCURRENT  := ./admin ./client ./client/gateway ./internal/credentials/... ./loop ./proto/peer ./storage/... ./cmd/ticket ./cmd/ticketd
 TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) ./test/lint),$(shell $(GO) list ./...))
 MUTATE      := $(GO) run ./test/mutation/mutate
 TAGS        := invariants,canary,browser,compat

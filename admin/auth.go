@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 )
 
 // SecretsChallenge is the WWW-Authenticate header of a server that accepts client secrets.

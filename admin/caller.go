@@ -3,7 +3,7 @@ package admin
 import (
 	"net/http"
 
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 )
 
 // caller is who has sent a request: a client with a secret, or else an operator, who

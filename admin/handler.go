@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"net/http/pprof"
 
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 	"ticketing/internal/safejson"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 )
 
 // Client says who holds a key or waits for it. Any field may be empty.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 	"ticketing/internal/timetext"
 )
 

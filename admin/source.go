@@ -4,7 +4,7 @@ import (
 	"context"
 	"io"
 
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 )
 
 // Source supplies the data. Its functions may be called concurrently, and return soon

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 	"ticketing/internal/safejson"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"ticketing/client/dial"
+	"ticketing/internal/dial"
 )
 
 // Client acquires and releases locks. Create one with Dial. It is safe for

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/client/dial"
+	"ticketing/internal/dial"
 )
 
 // Elect campaigns for role, which is a key, and calls lead once this process holds

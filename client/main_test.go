@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 	"ticketing/test/cluster"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"ticketing/client/dial"
+	"ticketing/internal/dial"
 )
 
 // reach connects to some server. It gives up early only if every address is

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"ticketing/client/internal/caller"
+	"ticketing/internal/caller"
 	"ticketing/internal/sleep"
 	"ticketing/proto"
 )

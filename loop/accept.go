@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ticketing/loop/socket"
+	"ticketing/loop/internal/socket"
 	"ticketing/proto"
 )
 

@@ -16,7 +16,7 @@ import (
 	gnetErrors "github.com/panjf2000/gnet/v2/pkg/errors"
 	"golang.org/x/sys/unix"
 
-	"ticketing/loop/socket"
+	"ticketing/loop/internal/socket"
 )
 
 // tiredListener fails a few times before each connection.

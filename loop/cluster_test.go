@@ -19,11 +19,11 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/lock"
-	"ticketing/loop/members"
+	"ticketing/loop/transport"
 	"ticketing/node"
 	"ticketing/node/exchange"
-	"ticketing/peer"
 	"ticketing/proto"
+	"ticketing/proto/peer"
 	"ticketing/storage/storagetest"
 )
 
@@ -143,18 +143,18 @@ func (c *cluster) start(i int) {
 	cfg := testConfig(n)
 	cfg.Store, cfg.Metrics = c.stores[i], p.set
 	cfg.Log = slog.New(slog.NewTextHandler(p.log, nil)).With("on", i+1)
-	cfg.Peers = &members.Config{Self: self(peer.Identity{Cluster: "blue", Node: consensus.NodeID(i + 1), Store: c.stores[i].id}), Listen: "127.0.0.1:0"}
+	cfg.Transport = &transport.Config{Self: self(peer.Identity{Cluster: "blue", Node: consensus.NodeID(i + 1), Store: c.stores[i].id}), Listen: "127.0.0.1:0"}
 	for j := range c.links[i] {
-		cfg.Peers.Members = append(cfg.Peers.Members, c.links[i][j].address())
+		cfg.Transport.Members = append(cfg.Transport.Members, c.links[i][j].address())
 	}
-	cfg.Peers.ElectionTimeout = c.electionTimeout
+	cfg.Transport.ElectionTimeout = c.electionTimeout
 	cfg.IOLoops = max(cfg.IOLoops, i+1)
 	c.change(&cfg)
 	if p.Server, err = Start(cfg); err != nil {
 		c.t.Fatal(err)
 	}
 	for j := range c.links {
-		c.links[j][i].lead(p.peers.Addr().String())
+		c.links[j][i].lead(p.transport.Addr().String())
 	}
 	c.procs[i] = p
 	c.t.Cleanup(func() { p.stop(c.t) })
@@ -286,7 +286,7 @@ func TestAStartWithoutItsPortsLeavesTheStoreAsItWas(t *testing.T) {
 	defer taken.Close()
 	for name, change := range map[string]func(*Config){
 		"for clients": func(cfg *Config) { cfg.Listen = taken.Addr().String() },
-		"for members": func(cfg *Config) { cfg.Peers.Listen = taken.Addr().String() },
+		"for members": func(cfg *Config) { cfg.Transport.Listen = taken.Addr().String() },
 	} {
 		c := &cluster{t: t, electionTimeout: testElectionTimeout}
 		c.stores[0] = newMemoryStore(1)
@@ -296,7 +296,7 @@ func TestAStartWithoutItsPortsLeavesTheStoreAsItWas(t *testing.T) {
 		}
 		cfg := testConfig(n)
 		cfg.Store = c.stores[0]
-		cfg.Peers = &members.Config{Self: self(peer.Identity{Node: 1}), Listen: "127.0.0.1:0", Members: make([]string, 3)}
+		cfg.Transport = &transport.Config{Self: self(peer.Identity{Node: 1}), Listen: "127.0.0.1:0", Members: make([]string, 3)}
 		change(&cfg)
 		if _, err := Start(cfg); !errors.Is(err, syscall.EADDRINUSE) {
 			t.Fatalf("without its port %s: %v", name, err)

@@ -9,7 +9,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"ticketing/consensus"
-	"ticketing/loop/members"
+	"ticketing/loop/transport"
 	"ticketing/node"
 	"ticketing/node/exchange"
 	"ticketing/proto/wire3"
@@ -22,7 +22,7 @@ type Replica interface {
 	Persisted(seq uint64)
 	Drain()
 	Flush(now consensus.MonotonicTime, out *node.Output)
-	members.Replica
+	transport.Replica
 }
 
 // Store makes writes durable.
@@ -47,8 +47,8 @@ type Config struct {
 	// IOLoops is the number of event loops, from 1 to IOLoopsMax.
 	IOLoops int
 
-	// Peers is nil for a standalone server.
-	Peers *members.Config
+	// Transport is nil for a standalone server.
+	Transport *transport.Config
 
 	// Listen and ListenTLS are host:port. ListenTLS is optional, and requires TLS.
 	Listen    string
@@ -91,7 +91,7 @@ func (c *Config) check() error {
 		return fmt.Errorf("the number of I/O loops is not between 1 and %d", IOLoopsMax)
 	case c.wantsTLS() != (c.TLS != nil):
 		return errors.New("a TLS address and a TLS certificate must be set together")
-	case c.Peers != nil && (c.Store == nil || c.WriteOnLoop):
+	case c.Transport != nil && (c.Store == nil || c.WriteOnLoop):
 		return errors.New("a cluster member requires a store with asynchronous writes")
 	}
 	return c.Limits.check()

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"ticketing/consensus"
-	"ticketing/loop/socket"
+	"ticketing/loop/internal/socket"
 	"ticketing/node/edge"
 )
 

@@ -102,8 +102,8 @@ func (d *driver) round(self *mailbox) {
 	}
 	d.wakeAt(d.out.Wake, now)
 	d.wakeAt(d.advanceDrain(now, flushed), now)
-	if peers := d.s.peers; peers != nil {
-		d.wakeAt(peers.CloseRejected(now), now)
+	if t := d.s.transport; t != nil {
+		d.wakeAt(t.CloseRejected(now), now)
 	}
 }
 
@@ -132,8 +132,8 @@ func (d *driver) flush(now consensus.MonotonicTime, self *mailbox) bool {
 		d.s.life.end(d.out.Err)
 		return false
 	}
-	if peers := d.s.peers; peers != nil {
-		peers.Send(&d.out) // first, since the way to their disks is the longest
+	if t := d.s.transport; t != nil {
+		t.Send(&d.out) // first, since the way to their disks is the longest
 	}
 	d.s.metrics.sequencer.flushed(&d.out, time.Duration(now))
 	d.unwritten = append(d.unwritten, d.out.Writes...)

@@ -7,7 +7,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/lock"
-	"ticketing/loop/members"
+	"ticketing/loop/transport"
 	"ticketing/node"
 	"ticketing/node/exchange"
 )
@@ -16,8 +16,8 @@ import (
 // tokens. A key that begins with "wait" is never granted, and one that begins with
 // "huge" a thousand times.
 type fakeReplica struct {
-	members.Replica // nil: a standalone server calls none of it
-	mu              sync.Mutex
+	transport.Replica // nil: a standalone server calls none of it
+	mu                sync.Mutex
 
 	downs                    []exchange.Down
 	view                     exchange.View

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"ticketing/consensus"
-	"ticketing/loop/members"
+	"ticketing/loop/transport"
 	"ticketing/node"
-	"ticketing/peer"
+	"ticketing/proto/peer"
 )
 
 // fakeMember is node 1 of three. It sends what the test sets, and records what it receives.
@@ -139,7 +139,7 @@ func startMember(t *testing.T, change func(*Config)) *memberServer {
 		ms.fake = &fakeMember{fakeReplica: cfg.Replica.(*fakeReplica), chunks: map[consensus.ChunkRead][]byte{}}
 		cfg.Replica = ms.fake
 		cfg.Store = ms.store
-		cfg.Peers = &members.Config{Self: self(identity(1)), Listen: "127.0.0.1:0", Members: addresses}
+		cfg.Transport = &transport.Config{Self: self(identity(1)), Listen: "127.0.0.1:0", Members: addresses}
 		cfg.Limits.Peer.Handshake = patience // the test may have to wait for a processor
 		if change != nil {
 			change(cfg)
@@ -202,7 +202,7 @@ func (ms *memberServer) join(t *testing.T, who peer.Identity) *line {
 // reach connects and says nothing.
 func (ms *memberServer) reach(t *testing.T) net.Conn {
 	t.Helper()
-	nc, err := net.Dial("tcp", ms.peers.Addr().String())
+	nc, err := net.Dial("tcp", ms.transport.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}

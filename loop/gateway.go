@@ -5,7 +5,7 @@ import (
 	"net"
 
 	"ticketing/consensus"
-	"ticketing/loop/socket"
+	"ticketing/loop/internal/socket"
 	"ticketing/node/edge"
 	"ticketing/proto"
 )
@@ -21,8 +21,8 @@ func protocolGateway() *protocol {
 // DialGateway connects this node's HTTP gateway to a member, which may be this node.
 // The rules of lock.SharingVersion must be active. Any goroutine.
 func (s *Server) DialGateway(ctx context.Context, to consensus.NodeID) (net.Conn, error) {
-	if s.peers != nil && to != s.cfg.Peers.Self().Node {
-		return s.peers.DialTunnel(ctx, to)
+	if s.transport != nil && to != s.cfg.Transport.Self().Node {
+		return s.transport.DialTunnel(ctx, to)
 	}
 	inner, outer, err := socketPair()
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"ticketing/loop/members"
-	"ticketing/loop/socket"
+	"ticketing/loop/internal/socket"
+	"ticketing/loop/transport"
 )
 
 // Limits bound what a connection may cost. DefaultLimits are the promises of
@@ -35,7 +35,7 @@ type Limits struct {
 	// DrainPause is how long clients must be quiet before the close, and then get to close
 	// their side. It covers two retries of a published client.
 	DrainPause time.Duration
-	Peer       members.Limits
+	Peer       transport.Limits
 }
 
 // DefaultLimits returns the limits of a server in production.
@@ -50,7 +50,7 @@ func DefaultLimits() Limits {
 		Drain:                3 * time.Second,
 		DrainPause:           250 * time.Millisecond,
 		DrainFlush:           500 * time.Millisecond,
-		Peer:                 members.DefaultLimits(),
+		Peer:                 transport.DefaultLimits(),
 	}
 }
 

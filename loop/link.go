@@ -4,7 +4,7 @@ import (
 	"github.com/panjf2000/gnet/v2"
 	"golang.org/x/sys/unix"
 
-	"ticketing/loop/socket"
+	"ticketing/loop/internal/socket"
 )
 
 // link is a gnet connection, with or without TLS. It belongs to its loop, and no method

@@ -5,29 +5,29 @@ import (
 
 	"github.com/panjf2000/gnet/v2"
 
-	"ticketing/loop/members"
-	"ticketing/loop/socket"
+	"ticketing/loop/internal/socket"
+	"ticketing/loop/transport"
 )
 
-// memberConn is a connection that another member has dialled. It is a members.Stream.
+// memberConn is a connection that another member has dialled. It is a transport.Stream.
 type memberConn struct {
 	link     link
-	incoming *members.Incoming
+	incoming *transport.Incoming
 }
 
 // enrolMember uses the first loop, which can then answer its clients without waking
 // another thread.
-func (s *Server) enrolMember(nc net.Conn, secure *socket.TLS, c *members.Incoming) error {
+func (s *Server) enrolMember(nc net.Conn, secure *socket.TLS, c *transport.Incoming) error {
 	return s.loops[0].enrol(nc, &memberConn{link: newLink(secure), incoming: c})
 }
 
 // Fallbacks returns by NodeID-1 the address at which each member is connected in place of
 // its listed one, or "". It is nil on a standalone server. Call it only inside Do.
 func (s *Server) Fallbacks() []string {
-	if s.peers == nil {
+	if s.transport == nil {
 		return nil
 	}
-	return s.peers.Fallbacks()
+	return s.transport.Fallbacks()
 }
 
 func (m *memberConn) WriteLast(b []byte) {

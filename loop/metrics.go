@@ -5,7 +5,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"ticketing/loop/latency"
+	"ticketing/loop/internal/latency"
 	"ticketing/proto"
 )
 

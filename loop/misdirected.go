@@ -8,7 +8,7 @@ import (
 	"os"
 	"regexp"
 
-	"ticketing/loop/socket"
+	"ticketing/loop/internal/socket"
 )
 
 // Log messages about clients with the wrong port or the wrong secret.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 )
 
 // The log tells an operator what kind of client has connected.

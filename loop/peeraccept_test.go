@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/loop/members"
-	"ticketing/peer"
+	"ticketing/loop/transport"
+	"ticketing/proto/peer"
 )
 
 func TestANonMemberIsRejected(t *testing.T) {
@@ -37,12 +37,12 @@ func TestANonMemberIsRejected(t *testing.T) {
 func TestSilentPeersDoNotBlockMembers(t *testing.T) {
 	ms := startMember(t, func(cfg *Config) { cfg.Limits.Peer.Handshake = time.Hour })
 	unauthenticated := []*line{}
-	for range 2 * members.HandshakesMax {
+	for range 2 * transport.HandshakesMax {
 		unauthenticated = append(unauthenticated, newLine(t, ms.reach(t)))
 	}
 	l := ms.join(t, identity(2))
 	l.say(helloFrame(2))
-	for _, s := range unauthenticated[:members.HandshakesMax] {
+	for _, s := range unauthenticated[:transport.HandshakesMax] {
 		if f := s.next(); f.Type != 0 {
 			t.Errorf("an unauthenticated peer got %+v", f)
 		}

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"ticketing/consensus"
-	"ticketing/loop/members"
-	"ticketing/peer"
+	"ticketing/loop/transport"
+	"ticketing/proto/peer"
 )
 
 // hellos waits until the replica has been given n hellos.
@@ -43,7 +43,7 @@ func TestACopyThatKeepsDiallingDoesNotPushOutItsMember(t *testing.T) {
 	member.say(helloFrame(2))
 	ms.hellos(t, 1)
 	var copies []*line
-	for i := range members.IncomingMax {
+	for i := range transport.IncomingMax {
 		copies = append(copies, ms.join(t, identity(2)))
 		copies[i].say(copyHelloFrame(2))
 		ms.hellos(t, 2+i)
@@ -80,8 +80,8 @@ func TestTheReplicaLearnsWhyItWasRejected(t *testing.T) {
 func TestAMemberThatHasMovedIsDialledWhereItConnectsFrom(t *testing.T) {
 	ms := startMember(t, func(cfg *Config) {
 		longBackOff(cfg)
-		_, port, _ := net.SplitHostPort(cfg.Peers.Members[1])
-		cfg.Peers.Members[1] = net.JoinHostPort("no such name", port) // refused without asking any DNS server
+		_, port, _ := net.SplitHostPort(cfg.Transport.Members[1])
+		cfg.Transport.Members[1] = net.JoinHostPort("no such name", port) // refused without asking any DNS server
 	})
 	ms.join(t, identity(2)).say(helloFrame(2))
 	ms.accept(t, 2).hello()

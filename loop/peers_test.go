@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ticketing/consensus"
-	"ticketing/loop/members"
-	"ticketing/peer"
+	"ticketing/loop/transport"
+	"ticketing/proto/peer"
 )
 
 func TestAConnectionBeginsWithTheHelloAndMessagesFollowInOrder(t *testing.T) {
@@ -248,7 +248,7 @@ func TestAMemberThatRefusesIsNotDialledBecauseItConnects(t *testing.T) {
 	ms.lost(t)
 	ms.join(t, identity(2)).say(helloFrame(2))
 	eventually(t, "it is met", func() bool { met, _ := ms.received(); return len(met) == 1 })
-	_ = ms.others[0].(*net.TCPListener).SetDeadline(time.Now().Add(10 * members.ReconnectPause))
+	_ = ms.others[0].(*net.TCPListener).SetDeadline(time.Now().Add(10 * transport.ReconnectPause))
 	if nc, err := ms.others[0].Accept(); err == nil {
 		nc.Close()
 		t.Error("it is dialled")
@@ -322,13 +322,13 @@ func TestTheConnectionsOfOneMemberAreBounded(t *testing.T) {
 	ms := startMember(t, nil)
 	first := ms.join(t, identity(2))
 	eventually(t, "it is there", func() bool { return ms.incoming() == 1 })
-	for range members.IncomingMax {
+	for range transport.IncomingMax {
 		ms.join(t, identity(2)).say(helloFrame(2))
 	}
 	if f := first.next(); f.Type != 0 {
 		t.Errorf("the oldest got %+v", f)
 	}
-	eventually(t, "as many as there may be", func() bool { return ms.incoming() == members.IncomingMax })
+	eventually(t, "as many as there may be", func() bool { return ms.incoming() == transport.IncomingMax })
 }
 
 // A server ends at once, whatever its members are doing, and leaves nothing open.
@@ -395,14 +395,14 @@ func TestAMembersConfigurationIsChecked(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { ln.Close() })
-			cfg.Peers.Listen = ln.Addr().String()
+			cfg.Transport.Listen = ln.Addr().String()
 		},
 	} {
 		fake := newFakeReplica()
 		cfg := testConfig(fake)
 		cfg.Replica = &fakeMember{fakeReplica: fake}
 		cfg.Store = &fakeStore{}
-		cfg.Peers = &members.Config{Self: self(identity(1)), Listen: "127.0.0.1:0", Members: make([]string, 3)}
+		cfg.Transport = &transport.Config{Self: self(identity(1)), Listen: "127.0.0.1:0", Members: make([]string, 3)}
 		change(&cfg)
 		if _, err := Start(cfg); err == nil {
 			t.Errorf("%s: it starts", name)
@@ -416,7 +416,7 @@ func TestAMemberWithoutAHelloIsABug(t *testing.T) {
 			t.Errorf("%q", r)
 		}
 	}()
-	_, _ = members.Listen(&members.Config{Self: self(identity(1))}, members.DefaultLimits(), members.Driver{Replica: mute{}})
+	_, _ = transport.Listen(&transport.Config{Self: self(identity(1))}, transport.DefaultLimits(), transport.Driver{Replica: mute{}})
 }
 
 type mute struct{ *fakeReplica }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"ticketing/consensus"
-	"ticketing/credentials/certtest"
-	"ticketing/peer"
+	"ticketing/internal/credentials/certtest"
+	"ticketing/proto/peer"
 )
 
 // membersTLS presents a certificate from signer, and trusts the test's authority.
@@ -27,7 +27,7 @@ func membersTLS(signer *certtest.Authority, options certtest.Options) *tls.Confi
 
 func good() *tls.Config { return membersTLS(authority(), certtest.Options{}) }
 
-func byTLSPeers(cfg *Config) { cfg.Peers.TLS = good }
+func byTLSPeers(cfg *Config) { cfg.Transport.TLS = good }
 
 // acceptTLS is accept over TLS.
 func (ms *memberServer) acceptTLS(t *testing.T, n consensus.NodeID) *line {
@@ -202,7 +202,7 @@ func TestStoppingClosesMemberConnectionsOverTLS(t *testing.T) {
 // The last messages before a stop, such as a leadership transfer, are not lost.
 func TestThreeServersOverTLS(t *testing.T) {
 	t.Parallel()
-	c := newClusterWith(t, func(cfg *Config) { cfg.Peers.TLS = good })
+	c := newClusterWith(t, func(cfg *Config) { cfg.Transport.TLS = good })
 	old := c.leader(-1)
 	held := c.procs[old].connect(t).acquire(1, "k")
 	c.fill("some", 500)

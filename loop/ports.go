@@ -5,8 +5,8 @@ import (
 	"net"
 	"slices"
 
-	"ticketing/loop/members"
-	"ticketing/loop/socket"
+	"ticketing/loop/internal/socket"
+	"ticketing/loop/transport"
 )
 
 // listenerKind is one of the ports for clients.
@@ -48,8 +48,8 @@ func (s *Server) clientPorts() []port {
 // night, and other members reject a store with too many starts that they have not seen.
 func (s *Server) checkPortsFree() error {
 	ports := s.clientPorts()
-	if s.cfg.Peers != nil {
-		ports = append(ports, port{address: s.cfg.Peers.Listen, name: peerPort})
+	if s.cfg.Transport != nil {
+		ports = append(ports, port{address: s.cfg.Transport.Listen, name: peerPort})
 	}
 	for _, p := range ports {
 		ln, err := socket.Listen(p.address, &clientTimeouts)
@@ -71,10 +71,10 @@ func (s *Server) listen() (err error) {
 }
 
 func (s *Server) listenForMembers() (err error) {
-	if s.cfg.Peers == nil {
+	if s.cfg.Transport == nil {
 		return nil
 	}
-	s.peers, err = members.Listen(s.cfg.Peers, s.cfg.Limits.Peer, members.Driver{
+	s.transport, err = transport.Listen(s.cfg.Transport, s.cfg.Limits.Peer, transport.Driver{
 		Replica:     s.cfg.Replica,
 		Call:        s.driver.calls.add,
 		Drive:       func() { s.driver.drive(nil) },

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"ticketing/loop/members"
+	"ticketing/loop/transport"
 	"ticketing/node"
 )
 
@@ -19,7 +19,7 @@ type Server struct {
 	gate      gate
 	driver    driver
 	loops     []*ioLoop
-	peers     *members.Transport          // nil on a standalone server
+	transport *transport.Transport        // nil on a standalone server
 	listeners [listenerKinds]net.Listener // nil if not wanted
 	running   sync.WaitGroup              // acceptors and TLS handshakes
 }
@@ -59,8 +59,8 @@ func Start(cfg Config) (*Server, error) {
 	}
 	s.driver.drive(nil) // gives the edges their first view
 	s.startAccepting()
-	if s.peers != nil {
-		s.peers.Start()
+	if s.transport != nil {
+		s.transport.Start()
 	}
 	context.AfterFunc(s.life.ctx, s.shutDown)
 	return s, nil
@@ -124,13 +124,13 @@ func (s *Server) shutDown() {
 		}
 	}
 	s.driver.halt()
-	if s.peers != nil {
-		s.peers.Stop()
+	if s.transport != nil {
+		s.transport.Stop()
 	}
 	if !s.life.loopExited.Load() { // else they may wait for that loop for ever
 		s.running.Wait()
-		if s.peers != nil {
-			s.peers.Wait()
+		if s.transport != nil {
+			s.transport.Wait()
 		}
 	}
 	for _, l := range s.loops {

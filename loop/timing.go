@@ -7,7 +7,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"ticketing/consensus"
-	"ticketing/loop/latency"
+	"ticketing/loop/internal/latency"
 	"ticketing/node"
 	"ticketing/node/edge"
 )
@@ -67,8 +67,8 @@ type sequencerMetrics struct {
 
 func newSequencerMetrics(cfg *Config) sequencerMetrics {
 	set, self := cfg.Metrics, consensus.NodeID(1)
-	if cfg.Peers != nil {
-		self = cfg.Peers.Self().Node
+	if cfg.Transport != nil {
+		self = cfg.Transport.Self().Node
 	}
 	return sequencerMetrics{
 		self:          self,

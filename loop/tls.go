@@ -5,7 +5,7 @@ import (
 	"crypto/tls"
 	"net"
 
-	"ticketing/loop/socket"
+	"ticketing/loop/internal/socket"
 	"ticketing/proto"
 )
 

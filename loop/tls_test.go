@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/credentials/certtest"
-	"ticketing/loop/socket"
+	"ticketing/internal/credentials/certtest"
+	"ticketing/loop/internal/socket"
 )
 
 // authority signs the certificates of these tests.

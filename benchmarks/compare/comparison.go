@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 )
 
 // comparison is one run of this program.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"ticketing/admin"
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 	"ticketing/internal/sleep"
 )
 

@@ -21,8 +21,8 @@ import (
 
 	"ticketing/admin"
 	"ticketing/client"
-	"ticketing/client/internal/caller"
-	"ticketing/credentials"
+	"ticketing/internal/caller"
+	"ticketing/internal/credentials"
 	"ticketing/proto"
 )
 

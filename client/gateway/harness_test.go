@@ -19,7 +19,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"ticketing/admin"
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 	"ticketing/node/edge"
 	"ticketing/proto"
 )

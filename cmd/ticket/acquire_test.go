@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 	"ticketing/test/cluster"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 )
 
 // dialPatience is how long to try to connect, in addition to --wait.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/client/dial"
+	"ticketing/internal/dial"
 )
 
 // How long the search for a holder may delay a refusal, with and without --http.

@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"strings"
 
-	"ticketing/client/dial"
+	"ticketing/internal/dial"
 )
 
 // notLeaderError carries the status of a server that did not lead to a leader.

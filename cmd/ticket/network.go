@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/client/dial"
+	"ticketing/internal/dial"
 	"ticketing/internal/sleep"
 )
 

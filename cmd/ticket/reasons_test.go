@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ticketing/client"
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 	"ticketing/test/cluster"
 )
 

@@ -8,8 +8,8 @@ import (
 	"net/url"
 
 	"ticketing/client"
-	"ticketing/client/dial"
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
+	"ticketing/internal/dial"
 )
 
 // maySendSecret keeps the client secret, which the lock protocol never reveals, from

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ticketing/admin"
-	"ticketing/client/dial"
+	"ticketing/internal/dial"
 )
 
 // serverStatus is the part of /status that ticket uses.

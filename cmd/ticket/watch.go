@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"ticketing/admin"
-	"ticketing/client/dial"
+	"ticketing/internal/dial"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"ticketing/benchmarks"
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 	"ticketing/test/cluster"
 )
 

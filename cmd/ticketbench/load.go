@@ -15,7 +15,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/benchmarks"
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 )
 
 // loadCommand is ticketbench without a command name.

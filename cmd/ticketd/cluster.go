@@ -6,8 +6,8 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/lock"
-	"ticketing/loop/members"
-	"ticketing/peer"
+	"ticketing/loop/transport"
+	"ticketing/proto/peer"
 	"ticketing/storage"
 )
 
@@ -50,13 +50,13 @@ func (f *serveFlags) consensus(m *membership) consensus.Config {
 	}
 }
 
-// loopPeers is how the members reach each other; nil for a standalone server.
-func (p *resolvedConfig) loopPeers() *members.Config {
+// transportConfig is how the members reach each other; nil for a standalone server.
+func (p *resolvedConfig) transportConfig() *transport.Config {
 	m := p.member
 	if m == nil {
 		return nil
 	}
-	return &members.Config{
+	return &transport.Config{
 		Self: func() peer.Identity {
 			return peer.Identity{
 				Cluster: m.cluster, Node: m.self, Store: m.store, Config: m.hash(), Secrets: p.clusterSecrets.Get(),

@@ -6,7 +6,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 )
 
 // credentialSet holds the server's secrets and certificates. A field is nil if its

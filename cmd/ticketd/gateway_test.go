@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 	"ticketing/test/need"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 	"ticketing/test/need"
 )
 

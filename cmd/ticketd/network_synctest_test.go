@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 )
 
 var (

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 )
 
 // memberArgs returns a member's flags for a certificate and its trusted authorities.

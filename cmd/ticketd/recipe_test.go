@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 	"ticketing/test/need"
 	"ticketing/test/rawclient"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"golang.org/x/time/rate"
 
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 	"ticketing/loop"
 	"ticketing/node/edge"
 )

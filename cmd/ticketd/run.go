@@ -158,7 +158,7 @@ func (p *resolvedConfig) loopConfig(r *replica, set *metrics.Set, log *slog.Logg
 		Listen:      p.at.listen,
 		ListenTLS:   p.at.tls,
 		Wire3:       p.wire3(),
-		Peers:       p.loopPeers(),
+		Transport:   p.transportConfig(),
 		Auth:        loopAuth(p.clients),
 		MaxConns:    p.maxConns,
 		IOLoops:     p.ioLoops,

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 	"ticketing/test/cluster"
 	"ticketing/test/rawclient"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 )
 
 // An invalid flag gives exit code 2, is named, and changes nothing.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/credentials"
+	"ticketing/internal/credentials"
 	"ticketing/jepsen"
 	"ticketing/jepsen/external"
 	"ticketing/jepsen/record"

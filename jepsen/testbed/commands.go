@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 	"ticketing/test/cluster"
 	"ticketing/test/mutation/active"
 )

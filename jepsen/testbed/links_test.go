@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ticketing/consensus"
-	"ticketing/peer"
+	"ticketing/proto/peer"
 )
 
 // testLinks are links whose ends are a test's connections instead of nodes.

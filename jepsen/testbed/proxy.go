@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"ticketing/peer"
+	"ticketing/proto/peer"
 	"ticketing/test/cluster"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 	"ticketing/test/cluster"
 )
 

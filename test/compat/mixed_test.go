@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 	"ticketing/test/need"
 )
 

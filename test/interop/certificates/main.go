@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 )
 
 func main() {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 )
 
 // folder is a test's temporary directory.

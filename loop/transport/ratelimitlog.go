@@ -1,4 +1,4 @@
-package members
+package transport
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ticketing/consensus"
-	"ticketing/peer"
+	"ticketing/proto/peer"
 )
 
 // rateLimitedLogger logs failed connections, which recur with every retry. Any goroutine.

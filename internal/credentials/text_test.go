@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 )
 
 // Here ^ is a byte order mark. The first spelling is sent, so it must be what the

@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/crypto/chacha20poly1305"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 )
 
 func must[T any](v T, err error) T {

@@ -1,4 +1,4 @@
-package members
+package transport
 
 import (
 	"cmp"
@@ -10,7 +10,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/node"
-	"ticketing/peer"
+	"ticketing/proto/peer"
 )
 
 // Stream is the socket of an Incoming. Any goroutine may call it, also after it has

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 )
 
 func TestNoFileMeansNoSecrets(t *testing.T) {

@@ -1,4 +1,4 @@
-package members
+package transport
 
 import (
 	"crypto/tls"
@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"net"
 
-	"ticketing/loop/socket"
-	"ticketing/peer"
+	"ticketing/loop/internal/socket"
+	"ticketing/proto/peer"
 )
 
 // clientHandshake authenticates a dialled connection. conn is nc, or TLS on top of it.

@@ -1,4 +1,4 @@
-package members
+package transport
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 	"os"
 	"time"
 
-	"ticketing/loop/socket"
-	"ticketing/peer"
+	"ticketing/loop/internal/socket"
+	"ticketing/proto/peer"
 )
 
 var (

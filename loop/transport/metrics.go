@@ -1,11 +1,11 @@
-package members
+package transport
 
 import (
 	"errors"
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"ticketing/peer"
+	"ticketing/proto/peer"
 )
 
 // peerMetrics measures the traffic between members.

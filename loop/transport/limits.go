@@ -1,9 +1,9 @@
-package members
+package transport
 
 import (
 	"time"
 
-	"ticketing/loop/socket"
+	"ticketing/loop/internal/socket"
 )
 
 // Limits bound what another member may cost.

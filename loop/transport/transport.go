@@ -1,11 +1,11 @@
-// Package members connects a replica with the other members of its cluster.
+// Package transport connects a replica with the other members of its cluster.
 //
 // Each member dials each other one and sends only on the connection that it has
 // dialled. Messages may be lost; consensus repeats what matters.
 //
 // A Transport has no lock. Its goroutines dial, authenticate and read, and leave the
 // rest to the goroutine that drives the replica, through Driver.Call.
-package members
+package transport
 
 import (
 	"context"
@@ -22,9 +22,9 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"ticketing/consensus"
-	"ticketing/loop/socket"
+	"ticketing/loop/internal/socket"
 	"ticketing/node"
-	"ticketing/peer"
+	"ticketing/proto/peer"
 )
 
 // Config describes the cluster.

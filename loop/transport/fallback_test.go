@@ -1,4 +1,4 @@
-package members
+package transport
 
 import (
 	"net"
@@ -53,8 +53,8 @@ func TestFallbackNeverDialsAnotherMember(t *testing.T) {
 	m := &member{address: "undialable"}
 	m.fallback.Store(lastSeen)
 	for other, want := range map[string]bool{"elsewhere": true, lastSeen: false} {
-		transport := &Transport{cfg: &Config{Members: []string{m.address, other}}, limits: Limits{Handshake: time.Minute}}
-		nc, _, err := transport.dialMember(t.Context(), m)
+		tr := &Transport{cfg: &Config{Members: []string{m.address, other}}, limits: Limits{Handshake: time.Minute}}
+		nc, _, err := tr.dialMember(t.Context(), m)
 		if err == nil {
 			nc.Close()
 		}

@@ -1,4 +1,4 @@
-package members
+package transport
 
 import (
 	"log/slog"
@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 
 	"ticketing/consensus"
-	"ticketing/loop/socket"
+	"ticketing/loop/internal/socket"
 	"ticketing/node"
-	"ticketing/peer"
+	"ticketing/proto/peer"
 )
 
 // outgoing is a connection that this node has dialled.

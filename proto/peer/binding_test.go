@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 )
 
 // tlsPair returns both ends of a TLS connection.

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"ticketing/credentials/certtest"
+	"ticketing/internal/credentials/certtest"
 )
 
 // watching is a Watcher that runs until the test ends.

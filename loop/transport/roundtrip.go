@@ -1,4 +1,4 @@
-package members
+package transport
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"ticketing/consensus"
-	"ticketing/loop/latency"
+	"ticketing/loop/internal/latency"
 )
 
 // advisedRoundTrips is how many round trips an election timeout should last.

@@ -12,7 +12,7 @@ func TestNothingIsAllocatedPerCommand(t *testing.T) {
 		"release on gone":  {TakeOverExpired: true, ReleaseOnDisconnect: true},
 		"wait zero blocks": {WaitZeroBlocks: true},
 	} {
-		s.Version, s.MaxKeys, s.MaxWaiters, s.MaxWaitersPerKey = SharingVersion, 1000, 1000, 1000
+		s.Version, s.MaxKeys, s.MaxWaiters, s.MaxWaitersPerKey = ExtendedVersion, 1000, 1000, 1000
 		table := New()
 		table.Start(0, s)
 		round := roundOf(table)

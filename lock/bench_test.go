@@ -16,7 +16,7 @@ func (d *discard) Outcome(*Outcome) { d.outcomes++ }
 
 // roomy are settings whose caps nothing here reaches.
 func roomy(lazy bool) Settings {
-	return Settings{Version: SharingVersion, MaxKeys: 4 << 20, MaxWaiters: 4 << 20, MaxWaitersPerKey: 4 << 20, TakeOverExpired: lazy, TokenSeed: 1}
+	return Settings{Version: ExtendedVersion, MaxKeys: 4 << 20, MaxWaiters: 4 << 20, MaxWaitersPerKey: 4 << 20, TakeOverExpired: lazy, TokenSeed: 1}
 }
 
 // writeKey cheaply writes the ith key, of 20 bytes.

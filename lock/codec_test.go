@@ -197,7 +197,7 @@ func TestOurOwnMistakesPanic(t *testing.T) {
 	mustPanic(t, func() { last.Next(1) }, "has ended")
 }
 
-// sharingCommands returns one of each command that SharingVersion brought.
+// sharingCommands returns one of each command that ExtendedVersion brought.
 func sharingCommands() [][]byte {
 	key := []byte("key")
 	return [][]byte{
@@ -277,7 +277,7 @@ func FuzzBatch(f *testing.F) {
 				again = AppendRevoke(again, c.Conn, c.Token, key)
 			case opAcquireSet:
 				again = AppendAcquireSet(again, c.Conn, c.Owner, c.WaitMillis, c.Lease, keysOf(c.Set...))
-			case opRequest:
+			case opAcquireExtended:
 				again = AppendRequest(again, c.Conn, &Request{c.Owner, c.WaitMillis, c.LeaseMillis, c.Limit, c.Try, keysOf(c.Set...), []byte(c.Note)})
 			case opRenew:
 				again = AppendRenew(again, c.Conn, c.Token, c.LeaseMillis, key)

@@ -11,21 +11,21 @@ import (
 // followed by that many keys, in ascending order. Times of 2 bytes are seconds, those
 // of 4 milliseconds.
 const (
-	opAcquire    = 'A' // conn:8 owner:8 wait:2 lease:2 key
-	opAcquireSet = 'a' // conn:8 owner:8 wait:4 lease:2 keys
-	opRequest    = 'Q' // conn:8 request:8 wait:4 lease:4 limit:2 try:2 keys note
-	opRelease    = 'R' // conn:8 token:8 key
-	opReleaseSet = 'r' // conn:8 owner:8 token:8 keys
-	opKeep       = 'K' // conn:8 token:8 lease:2 key
-	opRenew      = 'P' // conn:8 token:8 lease:4 key
-	opExpire     = 'E' // token:8 key
-	opRevoke     = 'F' // conn:8 token:8 key
-	opForce      = 'X' // conn:8 token:8 key
-	opWithdraw   = 'W' // conn:8 request:8 key
-	opIdentify   = 'N' // conn:8 address secret-name
-	opDisconnect = 'G' // conn:8
-	opClock      = 'C' // unix-nanoseconds:8
-	opDrain      = 'D'
+	opAcquire         = 'A' // conn:8 owner:8 wait:2 lease:2 key
+	opAcquireSet      = 'a' // conn:8 owner:8 wait:4 lease:2 keys
+	opAcquireExtended = 'Q' // conn:8 request:8 wait:4 lease:4 limit:2 try:2 keys note
+	opRelease         = 'R' // conn:8 token:8 key
+	opReleaseSet      = 'r' // conn:8 owner:8 token:8 keys
+	opKeep            = 'K' // conn:8 token:8 lease:2 key
+	opRenew           = 'P' // conn:8 token:8 lease:4 key
+	opExpire          = 'E' // token:8 key
+	opRevoke          = 'F' // conn:8 token:8 key
+	opForce           = 'X' // conn:8 token:8 key
+	opWithdraw        = 'W' // conn:8 request:8 key
+	opIdentify        = 'N' // conn:8 address secret-name
+	opDisconnect      = 'G' // conn:8
+	opClock           = 'C' // unix-nanoseconds:8
+	opDrain           = 'D'
 )
 
 // Conn names a client connection of one leadership. 0 is none: no grant is bound to it.
@@ -68,12 +68,12 @@ func AppendAcquireSet(b []byte, c Conn, owner uint64, wait uint32, lease uint16,
 	return appendKeys(b, keys)
 }
 
-// AppendRequest appends r. It needs SharingVersion, and panics on a note above NoteMax.
+// AppendRequest appends r. It needs ExtendedVersion, and panics on a note above NoteMax.
 func AppendRequest(b []byte, c Conn, r *Request) []byte {
 	if len(r.Note) > NoteMax {
 		panic(fmt.Sprintf("BUG: lock: a note of %d bytes", len(r.Note)))
 	}
-	b = appendHead(b, opRequest, c, r.Number)
+	b = appendHead(b, opAcquireExtended, c, r.Number)
 	b = binary.BigEndian.AppendUint32(b, r.WaitMillis)
 	b = binary.BigEndian.AppendUint32(b, r.LeaseMillis)
 	b = binary.BigEndian.AppendUint16(b, r.Limit)
@@ -96,7 +96,7 @@ func AppendKeep(b []byte, c Conn, token uint64, lease uint16, key []byte) []byte
 	return appendKey(binary.BigEndian.AppendUint16(appendHead(b, opKeep, c, token), lease), key)
 }
 
-// AppendRenew appends a renewal to the millisecond. It needs SharingVersion.
+// AppendRenew appends a renewal to the millisecond. It needs ExtendedVersion.
 func AppendRenew(b []byte, c Conn, token uint64, leaseMillis uint32, key []byte) []byte {
 	return appendKey(binary.BigEndian.AppendUint32(appendHead(b, opRenew, c, token), leaseMillis), key)
 }
@@ -106,24 +106,24 @@ func AppendExpire(b []byte, token uint64, key []byte) []byte {
 	return appendKey(binary.BigEndian.AppendUint64(append(b, opExpire), token), key)
 }
 
-// AppendRevoke appends the end of a grant that no client has seen. Before SharingVersion
+// AppendRevoke appends the end of a grant that no client has seen. Before ExtendedVersion
 // it also stands in for AppendForce.
 func AppendRevoke(b []byte, c Conn, token uint64, key []byte) []byte {
 	return appendKey(appendHead(b, opRevoke, c, token), key)
 }
 
-// AppendForce appends an operator's release of a grant. It needs SharingVersion.
+// AppendForce appends an operator's release of a grant. It needs ExtendedVersion.
 func AppendForce(b []byte, c Conn, token uint64, key []byte) []byte {
 	return appendKey(appendHead(b, opForce, c, token), key)
 }
 
-// AppendWithdraw appends the withdrawal of a Request. It needs SharingVersion.
+// AppendWithdraw appends the withdrawal of a Request. It needs ExtendedVersion.
 func AppendWithdraw(b []byte, c Conn, request uint64, key []byte) []byte {
 	return appendKey(appendHead(b, opWithdraw, c, request), key)
 }
 
 // AppendIdentify appends the name of a connection, which its later acquires in this
-// leadership carry. Both texts are cut to NameMax. It needs SharingVersion.
+// leadership carry. Both texts are cut to NameMax. It needs ExtendedVersion.
 func AppendIdentify(b []byte, c Conn, address, secretName string) []byte {
 	b = binary.BigEndian.AppendUint64(append(b, opIdentify), uint64(c))
 	b = appendText(b, address[:min(len(address), NameMax)])
@@ -136,11 +136,11 @@ func AppendDisconnect(b []byte, c Conn) []byte {
 }
 
 // AppendDrain appends the notice that the leader is about to go: for GracePeriod,
-// disconnects detach waiters. It needs SharingVersion.
+// disconnects detach waiters. It needs ExtendedVersion.
 func AppendDrain(b []byte) []byte { return append(b, opDrain) }
 
 // AppendClock appends the leader's wall clock, which dates the history and decides
-// nothing. It needs SharingVersion.
+// nothing. It needs ExtendedVersion.
 func AppendClock(b []byte, unixNanos int64) []byte {
 	return binary.BigEndian.AppendUint64(append(b, opClock), uint64(unixNanos))
 }

@@ -22,21 +22,21 @@ const (
 )
 
 var layouts = [256]layout{
-	opAcquire:    {head: acquireHeadLen, keys: 1},
-	opAcquireSet: {head: 23, keys: SetMax, since: multiKeyVersion},
-	opRequest:    {head: requestHeadLen, keys: SetMax, texts: 1, textMax: NoteMax, since: SharingVersion},
-	opRelease:    {head: 17, keys: 1},
-	opReleaseSet: {head: 25, keys: SetMax},
-	opKeep:       {head: 19, keys: 1},
-	opRenew:      {head: 21, keys: 1, since: SharingVersion},
-	opExpire:     {head: expireHeadLen, keys: 1},
-	opRevoke:     {head: 17, keys: 1},
-	opForce:      {head: 17, keys: 1, since: SharingVersion},
-	opWithdraw:   {head: 17, keys: 1, since: SharingVersion},
-	opIdentify:   {head: 9, texts: 2, textMax: NameMax, since: SharingVersion},
-	opDisconnect: {head: 9},
-	opClock:      {head: 9, since: SharingVersion},
-	opDrain:      {head: 1, since: SharingVersion},
+	opAcquire:         {head: acquireHeadLen, keys: 1},
+	opAcquireSet:      {head: 23, keys: SetMax, since: multiKeyVersion},
+	opAcquireExtended: {head: requestHeadLen, keys: SetMax, texts: 1, textMax: NoteMax, since: ExtendedVersion},
+	opRelease:         {head: 17, keys: 1},
+	opReleaseSet:      {head: 25, keys: SetMax},
+	opKeep:            {head: 19, keys: 1},
+	opRenew:           {head: 21, keys: 1, since: ExtendedVersion},
+	opExpire:          {head: expireHeadLen, keys: 1},
+	opRevoke:          {head: 17, keys: 1},
+	opForce:           {head: 17, keys: 1, since: ExtendedVersion},
+	opWithdraw:        {head: 17, keys: 1, since: ExtendedVersion},
+	opIdentify:        {head: 9, texts: 2, textMax: NameMax, since: ExtendedVersion},
+	opDisconnect:      {head: 9},
+	opClock:           {head: 9, since: ExtendedVersion},
+	opDrain:           {head: 1, since: ExtendedVersion},
 }
 
 // command is one decoded command. Its slices alias the batch.
@@ -96,7 +96,7 @@ func (c *command) decodeHead(b []byte) {
 		c.owner, c.wait, c.lease = be.Uint64(b[9:]), secondsAt(b[17:]), secondsAt(b[19:])
 	case opAcquireSet:
 		c.owner, c.wait, c.lease = be.Uint64(b[9:]), millisAt(b[17:]), secondsAt(b[21:])
-	case opRequest:
+	case opAcquireExtended:
 		c.owner, c.wait, c.lease = be.Uint64(b[9:]), millisAt(b[17:]), millisAt(b[21:])
 		c.limit, c.try = limit(be.Uint16(b[25:])), be.Uint16(b[27:])
 	case opRelease, opRevoke, opForce:
@@ -204,7 +204,7 @@ func (c *command) exported() Command {
 		e.Wait, e.Lease = uint16(c.wait/second), uint16(c.lease/second)
 	case opAcquireSet:
 		e.WaitMillis, e.Lease = uint32(c.wait/millisecond), uint16(c.lease/second)
-	case opRequest:
+	case opAcquireExtended:
 		e.WaitMillis, e.LeaseMillis = uint32(c.wait/millisecond), uint32(c.lease/millisecond)
 		e.Limit, e.Try, e.Note = uint16(c.limit), c.try, string(c.note())
 	case opRenew:

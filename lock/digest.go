@@ -17,7 +17,7 @@ func (t *Table) Digest() uint64 {
 	h := mixAll(seedTable, uint64(t.now), t.grants.lastToken, t.waiters.arrivals,
 		uint64(s.Version)<<32|uint64(s.MaxKeys), uint64(s.MaxWaiters)<<32|uint64(s.MaxWaitersPerKey),
 		uint64(s.flags()), s.TokenSeed, t.grants.digest, t.waiters.digest)
-	if t.oldRules() {
+	if !t.extended() {
 		return h
 	}
 	for _, key := range t.handOffs.paused {
@@ -150,7 +150,7 @@ func (t *Table) waiterDigest(w *waiter) uint64 {
 		h = seedMultiKeyWaiter
 	}
 	h = mixAll(t.mixKeys(h, t.waiterKeys(w, new(keyBuffer))), w.arrival(), uint64(w.conn), w.owner, uint64(w.deadline()))
-	if p.origin == fromOldRules {
+	if p.origin == fromBaseRules {
 		return mixHash(h, uint64(w.leaseMillis/1000))
 	}
 	return mixAll(h, uint64(w.leaseMillis)^p.digest, w.term, uint64(w.since))
@@ -161,7 +161,7 @@ func nameDigest(n Name) uint64 {
 }
 
 func profileDigest(p *profile) uint64 {
-	if p.origin == fromOldRules {
+	if p.origin == fromBaseRules {
 		return 0
 	}
 	return mixAll(nameDigest(p.Name), uint64(p.origin), uint64(p.limit), uint64(p.try))

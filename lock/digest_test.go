@@ -41,7 +41,7 @@ func keysOf(names ...string) (keys [][]byte) {
 	return keys
 }
 
-// tableWithSharing has every kind of record of SharingVersion.
+// tableWithSharing has every kind of record of ExtendedVersion.
 func tableWithSharing() *Table {
 	t := New()
 	s := roomy(true)
@@ -100,7 +100,7 @@ func TestTheDigestDoesNotDependOnWhenItIsRead(t *testing.T) {
 	}
 }
 
-// TestEachFlippedBitIsRefused shows the same for all that only SharingVersion has.
+// TestEachFlippedBitIsRefused shows the same for all that only ExtendedVersion has.
 func TestADigestChangesWithEachField(t *testing.T) {
 	changes := map[string]func(*Table){
 		"nothing":          func(t *Table) {},

@@ -116,7 +116,7 @@ func (t *Table) insertGrant(id grantID, g *grant, keys []keyID, place int) {
 		copy(details.keys[:], keys)
 		t.grants.details[g.token()] = details
 	}
-	if p.origin == fromRequest {
+	if p.origin == fromExtended {
 		t.grants.byRequest.Add(t.grants.requestHash(id), id)
 	}
 	t.grants.byToken.Push(id, t.grants.links)
@@ -147,7 +147,7 @@ func (t *Table) endGrant(id grantID, reason EndReason) {
 	if !p.plain() {
 		delete(t.grants.details, g.token())
 	}
-	if p.origin == fromRequest {
+	if p.origin == fromExtended {
 		t.grants.byRequest.Remove(t.grants.requestHash(id), id)
 	}
 	if t.bindings.Len() > 0 {

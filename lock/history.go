@@ -67,7 +67,7 @@ func (h *history) add(end *End, key []byte, o origin) {
 }
 
 func (t *Table) notable(g *grant, keys []keyID, reason EndReason) bool {
-	if t.oldRules() {
+	if !t.extended() {
 		return false
 	}
 	for _, key := range keys {
@@ -82,7 +82,7 @@ func (t *Table) notable(g *grant, keys []keyID, reason EndReason) bool {
 // that for a waiter from the old rules, whose snapshots lack it.
 func (t *Table) longestWait(key keyID) Time {
 	if id := t.front(key); id != 0 {
-		if w := t.waiters.At(id); t.profiles.At(w.profile).origin != fromOldRules {
+		if w := t.waiters.At(id); t.profiles.At(w.profile).origin != fromBaseRules {
 			return t.now - w.since
 		}
 	}

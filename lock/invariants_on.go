@@ -95,7 +95,7 @@ func (t *Table) checkGrants(c census) {
 		assert(token < g.token() && g.token() <= t.grants.lastToken, "tokens ascend", g.token())
 		token = g.token()
 		assert(g.granted <= t.now && g.granted <= g.deadline(), "a grant begins in the past, before its deadline", token)
-		assert(p.origin == fromRequest == (t.grants.ofRequest(g.owner) == id), "a request's grant is found by its number", token)
+		assert(p.origin == fromExtended == (t.grants.ofRequest(g.owner) == id), "a request's grant is found by its number", token)
 		t.checkKeyOrder(keys, g.profile)
 		for _, key := range keys {
 			assert(t.holderWithToken(key, token) == id, "a grant is found by its keys", token)

@@ -26,7 +26,7 @@ func (t *Table) Start(now Time, s Settings) {
 	t.unbindAll()
 	t.profiles.forgetAll()
 	t.history.epoch = 0 // log time was paused while there was no leader
-	if t.oldRules() {
+	if !t.extended() {
 		t.term = firstTerm // old snapshots have no term, and no waiter is left that needs it
 	} else {
 		t.graceEnd = t.after(GracePeriod)
@@ -43,7 +43,7 @@ func (t *Table) adopt(s Settings) {
 	case t.grants.lastToken == 0 && s.TakeOverExpired && t.settings.TokenSeed == TokenMax:
 	case t.grants.lastToken == 0:
 		s.TokenSeed = max(s.TokenSeed, t.settings.TokenSeed) // only the first leader may have had one
-	case s.TakeOverExpired && s.Version >= SharingVersion && s.TokenSeed != TokenMax:
+	case s.TakeOverExpired && s.Version >= ExtendedVersion && s.TokenSeed != TokenMax:
 		t.grants.lastToken = max(t.grants.lastToken, s.TokenSeed) // the store may be a restored copy
 	}
 	t.settings = s

@@ -8,10 +8,10 @@ const (
 	BaseVersion = 2
 	// multiKeyVersion brought key sets.
 	multiKeyVersion = 2
-	// SharingVersion brought limits, request numbers, names, detached waiters and history.
-	SharingVersion = 3
+	// ExtendedVersion brought limits, request numbers, names, detached waiters and history.
+	ExtendedVersion = 3
 	// Version is the newest that this program knows. docs/STORAGE.md lists them all.
-	Version = SharingVersion
+	Version = ExtendedVersion
 )
 
 // Limits of a command.

@@ -27,7 +27,7 @@ type LockInfo struct {
 type WaiterInfo struct {
 	Owner uint64 // for a Request, see HashRequest
 	Name
-	Since    Time // for a waiter from before SharingVersion, no earlier than the last restored snapshot
+	Since    Time // for a waiter from before ExtendedVersion, no earlier than the last restored snapshot
 	Limited  bool // the wait has a Deadline
 	Deadline Time
 	Limit    int // 0 is none
@@ -43,7 +43,7 @@ func HashRequest(number uint64) uint64 {
 }
 
 func publicOwner(owner uint64, o origin) uint64 {
-	if o == fromRequest {
+	if o == fromExtended {
 		return HashRequest(owner)
 	}
 	return owner

@@ -13,23 +13,23 @@ type Name struct {
 type origin uint8
 
 const (
-	fromOldRules   origin = iota // any, before SharingVersion
+	fromBaseRules  origin = iota // any, before ExtendedVersion
 	fromAcquireSet               // protocol version 3
 	fromAcquire                  // resumed by key and owner
-	fromRequest                  // resumed by request number
+	fromExtended                 // resumed by request number
 )
 
 // resumable reports whether a waiter is detached, not removed, when the leader changes.
-func (o origin) resumable() bool { return o == fromAcquire || o == fromRequest }
+func (o origin) resumable() bool { return o == fromAcquire || o == fromExtended }
 
 func (t *Table) originOf(c *command) origin {
 	switch {
-	case t.oldRules():
-		return fromOldRules
+	case !t.extended():
+		return fromBaseRules
 	case c.op == opAcquire:
 		return fromAcquire
-	case c.op == opRequest:
-		return fromRequest
+	case c.op == opAcquireExtended:
+		return fromExtended
 	}
 	return fromAcquireSet
 }

@@ -23,7 +23,7 @@ func (t *Table) release(c *command) {
 // by its first, and under the old rules by none.
 func (t *Table) standsFor(key keyID, id grantID) bool {
 	g := t.grants.At(id)
-	return key == g.firstKey && (!t.oldRules() || t.profiles.At(g.profile).keys == 1)
+	return key == g.firstKey && (t.extended() || t.profiles.At(g.profile).keys == 1)
 }
 
 // foreignSet reports whether conn has a secret name, and the grant is a key set that was

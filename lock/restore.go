@@ -50,7 +50,7 @@ func (r *Restorer) Table() (*Table, error) {
 }
 
 func (r *Restorer) addRecord(kind byte) error {
-	multiKey, sharing := r.version >= multiKeyVersion, r.version >= SharingVersion
+	multiKey, sharing := r.version >= multiKeyVersion, r.version >= ExtendedVersion
 	inPreamble := sharing && r.table.keys.Len() == 0
 	switch {
 	case kind == recordHeader && r.table == nil:
@@ -84,14 +84,14 @@ func (r *Restorer) addHeader() (err error) {
 	}
 	t.grants.lastToken, t.waiters.arrivals = in.uint64(), in.uint64()
 	r.grants, r.waiters, r.digest = in.uint64(), in.uint64(), in.uint64()
-	if r.version >= SharingVersion {
+	if r.version >= ExtendedVersion {
 		t.term, t.graceEnd, t.history.epoch, t.history.total = in.uint64(), in.time(), int64(in.uint64()), in.uint64()
 		in.require(t.term != noTerm)
 		r.ends = min(t.history.total, HistoryMax)
 		t.history.total -= r.ends
 	}
 	switch {
-	case in.broken || t.oldRules() != (r.version < SharingVersion):
+	case in.broken || t.extended() != (r.version >= ExtendedVersion):
 		return errors.New("lock: snapshot with a broken header")
 	case r.grants > recordsMax || r.waiters > recordsMax:
 		return fmt.Errorf("lock: snapshot of %d grants and %d waiters, more than %d", r.grants, r.waiters, recordsMax)
@@ -219,7 +219,7 @@ func (r *Restorer) addWaiter(kind byte) error {
 // admit makes the checks that grants and waiters have in common, and enters their keys.
 func (r *Restorer) admit(p *profile, owner uint64, names keyList, buffer *keyBuffer) ([]keyID, error) {
 	t := r.table
-	if p.origin == fromRequest && (t.grants.ofRequest(owner) != 0 || t.waiters.byRequest[owner] != 0) {
+	if p.origin == fromExtended && (t.grants.ofRequest(owner) != 0 || t.waiters.byRequest[owner] != 0) {
 		return nil, fmt.Errorf("lock: snapshot with a request for %q twice", names.first)
 	}
 	for i := range names.count {

@@ -150,7 +150,7 @@ func (p *player) step(lines []string) {
 			return true
 		})
 	case "upgrade":
-		if err := p.table.Upgrade(SharingVersion); err != nil {
+		if err := p.table.Upgrade(ExtendedVersion); err != nil {
 			p.t.Fatal(err)
 		}
 	case "queue":
@@ -288,7 +288,7 @@ func (a arguments) keys() (keys [][]byte) {
 
 func (a arguments) settings(regime string) Settings {
 	s := Settings{
-		Version: SharingVersion, MaxKeys: 1000, MaxWaiters: 1000, MaxWaitersPerKey: 1000,
+		Version: ExtendedVersion, MaxKeys: 1000, MaxWaiters: 1000, MaxWaitersPerKey: 1000,
 		WaitZeroBlocks:      a.flag("wait-zero-blocks"),
 		ReleaseOnDisconnect: a.flag("release-on-gone"),
 		TakeOverExpired:     regime == "lazy",

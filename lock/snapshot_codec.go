@@ -17,7 +17,7 @@ import (
 // Grants and waiters from the old rules keep their old records under any version.
 const (
 	// version:4 now:8 settings:25 last-token:8 arrivals:8 grants:8 waiters:8 digest:8,
-	// and from SharingVersion on term:8 grace-end:8 epoch:8 ends:8
+	// and from ExtendedVersion on term:8 grace-end:8 epoch:8 ends:8
 	recordHeader = 'S'
 
 	recordClient = 'N' // conn:8 address secret-name
@@ -65,7 +65,7 @@ func (t *Table) appendHeader(b []byte) []byte {
 	b = binary.BigEndian.AppendUint32(b, max(t.settings.Version, BaseVersion)) // not Version: older programs must read it
 	b = AppendSettings(appendNumbers(b, uint64(t.now)), t.settings)
 	b = appendNumbers(b, t.grants.lastToken, t.waiters.arrivals, uint64(t.grants.Len()), uint64(t.waiters.Len()), t.Digest())
-	if t.oldRules() {
+	if !t.extended() {
 		return b
 	}
 	return appendNumbers(b, t.term, uint64(t.graceEnd), uint64(t.history.epoch), t.history.total)
@@ -105,7 +105,7 @@ func (t *Table) appendWaiter(b []byte, id waiterID) []byte {
 
 func (p *profile) recordKind(current, old, oldMultiKey byte) byte {
 	switch {
-	case p.origin != fromOldRules:
+	case p.origin != fromBaseRules:
 		return current
 	case p.keys == 1:
 		return old
@@ -192,7 +192,7 @@ func (r *recordReader) profileAndKeys(kind byte) (p profile, keys keyList) {
 		r.require(keys.count > 1)
 	default:
 		p.origin, p.limit, p.try, p.Name, keys = origin(r.uint8()), limit(r.uint16()), r.uint16(), r.name(), r.keys(true)
-		r.require(p.origin != fromOldRules && p.origin <= fromRequest)
+		r.require(p.origin != fromBaseRules && p.origin <= fromExtended)
 	}
 	p.keys = uint8(keys.count)
 	return p, keys

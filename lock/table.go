@@ -97,7 +97,7 @@ func (t *Table) apply(c *command) {
 		t.acquire(c, t.detachedOfOwner(c))
 	case opAcquireSet:
 		t.acquire(c, 0)
-	case opRequest:
+	case opAcquireExtended:
 		t.request(c)
 	case opRelease:
 		t.release(c)
@@ -134,8 +134,8 @@ func (t *Table) advance(now Time) {
 // after returns the time span from now, or never if that overflows.
 func (t *Table) after(span Time) Time { return t.now + min(span, never-t.now) }
 
-// oldRules reports whether the active rules are older than SharingVersion.
-func (t *Table) oldRules() bool { return t.settings.Version < SharingVersion }
+// extended reports whether the rules of ExtendedVersion are active.
+func (t *Table) extended() bool { return t.settings.Version >= ExtendedVersion }
 
 // Keys is how many places are held: a key counts once for each holder, expired or not.
 func (t *Table) Keys() int { return t.keys.places }

@@ -113,7 +113,7 @@ func (t *Table) enqueue(c *command, keys []keyID) {
 }
 
 func (t *Table) waitDeadline(c *command) Time {
-	if c.wait == 0 || c.op == opRequest && c.wait == WaitForever*millisecond {
+	if c.wait == 0 || c.op == opAcquireExtended && c.wait == WaitForever*millisecond {
 		return never
 	}
 	return t.after(c.wait)
@@ -137,7 +137,7 @@ func (t *Table) insertWaiter(id waiterID, keys []keyID) {
 		owner, r := ws.rosterOf(w)
 		r.Push(id, ws.originLinks)
 		ws.setRoster(owner, r)
-	case fromRequest:
+	case fromExtended:
 		ws.byRequest[w.owner] = id
 	default:
 		ws.transient.Push(id, ws.originLinks)
@@ -156,7 +156,7 @@ func (t *Table) removeWaiter(id waiterID) {
 		owner, r := ws.rosterOf(w)
 		r.remove(id, ws.originLinks)
 		ws.setRoster(owner, r)
-	case fromRequest:
+	case fromExtended:
 		delete(ws.byRequest, w.owner)
 	default:
 		ws.transient.Remove(id, ws.originLinks)

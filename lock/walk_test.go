@@ -108,7 +108,7 @@ func (w *walk) next(sink Sink) entry {
 		s := w.settings()
 		e.start = &s
 	} else if w.IntN(30) == 0 {
-		e.batch = EncodeUpgrade(SharingVersion)
+		e.batch = EncodeUpgrade(ExtendedVersion)
 	} else {
 		for range w.IntN(6) {
 			e.batch = w.command(e.batch, e.now)
@@ -190,7 +190,7 @@ func (w *walk) heldSet() (token uint64, keys [][]byte) {
 
 func (w *walk) command(b []byte, now Time) []byte {
 	c := Conn(w.IntN(w.conns))
-	if !w.table.oldRules() && w.IntN(2) == 0 {
+	if w.table.extended() && w.IntN(2) == 0 {
 		return w.sharingCommand(b, c)
 	}
 	switch w.IntN(18) {
@@ -220,7 +220,7 @@ func (w *walk) command(b []byte, now Time) []byte {
 	return b
 }
 
-// sharingCommand appends a command of SharingVersion. A request's keys and limit mostly
+// sharingCommand appends a command of ExtendedVersion. A request's keys and limit mostly
 // follow from its number, so that repeats match.
 func (w *walk) sharingCommand(b []byte, c Conn) []byte {
 	number := w.IntN(4 * w.keys)
@@ -396,7 +396,7 @@ func TestALongWalkOverManyKeys(t *testing.T) {
 // manyKeys applies big entries, half of the time with much waiting, to the
 // table and to another, which must answer the same.
 func (w *walk) manyKeys(t *testing.T, other *Table, entries int) {
-	s := Settings{Version: SharingVersion, MaxKeys: 15_000, MaxWaiters: 5_000, MaxWaitersPerKey: 50, TakeOverExpired: w.IntN(2) == 0, ReleaseOnDisconnect: w.IntN(2) == 0}
+	s := Settings{Version: ExtendedVersion, MaxKeys: 15_000, MaxWaiters: 5_000, MaxWaitersPerKey: 50, TakeOverExpired: w.IntN(2) == 0, ReleaseOnDisconnect: w.IntN(2) == 0}
 	start := entry{now: w.table.now, start: &s}
 	start.applyTo(w.table, nil)
 	start.applyTo(other, nil)

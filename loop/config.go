@@ -15,14 +15,14 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// Replica is the part of node.Node that a Server calls, from one goroutine at a time.
-type Replica interface {
+// Sequencer is the part of node.Node that a Server calls, from one goroutine at a time.
+type Sequencer interface {
 	AddEdge() int
-	Submit(edge int, up *exchange.Up)
+	Submit(edge int, up *exchange.Submission)
 	Persisted(seq uint64)
 	Drain()
-	Flush(now consensus.MonotonicTime, out *node.Output)
-	transport.Replica
+	EndRound(now consensus.MonotonicTime, out *node.Output)
+	transport.Sequencer
 }
 
 // Store makes writes durable.
@@ -37,7 +37,7 @@ type Store interface {
 
 // Config configures a Server.
 type Config struct {
-	Replica Replica
+	Sequencer Sequencer
 	// Store is nil for a server in memory.
 	Store Store
 	// WriteOnLoop makes the round wait for the store. That is faster, but only suits a

@@ -240,7 +240,7 @@ func TestConnectionsInheritTheSocketOptions(t *testing.T) {
 
 // docs/SPEC.md D14: an overloaded connection is closed, and its pending grants count as undelivered.
 func TestDroppedConnectionIsClosed(t *testing.T) {
-	ts := start(t, func(cfg *Config) { cfg.Replica.(*fakeReplica).view.MaxInflight = 1 })
+	ts := start(t, func(cfg *Config) { cfg.Sequencer.(*fakeSequencer).view.MaxInflight = 1 })
 	c := ts.connect(t)
 	c.write(append(acquire(1, "k"), bytes.Repeat(proto.AppendRelease(nil, 1, []byte("wait")), edge.DropFactor)...))
 	if b, _ := c.In.Peek(1); len(b) != 0 {

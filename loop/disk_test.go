@@ -124,7 +124,7 @@ func TestStoreThatFailsAtTheStart(t *testing.T) {
 func TestReplicaIsSettledBeforeTheFirstClient(t *testing.T) {
 	store := &fakeStore{}
 	ts := start(t, func(cfg *Config) {
-		fake := cfg.Replica.(*fakeReplica)
+		fake := cfg.Sequencer.(*fakeSequencer)
 		fake.asked = []lock.Command{{}}
 		cfg.Store = store
 	})

@@ -25,7 +25,7 @@ func (s *Server) Drain(spent time.Duration) {
 	}
 	s.driver.call(func() {
 		s.driver.drain.deadline = after(s.cfg.Clock(), s.cfg.Limits.Drain-spent)
-		s.cfg.Replica.Drain()
+		s.cfg.Sequencer.Drain()
 	})
 }
 

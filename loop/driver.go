@@ -23,7 +23,7 @@ type driver struct {
 	// The rest belongs to whoever has set busy.
 
 	nextBox   int
-	up        exchange.Up
+	up        exchange.Submission
 	out       node.Output
 	disk      disk
 	unwritten []consensus.Write
@@ -84,7 +84,7 @@ func (d *driver) round(self *mailbox) {
 	if slices > 0 && d.calls.runSlices(slices, d.s.cfg.Clock) {
 		d.wanted.Store(true)
 	}
-	now := d.s.cfg.Clock() // after the round's last event: see node.Flush
+	now := d.s.cfg.Clock() // after the round's last event: see node.EndRound
 	d.notePersisted()
 	if !d.flush(now, self) {
 		return
@@ -116,10 +116,10 @@ func (d *driver) collect() {
 			d.wanted.Store(true)
 			break
 		}
-		if box := d.boxes[(d.nextBox+i)%len(d.boxes)]; box.takeUp(&d.up) {
+		if box := d.boxes[(d.nextBox+i)%len(d.boxes)]; box.takeSubmission(&d.up) {
 			size += len(d.up.Commands)
 			requests += d.up.Counts.Requests
-			d.s.cfg.Replica.Submit(box.edge, &d.up)
+			d.s.cfg.Sequencer.Submit(box.edge, &d.up)
 		}
 	}
 	d.s.metrics.sequencer.collected(requests)
@@ -127,7 +127,7 @@ func (d *driver) collect() {
 
 // flush reports whether the sequencer can go on.
 func (d *driver) flush(now consensus.MonotonicTime, self *mailbox) bool {
-	d.s.cfg.Replica.Flush(now, &d.out)
+	d.s.cfg.Sequencer.EndRound(now, &d.out)
 	if d.out.Err != nil {
 		d.s.life.end(d.out.Err)
 		return false
@@ -137,9 +137,9 @@ func (d *driver) flush(now consensus.MonotonicTime, self *mailbox) bool {
 	}
 	d.s.metrics.sequencer.flushed(&d.out, time.Duration(now))
 	d.unwritten = append(d.unwritten, d.out.Writes...)
-	for i := range d.out.Downs {
-		if down, box := &d.out.Downs[i], d.boxes[i]; !down.Empty() {
-			if box.putDown(down); box != self {
+	for i := range d.out.Deliveries {
+		if down, box := &d.out.Deliveries[i], d.boxes[i]; !down.Empty() {
+			if box.putDelivery(down); box != self {
 				box.wake()
 			}
 		}
@@ -164,7 +164,7 @@ func (d *driver) notePersisted() bool {
 		return false
 	}
 	d.persisted = seq
-	d.s.cfg.Replica.Persisted(seq)
+	d.s.cfg.Sequencer.Persisted(seq)
 	return true
 }
 

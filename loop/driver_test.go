@@ -36,7 +36,7 @@ func startReal(t *testing.T, change func(*node.Config, *Config)) *process {
 		if p.node, err = node.New(nodeCfg, rec, nil, BootClock()); err != nil {
 			t.Fatal(err)
 		}
-		cfg.Replica = p.node
+		cfg.Sequencer = p.node
 	})
 	return p
 }
@@ -97,12 +97,12 @@ func TestUnfetchedAnswersHoldBackCommands(t *testing.T) {
 	var m mailbox
 	e := edge.New(0)
 	e.Open(edge.V2{}, edge.Client{})
-	m.putUp(e)
-	m.putDown(&exchange.Down{Keys: make([]byte, mailboxBytesMax+1)})
-	if m.takeUp(&exchange.Up{}) {
+	m.putSubmission(e)
+	m.putDelivery(&exchange.Delivery{Keys: make([]byte, mailboxBytesMax+1)})
+	if m.takeSubmission(&exchange.Submission{}) {
 		t.Error("taken although the answers wait")
 	}
-	if !m.takeDown(&exchange.Down{}) || !m.takeUp(&exchange.Up{}) {
+	if !m.takeDelivery(&exchange.Delivery{}) || !m.takeSubmission(&exchange.Submission{}) {
 		t.Error("still held back after the answers were fetched")
 	}
 }

@@ -12,14 +12,14 @@ import (
 	"ticketing/node/exchange"
 )
 
-// fakeReplica answers each round's requests after one write, acquires with rising
+// fakeSequencer answers each round's requests after one write, acquires with rising
 // tokens. A key that begins with "wait" is never granted, and one that begins with
 // "huge" a thousand times.
-type fakeReplica struct {
-	transport.Replica // nil: a standalone server calls none of it
-	mu                sync.Mutex
+type fakeSequencer struct {
+	transport.Sequencer // nil: a standalone server calls none of it
+	mu                  sync.Mutex
 
-	downs                    []exchange.Down
+	downs                    []exchange.Delivery
 	view                     exchange.View
 	quiet                    map[int]bool // edges that have confirmed the drain
 	asked, deciding, waiting []lock.Command
@@ -41,19 +41,19 @@ type fakeReplica struct {
 	flushed    []consensus.MonotonicTime
 }
 
-func newFakeReplica() *fakeReplica {
-	return &fakeReplica{
+func newFakeReplica() *fakeSequencer {
+	return &fakeSequencer{
 		view:  exchange.View{Ballot: consensus.Ballot{Round: 1, Node: 1}, MaxInflight: 1 << 20},
 		quiet: map[int]bool{},
 	}
 }
 
-func (f *fakeReplica) AddEdge() int {
-	f.downs = append(f.downs, exchange.Down{View: new(f.view)})
+func (f *fakeSequencer) AddEdge() int {
+	f.downs = append(f.downs, exchange.Delivery{View: new(f.view)})
 	return len(f.downs) - 1
 }
 
-func (f *fakeReplica) Submit(edge int, up *exchange.Up) {
+func (f *fakeSequencer) Submit(edge int, up *exchange.Submission) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	commands, err := lock.Decode(up.Commands)
@@ -81,7 +81,7 @@ func (f *fakeReplica) Submit(edge int, up *exchange.Up) {
 	up.Reset()
 }
 
-func (f *fakeReplica) Persisted(seq uint64) {
+func (f *fakeSequencer) Persisted(seq uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.deciding == nil || seq != f.seq {
@@ -100,7 +100,7 @@ func (f *fakeReplica) Persisted(seq uint64) {
 	f.deciding = nil
 }
 
-func (f *fakeReplica) grant(c lock.Command) {
+func (f *fakeSequencer) grant(c lock.Command) {
 	times := 1
 	if strings.HasPrefix(c.Key, "huge") {
 		times = 1000
@@ -112,23 +112,23 @@ func (f *fakeReplica) grant(c lock.Command) {
 	}
 }
 
-func (f *fakeReplica) answer(c lock.Command, v lock.Result) {
+func (f *fakeSequencer) answer(c lock.Command, v lock.Result) {
 	f.downs[exchange.EdgeOf(c.Conn)].Add(&lock.Outcome{
 		Result: v, Conn: c.Conn, Owner: c.Owner, Token: c.Token, Key: []byte(c.Key), Keys: max(1, len(c.Set)),
 	})
 }
 
-func (f *fakeReplica) Drain() {
+func (f *fakeSequencer) Drain() {
 	f.view.Draining = true
 	for i := range f.downs {
 		f.downs[i].View = new(f.view)
 	}
 }
 
-func (f *fakeReplica) Flush(now consensus.MonotonicTime, out *node.Output) {
+func (f *fakeSequencer) EndRound(now consensus.MonotonicTime, out *node.Output) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	*out = node.Output{Wake: f.wake, Err: f.lost, Downs: f.downs}
+	*out = node.Output{Wake: f.wake, Err: f.lost, Deliveries: f.downs}
 	f.flushed = append(f.flushed, now)
 	if len(f.asked) > 0 && f.deciding == nil {
 		f.largest = max(f.largest, len(f.asked))
@@ -151,20 +151,20 @@ func (f *fakeReplica) Flush(now consensus.MonotonicTime, out *node.Output) {
 	}
 }
 
-func (f *fakeReplica) givenBack() []uint64 {
+func (f *fakeSequencer) givenBack() []uint64 {
 	return look(f, func() []uint64 { return slices.Clone(f.freed) })
 }
 
 func (d *fakeStore) ReadChunk(uint64, uint32) ([]byte, error) { panic("BUG: no members") }
 
 // look returns what get reads, without a race.
-func look[T any](f *fakeReplica, get func() T) T {
+func look[T any](f *fakeSequencer, get func() T) T {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return get()
 }
 
-func (f *fakeReplica) keys() []string {
+func (f *fakeSequencer) keys() []string {
 	return look(f, func() []string { return slices.Clone(f.log) })
 }
 

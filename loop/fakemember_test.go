@@ -18,7 +18,7 @@ import (
 
 // fakeMember is node 1 of three. It sends what the test sets, and records what it receives.
 type fakeMember struct {
-	*fakeReplica
+	*fakeSequencer
 	sends      []consensus.Send // of the next flush
 	reads      []consensus.ChunkRead
 	sayHello   bool
@@ -49,7 +49,7 @@ func (f *fakeMember) HandleHello(h *consensus.Hello, _ node.Program) error {
 }
 
 func (f *fakeMember) AcceptsFrom(h *consensus.Hello) bool {
-	return look(f.fakeReplica, func() bool { return !f.keptOut && h.Self.Process != copyProcess })
+	return look(f.fakeSequencer, func() bool { return !f.keptOut && h.Self.Process != copyProcess })
 }
 
 func (f *fakeMember) RejectedBy(from consensus.NodeID, why string) {
@@ -81,8 +81,8 @@ func (f *fakeMember) ChunkRead(r consensus.ChunkRead, data []byte) {
 	f.chunks[r] = data
 }
 
-func (f *fakeMember) Flush(now consensus.MonotonicTime, out *node.Output) {
-	f.fakeReplica.Flush(now, out)
+func (f *fakeMember) EndRound(now consensus.MonotonicTime, out *node.Output) {
+	f.fakeSequencer.EndRound(now, out)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	out.Sends, f.sends = f.sends, nil
@@ -136,8 +136,8 @@ func startMember(t *testing.T, change func(*Config)) *memberServer {
 		addresses = append(addresses, ln.Addr().String())
 	}
 	ms.testServer = start(t, func(cfg *Config) {
-		ms.fake = &fakeMember{fakeReplica: cfg.Replica.(*fakeReplica), chunks: map[consensus.ChunkRead][]byte{}}
-		cfg.Replica = ms.fake
+		ms.fake = &fakeMember{fakeSequencer: cfg.Sequencer.(*fakeSequencer), chunks: map[consensus.ChunkRead][]byte{}}
+		cfg.Sequencer = ms.fake
 		cfg.Store = ms.store
 		cfg.Transport = &transport.Config{Self: self(identity(1)), Listen: "127.0.0.1:0", Members: addresses}
 		cfg.Limits.Peer.Handshake = patience // the test may have to wait for a processor
@@ -150,7 +150,7 @@ func startMember(t *testing.T, change func(*Config)) *memberServer {
 
 // want changes the fake and runs a round.
 func (ms *memberServer) want(change func(*fakeMember)) {
-	look(ms.fake.fakeReplica, func() int { change(ms.fake); return 0 })
+	look(ms.fake.fakeSequencer, func() int { change(ms.fake); return 0 })
 	ms.driver.request()
 }
 

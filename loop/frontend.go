@@ -13,7 +13,7 @@ type frontend struct {
 	s    *Server
 	edge *edge.Edge
 	box  *mailbox
-	down exchange.Down
+	down exchange.Delivery
 	// load counts the connections assigned to it. Any goroutine.
 	load atomic.Int64
 
@@ -24,22 +24,22 @@ type frontend struct {
 	timing    turnTiming
 	closing   closing
 
-	receivedBytes, sentBytes int // since the last pump
+	receivedBytes, sentBytes int // since the last exchangeAndRespond
 }
 
 // newFrontend adds an edge to the replica, which must not be running yet. wake must
-// lead to a pump soon; any goroutine may call it.
+// lead to a exchangeAndRespond soon; any goroutine may call it.
 func (s *Server) newFrontend(wake func()) *frontend {
-	box := &mailbox{edge: s.cfg.Replica.AddEdge(), wake: wake}
+	box := &mailbox{edge: s.cfg.Sequencer.AddEdge(), wake: wake}
 	s.driver.boxes = append(s.driver.boxes, box)
 	f := &frontend{s: s, edge: edge.New(box.edge), box: box, timer: newWakeTimer(wake)}
 	f.timing.requests.Histogram = s.metrics.requestSeconds
 	return f
 }
 
-// pump trades commands for answers at the mailbox, and writes to the sockets. If it
-// returns true, the caller must drive a round and pump again.
-func (f *frontend) pump() (drive bool) {
+// exchangeAndRespond trades commands for answers at the mailbox, and writes to the sockets. If it
+// returns true, the caller must drive a round and exchangeAndRespond again.
+func (f *frontend) exchangeAndRespond() (drive bool) {
 	if f.s.life.over.Load() {
 		return false
 	}
@@ -48,13 +48,13 @@ func (f *frontend) pump() (drive bool) {
 	settled := f.s.driver.drain.settled.Load() // first: then the last answers are in the mailbox
 	f.fetchAnswers()
 	f.timing.submitting(f.edge)
-	drive = f.box.putUp(f.edge) // another goroutine's round may take them while we write
+	drive = f.box.putSubmission(f.edge) // another goroutine's round may take them while we write
 	f.flushEdge()
 	f.timing.responded(f.edge)
 	f.flushBacklog()
 	closed := settled && f.closeClients()
 	f.expire()
-	drive = f.box.putUp(f.edge) || drive // connections may have ended
+	drive = f.box.putSubmission(f.edge) || drive // connections may have ended
 	f.s.metrics.traffic(f.receivedBytes, f.sentBytes)
 	f.receivedBytes, f.sentBytes = 0, 0
 	f.timer.set(f.deadlines.next(), f.now)
@@ -69,16 +69,16 @@ func (f *frontend) pump() (drive bool) {
 
 func (f *frontend) flushEdge() {
 	if !f.closing.muted {
-		f.edge.Flush(func(c *edge.Conn) { f.respond(c.Context.(*conn)) })
+		f.edge.VisitChanged(func(c *edge.Conn) { f.respond(c.Context.(*conn)) })
 	}
 }
 
 // fetchAnswers brings the edge up to date. It touches no socket.
 func (f *frontend) fetchAnswers() {
-	if !f.box.hasDown.Load() {
+	if !f.box.hasDelivery.Load() {
 		return
 	}
-	if unblocked := f.box.takeDown(&f.down); unblocked {
+	if unblocked := f.box.takeDelivery(&f.down); unblocked {
 		f.s.driver.request()
 	}
 	f.edge.Deliver(&f.down)

@@ -65,7 +65,7 @@ func TestStoppingFollowerRedirectsUntilItsClientsAreQuiet(t *testing.T) {
 	ts := start(t, func(cfg *Config) {
 		withWire3(cfg)
 		cfg.Clock = clock.read
-		cfg.Replica.(*fakeReplica).view = exchange.View{Leader: 1, Self: 3}
+		cfg.Sequencer.(*fakeSequencer).view = exchange.View{Leader: 1, Self: 3}
 	})
 	pause := uint64(DefaultLimits().DrainPause)
 	c := ts.connect3(t)

@@ -22,8 +22,8 @@ func (a *Auth) secrets() [][]byte {
 func (f *frontend) connOpened(c *conn) {
 	f.s.metrics.connsTotal.Inc()
 	f.fetchAnswers() // for the newest view
-	c.handshake = c.protocol.newHandshake(f.edge.Sharing())
-	if c.protocol.gateway && !f.edge.Sharing() { // this member lags, so the gateway must try another
+	c.handshake = c.protocol.newHandshake(f.edge.Extended())
+	if c.protocol.gateway && !f.edge.Extended() { // this member lags, so the gateway must try another
 		f.finish(c, nil)
 		return
 	}

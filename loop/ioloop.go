@@ -40,11 +40,11 @@ func (l *ioLoop) turn() {
 	l.turns.begin()
 	l.timing.begin()
 	d := &l.s.driver
-	drive := l.pump() || l.hasCalls || d.wanted.Load()
+	drive := l.exchangeAndRespond() || l.hasCalls || d.wanted.Load()
 	l.turnBytes, l.hasCalls = 0, false
 	for drive {
 		d.drive(l.box)
-		drive = l.box.hasDown.Load() && l.pump()
+		drive = l.box.hasDelivery.Load() && l.exchangeAndRespond()
 	}
 	l.recordBusy()
 	l.turns.end()

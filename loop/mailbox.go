@@ -14,30 +14,30 @@ type mailbox struct {
 	wake func() // gives the frontend a turn soon
 
 	// The flags spare both sides the mutex when there is nothing to fetch.
-	hasUp, hasDown atomic.Bool
+	hasSubmission, hasDelivery atomic.Bool
 	// flushed: the server is stopping, and the frontend's sockets have all its answers.
 	flushed atomic.Bool
 
 	mu   sync.Mutex
-	up   exchange.Up
-	down exchange.Down
+	up   exchange.Submission
+	down exchange.Delivery
 }
 
-// putUp reports whether e had anything for the sequencer.
-func (m *mailbox) putUp(e *edge.Edge) bool {
+// putSubmission reports whether e had anything for the sequencer.
+func (m *mailbox) putSubmission(e *edge.Edge) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	some := e.TakeUp(&m.up)
+	some := e.TakeSubmission(&m.up)
 	if some {
-		m.hasUp.Store(true)
+		m.hasSubmission.Store(true)
 	}
 	return some
 }
 
-// takeUp reports whether it has moved anything to dst. It takes nothing from a frontend
+// takeSubmission reports whether it has moved anything to dst. It takes nothing from a frontend
 // that is far behind with its answers.
-func (m *mailbox) takeUp(dst *exchange.Up) bool {
-	if !m.hasUp.Load() {
+func (m *mailbox) takeSubmission(dst *exchange.Submission) bool {
+	if !m.hasSubmission.Load() {
 		return false
 	}
 	m.mu.Lock()
@@ -46,23 +46,23 @@ func (m *mailbox) takeUp(dst *exchange.Up) bool {
 		return false
 	}
 	m.up.MoveTo(dst)
-	m.hasUp.Store(false)
+	m.hasSubmission.Store(false)
 	return true
 }
 
-func (m *mailbox) putDown(d *exchange.Down) {
+func (m *mailbox) putDelivery(d *exchange.Delivery) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	d.MoveTo(&m.down)
-	m.hasDown.Store(true)
+	m.hasDelivery.Store(true)
 }
 
-// takeDown reports whether the answers were holding back takeUp.
-func (m *mailbox) takeDown(dst *exchange.Down) (unblocked bool) {
+// takeDelivery reports whether the answers were holding back takeSubmission.
+func (m *mailbox) takeDelivery(dst *exchange.Delivery) (unblocked bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	unblocked = m.down.Bytes() > mailboxBytesMax
 	m.down.MoveTo(dst)
-	m.hasDown.Store(false)
+	m.hasDelivery.Store(false)
 	return unblocked
 }

@@ -62,7 +62,7 @@ func TestACopyDoesNotHideItsMembersDisconnect(t *testing.T) {
 	ms.hellos(t, 2)
 	member.Close()
 	eventually(t, "node 2 is lost", func() bool {
-		return look(ms.fake.fakeReplica, func() bool { return slices.Equal(ms.fake.lost, []consensus.NodeID{2}) })
+		return look(ms.fake.fakeSequencer, func() bool { return slices.Equal(ms.fake.lost, []consensus.NodeID{2}) })
 	})
 }
 
@@ -72,7 +72,7 @@ func TestTheReplicaLearnsWhyItWasRejected(t *testing.T) {
 	l.hello()
 	l.say(peer.AppendRejected(nil, "stale"))
 	eventually(t, "the replica is told", func() bool {
-		return look(ms.fake.fakeReplica, func() bool { return slices.Equal(ms.fake.rejections, []string{"3: stale"}) })
+		return look(ms.fake.fakeSequencer, func() bool { return slices.Equal(ms.fake.rejections, []string{"3: stale"}) })
 	})
 }
 

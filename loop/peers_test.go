@@ -400,7 +400,7 @@ func TestAMembersConfigurationIsChecked(t *testing.T) {
 	} {
 		fake := newFakeReplica()
 		cfg := testConfig(fake)
-		cfg.Replica = &fakeMember{fakeReplica: fake}
+		cfg.Sequencer = &fakeMember{fakeSequencer: fake}
 		cfg.Store = &fakeStore{}
 		cfg.Transport = &transport.Config{Self: self(identity(1)), Listen: "127.0.0.1:0", Members: make([]string, 3)}
 		change(&cfg)
@@ -416,9 +416,9 @@ func TestAMemberWithoutAHelloIsABug(t *testing.T) {
 			t.Errorf("%q", r)
 		}
 	}()
-	_, _ = transport.Listen(&transport.Config{Self: self(identity(1))}, transport.DefaultLimits(), transport.Driver{Replica: mute{}})
+	_, _ = transport.Listen(&transport.Config{Self: self(identity(1))}, transport.DefaultLimits(), transport.Driver{Sequencer: mute{}})
 }
 
-type mute struct{ *fakeReplica }
+type mute struct{ *fakeSequencer }
 
 func (mute) Hello() (consensus.Hello, bool) { return consensus.Hello{}, false }

@@ -75,7 +75,7 @@ func (s *Server) listenForMembers() (err error) {
 		return nil
 	}
 	s.transport, err = transport.Listen(s.cfg.Transport, s.cfg.Limits.Peer, transport.Driver{
-		Replica:     s.cfg.Replica,
+		Sequencer:   s.cfg.Sequencer,
 		Call:        s.driver.calls.add,
 		Drive:       func() { s.driver.drive(nil) },
 		Poll:        s.enrolMember,

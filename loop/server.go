@@ -86,7 +86,7 @@ func newServer(cfg Config) *Server {
 func (s *Server) flushInitialWrites() error {
 	var out node.Output
 	for {
-		s.cfg.Replica.Flush(s.cfg.Clock(), &out)
+		s.cfg.Sequencer.EndRound(s.cfg.Clock(), &out)
 		if out.Err != nil || len(out.Writes) == 0 {
 			return out.Err
 		}
@@ -97,7 +97,7 @@ func (s *Server) flushInitialWrites() error {
 			}
 			s.metrics.disk.written(out.Writes, began, uptime())
 		}
-		s.cfg.Replica.Persisted(lastSeq(out.Writes))
+		s.cfg.Sequencer.Persisted(lastSeq(out.Writes))
 	}
 }
 

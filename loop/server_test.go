@@ -31,22 +31,22 @@ const patience = 60 * time.Second
 
 type testServer struct {
 	*Server
-	fake *fakeReplica
+	fake *fakeSequencer
 	set  *metrics.Set
 	log  *logLines
 }
 
-func testConfig(r Replica) Config {
+func testConfig(r Sequencer) Config {
 	loops, _ := strconv.Atoi(cmp.Or(os.Getenv("TICKETD_IO_LOOPS"), "1")) // Start rejects 0
 	return Config{
-		IOLoops:  loops,
-		Replica:  r,
-		Listen:   "127.0.0.1:0",
-		MaxConns: 5000,
-		Limits:   DefaultLimits(),
-		Log:      slog.New(slog.DiscardHandler),
-		Metrics:  metrics.NewSet(),
-		Clock:    BootClock,
+		IOLoops:   loops,
+		Sequencer: r,
+		Listen:    "127.0.0.1:0",
+		MaxConns:  5000,
+		Limits:    DefaultLimits(),
+		Log:       slog.New(slog.DiscardHandler),
+		Metrics:   metrics.NewSet(),
+		Clock:     BootClock,
 	}
 }
 

@@ -14,17 +14,17 @@ import (
 
 // decide is the sequencer's part of a round, with a disk that takes no time.
 func (r *replica) decide() {
-	r.node.Flush(r.now, &r.out)
+	r.node.EndRound(r.now, &r.out)
 	r.node.Persisted(r.out.Writes[len(r.out.Writes)-1].Seq)
-	r.node.Flush(r.now, &r.out)
+	r.node.EndRound(r.now, &r.out)
 }
 
 // quickRound is a round whose answers nobody reads.
 func (r *replica) quickRound() {
 	r.submit()
 	r.decide()
-	r.edge.Deliver(&r.out.Downs[0])
-	r.edge.Flush((*edge.Conn).Sent)
+	r.edge.Deliver(&r.out.Deliveries[0])
+	r.edge.VisitChanged((*edge.Conn).Sent)
 }
 
 func newBenchReplica(b *testing.B, count int) (r *replica, keys [][]byte) {
@@ -115,8 +115,8 @@ func benchRounds(b *testing.B, size int) float64 {
 			r.node.Submit(e, &r.up)
 		}
 		r.decide()
-		for e := range r.out.Downs {
-			r.out.Downs[e].Reset()
+		for e := range r.out.Deliveries {
+			r.out.Deliveries[e].Reset()
 		}
 	}
 	token := settings().TokenSeed

@@ -72,7 +72,7 @@ func (n *Node) inFlight() bool {
 	return st.Last > st.Applied
 }
 
-// wake returns when Flush is wanted next though nothing happens.
+// wake returns when EndRound is wanted next though nothing happens.
 func (n *Node) wake() consensus.MonotonicTime {
 	at := n.coreOutput.Wake
 	earlier := func(t consensus.MonotonicTime) {

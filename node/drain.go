@@ -31,7 +31,7 @@ func (n *Node) Drain() {
 
 // logDrain makes the table keep the places of clients that disconnect from now on.
 func (n *Node) logDrain() {
-	if d := &n.drain; d.started && !d.finished && n.isLeader() && d.logged != n.lead.ballot && n.sharing() {
+	if d := &n.drain; d.started && !d.finished && n.isLeader() && d.logged != n.lead.ballot && n.extended() {
 		d.logged = n.lead.ballot
 		n.pending.add(lock.AppendDrain(nil))
 	}

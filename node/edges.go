@@ -9,10 +9,10 @@ import (
 
 // edges is the sequencer's side of its edges.
 type edges struct {
-	view     *exchange.View  // the last one published
-	downs    []exchange.Down // by edge
-	progress []edgeProgress  // likewise
-	marks    []mark          // oldest first
+	view     *exchange.View      // the last one published
+	downs    []exchange.Delivery // by edge
+	progress []edgeProgress      // likewise
+	marks    []mark              // oldest first
 	conns    int
 }
 
@@ -50,13 +50,13 @@ func (n *Node) AddEdge() int {
 	if len(e.downs) == exchange.EdgesMax {
 		panic(fmt.Sprintf("BUG: more than %d edges", exchange.EdgesMax))
 	}
-	e.downs = append(e.downs, exchange.Down{View: e.view})
+	e.downs = append(e.downs, exchange.Delivery{View: e.view})
 	e.progress = append(e.progress, edgeProgress{})
 	return len(e.downs) - 1
 }
 
 // Submit handles what an edge has sent, and empties up.
-func (n *Node) Submit(edge int, up *exchange.Up) {
+func (n *Node) Submit(edge int, up *exchange.Submission) {
 	rest := up.Commands
 	for _, b := range up.Batches {
 		if b.Ballot == n.lead.ballot && !n.drain.finished {
@@ -79,7 +79,7 @@ func (n *Node) Submit(edge int, up *exchange.Up) {
 	up.Reset()
 }
 
-// publish completes the Downs of this round.
+// publish completes the Deliveries of this round.
 func (n *Node) publish(out *Output) {
 	e := &n.edges
 	for len(e.marks) > 0 && e.marks[0].position <= n.pending.settled && !n.lead.answersLag() {
@@ -93,7 +93,7 @@ func (n *Node) publish(out *Output) {
 			e.downs[i].View = e.view
 		}
 	}
-	out.Downs = e.downs
+	out.Deliveries = e.downs
 }
 
 func (n *Node) view() exchange.View {
@@ -103,7 +103,7 @@ func (n *Node) view() exchange.View {
 		Oldest:      n.lead.oldestBallot(),
 		Draining:    n.drain.started,
 		Full:        n.pending.queuedBytes() >= pendingBytesMax,
-		Sharing:     n.sharing(),
+		Extended:    n.extended(),
 		Self:        n.cfg.Consensus.Node,
 		MaxInflight: n.cfg.MaxInflight,
 	}

@@ -43,8 +43,8 @@ func TestCommandsOfAnEarlierLeadershipAreRedirected(t *testing.T) {
 	old.acquire(two, "a", 0, 60, 1)
 	old.acquire(two, "b", 0, 60, 2)
 	old.acquire3(three, 7, 0, 60, "c")
-	var delayed exchange.Up
-	old.edge.TakeUp(&delayed)
+	var delayed exchange.Submission
+	old.edge.TakeSubmission(&delayed)
 	tr.handOver(old, next)
 	clear(old.got)
 	old.node.Submit(0, &delayed)
@@ -88,9 +88,9 @@ func TestDrainWaitsForEveryEdge(t *testing.T) {
 		if r.out.Idle {
 			t.Fatal("idle before the slow edge is done")
 		}
-		var up exchange.Up
-		slow.Deliver(&r.out.Downs[1])
-		slow.TakeUp(&up)
+		var up exchange.Submission
+		slow.Deliver(&r.out.Deliveries[1])
+		slow.TakeSubmission(&up)
 		r.node.Submit(1, &up)
 		r.settle()
 	}
@@ -114,7 +114,7 @@ func TestAnEdgeIsBusyWhileTheSequencerTakesNothing(t *testing.T) {
 	frames := bytes.Repeat(proto.AppendAcquire(nil, 0, 1, 1, bytes.Repeat([]byte("k"), 128)), 1000)
 	for len(c.Output()) == 0 && len(r.up.Commands) < 32<<20 {
 		r.edge.Receive(c, frames)
-		r.edge.TakeUp(&r.up)
+		r.edge.TakeSubmission(&r.up)
 	}
 	if !bytes.HasPrefix(c.Output(), []byte("B")) {
 		t.Errorf("no refusal with %d bytes queued", len(r.up.Commands))

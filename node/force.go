@@ -24,7 +24,7 @@ func (n *Node) ForceRelease(key string, token uint64) error {
 		return errPending
 	}
 	command := lock.AppendRevoke
-	if n.sharing() {
+	if n.extended() {
 		command = lock.AppendForce
 	}
 	n.pending.add(command(nil, 0, token, []byte(key)))

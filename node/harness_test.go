@@ -17,7 +17,7 @@ type replica struct {
 	t    testing.TB
 	node *Node
 	edge *edge.Edge
-	up   exchange.Up // on its way to the node
+	up   exchange.Submission // on its way to the node
 	now  consensus.MonotonicTime
 	out  Output
 	// written is on its way to the disk, disk what is on it.
@@ -57,7 +57,7 @@ func newReplica(t testing.TB, change ...func(*Config)) *replica {
 
 // attach makes n the replica's node, with one edge.
 func (r *replica) attach(n *Node) *replica {
-	r.node, r.edge, r.up, r.written = n, edge.New(n.AddEdge()), exchange.Up{}, nil
+	r.node, r.edge, r.up, r.written = n, edge.New(n.AddEdge()), exchange.Submission{}, nil
 	r.got = map[*edge.Conn][]string{}
 	return r
 }
@@ -70,7 +70,7 @@ func (r *replica) open(codec edge.Codec) *edge.Conn {
 
 // submit passes the edge's commands to the node.
 func (r *replica) submit() {
-	r.edge.TakeUp(&r.up)
+	r.edge.TakeSubmission(&r.up)
 	r.node.Submit(0, &r.up)
 }
 
@@ -82,16 +82,16 @@ func (r *replica) flush() {
 }
 
 func (r *replica) flushNode() {
-	r.node.Flush(r.now, &r.out)
+	r.node.EndRound(r.now, &r.out)
 	r.written = append(r.written, r.out.Writes...)
 }
 
 // deliver passes the node's answers to the clients.
 func (r *replica) deliver() {
-	if d := &r.out.Downs[0]; !d.Empty() {
+	if d := &r.out.Deliveries[0]; !d.Empty() {
 		r.edge.Deliver(d)
 	}
-	r.edge.Flush(func(c *edge.Conn) {
+	r.edge.VisitChanged(func(c *edge.Conn) {
 		if c == r.unread {
 			return
 		}
@@ -108,7 +108,7 @@ func (r *replica) deliver() {
 			r.got[c] = append(r.got[c], "end")
 		}
 	})
-	r.edge.TakeUp(&r.up)
+	r.edge.TakeSubmission(&r.up)
 }
 
 // sync makes everything written durable.

@@ -18,6 +18,6 @@ type TableReader interface {
 	Stats() lock.Stats
 }
 
-// Table returns the lock table. It is valid until the next Flush, in which a snapshot may
+// Table returns the lock table. It is valid until the next EndRound, in which a snapshot may
 // replace it.
 func (n *Node) Table() TableReader { return n.table }

@@ -49,9 +49,9 @@ func TestRepliesOfARoundAreOneBufferPerConnection(t *testing.T) {
 	r.flush()
 	r.sync()
 	r.flushNode()
-	r.edge.Deliver(&r.out.Downs[0])
+	r.edge.Deliver(&r.out.Deliveries[0])
 	var got []string
-	r.edge.Flush(func(c *edge.Conn) { got = append(got, strings.Join(words(t, c.Output()), ", ")) })
+	r.edge.VisitChanged(func(c *edge.Conn) { got = append(got, strings.Join(words(t, c.Output()), ", ")) })
 	if want := []string{"A 1001 1 x, A 1002 3 y", "T 2 x"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -353,7 +353,7 @@ func TestALogOfANewerVersionIsAnError(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out Output
-	for n.Flush(second, &out); len(out.Writes) > 0; n.Flush(second, &out) {
+	for n.EndRound(second, &out); len(out.Writes) > 0; n.EndRound(second, &out) {
 		n.Persisted(out.Writes[len(out.Writes)-1].Seq)
 	}
 	if out.Err == nil || !strings.Contains(out.Err.Error(), "run a newer ticketd") {

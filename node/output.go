@@ -5,7 +5,7 @@ import (
 	"ticketing/node/exchange"
 )
 
-// Output is the work of one round. Each Flush reuses its slices.
+// Output is the work of one round. Each EndRound reuses its slices.
 // What the Writes and Sends point to stays unchanged for ever.
 type Output struct {
 	Writes []consensus.Write
@@ -19,14 +19,14 @@ type Output struct {
 	Hello bool
 	// Copies are to be turned away: close their connections, with the Copy as the reason.
 	Copies []consensus.Copy
-	// Downs are by edge. They accumulate until the caller moves or delivers them.
-	Downs []exchange.Down
+	// Deliveries are by edge. They accumulate until the caller moves or delivers them.
+	Deliveries []exchange.Delivery
 	// Leader is who leads as far as this node knows; 0 means unknown.
 	Leader consensus.NodeID
 	// Applied are the entries whose effect is now in the table, in the order
 	// of their slots.
 	Applied []consensus.Chosen
-	// Wake is when Flush must be called though nothing happened; 0 is never.
+	// Wake is when EndRound must be called though nothing happened; 0 is never.
 	Wake consensus.MonotonicTime
 	// Idle: a draining node has nothing in flight and nothing unanswered.
 	Idle bool

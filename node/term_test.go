@@ -225,8 +225,8 @@ func TestReelectedLeaderRedirectsToItselfAndIgnoresWhatCrosses(t *testing.T) {
 func TestNewWaiterDoesNotHoldUpTheRedirectOfAnEarlierTerm(t *testing.T) {
 	s := newSuccession(t)
 	s.acquireFreeKeys()
-	var delayed exchange.Up
-	s.old.edge.TakeUp(&delayed)
+	var delayed exchange.Submission
+	s.old.edge.TakeSubmission(&delayed)
 	s.reelect()
 	s.wait(0)
 	s.old.acquire(s.v2, "held", 60, 60, 3)
@@ -236,7 +236,7 @@ func TestNewWaiterDoesNotHoldUpTheRedirectOfAnEarlierTerm(t *testing.T) {
 }
 
 func TestHandOverLeavesNothingOpen(t *testing.T) {
-	for _, rules := range []uint32{lock.BaseVersion, lock.SharingVersion} {
+	for _, rules := range []uint32{lock.BaseVersion, lock.ExtendedVersion} {
 		s := newSuccession(t, func(c *Config) { c.Settings.Version = rules })
 		s.joinQueue()
 		s.deafen(consensus.MsgAccepted)

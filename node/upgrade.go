@@ -61,8 +61,8 @@ func (o obstacle) unsafe() bool { return o == memberSilent || o == memberOlder }
 
 func (n *Node) newestRules() uint32 { return n.cfg.Settings.Version }
 
-// sharing reports whether the commands of lock.SharingVersion may be proposed.
-func (n *Node) sharing() bool { return n.table.Version() >= lock.SharingVersion }
+// extended reports whether the commands of lock.ExtendedVersion may be proposed.
+func (n *Node) extended() bool { return n.table.Version() >= lock.ExtendedVersion }
 
 func (n *Node) upgradePending() bool { return n.table.Version() < n.newestRules() }
 

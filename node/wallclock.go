@@ -17,7 +17,7 @@ type wallClock struct {
 func (n *Node) logWallClock() {
 	c := &n.lead.clock
 	logged := c.ballot == n.lead.ballot
-	if n.cfg.WallClock == nil || logged && n.now < c.nextCheck || !n.Serving() || n.table.Version() < lock.SharingVersion {
+	if n.cfg.WallClock == nil || logged && n.now < c.nextCheck || !n.Serving() || n.table.Version() < lock.ExtendedVersion {
 		return
 	}
 	c.nextCheck = n.now + wallClockTolerance

@@ -15,7 +15,7 @@ import (
 func TestParametersReachTheNode(t *testing.T) {
 	withRig(t, func(r *rig) {
 		want := r.start(post("/acquire", "key=k&wait=2m&lease=60&limit=3&note=a%0Ab"))
-		q := r.next(edge.AcquireShared)
+		q := r.next(edge.AcquireExtended)
 		if q.WaitMillis < 60_000 || q.WaitMillis > 120_000 || q.LeaseMillis != 60_000 || q.Limit != 3 || string(q.Note) != "a b" {
 			r.t.Errorf("got %+v", q.Request)
 		}
@@ -24,7 +24,7 @@ func TestParametersReachTheNode(t *testing.T) {
 			r.t.Errorf("lease_s %v does not allow for clock drift", lease)
 		}
 		want = r.start(post("/acquire", "key=k&shared=true"))
-		if q = r.next(edge.AcquireShared); q.WaitMillis != 0 || q.LeaseMillis != 30_000 || q.Limit != 0 {
+		if q = r.next(edge.AcquireExtended); q.WaitMillis != 0 || q.LeaseMillis != 30_000 || q.Limit != 0 {
 			r.t.Errorf("got %+v", q.Request)
 		}
 		q.answer(proto.AppendTimedOut(nil, q.ID, key))
@@ -51,9 +51,9 @@ func TestRenewalCountsFromItsRequest(t *testing.T) {
 func TestLostAnswersCostTheCallerNothing(t *testing.T) {
 	withRig(t, func(r *rig) {
 		want := r.start(post("/acquire", "key=k"))
-		first := r.next(edge.AcquireShared)
+		first := r.next(edge.AcquireExtended)
 		first.conn.Close()
-		second := r.next(edge.AcquireShared)
+		second := r.next(edge.AcquireExtended)
 		if second.ID != first.ID || second.Try != 1 || second.Caller.Address != "127.0.0.1:4000" {
 			r.t.Errorf("%+v does not repeat %+v", second.Request, first.Request)
 		}
@@ -87,7 +87,7 @@ func TestUndeliveredGrantIsReleased(t *testing.T) {
 			httptest.NewRecorder():               justCancelled{context.Background()},
 		} {
 			go r.mux.ServeHTTP(w, post("/acquire", "key=k").WithContext(ctx))
-			r.next(edge.AcquireShared).grant()
+			r.next(edge.AcquireExtended).grant()
 			r.next(edge.Release).answer(proto.AppendReleased(nil, 7, key))
 		}
 	})
@@ -100,7 +100,7 @@ func TestCaps(t *testing.T) {
 		r.descriptors.Store(2)
 		for range 2 {
 			want := r.start(post("/acquire", "key=k&wait=9"))
-			q := r.next(edge.AcquireShared)
+			q := r.next(edge.AcquireExtended)
 			r.start(post("/acquire", "key=k&wait=9"))(429, "--max-http-waiters")
 			q.answer(proto.AppendBusy(nil, q.ID, key))
 			want(429, "--max-keys")
@@ -114,7 +114,7 @@ func TestCaps(t *testing.T) {
 func TestOnlyALongOutageFailsCalls(t *testing.T) {
 	withRig(t, func(r *rig) {
 		want := r.start(post("/acquire", "key=k&wait=1h"))
-		q := r.next(edge.AcquireShared)
+		q := r.next(edge.AcquireExtended)
 		time.Sleep(2 * leaderTimeout)
 		r.state.Store(&State{})
 		began := time.Now()
@@ -126,7 +126,7 @@ func TestOnlyALongOutageFailsCalls(t *testing.T) {
 		}
 		r.state.Store(&State{Ready: true})
 		want = r.start(post("/acquire", "key=k"))
-		r.next(edge.AcquireShared).grant()
+		r.next(edge.AcquireExtended).grant()
 		want(200, "")
 	})
 }
@@ -134,9 +134,9 @@ func TestOnlyALongOutageFailsCalls(t *testing.T) {
 func TestStopEndsOnlyWaitingCalls(t *testing.T) {
 	withRig(t, func(r *rig) {
 		waiting := r.start(post("/acquire", "key=k&wait=1h"))
-		r.next(edge.AcquireShared)
+		r.next(edge.AcquireExtended)
 		trying := r.start(post("/acquire", "key=k"))
-		q := r.next(edge.AcquireShared)
+		q := r.next(edge.AcquireExtended)
 		go r.Stop()
 		waiting(503, "stopping")
 		w := r.next(edge.Withdraw)

@@ -51,7 +51,7 @@ func TestWaitsThatEndAtAFullListenerAreAnsweredAndEvictNobody(t *testing.T) {
 		for range r.cfg.MaxWaiting {
 			c := ln.dial()
 			_ = post("/acquire", "key=k&wait=9&shared=true").Write(c)
-			waiting[c] = r.next(edge.AcquireShared)
+			waiting[c] = r.next(edge.AcquireExtended)
 		}
 		other := ln.dial()
 		for _, q := range waiting {

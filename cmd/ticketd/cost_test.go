@@ -196,7 +196,7 @@ func massExpiry(b *testing.B, n int, w *stopwatch) {
 	m.now += consensus.MonotonicTime(2 * time.Minute)
 	for m.Table().Keys() > 0 {
 		m.now += consensus.MonotonicTime(time.Millisecond)
-		w.time(func() { m.Flush(m.now, &m.out) })
+		w.time(func() { m.EndRound(m.now, &m.out) })
 		if writes := m.out.Writes; len(writes) > 0 {
 			m.Persisted(writes[len(writes)-1].Seq)
 		}

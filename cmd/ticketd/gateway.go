@@ -44,7 +44,7 @@ func (n gatewayNode) State(ctx context.Context) (gateway.State, error) {
 	if err == nil && v.rules.Active == 0 { // it takes a leader to apply the first entry
 		err = errStarting
 	}
-	return gateway.State{Leader: v.node.Leader, Ready: n.readiness(&v.node) == nil, OldRules: v.rules.Active < lock.SharingVersion}, err
+	return gateway.State{Leader: v.node.Leader, Ready: n.readiness(&v.node) == nil, OldRules: v.rules.Active < lock.ExtendedVersion}, err
 }
 
 func (n gatewayNode) Dial(ctx context.Context, member int) (net.Conn, error) {

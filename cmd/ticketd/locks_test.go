@@ -52,11 +52,11 @@ func newMemoryNode(t testing.TB) *memoryNode {
 func (m *memoryNode) settle() {
 	for {
 		m.now++
-		var up exchange.Up
-		m.edge.TakeUp(&up)
+		var up exchange.Submission
+		m.edge.TakeSubmission(&up)
 		m.Submit(0, &up)
-		m.Flush(m.now, &m.out)
-		m.edge.Deliver(&m.out.Downs[0])
+		m.EndRound(m.now, &m.out)
+		m.edge.Deliver(&m.out.Deliveries[0])
 		m.take(m.conn.Output())
 		m.conn.Sent()
 		if len(m.out.Writes) > 0 {
@@ -234,7 +234,7 @@ func (m *memoryNode) share(key string, n int) {
 
 // submit passes commands to the node as an edge would.
 func (m *memoryNode) submit(commands []byte) {
-	m.Submit(0, &exchange.Up{Commands: commands, Batches: []exchange.Batch{{Ballot: m.ballot, Bytes: len(commands)}}})
+	m.Submit(0, &exchange.Submission{Commands: commands, Batches: []exchange.Batch{{Ballot: m.ballot, Bytes: len(commands)}}})
 }
 
 func tokensOf(locks []admin.Lock) (tokens []uint64) {

@@ -153,7 +153,7 @@ func (f *serveFlags) logStartup(p *resolvedConfig, log *slog.Logger) {
 
 func (p *resolvedConfig) loopConfig(r *replica, set *metrics.Set, log *slog.Logger) loop.Config {
 	cfg := loop.Config{
-		Replica:     r.node,
+		Sequencer:   r.node,
 		WriteOnLoop: p.member == nil,
 		Listen:      p.at.listen,
 		ListenTLS:   p.at.tls,

@@ -44,7 +44,7 @@ func (m *Model) byNumber(number uint64) (*Waiter, *Grant) {
 
 // acquire decides any acquire. predecessor is the waiter whose place it takes, or nil.
 func (m *Model) acquire(c Command, predecessor *Waiter) {
-	w := &Waiter{Claim: m.claim(c), Arrival: m.arrivals + 1, Since: m.now, Until: m.until(c), legacy: !m.sharing()}
+	w := &Waiter{Claim: m.claim(c), Arrival: m.arrivals + 1, Since: m.now, Until: m.until(c), legacy: !m.extended()}
 	capped := predecessor == nil
 	if !capped {
 		w.Arrival, w.Since = predecessor.Arrival, predecessor.Since

@@ -25,7 +25,7 @@ type step struct {
 	now     uint64
 	start   *Settings // a LeaderStart; nil: a batch
 	batch   []Command
-	upgrade bool // to sharingVersion, before the batch
+	upgrade bool // to extendedVersion, before the batch
 	// snapshot, if positive, is the chunk size of a snapshot that begins before the entry. The
 	// restored table then replaces the original.
 	snapshot int
@@ -115,7 +115,7 @@ func (m *Model) play(s step) []Outcome {
 		return nil
 	}
 	if s.upgrade {
-		m.Upgrade(sharingVersion)
+		m.Upgrade(extendedVersion)
 	}
 	return m.Apply(s.now, s.batch)
 }
@@ -168,7 +168,7 @@ func compare(m *Model, other subject, s step) (difference string) {
 	return compareViews(m.view(s.probe), other.view(s.probe))
 }
 
-// unspecified is the Since of a waiter from before sharingVersion, which snapshots lose.
+// unspecified is the Since of a waiter from before extendedVersion, which snapshots lose.
 const unspecified = Forever
 
 func compareViews(model, other view) (difference string) {

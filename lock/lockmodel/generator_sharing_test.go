@@ -7,7 +7,7 @@ import (
 
 func pick[T any](g *generator, list ...T) T { return list[g.rng.IntN(len(list))] }
 
-// sharingCommand returns a command that needs sharingVersion, or that tests its rules.
+// sharingCommand returns a command that needs extendedVersion, or that tests its rules.
 func (g *generator) sharingCommand() Command {
 	if set := first(g.model.grants, func(held *Grant) bool { return len(held.Keys) > 1 }); set != nil && g.one(4) {
 		return g.useFirstKey(set)

@@ -26,7 +26,7 @@ type generator struct {
 	sets        bool // a run with sets of keys
 	made        int
 	limits      []uint16 // that its requests choose from
-	sharingFrom int      // the step that switches to sharingVersion
+	sharingFrom int      // the step that switches to extendedVersion
 }
 
 func newGenerator(seed uint64, c contest) *generator {
@@ -89,7 +89,7 @@ func (g *generator) scale() int {
 
 func (g *generator) settings() *Settings {
 	s := &Settings{
-		Version:             sharingVersion - 1,
+		Version:             extendedVersion - 1,
 		MaxKeys:             uint32(g.rng.IntN(5)),
 		MaxWaiters:          uint32(g.rng.IntN(7)),
 		MaxWaitersPerKey:    uint32(g.rng.IntN(5)),
@@ -98,8 +98,8 @@ func (g *generator) settings() *Settings {
 		TakeOverExpired:     g.one(2),
 		TokenSeed:           []uint64{0, 0, 5, 1000}[g.rng.IntN(4)],
 	}
-	if g.made == g.sharingFrom || g.model.sharing() && g.one(2) {
-		s.Version = sharingVersion
+	if g.made == g.sharingFrom || g.model.extended() && g.one(2) {
+		s.Version = extendedVersion
 	}
 	if g.one(2) {
 		s.MaxKeys, s.MaxWaiters, s.MaxWaitersPerKey = 1000, 1000, 1000
@@ -159,7 +159,7 @@ func (g *generator) batch() []Command {
 
 // rush is more acquires than may time out in one entry, all with short waits.
 func (g *generator) rush() []Command {
-	readers := g.model.sharing() && g.one(3)
+	readers := g.model.extended() && g.one(3)
 	var batch []Command
 	for range g.c.perEntry + g.rng.IntN(100) {
 		a := g.acquire()
@@ -174,7 +174,7 @@ func (g *generator) rush() []Command {
 }
 
 func (g *generator) command() Command {
-	if g.model.sharing() && g.one(2) {
+	if g.model.extended() && g.one(2) {
 		return g.sharingCommand()
 	}
 	if g.sets && g.one(2) {

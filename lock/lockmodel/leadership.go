@@ -9,10 +9,10 @@ func (m *Model) Start(now uint64, s Settings) {
 		s.TokenSeed = max(s.TokenSeed, m.settings.TokenSeed)
 	}
 	m.settings = s
-	if m.sharing() && s.TakeOverExpired && m.lastToken != 0 && s.TokenSeed != math.MaxUint64 {
+	if m.extended() && s.TakeOverExpired && m.lastToken != 0 && s.TokenSeed != math.MaxUint64 {
 		m.lastToken = max(m.lastToken, s.TokenSeed)
 	}
-	if m.sharing() {
+	if m.extended() {
 		m.beginGrace(now) // while m.now is still the time of the previous entry
 	}
 	m.advance(now)

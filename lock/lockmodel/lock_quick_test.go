@@ -55,7 +55,7 @@ func TestTableAgreesWithModelInACrowd(t *testing.T) {
 // Random crowds rarely pause a hand-off or fill the history, so this log exceeds each bound.
 func TestTableAgreesWithModelAtItsBounds(t *testing.T) {
 	const crowd = lock.SharersPerEntry + 10
-	settings := &Settings{Version: sharingVersion, MaxKeys: 1 << 20, MaxWaiters: 1 << 20, MaxWaitersPerKey: 1 << 20, TakeOverExpired: true}
+	settings := &Settings{Version: extendedVersion, MaxKeys: 1 << 20, MaxWaiters: 1 << 20, MaxWaitersPerKey: 1 << 20, TakeOverExpired: true}
 	readers := func(from uint64) []Command {
 		batch := parseBatch(t, "A c1 o1 w0 l99 a")
 		for i := range uint64(crowd) {

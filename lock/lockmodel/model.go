@@ -212,7 +212,7 @@ func (m *Model) record(g *Grant, reason string) {
 		notable = notable || e.Waited > second
 		ends = append(ends, e)
 	}
-	if notable && m.sharing() {
+	if notable && m.extended() {
 		m.history = append(m.history, ends...)
 		m.history = m.history[max(0, len(m.history)-2*m.perEntry):]
 	}
@@ -241,6 +241,6 @@ func (m *Model) answer(v Result, c Command) {
 	m.outcomes = append(m.outcomes, Outcome{Result: v, Conn: c.Conn, Owner: c.Owner, Token: c.Token, Key: c.keys()[0], Keys: len(c.keys())})
 }
 
-func (m *Model) sharing() bool          { return m.settings.Version >= sharingVersion }
+func (m *Model) extended() bool         { return m.settings.Version >= extendedVersion }
 func (m *Model) expired(g *Grant) bool  { return m.now >= g.Deadline }
 func (m *Model) overdue(w *Waiter) bool { return m.now >= w.Until }

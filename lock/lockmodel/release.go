@@ -9,7 +9,7 @@ func (m *Model) holder(key string, token uint64) *Grant {
 
 // standsFor reports whether one of the keys of g can release or renew all of it.
 func (m *Model) standsFor(key string, g *Grant) bool {
-	return len(g.Keys) == 1 || m.sharing() && key == g.Keys[0]
+	return len(g.Keys) == 1 || m.extended() && key == g.Keys[0]
 }
 
 // foreignSet reports whether g is a set that a named connection must leave alone.

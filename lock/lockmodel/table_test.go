@@ -61,7 +61,7 @@ func enter(t *lock.Table, s step) (outcomes sink) {
 		return nil
 	}
 	if s.upgrade {
-		if err := t.Upgrade(sharingVersion); err != nil {
+		if err := t.Upgrade(extendedVersion); err != nil {
 			panic(err)
 		}
 	}

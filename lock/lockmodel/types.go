@@ -12,9 +12,9 @@ const (
 	Forever = math.MaxUint64
 )
 
-// sharingVersion is the first version of the rules with limits, repeats, detached
+// extendedVersion is the first version of the rules with limits, repeats, detached
 // waiters and history.
-const sharingVersion = 3
+const extendedVersion = 3
 
 // Settings are what a leader's first entry decides, as in package lock.
 type Settings struct {
@@ -139,7 +139,7 @@ type Waiter struct {
 	Until    uint64 // overdue from this instant on
 	Detached bool
 
-	legacy bool // it arrived before sharingVersion
+	legacy bool // it arrived before extendedVersion
 }
 
 // Key is a view of one key with one of its holders, if it has any.

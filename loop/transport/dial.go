@@ -120,7 +120,7 @@ func (t *Transport) dial(m *member, level slog.Level) error {
 	defer stop()
 	err = o.awaitEnd()
 	if r, ok := errors.AsType[*peer.RejectedError](err); ok && r.ByRemote {
-		t.inRound(func() { t.driver.Replica.RejectedBy(m.id, r.Why) })
+		t.inRound(func() { t.driver.Sequencer.RejectedBy(m.id, r.Why) })
 	}
 	return err
 }

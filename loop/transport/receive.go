@@ -95,7 +95,7 @@ func (c *Incoming) Closed() {
 		m := c.member
 		m.in = slices.DeleteFunc(m.in, func(o *Incoming) bool { return o == c })
 		if c.accepted() && m.inUse() == nil {
-			c.t.driver.Replica.PeerDisconnected(m.id)
+			c.t.driver.Sequencer.PeerDisconnected(m.id)
 		}
 		m.updateFallback()
 		c.t.metrics.incoming.Dec()
@@ -126,7 +126,7 @@ func (c *Incoming) Received(b []byte) (called bool) {
 // accepted reports whether the sender counts as the member at this moment: its store
 // may have been replaced, or a later process may have connected.
 func (c *Incoming) accepted() bool {
-	return c.hello.Node != 0 && c.t.driver.Replica.AcceptsFrom(&c.hello)
+	return c.hello.Node != 0 && c.t.driver.Sequencer.AcceptsFrom(&c.hello)
 }
 
 func (c *Incoming) handleFrame(f peer.Frame) error {
@@ -149,7 +149,7 @@ func (c *Incoming) handleHello(body []byte) error {
 	if h.Node != c.member.id {
 		return fmt.Errorf("node %d identified itself as node %d", c.member.id, h.Node)
 	}
-	if err := c.t.driver.Replica.HandleHello(&h, node.Program(c.program)); err != nil {
+	if err := c.t.driver.Sequencer.HandleHello(&h, node.Program(c.program)); err != nil {
 		return err
 	}
 	c.hello = h
@@ -172,7 +172,7 @@ func (c *Incoming) handleMessage(body []byte) error {
 	}
 	c.t.metrics.received.Inc()
 	c.t.timeAnswer(c.member, &m)
-	c.t.driver.Replica.Message(c.member.id, &m)
+	c.t.driver.Sequencer.Message(c.member.id, &m)
 	return nil
 }
 

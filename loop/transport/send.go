@@ -51,7 +51,7 @@ func (t *Transport) Send(out *node.Output) {
 		select {
 		case t.chunks <- r:
 		default:
-			t.driver.Replica.ChunkRead(r, nil)
+			t.driver.Sequencer.ChunkRead(r, nil)
 		}
 	}
 	if out.Leader != t.leader {
@@ -63,7 +63,7 @@ func (t *Transport) Send(out *node.Output) {
 func (t *Transport) connected(m *member, o *outgoing) {
 	m.out = o
 	t.metrics.connected.Inc()
-	t.driver.Replica.PeerConnected(m.id)
+	t.driver.Sequencer.PeerConnected(m.id)
 	t.addHello(m)
 }
 
@@ -74,7 +74,7 @@ func (t *Transport) disconnected(m *member) {
 
 func (t *Transport) addHello(m *member) {
 	if m != nil && m.out != nil {
-		h, _ := t.driver.Replica.Hello() // Listen has checked
+		h, _ := t.driver.Sequencer.Hello() // Listen has checked
 		m.batch = peer.AppendHello(m.batch, &h)
 	}
 }

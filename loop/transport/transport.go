@@ -42,8 +42,8 @@ type Config struct {
 	ElectionTimeout time.Duration
 }
 
-// Replica is the part of node.Node that a Transport calls.
-type Replica interface {
+// Sequencer is the part of node.Node that a Transport calls.
+type Sequencer interface {
 	Hello() (consensus.Hello, bool)
 	HandleHello(h *consensus.Hello, p node.Program) error
 	AcceptsFrom(h *consensus.Hello) bool
@@ -56,7 +56,7 @@ type Replica interface {
 
 // Driver is what a Transport needs of its server. Any goroutine may call the functions.
 type Driver struct {
-	Replica Replica
+	Sequencer Sequencer
 	// Call queues f for the start of the next round, and Drive makes that round happen.
 	Call  func(f func())
 	Drive func()
@@ -119,7 +119,7 @@ type member struct {
 // Listen opens the port for the other members. The replica must not be running yet.
 func Listen(cfg *Config, limits Limits, d Driver) (*Transport, error) {
 	self := cfg.Self().Node
-	if _, ok := d.Replica.Hello(); !ok {
+	if _, ok := d.Sequencer.Hello(); !ok {
 		panic(fmt.Sprintf("BUG: node %d has other members but no hello", self))
 	}
 	ln, err := socket.Listen(cfg.Listen, &tcpTimeouts)
@@ -184,7 +184,7 @@ func (t *Transport) readChunks() {
 				t.driver.Fail(fmt.Errorf("read snapshot for another member: %w", err))
 				return
 			}
-			t.inRound(func() { t.driver.Replica.ChunkRead(want, data) })
+			t.inRound(func() { t.driver.Sequencer.ChunkRead(want, data) })
 		}
 	}
 }

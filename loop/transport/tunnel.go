@@ -10,7 +10,7 @@ import (
 
 // DialTunnel returns an authenticated connection that member to hands to its
 // Driver.ServeTunnel. The first release knows no tunnels, so the rules of
-// lock.SharingVersion must be active. Any goroutine.
+// lock.ExtendedVersion must be active. Any goroutine.
 func (t *Transport) DialTunnel(ctx context.Context, to consensus.NodeID) (net.Conn, error) {
 	m, self := t.members[to-1], t.cfg.Self()
 	self.Tunnel = true

@@ -6,7 +6,7 @@ import (
 )
 
 // Deliver handles what the sequencer has sent, and empties d.
-func (e *Edge) Deliver(d *exchange.Down) {
+func (e *Edge) Deliver(d *exchange.Delivery) {
 	leader := e.view.Leader
 	if d.View != nil {
 		e.view = *d.View

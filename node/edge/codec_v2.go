@@ -13,7 +13,7 @@ import (
 type V2 struct {
 	// TLS sends the client to the leader's TLS listener.
 	TLS bool
-	// Extended adds Q, P and W. It requires Edge.Sharing.
+	// Extended adds Q, P and W. It requires Edge.Extended.
 	Extended bool
 }
 
@@ -48,7 +48,7 @@ func (v V2) Parse(b []byte, r *Request) (n int, ok bool) {
 	case proto.OpKeep:
 		r.Op, r.LeaseMillis = Keep, millis(f.Lease)
 	case proto.OpAcquireExtended:
-		r.Op, r.WaitMillis, r.LeaseMillis = AcquireShared, f.WaitMillis, f.LeaseMillis
+		r.Op, r.WaitMillis, r.LeaseMillis = AcquireExtended, f.WaitMillis, f.LeaseMillis
 		r.Limit, r.Try, r.Note = f.Limit, f.Try, f.Note
 		r.Keys = splitKeys(r.Keys[:0], f.Keys)
 	case proto.OpRenew:

@@ -21,7 +21,7 @@ import (
 type Edge struct {
 	index int
 	view  exchange.View
-	up    exchange.Up
+	up    exchange.Submission
 	// backedUp: the sequencer has not been taking this edge's commands.
 	backedUp bool
 	answered uint64 // answers received from the sequencer
@@ -46,9 +46,9 @@ type slot struct {
 // request before it has received a view.
 func New(index int) *Edge { return &Edge{index: index} }
 
-// Sharing reports whether a new connection may have a codec that yields AcquireShared,
+// Extended reports whether a new connection may have a codec that yields AcquireExtended,
 // Renew and Withdraw.
-func (e *Edge) Sharing() bool { return e.view.Sharing }
+func (e *Edge) Extended() bool { return e.view.Extended }
 
 // Open adds an authenticated connection.
 func (e *Edge) Open(codec Codec, client Client) *Conn {
@@ -108,9 +108,9 @@ func (e *Edge) leads() bool { return e.view.Ballot != consensus.Ballot{} }
 // submit takes e.up.Commands with one command appended.
 func (e *Edge) submit(commands []byte) { e.up.Extend(e.view.Ballot, commands) }
 
-// TakeUp appends what the edge has for the sequencer to dst, and reports whether there
+// TakeSubmission appends what the edge has for the sequencer to dst, and reports whether there
 // was anything. While dst is very large, the edge refuses requests.
-func (e *Edge) TakeUp(dst *exchange.Up) bool {
+func (e *Edge) TakeSubmission(dst *exchange.Submission) bool {
 	some := !e.up.Empty()
 	if some {
 		e.up.MoveTo(dst)
@@ -119,8 +119,8 @@ func (e *Edge) TakeUp(dst *exchange.Up) bool {
 	return some
 }
 
-// Flush calls f for each connection that has new Output or a new State. f may close it.
-func (e *Edge) Flush(f func(*Conn)) {
+// VisitChanged calls f for each connection that has new Output or a new State. f may close it.
+func (e *Edge) VisitChanged(f func(*Conn)) {
 	for i := 0; i < len(e.dirty); i++ {
 		if c := e.dirty[i]; c.dirty {
 			c.dirty = false

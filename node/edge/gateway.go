@@ -8,7 +8,7 @@ import (
 )
 
 // Gateway is the Codec of a node's HTTP gateway, which sends the requests of all its
-// callers over one connection. It requires Edge.Sharing.
+// callers over one connection. It requires Edge.Extended.
 type Gateway struct{ V2 }
 
 // Parse implements Codec.

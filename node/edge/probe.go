@@ -9,7 +9,7 @@ import (
 // it through the log, so the driver can time them without tracking any.
 type probes struct{ sent, returned uint64 }
 
-// Probe sends a probe and returns its number, if requests are waiting for TakeUp.
+// Probe sends a probe and returns its number, if requests are waiting for TakeSubmission.
 func (e *Edge) Probe() (number uint64, sent bool) {
 	if e.up.Counts.Requests == 0 || len(e.up.Commands) == 0 {
 		return 0, false

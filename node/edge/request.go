@@ -11,19 +11,19 @@ import (
 type Op uint8
 
 const (
-	NoOp          Op = iota // a keep-alive
-	Acquire                 // one key; times in whole seconds
-	Release                 // by one key
-	Keep                    // a renewal; the lease in whole seconds
-	AcquireSet              // one key or more; the lease in whole seconds
-	ReleaseSet              // exactly these keys
-	AcquireShared           // one key or more, with a limit, a try and a note
+	NoOp            Op = iota // a keep-alive
+	Acquire                   // one key; times in whole seconds
+	Release                   // by one key
+	Keep                      // a renewal; the lease in whole seconds
+	AcquireSet                // one key or more; the lease in whole seconds
+	ReleaseSet                // exactly these keys
+	AcquireExtended           // one key or more, with a limit, a try and a note
 	Renew
-	Withdraw  // an AcquireShared
+	Withdraw  // an AcquireExtended
 	SetCaller // of the requests that follow; see Gateway
 )
 
-func (op Op) acquires() bool { return op == Acquire || op == AcquireSet || op == AcquireShared }
+func (op Op) acquires() bool { return op == Acquire || op == AcquireSet || op == AcquireExtended }
 
 // Request is a request of any protocol.
 type Request struct {
@@ -83,7 +83,7 @@ func (e *Edge) handle(c *Conn, r *Request) {
 		if c.ballot != e.view.Ballot {
 			c.ballot, c.identified = e.view.Ballot, false
 		}
-		if !c.identified && e.view.Sharing {
+		if !c.identified && e.view.Extended {
 			e.identify(c)
 		}
 		e.submit(appendCommand(e.up.Commands, c.id, r))
@@ -108,7 +108,7 @@ func appendCommand(b []byte, c lock.Conn, r *Request) []byte {
 		return lock.AppendAcquireSet(b, c, r.ID, r.WaitMillis, seconds(r.LeaseMillis), r.Keys)
 	case ReleaseSet:
 		return lock.AppendReleaseSet(b, c, r.ID, r.Token, r.Keys)
-	case AcquireShared:
+	case AcquireExtended:
 		return lock.AppendRequest(b, c, &lock.Request{
 			Number: r.ID, WaitMillis: r.WaitMillis, LeaseMillis: r.LeaseMillis, Limit: r.Limit, Try: r.Try, Keys: r.Keys, Note: r.Note,
 		})

@@ -24,8 +24,8 @@ func FuzzEveryRequestCanBeApplied(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		for rules, codecs := range map[uint32][]edge.Codec{
-			lock.BaseVersion:    {edge.V2{}, edge.V3{}},
-			lock.SharingVersion: {edge.V2{Extended: true}, edge.V3{}, edge.Gateway{}},
+			lock.BaseVersion:     {edge.V2{}, edge.V3{}},
+			lock.ExtendedVersion: {edge.V2{Extended: true}, edge.V3{}, edge.Gateway{}},
 		} {
 			for _, codec := range codecs {
 				batch := commandsFor(codec, rules, stream)
@@ -47,14 +47,14 @@ func (discard) Outcome(*lock.Outcome) {}
 // commandsFor returns what a leader's edge proposes for a connection that sends stream and closes.
 func commandsFor(codec edge.Codec, rules uint32, stream []byte) []byte {
 	e := edge.New(0)
-	e.Deliver(&exchange.Down{View: &exchange.View{
-		Ballot: consensus.Ballot{Round: 1, Node: 1}, Sharing: rules >= lock.SharingVersion, MaxInflight: 1000,
+	e.Deliver(&exchange.Delivery{View: &exchange.View{
+		Ballot: consensus.Ballot{Round: 1, Node: 1}, Extended: rules >= lock.ExtendedVersion, MaxInflight: 1000,
 	}})
 	c := e.Open(codec, edge.Client{Address: strings.Repeat("a", 2*lock.NameMax), SecretName: strings.Repeat("n", 2*lock.NameMax)})
 	e.Receive(c, stream)
 	e.Close(c)
-	var up exchange.Up
-	e.TakeUp(&up)
+	var up exchange.Submission
+	e.TakeSubmission(&up)
 	return up.Commands
 }
 

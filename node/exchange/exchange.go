@@ -1,7 +1,7 @@
 // Package exchange defines what passes between the two halves of a replica: the
 // edges (package edge) and the sequencer (package node).
 //
-// An Up or a Down may be delayed for any time, and merged with later ones, but is
+// A Submission or a Delivery may be delayed for any time, and merged with later ones, but is
 // never lost or reordered. Each is a few reusable buffers, so a request costs no
 // lock and no allocation on its way.
 package exchange
@@ -54,8 +54,8 @@ type View struct {
 	Draining bool
 	// Full: too many commands wait to be proposed.
 	Full bool
-	// Sharing: the rules of lock.SharingVersion are active. That never changes back.
-	Sharing bool
+	// Extended: the rules of lock.ExtendedVersion are active. That never changes back.
+	Extended bool
 	// Leader is 0 if unknown, and on a standalone server.
 	Leader, Self  consensus.NodeID
 	LeaderAddress Address

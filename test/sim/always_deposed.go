@@ -84,8 +84,8 @@ func (a *alwaysDeposed) applied(h *host, e *consensus.Chosen, outcomes []lockmod
 func (a *alwaysDeposed) flushed(h *host, out *node.Output, installed bool) {
 	now := h.clock.read(h.sim.now)
 	givenUp := func(t *leaderTerm) bool { return out.Idle || t.giveUpAt != 0 && (installed || now >= t.giveUpAt) }
-	for i := range out.Downs {
-		for _, answer := range out.Downs[i].Answers {
+	for i := range out.Deliveries {
+		for _, answer := range out.Deliveries[i].Answers {
 			if answer.Result == exchange.Unknown {
 				a.unknown(h, answer, slices.ContainsFunc(a.terms, givenUp))
 			} else if answer.Result < exchange.Unknown {
@@ -162,7 +162,7 @@ func (a *alwaysDeposed) unknown(h *host, answer exchange.Answer, givingUp bool) 
 	}
 }
 
-// expect makes the answer due when the edge gets its next Down.
+// expect makes the answer due when the edge gets its next Delivery.
 func (o *owedAnswer) expect(h *host) {
 	down := &h.edges[exchange.EdgeOf(lock.Conn(o.Conn))].down
 	down.due = append(down.due, dueAnswer{Outcome: o.Outcome})

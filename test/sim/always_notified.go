@@ -15,7 +15,7 @@ type alwaysNotified struct{}
 // requestCounts count the requests of a session at each stage.
 type requestCounts struct {
 	received, sentUp, submitted int
-	due                         int // must be answered when the edge has the sequencer's last Down
+	due                         int // must be answered when the edge has the sequencer's last Delivery
 	answered                    int
 	atStepDown                  int // submitted when the last term ended
 }

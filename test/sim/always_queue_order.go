@@ -54,7 +54,7 @@ func (a *alwaysQueueOrder) remove(match func(*waiter) bool) {
 
 // entry is called before the commands of each effective entry. rules is the version that it activates.
 func (a *alwaysQueueOrder) entry(sim *Simulation, e *consensus.Chosen, rules uint32) {
-	a.now, a.sharing = Time(e.Now), a.sharing || rules >= lock.SharingVersion
+	a.now, a.sharing = Time(e.Now), a.sharing || rules >= lock.ExtendedVersion
 	if e.Kind == consensus.KindLeaderStart {
 		if a.sharing {
 			a.graceEnd = a.now + gracePeriod

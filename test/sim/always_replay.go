@@ -20,7 +20,7 @@ type alwaysReplay struct {
 // session returns the connection that has the number conn in the current entry, or nil.
 func (a *alwaysReplay) session(conn uint64) *session { return a.conns[a.entry.Origin][lock.Conn(conn)] }
 
-// dueAnswer is an outcome that an edge must report when its next Down arrives.
+// dueAnswer is an outcome that an edge must report when its next Delivery arrives.
 type dueAnswer struct {
 	lockmodel.Outcome
 	given bool

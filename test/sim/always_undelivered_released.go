@@ -34,7 +34,7 @@ func (a *alwaysUndeliveredReleased) connGone(e *hostEdge, token uint64) {
 	e.lostGrants = append(e.lostGrants, lostGrant{e.host, e.term, token})
 }
 
-// submitted: an Up of e has reached the sequencer.
+// submitted: a Submission of e has reached the sequencer.
 func (a *alwaysUndeliveredReleased) submitted(e *hostEdge) {
 	for _, d := range e.up.lostGrants {
 		if d.host.leads() && d.term == d.host.term {

@@ -16,7 +16,7 @@ const linger = second
 // accept admits a client's connection at one of the edges.
 func (h *host) accept(s *session) {
 	s.edge = h.edges[h.sim.edgeRand.IntN(len(h.edges))]
-	s.extended = s.edge.Sharing()
+	s.extended = s.edge.Extended()
 	var codec edge.Codec = edge.V2{Extended: s.extended}
 	if s.wire3 {
 		codec = edge.V3{}

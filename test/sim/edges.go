@@ -15,15 +15,15 @@ type hostEdge struct {
 	index      int
 	sessions   []*session
 	term       consensus.Ballot // of the host, as far as the edge can know
-	lostGrants []lostGrant      // since the last Up was sent
+	lostGrants []lostGrant      // since the last Submission was sent
 
 	up struct {
-		exchange.Up
+		exchange.Submission
 		underWay   bool
 		lostGrants []lostGrant
 	}
 	down struct {
-		exchange.Down
+		exchange.Delivery
 		underWay bool
 		due      []dueAnswer
 	}
@@ -67,8 +67,8 @@ func (e *hostEdge) travel(underWay *bool, arrive func()) {
 	})
 }
 
-func (e *hostEdge) sendUp() {
-	if !e.TakeUp(&e.up.Up) && len(e.lostGrants) == 0 {
+func (e *hostEdge) sendSubmission() {
+	if !e.TakeSubmission(&e.up.Submission) && len(e.lostGrants) == 0 {
 		return
 	}
 	e.up.lostGrants, e.lostGrants = append(e.up.lostGrants, e.lostGrants...), nil
@@ -79,7 +79,7 @@ func (e *hostEdge) sendUp() {
 }
 
 func (e *hostEdge) upArrives() {
-	e.host.node.Submit(e.index, &e.up.Up)
+	e.host.node.Submit(e.index, &e.up.Submission)
 	e.host.sim.checks.undelivered.submitted(e)
 	for _, s := range e.sessions {
 		s.requests.submitted = s.requests.sentUp
@@ -87,9 +87,9 @@ func (e *hostEdge) upArrives() {
 	e.host.openRound()
 }
 
-// sendDown ends a round for the edge. A process that is about to exit waits for the arrival.
-func (e *hostEdge) sendDown(d *exchange.Down, exiting bool) {
-	if d.MoveTo(&e.down.Down); e.down.Empty() || exiting {
+// sendDelivery ends a round for the edge. A process that is about to exit waits for the arrival.
+func (e *hostEdge) sendDelivery(d *exchange.Delivery, exiting bool) {
+	if d.MoveTo(&e.down.Delivery); e.down.Empty() || exiting {
 		e.downArrives()
 		return
 	}
@@ -101,10 +101,10 @@ func (e *hostEdge) downArrives() {
 	checks := &e.host.sim.checks
 	e.term = e.host.term
 	if !e.down.Empty() {
-		e.Deliver(&e.down.Down)
+		e.Deliver(&e.down.Delivery)
 	}
 	var ready []*session
-	e.Flush(func(c *edge.Conn) {
+	e.VisitChanged(func(c *edge.Conn) {
 		s := c.Context.(*session)
 		checks.replied(s, c.Output()[s.unsent:])
 		ready = append(ready, s)
@@ -113,5 +113,5 @@ func (e *hostEdge) downArrives() {
 	for _, s := range ready {
 		s.respond()
 	}
-	e.sendUp()
+	e.sendSubmission()
 }

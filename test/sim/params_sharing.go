@@ -106,4 +106,4 @@ func drawSharingClients(r rng, p *Params) {
 }
 
 // mayShare reports whether version 3 of the rules can become active.
-func (p *Params) mayShare() bool { return p.Settings[0].Version >= lock.SharingVersion }
+func (p *Params) mayShare() bool { return p.Settings[0].Version >= lock.ExtendedVersion }

@@ -25,10 +25,10 @@ func (h *host) endRound(life int) {
 		return
 	}
 	for _, e := range h.edges {
-		e.sendUp()
+		e.sendSubmission()
 	}
 	h.inRound = false
-	h.node.Flush(h.clock.read(h.sim.now), &h.out)
+	h.node.EndRound(h.clock.read(h.sim.now), &h.out)
 	if h.out.Err != nil {
 		panic(fmt.Sprintf("BUG: the log can't be followed: %v", h.out.Err))
 	}
@@ -55,7 +55,7 @@ func (h *host) endRound(life int) {
 		h.readChunk(r)
 	}
 	for i, e := range h.edges {
-		e.sendDown(&h.out.Downs[i], h.out.Idle)
+		e.sendDelivery(&h.out.Deliveries[i], h.out.Idle)
 	}
 	if h.out.Idle && !h.shutdown.drained {
 		h.exit()

@@ -2,11 +2,11 @@ package node
 
 import "ticketing/consensus"
 
-// Flush ends a round: what was admitted since the last becomes at most one log
+// EndRound ends a round: what was admitted since the last becomes at most one log
 // entry, what was chosen is applied, and out gets the work there is. now is the
 // clock, read after the round's last event: an entry is stamped no earlier than
 // the arrival of any request in it.
-func (n *Node) Flush(now consensus.MonotonicTime, out *Output) {
+func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 	out.reset()
 	n.now = now
 	n.core.Tick(now)

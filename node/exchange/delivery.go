@@ -31,22 +31,22 @@ type Answer struct {
 	Token    uint64
 	Result   lock.Result
 	Keys     uint8 // how many the request named
-	KeyLen   uint8 // of the first, in Down.Keys
+	KeyLen   uint8 // of the first, in Delivery.Keys
 	HasPlace bool
 	Place    uint16 // among the holders of a semaphore
 }
 
 const answerBytes = 32
 
-// Down goes from the sequencer to an edge.
-type Down struct {
+// Delivery goes from the sequencer to an edge.
+type Delivery struct {
 	Answers []Answer
 	Keys    []byte // of the answers, back to back
 	View    *View  // nil: unchanged. It is never modified.
 }
 
 // Add appends the answer that reports o.
-func (d *Down) Add(o *lock.Outcome) {
+func (d *Delivery) Add(o *lock.Outcome) {
 	// Filled in place: copying small fields that were just written stalls the processor.
 	d.Answers = append(d.Answers, Answer{})
 	a := &d.Answers[len(d.Answers)-1]
@@ -56,13 +56,13 @@ func (d *Down) Add(o *lock.Outcome) {
 }
 
 // Empty reports whether d has nothing to say.
-func (d *Down) Empty() bool { return len(d.Answers) == 0 && d.View == nil }
+func (d *Delivery) Empty() bool { return len(d.Answers) == 0 && d.View == nil }
 
 // Bytes returns the memory that the answers take.
-func (d *Down) Bytes() int { return len(d.Answers)*answerBytes + len(d.Keys) }
+func (d *Delivery) Bytes() int { return len(d.Answers)*answerBytes + len(d.Keys) }
 
 // MoveTo appends d to dst and empties it.
-func (d *Down) MoveTo(dst *Down) {
+func (d *Delivery) MoveTo(dst *Delivery) {
 	move(&dst.Answers, &d.Answers)
 	move(&dst.Keys, &d.Keys)
 	if d.View != nil {
@@ -71,4 +71,4 @@ func (d *Down) MoveTo(dst *Down) {
 }
 
 // Reset empties d for reuse.
-func (d *Down) Reset() { *d = Down{Answers: recycle(d.Answers), Keys: recycle(d.Keys)} }
+func (d *Delivery) Reset() { *d = Delivery{Answers: recycle(d.Answers), Keys: recycle(d.Keys)} }

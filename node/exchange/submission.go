@@ -1,0 +1,70 @@
+package exchange
+
+import (
+	"ticketing/consensus"
+	"ticketing/lock"
+)
+
+// Submission goes from an edge to the sequencer.
+type Submission struct {
+	// Commands are encoded as in the log. Batches divide them, in order.
+	Commands []byte
+	Batches  []Batch
+	// Marks are connections that want the answer Settled once all commands so far
+	// are applied or given up.
+	Marks  []lock.Conn
+	Counts Counts
+	// Draining says that the edge admits no more requests, and has dealt with its
+	// first Answered answers.
+	Draining bool
+	Answered uint64
+}
+
+// Batch is a run of whole commands that were admitted under one ballot.
+type Batch struct {
+	Ballot consensus.Ballot
+	Bytes  int
+}
+
+// Counts are an edge's statistics since its last Submission.
+type Counts struct {
+	Conns                                int // opened less closed
+	Requests, Busy, Redirects, GivenBack uint64
+}
+
+// Extend replaces Commands by commands, which has one more, admitted under ballot.
+func (s *Submission) Extend(ballot consensus.Ballot, commands []byte) {
+	last := len(s.Batches) - 1
+	if last < 0 || s.Batches[last].Ballot != ballot || s.Batches[last].Bytes >= BatchBytes {
+		s.Batches = append(s.Batches, Batch{Ballot: ballot})
+		last++
+	}
+	s.Batches[last].Bytes += len(commands) - len(s.Commands)
+	s.Commands = commands
+}
+
+// Empty reports whether u has nothing to say.
+func (s *Submission) Empty() bool {
+	return len(s.Commands) == 0 && len(s.Marks) == 0 && s.Counts == Counts{} && !s.Draining
+}
+
+// MoveTo appends u to dst and empties it.
+func (s *Submission) MoveTo(dst *Submission) {
+	move(&dst.Commands, &s.Commands)
+	move(&dst.Batches, &s.Batches)
+	move(&dst.Marks, &s.Marks)
+	dst.Counts.Conns += s.Counts.Conns
+	dst.Counts.Requests += s.Counts.Requests
+	dst.Counts.Busy += s.Counts.Busy
+	dst.Counts.Redirects += s.Counts.Redirects
+	dst.Counts.GivenBack += s.Counts.GivenBack
+	if s.Draining {
+		dst.Draining, dst.Answered = true, s.Answered
+	}
+	s.Counts, s.Draining = Counts{}, false
+}
+
+// Reset empties u for reuse.
+func (s *Submission) Reset() {
+	*s = Submission{Commands: recycle(s.Commands), Batches: s.Batches[:0], Marks: s.Marks[:0]}
+}

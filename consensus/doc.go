@@ -4,7 +4,7 @@
 // It does no I/O, reads no clock and starts no goroutine. A Core takes events (Step,
 // Persisted, Tick, Propose, ...) and returns work (Take): writes, messages and chosen
 // entries. The same events and seed give the same work. Start reading at Core;
-// docs/CONSENSUS.md has the rules, their reasons, and the proof for log time.
+// docs/internals/CONSENSUS.md has the rules, their reasons, and the proof for log time.
 //
 // # The protocol
 //

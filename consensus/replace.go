@@ -8,7 +8,7 @@ import (
 // Replacing a store is dangerous, because its promises and votes may be in flight or
 // already counted. So the change goes through the log. A leader stops counting the old
 // store as soon as it has the entry, and the new store votes only under a ballot above
-// any that the old one can have promised. docs/CONSENSUS.md has the argument.
+// any that the old one can have promised. docs/internals/CONSENSUS.md has the argument.
 
 const replacementBytes = 1 + len(StoreID{})
 

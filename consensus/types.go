@@ -32,7 +32,7 @@ type MonotonicTime uint64
 
 // LogTime is the clock for leases, in nanoseconds. It starts at 0 in an empty log,
 // advances with the leader's monotonic clock, and never runs faster than real time. See
-// docs/CONSENSUS.md.
+// docs/internals/CONSENSUS.md.
 type LogTime uint64
 
 // Kind says what a value is.

@@ -166,7 +166,7 @@ func (l *keyList) decode(b []byte, at int, counted bool) (end int) {
 
 // Command is one command of a batch, for those who read a log without applying it.
 type Command struct {
-	Op          byte // its letter in docs/TABLE.md
+	Op          byte // its letter in docs/internals/TABLE.md
 	Conn        Conn
 	Owner       uint64   // of Q and W, the request number
 	Token       uint64   // of C, the time

@@ -1,6 +1,6 @@
 // Package lock is the replicated lock table: who holds which key until when, and who
 // waits for it. It applies the entries of the log in order, and reports the outcome of
-// each request. docs/TABLE.md defines its rules.
+// each request. docs/internals/TABLE.md defines its rules.
 //
 // # One rule
 //

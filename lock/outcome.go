@@ -26,7 +26,7 @@ type Outcome struct {
 	HasPlace bool
 }
 
-// Sink takes outcomes in the order of docs/TABLE.md. It must not call the Table, nor keep o.
+// Sink takes outcomes in the order of docs/internals/TABLE.md. It must not call the Table, nor keep o.
 type Sink interface{ Outcome(o *Outcome) }
 
 // answer reports any outcome of a command but Granted.

@@ -17,7 +17,7 @@ import (
 	"ticketing/proto"
 )
 
-// docs/SPEC.md D12: a half-close is the end of the connection, and what was received
+// docs/internals/SPEC.md D12: a half-close is the end of the connection, and what was received
 // before it takes effect anyway (docs/REGRESSIONS.md D1).
 func TestHalfCloseEndsTheConnection(t *testing.T) {
 	ts := start(t, nil)
@@ -52,7 +52,7 @@ func TestClosedConnectionIsNoticed(t *testing.T) {
 	}
 }
 
-// docs/SPEC.md D12: a grant is undelivered if its write fails, as when the client disconnects
+// docs/internals/SPEC.md D12: a grant is undelivered if its write fails, as when the client disconnects
 // during the sync.
 func TestReplyToAResetConnectionCountsAsUnsent(t *testing.T) {
 	store := &fakeStore{hold: make(chan struct{})}
@@ -238,7 +238,7 @@ func TestConnectionsInheritTheSocketOptions(t *testing.T) {
 	}
 }
 
-// docs/SPEC.md D14: an overloaded connection is closed, and its pending grants count as undelivered.
+// docs/internals/SPEC.md D14: an overloaded connection is closed, and its pending grants count as undelivered.
 func TestDroppedConnectionIsClosed(t *testing.T) {
 	ts := start(t, func(cfg *Config) { cfg.Sequencer.(*fakeSequencer).view.MaxInflight = 1 })
 	c := ts.connect(t)

@@ -11,7 +11,7 @@ import (
 	"ticketing/lock"
 )
 
-// docs/SPEC.md D19: nothing is answered before it is durable.
+// docs/internals/SPEC.md D19: nothing is answered before it is durable.
 func TestNothingIsAnsweredBeforeItIsDurable(t *testing.T) {
 	for _, onLoop := range []bool{true, false} {
 		t.Run(fmt.Sprintf("on loop %t", onLoop), func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestRequestsDuringAWriteShareTheNext(t *testing.T) {
 	}
 }
 
-// docs/SPEC.md D21: a failed write ends the server with an error that says what to
+// docs/internals/SPEC.md D21: a failed write ends the server with an error that says what to
 // do. It is not tried again, and the request is not answered.
 func TestFailedWriteEndsTheServer(t *testing.T) {
 	for _, onLoop := range []bool{true, false} {

@@ -72,7 +72,7 @@ func tokens(t *testing.T, b []byte) []uint64 {
 	}
 }
 
-// docs/REGRESSIONS.md D2, docs/SPEC.md D12 and D14: a client that never reads is dropped at a bounded cost.
+// docs/REGRESSIONS.md D2, docs/internals/SPEC.md D12 and D14: a client that never reads is dropped at a bounded cost.
 // Exactly the grants of which no byte reached the socket are released.
 func TestSlowReaderIsDropped(t *testing.T) {
 	ts := start(t, func(cfg *Config) { cfg.Limits.OutboundBytes = 1 << 20 })
@@ -141,7 +141,7 @@ func TestSlowReadersDoNotHoldUpOthers(t *testing.T) {
 	}
 }
 
-// docs/SPEC.md D12: grants that are still queued when the client disconnects are undelivered.
+// docs/internals/SPEC.md D12: grants that are still queued when the client disconnects are undelivered.
 func TestDisconnectWithRepliesQueued(t *testing.T) {
 	ts := start(t, func(cfg *Config) { cfg.Limits.OutboundBytes = 64 << 20 })
 	c := ts.connect(t)

@@ -8,7 +8,7 @@ import (
 	"ticketing/consensus"
 )
 
-// docs/SPEC.md D17: the loop sets its timer to exactly the time that the replica asks for,
+// docs/internals/SPEC.md D17: the loop sets its timer to exactly the time that the replica asks for,
 // and the alarm alone starts a round. The clock is stopped, so it rings repeatedly.
 func TestWakeIsPrompt(t *testing.T) {
 	now := BootClock()

@@ -214,7 +214,7 @@ func TestBackedUpRepliesOverTLSArriveInOrder(t *testing.T) {
 	}
 }
 
-// docs/SPEC.md D22 over TLS: answers that are under way arrive before the end.
+// docs/internals/SPEC.md D22 over TLS: answers that are under way arrive before the end.
 func TestDrainOverTLS(t *testing.T) {
 	ts := start(t, func(cfg *Config) {
 		withTLS(cfg)
@@ -230,7 +230,7 @@ func TestDrainOverTLS(t *testing.T) {
 	<-ts.Done()
 }
 
-// docs/SPEC.md D12: a half-close over TLS is a disconnect.
+// docs/internals/SPEC.md D12: a half-close over TLS is a disconnect.
 func TestHalfCloseOverTLS(t *testing.T) {
 	ts := start(t, withTLS)
 	c := ts.connectTLS(t)
@@ -241,7 +241,7 @@ func TestHalfCloseOverTLS(t *testing.T) {
 	eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 && len(ts.fake.keys()) == 1 })
 }
 
-// docs/SPEC.md D12: so is a record that can't be decrypted, after the requests before it.
+// docs/internals/SPEC.md D12: so is a record that can't be decrypted, after the requests before it.
 func TestABadTLSRecordEndsTheConnection(t *testing.T) {
 	ts := start(t, withTLS)
 	c := ts.connectTLS(t)
@@ -255,7 +255,7 @@ func TestABadTLSRecordEndsTheConnection(t *testing.T) {
 	eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 && len(ts.fake.keys()) == 1 })
 }
 
-// docs/SPEC.md D12: after a half-close over TLS, each grant is either delivered or released.
+// docs/internals/SPEC.md D12: after a half-close over TLS, each grant is either delivered or released.
 func TestAHalfClosedTLSClientGetsWhatWasTaken(t *testing.T) {
 	ts := start(t, func(cfg *Config) {
 		withTLS(cfg)

@@ -336,7 +336,7 @@ func tokens3(t *testing.T, b []byte) (list []uint64) {
 	}
 }
 
-// docs/SPEC.md D22 in version 3.
+// docs/internals/SPEC.md D22 in version 3.
 func TestDrainOnWire3(t *testing.T) {
 	store := &fakeStore{}
 	ts := start(t, func(cfg *Config) { withWire3(cfg); cfg.Store = store })

@@ -24,7 +24,7 @@ type term struct {
 	giveUpAt  consensus.MonotonicTime
 	// inherited: the next leader has chosen its first entry itself, so its log time
 	// continues from this term's entries. Otherwise their leases might end early; see
-	// "Log time" in docs/CONSENSUS.md.
+	// "Log time" in docs/internals/CONSENSUS.md.
 	inherited bool
 }
 

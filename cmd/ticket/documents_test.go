@@ -45,7 +45,7 @@ func parseExamples(file, document string) []example {
 func documentedExamples(t *testing.T) []example {
 	t.Helper()
 	var all []example
-	for _, pattern := range []string{"../../*.md", "../../docs/*.md"} {
+	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../docs/internals/*.md", "../../jepsen/*.md"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// docs/SPEC.md D23, D25: three members with new stores form a cluster. The leader answers, and
+// docs/internals/SPEC.md D23, D25: three members with new stores form a cluster. The leader answers, and
 // followers redirect.
 func TestThreeMembersFormAClusterAndServe(t *testing.T) {
 	t.Parallel()
@@ -56,7 +56,7 @@ func (c *trio) knowsLeader(n, leader int) error {
 	return nil
 }
 
-// docs/SPEC.md D23: no member votes or is ready until all have connected.
+// docs/internals/SPEC.md D23: no member votes or is ready until all have connected.
 func TestTwoOfThreeFreshMembersDoNothing(t *testing.T) {
 	c := newTrio(t)
 	c.must(c.Start(1))

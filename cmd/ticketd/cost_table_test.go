@@ -200,7 +200,7 @@ func tableJobs() []job {
 	}
 }
 
-// growingJobs are what one entry has to do in full. docs/TABLE.md lists them.
+// growingJobs are what one entry has to do in full. docs/internals/TABLE.md lists them.
 func growingJobs() []job {
 	disconnect := lock.AppendDisconnect(nil, 1)
 	return []job{

@@ -26,7 +26,7 @@ const (
 // for deeper trees and for a table that outgrows the processor's caches.
 const (
 	flat   = 5
-	linear = 50 // for what docs/TABLE.md lists as growing; a square would give 100
+	linear = 50 // for what docs/internals/TABLE.md lists as growing; a square would give 100
 )
 
 // job is something that the sequencer does. run builds a table of size n, and passes each

@@ -246,7 +246,7 @@ func verifyAll(s *server, clients []*crashClient) {
 	}
 }
 
-// docs/SPEC.md D19: after each kill -9 under load the store opens, acknowledged state is intact,
+// docs/internals/SPEC.md D19: after each kill -9 under load the store opens, acknowledged state is intact,
 // and tokens increase.
 func TestKillInTheMiddleOfLoad(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
@@ -284,7 +284,7 @@ func TestKillInTheMiddleOfLoad(t *testing.T) {
 	}
 }
 
-// docs/SPEC.md D21, docs/REGRESSIONS.md E8: a full disk stops the server with exit code 1 and names the file.
+// docs/internals/SPEC.md D21, docs/REGRESSIONS.md E8: a full disk stops the server with exit code 1 and names the file.
 // Acknowledged state is intact. A file size limit stands in for the full disk.
 func TestDiskThatIsFull(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")

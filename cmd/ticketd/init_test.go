@@ -26,7 +26,7 @@ func initStore(t *testing.T, dir, cluster, number string, more ...string) string
 	return id
 }
 
-// docs/SPEC.md D23: init creates a store only once, and version shows its configuration.
+// docs/internals/SPEC.md D23: init creates a store only once, and version shows its configuration.
 func TestInitMakesAStoreOnce(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	id := initStore(t, dir, "blue", "2")
@@ -62,7 +62,7 @@ func TestInitOfAReplacement(t *testing.T) {
 	}
 }
 
-// docs/SPEC.md D24: a store never changes its mode or its cluster, and a member never creates one.
+// docs/internals/SPEC.md D24: a store never changes its mode or its cluster, and a member never creates one.
 func TestStoresThatAMemberRefuses(t *testing.T) {
 	for _, tc := range []struct {
 		name string

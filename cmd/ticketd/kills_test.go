@@ -176,7 +176,7 @@ func (k *killer) startAll() {
 	k.whole()
 }
 
-// docs/SPEC.md D15, D19, D29: under load and repeated kill -9 of random nodes, no lock has two
+// docs/internals/SPEC.md D15, D19, D29: under load and repeated kill -9 of random nodes, no lock has two
 // holders, tokens increase, nothing acknowledged is lost, and the nodes agree.
 func TestKillRandomNodesUnderLoad(t *testing.T) {
 	t.Parallel()

@@ -40,7 +40,7 @@ func (l *load) more(n int) {
 	}
 }
 
-// docs/SPEC.md D15, D19, D29: under load and repeated kill -9 of the leader, no lock has two
+// docs/internals/SPEC.md D15, D19, D29: under load and repeated kill -9 of the leader, no lock has two
 // holders, tokens increase, locks stay held, and the nodes agree.
 func TestKillTheLeaderUnderLoad(t *testing.T) {
 	t.Parallel()
@@ -67,7 +67,7 @@ func TestKillTheLeaderUnderLoad(t *testing.T) {
 	}
 }
 
-// docs/SPEC.md D3, D22, D27: in a rolling restart under load, each leader transfers leadership
+// docs/internals/SPEC.md D3, D22, D27: in a rolling restart under load, each leader transfers leadership
 // without an election timeout. New limits take effect, and locks stay held.
 func TestRollingRestartUnderLoad(t *testing.T) {
 	t.Parallel()

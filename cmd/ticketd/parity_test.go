@@ -146,7 +146,7 @@ func TestDifferencesAreThoseOfTheDocuments(t *testing.T) {
 	}
 }
 
-// docs/SPEC.md D20: one engine for both modes. docs/SPEC.md D25: followers redirect to the leader.
+// docs/internals/SPEC.md D20: one engine for both modes. docs/internals/SPEC.md D25: followers redirect to the leader.
 func TestParity(t *testing.T) {
 	var all sync.WaitGroup
 	defer all.Wait()

@@ -14,7 +14,7 @@ import (
 // long leases, in seconds, outlast the scenarios, so that none frees capacity.
 const long = 3600
 
-// docs/SPEC.md A1, D15.
+// docs/internals/SPEC.md A1, D15.
 func freeKeys(p *scenarioRun) {
 	a, last := p.enter(), uint64(0)
 	for i := range uint64(20) {
@@ -26,7 +26,7 @@ func freeKeys(p *scenarioRun) {
 	}
 }
 
-// docs/SPEC.md A3, A8.
+// docs/internals/SPEC.md A3, A8.
 func heldKey(p *scenarioRun) {
 	a, b, k := p.enter(), p.enter(), p.key("k")
 	token := a.acquires(long, 1, k)
@@ -37,7 +37,7 @@ func heldKey(p *scenarioRun) {
 	b.acquires(long, 2, k)
 }
 
-// docs/SPEC.md A4, A6, R1, R2.
+// docs/internals/SPEC.md A4, A6, R1, R2.
 func inOrder(p *scenarioRun) {
 	q := newQueue(p, 8, long)
 	holder, token := q.holder, q.token
@@ -54,7 +54,7 @@ func inOrder(p *scenarioRun) {
 	p.enter().acquires(long, 99, q.key)
 }
 
-// docs/SPEC.md D9.
+// docs/internals/SPEC.md D9.
 func ownerAsksTwice(p *scenarioRun) {
 	a, k := p.enter(), p.key("k")
 	token := a.acquires(long, 1, k)
@@ -68,7 +68,7 @@ func ownerAsksTwice(p *scenarioRun) {
 	}
 }
 
-// docs/SPEC.md A4, A9, D5, D18: never early.
+// docs/internals/SPEC.md A4, A9, D5, D18: never early.
 func waitEnds(p *scenarioRun) {
 	a, b, k, free := p.enter(), p.enter(), p.key("k"), p.key("free")
 	token := a.acquires(long, 1, k)
@@ -86,7 +86,7 @@ func waitEnds(p *scenarioRun) {
 // guaranteedPart shortens a duration to allow for a fast server clock.
 func guaranteedPart(d time.Duration) time.Duration { return d - d/500 }
 
-// docs/SPEC.md A7, D5, D7, D17: at the deadline and never before it, and the new
+// docs/internals/SPEC.md A7, D5, D7, D17: at the deadline and never before it, and the new
 // lease begins then.
 func leaseEnds(p *scenarioRun) {
 	a, k := p.enter(), p.key("k")
@@ -108,7 +108,7 @@ func leaseEnds(p *scenarioRun) {
 	a.releases(third, k)
 }
 
-// docs/SPEC.md A2, E3, D8: a standalone server grants an expired key at once. In a cluster it
+// docs/internals/SPEC.md A2, E3, D8: a standalone server grants an expired key at once. In a cluster it
 // may be held until its Expire is chosen.
 func expiredKey(p *scenarioRun) {
 	a, k := p.enter(), p.key("k")
@@ -127,7 +127,7 @@ func expiredKey(p *scenarioRun) {
 	}
 }
 
-// docs/SPEC.md E1, E2, E3: on a standalone server, the token of an expired, uncontended key works
+// docs/internals/SPEC.md E1, E2, E3: on a standalone server, the token of an expired, uncontended key works
 // until the sweep, which can spoil at most one of two attempts. In a cluster the key is free
 // as soon as one with a later deadline is.
 func expiredToken(p *scenarioRun) {
@@ -152,7 +152,7 @@ func expiredToken(p *scenarioRun) {
 	}
 }
 
-// docs/SPEC.md R3, R4, D11.
+// docs/internals/SPEC.md R3, R4, D11.
 func onlyTheToken(p *scenarioRun) {
 	a, b, k := p.enter(), p.enter(), p.key("k")
 	token := a.acquires(long, 1, k)
@@ -214,7 +214,7 @@ func renewalsOfNothing(p *scenarioRun) {
 	a.gets(notHeld(token, k))
 }
 
-// docs/SPEC.md D18.
+// docs/internals/SPEC.md D18.
 func longest(p *scenarioRun) {
 	const most = 1<<16 - 1
 	a, b, k := p.enter(), p.enter(), p.key("k")
@@ -311,7 +311,7 @@ func (a *actor) sendsCut(rng *rand.Rand, requests [][]byte) {
 	a.isRedirected(len(requests))
 }
 
-// docs/SPEC.md A5, D1, D2.
+// docs/internals/SPEC.md A5, D1, D2.
 func fullQueue(p *scenarioRun) {
 	a, b, k := p.enter(), p.enter(), p.key("k")
 	token := a.acquires(long, 1, k)
@@ -332,7 +332,7 @@ func waits(key string) (requests [][]byte) {
 	return requests
 }
 
-// docs/SPEC.md D2: above the cap, acquires get Busy, while releases and renewals are accepted.
+// docs/internals/SPEC.md D2: above the cap, acquires get Busy, while releases and renewals are accepted.
 func tooMuchInFlight(p *scenarioRun) {
 	const keys = capInflight / capWaiters
 	a, b, free := p.enter(), p.enter(), p.key("free")
@@ -353,7 +353,7 @@ func tooMuchInFlight(p *scenarioRun) {
 	b.acquires(long, 902, free) // there is room for one again
 }
 
-// docs/SPEC.md D13.
+// docs/internals/SPEC.md D13.
 func grantOutlives(p *scenarioRun) {
 	a, b, k := p.enter(), p.enter(), p.key("k")
 	token := a.acquires(long, 1, k)
@@ -362,7 +362,7 @@ func grantOutlives(p *scenarioRun) {
 	b.releases(token, k)
 }
 
-// docs/SPEC.md D12: releases received before a disconnect take effect.
+// docs/internals/SPEC.md D12: releases received before a disconnect take effect.
 func releasesBeforeDisconnect(p *scenarioRun) {
 	a, b, k := p.enter(), p.enter(), p.key("k")
 	token := a.acquires(long, 1, k)
@@ -374,14 +374,14 @@ func releasesBeforeDisconnect(p *scenarioRun) {
 	b.isGranted(2, k)
 }
 
-// docs/SPEC.md D15.
+// docs/internals/SPEC.md D15.
 func aboveFloor(p *scenarioRun) {
 	if token := p.enter().acquires(long, 1, p.key("k")); token <= tokenFloor {
 		p.Fatalf("token %d is not above the floor", token)
 	}
 }
 
-// docs/SPEC.md D10.
+// docs/internals/SPEC.md D10.
 func waitsForEver(p *scenarioRun) {
 	a, b, k := p.enter(), p.enter(), p.key("k")
 	token := a.acquires(long, 1, k)
@@ -392,7 +392,7 @@ func waitsForEver(p *scenarioRun) {
 	b.isGranted(2, k)
 }
 
-// docs/SPEC.md D1, D2: at the cap a new key gets Busy whatever the wait, but a held one does not.
+// docs/internals/SPEC.md D1, D2: at the cap a new key gets Busy whatever the wait, but a held one does not.
 // An expired lock makes room.
 func fullTable(p *scenarioRun) {
 	a := p.enter()

@@ -15,7 +15,7 @@ import (
 	"ticketing/test/need"
 )
 
-// docs/SPEC.md D22: a signal stops the server within 5 s, with exit code 0. Waiters
+// docs/internals/SPEC.md D22: a signal stops the server within 5 s, with exit code 0. Waiters
 // are notified, and in-flight requests are answered.
 func TestSignalStopsTheServer(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {

@@ -10,7 +10,7 @@ import (
 	"ticketing/storage"
 )
 
-// docs/SPEC.md D21, D24: an unusable data directory gives exit code 1, its path and advice.
+// docs/internals/SPEC.md D21, D24: an unusable data directory gives exit code 1, its path and advice.
 func TestDataDirectoriesThatAreRefused(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
@@ -116,8 +116,8 @@ func contents(t *testing.T, dir string) string {
 	return list.String()
 }
 
-// docs/SPEC.md D19: locks and the token counter survive a restart. With --memory they do not, but
-// tokens still increase (docs/SPEC.md D15).
+// docs/internals/SPEC.md D19: locks and the token counter survive a restart. With --memory they do not, but
+// tokens still increase (docs/internals/SPEC.md D15).
 func TestWhatARestartKeeps(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	for _, tc := range []struct {
@@ -148,7 +148,7 @@ func TestWhatARestartKeeps(t *testing.T) {
 	}
 }
 
-// docs/SPEC.md D15: tokens start from the clock, even after a restart before the first grant.
+// docs/internals/SPEC.md D15: tokens start from the clock, even after a restart before the first grant.
 func TestARestartBeforeTheFirstGrantKeepsWhereTokensBegin(t *testing.T) {
 	dir := "--data-dir=" + filepath.Join(t.TempDir(), "data")
 	began := uint64(time.Now().UnixMicro())
@@ -161,7 +161,7 @@ func TestARestartBeforeTheFirstGrantKeepsWhereTokensBegin(t *testing.T) {
 	s.stop()
 }
 
-// docs/SPEC.md D15: --token-floor lifts the first token of a new store.
+// docs/internals/SPEC.md D15: --token-floor lifts the first token of a new store.
 func TestTokenFloor(t *testing.T) {
 	s := serve(t, "--memory", "--token-floor", "9000000000000000000")
 	if got := must(t)(s.connect().Ask(acquire(0, 60, 1, "k"))); got.Token != 9000000000000000001 {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// docs/SPEC.md D23: a wiped and recreated store is a different store. With or without --join, it
+// docs/internals/SPEC.md D23: a wiped and recreated store is a different store. With or without --join, it
 // does not vote until it has replaced the old one through the log.
 func TestAWipedDiskStaysOutUntilItIsReplaced(t *testing.T) {
 	for _, join := range []bool{true, false} {
@@ -90,7 +90,7 @@ func (c *trio) replaceWiped(wiped int) {
 	})
 }
 
-// docs/SPEC.md D24: a member whose data directory is not mounted refuses to start, and the others
+// docs/internals/SPEC.md D24: a member whose data directory is not mounted refuses to start, and the others
 // continue.
 func TestADirectoryThatIsNotMounted(t *testing.T) {
 	t.Parallel()
@@ -110,7 +110,7 @@ func TestADirectoryThatIsNotMounted(t *testing.T) {
 	c.wait("it is back", func() bool { return c.ready(n) })
 }
 
-// docs/SPEC.md D23: an outdated copy of a store is rejected, and the current one is accepted.
+// docs/internals/SPEC.md D23: an outdated copy of a store is rejected, and the current one is accepted.
 func TestAnOlderCopyOfAStoreIsRefused(t *testing.T) {
 	t.Parallel()
 	c := servingTrio(t)
@@ -148,7 +148,7 @@ func TestAnOlderCopyOfAStoreIsRefused(t *testing.T) {
 	c.grant("again")
 }
 
-// docs/SPEC.md D23: a second process on a copy of a store is rejected. On the same store it does
+// docs/internals/SPEC.md D23: a second process on a copy of a store is rejected. On the same store it does
 // not start.
 func TestTwoProcessesWithOneID(t *testing.T) {
 	t.Parallel()
@@ -171,7 +171,7 @@ func TestTwoProcessesWithOneID(t *testing.T) {
 	}
 }
 
-// docs/SPEC.md D23: two members with swapped volumes are rejected by name, and nothing is lost.
+// docs/internals/SPEC.md D23: two members with swapped volumes are rejected by name, and nothing is lost.
 func TestSwappedVolumes(t *testing.T) {
 	t.Parallel()
 	c := servingTrio(t)

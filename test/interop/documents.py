@@ -11,7 +11,7 @@ DOCUMENTED_WIRE3 = "127.0.0.1:5226"
 def examples(language: str, mark: str = "run") -> list[tuple[str, str]]:
     """(where, code) of each block of the language that is marked so."""
     found = []
-    for document in sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/*.md")]):
+    for document in sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")]):
         text = document.read_text()
         for block in re.finditer(rf"^```{language} {mark}\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
             line = text.count("\n", 0, block.start()) + 1

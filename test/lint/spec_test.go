@@ -12,7 +12,7 @@ import (
 )
 
 // specDocument has a row for each of the server's rules, with the tests that enforce it.
-const specDocument = "docs/SPEC.md"
+const specDocument = "docs/internals/SPEC.md"
 
 // specRows are the required rows.
 var specRows = slices.Concat(

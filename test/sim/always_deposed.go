@@ -142,7 +142,7 @@ func (a *alwaysDeposed) decided(h *host, answer exchange.Answer) {
 		return
 	}
 	sim.checks.stats.LateGrants++
-	if !o.term.inherited { // see "Log time" in docs/CONSENSUS.md
+	if !o.term.inherited { // see "Log time" in docs/internals/CONSENSUS.md
 		checkDeposed.failf("%v is deposed, but granted %v before its successor had confirmed the entry", h, o.request(h))
 	}
 	if o.Result == lockmodel.Granted && !o.stillHeld(h) {

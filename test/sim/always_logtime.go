@@ -9,7 +9,7 @@ import (
 
 // alwaysLogTime checks that no lease can expire early. From an answered batch to any later
 // effective entry, log time advances at most (1+ρ) times the real time between their stamps.
-// That need not hold for unanswered batches (docs/CONSENSUS.md, "Log time").
+// That need not hold for unanswered batches (docs/internals/CONSENSUS.md, "Log time").
 type alwaysLogTime struct {
 	stampedAt map[stampKey]Time
 	// ahead is log time - (1+ρ) × real time of each slot, by slot-1; of what

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Check names what found a failure. docs/SIMULATOR.md describes each.
+// Check names what found a failure. docs/internals/SIMULATOR.md describes each.
 type Check string
 
 const (

@@ -33,7 +33,7 @@ func TestTheScheduleIsOfTheSeedAlone(t *testing.T) {
 }
 
 func TestEveryFaultAndCheckerIsInTheDocument(t *testing.T) {
-	text, err := os.ReadFile("../../docs/SIMULATOR.md")
+	text, err := os.ReadFile("../../docs/internals/SIMULATOR.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func TestEveryFaultAndCheckerIsInTheDocument(t *testing.T) {
 	}
 	for _, name := range names {
 		if !strings.Contains(string(text), "`"+name+"`") {
-			t.Errorf("docs/SIMULATOR.md does not name %s", name)
+			t.Errorf("docs/internals/SIMULATOR.md does not name %s", name)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"ticketing/jepsen/record"
 )
 
-// trace always hashes the events of a run, and formats them on demand. docs/SIMULATOR.md has
+// trace always hashes the events of a run, and formats them on demand. docs/internals/SIMULATOR.md has
 // the legend.
 type trace struct {
 	hash   uint64

@@ -6,11 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 )
-
-// SecretsChallenge is the WWW-Authenticate header of a server that accepts client secrets.
-const SecretsChallenge = `Bearer realm="clients"`
 
 // authMiddleware requires an admin token or, with a rights file, a client secret. If there
 // are neither, it requires a known Host instead, which defeats DNS rebinding.
@@ -71,7 +69,7 @@ func (a *authMiddleware) reject(w http.ResponseWriter, r *http.Request) {
 	}
 	challenge, wanted := "Bearer", "the admin token"
 	if a.clients != nil {
-		challenge, wanted = SecretsChallenge, "the client secret or admin token"
+		challenge, wanted = api.SecretsChallenge, "the client secret or admin token"
 	}
 	w.Header().Set("WWW-Authenticate", challenge)
 	http.Error(w, wanted+" is missing or wrong", http.StatusUnauthorized)

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"testing"
 
+	"ticketing/internal/api"
 	"ticketing/test/browser"
 )
 
@@ -23,11 +24,11 @@ var pages = flag.String("pages", "", "directory that keeps pictures of the page"
 // fakeServer is a server whose responses the test sets.
 type fakeServer struct {
 	mu       sync.Mutex
-	status   Status
+	status   api.Status
 	err      error
-	held     []Lock
-	queue    []Waiter
-	history  []EndedLock
+	held     []api.Lock
+	queue    []api.Waiter
+	history  []api.EndedLock
 	rates    []Rate
 	asked    Query
 	released []Release
@@ -39,8 +40,8 @@ func (s *fakeServer) serve(t *testing.T, tokens ...string) *httptest.Server {
 	t.Helper()
 	cfg := Config{Source: Source{
 		Ready: func(context.Context) error { return nil }, Status: s.getStatus, Locks: s.list,
-		Waiters: func(context.Context, Query) ([]Waiter, error) { return s.queue, nil },
-		History: func(context.Context, Query) ([]EndedLock, error) { return s.history, nil },
+		Waiters: func(context.Context, Query) ([]api.Waiter, error) { return s.queue, nil },
+		History: func(context.Context, Query) ([]api.EndedLock, error) { return s.history, nil },
 		Rates:   func() []Rate { return s.rates },
 		Release: s.release,
 	}}
@@ -54,7 +55,7 @@ func (s *fakeServer) serve(t *testing.T, tokens ...string) *httptest.Server {
 	return server
 }
 
-func (s *fakeServer) getStatus(context.Context) (Status, error) {
+func (s *fakeServer) getStatus(context.Context) (api.Status, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	status := s.status
@@ -62,12 +63,12 @@ func (s *fakeServer) getStatus(context.Context) (Status, error) {
 	return status, s.err
 }
 
-func (s *fakeServer) list(_ context.Context, q Query) ([]Lock, error) {
+func (s *fakeServer) list(_ context.Context, q Query) ([]api.Lock, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.asked = q
 	found := slices.Clone(s.held)
-	found = slices.DeleteFunc(found, func(l Lock) bool {
+	found = slices.DeleteFunc(found, func(l api.Lock) bool {
 		return !q.Matches(l.Key) || q.Waited && l.Waiters == 0
 	})
 	slices.SortFunc(found, q.Compare)
@@ -79,7 +80,7 @@ func (s *fakeServer) release(_ context.Context, r Release) error {
 	defer s.mu.Unlock()
 	s.released = append(s.released, r)
 	if s.refusal == nil {
-		s.held = slices.DeleteFunc(s.held, func(l Lock) bool { return l.Key == r.Key && l.Token == r.Token })
+		s.held = slices.DeleteFunc(s.held, func(l api.Lock) bool { return l.Key == r.Key && l.Token == r.Token })
 	}
 	return s.refusal
 }
@@ -95,9 +96,9 @@ func behind(n uint64) *uint64 { return &n }
 
 // standalone is a standalone server without locks.
 func standalone() *fakeServer {
-	return &fakeServer{status: Status{Version: "v1.0.0", Mode: "single", Node: 1, Role: "single", Leader: "127.0.0.1:5225", Ready: true,
+	return &fakeServer{status: api.Status{Version: "v1.0.0", Mode: "single", Node: 1, Role: "single", Leader: "127.0.0.1:5225", Ready: true,
 		Durable: true, LastToken: 1_796_104_097_224_248, UptimeS: 40_000,
-		Members: []Member{{Node: 1, Client: "127.0.0.1:5225", Role: "single", Up: true, Lag: behind(0)}}}}
+		Members: []api.Member{{Node: 1, Client: "127.0.0.1:5225", Role: "single", Up: true, Lag: behind(0)}}}}
 }
 
 // nasty is a key with markup, script and control characters.
@@ -173,9 +174,9 @@ func TestNothingIsHeldInABrowser(t *testing.T) {
 // A key is displayed as text and never interpreted.
 func TestANastyKeyInABrowser(t *testing.T) {
 	s := standalone()
-	s.held = []Lock{{Key: nasty, Token: 1<<64 - 1, Owner: 1 << 63, HeldS: 61, RemainingS: 9, Waiters: 2}}
+	s.held = []api.Lock{{Key: nasty, Token: 1<<64 - 1, Owner: 1 << 63, HeldS: 61, RemainingS: 9, Waiters: 2}}
 	remaining := 75.0
-	s.queue = []Waiter{{Owner: 5, RemainingS: &remaining}, {Client: Client{Note: nasty}}}
+	s.queue = []api.Waiter{{Owner: 5, RemainingS: &remaining}, {Client: api.Client{Note: nasty}}}
 	p, server := open(t, s, browser.View{Width: 1280, Height: 900, Before: "window.alert = () => { throw new Error('alert') };"})
 	rows(p, 1)
 	const shown = `<img/src=x/onerror=alert(1)></td><script>alert(2)</script>"'` + "`${x}" + `\x1b[31m\x00\u{202e}gnp\u{200b}`
@@ -212,10 +213,10 @@ func TestANastyKeyInABrowser(t *testing.T) {
 }
 
 // many returns n locks; the even ones have waiters.
-func many(n int) []Lock {
-	var list []Lock
+func many(n int) []api.Lock {
+	var list []api.Lock
 	for i := range n {
-		list = append(list, Lock{Key: fmt.Sprintf("job/%04d", i), Token: uint64(i + 1), Owner: uint64(i), HeldS: float64(n - i), RemainingS: 30, Limit: 1, Waiters: (i + 1) % 2})
+		list = append(list, api.Lock{Key: fmt.Sprintf("job/%04d", i), Token: uint64(i + 1), Owner: uint64(i), HeldS: float64(n - i), RemainingS: 30, Limit: 1, Waiters: (i + 1) % 2})
 	}
 	return list
 }
@@ -256,7 +257,7 @@ func TestSortingAndFilteringInABrowser(t *testing.T) {
 // The dialog opens with the focus on Cancel, Escape closes it, and the focus returns.
 func TestAReleaseByKeyboardInABrowser(t *testing.T) {
 	s := standalone()
-	s.held = []Lock{{Key: "a/one", Token: 8, HeldS: 3, RemainingS: 30, Limit: 1}, {Key: "b/two", Token: 9, HeldS: 2, RemainingS: 30, Limit: 1}}
+	s.held = []api.Lock{{Key: "a/one", Token: 8, HeldS: 3, RemainingS: 30, Limit: 1}, {Key: "b/two", Token: 9, HeldS: 2, RemainingS: 30, Limit: 1}}
 	p, server := open(t, s, wide)
 	rows(p, 2)
 	focused := func() (s string) {
@@ -345,7 +346,7 @@ func TestProblemsAreShownInABrowser(t *testing.T) {
 	rows(p, 2)
 	s.change(func() { s.status.Ready, s.status.NotReady = false, "the server is stopping" })
 	awaitText(p, "#notice", "not ready (the server is stopping): nobody gets a lock")
-	s.change(func() { s.status.Members = []Member{{Node: 1, DownS: 7500}} })
+	s.change(func() { s.status.Members = []api.Member{{Node: 1, DownS: 7500}} })
 	awaitText(p, "#since", "(2 h 05 m ago)")
 	// A tab in the background keeps its title up to date.
 	const hide = "Object.defineProperty(document, 'hidden', {value: %t, configurable: true}); document.dispatchEvent(new Event('visibilitychange'))"
@@ -381,7 +382,7 @@ func trio(self int, role string) *fakeServer {
 	s.status.Leader, s.status.LeaderHTTP = "10.0.0.2:5225", "10.0.0.2:5280"
 	s.status.Members = nil
 	for n := 1; n <= 3; n++ {
-		m := Member{Node: n, Client: fmt.Sprintf("10.0.0.%d:5225", n), HTTP: fmt.Sprintf("10.0.0.%d:5280", n), Up: true}
+		m := api.Member{Node: n, Client: fmt.Sprintf("10.0.0.%d:5225", n), HTTP: fmt.Sprintf("10.0.0.%d:5280", n), Up: true}
 		if n == self {
 			m.Role, m.Lag = role, behind(0)
 		}
@@ -422,7 +423,7 @@ func TestSickMembersInABrowser(t *testing.T) {
 	awaitText(p, "#notice", "Nodes 1 and 3 do not reach each other: locks still work, but not if another node fails")
 	awaitText(p, "#nodes", "no link to 1")
 	awaitText(p, "#nodes", "no link to 3")
-	s.change(func() { s.status.Members[2].Condition = ConditionDiskHung })
+	s.change(func() { s.status.Members[2].Condition = api.ConditionDiskHung })
 	awaitText(p, "#notice", "The disk of node 3 hangs")
 	awaitText(p, "#nodes", "disk hangs")
 	picture(p, "sick-members")

@@ -7,19 +7,20 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/internal/api"
 	"ticketing/test/browser"
 )
 
 // sharedKeys has a semaphore with two holders, and a set of two keys.
 func sharedKeys(semaphore string) *fakeServer {
 	s := standalone()
-	s.held = []Lock{
+	s.held = []api.Lock{
 		{Key: "from", Token: 6, Keys: 2, Limit: 1}, {Key: "to", Token: 6, Keys: 2, Limit: 1},
-		{Key: semaphore, Token: 7, Limit: 2, Place: new(0), Waiters: 1, Client: Client{"train@gpu-1 pid 7", "192.0.2.1:4001", "ml"}},
-		{Key: semaphore, Token: 8, Limit: 2, Place: new(1), Waiters: 1, Client: Client{Address: "192.0.2.2:4002"}},
+		{Key: semaphore, Token: 7, Limit: 2, Place: new(0), Waiters: 1, Client: api.Client{"train@gpu-1 pid 7", "192.0.2.1:4001", "ml"}},
+		{Key: semaphore, Token: 8, Limit: 2, Place: new(1), Waiters: 1, Client: api.Client{Address: "192.0.2.2:4002"}},
 	}
-	s.queue = []Waiter{{Owner: 5, Detached: true, Limit: 1}, {Client: Client{Note: "reader"}}}
-	s.history = []EndedLock{{Key: semaphore, Reason: "expired", EndedAt: time.Now().AddDate(0, 0, -2), HeldS: 61, Waiters: 2, WaitedS: 30}}
+	s.queue = []api.Waiter{{Owner: 5, Detached: true, Limit: 1}, {Client: api.Client{Note: "reader"}}}
+	s.history = []api.EndedLock{{Key: semaphore, Reason: "expired", EndedAt: time.Now().AddDate(0, 0, -2), HeldS: 61, Waiters: 2, WaitedS: 30}}
 	return s
 }
 

@@ -11,15 +11,17 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"ticketing/internal/api"
 )
 
 // fakeSource returns canned responses.
 type fakeSource struct {
 	err   error
 	asked Query
-	locks []Lock
+	locks []api.Lock
 
-	waiters  []Waiter
+	waiters  []api.Waiter
 	askedFor string // key and limit
 }
 
@@ -27,13 +29,13 @@ func (f *fakeSource) source() Source {
 	return Source{
 		Ready:   func(context.Context) error { return f.err },
 		Metrics: func(_ context.Context, w io.Writer) { _, _ = io.WriteString(w, "ticketd_x 1\n") },
-		Status:  func(context.Context) (Status, error) { return Status{Mode: "single"}, f.err },
-		Locks: func(_ context.Context, q Query) ([]Lock, error) {
+		Status:  func(context.Context) (api.Status, error) { return api.Status{Mode: "single"}, f.err },
+		Locks: func(_ context.Context, q Query) ([]api.Lock, error) {
 			f.asked = q
 			return f.locks, f.err
 		},
-		History: func(context.Context, Query) ([]EndedLock, error) { return nil, f.err },
-		Waiters: func(_ context.Context, q Query) ([]Waiter, error) {
+		History: func(context.Context, Query) ([]api.EndedLock, error) { return nil, f.err },
+		Waiters: func(_ context.Context, q Query) ([]api.Waiter, error) {
 			f.askedFor = fmt.Sprint(q.Key, " ", q.Limit)
 			return f.waiters, f.err
 		},
@@ -92,9 +94,9 @@ func TestSourcesGetATimeLimit(t *testing.T) {
 	h := Handler(Config{Source: Source{
 		Ready:   func(ctx context.Context) error { note(ctx); return nil },
 		Metrics: func(ctx context.Context, _ io.Writer) { note(ctx) },
-		Status:  func(ctx context.Context) (Status, error) { note(ctx); return Status{}, nil },
-		Locks:   func(ctx context.Context, _ Query) ([]Lock, error) { note(ctx); return nil, nil },
-		Waiters: func(ctx context.Context, _ Query) ([]Waiter, error) { note(ctx); return nil, nil },
+		Status:  func(ctx context.Context) (api.Status, error) { note(ctx); return api.Status{}, nil },
+		Locks:   func(ctx context.Context, _ Query) ([]api.Lock, error) { note(ctx); return nil, nil },
+		Waiters: func(ctx context.Context, _ Query) ([]api.Waiter, error) { note(ctx); return nil, nil },
 	}})
 	for _, path := range []string{"/readyz", "/metrics", "/status", "/locks", "/locks/waiters?key=k"} {
 		get(t, h, path)
@@ -124,7 +126,7 @@ func TestJSON(t *testing.T) {
 			t.Errorf("no %s: %q", list, body)
 		}
 	}
-	f.locks = []Lock{{Key: `"<&`, Token: 1<<64 - 1, Owner: 1 << 63, HeldS: 1.5}}
+	f.locks = []api.Lock{{Key: `"<&`, Token: 1<<64 - 1, Owner: 1 << 63, HeldS: 1.5}}
 	var got []map[string]any
 	_, body := get(t, h, "/locks")
 	if err := json.Unmarshal([]byte(body), &got); err != nil {
@@ -168,7 +170,7 @@ func TestQueries(t *testing.T) {
 
 func TestWaitersQuery(t *testing.T) {
 	remaining := 2.5
-	f := &fakeSource{waiters: []Waiter{{Owner: 1 << 63, RemainingS: &remaining}, {Owner: 7}}}
+	f := &fakeSource{waiters: []api.Waiter{{Owner: 1 << 63, RemainingS: &remaining}, {Owner: 7}}}
 	h := Handler(Config{Source: f.source()})
 	code, body := get(t, h, "/locks/waiters?key=a%26b")
 	var got []map[string]any
@@ -192,7 +194,7 @@ func TestWaitersQuery(t *testing.T) {
 func TestListsWaitForEachOther(t *testing.T) {
 	began, goOn := make(chan struct{}, 2), make(chan struct{})
 	source := (&fakeSource{}).source()
-	source.Locks = func(context.Context, Query) ([]Lock, error) {
+	source.Locks = func(context.Context, Query) ([]api.Lock, error) {
 		began <- struct{}{}
 		<-goOn
 		return nil, nil

@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/http"
 	"testing"
+
+	"ticketing/internal/api"
 )
 
 // pipeServer is the whole HTTP server on in-memory connections, for use with synctest.
@@ -58,11 +60,11 @@ func (s *pipeServer) get(c net.Conn, path, userAgent string) *http.Response {
 
 // clusterStatus is node 1's view. Each letter is a member: up, down, learner, behind,
 // stopping, with a hung disk, with a lost store (x), or of a release.
-func clusterStatus(members string) Status {
-	s := Status{Mode: "cluster", Node: 1, Role: "follower", Ready: members[0] == 'u', NotReady: "no leader"}
+func clusterStatus(members string) api.Status {
+	s := api.Status{Mode: "cluster", Node: 1, Role: "follower", Ready: members[0] == 'u', NotReady: "no leader"}
 	for i, state := range members {
-		s.Members = append(s.Members, Member{Node: i + 1, Up: state != 'd', Role: map[rune]string{'l': "learner"}[state], Unreported: state == 'r',
-			Condition: map[rune]string{'b': ConditionBehind, 's': ConditionStopping, 'h': ConditionDiskHung, 'x': ConditionStoreLost}[state]})
+		s.Members = append(s.Members, api.Member{Node: i + 1, Up: state != 'd', Role: map[rune]string{'l': "learner"}[state], Unreported: state == 'r',
+			Condition: map[rune]string{'b': api.ConditionBehind, 's': api.ConditionStopping, 'h': api.ConditionDiskHung, 'x': api.ConditionStoreLost}[state]})
 	}
 	return s
 }

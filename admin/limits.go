@@ -47,9 +47,6 @@ const (
 	// watchHeartbeat is how often a stream checks the node's health and writes a line.
 	watchHeartbeat = time.Second
 
-	// lagMaxEntries is how far a node may be behind before its table counts as stale.
-	lagMaxEntries = 1_000
-
 	// A Monitor takes a sample each sampleInterval, keeps an hour of them, and
 	// condenses them to at most ratesMax points.
 	sampleInterval = time.Second
@@ -59,6 +56,3 @@ const (
 	// grantsMaxPerSecond is beyond any server: tokens that rise faster were skipped.
 	grantsMaxPerSecond = 50e6
 )
-
-// RowsMax is the most rows that one response lists.
-const RowsMax = 10_000

@@ -6,12 +6,14 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"ticketing/internal/api"
 )
 
 // Monitor samples a server's status, so that an operator who comes later can see the last
 // hour's rates and when a problem began. It is safe for concurrent use.
 type Monitor struct {
-	status func(context.Context) (Status, error)
+	status func(context.Context) (api.Status, error)
 
 	mu           sync.Mutex
 	samples      []sample          // oldest first
@@ -37,13 +39,13 @@ type Rate struct {
 }
 
 // NewMonitor returns a Monitor whose Status and Rates are meant for a Source.
-func NewMonitor(status func(context.Context) (Status, error)) *Monitor {
+func NewMonitor(status func(context.Context) (api.Status, error)) *Monitor {
 	return &Monitor{status: status, downSince: map[int]time.Time{}}
 }
 
 // Run takes samples until stop is closed.
 func (m *Monitor) Run(stop <-chan struct{}) {
-	var before Status
+	var before api.Status
 	ticks := time.Tick(sampleInterval)
 	for begin := time.Now(); ; {
 		select {
@@ -60,9 +62,9 @@ func (m *Monitor) Run(stop <-chan struct{}) {
 	}
 }
 
-func newSample(before, now *Status, begin, end time.Time) sample {
+func newSample(before, now *api.Status, begin, end time.Time) sample {
 	s := sample{begin: begin, end: end, grants: now.LastToken - before.LastToken, waits: now.WaitsTotal - before.WaitsTotal}
-	s.known = before.Ready && now.Ready && !before.catchingUp() && float64(s.grants) < grantsMaxPerSecond*end.Sub(begin).Seconds()
+	s.known = before.Ready && now.Ready && !before.CatchingUp() && float64(s.grants) < grantsMaxPerSecond*end.Sub(begin).Seconds()
 	return s
 }
 
@@ -106,10 +108,10 @@ func average(samples []sample) Rate {
 }
 
 // Status returns the current status, with Member.DownS, SurvivesLoss and Problem filled in.
-func (m *Monitor) Status(ctx context.Context) (Status, error) {
+func (m *Monitor) Status(ctx context.Context) (api.Status, error) {
 	s, err := m.status(ctx)
 	if err != nil {
-		return Status{}, err
+		return api.Status{}, err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -123,13 +125,13 @@ func (m *Monitor) Status(ctx context.Context) (Status, error) {
 			m.downSince[member.Node] = time.Now()
 		}
 	}
-	s.SurvivesLoss, s.Problem = s.Ready && Assess(s.Members).SurvivesLoss, diagnose(&s)
+	s.SurvivesLoss, s.Problem = s.Ready && api.Assess(s.Members).SurvivesLoss, diagnose(&s)
 	m.date(s.Problem)
 	return s, nil
 }
 
 // date gives an age to a problem that no Member.DownS measures, such as a broken link.
-func (m *Monitor) date(p *Problem) {
+func (m *Monitor) date(p *api.Problem) {
 	if p == nil {
 		m.problem = ""
 		return

@@ -6,12 +6,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"ticketing/internal/api"
 )
 
 // monitored runs a Monitor for so many seconds, on a status that depends on the second.
-func monitored(t *testing.T, seconds time.Duration, at func(second uint64) Status) *Monitor {
+func monitored(t *testing.T, seconds time.Duration, at func(second uint64) api.Status) *Monitor {
 	began := time.Now()
-	m := NewMonitor(func(context.Context) (Status, error) { return at(uint64(time.Since(began) / time.Second)), nil })
+	m := NewMonitor(func(context.Context) (api.Status, error) { return at(uint64(time.Since(began) / time.Second)), nil })
 	go m.Run(t.Context().Done())
 	time.Sleep(seconds * time.Second)
 	synctest.Wait()
@@ -20,14 +22,14 @@ func monitored(t *testing.T, seconds time.Duration, at func(second uint64) Statu
 
 func TestRatesCoverAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		rates := monitored(t, 4001, func(second uint64) Status {
+		rates := monitored(t, 4001, func(second uint64) api.Status {
 			s := clusterStatus("uuu")
 			s.LastToken, s.WaitsTotal, s.Ready = 7*second, 2*second, second != 1005
 			if second > 2005 {
 				s.LastToken += 1e12 // a token floor
 			}
 			if second == 3005 {
-				s.Members[0].Lag = new(uint64(lagMaxEntries + 1))
+				s.Members[0].Lag = new(uint64(api.LagMaxEntries + 1))
 			}
 			return s
 		}).Rates()
@@ -65,7 +67,7 @@ func TestProblemSaysWhatAndSinceWhen(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			list := strings.Fields(phases)
-			m := monitored(t, time.Duration(100*len(list)-50), func(second uint64) Status { return clusterStatus(list[second/100]) })
+			m := monitored(t, time.Duration(100*len(list)-50), func(second uint64) api.Status { return clusterStatus(list[second/100]) })
 			s, _ := m.Status(t.Context())
 			if p := s.Problem; (p == nil) != (want.text == "") || p != nil && (p.ForS != want.forS || !strings.HasPrefix(p.What+": "+p.Meaning, want.text)) {
 				t.Errorf("%s: %+v", phases, p)

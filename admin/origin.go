@@ -6,11 +6,9 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-)
 
-// ChangeHeader must be 1 in each request that changes something. A page of another
-// site cannot make a browser send it.
-const ChangeHeader = "Ticketd-Admin"
+	"ticketing/internal/api"
+)
 
 // requireSameOrigin rejects requests that a page of another site may have caused.
 func requireSameOrigin(hosts []string, next http.HandlerFunc) http.HandlerFunc {
@@ -25,8 +23,8 @@ func requireSameOrigin(hosts []string, next http.HandlerFunc) http.HandlerFunc {
 
 // csrfReason returns why r may be forged, or "".
 func csrfReason(r *http.Request, hosts []string) string {
-	if r.Header.Get(ChangeHeader) != "1" {
-		return "missing required header " + ChangeHeader + ": 1"
+	if r.Header.Get(api.ChangeHeader) != "1" {
+		return "missing required header " + api.ChangeHeader + ": 1"
 	}
 	return CrossSiteReason(r, hosts)
 }

@@ -4,35 +4,27 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"ticketing/internal/api"
 )
 
-// Problem explains the worst thing that a node knows to be wrong. The texts are for
-// people and may change.
-type Problem struct {
-	Title   string `json:"title"` // short enough for a browser tab
-	What    string `json:"what"`
-	Meaning string `json:"meaning"`
-	// ForS is how long this node has seen it.
-	ForS float64 `json:"for_s"`
-}
-
 // diagnose returns nil if all is well.
-func diagnose(s *Status) *Problem {
+func diagnose(s *api.Status) *api.Problem {
 	if !s.Ready {
 		return outage(s)
 	}
 	if s.Mode == "single" {
 		return nil
 	}
-	a := Assess(s.Members)
+	a := api.Assess(s.Members)
 	switch {
 	case a.Doubt != "":
-		return &Problem{Title: "Health unknown", What: capitalize(a.Doubt), Meaning: "locks work, but might not if a node fails. " +
+		return &api.Problem{Title: "Health unknown", What: capitalize(a.Doubt), Meaning: "locks work, but might not if a node fails. " +
 			"Members of an older release do not report their health; \"ticket status\" asks them."}
 	case a.Faults == nil:
 		return nil
 	}
-	p := &Problem{Title: capitalize(a.Faults[0].Title), What: capitalize(a.Summary()), ForS: a.Faults[0].forS,
+	p := &api.Problem{Title: capitalize(a.Faults[0].Title), What: capitalize(a.Summary()), ForS: a.Faults[0].ForS,
 		Meaning: "locks still work, but not if another node fails."}
 	if a.SurvivesLoss {
 		p.Meaning = "locks still work, even if another node fails."
@@ -42,9 +34,9 @@ func diagnose(s *Status) *Problem {
 
 func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 
-func outage(s *Status) *Problem {
-	silent := slices.DeleteFunc(slices.Clone(s.Members), func(m Member) bool { return m.Up || m.Node == s.Node })
-	p := &Problem{Title: "Not ready", What: "This node is not ready (" + s.NotReady + ")", ForS: s.self().DownS}
+func outage(s *api.Status) *api.Problem {
+	silent := slices.DeleteFunc(slices.Clone(s.Members), func(m api.Member) bool { return m.Up || m.Node == s.Node })
+	p := &api.Problem{Title: "Not ready", What: "This node is not ready (" + s.NotReady + ")", ForS: s.Self().DownS}
 	switch missing := len(silent) - (len(s.Members)-1)/2; {
 	case s.Mode == "single":
 		p.Meaning = "nobody gets a lock until it is."

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 	"ticketing/internal/timetext"
 )
@@ -38,19 +39,19 @@ func (q *Query) Matches(key string) bool {
 }
 
 // orders are the values of sort=. A leading minus reverses one.
-var orders = map[string]func(a, b Lock) int{
-	"key":       func(a, b Lock) int { return cmp.Compare(a.Key, b.Key) },
-	"holder":    func(a, b Lock) int { return cmp.Compare(cmp.Or(a.Note, a.Address), cmp.Or(b.Note, b.Address)) },
-	"held":      func(a, b Lock) int { return cmp.Compare(b.Token, a.Token) },
-	"remaining": func(a, b Lock) int { return cmp.Compare(a.RemainingS, b.RemainingS) },
-	"waiters":   func(a, b Lock) int { return cmp.Compare(a.Waiters, b.Waiters) },
+var orders = map[string]func(a, b api.Lock) int{
+	"key":       func(a, b api.Lock) int { return cmp.Compare(a.Key, b.Key) },
+	"holder":    func(a, b api.Lock) int { return cmp.Compare(cmp.Or(a.Note, a.Address), cmp.Or(b.Note, b.Address)) },
+	"held":      func(a, b api.Lock) int { return cmp.Compare(b.Token, a.Token) },
+	"remaining": func(a, b api.Lock) int { return cmp.Compare(a.RemainingS, b.RemainingS) },
+	"waiters":   func(a, b api.Lock) int { return cmp.Compare(a.Waiters, b.Waiters) },
 }
 
 // ContendedFirst is the Sort that lists the longest queues first.
 const ContendedFirst = "-waiters"
 
 // Compare orders locks by q.Sort, and equal ones oldest first.
-func (q *Query) Compare(a, b Lock) int {
+func (q *Query) Compare(a, b api.Lock) int {
 	order := 0
 	if name, reversed := strings.CutPrefix(q.Sort, "-"); reversed {
 		order = orders[name](b, a)
@@ -68,8 +69,8 @@ type params struct {
 }
 
 var (
-	locksParams   = params{names: []string{"key", "prefix", "contains", "waited", "held_for", "sort", "limit", "after"}, limitMax: RowsMax}
-	historyParams = params{names: []string{"key", "prefix", "contains", "limit"}, limitMax: RowsMax}
+	locksParams   = params{names: []string{"key", "prefix", "contains", "waited", "held_for", "sort", "limit", "after"}, limitMax: api.RowsMax}
+	historyParams = params{names: []string{"key", "prefix", "contains", "limit"}, limitMax: api.RowsMax}
 	waitersParams = params{names: []string{"key", "limit"}, needsKey: true, limitMax: waitersMax}
 	watchParams   = params{names: []string{"key"}, needsKey: true}
 	releaseParams = params{names: []string{"key", "token"}, needsKey: true}

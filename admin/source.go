@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 )
 
@@ -15,18 +16,18 @@ type Source struct {
 	// Metrics writes the Prometheus text.
 	Metrics func(ctx context.Context, w io.Writer)
 	// Status and Rates are those of a Monitor.
-	Status func(ctx context.Context) (Status, error)
+	Status func(ctx context.Context) (api.Status, error)
 	Rates  func() []Rate
 
 	// Locks lists holders in the order of q.Compare.
-	Locks func(ctx context.Context, q Query) ([]Lock, error)
+	Locks func(ctx context.Context, q Query) ([]api.Lock, error)
 	// Waiters lists the queue of q.Key in the order of arrival.
-	Waiters func(ctx context.Context, q Query) ([]Waiter, error)
+	Waiters func(ctx context.Context, q Query) ([]api.Waiter, error)
 	// History lists notable locks that have ended, newest first.
-	History func(ctx context.Context, q Query) ([]EndedLock, error)
+	History func(ctx context.Context, q Query) ([]api.EndedLock, error)
 	// Watch returns the holders of q.Key and, until stop, calls notify for each later
 	// change, one call at a time. An EventStale means that changes were missed.
-	Watch func(ctx context.Context, q Query, notify func(Event)) (holders []Lock, stop func(), err error)
+	Watch func(ctx context.Context, q Query, notify func(api.Event)) (holders []api.Lock, stop func(), err error)
 
 	// The rest make a change through the log, and return once it is applied. An error
 	// other than *NotLeaderError, *ConflictError or ErrForeignSet may mean that the outcome

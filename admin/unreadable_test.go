@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"ticketing/internal/api"
 )
 
 // withBody gives r a body. A chunked one does not announce its length.
@@ -107,13 +109,13 @@ func TestHeldForTakesDays(t *testing.T) {
 
 func TestResponsesCannotControlATerminal(t *testing.T) {
 	const key, escaped = "é\u009b2J\u202e", `"é\u009b2J\u202e"`
-	h := Handler(Config{Source: (&fakeSource{locks: []Lock{{Key: key}}}).source()})
+	h := Handler(Config{Source: (&fakeSource{locks: []api.Lock{{Key: key}}}).source()})
 	if _, body := get(t, h, "/locks"); !strings.Contains(body, escaped) {
 		t.Errorf("/locks: %q", body)
 	}
 	w := httptest.NewRecorder()
 	watcher := &stream{handler: &handler{auth: newAuthMiddleware(&Config{})}, w: w, r: request("GET", "/"), query: Query{Key: key}}
-	watcher.send(Event{Kind: EventState})
+	watcher.send(api.Event{Kind: api.EventState})
 	if !strings.Contains(w.Body.String(), escaped) {
 		t.Errorf("/locks/watch: %q", w.Body)
 	}

@@ -7,26 +7,10 @@ import (
 	"net/http"
 	"time"
 
+	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 	"ticketing/internal/safejson"
 )
-
-// The kinds of Event.
-const (
-	EventState   = "state"   // Holders replaces whatever was known
-	EventGranted = "granted" // to Holder
-	EventEnded   = "ended"   // Holder's lock, for Reason
-	EventStale   = "stale"   // for Reason, nothing is known until the next EventState
-)
-
-// Event is one line of /locks/watch.
-type Event struct {
-	Kind    string `json:"event"`
-	Key     string `json:"key"`
-	Holders []Lock `json:"holders,omitzero"`
-	Holder  Lock   `json:"holder,omitzero"`
-	Reason  string `json:"reason,omitzero"`
-}
 
 // watch streams a key's holders and their changes as JSON lines.
 func (h *handler) watch(w http.ResponseWriter, r *http.Request, q Query) {
@@ -48,7 +32,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, q Query) {
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	q.Limit = RowsMax
+	q.Limit = api.RowsMax
 	s := &stream{handler: h, w: w, r: r, query: q, end: cancel, ticks: time.Tick(watchHeartbeat)}
 	s.run(ctx)
 }
@@ -70,7 +54,7 @@ func (s *stream) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := s.follow(ctx); err != nil && ctx.Err() == nil && describe(err) != s.stale {
 			s.stale = describe(err)
-			s.send(Event{Kind: EventStale, Reason: s.stale})
+			s.send(api.Event{Kind: api.EventStale, Reason: s.stale})
 		}
 		select {
 		case <-s.ticks:
@@ -86,7 +70,7 @@ func (s *stream) follow(ctx context.Context) error {
 	if err := s.checkFresh(ctx); err != nil {
 		return err
 	}
-	changes := &backlog{events: make(chan Event, watchBacklog)}
+	changes := &backlog{events: make(chan api.Event, watchBacklog)}
 	limited, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	holders, stop, err := s.source.Watch(limited, s.query, changes.add)
@@ -95,7 +79,7 @@ func (s *stream) follow(ctx context.Context) error {
 	}
 	defer stop()
 	s.stale = ""
-	s.send(Event{Kind: EventState, Holders: notNil(holders)})
+	s.send(api.Event{Kind: api.EventState, Holders: notNil(holders)})
 	for err == nil && ctx.Err() == nil {
 		select {
 		case e, open := <-changes.events:
@@ -121,7 +105,7 @@ func (s *stream) checkFresh(ctx context.Context) error {
 		return err
 	case !status.Ready:
 		return errors.New(status.NotReady)
-	case status.catchingUp():
+	case status.CatchingUp():
 		return errors.New("this node is catching up with the leader")
 	}
 	return nil
@@ -130,7 +114,7 @@ func (s *stream) checkFresh(ctx context.Context) error {
 // heartbeat lets the watcher tell a quiet key from a dead connection.
 func (s *stream) heartbeat() { s.writeLine(nil) }
 
-func (s *stream) send(e Event) {
+func (s *stream) send(e api.Event) {
 	e.Key = s.query.Key
 	line, err := safejson.Marshal(e)
 	if err != nil {
@@ -155,14 +139,14 @@ func (s *stream) writeLine(line []byte) {
 // backlog passes changes from the event loop to a stream without ever blocking. It
 // closes events at the first one that is missed.
 type backlog struct {
-	events chan Event
+	events chan api.Event
 	closed bool
 }
 
-func (b *backlog) add(e Event) {
+func (b *backlog) add(e api.Event) {
 	switch {
 	case b.closed:
-	case e.Kind == EventStale || len(b.events) == cap(b.events):
+	case e.Kind == api.EventStale || len(b.events) == cap(b.events):
 		b.closed = true
 		close(b.events)
 	default:

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/jepsen/record"
 	"ticketing/test/cluster"
 )
@@ -48,7 +48,7 @@ func (m *nemesis) checkWholeAfterCopies(ctx context.Context) {
 	if !m.copied.Swap(false) {
 		return
 	}
-	var of map[int]admin.Status
+	var of map[int]api.Status
 	links := allLinks(m.allNodes())
 	whole := func() bool {
 		of = m.statuses(ctx)

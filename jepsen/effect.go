@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 )
 
 // The functions of this file observe what a fault causes. They describe it in words,
@@ -67,11 +67,11 @@ func (m *nemesis) countedByProxies(k Kind) func() string {
 }
 
 // statuses has an entry for each node that answers.
-func (m *nemesis) statuses(ctx context.Context) map[int]admin.Status {
+func (m *nemesis) statuses(ctx context.Context) map[int]api.Status {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	of := map[int]admin.Status{}
+	of := map[int]api.Status{}
 	_ = each(m.allNodes(), func(n int) error {
 		s, err := m.cluster.Status(ctx, n)
 		mu.Lock()
@@ -85,11 +85,11 @@ func (m *nemesis) statuses(ctx context.Context) map[int]admin.Status {
 }
 
 // lostContact looks for a link whose receiver misses the sender, although that runs.
-func lostContact(of map[int]admin.Status, links [][2]int) string {
+func lostContact(of map[int]api.Status, links [][2]int) string {
 	for _, link := range links {
 		from, to := link[0], link[1]
 		switch _, runs := of[from]; {
-		case runs && slices.ContainsFunc(of[to].Members, func(m admin.Member) bool { return m.Node == from && !m.Up }):
+		case runs && slices.ContainsFunc(of[to].Members, func(m api.Member) bool { return m.Node == from && !m.Up }):
 			return fmt.Sprintf("node %d lost contact with node %d", to, from)
 		case of[from].Role == "leader" && of[to].Role == "candidate":
 			return fmt.Sprintf("node %d lost its leader, node %d", to, from)

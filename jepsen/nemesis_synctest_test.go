@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/jepsen/record"
 	"ticketing/test/cluster"
 )
@@ -141,12 +141,12 @@ func (f *fake) Sync() error {
 
 func (f *fake) Leader(context.Context) (int, error) { return f.leading, nil }
 
-func (f *fake) Status(_ context.Context, n int) (admin.Status, error) {
+func (f *fake) Status(_ context.Context, n int) (api.Status, error) {
 	if !f.Running(n) {
-		return admin.Status{}, errors.New("it is down")
+		return api.Status{}, errors.New("it is down")
 	}
-	s := admin.Status{Role: "follower", Digests: []admin.Digest{{Index: 1024, Hash: "h"}}}
-	s.Ready, s.Members = !f.numb, []admin.Member{{Node: f.leading, Up: !f.felt("cut") && !(f.damaged && f.felt("copy"))}}
+	s := api.Status{Role: "follower", Digests: []api.Digest{{Index: 1024, Hash: "h"}}}
+	s.Ready, s.Members = !f.numb, []api.Member{{Node: f.leading, Up: !f.felt("cut") && !(f.damaged && f.felt("copy"))}}
 	if n == f.leading && f.felt("revert") && !f.felt("wipe") {
 		s.Ready = f.gullible || f.stubborn && f.felt("start 1")
 	}

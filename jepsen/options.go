@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/workload"
 )
@@ -39,7 +39,7 @@ type Source func(start time.Time) (finish func(*record.Run) error, err error)
 type Cluster interface {
 	workload.Cluster
 	Leader(ctx context.Context) (int, error)
-	Status(ctx context.Context, n int) (admin.Status, error)
+	Status(ctx context.Context, n int) (api.Status, error)
 	Log(n int) string
 	// Sync returns when something more is on the disk under all nodes.
 	Sync() error

@@ -21,6 +21,7 @@ import (
 
 	"ticketing/admin"
 	"ticketing/client"
+	"ticketing/internal/api"
 	"ticketing/internal/caller"
 	"ticketing/internal/credentials"
 	"ticketing/proto"
@@ -34,7 +35,7 @@ type Node interface {
 	// Dial connects to the member with this index in Config.Members.
 	Dial(ctx context.Context, member int) (net.Conn, error)
 	// Locks reads this node's copy of the table.
-	Locks(ctx context.Context, q admin.Query) ([]admin.Lock, error)
+	Locks(ctx context.Context, q admin.Query) ([]api.Lock, error)
 }
 
 // State is what a Node knows of its cluster.

@@ -19,6 +19,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 	"ticketing/node/edge"
 	"ticketing/proto"
@@ -69,8 +70,8 @@ func (r *rig) State(context.Context) (State, error) { return *r.state.Load(), ni
 func (r *rig) BorrowDescriptor() bool               { return r.descriptors.Load() > 0 && r.descriptors.Add(-1) >= 0 }
 func (r *rig) ReturnDescriptor()                    { r.descriptors.Add(1) }
 
-func (r *rig) Locks(context.Context, admin.Query) ([]admin.Lock, error) {
-	return []admin.Lock{{Token: 4711, HeldS: 2, RemainingS: 3, Client: admin.Client{Note: "backup"}}}, nil
+func (r *rig) Locks(context.Context, admin.Query) ([]api.Lock, error) {
+	return []api.Lock{{Token: 4711, HeldS: 2, RemainingS: 3, Client: api.Client{Note: "backup"}}}, nil
 }
 
 func (r *rig) Dial(context.Context, int) (net.Conn, error) {

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"ticketing/admin"
 	"ticketing/client"
+	"ticketing/internal/api"
 	"ticketing/internal/safejson"
 )
 
@@ -28,7 +28,7 @@ type released struct {
 
 // holder has no token, with which a refused caller could release the lock.
 type holder struct {
-	admin.Client
+	api.Client
 	HeldS      float64 `json:"held_s"`
 	RemainingS float64 `json:"remaining_s"`
 	Holders    int     `json:"holders"`

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 )
 
 type historyFlags struct {
@@ -31,8 +31,8 @@ Examples:
 
 // Validate is called by the parser.
 func (f *historyFlags) Validate() error {
-	if f.Limit < 1 || f.Limit > admin.RowsMax {
-		return fmt.Errorf("--limit must be from 1 to %d", admin.RowsMax)
+	if f.Limit < 1 || f.Limit > api.RowsMax {
+		return fmt.Errorf("--limit must be from 1 to %d", api.RowsMax)
 	}
 	return nil
 }
@@ -47,7 +47,7 @@ func (f *historyFlags) Run(a *adminClient, out *output) error {
 	if f.Key != nil {
 		query.Set("key", string(*f.Key))
 	}
-	var ended []admin.EndedLock
+	var ended []api.EndedLock
 	body, err := a.ask(context.Background(), server, http.MethodGet, "/locks/history", query)
 	if err := cmp.Or(err, decode(server, body, &ended)); err != nil {
 		return a.explain(suggestUpgrade(err))
@@ -80,7 +80,7 @@ func suggestUpgrade(err error) error {
 }
 
 // historyTable has spaces only in its last column, for the sake of scripts.
-func historyTable(ended []admin.EndedLock) *table {
+func historyTable(ended []api.EndedLock) *table {
 	var t table
 	t.add(bold, "ENDED", "KEY", "TOKEN", "HELD", "WAITERS", "WAITED", "HOW", "HOLDER")
 	for _, e := range ended {

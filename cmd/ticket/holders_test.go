@@ -10,8 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"ticketing/admin"
 	"ticketing/client"
+	"ticketing/internal/api"
 )
 
 func TestARefusalNamesTheHolderIfThatIsKnown(t *testing.T) {
@@ -48,8 +48,8 @@ func TestARefusalNamesTheHolderIfThatIsKnown(t *testing.T) {
 func TestLockTableShowsLimitPlaceAndHolder(t *testing.T) {
 	for want, l := range map[string]heldLock{
 		" 1 - -":         {}, // from an older server
-		" 3 2 x:1":       {Holders: 1, Limit: 3, Place: new(2), Client: admin.Client{Address: "x:1"}},
-		` shared - "\a"`: {Holders: 1, Client: admin.Client{Note: "\a"}},
+		" 3 2 x:1":       {Holders: 1, Limit: 3, Place: new(2), Client: api.Client{Address: "x:1"}},
+		` shared - "\a"`: {Holders: 1, Client: api.Client{Note: "\a"}},
 	} {
 		if got := stable(lockTable([]heldLock{l}).render(false)); !strings.HasSuffix(got, want) {
 			t.Errorf("got %q, want it to end in %q", got, want)

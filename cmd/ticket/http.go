@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 )
 
 const (
@@ -103,7 +103,7 @@ func (a *adminClient) send(ctx context.Context, server url.URL, method string, t
 		return nil, err
 	}
 	if method != http.MethodGet {
-		request.Header.Set(admin.ChangeHeader, "1")
+		request.Header.Set(api.ChangeHeader, "1")
 	}
 	if token != nil {
 		request.Header.Set("Authorization", "Bearer "+string(token))
@@ -120,7 +120,7 @@ func (a *adminClient) send(ctx context.Context, server url.URL, method string, t
 		return nil, err
 	}
 	err = fmt.Errorf("%s: %s: %s", server.Host, answer.Status, strings.TrimSpace(string(body)))
-	return nil, responseError{err, answer.StatusCode, answer.Header.Get("WWW-Authenticate") == admin.SecretsChallenge}
+	return nil, responseError{err, answer.StatusCode, answer.Header.Get("WWW-Authenticate") == api.SecretsChallenge}
 }
 
 func readBody(server url.URL, stream io.ReadCloser) ([]byte, error) {

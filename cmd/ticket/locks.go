@@ -11,14 +11,14 @@ import (
 	"strconv"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/internal/safejson"
 )
 
-const locksPerPage = admin.RowsMax
+const locksPerPage = api.RowsMax
 
 // heldLock is a row of /locks.
-type heldLock admin.Lock
+type heldLock api.Lock
 
 // rawLock is such a row as it was sent, with the fields that only a newer server knows.
 type rawLock struct{ json.RawMessage }

@@ -5,7 +5,7 @@ import (
 	"context"
 	"sync"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 )
 
 // askUnreported completes s with the view of each member whose health the server does not
@@ -35,7 +35,7 @@ func (a *adminClient) askUnreported(s *serverStatus) {
 }
 
 // adoptView adds to members what m, which is one of them, says in its own status.
-func adoptView(members []admin.Member, m *admin.Member, view *serverStatus) {
+func adoptView(members []api.Member, m *api.Member, view *serverStatus) {
 	m.Up, m.Unreported = view.Ready, false
 	for i, seen := range view.Members {
 		if !seen.Up && seen.Node != m.Node {
@@ -46,14 +46,14 @@ func adoptView(members []admin.Member, m *admin.Member, view *serverStatus) {
 }
 
 // conditionOf also understands a member as a released server describes it.
-func conditionOf(m *admin.Member) string {
+func conditionOf(m *api.Member) string {
 	switch {
 	case m.Condition != "":
 		return m.Condition
 	case m.Role == "learner":
-		return admin.ConditionLearner
+		return api.ConditionLearner
 	case m.FarBehind():
-		return admin.ConditionBehind
+		return api.ConditionBehind
 	}
 	return ""
 }

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"ticketing/admin"
 	"ticketing/client"
+	"ticketing/internal/api"
 )
 
 func privateFile(t *testing.T, text string) string {
@@ -56,9 +56,9 @@ func TestTheSecretIsSentOverHTTPOnlyWhereItIsWanted(t *testing.T) {
 		addr, http, challenge string
 		sent                  bool
 	}{
-		{"127.0.0.1:5225", "", admin.SecretsChallenge, true},
-		{"192.0.2.1:5225", "192.0.2.1:5280", admin.SecretsChallenge, true},
-		{"192.0.2.1:5225", "", admin.SecretsChallenge, false},
+		{"127.0.0.1:5225", "", api.SecretsChallenge, true},
+		{"192.0.2.1:5225", "192.0.2.1:5280", api.SecretsChallenge, true},
+		{"192.0.2.1:5225", "", api.SecretsChallenge, false},
 		{"127.0.0.1:5225", "", "Bearer", false},
 	} {
 		synctest.Test(t, func(t *testing.T) {

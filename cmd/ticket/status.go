@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/internal/dial"
 )
 
@@ -26,13 +26,13 @@ type serverStatus struct {
 	LeaderHTTP string  `json:"leader_http"`
 	NotReady   string  `json:"not_ready"`
 	UptimeS    float64 `json:"uptime_s"`
-	Members    []admin.Member
+	Members    []api.Member
 	Rules      struct {
 		Active, Newest int
 		WaitingFor     string `json:"waiting_for"`
 	}
-	Places       *admin.Places // nil from the first release
-	SurvivesLoss *bool         `json:"survives_loss"` // nil from releases 1.0.0 and 1.1.0
+	Places       *api.Places // nil from the first release
+	SurvivesLoss *bool       `json:"survives_loss"` // nil from releases 1.0.0 and 1.1.0
 
 	// hasUncheckedDisk is set by askUnreported if some member does not check its own disk.
 	hasUncheckedDisk bool
@@ -85,7 +85,7 @@ func checkReady(a *adminClient, out *output) error {
 
 // verdict says in one line whether all is well.
 func (s *serverStatus) verdict() (textStyle, string) {
-	cluster := admin.Assess(s.Members)
+	cluster := api.Assess(s.Members)
 	switch {
 	case !s.Ready:
 		return red, "NOT READY: " + s.NotReady
@@ -102,9 +102,9 @@ func (s *serverStatus) verdict() (textStyle, string) {
 }
 
 // memberState is the column STATE.
-func (s *serverStatus) memberState(m *admin.Member) (textStyle, string) {
+func (s *serverStatus) memberState(m *api.Member) (textStyle, string) {
 	switch {
-	case m.Condition == admin.ConditionDiskHung, m.Condition == admin.ConditionStoreLost:
+	case m.Condition == api.ConditionDiskHung, m.Condition == api.ConditionStoreLost:
 		return red, m.Condition
 	case !m.Up && m.Node == s.Node:
 		return yellow, "unready"

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/internal/dial"
 )
 
@@ -106,11 +106,11 @@ func (w *watcher) handle(server url.URL, line []byte) error {
 	if len(line) == 0 {
 		return nil // a heartbeat
 	}
-	var e admin.Event
+	var e api.Event
 	if err := decode(server, line, &e); err != nil {
 		return err
 	}
-	if e.Kind == admin.EventStale {
+	if e.Kind == api.EventStale {
 		w.printStale(server.Host + ": " + e.Reason)
 	} else {
 		w.print(&e, json.RawMessage(line))
@@ -121,25 +121,25 @@ func (w *watcher) handle(server url.URL, line []byte) error {
 // printStale prints one line for an outage, however many attempts it takes.
 func (w *watcher) printStale(reason string) {
 	if !w.stale {
-		e := &admin.Event{Kind: admin.EventStale, Key: string(w.Key), Reason: reason}
+		e := &api.Event{Kind: api.EventStale, Key: string(w.Key), Reason: reason}
 		w.print(e, e)
 	}
 }
 
-func (w *watcher) print(e *admin.Event, asJSON any) {
-	w.stale = e.Kind == admin.EventStale
+func (w *watcher) print(e *api.Event, asJSON any) {
+	w.stale = e.Kind == api.EventStale
 	w.printed++
 	w.printErr = w.out.result(asJSON, "%s  %s\n", time.Now().Format(time.RFC3339), w.out.paint.as(describeEvent(e)))
 }
 
-func describeEvent(e *admin.Event) (textStyle, string) {
-	name := func(l admin.Lock) string { return fmt.Sprintf("%s, token %d", heldLock(l).holder(), l.Token) }
+func describeEvent(e *api.Event) (textStyle, string) {
+	name := func(l api.Lock) string { return fmt.Sprintf("%s, token %d", heldLock(l).holder(), l.Token) }
 	switch e.Kind {
-	case admin.EventGranted:
+	case api.EventGranted:
 		return green, "granted to " + name(e.Holder)
-	case admin.EventEnded:
+	case api.EventEnded:
 		return plain, fmt.Sprintf("%s after %.1fs: %s", e.Reason, e.Holder.HeldS, name(e.Holder))
-	case admin.EventState:
+	case api.EventState:
 		var names []string
 		for _, l := range e.Holders {
 			names = append(names, name(l))

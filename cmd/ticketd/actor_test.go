@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/proto"
 	"ticketing/test/cluster"
 	"ticketing/test/rawclient"
@@ -64,7 +64,7 @@ func (p *scenarioRun) waits(key string, want int) {
 	at := server{&cluster.Server{HTTP: p.http}, p.T}
 	for end := time.Now().Add(patience); ; time.Sleep(2 * time.Millisecond) {
 		_, body := at.get("/locks?prefix=" + key)
-		var locks []admin.Lock
+		var locks []api.Lock
 		if err := json.Unmarshal([]byte(body), &locks); err != nil {
 			p.Fatalf("%q: %v", body, err)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"ticketing/admin"
 	"ticketing/consensus"
+	"ticketing/internal/api"
 	"ticketing/lock"
 )
 
@@ -155,7 +156,7 @@ func readingJobs() []job {
 		listingJob("list contended first", usualCrowd, nodeWithReaders, admin.Query{Sort: admin.ContendedFirst, Limit: 100}),
 		{"list while its last locks end", usualTable, flat, listWhileItsLastLocksEnd},
 		{"watch", usualCrowd, flat, func(b *testing.B, n int, w *stopwatch) {
-			for s := (&subscription{node: nodeWithReaders(b, n).Node, query: admin.Query{Key: "k", Limit: admin.RowsMax}}); !s.done; {
+			for s := (&subscription{node: nodeWithReaders(b, n).Node, query: admin.Query{Key: "k", Limit: api.RowsMax}}); !s.done; {
 				w.time(s.visit)
 			}
 		}},
@@ -173,7 +174,7 @@ func readingJobs() []job {
 				m.submit(lock.AppendForce(nil, 0, uint64(i+1), numberedKey(i)))
 			}
 			m.settle()
-			w.time(func() { listHistory(m.Node, &admin.Query{Limit: admin.RowsMax}) })
+			w.time(func() { listHistory(m.Node, &admin.Query{Limit: api.RowsMax}) })
 		}},
 		{"mass expiry", usualTable, flat, massExpiry},
 	}

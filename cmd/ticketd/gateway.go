@@ -8,6 +8,7 @@ import (
 	"ticketing/admin"
 	"ticketing/client/gateway"
 	"ticketing/consensus"
+	"ticketing/internal/api"
 	"ticketing/lock"
 )
 
@@ -55,7 +56,7 @@ func (n gatewayNode) Dial(ctx context.Context, member int) (net.Conn, error) {
 	return l.server.DialGateway(ctx, consensus.NodeID(member+1))
 }
 
-func (n gatewayNode) Locks(ctx context.Context, q admin.Query) ([]admin.Lock, error) {
+func (n gatewayNode) Locks(ctx context.Context, q admin.Query) ([]api.Lock, error) {
 	return n.locks(ctx, q)
 }
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/test/cluster"
 )
 
@@ -105,11 +105,11 @@ func TestASickFollowerIsNotReadyAndTheOthersKnow(t *testing.T) {
 	c.awaitHealthy()
 	sick, _ := c.followers()
 	write(t, trigger(sick), "")
-	c.awaitSick(sick, admin.ConditionDiskHung, "the disk hangs")
+	c.awaitSick(sick, api.ConditionDiskHung, "the disk hangs")
 	c.must(os.Remove(trigger(sick)))
 	c.awaitHealthy()
 	c.must(os.RemoveAll(c.Dir(sick)))
-	c.awaitSick(sick, admin.ConditionStoreLost, "the store is lost")
+	c.awaitSick(sick, api.ConditionStoreLost, "the store is lost")
 	c.grant("served")
 	c.must(c.Kill(sick))
 }

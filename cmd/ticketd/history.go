@@ -5,17 +5,18 @@ import (
 	"time"
 
 	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/lock"
 	"ticketing/node"
 )
 
 // history lists notable locks that have ended, newest first.
-func (s *source) history(ctx context.Context, q admin.Query) ([]admin.EndedLock, error) {
+func (s *source) history(ctx context.Context, q admin.Query) ([]api.EndedLock, error) {
 	l := s.running.Load()
 	if l == nil {
 		return nil, errStarting
 	}
-	var list []admin.EndedLock
+	var list []api.EndedLock
 	if err := l.server.DoSlice(ctx, func() { list = listHistory(l.replica.node, &q) }); err != nil {
 		return nil, err
 	}
@@ -23,7 +24,7 @@ func (s *source) history(ctx context.Context, q admin.Query) ([]admin.EndedLock,
 }
 
 // listHistory runs on the loop. The history has a fixed size, whatever the table holds.
-func listHistory(n *node.Node, q *admin.Query) (list []admin.EndedLock) {
+func listHistory(n *node.Node, q *admin.Query) (list []api.EndedLock) {
 	n.Table().History(q.Key, func(e *lock.End) bool {
 		if q.Matches(e.Key) {
 			list = append(list, showEnd(e))
@@ -33,8 +34,8 @@ func listHistory(n *node.Node, q *admin.Query) (list []admin.EndedLock) {
 	return list
 }
 
-func showEnd(e *lock.End) admin.EndedLock {
-	ended := admin.EndedLock{
+func showEnd(e *lock.End) api.EndedLock {
+	ended := api.EndedLock{
 		Key: e.Key, Token: e.Token, Owner: e.Owner, Client: showClient(e.Name), Reason: e.Reason.String(),
 		HeldS: seconds(e.Ended - e.Granted), Waiters: e.Waiters, WaitedS: seconds(e.Waited),
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/proto"
 	"ticketing/test/cluster"
 )
@@ -33,17 +33,17 @@ func (c *trio) forceRelease(key string) {
 }
 
 // watch returns a function that reads a key's events until one is of a kind.
-func (s *server) watch(key string) func(kind string) admin.Event {
+func (s *server) watch(key string) func(kind string) api.Event {
 	r, err := (&http.Client{Timeout: 2 * patience}).Get("http://" + s.HTTP + "/locks/watch?key=" + key)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	s.t.Cleanup(func() { r.Body.Close() })
 	events := json.NewDecoder(r.Body)
-	return func(kind string) admin.Event {
+	return func(kind string) api.Event {
 		s.t.Helper()
 		for {
-			var e admin.Event
+			var e api.Event
 			if err := events.Decode(&e); err != nil {
 				s.t.Fatalf("waiting for %s: %v", kind, err)
 			}
@@ -54,7 +54,7 @@ func (s *server) watch(key string) func(kind string) admin.Event {
 	}
 }
 
-func checkEnd(t *testing.T, list []admin.EndedLock, token uint64, reason string, after time.Time) {
+func checkEnd(t *testing.T, list []api.EndedLock, token uint64, reason string, after time.Time) {
 	t.Helper()
 	if len(list) != 1 || list[0].Token != token || list[0].Reason != reason ||
 		list[0].EndedAt.Before(after.Add(-patience)) || time.Until(list[0].EndedAt) > patience {
@@ -69,7 +69,7 @@ func TestHistoryAndPlacesSurviveARestart(t *testing.T) {
 	conn := s.connect()
 	first := must(t)(conn.Ask(acquire(0, 1, 1, "k")))
 	must(t)(conn.Ask(acquire(600, 600, 2, "k")))
-	before := getList[admin.EndedLock](s, "/locks/history?key=k")
+	before := getList[api.EndedLock](s, "/locks/history?key=k")
 	checkEnd(t, before, first.Token, "expired", began)
 	if _, err := conn.Write(acquire(600, 600, 3, "k")); err != nil {
 		t.Fatal(err)
@@ -78,14 +78,14 @@ func TestHistoryAndPlacesSurviveARestart(t *testing.T) {
 	s.kill()
 
 	s = serve(t, "--data-dir", dir)
-	queue, places := getList[admin.Waiter](s, "/locks/waiters?key=k"), s.status().Places
+	queue, places := getList[api.Waiter](s, "/locks/waiters?key=k"), s.status().Places
 	if detached := len(queue) == 1 && queue[0].Detached && places.Detached == 1; places.Kept != 1 || !detached && places.GivenUp != 1 {
 		t.Errorf("queue %+v, places %+v", queue, places)
 	}
-	if after := getList[admin.EndedLock](s, "/locks/history?key=k"); !slices.Equal(before, after) {
+	if after := getList[api.EndedLock](s, "/locks/history?key=k"); !slices.Equal(before, after) {
 		t.Errorf("before the restart %+v, after it %+v", before, after)
 	}
-	if other := getList[admin.EndedLock](s, "/locks/history?prefix=x"); len(other) > 0 {
+	if other := getList[api.EndedLock](s, "/locks/history?prefix=x"); len(other) > 0 {
 		t.Errorf("another prefix: %+v", other)
 	}
 }
@@ -96,14 +96,14 @@ func TestHistorySurvivesALeaderChange(t *testing.T) {
 	key, token := c.grant("k")
 	c.forceRelease(key)
 	old := c.leader()
-	before := getList[admin.EndedLock](c.web(old), "/locks/history?key="+key)
+	before := getList[api.EndedLock](c.web(old), "/locks/history?key="+key)
 	checkEnd(t, before, token, "forced", began)
 	c.must(c.Kill(old))
 	c.leader()
 	c.must(c.Start(old))
 	for n := 1; n <= 3; n++ {
 		c.awaitCaughtUp(n)
-		if after := getList[admin.EndedLock](c.web(n), "/locks/history?key="+key); !slices.Equal(before, after) {
+		if after := getList[api.EndedLock](c.web(n), "/locks/history?key="+key); !slices.Equal(before, after) {
 			t.Errorf("node %d has %+v, want %+v", n, after, before)
 		}
 	}
@@ -115,27 +115,27 @@ func TestWatchOnAFollower(t *testing.T) {
 	leader := c.leader()
 	follower, other := c.followers()
 	next := c.web(follower).watch("k")
-	if e := next(admin.EventState); len(e.Holders) != 0 {
+	if e := next(api.EventState); len(e.Holders) != 0 {
 		t.Errorf("a free key: %+v", e)
 	}
 	first := must(t)(c.ask(leader, acquire(0, 600, 1, "k")))
 	must(t)(c.ask(leader, release(first.Token, "k")))
 	second := must(t)(c.ask(leader, acquire(0, 600, 2, "k")))
-	granted, ended := next(admin.EventGranted), next(admin.EventEnded)
+	granted, ended := next(api.EventGranted), next(api.EventEnded)
 	if granted.Holder.Token != first.Token || ended.Holder.Token != first.Token || ended.Reason != "released" {
 		t.Errorf("granted %+v, then %s %+v", granted.Holder, ended.Reason, ended.Holder)
 	}
-	next(admin.EventGranted)
+	next(api.EventGranted)
 
 	c.must(c.Kill(other))
 	c.must(c.Kill(leader))
-	next(admin.EventStale)
+	next(api.EventStale)
 	c.wait("the follower reports the outage", func() bool {
 		p := c.status(follower).Problem
 		return p != nil && p.What == "2 of 3 nodes do not answer"
 	})
 	c.must(c.Start(other))
-	if e := next(admin.EventState); len(e.Holders) != 1 || e.Holders[0].Token != second.Token {
+	if e := next(api.EventState); len(e.Holders) != 1 || e.Holders[0].Token != second.Token {
 		t.Errorf("after the outage: %+v", e)
 	}
 }
@@ -150,8 +150,8 @@ func TestHoldersAreNamedInListsAndInTheAuditLog(t *testing.T) {
 		}
 	}
 	s.waitFor("waiters", 1)
-	holders, queue := getList[admin.Lock](s, "/locks?key=gpu"), getList[admin.Waiter](s, "/locks/waiters?key=gpu")
-	second := admin.Client{Note: "second", Address: conn.LocalAddr().String()}
+	holders, queue := getList[api.Lock](s, "/locks?key=gpu"), getList[api.Waiter](s, "/locks/waiters?key=gpu")
+	second := api.Client{Note: "second", Address: conn.LocalAddr().String()}
 	if len(holders) != 2 || holders[1].Client != second || *holders[1].Place != 1 || holders[1].Limit != 2 || holders[1].Holders != 2 ||
 		len(queue) != 1 || queue[0].Note != "waiter" || queue[0].Limit != 2 {
 		t.Fatalf("holders %+v, queue %+v", holders, queue)
@@ -160,7 +160,7 @@ func TestHoldersAreNamedInListsAndInTheAuditLog(t *testing.T) {
 		t.Errorf("without a token: %d, %q", code, body)
 	}
 	s.post(releasePath("gpu", holders[1].Token))
-	if ended := getList[admin.EndedLock](s, "/locks/history?key=gpu"); len(ended) != 1 || ended[0].Client != second {
+	if ended := getList[api.EndedLock](s, "/locks/history?key=gpu"); len(ended) != 1 || ended[0].Client != second {
 		t.Errorf("history %+v", ended)
 	}
 	s.awaitLog("note=second address=" + second.Address)

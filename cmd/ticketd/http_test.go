@@ -8,15 +8,15 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/proto"
 )
 
 // status fetches /status.
-func (s *server) status() admin.Status {
+func (s *server) status() api.Status {
 	s.t.Helper()
 	code, body := s.get("/status")
-	var got admin.Status
+	var got api.Status
 	if err := json.Unmarshal([]byte(body), &got); err != nil || code != http.StatusOK {
 		s.t.Fatalf("status %d, %q: %v", code, body, err)
 	}
@@ -73,7 +73,7 @@ func TestHTTP(t *testing.T) {
 	}
 	for query, want := range map[string]int{"": 2, "?limit=1": 1, "?held_for=1h": 0, "?prefix=c": 0, "?held_for=0": 2,
 		"?contains=one": 1, "?contains=%2F": 2, "?contains=one&prefix=b": 0, "?waited=1": 1} {
-		var locks []admin.Lock
+		var locks []api.Lock
 		_, body := s.get("/locks" + query)
 		if err := json.Unmarshal([]byte(body), &locks); err != nil || len(locks) != want {
 			t.Errorf("/locks%s: %q, want %d", query, body, want)
@@ -138,7 +138,7 @@ func TestListOfManyLocks(t *testing.T) {
 			t.Fatalf("got %+v, %v", got, err)
 		}
 	}
-	var locks []admin.Lock
+	var locks []api.Lock
 	_, body := s.get("/locks?limit=10000&prefix=key-09")
 	if err := json.Unmarshal([]byte(body), &locks); err != nil || len(locks) != 10_000 {
 		t.Fatalf("%d locks: %v", len(locks), err)

@@ -9,6 +9,7 @@ import (
 
 	"ticketing/admin"
 	"ticketing/consensus"
+	"ticketing/internal/api"
 	"ticketing/lock"
 	"ticketing/node"
 	"ticketing/node/edge"
@@ -197,7 +198,7 @@ func TestSortingCoversTheWholeTable(t *testing.T) {
 			l.keepBest()
 			between()
 		}
-		if !slices.EqualFunc(l.found, strings.Fields(want), func(l admin.Lock, key string) bool { return l.Key == key }) || visits != wantVisits {
+		if !slices.EqualFunc(l.found, strings.Fields(want), func(l api.Lock, key string) bool { return l.Key == key }) || visits != wantVisits {
 			t.Errorf("%+v: want %s in %d visits, got %v in %d", q, want, wantVisits, l.found, visits)
 		}
 	}
@@ -237,7 +238,7 @@ func (m *memoryNode) submit(commands []byte) {
 	m.Submit(0, &exchange.Submission{Commands: commands, Batches: []exchange.Batch{{Ballot: m.ballot, Bytes: len(commands)}}})
 }
 
-func tokensOf(locks []admin.Lock) (tokens []uint64) {
+func tokensOf(locks []api.Lock) (tokens []uint64) {
 	for _, l := range locks {
 		tokens = append(tokens, l.Token)
 	}
@@ -262,7 +263,7 @@ func TestTheHoldersOfOneKeyAreListedInVisits(t *testing.T) {
 		want   []uint64
 	}{
 		{admin.Query{Limit: 1}, 1, []uint64{1}},
-		{admin.Query{Limit: admin.RowsMax}, 3, tokenRange(1, readers)},
+		{admin.Query{Limit: api.RowsMax}, 3, tokenRange(1, readers)},
 		{admin.Query{Limit: 5, AfterKey: "k", AfterToken: readers - 2}, 1, tokenRange(readers-1, readers)},
 		{admin.Query{Limit: 2, Sort: "held"}, 3, []uint64{readers, readers - 1}},
 		{admin.Query{Limit: 1, Waited: true}, 3, nil},
@@ -282,11 +283,11 @@ func TestTheHoldersOfOneKeyAreListedInVisits(t *testing.T) {
 // The first holders of a watch are those of the moment at which its events begin.
 func TestAWatchReadsManyHoldersWhileTheyChange(t *testing.T) {
 	const readers = 2*visitLocks + 10
-	for _, limit := range []int{admin.RowsMax, visitLocks + 5} {
+	for _, limit := range []int{api.RowsMax, visitLocks + 5} {
 		m := newMemoryNode(t)
 		m.share("k", readers)
 		events := 0
-		w := &subscription{node: m.Node, query: admin.Query{Key: "k", Limit: limit}, notify: func(admin.Event) { events++ }}
+		w := &subscription{node: m.Node, query: admin.Query{Key: "k", Limit: limit}, notify: func(api.Event) { events++ }}
 		w.visit()
 		if len(w.read) != visitLocks {
 			t.Fatalf("the first visit read %d holders", len(w.read))

@@ -1,24 +1,24 @@
 package main
 
 import (
-	"ticketing/admin"
 	"ticketing/consensus"
+	"ticketing/internal/api"
 	"ticketing/node"
 	"ticketing/storage"
 )
 
 // members describes all members from this node's point of view.
-func (s *source) members(self *admin.Status, v *loopSnapshot) []admin.Member {
+func (s *source) members(self *api.Status, v *loopSnapshot) []api.Member {
 	st := &v.node.Consensus
 	lag := uint64(st.Heard - st.Applied)
 	if s.member == nil {
-		return []admin.Member{{Node: 1, Client: self.Leader, Role: storage.ModeSingle.String(), Up: self.Ready, Lag: &lag,
+		return []api.Member{{Node: 1, Client: self.Leader, Role: storage.ModeSingle.String(), Up: self.Ready, Lag: &lag,
 			Condition: conditionNames[v.node.Health[0].Condition], Unreached: []int{}}}
 	}
-	var list []admin.Member
+	var list []api.Member
 	for i := range s.member.members {
 		m := &s.member.members[i]
-		one := admin.Member{Node: int(m.node), Client: m.client, HTTP: m.http, Fallback: v.fallbacks[i]}
+		one := api.Member{Node: int(m.node), Client: m.client, HTTP: m.http, Fallback: v.fallbacks[i]}
 		switch {
 		case m.node == s.member.self:
 			one.Role, one.Up, one.Lag = self.Role, self.Ready, &lag
@@ -37,7 +37,7 @@ func (s *source) members(self *admin.Status, v *loopSnapshot) []admin.Member {
 }
 
 // describeFollower fills in what the leader knows about a follower.
-func describeFollower(m *admin.Member, f *consensus.Follower, commit consensus.Slot) {
+func describeFollower(m *api.Member, f *consensus.Follower, commit consensus.Slot) {
 	m.Role, m.Up = consensus.RoleFollower.String(), f.Alive
 	if f.Learner {
 		m.Role = consensus.RoleLearner.String()
@@ -49,15 +49,15 @@ func describeFollower(m *admin.Member, f *consensus.Follower, commit consensus.S
 }
 
 var conditionNames = map[node.Condition]string{
-	node.Behind:    admin.ConditionBehind,
-	node.Learner:   admin.ConditionLearner,
-	node.Stopping:  admin.ConditionStopping,
-	node.DiskHung:  admin.ConditionDiskHung,
-	node.StoreLost: admin.ConditionStoreLost,
+	node.Behind:    api.ConditionBehind,
+	node.Learner:   api.ConditionLearner,
+	node.Stopping:  api.ConditionStopping,
+	node.DiskHung:  api.ConditionDiskHung,
+	node.StoreLost: api.ConditionStoreLost,
 }
 
 // describeHealth fills in what the members have reported.
-func describeHealth(m *admin.Member, h *node.MemberHealth) {
+func describeHealth(m *api.Member, h *node.MemberHealth) {
 	m.Condition, m.Unreached, m.Unreported = conditionNames[h.Condition], []int{}, h.Reaches == nil
 	for i, reaches := range h.Reaches {
 		if !reaches {

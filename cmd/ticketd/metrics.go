@@ -5,8 +5,8 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"ticketing/admin"
 	"ticketing/consensus"
+	"ticketing/internal/api"
 	"ticketing/lock"
 	"ticketing/node"
 )
@@ -43,7 +43,7 @@ func writeNodeMetrics(w io.Writer, n *node.Status, now lock.Time) {
 }
 
 // writeClusterMetrics writes the metrics that only cluster members have.
-func writeClusterMetrics(w io.Writer, n *node.Status, cluster admin.Assessment) {
+func writeClusterMetrics(w io.Writer, n *node.Status, cluster api.Assessment) {
 	metrics.WriteGaugeUint64(w, "ticketd_cluster_faults", uint64(len(cluster.Faults)))
 	metrics.WriteGaugeUint64(w, "ticketd_ballot_round", n.Consensus.Ballot.Round)
 	metrics.WriteGaugeUint64(w, "ticketd_leader_node", uint64(n.Consensus.Leader))

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/proto"
 )
 
@@ -19,7 +19,7 @@ func (s *server) post(path string) (code int, body string) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	r.Header.Set(admin.ChangeHeader, "1")
+	r.Header.Set(api.ChangeHeader, "1")
 	return s.answer(http.DefaultClient.Do(r))
 }
 
@@ -43,7 +43,7 @@ func TestAForcedRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.waitFor("waiters", 1)
-	var waiters []admin.Waiter
+	var waiters []api.Waiter
 	_, body := s.get("/locks/waiters?key=" + url.QueryEscape(key))
 	if err := json.Unmarshal([]byte(body), &waiters); err != nil || len(waiters) != 1 || waiters[0].Owner != 8 || *waiters[0].RemainingS > 600 {
 		t.Errorf("waiters %q: %v", body, err)

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/admin"
 	goclient "ticketing/client"
+	"ticketing/internal/api"
 )
 
 const teams = `
@@ -57,7 +57,7 @@ func (s *server) requestAs(secret, request string) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.Header.Set(admin.ChangeHeader, "1")
+	r.Header.Set(api.ChangeHeader, "1")
 	if secret != "" {
 		r.Header.Set("Authorization", "Bearer "+secret)
 	}

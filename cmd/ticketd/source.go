@@ -13,6 +13,7 @@ import (
 
 	"ticketing/admin"
 	"ticketing/consensus"
+	"ticketing/internal/api"
 	"ticketing/lock"
 	"ticketing/loop"
 	"ticketing/node"
@@ -58,7 +59,7 @@ type loopSnapshot struct {
 	now    lock.Time
 	up     []bool
 	rules  node.Rules
-	places admin.Places
+	places api.Places
 	table  tableMetrics
 	// fallbacks are the addresses at which members are connected in place of their own.
 	fallbacks []string
@@ -138,24 +139,24 @@ func memberReady(n *node.Status) error {
 	return errors.New("no leader")
 }
 
-func (s *source) status(ctx context.Context) (admin.Status, error) {
+func (s *source) status(ctx context.Context) (api.Status, error) {
 	l := s.running.Load()
 	if l == nil {
-		return admin.Status{}, errStarting
+		return api.Status{}, errStarting
 	}
 	v, err := l.visit(ctx)
 	if err != nil {
-		return admin.Status{}, cmp.Or(l.replica.health.fault(), err)
+		return api.Status{}, cmp.Or(l.replica.health.fault(), err)
 	}
 	return s.describe(l, &v), nil
 }
 
 // describe puts a copy of the node's state into the terms of the HTTP API.
-func (s *source) describe(l *runningServer, v *loopSnapshot) admin.Status {
+func (s *source) describe(l *runningServer, v *loopSnapshot) api.Status {
 	n := &v.node
-	status := admin.Status{
+	status := api.Status{
 		Version:    version,
-		Rules:      admin.Rules(v.rules),
+		Rules:      api.Rules(v.rules),
 		Places:     v.places,
 		Mode:       storage.ModeSingle.String(),
 		Node:       1,
@@ -186,7 +187,7 @@ func (s *source) describe(l *runningServer, v *loopSnapshot) admin.Status {
 	}
 	status.Members = s.members(&status, v)
 	for _, d := range n.Digests {
-		status.Digests = append(status.Digests, admin.Digest{Index: uint64(d.Slot), Hash: fmt.Sprintf("%016x", d.Hash)})
+		status.Digests = append(status.Digests, api.Digest{Index: uint64(d.Slot), Hash: fmt.Sprintf("%016x", d.Hash)})
 	}
 	return status
 }
@@ -201,7 +202,7 @@ func (s *source) metrics(ctx context.Context, w io.Writer) {
 			writeNodeMetrics(w, &v.node, v.now)
 			v.table.write(w, v.node.Serving)
 			if s.member != nil {
-				writeClusterMetrics(w, &v.node, admin.Assess(s.describe(l, &v).Members))
+				writeClusterMetrics(w, &v.node, api.Assess(s.describe(l, &v).Members))
 			}
 		}
 		if l.replica.store != nil {

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/storage"
 	"ticketing/test/cluster"
 	"ticketing/test/rawclient"
@@ -140,7 +140,7 @@ func (c *trio) followers() (int, int) {
 	return n%3 + 1, (n+1)%3 + 1
 }
 
-func (c *trio) status(n int) (s admin.Status) {
+func (c *trio) status(n int) (s api.Status) {
 	c.t.Helper()
 	c.settle(func() (err error) {
 		s, err = c.Status(context.Background(), n)

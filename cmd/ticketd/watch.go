@@ -6,12 +6,13 @@ import (
 	"slices"
 
 	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/lock"
 	"ticketing/node"
 )
 
 // watch subscribes to the changes of a key, and returns its holders as of that moment.
-func (s *source) watch(ctx context.Context, q admin.Query, notify func(admin.Event)) (holders []admin.Lock, stop func(), err error) {
+func (s *source) watch(ctx context.Context, q admin.Query, notify func(api.Event)) (holders []api.Lock, stop func(), err error) {
 	l := s.running.Load()
 	if l == nil {
 		return nil, nil, errStarting
@@ -33,7 +34,7 @@ func (s *source) watch(ctx context.Context, q admin.Query, notify func(admin.Eve
 type subscription struct {
 	node   *node.Node
 	query  admin.Query
-	notify func(admin.Event)
+	notify func(api.Event)
 
 	// Set by the first visit.
 	cancel    func()
@@ -41,7 +42,7 @@ type subscription struct {
 	lastToken uint64
 
 	nextToken  uint64
-	read, gone []admin.Lock
+	read, gone []api.Lock
 	done       bool
 }
 
@@ -82,21 +83,21 @@ func (w *subscription) close() {
 }
 
 // holders returns the result of the visits, oldest first, with the counts of the first visit.
-func (w *subscription) holders() []admin.Lock {
+func (w *subscription) holders() []api.Lock {
 	all := slices.Concat(w.read, w.gone)
-	slices.SortFunc(all, func(a, b admin.Lock) int { return cmp.Compare(a.Token, b.Token) })
+	slices.SortFunc(all, func(a, b api.Lock) int { return cmp.Compare(a.Token, b.Token) })
 	for i := range all {
 		all[i].Holders, all[i].Waiters = w.read[0].Holders, w.read[0].Waiters
 	}
 	return all[:min(len(all), w.query.Limit)]
 }
 
-func showChange(c *lock.Change) admin.Event {
+func showChange(c *lock.Change) api.Event {
 	switch {
 	case c.Reset:
-		return admin.Event{Kind: admin.EventStale}
+		return api.Event{Kind: api.EventStale}
 	case c.Ended != 0:
-		return admin.Event{Kind: admin.EventEnded, Holder: show(&c.Holder, c.At), Reason: c.Ended.String()}
+		return api.Event{Kind: api.EventEnded, Holder: show(&c.Holder, c.At), Reason: c.Ended.String()}
 	}
-	return admin.Event{Kind: admin.EventGranted, Holder: show(&c.Holder, c.At)}
+	return api.Event{Kind: api.EventGranted, Holder: show(&c.Holder, c.At)}
 }

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/jepsen"
 	"ticketing/test/cluster"
 )
@@ -74,7 +74,7 @@ func Attach(ctx context.Context, members []Member, secret, adminToken []byte) (*
 		if n == 1 {
 			fingerprint = s.Fingerprint
 		}
-		self := slices.IndexFunc(s.Members, func(m admin.Member) bool { return m.Node == n })
+		self := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Node == n })
 		switch {
 		case err != nil:
 		case s.Node != n || self < 0 || len(s.Members) != c.Size():
@@ -93,7 +93,7 @@ func Attach(ctx context.Context, members []Member, secret, adminToken []byte) (*
 }
 
 // Status returns a node's /status.
-func (c *Cluster) Status(ctx context.Context, n int) (s admin.Status, err error) {
+func (c *Cluster) Status(ctx context.Context, n int) (s api.Status, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+c.members[n-1].HTTP+"/status", nil)
 	if err != nil {
 		return s, err

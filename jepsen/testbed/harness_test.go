@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/admin"
 	"ticketing/client"
+	"ticketing/internal/api"
 	"ticketing/test/cluster"
 )
 
@@ -119,7 +119,7 @@ func (s *scene) role(n int) string {
 }
 
 // status waits for a node's /status.
-func (s *scene) status(n int) (of admin.Status) {
+func (s *scene) status(n int) (of api.Status) {
 	s.t.Helper()
 	s.wait("a node shows its status", func() (reported bool) {
 		var err error

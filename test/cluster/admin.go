@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 )
 
 const (
@@ -46,7 +46,7 @@ func (n *node) request(ctx context.Context, method, path string) (code int, body
 		return 0, "", err
 	}
 	if method != http.MethodGet {
-		req.Header.Set(admin.ChangeHeader, "1")
+		req.Header.Set(api.ChangeHeader, "1")
 	}
 	// An idle connection would not survive a restart of the node.
 	client := http.Client{Timeout: requestTimeout, Transport: &http.Transport{DialContext: n.dial, DisableKeepAlives: true}}
@@ -60,7 +60,7 @@ func (n *node) request(ctx context.Context, method, path string) (code int, body
 }
 
 // Status returns a node's /status.
-func (c *Cluster) Status(ctx context.Context, number int) (s admin.Status, err error) {
+func (c *Cluster) Status(ctx context.Context, number int) (s api.Status, err error) {
 	code, body, err := c.AdminGet(ctx, number, "/status")
 	if err != nil {
 		return s, err

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 )
 
 // AwaitEqualDigests waits until all nodes have a digest of the lock table at the same
@@ -21,7 +21,7 @@ func (c *Cluster) AwaitEqualDigests(ctx context.Context, from uint64) (index uin
 }
 
 func (c *Cluster) compare(ctx context.Context, from uint64) (index uint64, err error) {
-	var digests [][]admin.Digest
+	var digests [][]api.Digest
 	for _, n := range c.nodes {
 		s, err := c.Status(ctx, n.number)
 		if err != nil {
@@ -34,7 +34,7 @@ func (c *Cluster) compare(ctx context.Context, from uint64) (index uint64, err e
 
 // lastCommon compares the digests that all nodes have. It returns the latest such entry
 // that is not before from, or 0.
-func lastCommon(digests [][]admin.Digest, from uint64) (index uint64, err error) {
+func lastCommon(digests [][]api.Digest, from uint64) (index uint64, err error) {
 	hashes := map[uint64][]string{}
 	for _, ofNode := range digests {
 		for _, d := range ofNode {

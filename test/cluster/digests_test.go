@@ -3,23 +3,23 @@ package cluster
 import (
 	"testing"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 )
 
 func TestTheLastCommonDigestIsFoundAndAllAreCompared(t *testing.T) {
-	one, two, three := admin.Digest{Index: 1024, Hash: "a"}, admin.Digest{Index: 2048, Hash: "b"}, admin.Digest{Index: 3072, Hash: "c"}
+	one, two, three := api.Digest{Index: 1024, Hash: "a"}, api.Digest{Index: 2048, Hash: "b"}, api.Digest{Index: 3072, Hash: "c"}
 	for _, tc := range []struct {
 		name  string
-		nodes [][]admin.Digest
+		nodes [][]api.Digest
 		from  uint64
 		index uint64
 	}{
-		{"all have all", [][]admin.Digest{{one, two, three}, {one, two, three}, {one, two, three}}, 0, 3072},
-		{"one is behind", [][]admin.Digest{{one, two, three}, {one, two}, {one, two, three}}, 0, 2048},
-		{"one began with a snapshot", [][]admin.Digest{{one, two}, {two, three}, {one, two, three}}, 0, 2048},
-		{"not before", [][]admin.Digest{{one, two}, {one, two}, {one, two}}, 2049, 0},
-		{"not yet", [][]admin.Digest{{one}, {two}, {one, two}}, 0, 0},
-		{"none at all", [][]admin.Digest{nil, nil, nil}, 0, 0},
+		{"all have all", [][]api.Digest{{one, two, three}, {one, two, three}, {one, two, three}}, 0, 3072},
+		{"one is behind", [][]api.Digest{{one, two, three}, {one, two}, {one, two, three}}, 0, 2048},
+		{"one began with a snapshot", [][]api.Digest{{one, two}, {two, three}, {one, two, three}}, 0, 2048},
+		{"not before", [][]api.Digest{{one, two}, {one, two}, {one, two}}, 2049, 0},
+		{"not yet", [][]api.Digest{{one}, {two}, {one, two}}, 0, 0},
+		{"none at all", [][]api.Digest{nil, nil, nil}, 0, 0},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			if index, err := lastCommon(tc.nodes, tc.from); index != tc.index || err != nil {
@@ -27,8 +27,8 @@ func TestTheLastCommonDigestIsFoundAndAllAreCompared(t *testing.T) {
 			}
 		})
 	}
-	wrong := admin.Digest{Index: 1024, Hash: "x"}
-	if _, err := lastCommon([][]admin.Digest{{one, two}, {one, two}, {wrong, two}}, 2048); err == nil {
+	wrong := api.Digest{Index: 1024, Hash: "x"}
+	if _, err := lastCommon([][]api.Digest{{one, two}, {one, two}, {wrong, two}}, 2048); err == nil {
 		t.Error("a node differs, and nothing is said")
 	}
 }

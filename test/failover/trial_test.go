@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/admin"
+	"ticketing/internal/api"
 	"ticketing/jepsen/testbed"
 	"ticketing/test/cluster"
 	"ticketing/test/need"
@@ -123,7 +123,7 @@ func startTrial(t *testing.T, nodes *cluster.Cluster, l library, lease time.Dura
 
 func followers(leader int) (a, b int) { return leader%3 + 1, (leader+1)%3 + 1 }
 
-func (tr *trial) status(node int) (s admin.Status) {
+func (tr *trial) status(node int) (s api.Status) {
 	await(tr.t, "the node shows its status", func() bool {
 		var err error
 		s, err = tr.nodes.Status(tr.t.Context(), node)

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/admin"
 	"ticketing/client"
+	"ticketing/internal/api"
 	"ticketing/jepsen/testbed"
 	"ticketing/test/cluster"
 )
@@ -75,7 +75,7 @@ func (s *scene) await(what string, done func() bool) {
 }
 
 // status is empty if the node does not answer.
-func (s *scene) status(n int) admin.Status {
+func (s *scene) status(n int) api.Status {
 	status, _ := s.Status(s.t.Context(), n)
 	return status
 }
@@ -86,7 +86,7 @@ func (s *scene) awaitWhole() {
 	s.await("the cluster is whole", func() bool {
 		for n := 1; n <= members; n++ {
 			status := s.status(n)
-			if !status.Ready || slices.ContainsFunc(status.Members, func(m admin.Member) bool { return !m.Up }) {
+			if !status.Ready || slices.ContainsFunc(status.Members, func(m api.Member) bool { return !m.Up }) {
 				return false
 			}
 		}

@@ -3,6 +3,8 @@ package admin
 import (
 	"strings"
 	"testing"
+
+	"ticketing/internal/api"
 )
 
 func TestAssessSaysWhatIsWrongAndWhetherALossIsSurvived(t *testing.T) {
@@ -33,7 +35,7 @@ func TestAssessSaysWhatIsWrongAndWhetherALossIsSurvived(t *testing.T) {
 			m := &s.Members[link[0]-1]
 			m.Unreached = append(m.Unreached, link[1])
 		}
-		if a := Assess(s.Members); a.Summary() != c.summary || a.SurvivesLoss != c.survives {
+		if a := api.Assess(s.Members); a.Summary() != c.summary || a.SurvivesLoss != c.survives {
 			t.Errorf("%s with %v cut: %q, survives: %v", c.members, c.cut, a.Summary(), a.SurvivesLoss)
 		}
 		if p := diagnose(&s); (p == nil) != (c.summary == "") || p != nil && !strings.EqualFold(p.What, c.summary) {

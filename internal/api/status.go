@@ -1,4 +1,4 @@
-package admin
+package api
 
 // Rules says which version of the log's rules is in use.
 type Rules struct {
@@ -41,8 +41,8 @@ type Status struct {
 	UptimeS    float64 `json:"uptime_s"`
 	// Durable is false with --memory.
 	Durable bool `json:"durable"`
-	// Fingerprint identifies the server or cluster to clients of protocol
-	// version 3: 64 hexadecimal digits.
+	// Fingerprint identifies the server or cluster to clients of wire 3:
+	// 64 hexadecimal digits.
 	Fingerprint string `json:"fingerprint"`
 	// Members includes this node.
 	Members []Member `json:"members"`
@@ -55,7 +55,7 @@ type Status struct {
 	Problem *Problem `json:"problem"`
 }
 
-// Places counts places in queues that outlived a leader or a restart.
+// Places counts the positions in queues that outlived a leader or a restart.
 type Places struct {
 	Detached int `json:"detached"` // kept right now
 	// The totals cover the log entries that this process has applied.
@@ -98,8 +98,11 @@ const (
 	ConditionStoreLost = "store_lost"
 )
 
+// LagMaxEntries is how far a node may be behind before its table counts as stale.
+const LagMaxEntries = 1_000
+
 // FarBehind reports whether the member is known to lack so many entries that its table is stale.
-func (m *Member) FarBehind() bool { return m.Lag != nil && *m.Lag > lagMaxEntries }
+func (m *Member) FarBehind() bool { return m.Lag != nil && *m.Lag > LagMaxEntries }
 
 // Digest is the hash of the lock table after the entry at Index.
 type Digest struct {
@@ -107,7 +110,8 @@ type Digest struct {
 	Hash  string `json:"hash"` // 16 hexadecimal digits
 }
 
-func (s *Status) self() Member {
+// Self returns the member that gave this status.
+func (s *Status) Self() Member {
 	for _, m := range s.Members {
 		if m.Node == s.Node {
 			return m
@@ -116,8 +120,18 @@ func (s *Status) self() Member {
 	return Member{}
 }
 
-// catchingUp reports whether this node's table is far behind the leader's.
-func (s *Status) catchingUp() bool {
-	self := s.self()
+// CatchingUp reports whether this node's table is far behind the leader's.
+func (s *Status) CatchingUp() bool {
+	self := s.Self()
 	return self.FarBehind()
+}
+
+// Problem explains the worst thing that a node knows to be wrong. The texts are for
+// people and may change.
+type Problem struct {
+	Title   string `json:"title"` // short enough for a browser tab
+	What    string `json:"what"`
+	Meaning string `json:"meaning"`
+	// ForS is how long this node has seen it.
+	ForS float64 `json:"for_s"`
 }

@@ -1,4 +1,4 @@
-package admin
+package api
 
 import (
 	"fmt"
@@ -20,7 +20,7 @@ type Assessment struct {
 // Fault is one thing that is wrong with some members. The texts begin in lower case.
 type Fault struct {
 	Title, What string
-	forS        float64 // 0: not known
+	ForS        float64 // for how long it has been seen; 0: not known
 }
 
 // memberFaults are the faults of single members, worst first. In the texts, %s is the members.

@@ -1,0 +1,78 @@
+package api
+
+import "time"
+
+// RowsMax is the most rows that one response lists.
+const RowsMax = 10_000
+
+// Client says who holds a key or waits for it. Any field may be empty.
+type Client struct {
+	Note    string `json:"note"` // chosen by the client
+	Address string `json:"address"`
+	Name    string `json:"name"` // of the client's secret
+}
+
+// Lock is one holder of one key. Token and Owner are JSON strings because they need
+// all 64 bits.
+type Lock struct {
+	Key   string  `json:"key"`
+	Token uint64  `json:"token,string"`
+	Owner uint64  `json:"owner,string"`
+	HeldS float64 `json:"held_s"`
+	// RemainingS is 0 for a lease that has expired but has not been removed yet.
+	RemainingS float64 `json:"remaining_s"`
+	Waiters    int     `json:"waiters"`
+	// Keys is how many keys are held with this token.
+	Keys int `json:"keys"`
+	// Holders is how many hold this key.
+	Holders int `json:"holders"`
+	// Limit is how many holders this one tolerates: 1 for a lock, 0 for a shared lock.
+	Limit int `json:"limit"`
+	// Place is the holder's number in a semaphore, from 0. Nil for other locks.
+	Place *int `json:"place"`
+	Client
+}
+
+// Waiter is an acquire in a key's queue.
+type Waiter struct {
+	Owner uint64 `json:"owner,string"`
+	// RemainingS is the time until it gives up. Nil: never.
+	RemainingS *float64 `json:"remaining_s"`
+	WaitedS    float64  `json:"waited_s"`
+	Keys       int      `json:"keys"`
+	Limit      int      `json:"limit"`
+	// Detached means that its position is kept for a client that has yet to reconnect.
+	Detached bool `json:"detached"`
+	Client
+}
+
+// EndedLock is a record in the history of notable locks.
+type EndedLock struct {
+	Key     string    `json:"key"`
+	Token   uint64    `json:"token,string"`
+	Owner   uint64    `json:"owner,string"`
+	Reason  string    `json:"reason"`
+	EndedAt time.Time `json:"ended_at,omitzero"`
+	HeldS   float64   `json:"held_s"`
+	// Waiters is the length of the queue at the end, WaitedS how long its first had waited.
+	Waiters int     `json:"waiters"`
+	WaitedS float64 `json:"waited_s"`
+	Client
+}
+
+// The kinds of Event.
+const (
+	EventState   = "state"   // Holders replaces whatever was known
+	EventGranted = "granted" // to Holder
+	EventEnded   = "ended"   // Holder's lock, for Reason
+	EventStale   = "stale"   // for Reason, nothing is known until the next EventState
+)
+
+// Event is one line of /locks/watch.
+type Event struct {
+	Kind    string `json:"event"`
+	Key     string `json:"key"`
+	Holders []Lock `json:"holders,omitzero"`
+	Holder  Lock   `json:"holder,omitzero"`
+	Reason  string `json:"reason,omitzero"`
+}

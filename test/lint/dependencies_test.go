@@ -13,9 +13,9 @@ var (
 )
 
 // checkDependencies compares go.mod, and the tool that the Makefile pins, with
-// the tables of docs/internals/DEPENDENCIES.md.
+// the tables of the page of dependencies.
 func checkDependencies(t *tree) []string {
-	const doc = "docs/internals/DEPENDENCIES.md"
+	doc := t.page("DEPENDENCIES.md")
 	pairs := func(re *regexp.Regexp, file string) []string {
 		var out []string
 		for _, m := range re.FindAllStringSubmatch(string(t.files[file]), -1) {
@@ -43,16 +43,16 @@ func TestDependencyRule(t *testing.T) {
 	files := map[string]string{
 		"go.mod":               "require (\n\tgithub.com/a/b v1.2.3\n\tgithub.com/c/d v1.0.0 // indirect\n)\n",
 		"Makefile":             "STATICCHECK := example.org/x/tools/cmd/staticcheck@v0.8.2\n",
-		"docs/internals/DEPENDENCIES.md": "| `github.com/a/b` | v1.2.3 | MIT |\n| `example.org/x/tools` (a tool) | v0.8.2 | MIT |\n",
+		"docs/DEPENDENCIES.md": "| `github.com/a/b` | v1.2.3 | MIT |\n| `example.org/x/tools` (a tool) | v0.8.2 | MIT |\n",
 	}
 	if got := checkDependencies(fakeTree(files)); len(got) != 0 {
 		t.Errorf("want nothing, got %q", got)
 	}
-	files["docs/internals/DEPENDENCIES.md"] = "| `github.com/a/b` | v1.2.4 | MIT |\n| `example.org/x/tools` | v0.8.2 | MIT |\n"
+	files["docs/DEPENDENCIES.md"] = "| `github.com/a/b` | v1.2.4 | MIT |\n| `example.org/x/tools` | v0.8.2 | MIT |\n"
 	if got := checkDependencies(fakeTree(files)); len(got) != 2 {
 		t.Errorf("another version: want two findings, got %q", got)
 	}
-	delete(files, "docs/internals/DEPENDENCIES.md")
+	delete(files, "docs/DEPENDENCIES.md")
 	if got := checkDependencies(fakeTree(files)); len(got) != 2 {
 		t.Errorf("no document: want two findings, got %q", got)
 	}

@@ -50,7 +50,11 @@ func checkPureImports(t *tree) []string {
 	for _, s := range t.pureFiles() {
 		for _, spec := range s.ast.Imports {
 			name, _ := strconv.Unquote(spec.Path.Value)
-			if !strings.HasPrefix(name, module+"/") && !slices.Contains(harmless, name) && excusedImports[s.path] != name {
+			own, isOwn := strings.CutPrefix(name, module+"/")
+			if isOwn && slices.Contains(pure, own) {
+				continue
+			}
+			if !slices.Contains(harmless, name) && excusedImports[s.path] != name {
 				findings = append(findings, at(s.path, t.line(spec.Pos()), "a pure package may not import %s", name))
 			}
 		}

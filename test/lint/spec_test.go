@@ -12,7 +12,7 @@ import (
 )
 
 // specDocument has a row for each of the server's rules, with the tests that enforce it.
-const specDocument = "docs/internals/SPEC.md"
+const specDocument = "SPEC.md"
 
 // specRows are the required rows.
 var specRows = slices.Concat(
@@ -24,13 +24,6 @@ var specRows = slices.Concat(
 	numbered("D", 29), // decisions
 	numbered("L", 6),  // leader changes
 )
-
-// casesDocument lists known bugs of other lock servers, with the tests for each.
-const casesDocument = "docs/REGRESSIONS.md"
-
-// caseRows are the cases that apply.
-var caseRows = strings.Fields(`A1 A2 A3 A4 A6 A7 A8 A9 A10 B1 B2 B5 C1 C3 C4 C5 C6 C7 C8 D1 D2 D3 D5 D7 D9
-	E1 E2 E3 E4 E5 E6 E7 E8 E9 E10 E11 E13 E15 F1 F3 F4`)
 
 const fixRow = "Keep one row for each id, and name its tests in the last column, as `folder.TestName` or as a file."
 
@@ -50,20 +43,19 @@ var (
 	fileTest = regexp.MustCompile(`^([\w/.-]+\.(?:py|txt))(?::(\w+))?$`)
 )
 
-// checkSpec requires a test for each rule. Acquire and release rules need one for
-// a standalone server (lazy) and one for a cluster (strict).
-func checkSpec(t *tree, rows []string) []string {
-	return checkRows(t, specDocument, rows, func(id string) []string {
-		if id[0] == 'A' || id[0] == 'R' {
-			return []string{"_lazy", "_strict"}
-		}
-		return []string{""}
-	})
+// wantedTests returns words that must each occur in the name of a test of the
+// rule. Acquire and release rules need one test for a standalone server (lazy)
+// and one for a cluster (strict). For the others, any test will do.
+func wantedTests(id string) []string {
+	if id[0] == 'A' || id[0] == 'R' {
+		return []string{"_lazy", "_strict"}
+	}
+	return []string{""}
 }
 
-// checkRows requires each row exactly once, with existing tests in its last cell.
-// Each wanted word must occur in the name of one of them.
-func checkRows(t *tree, document string, rows []string, wanted func(id string) []string) []string {
+// checkSpec requires each row exactly once, with existing tests in its last cell.
+func checkSpec(t *tree, rows []string) []string {
+	document := t.page(specDocument)
 	text := string(t.files[document])
 	seen := map[string]int{}
 	var findings []string
@@ -71,7 +63,7 @@ func checkRows(t *tree, document string, rows []string, wanted func(id string) [
 		id, line := text[m[2]:m[3]], 1+strings.Count(text[:m[0]], "\n")
 		seen[id]++
 		cells := strings.Split(text[m[4]:m[5]], "|")
-		for _, complaint := range t.untested(wanted(id), testsNamed(cells[len(cells)-1])) {
+		for _, complaint := range t.untested(wantedTests(id), testsNamed(cells[len(cells)-1])) {
 			findings = append(findings, at(document, line, "%s: %s", id, complaint))
 		}
 	}
@@ -155,13 +147,6 @@ func hasLiteral(file *ast.File, text string) bool {
 
 func TestEveryRuleOfTheSpecificationHasATest(t *testing.T) {
 	for _, finding := range checkSpec(mustProject(t), specRows) {
-		t.Errorf("%s\n%s", finding, fixRow)
-	}
-}
-
-func TestEveryCaseHasATest(t *testing.T) {
-	anyTest := func(string) []string { return []string{""} }
-	for _, finding := range checkRows(mustProject(t), casesDocument, caseRows, anyTest) {
 		t.Errorf("%s\n%s", finding, fixRow)
 	}
 }

@@ -71,6 +71,15 @@ func (t *tree) withSuffix(suffix string) []string {
 	return slices.DeleteFunc(t.names(), func(name string) bool { return !strings.HasSuffix(name, suffix) })
 }
 
+// page returns the path of the page with this file name, in whichever folder it
+// lies. If there is none it returns name, so that the rule reports an empty page.
+func (t *tree) page(name string) string {
+	if found := t.withSuffix("/" + name); len(found) > 0 {
+		return found[0]
+	}
+	return name
+}
+
 // packages maps each folder to its non-test Go files.
 func (t *tree) packages() map[string][]*source {
 	packages := map[string][]*source{}

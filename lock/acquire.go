@@ -109,7 +109,7 @@ func (t *Table) detachedOfOwner(c *command) waiterID {
 			break
 		}
 		if !t.overdue(id) {
-			t.observers.stats.PlacesResumed++
+			t.observers.stats.PositionsResumed++
 			return id
 		}
 		t.dismiss(id)
@@ -144,7 +144,7 @@ func (t *Table) repeatWaiter(c *command, id waiterID) {
 		t.detach(id)
 		t.acquire(c, id)
 	default: // c resumes a detached waiter
-		t.observers.stats.PlacesResumed += t.placesWanted(w)
+		t.observers.stats.PositionsResumed += t.placesWanted(w)
 		t.acquire(c, id)
 	}
 }

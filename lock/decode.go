@@ -56,9 +56,9 @@ type command struct {
 func (c *command) note() []byte { return c.texts[min(1, len(c.texts)):] }
 
 // name is what an opIdentify says.
-func (c *command) name() Name {
+func (c *command) name() Identity {
 	address, end := textAt(c.texts, 0)
-	return Name{Address: string(address), SecretName: string(c.texts[end+1:])}
+	return Identity{Address: string(address), SecretName: string(c.texts[end+1:])}
 }
 
 // decode reads the first command of b and returns its length, or 0 if it is not valid.

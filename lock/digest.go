@@ -156,7 +156,7 @@ func (t *Table) waiterDigest(w *waiter) uint64 {
 	return mixAll(h, uint64(w.leaseMillis)^p.digest, w.term, uint64(w.since))
 }
 
-func nameDigest(n Name) uint64 {
+func nameDigest(n Identity) uint64 {
 	return mixBytes(mixBytes(mixBytes(seedName, []byte(n.Address)), []byte(n.SecretName)), []byte(n.Note))
 }
 
@@ -164,12 +164,12 @@ func profileDigest(p *profile) uint64 {
 	if p.origin == fromBaseRules {
 		return 0
 	}
-	return mixAll(nameDigest(p.Name), uint64(p.origin), uint64(p.limit), uint64(p.try))
+	return mixAll(nameDigest(p.Identity), uint64(p.origin), uint64(p.limit), uint64(p.try))
 }
 
-func clientDigest(conn Conn, n Name) uint64 { return mixHash(nameDigest(n), uint64(conn)) }
+func clientDigest(conn Conn, n Identity) uint64 { return mixHash(nameDigest(n), uint64(conn)) }
 
 func endDigest(r *endRecord, number uint64) uint64 {
-	return mixAll(mixBytes(nameDigest(r.Name), r.key), number, r.Token, r.Owner, uint64(r.origin), uint64(r.Reason),
+	return mixAll(mixBytes(nameDigest(r.Identity), r.key), number, r.Token, r.Owner, uint64(r.origin), uint64(r.Reason),
 		uint64(r.Granted), uint64(r.Deadline), uint64(r.Ended), uint64(r.UnixNanos), uint64(r.Waiters), uint64(r.Waited))
 }

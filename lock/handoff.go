@@ -154,7 +154,7 @@ func (t *Table) dismiss(id waiterID) {
 	if w := t.waiters.At(id); t.attached(w) {
 		t.answerTimedOut(w)
 	} else {
-		t.observers.stats.PlacesGivenUp += t.placesWanted(w)
+		t.observers.stats.PositionsGivenUp += t.placesWanted(w)
 	}
 	t.removeWaiter(id)
 }

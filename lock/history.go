@@ -21,7 +21,7 @@ func (r EndReason) String() string {
 type End struct {
 	Key          string
 	Token, Owner uint64
-	Name
+	Identity
 	Reason                   EndReason
 	Granted, Deadline, Ended Time
 	UnixNanos                int64 // Ended by the wall clock; 0 if the leader gave none
@@ -91,7 +91,7 @@ func (t *Table) longestWait(key keyID) Time {
 
 func (t *Table) recordEnd(g *grant, keys []keyID, reason EndReason) {
 	p := t.profiles.At(g.profile)
-	end := End{Token: g.token(), Owner: g.owner, Name: p.Name, Reason: reason, Granted: g.granted, Deadline: g.deadline(), Ended: t.now}
+	end := End{Token: g.token(), Owner: g.owner, Identity: p.Identity, Reason: reason, Granted: g.granted, Deadline: g.deadline(), Ended: t.now}
 	if t.history.epoch != 0 {
 		end.UnixNanos = t.history.epoch + int64(t.now)
 	}

@@ -284,7 +284,7 @@ func (t *Table) checkProfiles(c census) {
 	//tidy:unordered sums
 	for conn, client := range ps.clients {
 		c.refs[client.last]++
-		digest += clientDigest(conn, client.Name)
+		digest += clientDigest(conn, client.Identity)
 	}
 	delete(c.refs, 0)
 	assert(digest == ps.clientsDigest, "the digest of the connections is up to date", digest)

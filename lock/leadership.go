@@ -61,7 +61,7 @@ func (t *Table) detachAll() {
 	for t.waiters.transient.First != 0 {
 		t.removeWaiter(t.waiters.transient.First)
 	}
-	t.observers.stats.PlacesKept += uint64(t.Detached() - before)
+	t.observers.stats.PositionsKept += uint64(t.Detached() - before)
 	t.trimDetached()
 }
 

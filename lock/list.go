@@ -12,7 +12,7 @@ type LockInfo struct {
 	Key   string
 	Token uint64
 	Owner uint64 // for a Request, see HashRequest
-	Name
+	Identity
 	Granted  Time
 	Deadline Time // may have passed
 	Limit    int  // 0 is none
@@ -26,7 +26,7 @@ type LockInfo struct {
 // WaiterInfo is one waiter, as shown to people.
 type WaiterInfo struct {
 	Owner uint64 // for a Request, see HashRequest
-	Name
+	Identity
 	Since    Time // for a waiter from before ExtendedVersion, no earlier than the last restored snapshot
 	Limited  bool // the wait has a Deadline
 	Deadline Time
@@ -65,7 +65,7 @@ func (t *Table) describe(key keyID, id grantID) LockInfo {
 	p := t.profiles.At(g.profile)
 	place, hasPlace := t.placeOf(g)
 	return LockInfo{
-		Key: string(t.keys.Bytes(key)), Token: g.token(), Owner: publicOwner(g.owner, p.origin), Name: p.Name,
+		Key: string(t.keys.Bytes(key)), Token: g.token(), Owner: publicOwner(g.owner, p.origin), Identity: p.Identity,
 		Granted: g.granted, Deadline: g.deadline(), Limit: int(p.limit), Place: place, HasPlace: hasPlace,
 		Holders: t.holderCount(key), Waiters: t.queueLen(key), Keys: int(p.keys),
 	}
@@ -128,7 +128,7 @@ func (t *Table) Queue(key string, f func(w *WaiterInfo) bool) {
 		w := t.waiters.At(t.waiters.claims.At(id).waiter)
 		p := t.profiles.At(w.profile)
 		info := WaiterInfo{
-			Owner: publicOwner(w.owner, p.origin), Name: p.Name, Since: w.since, Limited: w.deadline() != never,
+			Owner: publicOwner(w.owner, p.origin), Identity: p.Identity, Since: w.since, Limited: w.deadline() != never,
 			Deadline: w.deadline(), Limit: int(p.limit), Keys: int(p.keys), Detached: !t.attached(w),
 		}
 		if !f(&info) {

@@ -14,7 +14,7 @@ type observers struct {
 // Stats counts what this process has applied, a replayed log included.
 type Stats struct {
 	// Waiters that were detached, and what became of them; each counts once per key.
-	PlacesKept, PlacesResumed, PlacesGivenUp uint64
+	PositionsKept, PositionsResumed, PositionsGivenUp uint64
 
 	Waited Histogram // for each grant; 0 if it was made at once
 	Held   Histogram // by each grant that has ended

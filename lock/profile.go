@@ -2,8 +2,8 @@ package lock
 
 import "ticketing/lock/internal/container"
 
-// Name says who holds or waits. Any part may be empty. Only foreignSet depends on it.
-type Name struct {
+// Identity says who holds or waits. Any part may be empty. Only foreignSet depends on it.
+type Identity struct {
 	Address    string // of the client
 	SecretName string // of the secret that it presented
 	Note       string // its own words
@@ -39,7 +39,7 @@ type profileID uint32
 // profile is the part of an acquire that rarely differs from its client's previous one.
 // Grants and waiters with equal profiles share one record.
 type profile struct {
-	Name
+	Identity
 	origin origin
 	keys   uint8 // how many
 	limit  limit
@@ -65,7 +65,7 @@ type profileRecord struct {
 
 // client is a connection's name, and a reference to the profile of its last acquire.
 type client struct {
-	Name
+	Identity
 	last profileID
 }
 
@@ -103,7 +103,7 @@ func (ps *profiles) of(c *command, o origin) profileID {
 		}
 		ps.release(from.last)
 	}
-	from.last = ps.intern(profile{Name{from.Address, from.SecretName, string(c.note())}, o, uint8(c.keys.count), c.limit, c.try})
+	from.last = ps.intern(profile{Identity{from.Address, from.SecretName, string(c.note())}, o, uint8(c.keys.count), c.limit, c.try})
 	ps.retain(from.last)
 	return from.last
 }
@@ -131,9 +131,9 @@ func (ps *profiles) release(id profileID) {
 	}
 }
 
-func (ps *profiles) identify(conn Conn, name Name) {
+func (ps *profiles) identify(conn Conn, name Identity) {
 	ps.forget(conn)
-	ps.clients[conn], ps.recent = &client{Name: name}, nil
+	ps.clients[conn], ps.recent = &client{Identity: name}, nil
 	ps.clientsDigest += clientDigest(conn, name)
 }
 
@@ -146,7 +146,7 @@ func (ps *profiles) forget(conn Conn) {
 	if c.last != 0 {
 		ps.release(c.last)
 	}
-	ps.clientsDigest -= clientDigest(conn, c.Name)
+	ps.clientsDigest -= clientDigest(conn, c.Identity)
 	delete(ps.clients, conn)
 	ps.recent = nil
 }

@@ -111,7 +111,7 @@ func (t *Table) withdraw(c *command) {
 func (t *Table) disconnect(conn Conn) {
 	for id := t.waiters.byConn[conn].First; id != 0; id = t.waiters.byConn[conn].First {
 		if w := t.waiters.At(id); t.inGracePeriod() && t.profiles.At(w.profile).origin.resumable() {
-			t.observers.stats.PlacesKept += t.placesWanted(w)
+			t.observers.stats.PositionsKept += t.placesWanted(w)
 			t.detach(id)
 		} else {
 			t.removeWaiter(id)

@@ -105,7 +105,7 @@ func (r *Restorer) addHeader() (err error) {
 const recordsMax = 1<<32/SetMax - 1
 
 func (r *Restorer) addClient() error {
-	conn, name := Conn(r.in.uint64()), Name{Address: string(r.in.text()), SecretName: string(r.in.text())}
+	conn, name := Conn(r.in.uint64()), Identity{Address: string(r.in.text()), SecretName: string(r.in.text())}
 	if r.in.broken || r.table.profiles.clients[conn] != nil {
 		return errors.New("lock: snapshot with a broken name of a connection")
 	}
@@ -129,7 +129,7 @@ func (r *Restorer) addEnd() error {
 		UnixNanos: int64(in.uint64()), Waiters: int(in.uint64()), Waited: in.time(), Reason: EndReason(in.uint8()),
 	}
 	from := origin(in.uint8())
-	end.Name = in.name()
+	end.Identity = in.name()
 	key := in.keys(false).first
 	if in.broken || end.Reason < EndReleased || end.Reason > EndReplaced {
 		return errors.New("lock: snapshot with a broken record of history")

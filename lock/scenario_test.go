@@ -146,7 +146,7 @@ func (p *player) step(lines []string) {
 			if h.Keys > 1 {
 				set = some(" of=", h.Keys)
 			}
-			p.say("%s token=%d owner=%d from %s to %s waiters=%d%s", h.Key, h.Token, h.Owner, seconds(h.Granted), seconds(h.Deadline), h.Waiters, set+nameText(h.Name))
+			p.say("%s token=%d owner=%d from %s to %s waiters=%d%s", h.Key, h.Token, h.Owner, seconds(h.Granted), seconds(h.Deadline), h.Waiters, set+nameText(h.Identity))
 			return true
 		})
 	case "upgrade":
@@ -165,18 +165,18 @@ func (p *player) step(lines []string) {
 }
 
 func (p *player) showWaiter(w *WaiterInfo) bool {
-	p.say("owner=%d since %s detached=%v%s", w.Owner, seconds(w.Since), w.Detached, nameText(w.Name))
+	p.say("owner=%d since %s detached=%v%s", w.Owner, seconds(w.Since), w.Detached, nameText(w.Identity))
 	return true
 }
 
 func (p *player) showEnd(e *End) bool {
 	p.say("%s token=%d %s at %s%s", e.Key, e.Token, e.Reason, seconds(e.Ended),
-		some(" unix=", int(e.UnixNanos/1e9))+some(" waiters=", e.Waiters)+some(" waited-ms=", int(e.Waited/millisecond))+nameText(e.Name))
+		some(" unix=", int(e.UnixNanos/1e9))+some(" waiters=", e.Waiters)+some(" waited-ms=", int(e.Waited/millisecond))+nameText(e.Identity))
 	return true
 }
 
-func nameText(n Name) string {
-	if n == (Name{}) {
+func nameText(n Identity) string {
+	if n == (Identity{}) {
 		return ""
 	}
 	return fmt.Sprintf(" name=%q", n)

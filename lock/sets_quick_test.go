@@ -171,7 +171,7 @@ func TestNothingIsLeftOfSets(t *testing.T) {
 			"waiters": w.table.waiters.Len(), "claims": w.table.waiters.claims.Len(), "connections": len(w.table.waiters.byConn),
 			"owners": len(w.table.waiters.byOwner), "requests": len(w.table.waiters.byRequest),
 			"digests":     int(w.table.grants.digest | w.table.waiters.digest),
-			"kept places": int(w.table.Stats().PlacesKept - w.table.Stats().PlacesResumed - w.table.Stats().PlacesGivenUp),
+			"kept places": int(w.table.Stats().PositionsKept - w.table.Stats().PositionsResumed - w.table.Stats().PositionsGivenUp),
 		} {
 			if n != 0 {
 				t.Errorf("%d %s are left", n, name)

@@ -74,7 +74,7 @@ func (t *Table) appendHeader(b []byte) []byte {
 func appendEnd(b []byte, r *endRecord) []byte {
 	b = appendNumbers(append(b, recordEnd), r.Token, r.Owner, uint64(r.Granted), uint64(r.Deadline), uint64(r.Ended),
 		uint64(r.UnixNanos), uint64(r.Waiters), uint64(r.Waited))
-	return appendKey(appendName(append(b, byte(r.Reason), byte(r.origin)), r.Name), r.key)
+	return appendKey(appendName(append(b, byte(r.Reason), byte(r.origin)), r.Identity), r.key)
 }
 
 func (t *Table) appendGrant(b []byte, id grantID, boundTo Conn) []byte {
@@ -125,10 +125,10 @@ func (t *Table) appendKeysOf(b []byte, keys []keyID, counted bool) []byte {
 
 func appendProfile(b []byte, p *profile) []byte {
 	b = binary.BigEndian.AppendUint16(append(b, byte(p.origin)), uint16(p.limit))
-	return appendName(binary.BigEndian.AppendUint16(b, p.try), p.Name)
+	return appendName(binary.BigEndian.AppendUint16(b, p.try), p.Identity)
 }
 
-func appendName(b []byte, n Name) []byte {
+func appendName(b []byte, n Identity) []byte {
 	return appendText(appendText(appendText(b, n.Address), n.SecretName), n.Note)
 }
 
@@ -143,7 +143,7 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 type recordReader struct {
 	rest     []byte
 	broken   bool
-	lastName Name // most records repeat it, and then cost no allocation
+	lastName Identity // most records repeat it, and then cost no allocation
 }
 
 func (r *recordReader) require(ok bool) { r.broken = r.broken || !ok }
@@ -164,7 +164,7 @@ func (r *recordReader) uint64() uint64 { return binary.BigEndian.Uint64(r.take(8
 func (r *recordReader) time() Time     { return Time(r.uint64()) }
 func (r *recordReader) text() []byte   { return r.take(int(r.uint8())) }
 
-func (r *recordReader) name() Name {
+func (r *recordReader) name() Identity {
 	n := &r.lastName
 	for _, part := range [...]*string{&n.Address, &n.SecretName, &n.Note} {
 		if text := r.text(); *part != string(text) {
@@ -191,7 +191,7 @@ func (r *recordReader) profileAndKeys(kind byte) (p profile, keys keyList) {
 		p.limit, keys = exclusive, r.keys(true)
 		r.require(keys.count > 1)
 	default:
-		p.origin, p.limit, p.try, p.Name, keys = origin(r.uint8()), limit(r.uint16()), r.uint16(), r.name(), r.keys(true)
+		p.origin, p.limit, p.try, p.Identity, keys = origin(r.uint8()), limit(r.uint16()), r.uint16(), r.name(), r.keys(true)
 		r.require(p.origin != fromBaseRules && p.origin <= fromExtended)
 	}
 	p.keys = uint8(keys.count)

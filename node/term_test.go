@@ -326,7 +326,7 @@ func TestIdleServerGivesUpPlacesInSlices(t *testing.T) {
 		t.Fatalf("%d keys, %d places, next round in %d ns", table.Keys(), table.Detached(), r.out.Wake-r.now)
 	}
 	r.pass(1)
-	if entries := r.node.Digest().Slot - before; table.Stats().PlacesGivenUp != waiters || entries != 3 || r.out.Wake != 0 {
+	if entries := r.node.Digest().Slot - before; table.Stats().PositionsGivenUp != waiters || entries != 3 || r.out.Wake != 0 {
 		t.Errorf("%d places left after %d entries, next round at %d", table.Detached(), entries, r.out.Wake)
 	}
 }

@@ -36,7 +36,7 @@ func listHistory(n *node.Node, q *admin.Query) (list []api.EndedLock) {
 
 func showEnd(e *lock.End) api.EndedLock {
 	ended := api.EndedLock{
-		Key: e.Key, Token: e.Token, Owner: e.Owner, Client: showClient(e.Name), Reason: e.Reason.String(),
+		Key: e.Key, Token: e.Token, Owner: e.Owner, Client: showClient(e.Identity), Reason: e.Reason.String(),
 		HeldS: seconds(e.Ended - e.Granted), Waiters: e.Waiters, WaitedS: seconds(e.Waited),
 	}
 	if e.UnixNanos != 0 {

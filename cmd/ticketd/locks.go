@@ -190,7 +190,7 @@ func held(h *lock.LockInfo, now lock.Time) time.Duration { return time.Duration(
 
 func show(h *lock.LockInfo, now lock.Time) admin.Lock {
 	l := admin.Lock{
-		Key: h.Key, Token: h.Token, Owner: h.Owner, Client: showClient(h.Name), HeldS: held(h, now).Seconds(), RemainingS: left(h.Deadline, now),
+		Key: h.Key, Token: h.Token, Owner: h.Owner, Client: showClient(h.Identity), HeldS: held(h, now).Seconds(), RemainingS: left(h.Deadline, now),
 		Waiters: h.Waiters, Keys: h.Keys, Holders: h.Holders, Limit: h.Limit,
 	}
 	if h.HasPlace {
@@ -199,7 +199,7 @@ func show(h *lock.LockInfo, now lock.Time) admin.Lock {
 	return l
 }
 
-func showClient(n lock.Name) admin.Client {
+func showClient(n lock.Identity) admin.Client {
 	return admin.Client{Note: n.Note, Address: n.Address, Name: n.SecretName}
 }
 

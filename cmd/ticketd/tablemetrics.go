@@ -33,9 +33,9 @@ func (m *tableMetrics) write(w io.Writer, serving bool) {
 		metrics.WriteGaugeFloat64(w, "ticketd_oldest_lock_age_seconds", seconds(m.oldestAge))
 	}
 	metrics.WriteGaugeUint64(w, "ticketd_detached_waiters", uint64(m.detached))
-	metrics.WriteCounterUint64(w, "ticketd_places_kept_total", m.PlacesKept)
-	metrics.WriteCounterUint64(w, "ticketd_places_resumed_total", m.PlacesResumed)
-	metrics.WriteCounterUint64(w, "ticketd_places_given_up_total", m.PlacesGivenUp)
+	metrics.WriteCounterUint64(w, "ticketd_places_kept_total", m.PositionsKept)
+	metrics.WriteCounterUint64(w, "ticketd_places_resumed_total", m.PositionsResumed)
+	metrics.WriteCounterUint64(w, "ticketd_places_given_up_total", m.PositionsGivenUp)
 }
 
 func writeHistogram(w io.Writer, name string, h *lock.Histogram) {

@@ -33,7 +33,7 @@ func listWaiters(n *node.Node, q *admin.Query) (list []admin.Waiter) {
 
 func showWaiter(w *lock.WaiterInfo, now lock.Time) admin.Waiter {
 	waiter := admin.Waiter{
-		Owner: w.Owner, Client: showClient(w.Name), WaitedS: left(now, w.Since), Keys: w.Keys, Limit: w.Limit, Detached: w.Detached,
+		Owner: w.Owner, Client: showClient(w.Identity), WaitedS: left(now, w.Since), Keys: w.Keys, Limit: w.Limit, Detached: w.Detached,
 	}
 	if w.Limited {
 		waiter.RemainingS = new(left(w.Deadline, now))
@@ -43,5 +43,5 @@ func showWaiter(w *lock.WaiterInfo, now lock.Time) admin.Waiter {
 
 func showPlaces(table node.TableReader) admin.Places {
 	s := table.Stats()
-	return admin.Places{Detached: table.Detached(), Kept: s.PlacesKept, Resumed: s.PlacesResumed, GivenUp: s.PlacesGivenUp}
+	return admin.Places{Detached: table.Detached(), Kept: s.PositionsKept, Resumed: s.PositionsResumed, GivenUp: s.PositionsGivenUp}
 }

@@ -257,7 +257,7 @@ func (b *table) checkObservers() {
 	if !slices.Equal(tokens, b.watched) {
 		panic(fmt.Sprintf("the holders are %v, but Watch reported %v", tokens, b.watched))
 	}
-	if s := b.t.Stats(); s.PlacesKept-s.PlacesResumed-s.PlacesGivenUp != uint64(b.t.Detached()) {
+	if s := b.t.Stats(); s.PositionsKept-s.PositionsResumed-s.PositionsGivenUp != uint64(b.t.Detached()) {
 		panic(fmt.Sprintf("%d waiters are detached, but the statistics are %+v", b.t.Detached(), s))
 	}
 }
@@ -285,7 +285,7 @@ func collect[From, To any](list *[]To, convert func(From) To) func(From) bool {
 func heldOf(h *lock.LockInfo) held {
 	return held{
 		h.Key, h.Token, h.Owner, uint64(h.Granted), uint64(h.Deadline), h.Waiters, h.Keys,
-		h.Holders, h.Limit, h.Place, h.HasPlace, Label(h.Name),
+		h.Holders, h.Limit, h.Place, h.HasPlace, Label(h.Identity),
 	}
 }
 
@@ -294,12 +294,12 @@ func waitingOf(key string, w *lock.WaiterInfo) waiting {
 	if w.Limited {
 		until = uint64(w.Deadline)
 	}
-	return waiting{key, w.Owner, uint64(w.Since), until, w.Limit, w.Keys, w.Detached, Label(w.Name)}
+	return waiting{key, w.Owner, uint64(w.Since), until, w.Limit, w.Keys, w.Detached, Label(w.Identity)}
 }
 
 func endedOf(e *lock.End) ended {
 	return ended{
 		e.Key, e.Reason.String(), e.Token, e.Owner, uint64(e.Granted), uint64(e.Deadline), uint64(e.Ended),
-		uint64(e.Waited), uint64(e.UnixNanos), e.Waiters, Label(e.Name),
+		uint64(e.Waited), uint64(e.UnixNanos), e.Waiters, Label(e.Identity),
 	}
 }

@@ -17,7 +17,7 @@ const (
 )
 
 // needs says which fault works in which way of running. A test compares it with the
-// table in docs/JEPSEN.md.
+// table in jepsen/README.md.
 var needs = map[Kind][]string{
 	KindKill:        {NeedNodes},
 	KindKillAll:     {NeedNodes},

@@ -9,7 +9,7 @@ import (
 )
 
 func TestTheDocsSayWhichFaultWorksWhere(t *testing.T) {
-	page, err := os.ReadFile("../docs/JEPSEN.md")
+	page, err := os.ReadFile("README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,6 +39,6 @@ func TestTheDocsSayWhichFaultWorksWhere(t *testing.T) {
 		table += "|\n"
 	}
 	if !strings.Contains(string(page), table+"\n") {
-		t.Errorf("docs/JEPSEN.md lacks this table:\n%s", table)
+		t.Errorf("jepsen/README.md lacks this table:\n%s", table)
 	}
 }

@@ -39,7 +39,7 @@ func TestAPythonHistoryPassesUntilOneAnswerIsChanged(t *testing.T) {
 }
 
 func TestJudgeTheDocumentedExample(t *testing.T) {
-	page, err := os.ReadFile("../../docs/HISTORY.md")
+	page, err := os.ReadFile("../../jepsen/README.md")
 	if err != nil {
 		t.Fatal(err)
 	}

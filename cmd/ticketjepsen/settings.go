@@ -175,7 +175,7 @@ func (s *settings) programs() []option {
 	}
 }
 
-// setup names the ways in which the nodes are run, for docs/RUNS.md.
+// setup names the ways in which the nodes are run, for the page of `ticketjepsen runs`.
 func (s *settings) setup() []string {
 	return nonEmpty(when(s.Proxy, "proxy"), when(s.Netns, "netns"), when(s.disks, "disks"), when(s.PeerTLS, "peer-tls"),
 		when(s.OldProgram != "", "old-program"), when(s.Attach != "", "attach"))

@@ -17,7 +17,7 @@ import (
 )
 
 type judgeCommand struct {
-	Dir string `arg:"" type:"path" help:"Directory with ops.jsonl, in the format of docs/HISTORY.md."`
+	Dir string `arg:"" type:"path" help:"Directory with ops.jsonl, in the format of jepsen/README.md."`
 }
 
 func (c *judgeCommand) execute(k *kong.Context) (int, error) {

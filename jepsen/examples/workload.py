@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Three clients compete for one lock and print their history (docs/HISTORY.md).
+"""Three clients compete for one lock and print their history (jepsen/README.md).
 
 Usage: JEPSEN_ADDRS=HOST:PORT,... workload.py [TURNS]
 Each client takes TURNS turns, or goes on until SIGTERM.

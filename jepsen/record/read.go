@@ -12,7 +12,7 @@ import (
 
 const maxLineBytes = 16 << 20
 
-// Read reads and validates a run in the format of docs/HISTORY.md. Only ops.jsonl
+// Read reads and validates a run in the format of jepsen/README.md. Only ops.jsonl
 // must exist.
 func Read(dir string) (*Run, error) {
 	r, err := ReadHeader(dir)

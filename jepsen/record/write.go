@@ -16,7 +16,7 @@ const (
 	logsFile  = "logs.jsonl"
 )
 
-// Write writes a run into dir, in the format of docs/HISTORY.md. run.json comes last,
+// Write writes a run into dir, in the format of jepsen/README.md. run.json comes last,
 // so that the other files are complete if it exists.
 func Write(dir string, r *Run) error {
 	if err := errors.Join(

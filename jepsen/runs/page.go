@@ -36,7 +36,7 @@ type table struct {
 	Missing []string
 }
 
-// Page returns the text of docs/RUNS.md for the summaries in docs/runs.
+// Page returns a Markdown page about the summaries that Add has written under docs.
 func Page(docs string) ([]byte, error) {
 	list, err := load(docs)
 	if err != nil {

@@ -2,17 +2,17 @@ package runs
 
 import (
 	"errors"
-	"os"
 	"strings"
 	"testing"
 
 	"ticketing/jepsen/record"
 )
 
-func TestTheCommittedPageIsCurrent(t *testing.T) {
-	want, err := Page("../../docs")
-	if got, _ := os.ReadFile("../../docs/RUNS.md"); err != nil || string(got) != string(want) {
-		t.Errorf("docs/RUNS.md is out of date: go run ./cmd/ticketjepsen runs (error: %v)", err)
+func TestPageWithoutRunsSaysSo(t *testing.T) {
+	page, err := Page(t.TempDir())
+	if err != nil || !strings.Contains(string(page), "No run is recorded.") {
+		t.Errorf("got %v and
+%s", err, page)
 	}
 }
 

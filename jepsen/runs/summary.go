@@ -1,4 +1,5 @@
-// Package runs keeps small summaries of recorded runs, and makes docs/RUNS.md from them.
+// Package runs keeps small summaries of recorded runs, and makes a page from them that shows what
+// they have covered. It is not part of the Go API.
 package runs
 
 import (
@@ -14,7 +15,7 @@ import (
 	"ticketing/jepsen/record"
 )
 
-// summary is what is committed of a run. It has no paths or addresses.
+// summary is what is kept of a run. It has no paths or addresses.
 type summary struct {
 	Started   time.Time      `json:"started"`
 	Commit    string         `json:"commit"`
@@ -30,7 +31,7 @@ type summary struct {
 	Outcome   string         `json:"outcome"`
 }
 
-// Add summarizes the run in dir into docs/runs. Adding a run again changes nothing.
+// Add summarizes the run in dir into the folder runs under docs. Adding a run again changes nothing.
 func Add(docs, dir string) error {
 	r, err := record.ReadHeader(dir)
 	if err != nil {

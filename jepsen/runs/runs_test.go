@@ -11,8 +11,7 @@ import (
 func TestPageWithoutRunsSaysSo(t *testing.T) {
 	page, err := Page(t.TempDir())
 	if err != nil || !strings.Contains(string(page), "No run is recorded.") {
-		t.Errorf("got %v and
-%s", err, page)
+		t.Errorf("got %v and\n%s", err, page)
 	}
 }
 

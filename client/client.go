@@ -31,14 +31,14 @@ type Client struct {
 
 // config is fixed once the options have been applied.
 type config struct {
-	secret    []byte
-	tls       *tls.Config // nil: plain TCP
-	wire3     *wire3Option
-	httpAddrs []string
-	httpToken string
-	now       func() time.Duration
-	lookup    dial.Lookup
-	dialer    func(ctx context.Context, addr string) (net.Conn, error)
+	secret     []byte
+	tls        *tls.Config // nil: plain TCP
+	wire3      *wire3Option
+	httpAddrs  []string
+	httpSecret string
+	now        func() time.Duration
+	lookup     dial.Lookup
+	dialer     func(ctx context.Context, addr string) (net.Conn, error)
 }
 
 // Option configures how a Client connects.

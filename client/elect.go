@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"os"
 	"slices"
 	"strings"
 
+	"ticketing/internal/api"
 	"ticketing/internal/dial"
 )
 
@@ -66,11 +66,11 @@ type Holder struct {
 	Address string `json:"address"` // of the holder's connection; may be empty if there is a note
 }
 
-// WithHTTP sets the servers' HTTP addresses, as URLs or host:port, for Leader. token
-// is sent as a bearer token: the admin token, the client secret if the servers have a
-// rights file, or nil if they require neither.
-func WithHTTP(addrs []string, token []byte) Option {
-	return func(c *Client) { c.httpAddrs, c.httpToken = slices.Clone(addrs), string(token) }
+// WithHTTP sets the servers' HTTP addresses, as URLs or host:port, for Leader. secret is
+// sent in the Authorization header. It is the admin secret, the client secret if the
+// servers have a rights file, or nil if they require neither.
+func WithHTTP(addrs []string, secret []byte) Option {
+	return func(c *Client) { c.httpAddrs, c.httpSecret = slices.Clone(addrs), string(secret) }
 }
 
 // Leader returns who holds role, or nil if nobody does. It requires WithHTTP, because
@@ -124,25 +124,22 @@ func (c *Client) get(ctx context.Context, addr, path string) ([]byte, error) {
 	if !strings.Contains(addr, "://") {
 		addr = "http://" + addr
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(addr, "/")+path, nil)
-	if err != nil {
+	target := strings.TrimSuffix(addr, "/") + path
+	if _, err := url.Parse(target); err != nil {
 		return nil, invalid("%v", err)
 	}
-	if c.httpToken != "" {
-		request.Header.Set("Authorization", "Bearer "+c.httpToken)
-	}
-	response, err := (&http.Transport{TLSClientConfig: c.tls, DisableKeepAlives: true}).RoundTrip(request)
-	if err != nil {
-		return nil, err
-	}
-	defer response.Body.Close()
-	switch response.StatusCode {
-	case http.StatusOK:
-		return io.ReadAll(io.LimitReader(response.Body, httpBodyMaxBytes))
-	case http.StatusUnauthorized, http.StatusForbidden:
+	// A bare transport uses no proxy and follows no redirect, so the secret goes only to
+	// the addresses that the caller gave.
+	transport := &http.Transport{TLSClientConfig: c.tls, DisableKeepAlives: true}
+	body, err := api.HTTPClient{Do: transport.RoundTrip, Secret: c.httpSecret}.Ask(ctx, http.MethodGet, target)
+	response, refused := errors.AsType[api.ResponseError](err)
+	switch {
+	case !refused:
+		return body, err
+	case response.Code == http.StatusUnauthorized, response.Code == http.StatusForbidden:
 		return nil, fmt.Errorf("%w: %s: %s", ErrAuth, addr, response.Status)
-	case http.StatusBadRequest:
+	case response.Code == http.StatusBadRequest: // the server does not know the parameter "key"
 		return nil, unsupportedError("Leader " + basicFeatures.remedy)
 	}
-	return nil, fmt.Errorf("%s: %s", request.URL, response.Status)
+	return nil, fmt.Errorf("%s: %s", target, response.Status)
 }

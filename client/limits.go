@@ -73,8 +73,6 @@ const (
 
 	// readBufferBytes holds many frames, and more than the longest one.
 	readBufferBytes = 16 << 10
-	// httpBodyMaxBytes holds a page of /locks.
-	httpBodyMaxBytes = 4 << 20
 
 	// suspendCheck is how often a held lock checks the clock that counts
 	// suspension. Go's timers don't count it: after the machine wakes up, Lost

@@ -73,7 +73,7 @@ func (a *adminClient) whyNoHistory(server url.URL) string {
 
 // suggestUpgrade explains the 404 of a route that the first release lacks.
 func suggestUpgrade(err error) error {
-	if response, _ := errors.AsType[responseError](err); response.code == http.StatusNotFound {
+	if response, _ := errors.AsType[api.ResponseError](err); response.Code == http.StatusNotFound {
 		return fmt.Errorf("%w; this command needs a newer ticketd", err)
 	}
 	return err

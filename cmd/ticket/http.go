@@ -10,35 +10,24 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"ticketing/internal/api"
 )
 
-const (
-	// httpTimeout covers a whole response; a list may take the server 10 s.
-	httpTimeout = 20 * time.Second
-	// answerMaxBytes is more than the longest page of a list.
-	answerMaxBytes = 64 << 20
-)
+// httpTimeout covers a whole response; a list may take the server 10 s.
+const httpTimeout = 20 * time.Second
 
 // adminClient talks to the HTTP API of the servers.
 type adminClient struct {
 	servers []url.URL
-	guessed bool     // there was no --http
-	tokens  [][]byte // spellings of the admin token
-	// secret returns those of the client secret, which is read only if a server takes it.
-	secret func() ([][]byte, error)
-	http   http.Client
-}
-
-// responseError is a response other than 200.
-type responseError struct {
-	error
-	code         int
-	takesSecrets bool // a 401 from a server with a rights file
+	guessed bool // there was no --http
+	// adminSecret has the spellings of the admin secret, or one nil if there is none.
+	adminSecret [][]byte
+	// clientSecret returns those of the client secret, which is read only if a server takes it.
+	clientSecret func() ([][]byte, error)
+	http         http.Client
 }
 
 func (g *globals) adminClient(n network) (*adminClient, error) {
@@ -46,7 +35,7 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 	if err != nil {
 		return nil, err
 	}
-	tokens, err := g.readSecret("--admin-token-file", g.AdminTokenFile)
+	adminSecret, err := g.readSecret("--admin-token-file", g.AdminTokenFile)
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +47,7 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: n.dial, TLSClientConfig: secure}
 	return &adminClient{
-		servers: servers, guessed: len(splitList(g.HTTP)) == 0, tokens: tokens, secret: sync.OnceValues(g.clientSecret),
+		servers: servers, guessed: len(splitList(g.HTTP)) == 0, adminSecret: adminSecret, clientSecret: sync.OnceValues(g.clientSecret),
 		http: http.Client{Transport: transport, Timeout: httpTimeout},
 	}, nil
 }
@@ -69,67 +58,37 @@ func (a *adminClient) ask(ctx context.Context, server url.URL, method, path stri
 	if err != nil {
 		return nil, err
 	}
-	return readBody(server, stream)
+	body, err := api.ReadBody(stream)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", server.Host, err)
+	}
+	return body, nil
 }
 
-// open sends one request, with the admin token or else the client secret. The caller must close the body.
+// open sends one request, with the admin secret or else the client secret. The caller must close the body.
 func (a *adminClient) open(ctx context.Context, server url.URL, method, path string, query url.Values) (body io.ReadCloser, err error) {
 	server.Path, server.RawQuery = path, query.Encode()
-	body, err = a.sendWithEach(ctx, server, method, a.tokens)
-	if response, _ := errors.AsType[responseError](err); !response.takesSecrets || a.tokens[0] != nil || !a.maySendSecret(server) {
+	body, err = a.sendWithEach(ctx, server, method, a.adminSecret)
+	response, _ := errors.AsType[api.ResponseError](err)
+	if !response.TakesClientSecrets || a.adminSecret[0] != nil || !a.maySendSecret(server) {
 		return body, err
 	}
-	secret, err := a.secret()
+	secret, err := a.clientSecret()
 	if err != nil {
 		return nil, err
 	}
 	return a.sendWithEach(ctx, server, method, secret)
 }
 
-// sendWithEach tries the spellings of a token until one is accepted.
-func (a *adminClient) sendWithEach(ctx context.Context, server url.URL, method string, tokens [][]byte) (body io.ReadCloser, err error) {
-	for _, token := range tokens {
-		body, err = a.send(ctx, server, method, token)
-		if response, ok := errors.AsType[responseError](err); !ok || response.code != http.StatusUnauthorized {
+// sendWithEach tries the spellings of a secret until one is accepted.
+func (a *adminClient) sendWithEach(ctx context.Context, server url.URL, method string, spellings [][]byte) (body io.ReadCloser, err error) {
+	for _, secret := range spellings {
+		body, err = api.HTTPClient{Do: a.http.Do, Secret: string(secret)}.Open(ctx, method, server.String())
+		if response, _ := errors.AsType[api.ResponseError](err); response.Code != http.StatusUnauthorized {
 			break
 		}
 	}
 	return body, err
-}
-
-func (a *adminClient) send(ctx context.Context, server url.URL, method string, token []byte) (io.ReadCloser, error) {
-	request, err := http.NewRequestWithContext(ctx, method, server.String(), nil)
-	if err != nil {
-		return nil, err
-	}
-	if method != http.MethodGet {
-		request.Header.Set(api.ChangeHeader, "1")
-	}
-	if token != nil {
-		request.Header.Set("Authorization", "Bearer "+string(token))
-	}
-	answer, err := a.http.Do(request)
-	if err != nil {
-		return nil, err
-	}
-	if answer.StatusCode == http.StatusOK {
-		return answer.Body, nil
-	}
-	body, err := readBody(server, answer.Body)
-	if err != nil {
-		return nil, err
-	}
-	err = fmt.Errorf("%s: %s: %s", server.Host, answer.Status, strings.TrimSpace(string(body)))
-	return nil, responseError{err, answer.StatusCode, answer.Header.Get("WWW-Authenticate") == api.SecretsChallenge}
-}
-
-func readBody(server url.URL, stream io.ReadCloser) ([]byte, error) {
-	defer stream.Close()
-	body, err := io.ReadAll(io.LimitReader(stream, answerMaxBytes))
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", server.Host, err)
-	}
-	return body, nil
 }
 
 func decode(server url.URL, body []byte, v any) error {
@@ -141,7 +100,7 @@ func decode(server url.URL, body []byte, v any) error {
 
 // explain also points to --http if a default address did not respond.
 func (a *adminClient) explain(err error) error {
-	if a.guessed && !errors.As(err, new(responseError)) {
+	if a.guessed && !errors.As(err, new(api.ResponseError)) {
 		err = fmt.Errorf("%w; if the server's HTTP address is another, pass it with --http", err)
 	}
 	return explain(err)

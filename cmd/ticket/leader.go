@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strings"
 
+	"ticketing/internal/api"
 	"ticketing/internal/dial"
 )
 
@@ -86,7 +87,7 @@ func (a *adminClient) post(path string, query url.Values) (url.URL, error) {
 	var rejected error
 	if len(a.servers) == 1 {
 		_, rejected = a.ask(context.Background(), a.servers[0], http.MethodPost, path, query)
-		if response, _ := errors.AsType[responseError](rejected); response.code != http.StatusMisdirectedRequest {
+		if response, _ := errors.AsType[api.ResponseError](rejected); response.Code != http.StatusMisdirectedRequest {
 			return a.servers[0], rejected
 		}
 	}

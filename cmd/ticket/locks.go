@@ -50,7 +50,7 @@ func listLocks[Row lockRow](f *locksFlags, a *adminClient, out *output, show fun
 		return a.explain(err)
 	}
 	locks, err := fetchLocks[Row](f, a, server)
-	if response, _ := errors.AsType[responseError](err); response.code == http.StatusBadRequest && len(locks) > 0 {
+	if response, _ := errors.AsType[api.ResponseError](err); response.Code == http.StatusBadRequest && len(locks) > 0 {
 		out.warnf("this server lists only the oldest %d locks; upgrade it, or use --prefix", len(locks))
 	} else if err != nil {
 		return a.explain(err)
@@ -71,7 +71,7 @@ func (a *adminClient) announceList(out *output, server url.URL, stale bool) {
 // lister returns the leader, or else a server whose list may be stale.
 func (a *adminClient) lister() (server url.URL, stale bool, err error) {
 	s, err := a.findLeader()
-	if response, ok := errors.AsType[responseError](err); ok && len(a.servers) == 1 && response.code != http.StatusUnauthorized {
+	if response, ok := errors.AsType[api.ResponseError](err); ok && len(a.servers) == 1 && response.Code != http.StatusUnauthorized {
 		return a.servers[0], false, nil // /locks waits longer for a busy server than /status
 	}
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"ticketing/client"
+	"ticketing/internal/api"
 )
 
 // The values of "reason" in an error printed with --json.
@@ -41,7 +42,7 @@ func explain(err error) error {
 }
 
 func diagnose(err error) (reason, advice string) {
-	response, _ := errors.AsType[responseError](err)
+	response, _ := errors.AsType[api.ResponseError](err)
 	switch {
 	case errors.Is(err, client.ErrTimeout) && !errors.Is(err, client.ErrUnknownOutcome):
 		return reasonHeld, "" // otherwise the holder may be our own unanswered attempt
@@ -57,13 +58,13 @@ func diagnose(err error) (reason, advice string) {
 		return reasonRefused, "check the write prefixes of this secret in the server's --rights-file"
 	case errors.Is(err, client.ErrProtocol):
 		return reasonRefused, "check the port in --addr, and whether it needs --tls"
-	case response.takesSecrets:
+	case response.TakesClientSecrets:
 		return reasonRefused, "pass --auth-token-file (and --http, for another machine), or --admin-token-file"
-	case response.code == http.StatusUnauthorized:
+	case response.Code == http.StatusUnauthorized:
 		return reasonRefused, "pass the server's admin token with --admin-token-file"
-	case response.code == http.StatusMisdirectedRequest:
+	case response.Code == http.StatusMisdirectedRequest:
 		return reasonUnreachable, ""
-	case errors.Is(err, client.ErrBusy), errors.Is(err, client.ErrNotHeld), errors.Is(err, client.ErrUnsupported), response.code/100 == 4:
+	case errors.Is(err, client.ErrBusy), errors.Is(err, client.ErrNotHeld), errors.Is(err, client.ErrUnsupported), response.Code/100 == 4:
 		return reasonRefused, ""
 	case errors.Is(err, client.ErrNoLeader):
 		return reasonUnreachable, "check that a majority of its members is running"

@@ -8,6 +8,7 @@ import (
 	"net/url"
 
 	"ticketing/client"
+	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 	"ticketing/internal/dial"
 )
@@ -20,14 +21,14 @@ func (a *adminClient) maySendSecret(server url.URL) bool { return !a.guessed || 
 // not lock one of keys. known is false if no server tells.
 func (a *adminClient) missingRight(ctx context.Context, keys keyList) (known bool, denied error) {
 	asClient := *a
-	asClient.tokens = [][]byte{nil}
+	asClient.adminSecret = [][]byte{nil}
 	body, server, err := dial.First(ctx, a.servers, func(ctx context.Context, server url.URL) ([]byte, error) {
 		return asClient.ask(ctx, server, http.MethodGet, "/rights", nil)
 	}, nil)
 	var id credentials.Identity
 	if err != nil || decode(server, body, &id) != nil {
-		response, answered := errors.AsType[responseError](err)
-		return answered && !response.takesSecrets, nil // then it has no rights file
+		response, answered := errors.AsType[api.ResponseError](err)
+		return answered && !response.TakesClientSecrets, nil // then it has no rights file
 	}
 	for _, key := range keys.sorted() {
 		if !id.May(credentials.Write, key) {

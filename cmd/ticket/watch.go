@@ -73,8 +73,8 @@ func (f *watchFlags) Run(a *adminClient, out *output) error {
 }
 
 func isPermanent(err error) bool {
-	response, _ := errors.AsType[responseError](err)
-	return response.code/100 == 4 && response.code != http.StatusTooManyRequests
+	response, _ := errors.AsType[api.ResponseError](err)
+	return response.Code/100 == 4 && response.Code != http.StatusTooManyRequests
 }
 
 func (w *watcher) done() bool { return w.printErr != nil || w.Count > 0 && w.printed >= w.Count }
@@ -92,7 +92,7 @@ func (w *watcher) follow(server url.URL) error {
 	}
 	defer body.Close()
 	lines := bufio.NewScanner(body)
-	lines.Buffer(nil, answerMaxBytes)
+	lines.Buffer(nil, api.BodyMaxBytes)
 	for ; lines.Scan(); silence.Reset(watchSilence) {
 		silence.Stop() // a slow reader of our output is not the server's fault
 		if err := w.handle(server, lines.Bytes()); err != nil || w.done() || w.stale && len(w.admin.servers) > 1 {

@@ -51,7 +51,7 @@ func TestWatchReconnects(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			servers := &scriptedServers{t, tc.responses}
-			a := &adminClient{tokens: [][]byte{nil}, http: http.Client{Transport: servers}}
+			a := &adminClient{adminSecret: [][]byte{nil}, http: http.Client{Transport: servers}}
 			for _, host := range tc.hosts {
 				a.servers = append(a.servers, url.URL{Scheme: "http", Host: string(host)})
 			}

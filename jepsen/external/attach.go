@@ -4,7 +4,6 @@ package external
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -60,14 +59,14 @@ func isAddress(text string) bool {
 type Cluster struct {
 	jepsen.Cluster // nil: only faults that require jepsen.NeedNodes call the other methods
 	members        []Member
-	adminToken     []byte
+	admin          api.HTTPClient
 }
 
 // Attach checks that the members form one whole cluster that accepts secret from clients.
-func Attach(ctx context.Context, members []Member, secret, adminToken []byte) (*Cluster, error) {
+func Attach(ctx context.Context, members []Member, secret, adminSecret []byte) (*Cluster, error) {
 	ctx, cancel := context.WithTimeout(ctx, attachTimeout)
 	defer cancel()
-	c := &Cluster{members: slices.Clone(members), adminToken: adminToken}
+	c := &Cluster{members: slices.Clone(members), admin: api.HTTPClient{Do: direct.Do, Secret: string(adminSecret)}}
 	var fingerprint string
 	for n := 1; n <= c.Size(); n++ {
 		s, err := c.Status(ctx, n)
@@ -94,22 +93,7 @@ func Attach(ctx context.Context, members []Member, secret, adminToken []byte) (*
 
 // Status returns a node's /status.
 func (c *Cluster) Status(ctx context.Context, n int) (s api.Status, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+c.members[n-1].HTTP+"/status", nil)
-	if err != nil {
-		return s, err
-	}
-	if c.adminToken != nil {
-		req.Header.Set("Authorization", "Bearer "+string(c.adminToken))
-	}
-	resp, err := direct.Do(req)
-	if err != nil {
-		return s, err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return s, fmt.Errorf("/status: %s", resp.Status)
-	}
-	err = json.NewDecoder(resp.Body).Decode(&s)
+	err = c.admin.GetJSON(ctx, "http://"+c.members[n-1].HTTP+"/status", &s)
 	return s, err
 }
 
@@ -144,7 +128,7 @@ func (c *Cluster) Dial(ctx context.Context, n int) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", c.Addr(n))
 }
 
-// DialWire3 connects to a node's address for protocol version 3.
+// DialWire3 connects to a node's address for wire 3.
 func (c *Cluster) DialWire3(ctx context.Context, n int) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", c.members[n-1].Wire3)
 }

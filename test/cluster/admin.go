@@ -2,9 +2,8 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"time"
@@ -41,35 +40,29 @@ func (c *Cluster) AdminPost(ctx context.Context, number int, path string) (code 
 }
 
 func (n *node) request(ctx context.Context, method, path string) (code int, body string, err error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+n.http+path, nil)
+	b, err := n.httpClient().Ask(ctx, method, "http://"+n.http+path)
+	if response, ok := errors.AsType[api.ResponseError](err); ok {
+		return response.Code, response.Body, nil
+	}
 	if err != nil {
 		return 0, "", err
 	}
-	if method != http.MethodGet {
-		req.Header.Set(api.ChangeHeader, "1")
-	}
-	// An idle connection would not survive a restart of the node.
+	return http.StatusOK, string(b), nil
+}
+
+// httpClient keeps no idle connection, which would not survive a restart of the node.
+func (n *node) httpClient() api.HTTPClient {
 	client := http.Client{Timeout: requestTimeout, Transport: &http.Transport{DialContext: n.dial, DisableKeepAlives: true}}
-	resp, err := client.Do(req)
-	if err != nil {
-		return 0, "", err
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	return resp.StatusCode, string(b), err
+	return api.HTTPClient{Do: client.Do}
 }
 
 // Status returns a node's /status.
 func (c *Cluster) Status(ctx context.Context, number int) (s api.Status, err error) {
-	code, body, err := c.AdminGet(ctx, number, "/status")
-	if err != nil {
-		return s, err
+	n := c.nodes[number-1]
+	if err := n.httpClient().GetJSON(ctx, "http://"+n.http+"/status", &s); err != nil {
+		return s, fmt.Errorf("status of node %d: %w", number, err)
 	}
-	if code != http.StatusOK {
-		return s, fmt.Errorf("status of node %d: %d, %s", number, code, body)
-	}
-	err = json.Unmarshal([]byte(body), &s)
-	return s, err
+	return s, nil
 }
 
 // Ready reports whether a node's /readyz answers 200.

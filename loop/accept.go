@@ -14,17 +14,15 @@ import (
 
 // gate is what all listeners and frontends share to admit clients. Any goroutine.
 type gate struct {
-	rejectingNew      atomic.Bool // the server is stopping
-	conns             quota       // from the accept on
-	delayedRejections quota
+	conns             quota         // client connections, from the accept to the close
+	delayedRejections quota         // connections in phaseAuthFailed
 	lobby             socket.Lobby  // TLS clients that wait for their rejection
 	handshakes        chan struct{} // see handshakeLimiter
 	enrolments        chan struct{} // bounds the TLS clients that wait for a loop
-	nextAuthLog       atomic.Uint64 // when a failed handshake may be logged again
 
-	descriptors  int   // for conns and lent together
-	lent         quota // to HTTP connections and gateways
-	localGateway chan net.Conn
+	descriptors  int           // how many file descriptors conns and lent may use together
+	lent         quota         // descriptors in use by HTTP connections and gateways
+	localGateway chan net.Conn // connections from this server's own HTTP gateway
 }
 
 // quota is a count that never exceeds its limit, not even for a moment.
@@ -44,7 +42,7 @@ func (q *quota) release() { q.Add(-1) }
 // reserve counts a new client in gate.conns, or says why it is rejected.
 func (s *Server) reserve() (why proto.Reason) {
 	switch {
-	case s.gate.rejectingNew.Load():
+	case s.drain.begun():
 		why = proto.ShuttingDown
 	case s.gate.conns.acquire(min(s.cfg.MaxConns, s.gate.descriptors-int(s.gate.lent.Load()))):
 		return ""
@@ -55,15 +53,15 @@ func (s *Server) reserve() (why proto.Reason) {
 	return why
 }
 
-// assign counts a new client for the loop that has the fewest.
+// assign picks the event loop that has the fewest connections, and counts one more for it.
 func (s *Server) assign() *ioLoop {
 	l := slices.MinFunc(s.loops, func(a, b *ioLoop) int { return cmp.Compare(a.load.Load(), b.load.Load()) })
 	l.load.Add(1)
 	return l
 }
 
-// admitPlain returns when an event loop has the connection, so that accepting can't run
-// ahead of serving.
+// admitPlain rejects a client or hands it to an event loop. It returns only when the loop has
+// the connection, so that accepting cannot run ahead of serving.
 func (s *Server) admitPlain(nc net.Conn, p *protocol) {
 	if why := s.reserve(); why != "" {
 		reject(nc, p, why)
@@ -72,7 +70,8 @@ func (s *Server) admitPlain(nc net.Conn, p *protocol) {
 	s.enrolClient(nc, nil, p)
 }
 
-// enrolClient closes nc. secure is nil, or the TLS on top of it.
+// enrolClient hands a connection to an event loop, which keeps a duplicate of its descriptor,
+// and closes nc. secure is the TLS on top of nc, or nil.
 func (s *Server) enrolClient(nc net.Conn, secure *socket.TLS, p *protocol) {
 	l, client := s.assign(), nc.RemoteAddr().String()
 	if err := l.enrol(nc, newConn(p, secure)); err != nil {

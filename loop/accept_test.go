@@ -41,7 +41,7 @@ func TestAcceptGoesOnAfterAnError(t *testing.T) {
 	}
 	done := make(chan bool)
 	go func() {
-		socket.Accept(&tiredListener{Listener: inner}, ts.cfg.Log, func(nc net.Conn) { ts.admitPlain(nc, protocolV2(false)) })
+		socket.Accept(&tiredListener{Listener: inner}, ts.cfg.Log, func(nc net.Conn) { ts.admitPlain(nc, protocolWire2(false)) })
 		close(done)
 	}()
 	for i := range 3 {
@@ -84,7 +84,7 @@ func TestNobodyWritesOverAZone(t *testing.T) {
 		}
 		from := accepted.RemoteAddr().(*net.TCPAddr)
 		from.IP, from.Zone = net.IPv6loopback, zone
-		ts.admitPlain(accepted, protocolV2(false))
+		ts.admitPlain(accepted, protocolWire2(false))
 		for i := range len(zone) {
 			c.write([]byte("x"))
 			eventually(t, "the byte arrives", func() bool { return ts.buffered(t) == i+1 })
@@ -176,7 +176,7 @@ func TestAConnectionThatEpollRefusesIsClosedAndLogged(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := openFiles(t)
-	ts.admitPlain(nc, protocolV2(false))
+	ts.admitPlain(nc, protocolWire2(false))
 	if !ts.log.has("epoll refused the socket") || openFiles(t) >= before {
 		t.Errorf("%d files are open, and were %d; the log has %q", openFiles(t), before, ts.log.text())
 	}

@@ -9,7 +9,8 @@ import (
 	"ticketing/consensus"
 )
 
-// callQueue holds functions that need the sequencer.
+// callQueue holds functions that use the sequencer, until a round runs them. Any goroutine may
+// add to it.
 type callQueue struct {
 	mu     sync.Mutex
 	calls  []func()
@@ -41,7 +42,9 @@ func (q *callQueue) take() (calls []func(), slices int) {
 func (q *callQueue) runSlices(n int, clock func() consensus.MonotonicTime) (left bool) {
 	began := clock()
 	for ; n > 0; n-- {
-		if q.takeSlice()(); time.Duration(clock()-began) >= sliceTimePerRound {
+		slice := q.takeSlice()
+		slice()
+		if time.Duration(clock()-began) >= sliceTimePerRound {
 			return n > 1
 		}
 	}

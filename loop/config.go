@@ -18,7 +18,7 @@ import (
 // Sequencer is the part of node.Node that a Server calls, from one goroutine at a time.
 type Sequencer interface {
 	AddEdge() int
-	Submit(edge int, up *exchange.Submission)
+	Submit(edge int, s *exchange.Submission)
 	Persisted(seq uint64)
 	Drain()
 	EndRound(now consensus.MonotonicTime, out *node.Output)
@@ -53,7 +53,7 @@ type Config struct {
 	// Listen and ListenTLS are host:port. ListenTLS is optional, and requires TLS.
 	Listen    string
 	ListenTLS string
-	// Wire3 is nil if protocol version 3 is disabled.
+	// Wire3 is nil if wire 3 is disabled.
 	Wire3 *Wire3
 	// TLS is called for each connection, on any goroutine.
 	TLS func() *tls.Config
@@ -68,7 +68,7 @@ type Config struct {
 	Clock func() consensus.MonotonicTime
 }
 
-// Wire3 configures the listeners for protocol version 3.
+// Wire3 configures the listeners for wire 3.
 type Wire3 struct {
 	// Listen and ListenTLS are host:port; at least one must be set. ListenTLS requires Config.TLS.
 	Listen    string

@@ -8,23 +8,50 @@ import (
 	"ticketing/node/edge"
 )
 
-// phase is the state of a connection. It only goes forward, and decides what
-// happens at the connection's deadline.
+// The life of a client's connection
+//
+// An acceptor goroutine counts the new socket against Config.MaxConns, or rejects it if the
+// server is full or stopping. After the TLS handshake, if there is one, the socket goes to
+// the event loop that has the fewest. From then on only that loop's frontend touches it.
+//
+//	phaseChallenged ─┬─▶ phaseOpen ─▶ phaseMalformed ─┬─▶ phaseClosing ─▶ phaseClosed
+//	                 └─▶ phaseAuthFailed ─────────────┘   (any phase may be skipped)
+//
+// The frontend sends a challenge, which the client must answer with proof of its secret. A
+// wrong answer is rejected only after a delay, because third-party clients reconnect at once.
+// A right one opens the connection: it gets an edge.Conn, and the edge turns its bytes into
+// commands for the sequencer. The answers collect in the edge.Conn until a turn writes them.
+//
+// A lock whose grant never reaches the client would stay held until its lease ends. So when a
+// connection ends, the edge releases the grants that it still has. Once any byte of a grant
+// has been given to the socket, the client may be using the lock, and it must not be released.
+// Therefore answers stay with the edge while the socket is full, and the connection waits in
+// the backlog. A client that lets too many answers pile up is dropped.
+//
+// The server ends a connection in one of two ways. If the client should read a last frame (an
+// error or a redirect), finish sends it and shuts down only our side, because closing a socket
+// that has unread input resets it and can destroy that frame. Otherwise link.close closes the
+// socket at once. Either way, and also when the client disconnects, gnet calls OnClose exactly
+// once. It may do so from inside any write, so code that has written must check the phase
+// before it touches the connection again.
+
+// phase is the state of a connection. It only increases, and it decides what happens at the
+// connection's deadline.
 type phase uint8
 
 const (
-	// phaseChallenged: the client has yet to authenticate, by the deadline.
+	// phaseChallenged: the client has yet to authenticate. At the deadline it is sent away.
 	phaseChallenged phase = iota
-	// phaseOpen: requests are read. A keep-alive may be due at the deadline.
+	// phaseOpen: requests are read. At the deadline a keep-alive may be due.
 	phaseOpen
-	// phaseMalformed: a frame could not be read. The client is notified when its earlier
-	// requests are settled, or at the deadline.
+	// phaseMalformed: a frame could not be read. The client gets the error when the sequencer
+	// has decided its earlier requests, or at the deadline.
 	phaseMalformed
-	// phaseAuthFailed: the client is notified at the deadline.
+	// phaseAuthFailed: the secret was wrong. The client is told so at the deadline.
 	phaseAuthFailed
 	// phaseClosing: our side is shut down. The client closes, or we do at the deadline.
 	phaseClosing
-	// phaseClosed: the link must not be touched; its descriptor may be in use again.
+	// phaseClosed: the link must not be touched, since its descriptor may be in use again.
 	phaseClosed
 )
 
@@ -32,15 +59,23 @@ const (
 type conn struct {
 	link      link
 	protocol  *protocol
-	handshake handshake  // in phaseChallenged
-	edge      *edge.Conn // in phaseOpen and phaseMalformed
+	handshake handshake // nil once the client has authenticated
+	// edge is set in phaseOpen and phaseMalformed, and nil in all other phases. So the edge
+	// hears of the end of a connection exactly once, when detach clears this field.
+	edge      *edge.Conn
 	phase     phase
-	requested bool // its first request has been read
-	lastSent  consensus.MonotonicTime
+	requested bool                    // its first request has been read
+	lastSent  consensus.MonotonicTime // the next keep-alive is counted from here
 
-	queuedBytes  int // of edge.Output, when it last had to wait
+	// queuedBytes is the length of edge.Output when a full socket last kept it from being
+	// written, and 0 after a write. It leaves out the newest answers, so that one large burst
+	// does not get a client dropped before it has had a chance to read.
+	queuedBytes int
+	// backlogIndex is its index in backlog.list, or nowhere. A connection in that list has an edge.
 	backlogIndex int
 
+	// due is its deadline, and heapIndex its index in deadlines.heap, or nowhere. Until it is
+	// closed, only an open wire 3 connection has no deadline, since wire 3 has no keep-alives.
 	due       consensus.MonotonicTime
 	heapIndex int
 }
@@ -49,10 +84,11 @@ func newConn(p *protocol, secure *socket.TLS) *conn {
 	return &conn{link: newLink(secure), protocol: p, heapIndex: nowhere, backlogIndex: nowhere}
 }
 
-// handleBytes takes in what the client has sent, and returns how much of it is done
-// with. The connection may be closed afterwards.
+// handleBytes takes in what the client has sent, and returns how many bytes it has used. The
+// rest is an incomplete frame, which the caller passes again with the next bytes. The
+// connection may be closed when it returns.
 func (f *frontend) handleBytes(c *conn, b []byte) (used int) {
-	f.fetchAnswers() // for the newest view
+	f.fetchAnswers() // so that requests are admitted by the latest news of who leads
 	if c.phase == phaseChallenged {
 		used = f.handleAuth(c, b)
 	}
@@ -65,8 +101,8 @@ func (f *frontend) handleBytes(c *conn, b []byte) (used int) {
 		}
 		used += n
 		if c.edge.State() == edge.Malformed {
-			f.s.metrics.badFrames.Inc()
-			f.enter(c, phaseMalformed, f.s.cfg.Limits.Linger)
+			f.metrics.badFrames.Inc()
+			f.enter(c, phaseMalformed, f.limits.Linger)
 		}
 	default:
 		used = len(b)
@@ -75,23 +111,24 @@ func (f *frontend) handleBytes(c *conn, b []byte) (used int) {
 	return used
 }
 
-// enter moves c to a phase whose deadline is after d.
+// enter moves c to phase p, with a deadline that is d from now.
 func (f *frontend) enter(c *conn, p phase, d time.Duration) {
 	c.phase = p
-	f.deadlines.set(c, after(f.s.cfg.Clock(), d))
+	f.deadlines.set(c, after(f.clock(), d))
 }
 
-// connClosed is called once for each connection, possibly from within its link.
+// connClosed is called once for each connection, possibly in the middle of a write to it.
 func (f *frontend) connClosed(c *conn) {
 	f.detach(c)
 	c.phase = phaseClosed
 	f.deadlines.remove(c)
 }
 
-// detach gives up what c holds in its current phase.
+// detach frees what c has in its current phase. For an open connection, the edge releases the
+// grants that were not sent and tells the sequencer of the disconnect.
 func (f *frontend) detach(c *conn) {
 	if c.phase == phaseAuthFailed {
-		f.s.gate.delayedRejections.release()
+		f.gate.delayedRejections.release()
 	}
 	if c.edge != nil {
 		f.edge.Close(c.edge)
@@ -104,13 +141,14 @@ func (f *frontend) detach(c *conn) {
 // Closing with its bytes unread would reset the connection and lose the frame.
 func (f *frontend) finish(c *conn, frame []byte) {
 	f.detach(c)
-	f.enter(c, phaseClosing, f.s.cfg.Limits.Linger)
+	f.enter(c, phaseClosing, f.limits.Linger)
 	if f.write(c, frame) {
 		c.link.shut()
 	}
 }
 
-// expire handles a bounded number of deadlines.
+// expire handles the deadlines that have come. It leaves those beyond deadlinesPerTurn to the
+// next turn, so that a mass timeout does not hold up requests.
 func (f *frontend) expire() {
 	for range deadlinesPerTurn {
 		c := f.deadlines.first(f.now)
@@ -121,7 +159,7 @@ func (f *frontend) expire() {
 		case phaseOpen:
 			f.keepAlive(c)
 		case phaseChallenged:
-			f.s.metrics.handshakeTimeouts.Inc()
+			f.metrics.handshakeTimeouts.Inc()
 			f.finish(c, c.protocol.authTimedOut)
 		case phaseAuthFailed:
 			f.finish(c, c.protocol.authFailed)
@@ -135,7 +173,7 @@ func (f *frontend) expire() {
 
 // keepAlive shows a client that has been sent nothing for a while that the server lives.
 func (f *frontend) keepAlive(c *conn) {
-	interval := f.s.cfg.Limits.KeepAlive
+	interval := f.limits.KeepAlive
 	if f.now >= after(c.lastSent, interval) {
 		if c.backlogIndex == nowhere && !f.write(c, c.protocol.keepAlive) {
 			return

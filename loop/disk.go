@@ -93,9 +93,9 @@ func (d *asyncWriter) run() {
 		d.done.Store(lastSeq(batch))
 		clear(batch) // let go of the payloads
 		if len(d.kick) > 0 {
-			d.driver.request() // keep the disk busy
+			d.driver.request() // more writes are queued, so leave the round to an event loop
 		} else {
-			d.driver.drive(nil) // a follower's acknowledgement leaves from this thread
+			d.driver.drive(nil) // saves a thread switch before a follower's acknowledgement leaves
 		}
 	}
 }

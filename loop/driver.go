@@ -5,46 +5,91 @@ import (
 	"time"
 
 	"ticketing/consensus"
+	"ticketing/loop/transport"
 	"ticketing/node"
 	"ticketing/node/exchange"
 )
 
-// driver runs the sequencer by flat combining: on the goroutine of whoever has work for
-// it and finds it free.
+// driver runs the sequencer, one round at a time. A round takes in all the work that has
+// arrived, and passes the results to the disk, the other members and the frontends.
+//
+// The driver has no goroutine of its own, which would cost each request two thread switches.
+// Whoever has work for the sequencer calls drive, and runs the round itself if nobody else
+// is running one (flat combining). Otherwise it returns at once, since an event loop must
+// not wait. The danger is a lost wake-up: the running round has already looked for work, the
+// caller has left, and the work lies there until something else happens to cause a round.
+//
+// Two flags prevent that. busy is the lock, and wanted asks for a round. Each side writes
+// one flag before it looks at the other:
+//
+//	the caller                          the holder of busy
+//	1. puts its work in a queue         a. clears wanted
+//	2. sets wanted                      b. runs a round, which reads the queues
+//	3. tries to set busy, and           c. clears busy
+//	   leaves if that fails             d. reads wanted, and starts again if it is set
+//
+// Go's atomic operations take place in a single order. If step 3 fails, it came before the
+// holder's step c, so step 2 came before step d. Either the holder finds wanted set in step
+// d, or somebody has cleared it since step 2. But it is cleared only in step a, and the
+// round that follows then sees the work of step 1. Both ways, a round takes the work.
+//
+// A holder does not start again for ever, because its own sockets are waiting. After
+// roundsInARow rounds, or after one if rounds wait for the disk, it leaves wanted set and
+// posts a turn to an event loop (request). That turn begins after the post, and every turn
+// calls drive if it finds wanted set. So the duty to run a round is passed on, never dropped.
+//
+// A round that leaves work undone sets wanted itself, and step d finds it. Work that is due
+// later sets a timer, which calls request. Only the end of the server breaks the chain:
+// rounds are skipped from then on, and halt takes busy for good.
 type driver struct {
-	s *Server
-	// busy is the lock, for which nobody waits. wanted says that there is work which the
-	// current round may have missed.
-	busy, wanted atomic.Bool
-	nextLoop     atomic.Uint32
-	calls        callQueue
-	boxes        []*mailbox // by edge
+	// These are set before the first round and never change.
+	sequencer Sequencer
+	transport *transport.Transport // nil on a standalone server
+	clock     func() consensus.MonotonicTime
+	limits    *Limits
+	life      *lifecycle
+	drain     *drain
+	boxes     []*mailbox // one for each frontend, by the index of its edge
 
-	// The rest belongs to whoever has set busy.
+	// busy is set by the one goroutine that may use the sequencer. Only halt waits for it.
+	busy atomic.Bool
+	// wanted says that there may be work which no round has seen. Anybody may set it, but only
+	// the holder of busy clears it, and only just before a round. While it is set, some
+	// goroutine is in drive or request, or an event loop has a turn posted.
+	wanted   atomic.Bool
+	nextLoop atomic.Uint32 // spreads the rounds of request over the event loops
+	calls    callQueue
 
-	nextBox   int
-	up        exchange.Submission
-	out       node.Output
-	disk      disk
+	// The rest belongs to the holder of busy.
+
+	nextBox    int                 // the mailbox that the last round read first
+	submission exchange.Submission // a reused buffer, empty between rounds
+	out        node.Output         // of the last call of EndRound
+	disk       disk
+	// unwritten are the writes that the disk has not been given yet, in order. If there are
+	// any at the end of a round, wanted is set.
 	unwritten []consensus.Write
+	// persisted is the Seq of the last write that the sequencer knows to be durable. It never
+	// exceeds disk.durable(), or a client could be told of a grant that a crash would undo.
 	persisted uint64
 	timer     *wakeTimer
-	drain     drain
+	metrics   *sequencerMetrics
 }
 
-// drive makes sure of a round that begins after the call, and runs it if the sequencer
-// is free. self, if not nil, is not woken: the caller looks into it afterwards.
+// drive makes sure that a round begins after the call, and runs it if the sequencer is free.
+// A frontend passes its mailbox as self, and must look for answers there afterwards: the
+// rounds of this call do not wake it. Any goroutine.
 func (d *driver) drive(self *mailbox) {
 	d.wanted.Store(true)
 	for range roundsInARow {
 		if !d.busy.CompareAndSwap(false, true) {
-			return // its holder looks at wanted after letting go
+			return // the holder reads wanted after it has cleared busy
 		}
 		d.wanted.Store(false)
-		if !d.s.life.over.Load() {
-			d.s.metrics.sequencer.beginRound()
+		if !d.life.over.Load() {
+			d.metrics.beginRound()
 			d.round(self)
-			d.s.metrics.sequencer.endRound()
+			d.metrics.endRound()
 		}
 		d.busy.Store(false)
 		if !d.wanted.Load() {
@@ -60,7 +105,7 @@ func (d *driver) drive(self *mailbox) {
 // request has an event loop drive a round soon. Any goroutine.
 func (d *driver) request() {
 	d.wanted.Store(true)
-	d.s.loops[d.nextLoop.Add(1)%uint32(len(d.s.loops))].turns.post()
+	d.boxes[d.nextLoop.Add(1)%uint32(len(d.boxes))].wake()
 }
 
 // halt waits for the current round, and prevents any other.
@@ -75,25 +120,27 @@ func (d *driver) halt() {
 // other members and the frontends.
 func (d *driver) round(self *mailbox) {
 	d.timer.ack()
-	flushed := d.frontendsFlushed() // first: their last commands belong to this round
-	calls, slices := d.calls.take() // likewise: a call sees what was submitted before it
+	// Both are read before the mailboxes. Otherwise the server could end without a frontend's
+	// last commands, and a call could miss commands that were submitted before it.
+	frontendsFinished := d.frontendsFinished()
+	calls, slices := d.calls.take()
 	d.collect()
 	for _, f := range calls {
 		f()
 	}
-	if slices > 0 && d.calls.runSlices(slices, d.s.cfg.Clock) {
+	if slices > 0 && d.calls.runSlices(slices, d.clock) {
 		d.wanted.Store(true)
 	}
-	now := d.s.cfg.Clock() // after the round's last event: see node.EndRound
+	now := d.clock() // read last, so that no entry is stamped earlier than a request in it arrived
 	d.notePersisted()
-	if !d.flush(now, self) {
+	if !d.runSequencer(now, self) {
 		return
 	}
-	if d.write() {
+	if d.write() { // the answers that waited for this write can leave in the same round
 		if d.disk.blocks() {
-			now = d.s.cfg.Clock()
+			now = d.clock()
 		}
-		if !d.flush(now, self) {
+		if !d.runSequencer(now, self) {
 			return
 		}
 	}
@@ -101,13 +148,14 @@ func (d *driver) round(self *mailbox) {
 		d.wanted.Store(true)
 	}
 	d.wakeAt(d.out.Wake, now)
-	d.wakeAt(d.advanceDrain(now, flushed), now)
-	if t := d.s.transport; t != nil {
+	d.wakeAt(d.advanceDrain(now, frontendsFinished), now)
+	if t := d.transport; t != nil {
 		d.wakeAt(t.CloseRejected(now), now)
 	}
 }
 
-// collect submits what the mailboxes hold, beginning with another one each time.
+// collect gives the sequencer what the mailboxes hold. A round takes only so much, so each
+// begins with another mailbox: a busy frontend must not starve those behind it.
 func (d *driver) collect() {
 	size, requests := 0, uint64(0)
 	d.nextBox = (d.nextBox + 1) % len(d.boxes)
@@ -116,32 +164,36 @@ func (d *driver) collect() {
 			d.wanted.Store(true)
 			break
 		}
-		if box := d.boxes[(d.nextBox+i)%len(d.boxes)]; box.takeSubmission(&d.up) {
-			size += len(d.up.Commands)
-			requests += d.up.Counts.Requests
-			d.s.cfg.Sequencer.Submit(box.edge, &d.up)
+		if box := d.boxes[(d.nextBox+i)%len(d.boxes)]; box.takeSubmission(&d.submission) {
+			size += len(d.submission.Commands)
+			requests += d.submission.Counts.Requests
+			d.sequencer.Submit(box.edge, &d.submission)
 		}
 	}
-	d.s.metrics.sequencer.collected(requests)
+	d.metrics.collected(requests)
 }
 
-// flush reports whether the sequencer can go on.
-func (d *driver) flush(now consensus.MonotonicTime, self *mailbox) bool {
-	d.s.cfg.Sequencer.EndRound(now, &d.out)
+// runSequencer lets the sequencer act on what it was given. It sends the resulting messages
+// and answers, and adds the writes to unwritten. It returns false after a fatal error.
+func (d *driver) runSequencer(now consensus.MonotonicTime, self *mailbox) bool {
+	d.sequencer.EndRound(now, &d.out)
 	if d.out.Err != nil {
-		d.s.life.end(d.out.Err)
+		d.life.end(d.out.Err)
 		return false
 	}
-	if t := d.s.transport; t != nil {
-		t.Send(&d.out) // first, since the way to their disks is the longest
+	if t := d.transport; t != nil {
+		t.Send(&d.out) // before our own write, because the way to the other members' disks is longer
 	}
-	d.s.metrics.sequencer.flushed(&d.out, time.Duration(now))
+	d.metrics.timeCommits(&d.out, time.Duration(now))
 	d.unwritten = append(d.unwritten, d.out.Writes...)
 	for i := range d.out.Deliveries {
-		if down, box := &d.out.Deliveries[i], d.boxes[i]; !down.Empty() {
-			if box.putDelivery(down); box != self {
-				box.wake()
-			}
+		delivery, box := &d.out.Deliveries[i], d.boxes[i]
+		if delivery.Empty() {
+			continue
+		}
+		box.putDelivery(delivery)
+		if box != self {
+			box.wake()
 		}
 	}
 	return true
@@ -158,17 +210,19 @@ func (d *driver) write() bool {
 	return d.notePersisted()
 }
 
+// notePersisted tells the sequencer how far the disk has got, and reports whether that is
+// news.
 func (d *driver) notePersisted() bool {
 	seq := d.disk.durable()
 	if seq <= d.persisted {
 		return false
 	}
 	d.persisted = seq
-	d.s.cfg.Sequencer.Persisted(seq)
+	d.sequencer.Persisted(seq)
 	return true
 }
 
-// wakeAt makes sure of a round at a time; 0 is never.
+// wakeAt makes sure that a round runs at the given time. A time of 0 asks for none.
 func (d *driver) wakeAt(at, now consensus.MonotonicTime) {
 	if at != 0 && at <= now {
 		d.wanted.Store(true)

@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"log/slog"
 	"sync/atomic"
 
 	"ticketing/consensus"
@@ -8,78 +9,100 @@ import (
 	"ticketing/node/exchange"
 )
 
-// frontend is an edge with its sockets. It belongs to one event loop.
+// frontend serves the clients of one event loop. It authenticates them, keeps their deadlines,
+// and moves bytes between their sockets and its edge, which turns frames into commands and
+// answers into frames. Only its event loop may use it.
 type frontend struct {
-	s    *Server
-	edge *edge.Edge
-	box  *mailbox
-	down exchange.Delivery
-	// load counts the connections assigned to it. Any goroutine.
+	// These are shared with the rest of the server.
+	clock        func() consensus.MonotonicTime
+	limits       *Limits
+	auth         *Auth
+	log          *slog.Logger
+	misdirected  *misdirectedLog
+	metrics      *loopMetrics
+	gate         *gate
+	life         *lifecycle
+	drain        *drain
+	requestRound func()
+	box          *mailbox
+	// load counts the connections that are assigned to this frontend and not closed yet,
+	// including those that are still on their way to its loop. Any goroutine.
 	load atomic.Int64
 
-	now       consensus.MonotonicTime
+	edge     *edge.Edge
+	delivery exchange.Delivery // a reused buffer, empty outside fetchAnswers
+
+	now       consensus.MonotonicTime // when the last exchangeAndRespond began
 	timer     *wakeTimer
 	deadlines deadlines
 	backlog   backlog
 	timing    turnTiming
 	closing   closing
 
-	receivedBytes, sentBytes int // since the last exchangeAndRespond
+	receivedBytes, sentBytes int // since the end of the last exchangeAndRespond
 }
 
-// newFrontend adds an edge to the replica, which must not be running yet. wake must
-// lead to a exchangeAndRespond soon; any goroutine may call it.
+// newFrontend adds an edge to the sequencer, which must not be running yet. Any goroutine may
+// call wake, which must lead to a call of exchangeAndRespond soon.
 func (s *Server) newFrontend(wake func()) *frontend {
 	box := &mailbox{edge: s.cfg.Sequencer.AddEdge(), wake: wake}
 	s.driver.boxes = append(s.driver.boxes, box)
-	f := &frontend{s: s, edge: edge.New(box.edge), box: box, timer: newWakeTimer(wake)}
+	f := &frontend{
+		clock: s.cfg.Clock, limits: &s.cfg.Limits, auth: &s.cfg.Auth, log: s.cfg.Log, misdirected: &s.misdirected,
+		metrics: s.metrics, gate: &s.gate, life: &s.life, drain: &s.drain, requestRound: s.driver.request,
+		box: box, edge: edge.New(box.edge), timer: newWakeTimer(wake),
+	}
 	f.timing.requests.Histogram = s.metrics.requestSeconds
 	return f
 }
 
-// exchangeAndRespond trades commands for answers at the mailbox, and writes to the sockets. If it
-// returns true, the caller must drive a round and exchangeAndRespond again.
+// exchangeAndRespond takes the answers out of the mailbox, puts the new commands in, writes
+// to the sockets, and handles the deadlines that have come. If it returns true, the caller
+// must drive a round, and call it again if that round has left answers.
 func (f *frontend) exchangeAndRespond() (drive bool) {
-	if f.s.life.over.Load() {
+	if f.life.over.Load() {
 		return false
 	}
 	f.timer.ack()
-	f.now = f.s.cfg.Clock()
-	settled := f.s.driver.drain.settled.Load() // first: then the last answers are in the mailbox
+	f.now = f.clock()
+	phase := f.drain.phase() // before the answers are fetched: see continueDrain
 	f.fetchAnswers()
 	f.timing.submitting(f.edge)
-	drive = f.box.putSubmission(f.edge) // another goroutine's round may take them while we write
-	f.flushEdge()
+	drive = f.box.putSubmission(f.edge) // now, so that another goroutine's round can take them while we write
+	f.respondToChanged()
 	f.timing.responded(f.edge)
-	f.flushBacklog()
-	closed := settled && f.closeClients()
+	f.retryBacklog()
+	finished := f.continueDrain(phase)
 	f.expire()
-	drive = f.box.putSubmission(f.edge) || drive // connections may have ended
-	f.s.metrics.traffic(f.receivedBytes, f.sentBytes)
+	drive = f.box.putSubmission(f.edge) || drive // connections that ended meanwhile have left commands
+	f.metrics.traffic(f.receivedBytes, f.sentBytes)
 	f.receivedBytes, f.sentBytes = 0, 0
 	f.timer.set(f.deadlines.next(), f.now)
 	if len(f.backlog.list) > 0 {
 		f.timer.set(after(f.now, retryInterval), f.now)
 	}
-	if closed && !f.box.flushed.Swap(true) {
-		return true
+	if finished && !f.box.finished.Swap(true) {
+		return true // the driver notices it only in a round
 	}
 	return drive
 }
 
-func (f *frontend) flushEdge() {
-	if !f.closing.muted {
+// respondToChanged writes to the connections that have new answers, and ends those that the
+// edge has given up.
+func (f *frontend) respondToChanged() {
+	if f.closing.phase != closingWithholding {
 		f.edge.VisitChanged(func(c *edge.Conn) { f.respond(c.Context.(*conn)) })
 	}
 }
 
-// fetchAnswers brings the edge up to date. It touches no socket.
+// fetchAnswers gives the edge what the sequencer has left in the mailbox: answers, and its
+// view of who leads. It touches no socket, so it cannot close a connection under its caller.
 func (f *frontend) fetchAnswers() {
 	if !f.box.hasDelivery.Load() {
 		return
 	}
-	if unblocked := f.box.takeDelivery(&f.down); unblocked {
-		f.s.driver.request()
+	if unblocked := f.box.takeDelivery(&f.delivery); unblocked {
+		f.requestRound()
 	}
-	f.edge.Deliver(&f.down)
+	f.edge.Deliver(&f.delivery)
 }

@@ -10,10 +10,10 @@ import (
 	"ticketing/proto"
 )
 
-// protocolGateway is protocol version 2 for the HTTP gateway of this node or of an
+// protocolGateway is wire 2 for the HTTP gateway of this node or of an
 // authenticated member. It needs no client secret, and does not count for Config.MaxConns.
 func protocolGateway() *protocol {
-	p := protocolV2(false)
+	p := protocolWire2(false)
 	p.gateway = true
 	return p
 }
@@ -37,7 +37,8 @@ func (s *Server) DialGateway(ctx context.Context, to consensus.NodeID) (net.Conn
 	}
 }
 
-// acceptLocalGateway is an acceptor like those of the ports: the event loops outlive it.
+// acceptLocalGateway hands the connections of DialGateway to the event loops. shutDown waits
+// for it before it stops the loops, so no connection is handed to a loop that has gone.
 func (s *Server) acceptLocalGateway() {
 	for {
 		select {
@@ -55,7 +56,8 @@ func (s *Server) serveGateway(nc net.Conn, secure *socket.TLS) {
 	s.enrolClient(nc, secure, protocolGateway())
 }
 
-// openGateway skips the response to the challenge.
+// openGateway opens a gateway's connection without checking its response to the challenge: it
+// comes from this process, or from a member that the transport has authenticated.
 func (f *frontend) openGateway(c *conn, b []byte) (used int) {
 	switch _, n, ok := proto.ParseChallengeResponse(b); {
 	case !ok:

@@ -29,7 +29,7 @@ func (l *ioLoop) start() error {
 		gnet.WithNumEventLoop(1),
 		gnet.WithReadBufferCap(readBytes),
 		gnet.WithTCPNoDelay(gnet.TCPDelay), // leaves the socket alone; package net has set TCP_NODELAY
-		gnet.WithLogger(gnetLog{l.s.cfg.Log}))
+		gnet.WithLogger(gnetLog{l.log}))
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,8 @@ func (l *ioLoop) stop() {
 	l.timer.stop()
 }
 
-// enrol returns when the loop has a duplicate of nc, which it closes in any case.
+// enrol hands a connection to the loop, and returns when the loop has a duplicate of its
+// descriptor. It closes nc, whether it succeeds or not.
 func (l *ioLoop) enrol(nc net.Conn, context any) error {
 	ownZone(nc.LocalAddr())
 	ownZone(nc.RemoteAddr())

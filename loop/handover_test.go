@@ -49,7 +49,7 @@ func TestVersion3RetryIsRefusedTogetherWithTheClose(t *testing.T) {
 	}
 	v3.write(acquire3(2, "c"))
 	eventually(t, "the refusal is kept back", func() (kept bool) {
-		p.visit(t, func(f *frontend) { kept = kept || f.closing.muted })
+		p.visit(t, func(f *frontend) { kept = kept || f.closing.phase == closingWithholding })
 		return kept && p.metric("ticketd_requests_total") == "3"
 	})
 	clock.at.Add(uint64(pause))

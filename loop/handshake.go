@@ -18,16 +18,18 @@ func (a *Auth) secrets() [][]byte {
 	return a.Secrets()
 }
 
-// connOpened begins the life of a connection. It may be closed afterwards.
+// connOpened sends a new connection its challenge. The connection may be closed when it
+// returns.
 func (f *frontend) connOpened(c *conn) {
-	f.s.metrics.connsTotal.Inc()
-	f.fetchAnswers() // for the newest view
+	f.metrics.connsTotal.Inc()
+	f.fetchAnswers() // the challenge depends on which rules are active
 	c.handshake = c.protocol.newHandshake(f.edge.Extended())
-	if c.protocol.gateway && !f.edge.Extended() { // this member lags, so the gateway must try another
+	if c.protocol.gateway && !f.edge.Extended() {
+		// This member has not yet applied the rules that a gateway needs, so it must try another.
 		f.finish(c, nil)
 		return
 	}
-	f.enter(c, phaseChallenged, f.s.cfg.Limits.Handshake)
+	f.enter(c, phaseChallenged, f.limits.Handshake)
 	f.write(c, c.handshake.challenge())
 }
 
@@ -36,16 +38,16 @@ func (f *frontend) handleAuth(c *conn, b []byte) (used int) {
 	if c.protocol.gateway {
 		return f.openGateway(c, b)
 	}
-	secrets := f.s.cfg.secrets()
+	secrets := f.auth.secrets()
 	used, failure := c.handshake.verify(b, secrets)
 	switch {
 	case failure != "":
-		f.s.logMisdirected(failure, c.link.remote(), nil)
+		f.misdirected.warn(failure, c.link.remote(), nil)
 		f.delayRejection(c)
-		f.s.metrics.handshakeFailures.Inc()
+		f.metrics.handshakeFailures.Inc()
 	case used > 0 && f.write(c, c.protocol.welcome):
 		client := edge.Client{Address: c.link.remote()}
-		if rights := f.s.cfg.Rights; rights != nil {
+		if rights := f.auth.Rights; rights != nil {
 			client.Rights = rights(provedSecret(c.handshake, b, secrets), client.Address)
 		}
 		f.openConn(c, c.handshake.codec(), client)
@@ -53,8 +55,9 @@ func (f *frontend) handleAuth(c *conn, b []byte) (used int) {
 	return used
 }
 
-// provedSecret finds by bisection the secret for which h has accepted a response. The
-// check itself does not tell, since it must take the same time for each.
+// provedSecret returns the secret with which a client has answered the challenge. h.verify
+// does not tell, since it must take the same time for each secret, so this searches by
+// bisection.
 func provedSecret(h handshake, response []byte, secrets [][]byte) []byte {
 	for len(secrets) > 1 {
 		half := len(secrets) / 2
@@ -71,18 +74,19 @@ func provedSecret(h handshake, response []byte, secrets [][]byte) []byte {
 func (f *frontend) openConn(c *conn, codec edge.Codec, client edge.Client) {
 	c.edge, c.handshake = f.edge.Open(codec, client), nil
 	c.edge.Context = c
-	f.enter(c, phaseOpen, f.s.cfg.Limits.KeepAlive)
+	f.enter(c, phaseOpen, f.limits.KeepAlive)
 	if c.protocol.keepAlive == nil {
 		f.deadlines.remove(c)
 	}
 }
 
-// delayRejection makes a client with a wrong secret wait. Published clients reconnect
-// as soon as they are rejected, which would otherwise be a storm.
+// delayRejection makes a client with a wrong secret wait for its rejection. Third-party
+// clients reconnect as soon as they are rejected, so without the delay they would flood the
+// server.
 func (f *frontend) delayRejection(c *conn) {
-	limits := &f.s.cfg.Limits
-	until := after(f.s.cfg.Clock(), limits.AuthFailureDelay)
-	if !f.s.gate.delayedRejections.acquire(limits.MaxDelayedRejections) {
+	limits := f.limits
+	until := after(f.clock(), limits.AuthFailureDelay)
+	if !f.gate.delayedRejections.acquire(limits.MaxDelayedRejections) {
 		c.link.close()
 		return
 	}

@@ -221,7 +221,7 @@ func TestRecordedAnswerIsRefused(t *testing.T) {
 func TestNoncesDiffer(t *testing.T) {
 	seen := map[string]bool{}
 	for range 1000 {
-		random := string(protocolV2(false).newHandshake(false).challenge())
+		random := string(protocolWire2(false).newHandshake(false).challenge())
 		if seen[random] {
 			t.Fatal("a nonce came twice")
 		}

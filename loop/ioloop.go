@@ -14,19 +14,20 @@ import (
 type ioLoop struct {
 	gnet.BuiltinEventEngine
 	*frontend
+	driver     *driver
 	engine     *gnet.Client
-	anchorPeer net.Conn
+	anchorPeer net.Conn // keeps the loopAnchor connection open
 	turns      turnScheduler
 	busy       *metrics.PrometheusHistogram
 
 	plaintext  []byte // where TLS records are decrypted to
-	lastClient *conn  // that has sent something
+	lastClient *conn  // the client that sent most recently
 	turnBytes  int    // read since the last turn
-	hasCalls   bool   // members have queued some since the last turn
+	hasCalls   bool   // connections from members have queued calls for the driver since the last turn
 }
 
 func (s *Server) newIOLoop() *ioLoop {
-	l := &ioLoop{busy: s.metrics.loopBusy(len(s.loops))}
+	l := &ioLoop{driver: &s.driver, busy: s.metrics.loopBusy(len(s.loops))}
 	l.frontend = s.newFrontend(l.turns.post)
 	l.turns.run = gnet.RunnableFunc(func(context.Context) error {
 		l.turn()
@@ -35,15 +36,15 @@ func (s *Server) newIOLoop() *ioLoop {
 	return l
 }
 
-// turn carries out what follows from the events since the last one.
+// turn acts on all that the loop has read since the last turn: it passes the commands to the
+// sequencer, drives a round if one is wanted, and writes the answers.
 func (l *ioLoop) turn() {
 	l.turns.begin()
 	l.timing.begin()
-	d := &l.s.driver
-	drive := l.exchangeAndRespond() || l.hasCalls || d.wanted.Load()
+	drive := l.exchangeAndRespond() || l.hasCalls || l.driver.wanted.Load()
 	l.turnBytes, l.hasCalls = 0, false
 	for drive {
-		d.drive(l.box)
+		l.driver.drive(l.box)
 		drive = l.box.hasDelivery.Load() && l.exchangeAndRespond()
 	}
 	l.recordBusy()
@@ -64,10 +65,11 @@ func (l *ioLoop) OnOpen(g gnet.Conn) ([]byte, gnet.Action) {
 		c.link.sock = g
 		c.incoming.Opened(c)
 		l.hasCalls = true
-		l.readMember(c) // TLS may have read ahead
+		l.readMember(c) // the TLS handshake may have read beyond its own end
 	case *conn:
 		c.link.sock = g
-		if l.connOpened(c); !c.link.closed {
+		l.connOpened(c)
+		if !c.link.closed {
 			l.readClient(c)
 		}
 	}
@@ -93,10 +95,12 @@ func (l *ioLoop) OnTraffic(g gnet.Conn) gnet.Action {
 		}
 		l.hasCalls = true
 	case *conn:
-		alone, l.lastClient = alone && c == l.lastClient, c
+		alone = alone && c == l.lastClient
+		l.lastClient = c
 		l.readClient(c)
 	}
-	if l.turnBytes += size; alone && l.turns.idle() || l.turnBytes >= roundBytesMax {
+	l.turnBytes += size
+	if alone && l.turns.idle() || l.turnBytes >= roundBytesMax {
 		l.turn()
 	} else {
 		l.turns.post()
@@ -116,15 +120,18 @@ func (l *ioLoop) readClient(c *conn) {
 	}
 }
 
-// finishTLS follows the end of a client's stream. The client may still be reading, and
-// what was written counts as delivered.
+// finishTLS ends a connection whose client has ended or broken its TLS stream. The client may
+// still be reading, and the grants in the link's buffer already count as delivered, so it gets
+// more time than usual to read them.
 func (l *ioLoop) finishTLS(c *conn) {
-	if l.finish(c, nil); !c.link.closed && c.link.buffered() > 0 {
+	l.finish(c, nil)
+	if !c.link.closed && c.link.buffered() > 0 {
 		l.enter(c, phaseClosing, clientTimeouts.User)
 	}
 }
 
-// readMember reports whether a frame is complete. A large entry takes many reads.
+// readMember reads from another member, and reports whether that has completed a frame. Only
+// then is a round worth running: a large entry takes many reads.
 func (l *ioLoop) readMember(m *memberConn) (complete bool) {
 	b, err := m.link.read(&l.plaintext)
 	complete = m.incoming.Received(b)
@@ -138,8 +145,8 @@ func (l *ioLoop) readMember(m *memberConn) (complete bool) {
 func (l *ioLoop) OnClose(g gnet.Conn, _ error) gnet.Action {
 	switch c := g.Context().(type) {
 	case loopAnchor:
-		l.s.life.loopExited.Store(true)
-		l.s.life.end(errors.New("event loop stopped unexpectedly; see earlier log messages"))
+		l.life.loopExited.Store(true)
+		l.life.end(errors.New("event loop stopped unexpectedly; see earlier log messages"))
 	case *memberConn:
 		c.link.closed = true
 		c.incoming.Closed()
@@ -147,7 +154,7 @@ func (l *ioLoop) OnClose(g gnet.Conn, _ error) gnet.Action {
 	case *conn:
 		c.link.closed = true
 		if c.edge != nil && c.link.failedMidway() {
-			c.edge.Sent()
+			c.edge.Sent() // the client may have seen a grant, so none may be taken back
 		}
 		l.connClosed(c)
 		l.unassign(c.protocol)
@@ -156,12 +163,13 @@ func (l *ioLoop) OnClose(g gnet.Conn, _ error) gnet.Action {
 	return gnet.None
 }
 
-// unassign makes room for another client.
+// unassign takes a connection out of the counts that admitted it, which makes room for
+// another.
 func (l *ioLoop) unassign(p *protocol) {
 	l.load.Add(-1)
 	if p.gateway {
-		l.s.gate.lent.release()
+		l.gate.lent.release()
 	} else {
-		l.s.gate.conns.release()
+		l.gate.conns.release()
 	}
 }

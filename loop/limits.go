@@ -17,9 +17,9 @@ import (
 type Limits struct {
 	// Handshake is how long a connection may take to answer the challenge.
 	Handshake time.Duration
-	// AuthFailureDelay is how long auth_failed is held back: the published clients
-	// reconnect at once after it. At most MaxDelayedRejections wait so at a time, and one
-	// more is closed silently.
+	// AuthFailureDelay is how long auth_failed is held back, because third-party clients
+	// reconnect at once after it. At most MaxDelayedRejections connections wait like that at a
+	// time. Any further one is closed silently.
 	AuthFailureDelay     time.Duration
 	MaxDelayedRejections int
 	// KeepAlive is the time without output after which a keep-alive is sent.
@@ -28,12 +28,14 @@ type Limits struct {
 	Linger time.Duration
 	// OutboundBytes of unread output mark a slow reader, which the next answer disconnects.
 	OutboundBytes int
-	// Drain is how long a stopping server waits for what is in flight, and
-	// DrainFlush how long after that for the answers to be taken.
+	// Drain is how long a stopping server waits for the sequencer to answer what is in flight.
+	// DrainFlush is how long it waits after that for the clients to take the answers. drain.go
+	// describes the whole sequence.
 	Drain      time.Duration
 	DrainFlush time.Duration
-	// DrainPause is how long clients must be quiet before the close, and then get to close
-	// their side. It covers two retries of a published client.
+	// DrainPause is how long wire 3 clients must be quiet before a stopping server ends their
+	// connections, and how long clients then get to close their side. It covers two retries of
+	// a third-party client.
 	DrainPause time.Duration
 	Peer       transport.Limits
 }
@@ -66,7 +68,8 @@ const (
 	// IOLoopsMax bounds the event loops. Each takes four of the reserved descriptors.
 	IOLoopsMax = 32
 
-	// acceptors serve each port, since each waits for a loop to take its connection.
+	// acceptors is the number of goroutines that accept on each port. One would be too slow,
+	// since it waits for an event loop to take each connection.
 	acceptors = 4
 
 	// rejectTimeout bounds the writing of a line that fits into any socket.
@@ -98,7 +101,8 @@ const (
 	retriesPerTurn = 1024
 	retryInterval  = 2 * time.Millisecond
 
-	// sleepMax is the longest sleep of a timer, whose clock stops during a suspend.
+	// sleepMax is the longest that a timer is set for. Go's timers stand still while the
+	// machine is suspended, so a longer one could ring much too late.
 	sleepMax = time.Second
 
 	// authLogInterval is the least time between log lines about failed handshakes.

@@ -16,8 +16,9 @@ type link struct {
 	partial []byte      // decrypted, but not a whole frame yet
 	closed  bool
 
+	// These two are zero outside send. They are for failedMidway.
 	writing bool // a write to an empty buffer is under way
-	sent    int  // of its bytes, before gnet got the rest
+	sent    int  // how many of its bytes the socket took before gnet got the rest
 }
 
 // newLink takes over secure, which may be nil. The loop fills in the socket.
@@ -28,10 +29,11 @@ func newLink(secure *socket.TLS) link {
 	return link{tls: secure}
 }
 
-// read returns what has arrived, after what the last consume left. It may overwrite scratch.
-// An error means that nothing will follow these bytes.
+// read returns the bytes that the last consume left, followed by those that have arrived
+// since. It may overwrite scratch. An error means that nothing will follow these bytes.
 func (l *link) read(scratch *[]byte) (b []byte, err error) {
-	if b, _ = l.sock.Peek(-1); l.tls == nil {
+	b, _ = l.sock.Peek(-1)
+	if l.tls == nil {
 		return b, nil
 	}
 	*scratch, err = l.tls.Decrypt(append((*scratch)[:0], l.partial...), b)
@@ -41,7 +43,8 @@ func (l *link) read(scratch *[]byte) (b []byte, err error) {
 // consume drops the first n of the bytes b that read has returned.
 func (l *link) consume(b []byte, n int) {
 	if l.tls != nil {
-		l.partial, n = append(l.partial[:0], b[n:]...), l.sock.InboundBuffered()
+		l.partial = append(l.partial[:0], b[n:]...)
+		n = l.sock.InboundBuffered() // TLS has taken all the encrypted bytes
 	}
 	if n > 0 { // Discard(0) would discard everything
 		_, _ = l.sock.Discard(n)
@@ -56,8 +59,11 @@ func (l *link) write(b []byte) {
 	l.send(b)
 }
 
+// send writes straight to the socket, which is cheaper than gnet's write, unless earlier bytes
+// are still buffered. What the socket does not take goes to gnet.
 func (l *link) send(b []byte) {
-	if l.writing = l.buffered() == 0; l.writing {
+	l.writing = l.buffered() == 0
+	if l.writing {
 		l.sent, _ = socket.Send(l.sock.Fd(), b) // after an error, gnet's write fails too
 	}
 	if rest := b[l.sent:]; len(rest) > 0 {
@@ -66,8 +72,8 @@ func (l *link) send(b []byte) {
 	l.writing, l.sent = false, 0
 }
 
-// failedMidway reports, in OnClose, whether a failing write may have sent something.
-// If gnet did, it has left the rest in its buffer.
+// failedMidway reports, in OnClose, whether the write that has just failed may have sent some
+// bytes. If gnet sent some before the error, it has left the rest in its buffer.
 func (l *link) failedMidway() bool { return l.sent > 0 || l.writing && l.buffered() > 0 }
 
 // buffered is how many written bytes the socket has not taken yet.

@@ -8,44 +8,49 @@ import (
 	"ticketing/node/exchange"
 )
 
-// mailbox lies between a frontend and the driver.
+// mailbox carries commands from a frontend to the driver, and answers back. What is put in is
+// appended to what is there, so neither side ever waits for the other to take it.
 type mailbox struct {
-	edge int
+	edge int    // the index of the frontend's edge
 	wake func() // gives the frontend a turn soon
 
-	// The flags spare both sides the mutex when there is nothing to fetch.
+	// These say whether submission and delivery hold anything. They change only under mu, but
+	// are read without it, which spares both sides the mutex when there is nothing to fetch.
 	hasSubmission, hasDelivery atomic.Bool
-	// flushed: the server is stopping, and the frontend's sockets have all its answers.
-	flushed atomic.Bool
+	// finished is set once, when the frontend has done its part of a graceful stop. Its last
+	// commands are in the mailbox by then.
+	finished atomic.Bool
 
-	mu   sync.Mutex
-	up   exchange.Submission
-	down exchange.Delivery
+	mu         sync.Mutex
+	submission exchange.Submission
+	delivery   exchange.Delivery
 }
 
-// putSubmission reports whether e had anything for the sequencer.
+// putSubmission moves the edge's commands into the mailbox, and reports whether there were
+// any.
 func (m *mailbox) putSubmission(e *edge.Edge) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	some := e.TakeSubmission(&m.up)
+	some := e.TakeSubmission(&m.submission)
 	if some {
 		m.hasSubmission.Store(true)
 	}
 	return some
 }
 
-// takeSubmission reports whether it has moved anything to dst. It takes nothing from a frontend
-// that is far behind with its answers.
+// takeSubmission moves the commands to dst, and reports whether there were any. It takes
+// nothing from a frontend that is far behind with its answers, or those would pile up without
+// bound.
 func (m *mailbox) takeSubmission(dst *exchange.Submission) bool {
 	if !m.hasSubmission.Load() {
 		return false
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.down.Bytes() > mailboxBytesMax {
+	if m.delivery.Bytes() > mailboxBytesMax {
 		return false
 	}
-	m.up.MoveTo(dst)
+	m.submission.MoveTo(dst)
 	m.hasSubmission.Store(false)
 	return true
 }
@@ -53,16 +58,18 @@ func (m *mailbox) takeSubmission(dst *exchange.Submission) bool {
 func (m *mailbox) putDelivery(d *exchange.Delivery) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	d.MoveTo(&m.down)
+	d.MoveTo(&m.delivery)
 	m.hasDelivery.Store(true)
 }
 
-// takeDelivery reports whether the answers were holding back takeSubmission.
+// takeDelivery moves the answers to dst. It reports whether they were holding back
+// takeSubmission, in which case the caller must request a round for the commands that were
+// left.
 func (m *mailbox) takeDelivery(dst *exchange.Delivery) (unblocked bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	unblocked = m.down.Bytes() > mailboxBytesMax
-	m.down.MoveTo(dst)
+	unblocked = m.delivery.Bytes() > mailboxBytesMax
+	m.delivery.MoveTo(dst)
 	m.hasDelivery.Store(false)
 	return unblocked
 }

@@ -15,7 +15,8 @@ type memberConn struct {
 	incoming *transport.Incoming
 }
 
-// enrolMember uses the first loop, which can then answer its clients without waking
+// enrolMember hands a member's connection to the first event loop. The loop that reads an
+// acknowledgement also runs the round for it, so it can answer its own clients without waking
 // another thread.
 func (s *Server) enrolMember(nc net.Conn, secure *socket.TLS, c *transport.Incoming) error {
 	return s.loops[0].enrol(nc, &memberConn{link: newLink(secure), incoming: c})

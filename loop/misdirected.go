@@ -7,7 +7,9 @@ import (
 	"log/slog"
 	"os"
 	"regexp"
+	"sync/atomic"
 
+	"ticketing/consensus"
 	"ticketing/loop/internal/socket"
 )
 
@@ -33,17 +35,24 @@ const (
 	failsTLS   = "TLS handshake failed"
 )
 
-// logMisdirected logs one of them now and then.
-func (s *Server) logMisdirected(why, client string, err error) {
-	now, next := s.cfg.Clock(), s.gate.nextAuthLog.Load()
-	if uint64(now) < next || !s.gate.nextAuthLog.CompareAndSwap(next, uint64(after(now, authLogInterval))) {
+// misdirectedLog logs the messages above. Such clients retry without end, so it writes at
+// most one line in each authLogInterval. Any goroutine may use it.
+type misdirectedLog struct {
+	log   *slog.Logger
+	clock func() consensus.MonotonicTime
+	next  atomic.Uint64 // the time from which another line may be written
+}
+
+func (m *misdirectedLog) warn(why, client string, err error) {
+	now, next := m.clock(), m.next.Load()
+	if uint64(now) < next || !m.next.CompareAndSwap(next, uint64(after(now, authLogInterval))) {
 		return
 	}
 	attrs := []slog.Attr{slog.String("client", client)}
 	if err != nil {
 		attrs = append(attrs, slog.Any("error", err))
 	}
-	s.cfg.Log.LogAttrs(context.Background(), slog.LevelWarn, why, attrs...)
+	m.log.LogAttrs(context.Background(), slog.LevelWarn, why, attrs...)
 }
 
 var httpRequest = regexp.MustCompile(`^(GET|HEAD|POST|PUT|DELETE|CONNECT|OPTIONS|TRACE|PATCH|PRI) `)

@@ -6,14 +6,15 @@ import (
 	"ticketing/node/edge"
 )
 
-// backlog holds the connections whose sockets are full.
+// backlog lists the connections whose sockets are full.
 //
-// A grant is taken back only if no byte of it can reach the client, and gnet writes from
-// its buffer even after OnClose. So answers stay with the edge while a link has bytes
-// buffered. gnet does not say when that ends; such connections are few, and are polled.
+// A grant may be taken back only if no byte of it can reach the client, and gnet writes from
+// its buffer even after OnClose. So while a link has bytes in that buffer, further answers
+// stay with the edge. gnet does not say when the buffer is empty again, so the frontend polls
+// these connections, of which there are few.
 type backlog struct {
 	list []*conn
-	turn int // the next to be looked at
+	turn int // the index of the connection that next returns
 }
 
 func (b *backlog) add(c *conn) {
@@ -45,7 +46,8 @@ func (b *backlog) next() *conn {
 	return b.list[b.turn-1]
 }
 
-// respond acts on what the edge has for c.
+// respond writes the new answers of c, or leaves them with the edge if the socket is full. It
+// ends the connection if the edge asks for that, or if too many answers are unread.
 func (f *frontend) respond(c *conn) {
 	state := c.edge.State()
 	switch {
@@ -53,7 +55,7 @@ func (f *frontend) respond(c *conn) {
 		f.drop(c, "too many requests in flight")
 	case c.link.buffered() == 0:
 		f.sendOutput(c)
-	case c.queuedBytes+c.link.buffered() > f.s.cfg.Limits.OutboundBytes:
+	case c.queuedBytes+c.link.buffered() > f.limits.OutboundBytes:
 		f.drop(c, "client is not reading responses")
 	default:
 		c.queuedBytes = len(c.edge.Output())
@@ -81,7 +83,7 @@ func (f *frontend) sendOutput(c *conn) {
 	}
 }
 
-// write reports whether the connection is still open.
+// write sends b, and reports whether the connection is still open: a failed write closes it.
 func (f *frontend) write(c *conn, b []byte) bool {
 	if len(b) > 0 {
 		c.lastSent = f.now
@@ -91,7 +93,8 @@ func (f *frontend) write(c *conn, b []byte) bool {
 	return c.phase != phaseClosed
 }
 
-func (f *frontend) flushBacklog() {
+// retryBacklog writes the waiting answers of those connections whose sockets have room again.
+func (f *frontend) retryBacklog() {
 	for range min(len(f.backlog.list), retriesPerTurn) {
 		if c := f.backlog.next(); c.link.buffered() == 0 {
 			f.sendOutput(c)
@@ -101,8 +104,8 @@ func (f *frontend) flushBacklog() {
 
 // drop closes a connection that has exceeded a limit.
 func (f *frontend) drop(c *conn, why string) {
-	f.s.metrics.drops.Inc()
-	f.s.cfg.Log.Warn("closing client connection: "+why, slog.String("client", c.link.remote()),
+	f.metrics.drops.Inc()
+	f.log.Warn("closing client connection: "+why, slog.String("client", c.link.remote()),
 		slog.Int("unsent_bytes", len(c.edge.Output())), slog.Int("buffered_bytes", c.link.buffered()))
 	c.link.close()
 }

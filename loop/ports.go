@@ -33,19 +33,20 @@ type port struct {
 // clientPorts returns those that are configured.
 func (s *Server) clientPorts() []port {
 	ports := []port{
-		{plainListener, s.cfg.Listen, "the client port", protocolV2(false), s.admitPlain},
-		{tlsListener, s.cfg.ListenTLS, "the TLS client port", protocolV2(true), s.admitTLS},
+		{plainListener, s.cfg.Listen, "the client port", protocolWire2(false), s.admitPlain},
+		{tlsListener, s.cfg.ListenTLS, "the TLS client port", protocolWire2(true), s.admitTLS},
 	}
 	if w := s.cfg.Wire3; w != nil {
 		ports = append(ports,
-			port{wire3Listener, w.Listen, "the port for protocol version 3", protocolV3(w), s.admitPlain},
-			port{wire3TLSListener, w.ListenTLS, "the TLS port for protocol version 3", protocolV3(w), s.admitTLS})
+			port{wire3Listener, w.Listen, "the port for protocol version 3", protocolWire3(w), s.admitPlain},
+			port{wire3TLSListener, w.ListenTLS, "the TLS port for protocol version 3", protocolWire3(w), s.admitTLS})
 	}
 	return slices.DeleteFunc(ports, func(p port) bool { return p.address == "" })
 }
 
-// checkPortsFree lets a start fail before it writes anything. A supervisor may retry all
-// night, and other members reject a store with too many starts that they have not seen.
+// checkPortsFree lets a start fail before it writes anything. Each start is counted in the
+// store, and the other members reject a store with too many starts that they have not seen. A
+// supervisor that retries all night on a busy port would cause just that.
 func (s *Server) checkPortsFree() error {
 	ports := s.clientPorts()
 	if s.cfg.Transport != nil {
@@ -89,6 +90,7 @@ func (s *Server) listenForMembers() (err error) {
 	if err != nil {
 		return fmt.Errorf("%s: %w", peerPort, err)
 	}
+	s.driver.transport = s.transport
 	return nil
 }
 
@@ -109,11 +111,10 @@ func (s *Server) Addr() net.Addr { return s.addr(plainListener) }
 // AddrTLS is where clients connect to over TLS; nil if they can't. Any goroutine.
 func (s *Server) AddrTLS() net.Addr { return s.addr(tlsListener) }
 
-// AddrWire3 is where clients of protocol version 3 connect to; nil if they can't. Any goroutine.
+// AddrWire3 is where wire 3 clients connect to; nil if they can't. Any goroutine.
 func (s *Server) AddrWire3() net.Addr { return s.addr(wire3Listener) }
 
-// AddrWire3TLS is where clients of protocol version 3 connect to over TLS; nil if they can't. Any
-// goroutine.
+// AddrWire3TLS is where wire 3 clients connect to over TLS; nil if they can't. Any goroutine.
 func (s *Server) AddrWire3TLS() net.Addr { return s.addr(wire3TLSListener) }
 
 func (s *Server) addr(kind listenerKind) net.Addr {

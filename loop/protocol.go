@@ -12,8 +12,8 @@ import (
 // protocol is what a listener speaks, apart from requests and answers, which are the
 // business of an edge.Codec. A nil frame is one that the protocol does not have.
 type protocol struct {
-	// newHandshake is told whether the rules for shared locks are active.
-	newHandshake func(sharing bool) handshake
+	// newHandshake is told whether the extended rules (lock.ExtendedVersion) are active.
+	newHandshake func(extended bool) handshake
 	// rejected is sent in place of the challenge.
 	rejected func(why proto.Reason) []byte
 
@@ -32,11 +32,11 @@ type handshake interface {
 	codec() edge.Codec
 }
 
-func protocolV2(overTLS bool) *protocol {
+func protocolWire2(overTLS bool) *protocol {
 	authFailed := proto.AppendError(nil, proto.AuthFailed)
 	return &protocol{
-		newHandshake: func(sharing bool) handshake {
-			h := &handshakeV2{v2: edge.V2{TLS: overTLS, Extended: sharing}}
+		newHandshake: func(extended bool) handshake {
+			h := &handshakeWire2{wire2: edge.V2{TLS: overTLS, Extended: extended}}
 			rand.Read(h.random[:])
 			return h
 		},
@@ -49,23 +49,23 @@ func protocolV2(overTLS bool) *protocol {
 	}
 }
 
-type handshakeV2 struct {
-	v2     edge.V2
+type handshakeWire2 struct {
+	wire2  edge.V2
 	random [proto.NonceBytes]byte
 }
 
-func (h *handshakeV2) codec() edge.Codec { return h.v2 }
+func (h *handshakeWire2) codec() edge.Codec { return h.wire2 }
 
-func (h *handshakeV2) challenge() []byte {
-	if h.v2.Extended {
+func (h *handshakeWire2) challenge() []byte {
+	if h.wire2.Extended {
 		return proto.AppendExtendedChallenge(nil, h.random[:])
 	}
 	return proto.AppendChallenge(nil, h.random[:])
 }
 
-func (h *handshakeV2) verify(b []byte, secrets [][]byte) (used int, failure string) {
+func (h *handshakeWire2) verify(b []byte, secrets [][]byte) (used int, failure string) {
 	check := proto.CheckDigest
-	if h.v2.Extended {
+	if h.wire2.Extended {
 		check = proto.CheckExtendedDigest
 	}
 	digest, n, ok := proto.ParseChallengeResponse(b)
@@ -82,12 +82,12 @@ func (h *handshakeV2) verify(b []byte, secrets [][]byte) (used int, failure stri
 	return 0, showsAnother
 }
 
-// protocolV3 refuses nothing but a wrong digest, because its clients never come back
-// after a refusal. They do after a silent close.
-func protocolV3(w *Wire3) *protocol {
+// protocolWire3 sends a refusal only for a wrong digest, because wire 3 clients never come
+// back after one. For any other reason it closes silently, after which they reconnect.
+func protocolWire3(w *Wire3) *protocol {
 	return &protocol{
 		newHandshake: func(bool) handshake {
-			h := &handshakeV3{fingerprint: &w.Fingerprint, hello: wire3.Hello{Mode: w.Mode, Slot: w.Slot}}
+			h := &handshakeWire3{fingerprint: &w.Fingerprint, hello: wire3.Hello{Mode: w.Mode, Slot: w.Slot}}
 			rand.Read(h.hello.Nonce[:])
 			return h
 		},
@@ -97,16 +97,16 @@ func protocolV3(w *Wire3) *protocol {
 	}
 }
 
-type handshakeV3 struct {
+type handshakeWire3 struct {
 	fingerprint *wire3.Fingerprint
 	hello       wire3.Hello
 }
 
-func (h *handshakeV3) codec() edge.Codec { return edge.V3{} }
+func (h *handshakeWire3) codec() edge.Codec { return edge.V3{} }
 
-func (h *handshakeV3) challenge() []byte { return wire3.AppendHello(nil, &h.hello) }
+func (h *handshakeWire3) challenge() []byte { return wire3.AppendHello(nil, &h.hello) }
 
-func (h *handshakeV3) verify(b []byte, secrets [][]byte) (used int, failure string) {
+func (h *handshakeWire3) verify(b []byte, secrets [][]byte) (used int, failure string) {
 	switch {
 	case len(b) < wire3.DigestBytes:
 		return 0, ""
@@ -116,9 +116,10 @@ func (h *handshakeV3) verify(b []byte, secrets [][]byte) (used int, failure stri
 	return 0, h.failureReason(b, secrets)
 }
 
-func (h *handshakeV3) failureReason(b []byte, secrets [][]byte) string {
+// failureReason guesses, for the log, what is wrong with a client whose digest does not match.
+func (h *handshakeWire3) failureReason(b []byte, secrets [][]byte) string {
 	digest, single := b[:wire3.DigestBytes], wire3.SingleFingerprint()
-	_, _, fitsV2 := proto.ParseChallengeResponse(b)
+	_, _, fitsWire2 := proto.ParseChallengeResponse(b)
 	switch {
 	case httpRequest.Match(b), tlsHello.Match(b):
 		return detectProtocol(b)
@@ -126,7 +127,7 @@ func (h *handshakeV3) failureReason(b []byte, secrets [][]byte) string {
 		return showsNone
 	case wire3.CheckDigest(secrets, &single, &h.hello, digest):
 		return meansSingle
-	case fitsV2 && !slices.ContainsFunc(digest, func(c byte) bool { return c < ' ' || c > '~' }):
+	case fitsWire2 && !slices.ContainsFunc(digest, func(c byte) bool { return c < ' ' || c > '~' }):
 		return speaksWire2
 	case len(secrets) == 0:
 		return showsSomeOrOther

@@ -11,20 +11,21 @@ import (
 // turnScheduler brings turns onto a gnet loop. gnet runs what Execute gives it after a
 // batch of socket events, so a turn covers all sockets that were ready together.
 type turnScheduler struct {
-	state  atomic.Int32
+	state  atomic.Int32 // turnNone, turnPosted, turnRunning or turnWanted
 	run    gnet.Runnable
-	inARow int // turns since the sockets were last polled; the loop's own
+	inARow int // turns since the sockets were last polled; only the loop uses it
 
-	// loop is cleared before gnet closes its descriptors, which Execute writes to.
+	// loop is nil before the loop starts and once it is told to stop. Execute writes to a
+	// descriptor that gnet closes on stopping, so mu keeps the two apart.
 	mu   sync.RWMutex
 	loop gnet.EventLoop
 }
 
 const (
-	turnNone    int32 = iota
-	turnPosted        // it will come
-	turnRunning       // and may miss what happens now
-	turnWanted        // it runs, and another must follow
+	turnNone    int32 = iota // no turn is running or queued
+	turnPosted               // a turn is queued and has not begun, so it will see any new work
+	turnRunning              // a turn is running, and may already have looked for work
+	turnWanted               // post was called during the running turn, so another must follow
 )
 
 // post asks for a turn that begins after the call. Any goroutine.
@@ -66,7 +67,8 @@ func (s *turnScheduler) end() {
 	if s.state.Swap(turnNone) != turnWanted {
 		return
 	}
-	if s.inARow++; s.inARow < turnsInARow {
+	s.inARow++
+	if s.inARow < turnsInARow {
 		s.post()
 		return
 	}

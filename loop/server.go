@@ -13,25 +13,30 @@ import (
 
 // Server is a running replica with its clients.
 type Server struct {
-	cfg       Config
-	metrics   *loopMetrics
-	life      lifecycle
-	gate      gate
-	driver    driver
-	loops     []*ioLoop
-	transport *transport.Transport        // nil on a standalone server
-	listeners [listenerKinds]net.Listener // nil if not wanted
-	running   sync.WaitGroup              // acceptors and TLS handshakes
+	cfg         Config
+	metrics     *loopMetrics
+	life        lifecycle
+	drain       drain
+	gate        gate
+	misdirected misdirectedLog
+	driver      driver
+	loops       []*ioLoop
+	transport   *transport.Transport        // nil on a standalone server
+	listeners   [listenerKinds]net.Listener // nil for a port that is not configured
+	running     sync.WaitGroup              // acceptors and TLS handshakes
 }
 
-// lifecycle is the progress of a server's shutdown. Any goroutine.
+// lifecycle says whether the server has ended, after a graceful stop or a fatal error. Any
+// goroutine may use it.
 type lifecycle struct {
-	// When the end begins, over is set and ctx is cancelled. Nothing more is answered.
-	over       atomic.Bool
-	ctx        context.Context
-	cancel     context.CancelFunc
-	done       chan struct{}
-	err        error // may be read after done
+	// over is set and ctx is cancelled when the server ends. Nothing is answered after that,
+	// and the cancellation starts shutDown.
+	over   atomic.Bool
+	ctx    context.Context
+	cancel context.CancelFunc
+	done   chan struct{} // closed when shutDown has finished
+	err    error         // why the server ended; may be read once done is closed
+	// loopExited is set when an event loop has ended, which it may do by itself after an error.
 	loopExited atomic.Bool
 }
 
@@ -50,14 +55,14 @@ func Start(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := newServer(cfg)
-	for _, step := range []func() error{s.checkPortsFree, s.flushInitialWrites, s.startLoops, s.listen, s.listenForMembers} {
+	for _, step := range []func() error{s.checkPortsFree, s.persistInitialWrites, s.startLoops, s.listen, s.listenForMembers} {
 		if err := step(); err != nil {
 			s.life.end(err)
 			s.shutDown()
 			return nil, err
 		}
 	}
-	s.driver.drive(nil) // gives the edges their first view
+	s.driver.drive(nil) // tells the edges who leads; until then they would refuse every request
 	s.startAccepting()
 	if s.transport != nil {
 		s.transport.Start()
@@ -75,15 +80,19 @@ func newServer(cfg Config) *Server {
 	descriptors, _ := clientDescriptors() // MaxConns has reported any error
 	s.gate.descriptors, s.gate.localGateway = max(descriptors, cfg.MaxConns), make(chan net.Conn)
 	s.metrics = newLoopMetrics(cfg.Metrics, s)
-	s.driver.s, s.driver.disk, s.driver.timer = s, s.newDisk(), newWakeTimer(s.driver.request)
+	s.misdirected = misdirectedLog{log: cfg.Log, clock: cfg.Clock}
+	s.driver = driver{
+		sequencer: cfg.Sequencer, clock: cfg.Clock, limits: &s.cfg.Limits, life: &s.life, drain: &s.drain,
+		metrics: &s.metrics.sequencer, disk: s.newDisk(), timer: newWakeTimer(s.driver.request),
+	}
 	for range cfg.IOLoops {
 		s.loops = append(s.loops, s.newIOLoop())
 	}
 	return s
 }
 
-// flushInitialWrites makes the first entry of this process durable before anybody connects.
-func (s *Server) flushInitialWrites() error {
+// persistInitialWrites makes the first entry of this process durable before anybody connects.
+func (s *Server) persistInitialWrites() error {
 	var out node.Output
 	for {
 		s.cfg.Sequencer.EndRound(s.cfg.Clock(), &out)
@@ -116,7 +125,8 @@ func (s *Server) Done() <-chan struct{} { return s.life.done }
 // Err may be called after Done. It returns nil if the server was asked to stop.
 func (s *Server) Err() error { return s.life.err }
 
-// shutDown takes down what Start has built.
+// shutDown takes down what Start has built, even if Start got only part of the way. It is step
+// 7 of the graceful stop in drain.go.
 func (s *Server) shutDown() {
 	for _, ln := range s.listeners {
 		if ln != nil {
@@ -127,7 +137,9 @@ func (s *Server) shutDown() {
 	if s.transport != nil {
 		s.transport.Stop()
 	}
-	if !s.life.loopExited.Load() { // else they may wait for that loop for ever
+	// These goroutines hand connections to the event loops, and would wait for ever for one
+	// that has exited.
+	if !s.life.loopExited.Load() {
 		s.running.Wait()
 		if s.transport != nil {
 			s.transport.Wait()

@@ -25,6 +25,6 @@ func (f *frontend) checkFirstRequest(c *conn, frames []byte) {
 		return
 	}
 	if keyText.Match(binary.BigEndian.AppendUint64(nil, r.Owner)) {
-		f.s.logMisdirected(sendsTextOwner, c.link.remote(), nil)
+		f.misdirected.warn(sendsTextOwner, c.link.remote(), nil)
 	}
 }

@@ -24,15 +24,17 @@ func newWakeTimer(post func()) *wakeTimer {
 	return w
 }
 
-// ack is called at the start of each round or turn.
+// ack forgets a setting that has rung. It must be called at the start of each round or turn,
+// or set would take the old time for one that is still to come, and never set the timer again.
 func (w *wakeTimer) ack() {
 	if w.rang.Load() && w.rang.Swap(false) {
 		w.at = 0
 	}
 }
 
-// set makes the timer fire no later than at; 0 is never. An earlier setting stays, since a
-// spare round costs less than a reset in every round.
+// set makes the timer ring no later than at. A time of 0 asks for nothing. An earlier setting
+// stays, since a needless round now and then costs less than resetting the timer in every
+// round.
 func (w *wakeTimer) set(at, now consensus.MonotonicTime) {
 	if at == 0 || w.at != 0 && w.at <= at {
 		return

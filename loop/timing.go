@@ -12,7 +12,8 @@ import (
 	"ticketing/node/edge"
 )
 
-// uptime is the cheapest clock there is. It serves only metrics.
+// uptime is the cheapest clock there is. It stands still during a suspend, so it is only for
+// metrics.
 func uptime() time.Duration { return time.Since(processStart) }
 
 // turnTiming times a frontend's turns, and samples the oldest request of a turn.
@@ -54,7 +55,7 @@ func (t *turnTiming) responded(e *edge.Edge) {
 // roundsPerSample is a prime, so that sampling does not fall in sync with a cycle of rounds.
 const roundsPerSample = 17
 
-// sequencerMetrics belong to the driving goroutine.
+// sequencerMetrics measure the rounds. Only the goroutine that drives a round may use them.
 type sequencerMetrics struct {
 	self    consensus.NodeID
 	commits latency.Sampler // by slot
@@ -106,9 +107,9 @@ func (m *sequencerMetrics) endRound() {
 	}
 }
 
-// flushed times a leader's entries. It writes them in the flush that proposes them, and
-// applies them in the one that learns of a majority.
-func (m *sequencerMetrics) flushed(out *node.Output, now time.Duration) {
+// timeCommits measures how long a leader's entries take to be chosen. An entry appears in
+// out.Writes when it is proposed, and in out.Applied when a majority has it.
+func (m *sequencerMetrics) timeCommits(out *node.Output, now time.Duration) {
 	if out.Leader != m.self {
 		m.commits.Abandon()
 		return

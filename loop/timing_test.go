@@ -58,7 +58,7 @@ func TestOnlyALeadersEntriesAreTimed(t *testing.T) {
 		{Leader: 2, Writes: write(3)},
 		{Leader: 1, Applied: []consensus.Chosen{{Slot: 2}, {Slot: 3}}},
 	} {
-		m.flushed(&out, time.Duration(second)*time.Second)
+		m.timeCommits(&out, time.Duration(second)*time.Second)
 	}
 	ts.expectMetrics(t, map[string]string{"ticketd_commit_duration_seconds_count": "1", "ticketd_commit_duration_seconds_sum": "2"})
 }

@@ -9,8 +9,9 @@ import (
 	"ticketing/proto"
 )
 
-// admitTLS starts a goroutine for the TLS handshake. A client that is rejected needs one
-// too, to learn why; it waits in the lobby, where it takes no client's place.
+// admitTLS starts a goroutine for the TLS handshake. A client that is rejected needs a
+// handshake too, or it could not read why. It waits in the lobby, and does not count against
+// Config.MaxConns.
 func (s *Server) admitTLS(nc net.Conn, p *protocol) {
 	if why := s.reserve(); why != "" {
 		s.gate.lobby.Enter(nc)
@@ -30,7 +31,7 @@ func (s *Server) enrolTLS(nc net.Conn, p *protocol) {
 	switch secure := s.handshakeTLS(nc); {
 	case secure == nil:
 		s.gate.conns.release()
-	case s.gate.rejectingNew.Load():
+	case s.drain.begun():
 		s.metrics.rejected(proto.ShuttingDown)
 		reject(secure, p, proto.ShuttingDown)
 		s.gate.conns.release()
@@ -63,13 +64,14 @@ func (s *Server) handshakeFailed(secure *tls.Conn, err error) {
 		_, _ = secure.NetConn().Write([]byte(httpAnswer))
 	}
 	if why != "" && !s.life.over.Load() {
-		s.logMisdirected(why, secure.RemoteAddr().String(), err)
+		s.misdirected.warn(why, secure.RemoteAddr().String(), err)
 	}
 	s.metrics.tlsFailures.Inc()
 }
 
-// handshakeLimiter lets a TLS handshake compute only while it holds a slot, so that a
-// crowd can't starve the event loops. It holds none while it waits for the client to send.
+// handshakeLimiter lets a TLS handshake compute only while it has a slot, so that a flood of
+// handshakes cannot starve the event loops. It gives the slot up while it waits for the
+// client, so silent clients block nobody.
 type handshakeLimiter struct {
 	net.Conn
 	slots   chan struct{}

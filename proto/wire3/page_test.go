@@ -91,7 +91,7 @@ func describeReply(wire []byte) (n int, text string) {
 
 // The tables of frames on the page have the lengths of the code.
 func TestTablesOfFramesOnThePage(t *testing.T) {
-	_, section, _ := strings.Cut(readPage(t), "### Version 3 frames")
+	_, section, _ := strings.Cut(readPage(t), "### Wire 3 frames")
 	section, _, _ = strings.Cut(section, "| Code |")
 	rows := regexp.MustCompile("(?m)^\\| ((?:`.` ?)+) \\|(.*?)\\|").FindAllStringSubmatch(section, -1)
 	seen := 0

@@ -35,7 +35,7 @@ SIM_SEED    ?= $(SEED)
 SEEDS       ?= 1000
 # CI's sample of seeds changes with every change, and is the same when it is run again.
 TREE_SEED    = $(shell echo $$(( 0x$$(git rev-parse 'HEAD^{tree}' | cut -c1-8) )))
-# What `make bench` measures: see docs/BENCHMARKING.md.
+# What `make bench` measures: see benchmarks/README.md.
 BENCH       ?=
 
 .PHONY: help

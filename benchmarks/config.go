@@ -56,7 +56,7 @@ type Config struct {
 	Target   string   // "ticketd", "redis", "etcd" or "echo"
 	Addrs    []string // the server, or any nodes of a cluster
 	Wire     int      // ticketd's protocol version; 0 means 2
-	Set      int      // keys per pair with protocol version 3; 0 means one
+	Set      int      // keys per pair with wire 3; 0 means one
 	Conns    int
 	Pipeline int // pairs in flight on each connection
 	Keys     int // shared by all pairs; 0 gives each pair a unique key

@@ -18,7 +18,7 @@ type conn struct {
 
 	order    ring[uint16] // for Redis, which replies in order: the slots that await a reply
 	hasDelex bool         // for Redis
-	set      [][]byte     // for protocol version 3: the keys of a set
+	set      [][]byte     // for wire 3: the keys of a set
 
 	grpc     *grpcConn // for etcd, as are the next two
 	lease    uint64

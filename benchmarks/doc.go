@@ -11,5 +11,5 @@
 // measures latency from the scheduled time, which avoids coordinated omission.
 //
 // Start reading at run.go, then worker.go and pair.go. The program compare makes
-// RESULTS.md; the program faultbench is described in TRIALS.md.
+// RESULTS.md. This package is not part of the Go API, and may change in any release.
 package benchmarks

@@ -39,7 +39,7 @@ func TestAnOpenLoopCountsTheWaitOfPairsThatWereDue(t *testing.T) {
 	var stall sync.Once
 	addr := fakeTicketd(t, func(r *proto.Request) []byte {
 		if r.Op == proto.OpAcquire {
-			stall.Do(func() { <-time.After(2 * length) })
+			stall.Do(func() { time.Sleep(2 * length) })
 		}
 		return nil
 	})

@@ -8,7 +8,7 @@ import (
 	"ticketing/proto"
 )
 
-// ticketdDriver speaks protocol version 2. Where keys are shared its acquires wait in the
+// ticketdDriver speaks wire 2. Where keys are shared its acquires wait in the
 // server's queue.
 type ticketdDriver struct {
 	wait, lease uint16 // seconds

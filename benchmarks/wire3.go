@@ -9,7 +9,7 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// wire3Driver speaks protocol version 3 to a standalone server. A request id is
+// wire3Driver speaks wire 3 to a standalone server. A request id is
 // one above its slot: a pair has one request open at a time.
 type wire3Driver struct {
 	wait, lease uint8 // seconds

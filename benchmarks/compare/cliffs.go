@@ -1,17 +1,12 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"syscall"
-	"time"
 
 	"ticketing/benchmarks"
-	"ticketing/client"
-	"ticketing/test/cluster"
 )
 
 const (
@@ -19,10 +14,6 @@ const (
 	// steadyRate with long keys adds over 256 MiB to the log within fullSize.steady. A
 	// cluster takes a snapshot by then at the latest.
 	steadyRate = 15_000
-
-	expiryBatches = 20 // each with its own lease, so that all end within about a second
-	awaitedKeys   = 100
-	awaitTimeout  = 5 * time.Minute
 )
 
 // Names of the cliffs in the recorded results.
@@ -133,83 +124,4 @@ func (c *comparison) bytesWritten(leader *gauges) (map[string]any, error) {
 		"disk_bytes_per_pair": (disk - diskBefore) / float64(r.Pairs), "metric_bytes_per_pair": (metric - metricBefore) / float64(r.Pairs),
 		"charged_bytes_per_pair": (charged - chargedBefore) / float64(r.Pairs), "pairs_per_s": r.PairsPerSec,
 	}, err
-}
-
-// massExpiry lets many leases end together, and just after them a few with a waiter.
-// It compares the waiters' delay with the time to free all keys.
-func (c *comparison) massExpiry(p part) (results, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), awaitTimeout)
-	defer cancel()
-	s := p.servers[0]
-	first, last, err := c.holdUntilOneDeadline(s)
-	if err != nil {
-		return nil, err
-	}
-	leader, err := s.leaderGauges()
-	if err != nil {
-		return nil, err
-	}
-	late, err := waitersDelay(ctx, s, last)
-	if err != nil {
-		return nil, err
-	}
-	err = cluster.Poll(ctx, func() bool { return leader.metric("ticketd_keys") == 0 })
-	if err := errors.Join(err, leader.err); err != nil {
-		return nil, err
-	}
-	all := time.Since(first).Seconds()
-	return results{c.trialRecord(p, s, massExpiry, map[string]any{
-		"keys": float64(c.size.many), "leases_ended_within_s": last.Sub(first).Seconds(),
-		"waiter_late_s": late.Seconds(), "all_freed_s": all, "late_by_all": late.Seconds() / all,
-	})}, nil
-}
-
-// holdUntilOneDeadline returns the times between which the leases end.
-func (c *comparison) holdUntilOneDeadline(s *server) (first, last time.Time, err error) {
-	cfg := c.config(s, deep, c.size.length)
-	speed, err := generate(cfg)
-	if err != nil {
-		return first, last, err
-	}
-	// An acquire is half a pair, so this leaves time to spare.
-	first = time.Now().Add(time.Duration(3+float64(c.size.many)/speed.PairsPerSec) * time.Second)
-	for cfg.Hold = c.size.many / expiryBatches; cfg.HoldFrom < c.size.many; cfg.HoldFrom += cfg.Hold {
-		cfg.Lease = max(time.Until(first), 0).Truncate(time.Second) + time.Second
-		if _, err := generate(cfg); err != nil {
-			return first, last, err
-		}
-		if end := time.Now().Add(cfg.Lease); end.After(last) {
-			last = end
-		}
-	}
-	return first, last, nil
-}
-
-// waitersDelay holds some keys until deadline, and returns how much later the last of
-// their waiters got its key.
-func waitersDelay(ctx context.Context, s *server, deadline time.Time) (time.Duration, error) {
-	const lease = 2 * time.Second
-	c, err := client.Dial(ctx, s.Addrs())
-	if err != nil {
-		return 0, err
-	}
-	defer c.Close()
-	time.Sleep(time.Until(deadline) - lease)
-	deadline = time.Now().Add(lease)
-	delays, errs := make([]time.Duration, awaitedKeys), make([]error, awaitedKeys)
-	var waiters sync.WaitGroup
-	for i := range awaitedKeys {
-		waiters.Go(func() {
-			key := fmt.Sprint("awaited-", i)
-			if _, errs[i] = c.TryAcquire(ctx, key, client.WithLease(lease)); errs[i] != nil {
-				return
-			}
-			next, err := c.Acquire(ctx, key, client.WithWait(awaitTimeout))
-			if delays[i], errs[i] = time.Since(deadline), err; err == nil {
-				errs[i] = next.Release(ctx)
-			}
-		})
-	}
-	waiters.Wait()
-	return slices.Max(delays), errors.Join(errs...)
 }

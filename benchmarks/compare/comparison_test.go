@@ -37,6 +37,9 @@ func TestPartsAreChosenByName(t *testing.T) {
 	if got, err := c.choose([]string{"idle", "hot"}); err != nil || len(got) != 2 || got[0].name != "hot" || got[1].name != "idle" {
 		t.Errorf("got %v, error %v", got, err)
 	}
+	if got, err := c.choose([]string{"storm"}); err != nil || len(got) == 0 || got[0].name != "mass-expiry" {
+		t.Errorf("got %v, error %v", got, err)
+	}
 	if _, err := c.choose([]string{"idle", "mysql"}); err == nil || !strings.Contains(err.Error(), `"mysql"`) {
 		t.Errorf("error %v", err)
 	}
@@ -196,8 +199,8 @@ func TestPairedRunsAlternate(t *testing.T) {
 func TestTheGuardKeepsEachCliffsBound(t *testing.T) {
 	for value, failures := range map[any]int{0.01: 0, 1e6: 5, nil: 5} {
 		var measured results
-		for _, bound := range cliffBounds() {
-			measured = append(measured, record{Part: bound.keys[0].part, Load: bound.keys[0].load, Target: "ticketd",
+		for _, bound := range cliffBounds {
+			measured = append(measured, record{Part: bound.part, Load: bound.load, Target: "ticketd",
 				Trial: map[string]any{"worst_by_usual": value, "peak_mb": value, "disk_bytes_per_pair": value, "charged_bytes_per_pair": value, "late_by_all": value}})
 		}
 		if err := judgeCliffs(measured); strings.Count(fmt.Sprint(err), "the bound is") != failures {
@@ -208,7 +211,7 @@ func TestTheGuardKeepsEachCliffsBound(t *testing.T) {
 
 // tryPart runs a part with real servers, too briefly for meaningful figures.
 func tryPart(t *testing.T, bin, name string, length time.Duration) (records results, err error) {
-	brief := size{rounds: 1, length: length, warm: 10 * time.Millisecond, many: 2000, idle: 50, kills: 1, paired: 1, pairedLength: length}
+	brief := size{rounds: 1, length: length, warm: 10 * time.Millisecond, many: 2000, idle: 50, kills: 1, paired: 1, pairedLength: length, calm: time.Second}
 	c := newComparison(bin, filepath.Join(t.TempDir(), "scratch"), brief, t.Logf)
 	parts, err := c.choose([]string{name})
 	if err != nil {
@@ -235,7 +238,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 	need.Nightly(t)
 	need.Program(t, "redis-server")
 	bin := t.TempDir()
-	_, err1 := output("go", "build", "-o", bin, "../../cmd/ticketd", "../../cmd/ticketbench", "../echoserver", "../faultbench")
+	_, err1 := output("go", "build", "-o", bin, "../../cmd/ticketd", "../../cmd/ticketbench", "../echoserver")
 	_, err2 := output("go", "build", "-C", "../etcdserver", "-o", filepath.Join(bin, "etcdserver"), ".")
 	if err := errors.Join(err1, err2); err != nil {
 		t.Fatal(err)
@@ -244,7 +247,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 	t.Setenv("BASELINE", filepath.Join(bin, "ticketd"))
 	for name, want := range map[string]int{
 		"memory": 23, "disk": 26, "three": 12, "tls": 6, "hot": 7, "timeouts": 4, "held": 11, "idle": 3,
-		"failover": 2, "expiry": 1, "sizing": 7, "cpu-tls": 2,
+		"failover": 2, "expiry": 1, "catchup": 2, "sizing": 7, "cpu-tls": 2,
 	} {
 		t.Run(name, func(t *testing.T) {
 			var records results
@@ -270,7 +273,7 @@ func checkRecord(t *testing.T, r record) {
 	switch r.Load {
 	case heldMemory, idleMemory:
 		complete = r.ResidentBytes > 1<<20 && r.EmptyBytes > 1<<20 && r.Held+r.Conns > 0
-	case "failover", "expiry":
+	case "failover", "expiry", withStore, withEmptyStore:
 		complete = strings.Contains(figures(r.Trial), "p50_ms")
 	}
 	if r.Part == "sizing" || r.Part == "cpu-tls" {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -35,10 +34,26 @@ func (c *comparison) guard(home string) error {
 	return errors.Join(err, judgeCliffs(now))
 }
 
+// cliffBounds are the highest figures that guard accepts. They are counts and ratios, so
+// that they hold on any machine.
+var cliffBounds = []struct {
+	what              string
+	part, load, field string
+	most              float64
+}{
+	{"median latency of the worst second, divided by the usual one", "steady", snapshotStall, "worst_by_usual", 15},
+	{"peak memory of a leader with a million keys, in MB", "steady", leaderMemory, "peak_mb", 850},
+	{"bytes written to disk per pair and node", "steady", bytesWritten, "disk_bytes_per_pair", 950},
+	{"bytes per pair that the kernel charges the leader", "steady", bytesWritten, "charged_bytes_per_pair", 950},
+	{"delay of waiters in a mass expiry, divided by the time to free all keys", "mass-expiry", massExpiry, "late_by_all", 0.2},
+}
+
 func judgeCliffs(measured results) (err error) {
-	for _, o := range measured.outcomes(cliffBounds()) {
-		if !o.Met {
-			err = errors.Join(err, fmt.Errorf("%s: %s; the bound is %v", o.What, cmp.Or(o.Measured, "not measured"), o.Bound))
+	for _, b := range cliffBounds {
+		if value, found := measured.figure(b.part, b.load, b.field); !found {
+			err = errors.Join(err, fmt.Errorf("%s: not measured; the bound is %v", b.what, b.most))
+		} else if !(value <= b.most) { // NaN must fail too
+			err = errors.Join(err, fmt.Errorf("%s: %.4g; the bound is %v", b.what, value, b.most))
 		}
 	}
 	return err

@@ -61,10 +61,9 @@ func run(args []string) error {
 	return action()
 }
 
-// needs names the parts and their kinds of server, for which benchmarks/run provides programs.
+// needs names the kinds of server in parts, for which benchmarks/run provides programs.
 func needs(parts []part) (names []string) {
 	for _, p := range parts {
-		names = append(names, p.name)
 		for _, s := range p.servers {
 			names = append(names, s.target)
 		}
@@ -95,11 +94,17 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 	if len(names) == 0 {
 		names = []string{"peers"}
 	}
+	names = slices.Clone(names)
+	for i, name := range names {
+		if name == "storm" { // release 1.1.0 also measured mass expiry under this name
+			names[i] = "mass-expiry"
+		}
+	}
 	var known []string
 	for _, group := range []struct {
 		name  string
 		parts []part
-	}{{"peers", c.parts()}, {"baseline", c.baselineParts()}, {"cliffs", c.cliffParts()}} {
+	}{{"peers", c.parts()}, {"baseline", c.baselineParts()}, {"cliffs", c.cliffParts()}, {"catchup", c.catchUpParts()}} {
 		known = append(known, group.name)
 		for _, p := range group.parts {
 			if !slices.Contains(known, p.name) {
@@ -141,8 +146,8 @@ func (c *comparison) narrow(p part, loads ...load) part {
 func printRatios(records results) error {
 	for _, s := range newReport(records).Throughput {
 		for _, p := range s.Pairings {
-			_, text := ratio(p.Ours.PairsPerSec, p.Peer.PairsPerSec, "pairs/s")
-			fmt.Printf("%s, ticketd / %s: %s\n", p.Ours.Load, p.Peer.Name(), text)
+			fmt.Printf("%s, ticketd / %s: %s / %s pairs/s = %.2f\n",
+				p.Ours.Load, p.Peer.Name(), thousands(p.Ours.PairsPerSec), thousands(p.Peer.PairsPerSec), p.Ratio())
 		}
 	}
 	return nil

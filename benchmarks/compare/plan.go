@@ -21,16 +21,17 @@ type size struct {
 	paired       int // runs of ticketd, and as many of the baseline
 	pairedLength time.Duration
 	steady       time.Duration // of the load that shows the cliffs
+	calm         time.Duration // for which the usual latency is measured, before an event
 }
 
 var (
 	fullSize = size{
 		rounds: 5, length: 800 * time.Millisecond, warm: 400 * time.Millisecond, many: 1_000_000, idle: 10_000, kills: 10,
-		paired: 20, pairedLength: 500 * time.Millisecond, steady: 65 * time.Second,
+		paired: 20, pairedLength: 500 * time.Millisecond, steady: 65 * time.Second, calm: 5 * time.Second,
 	}
 	shortSize = size{
 		rounds: 1, length: 200 * time.Millisecond, warm: 50 * time.Millisecond, many: 20_000, idle: 500, kills: 2,
-		paired: 2, pairedLength: 50 * time.Millisecond, steady: 2 * time.Second,
+		paired: 2, pairedLength: 50 * time.Millisecond, steady: 2 * time.Second, calm: time.Second,
 	}
 )
 
@@ -136,8 +137,7 @@ func (c *comparison) parts() []part {
 		{"held", inMemory, c.withHeldKeys, each(held, parallel, pipelined)},
 		{"idle", inMemory, c.idle, c.besideRedis(c.inMemory("ticketd"))},
 		{"failover", threeNodes, c.failover(c.size.kills), []*server{c.threeNodes("ticketd"), c.etcd(3)}},
-		{"expiry", threeNodes, c.trial, nil},
-		{"storm", threeNodes, c.trial, nil},
+		{"expiry", threeNodes, c.expiry, []*server{c.threeNodes("ticketd")}},
 	}, c.sizingParts())
 }
 

@@ -16,19 +16,20 @@ import (
 //go:embed report.tmpl
 var templateText string
 
-var templates = template.Must(template.New("report").Funcs(template.FuncMap{"thousands": thousands, "figures": figures}).Parse(templateText))
+var templates = template.Must(template.New("report").Funcs(template.FuncMap{"thousands": thousands, "times": times}).Parse(templateText))
 
 // report is the latest of each figure, arranged for the tables and charts.
 type report struct {
-	All                   results
-	Short                 bool
-	Requirements, Targets []outcome
-	Throughput            []section
-	Summary               []section // one per load; a pairing is nil if it was not measured
-	Errors                uint64
+	all        results
+	Short      bool
+	Machines   []string
+	Versions   []string
+	Throughput []section
+	Summary    []section // the rows of the README's table; a pairing is nil if it was not measured
+	Errors     uint64
 
-	Timeouts, Open, Memory, Failover, Trials results
-	Loops, Baseline, Cliffs, Sizing          results
+	Timeouts, Open, Memory, Failover, Loops, Sizing results
+	Expiry, MillionKeys, CatchUp, Sequencer         []reading
 }
 
 type section struct {
@@ -37,10 +38,7 @@ type section struct {
 }
 
 func newReport(all results) *report {
-	r := &report{All: all}
-	r.Requirements, r.Targets = all.outcomes(requirements()), all.outcomes(targets())
-	r.Loops, r.Cliffs, r.Sizing = all.ofParts("loops"), all.ofParts("steady", "mass-expiry"), all.ofParts("sizing", "sequencer")
-	r.Baseline = all.ofParts("cpu-memory", "cpu-tls", "cpu-disk", "cpu-three", "paired-failover")
+	r := &report{all: all, Loops: all.ofPart("loops"), Sizing: all.ofPart("sizing")}
 	for _, p := range []struct{ name, title string }{{"memory", inMemory}, {"tls", overTLS}, {"disk", onDisk}, {"three", threeNodes}, {"hot", "one hot key, in memory"}} {
 		r.addThroughput(p.title, p.name, 0)
 		r.Open = append(r.Open, all.ofEachServer(p.name, 0, half.name, most.name)...)
@@ -50,6 +48,7 @@ func newReport(all results) *report {
 		heldCounts[record.Held] = true
 		r.Errors += record.Errors
 		r.Short = r.Short || record.Short
+		r.addMachine(record.machine)
 	}
 	for _, held := range slices.Sorted(maps.Keys(heldCounts)) {
 		r.addThroughput(thousands(float64(held))+" other keys held, in memory", "held", held)
@@ -58,19 +57,60 @@ func newReport(all results) *report {
 	r.Memory = append(r.Memory, all.ofEachServer("idle", 0, idleMemory)...)
 	r.Timeouts = all.ofEachServer("timeouts", fewKeys, tried.name, waited.name)
 	r.Failover = all.ofEachServer("failover", 0, "failover")
-	r.Trials = slices.Concat(r.Failover, all.ofEachServer("expiry", 0, "expiry"), all.ofEachServer("storm", 0, "storm"))
-	for _, l := range shapes {
-		vs := func(part, peer string) *pairing { return all.against(key{part, l.name, peer, 0}) }
-		r.Summary = append(r.Summary, section{l.name, []*pairing{vs("memory", "redis"), vs("disk", "redis"), vs("disk", "etcd"), vs("three", "etcd")}})
-	}
+	r.Expiry, r.MillionKeys = all.readings(expiryRows), all.readings(millionKeyRows)
+	r.CatchUp, r.Sequencer = all.readings(catchUpRows), all.readings(sequencerRows)
+	r.addSummary("Redis, in memory", "memory", "redis")
+	r.addSummary("Redis, synced to disk", "disk", "redis")
+	r.addSummary("etcd, one node", "disk", "etcd")
+	r.addSummary("etcd, three nodes", "three", "etcd")
 	return r
+}
+
+// addMachine notes the hardware and the versions of a comparison, unless they are known.
+func (r *report) addMachine(m machine) {
+	if text := fmt.Sprintf("%d × %s, %s", m.CPUs, m.CPU, m.Kernel); !slices.Contains(r.Machines, text) {
+		r.Machines = append(r.Machines, text)
+	}
+	for _, v := range []struct{ program, version string }{{"Go", strings.TrimPrefix(m.Go, "go")}, {"Redis", m.Redis}, {"etcd", m.Etcd}} {
+		if text := v.program + " " + v.version; v.version != "" && !slices.Contains(r.Versions, text) {
+			r.Versions = append(r.Versions, text)
+		}
+	}
+}
+
+// SyncTimes is the range of the times to append 4 KiB and sync them.
+func (r *report) SyncTimes() string {
+	low, high := math.Inf(1), 0.0
+	for _, record := range r.all {
+		low, high = min(low, record.FsyncUS), max(high, record.FsyncUS)
+	}
+	if low == high {
+		return fmt.Sprintf("%.0f µs", low)
+	}
+	return fmt.Sprintf("%.0f to %.0f µs", low, high)
+}
+
+func (r *report) addSummary(title, part, peer string) {
+	row := section{Title: title}
+	for _, l := range []load{serial, parallel, pipelined} {
+		row.Pairings = append(row.Pairings, r.all.against(key{part, l.name, peer, 0}))
+	}
+	r.Summary = append(r.Summary, row)
+}
+
+// Rate is ticketd's pairs per second with 64 connections in a part, or "".
+func (r *report) Rate(part string) string {
+	if found := r.all.latest(key{part, parallel.name, "ticketd", 0}); found != nil {
+		return thousands(found[0].PairsPerSec)
+	}
+	return ""
 }
 
 func (r *report) addThroughput(title, part string, held int) {
 	var pairings []*pairing
 	for _, l := range append(slices.Clone(allLoads), hotFew, hotMany) {
 		for _, peer := range serverOrder[1:] {
-			if p := r.All.against(key{part, l.name, peer, held}); p != nil {
+			if p := r.all.against(key{part, l.name, peer, held}); p != nil {
 				pairings = append(pairings, p)
 			}
 		}
@@ -127,6 +167,14 @@ func figures(fields map[string]any) string {
 		}
 	}
 	return strings.Join(out, ", ")
+}
+
+// times formats a ratio. The figures vary too much for a third digit to mean anything.
+func times(ratio float64) string {
+	if ratio < 9.95 {
+		return fmt.Sprintf("%.1f×", ratio)
+	}
+	return fmt.Sprintf("%.0f×", ratio)
 }
 
 // thousands rounds a number and groups its digits. Below 10 it keeps one decimal.

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"ticketing/test/need"
 )
@@ -31,8 +32,7 @@ func sample() results {
 		return record{machine: later, Part: part, Load: load, Target: target, Held: held, Conns: conns, EmptyBytes: 10e6, ResidentBytes: mb * 1e6}
 	}
 	hot := r(later, "hot", hotMany.name, "ticketd", 900)
-	hot.Curve = [][2]float64{{50, 100}, {75, 150}, {90, 200}, {95, 900}, {99, 1000}, {99.9, 100_000}}
-	fail := record{machine: later, Part: "failover", Load: "failover", Target: "ticketd", Trial: map[string]any{"p50_ms": 120.0, "gaps_ms": []any{120.0, 300.0, 90.0}}}
+	fail := record{machine: later, Part: "failover", Load: "failover", Target: "ticketd", Trial: map[string]any{"p50_ms": 120.0, "max_ms": 300.0, "gaps_ms": []any{120.0, 300.0, 90.0}}}
 	return results{
 		r(m, "memory", parallel.name, "ticketd", 5000), r(m, "memory", parallel.name, "redis", 4000), r(m, "memory", parallel.name, "echo", 6000),
 		r(m, "memory", pipelined.name, "ticketd", 7000), r(m, "memory", pipelined.name, "redis", 1000),
@@ -58,26 +58,32 @@ func TestFiguresAreComparedWithinOneComparison(t *testing.T) {
 	}
 }
 
-func TestTheReport(t *testing.T) {
+func TestReportShowsTheLatestFigures(t *testing.T) {
 	got := generated(t, writeReport, sample(), "")
 	for _, want := range []string{
-		"| 2030-01-02T03:04:05Z | abc | 2 × Some <CPU>, Linux 6 | go1.26 | 7.0 |  |  | 90 µs | 0.00 |",
-		"| in memory, 64 connections | Redis | at least 1.1 | 3,000 / 6,000 pairs/s = 0.50 | **not met** |",
-		"| in memory, 64 connections, 16 in flight on each | Redis | at least 3 | 7,000 / 1,000 pairs/s = 7.00 | met |",
-		"| on disk, one at a time | Redis | at least 1.1 | not measured |  |",
-		"| three nodes, one at a time: median latency, etcd / ticketd | etcd | at least 2.5 | 1 / 1 µs = 1.00 | **not met** |",
-		"| ticketd, one at a time | at least 1.5 | 900 / 600 pairs/s = 1.50 | met |",
-		"| the previous percentile | at most 2 | p95: 900 / 200 µs = 4.50 | **not met** |",
-		"| a million held keys, resident memory | Redis | at most 1.2 | 110 / 210 MB = 0.52 | met |",
-		"| 10,000 idle connections, resident memory in MB |  | at most 100 | 60 MB | met |",
-		"| ticketd, p50 at 50 % | at most 10 | 800 / 10 µs = 80.00 | **not met** |",
+		"- 2 × Some <CPU>, Linux 6\n- Appending 4 KiB to a file and syncing it takes 90 µs.\n- Go 1.26; Redis 7.0; etcd 3.7.9\n",
+		"| 64 connections | Redis | 3,000 | 6,000 | 0.50 |",
+		"| 64 connections, 16 in flight on each | Redis | 7,000 | 1,000 | 7.00 |",
 		"| 64 connections | bare gnet echo | 5,000 | 6,000 | 0.83 |",
 		"| open loop at 80 % of its maximum | 5,600 | 20 / 800 / 3 / 0 |",
 		"| ticketd | 1,000,000 keys held | 110 | 10 | 100 |", "| Redis | 10,000 idle connections | 30 | 10 | 2000 |",
-		"| failover | ticketd | p50_ms 120 |",
+		"| ticketd | 120 | 300 |",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %q in\n%s", want, got)
+		}
+	}
+}
+
+func TestReportLeavesOutTheBaselineAndWhatWasNotMeasured(t *testing.T) {
+	got := generated(t, writeReport, results{
+		{Part: "steady", Load: leaderMemory, Target: "ticketd", Trial: map[string]any{"peak_mb": 650.0}},
+		{Part: "steady", Load: leaderMemory, Target: "baseline", Trial: map[string]any{"peak_mb": 999.0}},
+		{Part: "expiry", Load: "expiry", Target: "ticketd", Trial: map[string]any{"late": percentiles([]time.Duration{3e6, 1e6, 2e6})}},
+	}, "")
+	for text, want := range map[string]bool{"| 650 MB |": true, "median | 2.0 ms |": true, "p99 | 3.0 ms |": true, "999": false, "a free key": false} {
+		if strings.Contains(got, text) != want {
+			t.Errorf("want %q: %v, in\n%s", text, want, got)
 		}
 	}
 }
@@ -167,7 +173,7 @@ func TestTheSummaryGoesBetweenTheMarkers(t *testing.T) {
 		}
 	}
 	got := generated(t, updateSummary, sample(), "before\n"+summaryBegin+"stale\n"+summaryEnd+"after\n")
-	for _, want := range []string{"before\n" + summaryBegin + "\n| pairs", "|\n\n" + summaryEnd + "after\n", "| 3,000 / 6,000 = **0.50** |"} {
+	for _, want := range []string{"before\n" + summaryBegin + "\n| Speed", ".\n\n" + summaryEnd + "after\n", "| Redis, in memory |  | 0.5× | 7.0× |"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %q in\n%s", want, got)
 		}
@@ -215,14 +221,10 @@ func TestAShortRunSaysSo(t *testing.T) {
 	}
 }
 
-func TestTheCeilingIsCalculatedFromTheSequencer(t *testing.T) {
+func TestSequencerCostsAreReadFromItsBenchmark(t *testing.T) {
 	costs, err := sequencerCosts("BenchmarkSequencer-2 100 5 ns/op 500.0 ns/command 8000 ns/round\n")
-	all := results{
-		{Part: "sequencer", Load: "sequencer", Target: "ticketd", Trial: costs},
-		{Part: "loops", Load: withLoops(parallel.name, "1"), Target: "ticketd", PairsPerSec: 50_000},
-	}
-	got := generated(t, writeReport, all, "")
-	if err != nil || !strings.Contains(got, "500,000 / 50,000 pairs/s = 10.00 | met") || !strings.Contains(got, "at most 0.35 | 0.5 | **not met**") {
+	got := generated(t, writeReport, results{{Part: "sequencer", Load: "sequencer", Target: "ticketd", Trial: costs}}, "")
+	if err != nil || !strings.Contains(got, "| Time per round | 8.00 µs |\n| Time per command | 0.50 µs |") {
 		t.Errorf("error %v:\n%s", err, got)
 	}
 	if _, err := sequencerCosts("PASS"); err == nil {

@@ -74,15 +74,15 @@ func groupBy[S ~[]T, T any](items S, name func(T) string) (groups []S) {
 	return groups
 }
 
-// Comparisons groups the records by the run that made them.
-func (all results) Comparisons() []results {
+// comparisons groups the records by the run that made them.
+func (all results) comparisons() []results {
 	return groupBy(all, func(r record) string { return r.Time })
 }
 
 // latest returns a record for each key from the last comparison that has them all,
 // or nil. Figures of different comparisons are not comparable.
 func (all results) latest(keys ...key) results {
-	for _, records := range slices.Backward(all.Comparisons()) {
+	for _, records := range slices.Backward(all.comparisons()) {
 		var found results
 		for _, k := range keys {
 			found = append(found, records.best(k)...)
@@ -92,6 +92,22 @@ func (all results) latest(keys ...key) results {
 		}
 	}
 	return nil
+}
+
+// figure returns the latest value of a named figure of ticketd. A nested one is named
+// like "late.p50_ms".
+func (all results) figure(part, load, name string) (value float64, found bool) {
+	records := all.latest(key{part, load, "ticketd", 0})
+	if records == nil {
+		return 0, false
+	}
+	fields := records[0].Trial
+	if outer, inner, nested := strings.Cut(name, "."); nested {
+		fields, _ = fields[outer].(map[string]any)
+		name = inner
+	}
+	value, found = fields[name].(float64)
+	return value, found
 }
 
 // best returns the best variant with a key, or nil.
@@ -104,16 +120,13 @@ func (all results) best(k key) (best results) {
 	return best
 }
 
-// ofParts returns each part's records from the last comparison that ran it, ordered by load.
-func (all results) ofParts(names ...string) (found results) {
-	for _, name := range names {
-		runs := slices.DeleteFunc(slices.Clone(all), func(r record) bool { return r.Part != name }).Comparisons()
-		if len(runs) > 0 {
-			byLoad := groupBy(runs[len(runs)-1], func(r record) string { return strings.Split(r.Load, ";")[0] })
-			found = append(found, slices.Concat(byLoad...)...)
-		}
+// ofPart returns a part's records from the last comparison that ran it, ordered by load.
+func (all results) ofPart(name string) results {
+	runs := slices.DeleteFunc(slices.Clone(all), func(r record) bool { return r.Part != name }).comparisons()
+	if len(runs) == 0 {
+		return nil
 	}
-	return found
+	return slices.Concat(groupBy(runs[len(runs)-1], func(r record) string { return strings.Split(r.Load, ";")[0] })...)
 }
 
 // ofEachServer returns each server's latest records for some loads of a part.

@@ -44,12 +44,3 @@ func (s *server) failOver() (ms float64, err error) {
 	}
 	return 1000 * granted.Sub(killed).Seconds(), err
 }
-
-// trial runs the program benchmarks/faultbench.
-func (c *comparison) trial(p part) (results, error) {
-	var out struct{ Result map[string]any }
-	if err := outputJSON(&out, c.program("faultbench"), c.program("ticketd"), p.name); err != nil {
-		return nil, err
-	}
-	return results{c.trialRecord(p, c.threeNodes("ticketd"), p.name, out.Result)}, nil
-}

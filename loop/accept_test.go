@@ -64,7 +64,7 @@ func TestAcceptGoesOnAfterAnError(t *testing.T) {
 
 // gnet must not reuse the zone name of a link-local address as a buffer: the whole process
 // shares that string.
-func TestNobodyWritesOverAZone(t *testing.T) {
+func TestIPv6ZoneNameIsNotReusedAsABuffer(t *testing.T) {
 	ts := start(t, nil)
 	ln, err := socket.Listen("127.0.0.1:0", &clientTimeouts)
 	if err != nil {
@@ -98,7 +98,7 @@ func TestNobodyWritesOverAZone(t *testing.T) {
 }
 
 // If an event loop exits, the server stops with an error.
-func TestLoopThatEndsByItself(t *testing.T) {
+func TestEventLoopThatExitsEndsTheServer(t *testing.T) {
 	ts := start(t, nil)
 	c := ts.connect(t)
 	c.acquire(1, "k")

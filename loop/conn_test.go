@@ -18,7 +18,7 @@ import (
 )
 
 // docs/internals/SPEC.md D12: a half-close is the end of the connection, and what was received
-// before it takes effect anyway (docs/REGRESSIONS.md D1).
+// before it takes effect anyway.
 func TestHalfCloseEndsTheConnection(t *testing.T) {
 	ts := start(t, nil)
 	c := ts.connect(t)
@@ -37,7 +37,7 @@ func (ts *testServer) goneCount() int {
 	return look(ts.fake, func() int { return ts.fake.gone })
 }
 
-// docs/REGRESSIONS.md A1: FIN and RST are both noticed at once, while nothing is under way.
+// FIN and RST are both noticed at once, while nothing is under way.
 func TestClosedConnectionIsNoticed(t *testing.T) {
 	for name, linger := range map[string]int{"FIN": -1, "RST": 0} {
 		t.Run(name, func(t *testing.T) {
@@ -132,7 +132,7 @@ func TestTooManyConnectionsAreRejected(t *testing.T) {
 	}
 }
 
-// docs/REGRESSIONS.md D3: thousands of connections at once, each served, and afterwards memory
+// Thousands of connections at once, each served, and afterwards memory
 // and descriptors are where they were.
 func TestThousandsOfConnections(t *testing.T) {
 	const conns = 3000
@@ -218,7 +218,7 @@ func TestKeepAliveIsSentAfterSilence(t *testing.T) {
 	}
 }
 
-// docs/REGRESSIONS.md D5: with TCP_USER_TIMEOUT of 15 s a vanished peer is noticed soon
+// With TCP_USER_TIMEOUT of 15 s a vanished peer is noticed soon
 // after the keep-alive.
 func TestConnectionsInheritTheSocketOptions(t *testing.T) {
 	ts := start(t, nil)

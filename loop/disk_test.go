@@ -121,7 +121,7 @@ func TestStoreThatFailsAtTheStart(t *testing.T) {
 }
 
 // The replica's first writes are durable before any client is accepted.
-func TestReplicaIsSettledBeforeTheFirstClient(t *testing.T) {
+func TestInitialWritesAreDurableBeforeTheFirstClient(t *testing.T) {
 	store := &fakeStore{}
 	ts := start(t, func(cfg *Config) {
 		fake := cfg.Sequencer.(*fakeSequencer)

@@ -68,7 +68,7 @@ func TestRequestWhileDrainingIsRefused(t *testing.T) {
 	ts.driver.request()
 }
 
-// A server that can't settle ends all the same, in time.
+// A server that never becomes idle ends all the same, in time.
 func TestDrainHasATimeLimit(t *testing.T) {
 	clock := newTestClock()
 	ts := start(t, withClock(clock))

@@ -74,7 +74,7 @@ func (c *client) answers() string {
 	}
 }
 
-// docs/REGRESSIONS.md D1: a thousand requests give the same answers in one segment, byte by
+// A thousand requests give the same answers in one segment, byte by
 // byte, and cut anywhere.
 func TestAnswersDoNotDependOnSegments(t *testing.T) {
 	requests := 1000
@@ -156,7 +156,7 @@ func TestBadFramesThatCanBeSkipped(t *testing.T) {
 	}
 }
 
-// docs/REGRESSIONS.md D1: a malformed stream gets an error and is closed. Earlier requests are
+// A malformed stream gets an error and is closed. Earlier requests are
 // answered first, and later bytes are ignored.
 func TestBrokenStreamIsAnsweredAndClosed(t *testing.T) {
 	for name, garbage := range map[string]string{

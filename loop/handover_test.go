@@ -45,7 +45,7 @@ func TestVersion3RetryIsRefusedTogetherWithTheClose(t *testing.T) {
 	v3.mustAcquire3(1, "b")
 	p.Drain(0)
 	if got := v2.rest(); got != "" {
-		t.Errorf("version 2 got %q", got)
+		t.Errorf("wire 2 got %q", got)
 	}
 	v3.write(acquire3(2, "c"))
 	eventually(t, "the refusal is kept back", func() (kept bool) {
@@ -54,7 +54,7 @@ func TestVersion3RetryIsRefusedTogetherWithTheClose(t *testing.T) {
 	})
 	clock.at.Add(uint64(pause))
 	if got := v3.rest(); got != string(wire3.AppendError(nil, 2, wire3.NotActive)) {
-		t.Errorf("version 3 got %q", got)
+		t.Errorf("wire 3 got %q", got)
 	}
 	clock.at.Add(uint64(pause))
 	<-p.Done()

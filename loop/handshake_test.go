@@ -139,7 +139,7 @@ func TestDelayedRejectionsAreBounded(t *testing.T) {
 }
 
 // Errors: auth_failed when there is no answer within 10 s, however busy the
-// client is with sending something else (docs/REGRESSIONS.md D3).
+// client is with sending something else.
 func TestHandshakeHasATimeLimit(t *testing.T) {
 	clock := newTestClock()
 	ts := start(t, withClock(clock))
@@ -170,7 +170,7 @@ func (ts *testServer) buffered(t *testing.T) int {
 	return ts.sum(t, func(c *conn) int { return c.link.sock.InboundBuffered() })
 }
 
-// docs/REGRESSIONS.md D3 and D9: a response that can't be a digest is rejected as early as possible.
+// A response that can't be a digest is rejected as early as possible.
 func TestBrokenAnswersAreRefused(t *testing.T) {
 	for name, line := range map[string]string{
 		"empty line":    "\n",
@@ -201,7 +201,7 @@ func TestBrokenAnswersAreRefused(t *testing.T) {
 	}
 }
 
-// docs/REGRESSIONS.md D9: a response can't be replayed on another connection.
+// A response can't be replayed on another connection.
 func TestRecordedAnswerIsRefused(t *testing.T) {
 	ts := start(t, func(cfg *Config) { cfg.Limits.AuthFailureDelay = time.Millisecond })
 	c := ts.dial(t)

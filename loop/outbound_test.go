@@ -72,7 +72,7 @@ func tokens(t *testing.T, b []byte) []uint64 {
 	}
 }
 
-// docs/REGRESSIONS.md D2, docs/internals/SPEC.md D12 and D14: a client that never reads is dropped at a bounded cost.
+// docs/internals/SPEC.md D12 and D14: a client that never reads is dropped at a bounded cost.
 // Exactly the grants of which no byte reached the socket are released.
 func TestSlowReaderIsDropped(t *testing.T) {
 	ts := start(t, func(cfg *Config) { cfg.Limits.OutboundBytes = 1 << 20 })
@@ -127,7 +127,7 @@ func (ts *testServer) queued(t *testing.T) (n int) {
 	return ts.sum(t, func(c *conn) int { return c.queuedBytes })
 }
 
-// docs/REGRESSIONS.md D2: others are served while some do not read.
+// Others are served while some do not read.
 func TestSlowReadersDoNotHoldUpOthers(t *testing.T) {
 	ts := start(t, func(cfg *Config) { cfg.Limits.OutboundBytes = 64 << 20 })
 	for range 4 {
@@ -155,7 +155,7 @@ func TestDisconnectWithRepliesQueued(t *testing.T) {
 }
 
 // A keep-alive does not overtake or cut what is under way to a slow client.
-func TestNoKeepAliveWhereRepliesWait(t *testing.T) {
+func TestKeepAliveIsSkippedWhileAnswersWait(t *testing.T) {
 	clock := newTestClock()
 	ts := start(t, func(cfg *Config) {
 		cfg.Clock = clock.read

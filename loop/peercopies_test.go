@@ -23,7 +23,7 @@ func (ms *memberServer) expectHeard(t *testing.T, l *line) {
 	eventually(t, "the member is heard", func() bool { _, messages := ms.received(); return len(messages) == 1 })
 }
 
-func TestACopyIsToldWhyItIsTurnedAwayAndItsMemberStays(t *testing.T) {
+func TestCopiedStoreIsRejectedAndItsMemberStaysConnected(t *testing.T) {
 	ms := startMember(t, nil)
 	member, second := ms.join(t, identity(2)), ms.join(t, identity(2))
 	member.say(helloFrame(2))
@@ -37,7 +37,7 @@ func TestACopyIsToldWhyItIsTurnedAwayAndItsMemberStays(t *testing.T) {
 	ms.expectHeard(t, member)
 }
 
-func TestACopyThatKeepsDiallingDoesNotPushOutItsMember(t *testing.T) {
+func TestCopiedStoreThatKeepsDiallingDoesNotPushOutItsMember(t *testing.T) {
 	ms := startMember(t, nil)
 	member := ms.join(t, identity(2))
 	member.say(helloFrame(2))
@@ -54,7 +54,7 @@ func TestACopyThatKeepsDiallingDoesNotPushOutItsMember(t *testing.T) {
 	ms.expectHeard(t, member)
 }
 
-func TestACopyDoesNotHideItsMembersDisconnect(t *testing.T) {
+func TestCopiedStoreDoesNotHideItsMembersDisconnect(t *testing.T) {
 	ms := startMember(t, nil)
 	member := ms.join(t, identity(2))
 	member.say(helloFrame(2))

@@ -40,7 +40,7 @@ func TestAConnectionBeginsWithTheHelloAndMessagesFollowInOrder(t *testing.T) {
 	}
 }
 
-func TestAChangedHelloIsSaidAgainInFrontOfTheMessages(t *testing.T) {
+func TestChangedHelloIsSentBeforeTheNextMessages(t *testing.T) {
 	ms := startMember(t, nil)
 	two, three := ms.accept(t, 2), ms.accept(t, 3)
 	two.hello()

@@ -38,7 +38,7 @@ func TestIdleServerSleeps(t *testing.T) {
 
 // A replica that wants one round after the other, as for a snapshot, does not
 // keep the loop from its sockets.
-func TestReplicaThatIsNeverDoneBlocksNoClient(t *testing.T) {
+func TestEndlessSequencerWorkBlocksNoClient(t *testing.T) {
 	ts := start(t, nil)
 	look(ts.fake, func() int { ts.fake.wake = 1; return 0 })
 	ts.driver.request()

@@ -69,7 +69,7 @@ func TestClientsOverTLSAndWithout(t *testing.T) {
 	eventually(t, "both have ended", func() bool { return ts.gate.conns.Load() == 0 && ts.goneCount() == 2 })
 }
 
-// docs/REGRESSIONS.md D1 holds over TLS too: frames cut anywhere, thousands in one record.
+// Over TLS too, answers do not depend on segments: frames cut anywhere, thousands in one record.
 func TestFramesOverTLS(t *testing.T) {
 	ts := start(t, withTLS)
 	c := ts.connectTLS(t)
@@ -112,7 +112,7 @@ func TestRefusalsOverTLS(t *testing.T) {
 	}
 }
 
-// docs/REGRESSIONS.md D3: whoever does not finish the TLS handshake is dropped in time, and
+// Whoever does not finish the TLS handshake is dropped in time, and
 // nothing of it is left.
 func TestTLSHandshakeHasATimeLimit(t *testing.T) {
 	ts := start(t, func(cfg *Config) {
@@ -150,7 +150,7 @@ func TestSilentClientsDoNotBlockTLS(t *testing.T) {
 }
 
 // The cap on connections holds while the loop is busy, as when it waits for the disk.
-func TestTheCapHoldsOverTLSWhileTheLoopIsBusy(t *testing.T) {
+func TestMaxConnsHoldsOverTLSWhileTheLoopIsBusy(t *testing.T) {
 	ts := start(t, func(cfg *Config) {
 		withTLS(cfg)
 		cfg.MaxConns = 2
@@ -178,7 +178,7 @@ func TestTheCapHoldsOverTLSWhileTheLoopIsBusy(t *testing.T) {
 	}
 }
 
-// docs/REGRESSIONS.md D2 over TLS: a client that never reads is dropped, and what its socket
+// A client that never reads is dropped, and what its socket
 // never took counts as unsent.
 func TestSlowReaderOverTLSIsDropped(t *testing.T) {
 	ts := start(t, func(cfg *Config) {
@@ -256,7 +256,7 @@ func TestABadTLSRecordEndsTheConnection(t *testing.T) {
 }
 
 // docs/internals/SPEC.md D12: after a half-close over TLS, each grant is either delivered or released.
-func TestAHalfClosedTLSClientGetsWhatWasTaken(t *testing.T) {
+func TestHalfClosedTLSClientGetsEveryGrantThatIsNotReleased(t *testing.T) {
 	ts := start(t, func(cfg *Config) {
 		withTLS(cfg)
 		cfg.Limits.OutboundBytes = 64 << 20

@@ -11,7 +11,7 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// script3 is requests of all kinds in version 3, well and badly formed.
+// script3 is requests of all kinds in wire 3, well and badly formed.
 func script3(n int) (b []byte) {
 	for i := range n {
 		id := uint64(i + 1)
@@ -36,7 +36,7 @@ func script3(n int) (b []byte) {
 	return b
 }
 
-// answersTo3 is answersTo in version 3: what is refused overtakes what is written.
+// answersTo3 is answersTo in wire 3: what is refused overtakes what is written.
 func answersTo3(t *testing.T, b []byte, cuts ...int) string {
 	t.Helper()
 	ts := start(t, withWire3)
@@ -69,7 +69,6 @@ func answersTo3(t *testing.T, b []byte, cuts ...int) string {
 	}
 }
 
-// docs/REGRESSIONS.md D1 holds in version 3 too.
 func TestAnswersOnWire3DoNotDependOnSegments(t *testing.T) {
 	b := script3(400)
 	want := answersTo3(t, b)
@@ -155,7 +154,7 @@ func TestABrokenStreamOnWire3IsClosed(t *testing.T) {
 		"length 65535":       "S\xff\xff",
 		"id 0":               "R\x00\x11\x00\x00\x00\x00\x00\x00\x00\x00",
 		"a keep-alive":       "\n",
-		"version 2":          string(acquire(1, "k")),
+		"wire 2":             string(acquire(1, "k")),
 	} {
 		t.Run(name, func(t *testing.T) {
 			store := &fakeStore{hold: make(chan struct{})}

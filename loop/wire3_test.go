@@ -14,7 +14,7 @@ import (
 	"ticketing/test/rawclient"
 )
 
-// withWire3 enables protocol version 3, as the third member.
+// withWire3 enables wire 3, as the third member.
 func withWire3(cfg *Config) {
 	cfg.Wire3 = &Wire3{
 		Listen: "127.0.0.1:0", Mode: wire3.Cluster, Slot: 2,
@@ -22,7 +22,7 @@ func withWire3(cfg *Config) {
 	}
 }
 
-// client3 is the raw side of a test in version 3.
+// client3 is the raw side of a test in wire 3.
 type client3 struct {
 	*client
 	hello wire3.Hello
@@ -154,7 +154,7 @@ func TestSecretsMustMatchOnWire3(t *testing.T) {
 			d := wire3.Digest(nil, &wire3.Fingerprint{1, 2, 3}, &c.hello)
 			return d[:]
 		}},
-		{name: "speaks version 2", logged: speaksWire2, change: func(c *client3, _ []byte) []byte {
+		{name: "speaks wire 2", logged: speaksWire2, change: func(c *client3, _ []byte) []byte {
 			return answer("", []byte("AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"))
 		}},
 		{name: "is a browser", logged: speaksHTTP, change: func(*client3, []byte) []byte {
@@ -198,7 +198,7 @@ func TestSecretsMustMatchOnWire3(t *testing.T) {
 }
 
 // Clients reconnect after a silent close, so temporary rejections send nothing.
-func TestTemporaryRejectionsAreSilent_Wire3(t *testing.T) {
+func TestTemporaryRejectionsOnWire3AreSilent(t *testing.T) {
 	t.Run("no room", func(t *testing.T) {
 		ts := start(t, func(cfg *Config) { withWire3(cfg); cfg.MaxConns = 1 })
 		ts.connect3(t)
@@ -229,7 +229,7 @@ func TestTemporaryRejectionsAreSilent_Wire3(t *testing.T) {
 	})
 }
 
-func TestTheDigestMayComeInPieces_Wire3(t *testing.T) {
+func TestDigestOnWire3MayComeInPieces(t *testing.T) {
 	ts := start(t, withWire3)
 	c := ts.dial3(t)
 	b := append(c.digest(""), acquire3(7, "k")...)
@@ -242,7 +242,7 @@ func TestTheDigestMayComeInPieces_Wire3(t *testing.T) {
 	}
 }
 
-// A version 3 client on the version 2 port sees no valid hello, and what it sends is rejected.
+// A wire 3 client on the wire 2 port sees no valid hello, and what it sends is rejected.
 func TestWire3OnThePortOfWire2(t *testing.T) {
 	ts := start(t, func(cfg *Config) { cfg.Limits.AuthFailureDelay = time.Millisecond })
 	c := ts.dial(t)
@@ -261,8 +261,8 @@ func TestWire3OnThePortOfWire2(t *testing.T) {
 	}
 }
 
-// There are no keep-alives in version 3, and nobody is closed for being silent.
-func TestWire3IsSilent(t *testing.T) {
+// There are no keep-alives in wire 3, and nobody is closed for being silent.
+func TestWire3SendsNoKeepAlives(t *testing.T) {
 	clock := newTestClock()
 	ts := start(t, func(cfg *Config) { withWire3(cfg); cfg.Clock = clock.read })
 	c := ts.connect3(t)
@@ -272,7 +272,7 @@ func TestWire3IsSilent(t *testing.T) {
 	c.mustAcquire3(1, "k")
 }
 
-// docs/REGRESSIONS.md D2 in version 3: a client that never reads is dropped, and just what was not
+// A client that never reads is dropped, and just what was not
 // handed over comes back.
 func TestSlowReaderOnWire3IsDropped(t *testing.T) {
 	for _, useTLS := range []bool{false, true} {
@@ -319,7 +319,7 @@ func (ts *testServer) dialEither3(t *testing.T, useTLS bool) *client3 {
 	return ts.adopt3(t, tls.Client(raw, &tls.Config{InsecureSkipVerify: true}))
 }
 
-// tokens3 is tokens in version 3.
+// tokens3 is tokens in wire 3.
 func tokens3(t *testing.T, b []byte) (list []uint64) {
 	t.Helper()
 	var r wire3.Reply
@@ -336,7 +336,7 @@ func tokens3(t *testing.T, b []byte) (list []uint64) {
 	}
 }
 
-// docs/internals/SPEC.md D22 in version 3.
+// docs/internals/SPEC.md D22 in wire 3.
 func TestDrainOnWire3(t *testing.T) {
 	store := &fakeStore{}
 	ts := start(t, func(cfg *Config) { withWire3(cfg); cfg.Store = store })
@@ -368,14 +368,14 @@ func TestDrainOnWire3(t *testing.T) {
 }
 
 // The two handshakes can't be taken for each other by their first bytes.
-func TestTheChallengeIsNoHello(t *testing.T) {
+func TestWire2ChallengeAndWire3HelloCannotBeConfused(t *testing.T) {
 	var h wire3.Hello
 	if _, ok := wire3.ParseHello([]byte("s"), &h); ok {
-		t.Error("a version 3 client would wait for more")
+		t.Error("a wire 3 client would wait for more")
 	}
 	var ch proto.Challenge
 	hello := wire3.AppendHello(nil, &wire3.Hello{Mode: wire3.Single, Slot: wire3.NoSlot})
 	if n, ok := proto.ParseChallenge(hello, &ch); ok && n > 0 {
-		t.Errorf("a version 2 client takes a hello for %+v", ch)
+		t.Errorf("a wire 2 client takes a hello for %+v", ch)
 	}
 }

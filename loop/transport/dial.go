@@ -32,7 +32,7 @@ func (t *Transport) maintainConnection(m *member) {
 		}
 		level = slog.LevelInfo
 		if isRejection(err) {
-			level = slog.LevelDebug // it may be connected for a moment each time
+			level = slog.LevelDebug // each retry may connect for a moment, which would flood the log
 		}
 		t.metrics.countRejection(err)
 		t.warnings.warn("could not connect to cluster member", err, slog.Any("node", m.id), slog.String("address", m.address))
@@ -42,7 +42,7 @@ func (t *Transport) maintainConnection(m *member) {
 		wait := again.next(time.Since(began))
 		switch {
 		case isRejection(err):
-			t.pause(wait, nil) // or two that reject each other would never rest
+			t.pause(wait, nil) // in full, or two members that reject each other would dial without a break
 		case t.pause(wait, m.reconnected): // a restarted member receives nothing until it is dialled
 			again.last = 0
 			t.pause(ReconnectPause, nil)

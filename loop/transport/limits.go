@@ -14,8 +14,9 @@ type Limits struct {
 	Retry, RetryMax time.Duration
 	// Linger is how long a rejected member has to read the reason.
 	Linger time.Duration
-	// OutboundBytes is how much may wait for a member before messages to it are dropped.
-	// The log sends one that answers less: 8 MiB of entries and 4 chunks of a snapshot.
+	// OutboundBytes is how much may wait for a member before messages to it are dropped. A
+	// member that answers never gets that far behind, since consensus sends at most 8 MiB of
+	// entries and 4 chunks of a snapshot ahead of its answers.
 	OutboundBytes int
 }
 

@@ -53,7 +53,7 @@ func TestLogSubjectsAreBounded(t *testing.T) {
 }
 
 // Ephemeral ports would make every line differ.
-func TestALineLeavesOutThePorts(t *testing.T) {
+func TestConnectionWarningLeavesOutThePorts(t *testing.T) {
 	err := fmt.Errorf("it says nothing: %w", &net.OpError{Op: "read", Net: "tcp",
 		Source: &net.TCPAddr{Port: 4711}, Addr: &net.TCPAddr{Port: 12345}, Err: errors.New("cut")})
 	if got := withoutAddresses(err); got != "it says nothing: cut" {

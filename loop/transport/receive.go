@@ -36,9 +36,9 @@ type Incoming struct {
 
 	// These belong to the driving goroutine.
 	hello    consensus.Hello // the last one that was not rejected; Node is 0 before that
-	logged   bool            // that it is accepted
+	logged   bool            // the log has said that this connection is accepted
 	rejected bool
-	closeAt  consensus.MonotonicTime
+	closeAt  consensus.MonotonicTime // when a rejected connection is closed; 0 until CloseRejected sets it
 }
 
 // Opened registers c with its member.
@@ -52,15 +52,17 @@ func (c *Incoming) Opened(s Stream) {
 	})
 }
 
-// closeSurplus keeps IncomingMax connections: the one that is in use, which a copy that
-// keeps dialling must not push out, and the newest of the others.
+// closeSurplus closes all but IncomingMax connections. It keeps the newest, and always the one
+// that is in use: a process on a copy of the member's store that keeps dialling must not push
+// the member out.
 func (m *member) closeSurplus() {
 	room, inUse := IncomingMax-1, m.inUse()
 	for _, c := range slices.Backward(m.in) {
 		if c == inUse {
 			continue
 		}
-		if room--; room < 0 {
+		room--
+		if room < 0 {
 			c.stream.Close()
 		}
 	}
@@ -107,7 +109,8 @@ func (c *Incoming) Received(b []byte) (called bool) {
 	c.t.metrics.receivedBytes.Add(len(b))
 	for len(b) > 0 && !c.malformed {
 		f, used, err := c.reader.Next(b)
-		b, called = b[used:], called || err != nil || f.Type != 0
+		b = b[used:]
+		called = called || err != nil || f.Type != 0
 		switch {
 		case err != nil:
 			c.malformed = true
@@ -183,7 +186,8 @@ func (c *Incoming) reject(why error) {
 		return
 	}
 	t, err := c.t, &peer.RejectedError{Why: why.Error()}
-	c.rejected, t.rejected = true, append(t.rejected, c)
+	c.rejected = true
+	t.rejected = append(t.rejected, c)
 	c.member.updateFallback()
 	t.metrics.countRejection(err)
 	host, _, _ := net.SplitHostPort(c.remote)

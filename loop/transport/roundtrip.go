@@ -24,8 +24,9 @@ func newRoundTrips(set *metrics.Set, to consensus.NodeID) roundTrips {
 	return roundTrips{seconds: latency.NewHistogram(set, fmt.Sprintf(`ticketd_peer_round_trip_seconds{peer="%d"}`, to))}
 }
 
-// timeAnswer looks at the messages that echo this node's clock. A promise includes two
-// syncs, so it is no round trip, but it is all there is if no election ever succeeds.
+// timeAnswer measures round trips by the messages that echo this node's clock, and warns if
+// they are too long. A promise includes two syncs, so it stays out of the histogram. It counts
+// for the warning, because there are no heartbeats if no election ever succeeds.
 func (t *Transport) timeAnswer(from *member, m *consensus.Message) {
 	if m.Type != consensus.MsgHeartbeatResponse && m.Type != consensus.MsgPromise {
 		return

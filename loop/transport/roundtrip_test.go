@@ -7,7 +7,7 @@ import (
 	"ticketing/consensus"
 )
 
-func TestOnlyLastingDelayIsWarnedOf(t *testing.T) {
+func TestRoundTripWarningNeedsALastingDelay(t *testing.T) {
 	const ms = consensus.MonotonicTime(time.Millisecond)
 	var r roundTrips
 	for _, step := range []struct {

@@ -41,7 +41,7 @@ func (t *Transport) Send(out *node.Output) {
 	for _, id := range out.Redials {
 		if o := t.members[id-1].out; o != nil {
 			o.silent.Store(true)
-			_ = o.writer.Close() // maintainConnection notices
+			_ = o.writer.Close() // maintainConnection notices, and dials again
 		}
 	}
 	for _, found := range out.Copies {
@@ -50,7 +50,7 @@ func (t *Transport) Send(out *node.Output) {
 	for _, r := range out.Reads {
 		select {
 		case t.chunks <- r:
-		default:
+		default: // too many reads are queued; the member will ask again
 			t.driver.Sequencer.ChunkRead(r, nil)
 		}
 	}
@@ -74,7 +74,7 @@ func (t *Transport) disconnected(m *member) {
 
 func (t *Transport) addHello(m *member) {
 	if m != nil && m.out != nil {
-		h, _ := t.driver.Sequencer.Hello() // Listen has checked
+		h, _ := t.driver.Sequencer.Hello() // Listen has checked that there is one
 		m.batch = peer.AppendHello(m.batch, &h)
 	}
 }
@@ -97,7 +97,8 @@ func (t *Transport) write(m *member) {
 	}
 	t.metrics.sentBytes.Add(len(m.batch))
 	_, _ = m.out.conn.Write(m.batch) // after an error, awaitEnd returns
-	if m.batch = m.batch[:0]; cap(m.batch) > batchKeepBytes {
+	m.batch = m.batch[:0]
+	if cap(m.batch) > batchKeepBytes {
 		m.batch = nil
 	}
 }

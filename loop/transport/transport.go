@@ -1,4 +1,5 @@
-// Package transport connects a replica with the other members of its cluster.
+// Package transport connects a replica with the other members of its cluster. It is not part
+// of the Go API, and may change in any release.
 //
 // Each member dials each other one and sends only on the connection that it has
 // dialled. Messages may be lost; consensus repeats what matters.
@@ -101,13 +102,14 @@ type Transport struct {
 type member struct {
 	id      consensus.NodeID
 	address string
-	// reconnected holds a signal if it has connected to this node.
+	// reconnected holds a signal if the member has connected to this node since it was last
+	// dialled. It is then likely to be up, and is dialled without the usual pause.
 	reconnected chan struct{}
 	// fallback is a string: where to dial if address does not answer, or "". See fallback.go.
 	fallback atomic.Value
 
 	// These belong to the driving goroutine.
-	out   *outgoing   // nil: not connected
+	out   *outgoing   // nil while it is not connected
 	in    []*Incoming // oldest first
 	batch []byte      // frames of this round
 	// copies are the processes that were turned away as copies of this member, oldest first.
@@ -166,7 +168,8 @@ func (t *Transport) Stop() {
 // until then.
 func (t *Transport) Wait() { t.running.Wait() }
 
-// inRound has f run by the driving goroutine, which may be this one.
+// inRound has f run at the start of a round, which this goroutine may drive itself. It does
+// not wait for f otherwise.
 func (t *Transport) inRound(f func()) {
 	t.driver.Call(f)
 	t.driver.Drive()

@@ -8,9 +8,9 @@ import (
 	"ticketing/consensus"
 )
 
-// DialTunnel returns an authenticated connection that member to hands to its
-// Driver.ServeTunnel. The first release knows no tunnels, so the rules of
-// lock.ExtendedVersion must be active. Any goroutine.
+// DialTunnel returns an authenticated connection to a member, which hands it to its
+// Driver.ServeTunnel. Release 1.0.0 knows no tunnels, so the rules of lock.ExtendedVersion
+// must be active. Any goroutine.
 func (t *Transport) DialTunnel(ctx context.Context, to consensus.NodeID) (net.Conn, error) {
 	m, self := t.members[to-1], t.cfg.Self()
 	self.Tunnel = true

@@ -22,14 +22,14 @@ func (e *Edge) Deliver(d *exchange.Delivery) {
 		e.eachConn(e.announceLeader)
 	}
 	e.sendDeferred()
-	e.up.Draining, e.up.Answered = e.view.Draining, e.answered
+	e.submission.Draining, e.submission.Answered = e.view.Draining, e.answered
 	d.Reset()
 }
 
 // route passes an answer to its connection.
 func (e *Edge) route(a *exchange.Answer, key []byte) {
 	c := e.find(a.Conn)
-	if c == nil {
+	if c == nil { // the answer to a probe, or for a connection that has been closed
 		if a.Conn == e.probeID() {
 			e.probes.returned++
 		}
@@ -43,7 +43,7 @@ func (e *Edge) route(a *exchange.Answer, key []byte) {
 	}
 	c.inflight -= int(a.Keys)
 	switch a.Result {
-	case exchange.Settled:
+	case exchange.Settled: // the requests before a malformed frame are all decided
 		c.state = Finished
 		e.markDirty(c)
 	case exchange.Unknown:
@@ -69,8 +69,9 @@ func (e *Edge) respond(c *Conn, a *exchange.Answer, key []byte) {
 	e.markDirty(c)
 }
 
-// releaseUndelivered ends a grant that no client can have seen.
+// releaseUndelivered releases a grant that no client can have seen. Otherwise its key would
+// stay locked until the lease ends.
 func (e *Edge) releaseUndelivered(token uint64, key []byte) {
-	e.submit(lock.AppendRevoke(e.up.Commands, 0, token, key))
-	e.up.Counts.GivenBack++
+	e.submit(lock.AppendRevoke(e.submission.Commands, 0, token, key))
+	e.submission.Counts.GivenBack++
 }

@@ -9,6 +9,7 @@ type Codec interface {
 	Parse(b []byte, r *Request) (n int, ok bool)
 	// Append appends the frame of a to b. key is the request's first.
 	Append(b []byte, a *exchange.Answer, key []byte, view *exchange.View) []byte
-	// ErrorsNameRequest is false if an error or redirect concerns the whole connection.
+	// ErrorsNameRequest reports whether an error or redirect says which request it answers, as
+	// in wire 3. In wire 2 it does not, and concerns the whole connection.
 	ErrorsNameRequest() bool
 }

@@ -9,11 +9,11 @@ import (
 	"ticketing/proto"
 )
 
-// V2 is the Codec of protocol version 2.
+// V2 is the Codec of wire 2.
 type V2 struct {
 	// TLS sends the client to the leader's TLS listener.
 	TLS bool
-	// Extended adds Q, P and W. It requires Edge.Extended.
+	// Extended adds the frames Q (acquire), P (renew) and W (withdraw). It requires Edge.Extended.
 	Extended bool
 }
 
@@ -107,10 +107,11 @@ func (v V2) Append(b []byte, a *exchange.Answer, key []byte, view *exchange.View
 	case exchange.BadLease:
 		return proto.AppendError(b, proto.BadLease)
 	}
-	panic(fmt.Sprintf("BUG: result %d in protocol version 2", a.Result))
+	panic(fmt.Sprintf("BUG: result %d in wire 2", a.Result))
 }
 
-// leader is empty if the leader has no listener of the client's kind.
+// leader returns the address to send the client to. It is empty if the leader has no listener
+// of the client's kind, with or without TLS.
 func (v V2) leader(view *exchange.View) string {
 	if v.TLS {
 		return view.LeaderAddress.TLS

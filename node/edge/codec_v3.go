@@ -9,12 +9,12 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// V3 is the Codec of protocol version 3. A single key is a set of one here, because
-// only the commands for sets carry the number of a release.
+// V3 is the Codec of wire 3. It treats a single key as a set of one, because the answer to a
+// release must repeat the request's number, which only the commands for sets carry.
 type V3 struct{}
 
-// v3Errors are the results by error code.
-var v3Errors = [...]lock.Result{
+// wire3Errors are the results by error code.
+var wire3Errors = [...]lock.Result{
 	wire3.BadKey:        exchange.BadKey,
 	wire3.BadLease:      exchange.BadLease,
 	wire3.NotActive:     exchange.NotActive,
@@ -31,7 +31,7 @@ func (V3) ErrorsNameRequest() bool { return true }
 func (V3) Parse(b []byte, r *Request) (n int, ok bool) {
 	f := wire3.Request{Keys: r.Keys}
 	n, code, ok := wire3.ParseRequest(b, &f)
-	r.Op, r.Invalid, r.ID, r.Token, r.Keys = ReleaseSet, v3Errors[code], f.ID, f.Token, f.Keys
+	r.Op, r.Invalid, r.ID, r.Token, r.Keys = ReleaseSet, wire3Errors[code], f.ID, f.Token, f.Keys
 	if f.Op == wire3.OpAcquire || f.Op == wire3.OpAcquireSet {
 		r.Op, r.LeaseMillis = AcquireSet, millis(f.Lease)
 		r.WaitMillis = max(millis(f.Wait), waitCutMillis) - waitCutMillis
@@ -65,8 +65,8 @@ func (V3) Append(b []byte, a *exchange.Answer, _ []byte, view *exchange.View) []
 	case exchange.LeaderChanged:
 		return wire3.AppendLeader(b, uint8(view.Leader-1))
 	}
-	if code := slices.Index(v3Errors[:], a.Result); code > 0 {
+	if code := slices.Index(wire3Errors[:], a.Result); code > 0 {
 		return wire3.AppendError(b, a.ID, wire3.Code(code))
 	}
-	panic(fmt.Sprintf("BUG: result %d in protocol version 3", a.Result))
+	panic(fmt.Sprintf("BUG: result %d in wire 3", a.Result))
 }

@@ -7,7 +7,7 @@ import (
 	"ticketing/lock"
 )
 
-// State says what the driver must do about a connection.
+// State says what the frontend must do about a connection.
 type State uint8
 
 const (
@@ -32,28 +32,35 @@ type Client struct {
 
 // Conn is a client connection.
 type Conn struct {
-	// Context is the driver's.
+	// Context is for the frontend's own use.
 	Context any
 
-	id         lock.Conn
-	codec      Codec
-	client     Client
-	ballot     consensus.Ballot // under which its last request was admitted
-	identified bool             // client has been logged under ballot
+	id     lock.Conn
+	codec  Codec
+	client Client
+	ballot consensus.Ballot // the leader's ballot when the last request was admitted
+	// identified says that a command under that ballot has told the table who the client is.
+	// It is cleared when the ballot or the client changes.
+	identified bool
 	state      State
-	dirty      bool // it is in Edge.dirty
-	// inflight counts unanswered requests, each as often as it has keys.
-	inflight    int
-	deferred    refusal          // the redirect that it is owed
-	awaited     consensus.Ballot // the term that it is deferred for
-	out         []byte
-	undelivered grants // those in out
+	dirty      bool // it is in Edge.dirty, and VisitChanged has yet to visit it
+	// inflight counts the requests that were admitted and are not answered yet. A request
+	// counts once for each of its keys.
+	inflight int
+	// deferred is the reason for the redirect that the client is owed, or notRefused. While
+	// it is owed one, the connection is in Edge.deferred and none of its requests is admitted.
+	deferred refusal
+	awaited  consensus.Ballot // the term whose answers that redirect waits for
+	out      []byte           // frames that the socket has not been given
+	// undelivered lists exactly the grants in out. One too few would leave a key locked for
+	// nobody, and one too many would release a lock that the client is using.
+	undelivered grants
 }
 
 // ID returns the connection's number in the log.
 func (c *Conn) ID() lock.Conn { return c.id }
 
-// State returns what the driver must do about c.
+// State returns what the frontend must do about c.
 func (c *Conn) State() State { return c.state }
 
 // Output returns the frames that have accumulated since Sent.
@@ -70,7 +77,8 @@ func recycleBuffer(b []byte) []byte {
 	return b[:0]
 }
 
-// grants are records of token:8 length:1 key.
+// grants is a list of tokens with their keys, packed into one buffer so that a grant costs no
+// allocation. A record is the token (8 bytes), the key's length (1 byte) and the key.
 type grants []byte
 
 func (g *grants) add(token uint64, key []byte) {

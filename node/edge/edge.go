@@ -1,9 +1,11 @@
-// Package edge is the half of a replica that faces clients. It turns frames into
-// commands for the sequencer (package node), and answers into frames. It knows which
-// grants have not reached a socket, and releases them if their connection ends.
+// Package edge is the half of a replica that faces clients. It turns frames into commands
+// for the sequencer (package node), and answers into frames. It knows which grants have not
+// reached a socket, and releases them if their connection ends. It is not part of the Go API,
+// and may change in any release.
 //
-// An edge decides nothing that depends on the state of a key. It is deterministic,
-// and does no I/O: its driver authenticates clients and moves the bytes.
+// An edge decides nothing that depends on the state of a key. It is deterministic and does
+// no I/O. Its frontend (in package loop, or in the simulator) authenticates the clients and
+// moves the bytes.
 //
 // Start reading at request.go, then answer.go.
 package edge
@@ -20,25 +22,31 @@ import (
 // and its Conns.
 type Edge struct {
 	index int
-	view  exchange.View
-	up    exchange.Submission
-	// backedUp: the sequencer has not been taking this edge's commands.
+	// view is what the sequencer last said about itself. It may be out of date, so commands
+	// carry the view's ballot, and the sequencer fails those that have an old one.
+	view       exchange.View
+	submission exchange.Submission // what has collected since the last TakeSubmission
+	// backedUp is set while so many commands wait for the sequencer that no more are accepted.
 	backedUp bool
-	answered uint64 // answers received from the sequencer
+	// answered counts the answers received from the sequencer. A draining sequencer waits
+	// until it equals the number sent, since any of them may be a grant that must be released.
+	answered uint64
 	probes   probes
 
-	slots    []slot
-	free     []int
-	dirty    []*Conn     // have news for the driver
-	deferred []lock.Conn // are owed a redirect
+	slots    []slot      // indexed by exchange.SlotOf
+	free     []int       // the indexes of the slots without a connection
+	dirty    []*Conn     // connections for VisitChanged; some may have been closed since
+	deferred []lock.Conn // connections that are owed a redirect; some may have been closed since
 
 	// Codecs get pointers to these, which would otherwise cost an allocation each time.
 	request Request
 	answer  exchange.Answer
 }
 
+// slot holds one connection after another. The generation is part of a connection's number,
+// so a late answer for a closed connection cannot reach the next one in the same slot.
 type slot struct {
-	conn       *Conn // nil: free
+	conn       *Conn // nil while the slot is free
 	generation uint64
 }
 
@@ -67,7 +75,7 @@ func (e *Edge) Open(codec Codec, client Client) *Conn {
 	if _, ok := codec.(Gateway); ok {
 		s.conn.id |= lock.GatewayConn
 	}
-	e.up.Counts.Conns++
+	e.submission.Counts.Conns++
 	return s.conn
 }
 
@@ -79,15 +87,15 @@ func (e *Edge) Close(c *Conn) {
 	}
 	if e.leads() {
 		c.undelivered.each(e.releaseUndelivered)
-		e.submit(lock.AppendDisconnect(e.up.Commands, c.id))
+		e.submit(lock.AppendDisconnect(e.submission.Commands, c.id))
 	}
 	i := exchange.SlotOf(c.id)
 	e.slots[i].conn, c.dirty = nil, false
 	e.free = append(e.free, i)
-	e.up.Counts.Conns--
+	e.submission.Counts.Conns--
 }
 
-// find returns nil if the connection has been closed.
+// find returns the connection with that number, or nil if it has been closed.
 func (e *Edge) find(id lock.Conn) *Conn {
 	if c := e.slots[exchange.SlotOf(id)].conn; c != nil && c.id == id {
 		return c
@@ -105,15 +113,17 @@ func (e *Edge) eachConn(f func(*Conn)) {
 
 func (e *Edge) leads() bool { return e.view.Ballot != consensus.Ballot{} }
 
-// submit takes e.up.Commands with one command appended.
-func (e *Edge) submit(commands []byte) { e.up.Extend(e.view.Ballot, commands) }
+// submit adds a command to the submission. The caller appends the command to
+// e.submission.Commands and passes the result, which saves a copy.
+func (e *Edge) submit(commands []byte) { e.submission.Extend(e.view.Ballot, commands) }
 
 // TakeSubmission appends what the edge has for the sequencer to dst, and reports whether there
-// was anything. While dst is very large, the edge refuses requests.
+// was anything. If dst has grown very large, the sequencer is stalled, and the edge refuses
+// requests until a later call finds dst smaller.
 func (e *Edge) TakeSubmission(dst *exchange.Submission) bool {
-	some := !e.up.Empty()
+	some := !e.submission.Empty()
 	if some {
-		e.up.MoveTo(dst)
+		e.submission.MoveTo(dst)
 	}
 	e.backedUp = len(dst.Commands) >= queuedBytesMax
 	return some

@@ -20,14 +20,16 @@ func (Gateway) Parse(b []byte, r *Request) (n int, ok bool) {
 	return proto.ParseCaller(b, &r.Caller)
 }
 
-// setCaller makes the next request identify c again, if it is another caller's.
+// setCaller says whose requests follow on a gateway's connection. If that is another caller,
+// the next request tells the table so, and listings show the caller instead of the gateway.
 func (c *Conn) setCaller(caller proto.Caller) {
 	if c.client.Address != caller.Address || c.client.SecretName != caller.SecretName {
 		c.client.Address, c.client.SecretName, c.identified = caller.Address, caller.SecretName, false
 	}
 }
 
-// maxInflight exempts a gateway, which has its own limits.
+// maxInflight returns how many requests of c may be unanswered. A gateway is exempt: it
+// carries the requests of many callers, and has limits of its own.
 func (e *Edge) maxInflight(c *Conn) int {
 	if c.id&lock.GatewayConn != 0 {
 		return math.MaxInt / DropFactor

@@ -11,7 +11,8 @@ const (
 	// bufferKeepBytes is the largest buffer that a connection keeps for reuse.
 	bufferKeepBytes = 64 << 10
 
-	// waitCutMillis is how much earlier than asked a wait ends in protocol version 3.
-	// Its published client gives up at the very end, and would miss the timeout.
+	// waitCutMillis is how much earlier than asked a wait ends in wire 3. The third-party
+	// client gives up at the very end of its wait, and would otherwise miss the answer that it
+	// timed out.
 	waitCutMillis = 100
 )

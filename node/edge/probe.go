@@ -5,16 +5,17 @@ import (
 	"ticketing/node/exchange"
 )
 
-// probes counts marks that belong to no connection. A probe follows the requests before
-// it through the log, so the driver can time them without tracking any.
+// probes counts the probes of an edge, which serve to measure latency. A probe is a mark that
+// belongs to no connection: the sequencer answers it when the commands before it are decided.
+// So the frontend can time requests without keeping track of any.
 type probes struct{ sent, returned uint64 }
 
 // Probe sends a probe and returns its number, if requests are waiting for TakeSubmission.
 func (e *Edge) Probe() (number uint64, sent bool) {
-	if e.up.Counts.Requests == 0 || len(e.up.Commands) == 0 {
+	if e.submission.Counts.Requests == 0 || len(e.submission.Commands) == 0 {
 		return 0, false
 	}
-	e.up.Marks = append(e.up.Marks, e.probeID())
+	e.submission.Marks = append(e.submission.Marks, e.probeID())
 	e.probes.sent++
 	return e.probes.sent, true
 }

@@ -7,28 +7,32 @@ import (
 	"ticketing/node/exchange"
 )
 
-// In protocol version 2 a redirect or error names no request, and makes the client drop
-// the connection with every answer that is still to come. So around a change of leader it
-// is deferred, and then one frame stands for all requests that were not decided.
+// In wire 2, a redirect or an error does not say which request it answers. The client reacts
+// by dropping the connection, and loses every answer that is still to come, grants included.
+// So around a change of leader the edge defers such a frame until the other answers have been
+// sent. Then one frame stands for all the requests that were not decided.
 
-// refusal is why a request gets no decision. Of several, the greatest counts.
+// refusal is why a request gets no decision from this node. When one frame stands for several
+// requests, it gives the greatest of their refusals, which promises the client the least.
 type refusal uint8
 
 const (
 	notRefused  refusal = iota
-	notAdmitted         // by this edge
-	noEffect            // says the sequencer
+	notAdmitted         // the edge has not passed it to the sequencer
+	noEffect            // the sequencer has had it, and knows that it will never take effect
 	unknown             // it may have taken effect, or may yet
 )
 
 // admits reports whether a request of c may go to the sequencer.
 func (e *Edge) admits(c *Conn) bool {
-	// A new waiter would hold up the redirect that requests of an earlier term may need.
-	unsettled := e.view.Settling || c.deferred != notRefused || c.inflight > 0 && c.ballot != e.view.Ballot
-	return e.leads() && !e.view.Draining && (!unsettled || c.codec.ErrorsNameRequest())
+	// In wire 2, a redirect waits for all requests in flight. If c may be owed one for requests
+	// of an earlier term, a new request that waits for its key would hold that up.
+	mayOweRedirect := e.view.Settling || c.deferred != notRefused || c.inflight > 0 && c.ballot != e.view.Ballot
+	return e.leads() && !e.view.Draining && (!mayOweRedirect || c.codec.ErrorsNameRequest())
 }
 
-// redirect answers a request that this node does not decide, now or later.
+// redirect answers a request that this node does not decide. In wire 2 the answer may have to
+// wait for sendDeferred.
 func (e *Edge) redirect(c *Conn, id uint64, why refusal) {
 	switch {
 	case c.deferred != notRefused:
@@ -44,23 +48,30 @@ func (e *Edge) redirect(c *Conn, id uint64, why refusal) {
 	}
 }
 
-// settled reports whether the client would lose nothing by dropping c.
+// settled reports whether c is owed no more decisions: it has no request in flight, and the
+// node is not in the middle of a change of leader. Its client then loses nothing by dropping
+// it.
 func (e *Edge) settled(c *Conn) bool { return c.inflight == 0 && !e.view.Settling }
 
-// outlived reports whether only later terms are unsettled than the one that c's redirect
-// was deferred for. Waiting for those too might never end. A drain does end, and only
-// then is there a successor to send the client to.
+// outlived reports whether the term that c's redirect waits for is settled, although a later
+// term is not. If leadership keeps changing, waiting for the later ones too might never end.
+// During a drain the redirect waits all the same: a drain does end, and only then is there a
+// successor to send the client to.
 func (e *Edge) outlived(c *Conn) bool {
 	return c.inflight == 0 && c.awaited.Less(e.view.Oldest) && !e.view.Draining
 }
 
-// sendDeferred sends the redirects that are due. An M ends its connection: this node may
-// lead again, and must not carry out a request that has crossed the M.
+// sendDeferred sends the deferred redirects that are due. One that names a leader (the frame
+// M) also ends the connection. The client repeats its requests there, so if this node leads
+// again, it must not carry out one that was already on its way here.
 func (e *Edge) sendDeferred() {
 	e.deferred = slices.DeleteFunc(e.deferred, func(id lock.Conn) bool {
 		c := e.find(id)
-		if c == nil || !e.settled(c) && !e.outlived(c) {
-			return c == nil
+		if c == nil {
+			return true
+		}
+		if !e.settled(c) && !e.outlived(c) {
+			return false
 		}
 		if e.sendRedirect(c, 0, c.deferred) == exchange.Moved {
 			e.dismiss(c)
@@ -82,7 +93,7 @@ func (e *Edge) sendRedirect(c *Conn, id uint64, why refusal) (result lock.Result
 		result = exchange.NoLeader
 	}
 	if result == exchange.Moved || result == exchange.NoLeader {
-		e.up.Counts.Redirects++
+		e.submission.Counts.Redirects++
 	}
 	e.refuse(c, id, result, nil)
 	return result
@@ -100,9 +111,9 @@ func (e *Edge) announceLeader(c *Conn) {
 	}
 }
 
-// Shutdown is for when the sequencer has drained. It dismisses the clients of protocol
-// version 2, which repeat a request that crosses the close. Those of version 3 don't, so
-// they are only pointed to the leader. It reports whether there are any.
+// Shutdown is called when a stopping sequencer has given its last answer. It dismisses the
+// wire 2 clients, which repeat a request that crosses the close. Wire 3 clients do not, so it
+// only tells them who leads. It reports whether there are any of those.
 func (e *Edge) Shutdown() (remaining bool) {
 	e.eachConn(func(c *Conn) {
 		if !c.codec.ErrorsNameRequest() {

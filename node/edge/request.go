@@ -18,9 +18,9 @@ const (
 	AcquireSet                // one key or more; the lease in whole seconds
 	ReleaseSet                // exactly these keys
 	AcquireExtended           // one key or more, with a limit, a try and a note
-	Renew
-	Withdraw  // an AcquireExtended
-	SetCaller // of the requests that follow; see Gateway
+	Renew                     // a renewal; the lease in milliseconds
+	Withdraw                  // takes back an AcquireExtended
+	SetCaller                 // says whose requests follow; see Gateway
 )
 
 func (op Op) acquires() bool { return op == Acquire || op == AcquireSet || op == AcquireExtended }
@@ -39,16 +39,16 @@ type Request struct {
 	Caller                  proto.Caller
 }
 
-// Receive handles the whole frames in b, and returns how many bytes it is done with.
-// It never pauses: published clients queue thousands of waiting acquires on one
-// connection, with the releases that will serve them behind.
+// Receive handles the whole frames in b, and returns how many bytes it has used. It never
+// stops reading to slow a client down: third-party clients queue thousands of waiting acquires
+// on one connection, and the releases that will serve them come behind.
 func (e *Edge) Receive(c *Conn, b []byte) (used int) {
 	for c.state == Open && used < len(b) {
 		n, ok := c.codec.Parse(b[used:], &e.request)
 		switch {
 		case !ok:
 			c.state = Malformed
-			e.up.Marks = append(e.up.Marks, c.id)
+			e.submission.Marks = append(e.submission.Marks, c.id) // asks to hear when the earlier requests are decided
 		case n == 0:
 			return used
 		case e.request.Invalid != 0:
@@ -63,9 +63,10 @@ func (e *Edge) Receive(c *Conn, b []byte) (used int) {
 	return len(b)
 }
 
-// handle refuses r or makes it a command.
+// handle turns r into a command for the sequencer, or refuses it. Under overload an acquire is
+// answered as busy. A release or renewal has no such answer, so the connection is dropped.
 func (e *Edge) handle(c *Conn, r *Request) {
-	e.up.Counts.Requests++
+	e.submission.Counts.Requests++
 	full, inflight := e.view.Full || e.backedUp, c.inflight+len(r.Keys)
 	switch {
 	case !e.admits(c):
@@ -73,7 +74,7 @@ func (e *Edge) handle(c *Conn, r *Request) {
 	case c.client.Rights != nil && !c.authorize(r.Keys):
 		e.deny(c, r)
 	case r.Op.acquires() && (full || inflight > e.maxInflight(c)):
-		e.up.Counts.Busy++
+		e.submission.Counts.Busy++
 		e.refuse(c, r.ID, lock.Busy, r.Keys[0])
 	case full || inflight > DropFactor*e.maxInflight(c):
 		c.state = Overloaded
@@ -86,14 +87,15 @@ func (e *Edge) handle(c *Conn, r *Request) {
 		if !c.identified && e.view.Extended {
 			e.identify(c)
 		}
-		e.submit(appendCommand(e.up.Commands, c.id, r))
+		e.submit(appendCommand(e.submission.Commands, c.id, r))
 	}
 }
 
-// identify tells the table who c is. It forgets that with each new leadership.
+// identify tells the table who the client of c is, for listings and the history. The table
+// forgets that whenever a new term begins.
 func (e *Edge) identify(c *Conn) {
 	c.identified = true
-	e.submit(lock.AppendIdentify(e.up.Commands, c.id, c.client.Address, c.client.SecretName))
+	e.submit(lock.AppendIdentify(e.submission.Commands, c.id, c.client.Address, c.client.SecretName))
 }
 
 func appendCommand(b []byte, c lock.Conn, r *Request) []byte {

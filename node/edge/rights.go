@@ -15,7 +15,8 @@ type Rights interface {
 	MayWrite(key []byte) bool
 }
 
-// authorize reports whether c, which has Rights, may use all keys.
+// authorize reports whether c, which must have Rights, may use all these keys. It also notices
+// when the client's secret has been given another name.
 func (c *Conn) authorize(keys [][]byte) bool {
 	for _, key := range keys {
 		if !c.client.Rights.MayWrite(key) {
@@ -28,7 +29,8 @@ func (c *Conn) authorize(keys [][]byte) bool {
 	return true
 }
 
-// deny uses answers that every client knows, and that reveal nothing about the keys.
+// deny answers a request for a key that the client may not use. The protocols have no frame
+// for that, so it uses answers that every client knows and that reveal nothing about the key.
 func (e *Edge) deny(c *Conn, r *Request) {
 	e.answer = exchange.Answer{ID: r.ID, Token: r.Token, Result: lock.NotHeld}
 	if r.Op.acquires() {

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// acceptPause follows an error, as when no descriptors are left.
+	// acceptPause is how long Accept waits after an error, such as running out of descriptors.
 	acceptPause = 50 * time.Millisecond
 
 	// keepAliveProbes that go unanswered end an idle connection.

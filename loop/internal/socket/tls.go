@@ -109,7 +109,8 @@ func (s *recordStream) SetWriteDeadline(t time.Time) error {
 
 func (s *recordStream) take() []byte {
 	records := s.out
-	if s.out = s.out[:0]; cap(s.out) > recordsKeepBytes {
+	s.out = s.out[:0]
+	if cap(s.out) > recordsKeepBytes {
 		s.out = nil
 	}
 	return records

@@ -105,7 +105,7 @@ func TestBothSidesCanEndTheStream(t *testing.T) {
 	})
 }
 
-func TestNothingIsReadFromAnAlteredRecordOn(t *testing.T) {
+func TestAlteredTLSRecordEndsDecryption(t *testing.T) {
 	eachVersion(t, func(t *testing.T, s *session) {
 		good, altered, later := s.clientSends([]byte("good")), s.clientSends([]byte("altered")), s.clientSends([]byte("later"))
 		altered[len(altered)-1] ^= 1

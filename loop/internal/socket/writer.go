@@ -16,7 +16,7 @@ const (
 	// by itself, in response to the other side.
 	bufferedBytesMax = 256 << 20
 
-	// flushBytes is the step by which Buffered falls.
+	// flushBytes is how much flush writes at a time, so that Buffered follows its progress.
 	flushBytes = 64 << 10
 )
 
@@ -28,12 +28,12 @@ var errOverflow = errors.New("the other side is not reading")
 type Writer struct {
 	net.Conn
 	raw      syscall.RawConn
-	try      func(fd uintptr) bool // tryWrite, bound once
+	try      func(fd uintptr) bool // tryWrite, bound once so that a Write does not allocate
 	buffered atomic.Int64
 
 	mu      sync.Mutex
-	rest    []byte        // of the current Write
-	queue   []byte        // for flush
+	rest    []byte        // what the socket has not taken of the current Write
+	queue   []byte        // what flush has yet to write
 	flushed chan struct{} // closed when flush ends; nil unless it runs
 	err     error
 }
@@ -65,7 +65,8 @@ func (w *Writer) Write(b []byte) (int, error) {
 		_ = w.Close()
 	}
 	rest := w.rest
-	if w.rest = nil; w.err != nil {
+	w.rest = nil
+	if w.err != nil {
 		return 0, w.err
 	}
 	if len(rest) > 0 {

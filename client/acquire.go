@@ -67,12 +67,13 @@ func (p *pool) queueOnce(ctx context.Context, r request) (lock *Lock, again bool
 		p.withdraw(&r, nil)
 		return nil, false, err
 	case got.op == proto.ReplyBusy:
-		if r.tries > 1 { // a busy node may not have looked at the earlier tries
+		if r.tries > 1 { // a busy server may have refused this try, yet still hold an earlier one
 			p.withdraw(&r, nil)
 		}
 		return nil, false, withUnknownOutcome(ErrBusy, got.unknown)
 	case got.op == proto.ReplyTimedOut:
-		// A server may also refuse with an immediate T, which must not cause a loop.
+		// If the protocol could not express the caller's whole wait, queue again for the rest.
+		// But a server also denies a key by timing out at once, and asking again would spin.
 		shortened := got.sentAt+r.wait < r.began+r.timeout
 		waited := p.client.now()-got.sentAt >= r.wait/2
 		if !waited && r.wait >= denialWaitMin && len(p.client.secret) > 0 {
@@ -88,8 +89,9 @@ func (p *pool) queueOnce(ctx context.Context, r request) (lock *Lock, again bool
 	return nil, temporary && p.waitLeft(&r) > 0, err
 }
 
-// confirm returns the time from which the lease of a new grant counts. A grant may
-// be as old as its request, so one that took a while is renewed first.
+// confirm returns the time from which the lease of a new grant counts. The client must assume
+// that it began when the request was sent, so after a long wait the caller would get little
+// or none of it. Such a grant is renewed first.
 func (p *pool) confirm(ctx context.Context, r *request, got answer) (since time.Duration, err error) {
 	if p.features.renewal && p.client.now()-got.since > r.lease/10 {
 		if got, err = p.do(ctx, &request{op: proto.OpKeep, keys: r.keys, id: got.token, lease: r.lease}); err != nil {
@@ -113,7 +115,8 @@ func (p *pool) nextWait(ctx context.Context, r *request, f *features) time.Durat
 		return r.timeout
 	}
 	left := min(p.waitLeft(r), f.maxWait)
-	if deadline, ok := ctx.Deadline(); ok && !f.extended { // it could not be withdrawn
+	if deadline, ok := ctx.Deadline(); ok && !f.extended {
+		// This server cannot withdraw the acquire, so let it time out when the caller gives up.
 		left = min(left, time.Until(deadline))
 	}
 	return roundUp(max(left, 1), f.unit)

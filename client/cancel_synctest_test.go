@@ -128,8 +128,8 @@ func TestAnAbandonedAcquireLeavesTheQueueWithItsConnection(t *testing.T) {
 	})
 }
 
-// While others wait on the connection it stays, and so do their places.
-func TestAnAbandonedAcquireDoesNotCostOthersTheirPlaces(t *testing.T) {
+// While others wait on the connection it stays, and so do their positions.
+func TestAnAbandonedAcquireDoesNotCostOthersTheirPositions(t *testing.T) {
 	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		k := &keeper{env: env}
 		k.hold(10 * time.Second)
@@ -154,7 +154,7 @@ func TestAnAbandonedAcquireDoesNotCostOthersTheirPlaces(t *testing.T) {
 
 // However many give up while one waits: they don't fill what a connection may
 // have in flight.
-func TestAbandonedAcquiresDoNotGather(t *testing.T) {
+func TestAbandonedAcquiresDoNotPileUp(t *testing.T) {
 	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		k := &keeper{env: env}
 		k.hold(time.Hour)
@@ -188,7 +188,7 @@ func TestAbandonedAcquiresDoNotGather(t *testing.T) {
 }
 
 // However many give up at once: none of them stays in the queue.
-func TestACrowdOfAbandonedAcquiresLeavesTheQueue(t *testing.T) {
+func TestManyAbandonedAcquiresLeaveTheQueue(t *testing.T) {
 	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		k := &keeper{env: env}
 		k.hold(time.Hour)
@@ -212,7 +212,7 @@ func TestACrowdOfAbandonedAcquiresLeavesTheQueue(t *testing.T) {
 
 // An abandoned acquire stays as long as another call waits on its connection, and no longer,
 // whether that one gets an answer or gives up too.
-func TestAnAbandonedAcquireLeavesWithTheLastWhoWaits(t *testing.T) {
+func TestAnAbandonedAcquireLeavesOnceNoCallerWaits(t *testing.T) {
 	for name, lasts := range map[string]time.Duration{"answered": time.Minute, "gives up": time.Second} {
 		t.Run(name, func(t *testing.T) {
 			withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {

@@ -13,7 +13,7 @@ func (p *pool) cancel(cn *conn, cl *call, r *request) {
 	switch {
 	case cn.repeatable(r):
 		p.withdraw(r, cn)
-	case r.op == proto.OpAcquire:
+	case r.op == proto.OpAcquire: // this server cannot withdraw it, so release what it grants
 		p.client.cleanups.Go(func() {
 			if <-cl.done; cl.answer.op == proto.ReplyAcquired {
 				p.inBackground(request{op: proto.OpRelease, keys: cl.request.keys, id: cl.answer.token}, nil)
@@ -23,8 +23,9 @@ func (p *pool) cancel(cn *conn, cl *call, r *request) {
 	cn.abandon(cl)
 }
 
-// withdraw undoes all extended tries of r. If the latest is still in flight, cn is
-// its connection: on any other, the withdrawal could overtake it.
+// withdraw takes the acquire r out of its queues, or releases its grant, if it was sent as an
+// extended request. If its latest try is unanswered, cn must be that try's connection. On any
+// other the withdrawal could arrive first, and the try would then hold the key for nobody.
 func (p *pool) withdraw(r *request, cn *conn) {
 	if r.tries > 0 {
 		p.inBackground(request{op: proto.OpWithdraw, keys: r.keys, id: r.id}, cn)
@@ -43,6 +44,7 @@ func (p *pool) inBackground(r request, first *conn) {
 	p.client.cleanups.Go(func() {
 		ctx, cancel := context.WithCancel(context.Background())
 		defer cancel()
+		// Close waits for this goroutine, so it gets only lingerTime more once Close is called.
 		defer context.AfterFunc(p.client.open, func() { time.AfterFunc(lingerTime, cancel) })()
 		if sent == nil || !first.awaitOrEnd(ctx, sent, answerTime) {
 			_, _ = p.do(ctx, &r)

@@ -15,15 +15,17 @@ import (
 // concurrent use.
 type Client struct {
 	config
-	main *pool
-	sets *pool // the same as main, unless WithWire3 was given
+	main *pool // for all requests but those for key sets
+	sets *pool // for key sets; the same as main, unless WithWire3 was given
 
-	// Close ends three kinds of work in turn.
-	calls    sync.WaitGroup // of the API; cancelled by the end of open
+	// Close waits for three kinds of work, in this order, because each starts or needs the next.
+	calls    sync.WaitGroup // of public methods; cancelled by the end of open
 	cleanups sync.WaitGroup // releases and withdrawals for cancelled calls
 	workers  sync.WaitGroup // dials and connections; cancelled by the end of online
 
-	mu                 sync.Mutex // orders beginCall and the end of open
+	// mu keeps beginCall from adding to calls after Close has begun to wait for them.
+	mu sync.Mutex
+	// open ends when Close is called, and online when the cleanups no longer need connections.
 	open, online       context.Context
 	endOpen, endOnline context.CancelFunc
 	closing            sync.Once
@@ -55,7 +57,8 @@ func WithSecret(secret []byte) Option {
 // host in its address. A nil cfg selects the defaults of crypto/tls.
 func WithTLS(cfg *tls.Config) Option {
 	return func(c *Client) {
-		if c.tls = cfg.Clone(); c.tls == nil {
+		c.tls = cfg.Clone()
+		if c.tls == nil {
 			c.tls = &tls.Config{}
 		}
 	}
@@ -103,7 +106,8 @@ func New(addrs []string, options ...Option) (c *Client, err error) {
 		option(c)
 	}
 	c.main, err = newPool(c, addrs, negotiateWire2, &extendedFeatures)
-	if c.sets = c.main; err == nil && c.wire3 != nil {
+	c.sets = c.main
+	if err == nil && c.wire3 != nil {
 		c.sets, err = c.wire3.newPool(c)
 	}
 	if err != nil {

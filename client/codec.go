@@ -7,22 +7,22 @@ import (
 	"ticketing/proto"
 )
 
-// request is what the client asks of a server, in any protocol version.
+// request is what the client asks of a server, in either protocol.
 type request struct {
 	op    proto.Op      // OpAcquire, OpRelease, OpKeep or OpWithdraw
 	keys  []string      // sorted
-	id    uint64        // acquire, withdraw: a random number; release, renewal: the token
+	id    uint64        // acquire, withdraw: a random number that names the acquire; release, renewal: the token
 	lease time.Duration // acquire, renewal
-	probe bool          // see the function probe
+	probe bool          // it has no effect, and only shows that the leader answers
 
-	caller *proto.Caller // nil except in the HTTP gateway
+	caller *proto.Caller // whom the HTTP gateway asks for; nil everywhere else
 
 	// The rest is for acquires.
 	timeout time.Duration // the caller's whole wait; 0 tries once
 	began   time.Duration // when that wait began, by the client's clock
 	wait    time.Duration // the part of it that the latest try asked for
 	limit   uint16        // the most holders; 0 means any number
-	tries   uint16        // Q frames sent with this id so far
+	tries   uint16        // how often it has been sent with this id as an extended request
 	note    []byte
 }
 
@@ -37,12 +37,12 @@ type codec interface {
 
 // features describes what a codec can express.
 type features struct {
-	keepAlives bool
+	keepAlives bool // both sides send them, so silence means a dead connection
 	renewal    bool
 	sets       bool
 	extended   bool // limits, notes, withdrawal, and retries that replace earlier tries
 
-	unit, maxWait, maxLease time.Duration
+	unit, maxWait, maxLease time.Duration // waits and leases are multiples of unit
 
 	remedy string // how the user gets what is missing
 }
@@ -72,9 +72,9 @@ func (f *features) check(r *request) error {
 // replyKey is what an answer echoes of its request. Requests with the same
 // replyKey, such as a renewal and a release of one lock, are answered in order.
 type replyKey struct {
-	op  proto.Op // version 2; renewals count as OpRelease
+	op  proto.Op // wire 2 only; renewals count as OpRelease
 	id  uint64
-	key string // version 2
+	key string // wire 2 only
 }
 
 // serverFrame is one decoded frame. A keep-alive leaves it empty.

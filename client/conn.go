@@ -9,37 +9,67 @@ import (
 	"ticketing/proto"
 )
 
-// conn is one connection after its handshake. Requests go out in the order of send,
-// and are answered in any order. When it ends, all unanswered calls fail.
+// conn is one connection to one server, after its handshake. All callers share it: send
+// queues a request as a call, the goroutine in write sends the queued bytes in order, and
+// the goroutine in read matches each answer, in whatever order they come, to its call.
 //
-// Its mu may be held when the pool's is taken, but not the other way round.
+// A connection goes through these phases, never backwards, and can end in any of them:
+//
+//  1. In use. The pool, which holds the Client's connections, sends new requests here.
+//  2. Retired. The pool sends new requests elsewhere, but the connection stays open while
+//     any caller waits for an answer on it, because closing it would cost the acquires
+//     that wait at the server their positions in the queues. A connection retires when its
+//     server rejects a request (it does not lead, for example) or is late with a renewal,
+//     and when it has to get rid of abandoned calls, whose callers have given up.
+//  3. Lingering. It is retired and no caller waits any more, so the writer sends what is
+//     left and closes the sending side. The server then takes the connection's acquires
+//     out of their queues; with a server that is too old for a request to withdraw one,
+//     that is the only way out. The reader goes on for up to lingerTime, because a grant
+//     may be under way. Unless the client sees and releases it, its key is held for nobody.
+//  4. Ended. The socket is closed: by the server, or after an error, silence, lingerTime or
+//     Client.Close. Every unanswered call fails, with an error that says whether it may
+//     have taken effect. The connection repeats nothing; each caller decides whether to
+//     try again on another one.
+//
+// So each call completes exactly once, with an answer or with an error. Locks that were
+// granted do not belong to the connection: any other can renew and release them.
+//
+// Lock order: a goroutine that holds mu may take the pool's mu, but not the other way round.
 type conn struct {
 	pool     *pool
-	node     *node
+	node     *node // the server at the other end
 	nc       net.Conn
 	codec    codec
-	features *features
-	wake     chan struct{} // tells the writer that there is work
-	ended    chan struct{} // closed by end
+	features *features     // those of codec
+	wake     chan struct{} // tells the writer to look at out and linger
+	ended    chan struct{} // closed after cause is set, which may then be read without mu
 
-	mu    sync.Mutex
-	out   []byte               // frames that the writer has not taken yet
-	calls map[replyKey][]*call // unanswered, oldest first
-	callCounts
-	latest   *call         // the last that was queued
-	probedAt time.Duration // when the latest answered probe was sent; see freshnessTicker
-	answered bool          // the server has decided a request
-	retired  bool
-	linger   *time.Timer // set once nothing more may be queued; ends the connection
-	cause    error       // why the connection ended; nil until then
+	mu  sync.Mutex // guards the rest
+	out []byte     // frames that the writer has not taken yet
+	// calls are the unanswered calls, oldest first, by what their answer will echo. No list
+	// is empty. Whoever removes a call from here completes it, and nobody else does.
+	calls      map[replyKey][]*call
+	callCounts       // always agrees with calls, until the connection ends
+	latest     *call // the last that was queued; never nil, but numbered 0 before the first
+	// probedAt is when the latest answered probe, a request without effect, was sent. Every
+	// later answer was decided after that. It stays 0 if the protocol can renew a lease.
+	probedAt time.Duration
+	// answered is set once the server has decided a request. That shows that it worked, so
+	// the pool forgets its earlier failures instead of pausing longer before the next dial.
+	answered bool
+
+	// The phase. Each field is set at most once, and the last two imply the first.
+	retired bool
+	linger  *time.Timer // set in phase 3; ends the connection. send queues nothing after it
+	cause   error       // set in phase 4: why the connection ended
 }
 
-// call is one try of a request.
+// call is one try of a request: one frame on one connection.
 type call struct {
 	request   request
 	number    uint64        // on its connection, from 1; 0 if it was never queued
 	sentAt    time.Duration // by the client's clock, before the bytes left
-	abandoned bool          // no caller waits for it
+	abandoned bool          // no caller waits for it; guarded by the connection's mu
 
 	done   chan struct{} // closed when answer or err is set
 	answer answer
@@ -50,7 +80,7 @@ type call struct {
 type answer struct {
 	op      byte // a reply opcode of package proto
 	token   uint64
-	place   uint16
+	place   uint16        // in a semaphore
 	sentAt  time.Duration // of the try that was answered
 	since   time.Duration // the decision was made no earlier than this
 	unknown bool          // an earlier try may have taken effect as well
@@ -63,10 +93,11 @@ func newConn(p *pool, n *node, nc net.Conn, codec codec) *conn {
 	}
 }
 
-// repeatable reports whether r is an acquire that a later try can replace.
+// repeatable reports whether r is an acquire that the server recognises when it comes again.
+// The later try then replaces the earlier one, so a lost answer leaves no key held for nobody.
 func (c *conn) repeatable(r *request) bool { return r.op == proto.OpAcquire && c.features.extended }
 
-// send queues a request. If the connection is closing, the call fails at once.
+// send queues a request. If the connection lingers or has ended, the call fails at once.
 func (c *conn) send(r request) *call {
 	cl := &call{request: r, done: make(chan struct{})}
 	c.mu.Lock()
@@ -107,7 +138,7 @@ func (c *conn) end(cause error) {
 	}
 	if c.linger != nil {
 		c.linger.Stop()
-		cause = errRetired // however the server reacted
+		cause = errRetired // we closed first, so whatever followed is no fault of the server
 	}
 	c.retire(cause)
 	calls, open := c.calls, c.open
@@ -119,7 +150,9 @@ func (c *conn) end(cause error) {
 	}
 	_ = c.nc.Close()
 	close(c.ended)
-	// M names no request, so it rules out an effect only if there is just one.
+	// An unanswered call may have taken effect, unless the server refused the secret or
+	// redirected that very call. A redirect in wire 2 does not say which request it is for,
+	// so we know that only if there was just one.
 	_, moved := cause.(movedError)
 	unknown := cause != ErrAuth && (!moved || open > 1)
 	for _, queue := range calls {
@@ -163,13 +196,15 @@ func (c *conn) deliver(f *serverFrame) error {
 		return fmt.Errorf("%w: response %q for %d %q matches no request", ErrProtocol, f.op, f.to.id, f.to.key)
 	}
 	cl := queue[0]
-	if c.calls[f.to] = queue[1:]; len(queue) == 1 {
+	if len(queue) == 1 {
 		delete(c.calls, f.to)
+	} else {
+		c.calls[f.to] = queue[1:]
 	}
 	c.count(cl, -1)
 	defer c.retireIfAbandoned()
 	if f.rejected != nil {
-		c.retire(f.rejected) // before the caller tries again
+		c.retire(f.rejected) // first, or the caller's next try would come back to this server
 		cl.fail(abortedError{cause: f.rejected, unknown: f.rejected == errIndeterminate, rejected: true})
 		return nil
 	}

@@ -39,7 +39,7 @@ func FuzzServerBytes(f *testing.F) {
 	})
 }
 
-// FuzzServerBytesOnWire3 is the same in protocol version 3.
+// FuzzServerBytesOnWire3 is the same in wire 3.
 func FuzzServerBytesOnWire3(f *testing.F) {
 	for _, frames := range [][]byte{
 		wire3.AppendReleasedSet(wire3.AppendAcquiredSet(nil, 1, 7), 3), wire3.AppendReleased(wire3.AppendAcquired(nil, 2, 7), 4),

@@ -19,7 +19,8 @@ func (c *conn) wakeWriter() {
 	}
 }
 
-// write is the writer's goroutine. It sends all queued frames in one piece.
+// write is the writer's goroutine. It sends all queued frames in one piece, and a keep-alive
+// when it has been idle. Once the connection lingers, it closes the sending side and returns.
 func (c *conn) write() {
 	interval := forever
 	if c.features.keepAlives {
@@ -68,8 +69,9 @@ func (c *conn) read() {
 	}
 }
 
-// readSome fails if keep-alives stop. It counts from the latest request too, because
-// a server may send them only while the connection is idle in both directions.
+// readSome fails with errSilent if the server's keep-alives stop. A server may send them
+// only while the connection is idle in both directions, so the silence counts from our
+// latest request too. Otherwise a client whose requests all wait would drop a healthy server.
 func (c *conn) readSome(b []byte) (int, error) {
 	if !c.features.keepAlives {
 		return c.nc.Read(b)
@@ -84,8 +86,9 @@ func (c *conn) readSome(b []byte) (int, error) {
 	return 0, errSilent
 }
 
-// reset closes nc and discards what it has not sent. An old try that arrived after
-// its successor was released would hold the key for nobody.
+// reset closes nc and discards what it has not sent. After an ordinary close, the system
+// goes on sending. An acquire could then arrive after its repetition on another connection
+// has been granted and released, and would hold the key for nobody.
 func reset(nc net.Conn) {
 	if secure, ok := nc.(*tls.Conn); ok {
 		nc = secure.NetConn()

@@ -29,9 +29,9 @@
 // older server, calls that it cannot serve fail with [ErrUnsupported].
 //
 // All methods are safe for concurrent use. [Lock] explains how long a lock is
-// valid.
+// valid. To test an application against real servers, use ticketing/server/servertest.
 //
 // To read the source, start at client.go, then acquire.go, retry.go (one request,
-// until it is answered), pool.go (which server to dial, and when), conn.go (one
-// connection), codec.go (what differs between protocol versions), lock.go and hold.go.
+// until it is answered), pool.go (which server to dial, and when), conn.go (the life
+// of a connection), codec.go (what differs between wire 2 and wire 3), lock.go and hold.go.
 package client

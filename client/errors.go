@@ -64,7 +64,7 @@ var (
 	errRetired   = errors.New("no requests left on this connection")
 )
 
-// movedError: the server does not lead, but addr does.
+// movedError is a redirect: the server does not lead, but addr does.
 type movedError struct {
 	addr  string
 	known bool // it is one of the Client's addresses
@@ -84,7 +84,7 @@ func (e movedError) Error() string {
 type abortedError struct {
 	cause      error
 	unknown    bool // it may have taken effect
-	repeatable bool // see conn.repeatable
+	repeatable bool // a later try replaces it, and so undoes that effect
 	rejected   bool // the server rejected just this try; the connection is still open
 }
 
@@ -97,7 +97,7 @@ func (e abortedError) Error() string {
 
 func (e abortedError) Unwrap() error { return e.cause }
 
-// errorOfReason translates an E frame, which ends the connection. A reason
+// errorOfReason translates an error frame of wire 2, which ends the connection. A reason
 // that names a bad request means that this package let it through.
 func errorOfReason(reason proto.Reason) error {
 	switch reason {
@@ -126,7 +126,7 @@ type failures struct {
 	setup      error // the latest failure of a misconfigured address
 }
 
-// add records how a try failed. over is the error of its context.
+// add records how a try failed. over is the error of its context, nil if time is left.
 func (f *failures) add(err, over error) {
 	aborted := abortedError{}
 	asked := errors.As(err, &aborted)
@@ -165,7 +165,9 @@ func (f *failures) because(why error) error {
 	return f.qualify(err)
 }
 
-// qualify marks the error of a request that no server decided.
+// qualify adds ErrUnknownOutcome to the error of a request that no server decided, if a try
+// may have taken effect. An acquire that its caller cancels while it waits at a server is
+// withdrawn there, and its earlier tries with it, so these do not count.
 func (f *failures) qualify(err error) error {
 	withdrawn := f.waiting && err != ErrUnavailable
 	return withUnknownOutcome(err, f.unknown || f.unreplaced && !withdrawn)

@@ -6,9 +6,10 @@ import (
 	"ticketing/internal/sleep"
 )
 
-// watch keeps an idle connection to a member other than the leader. A leader whose
-// machine vanishes closes no connections, but the others announce its successor.
-// The connection carries no requests, because a redirect would end it.
+// watch keeps an idle connection to a member other than the leader. A leader whose machine
+// vanishes closes no connections, so acquires would wait there until its keep-alives are
+// missed. But the other members announce its successor on all their connections. This one
+// carries no requests, because the member would answer with a redirect and close it.
 func (p *pool) watch() {
 	ctx := p.client.open
 	var current *conn
@@ -22,7 +23,7 @@ func (p *pool) watch() {
 		}
 		leader, _ := p.leader()
 		if current != nil && current.node.addr != leader && !isClosed(current.ended) {
-			continue // it was only tried in the search for the leader
+			continue // its member was presumed to lead only for a moment, so it still serves
 		}
 		if p.addrs[i%len(p.addrs)] == leader {
 			i++
@@ -42,8 +43,8 @@ func (p *pool) watch() {
 	}
 }
 
-// awaitUseless returns when cn's server is the presumed leader, when the Client
-// closes, or with the cause when cn ends.
+// awaitUseless waits for as long as cn can bring news of another leader. It returns nil when
+// cn's own server becomes the presumed leader or the Client closes, and the cause when cn ends.
 func (p *pool) awaitUseless(cn *conn) error {
 	for leader, changed := p.leader(); leader != cn.node.addr; leader, changed = p.leader() {
 		select {
@@ -70,13 +71,15 @@ func (p *pool) followLeader(addr string) {
 	}
 	p.mu.Lock()
 	n := p.nodes[addr]
-	if n.failures = 0; n.attempt != nil {
+	n.failures = 0
+	if n.attempt != nil {
 		n.attempt.skipBackoff()
 	}
 	p.setLeader(addr)
 	p.mu.Unlock()
-	// Requests that wait elsewhere have to move. But the announcement may be out of
-	// date, and leaving a live leader would cost them their places. So ask it first.
+	// Requests that wait at another server have to move. But the announcement may be out of
+	// date, and leaving a live leader would cost them their positions in the queues. So that
+	// server gets a probe, and its connection ends only if it redirects or does not answer.
 	for _, cn := range p.openConns() {
 		if latest := cn.latestCall(); cn.node != n && cn.features.extended && latest.number > 0 {
 			cl := cn.send(probe(latest.request.keys))

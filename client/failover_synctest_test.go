@@ -37,7 +37,7 @@ func TestAWaiterLeavesAVanishedLeaderWhenAnotherIsAnnounced(t *testing.T) {
 	})
 }
 
-func TestAnOutdatedAnnouncementCostsNoPlace(t *testing.T) {
+func TestAnOutdatedAnnouncementCostsNoPosition(t *testing.T) {
 	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) {
 			r := s.want(opQ)

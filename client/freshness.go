@@ -16,9 +16,10 @@ func probe(keys []string) request {
 
 // freshnessTicker says when to send probes while r waits; nil means never.
 //
-// A grant may be as old as its request, and protocol version 3 has no renewal that
-// could refresh it. But a server answers in the order in which it decides, so a
-// grant is no older than the last probe that was answered before it.
+// The client must assume that a lease began when its request was sent, so after a long wait
+// nothing would be left of it, and wire 3 has no renewal that could refresh it. But a server
+// answers in the order in which it decides, so a grant is no older than the last probe that
+// was answered before it.
 func freshnessTicker(cn *conn, r *request) <-chan time.Time {
 	if cn.features.renewal || r.wait == 0 {
 		return nil

@@ -48,7 +48,7 @@ func answerChallenge(nc net.Conn, secret []byte) (extended bool, err error) {
 	}
 }
 
-// HandshakeWire3 is Handshake for protocol version 3. It waits for the server's
+// HandshakeWire3 is Handshake for wire 3. It waits for the server's
 // answer, and returns ErrAuth if the client is rejected. Before sending anything,
 // it calls expected with the server's greeting; an error from expected aborts the
 // handshake.
@@ -59,7 +59,7 @@ func HandshakeWire3(nc net.Conn, secret []byte, f *wire3.Fingerprint, expected f
 	}
 	var hello wire3.Hello
 	if _, ok := wire3.ParseHello(b, &hello); !ok {
-		return fmt.Errorf("%w: unexpected server greeting %q; protocol version 3 uses a separate port", ErrProtocol, b)
+		return fmt.Errorf("%w: unexpected server greeting %q; wire 3 uses a separate port", ErrProtocol, b)
 	}
 	if err := expected(&hello); err != nil {
 		return err

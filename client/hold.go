@@ -46,7 +46,7 @@ func (l *Lock) renewDuring(ctx context.Context, work func(context.Context) error
 	defer stopRenewing()
 	defer cancel(nil)
 	background.Go(func() { l.keepRenewing(working) })
-	background.Go(func() { // apart from the renewals, one of which may be waiting for a server
+	background.Go(func() { // a goroutine of its own, because a renewal may be waiting for a server
 		select {
 		case <-l.Lost():
 			cancel(ErrLost)
@@ -68,7 +68,8 @@ func (l *Lock) keepRenewing(ctx context.Context) {
 		case <-time.After(min(pause, suspendCheck)):
 		}
 		retryAt := time.Now().Add(renewalRetry(l.lease.duration))
-		if pause = l.lease.untilRenewal(); pause <= 0 && l.Keep(ctx) != nil {
+		pause = l.lease.untilRenewal()
+		if pause <= 0 && l.Keep(ctx) != nil {
 			pause = time.Until(retryAt)
 		}
 	}

@@ -22,13 +22,13 @@ const (
 type leaseTracker struct {
 	now      func() time.Duration
 	duration time.Duration
-	lost     chan struct{}
+	lost     chan struct{} // closed exactly when ending leaves notEnded
 
 	mu      sync.Mutex
-	until   time.Duration // by the client's clock
+	until   time.Duration // by the client's clock; never decreases
 	timer   *time.Timer   // calls check
-	ending  ending
-	failure error // of the latest renewal; nil if that succeeded
+	ending  ending        // never goes back to notEnded
+	failure error         // of the latest renewal; nil if that succeeded
 }
 
 // trackLease tracks a lease that began at since or later.
@@ -84,6 +84,8 @@ func renewalRetry(lease time.Duration) time.Duration {
 	return min(max(lease/100, backoffMin/2), backoffMax)
 }
 
+// check ends a lease that has run out. It wakes up at least every suspendCheck, because Go's
+// timers stand still while the machine is suspended, and the lease does not.
 func (t *leaseTracker) check() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -96,7 +98,8 @@ func (t *leaseTracker) check() {
 func (t *leaseTracker) end(how ending) (wasValid bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if wasValid = t.leftLocked() > 0; wasValid {
+	wasValid = t.leftLocked() > 0
+	if wasValid {
 		t.endLocked(how)
 	}
 	return wasValid

@@ -12,17 +12,19 @@ import (
 )
 
 // pool holds the connections to one list of addresses, and tracks which is the leader's.
+// Only the leader decides requests, so all of them go to the server that is presumed to
+// lead. A redirect, an announcement or a failure changes that presumption.
 type pool struct {
 	client    *Client
 	addrs     []string
-	nodes     map[string]*node
+	nodes     map[string]*node // one for each of addrs; the map never changes
 	negotiate negotiator
 	features  *features // of the best codec that negotiate can return
-	watching  sync.Once
+	watching  sync.Once // starts watch
 
 	mu            sync.Mutex
-	conns         map[*conn]struct{} // all that are open, including retired ones
-	leaderAddr    string             // the presumed leader
+	conns         map[*conn]struct{} // all whose reader runs, including retired ones
+	leaderAddr    string             // the presumed leader; always one of addrs
 	leaderChanged chan struct{}      // closed and replaced when leaderAddr changes
 }
 
@@ -32,20 +34,21 @@ type negotiator func(nc net.Conn, addr string, secret []byte) (codec, error)
 // node is one server. The pool's mu guards it.
 type node struct {
 	addr    string
-	conn    *conn // takes new requests
-	attempt *attempt
+	conn    *conn    // takes new requests, so it is never a retired one; nil if there is none
+	attempt *attempt // the dial in progress, or nil; requests share it instead of each dialling
 	// failures counts failed dials and connections since the server last decided a request.
+	// The pause before the next dial grows with it.
 	failures int
 
 	// About the latest attempt:
 	dialledAt     time.Duration
 	endpoint      string // ip:port
-	misconfigured bool
+	misconfigured bool   // it failed for a reason that waiting does not remove
 }
 
 // attempt is a dial that any number of requests wait for.
 type attempt struct {
-	skipBackoff func()
+	skipBackoff func()        // ends the pause before the dial
 	done        chan struct{} // closed when conn or err is set
 	conn        *conn
 	err         error
@@ -68,9 +71,9 @@ func newPool(c *Client, addrs []string, negotiate negotiator, best *features) (*
 	}, nil
 }
 
-// connection returns the connection to the presumed leader. It dials, after at most
-// maxBackoff, if there is none or only stale. A failure moves on to the next server,
-// so calling it again is the way to search.
+// connection returns the connection to the presumed leader. It dials if there is none, or
+// if it is the one that the caller passes as stale, and pauses for at most maxBackoff first.
+// A failure makes the next server the presumed leader, so callers search by calling again.
 func (p *pool) connection(ctx context.Context, stale *conn, maxBackoff time.Duration) (*conn, error) {
 	for {
 		p.mu.Lock()
@@ -100,7 +103,9 @@ func (p *pool) startDial(n *node) *attempt {
 	if n.attempt != nil {
 		return n.attempt
 	}
-	if n.conn != nil { // checking for an upgrade: no backoff, and the same IP address
+	if n.conn != nil {
+		// The server works, and is dialled only to see whether it has been upgraded. Earlier
+		// failures would delay that, and send the dial to another IP address of its name.
 		n.failures = 0
 	}
 	pause, skip := context.WithTimeout(p.client.online, backoff(n.failures))
@@ -122,7 +127,8 @@ func (p *pool) startDial(n *node) *attempt {
 func (p *pool) finishDial(n *node, cn *conn, err error) (used bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if used = err == nil && (n.conn == nil || cn.features.extended); used {
+	used = err == nil && (n.conn == nil || cn.features.extended)
+	if used {
 		n.conn = cn
 		p.start(cn)
 	}
@@ -170,8 +176,9 @@ func (p *pool) openConns() []*conn {
 	return slices.Collect(maps.Keys(p.conns))
 }
 
-// dropConn stops sending new requests to cn. answered says whether its server has
-// decided any.
+// dropConn stops sending new requests to cn. answered says whether its server has decided
+// any. Unless the client gave cn up by choice (errRetired), the server counts as failed, and
+// requests go to the leader that it named, or else to the next address.
 func (p *pool) dropConn(cn *conn, cause error, answered bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -204,7 +211,8 @@ func (p *pool) tryNextServer(failed string) {
 	}
 }
 
-// setLeader requires mu.
+// setLeader also wakes the requests that wait for a dial to another server. The caller
+// holds mu.
 func (p *pool) setLeader(addr string) {
 	if addr != p.leaderAddr {
 		close(p.leaderChanged)

@@ -70,9 +70,10 @@ func (p *pool) openAny(ctx context.Context, n *node) (*conn, error) {
 	return cn, nil
 }
 
-// decisive keeps only the errors of one IP version if all its endpoints are
-// misconfigured. Those of the other are normally the same machines: a server at
-// "localhost" is not going to appear at ::1 with a better certificate.
+// decisive keeps only the errors of one IP version if all its endpoints are misconfigured,
+// so that Dial gives up at once instead of waiting for those of the other version. They are
+// normally the same machines: a server with a bad certificate at 127.0.0.1 is not going to
+// appear at ::1 with a better one.
 func decisive(endpoints []string, each dial.Errors) dial.Errors {
 	byVersion := map[bool]dial.Errors{}
 	for i, endpoint := range endpoints {

@@ -86,7 +86,7 @@ func TestCloseOverTLSLeavesTheQueue(t *testing.T) {
 	}
 }
 
-func TestTLSThatCanNotBe(t *testing.T) {
+func TestDialExplainsATLSMismatch(t *testing.T) {
 	t.Parallel()
 	running := server.running()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
@@ -107,7 +107,7 @@ func TestTLSThatCanNotBe(t *testing.T) {
 	}
 }
 
-func TestNoServerIsListening(t *testing.T) {
+func TestDialIsUnavailableIfNoServerListens(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
@@ -122,7 +122,7 @@ func TestNoServerIsListening(t *testing.T) {
 }
 
 // A browser's port, and what else answers by mistake.
-func TestTheHTTPSideIsNoLockServer(t *testing.T) {
+func TestDialRefusesTheHTTPPort(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()

@@ -7,17 +7,18 @@ import (
 	"ticketing/proto"
 )
 
-// A retired connection gets no new requests. Once no caller waits for those it has, it
-// closes its sending side. The server then takes its acquires out of their queues,
-// sends the answers that it still owes, and closes. Without extended requests, that
-// is the only way to leave a queue.
+// This file decides when a connection retires, which means that it gets no new requests,
+// and when it begins to linger, which means that it closes its sending side and only reads
+// the answers that are still due. The comment on conn describes the whole life.
 
 // callCounts counts the unanswered calls of a connection.
+// Invariant: wanted + abandonedAcquires <= open.
 type callCounts struct {
-	open   int
-	wanted int // a caller waits for the answer
-	// abandonedAcquires could not be withdrawn. The last of their waits ends at
-	// lastAbandonedUntil, by the client's clock.
+	open   int // all of them
+	wanted int // those whose answer a caller waits for
+	// abandonedAcquires are the acquires that no caller waits for, but that stay in their
+	// queues because the server cannot withdraw them. The last of their waits ends no later
+	// than lastAbandonedUntil, by the client's clock, which means nothing if there are none.
 	abandonedAcquires  int
 	lastAbandonedUntil time.Duration
 }
@@ -50,8 +51,10 @@ func (c *conn) abandon(cl *call) {
 	c.retireIfAbandoned()
 }
 
-// retireIfAbandoned gives up a connection that has too many abandoned acquires, or
-// nothing else. The caller holds mu.
+// retireIfAbandoned gets abandoned acquires out of their queues, where they use up the
+// server's limit on waiters and delay others. That costs a new connection, so it is done
+// only if there are very many, or if they would stay long and no caller waits here.
+// The caller holds mu.
 func (c *conn) retireIfAbandoned() {
 	onlyAbandoned := c.wanted == 0 && c.abandonedAcquires > 0
 	if c.abandonedAcquires > abandonedMax || onlyAbandoned && c.lastAbandonedUntil-c.pool.client.now() > abandonedStay {
@@ -69,7 +72,8 @@ func (c *conn) retire(cause error) {
 	}
 }
 
-// closeWriteIfIdle requires mu.
+// closeWriteIfIdle makes a retired connection linger once no caller waits for an answer on
+// it. The caller holds mu.
 func (c *conn) closeWriteIfIdle() {
 	if c.retired && c.wanted == 0 && c.linger == nil && c.cause == nil {
 		c.linger = time.AfterFunc(lingerTime, func() { c.end(errRetired) })
@@ -78,6 +82,7 @@ func (c *conn) closeWriteIfIdle() {
 }
 
 // drain retires the connection if it has abandoned calls, and reports whether it has.
+// Client.Close then waits for its end, so that a grant to one of them is still released.
 func (c *conn) drain() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -89,8 +94,9 @@ func (c *conn) drain() bool {
 	return true
 }
 
-// suspectServer gives up on cl, and sends new requests elsewhere. Acquires that
-// wait here keep their places unless cl stays unanswered for grace.
+// suspectServer gives up on cl, a renewal that cannot wait any longer, and sends new requests
+// to another server. This one may only be slow, so the connection ends only if cl stays
+// unanswered for grace. Until then, acquires that wait here keep their positions.
 func (c *conn) suspectServer(cl *call, grace time.Duration) {
 	c.mu.Lock()
 	c.retire(errSilent)
@@ -100,8 +106,8 @@ func (c *conn) suspectServer(cl *call, grace time.Duration) {
 	c.pool.client.workers.Go(func() { c.awaitOrEnd(context.Background(), cl, grace) })
 }
 
-// awaitOrEnd reports whether cl is decided within limit and before ctx is done. If
-// the server stays silent, it ends the connection.
+// awaitOrEnd reports whether the server decides cl within limit and before ctx is done. If
+// cl is still unanswered then, it ends the connection, so that its other calls move on.
 func (c *conn) awaitOrEnd(ctx context.Context, cl *call, limit time.Duration) bool {
 	select {
 	case <-cl.done:

@@ -11,7 +11,7 @@ import (
 	"ticketing/proto"
 )
 
-// ask is do for a request that is a whole call of the Client.
+// ask is do for a public method that sends just one request. Close cancels it and waits for it.
 func (p *pool) ask(ctx context.Context, r request) (answer, error) {
 	ctx, end, err := p.client.beginCall(ctx)
 	if err != nil {
@@ -78,8 +78,9 @@ func (p *pool) connectionFor(ctx context.Context, r *request) (*conn, error) {
 		p.checkForUpgrade(cn.node)
 		return cn, nil
 	}
-	// The handshake may predate an upgrade, or come from a member that lags behind.
-	// Only a new connection to a node that has proved to be the leader can tell.
+	// r needs extended requests, which this connection's handshake did not offer. It is too
+	// early for ErrUnsupported: the handshake may predate an upgrade, or come from a member that
+	// lags behind. So find the leader with a probe, which only it answers, and dial it anew.
 	if _, err := p.try(ctx, cn, new(probe(r.keys))); err != nil {
 		return nil, err
 	}
@@ -92,8 +93,9 @@ func (p *pool) connectionFor(ctx context.Context, r *request) (*conn, error) {
 
 // try sends r once and waits for the answer.
 //
-// An extended acquire gets an error only if its connection or ctx has ended. So the
-// next try uses another connection, and no answer to this one can be mistaken for it.
+// All tries of an extended acquire have the same id, so their answers look alike. But such a
+// try fails only if its connection or ctx has ended. The next one therefore uses another
+// connection, and a late answer to this one cannot be mistaken for the answer to that.
 func (p *pool) try(ctx context.Context, cn *conn, r *request) (answer, error) {
 	if r.op == proto.OpAcquire && ctx.Err() != nil {
 		return answer{}, ctx.Err()
@@ -112,7 +114,7 @@ func (p *pool) try(ctx context.Context, cn *conn, r *request) (answer, error) {
 				cn.suspectServer(cl, grace)
 				return answer{}, abortedError{cause: errSilent, unknown: true}
 			}
-			cn.end(errSilent)
+			cn.end(errSilent) // fails cl, which the next turn of the loop returns
 		case <-ctx.Done():
 			p.cancel(cn, cl, r)
 			return answer{}, abortedError{cause: ctx.Err(), unknown: r.op != proto.OpAcquire && !r.probe}
@@ -126,14 +128,16 @@ func (p *pool) send(ctx context.Context, cn *conn, r *request) *call {
 	if !cn.repeatable(r) {
 		return cn.send(*r)
 	}
-	if r.tries == math.MaxUint16 {
+	if r.tries == math.MaxUint16 { // the number would wrap around, so begin again with a new id
 		p.withdraw(r, cn)
 	}
 	if r.tries == 0 {
-		r.id = rand.Uint64() // it must be secret, and servers list the owner of an A frame
+		// Whoever knows the id can withdraw the acquire or take over its grant. So it must
+		// differ from that of an earlier plain try, which servers show in their listings.
+		r.id = rand.Uint64()
 	}
 	cl := cn.send(*r)
-	if cl.number > 0 {
+	if cl.number > 0 { // it was queued, so the server may see it
 		r.tries++
 	}
 	return cl

@@ -208,7 +208,7 @@ func TestAnAcquireReportsAnUnknownOutcome(t *testing.T) {
 
 // M is the answer to one request. Alone on its connection, a release that got it
 // has certainly not taken effect.
-func TestAReleaseThatWasOnlyRedirectedIsNotOpen(t *testing.T) {
+func TestARedirectedReleaseHasAKnownOutcome(t *testing.T) {
 	withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) {
 			s.want(proto.OpRelease)
@@ -248,7 +248,7 @@ func TestAnUnansweredRequestEnds(t *testing.T) {
 
 // However many requests wait for a server that is down, it is dialled at the
 // pace of one.
-func TestManyRequestsDialAsOne(t *testing.T) {
+func TestConcurrentRequestsShareOneDial(t *testing.T) {
 	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		var all sync.WaitGroup
 		for range 500 {
@@ -262,7 +262,7 @@ func TestManyRequestsDialAsOne(t *testing.T) {
 }
 
 // Two nodes that each name the other as the leader are not asked in a frenzy.
-func TestNodesThatPointAtEachOtherAreAskedSlowly(t *testing.T) {
+func TestARedirectLoopBacksOff(t *testing.T) {
 	withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		point := func(to string) func(*session) {
 			return func(s *session) { s.want(proto.OpRelease); s.send(proto.AppendMoved(nil, to)); s.wantEnd() }
@@ -383,7 +383,7 @@ func TestAServerIsNotSilentWhileItIsAsked(t *testing.T) {
 }
 
 // The renewal of a short lease soon moves to another server. Its old connection stays
-// open for the full answerTime, so that waiters on it keep their places.
+// open for the full answerTime, so that waiters on it keep their positions.
 func TestALateRenewalEndsNoOtherWait(t *testing.T) {
 	for name, late := range map[string]time.Duration{"late": answerTime / 2, "never": time.Hour} {
 		t.Run(name, func(t *testing.T) {

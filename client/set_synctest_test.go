@@ -16,7 +16,7 @@ import (
 
 var testFingerprint = strings.Repeat("ab", 32)
 
-// withEnv3 is withEnv with version 3 servers at addrs: a cluster or a standalone server.
+// withEnv3 is withEnv with wire 3 servers at addrs: a cluster or a standalone server.
 func withEnv3(t *testing.T, addrs []string, test func(t *testing.T, env *testEnv)) {
 	fingerprint := testFingerprint
 	if len(addrs) == 1 {
@@ -150,7 +150,7 @@ func TestASetOfOneIsAKey(t *testing.T) {
 	})
 }
 
-func TestWhatIsNoSetIsNotSent(t *testing.T) {
+func TestAnInvalidSetIsNotSent(t *testing.T) {
 	withEnv3(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		many := strings.Split("a b c d e f g h i j k l m n o p q", " ")
 		for _, keys := range [][]string{nil, {}, {"a", "a"}, {"a b", "c"}, {"", "c"}, many} {
@@ -235,7 +235,7 @@ func TestASetGoesToTheSlotThatLeads(t *testing.T) {
 	})
 }
 
-func TestALeaderThatIsNamedUnaskedIsAimedAt(t *testing.T) {
+func TestSetsGoToAnAnnouncedLeader(t *testing.T) {
 	withEnv3(t, []string{"a:1", "b:1", "c:1"}, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) {
 			s.send(wire3.AppendAcquiredSet(wire3.AppendLeader(nil, 1), s.want3(wire3.OpAcquireSet).ID, 5))
@@ -308,7 +308,7 @@ func TestAnIndeterminateSetIsAskedForAgain(t *testing.T) {
 
 // While it waits, the client asks for what has no effect and is decided at once: the
 // grant is no older than the last of those that was answered before it.
-func TestAGrantAfterALongWaitIsBelievedInForNearlyAllOfItsLease(t *testing.T) {
+func TestASetKeepsNearlyAllOfItsLeaseAfterALongWait(t *testing.T) {
 	withEnv3(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) {
 			r := s.want3(wire3.OpAcquireSet)
@@ -413,7 +413,7 @@ func TestTheServerOnWire3MustBeTheOneThatWasMeant(t *testing.T) {
 		answer   byte
 		want     error
 	}{
-		"protocol version 2":  {[]byte("sha256 AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA\n"), 0, ErrProtocol},
+		"wire 2":              {[]byte("sha256 AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA\n"), 0, ErrProtocol},
 		"another slot":        {wire3.AppendHello(nil, &wire3.Hello{Mode: wire3.Cluster, Slot: 1}), 1, ErrProtocol},
 		"a standalone server": {wire3.AppendHello(nil, &wire3.Hello{Mode: wire3.Single, Slot: wire3.NoSlot}), 1, ErrProtocol},
 		"a wrong secret":      {wire3.AppendHello(nil, &wire3.Hello{Mode: wire3.Cluster}), wire3.Refused, ErrAuth},

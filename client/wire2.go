@@ -9,14 +9,14 @@ import (
 	"ticketing/proto"
 )
 
-// wire2Codec is protocol version 2, with or without the extended requests.
+// wire2Codec speaks wire 2, with or without the extended requests.
 type wire2Codec struct{ extended bool }
 
 var (
 	basicFeatures = features{
 		keepAlives: true, renewal: true,
 		unit: time.Second, maxWait: math.MaxUint16 * time.Second, maxLease: math.MaxUint16 * time.Second,
-		remedy: "requires rules version 3 on the server: install the current ticketd, then run `ticket upgrade`",
+		remedy: "requires rules 3 on the server: install the current ticketd, then run `ticket upgrade`",
 	}
 	extendedFeatures = features{
 		keepAlives: true, renewal: true, sets: true, extended: true,

@@ -13,12 +13,14 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// WithWire3 sends key sets over protocol version 3, which only older servers require.
+// WithWire3 sends key sets over wire 3, the second TCP protocol, which only older servers
+// require.
+//
 // Such sets cannot be renewed (Hold only watches their lease) or shared, durations
 // are whole seconds, and the lease is at most 250 s. A wait of more than 255 s is
 // split into several requests, each of which starts at the back of the queues.
 //
-// addrs are the servers' addresses (host:port) for that version. For a cluster, list
+// addrs are the servers' addresses (host:port) for wire 3. For a cluster, list
 // all members in the order of their node numbers. WithSecret and WithTLS apply too.
 //
 // fingerprint identifies the cluster, and the Client talks to no other. It is the
@@ -44,10 +46,10 @@ func (o *wire3Option) newPool(c *Client) (*pool, error) {
 
 var wire3Features = features{
 	sets: true, unit: time.Second, maxWait: math.MaxUint8 * time.Second, maxLease: wire3.LeaseMaxSeconds * time.Second,
-	remedy: "is not possible in protocol version 3: leave out WithWire3",
+	remedy: "is not possible in wire 3: leave out WithWire3",
 }
 
-// wire3Codec is protocol version 3.
+// wire3Codec speaks wire 3.
 type wire3Codec struct {
 	addrs       []string // in the order of the members
 	mode        wire3.Mode
@@ -63,7 +65,8 @@ func parseFingerprint(text string) (mode wire3.Mode, f wire3.Fingerprint, err er
 	if err != nil || len(b) != len(f) {
 		return 0, f, fmt.Errorf("%w: fingerprint %q must be %d hexadecimal digits", ErrArgument, text, 2*len(f))
 	}
-	if f = wire3.Fingerprint(b); f == wire3.SingleFingerprint() {
+	f = wire3.Fingerprint(b)
+	if f == wire3.SingleFingerprint() {
 		return wire3.Single, f, nil
 	}
 	return wire3.Cluster, f, nil
@@ -77,15 +80,15 @@ func (c *wire3Codec) negotiate(nc net.Conn, addr string, secret []byte) (codec, 
 
 // expected checks that the server at addr is the member that was meant.
 func (c *wire3Codec) expected(h *wire3.Hello, addr string) error {
-	place := slices.Index(c.addrs, addr)
+	index := slices.Index(c.addrs, addr)
 	switch {
 	case h.Mode != c.mode && c.mode == wire3.Single:
 		return fmt.Errorf("%w: %s belongs to a cluster: its fingerprint is required", ErrProtocol, addr)
 	case h.Mode != c.mode:
 		return fmt.Errorf("%w: %s is a standalone server, but a cluster fingerprint was given", ErrProtocol, addr)
-	case c.mode == wire3.Cluster && int(h.Slot) != place:
+	case c.mode == wire3.Cluster && int(h.Slot) != index:
 		return fmt.Errorf("%w: %s is node %d but is listed at position %d: list the addresses in the order of the node numbers",
-			ErrProtocol, addr, h.Slot+1, place+1)
+			ErrProtocol, addr, h.Slot+1, index+1)
 	}
 	return nil
 }

@@ -227,7 +227,8 @@ func (d *planner) fault(k Kind, window span) Fault {
 		if k == KindSilentHop && d.IntN(2) == 0 {
 			f.Shape = AllLinks // no majority is left unless members dial again
 		}
-		if f.AtLeader = f.Shape.atLeader(); !f.AtLeader && f.Shape != AllLinks {
+		f.AtLeader = f.Shape.atLeader()
+		if !f.AtLeader && f.Shape != AllLinks {
 			f.Nodes = d.some(1)
 		}
 		if k == KindSlowLinks {

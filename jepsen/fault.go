@@ -23,7 +23,7 @@ type Fault struct {
 	Stall    time.Duration // of the disks, before the power goes; of several not that of the leader
 	Rate     float64       // of a clock, 1 being right
 	Jump     time.Duration // of a clock at From: forward; of the wall clock: to either side
-	// Client is the place among the clients at work, from 0. From equal to Until:
+	// Client is the index among the clients at work, from 0. From equal to Until:
 	// its connection is reset. Else nothing is read or sent on it meanwhile.
 	Client int
 	Seed   uint64 // chooses the follower and the byte to corrupt

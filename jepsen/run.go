@@ -82,7 +82,7 @@ func possibleWorkloads(o Options, rules uint32) ([]string, error) {
 	if rules >= 3 || len(others) == len(o.Workloads) {
 		return o.Workloads, nil
 	}
-	const why = "the workload " + workload.Sharing + " requires rules version 3"
+	const why = "the workload " + workload.Sharing + " requires rules 3"
 	if len(others) == 0 {
 		return nil, errors.New(why)
 	}

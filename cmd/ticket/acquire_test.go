@@ -74,7 +74,7 @@ func TestAnAcquireWaitsItsTurn(t *testing.T) {
 	}
 }
 
-func TestNoServerIsNotAcquired(t *testing.T) {
+func TestAcquireFailsWithoutAServer(t *testing.T) {
 	t.Parallel()
 	s := &cluster.Server{Addr: refusingAddr(t), HTTP: refusingAddr(t)}
 	_, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s"), exitNotAcquired)
@@ -191,7 +191,7 @@ func TestTicketOverTLS(t *testing.T) {
 	}
 }
 
-func TestAKeyIsReleasedInItsHoldersPlace(t *testing.T) {
+func TestAKeyIsReleasedOnBehalfOfItsHolder(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	take(t, s, "k", time.Second, time.Minute)

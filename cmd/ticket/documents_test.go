@@ -62,7 +62,7 @@ func documentedExamples(t *testing.T) []example {
 }
 
 // Every block in a runnable language is marked as run or as about another product. make
-// interop runs Python and Rust (run3: protocol version 3), and TestGoExamples runs Go.
+// interop runs Python and Rust (run3: wire 3), and TestGoExamples runs Go.
 func TestExamplesAreMarked(t *testing.T) {
 	for _, e := range documentedExamples(t) {
 		switch e.language {

@@ -39,7 +39,7 @@ type globals struct {
 	Addr           []string `default:"127.0.0.1:5225" placeholder:"HOST:PORT" help:"Address of the server, or of all cluster members, separated by commas (default ${default})."`
 	HTTP           []string `name:"http" placeholder:"URL" help:"HTTP addresses for the administrative commands, as URLs or HOST:PORT, separated by commas. Without it, port 5280 of the hosts in --addr (default 127.0.0.1:5280)."`
 	AuthTokenFile  string   `type:"path" placeholder:"FILE" help:"File with the client secret: its first line that is not a # comment. Also used for --http if the server has a rights file (default: none)."`
-	AdminTokenFile string   `type:"path" placeholder:"FILE" help:"File with the admin token for --http: its first line that is not a # comment (default: none)."`
+	AdminTokenFile string   `type:"path" placeholder:"FILE" help:"File with the admin secret for --http: its first line that is not a # comment (default: none)."`
 	TLS            bool     `name:"tls" help:"Connect to --addr over TLS."`
 	TLSCA          string   `name:"tls-ca" type:"path" placeholder:"FILE" help:"PEM file with the CA certificates that --tls trusts (default: the system's)."`
 	JSON           bool     `name:"json" help:"Print JSON: results on standard output, errors on standard error."`

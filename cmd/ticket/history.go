@@ -71,7 +71,7 @@ func (a *adminClient) whyNoHistory(server url.URL) string {
 	return "only recent locks that expired, were forced, or were held or waited for longer than a second are kept"
 }
 
-// suggestUpgrade explains the 404 of a route that the first release lacks.
+// suggestUpgrade explains the 404 of a route that release 1.0.0 lacks.
 func suggestUpgrade(err error) error {
 	if response, _ := errors.AsType[api.ResponseError](err); response.Code == http.StatusNotFound {
 		return fmt.Errorf("%w; this command needs a newer ticketd", err)

@@ -46,7 +46,7 @@ func TestWatchAndHistoryShowAForcedRelease(t *testing.T) {
 	wantCode(t, ticket(t, s, "history", "k", "--limit=0"), exitUsage)
 }
 
-func TestStatusShowsKeptPlaces(t *testing.T) {
+func TestStatusShowsKeptPositions(t *testing.T) {
 	var s serverStatus
 	err := json.Unmarshal([]byte(`{"places": {"detached": 1, "kept_total": 9, "resumed_total": 6, "given_up_total": 2}}`), &s)
 	if got := s.details().render(false); err != nil || !strings.Contains(got, "1 detached now; 9 kept, 6 resumed, 2 given up") {

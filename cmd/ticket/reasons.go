@@ -61,7 +61,7 @@ func diagnose(err error) (reason, advice string) {
 	case response.TakesClientSecrets:
 		return reasonRefused, "pass --auth-token-file (and --http, for another machine), or --admin-token-file"
 	case response.Code == http.StatusUnauthorized:
-		return reasonRefused, "pass the server's admin token with --admin-token-file"
+		return reasonRefused, "pass the server's admin secret with --admin-token-file"
 	case response.Code == http.StatusMisdirectedRequest:
 		return reasonUnreachable, ""
 	case errors.Is(err, client.ErrBusy), errors.Is(err, client.ErrNotHeld), errors.Is(err, client.ErrUnsupported), response.Code/100 == 4:

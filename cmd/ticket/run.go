@@ -142,7 +142,8 @@ func (h *holder) releaseAndCheck() {
 		return
 	}
 	err := release(h.lock)
-	if h.result.Lost = errors.Is(err, client.ErrNotHeld) && !errors.Is(err, client.ErrUnknownOutcome); !h.result.Lost {
+	h.result.Lost = errors.Is(err, client.ErrNotHeld) && !errors.Is(err, client.ErrUnknownOutcome)
+	if !h.result.Lost {
 		h.warning = err
 	}
 }

@@ -31,7 +31,7 @@ type serverStatus struct {
 		Active, Newest int
 		WaitingFor     string `json:"waiting_for"`
 	}
-	Places       *api.Places // nil from the first release
+	Places       *api.Places // nil from release 1.0.0
 	SurvivesLoss *bool       `json:"survives_loss"` // nil from releases 1.0.0 and 1.1.0
 
 	// hasUncheckedDisk is set by askUnreported if some member does not check its own disk.
@@ -148,7 +148,7 @@ func (s *serverStatus) details() *table {
 	add("version", s.Version)
 	if r := s.Rules; r.WaitingFor != "" {
 		add("rules", fmt.Sprintf("version %d; the switch to version %d is waiting for %s", r.Active, r.Newest, r.WaitingFor))
-	} else if r.Active != 0 { // the first release does not report it
+	} else if r.Active != 0 { // release 1.0.0 does not report it
 		add("rules", fmt.Sprint("version ", r.Active))
 	}
 	add("uptime", time.Duration(s.UptimeS)*time.Second)

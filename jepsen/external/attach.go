@@ -43,7 +43,7 @@ func ParseMembers(list string) ([]Member, error) {
 		case n < 1 || n > len(members) || members[n-1].HTTP != "":
 			return nil, fmt.Errorf("%q: use each number from 1 to %d once", item, len(members))
 		case both != strings.Contains(items[0], "/"):
-			return nil, errors.New("give a version 3 address for all members or for none")
+			return nil, errors.New("give a wire 3 address for all members or for none")
 		}
 		members[n-1] = Member{HTTP: web, Wire3: wire3}
 	}

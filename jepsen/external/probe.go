@@ -50,7 +50,7 @@ func withConn(ctx context.Context, addr string, use func(net.Conn) error) error 
 	return nil
 }
 
-// logIn releases a token that is never granted, because version 2 does not acknowledge
+// logIn releases a token that is never granted, because wire 2 does not acknowledge
 // a correct secret.
 func logIn(conn net.Conn, secret []byte) error {
 	if err := client.Handshake(conn, secret); err != nil {

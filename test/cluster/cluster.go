@@ -23,7 +23,7 @@ type Options struct {
 	Dirs    []string // or into these, one per node
 	Logs    string   // a directory for the complete logs; empty: only their tails are kept
 	TLS     bool     // nodes also have an address for TLS clients
-	Wire3   bool     // nodes also have an address for protocol version 3
+	Wire3   bool     // nodes also have an address for wire 3
 	// Commands, one per node, replace Program, Args and Env.
 	Commands []Command
 	// ProxyAddrs are the addresses that members dial, if a proxy is in front of each.
@@ -161,7 +161,7 @@ func (c *Cluster) Addrs() []string { return c.each(func(n *node) string { return
 // AddrsTLS are the addresses for TLS clients; see Options.TLS.
 func (c *Cluster) AddrsTLS() []string { return c.each(func(n *node) string { return n.tls }) }
 
-// AddrsWire3 are the addresses for protocol version 3; see Options.Wire3.
+// AddrsWire3 are the addresses for wire 3; see Options.Wire3.
 func (c *Cluster) AddrsWire3() []string { return c.each(func(n *node) string { return n.wire3 }) }
 
 func (c *Cluster) each(field func(*node) string) (values []string) {

@@ -69,7 +69,8 @@ func (l *Log) endLine() {
 }
 
 func (l *Log) keep(b []byte) {
-	if l.text = append(l.text, b...); len(l.text) > 2*logKeptBytes {
+	l.text = append(l.text, b...)
+	if len(l.text) > 2*logKeptBytes {
 		l.text = bytes.Clone(lastLines(l.text, logKeptBytes))
 	}
 	if l.File == "" {

@@ -112,7 +112,7 @@ func (c *Cluster) Dial(ctx context.Context, number int) (net.Conn, error) {
 	return n.dial(ctx, "tcp", n.client)
 }
 
-// DialWire3 is Dial for protocol version 3.
+// DialWire3 is Dial for wire 3.
 func (c *Cluster) DialWire3(ctx context.Context, number int) (net.Conn, error) {
 	n := c.nodes[number-1]
 	return n.dial(ctx, "tcp", n.wire3)

@@ -82,7 +82,8 @@ func (o *output) Write(b []byte) (int, error) {
 		if !whole {
 			return len(b), nil
 		}
-		if o.begun = rest; o.isReady(string(line)) {
+		o.begun = rest
+		if o.isReady(string(line)) {
 			o.isReady, o.begun = nil, nil
 			close(o.p.ready)
 			return len(b), nil
@@ -191,7 +192,8 @@ func Run(program string, args ...string) (string, error) { return run(exec.Comma
 
 func run(cmd *exec.Cmd) (string, error) {
 	out, err := cmd.CombinedOutput()
-	if out = bytes.TrimSpace(out); err != nil {
+	out = bytes.TrimSpace(out)
+	if err != nil {
 		return "", fmt.Errorf("%v: %w: %s", cmd, err, out)
 	}
 	return string(out), nil

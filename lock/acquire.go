@@ -5,8 +5,8 @@ import "math"
 // acquire decides an acquire: first by the state of its keys, then by its wait, then
 // by the caps.
 //
-// Its predecessor, if not 0, is a detached waiter that stood for the same client. The
-// acquire takes over that position, and no cap applies to it.
+// Its predecessor, if not 0, is a detached waiter of the same client. The acquire takes over
+// that position. No cap applies to it, or a change of leader could cost a client its turn.
 func (t *Table) acquire(c *command, predecessor waiterID) {
 	a := attempt{command: c, arrival: math.MaxUint64, since: t.now}
 	if predecessor != 0 {
@@ -54,9 +54,10 @@ type access uint8
 const (
 	blocked  access = iota
 	open            // it has room, and nobody waits ahead
-	takeOver        // once its expired holders are ended
+	takeOver        // it can, once the key's expired holders are ended
 )
 
+// assess looks up the keys of a, and notes for each whether a can have it now.
 func (t *Table) assess(a *attempt) {
 	a.available = true
 	for i := range a.found() {
@@ -68,8 +69,9 @@ func (t *Table) assess(a *attempt) {
 	}
 }
 
-// accessTo applies the rule to one key. Only a standalone server ends expired holders
-// on the spot; in a cluster they hold until the leader's Expire.
+// accessTo reports whether a can have one key now: it must have room, and nobody may wait
+// ahead. Only a standalone server ends expired holders on the spot; in a cluster they hold
+// until the leader's Expire.
 func (t *Table) accessTo(key keyID, a *attempt) access {
 	front := t.front(key)
 	switch {
@@ -85,7 +87,8 @@ func (t *Table) accessTo(key keyID, a *attempt) access {
 	return blocked
 }
 
-// triesOnce reports whether an acquire does not wait. Only A can mean "no limit" by wait 0.
+// triesOnce reports whether an acquire must be refused rather than wait. That is what wait 0
+// means, except in an A under WaitZeroBlocks, where it means to wait without limit.
 func (t *Table) triesOnce(c *command) bool {
 	return c.wait == 0 && (c.op != opAcquire || !t.settings.WaitZeroBlocks)
 }
@@ -97,11 +100,12 @@ func (t *Table) grantAtOnce(a *attempt) {
 			t.findKeys(a.command, &a.ids) // keys may have left the table with it
 		}
 	}
-	t.grant(t.applicantOf(a.command), a.since, t.addMissingKeys(a.command, a.found()))
+	t.grant(t.requesterOf(a.command), a.since, t.addMissingKeys(a.command, a.found()))
 }
 
 // detachedOfOwner returns the predecessor of an A: the first detached waiter with its
-// key and owner. The owner of a holder or of an attached waiter means nothing.
+// key and owner. Owners need not be unique, so a holder or an attached waiter with the same
+// owner may be another client, and is left alone.
 func (t *Table) detachedOfOwner(c *command) waiterID {
 	for t.Detached() > 0 && t.inGracePeriod() {
 		id := t.firstDetachedOf(ownerAtKey{c.owner, t.findKey(c, 0)})
@@ -144,7 +148,7 @@ func (t *Table) repeatWaiter(c *command, id waiterID) {
 		t.detach(id)
 		t.acquire(c, id)
 	default: // c resumes a detached waiter
-		t.observers.stats.PositionsResumed += t.placesWanted(w)
+		t.observers.stats.PositionsResumed += t.positionCount(w)
 		t.acquire(c, id)
 	}
 }
@@ -158,14 +162,14 @@ func (t *Table) repeatGrant(c *command, id grantID) {
 		t.acquire(c, 0)
 	case t.TokensLeft() == 0:
 		t.answer(Busy, c)
-	default: // a new token for the same places, with no hand-off in between
+	default: // a new token for the same keys, with no hand-off in between
 		t.endGrant(id, EndReplaced)
-		t.grant(t.applicantOf(c), t.now, t.addMissingKeys(c, t.findKeys(c, new(keyBuffer))))
+		t.grant(t.requesterOf(c), t.now, t.addMissingKeys(c, t.findKeys(c, new(keyBuffer))))
 	}
 }
 
-// supersedes reports whether c is a later try of the same request. A delayed packet
-// is not, and must not end a grant that its client relies on.
+// supersedes reports whether c is a later try of the same request. An earlier try that was
+// delayed in the network is not, and must not end a grant that its client relies on.
 func (t *Table) supersedes(c *command, earlier profileID, keys []keyID) bool {
 	p := t.profiles.At(earlier)
 	return c.try > p.try && c.limit == p.limit && t.namesExactly(c, keys)
@@ -181,8 +185,8 @@ func (t *Table) fitsWaiterCaps(a *attempt) bool {
 	return t.Waiters()+len(a.found()) <= t.settings.waiterCap()
 }
 
-// fitsKeyCap reports whether an acquire stays within the cap on places held and keys
-// reserved. A standalone server makes space by ending expired grants that nobody waits for.
+// fitsKeyCap reports whether an acquire stays within the cap on holds and reserved
+// keys. A standalone server makes space by ending expired grants that nobody waits for.
 func (t *Table) fitsKeyCap(a *attempt) bool {
 	for {
 		needed := t.spaceNeeded(a)
@@ -196,7 +200,7 @@ func (t *Table) fitsKeyCap(a *attempt) bool {
 	}
 }
 
-// spaceNeeded is how many places an acquire adds if it is granted, or else how many
+// spaceNeeded is how many holds an acquire adds if it is granted, or else how many
 // keys it reserves by waiting.
 func (t *Table) spaceNeeded(a *attempt) (n int) {
 	for i, key := range a.found() {

@@ -57,8 +57,8 @@ func (bs *bindings) firstOf(conn Conn) grantID {
 	return 0
 }
 
-// unbindAll touches no grant, however many are bound. A snapshot that is being read keeps
-// the old bindings.
+// unbindAll lets all grants outlive their connections. It replaces the bindings as a whole, so
+// it takes the same time however many there are, and an open snapshot can keep the old ones.
 func (t *Table) unbindAll() {
 	t.grants.digest -= t.bindings.digest
 	t.bindings = newBindings()

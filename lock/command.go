@@ -58,7 +58,7 @@ func AppendAcquire(b []byte, c Conn, owner uint64, wait, lease uint16, key []byt
 	return appendKey(b, key)
 }
 
-// AppendAcquireSet appends an acquire of protocol version 3; wait is in milliseconds and
+// AppendAcquireSet appends an acquire of wire 3; wait is in milliseconds and
 // lease in seconds. Like all functions that take keys, it panics unless they are 1 to
 // SetMax, in ascending order.
 func AppendAcquireSet(b []byte, c Conn, owner uint64, wait uint32, lease uint16, keys [][]byte) []byte {
@@ -86,7 +86,7 @@ func AppendRelease(b []byte, c Conn, token uint64, key []byte) []byte {
 	return appendKey(appendHead(b, opRelease, c, token), key)
 }
 
-// AppendReleaseSet appends a release of protocol version 3. owner comes back in the outcome.
+// AppendReleaseSet appends a release of wire 3. owner comes back in the outcome.
 func AppendReleaseSet(b []byte, c Conn, owner, token uint64, keys [][]byte) []byte {
 	return appendKeys(binary.BigEndian.AppendUint64(appendHead(b, opReleaseSet, c, owner), token), keys)
 }
@@ -122,7 +122,7 @@ func AppendWithdraw(b []byte, c Conn, request uint64, key []byte) []byte {
 	return appendKey(appendHead(b, opWithdraw, c, request), key)
 }
 
-// AppendIdentify appends the name of a connection, which its later acquires in this
+// AppendIdentify appends the identity of a connection, which its later acquires in this
 // leadership carry. Both texts are cut to NameMax. It needs ExtendedVersion.
 func AppendIdentify(b []byte, c Conn, address, secretName string) []byte {
 	b = binary.BigEndian.AppendUint64(append(b, opIdentify), uint64(c))

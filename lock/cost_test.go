@@ -99,7 +99,7 @@ func TestAReconnectDoesNotRestartTheSearchForDetachedWaiters(t *testing.T) {
 	batch = AppendAcquire(batch, 201, owner, 60, 60, key) // searches to the end
 	table.Apply(0, AppendAcquire(AppendDisconnect(batch, 2), 202, owner, 60, 60, key), &discard{})
 	r := table.waiters.byOwner[ownerAtKey{owner, table.keys.find(key)}]
-	if front := table.waiters.At(table.front(table.keys.find(key))); r.from != 0 || front.conn != 202 {
-		t.Errorf("the search would go on at waiter %d, and connection %d is in front", r.from, front.conn)
+	if front := table.waiters.At(table.front(table.keys.find(key))); r.cursor != 0 || front.conn != 202 {
+		t.Errorf("the search would go on at waiter %d, and connection %d is in front", r.cursor, front.conn)
 	}
 }

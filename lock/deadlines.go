@@ -32,8 +32,8 @@ func (t *Table) NextExpiry(onlyWaited bool) (Time, bool) {
 func (t *Table) AppendExpires(b []byte, now Time, onlyWaited bool, max int) (out []byte, n int) {
 	due := &t.grants.due
 	due.ids = due.ids[:0]
-	t.keys.contended.EachDue(uint64(now), func(c crowdID) bool {
-		t.eachHolder(t.keys.crowds.At(c).key, func(id grantID) bool {
+	t.keys.contended.EachDue(uint64(now), func(details keyDetailsID) bool {
+		t.eachHolder(t.keys.details.At(details).key, func(id grantID) bool {
 			if len(due.ids) >= max || t.grants.At(id).deadline() > now {
 				return false
 			}

@@ -55,8 +55,8 @@ type command struct {
 
 func (c *command) note() []byte { return c.texts[min(1, len(c.texts)):] }
 
-// name is what an opIdentify says.
-func (c *command) name() Identity {
+// identity is what an opIdentify says.
+func (c *command) identity() Identity {
 	address, end := textAt(c.texts, 0)
 	return Identity{Address: string(address), SecretName: string(c.texts[end+1:])}
 }
@@ -76,7 +76,8 @@ func (c *command) decode(b []byte) int {
 	}
 	for i, begin := uint8(0), end; i < l.texts && end > 0; i++ {
 		var text []byte
-		if text, end = textAt(b, end); end == 0 || len(text) > int(l.textMax) {
+		text, end = textAt(b, end)
+		if end == 0 || len(text) > int(l.textMax) {
 			return 0
 		}
 		c.texts = b[begin:end]
@@ -143,7 +144,8 @@ func (l *keyList) at(i int) []byte {
 // decode reads one key at b[at], or a count and that many. It returns where they end,
 // or 0 if they are not valid.
 func (l *keyList) decode(b []byte, at int, counted bool) (end int) {
-	if l.count = 1; counted {
+	l.count = 1
+	if counted {
 		if at >= len(b) || b[at] == 0 || b[at] > SetMax {
 			return 0
 		}
@@ -156,7 +158,8 @@ func (l *keyList) decode(b []byte, at int, counted bool) (end int) {
 	l.first = key
 	for i, begin := 1, end; i < l.count; i++ {
 		previous := key
-		if key, end = textAt(b, end); len(key) > KeyMax || bytes.Compare(previous, key) >= 0 {
+		key, end = textAt(b, end) // a key that is cut off is empty, and fails the comparison
+		if len(key) > KeyMax || bytes.Compare(previous, key) >= 0 {
 			return 0
 		}
 		l.others = b[begin:end]
@@ -210,8 +213,8 @@ func (c *command) exported() Command {
 	case opRenew:
 		e.LeaseMillis = uint32(c.lease / millisecond)
 	case opIdentify:
-		name := c.name()
-		e.Address, e.SecretName = name.Address, name.SecretName
+		who := c.identity()
+		e.Address, e.SecretName = who.Address, who.SecretName
 	}
 	if layouts[c.op].keys > 1 {
 		for i := range c.keys.count {

@@ -10,7 +10,7 @@ import (
 // replicas that have diverged; it is not cryptographic.
 //
 // Each record has a hash of its own, and the table keeps running sums of them. A record
-// from the old rules keeps its old hash, so an upgrade has nothing to recompute.
+// from before rules 3 keeps its old hash, so an upgrade has nothing to recompute.
 func (t *Table) Digest() uint64 {
 	t.hashNewGrants()
 	s := &t.settings
@@ -34,7 +34,7 @@ const (
 	seedWaiter         = 0xb7e151628aed2a6a
 	seedMultiKeyGrant  = 0x6a09e667f3bcc908
 	seedMultiKeyWaiter = 0xbb67ae8584caa73b
-	seedName           = 0x3c6ef372fe94f82b
+	seedIdentity       = 0x3c6ef372fe94f82b
 )
 
 func mixHash(h, v uint64) uint64 {
@@ -94,7 +94,8 @@ func (t *Table) grantDigest(g *grant, boundTo Conn) (h uint64) {
 // grantDigests returns the hash of a grant, and how much less it would be without its binding.
 func (t *Table) grantDigests(id grantID, g *grant) (whole, ofBinding uint64) {
 	boundTo := t.bindings.connOf(id)
-	if whole = t.grantDigest(g, boundTo); boundTo != 0 {
+	whole = t.grantDigest(g, boundTo)
+	if boundTo != 0 {
 		ofBinding = whole - t.grantDigest(g, 0)
 	}
 	return whole, ofBinding
@@ -106,7 +107,8 @@ func (t *Table) addToDigest(id grantID, g *grant) {
 	t.bindings.digest += ofBinding
 }
 
-// grantWillChange must be called before a grant changes or ends.
+// grantWillChange must be called before a grant changes or ends, because an open snapshot and
+// the digest both need the old record.
 func (t *Table) grantWillChange(id grantID, g *grant) {
 	if t.snapshot != nil {
 		t.snapshot.grants.willChange(id)
@@ -118,7 +120,8 @@ func (t *Table) grantWillChange(id grantID, g *grant) {
 	}
 }
 
-// grantChanged must be called once a new or changed grant is complete.
+// grantChanged must be called once a new or changed grant is complete, or the digest would
+// miss it.
 func (t *Table) grantChanged(id grantID, g *grant) {
 	if t.grants.hashed(g) {
 		t.addToDigest(id, g)
@@ -156,20 +159,20 @@ func (t *Table) waiterDigest(w *waiter) uint64 {
 	return mixAll(h, uint64(w.leaseMillis)^p.digest, w.term, uint64(w.since))
 }
 
-func nameDigest(n Identity) uint64 {
-	return mixBytes(mixBytes(mixBytes(seedName, []byte(n.Address)), []byte(n.SecretName)), []byte(n.Note))
+func identityDigest(n Identity) uint64 {
+	return mixBytes(mixBytes(mixBytes(seedIdentity, []byte(n.Address)), []byte(n.SecretName)), []byte(n.Note))
 }
 
 func profileDigest(p *profile) uint64 {
 	if p.origin == fromBaseRules {
 		return 0
 	}
-	return mixAll(nameDigest(p.Identity), uint64(p.origin), uint64(p.limit), uint64(p.try))
+	return mixAll(identityDigest(p.Identity), uint64(p.origin), uint64(p.limit), uint64(p.try))
 }
 
-func clientDigest(conn Conn, n Identity) uint64 { return mixHash(nameDigest(n), uint64(conn)) }
+func clientDigest(conn Conn, n Identity) uint64 { return mixHash(identityDigest(n), uint64(conn)) }
 
 func endDigest(r *endRecord, number uint64) uint64 {
-	return mixAll(mixBytes(nameDigest(r.Identity), r.key), number, r.Token, r.Owner, uint64(r.origin), uint64(r.Reason),
+	return mixAll(mixBytes(identityDigest(r.Identity), r.key), number, r.Token, r.Owner, uint64(r.origin), uint64(r.Reason),
 		uint64(r.Granted), uint64(r.Deadline), uint64(r.Ended), uint64(r.UnixNanos), uint64(r.Waiters), uint64(r.Waited))
 }

@@ -1,11 +1,11 @@
 // Package lock is the replicated lock table: who holds which key until when, and who
 // waits for it. It applies the entries of the log in order, and reports the outcome of
-// each request. docs/internals/TABLE.md defines its rules.
+// each request. docs/internals/TABLE.md defines its rules. It is not part of the Go API.
 //
 // # One rule
 //
-// A grant (token, deadline, name) holds a place in each of 1 to 16 keys. A waiter wants
-// a place in each of 1 to 16 keys, and stands in the queue of each. Both have a limit:
+// A grant, with its token and deadline, holds 1 to 16 keys. A waiter wants to hold 1 to 16
+// keys, and has a position in the queue of each. Both have a limit:
 //
 //	A key has room for an acquire if, with it, the number of holders exceeds
 //	neither its own limit nor that of any holder.
@@ -26,18 +26,19 @@
 //
 //	A  one key, limit 1: by key and owner, a number that need not be unique
 //	Q  any keys and limit: by its unique request number and a higher try
-//	a  protocol version 3: not at all, so its waiter is removed instead
+//	a  any keys, limit 1 (wire 3): not at all, so its waiter is removed instead
 //
 // A repeated Q also replaces an attached waiter or a grant. A stale one gets TimedOut.
 //
 // # Terms
 //
-//	place     one holder's share of a key (in Stats, a position)
+//	hold      one holder's share of one key
+//	place     the index of a hold in a semaphore, from 0
 //	position  where a waiter stands in a queue
 //	limit     a client's bound on the holders of a key
-//	cap       the server's bound on places or waiters, beyond which the answer is Busy
-//	crowd     the extra record of a key with waiters or several holders
-//	profile   name, limit and try, stored once for all acquires that agree in them
+//	cap       the server's bound on holds or waiters, beyond which the answer is Busy
+//	term      the time from one leader's first entry to the next leader's
+//	profile   identity, limit and try, stored once for all acquires that agree in them
 //
 // # No clock
 //
@@ -55,5 +56,5 @@
 //	release.go  release, renewal, expiry, withdrawal, disconnect
 //
 // table.go takes an entry through them, and leadership.go has the change of leader. The
-// records are in grant.go, key.go, waiter.go and profile.go.
+// comment at the top of key.go explains the records and their links.
 package lock

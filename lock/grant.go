@@ -9,35 +9,35 @@ import (
 
 type grantID uint32
 
-// grant holds one place in each of its keys. There may be millions, so it has only what
-// differs between plain locks; the rest is in its profile and its details.
+// grant is an acquire that has succeeded, and holds each of its keys. There may be millions, so
+// it has only what differs between plain locks; the rest is in its profile and its details.
 type grant struct {
-	lease    container.Timer[grantID] // deadline and token
-	owner    uint64                   // or request number
-	granted  Time
-	byToken  container.Links[grantID]
-	firstKey keyID
-	profile  profileID
+	lease    container.Timer[grantID] // deadline and token; the token is unique and never changes
+	owner    uint64                   // of a Q, the request number
+	granted  Time                     // never after the deadline
+	byToken  container.Links[grantID] // in grants.byToken
+	firstKey keyID                    // of several, the lowest in the order of their bytes
+	profile  profileID                // the grant owns one reference to it
 }
 
 func (g *grant) token() uint64  { return g.lease.Seq }
 func (g *grant) deadline() Time { return Time(g.lease.At) }
 
-// grantDetails is the rest of a grant that is not a plain lock.
+// grantDetails is the rest of a grant. It exists exactly if the grant is not a plain lock.
 type grantDetails struct {
 	id    grantID
-	keys  keyBuffer
-	place uint16 // if its profile is numbered
+	keys  keyBuffer // all of them, in the order of their bytes, and then zeros
+	place uint16    // its index in a semaphore, if its profile is numbered
 }
 
 // grants is all grants, and the ways to find one.
 type grants struct {
 	container.Slab[grantID, grant]
-	byToken   container.List[grantID]
-	byRequest container.Index[grantID]
-	deadlines container.DeadlineQueue[grantID]
-	aside     map[grantID]bool        // those that are not in deadlines; see reclaim.go
-	details   map[uint64]grantDetails // by token
+	byToken   container.List[grantID]          // all; tokens only rise, so appending keeps the order
+	byRequest container.Index[grantID]         // those from a Q, by request number
+	deadlines container.DeadlineQueue[grantID] // all but those in aside
+	aside     map[grantID]bool                 // expired, and taken out of deadlines; see reclaim.go
+	details   map[uint64]grantDetails          // by token
 	lastToken uint64
 	due       dueGrants // scratch of AppendExpires
 
@@ -62,28 +62,29 @@ func (gs *grants) ofRequest(number uint64) grantID {
 	return gs.byRequest.Find(gs.byRequest.HashNumber(number), func(id grantID) bool { return gs.At(id).owner == number })
 }
 
-// applicant is who asks for a grant. It owns one reference to its profile.
-type applicant struct {
+// requester is who asks for a grant, and for how long. It owns one reference to its profile,
+// which passes to the waiter or grant that is made of it.
+type requester struct {
 	conn        Conn
 	owner       uint64 // or request number
 	leaseMillis uint32
 	profile     profileID
 }
 
-func (t *Table) applicantOf(c *command) applicant {
-	return applicant{c.conn, c.owner, uint32(c.lease / millisecond), t.profiles.of(c, t.originOf(c))}
+func (t *Table) requesterOf(c *command) requester {
+	return requester{c.conn, c.owner, uint32(c.lease / millisecond), t.profiles.of(c, t.originOf(c))}
 }
 
-// grant gives an applicant, who has waited from since, a place in each of keys, and
-// answers it. The keys have room.
-func (t *Table) grant(a applicant, since Time, keys []keyID) {
+// grant makes r, who began to wait at since, a holder of each of keys, and answers it. The
+// caller has checked that the keys have room and that a token is left.
+func (t *Table) grant(r requester, since Time, keys []keyID) {
 	id, g := t.grants.Add()
-	g.lease.At, g.lease.Seq = uint64(t.after(Time(a.leaseMillis)*millisecond)), t.nextToken()
-	g.owner, g.granted, g.profile = a.owner, t.now, a.profile
-	if t.settings.ReleaseOnDisconnect && a.conn != 0 && a.conn&GatewayConn == 0 {
-		t.bindings.bind(id, a.conn)
+	g.lease.At, g.lease.Seq = uint64(t.after(Time(r.leaseMillis)*millisecond)), t.nextToken()
+	g.owner, g.granted, g.profile = r.owner, t.now, r.profile
+	if t.settings.ReleaseOnDisconnect && r.conn != 0 && r.conn&GatewayConn == 0 {
+		t.bindings.bind(id, r.conn)
 	}
-	place, numbered := 0, t.profiles.At(a.profile).numbered()
+	place, numbered := 0, t.profiles.At(r.profile).numbered()
 	if numbered {
 		place = t.lowestFreePlace(keys[0])
 	}
@@ -94,7 +95,7 @@ func (t *Table) grant(a applicant, since Time, keys []keyID) {
 	if t.watched() {
 		t.notifyWatchers(id, keys, 0)
 	}
-	o := t.newOutcome(Granted, a.conn, a.owner, t.keys.Bytes(keys[0]), len(keys))
+	o := t.newOutcome(Granted, r.conn, r.owner, t.keys.Bytes(keys[0]), len(keys))
 	o.Token, o.Place, o.HasPlace = g.token(), place, numbered
 	t.observers.sink.Outcome(o)
 }
@@ -127,7 +128,8 @@ func (t *Table) insertGrant(id grantID, g *grant, keys []keyID, place int) {
 	t.grantChanged(id, g)
 }
 
-// endGrant frees all places of a grant. grantWaiters passes them on.
+// endGrant takes a grant out of its keys and all indexes, and frees it. The keys are not passed
+// on to their waiters until grantWaiters runs.
 func (t *Table) endGrant(id grantID, reason EndReason) {
 	g := t.grants.At(id)
 	p, keys := t.profiles.At(g.profile), t.grantKeys(g, new(keyBuffer))
@@ -142,7 +144,7 @@ func (t *Table) endGrant(id grantID, reason EndReason) {
 	}
 	t.grantWillChange(id, g)
 	for _, key := range keys {
-		t.vacate(key, id)
+		t.removeHolder(key, id)
 	}
 	if !p.plain() {
 		delete(t.grants.details, g.token())
@@ -163,7 +165,7 @@ func (t *Table) endGrant(id grantID, reason EndReason) {
 	t.grants.Remove(id)
 }
 
-// setDeadline moves a grant in all that is sorted by deadline.
+// setDeadline changes the deadline of a grant, and moves it in everything that is sorted by that.
 func (t *Table) setDeadline(id grantID, deadline Time) {
 	g := t.grants.At(id)
 	old := expiryOf(g)
@@ -177,7 +179,9 @@ func (t *Table) setDeadline(id grantID, deadline Time) {
 	t.grantChanged(id, g)
 }
 
-// forgetRequest frees a grant's request number for a new request. Listings show no change.
+// forgetRequest takes the request number from an expired grant, so that a repeat of the request
+// can wait or be granted under it. The grant's owner becomes the hash that listings showed for
+// the number, so they show no change.
 func (t *Table) forgetRequest(id grantID) {
 	g := t.grants.At(id)
 	t.grantWillChange(id, g)
@@ -192,13 +196,14 @@ func (t *Table) forgetRequest(id grantID) {
 // grantKeys returns the keys of a grant in the order of their bytes.
 func (t *Table) grantKeys(g *grant, buffer *keyBuffer) []keyID {
 	n := t.profiles.At(g.profile).keys
-	if buffer[0] = g.firstKey; n > 1 {
+	buffer[0] = g.firstKey
+	if n > 1 {
 		*buffer = t.grants.details[g.token()].keys
 	}
 	return buffer[:n]
 }
 
-// placeOf returns the place number of a grant, if it has one.
+// placeOf returns the place of a grant in its semaphore, if it has one.
 func (t *Table) placeOf(g *grant) (place int, ok bool) {
 	if !t.profiles.At(g.profile).numbered() {
 		return 0, false

@@ -22,7 +22,7 @@ func (l limit) holders() int {
 	return int(l)
 }
 
-// hasRoom is the rule: one more holder would exceed neither l nor any holder's limit.
+// hasRoom reports whether one more holder of key would exceed neither l nor any holder's limit.
 func (t *Table) hasRoom(key keyID, l limit) bool {
 	return t.holderCount(key) < l.holders() && !t.full(key)
 }
@@ -37,8 +37,9 @@ func (t *Table) full(key keyID) bool {
 	return holder != 0 && t.profiles.At(t.grants.At(holder).profile).limit == exclusive
 }
 
-// hasRoomWithoutExpired is for a key that lacks room, and has holders that are not
-// expired. If any holder goes, the others' limits allow a new one.
+// hasRoomWithoutExpired reports whether ending the expired holders of a key would make room.
+// The key must lack room, and have a holder that is not expired. The holders' limits need no
+// check: none is exceeded now, so once any holder has gone they all allow a new one.
 func (t *Table) hasRoomWithoutExpired(key keyID, l limit) bool {
 	mustGo := max(1, t.holderCount(key)+1-l.holders())
 	return mustGo < t.holderCount(key) && t.sharersOf(key).expiredAt(t.now) >= mustGo
@@ -46,15 +47,16 @@ func (t *Table) hasRoomWithoutExpired(key keyID, l limit) bool {
 
 // handOffs is the work of passing keys on to their waiters.
 type handOffs struct {
-	changed container.Heap[keyID] // by the keys' bytes; empty between commands
-	sharers int                   // granted beside other holders in this entry
-	paused  []string              // sorted; keys at which the next entry goes on
+	changed container.Heap[keyID] // keys whose front waiter may be next, by their bytes; empty between commands
+	sharers int                   // how many waiters this entry has granted beside other holders
+	paused  []string              // keys at which this entry stopped for SharersPerEntry, sorted
 }
 
-// markChanged notes that a key with a crowd has lost a holder or a waiter.
+// markChanged notes that a key has lost a holder or a waiter, so that grantWaiters looks at its
+// queue. Without that, a waiter could be left in front of a free key. The key must have details.
 func (t *Table) markChanged(key keyID) {
-	if c := t.crowdOf(key); !c.changed {
-		c.changed = true
+	if d := t.detailsOf(key); !d.changed {
+		d.changed = true
 		t.handOffs.changed.Push(key)
 	}
 }
@@ -70,13 +72,14 @@ func (t *Table) grantWaiters() {
 
 func (t *Table) handOffNext() {
 	key := t.handOffs.changed.Pop()
-	t.crowdOf(key).changed = false
+	t.detailsOf(key).changed = false
 	t.serveFront(key)
 	t.dropIfUnused(key)
 }
 
-// serveFront looks at the front waiter of a key; nobody passes it. If it leaves, the key
-// is changed again and the next one has its turn. Caps play no part here.
+// serveFront grants or dismisses the front waiter of a key, if it can. Those behind it are not
+// looked at, since nobody may pass it. If it leaves the queue, that marks the key as changed
+// again, and so the next one has its turn. No cap applies: a waiter was admitted already.
 func (t *Table) serveFront(key keyID) {
 	switch front := t.front(key); {
 	case front == 0 || t.full(key):
@@ -111,10 +114,10 @@ func (t *Table) isNext(id waiterID) bool {
 
 func (t *Table) grantWaiter(id waiterID) {
 	w := t.waiters.At(id)
-	a, since, keys := w.applicant, w.since, t.waiterKeys(w, new(keyBuffer))
-	t.profiles.retain(a.profile)
+	r, since, keys := w.requester, w.since, t.waiterKeys(w, new(keyBuffer))
+	t.profiles.retain(r.profile) // for the grant: removeWaiter gives up the waiter's reference
 	t.removeWaiter(id)
-	t.grant(a, since, keys)
+	t.grant(r, since, keys)
 }
 
 func (h *handOffs) pause(key string) {
@@ -123,7 +126,8 @@ func (h *handOffs) pause(key string) {
 	}
 }
 
-// continueHandOffs begins an entry where the last one stopped.
+// continueHandOffs grants the sharers that the previous entry had to leave, and gives this
+// entry its own allowance of SharersPerEntry.
 func (t *Table) continueHandOffs() {
 	for _, name := range t.handOffs.paused {
 		if key := t.keys.find([]byte(name)); t.queueLen(key) > 0 {
@@ -154,7 +158,7 @@ func (t *Table) dismiss(id waiterID) {
 	if w := t.waiters.At(id); t.attached(w) {
 		t.answerTimedOut(w)
 	} else {
-		t.observers.stats.PositionsGivenUp += t.placesWanted(w)
+		t.observers.stats.PositionsGivenUp += t.positionCount(w)
 	}
 	t.removeWaiter(id)
 }

@@ -66,20 +66,23 @@ func (h *history) add(end *End, key []byte, o origin) {
 	h.digest += r.digest
 }
 
+// notable reports whether the end of a grant goes into the history: it was forced or past its
+// deadline, or it was held or waited for longer than notableAfter. Recording every end would
+// let a busy server overwrite the history within moments.
 func (t *Table) notable(g *grant, keys []keyID, reason EndReason) bool {
 	if !t.extended() {
 		return false
 	}
 	for _, key := range keys {
-		if t.Waiters() > 0 && t.keys.At(key).crowd != 0 && t.longestWait(key) > notableAfter {
+		if t.Waiters() > 0 && t.keys.At(key).details != 0 && t.longestWait(key) > notableAfter {
 			return true
 		}
 	}
 	return reason == EndForced || t.now >= g.deadline() || t.now-g.granted > notableAfter
 }
 
-// longestWait is how long the front waiter of key has waited. Replicas do not agree on
-// that for a waiter from the old rules, whose snapshots lack it.
+// longestWait is how long the front waiter of key has waited. It is 0 for a waiter from before
+// rules 3: snapshots do not say when that began to wait, so replicas would disagree.
 func (t *Table) longestWait(key keyID) Time {
 	if id := t.front(key); id != 0 {
 		if w := t.waiters.At(id); t.profiles.At(w.profile).origin != fromBaseRules {

@@ -116,7 +116,7 @@ func (t *Table) checkGrants(c census) {
 			unboundDigest += t.grantDigest(g, 0)
 		}
 		if t.grants.aside[id] {
-			wanted := func(key keyID) bool { return t.queueLen(key) > 0 && t.crowdOf(key).hasAside }
+			wanted := func(key keyID) bool { return t.queueLen(key) > 0 && t.detailsOf(key).hasAside }
 			assert(t.expired(id) && slices.ContainsFunc(keys, wanted), "a grant that is set aside is expired and has a queue", token)
 		}
 	})
@@ -138,7 +138,7 @@ func (t *Table) checkWaiters(c census) {
 	var arrival, digest uint64
 	var limited int
 	paused := func(key keyID) bool { return slices.Contains(t.handOffs.paused, string(t.keys.Bytes(key))) }
-	n := t.checkRoster(t.waiters.all, t.waiters.allLinks, func(id waiterID) {
+	n := t.checkArrivalList(t.waiters.all, t.waiters.allLinks, func(id waiterID) {
 		w := t.waiters.At(id)
 		keys := t.waiterKeys(w, new(keyBuffer))
 		assert(arrival < w.arrival() && w.arrival() <= t.waiters.arrivals, "arrivals ascend", w.arrival())
@@ -147,8 +147,10 @@ func (t *Table) checkWaiters(c census) {
 		t.checkKeyOrder(keys, w.profile)
 		for _, key := range keys {
 			k := c.keys[key]
-			if k.claims++; t.attached(w) {
-				if k.queued++; k.front == 0 {
+			k.claims++
+			if t.attached(w) {
+				k.queued++
+				if k.front == 0 {
 					k.front = id
 				}
 			}
@@ -166,13 +168,13 @@ func (t *Table) checkWaiters(c census) {
 	checkDeadlines(&t.waiters.deadlines, limited, func(id waiterID) container.Timer[waiterID] { return t.waiters.At(id).wait })
 }
 
-func (t *Table) checkRoster(r roster, links waiterLinks, f func(waiterID)) int {
-	searched := r.term == t.term
-	return checkList(r.List, links, func(id waiterID) {
-		searched = searched && id != r.from
-		if w := t.waiters.At(id); r.term == t.term {
-			behind := r.behind != nil && r.behind.Has(w.arrival())
-			assert(behind == (searched && !t.attached(w)), "a roster knows the detached waiters that it has passed", uint64(id))
+func (t *Table) checkArrivalList(l arrivalList, links waiterLinks, f func(waiterID)) int {
+	searched := l.term == t.term
+	return checkList(l.List, links, func(id waiterID) {
+		searched = searched && id != l.cursor
+		if w := t.waiters.At(id); l.term == t.term {
+			passed := l.passed != nil && l.passed.Has(w.arrival())
+			assert(passed == (searched && !t.attached(w)), "a list knows the detached waiters that it has passed", uint64(id))
 		}
 		f(id)
 	})
@@ -188,9 +190,9 @@ func (t *Table) checkWaiterIndexes() {
 		assert(ws.At(id).owner == number && t.grants.ofRequest(number) == 0, "a request has one waiter or grant", number)
 	}
 	//tidy:unordered only checks
-	for owner, r := range ws.byOwner {
-		n += t.checkRoster(r, ws.originLinks, func(id waiterID) {
-			own, _ := ws.rosterOf(ws.At(id))
+	for owner, l := range ws.byOwner {
+		n += t.checkArrivalList(l, ws.originLinks, func(id waiterID) {
+			own, _ := ws.ownerList(ws.At(id))
 			assert(own == owner, "a waiter is listed with its owner", owner.owner)
 		})
 	}
@@ -200,23 +202,23 @@ func (t *Table) checkWaiterIndexes() {
 	for conn, list := range ws.byConn {
 		checkList(list, ws.connLinks, func(id waiterID) {
 			assert(ws.At(id).conn == conn && t.attached(ws.At(id)), "a waiter is listed with its connection", uint64(conn))
-			queued += t.placesWanted(ws.At(id))
+			queued += t.positionCount(ws.At(id))
 		})
 	}
 	assert(queued == uint64(ws.queued), "all attached waiters have a connection", queued)
 }
 
 func (t *Table) checkKeys(c census) {
-	var places, claims, crowds, reserved, contended int
+	var holds, claims, details, reserved, contended int
 	//tidy:unordered only checks
 	for key, k := range c.keys {
 		assert(t.keys.find(t.keys.Bytes(key)) == key, "a key is in the index", uint64(key))
 		assert(t.holderCount(key) == k.holders, "a key knows its holders", uint64(key))
 		assert(t.queueLen(key) == k.queued && t.front(key) == k.front, "a key knows its queue", uint64(key))
-		places, claims = places+k.holders, claims+k.claims
+		holds, claims = holds+k.holders, claims+k.claims
 		if k.claims > 0 || t.sharersOf(key) != nil {
-			crowds++
-			t.checkCrowd(key, k)
+			details++
+			t.checkKeyDetails(key, k)
 		}
 		if k.queued > 0 && k.holders == 0 {
 			reserved++
@@ -226,18 +228,18 @@ func (t *Table) checkKeys(c census) {
 			assert(timer.At == lease.At && timer.Seq == lease.Seq, "a queue knows its first holder's lease", lease.Seq)
 		}
 	}
-	assert(len(c.keys) == t.keys.Len() && crowds == t.keys.crowds.Len(), "no unused key or crowd is left", uint64(t.keys.Len()))
-	assert(places == t.Keys() && reserved == t.Reserved() && claims == t.waiters.claims.Len(), "the counts are right", uint64(places))
-	checkDeadlines(&t.keys.contended, contended, func(id crowdID) container.Timer[crowdID] { return t.keys.crowds.At(id).queue.expiry })
+	assert(len(c.keys) == t.keys.Len() && details == t.keys.details.Len(), "no unused key or details are left", uint64(t.keys.Len()))
+	assert(holds == t.Keys() && reserved == t.Reserved() && claims == t.waiters.claims.Len(), "the counts are right", uint64(holds))
+	checkDeadlines(&t.keys.contended, contended, func(id keyDetailsID) container.Timer[keyDetailsID] { return t.keys.details.At(id).queue.expiry })
 }
 
-func (t *Table) checkCrowd(key keyID, k keyCensus) {
-	c := t.crowdOf(key)
+func (t *Table) checkKeyDetails(key keyID, k keyCensus) {
+	d := t.detailsOf(key)
 	own := func(id claimID) {
 		assert(t.waiters.claims.At(id).key == key, "a claim is listed with its key", uint64(id))
 	}
-	assert(c.key == key && !c.changed, "no hand-off is pending", uint64(key))
-	assert(checkList(c.claims, t.waiters.keyLinks, own) == k.claims, "a key lists all its claims", uint64(key))
+	assert(d.key == key && !d.changed, "no hand-off is pending", uint64(key))
+	assert(checkList(d.claims, t.waiters.keyLinks, own) == k.claims, "a key lists all its claims", uint64(key))
 	if q := t.queueOf(key); q != nil {
 		n := checkList(q.inOrder, t.waiters.queueLinks, own)
 		if q.resumed != nil {
@@ -245,8 +247,8 @@ func (t *Table) checkCrowd(key keyID, k keyCensus) {
 		}
 		assert(n == q.len && n > 0, "a queue knows its length", uint64(n))
 	}
-	if c.sharers != nil {
-		t.checkSharers(key, c.sharers)
+	if d.sharers != nil {
+		t.checkSharers(key, d.sharers)
 	}
 }
 
@@ -264,7 +266,7 @@ func (t *Table) checkSharers(key keyID, s *sharers) {
 			expired++
 		}
 		if place, ok := t.placeOf(g); ok {
-			assert(place < most && s.places.has(place), "a place number is taken, and below the limit", e.token)
+			assert(place < most && s.places.has(place), "a place is taken, and below the limit", e.token)
 			numbered++
 		}
 		return true
@@ -273,7 +275,7 @@ func (t *Table) checkSharers(key keyID, s *sharers) {
 		numbered -= bits.OnesCount64(word)
 	}
 	assert(expired == s.expired, "a key knows its expired holders", uint64(key))
-	assert(numbered == 0, "each place number has one holder", uint64(key))
+	assert(numbered == 0, "each place has one holder", uint64(key))
 	assert(maps.Equal(withLimit, s.withLimit), "a key knows its holders' limits", uint64(key))
 }
 

@@ -6,9 +6,41 @@ import (
 	"ticketing/lock/internal/container"
 )
 
+// The records of the table and their links
+//
+// The table may have millions of locks, and nearly all are plain: one key with one holder.
+// So a key and a grant are small records with only what a plain lock needs, and the rest
+// is in "details" that are made on demand. Records refer to each other by 32-bit IDs, which
+// are half the size of pointers and cost the garbage collector nothing. ID 0 means none.
+// The ID of a freed record is used again, so every link to it must be removed first.
+//
+//	keyRecord ── holder ──▶ grant ── firstKey ──▶ keyRecord
+//	    │                     └─ by token ──▶ grantDetails (all keys; place in a semaphore)
+//	    └─ details ──▶ keyDetails
+//	                     ├─ sharers ──▶ every grant that holds the key
+//	                     ├─ claims ───▶ claim, claim, ...  (of all waiters)
+//	                     └─ queue ────▶ claim, claim, ...  (of the attached waiters)
+//
+//	waiter ── firstClaim ──▶ claim ── next ──▶ claim ...  (each names its waiter and its key)
+//
+// A grant is an acquire that has succeeded, and a waiter is one that waits. Either may name
+// several keys. A waiter must then stand in several lists at once, so it has one claim for
+// each key, and the claims are what the keys link. Each grant and waiter also refers to a
+// profile: the client's identity and limit, which many of them share.
+//
+// A waiter is attached while it has a connection to the current leader. A change of leader
+// detaches it, or removes it if its client has no way to resume it. A detached waiter keeps its
+// claims, and with them its position, but is in no queue and holds nobody up. Waiters and queues
+// carry the number of the leader's term, so raising Table.term detaches all waiters and empties
+// all queues without visiting any.
+//
+// Only insertGrant and endGrant link and unlink a grant as a whole, and insertWaiter and
+// removeWaiter a waiter. The invariants on the fields hold between commands; a build with
+// the tag "invariants" checks them.
+
 type (
-	keyID   uint32
-	crowdID uint32
+	keyID        uint32
+	keyDetailsID uint32
 )
 
 // keyBuffer has space for the keys of one grant, waiter or command. It stays on the stack.
@@ -16,32 +48,46 @@ type keyBuffer [SetMax]keyID
 
 // keyRecord exists while a key has a holder or a waiter.
 type keyRecord struct {
-	holder grantID // of several, the first to expire
-	crowd  crowdID // 0 for a key with one holder and no waiter
+	// holder is 0 if nobody holds the key. Of several holders it is the first to expire.
+	holder grantID
+	// details is set exactly if the key has a waiter or sharers. So holder and details are
+	// never both 0: such a key is removed.
+	details keyDetailsID
 }
 
-// crowd is the rest of a key that has several holders, or waiters.
-type crowd struct {
-	key      keyID
-	changed  bool     // see markChanged
-	hasAside bool     // a holder was set aside because of its queue; see reclaim.go
-	sharers  *sharers // all holders, from when a second one comes until the last one goes
-	queue    queue
-	claims   container.List[claimID] // of all waiters, detached ones too, by arrival
+// keyDetails is the rest of a key that has waiters, or has had several holders at once.
+type keyDetails struct {
+	key keyID
+	// changed is true while the key is in handOffs.changed: it has lost a holder or a waiter,
+	// and its next waiter has not been looked at yet. That keeps the key in the table, even if
+	// it is unused. It is false between commands.
+	changed bool
+	// hasAside is true if one of its holders may have been taken out of grants.deadlines
+	// because this key has a queue. They must be put back when the queue ends.
+	hasAside bool
+	// sharers has all holders, keyRecord.holder included, from when a second one comes until
+	// the last one goes. It is nil otherwise.
+	sharers *sharers
+	// queue has those of the claims whose waiters are attached.
+	queue queue
+	// claims has one claim for each waiter of the key, attached or not, in order of arrival.
+	claims container.List[claimID]
 }
 
-// keys is all keys.
+// keys is all keys. Each key with a queue is either in contended or counted in reserved.
 type keys struct {
 	*container.KeyMap[keyID, keyRecord]
-	crowds    container.Slab[crowdID, crowd]
-	contended container.DeadlineQueue[crowdID] // keys with a queue, by their first holder's deadline
-	reserved  int                              // keys with a queue and no holder
-	places    int                              // held
+	details   container.Slab[keyDetailsID, keyDetails]
+	contended container.DeadlineQueue[keyDetailsID] // keys with a queue and a holder, by the first holder's deadline
+	reserved  int                                   // keys with a queue and no holder
+	holds     int                                   // the sum of the holders of all keys
 }
 
 func (ks *keys) init() {
 	ks.KeyMap = container.NewKeyMap[keyID, keyRecord]()
-	ks.contended = container.NewDeadlineQueue(func(id crowdID) *container.Timer[crowdID] { return &ks.crowds.At(id).queue.expiry })
+	ks.contended = container.NewDeadlineQueue(func(id keyDetailsID) *container.Timer[keyDetailsID] {
+		return &ks.details.At(id).queue.expiry
+	})
 }
 
 func (ks *keys) find(key []byte) keyID { return ks.Find(ks.Hash(key), key) }
@@ -61,7 +107,8 @@ func (t *Table) findKeys(c *command, buffer *keyBuffer) []keyID {
 	return buffer[:c.keys.count]
 }
 
-// addMissingKeys completes what findKeys has found.
+// addMissingKeys adds the keys for which findKeys has found 0, and fills in their IDs. The
+// caller must give each a holder or a waiter, or it would stay in the table for ever.
 func (t *Table) addMissingKeys(c *command, found []keyID) []keyID {
 	for i, id := range found {
 		if id == 0 && i == 0 {
@@ -74,71 +121,75 @@ func (t *Table) addMissingKeys(c *command, found []keyID) []keyID {
 	return found
 }
 
+// namesExactly reports whether the keys of a command are keys, no more and no fewer.
 func (t *Table) namesExactly(c *command, keys []keyID) bool {
 	return slices.Equal(t.findKeys(c, new(keyBuffer)), keys)
 }
 
-// crowdOf returns the crowd of a key, or nil. key may be 0.
-func (t *Table) crowdOf(key keyID) *crowd {
+// detailsOf returns the details of a key, or nil if it has none. key may be 0.
+func (t *Table) detailsOf(key keyID) *keyDetails {
 	if key != 0 {
-		if id := t.keys.At(key).crowd; id != 0 {
-			return t.keys.crowds.At(id)
+		if id := t.keys.At(key).details; id != 0 {
+			return t.keys.details.At(id)
 		}
 	}
 	return nil
 }
 
-func (t *Table) ensureCrowd(key keyID) *crowd {
-	c := t.crowdOf(key)
-	if c == nil {
-		t.keys.At(key).crowd, c = t.keys.crowds.Add()
-		c.key = key
+func (t *Table) ensureDetails(key keyID) *keyDetails {
+	d := t.detailsOf(key)
+	if d == nil {
+		t.keys.At(key).details, d = t.keys.details.Add()
+		d.key = key
 	}
-	return c
+	return d
 }
 
-// dropIfUnused frees the crowd of a key if it is empty, and then the key if it is free.
+// dropIfUnused frees the details of a key if nothing needs them, and then the key itself if
+// nobody holds it. The key must have details.
 func (t *Table) dropIfUnused(key keyID) {
 	k := t.keys.At(key)
-	if c := t.keys.crowds.At(k.crowd); c.changed || c.sharers != nil || c.claims.First != 0 {
+	if d := t.keys.details.At(k.details); d.changed || d.sharers != nil || d.claims.First != 0 {
 		return
 	}
-	t.keys.crowds.Remove(k.crowd)
-	if k.crowd = 0; k.holder == 0 {
+	t.keys.details.Remove(k.details)
+	k.details = 0
+	if k.holder == 0 {
 		t.keys.Remove(key)
 	}
 }
 
 func (t *Table) addHolder(key keyID, id grantID) {
-	t.keys.places++
+	t.keys.holds++
 	k := t.keys.At(key)
 	if k.holder == 0 {
 		k.holder = id
 	} else {
-		c := t.ensureCrowd(key)
-		if c.sharers == nil {
-			c.sharers = newSharers()
-			t.addSharer(c.sharers, k.holder)
+		d := t.ensureDetails(key)
+		if d.sharers == nil {
+			d.sharers = newSharers()
+			t.addSharer(d.sharers, k.holder)
 		}
-		t.addSharer(c.sharers, id)
+		t.addSharer(d.sharers, id)
 	}
-	if k.crowd != 0 {
+	if k.details != 0 {
 		t.holdersChanged(k)
 	}
 }
 
-// vacate takes a holder out of a key.
-func (t *Table) vacate(key keyID, id grantID) {
-	t.keys.places--
+// removeHolder takes a holder out of a key. A key without details had no other holder and no
+// waiter, and goes at once. Any other stays until grantWaiters has looked at its queue.
+func (t *Table) removeHolder(key keyID, id grantID) {
+	t.keys.holds--
 	k := t.keys.At(key)
-	if k.crowd == 0 {
+	if k.details == 0 {
 		t.keys.Remove(key)
 		return
 	}
-	if c := t.keys.crowds.At(k.crowd); c.sharers != nil && c.sharers.Len() > 1 {
-		t.removeSharer(c.sharers, id)
+	if d := t.keys.details.At(k.details); d.sharers != nil && d.sharers.Len() > 1 {
+		t.removeSharer(d.sharers, id)
 	} else {
-		k.holder, c.sharers = 0, nil
+		k.holder, d.sharers = 0, nil
 	}
 	t.holdersChanged(k)
 	t.markChanged(key)
@@ -149,18 +200,19 @@ func (t *Table) holderRenewed(key keyID, id grantID, old expiry) {
 		s.Delete(old)
 		s.ReplaceOrInsert(expiryOf(t.grants.At(id)), id)
 	}
-	if k := t.keys.At(key); k.crowd != 0 {
+	if k := t.keys.At(key); k.details != 0 {
 		t.holdersChanged(k)
 	}
 }
 
-// holdersChanged updates what depends on the first holder of a key with a crowd.
+// holdersChanged finds the first holder to expire again, and moves the key in keys.contended
+// accordingly. Otherwise the leader would wake for the wrong lease. The key must have details.
 func (t *Table) holdersChanged(k *keyRecord) {
-	c := t.keys.crowds.At(k.crowd)
-	if c.sharers != nil {
-		_, k.holder, _ = c.sharers.Min()
+	d := t.keys.details.At(k.details)
+	if d.sharers != nil {
+		_, k.holder, _ = d.sharers.Min()
 	}
-	if c.queue.term == t.term {
+	if d.queue.term == t.term {
 		t.untrackQueue(k)
 		t.trackQueue(k)
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	noTerm    = 0 // of a waiter that a disconnect has detached
+	noTerm    = 0 // of a waiter that was detached within a term, as by a disconnect
 	firstTerm = 1
 )
 
@@ -27,13 +27,14 @@ func (t *Table) Start(now Time, s Settings) {
 	t.profiles.forgetAll()
 	t.history.epoch = 0 // log time was paused while there was no leader
 	if !t.extended() {
-		t.term = firstTerm // old snapshots have no term, and no waiter is left that needs it
+		t.term = firstTerm // snapshots before rules 3 have no term, and no waiter is left that needs it
 	} else {
 		t.graceEnd = t.after(GracePeriod)
 	}
 	t.checkNow()
 }
 
+// adopt makes a new leader's settings the table's. Neither the rules nor the tokens may go back.
 func (t *Table) adopt(s Settings) {
 	s.Version = max(s.Version, t.settings.Version) // an upgrade is never undone
 	// Releases 1.0.0 and 1.1.0 log a seed of TokenMax if they are given one. No token was
@@ -65,8 +66,8 @@ func (t *Table) detachAll() {
 	t.trimDetached()
 }
 
-// drain sees to it that the connections which a leader is about to close cost their clients
-// neither positions nor grants.
+// drain prepares for a leader that is about to close all its connections. It unbinds the grants
+// and begins a grace period, or each disconnect would end grants and remove waiters.
 func (t *Table) drain() {
 	t.unbindAll()
 	t.dropLapsed(math.MaxInt)

@@ -4,11 +4,12 @@ import "ticketing/lock/internal/container"
 
 // Versions of the rules. Table.Version is the active one.
 const (
-	// BaseVersion is the version that every released program knows.
+	// BaseVersion is rules 2, which every release knows.
 	BaseVersion = 2
 	// multiKeyVersion brought key sets.
 	multiKeyVersion = 2
-	// ExtendedVersion brought limits, request numbers, names, detached waiters and history.
+	// ExtendedVersion is rules 3. They brought limits, request numbers, identities, detached
+	// waiters and the history.
 	ExtendedVersion = 3
 	// Version is the newest that this program knows. docs/STORAGE.md lists them all.
 	Version = ExtendedVersion
@@ -26,8 +27,8 @@ const (
 	AcquireMinBytes = acquireHeadLen + 1 + 1
 )
 
-// Limits on the work of one entry, so that no request waits behind a crowd. The next
-// entry goes on with the rest.
+// Limits on the work of one entry, so that no request is held up while thousands of waiters
+// are dealt with. The next entry goes on with the rest.
 const (
 	TimeoutsPerEntry = 4096 // overdue waiters, and again detached ones after the grace period
 	SharersPerEntry  = 4096 // waiters that are granted a key beside other holders

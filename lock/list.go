@@ -16,7 +16,7 @@ type LockInfo struct {
 	Granted  Time
 	Deadline Time // may have passed
 	Limit    int  // 0 is none
-	Place    int  // if HasPlace
+	Place    int  // its index in a semaphore, if HasPlace
 	HasPlace bool
 	Holders  int // of this key
 	Waiters  int // in this key's queue
@@ -49,7 +49,7 @@ func publicOwner(owner uint64, o origin) uint64 {
 	return owner
 }
 
-// List calls f for each place that is held, by token and then by key.
+// List calls f for each hold, by token and then by key.
 func (t *Table) List(f func(h *LockInfo) bool) {
 	for id := t.grants.byToken.First; id != 0; id = t.grants.links(id).Next {
 		for _, key := range t.grantKeys(t.grants.At(id), new(keyBuffer)) {
@@ -111,8 +111,8 @@ func (t *Table) HoldersFrom(key string, from uint64, f func(h *LockInfo) bool) {
 // Contended calls f for what Find returns for each held key with a queue, by deadline.
 // It looks at no other key. f must not call Contended.
 func (t *Table) Contended(f func(h *LockInfo) bool) {
-	t.keys.contended.EachDue(uint64(never), func(id crowdID) bool {
-		key := t.keys.crowds.At(id).key
+	t.keys.contended.EachDue(uint64(never), func(id keyDetailsID) bool {
+		key := t.keys.details.At(id).key
 		info := t.describe(key, t.keys.At(key).holder)
 		return f(&info)
 	})
@@ -120,11 +120,11 @@ func (t *Table) Contended(f func(h *LockInfo) bool) {
 
 // Queue calls f for the waiters of key by arrival, the detached ones included.
 func (t *Table) Queue(key string, f func(w *WaiterInfo) bool) {
-	c := t.crowdOf(t.keys.find([]byte(key)))
-	if c == nil {
+	d := t.detailsOf(t.keys.find([]byte(key)))
+	if d == nil {
 		return
 	}
-	for id := c.claims.First; id != 0; id = t.waiters.keyLinks(id).Next {
+	for id := d.claims.First; id != 0; id = t.waiters.keyLinks(id).Next {
 		w := t.waiters.At(t.waiters.claims.At(id).waiter)
 		p := t.profiles.At(w.profile)
 		info := WaiterInfo{
@@ -141,7 +141,7 @@ func (t *Table) Queue(key string, f func(w *WaiterInfo) bool) {
 func (t *Table) EachWaiting(f func(c Conn, owner uint64, keys int)) {
 	for id := t.waiters.all.First; id != 0; id = t.waiters.allLinks(id).Next {
 		if w := t.waiters.At(id); t.attached(w) {
-			f(w.conn, w.owner, int(t.placesWanted(w)))
+			f(w.conn, w.owner, int(t.positionCount(w)))
 		}
 	}
 }

@@ -2,10 +2,10 @@ package lock
 
 import "slices"
 
-// observers is who learns, on this node, what the table does.
+// observers is who learns, on this node, what the table does. None of it is replicated.
 type observers struct {
-	sink     Sink // during Apply
-	outcome  Outcome
+	sink     Sink    // during Apply
+	outcome  Outcome // reused for each call of sink
 	stats    Stats
 	untimed  bool                  // see MeasureTimes
 	watchers map[string][]*watcher // by key
@@ -13,7 +13,8 @@ type observers struct {
 
 // Stats counts what this process has applied, a replayed log included.
 type Stats struct {
-	// Waiters that were detached, and what became of them; each counts once per key.
+	// Positions in queues that were kept for detached waiters, and what became of them. A
+	// waiter for several keys has a position at each.
 	PositionsKept, PositionsResumed, PositionsGivenUp uint64
 
 	Waited Histogram // for each grant; 0 if it was made at once
@@ -54,7 +55,7 @@ type Change struct {
 	Holder LockInfo  // its Holders includes itself
 	Ended  EndReason // 0 for a new holder
 	At     Time
-	Reset  bool // instead: a snapshot has replaced the table, so list the holders again
+	Reset  bool // no holder is named: a snapshot has replaced the table, so list them again
 }
 
 type watcher struct{ notify func(Change) }

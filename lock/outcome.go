@@ -22,7 +22,7 @@ type Outcome struct {
 	Token    uint64 // of the grant, or as the command named it
 	Key      []byte // of several, the first; valid only during the call
 	Keys     int    // how many the command named
-	Place    int    // of the grant, if HasPlace
+	Place    int    // the grant's index in a semaphore, if HasPlace
 	HasPlace bool
 }
 

@@ -2,21 +2,22 @@ package lock
 
 import "ticketing/lock/internal/container"
 
-// Identity says who holds or waits. Any part may be empty. Only foreignSet depends on it.
+// Identity says who holds or waits. Any part may be empty. It is there for listings, and
+// decides only one thing: who may release or renew a key set (see foreignSet).
 type Identity struct {
 	Address    string // of the client
 	SecretName string // of the secret that it presented
-	Note       string // its own words
+	Note       string // free text that the client sent with the acquire
 }
 
 // origin is the kind of acquire that a grant or waiter came from. Snapshots contain it.
 type origin uint8
 
 const (
-	fromBaseRules  origin = iota // any, before ExtendedVersion
-	fromAcquireSet               // protocol version 3
-	fromAcquire                  // resumed by key and owner
-	fromExtended                 // resumed by request number
+	fromBaseRules  origin = iota // any acquire before rules 3; not resumed
+	fromAcquireSet               // an a, from wire 3; not resumed
+	fromAcquire                  // an A; resumed by key and owner
+	fromExtended                 // a Q; resumed by request number
 )
 
 // resumable reports whether a waiter is detached, not removed, when the leader changes.
@@ -49,36 +50,39 @@ type profile struct {
 // plain reports whether this is an exclusive lock on one key.
 func (p *profile) plain() bool { return p.keys == 1 && p.limit == exclusive }
 
-// numbered reports whether a grant gets a place number.
+// numbered reports whether this is a semaphore on one key, whose holders each get a place.
 func (p *profile) numbered() bool { return p.keys == 1 && p.limit > exclusive }
 
-// hasNote spares the usual empty note a call to compare it.
+// hasNote reports whether p has that note. Most notes are empty, and the test of the lengths
+// spares them the call that compares strings.
 func (p *profile) hasNote(note []byte) bool {
 	return len(p.Note)+len(note) == 0 || p.Note == string(note)
 }
 
 type profileRecord struct {
 	profile
-	refs   int
+	refs   int // from grants, waiters and client.last; the record is freed at 0
 	digest uint64
 }
 
-// client is a connection's name, and a reference to the profile of its last acquire.
+// client is a connection's identity, and a reference to the profile of its last acquire. The
+// next acquire usually has the same profile, and then needs no look-up.
 type client struct {
 	Identity
 	last profileID
 }
 
-// profiles is all profiles in use, and the names of the connections.
+// profiles is all profiles in use, and the identities of the connections.
 type profiles struct {
 	container.Slab[profileID, profileRecord]
 	ids map[profile]profileID
 
 	clients       map[Conn]*client
-	unnamed       *client // stands for all other connections
+	unnamed       *client // stands for all connections that have no identity
 	clientsDigest uint64
 
-	// A connection's commands usually come together.
+	// recent is the client of recentConn, or nil. A connection's commands usually come
+	// together, so this saves most look-ups in clients.
 	recentConn Conn
 	recent     *client
 }
@@ -90,7 +94,8 @@ func newProfiles() profiles {
 // of returns a new reference to the profile of an acquire.
 func (ps *profiles) of(c *command, o origin) profileID {
 	if ps.recent == nil || ps.recentConn != c.conn {
-		if ps.recentConn, ps.recent = c.conn, ps.clients[c.conn]; ps.recent == nil {
+		ps.recentConn, ps.recent = c.conn, ps.clients[c.conn]
+		if ps.recent == nil {
 			ps.recent = ps.unnamed
 		}
 	}
@@ -103,7 +108,8 @@ func (ps *profiles) of(c *command, o origin) profileID {
 		}
 		ps.release(from.last)
 	}
-	from.last = ps.intern(profile{Identity{from.Address, from.SecretName, string(c.note())}, o, uint8(c.keys.count), c.limit, c.try})
+	who := Identity{Address: from.Address, SecretName: from.SecretName, Note: string(c.note())}
+	from.last = ps.intern(profile{Identity: who, origin: o, keys: uint8(c.keys.count), limit: c.limit, try: c.try})
 	ps.retain(from.last)
 	return from.last
 }
@@ -125,19 +131,20 @@ func (ps *profiles) retain(id profileID) { ps.At(id).refs++ }
 
 func (ps *profiles) release(id profileID) {
 	p := ps.At(id)
-	if p.refs--; p.refs == 0 {
+	p.refs--
+	if p.refs == 0 {
 		delete(ps.ids, p.profile)
 		ps.Remove(id)
 	}
 }
 
-func (ps *profiles) identify(conn Conn, name Identity) {
+func (ps *profiles) identify(conn Conn, who Identity) {
 	ps.forget(conn)
-	ps.clients[conn], ps.recent = &client{Identity: name}, nil
-	ps.clientsDigest += clientDigest(conn, name)
+	ps.clients[conn], ps.recent = &client{Identity: who}, nil
+	ps.clientsDigest += clientDigest(conn, who)
 }
 
-// forget drops the name of a connection. Its grants and waiters keep theirs.
+// forget drops the identity of a connection. Its grants and waiters keep theirs.
 func (ps *profiles) forget(conn Conn) {
 	c := ps.clients[conn]
 	if c == nil {

@@ -6,19 +6,23 @@ import (
 	"ticketing/lock/internal/container"
 )
 
-// queue is the attached waiters of one key, by arrival.
+// queue is the attached waiters of one key, by arrival. A new waiter joins at the end, which a
+// list does cheaply. A resumed one may belong anywhere, and goes into a tree so that nobody has
+// to walk the list. The front of the queue is the earlier of their two fronts.
 type queue struct {
-	term    uint64 // unless this is the table's, the queue is empty and the rest is void
-	len     int
+	// term equals Table.term exactly if the queue has a waiter. Otherwise the other fields may
+	// be left over from an earlier leader, and must not be read.
+	term    uint64
+	len     int                               // of inOrder and resumed together
 	inOrder container.List[claimID]           // those that joined at the end
 	resumed *container.Tree[uint64, waiterID] // those that joined elsewhere, by arrival; may be nil
-	expiry  container.Timer[crowdID]          // the lease of the key's first holder; zero if it is reserved
+	expiry  container.Timer[keyDetailsID]     // a copy of the first holder's lease; zero if nobody holds the key
 }
 
 // queueOf returns the queue of key, or nil if it is empty. key may be 0.
 func (t *Table) queueOf(key keyID) *queue {
-	if c := t.crowdOf(key); c != nil && c.queue.term == t.term {
-		return &c.queue
+	if d := t.detailsOf(key); d != nil && d.queue.term == t.term {
+		return &d.queue
 	}
 	return nil
 }
@@ -49,7 +53,7 @@ func (t *Table) front(key keyID) (first waiterID) {
 
 func (t *Table) joinQueue(id claimID) {
 	c := t.waiters.claims.At(id)
-	q := &t.crowdOf(c.key).queue
+	q := &t.detailsOf(c.key).queue
 	if q.term != t.term {
 		*q = queue{term: t.term}
 		t.trackQueue(t.keys.At(c.key))
@@ -75,7 +79,8 @@ func (t *Table) leaveQueue(id claimID) {
 		q.inOrder.Remove(id, t.waiters.queueLinks)
 	}
 	t.waiters.queued--
-	if q.len--; q.len == 0 {
+	q.len--
+	if q.len == 0 {
 		t.putBackHolders(key)
 		t.untrackQueue(t.keys.At(key))
 		*q = queue{}
@@ -83,9 +88,10 @@ func (t *Table) leaveQueue(id claimID) {
 	t.markChanged(key)
 }
 
-// trackQueue counts a key with a queue as reserved or as contended.
+// trackQueue enters a key that has a queue into keys.contended if it is held, and counts it
+// as reserved if not. untrackQueue undoes that.
 func (t *Table) trackQueue(k *keyRecord) {
-	timer := &t.keys.crowds.At(k.crowd).queue.expiry
+	timer := &t.keys.details.At(k.details).queue.expiry
 	if k.holder == 0 {
 		timer.At, timer.Seq = 0, 0
 		t.keys.reserved++
@@ -93,13 +99,13 @@ func (t *Table) trackQueue(k *keyRecord) {
 	}
 	lease := &t.grants.At(k.holder).lease
 	timer.At, timer.Seq = lease.At, lease.Seq
-	t.keys.contended.Add(k.crowd, timer)
+	t.keys.contended.Add(k.details, timer)
 }
 
 func (t *Table) untrackQueue(k *keyRecord) {
-	if timer := &t.keys.crowds.At(k.crowd).queue.expiry; timer.Seq == 0 {
+	if timer := &t.keys.details.At(k.details).queue.expiry; timer.Seq == 0 {
 		t.keys.reserved--
 	} else {
-		t.keys.contended.Remove(k.crowd, timer)
+		t.keys.contended.Remove(k.details, timer)
 	}
 }

@@ -20,7 +20,7 @@ func (t *Table) endFirstUnwanted() bool {
 		}
 		t.grants.deadlines.Remove(id, &g.lease)
 		t.grants.aside[id] = true
-		t.crowdOf(keys[wanted]).hasAside = true
+		t.detailsOf(keys[wanted]).hasAside = true
 	}
 	return false
 }
@@ -33,20 +33,21 @@ func (gs *grants) putBack(id grantID) {
 	}
 }
 
-// putBackHolders is for a key whose queue ends.
+// putBackHolders returns the holders of a key to the deadlines when its queue ends. The key
+// leaves keys.contended then, so nothing else would ever expire them.
 func (t *Table) putBackHolders(key keyID) {
-	c := t.crowdOf(key)
-	if !c.hasAside {
+	d := t.detailsOf(key)
+	if !d.hasAside {
 		return
 	}
-	c.hasAside = false
+	d.hasAside = false
 	t.eachHolder(key, func(id grantID) bool {
 		t.grants.putBack(id)
 		return t.expired(id)
 	})
 }
 
-// putBackAll is for when all queues end.
+// putBackAll does the same for all keys, when a change of leader ends all queues.
 func (gs *grants) putBackAll() {
 	//tidy:unordered the deadlines sort them
 	for id := range gs.aside {

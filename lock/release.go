@@ -19,15 +19,16 @@ func (t *Table) release(c *command) {
 	}
 }
 
-// standsFor reports whether a grant can be released and renewed by key: a key set can
-// by its first, and under the old rules by none.
+// standsFor reports whether a grant can be released and renewed by naming key alone. A key set
+// can by its first key, and before rules 3 by none.
 func (t *Table) standsFor(key keyID, id grantID) bool {
 	g := t.grants.At(id)
 	return key == g.firstKey && (t.extended() || t.profiles.At(g.profile).keys == 1)
 }
 
 // foreignSet reports whether conn has a secret name, and the grant is a key set that was
-// not acquired under it. The rights of conn were checked for the first key only.
+// not acquired under it. The rights of conn were checked only for the key that it named, so it
+// could otherwise release or renew keys to which it has no right.
 func (t *Table) foreignSet(conn Conn, id grantID) bool {
 	p := t.profiles.At(t.grants.At(id).profile)
 	if p.keys == 1 {
@@ -37,7 +38,7 @@ func (t *Table) foreignSet(conn Conn, id grantID) bool {
 	return from != nil && from.SecretName != "" && from.SecretName != p.SecretName
 }
 
-// releaseSet is the release of protocol version 3, which must name all the grant's keys.
+// releaseSet is the release of wire 3, which must name all the grant's keys.
 func (t *Table) releaseSet(c *command) {
 	named := t.findKeys(c, new(keyBuffer))
 	var id grantID
@@ -93,8 +94,8 @@ func (t *Table) revoke(c *command, reason EndReason) {
 	t.endGrant(id, reason)
 }
 
-// withdraw sees to it that a request neither waits for a key nor holds it: its grant may
-// have crossed the withdrawal.
+// withdraw removes the waiter of a request, or ends its grant. The request may have been granted
+// while the withdrawal was on its way, and its client would then never release the key.
 func (t *Table) withdraw(c *command) {
 	key := t.findKey(c, 0)
 	if id := t.waiters.byRequest[c.owner]; id != 0 && slices.Contains(t.waiterKeys(t.waiters.At(id), new(keyBuffer)), key) {
@@ -106,12 +107,12 @@ func (t *Table) withdraw(c *command) {
 }
 
 // disconnect removes a connection's waiters. Around a change of leader it detaches them
-// instead, or a polite restart would cost the positions that a crash keeps. Its grants
+// instead, or a graceful restart would cost the positions that a crash keeps. Its grants
 // stay, unless ReleaseOnDisconnect has bound them to it.
 func (t *Table) disconnect(conn Conn) {
 	for id := t.waiters.byConn[conn].First; id != 0; id = t.waiters.byConn[conn].First {
 		if w := t.waiters.At(id); t.inGracePeriod() && t.profiles.At(w.profile).origin.resumable() {
-			t.observers.stats.PositionsKept += t.placesWanted(w)
+			t.observers.stats.PositionsKept += t.positionCount(w)
 			t.detach(id)
 		} else {
 			t.removeWaiter(id)

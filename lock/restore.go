@@ -50,8 +50,8 @@ func (r *Restorer) Table() (*Table, error) {
 }
 
 func (r *Restorer) addRecord(kind byte) error {
-	multiKey, sharing := r.version >= multiKeyVersion, r.version >= ExtendedVersion
-	inPreamble := sharing && r.table.keys.Len() == 0
+	multiKey, extended := r.version >= multiKeyVersion, r.version >= ExtendedVersion
+	inPreamble := extended && r.table.keys.Len() == 0
 	switch {
 	case kind == recordHeader && r.table == nil:
 		return r.addHeader()
@@ -62,11 +62,11 @@ func (r *Restorer) addRecord(kind byte) error {
 	case kind == recordEnd && inPreamble && r.ends > 0:
 		return r.addEnd()
 	case r.grants > 0:
-		if kind == recordOldGrant || kind == recordOldMultiKeyGrant && multiKey || kind == recordGrant && sharing {
+		if kind == recordOldGrant || kind == recordOldMultiKeyGrant && multiKey || kind == recordGrant && extended {
 			return r.addGrant(kind)
 		}
 	case r.waiters > 0:
-		if kind == recordOldWaiter || kind == recordOldMultiKeyWaiter && multiKey || kind == recordWaiter && sharing {
+		if kind == recordOldWaiter || kind == recordOldMultiKeyWaiter && multiKey || kind == recordWaiter && extended {
 			return r.addWaiter(kind)
 		}
 	}
@@ -75,7 +75,8 @@ func (r *Restorer) addRecord(kind byte) error {
 
 func (r *Restorer) addHeader() (err error) {
 	in, t := &r.in, New()
-	if r.version = in.uint32(); !in.broken && (r.version == 0 || r.version > Version) {
+	r.version = in.uint32()
+	if !in.broken && (r.version == 0 || r.version > Version) {
 		return fmt.Errorf("lock: snapshot of version %d, and this program reads versions up to %d", r.version, Version)
 	}
 	t.now = in.time()
@@ -105,11 +106,11 @@ func (r *Restorer) addHeader() (err error) {
 const recordsMax = 1<<32/SetMax - 1
 
 func (r *Restorer) addClient() error {
-	conn, name := Conn(r.in.uint64()), Identity{Address: string(r.in.text()), SecretName: string(r.in.text())}
+	conn, who := Conn(r.in.uint64()), Identity{Address: string(r.in.text()), SecretName: string(r.in.text())}
 	if r.in.broken || r.table.profiles.clients[conn] != nil {
 		return errors.New("lock: snapshot with a broken name of a connection")
 	}
-	r.table.profiles.identify(conn, name)
+	r.table.profiles.identify(conn, who)
 	return nil
 }
 
@@ -129,7 +130,7 @@ func (r *Restorer) addEnd() error {
 		UnixNanos: int64(in.uint64()), Waiters: int(in.uint64()), Waited: in.time(), Reason: EndReason(in.uint8()),
 	}
 	from := origin(in.uint8())
-	end.Identity = in.name()
+	end.Identity = in.identity()
 	key := in.keys(false).first
 	if in.broken || end.Reason < EndReleased || end.Reason > EndReplaced {
 		return errors.New("lock: snapshot with a broken record of history")
@@ -225,7 +226,8 @@ func (r *Restorer) admit(p *profile, owner uint64, names keyList, buffer *keyBuf
 	for i := range names.count {
 		key := names.at(i)
 		hash := t.keys.Hash(key)
-		if buffer[i] = t.keys.Find(hash, key); buffer[i] != 0 {
+		buffer[i] = t.keys.Find(hash, key)
+		if buffer[i] != 0 {
 			continue
 		}
 		if t.keys.Len() == CountMax {

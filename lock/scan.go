@@ -2,23 +2,23 @@ package lock
 
 import "slices"
 
-// Scan is a List in steps, between which the table goes on changing. Each place that is
-// held throughout is listed once, and no step looks at more grants than it is allowed.
+// Scan is a List in steps, between which the table goes on changing. Each hold that
+// lasts throughout is listed once, and no step looks at more grants than it is allowed.
 type Scan struct {
-	// The last place that was listed.
+	// The last hold that was listed.
 	token uint64
 	key   string
 
 	table  *Table  // that keeps passed up to date; nil before the first step
-	passed grantID // no place up to this grant is left to list; 0: start with the first
+	passed grantID // no hold up to this grant is left to list; 0: start with the first
 }
 
-// NewScan returns a scan that begins behind the place of token in key, which need not be
-// held. With token 0 it lists all places.
+// NewScan returns a scan that begins after the hold of token on key, which need not exist any
+// more. With token 0 it lists all holds.
 func NewScan(token uint64, key string) *Scan { return &Scan{token: token, key: key} }
 
 // Step continues a scan, in this table or in one that has replaced it. It calls f for the
-// next places until f returns false or about most are looked at, and reports whether the
+// next holds until f returns false or about most are looked at, and reports whether the
 // scan has come to the end of the table. The scan must be closed afterwards.
 func (t *Table) Step(s *Scan, most int, f func(h *LockInfo) bool) (end bool) {
 	if s.table != t {
@@ -31,11 +31,14 @@ func (t *Table) Step(s *Scan, most int, f func(h *LockInfo) bool) (end bool) {
 	for ; id != 0 && most > 0; s.passed, id = id, t.grants.links(id).Next {
 		g := t.grants.At(id)
 		for _, key := range t.grantKeys(g, new(keyBuffer)) {
-			if most--; g.token() < s.token || g.token() == s.token && string(t.keys.Bytes(key)) <= s.key {
+			most--
+			listed := g.token() < s.token || g.token() == s.token && string(t.keys.Bytes(key)) <= s.key
+			if listed {
 				continue
 			}
 			info := t.describe(key, id)
-			if s.token, s.key = info.Token, info.Key; !f(&info) {
+			s.token, s.key = info.Token, info.Key
+			if !f(&info) {
 				return false
 			}
 		}
@@ -43,7 +46,7 @@ func (t *Table) Step(s *Scan, most int, f func(h *LockInfo) bool) (end bool) {
 	return id == 0
 }
 
-// openScan jumps to the last place that was listed. If that is not held any more, the scan
+// openScan jumps to the last hold that was listed. If that has ended, the scan
 // has to walk there, in as many steps as it takes.
 func (t *Table) openScan(s *Scan) {
 	s.Close()
@@ -53,7 +56,7 @@ func (t *Table) openScan(s *Scan) {
 	}
 }
 
-// Close ends the cost that a scan adds to the end of each grant. It may be called again.
+// Close ends a scan. Until then, each grant that ends has to look at it. It may be called again.
 func (s *Scan) Close() {
 	if t := s.table; t != nil {
 		t.scans = slices.DeleteFunc(t.scans, func(other *Scan) bool { return other == s })
@@ -61,7 +64,8 @@ func (s *Scan) Close() {
 	s.table, s.passed = nil, 0
 }
 
-// moveScansOff must be called before a grant leaves the list by token.
+// moveScansOff must be called before a grant leaves the list by token. A scan that had
+// stopped at it would otherwise go on from a freed record.
 func (t *Table) moveScansOff(id grantID) {
 	for _, s := range t.scans {
 		if s.passed == id {

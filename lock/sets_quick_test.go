@@ -166,12 +166,12 @@ func TestNothingIsLeftOfSets(t *testing.T) {
 		}
 		w.table.Apply(w.table.now+GracePeriod, nil, &ignored)
 		for name, n := range map[string]int{
-			"keys": w.table.keys.Len(), "crowds": w.table.keys.crowds.Len(), "reserved keys": w.table.Reserved(),
+			"keys": w.table.keys.Len(), "key details": w.table.keys.details.Len(), "reserved keys": w.table.Reserved(),
 			"grants": w.table.grants.Len(), "details": len(w.table.grants.details), "bindings": len(w.table.bindings.byConn),
 			"waiters": w.table.waiters.Len(), "claims": w.table.waiters.claims.Len(), "connections": len(w.table.waiters.byConn),
 			"owners": len(w.table.waiters.byOwner), "requests": len(w.table.waiters.byRequest),
-			"digests":     int(w.table.grants.digest | w.table.waiters.digest),
-			"kept places": int(w.table.Stats().PositionsKept - w.table.Stats().PositionsResumed - w.table.Stats().PositionsGivenUp),
+			"digests":        int(w.table.grants.digest | w.table.waiters.digest),
+			"kept positions": int(w.table.Stats().PositionsKept - w.table.Stats().PositionsResumed - w.table.Stats().PositionsGivenUp),
 		} {
 			if n != 0 {
 				t.Errorf("%d %s are left", n, name)

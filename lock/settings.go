@@ -8,8 +8,8 @@ import (
 // Settings affect answers. They are stored in the log, so that a replay does not depend on
 // the current flags.
 type Settings struct {
-	Version             uint32 // of this state machine; a table panics on a newer one
-	MaxKeys             uint32 // places held and keys reserved
+	Version             uint32 // of the rules; a table panics on a newer one
+	MaxKeys             uint32 // holds and reserved keys together
 	MaxWaiters          uint32 // waiting acquires in all
 	MaxWaitersPerKey    uint32
 	WaitZeroBlocks      bool   // wait 0 waits without limit

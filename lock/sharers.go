@@ -7,12 +7,12 @@ import (
 	"ticketing/lock/internal/container"
 )
 
-// sharers is the holders of a key that has several.
+// sharers is the holders of a key that has had several at once, by deadline.
 type sharers struct {
 	*container.Tree[expiry, grantID]
 	byToken   *container.Tree[uint64, grantID]
-	withLimit map[int]int // how many have each limit
-	places    placeSet
+	withLimit map[int]int // how many have each limit; no count is 0
+	places    placeSet    // those that are taken
 
 	// expired is how many have a deadline before countedTo. See expiredAt.
 	expired   int
@@ -43,8 +43,8 @@ func newSharers() *sharers {
 }
 
 func (t *Table) sharersOf(key keyID) *sharers {
-	if c := t.crowdOf(key); c != nil {
-		return c.sharers
+	if d := t.detailsOf(key); d != nil {
+		return d.sharers
 	}
 	return nil
 }
@@ -70,7 +70,8 @@ func (t *Table) removeSharer(s *sharers, id grantID) {
 		s.expired--
 	}
 	most := t.profiles.At(g.profile).limit.holders()
-	if s.withLimit[most]--; s.withLimit[most] == 0 {
+	s.withLimit[most]--
+	if s.withLimit[most] == 0 {
 		delete(s.withLimit, most)
 	}
 	if place, ok := t.placeOf(g); ok {
@@ -91,7 +92,7 @@ func (s *sharers) expiredAt(now Time) int {
 	return s.expired
 }
 
-// placeTaken reports whether a holder of key has that place number.
+// placeTaken reports whether a holder of key has that place.
 func (t *Table) placeTaken(key keyID, place int) bool {
 	if s := t.sharersOf(key); s != nil {
 		return s.places.has(place)
@@ -103,7 +104,7 @@ func (t *Table) placeTaken(key keyID, place int) bool {
 	return ok && taken == place
 }
 
-// lowestFreePlace returns the lowest place number that no holder of key has.
+// lowestFreePlace returns the lowest place that no holder of key has.
 func (t *Table) lowestFreePlace(key keyID) int {
 	if s := t.sharersOf(key); s != nil {
 		return s.places.lowestFree()
@@ -114,7 +115,7 @@ func (t *Table) lowestFreePlace(key keyID) int {
 	return 0
 }
 
-// placeSet is a bit set of place numbers, of at most 1,024 words.
+// placeSet is a bit set of places, of at most 1,024 words.
 type placeSet []uint64
 
 func (s *placeSet) add(place int) {

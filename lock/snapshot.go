@@ -27,7 +27,7 @@ func (t *Table) Snapshot() *Snapshot {
 		panic("BUG: lock: a second snapshot at a time")
 	}
 	s := &Snapshot{table: t, preamble: t.preamble()}
-	bindings := t.bindings // see unbindAll
+	bindings := t.bindings // unbindAll may replace t.bindings while the snapshot is read
 	appendGrant := func(b []byte, id grantID) []byte { return t.appendGrant(b, id, bindings.connOf(id)) }
 	s.grants = recordCursor[grantID]{
 		number: func(id grantID) uint64 { return t.grants.At(id).token() },
@@ -57,7 +57,8 @@ func (s *Snapshot) Next(max int) (chunk []byte, last bool) {
 	}
 	chunk = s.grants.fill(chunk, max)
 	chunk = s.waiters.fill(chunk, max)
-	if last = s.recordsLeft() == 0; last {
+	last = s.recordsLeft() == 0
+	if last {
 		s.Close()
 	}
 	return chunk, last
@@ -110,7 +111,8 @@ func (c *recordCursor[I]) fill(chunk []byte, max int) []byte {
 }
 
 func (c *recordCursor[I]) advance() {
-	if c.next = c.links(c.next).Next; c.next != 0 && c.number(c.next) > c.bound {
+	c.next = c.links(c.next).Next
+	if c.next != 0 && c.number(c.next) > c.bound {
 		c.next = 0
 	}
 }

@@ -9,12 +9,12 @@ import (
 // A snapshot is a sequence of records, in the order below; no chunk ends within one.
 // Integers, texts and keys are as in a batch, and
 //
-//	grant   = token:8 owner:8 granted:8 deadline:8 bound-to:8
-//	waiter  = arrival:8 conn:8 owner:8 deadline:8
-//	name    = address secret-name note
-//	profile = origin:1 limit:2 try:2 name
+//	grant    = token:8 owner:8 granted:8 deadline:8 bound-to:8
+//	waiter   = arrival:8 conn:8 owner:8 deadline:8
+//	identity = address secret-name note
+//	profile  = origin:1 limit:2 try:2 identity
 //
-// Grants and waiters from the old rules keep their old records under any version.
+// Grants and waiters from before rules 3 keep their old records after an upgrade.
 const (
 	// version:4 now:8 settings:25 last-token:8 arrivals:8 grants:8 waiters:8 digest:8,
 	// and from ExtendedVersion on term:8 grace-end:8 epoch:8 ends:8
@@ -22,7 +22,7 @@ const (
 
 	recordClient = 'N' // conn:8 address secret-name
 	recordPaused = 'P' // key
-	recordEnd    = 'E' // token:8 owner:8 granted:8 deadline:8 ended:8 unix:8 waiters:8 waited:8 reason:1 origin:1 name key
+	recordEnd    = 'E' // token:8 owner:8 granted:8 deadline:8 ended:8 unix:8 waiters:8 waited:8 reason:1 origin:1 identity key
 
 	recordGrant            = 'G' // grant place:2 profile keys
 	recordOldGrant         = 'H' // grant key
@@ -74,7 +74,7 @@ func (t *Table) appendHeader(b []byte) []byte {
 func appendEnd(b []byte, r *endRecord) []byte {
 	b = appendNumbers(append(b, recordEnd), r.Token, r.Owner, uint64(r.Granted), uint64(r.Deadline), uint64(r.Ended),
 		uint64(r.UnixNanos), uint64(r.Waiters), uint64(r.Waited))
-	return appendKey(appendName(append(b, byte(r.Reason), byte(r.origin)), r.Identity), r.key)
+	return appendKey(appendIdentity(append(b, byte(r.Reason), byte(r.origin)), r.Identity), r.key)
 }
 
 func (t *Table) appendGrant(b []byte, id grantID, boundTo Conn) []byte {
@@ -125,10 +125,10 @@ func (t *Table) appendKeysOf(b []byte, keys []keyID, counted bool) []byte {
 
 func appendProfile(b []byte, p *profile) []byte {
 	b = binary.BigEndian.AppendUint16(append(b, byte(p.origin)), uint16(p.limit))
-	return appendName(binary.BigEndian.AppendUint16(b, p.try), p.Identity)
+	return appendIdentity(binary.BigEndian.AppendUint16(b, p.try), p.Identity)
 }
 
-func appendName(b []byte, n Identity) []byte {
+func appendIdentity(b []byte, n Identity) []byte {
 	return appendText(appendText(appendText(b, n.Address), n.SecretName), n.Note)
 }
 
@@ -141,15 +141,16 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 
 // recordReader reads the fields of records. Once it is broken they mean nothing.
 type recordReader struct {
-	rest     []byte
-	broken   bool
-	lastName Identity // most records repeat it, and then cost no allocation
+	rest         []byte
+	broken       bool
+	lastIdentity Identity // most records repeat it, and then cost no allocation
 }
 
 func (r *recordReader) require(ok bool) { r.broken = r.broken || !ok }
 
 func (r *recordReader) take(n int) []byte {
-	if r.require(n <= len(r.rest)); r.broken {
+	r.require(n <= len(r.rest))
+	if r.broken {
 		return make([]byte, n)
 	}
 	field := r.rest[:n]
@@ -164,8 +165,8 @@ func (r *recordReader) uint64() uint64 { return binary.BigEndian.Uint64(r.take(8
 func (r *recordReader) time() Time     { return Time(r.uint64()) }
 func (r *recordReader) text() []byte   { return r.take(int(r.uint8())) }
 
-func (r *recordReader) name() Identity {
-	n := &r.lastName
+func (r *recordReader) identity() Identity {
+	n := &r.lastIdentity
 	for _, part := range [...]*string{&n.Address, &n.SecretName, &n.Note} {
 		if text := r.text(); *part != string(text) {
 			*part = string(text)
@@ -191,7 +192,11 @@ func (r *recordReader) profileAndKeys(kind byte) (p profile, keys keyList) {
 		p.limit, keys = exclusive, r.keys(true)
 		r.require(keys.count > 1)
 	default:
-		p.origin, p.limit, p.try, p.Identity, keys = origin(r.uint8()), limit(r.uint16()), r.uint16(), r.name(), r.keys(true)
+		p.origin = origin(r.uint8())
+		p.limit = limit(r.uint16())
+		p.try = r.uint16()
+		p.Identity = r.identity()
+		keys = r.keys(true)
 		r.require(p.origin != fromBaseRules && p.origin <= fromExtended)
 	}
 	p.keys = uint8(keys.count)

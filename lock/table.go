@@ -18,8 +18,8 @@ const (
 type Table struct {
 	settings Settings
 	now      Time
-	term     uint64 // counts the leaders; a waiter is attached in one term only
-	graceEnd Time
+	term     uint64 // rises with each leader; a waiter is attached in one term only
+	graceEnd Time   // until then, detached waiters can be resumed
 
 	grants   grants
 	keys     keys
@@ -116,7 +116,7 @@ func (t *Table) apply(c *command) {
 	case opDisconnect:
 		t.disconnect(c.conn)
 	case opIdentify:
-		t.profiles.identify(c.conn, c.name())
+		t.profiles.identify(c.conn, c.identity())
 	case opClock:
 		t.history.epoch = int64(c.token) - int64(t.now)
 	case opDrain:
@@ -134,11 +134,11 @@ func (t *Table) advance(now Time) {
 // after returns the time span from now, or never if that overflows.
 func (t *Table) after(span Time) Time { return t.now + min(span, never-t.now) }
 
-// extended reports whether the rules of ExtendedVersion are active.
+// extended reports whether rules 3 are active.
 func (t *Table) extended() bool { return t.settings.Version >= ExtendedVersion }
 
-// Keys is how many places are held: a key counts once for each holder, expired or not.
-func (t *Table) Keys() int { return t.keys.places }
+// Keys is how many holds there are: a key counts once for each holder, expired or not.
+func (t *Table) Keys() int { return t.keys.holds }
 
 // Reserved is how many keys have a queue and no holder: the front waiter of each also
 // waits for another key.

@@ -7,42 +7,49 @@ type (
 	claimID  uint32
 )
 
-// waiter is an acquire that waits. Its conn means something only while it is attached:
-// the next leader numbers its connections again.
+// waiter is an acquire that waits. Its conn is valid only while it is attached, because the
+// next leader may give the same number to another connection.
 type waiter struct {
-	applicant
-	since      Time                      // when it began to wait
-	wait       container.Timer[waiterID] // deadline and arrival number
-	term       uint64                    // in which it is attached
+	requester
+	since Time // when it began to wait
+	// wait has its deadline, which may be never, and its arrival number. That number is unique
+	// and never changes, so it gives the waiter the same position when it is resumed.
+	wait container.Timer[waiterID]
+	// term equals Table.term exactly while the waiter is attached. It is an earlier term after
+	// a change of leader, and noTerm if this waiter alone was detached.
+	term uint64
+	// firstClaim begins the chain of its claims: one for each key, in the order of the keys' bytes.
 	firstClaim claimID
 
-	all, ofConn container.Links[waiterID]
-	ofOrigin    container.Links[waiterID] // in byOwner or transient
+	all      container.Links[waiterID] // in waiters.all
+	ofConn   container.Links[waiterID] // in waiters.byConn, while it is attached
+	ofOrigin container.Links[waiterID] // in waiters.byOwner or waiters.transient; unused for a Q
 }
 
 func (w *waiter) arrival() uint64 { return w.wait.Seq }
 func (w *waiter) deadline() Time  { return Time(w.wait.At) }
 
-// claim ties a waiter to one of its keys.
+// claim is a waiter's position at one of its keys. It lives as long as the waiter.
 type claim struct {
-	waiter         waiterID
-	key            keyID
-	next           claimID // of the same waiter
-	ofKey, inQueue container.Links[claimID]
+	waiter  waiterID
+	key     keyID
+	next    claimID                  // the same waiter's claim on its next key, or 0
+	ofKey   container.Links[claimID] // in keyDetails.claims
+	inQueue container.Links[claimID] // in queue.inOrder, if it is attached and joined at the end
 }
 
 // waiters is all waiters, and the ways to find one.
 type waiters struct {
 	container.Slab[waiterID, waiter]
 	claims    container.Slab[claimID, claim]
-	all       roster
+	all       arrivalList
 	deadlines container.DeadlineQueue[waiterID] // those whose wait is limited
 	byConn    container.Lists[Conn, waiterID]   // the attached ones
 
 	// Each waiter is in one of these, depending on its origin.
-	byOwner   map[ownerAtKey]roster
-	byRequest map[uint64]waiterID
-	transient container.List[waiterID] // cannot be resumed
+	byOwner   map[ownerAtKey]arrivalList // from an A; several may have the same owner and key
+	byRequest map[uint64]waiterID        // from a Q, by request number
+	transient container.List[waiterID]   // cannot be resumed, so they are never detached
 
 	queued   int    // claims of attached waiters
 	arrivals uint64 // the last arrival number
@@ -66,7 +73,7 @@ func (ws *waiters) init() {
 const burstMin = 8192
 
 func (ws *waiters) resetMaps() {
-	ws.byOwner, ws.byRequest, ws.peak = map[ownerAtKey]roster{}, map[uint64]waiterID{}, 0
+	ws.byOwner, ws.byRequest, ws.peak = map[ownerAtKey]arrivalList{}, map[uint64]waiterID{}, 0
 }
 
 func (ws *waiters) allLinks(id waiterID) *container.Links[waiterID]    { return &ws.At(id).all }
@@ -77,17 +84,18 @@ func (ws *waiters) queueLinks(id claimID) *container.Links[claimID]    { return 
 
 func (ws *waiters) arrivalOf(id claimID) uint64 { return ws.At(ws.claims.At(id).waiter).arrival() }
 
-// rosterOf returns a copy of the roster that a waiter of A belongs in, for setRoster.
-func (ws *waiters) rosterOf(w *waiter) (ownerAtKey, roster) {
+// ownerList returns a copy of the list in byOwner that the waiter of an A belongs in. After
+// a change, the copy must be stored with setOwnerList.
+func (ws *waiters) ownerList(w *waiter) (ownerAtKey, arrivalList) {
 	owner := ownerAtKey{w.owner, ws.claims.At(w.firstClaim).key}
 	return owner, ws.byOwner[owner]
 }
 
-func (ws *waiters) setRoster(owner ownerAtKey, r roster) {
-	if r.First == 0 {
+func (ws *waiters) setOwnerList(owner ownerAtKey, l arrivalList) {
+	if l.First == 0 {
 		delete(ws.byOwner, owner)
 	} else {
-		ws.byOwner[owner] = r
+		ws.byOwner[owner] = l
 	}
 }
 
@@ -101,13 +109,14 @@ func (t *Table) waiterKeys(w *waiter, buffer *keyBuffer) []keyID {
 	return buffer[:n]
 }
 
-func (t *Table) placesWanted(w *waiter) uint64 { return uint64(t.profiles.At(w.profile).keys) }
+// positionCount is at how many keys a waiter waits.
+func (t *Table) positionCount(w *waiter) uint64 { return uint64(t.profiles.At(w.profile).keys) }
 
 // enqueue lets an acquire wait at the end of the queues of keys.
 func (t *Table) enqueue(c *command, keys []keyID) {
 	t.waiters.arrivals++
 	id, w := t.waiters.Add()
-	w.applicant, w.since, w.term = t.applicantOf(c), t.now, t.term
+	w.requester, w.since, w.term = t.requesterOf(c), t.now, t.term
 	w.wait.At, w.wait.Seq = uint64(t.waitDeadline(c)), t.waiters.arrivals
 	t.insertWaiter(id, keys)
 }
@@ -127,16 +136,16 @@ func (t *Table) insertWaiter(id waiterID, keys []keyID) {
 	for _, key := range keys {
 		added, c := ws.claims.Add()
 		c.waiter, c.key = id, key
-		t.ensureCrowd(key).claims.Push(added, ws.keyLinks)
+		t.ensureDetails(key).claims.Push(added, ws.keyLinks)
 		*link, link = added, &c.next
 	}
 	ws.all.Push(id, ws.allLinks)
 	ws.peak = max(ws.peak, ws.Len())
 	switch t.profiles.At(w.profile).origin {
 	case fromAcquire:
-		owner, r := ws.rosterOf(w)
-		r.Push(id, ws.originLinks)
-		ws.setRoster(owner, r)
+		owner, l := ws.ownerList(w)
+		l.Push(id, ws.originLinks)
+		ws.setOwnerList(owner, l)
 	case fromExtended:
 		ws.byRequest[w.owner] = id
 	default:
@@ -153,9 +162,9 @@ func (t *Table) removeWaiter(id waiterID) {
 	t.unlinkWaiter(id)
 	switch t.profiles.At(w.profile).origin {
 	case fromAcquire:
-		owner, r := ws.rosterOf(w)
-		r.remove(id, ws.originLinks)
-		ws.setRoster(owner, r)
+		owner, l := ws.ownerList(w)
+		l.remove(id, ws.originLinks)
+		ws.setOwnerList(owner, l)
 	case fromExtended:
 		delete(ws.byRequest, w.owner)
 	default:
@@ -164,7 +173,7 @@ func (t *Table) removeWaiter(id waiterID) {
 	ws.all.remove(id, ws.allLinks)
 	for next := w.firstClaim; next != 0; {
 		c := *ws.claims.At(next)
-		t.crowdOf(c.key).claims.Remove(next, ws.keyLinks)
+		t.detailsOf(c.key).claims.Remove(next, ws.keyLinks)
 		ws.claims.Remove(next)
 		t.dropIfUnused(c.key)
 		next = c.next
@@ -190,11 +199,12 @@ func (t *Table) resume(id waiterID, c *command) {
 	w := t.waiters.At(id)
 	t.unlinkWaiter(id)
 	t.profiles.release(w.profile)
-	w.applicant, w.term, w.wait.At = t.applicantOf(c), t.term, uint64(t.waitDeadline(c))
+	w.requester, w.term, w.wait.At = t.requesterOf(c), t.term, uint64(t.waitDeadline(c))
 	t.linkWaiter(id)
 }
 
-// linkWaiter enters a waiter into all that depends on what detach and resume change.
+// linkWaiter enters a waiter into all that depends on its deadline, connection and term: the
+// deadlines, the list of its connection, the queues and the digest.
 func (t *Table) linkWaiter(id waiterID) {
 	ws := &t.waiters
 	w := ws.At(id)
@@ -210,7 +220,8 @@ func (t *Table) linkWaiter(id waiterID) {
 	ws.digest += t.waiterDigest(w)
 }
 
-// unlinkWaiter must be called before a waiter changes or is removed.
+// unlinkWaiter undoes linkWaiter. It must be called before a waiter changes or is removed,
+// because an open snapshot and the digest both need the old record.
 func (t *Table) unlinkWaiter(id waiterID) {
 	ws := &t.waiters
 	w := ws.At(id)

@@ -7,17 +7,18 @@ import (
 	"ticketing/lock"
 )
 
-// router is the table's sink for one entry.
+// router takes the table's outcomes for one entry, and sends, withholds or drops each.
 type router struct {
 	node     *Node
-	term     *term // that proposed the entry; nil if no client waits for it here
+	term     *term // the one that proposed the entry; nil if no client of this node waits for it
 	stamp    consensus.LogTime
 	withhold bool
 }
 
-// routerFor prepares for the outcomes of e. They go out at once only from a leader that a
-// majority has confirmed: one that wakes from a pause may find old votes in its sockets.
-// Nor may they overtake earlier answers, since clients date a grant by what preceded it.
+// routerFor prepares for the outcomes of e. They are withheld unless a majority has lately
+// confirmed this leader: one that wakes from a pause may choose an entry with old votes from its
+// sockets, long after it was deposed. They are also withheld while earlier answers are, since a
+// client may count a lease from the answer before its grant.
 func (n *Node) routerFor(e *consensus.Chosen) *router {
 	r := &n.lead.router
 	*r = router{node: n, term: n.lead.termOf(e.Origin), stamp: e.Stamp}
@@ -31,7 +32,7 @@ func (n *Node) routerFor(e *consensus.Chosen) *router {
 // Outcome addresses an answer to the edge of its connection.
 func (r *router) Outcome(o *lock.Outcome) {
 	switch {
-	case r.term == nil || o.Conn == 0:
+	case r.term == nil || o.Conn == 0: // no client of this node waits for it
 	case r.withhold:
 		r.term.withhold(o, r.stamp)
 	default:
@@ -49,7 +50,8 @@ func (n *Node) fail(c lock.Conn, owner uint64, keys int, result lock.Result) {
 	n.edges.send(&lock.Outcome{Result: result, Conn: c, Owner: owner, Keys: keys})
 }
 
-// failRequests fails those commands that a client waits for.
+// failRequests fails those of the commands that a client waits for. The others, such as an
+// Expire or a disconnect, have no connection or no key.
 func (n *Node) failRequests(commands []byte, result lock.Result) {
 	list, err := lock.Decode(commands)
 	if err != nil {

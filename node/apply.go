@@ -23,7 +23,8 @@ func (n *Node) apply(e *consensus.Chosen) {
 
 func (n *Node) applyEffective(e *consensus.Chosen) {
 	now := lock.Time(e.Now)
-	// Followers and replays would count each lock again.
+	// Only the leader that proposed an entry times its locks. Followers and replays would
+	// count each lock again.
 	n.table.MeasureTimes(e.Origin == n.lead.ballot)
 	switch e.Kind {
 	case consensus.KindLeaderStart:
@@ -52,7 +53,7 @@ func (n *Node) restoreChunk(r *consensus.Restore) {
 		return
 	}
 	if r.Index == 0 {
-		n.snapshot.end() // its table is about to be replaced
+		n.snapshot.end() // this node's own snapshot reads the table that is about to be replaced
 		n.snapshot.restorer = lock.NewRestorer()
 	}
 	if err := n.snapshot.restorer.Add(r.Data); err != nil {

@@ -8,7 +8,7 @@ import (
 // expiry is the leader's bookkeeping for ending leases and waits.
 type expiry struct {
 	lastEntry consensus.MonotonicTime // when an entry was last proposed
-	lastSweep consensus.MonotonicTime
+	lastSweep consensus.MonotonicTime // when a standalone server last freed all expired keys
 	throttle  expiryThrottle
 	commands  []byte // the Expires for the next entry
 }
@@ -48,10 +48,10 @@ func (n *Node) sweepIsDue() bool {
 	return ok && n.monoAt(at) <= tick
 }
 
-// timeIsDue reports whether log time must move on without a request: a wait is
-// over, the last entry has left sharers to be granted,
-// or nothing has been logged for idleInterval while a lease or wait runs.
-// While draining that, too, is left to the next leader.
+// timeIsDue reports whether an entry is needed although no command waits, because the table
+// sees time pass only through entries. That is so if a wait is over, if the last entry has left
+// sharers to be granted, or if nothing has been logged for idleInterval while a lease or wait
+// runs. A draining node leaves all of that to the next leader.
 func (n *Node) timeIsDue() bool {
 	if n.drain.started {
 		return false
@@ -62,17 +62,18 @@ func (n *Node) timeIsDue() bool {
 	return n.needsLogTime() && n.now >= n.expiry.lastEntry+idleInterval
 }
 
-// needsLogTime reports whether a client depends on log time.
+// needsLogTime reports whether a lease or a grace period is running. A restart goes on from the
+// time of the last entry, so without regular entries it would extend them by all the idle time.
 func (n *Node) needsLogTime() bool { return n.table.Keys() > 0 || n.table.Detached() > 0 }
 
-// inFlight reports whether an entry is on its way. Whatever it holds, it will
-// end overdue waits.
+// inFlight reports whether the log has an entry that is not applied yet. Any entry ends the
+// waits that are overdue at its stamp, so none is proposed for that purpose meanwhile.
 func (n *Node) inFlight() bool {
 	st := n.core.State()
 	return st.Last > st.Applied
 }
 
-// wake returns when EndRound is wanted next though nothing happens.
+// wake returns when EndRound must next be called even if no event arrives; 0 is never.
 func (n *Node) wake() consensus.MonotonicTime {
 	at := n.coreOutput.Wake
 	earlier := func(t consensus.MonotonicTime) {
@@ -95,7 +96,7 @@ func (n *Node) wake() consensus.MonotonicTime {
 		earlier(n.now)
 	}
 	if !n.mayPropose() {
-		return at // the end of what is in flight makes a round
+		return at // whatever allows proposing again is an event, and brings a round of its own
 	}
 	if n.pending.queuedBytes() > 0 {
 		earlier(n.now)
@@ -115,6 +116,8 @@ func (n *Node) wake() consensus.MonotonicTime {
 	return at
 }
 
+// wakeForExpiry calls earlier with the times at which Expires fall due. On a standalone server,
+// a key that nobody waits for is due only at the next sweep.
 func (n *Node) wakeForExpiry(earlier func(consensus.MonotonicTime)) {
 	if t, ok := n.table.NextExpiry(n.cfg.Settings.TakeOverExpired); ok {
 		earlier(n.monoAt(t))

@@ -9,27 +9,31 @@ import (
 
 // edges is the sequencer's side of its edges.
 type edges struct {
-	view     *exchange.View      // the last one published
-	downs    []exchange.Delivery // by edge
-	progress []edgeProgress      // likewise
-	marks    []mark              // oldest first
-	conns    int
+	view       *exchange.View      // the one that the edges were last sent
+	deliveries []exchange.Delivery // by edge
+	progress   []edgeProgress      // by edge
+	marks      []mark              // oldest first
+	conns      int
 }
 
+// edgeProgress tells a draining node whether an edge may still submit something.
 type edgeProgress struct {
-	sent, answered uint64 // answers; the edge reports the latter only while draining
-	draining       bool
+	sent     uint64 // how many answers the edge was sent
+	answered uint64 // how many of them it has dealt with; it reports that only while draining
+	draining bool   // it has reported that it admits no more requests
 }
 
-// mark is a connection that waits for the commands before a position to be settled.
+// mark is a connection that gets the answer Settled once all commands that were submitted before
+// the mark are applied or given up, and answered. So an edge can close a connection that has sent
+// a malformed frame without losing the answers to its earlier requests.
 type mark struct {
-	conn     lock.Conn
-	position uint64
+	conn   lock.Conn
+	offset uint64 // the value of pending.added when the mark came
 }
 
 func (e *edges) send(o *lock.Outcome) {
 	i := exchange.EdgeOf(o.Conn)
-	e.downs[i].Add(o)
+	e.deliveries[i].Add(o)
 	e.progress[i].sent++
 }
 
@@ -47,18 +51,20 @@ func (e *edges) quiet() bool {
 // AddEdge returns the index for a new edge, counting from 0.
 func (n *Node) AddEdge() int {
 	e := &n.edges
-	if len(e.downs) == exchange.EdgesMax {
+	if len(e.deliveries) == exchange.EdgesMax {
 		panic(fmt.Sprintf("BUG: more than %d edges", exchange.EdgesMax))
 	}
-	e.downs = append(e.downs, exchange.Delivery{View: e.view})
+	e.deliveries = append(e.deliveries, exchange.Delivery{View: e.view})
 	e.progress = append(e.progress, edgeProgress{})
-	return len(e.downs) - 1
+	return len(e.deliveries) - 1
 }
 
-// Submit handles what an edge has sent, and empties up.
-func (n *Node) Submit(edge int, up *exchange.Submission) {
-	rest := up.Commands
-	for _, b := range up.Batches {
+// Submit handles what an edge has sent, and empties s. Commands that were admitted under another
+// ballot than the current one, or that come after a drain has finished, are never proposed, and
+// are answered NoEffect.
+func (n *Node) Submit(edge int, s *exchange.Submission) {
+	rest := s.Commands
+	for _, b := range s.Batches {
 		if b.Ballot == n.lead.ballot && !n.drain.finished {
 			n.pending.add(rest[:b.Bytes])
 		} else {
@@ -66,34 +72,35 @@ func (n *Node) Submit(edge int, up *exchange.Submission) {
 		}
 		rest = rest[b.Bytes:]
 	}
-	for _, c := range up.Marks {
+	for _, c := range s.Marks {
 		n.edges.marks = append(n.edges.marks, mark{c, n.pending.added})
 	}
-	if p := &n.edges.progress[edge]; up.Draining {
-		p.draining, p.answered = true, up.Answered
+	if p := &n.edges.progress[edge]; s.Draining {
+		p.draining, p.answered = true, s.Answered
 	}
-	n.edges.conns += up.Counts.Conns
-	n.stats.Busy += up.Counts.Busy
-	n.stats.Redirects += up.Counts.Redirects
-	n.stats.GivenBack += up.Counts.GivenBack
-	up.Reset()
+	n.edges.conns += s.Counts.Conns
+	n.stats.Busy += s.Counts.Busy
+	n.stats.Redirects += s.Counts.Redirects
+	n.stats.GivenBack += s.Counts.GivenBack
+	s.Reset()
 }
 
-// publish completes the Deliveries of this round.
+// publish completes the Deliveries of this round: it answers the marks that are settled, and
+// adds the View if that has changed.
 func (n *Node) publish(out *Output) {
 	e := &n.edges
-	for len(e.marks) > 0 && e.marks[0].position <= n.pending.settled && !n.lead.answersLag() {
+	for len(e.marks) > 0 && e.marks[0].offset <= n.pending.settled && !n.lead.answersLag() {
 		e.send(&lock.Outcome{Conn: e.marks[0].conn, Result: exchange.Settled})
 		e.marks = e.marks[1:]
 	}
 	if view := n.view(); e.view == nil || view != *e.view {
 		changed := view // only this copy is allocated
 		e.view = &changed
-		for i := range e.downs {
-			e.downs[i].View = e.view
+		for i := range e.deliveries {
+			e.deliveries[i].View = e.view
 		}
 	}
-	out.Deliveries = e.downs
+	out.Deliveries = e.deliveries
 }
 
 func (n *Node) view() exchange.View {

@@ -9,8 +9,8 @@ type health struct {
 	own     report // as of the last check
 	checkAt consensus.MonotonicTime
 
-	// A member that lacks the slot overdue is behind. At markAt, marked takes its place,
-	// and the newest chosen slot is marked.
+	// overdue is a slot that was chosen at least behindIntervals ago, so a member that lacks it
+	// is behind. At markAt, overdue becomes marked, and marked the newest chosen slot.
 	overdue, marked consensus.Slot
 	markAt          consensus.MonotonicTime
 }
@@ -23,7 +23,7 @@ type reportExchange struct {
 	received report
 	arrived  bool                    // in this round
 	expires  consensus.MonotonicTime // when received stops counting
-	wasUp    bool
+	wasUp    bool                    // watchdog.up as of the last round
 }
 
 // MemberHealth is what a node knows about a member, from all reports and its own view.
@@ -47,7 +47,7 @@ func (n *Node) checkHealth() {
 	h.own, h.checkAt = n.ownReport(), n.now+n.cfg.PingInterval/checksPerInterval
 }
 
-// exchangeReports dates what m has reported, and says whether to send it this node's report:
+// exchangeReports notes how long m's report counts, and says whether to send it this node's:
 // after each change, and once in a ping interval because messages may be lost.
 func (n *Node) exchangeReports(m *member) (send bool) {
 	x := &m.watchdog.reports

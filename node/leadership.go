@@ -7,14 +7,14 @@ import (
 
 // leadership is who leads, as of the last round.
 type leadership struct {
-	term                    // in which this node leads; zero while it does not
-	former []*term          // that have ended and still owe answers, oldest first
+	term                    // the one in which this node leads; zero while it does not
+	former []*term          // those that have ended and may still owe answers, oldest first
 	leader consensus.NodeID // 0: unknown
 	router router
 	clock  wallClock
 }
 
-// termOf returns nil if no client waits for the entries of that ballot.
+// termOf returns the term of a ballot, or nil if no client of this node waits for its entries.
 func (l *leadership) termOf(ballot consensus.Ballot) *term {
 	if ballot == l.ballot && l.phase != termSuperseded {
 		return &l.term
@@ -34,14 +34,16 @@ func (l *leadership) oldestBallot() consensus.Ballot {
 	return l.ballot
 }
 
-// answersLag reports whether a command that is no longer pending may be unanswered.
+// answersLag reports whether a command may be unanswered although it has left n.pending: a
+// former term still owes answers, or the current one withholds some.
 func (l *leadership) answersLag() bool { return len(l.former) > 0 || len(l.withheld) > 0 }
 
 // isLeader reports whether this node leads, though a majority may not have confirmed
 // that lately.
 func (n *Node) isLeader() bool { return n.lead.ballot != consensus.Ballot{} }
 
-// observeLeader notices a change of leadership.
+// observeLeader ends this node's term if it no longer leads under that ballot, and begins one
+// if it has been elected.
 func (n *Node) observeLeader(st consensus.State) {
 	leads := st.Role == consensus.RoleLeader
 	if n.isLeader() && (!leads || st.Ballot != n.lead.ballot) {
@@ -57,6 +59,7 @@ func (n *Node) observeLeader(st consensus.State) {
 	n.lead.leader = st.Leader
 }
 
+// stepDown makes the current term a former one, and forgets what only a leader keeps.
 func (n *Node) stepDown() {
 	n.stopProposing()
 	n.lead.giveUpAt = n.now + lateAnswerMax
@@ -66,7 +69,8 @@ func (n *Node) stepDown() {
 	n.upgrade.requested, n.upgrade.proposed = false, false
 }
 
-// stopProposing fails the queued requests, and leaves the proposed ones to the term.
+// stopProposing answers the queued requests with NoEffect, since they never reached the log.
+// The proposed ones may still take effect, so the term keeps them as undecided.
 func (n *Node) stopProposing() {
 	for _, commands := range append(n.pending.full, n.pending.filling) {
 		n.failRequests(commands, exchange.NoEffect)

@@ -28,9 +28,9 @@ type Output struct {
 	Applied []consensus.Chosen
 	// Wake is when EndRound must be called though nothing happened; 0 is never.
 	Wake consensus.MonotonicTime
-	// Idle: a draining node has nothing in flight and nothing unanswered.
+	// Idle says that a draining node has nothing in flight and nothing unanswered.
 	Idle bool
-	// Err says that this version can't follow the log any further, since a newer one
+	// Err says that this program can't follow the log any further, since a newer one
 	// has led. The node is of no more use then, and nor is the rest of its Outputs.
 	Err error
 }

@@ -9,19 +9,20 @@ import (
 
 // pending holds this leader's commands until they are applied.
 type pending struct {
-	// proposed are in the log. full and then filling wait to become entries.
-	proposed []proposal
-	full     [][]byte
-	filling  []byte
-	// Positions in the stream of all commands: how many bytes have been added, taken
-	// for an entry, and applied or given up.
+	// Commands move from filling through full to proposed, and never overtake each other.
+	proposed []proposal // in the log and not applied yet, by slot
+	full     [][]byte   // each has entryBytes or more, and waits to become one entry
+	filling  []byte     // the newest commands
+	// Offsets in the stream of all commands: how many bytes have been added, taken for an
+	// entry, and applied or given up. Always settled <= taken <= added, and none goes back.
 	added, taken, settled uint64
 }
 
+// proposal is an entry that this node has proposed.
 type proposal struct {
 	slot    consensus.Slot
 	payload []byte
-	end     uint64 // position after its commands
+	end     uint64 // the value of pending.taken after its commands
 }
 
 // queuedBytes is how much waits to be proposed.

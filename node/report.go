@@ -19,8 +19,8 @@ const (
 // report is what one member tells the others about the cluster's health. It only informs
 // operators: no decision of the cluster depends on it.
 //
-// Released members reject new messages, so it travels in the commit index of a ping, which
-// they only require to be huge. From the top, that has the bits 0110 and, in the low five
+// Releases 1.0.0 and 1.1.0 reject unknown messages, so it travels in the commit index of a ping,
+// which they only require to be huge. From the top, that has the bits 0110 and, in the low five
 // bytes, one byte for each member: reachesBit, and the condition below it.
 type report [membersMax]struct {
 	reaches   bool // the member answers the sender, or is the sender

@@ -14,7 +14,7 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 	n.watchMembers(out)
 	n.tickUpgrade()
 	n.propose()
-	n.snapshot.pump(n.core)
+	n.snapshot.writeChunk(n.core)
 	n.take(out)
 	n.observeLeader(n.core.State())
 	n.settleTerms()
@@ -27,14 +27,14 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 	out.Err = n.fatalErr
 }
 
-// mayPropose lets commands gather while the previous entry is being synced. They would
-// wait for the disks anyway, and each entry costs messages and wake-ups on all members.
+// mayPropose reports whether an entry may be proposed now. While the previous one is being
+// synced, commands gather until they fill an entry. They would wait for the disks anyway, and
+// each entry costs messages and wake-ups on all members.
 func (n *Node) mayPropose() bool {
 	return n.core.Ready() && (!n.core.Syncing() || n.pending.queuedBytes() >= entryBytes) && !n.expiry.throttle.holdsCommands()
 }
 
-// propose makes the next entry of what waits, if there is cause and room for
-// one.
+// propose makes the next entry, if commands wait, leases have expired or log time must move on.
 func (n *Node) propose() {
 	if !n.mayPropose() {
 		return
@@ -43,7 +43,7 @@ func (n *Node) propose() {
 	if n.pending.queuedBytes() == 0 && expires == 0 && !n.timeIsDue() {
 		return
 	}
-	// Expires go last: a release or keep that arrived before them goes first.
+	// Expires go last, so that a release in the same entry is answered Released, not NotHeld.
 	slot, commandBytes := n.pending.propose(n.core, n.expiry.commands)
 	n.expiry.lastEntry = n.now
 	n.expiry.throttle.proposed(slot, n.now, commandBytes, expires)

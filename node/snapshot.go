@@ -9,7 +9,7 @@ import (
 // only while the disk keeps up: so a snapshot never piles up in front of the
 // entries, and holds up no request by more than a chunk.
 type snapshotter struct {
-	source   *lock.Snapshot // nil while there is none
+	source   *lock.Snapshot // nil unless a snapshot of this node's table is being written
 	restorer *lock.Restorer // nil unless a snapshot of another member is arriving
 
 	chunkBytes int
@@ -23,8 +23,8 @@ func (s *snapshotter) wantsRound(core *consensus.Core) bool {
 	return s.source != nil && core.SnapshotReady()
 }
 
-// pump makes the next chunk.
-func (s *snapshotter) pump(core *consensus.Core) {
+// writeChunk encodes the next chunk and gives it to core, if core is ready for one.
+func (s *snapshotter) writeChunk(core *consensus.Core) {
 	if !s.wantsRound(core) {
 		return
 	}

@@ -44,7 +44,7 @@ type Digest struct {
 	Hash uint64
 }
 
-// digests keeps the last ones.
+// digests is the latest digestsKept digests, oldest first.
 type digests struct{ list []Digest }
 
 func (d *digests) add(slot consensus.Slot, hash uint64) {
@@ -65,8 +65,8 @@ type Status struct {
 	Consensus consensus.State
 	Serving   bool
 	Leader    string // as clients know it; empty on a standalone server or if unknown
-	Keys      int
-	Reserved  int // free keys, kept for a set that waits for another
+	Keys      int    // holds: a key counts once for each holder
+	Reserved  int    // free keys, kept for a set that waits for another
 	Waiters   int
 	Conns     int
 	LastToken uint64

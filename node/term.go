@@ -9,22 +9,61 @@ import (
 	"ticketing/node/exchange"
 )
 
-// term is what this node owes the clients that it admitted under one ballot. It outlives
-// the leadership: the log goes on to show what became of their requests.
+// A deposed leader's answers
+//
+// When a leader is deposed, some of its clients' requests are in log entries that it has not
+// applied yet, and others wait for a key. Each needs exactly one answer. "Unknown" would always
+// be true, but leaves a client wondering whether it holds a lock. So the node keeps a term for
+// the ballot that it has lost, and goes on applying the log as a follower. One of three things
+// then happens to each request:
+//
+//  1. An entry of the term is applied, and the table decides the request. The client gets that
+//     outcome, if it is still safe to report (see below).
+//  2. The first entry of a later leader is applied. No entry of the term can take effect after
+//     that, and its waiters leave their queues. The answer is NoEffect: it is safe to ask again.
+//  3. Neither happens within lateAnswerMax, or the node stops, or it receives a snapshot, which
+//     does not show which entries it covers. The answer is Unknown.
+//
+// An outcome may be stale by the time this node sees it. The process may have been frozen, with
+// votes and heartbeats waiting in its sockets, while a new leader ended the lease and granted
+// the key again. To report the old grant would make two clients believe that they hold the key.
+// So outcomes are withheld unless a majority has lately confirmed this node as the leader. If it
+// turns out to lead still, they all go out. If it is deposed, an outcome becomes Unknown unless:
+//
+//   - its entry was proposed at most lateAnswerMax ago, by a clock that counts pauses;
+//   - for a grant or a renewal, the node has also applied all that the current leader has
+//     announced, and later leaders' log time is known to continue this term's (see inherited);
+//   - for a grant, the table then still has it, and its lease has not run out.
+//
+// Outcomes go out in the order of the log, also from one term to the next, because a client may
+// count a lease from the last answer that it got before the grant. So while one is withheld, all
+// later ones are too, even if this node has been elected again.
+
+// term is what this node owes the clients whose requests it admitted under one ballot. It is
+// made when the node becomes leader, and dropped when it has lost the lead and owes nothing.
 type term struct {
 	ballot consensus.Ballot
-	phase  termPhase
-	// clockOffset turns the stamp of one of its entries into the time of the proposal.
+	// phase only moves forward. Once it is termSuperseded, undecided is empty and nothing
+	// more is added to withheld.
+	phase termPhase
+	// clockOffset, added to the stamp of one of the term's entries, gives the time on this
+	// node's clock at which the entry was proposed.
 	clockOffset consensus.MonotonicTime
-	// withheld are answers, in log order, from while another node may have been leading.
+	// withheld are outcomes that the table has decided and that are not sent yet, in log order.
 	withheld []withheldAnswer
 
-	// Set when the leadership ends.
+	// The rest is zero until the node stops proposing under this ballot.
+
+	// undecided are the term's entries that were proposed and are not applied yet. None of
+	// their requests has been answered, or is in withheld or among the table's waiters.
 	undecided []proposal
-	giveUpAt  consensus.MonotonicTime
-	// inherited: the next leader has chosen its first entry itself, so its log time
-	// continues from this term's entries. Otherwise their leases might end early; see
-	// "Log time" in docs/internals/CONSENSUS.md.
+	// giveUpAt is lateAnswerMax after the node stepped down. Whatever is still owed then is
+	// answered Unknown.
+	giveUpAt consensus.MonotonicTime
+	// inherited is true if this node applied the next leader's first entry before it promised
+	// any higher ballot. Every later leader then knows this term's entries, and continues log
+	// time from them. Otherwise one might have set its clock without them, and would end their
+	// leases early. "Log time" in docs/internals/CONSENSUS.md has the proof.
 	inherited bool
 }
 
@@ -37,9 +76,10 @@ const (
 	termSuperseded                  // no more of its entries can take effect
 )
 
+// withheldAnswer is an outcome with its own copy of the key.
 type withheldAnswer struct {
 	lock.Outcome
-	proposedAt consensus.MonotonicTime
+	proposedAt consensus.MonotonicTime // of the entry that decided it
 }
 
 func (t *term) withhold(o *lock.Outcome, stamp consensus.LogTime) {
@@ -48,11 +88,15 @@ func (t *term) withhold(o *lock.Outcome, stamp consensus.LogTime) {
 	t.withheld = append(t.withheld, a)
 }
 
+// decided notes that the entry in slot is being applied. Its requests get their answers from
+// the table, and failUndecided must not answer them a second time.
 func (t *term) decided(slot consensus.Slot) {
 	t.undecided = slices.DeleteFunc(t.undecided, func(p proposal) bool { return p.slot == slot })
 }
 
-// advanceTerms must be called before the table gets the first entry of a leader.
+// advanceTerms notes that the first entry of the leader with ballot is about to be applied,
+// which supersedes all earlier terms. It must be called before the table gets that entry: the
+// table then detaches or removes its waiters, and could no longer say who needs an answer.
 func (n *Node) advanceTerms(ballot consensus.Ballot) {
 	for _, t := range n.lead.former {
 		if t.ballot.Less(ballot) && t.phase != termSuperseded {
@@ -65,8 +109,8 @@ func (n *Node) advanceTerms(ballot consensus.Ballot) {
 	}
 }
 
-// failUndecided answers the requests of t that are in an entry not yet applied, or
-// waiting in the table.
+// failUndecided gives result to the requests of t that are in an entry not yet applied, or are
+// waiting in the table. It marks t as superseded, so that none of them is answered again.
 func (n *Node) failUndecided(t *term, result lock.Result) {
 	for _, p := range t.undecided {
 		n.failRequests(p.payload, result)
@@ -80,7 +124,7 @@ func (n *Node) failUndecided(t *term, result lock.Result) {
 // settleTerms sends the withheld answers that are now safe, in log order, and drops the
 // former terms that owe nothing more or have run out of time.
 func (n *Node) settleTerms() {
-	blocked := false // by an answer of an earlier term
+	blocked := false // an earlier term still withholds an answer, which later ones must not overtake
 	n.lead.former = slices.DeleteFunc(n.lead.former, func(t *term) bool {
 		if !blocked {
 			n.answerLate(t)
@@ -99,8 +143,8 @@ func (n *Node) settleTerms() {
 	}
 }
 
-// answerLate sends the answers of a former term, up to the first lease that can't be
-// checked yet. A node that was frozen must not hand out a lease that has ended meanwhile.
+// answerLate sends the withheld answers of a former term, or Unknown for those that may be
+// stale. It stops at a grant or renewal that can't be checked until more of the log is applied.
 func (n *Node) answerLate(t *term) {
 	for ; len(t.withheld) > 0; t.withheld = t.withheld[1:] {
 		a := &t.withheld[0]
@@ -122,12 +166,13 @@ func (n *Node) answerLate(t *term) {
 	}
 }
 
+// stillHeld reports whether the table has a grant, and its lease has not run out.
 func (n *Node) stillHeld(grant *lock.Outcome) bool {
 	info, held := n.table.FindToken(string(grant.Key), grant.Token)
 	return held && info.Deadline > n.LogTime()
 }
 
-// giveUp answers all that t still owes as unknown.
+// giveUp answers all that t still owes with Unknown.
 func (n *Node) giveUp(t *term) {
 	for _, a := range t.withheld {
 		n.fail(a.Conn, a.Owner, a.Keys, exchange.Unknown)

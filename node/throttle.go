@@ -5,7 +5,8 @@ import (
 	"ticketing/lock"
 )
 
-// expiryThrottle says when a slice of Expires may be proposed, and how large it may be.
+// expiryThrottle says when Expires may be proposed, and how many. Those that go into one entry
+// are a slice.
 //
 // Only one slice is under way at a time, since the next would name the same grants. Many
 // entries of commands may be, so each slice has room for as many Expires as the commands
@@ -17,7 +18,7 @@ import (
 type expiryThrottle struct {
 	slot  consensus.Slot          // of the last entry that carried Expires; 0: it is applied
 	began consensus.MonotonicTime // when that was proposed
-	next  consensus.MonotonicTime // the end of the rest after a full slice
+	next  consensus.MonotonicTime // after a full slice, when the pause before the next one ends
 
 	fullSlices   int // how many in a row had no room for all that was due
 	commandBytes int // proposed since the last slice was collected
@@ -28,10 +29,12 @@ func (p *expiryThrottle) sliceSize() int {
 	return expiresPerEntry<<min(p.fullSlices, expiresDoublings) + p.commandBytes/lock.AcquireMinBytes
 }
 
-// collected notes a new slice, which may be empty.
+// collected notes a new slice, which may be empty. It is full if it may have left some that are due.
 func (p *expiryThrottle) collected(full bool) {
 	p.commandBytes = 0
-	if p.fullSlices++; !full {
+	if full {
+		p.fullSlices++
+	} else {
 		p.fullSlices = 0
 	}
 }
@@ -44,7 +47,8 @@ func (p *expiryThrottle) proposed(slot consensus.Slot, now consensus.MonotonicTi
 	}
 }
 
-// applied notes up to which slot entries are applied.
+// applied notes up to which slot entries are applied. After a full slice, the next one waits as
+// long as that took, up to expireRestMax, which leaves the time in between to clients.
 func (p *expiryThrottle) applied(upTo consensus.Slot, now consensus.MonotonicTime) {
 	if p.slot == 0 || p.slot > upTo {
 		return

@@ -9,9 +9,9 @@ import (
 	"ticketing/lock"
 )
 
-// A program ends when it meets rules that are newer than its own, so a newer
-// program keeps writing the active version until no rollback is expected. Every
-// member keeps the countdown, so that a change of leader does not restart it.
+// A program exits when its log activates rules that it does not know. So a newer program
+// goes on with the active rules until all members have run it for a while, and no rollback is
+// expected. Every member keeps that countdown, so that a change of leader does not restart it.
 
 // UpgradeConfig says when the newest rules, those of Config.Settings, are activated.
 type UpgradeConfig struct {
@@ -38,10 +38,10 @@ type Rules struct {
 }
 
 type upgrade struct {
-	due       consensus.MonotonicTime // of the automatic switch; 0: something prevents it
-	requested bool                    // by an operator, from this leader
-	proposed  bool                    // by this leader
-	applied   bool                    // in this round
+	due       consensus.MonotonicTime // when to switch automatically; 0 while something prevents it
+	requested bool                    // an operator has asked this leader to switch now
+	proposed  bool                    // this leader has proposed the switch, and must not again
+	applied   bool                    // the switch was applied in this round
 }
 
 // obstacle is what prevents a switch, as a format for the node that causes it.
@@ -56,7 +56,7 @@ const (
 
 func (o obstacle) describe(id consensus.NodeID) string { return fmt.Sprintf(string(o), id) }
 
-// unsafe reports whether a switch might end a member.
+// unsafe reports whether a switch might make a member exit, because it may not know the new rules.
 func (o obstacle) unsafe() bool { return o == memberSilent || o == memberOlder }
 
 func (n *Node) newestRules() uint32 { return n.cfg.Settings.Version }
@@ -153,7 +153,8 @@ func (n *Node) applyUpgrade(slot consensus.Slot, version uint32) {
 		n.fatalErr = fmt.Errorf("log entry %d: %w", slot, err)
 		return
 	}
-	// The first release panics on this entry, but explains a snapshot that is too new.
+	// Replace this entry by a snapshot soon. If release 1.0.0 is started on this store, it panics
+	// on the entry, whereas it refuses a snapshot that is too new with a clear message.
 	n.core.RequestSnapshot()
 	n.upgrade.applied = true
 }

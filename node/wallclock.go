@@ -7,8 +7,8 @@ import (
 
 // wallClock is what this leader last logged of Config.WallClock.
 type wallClock struct {
-	ballot    consensus.Ballot
-	offset    int64 // from Node.now
+	ballot    consensus.Ballot // under which it was logged; the table forgets it with each new leader
+	offset    int64            // the wall clock less Node.now; it changes when the wall clock is set
 	nextCheck consensus.MonotonicTime
 }
 

@@ -9,13 +9,14 @@ import "ticketing/consensus"
 // through either. So the sender, which has dialled, expects answers, pings when
 // there are none, and dials again when that does not help.
 type watchdog struct {
-	// Events of this round; tick dates them.
+	// Events of this round: an answer came, a new connection was made, a large message was sent
+	// or received. They arrive without a time, so tick notes the time and clears them.
 	answered, connected, bulk bool
 
-	up         bool
+	up         bool // the member has answered within about silentIntervals, and not disconnected since
 	answeredAt consensus.MonotonicTime
 	waitFrom   consensus.MonotonicTime // silence counts from here
-	pingAt     consensus.MonotonicTime
+	pingAt     consensus.MonotonicTime // when to ping, unless an answer comes first
 	// bulkUntil delays hanging up: on a slow link answers queue behind a large
 	// message, and a new connection would only start it over.
 	bulkUntil consensus.MonotonicTime
@@ -33,7 +34,9 @@ func (w *watchdog) carried(m *consensus.Message) {
 
 // tick ends a round, and says what is to be done about the connection.
 func (w *watchdog) tick(now, interval consensus.MonotonicTime) (ping, redial bool) {
-	paused := now > w.pingAt+interval // this process was, so the silence is its own
+	// A tick that is this late means that this process was paused. The silence then says
+	// nothing about the connection, and is counted afresh.
+	paused := now > w.pingAt+interval
 	switch {
 	case w.answered:
 		w.up, w.answeredAt, w.waitFrom, w.pingAt = true, now, now, now+interval

@@ -8,7 +8,7 @@ const (
 	Unknown lock.Result = 128 + iota
 	// NoEffect: the request will never be decided, and belongs with the leader.
 	NoEffect
-	// Settled answers a mark.
+	// Settled answers one of Submission.Marks: all commands before it are applied or given up.
 	Settled
 
 	// The rest arise within an edge.
@@ -33,7 +33,7 @@ type Answer struct {
 	Keys     uint8 // how many the request named
 	KeyLen   uint8 // of the first, in Delivery.Keys
 	HasPlace bool
-	Place    uint16 // among the holders of a semaphore
+	Place    uint16 // the grant's index in a semaphore, if HasPlace
 }
 
 const answerBytes = 32

@@ -1,5 +1,5 @@
 // Package exchange defines what passes between the two halves of a replica: the
-// edges (package edge) and the sequencer (package node).
+// edges (package edge) and the sequencer (package node). It is not part of the Go API.
 //
 // A Submission or a Delivery may be delayed for any time, and merged with later ones, but is
 // never lost or reordered. Each is a few reusable buffers, so a request costs no
@@ -54,7 +54,7 @@ type View struct {
 	Draining bool
 	// Full: too many commands wait to be proposed.
 	Full bool
-	// Extended: the rules of lock.ExtendedVersion are active. That never changes back.
+	// Extended: rules 3 are active. That never changes back.
 	Extended bool
 	// Leader is 0 if unknown, and on a standalone server.
 	Leader, Self  consensus.NodeID

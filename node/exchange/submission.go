@@ -43,12 +43,12 @@ func (s *Submission) Extend(ballot consensus.Ballot, commands []byte) {
 	s.Commands = commands
 }
 
-// Empty reports whether u has nothing to say.
+// Empty reports whether s has nothing to say.
 func (s *Submission) Empty() bool {
 	return len(s.Commands) == 0 && len(s.Marks) == 0 && s.Counts == Counts{} && !s.Draining
 }
 
-// MoveTo appends u to dst and empties it.
+// MoveTo appends s to dst and empties it.
 func (s *Submission) MoveTo(dst *Submission) {
 	move(&dst.Commands, &s.Commands)
 	move(&dst.Batches, &s.Batches)
@@ -64,7 +64,7 @@ func (s *Submission) MoveTo(dst *Submission) {
 	s.Counts, s.Draining = Counts{}, false
 }
 
-// Reset empties u for reuse.
+// Reset empties s for reuse.
 func (s *Submission) Reset() {
 	*s = Submission{Commands: recycle(s.Commands), Batches: s.Batches[:0], Marks: s.Marks[:0]}
 }

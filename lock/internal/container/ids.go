@@ -50,7 +50,8 @@ func (n *idAllocator) take() (number uint32, made bool) {
 	}
 	word := uint(bits.TrailingZeros8(^use.full)) % chunkWords
 	bit := bits.TrailingZeros64(use.free[word])
-	if use.free[word] &= use.free[word] - 1; use.free[word] == 0 {
+	use.free[word] &= use.free[word] - 1 // clears the lowest bit that is set
+	if use.free[word] == 0 {
 		use.full |= 1 << word
 	}
 	use.used++

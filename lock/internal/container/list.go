@@ -45,7 +45,8 @@ func (m Lists[K, I]) Push(key K, id I, links func(I) *Links[I]) {
 // Remove takes a record out of the list of key.
 func (m Lists[K, I]) Remove(key K, id I, links func(I) *Links[I]) {
 	list := m[key]
-	if list.Remove(id, links); list.First == 0 {
+	list.Remove(id, links)
+	if list.First == 0 {
 		delete(m, key)
 	} else {
 		m[key] = list

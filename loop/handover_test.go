@@ -11,7 +11,7 @@ import (
 	"ticketing/proto/wire3"
 )
 
-func TestWaiterIsRedirectedToItsPlaceAtTheSuccessor(t *testing.T) {
+func TestWaiterKeepsItsPositionAtTheSuccessor(t *testing.T) {
 	c := newCluster(t)
 	old := c.leader(-1)
 	client := c.procs[old].connect(t)
@@ -32,7 +32,7 @@ func TestWaiterIsRedirectedToItsPlaceAtTheSuccessor(t *testing.T) {
 	}
 }
 
-func TestVersion3RetryIsRefusedTogetherWithTheClose(t *testing.T) {
+func TestWire3RetryIsRefusedTogetherWithTheClose(t *testing.T) {
 	clock := newTestClock()
 	clock.at.Store(uint64(BootClock()) + uint64(time.Hour))
 	pause := DefaultLimits().DrainPause

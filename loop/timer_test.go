@@ -10,7 +10,7 @@ import (
 
 // docs/internals/SPEC.md D17: the loop sets its timer to exactly the time that the replica asks for,
 // and the alarm alone starts a round. The clock is stopped, so it rings repeatedly.
-func TestWakeIsPrompt(t *testing.T) {
+func TestTimerIsSetToTheTimeThatTheSequencerAsksFor(t *testing.T) {
 	now := BootClock()
 	want := after(now, 20*time.Millisecond)
 	ts := start(t, func(cfg *Config) { cfg.Clock = func() consensus.MonotonicTime { return now } })

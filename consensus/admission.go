@@ -142,7 +142,8 @@ func (c *Core) pingAnswered(from NodeID) {
 	if n.process == 0 {
 		return
 	}
-	if n.answers++; n.answers < answersAgainstNewcomer {
+	n.answers++
+	if n.answers < answersAgainstNewcomer {
 		c.send(from, Ping(c.cfg.Node))
 		return
 	}

@@ -1,5 +1,5 @@
 // Package consensus is the replicated log: Multi-Paxos over opaque payloads, for
-// one, three or five members.
+// one, three or five members. It is not part of the Go API.
 //
 // It does no I/O, reads no clock and starts no goroutine. A Core takes events (Step,
 // Persisted, Tick, Propose, ...) and returns work (Take): writes, messages and chosen

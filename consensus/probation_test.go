@@ -61,7 +61,8 @@ func TestARevertedLeaderTakesNoPartWhileAMemberRejectsIt(t *testing.T) {
 		t.Errorf("the reverted member has taken part: %s", sim.summary())
 	}
 	reverted.core.Step(3, new(Ping(3)))
-	if reverted.settle(); len(sim.net) != 0 {
+	reverted.settle()
+	if len(sim.net) != 0 {
 		t.Errorf("it answers a ping, and so would count as up: %+v", sim.net)
 	}
 }
@@ -153,7 +154,8 @@ func TestOnlyAFirstVerdictOfStaleStopsAProcess(t *testing.T) {
 		}
 		sim.members[2].sendHello(m.id)
 		m.sendHello(3)
-		if sim.quiesce(); m.core.onProbation() {
+		sim.quiesce()
+		if m.core.onProbation() {
 			t.Errorf("%s: it is still stopped although the member has accepted it since", name)
 		}
 	}

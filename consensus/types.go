@@ -2,7 +2,7 @@ package consensus
 
 import "fmt"
 
-// Slot is a place in the replicated log. The first is 1; 0 means none.
+// Slot numbers an entry of the replicated log. The first is 1; 0 means none.
 type Slot uint64
 
 // NodeID names a member, 1 to 5. 0 means none.

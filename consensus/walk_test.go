@@ -141,7 +141,8 @@ func (sim *simulation) happen(rng *rand.Rand, m *member, weights []int) {
 	}
 	n := rng.IntN(total)
 	for i, weight := range weights {
-		if n -= weight; n < 0 {
+		n -= weight
+		if n < 0 {
 			happenings[i].do(m, rng)
 			return
 		}

@@ -75,7 +75,7 @@ func TestFormatsStayAsTheyAre(t *testing.T) {
 	}
 }
 
-// What version 1 wrote, before there were sets.
+// What rules 1 wrote, before there were sets.
 const snapshotOfVersion1 = "53 00000001 0000000000000002" +
 	"   00000001 00400000 00400000 00400000 06 0000000000000001" +
 	"   0000000000000003 0000000000000002 0000000000000002 0000000000000002 cb2cbdd35b4d110d" +
@@ -102,7 +102,8 @@ func TestASnapshotOfVersion1IsReadAsItWas(t *testing.T) {
 	table.Start(table.now, roomy(true))
 	b := AppendAcquireSet(nil, 1, 2, 0, 3, [][]byte{[]byte("new"), []byte("other")})
 	var got transcript
-	if table.Apply(table.now, b, &got); len(got) != 1 || got[0][0] != 'A' {
+	table.Apply(table.now, b, &got)
+	if len(got) != 1 || got[0][0] != 'A' {
 		t.Errorf("%q", got)
 	}
 }

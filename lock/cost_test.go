@@ -80,12 +80,13 @@ func TestExpiredSharersAreCountedOnce(t *testing.T) {
 	s := table.sharersOf(table.keys.find([]byte("k")))
 	got := []int{s.expiredAt(60*second - 1), s.expiredAt(60 * second)}
 	s.DeleteMin() // a second count would miss this one
-	if got = append(got, s.expiredAt(60*second), s.expiredAt(61*second)); !slices.Equal(got, []int{0, 100, 100, 105}) {
+	got = append(got, s.expiredAt(60*second), s.expiredAt(61*second))
+	if !slices.Equal(got, []int{0, 100, 100, 105}) {
 		t.Errorf("counted %v", got)
 	}
 }
 
-// Clients of protocol version 2 often share one owner number.
+// Clients of wire 2 often share one owner number.
 func TestAReconnectDoesNotRestartTheSearchForDetachedWaiters(t *testing.T) {
 	const owner = 7
 	key := []byte("k")

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// tableWithAll has a held key of each kind, one bound and with waiters, under the old rules.
+// tableWithAll has a held key of each kind, one bound and with waiters, under rules 2.
 func tableWithAll() *Table {
 	t := New()
 	s := roomy(true)

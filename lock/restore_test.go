@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Where the keys begin in the records of the old rules.
+// Where the keys begin in the records of rules 2.
 const (
 	grantKeysAt  = 1 + 5*8
 	waiterKeysAt = 1 + 4*8 + 2

@@ -7,7 +7,7 @@ import (
 	"ticketing/test/need"
 )
 
-// many is how many keys make a crowd.
+// many is how many keys a large table has.
 func many() int {
 	return need.Size(100_000, 1_000_000)
 }
@@ -35,7 +35,8 @@ func TestAMillionDeadlinesAtOnce(t *testing.T) {
 			batch = AppendAcquire(batch, 1, 1, 60, 60, []byte("other"))
 			var got transcript
 			table.Apply(now, batch, &got)
-			if left -= count; len(got) != 2 || table.Keys() != left+1 {
+			left -= count
+			if len(got) != 2 || table.Keys() != left+1 {
 				t.Fatalf("%d keys, want %d; %q", table.Keys(), left+1, got)
 			}
 			other = table.LastToken()

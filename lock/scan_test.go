@@ -17,7 +17,7 @@ func listAll(table *Table) (all []LockInfo) {
 }
 
 // Whatever ends between its steps, and even if a snapshot replaces the table, a scan lists
-// in order each place that is still held when its turn comes.
+// in order each hold that still exists when its turn comes.
 func TestAScanListsWhatStaysOnce(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		table := New()
@@ -50,8 +50,9 @@ func TestAScanListsWhatStaysOnce(t *testing.T) {
 				return wanted > 0
 			})
 		}
-		if scan.Close(); len(left) > 0 || len(table.scans) > 0 {
-			rt.Fatalf("%d places were not listed, and %d scans stay open", len(left), len(table.scans))
+		scan.Close()
+		if len(left) > 0 || len(table.scans) > 0 {
+			rt.Fatalf("%d holds were not listed, and %d scans stay open", len(left), len(table.scans))
 		}
 	})
 }

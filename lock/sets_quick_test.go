@@ -35,16 +35,16 @@ func (c *audience) Outcome(o *Outcome) {
 	if o.Result != Granted || o.Keys != len(c.asked[o.Owner]) || string(o.Key) != c.asked[o.Owner][0] {
 		c.t.Fatalf("%d receives %+v, asked for %q", o.Owner, *o, c.asked[o.Owner])
 	}
-	place := slices.Index(c.waiting, o.Owner)
-	if place < 0 {
+	position := slices.Index(c.waiting, o.Owner)
+	if position < 0 {
 		c.t.Fatalf("%d is granted something and does not wait", o.Owner)
 	}
-	c.waiting = slices.Delete(c.waiting, place, place+1)
+	c.waiting = slices.Delete(c.waiting, position, position+1)
 	for _, key := range c.asked[o.Owner] {
 		if other, held := c.holder[key]; held {
 			c.t.Fatalf("%d is granted %q, which %d holds", o.Owner, key, other)
 		}
-		for _, earlier := range c.waiting[:place] {
+		for _, earlier := range c.waiting[:position] {
 			if slices.Contains(c.asked[earlier], key) {
 				c.t.Fatalf("%d is granted %q, for which %d waits longer", o.Owner, key, earlier)
 			}

@@ -141,7 +141,8 @@ func TestAWatcherMissesNoChange(t *testing.T) {
 				t.Fatalf("the holders are %v, and the watcher knows %v", holders, seen)
 			}
 		}
-		if cancel(); resets != 1 || len(w.table.observers.watchers) != 0 {
+		cancel()
+		if resets != 1 || len(w.table.observers.watchers) != 0 {
 			t.Fatalf("%d resets, %d keys still watched", resets, len(w.table.observers.watchers))
 		}
 	})

@@ -412,7 +412,7 @@ func (w *walk) manyKeys(t *testing.T, other *Table, entries int) {
 	}
 }
 
-// The sum was computed by the table of commit 8f22b58, from the same commands. It covers all
+// The sum was computed by the table of release 1.0.0, from the same commands. It covers all
 // outcomes, digests and snapshots, so members that run that program agree with this one.
 func TestTheOldRulesAreThoseOfTheFirstRelease(t *testing.T) {
 	sum := sha256.New()

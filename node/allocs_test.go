@@ -25,7 +25,7 @@ func TestARequestCostsNoAllocation(t *testing.T) {
 		name string
 		ask  func(i int)
 	}{
-		{"version 2", func(i int) {
+		{"wire 2", func(i int) {
 			token++
 			r.edge.Receive(two, proto.AppendAcquire(buf, 0, 60, uint64(i), key))
 			r.edge.Receive(two, proto.AppendKeep(buf, token, 70, key))
@@ -37,7 +37,7 @@ func TestARequestCostsNoAllocation(t *testing.T) {
 			r.edge.Receive(two, proto.AppendRenew(buf, token, 600, key))
 			r.edge.Receive(two, proto.AppendRelease(buf, token, key))
 		}},
-		{"version 3", func(i int) {
+		{"wire 3", func(i int) {
 			token++
 			r.edge.Receive(three, wire3.AppendAcquire(buf, uint64(2*i+1), 0, 60, key))
 			r.edge.Receive(three, wire3.AppendRelease(buf, uint64(2*i+2), token, key))

@@ -39,7 +39,8 @@ func (s *slowTrio) roundTrip(perRound, keyLength int, leaseMillis uint32) int {
 			key := fmt.Appendf(nil, "%0*d", keyLength, s.requests)
 			s.leader.node.pending.add(lock.AppendRequest(nil, 0, &lock.Request{Number: s.requests, LeaseMillis: leaseMillis, Limit: 1, Keys: [][]byte{key}}))
 		}
-		if s.frozen = s.follower; i == 0 {
+		s.frozen = s.follower
+		if i == 0 {
 			s.frozen = nil
 		}
 		for s.round() {

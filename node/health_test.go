@@ -115,7 +115,8 @@ func TestAReportIsAHarmlessPingToAReleasedMember(t *testing.T) {
 		if m.Commit < 1<<62 || m.Commit > math.MaxInt64 {
 			t.Errorf("the commit index is %#x", m.Commit)
 		}
-		if m.Commit = consensus.Ping(2).Commit; !reflect.DeepEqual(m, consensus.Ping(2)) {
+		m.Commit = consensus.Ping(2).Commit
+		if !reflect.DeepEqual(m, consensus.Ping(2)) {
 			t.Errorf("more than the commit index differs from a ping: %+v", m)
 		}
 	}

@@ -376,7 +376,8 @@ func TestDetachedWaitersLeaveAnIdleServer(t *testing.T) {
 	if passed := r.node.LogTime() - began; r.node.table.Keys() != 0 || r.node.table.Detached() != 1 || passed < 8e9 {
 		t.Fatalf("%d keys and %d detached waiters after %d ns of log time", r.node.table.Keys(), r.node.table.Detached(), passed)
 	}
-	if r.pass(2 * second); r.node.table.Detached() != 0 {
+	r.pass(2 * second)
+	if r.node.table.Detached() != 0 {
 		t.Error("a detached waiter outlives the grace period")
 	}
 }

@@ -120,10 +120,12 @@ func TestAStormTakesHalfOfTheTime(t *testing.T) {
 			if n := r.proposes(); n != 0 || r.out.Wake != r.now+rest {
 				t.Errorf("lazy=%v: %d Expires at once after %v ns, and a wake in %v", lazy, n, took, r.out.Wake-r.now)
 			}
-			if r.now += rest - 1; r.proposes() != 0 {
+			r.now += rest - 1
+			if r.proposes() != 0 {
 				t.Errorf("lazy=%v: Expires before %v ns have passed", lazy, rest)
 			}
-			if r.now++; r.proposes() != 2*expiresPerEntry {
+			r.now++
+			if r.proposes() != 2*expiresPerEntry {
 				t.Errorf("lazy=%v: no Expires when %v ns have passed", lazy, rest)
 			}
 		}
@@ -141,7 +143,8 @@ func TestFewExpiresDoNotRest(t *testing.T) {
 	r.settle()
 	first := r.out.Wake
 	for i := range consensus.MonotonicTime(2) {
-		if r.now = r.out.Wake; r.now != first+i*second/1000 || r.proposes() != 1 {
+		r.now = r.out.Wake
+		if r.now != first+i*second/1000 || r.proposes() != 1 {
 			t.Fatalf("it wants to be woken %v ns after the first lease expires, and proposes no Expire", r.now-first)
 		}
 		r.now += second / 1000 * 9 / 10 // a rest as long would be over too late

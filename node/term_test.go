@@ -278,8 +278,8 @@ func (r *replica) queueAndDrain() {
 	r.edge.Close(first)
 }
 
-// expectPlacesKept brings those owners back in reverse order, behind a newcomer.
-func (r *replica) expectPlacesKept(settle func()) {
+// expectPositionsKept brings those owners back in reverse order, behind a newcomer.
+func (r *replica) expectPositionsKept(settle func()) {
 	r.t.Helper()
 	c, releaser := r.open(edge.V2{}), r.open(edge.V2{})
 	for i := range uint64(3) {
@@ -296,7 +296,7 @@ func TestPlacesOutliveAHandOver(t *testing.T) {
 	s := newSuccession(t)
 	s.wait(consensus.MonotonicTime(lock.GracePeriod)) // that of the first entry
 	s.old.queueAndDrain()
-	s.leader(s.old).expectPlacesKept(func() { s.wait(0) })
+	s.leader(s.old).expectPositionsKept(func() { s.wait(0) })
 }
 
 func TestPlacesOutliveAStandaloneRestart(t *testing.T) {
@@ -306,7 +306,7 @@ func TestPlacesOutliveAStandaloneRestart(t *testing.T) {
 	r.queueAndDrain()
 	r.settle()
 	r.reopen()
-	r.expectPlacesKept(r.settle)
+	r.expectPositionsKept(r.settle)
 }
 
 func TestIdleServerGivesUpPlacesInSlices(t *testing.T) {
@@ -323,11 +323,11 @@ func TestIdleServerGivesUpPlacesInSlices(t *testing.T) {
 	r.pass(consensus.MonotonicTime(lock.GracePeriod) - 1)
 	table, before := r.node.table, r.node.Digest().Slot
 	if table.Keys() != 0 || table.Detached() != waiters || r.out.Wake != r.now+1 {
-		t.Fatalf("%d keys, %d places, next round in %d ns", table.Keys(), table.Detached(), r.out.Wake-r.now)
+		t.Fatalf("%d keys, %d positions, next round in %d ns", table.Keys(), table.Detached(), r.out.Wake-r.now)
 	}
 	r.pass(1)
 	if entries := r.node.Digest().Slot - before; table.Stats().PositionsGivenUp != waiters || entries != 3 || r.out.Wake != 0 {
-		t.Errorf("%d places left after %d entries, next round at %d", table.Detached(), entries, r.out.Wake)
+		t.Errorf("%d positions left after %d entries, next round at %d", table.Detached(), entries, r.out.Wake)
 	}
 }
 
@@ -389,7 +389,7 @@ func TestIdleConnectionsOfAllNodesHearOfTheNewLeader(t *testing.T) {
 	}
 }
 
-// A client of protocol version 3 counts a lease from the last request answered before it.
+// A client of wire 3 counts a lease from the last request answered before it.
 func TestReelectedLeaderAnswersInLogOrder(t *testing.T) {
 	s := newSuccession(t)
 	s.deafen(consensus.MsgAccepted, consensus.MsgHeartbeatResponse)

@@ -10,7 +10,7 @@ import (
 	"ticketing/node/edge"
 )
 
-// These tests upgrade from version 1 to version 2.
+// These tests upgrade from rules 1 to rules 2.
 const testDelay = 10 * second
 
 func oldProgram(c *Config) { c.Settings.Version = 1 }
@@ -38,7 +38,7 @@ func (tr *trio) introduce(p Program, ids ...consensus.NodeID) {
 	}
 }
 
-// upgradedTrio has version 1 active, and all its members have just got the new program.
+// upgradedTrio has rules 1 active, and all its members have just got the new program.
 func upgradedTrio(t *testing.T) (tr *trio, leader *replica) {
 	tr = newTrio(t, newProgram)
 	leader = tr.leader(nil)

@@ -83,7 +83,8 @@ func TestWhenTheWatchdogHangsUp(t *testing.T) {
 		w := &watchdog{answered: true}
 		now := consensus.MonotonicTime(lastAnswer)
 		for _, redial := w.tick(now, interval); !redial && now < 1000; {
-			if now++; c.round(w, now) {
+			now++
+			if c.round(w, now) {
 				_, redial = w.tick(now, interval)
 			}
 		}

@@ -30,7 +30,7 @@ func (r *replica) release3(c *edge.Conn, id, token uint64, keys ...string) {
 	r.edge.Receive(c, wire3.AppendReleaseSet(nil, id, token, keySet(keys...)))
 }
 
-// words3 turns replies of protocol version 3 into text: "A 7 1001", "T 7", "E 7 4", "L 2".
+// words3 turns replies of wire 3 into text: "A 7 1001", "T 7", "E 7 4", "L 2".
 func words3(t testing.TB, b []byte) (list []string) {
 	var f wire3.Reply
 	for len(b) > 0 {
@@ -87,7 +87,7 @@ func TestBothProtocolVersionsShareTheQueues(t *testing.T) {
 	r.expect(two, "A 1003 2 k")
 }
 
-// A published client gives up at the very end of its wait.
+// A third-party client gives up at the very end of its wait.
 func TestVersion3WaitEnds100msEarly(t *testing.T) {
 	r := newReplica(t)
 	holder, c := r.open(edge.V2{}), r.open(edge.V3{})

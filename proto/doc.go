@@ -1,4 +1,4 @@
-// Package proto encodes and parses protocol version 2 and its extensions, as
+// Package proto encodes and parses wire 2, the client protocol, and its extensions, as
 // docs/PROTOCOL.md describes them. It does no I/O, keeps no state and is safe for
 // concurrent use.
 //

@@ -1,6 +1,6 @@
 package proto
 
-// Published clients depend on these limits, so changing one needs a new protocol version.
+// Third-party clients depend on these limits, so changing one needs a new protocol version.
 const (
 	// KeyMaxBytes is the longest key.
 	KeyMaxBytes = 128

@@ -1,5 +1,5 @@
 // Package storage persists a replica's identity, promise, log and snapshot in a
-// Pebble database ("the engine").
+// Pebble database ("the engine"). It is not part of the Go API.
 //
 // Writes become durable in order, so a crash leaves a prefix of them. Package
 // consensus decides what to write.

@@ -171,7 +171,8 @@ func TestProbesFindNoFaultInAWorkingStoreAndLoseNothing(t *testing.T) {
 		t.Fatalf("%v, waiting for %v", err, w.Waiting())
 	}
 	w.Probe()
-	if w = openWatched(t, dir, nil); w.last != entries || w.Close() != nil {
+	w = openWatched(t, dir, nil)
+	if w.last != entries || w.Close() != nil {
 		t.Errorf("%d entries after a restart", w.last)
 	}
 }

@@ -73,7 +73,8 @@ func (f *prefillFile) Write(p []byte) (written int, err error) {
 	}
 	for page := range slices.Chunk(p, int(pageBytes)) {
 		n, err := f.File.Write(page)
-		if written += n; err != nil {
+		written += n
+		if err != nil {
 			return written, err
 		}
 	}

@@ -42,7 +42,7 @@ func (m *Model) byNumber(number uint64) (*Waiter, *Grant) {
 		first(m.grants, func(g *Grant) bool { return g.Op == Request && g.Owner == number && !g.superseded })
 }
 
-// acquire decides any acquire. predecessor is the waiter whose place it takes, or nil.
+// acquire decides any acquire. predecessor is the waiter whose position it takes, or nil.
 func (m *Model) acquire(c Command, predecessor *Waiter) {
 	w := &Waiter{Claim: m.claim(c), Arrival: m.arrivals + 1, Since: m.now, Until: m.until(c), legacy: !m.extended()}
 	capped := predecessor == nil

@@ -1,6 +1,7 @@
 // Package lockmodel is the reference model of the lock table: the rules of
 // docs/internals/TABLE.md, written as plainly as possible and without reading package lock.
-// Random tests and the simulator compare the two, command by command.
+// Random tests and the simulator compare the two, command by command. It is not part of the
+// Go API.
 //
 // It is not for serving: a command may scan the whole table. It reads no clock and
 // knows nothing of snapshots, digests or encodings.

@@ -190,7 +190,7 @@ func compareViews(model, other view) (difference string) {
 type contest struct {
 	perEntry   int
 	challenger func() subject
-	crowd      bool // logs with more waiters than one entry may time out, grant or remove
+	large      bool // logs with more waiters than one entry may time out, grant or remove
 }
 
 // duel plays log and returns the step at which the sides differ first, or -1.

@@ -11,7 +11,7 @@ const (
 	stepsPerRun = 50
 	conns       = 4
 	owners      = 3
-	manyKeys    = 1500 // of every other crowd
+	manyKeys    = 1500 // of every other large log
 	lockSetMax  = 16   // keys of a set
 )
 
@@ -32,10 +32,11 @@ type generator struct {
 func newGenerator(seed uint64, c contest) *generator {
 	g := &generator{rng: rand.New(rand.NewPCG(seed, 0)), model: New(c.perEntry), c: c}
 	g.keys = []string{"a", "b", "ab", strings.Repeat("k", 128)}[:1+g.rng.IntN(4)]
-	if g.sets = len(g.keys) > 1 && g.one(2); g.sets && g.one(2) {
+	g.sets = len(g.keys) > 1 && g.one(2)
+	if g.sets && g.one(2) {
 		g.keys = append(g.keys, "c", "d", "abc")
 	}
-	if c.crowd && seed%2 == 0 {
+	if c.large && seed%2 == 0 {
 		for i := range manyKeys {
 			g.keys = append(g.keys, strconv.Itoa(i))
 		}
@@ -79,9 +80,9 @@ func (g *generator) next() (s step, ok bool) {
 	return s, true
 }
 
-// scale is how much larger a table is in a crowd.
+// scale is how much larger a table is in a large log.
 func (g *generator) scale() int {
-	if g.c.crowd {
+	if g.c.large {
 		return g.c.perEntry
 	}
 	return 1
@@ -104,7 +105,7 @@ func (g *generator) settings() *Settings {
 	if g.one(2) {
 		s.MaxKeys, s.MaxWaiters, s.MaxWaitersPerKey = 1000, 1000, 1000
 	}
-	if g.c.crowd {
+	if g.c.large {
 		s.MaxKeys, s.MaxWaiters, s.MaxWaitersPerKey = 2*manyKeys, 1_000_000, 1_000_000
 	}
 	return s
@@ -147,7 +148,7 @@ func (g *generator) deadline() uint64 {
 }
 
 func (g *generator) batch() []Command {
-	if g.c.crowd && g.one(10) {
+	if g.c.large && g.one(10) {
 		return g.rush()
 	}
 	var batch []Command

@@ -41,7 +41,7 @@ func (m *Model) beginGrace(at uint64) {
 }
 
 // detach takes the waiters that have lost their connection out of the queues. Those
-// that can come back keep their places.
+// that can come back keep their positions.
 func (m *Model) detach(lost func(*Waiter) bool) {
 	for _, w := range filter(m.waiters, lost) {
 		switch {
@@ -67,7 +67,7 @@ func (m *Model) dropDetached(atMost int) {
 	}
 }
 
-// resume removes and returns the detached waiter whose place an A takes, or nil.
+// resume removes and returns the detached waiter whose position an A takes, or nil.
 func (m *Model) resume(c Command) *Waiter {
 	if !m.inGrace() {
 		return nil

@@ -27,7 +27,8 @@ func without[T comparable](list []T, e T) []T {
 // removeAt removes e from the list of each key, and drops the lists that become empty.
 func removeAt[T comparable](lists map[string][]T, keys []string, e T) {
 	for _, key := range keys {
-		if lists[key] = without(lists[key], e); len(lists[key]) == 0 {
+		lists[key] = without(lists[key], e)
+		if len(lists[key]) == 0 {
 			delete(lists, key)
 		}
 	}

@@ -37,7 +37,7 @@ func mustAgree(t *testing.T, c contest, volume int) {
 		if difference == "" {
 			continue
 		}
-		if !c.crowd { // too long a story
+		if !c.large { // too long a story
 			difference = c.story(c.shrink(log))
 		}
 		t.Fatalf("model and table part; repeat with LOCK_SEED=%d\n%.20000s", seed, difference)
@@ -49,16 +49,16 @@ func TestTableAgreesWithModel(t *testing.T) {
 }
 
 func TestTableAgreesWithModelInACrowd(t *testing.T) {
-	mustAgree(t, contest{perEntry: lock.TimeoutsPerEntry, challenger: newTable, crowd: true}, 100_000)
+	mustAgree(t, contest{perEntry: lock.TimeoutsPerEntry, challenger: newTable, large: true}, 100_000)
 }
 
-// Random crowds rarely pause a hand-off or fill the history, so this log exceeds each bound.
+// Random logs rarely pause a hand-off or fill the history, so this log exceeds each bound.
 func TestTableAgreesWithModelAtItsBounds(t *testing.T) {
-	const crowd = lock.SharersPerEntry + 10
+	const many = lock.SharersPerEntry + 10
 	settings := &Settings{Version: extendedVersion, MaxKeys: 1 << 20, MaxWaiters: 1 << 20, MaxWaitersPerKey: 1 << 20, TakeOverExpired: true}
 	readers := func(from uint64) []Command {
 		batch := parseBatch(t, "A c1 o1 w0 l99 a")
-		for i := range uint64(crowd) {
+		for i := range uint64(many) {
 			batch = append(batch, Command{Op: Request, Conn: 2, Owner: from + i, WaitMillis: 99_000, LeaseMillis: 50, Set: []string{"a", "b"}})
 		}
 		return batch
@@ -67,8 +67,8 @@ func TestTableAgreesWithModelAtItsBounds(t *testing.T) {
 	log := []step{
 		{start: settings},
 		{batch: append(readers(0), parseCommand(t, "R c1 t1 a"))}, // pauses
-		{snapshot: whole},                    // continues
-		{now: second, batch: readers(crowd)}, // takes over, which fills the history
+		{snapshot: whole},                   // continues
+		{now: second, batch: readers(many)}, // takes over, which fills the history
 		{now: second, start: settings, snapshot: whole},
 		{now: second + gracePeriod}, // removes most detached waiters
 		{now: second + gracePeriod, snapshot: whole},

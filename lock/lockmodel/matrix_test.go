@@ -209,7 +209,7 @@ func TestExpiry(t *testing.T) {
 		0.999999999s K c1 t1 l1 k = K c1 t1 k
 		1s E t1 k; E t2 k; E t1 j =
 		show k t1 o1 0s..1.999999999s <c2 until 9s`)
-	claim(t, "lazy: who comes first takes over, the waiters keep their places", `
+	claim(t, "lazy: who comes first takes over, the waiters keep their positions", `
 		0s start lazy
 		0s A c1 o1 w0 l1 k; A c2 o2 w9 l5 k; A c3 o3 w9 l5 k = A c1 o1 t1 k
 		1s A c4 o4 w7 l2 k = A c4 o4 t2 k

@@ -215,7 +215,8 @@ func parseBatch(t *testing.T, text string) []Command {
 	t.Helper()
 	var batch []Command
 	for part := range strings.SplitSeq(text, ";") {
-		if part = strings.TrimSpace(part); part != "" {
+		part = strings.TrimSpace(part)
+		if part != "" {
 			batch = append(batch, parseCommand(t, part))
 		}
 	}
@@ -224,7 +225,8 @@ func parseBatch(t *testing.T, text string) []Command {
 
 func expect(t *testing.T, line, got, want string) {
 	t.Helper()
-	if want = strings.TrimSpace(want); got != want {
+	want = strings.TrimSpace(want)
+	if got != want {
 		t.Fatalf("%s\n got: %s\nwant: %s", line, got, want)
 	}
 }

@@ -40,7 +40,7 @@ func TestRepeats(t *testing.T) {
 		0s Q c3 o1 w9 l50 n1 y2 k                         = A c3 o1 t2 k
 		0s Q c4 o1 w9 l50 n1 y1 k; Q c4 o1 w9 l50 n1 y2 k = T c4 o1 k; T c4 o1 k
 		show k t2 o1 0s..50ms <c2 until 9s`)
-	claimBoth(t, "a higher try keeps the place of a waiter", `
+	claimBoth(t, "a higher try keeps the position of a waiter", `
 		0s start REGIME rules=3 waiters=2
 		0s A c1 o1 w0 l9 k; Q c2 o2 w9 l50 n1 y0 k; A c3 o3 w9 l1 k = A c1 o1 t1 k
 		0s Q c4 o2 w7 l50 n1 y1 k = T c2 o2 k
@@ -55,12 +55,12 @@ func TestDetachedWaiters(t *testing.T) {
 		1s A c3 o3 w50 l1 k =`
 	claimBoth(t, "they hold nobody up", detached+`
 		2s R c1 t1 k = R c1 t1 k; A c3 o3 t2 k`)
-	claimBoth(t, "they get their places back", detached+`
+	claimBoth(t, "they get their positions back", detached+`
 		10.999999999s A c4 o2 w5 l1 k; R c1 t1 k = R c1 t1 k; A c4 o2 t2 k`)
 	claimBoth(t, "but not after ten seconds", detached+`
 		11s A c4 o2 w5 l1 k; R c1 t1 k = R c1 t1 k; A c3 o3 t2 k`)
-	claimBoth(t, "nor with protocol version 3", detached+`
+	claimBoth(t, "nor with wire 3", detached+`
 		2s a c4 o2 w5 l1 k; R c1 t1 k = R c1 t1 k; A c3 o3 t2 k`)
-	claimBoth(t, "a disconnect during a drain keeps the place", detached+`
+	claimBoth(t, "a disconnect during a drain keeps the position", detached+`
 		20s A c4 o4 w9 l1 k; D; G c3; A c5 o3 w9 l1 k; R c1 t1 k = R c1 t1 k; A c5 o3 t2 k`)
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// List returns one row for each place held, by token and then by key.
+// List returns one row for each hold, by token and then by key.
 func (m *Model) List() []Key {
 	list := make([]Key, 0, m.Keys())
 	queues := map[string][]Waiter{} // one copy for all holders of a key
@@ -23,7 +23,8 @@ func (m *Model) List() []Key {
 // Key returns a key with the holder that expires first.
 func (m *Model) Key(name string) (k Key, held bool) {
 	k = Key{Name: name, Queue: copies(m.queues[name])}
-	if held = len(m.holders[name]) > 0; held {
+	held = len(m.holders[name]) > 0
+	if held {
 		k.Grant = *byDeadline(m.holders[name])[0]
 	}
 	return k, held
@@ -48,7 +49,7 @@ func (m *Model) DetachedAt(key string) []Waiter {
 	return copies(filter(m.waiters, func(w *Waiter) bool { return w.Detached && slices.Contains(w.Keys, key) }))
 }
 
-// Keys counts the places held, including expired ones.
+// Keys counts the holds, including expired ones.
 func (m *Model) Keys() (n int) {
 	for _, g := range m.grants {
 		n += len(g.Keys)

@@ -120,7 +120,7 @@ type Claim struct {
 // HasPlace reports whether its grant gets a place number.
 func (c *Claim) HasPlace() bool { return len(c.Keys) == 1 && c.Limit >= 2 }
 
-// Grant holds one place in each of its keys.
+// Grant holds each of its keys.
 type Grant struct {
 	Claim
 	Token    uint64
@@ -131,7 +131,7 @@ type Grant struct {
 	superseded bool // it had expired when its request was repeated
 }
 
-// Waiter wants one place in each of its keys.
+// Waiter wants to hold each of its keys.
 type Waiter struct {
 	Claim
 	Arrival  uint64

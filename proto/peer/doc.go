@@ -1,5 +1,6 @@
 // Package peer is the protocol between cluster members: mutual authentication, then
-// frames. The caller owns the connections and sets their deadlines.
+// frames. The caller owns the connections and sets their deadlines. It is not part of the
+// Go API.
 //
 // A member sends frames only on connections that it has dialled, so simultaneous dials
 // need no tie-break.

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 )
 
-// Program is what a member says about the program that it runs. The first release
+// Program is what a member says about the program that it runs. Release 1.0.0
 // rejects any change to the protocol, so this travels at the start of the nonce,
 // where the proofs cover it too:
 //

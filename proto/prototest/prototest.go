@@ -1,4 +1,4 @@
-// Package prototest has what the tests of both protocol versions share.
+// Package prototest has what the tests of wire 2 and wire 3 share. It is not part of the Go API.
 package prototest
 
 import (

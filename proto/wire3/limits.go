@@ -2,7 +2,7 @@ package wire3
 
 import "ticketing/proto"
 
-// Published clients depend on these limits, so changing one needs a new protocol version.
+// Third-party clients depend on these limits, so changing one needs a new protocol version.
 const (
 	// SetMinKeys and SetMaxKeys are how many keys a set has.
 	SetMinKeys = 2
@@ -29,7 +29,7 @@ const (
 	SlotsMax = 5
 )
 
-// keyMaxBytes is the longest key, as in version 2.
+// keyMaxBytes is the longest key, as in wire 2.
 const keyMaxBytes = proto.KeyMaxBytes
 
 // setKeysMaxBytes is what the keys of the largest set take, each with its length.
@@ -43,7 +43,7 @@ const (
 	_ = uint(1<<8 - 1 - LeaseMaxSeconds)
 	// NoSlot is not a valid slot.
 	_ = uint(NoSlot - SlotsMax)
-	// The sizes that published clients are built for.
+	// The sizes that third-party clients are built for.
 	_ = uint(2084-RequestMaxBytes) + uint(RequestMaxBytes-2084)
 	_ = uint(19-ReplyMaxBytes) + uint(ReplyMaxBytes-19)
 )

@@ -83,7 +83,7 @@ func TestUnknownOpcodesBreakTheStreamAtOnce(t *testing.T) {
 	}
 }
 
-// A client of version 2, or of another protocol, on this port.
+// A client of wire 2, or of another protocol, on this port.
 func TestOtherProtocolsBreakTheStream(t *testing.T) {
 	older := proto.AppendAcquire(nil, 5, 30, 7, order1) // wait 5 is where the length is
 	mustBreak(t, "an older acquire", older, 3)
@@ -94,7 +94,7 @@ func TestOtherProtocolsBreakTheStream(t *testing.T) {
 	mustBreak(t, "TLS", []byte{22, 3, 1, 0, 200}, 1)
 }
 
-// A version 3 client on the version 2 port.
+// A wire 3 client on the wire 2 port.
 func TestVersion2RejectsVersion3(t *testing.T) {
 	single, alone := wire3.SingleFingerprint(), helloAlone()
 	digest := wire3.Digest(nil, &single, &alone)

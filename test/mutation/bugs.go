@@ -1,7 +1,7 @@
 // Package mutation tests the tests. The files in bugs/ describe plausible mistakes as
 // edits to the product's functions. [Overlay] compiles all of them into one mutant
 // build, in which package active enables one at run time. docs/internals/SIMULATOR.md describes
-// the format.
+// the format. The package is not part of the Go API.
 package mutation
 
 import (

@@ -34,7 +34,8 @@ func (a *alwaysHolders) checkRoom(sim *Simulation, l *heldLock, key string) {
 		if strictest.Limit == history.Shared || other.op.Limit != history.Shared && other.op.Limit < strictest.Limit {
 			strictest = other.op
 		}
-		if holders++; strictest.Limit != history.Shared && holders > strictest.Limit {
+		holders++
+		if strictest.Limit != history.Shared && holders > strictest.Limit {
 			checkLimits.failf("with %v, %d clients hold %v, among them %v; that exceeds the limit of #%d",
 				l.op, holders, keyList{key}, other.op, strictest.number)
 		}

@@ -32,10 +32,10 @@ func (a *alwaysMembers) replaced(e *consensus.Entry) {
 }
 
 func (a *alwaysMembers) listed(id consensus.NodeID, store consensus.StoreID) bool {
-	return a.place(id, store) >= 0
+	return a.indexOf(id, store) >= 0
 }
 
-func (a *alwaysMembers) place(id consensus.NodeID, store consensus.StoreID) int {
+func (a *alwaysMembers) indexOf(id consensus.NodeID, store consensus.StoreID) int {
 	for i, l := range a.lists[id-1] {
 		if l.store == store {
 			return i
@@ -62,17 +62,17 @@ func (a *alwaysMembers) heard(h *host, as *consensus.Hello) {
 	if a.copies[as.Self.Process] {
 		checkMembers.failf("%v accepted a message from a process that runs on a copy of the store of n%d", h, as.Node)
 	}
-	place := a.place(as.Node, as.Store)
-	if place < 0 {
+	i := a.indexOf(as.Node, as.Store)
+	if i < 0 {
 		checkMembers.failf("%v accepted a message from n%d, whose store is not a member", h, as.Node)
 	}
 	list := a.lists[as.Node-1]
-	if place+1 == len(list) {
+	if i+1 == len(list) {
 		return
 	}
-	if h.node.Status().Consensus.Applied >= list[place+1].from {
+	if h.node.Status().Consensus.Applied >= list[i+1].from {
 		checkMembers.failf("%v accepted a message from the old store of n%d after applying its replacement in slot %d",
-			h, as.Node, list[place+1].from)
+			h, as.Node, list[i+1].from)
 	}
 }
 

@@ -6,12 +6,12 @@ import (
 )
 
 // alwaysNoEffect checks, for one connection, that a redirected request never grants, renews
-// or ends a lock. In protocol version 2, M stands for all open requests. In version 3, M
+// or ends a lock. In wire 2, M stands for all open requests. In wire 3, M
 // and E each name one.
 type alwaysNoEffect struct {
 	unreported []lockmodel.Outcome // effects that the client has not been sent
-	voidIDs    map[uint64]bool     // version 3
-	voidUpTo   consensus.Ballot    // version 2: requests admitted under this or a lower one
+	voidIDs    map[uint64]bool     // wire 3
+	voidUpTo   consensus.Ballot    // wire 2: requests admitted under this or a lower one
 }
 
 // decided takes an outcome of the chosen log.

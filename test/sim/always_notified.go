@@ -8,7 +8,7 @@ import (
 )
 
 // alwaysNotified checks that no request stays open once a term is settled or a process has
-// drained: protocol version 2 gets one M or E, and no earlier; version 3 gets an answer to each
+// drained: wire 2 gets one M or E, and no earlier; wire 3 gets an answer to each
 // request. Only a request that was proposed may be indeterminate.
 type alwaysNotified struct{}
 
@@ -31,7 +31,8 @@ func (alwaysNotified) wrote(h *host, ws []consensus.Write) {
 			commands, _ := lock.Decode(e.Payload) // alwaysReplay reports an error
 			for _, c := range commands {
 				if s := h.sessionOf(c.Conn); s != nil {
-					if s.proposedUnder = e.Origin; s.wire3 && len(c.Set) > 0 {
+					s.proposedUnder = e.Origin
+					if s.wire3 && len(c.Set) > 0 {
 						s.proposed[c.Owner] = true
 					}
 				}
@@ -58,7 +59,7 @@ func (a alwaysNotified) replied(s *session, f *reply) {
 	}
 }
 
-// redirected takes the M or E after which a client of protocol version 2 drops its connection.
+// redirected takes the M or E after which a client of wire 2 drops its connection.
 func (alwaysNotified) redirected(s *session, f *reply) {
 	if s.redirected {
 		return
@@ -81,7 +82,8 @@ func (alwaysNotified) replied3(s *session, f *reply) {
 	case f.Op == 'I' && !s.proposed[f.ID]:
 		checkOpenRequests.failf("%v answered %v with %v, but never proposed it", s.host, s.requestOf(f), *f)
 	case f.Op == 'M', f.Op == 'E' && f.Code != wire3.GroupMismatch:
-		if s.effects.redirected(s, f); s.proposed[f.ID] {
+		s.effects.redirected(s, f)
+		if s.proposed[f.ID] {
 			s.sim.checks.stats.RedirectedProposals++
 		}
 	case f.Op == 'I':
@@ -117,7 +119,7 @@ func (alwaysNotified) flushed(h *host, steppedDown, idle bool) {
 
 func (alwaysNotified) delivered(e *hostEdge) {
 	for _, s := range e.sessions {
-		// In version 2, a later request that is still on its way defers the redirect.
+		// In wire 2, a later request that is still on its way defers the redirect.
 		if open := s.requests.due - s.requests.answered; open > 0 && (s.wire3 || !s.redirected && s.requests.received == s.requests.due) {
 			f := checkOpenRequests.failure("%v stopped leading without telling c%d, which still waits for %d of its requests", e.host, s.client.id, open)
 			for _, o := range s.open {

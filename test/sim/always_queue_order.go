@@ -117,7 +117,8 @@ func (a *alwaysQueueOrder) arrive(sim *Simulation, c *lockmodel.Command) {
 	if wait := Time(c.Wait)*second + Time(c.WaitMillis)*millisecond; wait != 0 { // else it blocks, or is answered at once
 		x.until = a.now + wait
 	}
-	if x.resumable = a.sharing && c.Op != lockmodel.AcquireSet; x.resumable {
+	x.resumable = a.sharing && c.Op != lockmodel.AcquireSet
+	if x.resumable {
 		id := askerID{c.Op, c.Owner, x.keys[0]}
 		x.asker = cmp.Or(a.askers[id], x.asker)
 		a.askers[id] = x.asker

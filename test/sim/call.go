@@ -107,7 +107,8 @@ func (c *call) cancel() {
 	if c.ended || c.cancelled {
 		return
 	}
-	if c.cancelled = true; c.last != nil {
+	c.cancelled = true
+	if c.last != nil {
 		c.last.task = nil
 	}
 	c.send()
@@ -150,22 +151,22 @@ func (t *task) badRepeat() {
 	}
 }
 
-const crowdKey = "crowd"
+const burstKey = "crowd"
 
-// sendCrowd queues more readers behind a writer than one entry can grant. Their leases expire.
-func (sim *Simulation) sendCrowd() {
+// sendReaderBurst queues more readers behind a writer than one entry can grant. Their leases expire.
+func (sim *Simulation) sendReaderBurst() {
 	for _, c := range sim.clients {
 		if s := c.session; s.up && s.extended && !s.wire3 && !c.suspended && s.host.leads() {
-			keys := []string{crowdKey}
+			keys := []string{burstKey}
 			c.send(&op{Op: sim.newRequest(keys, 1, 0, 500)})
 			for range lock.SharersPerEntry + 10 {
 				c.send(&op{Op: sim.newRequest(keys, history.Shared, 2000, 200)})
 			}
-			sim.checks.stats.Crowds++
+			sim.checks.stats.ReaderBursts++
 			return
 		}
 	}
 	if sim.faulty {
-		sim.after(second, sim.sendCrowd)
+		sim.after(second, sim.sendReaderBurst)
 	}
 }

@@ -109,7 +109,7 @@ func (c *checks) durable(h *host, w *consensus.Write) {
 func (c *checks) flushed(h *host, out *node.Output) {
 	status := h.node.Status()
 	st, known := status.Consensus, len(c.replay.slots)
-	c.sim.trace.mix(uint64(c.sim.now)<<8 | uint64(h.place))
+	c.sim.trace.mix(uint64(c.sim.now)<<8 | uint64(h.index))
 	if h.onCopy {
 		c.members.flushed(h, &st)
 		return
@@ -189,7 +189,8 @@ func (c *checks) delivered(e *hostEdge) {
 // noticeVoter notices that a store votes now.
 func (c *checks) noticeVoter(h *host) {
 	r := h.node.Membership()
-	if h.voter = r.State == consensus.MemberVoter; !h.voter {
+	h.voter = r.State == consensus.MemberVoter
+	if !h.voter {
 		h.floor = r.MinBallot
 		return
 	}
@@ -223,7 +224,8 @@ func (c *checks) leads(h *host, st *consensus.State) (ended bool) {
 	if term == h.term {
 		return false
 	}
-	if ended = h.leads(); ended {
+	ended = h.leads()
+	if ended {
 		c.undelivered.ended(h)
 	}
 	h.answers.changed(h, term)

@@ -17,7 +17,7 @@ type client struct {
 	tasks   []*task
 	target  int     // host to try next
 	rate    float64 // of its clock
-	wire3   bool    // it speaks protocol version 3
+	wire3   bool    // it speaks wire 3
 	owners  uint64
 
 	extended, persistent bool // see SharingParams
@@ -49,7 +49,7 @@ func (c *client) trace(event, format string, args ...any) {
 
 func (c *client) think() Time { return c.sim.clientRand.around(c.sim.params.Client.Think) }
 
-// retryDelay is how long published clients pause before they send a request again.
+// retryDelay is how long third-party clients pause before they send a request again.
 func (c *client) retryDelay() Time { return c.sim.sharingRand.span(10*millisecond, 100*millisecond) }
 
 // sendsQ reports whether both the client and its connection know Q, P and W.
@@ -81,7 +81,8 @@ func (c *client) dial() {
 	h := c.sim.hosts[c.target%len(c.sim.hosts)]
 	c.sim.sessions++
 	s := &session{sim: c.sim, id: c.sim.sessions, client: c, host: h, life: h.life}
-	if s.wire3 = c.wire3; s.wire3 {
+	s.wire3 = c.wire3
+	if s.wire3 {
 		s.proposed, s.effects.voidIDs, s.refused = map[uint64]bool{}, map[uint64]bool{}, map[uint64]wire3.Code{}
 	}
 	c.session = s
@@ -253,7 +254,7 @@ func (c *client) reply(s *session, r *reply) {
 	}
 }
 
-// reply3 handles a reply in protocol version 3: each names its request.
+// reply3 handles a reply in wire 3: each names its request.
 func (c *client) reply3(s *session, r *reply) {
 	if code, refused := s.refused[r.ID]; refused {
 		if r.Op != 'E' || r.Code != code {
@@ -290,7 +291,7 @@ func (c *client) reply3(s *session, r *reply) {
 func (c *client) redirected(r *reply) {
 	next := c.target + 1 + c.sim.clientRand.IntN(len(c.sim.hosts))
 	for i, h := range c.sim.hosts {
-		if r.Op == 'M' && (address(h.id) == r.Text || c.session.wire3 && h.place == int(r.Slot)) {
+		if r.Op == 'M' && (address(h.id) == r.Text || c.session.wire3 && h.index == int(r.Slot)) {
 			next = i
 		}
 	}

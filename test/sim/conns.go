@@ -34,7 +34,8 @@ type countingCodec struct {
 }
 
 func (c countingCodec) Parse(b []byte, r *edge.Request) (n int, ok bool) {
-	if n, ok = c.Codec.Parse(b, r); n > 0 && r.Op != edge.NoOp && r.Invalid == 0 {
+	n, ok = c.Codec.Parse(b, r)
+	if n > 0 && r.Op != edge.NoOp && r.Invalid == 0 {
 		c.requests.received++
 	}
 	return n, ok

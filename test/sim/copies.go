@@ -73,7 +73,7 @@ func (sim *Simulation) startDuplicates(h *host, f fault) {
 			source = member.copy
 		}
 		duplicate := &host{
-			sim: sim, id: member.id, place: maxMembers + member.place, name: fmt.Sprintf("%s'", member.name),
+			sim: sim, id: member.id, index: maxMembers + member.index, name: fmt.Sprintf("%s'", member.name),
 			store: member.store, onCopy: true,
 			disk: &disk{image: source.clone()}, clock: clock{base: member.clock.base, rate: sim.drawRate()},
 		}

@@ -116,12 +116,13 @@ func (s *session) request(matches func(*op) bool) *op {
 	return nil
 }
 
-// requestOf returns the request that r answers, or nil. In protocol version 2 several
+// requestOf returns the request that r answers, or nil. In wire 2 several
 // can look alike, so an unanswered one is preferred.
 func (s *session) requestOf(r *reply) (found *op) {
 	for _, o := range s.sent {
 		if s.wire3 && o.id == r.ID || s.answers(o, r) {
-			if found = o; !o.settled && !o.replied {
+			found = o
+			if !o.settled && !o.replied {
 				break
 			}
 		}

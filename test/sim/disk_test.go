@@ -64,7 +64,8 @@ func TestWhatWasRecoveredDoesNotChangeWithLaterWrites(t *testing.T) {
 	if got := payloads(rec.Entries); got != "ab" {
 		t.Errorf("the log recovered first is now %q", got)
 	}
-	if rec, _ = d.recovered(); payloads(rec.Entries) != "axy" {
+	rec, _ = d.recovered()
+	if payloads(rec.Entries) != "axy" {
 		t.Errorf("the log is %q, want axy", payloads(rec.Entries))
 	}
 }
@@ -88,7 +89,8 @@ func TestASnapshotTakesThePlaceOfTheLogBelowIt(t *testing.T) {
 	above := consensus.SnapshotMeta{Gen: 3, Slot: 9, Chunks: 1, Bytes: 1}
 	d.apply(&consensus.Write{Chunk: &consensus.Chunk{Gen: 3, Data: []byte("r")}})
 	d.apply(&consensus.Write{Snapshot: &above})
-	if rec, _ = d.recovered(); len(rec.Entries) != 0 || d.first() != 10 {
+	rec, _ = d.recovered()
+	if len(rec.Entries) != 0 || d.first() != 10 {
 		t.Errorf("behind a snapshot at 9 there are %q, and the next slot is %d", payloads(rec.Entries), d.first())
 	}
 }

@@ -1,6 +1,6 @@
 // Package sim is a deterministic simulator. It runs node.Node as the server does, on simulated
 // disks, networks and clocks, with clients that send real frames. The same seed gives the same
-// run, to the last byte.
+// run, to the last byte. It is not part of the Go API.
 //
 // A run uses no real clock or socket; only Many starts goroutines, one for each concurrent
 // run.

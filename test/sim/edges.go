@@ -89,7 +89,8 @@ func (e *hostEdge) upArrives() {
 
 // sendDelivery ends a round for the edge. A process that is about to exit waits for the arrival.
 func (e *hostEdge) sendDelivery(d *exchange.Delivery, exiting bool) {
-	if d.MoveTo(&e.down.Delivery); e.down.Empty() || exiting {
+	d.MoveTo(&e.down.Delivery)
+	if e.down.Empty() || exiting {
 		e.downArrives()
 		return
 	}

@@ -44,7 +44,7 @@ var faultNames = [faultKinds]string{
 // fault is one entry of the schedule. The schedule is drawn before the run
 // begins, so that a part of it can be left out to find what matters.
 type fault struct {
-	number   int // its place in the schedule
+	number   int // its index in the schedule
 	at       Time
 	kind     faultKind
 	host     int

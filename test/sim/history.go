@@ -11,7 +11,7 @@ import (
 // op is one request of a client and what became of it.
 type op struct {
 	history.Op
-	id      uint64 // in protocol version 3
+	id      uint64 // in wire 3
 	task    *task  // that waits for the answer; nil: it has given up
 	settled bool   // answered
 	number  int    // from 1; 0 for a disconnect or a forced release
@@ -70,7 +70,7 @@ func newKeyring(n, life int) keyring {
 	return k
 }
 
-// use returns the key in place i for one more request.
+// use returns the key at index i for one more request.
 func (k *keyring) use(i int) string {
 	r := &k.keys[i]
 	if r.uses == k.life {

@@ -16,7 +16,7 @@ type host struct {
 	sim     *Simulation
 	id      consensus.NodeID
 	name    string
-	place   int        // no two hosts share one; the members' are NodeID-1
+	index   int        // no two hosts share one; the members' are NodeID-1
 	node    *node.Node // nil: no process
 	disk    *disk
 	clock   clock

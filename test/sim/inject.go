@@ -124,7 +124,7 @@ func (sim *Simulation) shape(h *host, pick uint64) func(from, to *host) bool {
 		return func(from, _ *host) bool { return from == h }
 	case 4:
 		n := len(sim.hosts)
-		return func(from, to *host) bool { d := (from.place - to.place + n) % n; return d > 1 && d < n-1 }
+		return func(from, to *host) bool { d := (from.index - to.index + n) % n; return d > 1 && d < n-1 }
 	}
 	return func(from, to *host) bool { return pick>>8>>(int(from.id)*maxMembers+int(to.id))&1 == 1 }
 }

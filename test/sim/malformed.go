@@ -52,7 +52,7 @@ func badFrame(r rng) ([]byte, proto.Reason) {
 	return proto.AppendAcquire(nil, uint16(r.IntN(1<<16)), lease, r.Uint64(), key), reason
 }
 
-// sendMalformed3 is sendMalformed in protocol version 3.
+// sendMalformed3 is sendMalformed in wire 3.
 func (c *client) sendMalformed3(s *session) bool {
 	r := c.sim.wire3Rand
 	s.lastID++

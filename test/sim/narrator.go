@@ -104,7 +104,8 @@ func (n *narrator) termStarted(s lock.Settings) {
 func (n *narrator) step(c *lockmodel.Command, outcomes []lockmodel.Outcome) {
 	var asked *op
 	if c != nil {
-		if asked = n.log.session(c.Conn).requestIn(c); asked != nil {
+		asked = n.log.session(c.Conn).requestIn(c)
+		if asked != nil {
 			asked.queued = true
 		}
 	}
@@ -194,8 +195,8 @@ func (n *narrator) states(keys []string) phrase {
 const queueShown = 3
 
 func (n *narrator) state(key string) string {
-	if key == crowdKey { // each line would copy thousands of holders and waiters
-		return "too crowded to describe"
+	if key == burstKey { // each line would copy thousands of holders and waiters
+		return "too many holders and waiters to describe"
 	}
 	k, held := n.log.model.Key(key)
 	text := "free"
@@ -247,7 +248,8 @@ func (n *narrator) until(deadline uint64) string {
 // traceReply traces a reply as it leaves the node.
 func (s *session) traceReply(r reply) {
 	o := s.requestOf(&r)
-	if s.answering = o; o == nil {
+	s.answering = o
+	if o == nil {
 		s.sim.trace.line(s.sim.now, s.host.name, "reply", "%v to c%d", r, s.client.id)
 		return
 	}

@@ -20,7 +20,7 @@ type link struct {
 // network carries messages between members.
 type network struct {
 	sim   *Simulation
-	links [2 * maxMembers][2 * maxMembers]link // by host.place; the second half is for duplicates
+	links [2 * maxMembers][2 * maxMembers]link // by host.index; the second half is for duplicates
 }
 
 const maxMembers = 5
@@ -44,7 +44,7 @@ func (n *network) send(from *host, s *consensus.Send) {
 	}
 }
 
-func (n *network) link(from, to *host) *link { return &n.links[from.place][to.place] }
+func (n *network) link(from, to *host) *link { return &n.links[from.index][to.index] }
 
 func (n *network) carry(from *host, s *consensus.Send) {
 	to := n.sim.hosts[s.To-1]

@@ -102,10 +102,10 @@ type ClientParams struct {
 	// UnsentMax is how much a server keeps for a client that does not read.
 	UnsentMax int
 
-	Wire3    float64 // of connections, in protocol version 3; of those acquires
+	Wire3    float64 // of connections, in wire 3; of those acquires
 	Set      float64 // that are for a set,
 	SetMax   int     // of so many keys at most
-	OddKeys  float64 // of releases in protocol version 3, that name other keys than are held
+	OddKeys  float64 // of releases in wire 3, that name other keys than are held
 	OneOfSet float64 // of releases, by one key of a set
 }
 
@@ -257,7 +257,7 @@ func drawClients(r rng, p *ClientParams) {
 	p.UnsentMax = []int{100, 1 << 20}[r.IntN(2)]
 }
 
-// drawWire3 draws how clients use protocol version 3.
+// drawWire3 draws how clients use wire 3.
 func drawWire3(r rng, w *Params) {
 	p := &w.Client
 	p.Wire3 = some(r, func() float64 { return r.Float64() })
@@ -273,7 +273,8 @@ func drawWire3(r rng, w *Params) {
 	if p.Wire3 > 0 && p.SetMax >= 2 {
 		p.Keys = max(p.Keys, 2)
 	}
-	if p.SetMax = min(p.SetMax, p.Keys); p.SetMax < 2 {
+	p.SetMax = min(p.SetMax, p.Keys)
+	if p.SetMax < 2 {
 		p.OddKeys = 0
 	}
 }

@@ -8,12 +8,12 @@ import (
 	"ticketing/test/history"
 )
 
-// SharingParams say how clients use version 3 of the rules. Floats are probabilities.
+// SharingParams say how clients use rules 3. Floats are probabilities.
 type SharingParams struct {
-	Extended   float64 // a client of protocol version 2 sends Q, P and W where it can
+	Extended   float64 // a client of wire 2 sends Q, P and W where it can
 	Persistent float64 // any other repeats a lost acquire soon, with the same owner
 	// SmallOwners numbers owners by task. They then collide between clients, and with
-	// the request IDs of protocol version 3.
+	// the request IDs of wire 3.
 	SmallOwners bool
 
 	SharedKeys int   // so many keys are acquired with one of
@@ -23,11 +23,11 @@ type SharingParams struct {
 	Delay      float64 // a Q is held up until its client has reconnected
 	BadRepeat  float64 // a holder sends a repeat that must be refused
 	Force      float64 // an operator releases a lock
-	// CrowdAt is when more readers queue than one entry can grant; 0 is never.
-	CrowdAt Time
+	// ReaderBurstAt is when more readers queue than one entry can grant; 0 is never.
+	ReaderBurstAt Time
 }
 
-// drawSharing draws the rules of a run, and the faults and requests that test their version 3.
+// drawSharing draws the rules of a run, and the faults and requests that test rules 3.
 func drawSharing(r rng, p *Params) {
 	if r.chance(0.5) {
 		p.SnapshotChunkBytes = r.between(256, 8<<10)
@@ -43,12 +43,12 @@ func drawSharing(r rng, p *Params) {
 	drawRules(r, p)
 	drawSharingClients(r, p)
 	if r.chance(0.02) {
-		addCrowd(r, p)
+		addReaderBurst(r, p)
 	}
 	if r.chance(0.1) { // leaders change before the first grant
 		p.Client.StartAt = r.span(0, 20*second)
 	}
-	if r.chance(0.06) && p.Members > 1 && p.Sharing.CrowdAt == 0 {
+	if r.chance(0.06) && p.Members > 1 && p.Sharing.ReaderBurstAt == 0 {
 		focusOnDeposal(p)
 	}
 }
@@ -62,9 +62,9 @@ func focusOnDeposal(p *Params) {
 	p.Limits = consensus.Limits{LogBytes: 4 << 10, AwaitedBytes: 1 << 10, KeptBytes: 1}
 }
 
-// addCrowd also lifts the caps that would refuse the crowd, and the limits meant for small tables.
-func addCrowd(r rng, p *Params) {
-	p.Sharing.CrowdAt = r.span(second, p.Duration/2)
+// addReaderBurst also lifts the caps that would refuse the readers, and the limits meant for small tables.
+func addReaderBurst(r rng, p *Params) {
+	p.Sharing.ReaderBurstAt = r.span(second, p.Duration/2)
 	p.MaxInflight, p.SnapshotChunkBytes, p.Limits = []int{1 << 16}, 0, consensus.Limits{}
 	for i := range p.Settings {
 		s := &p.Settings[i]
@@ -81,7 +81,7 @@ func drawRules(r rng, p *Params) {
 		p.UpgradeDelay = r.span(100*millisecond, 5*second)
 		p.NewProgramAt = r.span(0, p.Duration/2)
 		p.Fault.Stop = cmp.Or(p.Fault.Stop, 10*second)
-		if p.Client.Wire3 > 0 || r.chance(0.7) { // version 1 has no key sets
+		if p.Client.Wire3 > 0 || r.chance(0.7) { // rules 1 have no key sets
 			p.OldRules = lock.BaseVersion
 		}
 	}
@@ -105,5 +105,5 @@ func drawSharingClients(r rng, p *Params) {
 	s.Set, s.Withdraw, s.Delay, s.BadRepeat, s.Force = upTo(0.5), upTo(0.3), upTo(0.05), upTo(0.05), upTo(0.02)
 }
 
-// mayShare reports whether version 3 of the rules can become active.
+// mayShare reports whether rules 3 can become active.
 func (p *Params) mayShare() bool { return p.Settings[0].Version >= lock.ExtendedVersion }

@@ -103,7 +103,7 @@ func outcomeFrame3(o *lockmodel.Outcome) []byte {
 	case lockmodel.Mismatch:
 		return wire3.AppendError(nil, o.Owner, wire3.GroupMismatch)
 	}
-	panic(fmt.Sprintf("BUG: result %d in protocol version 3", o.Result))
+	panic(fmt.Sprintf("BUG: result %d in wire 3", o.Result))
 }
 
 // answers reports whether r is to o.

@@ -18,7 +18,8 @@ func TestMutantRegressionsAreStillCaught(t *testing.T) {
 				caught++
 			}
 		}
-		if t.Logf("%s: caught in %d of %d runs", r.bug, caught, r.seeds); caught == 0 {
+		t.Logf("%s: caught in %d of %d runs", r.bug, caught, r.seeds)
+		if caught == 0 {
 			t.Errorf("the script no longer exposes %s", r.bug)
 		}
 	}

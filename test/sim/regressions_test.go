@@ -40,7 +40,7 @@ func quietCluster(seed uint64, healAt Time) *Simulation {
 	}})
 }
 
-func (sim *Simulation) follower() *host { return sim.hosts[(sim.leader().place+1)%len(sim.hosts)] }
+func (sim *Simulation) follower() *host { return sim.hosts[(sim.leader().index+1)%len(sim.hosts)] }
 
 // A leader raises its ballot to promote a new store just after it was asked to stop. It must
 // still hand over. A first run finds the moment.

@@ -15,7 +15,7 @@ type session struct {
 	client *client
 	host   *host
 	life   int
-	wire3  bool // it speaks protocol version 3
+	wire3  bool // it speaks wire 3
 
 	extended        bool // the server has announced Q, P and W
 	mayHaveReleased bool // it has closed, in a run with ReleaseOnDisconnect
@@ -25,7 +25,7 @@ type session struct {
 	conn     *edge.Conn // nil: not accepted yet, or ended
 	in       []byte     // received, not parsed
 	requests requestCounts
-	// proposed are those in protocol version 3 that the host has put into entries.
+	// proposed are those in wire 3 that the host has put into entries.
 	proposed   map[uint64]bool
 	redirected bool // it was sent M or E
 	unsent     int  // bytes of replies that wait for the socket layer
@@ -42,7 +42,7 @@ type session struct {
 	replies  []byte                // received, not parsed
 	open     []*op                 // sent, not answered, in order
 	refusals []proto.Reason        // that must come, in order
-	refused  map[uint64]wire3.Code // likewise, in protocol version 3
+	refused  map[uint64]wire3.Code // likewise, in wire 3
 	lastID   uint64
 	sent     []*op // answered or not
 

@@ -99,7 +99,8 @@ func Run(seed uint64, opt Options) Result {
 	if opt.giveUpAt != 0 {
 		sim.at(opt.giveUpAt, func() { panic(givenUp{}) })
 	}
-	if res.Failure = sim.run(); res.Failed() && sim.trace.wanted() {
+	res.Failure = sim.run()
+	if res.Failed() && sim.trace.wanted() {
 		sim.trace.line(sim.now, "--", failureEvent, "%v", res.Failure)
 		sim.explain(res.Failure)
 	}
@@ -181,7 +182,7 @@ func (sim *Simulation) drawRate() float64 { return 1 + sim.params.Drift*(2*sim.c
 
 func (sim *Simulation) addHost(id consensus.NodeID) {
 	h := &host{sim: sim, id: id, name: fmt.Sprintf("n%d", id), disk: newDisk(sim.params.RealStore, sim.seed)}
-	h.place = len(sim.hosts)
+	h.index = len(sim.hosts)
 	if sim.params.Members > 1 {
 		h.store = sim.newStore()
 	}
@@ -214,8 +215,8 @@ func (sim *Simulation) live() (stuck *Failure) {
 	for _, c := range sim.clients {
 		c.start()
 	}
-	if at := sim.params.Sharing.CrowdAt; at != 0 && sim.reduction.Requests == 0 {
-		sim.at(max(at, sim.reduction.Idle), sim.sendCrowd)
+	if at := sim.params.Sharing.ReaderBurstAt; at != 0 && sim.reduction.Requests == 0 {
+		sim.at(max(at, sim.reduction.Idle), sim.sendReaderBurst)
 	}
 	sim.until(sim.params.Duration)
 	sim.heal()
@@ -244,7 +245,8 @@ func (sim *Simulation) rest(end Time) (stuck *Failure) {
 		before := sim.leastApplied()
 		end += sim.params.Rest
 		sim.until(end)
-		if stuck = eventuallyAtRest(sim); stuck == nil || sim.leastApplied() == before {
+		stuck = eventuallyAtRest(sim)
+		if stuck == nil || sim.leastApplied() == before {
 			return stuck
 		}
 	}

@@ -7,14 +7,14 @@ type Stats struct {
 	Grants, TimeOuts, Busy, Unknown int
 	Refusals                        int // of malformed frames
 	Sets, SetsWaited, Mismatches    int // granted; after a wait; releases that named other keys
-	Indeterminate                   int // requests of protocol version 3
+	Indeterminate                   int // requests of wire 3
 	Reserved                        int // rounds in which a key was reserved for a set
 	HalfClosed                      int // grants that came after the client had closed its side
 	Vanished                        int // clients that left without closing
 	CutOff                          int // clients that did not read
 
 	Shared, AtLimit                 int // locks held beside others; of these, the last that fitted
-	Crowds                          int // of more readers than one entry grants
+	ReaderBursts                    int // of more readers than one entry grants
 	Repeats, BadRepeats             int // that were answered
 	Regranted                       int // repeats of a request whose grant was lost
 	OvertakenTries                  int // logged after a later try or the withdrawal
@@ -26,7 +26,7 @@ type Stats struct {
 	Overslept               int // leaders that woke up after another had taken over
 	LateAnswers, LateGrants int // by deposed leaders; grants include renewals
 	StaleAnswers            int // that they had to suppress
-	RedirectedProposals     int // requests of protocol version 3 that were proposed and had no effect
+	RedirectedProposals     int // requests of wire 3 that were proposed and had no effect
 	RedirectsToSelf         int // by a leader that was elected again
 
 	Crashes, Leaders            int

@@ -88,7 +88,8 @@ func TestGrowthMovesOneSegmentAtATime(t *testing.T) {
 	segments := func() int { return len(slices.Compact(slices.Clone(m.index.segments))) }
 	for i := range 30_000 {
 		before := segments()
-		if m.add(nthKey(i)); segments() > before+1 {
+		m.add(nthKey(i))
+		if segments() > before+1 {
 			t.Fatalf("key %d makes %d segments of %d", i, segments(), before)
 		}
 	}

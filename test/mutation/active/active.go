@@ -1,5 +1,6 @@
 // Package active holds the run-time choice of a mutant build. It is separate from
-// package mutation so that editing one bug does not recompile every mutated package.
+// package mutation so that editing one bug does not recompile every mutated package. It is not
+// part of the Go API.
 package active
 
 import (

@@ -1,4 +1,5 @@
 // Package skew makes the clock of a mutant ticketd drift or jump, as a file tells it.
+// It is not part of the Go API.
 package skew
 
 import (

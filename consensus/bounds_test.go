@@ -46,7 +46,7 @@ func TestALeadersMemoryDoesNotGrowForADeadFollower(t *testing.T) {
 	}
 }
 
-func TestWhatIsUnderWayIsBounded(t *testing.T) {
+func TestProposalsInFlightAreBounded(t *testing.T) {
 	sim := led(t, Config{})
 	leader := sim.members[0].core
 	n := 0
@@ -109,7 +109,7 @@ func TestAStreamIsBounded(t *testing.T) {
 	}
 }
 
-func TestMisuseIsABug(t *testing.T) {
+func TestCorePanicsOnMisuse(t *testing.T) {
 	sim := led(t, Config{})
 	leader, follower := sim.members[0].core, sim.members[1].core
 	for name, act := range map[string]func(){
@@ -149,7 +149,7 @@ func panicOf(act func()) (text string) {
 }
 
 // A snapshot whose chunks do not add up never becomes active.
-func TestASnapshotThatDoesNotAddUpIsDropped(t *testing.T) {
+func TestInconsistentSnapshotIsDropped(t *testing.T) {
 	c := led(t, Config{}).members[1].core
 	meta := SnapshotMeta{Gen: 7, Slot: 100, LeaderBallot: Ballot{1, 1}, Chunks: 2, Bytes: 10}
 	var out Output

@@ -72,7 +72,7 @@ func TestCatchUpRateIsReachedInSlowRounds(t *testing.T) {
 	}
 }
 
-func TestALeaderWakesWhenMoreMayLeave(t *testing.T) {
+func TestLeaderWakesWhenTheRateLimitAllowsMore(t *testing.T) {
 	sim, _ := behind(t, 0)
 	leader := sim.members[0]
 	c := leader.core
@@ -81,7 +81,7 @@ func TestALeaderWakesWhenMoreMayLeave(t *testing.T) {
 	}
 }
 
-func TestAMemberWithoutWhomNothingIsChosenIsSentTheLogAtOnce(t *testing.T) {
+func TestMemberNeededForAQuorumIsSentTheLogAtOnce(t *testing.T) {
 	sim, f := behind(t, 0)
 	sim.members[0].core.leadership.followers[1].ackedAt = 0 // member 2 is not heard of any more
 	sim.members[0].settle()

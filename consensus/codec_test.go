@@ -61,7 +61,7 @@ func TestEveryMessageSurvivesTheWire(t *testing.T) {
 	}
 }
 
-func TestMessageBytesStayWhatTheyAre(t *testing.T) {
+func TestMessageEncodingIsUnchanged(t *testing.T) {
 	var out strings.Builder
 	for _, m := range samples() {
 		fmt.Fprintf(&out, "%d %s\n", m.Type, hex.EncodeToString(AppendMessage(nil, &m)))

@@ -60,7 +60,7 @@ func TestLogBufferBeginsAboveWhatWasDropped(t *testing.T) {
 	}
 }
 
-func TestSliceStopsAtItsLimitButNeverAtNothing(t *testing.T) {
+func TestSliceStopsAtItsLimitButHasAtLeastOneEntry(t *testing.T) {
 	w := logBuffer{first: 1}
 	for s := range Slot(5) {
 		w.put(Entry{Slot: s + 1, Payload: make([]byte, 36)}) // 100 bytes each

@@ -193,7 +193,7 @@ func TestPhaseOneIsDoneOnceForAllSlots(t *testing.T) {
 // Each random walk checks all four at every step: see checker.choose (P2),
 // checker.vote (P2a), checker.proposed (P2b) and checker.backed (P2c). These tests
 // check that the checks see what they should.
-func TestP2IsWatched(t *testing.T) {
+func TestCheckerDetectsViolationsOfP2(t *testing.T) {
 	low, high := Ballot{1, 1}, Ballot{2, 2}
 	entry := func(b Ballot, value string) *Entry {
 		return &Entry{Slot: 1, Ballot: b, Origin: low, Kind: KindCommands, Payload: []byte(value)}

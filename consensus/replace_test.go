@@ -163,7 +163,7 @@ func (sim *simulation) deliverOnly(from, to NodeID) {
 	}
 }
 
-func TestReplacementsThatCannotBe(t *testing.T) {
+func TestInvalidReplacementsAreRefused(t *testing.T) {
 	sim := formedCluster(t, 3)
 	leader := sim.members[0]
 	leader.heartbeat()

@@ -239,7 +239,7 @@ func TestAStoreThatWasStartedOftenIsMetAgain(t *testing.T) {
 
 // The leader that knew better may be gone: what it has recorded with its last
 // snapshot is left.
-func TestWhatIsKnownOfAStoreOutlivesTheLeader(t *testing.T) {
+func TestRecordOfAStoreSurvivesALeaderChange(t *testing.T) {
 	sim := newCluster(Config{SnapshotBytes: 3 * entryOverhead}, []float64{1, 1, 1})
 	sim.quiesce()
 	sim.members[0].elect()
@@ -338,7 +338,7 @@ func TestHellosOfUnknownNodesAreRefused(t *testing.T) {
 
 // One that votes has seen that all have recorded the list: a member that has
 // recorded it, too, need not wait for them again.
-func TestAVoterIsAsGoodAsAll(t *testing.T) {
+func TestUnformedMemberVotesOnceItMeetsAVoter(t *testing.T) {
 	sim := newCluster(Config{}, []float64{1, 1, 1})
 	sim.quiesceBut(func(p packet) bool {
 		return p.to == 2 && p.hello != nil && p.hello.Stores != [maxMembers]StoreID{}

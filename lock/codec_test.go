@@ -10,7 +10,7 @@ import (
 )
 
 // Pins the bytes of the log and of snapshots.
-func TestFormatsStayAsTheyAre(t *testing.T) {
+func TestEncodingsAreUnchanged(t *testing.T) {
 	settings := Settings{Version: 1, MaxKeys: 2, MaxWaiters: 3, MaxWaitersPerKey: 4, WaitZeroBlocks: true, TakeOverExpired: true, TokenSeed: 5}
 	chunk, _ := tableWithAll().Snapshot().Next(1 << 20)
 	ab := [][]byte{[]byte("a"), []byte("bb")}
@@ -171,7 +171,7 @@ func mustPanic(t *testing.T, f func(), words ...string) {
 	f()
 }
 
-func TestOurOwnMistakesPanic(t *testing.T) {
+func TestTablePanicsOnMisuse(t *testing.T) {
 	table := New()
 	table.Start(5, roomy(true))
 	apply := func(batch []byte) func() { return func() { table.Apply(5, batch, &discard{}) } }
@@ -209,14 +209,14 @@ func sharingCommands() [][]byte {
 }
 
 // An older member could not read them, so a node must never propose them early.
-func TestNewCommandsPanicUnderTheOldRules(t *testing.T) {
+func TestCommandsOfRules3PanicUnderRules2(t *testing.T) {
 	for _, command := range sharingCommands() {
 		mustPanic(t, func() { tableWithAll().Apply(2, command, &discard{}) }, "settings of version 2")
 	}
 }
 
 // A batch that ends early is refused wherever it ends.
-func TestEachCutOfACommandIsRefused(t *testing.T) {
+func TestTruncatedCommandIsRefused(t *testing.T) {
 	key := []byte("key")
 	for _, whole := range append(sharingCommands(),
 		AppendAcquire(nil, 1, 2, 3, 4, key), AppendRelease(nil, 1, 2, key), AppendKeep(nil, 1, 2, 3, key),

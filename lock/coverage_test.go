@@ -79,7 +79,7 @@ func regimesOf(story string) map[string]bool {
 	return regimes
 }
 
-func TestEachScenarioTellsItsStory(t *testing.T) {
+func TestScenariosHaveACommentAndAnExpectation(t *testing.T) {
 	for _, path := range scenarios(t) {
 		text, err := os.ReadFile(path)
 		if err != nil {

@@ -100,7 +100,7 @@ func TestTheDigestDoesNotDependOnWhenItIsRead(t *testing.T) {
 	}
 }
 
-// TestEachFlippedBitIsRefused shows the same for all that only ExtendedVersion has.
+// TestSnapshotWithAFlippedBitIsRefused shows the same for all that only ExtendedVersion has.
 func TestADigestChangesWithEachField(t *testing.T) {
 	changes := map[string]func(*Table){
 		"nothing":          func(t *Table) {},
@@ -158,7 +158,7 @@ func TestADigestChangesWithEachField(t *testing.T) {
 }
 
 // Keys that differ in one byte, in length, or in zeros at the end.
-func TestKeysHaveHashesOfTheirOwn(t *testing.T) {
+func TestSimilarKeysHashDifferently(t *testing.T) {
 	seen := map[uint64]string{}
 	try := func(key []byte) {
 		h := mixBytes(seedGrant, key)

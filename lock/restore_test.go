@@ -60,7 +60,7 @@ func TestAnEmptyTableHasOneChunk(t *testing.T) {
 }
 
 // Every flipped bit is caught, by a consistency check or by the digest.
-func TestEachFlippedBitIsRefused(t *testing.T) {
+func TestSnapshotWithAFlippedBitIsRefused(t *testing.T) {
 	for _, table := range []*Table{tableWithAll(), tableWithSets(), tableWithSharing()} {
 		whole := bytes.Join(records(table), nil)
 		for i := range len(whole) * 8 {
@@ -73,7 +73,7 @@ func TestEachFlippedBitIsRefused(t *testing.T) {
 	}
 }
 
-func TestEachCutIsRefused(t *testing.T) {
+func TestTruncatedSnapshotIsRefused(t *testing.T) {
 	for _, table := range []*Table{tableWithAll(), tableWithSets(), tableWithSharing()} {
 		whole := bytes.Join(records(table), nil)
 		for n := range len(whole) {
@@ -84,7 +84,7 @@ func TestEachCutIsRefused(t *testing.T) {
 	}
 }
 
-func TestChunksOutOfPlaceAreRefused(t *testing.T) {
+func TestChunksOutOfOrderAreRefused(t *testing.T) {
 	good := records(tableWithAll())
 	if len(good) != 5 {
 		t.Fatalf("%d chunks", len(good))
@@ -149,7 +149,7 @@ func TestARestorerSaysWhatIsWrong(t *testing.T) {
 	}
 }
 
-func TestSetsThatCannotBeAreRefused(t *testing.T) {
+func TestSnapshotWithAnInvalidKeySetIsRefused(t *testing.T) {
 	const set, waitingSet = 1, 2
 	for _, c := range []struct {
 		want   string
@@ -175,14 +175,14 @@ func TestSetsThatCannotBeAreRefused(t *testing.T) {
 }
 
 // Where a set that waits has been taken out, nobody holds what is behind it.
-func TestAWaiterBehindNobodyIsRefused(t *testing.T) {
+func TestSnapshotWithAWaiterForAFreeKeyIsRefused(t *testing.T) {
 	chunks := records(tableWithSets())
 	if _, err := restore(chunks[0], chunks[1], chunks[3]); err == nil || !strings.Contains(err.Error(), `a waiter for "b"`) {
 		t.Error(err)
 	}
 }
 
-func TestAKeyTwiceAndABindingOutOfPlaceAreRefused(t *testing.T) {
+func TestSnapshotWithADuplicateKeyOrAStrayBindingIsRefused(t *testing.T) {
 	chunks := records(tableWithAll())
 	twice := bytes.Clone(chunks[1])
 	copy(twice[1:9], chunks[2][1:9])

@@ -133,7 +133,7 @@ func TestAMillionHeldKeysCostLittle(t *testing.T) {
 
 // When a burst is over, its memory goes back, but for a few chunks of each
 // container; a table that was small stays small.
-func TestABurstLeavesLittleBehind(t *testing.T) {
+func TestTableFreesItsMemoryAfterABurst(t *testing.T) {
 	table := New()
 	table.Start(0, roomy(false))
 	before := heapInUse()

@@ -148,7 +148,7 @@ func TestAWatcherMissesNoChange(t *testing.T) {
 	})
 }
 
-func TestStatsCountPlacesAndTimes(t *testing.T) {
+func TestStatsCountPositionsAndTimes(t *testing.T) {
 	table, key := New(), []byte("k")
 	table.Start(0, roomy(false))
 	for owner := range uint64(4) {

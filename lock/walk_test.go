@@ -337,7 +337,7 @@ func chunksOf(s *Snapshot, max int) (chunks [][]byte) {
 	return chunks
 }
 
-func TestASnapshotIsOfItsBeginningWhateverHappensMeanwhile(t *testing.T) {
+func TestSnapshotIgnoresChangesWhileItIsRead(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWalk(rapidDice{t})
 		var ignored transcript
@@ -363,7 +363,7 @@ func TestASnapshotIsOfItsBeginningWhateverHappensMeanwhile(t *testing.T) {
 }
 
 // A snapshot given up halfway leaves nothing behind for the next.
-func TestASnapshotMayBeGivenUp(t *testing.T) {
+func TestSnapshotCanBeClosedEarly(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWalk(rapidDice{t})
 		var ignored transcript

@@ -23,7 +23,7 @@ func TestAnAnswerWaitsForTheDisk(t *testing.T) {
 	r.expect(c, "A 1001 7 k")
 }
 
-func TestWhatComesDuringAWriteBecomesOneEntry(t *testing.T) {
+func TestRequestsDuringAWriteShareOneEntry(t *testing.T) {
 	r := newReplica(t)
 	c := r.open(edge.V2{})
 	r.acquire(c, "a", 0, 5, 1)
@@ -281,7 +281,7 @@ func TestDrainAnswersAdmittedRequestsAndRejectsTheRest(t *testing.T) {
 
 // Leases and waits end all the time on a busy server: each would make an entry
 // that the drain waits for.
-func TestDrainLeavesTimeToTheNextLeader(t *testing.T) {
+func TestDrainLeavesExpiriesAndTimeoutsToTheNextLeader(t *testing.T) {
 	r := newReplica(t)
 	a, b, c := r.open(edge.V2{}), r.open(edge.V2{}), r.open(edge.V2{})
 	r.acquire(a, "k", 0, 1, 1)

@@ -40,7 +40,7 @@ func (r *replica) proposes() int {
 // A storm of leases that expire together goes into the log in slices. Whoever asks
 // meanwhile is in the very next entry, behind the slice that is under way and
 // none other.
-func TestAStormOfExpiresHoldsUpACommandByOneSliceAtMost(t *testing.T) {
+func TestMassExpiryDelaysACommandByOneSliceAtMost(t *testing.T) {
 	for _, lazy := range []bool{false, true} {
 		t.Run(fmt.Sprintf("lazy=%v", lazy), func(t *testing.T) {
 			r := newReplica(t, roomForStorm, func(c *Config) { c.Settings.TakeOverExpired = lazy })
@@ -75,7 +75,7 @@ func TestAStormOfExpiresHoldsUpACommandByOneSliceAtMost(t *testing.T) {
 }
 
 // In a cluster several entries can be under way: only one of them has Expires.
-func TestTheNextSliceOfAStormWaitsForTheLastToBeApplied(t *testing.T) {
+func TestMassExpiryHasOneSliceInFlightAtATime(t *testing.T) {
 	tr := newTrio(t, roomForStorm)
 	leader := tr.leader(nil)
 	leader.askForStorm()
@@ -104,7 +104,7 @@ func TestTheNextSliceOfAStormWaitsForTheLastToBeApplied(t *testing.T) {
 // While more leases end than fit into an entry, the next Expires wait as long as
 // the last took: half of the time is the others'. A disk that stalls makes
 // them wait no longer than expireRestMax.
-func TestAStormTakesHalfOfTheTime(t *testing.T) {
+func TestMassExpiryLeavesHalfOfTheTimeToClients(t *testing.T) {
 	const ms = second / 1000
 	for _, lazy := range []bool{false, true} {
 		for took, rest := range map[consensus.MonotonicTime]consensus.MonotonicTime{3 * ms: 3 * ms, 700 * ms: expireRestMax} {
@@ -133,7 +133,7 @@ func TestAStormTakesHalfOfTheTime(t *testing.T) {
 }
 
 // A few leases that end one after the other wait for nothing but each other.
-func TestFewExpiresDoNotRest(t *testing.T) {
+func TestExpiryDoesNotPauseAfterASmallSlice(t *testing.T) {
 	r := newReplica(t, roomForStorm, func(c *Config) { c.Settings.TakeOverExpired = false })
 	c := r.open(edge.V2{})
 	r.acquire(c, "one", 0, 1, 1)

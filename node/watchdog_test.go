@@ -60,7 +60,7 @@ func TestUpMeansHasAnsweredLately(t *testing.T) {
 	}
 }
 
-func TestWhenTheWatchdogHangsUp(t *testing.T) {
+func TestWatchdogRedialsAfterSilence(t *testing.T) {
 	const interval, lastAnswer = 10, 100
 	large := &consensus.Message{Data: make([]byte, bulkBytes)}
 	for _, c := range []struct {

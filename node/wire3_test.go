@@ -55,7 +55,7 @@ func words3(t testing.TB, b []byte) (list []string) {
 	return list
 }
 
-func TestVersion3AnswersNameTheirRequest(t *testing.T) {
+func TestWire3AnswersNameTheirRequest(t *testing.T) {
 	r := newReplica(t)
 	c := r.open(edge.V3{})
 	r.acquire3(c, 9, 0, 60, "k")
@@ -71,7 +71,7 @@ func TestVersion3AnswersNameTheirRequest(t *testing.T) {
 	}
 }
 
-func TestBothProtocolVersionsShareTheQueues(t *testing.T) {
+func TestWire2AndWire3ShareTheQueues(t *testing.T) {
 	r := newReplica(t)
 	two, three := r.open(edge.V2{}), r.open(edge.V3{})
 	r.acquire(two, "k", 0, 60, 1)
@@ -173,7 +173,7 @@ func TestTheInflightCapCountsTheKeysOfASet(t *testing.T) {
 }
 
 // What the socket has is the client's. The rest goes back, sets included.
-func TestVersion3UnsentGrantsAreReleased(t *testing.T) {
+func TestWire3UnsentGrantsAreReleased(t *testing.T) {
 	for sent, want := range []string{"", "a", "abc", "abcd"} {
 		r := newReplica(t)
 		c := r.open(edge.V3{})
@@ -195,7 +195,7 @@ func TestVersion3UnsentGrantsAreReleased(t *testing.T) {
 	}
 }
 
-func TestVersion3GrantToAClosedConnectionIsReleased(t *testing.T) {
+func TestWire3GrantToAClosedConnectionIsReleased(t *testing.T) {
 	r := newReplica(t)
 	a, b := r.open(edge.V3{}), r.open(edge.V3{})
 	r.acquire3(a, 1, 0, 60, "k", "l")
@@ -231,7 +231,7 @@ func TestOnlyProposedRequestsCanBeIndeterminate(t *testing.T) {
 	r.expect(c, "")
 }
 
-func TestFollowerRedirectsVersion3ToASlot(t *testing.T) {
+func TestFollowerRedirectsWire3ToASlot(t *testing.T) {
 	tr := newTrio(t)
 	old := tr.leader(nil)
 	f := tr.follower(old)
@@ -251,7 +251,7 @@ func TestFollowerRedirectsVersion3ToASlot(t *testing.T) {
 	old.expect(lone, "E 1 4")
 }
 
-func TestDrainVersion3(t *testing.T) {
+func TestDrainAnswersWire3Requests(t *testing.T) {
 	r := newReplica(t)
 	a, b := r.open(edge.V3{}), r.open(edge.V3{})
 	r.acquire3(a, 1, 0, 60, "k", "l")

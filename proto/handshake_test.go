@@ -27,7 +27,7 @@ func challenged(t *testing.T, random []byte) []byte {
 	return c.Nonce
 }
 
-func TestDigestIsThatOfThePublishedClients(t *testing.T) {
+func TestDigestMatchesThirdPartyClients(t *testing.T) {
 	for _, c := range []struct{ secret, nonce, want string }{
 		{"secret", "aB3dEf_g", "WvDLEd0VIA9cVatiwxXYXRGMDSXw0ibHllLgAMBffdg"},
 		{"", "", "47DEQpj8HBSa-_TImW-5JCeuQeRkm5NMpJWZG3hSuFU"}, // SHA-256 of nothing

@@ -48,7 +48,7 @@ func TestTableAgreesWithModel(t *testing.T) {
 	mustAgree(t, contest{perEntry: lock.TimeoutsPerEntry, challenger: newTable}, 1_000_000)
 }
 
-func TestTableAgreesWithModelInACrowd(t *testing.T) {
+func TestTableAgreesWithModelWithManyWaiters(t *testing.T) {
 	mustAgree(t, contest{perEntry: lock.TimeoutsPerEntry, challenger: newTable, large: true}, 100_000)
 }
 

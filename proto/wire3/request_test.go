@@ -95,7 +95,7 @@ func TestOtherProtocolsBreakTheStream(t *testing.T) {
 }
 
 // A wire 3 client on the wire 2 port.
-func TestVersion2RejectsVersion3(t *testing.T) {
+func TestWire2RejectsWire3(t *testing.T) {
 	single, alone := wire3.SingleFingerprint(), helloAlone()
 	digest := wire3.Digest(nil, &single, &alone)
 	stream := wire3.AppendAcquire(digest[:], 1, 5, 30, []byte("a-key-that-is-long-enough"))

@@ -22,7 +22,7 @@ func TestAClockRunsAtItsRate(t *testing.T) {
 
 // A timer must never fire early, or its node would plan it again at once; and
 // not late either, or a deadline would wait for no reason.
-func TestWhenIsTheFirstInstantOfAReading(t *testing.T) {
+func TestClockFindsTheFirstInstantOfAReading(t *testing.T) {
 	r := newRNG(*firstSeed, streamClock)
 	for range 1000 {
 		c := clock{

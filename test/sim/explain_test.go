@@ -93,7 +93,7 @@ func TestShrinkingDropsEverythingAndKeepsTheFailure(t *testing.T) {
 
 func failAnAssertion(*Simulation) { panic("BUG: on purpose") }
 
-func TestAPanicIsNoCheck(t *testing.T) {
+func TestPanicIsReportedAsAnAssertionOrACrash(t *testing.T) {
 	for want, watch := range map[Check]func(*Simulation){
 		"assertion in sim.failAnAssertion": failAnAssertion,
 		crash:                              func(sim *Simulation) { sim.hosts[maxMembers].pause() },

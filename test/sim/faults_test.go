@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestTheScheduleIsOfTheSeedAlone(t *testing.T) {
+func TestFaultScheduleDependsOnlyOnTheSeed(t *testing.T) {
 	kinds := map[faultKind]int{}
 	for seed := *firstSeed; seed < *firstSeed+100; seed++ {
 		p := draw(seed)

@@ -4,7 +4,7 @@ import "testing"
 
 // After healing nothing waits behind what was wrong before it, a hello no more
 // than a message (seed 800000389: a replaced store was never met).
-func TestNothingWaitsBehindAClogThatIsHealed(t *testing.T) {
+func TestHealingACloggedLinkDeliversWhatWaited(t *testing.T) {
 	for _, ordered := range []bool{false, true} {
 		sim := newSimulation(*firstSeed, Options{Members: 3, params: func(p *Params) { p.Network.Ordered = ordered }})
 		defer sim.close()

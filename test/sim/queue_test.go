@@ -31,7 +31,7 @@ func TestEventsHappenInTheOrderOfTimeAndThenOfPlanning(t *testing.T) {
 	}
 }
 
-func TestWhatIsPlannedForThePastHappensNow(t *testing.T) {
+func TestEventPlannedForThePastHappensNow(t *testing.T) {
 	var q queue
 	var order []string
 	note := func(s string) func() { return func() { order = append(order, s) } }
@@ -51,7 +51,7 @@ func TestWhatIsPlannedForThePastHappensNow(t *testing.T) {
 	}
 }
 
-func TestNothingHappensFromTheLimitOn(t *testing.T) {
+func TestEventsStopAtTheTimeLimit(t *testing.T) {
 	var q queue
 	q.at(10, func() { t.Error("an event of the limit itself happened") })
 	if q.step(10) {

@@ -32,7 +32,7 @@ func (s suiteStore) Close() error {
 	return nil
 }
 
-func TestTheDisksOfTheSimulationAreStores(t *testing.T) {
+func TestSimulatedDisksPassTheStoreSuite(t *testing.T) {
 	for name, real := range map[string]bool{"plain": false, "beside the real one": true} {
 		t.Run(name, func(t *testing.T) {
 			storagetest.Run(t, func(*testing.T) storagetest.Disk {

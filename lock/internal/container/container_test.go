@@ -133,7 +133,7 @@ func TestABucketIsACacheLine(t *testing.T) {
 	}
 }
 
-func TestKeysComeBackAtEachLength(t *testing.T) {
+func TestKeyMapStoresKeysOfEveryLength(t *testing.T) {
 	m := newTestMap()
 	key := func(n int) []byte { return bytes.Repeat([]byte{byte(n % 3)}, n/3+1) }
 	var ids []uint32
@@ -190,7 +190,7 @@ func TestADeadlineQueueIsSorted(t *testing.T) {
 	}
 }
 
-func TestASlabGivesBackWhatABurstLeft(t *testing.T) {
+func TestSlabFreesItsChunksAfterABurst(t *testing.T) {
 	var s Slab[uint32, int]
 	const n = 100 * chunkLen
 	for range n {
@@ -208,7 +208,7 @@ func TestASlabGivesBackWhatABurstLeft(t *testing.T) {
 	}
 }
 
-func TestRemovingTwiceIsABug(t *testing.T) {
+func TestRemovingARecordTwicePanics(t *testing.T) {
 	var s Slab[uint32, int]
 	id, _ := s.Add()
 	s.Remove(id)
@@ -220,7 +220,7 @@ func TestRemovingTwiceIsABug(t *testing.T) {
 	s.Remove(id)
 }
 
-func TestASwingOfAFewChunksAllocatesNothing(t *testing.T) {
+func TestSlabReusesAFewFreedChunksWithoutAllocating(t *testing.T) {
 	var s Slab[uint32, int]
 	var ids [8 * chunkLen]uint32
 	swing := func() {

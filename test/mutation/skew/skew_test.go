@@ -8,7 +8,7 @@ import (
 	"ticketing/consensus"
 )
 
-func TestRateAndJump(t *testing.T) {
+func TestSkewedClockFollowsItsRateAndJump(t *testing.T) {
 	base := consensus.MonotonicTime(1_000_000)
 	c := newClock(func() consensus.MonotonicTime { return base }, 1)
 	for _, step := range []struct {

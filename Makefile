@@ -24,7 +24,7 @@ TEST        := $(TEMP_DIR) $(GO) test -timeout 30m -p $(shell echo $$(( $$(nproc
 # Packages without goroutines, where the race detector would only cost time; the rest
 # of the product; and the test tools.
 PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./test/sim
-CONCURRENT  := ./admin ./client ./client/gateway ./internal/credentials/... ./loop ./proto/peer ./storage/... ./cmd/ticket ./cmd/ticketd
+CONCURRENT  := ./server/... ./client ./internal/credentials/... ./internal/logqueue ./loop ./proto/peer ./storage/... ./cmd/ticket ./cmd/ticketd
 TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) ./test/lint),$(shell $(GO) list ./...))
 MUTATE      := $(GO) run ./test/mutation/mutate
 TAGS        := invariants,canary,browser,compat
@@ -127,7 +127,7 @@ bench: build ## compare with Redis and etcd, and record results and charts (BENC
 
 .PHONY: bench-guard
 bench-guard: build ## check for a large slowdown relative to Redis, for cliffs with a million keys, and for costs that grow
-	$(TEST) ./cmd/ticketd -run '^$$' -bench SequencerCosts -benchtime 1x
+	$(TEST) ./server/internal/backend -run '^$$' -bench SequencerCosts -benchtime 1x
 	@.ci/install redis-server
 	benchmarks/run guard
 
@@ -164,7 +164,7 @@ report-browser: need-go ## test the web page and jepsen's reports in Chromium; s
 	@.ci/install chromium
 	mkdir -p .cache/pages
 	$(TEST) -count=1 -tags browser ./test/browser
-	$(TEST) -count=1 -tags browser ./jepsen/report ./admin -args -pages "$$PWD/.cache/pages"
+	$(TEST) -count=1 -tags browser ./jepsen/report ./server/internal/admin -args -pages "$$PWD/.cache/pages"
 	$(TEST) -count=1 -tags browser -run InABrowser ./cmd/ticketd -args -pages "$$PWD/.cache/pages"
 
 .PHONY: cross-site

@@ -61,7 +61,7 @@ func (p *scenarioRun) connect(addr string) *client {
 // waits returns once a held key has the given number of waiters.
 func (p *scenarioRun) waits(key string, want int) {
 	p.Helper()
-	at := server{&cluster.Server{HTTP: p.http}, p.T}
+	at := process{&cluster.Server{HTTP: p.http}, p.T}
 	for end := time.Now().Add(patience); ; time.Sleep(2 * time.Millisecond) {
 		_, body := at.get("/locks?prefix=" + key)
 		var locks []api.Lock

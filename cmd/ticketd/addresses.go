@@ -3,6 +3,9 @@ package main
 import (
 	"net"
 	"strings"
+
+	"ticketing/internal/memberlist"
+	"ticketing/server"
 )
 
 const (
@@ -10,30 +13,26 @@ const (
 	defaultHTTP   = "127.0.0.1:5280"
 )
 
-// addresses are the listen addresses. An empty one is disabled.
-type addresses struct{ listen, tls, wire3, wire3TLS, http, https, peer string }
-
 // addresses resolves the listen addresses. Flags override the defaults, which in a
 // cluster come from the member list.
-func (f *serveFlags) addresses(m *membership) addresses {
-	at := addresses{listen: defaultListen, http: defaultHTTP}
+func (f *serveFlags) addresses(m *memberlist.List) server.Addresses {
+	at := server.Addresses{Listen: defaultListen, HTTP: defaultHTTP}
 	if m != nil {
-		own := m.ownEntry()
-		at = addresses{listen: own.client, tls: own.tls, wire3: own.wire3, http: own.http, peer: own.peer}
+		at = server.MemberAddresses(m)
 	}
 	for _, flag := range []struct {
 		to    *string
 		value string
 	}{
-		{&at.listen, f.Listen}, {&at.tls, f.ListenTLS}, {&at.peer, f.ListenPeer},
-		{&at.wire3, f.Listen3}, {&at.wire3TLS, f.Listen3TLS}, {&at.https, f.ListenHTTPS},
+		{&at.Listen, f.Listen}, {&at.TLS, f.ListenTLS}, {&at.Peer, f.ListenPeer},
+		{&at.Wire3, f.Listen3}, {&at.Wire3TLS, f.Listen3TLS}, {&at.HTTPS, f.ListenHTTPS},
 	} {
 		if flag.value != "" {
 			*flag.to = flag.value
 		}
 	}
 	if f.HTTP != nil {
-		at.http = *f.HTTP
+		at.HTTP = *f.HTTP
 	}
 	return at
 }
@@ -41,26 +40,17 @@ func (f *serveFlags) addresses(m *membership) addresses {
 // flagged is the address that a flag sets.
 type flagged struct{ flag, value string }
 
-func (at *addresses) flags() []flagged {
+func addressFlags(at server.Addresses) []flagged {
 	return []flagged{
-		{"--listen", at.listen}, {"--http", at.http}, {"--listen-tls", at.tls}, {"--listen-peer", at.peer},
-		{"--listen3", at.wire3}, {"--listen3-tls", at.wire3TLS}, {"--listen-https", at.https},
+		{"--listen", at.Listen}, {"--http", at.HTTP}, {"--listen-tls", at.TLS}, {"--listen-peer", at.Peer},
+		{"--listen3", at.Wire3}, {"--listen3-tls", at.Wire3TLS}, {"--listen-https", at.HTTPS},
 	}
 }
 
-// httpHosts returns the configured names of the HTTP server.
-func (p *resolvedConfig) httpHosts() []string {
-	hosts := []string{p.at.http}
-	if p.member != nil {
-		hosts = append(hosts, p.member.ownEntry().http)
-	}
-	return hosts
-}
-
-// check requires well-formed, distinct addresses, and a certificate exactly if one of them
+// checkAddresses requires well-formed, distinct addresses, and a certificate exactly if one of them
 // uses TLS. What depends on the network is left to awaitAddresses.
-func (at *addresses) check(c validatedFlags) error {
-	for _, a := range at.flags() {
+func checkAddresses(at server.Addresses, hasCertificate bool) error {
+	for _, a := range addressFlags(at) {
 		if a.value == "" {
 			continue
 		}
@@ -72,22 +62,22 @@ func (at *addresses) check(c validatedFlags) error {
 			return usage("%s: %w", a.flag, err)
 		}
 	}
-	if err := at.distinct(); err != nil {
+	if err := checkDistinct(at); err != nil {
 		return err
 	}
 	switch {
-	case at.tls != "" && c.tls == nil:
-		return usage("--listen-tls %s requires --tls-cert and --tls-key", at.tls)
-	case at.tls == "" && at.wire3TLS == "" && at.https == "" && c.tls != nil:
+	case at.TLS != "" && !hasCertificate:
+		return usage("--listen-tls %s requires --tls-cert and --tls-key", at.TLS)
+	case at.TLS == "" && at.Wire3TLS == "" && at.HTTPS == "" && hasCertificate:
 		return usage("--tls-cert and --tls-key have no effect: the member has no TLS address; set --listen-tls")
 	}
 	return nil
 }
 
-// distinct rejects an address that is used twice.
-func (at *addresses) distinct() error {
+// checkDistinct rejects an address that is used twice.
+func checkDistinct(at server.Addresses) error {
 	seen := map[string]string{}
-	for _, a := range at.flags() {
+	for _, a := range addressFlags(at) {
 		if other, taken := seen[a.value]; taken && !strings.HasSuffix(a.value, ":0") {
 			return usage("%s and %s use the same address %s", other, a.flag, a.value)
 		}
@@ -99,25 +89,25 @@ func (at *addresses) distinct() error {
 }
 
 // checkReach requires secrets for the addresses that are not in the set loopback.
-func (f *serveFlags) checkReach(at addresses, c validatedFlags, loopback map[string]bool) error {
+func (f *serveFlags) checkReach(at server.Addresses, c server.Credentials, loopback map[string]bool) error {
 	for _, a := range []struct {
 		flag, value string
 		hasSecrets  bool
 		want        string
 	}{
-		{"--listen", at.listen, c.clients.Required(), "--auth-token-file"},
-		{"--listen-tls", at.tls, c.clients.Required(), "--auth-token-file"},
-		{"--listen3", at.wire3, c.clients.Required(), "--auth-token-file"},
-		{"--listen3-tls", at.wire3TLS, c.clients.Required(), "--auth-token-file"},
-		{"--listen-https", at.https, c.clients.Required(), "--auth-token-file"},
-		{"--listen-peer", at.peer, c.clusterSecrets != nil, "--cluster-secret-file"},
+		{"--listen", at.Listen, c.Clients.Required(), "--auth-token-file"},
+		{"--listen-tls", at.TLS, c.Clients.Required(), "--auth-token-file"},
+		{"--listen3", at.Wire3, c.Clients.Required(), "--auth-token-file"},
+		{"--listen3-tls", at.Wire3TLS, c.Clients.Required(), "--auth-token-file"},
+		{"--listen-https", at.HTTPS, c.Clients.Required(), "--auth-token-file"},
+		{"--listen-peer", at.Peer, c.ClusterSecrets != nil, "--cluster-secret-file"},
 	} {
 		if a.value != "" && !a.hasSecrets && !f.Insecure && !loopback[a.value] {
 			return usage("%s %s is not a loopback address: set %s, bind to 127.0.0.1, or pass --insecure", a.flag, a.value, a.want)
 		}
 	}
-	if at.http != "" && c.adminTokens == nil && c.clients.Rights == nil && !loopback[at.http] {
-		return usage("--http %s is not a loopback address: set --admin-token-file or bind to 127.0.0.1", at.http)
+	if at.HTTP != "" && c.AdminSecrets == nil && c.Clients.Rights == nil && !loopback[at.HTTP] {
+		return usage("--http %s is not a loopback address: set --admin-token-file or bind to 127.0.0.1", at.HTTP)
 	}
 	return nil
 }

@@ -236,7 +236,7 @@ func acquireMany(conn *client, prefix string, many int) (granted []string, serve
 	return granted, true
 }
 
-func verifyAll(s *server, clients []*crashClient) {
+func verifyAll(s *process, clients []*crashClient) {
 	s.t.Helper()
 	conn := s.connect()
 	for i, c := range clients {

@@ -4,9 +4,10 @@
 //	ticketd init      creates a cluster member's store
 //	ticketd version   prints the version, and a store's identity
 //
-// This package only connects the parts. Start at run.go, which leads from the flags
-// (flags.go, serve.go) through recovery (replica.go) to shutdown (stop.go).
-// source.go supplies the HTTP API, and systemd.go reports to the service manager.
+// The server itself is package server. This package has what belongs to the process: the
+// flags and their checks (flags.go, serve.go), the wait for the network (network.go), signals
+// (stop.go), the service manager (systemd.go) and the Go runtime (memory.go, procs.go).
+// Start reading at run.go.
 //
 // Exit codes: 0 after a requested stop, 1 after a failure, 2 for bad usage or a panic.
 package main

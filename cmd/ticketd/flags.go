@@ -27,8 +27,8 @@ type serveFlags struct {
 	Listen      string  `placeholder:"HOST:PORT" help:"Address for client connections (default 127.0.0.1:5225; in a cluster, the member's configured address)."`
 	HTTP        *string `name:"http" placeholder:"HOST:PORT" help:"HTTP address for health, metrics, status, the web page and lock calls from this machine; empty disables it (default 127.0.0.1:5280; in a cluster, the member's configured address). Requires --admin-token-file or --rights-file unless bound to loopback."`
 	ListenTLS   string  `placeholder:"HOST:PORT" help:"Address for client connections over TLS (default: disabled; in a cluster, the member's configured address). Requires --tls-cert and --tls-key."`
-	Listen3     string  `name:"listen3" env:"TICKETD_LISTEN3" placeholder:"HOST:PORT" help:"Address for clients using protocol version 3 (default: disabled; in a cluster, the member's configured address)."`
-	Listen3TLS  string  `name:"listen3-tls" env:"TICKETD_LISTEN3_TLS" placeholder:"HOST:PORT" help:"Address for protocol version 3 over TLS (default: disabled). Requires --tls-cert and --tls-key."`
+	Listen3     string  `name:"listen3" env:"TICKETD_LISTEN3" placeholder:"HOST:PORT" help:"Address for clients using wire 3 (default: disabled; in a cluster, the member's configured address)."`
+	Listen3TLS  string  `name:"listen3-tls" env:"TICKETD_LISTEN3_TLS" placeholder:"HOST:PORT" help:"Address for wire 3 over TLS (default: disabled). Requires --tls-cert and --tls-key."`
 	ListenHTTPS string  `name:"listen-https" placeholder:"HOST:PORT" help:"Address for /acquire, /renew and /release over HTTPS (default: disabled). Requires --tls-cert and --tls-key."`
 	TLSCert     string  `type:"path" placeholder:"FILE" help:"Certificate chain for --listen-tls, --listen3-tls and --listen-https, in PEM. Secret and certificate files are reloaded when they change and on SIGHUP."`
 	TLSKey      string  `type:"path" placeholder:"FILE" help:"Private key for --tls-cert, in PEM."`
@@ -50,12 +50,12 @@ type serveFlags struct {
 	ElectionTimeout   time.Duration `default:"500ms" placeholder:"DURATION" help:"Time without a heartbeat before an election starts; at least three times --heartbeat (default ${default})."`
 
 	AuthTokenFile  string `type:"path" placeholder:"FILE" help:"Client secrets, one per line; any is accepted. In all secret files, a line that starts with # is a comment, and must not come first. This or --rights-file is required unless bound to loopback (default: none)."`
-	AdminTokenFile string `type:"path" placeholder:"FILE" help:"Admin tokens for --http, one per line, sent as Authorization: Bearer TOKEN (default: none)."`
+	AdminTokenFile string `type:"path" placeholder:"FILE" help:"Admin secrets for --http, one per line, sent as Authorization: Bearer SECRET (default: none)."`
 	RightsFile     string `type:"path" placeholder:"FILE" help:"TOML file of named client secrets and the key prefixes that each may read or write. With it, every port requires a secret, on loopback too (default: none)."`
 	Insecure       bool   `help:"Allow non-loopback addresses without secrets: anyone who can reach the port can acquire and release any lock."`
 
 	WaitZero            string `enum:"try,block" default:"try" placeholder:"try|block" help:"Meaning of wait=0 in an acquire: \"try\" returns immediately, \"block\" waits forever (default ${default})."`
-	ReleaseOnDisconnect bool   `help:"Release locks when their connection closes. Note: published clients sometimes close healthy connections."`
+	ReleaseOnDisconnect bool   `help:"Release locks when their connection closes. Note: third-party clients sometimes close healthy connections."`
 
 	MaxKeys          uint32 `default:"1000000" placeholder:"N" help:"Maximum number of held keys (default ${default})."`
 	MaxWaiters       uint32 `default:"1000000" placeholder:"N" help:"Maximum number of waiting acquires, over all keys (default ${default})."`

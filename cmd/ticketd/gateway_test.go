@@ -152,7 +152,7 @@ func TestHTTPCallsRespectRights(t *testing.T) {
 func (h httpCaller) get(path string) string {
 	req, _ := http.NewRequest(http.MethodGet, h.url+path, nil)
 	req.Header.Set("Authorization", "Bearer "+h.secret)
-	_, body := (&server{t: h.t}).answer(h.client.Do(req))
+	_, body := (&process{t: h.t}).answer(h.client.Do(req))
 	return body
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/proto"
+	"ticketing/server"
 	"ticketing/test/cluster"
 	"ticketing/test/rawclient"
 )
@@ -20,11 +21,11 @@ const runAsServer = "RUN_AS_TICKETD"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(runAsServer) != "" {
+		cfg := server.DefaultConfig()
 		if trigger := os.Getenv(stallVariable); trigger != "" {
-			storeFS = stallingFS(trigger)
+			cfg.FS = stallingFS(trigger)
 		}
-		main()
-		return
+		os.Exit(run(os.Args[1:], os.Stdout, os.Stderr, cfg))
 	}
 	os.Exit(m.Run())
 }
@@ -57,8 +58,8 @@ func outcome(t *testing.T, cmd *exec.Cmd) (code int, stdout, stderr string) {
 	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
 }
 
-// server is a running ticketd.
-type server struct {
+// process is a running ticketd.
+type process struct {
 	*cluster.Server
 	t *testing.T
 }
@@ -69,12 +70,12 @@ func withEnv(cmd *exec.Cmd, env ...string) *exec.Cmd {
 }
 
 // serve starts a server on free ports and waits until it is ready.
-func serve(t *testing.T, args ...string) *server {
+func serve(t *testing.T, args ...string) *process {
 	t.Helper()
 	return serveEnv(t, nil, args...)
 }
 
-func serveEnv(t *testing.T, env []string, args ...string) *server {
+func serveEnv(t *testing.T, env []string, args ...string) *process {
 	t.Helper()
 	return serveCommand(t, withEnv(command(serveArgs(args...)...), env...))
 }
@@ -84,18 +85,18 @@ func serveArgs(args ...string) []string {
 }
 
 // serveCommand starts cmd and waits until the server has logged its addresses.
-func serveCommand(t *testing.T, cmd *exec.Cmd) *server {
+func serveCommand(t *testing.T, cmd *exec.Cmd) *process {
 	t.Helper()
-	return &server{cluster.StartServer(t, cmd), t}
+	return &process{cluster.StartServer(t, cmd), t}
 }
 
-func (s *server) kill() {
+func (s *process) kill() {
 	if err := s.Kill(); err != nil {
 		s.t.Error(err)
 	}
 }
 
-func (s *server) signal(sig os.Signal) {
+func (s *process) signal(sig os.Signal) {
 	s.t.Helper()
 	if err := s.Signal(sig); err != nil {
 		s.t.Fatal(err)
@@ -103,7 +104,7 @@ func (s *server) signal(sig os.Signal) {
 }
 
 // exit waits for the server to exit.
-func (s *server) exit() int {
+func (s *process) exit() int {
 	s.t.Helper()
 	select {
 	case <-s.Ended():
@@ -114,7 +115,7 @@ func (s *server) exit() int {
 }
 
 // stop shuts the server down gracefully.
-func (s *server) stop() {
+func (s *process) stop() {
 	s.t.Helper()
 	if err := s.Stop(); err != nil {
 		s.t.Fatal(err)
@@ -122,13 +123,13 @@ func (s *server) stop() {
 }
 
 // get sends an HTTP GET.
-func (s *server) get(path string) (status int, body string) {
+func (s *process) get(path string) (status int, body string) {
 	s.t.Helper()
 	return s.answer(http.Get("http://" + s.HTTP + path))
 }
 
 // answer reads a whole response.
-func (s *server) answer(r *http.Response, err error) (status int, body string) {
+func (s *process) answer(r *http.Response, err error) (status int, body string) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
@@ -141,7 +142,7 @@ func (s *server) answer(r *http.Response, err error) (status int, body string) {
 	return r.StatusCode, string(b)
 }
 
-func (s *server) connect() *client {
+func (s *process) connect() *client {
 	s.t.Helper()
 	c, err := rawclient.Dial(s.Addr, "")
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // awaitPage waits until a route answers with a status code and a text.
-func (s *server) awaitPage(path string, code int, text string) {
+func (s *process) awaitPage(path string, code int, text string) {
 	s.t.Helper()
 	for end := time.Now().Add(patience); ; <-time.After(20 * time.Millisecond) {
 		got, body := s.get(path)
@@ -27,7 +27,7 @@ func (s *server) awaitPage(path string, code int, text string) {
 	}
 }
 
-func (c *trio) member(n int) *server { return &server{&cluster.Server{HTTP: c.HTTP(n)}, c.t} }
+func (c *trio) member(n int) *process { return &process{&cluster.Server{HTTP: c.HTTP(n)}, c.t} }
 
 // awaitHealthy waits until every member knows that the cluster would survive a loss.
 func (c *trio) awaitHealthy() {

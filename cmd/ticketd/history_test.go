@@ -9,11 +9,10 @@ import (
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/proto"
 	"ticketing/test/cluster"
 )
 
-func getList[T any](s *server, path string) (list []T) {
+func getList[T any](s *process, path string) (list []T) {
 	s.t.Helper()
 	if _, body := s.get(path); json.Unmarshal([]byte(body), &list) != nil {
 		s.t.Fatalf("%s: %s", path, body)
@@ -22,7 +21,7 @@ func getList[T any](s *server, path string) (list []T) {
 }
 
 // web is a member for HTTP requests only.
-func (c *trio) web(n int) *server { return &server{&cluster.Server{HTTP: c.HTTP(n)}, c.t} }
+func (c *trio) web(n int) *process { return &process{&cluster.Server{HTTP: c.HTTP(n)}, c.t} }
 
 func (c *trio) forceRelease(key string) {
 	c.t.Helper()
@@ -33,7 +32,7 @@ func (c *trio) forceRelease(key string) {
 }
 
 // watch returns a function that reads a key's events until one is of a kind.
-func (s *server) watch(key string) func(kind string) api.Event {
+func (s *process) watch(key string) func(kind string) api.Event {
 	r, err := (&http.Client{Timeout: 2 * patience}).Get("http://" + s.HTTP + "/locks/watch?key=" + key)
 	if err != nil {
 		s.t.Fatal(err)
@@ -138,30 +137,4 @@ func TestWatchOnAFollower(t *testing.T) {
 	if e := next(api.EventState); len(e.Holders) != 1 || e.Holders[0].Token != second.Token {
 		t.Errorf("after the outage: %+v", e)
 	}
-}
-
-func TestHoldersAreNamedInListsAndInTheAuditLog(t *testing.T) {
-	s := serve(t, "--memory")
-	conn := s.connect()
-	for i, note := range []string{"first", "second", "waiter"} {
-		r := proto.Request{WaitMillis: 600_000, LeaseMillis: 600_000, Owner: uint64(i + 1), Limit: 2, Keys: []byte("gpu"), Note: []byte(note)}
-		if _, err := conn.Write(proto.AppendAcquireExtended(nil, &r)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	s.waitFor("waiters", 1)
-	holders, queue := getList[api.Lock](s, "/locks?key=gpu"), getList[api.Waiter](s, "/locks/waiters?key=gpu")
-	second := api.Client{Note: "second", Address: conn.LocalAddr().String()}
-	if len(holders) != 2 || holders[1].Client != second || *holders[1].Place != 1 || holders[1].Limit != 2 || holders[1].Holders != 2 ||
-		len(queue) != 1 || queue[0].Note != "waiter" || queue[0].Limit != 2 {
-		t.Fatalf("holders %+v, queue %+v", holders, queue)
-	}
-	if code, body := s.post(releasePath("gpu", 0)); code != http.StatusConflict {
-		t.Errorf("without a token: %d, %q", code, body)
-	}
-	s.post(releasePath("gpu", holders[1].Token))
-	if ended := getList[api.EndedLock](s, "/locks/history?key=gpu"); len(ended) != 1 || ended[0].Client != second {
-		t.Errorf("history %+v", ended)
-	}
-	s.awaitLog("note=second address=" + second.Address)
 }

@@ -2,12 +2,13 @@ package main
 
 import (
 	"fmt"
-	"log/slog"
 	"os"
 	"strings"
 
 	"github.com/alecthomas/kong"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"ticketing/internal/memberlist"
 	"ticketing/storage"
 )
 
@@ -30,27 +31,20 @@ func (f *initFlags) Run(out *output, parsed *kong.Context) error {
 	if f.Cluster == "" || len(f.Cluster) > nameMaxBytes || strings.ContainsFunc(f.Cluster, notInName) {
 		return usage("--cluster %q: expected 1 to %d letters, digits, dots, dashes and underscores", f.Cluster, nameMaxBytes)
 	}
-	m, err := newMembership(f.Cluster, f.Node, f.Join, f.Member)
+	m, err := memberlist.New(f.Cluster, f.Node, f.Join, f.Member)
 	if err != nil {
 		return usage("--node, --member: %w", err)
 	}
-	if err := m.checkOptionalAddresses(); err != nil {
+	if err := m.CheckOptionalAddresses(); err != nil {
 		return usage("--member: %w", err)
 	}
-	options := storage.Options{
-		Identity: storage.Identity{Mode: storage.ModeCluster, Cluster: m.cluster, Node: m.self, Members: m.encode()},
-		Logger:   slog.New(slog.DiscardHandler),
-	}
-	if err := storage.Create(f.DataDir, options); err != nil {
+	if err := m.CreateStore(vfs.Default, f.DataDir); err != nil {
 		return err
 	}
-	made, err := storage.Inspect(f.DataDir, options)
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(out.stdout, "store %s of node %d in cluster %s created in %s\n", made.Identity.Store, m.self, m.cluster, f.DataDir)
+	store := storage.ID(m.Store)
+	fmt.Fprintf(out.stdout, "store %s of node %d in cluster %s created in %s\n", store, m.Self, m.Cluster, f.DataDir)
 	if f.Join {
-		fmt.Fprintf(out.stdout, "start it, then run: ticket replace-store %d %s\n", m.self, made.Identity.Store)
+		fmt.Fprintf(out.stdout, "start it, then run: ticket replace-store %d %s\n", m.Self, store)
 	}
 	return nil
 }

@@ -6,9 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/consensus"
-	"ticketing/node"
-	"ticketing/node/exchange"
+	"ticketing/internal/memberlist"
+	"ticketing/server"
 )
 
 // initStore makes the store of a member of threeMembers and returns its id.
@@ -108,53 +107,24 @@ func makeMemberWithoutTLS(t *testing.T, dir string) {
 
 // --listen and similar flags change only the bound addresses.
 func TestFlagsOverrideWhatIsBound(t *testing.T) {
-	m, err := newMembership("blue", 2, false, threeMembers)
+	m, err := memberlist.New("blue", 2, false, threeMembers)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := (&serveFlags{}).addresses(m), (addresses{
-		listen: "127.0.0.1:7002", tls: "127.0.0.1:7302", wire3: "127.0.0.1:7402", http: "127.0.0.1:7202", peer: "127.0.0.1:7102",
+	if got, want := (&serveFlags{}).addresses(m), (server.Addresses{
+		Listen: "127.0.0.1:7002", TLS: "127.0.0.1:7302", Wire3: "127.0.0.1:7402", HTTP: "127.0.0.1:7202", Peer: "127.0.0.1:7102",
 	}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	web := ""
 	f := serveFlags{Listen: "0.0.0.0:1", ListenTLS: "0.0.0.0:2", HTTP: &web, ListenPeer: "0.0.0.0:3", Listen3: "0.0.0.0:4", Listen3TLS: "0.0.0.0:5"}
-	if got, want := f.addresses(m), (addresses{
-		listen: "0.0.0.0:1", tls: "0.0.0.0:2", wire3: "0.0.0.0:4", wire3TLS: "0.0.0.0:5", peer: "0.0.0.0:3",
+	if got, want := f.addresses(m), (server.Addresses{
+		Listen: "0.0.0.0:1", TLS: "0.0.0.0:2", Wire3: "0.0.0.0:4", Wire3TLS: "0.0.0.0:5", Peer: "0.0.0.0:3",
 	}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
-	if got := m.clientAddresses()[1]; got != (exchange.Address{Plain: "127.0.0.1:7002", TLS: "127.0.0.1:7302"}) {
-		t.Errorf("known as %+v", got)
-	}
-	if got, want := (&serveFlags{}).addresses(nil), (addresses{listen: defaultListen, http: defaultHTTP}); got != want {
+	if got, want := (&serveFlags{}).addresses(nil), (server.Addresses{Listen: defaultListen, HTTP: defaultHTTP}); got != want {
 		t.Errorf("standalone: %+v, want %+v", got, want)
-	}
-}
-
-// A member is ready while it can serve or redirect clients.
-func TestWhenAMemberIsReady(t *testing.T) {
-	status := func(role consensus.Role, leader consensus.NodeID, serving bool) *node.Status {
-		return &node.Status{Consensus: consensus.State{Role: role, Leader: leader}, Serving: serving}
-	}
-	for _, tc := range []struct {
-		status *node.Status
-		want   string
-	}{
-		{status(consensus.RoleLeader, 2, true), ""},
-		{status(consensus.RoleLeader, 2, false), "lost contact with a majority"},
-		{status(consensus.RoleFollower, 1, false), ""},
-		{status(consensus.RoleFollower, 0, false), "no leader"},
-		{status(consensus.RoleCandidate, 0, false), "no leader"},
-		{status(consensus.RoleLearner, 1, false), "not a voting member"},
-	} {
-		got := ""
-		if err := memberReady(tc.status); err != nil {
-			got = err.Error()
-		}
-		if (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
-			t.Errorf("%v with leader %d: %q, want %q", tc.status.Consensus.Role, tc.status.Consensus.Leader, got, tc.want)
-		}
 	}
 }
 

@@ -68,13 +68,13 @@ func (l *stalledLog) start(cmd *exec.Cmd) *cluster.Process {
 }
 
 // serve starts a standalone server and waits until it has granted the key "k".
-func (l *stalledLog) serve(args ...string) *server {
+func (l *stalledLog) serve(args ...string) *process {
 	l.t.Helper()
 	ports, err := cluster.FreePorts(2)
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	s := &server{&cluster.Server{Addr: fmt.Sprint("127.0.0.1:", ports[0]), HTTP: fmt.Sprint("127.0.0.1:", ports[1])}, l.t}
+	s := &process{&cluster.Server{Addr: fmt.Sprint("127.0.0.1:", ports[0]), HTTP: fmt.Sprint("127.0.0.1:", ports[1])}, l.t}
 	s.Process = l.start(command(append([]string{"serve", "--listen", s.Addr, "--http", s.HTTP}, args...)...))
 	s.until("it is ready", func() bool {
 		r, err := http.Get("http://" + s.HTTP + "/readyz")
@@ -86,7 +86,7 @@ func (l *stalledLog) serve(args ...string) *server {
 	return s
 }
 
-func wantReleaseRefused(t *testing.T, s *server) {
+func wantReleaseRefused(t *testing.T, s *process) {
 	t.Helper()
 	s.until("the release is refused because of the log", func() bool {
 		code, body := s.post(releasePath("k", 0))

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"ticketing/internal/memberlist"
 	"ticketing/internal/sleep"
+	"ticketing/server"
 )
 
 const (
@@ -24,8 +26,8 @@ const (
 // elsewhere. Debian, for one, maps a host's own name to 127.0.1.1 in /etc/hosts.
 type loopbackCheck struct {
 	network
-	member *membership
-	at     addresses
+	member *memberlist.List
+	at     server.Addresses
 	ready  func() bool
 	log    *slog.Logger
 }
@@ -35,12 +37,12 @@ type loopbackCheck struct {
 // It runs beside the server, because /etc/hosts answers for the member's own name long
 // before DNS may answer for the others.
 func (c loopbackCheck) run(ctx context.Context) {
-	own := c.member.ownEntry()
+	own := c.member.Own()
 	var deaf error
 	var causes []error
-	for _, a := range c.at.flags() {
+	for _, a := range addressFlags(c.at) {
 		// An address that is not from the member list was chosen with a flag, on purpose.
-		if !slices.Contains(own.addresses(), a.value) {
+		if !slices.Contains(own.Addresses(), a.value) {
 			continue
 		}
 		if ip, err := c.resolve(ctx, a.value); err == nil && ip.IP.IsLoopback() {
@@ -78,7 +80,7 @@ func (c loopbackCheck) run(ctx context.Context) {
 func (c loopbackCheck) awaitMemberBeyondLoopback(ctx context.Context) (found, remote bool) {
 	for {
 		unknown := false
-		for _, address := range c.member.peers() {
+		for _, address := range c.member.Peers() {
 			ip, err := c.resolve(ctx, address)
 			if err != nil {
 				unknown = true
@@ -93,9 +95,9 @@ func (c loopbackCheck) awaitMemberBeyondLoopback(ctx context.Context) (found, re
 }
 
 // checkLoopback runs a loopbackCheck if the server is a member.
-func checkLoopback(ctx context.Context, p *resolvedConfig, src *source) {
-	if p.member != nil {
-		ready := func() bool { return src.ready(ctx) == nil }
-		loopbackCheck{realNetwork(), p.member, p.at, ready, src.log.Logger}.run(ctx)
+func checkLoopback(ctx context.Context, s *server.Server, cfg *server.Config) {
+	if cfg.Member != nil {
+		ready := func() bool { return s.Ready(ctx) == nil }
+		loopbackCheck{realNetwork(), cfg.Member, cfg.Addresses, ready, cfg.Log.Logger}.run(ctx)
 	}
 }

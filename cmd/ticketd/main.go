@@ -9,6 +9,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/rawargs"
+	"ticketing/internal/logqueue"
+	"ticketing/server"
 )
 
 const (
@@ -16,16 +18,17 @@ const (
 	exitUsage   = 2
 )
 
-func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
+func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr, server.DefaultConfig())) }
 
 // usageError is an invalid flag, found after parsing.
 type usageError struct{ error }
 
 func usage(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
-func run(args []string, stdout, rawStderr io.Writer) int {
-	stderr := newLogWriter(rawStderr)
-	defer stderr.flush()
+// run carries out a command and returns its exit code. Tests pass a cfg with a faulty disk.
+func run(args []string, stdout, rawStderr io.Writer, cfg server.Config) int {
+	stderr := logqueue.NewWriter(rawStderr)
+	defer stderr.Flush()
 	var flags cli
 	exited := -1
 	parser := kong.Must(&flags,
@@ -37,7 +40,7 @@ func run(args []string, stdout, rawStderr io.Writer) int {
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(code int) { exited = code }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
-		kong.Bind(&output{stdout, stderr}),
+		kong.Bind(&output{stdout, stderr}, &cfg),
 	)
 	command, err := parser.Parse(args)
 	if exited >= 0 {
@@ -68,5 +71,5 @@ func exitCode(err error, stderr io.Writer) int {
 // output is where a command writes.
 type output struct {
 	stdout io.Writer
-	stderr *logWriter
+	stderr *logqueue.Writer
 }

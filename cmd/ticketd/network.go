@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/internal/sleep"
+	"ticketing/server"
 )
 
 const (
@@ -55,10 +56,10 @@ func (n network) resolve(ctx context.Context, address string) (net.IPAddr, error
 
 // awaitAddresses returns once the server may and can listen on all its addresses, or with
 // context.Canceled if it is stopped before that.
-func (f *serveFlags) awaitAddresses(p *resolvedConfig, n network, log *slog.Logger) error {
+func (f *serveFlags) awaitAddresses(cfg *server.Config, n network, log *slog.Logger) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
-	return awaitNetwork(ctx, p.member != nil, log, func() error { return f.checkNetwork(ctx, p, n) })
+	return awaitNetwork(ctx, cfg.Member != nil, log, func() error { return f.checkNetwork(ctx, cfg, n) })
 }
 
 // lateError is a failure that may pass, because at boot the server can start before DNS
@@ -67,10 +68,10 @@ type lateError struct{ error }
 
 // checkNetwork looks at the addresses once. A missing secret is reported before a
 // missing address, because waiting would not help.
-func (f *serveFlags) checkNetwork(ctx context.Context, p *resolvedConfig, n network) error {
+func (f *serveFlags) checkNetwork(ctx context.Context, cfg *server.Config, n network) error {
 	var missing error
 	loopback := map[string]bool{}
-	for _, a := range p.at.flags() {
+	for _, a := range addressFlags(cfg.Addresses) {
 		if a.value == "" {
 			continue
 		}
@@ -84,7 +85,7 @@ func (f *serveFlags) checkNetwork(ctx context.Context, p *resolvedConfig, n netw
 				a.flag, a.value, ip.String())}
 		}
 	}
-	if err := f.checkReach(p.at, p.validatedFlags, loopback); err != nil {
+	if err := f.checkReach(cfg.Addresses, cfg.Credentials, loopback); err != nil {
 		return err
 	}
 	return missing

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"ticketing/internal/credentials"
+	"ticketing/internal/memberlist"
+	"ticketing/server"
 )
 
 var (
@@ -37,11 +39,11 @@ func bootingNetwork(late time.Duration, failure error) network {
 
 // awaitBoot waits for the address n1.test:5225 as a server does.
 func awaitBoot(ctx context.Context, f *serveFlags, member bool, n network) (waited time.Duration, log string, err error) {
-	p := &resolvedConfig{at: addresses{listen: "n1.test:5225"}}
-	p.clients = new(credentials.Clients)
+	cfg := &server.Config{Addresses: server.Addresses{Listen: "n1.test:5225"}}
+	cfg.Credentials.Clients = new(credentials.Clients)
 	var lines strings.Builder
 	began := time.Now()
-	err = awaitNetwork(ctx, member, slog.New(slog.NewTextHandler(&lines, nil)), func() error { return f.checkNetwork(ctx, p, n) })
+	err = awaitNetwork(ctx, member, slog.New(slog.NewTextHandler(&lines, nil)), func() error { return f.checkNetwork(ctx, cfg, n) })
 	return time.Since(began), lines.String(), err
 }
 
@@ -113,7 +115,7 @@ func namedNetwork(own, others string, late time.Duration) network {
 }
 
 func TestAMemberWhoseNameResolvesToLoopback(t *testing.T) {
-	m, err := newMembership("c", 1, false, []string{"1=n1.test:1,n1.test:2,http=n1.test:3", "2=n2.test:1,n2.test:2", "3=n3.test:1,n3.test:2"})
+	m, err := memberlist.New("c", 1, false, []string{"1=n1.test:1,n1.test:2,http=n1.test:3", "2=n2.test:1,n2.test:2", "3=n3.test:1,n3.test:2"})
 	if err != nil {
 		t.Fatal(err)
 	}

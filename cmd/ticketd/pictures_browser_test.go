@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/admin"
 	"ticketing/proto"
 	"ticketing/test/browser"
 	"ticketing/test/cluster"
@@ -27,7 +26,7 @@ var views = map[string]browser.View{
 }
 
 // holdExampleLocks leaves holders, waiters and some history.
-func holdExampleLocks(s *server) {
+func holdExampleLocks(s *process) {
 	for i, l := range []struct {
 		key, note string
 		limit     uint16
@@ -59,7 +58,7 @@ func holdExampleLocks(s *server) {
 }
 
 // makeTraffic gives the charts something to show, for as long as the server grants locks.
-func makeTraffic(s *server) {
+func makeTraffic(s *process) {
 	var workers sync.WaitGroup
 	s.t.Cleanup(workers.Wait) // after the connections are closed
 	for owner := range uint64(4) {
@@ -83,11 +82,11 @@ func TestOutagesInABrowser(t *testing.T) {
 	c := servingTrio(t, fmt.Sprint("--election-timeout=", patientElection))
 	leader := c.leader()
 	first, second := c.followers()
-	s := &server{&cluster.Server{Addr: c.Addrs()[leader-1], HTTP: c.HTTP(leader)}, t}
+	s := &process{&cluster.Server{Addr: c.Addrs()[leader-1], HTTP: c.HTTP(leader)}, t}
 	makeTraffic(s)
 	holdExampleLocks(s)
 	record := func(seconds int) {
-		for end := len(getList[admin.Rate](s, "/status/rates")) + seconds; len(getList[admin.Rate](s, "/status/rates")) < end; time.Sleep(time.Second) {
+		for end := len(getList[any](s, "/status/rates")) + seconds; len(getList[any](s, "/status/rates")) < end; time.Sleep(time.Second) {
 		}
 	}
 	// Each picture is of a newly opened page: all that it knows comes from the server.

@@ -27,12 +27,12 @@ write = ["b/", "shared/", "a/joint"]
 `
 
 // serveTeams also returns the path of the rights file.
-func serveTeams(t *testing.T, args ...string) (*server, string) {
+func serveTeams(t *testing.T, args ...string) (*process, string) {
 	path := fileMaker(t, t.TempDir())("rights.toml", teams)
 	return serve(t, append(args, "--memory", "--listen3", "127.0.0.1:0", "--rights-file", path)...), path
 }
 
-func (s *server) clientWith(secret string, options ...goclient.Option) *goclient.Client {
+func (s *process) clientWith(secret string, options ...goclient.Option) *goclient.Client {
 	c, err := goclient.New([]string{s.Addr}, append(options, goclient.WithSecret([]byte(secret)))...)
 	if err != nil {
 		s.t.Fatal(err)
@@ -51,7 +51,7 @@ func mustHold(t *testing.T, c *goclient.Client, keys ...string) *goclient.Set {
 }
 
 // requestAs sends a request such as "GET /locks".
-func (s *server) requestAs(secret, request string) (*http.Response, error) {
+func (s *process) requestAs(secret, request string) (*http.Response, error) {
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequest(method, "http://"+s.HTTP+path, nil)
 	if err != nil {
@@ -64,7 +64,7 @@ func (s *server) requestAs(secret, request string) (*http.Response, error) {
 	return (&http.Client{Timeout: patience}).Do(r)
 }
 
-func (s *server) wantAs(secret, request string, wantCode int, wantText string) (body string) {
+func (s *process) wantAs(secret, request string, wantCode int, wantText string) (body string) {
 	s.t.Helper()
 	code, body := s.answer(s.requestAs(secret, request))
 	if code != wantCode || !strings.Contains(body, wantText) {

@@ -13,11 +13,12 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
+	"ticketing/internal/memberlist"
 	"ticketing/test/rawclient"
 )
 
 // until waits until cond holds.
-func (s *server) until(what string, cond func() bool) {
+func (s *process) until(what string, cond func() bool) {
 	s.t.Helper()
 	for end := time.Now().Add(patience); !cond(); time.Sleep(2 * time.Millisecond) {
 		if time.Now().After(end) {
@@ -27,7 +28,7 @@ func (s *server) until(what string, cond func() bool) {
 }
 
 // metric returns the value of one line of /metrics, or "".
-func (s *server) metric(name string) string {
+func (s *process) metric(name string) string {
 	s.t.Helper()
 	_, page := s.get("/metrics")
 	for line := range strings.Lines(page) {
@@ -38,7 +39,7 @@ func (s *server) metric(name string) string {
 	return ""
 }
 
-func (s *server) wantMetric(name, want string) {
+func (s *process) wantMetric(name, want string) {
 	s.t.Helper()
 	s.until(name+" is "+want, func() bool { return s.metric(name) == want })
 }
@@ -159,8 +160,8 @@ func TestASecretOfAClusterIsRotated(t *testing.T) {
 	}
 }
 
-// The admin token is rotated likewise. A wrong one is delayed, counted and logged.
-func TestAnAdminTokenIsRotated(t *testing.T) {
+// The admin secret is rotated likewise. A wrong one is delayed, counted and logged.
+func TestAnAdminSecretIsRotated(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "tokens")
 	write(t, file, "old\n")
 	s := serve(t, "--memory", "--admin-token-file", file)
@@ -208,7 +209,7 @@ func TestStartupWarningsNameWhatIsUnprotected(t *testing.T) {
 		"all rights":               {RightsFile: "rights", AuthTokenFile: "auth"},
 	} {
 		var log strings.Builder
-		f.logStartup(&resolvedConfig{member: &membership{}}, newSlog(&log, "text", slog.LevelWarn))
+		f.logStartup(new(memberlist.List), slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn})))
 		if !strings.Contains(log.String(), want) || strings.Count(log.String(), "\n") != 1 {
 			t.Errorf("want one warning with %q, got %s", want, &log)
 		}

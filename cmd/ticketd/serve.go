@@ -2,10 +2,12 @@ package main
 
 import (
 	"cmp"
-	"runtime"
 	"time"
 
+	"ticketing/cmd/internal/build"
+	"ticketing/internal/memberlist"
 	"ticketing/loop"
+	"ticketing/server"
 )
 
 const (
@@ -13,41 +15,67 @@ const (
 	electionTimeoutMax = time.Minute
 )
 
-// validatedFlags holds the values derived from valid flags.
-type validatedFlags struct {
-	credentialSet
-	maxConns int
-	ioLoops  int
+// upgradeDelay overrides Config.UpgradeDelay. Tests set it with -ldflags -X.
+var upgradeDelay string
+
+// configure checks the flags, reads the files that they name, and fills in cfg.
+func (f *serveFlags) configure(cfg *server.Config) (err error) {
+	if err := f.check(); err != nil {
+		return err
+	}
+	if cfg.Credentials, err = f.readSecrets(); err != nil {
+		return err
+	}
+	if err := f.checkConns(); err != nil {
+		return err
+	}
+	if f.Cluster != "" { // a member never creates a store, or falls back to standalone mode
+		if cfg.Member, err = memberlist.Read(cfg.FS, f.DataDir, f.Cluster); err != nil {
+			return logged(cfg.Log, err)
+		}
+	}
+	if err := f.readCertificates(&cfg.Credentials, cfg.Member); err != nil {
+		return err
+	}
+	if upgradeDelay != "" {
+		if cfg.UpgradeDelay, err = time.ParseDuration(upgradeDelay); err != nil {
+			panic("BUG: " + err.Error())
+		}
+	}
+	f.copySettings(cfg)
+	cfg.Version, cfg.Built = version, build.Date()
+	cfg.Addresses = f.addresses(cfg.Member)
+	return checkAddresses(cfg.Addresses, cfg.Credentials.TLS != nil)
 }
 
-// check validates the flags against each other and the machine's limits.
-func (f *serveFlags) check() (validatedFlags, error) {
-	var c validatedFlags
+// copySettings copies the flags that go into cfg as they are.
+func (f *serveFlags) copySettings(cfg *server.Config) {
+	cfg.DataDir, cfg.Memory, cfg.RequireStore, cfg.TokenFloor = f.DataDir, f.Memory, f.RequireStore, f.TokenFloor
+	cfg.Heartbeat, cfg.ElectionTimeout, cfg.StayOnVersion = f.Heartbeat, f.ElectionTimeout, f.StayOnVersion
+	cfg.WaitZeroBlocks, cfg.ReleaseOnDisconnect = f.WaitZero == "block", f.ReleaseOnDisconnect
+	cfg.MaxKeys, cfg.MaxWaiters, cfg.MaxWaitersPerKey = f.MaxKeys, f.MaxWaiters, f.MaxWaitersPerKey
+	cfg.MaxHTTPWaiters, cfg.MaxInflight, cfg.MaxConns = f.MaxHTTPWaiters, f.MaxInflight, f.MaxConns
+	cfg.IOLoops, cfg.Pprof = cmp.Or(f.IOLoops, cfg.IOLoops), f.Pprof
+}
+
+// check validates the flags against each other.
+func (f *serveFlags) check() error {
 	switch {
 	case f.Memory && f.RequireStore:
-		return c, usage("--memory and --require-store are mutually exclusive")
+		return usage("--memory and --require-store are mutually exclusive")
 	case f.MaxKeys < 1 || f.MaxWaitersPerKey < 1 || f.MaxWaiters < 1 || f.MaxInflight < 1 || f.MaxConns < 0:
-		return c, usage("--max-keys, --max-waiters, --max-waiters-per-key, --max-conns and --max-inflight must be at least 1")
+		return usage("--max-keys, --max-waiters, --max-waiters-per-key, --max-conns and --max-inflight must be at least 1")
 	case f.MaxHTTPWaiters < 1:
-		return c, usage("--max-http-waiters must be at least 1")
+		return usage("--max-http-waiters must be at least 1")
 	case f.IOLoops < 0 || f.IOLoops > loop.IOLoopsMax:
-		return c, usage("--io-loops must be between 1 and %d", loop.IOLoopsMax)
+		return usage("--io-loops must be between 1 and %d", loop.IOLoopsMax)
 	case f.Pprof && f.HTTP != nil && *f.HTTP == "":
-		return c, usage("--pprof requires --http")
+		return usage("--pprof requires --http")
 	}
 	if err := f.checkCluster(); err != nil {
-		return c, err
+		return err
 	}
-	if err := f.checkTLS(); err != nil {
-		return c, err
-	}
-	var err error
-	if c.credentialSet, err = f.readSecrets(); err != nil {
-		return c, err
-	}
-	c.ioLoops = cmp.Or(f.IOLoops, loop.DefaultIOLoops(runtime.GOMAXPROCS(0)))
-	c.maxConns, err = f.checkConns()
-	return c, err
+	return f.checkTLS()
 }
 
 // checkCluster validates the cluster flags.
@@ -65,16 +93,11 @@ func (f *serveFlags) checkCluster() error {
 	return nil
 }
 
-func (f *serveFlags) checkConns() (int, error) {
+// checkConns validates --max-conns against the machine's limit.
+func (f *serveFlags) checkConns() error {
 	most, err := loop.MaxConns()
-	if err != nil {
-		return 0, err
+	if err == nil && f.MaxConns > most {
+		return usage("--max-conns %d: the open-file limit allows at most %d (see ulimit -n)", f.MaxConns, most)
 	}
-	if f.MaxConns > most {
-		return 0, usage("--max-conns %d: the open-file limit allows at most %d (see ulimit -n)", f.MaxConns, most)
-	}
-	if f.MaxConns == 0 {
-		return most, nil
-	}
-	return f.MaxConns, nil
+	return err
 }

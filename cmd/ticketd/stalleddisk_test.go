@@ -28,7 +28,7 @@ func stallingFS(trigger string) vfs.FS {
 }
 
 // serveAndStall starts a server under a fake systemd, then stalls its disk.
-func serveAndStall(t *testing.T) (*server, *fakeSystemd) {
+func serveAndStall(t *testing.T) (*process, *fakeSystemd) {
 	systemd, trigger := newFakeSystemd(t), filepath.Join(t.TempDir(), "stall")
 	s := serveEnv(t, append(systemd.env, stallVariable+"="+trigger), "--data-dir", t.TempDir())
 	systemd.await("READY=1\nSTATUS=ready")

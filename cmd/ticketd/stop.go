@@ -6,6 +6,8 @@ import (
 	"os/signal"
 	"syscall"
 	"time"
+
+	"ticketing/internal/logqueue"
 )
 
 // Together these stay below the five seconds that a stop may take.
@@ -20,7 +22,7 @@ const echoWindow = 500 * time.Millisecond
 
 // stopContext returns a context that ends on SIGTERM, SIGINT or a call of stop. From
 // then on the process has five seconds to live, whatever it is waiting for.
-func stopContext(log *logger) (ctx context.Context, stop func()) {
+func stopContext(log *logqueue.Logger) (ctx context.Context, stop func()) {
 	ctx, stop = context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
@@ -38,7 +40,7 @@ func stopContext(log *logger) (ctx context.Context, stop func()) {
 			log.Error("shutdown timed out, probably because the disk is not responding; exiting (acknowledged data is safe)")
 		}
 		time.AfterFunc(lastLineTimeout, func() { os.Exit(exitFailure) })
-		log.exit()
+		exit(log)
 	}()
 	return ctx, stop
 }
@@ -57,4 +59,10 @@ func awaitSecondSignal(signals <-chan os.Signal, first os.Signal) os.Signal {
 			return nil
 		}
 	}
+}
+
+// exit ends the process with a failure. A plain os.Exit would lose the last lines of the log.
+func exit(log *logqueue.Logger) {
+	log.Flush()
+	os.Exit(exitFailure)
 }

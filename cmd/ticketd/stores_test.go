@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"ticketing/internal/memberlist"
 )
 
 // docs/internals/SPEC.md D23: a wiped and recreated store is a different store. With or without --join, it
@@ -179,9 +181,9 @@ func TestSwappedVolumes(t *testing.T) {
 	a, b := c.followers()
 	c.must(c.Stop(a))
 	c.must(c.Stop(b))
-	at := [4]*member{}
+	at := [4]*memberlist.Member{}
 	for _, n := range []int{a, b} {
-		at[n] = c.membership(c.Dir(n)).ownEntry()
+		at[n] = c.membership(c.Dir(n)).Own()
 	}
 	swap := func() {
 		between := filepath.Join(t.TempDir(), "between")
@@ -192,7 +194,7 @@ func TestSwappedVolumes(t *testing.T) {
 	swap()
 	for _, n := range []int{a, b} {
 		// The machines have kept their addresses.
-		c.must(c.Start(n, "--listen", at[n].client, "--listen-peer", at[n].peer, "--http", at[n].http))
+		c.must(c.Start(n, "--listen", at[n].Client, "--listen-peer", at[n].Peer, "--http", at[n].HTTP))
 	}
 	leader := 6 - a - b
 	const rejection = "dialed node %d but reached node %d"

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"ticketing/internal/sleep"
+	"ticketing/server"
 )
 
 const (
@@ -33,16 +34,16 @@ type notifier struct {
 
 // notifySystemd reports on a running server until ctx ends. Without systemd it does
 // nothing.
-func notifySystemd(ctx context.Context, src *source, electionTimeout time.Duration) {
+func notifySystemd(ctx context.Context, s *server.Server, cfg *server.Config) {
 	if os.Getenv("NOTIFY_SOCKET") == "" {
 		return
 	}
-	n := notifier{send: systemdSender(src.log.Logger), health: src.health, interval: healthCheckInterval}
-	if src.member != nil {
-		n.leaderWait = min(leaderWaitElections*electionTimeout, leaderWaitMax)
+	n := notifier{send: systemdSender(cfg.Log.Logger), health: s.Health, interval: healthCheckInterval}
+	if cfg.Member != nil {
+		n.leaderWait = min(leaderWaitElections*cfg.ElectionTimeout, leaderWaitMax)
 	}
 	if timeout, err := daemon.SdWatchdogEnabled(false); err != nil {
-		src.log.Warn("cannot read systemd's watchdog timeout", "error", err)
+		cfg.Log.Warn("cannot read systemd's watchdog timeout", "error", err)
 	} else if timeout > 0 {
 		n.interval = min(n.interval, timeout/4)
 	}

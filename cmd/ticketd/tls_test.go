@@ -43,7 +43,7 @@ func (i *issued) write(cert, key []byte) {
 func (i *issued) args() []string { return []string{"--tls-cert", i.cert, "--tls-key", i.key} }
 
 // awaitLog waits until the log contains these words.
-func (s *server) awaitLog(words string) {
+func (s *process) awaitLog(words string) {
 	s.t.Helper()
 	s.until("the log has "+words, func() bool { return strings.Contains(s.Log.String(), words) })
 }

@@ -1,16 +1,14 @@
 package main
 
 import (
-	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"strings"
 	"testing"
-
-	"ticketing/consensus"
-	"ticketing/lock"
 )
+
+// tokenFloorMax is the highest floor, as the help text states it.
+const tokenFloorMax uint64 = 1<<64 - 1<<53
 
 func TestAFloorThatLeavesTooFewTokensIsRefusedAndHarmsNoStore(t *testing.T) {
 	t.Parallel()
@@ -41,41 +39,4 @@ func TestTheHighestSettingsCanBeApplied(t *testing.T) {
 			t.Errorf("token %d, want %d", token, tokenFloorMax+1+n)
 		}
 	}
-}
-
-func TestAFloorThatAReleaseAcceptedDoesNotStopAnUpgrade(t *testing.T) {
-	const high = tokenFloorMax + 100
-	inLog := func(seed uint64) consensus.Recovered {
-		payload := lock.AppendSettings(nil, lock.Settings{Version: lock.Version, TokenSeed: seed})
-		return consensus.Recovered{Entries: []consensus.Entry{{Kind: consensus.KindLeaderStart, Payload: payload}}}
-	}
-	inSnapshot := consensus.Recovered{Snapshot: &consensus.SnapshotMeta{}}
-	for name, tc := range map[string]struct {
-		flags   serveFlags
-		store   consensus.Recovered
-		chunks  [][]byte
-		want    uint64
-		refused bool
-	}{
-		"in the log":              {flags: serveFlags{TokenFloor: high}, store: inLog(high), want: high},
-		"in the snapshot":         {flags: serveFlags{TokenFloor: high}, store: inSnapshot, chunks: snapshotWithSeed(high), want: high},
-		"above the log's":         {flags: serveFlags{TokenFloor: high}, store: inLog(high - 1), refused: true},
-		"above the snapshot's":    {flags: serveFlags{TokenFloor: high}, store: inSnapshot, chunks: snapshotWithSeed(high - 1), refused: true},
-		"never worked":            {flags: serveFlags{TokenFloor: math.MaxUint64}, store: inLog(math.MaxUint64), refused: true},
-		"member with a log":       {flags: serveFlags{TokenFloor: high, Cluster: "c"}, store: inLog(1)},
-		"member of a new cluster": {flags: serveFlags{TokenFloor: high, Cluster: "c"}, refused: true},
-	} {
-		var log strings.Builder
-		got, err := tc.flags.usableFloor(tc.store, tc.chunks, slog.New(slog.NewTextHandler(&log, nil)))
-		if got != tc.want || errors.As(err, new(usageError)) != tc.refused || strings.Contains(log.String(), "WARN") == tc.refused {
-			t.Errorf("%s: floor %d, error %v, log %q", name, got, err, &log)
-		}
-	}
-}
-
-func snapshotWithSeed(seed uint64) [][]byte {
-	table := lock.New()
-	table.Start(0, lock.Settings{Version: lock.Version, TokenSeed: seed})
-	chunk, _ := table.Snapshot().Next(1 << 20)
-	return [][]byte{chunk}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/internal/api"
+	"ticketing/internal/memberlist"
 	"ticketing/storage"
 	"ticketing/test/cluster"
 	"ticketing/test/rawclient"
@@ -82,7 +83,7 @@ func (c *trio) whole() {
 
 func (c *trio) metrics(n int) string {
 	c.t.Helper()
-	s := server{&cluster.Server{HTTP: c.HTTP(n)}, c.t}
+	s := process{&cluster.Server{HTTP: c.HTTP(n)}, c.t}
 	code, page := s.get("/metrics")
 	if code != http.StatusOK {
 		c.t.Fatalf("%d, %s", code, page)
@@ -236,11 +237,11 @@ func (c *trio) storeID(n int) string {
 }
 
 // membership reads the member list of a store.
-func (c *trio) membership(dir string) *membership {
+func (c *trio) membership(dir string) *memberlist.List {
 	c.t.Helper()
 	s, err := storage.Inspect(dir, storage.Options{})
 	c.must(err)
-	m, err := decodeMembership(s.Identity)
+	m, err := memberlist.Decode(s.Identity)
 	c.must(err)
 	return m
 }

@@ -9,6 +9,7 @@ import (
 
 	"ticketing/cmd/internal/build"
 	"ticketing/consensus"
+	"ticketing/internal/memberlist"
 	"ticketing/storage"
 )
 
@@ -39,21 +40,21 @@ func (f *versionFlags) Run(out *output) error {
 		options.Identity = s.Identity
 		return f.printMember(out, options)
 	}
-	fmt.Fprintf(out.stdout, "wire3    %s\n", hexFingerprint(nil))
+	fmt.Fprintf(out.stdout, "wire3    %s\n", memberlist.HexFingerprint(nil))
 	return nil
 }
 
 // printMember prints the cluster configuration in a member's store.
 func (f *versionFlags) printMember(out *output, options storage.Options) error {
-	m, err := decodeMembership(options.Identity)
+	m, err := memberlist.Decode(options.Identity)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out.stdout, "cluster  %s\nnode     %d\n", m.cluster, m.self)
-	for i := range m.members {
-		fmt.Fprintf(out.stdout, "member   %s\n", &m.members[i])
+	fmt.Fprintf(out.stdout, "cluster  %s\nnode     %d\n", m.Cluster, m.Self)
+	for i := range m.Members {
+		fmt.Fprintf(out.stdout, "member   %s\n", &m.Members[i])
 	}
-	fmt.Fprintf(out.stdout, "wire3    %s\n", hexFingerprint(m))
+	fmt.Fprintf(out.stdout, "wire3    %s\n", memberlist.HexFingerprint(m))
 	b, err := storage.Membership(f.DataDir, options)
 	switch {
 	case errors.Is(err, storage.ErrLocked):
@@ -61,19 +62,19 @@ func (f *versionFlags) printMember(out *output, options storage.Options) error {
 		return nil
 	case err != nil:
 		return err
-	case b == nil && m.join:
+	case b == nil && m.Join:
 		fmt.Fprintln(out.stdout, "standing never started; waiting to replace another store")
 		return nil
 	case b == nil:
 		fmt.Fprintln(out.stdout, "standing never started")
 		return nil
 	}
-	r, err := decodeMembershipRecord(b)
+	r, err := memberlist.DecodeRecord(b)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(out.stdout, "standing %s, after %d starts\n", r.State, r.Incarnation)
-	for i := range m.members {
+	for i := range m.Members {
 		if r.Stores[i] != (consensus.StoreID{}) {
 			fmt.Fprintf(out.stdout, "knows    %s as node %d's store\n", storage.ID(r.Stores[i]), i+1)
 		}

@@ -72,7 +72,7 @@ func TestClientsOfBothProtocolVersionsCompete(t *testing.T) {
 	}
 }
 
-// A client on the other version's port is rejected and logged.
+// A client on the other protocol's port is rejected and logged.
 func TestThePortOfTheOtherProtocolVersion(t *testing.T) {
 	t.Parallel()
 	s := serve(t, "--memory", "--listen3", "127.0.0.1:0")
@@ -93,7 +93,7 @@ func TestThePortOfTheOtherProtocolVersion(t *testing.T) {
 	}
 	s.awaitLog("protocol version 2 client on the version 3 port")
 	if _, err := goclient.Dial(t.Context(), []string{s.Wire3}); err == nil {
-		t.Error("a version 2 client connected to the version 3 port")
+		t.Error("a wire 2 client connected to the wire 3 port")
 	}
 	c, err := goclient.Dial(t.Context(), []string{s.Addr}, goclient.WithWire3([]string{s.Addr}, ""))
 	if err != nil {
@@ -101,7 +101,7 @@ func TestThePortOfTheOtherProtocolVersion(t *testing.T) {
 	}
 	defer c.Close()
 	if _, err := c.TryAcquireSet(t.Context(), []string{"a", "b"}); err == nil {
-		t.Error("a version 3 client connected to the version 2 port")
+		t.Error("a wire 3 client connected to the wire 2 port")
 	}
 	if lock, err := c.Acquire(t.Context(), "a"); err != nil || lock.Token() == 0 {
 		t.Errorf("another client gets %v", err)
@@ -145,8 +145,8 @@ func TestASetOutlivesItsLeader(t *testing.T) {
 	}
 }
 
-// As for version 2, a non-loopback address requires a secret.
-func TestVersion3OffLoopbackRequiresASecret(t *testing.T) {
+// As for wire 2, a non-loopback address requires a secret.
+func TestWire3OffLoopbackRequiresASecret(t *testing.T) {
 	for _, args := range [][]string{
 		{"serve", "--memory", "--listen3", "0.0.0.0:0"},
 		{"serve", "--memory", "--listen3-tls", "0.0.0.0:0"},

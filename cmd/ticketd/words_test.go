@@ -4,12 +4,14 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"ticketing/server"
 )
 
 func TestHelpAndVersionAreWordsAndFlags(t *testing.T) {
 	printed := func(args string) string {
 		var out strings.Builder
-		if code := run(strings.Fields(args), &out, io.Discard); code != 0 || out.Len() == 0 {
+		if code := run(strings.Fields(args), &out, io.Discard, server.DefaultConfig()); code != 0 || out.Len() == 0 {
 			t.Errorf("%s: exit %d, output %q", args, code, &out)
 		}
 		return out.String()

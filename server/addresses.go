@@ -1,0 +1,62 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"syscall"
+
+	"ticketing/internal/memberlist"
+)
+
+// Addresses are where a server listens. An empty one is disabled.
+type Addresses struct {
+	Listen, TLS     string // clients of wire 2
+	Wire3, Wire3TLS string // clients of wire 3
+	HTTP, HTTPS     string
+	Peer            string // the other members
+}
+
+// MemberAddresses returns the addresses that a member's list gives it.
+func MemberAddresses(m *memberlist.List) Addresses {
+	own := m.Own()
+	return Addresses{Listen: own.Client, TLS: own.TLS, Wire3: own.Wire3, HTTP: own.HTTP, Peer: own.Peer}
+}
+
+// Addresses returns where the server listens, with the ports that the system chose for ":0".
+// Peer is as configured.
+func (s *Server) Addresses() Addresses {
+	return Addresses{
+		Listen: addressOf(s.loop.Addr()), TLS: addressOf(s.loop.AddrTLS()),
+		Wire3: addressOf(s.loop.AddrWire3()), Wire3TLS: addressOf(s.loop.AddrWire3TLS()),
+		HTTP: addressOf(s.web.httpAddr), HTTPS: addressOf(s.web.httpsAddr),
+		Peer: s.cfg.Addresses.Peer,
+	}
+}
+
+func addressOf(a net.Addr) string {
+	if a == nil {
+		return ""
+	}
+	return a.String()
+}
+
+// httpHosts returns the configured names of the HTTP server.
+func (c *Config) httpHosts() []string {
+	hosts := []string{c.Addresses.HTTP}
+	if c.Member != nil {
+		hosts = append(hosts, c.Member.Own().HTTP)
+	}
+	return hosts
+}
+
+// portError adds advice to an error from binding an address.
+func portError(err error) error {
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return fmt.Errorf("%w: stop the process that uses it, or choose another address", err)
+	case errors.Is(err, syscall.EACCES):
+		return fmt.Errorf("%w: choose a port above 1023, or give the program CAP_NET_BIND_SERVICE", err)
+	}
+	return err
+}

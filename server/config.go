@@ -1,0 +1,112 @@
+package server
+
+import (
+	"errors"
+	"io"
+	"log/slog"
+	"os"
+	"runtime"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ticketing/consensus"
+	"ticketing/internal/credentials"
+	"ticketing/internal/logqueue"
+	"ticketing/internal/memberlist"
+	"ticketing/loop"
+)
+
+// Config describes a server. Start from DefaultConfig. The fields that have no comment are the
+// flags of "ticketd serve" with the same name.
+//
+// Start does not ask who can reach an address. ticketd refuses one that is not loopback and has
+// no secrets, and any other caller must make that check for itself.
+type Config struct {
+	Addresses   Addresses
+	Member      *memberlist.List // from the store in DataDir; nil for a standalone server
+	Credentials Credentials
+
+	DataDir      string
+	Memory       bool
+	RequireStore bool
+	TokenFloor   uint64
+
+	Heartbeat       time.Duration
+	ElectionTimeout time.Duration
+	StayOnVersion   bool
+	// UpgradeDelay is how long an operator has to go back to the old program, from the moment
+	// that all members run the new one.
+	UpgradeDelay time.Duration
+
+	WaitZeroBlocks      bool // --wait-zero=block
+	ReleaseOnDisconnect bool
+
+	MaxKeys          uint32
+	MaxWaiters       uint32
+	MaxWaitersPerKey uint32
+	MaxHTTPWaiters   uint32
+	MaxInflight      uint32
+	MaxConns         int // 0: as many as the limit on open files allows
+	IOLoops          int
+	Pprof            bool
+
+	// The rest is what the server takes from the process that it runs in.
+
+	Version string    // of the program, for /status
+	Built   time.Time // a wall clock before this, or many years after it, is not trusted to seed tokens
+	Log     *logqueue.Logger
+	FS      vfs.FS                         // the store's file system
+	Clock   func() consensus.MonotonicTime // measures leases
+	// Reload makes the server read its secrets and certificates again at once. It may be nil,
+	// since changed files are noticed anyway.
+	Reload <-chan os.Signal
+	// Exit ends the process after the store has failed, because the disk's state is unknown until
+	// a restart reads it. If Exit is nil, the server stays up and acknowledges nothing more.
+	Exit func()
+}
+
+// DefaultConfig returns the defaults of "ticketd serve", but with no addresses, no data
+// directory, a log that discards its lines, and trust in the wall clock.
+func DefaultConfig() Config {
+	return Config{
+		Heartbeat:       100 * time.Millisecond,
+		ElectionTimeout: 500 * time.Millisecond,
+		UpgradeDelay:    10 * time.Minute,
+
+		MaxKeys:          1_000_000,
+		MaxWaiters:       1_000_000,
+		MaxWaitersPerKey: 65_536,
+		MaxHTTPWaiters:   10_000,
+		MaxInflight:      65_536,
+		IOLoops:          loop.DefaultIOLoops(runtime.GOMAXPROCS(0)),
+
+		Version: "unknown",
+		Built:   time.Now(),
+		Log:     logqueue.NewLogger(logqueue.NewWriter(io.Discard), "text", slog.LevelError),
+		FS:      vfs.Default,
+		Clock:   loop.BootClock,
+	}
+}
+
+// ConfigError means that Start failed because of a setting, so that trying again cannot help.
+type ConfigError struct{ error }
+
+// complete checks what Start relies on, and fills in the fields that may be left out.
+func (c *Config) complete() (err error) {
+	switch {
+	case c.Log == nil || c.FS == nil || c.Clock == nil:
+		return ConfigError{errors.New("the configuration lacks Log, FS or Clock: start from DefaultConfig")}
+	case c.Memory && c.Member != nil:
+		return ConfigError{errors.New("a cluster member needs a store, so Memory must not be set")}
+	case c.Credentials.TLS == nil && (c.Addresses.TLS != "" || c.Addresses.Wire3TLS != "" || c.Addresses.HTTPS != ""):
+		return ConfigError{errors.New("an address for TLS needs Credentials.TLS")}
+	}
+	if c.Credentials.Clients == nil {
+		c.Credentials.Clients = new(credentials.Clients)
+	}
+	if c.MaxConns == 0 {
+		c.MaxConns, err = loop.MaxConns()
+	}
+	return err
+}

@@ -1,0 +1,111 @@
+//go:build browser
+
+package admin
+
+import (
+	"regexp"
+	"testing"
+	"time"
+
+	"ticketing/internal/api"
+	"ticketing/test/browser"
+)
+
+// sharedKeys has a semaphore with two holders, and a set of two keys.
+func sharedKeys(semaphore string) *fakeServer {
+	s := standalone()
+	s.held = []api.Lock{
+		{Key: "from", Token: 6, Keys: 2, Limit: 1}, {Key: "to", Token: 6, Keys: 2, Limit: 1},
+		{Key: semaphore, Token: 7, Limit: 2, Place: new(0), Waiters: 1, Client: api.Client{Note: "train@gpu-1 pid 7", Address: "192.0.2.1:4001", Name: "ml"}},
+		{Key: semaphore, Token: 8, Limit: 2, Place: new(1), Waiters: 1, Client: api.Client{Address: "192.0.2.2:4002"}},
+	}
+	s.queue = []api.Waiter{{Owner: 5, Detached: true, Limit: 1}, {Client: api.Client{Note: "reader"}}}
+	s.history = []api.EndedLock{{Key: semaphore, Reason: "expired", EndedAt: time.Now().AddDate(0, 0, -2), HeldS: 61, Waiters: 2, WaitedS: 30}}
+	return s
+}
+
+func TestALinkToAKeyInABrowser(t *testing.T) {
+	const key = "gpu/(a_b)*&#+%é."
+	p, server := open(t, sharedKeys(key), wide)
+	rows(p, 4)
+	awaitText(p, "#locks tbody tr:nth-child(4)", "set of 2 keys")
+	click(p, "#locks .key a")
+	rows(p, 2)
+	var link string
+	p.Eval("document.querySelector('#link').value", &link)
+	if !regexp.MustCompile(`/#key=gpu/[%0-9A-Za-z]+$`).MatchString(link) {
+		t.Errorf("a chat would cut or restyle %s", link)
+	}
+	p.Open("about:blank")
+	p.Open(link)
+	awaitText(p, "#h-key", key)
+	for _, want := range []string{"train@gpu-1 pid 7 limit 2, place 0", "ml · 192.0.2.1:4001", "192.0.2.2:4002 limit 2, place 1"} {
+		awaitText(p, "#locks", want)
+	}
+	awaitText(p, "#queue", "1. owner 5 detached")
+	awaitText(p, "#queue", "2. reader shared")
+	awaitText(p, "#history", "expired\t1 m 01 s\t2, for 30 s")
+	picture(p, "shared")
+	click(p, "#locks tr:nth-child(2) .release")
+	click(p, "#ask-yes")
+	rows(p, 1)
+	awaitText(p, "#locks", "place 0")
+	click(p, "a[href='#']")
+	rows(p, 3)
+	quiet(t, p, server, "")
+}
+
+func TestAThumbCannotReleaseInABrowser(t *testing.T) {
+	for _, v := range []browser.View{{Width: 320, Height: 640, Phone: true}, {Width: 844, Height: 390, Phone: true}} {
+		p, server := open(t, sharedKeys(nasty), v)
+		awaitText(p, "#pulse", "live")
+		rows(p, 4)
+		p.CheckWidth()
+		p.Wait("![...document.querySelectorAll('.release')].some((b) => b.checkVisibility())")
+		p.Wait("innerWidth > innerHeight || document.querySelector('#locks .key').offsetWidth > innerWidth / 2")
+		click(p, "#locks .key a")
+		awaitText(p, "#locks .release", "Release")
+		p.CheckWidth()
+		for left := 1; left >= 0; left-- { // each release needs its own tick
+			click(p, "#locks .release")
+			p.Wait("document.querySelector('#ask-yes').disabled && document.querySelector('#ask').offsetWidth <= innerWidth")
+			if v.Height > v.Width {
+				picture(p, "phone-question")
+			}
+			click(p, "#ask-sure")
+			click(p, "#ask-yes")
+			rows(p, left)
+		}
+		quiet(t, p, server, "")
+	}
+}
+
+func TestEmojiInABrowser(t *testing.T) {
+	p, _ := open(t, standalone(), wide)
+	const harmless = "👩\u200d💻❤\ufe0f1\ufe0f\u20e3👍🏽🏴\U000e0067\U000e0062\U000e0073\U000e0063\U000e0074\U000e007f"
+	for key, want := range map[string]string{
+		harmless: harmless, "a\u200db\ufe0f": `a\u{200d}b\u{fe0f}`, "🔒\u200d🔒": `🔒\u{200d}🔒`, "🏴\U000e0061\u3164": `🏴\u{e0061}\u{3164}`,
+	} {
+		var got string
+		p.Eval("import('/page/show.js').then((show) => show.keyText('"+key+"').textContent)", &got)
+		if got != want {
+			t.Errorf("%+q is shown as %+q", key, got)
+		}
+	}
+}
+
+func TestChartsAreFullAtOnceInABrowser(t *testing.T) {
+	s := standalone()
+	for i := range ratesMax {
+		s.rates = append(s.rates, Rate{AgoS: float64(3590 - 10*i), ForS: 10, Grants: new(float64(i)), Waits: new(1.5)})
+	}
+	s.rates[100].Waits = nil
+	p, server := open(t, s, browser.View{Width: 760, Height: 900, Dark: true, Before: "window.setTimeout = () => {}"}) // no second poll
+	awaitText(p, "#grants", "359")
+	awaitText(p, "#grants", "60 min ago")
+	p.Wait("document.querySelector('#grants .line').getBBox().width >= document.querySelector('#grants svg').clientWidth - 1")
+	p.Wait("document.querySelectorAll('#waits .line').length === 2 && document.querySelectorAll('.outage').length === 1")
+	p.Wait("getComputedStyle(document.body).backgroundColor === 'rgb(14, 19, 22)'")
+	p.CheckWidth()
+	quiet(t, p, server, "")
+}

@@ -1,0 +1,154 @@
+package admin
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/pprof"
+
+	"ticketing/internal/credentials"
+	"ticketing/internal/safejson"
+)
+
+// Config configures Handler. Its functions may be called concurrently.
+type Config struct {
+	Source Source
+	// Secrets returns the current admin secrets, and may be nil. If there are any, all
+	// routes but /healthz, /readyz and the page's files require one in the Authorization header.
+	Secrets func() [][]byte
+	// Clients may be nil. With a rights file, a secret is required even without
+	// Secrets, and client secrets are accepted for the keys that they have rights for.
+	Clients *credentials.Clients
+	// Refused is called for each request with a wrong secret.
+	Refused func(*http.Request)
+	// Hosts are the server's names, with or without a port. Changes must use one or an
+	// IP address; where no secret is required, so must reads.
+	Hosts []string
+	// Profiling adds /debug/pprof/.
+	Profiling bool
+}
+
+// Handler serves the API and the page.
+func Handler(cfg Config) http.Handler {
+	h := &handler{cfg.Source, newAuthMiddleware(&cfg), make(chan struct{}, 1), make(chan struct{}, watchersMax)}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /healthz", h.healthz)
+	mux.HandleFunc("GET /readyz", h.readyz)
+	page(mux)
+	private := func(pattern string, f http.HandlerFunc) { mux.Handle(pattern, h.auth.wrap(f)) }
+	operators := func(pattern string, f http.HandlerFunc) { private(pattern, requireOperator(f)) }
+	private("GET /rights", ignoringParams(ownRights))
+	private("GET /metrics", ignoringParams(h.metrics))
+	private("GET /status", ignoringParams(h.status))
+	private("GET /status/rates", ignoringParams(h.rates))
+	private("GET /locks", aboutKeys(credentials.Read, locksParams, listOf(h.locks, locksTimeout)))
+	private("GET /locks/waiters", aboutKeys(credentials.Read, waitersParams, listOf(h.source.Waiters, answerTimeout)))
+	private("GET /locks/history", aboutKeys(credentials.Read, historyParams, listOf(h.source.History, answerTimeout)))
+	private("GET /locks/watch", aboutKeys(credentials.Read, watchParams, h.watch))
+	private("POST /locks/release", requireSameOrigin(cfg.Hosts, aboutKeys(credentials.Write, releaseParams, h.release)))
+	operators("POST /upgrade", requireSameOrigin(cfg.Hosts, h.upgrade))
+	if cfg.Source.Replace != nil {
+		operators("POST /members/replace", requireSameOrigin(cfg.Hosts, h.replace))
+	}
+	if cfg.Profiling {
+		operators("/debug/pprof/", pprof.Index)
+		operators("/debug/pprof/cmdline", pprof.Cmdline)
+		operators("/debug/pprof/profile", pprof.Profile)
+		operators("/debug/pprof/symbol", pprof.Symbol)
+		operators("/debug/pprof/trace", pprof.Trace)
+	}
+	return mux
+}
+
+// Server returns an HTTP server that bounds what each client may cost.
+func Server(h http.Handler) *http.Server {
+	return &http.Server{
+		Handler:           h,
+		ReadHeaderTimeout: readHeaderTimeout,
+		IdleTimeout:       idleTimeout,
+		MaxHeaderBytes:    headerMaxBytes,
+		ConnContext:       func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
+	}
+}
+
+type handler struct {
+	source          Source
+	auth            *authMiddleware
+	scans, watchers chan struct{} // semaphores
+}
+
+func (h *handler) healthz(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") }
+
+func (h *handler) readyz(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
+	defer cancel()
+	if err := h.source.Ready(ctx); err != nil {
+		fail(w, fmt.Errorf("not ready: %w", err))
+		return
+	}
+	fmt.Fprintln(w, "ready")
+}
+
+func (h *handler) metrics(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
+	defer cancel()
+	var page bytes.Buffer
+	h.source.Metrics(ctx, &page)
+	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+	_, _ = page.WriteTo(w) // the client may have disconnected
+}
+
+func (h *handler) status(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
+	defer cancel()
+	s, err := h.source.Status(ctx)
+	if err != nil {
+		fail(w, err)
+		return
+	}
+	s.Digests, s.Members = notNil(s.Digests), notNil(s.Members)
+	writeJSON(w, s)
+}
+
+func (h *handler) rates(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, notNil(h.source.Rates()))
+}
+
+// notNil makes an empty list [] in JSON instead of null.
+func notNil[T any](list []T) []T {
+	if list == nil {
+		return []T{}
+	}
+	return list
+}
+
+func writeJSON(w http.ResponseWriter, v any) {
+	b, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		panic(fmt.Sprintf("BUG: no JSON of %+v: %v", v, err))
+	}
+	setContentType(w, "application/json")
+	_, _ = w.Write(append(safejson.Escape(b), '\n')) // the client may have disconnected
+}
+
+func setContentType(w http.ResponseWriter, contentType string) {
+	w.Header().Set("Content-Type", contentType)
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+}
+
+// fail responds with 503.
+func fail(w http.ResponseWriter, err error) {
+	http.Error(w, describe(err), http.StatusServiceUnavailable)
+}
+
+func describe(err error) string {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return "timed out waiting for the event loop (disk or CPU overloaded)"
+	}
+	return err.Error()
+}

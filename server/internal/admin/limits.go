@@ -1,0 +1,58 @@
+package admin
+
+import "time"
+
+const (
+	// answerTimeout is how long a request may wait for the event loop.
+	answerTimeout = 2 * time.Second
+
+	// locksTimeout is how long a list may take; it can scan a million keys.
+	locksTimeout = 10 * time.Second
+
+	// These bound the cost of a client that sends nothing, or too much.
+	readHeaderTimeout = 5 * time.Second
+	idleTimeout       = time.Minute
+	headerMaxBytes    = 16 << 10
+
+	// emptyBodyMaxBytes is how much of a body is read to see that it says nothing.
+	emptyBodyMaxBytes = 64
+
+	// connsReserved and watchersMax connections come out of the file
+	// descriptors that the server does not give to lock clients.
+	connsReserved = 100
+	watchersMax   = 128
+	// connsMax bounds a listener that can borrow more descriptors.
+	connsMax = 4096
+
+	// A new connection that is silent for silenceTimeout is taken for a lock client. It
+	// is reported unless a browser connects from the same host within browserGrace.
+	silenceTimeout = time.Second
+	browserGrace   = 5 * time.Second
+	// silenceRecheck follows silenceTimeout, during which it may have been the server that stood still.
+	silenceRecheck = 100 * time.Millisecond
+
+	// A wrong secret is refused after refusalDelay, or at once if delayedRefusalsMax
+	// others are being delayed.
+	refusalDelay       = time.Second
+	delayedRefusalsMax = 64
+
+	// The lengths of lists.
+	rowsDefault = 100
+	waitersMax  = 1_000
+
+	// watchBacklog is how many events a watcher may fall behind before it skips to the
+	// current state. One that reads nothing for watchWriteTimeout is disconnected.
+	watchBacklog      = 256
+	watchWriteTimeout = 10 * time.Second
+	// watchHeartbeat is how often a stream checks the node's health and writes a line.
+	watchHeartbeat = time.Second
+
+	// A Monitor takes a sample each sampleInterval, keeps an hour of them, and
+	// condenses them to at most ratesMax points.
+	sampleInterval = time.Second
+	samplesKept    = 3600
+	ratesMax       = 360
+
+	// grantsMaxPerSecond is beyond any server: tokens that rise faster were skipped.
+	grantsMaxPerSecond = 50e6
+)

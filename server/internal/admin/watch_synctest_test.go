@@ -1,0 +1,129 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ticketing/internal/api"
+)
+
+// watched is a server whose changes come from the test.
+type watched struct {
+	*pipeServer
+	status      atomic.Pointer[api.Status]
+	notify      atomic.Pointer[func(api.Event)] // of the latest subscriber
+	subscribers atomic.Int32
+	revoked     atomic.Bool
+}
+
+func serveWatched(t *testing.T) *watched {
+	w := &watched{}
+	w.status.Store(new(clusterStatus("uuu")))
+	source := (&fakeSource{}).source()
+	source.Status = func(context.Context) (api.Status, error) { return *w.status.Load(), nil }
+	source.Watch = func(_ context.Context, _ Query, notify func(api.Event)) ([]api.Lock, func(), error) {
+		w.notify.Store(&notify)
+		w.subscribers.Add(1)
+		return nil, func() { w.subscribers.Add(-1) }, nil
+	}
+	w.pipeServer = servePipes(t, Config{Source: source, Secrets: func() [][]byte {
+		if w.revoked.Load() {
+			return [][]byte{[]byte("another")}
+		}
+		return oneSecret()
+	}})
+	return w
+}
+
+// watch returns a stream whose first event has been read.
+func (w *watched) watch() *json.Decoder {
+	events := json.NewDecoder(w.get(w.dial(1), "/locks/watch?key=k", "curl").Body)
+	if e := w.expect(events, api.EventState); e.Holders == nil {
+		w.t.Error("a free key must have an empty list of holders")
+	}
+	return events
+}
+
+func (w *watched) expect(events *json.Decoder, kind string) (e api.Event) {
+	w.t.Helper()
+	if err := events.Decode(&e); err != nil || e.Kind != kind || e.Key != "k" {
+		w.t.Fatalf("want %s, got %+v, %v", kind, e, err)
+	}
+	return e
+}
+
+func (w *watched) grant(token uint64) {
+	(*w.notify.Load())(api.Event{Kind: api.EventGranted, Holder: api.Lock{Token: token}})
+}
+
+func TestWatchSaysWhenItIsStale(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := serveWatched(t)
+		events := w.watch()
+		behind := clusterStatus("uuu")
+		behind.Members[0].Lag = new(uint64(api.LagMaxEntries + 1))
+		for _, status := range []api.Status{clusterStatus("ddd"), clusterStatus("ddd"), behind} {
+			w.status.Store(&status)
+			w.expect(events, api.EventStale)
+			time.AfterFunc(time.Minute, func() { w.status.Store(new(clusterStatus("uuu"))) })
+			w.expect(events, api.EventState)
+		}
+		(*w.notify.Load())(api.Event{Kind: api.EventStale})
+		w.expect(events, api.EventState)
+		w.revoked.Store(true)
+		if err := events.Decode(new(api.Event)); err != io.EOF || w.subscribers.Load() != 0 {
+			t.Errorf("after the token was revoked: %v, %d subscribers", err, w.subscribers.Load())
+		}
+	})
+}
+
+func TestSlowWatcherSkipsToTheCurrentState(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := serveWatched(t)
+		events := w.watch()
+		for token := range uint64(2 * watchBacklog) {
+			w.grant(token)
+			synctest.Wait()
+		}
+		for token := range uint64(1 + watchBacklog) { // one was being written
+			if e := w.expect(events, api.EventGranted); e.Holder.Token != token {
+				t.Fatalf("token %d, want %d", e.Holder.Token, token)
+			}
+		}
+		w.expect(events, api.EventState)
+		time.Sleep(2 * watchWriteTimeout)
+		if w.subscribers.Load() != 0 {
+			t.Error("a watcher that does not read is still subscribed")
+		}
+	})
+}
+
+func TestWatchersAndOtherRequestsDoNotEvictEachOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := serveWatched(t)
+		oldest := w.dial(1)
+		w.get(oldest, "/healthz", "curl")
+		for range watchersMax {
+			w.watch()
+		}
+		if r := w.get(w.dial(1), "/locks/watch?key=k", "curl"); r.StatusCode != http.StatusTooManyRequests {
+			t.Errorf("one watcher too many: %s", r.Status)
+		}
+		w.get(oldest, "/locks", "curl")
+		for range connsReserved + 1 {
+			w.get(w.dial(1), "/healthz", "curl")
+		}
+		synctest.Wait()
+		if n := w.subscribers.Load(); n != watchersMax {
+			t.Errorf("%d watchers are left", n)
+		}
+		time.Sleep(2 * watchWriteTimeout)
+		w.watch() // there is room again
+	})
+}

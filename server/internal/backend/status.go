@@ -1,0 +1,146 @@
+package backend
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"ticketing/consensus"
+	"ticketing/internal/api"
+	"ticketing/internal/memberlist"
+	"ticketing/lock"
+	"ticketing/node"
+	"ticketing/storage"
+)
+
+// loopSnapshot is the node's state, copied on the event loop.
+type loopSnapshot struct {
+	node   node.Status
+	now    lock.Time
+	up     []bool
+	rules  node.Rules
+	places api.Places
+	table  tableMetrics
+	listen net.Addr // where clients connect
+	// fallbacks are the addresses at which members are connected in place of their own.
+	fallbacks []string
+}
+
+// snapshot copies the node's state.
+func (b *Backend) snapshot(ctx context.Context) (loopSnapshot, error) {
+	return onLoop(ctx, b, func(r *Replica) loopSnapshot {
+		n := r.Node
+		return loopSnapshot{n.Status(), n.LogTime(), n.Up(), n.Rules(), showPlaces(n.Table()), readTableMetrics(n), r.Loop.Addr(), r.Loop.Fallbacks()}
+	})
+}
+
+// Ready returns nil if the node can serve or redirect clients, or the reason why not.
+func (b *Backend) Ready(ctx context.Context) error {
+	_, notReady := b.Health(ctx)
+	return notReady
+}
+
+// Health reports whether the server is alive, and if it is not ready, why. A server
+// that waits for its disk or for a majority is alive: a restart would not help it.
+func (b *Backend) Health(ctx context.Context) (alive bool, notReady error) {
+	store := b.store()
+	if err := store.fault(); err != nil {
+		return true, err
+	}
+	v, err := b.snapshot(ctx)
+	switch {
+	case err == nil:
+		return true, b.readiness(&v.node)
+	case errors.Is(err, errStarting):
+		return false, err
+	case store.busy():
+		return true, errors.New("event loop is not responding: it is waiting for the disk")
+	}
+	return false, fmt.Errorf("event loop is not responding: %w", err)
+}
+
+// readiness returns nil if the node can serve or redirect clients, or the reason why
+// not. It leaves the store aside, because a follower forwards HTTP lock calls without it.
+func (b *Backend) readiness(n *node.Status) error {
+	switch {
+	case b.stopping.Load():
+		return errors.New("the server is stopping")
+	case b.cfg.Member == nil && !n.Serving:
+		return errStarting
+	case b.cfg.Member == nil:
+		return nil
+	}
+	return memberReady(n)
+}
+
+// memberReady returns nil if a member leads or follows a live leader. A leader without
+// a majority stops its heartbeats within an election timeout.
+func memberReady(n *node.Status) error {
+	role := n.Consensus.Role
+	switch {
+	case n.Serving, role == consensus.RoleFollower && n.Consensus.Leader != 0:
+		return nil
+	case n.RejectedBy != 0:
+		return fmt.Errorf("node %d rejects this store as a stale copy, so this node takes no part: "+
+			"if it is a second process, stop it; otherwise replace the store", n.RejectedBy)
+	case role == consensus.RoleLeader:
+		return errors.New("leader has lost contact with a majority")
+	case role == consensus.RoleLearner:
+		return errors.New("not a voting member yet: waiting for the other members, or for \"ticket replace-store\"")
+	}
+	return errors.New("no leader")
+}
+
+func (b *Backend) status(ctx context.Context) (api.Status, error) {
+	v, err := b.snapshot(ctx)
+	if err != nil {
+		return api.Status{}, cmp.Or(b.store().fault(), err)
+	}
+	return b.describe(&v), nil
+}
+
+// describe puts a copy of the node's state into the terms of the HTTP API.
+func (b *Backend) describe(v *loopSnapshot) api.Status {
+	n := &v.node
+	status := api.Status{
+		Version:    b.cfg.Version,
+		Rules:      api.Rules(v.rules),
+		Places:     v.places,
+		Mode:       storage.ModeSingle.String(),
+		Node:       1,
+		Role:       storage.ModeSingle.String(),
+		Leader:     v.listen.String(),
+		Ready:      true,
+		Ballot:     fmt.Sprintf("%d.%d", n.Consensus.Ballot.Round, n.Consensus.Ballot.Node),
+		Commit:     uint64(n.Consensus.Commit),
+		Applied:    uint64(n.Consensus.Applied),
+		LogTimeS:   seconds(v.now),
+		Keys:       n.Keys,
+		Reserved:   n.Reserved,
+		Waiters:    n.Waiters,
+		Conns:      n.Conns,
+		LastToken:  n.LastToken,
+		WaitsTotal: n.Waits,
+		UptimeS:    time.Since(b.started).Seconds(),
+		Durable:    b.cfg.Durable,
+
+		Fingerprint: memberlist.HexFingerprint(b.cfg.Member),
+	}
+	if err := cmp.Or(b.store().fault(), b.readiness(n)); err != nil {
+		status.Ready, status.NotReady = false, err.Error()
+	}
+	if m := b.cfg.Member; m != nil {
+		status.Mode, status.Cluster, status.Node = storage.ModeCluster.String(), m.Cluster, int(m.Self)
+		status.Role, status.Leader, status.LeaderHTTP = n.Consensus.Role.String(), n.Leader, m.HTTPOf(n.Consensus.Leader)
+	}
+	status.Members = b.members(&status, v)
+	for _, d := range n.Digests {
+		status.Digests = append(status.Digests, api.Digest{Index: uint64(d.Slot), Hash: fmt.Sprintf("%016x", d.Hash)})
+	}
+	return status
+}
+
+func seconds(t lock.Time) float64 { return float64(t) / float64(time.Second) }

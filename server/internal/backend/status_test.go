@@ -1,0 +1,35 @@
+package backend
+
+import (
+	"strings"
+	"testing"
+
+	"ticketing/consensus"
+	"ticketing/node"
+)
+
+// A member is ready while it can serve or redirect clients.
+func TestWhenAMemberIsReady(t *testing.T) {
+	status := func(role consensus.Role, leader consensus.NodeID, serving bool) *node.Status {
+		return &node.Status{Consensus: consensus.State{Role: role, Leader: leader}, Serving: serving}
+	}
+	for _, tc := range []struct {
+		status *node.Status
+		want   string
+	}{
+		{status(consensus.RoleLeader, 2, true), ""},
+		{status(consensus.RoleLeader, 2, false), "lost contact with a majority"},
+		{status(consensus.RoleFollower, 1, false), ""},
+		{status(consensus.RoleFollower, 0, false), "no leader"},
+		{status(consensus.RoleCandidate, 0, false), "no leader"},
+		{status(consensus.RoleLearner, 1, false), "not a voting member"},
+	} {
+		got := ""
+		if err := memberReady(tc.status); err != nil {
+			got = err.Error()
+		}
+		if (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {
+			t.Errorf("%v with leader %d: %q, want %q", tc.status.Consensus.Role, tc.status.Consensus.Leader, got, tc.want)
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package backend
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"ticketing/internal/api"
+	"ticketing/lock"
+	"ticketing/node"
+	"ticketing/server/internal/admin"
+)
+
+// watch subscribes to the changes of a key, and returns its holders as of that moment.
+func (b *Backend) watch(ctx context.Context, q admin.Query, notify func(api.Event)) (holders []api.Lock, stop func(), err error) {
+	w := &subscription{query: q, notify: notify}
+	stop = func() { b.later(w.close) }
+	for !w.done {
+		if err := b.inSlice(ctx, w.visit); err != nil {
+			stop()
+			return nil, nil, err
+		}
+	}
+	return w.holders(), stop, nil
+}
+
+// subscription reads the first holders of a watched key in short visits to the loop. Those
+// that come meanwhile are left to the events. Those that go before they were read are taken
+// from their last event, so that no change is missed or reported twice.
+type subscription struct {
+	query  admin.Query
+	notify func(api.Event)
+
+	// Set by the first visit.
+	cancel    func()
+	since     lock.Time
+	lastToken uint64
+
+	nextToken  uint64
+	read, gone []api.Lock
+	done       bool
+}
+
+// visit runs on the loop.
+func (w *subscription) visit(n *node.Node) {
+	table := n.Table()
+	if w.cancel == nil {
+		w.cancel, w.since, w.lastToken = table.Watch(w.query.Key, w.changed), n.LogTime(), table.LastToken()
+	}
+	left := visitLocks
+	table.HoldersFrom(w.query.Key, w.nextToken, func(h *lock.LockInfo) bool {
+		if h.Token > w.lastToken || len(w.read) == w.query.Limit {
+			return false
+		}
+		if left--; left < 0 {
+			w.nextToken = h.Token
+			return false
+		}
+		w.read = append(w.read, show(h, w.since))
+		return true
+	})
+	w.done = left >= 0
+}
+
+// changed runs on the loop.
+func (w *subscription) changed(c lock.Change) {
+	if token := c.Holder.Token; !w.done && c.Ended != 0 && w.nextToken <= token && token <= w.lastToken {
+		w.gone = append(w.gone, show(&c.Holder, w.since))
+	}
+	w.notify(showChange(&c))
+}
+
+// close runs on the loop.
+func (w *subscription) close() {
+	if w.cancel != nil {
+		w.cancel()
+	}
+}
+
+// holders returns the result of the visits, oldest first, with the counts of the first visit.
+func (w *subscription) holders() []api.Lock {
+	all := slices.Concat(w.read, w.gone)
+	slices.SortFunc(all, func(a, b api.Lock) int { return cmp.Compare(a.Token, b.Token) })
+	for i := range all {
+		all[i].Holders, all[i].Waiters = w.read[0].Holders, w.read[0].Waiters
+	}
+	return all[:min(len(all), w.query.Limit)]
+}
+
+func showChange(c *lock.Change) api.Event {
+	switch {
+	case c.Reset:
+		return api.Event{Kind: api.EventStale}
+	case c.Ended != 0:
+		return api.Event{Kind: api.EventEnded, Holder: show(&c.Holder, c.At), Reason: c.Ended.String()}
+	}
+	return api.Event{Kind: api.EventGranted, Holder: show(&c.Holder, c.At)}
+}

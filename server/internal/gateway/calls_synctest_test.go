@@ -1,0 +1,187 @@
+package gateway
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"ticketing/node/edge"
+	"ticketing/proto"
+)
+
+func TestParametersReachTheNode(t *testing.T) {
+	withRig(t, func(r *rig) {
+		want := r.start(post("/acquire", "key=k&wait=2m&lease=60&limit=3&note=a%0Ab"))
+		q := r.next(edge.AcquireExtended)
+		if q.WaitMillis < 60_000 || q.WaitMillis > 120_000 || q.LeaseMillis != 60_000 || q.Limit != 3 || string(q.Note) != "a b" {
+			r.t.Errorf("got %+v", q.Request)
+		}
+		q.answer(proto.AppendAcquiredPlace(nil, 7, q.ID, key, 0))
+		if lease := want(200, `"place":0,"warning":"many proxies`)["lease_s"].(float64); lease > 59.88 {
+			r.t.Errorf("lease_s %v does not allow for clock drift", lease)
+		}
+		want = r.start(post("/acquire", "key=k&shared=true"))
+		if q = r.next(edge.AcquireExtended); q.WaitMillis != 0 || q.LeaseMillis != 30_000 || q.Limit != 0 {
+			r.t.Errorf("got %+v", q.Request)
+		}
+		q.answer(proto.AppendTimedOut(nil, q.ID, key))
+		if body := want(409, `"error":"held"`); body["note"] != "backup" || body["remaining_s"] != 3.0 || body["token"] != nil {
+			r.t.Errorf("got %v", body)
+		}
+	})
+}
+
+func TestRenewalCountsFromItsRequest(t *testing.T) {
+	withRig(t, func(r *rig) {
+		renew := func(lease string) func(int, string) map[string]any {
+			want := r.start(post("/renew", "key=k&token=7&lease="+lease))
+			q := r.next(edge.Renew)
+			time.Sleep(100 * time.Millisecond)
+			q.answer(proto.AppendKept(nil, 7, key))
+			return want
+		}
+		renew("60s")(200, `{"key":"k","token":"7","lease_s":59.78}`)
+		renew("50ms")(503, "the lease ran out")
+	})
+}
+
+func TestLostAnswersCostTheCallerNothing(t *testing.T) {
+	withRig(t, func(r *rig) {
+		want := r.start(post("/acquire", "key=k"))
+		first := r.next(edge.AcquireExtended)
+		first.conn.Close()
+		second := r.next(edge.AcquireExtended)
+		if second.ID != first.ID || second.Try != 1 || second.Caller.Address != "127.0.0.1:4000" {
+			r.t.Errorf("%+v does not repeat %+v", second.Request, first.Request)
+		}
+		second.grant()
+		want(200, `"token":"7"`)
+
+		want = r.start(post("/release", "key=k&token=7"))
+		r.next(edge.Release).conn.Close()
+		r.next(edge.Release).answer(proto.AppendNotHeld(nil, 7, key))
+		want(200, `"unconfirmed":true`)
+
+		want = r.start(post("/release", "key=k&token=7"))
+		r.next(edge.Release).answer(proto.AppendNotHeld(nil, 7, key))
+		want(409, "not_held")
+	})
+}
+
+type brokenWriter struct{ http.ResponseWriter }
+
+func (brokenWriter) FlushError() error { return io.ErrClosedPipe }
+
+// justCancelled has ended, but has not woken its children yet.
+type justCancelled struct{ context.Context }
+
+func (justCancelled) Err() error { return context.Canceled }
+
+func TestUndeliveredGrantIsReleased(t *testing.T) {
+	withRig(t, func(r *rig) {
+		for w, ctx := range map[http.ResponseWriter]context.Context{
+			brokenWriter{httptest.NewRecorder()}: context.Background(),
+			httptest.NewRecorder():               justCancelled{context.Background()},
+		} {
+			go r.mux.ServeHTTP(w, post("/acquire", "key=k").WithContext(ctx))
+			r.next(edge.AcquireExtended).grant()
+			r.next(edge.Release).answer(proto.AppendReleased(nil, 7, key))
+		}
+	})
+}
+
+func TestCaps(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.descriptors.Store(0)
+		r.start(post("/acquire", "key=k&wait=9"))(429, "ulimit -n")
+		r.descriptors.Store(2)
+		for range 2 {
+			want := r.start(post("/acquire", "key=k&wait=9"))
+			q := r.next(edge.AcquireExtended)
+			r.start(post("/acquire", "key=k&wait=9"))(429, "--max-http-waiters")
+			q.answer(proto.AppendBusy(nil, q.ID, key))
+			want(429, "--max-keys")
+		}
+		if n := r.descriptors.Load(); n != 2 {
+			r.t.Errorf("%d of 2 descriptors are back", n)
+		}
+	})
+}
+
+func TestOnlyALongOutageFailsCalls(t *testing.T) {
+	withRig(t, func(r *rig) {
+		want := r.start(post("/acquire", "key=k&wait=1h"))
+		q := r.next(edge.AcquireExtended)
+		time.Sleep(2 * leaderTimeout)
+		r.state.Store(&State{Extended: true})
+		began := time.Now()
+		want(503, "no leader")
+		r.next(edge.Withdraw).answer(proto.AppendWithdrawn(nil, q.ID, key))
+		r.start(post("/renew", "key=k&token=7"))(503, "no leader")
+		if took := time.Since(began); (took - leaderTimeout).Abs() > leaderCheckInterval {
+			r.t.Errorf("both calls failed after %v", took)
+		}
+		r.state.Store(&State{Extended: true, Ready: true})
+		want = r.start(post("/acquire", "key=k"))
+		r.next(edge.AcquireExtended).grant()
+		want(200, "")
+	})
+}
+
+func TestStopEndsOnlyWaitingCalls(t *testing.T) {
+	withRig(t, func(r *rig) {
+		waiting := r.start(post("/acquire", "key=k&wait=1h"))
+		r.next(edge.AcquireExtended)
+		trying := r.start(post("/acquire", "key=k"))
+		q := r.next(edge.AcquireExtended)
+		go r.Stop()
+		waiting(503, "stopping")
+		w := r.next(edge.Withdraw)
+		w.answer(proto.AppendWithdrawn(proto.AppendTimedOut(nil, w.ID, key), w.ID, key))
+		r.start(post("/acquire", "key=k"))(503, "stopping")
+		q.grant()
+		trying(200, "")
+	})
+}
+
+func TestNothingIsSentBeforeRules3(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.state.Store(&State{Ready: true, Extended: false})
+		r.start(post("/acquire", "key=k"))(503, "ticket upgrade")
+		if r.upstream.client != nil {
+			r.t.Error("the gateway has started its client")
+		}
+	})
+}
+
+// A call without a key gets 400 only if it has passed authentication.
+func TestWhoMayCall(t *testing.T) {
+	withRig(t, func(r *rig) {
+		check := func(status int, headers ...string) {
+			r.t.Helper()
+			for _, rt := range routes {
+				r.start(post("/"+rt.name, "", headers...))(status, "")
+			}
+		}
+		const secret = "Authorization: bearer right"
+		foreign := []string{"Origin: http://other.example", "Origin: http://localhost:8000", "Origin: null", "Host: other.example"}
+		check(400, "Origin: http://localhost")
+		for _, header := range foreign {
+			check(403, header)
+			check(403, header, secret)
+		}
+		r.requireSecret("right")
+		for _, header := range foreign {
+			check(400, header, secret)
+		}
+		check(401)
+		check(401, "Authorization: Bearer wrong")
+		check(401, "Authorization: Basic right")
+		remote := post("/acquire", "", secret)
+		remote.RemoteAddr = "192.0.2.1:4000"
+		r.start(remote)(403, "--listen-https")
+	})
+}

@@ -1,0 +1,168 @@
+// Package gateway serves /acquire, /renew and /release over HTTP.
+// docs/HTTP.md describes the calls.
+//
+// A Gateway is a client of its own cluster. One client.Client carries all calls, so
+// finding the leader, repeating and withdrawing work exactly as for Go programs.
+package gateway
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+	"golang.org/x/time/rate"
+
+	"ticketing/client"
+	"ticketing/internal/api"
+	"ticketing/internal/caller"
+	"ticketing/internal/credentials"
+	"ticketing/proto"
+	"ticketing/server/internal/admin"
+)
+
+// Node is the server that a Gateway runs in. Its methods are called concurrently.
+type Node interface {
+	admin.Descriptors
+	// State fails while the node is starting.
+	State(ctx context.Context) (State, error)
+	// Dial connects to the member with this index in Config.Members.
+	Dial(ctx context.Context, member int) (net.Conn, error)
+	// Locks reads this node's copy of the table.
+	Locks(ctx context.Context, q admin.Query) ([]api.Lock, error)
+}
+
+// State is what a Node knows of its cluster.
+type State struct {
+	Leader   string // one of Config.Members, if known
+	Ready    bool   // it leads, or follows a live leader
+	Extended bool   // the active rules have extended requests
+}
+
+// Config configures a Gateway.
+type Config struct {
+	Node Node
+	// Members are the client addresses, as redirects name them. They are never dialled.
+	Members []string
+	// LeaderTimeout is how long the node may be without a leader before calls fail.
+	LeaderTimeout time.Duration
+	Clients       *credentials.Clients
+	// Hosts are the server's names; see admin.CrossSiteReason.
+	Hosts      []string
+	MaxWaiting int
+	Log        *slog.Logger
+	Metrics    *metrics.Set
+}
+
+// Gateway turns HTTP calls into lock requests. It is safe for concurrent use.
+type Gateway struct {
+	cfg         Config
+	upstream    *upstream
+	waiting     atomic.Int64
+	wrongSecret rate.Sometimes
+}
+
+// New returns a Gateway, which connects at its first call.
+func New(cfg Config) *Gateway {
+	g := &Gateway{cfg: cfg, upstream: newUpstream(&cfg), wrongSecret: rate.Sometimes{Interval: warningInterval}}
+	cfg.Metrics.NewGauge("ticketd_http_waiting_calls", func() float64 { return float64(g.waiting.Load()) })
+	return g
+}
+
+// Stop answers waiting and later calls with 503, and lets the others finish. Call it while
+// the node still serves, so that the waiters leave their queues. It takes at most a second.
+func (g *Gateway) Stop() { g.upstream.stop() }
+
+// route is one of the three calls. run sends the response unless it returns an error.
+type route struct {
+	name               string
+	required, optional []string
+	run                func(*call, context.Context) error
+}
+
+var routes = []route{
+	{"acquire", []string{"key"}, []string{"wait", "lease", "limit", "shared", "note"}, (*call).acquire},
+	{"renew", []string{"key", "token"}, []string{"lease"}, (*call).renew},
+	{"release", []string{"key", "token"}, nil, (*call).release},
+}
+
+// Register adds the calls to mux. Their server must be an admin.Server.
+func (g *Gateway) Register(mux *http.ServeMux) {
+	for _, rt := range routes {
+		mux.HandleFunc("/"+rt.name, func(w http.ResponseWriter, r *http.Request) {
+			c := &call{g: g, route: &rt, w: w, r: r}
+			defer c.finish()
+			if err := c.serve(); err != nil {
+				c.fail(err)
+			}
+		})
+	}
+}
+
+//go:embed openapi.json
+var openAPI []byte
+
+// ServeOpenAPI serves the description of the calls.
+func ServeOpenAPI(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(openAPI) // the caller may have disconnected
+}
+
+// call is one HTTP request.
+type call struct {
+	g     *Gateway
+	route *route
+	w     http.ResponseWriter
+	r     *http.Request
+
+	params
+	session *credentials.Session
+	client  *client.Client
+
+	afterResponse []func() // run last to first
+}
+
+func (c *call) finish() {
+	for _, f := range slices.Backward(c.afterResponse) {
+		f()
+	}
+}
+
+func (c *call) serve() error {
+	// Also after a rejection, the server reads the rest of the body under this deadline.
+	conn := http.NewResponseController(c.w)
+	_ = conn.SetReadDeadline(time.Now().Add(transferTimeout))
+	if err := c.admit(); err != nil {
+		return err
+	}
+	_ = conn.SetReadDeadline(time.Time{})
+	ctx := caller.With(c.r.Context(), &proto.Caller{Address: c.r.RemoteAddr, SecretName: c.session.Name()})
+	return c.g.upstream.do(ctx, c.wait > 0, func(ctx context.Context, lockClient *client.Client) error {
+		c.client = lockClient
+		return c.route.run(c, ctx)
+	})
+}
+
+// admit checks the request and reads its parameters.
+func (c *call) admit() (err error) {
+	if c.r.Method != http.MethodPost {
+		return methodNotAllowed.errorf("use POST")
+	}
+	if err := c.authenticate(); err != nil {
+		return err
+	}
+	if c.params, err = c.route.parse(c.r); err != nil {
+		return err
+	}
+	return c.checkRight()
+}
+
+func (c *call) count(status int) {
+	c.g.cfg.Metrics.GetOrCreateCounter(fmt.Sprintf(`ticketd_http_calls_total{call=%q,code="%d"}`, c.route.name, status)).Inc()
+}

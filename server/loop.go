@@ -1,0 +1,77 @@
+package server
+
+import (
+	"github.com/VictoriaMetrics/metrics"
+
+	"ticketing/internal/memberlist"
+	"ticketing/lock"
+	"ticketing/loop"
+	"ticketing/loop/transport"
+	"ticketing/proto/peer"
+	"ticketing/proto/wire3"
+)
+
+// loopConfig configures the event loops and the ports for clients and members.
+func (c *Config) loopConfig(r *replica, set *metrics.Set) loop.Config {
+	cfg := loop.Config{
+		Sequencer:   r.node,
+		WriteOnLoop: c.Member == nil,
+		Listen:      c.Addresses.Listen,
+		ListenTLS:   c.Addresses.TLS,
+		Wire3:       c.wire3Config(),
+		Transport:   c.transportConfig(),
+		Auth:        loopAuth(c.Credentials.Clients),
+		MaxConns:    c.MaxConns,
+		IOLoops:     c.IOLoops,
+		Limits:      loop.DefaultLimits(),
+		Log:         c.Log.Logger,
+		Metrics:     set,
+		Clock:       c.Clock,
+	}
+	if c.Addresses.TLS != "" || c.Addresses.Wire3TLS != "" { // else a certificate is for HTTPS alone
+		cfg.TLS = configOf(c.Credentials.TLS)
+	}
+	if r.store != nil {
+		cfg.Store = r.store
+	}
+	return cfg
+}
+
+// wire3Config configures the listeners for wire 3; nil if there are none.
+func (c *Config) wire3Config() *loop.Wire3 {
+	if c.Addresses.Wire3 == "" && c.Addresses.Wire3TLS == "" {
+		return nil
+	}
+	w := &loop.Wire3{
+		Listen:      c.Addresses.Wire3,
+		ListenTLS:   c.Addresses.Wire3TLS,
+		Mode:        wire3.Single,
+		Slot:        wire3.NoSlot,
+		Fingerprint: memberlist.Fingerprint(c.Member),
+	}
+	if c.Member != nil {
+		w.Mode, w.Slot = wire3.Cluster, uint8(c.Member.Self-1)
+	}
+	return w
+}
+
+// transportConfig is how the members reach each other; nil for a standalone server.
+func (c *Config) transportConfig() *transport.Config {
+	m := c.Member
+	if m == nil {
+		return nil
+	}
+	return &transport.Config{
+		Self: func() peer.Identity {
+			return peer.Identity{
+				Cluster: m.Cluster, Node: m.Self, Store: m.Store, Config: m.Hash(), Secrets: c.Credentials.ClusterSecrets.Get(),
+				Program: peer.Program{Rules: lock.Version, Stay: c.StayOnVersion},
+			}
+		},
+		TLS:     configOf(c.Credentials.PeerTLS),
+		Listen:  c.Addresses.Peer,
+		Members: m.Peers(),
+
+		ElectionTimeout: c.ElectionTimeout,
+	}
+}

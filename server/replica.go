@@ -1,0 +1,150 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"ticketing/consensus"
+	"ticketing/internal/memberlist"
+	"ticketing/lock"
+	"ticketing/node"
+	"ticketing/node/exchange"
+	"ticketing/server/internal/backend"
+	"ticketing/storage"
+)
+
+// snapshotBytes is the least log growth between snapshots. It keeps the store small
+// and the replay at startup short.
+const snapshotBytes = 16 << 20
+
+// snapshotPause between chunks of 256 KiB limits a snapshot to about 10 MB/s, and
+// with it the flushes and compactions that follow.
+const snapshotPause = 25 * time.Millisecond
+
+// replica is a node with the store under it.
+type replica struct {
+	node  *node.Node
+	store *storage.Store // nil with Config.Memory
+
+	health     *backend.StoreHealth // nil with Config.Memory
+	stopProbes context.CancelFunc
+}
+
+// openReplica opens the store and recovers the node from it.
+func openReplica(c *Config) (*replica, error) {
+	r := new(replica)
+	var recovered consensus.Recovered
+	var chunks [][]byte
+	if !c.Memory {
+		var err error
+		r.store, recovered, chunks, err = storage.Open(c.DataDir, storage.Options{
+			Identity: c.identity(),
+			Create:   c.Member == nil && !c.RequireStore,
+			Logger:   c.Log.Logger,
+			OnFatal:  c.storeFailed,
+			FS:       c.FS,
+		})
+		if err != nil {
+			return nil, err
+		}
+		r.health = backend.NewStoreHealth(r.store, c.ElectionTimeout)
+		var probing context.Context
+		probing, r.stopProbes = context.WithCancel(context.Background())
+		go r.health.Probe(probing)
+	}
+	cfg, err := c.nodeConfig(recovered, chunks)
+	cfg.StoreCondition = r.health.Condition
+	if err == nil && recovered.Membership != nil {
+		_, err = memberlist.DecodeRecord(recovered.Membership)
+	}
+	if err == nil {
+		r.node, err = node.New(cfg, recovered, chunks, c.Clock())
+	}
+	if err != nil {
+		return nil, errors.Join(err, r.close())
+	}
+	return r, nil
+}
+
+// identity returns the identity that the store must have.
+func (c *Config) identity() storage.Identity {
+	if c.Member == nil {
+		return storage.Identity{Mode: storage.ModeSingle}
+	}
+	return storage.Identity{Mode: storage.ModeCluster, Cluster: c.Member.Cluster}
+}
+
+// storeFailed calls Exit, unless the store is lost. Then the server stays up, with its writes
+// blocked: its supervisor would restart it, and a standalone server would then create a store
+// with every lock free.
+func (c *Config) storeFailed(err error) {
+	switch {
+	case errors.Is(err, storage.ErrLost):
+		c.Log.Error("the store is lost; this server acknowledges nothing more", "error", err)
+	case c.Exit == nil:
+		c.Log.Error("storage failure; this server acknowledges nothing more", "error", err)
+	default:
+		c.Log.Error("storage failure; exiting (acknowledged data is safe)", "error", err)
+		c.Exit()
+	}
+}
+
+func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (node.Config, error) {
+	tokenSeed, err := c.tokenSeed(recovered, chunks, c.Log.Logger)
+	if err != nil {
+		return node.Config{}, err
+	}
+	cfg := node.Config{
+		Consensus: c.consensusConfig(),
+		Settings: lock.Settings{
+			Version:             lock.Version,
+			MaxKeys:             c.MaxKeys,
+			MaxWaiters:          c.MaxWaiters,
+			MaxWaitersPerKey:    c.MaxWaitersPerKey,
+			WaitZeroBlocks:      c.WaitZeroBlocks,
+			ReleaseOnDisconnect: c.ReleaseOnDisconnect,
+			TakeOverExpired:     c.Member == nil,
+			TokenSeed:           tokenSeed,
+		},
+		Upgrade:     node.UpgradeConfig{From: lock.BaseVersion, Delay: consensus.MonotonicTime(c.UpgradeDelay), Stay: c.StayOnVersion},
+		MaxInflight: int(c.MaxInflight),
+		WallClock:   func() int64 { return time.Now().UnixNano() },
+	}
+	if c.Member != nil {
+		for _, m := range c.Member.Members {
+			cfg.Addresses = append(cfg.Addresses, exchange.Address{Plain: m.Client, TLS: m.TLS})
+		}
+		cfg.PingInterval = cfg.Consensus.ElectionTimeout
+	}
+	if !c.Memory {
+		cfg.Consensus.SnapshotBytes = snapshotBytes
+		cfg.Consensus.SnapshotPause = consensus.MonotonicTime(snapshotPause)
+	}
+	return cfg, nil
+}
+
+func (c *Config) consensusConfig() consensus.Config {
+	m := c.Member
+	if m == nil {
+		return consensus.Config{Node: 1, Members: 1}
+	}
+	return consensus.Config{
+		Node:            m.Self,
+		Members:         len(m.Members),
+		Store:           m.Store,
+		Join:            m.Join,
+		Heartbeat:       consensus.MonotonicTime(c.Heartbeat),
+		ElectionTimeout: consensus.MonotonicTime(c.ElectionTimeout),
+		Seed:            rand.Uint64(),
+	}
+}
+
+func (r *replica) close() error {
+	if r.store == nil {
+		return nil
+	}
+	r.stopProbes()
+	return r.store.Close()
+}

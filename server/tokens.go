@@ -1,0 +1,71 @@
+package server
+
+import (
+	"errors"
+	"log/slog"
+	"time"
+
+	"ticketing/consensus"
+)
+
+// tokenSeed returns the seed that this node logs whenever it begins to lead.
+func (c *Config) tokenSeed(recovered consensus.Recovered, chunks [][]byte, log *slog.Logger) (uint64, error) {
+	floor, err := c.usableFloor(recovered, chunks, log)
+	if err != nil {
+		return 0, err
+	}
+	var seed uint64
+	if clock := (tokenClock{time.Now(), c.Built}); isEmpty(recovered) {
+		seed, err = clock.seedForNewStore()
+	} else if c.Member == nil {
+		seed = clock.seedForRestart(log)
+	}
+	return max(seed, floor), err
+}
+
+func isEmpty(store consensus.Recovered) bool { return store.Snapshot == nil && len(store.Entries) == 0 }
+
+// tokenClock derives token seeds from the wall clock, so that tokens keep increasing when
+// a store is lost or an old copy of it is restored.
+type tokenClock struct {
+	now, built time.Time
+}
+
+// trustedYears is how long after the build a clock is believed. Tokens never come down
+// again, so one start with a wild clock would put them out of reach of the right one.
+const trustedYears = 10
+
+// tokensPerMicrosecond is how fast the seed rises. Tokens keep increasing over the loss of
+// a store as long as grants were slower than that on average, and one server can make
+// more than one grant a microsecond. Seeds stay below 2^53, up to which a JavaScript
+// number is exact, until June 2055.
+const tokensPerMicrosecond = 8
+
+// fasterSince is when the seed began to rise at that rate. Until then it is the clock in
+// microseconds, which is what releases 1.0.0 and 1.1.0 use, so it is never below their
+// seed. Never move this date forward: that would lower the seed.
+var fasterSince = time.Date(2026, time.December, 1, 0, 0, 0, 0, time.UTC)
+
+func (c tokenClock) seed() uint64 {
+	micros := c.now.UnixMicro()
+	return uint64(micros + (tokensPerMicrosecond-1)*max(0, micros-fasterSince.UnixMicro()))
+}
+
+// seedForNewStore returns what the first token is above.
+func (c tokenClock) seedForNewStore() (uint64, error) {
+	if c.now.Before(c.built) {
+		return 0, errors.New("system clock is before the build date of this binary; " +
+			"new tokens could repeat old ones. Set the clock and restart")
+	}
+	return c.seed(), nil
+}
+
+// seedForRestart returns what a standalone server raises its token counter to.
+func (c tokenClock) seedForRestart(log *slog.Logger) uint64 {
+	if c.now.Before(c.built) || c.now.After(c.built.AddDate(trustedYears, 0, 0)) {
+		log.Warn("system clock is implausible, so tokens are not raised to it; if this store is a restored copy, "+
+			"tokens may repeat. Set the clock or --token-floor and restart", "clock", c.now.UTC(), "built", c.built.UTC())
+		return 0
+	}
+	return c.seed()
+}

@@ -1,0 +1,110 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"ticketing/server/internal/admin"
+	"ticketing/server/internal/backend"
+	"ticketing/server/internal/gateway"
+)
+
+// httpsConnsReserved connections to --listen-https need no borrowed file descriptor.
+const httpsConnsReserved = 32
+
+// HTTP calls sit out this much time without a leader, whichever is longer.
+const (
+	leaderTimeoutMin       = 3 * time.Second
+	leaderTimeoutElections = 6
+)
+
+// web holds the servers of --http and --listen-https.
+type web struct {
+	cfg     *Config
+	backend *backend.Backend
+	metrics *metrics.Set
+	gateway *gateway.Gateway
+
+	servers             []*http.Server
+	serving             sync.WaitGroup // the servers' accept loops, which close the listeners
+	httpAddr, httpsAddr net.Addr       // nil if disabled
+}
+
+func newWeb(c *Config, b *backend.Backend, set *metrics.Set) *web {
+	members := []string{c.Addresses.Listen}
+	if c.Member != nil {
+		members = nil
+		for _, m := range c.Member.Members {
+			members = append(members, m.Client)
+		}
+	}
+	return &web{cfg: c, backend: b, metrics: set, gateway: gateway.New(gateway.Config{
+		Node: b, Members: members, LeaderTimeout: max(leaderTimeoutMin, leaderTimeoutElections*c.ElectionTimeout),
+		Clients: c.Credentials.Clients, Hosts: append(c.httpHosts(), c.Addresses.HTTPS), MaxWaiting: int(c.MaxHTTPWaiters),
+		Log: c.Log.Logger, Metrics: set,
+	})}
+}
+
+// listen opens the ports. Call close even if it fails.
+func (w *web) listen() error {
+	c, log := w.cfg, w.cfg.Log.Logger
+	if c.Addresses.HTTP != "" {
+		ln, err := net.Listen("tcp", c.Addresses.HTTP)
+		if err != nil {
+			return portError(fmt.Errorf("the HTTP port: %w", err))
+		}
+		mux := http.NewServeMux()
+		mux.HandleFunc("GET /openapi.json", gateway.ServeOpenAPI)
+		mux.Handle("/", admin.Handler(admin.Config{
+			Source: w.backend.Source(), Secrets: c.Credentials.AdminSecrets.Get, Refused: logWrongAdminSecret(w.metrics, log),
+			Clients: c.Credentials.Clients, Hosts: c.httpHosts(), Profiling: c.Pprof,
+		}))
+		w.httpAddr = ln.Addr()
+		w.serve(admin.WrongPortListener(ln, w.backend, httpPortLine, logMisdirectedClient(c.Addresses.Listen, log)), mux)
+	}
+	if c.Addresses.HTTPS != "" {
+		ln, err := net.Listen("tcp", c.Addresses.HTTPS)
+		if err != nil {
+			return portError(fmt.Errorf("the HTTPS port: %w", err))
+		}
+		// This offers no HTTP/2, so the limit on connections also bounds the calls.
+		cfg := &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return c.Credentials.TLS.Get().Config, nil }}
+		w.httpsAddr = ln.Addr()
+		w.serve(tls.NewListener(admin.BoundedListener(ln, httpsConnsReserved, w.backend), cfg), http.NewServeMux())
+	}
+	return nil
+}
+
+// serve adds the lock calls to mux, and serves it in the background.
+func (w *web) serve(ln net.Listener, mux *http.ServeMux) {
+	w.gateway.Register(mux)
+	server := admin.Server(mux)
+	server.ErrorLog = slog.NewLogLogger(w.cfg.Log.Handler(), slog.LevelDebug)
+	w.servers = append(w.servers, server)
+	w.serving.Go(func() {
+		if err := server.Serve(ln); !errors.Is(err, http.ErrServerClosed) {
+			w.cfg.Log.Error("HTTP server failed; lock service continues", "error", err)
+		}
+	})
+}
+
+// close gives in-flight requests a moment to finish. Call it before closing the store.
+func (w *web) close() {
+	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
+	defer cancel()
+	for _, server := range w.servers {
+		if server.Shutdown(ctx) != nil {
+			_ = server.Close()
+		}
+	}
+	w.serving.Wait()
+}

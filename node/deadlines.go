@@ -21,7 +21,7 @@ func (n *Node) logTime() lock.Time { return lock.Time(n.core.LogTime(n.now)) }
 // acquire. A draining node leaves all to the next leader, or it might never finish.
 func (n *Node) collectExpires() (count int) {
 	n.expiry.commands = n.expiry.commands[:0]
-	if n.drain.started || !n.expiry.throttle.may(n.now) {
+	if n.drain.begun() || !n.expiry.throttle.may(n.now) {
 		return 0
 	}
 	now := n.logTime()
@@ -53,7 +53,7 @@ func (n *Node) sweepIsDue() bool {
 // sharers to be granted, or if nothing has been logged for idleInterval while a lease or wait
 // runs. A draining node leaves all of that to the next leader.
 func (n *Node) timeIsDue() bool {
-	if n.drain.started {
+	if n.drain.begun() {
 		return false
 	}
 	if at, ok := n.table.NextWait(); ok && at <= n.logTime() && !n.inFlight() {
@@ -101,7 +101,7 @@ func (n *Node) wake() consensus.MonotonicTime {
 	if n.pending.queuedBytes() > 0 {
 		earlier(n.now)
 	}
-	if n.drain.started {
+	if n.drain.begun() {
 		return at
 	}
 	if t, ok := n.table.NextWait(); ok && !n.inFlight() {

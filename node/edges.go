@@ -65,7 +65,7 @@ func (n *Node) AddEdge() int {
 func (n *Node) Submit(edge int, s *exchange.Submission) {
 	rest := s.Commands
 	for _, b := range s.Batches {
-		if b.Ballot == n.lead.ballot && !n.drain.finished {
+		if b.Ballot == n.lead.ballot && !n.drain.finished() {
 			n.pending.add(rest[:b.Bytes])
 		} else {
 			n.failRequests(rest[:b.Bytes], exchange.NoEffect)
@@ -106,9 +106,9 @@ func (n *Node) publish(out *Output) {
 func (n *Node) view() exchange.View {
 	v := exchange.View{
 		Ballot:      n.lead.ballot,
-		Settling:    len(n.lead.former) > 0 || n.drain.handsOver && !n.drain.finished,
+		Settling:    len(n.lead.former) > 0 || n.drain.handingOver(),
 		Oldest:      n.lead.oldestBallot(),
-		Draining:    n.drain.started,
+		Draining:    n.drain.begun(),
 		Full:        n.pending.queuedBytes() >= pendingBytesMax,
 		Extended:    n.extended(),
 		Self:        n.cfg.Consensus.Node,

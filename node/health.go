@@ -95,7 +95,7 @@ func (n *Node) ownCondition() Condition {
 		}
 	}
 	switch st := n.core.State(); {
-	case n.drain.started:
+	case n.drain.begun():
 		return Stopping
 	case st.Role == consensus.RoleLearner:
 		return Learner

@@ -104,7 +104,7 @@ func (n *Node) isolated() bool {
 // slot of the entry. An error says why that can't be done, or not now. Without
 // force it also refuses what looks like a typo in id or store.
 func (n *Node) Replace(id consensus.NodeID, store consensus.StoreID, force bool) (consensus.Slot, error) {
-	if n.drain.finished {
+	if n.drain.finished() {
 		return 0, ErrNotServing
 	}
 	if err := n.core.CheckReplace(id, store); err != nil {

@@ -100,5 +100,5 @@ func (n *Node) ChunkRead(r consensus.ChunkRead, data []byte) { n.core.ChunkRead(
 // Serving reports whether requests are answered here: this node leads, its own
 // LeaderStart is applied, and it is not draining.
 func (n *Node) Serving() bool {
-	return !n.drain.started && n.core.Leading() && n.core.State().LeaderBallot == n.lead.ballot
+	return !n.drain.begun() && n.core.Leading() && n.core.State().LeaderBallot == n.lead.ballot
 }

@@ -94,7 +94,10 @@ func (t *Table) longestWait(key keyID) Time {
 
 func (t *Table) recordEnd(g *grant, keys []keyID, reason EndReason) {
 	p := t.profiles.At(g.profile)
-	end := End{Token: g.token(), Owner: g.owner, Identity: p.Identity, Reason: reason, Granted: g.granted, Deadline: g.deadline(), Ended: t.now}
+	end := End{
+		Token: g.token(), Owner: g.owner, Identity: p.Identity, Reason: reason,
+		Granted: g.granted, Deadline: g.deadline(), Ended: t.now,
+	}
 	if t.history.epoch != 0 {
 		end.UnixNanos = t.history.epoch + int64(t.now)
 	}

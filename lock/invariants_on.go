@@ -230,7 +230,9 @@ func (t *Table) checkKeys(c census) {
 	}
 	assert(len(c.keys) == t.keys.Len() && details == t.keys.details.Len(), "no unused key or details are left", uint64(t.keys.Len()))
 	assert(holds == t.Keys() && reserved == t.Reserved() && claims == t.waiters.claims.Len(), "the counts are right", uint64(holds))
-	checkDeadlines(&t.keys.contended, contended, func(id keyDetailsID) container.Timer[keyDetailsID] { return t.keys.details.At(id).queue.expiry })
+	checkDeadlines(&t.keys.contended, contended, func(id keyDetailsID) container.Timer[keyDetailsID] {
+		return t.keys.details.At(id).queue.expiry
+	})
 }
 
 func (t *Table) checkKeyDetails(key keyID, k keyCensus) {

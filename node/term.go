@@ -13,22 +13,23 @@ import (
 //
 // When a leader is deposed, some of its clients' requests are in log entries that it has not
 // applied yet, and others wait for a key. Each needs exactly one answer. "Unknown" would always
-// be true, but leaves a client wondering whether it holds a lock. So the node keeps a term for
-// the ballot that it has lost, and goes on applying the log as a follower. One of three things
+// be true, but leaves a client wondering whether it holds a lock. So the node keeps the record of
+// its time as leader, a term, and goes on applying the log as a follower. One of three things
 // then happens to each request:
 //
 //  1. An entry of the term is applied, and the table decides the request. The client gets that
 //     outcome, if it is still safe to report (see below).
 //  2. The first entry of a later leader is applied. No entry of the term can take effect after
 //     that, and its waiters leave their queues. The answer is NoEffect: it is safe to ask again.
-//  3. Neither happens within lateAnswerMax, or the node stops, or it receives a snapshot, which
-//     does not show which entries it covers. The answer is Unknown.
+//  3. Neither happens within a second (lateAnswerMax), or the node stops, or it receives a
+//     snapshot, which does not show which entries it covers. The answer is Unknown.
 //
 // An outcome may be stale by the time this node sees it. The process may have been frozen, with
 // votes and heartbeats waiting in its sockets, while a new leader ended the lease and granted
 // the key again. To report the old grant would make two clients believe that they hold the key.
 // So outcomes are withheld unless a majority has lately confirmed this node as the leader. If it
-// turns out to lead still, they all go out. If it is deposed, an outcome becomes Unknown unless:
+// turns out to lead still, they all go out. If it is deposed, an outcome is reported only if all
+// of these are true, and becomes Unknown otherwise:
 //
 //   - its entry was proposed at most lateAnswerMax ago, by a clock that counts pauses;
 //   - for a grant or a renewal, the node has also applied all that the current leader has

@@ -74,9 +74,16 @@ func checkDocumentsInCode(t *tree) []string {
 
 // exists reports whether name is a file or a folder of the tree.
 func (t *tree) exists(name string) bool {
-	return slices.ContainsFunc(t.names(), func(file string) bool {
-		return file == name || strings.HasPrefix(file, strings.TrimSuffix(name, "/")+"/")
-	})
+	if _, isFile := t.files[name]; isFile {
+		return true
+	}
+	folder := strings.TrimSuffix(name, "/") + "/"
+	for file := range t.files {
+		if strings.HasPrefix(file, folder) {
+			return true
+		}
+	}
+	return false
 }
 
 // slugs are the anchors of a document's headings, as forges make them.

@@ -15,16 +15,24 @@ const module = "ticketing"
 type prohibition struct {
 	from, to []string
 	why      string
+	// directOnly allows the dependency through a package in between.
+	directOnly bool
 }
 
 // replica is the code that holds and replicates the locks.
 var replica = []string{"loop", "node", "lock", "consensus", "storage"}
 
 var prohibitions = []prohibition{
-	{[]string{"client", "cmd/ticket"}, replica, "a client would link the server"},
-	{replica, []string{"server", "client", "cmd"}, "the replica must not know what is built on it"},
-	{[]string{"cmd/ticketd", "cmd/ticket", "client"}, []string{"test", "jepsen", "benchmarks"}, "users would get test code"},
-	{[]string{"lock/lockmodel", "test/history"}, []string{"lock/internal", "node"}, "a check must not share the code that it checks"},
+	{from: []string{"client", "cmd/ticket"}, to: append([]string{"server", "net/http/pprof"}, replica...),
+		why: "a client would link the server"},
+	{from: []string{"cmd/ticketd"}, to: []string{"node", "server/internal"}, directOnly: true,
+		why: "ticketd is only the command line of package server"},
+	{from: replica, to: []string{"server", "client", "cmd"},
+		why: "the replica must not know what is built on it"},
+	{from: []string{"cmd/ticketd", "cmd/ticket", "client", "server"}, to: []string{"test", "jepsen", "benchmarks"},
+		why: "users would get test code"},
+	{from: []string{"lock/lockmodel", "test/history"}, to: []string{"lock/internal", "node"},
+		why: "a check must not share the code that it checks"},
 }
 
 // checkImports follows imports through the project's own packages, so that a
@@ -37,7 +45,7 @@ func checkImports(t *tree) []string {
 			if !withinAny(dir, p.from) {
 				continue
 			}
-			if chain := importChain(graph, dir, p.to, map[string]bool{}); chain != nil {
+			if chain := p.chain(graph, dir, map[string]bool{}); chain != nil {
 				findings = append(findings, at(dir, 1, "%s: %s", strings.Join(chain, " imports "), p.why))
 			}
 		}
@@ -60,17 +68,20 @@ func (t *tree) importGraph() map[string][]string {
 	return graph
 }
 
-// importChain returns a chain of imports from dir to one of targets, or nil.
-func importChain(graph map[string][]string, dir string, targets []string, seen map[string]bool) []string {
+// chain returns a chain of imports from dir to a prohibited package, or nil.
+func (p prohibition) chain(graph map[string][]string, dir string, seen map[string]bool) []string {
 	for _, name := range graph[dir] {
 		if seen[name] {
 			continue
 		}
 		seen[name] = true
-		if withinAny(name, targets) {
+		if withinAny(name, p.to) {
 			return []string{dir, name}
 		}
-		if rest := importChain(graph, name, targets, seen); rest != nil {
+		if p.directOnly {
+			continue
+		}
+		if rest := p.chain(graph, name, seen); rest != nil {
 			return append([]string{dir}, rest...)
 		}
 	}
@@ -85,11 +96,17 @@ func withinAny(name string, roots []string) bool {
 func TestImportRule(t *testing.T) {
 	wantFinding(t, checkImports, "client/x.go", "package client\nimport \"ticketing/loop/transport\"", "client imports loop/transport")
 	wantFinding(t, checkImports, "loop/x.go", "package loop\nimport \"ticketing/client\"", "loop imports client")
+	wantFinding(t, checkImports, "client/p/x.go", "package p\nimport \"ticketing/server\"", "client/p imports server")
+	wantFinding(t, checkImports, "cmd/ticket/x.go", "package main\nimport _ \"net/http/pprof\"", "cmd/ticket imports net/http/pprof")
+	wantFinding(t, checkImports, "cmd/ticketd/x.go", "package main\nimport \"ticketing/node/edge\"", "cmd/ticketd imports node/edge")
+	wantFinding(t, checkImports, "cmd/ticketd/x.go", "package main\nimport \"ticketing/server/internal/admin\"", "server/internal/admin")
 	wantNoFinding(t, checkImports, "client/x_test.go", "package client\nimport \"ticketing/loop\"")
 	wantNoFinding(t, checkImports, "cmd/ticketsim/x.go", "package main\nimport \"ticketing/node\"")
 	indirect := fakeTree(map[string]string{
-		"client/x.go":     "package client\nimport \"ticketing/internal/p\"",
-		"internal/p/x.go": "package p\nimport \"ticketing/storage\"",
+		"client/x.go":      "package client\nimport \"ticketing/internal/p\"",
+		"internal/p/x.go":  "package p\nimport \"ticketing/storage\"",
+		"cmd/ticketd/x.go": "package main\nimport \"ticketing/server\"",
+		"server/x.go":      "package server\nimport \"ticketing/node\"",
 	})
 	if got := checkImports(indirect); len(got) != 1 || !strings.Contains(got[0], "client imports internal/p imports storage") {
 		t.Errorf("want one finding with the chain of imports, got %q", got)

@@ -133,7 +133,7 @@ bench-guard: build ## check for a large slowdown relative to Redis, for cliffs w
 
 .PHONY: sim
 sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED (1)
-	$(TEST) ./test/sim -count=1 -run TestWhatOnceFailedPasses
+	$(TEST) ./test/sim -count=1 -run TestRegressionScenariosPass
 	bin/ticketsim --seed $(SIM_SEED) --seeds $(SEEDS)
 
 .PHONY: demo

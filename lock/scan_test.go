@@ -18,7 +18,7 @@ func listAll(table *Table) (all []LockInfo) {
 
 // Whatever ends between its steps, and even if a snapshot replaces the table, a scan lists
 // in order each hold that still exists when its turn comes.
-func TestAScanListsWhatStaysOnce(t *testing.T) {
+func TestScanListsEachLastingHoldOnce(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		table := New()
 		table.Start(0, roomy(true))

@@ -147,7 +147,7 @@ func randomSet(d dice, keys int) (set []string) {
 
 // Key sets leave nothing behind, however they end: release, expiry, timeout, disconnect,
 // takeover or a new leader.
-func TestNothingIsLeftOfSets(t *testing.T) {
+func TestKeySetsLeaveNoRecordsBehind(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWalk(rapidDice{t})
 		var ignored transcript

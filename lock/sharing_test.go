@@ -22,7 +22,7 @@ func holdersOf(table *Table, key string) int {
 	return h.Holders
 }
 
-func TestACrowdOfReadersIsGrantedOverSeveralEntries(t *testing.T) {
+func TestManyReadersAreGrantedOverSeveralEntries(t *testing.T) {
 	table := New()
 	table.Start(0, roomy(false))
 	a, b := []byte("a"), []byte("b")

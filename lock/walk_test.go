@@ -414,7 +414,7 @@ func (w *walk) manyKeys(t *testing.T, other *Table, entries int) {
 
 // The sum was computed by the table of release 1.0.0, from the same commands. It covers all
 // outcomes, digests and snapshots, so members that run that program agree with this one.
-func TestTheOldRulesAreThoseOfTheFirstRelease(t *testing.T) {
+func TestRules2BehaveAsInRelease100(t *testing.T) {
 	sum := sha256.New()
 	for seed := range uint64(100) {
 		w := &walk{dice: rand.New(rand.NewPCG(seed, 0)), table: New(), keys: 3 + int(seed%8), conns: 4}

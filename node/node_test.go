@@ -308,7 +308,7 @@ func TestDrainLeavesExpiriesAndTimeoutsToTheNextLeader(t *testing.T) {
 	r.expect(c, "T 4 l") // by the entry that logs the drain
 }
 
-func TestNoAnswerWithoutTheLead(t *testing.T) {
+func TestNodeThatDoesNotLeadDecidesNothing(t *testing.T) {
 	cfg := Config{
 		Consensus:   consensus.Config{Node: 1, Members: 3, Heartbeat: second / 10, ElectionTimeout: second / 2},
 		Settings:    lock.Settings{Version: 1, MaxKeys: 1, MaxWaiters: 1, MaxWaitersPerKey: 1},

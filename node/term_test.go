@@ -152,7 +152,7 @@ func TestGrantThatHasEndedIsNotReported(t *testing.T) {
 }
 
 // A third leader may have chosen them in front of a first entry stamped without them.
-func TestLeasesAreReportedOnlyOnTheWordOfTheDirectSuccessor(t *testing.T) {
+func TestDeposedLeaderReportsLeasesOnlyUnderItsDirectSuccessor(t *testing.T) {
 	s := newSuccession(t)
 	s.deafen()
 	s.acquireFreeKeys()
@@ -211,7 +211,7 @@ func TestOutcomesCoveredByASnapshotAreUnknown(t *testing.T) {
 	s.expect("E no_leader", "I 2, I 3")
 }
 
-func TestReelectedLeaderRedirectsToItselfAndIgnoresWhatCrosses(t *testing.T) {
+func TestReelectedLeaderIgnoresRequestsThatCrossItsRedirect(t *testing.T) {
 	s := newSuccession(t)
 	s.joinQueue()
 	s.reelect()
@@ -292,14 +292,14 @@ func (r *replica) expectPositionsKept(settle func()) {
 	r.expect(c, "A 1002 11 held, A 1003 12 held, A 1004 13 held")
 }
 
-func TestPlacesOutliveAHandOver(t *testing.T) {
+func TestPositionsSurviveAHandOver(t *testing.T) {
 	s := newSuccession(t)
 	s.wait(consensus.MonotonicTime(lock.GracePeriod)) // that of the first entry
 	s.old.queueAndDrain()
 	s.leader(s.old).expectPositionsKept(func() { s.wait(0) })
 }
 
-func TestPlacesOutliveAStandaloneRestart(t *testing.T) {
+func TestPositionsSurviveAStandaloneRestart(t *testing.T) {
 	r := newReplica(t)
 	r.acquire(r.open(edge.V2{}), "held", 0, 600, 1)
 	r.pass(consensus.MonotonicTime(lock.GracePeriod))
@@ -309,7 +309,7 @@ func TestPlacesOutliveAStandaloneRestart(t *testing.T) {
 	r.expectPositionsKept(r.settle)
 }
 
-func TestIdleServerGivesUpPlacesInSlices(t *testing.T) {
+func TestIdleServerGivesUpPositionsInSlices(t *testing.T) {
 	const waiters = 2*lock.TimeoutsPerEntry + 1
 	r := newReplica(t, func(c *Config) {
 		c.MaxInflight, c.Settings.MaxWaiters, c.Settings.MaxWaitersPerKey = waiters+1, waiters, waiters

@@ -104,7 +104,7 @@ func TestAChangeOfLeaderNeitherSwitchesNorRestartsTheCountdown(t *testing.T) {
 	}
 }
 
-func TestWhatHoldsUpTheSwitch(t *testing.T) {
+func TestUpgradeWaitsForSilentOldOrObjectingMembers(t *testing.T) {
 	for _, c := range []struct {
 		waitingFor string
 		cause      func(tr *trio, leader, follower *replica)

@@ -88,7 +88,7 @@ func TestWire2AndWire3ShareTheQueues(t *testing.T) {
 }
 
 // A third-party client gives up at the very end of its wait.
-func TestVersion3WaitEnds100msEarly(t *testing.T) {
+func TestWire3WaitEnds100msEarly(t *testing.T) {
 	r := newReplica(t)
 	holder, c := r.open(edge.V2{}), r.open(edge.V3{})
 	r.acquire(holder, "k", 0, 600, 1)
@@ -106,7 +106,7 @@ func TestVersion3WaitEnds100msEarly(t *testing.T) {
 	r.expect(c, "T 2")
 }
 
-func TestVersion3WaitZeroIsOneTryWhateverTheSettings(t *testing.T) {
+func TestWire3WaitZeroIsOneTryWhateverTheSettings(t *testing.T) {
 	r := newReplica(t, func(c *Config) { c.Settings.WaitZeroBlocks = true })
 	two, three := r.open(edge.V2{}), r.open(edge.V3{})
 	r.acquire(two, "k", 0, 60, 1)

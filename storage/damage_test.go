@@ -250,7 +250,7 @@ func (img image) inLast(name string, from, to int) bool {
 	return name == img.newest && from < img.to && to > img.from
 }
 
-func TestOneDamagedByteIsRefusedOrHasNoMeaning(t *testing.T) {
+func TestDamagedByteIsRefusedOrHarmless(t *testing.T) {
 	img := makeImage(t, 300)
 	rng := rand.New(rand.NewPCG(storagetest.Seed(t, 1), 1))
 	for _, name := range slices.Sorted(maps.Keys(img.files)) {

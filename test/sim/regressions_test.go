@@ -21,7 +21,7 @@ var regressions = []struct {
 	{"hello-not-repeated", checkMembers, 2, leaderIsReverted},
 }
 
-func TestWhatOnceFailedPasses(t *testing.T) {
+func TestRegressionScenariosPass(t *testing.T) {
 	for _, r := range regressions {
 		for seed := range r.seeds {
 			if f := r.run(seed); f != nil {

@@ -9,11 +9,13 @@ import (
 	"testing"
 
 	"ticketing/client"
+	"ticketing/server/servertest"
 )
 
 func TestCandidatesLeadInTurn(t *testing.T) {
 	t.Parallel()
-	c := dial(t, servers(), client.WithHTTP([]string{server.running().HTTP}, nil))
+	s := servertest.Start(t)
+	c := dial(t, s.Addrs(), client.WithHTTP(s.HTTPAddrs(), nil))
 	names := []string{"first", "second", "third"}
 	elected, resign, ended := make(chan uint64, 1), make(chan error), make(chan error)
 	for i, name := range names {
@@ -24,7 +26,7 @@ func TestCandidatesLeadInTurn(t *testing.T) {
 			}, client.WithNote(name))
 		}()
 		await(t, func() bool { return len(elected) == 1 })
-		awaitWaiters(t, "role", i)
+		awaitWaiters(t, s, "role", i)
 	}
 	for _, name := range names {
 		token := <-elected

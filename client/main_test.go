@@ -9,18 +9,20 @@ import (
 
 	"go.uber.org/goleak"
 
+	"ticketing/internal/credentials"
 	"ticketing/internal/credentials/certtest"
-	"ticketing/test/cluster"
+	"ticketing/server"
 )
 
 func TestMain(m *testing.M) { os.Exit(testsAndLeaks(m)) }
 
 // testsAndLeaks also fails if the tests leak a goroutine.
 func testsAndLeaks(m *testing.M) int {
+	atImport := goleak.IgnoreCurrent() // see the comment of package servertest
 	code := m.Run()
-	err := server.end()
+	err := common.end()
 	if err == nil {
-		err = goleak.Find()
+		err = goleak.Find(atImport)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -29,20 +31,22 @@ func testsAndLeaks(m *testing.M) int {
 	return code
 }
 
-// server is a real ticketd, built and started on first use.
-var server realServer
+// common is a real server in this process, started on first use. It is for what servertest
+// does not offer: TLS, wire 3, and examples, which have no testing.TB.
+var common realServer
 
 type realServer struct {
-	start sync.Once
-	dir   string
-	*cluster.Server
+	start  sync.Once
+	dir    string
+	server *server.Server
+	server.Addresses
 	err error
 	// trust is what a client of its TLS side needs.
 	trust *tls.Config
 }
 
 // servers are the addresses of a real server, such as 127.0.0.1:5225.
-func servers() []string { return []string{server.running().Addr} }
+func servers() []string { return []string{common.running().Listen} }
 
 // running returns the server when it is ready.
 func (s *realServer) running() *realServer {
@@ -57,26 +61,30 @@ func (s *realServer) begin() (err error) {
 	if s.dir, err = os.MkdirTemp("", "client-test-"); err != nil {
 		return err
 	}
-	program, err := cluster.Compile("ticketing/cmd/ticketd")
-	if err != nil {
-		return err
-	}
 	authority := certtest.NewAuthority()
+	s.trust = &tls.Config{RootCAs: authority.Pool()}
 	cert, key, _, err := authority.Files(s.dir, certtest.Options{})
 	if err != nil {
 		return err
 	}
-	s.trust = &tls.Config{RootCAs: authority.Pool()}
-	args := []string{"--memory", "--listen-tls=127.0.0.1:0", "--tls-cert=" + cert, "--tls-key=" + key,
-		"--listen3=127.0.0.1:0", "--listen3-tls=127.0.0.1:0"}
-	s.Server, err = cluster.Launch(cluster.Command{Program: program, Args: args}.Standalone())
-	return err
+	const anyPort = "127.0.0.1:0"
+	cfg := server.DefaultConfig()
+	cfg.Memory = true
+	cfg.Addresses = server.Addresses{Listen: anyPort, TLS: anyPort, Wire3: anyPort, Wire3TLS: anyPort, HTTP: anyPort}
+	if cfg.Credentials.TLS, err = credentials.ForClients(credentials.Pair{Cert: cert, Key: key}, ""); err != nil {
+		return err
+	}
+	if s.server, err = server.Start(cfg); err != nil {
+		return err
+	}
+	s.Addresses = s.server.Addresses()
+	return nil
 }
 
 func (s *realServer) end() error {
 	defer os.RemoveAll(s.dir)
-	if s.Server == nil {
+	if s.server == nil {
 		return nil
 	}
-	return s.Kill()
+	return s.server.Stop()
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/server/servertest"
 	"ticketing/test/cluster"
 )
 
@@ -36,7 +37,7 @@ func acquire(t *testing.T, c *client.Client, key string) *client.Lock {
 // One server, over TLS and without: the same locks.
 func TestLocksOverTLS(t *testing.T) {
 	t.Parallel()
-	secure := dial(t, []string{server.running().TLS}, client.WithTLS(server.trust))
+	secure := dial(t, []string{common.running().TLS}, client.WithTLS(common.trust))
 	plain := dial(t, servers())
 	lock := acquire(t, secure, "tls")
 	if _, err := plain.TryAcquire(t.Context(), "tls"); !errors.Is(err, client.ErrTimeout) {
@@ -59,7 +60,7 @@ func TestCloseOverTLSLeavesTheQueue(t *testing.T) {
 	t.Parallel()
 	plain := dial(t, servers())
 	for range 10 {
-		secure := dial(t, []string{server.running().TLS}, client.WithTLS(server.trust))
+		secure := dial(t, []string{common.running().TLS}, client.WithTLS(common.trust))
 		lock := acquire(t, plain, "tls-queue")
 		ended := make(chan error)
 		var token uint64
@@ -88,7 +89,7 @@ func TestCloseOverTLSLeavesTheQueue(t *testing.T) {
 
 func TestDialExplainsATLSMismatch(t *testing.T) {
 	t.Parallel()
-	running := server.running()
+	running := common.running()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	_, err := client.Dial(ctx, []string{running.TLS}, client.WithTLS(nil))
@@ -96,7 +97,7 @@ func TestDialExplainsATLSMismatch(t *testing.T) {
 	if !errors.Is(err, client.ErrUnavailable) || !errors.As(err, &untrusted) {
 		t.Errorf("an untrusted certificate: %v", err)
 	}
-	_, err = client.Dial(t.Context(), servers(), client.WithTLS(server.trust))
+	_, err = client.Dial(t.Context(), servers(), client.WithTLS(common.trust))
 	if !errors.Is(err, client.ErrProtocol) || !strings.Contains(err.Error(), "does not use TLS") {
 		t.Errorf("TLS to a plain port: %v", err)
 	}
@@ -126,7 +127,7 @@ func TestDialRefusesTheHTTPPort(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
-	if _, err := client.Dial(ctx, []string{server.running().HTTP}); err == nil {
+	if _, err := client.Dial(ctx, servertest.Start(t).HTTPAddrs()); err == nil {
 		t.Error("taken for a lock server")
 	}
 }
@@ -135,9 +136,10 @@ func TestDialRefusesTheHTTPPort(t *testing.T) {
 // expires.
 func TestCanceledAcquiresLeaveNothingHeld(t *testing.T) {
 	t.Parallel()
-	other := dial(t, servers())
+	s := servertest.Start(t)
+	other := dial(t, s.Addrs())
 	for round := range 4 {
-		c := dial(t, servers())
+		c := dial(t, s.Addrs())
 		key := fmt.Sprintf("canceled-%d", round)
 		var all sync.WaitGroup
 		for i := range 40 {

@@ -4,16 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"ticketing/client"
+	"ticketing/internal/api"
+	"ticketing/server/servertest"
 	"ticketing/test/cluster"
 )
 
@@ -31,14 +31,13 @@ func await(t *testing.T, done func() bool) {
 	check(t, cluster.Poll(ctx, done))
 }
 
-func awaitWaiters(t *testing.T, key string, n int) {
+func awaitWaiters(t *testing.T, s *servertest.Servers, key string, n int) {
 	t.Helper()
+	web := api.HTTPClient{Do: (&http.Transport{DisableKeepAlives: true}).RoundTrip}
 	await(t, func() bool {
-		response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get("http://" + server.running().HTTP + "/locks/waiters?limit=1000&key=" + key)
-		check(t, err)
-		defer response.Body.Close()
-		body, err := io.ReadAll(response.Body)
-		return err == nil && strings.Count(string(body), `"owner"`) == n
+		var waiters []api.Waiter
+		check(t, web.GetJSON(t.Context(), "http://"+s.HTTPAddrs()[0]+"/locks/waiters?limit=1000&key="+key, &waiters))
+		return len(waiters) == n
 	})
 }
 
@@ -56,7 +55,8 @@ func use(t *testing.T, c *client.Client, key string, work func(*client.Lock), op
 
 func TestAllKindsAreGrantedInArrivalOrder(t *testing.T) {
 	t.Parallel()
-	c := dial(t, servers())
+	s := servertest.Start(t)
+	c := dial(t, s.Addrs())
 	first, err := c.Acquire(t.Context(), "order", client.Shared())
 	check(t, err)
 	kinds := []client.AcquireOption{client.WithLimit(1), client.Shared(), client.Shared(), client.WithLimit(2), client.WithLimit(1), client.Shared()}
@@ -64,13 +64,13 @@ func TestAllKindsAreGrantedInArrivalOrder(t *testing.T) {
 	var all sync.WaitGroup
 	for i, kind := range kinds {
 		all.Go(func() { use(t, c, "order", func(l *client.Lock) { tokens[i] = l.Token() }, kind) })
-		awaitWaiters(t, "order", i+1)
+		awaitWaiters(t, s, "order", i+1)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	all.Go(func() { _, _ = c.Acquire(ctx, "order") })
-	awaitWaiters(t, "order", len(kinds)+1)
+	awaitWaiters(t, s, "order", len(kinds)+1)
 	cancel()
-	awaitWaiters(t, "order", len(kinds))
+	awaitWaiters(t, s, "order", len(kinds))
 	check(t, first.Release(t.Context()))
 	if all.Wait(); !slices.IsSorted(tokens) {
 		t.Errorf("tokens %v", tokens)
@@ -80,7 +80,7 @@ func TestAllKindsAreGrantedInArrivalOrder(t *testing.T) {
 // Each reader leaves only after the next has asked, so the key is never free by chance.
 func TestAStreamOfReadersDoesNotStarveAWriter(t *testing.T) {
 	t.Parallel()
-	c := dial(t, servers())
+	c := dial(t, servertest.Start(t).Addrs())
 	reader, err := c.Acquire(t.Context(), "stream", client.Shared())
 	check(t, err)
 	var reading atomic.Bool
@@ -108,7 +108,8 @@ func TestAStreamOfReadersDoesNotStarveAWriter(t *testing.T) {
 
 func TestTenThousandCallsWaitOnOneClient(t *testing.T) {
 	t.Parallel()
-	c := dial(t, servers())
+	s := servertest.Start(t)
+	c := dial(t, s.Addrs())
 	const keys = 10
 	perKey := 1000
 	if testing.Short() {
@@ -124,7 +125,7 @@ func TestTenThousandCallsWaitOnOneClient(t *testing.T) {
 		for range perKey {
 			all.Go(func() { use(t, c, key, func(*client.Lock) {}) })
 		}
-		awaitWaiters(t, key, perKey)
+		awaitWaiters(t, s, key, perKey)
 	}
 	for _, gate := range gates {
 		check(t, gate.Release(t.Context()))

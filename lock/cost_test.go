@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// These tests count work. cmd/ticketd/cost_test.go measures its time.
+// These tests count work. server/internal/backend/cost_test.go measures its time.
 
 // Holders once gathered and sorted all holders, which shows as allocations.
 func TestTheFirstHolderIsListedWithoutTheOthers(t *testing.T) {

@@ -38,12 +38,12 @@ func (s *process) waitFor(field string, want int) {
 
 // --admin-token-file protects everything but the probes.
 func TestAnAdminSecretProtectsAllButTheProbes(t *testing.T) {
-	file := t.TempDir() + "/tokens"
+	file := t.TempDir() + "/secrets"
 	write(t, file, "one\r\ntwo\n")
 	s := serve(t, "--memory", "--admin-token-file", file, "--pprof")
 	for _, tc := range []struct {
-		path, token string
-		want        int
+		path, header string
+		want         int
 	}{
 		{"/healthz", "", 200}, {"/readyz", "", 200},
 		{"/status", "", 401}, {"/status", "Bearer three", 401}, {"/status", "one", 401}, {"/status", "Bearer ", 401},
@@ -51,14 +51,14 @@ func TestAnAdminSecretProtectsAllButTheProbes(t *testing.T) {
 		{"/debug/pprof/", "", 401}, {"/debug/pprof/", "Bearer one", 200},
 	} {
 		r, _ := http.NewRequest("GET", "http://"+s.HTTP+tc.path, nil)
-		r.Header.Set("Authorization", tc.token)
+		r.Header.Set("Authorization", tc.header)
 		answer, err := http.DefaultClient.Do(r)
 		if err != nil {
 			t.Fatal(err)
 		}
 		answer.Body.Close()
 		if answer.StatusCode != tc.want {
-			t.Errorf("%s with %q: %d", tc.path, tc.token, answer.StatusCode)
+			t.Errorf("%s with %q: %d", tc.path, tc.header, answer.StatusCode)
 		}
 	}
 }

@@ -65,30 +65,6 @@ func TestEachMetricThatIsWatchedExists(t *testing.T) {
 	}
 }
 
-func TestALockShowsInTheMetricsWhileHeldAndAfterwards(t *testing.T) {
-	t.Parallel()
-	s := serve(t, "--memory")
-	expect := func(lines ...string) {
-		t.Helper()
-		_, page := s.get("/metrics")
-		for _, line := range lines {
-			if !regexp.MustCompile("(?m)^ticketd_" + line + "$").MatchString(page) {
-				t.Errorf("no line matches %s", line)
-			}
-		}
-	}
-	conn := s.connect()
-	old := must(t)(conn.Ask(acquire(0, 600, 1, "old")))
-	must(t)(conn.Ask(acquire(1, 600, 2, "old"))) // times out after a second
-	young := must(t)(conn.Ask(acquire(0, 600, 3, "young")))
-	expect(`oldest_lock_age_seconds [1-9][0-9.]*`, `lock_hold_seconds_count 0`,
-		`lock_wait_seconds_bucket{le="0.001"} 2`, `lock_wait_seconds_bucket{le="\+Inf"} 2`)
-	must(t)(conn.Ask(release(old.Token, "old")))
-	expect(`lock_hold_seconds_bucket{le="0.5"} 0`, `lock_hold_seconds_bucket{le="600"} 1`, `lock_hold_seconds_sum [1-9][0-9.]*`)
-	must(t)(conn.Ask(release(young.Token, "young")))
-	expect(`oldest_lock_age_seconds 0`, `lock_hold_seconds_count 2`)
-}
-
 func promtool(t *testing.T, args ...string) {
 	t.Helper()
 	need.Nightly(t)

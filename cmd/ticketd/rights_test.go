@@ -76,25 +76,25 @@ func (s *process) wantAs(secret, request string, wantCode int, wantText string) 
 func TestATeamCannotTakeOrReleaseAnothersLock(t *testing.T) {
 	t.Parallel()
 	s, _ := serveTeams(t)
-	for version, options := range map[int][]goclient.Option{2: nil, 3: {goclient.WithWire3([]string{s.Wire3}, "")}} {
+	for wire, options := range map[int][]goclient.Option{2: nil, 3: {goclient.WithWire3([]string{s.Wire3}, "")}} {
 		a, b := s.clientWith("alpha", options...), s.clientWith("beta", options...)
 		for _, keys := range [][]string{{"b/x"}, {"shared/x"}, {"a/joint", "b/x"}} {
 			if _, err := a.AcquireSet(t.Context(), keys); !errors.Is(err, goclient.ErrDenied) {
-				t.Fatalf("version %d: acquire %s: %v", version, keys, err)
+				t.Fatalf("wire %d: acquire %s: %v", wire, keys, err)
 			}
 			held := mustHold(t, b, keys...)
 			if a.ReleaseSet(t.Context(), keys[:1], held.Token()) == nil ||
 				!errors.Is(a.ReleaseSet(t.Context(), keys, held.Token()), goclient.ErrNotHeld) ||
 				!errors.Is(a.Keep(t.Context(), keys[0], held.Token(), time.Hour), goclient.ErrNotHeld) {
-				t.Errorf("version %d: team A was not refused at %s", version, keys)
+				t.Errorf("wire %d: team A was not refused at %s", wire, keys)
 			}
 			s.wantAs("beta", "GET /locks", 200, `"name": "team-b"`)
 			if err := cmp.Or(held.Release(t.Context()), mustHold(t, a, "a/x", "a/y").Release(t.Context())); err != nil {
-				t.Errorf("version %d: a team's own lock: %v", version, err)
+				t.Errorf("wire %d: a team's own lock: %v", wire, err)
 			}
 		}
 		if _, err := s.clientWith("", options...).TryAcquireSet(t.Context(), []string{"a/x"}); !errors.Is(err, goclient.ErrAuth) {
-			t.Errorf("version %d without a secret: %v", version, err)
+			t.Errorf("wire %d without a secret: %v", wire, err)
 		}
 	}
 	s.awaitLog(`missing right" name=team-a right=write key=b/x`)

@@ -55,7 +55,7 @@ import (
 //
 //  6. The driver ends the server when all frontends have finished, or at 3.5 s (Limits.Drain
 //     plus Limits.DrainFlush). From here on nothing is answered. A fatal error, such as a
-//     failed write, skips steps 2 to 5 and enters the sequence here.
+//     failed write, ends the server in the same way, without steps 3 to 5.
 //
 //  7. Server.shutDown closes the listeners, waits for the current round, gives the other
 //     members 250 ms to take the last messages, closes all remaining sockets, and waits for

@@ -322,8 +322,13 @@ func TestTheConnectionsOfOneMemberAreBounded(t *testing.T) {
 	ms := startMember(t, nil)
 	first := ms.join(t, identity(2))
 	eventually(t, "it is there", func() bool { return ms.incoming() == 1 })
-	for range transport.IncomingMax {
+	for i := range transport.IncomingMax {
 		ms.join(t, identity(2)).say(helloFrame(2))
+		// Until a hello is read no connection is in use, and the server keeps one fewer.
+		eventually(t, "its hello is read", func() bool {
+			hellos, _ := ms.received()
+			return len(hellos) == i+1
+		})
 	}
 	if f := first.next(); f.Type != 0 {
 		t.Errorf("the oldest got %+v", f)

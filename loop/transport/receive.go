@@ -52,9 +52,9 @@ func (c *Incoming) Opened(s Stream) {
 	})
 }
 
-// closeSurplus closes all but IncomingMax connections. It keeps the newest, and always the one
-// that is in use: a process on a copy of the member's store that keeps dialling must not push
-// the member out.
+// closeSurplus keeps the connection that is in use, if there is one, and the newest
+// IncomingMax-1 of the others. The one in use stays however old it is, because a process on a
+// copy of the member's store that keeps dialling must not push the member out.
 func (m *member) closeSurplus() {
 	room, inUse := IncomingMax-1, m.inUse()
 	for _, c := range slices.Backward(m.in) {

@@ -1,5 +1,7 @@
 // Package external connects a run to what its user brings: a cluster that is already
 // running, a script that injects faults, and a program that acts as a workload.
+//
+// It is not part of the Go API.
 package external
 
 import (

@@ -1,6 +1,8 @@
 // Package cluster runs real ticketd processes on this machine for tests, benchmarks
 // and the demo: a Cluster whose nodes can be stopped, killed, paused and restarted, a
 // standalone Server, or any other Process. It ends only what it started.
+//
+// It is not part of the Go API.
 package cluster
 
 import (

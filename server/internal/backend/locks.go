@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"ticketing/internal/api"
 	"ticketing/lock"
 	"ticketing/node"
 	"ticketing/server/internal/admin"
@@ -20,7 +21,7 @@ const visitLocks = 2048
 type listing struct {
 	query admin.Query
 
-	found  []admin.Lock
+	found  []api.Lock
 	sorted int // how many of found keepBest has kept
 	done   bool
 	// contended, unless nil, has all holders of keys with waiters. The scan then only fills
@@ -44,7 +45,7 @@ type hold struct {
 }
 
 // Locks lists what q asks for.
-func (b *Backend) Locks(ctx context.Context, q admin.Query) ([]admin.Lock, error) {
+func (b *Backend) Locks(ctx context.Context, q admin.Query) ([]api.Lock, error) {
 	l := &listing{query: q}
 	for !l.done {
 		if err := b.inSlice(ctx, l.visit); err != nil {
@@ -69,10 +70,10 @@ func (l *listing) keepBest() {
 
 // dropFormerHolders keeps a key that changed hands between visits from appearing with
 // more holders than it has.
-func dropFormerHolders(locks []admin.Lock) []admin.Lock {
-	slices.SortFunc(locks, func(a, b admin.Lock) int { return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(b.Token, a.Token)) })
+func dropFormerHolders(locks []api.Lock) []api.Lock {
+	slices.SortFunc(locks, func(a, b api.Lock) int { return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(b.Token, a.Token)) })
 	key, room := "", 0
-	return slices.DeleteFunc(locks, func(l admin.Lock) bool {
+	return slices.DeleteFunc(locks, func(l api.Lock) bool {
 		if l.Key != key {
 			key, room = l.Key, l.Holders
 		}
@@ -178,8 +179,8 @@ func wanted(h *lock.LockInfo, now lock.Time, q *admin.Query) bool {
 
 func held(h *lock.LockInfo, now lock.Time) time.Duration { return time.Duration(now - h.Granted) }
 
-func show(h *lock.LockInfo, now lock.Time) admin.Lock {
-	l := admin.Lock{
+func show(h *lock.LockInfo, now lock.Time) api.Lock {
+	l := api.Lock{
 		Key: h.Key, Token: h.Token, Owner: h.Owner, Client: showClient(h.Identity), HeldS: held(h, now).Seconds(), RemainingS: left(h.Deadline, now),
 		Waiters: h.Waiters, Keys: h.Keys, Holders: h.Holders, Limit: h.Limit,
 	}
@@ -189,8 +190,8 @@ func show(h *lock.LockInfo, now lock.Time) admin.Lock {
 	return l
 }
 
-func showClient(n lock.Identity) admin.Client {
-	return admin.Client{Note: n.Note, Address: n.Address, Name: n.SecretName}
+func showClient(n lock.Identity) api.Client {
+	return api.Client{Note: n.Note, Address: n.Address, Name: n.SecretName}
 }
 
 // left returns the seconds from now to until, at least 0.

@@ -17,7 +17,7 @@ import (
 //	keyRecord ── holder ──▶ grant ── firstKey ──▶ keyRecord
 //	    │                     └─ by token ──▶ grantDetails (all keys; place in a semaphore)
 //	    └─ details ──▶ keyDetails
-//	                     ├─ sharers ──▶ every grant that holds the key
+//	                     ├─ sharers ──▶ every grant that holds the key, if it has had several at once
 //	                     ├─ claims ───▶ claim, claim, ...  (of all waiters)
 //	                     └─ queue ────▶ claim, claim, ...  (of the attached waiters)
 //
@@ -26,7 +26,7 @@ import (
 // A grant is an acquire that has succeeded, and a waiter is one that waits. Either may name
 // several keys. A waiter must then stand in several lists at once, so it has one claim for
 // each key, and the claims are what the keys link. Each grant and waiter also refers to a
-// profile: the client's identity and limit, which many of them share.
+// profile, which many of them share: who the client is, and how many holders it allows the key.
 //
 // A waiter is attached while it has a connection to the current leader. A change of leader
 // detaches it, or removes it if its client has no way to resume it. A detached waiter keeps its

@@ -12,7 +12,9 @@ import (
 //
 // An acceptor goroutine counts the new socket against Config.MaxConns, or rejects it if the
 // server is full or stopping. After the TLS handshake, if there is one, the socket goes to
-// the event loop that has the fewest. From then on only that loop's frontend touches it.
+// the event loop that has the fewest connections. From then on only that loop touches it. The
+// loop's frontend handles the socket, and the loop's edge translates between the client's frames
+// and the sequencer, which decides requests.
 //
 //	phaseChallenged ─┬─▶ phaseOpen ─▶ phaseMalformed ─┬─▶ phaseClosing ─▶ phaseClosed
 //	                 └─▶ phaseAuthFailed ─────────────┘   (any phase may be skipped)
@@ -20,20 +22,22 @@ import (
 // The frontend sends a challenge, which the client must answer with proof of its secret. A
 // wrong answer is rejected only after a delay, because third-party clients reconnect at once.
 // A right one opens the connection: it gets an edge.Conn, and the edge turns its bytes into
-// commands for the sequencer. The answers collect in the edge.Conn until a turn writes them.
+// commands for the sequencer. The answers collect in the edge.Conn until the frontend writes
+// them, which it does after each batch of reads and whenever the sequencer wakes it.
 //
 // A lock whose grant never reaches the client would stay held until its lease ends. So when a
-// connection ends, the edge releases the grants that it still has. Once any byte of a grant
+// connection ends, the edge releases the grants that it has not sent. Once any byte of a grant
 // has been given to the socket, the client may be using the lock, and it must not be released.
 // Therefore answers stay with the edge while the socket is full, and the connection waits in
-// the backlog. A client that lets too many answers pile up is dropped.
+// the backlog, a list that the frontend retries. A client that lets too many answers pile up is
+// dropped.
 //
 // The server ends a connection in one of two ways. If the client should read a last frame (an
 // error or a redirect), finish sends it and shuts down only our side, because closing a socket
 // that has unread input resets it and can destroy that frame. Otherwise link.close closes the
-// socket at once. Either way, and also when the client disconnects, gnet calls OnClose exactly
-// once. It may do so from inside any write, so code that has written must check the phase
-// before it touches the connection again.
+// socket at once. Either way, and also when the client disconnects, the network library gnet
+// calls OnClose exactly once. It may do so from inside any write, so code that has written must
+// check the phase before it touches the connection again.
 
 // phase is the state of a connection. It only increases, and it decides what happens at the
 // connection's deadline.

@@ -14,7 +14,8 @@ import (
 // should leave no request with an unknown outcome, and must be gone within five seconds.
 // Three parts of the server take turns at that. The sequencer (node.Node) decides requests.
 // The driver runs the sequencer, one round at a time. Each frontend serves the client
-// sockets of one event loop. Times are the defaults, and "at 3 s" counts from the signal.
+// sockets of one event loop. Wire 2 and wire 3 are the two client protocols. Times are the
+// defaults, and "at 3 s" counts from the signal.
 //
 //  1. The process gets SIGTERM or SIGINT and tells package server to stop. If the process
 //     still runs at 4.7 s, or gets a second signal, it exits whatever step it is in. That
@@ -22,7 +23,7 @@ import (
 //
 //  2. Package server reports that it is not ready, and stops the HTTP gateway, whose waiting
 //     calls get 503. This comes first because their waiters can leave the queues only while
-//     the sequencer takes requests. It lasts at most 1 s. Then it calls Server.Drain.
+//     the sequencer takes requests. It lasts at most 1 s. Then it calls Drain, below.
 //
 //  3. Drain makes the listeners reject new clients (drainRequested). In its next round the
 //     driver tells the sequencer (drainAnswering), and the frontends stop passing requests
@@ -38,11 +39,12 @@ import (
 //
 //     a. It ends those of wire 2 at once. Their clients repeat a request that crosses the close.
 //
-//     b. A wire 3 client would report such a request as indeterminate, so the frontend waits
-//     for a moment when none is under way. If there is a leader, it redirects these clients
-//     until they have sent nothing for 250 ms (Limits.DrainPause); what they send after 3 s
-//     no longer prolongs that (closingRedirecting). Without a leader they would retry for
-//     ever, so it keeps their refusals back for 250 ms and sends them together with the end
+//     b. A wire 3 client would instead report that the outcome of the request is unknown, so
+//     the frontend ends these connections at a moment when no request is under way. If
+//     there is a leader, it redirects the clients until they have sent nothing for 250 ms
+//     (Limits.DrainPause); what they send after 3 s no longer prolongs that
+//     (closingRedirecting). Without a leader they would answer each refusal with a new
+//     request, so it keeps the refusals back for 250 ms and sends them together with the end
 //     of the stream (closingWithholding).
 //
 //     c. It waits for the clients to close their side (closingLingering), because a reset
@@ -62,7 +64,7 @@ import (
 //     the disk to finish writing. Then it closes Done.
 //
 //  8. Package server gives HTTP requests 100 ms to finish, and closes the store. The waits for
-//     the disk in this step and the last have no deadline but that of step 1.
+//     the disk in steps 7 and 8 have no deadline but that of step 1.
 
 // drainPhase is how far the driver has got with a graceful stop. It only increases.
 type drainPhase uint32

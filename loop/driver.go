@@ -10,8 +10,10 @@ import (
 	"ticketing/node/exchange"
 )
 
-// driver runs the sequencer, one round at a time. A round takes in all the work that has
-// arrived, and passes the results to the disk, the other members and the frontends.
+// driver runs the sequencer, which decides requests, one round at a time. A round takes in the
+// work that has arrived, and passes the results to the disk, the other members and the
+// frontends. A frontend serves the client sockets of one event loop. It works in turns: the loop
+// runs one after it has read from its sockets, or when another goroutine has posted one.
 //
 // The driver has no goroutine of its own, which would cost each request two thread switches.
 // Whoever has work for the sequencer calls drive, and runs the round itself if nobody else

@@ -17,10 +17,11 @@ import (
 // its time as leader, a term, and goes on applying the log as a follower. One of three things
 // then happens to each request:
 //
-//  1. An entry of the term is applied, and the table decides the request. The client gets that
-//     outcome, if it is still safe to report (see below).
+//  1. An entry of the term is applied, and the lock table decides the request. The client gets
+//     that outcome, if it is still safe to report (see below).
 //  2. The first entry of a later leader is applied. No entry of the term can take effect after
-//     that, and its waiters leave their queues. The answer is NoEffect: it is safe to ask again.
+//     that, and the term's waiters can no longer be granted a key. The answer is NoEffect: it is
+//     safe to ask again.
 //  3. Neither happens within a second (lateAnswerMax), or the node stops, or it receives a
 //     snapshot, which does not show which entries it covers. The answer is Unknown.
 //
@@ -33,7 +34,8 @@ import (
 //
 //   - its entry was proposed at most lateAnswerMax ago, by a clock that counts pauses;
 //   - for a grant or a renewal, the node has also applied all that the current leader has
-//     announced, and later leaders' log time is known to continue this term's (see inherited);
+//     announced, and later leaders are known to continue this term's log time, the clock that
+//     leases are measured by, so that they cannot end the lease early (see inherited);
 //   - for a grant, the table then still has it, and its lease has not run out.
 //
 // Outcomes go out in the order of the log, also from one term to the next, because a client may

@@ -27,7 +27,7 @@ type flags struct {
 	PeerTLS         bool   `name:"peer-tls" help:"Connect the nodes with mutual TLS."`
 	FaultScript     string `type:"path" placeholder:"FILE" help:"Executable for the fault script, called with 'inject N' and 'heal N' for its Nth fault."`
 	WorkloadProgram string `type:"path" placeholder:"FILE" help:"Executable that runs beside the workloads and prints the history of its requests. Implies --proxy."`
-	Attach          string `placeholder:"N=HTTP[/WIRE3],..." help:"Use a running cluster: each member's HTTP address and, optionally, its address for protocol version 3."`
+	Attach          string `placeholder:"N=HTTP[/WIRE3],..." help:"Use a running cluster: each member's HTTP address and, optionally, its address for wire 3."`
 	AuthTokenFile   string `type:"path" placeholder:"FILE" help:"Client secret of the attached cluster."`
 	AdminTokenFile  string `type:"path" placeholder:"FILE" help:"HTTP token of the attached cluster."`
 }

@@ -140,7 +140,7 @@ func (s *settings) chooseWorkloads() error {
 		case !slices.Contains(workload.Names, name):
 			return fmt.Errorf("unknown workload %q; choose from %s", name, strings.Join(workload.Names, ", "))
 		case impossible(name):
-			return fmt.Errorf("the workload %s requires version 3 addresses in --attach", name)
+			return fmt.Errorf("the workload %s requires wire 3 addresses in --attach", name)
 		case i >= s.Clients:
 			return fmt.Errorf("--clients %d leaves no client for the workload %s", s.Clients, name)
 		}

@@ -68,8 +68,8 @@ type Op struct {
 	Workload string `json:"workload"`
 	Node     int    `json:"node"` // that was asked last; 0 if none could be reached
 	Wire     int    `json:"wire"` // that the client speaks: 2 or 3
-	// Indeterminate means that the node reported an unknown outcome, as only protocol
-	// version 3 does.
+	// Indeterminate means that the node reported an unknown outcome, as only
+	// wire 3 does.
 	Indeterminate bool `json:"indeterminate,omitempty"`
 	// Rejection says why no node took the request, such as "no_leader".
 	Rejection string `json:"turned_away,omitempty"`
@@ -92,7 +92,7 @@ func duration(seconds uint16, millis uint32) time.Duration {
 func (o *Op) Exclusive() bool { return o.Limit == 0 || o.Limit == 1 }
 
 // NamesKeysOf reports whether the release or renewal o names the keys of grant. In
-// protocol version 2, the first key stands for a whole set.
+// wire 2, the first key stands for a whole set.
 func (o *Op) NamesKeysOf(grant *Op) bool {
 	accepted := o.Outcome == history.Released || o.Outcome == history.Kept
 	return slices.Equal(o.Keys(), grant.Keys()) || o.Key == grant.Keys()[0] && (accepted || grant.Request != 0)

@@ -42,7 +42,7 @@ type Options struct {
 	OldProgram string
 }
 
-// Secret is the client secret. Off loopback, protocol version 3 requires at least 16
+// Secret is the client secret. Off loopback, wire 3 requires at least 16
 // bytes.
 const Secret = "known to the clients of a run"
 

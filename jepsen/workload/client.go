@@ -133,7 +133,7 @@ func (c *client) release(key string, token uint64) (history.Op, error) {
 	return c.ask(releasing(key, token))
 }
 
-// renew renews a lease. It does nothing in protocol version 3, which cannot.
+// renew renews a lease. It does nothing in wire 3, which cannot.
 func (c *client) renew(key string, token uint64, lease uint16) (history.Op, error) {
 	if c.version == rawclient.V3 {
 		return history.Op{}, nil

@@ -11,7 +11,7 @@ import (
 )
 
 // After a redirect or an error, a node must not answer the connection's earlier
-// requests. Published clients disconnect at that moment, and would never notice a late
+// requests. Third-party clients disconnect at that moment, and would never notice a late
 // answer from a former leader. Our clients move on too, but keep reading the old
 // connection for a while.
 

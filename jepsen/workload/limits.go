@@ -18,7 +18,7 @@ const (
 	// was chosen without it.
 	listenTime = 10 * time.Second
 
-	// wire3Early is how long before its time a wait may end in protocol version 3, so that the
+	// wire3Early is how long before its time a wait may end in wire 3, so that the
 	// answer is there in time.
 	wire3Early = 100 * time.Millisecond
 
@@ -109,7 +109,7 @@ const (
 	shortKeys    = 3
 	registerKeys = 2
 	handoffKeys  = 1
-	setsGroup    = 4 // of so many clients all but one speak protocol version 3 for sure
+	setsGroup    = 4 // of so many clients all but one speak wire 3 for sure
 	setsKeys     = 5
 	setsLeast    = 2 // of them in a set
 	setsMost     = 4

@@ -38,10 +38,10 @@ type Cluster interface {
 	Size() int
 	// Addr is the client address of node n, as it appears in redirects.
 	Addr(n int) string
-	// Dial connects to node n for protocol version 2. The connection must support SetLinger,
+	// Dial connects to node n for wire 2. The connection must support SetLinger,
 	// as TCP does.
 	Dial(ctx context.Context, n int) (net.Conn, error)
-	// DialWire3 is Dial for protocol version 3.
+	// DialWire3 is Dial for wire 3.
 	DialWire3(ctx context.Context, n int) (net.Conn, error)
 }
 
@@ -60,11 +60,11 @@ type Options struct {
 	Clients int
 	// Secret is what clients must know; nil: none.
 	Secret []byte
-	// Fingerprint identifies the servers in protocol version 3, as /status shows it.
+	// Fingerprint identifies the servers in wire 3, as /status shows it.
 	Fingerprint string
 	// KeyPrefix begins every key, to keep clear of a cluster's other users.
 	KeyPrefix string
-	// OnlyVersion2 is for servers without protocol version 3. It rules out "sets".
+	// OnlyVersion2 is for servers without wire 3. It rules out "sets".
 	OnlyVersion2 bool
 }
 

@@ -56,8 +56,8 @@ type serverFrame struct {
 // noNode is a leader that is not in the cluster.
 const noNode = -1
 
-// parse is rawclient's Parse. A redirect or an error ends the connection in version
-// 2, but only one request in version 3.
+// parse is rawclient's Parse. A redirect or an error ends the connection in
+// wire 2, but only one request in wire 3.
 func (c *client) parse(b []byte) (h serverFrame, n int, err error) {
 	h.Reply, n, err = c.version.Parse(b)
 	switch h.Op {

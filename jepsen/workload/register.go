@@ -139,7 +139,7 @@ func (r *registers) tell(client int, key, kind string, token uint64, value int) 
 }
 
 // newSets: turns at several registers at once, each of which has a lock of its own.
-// Clients of protocol version 3 want two to four of a few keys, whichever, at one instant; the
+// Clients of wire 3 want two to four of a few keys, whichever, at one instant; the
 // others want one. Each acquire is known to be queued once a release behind it is
 // answered, as in handoff.
 // Keys that share sets are checked together, so they are replaced together: the

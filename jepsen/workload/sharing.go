@@ -6,7 +6,7 @@ import (
 	"ticketing/test/history"
 )
 
-// Sharing names the workload that requires rules version 3.
+// Sharing names the workload that requires rules 3.
 const Sharing = "sharing"
 
 // sharing mixes locks, semaphores, shared locks and key sets on a few keys. Some

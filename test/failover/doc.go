@@ -3,5 +3,5 @@
 // results are checked against the replicated log, which alone has the exact order in
 // which they arrived and came back.
 //
-// By itself it tests the Go client. test/interop/run adds the published clients.
+// By itself it tests the Go client. test/interop/run adds the third-party clients.
 package failover

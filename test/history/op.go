@@ -68,7 +68,7 @@ type Op struct {
 	Try     uint16 `json:"try,omitempty"`
 	Limit   int    `json:"limit,omitempty"` // 0 stands for 1
 	Place   *int   `json:"place,omitempty"` // in the answer, if it has one
-	// Early is how many nanoseconds too soon a wait may end, as in protocol version 3.
+	// Early is how many nanoseconds too soon a wait may end, as in wire 3.
 	Early   int64   `json:"early,omitempty"`
 	Call    int64   `json:"call"`
 	Return  int64   `json:"return"`

@@ -22,13 +22,13 @@ const (
 type Reply struct {
 	Op       byte // as on the wire; 0 is a keep-alive
 	Token    uint64
-	Owner    uint64     // version 2
-	Text     string     // version 2: a key, an address or a reason
-	HasPlace bool       // version 2
-	Place    uint16     // version 2
-	ID       uint64     // version 3
-	Slot     uint8      // version 3
-	Code     wire3.Code // version 3
+	Owner    uint64     // wire 2
+	Text     string     // wire 2: a key, an address or a reason
+	HasPlace bool       // wire 2
+	Place    uint16     // wire 2
+	ID       uint64     // wire 3
+	Slot     uint8      // wire 3
+	Code     wire3.Code // wire 3
 }
 
 // String shows all fields.
@@ -57,7 +57,7 @@ func (v Version) Parse(b []byte) (r Reply, n int, err error) {
 	return r, n, nil
 }
 
-// Append appends the request o to b. Only version 3 sends id. It panics if the
+// Append appends the request o to b. Only wire 3 sends id. It panics if the
 // version has no such request.
 func (v Version) Append(b []byte, id uint64, o *history.Op) []byte {
 	var keys [][]byte

@@ -27,7 +27,7 @@ func New(nc net.Conn, v Version) *Conn {
 	return &Conn{nc, bufio.NewReader(nc), v}
 }
 
-// Open does the handshake of version 2 on nc, and closes nc if that fails.
+// Open does the handshake of wire 2 on nc, and closes nc if that fails.
 func Open(nc net.Conn, secret string) (*Conn, error) {
 	c := New(nc, V2)
 	if err := client.Handshake(nc, []byte(secret)); err != nil {
@@ -77,7 +77,7 @@ func (c *Conn) Ask(request []byte) (Reply, error) {
 		return Reply{}, err
 	}
 	for {
-		if r, err := c.Next(); r.Op != proto.ReplyLeader { // the same letter in version 3
+		if r, err := c.Next(); r.Op != proto.ReplyLeader { // the same letter in wire 3
 			return r, err
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"ticketing/test/history"
 )
 
-// GenerateSharing returns a history as GenerateSets does, under version 3 of the rules.
+// GenerateSharing returns a history as GenerateSets does, under rules 3.
 // Most acquires are a Q with one of limits and times in milliseconds. Some are
 // withdrawn, and a client that loses its connection asks again.
 func GenerateSharing(rng *rand.Rand, lazy bool, limits ...int) []history.Op {

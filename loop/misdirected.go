@@ -23,8 +23,8 @@ const (
 	showsSome    = "client authentication failed: client sent a secret, but the server has none configured"
 	showsAnother = "client authentication failed: wrong secret"
 
-	meansSingle         = "protocol version 3 client expects a standalone server; give it the cluster's fingerprint (ticketd version --data-dir)"
-	speaksWire2         = "protocol version 2 client on the version 3 port"
+	meansSingle         = "wire 3 client expects a standalone server; give it the cluster's fingerprint (ticketd version --data-dir)"
+	speaksWire2         = "wire 2 client on the wire 3 port"
 	showsSomeOrOther    = "client authentication failed: wrong fingerprint, or a secret that the server does not require"
 	showsAnotherOrOther = "client authentication failed: wrong fingerprint or wrong secret"
 

@@ -38,8 +38,8 @@ func (s *Server) clientPorts() []port {
 	}
 	if w := s.cfg.Wire3; w != nil {
 		ports = append(ports,
-			port{wire3Listener, w.Listen, "the port for protocol version 3", protocolWire3(w), s.admitPlain},
-			port{wire3TLSListener, w.ListenTLS, "the TLS port for protocol version 3", protocolWire3(w), s.admitTLS})
+			port{wire3Listener, w.Listen, "the port for wire 3", protocolWire3(w), s.admitPlain},
+			port{wire3TLSListener, w.ListenTLS, "the TLS port for wire 3", protocolWire3(w), s.admitTLS})
 	}
 	return slices.DeleteFunc(ports, func(p port) bool { return p.address == "" })
 }

@@ -36,7 +36,7 @@ func logWrongAdminSecret(set *metrics.Set, log *slog.Logger) func(*http.Request)
 	return func(r *http.Request) {
 		count.Inc()
 		line.Do(func() {
-			log.Warn("request rejected: wrong admin token or secret", "from", r.RemoteAddr, "path", r.URL.Path)
+			log.Warn("request rejected: wrong admin or client secret", "from", r.RemoteAddr, "path", r.URL.Path)
 		})
 	}
 }

@@ -27,7 +27,7 @@ type runFlags struct {
 func (*runFlags) Help() string {
 	return `The lease is renewed while COMMAND runs, and the lock is released when it exits. Signals sent to ticket are forwarded. If COMMAND was asked to stop, the lock is held until all processes that it started have exited too; they are killed one lease after COMMAND has exited.
 
-If the lease cannot be renewed, COMMAND and all processes that it started receive SIGTERM before the lease expires (--stop-before) and SIGKILL when it does. By default a server may be away for 0.4 of a lease before that happens. A separate process, lock-guard, does this even if ticket is killed or stopped.
+If the lease cannot be renewed, COMMAND and all processes that it started receive SIGTERM before the lease expires (--stop-before) and SIGKILL when it does. By default that can happen if the server is unreachable for more than 40% of the lease. A separate process, lock-guard, does this even if ticket is killed or stopped.
 
 Nothing stops COMMAND in time if lock-guard is killed too or the machine freezes. COMMAND therefore receives the fencing token in TICKET_TOKEN; the protected resource should reject any token lower than one it has already seen. ` + guard.Limits + `
 

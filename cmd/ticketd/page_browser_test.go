@@ -69,7 +69,7 @@ func TestThePageOfATeamInABrowser(t *testing.T) {
 	mustHold(t, s.clientWith("beta"), "b/hidden", "shared/x")
 	p := browser.Start(t, browser.View{Width: 1280, Height: 900})
 	p.Open("http://" + s.HTTP)
-	p.Wait("document.querySelector('#login h2').innerText === 'Secret or admin token required'")
+	p.Wait("document.querySelector('#login h2').innerText === 'Client or admin secret required'")
 	p.Type("alpha")
 	p.Press(browser.Enter)
 	p.Wait("document.querySelector('#rights').innerText.startsWith('Signed in as team-a')")

@@ -128,7 +128,7 @@ func TestATeamCannotSeeOrForceAnothersLock(t *testing.T) {
 	}
 	s.wantAs("alpha", "POST /locks/release?key=shared/x", 403, "no write right")
 	for _, request := range []string{"POST /locks/release?key=a/joint", "POST /upgrade", "GET /debug/pprof/heap"} {
-		s.wantAs("alpha", request, 403, "admin token")
+		s.wantAs("alpha", request, 403, "admin secret")
 		s.wantAs("root", request, 200, "")
 	}
 	s.wantAs("root", "GET /locks", 200, `"b/hidden"`)

@@ -180,7 +180,7 @@ func TestAnAdminSecretIsRotated(t *testing.T) {
 	if code, _ := ask("new"); code != http.StatusUnauthorized || time.Since(began) < 900*time.Millisecond {
 		t.Errorf("%d after %v", code, time.Since(began))
 	}
-	s.awaitLog("request rejected: wrong admin token")
+	s.awaitLog("request rejected: wrong admin or client secret")
 	write(t, file, "new\n")
 	s.signal(syscall.SIGHUP)
 	s.awaitLog("--admin-token-file: reloaded")

@@ -91,7 +91,7 @@ func TestThePortOfTheOtherProtocolVersion(t *testing.T) {
 	if b, err := io.ReadAll(two); err != nil || string(b) != string([]byte{wire3.Refused}) {
 		t.Errorf("got %q, %v", b, err)
 	}
-	s.awaitLog("protocol version 2 client on the version 3 port")
+	s.awaitLog("wire 2 client on the wire 3 port")
 	if _, err := goclient.Dial(t.Context(), []string{s.Wire3}); err == nil {
 		t.Error("a wire 2 client connected to the wire 3 port")
 	}

@@ -35,7 +35,7 @@ import (
 //	least 3 leader changes
 //	tells why                          what some check must say
 //
-// and requests as historytest.Line reads them, those in protocol version 3 behind "wire3": there I
+// and requests as historytest.Line reads them, those in wire 3 behind "wire3": there I
 // is an answer too, and no_leader is one on both. Only the stories in serves.txt have
 // enough traffic for the check "serves in calm".
 type story struct {

@@ -10,7 +10,7 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// Version 3 clients reach the same processes in every setup, and need the secret too.
+// Wire 3 clients reach the same processes in every setup, and need the secret too.
 func TestWire3IsSpokenWhereTheNodesAre(t *testing.T) {
 	s := begin(t, Options{Netns: Missing("netns") == ""})
 	shown, err := hex.DecodeString(s.status(s.leader()).Fingerprint)

@@ -11,7 +11,7 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// The fake's side of protocol version 3, where an acquire's owner is its request number.
+// The fake's side of wire 3, where an acquire's owner is its request number.
 
 func (f *fake) DialWire3(ctx context.Context, n int) (net.Conn, error) {
 	var d net.Dialer
@@ -68,7 +68,7 @@ func (f *fake) request3(c *fakeConn, r *wire3.Request) {
 	f.table.Apply(f.now(), lock.AppendAcquireSet(nil, c.id, r.ID, uint32(r.Wait)*1000, uint16(r.Lease), r.Keys), f)
 }
 
-// answer3 encodes an outcome in protocol version 3.
+// answer3 encodes an outcome in wire 3.
 func answer3(o *lock.Outcome, token, id uint64) []byte {
 	set := o.Keys > 1
 	switch {

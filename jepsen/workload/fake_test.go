@@ -23,7 +23,7 @@ type fake struct {
 	t       *testing.T
 	begun   time.Time
 	nodes   []net.Listener
-	nodes3  []net.Listener // for protocol version 3
+	nodes3  []net.Listener // for wire 3
 	running sync.WaitGroup
 	quit    chan struct{}
 
@@ -54,7 +54,7 @@ type who struct {
 type fakeConn struct {
 	id       lock.Conn
 	node     int
-	three    bool // it speaks protocol version 3
+	three    bool // it speaks wire 3
 	nc       net.Conn
 	inflight int
 	kept     []byte   // replies not sent
@@ -268,7 +268,7 @@ func (f *fake) Outcome(o *lock.Outcome) {
 	f.reply(c, f.wrongly(c, owner, say(o, token, owner)))
 }
 
-// answer encodes an outcome in protocol version 2.
+// answer encodes an outcome in wire 2.
 func answer(o *lock.Outcome, token, owner uint64) (b []byte) {
 	switch o.Result {
 	case lock.Granted:

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 // patience is how long a test waits for what should come soon.
 const patience = 90 * time.Second
 
-// testCluster is a test's Cluster, with its fingerprint for protocol version 3.
+// testCluster is a test's Cluster, with its fingerprint for wire 3.
 type testCluster interface {
 	Cluster
 	fingerprint() string

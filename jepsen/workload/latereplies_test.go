@@ -19,7 +19,7 @@ func TestAnAnswerOfADeposedLeaderIsRecorded(t *testing.T) {
 	eventually(t, "the answer is received", func() bool { return len(c.soFar().UnexpectedReplies) > 0 })
 	works(t, c, 50)
 	r := finish(t, c)
-	// In protocol version 3 a rejection ends only the request, not the connection.
+	// In wire 3 a rejection ends only the request, not the connection.
 	if len(r.UnexpectedReplies) != 1 || !strings.Contains(r.UnexpectedReplies[0], "after no leader") && !strings.Contains(r.UnexpectedReplies[0], "matches no request") {
 		t.Errorf("unexpected replies: %q, want one", r.UnexpectedReplies)
 	}

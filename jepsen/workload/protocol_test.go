@@ -32,7 +32,7 @@ func TestBothWiresWantTheSameKeys(t *testing.T) {
 	wantExplained(t, finish(t, c), false, true)
 }
 
-// conn3 is a connection in protocol version 3 with the first of three nodes, on which these
+// conn3 is a connection in wire 3 with the first of three nodes, on which these
 // requests are open.
 func conn3(t *testing.T, ops ...history.Op) (*conn, []*call) {
 	t.Helper()

@@ -26,7 +26,7 @@ type checker struct {
 	findings  []string
 }
 
-// requestID has a connection only in protocol version 3, where owners are not unique.
+// requestID has a connection only in wire 3, where owners are not unique.
 type requestID struct {
 	owner uint64
 	connection

@@ -54,7 +54,7 @@ func TestGoWaitersLoseNothingWhenTheLeaderVanishes(t *testing.T) {
 	})
 }
 
-// The published clients wait on a silent connection for as long as it stays silent.
+// The third-party clients wait on a silent connection for as long as it stays silent.
 func TestPublishedWaitersAreStrandedWhenTheLeaderVanishes(t *testing.T) {
 	forLibraries(t, need.Size([]string{"python"}, []string{"python", "rust2"}), func(t *testing.T, l library) {
 		tr, reappear := cutOffLeader(t, l, expiringLease)

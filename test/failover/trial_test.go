@@ -20,7 +20,7 @@ import (
 
 var (
 	ticketd = flag.String("ticketd", "", "the server to test (default: build it)")
-	python  = flag.String("python", "", "an interpreter that has the published Python client")
+	python  = flag.String("python", "", "an interpreter that has the third-party Python client")
 	rust2   = flag.String("rust2", "", "the crowd built with the Rust client 0.3.0")
 	rust3   = flag.String("rust3", "", "the crowd built with the Rust client 0.4.0")
 

@@ -109,7 +109,7 @@ class Cluster:
         return [self.addrs[(node + i) % NODES] for i in range(NODES)]
 
     def fingerprint(self) -> str:
-        """What clients of protocol version 3 know the cluster by."""
+        """What clients of wire 3 know the cluster by."""
         version = subprocess.run([BINARY, "version", "--data-dir", self._data(0)], check=True, stdout=subprocess.PIPE, text=True)
         return next(line.split()[1] for line in version.stdout.splitlines() if line.startswith("wire3 "))
 

@@ -1,4 +1,4 @@
-"""The examples in the documents that need a published client."""
+"""The examples in the documents that need a third-party client."""
 
 import pathlib
 import re

@@ -50,7 +50,7 @@ def need_port(port: int) -> None:
         try:
             s.bind(("127.0.0.1", port))
         except OSError as err:
-            sys.exit(f"a published client's tests require our server on 127.0.0.1:{port}, and that port is taken: {err}")
+            sys.exit(f"a third-party client's tests require our server on 127.0.0.1:{port}, and that port is taken: {err}")
 
 
 def secret_file(folder: str, secret: str) -> pathlib.Path:

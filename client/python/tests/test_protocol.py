@@ -158,7 +158,7 @@ class Protocol(Case):
         self.accept(b"nonce")
         self.answer(b"R", b"N")
         self.accept(b"nonce")
-        self.assertRaisesRegex(Unsupported, "rules version 3", caller.result, PATIENCE)
+        self.assertRaisesRegex(Unsupported, "rules 3", caller.result, PATIENCE)
 
     def test_responses_may_arrive_byte_by_byte(self):
         buffer, responses = bytearray(), []

@@ -67,9 +67,9 @@ func (a *authMiddleware) reject(w http.ResponseWriter, r *http.Request) {
 		a.refused(r)
 		a.delay(r)
 	}
-	challenge, wanted := "Bearer", "the admin token"
+	challenge, wanted := "Bearer", "the admin secret"
 	if a.clients != nil {
-		challenge, wanted = api.SecretsChallenge, "the client secret or admin token"
+		challenge, wanted = api.SecretsChallenge, "the client or admin secret"
 	}
 	w.Header().Set("WWW-Authenticate", challenge)
 	http.Error(w, wanted+" is missing or wrong", http.StatusUnauthorized)

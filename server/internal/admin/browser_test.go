@@ -318,10 +318,10 @@ func TestTheAdminSecretInABrowser(t *testing.T) {
 	server := s.serve(t, token)
 	p := browser.Start(t, wide)
 	p.Open(server.URL)
-	awaitText(p, "#login", "Admin token required")
+	awaitText(p, "#login", "Admin secret required")
 	p.Type("guess")
 	p.Press(browser.Enter)
-	awaitText(p, "#login-error", "Wrong admin token")
+	awaitText(p, "#login-error", "Wrong admin secret")
 	picture(p, "locked")
 	p.Type(token)
 	p.Press(browser.Enter)
@@ -335,7 +335,7 @@ func TestTheAdminSecretInABrowser(t *testing.T) {
 		t.Errorf("kept: %q", kept)
 	}
 	p.Open(server.URL)
-	awaitText(p, "#login", "Admin token required")
+	awaitText(p, "#login", "Admin secret required")
 	quiet(t, p, server, "401")
 }
 

@@ -35,7 +35,7 @@ func (c caller) check(right credentials.Right, key string) error {
 func requireOperator(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if callerOf(r).session != nil {
-			http.Error(w, "this requires the admin token (--admin-token-file), not a client secret", http.StatusForbidden)
+			http.Error(w, "this requires the admin secret (--admin-token-file), not a client secret", http.StatusForbidden)
 			return
 		}
 		next(w, r)

@@ -26,7 +26,7 @@ type ConflictError struct{ Why error }
 func (e *ConflictError) Error() string { return e.Why.Error() }
 
 // ErrForeignSet is a forced release that Release.MayEnd does not allow.
-var ErrForeignSet = errors.New("the key is part of a set acquired under another name: releasing it requires the admin token")
+var ErrForeignSet = errors.New("the key is part of a set acquired under another name: releasing it requires the admin secret")
 
 // replace replaces a member's store.
 func (h *handler) replace(w http.ResponseWriter, r *http.Request) {

@@ -15,7 +15,7 @@ import (
 var (
 	errStopping    = unavailable.errorf("this node is stopping: repeat the call, on another node if there is one")
 	errNoLeader    = unavailable.errorf("this node knows of no leader: repeat the call, on another node if there is one")
-	errNotExtended = upgradeRequired.errorf("HTTP calls require rules version 3: install the current ticketd on every node, then run `ticket upgrade`")
+	errNotExtended = upgradeRequired.errorf("HTTP calls require rules 3: install the current ticketd on every node, then run `ticket upgrade`")
 )
 
 // upstream owns the Client, and ends calls when the node stops or has no leader.

@@ -1,4 +1,4 @@
-"""A crowd of published clients, as test/failover/crowd_test.go describes it."""
+"""Many third-party clients, as test/failover/crowd_test.go describes it."""
 
 import asyncio
 import sys

@@ -1,4 +1,4 @@
-"""The published Python client on a cluster whose nodes are killed or stopped."""
+"""The third-party Python client on a cluster whose nodes are killed or stopped."""
 
 import asyncio
 import time

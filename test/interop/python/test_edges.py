@@ -1,4 +1,4 @@
-"""What the published Python client meets at the edges: caps, a wrong secret,
+"""What the third-party Python client meets at the edges: caps, a wrong secret,
 a server that dies while it works."""
 
 import asyncio

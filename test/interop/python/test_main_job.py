@@ -1,4 +1,4 @@
-"""The main job, as the published Python client asks for it: against a server that
+"""The main job, as the third-party Python client asks for it: against a server that
 keeps nothing, against one with a store, and against a cluster, by way of its
 leader and by way of another node."""
 

@@ -1,4 +1,4 @@
-"""The published Python client's TLS modes, and secrets and certificates that are
+"""The third-party Python client's TLS modes, and secrets and certificates that are
 renewed while it works."""
 
 import asyncio

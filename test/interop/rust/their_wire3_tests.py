@@ -1,4 +1,4 @@
-"""Runs the tests that the Rust client `ticketing` 0.4.0, which speaks protocol version 3, is
+"""Runs the tests that the Rust client `ticketing` 0.4.0, which speaks wire 3, is
 published with.
 
 usage: their_wire3_tests.py FOLDER

@@ -142,7 +142,7 @@ class Router:
         again = self._connect()
         await again.ready()
         if again.address == connection.address and not again.extended:
-            error = Unsupported(f"{again.address} lacks rules version 3: upgrade ticketd, then run `ticket upgrade`")
+            error = Unsupported(f"{again.address} lacks rules 3: upgrade ticketd, then run `ticket upgrade`")
             again.close(error)
             raise error
         raise Disconnected("it has just been upgraded")

@@ -1,4 +1,4 @@
-"""The frames of protocol version 2 with extended requests (docs/PROTOCOL.md). No I/O."""
+"""The frames of wire 2 with extended requests (docs/PROTOCOL.md). No I/O."""
 
 import base64
 import enum

@@ -1,6 +1,6 @@
 // Sends requests to the server.
 
-// The admin token or client secret is in this variable and nowhere else.
+// The admin or client secret is in this variable and nowhere else.
 let token = "";
 
 // setToken sets the token for all later requests. A header carries bytes, not characters.

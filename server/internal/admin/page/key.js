@@ -35,7 +35,7 @@ export async function loadQueue(key, signal) {
   one("#no-queue").hidden = waiters.length > 0;
   put(one("#queue-count"), waiters.length === waitersMax ? "the first " + count(waitersMax) : "");
   setChildren(one("#queue tbody"), waiters.map((w, i) => row(
-    cell("who", "", `${i + 1}. `, ...client(w, kindOf(w), w.detached && "detached: place kept, not connected")),
+    cell("who", "", `${i + 1}. `, ...client(w, kindOf(w), w.detached && "detached: position kept, not connected")),
     cell("num", "waiting for", duration(w.waited_s)),
     cell("num", "times out in", w.remaining_s === null ? "never" : duration(w.remaining_s)))));
 }

@@ -70,7 +70,7 @@ function pollIfVisible() {
 
 // askForToken hides everything until a token is entered.
 function askForToken({ takesSecrets }) {
-  const wanted = takesSecrets ? "Secret or admin token" : "Admin token";
+  const wanted = takesSecrets ? "Client or admin secret" : "Admin secret";
   put(one("#login h2"), wanted + " required");
   one("#token").ariaLabel = wanted;
   one("#or-secret").hidden = !takesSecrets;

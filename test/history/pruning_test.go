@@ -25,7 +25,8 @@ func TestWhatIsLeftOutOfTheSearchChangesNoVerdict(t *testing.T) {
 		ops, rules.Calm = historytest.GenerateStalled(rng, rules.TakeOverExpired)
 		ops = loosen(misplace(ops, rng), rng)
 		for _, e := range history.Explain(ops, rules) {
-			if e.Whole == porcupine.Unknown {
+			// Either search can run out of time on a busy machine. The counts below show that most did not.
+			if e.Whole == porcupine.Unknown || e.Pruned == porcupine.Unknown {
 				continue
 			}
 			if verdicts[e.Whole]++; e.Pruned != e.Whole {

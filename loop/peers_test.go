@@ -322,8 +322,9 @@ func TestTheConnectionsOfOneMemberAreBounded(t *testing.T) {
 	ms := startMember(t, nil)
 	first := ms.join(t, identity(2))
 	eventually(t, "it is there", func() bool { return ms.incoming() == 1 })
-	for range members.IncomingMax {
+	for i := range members.IncomingMax {
 		ms.join(t, identity(2)).say(helloFrame(2))
+		ms.hellos(t, i+1) // until one is read no connection is in use, and the server keeps one fewer
 	}
 	if f := first.next(); f.Type != 0 {
 		t.Errorf("the oldest got %+v", f)

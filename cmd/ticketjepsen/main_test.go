@@ -71,7 +71,7 @@ func TestWrongUsage(t *testing.T) {
 		"--auth-token-file x":                  "no effect without --attach",
 		"--admin-token-file x":                 "no effect without --attach",
 		attach + " --faults kill":              "no --attach",
-		attach + " --workloads sets":           "version 3",
+		attach + " --workloads sets":           "wire 3",
 		attach + " --fault-script /none":       "--fault-script must name",
 		"judge":                                "<dir>",
 		"judge /none":                          "ops.jsonl",

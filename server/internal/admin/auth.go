@@ -69,7 +69,7 @@ func (a *authMiddleware) reject(w http.ResponseWriter, r *http.Request) {
 	}
 	challenge, wanted := "Bearer", "the admin secret"
 	if a.clients != nil {
-		challenge, wanted = api.SecretsChallenge, "the client or admin secret"
+		challenge, wanted = api.SecretsChallenge, "the client secret or admin secret"
 	}
 	w.Header().Set("WWW-Authenticate", challenge)
 	http.Error(w, wanted+" is missing or wrong", http.StatusUnauthorized)

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"golang.org/x/sys/unix"
 )
 
 // inventoryFS knows which files an open store consists of, and so can tell when somebody
@@ -25,6 +26,17 @@ type inventoryFS struct {
 
 // fileID tells a file from another of the same name. It is zero on a file system in memory.
 type fileID struct{ device, inode uint64 }
+
+// isAt reports whether path is known to be this file. Each write asks that, so it must not
+// ask for the file's times as Stat does. Once they have been read, recent versions of Linux
+// give the next write an exact time, and so update the inode with every write.
+func (id *fileID) isAt(path string) bool {
+	var stat unix.Statx_t
+	if *id == (fileID{}) || unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO, &stat) != nil {
+		return false
+	}
+	return *id == fileID{unix.Mkdev(stat.Dev_major, stat.Dev_minor), stat.Ino}
+}
 
 // takeInventory lists the store's files among names. Others, such as an operator's notes,
 // may come and go.
@@ -105,7 +117,7 @@ func (inv *inventoryFS) ReuseForWrite(oldname, newname string, category vfs.Disk
 // check returns ErrLost if a listed file is missing or is another file now.
 func (inv *inventoryFS) check(name string) error {
 	want := inv.listed(name)
-	if want == nil {
+	if want == nil || want.isAt(inv.PathJoin(inv.dir, name)) {
 		return nil
 	}
 	id, err := inv.identify(name)

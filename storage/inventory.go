@@ -117,7 +117,7 @@ func (inv *inventoryFS) ReuseForWrite(oldname, newname string, category vfs.Disk
 // check returns ErrLost if a listed file is missing or is another file now.
 func (inv *inventoryFS) check(name string) error {
 	want := inv.listed(name)
-	if want == nil || want.isAt(inv.PathJoin(inv.dir, name)) {
+	if want == nil {
 		return nil
 	}
 	id, err := inv.identify(name)
@@ -132,6 +132,14 @@ func (inv *inventoryFS) check(name string) error {
 		return lost(file, "deleted or moved")
 	}
 	return ioError(file, "can't be examined", err)
+}
+
+// checkAfterWrite is check at less cost if all is well.
+func (inv *inventoryFS) checkAfterWrite(name string) error {
+	if want := inv.listed(name); want != nil && want.isAt(inv.PathJoin(inv.dir, name)) {
+		return nil
+	}
+	return inv.check(name)
 }
 
 func (inv *inventoryFS) checkAll() error {

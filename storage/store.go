@@ -136,7 +136,7 @@ func (s *Store) sync() {
 	if err := s.batch.SyncWait(); err != nil {
 		s.fatal.raise(ioError(s.dir, "write failed", err))
 	}
-	if err := s.files.check(s.logFile); err != nil {
+	if err := s.files.checkAfterWrite(s.logFile); err != nil {
 		s.fatal.raise(err)
 	}
 	s.durable = s.progress.batch

@@ -21,7 +21,7 @@ func noAllocs(t *testing.T, what string, f func()) {
 func TestReadingDoesNotAllocate(t *testing.T) {
 	var q proto.Request
 	for name, g := range goldenRequests() {
-		noAllocs(t, "c "+name, func() { proto.ParseExtendedRequest(g.wire, &q) })
+		noAllocs(t, "c "+name, func() { proto.ParseDetailedRequest(g.wire, &q) })
 	}
 	for _, bad := range []string{"Z", "A", "", "A" + strings.Repeat("k", 300)} {
 		wire := []byte(bad)
@@ -30,6 +30,10 @@ func TestReadingDoesNotAllocate(t *testing.T) {
 	var p proto.Reply
 	for name, g := range goldenReplies() {
 		noAllocs(t, "s "+name, func() { proto.ParseReply(g.wire, &p) })
+	}
+	for name, why := range goldenRefusals {
+		wire := proto.AppendRefused(nil, 7, k, &why)
+		noAllocs(t, "s "+name, func() { proto.ParseDetailedReply(wire, &p, &why) })
 	}
 }
 
@@ -53,6 +57,9 @@ func TestWritingDoesNotAllocate(t *testing.T) {
 		"place":      func() { proto.AppendAcquiredPlace(b, tens, tens, key, 65534) },
 		"withdrawn":  func() { proto.AppendWithdrawn(b, tens, key) },
 		"extended":   func() { proto.AppendAcquireExtended(b, &proto.Request{Keys: key, Note: key}) },
+		"detailed":   func() { proto.AppendAcquireDetailed(b, &proto.Request{Keys: key, Note: key}) },
+		"later":      func() { proto.AppendReleaseLater(b, tens, 50, key) },
+		"refused":    func() { proto.AppendRefused(b, tens, key, &proto.Refusal{Address: key, Note: k}) },
 		"renew":      func() { proto.AppendRenew(b, tens, 50, key) },
 		"withdraw":   func() { proto.AppendWithdraw(b, tens, key) },
 		"keep":       func() { proto.AppendKeep(b, tens, 1, key) },

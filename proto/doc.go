@@ -6,6 +6,6 @@
 // frame, or 0 if that is incomplete, and its results alias the buffer. No input makes a
 // parser panic or allocate.
 //
-// Start reading at wire.go, which shows the frames; then request.go, reply.go, extended.go
-// and handshake.go.
+// Start reading at wire.go, which shows the frames; then request.go, reply.go, extended.go,
+// detailed.go and handshake.go.
 package proto

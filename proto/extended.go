@@ -20,17 +20,23 @@ const WaitForever = 1<<32 - 1
 // ParseExtendedRequest is ParseRequest for a server that also accepts Q, P and W.
 // An invalid note is dropped; it does not invalidate its request.
 func ParseExtendedRequest(b []byte, r *Request) (n int, reason Reason) {
+	return parseExtendedRequest(b, r, false)
+}
+
+func parseExtendedRequest(b []byte, r *Request, detailed bool) (n int, reason Reason) {
 	if n, reason = ParseRequest(b, r); n > 0 || reason == "" {
 		return n, reason
 	}
 	op, headerBytes, lineMaxBytes := Op(b[0]), 0, LineMaxBytes
-	switch op {
-	case OpAcquireExtended:
+	switch {
+	case op == OpAcquireExtended, op == OpAcquireDetailed && detailed:
 		headerBytes, lineMaxBytes = extendedHeaderBytes, ExtendedLineMaxBytes
-	case OpRenew:
+	case op == OpRenew:
 		headerBytes = renewHeaderBytes
-	case OpWithdraw:
+	case op == OpWithdraw:
 		headerBytes = withdrawHeaderBytes
+	case op == OpReleaseLater && detailed:
+		headerBytes = releaseLaterHeaderBytes
 	default:
 		return 0, BadFrame
 	}
@@ -50,7 +56,7 @@ func ParseExtendedRequest(b []byte, r *Request) (n int, reason Reason) {
 func (r *Request) setExtended(op Op, header, t []byte) Reason {
 	*r = Request{Op: op, Key: t}
 	switch op {
-	case OpAcquireExtended:
+	case OpAcquireExtended, OpAcquireDetailed:
 		r.WaitMillis = binary.BigEndian.Uint32(header)
 		r.LeaseMillis = binary.BigEndian.Uint32(header[4:])
 		r.Owner = binary.BigEndian.Uint64(header[8:])
@@ -64,11 +70,14 @@ func (r *Request) setExtended(op Op, header, t []byte) Reason {
 		r.LeaseMillis = binary.BigEndian.Uint32(header[8:])
 	case OpWithdraw:
 		r.Owner = binary.BigEndian.Uint64(header)
+	case OpReleaseLater:
+		r.Token = binary.BigEndian.Uint64(header)
+		r.DelayMillis = binary.BigEndian.Uint32(header[8:])
 	}
 	switch {
-	case op != OpAcquireExtended && !ValidKey(t):
+	case r.Keys == nil && !ValidKey(t):
 		return BadKey
-	case op != OpWithdraw && r.LeaseMillis < LeaseMinMillis:
+	case op != OpWithdraw && op != OpReleaseLater && r.LeaseMillis < LeaseMinMillis:
 		return BadLease
 	}
 	return ""
@@ -121,7 +130,11 @@ func CleanNote(s string) []byte {
 // AppendAcquireExtended appends a Q frame made of r's WaitMillis, LeaseMillis,
 // Owner, Limit, Try, Keys and Note.
 func AppendAcquireExtended(b []byte, r *Request) []byte {
-	b = append(b, byte(OpAcquireExtended))
+	return appendAcquireExtended(b, OpAcquireExtended, r)
+}
+
+func appendAcquireExtended(b []byte, op Op, r *Request) []byte {
+	b = append(b, byte(op))
 	b = binary.BigEndian.AppendUint32(b, r.WaitMillis)
 	b = binary.BigEndian.AppendUint32(b, r.LeaseMillis)
 	b = binary.BigEndian.AppendUint64(b, r.Owner)

@@ -28,7 +28,15 @@ func goldenRequests() map[string]goldenRequest {
 	const a, r, p = proto.OpAcquire, proto.OpRelease, proto.OpKeep
 	order := []byte("주문/1")
 	q := proto.Request{Op: 'Q', WaitMillis: 5000, LeaseMillis: 50, Owner: 7, Limit: 3, Try: 1, Key: k, Keys: []byte("k l"), Note: []byte("a b")}
+	x := q
+	x.Op = 'X'
 	return map[string]goldenRequest{
+		"detailed acquire":    {proto.AppendAcquireDetailed(nil, &x), x, ""},
+		"detailed, 49 ms":     {proto.AppendAcquireDetailed(nil, &proto.Request{LeaseMillis: 49, Keys: k}), proto.Request{Op: 'X'}, proto.BadLease},
+		"release later":       {proto.AppendReleaseLater(nil, 42, 1500, k), proto.Request{Op: 'D', Token: 42, DelayMillis: 1500, Key: k}, ""},
+		"release later, 0 ms": {proto.AppendReleaseLater(nil, 42, 0, k), proto.Request{Op: 'D', Token: 42, Key: k}, ""},
+		"release later, bad":  {proto.AppendReleaseLater(nil, 42, 1500, []byte("a b")), proto.Request{Op: 'D'}, proto.BadKey},
+
 		"extended acquire": {proto.AppendAcquireExtended(nil, &q), q, ""},
 		"extended, 49 ms":  {proto.AppendAcquireExtended(nil, &proto.Request{LeaseMillis: 49, Keys: k}), proto.Request{Op: 'Q'}, proto.BadLease},
 		"renew":            {proto.AppendRenew(nil, 42, 1500, k), proto.Request{Op: 'P', Token: 42, LeaseMillis: 1500, Key: k}, ""},
@@ -100,18 +108,19 @@ func goldenReplies() map[string]goldenReply {
 func goldenHandshake() map[string][]byte {
 	random := bytes.Repeat([]byte{0xfb, 0xff}, proto.NonceBytes/2)
 	return map[string][]byte{
-		"c digest":        append(proto.Digest([]byte("secret"), []byte("aB3dEf_g")), '\n'),
-		"s challenge":     proto.AppendChallenge(nil, random),
-		"s challenge, .q": proto.AppendExtendedChallenge(nil, random),
-		"s rejected":      proto.AppendRejected(nil, proto.TooManyConnections),
-		"s shutting down": proto.AppendRejected(nil, proto.ShuttingDown),
+		"c digest":          append(proto.Digest([]byte("secret"), []byte("aB3dEf_g")), '\n'),
+		"s challenge":       proto.AppendChallenge(nil, random),
+		"s challenge, .q":   proto.AppendExtendedChallenge(nil, random),
+		"s challenge, .d.q": proto.AppendDetailedChallenge(nil, random),
+		"s rejected":        proto.AppendRejected(nil, proto.TooManyConnections),
+		"s shutting down":   proto.AppendRejected(nil, proto.ShuttingDown),
 	}
 }
 
 func TestFramesAreTheGoldenBytes(t *testing.T) {
 	requests, replies, handshake := goldenRequests(), goldenReplies(), goldenHandshake()
 	golden := prototest.Golden(t)
-	if got, want := len(requests)+len(replies)+len(handshake), len(golden); got != want {
+	if got, want := len(requests)+len(replies)+len(handshake)+len(goldenRefusals), len(golden); got != want {
 		t.Errorf("%d frames here, %d in the file", got, want)
 	}
 	for name, wire := range golden {
@@ -125,6 +134,9 @@ func TestFramesAreTheGoldenBytes(t *testing.T) {
 			} else if p, ok := replies[row]; ok && direction == "s" {
 				prototest.EqualBytes(t, p.wire, wire)
 				checkReply(t, wire, p.want)
+			} else if why, ok := goldenRefusals[row]; ok && direction == "s" {
+				prototest.EqualBytes(t, proto.AppendRefused(nil, 7, k, &why), wire)
+				checkRefusal(t, wire, 7, k, why)
 			} else {
 				t.Error("not known here")
 			}
@@ -145,7 +157,7 @@ func usedReply() proto.Reply {
 func checkRequest(t *testing.T, wire []byte, want proto.Request, reason proto.Reason) {
 	t.Helper()
 	r := usedRequest()
-	n, got := proto.ParseExtendedRequest(wire, &r)
+	n, got := proto.ParseDetailedRequest(wire, &r)
 	if n != len(wire) || got != reason {
 		t.Errorf("n = %d of %d, reason %q, want %q", n, len(wire), got, reason)
 	}

@@ -24,6 +24,9 @@ const algorithm = "sha256"
 // it with the rest, so those that do not know it still authenticate.
 const extendedSuffix = ".q"
 
+// detailedSuffix ends the nonce of a server that also accepts X and D.
+const detailedSuffix = ".d" + extendedSuffix
+
 var encoding = base64.RawURLEncoding
 
 // AppendChallenge appends the server's first line. random must be NonceBytes from a
@@ -38,8 +41,17 @@ func AppendChallenge(b []byte, random []byte) []byte {
 
 // AppendExtendedChallenge is AppendChallenge for a server that accepts Q, P and W.
 func AppendExtendedChallenge(b []byte, random []byte) []byte {
+	return appendChallengeWithSuffix(b, random, extendedSuffix)
+}
+
+// AppendDetailedChallenge is AppendExtendedChallenge for a server that also accepts X and D.
+func AppendDetailedChallenge(b []byte, random []byte) []byte {
+	return appendChallengeWithSuffix(b, random, detailedSuffix)
+}
+
+func appendChallengeWithSuffix(b, random []byte, suffix string) []byte {
 	b = AppendChallenge(b, random)
-	return append(append(b[:len(b)-newlineBytes], extendedSuffix...), newline)
+	return append(append(b[:len(b)-newlineBytes], suffix...), newline)
 }
 
 // AppendRejected appends the line that replaces the challenge for a rejected connection. r
@@ -70,6 +82,11 @@ func CheckDigest(secrets [][]byte, random, answer []byte) bool {
 // CheckExtendedDigest is CheckDigest after AppendExtendedChallenge.
 func CheckExtendedDigest(secrets [][]byte, random, answer []byte) bool {
 	return checkDigest(secrets, append(encoding.AppendEncode(nil, random), extendedSuffix...), answer)
+}
+
+// CheckDetailedDigest is CheckDigest after AppendDetailedChallenge.
+func CheckDetailedDigest(secrets [][]byte, random, answer []byte) bool {
+	return checkDigest(secrets, append(encoding.AppendEncode(nil, random), detailedSuffix...), answer)
 }
 
 func checkDigest(secrets [][]byte, nonce, answer []byte) bool {
@@ -106,6 +123,9 @@ type Challenge struct {
 
 // Extended reports whether the server accepts Q, P and W.
 func (c *Challenge) Extended() bool { return bytes.HasSuffix(c.Nonce, []byte(extendedSuffix)) }
+
+// Detailed reports whether the server accepts X and D. It then accepts Q, P and W too.
+func (c *Challenge) Detailed() bool { return bytes.HasSuffix(c.Nonce, []byte(detailedSuffix)) }
 
 // ParseChallenge reads the server's first line from the front of b. All after the first
 // space is the nonce; a line without a space is a rejection. n is 0 while the line is

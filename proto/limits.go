@@ -8,7 +8,7 @@ const (
 	// LineMaxBytes is the longest frame or challenge, without its newline.
 	LineMaxBytes = 192
 
-	// ExtendedLineMaxBytes is LineMaxBytes for a Q frame.
+	// ExtendedLineMaxBytes is LineMaxBytes for a Q or X frame.
 	ExtendedLineMaxBytes = 2300
 
 	// SetMaxKeys is the most keys in a Q frame.
@@ -23,8 +23,11 @@ const (
 	// HoldersMax is the highest limit of a Q frame. Places are below it.
 	HoldersMax = 1<<16 - 1
 
-	// ReplyMaxBytes is the longest reply that is ever sent, newline included.
+	// ReplyMaxBytes is the longest reply other than H, newline included.
 	ReplyMaxBytes = 192
+
+	// RefusedMaxBytes is the longest H frame, newline included.
+	RefusedMaxBytes = 512
 
 	// TextMaxBytes is the longest text of a reply without a header: the address
 	// of M and L, the reason of E.
@@ -50,9 +53,10 @@ const (
 	_ = uint(ReplyMaxBytes - (opcodeBytes + acquiredHeaderBytes + KeyMaxBytes + len(" ") + placeMaxDigits + newlineBytes))
 	_ = uint(ExtendedLineMaxBytes - (opcodeBytes + extendedHeaderBytes + SetMaxKeys*(KeyMaxBytes+len(" ")) + NoteMaxBytes))
 	_ = uint(LineMaxBytes - (opcodeBytes + acquireHeaderBytes + KeyMaxBytes))
+	_ = uint(RefusedMaxBytes - (opcodeBytes + refusedHeaderBytes + KeyMaxBytes + TextMaxBytes + NoteMaxBytes + 2*len(" ") + newlineBytes))
 	// Every reply can be parsed.
 	_ = uint(LineMaxBytes + newlineBytes - ReplyMaxBytes)
 	// The challenge fits into the first line (4 characters for 3 bytes).
-	_ = uint(LineMaxBytes - (len(algorithm) + len(" ") + (NonceBytes*4+2)/3 + len(extendedSuffix)))
+	_ = uint(LineMaxBytes - (len(algorithm) + len(" ") + (NonceBytes*4+2)/3 + len(detailedSuffix)))
 	_ = uint(NonceBytes - nonceMinBytes)
 )

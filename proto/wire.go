@@ -36,6 +36,12 @@ import "bytes"
 //	withdraw  | W | request u64 | key \n              also its reply
 //	acquired  | A | token u64 | request u64 | key place \n
 //
+// So do the detailed frames:
+//
+//	acquire   | X | as Q
+//	later     | D | token u64 | delay u32 | key \n     answered like R
+//	refused   | H | request u64 | obstacle u8 | holders u32 | held u64 | remaining u32 | key address note \n
+//
 // A header may hold 0x0A, which is the newline: so it is stepped over by its
 // length, and only behind it the newline is looked for.
 const (
@@ -49,6 +55,9 @@ const (
 	extendedHeaderBytes = 4 + 4 + 8 + 2 + 2 + 1
 	renewHeaderBytes    = 8 + 4
 	withdrawHeaderBytes = 8
+
+	releaseLaterHeaderBytes = 8 + 4
+	refusedHeaderBytes      = 8 + 1 + 4 + 8 + 4
 
 	acquiredHeaderBytes = 8 + 8
 	echoHeaderBytes     = 8 // T B R N K W echo one owner or token

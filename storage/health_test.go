@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -82,20 +83,41 @@ func TestNoWriteReturnsOnceTheLogIsGone(t *testing.T) {
 		"deleted":      os.RemoveAll,
 		"emptied":      func(dir string) error { return removeMatching(dir, "*") },
 		"logs deleted": func(dir string) error { return removeMatching(dir, "*.log") },
-		"moved":        func(dir string) error { return os.Rename(dir, dir+".old") },
+		"log replaced": func(dir string) error {
+			logs, err := filepath.Glob(filepath.Join(dir, "*.log"))
+			for _, log := range logs {
+				err = errors.Join(err, os.WriteFile(dir+".new", nil, 0o600), os.Rename(dir+".new", log))
+			}
+			return err
+		},
+		"moved": func(dir string) error { return os.Rename(dir, dir+".old") },
 		"replaced by a copy": func(dir string) error {
 			return errors.Join(os.Rename(dir, dir+".old"), os.CopyFS(dir, os.DirFS(dir+".old")))
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			w := openWatched(t, filepath.Join(t.TempDir(), "data"), nil)
-			w.append(1)
-			if err := damage(w.dir); err != nil {
-				t.Fatal(err)
-			}
-			w.expectLoss(func() { w.append(1) })
-		})
+		for _, inotify := range []bool{true, false} {
+			t.Run(fmt.Sprintf("%s, inotify %t", name, inotify), func(t *testing.T) {
+				w := openWatched(t, filepath.Join(t.TempDir(), "data"), nil)
+				if !inotify {
+					w.watch.stop()
+				}
+				w.append(1)
+				if err := damage(w.dir); err != nil {
+					t.Fatal(err)
+				}
+				w.expectLoss(func() { w.append(1) })
+			})
+		}
 	}
+}
+
+func TestProbeNoticesThatAParentDirectoryHasMoved(t *testing.T) {
+	parent := filepath.Join(t.TempDir(), "parent")
+	w := openWatched(t, filepath.Join(parent, "data"), nil)
+	if err := os.Rename(parent, parent+".old"); err != nil {
+		t.Fatal(err)
+	}
+	w.expectLoss(w.Probe)
 }
 
 // The engine fails first, but the server must not take that for a reason to restart.

@@ -9,7 +9,6 @@ import (
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"golang.org/x/sys/unix"
 )
 
 // inventoryFS knows which files an open store consists of, and so can tell when somebody
@@ -26,17 +25,6 @@ type inventoryFS struct {
 
 // fileID tells a file from another of the same name. It is zero on a file system in memory.
 type fileID struct{ device, inode uint64 }
-
-// isAt reports whether path is known to be this file. Each write asks that, so it must not
-// ask for the file's times as Stat does. Once they have been read, recent versions of Linux
-// give the next write an exact time, and so update the inode with every write.
-func (id *fileID) isAt(path string) bool {
-	var stat unix.Statx_t
-	if *id == (fileID{}) || unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO, &stat) != nil {
-		return false
-	}
-	return *id == fileID{unix.Mkdev(stat.Dev_major, stat.Dev_minor), stat.Ino}
-}
 
 // takeInventory lists the store's files among names. Others, such as an operator's notes,
 // may come and go.
@@ -59,6 +47,12 @@ func (inv *inventoryFS) identify(name string) (id fileID, err error) {
 		id = fileID{stat.Dev, stat.Ino}
 	}
 	return id, nil
+}
+
+// isReal reports whether the files are the kernel's, and not those of a file system in memory.
+func (inv *inventoryFS) isReal() bool {
+	id := inv.listed(identityFile)
+	return id != nil && *id != fileID{}
 }
 
 func (inv *inventoryFS) add(path string) {
@@ -132,14 +126,6 @@ func (inv *inventoryFS) check(name string) error {
 		return lost(file, "deleted or moved")
 	}
 	return ioError(file, "can't be examined", err)
-}
-
-// checkAfterWrite is check at less cost if all is well.
-func (inv *inventoryFS) checkAfterWrite(name string) error {
-	if want := inv.listed(name); want != nil && want.isAt(inv.PathJoin(inv.dir, name)) {
-		return nil
-	}
-	return inv.check(name)
 }
 
 func (inv *inventoryFS) checkAll() error {

@@ -39,6 +39,7 @@ func open(dir string, opt Options) (*Store, *contents, error) {
 		fatal: &fatal{hook: opt.OnFatal}, lock: lock}
 	c, err := s.start()
 	if err != nil {
+		s.watch.stop()
 		return nil, nil, errors.Join(err, lock.Close())
 	}
 	return s, c, nil
@@ -120,6 +121,9 @@ func (s *Store) start() (*contents, error) {
 	}
 	s.progress, s.durable = c.progress(), c.state.batch
 	s.files = takeInventory(s.opt.FS, s.dir, v.names)
+	if s.files.isReal() {
+		s.watch.start(s.dir)
+	}
 	s.fatal.rootCause = s.rootCause
 	// No log file is required to exist until the engine has created a new one.
 	if err := s.writeWatermark(watermark{batch: v.mark.batch}); err != nil {

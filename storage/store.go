@@ -32,6 +32,7 @@ type Store struct {
 	batch       *pebble.Batch
 	closed      bool
 	logFile     string // base name of the log file that writes go to
+	watch       dirWatch
 	probedBatch uint64 // the last batch when Probe last ran
 }
 
@@ -136,8 +137,10 @@ func (s *Store) sync() {
 	if err := s.batch.SyncWait(); err != nil {
 		s.fatal.raise(ioError(s.dir, "write failed", err))
 	}
-	if err := s.files.checkAfterWrite(s.logFile); err != nil {
-		s.fatal.raise(err)
+	if s.watch.mayHaveChanged() {
+		if err := s.files.check(s.logFile); err != nil {
+			s.fatal.raise(err)
+		}
 	}
 	s.durable = s.progress.batch
 }
@@ -173,6 +176,7 @@ func (s *Store) Close() error {
 		return err
 	}
 	s.closed = true
+	s.watch.stop()
 	s.paced.closing.Store(true) // Pebble waits for its compaction
 	if err := s.batch.Close(); err != nil {
 		return ioError(s.dir, "close failed", err)

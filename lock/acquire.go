@@ -20,7 +20,7 @@ func (t *Table) acquire(c *command, predecessor waiterID) {
 	case a.available:
 		t.answer(Busy, c)
 	case t.triesOnce(c):
-		t.answer(TimedOut, c)
+		t.refuseTry(&a)
 	case predecessor != 0:
 		t.resume(predecessor, c)
 		return
@@ -155,7 +155,7 @@ func (t *Table) repeatWaiter(c *command, id waiterID) {
 
 func (t *Table) repeatGrant(c *command, id grantID) {
 	switch g := t.grants.At(id); {
-	case !t.supersedes(c, g.profile, t.grantKeys(g, new(keyBuffer))):
+	case t.lingers(id), !t.supersedes(c, g.profile, t.grantKeys(g, new(keyBuffer))):
 		t.answer(TimedOut, c)
 	case t.expired(id):
 		t.forgetRequest(id)

@@ -29,7 +29,11 @@ func TestEncodingsAreUnchanged(t *testing.T) {
 		{"free", AppendRevoke(nil, 1, 2, []byte("key")), "46 0000000000000001 0000000000000002 03 6b6579"},
 		{"acquire a set", AppendAcquireSet(nil, 1, 2, 3, 4, ab), "61 0000000000000001 0000000000000002 00000003 0004 02 01 61 02 6262"},
 		{"release a set", AppendReleaseSet(nil, 1, 2, 3, ab), "72 0000000000000001 0000000000000002 0000000000000003 02 01 61 02 6262"},
-		{"request", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, []byte("n")}), "51 0000000000000001 0000000000000002 00000003 00000004 0005 0006 02 01 61 02 6262 01 6e"},
+		{"request", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, []byte("n"), false, CallID{}}), "51 0000000000000001 0000000000000002 00000003 00000004 0005 0006 02 01 61 02 6262 01 6e"},
+		{"detailed request", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, nil, true, CallID{}}), "59 0000000000000001 0000000000000002 00000003 00000004 0005 0006 02 01 61 02 6262 00"},
+		{"call", AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, ab, nil, true, CallID{15: 7}}), "" +
+			"49 0000000000000001 0000000000000002 00000003 00000004 0005 0006 01 00000000000000000000000000000007 02 01 61 02 6262 00"},
+		{"release later", AppendReleaseLater(nil, 1, 2, 3, []byte("key")), "4c 0000000000000001 0000000000000002 00000003 03 6b6579"},
 		{"renew", AppendRenew(nil, 1, 2, 3, []byte("key")), "50 0000000000000001 0000000000000002 00000003 03 6b6579"},
 		{"withdraw", AppendWithdraw(nil, 1, 2, []byte("key")), "57 0000000000000001 0000000000000002 03 6b6579"},
 		{"force", AppendForce(nil, 1, 2, []byte("key")), "58 0000000000000001 0000000000000002 03 6b6579"},
@@ -136,14 +140,14 @@ func TestSettingsRoundTrip(t *testing.T) {
 func TestSettingsThatCannotBeReadAreRefused(t *testing.T) {
 	good := AppendSettings(nil, roomy(true))
 	newer := bytes.Clone(good)
-	newer[3]++
+	newer[3] = Version + 1
 	flags := bytes.Clone(good)
 	flags[16] |= 1 << 3
 	for want, b := range map[string][]byte{
 		"0 bytes":       nil,
 		"24 bytes":      good[:24],
 		"26 bytes":      append(bytes.Clone(good), 0),
-		"version 4":     newer,
+		"version 5":     newer,
 		"unknown flags": flags,
 	} {
 		if _, err := DecodeSettings(b); err == nil || !strings.Contains(err.Error(), want) {
@@ -178,7 +182,7 @@ func TestTablePanicsOnMisuse(t *testing.T) {
 	whole := AppendAcquire(nil, 1, 2, 3, 4, []byte("key"))
 	mustPanic(t, func() { table.Apply(4, nil, &discard{}) }, "from 5 to 4")
 	mustPanic(t, func() { table.Start(4, roomy(true)) }, "from 5 to 4")
-	mustPanic(t, func() { table.Start(5, Settings{Version: Version + 1}) }, "version 4")
+	mustPanic(t, func() { table.Start(5, Settings{Version: Version + 1}) }, "version 5")
 	mustPanic(t, apply([]byte("X")), "byte 0 of a batch of 1: 58")
 	mustPanic(t, apply(append(bytes.Clone(whole), 'A')), "byte 25 of a batch of 26: 41")
 	mustPanic(t, func() { AppendRelease(nil, 1, 2, nil) }, "0 bytes")
@@ -203,7 +207,7 @@ func sharingCommands() [][]byte {
 	key := []byte("key")
 	return [][]byte{
 		AppendIdentify(nil, 1, "host", "team"), AppendClock(nil, 1), AppendDrain(nil),
-		AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, keysOf("key", "other"), []byte("note")}),
+		AppendRequest(nil, 1, &Request{2, 3, 4, 5, 6, keysOf("key", "other"), []byte("note"), false, CallID{}}),
 		AppendRenew(nil, 1, 2, 3, key), AppendWithdraw(nil, 1, 2, key), AppendForce(nil, 1, 2, key),
 	}
 }
@@ -279,7 +283,9 @@ func FuzzBatch(f *testing.F) {
 			case opAcquireSet:
 				again = AppendAcquireSet(again, c.Conn, c.Owner, c.WaitMillis, c.Lease, keysOf(c.Set...))
 			case opAcquireExtended:
-				again = AppendRequest(again, c.Conn, &Request{c.Owner, c.WaitMillis, c.LeaseMillis, c.Limit, c.Try, keysOf(c.Set...), []byte(c.Note)})
+				again = AppendRequest(again, c.Conn, &Request{c.Owner, c.WaitMillis, c.LeaseMillis, c.Limit, c.Try, keysOf(c.Set...), []byte(c.Note), c.Detailed, c.CallID})
+			case opReleaseLater:
+				again = AppendReleaseLater(again, c.Conn, c.Token, c.LeaseMillis, key)
 			case opRenew:
 				again = AppendRenew(again, c.Conn, c.Token, c.LeaseMillis, key)
 			case opWithdraw:

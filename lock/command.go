@@ -14,7 +14,10 @@ const (
 	opAcquire         = 'A' // conn:8 owner:8 wait:2 lease:2 key
 	opAcquireSet      = 'a' // conn:8 owner:8 wait:4 lease:2 keys
 	opAcquireExtended = 'Q' // conn:8 request:8 wait:4 lease:4 limit:2 try:2 keys note
+	opAcquireDetailed = 'Y' // as Q
+	opAcquireCall     = 'I' // conn:8 request:8 wait:4 lease:4 limit:2 try:2 detailed:1 call-id:16 keys note
 	opRelease         = 'R' // conn:8 token:8 key
+	opReleaseLater    = 'L' // conn:8 token:8 delay:4 key
 	opReleaseSet      = 'r' // conn:8 owner:8 token:8 keys
 	opKeep            = 'K' // conn:8 token:8 lease:2 key
 	opRenew           = 'P' // conn:8 token:8 lease:4 key
@@ -47,6 +50,10 @@ type Request struct {
 	Try         uint16
 	Keys        [][]byte
 	Note        []byte
+
+	// These need ReleaseLaterVersion.
+	Detailed bool // its TimedOut is to come with a Refusal
+	CallID   CallID
 }
 
 // AppendAcquire appends an acquire to the batch b; wait and lease are in seconds. Like
@@ -73,17 +80,33 @@ func AppendRequest(b []byte, c Conn, r *Request) []byte {
 	if len(r.Note) > NoteMax {
 		panic(fmt.Sprintf("BUG: lock: a note of %d bytes", len(r.Note)))
 	}
-	b = appendHead(b, opAcquireExtended, c, r.Number)
+	op, detailed := byte(opAcquireExtended), byte(0)
+	if r.Detailed {
+		op, detailed = opAcquireDetailed, 1
+	}
+	if r.CallID != (CallID{}) {
+		op = opAcquireCall
+	}
+	b = appendHead(b, op, c, r.Number)
 	b = binary.BigEndian.AppendUint32(b, r.WaitMillis)
 	b = binary.BigEndian.AppendUint32(b, r.LeaseMillis)
 	b = binary.BigEndian.AppendUint16(b, r.Limit)
 	b = binary.BigEndian.AppendUint16(b, r.Try)
+	if op == opAcquireCall {
+		b = append(append(b, detailed), r.CallID[:]...)
+	}
 	return appendText(appendKeys(b, r.Keys), r.Note)
 }
 
 // AppendRelease appends a release. c gets the outcome; it need not have got the grant.
 func AppendRelease(b []byte, c Conn, token uint64, key []byte) []byte {
 	return appendKey(appendHead(b, opRelease, c, token), key)
+}
+
+// AppendReleaseLater appends a release that frees the keys after a delay. Its outcomes are those
+// of a release. It needs ReleaseLaterVersion.
+func AppendReleaseLater(b []byte, c Conn, token uint64, delayMillis uint32, key []byte) []byte {
+	return appendKey(binary.BigEndian.AppendUint32(appendHead(b, opReleaseLater, c, token), delayMillis), key)
 }
 
 // AppendReleaseSet appends a release of wire 3. owner comes back in the outcome.

@@ -18,6 +18,7 @@ type layout struct {
 const (
 	acquireHeadLen = 21
 	requestHeadLen = 29
+	callHeadLen    = requestHeadLen + 1 + callIDLen
 	expireHeadLen  = 9
 )
 
@@ -25,7 +26,10 @@ var layouts = [256]layout{
 	opAcquire:         {head: acquireHeadLen, keys: 1},
 	opAcquireSet:      {head: 23, keys: SetMax, since: multiKeyVersion},
 	opAcquireExtended: {head: requestHeadLen, keys: SetMax, texts: 1, textMax: NoteMax, since: ExtendedVersion},
+	opAcquireDetailed: {head: requestHeadLen, keys: SetMax, texts: 1, textMax: NoteMax, since: ReleaseLaterVersion},
+	opAcquireCall:     {head: callHeadLen, keys: SetMax, texts: 1, textMax: NoteMax, since: ReleaseLaterVersion},
 	opRelease:         {head: 17, keys: 1},
+	opReleaseLater:    {head: 21, keys: 1, since: ReleaseLaterVersion},
 	opReleaseSet:      {head: 25, keys: SetMax},
 	opKeep:            {head: 19, keys: 1},
 	opRenew:           {head: 21, keys: 1, since: ExtendedVersion},
@@ -41,19 +45,29 @@ var layouts = [256]layout{
 
 // command is one decoded command. Its slices alias the batch.
 type command struct {
-	op          byte
+	op          byte  // opAcquireExtended also for opAcquireDetailed and opAcquireCall
+	since       uint8 // the version of the rules that it needs
+	detailed    bool
 	limit       limit
 	try         uint16
 	conn        Conn
-	owner       uint64 // or request number
-	token       uint64 // or the time of an opClock
-	wait, lease Time
+	owner       uint64  // or request number
+	token       uint64  // or the time of an opClock
+	wait, lease Time    // lease is also the delay of an opReleaseLater
+	call        *CallID // nil if it has none
 	keys        keyList
 	hash        uint64 // of the first key
 	texts       []byte // still encoded
 }
 
 func (c *command) note() []byte { return c.texts[min(1, len(c.texts)):] }
+
+func (c *command) callID() CallID {
+	if c.call == nil {
+		return CallID{}
+	}
+	return *c.call
+}
 
 // identity is what an opIdentify says.
 func (c *command) identity() Identity {
@@ -70,6 +84,7 @@ func (c *command) decode(b []byte) int {
 	if end == 0 || len(b) < end {
 		return 0
 	}
+	c.since = l.since
 	c.decodeHead(b)
 	if l.keys > 0 {
 		end = c.keys.decode(b, end, l.keys > 1)
@@ -87,6 +102,11 @@ func (c *command) decode(b []byte) int {
 
 func (c *command) decodeHead(b []byte) {
 	be := binary.BigEndian
+	if c.op == opAcquireDetailed {
+		c.op, c.detailed = opAcquireExtended, true
+	} else if c.op == opAcquireCall {
+		c.op, c.detailed, c.call = opAcquireExtended, b[requestHeadLen] != 0, (*CallID)(b[requestHeadLen+1:])
+	}
 	switch c.op {
 	case opDrain:
 		return
@@ -106,7 +126,7 @@ func (c *command) decodeHead(b []byte) {
 		c.owner, c.token = be.Uint64(b[9:]), be.Uint64(b[17:])
 	case opKeep:
 		c.token, c.lease = be.Uint64(b[9:]), secondsAt(b[17:])
-	case opRenew:
+	case opRenew, opReleaseLater:
 		c.token, c.lease = be.Uint64(b[9:]), millisAt(b[17:])
 	case opWithdraw:
 		c.owner = be.Uint64(b[9:])
@@ -169,18 +189,20 @@ func (l *keyList) decode(b []byte, at int, counted bool) (end int) {
 
 // Command is one command of a batch, for those who read a log without applying it.
 type Command struct {
-	Op          byte // its letter in docs/internals/TABLE.md
+	Op          byte // its letter in docs/internals/TABLE.md; Q also for Y and I
 	Conn        Conn
 	Owner       uint64   // of Q and W, the request number
 	Token       uint64   // of C, the time
 	Wait        uint16   // seconds; A
 	WaitMillis  uint32   // a, Q
 	Lease       uint16   // seconds; A, a, K
-	LeaseMillis uint32   // Q, P
+	LeaseMillis uint32   // Q, P; of L, the delay
 	Limit, Try  uint16   // Q
 	Key         string   // of several, the first
 	Set         []string // all keys of a, r, Q
 
+	Detailed            bool   // Q
+	CallID              CallID // Q
 	Note                string // Q
 	Address, SecretName string // N
 }
@@ -210,7 +232,8 @@ func (c *command) exported() Command {
 	case opAcquireExtended:
 		e.WaitMillis, e.LeaseMillis = uint32(c.wait/millisecond), uint32(c.lease/millisecond)
 		e.Limit, e.Try, e.Note = uint16(c.limit), c.try, string(c.note())
-	case opRenew:
+		e.Detailed, e.CallID = c.detailed, c.callID()
+	case opRenew, opReleaseLater:
 		e.LeaseMillis = uint32(c.lease / millisecond)
 	case opIdentify:
 		who := c.identity()

@@ -167,7 +167,11 @@ func profileDigest(p *profile) uint64 {
 	if p.origin == fromBaseRules {
 		return 0
 	}
-	return mixAll(identityDigest(p.Identity), uint64(p.origin), uint64(p.limit), uint64(p.try))
+	h := mixAll(identityDigest(p.Identity), uint64(p.originByte()), uint64(p.limit), uint64(p.try))
+	if p.hasCall() {
+		h = mixBytes(h, p.call[:])
+	}
+	return h
 }
 
 func clientDigest(conn Conn, n Identity) uint64 { return mixHash(identityDigest(n), uint64(conn)) }

@@ -35,6 +35,7 @@ type grants struct {
 	container.Slab[grantID, grant]
 	byToken   container.List[grantID]          // all; tokens only rise, so appending keeps the order
 	byRequest container.Index[grantID]         // those from a Q, by request number
+	byCall    *callIndex                       // the holds of those with a call ID
 	deadlines container.DeadlineQueue[grantID] // all but those in aside
 	aside     map[grantID]bool                 // expired, and taken out of deadlines; see reclaim.go
 	details   map[uint64]grantDetails          // by token
@@ -48,6 +49,7 @@ type grants struct {
 func (gs *grants) init() {
 	gs.byRequest = container.NewIndex(gs.requestHash)
 	gs.deadlines = container.NewDeadlineQueue(func(id grantID) *container.Timer[grantID] { return &gs.At(id).lease })
+	gs.byCall = newCallIndex()
 	gs.details = map[uint64]grantDetails{}
 	gs.aside = map[grantID]bool{}
 	gs.due.seen = map[grantID]bool{}
@@ -120,6 +122,9 @@ func (t *Table) insertGrant(id grantID, g *grant, keys []keyID, place int) {
 	if p.origin == fromExtended {
 		t.grants.byRequest.Add(t.grants.requestHash(id), id)
 	}
+	if p.hasCall() {
+		t.indexCall(id, p.call, keys)
+	}
 	t.grants.byToken.Push(id, t.grants.links)
 	t.grants.deadlines.Add(id, &g.lease)
 	for _, key := range keys {
@@ -133,14 +138,18 @@ func (t *Table) insertGrant(id grantID, g *grant, keys []keyID, place int) {
 func (t *Table) endGrant(id grantID, reason EndReason) {
 	g := t.grants.At(id)
 	p, keys := t.profiles.At(g.profile), t.grantKeys(g, new(keyBuffer))
+	ended := t.now
+	if p.done {
+		reason, ended = t.endOfDone(g, reason)
+	}
 	if !t.observers.untimed {
-		t.observers.stats.Held.add(t.now - g.granted)
+		t.observers.stats.Held.add(ended - g.granted)
 	}
 	if t.watched() {
 		t.notifyWatchers(id, keys, reason)
 	}
-	if t.notable(g, keys, reason) {
-		t.recordEnd(g, keys, reason)
+	if t.notable(g, keys, reason, ended) {
+		t.recordEnd(g, keys, reason, ended)
 	}
 	t.grantWillChange(id, g)
 	for _, key := range keys {
@@ -151,6 +160,9 @@ func (t *Table) endGrant(id grantID, reason EndReason) {
 	}
 	if p.origin == fromExtended {
 		t.grants.byRequest.Remove(t.grants.requestHash(id), id)
+	}
+	if p.hasCall() {
+		t.unindexCall(id, p.call, keys)
 	}
 	if t.bindings.Len() > 0 {
 		t.bindings.unbind(id)

@@ -156,7 +156,7 @@ func (t *Table) timeOutOverdue() {
 // dismiss removes a waiter that will not be granted. If it is attached it gets TimedOut.
 func (t *Table) dismiss(id waiterID) {
 	if w := t.waiters.At(id); t.attached(w) {
-		t.answerTimedOut(w)
+		t.refuseWaiter(id)
 	} else {
 		t.observers.stats.PositionsGivenUp += t.positionCount(w)
 	}

@@ -4,7 +4,7 @@ package lock
 type EndReason uint8
 
 const (
-	EndReleased     EndReason = iota + 1 // by a client
+	EndReleased     EndReason = iota + 1 // by a client, at once or with a delay
 	EndExpired                           // by an Expire, or by an acquire in a standalone server
 	EndForced                            // by an operator
 	EndGivenBack                         // undelivered or withdrawn
@@ -66,10 +66,10 @@ func (h *history) add(end *End, key []byte, o origin) {
 	h.digest += r.digest
 }
 
-// notable reports whether the end of a grant goes into the history: it was forced or past its
-// deadline, or it was held or waited for longer than notableAfter. Recording every end would
+// notable reports whether the end of a grant goes into the history: it was forced or overran its
+// lease, or it was held or waited for longer than notableAfter. Recording every end would
 // let a busy server overwrite the history within moments.
-func (t *Table) notable(g *grant, keys []keyID, reason EndReason) bool {
+func (t *Table) notable(g *grant, keys []keyID, reason EndReason, ended Time) bool {
 	if !t.extended() {
 		return false
 	}
@@ -78,7 +78,8 @@ func (t *Table) notable(g *grant, keys []keyID, reason EndReason) bool {
 			return true
 		}
 	}
-	return reason == EndForced || t.now >= g.deadline() || t.now-g.granted > notableAfter
+	overran := t.now >= g.deadline() && !t.profiles.At(g.profile).done
+	return reason == EndForced || overran || ended-g.granted > notableAfter
 }
 
 // longestWait is how long the front waiter of key has waited. It is 0 for a waiter from before
@@ -92,14 +93,14 @@ func (t *Table) longestWait(key keyID) Time {
 	return 0
 }
 
-func (t *Table) recordEnd(g *grant, keys []keyID, reason EndReason) {
+func (t *Table) recordEnd(g *grant, keys []keyID, reason EndReason, ended Time) {
 	p := t.profiles.At(g.profile)
 	end := End{
 		Token: g.token(), Owner: g.owner, Identity: p.Identity, Reason: reason,
-		Granted: g.granted, Deadline: g.deadline(), Ended: t.now,
+		Granted: g.granted, Deadline: g.deadline(), Ended: ended,
 	}
 	if t.history.epoch != 0 {
-		end.UnixNanos = t.history.epoch + int64(t.now)
+		end.UnixNanos = t.history.epoch + int64(ended)
 	}
 	for _, key := range keys {
 		end.Waiters, end.Waited = t.queueLen(key), t.longestWait(key)

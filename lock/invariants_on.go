@@ -88,7 +88,7 @@ func (t *Table) checkKeyOrder(keys []keyID, p profileID) {
 
 func (t *Table) checkGrants(c census) {
 	var token, digest, unboundDigest uint64
-	var details, bound int
+	var details, bound, called int
 	n := checkList(t.grants.byToken, t.grants.links, func(id grantID) {
 		g := t.grants.At(id)
 		p, keys := t.profiles.At(g.profile), t.grantKeys(g, new(keyBuffer))
@@ -107,7 +107,14 @@ func (t *Table) checkGrants(c census) {
 		if !p.plain() {
 			details++
 		}
+		if p.hasCall() {
+			for _, key := range keys {
+				assert(t.grants.byCall.Has(callHold{p.call, key, token}), "a grant is found by its call ID", token)
+				called++
+			}
+		}
 		if t.bindings.connOf(id) != 0 {
+			assert(!p.done, "a done grant is bound to no connection", token)
 			bound++
 		}
 		c.refs[g.profile]++
@@ -121,6 +128,7 @@ func (t *Table) checkGrants(c census) {
 		}
 	})
 	assert(n == t.grants.Len() && details == len(t.grants.details), "all grants are listed", uint64(n))
+	assert(called == t.grants.byCall.Len(), "call IDs belong to grants", uint64(called))
 	assert(digest == t.grants.digest, "the digest of the grants is up to date", digest)
 	assert(digest-unboundDigest == t.bindings.digest, "the digest of the bindings is up to date", t.bindings.digest)
 	checkDeadlines(&t.grants.deadlines, n-len(t.grants.aside), func(id grantID) container.Timer[grantID] { return t.grants.At(id).lease })

@@ -11,8 +11,11 @@ const (
 	// ExtendedVersion is rules 3. They brought limits, request numbers, identities, detached
 	// waiters and the history.
 	ExtendedVersion = 3
+	// ReleaseLaterVersion is rules 4. They brought release later, call IDs, caps that bound
+	// memory, and limits on more of the work of one entry.
+	ReleaseLaterVersion = 4
 	// Version is the newest that this program knows. docs/STORAGE.md lists them all.
-	Version = ExtendedVersion
+	Version = ReleaseLaterVersion
 )
 
 // Limits of a command.
@@ -22,7 +25,7 @@ const (
 	NoteMax = 120                 // bytes of a note
 	NameMax = 255                 // bytes of an address, and of a secret's name
 
-	CommandMaxBytes = requestHeadLen + 1 + SetMax*(1+KeyMax) + 1 + NoteMax
+	CommandMaxBytes = callHeadLen + 1 + SetMax*(1+KeyMax) + 1 + NoteMax
 	ExpireMaxBytes  = expireHeadLen + 1 + KeyMax
 	AcquireMinBytes = acquireHeadLen + 1 + 1
 )

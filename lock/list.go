@@ -18,9 +18,10 @@ type LockInfo struct {
 	Limit    int  // 0 is none
 	Place    int  // its index in a semaphore, if HasPlace
 	HasPlace bool
-	Holders  int // of this key
-	Waiters  int // in this key's queue
-	Keys     int // held under the token, this one included
+	Done     bool // it was released with a delay, which ends at Deadline
+	Holders  int  // of this key
+	Waiters  int  // in this key's queue
+	Keys     int  // held under the token, this one included
 }
 
 // WaiterInfo is one waiter, as shown to people.
@@ -66,7 +67,7 @@ func (t *Table) describe(key keyID, id grantID) LockInfo {
 	place, hasPlace := t.placeOf(g)
 	return LockInfo{
 		Key: string(t.keys.Bytes(key)), Token: g.token(), Owner: publicOwner(g.owner, p.origin), Identity: p.Identity,
-		Granted: g.granted, Deadline: g.deadline(), Limit: int(p.limit), Place: place, HasPlace: hasPlace,
+		Granted: g.granted, Deadline: g.deadline(), Limit: int(p.limit), Place: place, HasPlace: hasPlace, Done: p.done,
 		Holders: t.holderCount(key), Waiters: t.queueLen(key), Keys: int(p.keys),
 	}
 }

@@ -24,6 +24,9 @@ type Outcome struct {
 	Keys     int    // how many the command named
 	Place    int    // the grant's index in a semaphore, if HasPlace
 	HasPlace bool
+	// Refusal comes with the TimedOut of a Detailed request whose wait is over or was 0, if
+	// something is still in its way. It may be kept.
+	Refusal *Refusal
 }
 
 // Sink takes outcomes in the order of docs/internals/TABLE.md. It must not call the Table, nor keep o.
@@ -47,6 +50,6 @@ func (t *Table) answerWaiter(v Result, w *waiter) {
 func (t *Table) newOutcome(v Result, c Conn, owner uint64, key []byte, keys int) *Outcome {
 	o := &t.observers.outcome
 	o.Result, o.Conn, o.Owner, o.Key, o.Keys = v, c, owner, key, keys
-	o.Token, o.Place, o.HasPlace = 0, 0, false
+	o.Token, o.Place, o.HasPlace, o.Refusal = 0, 0, false, nil
 	return o
 }

@@ -45,6 +45,11 @@ type profile struct {
 	keys   uint8 // how many
 	limit  limit
 	try    uint16
+
+	// These are zero before rules 4.
+	detailed bool   // see Request.Detailed
+	done     bool   // only of a grant: it was released with a delay
+	call     CallID // never of a done grant
 }
 
 // plain reports whether this is an exclusive lock on one key.
@@ -52,6 +57,8 @@ func (p *profile) plain() bool { return p.keys == 1 && p.limit == exclusive }
 
 // numbered reports whether this is a semaphore on one key, whose holders each get a place.
 func (p *profile) numbered() bool { return p.keys == 1 && p.limit > exclusive }
+
+func (p *profile) hasCall() bool { return p.call != CallID{} }
 
 // hasNote reports whether p has that note. Most notes are empty, and the test of the lengths
 // spares them the call that compares strings.
@@ -102,14 +109,17 @@ func (ps *profiles) of(c *command, o origin) profileID {
 	from := ps.recent
 	if from.last != 0 {
 		p := ps.At(from.last)
-		if p.origin == o && int(p.keys) == c.keys.count && p.limit == c.limit && p.try == c.try && p.hasNote(c.note()) {
+		if p.origin == o && int(p.keys) == c.keys.count && p.limit == c.limit && p.try == c.try && p.hasNote(c.note()) &&
+			p.detailed == c.detailed && p.call == c.callID() {
 			p.refs++
 			return from.last
 		}
 		ps.release(from.last)
 	}
 	who := Identity{Address: from.Address, SecretName: from.SecretName, Note: string(c.note())}
-	from.last = ps.intern(profile{Identity: who, origin: o, keys: uint8(c.keys.count), limit: c.limit, try: c.try})
+	from.last = ps.intern(profile{
+		Identity: who, origin: o, keys: uint8(c.keys.count), limit: c.limit, try: c.try, detailed: c.detailed, call: c.callID(),
+	})
 	ps.retain(from.last)
 	return from.last
 }

@@ -56,7 +56,7 @@ func (t *Table) releaseSet(c *command) {
 	}
 }
 
-// renew extends a lease that has not expired, whoever waits. It never shortens one.
+// renew extends a lease that is neither expired nor done, whoever waits. It never shortens one.
 func (t *Table) renew(c *command) {
 	key := t.findKey(c, 0)
 	switch id := t.holderWithToken(key, c.token); {
@@ -64,7 +64,7 @@ func (t *Table) renew(c *command) {
 		t.answer(NotHeld, c)
 	case !t.standsFor(key, id), t.foreignSet(c.conn, id):
 		t.answer(Mismatch, c)
-	case t.expired(id):
+	case t.expired(id), t.done(id):
 		t.answer(NotHeld, c)
 	default:
 		if deadline := t.after(c.lease); deadline > t.grants.At(id).deadline() {
@@ -83,10 +83,10 @@ func (t *Table) expire(c *command) {
 }
 
 // revoke ends a grant by any of its keys: one that no client has seen, or that an
-// operator takes away.
+// operator takes away. Somebody has seen a done grant, whatever became of its answer.
 func (t *Table) revoke(c *command, reason EndReason) {
 	id := t.holderWithToken(t.findKey(c, 0), c.token)
-	if id == 0 {
+	if id == 0 || reason == EndGivenBack && t.lingers(id) {
 		t.answer(NotHeld, c)
 		return
 	}
@@ -100,7 +100,7 @@ func (t *Table) withdraw(c *command) {
 	key := t.findKey(c, 0)
 	if id := t.waiters.byRequest[c.owner]; id != 0 && slices.Contains(t.waiterKeys(t.waiters.At(id), new(keyBuffer)), key) {
 		t.dismiss(id)
-	} else if id := t.grants.ofRequest(c.owner); id != 0 && slices.Contains(t.grantKeys(t.grants.At(id), new(keyBuffer)), key) {
+	} else if id := t.grants.ofRequest(c.owner); id != 0 && !t.lingers(id) && slices.Contains(t.grantKeys(t.grants.At(id), new(keyBuffer)), key) {
 		t.endGrant(id, EndGivenBack)
 	}
 	t.answer(Withdrawn, c)

@@ -160,7 +160,7 @@ func (r *Restorer) addGrant(kind byte) error {
 		return fmt.Errorf("lock: snapshot with token %d between %d and %d", g.token(), previous, t.grants.lastToken)
 	case g.granted > t.now || g.deadline() < g.granted:
 		return fmt.Errorf("lock: snapshot with a grant from %d to %d, taken at %d", g.granted, g.deadline(), t.now)
-	case boundTo != 0 && !t.settings.ReleaseOnDisconnect:
+	case boundTo != 0 && (!t.settings.ReleaseOnDisconnect || p.done):
 		return fmt.Errorf("lock: snapshot with key %q bound to a connection", names.first)
 	}
 	keys, err := r.admit(&p, g.owner, names, new(keyBuffer))
@@ -194,6 +194,7 @@ func (r *Restorer) addWaiter(kind byte) error {
 	in.require(w.term <= t.term && w.since <= t.now)
 	in.require(t.attached(w) || p.origin.resumable())
 	in.require(p.plain() || p.origin != fromAcquire)
+	in.require(!p.done)
 	var previous uint64
 	if last := t.waiters.all.Last; last != 0 {
 		previous = t.waiters.At(last).arrival()
@@ -220,6 +221,9 @@ func (r *Restorer) addWaiter(kind byte) error {
 // admit makes the checks that grants and waiters have in common, and enters their keys.
 func (r *Restorer) admit(p *profile, owner uint64, names keyList, buffer *keyBuffer) ([]keyID, error) {
 	t := r.table
+	if p.originByte()&originFlags != 0 && t.settings.Version < ReleaseLaterVersion {
+		return nil, fmt.Errorf("lock: snapshot of rules %d with a record of later rules for %q", t.settings.Version, names.first)
+	}
 	if p.origin == fromExtended && (t.grants.ofRequest(owner) != 0 || t.waiters.byRequest[owner] != 0) {
 		return nil, fmt.Errorf("lock: snapshot with a request for %q twice", names.first)
 	}

@@ -121,7 +121,7 @@ func TestARestorerSaysWhatIsWrong(t *testing.T) {
 		at     int
 		bytes  []byte
 	}{
-		{"version 4, and this program reads versions up to 3", header, 1, []byte{0, 0, 0, 4}},
+		{"version 5, and this program reads versions up to 4", header, 1, []byte{0, 0, 0, 5}},
 		{"version 0, and", header, 1, []byte{0, 0, 0, 0}},
 		{"settings with unknown flags", header, 13 + 16, []byte{255}},
 		{"than 268435455", header, 13 + settingsLen + 16, []byte{1}},

@@ -183,13 +183,15 @@ func TestKeySetsLeaveNoRecordsBehind(t *testing.T) {
 // A set's snapshot is one record however large it is.
 func TestTheLargestSetGoesThroughASnapshot(t *testing.T) {
 	table := New()
-	table.Start(0, roomy(false))
+	settings := roomy(false)
+	settings.Version = Version
+	table.Start(0, settings)
 	var keys [][]byte
 	for i := range byte(SetMax) {
 		keys = append(keys, append(bytes.Repeat([]byte{'k'}, KeyMax-1), 'a'+i))
 	}
 	long := string(make([]byte, 2*NameMax))
-	request := AppendRequest(nil, 1, &Request{WaitMillis: 1000, Keys: keys, Note: make([]byte, NoteMax)})
+	request := AppendRequest(nil, 1, &Request{WaitMillis: 1000, Keys: keys, Note: make([]byte, NoteMax), CallID: CallID{1}})
 	b := AppendAcquireSet(AppendIdentify(nil, 1, long, long), 1, 2, 0, 60, keys)
 	table.Apply(1, append(b, request...), &discard{})
 	chunks := records(table)

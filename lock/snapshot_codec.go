@@ -12,8 +12,9 @@ import (
 //	grant    = token:8 owner:8 granted:8 deadline:8 bound-to:8
 //	waiter   = arrival:8 conn:8 owner:8 deadline:8
 //	identity = address secret-name note
-//	profile  = origin:1 limit:2 try:2 identity
+//	profile  = origin:1 limit:2 try:2 identity [call-id:16]
 //
+// From rules 4 on, the top bits of a profile's origin are the flags below.
 // Grants and waiters from before rules 3 keep their old records after an upgrade.
 const (
 	// version:4 now:8 settings:25 last-token:8 arrivals:8 grants:8 waiters:8 digest:8,
@@ -33,8 +34,15 @@ const (
 	recordOldMultiKeyWaiter = 'w' // waiter lease:2 keys
 )
 
+const (
+	originDone     = 1 << 7
+	originHasCall  = 1 << 6
+	originDetailed = 1 << 5
+	originFlags    = originDone | originHasCall | originDetailed
+)
+
 // recordMax is the length of the longest record, a waiter's.
-const recordMax = 1 + 4*8 + 4 + 2*8 + 5 + 3 + 2*NameMax + NoteMax + 1 + SetMax*(1+KeyMax)
+const recordMax = 1 + 4*8 + 4 + 2*8 + 5 + 3 + 2*NameMax + NoteMax + callIDLen + 1 + SetMax*(1+KeyMax)
 
 // preamble returns the records before the grants.
 func (t *Table) preamble() [][]byte {
@@ -124,8 +132,28 @@ func (t *Table) appendKeysOf(b []byte, keys []keyID, counted bool) []byte {
 }
 
 func appendProfile(b []byte, p *profile) []byte {
-	b = binary.BigEndian.AppendUint16(append(b, byte(p.origin)), uint16(p.limit))
-	return appendIdentity(binary.BigEndian.AppendUint16(b, p.try), p.Identity)
+	b = binary.BigEndian.AppendUint16(append(b, p.originByte()), uint16(p.limit))
+	b = appendIdentity(binary.BigEndian.AppendUint16(b, p.try), p.Identity)
+	if p.hasCall() {
+		b = append(b, p.call[:]...)
+	}
+	return b
+}
+
+// originByte is the origin with the flags of rules 4. A profile that uses nothing of those rules
+// has the record and the hash that it had before them.
+func (p *profile) originByte() byte {
+	b := byte(p.origin)
+	if p.detailed {
+		b |= originDetailed
+	}
+	if p.done {
+		b |= originDone
+	}
+	if p.hasCall() {
+		b |= originHasCall
+	}
+	return b
 }
 
 func appendIdentity(b []byte, n Identity) []byte {
@@ -192,10 +220,15 @@ func (r *recordReader) profileAndKeys(kind byte) (p profile, keys keyList) {
 		p.limit, keys = exclusive, r.keys(true)
 		r.require(keys.count > 1)
 	default:
-		p.origin = origin(r.uint8())
+		first := r.uint8()
+		p.origin, p.done, p.detailed = origin(first&^originFlags), first&originDone != 0, first&originDetailed != 0
 		p.limit = limit(r.uint16())
 		p.try = r.uint16()
 		p.Identity = r.identity()
+		if first&originHasCall != 0 {
+			p.call = CallID(r.take(callIDLen))
+			r.require(p.hasCall() && !p.done)
+		}
 		keys = r.keys(true)
 		r.require(p.origin != fromBaseRules && p.origin <= fromExtended)
 	}

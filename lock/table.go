@@ -89,7 +89,7 @@ func (t *Table) applyBatch(batch []byte) {
 }
 
 func (t *Table) apply(c *command) {
-	if t.settings.Version < uint32(layouts[c.op].since) {
+	if t.settings.Version < uint32(c.since) {
 		panic(fmt.Sprintf("BUG: lock: command %c under settings of version %d", c.op, t.settings.Version))
 	}
 	switch c.op {
@@ -101,6 +101,8 @@ func (t *Table) apply(c *command) {
 		t.request(c)
 	case opRelease:
 		t.release(c)
+	case opReleaseLater:
+		t.releaseLater(c)
 	case opReleaseSet:
 		t.releaseSet(c)
 	case opKeep, opRenew:

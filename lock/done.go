@@ -1,0 +1,59 @@
+package lock
+
+// A holder that releases with a delay is done: its client has let go of the lock, and the grant
+// only keeps others out until its new deadline. Nothing that the client sent earlier may undo
+// that, however late it arrives. Only a plain or a forced release ends the grant sooner.
+
+// releaseLater makes a grant done, and moves its deadline to the end of the delay.
+func (t *Table) releaseLater(c *command) {
+	key := t.findKey(c, 0)
+	switch id := t.holderWithToken(key, c.token); {
+	case id == 0:
+		t.answer(NotHeld, c)
+	case !t.standsFor(key, id), t.foreignSet(c.conn, id):
+		t.answer(Mismatch, c)
+	case t.lingers(id): // a repeat, which must not move the end
+		t.answer(Released, c)
+	case t.done(id): // a repeat after the end
+		t.answer(NotHeld, c)
+	case t.expired(id), c.lease == 0:
+		t.answer(Released, c)
+		t.endGrant(id, EndReleased)
+	default:
+		t.markDone(id)
+		t.setDeadline(id, t.after(c.lease))
+		t.answer(Released, c)
+	}
+}
+
+func (t *Table) done(id grantID) bool { return t.profiles.At(t.grants.At(id).profile).done }
+
+// lingers reports whether a grant is done and has not reached its deadline. From then on it is
+// expired like any other.
+func (t *Table) lingers(id grantID) bool { return t.done(id) && !t.expired(id) }
+
+func (t *Table) markDone(id grantID) {
+	g := t.grants.At(id)
+	t.grantWillChange(id, g)
+	t.bindings.unbind(id)
+	p := t.profiles.At(g.profile).profile
+	if p.hasCall() { // its holder got the answer, and a release by the call ID would cut the delay short
+		t.unindexCall(id, p.call, t.grantKeys(g, new(keyBuffer)))
+	}
+	p.done, p.call = true, CallID{}
+	if p.origin == fromBaseRules { // its record and its hash have no room for a profile
+		p.origin = fromAcquireSet
+	}
+	t.profiles.release(g.profile)
+	g.profile = t.profiles.intern(p)
+	t.grantChanged(id, g)
+}
+
+// endOfDone returns how and when a done grant ends, for history and metrics. Its holder has
+// released it, whichever command removes it, and it was over at its deadline at the latest.
+func (t *Table) endOfDone(g *grant, reason EndReason) (EndReason, Time) {
+	if reason == EndForced {
+		return reason, t.now
+	}
+	return EndReleased, min(t.now, g.deadline())
+}

@@ -1,0 +1,88 @@
+package lock
+
+// Refusal says why an acquire has timed out. Finding that out takes constant time.
+type Refusal struct {
+	Reason  RefusalReason
+	Key     string // the one in the way, which need not be the first of a set
+	Holders int    // of Key
+
+	// The rest is about the holder of Key that expires first, and zero if there is none.
+	Identity
+	Held      Time // since its grant
+	Remaining Time // of its lease, or of its delay if it is done
+}
+
+// RefusalReason is what was in the way of an acquire.
+type RefusalReason uint8
+
+const (
+	RefusedHeld     RefusalReason = iota + 1 // the key has no room
+	RefusedDone                              // the same, and the holder that is described is done
+	RefusedReserved                          // each key has room, but others have waited longer
+)
+
+// obstacle is the key that keeps an acquire from being granted, or 0.
+type obstacle struct {
+	key     keyID
+	hasRoom bool
+}
+
+// consider notes a key that an acquire can't have. The first key without room explains more
+// than any at which the acquire only has to wait its turn.
+func (o *obstacle) consider(key keyID, hasRoom bool) {
+	if o.key == 0 || o.hasRoom && !hasRoom {
+		*o = obstacle{key, hasRoom}
+	}
+}
+
+// refuseTry answers an acquire that can't have its keys now and does not wait.
+func (t *Table) refuseTry(a *attempt) {
+	var in obstacle
+	for i, key := range a.found() {
+		if a.detailed && a.access[i] == blocked {
+			in.consider(key, t.hasRoom(key, a.limit))
+		}
+	}
+	t.refuse(t.newOutcome(TimedOut, a.conn, a.owner, a.keys.first, a.keys.count), in)
+}
+
+// refuseWaiter answers an attached waiter that is about to leave without its keys. One that is
+// withdrawn or replaced before its wait is over gets no Refusal.
+func (t *Table) refuseWaiter(id waiterID) {
+	var in obstacle
+	w := t.waiters.At(id)
+	p, keys := t.profiles.At(w.profile), t.waiterKeys(w, new(keyBuffer))
+	if p.detailed && t.overdue(id) {
+		for _, key := range keys {
+			if room := t.hasRoom(key, p.limit); !room || t.front(key) != id {
+				in.consider(key, room)
+			}
+		}
+	}
+	t.refuse(t.newOutcome(TimedOut, w.conn, w.owner, t.keys.Bytes(keys[0]), len(keys)), in)
+}
+
+func (t *Table) refuse(o *Outcome, in obstacle) {
+	if in.key != 0 {
+		o.Refusal = t.explain(in)
+	}
+	t.observers.sink.Outcome(o)
+}
+
+func (t *Table) explain(in obstacle) *Refusal {
+	r := &Refusal{Reason: RefusedReserved, Key: string(t.keys.Bytes(in.key)), Holders: t.holderCount(in.key)}
+	if r.Holders == 0 {
+		return r
+	}
+	g := t.grants.At(t.keys.At(in.key).holder)
+	p := t.profiles.At(g.profile)
+	r.Identity, r.Held, r.Remaining = p.Identity, t.now-g.granted, max(g.deadline(), t.now)-t.now
+	switch {
+	case in.hasRoom:
+	case p.done:
+		r.Reason = RefusedDone
+	default:
+		r.Reason = RefusedHeld
+	}
+	return r
+}

@@ -120,6 +120,12 @@ interop: build ## the published Python and Rust clients, and their own tests, ag
 .PHONY: python
 python: build ## test our Python package with the oldest and the newest Python
 	client/python/tests/run
+	client/python/integration/run fixture
+
+.PHONY: python-frameworks
+python-frameworks: build ## test our Python package in gunicorn, uWSGI, Celery, Django and multiprocessing
+	@.ci/install redis-server gcc
+	client/python/integration/run frameworks --numprocesses 4
 
 .PHONY: bench
 bench: build ## compare with Redis and etcd, and record results and charts (BENCH=short: a quick trial run)
@@ -214,4 +220,4 @@ nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, 
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
 	  "jepsen-canary deploy-check image-check" \
 	  "report-browser test compat race-tools" \
-	  "fuzz sim lint-other"
+	  "python-frameworks fuzz sim lint-other"

@@ -63,7 +63,7 @@ func (f *frontend) openGateway(c *conn, b []byte) (used int) {
 	case !ok:
 		f.finish(c, c.protocol.malformed)
 	case n > 0:
-		f.openConn(c, edge.Gateway{}, edge.Client{})
+		f.openConn(c, edge.Gateway{V2: c.handshake.codec().(edge.V2)}, edge.Client{})
 		return n
 	}
 	return 0

@@ -23,7 +23,7 @@ func (a *Auth) secrets() [][]byte {
 func (f *frontend) connOpened(c *conn) {
 	f.metrics.connsTotal.Inc()
 	f.fetchAnswers() // the challenge depends on which rules are active
-	c.handshake = c.protocol.newHandshake(f.edge.Extended())
+	c.handshake = c.protocol.newHandshake(f.edge)
 	if c.protocol.gateway && !f.edge.Extended() {
 		// This member has not yet applied the rules that a gateway needs, so it must try another.
 		f.finish(c, nil)

@@ -12,8 +12,8 @@ import (
 // protocol is what a listener speaks, apart from requests and answers, which are the
 // business of an edge.Codec. A nil frame is one that the protocol does not have.
 type protocol struct {
-	// newHandshake is told whether the extended rules (lock.ExtendedVersion) are active.
-	newHandshake func(extended bool) handshake
+	// newHandshake asks the edge which requests the active rules allow.
+	newHandshake func(e *edge.Edge) handshake
 	// rejected is sent in place of the challenge.
 	rejected func(why proto.Reason) []byte
 
@@ -35,8 +35,8 @@ type handshake interface {
 func protocolWire2(overTLS bool) *protocol {
 	authFailed := proto.AppendError(nil, proto.AuthFailed)
 	return &protocol{
-		newHandshake: func(extended bool) handshake {
-			h := &handshakeWire2{wire2: edge.V2{TLS: overTLS, Extended: extended}}
+		newHandshake: func(e *edge.Edge) handshake {
+			h := &handshakeWire2{wire2: edge.V2{TLS: overTLS, Extended: e.Extended(), Detailed: e.Detailed()}}
 			rand.Read(h.random[:])
 			return h
 		},
@@ -57,7 +57,10 @@ type handshakeWire2 struct {
 func (h *handshakeWire2) codec() edge.Codec { return h.wire2 }
 
 func (h *handshakeWire2) challenge() []byte {
-	if h.wire2.Extended {
+	switch {
+	case h.wire2.Detailed:
+		return proto.AppendDetailedChallenge(nil, h.random[:])
+	case h.wire2.Extended:
 		return proto.AppendExtendedChallenge(nil, h.random[:])
 	}
 	return proto.AppendChallenge(nil, h.random[:])
@@ -65,7 +68,10 @@ func (h *handshakeWire2) challenge() []byte {
 
 func (h *handshakeWire2) verify(b []byte, secrets [][]byte) (used int, failure string) {
 	check := proto.CheckDigest
-	if h.wire2.Extended {
+	switch {
+	case h.wire2.Detailed:
+		check = proto.CheckDetailedDigest
+	case h.wire2.Extended:
 		check = proto.CheckExtendedDigest
 	}
 	digest, n, ok := proto.ParseChallengeResponse(b)
@@ -86,7 +92,7 @@ func (h *handshakeWire2) verify(b []byte, secrets [][]byte) (used int, failure s
 // back after one. For any other reason it closes silently, after which they reconnect.
 func protocolWire3(w *Wire3) *protocol {
 	return &protocol{
-		newHandshake: func(bool) handshake {
+		newHandshake: func(*edge.Edge) handshake {
 			h := &handshakeWire3{fingerprint: &w.Fingerprint, hello: wire3.Hello{Mode: w.Mode, Slot: w.Slot}}
 			rand.Read(h.hello.Nonce[:])
 			return h

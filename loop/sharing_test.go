@@ -98,3 +98,31 @@ func TestExtendedRequestsAreOfferedOnceTheirRulesAreActive(t *testing.T) {
 	}
 	early.expect(share(2, 1, 0, "l", ""), reply{Op: 'E', Text: "bad_frame"})
 }
+
+func TestDetailedRequestsAreOfferedOnceTheirRulesAreActive(t *testing.T) {
+	store := newMemoryStore(1)
+	startReal(t, func(n *node.Config, cfg *Config) { cfg.Store, n.Settings.Version = store, lock.ExtendedVersion }).stop(t)
+	p := startReal(t, func(n *node.Config, cfg *Config) {
+		cfg.Store, n.Upgrade = store, node.UpgradeConfig{From: lock.BaseVersion, Stay: true}
+	})
+	offered := func() bool {
+		c := p.dial(t)
+		defer c.Close()
+		return bytes.HasSuffix(c.nonce(), []byte(".d.q"))
+	}
+	later := proto.AppendReleaseLater(nil, 1, 3_600_000, []byte("k"))
+	early := p.connect(t)
+	if early.expect(share(1, 1, 0, "k", ""), reply{Op: 'A', Token: 1, Owner: 1, Text: "k"}); offered() {
+		t.Error("rules 4 are offered before they are active")
+	}
+	p.connect(t).expect(later, reply{Op: 'E', Text: "bad_frame"})
+	if err := p.Do(t.Context(), func() { _ = p.node.Upgrade() }); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the challenge offers them", offered)
+	p.round(t) // all edges know
+	if p.connectTLS(t).expect(later, reply{Op: 'R', Token: 1, Text: "k"}); !p.holder(t, "k").Done {
+		t.Errorf("%+v", p.holder(t, "k"))
+	}
+	early.expect(later, reply{Op: 'E', Text: "bad_frame"})
+}

@@ -16,7 +16,7 @@ import (
 func TestARequestCostsNoAllocation(t *testing.T) {
 	const requests = 100
 	r := newReplica(t, func(c *Config) { c.MaxInflight = 10 * requests })
-	two, three := r.open(edge.V2{Extended: true}), r.open(edge.V3{})
+	two, three := r.open(detailed), r.open(edge.V3{})
 	key := []byte("some-key-of-some-length")
 	buf := make([]byte, 0, 100)
 	set := [][]byte{[]byte("set-a"), []byte("set-b"), []byte("set-c")}
@@ -36,6 +36,11 @@ func TestARequestCostsNoAllocation(t *testing.T) {
 			r.edge.Receive(two, proto.AppendAcquireExtended(buf, &proto.Request{LeaseMillis: 500, Owner: token, Limit: 1, Keys: key}))
 			r.edge.Receive(two, proto.AppendRenew(buf, token, 600, key))
 			r.edge.Receive(two, proto.AppendRelease(buf, token, key))
+		}},
+		{"detailed", func(i int) {
+			token++
+			r.edge.Receive(two, proto.AppendAcquireDetailed(buf, &proto.Request{LeaseMillis: 500, Owner: token, Limit: 1, Keys: key}))
+			r.edge.Receive(two, proto.AppendReleaseLater(buf, token, 0, key))
 		}},
 		{"wire 3", func(i int) {
 			token++

@@ -111,6 +111,7 @@ func (n *Node) view() exchange.View {
 		Draining:    n.drain.begun(),
 		Full:        n.pending.queuedBytes() >= pendingBytesMax,
 		Extended:    n.extended(),
+		Detailed:    n.table.Version() >= lock.ReleaseLaterVersion,
 		Self:        n.cfg.Consensus.Node,
 		MaxInflight: n.cfg.MaxInflight,
 	}

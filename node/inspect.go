@@ -9,6 +9,7 @@ type TableReader interface {
 	Contended(f func(*lock.LockInfo) bool)
 	Holders(key string, f func(*lock.LockInfo) bool)
 	HoldersFrom(key string, from uint64, f func(*lock.LockInfo) bool)
+	AppendCallTokens(tokens []uint64, key []byte, call lock.CallID, most int) []uint64
 	Queue(key string, f func(*lock.WaiterInfo) bool)
 	History(key string, f func(*lock.End) bool)
 	Watch(key string, f func(lock.Change)) (cancel func())

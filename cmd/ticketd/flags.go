@@ -55,7 +55,7 @@ type serveFlags struct {
 	Insecure       bool   `help:"Allow non-loopback addresses without secrets: anyone who can reach the port can acquire and release any lock."`
 
 	WaitZero            string `enum:"try,block" default:"try" placeholder:"try|block" help:"Meaning of wait=0 in an acquire: \"try\" returns immediately, \"block\" waits forever (default ${default})."`
-	ReleaseOnDisconnect bool   `help:"Release locks when their connection closes. Note: third-party clients sometimes close healthy connections."`
+	ReleaseOnDisconnect bool   `help:"Release locks when their connection closes. This voids the clients' promise that a lock is valid until its deadline: the next holder may start before the last one notices. Third-party clients sometimes close healthy connections."`
 
 	MaxKeys          uint32 `default:"1000000" placeholder:"N" help:"Maximum number of held keys (default ${default})."`
 	MaxWaiters       uint32 `default:"1000000" placeholder:"N" help:"Maximum number of waiting acquires, over all keys (default ${default})."`

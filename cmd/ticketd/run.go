@@ -97,7 +97,7 @@ func (f *serveFlags) logStartup(m *memberlist.List, log *slog.Logger) {
 		log.Info("using data directory", "dir", f.DataDir)
 	}
 	if f.ReleaseOnDisconnect {
-		log.Warn("locks are released on disconnect (--release-on-disconnect); third-party clients sometimes close healthy connections")
+		log.Warn("locks are released on disconnect (--release-on-disconnect), so a lock may end before its holder's deadline; third-party clients sometimes close healthy connections")
 	}
 	if f.WaitZero == "block" {
 		log.Info("an acquire with wait=0 waits forever (--wait-zero=block)")

@@ -30,6 +30,8 @@ type Lock struct {
 	Limit int `json:"limit"`
 	// Place is the holder's number in a semaphore, from 0. Nil for other locks.
 	Place *int `json:"place"`
+	// Done means that the holder has finished, and has asked for a release after RemainingS.
+	Done bool `json:"done"`
 	Client
 }
 

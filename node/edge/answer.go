@@ -12,10 +12,15 @@ func (e *Edge) Deliver(d *exchange.Delivery) {
 		e.view = *d.View
 	}
 	e.answered += uint64(len(d.Answers))
-	keys := d.Keys
+	keys, refusals := d.Keys, d.Refusals
 	for i := range d.Answers {
 		a := &d.Answers[i]
-		e.route(a, keys[:a.KeyLen])
+		if a.Result == exchange.Refused {
+			e.routeRefusal(a, keys[:a.KeyLen], refusals[0])
+			refusals = refusals[1:]
+		} else {
+			e.route(a, keys[:a.KeyLen])
+		}
 		keys = keys[a.KeyLen:]
 	}
 	if e.view.Leader != leader && e.view.Leader != 0 {

@@ -15,6 +15,8 @@ type V2 struct {
 	TLS bool
 	// Extended adds the frames Q (acquire), P (renew) and W (withdraw). It requires Edge.Extended.
 	Extended bool
+	// Detailed also adds X (acquire) and D (release later). It requires Edge.Detailed.
+	Detailed bool
 }
 
 // ErrorsNameRequest implements Codec.
@@ -24,9 +26,12 @@ func (V2) ErrorsNameRequest() bool { return false }
 func (v V2) Parse(b []byte, r *Request) (n int, ok bool) {
 	var f proto.Request
 	var reason proto.Reason
-	if v.Extended {
+	switch {
+	case v.Detailed:
+		n, reason = proto.ParseDetailedRequest(b, &f)
+	case v.Extended:
 		n, reason = proto.ParseExtendedRequest(b, &f)
-	} else {
+	default:
 		n, reason = proto.ParseRequest(b, &f)
 	}
 	r.Op, r.Invalid, r.ID, r.Token = NoOp, 0, f.Owner, f.Token
@@ -47,12 +52,14 @@ func (v V2) Parse(b []byte, r *Request) (n int, ok bool) {
 		r.Op = Release
 	case proto.OpKeep:
 		r.Op, r.LeaseMillis = Keep, millis(f.Lease)
-	case proto.OpAcquireExtended:
+	case proto.OpAcquireExtended, proto.OpAcquireDetailed:
 		r.Op, r.WaitMillis, r.LeaseMillis = AcquireExtended, f.WaitMillis, f.LeaseMillis
-		r.Limit, r.Try, r.Note = f.Limit, f.Try, f.Note
+		r.Limit, r.Try, r.Note, r.Detailed = f.Limit, f.Try, f.Note, f.Op == proto.OpAcquireDetailed
 		r.Keys = splitKeys(r.Keys[:0], f.Keys)
 	case proto.OpRenew:
 		r.Op, r.LeaseMillis = Renew, f.LeaseMillis
+	case proto.OpReleaseLater:
+		r.Op, r.DelayMillis = ReleaseLater, f.DelayMillis
 	case proto.OpWithdraw:
 		r.Op = Withdraw
 	}

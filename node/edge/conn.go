@@ -38,6 +38,7 @@ type Conn struct {
 	id     lock.Conn
 	codec  Codec
 	client Client
+	call   lock.CallID      // of the HTTP call whose requests follow; see Gateway
 	ballot consensus.Ballot // the leader's ballot when the last request was admitted
 	// identified says that a command under that ballot has told the table who the client is.
 	// It is cleared when the ballot or the client changes.

@@ -58,6 +58,10 @@ func New(index int) *Edge { return &Edge{index: index} }
 // Renew and Withdraw.
 func (e *Edge) Extended() bool { return e.view.Extended }
 
+// Detailed reports whether a new connection may have a codec that yields ReleaseLater, and
+// requests that are Detailed.
+func (e *Edge) Detailed() bool { return e.view.Detailed }
+
 // Open adds an authenticated connection.
 func (e *Edge) Open(codec Codec, client Client) *Conn {
 	if len(e.free) == 0 {

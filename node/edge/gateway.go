@@ -12,9 +12,9 @@ import (
 type Gateway struct{ V2 }
 
 // Parse implements Codec.
-func (Gateway) Parse(b []byte, r *Request) (n int, ok bool) {
-	if proto.Op(b[0]) != proto.OpCaller {
-		return V2{Extended: true}.Parse(b, r)
+func (g Gateway) Parse(b []byte, r *Request) (n int, ok bool) {
+	if op := proto.Op(b[0]); op != proto.OpCaller && op != proto.OpCall {
+		return V2{Extended: true, Detailed: g.Detailed}.Parse(b, r)
 	}
 	r.Op, r.Invalid = SetCaller, 0
 	return proto.ParseCaller(b, &r.Caller)
@@ -22,7 +22,10 @@ func (Gateway) Parse(b []byte, r *Request) (n int, ok bool) {
 
 // setCaller says whose requests follow on a gateway's connection. If that is another caller,
 // the next request tells the table so, and listings show the caller instead of the gateway.
-func (c *Conn) setCaller(caller proto.Caller) {
+func (e *Edge) setCaller(c *Conn, caller *proto.Caller) {
+	if e.view.Detailed { // the gateway's node may have applied rules 4 before this edge has heard of them
+		c.call = caller.CallID
+	}
 	if c.client.Address != caller.Address || c.client.SecretName != caller.SecretName {
 		c.client.Address, c.client.SecretName, c.identified = caller.Address, caller.SecretName, false
 	}

@@ -20,6 +20,7 @@ const (
 	AcquireExtended           // one key or more, with a limit, a try and a note
 	Renew                     // a renewal; the lease in milliseconds
 	Withdraw                  // takes back an AcquireExtended
+	ReleaseLater              // by one key, after a delay
 	SetCaller                 // says whose requests follow; see Gateway
 )
 
@@ -33,9 +34,11 @@ type Request struct {
 	ID                      uint64 // its number or owner, which the answer repeats
 	Token                   uint64
 	WaitMillis, LeaseMillis uint32
+	DelayMillis             uint32
 	Keys                    [][]byte // valid, sorted and distinct
 	Limit, Try              uint16
 	Note                    []byte
+	Detailed                bool // an AcquireExtended whose refusal is to say why
 	Caller                  proto.Caller
 }
 
@@ -54,7 +57,7 @@ func (e *Edge) Receive(c *Conn, b []byte) (used int) {
 		case e.request.Invalid != 0:
 			e.refuse(c, e.request.ID, e.request.Invalid, nil)
 		case e.request.Op == SetCaller:
-			c.setCaller(e.request.Caller)
+			e.setCaller(c, &e.request.Caller)
 		case e.request.Op != NoOp:
 			e.handle(c, &e.request)
 		}
@@ -87,7 +90,7 @@ func (e *Edge) handle(c *Conn, r *Request) {
 		if !c.identified && e.view.Extended {
 			e.identify(c)
 		}
-		e.submit(appendCommand(e.submission.Commands, c.id, r))
+		e.submit(appendCommand(e.submission.Commands, c, r))
 	}
 }
 
@@ -98,7 +101,8 @@ func (e *Edge) identify(c *Conn) {
 	e.submit(lock.AppendIdentify(e.submission.Commands, c.id, c.client.Address, c.client.SecretName))
 }
 
-func appendCommand(b []byte, c lock.Conn, r *Request) []byte {
+func appendCommand(b []byte, from *Conn, r *Request) []byte {
+	c := from.id
 	switch r.Op {
 	case Acquire:
 		return lock.AppendAcquire(b, c, r.ID, seconds(r.WaitMillis), seconds(r.LeaseMillis), r.Keys[0])
@@ -113,7 +117,10 @@ func appendCommand(b []byte, c lock.Conn, r *Request) []byte {
 	case AcquireExtended:
 		return lock.AppendRequest(b, c, &lock.Request{
 			Number: r.ID, WaitMillis: r.WaitMillis, LeaseMillis: r.LeaseMillis, Limit: r.Limit, Try: r.Try, Keys: r.Keys, Note: r.Note,
+			Detailed: r.Detailed, CallID: from.call,
 		})
+	case ReleaseLater:
+		return lock.AppendReleaseLater(b, c, r.Token, r.DelayMillis, r.Keys[0])
 	case Renew:
 		return lock.AppendRenew(b, c, r.Token, r.LeaseMillis, r.Keys[0])
 	case Withdraw:

@@ -22,10 +22,12 @@ func FuzzEveryRequestCanBeApplied(f *testing.F) {
 	for _, stream := range extremeRequests() {
 		f.Add(stream)
 	}
+	detailed := edge.V2{Extended: true, Detailed: true}
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		for rules, codecs := range map[uint32][]edge.Codec{
-			lock.BaseVersion:     {edge.V2{}, edge.V3{}},
-			lock.ExtendedVersion: {edge.V2{Extended: true}, edge.V3{}, edge.Gateway{}},
+			lock.BaseVersion:         {edge.V2{}, edge.V3{}},
+			lock.ExtendedVersion:     {edge.V2{Extended: true}, edge.V3{}, edge.Gateway{}},
+			lock.ReleaseLaterVersion: {detailed, edge.V3{}, edge.Gateway{V2: detailed}},
 		} {
 			for _, codec := range codecs {
 				batch := commandsFor(codec, rules, stream)
@@ -48,7 +50,8 @@ func (discard) Outcome(*lock.Outcome) {}
 func commandsFor(codec edge.Codec, rules uint32, stream []byte) []byte {
 	e := edge.New(0)
 	e.Deliver(&exchange.Delivery{View: &exchange.View{
-		Ballot: consensus.Ballot{Round: 1, Node: 1}, Extended: rules >= lock.ExtendedVersion, MaxInflight: 1000,
+		Ballot: consensus.Ballot{Round: 1, Node: 1}, MaxInflight: 1000,
+		Extended: rules >= lock.ExtendedVersion, Detailed: rules >= lock.ReleaseLaterVersion,
 	}})
 	c := e.Open(codec, edge.Client{Address: strings.Repeat("a", 2*lock.NameMax), SecretName: strings.Repeat("n", 2*lock.NameMax)})
 	e.Receive(c, stream)
@@ -82,6 +85,11 @@ func extremeRequests() (streams [][]byte) {
 			}
 			v2 = proto.AppendWithdraw(proto.AppendRenew(v2, most, math.MaxUint32, keys[0]), 0, keys[0])
 			streams = append(streams, v2, append(proto.AppendCaller(nil, &proto.Caller{Address: strings.Repeat("a", 500)}), v2...))
+			v2 = proto.AppendAcquireDetailed(append(proto.AppendCaller(nil, &proto.Caller{CallID: [16]byte{1}}), v2...), &proto.Request{
+				LeaseMillis: math.MaxUint32, Keys: bytes.Join(keys, []byte(" ")), Note: bytes.Repeat([]byte("n"), lock.NoteMax),
+			})
+			v2 = proto.AppendReleaseLater(v2, 1, math.MaxUint32, keys[0])
+			streams = append(streams, v2, v2[bytes.IndexByte(v2, '\n')+1:])
 		}
 	}
 	return streams

@@ -29,9 +29,13 @@ func (c *Conn) authorize(keys [][]byte) bool {
 	return true
 }
 
-// deny answers a request for a key that the client may not use. The protocols have no frame
-// for that, so it uses answers that every client knows and that reveal nothing about the key.
+// deny answers a request for a key that the client may not use. Only an X frame has an answer
+// for that. The others get answers that every client knows and that reveal nothing about the key.
 func (e *Edge) deny(c *Conn, r *Request) {
+	if r.Op == AcquireExtended && r.Detailed {
+		e.respondDenied(c, r.ID, r.Keys[0])
+		return
+	}
 	e.answer = exchange.Answer{ID: r.ID, Token: r.Token, Result: lock.NotHeld}
 	if r.Op.acquires() {
 		e.answer.Result = lock.TimedOut

@@ -10,6 +10,8 @@ const (
 	NoEffect
 	// Settled answers one of Submission.Marks: all commands before it are applied or given up.
 	Settled
+	// Refused is a lock.TimedOut that comes with a lock.Refusal, in Delivery.Refusals.
+	Refused
 
 	// The rest arise within an edge.
 
@@ -36,13 +38,18 @@ type Answer struct {
 	Place    uint16 // the grant's index in a semaphore, if HasPlace
 }
 
-const answerBytes = 32
+const (
+	answerBytes = 32
+	// refusalBytes is the most that a lock.Refusal takes. It shares all texts but its key with the table.
+	refusalBytes = 96 + lock.KeyMax
+)
 
 // Delivery goes from the sequencer to an edge.
 type Delivery struct {
-	Answers []Answer
-	Keys    []byte // of the answers, back to back
-	View    *View  // nil: unchanged. It is never modified.
+	Answers  []Answer
+	Keys     []byte          // of the answers, back to back
+	Refusals []*lock.Refusal // of the answers that are Refused, in their order
+	View     *View           // nil: unchanged. It is never modified.
 }
 
 // Add appends the answer that reports o.
@@ -53,22 +60,31 @@ func (d *Delivery) Add(o *lock.Outcome) {
 	a.Conn, a.ID, a.Token, a.Result = o.Conn, o.Owner, o.Token, o.Result
 	a.Keys, a.KeyLen, a.HasPlace, a.Place = uint8(o.Keys), uint8(len(o.Key)), o.HasPlace, uint16(o.Place)
 	d.Keys = append(d.Keys, o.Key...)
+	if o.Refusal != nil {
+		a.Result, d.Refusals = Refused, append(d.Refusals, o.Refusal)
+	}
 }
 
 // Empty reports whether d has nothing to say.
 func (d *Delivery) Empty() bool { return len(d.Answers) == 0 && d.View == nil }
 
 // Bytes returns the memory that the answers take.
-func (d *Delivery) Bytes() int { return len(d.Answers)*answerBytes + len(d.Keys) }
+func (d *Delivery) Bytes() int {
+	return len(d.Answers)*answerBytes + len(d.Keys) + len(d.Refusals)*refusalBytes
+}
 
 // MoveTo appends d to dst and empties it.
 func (d *Delivery) MoveTo(dst *Delivery) {
 	move(&dst.Answers, &d.Answers)
 	move(&dst.Keys, &d.Keys)
+	move(&dst.Refusals, &d.Refusals)
 	if d.View != nil {
 		dst.View, d.View = d.View, nil
 	}
 }
 
 // Reset empties d for reuse.
-func (d *Delivery) Reset() { *d = Delivery{Answers: recycle(d.Answers), Keys: recycle(d.Keys)} }
+func (d *Delivery) Reset() {
+	clear(d.Refusals)
+	*d = Delivery{Answers: recycle(d.Answers), Keys: recycle(d.Keys), Refusals: recycle(d.Refusals)}
+}

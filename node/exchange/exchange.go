@@ -56,6 +56,8 @@ type View struct {
 	Full bool
 	// Extended: rules 3 are active. That never changes back.
 	Extended bool
+	// Detailed: rules 4 are active. Nor does that.
+	Detailed bool
 	// Leader is 0 if unknown, and on a standalone server.
 	Leader, Self  consensus.NodeID
 	LeaderAddress Address

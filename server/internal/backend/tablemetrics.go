@@ -14,13 +14,19 @@ import (
 type tableMetrics struct {
 	lock.Stats
 	detached  int
-	oldestAge lock.Time // of the locks that are held; 0 if there are none
+	oldestAge lock.Time // of the locks that are held and not done; 0 if there are none
 }
 
 func readTableMetrics(n *node.Node) tableMetrics {
 	m := tableMetrics{Stats: n.Table().Stats(), detached: n.Table().Detached()}
-	n.Table().List(func(oldest *lock.LockInfo) bool {
-		m.oldestAge = n.LogTime() - oldest.Granted
+	// A holder that is done is not stuck, so it must not set off the alert for long holds. If there
+	// are too many to pass over in one visit, the age of the last one stands in as an upper bound.
+	left := visitLocks
+	n.Table().List(func(h *lock.LockInfo) bool {
+		if left--; h.Done && left > 0 {
+			return true
+		}
+		m.oldestAge = n.LogTime() - h.Granted
 		return false
 	})
 	return m

@@ -14,12 +14,12 @@ let rows = new Map(); // by token and key: a key can have several holders, and a
 let limit = few, sort = "-waiters", total = 0;
 
 function newRow(lock) {
-  const r = { held: cell("num held", "held for"), left: cell("num", "lease left"), waiting: cell("num", "waiting") };
+  const r = { who: cell("who", ""), held: cell("num held", "held for"), left: cell("num", "lease left"), waiting: cell("num", "waiting") };
   const release = make("button", "release", "Release…");
   release.type = "button";
   release.ariaLabel = "release " + lock.key;
   release.addEventListener("click", () => askToRelease(r.lock));
-  r.element = row(cell("key overview", "", keyLink(lock.key)), cell("who", "", ...client(lock, kindOf(lock))),
+  r.element = row(cell("key overview", "", keyLink(lock.key)), r.who,
     r.held, r.left, r.waiting, cell("num mono soft id", "token", lock.token), cell("act", "", release));
   return r;
 }
@@ -32,11 +32,12 @@ function waitersLink(lock) {
 }
 
 function update(r, lock) {
+  if (!r.lock || r.lock.done !== lock.done) r.who.replaceChildren(...client(lock, kindOf(lock), lock.done && "done"));
   r.lock = lock;
   r.element.querySelector(".release").hidden = !mayWrite(lock.key);
   put(r.held, duration(lock.held_s));
-  put(r.left, lock.remaining_s > 0 ? duration(lock.remaining_s) : "expired");
-  r.left.classList.toggle("warn", lock.remaining_s <= 0);
+  put(r.left, lock.remaining_s > 0 ? duration(lock.remaining_s) : lock.done ? "released" : "expired");
+  r.left.classList.toggle("warn", lock.remaining_s <= 0 && !lock.done);
   setChildren(r.waiting, [lock.waiters ? waitersLink(lock) : make("span", "soft", "–")]);
   return r;
 }

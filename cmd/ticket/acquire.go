@@ -39,6 +39,7 @@ func (f *acquireFlags) Run(g *globals, out *output) error {
 // lock connects and waits for the key, or for a signal. Without an error the
 // caller closes the Client.
 func (f *lockFlags) lock(g *globals, out *output, keys keyList, signals <-chan os.Signal) (*client.Client, *client.Lock, error) {
+	out.showSplit(keys)
 	ctx, cancel := context.WithCancel(context.Background())
 	came := make(chan os.Signal, 1)
 	go func() {

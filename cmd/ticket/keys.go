@@ -47,3 +47,10 @@ func (l keyList) sorted() []string { return slices.Sorted(strings.SplitSeq(strin
 
 // first is the key by which a server renews and releases all of them.
 func (l keyList) first() string { return l.sorted()[0] }
+
+// showSplit names several keys to a person, who may have meant one key with a space in it.
+func (o *output) showSplit(l keyList) {
+	if keys := strings.Split(string(l), " "); len(keys) > 1 && o.hasAudience() {
+		o.warnf("locking %d keys, because a space separates keys: %s", len(keys), strings.Trim(fmt.Sprintf("%q", keys), "[]"))
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/build"
+	"ticketing/cmd/internal/octal"
 	"ticketing/cmd/internal/rawargs"
 	"ticketing/cmd/ticket/internal/guard"
 )
@@ -34,6 +35,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 		kong.DefaultEnvars("TICKET"),
 		kong.Vars{"version": version},
 		rawargs.Option(),
+		octal.Option(),
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(code int) { exited = code }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
@@ -49,6 +51,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 	if err != nil {
 		out.json = out.json || slices.Contains(args, "--json") // flags are set only if all can be read
 		return out.exit(exitError{exitUsage, fmt.Errorf("%w (see ticket --help)", err)})
+	}
+	for _, n := range octal.Numbers(command) {
+		out.warnf("%s: %s is read as octal, so it means %v; leave out the leading zero for a decimal number", n.Setting, n.Written, n.Value)
 	}
 	return out.exit(command.Run())
 }

@@ -17,7 +17,7 @@ const noticeableWait = 500 * time.Millisecond
 func (o *output) showWaiting(what string, wait time.Duration) (stop func() bool) {
 	return time.AfterFunc(noticeableWait, func() {
 		switch {
-		case o.quiet, o.json, !isWatched(o.stderr):
+		case !o.hasAudience():
 		case wait == forever:
 			o.warnf("waiting for %s", what)
 		default:
@@ -25,6 +25,9 @@ func (o *output) showWaiting(what string, wait time.Duration) (stop func() bool)
 		}
 	}).Stop
 }
+
+// hasAudience reports whether a person reads standard error, and wants more than errors.
+func (o *output) hasAudience() bool { return !o.quiet && !o.json && isWatched(o.stderr) }
 
 // isWatched reports whether w is a terminal on which ticket is not a background
 // job, which writing might stop.

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"ticketing/cmd/internal/octal"
 )
 
 const unknownVariablesWarning = "ignoring environment variables that match no flag"
@@ -28,35 +30,9 @@ func warnOfSettings(parsed *kong.Context, log *slog.Logger) {
 	if names := unknownVariables(parsed.Model.Node, os.Environ()); names != nil {
 		log.Warn(unknownVariablesWarning, "names", strings.Join(names, ","))
 	}
-	for _, flag := range parsed.Flags() {
-		setting, written := writtenValue(flag, parsed.Args)
-		if (flag.Target.CanInt() || flag.Target.CanUint()) && octalNumber.MatchString(written) {
-			log.Warn("a number with a leading zero is read as octal", "setting", setting, "written", written, "value", flag.Target.Interface())
-		}
+	for _, n := range octal.Numbers(parsed) {
+		log.Warn("a number with a leading zero is read as octal", "setting", n.Setting, "written", n.Written, "value", n.Value)
 	}
-}
-
-// octalNumber matches the numbers that kong reads as octal, except those below 8, which
-// are the same in decimal.
-var octalNumber = regexp.MustCompile(`^\+?0[0_]*[1-7][0-7_]+$`)
-
-// writtenValue returns where a flag's value came from, and its text, which kong does not keep.
-func writtenValue(flag *kong.Flag, args []string) (setting, written string) {
-	setting = "--" + flag.Name
-	for i, arg := range slices.Backward(args) { // the last one counts
-		if value, ok := strings.CutPrefix(arg, setting+"="); ok {
-			return setting, value
-		}
-		if arg == setting && i+1 < len(args) {
-			return setting, args[i+1]
-		}
-	}
-	for _, name := range flag.Envs {
-		if value, ok := os.LookupEnv(name); ok {
-			return name, value
-		}
-	}
-	return setting, ""
 }
 
 // unknownVariables returns the names of the TICKETD_ variables that no command reads.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"ticketing/cmd/internal/octal"
 	"ticketing/cmd/internal/rawargs"
 	"ticketing/internal/logqueue"
 	"ticketing/server"
@@ -37,6 +38,7 @@ func run(args []string, stdout, rawStderr io.Writer, cfg server.Config) int {
 		kong.DefaultEnvars("TICKETD"),
 		kong.Vars{"version": versionLine()},
 		rawargs.Option(),
+		octal.Option(),
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(code int) { exited = code }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),

@@ -96,7 +96,7 @@ func TestTheSecretIsTheFirstLineOfItsFile(t *testing.T) {
 		}
 		return path
 	}
-	s := serve(t, "--auth-token-file="+file("server", "new\nold\n"), "--admin-token-file="+file("admin", "boss"))
+	s := serveProcess(t, "--auth-token-file="+file("server", "new\nold\n"), "--admin-token-file="+file("admin", "boss"))
 	for text, want := range map[string]int{"new\nother\n": 0, "old\r\n": 0, "old": 0, "neither\n": exitNotAcquired} {
 		wantCode(t, ticket(t, s, "acquire", strconv.Itoa(len(text)), "--auth-token-file="+file("client", text)), want)
 	}
@@ -178,7 +178,7 @@ func TestTicketOverTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := serve(t, "--listen-tls=127.0.0.1:0", "--tls-cert="+cert, "--tls-key="+key)
+	s := serveProcess(t, "--listen-tls=127.0.0.1:0", "--tls-cert="+cert, "--tls-key="+key)
 	wantCode(t, ticket(t, s, "acquire", "k", "--addr="+s.TLS, "--tls", "--tls-ca="+ca), 0)
 	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--wait=0s", "--addr="+s.TLS, "--tls"), exitNotAcquired); !strings.Contains(stderr, "certificate") {
 		t.Errorf("printed %q", stderr)

@@ -80,6 +80,7 @@ func TestExamples(t *testing.T) {
 	if testing.Short() {
 		need.Capability(t, "a run without -short") // documents are the same with the race detector
 	}
+	t.Parallel()
 	ran := map[string]int{}
 	for _, e := range documentedExamples(t) {
 		run := map[string]func(*testing.T, func(string) (string, error), string){"sh": runScript, "console": runTranscript}[e.language]
@@ -87,7 +88,10 @@ func TestExamples(t *testing.T) {
 			continue
 		}
 		ran[e.language]++
-		t.Run(fmt.Sprintf("%s:%d", e.file, e.line), func(t *testing.T) { run(t, reader(t), e.text) })
+		t.Run(fmt.Sprintf("%s:%d", e.file, e.line), func(t *testing.T) {
+			t.Parallel()
+			run(t, reader(t), e.text)
+		})
 	}
 	if ran["sh"] == 0 || ran["console"] == 0 {
 		t.Errorf("the documents have no examples that are run: %v", ran)

@@ -31,12 +31,8 @@ func examples(help string) (lines []string) {
 // shell runs a command line with ticket in the PATH.
 func shell(t *testing.T, s *cluster.Server, http, line string) *exec.Cmd {
 	t.Helper()
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
 	bin := t.TempDir()
-	if err := os.Symlink(self, filepath.Join(bin, "ticket")); err != nil {
+	if err := os.Symlink(program(t), filepath.Join(bin, "ticket")); err != nil {
 		t.Fatal(err)
 	}
 	cmd := ticket(t, s)

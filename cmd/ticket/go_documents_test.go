@@ -19,6 +19,7 @@ func TestGoExamples(t *testing.T) {
 	if testing.Short() {
 		need.Capability(t, "a run without -short") // documents are the same with the race detector
 	}
+	t.Parallel()
 	ran := 0
 	for _, e := range documentedExamples(t) {
 		if e.language != "go" || e.mark != "run" {

@@ -4,17 +4,22 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"ticketing/client"
+	"ticketing/internal/api"
 	"ticketing/test/cluster"
 	"ticketing/test/need"
 )
@@ -36,25 +41,39 @@ func TestMain(m *testing.M) {
 			signal.Notify(make(chan os.Signal, 1), s)
 		}
 	}
+	// The tests mostly wait, so more of them can run than there are processors. The command line wins.
+	if err := flag.Set("test.parallel", "8"); err != nil {
+		panic(err)
+	}
 	m.Run()
 }
 
-// serve starts a server for one test.
-func serve(t *testing.T, args ...string) *cluster.Server {
+// serveProcess starts ticketd, for a test that needs its flags or sends it signals.
+func serveProcess(t *testing.T, args ...string) *cluster.Server {
 	t.Helper()
 	return cluster.Serve(t, append([]string{"--memory"}, args...)...)
+}
+
+// program returns the path of ticket. This binary can stand in for it, and does so under the
+// race detector. But it starts much more slowly, because it contains the server.
+func program(t *testing.T) string {
+	t.Helper()
+	if build, _ := debug.ReadBuildInfo(); !slices.Contains(build.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		return cluster.Build(t, "ticketing/cmd/ticket")
+	}
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return self
 }
 
 // ticket returns a command that is set up for the addresses of s.
 func ticket(t *testing.T, s *cluster.Server, args ...string) *exec.Cmd {
 	t.Helper()
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	t.Cleanup(cancel)
-	cmd := exec.CommandContext(ctx, self, args...)
+	cmd := exec.CommandContext(ctx, program(t), args...)
 	cmd.WaitDelay = patience
 	// ticket must not see the terminal that the tests may be running in.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
@@ -147,10 +166,11 @@ func take(t *testing.T, s *cluster.Server, key string, wait, lease time.Duration
 // hasWaiter reports whether one client waits for the newest lock.
 func hasWaiter(t *testing.T, s *cluster.Server) bool {
 	t.Helper()
-	stdout, _ := wantCode(t, ticket(t, s, "locks"), 0)
-	lines := strings.Split(strings.TrimSpace(stdout), "\n")
-	columns := strings.Fields(lines[len(lines)-1])
-	return len(columns) > 5 && columns[5] == "1"
+	var locks []api.Lock
+	if err := (api.HTTPClient{Do: http.DefaultClient.Do}).GetJSON(t.Context(), "http://"+s.HTTP+"/locks", &locks); err != nil {
+		t.Fatal(err)
+	}
+	return len(locks) > 0 && locks[len(locks)-1].Waiters == 1
 }
 
 // inShell makes a shell run script, in which "$@" is the command line of cmd.

@@ -34,7 +34,7 @@ func TestWhatCanNeverWorkFailsAtOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := serve(t, "--listen-tls=127.0.0.1:0", "--tls-cert="+cert, "--tls-key="+key)
+		s := serveProcess(t, "--listen-tls=127.0.0.1:0", "--tls-cert="+cert, "--tls-key="+key)
 		wantFailure(t, s, exitNotAcquired, reasonRefused, advice, "acquire", "k", "--wait=forever", "--tls", "--addr", s.TLS)
 		wantFailure(t, s, exitNotAcquired, reasonRefused, "--auth-token-file", "acquire", "k", "--wait=forever", "--auth-token-file", cert)
 	}
@@ -43,7 +43,7 @@ func TestWhatCanNeverWorkFailsAtOnce(t *testing.T) {
 
 func TestReasons(t *testing.T) {
 	t.Parallel()
-	s := serve(t, "--max-keys=1")
+	s := serveProcess(t, "--max-keys=1")
 	take(t, s, "k", time.Second, time.Hour)
 	wantFailure(t, s, exitNotAcquired, reasonHeld, "held", "acquire", "k", "-n")
 	wantFailure(t, s, exitNotAcquired, reasonRefused, "limit", "acquire", "other", "-n")

@@ -27,7 +27,7 @@ func privateFile(t *testing.T, text string) string {
 
 func TestCommandsWithANamedSecret(t *testing.T) {
 	t.Parallel()
-	s := serve(t, "--rights-file", privateFile(t, "[team-a]\nsecrets = ['alpha']\nwrite = ['a/']"))
+	s := serveProcess(t, "--rights-file", privateFile(t, "[team-a]\nsecrets = ['alpha']\nwrite = ['a/']"))
 	secret := "--auth-token-file=" + privateFile(t, "alpha\n")
 	for _, step := range []struct {
 		args string

@@ -104,7 +104,7 @@ func TestAnIgnoredSignalStaysIgnored(t *testing.T) {
 // Without a server the lease expires, and the command and its children are stopped.
 func TestALostLockEndsTheCommand(t *testing.T) {
 	t.Parallel()
-	s := serve(t)
+	s := serveProcess(t)
 	cmd := ticket(t, s, "run", "k", "--lease=8s", "--", "sh", "-c", `sleep 1000 & echo $!; wait`)
 	line, stderr := running(t, cmd)
 	if err := s.Kill(); err != nil {

@@ -103,10 +103,20 @@ type entry struct {
 
 func newScene(t *testing.T) *scene {
 	t.Parallel()
-	s := &scene{t, serve(t), t.TempDir()}
+	return sceneAround(t, serve(t))
+}
+
+// newSceneWithProcess is for a test that sends signals to the server.
+func newSceneWithProcess(t *testing.T) *scene {
+	t.Parallel()
+	return sceneAround(t, serveProcess(t))
+}
+
+func sceneAround(t *testing.T, server *cluster.Server) *scene {
+	s := &scene{t, server, t.TempDir()}
 	self, err := os.Executable()
 	s.must(err)
-	s.must(os.Symlink(self, s.path("ticket")))
+	s.must(os.Symlink(program(t), s.path("ticket")))
 	s.must(os.Symlink(self, s.path("work")))
 	s.must(os.WriteFile(s.path("log"), nil, 0o600))
 	return s

@@ -6,6 +6,7 @@ import (
 )
 
 func TestSecretFilesAsPeopleSaveThem(t *testing.T) {
+	t.Parallel()
 	flags := func(text string) []string {
 		path := privateFile(t, text)
 		return []string{"--auth-token-file=" + path, "--admin-token-file=" + path}
@@ -18,7 +19,7 @@ func TestSecretFilesAsPeopleSaveThem(t *testing.T) {
 		{"\ufeff\"word\" \r\n", "\nword\n", false},
 		{"word\n", "\n'word'\n", true},
 	} {
-		s := serve(t, flags(tc.server)...)
+		s := serveProcess(t, flags(tc.server)...)
 		for _, args := range [][]string{{"acquire", "k"}, {"status"}} {
 			_, stderr := wantCode(t, ticket(t, s, append(args, flags(tc.client)...)...), 0)
 			if strings.Contains(stderr, "line 2 of") != tc.warns {

@@ -142,7 +142,7 @@ func TestTheGuardEndsTheWorkBeforeTheNextHolderStarts(t *testing.T) {
 
 func TestACommandThatIsCutOffHasTimeToCleanUp(t *testing.T) {
 	need.Nightly(t)
-	s := newScene(t)
+	s := newSceneWithProcess(t)
 	first := s.start("ticket run k --lease=8s -- work slow")
 	s.await("start")
 	next := s.queue()
@@ -207,7 +207,7 @@ func TestASignalToSeveralProcessesArrivesOnce(t *testing.T) {
 // The server is suspended, so the release cannot finish before the signal is sent.
 func TestSIGINTDuringTheReleaseIsNotSwallowed(t *testing.T) {
 	need.Nightly(t) // the release gives up after some seconds
-	s := newScene(t)
+	s := newSceneWithProcess(t)
 	cmd := s.start("ticket run k -- work slow")
 	worker := s.await("start").pid
 	guard := s.ancestor(worker, "lock-guard")

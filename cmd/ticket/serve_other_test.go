@@ -1,0 +1,15 @@
+//go:build !linux
+
+package main
+
+import (
+	"testing"
+
+	"ticketing/test/cluster"
+	"ticketing/test/need"
+)
+
+func serve(t *testing.T) *cluster.Server {
+	need.Capability(t, "Linux, where alone the server runs")
+	return nil
+}

@@ -13,6 +13,7 @@ import (
 
 // A bug that is not in the program would let every run pass.
 func TestABugThatCanNotBeEnabled(t *testing.T) {
+	t.Parallel()
 	bug := mutation.Bugs()[0].Name
 	for _, c := range []struct{ program, bug, says string }{
 		{cluster.Build(t, ticketd), bug, "make mutants"},
@@ -32,6 +33,7 @@ func TestABugThatCanNotBeEnabled(t *testing.T) {
 }
 
 func TestOnlyAMutantCanSkewItsClock(t *testing.T) {
+	t.Parallel()
 	if ordinary, mutant := CanSkewClock(cluster.Build(t, ticketd)), CanSkewClock(buildMutant(t)); ordinary || !mutant {
 		t.Errorf("ordinary build: %v, mutant: %v", ordinary, mutant)
 	}
@@ -61,6 +63,7 @@ func buildMutant(t *testing.T) string {
 
 // The variable that names the bug makes ticketd print a warning.
 func TestAClusterCanBeCreatedWithABug(t *testing.T) {
+	t.Parallel()
 	g, err := New(Options{Program: buildMutant(t), Dir: t.TempDir(), Nodes: 3, Bug: mutation.Bugs()[0].Name})
 	if err == nil {
 		err = g.Close()

@@ -43,6 +43,7 @@ func runUntilKilled(t *testing.T, dir, program string, privileged bool) {
 }
 
 func TestKilledRun(t *testing.T) {
+	t.Parallel()
 	for name, privileged := range map[string]bool{"plain": false, "root": true} {
 		t.Run(name, func(t *testing.T) {
 			if dir := os.Getenv("KILLED_RUN_DIR"); dir != "" {

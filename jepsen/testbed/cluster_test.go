@@ -15,8 +15,13 @@ import (
 
 // inEachWay runs a test with proxies, and with namespaces where that can be.
 func inEachWay(t *testing.T, test func(t *testing.T, netns bool)) {
-	t.Run("proxies", func(t *testing.T) { test(t, false) })
+	t.Parallel()
+	t.Run("proxies", func(t *testing.T) {
+		t.Parallel()
+		test(t, false)
+	})
 	t.Run("namespaces", func(t *testing.T) {
+		t.Parallel()
 		need.Capability(t, Missing("netns"))
 		test(t, true)
 	})
@@ -123,6 +128,7 @@ func TestABentClock(t *testing.T) {
 }
 
 func TestWithoutMeans(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{})
 	for what, err := range map[string]error{
 		"bend a clock": s.SkewClock(1, 2, 0), "fill a disk": s.FillDisk(1), "freeze a disk": s.FreezeDisk(1), "lose power": s.PowerLoss(1),

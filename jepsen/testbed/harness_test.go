@@ -12,12 +12,23 @@ import (
 	"ticketing/client"
 	"ticketing/internal/api"
 	"ticketing/test/cluster"
+	"ticketing/test/need"
 )
 
 const ticketd = "ticketing/cmd/ticketd"
 
 // patience is how long a test waits for what should come soon.
 const patience = 90 * time.Second
+
+func TestMain(m *testing.M) {
+	need.ParallelWaiting()
+	code := m.Run()
+	if left, _ := filepath.Glob(filepath.Join(netnsDir, namespacePrefix+"*")); len(left) > 0 {
+		fmt.Printf("network namespaces are left: %q\n", left)
+		code = 1
+	}
+	os.Exit(code)
+}
 
 // scene is a running cluster in a test.
 type scene struct {
@@ -57,14 +68,10 @@ func (s *scene) must(err error) {
 	}
 }
 
-// nothingLeft fails the test if there is a namespace of this process, or a mount or
-// loop device under dir.
+// nothingLeft fails the test if there is a mount or a loop device under dir. Namespaces
+// belong to no directory, so TestMain looks for them.
 func nothingLeft(t *testing.T, dir string) {
 	t.Helper()
-	own, err := filepath.Glob(filepath.Join(netnsDir, fmt.Sprintf("tk%d-*", os.Getpid())))
-	if err != nil || len(own) > 0 {
-		t.Errorf("network namespaces are left: %q, %v", own, err)
-	}
 	mounts, err := os.ReadFile("/proc/self/mounts")
 	if err != nil || strings.Contains(string(mounts), dir+"/") {
 		t.Errorf("mounts are left under %s, %v:\n%s", dir, err, mounts)
@@ -94,7 +101,7 @@ func loopDevices(t *testing.T, dir string) (devices []string) {
 
 func (s *scene) wait(what string, is func() bool) {
 	s.t.Helper()
-	for end := time.Now().Add(patience); !is(); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(patience); !is(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {
 			s.t.Fatalf("timed out waiting until %s", what)
 		}

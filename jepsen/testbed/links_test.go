@@ -216,6 +216,7 @@ func TestEndsKeepToACut(t *testing.T) {
 
 // Nobody is reached over a cut, from neither side.
 func TestNoNewConnectionOverACut(t *testing.T) {
+	t.Parallel()
 	w := newTestLinks(t, false)
 	for _, cut := range [][2]int{{1, 2}, {2, 1}} {
 		w.must(w.Cut(cut[0], cut[1]))
@@ -242,6 +243,7 @@ func TestNoNewConnectionOverACut(t *testing.T) {
 
 // A node that is not there is refused, but not over a cut.
 func TestNoServerBehindAProxy(t *testing.T) {
+	t.Parallel()
 	w := newTestLinks(t, false)
 	w.listeners[1].Close()
 	w.must(w.Cut(2, 1))
@@ -291,6 +293,7 @@ func TestADelay(t *testing.T) {
 // Reset ends what one node has dialled to another, and nothing else, also over a
 // cut.
 func TestAReset(t *testing.T) {
+	t.Parallel()
 	w := newTestLinks(t, false)
 	one, two := w.connect(1, 2)
 	other, end := w.connect(2, 1)
@@ -310,6 +313,7 @@ func TestAReset(t *testing.T) {
 // A process that dies with something unread resets its connections: that goes on
 // to the other end.
 func TestAResetIsHandedOn(t *testing.T) {
+	t.Parallel()
 	w := newTestLinks(t, false)
 	for _, of := range []int{0, 1} {
 		one, two := w.connect(1, 2)
@@ -321,6 +325,7 @@ func TestAResetIsHandedOn(t *testing.T) {
 
 // Much more than a proxy holds goes through, in both directions at once.
 func TestMuchGoesThroughAProxy(t *testing.T) {
+	t.Parallel()
 	w := newTestLinks(t, false)
 	one, two := w.connect(1, 2)
 	much := make([]byte, 8*pumpBytes*pumpPieces)
@@ -346,6 +351,7 @@ func TestMuchGoesThroughAProxy(t *testing.T) {
 
 // Close does not wait for an unfinished handshake, a cut or a delay.
 func TestCloseWaitsForNobody(t *testing.T) {
+	t.Parallel()
 	w := newTestLinks(t, false)
 	silent := w.dial(1, 2)
 	one, two := w.connect(1, 2)
@@ -366,6 +372,7 @@ func TestCloseWaitsForNobody(t *testing.T) {
 }
 
 func TestASilentHopPassesOnlyNewConnections(t *testing.T) {
+	t.Parallel()
 	w := newTestLinks(t, false)
 	one, two := w.connect(1, 2)
 	w.must(w.Silence(1, 2))

@@ -6,6 +6,7 @@ import (
 	"net"
 	"strconv"
 	"sync"
+	"syscall"
 )
 
 const (
@@ -55,6 +56,9 @@ func reserve(port int) net.Listener {
 	if err != nil {
 		return nil
 	}
+	// A process that is started meanwhile would keep this listener open until its exec.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 	ln, err := listen("127.0.0.1", port)
 	if err != nil {
 		_ = own.Close()

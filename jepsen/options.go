@@ -3,6 +3,7 @@ package jepsen
 import (
 	"context"
 	"io"
+	"net"
 	"time"
 
 	"ticketing/internal/api"
@@ -26,6 +27,7 @@ type Options struct {
 
 	KeyPrefix    string // see workload.Options
 	OnlyVersion2 bool
+	DialHTTP     func(ctx context.Context, n int) (net.Conn, error)
 	Sources      []Source
 }
 

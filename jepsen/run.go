@@ -51,7 +51,7 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	w.begin(watching)
 	pool := workload.Start(c, workload.Options{
 		Seed: o.Seed, Start: start, Names: o.Workloads, Clients: o.Clients, Secret: o.Secret, Fingerprint: status.Fingerprint,
-		KeyPrefix: o.KeyPrefix, OnlyVersion2: o.OnlyVersion2,
+		KeyPrefix: o.KeyPrefix, OnlyVersion2: o.OnlyVersion2, DialHTTP: o.DialHTTP,
 	})
 	m := &nemesis{cluster: c, clients: pool, eventLog: d, reserved: h, script: o.Script}
 	err = m.run(ctx, o.Plan)
@@ -80,16 +80,20 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 
 // possibleWorkloads leaves out what the cluster's rules version cannot serve.
 func possibleWorkloads(o Options, rules uint32) ([]string, error) {
-	others := slices.DeleteFunc(slices.Clone(o.Workloads), func(name string) bool { return name == workload.Sharing })
-	if rules >= 3 || len(others) == len(o.Workloads) {
-		return o.Workloads, nil
+	var possible []string
+	var why error
+	for _, name := range o.Workloads {
+		if rules < 3 && (name == workload.Sharing || name == workload.HTTP) {
+			why = fmt.Errorf("the workload %s requires rules 3", name)
+			fmt.Fprintf(o.Log, "%v, and is left out\n", why)
+		} else {
+			possible = append(possible, name)
+		}
 	}
-	const why = "the workload " + workload.Sharing + " requires rules 3"
-	if len(others) == 0 {
-		return nil, errors.New(why)
+	if possible == nil {
+		return nil, why
 	}
-	fmt.Fprintln(o.Log, why+", and is left out")
-	return others, nil
+	return possible, nil
 }
 
 // compare waits until there is an entry after which the states of all nodes can be
@@ -131,7 +135,7 @@ func leastCalm(rounds int) int { return (rounds + 1) / 2 }
 // purposes are the counts that show that a workload has done its job.
 var purposes = map[string]string{
 	"handoff": checker.HandOffs, "short-leases": checker.Expiries, "waits": checker.TimeOuts, "sets": checker.SetGrants,
-	workload.Sharing: checker.SharedGrants,
+	workload.Sharing: checker.SharedGrants, workload.HTTP: checker.HTTPGrants,
 }
 
 // leftOut names the kinds that were asked for, and says why some do not count.

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/alecthomas/kong"
+
+	"ticketing/jepsen/bank"
 )
 
 type flags struct {
@@ -15,7 +17,7 @@ type flags struct {
 	Faults    string        `placeholder:"KIND,..." help:"Faults to inject (default: all that are possible on this machine, except wall-clock): ${faults}."`
 	Workloads string        `placeholder:"NAME,..." help:"Client workloads (default: all): ${workloads}."`
 	Nodes     int           `default:"3" placeholder:"3|5" help:"Number of servers (default ${default})."`
-	Clients   int           `default:"28" placeholder:"N" help:"Number of clients, half for each protocol version (default ${default})."`
+	Clients   int           `default:"28" placeholder:"N" help:"Number of clients, half for each of wire 2 and wire 3 (default ${default})."`
 	Seed      uint64        `placeholder:"N" help:"Random seed for faults and client operations (default: random)."`
 	Proxy     bool          `xor:"links" help:"Route traffic between nodes through in-process proxies."`
 	Netns     bool          `xor:"links" help:"Run each node in its own network namespace. Requires Linux and root, and is then the default."`
@@ -30,6 +32,9 @@ type flags struct {
 	Attach          string `placeholder:"N=HTTP[/WIRE3],..." help:"Use a running cluster: each member's HTTP address and, optionally, its address for wire 3."`
 	AuthTokenFile   string `type:"path" placeholder:"FILE" help:"Client secret of the attached cluster."`
 	AdminTokenFile  string `type:"path" placeholder:"FILE" help:"HTTP token of the attached cluster."`
+
+	Bank      []string   `placeholder:"FILE" help:"Tellers that move money in PostgreSQL with the shipped clients (see jepsen/bank/tellers). Implies --proxy."`
+	BankFence bank.Fence `default:"on" enum:"on,off,constant-token" placeholder:"on|off|constant-token" help:"The fence of the bank's database. A run without it, or with a constant token, must fail (default ${default})."`
 }
 
 // checkCombinations rejects flags that would be ignored because of others.
@@ -39,9 +44,13 @@ func (f *flags) checkCombinations(k *kong.Context) error {
 			continue
 		}
 		switch flag.Name {
-		case "nodes", "proxy", "netns", "bug", "program", "old-program", "peer-tls":
+		case "nodes", "proxy", "netns", "bug", "program", "old-program", "peer-tls", "bank":
 			if f.Attach != "" {
 				return fmt.Errorf("--%s has no effect with --attach, which starts no server", flag.Name)
+			}
+		case "bank-fence":
+			if f.Bank == nil {
+				return errors.New("--bank-fence has no effect without --bank")
 			}
 		case "auth-token-file", "admin-token-file":
 			if f.Attach == "" {
@@ -49,8 +58,13 @@ func (f *flags) checkCombinations(k *kong.Context) error {
 			}
 		}
 	}
-	if f.Netns && f.WorkloadProgram != "" {
+	switch {
+	case f.Netns && f.WorkloadProgram != "":
 		return errors.New("--workload-program can't reach the nodes with --netns; use --proxy")
+	case f.Netns && f.Bank != nil:
+		return errors.New("the tellers of --bank can't reach the nodes with --netns; use --proxy")
+	case f.OldProgram != "" && f.Bank != nil:
+		return errors.New("--bank requires the newest rules, which --old-program keeps the cluster from activating")
 	}
 	return nil
 }

@@ -53,34 +53,41 @@ const attach = "--attach=1=127.0.0.1:0,2=127.0.0.1:0,3=127.0.0.1:0"
 
 func TestWrongUsage(t *testing.T) {
 	for args, want := range map[string]string{
-		"--fly":                                "unknown flag --fly",
-		"--for 1s":                             "--for 1s",
-		"--for soon":                           "--for",
-		"--nodes 4":                            "--nodes 4",
-		"--clients 0":                          "--clients 0",
-		"--faults kill,flood":                  `unknown fault "flood"; choose from kill, `,
-		"--workloads contend,golf":             `unknown workload "golf"; choose from contend, `,
-		"--workloads contend,soak --clients 1": "no client for the workload soak",
-		"--proxy --netns":                      "can't be used together",
-		"--program /none/of/this":              "--program",
-		"--faults script":                      "requires --fault-script",
-		"--faults upgrade":                     "requires --old-program",
-		"--faults kill --fault-script x":       "--fault-script has no effect",
-		"--faults kill --old-program x":        "--old-program has no effect",
-		"--netns --workload-program x":         "can't reach",
-		"--auth-token-file x":                  "no effect without --attach",
-		"--admin-token-file x":                 "no effect without --attach",
-		attach + " --faults kill":              "no --attach",
-		attach + " --workloads sets":           "wire 3",
-		attach + " --fault-script /none":       "--fault-script must name",
-		"judge":                                "<dir>",
-		"judge /none":                          "ops.jsonl",
-		"judge . --for 60s":                    "unknown flag --for",
-		"jugde":                                "judge",
+		"--fly":                                    "unknown flag --fly",
+		"--for 1s":                                 "--for 1s",
+		"--for soon":                               "--for",
+		"--nodes 4":                                "--nodes 4",
+		"--clients 0":                              "--clients 0",
+		"--faults kill,flood":                      `unknown fault "flood"; choose from kill, `,
+		"--workloads contend,golf":                 `unknown workload "golf"; choose from contend, `,
+		"--workloads contend,soak --clients 1":     "no client for the workload soak",
+		"--proxy --netns":                          "can't be used together",
+		"--program /none/of/this":                  "--program",
+		"--faults script":                          "requires --fault-script",
+		"--faults upgrade":                         "requires --old-program",
+		"--faults kill --fault-script x":           "--fault-script has no effect",
+		"--faults kill --old-program x":            "--old-program has no effect",
+		"--netns --workload-program x":             "can't reach",
+		"--netns --bank x":                         "can't reach",
+		"--bank x --old-program x":                 "requires the newest rules",
+		"--bank-fence off":                         "no effect without --bank",
+		"--bank x --bank-fence ajar":               "--bank-fence must be one of",
+		"--program /bin/sh --bank /none":           "--bank must name executables",
+		"--program /bin/sh --bank /bin/sh,/bin/sh": "two tellers with the name sh",
+		attach + " --workloads http":               "no --attach",
+		"--auth-token-file x":                      "no effect without --attach",
+		"--admin-token-file x":                     "no effect without --attach",
+		attach + " --faults kill":                  "no --attach",
+		attach + " --workloads sets":               "wire 3",
+		attach + " --fault-script /none":           "--fault-script must name",
+		"judge":                                    "<dir>",
+		"judge /none":                              "ops.jsonl",
+		"judge . --for 60s":                        "unknown flag --for",
+		"jugde":                                    "judge",
 	} {
 		expect(t, exitNoVerdict, want, strings.Fields(args)...)
 	}
-	for _, flag := range strings.Fields("--nodes=3 --proxy --netns --bug=b --program=p --old-program=p --peer-tls") {
+	for _, flag := range strings.Fields("--nodes=3 --proxy --netns --bug=b --program=p --old-program=p --peer-tls --bank=p") {
 		expect(t, exitNoVerdict, "no effect with --attach", attach, flag)
 	}
 	t.Setenv("TICKETJEPSEN_NODES", "5")
@@ -139,6 +146,7 @@ func TestTheCommandLineRepeatsTheRun(t *testing.T) {
 	p := program(t)
 	for _, args := range [][]string{
 		{"--program", p},
+		{"--program", p, "--bank", p, "--bank", "/bin/sh", "--bank-fence=off"},
 		{"--program", p, "--old-program", p, "--workload-program", p, "--peer-tls", "--nodes=5", "--for=90s", "--bug=b", "--workloads=soak"},
 		{attach, "--fault-script", p, "--faults=script", "--clients=2", "--auth-token-file=a\n\xff", "--admin-token-file=b;c"},
 	} {

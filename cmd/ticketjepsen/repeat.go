@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/alecthomas/kong"
 )
 
 // commandLine repeats the run from any directory. It omits --out, which is then in use.
@@ -16,6 +18,9 @@ func (s *settings) commandLine() string {
 		{"for", s.For.String()}, {"faults", strings.Join(kinds, ",")}, {"nodes", when(s.Attach == "", fmt.Sprint(s.Nodes))},
 		{"clients", fmt.Sprint(s.Clients)}, {"seed", fmt.Sprint(s.Seed)}, {"workloads", s.Workloads}, {"bug", s.Bug},
 		{"attach", s.Attach}, {"auth-token-file", s.AuthTokenFile}, {"admin-token-file", s.AdminTokenFile},
+	}
+	if s.Bank != nil {
+		options = append(options, option{"bank", kong.JoinEscaped(s.Bank, ',')}, option{"bank-fence", string(s.BankFence)})
 	}
 	words := nonEmpty(quote(s.self), when(s.Proxy, "--proxy"), when(s.Netns, "--netns"), when(s.PeerTLS, "--peer-tls"))
 	for _, o := range append(options, s.programs()...) {

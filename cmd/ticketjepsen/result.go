@@ -37,6 +37,7 @@ func printResult(w io.Writer, r *record.Run, dir string) int {
 	for _, c := range r.Counts {
 		fmt.Fprintf(w, "%8d  %s (minimum %d)\n", c.Value, c.Name, c.Least)
 	}
+	printBank(w, r)
 	for _, v := range r.Verdicts {
 		fmt.Fprintf(w, "%s: %s\n", v.Check, v.Result)
 		for _, finding := range v.Findings {

@@ -68,8 +68,19 @@ func (s *settings) run(ctx context.Context, log io.Writer) (r *record.Run, err e
 		Script:  external.Script{Path: s.FaultScript, Log: filepath.Join(s.Out, "fault-script.log"), Env: env}.Call,
 		Sources: []jepsen.Source{t.logs},
 	}
+	if t.own != nil {
+		o.DialHTTP = t.own.DialHTTP
+	}
 	if s.WorkloadProgram != "" {
 		o.Sources = append(o.Sources, s.workload(env()))
+	}
+	if s.Bank != nil {
+		b, prepareErr := s.prepareBank(ctx, &t)
+		if prepareErr != nil {
+			return nil, prepareErr
+		}
+		defer func() { err = errors.Join(err, b.Close()) }()
+		o.Sources = append(o.Sources, b.Start)
 	}
 	fmt.Fprintf(log, "%s\nwriting to %s\n%v", s.commandLine(), s.Out, o.Plan)
 	return jepsen.Run(ctx, t.cluster, o)

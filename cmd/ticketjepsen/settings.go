@@ -44,7 +44,7 @@ func (s *settings) check(k *kong.Context) error {
 	if err := s.checkCombinations(k); err != nil {
 		return err
 	}
-	for _, step := range []func() error{s.checkRanges, s.chooseCluster, s.defaultProgram, s.chooseFaults, s.chooseWorkloads, s.findPrograms} {
+	for _, step := range []func() error{s.checkRanges, s.chooseCluster, s.defaultProgram, s.chooseFaults, s.chooseWorkloads, s.findPrograms, s.findTellers} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -78,7 +78,7 @@ func (s *settings) chooseCluster() (err error) {
 	if s.Netns && testbed.Missing("netns") != "" {
 		return errors.New("--netns requires " + testbed.Missing("netns"))
 	}
-	s.Proxy = s.Proxy || s.WorkloadProgram != "" || testbed.Missing("netns") != ""
+	s.Proxy = s.Proxy || s.WorkloadProgram != "" || s.Bank != nil || testbed.Missing("netns") != ""
 	s.Netns, s.disks = !s.Proxy, testbed.Missing(jepsen.NeedDisks) == ""
 	return nil
 }
@@ -128,7 +128,11 @@ func when(condition bool, text string) string {
 func (s *settings) onlyVersion2() bool { return s.members != nil && s.members[0].Wire3 == "" }
 
 func (s *settings) chooseWorkloads() error {
-	impossible := func(name string) bool { return name == "sets" && s.onlyVersion2() }
+	lacks := map[string]string{
+		"sets":        when(s.onlyVersion2(), "wire 3 addresses in --attach"),
+		workload.HTTP: s.missing(jepsen.NeedNodes), // plain HTTP serves only callers on the node's own machine
+	}
+	impossible := func(name string) bool { return lacks[name] != "" }
 	if s.Workloads == "" {
 		all := slices.DeleteFunc(slices.Clone(workload.Names), impossible)
 		s.workloads = all[:min(len(all), s.Clients)]
@@ -140,7 +144,7 @@ func (s *settings) chooseWorkloads() error {
 		case !slices.Contains(workload.Names, name):
 			return fmt.Errorf("unknown workload %q; choose from %s", name, strings.Join(workload.Names, ", "))
 		case impossible(name):
-			return fmt.Errorf("the workload %s requires wire 3 addresses in --attach", name)
+			return fmt.Errorf("the workload %s requires %s", name, lacks[name])
 		case i >= s.Clients:
 			return fmt.Errorf("--clients %d leaves no client for the workload %s", s.Clients, name)
 		}
@@ -178,7 +182,7 @@ func (s *settings) programs() []option {
 // setup names the ways in which the nodes are run, for the page of `ticketjepsen runs`.
 func (s *settings) setup() []string {
 	return nonEmpty(when(s.Proxy, "proxy"), when(s.Netns, "netns"), when(s.disks, "disks"), when(s.PeerTLS, "peer-tls"),
-		when(s.OldProgram != "", "old-program"), when(s.Attach != "", "attach"))
+		when(s.OldProgram != "", "old-program"), when(s.Attach != "", "attach"), when(s.Bank != nil, "bank"))
 }
 
 func nonEmpty(list ...string) []string {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -33,6 +34,7 @@ func (t *target) open(ctx context.Context, s *settings) (err error) {
 	t.own, err = testbed.New(testbed.Options{
 		Program: s.Program, OldProgram: s.OldProgram, Bug: s.Bug, Dir: s.Out, Nodes: s.Nodes,
 		Netns: s.Netns, Disks: s.disks, TLS: s.PeerTLS, Clocks: slices.Contains(s.kinds, jepsen.KindClock),
+		VaryIOLoops: os.Getenv(testbed.IOLoopsVariable) == "",
 	})
 	if err != nil {
 		return err

@@ -19,9 +19,10 @@ const (
 	HandOffs       = "hand-offs"      // releases that served somebody who was waiting
 	SetGrants      = "key set grants" // of several keys at once
 	SharedGrants   = "shared grants"  // with a limit other than 1
+	HTTPGrants     = "HTTP grants"
 	Withdrawals    = "withdrawals"
 	Repeats        = "grants to repeats" // after an unanswered try
-	Wire3Answers   = "version 3 responses"
+	Wire3Answers   = "wire 3 responses"
 	Indeterminates = "indeterminate"  // unknowns of which the node itself has said so
 	RegisterWrites = "fenced writes"  // increments that a register took
 	LeaderChanges  = "leader changes" // how often a node began to lead, the first one too
@@ -94,6 +95,9 @@ func countOps(r *record.Run, of map[string]int) {
 			}
 			if !o.Exclusive() {
 				of[SharedGrants]++
+			}
+			if o.HTTP {
+				of[HTTPGrants]++
 			}
 			if o.Try > 0 {
 				of[Repeats]++

@@ -13,6 +13,7 @@ import (
 // The checks beside those of package history.
 const (
 	Register          = "fenced counter"     // the registers behind the locks lost no increment
+	Bank              = "bank"               // the tellers lost no money
 	Digests           = "digests"            // equal tables after equal entries
 	Nodes             = "nodes"              // no process ended by itself
 	UnexpectedReplies = "unexpected replies" // every reply answers what was asked, once
@@ -60,6 +61,9 @@ func Judge(r *record.Run, o Options) ([]record.Verdict, []record.Count) {
 		verdicts = append(verdicts, ofHistory(r, check, found))
 	}
 	verdicts = append(verdicts, judgeRegisters(r))
+	if len(r.Tellers) > 0 {
+		verdicts = append(verdicts, judgeBank(r))
+	}
 	if !o.Recorded || len(r.Digests) > 0 {
 		verdicts = append(verdicts, judgeDigests(r))
 	}

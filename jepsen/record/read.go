@@ -13,7 +13,7 @@ import (
 const maxLineBytes = 16 << 20
 
 // Read reads and validates a run in the format of jepsen/README.md. Only ops.jsonl
-// must exist.
+// must exist, and the files of the bank if the run has one.
 func Read(dir string) (*Run, error) {
 	r, err := ReadHeader(dir)
 	if optional(err) != nil {
@@ -27,6 +27,14 @@ func Read(dir string) (*Run, error) {
 	}
 	if r.Logs, err = readLines(filepath.Join(dir, logsFile), (*LogLine).validate); optional(err) != nil {
 		return nil, err
+	}
+	if len(r.Tellers) > 0 {
+		if r.Transfers, err = readLines(filepath.Join(dir, transfersFile), r.validTransfer); err != nil {
+			return nil, err
+		}
+		if r.Audits, err = readLines(filepath.Join(dir, auditsFile), r.validAudit); err != nil {
+			return nil, err
+		}
 	}
 	r.Sort()
 	for i := range r.Ops {
@@ -45,12 +53,13 @@ func optional(err error) error {
 	return err
 }
 
-// Sort orders requests, facts, events and log lines by time. Verdicts and phases refer
-// to them by index, so they must be made afterwards.
+// Sort orders requests, facts, events, log lines and audits by time. Verdicts and phases
+// refer to them by index, so they must be made afterwards.
 func (r *Run) Sort() {
 	slices.SortStableFunc(r.Ops, func(a, b Op) int { return cmp.Compare(a.Call, b.Call) })
 	slices.SortStableFunc(r.Facts, func(a, b Fact) int { return cmp.Compare(a.At, b.At) })
 	slices.SortStableFunc(r.Events, func(a, b Event) int { return cmp.Compare(a.From, b.From) })
+	slices.SortStableFunc(r.Audits, func(a, b Audit) int { return cmp.Compare(a.At, b.At) })
 	slices.SortStableFunc(r.Logs, func(a, b LogLine) int { return cmp.Compare(a.At, b.At) })
 }
 

@@ -41,6 +41,10 @@ type Run struct {
 	Machine   string   `json:"machine,omitempty"`
 	Error     string   `json:"error,omitempty"` // what the harness could not carry out
 
+	Bank
+	Transfers []Transfer `json:"-"` // a line each in transfers.jsonl
+	Audits    []Audit    `json:"-"` // a line each in audits.jsonl, by time
+
 	// These two widen what a server may answer; see history.Rules.TakeOverExpired and Busy.
 	Standalone bool `json:"standalone,omitempty"`
 	Limits     bool `json:"limits,omitempty"`
@@ -66,10 +70,11 @@ type Phase struct {
 type Op struct {
 	history.Op
 	Workload string `json:"workload"`
-	Node     int    `json:"node"` // that was asked last; 0 if none could be reached
-	Wire     int    `json:"wire"` // that the client speaks: 2 or 3
-	// Indeterminate means that the node reported an unknown outcome, as only
-	// wire 3 does.
+	Node     int    `json:"node"`           // that was asked last; 0 if none could be reached
+	Wire     int    `json:"wire"`           // that the client speaks: 2 or 3
+	HTTP     bool   `json:"http,omitempty"` // it was a call of the HTTP API, and Wire is 0
+	// Indeterminate means that the node reported an unknown outcome, as wire 2
+	// cannot.
 	Indeterminate bool `json:"indeterminate,omitempty"`
 	// Rejection says why no node took the request, such as "no_leader".
 	Rejection string `json:"turned_away,omitempty"`

@@ -15,11 +15,13 @@ import (
 
 // required lists the fields for which a default of zero would change a verdict.
 var required = map[reflect.Type][]string{
-	reflect.TypeFor[Op]():      {"client", "conn", "kind", "call", "return"},
-	reflect.TypeFor[Fact]():    {"at", "client", "key", "kind", "token", "value"},
-	reflect.TypeFor[Event]():   {"from", "until", "kind"},
-	reflect.TypeFor[Digest]():  {"node", "index", "hash"},
-	reflect.TypeFor[LogLine](): {"at", "node", "text"},
+	reflect.TypeFor[Op]():       {"client", "conn", "kind", "call", "return"},
+	reflect.TypeFor[Fact]():     {"at", "client", "key", "kind", "token", "value"},
+	reflect.TypeFor[Event]():    {"from", "until", "kind"},
+	reflect.TypeFor[Digest]():   {"node", "index", "hash"},
+	reflect.TypeFor[LogLine]():  {"at", "node", "text"},
+	reflect.TypeFor[Transfer](): {"id", "teller", "from", "to", "amount", "call", "return", "outcome"},
+	reflect.TypeFor[Audit]():    {"at", "balances", "committed"},
 }
 
 // decode is json.Unmarshal for a struct, but rejects what that lets pass: invalid UTF-8,

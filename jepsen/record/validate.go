@@ -13,8 +13,9 @@ import (
 
 const (
 	// maxTime catches times that count from 1970 instead of from the run's start.
-	maxTime  = int64(365 * 24 * time.Hour)
-	maxNodes = 99
+	maxTime     = int64(365 * 24 * time.Hour)
+	maxNodes    = 99
+	maxAccounts = 10_000
 )
 
 // outcomes are the answers that each kind of request can get.
@@ -116,6 +117,9 @@ func (l *LogLine) validate() error { return validNodes(maxNodes, l.Node) }
 func (r *Run) validate() error {
 	if r.Nodes < 0 || r.Nodes > maxNodes {
 		return fmt.Errorf(`"nodes" must be from 0 to %d`, maxNodes)
+	}
+	if r.Accounts < 0 || r.Accounts > maxAccounts {
+		return fmt.Errorf(`"accounts" must be from 0 to %d`, maxAccounts)
 	}
 	if _, err := time.Parse(time.RFC3339, r.Started); err != nil && r.Started != "" {
 		return errors.New(`"started" must be an RFC 3339 time`)

@@ -14,6 +14,9 @@ const (
 	opsFile   = "ops.jsonl"
 	factsFile = "facts.jsonl"
 	logsFile  = "logs.jsonl"
+
+	transfersFile = "transfers.jsonl"
+	auditsFile    = "audits.jsonl"
 )
 
 // Write writes a run into dir, in the format of jepsen/README.md. run.json comes last,
@@ -25,6 +28,14 @@ func Write(dir string, r *Run) error {
 		writeLines(filepath.Join(dir, logsFile), r.Logs),
 	); err != nil {
 		return err
+	}
+	if len(r.Tellers) > 0 {
+		if err := errors.Join(
+			writeLines(filepath.Join(dir, transfersFile), r.Transfers),
+			writeLines(filepath.Join(dir, auditsFile), r.Audits),
+		); err != nil {
+			return err
+		}
 	}
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {

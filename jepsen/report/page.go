@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"ticketing/jepsen/checker"
 	"ticketing/jepsen/record"
 )
 
@@ -18,6 +19,8 @@ var (
 	pageHTML string
 	//go:embed first.html
 	firstHTML string
+	//go:embed bank.html
+	bankHTML string
 	//go:embed page.css
 	pageCSS template.CSS
 	//go:embed page.js
@@ -38,6 +41,7 @@ type page struct {
 	First    *firstViolation
 	Crashes  []crash
 	Phases   []phase
+	Bank     *checker.BankTally
 	Keys     int // that were granted
 }
 
@@ -75,6 +79,7 @@ func HTML(w io.Writer, r *record.Run) error {
 	p := page{
 		Run: r, Outcome: outcome, Exit: exit, Checks: checks, Style: pageCSS, Script: pageJS,
 		Violated: outcome == record.Violated, First: firstOf(r, holds), Crashes: crashesOf(r), Keys: len(holds),
+		Bank: checker.TallyBank(r),
 	}
 	if p.Phases, err = phasesOf(r); err != nil {
 		return err
@@ -86,7 +91,7 @@ func HTML(w io.Writer, r *record.Run) error {
 		p.Drawing.First = &p.First.Seconds
 	}
 	p.LeftOut = len(r.Events) - len(p.Drawing.Events)
-	return template.Must(template.New("page").Funcs(template.FuncMap{"join": join}).Parse(pageHTML+firstHTML)).Execute(w, p)
+	return template.Must(template.New("page").Funcs(template.FuncMap{"join": join}).Parse(pageHTML+firstHTML+bankHTML)).Execute(w, p)
 }
 
 func phasesOf(r *record.Run) (list []phase, err error) {
@@ -133,7 +138,11 @@ func checksOf(r *record.Run) ([]check, error) {
 
 // words is a request and its answer, and where it came from.
 func words(o *record.Op) string {
-	s := fmt.Sprintf("%s, workload %s, protocol version %d", cut(o.String()), o.Workload, o.Wire)
+	protocol := fmt.Sprint("wire ", o.Wire)
+	if o.HTTP {
+		protocol = "HTTP"
+	}
+	s := fmt.Sprintf("%s, workload %s, %s", cut(o.String()), o.Workload, protocol)
 	if o.Indeterminate {
 		s += ", reported as indeterminate"
 	}

@@ -55,6 +55,19 @@ func TestAPageShowsTheOutcome(t *testing.T) {
 	contains(t, htmlOf(t, &record.Run{}), `class="badge vacuous">vacuous</span>`, "No checks were run", "Nothing was counted")
 }
 
+func TestAPageShowsTheBank(t *testing.T) {
+	r := &record.Run{
+		Bank:      record.Bank{Tellers: []string{"go"}, Fence: "off", Accounts: 2, Opening: 100},
+		Transfers: []record.Transfer{{Teller: "go", Outcome: record.TransferRefused, Stale: true}},
+		Audits:    []record.Audit{{Balances: []int64{100, 93}}},
+	}
+	contains(t, htmlOf(t, r), "<dt>fence</dt><dd>off</dd>", "start</dt><dd>200</dd>", "end</dt><dd>193</dd>",
+		"<td>go</td><td>0</td><td>1</td><td>0</td><td>0</td><td>1</td><td>1</td>")
+	if strings.Contains(htmlOf(t, &record.Run{}), `id="bank"`) {
+		t.Error("a run without a bank shows one")
+	}
+}
+
 func TestWhatOthersWroteIsText(t *testing.T) {
 	const nasty = "</script></style><script>alert('x')</script>\u2028`${1}"
 	r := badRun(1, time.Minute, 8, 3000)
@@ -181,5 +194,5 @@ func TestARequestOnWire3IsShownWithAllThatIsKnownOfIt(t *testing.T) {
 	o := record.Op{Op: history.Op{Kind: history.Acquire, Set: []string{"left", "right"}, Return: second}, Workload: "sets", Wire: 3, Indeterminate: true}
 	contains(t, htmlOf(t, &record.Run{Nodes: 3, End: second, Ops: []record.Op{o}, Verdicts: []record.Verdict{
 		{Check: "fair", Result: record.Violated, Findings: []string{"why"}, Ops: []int{0}},
-	}}), "left right", "no answer, workload sets, protocol version 3, reported as indeterminate")
+	}}), "left right", "no answer, workload sets, wire 3, reported as indeterminate")
 }

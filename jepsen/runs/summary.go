@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"ticketing/jepsen/bank"
 	"ticketing/jepsen/record"
 )
 
@@ -43,6 +44,8 @@ func Add(docs, dir string) error {
 		return fmt.Errorf("%s was not recorded by this version of ticketjepsen", dir)
 	case r.Bug != "":
 		return fmt.Errorf("%s is a run with a mutation", dir)
+	case r.Fence != "" && r.Fence != string(bank.FenceOn):
+		return fmt.Errorf("%s is a run with a broken fence", dir)
 	}
 	s := summary{
 		Started: started.UTC(), Commit: r.Version, Machine: r.Machine, Seed: r.Seed, Seconds: r.End / 1e9, Nodes: r.Nodes,

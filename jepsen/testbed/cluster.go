@@ -11,8 +11,10 @@
 package testbed
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,7 +42,14 @@ type Options struct {
 	Names bool
 	// OldProgram is another ticketd that nodes can run; see UseOldProgram.
 	OldProgram string
+	// VaryIOLoops gives the nodes three, two and one I/O loops, in turn. On a small machine
+	// they would otherwise all have one.
+	VaryIOLoops bool
 }
+
+// IOLoopsVariable sets a server's number of I/O loops. Unlike the flag, it does no harm to
+// a program that does not know it.
+const IOLoopsVariable = "TICKETD_IO_LOOPS"
 
 // Secret is the client secret. Off loopback, wire 3 requires at least 16
 // bytes.
@@ -195,6 +204,15 @@ func (g *Cluster) Sync() error {
 
 // Addr is where clients connect to node n.
 func (g *Cluster) Addr(n int) string { return g.Addrs()[n-1] }
+
+// DialHTTP connects to node n's HTTP address from the node's own host, as plain HTTP calls must.
+func (g *Cluster) DialHTTP(ctx context.Context, n int) (conn net.Conn, err error) {
+	err = g.Host(n).Enter(func() error {
+		conn, err = new(net.Dialer).DialContext(ctx, "tcp", g.HTTP(n))
+		return err
+	})
+	return conn, err
+}
 
 // Close kills what runs, and removes all but the nodes' logs, and their stores
 // where they have no disks of their own. It may be called again.

@@ -32,6 +32,9 @@ func (g *Cluster) makeCommands(opt Options) error {
 		if opt.Bug != "" {
 			env = append(env, active.Variable+"="+opt.Bug)
 		}
+		if opt.VaryIOLoops {
+			env = append(env, fmt.Sprint(IOLoopsVariable, "=", 3-(n-1)%3))
+		}
 		if opt.OldProgram != "" {
 			// Newer rules would lock the old program out. Not every program has the flag.
 			env = append(env, "TICKETD_STAY_ON_VERSION=true")

@@ -2,11 +2,13 @@ package workload
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ticketing/test/history"
@@ -31,11 +33,15 @@ type client struct {
 	version rawclient.Version
 
 	// Only the client's own goroutine looks at these.
-	number   int    // in the history
-	numbers  uint64 // of its requests, given out so far
-	target   int    // the node to dial next
-	failures int    // to find a leader, in a row
-	probes   *keyring
+	number     int    // in the history
+	numbers    uint64 // of its requests, given out so far
+	target     int    // the node to dial next
+	failures   int    // to find a leader, in a row
+	probes     *keyring
+	httpNumber int          // in the history, for HTTP calls; 0: the next call takes a new one
+	served     map[int]bool // the nodes that have answered an HTTP call since the last one failed
+
+	hangUp atomic.Pointer[context.CancelFunc] // ends the HTTP call in progress; nil: none
 
 	mu         sync.Mutex    // taken before that of a conn
 	conn       *conn         // nil: none
@@ -46,7 +52,7 @@ type client struct {
 }
 
 func newClient(pool *ClientPool, place int, name string, work workload, v rawclient.Version) *client {
-	c := &client{pool: pool, place: place, name: name, work: work, version: v, reachable: make(chan struct{})}
+	c := &client{pool: pool, place: place, name: name, work: work, version: v, reachable: make(chan struct{}), served: map[int]bool{}}
 	c.rand = pool.randomness(fmt.Sprint("client ", place))
 	c.probes = newKeyring(pool, fmt.Sprintf("%s-probe-%d", name, place), 1)
 	c.number = int(pool.numbers.Add(1))

@@ -7,6 +7,10 @@ import (
 
 // kill resets the connection, and reports whether there was one.
 func (c *client) kill() bool {
+	if hangUp := c.hangUp.Load(); hangUp != nil {
+		(*hangUp)()
+		return true
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n := c.conn

@@ -14,10 +14,15 @@ import (
 )
 
 // settledSince counts answers to requests that were sent after at.
-func (c *ClientPool) settledSince(at int64) int {
-	return count(c.soFar().Ops, func(o *record.Op) bool {
-		return o.Call > at && o.Outcome != history.Unknown && o.Outcome != history.Moved
-	})
+func (c *ClientPool) settledSince(at int64) (n int) {
+	c.recorder.mu.Lock()
+	defer c.recorder.mu.Unlock()
+	for _, o := range c.recorder.ops {
+		if o.Call > at && o.Outcome != history.Unknown && o.Outcome != history.Moved {
+			n++
+		}
+	}
+	return n
 }
 
 // works waits until a pool has got so many answers from now on.

@@ -18,7 +18,7 @@ import (
 )
 
 // fake is a cluster in this process: the real lock table behind nodes of which one
-// leads, in both protocol versions. It can answer wrongly, late or not at all.
+// leads, in wire 2 and wire 3. It can answer wrongly, late or not at all.
 type fake struct {
 	t       *testing.T
 	begun   time.Time
@@ -62,7 +62,7 @@ type fakeConn struct {
 	ended    error
 }
 
-const fakeTick = 5 * time.Millisecond
+const fakeTick = 50 * time.Millisecond
 
 // newFake starts nodes of which the first leads.
 func newFake(t *testing.T, nodes int) *fake {
@@ -95,6 +95,8 @@ func (f *fake) Dial(ctx context.Context, n int) (net.Conn, error) {
 	var d net.Dialer
 	return d.DialContext(ctx, "tcp", f.Addr(n))
 }
+
+func (f *fake) dialHTTP(context.Context, int) (net.Conn, error) { return nil, errors.ErrUnsupported }
 
 func (f *fake) close() {
 	close(f.quit)

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"net"
 	"slices"
 	"testing"
 	"time"
@@ -17,7 +18,11 @@ import (
 
 func TestMain(m *testing.M) {
 	// A server in these tests stalls only if the machine does.
-	answerTime = span{6 * time.Second, 12 * time.Second}
+	answerTime = span{6 * time.Second, 6 * time.Second}
+	// The tests sit out waits and leases, and short ones show the same.
+	waitsWait, registerLease, shortLease = secondsSpan{2, 2}, secondsSpan{1, 1}, secondsSpan{1, 1}
+	contendLease, httpLease = secondsSpan{2, 2}, secondsSpan{4, 4}
+	need.ParallelWaiting()
 	goleak.VerifyTestMain(m, goleak.IgnoreCurrent())
 }
 
@@ -28,12 +33,13 @@ const patience = 90 * time.Second
 type testCluster interface {
 	Cluster
 	fingerprint() string
+	dialHTTP(ctx context.Context, n int) (net.Conn, error)
 }
 
 // begin starts a pool; the end of the test makes sure that it has stopped.
 func begin(t *testing.T, g testCluster, clients int, names ...string) *ClientPool {
 	t.Helper()
-	c := Start(g, Options{Seed: need.Seed(t), Start: time.Now(), Names: names, Clients: clients, Fingerprint: g.fingerprint()})
+	c := Start(g, Options{Seed: need.Seed(t), Start: time.Now(), Names: names, Clients: clients, Fingerprint: g.fingerprint(), DialHTTP: g.dialHTTP})
 	t.Cleanup(func() {
 		c.stop()
 		c.end()
@@ -63,7 +69,7 @@ func breakOff(t *testing.T, c *ClientPool) (r Result, unknown int) {
 // eventually waits for what others do in their own time.
 func eventually(t *testing.T, what string, f func() bool) {
 	t.Helper()
-	for end := time.Now().Add(patience); ; <-time.After(5 * time.Millisecond) {
+	for end := time.Now().Add(patience); ; <-time.After(20 * time.Millisecond) {
 		if f() {
 			return
 		}

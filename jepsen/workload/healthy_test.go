@@ -18,8 +18,8 @@ import (
 
 // single is a lone ticketd, which may come back at another address.
 type single struct {
-	mu          sync.Mutex
-	addr, addr3 string
+	mu                sync.Mutex
+	addr, addr3, http string
 }
 
 func (s *single) Size() int { return 1 }
@@ -43,6 +43,13 @@ func (s *single) DialWire3(ctx context.Context, _ int) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", addr)
 }
 
+func (s *single) dialHTTP(ctx context.Context, _ int) (net.Conn, error) {
+	s.mu.Lock()
+	addr := s.http
+	s.mu.Unlock()
+	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+}
+
 func (s *single) fingerprint() string {
 	f := wire3.SingleFingerprint()
 	return hex.EncodeToString(f[:])
@@ -54,7 +61,7 @@ func (s *single) begin(t *testing.T, args ...string) (kill func()) {
 	p := cluster.Serve(t, append(args, "--listen3=127.0.0.1:0")...)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.addr, s.addr3 = p.Addr, p.Wire3
+	s.addr, s.addr3, s.http = p.Addr, p.Wire3, p.HTTP
 	return func() {
 		if err := p.Kill(); err != nil {
 			t.Error(err)
@@ -69,6 +76,10 @@ type trio struct {
 }
 
 func (c trio) Addr(n int) string { return c.Addrs()[n-1] }
+
+func (c trio) dialHTTP(ctx context.Context, n int) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", c.HTTP(n))
+}
 
 func (c trio) fingerprint() string { return c.shown }
 
@@ -158,6 +169,15 @@ var purposes = map[string][]shown{
 		{"sets released", 20, setsThat(history.Released)},
 		{"sets of which one key can't be released", 3, answered("sets", history.Mismatched)},
 		{"single keys granted", 10, func(r *Result) int { return answered("sets", history.Granted)(r) - setsThat(history.Granted)(r) }},
+	},
+	HTTP: {
+		{"grants over HTTP", 10, func(r *Result) int {
+			return count(r.Ops, func(o *record.Op) bool { return o.HTTP && o.Outcome == history.Granted })
+		}},
+		{"grants over a connection", 2, func(r *Result) int {
+			return count(r.Ops, func(o *record.Op) bool { return o.Workload == HTTP && !o.HTTP && o.Outcome == history.Granted })
+		}},
+		{"renewals", 2, answered(HTTP, history.Kept)},
 	},
 	"soak": {
 		{"releases", 300, answered("soak", history.Released)},

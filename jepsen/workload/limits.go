@@ -22,6 +22,9 @@ const (
 	// answer is there in time.
 	wire3Early = 100 * time.Millisecond
 
+	// httpEarly allows for the rounding of what is left of a wait, when a node repeats an acquire.
+	httpEarly = 10 * time.Millisecond
+
 	// A client process works for longer than its lease, so it has to renew.
 	childLease = 1 // second
 	childWork  = 2 * time.Second
@@ -96,6 +99,12 @@ var (
 	sharingWait  = span{20 * time.Millisecond, 6 * time.Second}
 	sharingLease = span{50 * time.Millisecond, 2 * time.Second}
 
+	httpThink = span{20 * time.Millisecond, 100 * time.Millisecond}
+	httpHold  = span{0, 30 * time.Millisecond}
+	// A call is given up before its lease could end, so the lease is well above the wait.
+	httpWait  = secondsSpan{0, 1}
+	httpLease = secondsSpan{5, 6}
+
 	soakThink = span{40 * time.Millisecond, 160 * time.Millisecond}
 	soakLease = secondsSpan{5, 20}
 )
@@ -114,6 +123,8 @@ const (
 	setsLeast    = 2 // of them in a set
 	setsMost     = 4
 	sharingKeys  = 2
+	httpKeys     = 2
+	httpClients  = 3 // see deal
 	soakKeys     = 256
 	soakAtOnce   = 8
 )
@@ -138,4 +149,8 @@ const (
 	sharingWithdrawPercent = 15
 	sharingRenewPercent    = 25
 	sharingForgetPercent   = 2
+	httpRawPercent         = 25 // acquire in wire 2 or wire 3
+	httpRenewPercent       = 25
+	httpTwicePercent       = 15
+	httpForgetPercent      = 1
 )

@@ -1,6 +1,6 @@
 // Package workload is the clients of a run with real processes: many at a time,
-// each with a connection of its own over either protocol version, raw, and the workloads
-// that they carry out. What they ask and are answered, with the times of both, is the
+// each with a connection of its own over wire 2 or wire 3, raw, or calling the HTTP API,
+// and the workloads that they carry out. What they ask and are answered, with the times of both, is the
 // history that is judged afterwards.
 //
 // A client keeps nothing to itself: every request that it sends is in the
@@ -9,8 +9,8 @@
 // any time, and so may the clients.
 //
 // Start reading at pool.go, then client.go (how one finds a leader, asks and
-// waits), conn.go (one connection) and protocol.go (what differs between the protocol
-// versions). The workloads are in workloads.go, register.go and sharing.go.
+// waits), conn.go (one connection) and protocol.go (what differs between wire 2
+// and wire 3). The workloads are in workloads.go, register.go, sharing.go and http.go.
 package workload
 
 import (
@@ -66,10 +66,12 @@ type Options struct {
 	KeyPrefix string
 	// OnlyVersion2 is for servers without wire 3. It rules out "sets".
 	OnlyVersion2 bool
+	// DialHTTP connects to the HTTP address of node n. Only the workload HTTP needs it.
+	DialHTTP func(ctx context.Context, n int) (net.Conn, error)
 }
 
 // Names are all workloads. Those that need the most clients come first.
-var Names = []string{"contend", "handoff", "sets", Sharing, "waits", "short-leases", "register", "soak"}
+var Names = []string{"contend", "handoff", "sets", Sharing, "waits", "short-leases", "register", "soak", HTTP}
 
 // workload is one turn of what its clients do repeatedly. An error means that the turn
 // was cut short.
@@ -85,6 +87,7 @@ var makers = map[string]func(pool *ClientPool, name string) workload{
 	"sets":         newSets,
 	Sharing:        onKeys(sharingKeys, sharing),
 	"soak":         onKeys(soakKeys, soak),
+	HTTP:           onKeys(httpKeys, overHTTP),
 }
 
 // ClientPool is clients at work. Any goroutine may call its methods.
@@ -98,8 +101,10 @@ type ClientPool struct {
 	fingerprint  wire3.Fingerprint
 	keyPrefix    string
 	onlyVersion2 bool
+	dialHTTP     func(ctx context.Context, n int) (net.Conn, error)
 
 	clients  []*client
+	extra    []*client    // the last of clients, if there are more than Options.Clients
 	numbers  atomic.Int64 // the last client number given out
 	conns    atomic.Int64 // the last connection number given out
 	pauses   atomic.Int64 // calls of Pause
@@ -132,30 +137,47 @@ func Start(g Cluster, o Options) *ClientPool {
 		panic(fmt.Sprintf("BUG: the fingerprint %q", o.Fingerprint))
 	}
 	c := &ClientPool{cluster: g, seed: o.Seed, start: o.Start, secret: o.Secret, fingerprint: wire3.Fingerprint(fingerprint)}
-	c.keyPrefix, c.onlyVersion2 = o.KeyPrefix, o.OnlyVersion2
+	c.keyPrefix, c.onlyVersion2, c.dialHTTP = o.KeyPrefix, o.OnlyVersion2, o.DialHTTP
 	c.stopping, c.stop = context.WithCancel(context.Background())
 	c.over, c.end = context.WithCancel(context.Background())
-	var works []workload
+	works := map[string]workload{}
 	for _, name := range o.Names {
 		newWorkload, known := makers[name]
 		if !known {
 			panic(fmt.Sprintf("BUG: there is no workload %q", name))
 		}
-		works = append(works, newWorkload(c, name))
+		works[name] = newWorkload(c, name)
 	}
-	for k := range o.Clients {
-		which := k % len(works)
-		name := o.Names[which]
-		c.clients = append(c.clients, newClient(c, k, name, works[which], c.versionOf(name, k/len(works))))
+	dealt := map[string]int{}
+	for k, name := range deal(o.Names, o.Clients) {
+		c.clients = append(c.clients, newClient(c, k, name, works[name], c.versionOf(name, dealt[name])))
+		dealt[name]++
 	}
+	c.extra = c.clients[o.Clients:]
 	for _, each := range c.clients {
 		c.running.Go(each.live)
 	}
 	return c
 }
 
-// versionOf alternates the protocol version among a workload's clients, so that both
-// versions compete for the same keys.
+// deal returns the workload of each client. Beside other workloads, HTTP gets extra clients,
+// because the others need all of theirs to fill queues and semaphores.
+func deal(names []string, clients int) (dealt []string) {
+	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == HTTP })
+	if len(others) == 0 {
+		return slices.Repeat([]string{HTTP}, clients)
+	}
+	for k := range clients {
+		dealt = append(dealt, others[k%len(others)])
+	}
+	if len(others) < len(names) {
+		dealt = append(dealt, slices.Repeat([]string{HTTP}, httpClients)...)
+	}
+	return dealt
+}
+
+// versionOf alternates wire 2 and wire 3 among a workload's clients, so that both
+// compete for the same keys.
 func (c *ClientPool) versionOf(workload string, place int) rawclient.Version {
 	if c.onlyVersion2 || workload == Sharing {
 		return rawclient.V2
@@ -168,8 +190,13 @@ func (c *ClientPool) versionOf(workload string, place int) rawclient.Version {
 
 // Kill resets the connection of client k, whose open requests become unknown. The client
 // continues under a new identity. Kill returns false if it has no connection. k counts
-// from 0 and is not its number in the history.
-func (c *ClientPool) Kill(k int) bool { return c.clients[k].kill() }
+// from 0 and is not its number in the history. One of the extra HTTP callers is hit too.
+func (c *ClientPool) Kill(k int) bool {
+	if len(c.extra) > 0 {
+		c.extra[k%len(c.extra)].kill()
+	}
+	return c.clients[k].kill()
+}
 
 // Blackhole stops client k from reading and sending while its connection stays open, or
 // lets it continue. Its requests still time out. This takes effect before Blackhole

@@ -17,7 +17,7 @@ func TestBothWiresWantTheSameKeys(t *testing.T) {
 	t.Parallel()
 	names := []string{"contend", "register", "handoff"}
 	c := begin(t, newFake(t, 1), 2*len(names), names...)
-	eventually(t, "each workload has keys that were granted in both protocol versions", func() bool {
+	eventually(t, "each workload has keys that were granted in wire 2 and in wire 3", func() bool {
 		r := c.soFar()
 		on := map[string]int{} // by key
 		both := map[string]bool{}
@@ -47,7 +47,7 @@ func conn3(t *testing.T, ops ...history.Op) (*conn, []*call) {
 
 // Requests without effect and those with an unknown outcome are distinguished one by
 // one. The client leaves the connection once all are answered.
-func TestALeaderChangeInProtocolVersion3(t *testing.T) {
+func TestALeaderChangeInWire3(t *testing.T) {
 	ask := func() history.Op { return releasing("k", 7) }
 	n, calls := conn3(t, ask(), ask(), ask(), ask())
 	id := func(i int) uint64 { return calls[i].number }

@@ -1,0 +1,12 @@
+"""The teller for the Python client's plain `with` block."""
+
+from teller import LEASE, WAIT, Database, Order, serve
+from ticketlock import LockError, lock
+
+
+def transfer(order: Order, database: Database) -> None:
+    with lock(order.key, wait=WAIT, lease=LEASE) as held:
+        database.transfer(order, held.token)
+
+
+serve(transfer, LockError)

@@ -1,0 +1,65 @@
+package workload
+
+import (
+	"slices"
+	"testing"
+
+	"ticketing/jepsen/record"
+	"ticketing/test/history"
+)
+
+func TestWhatAnHTTPResponseMeans(t *testing.T) {
+	const unexpected = "unexpected"
+	for _, c := range []struct {
+		kind   history.Kind
+		status int
+		body   string
+		want   history.Outcome
+	}{
+		{history.Acquire, 200, `{"key":"k","token":"7"}`, history.Granted},
+		{history.Acquire, 409, `{"error":"held"}`, history.TimedOut},
+		{history.Acquire, 429, `{"error":"busy"}`, history.Busy},
+		{history.Acquire, 503, `{"error":"unavailable"}`, history.Unknown},
+		{history.Keep, 200, `{"key":"k","token":"7"}`, history.Kept},
+		{history.Keep, 409, `{"error":"not_held"}`, history.NotHeld},
+		{history.Release, 200, `{"key":"k"}`, history.Released},
+		{history.Release, 200, `{"key":"k","unconfirmed":true}`, history.Unknown},
+		{history.Acquire, 200, `{"key":"k"}`, unexpected},
+		{history.Acquire, 200, `{"key":"other","token":"7"}`, unexpected},
+		{history.Acquire, 409, `{"error":"not_held"}`, unexpected},
+		{history.Keep, 200, `{"key":"k","token":"8"}`, unexpected},
+		{history.Release, 409, `{"error":"held"}`, unexpected},
+		{history.Release, 400, `{"error":"bad_request"}`, unexpected},
+		{history.Release, 200, `<html>`, unexpected},
+	} {
+		op := record.Op{Op: history.Op{Kind: c.kind, Key: "k", Token: 7}}
+		if !interpret(&op, c.status, []byte(c.body)) {
+			op.Outcome = unexpected
+		}
+		if op.Outcome != c.want {
+			t.Errorf("%s, %d %s: got %q, want %q", c.kind, c.status, c.body, op.Outcome, c.want)
+		}
+	}
+}
+
+// The node withdraws the acquire of a caller that hangs up, even if it was granted just then.
+func TestHTTPCallersThatHangUpAreExplained(t *testing.T) {
+	t.Parallel()
+	s := &single{}
+	s.begin(t, "--memory")
+	c := begin(t, s, 4, HTTP)
+	eventually(t, "some callers hang up during an acquire", func() bool {
+		c.Kill(0)
+		c.Kill(1)
+		return count(c.soFar().Ops, func(o *record.Op) bool { return o.Kind == history.Withdraw }) >= 2
+	})
+	works(t, c, 20)
+	r := wantUnknownAndExplained(t, c, true)
+
+	// The same checker must notice a wrong answer over HTTP.
+	i := slices.IndexFunc(r.Ops, func(o record.Op) bool { return o.HTTP && o.Token == noToken && o.Outcome == history.NotHeld })
+	r.Ops[i].Outcome = history.Released
+	if f := judge(r, true, false); f.Verdict != history.Violated {
+		t.Errorf("the release of a token that was never granted is %v", f.Verdict)
+	}
+}

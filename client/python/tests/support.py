@@ -18,7 +18,17 @@ from ticketlock import Client, lock
 PATIENCE = 60
 SHORT_LEASE = 6  # long enough to be renewed on an overloaded machine
 
+CRASHES = []  # what the keeper has caught
+
+
+def note_crash(record):
+    if "internal error" in record.getMessage():
+        CRASHES.append(record.getMessage())
+    return True
+
+
 logging.getLogger("ticketlock").addHandler(logging.NullHandler())
+logging.getLogger("ticketlock").addFilter(note_crash)
 for name in [name for name in os.environ if name.startswith("TICKET")]:
     del os.environ[name]
 
@@ -57,7 +67,8 @@ def take(unentered):
 
 class Case(unittest.TestCase):
     def setUp(self):
-        self.enterContext(self.assertNoLogs("asyncio", "ERROR"))  # where a crashed background task would show
+        self.enterContext(self.assertNoLogs("asyncio", "ERROR"))
+        self.addCleanup(lambda: self.assertEqual([CRASHES.pop() for _ in range(len(CRASHES))], []))
 
 
 class ServerCase(Case):

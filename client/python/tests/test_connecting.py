@@ -93,7 +93,7 @@ class Connecting(Case):
             waiter.result(PATIENCE)
 
     def test_no_server(self):
-        with mock.patch("ticketlock._holder.RETRY_TIME", 0.1):
+        with mock.patch("ticketlock._hold.RETRY_TIME", 0.1):
             self.assertRaises(Unavailable, take, lock("k", wait=0, client=Client(f"127.0.0.1:{free_port()}")))
 
     def test_invalid_settings(self):

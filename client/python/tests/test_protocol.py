@@ -8,7 +8,7 @@ from unittest import mock
 from support import PATIENCE, Case, in_thread, take
 from ticketd import free_port
 
-from ticketlock import Client, Denied, LockLost, Unsupported, _wire, lock
+from ticketlock import Client, Denied, LockLost, Unsupported, _system, _wire, lock
 
 TOKEN = b"\n" * 8
 Acquire = collections.namedtuple("Acquire", "wait lease number limit try_ keys")
@@ -21,18 +21,22 @@ class Protocol(Case):
         self.listener = self.enterContext(socket.create_server(("127.0.0.1", port)))
         self.listener.settimeout(PATIENCE)
         self.address = f"127.0.0.1:{port}"
-        self.time = 0  # of leases and waits
-        for name in "_holder.now", "_router.now":
-            self.patch(name, lambda: self.time)
-        for name in "_connection.DIAL_TIME", "_holder.ANSWER_TIME", "_holder.RETRY_TIME", "_router.ANSWER_TIME":
-            self.patch(name, PATIENCE)
-        self.patch("_holder.SUSPEND_CHECK", 0.01)
+        self.time = 0  # is added to the clock, as a suspend would be
+        for module in "_hold", "_router", "_keeper", "_connection", "_lanes":
+            self.patch(f"{module}.now", lambda: _system.now() + self.time)
+        for name in (
+            *("_connection.DIAL_TIME", "_connection.SILENCE_TIME", "_connection.FIRST_ANSWER_TIME"),
+            *("_hold.ANSWER_TIME", "_hold.RETRY_TIME", "_router.ANSWER_TIME", "_router.PROOF_TIME"),
+            *("_hold.MIN_RENEWAL_ANSWER_TIME", "_search.REDIAL_TIME"),
+        ):
+            self.patch(name, 1000)
+        self.patch("_router.TICK", 0.01)
 
     def patch(self, name, value):
         self.enterContext(mock.patch(f"ticketlock.{name}", value))
 
     def lock(self, **options):
-        return lock("k", lease=100, client=Client(self.address), **options)
+        return lock("k", lease=1000, client=Client(self.address), **options)
 
     def accept(self, nonce=b"nonce.q"):
         self.peer = self.enterContext(self.listener.accept()[0])
@@ -75,7 +79,9 @@ class Protocol(Case):
             self.send(ending + b"A" + b"outdated" + first.number)
             self.assertRaises(ConnectionResetError, self.input.read)
             self.accept()
-            self.assertEqual(self.grant(), first._replace(try_=1, wait=30_000))
+            second = self.grant()
+            self.assertEqual(second, first._replace(try_=1, wait=second.wait))
+            self.assertLessEqual(second.wait, 30_000)
             self.finish(caller)
 
     def test_a_new_number_when_the_tries_run_out(self):
@@ -97,7 +103,7 @@ class Protocol(Case):
     def test_a_grant_that_expired_on_its_way_is_not_used(self):
         caller = self.start()
         first = self.expect(b"Q")
-        self.time += 200
+        self.time += 2000
         self.send(b"A" + b"outdated" + first.number)
         self.answer(b"P", b"N")
         self.answer(b"W", b"W")
@@ -109,17 +115,17 @@ class Protocol(Case):
         entering = in_thread(held.__enter__)
         self.accept()
         number = self.expect(b"Q").number
-        self.time = 5
+        self.time = 50
         self.send(b"A" + TOKEN + number)
         entering.result(PATIENCE)
-        self.assertAlmostEqual(held.remaining, 94.8, places=2)
-        self.time = 40
+        self.assertTrue(900 < held.remaining < 948.01)
+        self.time = 400
         self.expect(b"P")
-        self.time = 90
+        self.time = 900
         self.send(b"K" + TOKEN)
         self.expect(b"P")
-        self.assertAlmostEqual(held.remaining, 49.8, places=2)
-        self.time = 139.9
+        self.assertTrue(450 < held.remaining < 498.01)
+        self.time = 1399 + PATIENCE
         self.assertRaises(LockLost, held.check)
         self.send(b"K" + TOKEN)  # too late: a loss is final
         leaving = in_thread(held.__exit__, None, None, None)
@@ -161,10 +167,9 @@ class Protocol(Case):
         self.assertRaisesRegex(Unsupported, "rules 3", caller.result, PATIENCE)
 
     def test_responses_may_arrive_byte_by_byte(self):
-        buffer, responses = bytearray(), []
-        for byte in b"\nA" + TOKEN + TOKEN + b"k 2\n\n":
-            buffer.append(byte)
-            responses.append(_wire.take_response(buffer))
-        [grant] = filter(None, responses)
-        self.assertEqual((grant.token, grant.place, buffer), (int.from_bytes(TOKEN), 2, b""))
-        self.assertRaises(ValueError, _wire.take_response, bytearray(b"E" * 193))
+        frame = b"\nA" + TOKEN + TOKEN + b"k 2\n"
+        for size in range(len(frame)):
+            self.assertIsNone(_wire.parse(frame[:size], 0)[0])
+        grant, end = _wire.parse(frame, 0)
+        self.assertEqual((grant.token, grant.place, end), (TOKEN, 2, len(frame)))
+        self.assertRaises(ValueError, _wire.parse, b"E" * 512, 0)

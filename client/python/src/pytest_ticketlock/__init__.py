@@ -110,9 +110,9 @@ def lock_server(_lock_server_of_session: LockServer) -> Iterator[LockServer]:
 
 
 def _forget_default_client() -> None:
-    from ticketlock._client import default_client
+    from ticketlock import reset_default_client
 
-    default_client.cache_clear()
+    reset_default_client()
 
 
 def _find_program() -> str:

@@ -1,24 +1,24 @@
-"""One connection to one server, shared by any number of requests. Runs on the background thread."""
+"""One connection to one server: its handshake, and the requests that it has yet to answer."""
 
-import asyncio
-import collections
-import contextlib
-import copy
 import dataclasses
 import os
-import socket
-import ssl
-import struct
+import sys
 from collections.abc import Callable
+from typing import Protocol
 
 from . import _wire as wire
-from ._background import background
-from ._errors import AuthFailed, LockError
-from ._settings import Settings, split_address
-from ._wire import Op
+from ._addresses import Endpoint
+from ._errors import LockError
+from ._keeper import Keeper
+from ._settings import Settings
+from ._stream import Stream, TLSStream
+from ._system import READABLE, WRITABLE, Socket, now
 
-DIAL_TIME = 2.0  # includes the handshake
+DIAL_TIME = 6.0  # includes the handshake
 SILENCE_TIME = 25.0  # servers send a keep-alive every 10 s
+FIRST_ANSWER_TIME = 1.5  # a server takes a second to say that the secret is wrong
+# After 10 s a server gives up on the handshake, and says the same as for a wrong secret.
+STALLED_HANDSHAKE_TIME = 9.0
 
 
 @dataclasses.dataclass(eq=False)
@@ -28,101 +28,201 @@ class Disconnected(Exception):
     reason: str
     redirect: str | None = None  # where to repeat them; they had no effect here
     misconfigured: bool = False  # waiting will not help
+    wrong_secret: bool = False  # they had no effect here
+
+
+SILENT = Disconnected("no response (is it the right port, and does it need TLS?)")
+
+
+@dataclasses.dataclass(eq=False, slots=True)
+class Request:
+    """What is sent, on one connection after another, until it is answered or its deadline has passed."""
+
+    # Takes the rules that the connection offers. Returns the frame, and how long its answer may take.
+    next_try: Callable[[int], tuple[wire.Frame, float]]
+    on_answer: Callable[["Request", wire.Response], object]
+    on_failure: Callable[[LockError], object]
+    deadline: float
+    rules: int = wire.RULES_EXTENDED  # the least that the server must offer
+    persistent: bool = False  # only the deadline makes it fail, not a wrong secret or certificate
+    repeated: bool = False  # an earlier, unanswered try may have taken effect
+    over: bool = False  # it has been answered, has failed or is no longer wanted
+    # Of the latest try:
+    connection: "Connection | None" = None
+    sent_at: float = 0
+    overdue_at: float = 0
+
+
+class Owner(Protocol):
+    keeper: Keeper
+    settings: Settings
+
+    def on_ready(self, connection: "Connection") -> None: ...
+    def on_proven(self, connection: "Connection") -> None: ...
+    def on_drained(self, connection: "Connection") -> None: ...
+    def on_leader(self, connection: "Connection", address: str) -> None: ...
+    def on_end(self, connection: "Connection", why: Disconnected, unanswered: list[Request]) -> None: ...
 
 
 class Connection:
-    """Dials after `pause`, and reports announcements of a new leader to `on_leader`."""
+    """It begins to dial when it is created, and calls its owner only later. Runs on the keeper."""
 
-    def __init__(self, address: str, settings: Settings, on_leader: Callable[[str], None], pause: float = 0) -> None:
-        self.address = address
-        self.extended = False  # whether the server accepts extended requests
-        self.error: Disconnected | LockError | None = None  # why it has ended
-        self._settings = settings
-        self._on_leader = on_leader
-        self._writer: asyncio.StreamWriter | None = None
-        self._dialled = asyncio.Event()
-        self._pending: dict[wire.Tag, collections.deque[asyncio.Future[wire.Response]]] = {}
-        self._task = background().spawn(self._run(pause))
-
-    async def ready(self) -> None:
-        """Wait for the handshake. Raise the error if the connection has ended."""
-        await self._dialled.wait()
-        if self.error:
-            raise copy.copy(self.error)  # each caller needs its own traceback
-
-    async def ask(self, request: wire.Request, answer_time: float) -> wire.Response:
-        """Send a request. If the response is overdue, end the connection."""
-        overdue = background().call_later(answer_time, self.close, Disconnected("no response in time"))
+    def __init__(self, endpoint: Endpoint, owner: Owner) -> None:
+        self.endpoint = endpoint
+        self.dialled_at = self.heard_at = now()
+        self.ready = False  # the server has greeted, so requests can be sent
+        self.proven = False  # the server has answered a request, so it was the leader and has accepted the secret
+        self.ended = False
+        self.probe: Request | None = None  # the latest, which is for this connection alone
+        self.rules = 0
+        self.secret = b""
+        self.pending: dict[wire.Tag, list[Request]] = {}
+        self.received = b""  # and not yet parsed
+        self._owner = owner
+        self._keeper = owner.keeper
+        self._batch: list[bytes] = []
+        self._socket: Socket | None = None
         try:
-            await self.ready()
-            assert self._writer
-            response: asyncio.Future[wire.Response] = asyncio.Future()
-            self._pending.setdefault(request.tag, collections.deque()).append(response)
-            self._writer.write(request.frame)
-            return await response
-        finally:
-            overdue.cancel()
-
-    def close(self, error: Disconnected | LockError) -> None:
-        """End the connection, and fail its unanswered requests with error."""
-        if self.error:
-            return
-        self.error = error
-        self._dialled.set()
-        self._task.cancel()
-        if self._writer:
-            _reset(self._writer)
-        for futures in self._pending.values():
-            for future in futures:
-                if not future.cancelled():
-                    future.set_exception(copy.copy(error))
-
-    async def _run(self, pause: float) -> None:
-        await asyncio.sleep(pause)
-        try:
-            await self._read(await self._dial())
-        except (Disconnected, LockError) as error:
-            self.close(error)
+            self._dial()
         except Exception as error:
+            self._keeper.soon(self.close, _explain(error))
+
+    def send(self, request: Request) -> None:
+        """Send a try, in one write with the others of this turn of the keeper."""
+        request.sent_at = now()
+        (tag, frame), answer_time = request.next_try(self.rules)
+        self.expect(request, tag, answer_time)
+        if not self._batch:
+            self._keeper.soon(self._flush_batch)
+        self._batch.append(frame)
+
+    def expect(self, request: Request, tag: wire.Tag, answer_time: float) -> None:
+        request.connection = self
+        request.overdue_at = request.sent_at + (answer_time if self.proven else max(answer_time, FIRST_ANSWER_TIME))
+        self.pending.setdefault(tag, []).append(request)
+
+    def requests(self) -> list[Request]:
+        return [request for requests in self.pending.values() for request in requests]
+
+    def _flush(self) -> None:
+        if self.ended:
+            return
+        batch, self._batch = self._batch, []
+        try:
+            self.stream.send(b"".join(batch))
+        except OSError as error:
+            self.read()  # the server may have said why it closed the connection
             self.close(_explain(error))
+        else:
+            self._watch()
 
-    async def _dial(self) -> asyncio.StreamReader:
-        async with asyncio.timeout(DIAL_TIME):
-            reader, self._writer = await asyncio.open_connection(
-                *split_address(self.address), ssl=self._settings.tls, happy_eyeballs_delay=0.25
-            )
-            nonce = _nonce(await reader.readuntil())
-        self._writer.write(wire.digest(self._settings.secret, nonce))
-        self.extended = nonce.endswith(b".q")
-        self._dialled.set()
-        return reader
+    def read(self) -> None:
+        """Handle what has arrived."""
+        if self.ended:
+            return
+        try:
+            self._dispatch_all()  # a caller that used the connection itself may have left some
+            if data := self.stream.receive():
+                self.heard_at = now()
+                self.received += data
+                if self.ready or self._answer_greeting():
+                    self._dispatch_all()
+        except (Disconnected, OSError, EOFError, ValueError) as error:
+            self.close(_explain(error))
+        if not self.ended:
+            self._watch()
 
-    async def _read(self, reader: asyncio.StreamReader) -> None:
-        buffer = bytearray()
-        while not reader.at_eof():
-            async with asyncio.timeout(SILENCE_TIME):
-                buffer += await reader.read(65536)
-            while response := wire.take_response(buffer):
-                self._dispatch(response)
-        raise EOFError
+    def is_silent(self, time: float) -> bool:
+        return time >= (self.heard_at + SILENCE_TIME if self.ready else self.dialled_at + DIAL_TIME)
+
+    def close(self, why: Disconnected) -> None:
+        if self.ended:
+            return
+        self.ended = True
+        if self._socket:
+            Stream(self._socket).discard_on_close()
+            self._keeper.close(self._socket)
+        unanswered, self.pending = [request for request in self.requests() if request is not self.probe], {}
+        self._owner.on_end(self, why, unanswered)
+
+    def _dial(self) -> None:
+        self.secret, tls = self._owner.settings.secret.read(), self._owner.settings.tls.read()
+        sock = self._socket = self._keeper.own(Socket(self.endpoint.family))
+        self.stream = TLSStream(sock, tls, self.endpoint.host) if tls else Stream(sock)
+        self.stream.connect(self.endpoint.socket_address)
+        self._keeper.watch(sock, WRITABLE, self._on_connected)
+
+    def _on_connected(self) -> None:
+        try:
+            self.stream.check_connected()
+        except OSError as error:
+            self.close(_explain(error))
+        else:
+            self._flush()
+
+    def _watch(self) -> None:
+        if self.stream.unsent:
+            self._keeper.watch(self.stream.socket, READABLE | WRITABLE, self._flush_and_read)
+        else:
+            self._keeper.watch(self.stream.socket, READABLE, self.read)
+            if self.ready and not self.pending:
+                self._owner.on_drained(self)
+
+    def _flush_batch(self) -> None:
+        if self._batch:
+            self._flush()
+
+    def _flush_and_read(self) -> None:
+        busy = self.pending or not self.ready
+        self._flush()
+        if busy:  # otherwise it may be drained by now, and a caller may have taken it
+            self.read()
+
+    def _answer_greeting(self) -> bool:
+        greeting, newline, rest = self.received.partition(b"\n")
+        if not newline and len(greeting) < wire.MAX_RESPONSE_BYTES:
+            return False
+        nonce = _nonce(greeting)
+        self.stream.send(wire.digest(self.secret, nonce))
+        self.received, self.rules, self.ready = rest, wire.rules_of(nonce), True
+        self._owner.on_ready(self)
+        return True
+
+    def _dispatch_all(self) -> None:
+        data, start = self.received, 0
+        while self.ready and not self.ended:
+            response, start = wire.parse(data, start)
+            if not response:
+                break
+            self._dispatch(response)
+        self.received = data[start:]
 
     def _dispatch(self, response: wire.Response) -> None:
-        match response.op, response.text:
-            case Op.LEADER, leader:
-                self._on_leader(leader)
-            case Op.MOVED, leader:
-                hint = "" if leader in self._settings.addresses else ", which is not among the client's addresses"
-                raise Disconnected(f"the leader is {leader}{hint}", redirect=leader)
-            case Op.ERROR, "auth_failed":
-                problem = "rejected the secret" if self._settings.secret else "requires a secret"
-                raise AuthFailed(f"{self.address} {problem}: check TICKET_AUTH_TOKEN_FILE or Client(secret=...)")
-            case Op.ERROR, reason:
-                raise Disconnected(reason.replace("_", " "))
-            case _ if futures := self._pending.get(response.tag):
-                if not (future := futures.popleft()).cancelled():
-                    future.set_result(response)
-                if not futures:
-                    del self._pending[response.tag]
+        if requests := self.pending.get(response.tag):
+            request = requests.pop(0)
+            if not requests:
+                del self.pending[response.tag]
+            if not self.proven:
+                self.proven = True
+                self._owner.on_proven(self)
+            if not request.over:
+                request.over, request.connection = True, None
+                request.on_answer(request, response)
+            return
+        text = response.text.decode(errors="replace")
+        if response.op == wire.LEADER:
+            self._owner.on_leader(self, text)
+        elif response.op == wire.MOVED:
+            raise Disconnected(f"the leader is {text}", redirect=text)
+        elif response.op == wire.ERROR:
+            raise self._refusal(text)
+
+    def _refusal(self, reason: str) -> Disconnected:
+        if reason != "auth_failed":
+            return Disconnected(reason.replace("_", " "))
+        if now() - self.dialled_at >= STALLED_HANDSHAKE_TIME:
+            return Disconnected("the handshake took too long")
+        return Disconnected("rejected the secret" if self.secret else "requires a secret", wrong_secret=True)
 
 
 def _nonce(greeting: bytes) -> bytes:
@@ -135,23 +235,18 @@ def _nonce(greeting: bytes) -> bytes:
 
 
 def _explain(error: Exception) -> Disconnected:
-    match error:
-        case ssl.SSLCertVerificationError():
+    if (ssl := sys.modules.get("ssl")) and isinstance(error, ssl.SSLError):
+        if isinstance(error, ssl.SSLCertVerificationError):
             return Disconnected(f"untrusted certificate: {error.verify_message}", misconfigured=True)
-        case ssl.SSLError(reason="WRONG_VERSION_NUMBER" | "RECORD_LAYER_FAILURE"):
+        if getattr(error, "reason", None) in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE"):
             return Disconnected("this port does not use TLS", misconfigured=True)
+    match error:
+        case Disconnected():
+            return error
         case TimeoutError():
-            return Disconnected("no response (is it the right port, and does it need TLS?)")
+            return SILENT
         case EOFError():
             return Disconnected("the server closed the connection")
         case ConnectionError(errno=int(errno)):
             return Disconnected(os.strerror(errno).lower())
     return Disconnected(str(error) or repr(error))
-
-
-def _reset(writer: asyncio.StreamWriter) -> None:
-    """Discard unsent data: an acquire that arrived late would block its key for a lease."""
-    if not writer.is_closing() and (sock := writer.get_extra_info("socket")):
-        with contextlib.suppress(OSError):
-            sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-    writer.transport.abort()

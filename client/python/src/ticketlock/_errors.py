@@ -1,8 +1,25 @@
-"""The exceptions that callers see, and the logger for what cannot be raised."""
+"""The exceptions that callers see."""
 
-import logging
+from typing import NamedTuple
 
-log = logging.getLogger("ticketlock")
+
+class Holder(NamedTuple):
+    """Who was in the way of a lock. If several hold the key, this describes one of them."""
+
+    key: str
+    note: str
+    address: str  # empty if the server does not know it
+    holders: int  # how many hold the key
+    held_for: float  # seconds
+    remaining: float  # seconds that are left of its lease
+    done: bool  # its work is over, and it keeps the key only for `remaining`
+
+    def __str__(self) -> str:
+        who = repr(self.note) if self.note else "a holder without a note"
+        where = f" at {self.address}" if self.address else ""
+        others = f" (one of {self.holders} holders)" if self.holders > 1 else ""
+        done = f", which is done and frees it in {self.remaining:.1f} s" if self.done else ""
+        return f"{self.key!r} has been held for {self.held_for:.1f} s by {who}{where}{others}{done}"
 
 
 class LockError(Exception):
@@ -12,13 +29,18 @@ class LockError(Exception):
 class LockTimeout(LockError):
     """The lock was not granted within the wait."""
 
+    holder: Holder | None = None  # None if nobody holds the key, or if the server is too old to say
+
 
 class Denied(LockError):
     """The secret has no right to the key."""
 
 
 class LockLost(LockError):
-    """Somebody else may have held the lock while the block ran."""
+    """Somebody else may have held the lock while the block ran. What the block did has not been undone.
+
+    If the lease ran out because renewals failed, __cause__ is their error: Unavailable or AuthFailed.
+    """
 
 
 class Busy(LockError):
@@ -34,4 +56,4 @@ class AuthFailed(LockError):
 
 
 class Unsupported(LockError):
-    """The server is too old for this package."""
+    """The server is too old for this package, or for this call."""

@@ -1,188 +1,316 @@
-"""Finds the leader, and repeats requests until it answers. Runs on the background thread."""
+"""A client's connections in one process. It repeats each request until the leader answers. Runs on the keeper."""
 
-import asyncio
-import contextlib
-import itertools
 import math
-import random
-from collections.abc import Callable, Iterator
-from typing import NamedTuple
+from collections.abc import Callable
 
 from . import _wire as wire
-from ._background import background, now
-from ._connection import DIAL_TIME, Connection, Disconnected
-from ._errors import AuthFailed, LockError, Unavailable, Unsupported, log
+from ._addresses import Directory
+from ._connection import SILENT, Connection, Disconnected, Request
+from ._errors import AuthFailed, LockError, Unavailable, Unsupported
+from ._keeper import Keeper, in_uwsgi_master
+from ._lanes import Lane, Lanes
+from ._lookout import Lookout
+from ._renewals import Renewals
+from ._search import Search
 from ._settings import Settings
+from ._system import now
 
 ANSWER_TIME = 3.0  # for a response, beyond the wait that the request asks for
+SUSPECT_ANSWER_TIME = 1.0  # for a server that has lost another of our connections
 DEPOSED_ANSWER_TIME = 0.2  # for a leader whose successor has been announced
-MIN_BACKOFF, MAX_BACKOFF = 0.01, 0.25
-WARN_AFTER = 2.0  # an outage that is shorter, such as an election, is not logged
-WATCH_INTERVAL = 0.3
-WATCH_AUTH_PAUSE = 60.0
+PROOF_TIME = 1.0  # a waiter gets no answer, so after this a probe shows whether its new connection works
+TICK = 1.0  # timers stop while the machine is suspended, so no sleep is longer than this
+MIN_TICK = 0.005  # a tick looks at every unanswered request, so those with close deadlines share one
 IDLE_TIME = 10.0
 
-_random = random.SystemRandom()  # leaves the application's seeded generator alone
-
-
-class Answer(NamedTuple):
-    response: wire.Response
-    sent_at: float
-    repeated: bool  # an earlier, unanswered try may have taken effect
-
-
-class Search:
-    """Paces the search for a leader, and logs it once if it takes long."""
-
-    def __init__(self) -> None:
-        self.end()
-
-    def end(self) -> None:
-        self._backoff = 0.0
-        self._last_failure = -math.inf
-        self._warn_at = math.inf
-
-    def _is_on(self) -> bool:
-        """Waiters get no response that would end a search, so it also ends when failures cease."""
-        return now() - self._last_failure < DIAL_TIME + ANSWER_TIME
-
-    def failed(self, failures: dict[str, Disconnected]) -> None:
-        if not self._is_on():
-            self._backoff, self._warn_at = 0, now() + WARN_AFTER
-        self._last_failure = now()
-        if now() > self._warn_at:
-            self._warn_at = math.inf
-            log.warning("%s; still trying", _describe(failures))
-
-    def pause(self) -> float:
-        """How long to wait before the next dial."""
-        backoff, self._backoff = self._backoff, min(max(self._backoff * 1.5, MIN_BACKOFF), MAX_BACKOFF)
-        return backoff * _random.uniform(0.5, 1)
+_NOT_NEEDED = Disconnected("no longer needed")
 
 
 class Router:
-    """Sends all requests over one connection, and opens the next only when that has ended.
+    """A try fails only when its connection ends. So no response to an earlier try is ever read.
 
-    So no response to an earlier try is ever read, and a withdrawal follows its acquire.
+    A connection that works is not closed while any lock is held: under --release-on-disconnect that would end locks.
     """
 
-    def __init__(self, settings: Settings) -> None:
-        self._settings = settings
-        self._connection: Connection | None = None
-        self._rotation = itertools.cycle(settings.addresses)
-        self._announced: str | None = None  # a new leader that has not been dialled yet
-        self._search = Search()
-        self._probe_key = ""  # one in use, because the secret may have no right to others
-        self._users = 0
-        self._idle_timer: asyncio.TimerHandle | None = None
-        self._watcher: asyncio.Task[None] | None = None
+    def __init__(self, settings: Settings, keeper: Keeper) -> None:
+        self.settings = settings
+        self.keeper = keeper
+        self.renewals = Renewals()
+        self.lanes = Lanes(self)
+        self.used = False  # since the last tick; any thread may set it
+        self.probe_key = b""  # one in use, because the secret may have no right to others; any thread may set it
+        self.trouble: LockError | None = None  # why requests get no answer at present
+        self.next_tick = math.inf
+        self._directory = Directory(settings.addresses, keeper, self._on_new_endpoints)
+        self._search = Search(self._directory)
+        self._lookout = Lookout(self)
+        self._connections: list[Connection] = []  # all but the lookout
+        self._current: Connection | None = None  # where the keeper sends requests
+        self._second_opinion: Connection | None = None  # see _check_rules
+        self._unsent: list[Request] = []
+        self._idle_since = 0.0
 
-    @contextlib.contextmanager
-    def in_use(self, key: str) -> Iterator[None]:
-        """Keep the connections open for a lock."""
-        self._probe_key = key
-        self._users += 1
-        if self._idle_timer:
-            self._idle_timer.cancel()
-        if not self._watcher and len(self._settings.addresses) > 1:
-            self._watcher = background().spawn(self._watch())
-        try:
-            yield
-        finally:
-            self._users -= 1
-            if not self._users:
-                self._idle_timer = background().call_later(IDLE_TIME, self._disconnect)
+    @property
+    def lingers(self) -> bool:
+        """Whether the connections, and with them the keeper's thread, stay for the next lock."""
+        return not in_uwsgi_master()
 
-    async def ask(self, next_try: Callable[[], tuple[wire.Request, float]], timeout: float) -> Answer:
-        """Send tries until one is answered. next_try returns the request, and how long its response may take."""
-        failures: dict[str, Disconnected] = {}
-        repeated = False
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(timeout):
-                while sum(failure.misconfigured for failure in failures.values()) < len(self._settings.addresses):
-                    connection, sent_at = self._connect(), None
-                    try:
-                        await self._require_extended(connection)
-                        sent_at = now()
-                        response = await connection.ask(*next_try())
-                    except Disconnected as failure:
-                        failures[connection.address] = failure
-                        repeated |= sent_at is not None and not failure.redirect
-                        self._search.failed(failures)
-                    else:
-                        self._search.end()
-                        return Answer(response, sent_at, repeated)
-        raise Unavailable(_describe(failures))
+    def submit(self, request: Request, preferred: Connection | None = None) -> None:
+        connection = preferred if preferred and not preferred.ended else self._current
+        if connection and connection.rules >= request.rules:
+            connection.send(request)
+            self.tick_by(min(request.overdue_at, request.deadline))
+        else:
+            self._unsent.append(request)
+            self.tick_by(-math.inf)
 
-    def _connect(self) -> Connection:
-        if not self._connection or self._connection.error:
-            self._connection = Connection(self._next_address(), self._settings, self._on_leader, self._search.pause())
-        return self._connection
+    def take_over(self, lane: Lane, request: Request, tag: wire.Tag, answer_time: float) -> None:
+        """Carry on with a request that a caller has sent on a lane."""
+        lane.take_over()
+        lane.expect(request, tag, answer_time)
+        self.tick_by(min(request.overdue_at, request.deadline))
+        lane.read()
 
-    def _next_address(self) -> str:
-        """Follow hints only to addresses that the user gave. Without one, take them in turn."""
-        error = self._connection.error if self._connection else None
-        hint = (error.redirect if isinstance(error, Disconnected) else None) or self._announced
-        self._announced = None
-        if hint and hint in self._settings.addresses:
-            return hint
-        address = next(self._rotation)
-        return next(self._rotation) if self._is_current(address) else address
+    def add_lane(self) -> None:
+        if self.lingers and (leader := self._current) and leader.proven:
+            self._connections += filter(None, [self.lanes.add(leader.endpoint, now())])
 
-    def _is_current(self, address: str) -> bool:
-        return self._connection is not None and self._connection.address == address
+    def tick_by(self, time: float) -> None:
+        if time < self.next_tick:
+            self.next_tick = min(time, now() + TICK)
+            self.keeper.ticking.add(self)
 
-    async def _require_extended(self, connection: Connection) -> None:
-        """Only the leader can tell: the handshake of a member that lags or has just started may offer less."""
-        await connection.ready()
-        if connection.extended:
+    def tick(self, time: float) -> None:
+        # Callers compare their locks' times with next_tick, so it is set before any work is looked for.
+        self.next_tick = time + TICK
+        self.keeper.ticking.add(self)
+        if self._is_idle(time):
+            self._disconnect()
             return
-        await connection.ask(wire.probe(self._probe_key), ANSWER_TIME)
-        connection.close(Disconnected("checking its version", redirect=connection.address))
-        again = self._connect()
-        await again.ready()
-        if again.address == connection.address and not again.extended:
-            error = Unsupported(f"{again.address} lacks rules 3: upgrade ticketd, then run `ticket upgrade`")
-            again.close(error)
-            raise error
-        raise Disconnected("it has just been upgraded")
+        self.tick_by(self.renewals.renew_due(time))
+        due = [self._check(each, time) for each in self._connections.copy()]
+        due += self._check_unsent(time), self._check_lookout(time)
+        self.tick_by(max(min(due), time + MIN_TICK))
+        self._find_leader()
 
-    async def _watch(self) -> None:
-        """Stay connected to another member, to hear of the successor if the leader's machine vanishes."""
-        addresses = self._settings.addresses
-        for address in itertools.cycle(_random.sample(addresses, len(addresses))):
-            if self._is_current(address):
-                continue
-            connection = Connection(address, self._settings, self._on_leader)
-            try:
-                while not connection.error:
-                    before = self._connection
-                    await asyncio.sleep(WATCH_INTERVAL)
-                    if self._connection is before and self._is_current(address):
-                        break  # it leads now, and was not just tried in a search
-            finally:
-                connection.close(Disconnected("no longer needed"))
-            if isinstance(connection.error, AuthFailed):
-                await asyncio.sleep(WATCH_AUTH_PAUSE)
+    def on_ready(self, connection: Connection) -> None:
+        if connection is self._second_opinion:
+            self._on_second_opinion(connection)
+        elif connection in self._search.dials:
+            self._find_leader()
 
-    def _on_leader(self, address: str) -> None:
-        if self._connection and not self._is_current(address):
-            self._announced = address
-            background().spawn(self._leave_if_deposed(self._connection))
+    def on_proven(self, connection: Connection) -> None:
+        if connection is self._current:
+            self.trouble, self._directory.last_good = None, connection.endpoint
+            self._end_search()
+            self.tick_by(-math.inf)  # for the lookout
 
-    async def _leave_if_deposed(self, connection: Connection) -> None:
-        """Ask first: the announcement may be stale, and leaving a live leader costs waiters their places."""
-        with contextlib.suppress(Disconnected, LockError):
-            await connection.ask(wire.probe(self._probe_key), DEPOSED_ANSWER_TIME)
+    def on_drained(self, connection: Connection) -> None:
+        if isinstance(connection, Lane):
+            connection.offer()
+
+    def on_leader(self, connection: Connection, address: str) -> None:
+        """Ask first: the announcement may be stale, and leaving a live leader costs waiters their positions."""
+        if not (self._current and self._current.endpoint.is_called(address)):
+            self._search.hint = address
+        for other in self._connections.copy():
+            if not other.endpoint.is_called(address):
+                self._suspect(other, ANSWER_TIME if other.endpoint == connection.endpoint else DEPOSED_ANSWER_TIME)
+
+    def on_end(self, connection: Connection, why: Disconnected, unanswered: list[Request]) -> None:
+        if connection is self._lookout.connection:
+            self._lookout.ended(why, now())
+            return
+        self._connections.remove(connection)
+        searching = connection is self._current or connection in self._search.dials
+        if connection is self._current:
+            self._current = None
+        elif connection is self._second_opinion:
+            self._second_opinion = None
+        elif isinstance(connection, Lane):
+            self.lanes.remove(connection, None if connection.proven or why is _NOT_NEEDED else now())
+        elif searching:
+            self._search.dials.remove(connection)
+        if why is _NOT_NEEDED:
+            return
+        for request in unanswered:
+            request.connection = None
+            request.repeated |= not (why.redirect or why.wrong_secret)
+        self._unsent[:0] = unanswered
+        if searching:
+            self._search_failed(connection, why)
+        if connection.proven:
+            for other in self._connections.copy():
+                self._suspect(other, SUSPECT_ANSWER_TIME)
+            self.renewals.renew_all()  # the server may have restarted, or have released them for the disconnect
+        self.tick_by(now() + (0 if searching or unanswered or connection.proven else TICK / 4))
+
+    def _find_leader(self) -> None:
+        """Send what is unsent, or take the next step towards a connection that can carry it."""
+        self._unsent = [request for request in self._unsent if not request.over]
+        if not self._unsent:
+            return
+        if not self._current and (ready := [dial for dial in self._search.dials if dial.ready]):
+            self._current = ready[0]
+            self._search.dials.remove(ready[0])
+        if self._current:
+            self._send_unsent(self._current)
+            return
+        if endpoint := self._search.choose(now()):
+            self._search.dials.append(dial := Connection(endpoint, self))
+            self._connections.append(dial)
+        self.tick_by(self._search.next_dial)
+        self._directory.refresh()
+
+    def _send_unsent(self, connection: Connection) -> None:
+        unsent, self._unsent = self._unsent, []
+        for request in unsent:
+            if connection.rules < request.rules:
+                self._unsent.append(request)
+            elif request.deadline <= now():
+                self._fail(request, self._failure())
+            else:
+                self.submit(request)
+        if self._unsent and not self._second_opinion:
+            self._probe(connection, ANSWER_TIME, self._check_rules)
+
+    def _check_rules(self, connection: Connection) -> None:
+        """Dial the leader anew: the handshake may predate an upgrade, or the member may have lagged at the time."""
+        if not self._second_opinion:
+            self._second_opinion = Connection(connection.endpoint, self)
+            self._connections.append(self._second_opinion)
+
+    def _on_second_opinion(self, connection: Connection) -> None:
+        if self._current and connection.rules > self._current.rules:
+            self._current, self._second_opinion = connection, None  # the old one stays open for what it carries
+        else:
+            connection.close(_NOT_NEEDED)
+        for request in self._unsent.copy():
+            if connection.rules < request.rules:
+                lack = f"{connection.endpoint.address} lacks rules {request.rules}"
+                self._fail(request, Unsupported(f"{lack}: upgrade ticketd, then run `ticket upgrade`"))
+        self._find_leader()
+
+    def _on_new_endpoints(self) -> None:
+        if self._unsent and not self._search.dials and not self._search.failures:
+            self._search.next_dial = -math.inf
+            self._find_leader()
+
+    def _search_failed(self, connection: Connection, why: Disconnected) -> None:
+        self._search.failed(connection.endpoint, why, now())
+        # If the file has changed since the dial, the new secret deserves a try.
+        if why.wrong_secret and connection.secret == self.settings.secret.read():
+            advice = "check TICKET_AUTH_TOKEN_FILE or Client(secret=...)"
+            self.trouble = AuthFailed(f"{connection.endpoint.address} {why.reason}: {advice}")
+        else:
+            if not isinstance(self.trouble, AuthFailed):  # that says more than another member's silence
+                self.trouble = Unavailable(self._search.describe())
+            if not self._search.is_hopeless():
+                return
+        for request in self._unsent.copy():
+            if not request.persistent:
+                self._fail(request, self._failure())
+
+    def _end_search(self) -> None:
+        self._search.end()
+        for dial in self._search.dials.copy():
+            dial.close(_NOT_NEEDED)
+
+    def _suspect(self, connection: Connection, answer_time: float) -> None:
+        if connection.ready and connection not in self._search.dials and self._take(connection):
+            self._probe(connection, answer_time)
+
+    def _probe(
+        self, connection: Connection, answer_time: float, then: Callable[[Connection], object] | None = None
+    ) -> None:
+        """End the connection unless a leader answers on it in time."""
+        if (probe := connection.probe) and not probe.over:
+            probe.overdue_at = min(probe.overdue_at, now() + answer_time) if connection.proven else probe.overdue_at
+        else:
+            frame = wire.probe(self.probe_key)
+            probe = connection.probe = Request(lambda _: (frame, answer_time), _ignore, _ignore, math.inf)
+            connection.send(probe)
+        if then:
+            probe.on_answer = lambda *_: then(connection)
+        self.tick_by(probe.overdue_at)
+
+    def _take(self, connection: Connection) -> bool:
+        """Report whether the keeper may use the connection, which it may not while a caller does."""
+        return not connection.ended and (not isinstance(connection, Lane) or connection.take(self))
+
+    def _check(self, connection: Connection, time: float) -> float:
+        """Handle a connection's deadlines, and return the next."""
+        if not self._take(connection):
+            return math.inf
+        if isinstance(connection, Lane) and connection.ready and not connection.pending:
+            connection.read()  # nobody reads the keep-alives of a free lane; this also makes it free again
+            if connection.is_silent(time) and self._take(connection):
+                connection.close(SILENT)
+            return math.inf
+        if connection.is_silent(time):
+            connection.close(SILENT)
+        due = math.inf
+        if connection.pending and not connection.proven and (due := connection.dialled_at + PROOF_TIME) <= time:
+            self._probe(connection, ANSWER_TIME)
+            due = math.inf
+        for request in connection.requests():
+            if request.overdue_at <= time:
+                connection.close(Disconnected("no response in time"))
+                return math.inf
+            if request.deadline <= time:
+                self._fail(request, self._failure())
+            due = min(due, request.overdue_at, math.inf if request.over else request.deadline)
+        return due
+
+    def _check_unsent(self, time: float) -> float:
+        for request in self._unsent.copy():
+            if request.deadline <= time:
+                self._fail(request, self._failure())
+        waiting = [request.deadline for request in self._unsent if not request.over]
+        if waiting or (self._current and self._current.pending and not self._current.proven):
+            if self._search.deserves_warning(time):
+                self.keeper.log.warn(f"{self._failure()}; still trying")
+        elif not self._current:
+            self._end_search()
+            self.trouble = None
+        return min(waiting, default=math.inf)
+
+    def _check_lookout(self, time: float) -> float:
+        if self._lookout.connection and self._lookout.connection.is_silent(time):
+            self._lookout.connection.close(SILENT)
+        if not self._current or not self._current.proven:
+            return math.inf
+        return self._lookout.check(self._current.endpoint, self._directory.endpoints(), time)
+
+    def _failure(self) -> LockError:
+        """Return a new exception, because each caller needs its own traceback."""
+        if isinstance(self.trouble, AuthFailed):
+            return AuthFailed(*self.trouble.args)
+        return Unavailable(self._search.describe())
+
+    def _fail(self, request: Request, error: LockError) -> None:
+        if not request.over:
+            request.over = True
+            request.on_failure(error)
+
+    def _is_idle(self, time: float) -> bool:
+        if self.used or self.renewals.active:
+            self.used, self._idle_since = False, time
+        if self.renewals.active or (self.lingers and time - self._idle_since < IDLE_TIME):
+            return False
+        # A caller becomes active before it borrows a lane. So once the keeper has them all, nobody can slip in.
+        return all(map(self._take, self._connections)) and not self.renewals.active
 
     def _disconnect(self) -> None:
-        if self._watcher:
-            self._watcher.cancel()
-            self._watcher = None
-        if self._connection:
-            self._connection.close(Disconnected("idle", redirect=self._connection.address))
+        self._search.hint = self._current.endpoint.numeric if self._current else None
+        self._search.end()
+        self._unsent, self.trouble = [], None
+        for connection in filter(None, [*self._connections, self._lookout.connection]):
+            connection.close(_NOT_NEEDED)
+        self.renewals.renew_due(math.inf)  # forgets the locks that have ended
+        self.next_tick = math.inf
+        self.keeper.ticking.discard(self)
 
 
-def _describe(failures: dict[str, Disconnected]) -> str:
-    reasons = "; ".join(f"{address}: {failure.reason}" for address, failure in failures.items())
-    return f"no lock server is available ({reasons or 'no response'})"
+def _ignore(*_: object) -> None:
+    pass

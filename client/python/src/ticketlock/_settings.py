@@ -1,23 +1,82 @@
 """Where the servers are and how to connect: from arguments, or else from the variables of `ticket`."""
 
 import codecs
+import contextlib
 import dataclasses
 import os
-import pathlib
 import re
-import ssl
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING, Generic, TypeAlias, TypeVar
 
-from ._errors import log
+from ._log import logger
 
-TLS = bool | str | os.PathLike[str] | ssl.SSLContext
+if TYPE_CHECKING:
+    import ssl  # otherwise only when TLS is used, because gevent has to patch it before anybody imports it
+
+TLS: TypeAlias = "bool | str | os.PathLike[str] | ssl.SSLContext"
+T = TypeVar("T")
+
+
+@dataclasses.dataclass(frozen=True)
+class Fixed(Generic[T]):
+    value: T = dataclasses.field(repr=False)
+
+    def read(self) -> T:
+        return self.value
+
+
+class FromFile(Generic[T]):
+    """A setting that follows its file, so that rotating it needs no restart. The first read raises its errors."""
+
+    _path: str
+    _parse: Callable[[str, list[bytes]], T]
+    _lines: list[bytes]
+    _value: T
+
+    def __init__(self, path: str | os.PathLike[str], parse: Callable[[str, list[bytes]], T]) -> None:
+        path = os.path.expanduser(path)
+        path = path if os.path.isabs(path) else os.path.join(os.getcwd(), path)  # a daemon changes its directory
+        self.__setstate__((path, parse, _read_lines(path)))
+
+    def read(self) -> T:
+        """Return the last good contents, which are the present ones unless the file is being replaced."""
+        with contextlib.suppress(OSError, ValueError):
+            if os.path.isfile(self._path) and (lines := _read_lines(self._path)) != self._lines:  # a pipe could block
+                self._value, self._lines = self._parse(self._path, lines), lines
+        return self._value
+
+    def __getstate__(self) -> tuple[str, Callable[[str, list[bytes]], T], list[bytes]]:
+        return self._path, self._parse, self._lines  # an SSLContext cannot be pickled, but it can be made again
+
+    def __setstate__(self, state: tuple[str, Callable[[str, list[bytes]], T], list[bytes]]) -> None:
+        self._path, self._parse, self._lines = state
+        self._value = self._parse(self._path, self._lines)
+
+
+class SystemCAs:
+    """TLS with the certificate authorities that the system trusts."""
+
+    def __init__(self) -> None:
+        import ssl
+
+        self._context = ssl.create_default_context()
+
+    def read(self) -> "ssl.SSLContext":
+        return self._context
+
+    def __reduce__(self) -> tuple[type["SystemCAs"], tuple[()]]:
+        return SystemCAs, ()
+
+
+SecretSource: TypeAlias = Fixed[bytes] | FromFile[bytes]
+TLSSource: TypeAlias = "Fixed[ssl.SSLContext | None] | FromFile[ssl.SSLContext] | SystemCAs"
 
 
 @dataclasses.dataclass(frozen=True)
 class Settings:
     addresses: list[str]
-    secret: bytes = dataclasses.field(repr=False)
-    tls: ssl.SSLContext | None
+    secret: SecretSource
+    tls: TLSSource
 
 
 def load_addresses(given: str | Iterable[str] | None) -> list[str]:
@@ -38,32 +97,45 @@ def split_address(address: str) -> tuple[str, int]:
     return match[1] or match[2] or "localhost", int(match[3])
 
 
-def load_secret(given: str | bytes | None) -> bytes:
+def load_secret(given: str | bytes | None) -> SecretSource:
     if given is not None:
-        return given.encode() if isinstance(given, str) else given
+        return Fixed(given.encode() if isinstance(given, str) else given)
     if not (path := os.environ.get("TICKET_AUTH_TOKEN_FILE")):
-        return b""
-    secret = next((line for line in _read_lines(path) if not line.startswith(b"#")), None)
+        return Fixed(b"")
+    source = FromFile(path, _parse_secret)
+    if b"\r" in source.read():
+        logger.warning("the secret in %s contains a carriage return: save the file with LF or CRLF line ends", path)
+    return source
+
+
+def _parse_secret(path: str, lines: list[bytes]) -> bytes:
+    secret = next((line for line in lines if not line.startswith(b"#")), None)
     if secret is None:
         raise ValueError(f"{path} contains only comments: put a secret that starts with # in quotes")
-    if b"\r" in secret:
-        log.warning("the secret in %s contains a carriage return: save the file with LF or CRLF line ends", path)
     quoted = re.fullmatch(rb"""(["'])(.+)\1""", secret)
     return quoted[2] if quoted else secret  # servers accept it without quotes, whether or not their file has them
 
 
-def load_tls(given: TLS | None) -> ssl.SSLContext | None:
+def load_tls(given: "TLS | None") -> TLSSource:
     if given is None:
         given = _is_on("TICKET_TLS")
     if given is False:
-        return None
-    if isinstance(given, ssl.SSLContext):
-        return given
+        return Fixed(None)
     path = os.environ.get("TICKET_TLS_CA") if given is True else given
     if not path:
-        return ssl.create_default_context()
+        return SystemCAs()
+    if isinstance(path, str | os.PathLike):
+        return FromFile(path, _parse_certificates)
+    if not hasattr(path, "wrap_bio"):  # isinstance would fail for a context that is older than gevent's patches
+        raise TypeError(f"tls must be a bool, the path of a CA file or an ssl.SSLContext, not {type(path).__name__}")
+    return Fixed(path)
+
+
+def _parse_certificates(path: str, lines: list[bytes]) -> "ssl.SSLContext":
+    import ssl
+
     try:
-        return ssl.create_default_context(cadata=b"\n".join(_read_lines(path)).decode("ascii", "backslashreplace"))
+        return ssl.create_default_context(cadata=b"\n".join(lines).decode("ascii", "backslashreplace"))
     except ssl.SSLError as error:
         raise ValueError(f"{path} is not a PEM file of certificates") from error
 
@@ -75,9 +147,10 @@ def _is_on(variable: str) -> bool:
     return value in ("true", "yes", "1")
 
 
-def _read_lines(path: str | os.PathLike[str]) -> list[bytes]:
+def _read_lines(path: str) -> list[bytes]:
     """Return the lines that are not blank, without byte order marks and surrounding spaces."""
-    text = pathlib.Path(path).expanduser().read_bytes()
+    with open(path, "rb") as file:
+        text = file.read()
     if text.count(0) > len(text) / 4:
         raise ValueError(f"{path} is encoded as UTF-16: save it as UTF-8")
     lines = [bare for line in text.split(b"\n") if (bare := line.removeprefix(codecs.BOM_UTF8).strip())]

@@ -1,12 +1,12 @@
 """The frames of wire 2 with extended requests (docs/PROTOCOL.md). No I/O."""
 
-import base64
-import enum
+import binascii
 import hashlib
 import math
 import struct
-from collections.abc import Sequence
 from typing import NamedTuple
+
+from ._errors import Holder
 
 FOREVER_MS = 2**32 - 1
 MAX_SECONDS = FOREVER_MS // 1000
@@ -14,107 +14,124 @@ MIN_LEASE = 0.05
 MAX_KEYS = 16
 MAX_KEY_BYTES = 128
 MAX_NOTE_BYTES = 120
-MAX_RESPONSE_BYTES = 193
+MAX_RESPONSE_BYTES = 512
 MAX_LIMIT = MAX_TRY = 65535
 SHARED = 0  # as a limit
 
+# The versions of the log's rules that a handshake can offer.
+RULES_EXTENDED = 3  # Q, P and W
+RULES_RELEASE_LATER = 4  # D and X
 
-class Op(bytes, enum.Enum):
-    """The opcodes of responses."""
+# The opcodes of responses.
+ACQUIRED, TIMED_OUT, HELD, BUSY, RELEASED, RENEWED, NOT_HELD, WITHDRAWN, MOVED, LEADER, ERROR = b"ATHBRKNWMLE"
+_KEEP_ALIVE = ord("\n")
 
-    ACQUIRED = b"A"
-    TIMED_OUT = b"T"
-    BUSY = b"B"
-    RELEASED = b"R"
-    RENEWED = b"K"
-    NOT_HELD = b"N"
-    WITHDRAWN = b"W"
-    MOVED = b"M"
-    LEADER = b"L"
-    ERROR = b"E"
+# The reasons in a response HELD.
+REASON_HELD, REASON_DONE, REASON_RESERVED, REASON_DENIED = 1, 2, 3, 4
 
+# A response belongs to the oldest unanswered request with the same tag: a kind, and a request number or token.
+Tag = tuple[str, bytes]
 
-_HEADER_BYTES = dict.fromkeys(Op, 8) | {Op.ACQUIRED: 16, Op.MOVED: 0, Op.LEADER: 0, Op.ERROR: 0}
+# For each response: the size of its header, the kind of its tag, and where in the header the tag's number begins.
+_LAYOUTS = {
+    ACQUIRED: (16, "acquire", 8),
+    HELD: (25, "acquire", 0),
+    WITHDRAWN: (8, "withdraw", 0),
+    **dict.fromkeys((TIMED_OUT, BUSY), (8, "acquire", 0)),
+    **dict.fromkeys((RELEASED, RENEWED, NOT_HELD), (8, "token", 0)),
+    **dict.fromkeys((MOVED, LEADER, ERROR), (0, "", 0)),
+}
+_ACQUIRE = struct.Struct(">cII8sHHB")
+_HELD = struct.Struct(">8xBIQI")
 
-# A response belongs to the oldest unanswered request with the same tag.
-Tag = tuple[str, int]
-
-
-class Request(NamedTuple):
-    tag: Tag
-    frame: bytes
+Frame = tuple[Tag, bytes]
 
 
 class Response(NamedTuple):
-    op: Op
+    op: int
+    tag: Tag
     header: bytes
-    text: str
+    text: bytes
 
     @property
-    def tag(self) -> Tag:
-        number = int.from_bytes(self.header[-8:])
-        if self.op in (Op.ACQUIRED, Op.TIMED_OUT, Op.BUSY):
-            return "acquire", number
-        return "withdraw" if self.op is Op.WITHDRAWN else "token", number
-
-    @property
-    def token(self) -> int:
-        return int.from_bytes(self.header[:8])
+    def token(self) -> bytes:
+        return self.header[:8]
 
     @property
     def place(self) -> int:
-        return int(self.text.partition(" ")[2] or 0)
+        return int(self.text.partition(b" ")[2] or 0)
+
+    @property
+    def reason(self) -> int:
+        """Why an acquire was refused, or 0 if the server does not say."""
+        return self.header[8] if self.op == HELD else 0
+
+    @property
+    def holder(self) -> Holder:
+        reason, holders, held, remaining = _HELD.unpack(self.header)
+        key, address, note = [*self.text.decode(errors="replace").split(" ", 2), "", ""][:3]
+        address = "" if address == "-" else address
+        return Holder(key, note, address, holders, held / 1000, remaining / 1000, reason == REASON_DONE)
 
 
 def digest(secret: bytes, nonce: bytes) -> bytes:
-    return base64.urlsafe_b64encode(hashlib.sha256(secret + nonce).digest()).rstrip(b"=") + b"\n"
+    encoded = binascii.b2a_base64(hashlib.sha256(secret + nonce).digest())
+    return encoded.translate(bytes.maketrans(b"+/", b"-_"), delete=b"=")
+
+
+def rules_of(nonce: bytes) -> int:
+    return RULES_RELEASE_LATER if nonce.endswith(b".d.q") else RULES_EXTENDED if nonce.endswith(b".q") else 0
 
 
 def acquire(
-    keys: Sequence[str], number: int, try_: int, *, wait: float, lease: float, limit: int, note: str
-) -> Request:
-    header = struct.pack(">IIQHHB", _millis(wait), _millis(lease), number, limit, try_, len(keys))
-    return Request(("acquire", number), _frame(b"Q", header, " ".join([*keys, note] if note else keys)))
+    rules: int, number: bytes, try_: int, wait: float, lease: float, limit: int, keys: list[bytes], note: bytes
+) -> Frame:
+    op = b"X" if rules >= RULES_RELEASE_LATER else b"Q"
+    header = _ACQUIRE.pack(op, _millis(wait), _millis(lease), number, limit, try_, len(keys))
+    return ("acquire", number), header + b" ".join([*keys, note] if note else keys) + b"\n"
 
 
-def renew(key: str, token: int, lease: float) -> Request:
-    return Request(("token", token), _frame(b"P", struct.pack(">QI", token, _millis(lease)), key))
+def renew(key: bytes, token: bytes, lease: float) -> Frame:
+    return ("token", token), b"P%b%b%b\n" % (token, _millis(lease).to_bytes(4), key)
 
 
-def release(key: str, token: int) -> Request:
-    return Request(("token", token), _frame(b"R", token.to_bytes(8), key))
+def release(key: bytes, token: bytes) -> Frame:
+    return ("token", token), b"R%b%b\n" % (token, key)
 
 
-def withdraw(key: str, number: int) -> Request:
-    return Request(("withdraw", number), _frame(b"W", number.to_bytes(8), key))
+def release_later(key: bytes, token: bytes, delay: float) -> Frame:
+    return ("token", token), b"D%b%b%b\n" % (token, _millis(delay).to_bytes(4), key)
 
 
-def probe(key: str) -> Request:
+def withdraw(key: bytes, number: bytes) -> Frame:
+    return ("withdraw", number), b"W%b%b\n" % (number, key)
+
+
+def probe(key: bytes) -> Frame:
     """A request that only a leader answers. It has no effect, because tokens start far above 1."""
-    return release(key, 1)
+    return release(key, (1).to_bytes(8))
 
 
-def take_response(buffer: bytearray) -> Response | None:
-    """Remove the first response from buffer, if it is complete. Raise ValueError if it is malformed."""
-    while buffer.startswith(b"\n"):  # keep-alives
-        del buffer[0]
-    if not buffer:
-        return None
-    op = Op(bytes(buffer[:1]))
-    start = 1 + _HEADER_BYTES[op]
-    end = buffer.find(b"\n", start, MAX_RESPONSE_BYTES)
+def parse(data: bytes, start: int) -> tuple[Response | None, int]:
+    """Return the response at start, if it is complete, and where the rest begins. Raise ValueError if it is bad."""
+    size = len(data)
+    while start < size and data[start] == _KEEP_ALIVE:
+        start += 1
+    if start == size:
+        return None, start
+    op = data[start]
+    if op not in _LAYOUTS:
+        raise ValueError(f"the server sent an unknown response {chr(op)!r}")
+    header_size, kind, at = _LAYOUTS[op]
+    text = start + 1 + header_size
+    end = data.find(b"\n", text, start + MAX_RESPONSE_BYTES)
     if end < 0:
-        if len(buffer) >= MAX_RESPONSE_BYTES:
-            raise ValueError("a response is too long")
-        return None
-    response = Response(op, bytes(buffer[1:start]), buffer[start:end].decode())
-    del buffer[: end + 1]
-    return response
-
-
-def _frame(op: bytes, header: bytes, text: str) -> bytes:
-    return op + header + text.encode() + b"\n"
+        if size - start >= MAX_RESPONSE_BYTES:
+            raise ValueError("the server sent a response that is too long")
+        return None, start
+    header = data[start + 1 : text]
+    return Response(op, (kind, header[at : at + 8]), header, data[text:end]), end + 1
 
 
 def _millis(seconds: float) -> int:
-    return math.ceil(min(seconds * 1000, FOREVER_MS))
+    return math.ceil(seconds * 1000) if seconds < FOREVER_MS / 1000 else FOREVER_MS

@@ -1,0 +1,149 @@
+"""The keeper: one thread of the operating system that renews leases, and does all I/O that takes more than a moment.
+
+It never runs the application's code, and it ends when no client has a connection.
+"""
+
+import collections
+import contextlib
+import math
+import os
+import sys
+import traceback
+from collections.abc import Callable
+from typing import Any, Protocol
+
+from ._flag import Flag
+from ._log import Log
+from ._system import READABLE, Socket, new_mutex, new_poller, now, socket_pair, start_thread
+
+
+class Ticking(Protocol):
+    next_tick: float
+
+    def tick(self, time: float) -> None: ...
+
+
+class Keeper:
+    """Any thread may call post. Everything else is for the keeper's own thread."""
+
+    def __init__(self) -> None:
+        self.pid = os.getpid()
+        self.log = Log()
+        self.ticking: set[Ticking] = set()
+        self.ended = Flag()  # the latest thread has
+        self._inbox: collections.deque[tuple[Callable[..., object], tuple[Any, ...]]] = collections.deque()
+        self._running = new_mutex()
+        self._poller = new_poller()
+        self._handlers: dict[int, Callable[[], object]] = {}
+        self._inodes: dict[Socket, int] = {}
+        self._listening, self._ringing = map(self.own, socket_pair())
+        self.watch(self._listening, READABLE, self._stop_ringing)
+
+    def post(self, function: Callable[..., object], *args: Any) -> None:
+        """Have the keeper call function, after whatever was posted before."""
+        self._inbox.append((function, args))
+        if self._running.locked():
+            with contextlib.suppress(BlockingIOError):  # it is ringing already
+                self._ringing.send(b"\0")
+            return
+        # The new thread locks _running itself. If this one did, a KeyboardInterrupt could leave it locked for nobody.
+        started = new_mutex()
+        started.acquire()
+        start_thread(self._run, (started.release,))
+        started.acquire()  # or a burst of calls would start a thread each
+
+    def soon(self, function: Callable[..., object], *args: Any) -> None:
+        """Like post, for the keeper's own thread."""
+        self._inbox.append((function, args))
+
+    def own(self, sock: Socket) -> Socket:
+        """Note a socket that a forked child has to close."""
+        self._inodes[sock] = 0 if sys.platform == "win32" else os.fstat(sock.fileno()).st_ino
+        return sock
+
+    def watch(self, sock: Socket, events: int, handler: Callable[[], object]) -> None:
+        self._handlers[sock.fileno()] = handler
+        self._poller.register(sock.fileno(), events)
+
+    def unwatch(self, sock: Socket) -> None:
+        if self._handlers.pop(sock.fileno(), None):
+            self._poller.unregister(sock.fileno())
+
+    def close(self, sock: Socket) -> None:
+        self.unwatch(sock)
+        with contextlib.suppress(OSError):
+            sock.close()
+        del self._inodes[sock]
+
+    def disown(self) -> None:
+        """Close a forked child's copies of the sockets, or the server would not notice the parent's death."""
+        for sock, inode in self._inodes.copy().items():
+            with contextlib.suppress(OSError):
+                # After a fork from C this runs late, when the number may belong to another file.
+                if os.fstat(sock.fileno()).st_ino == inode:
+                    sock.close()
+            sock.detach()
+
+    def _run(self, started: Callable[[], object]) -> None:
+        running = self._running.acquire(False)
+        started()
+        while running:
+            ended = self.ended = Flag()
+            while self._inbox or self.ticking:
+                self._turn()
+            self._running.release()
+            ended.set()
+            running = bool(self._inbox) and self._running.acquire(False)  # a post may have seen it still locked
+
+    def _turn(self) -> None:
+        # The time is read before the sockets. After a pause of the process, an answer that is waiting is not overdue.
+        time = now()
+        next_tick = min((each.next_tick for each in self.ticking), default=time)
+        for fd, _ in self._poller.poll(0 if self._inbox else math.ceil(max(next_tick - time, 0) * 1000)):
+            if handler := self._handlers.get(fd):
+                self._call(handler, ())
+        for _ in range(len(self._inbox)):
+            self._call(*self._inbox.popleft())
+        if next_tick <= time:
+            for each in [each for each in self.ticking if each.next_tick <= time]:
+                self._call(each.tick, (time,))
+
+    def _call(self, function: Callable[..., object], args: tuple[Any, ...]) -> None:
+        try:
+            function(*args)
+        except Exception:  # one failure must not end the renewal of every lock
+            self.log.warn(f"internal error: {traceback.format_exc()}")
+
+    def _stop_ringing(self) -> None:
+        self._listening.recv(4096)
+
+
+_keepers: dict[int, Keeper] = {}  # by process ID, because a fork from C, as in uWSGI, runs none of Python's hooks
+_hooked = False
+
+
+def current_keeper() -> Keeper:
+    """Return this process's keeper, which is created on first use."""
+    global _hooked
+    if keeper := _keepers.get(os.getpid()):
+        return keeper
+    _forget_ancestors()
+    if not _hooked and sys.platform != "win32":
+        os.register_at_fork(after_in_child=_forget_ancestors)
+        _hooked = True
+    return _keepers.setdefault(os.getpid(), Keeper())
+
+
+def _forget_ancestors() -> None:
+    for pid in _keepers.copy():
+        if pid != os.getpid() and (inherited := _keepers.pop(pid, None)):
+            inherited.disown()
+
+
+def in_uwsgi_master() -> bool:
+    """Report whether this is a process that uWSGI will fork, without resetting the GIL in the child.
+
+    If another thread is waiting for the GIL at that moment, the worker hangs. So there the keeper must not linger.
+    """
+    uwsgi = sys.modules.get("uwsgi")
+    return uwsgi is not None and hasattr(uwsgi, "worker_id") and uwsgi.worker_id() == uwsgi.mule_id() == 0

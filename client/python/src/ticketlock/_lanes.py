@@ -1,0 +1,109 @@
+"""Lanes: further connections to the leader, on which a calling thread sends a request and reads the answer itself.
+
+That saves the two thread switches that going through the keeper costs. It covers only the usual case, an answer that
+comes at once. In every other case the caller hands the lane and its request to the keeper, which has all the logic for
+waiting and retrying. A caller that finds no free lane goes through the keeper too, so lanes are few and never needed.
+"""
+
+import contextlib
+import math
+
+from . import _wire as wire
+from ._addresses import Endpoint
+from ._connection import Connection, Owner
+from ._system import HUNG_UP, READABLE, new_poller, now
+
+MAX_LANES = 16
+PATIENCE_MS = 100  # how long a caller waits for its answer before it hands over
+PAUSE_AFTER_FAILURE = 10.0  # the server may be at its limit on connections, or behind a load balancer
+
+
+class Lane(Connection):
+    """Whoever has taken a lane is the only one to use it. It starts out as the keeper's."""
+
+    def __init__(self, endpoint: Endpoint, owner: Owner) -> None:
+        # One call of dict.setdefault both takes the lane and records who has it. So wherever
+        # a KeyboardInterrupt strikes, the keeper can find the lane and take it back.
+        self._taken: dict[str, object] = {"by": owner}
+        self._poller = new_poller()
+        super().__init__(endpoint, owner)
+
+    def take(self, user: object) -> bool:
+        return self._taken.setdefault("by", user) is user
+
+    def is_taken_by(self, user: object) -> bool:
+        return self._taken.get("by") is user
+
+    def give_back(self) -> None:
+        self._taken.clear()
+
+    def take_over(self) -> None:
+        """Take the lane, for the keeper, from a caller that has stopped using it."""
+        self._taken["by"] = self._owner
+
+    def offer(self) -> None:
+        """Let callers take the lane. Meanwhile the keeper wakes up only if it breaks."""
+        self._poller.register(self.stream.socket.fileno(), READABLE)
+        self._keeper.watch(self.stream.socket, HUNG_UP, self._on_hang_up)
+        self.give_back()
+
+    def exchange(self, frame: wire.Frame) -> wire.Response | None:
+        """Send a request, and return its answer. If anything else happens, leave that for the keeper to find."""
+        stream = self.stream
+        try:
+            stream.send(frame[1])
+            if not self._poller.poll(PATIENCE_MS):
+                return None
+            self.received += stream.receive()
+            response, end = wire.parse(self.received, 0)
+        except (OSError, EOFError, ValueError) as error:
+            if _comes_from_signal_handler(error):
+                raise
+            return None
+        if not response or response.tag != frame[0] or end != len(self.received):
+            return None
+        self.received, self.proven, self.heard_at = b"", True, now()
+        return response
+
+    def _on_hang_up(self) -> None:
+        if self.take(self._owner):
+            self.read()
+        else:  # its caller hands it over, or else the next tick reads it
+            self._keeper.unwatch(self.stream.socket)
+
+
+def _comes_from_signal_handler(error: BaseException) -> bool:
+    """Report whether the application raised the error, as a handler of SIGALRM does with TimeoutError."""
+    trace = error.__traceback__
+    while trace:
+        if not trace.tb_frame.f_globals.get("__name__", "").startswith((__package__, "ssl", contextlib.__name__)):
+            return True
+        trace = trace.tb_next
+    return False
+
+
+class Lanes:
+    """A client's lanes. Any thread may call borrow."""
+
+    def __init__(self, owner: Owner) -> None:
+        self.all: tuple[Lane, ...] = ()
+        self._owner = owner
+        self._next_dial = -math.inf
+
+    def borrow(self, user: object, rules: int) -> Lane | None:
+        for lane in self.all:
+            if lane.rules >= rules and lane.take(user):
+                return lane
+        return None
+
+    def add(self, endpoint: Endpoint, time: float) -> Lane | None:
+        if len(self.all) >= MAX_LANES or time < self._next_dial or not all(lane.ready for lane in self.all):
+            return None
+        lane = Lane(endpoint, self._owner)
+        self.all += (lane,)
+        return lane
+
+    def remove(self, lane: Lane, failed_at: float | None) -> None:
+        self.all = tuple(other for other in self.all if other is not lane)
+        if failed_at is not None:
+            self._next_dial = failed_at + PAUSE_AFTER_FAILURE

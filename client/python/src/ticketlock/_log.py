@@ -1,0 +1,44 @@
+"""Warnings, which reach the application's log handlers without making anybody wait for those."""
+
+import collections
+import logging
+from collections.abc import Callable
+
+from ._green import Hub
+from ._system import new_mutex, start_thread
+
+logger = logging.getLogger("ticketlock")
+
+BACKLOG = 10_000  # if a handler never returns, only the latest warnings are kept
+
+
+class Log:
+    """A process's warnings. A thread or greenlet writes them, and ends when there are no more."""
+
+    def __init__(self) -> None:
+        self.hub: Hub | None = None  # under gevent and eventlet, handlers expect to run in a greenlet
+        self._backlog: collections.deque[tuple[str, Callable[[], object] | None]] = collections.deque(maxlen=BACKLOG)
+        self._writing = new_mutex()
+
+    def warn(self, message: str, written: Callable[[], object] | None = None) -> None:
+        self._backlog.append((message, written))
+        if self._writing.locked():
+            return
+        if self.hub:
+            self.hub.spawn(self._write)
+            return
+        try:
+            start_thread(self._write, ())
+        except RuntimeError:  # no thread can be started now, so the next warning takes this one along
+            return
+
+    def _write(self) -> None:
+        while self._backlog and self._writing.acquire(False):
+            try:
+                while self._backlog:
+                    message, written = self._backlog.popleft()
+                    logger.warning("%s", message)
+                    if written:
+                        written()
+            finally:
+                self._writing.release()

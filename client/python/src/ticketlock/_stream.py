@@ -1,0 +1,88 @@
+"""A TCP connection, with or without TLS, that never blocks. One thread at a time may use it."""
+
+import _socket
+import contextlib
+import errno
+import os
+import struct
+from typing import TYPE_CHECKING, Any
+
+from ._system import Socket
+
+if TYPE_CHECKING:
+    import ssl
+
+CHUNK = 65536
+
+
+class Stream:
+    def __init__(self, sock: Socket) -> None:
+        self.socket = sock
+        self.unsent = b""
+
+    def connect(self, address: Any) -> None:
+        """Begin to connect. The server speaks first, so receive shows the outcome."""
+        self.socket.setblocking(False)
+        self.socket.setsockopt(_socket.IPPROTO_TCP, _socket.TCP_NODELAY, 1)
+        if (code := self.socket.connect_ex(address)) not in (0, errno.EINPROGRESS, errno.EWOULDBLOCK):
+            raise OSError(code, os.strerror(code))
+
+    def check_connected(self) -> None:
+        """Raise the error that connecting has ended with, if any."""
+        if code := self.socket.getsockopt(_socket.SOL_SOCKET, _socket.SO_ERROR):
+            raise OSError(code, os.strerror(code))
+
+    def send(self, data: bytes) -> None:
+        """Send as much as the kernel takes, and keep the rest for the next call."""
+        self.unsent += data
+        if self.unsent:
+            try:
+                self.unsent = self.unsent[self.socket.send(self.unsent) :]
+            except BlockingIOError:
+                return
+
+    def receive(self) -> bytes:
+        """Return what has arrived, which may be nothing. Raise EOFError at the end."""
+        try:
+            data = self.socket.recv(CHUNK)
+        except BlockingIOError:
+            return b""
+        if not data:
+            raise EOFError
+        return data
+
+    def discard_on_close(self) -> None:
+        """Make closing discard unsent data: an acquire that arrived late would block its key for a lease."""
+        with contextlib.suppress(OSError):
+            self.socket.setsockopt(_socket.SOL_SOCKET, _socket.SO_LINGER, struct.pack("ii", 1, 0))
+
+
+class TLSStream(Stream):
+    """TLS works on buffers here, because the sockets of the module ssl may be cooperative ones."""
+
+    def __init__(self, sock: Socket, context: "ssl.SSLContext", host: str) -> None:
+        import ssl
+
+        super().__init__(sock)
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=host)
+        self._needs_more = ssl.SSLWantReadError
+        with contextlib.suppress(self._needs_more):
+            self._tls.do_handshake()
+
+    def send(self, data: bytes) -> None:
+        if data:
+            self._tls.write(data)
+        super().send(self._outgoing.read())
+
+    def receive(self) -> bytes:
+        self._incoming.write(super().receive())
+        data = b""
+        with contextlib.suppress(self._needs_more):
+            while chunk := self._tls.read(CHUNK):  # this also continues the handshake
+                data += chunk
+            if not data:
+                raise EOFError
+        if self._outgoing.pending:
+            self.send(b"")
+        return data

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -12,9 +13,9 @@ import (
 // Acquire locks key. If the key is held, it waits in a first-come, first-served
 // queue. A key is 1 to 128 bytes of UTF-8 without spaces or line breaks.
 //
-// It returns when the lock is granted, the wait times out (ErrTimeout) or ctx is
-// done. If no server can be reached, it retries for a few seconds longer than the
-// wait and then returns ErrUnavailable.
+// It returns when the lock is granted, the wait times out (ErrTimeout, see HeldError) or
+// ctx is done. Connecting counts as waiting. If no server can be reached, it retries for six
+// seconds longer than the wait and then returns ErrUnavailable.
 //
 // Other errors are ErrBusy, ErrAuth, ErrDenied, ErrProtocol, ErrClosed, ErrArgument,
 // ErrUnsupported, and ErrLost if the grant arrived too late for any of the lease to
@@ -24,7 +25,7 @@ import (
 // The client knows when it sent the request, but not when the lease began. After a
 // long wait, Acquire therefore renews the lease before it returns.
 func (c *Client) Acquire(ctx context.Context, key string, options ...AcquireOption) (*Lock, error) {
-	return c.main.acquire(ctx, []string{key}, forever, options)
+	return c.main.acquire(ctx, []string{key}, acquireOptions{}, options)
 }
 
 // TryAcquire is like Acquire, but returns ErrTimeout at once instead of waiting.
@@ -33,28 +34,44 @@ func (c *Client) Acquire(ctx context.Context, key string, options ...AcquireOpti
 // An older server that runs with --wait-zero=block queues the request instead;
 // TryAcquire then returns ErrUnavailable after a few seconds.
 func (c *Client) TryAcquire(ctx context.Context, key string, options ...AcquireOption) (*Lock, error) {
-	return c.main.acquire(ctx, []string{key}, 0, options)
+	return c.main.acquire(ctx, []string{key}, acquireOptions{once: true}, options)
 }
 
-func (p *pool) acquire(ctx context.Context, keys []string, timeout time.Duration, options []AcquireOption) (*Lock, error) {
-	keys, err := sortedKeys(keys...)
-	a := acquireOptions{request{op: proto.OpAcquire, keys: keys, lease: DefaultLease, timeout: timeout, began: p.client.now(), limit: 1}, err}
-	for _, option := range options {
-		option(&a)
-	}
-	if a.err != nil {
-		return nil, a.err
-	}
-	ctx, end, err := p.client.beginCall(ctx)
-	if err != nil {
+func (p *pool) acquire(ctx context.Context, keys []string, a acquireOptions, options []AcquireOption) (*Lock, error) {
+	if err := a.apply(keys, options); err != nil {
 		return nil, err
 	}
-	defer end()
-	for {
-		if lock, again, err := p.queueOnce(ctx, a.request); !again {
+	if err := p.client.beginCall(); err != nil {
+		return nil, err
+	}
+	defer p.client.calls.Done()
+	a.began = p.client.now()
+	a.deadline = a.began + a.timeout + retryTime
+	for pauses := 1; ; pauses++ {
+		lock, again, err := p.queueOnce(ctx, a.request)
+		if err == nil {
+			lock.atLeast = a.atLeast
+		}
+		if a.outwaitsBusy && errors.Is(err, ErrBusy) && p.waitLeft(&a.request) > 0 {
+			p.client.log.trouble("the server is at its limit; trying again", p.addrs[0], err)
+			err = p.pause(ctx, &a.request, min(backoff(pauses), p.waitLeft(&a.request)))
+			again = err == nil
+		}
+		if !again {
 			return lock, err
 		}
 	}
+}
+
+// pause waits for d, unless r must stop before.
+func (p *pool) pause(ctx context.Context, r *request, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+	case <-p.client.open.Done():
+	}
+	return p.mustStop(ctx, r)
 }
 
 // queueOnce takes one turn in the queue. again means that it ended without a
@@ -73,16 +90,19 @@ func (p *pool) queueOnce(ctx context.Context, r request) (lock *Lock, again bool
 		return nil, false, withUnknownOutcome(ErrBusy, got.unknown)
 	case got.op == proto.ReplyTimedOut:
 		// If the protocol could not express the caller's whole wait, queue again for the rest.
-		// But a server also denies a key by timing out at once, and asking again would spin.
+		// But an older server also denies a key by timing out at once, and asking again would spin.
 		shortened := got.sentAt+r.wait < r.began+r.timeout
 		waited := p.client.now()-got.sentAt >= r.wait/2
-		if !waited && r.wait >= denialWaitMin && len(p.client.secret) > 0 {
-			return nil, false, withUnknownOutcome(ErrDenied, got.unknown)
+		if !waited && r.wait >= denialWaitMin && !explains(got.by, &r) && len(p.client.keyring.secret()) > 0 {
+			got.refusal = ErrDenied
 		}
-		return nil, shortened && waited, withUnknownOutcome(ErrTimeout, got.unknown)
+		return nil, shortened && waited && got.refusal != ErrDenied, withUnknownOutcome(cmp.Or(got.refusal, ErrTimeout), got.unknown)
 	}
-	if got.since, err = p.confirm(ctx, &r, got); err == nil {
-		return newLock(p, &r, got), false, nil
+	arrivedAt := p.client.now()
+	if got.since, err = p.confirm(ctx, &r, got, arrivedAt); err == nil {
+		lock = newLock(p, &r, got)
+		lock.arrivedAt = arrivedAt
+		return lock, false, nil
 	}
 	p.inBackground(request{op: proto.OpRelease, keys: r.keys, id: got.token}, nil)
 	temporary := errors.Is(err, ErrLost) || errors.Is(err, ErrUnavailable) && ctx.Err() == nil
@@ -92,13 +112,15 @@ func (p *pool) queueOnce(ctx context.Context, r request) (lock *Lock, again bool
 // confirm returns the time from which the lease of a new grant counts. The client must assume
 // that it began when the request was sent, so after a long wait the caller would get little
 // or none of it. Such a grant is renewed first.
-func (p *pool) confirm(ctx context.Context, r *request, got answer) (since time.Duration, err error) {
-	if p.features.renewal && p.client.now()-got.since > r.lease/10 {
-		if got, err = p.do(ctx, &request{op: proto.OpKeep, keys: r.keys, id: got.token, lease: r.lease}); err != nil {
+func (p *pool) confirm(ctx context.Context, r *request, got answer, now time.Duration) (since time.Duration, err error) {
+	if p.features.renewal && now-got.since > r.lease/10 {
+		renewal := request{op: proto.OpKeep, keys: r.keys, id: got.token, lease: r.lease, deadline: min(now+retryTime, r.deadline)}
+		if got, err = p.do(ctx, &renewal); err != nil {
 			return 0, err
 		}
+		now = p.client.now()
 	}
-	if got.op == proto.ReplyNotHeld || p.client.now()-got.since >= guaranteedPart(r.lease) {
+	if got.op == proto.ReplyNotHeld || now-got.since >= guaranteedPart(r.lease) {
 		return 0, ErrLost
 	}
 	return got.since, nil

@@ -176,7 +176,7 @@ func TestTheLongestWaitAndLeaseAreExact(t *testing.T) {
 				t.Errorf("got %+v", r)
 			}
 			s.send(granted(r, 1))
-			s.wantEnd()
+			s.idle()
 		})
 		lock, err := env.acquire(context.Background(), "k", 65535*time.Second, 65535*time.Second)
 		wantErrors(t, err)

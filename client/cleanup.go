@@ -15,7 +15,8 @@ func (p *pool) cancel(cn *conn, cl *call, r *request) {
 		p.withdraw(r, cn)
 	case r.op == proto.OpAcquire: // this server cannot withdraw it, so release what it grants
 		p.client.cleanups.Go(func() {
-			if <-cl.done; cl.answer.op == proto.ReplyAcquired {
+			p.client.await(context.Background(), cl, cl.sentAt+forever, false) // Close ends the connection
+			if cl.answer.op == proto.ReplyAcquired {
 				p.inBackground(request{op: proto.OpRelease, keys: cl.request.keys, id: cl.answer.token}, nil)
 			}
 		})
@@ -33,10 +34,19 @@ func (p *pool) withdraw(r *request, cn *conn) {
 	}
 }
 
+// releaseInBackground is inBackground for a caller that Close does not wait for.
+func (p *pool) releaseInBackground(r request) {
+	if p.client.beginCall() == nil {
+		defer p.client.calls.Done()
+		p.inBackground(r, nil)
+	}
+}
+
 // inBackground sends a release or withdrawal that only Close waits for. If first
 // is not nil, the first try is queued there before inBackground returns. If all
 // tries fail, the key stays held until its lease expires.
 func (p *pool) inBackground(r request, first *conn) {
+	r.background = true
 	var sent *call
 	if first != nil {
 		sent = first.send(r)
@@ -46,7 +56,7 @@ func (p *pool) inBackground(r request, first *conn) {
 		defer cancel()
 		// Close waits for this goroutine, so it gets only lingerTime more once Close is called.
 		defer context.AfterFunc(p.client.open, func() { time.AfterFunc(lingerTime, cancel) })()
-		if sent == nil || !first.awaitOrEnd(ctx, sent, answerTime) {
+		if sent == nil || !first.awaitOrDoubt(ctx, sent) {
 			_, _ = p.do(ctx, &r)
 		}
 	})

@@ -2,39 +2,42 @@ package client
 
 import (
 	"context"
-	"crypto/tls"
 	"net"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ticketing/internal/dial"
 )
 
-// Client acquires and releases locks. Create one with Dial. It is safe for
-// concurrent use.
+// Client acquires and releases locks. Create one with FromEnvironment, Dial or New. It is
+// safe for concurrent use.
 type Client struct {
 	config
 	main *pool // for all requests but those for key sets
 	sets *pool // for key sets; the same as main, unless WithWire3 was given
 
+	keyring    keyring
+	log        logQueue
+	alarms     alarms
+	spareCalls sync.Pool // of *call
+
 	// Close waits for three kinds of work, in this order, because each starts or needs the next.
-	calls    sync.WaitGroup // of public methods; cancelled by the end of open
+	calls    sync.WaitGroup // of public methods, and the renewers; interrupted by closing
 	cleanups sync.WaitGroup // releases and withdrawals for cancelled calls
 	workers  sync.WaitGroup // dials and connections; cancelled by the end of online
 
 	// mu keeps beginCall from adding to calls after Close has begun to wait for them.
-	mu sync.Mutex
+	mu      sync.Mutex
+	closing atomic.Bool // Close has been called
 	// open ends when Close is called, and online when the cleanups no longer need connections.
 	open, online       context.Context
 	endOpen, endOnline context.CancelFunc
-	closing            sync.Once
+	closeOnce          sync.Once
 }
 
 // config is fixed once the options have been applied.
 type config struct {
-	secret     []byte
-	tls        *tls.Config // nil: plain TCP
 	wire3      *wire3Option
 	httpAddrs  []string
 	httpSecret string
@@ -45,24 +48,6 @@ type config struct {
 
 // Option configures how a Client connects.
 type Option func(*Client)
-
-// WithSecret sets the client secret. Without it, the Client can only use servers
-// that require none.
-func WithSecret(secret []byte) Option {
-	return func(c *Client) { c.secret = slices.Clone(secret) }
-}
-
-// WithTLS makes the Client connect over TLS; its addresses must be those of TLS
-// listeners. If cfg has no ServerName, each server's certificate must match the
-// host in its address. A nil cfg selects the defaults of crypto/tls.
-func WithTLS(cfg *tls.Config) Option {
-	return func(c *Client) {
-		c.tls = cfg.Clone()
-		if c.tls == nil {
-			c.tls = &tls.Config{}
-		}
-	}
-}
 
 // WithDialer replaces name resolution and TCP, for example with a tunnel. dialer
 // gets the addresses as they were given to Dial, and must return when its context
@@ -101,11 +86,16 @@ func Dial(ctx context.Context, addrs []string, options ...Option) (*Client, erro
 // New is like Dial, but does not connect until the first request. It suits programs
 // that must start while the servers are down. Its only error is ErrArgument.
 func New(addrs []string, options ...Option) (c *Client, err error) {
-	c = &Client{config: config{now: now, lookup: net.DefaultResolver.LookupHost, dialer: dialTCP}}
+	c = &Client{config: config{now: (&clock{bootTime: bootTime}).now, lookup: net.DefaultResolver.LookupHost, dialer: dialTCP}}
+	c.alarms.now = func() time.Duration { return c.now() } // tests replace c.now
+	c.log.latest = map[troubleKey]trouble{}
 	for _, option := range options {
 		option(c)
 	}
-	c.main, err = newPool(c, addrs, negotiateWire2, &extendedFeatures)
+	if err := c.keyring.load(&c.log); err != nil {
+		return nil, err
+	}
+	c.main, err = newPool(c, addrs, negotiateWire2, &detailedFeatures)
 	c.sets = c.main
 	if err == nil && c.wire3 != nil {
 		c.sets, err = c.wire3.newPool(c)
@@ -119,14 +109,17 @@ func New(addrs []string, options ...Option) (c *Client, err error) {
 }
 
 // Close closes all connections. Pending requests fail with ErrClosed and leave
-// their queues. Held locks are not released; they expire with their leases. Grants
-// that never reached a caller are released, which can take a few seconds if the
-// servers do not answer.
+// their queues. Held locks are not released; they expire with their leases. Nothing
+// renews them any more, so Close cancels the work of Do, Hold and Elect, with the cause
+// ErrClosed, but it does not wait for that work. Grants that never reached a caller are
+// released, which can take a few seconds if the servers do not answer.
 func (c *Client) Close() {
-	c.closing.Do(func() {
+	c.closeOnce.Do(func() {
 		c.mu.Lock()
-		c.endOpen()
+		c.closing.Store(true)
 		c.mu.Unlock()
+		c.endOpen()
+		c.alarms.ringAll()
 		c.calls.Wait()
 		for _, cn := range append(c.main.openConns(), c.sets.openConns()...) {
 			if cn.drain() {
@@ -136,22 +129,18 @@ func (c *Client) Close() {
 		c.cleanups.Wait()
 		c.endOnline()
 		c.workers.Wait()
+		c.alarms.close()
+		c.log.flush()
 	})
 }
 
-// beginCall registers a call. Close cancels the returned context, and waits for end.
-func (c *Client) beginCall(ctx context.Context) (_ context.Context, end func(), err error) {
+// beginCall registers a call, which must end with c.calls.Done. Close waits for that.
+func (c *Client) beginCall() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.open.Err() != nil {
-		return nil, nil, ErrClosed
+	if c.closing.Load() {
+		return ErrClosed
 	}
 	c.calls.Add(1)
-	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(c.open, func() { cancel(errClosing) })
-	return ctx, func() {
-		stop()
-		cancel(nil)
-		c.calls.Done()
-	}, nil
+	return nil
 }

@@ -9,21 +9,27 @@ import (
 
 // request is what the client asks of a server, in either protocol.
 type request struct {
-	op    proto.Op      // OpAcquire, OpRelease, OpKeep or OpWithdraw
+	op    proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep or OpWithdraw
 	keys  []string      // sorted
 	id    uint64        // acquire, withdraw: a random number that names the acquire; release, renewal: the token
 	lease time.Duration // acquire, renewal
+	delay time.Duration // release later
 	probe bool          // it has no effect, and only shows that the leader answers
+
+	deadline   time.Duration // when to stop trying, by the client's clock
+	background bool          // it cleans up, so Close lets it finish
+	lock       *Lock         // if not nil, stop trying when this lock has ended
 
 	caller *proto.Caller // whom the HTTP gateway asks for; nil everywhere else
 
 	// The rest is for acquires.
-	timeout time.Duration // the caller's whole wait; 0 tries once
-	began   time.Duration // when that wait began, by the client's clock
-	wait    time.Duration // the part of it that the latest try asked for
-	limit   uint16        // the most holders; 0 means any number
-	tries   uint16        // how often it has been sent with this id as an extended request
-	note    []byte
+	timeout       time.Duration // the caller's whole wait; 0 tries once
+	began         time.Duration // when that wait began, by the client's clock
+	wait          time.Duration // the part of it that the latest try asked for
+	limit         uint16        // the most holders; 0 means any number
+	tries         uint16        // how often it has been sent with this id as an extended request
+	note          []byte
+	releasesLater bool // the grant is of no use unless the server accepts OpReleaseLater
 }
 
 // codec encodes and decodes the frames of one connection. The handshake chooses it.
@@ -41,6 +47,7 @@ type features struct {
 	renewal    bool
 	sets       bool
 	extended   bool // limits, notes, withdrawal, and retries that replace earlier tries
+	detailed   bool // release later, and refusals that say why
 
 	unit, maxWait, maxLease time.Duration // waits and leases are multiples of unit
 
@@ -51,6 +58,11 @@ type features struct {
 func (f *features) check(r *request) error {
 	var missing string
 	switch {
+	case (r.op == proto.OpReleaseLater || r.releasesLater) && !f.detailed:
+		if f.renewal {
+			return unsupportedError("a release after a delay " + extendedFeatures.remedy)
+		}
+		missing = "a release after a delay"
 	case len(r.keys) > 1 && !f.sets:
 		missing = "a key set"
 	case r.op == proto.OpAcquire && r.limit != 1 && !f.extended:
@@ -69,12 +81,20 @@ func (f *features) check(r *request) error {
 	return unsupportedError(missing + " " + f.remedy)
 }
 
-// replyKey is what an answer echoes of its request. Requests with the same
-// replyKey, such as a renewal and a release of one lock, are answered in order.
+// exceeds reports whether f can express more than other, of the same protocol.
+func (f *features) exceeds(other *features) bool {
+	return f.extended && !other.extended || f.detailed && !other.detailed
+}
+
+// explains reports whether a server with these features says why it refuses the acquire r. The
+// HTTP gateway does not ask: it looks up the holder itself, within the rights of its own caller.
+func explains(f *features, r *request) bool { return f.detailed && r.caller == nil }
+
+// replyKey is the number that an answer echoes of its request. Requests with the same replyKey
+// and the same key, such as a renewal and a release of one lock, are answered in order.
 type replyKey struct {
-	op  proto.Op // wire 2 only; renewals count as OpRelease
-	id  uint64
-	key string // wire 2 only
+	op uint64 // a proto.Op, in wire 2 only; renewals and delayed releases count as OpRelease
+	id uint64
 }
 
 // serverFrame is one decoded frame. A keep-alive leaves it empty.
@@ -84,6 +104,7 @@ type serverFrame struct {
 
 	isAnswer bool
 	to       replyKey
+	key      []byte // the first key of the request, if the answer echoes it; it aliases the buffer
 	answer
 	forOne, forSet bool  // the answer fits only a request for one key, or for several
 	rejected       error // why the request was not decided
@@ -98,7 +119,7 @@ func (f *serverFrame) answers(r *request) bool {
 	case proto.ReplyAcquired, proto.ReplyTimedOut, proto.ReplyBusy:
 		return r.op == proto.OpAcquire
 	case proto.ReplyReleased:
-		return r.op == proto.OpRelease
+		return r.op == proto.OpRelease || r.op == proto.OpReleaseLater
 	case proto.ReplyKept:
 		return r.op == proto.OpKeep
 	case proto.ReplyNotHeld:

@@ -1,17 +1,20 @@
 package client
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ticketing/proto"
 )
 
 // conn is one connection to one server, after its handshake. All callers share it: send
-// queues a request as a call, the goroutine in write sends the queued bytes in order, and
-// the goroutine in read matches each answer, in whatever order they come, to its call.
+// queues a request as a call, the queued bytes are written in order (see flush), and the
+// goroutine in read matches each answer, in whatever order they come, to its call.
 //
 // A connection goes through these phases, never backwards, and can end in any of them:
 //
@@ -19,7 +22,7 @@ import (
 //  2. Retired. The pool sends new requests elsewhere, but the connection stays open while
 //     any caller waits for an answer on it, because closing it would cost the acquires
 //     that wait at the server their positions in the queues. A connection retires when its
-//     server rejects a request (it does not lead, for example) or is late with a renewal,
+//     server rejects a request (it does not lead, for example) or is late with an answer,
 //     and when it has to get rid of abandoned calls, whose callers have given up.
 //  3. Lingering. It is retired and no caller waits any more, so the writer sends what is
 //     left and closes the sending side. The server then takes the connection's acquires
@@ -35,28 +38,44 @@ import (
 // granted do not belong to the connection: any other can renew and release them.
 //
 // Lock order: a goroutine that holds mu may take the pool's mu, but not the other way round.
+// Calls are completed without mu, because that may take the mu of a Lock.
 type conn struct {
-	pool     *pool
-	node     *node // the server at the other end
-	nc       net.Conn
-	codec    codec
-	features *features     // those of codec
-	wake     chan struct{} // tells the writer to look at out and linger
-	ended    chan struct{} // closed after cause is set, which may then be read without mu
+	pool      *pool
+	node      *node // the server at the other end
+	nc        net.Conn
+	codec     codec
+	features  *features     // those of codec
+	direct    *directWriter // nil if only the writer can write
+	secret    []byte        // that the handshake used
+	dialledAt time.Duration
+	wake      chan struct{} // tells the writer to look at out, linger and cause
+	ended     chan struct{} // closed after cause is set, which may then be read without mu
+	alarm     alarm         // see ring
 
-	mu  sync.Mutex // guards the rest
-	out []byte     // frames that the writer has not taken yet
-	// calls are the unanswered calls, oldest first, by what their answer will echo. No list
-	// is empty. Whoever removes a call from here completes it, and nobody else does.
-	calls      map[replyKey][]*call
-	callCounts       // always agrees with calls, until the connection ends
-	latest     *call // the last that was queued; never nil, but numbered 0 before the first
+	frame      serverFrame  // the reader's; a local variable would be allocated for each frame
+	lastReadAt atomic.Int64 // a time.Duration
+
+	mu          sync.Mutex    // guards the rest, and the codec's append
+	out         []byte        // frames that nobody has begun to write
+	spare       []byte        // the buffer of the last write, which becomes out at the next
+	writing     bool          // the writer or a lone caller is in a write
+	lastWriteAt time.Duration // when the latest write began
+	// calls are the unanswered calls, by what their answer will echo. Each is the oldest of a list
+	// (see call.next). Whoever removes a call from here completes it, and nobody else does.
+	calls      map[replyKey]*call
+	callCounts // always agrees with calls, until the connection ends
+	// About the call that was queued last. Before the first, its number is 0 and it has no keys.
+	lastNumber    uint64
+	lastKeys      []string
+	lastRequestAt time.Duration
 	// probedAt is when the latest answered probe, a request without effect, was sent. Every
 	// later answer was decided after that. It stays 0 if the protocol can renew a lease.
 	probedAt time.Duration
 	// answered is set once the server has decided a request. That shows that it worked, so
 	// the pool forgets its earlier failures instead of pausing longer before the next dial.
 	answered bool
+	// Each is set while a goroutine looks into a late answer; see late.go.
+	comparing, renewalLate bool
 
 	// The phase. Each field is set at most once, and the last two imply the first.
 	retired bool
@@ -64,33 +83,21 @@ type conn struct {
 	cause   error       // set in phase 4: why the connection ended
 }
 
-// call is one try of a request: one frame on one connection.
-type call struct {
-	request   request
-	number    uint64        // on its connection, from 1; 0 if it was never queued
-	sentAt    time.Duration // by the client's clock, before the bytes left
-	abandoned bool          // no caller waits for it; guarded by the connection's mu
-
-	done   chan struct{} // closed when answer or err is set
-	answer answer
-	err    error
-}
-
-// answer is what a server decided. Times are by the client's clock.
-type answer struct {
-	op      byte // a reply opcode of package proto
-	token   uint64
-	place   uint16        // in a semaphore
-	sentAt  time.Duration // of the try that was answered
-	since   time.Duration // the decision was made no earlier than this
-	unknown bool          // an earlier try may have taken effect as well
-}
-
 func newConn(p *pool, n *node, nc net.Conn, codec codec) *conn {
-	return &conn{
-		pool: p, node: n, nc: nc, codec: codec, features: codec.features(),
-		wake: make(chan struct{}, 1), ended: make(chan struct{}), calls: map[replyKey][]*call{}, latest: &call{},
+	now := p.client.now()
+	c := &conn{
+		pool: p, node: n, nc: nc, codec: codec, features: codec.features(), direct: newDirectWriter(nc),
+		wake: make(chan struct{}, 1), ended: make(chan struct{}), calls: map[replyKey]*call{},
+		lastWriteAt: now, lastRequestAt: now,
 	}
+	c.alarm.owner = c
+	return c
+}
+
+// carries reports whether r can be sent here. Once it was sent as an extended request, only
+// another of those replaces that try.
+func (c *conn) carries(r *request) bool {
+	return c.features == c.pool.features || (r.tries == 0 || c.features.extended) && c.features.check(r) == nil
 }
 
 // repeatable reports whether r is an acquire that the server recognises when it comes again.
@@ -99,34 +106,39 @@ func (c *conn) repeatable(r *request) bool { return r.op == proto.OpAcquire && c
 
 // send queues a request. If the connection lingers or has ended, the call fails at once.
 func (c *conn) send(r request) *call {
-	cl := &call{request: r, done: make(chan struct{})}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	switch {
-	case c.cause != nil:
-		cl.fail(abortedError{cause: c.cause})
-	case c.linger != nil:
-		cl.fail(abortedError{cause: errRetired})
-	default:
-		cl.number, cl.sentAt = c.latest.number+1, c.pool.client.now()
-		var key replyKey
-		c.out, key = c.codec.append(c.out, cl)
-		c.calls[key], c.latest = append(c.calls[key], cl), cl
-		c.count(cl, 1)
-		c.wakeWriter()
+	cl := c.pool.client.newCall(&r)
+	if err := c.queue(cl); err != nil {
+		cl.err = err
+		cl.complete()
 	}
 	return cl
 }
 
-func (cl *call) fail(err error) {
-	cl.err = err
-	close(cl.done)
-}
-
-func (c *conn) latestCall() *call {
+// queue sends cl on its way without blocking. After an error, cl is unchanged and never completes.
+func (c *conn) queue(cl *call) error {
+	// Both are read before the frame can leave: the lease counts from sentAt, and any later break
+	// must count as one after the answer.
+	now, breaks := c.pool.client.now(), c.pool.breaks.Load()
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.latest
+	if c.cause != nil || c.linger != nil {
+		defer c.mu.Unlock()
+		return abortedError{cause: cmp.Or(c.cause, errRetired)}
+	}
+	c.lastNumber, c.lastKeys, c.lastRequestAt = c.lastNumber+1, cl.request.keys, now
+	cl.number, cl.sentAt, cl.answer.breaks = c.lastNumber, now, breaks
+	var key replyKey
+	c.out, key = c.codec.append(c.out, cl)
+	if last := c.calls[key]; last == nil {
+		c.calls[key] = cl
+	} else {
+		for last.next != nil {
+			last = last.next
+		}
+		last.next = cl
+	}
+	c.count(cl, 1)
+	c.flush(c.open == 1 && cl.renews == nil) // background renewals come in batches
+	return nil
 }
 
 // end closes the connection and fails its calls. Only the first cause counts.
@@ -141,23 +153,31 @@ func (c *conn) end(cause error) {
 		cause = errRetired // we closed first, so whatever followed is no fault of the server
 	}
 	c.retire(cause)
-	calls, open := c.calls, c.open
+	calls, open, answered := c.calls, c.open, c.answered
 	c.cause, c.calls, c.out = cause, nil, nil
 	c.mu.Unlock()
 
+	c.pool.client.alarms.cancel(&c.alarm)
+	signal(c.wake)
 	if c.features.extended && open > 0 {
 		reset(c.nc)
 	}
 	_ = c.nc.Close()
 	close(c.ended)
+	if answered {
+		c.pool.checkLocks()
+	}
 	// An unanswered call may have taken effect, unless the server refused the secret or
 	// redirected that very call. A redirect in wire 2 does not say which request it is for,
 	// so we know that only if there was just one.
 	_, moved := cause.(movedError)
-	unknown := cause != ErrAuth && (!moved || open > 1)
-	for _, queue := range calls {
-		for _, cl := range queue {
-			cl.fail(abortedError{cause: cause, unknown: unknown && !cl.request.probe, repeatable: c.repeatable(&cl.request)})
+	unknown := !errors.As(cause, new(doubtfulRefusal)) && cause != ErrAuth && (!moved || open > 1)
+	for _, cl := range calls {
+		for cl != nil {
+			next := cl.next
+			cl.err = abortedError{cause: cause, unknown: unknown && !cl.request.probe, repeatable: c.repeatable(&cl.request)}
+			cl.complete()
+			cl = next
 		}
 	}
 }
@@ -165,8 +185,9 @@ func (c *conn) end(cause error) {
 // receive handles the complete frames at the start of b. An error ends the connection.
 func (c *conn) receive(b []byte) (taken int, err error) {
 	for err == nil {
-		var f serverFrame
-		n, ok := c.codec.parse(b[taken:], &f)
+		f := &c.frame
+		*f = serverFrame{}
+		n, ok := c.codec.parse(b[taken:], f)
 		switch {
 		case !ok:
 			err = fmt.Errorf("%w: malformed frame: %q", ErrProtocol, b[taken:])
@@ -177,12 +198,15 @@ func (c *conn) receive(b []byte) (taken int, err error) {
 		case f.leader != "":
 			c.pool.followLeader(f.leader)
 		case f.isAnswer:
-			err = c.deliver(&f)
+			err = c.deliver(f)
 		}
 		taken += n
 	}
 	if moved, ok := err.(movedError); ok {
 		err = movedError{addr: moved.addr, known: c.pool.knows(moved.addr)}
+	}
+	if err == ErrAuth {
+		err = c.judgeRefusal()
 	}
 	return taken, err
 }
@@ -190,29 +214,50 @@ func (c *conn) receive(b []byte) (taken int, err error) {
 // deliver completes the oldest call that f answers.
 func (c *conn) deliver(f *serverFrame) error {
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	queue := c.calls[f.to]
-	if len(queue) == 0 || !f.answers(&queue[0].request) {
-		return fmt.Errorf("%w: response %q for %d %q matches no request", ErrProtocol, f.op, f.to.id, f.to.key)
+	cl := c.remove(f)
+	switch {
+	case cl == nil:
+		c.mu.Unlock()
+		return fmt.Errorf("%w: response %q for %d %q matches no request", ErrProtocol, f.op, f.to.id, f.key)
+	case f.rejected != nil:
+		c.retire(f.rejected) // first, or the caller's next try would come back to this server
+		cl.err = abortedError{cause: f.rejected, unknown: f.rejected == errIndeterminate, rejected: true}
+	default:
+		if cl.request.probe && !c.features.renewal {
+			c.probedAt = max(c.probedAt, cl.sentAt)
+		}
+		if !c.answered {
+			c.answered = true
+			c.pool.forgetFailure()
+		}
+		f.by, f.breaks, f.sentAt, f.since = c.features, cl.answer.breaks, cl.sentAt, max(cl.sentAt, c.probedAt)
+		cl.answer = f.answer
 	}
-	cl := queue[0]
-	if len(queue) == 1 {
+	c.retireIfAbandoned()
+	c.mu.Unlock()
+	cl.complete()
+	return nil
+}
+
+// remove takes the oldest call that f is for out of calls. It returns nil if there is none, or
+// if f is no possible answer to it. The caller holds mu.
+func (c *conn) remove(f *serverFrame) *call {
+	var previous *call
+	cl := c.calls[f.to]
+	for cl != nil && f.key != nil && cl.request.keys[0] != string(f.key) {
+		previous, cl = cl, cl.next
+	}
+	switch {
+	case cl == nil || !f.answers(&cl.request):
+		return nil
+	case previous != nil:
+		previous.next = cl.next
+	case cl.next != nil:
+		c.calls[f.to] = cl.next
+	default:
 		delete(c.calls, f.to)
-	} else {
-		c.calls[f.to] = queue[1:]
 	}
 	c.count(cl, -1)
-	defer c.retireIfAbandoned()
-	if f.rejected != nil {
-		c.retire(f.rejected) // first, or the caller's next try would come back to this server
-		cl.fail(abortedError{cause: f.rejected, unknown: f.rejected == errIndeterminate, rejected: true})
-		return nil
-	}
-	if cl.request.probe && !c.features.renewal {
-		c.probedAt = max(c.probedAt, cl.sentAt)
-	}
-	c.answered, cl.answer = true, f.answer
-	cl.answer.sentAt, cl.answer.since = cl.sentAt, max(cl.sentAt, c.probedAt)
-	close(cl.done)
-	return nil
+	cl.removed = true
+	return cl
 }

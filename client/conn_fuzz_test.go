@@ -19,6 +19,7 @@ func FuzzServerBytes(f *testing.F) {
 		proto.AppendAcquired(nil, 1, 7, key), proto.AppendTimedOut(nil, 7, key), proto.AppendBusy(nil, 7, key),
 		proto.AppendKept(proto.AppendReleased(nil, 1, key), 1, key), proto.AppendNotHeld(proto.AppendKept(nil, 1, key), 1, key),
 		proto.AppendWithdrawn(proto.AppendAcquiredPlace(nil, 1, 7, key, 2), 7, key),
+		proto.AppendRefused(nil, 7, key, &proto.Refusal{Obstacle: proto.ObstacleHeld, Holders: 1, Note: key}),
 		proto.AppendMoved(nil, "b:1"), proto.AppendLeader(nil, "b:1"), proto.AppendError(nil, proto.NoLeader), []byte("\n\n"), []byte("?"),
 	} {
 		f.Add(frames)
@@ -30,7 +31,7 @@ func FuzzServerBytes(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, keys := newConn(cl.main, &node{}, near, wire2Codec{extended: true}), []string{"k"}
+		c, keys := newConn(cl.main, &node{}, near, &wire2Codec{offered: &detailedFeatures}), []string{"k"}
 		calls := []*call{
 			c.send(request{op: proto.OpAcquire, id: 7, keys: keys}), c.send(request{op: proto.OpWithdraw, id: 7, keys: keys}),
 			c.send(request{op: proto.OpKeep, id: 1, keys: keys}), c.send(request{op: proto.OpRelease, id: 1, keys: keys}),
@@ -74,9 +75,7 @@ func feedAndClose(t *testing.T, c *conn, far net.Conn, calls []*call, input []by
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	for _, cl := range calls {
-		select {
-		case <-cl.done:
-		case <-ctx.Done():
+		if !c.pool.client.await(ctx, cl, cl.sentAt+forever, false) {
 			t.Fatalf("request %q has not ended", cl.request.op)
 		}
 		if h := (serverFrame{answer: cl.answer}); cl.err == nil && !h.answers(&cl.request) {

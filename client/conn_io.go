@@ -3,48 +3,75 @@ package client
 import (
 	"cmp"
 	"crypto/tls"
-	"errors"
 	"io"
 	"net"
-	"os"
+	"runtime"
 	"time"
 
 	"ticketing/proto"
 )
 
-func (c *conn) wakeWriter() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
+// flush sends the queued frames on their way, and unlocks mu, which the caller holds.
+//
+// A lone caller writes its frame itself, if the socket takes it without blocking. Otherwise the
+// writer is woken, and whatever other callers queue until it runs goes out in the same write.
+func (c *conn) flush(lone bool) {
+	if !lone || c.writing || c.direct == nil {
+		c.mu.Unlock()
+		signal(c.wake)
+		return
+	}
+	buf := c.beginWrite(c.lastRequestAt)
+	c.mu.Unlock()
+	n := c.direct.write(buf)
+	c.mu.Lock()
+	if n < len(buf) { // the writer waits for room, or finds out what is wrong
+		c.out, buf = append(buf[:copy(buf, buf[n:])], c.out...), c.out
+	}
+	c.endWrite(buf)
+	more := len(c.out) > 0 || c.linger != nil
+	c.mu.Unlock()
+	if more {
+		signal(c.wake)
 	}
 }
 
-// write is the writer's goroutine. It sends all queued frames in one piece, and a keep-alive
-// when it has been idle. Once the connection lingers, it closes the sending side and returns.
+// beginWrite takes the queued frames. The caller holds mu.
+func (c *conn) beginWrite(now time.Duration) (buf []byte) {
+	buf, c.out, c.writing, c.lastWriteAt = c.out, c.spare[:0], true, now
+	return buf
+}
+
+// endWrite takes back the buffer of beginWrite. The caller holds mu.
+func (c *conn) endWrite(buf []byte) { c.spare, c.writing = buf, false }
+
+// write is the writer's goroutine. It sends all queued frames in one piece. Once the connection
+// lingers, it closes the sending side and returns.
 func (c *conn) write() {
-	interval := forever
-	if c.features.keepAlives {
-		interval = keepAliveEvery
-	}
-	idle := time.NewTimer(interval)
-	defer idle.Stop()
-	var buf []byte
-	for last := false; !last; idle.Reset(interval) {
-		select {
-		case <-c.ended:
-			return
-		case <-idle.C:
-			buf = proto.AppendKeepAlive(buf[:0])
-		case <-c.wake:
-			c.mu.Lock()
-			buf, c.out, last = c.out, buf[:0], c.linger != nil
+	for last := false; !last; {
+		<-c.wake
+		// Go runs a goroutine that was just woken before all others, so each write would carry one
+		// frame. This lets the callers that are ready to run queue theirs first.
+		runtime.Gosched()
+		c.mu.Lock()
+		if c.cause != nil {
 			c.mu.Unlock()
+			return
 		}
-		_ = c.nc.SetWriteDeadline(time.Now().Add(writeTimeout)) // fails only if Write does
+		if c.writing || len(c.out) == 0 && c.linger == nil { // a lone caller wakes us again if need be
+			c.mu.Unlock()
+			continue
+		}
+		buf := c.beginWrite(c.pool.client.now())
+		last = c.linger != nil
+		c.mu.Unlock()
 		if _, err := c.nc.Write(buf); err != nil {
 			c.end(err)
 			return
 		}
+		c.mu.Lock()
+		c.endWrite(buf)
+		c.mu.Unlock()
 	}
 	if half, ok := c.nc.(interface{ CloseWrite() error }); ok {
 		_ = half.CloseWrite() // otherwise the linger timer closes both sides
@@ -55,10 +82,11 @@ func (c *conn) write() {
 func (c *conn) read() {
 	buf := make([]byte, 0, readBufferBytes)
 	for {
-		n, err := c.readSome(buf[len(buf):cap(buf)])
+		n, err := c.nc.Read(buf[len(buf):cap(buf)])
 		if err == io.EOF {
 			err = io.ErrUnexpectedEOF
 		}
+		c.lastReadAt.Store(int64(c.pool.client.now()))
 		buf = buf[:len(buf)+n]
 		taken, fatal := c.receive(buf)
 		if err := cmp.Or(fatal, err); err != nil {
@@ -69,21 +97,36 @@ func (c *conn) read() {
 	}
 }
 
-// readSome fails with errSilent if the server's keep-alives stop. A server may send them
-// only while the connection is idle in both directions, so the silence counts from our
-// latest request too. Otherwise a client whose requests all wait would drop a healthy server.
-func (c *conn) readSome(b []byte) (int, error) {
-	if !c.features.keepAlives {
-		return c.nc.Read(b)
+// ring sends a keep-alive if the connection has been idle, and ends it if a write is stuck or
+// the server's keep-alives have stopped. That spares each read and write a deadline of its own.
+func (c *conn) ring() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.cause != nil {
+		return
 	}
-	for left := silenceLimit; left > 0; {
-		_ = c.nc.SetReadDeadline(time.Now().Add(left)) // fails only if Read does
-		if n, err := c.nc.Read(b); n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
-			return n, err
+	now := c.pool.client.now()
+	next, dead := now+keepAliveEvery, now+forever
+	if c.writing {
+		dead = c.lastWriteAt + writeTimeout
+	}
+	if c.features.keepAlives {
+		// A server may send keep-alives only while the connection is idle in both directions, so the
+		// silence counts from our latest request too. Otherwise a client whose requests all wait
+		// would drop a healthy server.
+		dead = min(dead, max(time.Duration(c.lastReadAt.Load()), c.lastRequestAt)+silenceLimit)
+		if due := c.lastWriteAt + keepAliveEvery; now < due {
+			next = due
+		} else if c.linger == nil && len(c.out) == 0 {
+			c.out = proto.AppendKeepAlive(c.out)
+			signal(c.wake)
 		}
-		left = c.latestCall().sentAt + silenceLimit - c.pool.client.now()
 	}
-	return 0, errSilent
+	if now >= dead {
+		go c.end(errSilent) // closing a TLS connection can block
+		return
+	}
+	c.pool.client.alarms.set(&c.alarm, min(next, dead), now)
 }
 
 // reset closes nc and discards what it has not sent. After an ordinary close, the system

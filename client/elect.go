@@ -21,7 +21,9 @@ import (
 //
 // If the lock is lost, that context is cancelled with the cause ErrLost, and Elect
 // campaigns again after lead has returned. Otherwise Elect resigns when lead returns,
-// and returns its result. While it campaigns, the errors are those of Acquire.
+// and returns its result. While it campaigns, the errors are those of Acquire, except that it
+// waits out ErrBusy. If lead fails after a loss, its error is logged as a warning (see
+// WithLogger), and joined to Elect's own if the next campaign fails.
 //
 // The lock is renewed until lead has returned, even after ctx is done, so that no
 // successor starts while this leader is still shutting down. If it is lost during that
@@ -32,31 +34,40 @@ import (
 func (c *Client) Elect(ctx context.Context, role string, lead func(ctx context.Context, token uint64) error, options ...AcquireOption) error {
 	host, _ := os.Hostname()
 	options = append([]AcquireOption{WithNote(fmt.Sprint(host, " pid ", os.Getpid()))}, options...)
+	var lastTerm error // how lead failed after the latest loss
 	for {
-		lock, err := c.Acquire(ctx, role, options...)
+		lock, err := c.main.acquire(ctx, []string{role}, acquireOptions{releases: true, outwaitsBusy: true}, options)
 		if err != nil {
+			return joinLoss(lastTerm, err)
+		}
+		again, err := leadOnce(ctx, lock, lead)
+		if !again {
 			return err
 		}
-		if again, err := leadOnce(ctx, lock, lead); !again {
-			return err
+		if lastTerm = err; err != nil {
+			c.log.warn("the leader failed after it had lost its lock; campaigning again", "role", role, "error", err)
 		}
 	}
 }
 
-// leadOnce leads until lead has returned, resigns, and reports whether to campaign again.
+// leadOnce leads until lead has returned, resigns, and reports whether to campaign again. If so,
+// err is lead's, unless that only passes on the loss.
 func leadOnce(ctx context.Context, lock *Lock, lead func(context.Context, uint64) error) (again bool, err error) {
-	var loss error
-	defer func() { // also if lead panics
-		_ = lock.Release(context.WithoutCancel(ctx)) // if that fails, the lease expires
-		if loss == nil && lock.lease.isForgotten() {
-			err = joinLoss(lock.lease.whyEnded(), err)
-		}
-	}()
-	loss, err = lock.hold(ctx, func(ctx context.Context) error { return lead(ctx, lock.Token()) })
-	if loss == nil {
-		return false, err
+	ledToTheEnd := false
+	loss, err := lock.holdAndRelease(ctx, func(ctx context.Context) error {
+		err := lead(ctx, lock.Token())
+		ledToTheEnd = !lock.isLost()
+		return err
+	})
+	switch {
+	case loss == nil || ledToTheEnd: // the latter: only the release has found the lock gone
+		return false, joinLoss(loss, err)
+	case ctx.Err() != nil:
+		return false, errors.Join(joinLoss(loss, err), ctx.Err())
+	case errors.Is(err, ErrLost), errors.Is(err, context.Canceled):
+		return true, nil
 	}
-	return ctx.Err() == nil, errors.Join(joinLoss(loss, err), ctx.Err())
+	return true, err
 }
 
 // Holder describes who holds a key.
@@ -130,7 +141,8 @@ func (c *Client) get(ctx context.Context, addr, path string) ([]byte, error) {
 	}
 	// A bare transport uses no proxy and follows no redirect, so the secret goes only to
 	// the addresses that the caller gave.
-	transport := &http.Transport{TLSClientConfig: c.tls, DisableKeepAlives: true}
+	c.keyring.reload(&c.log)
+	transport := &http.Transport{TLSClientConfig: c.keyring.tlsConfig(), DisableKeepAlives: true}
 	body, err := api.HTTPClient{Do: transport.RoundTrip, Secret: c.httpSecret}.Ask(ctx, http.MethodGet, target)
 	response, refused := errors.AsType[api.ResponseError](err)
 	switch {

@@ -9,17 +9,18 @@ import (
 
 // Test for these errors with errors.Is. An error wraps context.Canceled or
 // context.DeadlineExceeded only if the caller's context ended the call, or if the
-// function passed to Hold or Elect returned it.
+// function passed to Do, Hold or Elect returned it.
 var (
-	// ErrTimeout means that the key stayed locked for the whole wait.
+	// ErrTimeout means that the key stayed locked for the whole wait. See HeldError for who held it.
 	ErrTimeout = errors.New("the key is held")
 	// ErrBusy means that the server has reached its limit on keys or waiters.
 	ErrBusy = errors.New("server limit reached")
 	// ErrNotHeld means that the key is not held with this token: the lease has expired
 	// or the lock was released.
 	ErrNotHeld = errors.New("lock not held with this token")
-	// ErrLost means that the lock is no longer guaranteed to be held. Hold and Elect add
-	// the cause, which matches ErrNotHeld if a server said that the lock is gone.
+	// ErrLost means that the lock is no longer guaranteed to be held. Do, Hold, Elect and
+	// Lock.Err add the cause. That matches ErrNotHeld if a server said that the lock is gone, and
+	// ErrUnavailable, ErrAuth or ErrClosed if the lease ran out because renewals failed.
 	ErrLost = errors.New("lock lost")
 	// ErrUnavailable means that no server answered in time. The error also wraps the
 	// last failure, and the context's error if the context ended the call.
@@ -32,9 +33,9 @@ var (
 	ErrUnknownOutcome = errors.New("outcome unknown: the request may have taken effect")
 	// ErrAuth means that the server expects a different secret, or none.
 	ErrAuth = errors.New("authentication failed")
-	// ErrDenied means that the secret has no right to lock a key. Servers signal that
-	// only by ending the wait at once, so with a wait below half a second, and from
-	// TryAcquire, the error is ErrTimeout instead.
+	// ErrDenied means that the secret has no right to lock a key. Servers before release
+	// 1.2.0 signal that only by ending the wait at once, so with a wait below half a second,
+	// and from TryAcquire, the error is ErrTimeout instead.
 	ErrDenied = errors.New("permission denied")
 	// ErrProtocol means that the remote end does not follow the protocol.
 	ErrProtocol = errors.New("protocol error")
@@ -44,7 +45,7 @@ var (
 	// Nothing was sent.
 	ErrArgument = errors.New("invalid argument")
 	// ErrUnsupported means that the server is too old for a limit, a shared lock, a key
-	// set or a fraction of a second. Such an error also matches ErrArgument.
+	// set, a fraction of a second or a release after a delay. Such an error also matches ErrArgument.
 	ErrUnsupported = errors.New("not supported by the server")
 )
 
@@ -54,8 +55,8 @@ func (e unsupportedError) Error() string { return string(e) }
 
 func (unsupportedError) Unwrap() []error { return []error{ErrUnsupported, ErrArgument} }
 
-// errClosing is the cause with which Close cancels calls.
-var errClosing = errors.New("the client is closing")
+// errOutOfTime means that a request has reached its deadline.
+var errOutOfTime = errors.New("out of time")
 
 // Why a connection ended, apart from network errors.
 var (
@@ -63,6 +64,11 @@ var (
 	errNotActive = errors.New("the server is shutting down")
 	errRetired   = errors.New("no requests left on this connection")
 )
+
+// doubtfulRefusal is an "authentication failed" that another connection may not get.
+type doubtfulRefusal string
+
+func (e doubtfulRefusal) Error() string { return string(e) }
 
 // movedError is a redirect: the server does not lead, but addr does.
 type movedError struct {
@@ -126,7 +132,7 @@ type failures struct {
 	setup      error // the latest failure of a misconfigured address
 }
 
-// add records how a try failed. over is the error of its context, nil if time is left.
+// add records how a try failed. over is why its request must stop, nil if it may go on.
 func (f *failures) add(err, over error) {
 	aborted := abortedError{}
 	asked := errors.As(err, &aborted)

@@ -64,26 +64,25 @@ func (p *pool) leader() (addr string, changed <-chan struct{}) {
 	return p.leaderAddr, p.leaderChanged
 }
 
-// followLeader handles the announcement that addr has become the leader.
+// followLeader handles the announcement that addr has become the leader. That need not be one
+// of the Client's addresses: it may know the members by mapped ports, for example.
 func (p *pool) followLeader(addr string) {
-	if !p.knows(addr) {
-		return
-	}
 	p.mu.Lock()
 	n := p.nodes[addr]
-	n.failures = 0
-	if n.attempt != nil {
-		n.attempt.skipBackoff()
+	if n != nil {
+		n.failures = 0
+		if n.attempt != nil {
+			n.attempt.skipBackoff()
+		}
+		p.setLeader(addr)
 	}
-	p.setLeader(addr)
 	p.mu.Unlock()
 	// Requests that wait at another server have to move. But the announcement may be out of
 	// date, and leaving a live leader would cost them their positions in the queues. So that
 	// server gets a probe, and its connection ends only if it redirects or does not answer.
 	for _, cn := range p.openConns() {
-		if latest := cn.latestCall(); cn.node != n && cn.features.extended && latest.number > 0 {
-			cl := cn.send(probe(latest.request.keys))
-			p.client.workers.Go(func() { cn.awaitOrEnd(p.client.online, cl, answerTimeMin) })
+		if cn.node != n && cn.features.extended {
+			cn.challenge(answerTimeMin)
 		}
 	}
 }

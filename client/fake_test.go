@@ -97,6 +97,7 @@ type session struct {
 	running func(func()) // on a goroutine of its own, for which the test waits
 
 	extended bool // set before handshake to offer Q, P and W
+	detailed bool // the same for X and D too
 	wasReset atomic.Bool
 }
 
@@ -105,6 +106,9 @@ func (s *session) handshake() bool {
 	challenge, check := proto.AppendChallenge, proto.CheckDigest
 	if s.extended {
 		challenge, check = proto.AppendExtendedChallenge, proto.CheckExtendedDigest
+	}
+	if s.detailed {
+		challenge, check = proto.AppendDetailedChallenge, proto.CheckDetailedDigest
 	}
 	if _, err := s.nc.Write(challenge(nil, random)); err != nil {
 		return false
@@ -125,6 +129,9 @@ func (s *session) next() (r proto.Request, ok bool) {
 	parse := proto.ParseRequest
 	if s.extended {
 		parse = proto.ParseExtendedRequest
+	}
+	if s.detailed {
+		parse = proto.ParseDetailedRequest
 	}
 	ok = s.frame(func(b []byte) (int, error) {
 		n, reason := parse(b, &r)
@@ -185,6 +192,17 @@ func (s *session) wantEnd() {
 	}
 }
 
+// idle is wantEnd, but answers keep-alives, so that the connection lasts.
+func (s *session) idle() {
+	s.t.Helper()
+	for r, ok := s.next(); ok; r, ok = s.next() {
+		if r.Op != 0 {
+			s.t.Errorf("server: got request %q, want none", r.Op)
+		}
+		s.send(proto.AppendKeepAlive(nil))
+	}
+}
+
 // swallow reads whatever comes until the client closes the connection.
 func (s *session) swallow() {
 	for ok := true; ok; {
@@ -222,10 +240,10 @@ func grantAll(s *session) {
 		switch r.Op {
 		case proto.OpWithdraw:
 			s.send(withdrawn(r))
-		case proto.OpAcquire, proto.OpAcquireExtended:
+		case proto.OpAcquire, proto.OpAcquireExtended, proto.OpAcquireDetailed:
 			token++
 			s.send(granted(r, token))
-		case proto.OpRelease:
+		case proto.OpRelease, proto.OpReleaseLater:
 			s.send(released(r))
 		case proto.OpKeep, proto.OpRenew:
 			s.send(kept(r))

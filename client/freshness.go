@@ -14,15 +14,15 @@ func probe(keys []string) request {
 	return request{op: proto.OpRelease, keys: keys[:1], id: noToken, probe: true}
 }
 
-// freshnessTicker says when to send probes while r waits; nil means never.
+// freshnessInterval says how often to send a probe while r waits; usually never.
 //
 // The client must assume that a lease began when its request was sent, so after a long wait
 // nothing would be left of it, and wire 3 has no renewal that could refresh it. But a server
 // answers in the order in which it decides, so a grant is no older than the last probe that
 // was answered before it.
-func freshnessTicker(cn *conn, r *request) <-chan time.Time {
+func freshnessInterval(cn *conn, r *request) time.Duration {
 	if cn.features.renewal || r.wait == 0 {
-		return nil
+		return 2 * forever
 	}
-	return time.NewTicker(r.lease / probesPerLease).C
+	return r.lease / probesPerLease
 }

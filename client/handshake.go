@@ -22,29 +22,29 @@ func Handshake(nc net.Conn, secret []byte) error {
 	return err
 }
 
-// answerChallenge also reports whether the server accepts extended requests.
-func answerChallenge(nc net.Conn, secret []byte) (extended bool, err error) {
+// answerChallenge also returns what the server offers.
+func answerChallenge(nc net.Conn, secret []byte) (*features, error) {
 	line := make([]byte, 0, proto.LineMaxBytes+1)
 	for {
 		n, err := nc.Read(line[len(line):cap(line)])
 		if err != nil {
-			return false, fmt.Errorf("handshake: %w", err)
+			return nil, fmt.Errorf("handshake: %w", err)
 		}
 		line = line[:len(line)+n]
 		var ch proto.Challenge
 		taken, ok := proto.ParseChallenge(line, &ch)
 		switch {
 		case !ok:
-			return false, fmt.Errorf("%w: unexpected server greeting %q", ErrProtocol, line)
+			return nil, fmt.Errorf("%w: unexpected server greeting %q", ErrProtocol, line)
 		case taken == 0:
 			continue
 		case ch.Rejected != nil:
-			return false, fmt.Errorf("connection rejected: %s", ch.Rejected)
+			return nil, fmt.Errorf("connection rejected: %s", ch.Rejected)
 		case taken != len(line):
-			return false, fmt.Errorf("%w: unexpected data from server", ErrProtocol)
+			return nil, fmt.Errorf("%w: unexpected data from server", ErrProtocol)
 		}
 		_, err = nc.Write(append(proto.Digest(secret, ch.Nonce), '\n'))
-		return ch.Extended(), err
+		return featuresOf(&ch), err
 	}
 }
 
@@ -86,14 +86,40 @@ func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", addr)
 }
 
+// judgeRefusal returns ErrAuth if the server's "authentication failed" is the last word.
+//
+// A server says the same when it has waited in vain for the handshake, because the network or
+// this process stalled. It refuses a wrong secret much sooner than that.
+func (c *conn) judgeRefusal() error {
+	client := c.pool.client
+	c.mu.Lock()
+	answered := c.answered
+	c.mu.Unlock()
+	switch {
+	case !answered && client.now()-c.dialledAt >= handshakeStallMin:
+		return doubtfulRefusal("the handshake stalled")
+	case client.keyring.refuse(c.secret):
+		return errAnotherSecret
+	}
+	c.pool.refused.Store(true)
+	return ErrAuth
+}
+
+const errAnotherSecret = doubtfulRefusal("the secret was refused, but its file offers another")
+
 // dial connects to n and does the handshakes. The caller starts the connection.
 func (p *pool) dial(ctx context.Context, n *node) (*conn, error) {
 	if ctx.Err() != nil {
 		return nil, ErrClosed
 	}
+	endpoints, err := p.resolve(ctx, p.nodes[n.addr])
+	if err != nil {
+		return nil, err
+	}
+	p.client.keyring.reload(&p.client.log)
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	cn, err := p.openAny(ctx, n)
+	cn, err := p.openAny(ctx, n, endpoints)
 	if err != nil && ctx.Err() != nil && !errors.Is(err, ErrProtocol) && !misconfigured(err) {
 		// The context is not the caller's, and should not look like it.
 		return nil, fmt.Errorf("could not connect to %s within %v: %v", n.addr, dialTimeout, err)
@@ -121,7 +147,8 @@ func (p *pool) open(ctx context.Context, n *node, endpoint string) (*conn, error
 
 // handshake does the TLS handshake, if there is one, and then the protocol's.
 func (p *pool) handshake(ctx context.Context, n *node, nc net.Conn) (*conn, error) {
-	if cfg := p.client.tls.Clone(); cfg != nil {
+	began, secret := p.client.now(), p.client.keyring.secret()
+	if cfg := p.client.keyring.tlsConfig(); cfg != nil {
 		if cfg.ServerName == "" {
 			cfg.ServerName, _, _ = net.SplitHostPort(n.addr)
 		}
@@ -131,11 +158,16 @@ func (p *pool) handshake(ctx context.Context, n *node, nc net.Conn) (*conn, erro
 		}
 		nc = secure
 	}
-	codec, err := p.negotiate(nc, n.addr, p.client.secret)
+	codec, err := p.negotiate(nc, n.addr, secret)
+	if errors.Is(err, ErrAuth) && p.client.keyring.refuse(secret) { // only wire 3 refuses this early
+		err = errAnotherSecret
+	}
 	if err != nil {
 		return nil, err
 	}
-	return newConn(p, n, nc, codec), nil
+	cn := newConn(p, n, nc, codec)
+	cn.secret, cn.dialledAt = secret, began
+	return cn, nil
 }
 
 func tlsError(err error) error {

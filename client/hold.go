@@ -3,76 +3,65 @@ package client
 import (
 	"context"
 	"errors"
-	"sync"
-	"time"
+	"slices"
 )
 
 // Hold calls work, and renews the lease three times per lease duration until work
 // returns, panics or exits its goroutine. The context passed to work is cancelled when
-// ctx is done or the lock ends (with the cause ErrLost). Renewal goes on after ctx is
-// done, so work may take its time to wind down.
+// ctx is done, the lock ends (with the cause ErrLost) or the Client is closed (ErrClosed).
+// Renewal goes on after ctx is done, so work may take its time to wind down.
 //
 // If the lock has already ended, Hold does not call work. Then, and if the lock was lost
 // before work returned, the error matches ErrLost, names the cause, and is joined with
 // work's own error. A lost lock does not mean that work had no effect. Otherwise Hold
-// returns work's result.
+// returns work's result. If work fails after Close, that also matches ErrClosed.
 //
 // Hold does not release the lock: call Release, or let the lease expire. A Release that
 // ends a valid lock while work runs is not a loss, but it cancels work's context, so
-// give it another one.
+// give it another one. Client.Do acquires, holds and releases in one call.
 func (l *Lock) Hold(ctx context.Context, work func(context.Context) error) error {
 	return joinLoss(l.hold(ctx, work))
 }
 
+// holder is a running call of hold.
+type holder struct{ cancel context.CancelCauseFunc }
+
 // hold keeps the loss of this lock apart from work's result, which may be the loss of
 // another one.
 func (l *Lock) hold(ctx context.Context, work func(context.Context) error) (loss, result error) {
-	if l.Remaining() == 0 {
-		return l.lease.whyEnded(), nil
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	h := &holder{cancel}
+	if !l.addHolder(h) {
+		return l.whyEnded(), nil
 	}
-	lost, result := l.renewDuring(ctx, work)
-	if lost { // the cause is read only now, when the last renewal has recorded its error
-		loss = l.lease.whyEnded()
+	defer l.removeHolder(h)
+	if context.Cause(ctx) == ErrClosed {
+		return nil, ErrClosed
+	}
+	result = work(ctx)
+	if result != nil && context.Cause(ctx) == ErrClosed && !errors.Is(result, ErrClosed) {
+		result = errors.Join(ErrClosed, result)
+	}
+	if l.isLost() {
+		loss = l.whyEnded()
 	}
 	return loss, result
 }
 
-// renewDuring reports whether the lock was lost at the moment when work returned.
-func (l *Lock) renewDuring(ctx context.Context, work func(context.Context) error) (lost bool, result error) {
-	working, stopRenewing := context.WithCancel(context.WithoutCancel(ctx))
-	ctx, cancel := context.WithCancelCause(ctx)
-	var background sync.WaitGroup
-	defer background.Wait()
-	defer stopRenewing()
-	defer cancel(nil)
-	background.Go(func() { l.keepRenewing(working) })
-	background.Go(func() { // a goroutine of its own, because a renewal may be waiting for a server
-		select {
-		case <-l.Lost():
-			cancel(ErrLost)
-		case <-working.Done():
-		}
-	})
-	result = work(ctx)
-	return l.lease.isLost(), result
+// addHolder starts the renewals, and reports whether the lock is valid.
+func (l *Lock) addHolder(h *holder) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.holders, l.watched = append(l.holders, h), true
+	return l.advance() > 0
 }
 
-// keepRenewing returns when ctx is done or the lock has ended.
-func (l *Lock) keepRenewing(ctx context.Context) {
-	for pause := l.lease.untilRenewal(); ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-l.Lost():
-			return
-		case <-time.After(min(pause, suspendCheck)):
-		}
-		retryAt := time.Now().Add(renewalRetry(l.lease.duration))
-		pause = l.lease.untilRenewal()
-		if pause <= 0 && l.Keep(ctx) != nil {
-			pause = time.Until(retryAt)
-		}
-	}
+// removeHolder stops the renewals, unless another call of hold is still running.
+func (l *Lock) removeHolder(h *holder) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.holders = slices.DeleteFunc(l.holders, func(other *holder) bool { return other == h })
 }
 
 // joinLoss leaves an error as it is if there is only one.

@@ -29,9 +29,9 @@ func grantThenVanish(env *testEnv) *Lock {
 
 // jumpClock moves the lock's clock without firing a timer, as a suspend does.
 func jumpClock(lock *Lock, by time.Duration) {
-	lock.lease.mu.Lock()
-	defer lock.lease.mu.Unlock()
-	lock.lease.until -= by
+	lock.mu.Lock()
+	defer lock.mu.Unlock()
+	lock.until -= by
 }
 
 func wantLoss(t *testing.T, err error, cause string) {

@@ -9,7 +9,7 @@ import (
 )
 
 // ending is how a lock has ended.
-type ending int
+type ending uint8
 
 const (
 	notEnded  ending = iota
@@ -18,26 +18,24 @@ const (
 	givenUp          // its holder gave it up while it was valid
 )
 
-// leaseTracker knows until when a lock is guaranteed to be held.
-type leaseTracker struct {
-	now      func() time.Duration
-	duration time.Duration
-	lost     chan struct{} // closed exactly when ending leaves notEnded
-
+// leaseState knows until when a lock is guaranteed to be held, and who wants to hear of its end.
+// Lock order: a goroutine that holds mu may take the mu of a connection or of the renewer.
+type leaseState struct {
 	mu      sync.Mutex
 	until   time.Duration // by the client's clock; never decreases
-	timer   *time.Timer   // calls check
 	ending  ending        // never goes back to notEnded
 	failure error         // of the latest renewal; nil if that succeeded
-}
 
-// trackLease tracks a lease that began at since or later.
-func trackLease(now func() time.Duration, duration, since time.Duration) *leaseTracker {
-	t := &leaseTracker{now: now, duration: duration, lost: make(chan struct{}), until: since + guaranteedPart(duration)}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.timer = time.AfterFunc(min(t.until-now(), suspendCheck), t.check)
-	return t
+	// watched is set once somebody has asked whether the lock is valid. Only then does it get an
+	// alarm: a lock that is just acquired and released needs none.
+	watched bool
+	alarm   alarm
+	holders []*holder     // while there are any, the lease is renewed
+	lost    chan struct{} // made on demand; closed exactly when ending leaves notEnded
+	renewed chan struct{} // made on demand
+	unread  bool          // there was a renewal before renewed was made
+
+	renewal backgroundRenewal
 }
 
 // guaranteedPart is the part of a lease that clock drift cannot take away.
@@ -45,119 +43,151 @@ func guaranteedPart(lease time.Duration) time.Duration {
 	return lease - (lease*2*DriftPPM+1e6+DriftPPM-1)/(1e6+DriftPPM)
 }
 
-// left is 0 once the lease has ended.
-func (t *leaseTracker) left() time.Duration {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.leftLocked()
+// left is 0 once the lock has ended.
+func (l *Lock) left() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.leftAt(l.pool.client.now())
 }
 
-// leftLocked ends a lease whose deadline has passed, so that a late answer cannot revive
-// a lock that somebody has seen ended.
-func (t *leaseTracker) leftLocked() time.Duration {
-	if t.ending != notEnded {
+// leftAt ends a lock whose deadline has passed, so that a late answer cannot revive a lock that
+// somebody has seen ended. The caller holds mu.
+func (l *Lock) leftAt(now time.Duration) time.Duration {
+	if l.ending != notEnded {
 		return 0
 	}
-	if left := t.until - t.now(); left > 0 {
+	if left := l.until - now; left > 0 {
 		return left
 	}
-	t.endLocked(expired)
+	switch tried := l.failure != nil || l.renewal.underWay(); {
+	case tried && l.pool.refused.Load():
+		// A server takes a second to refuse a secret, and the renewal may not have waited that long.
+		l.failure = ErrAuth
+	case tried && l.failure == nil:
+		l.failure = l.pool.unanswered()
+	}
+	l.endLocked(expired)
 	return 0
 }
 
-// extend records a renewal at since or later. It reports false if the lease has
-// ended anyway: the machine may have been suspended meanwhile.
-func (t *leaseTracker) extend(since time.Duration) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.until, t.failure = max(t.until, since+guaranteedPart(t.duration)), nil
-	return t.leftLocked() > 0
+// watch returns what is left of the lease, and makes sure that the lock has its alarm. The
+// caller holds mu.
+func (l *Lock) watch() time.Duration {
+	if l.watched || l.forGateway {
+		return l.leftAt(l.pool.client.now())
+	}
+	l.watched = true
+	return l.advance()
 }
 
-// untilRenewal is the time until a third of the lease has passed.
-func (t *leaseTracker) untilRenewal() time.Duration {
-	return t.left() - guaranteedPart(t.duration) + t.duration/3
+func (l *Lock) ring() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.advance()
 }
 
-// renewalRetry is the longest pause between attempts to renew a lease.
-func renewalRetry(lease time.Duration) time.Duration {
-	return min(max(lease/100, backoffMin/2), backoffMax)
+// advance does whatever is due, sets the alarm for what is due next, and returns what is left of
+// the lease. The caller holds mu.
+func (l *Lock) advance() (left time.Duration) {
+	c := l.pool.client
+	now := c.now()
+	if left = l.leftAt(now); left == 0 || !l.watched {
+		return left
+	}
+	c.alarms.set(&l.alarm, min(l.until, l.advanceRenewal(now)), now)
+	// Close and a broken connection ring the alarms that are set. Looking only now, we miss neither.
+	if c.closing.Load() {
+		l.interruptHolders(ErrClosed)
+	} else if l.renewal.breaks != l.pool.breaks.Load() {
+		l.advanceRenewal(now)
+	}
+	return left
 }
 
-// check ends a lease that has run out. It wakes up at least every suspendCheck, because Go's
-// timers stand still while the machine is suspended, and the lease does not.
-func (t *leaseTracker) check() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if left := t.leftLocked(); left > 0 {
-		t.timer.Reset(min(left, suspendCheck))
+func (l *Lock) interruptHolders(cause error) {
+	for _, h := range l.holders {
+		h.cancel(cause)
 	}
 }
 
-// end reports whether the lease was valid until now. If not, its first ending stands.
-func (t *leaseTracker) end(how ending) (wasValid bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	wasValid = t.leftLocked() > 0
+// extend records a renewal at since or later. It reports false if the lease has ended anyway:
+// the machine may have been suspended meanwhile. The caller holds mu.
+func (l *Lock) extend(since time.Duration) bool {
+	l.until, l.failure = max(l.until, since+guaranteedPart(l.lease)), nil
+	if l.advance() == 0 {
+		return false
+	}
+	l.unread = true
+	signal(l.renewed)
+	return true
+}
+
+// end reports whether the lock was valid until now. If not, its first ending stands.
+func (l *Lock) end(how ending) (wasValid bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	wasValid = l.leftAt(l.pool.client.now()) > 0
 	if wasValid {
-		t.endLocked(how)
+		l.endLocked(how)
 	}
 	return wasValid
 }
 
-func (t *leaseTracker) endLocked(how ending) {
-	t.ending = how
-	t.timer.Stop()
-	close(t.lost)
+func (l *Lock) endLocked(how ending) {
+	l.ending = how
+	if l.watched {
+		l.pool.client.alarms.cancel(&l.alarm)
+	}
+	if l.lost != nil {
+		close(l.lost)
+	}
+	l.interruptHolders(ErrLost)
+	l.dropRenewal()
 }
 
-// releaseRefused records that the lock was already gone when its holder released it.
-func (t *leaseTracker) releaseRefused() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.ending = forgotten
-}
-
-// renewalFailed keeps err for whyEnded. A context's error is not wrapped, because that
-// context is not the one of the caller who will get the error.
-func (t *leaseTracker) renewalFailed(err error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	switch {
-	case !errors.Is(err, context.Canceled) && !errors.Is(err, context.DeadlineExceeded):
-		t.failure = err
-	case errors.Is(err, ErrUnavailable):
-		t.failure = errors.New(err.Error())
-	case t.failure == nil: // an earlier error says more
-		t.failure = ErrUnavailable
+// releaseRefused records that the lock was already gone when its holder released it. An answer
+// after the deadline does not show that: the lease may have run out while the release was under way.
+func (l *Lock) releaseRefused() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.pool.client.now() < l.until {
+		l.ending = forgotten
 	}
 }
 
-// isLost reports whether the lease has ended against its holder's will.
-func (t *leaseTracker) isLost() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.leftLocked() == 0 && t.ending != givenUp
-}
-
-// isForgotten reports whether a server has said that the lock is gone.
-func (t *leaseTracker) isForgotten() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.ending == forgotten
-}
-
-// whyEnded returns ErrLost with the cause. The lease must have ended.
-func (t *leaseTracker) whyEnded() error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+// renewalFailed keeps err for whyEnded. A context's error is not wrapped, because that context
+// is not the one of the caller who will get the error. The caller holds mu.
+func (l *Lock) renewalFailed(err error) {
 	switch {
-	case t.ending == givenUp:
+	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
+		if l.failure == nil { // an earlier error says more
+			l.failure = l.pool.unanswered()
+		}
+	case final(err), errors.Is(err, ErrUnavailable), errors.Is(err, ErrClosed):
+		l.failure = err
+	default:
+		l.failure = fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+}
+
+// isLost reports whether the lock has ended against its holder's will.
+func (l *Lock) isLost() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.leftAt(l.pool.client.now()) == 0 && l.ending != givenUp
+}
+
+// whyEnded returns ErrLost with the cause. The lock must have ended.
+func (l *Lock) whyEnded() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case l.ending == givenUp:
 		return fmt.Errorf("%w: it has been released", ErrLost)
-	case t.ending == forgotten:
+	case l.ending == forgotten:
 		return fmt.Errorf("%w: the server no longer knows it (%w)", ErrLost, ErrNotHeld)
-	case t.failure != nil:
-		return fmt.Errorf("%w: the lease ran out while renewal failed: %w", ErrLost, t.failure)
+	case l.failure != nil:
+		return fmt.Errorf("%w: the lease ran out while renewal failed: %w", ErrLost, l.failure)
 	}
 	return fmt.Errorf("%w: the lease ran out before it was renewed", ErrLost)
 }

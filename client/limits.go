@@ -30,6 +30,9 @@ const (
 	// answerTimeMin replaces it when time is short: for the renewal of a very short
 	// lease, and for a leader whose successor has been announced.
 	answerTimeMin = 200 * time.Millisecond
+	// answerTimeAfterStall is how far an old connection may lag behind a new one. A server that
+	// has stalled serves both at about the same time when it comes back.
+	answerTimeAfterStall = 500 * time.Millisecond
 	// denialWaitMin is the shortest wait whose early end is taken for a missing right.
 	denialWaitMin = 500 * time.Millisecond
 
@@ -45,6 +48,15 @@ const (
 
 	// dialTimeout is for the connection and the handshake together.
 	dialTimeout = 2 * time.Second
+	// dialHeadStart is how long requests wait for one dial before the next server is tried too.
+	dialHeadStart = 250 * time.Millisecond
+	// lookupTimeout is for a name lookup, which loses 5 s for each dead name server. A dial waits
+	// only lookupPatience for it if an earlier lookup has worked.
+	lookupTimeout  = 30 * time.Second
+	lookupPatience = 50 * time.Millisecond
+	// handshakeStallMin is the age of a connection from which a refusal is put down to a stall.
+	// Servers refuse a wrong secret after 1 s, and give up on a handshake after 10 s.
+	handshakeStallMin = 5 * time.Second
 	// backoffMin and backoffMax are between two attempts at one address. The
 	// time between them doubles with each failure.
 	backoffMin = 20 * time.Millisecond
@@ -54,10 +66,12 @@ const (
 	// clients the cost. watchAuthPause replaces it after the secret was rejected.
 	watchDelay     = 100 * time.Millisecond
 	watchAuthPause = time.Minute
-	// upgradeCheckEvery is how often a server without extended requests is redialled.
+	// upgradeCheckEvery is how often a server that lacks features is redialled.
 	upgradeCheckEvery = time.Minute
-	// probesPerLease is the rate of freshnessTicker. A wait costs one such part of the lease.
+	// probesPerLease is the rate of freshnessInterval. A wait costs one such part of the lease.
 	probesPerLease = 10
+	// beatsPerLease is how often per lease the renewals that are nearly due go out together.
+	beatsPerLease = 30
 
 	// keepAliveEvery is how long a connection stays silent before a keep-alive
 	// is sent. It is longer than the 10 s of the servers, so that theirs come
@@ -74,10 +88,19 @@ const (
 	// readBufferBytes holds many frames, and more than the longest one.
 	readBufferBytes = 16 << 10
 
-	// suspendCheck is how often a held lock checks the clock that counts
+	// suspendCheck is how often a Client with held locks checks the clock that counts
 	// suspension. Go's timers don't count it: after the machine wakes up, Lost
 	// fires late by up to this.
 	suspendCheck = time.Second
+	// clockTolerance is the longest suspend that the clock may overlook. It is a fifth of the
+	// allowance for drift in MinLease.
+	clockTolerance = 20 * time.Microsecond
+
+	// logRepeatEvery is how often an error that goes on is logged. logLinesMax lines wait for a
+	// slow handler, and Close waits for at most logFlushTime for them.
+	logRepeatEvery = 10 * time.Second
+	logLinesMax    = 100
+	logFlushTime   = 200 * time.Millisecond
 )
 
 // forever is the wait of an acquire that only its context ends.

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"ticketing/proto"
@@ -17,24 +18,34 @@ import (
 //
 //	time the acquire (or renewal) was sent + lease · (1-ρ)/(1+ρ)
 //
-// on the client's clock. The Lost channel is closed at that moment.
+// on the client's clock. From that moment Err returns an error, and the Lost channel is closed.
+// This does not hold if the server runs with --release-on-disconnect: it then gives the lock
+// away as soon as a connection breaks, and the client can only find out afterwards.
 type Lock struct {
-	pool    *pool
-	keys    []string
-	token   uint64
-	place   int
-	lease   *leaseTracker
-	renewed chan struct{}
+	pool       *pool
+	keys       []string
+	token      uint64
+	place      int
+	lease      time.Duration
+	grantedBy  *features
+	forGateway bool // the gateway drops the Lock at once, and an alarm would keep it for the whole lease
+
+	atLeast   time.Duration // see WithAtLeast
+	arrivedAt time.Duration // when the grant arrived, by the client's clock
+
+	releasedByHolder atomic.Bool // Release or ReleaseAfter was called
+	releasedLater    atomic.Bool // ReleaseAfter was
+
+	leaseState
 }
 
 func newLock(p *pool, r *request, got answer) *Lock {
-	l := &Lock{p, r.keys, got.token, int(got.place), trackLease(p.client.now, r.lease, got.since), make(chan struct{}, 1)}
+	l := &Lock{pool: p, keys: r.keys, token: got.token, place: int(got.place), lease: r.lease, grantedBy: got.by, forGateway: r.caller != nil}
 	if r.limit == 0 || len(r.keys) > 1 {
 		l.place = -1
 	}
-	if r.caller != nil { // the gateway drops l at once, and the timer would keep it for the whole lease
-		l.lease.timer.Stop()
-	}
+	l.until, l.renewal.breaks = got.since+guaranteedPart(r.lease), got.breaks
+	l.alarm = alarm{owner: l, wakeful: true}
 	return l
 }
 
@@ -50,51 +61,78 @@ func (l *Lock) Token() uint64 { return l.token }
 // shared lock and for several keys.
 func (l *Lock) Place() int { return l.place }
 
+// Err returns nil while the lock is guaranteed to be held, and afterwards ErrLost with the cause.
+// It asks the clock, so it is right even if the process has just been paused or suspended.
+func (l *Lock) Err() error {
+	if l.Remaining() > 0 {
+		return nil
+	}
+	return l.whyEnded()
+}
+
 // Lost returns a channel that is closed as soon as the lock is no longer
 // guaranteed to be held: just before its lease can expire on the server, when a
 // renewal finds it gone, or on Release. After the machine resumes from suspend,
-// this can be up to a second late.
-func (l *Lock) Lost() <-chan struct{} { return l.lease.lost }
+// this can be up to a second late; Err is never late.
+func (l *Lock) Lost() <-chan struct{} {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if left := l.watch(); l.lost == nil {
+		if l.lost = make(chan struct{}); left == 0 {
+			close(l.lost)
+		}
+	}
+	return l.lost
+}
 
 // Remaining returns how long the lock is guaranteed to last without a renewal,
 // unless somebody releases it. It returns 0 once the lock has ended.
-func (l *Lock) Remaining() time.Duration { return l.lease.left() }
+func (l *Lock) Remaining() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.watch()
+}
 
 // Renewed returns a channel that receives a value after each renewal, for a caller
 // that passes Remaining on to a watchdog. Unread values are merged into one.
-func (l *Lock) Renewed() <-chan struct{} { return l.renewed }
+func (l *Lock) Renewed() <-chan struct{} {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.renewed == nil {
+		if l.renewed = make(chan struct{}, 1); l.unread {
+			signal(l.renewed)
+		}
+	}
+	return l.renewed
+}
 
 // Keep renews the lease once, so that it expires no earlier than one lease
 // duration from now. It returns ErrLost if the lock has ended. Other errors are
 // those of Release; after them the lock stays valid until Lost is closed.
 func (l *Lock) Keep(ctx context.Context) error {
-	left := l.Remaining()
+	left := l.left()
 	if left == 0 {
 		return ErrLost
 	}
-	inTime, cancel := context.WithTimeout(ctx, left)
-	defer cancel()
-	got, err := l.pool.ask(inTime, request{op: proto.OpKeep, keys: l.keys, id: l.token, lease: l.lease.duration})
-	if err != nil {
-		l.lease.renewalFailed(err)
-	}
+	r := l.renewalRequest()
+	r.lock, r.deadline = l, l.pool.client.now()+min(left, retryTime)
+	got, err := l.pool.ask(ctx, r)
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	switch {
-	case err != nil && (ctx.Err() != nil || inTime.Err() == nil):
-		return err
 	case err != nil:
-		l.lease.end(expired)
-		return ErrLost
-	case got.op == proto.ReplyNotHeld:
-		l.lease.end(forgotten)
-		return ErrLost
-	case !l.lease.extend(got.since):
-		return ErrLost
+		l.renewalFailed(err)
+		if ctx.Err() != nil || l.advance() > 0 {
+			return err
+		}
+	case got.op != proto.ReplyNotHeld:
+		if l.renewal.breaks = max(l.renewal.breaks, got.breaks); l.extend(got.since) {
+			return nil
+		}
+	case l.advance() > 0:
+		l.endLocked(forgotten)
 	}
-	select {
-	case l.renewed <- struct{}{}:
-	default:
-	}
-	return nil
+	return ErrLost
 }
 
 // Release releases the lock, which passes to the first waiter. Lost is closed
@@ -102,15 +140,44 @@ func (l *Lock) Keep(ctx context.Context) error {
 // Client.Release; ErrNotHeld means that the lock had already ended.
 //
 // If an answer is lost and the retry finds the lock gone, Release succeeds,
-// provided that it was called before the lease ran out.
+// provided that it was called before the lease ran out. After ReleaseAfter it does nothing.
 func (l *Lock) Release(ctx context.Context) error {
-	inTime := l.lease.end(givenUp)
-	err := l.pool.release(ctx, l.keys, l.token)
-	if inTime && errors.Is(err, ErrNotHeld) {
+	if l.releasedLater.Load() {
+		return nil
+	}
+	l.releasedByHolder.Store(true)
+	return l.sendRelease(ctx, request{op: proto.OpRelease, keys: l.keys, id: l.token}, l.end(givenUp))
+}
+
+// ReleaseAfter is like Release, but the key stays taken for delay, from 0 to MaxLease, whether
+// that ends before or after the lease. The server sees to that, so the program may exit. For
+// this Client the lock ends at once, and a deferred Release does not undo the delay.
+//
+// If the server is too old for this, the error is ErrUnsupported and the lock is unchanged.
+func (l *Lock) ReleaseAfter(ctx context.Context, delay time.Duration) error {
+	r, err := releaseLater(l.keys, l.token, delay)
+	if err == nil && !l.grantedBy.detailed { // the server may have been upgraded since
+		if err = l.pool.client.beginCall(); err == nil {
+			err = l.pool.require(ctx, r)
+			l.pool.client.calls.Done()
+		}
+	}
+	if err != nil {
+		return err
+	}
+	l.releasedLater.Store(true)
+	l.releasedByHolder.Store(true)
+	return l.sendRelease(ctx, r, l.end(givenUp))
+}
+
+// sendRelease sends r for a lock that has just ended. wasValid says whether it was valid until then.
+func (l *Lock) sendRelease(ctx context.Context, r request, wasValid bool) error {
+	err := l.pool.release(ctx, r)
+	if wasValid && errors.Is(err, ErrNotHeld) {
 		if errors.Is(err, ErrUnknownOutcome) {
 			return nil
 		}
-		l.lease.releaseRefused()
+		l.releaseRefused()
 	}
 	return err
 }

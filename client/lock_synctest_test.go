@@ -43,7 +43,7 @@ func TestARenewalCountsFromItsSending(t *testing.T) {
 			}
 			pass(2 * time.Second)
 			s.send(kept(r))
-			s.wantEnd()
+			s.idle()
 		})
 		lock := env.mustAcquire()
 		pass(10 * time.Second)
@@ -113,7 +113,7 @@ func TestALateGrantIsRenewedFirst(t *testing.T) {
 				t.Errorf("got %+v", keep)
 			}
 			s.send(kept(keep))
-			s.wantEnd()
+			s.idle()
 		})
 		lock := env.mustAcquire()
 		<-lock.Lost()
@@ -127,7 +127,7 @@ func TestAPromptGrantIsNotRenewed(t *testing.T) {
 			r := s.want(proto.OpAcquire)
 			pass(3 * time.Second) // a tenth of the lease
 			s.send(granted(r, 1))
-			s.wantEnd()
+			s.idle()
 		})
 		lock := env.mustAcquire()
 		<-lock.Lost()
@@ -243,7 +243,10 @@ func TestARenewalFromBeforeASuspensionHasExpired(t *testing.T) {
 // records when each token's lease expires.
 func leaseServer(env *testEnv, rate float64, delay func() time.Duration, over *sync.Map) func(*session) {
 	extend := func(token uint64, lease uint16) {
-		over.Store(token, env.elapsed()+time.Duration(float64(time.Duration(lease)*time.Second)/rate))
+		until := env.elapsed() + time.Duration(float64(time.Duration(lease)*time.Second)/rate)
+		if old, ok := over.Load(token); !ok || until > old.(time.Duration) { // a renewal never shortens
+			over.Store(token, until)
+		}
 	}
 	var granting atomic.Uint64
 	return func(s *session) {
@@ -326,6 +329,8 @@ func TestHoldRenewsTheLeaseWhileWorkRuns(t *testing.T) {
 				if r.Op == proto.OpKeep {
 					keeps = append(keeps, env.elapsed())
 					s.send(kept(r))
+				} else {
+					s.send(proto.AppendKeepAlive(nil))
 				}
 			}
 		})
@@ -432,11 +437,11 @@ func TestHoldEndsWithItsContext(t *testing.T) {
 	})
 }
 
-// HTTP callers release by token, so nothing would stop the timer before the lease ends.
-func TestALockOfTheGatewayLeavesNoTimer(t *testing.T) {
+// HTTP callers release by token, so nothing would cancel the alarm before the lease ends.
+func TestALockOfTheGatewayLeavesNoAlarm(t *testing.T) {
 	p := &pool{client: &Client{config: config{now: func() time.Duration { return 0 }}}}
 	l := newLock(p, &request{lease: 30 * time.Second, caller: new(proto.Caller)}, answer{})
-	if running := l.lease.timer.Stop(); running || l.Remaining() != lease30 {
-		t.Errorf("timer running: %v; %v remaining", running, l.Remaining())
+	if left := l.Remaining(); left != lease30 || len(p.client.alarms.pending) > 0 {
+		t.Errorf("%d alarms; %v remaining", len(p.client.alarms.pending), left)
 	}
 }

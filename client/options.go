@@ -14,7 +14,12 @@ type AcquireOption func(*acquireOptions)
 
 type acquireOptions struct {
 	request
-	err error
+	once     bool          // try once; request.timeout is 0 until WithWait sets it
+	atLeast  time.Duration // see WithAtLeast
+	releases bool          // the call releases the lock by itself, as Do does
+	// outwaitsBusy makes ErrBusy a reason to try again, for as long as the wait lasts.
+	outwaitsBusy bool
+	err          error
 }
 
 func (a *acquireOptions) reject(format string, args ...any) {
@@ -25,15 +30,53 @@ func (a *acquireOptions) reject(format string, args ...any) {
 // rounded up to a millisecond. By default Acquire waits until its context is done.
 func WithWait(d time.Duration) AcquireOption {
 	return func(a *acquireOptions) {
-		switch {
-		case a.timeout == 0:
-			a.reject("TryAcquire does not wait")
-		case d <= 0:
-			a.reject("wait %v is not positive; use TryAcquire to try once", d)
-		default:
-			a.timeout = roundUp(min(d, forever), time.Millisecond)
+		if d <= 0 {
+			a.reject("wait %v is not positive; use TryOnce to try once", d)
+			return
+		}
+		a.timeout = roundUp(min(d, forever), time.Millisecond)
+	}
+}
+
+// TryOnce makes a call fail with ErrTimeout at once if the key is held, like TryAcquire.
+// It cannot be combined with WithWait.
+func TryOnce() AcquireOption {
+	return func(a *acquireOptions) { a.once = true }
+}
+
+// WithAtLeast makes Do, DoSet and Elect keep the key until d after the grant arrived, even if the
+// work returns or fails sooner. They do not wait for that: see Lock.ReleaseAfter. Use it for a
+// short scheduled job, which must not run again on a host whose clock is a little behind.
+//
+// If the program dies during the work, or the release reaches no server, the key is free after
+// one lease. So choose a lease that is no shorter than d. The second case is logged as a warning.
+// With a server before release 1.2.0, the call fails with ErrUnsupported before it acquires.
+func WithAtLeast(d time.Duration) AcquireOption {
+	return func(a *acquireOptions) {
+		switch a.atLeast = d; {
+		case !a.releases:
+			a.reject("WithAtLeast is for Do, DoSet and Elect; after Acquire, call Lock.ReleaseAfter")
+		case d < 0 || d > MaxLease:
+			a.reject("at least %v is not from 0 to %v", d, MaxLease)
 		}
 	}
+}
+
+// apply completes a, which so far says only what kind of call it is for.
+func (a *acquireOptions) apply(keys []string, options []AcquireOption) error {
+	a.op, a.lease, a.limit = proto.OpAcquire, DefaultLease, 1
+	a.keys, a.err = sortedKeys(keys...)
+	for _, option := range options {
+		option(a)
+	}
+	switch {
+	case a.once && a.timeout != 0:
+		a.reject("TryAcquire and TryOnce do not wait")
+	case !a.once && a.timeout == 0:
+		a.timeout = forever
+	}
+	a.releasesLater = a.atLeast > 0
+	return a.err
 }
 
 // WithLease sets the time after which the lock expires unless it is renewed, from
@@ -77,7 +120,8 @@ func sortedKeys(keys ...string) ([]string, error) {
 	if len(keys) < 1 || len(keys) > SetKeysMax {
 		return nil, invalid("got %d keys, a key set must have 1 to %d", len(keys), SetKeysMax)
 	}
-	sorted := slices.Sorted(slices.Values(keys))
+	sorted := slices.Clone(keys)
+	slices.Sort(sorted)
 	for i, key := range sorted {
 		if !proto.ValidKey([]byte(key)) {
 			return nil, invalid("key %q must be 1 to %d bytes of UTF-8 without spaces or line breaks", key, proto.KeyMaxBytes)

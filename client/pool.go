@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,11 +22,23 @@ type pool struct {
 	negotiate negotiator
 	features  *features // of the best codec that negotiate can return
 	watching  sync.Once // starts watch
+	resolving sync.Once // looks up all names
+	renewer   renewer
+
+	// current is the connection of the presumed leader, or nil. It is written under mu, and spares
+	// a request that mutex.
+	current atomic.Pointer[conn]
+	// breaks counts the connections that have ended after their server had decided a request.
+	breaks atomic.Uint64
+	// refused is set when a server refuses the secret, until one answers a request.
+	refused atomic.Bool
 
 	mu            sync.Mutex
 	conns         map[*conn]struct{} // all whose reader runs, including retired ones
 	leaderAddr    string             // the presumed leader; always one of addrs
+	leaderGuessed bool               // it is merely the next in addrs; no server has named it
 	leaderChanged chan struct{}      // closed and replaced when leaderAddr changes
+	lastFailure   error              // of any server, since one last began to answer
 }
 
 // negotiator does a protocol's handshake with the server at addr.
@@ -40,6 +53,9 @@ type node struct {
 	// The pause before the next dial grows with it.
 	failures int
 
+	lookup    *lookup  // the one in progress, or nil
+	endpoints []string // from the last lookup that worked
+
 	// About the latest attempt:
 	dialledAt     time.Duration
 	endpoint      string // ip:port
@@ -49,6 +65,7 @@ type node struct {
 // attempt is a dial that any number of requests wait for.
 type attempt struct {
 	skipBackoff func()        // ends the pause before the dial
+	dialling    chan struct{} // closed when that pause is over
 	done        chan struct{} // closed when conn or err is set
 	conn        *conn
 	err         error
@@ -65,10 +82,12 @@ func newPool(c *Client, addrs []string, negotiate negotiator, best *features) (*
 		}
 		nodes[addr] = &node{addr: addr}
 	}
-	return &pool{
+	p := &pool{
 		client: c, addrs: slices.Clone(addrs), nodes: nodes, negotiate: negotiate, features: best,
 		conns: map[*conn]struct{}{}, leaderAddr: addrs[0], leaderChanged: make(chan struct{}),
-	}, nil
+	}
+	p.renewer.pool = p
+	return p, nil
 }
 
 // connection returns the connection to the presumed leader. It dials if there is none, or
@@ -84,16 +103,39 @@ func (p *pool) connection(ctx context.Context, stale *conn, maxBackoff time.Dura
 		}
 		a := p.startDial(n)
 		p.mu.Unlock()
-		select {
-		case <-ctx.Done():
+		if !p.awaitDial(ctx, n, a, changed, maxBackoff) {
 			return nil, ctx.Err()
-		case <-time.After(maxBackoff):
-			a.skipBackoff()
-		case <-changed:
-		case <-a.done:
 		}
 		if isClosed(a.done) {
 			return a.conn, a.err
+		}
+	}
+}
+
+// awaitDial waits until a is done or the presumed leader has changed. It reports false if ctx is
+// done first. After dialHeadStart it moves on to the next server while the dial continues, since
+// a silent server would otherwise use up a short lease.
+func (p *pool) awaitDial(ctx context.Context, n *node, a *attempt, changed <-chan struct{}, maxBackoff time.Duration) bool {
+	dialling, pauseOver := a.dialling, time.After(maxBackoff)
+	var headStartOver <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-changed:
+			return true
+		case <-a.done:
+			return true
+		case <-pauseOver:
+			a.skipBackoff()
+		case <-dialling:
+			dialling, headStartOver = nil, time.After(dialHeadStart)
+		case <-headStartOver:
+			p.mu.Lock()
+			if n.attempt == a && n.conn == nil {
+				p.tryNextServer(n.addr)
+			}
+			p.mu.Unlock()
 		}
 	}
 }
@@ -109,15 +151,17 @@ func (p *pool) startDial(n *node) *attempt {
 		n.failures = 0
 	}
 	pause, skip := context.WithTimeout(p.client.online, backoff(n.failures))
-	n.attempt = &attempt{skipBackoff: skip, done: make(chan struct{})}
+	a := &attempt{skipBackoff: skip, dialling: make(chan struct{}), done: make(chan struct{})}
+	n.attempt = a
 	p.client.workers.Go(func() {
 		<-pause.Done()
+		close(a.dialling)
 		cn, err := p.dial(p.client.online, n)
 		if !p.finishDial(n, cn, err) && cn != nil {
 			_ = cn.nc.Close()
 		}
 	})
-	return n.attempt
+	return a
 }
 
 // finishDial publishes the result of an attempt, and reports whether cn is put to use.
@@ -127,10 +171,15 @@ func (p *pool) startDial(n *node) *attempt {
 func (p *pool) finishDial(n *node, cn *conn, err error) (used bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	used = err == nil && (n.conn == nil || cn.features.extended)
+	used = err == nil && (n.conn == nil || cn.features.exceeds(n.conn.features))
 	if used {
 		n.conn = cn
 		p.start(cn)
+		if p.nodes[p.leaderAddr].conn == nil && p.leaderGuessed { // requests moved on from this dial
+			p.setLeader(n.addr)
+			p.leaderGuessed = true
+		}
+		p.current.Store(p.nodes[p.leaderAddr].conn)
 	}
 	a := n.attempt
 	n.attempt, n.misconfigured, n.dialledAt = nil, misconfigured(err), p.client.now()
@@ -138,6 +187,7 @@ func (p *pool) finishDial(n *node, cn *conn, err error) (used bool) {
 	close(a.done)
 	if n.conn == nil {
 		n.failures++
+		p.recordFailure(n, err)
 		p.tryNextServer(n.addr)
 	}
 	return used
@@ -147,6 +197,8 @@ func (p *pool) finishDial(n *node, cn *conn, err error) (used bool) {
 func (p *pool) start(cn *conn) {
 	c := p.client
 	p.conns[cn] = struct{}{}
+	now := c.now()
+	c.alarms.set(&cn.alarm, now+keepAliveEvery, now)
 	c.workers.Go(cn.write)
 	c.workers.Go(func() {
 		defer context.AfterFunc(c.online, func() { cn.end(ErrClosed) })()
@@ -160,9 +212,13 @@ func (p *pool) start(cn *conn) {
 	}
 }
 
-// checkForUpgrade now and then dials a server that did not offer extended requests,
-// so that a long-lived client gets to use them.
-func (p *pool) checkForUpgrade(n *node) {
+// checkForUpgrade now and then dials a server that did not offer all features, so that a
+// long-lived client gets to use them.
+func (p *pool) checkForUpgrade(cn *conn) {
+	if cn.features == p.features {
+		return
+	}
+	n := cn.node
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.client.now()-n.dialledAt > upgradeCheckEvery {
@@ -187,6 +243,7 @@ func (p *pool) dropConn(cn *conn, cause error, answered bool) {
 		return
 	}
 	n.conn = nil
+	p.current.CompareAndSwap(cn, nil)
 	if answered {
 		n.failures = 0
 	}
@@ -197,8 +254,45 @@ func (p *pool) dropConn(cn *conn, cause error, answered bool) {
 	if moved, ok := cause.(movedError); ok && moved.known {
 		p.setLeader(moved.addr)
 	} else {
+		p.recordFailure(n, cause)
 		p.tryNextServer(n.addr)
 	}
+}
+
+// recordFailure logs why n cannot be used. The caller holds mu.
+func (p *pool) recordFailure(n *node, err error) {
+	if !p.client.closing.Load() {
+		p.lastFailure = err
+		p.client.log.trouble("cannot use the lock server; trying again", n.addr, err)
+	}
+}
+
+func (p *pool) forgetFailure() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.lastFailure = nil
+	p.refused.Store(false)
+}
+
+// failure returns the last failure of a server, or nil if there is a connection. One that would
+// have ended a request by itself was not meant for the request that asks.
+func (p *pool) failure() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if final(p.lastFailure) || p.current.Load() != nil {
+		return nil
+	}
+	return p.lastFailure
+}
+
+// unanswered returns ErrUnavailable with the last failure.
+func (p *pool) unanswered() error { return (&failures{last: p.failure()}).because(ErrUnavailable) }
+
+// checkLocks has all locks renewed at once, because a connection has ended. Its server may have
+// restarted without them, or may release the locks of a connection that closes.
+func (p *pool) checkLocks() {
+	p.breaks.Add(1)
+	p.client.alarms.ringAll()
 }
 
 // knows reports whether addr was given to the Client, which talks to no others.
@@ -208,15 +302,17 @@ func (p *pool) knows(addr string) bool { return p.nodes[addr] != nil }
 func (p *pool) tryNextServer(failed string) {
 	if p.leaderAddr == failed {
 		p.setLeader(p.addrs[(slices.Index(p.addrs, failed)+1)%len(p.addrs)])
+		p.leaderGuessed = true
 	}
 }
 
 // setLeader also wakes the requests that wait for a dial to another server. The caller
 // holds mu.
 func (p *pool) setLeader(addr string) {
-	if addr != p.leaderAddr {
+	if p.leaderGuessed = false; addr != p.leaderAddr {
 		close(p.leaderChanged)
 		p.leaderAddr, p.leaderChanged = addr, make(chan struct{})
+		p.current.Store(p.nodes[addr].conn)
 	}
 }
 

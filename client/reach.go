@@ -15,12 +15,12 @@ import (
 // reach connects to some server. It gives up early only if every address is
 // misconfigured: one that is merely down may come back.
 func (p *pool) reach(ctx context.Context) error {
-	limit := retryTime
+	var r request
 	if _, ok := ctx.Deadline(); ok {
-		limit = forever
+		r.deadline = p.client.now() + forever
 	}
-	_, err := retry(ctx, limit, func(ctx context.Context) error {
-		_, err := p.connection(ctx, nil, backoffMax)
+	_, err := p.retry(ctx, &r, func() error {
+		_, err := p.connectionFor(ctx, &r)
 		if err != nil && p.allMisconfigured() {
 			return hopelessError{fmt.Errorf("%w: %w", ErrUnavailable, err)}
 		}
@@ -52,11 +52,7 @@ func misconfigured(err error) bool {
 }
 
 // openAny connects to one of the IP addresses of n.
-func (p *pool) openAny(ctx context.Context, n *node) (*conn, error) {
-	endpoints, err := dial.Resolve(ctx, p.client.lookup, n.addr)
-	if err != nil {
-		return nil, err
-	}
+func (p *pool) openAny(ctx context.Context, n *node, endpoints []string) (*conn, error) {
 	endpoints = p.rotate(n, endpoints)
 	cn, endpoint, err := dial.First(ctx, endpoints,
 		func(ctx context.Context, endpoint string) (*conn, error) { return p.open(ctx, n, endpoint) },

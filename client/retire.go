@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"time"
 
 	"ticketing/proto"
@@ -42,7 +41,7 @@ func (c *conn) count(cl *call, n int) {
 func (c *conn) abandon(cl *call) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.cause != nil || isClosed(cl.done) {
+	if c.cause != nil || cl.number == 0 || cl.removed {
 		return
 	}
 	c.count(cl, -1)
@@ -77,7 +76,7 @@ func (c *conn) retire(cause error) {
 func (c *conn) closeWriteIfIdle() {
 	if c.retired && c.wanted == 0 && c.linger == nil && c.cause == nil {
 		c.linger = time.AfterFunc(lingerTime, func() { c.end(errRetired) })
-		c.wakeWriter()
+		signal(c.wake)
 	}
 }
 
@@ -92,38 +91,4 @@ func (c *conn) drain() bool {
 	c.retire(errRetired)
 	c.closeWriteIfIdle()
 	return true
-}
-
-// suspectServer gives up on cl, a renewal that cannot wait any longer, and sends new requests
-// to another server. This one may only be slow, so the connection ends only if cl stays
-// unanswered for grace. Until then, acquires that wait here keep their positions.
-func (c *conn) suspectServer(cl *call, grace time.Duration) {
-	c.mu.Lock()
-	c.retire(errSilent)
-	c.closeWriteIfIdle()
-	c.mu.Unlock()
-	c.abandon(cl)
-	c.pool.client.workers.Go(func() { c.awaitOrEnd(context.Background(), cl, grace) })
-}
-
-// awaitOrEnd reports whether the server decides cl within limit and before ctx is done. If
-// cl is still unanswered then, it ends the connection, so that its other calls move on.
-func (c *conn) awaitOrEnd(ctx context.Context, cl *call, limit time.Duration) bool {
-	select {
-	case <-cl.done:
-		return cl.err == nil
-	case <-time.After(limit):
-	case <-ctx.Done():
-	}
-	c.end(errSilent)
-	return false
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
 }

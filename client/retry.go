@@ -11,24 +11,23 @@ import (
 	"ticketing/proto"
 )
 
-// ask is do for a public method that sends just one request. Close cancels it and waits for it.
+// ask is do for a public method that sends just one request. Close interrupts it and waits for it.
 func (p *pool) ask(ctx context.Context, r request) (answer, error) {
-	ctx, end, err := p.client.beginCall(ctx)
-	if err != nil {
+	if err := p.client.beginCall(); err != nil {
 		return answer{}, err
 	}
-	defer end()
+	defer p.client.calls.Done()
 	return p.do(ctx, &r)
 }
 
-// do sends r until a server decides it. When a connection ends, r goes out again on
-// the next one, for the rest of its wait plus retryTime.
+// do sends r until a server decides it. When a connection ends, r goes out again on the next
+// one, until its deadline. If it has none yet, it gets retryTime.
 func (p *pool) do(ctx context.Context, r *request) (got answer, err error) {
 	if err := p.features.check(r); err != nil {
 		return got, err
 	}
 	r.caller = caller.From(ctx)
-	failed, err := retry(ctx, p.waitLeft(r)+retryTime, func(ctx context.Context) error {
+	failed, err := p.retry(ctx, r, func() error {
 		cn, err := p.connectionFor(ctx, r)
 		if err == nil {
 			got, err = p.try(ctx, cn, r)
@@ -39,49 +38,98 @@ func (p *pool) do(ctx context.Context, r *request) (got answer, err error) {
 	return got, err
 }
 
-// retry calls try until it succeeds, cannot succeed, or limit has passed. It also
-// returns what went wrong on the way.
-func retry(ctx context.Context, limit time.Duration, try func(context.Context) error) (failures, error) {
-	limited, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	var failed failures
+// require returns ErrUnsupported if the leader could not serve r. It does not send r.
+func (p *pool) require(ctx context.Context, r request) error {
+	if err := p.features.check(&r); err != nil {
+		return err
+	}
+	_, err := p.retry(ctx, &r, func() error {
+		_, err := p.connectionFor(ctx, &r)
+		return err
+	})
+	return err
+}
+
+// retry calls try until it succeeds, cannot succeed, or r must stop. It also returns what went
+// wrong on the way.
+func (p *pool) retry(ctx context.Context, r *request, try func() error) (failed failures, err error) {
+	if r.deadline == 0 {
+		r.deadline = p.client.now() + retryTime
+	}
 	for {
-		err := try(limited)
-		if err == nil {
+		if err = try(); err == nil {
 			return failed, nil
 		}
-		failed.add(err, limited.Err())
+		stop := p.mustStop(ctx, r)
+		failed.add(err, stop)
+		if failed.last == nil && !failed.waiting {
+			failed.last = p.failure() // r may have moved on before each dial failed
+		}
 		switch {
-		case context.Cause(ctx) == errClosing:
+		case stop == ErrClosed:
 			return failed, failed.qualify(ErrClosed)
 		case ctx.Err() != nil:
 			return failed, failed.because(ctx.Err())
 		case final(err):
 			return failed, failed.qualify(err)
-		case limited.Err() != nil:
+		case stop != nil:
 			return failed, failed.because(ErrUnavailable)
 		}
 	}
 }
 
+// mustStop returns why r may go on no longer: ErrClosed, the error of ctx, or errOutOfTime.
+func (p *pool) mustStop(ctx context.Context, r *request) error {
+	switch {
+	case !r.background && p.client.closing.Load():
+		return ErrClosed
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case p.client.now() >= r.deadline, r.lock != nil && r.lock.left() == 0:
+		return errOutOfTime
+	}
+	return nil
+}
+
 // connectionFor returns a connection to the presumed leader that can carry r.
 func (p *pool) connectionFor(ctx context.Context, r *request) (*conn, error) {
+	cn := p.current.Load()
+	if cn != nil && cn.carries(r) {
+		p.checkForUpgrade(cn)
+		return cn, nil
+	}
+	// Only a request that has to wait for a connection pays for a context and a timer.
+	limited, cancel := context.WithTimeout(ctx, r.deadline-p.client.now())
+	defer cancel()
+	if !r.background {
+		defer context.AfterFunc(p.client.open, cancel)()
+	}
+	cn, err := p.connect(limited, r)
+	if err != nil && limited.Err() != nil {
+		if stop := p.mustStop(ctx, r); stop != nil {
+			return nil, stop
+		}
+		return nil, errOutOfTime // Go's timer was a little ahead of the client's clock
+	}
+	return cn, err
+}
+
+// connect is connectionFor if there is no such connection yet.
+func (p *pool) connect(ctx context.Context, r *request) (*conn, error) {
 	maxBackoff := backoffMax
 	if r.op == proto.OpKeep {
 		maxBackoff = renewalRetry(r.lease)
 	}
 	cn, err := p.connection(ctx, nil, maxBackoff)
-	if err != nil || cn.features == p.features {
+	if err != nil || cn.carries(r) {
 		return cn, err
 	}
-	if r.tries == 0 && cn.features.check(r) == nil {
-		p.checkForUpgrade(cn.node)
-		return cn, nil
-	}
-	// r needs extended requests, which this connection's handshake did not offer. It is too
-	// early for ErrUnsupported: the handshake may predate an upgrade, or come from a member that
-	// lags behind. So find the leader with a probe, which only it answers, and dial it anew.
-	if _, err := p.try(ctx, cn, new(probe(r.keys))); err != nil {
+	// r needs more than this connection's handshake offered. It is too early for ErrUnsupported:
+	// the handshake may predate an upgrade, or come from a member that lags behind. So find the
+	// leader with a probe, which only it answers, and dial it anew.
+	search := probe(r.keys)
+	search.deadline, search.background = r.deadline, r.background
+	if _, err := p.try(ctx, cn, &search); err != nil {
 		return nil, err
 	}
 	if cn, err = p.connection(ctx, cn, maxBackoff); err != nil {
@@ -94,32 +142,36 @@ func (p *pool) connectionFor(ctx context.Context, r *request) (*conn, error) {
 // try sends r once and waits for the answer.
 //
 // All tries of an extended acquire have the same id, so their answers look alike. But such a
-// try fails only if its connection or ctx has ended. The next one therefore uses another
+// try fails only if its connection has ended or r must stop. The next one therefore uses another
 // connection, and a late answer to this one cannot be mistaken for the answer to that.
 func (p *pool) try(ctx context.Context, cn *conn, r *request) (answer, error) {
+	c := p.client
 	if r.op == proto.OpAcquire && ctx.Err() != nil {
 		return answer{}, ctx.Err()
 	}
 	cl := p.send(ctx, cn, r)
-	overdue := time.NewTimer(r.wait + answerTimeOf(r))
-	defer overdue.Stop()
-	for probes := freshnessTicker(cn, r); ; {
-		select {
-		case <-cl.done:
-			return cl.answer, cl.err
-		case <-probes:
-			cn.abandon(cn.send(probe(r.keys)))
-		case <-overdue.C:
-			if grace := answerTime - answerTimeOf(r); grace > 0 {
-				cn.suspectServer(cl, grace)
-				return answer{}, abortedError{cause: errSilent, unknown: true}
-			}
-			cn.end(errSilent) // fails cl, which the next turn of the loop returns
-		case <-ctx.Done():
+	lateAt := cl.sentAt + r.wait + answerTimeOf(r)
+	probeAt := cl.sentAt + freshnessInterval(cn, r)
+	for !c.await(ctx, cl, min(lateAt, probeAt, r.deadline), !r.background) {
+		if stop := p.mustStop(ctx, r); stop != nil {
 			p.cancel(cn, cl, r)
-			return answer{}, abortedError{cause: ctx.Err(), unknown: r.op != proto.OpAcquire && !r.probe}
+			return answer{}, abortedError{cause: stop, unknown: r.op != proto.OpAcquire && !r.probe}
+		}
+		switch now := c.now(); {
+		case now < lateAt:
+			cn.abandon(cn.send(probe(r.keys)))
+			probeAt = now + freshnessInterval(cn, r)
+		case r.op == proto.OpKeep:
+			cn.giveUpRenewal(cl)
+			return answer{}, abortedError{cause: errSilent, unknown: true}
+		default:
+			cn.answerIsLate(cl) // if that ends the connection, cl fails
+			lateAt = now + answerTime
 		}
 	}
+	got, err := cl.answer, cl.err
+	c.recycle(cl)
+	return got, err
 }
 
 // send queues the next try of r on cn.

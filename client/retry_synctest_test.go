@@ -409,7 +409,7 @@ func TestALateRenewalEndsNoOtherWait(t *testing.T) {
 					t.Errorf("granted with token %d, and it was next for 2", token)
 				}
 				if at := <-ended; late > answerTime {
-					wantAt(t, "the silent connection ended", at, answerTime)
+					wantAt(t, "the silent connection ended", at, answerTime+answerTimeAfterStall)
 				}
 			})
 		})

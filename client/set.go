@@ -22,12 +22,12 @@ func (s *Set) Keys() []string { return slices.Clone(s.keys) }
 // reserves each key in whose queue it has reached the front. A limit applies to
 // each key. The errors are those of Acquire.
 func (c *Client) AcquireSet(ctx context.Context, keys []string, options ...AcquireOption) (*Set, error) {
-	return asSet(c.sets.acquire(ctx, keys, forever, options))
+	return asSet(c.sets.acquire(ctx, keys, acquireOptions{}, options))
 }
 
 // TryAcquireSet is like AcquireSet, but returns ErrTimeout at once instead of waiting.
 func (c *Client) TryAcquireSet(ctx context.Context, keys []string, options ...AcquireOption) (*Set, error) {
-	return asSet(c.sets.acquire(ctx, keys, 0, options))
+	return asSet(c.sets.acquire(ctx, keys, acquireOptions{once: true}, options))
 }
 
 // ReleaseSet releases the set that was granted with token, to this or any other
@@ -37,7 +37,7 @@ func (c *Client) ReleaseSet(ctx context.Context, keys []string, token uint64) er
 	if token == 0 {
 		return invalid("token must not be 0")
 	}
-	return c.sets.release(ctx, keys, token)
+	return c.sets.releaseKeys(ctx, keys, token)
 }
 
 func asSet(lock *Lock, err error) (*Set, error) {

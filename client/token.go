@@ -16,15 +16,38 @@ import (
 // error also matches ErrUnknownOutcome if an attempt got no answer; that attempt
 // may have released the lock, or may still do so.
 func (c *Client) Release(ctx context.Context, key string, token uint64) error {
-	return c.main.release(ctx, []string{key}, token)
+	return c.main.releaseKeys(ctx, []string{key}, token)
 }
 
-func (p *pool) release(ctx context.Context, keys []string, token uint64) error {
+// ReleaseAfter is like Release, but the key stays taken for delay, from 0 to MaxLease; see
+// Lock.ReleaseAfter. For a Set, key is the first of its Keys. Repeating the call does not move
+// the end. With a server before release 1.2.0, the error is ErrUnsupported.
+func (c *Client) ReleaseAfter(ctx context.Context, key string, token uint64, delay time.Duration) error {
+	keys, badKey := sortedKeys(key)
+	r, badDelay := releaseLater(keys, token, delay)
+	if err := errors.Join(badKey, badDelay); err != nil {
+		return err
+	}
+	return c.main.release(ctx, r)
+}
+
+func releaseLater(keys []string, token uint64, delay time.Duration) (request, error) {
+	if delay < 0 || delay > MaxLease {
+		return request{}, invalid("delay %v is not from 0 to %v", delay, MaxLease)
+	}
+	return request{op: proto.OpReleaseLater, keys: keys, id: token, delay: roundUp(delay, time.Millisecond)}, nil
+}
+
+func (p *pool) releaseKeys(ctx context.Context, keys []string, token uint64) error {
 	keys, err := sortedKeys(keys...)
 	if err != nil {
 		return err
 	}
-	got, err := p.ask(ctx, request{op: proto.OpRelease, keys: keys, id: token})
+	return p.release(ctx, request{op: proto.OpRelease, keys: keys, id: token})
+}
+
+func (p *pool) release(ctx context.Context, r request) error {
+	got, err := p.ask(ctx, r)
 	if err == nil && got.op == proto.ReplyNotHeld {
 		return withUnknownOutcome(ErrNotHeld, got.unknown)
 	}

@@ -3,14 +3,16 @@ package client
 import (
 	"math"
 	"net"
-	"strings"
 	"time"
 
 	"ticketing/proto"
 )
 
-// wire2Codec speaks wire 2, with or without the extended requests.
-type wire2Codec struct{ extended bool }
+// wire2Codec speaks wire 2, with the features that the handshake has offered.
+type wire2Codec struct {
+	offered *features
+	keys    []byte // a buffer for append
+}
 
 var (
 	basicFeatures = features{
@@ -21,26 +23,37 @@ var (
 	extendedFeatures = features{
 		keepAlives: true, renewal: true, sets: true, extended: true,
 		unit: time.Millisecond, maxWait: (proto.WaitForever - 1) * time.Millisecond, maxLease: MaxLease,
+		remedy: "requires release 1.2.0 on the server: install the current ticketd, then run `ticket upgrade`",
+	}
+	detailedFeatures = features{
+		keepAlives: true, renewal: true, sets: true, extended: true, detailed: true,
+		unit: extendedFeatures.unit, maxWait: extendedFeatures.maxWait, maxLease: extendedFeatures.maxLease,
 	}
 )
 
 func negotiateWire2(nc net.Conn, _ string, secret []byte) (codec, error) {
-	extended, err := answerChallenge(nc, secret)
-	return wire2Codec{extended}, err
+	offered, err := answerChallenge(nc, secret)
+	return &wire2Codec{offered: offered}, err
 }
 
-func (c wire2Codec) features() *features {
-	if c.extended {
+func featuresOf(ch *proto.Challenge) *features {
+	switch {
+	case ch.Detailed():
+		return &detailedFeatures
+	case ch.Extended():
 		return &extendedFeatures
 	}
 	return &basicFeatures
 }
 
-func (c wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
+func (c *wire2Codec) features() *features { return c.offered }
+
+func (c *wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 	r := &cl.request
-	key, echo := []byte(r.keys[0]), replyKey{r.op, r.id, r.keys[0]}
-	if r.op == proto.OpKeep {
-		echo.op = proto.OpRelease
+	c.keys = append(c.keys[:0], r.keys[0]...)
+	key, echo := c.keys, replyKey{uint64(r.op), r.id}
+	if r.op == proto.OpKeep || r.op == proto.OpReleaseLater {
+		echo.op = uint64(proto.OpRelease)
 	}
 	if r.caller != nil {
 		b = proto.AppendCaller(b, r.caller)
@@ -48,41 +61,58 @@ func (c wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 	switch {
 	case r.op == proto.OpRelease:
 		return proto.AppendRelease(b, r.id, key), echo
+	case r.op == proto.OpReleaseLater:
+		return proto.AppendReleaseLater(b, r.id, uint32(r.delay.Milliseconds()), key), echo
 	case r.op == proto.OpWithdraw:
 		return proto.AppendWithdraw(b, r.id, key), echo
-	case r.op == proto.OpKeep && c.extended:
+	case r.op == proto.OpKeep && c.offered.extended:
 		return proto.AppendRenew(b, r.id, uint32(r.lease.Milliseconds()), key), echo
 	case r.op == proto.OpKeep:
 		return proto.AppendKeep(b, r.id, uint16(r.lease/time.Second), key), echo
-	case !c.extended:
+	case !c.offered.extended:
 		return proto.AppendAcquire(b, uint16(r.wait/time.Second), uint16(r.lease/time.Second), r.id, key), echo
 	}
-	return proto.AppendAcquireExtended(b, &proto.Request{
+	for _, further := range r.keys[1:] {
+		c.keys = append(append(c.keys, ' '), further...)
+	}
+	acquire := proto.Request{
 		WaitMillis: uint32(min(r.wait.Milliseconds(), proto.WaitForever)), LeaseMillis: uint32(r.lease.Milliseconds()),
-		Owner: r.id, Limit: r.limit, Try: r.tries, Keys: []byte(strings.Join(r.keys, " ")), Note: r.note,
-	}), echo
+		Owner: r.id, Limit: r.limit, Try: r.tries, Keys: c.keys, Note: r.note,
+	}
+	if explains(c.offered, r) {
+		return proto.AppendAcquireDetailed(b, &acquire), echo
+	}
+	return proto.AppendAcquireExtended(b, &acquire), echo
 }
 
-func (wire2Codec) parse(b []byte, f *serverFrame) (n int, ok bool) {
+func (c *wire2Codec) parse(b []byte, f *serverFrame) (n int, ok bool) {
 	var r proto.Reply
-	n, ok = proto.ParseReply(b, &r)
+	var why proto.Refusal
+	if c.offered.detailed {
+		n, ok = proto.ParseDetailedReply(b, &r, &why)
+	} else {
+		n, ok = proto.ParseReply(b, &r)
+	}
 	if n == 0 || !ok {
 		return n, ok
 	}
-	switch text := string(r.Text); r.Op {
+	f.key, f.answer = r.Text, answer{op: r.Op, token: r.Token, place: r.Place}
+	switch r.Op {
 	case proto.ReplyMoved:
-		f.fatal = movedError{addr: text}
+		f.fatal = movedError{addr: string(r.Text)}
 	case proto.ReplyLeader:
-		f.leader = text
+		f.leader = string(r.Text)
 	case proto.ReplyError:
-		f.fatal = errorOfReason(proto.Reason(text))
+		f.fatal = errorOfReason(proto.Reason(r.Text))
+	case proto.ReplyRefused: // its key is the one in the way, which need not be the first
+		f.isAnswer, f.to = true, replyKey{uint64(proto.OpAcquire), r.Owner}
+		f.key, f.op, f.refusal = nil, proto.ReplyTimedOut, errorOfRefusal(r.Text, &why)
 	case proto.ReplyAcquired, proto.ReplyTimedOut, proto.ReplyBusy:
-		f.isAnswer, f.to = true, replyKey{proto.OpAcquire, r.Owner, text}
+		f.isAnswer, f.to = true, replyKey{uint64(proto.OpAcquire), r.Owner}
 	case proto.ReplyWithdrawn:
-		f.isAnswer, f.to = true, replyKey{proto.OpWithdraw, r.Owner, text}
+		f.isAnswer, f.to = true, replyKey{uint64(proto.OpWithdraw), r.Owner}
 	case proto.ReplyReleased, proto.ReplyNotHeld, proto.ReplyKept:
-		f.isAnswer, f.to = true, replyKey{proto.OpRelease, r.Token, text}
+		f.isAnswer, f.to = true, replyKey{uint64(proto.OpRelease), r.Token}
 	}
-	f.answer = answer{op: r.Op, token: r.Token, place: r.Place}
 	return n, true
 }

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"crypto/x509"
 	"fmt"
+	"io/fs"
 	"os"
+	"sync"
 )
 
 // ClientSecret returns the spellings of a file's first secret, in the order in which
@@ -13,7 +15,7 @@ func ClientSecret(path string, warn func(string)) ([][]byte, error) {
 	if path == "" {
 		return [][]byte{nil}, nil
 	}
-	text, err := readOnce(path)
+	text, err := readClientFile(path)
 	if err != nil {
 		return nil, err
 	}
@@ -40,18 +42,50 @@ func Authorities(path string) (*x509.CertPool, error) {
 	if path == "" {
 		return nil, nil
 	}
-	text, err := readOnce(path)
+	text, err := readClientFile(path)
 	if err != nil {
 		return nil, err
 	}
 	return parseAuthorities(path, text)
 }
 
-// readOnce reads a file that is never reloaded, so it may be a pipe.
-func readOnce(path string) ([]byte, error) {
-	text, err := os.ReadFile(path)
+// pipes holds the contents of the files that are not regular, such as the result of <(…) in a
+// shell. A client reads its files again for each connection, but a second read of a pipe would
+// find nothing, or block.
+var pipes = struct {
+	sync.Mutex
+	byPath map[string]pipe
+}{byPath: map[string]pipe{}}
+
+type pipe struct {
+	info fs.FileInfo
+	text []byte
+}
+
+// readClientFile returns the current contents of a regular file, or the first of a pipe.
+func readClientFile(path string) ([]byte, error) {
+	var text []byte
+	info, err := os.Stat(path)
+	if err == nil && !info.Mode().IsRegular() {
+		text, err = readPipe(path, info)
+	} else {
+		text, err = os.ReadFile(path)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return text, checkEncoding(path, text)
+}
+
+func readPipe(path string, info fs.FileInfo) ([]byte, error) {
+	pipes.Lock()
+	defer pipes.Unlock()
+	if known, ok := pipes.byPath[path]; ok && os.SameFile(known.info, info) {
+		return known.text, nil
+	}
+	text, err := os.ReadFile(path)
+	if err == nil {
+		pipes.byPath[path] = pipe{info, text}
+	}
+	return text, err
 }

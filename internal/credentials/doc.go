@@ -3,8 +3,8 @@
 //
 // A server holds each value in a Reloadable and calls Get for every use. A Watcher
 // polls the files and replaces the value once they are valid as a whole: a
-// half-renewed key pair, or an empty or missing file, is only logged. Command-line
-// clients read their files once (client.go).
+// half-renewed key pair, or an empty or missing file, is only logged. Clients
+// read their files for each new connection (client.go).
 //
 // Start reading at reloadable.go, then secrets.go and certificate.go. session.go leads
 // from a secret to its rights.

@@ -1,0 +1,158 @@
+package client
+
+import (
+	"container/heap"
+	"sync"
+	"time"
+)
+
+// alarms serves all deadlines of a Client with one timer: those of calls, of connections and of
+// locks. Setting and cancelling an alarm allocates nothing, and touches the timer only if the
+// alarm is due before the timer fires anyway. So the timer may fire for nothing.
+//
+// Its mu comes last in the lock order.
+type alarms struct {
+	now func() time.Duration
+
+	mu      sync.Mutex
+	pending alarmHeap
+	wakeful int         // how many of pending are
+	timer   *time.Timer // calls fire; nil before the first alarm
+	firesAt time.Duration
+	running bool // the timer is set for firesAt
+	closed  bool // the Client is closed, so the timer stops with the last alarm
+}
+
+// alarm is a field of its owner. The mu of alarms guards at and position.
+type alarm struct {
+	owner ringer
+	// wakeful alarms ring soon after a suspend. Go's timers stand still during one, so while
+	// there is such an alarm, the timer looks at the clock every suspendCheck.
+	wakeful  bool
+	at       time.Duration // by the client's clock
+	position int           // in the heap, from 1; 0 if it is not set
+}
+
+// ringer owns an alarm. ring must not block. It can run just after the alarm was cancelled or
+// moved, so it has to look for itself at what is due.
+type ringer interface{ ring() }
+
+// set sets or moves a. now is the present time, which every caller has just read.
+func (s *alarms) set(a *alarm, at, now time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if a.at = at; a.position > 0 {
+		heap.Fix(&s.pending, a.position-1)
+	} else {
+		heap.Push(&s.pending, a)
+		s.count(a, 1)
+	}
+	s.startTimer(now)
+}
+
+// cancel unsets a, if it is set.
+func (s *alarms) cancel(a *alarm) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if a.position > 0 {
+		heap.Remove(&s.pending, a.position-1)
+		s.count(a, -1)
+		s.stopIfUnused()
+	}
+}
+
+func (s *alarms) count(a *alarm, n int) {
+	if a.wakeful {
+		s.wakeful += n
+	}
+}
+
+// startTimer makes the timer fire in time for the first alarm. The caller holds mu.
+func (s *alarms) startTimer(now time.Duration) {
+	if len(s.pending) == 0 {
+		return
+	}
+	at := s.pending[0].at
+	if s.wakeful > 0 {
+		at = min(at, now+suspendCheck)
+	}
+	switch {
+	case s.timer == nil:
+		s.timer = time.AfterFunc(at-now, s.fire)
+	case !s.running || at < s.firesAt || s.firesAt < now-suspendCheck: // the last: after a suspend
+		s.timer.Reset(at - now)
+	default:
+		return
+	}
+	s.firesAt, s.running = at, true
+}
+
+// fire rings the alarms that are due.
+func (s *alarms) fire() {
+	var due []ringer
+	s.mu.Lock()
+	now := s.now()
+	for len(s.pending) > 0 && s.pending[0].at <= now {
+		a := heap.Pop(&s.pending).(*alarm)
+		s.count(a, -1)
+		due = append(due, a.owner)
+	}
+	s.running = false
+	s.startTimer(now)
+	s.mu.Unlock()
+	for _, owner := range due {
+		owner.ring()
+	}
+}
+
+// ringAll rings every alarm ahead of its time, and leaves it set. That is how calls and locks
+// learn of an event that concerns them all, without another list of them.
+func (s *alarms) ringAll() {
+	s.mu.Lock()
+	owners := make([]ringer, len(s.pending))
+	for i, a := range s.pending {
+		owners[i] = a.owner
+	}
+	s.mu.Unlock()
+	for _, owner := range owners {
+		owner.ring()
+	}
+}
+
+// close lets go of the timer. Alarms still ring afterwards, because locks outlive their Client.
+func (s *alarms) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closed = true
+	s.stopIfUnused()
+}
+
+func (s *alarms) stopIfUnused() {
+	if s.closed && s.running && len(s.pending) == 0 {
+		s.timer.Stop()
+		s.running = false
+	}
+}
+
+// alarmHeap is a heap.Interface with the earliest alarm first.
+type alarmHeap []*alarm
+
+func (h alarmHeap) Len() int           { return len(h) }
+func (h alarmHeap) Less(i, j int) bool { return h[i].at < h[j].at }
+
+func (h alarmHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].position, h[j].position = i+1, j+1
+}
+
+func (h *alarmHeap) Push(x any) {
+	*h = append(*h, x.(*alarm))
+	x.(*alarm).position = len(*h)
+}
+
+func (h *alarmHeap) Pop() any {
+	last := len(*h) - 1
+	a := (*h)[last]
+	(*h)[last], *h, a.position = nil, (*h)[:last], 0
+	return a
+}

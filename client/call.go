@@ -1,0 +1,116 @@
+package client
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
+
+// call is one try of a request: one frame on one connection. It completes exactly once, with an
+// answer or with an error. Either one goroutine at a time waits for that, or renews is told.
+type call struct {
+	request request
+	renews  *Lock // set for a renewal in the background, which no goroutine waits for
+
+	number uint64        // on its connection, from 1; 0 if it was never queued
+	sentAt time.Duration // by the client's clock, before the bytes left
+	// The connection's mu guards these three.
+	abandoned bool  // no caller waits for it
+	removed   bool  // its answer has come, and it is about to complete
+	next      *call // the next unanswered call whose answer will look the same
+
+	done   atomic.Bool // set after answer or err
+	answer answer
+	err    error
+
+	// wake tells the waiting goroutine to look at done, the clock and the Client. A value may be
+	// left from an earlier use of the call, so it proves nothing.
+	wake  chan struct{}
+	alarm alarm
+}
+
+// answer is what a server decided. Times are by the client's clock.
+type answer struct {
+	op      byte // a reply opcode of package proto; ReplyRefused counts as ReplyTimedOut
+	token   uint64
+	place   uint16        // in a semaphore
+	refusal error         // why an acquire timed out, if the server said: ErrDenied or a *HeldError
+	by      *features     // of the connection
+	breaks  uint64        // the pool's count from before that connection could break
+	sentAt  time.Duration // of the try that was answered
+	since   time.Duration // the decision was made no earlier than this
+	unknown bool          // an earlier try may have taken effect as well
+}
+
+// newCall reuses a call if it can, so that a request allocates nothing.
+func (c *Client) newCall(r *request) *call {
+	cl, _ := c.spareCalls.Get().(*call)
+	if cl == nil {
+		cl = &call{wake: make(chan struct{}, 1)}
+		cl.alarm.owner = cl
+	}
+	cl.request = *r
+	return cl
+}
+
+// recycle takes back a completed call that nothing refers to any more.
+func (c *Client) recycle(cl *call) {
+	cl.request, cl.renews, cl.number, cl.abandoned, cl.removed, cl.next = request{}, nil, 0, false, false, nil
+	cl.answer, cl.err = answer{}, nil
+	cl.done.Store(false)
+	c.spareCalls.Put(cl)
+}
+
+// complete publishes answer or err. The caller holds no mutex, and must not use cl afterwards.
+func (cl *call) complete() {
+	if cl.renews != nil {
+		cl.renews.renewalEnded(cl)
+	}
+	cl.done.Store(true)
+	cl.ring()
+}
+
+func (cl *call) ring() { signal(cl.wake) }
+
+// await waits until cl has completed, until has come, ctx is done or, if closable, the Client
+// is closing. It reports whether cl has completed.
+func (c *Client) await(ctx context.Context, cl *call, until time.Duration, closable bool) bool {
+	now := c.now()
+	c.alarms.set(&cl.alarm, until, now)
+	defer c.alarms.cancel(&cl.alarm)
+	for cancelled := ctx.Done(); !cl.done.Load(); {
+		if now >= until || closable && c.closing.Load() {
+			return false
+		}
+		if cancelled == nil {
+			<-cl.wake // much cheaper than a select
+		} else {
+			select {
+			case <-cl.wake:
+			case <-cancelled:
+				return cl.done.Load()
+			}
+		}
+		if !cl.done.Load() {
+			now = c.now()
+		}
+	}
+	return true
+}
+
+// signal leaves a value in c, which has room for one, unless one is there already.
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

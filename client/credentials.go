@@ -1,0 +1,154 @@
+package client
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"ticketing/internal/credentials"
+)
+
+// WithSecret sets the client secret. Without it or WithSecretFile, the Client can only use
+// servers that require none.
+func WithSecret(secret []byte) Option {
+	return func(c *Client) { c.keyring.secretFile, c.keyring.spellings = "", [][]byte{slices.Clone(secret)} }
+}
+
+// WithSecretFile takes the client secret from the first line of a file that is not a #
+// comment. An empty path means no secret.
+//
+// The file is read again for each new connection, so the secret can be rotated while the
+// program runs. While it is unreadable or empty, its last good contents are used. New fails
+// if there are none. A pipe is read only once.
+func WithSecretFile(path string) Option {
+	return func(c *Client) { c.keyring.secretFile, c.keyring.spellings = absolute(path), nil }
+}
+
+// WithTLS makes the Client connect over TLS; its addresses must be those of TLS
+// listeners. If cfg has no ServerName, each server's certificate must match the
+// host in its address. A nil cfg selects the defaults of crypto/tls.
+func WithTLS(cfg *tls.Config) Option {
+	return func(c *Client) {
+		c.keyring.tls = cfg.Clone()
+		if cfg == nil {
+			c.keyring.tls = &tls.Config{}
+		} else if cfg.RootCAs != nil {
+			c.keyring.caFile = ""
+		}
+	}
+}
+
+// WithCAFile makes the Client connect over TLS, and trust the CA certificates in a PEM file
+// instead of the system's. The file is read again like that of WithSecretFile. An empty path
+// only turns TLS on. Other settings may come from WithTLS; if those include RootCAs, the later
+// of the two options wins.
+func WithCAFile(path string) Option {
+	return func(c *Client) {
+		c.keyring.caFile = absolute(path)
+		if c.keyring.tls == nil {
+			c.keyring.tls = &tls.Config{}
+		}
+	}
+}
+
+// absolute keeps a path valid if the program changes its working directory later.
+func absolute(path string) string {
+	if abs, err := filepath.Abs(path); err == nil && path != "" {
+		return abs
+	}
+	return path
+}
+
+// keyring holds what a new connection needs to authenticate the client and the server.
+type keyring struct {
+	secretFile, caFile string      // empty: there is none
+	tls                *tls.Config // nil: plain TCP
+
+	mu sync.Mutex // guards the rest; it is never held while a file is read
+	// spellings are what the secret may be. There are several if its line has quotes or spaces
+	// around it. Servers have refused the first refused of them.
+	spellings   [][]byte
+	refused     int
+	authorities *x509.CertPool // from caFile
+}
+
+// load reads the files for the first time.
+func (k *keyring) load(log *logQueue) error {
+	if err := k.readSecret(func(warning string) { log.add(slog.LevelInfo, warning) }); err != nil {
+		return fmt.Errorf("%w: secret file: %w", ErrArgument, err)
+	}
+	if err := k.readAuthorities(); err != nil {
+		return fmt.Errorf("%w: CA file: %w", ErrArgument, err)
+	}
+	return nil
+}
+
+// reload reads the files again. One that is being replaced may be missing or empty for a
+// moment, so a failure is only logged.
+func (k *keyring) reload(log *logQueue) {
+	if err := k.readSecret(func(string) {}); err != nil {
+		log.trouble("cannot read the secret file; using its last contents", k.secretFile, err)
+	}
+	if err := k.readAuthorities(); err != nil {
+		log.trouble("cannot read the CA file; using its last contents", k.caFile, err)
+	}
+}
+
+func (k *keyring) readSecret(warn func(string)) error {
+	if k.secretFile == "" {
+		return nil
+	}
+	spellings, err := credentials.ClientSecret(k.secretFile, warn)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if err == nil && !slices.EqualFunc(spellings, k.spellings, bytes.Equal) {
+		k.spellings, k.refused = spellings, 0
+	}
+	return err
+}
+
+func (k *keyring) readAuthorities() error {
+	authorities, err := credentials.Authorities(k.caFile)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if err == nil {
+		k.authorities = authorities
+	}
+	return err
+}
+
+// secret returns the spelling to try next, or nil if there is no secret.
+func (k *keyring) secret() []byte {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.spellings) == 0 {
+		return nil
+	}
+	return k.spellings[k.refused%len(k.spellings)]
+}
+
+// refuse records that a server has refused secret, and reports whether there is another to
+// try: a further spelling, or the new contents of the file.
+func (k *keyring) refuse(secret []byte) (another bool) {
+	_ = k.readSecret(func(string) {}) // the next connection logs the error
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.refused = 1 + slices.IndexFunc(k.spellings, func(s []byte) bool { return bytes.Equal(s, secret) })
+	return k.refused < len(k.spellings)
+}
+
+// tlsConfig returns a copy that the caller may change, or nil for plain TCP.
+func (k *keyring) tlsConfig() *tls.Config {
+	cfg := k.tls.Clone()
+	if k.caFile != "" {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		cfg.RootCAs = k.authorities
+	}
+	return cfg
+}

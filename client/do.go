@@ -1,0 +1,92 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"ticketing/proto"
+)
+
+// Do acquires key, calls work while it renews the lease, and releases the lock when work has
+// returned or panicked. The options and the errors until work starts are those of Acquire.
+//
+// work must stop when its context is done: the lock was lost (the cause is then ErrLost), ctx is
+// done, or the Client was closed. Renewal goes on after ctx is done, so work may take its time to
+// wind down. It should fence its writes with the lock's Token.
+//
+// If the lock was lost before work returned, the error matches ErrLost, names the cause, and is
+// joined with work's own error. A lost lock does not mean that work had no effect. Otherwise Do
+// returns work's result, even if the release reaches no server; the lock then ends with its lease.
+func (c *Client) Do(ctx context.Context, key string, work func(context.Context, *Lock) error, options ...AcquireOption) error {
+	lock, err := c.main.acquire(ctx, []string{key}, acquireOptions{releases: true}, options)
+	if err != nil {
+		return err
+	}
+	return joinLoss(lock.holdAndRelease(ctx, func(ctx context.Context) error { return work(ctx, lock) }))
+}
+
+// DoSet is Do for several keys, which it acquires like AcquireSet.
+func (c *Client) DoSet(ctx context.Context, keys []string, work func(context.Context, *Set) error, options ...AcquireOption) error {
+	set, err := asSet(c.sets.acquire(ctx, keys, acquireOptions{releases: true}, options))
+	if err != nil {
+		return err
+	}
+	return joinLoss(set.holdAndRelease(ctx, func(ctx context.Context) error { return work(ctx, set) }))
+}
+
+// holdAndRelease is hold, followed by the release. That may be the first to find the lock gone.
+func (l *Lock) holdAndRelease(ctx context.Context, work func(context.Context) error) (loss, result error) {
+	started, wasValid := false, false
+	defer func() { // also if work panics
+		var delay time.Duration
+		if started {
+			delay = l.restOfAtLeast()
+		}
+		l.releaseAfterWork(ctx, wasValid, delay)
+		if l.isLost() {
+			loss = l.whyEnded()
+		}
+	}()
+	return l.hold(ctx, func(ctx context.Context) error {
+		started = true
+		defer func() { wasValid = l.end(givenUp) }() // a deadline that passes from here on is no loss
+		return work(ctx)
+	})
+}
+
+// restOfAtLeast is the delay that keeps the key for as long as WithAtLeast has asked, even if
+// the clocks drift.
+func (l *Lock) restOfAtLeast() time.Duration {
+	if l.atLeast == 0 {
+		return 0
+	}
+	drift := l.atLeast - guaranteedPart(l.atLeast)
+	return min(max(l.arrivedAt+l.atLeast+drift-l.pool.client.now(), 0), MaxLease)
+}
+
+// releaseAfterWork releases the lock after delay, unless the work has seen to that itself.
+func (l *Lock) releaseAfterWork(ctx context.Context, wasValid bool, delay time.Duration) {
+	r := request{op: proto.OpRelease, keys: l.keys, id: l.token}
+	if delay > 0 {
+		r.op, r.delay = proto.OpReleaseLater, roundUp(delay, time.Millisecond)
+	}
+	if l.releasedByHolder.Load() {
+		return
+	}
+	if !wasValid && delay == 0 && !errors.Is(l.whyEnded(), ErrNotHeld) { // probably no server answers, and the caller should learn of the loss now
+		l.pool.releaseInBackground(r)
+		return
+	}
+	if ctx.Done() != nil {
+		ctx = context.WithoutCancel(ctx)
+	}
+	switch err := l.sendRelease(ctx, r, wasValid); {
+	case err == nil, errors.Is(err, ErrNotHeld):
+	case delay > 0:
+		l.pool.client.log.warn("could not keep the key for the time asked with WithAtLeast; it becomes free when its lease ends",
+			"key", l.Key(), "error", err)
+	default:
+		l.pool.client.log.trouble("could not release a lock; it ends with its lease", l.pool.addrs[0], err)
+	}
+}

@@ -1,0 +1,125 @@
+package client
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+// WithLogger makes the Client log the errors that it retries, such as a server that cannot be
+// reached, as warnings. An error that goes on is repeated every ten seconds. The handler runs
+// on a goroutine of its own, so one that blocks delays no renewal; it only loses lines.
+//
+// Without this option such errors are not logged. Two warnings go to slog.Default then,
+// because no call returns their errors: see WithAtLeast and Client.Elect.
+func WithLogger(logger *slog.Logger) Option {
+	return func(c *Client) { c.log.logger = logger }
+}
+
+// logQueue keeps the application's log handler away from the Client's goroutines.
+type logQueue struct {
+	logger *slog.Logger // nil: only warn has an effect
+
+	mu      sync.Mutex
+	lines   []logLine
+	drained chan struct{}          // closed when the goroutine in drain ends; nil if none runs
+	latest  map[troubleKey]trouble // one for each address and file, so it stays small
+}
+
+type logLine struct {
+	logger *slog.Logger
+	record slog.Record
+}
+
+type troubleKey struct{ message, where string }
+
+type trouble struct {
+	text     string
+	loggedAt time.Time
+}
+
+// trouble logs an error that the Client retries, unless it has just logged the same one.
+func (q *logQueue) trouble(message, where string, err error) {
+	if q.logger == nil {
+		return
+	}
+	key, text := troubleKey{message, where}, err.Error()
+	q.mu.Lock()
+	last := q.latest[key]
+	repeated := last.text == text && time.Since(last.loggedAt) < logRepeatEvery
+	if !repeated {
+		q.latest[key] = trouble{text, time.Now()}
+	}
+	q.mu.Unlock()
+	if !repeated {
+		q.add(slog.LevelWarn, message, "at", where, "error", err)
+	}
+}
+
+// add logs a line if the application has asked for a log.
+func (q *logQueue) add(level slog.Level, message string, args ...any) {
+	if q.logger != nil {
+		q.enqueue(q.logger, level, message, args)
+	}
+}
+
+// warn logs an error that the application would otherwise never learn of. It gives the line
+// a moment to be written, since the program may be about to exit.
+func (q *logQueue) warn(message string, args ...any) {
+	logger := q.logger
+	if logger == nil {
+		logger = slog.Default()
+	}
+	q.enqueue(logger, slog.LevelWarn, message, args)
+	q.flush()
+}
+
+func (q *logQueue) enqueue(logger *slog.Logger, level slog.Level, message string, args []any) {
+	record := slog.NewRecord(time.Now(), level, message, 0)
+	record.Add(args...)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.lines) < logLinesMax {
+		q.lines = append(q.lines, logLine{logger, record})
+	}
+	if q.drained == nil {
+		q.drained = make(chan struct{})
+		go q.drain()
+	}
+}
+
+func (q *logQueue) drain() {
+	ctx := context.Background()
+	for lines := q.take(); lines != nil; lines = q.take() {
+		for _, line := range lines {
+			if line.logger.Enabled(ctx, line.record.Level) {
+				_ = line.logger.Handler().Handle(ctx, line.record) // there is nowhere to report it
+			}
+		}
+	}
+}
+
+// take returns the queued lines. If there are none, drain must end.
+func (q *logQueue) take() (lines []logLine) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if lines, q.lines = q.lines, nil; lines == nil {
+		close(q.drained)
+		q.drained = nil
+	}
+	return lines
+}
+
+// flush waits for the queued lines, but not for a handler that blocks.
+func (q *logQueue) flush() {
+	q.mu.Lock()
+	drained := q.drained
+	q.mu.Unlock()
+	if drained != nil {
+		select {
+		case <-drained:
+		case <-time.After(logFlushTime):
+		}
+	}
+}

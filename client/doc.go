@@ -1,21 +1,23 @@
 // Package client acquires, renews and releases locks on a ticketd server or
 // cluster.
 //
-//	c, err := client.Dial(ctx, []string{"127.0.0.1:5225"})
+//	c, err := client.FromEnvironment() // TICKET_ADDR, or 127.0.0.1:5225
 //	...
 //	defer c.Close()
-//	lock, err := c.Acquire(ctx, "invoices", client.WithWait(30*time.Second))
-//	...
-//	defer lock.Release(ctx)
-//	err = lock.Hold(ctx, func(ctx context.Context) error {
+//	err = c.Do(ctx, "invoices", func(ctx context.Context, lock *client.Lock) error {
 //		return writeInvoices(ctx, lock.Token())
-//	})
+//	}, client.WithWait(30*time.Second))
+//
+// [Client.Do] waits for the lock, renews it while the work runs, and releases it.
+// [Client.Acquire], [Lock.Hold] and [Lock.Release] are the same steps one by one.
 //
 // A lock is a lease: it ends when it is released or expires, whether or not its
 // holder notices. Each grant has a fencing token that is higher than all earlier
-// ones. The protected resource should reject any token lower than one it has
-// already seen; nothing else protects against a holder that is paused past the end
-// of its lease. A running holder learns of the end from Lock.Lost.
+// ones. The protected resource should refuse a holder once a later one has claimed
+// it, as docs/FENCING.md shows; nothing else protects against a holder that is paused
+// past the end of its lease. A running holder learns of the end from its context,
+// [Lock.Err] or [Lock.Lost]. That is in time unless the server runs with
+// --release-on-disconnect.
 //
 // A Client sends concurrent requests over one connection per server. It follows
 // the cluster's leader among the addresses it was given, and reconnects for as
@@ -31,7 +33,8 @@
 // All methods are safe for concurrent use. [Lock] explains how long a lock is
 // valid. To test an application against real servers, use ticketing/server/servertest.
 //
-// To read the source, start at client.go, then acquire.go, retry.go (one request,
-// until it is answered), pool.go (which server to dial, and when), conn.go (the life
-// of a connection), codec.go (what differs between wire 2 and wire 3), lock.go and hold.go.
+// docs/internals/CLIENTS.md describes the design. To read the source, start at do.go, then
+// acquire.go, retry.go (one request, until it is answered), pool.go (which server to dial,
+// and when), conn.go (the life of a connection), codec.go (what differs between wire 2 and
+// wire 3), lease.go and renew.go.
 package client

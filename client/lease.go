@@ -59,15 +59,23 @@ func (l *Lock) leftAt(now time.Duration) time.Duration {
 	if left := l.until - now; left > 0 {
 		return left
 	}
-	switch tried := l.failure != nil || l.renewal.underWay(); {
-	case tried && l.pool.refused.Load():
-		// A server takes a second to refuse a secret, and the renewal may not have waited that long.
-		l.failure = ErrAuth
-	case tried && l.failure == nil:
-		l.failure = l.pool.unanswered()
-	}
+	l.failure = l.renewalErr()
 	l.endLocked(expired)
 	return 0
+}
+
+// renewalErr is RenewalErr for a caller that holds mu.
+func (l *Lock) renewalErr() error {
+	switch {
+	case l.ending != notEnded, l.failure == nil && !l.renewal.underWay():
+		return l.failure
+	case l.pool.refused.Load():
+		// A server takes a second to refuse a secret, and the renewal may not have waited that long.
+		return ErrAuth
+	case l.failure == nil:
+		return l.pool.unanswered()
+	}
+	return l.failure
 }
 
 // watch returns what is left of the lease, and makes sure that the lock has its alarm. The

@@ -106,6 +106,14 @@ func (l *Lock) Renewed() <-chan struct{} {
 	return l.renewed
 }
 
+// RenewalErr says why the lease has not been renewed, for a watchdog that stops the work before
+// the lock is lost. It is nil if the latest renewal was confirmed and no other is under way.
+func (l *Lock) RenewalErr() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.renewalErr()
+}
+
 // Keep renews the lease once, so that it expires no earlier than one lease
 // duration from now. It returns ErrLost if the lock has ended. Other errors are
 // those of Release; after them the lock stays valid until Lost is closed.

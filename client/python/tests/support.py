@@ -93,9 +93,11 @@ class ServerCase(Case):
     def waiters(self):
         return self.holders()[0]["waiters"]
 
+    def force_command(self):
+        return [BINARY.with_name("ticket"), "force-release", self.key, "--http", self.server.http]
+
     def force_release(self):
-        command = [BINARY.with_name("ticket"), "force-release", self.key, "--http", self.server.http]
-        subprocess.run(command, check=True, capture_output=True)
+        subprocess.run(self.force_command(), check=True, capture_output=True)
 
     def start(self, code):
         """Run a program with all warnings on, except Python's own about fork. Its argument is the key."""

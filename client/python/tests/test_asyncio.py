@@ -76,3 +76,17 @@ class Asyncio(ServerCase, unittest.IsolatedAsyncioTestCase):
                 finally:
                     timeout.reschedule(0)
                     await asyncio.sleep(PATIENCE)
+
+    async def test_loss_in_a_generator_is_explained(self):
+        async def rows():
+            async with self.lock(lease=SHORT_LEASE):
+                yield
+
+        with self.assertLogs("ticketlock") as logged:
+            generator = rows()
+            await anext(generator)
+            self.force_release()
+            with self.assertRaisesRegex(asyncio.CancelledError, "is lost"):
+                await asyncio.sleep(PATIENCE)
+            until(lambda: "in the asynchronous generator" in str(logged.output))
+        await generator.aclose()

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import pickle
 import ssl
 import subprocess
 import sys
@@ -59,6 +60,7 @@ class Connecting(Case):
             client = Client(server.addr, secret="s")
             use(client, "a/k")
             self.assertRaises(Denied, use, client, "b/k")
+            self.assertRaises(Denied, take, lock("b/k", wait=0, client=client))
 
     def test_tls_with_the_documented_certificate_recipe(self):
         [recipe] = [code for _, code in examples("sh", "theirs") if "ca-key.pem" in code]
@@ -70,6 +72,9 @@ class Connecting(Case):
         flags = f"--listen-tls={address}", f"--tls-cert={self.dir}/cert.pem", f"--tls-key={self.dir}/key.pem"
         with Server(*flags) as server:
             use(Client(address, tls=context))
+            copied = pickle.loads(pickle.dumps(Client(address, tls=ca)))
+            for _ in range(50):  # most of these go over a lane
+                use(copied)
             use(Client(address.replace("127.0.0.1", "localhost"), tls=ca))
             use(from_environment(ADDR=address, TLS="true", TLS_CA=self.file(ca.read_text(), "utf-8-sig")))
             self.assertRaisesRegex(Unavailable, "untrusted certificate", use, Client(address, tls=True))

@@ -31,6 +31,42 @@ class Programs(ServerCase):
     def test_types_are_installed(self):
         self.assertTrue(importlib.resources.files("ticketlock").joinpath("py.typed").is_file())
 
+    def test_importing_leaves_no_trace(self):
+        program = self.script("""
+            decorated = lock(key, client=Client())(print)
+            threads, files = os.listdir("/proc/self/task"), os.listdir("/proc/self/fd")
+            print(len(threads), len(files), {"ssl", "asyncio"} & {*sys.modules})
+        """)
+        self.assertEqual(self.finish(program), "1 4 set()\n")
+
+    def test_the_thread_ends_with_the_connections_and_comes_back(self):
+        program = self.script("""
+            import time, ticketlock._router
+            ticketlock._router.IDLE_TIME, ticketlock._router.TICK = 0, 0.001
+            for step in range(100):
+                with lock(key, wait=0): pass
+                time.sleep(step / 30_000)
+            while len(os.listdir("/proc/self/task")) > 1:
+                time.sleep(0.01)
+            with lock(key, wait=0): pass
+        """)
+        self.assertEqual(self.finish(program), "")
+
+    def test_a_fork_from_c(self):
+        program = self.script("""
+            import ctypes, types
+            sys.modules["uwsgi"] = types.SimpleNamespace(worker_id=int, mule_id=int)
+            with lock(key): pass
+            if not ctypes.PyDLL(None).fork():
+                os.closerange(3, 100)  # as a daemon does
+                files = [open(os.devnull) for _ in range(10)]
+                with lock(key, wait=0):
+                    print([file.read() for file in files] == [""] * 10, flush=True)
+                os._exit(0)
+            os.wait()
+        """)
+        self.assertEqual(self.finish(program), "True\n")
+
     def test_ctrl_c_leaves_the_queue(self):
         with self.lock():
             program = self.script("""
@@ -45,27 +81,32 @@ class Programs(ServerCase):
             self.assertEqual(self.finish(program), "interrupted \n")
 
     def test_ctrl_c_at_any_call_frees_the_key(self):
-        program = self.script("""
-            def interrupt(frame, event, arg):
-                global countdown
-                countdown -= event in ("call", "c_return")  # where Python runs signal handlers
-                if countdown == 0:
-                    raise KeyboardInterrupt
+        for lanes in 0, 16:
+            program = self.script(f"""
+                import ticketlock._lanes
+                ticketlock._lanes.MAX_LANES = {lanes}
 
-            sys.unraisablehook = id  # an interrupted finalizer
-            countdown = step = 0
-            while countdown == 0:
-                with lock(key, wait=30): pass
-                countdown = step = step + 1
-                try:
-                    sys.setprofile(interrupt)
-                    with lock(key, lease=600): pass
-                    sys.setprofile(None)
-                except KeyboardInterrupt:
-                    pass
-            print(step)
-        """)
-        self.assertGreater(int(self.finish(program)), 50)
+                def interrupt(frame, event, arg):
+                    global countdown
+                    countdown -= event in ("call", "c_return")  # where Python runs signal handlers
+                    if countdown == 0:
+                        raise KeyboardInterrupt
+
+                sys.unraisablehook = id  # an interrupted finalizer
+                step = finished = 0
+                while finished < 20:  # the number of calls varies
+                    with lock(key, wait=30): pass
+                    countdown = step = step + 1
+                    try:
+                        sys.setprofile(interrupt)
+                        with lock(key, lease=600): pass
+                        sys.setprofile(None)
+                    except KeyboardInterrupt:
+                        pass
+                    finished += countdown > 0
+                print(step)
+            """)
+            self.assertGreater(int(self.finish(program)), 70)
 
     def test_a_paused_holder_learns_of_its_loss(self):
         program = self.script(f"""

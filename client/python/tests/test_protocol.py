@@ -47,9 +47,9 @@ class Protocol(Case):
 
     def expect(self, op):
         self.assertEqual(self.input.read(1), op)
-        header = self.input.read({b"Q": 21, b"P": 12}.get(op, 8))
+        header = self.input.read({b"Q": 21, b"X": 21, b"P": 12, b"D": 12}.get(op, 8))
         self.input.readline()
-        return Acquire(*struct.unpack(">II8sHHB", header)) if op == b"Q" else header[:8]
+        return Acquire(*struct.unpack(">II8sHHB", header)) if op in b"QX" else header[:8]
 
     def send(self, head):
         self.peer.sendall(head + b"k\n")
@@ -165,6 +165,33 @@ class Protocol(Case):
         self.answer(b"R", b"N")
         self.accept(b"nonce")
         self.assertRaisesRegex(Unsupported, "rules 3", caller.result, PATIENCE)
+
+    def test_release_later_on_an_older_server_keeps_the_lock(self):
+        held = self.lock()
+        entering = in_thread(held.__enter__)
+        self.accept()
+        self.grant()
+        entering.result(PATIENCE)
+        releasing, first = in_thread(held.release_after, 5), (self.peer, self.input)
+        self.answer(b"R", b"N")
+        self.accept()
+        self.assertRaisesRegex(Unsupported, "rules 4", releasing.result, PATIENCE)
+        held.check()
+        self.peer, self.input = first
+        leaving = in_thread(held.__exit__, None, None, None)
+        self.answer(b"R", b"R")
+        leaving.result(PATIENCE)
+
+    def test_an_upgrade_is_found_without_closing_the_connection(self):
+        caller = self.start(at_least=500)
+        self.answer(b"R", b"N")
+        older = self.peer
+        self.accept(b"nonce.d.q")
+        self.send(b"A" + TOKEN + self.expect(b"X").number)
+        self.answer(b"D", b"R")
+        caller.result(PATIENCE)
+        older.setblocking(False)
+        self.assertRaises(BlockingIOError, older.recv, 1)
 
     def test_responses_may_arrive_byte_by_byte(self):
         frame = b"\nA" + TOKEN + TOKEN + b"k 2\n"

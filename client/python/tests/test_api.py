@@ -1,0 +1,133 @@
+"""The decorator, release later, the errors' details, and what users get wrong."""
+
+import asyncio
+import copy
+import datetime
+import importlib.metadata
+import os
+import pickle
+import warnings
+from unittest import mock
+
+from support import PATIENCE, ServerCase, take, until
+
+import ticketlock
+from ticketlock import Client, LockLost, LockTimeout, current_lock, lock, reset_default_client
+
+
+class Decorator(ServerCase):
+    def test_each_call_takes_the_lock(self):
+        @self.lock()
+        def job(first, *, second):
+            """The manual."""
+            self.assertEqual(self.holders()[0]["token"], str(current_lock().token))
+            return first + second, current_lock().token
+
+        (result, earlier), (_, later) = job(1, second=2), job(1, second=2)
+        self.assertEqual((result, job.__name__, job.__doc__), (3, "job", "The manual."))
+        self.assertLess(earlier, later)
+        self.assertEqual(self.holders(), [])
+        self.assertRaises(RuntimeError, current_lock)
+
+    def test_coroutines_have_their_own_locks(self):
+        async def main():
+            both = asyncio.Barrier(2)
+
+            @self.lock(limit=2)
+            async def job():
+                await both.wait()
+                return current_lock().place
+
+            return await asyncio.gather(job(), job())
+
+        self.assertEqual(asyncio.run(main()), [0, 1])
+
+    def test_what_the_lock_would_not_cover_is_refused(self):
+        def generator():
+            yield
+
+        async def async_generator():
+            yield
+
+        for function in generator, async_generator:
+            self.assertRaisesRegex(TypeError, "generator", self.lock(), function)
+        self.assertRaisesRegex(TypeError, "coroutine", self.lock()(lambda: asyncio.sleep(0)))
+        self.assertRaisesRegex(TypeError, "to decorate", lock, generator)
+
+    def test_the_environment_is_read_by_the_first_call_after_a_reset(self):
+        self.addCleanup(reset_default_client)
+        with mock.patch.dict(os.environ, TICKET_ADDR="nonsense"):
+            reset_default_client()
+            job = lock(self.key)(self.holders)
+            self.assertRaises(ValueError, job)
+            os.environ["TICKET_ADDR"] = self.server.addr
+            self.assertTrue(job())
+            os.environ["TICKET_ADDR"] = "nonsense"
+            self.assertTrue(job())
+            reset_default_client()
+            self.assertRaises(ValueError, job)
+
+
+class Details(ServerCase):
+    def refusal(self):
+        with self.assertRaises(LockTimeout) as caught:
+            take(self.lock(wait=0))
+        return caught.exception
+
+    def test_the_error_describes_the_holder(self):
+        with self.lock(note="two words", lease=600):
+            error = pickle.loads(pickle.dumps(self.refusal()))  # as Celery and multiprocessing do
+        holder = error.holder
+        self.assertEqual((holder.key, holder.note, holder.holders, holder.done), (self.key, "two words", 1, False))
+        self.assertRegex(holder.address, r"^127\.0\.0\.1")
+        self.assertTrue(600 - PATIENCE < holder.remaining <= 601)
+        self.assertIn("by 'two words' at 127.0.0.1", str(error))
+
+    def test_at_least_also_holds_after_a_failure(self):
+        with self.assertRaises(KeyError), self.lock(at_least=datetime.timedelta(hours=1)):
+            raise KeyError
+        until(lambda: self.refusal().holder.done)
+        self.assertGreater(self.refusal().holder.remaining, 3600 - PATIENCE)
+
+    def test_release_after_does_not_shorten_at_least(self):
+        with self.lock(at_least=3600) as held:
+            held.release_after(1)
+            self.assertRaises(LockLost, held.check)
+            self.assertRaises(LockLost, held.release_after, 1)
+        self.assertGreater(self.refusal().holder.remaining, 3600 - PATIENCE)
+
+    def test_durations(self):
+        minute = datetime.timedelta(minutes=1)
+        with self.lock(wait=minute, lease=10 * minute) as held:
+            held.sleep(datetime.timedelta(milliseconds=1))
+            self.assertTrue(600 - PATIENCE < held.remaining < 600)
+            self.assertRaisesRegex(ValueError, "delay", held.release_after, -minute)
+        for name in "wait", "lease", "at_least":
+            self.assertRaisesRegex(TypeError, f"{name} must be a number of seconds", self.lock, **{name: "5"})
+            self.assertRaisesRegex(ValueError, name, self.lock, **{name: -minute})
+
+    def test_the_truth_of_a_lock_that_was_never_entered(self):
+        with self.assertWarnsRegex(RuntimeWarning, "locked nothing") as caught:
+            self.assertIs(bool(self.lock(wait=0)), True)
+        self.assertEqual(caught.filename, __file__)
+        with warnings.catch_warnings(action="error"), self.lock() as held:
+            self.assertTrue(held)
+
+    def test_a_key_that_is_given_twice_takes_one_place(self):
+        with self.lock(self.key, limit=2), self.lock(limit=2, wait=0) as second:
+            self.assertEqual(second.place, 1)
+
+    def test_a_used_client_can_be_copied(self):
+        with self.lock("other"):
+            clients = pickle.loads(pickle.dumps(self.client)), copy.deepcopy(self.client)
+        for client in clients:
+            take(lock(self.key, client=client))
+        pickle.loads(pickle.dumps(Client(tls=True)))
+
+    def test_the_version_is_that_of_the_distribution(self):
+        self.assertNotEqual(ticketlock.__version__, "0.dev0")
+        installed = importlib.metadata.metadata("ticketlock")
+        self.assertEqual(
+            installed["Version"].replace(".", ""), ticketlock.__version__.replace(".", "").replace("-", "")
+        )
+        self.assertIn("with lock(", installed.get_payload())

@@ -1,0 +1,92 @@
+"""Threads that send their requests themselves, and hand over to the keeper when the answer is not the usual one."""
+
+import signal
+import threading
+from unittest import mock
+
+from support import PATIENCE, SHORT_LEASE, ServerCase, await_renewal, in_thread, take, until
+from ticketd import Server
+
+from ticketlock import Client, LockLost, LockTimeout, _keeper, _lanes, lock
+
+
+def with_a_lane(address):
+    client = Client(address)
+
+    def has_lane():
+        take(lock("warm-up", client=client))
+        return any(lane.proven for lane in client._router().lanes.all)
+
+    until(has_lane)
+    return client
+
+
+class Lanes(ServerCase):
+    def setUp(self):
+        super().setUp()
+        self.client = with_a_lane(self.server.addr)
+
+    def test_the_usual_answers_need_no_other_thread(self):
+        self.enterContext(mock.patch.object(_lanes, "PATIENCE_MS", PATIENCE * 1000))
+        with mock.patch.object(_keeper.Keeper, "post", autospec=True, side_effect=_keeper.Keeper.post) as post:
+
+            def alone():  # a keep-alive or a tick can get in the way
+                post.reset_mock()
+                with self.lock():
+                    self.assertRaises(LockTimeout, take, self.lock(wait=0))
+                return not post.called
+
+            until(alone)
+
+    def test_a_lock_from_a_lane_is_renewed(self):
+        self.enterContext(mock.patch("ticketlock._router.TICK", 1000))  # so the caller has to wake the keeper
+        until(lambda: self.client._router().next_tick > _keeper.now() + SHORT_LEASE)
+        with self.lock(lease=SHORT_LEASE) as held:
+            await_renewal(held)
+
+    def test_a_release_on_a_lane_discovers_a_loss(self):
+        with self.assertRaisesRegex(LockLost, "by force"), self.lock(lease=600):
+            self.force_release()
+
+    def test_many_waiting_threads_share_few_connections(self):
+        before = self.server.status()["conns"]
+        with self.lock():
+            waiters = [in_thread(take, self.lock()) for _ in range(200)]
+            until(lambda: self.waiters() == 200)
+            self.assertLessEqual(self.server.status()["conns"] - before, _lanes.MAX_LANES)
+        self.assertEqual(len({waiter.result(PATIENCE) for waiter in waiters}), 200)
+
+    def test_one_connection_is_enough(self):
+        with Server("--max-conns=1") as server:
+            client = Client(server.addr)
+            for _ in range(50):
+                take(lock("k", wait=0, client=client))
+
+    def test_a_restart_is_noticed_at_once(self):
+        with Server() as server:
+            client = with_a_lane(server.addr)
+            with self.assertRaisesRegex(LockLost, "no longer knows"), lock("k", lease=600, client=client) as held:
+                server.kill()
+                server.start()
+                held.sleep(PATIENCE)
+            take(lock("k", wait=0, client=client))
+
+    def test_an_oserror_from_a_signal_handler_reaches_the_caller(self):
+        def time_out(*_):
+            raise TimeoutError
+
+        self.enterContext(mock.patch.object(_lanes, "PATIENCE_MS", PATIENCE * 1000))
+        self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, time_out))
+        main = threading.get_ident()
+        with self.lock():
+            in_thread(lambda: until(self.waiters) or signal.pthread_kill(main, signal.SIGUSR1))
+            self.assertRaises(TimeoutError, take, self.lock(wait=PATIENCE))
+            until(lambda: not self.waiters())
+
+    def test_an_interruption_ends_no_other_lock(self):
+        with Server("--release-on-disconnect") as server:
+            client = with_a_lane(server.addr)
+            with lock("a", client=client):
+                with mock.patch.object(_lanes.Lane, "exchange", side_effect=KeyboardInterrupt):
+                    until(lambda: isinstance(in_thread(take, lock("b", client=client)).exception(), KeyboardInterrupt))
+                take(lock("b", wait=PATIENCE, client=client))

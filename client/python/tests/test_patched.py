@@ -1,0 +1,121 @@
+"""Programs whose standard library is patched: by gevent, by eventlet, or to freeze time."""
+
+import textwrap
+
+from support import SHORT_LEASE, ServerCase
+
+PATCHES = {
+    "gevent": "import gevent.monkey; gevent.monkey.patch_all(); from gevent import Timeout, sleep, spawn",
+    "eventlet": """
+import warnings
+with warnings.catch_warnings(record=True):  # it is deprecated
+    import eventlet; eventlet.monkey_patch()
+warnings.filterwarnings("ignore", "Using fork")
+from eventlet import Timeout, sleep, spawn
+""",
+}
+PRELUDE = """
+import logging, os, subprocess, sys, time
+from ticketlock import *
+key = sys.argv[1]
+
+def await_renewal(held):  # without yielding to anything
+    before = held.remaining
+    while (after := held.remaining) <= before:
+        held.check()
+        before = after
+"""
+
+
+class Green(ServerCase):
+    def expect(self, code, output, before_patching=""):
+        for name, patch in PATCHES.items():
+            with self.subTest(name):
+                program = self.start("\n".join([before_patching, patch, PRELUDE, textwrap.dedent(code)]))
+                self.assertEqual(self.finish(program), output)
+
+    def test_renewal_goes_on_while_a_greenlet_computes(self):
+        self.expect(f"with lock(key, lease={SHORT_LEASE}) as held: await_renewal(held)", "")
+
+    def test_greenlets_wait_in_order_and_without_blocking_each_other(self):
+        code = """
+            tokens = []
+            def work(number):
+                with lock(key, wait=60) as held:
+                    sleep(0)
+                    tokens.append((number, held.token))
+            for greenlet in [spawn(work, number) for number in range(200)]:
+                (getattr(greenlet, "get", None) or greenlet.wait)()
+            print(len(tokens), tokens == sorted(tokens))
+        """
+        self.expect(code, "200 True\n")
+        self.expect(code, "200 True\n", before_patching="import ticketlock\nwith ticketlock.lock('early'): pass")
+
+    def test_a_timeout_at_any_moment_frees_the_key(self):
+        code = """
+            for step in range(100):
+                try:
+                    with Timeout(step / 50_000), lock(key, lease=600):
+                        sleep(step % 2 / 1000)
+                except Timeout:
+                    pass
+                with lock(key, wait=30): pass
+        """
+        self.expect(code, "")
+
+    def test_callbacks_and_log_handlers_run_in_the_thread_of_the_application(self):
+        code = f"""
+            import threading
+            seen = []
+            class Handler(logging.Handler):
+                def emit(self, record): seen.append(threading.get_native_id())
+            logging.getLogger("ticketlock").addHandler(Handler())
+            try:
+                with lock(key, lease={SHORT_LEASE}) as held:
+                    held.on_lost(lambda: seen.append(threading.get_native_id()))
+                    subprocess.run({list(map(str, self.force_command()))}, check=True, capture_output=True)
+                    held.sleep(60)
+            except LockLost:
+                while len(seen) < 2: sleep(0.01)
+                print(set(seen) == {{threading.get_native_id()}})
+        """
+        self.expect(code, "True\n")
+
+    def test_a_forked_child_takes_locks_beside_its_parent(self):
+        code = """
+            with lock(key): pass
+            if not (child := os.fork()) and "eventlet" in sys.modules:
+                eventlet.hubs.use_hub()  # as gunicorn does; otherwise both share one epoll, and no I/O works
+            for _ in range(50):
+                with lock(key, wait=30): pass
+            if not child:
+                os._exit(0)
+            print(os.waitpid(child, 0)[1])
+        """
+        self.expect(code, "0\n")
+
+
+class FrozenTime(ServerCase):
+    def test_leases_run_on_real_time(self):
+        code = f"""
+            import asyncio
+            async def main():
+                async with lock(key, wait=0): pass
+            with frozen as clock:
+                with lock(key, lease={SHORT_LEASE}) as held:
+                    clock.move_to("2100-01-01")
+                    held.sleep(0.01)
+                    await_renewal(held)
+                    try:
+                        with lock(key, wait=0.1): pass
+                    except LockTimeout:
+                        print("held")
+                asyncio.run(main())
+        """
+        for freeze in (
+            "import freezegun; frozen = freezegun.freeze_time('2000-01-01')",
+            "import time_machine; frozen = time_machine.travel('2000-01-01', tick=False)",
+        ):
+            for imports in freeze + PRELUDE, f"{freeze}\nwith frozen: import ticketlock{PRELUDE}":
+                with self.subTest(imports[:20]):
+                    self.assertEqual(self.finish(self.start(imports + textwrap.dedent(code))), "held\n")

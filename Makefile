@@ -31,6 +31,7 @@ TAGS        := invariants,canary,browser,compat
 # Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
 FUZZTIME    ?= 100000x
 SEED        ?= 1
+DURATION    ?= 2m
 SIM_SEED    ?= $(SEED)
 SEEDS       ?= 1000
 # CI's sample of seeds changes with every change, and is the same when it is run again.
@@ -161,6 +162,10 @@ jepsen: build mutants ## real processes, real faults, a verdict, and a report in
 	rm -rf .cache/jepsen
 	bin/ticketjepsen --program bin/mutant/ticketd --for 90s --seed $(SEED) --out .cache/jepsen
 
+.PHONY: bank
+bank: build mutants ## the shipped clients move money in PostgreSQL under faults, and lose it without the fence (DURATION=2m SEED=1)
+	jepsen/bank/run $(DURATION) $(SEED)
+
 .PHONY: jepsen-canary
 jepsen-canary: build mutants ## check that runs with real processes catch mutations
 	test/mutation/jepsen
@@ -218,6 +223,6 @@ nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, 
 	@.ci/parts "build mutants bench-guard"
 	@NIGHTLY=1 TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
-	  "jepsen-canary deploy-check image-check" \
+	  "jepsen-canary bank deploy-check image-check" \
 	  "report-browser test compat race-tools" \
 	  "python-frameworks fuzz sim lint-other"

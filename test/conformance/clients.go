@@ -1,0 +1,91 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+)
+
+const adaptersDir = "test/conformance/adapters"
+
+// client is a client under test.
+type client struct {
+	name    string
+	command []string // starts its adapter
+	env     []string
+	prepare string            // a program that builds the adapter; empty if there is none
+	cannot  map[string]string // from its ready event
+}
+
+// findClients returns the clients that the command line asks for.
+func findClients(o options) (clients []*client, err error) {
+	if _, err := os.Stat(adaptersDir); err != nil {
+		return nil, fmt.Errorf("run this in the root of the repository: %w", err)
+	}
+	names := o.clients
+	if len(o.command) > 0 {
+		clients = append(clients, &client{name: "adapter", command: o.command})
+	} else if len(names) == 0 && !o.mutations {
+		programs, _ := filepath.Glob(filepath.Join(adaptersDir, "*", "run")) // the pattern is valid
+		for _, program := range programs {
+			names = append(names, filepath.Base(filepath.Dir(program)))
+		}
+	}
+	for _, name := range names {
+		c := &client{name: name, command: []string{filepath.Join(adaptersDir, name, "run")}}
+		if _, err := exec.LookPath(c.command[0]); err != nil {
+			return nil, fmt.Errorf("no adapter %q: %w", name, err)
+		}
+		prepare := filepath.Join(adaptersDir, name, "prepare")
+		if _, err := os.Stat(prepare); !errors.Is(err, fs.ErrNotExist) {
+			c.prepare = prepare
+		}
+		clients = append(clients, c)
+	}
+	return clients, nil
+}
+
+// introduce starts the adapter once, to learn what the client cannot do.
+func (c *client) introduce(w *world) error {
+	ask := scenario{play: func(s *scene) { c.cannot = s.start().cannot }}
+	if r := w.attempt(job{c, ask, standalone}, w.pace); r.failure != nil {
+		return fmt.Errorf("%s: %s\n%s", c.name, r.failure.text, r.transcript)
+	}
+	return c.checkDeclarations()
+}
+
+// checkDeclarations keeps a misspelt or outdated declaration from going unnoticed.
+func (c *client) checkDeclarations() error {
+	known := map[string]bool{}
+	for _, s := range allScenarios() {
+		for _, key := range s.excuses() {
+			known[key] = true
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(c.cannot)) {
+		if !known[key] {
+			return fmt.Errorf("%s says that it cannot %q, which is no ability, rule or scenario", c.name, key)
+		}
+		if c.cannot[key] == "" {
+			return fmt.Errorf("%s gives no reason why it cannot %q", c.name, key)
+		}
+	}
+	return nil
+}
+
+// excuse returns why a scenario does not apply to the client, or "" if it does.
+func (c *client) excuse(s scenario) string {
+	for _, key := range s.excuses() {
+		if reason := c.cannot[key]; reason != "" {
+			return key + ": " + reason
+		}
+	}
+	return ""
+}
+
+func (c *client) speaksHTTP() bool { return c.cannot[string(lockProtocol)] != "" }

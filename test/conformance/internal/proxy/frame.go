@@ -1,0 +1,146 @@
+package proxy
+
+import (
+	"fmt"
+	"time"
+)
+
+// Kind says what a frame means, in the same words for wire 2 and for HTTP.
+type Kind string
+
+// What a client sends. Connect stands for a new TCP connection, before any byte of TLS or of
+// the handshake has passed.
+const (
+	Connect      Kind = "connect"
+	Digest       Kind = "digest"
+	Acquire      Kind = "acquire"
+	Renew        Kind = "renew"
+	Release      Kind = "release"
+	ReleaseLater Kind = "release later"
+	Withdraw     Kind = "withdraw"
+)
+
+// What a server sends.
+const (
+	Challenge Kind = "challenge"
+	Granted   Kind = "granted"
+	Refused   Kind = "refused"
+	Renewed   Kind = "renewed"
+	Released  Kind = "released"
+	NotHeld   Kind = "not held"
+	Withdrawn Kind = "withdrawn"
+	Redirect  Kind = "redirect"
+)
+
+// Other is any other frame in either direction, such as a keep-alive or an error.
+const Other Kind = "other"
+
+// Frame is one message that has reached the proxy.
+type Frame struct {
+	Kind       Kind
+	FromClient bool
+	Front      int       // the index of the listener
+	Conn       int       // connections are numbered from 1
+	At         time.Time // when the proxy read it
+
+	Text               string // the first key, an address or a reason
+	Token              uint64
+	Wait, Lease, Delay time.Duration
+
+	bytes []byte
+}
+
+// String describes the frame for a transcript.
+func (f Frame) String() string {
+	text := fmt.Sprintf("address %d, connection %d: %s", f.Front, f.Conn, f.Kind)
+	if f.Text != "" {
+		text += " " + f.Text
+	}
+	if f.Token != 0 {
+		text += fmt.Sprint(" token ", f.Token)
+	}
+	switch f.Kind {
+	case Acquire:
+		text += fmt.Sprintf(" wait %v lease %v", f.Wait, f.Lease)
+	case ReleaseLater:
+		text += fmt.Sprint(" delay ", f.Delay)
+	}
+	return text
+}
+
+// Fate is what becomes of a frame.
+type Fate string
+
+const (
+	// Pass delivers the frame.
+	Pass Fate = ""
+	// Swallow drops this frame alone. A swallowed Connect is a silent connection.
+	Swallow Fate = "swallowed"
+	// Silence drops this frame and everything after it on its connection, in both
+	// directions. Neither end learns that the other has closed.
+	Silence Fate = "silenced"
+	// Cut drops the frame and resets both ends of its connection.
+	Cut Fate = "cut"
+)
+
+// Action is a rule's decision. Later frames in the same direction queue behind one that is
+// kept back, as they would in TCP.
+type Action struct {
+	Fate  Fate
+	Delay time.Duration   // keeps the frame back for this long
+	Until <-chan struct{} // keeps the frame back until this is closed
+}
+
+// Rule decides about each frame. The proxy calls it for one frame at a time, so it may keep
+// state. It must not block or call the proxy.
+type Rule func(Frame) Action
+
+// Every applies an action to all frames of a kind.
+func Every(kind Kind, action Action) Rule {
+	return func(f Frame) Action {
+		if f.Kind == kind {
+			return action
+		}
+		return Action{}
+	}
+}
+
+// First applies an action to the next frame of a kind.
+func First(kind Kind, action Action) Rule {
+	used := false
+	return func(f Frame) Action {
+		if f.Kind != kind || used {
+			return Action{}
+		}
+		used = true
+		return action
+	}
+}
+
+// Outage lets nothing through, and closes nothing.
+func Outage(Frame) Action { return Action{Fate: Silence} }
+
+// OutageFrom begins an Outage with the next frame of a kind.
+func OutageFrom(kind Kind) Rule {
+	begun := false
+	return func(f Frame) Action {
+		if begun = begun || f.Kind == kind; begun {
+			return Outage(f)
+		}
+		return Action{}
+	}
+}
+
+// During applies a rule for a time, which begins with the first frame.
+func During(d time.Duration, rule Rule) Rule {
+	var end time.Time
+	return func(f Frame) Action {
+		if end.IsZero() {
+			end = f.At.Add(d)
+		}
+		if f.At.Before(end) {
+			return rule(f)
+		}
+		return Action{}
+	}
+}

@@ -1,0 +1,101 @@
+package proxy
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"ticketing/proto"
+)
+
+var requestKinds = map[proto.Op]Kind{
+	proto.OpAcquire: Acquire, proto.OpAcquireExtended: Acquire, proto.OpAcquireDetailed: Acquire,
+	proto.OpKeep: Renew, proto.OpRenew: Renew,
+	proto.OpRelease: Release, proto.OpReleaseLater: ReleaseLater, proto.OpWithdraw: Withdraw,
+}
+
+var replyKinds = map[byte]Kind{
+	proto.ReplyAcquired: Granted, proto.ReplyTimedOut: Refused, proto.ReplyRefused: Refused,
+	proto.ReplyKept: Renewed, proto.ReplyReleased: Released, proto.ReplyNotHeld: NotHeld,
+	proto.ReplyWithdrawn: Withdrawn, proto.ReplyMoved: Redirect, proto.ReplyLeader: Redirect,
+}
+
+// wire2 is the codec of the lock protocol.
+type wire2 struct {
+	proxy                *Proxy
+	challenged, answered bool
+	realDigest           atomic.Pointer[[]byte] // replaces the client's; see Config.OldServerSecret
+}
+
+func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
+	if !w.answered {
+		w.answered = true
+		line, err := in.ReadBytes('\n')
+		if digest := w.realDigest.Load(); digest != nil {
+			line = *digest
+		}
+		return Frame{Kind: Digest, bytes: line}, err
+	}
+	var r proto.Request
+	raw, err := readFrame(in, func(b []byte) (int, bool) {
+		n, reason := proto.ParseDetailedRequest(b, &r)
+		return n, reason != proto.BadFrame
+	})
+	return Frame{
+		Kind: kindOf(requestKinds, r.Op), Text: string(r.Key), Token: r.Token, bytes: raw,
+		Wait:  time.Duration(r.Wait)*time.Second + time.Duration(r.WaitMillis)*time.Millisecond,
+		Lease: time.Duration(r.Lease)*time.Second + time.Duration(r.LeaseMillis)*time.Millisecond,
+		Delay: time.Duration(r.DelayMillis) * time.Millisecond,
+	}, err
+}
+
+func (w *wire2) readReply(in *bufio.Reader) (Frame, error) {
+	if !w.challenged {
+		w.challenged = true
+		line, err := in.ReadBytes('\n')
+		if secret := w.proxy.config.OldServerSecret; secret != "" {
+			_, nonce, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
+			w.realDigest.Store(new(append(proto.Digest([]byte(secret), nonce), '\n')))
+			line = bytes.Replace(line, []byte(".d.q"), []byte(".q"), 1)
+		}
+		return Frame{Kind: Challenge, bytes: line}, err
+	}
+	var r proto.Reply
+	raw, err := readFrame(in, func(b []byte) (int, bool) { return proto.ParseDetailedReply(b, &r, new(proto.Refusal)) })
+	f := Frame{Kind: kindOf(replyKinds, r.Op), Text: string(r.Text), Token: r.Token, bytes: raw}
+	if f.Kind == Redirect && !w.proxy.config.MappedPorts {
+		if front := slices.IndexFunc(w.proxy.config.Fronts, func(front Front) bool { return front.Server == f.Text }); front >= 0 {
+			f.Text = w.proxy.Addrs()[front]
+			f.bytes = fmt.Appendf(nil, "%c%s\n", r.Op, f.Text)
+		}
+	}
+	return f, err
+}
+
+func kindOf[Op comparable](kinds map[Op]Kind, op Op) Kind {
+	if kind, known := kinds[op]; known {
+		return kind
+	}
+	return Other
+}
+
+// readFrame reads until parse finds a whole frame, and returns a copy of it. What parse has
+// kept of the buffer is valid until the next read.
+func readFrame(in *bufio.Reader, parse func([]byte) (n int, ok bool)) ([]byte, error) {
+	for have := 0; ; have = in.Buffered() {
+		if _, err := in.Peek(have + 1); err != nil {
+			return nil, err
+		}
+		b, _ := in.Peek(in.Buffered())
+		switch n, ok := parse(b); {
+		case n > 0:
+			_, err := in.Discard(n)
+			return slices.Clone(b[:n]), err
+		case !ok:
+			return nil, fmt.Errorf("malformed frame %.60q", b)
+		}
+	}
+}

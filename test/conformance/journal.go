@@ -1,0 +1,70 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// transcriptMaxLines keeps the output of a client that retries in a tight loop readable.
+const transcriptMaxLines = 160
+
+// journal records what happens in a scene, and wakes the scenario when something does. It is
+// safe for concurrent use.
+type journal struct {
+	began   time.Time
+	changed chan struct{} // holds a signal if there is a new entry
+
+	mu      sync.Mutex
+	entries []entry
+}
+
+type entry struct {
+	at    time.Time
+	text  string
+	value any // an event or a frame; nil for a mere remark
+}
+
+func newJournal() *journal {
+	return &journal{began: time.Now(), changed: make(chan struct{}, 1)}
+}
+
+func (j *journal) add(value any, format string, args ...any) {
+	j.mu.Lock()
+	j.entries = append(j.entries, entry{time.Now(), fmt.Sprintf(format, args...), value})
+	j.mu.Unlock()
+	select {
+	case j.changed <- struct{}{}:
+	default:
+	}
+}
+
+func (j *journal) remark(format string, args ...any) { j.add(nil, format, args...) }
+
+// find returns the recorded values of a type that match, oldest first.
+func find[T any](j *journal, match func(T) bool) (found []T) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, e := range j.entries {
+		if value, ok := e.value.(T); ok && match(value) {
+			found = append(found, value)
+		}
+	}
+	return found
+}
+
+// String is the transcript.
+func (j *journal) String() string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	var lines []string
+	for _, e := range j.entries {
+		lines = append(lines, fmt.Sprintf("      %7.3f %.400s\n", e.at.Sub(j.began).Seconds(), e.text))
+	}
+	if extra := len(lines) - transcriptMaxLines; extra > 0 {
+		lines = slices.Replace(lines, transcriptMaxLines/2, transcriptMaxLines/2+extra, fmt.Sprintf("      (%d more lines)\n", extra))
+	}
+	return strings.Join(lines, "")
+}

@@ -1,0 +1,151 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+)
+
+// slowdown is the factor by which leases and time limits grow when a scenario is repeated.
+const slowdown = 3
+
+// job is one scenario for one client.
+type job struct {
+	client   *client
+	scenario scenario
+	topology topology
+}
+
+// failure is why a scenario has failed.
+type failure struct {
+	text string
+	// violation marks a broken promise that no slowness of the machine can explain.
+	violation bool
+}
+
+// result is the outcome of a job.
+type result struct {
+	job
+	excuse     string // why it was not run
+	failure    *failure
+	repeated   *failure // of a first attempt on a busy machine
+	transcript string
+	took       time.Duration
+}
+
+// checkClients runs the selected scenarios for all clients, and prints the results.
+func checkClients(w *world, clients []*client) error {
+	for _, c := range clients {
+		if err := c.introduce(w); err != nil {
+			return err
+		}
+	}
+	var jobs []job
+	for _, s := range w.selected() {
+		for _, c := range clients {
+			for _, t := range s.topologies(w.both) {
+				jobs = append(jobs, job{c, s, t})
+			}
+		}
+	}
+	began := time.Now()
+	results := w.runAll(jobs, func(r result) { fmt.Print(r.describe(w.verbose)) })
+	text, passed := summarize(clients, results)
+	fmt.Printf("\n%s%d of %d scenarios selected, %.0f s\n", text, len(w.selected()), len(allScenarios()), time.Since(began).Seconds())
+	if !passed {
+		return errReported
+	}
+	return nil
+}
+
+// runAll runs jobs side by side, and calls report for one result at a time.
+func (w *world) runAll(jobs []job, report func(result)) (results []result) {
+	var mu sync.Mutex
+	var running sync.WaitGroup
+	slots := make(chan struct{}, w.parallel)
+	for _, j := range jobs {
+		slots <- struct{}{}
+		running.Go(func() {
+			r := w.runJob(j)
+			<-slots
+			mu.Lock()
+			defer mu.Unlock()
+			results = append(results, r)
+			report(r)
+		})
+	}
+	running.Wait()
+	return results
+}
+
+// runJob plays a scenario. A correct client loses its lock if it gets no processor for most of
+// a lease. So a failure that slowness can explain gets a second attempt with longer leases,
+// but only if the machine really was busy.
+func (w *world) runJob(j job) result {
+	if excuse := j.client.excuse(j.scenario); excuse != "" {
+		return result{job: j, excuse: excuse}
+	}
+	stalled := w.stalls.watch()
+	first := w.attempt(j, w.pace)
+	if first.failure == nil || first.failure.violation || !w.repeat || !stalled() {
+		return first
+	}
+	second := w.attempt(j, w.pace*slowdown)
+	second.repeated = first.failure
+	return second
+}
+
+func (w *world) attempt(j job, pace int) result {
+	began := time.Now()
+	s := newScene(w, j, pace)
+	failure := s.perform()
+	return result{job: j, failure: failure, transcript: s.journal.String(), took: time.Since(began)}
+}
+
+func (j job) String() string {
+	return fmt.Sprintf("%s: %s (%s)", j.client.name, j.scenario, j.topology)
+}
+
+func (r result) describe(verbose bool) string {
+	if r.excuse != "" {
+		return fmt.Sprintf("n/a   %s: %s\n", r.job, r.excuse)
+	}
+	verdict, details := "ok", ""
+	if r.repeated != nil {
+		details += "      repeated at a slower pace, since the machine was busy: " + r.repeated.text + "\n"
+	}
+	if r.failure != nil {
+		verdict = "FAIL"
+		details += "      " + r.failure.text + "\n"
+	}
+	if r.failure != nil || verbose {
+		details += r.transcript
+	}
+	return fmt.Sprintf("%-5s %s %.1f s\n%s", verdict, r.job, r.took.Seconds(), details)
+}
+
+// summarize counts each client's results, and lists the failures again.
+func summarize(clients []*client, results []result) (text string, passed bool) {
+	var failures, counts strings.Builder
+	for _, c := range clients {
+		var ok, repeated, failed, excused int
+		for _, r := range results {
+			switch {
+			case r.client != c:
+			case r.excuse != "":
+				excused++
+			case r.failure != nil:
+				failed++
+				fmt.Fprintf(&failures, "FAIL  %s: %s\n", r.job, r.failure.text)
+			case r.repeated != nil:
+				repeated++
+				fallthrough
+			default:
+				ok++
+			}
+		}
+		fmt.Fprintf(&counts, "%s: %d passed (%d of them at a slower pace), %d failed, %d do not apply\n", c.name, ok, repeated, failed, excused)
+	}
+	return failures.String() + counts.String(), failures.Len() == 0
+}

@@ -1,0 +1,103 @@
+package main
+
+import "slices"
+
+// rules are those of the contract, under their names in docs/CLIENTS.md.
+var rules = []group{
+	{"One call", oneCall},
+	{"Valid by the clock", validByTheClock},
+	{"No late start", noLateStart},
+	{"Renewed to the end", renewedToTheEnd},
+	{"Loss is an error", lossIsAnError},
+	{"Done is done", doneIsDone},
+	{"One deadline", oneDeadline},
+	{"Nothing left behind", nothingLeftBehind},
+	{"Check after a break", checkAfterABreak},
+	{"Finds the cluster", findsTheCluster},
+	{"Follows rotation", followsRotation},
+	{"Names the holder", namesTheHolder},
+	{"Cheap to hold", cheapToHold},
+}
+
+// features are what every client offers.
+var features = []group{
+	{"Wait", waiting},
+	{"Lease", leases},
+	{"Try once", tryingOnce},
+	{"Note", notes},
+	{"Limit and place", limitAndPlace},
+	{"Shared", sharedLocks},
+	{"Key sets", keySets},
+	{"Release later", releasingLater},
+	{"Environment", environment},
+}
+
+type group struct {
+	name      string
+	scenarios []scenario
+}
+
+// scenario is one story that every client must get through.
+type scenario struct {
+	group string // the rule or feature
+	name  string
+	needs []ability
+	only  topology // empty if it fits both
+	play  func(*scene)
+}
+
+// ability is something that a client may lack by its nature. README.md lists them.
+type ability string
+
+const (
+	lockProtocol       ability = "lock_protocol"
+	canCancel          ability = "cancel"
+	canInterrupt       ability = "interrupt"
+	canCheckAfterPause ability = "check_after_pause"
+	canBlock           ability = "block"
+	canBlockLog        ability = "block_log"
+	canHoldMany        ability = "hold_many"
+	canReleaseLater    ability = "release_later"
+	canReportBoth      ability = "both_errors"
+	livesLong          ability = "long_life"
+	hasNote            ability = "note"
+	hasLimit           ability = "limit"
+	hasShared          ability = "shared"
+	hasKeySets         ability = "key_sets"
+	hasAtLeast         ability = "at_least"
+	hasTLS             ability = "tls"
+	canRefuseAtLeast   ability = "refuse_at_least"
+)
+
+func needs(abilities ...ability) []ability { return abilities }
+
+func allScenarios() (all []scenario) {
+	for _, g := range slices.Concat(rules, features) {
+		for _, s := range g.scenarios {
+			s.group = g.name
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+func (s scenario) String() string { return s.group + "/" + s.name }
+
+// excuses returns the keys under which an adapter can declare that the scenario does not apply.
+func (s scenario) excuses() []string {
+	keys := []string{s.String(), s.group}
+	for _, a := range s.needs {
+		keys = append(keys, string(a))
+	}
+	return keys
+}
+
+func (s scenario) topologies(both bool) []topology {
+	switch {
+	case s.only != "":
+		return []topology{s.only}
+	case both:
+		return []topology{standalone, threeNodes}
+	}
+	return []topology{standalone}
+}

@@ -1,0 +1,235 @@
+package main
+
+import (
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"syscall"
+	"time"
+
+	"ticketing/test/conformance/internal/proxy"
+)
+
+// The rules about reaching a server.
+
+const (
+	// slowLookup is what a dead first name server costs.
+	slowLookup = 5 * time.Second
+	// handshakeStall is longer than the 10 s after which a server says auth_failed.
+	handshakeStall = 11 * time.Second
+)
+
+var findsTheCluster = []scenario{
+	{name: "a silent member", play: func(s *scene) {
+		silenceFirstContact(s)
+		s.start().hold(ask{lease: longLease}).succeed()
+	}},
+	{name: "followers come first in the list", only: threeNodes, play: func(s *scene) {
+		s.start().hold(ask{once: true, lease: longLease}).succeed()
+	}},
+	{name: "mapped ports", only: threeNodes, play: func(s *scene) {
+		s.startProxy(proxy.Config{MappedPorts: true}, s.targets())
+		c := s.start().hold(ask{lease: 2 * s.lease})
+		c.surviveCut() // also shows that the client has not gone to an address that it was not given
+		c.succeed()
+	}},
+	{name: "one name for all members", only: threeNodes, play: func(s *scene) {
+		s.startProxy(proxy.Config{MappedPorts: true}, s.targets())
+		s.giveName()
+		s.resolveTo(0, 0, 1, 2)
+		c := s.start().hold(ask{lease: 2 * s.lease})
+		c.surviveCut()
+		c.succeed()
+	}},
+	{name: "one name with a silent address", only: standalone, play: func(s *scene) {
+		silenceFirstContact(s)
+		s.giveName()
+		s.resolveTo(0, 0, 1)
+		s.start().hold(ask{lease: longLease}).succeed()
+	}},
+	{name: "a slow lookup delays a call", only: standalone, play: func(s *scene) {
+		s.useProxy()
+		s.giveName()
+		s.resolveTo(slowLookup, 0)
+		s.start().hold(ask{}).succeed()
+	}},
+	{name: "a slow lookup costs no lock", only: standalone, play: func(s *scene) {
+		keepLockWhile(s, func() { s.resolveTo(max(slowLookup, s.lease), 0) })
+	}},
+	{name: "the last addresses are kept when the name is gone", only: standalone, play: func(s *scene) {
+		keepLockWhile(s, func() { s.resolveTo(0) })
+	}},
+	{name: "the name moves to another address", only: standalone, play: func(s *scene) {
+		s.startProxy(proxy.Config{}, slices.Repeat(s.targets(), 2))
+		s.giveName()
+		s.resolveTo(0, 0)
+		c := s.start().hold(ask{lease: 3 * s.lease})
+		s.resolveTo(0, 1)
+		s.proxy.CloseFront(0)
+		c.surviveCut()
+		c.succeed()
+	}},
+	{name: "the challenge is held up", needs: needs(lockProtocol), play: func(s *scene) {
+		over := make(chan struct{})
+		s.setRule(proxy.Every(proxy.Challenge, proxy.Action{Until: over}))
+		c := s.start().call(ask{lease: longLease})
+		s.awaitFrame(proxy.Challenge)
+		s.letPass(handshakeStall)
+		close(over)
+		c.awaitWorking()
+		c.succeed()
+	}},
+	{name: "the answer to the challenge is held up", needs: needs(lockProtocol), play: func(s *scene) {
+		s.setRule(proxy.First(proxy.Digest, proxy.Action{Delay: handshakeStall}))
+		s.start().hold(ask{lease: longLease}).succeed()
+	}},
+	{name: "a TLS handshake stalls", needs: needs(hasTLS), play: func(s *scene) {
+		s.useNewCA()
+		s.setRule(proxy.First(proxy.Connect, silence))
+		s.start().hold(ask{lease: longLease}).succeed()
+	}},
+	{name: "a stalled handshake costs no lock", play: func(s *scene) {
+		c := s.start().hold(ask{lease: 3 * s.lease})
+		s.setRule(proxy.First(proxy.Connect, silence))
+		c.surviveCut()
+		c.succeed()
+	}},
+	{name: "a connection falls silent", play: fallSilent},
+	{name: "a TLS connection falls silent", needs: needs(hasTLS), play: func(s *scene) {
+		s.useNewCA()
+		fallSilent(s)
+	}},
+	{name: "the leader is killed", only: threeNodes, play: func(s *scene) {
+		loseLeader(s, proxy.Config{}, func(node int) error { return s.servers.nodes.Kill(node) })
+	}},
+	{name: "the leader vanishes behind mapped ports", only: threeNodes, play: func(s *scene) {
+		loseLeader(s, proxy.Config{MappedPorts: true}, func(node int) error {
+			s.setRule(func(f proxy.Frame) proxy.Action {
+				if f.Front == len(s.servers.addrs)-1 { // see targets
+					return silence
+				}
+				return proxy.Action{}
+			})
+			return s.servers.nodes.Pause(node)
+		})
+	}},
+}
+
+// silenceFirstContact gives each server two addresses, and silences for good the one that the
+// client tries first, in whatever order it tries them.
+func silenceFirstContact(s *scene) {
+	// The redirects could name the silent address, so they name none that the client knows.
+	s.startProxy(proxy.Config{MappedPorts: true}, slices.Repeat(s.targets(), 2))
+	silent := -1
+	s.setRule(func(f proxy.Frame) proxy.Action {
+		if silent < 0 {
+			silent = f.Front
+		}
+		if f.Front == silent {
+			return silence
+		}
+		return proxy.Action{}
+	})
+}
+
+// keepLockWhile checks that a holder reconnects in time, although lookups have stopped working.
+func keepLockWhile(s *scene, breakLookups func()) {
+	s.useProxy()
+	s.giveName()
+	s.resolveTo(0, 0)
+	c := s.start().hold(ask{})
+	r := s.queueRival(s.key)
+	breakLookups()
+	c.surviveCut()
+	c.outliveLease()
+	c.handOver(r)
+}
+
+func fallSilent(s *scene) {
+	c := s.start().hold(ask{lease: 3 * s.lease})
+	r := s.queueRival(s.key)
+	s.setRule(proxy.First(proxy.Renew, silence))
+	c.outliveLease()
+	c.handOver(r)
+}
+
+// loseLeader checks that a holder keeps its lock, and that a waiter in another process gets it next.
+func loseLeader(s *scene, config proxy.Config, lose func(node int) error) {
+	s.ownCluster()
+	s.startProxy(config, s.targets())
+	first, second := s.start(), s.start()
+	holder := first.hold(ask{lease: 4 * s.lease})
+	waiter := second.call(ask{lease: longLease})
+	s.awaitWaiters(s.key, 1)
+	s.journal.remark("the leader is lost")
+	s.must(lose(s.leader() + 1))
+	lost := time.Now()
+	holder.awaitRenewal("a renewal by the new leader", func(f frame) bool { return f.At.After(lost) && f.Front < len(s.servers.addrs)-1 })
+	s.require(holder.valid(), "the client says that the lock is not valid")
+	s.forbid(waiter.has("working"), "two holders: the second work started before the first had finished")
+	s.expect(holder.finish())
+	took := waiter.awaitWorking().at.Sub(lost)
+	s.require(took < 5*s.lease, "the waiter took %v to find the new leader", took)
+	waiter.succeed()
+}
+
+var followsRotation = []scenario{
+	{name: "a new secret", only: standalone, play: func(s *scene) {
+		const next = "the-secret-after-the-rotation"
+		s.ownServer()
+		c := s.start().hold(ask{lease: 3 * s.lease})
+		s.writeSecret(next + "\n")
+		s.rotateServerSecret(next)
+		c.surviveCut()
+		c.succeed()
+	}},
+	{name: "a new CA", needs: needs(hasTLS), play: func(s *scene) {
+		s.useNewCA()
+		c := s.start().hold(ask{lease: 3 * s.lease})
+		s.useNewCA()
+		c.surviveCut()
+		c.succeed()
+	}},
+	{name: "the secret file is empty or missing", play: func(s *scene) { spoilFile(s, "TICKET_AUTH_TOKEN_FILE") }},
+	{name: "the CA file is empty or missing", needs: needs(hasTLS), play: func(s *scene) {
+		s.useNewCA()
+		spoilFile(s, "TICKET_TLS_CA")
+	}},
+	{name: "a later call uses the last good secret", needs: needs(livesLong), only: standalone, play: func(s *scene) {
+		const next = "the-secret-after-the-rotation"
+		s.ownServer()
+		a := s.start()
+		a.hold(ask{lease: longLease}).succeed()
+		s.writeSecret(next + "\n")
+		s.rotateServerSecret(next)
+		s.cutAll()
+		a.hold(ask{lease: longLease}).succeed()
+		s.writeSecret("")
+		s.cutAll()
+		a.hold(ask{lease: longLease}).succeed()
+	}},
+}
+
+func spoilFile(s *scene, variable string) {
+	c := s.start().hold(ask{lease: 3 * s.lease})
+	s.must(os.Truncate(s.env[variable], 0))
+	c.surviveCut()
+	s.must(os.Remove(s.env[variable]))
+	c.surviveCut()
+	c.succeed()
+}
+
+// rotateServerSecret makes the scene's own server accept this secret instead of the client's.
+func (s *scene) rotateServerSecret(secret string) {
+	s.journal.remark("the server gets a new secret")
+	s.must(s.servers.accept(secret))
+	s.must(s.servers.alone.Signal(syscall.SIGHUP))
+	withNewSecret := rivalClient
+	withNewSecret.Secret = secret
+	target := s.leaderURL("/acquire", url.Values{"key": {s.key + "-probe"}})
+	s.poll("the server to load its new secret", func() bool {
+		_, err := withNewSecret.Ask(s.ctx, http.MethodPost, target)
+		return err == nil
+	})
+}

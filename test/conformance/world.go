@@ -1,0 +1,77 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const builtServer = ".cache/conformance/ticketd"
+
+// world is what all scenes of a run share.
+type world struct {
+	options
+	dir    string
+	names  *nameServer
+	stalls *stallMeter
+	scenes atomic.Int64 // numbers them, so that their keys and names differ
+	// starting limits how many programs start at once, since starting is most of their
+	// processor time, and would starve the scenarios that are under way.
+	starting chan struct{}
+	shared   map[topology]func() (*servers, error) // each starts its servers on first use
+}
+
+func newWorld(o options, dir string) (*world, error) {
+	if err := furnishNamespaces(dir); err != nil {
+		return nil, err
+	}
+	names, err := startNameServer(nameServerIP + ":53")
+	if err != nil {
+		return nil, fmt.Errorf("start the name server: %w", err)
+	}
+	o.ticketd = cmp.Or(o.ticketd, builtServer)
+	w := &world{options: o, dir: dir, names: names, stalls: startStallMeter(), starting: make(chan struct{}, 2*runtime.NumCPU())}
+	w.shared = map[topology]func() (*servers, error){
+		standalone: sync.OnceValues(func() (*servers, error) { return startStandalone(w) }),
+		// No scenario expects an election here, so a busy machine must not cause one.
+		threeNodes: sync.OnceValues(func() (*servers, error) { return startCluster(w, time.Duration(o.pace)*3*time.Second) }),
+	}
+	return w, nil
+}
+
+// close leaves the shared servers to the kernel, which ends them with the PID namespace.
+func (w *world) close() { w.names.close() }
+
+// takeTurnToStart waits until a program may start. Call done when it is ready.
+func (w *world) takeTurnToStart() (done func()) {
+	w.starting <- struct{}{}
+	return func() { <-w.starting }
+}
+
+// stallMeter notices when the machine is too busy to wake a sleeping thread on time.
+type stallMeter struct{ stalls atomic.Int64 }
+
+const stallThreshold = 25 * time.Millisecond
+
+func startStallMeter() *stallMeter {
+	m := &stallMeter{}
+	go func() {
+		for {
+			began := time.Now()
+			time.Sleep(stallThreshold)
+			if time.Since(began) > 2*stallThreshold {
+				m.stalls.Add(1)
+			}
+		}
+	}()
+	return m
+}
+
+// watch returns a function that reports whether there has been a stall since.
+func (m *stallMeter) watch() (stalled func() bool) {
+	before := m.stalls.Load()
+	return func() bool { return m.stalls.Load() > before }
+}

@@ -76,9 +76,9 @@ def project():
         yield Project(folder)
 
 
-def test_a_holder_notices_a_forced_release(lock_server):
+def test_a_holder_notices_a_forced_release_at_once(lock_server):
     with lock("other", lease=LONG_LEASE) as other:
-        with pytest.raises(LockLost), lock("a&b", lease=3) as held:
+        with pytest.raises(LockLost), lock("a&b", lease=LONG_LEASE) as held:
             lock_server.force_release("a&b")
             held.sleep(PATIENCE)
             pytest.fail("the holder slept on")

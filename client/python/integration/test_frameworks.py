@@ -120,7 +120,7 @@ def test_gunicorn(trial, worker, preload):
     trial.check_site(f"gunicorn --bind=fd://{{fd}} --workers=2 --worker-class={worker} {preload} plain_site")
 
 
-@pytest.mark.parametrize("preload", ["", "--preload"])
+@pytest.mark.parametrize("preload", ["", "--preload --config=python:patch_first"])
 def test_django_under_gevent(trial, preload):
     trial.check_site(f"gunicorn --bind=fd://{{fd}} --workers=2 --worker-class=gevent {preload} django_site")
 

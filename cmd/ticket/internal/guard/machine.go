@@ -112,6 +112,9 @@ func (m *machine) resume(now time.Duration) {
 
 func (m *machine) exit(now time.Duration, diedOf syscall.Signal) {
 	m.resume(now) // wait reports only the latest change
+	// After a pause of the whole machine, the exit can be the first thing that the guard sees.
+	// The command may have worked beyond the deadline, and nobody can tell that it has not.
+	m.lost = m.lost || now >= m.Deadline
 	m.exited, m.diedOf, m.settled = true, diedOf, now+signalWindow
 }
 

@@ -38,6 +38,7 @@ func play(m *machine, script string) string {
 		runUntil(ms * time.Millisecond)
 		s := unix.SignalNum("SIG" + name)
 		map[string]func(){
+			"pause":   func() { now += time.Minute; m.exit(now, 0) }, // the command exits before the guard runs again
 			"renew":   func() { m.renew(now + m.Lease) },
 			"revoke":  func() { m.revoke(now) },
 			"abandon": m.abandon,
@@ -79,6 +80,7 @@ func TestDeadlines(t *testing.T) {
 		"late forced release":  {"18000 revoke, 20000 wait", "15000 TERM all, 19950 KILL all"},
 		"ticket dies":          {"7 abandon, 20000 wait", "7 TERM all, 19950 KILL all"},
 		"the machine sleeps":   {"0 sleep", "60000 TERM all, 60000 KILL all"},
+		"exit during a pause":  {"0 pause, 60001 empty", "60000 TERM all, 60000 KILL all, 60001 lost"},
 
 		"fg in time":             {"1 suspend, 9000 resume, 9001 renew, 21000 wait", ""},
 		"fg just before the end": {"1 suspend, 19900 resume", "15000 TERM all, 19950 KILL all"},

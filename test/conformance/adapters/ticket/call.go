@@ -1,0 +1,118 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// Exit codes. The first two are of our own choosing.
+const (
+	exitWorkFailed  = 9
+	exitHeld        = 10
+	exitNotAcquired = 75
+	exitLost        = 76
+	exitTerminated  = 128 + int(syscall.SIGTERM)
+)
+
+// call is one `ticket run`.
+type call struct {
+	ticket *exec.Cmd
+	orders io.Writer // the work's standard input
+	stderr *errorStream
+}
+
+func startCall(ticket string, line command) *call {
+	self, err := os.Executable()
+	must(err)
+	c := &call{ticket: exec.Command(ticket, append(arguments(line), "--", self, "work", strconv.Itoa(line.Call))...), stderr: newErrorStream()}
+	c.ticket.Stdout, c.ticket.Stderr = os.Stdout, c.stderr.writer
+	c.ticket.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	c.orders, err = c.ticket.StdinPipe()
+	must(err)
+	must(c.ticket.Start())
+	go func() {
+		_ = c.ticket.Wait() // the exit code says how it went
+		end := describe(c.ticket.ProcessState.ExitCode(), c.stderr.close())
+		end["call"] = line.Call
+		emit("ended", end)
+	}()
+	return c
+}
+
+func arguments(line command) []string {
+	args := []string{"run", strings.Join(line.Keys, " "), "--wait=forever", fmt.Sprint("--conflict-exit-code=", exitHeld)}
+	add := func(wanted bool, format string, values ...any) {
+		if wanted {
+			args = append(args, fmt.Sprintf(format, values...))
+		}
+	}
+	if line.WaitMS != nil {
+		add(true, "--wait=%dms", *line.WaitMS)
+	}
+	add(line.LeaseMS > 0, "--lease=%dms", line.LeaseMS)
+	add(line.Note != "", "--note=%s", line.Note)
+	add(line.Limit > 0, "--limit=%d", line.Limit)
+	add(line.Shared, "--shared")
+	add(line.AtLeastMS > 0, "--at-least=%dms", line.AtLeastMS)
+	add(line.AtLeastMS > 0, "--no-linger")
+	return args
+}
+
+// tell ignores errors, which mean that the call has ended.
+func (c *call) tell(line command) {
+	if line.Do == "cancel" {
+		_ = c.ticket.Process.Signal(syscall.SIGTERM)
+		return
+	}
+	_ = json.NewEncoder(c.orders).Encode(line)
+}
+
+var holder = regexp.MustCompile(`held by (.*?)(?: and \d+ more)? for (\d[\w.]*)`)
+
+// describe returns the fields of the event "ended", from what a script or a person would see.
+func describe(code int, lastLine string) fields {
+	end, kinds := fields{"message": lastLine}, []string{"other"}
+	says := func(text string) bool { return strings.Contains(lastLine, text) }
+	switch {
+	case code == 0:
+		kinds = []string{}
+	case code == exitWorkFailed:
+		kinds = []string{"work"}
+	case code == exitTerminated:
+		kinds = []string{"cancelled"}
+	case code == exitHeld:
+		kinds = []string{"held"}
+		if m := holder.FindStringSubmatch(lastLine); m != nil {
+			held, err := time.ParseDuration(m[2])
+			must(err)
+			end["holder"] = fields{"note": m[1], "held_ms": held.Milliseconds()}
+		}
+	case code == exitNotAcquired && says("authentication failed"):
+		kinds = []string{"secret"}
+	case code == exitNotAcquired && says("no server answered"):
+		kinds = []string{"unavailable"}
+	case code == exitLost:
+		kinds = []string{"lost"}
+		if says(fmt.Sprint("exit status ", exitWorkFailed)) {
+			kinds = append(kinds, "work")
+		}
+		switch {
+		case says("no longer knows"):
+			end["cause"] = "not_held"
+		case says("authentication failed"):
+			end["cause"] = "secret"
+		case says("no server answered"):
+			end["cause"] = "no_answer"
+		}
+	}
+	end["errors"] = kinds
+	return end
+}

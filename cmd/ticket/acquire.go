@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/internal/clientenv"
 )
 
 // grant is the JSON result of acquire and renew.
@@ -67,19 +68,32 @@ func (f *lockFlags) lock(g *globals, out *output, keys keyList, signals <-chan o
 	return nil, nil, endedBy(s)
 }
 
+// connectAndAcquire gives both steps one deadline.
 func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *output, keys keyList) (*client.Client, *client.Lock, error) {
-	c, err := f.connect(ctx, g, out, keys)
+	log := clientLog{out: out, began: time.Now()}
+	waiting, cancel := context.WithTimeout(ctx, f.wait()+leaderAllowance)
+	defer cancel()
+	// A script that reads JSON expects one object, and a limited wait ends with an error that says it all.
+	if f.wait() > 0 && !out.quiet && (!out.json || f.wait() == forever) {
+		log.waiting = waiting
+	}
+	c, err := f.connect(waiting, g, log)
 	if err != nil {
 		return nil, nil, err
 	}
-	set, err := f.acquire(ctx, c, out, keys)
+	rest := f.wait()
+	if rest != forever {
+		rest -= time.Since(log.began)
+	}
+	set, err := f.acquire(waiting, c, out, keys, rest)
 	if err == nil {
 		return c, set.Lock, nil
 	}
+	cancel()
 	c.Close()
 	if reason, _ := diagnose(err); reason == reasonHeld {
 		// After a longer wait, the Go client has recognised a denial by itself.
-		r := refusal{err: err, keys: keys, quiet: out.quiet, maybeDenied: g.AuthTokenFile != "" && (f.Nonblock || time.Duration(f.Wait) < time.Second)}
+		r := refusal{err: err, keys: keys, quiet: out.quiet, maybeDenied: g.AuthTokenFile != "" && rest < time.Second}
 		err = r.explain(ctx, g, realNetwork)
 	}
 	return nil, nil, err
@@ -93,28 +107,35 @@ func (f *lockFlags) placeOf(lock *client.Lock) *int {
 	return new(lock.Place())
 }
 
-func (f *lockFlags) triesOnce() bool { return f.Nonblock || f.Wait == 0 }
-
-func (f *lockFlags) connect(ctx context.Context, g *globals, out *output, keys keyList) (*client.Client, error) {
-	if f.triesOnce() {
-		return g.dialOnce(ctx, keys)
+// wait is 0 for a single try.
+func (f *lockFlags) wait() time.Duration {
+	if f.Nonblock {
+		return 0
 	}
-	defer out.showWaiting("a server at "+strings.Join(splitList(g.Addr), ", "), time.Duration(f.Wait))()
-	return g.dial(ctx, keys, time.Duration(f.Wait))
+	return time.Duration(f.Wait)
 }
 
-func (f *lockFlags) acquire(ctx context.Context, c *client.Client, out *output, keys keyList) (*client.Set, error) {
+func (f *lockFlags) connect(ctx context.Context, g *globals, log clientLog) (*client.Client, error) {
+	if f.wait() == 0 {
+		return g.dialOnce(ctx, log)
+	}
+	defer log.out.showWaiting("a server at "+strings.Join(clientenv.SplitList(g.Addr), ", "), f.wait())()
+	return g.dial(ctx, log)
+}
+
+// acquire queues for rest, which is what connecting has left of the wait.
+func (f *lockFlags) acquire(ctx context.Context, c *client.Client, out *output, keys keyList, rest time.Duration) (*client.Set, error) {
 	options := []client.AcquireOption{client.WithLease(time.Duration(f.Lease)), client.WithNote(*f.Note)}
 	if f.Shared {
 		options = append(options, client.Shared())
 	} else if f.Limit != nil {
 		options = append(options, client.WithLimit(*f.Limit))
 	}
-	if f.triesOnce() {
+	if rest <= 0 {
 		return c.TryAcquireSet(ctx, keys.sorted(), options...)
 	}
-	defer out.showWaiting("the lock "+printable(string(keys)), time.Duration(f.Wait))()
-	return c.AcquireSet(ctx, keys.sorted(), append(options, client.WithWait(time.Duration(f.Wait)))...)
+	defer out.showWaiting("the lock "+printable(string(keys)), f.wait())()
+	return c.AcquireSet(ctx, keys.sorted(), append(options, client.WithWait(rest))...)
 }
 
 func endedBy(s os.Signal) error {
@@ -124,11 +145,7 @@ func endedBy(s os.Signal) error {
 // Run renews a lease.
 func (f *renewFlags) Run(g *globals, out *output) error {
 	lease := time.Duration(f.Lease)
-	c, err := g.dial(context.Background(), f.Key, 0)
-	if err == nil {
-		defer c.Close()
-		err = c.Keep(context.Background(), f.Key.first(), f.Token, lease)
-	}
+	err := g.request(func(ctx context.Context, c *client.Client) error { return c.Keep(ctx, f.Key.first(), f.Token, lease) })
 	if err != nil {
 		return notDone(f.Key, "renewed", err)
 	}
@@ -137,19 +154,21 @@ func (f *renewFlags) Run(g *globals, out *output) error {
 
 // Run releases a lock.
 func (f *releaseFlags) Run(g *globals, out *output) error {
-	c, err := g.dial(context.Background(), f.Key, 0)
-	if err == nil {
-		defer c.Close()
-		err = c.Release(context.Background(), f.Key.first(), f.Token)
-	}
+	err := g.request(func(ctx context.Context, c *client.Client) error {
+		if f.After == 0 {
+			return c.Release(ctx, f.Key.first(), f.Token)
+		}
+		return c.ReleaseAfter(ctx, f.Key.first(), f.Token, time.Duration(f.After))
+	})
 	if err != nil {
 		return notDone(f.Key, "released", err)
 	}
 	return out.result(struct {
-		Key      string `json:"key"`
-		Token    uint64 `json:"token,string"`
-		Released bool   `json:"released"`
-	}{string(f.Key), f.Token, true}, "")
+		Key      string  `json:"key"`
+		Token    uint64  `json:"token,string"`
+		Released bool    `json:"released"`
+		AfterS   float64 `json:"after_s,omitempty"`
+	}{string(f.Key), f.Token, true, time.Duration(f.After).Seconds()}, "")
 }
 
 // notDone gives a failed request its message, reason and exit code.
@@ -160,6 +179,8 @@ func notDone(keys keyList, verb string, err error) error {
 		return err
 	case errors.Is(err, client.ErrNotHeld):
 		code = exitNo
+	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable):
+		err = fmt.Errorf("%w: %w", client.ErrUnavailable, err) // the deadline is ticket's own
 	}
 	return exitError{code, fmt.Errorf("%s not %s: %w", printable(string(keys)), verb, explain(err))}
 }

@@ -186,7 +186,7 @@ func TestTicketOverTLS(t *testing.T) {
 	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--tls"), exitNotAcquired); !strings.Contains(stderr, "does not use TLS") {
 		t.Errorf("printed %q", stderr)
 	}
-	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--tls", "--tls-ca="+key), exitUsage); !strings.Contains(stderr, "--tls-ca") {
+	if _, stderr := wantCode(t, ticket(t, s, "acquire", "k", "--tls", "--tls-ca="+key), exitUsage); !strings.Contains(stderr, "CA file") {
 		t.Errorf("printed %q", stderr)
 	}
 }

@@ -7,7 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"unicode"
+
+	"ticketing/internal/clientenv"
 )
 
 const (
@@ -15,44 +16,18 @@ const (
 	defaultHTTPPort = "5280"
 )
 
-// splitList forgives white space, a byte order mark and empty items. The parser has
-// already split the list at its commas.
-func splitList(list []string) []string {
-	return strings.FieldsFunc(strings.Join(list, " "), func(r rune) bool { return unicode.IsSpace(r) || r == '\uFEFF' })
-}
-
 // lockAddrs returns the addresses in --addr, each once.
-func (g *globals) lockAddrs() (addrs []string, err error) {
-	for _, addr := range splitList(g.Addr) {
-		if err := checkAddr(addr); err != nil {
-			return nil, exitError{exitUsage, fmt.Errorf("--addr %q: %w", addr, err)}
-		}
-		addrs = appendNew(addrs, addr)
-	}
-	if len(addrs) == 0 {
-		return nil, exitError{exitUsage, errors.New("--addr is empty: expected HOST:PORT")}
+func (g *globals) lockAddrs() ([]string, error) {
+	addrs, err := clientenv.Addrs("--addr", g.Addr)
+	if err != nil {
+		return nil, exitError{exitUsage, err}
 	}
 	return addrs, nil
 }
 
-func checkAddr(addr string) error {
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil || strings.ContainsAny(host+port, `/;"'=@#`) {
-		return errors.New("expected HOST:PORT, such as 10.0.0.1:5225 or [::1]:5225, with commas between several")
-	}
-	return checkPort(port)
-}
-
-func checkPort(port string) error {
-	if n, err := net.LookupPort("tcp", port); err != nil || n == 0 {
-		return errors.New("the port must be a number from 1 to 65535")
-	}
-	return nil
-}
-
 // httpServers returns the servers in --http, or else the hosts in --addr.
 func (g *globals) httpServers() (servers []url.URL, err error) {
-	for _, text := range splitList(g.HTTP) {
+	for _, text := range clientenv.SplitList(g.HTTP) {
 		server, err := parseServer(text)
 		if err != nil {
 			return nil, exitError{exitUsage, fmt.Errorf("--http %q: %w", text, err)}
@@ -80,7 +55,7 @@ func parseServer(text string) (url.URL, error) {
 		return url.URL{}, errors.New("expected HOST:PORT or http://HOST:PORT, with commas between several")
 	}
 	if u.Port() != "" {
-		err = checkPort(u.Port())
+		err = clientenv.CheckPort(u.Port())
 	}
 	return url.URL{Scheme: u.Scheme, Host: u.Host}, err
 }

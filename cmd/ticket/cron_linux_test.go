@@ -74,7 +74,7 @@ func TestTheConflictExitCodeIsOnlyForAHeldLock(t *testing.T) {
 
 func TestRunRejectsImpossibleFlags(t *testing.T) {
 	s := newScene(t)
-	for _, flags := range []string{"-E 256", "--at-least=-1s", "--stop-before=-1s", "--stop-before=31m", "--no-keep --stop-before=1h"} {
+	for _, flags := range []string{"-E 256", "--at-least=-1s", "--stop-before=-1s", "--stop-before=31m", "--no-keep --stop-before=1h", "--at-least=50d --no-linger"} {
 		wantCode(t, s.command("ticket run k "+flags+" -- true"), exitUsage)
 	}
 	for _, flags := range []string{"--stop-before=0", "--stop-before=1800", "--no-keep --stop-before=50m"} {

@@ -3,9 +3,11 @@ package main
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/alecthomas/kong"
 
+	"ticketing/client"
 	"ticketing/cmd/internal/help"
 	"ticketing/proto"
 )
@@ -46,8 +48,7 @@ type globals struct {
 
 	Version kong.VersionFlag `env:"-" help:"Print the version."`
 
-	out    *output  // for warnings about the files above
-	secret [][]byte // see clientSecret
+	out *output // for warnings about the files above
 }
 
 // lockFlags are shared by run and acquire.
@@ -96,7 +97,7 @@ type renewFlags struct {
 
 // Help is printed below the flags.
 func (*renewFlags) Help() string {
-	return `The lock then lasts for at least --lease from now; the lease given to acquire is not remembered. Exits with 0 if the lease was renewed, 1 if the lock is not held with that token (stop the work), or 75 if no server answered.
+	return `The lock then lasts for at least --lease from now, unless the server runs with --release-on-disconnect; the lease given to acquire is not remembered. Exits with 0 if the lease was renewed, 1 if the lock is not held with that token (stop the work), or 75 if no server answered.
 
 Examples:
 
@@ -104,17 +105,29 @@ Examples:
 }
 
 type releaseFlags struct {
-	Key   keyList `arg:"" help:"Key or keys given to acquire."`
-	Token uint64  `arg:"" help:"Token printed by acquire."`
+	Key   keyList  `arg:"" help:"Key or keys given to acquire."`
+	Token uint64   `arg:"" help:"Token printed by acquire."`
+	After duration `default:"0s" env:"-" placeholder:"DURATION" help:"Keep the key taken for this long, whatever is left of the lease. ticket does not wait (default ${default}, at most 49 days)."`
+}
+
+// Validate is called by the parser.
+func (f *releaseFlags) Validate() error {
+	if time.Duration(f.After) > client.MaxLease {
+		return errors.New("--after must be at most 49 days")
+	}
+	return nil
 }
 
 // Help is printed below the flags.
 func (*releaseFlags) Help() string {
 	return `Exits with 0 if the lock was released, 1 if it is not held with that token (its lease may have expired), or 75 if no server answered.
 
+With --after, the lock is over for you at once and cannot be renewed, but nobody else gets the key before that time has passed. That needs a server of release 1.2.0; an older one gives 75, and the lock stays held.
+
 Examples:
 
-    token=$(ticket acquire invoices) && ticket release invoices "$token"`
+    token=$(ticket acquire invoices) && ticket release invoices "$token"
+    token=$(ticket acquire reminders) && ticket release reminders "$token" --after 60s`
 }
 
 type statusFlags struct {

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -13,6 +14,9 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/client"
+	"ticketing/internal/api"
+	"ticketing/internal/clientenv"
 	"ticketing/internal/dial"
 )
 
@@ -36,13 +40,47 @@ func defaultNote(pid int, command string) string {
 func (l heldLock) holder() string {
 	who := printable(cmp.Or(l.Note, l.Address, "-"))
 	if l.Name != "" {
-		return printable(l.Name) + ": " + who
+		who = printable(l.Name) + ": " + who
 	}
 	return who
 }
 
-// refusal is an acquire that has timed out. The lock protocol tells neither who holds the
-// keys nor whether the secret lacks a right, but HTTP may.
+// listed is holder for a listing, which has no column for a holder that is done.
+func (l heldLock) listed() string {
+	if l.Done {
+		return l.holder() + " (done)"
+	}
+	return l.holder()
+}
+
+// inTheWayOf returns the error of a request for keys that l has kept out.
+func (l heldLock) inTheWayOf(keys keyList) error {
+	text := "by " + l.holder()
+	if l.Holders > 1 {
+		text += fmt.Sprintf(" and %d more", l.Holders-1)
+	}
+	text += fmt.Sprintf(" for %s so far", shortDuration(l.HeldS))
+	if l.Holders == 0 {
+		text = "for earlier waiters"
+	}
+	if l.Key != string(keys) {
+		text += fmt.Sprintf(" (key %s)", printable(l.Key))
+	}
+	if l.Done {
+		text += "; that holder is done, and its lock ends in " + shortDuration(l.RemainingS)
+	}
+	return fmt.Errorf("%w %s", client.ErrTimeout, text)
+}
+
+func shortDuration(seconds float64) string {
+	if seconds < 60 {
+		return fmt.Sprintf("%.1fs", seconds)
+	}
+	return (time.Duration(seconds) * time.Second).String()
+}
+
+// refusal is an acquire that has timed out. Servers before release 1.2.0 say neither who holds
+// the keys nor whether the secret lacks a right, but their HTTP API may.
 type refusal struct {
 	err         error
 	keys        keyList
@@ -52,6 +90,12 @@ type refusal struct {
 
 // explain returns the error with whatever can be found out quickly.
 func (r refusal) explain(ctx context.Context, g *globals, n network) error {
+	if held, ok := errors.AsType[*client.HeldError](r.err); ok {
+		return heldLock{
+			Key: held.Key, Holders: held.Holders, HeldS: held.HeldFor.Seconds(), RemainingS: held.Remaining.Seconds(),
+			Done: held.Done, Client: api.Client{Note: held.Note, Address: held.Address},
+		}.inTheWayOf(r.keys)
+	}
 	if r.quiet && !r.maybeDenied {
 		return r.err
 	}
@@ -83,7 +127,7 @@ func (g *globals) lookupClient(n network) (a *adminClient, limit time.Duration) 
 		return nil, 0
 	case !a.guessed:
 		return a, holderLookupTime
-	case slices.ContainsFunc(splitList(g.Addr), func(addr string) bool { return !strings.HasSuffix(addr, ":"+defaultPort) }):
+	case slices.ContainsFunc(clientenv.SplitList(g.Addr), func(addr string) bool { return !strings.HasSuffix(addr, ":"+defaultPort) }):
 		return nil, 0 // the default HTTP port may be another server's
 	}
 	return a, guessedLookupTime
@@ -96,17 +140,10 @@ func (a *adminClient) nameHolder(ctx context.Context, keys keyList, held error) 
 		if err != nil {
 			break
 		}
-		if l.Note == "" && l.Address == "" {
-			continue
+		if l.Note != "" || l.Address != "" {
+			l.Key, l.Holders = key, max(l.Holders, 1) // release 1.0.0 does not count them
+			return l.inTheWayOf(keys)
 		}
-		who := l.holder()
-		if l.Holders > 1 {
-			who += fmt.Sprintf(" and %d more", l.Holders-1)
-		}
-		if key != string(keys) {
-			who += fmt.Sprintf(" (key %s)", printable(key))
-		}
-		return fmt.Errorf("%w by %s", held, who)
 	}
 	return held
 }

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"ticketing/internal/api"
+	"ticketing/internal/clientenv"
+	"ticketing/internal/credentials"
 )
 
 // httpTimeout covers a whole response; a list may take the server 10 s.
@@ -47,8 +49,9 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: n.dial, TLSClientConfig: secure}
 	return &adminClient{
-		servers: servers, guessed: len(splitList(g.HTTP)) == 0, adminSecret: adminSecret, clientSecret: sync.OnceValues(g.clientSecret),
-		http: http.Client{Transport: transport, Timeout: httpTimeout},
+		servers: servers, guessed: len(clientenv.SplitList(g.HTTP)) == 0, adminSecret: adminSecret,
+		clientSecret: sync.OnceValues(func() ([][]byte, error) { return g.readSecret("--auth-token-file", g.AuthTokenFile) }),
+		http:         http.Client{Transport: transport, Timeout: httpTimeout},
 	}, nil
 }
 
@@ -111,4 +114,22 @@ func (a *adminClient) announce(out *output, server url.URL) {
 	if a.guessed || !slices.Equal(a.servers, []url.URL{server}) {
 		out.warnf("answered by %s", &server)
 	}
+}
+
+// tlsConfig is for https URLs.
+func (g *globals) tlsConfig() (*tls.Config, error) {
+	authorities, err := credentials.Authorities(g.TLSCA)
+	if err != nil {
+		return nil, exitError{exitUsage, fmt.Errorf("--tls-ca: %w", err)}
+	}
+	return &tls.Config{RootCAs: authorities}, nil
+}
+
+// readSecret returns the spellings of a secret, to be tried in order.
+func (g *globals) readSecret(flag, path string) ([][]byte, error) {
+	spellings, err := credentials.ClientSecret(path, func(warning string) { g.out.warnf("%s: %s", flag, warning) })
+	if err != nil {
+		return nil, exitError{exitUsage, fmt.Errorf("%s: %w", flag, err)}
+	}
+	return spellings, nil
 }

@@ -118,7 +118,7 @@ func lockTable(locks []heldLock) *table {
 			place = strconv.Itoa(*l.Place)
 		}
 		t.add(style, printable(l.Key), strconv.FormatUint(l.Token, 10), strconv.FormatUint(l.Owner, 10),
-			fmt.Sprintf("%.1fs", l.HeldS), fmt.Sprintf("%.1fs", l.RemainingS), strconv.Itoa(l.Waiters), limit, place, l.holder())
+			fmt.Sprintf("%.1fs", l.HeldS), fmt.Sprintf("%.1fs", l.RemainingS), strconv.Itoa(l.Waiters), limit, place, l.listed())
 	}
 	return &t
 }

@@ -163,13 +163,19 @@ func take(t *testing.T, s *cluster.Server, key string, wait, lease time.Duration
 	return lock
 }
 
-// hasWaiter reports whether one client waits for the newest lock.
-func hasWaiter(t *testing.T, s *cluster.Server) bool {
+func heldLocks(t *testing.T, s *cluster.Server) []api.Lock {
 	t.Helper()
 	var locks []api.Lock
 	if err := (api.HTTPClient{Do: http.DefaultClient.Do}).GetJSON(t.Context(), "http://"+s.HTTP+"/locks", &locks); err != nil {
 		t.Fatal(err)
 	}
+	return locks
+}
+
+// hasWaiter reports whether one client waits for the newest lock.
+func hasWaiter(t *testing.T, s *cluster.Server) bool {
+	t.Helper()
+	locks := heldLocks(t, s)
 	return len(locks) > 0 && locks[len(locks)-1].Waiters == 1
 }
 

@@ -12,6 +12,8 @@ import (
 )
 
 const (
+	// dialPatience bounds an attempt to reach an HTTP port.
+	dialPatience = 6 * time.Second
 	// A single try gives up after probeTicks ticks if nothing accepts a connection.
 	// Unlike a deadline, ticks do not run out while this process is stalled.
 	probeTick  = 50 * time.Millisecond

@@ -8,6 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/help"
+	"ticketing/internal/clientenv"
 )
 
 // parse treats blank environment variables as unset, and ignores the CR of a Windows
@@ -16,13 +17,13 @@ import (
 func parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 	for _, entry := range os.Environ() {
 		name, value, _ := strings.Cut(entry, "=")
-		switch {
+		switch clean := clientenv.Clean(value); {
 		case !strings.HasPrefix(name, "TICKET_"):
 			continue
-		case strings.TrimSpace(value) == "":
+		case clean == "":
 			_ = os.Unsetenv(name)
 		default:
-			_ = os.Setenv(name, strings.TrimSuffix(value, "\r"))
+			_ = os.Setenv(name, clean)
 		}
 		defer os.Setenv(name, value)
 	}

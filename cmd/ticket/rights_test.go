@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -35,19 +36,30 @@ func TestCommandsWithANamedSecret(t *testing.T) {
 		want string
 	}{
 		{"acquire a/x --note job --lease 1h", 0, ""},
-		{"acquire a/x -n", exitNotAcquired, "held by team-a: job\n"},
+		{"acquire a/x -n", exitNotAcquired, "held by job for "},
 		{"locks", 0, "team-a: job"},
 		{"watch a/x --count 1", 0, "held by team-a: job"},
 		{"force-release a/x", 0, "released"},
 		{"history", 0, "team-a: job"},
 		{"run b/x --wait forever -E 0 -q -- true", exitNotAcquired, "permission denied"},
-		{"run b/x -n -E 0 -q -- true", exitNotAcquired, `team-a has no write right for key "b/x"`},
+		{"run b/x -n -E 0 -q -- true", exitNotAcquired, "permission denied"},
 		{"watch b/x", exitNo, "no read right"},
 	} {
 		stdout, stderr := wantCode(t, ticket(t, s, append([]string{secret}, strings.Fields(step.args)...)...), step.code)
 		if !strings.Contains(stdout+stderr, step.want) {
 			t.Errorf("%s: want %q in %s%s", step.args, step.want, stdout, stderr)
 		}
+	}
+}
+
+// Older servers answer a request that they deny as if the key were held.
+func TestAMissingRightIsLookedUp(t *testing.T) {
+	t.Parallel()
+	s := serveProcess(t, "--rights-file", privateFile(t, "[team-a]\nsecrets = ['alpha']\nwrite = ['a/']"))
+	g := globals{HTTP: []string{s.HTTP}, AuthTokenFile: privateFile(t, "alpha\n")}
+	err := refusal{err: client.ErrTimeout, keys: "b/x", quiet: true, maybeDenied: true}.explain(t.Context(), &g, realNetwork)
+	if !errors.Is(err, client.ErrDenied) || !strings.Contains(err.Error(), `team-a has no write right for key "b/x"`) {
+		t.Errorf("got %v", err)
 	}
 }
 
@@ -74,7 +86,7 @@ func TestTheSecretIsSentOverHTTPOnlyWhereItIsWanted(t *testing.T) {
 				}()
 				return near, nil
 			}}
-			g := globals{Addr: []string{tc.addr}, HTTP: []string{tc.http}, secret: [][]byte{[]byte("alpha")}}
+			g := globals{Addr: []string{tc.addr}, HTTP: []string{tc.http}, AuthTokenFile: privateFile(t, "alpha")}
 			err := refusal{err: client.ErrTimeout, keys: "k", maybeDenied: true}.explain(t.Context(), &g, n)
 			if sent.Load() != tc.sent || strings.Contains(err.Error(), "or the secret") != (tc.challenge != "Bearer") {
 				t.Errorf("%+v: sent %v; %v", tc, sent.Load(), err)

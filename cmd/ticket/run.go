@@ -61,6 +61,7 @@ type holder struct {
 	notices notices
 
 	result  guard.Result
+	loss    error // what the client knew of a loss when the command ended
 	warning error // printed at the end, without changing the exit code
 }
 
@@ -74,12 +75,20 @@ func (h *holder) run() error {
 	case h.result.Prevented != 0:
 		return errors.Join(signalError{signal: h.result.Prevented}, release(h.lock))
 	}
-	if rest := time.Duration(h.flags.AtLeast) - (guard.Now() - granted); rest > 0 && !h.result.Lost && !h.result.Interrupted {
-		h.linger(rest)
-	} else {
-		h.releaseAndCheck()
+	until := granted + time.Duration(h.flags.AtLeast)
+	switch {
+	case h.result.Lost:
+		ctx, cancel := context.WithTimeout(context.Background(), h.lock.Remaining())
+		defer cancel()
+		_ = h.lock.Release(ctx) // in case the server is back; otherwise the lease expires
+	case h.result.Interrupted, guard.Now() >= until:
+		h.afterRelease(release(h.lock))
+	case h.flags.NoLinger:
+		h.releaseLater(until)
+	default:
+		h.linger(until)
 	}
-	return commandExit(h.result)
+	return h.exit()
 }
 
 // supervise runs the command and renews the lease meanwhile.
@@ -104,6 +113,7 @@ func (h *holder) supervise() error {
 	}
 	if h.flags.NoKeep {
 		h.result, err = job.Run()
+		h.loss = h.lock.Err()
 		return err
 	}
 	return h.runRenewing(&job)
@@ -113,12 +123,12 @@ func (h *holder) supervise() error {
 // the deadline is for the job to say, because ticket may learn of that end much later.
 func (h *holder) runRenewing(job *guard.Job) error {
 	err := guard.ErrTooLate // stays if the lock has ended before the job can start
-	loss := h.lock.Hold(context.Background(), func(context.Context) error {
+	h.loss = h.lock.Hold(context.Background(), func(context.Context) error {
 		h.result, err = job.Run()
 		return nil
 	})
 	// A server's "not held" can arrive too late for the job to act on it.
-	h.result.Lost = h.result.Lost || errors.Is(loss, client.ErrNotHeld)
+	h.result.Lost = h.result.Lost || errors.Is(h.loss, client.ErrNotHeld)
 	return err
 }
 
@@ -133,33 +143,46 @@ func (h *holder) exportGrant() (err error) {
 	return cmp.Or(err, os.Setenv("TICKET_TOKEN", strconv.FormatUint(h.lock.Token(), 10)))
 }
 
-// releaseAndCheck also finds out if the lock was lost since the last renewal.
-func (h *holder) releaseAndCheck() {
-	if h.result.Lost {
-		ctx, cancel := context.WithTimeout(context.Background(), h.lock.Remaining())
-		defer cancel()
-		_ = h.lock.Release(ctx) // in case the server is back; otherwise the lease expires
-		return
+// isForgotten records it if the server has said, before the deadline, that the lock is gone.
+// That may have happened at any time since the last renewal.
+func (h *holder) isForgotten() bool {
+	if err := h.lock.Err(); errors.Is(err, client.ErrNotHeld) {
+		h.result.Lost, h.loss = true, err
 	}
-	err := release(h.lock)
-	h.result.Lost = errors.Is(err, client.ErrNotHeld) && !errors.Is(err, client.ErrUnknownOutcome)
-	if !h.result.Lost {
+	return h.result.Lost
+}
+
+// afterRelease takes the result of the release. The command has ended in time, so only a lock
+// that was gone already changes the exit code.
+func (h *holder) afterRelease(err error) {
+	if !h.isForgotten() {
 		h.warning = err
+	}
+}
+
+// releaseLater leaves the rest of --at-least to the server. until is a reading of guard.Now.
+func (h *holder) releaseLater(until time.Duration) {
+	// Our clock may be slow, and the server's fast.
+	drift := time.Duration(h.flags.AtLeast) / 1e6 * 2 * client.DriftPPM
+	err := h.lock.ReleaseAfter(context.Background(), max(until+drift-guard.Now(), 0))
+	switch {
+	case errors.Is(err, client.ErrUnsupported):
+		h.linger(until)
+	case err != nil:
+		h.afterRelease(fmt.Errorf("%s may not be kept for --at-least, but only until its lease ends: %w", printable(h.lock.Key()), err))
 	}
 }
 
 // linger holds the lock for the rest of --at-least or until a stop signal, and then
 // releases it. Only a loss before the command's end changes the exit code.
-func (h *holder) linger(rest time.Duration) {
-	ctx, cancel := context.WithTimeout(context.Background(), rest)
+func (h *holder) linger(until time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), until-guard.Now())
 	defer cancel()
-	deadline := guard.DeadlineOf(h.lock)
-	if errors.Is(h.lock.Keep(ctx), client.ErrLost) && guard.Now() < deadline {
-		h.result.Lost = true // the server says so; the lease has not expired
+	if h.lock.Keep(ctx) != nil && h.isForgotten() {
 		return
 	}
 	if err := h.lock.Hold(ctx, h.awaitStop); errors.Is(err, client.ErrLost) {
-		h.warning = errors.New("the lock was lost after the command had ended, before --at-least had passed")
+		h.warning = fmt.Errorf("after the command had ended, before --at-least had passed: %w", err)
 		return
 	}
 	h.warning = release(h.lock)
@@ -194,17 +217,34 @@ func changesUser(path string, uid int) bool {
 	return uid != 0 && syscall.Stat(path, &stat) == nil && stat.Mode&syscall.S_ISUID != 0 && int(stat.Uid) != uid
 }
 
-// commandExit is how ticket ends after its command.
-func commandExit(r guard.Result) error {
+// exit is how ticket ends after its command.
+func (h *holder) exit() error {
+	r := h.result
 	var exit error = exitError{code: r.Status.ExitStatus()}
 	how := fmt.Sprint("exit status ", r.Status.ExitStatus())
 	if r.Status.Signaled() {
 		exit, how = signalError{signal: r.Status.Signal()}, fmt.Sprint("signal: ", r.Status.Signal())
 	}
 	if r.Lost {
-		return exitError{exitLost, fmt.Errorf("%w; the command ended with: %s", client.ErrLost, how)}
+		return exitError{exitLost, fmt.Errorf("%w; the command ended with: %s", h.whyLost(), how)}
 	}
 	return exit
+}
+
+// whyLost names the cause. The client may know of no loss, because the guard stops the command
+// before the lease expires.
+func (h *holder) whyLost() error {
+	switch {
+	case errors.Is(h.loss, client.ErrNotHeld):
+		return h.loss
+	case h.flags.NoKeep:
+		return fmt.Errorf("%w: the command has used up the lease, which --no-keep does not renew", client.ErrLost)
+	case h.loss != nil:
+		return h.loss
+	case h.result.RenewalErr != nil:
+		return fmt.Errorf("%w: the lease was about to run out while renewal failed: %w", client.ErrLost, h.result.RenewalErr)
+	}
+	return fmt.Errorf("%w: the lease was about to run out before it was renewed", client.ErrLost)
 }
 
 func notStarted(err error) error {

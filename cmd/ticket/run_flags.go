@@ -12,13 +12,17 @@ import (
 // runLeaseMin leaves time for a renewal before the guard has to stop the command.
 const runLeaseMin = 250 * time.Millisecond
 
+// noLingerMax leaves room for the allowance for drift below client.MaxLease.
+const noLingerMax = 49 * 24 * time.Hour
+
 type runFlags struct {
 	Key     keyList  `arg:"" help:"Key to lock, or up to 16 in one argument, separated by spaces."`
 	Command []string `arg:"" passthrough:"" help:"Command and its arguments."`
 	lockFlags
 	NoKeep           bool      `help:"Do not renew the lease while the command runs."`
 	StopBefore       *duration `placeholder:"DURATION" help:"Send SIGTERM this long before the lease expires (default: a quarter of the lease, at most 10s; 0s with --no-keep)."`
-	AtLeast          duration  `default:"0s" placeholder:"DURATION" help:"Hold the lock for at least this long after the grant; ticket waits if the command exits earlier (default ${default})."`
+	AtLeast          duration  `default:"0s" placeholder:"DURATION" help:"Hold the lock for at least this long after the grant; ticket waits if the command exits earlier, but see --no-linger (default ${default})."`
+	NoLinger         bool      `help:"Do not wait for the rest of --at-least: tell the server to keep the key for that long, and exit. With a server before release 1.2.0, ticket waits anyway."`
 	ConflictExitCode uint8     `short:"E" default:"75" placeholder:"N" help:"Exit code if another client holds the lock; other failures to acquire it still give 75 (default ${default})."`
 	Quiet            bool      `short:"q" help:"Print only errors. A lock that another client holds is not an error."`
 }
@@ -29,18 +33,18 @@ func (*runFlags) Help() string {
 
 If the lease cannot be renewed, COMMAND and all processes that it started receive SIGTERM before the lease expires (--stop-before) and SIGKILL when it does. By default that can happen if the server is unreachable for more than 40% of the lease. A separate process, lock-guard, does this even if ticket is killed or stopped.
 
-Nothing stops COMMAND in time if lock-guard is killed too or the machine freezes. COMMAND therefore receives the fencing token in TICKET_TOKEN; the protected resource should reject any token lower than one it has already seen. ` + guard.Limits + `
+Nothing stops COMMAND in time if lock-guard is killed too, if the machine freezes, or if the server runs with --release-on-disconnect and the connection breaks. COMMAND therefore receives the fencing token in TICKET_TOKEN; the protected resource should reject any token lower than one it has already seen. ` + guard.Limits + `
 
 With --limit N and one key, TICKET_PLACE is a number from 0 to N-1 that no other holder has. The shortest lease for this command is 250ms.
 
 The exit code is that of COMMAND (128 plus the signal number if a signal killed it, 127 if it was not found, 126 if it cannot be executed), 75 if the lock was not acquired (see -E), or 76 if the lock was lost or about to expire while COMMAND ran. If SIGINT (Ctrl-C) kills COMMAND, ticket releases the lock and then dies of SIGINT too, so that a shell loop around it stops.
 
-The second example is for cron: it skips the job silently if another host has the lock, but fails if no server answers. Add --at-least 60s so that a short job does not run again on a host whose clock is behind.
+The second example is for cron: it skips the job silently if another host has the lock, but fails if no server answers. With --at-least, a short job does not run again on a host whose clock is behind. Choose a lease that is no shorter, since the key is free one lease after a crash.
 
 Examples:
 
     ticket run nightly -- sh -c 'echo "working with token $TICKET_TOKEN"'
-    ticket run nightly --wait 0s -E 0 --quiet -- true`
+    ticket run nightly --wait 0s -E 0 --at-least 60s --lease 60s --no-linger --quiet -- true`
 }
 
 // Validate is called by the parser, which would take a lone -- for the command.
@@ -54,6 +58,8 @@ func (f *runFlags) Validate() error {
 		return fmt.Errorf("--stop-before must be shorter than --lease (%v)", lease)
 	case !f.NoKeep && f.stopBefore() > lease/2:
 		return fmt.Errorf("--stop-before must be at most half of --lease (%v), to leave time for renewals", lease)
+	case f.NoLinger && time.Duration(f.AtLeast) > noLingerMax:
+		return errors.New("with --no-linger, --at-least must be at most 49 days")
 	}
 	return f.lockFlags.Validate()
 }

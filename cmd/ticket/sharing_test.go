@@ -46,7 +46,7 @@ func TestReadersAreNamedAndForcedOutByToken(t *testing.T) {
 	refusedFor := func(want string) {
 		// TICKET_LIMIT is for ticket locks, and must not let a writer in.
 		writer := inEnv(ticket(t, s, "acquire", "k", "-w", "10ms"), "TICKET_LIMIT=100")
-		if _, stderr := wantCode(t, writer, exitNotAcquired); !strings.HasSuffix(stderr, " held by "+want+"\n") {
+		if _, stderr := wantCode(t, writer, exitNotAcquired); !strings.Contains(stderr, " held by "+want+" for ") {
 			t.Errorf("printed %q, want %s", stderr, want)
 		}
 	}

@@ -154,6 +154,19 @@ func TestACommandThatIsCutOffHasTimeToCleanUp(t *testing.T) {
 	s.wantCount("done", 2)
 }
 
+// The release is answered with "not held", but only because ticket has sent it late.
+func TestACommandThatEndsInTimeSucceedsWhileTicketIsStopped(t *testing.T) {
+	need.Nightly(t)
+	s := newScene(t)
+	first := s.start("ticket run k --lease=6s -- work slow")
+	worker := s.await("start").pid
+	s.must(first.Process.Signal(syscall.SIGSTOP))
+	s.must(syscall.Kill(worker, syscall.SIGTERM))
+	s.wantNoOverlap(s.start(nextHolder))
+	s.must(first.Process.Signal(syscall.SIGCONT))
+	s.wantEnd(first, "exit status 0")
+}
+
 func TestTheLockIsNotReleasedIfTheGuardDies(t *testing.T) {
 	s := newScene(t)
 	first := s.start("ticket run k -- work stubborn")

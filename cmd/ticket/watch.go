@@ -133,7 +133,7 @@ func (w *watcher) print(e *api.Event, asJSON any) {
 }
 
 func describeEvent(e *api.Event) (textStyle, string) {
-	name := func(l api.Lock) string { return fmt.Sprintf("%s, token %d", heldLock(l).holder(), l.Token) }
+	name := func(l api.Lock) string { return fmt.Sprintf("%s, token %d", heldLock(l).listed(), l.Token) }
 	switch e.Kind {
 	case api.EventGranted:
 		return green, "granted to " + name(e.Holder)

@@ -18,6 +18,7 @@ var (
 type Lock interface {
 	Remaining() time.Duration
 	Renewed() <-chan struct{}
+	RenewalErr() error
 	Lost() <-chan struct{}
 }
 
@@ -48,6 +49,7 @@ type Result struct {
 	Status       syscall.WaitStatus
 	Prevented    syscall.Signal // if not 0, this came first and the command never ran
 	Lost         bool           // it was stopped for lack of a lease
+	RenewalErr   error          // why renewal was failing at that moment, if it was
 	Interrupted  bool           // it was asked to stop by a signal
 	MissedSIGINT bool           // SIGINT came too late for the command to handle it
 }
@@ -162,7 +164,7 @@ func (j *Job) handle(m message) {
 	case msgSuspended:
 		j.followSuspension(syscall.Signal(m.Value))
 	case msgLost:
-		j.result.Lost = true
+		j.result.Lost, j.result.RenewalErr = true, j.Lock.RenewalErr()
 		j.Warn("lock lost or about to expire: sent SIGTERM to the command, SIGKILL follows")
 	case msgDraining:
 		j.Warn("the command has ended; waiting for the processes that it started")

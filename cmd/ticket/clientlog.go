@@ -1,0 +1,48 @@
+package main
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"ticketing/internal/sleep"
+)
+
+// troubleDelay is how long a wait may last before ticket prints what the client has been
+// retrying. An election, or one member that is down, should cause no mail from cron.
+const troubleDelay = 2 * time.Second
+
+// clientLog is the slog.Handler of the Go client, which does not mind if it blocks.
+//
+// Below the level of warnings, the client remarks on the secret file. That is always printed.
+// Warnings are errors that it retries. They matter only to somebody who waits: a request that
+// fails and a lock that is lost name their causes themselves.
+type clientLog struct {
+	out *output
+	// waiting ends with the wait for the lock. If it is nil, warnings are dropped.
+	waiting context.Context
+	began   time.Time
+}
+
+func (l clientLog) Handle(_ context.Context, record slog.Record) error {
+	if record.Level < slog.LevelWarn {
+		l.out.warnf("%s", record.Message)
+		return nil
+	}
+	if l.waiting == nil || !sleep.For(l.waiting, troubleDelay-time.Since(l.began)) || l.waiting.Err() != nil {
+		return nil
+	}
+	text := record.Message
+	record.Attrs(func(a slog.Attr) bool {
+		text += ": " + a.Value.String()
+		return true
+	})
+	l.out.warnf("still waiting: %s", text)
+	return nil
+}
+
+func (clientLog) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelInfo }
+
+// The client uses neither of these.
+func (l clientLog) WithAttrs([]slog.Attr) slog.Handler { return l }
+func (l clientLog) WithGroup(string) slog.Handler      { return l }

@@ -18,9 +18,11 @@ RELEASE     := $(if $(filter command,$(origin VERSION)),$(VERSION))
 LDFLAGS     := -X ticketing/cmd/internal/build.version=$(VERSION)
 PROGRAMS    := ./cmd/...
 TEMP_DIR    := TMPDIR="$$(.ci/temp-dir)"
-# One package more than processors, since some tests mostly wait. Go's own time limit
-# of ten minutes is too short on a machine that runs other targets as well.
-TEST        := $(TEMP_DIR) $(GO) test -timeout 30m -p $(shell echo $$(( $$(nproc) + 1 )))
+# More packages and more tests at a time than processors, since many tests mostly wait. Go's
+# own time limit of ten minutes is too short on a machine that runs other targets as well.
+# `make lint` runs vet.
+AT_A_TIME   := $(shell echo $$(( $$(nproc) + 2 )))
+TEST        := $(TEMP_DIR) $(GO) test -timeout 30m -vet=off -p $(AT_A_TIME) -parallel $(AT_A_TIME)
 # Packages without goroutines, where the race detector would only cost time; the rest
 # of the product; and the test tools.
 PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./test/sim
@@ -85,8 +87,8 @@ race-tools: need-go need-gcc ## the same for the test and benchmark tools
 
 .PHONY: compat
 compat: need-go ## check today's programs against the released ones: fixtures, upgrades and downgrades
-	$(TEST) -count=1 -parallel 4 -tags compat ./test/compat
-	$(TEST) -count=1 -parallel 4 -tags compat -run AmongReleases ./test/membership
+	$(TEST) -count=1 -tags compat ./test/compat
+	$(TEST) -count=1 -tags compat -run AmongReleases ./test/membership
 
 .PHONY: lint
 lint: need-go ## gofmt, vet, staticcheck, mypy, Ruff, the rules of test/lint/, module files

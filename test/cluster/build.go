@@ -41,10 +41,12 @@ func Compile(pkg string, flags ...string) (string, error) {
 		return "", err
 	}
 	program := filepath.Join(dir, path.Base(pkg))
-	// Linking is much faster without debug information.
-	cmd := exec.Command("go", slices.Concat([]string{"build", "-buildvcs=false", "-ldflags=-w", "-o", program}, flags, []string{pkg})...)
+	// A dozen test binaries want ticketd, and go build would link it for each. go run keeps
+	// what it has linked in the build cache, so let it copy the program in place of running it.
+	copyProgram := `-exec=sh -c 'cp "$0" "$COPY_TO"'`
+	cmd := exec.Command("go", slices.Concat([]string{"run", "-buildvcs=false", copyProgram}, flags, []string{pkg})...)
 	cmd.Dir = startDir
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // as shipped, also under the race detector
+	cmd.Env = append(os.Environ(), "COPY_TO="+program, "CGO_ENABLED=0") // as shipped, also under the race detector
 	_, err = run(cmd)
 	return program, err
 }

@@ -4,6 +4,7 @@ import "testing"
 
 // Package node checks how long this takes, in virtual time.
 func TestMembersDialAgainWhenAProxySwallowsEverything(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	before, _ := c.status(c.leader(-1))
 	for i := range c.links {

@@ -260,6 +260,7 @@ func TestAPortForMembersThatIsTaken(t *testing.T) {
 
 // A client on the wrong port gets an explanation, or the log does.
 func TestTheWrongPort(t *testing.T) {
+	t.Parallel()
 	files := issue(t, authority(), certtest.Options{})
 	s := serve(t, append(files.args(), "--memory", "--listen-tls", "127.0.0.1:0")...)
 	browser, err := net.Dial("tcp", s.Addr)

@@ -5,7 +5,7 @@ import "sort"
 // idle finds a key that, in a calm interval, stays free for longer than Slack while an acquire
 // wants it.
 func (k *keyLog) idle(f *findings, r *Rules) {
-	crowd := k.waiters(r)
+	waiters := k.waiters(r)
 	for i, from := range k.free {
 		until := int64(Never) // nobody can have got it before
 		if i < len(k.holds) {
@@ -17,7 +17,7 @@ func (k *keyLog) idle(f *findings, r *Rules) {
 				f.add(Prompt, k.name, "the key was free, but not granted at once: %v", next)
 			}
 		}
-		if w := crowd.starved(r, k, from, until); w != nil {
+		if w := waiters.starved(r, k, from, until); w != nil {
 			f.add(Prompt, k.name, "the key was free since %.6fs, but not granted to %v", float64(from)/1e9, w)
 		}
 	}
@@ -56,15 +56,15 @@ func (k *keyLog) findFree(r *Rules) {
 	}
 }
 
-// crowd is the acquires of a key that were granted or timed out, by call.
-type crowd struct {
+// waiterList is the acquires of a key that were granted or timed out, by call.
+type waiterList struct {
 	ops     []*Op
 	until   []int64 // each was not answered before
 	longest []int   // of this one and all before it, the one that was open last
 }
 
-func (k *keyLog) waiters(r *Rules) *crowd {
-	c := &crowd{}
+func (k *keyLog) waiters(r *Rules) *waiterList {
+	c := &waiterList{}
 	for _, o := range k.ops {
 		if o.Outcome != Granted && o.Outcome != TimedOut || r.mayBlock(o) || o.Set != nil {
 			continue
@@ -84,7 +84,7 @@ func (k *keyLog) waiters(r *Rules) *crowd {
 
 // starved returns an acquire that was open for longer than Slack while the key
 // was free, which it was between from and until; nil if there is none.
-func (c *crowd) starved(r *Rules, k *keyLog, from, until int64) *Op {
+func (c *waiterList) starved(r *Rules, k *keyLog, from, until int64) *Op {
 	if from >= until {
 		return nil
 	}

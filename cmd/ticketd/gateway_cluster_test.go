@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http/httptrace"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -30,10 +31,11 @@ func TestFollowersPassOnHTTPCalls(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			// The client ports are not where the member list says.
 			c := servingTrio(t, append(args, "--release-on-disconnect", "--listen=127.0.0.1:0", "--election-timeout=1s")...)
+			const id = "9f3c1e7a5b2d48c6a0e4f8d17b6c3a52"
 			first, second := c.followers()
 			h, address := c.httpCaller(first), ""
 			trace := &httptrace.ClientTrace{GotConn: func(i httptrace.GotConnInfo) { address = i.Conn.LocalAddr().String() }}
-			token := h.post(httptrace.WithClientTrace(t.Context(), trace), "/acquire key=k&lease=1h&note=mine").Token
+			token := h.post(httptrace.WithClientTrace(t.Context(), trace), "/acquire key=k&lease=1h&note=mine&call_id="+id).Token
 
 			// The end of the tunnel removes its waiters, but not its locks.
 			h.start("/acquire key=k&wait=1h")
@@ -41,7 +43,8 @@ func TestFollowersPassOnHTTPCalls(t *testing.T) {
 			c.must(c.Kill(first))
 			c.awaitWaiters(0)
 			c.awaitCaughtUp(second)
-			if got := c.httpCaller(second).want(409, "/acquire key=k"); got.Note != "mine" || got.Address != address {
+			got := c.httpCaller(second).want(409, "/acquire key=k&abandoned="+id)
+			if got.Note != "mine" || got.Address != address || !slices.Equal(got.AbandonedTokens, []string{token}) {
 				t.Errorf("the holder at %s is shown as %+v", address, got)
 			}
 			c.must(c.Start(first))
@@ -53,7 +56,7 @@ func TestFollowersPassOnHTTPCalls(t *testing.T) {
 			c.awaitWaiters(1)
 			c.must(c.Kill(leader))
 			h.want(200, "/renew key=k&token="+token)
-			h.want(200, "/release key=k&token="+token)
+			h.want(200, "/release key=k&after=100ms&token="+token)
 			waiting(200)
 		})
 	}

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"strings"
 	"syscall"
@@ -29,6 +30,7 @@ type httpCaller struct {
 type httpAnswer struct {
 	status                                     int // 0: the connection broke
 	Token, Error, Message, Note, Address, Name string
+	AbandonedTokens                            []string `json:"abandoned_tokens"`
 }
 
 func newHTTPCaller(t *testing.T, url, secret string) httpCaller {
@@ -123,7 +125,7 @@ func TestHTTPCallsRespectRights(t *testing.T) {
 		whileFree := b.want(403, "/acquire "+key)
 		token := "&token=" + a.want(200, "/acquire lease=1h&note=private&"+key).Token
 		for _, call := range []string{"/acquire " + key, "/renew " + key + token, "/release " + key + token} {
-			if got := b.want(403, call); got != whileFree || !strings.Contains(got.Message, "no write right") {
+			if got := b.want(403, call); !reflect.DeepEqual(got, whileFree) || !strings.Contains(got.Message, "no write right") {
 				t.Errorf("%s: %+v, but %+v while the key is free", call, got, whileFree)
 			}
 		}

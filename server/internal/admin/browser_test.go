@@ -171,6 +171,21 @@ func TestNothingIsHeldInABrowser(t *testing.T) {
 	quiet(t, p, server, "")
 }
 
+func TestAHolderBecomesDoneInABrowser(t *testing.T) {
+	s := standalone()
+	s.held = []api.Lock{{Key: "hourly", Token: 7, Limit: 1, RemainingS: 9, Client: api.Client{Note: "cron"}}}
+	p, server := open(t, s, wide)
+	rows(p, 1)
+	if got := text(p, "#locks tbody .who"); strings.Contains(got, "done") {
+		t.Errorf("a working holder is shown as %q", got)
+	}
+	s.change(func() { s.held[0].Done = true })
+	awaitText(p, "#locks tbody .who", "cron done")
+	s.change(func() { s.held[0].RemainingS = 0 })
+	awaitText(p, "#locks tbody tr", "released")
+	quiet(t, p, server, "")
+}
+
 // A key is displayed as text and never interpreted.
 func TestANastyKeyInABrowser(t *testing.T) {
 	s := standalone()

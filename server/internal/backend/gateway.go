@@ -17,7 +17,23 @@ func (b *Backend) State(ctx context.Context) (gateway.State, error) {
 	if err == nil && v.rules.Active == 0 { // it takes a leader to apply the first entry
 		err = errStarting
 	}
-	return gateway.State{Leader: v.node.Leader, Ready: b.readiness(&v.node) == nil, Extended: v.rules.Active >= lock.ExtendedVersion}, err
+	return gateway.State{
+		Leader: v.node.Leader, Ready: b.readiness(&v.node) == nil,
+		Extended: v.rules.Active >= lock.ExtendedVersion, Detailed: v.rules.Active >= lock.ReleaseLaterVersion,
+	}, err
+}
+
+// tokensPerCall bounds the work for a caller that has given many acquires the same ID.
+const tokensPerCall = 16
+
+// TokensOf returns the tokens with which these calls hold key, by this node's copy of the table.
+func (b *Backend) TokensOf(ctx context.Context, key string, calls []gateway.CallID) ([]uint64, error) {
+	return onLoop(ctx, b, func(r *Replica) (tokens []uint64) {
+		for _, call := range calls {
+			tokens = r.Node.Table().AppendCallTokens(tokens, []byte(key), call, tokensPerCall)
+		}
+		return tokens
+	})
 }
 
 // Dial connects the gateway to the member with this index.

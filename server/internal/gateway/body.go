@@ -69,6 +69,14 @@ func parseJSON(body []byte) (url.Values, error) {
 	}
 	values := url.Values{}
 	for name, raw := range fields {
+		if name == listParameter && raw[0] == '[' {
+			var list []string
+			if json.Unmarshal(raw, &list) != nil || slices.Contains(list, "") { // null is decoded as ""
+				return nil, fmt.Errorf("%q must be an array of call IDs", name)
+			}
+			values[name] = list
+			continue
+		}
 		text := string(raw) // a number keeps all its digits
 		switch raw[0] {
 		case '{', '[':

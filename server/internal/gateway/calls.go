@@ -22,7 +22,8 @@ func (c *call) acquire(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
-	body := grant{Key: c.key, Token: lock.Token(), LeaseS: seconds(lock.Remaining()), Warning: c.warning()}
+	body := grant{Key: c.key, Token: lock.Token(), Warning: c.warning(), AbandonedTokens: c.abandonedTokens(ctx)}
+	body.LeaseS = seconds(lock.Remaining()) // only now, because the lookup takes time
 	if c.limit > 1 {
 		body.Place = new(lock.Place())
 	}
@@ -70,6 +71,7 @@ func (c *call) warning() string {
 func (c *call) heldError(ctx context.Context) error {
 	err := held.errorf("the key is held, or others are waiting for it")
 	err.holder, err.Warning = c.findHolder(ctx), c.warning()
+	err.AbandonedTokens = c.abandonedTokens(ctx) // after findHolder, which waits for a lagging node
 	return cmp.Or(c.checkRight(), error(err))
 }
 
@@ -78,7 +80,7 @@ func (c *call) findHolder(ctx context.Context) *holder {
 	for lookups := 1; ; lookups++ {
 		if locks, _ := c.g.cfg.Node.Locks(ctx, admin.Query{Key: c.key, Limit: 1}); len(locks) > 0 {
 			l := &locks[0]
-			return &holder{l.Client, l.HeldS, l.RemainingS, l.Holders, l.Waiters}
+			return &holder{l.Client, l.HeldS, l.RemainingS, l.Holders, l.Waiters, l.Done}
 		}
 		if lookups == holderLookups || !sleep.For(ctx, holderPause) {
 			return nil
@@ -102,7 +104,15 @@ func (c *call) renew(ctx context.Context) error {
 }
 
 func (c *call) release(ctx context.Context) error {
-	err := c.client.Release(ctx, c.key, c.token)
+	var err error
+	switch {
+	case c.after == 0:
+		err = c.client.Release(ctx, c.key, c.token)
+	case c.g.upstream.detailed(ctx):
+		err = c.client.ReleaseAfter(ctx, c.key, c.token, c.after)
+	default:
+		return errNotDetailed
+	}
 	// If the answer to a try was lost, that try is most likely what released the lock.
 	unconfirmed := errors.Is(err, client.ErrNotHeld) && errors.Is(err, client.ErrUnknownOutcome)
 	if err != nil && !unconfirmed {

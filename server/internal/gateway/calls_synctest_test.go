@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ticketing/node/edge"
@@ -68,6 +69,46 @@ func TestLostAnswersCostTheCallerNothing(t *testing.T) {
 		want = r.start(post("/release", "key=k&token=7"))
 		r.next(edge.Release).answer(proto.AppendNotHeld(nil, 7, key))
 		want(409, "not_held")
+	})
+}
+
+// All callers share one connection, whose end would cost each waiter its position.
+func TestAStalledLeaderKeepsItsWaiters(t *testing.T) {
+	withRig(t, func(r *rig) {
+		waiting := r.start(post("/acquire", "key=k&wait=1h&lease=1h"))
+		waiter := r.next(edge.AcquireExtended)
+		trying := r.start(post("/acquire", "key=k"))
+		late := r.next(edge.AcquireExtended)
+		time.Sleep(4 * time.Second)
+		late.answer(proto.AppendTimedOut(nil, late.ID, key))
+		for synctest.Wait(); len(r.requests) > 0; synctest.Wait() {
+			switch q := <-r.requests; {
+			case q.Op == edge.AcquireExtended && q.ID == waiter.ID:
+				r.t.Error("the waiter has queued anew")
+				q.grant()
+			case q.Op == edge.AcquireExtended:
+				q.answer(proto.AppendTimedOut(nil, q.ID, key))
+			default: // the client's probe
+				q.answer(proto.AppendNotHeld(nil, q.Token, q.Keys[0]))
+			}
+		}
+		trying(409, "held")
+		waiter.grant()
+		waiting(200, `"token":"7"`)
+	})
+}
+
+// Only its caller knows whether a lock is still wanted.
+func TestTheGatewayRenewsNothingByItself(t *testing.T) {
+	withRig(t, func(r *rig) {
+		want := r.start(post("/acquire", "key=k&lease=30"))
+		q := r.next(edge.AcquireExtended)
+		q.grant()
+		want(200, "")
+		q.conn.Close()
+		if time.Sleep(time.Minute); len(r.requests) > 0 {
+			r.t.Errorf("it has sent %+v", <-r.requests)
+		}
 	})
 }
 

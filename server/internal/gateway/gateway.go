@@ -36,6 +36,8 @@ type Node interface {
 	Dial(ctx context.Context, member int) (net.Conn, error)
 	// Locks reads this node's copy of the table.
 	Locks(ctx context.Context, q admin.Query) ([]api.Lock, error)
+	// TokensOf returns the tokens with which these calls hold key, by this node's copy of the table.
+	TokensOf(ctx context.Context, key string, calls []CallID) ([]uint64, error)
 }
 
 // State is what a Node knows of its cluster.
@@ -43,6 +45,7 @@ type State struct {
 	Leader   string // one of Config.Members, if known
 	Ready    bool   // it leads, or follows a live leader
 	Extended bool   // the active rules have extended requests
+	Detailed bool   // they also have release later and call IDs
 }
 
 // Config configures a Gateway.
@@ -87,9 +90,9 @@ type route struct {
 }
 
 var routes = []route{
-	{"acquire", []string{"key"}, []string{"wait", "lease", "limit", "shared", "note"}, (*call).acquire},
+	{"acquire", []string{"key"}, []string{"wait", "lease", "limit", "shared", "note", "call_id", "abandoned"}, (*call).acquire},
 	{"renew", []string{"key", "token"}, []string{"lease"}, (*call).renew},
-	{"release", []string{"key", "token"}, nil, (*call).release},
+	{"release", []string{"key", "token"}, []string{"after"}, (*call).release},
 }
 
 // Register adds the calls to mux. Their server must be an admin.Server.
@@ -142,10 +145,14 @@ func (c *call) serve() error {
 		return err
 	}
 	_ = conn.SetReadDeadline(time.Time{})
-	ctx := caller.With(c.r.Context(), &proto.Caller{Address: c.r.RemoteAddr, SecretName: c.session.Name()})
-	return c.g.upstream.do(ctx, c.wait > 0, func(ctx context.Context, lockClient *client.Client) error {
+	return c.g.upstream.do(c.r.Context(), c.wait > 0, func(ctx context.Context, lockClient *client.Client) error {
 		c.client = lockClient
-		return c.route.run(c, ctx)
+		from := proto.Caller{Address: c.r.RemoteAddr, SecretName: c.session.Name()}
+		// Before rules 4 the leader may run a release that would close the connection on an ID.
+		if c.id != (CallID{}) && c.g.upstream.detailed(ctx) {
+			from.CallID = c.id
+		}
+		return c.route.run(c, caller.With(ctx, &from))
 	})
 }
 

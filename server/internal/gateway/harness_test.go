@@ -51,7 +51,7 @@ func (q request) grant()              { q.answer(proto.AppendAcquired(nil, 7, q.
 func withRig(t *testing.T, test func(*rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{t: t, requests: make(chan request, 100)}
-		r.state.Store(&State{Extended: true, Ready: true})
+		r.state.Store(&State{Extended: true, Detailed: true, Ready: true})
 		r.descriptors.Store(10)
 		r.Gateway = New(Config{
 			Node: r, Members: []string{"node:1"}, LeaderTimeout: leaderTimeout, Clients: new(credentials.Clients),
@@ -74,17 +74,29 @@ func (r *rig) Locks(context.Context, admin.Query) ([]api.Lock, error) {
 	return []api.Lock{{Token: 4711, HeldS: 2, RemainingS: 3, Client: api.Client{Note: "backup"}}}, nil
 }
 
+// TokensOf says that each call holds the key, with its ID's first byte as the token.
+func (r *rig) TokensOf(_ context.Context, _ string, calls []CallID) (tokens []uint64, _ error) {
+	for _, id := range calls {
+		tokens = append(tokens, uint64(id[0]))
+	}
+	return tokens, nil
+}
+
 func (r *rig) Dial(context.Context, int) (net.Conn, error) {
 	near, far := net.Pipe()
 	go func() {
 		defer far.Close()
-		_, _ = far.Write(proto.AppendExtendedChallenge(nil, make([]byte, proto.NonceBytes)))
+		challenge, codec := proto.AppendExtendedChallenge, edge.Gateway{V2: edge.V2{Detailed: r.state.Load().Detailed}}
+		if codec.Detailed {
+			challenge = proto.AppendDetailedChallenge
+		}
+		_, _ = far.Write(challenge(nil, make([]byte, proto.NonceBytes)))
 		in, q := bufio.NewReader(far), request{conn: far}
 		_, _ = in.ReadString('\n')
 		var frame []byte
 		for b, err := in.ReadByte(); err == nil; b, err = in.ReadByte() {
 			frame = append(frame, b)
-			if n, _ := (edge.Gateway{}).Parse(frame, &q.Request); n == 0 {
+			if n, _ := codec.Parse(frame, &q.Request); n == 0 {
 				continue
 			}
 			if frame = nil; q.Op != edge.NoOp && q.Op != edge.SetCaller {

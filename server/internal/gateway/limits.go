@@ -5,6 +5,11 @@ import "time"
 const (
 	bodyMaxBytes = 16 << 10
 
+	// abandonedMax is how many abandoned calls an acquire may name.
+	abandonedMax = 64
+	// abandonedLookupTimeout keeps a stalled node from using up the lease of a new grant.
+	abandonedLookupTimeout = time.Second
+
 	// transferTimeout bounds reading a body, and writing a response.
 	transferTimeout = 10 * time.Second
 

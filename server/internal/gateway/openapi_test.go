@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"net/http/httptest"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -48,7 +50,7 @@ func checkDocumented(t *testing.T, path string, w *httptest.ResponseRecorder, bo
 			t.Errorf("%s: %v lacks %s", path, body, name)
 		}
 	}
-	goTypes := map[any]string{"string": "string", "number": "float64", "integer": "float64", "boolean": "bool"}
+	goTypes := map[any]string{"string": "string", "number": "float64", "integer": "float64", "boolean": "bool", "array": "[]interface {}"}
 	for name, value := range body {
 		field := schema.at("properties", name)
 		enum, isEnum := field["enum"].([]any)
@@ -75,8 +77,46 @@ func TestOpenAPIDescribesTheParameters(t *testing.T) {
 			if !isDefault {
 				value = field["example"]
 			}
-			if _, ok := p.set(name, fmt.Sprint(value)); !ok || isDefault != (p == defaults) {
+			if list, isList := value.([]any); isList {
+				value = list[0]
+			}
+			if _, ok := p.set(name, fmt.Sprint(value)); !ok || isDefault != reflect.DeepEqual(p, defaults) {
 				t.Errorf("%s: wrong default or example for %s: %v", rt.name, name, value)
+			}
+		}
+	}
+}
+
+// With a second media type, openapi-python-client generates code that can't be imported.
+func TestOpenAPIOffersOneKindOfBodyAndNoOtherParameters(t *testing.T) {
+	for _, rt := range routes {
+		content := document().at("paths", "/"+rt.name, "post", "requestBody", "content")
+		if len(content) != 1 || content.at("application/json", "schema")["additionalProperties"] != false {
+			t.Errorf("%s: %v", rt.name, content)
+		}
+	}
+}
+
+func TestOpenAPIPatternsAgreeWithTheParser(t *testing.T) {
+	id := strings.Repeat("aB3", 10) + "0f"
+	ids := []string{id, id[1:], id + "0", "g" + id[1:]}
+	durations := []string{"90", "+1.5", ".5", "1e2", "500ms", "1h30m", "1d12h", "90000µs", "", "-1", "5 m", "1h30", "ms", "soon"}
+	samples := map[string][]string{
+		"key": {"a", "ü/\t", "", "a b", "a\nb", "a\r"}, "token": {"7", "", "1e3", "-1"},
+		"wait": durations, "lease": durations, "after": durations, "call_id": ids, "abandoned": ids,
+	}
+	for _, rt := range routes {
+		schema := document().at("paths", "/"+rt.name, "post", "requestBody", "content", "application/json", "schema")
+		for name := range schema.at("properties") {
+			field := schema.at("properties", name)
+			if items := field.at("items"); items != nil {
+				field = items
+			}
+			pattern, _ := field["pattern"].(string)
+			for _, sample := range samples[name] {
+				if _, ok := new(params).set(name, sample); ok != regexp.MustCompile(pattern).MatchString(sample) {
+					t.Errorf("%s: the parser says %v to %s=%q, and the pattern %q does not", rt.name, ok, name, sample, pattern)
+				}
 			}
 		}
 	}

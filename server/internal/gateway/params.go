@@ -14,6 +14,10 @@ import (
 	"ticketing/proto"
 )
 
+// listParameter is the only one with several values. They may come as a JSON array, in repeated
+// parameters, or separated by commas.
+const listParameter = "abandoned"
+
 // params are the validated parameters of a call.
 type params struct {
 	key, note   string
@@ -21,6 +25,9 @@ type params struct {
 	wait, lease time.Duration
 	limit       int // 0: not given
 	shared      bool
+	after       time.Duration // 0: release at once
+	id          CallID
+	abandoned   []CallID // nil: not given
 }
 
 func (rt *route) parse(r *http.Request) (params, error) {
@@ -33,6 +40,9 @@ func (rt *route) parse(r *http.Request) (params, error) {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if !slices.Contains(valid, name) {
 			return p, badRequest.errorf("unknown parameter %.40q: expected a form or a JSON object with %s", name, strings.Join(valid, ", "))
+		}
+		if name == listParameter {
+			values.Set(name, strings.Join(values[name], ","))
 		}
 		if len(values[name]) > 1 {
 			return p, badRequest.errorf("parameter %s is given more than once", name)
@@ -48,6 +58,9 @@ func (rt *route) parse(r *http.Request) (params, error) {
 	}
 	if p.shared && p.limit != 0 {
 		return p, badRequest.errorf("limit and shared are mutually exclusive")
+	}
+	if slices.Contains(p.abandoned, p.id) { // the caller would release the lock that it is about to use
+		return p, badRequest.errorf("call_id is among the abandoned IDs: every call needs a new one")
 	}
 	return p, nil
 }
@@ -76,6 +89,14 @@ func (p *params) set(name, value string) (expected string, ok bool) {
 		return "true or false", err == nil
 	case "note":
 		p.note = value
+	case "after":
+		return setDuration(&p.after, value, 0)
+	case "call_id":
+		p.id, ok = parseCallID(value)
+		return callIDForm, ok
+	case listParameter:
+		p.abandoned, ok = parseCallIDs(value)
+		return fmt.Sprintf("up to %d call IDs, each of %s", abandonedMax, callIDForm), ok
 	}
 	return "", true
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 	"net/http"
 	"net/http/httptest"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -24,7 +25,7 @@ func TestAllEncodingsMeanTheSame(t *testing.T) {
 		post("/?lease=1.5&token="+token, "--x\r\nContent-Disposition: form-data; name=key\r\n\r\na/ü\r\n--x--\r\n",
 			"Content-Type: multipart/form-data; boundary=x"),
 	} {
-		if got, err := routes[1].parse(req); got != want || err != nil {
+		if got, err := routes[1].parse(req); !reflect.DeepEqual(got, want) || err != nil {
 			t.Errorf("request %d: %+v, %v", i, got, err)
 		}
 	}
@@ -40,7 +41,7 @@ func TestValuesAsLibrariesWriteThem(t *testing.T) {
 		`{"key":"\\udc80","lease":1}`:              {key: `\udc80`, lease: time.Second},
 		`{"key":"k","note":"cut\ud83d","lease":1}`: {key: "k", note: "cut\ufffd", lease: time.Second},
 	} {
-		if got, err := routes[0].parse(post("/", body)); got != want || err != nil {
+		if got, err := routes[0].parse(post("/", body)); !reflect.DeepEqual(got, want) || err != nil {
 			t.Errorf("%s: %+v, %v", body, got, err)
 		}
 	}

@@ -19,6 +19,8 @@ type grant struct {
 	LeaseS  float64 `json:"lease_s"`
 	Place   *int    `json:"place,omitempty"`
 	Warning string  `json:"warning,omitempty"`
+
+	AbandonedTokens []string `json:"abandoned_tokens,omitzero"`
 }
 
 type released struct {
@@ -33,6 +35,7 @@ type holder struct {
 	RemainingS float64 `json:"remaining_s"`
 	Holders    int     `json:"holders"`
 	Waiters    int     `json:"waiters"`
+	Done       bool    `json:"done"`
 }
 
 type errorKind struct {
@@ -60,6 +63,8 @@ type callError struct {
 	Message string `json:"message"`
 	*holder
 	Warning string `json:"warning,omitempty"`
+
+	AbandonedTokens []string `json:"abandoned_tokens,omitzero"`
 }
 
 func (e *callError) Error() string { return e.Message }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ticketing/client"
@@ -16,12 +17,15 @@ var (
 	errStopping    = unavailable.errorf("this node is stopping: repeat the call, on another node if there is one")
 	errNoLeader    = unavailable.errorf("this node knows of no leader: repeat the call, on another node if there is one")
 	errNotExtended = upgradeRequired.errorf("HTTP calls require rules 3: install the current ticketd on every node, then run `ticket upgrade`")
+	errNotDetailed = upgradeRequired.errorf("the lock was not released, because `after` requires rules 4: install the current ticketd on every node, then run `ticket upgrade`")
 )
 
 // upstream owns the Client, and ends calls when the node stops or has no leader.
 type upstream struct {
 	cfg   *Config
 	calls sync.WaitGroup
+
+	knownDetailed atomic.Bool // the node has said State.Detailed, which never changes back
 
 	running    context.Context // ended under mu, which orders that with calls.Add
 	endRunning context.CancelFunc
@@ -86,6 +90,9 @@ func (u *upstream) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, u.cfg.LeaderTimeout)
 	defer cancel()
 	state, err := u.cfg.Node.State(ctx)
+	if err == nil && state.Detailed {
+		u.knownDetailed.Store(true)
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	switch {
@@ -107,6 +114,15 @@ func (u *upstream) refresh(ctx context.Context) error {
 		u.endAvailable()
 	}
 	return nil
+}
+
+// detailed reports whether rules 4 are active. Until they are, it asks the node each time, so
+// that a call right after `ticket upgrade` is served.
+func (u *upstream) detailed(ctx context.Context) bool {
+	if !u.knownDetailed.Load() {
+		_ = u.refresh(ctx) // a node that does not answer has not said so
+	}
+	return u.knownDetailed.Load()
 }
 
 // start creates a Client that tries leader first. The caller holds mu.

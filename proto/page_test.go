@@ -83,14 +83,16 @@ func describeReply(wire []byte) (n int, text string) {
 func TestTableOfFramesOnThePage(t *testing.T) {
 	row := regexp.MustCompile("(?m)^\\| (client|server) \\| `(.)` \\|(.*?)\\| [\\w, ]+ \\|")
 	rows := row.FindAllStringSubmatch(readPage(t), -1)
-	requests := map[proto.Op]int{'Q': 21, 'P': 12, 'W': 8}
+	requests := map[proto.Op]int{'Q': 21, 'P': 12, 'W': 8, 'X': 21, 'D': 12}
 	maps.Copy(requests, requestHeaders)
-	if len(rows) != len(requests)+len(replyHeaders) {
+	replies := map[byte]int{'H': 25}
+	maps.Copy(replies, replyHeaders)
+	if len(rows) != len(requests)+len(replies) {
 		t.Fatalf("%d rows found", len(rows))
 	}
 	for _, r := range rows {
 		got := strings.Count(r[3], "u8") + 2*strings.Count(r[3], "u16") + 4*strings.Count(r[3], "u32") + 8*strings.Count(r[3], "u64")
-		want := replyHeaders[r[2][0]]
+		want := replies[r[2][0]]
 		if r[1] == "client" {
 			want = requests[proto.Op(r[2][0])]
 		}

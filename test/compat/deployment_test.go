@@ -126,8 +126,8 @@ func (d *deployment) startAll(c cluster.Command) {
 func (d *deployment) startNew(v version) {
 	d.t.Helper()
 	d.startAll(v.server(d.t))
-	if v.Rules == newRules {
-		awaitNewRules(d)
+	if v.Rules > rules2 { // release 1.0.0 does not say which are active
+		awaitRules(d, v.Rules)
 	}
 }
 

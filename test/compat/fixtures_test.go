@@ -23,25 +23,25 @@ type fixture struct {
 }
 
 var fixtures = map[string]fixture{
-	"api":          {observeAPI, releases(oldRules)},
-	"flags":        {observeFlags, releases(oldRules)},
-	"commands":     {observeCommands, releases(oldRules)},
-	"ticketjepsen": {observeTicketjepsen, releases(oldRules)},
-	"simulator":    {observeSimulator, releases(oldRules)},
-	"http":         {observeHTTP, releases(oldRules)},
-	"metrics":      {observeMetrics, releases(oldRules)},
-	"log":          {observeLog, releases(oldRules)},
-	"protocol2":    {observeProtocol2, releases(oldRules)},
-	"protocol3":    {observeProtocol3, releases(oldRules)},
-	"cluster":      {observeCluster, releases(oldRules)},
+	"api":          {observeAPI, releases(rules2)},
+	"flags":        {observeFlags, releases(rules2)},
+	"commands":     {observeCommands, releases(rules2)},
+	"ticketjepsen": {observeTicketjepsen, releases(rules2)},
+	"simulator":    {observeSimulator, releases(rules2)},
+	"http":         {observeHTTP, releases(rules2)},
+	"metrics":      {observeMetrics, releases(rules2)},
+	"log":          {observeLog, releases(rules2)},
+	"protocol2":    {observeProtocol2, releases(rules2)},
+	"protocol3":    {observeProtocol3, releases(rules2)},
+	"cluster":      {observeCluster, releases(rules2)},
 
 	// What came with rules 3.
-	"python":             {observePython, releases(newRules)},
-	"commands-sharing":   {observeSharingCommands, releases(newRules)},
-	"http-calls":         {observeLockCalls, releases(newRules)},
-	"http-inspect":       {observeInspection, releases(newRules)},
-	"http-rights":        {observeRights, releases(newRules)},
-	"protocol2-extended": {observeExtendedRequests, releases(newRules)},
+	"python":             {observePython, releases(rules3)},
+	"commands-sharing":   {observeSharingCommands, releases(rules3)},
+	"http-calls":         {observeLockCalls, releases(rules3)},
+	"http-inspect":       {observeInspection, releases(rules3)},
+	"http-rights":        {observeRights, releases(rules3)},
+	"protocol2-extended": {observeExtendedRequests, releases(rules3)},
 
 	// The facts of a store are those of one archive, so each has one release.
 	"store-standalone":        {rules2Stores.observeStandalone, []version{rules2Stores.release}},

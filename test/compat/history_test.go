@@ -21,7 +21,7 @@ func TestHistoryIsInTheStoreAfterTheSwitch(t *testing.T) {
 		d.startAll(today.server(t))
 		releaseLongHeld(d, c, before)
 		upgrade(d)
-		awaitNewRules(d)
+		awaitRules(d, today.Rules)
 		releaseLongHeld(d, c, after)
 		d.stopAll(syscall.SIGKILL)
 		d.startAll(today.server(t))

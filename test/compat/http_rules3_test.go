@@ -23,7 +23,7 @@ const (
 // serveRules3 returns once the server has applied its first entry, and so takes lock calls.
 func (v version) serveRules3(t *testing.T, args ...string) *cluster.Server {
 	s := v.serveInMemory(t, args...)
-	await(t, "rules 3", func() bool { return statusOf(t, s).Rules.Active >= newRules })
+	await(t, "rules 3", func() bool { return statusOf(t, s).Rules.Active >= rules3 })
 	return s
 }
 

@@ -5,6 +5,7 @@ package compat
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -22,8 +23,9 @@ type load struct {
 	workers   *fencing.Load
 	held      *client.Lock
 	heldSets  []*client.Set
-	places    []*client.Lock // of semaphores and shared locks, under rules 3
-	forced    []uint64       // tokens that the history must have, under rules 3
+	places    []*client.Lock    // of semaphores and shared locks, under rules 3
+	forced    []uint64          // tokens that the history must have, under rules 3
+	done      map[string]uint64 // tokens by key, of holders that are done, under rules 4
 	keysUsed  int
 	lastToken uint64
 }
@@ -37,7 +39,7 @@ type grant interface {
 func startLoad(d *deployment) *load {
 	const clients, keys, hold = 3, 1, 40 * time.Millisecond
 	t := d.t
-	l := &load{deployment: d, c: d.client()}
+	l := &load{deployment: d, c: d.client(), done: map[string]uint64{}}
 	addrs, _ := d.addrs()
 	var err error
 	await(t, "the workers to connect", func() bool {
@@ -71,9 +73,9 @@ func (l *load) holdAnotherSet() {
 	})
 }
 
-// useNewRules takes one more place of a semaphore and of a shared lock, and adds a record
+// useRules3 takes one more place of a semaphore and of a shared lock, and adds a record
 // to the history.
-func (l *load) useNewRules() {
+func (l *load) useRules3() {
 	l.t.Helper()
 	for key, sharing := range map[string]client.AcquireOption{"semaphore": client.WithLimit(1000), "shared": client.Shared()} {
 		l.places = append(l.places, l.hold(func() string { return key }, sharing, client.WithNote("load")))
@@ -86,6 +88,16 @@ func (l *load) useNewRules() {
 		return !held
 	})
 	l.forced = append(l.forced, lock.Token())
+}
+
+// useRules4 leaves one more key to a holder that is done. The client may have connected before the switch.
+func (l *load) useRules4() {
+	l.t.Helper()
+	lock := l.hold(l.newKey)
+	await(l.t, "a release with a delay", func() bool {
+		return l.c.ReleaseAfter(l.t.Context(), lock.Key(), lock.Token(), 10*time.Hour) == nil
+	})
+	l.done[lock.Key()] = lock.Token()
 }
 
 // hold acquires a lock for longer than any test, and asks for a key before each attempt.
@@ -119,8 +131,12 @@ func (l *load) check() {
 	goal := l.workers.Writes() + 3
 	await(l.t, "the workers to make progress", func() bool { return l.workers.Writes() >= goal })
 	l.holdAnotherSet()
-	if l.leader().status().Rules.Active >= newRules {
-		l.useNewRules()
+	rules := l.leader().status().Rules.Active
+	if rules >= rules3 {
+		l.useRules3()
+	}
+	if rules >= rules4 {
+		l.useRules4()
 	}
 	await(l.t, "a renewal of the held lock", func() bool {
 		err := l.held.Keep(l.t.Context())
@@ -131,9 +147,15 @@ func (l *load) check() {
 	})
 	l.settle()
 	for _, n := range l.running() {
-		tokens := map[string][]uint64{}
+		tokens, done := map[string][]uint64{}, map[string]uint64{}
 		for _, lock := range locksOf(n) {
 			tokens[lock.Key] = append(tokens[lock.Key], lock.Token)
+			if lock.Done {
+				done[lock.Key] = lock.Token
+			}
+		}
+		if !maps.Equal(done, l.done) {
+			l.t.Fatalf("node %d lists %v as done, want %v", n.number, done, l.done)
 		}
 		l.checkHeld(n, tokens, l.held, l.held.Key())
 		for _, set := range l.heldSets {

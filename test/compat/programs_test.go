@@ -30,7 +30,7 @@ type version struct{ cluster.Release }
 var (
 	release100 = version{cluster.Release100}
 	release110 = version{cluster.Release110}
-	today      = version{cluster.Release{Name: "today", Rules: newRules}}
+	today      = version{cluster.Release{Name: "today", Rules: rules4}}
 )
 
 func (v version) String() string { return v.Name }
@@ -48,7 +48,7 @@ func releases(rules int) (all []version) {
 // forEachRelease runs test once for each release, in parallel.
 func forEachRelease(t *testing.T, test func(t *testing.T, released version)) {
 	t.Parallel()
-	for _, released := range releases(oldRules) {
+	for _, released := range releases(rules2) {
 		t.Run(released.Name, func(t *testing.T) {
 			t.Parallel()
 			test(t, released)

@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,9 +12,11 @@ import (
 )
 
 // observePython notes the API of the package ticketlock, and what it does with a server.
-func observePython(t *testing.T, v version, f *facts) {
+func observePython(t *testing.T, v version, f *facts) { observePythonWith(t, v, v, f) }
+
+func observePythonWith(t *testing.T, v, server version, f *facts) {
 	file := secretFile(t)
-	s := v.serveRules3(t, "--auth-token-file", file)
+	s := server.serveRules3(t, "--auth-token-file", file)
 	cmd := exec.CommandContext(patiently(t), "python3", "-B", "observe_python.py")
 	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(v.source(t), "client", "python", "src"),
 		"TICKET_ADDR="+s.Addr, "TICKET_AUTH_TOKEN_FILE="+file)
@@ -21,4 +24,45 @@ func observePython(t *testing.T, v version, f *facts) {
 		subject, value, _ := strings.Cut(strings.TrimSpace(line), arrow)
 		f.add(subject, value)
 	}
+}
+
+// An application's package is upgraded before the servers, or after them.
+func TestPythonTalksToServersOfAnotherVersion(t *testing.T) {
+	t.Parallel()
+	for _, released := range releases(rules3) {
+		for library, server := range map[version]version{released: today, today: released} {
+			var observed facts
+			observePythonWith(t, library, server, &observed)
+			for _, problem := range compare(readLines(t, released.testdata("python.txt")), observed, nil) {
+				t.Errorf("ticketlock of %s with a server of %s: %s", library, server, problem)
+			}
+		}
+	}
+}
+
+// Today's package must not take a lock that it can't keep for as long as it was asked to.
+func TestPythonWithoutRules4(t *testing.T) {
+	const script = `
+from ticketlock import Timeout, Unsupported, lock
+with lock("job") as held:
+    print(held.token)
+    try:
+        with lock("job", wait=0): pass
+    except Timeout:
+        print("held")
+try:
+    with lock("job", at_least=60): print("ran")
+except Unsupported:
+    print("unsupported")
+with lock("job", wait=0) as held:
+    print(held.token)
+`
+	forEachRelease(t, func(t *testing.T, released version) {
+		cmd := exec.CommandContext(patiently(t), "python3", "-B", "-c", script)
+		cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(today.source(t), "client", "python", "src"),
+			"TICKET_ADDR="+released.serveNewestRules(t).Addr)
+		if got, want := string(output(t, "", cmd)), fmt.Sprintf("%d\nheld\nunsupported\n%d\n", nthToken(1), nthToken(2)); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
 }

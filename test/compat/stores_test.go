@@ -126,6 +126,8 @@ type listedLock struct {
 	Holders, Limit int
 	Place          json.RawMessage
 	Note, Address  string
+
+	Done bool // since rules 4
 }
 
 func locksOf(n *node) (locks []listedLock) {

@@ -1,8 +1,6 @@
 package edge
 
 import (
-	"time"
-
 	"ticketing/lock"
 	"ticketing/node/exchange"
 	"ticketing/proto"
@@ -29,7 +27,7 @@ func (e *Edge) routeRefusal(a *exchange.Answer, firstKey []byte, why *lock.Refus
 		e.respondDenied(c, a.ID, firstKey)
 		return
 	}
-	const millisecond = lock.Time(time.Millisecond)
+	const millisecond lock.Time = 1e6
 	c.out = proto.AppendRefused(c.out, a.ID, key, &proto.Refusal{
 		Obstacle: obstacles[why.Reason], Holders: uint32(why.Holders),
 		HeldMillis: uint64(why.Held / millisecond), RemainingMillis: uint32(why.Remaining / millisecond),

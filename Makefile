@@ -29,7 +29,7 @@ PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./test/sim
 CONCURRENT  := ./server/... ./client ./internal/credentials/... ./internal/logqueue ./loop ./proto/peer ./storage/... ./cmd/ticket ./cmd/ticketd
 TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) ./test/lint),$(shell $(GO) list ./...))
 MUTATE      := $(GO) run ./test/mutation/mutate
-TAGS        := invariants,canary,browser,compat
+TAGS        := invariants,canary,browser,compat,fencing
 # Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
 FUZZTIME    ?= 100000x
 SEED        ?= 1
@@ -149,6 +149,18 @@ sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED (1)
 demo: build ## three nodes on this machine, clients at work, the leader killed and brought back
 	$(TEMP_DIR) $(GO) run ./test/demo bin/ticketd
 
+.PHONY: demo-fencing
+demo-fencing: build ## a paused job corrupts a balance in PostgreSQL without the fence, and is refused with it
+	@postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql $(TEMP_DIR) $(GO) run ./test/fencing/demo bin/ticketd
+
+.PHONY: fencing
+fencing: build ## test the recipes of docs/FENCING.md against PostgreSQL
+	$(TEMP_DIR) test/fencing/recipes/run
+
+.PHONY: fencing-all
+fencing-all: build ## the same with MariaDB and S3 too, and with more mutations
+	NIGHTLY=1 test/fencing/recipes/run
+
 .PHONY: mutants
 mutants: need-go ## build ticketd and ticketsim into bin/mutant/, with the bugs of test/mutation and clock faults
 	$(MUTATE) build -ldflags '$(LDFLAGS)' -o bin/mutant/ ./cmd/ticketd ./cmd/ticketsim
@@ -215,7 +227,7 @@ test-programs:
 ci: test-programs ## what CI runs, and how long each part took
 	@.ci/parts "build mutants"
 	@SIM_SEED=$(TREE_SEED) SEEDS=200 .ci/parts \
-	  "interop python demo jepsen compat deploy-check" \
+	  "interop python demo demo-fencing fencing jepsen compat deploy-check" \
 	  "test race" \
 	  "lint sim sim-canary cross-site"
 
@@ -227,4 +239,4 @@ nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, 
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
 	  "jepsen-canary bank deploy-check image-check" \
 	  "report-browser test compat race-tools" \
-	  "python-frameworks fuzz sim lint-other"
+	  "python-frameworks fencing-all fuzz sim lint-other"

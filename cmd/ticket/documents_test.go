@@ -69,6 +69,7 @@ func TestExamplesAreMarked(t *testing.T) {
 		switch e.language {
 		case "sh", "console", "python", "rust", "go":
 			special := e.language == "rust" && e.mark == "run3" || e.mark == "test" && (e.file == "GO.md" || e.file == "PYTHON.md")
+			special = special || e.mark == "fencing" && e.file == "FENCING.md" // make fencing runs these
 			if e.mark != "run" && e.mark != "theirs" && !special {
 				t.Errorf("%s:%d: a block of %s has to be marked run or theirs", e.file, e.line, e.language)
 			}

@@ -1,0 +1,93 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"ticketing/client"
+	"ticketing/deploy/fencing"
+)
+
+const (
+	key         = "account/alice"
+	lease       = 3 * time.Second
+	readBalance = "SELECT balance FROM account"
+)
+
+// A job deposits money under the lock.
+type job struct {
+	Locks, Database string
+	Fenced          bool
+	Name            string
+	Amount          int64
+}
+
+func (j job) named(name string, amount int64) job {
+	j.Name, j.Amount = name, amount
+	return j
+}
+
+// deposit reads the balance, calls slowWork, and writes the new balance.
+func (j job) deposit(ctx context.Context, slowWork func()) error {
+	locks, err := client.Dial(ctx, []string{j.Locks})
+	if err != nil {
+		return err
+	}
+	defer locks.Close()
+	committed := false
+	err = locks.Do(ctx, key, func(_ context.Context, lock *client.Lock) error {
+		balance, err := j.transaction(ctx, lock.Token(), readBalance)
+		if err != nil {
+			return err
+		}
+		say(j.Name, "gets the lock with token %d, and reads %d.", lock.Token(), balance)
+		slowWork()
+		balance += j.Amount
+		_, err = j.transaction(ctx, lock.Token(), "UPDATE account SET balance = $1 RETURNING balance", balance)
+		if committed = err == nil; committed {
+			say(j.Name, "writes %d.", balance)
+		} else if isStale(err) {
+			say(j.Name, "tries to write %d, and is REFUSED. PostgreSQL says:\n       %v", balance, err)
+		}
+		return err
+	}, client.WithLease(lease))
+	if committed && errors.Is(err, client.ErrLost) {
+		say(j.Name, "hears from its client that the lock was lost, but the write has happened.")
+		return nil
+	}
+	return err
+}
+
+// transaction runs a statement that returns one number, behind the fence if the job uses it.
+// It always commits, so the job's read is also its claim.
+func (j job) transaction(ctx context.Context, token uint64, statement string, args ...any) (result int64, err error) {
+	conn, err := pgx.Connect(ctx, j.Database)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close(ctx)
+	err = pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
+		if j.Fenced {
+			if _, err := tx.Exec(ctx, "SELECT ticket_fence($1, $2)", []byte(key), token); err != nil {
+				return err
+			}
+		}
+		return tx.QueryRow(ctx, statement, args...).Scan(&result)
+	})
+	return result, err
+}
+
+// query is for the demo's own statements, which take no lock.
+func (j job) query(ctx context.Context, statement string, args ...any) (int64, error) {
+	j.Fenced = false
+	return j.transaction(ctx, 0, statement, args...)
+}
+
+func isStale(err error) bool {
+	refusal, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && refusal.Code == fencing.StaleToken
+}

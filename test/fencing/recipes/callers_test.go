@@ -1,0 +1,183 @@
+//go:build fencing
+
+package recipes
+
+import (
+	"database/sql"
+	"fmt"
+	"strings"
+	"testing"
+
+	"ticketing/test/need"
+)
+
+// The rules that a caller of ticket_fence must obey.
+
+// forEachCaller is checkTwice for each recipe that calls PostgreSQL's function. Every mutation
+// costs an interpreter's start or a build, so only the nightly run tries them.
+func forEachCaller(t *testing.T, check func(*testing.T, bench) error, mutations func(recipe) []edit) {
+	t.Parallel()
+	for _, r := range withFunction {
+		t.Run(r.name, func(t *testing.T) {
+			t.Parallel()
+			checkTwice(t, func(t *testing.T, f files) error { return check(t, r.setUp(t, f)) }, need.Size(nil, mutations(r))...)
+		})
+	}
+}
+
+// readFails makes a transfer whose reading transaction is rolled back.
+func readFails(t *testing.T, b bench) error {
+	b.exec(t, "DROP TABLE accounts")
+	h := b.startHolder(t, longLease)
+	h.tell("alice bob 10")
+	if outcome := h.hear(); !strings.Contains(outcome, "accounts") {
+		t.Fatalf("want an error about the missing table, got %q", outcome)
+	}
+	if claimed := b.number(t, "SELECT count(*) FROM ticket_fences"); claimed != 2 {
+		return fmt.Errorf("%d keys are claimed, want 2", claimed)
+	}
+	return nil
+}
+
+func TestTheClaimOutlastsARollbackOfTheRead(t *testing.T) {
+	forEachCaller(t, readFails, func(r recipe) []edit { return []edit{r.noClaim} })
+	t.Run("MariaDB", func(t *testing.T) {
+		checkTwice(t, func(t *testing.T, f files) error { return readFails(t, mariaDBRecipe.setUp(t, f)) },
+			edit{"transfer_mariadb.py", "fenced(conn, keys, held.token)  #", "#"})
+	})
+}
+
+func TestASetIsFencedAtEachKeyInByteOrder(t *testing.T) {
+	forEachCaller(t, func(t *testing.T, b bench) error {
+		const source, target = `ä\142`, "Z" // a dictionary has them in this order
+		b.exec(t, "INSERT INTO accounts VALUES ($1, 100), ($2, 100)", source, target)
+		b.exec(t, "ALTER TABLE ticket_fences ADD arrival serial")
+		b.startHolder(t, longLease).read(payment{source, target, 10})
+		var got string
+		must(t, b.db.QueryRow("SELECT string_agg(convert_from(key, 'UTF8'), ' ' ORDER BY arrival) FROM ticket_fences").Scan(&got))
+		if want := "account/" + target + " account/" + source; got != want {
+			return fmt.Errorf("the keys were fenced as %q, want %q", got, want)
+		}
+		return nil
+	}, func(r recipe) []edit { return []edit{r.noOrder, r.onlyOneKey, r.keyAsText} })
+}
+
+func TestASerializationFailureDoesNotEndTheJob(t *testing.T) {
+	forEachCaller(t, func(t *testing.T, b bench) error {
+		b.exec(t, "ALTER DATABASE "+b.name+" SET default_transaction_isolation = serializable")
+		former := b.begin(t, sql.LevelDefault)
+		must(t, call{key: "account/alice", token: 1}.in(former, b.store))
+		_, err := former.Exec("SET LOCAL idle_in_transaction_session_timeout = 0") // the holder may be slow to start
+		must(t, err)
+		h := b.startHolder(t, longLease)
+		h.tell("alice bob 10")
+		b.awaitBlocked(t)
+		must(t, former.Commit())
+		if answer := h.hear(); answer != hasRead {
+			return fmt.Errorf("the job ended with %q", answer)
+		}
+		if !h.write() || b.balances(t)["alice"] != 90 {
+			t.Error("the transfer was not committed")
+		}
+		return nil
+	}, func(r recipe) []edit { return []edit{r.noRetry} })
+}
+
+// A recipe that writes two balances would create money if both were the same account's.
+func TestATransferToTheSameAccountCreatesNoMoney(t *testing.T) {
+	forEachCaller(t, func(t *testing.T, b bench) error {
+		h := b.startHolder(t, longLease)
+		h.tell("alice alice 10")
+		if h.hear() == hasRead {
+			h.write()
+		}
+		if got := b.balances(t)["alice"]; got != 100 {
+			return fmt.Errorf("alice has %d", got)
+		}
+		return nil
+	}, func(recipe) []edit { return nil })
+}
+
+// failsWith returns a check that runs a command among the page's files, and requires it to fail with a message.
+func failsWith(newStore func(*testing.T, files) *store, message string, args ...string) func(*testing.T, files) error {
+	return func(t *testing.T, f files) error {
+		out, err := output(command(f.save(t), append(newStore(t, f).env, "TICKET_TOKEN=1"), args...))
+		if err == nil {
+			return fmt.Errorf("%q succeeds", args)
+		}
+		if !strings.Contains(out, message) {
+			t.Fatalf("want %q, got %v", message, err)
+		}
+		return nil
+	}
+}
+
+const (
+	psycopgStart = "import os, psycopg, fence; conn = psycopg.connect(os.environ['DATABASE_URL'], autocommit=True)\n"
+	djangoStart  = "import mysite.start; from bank import fence; from django.db import transaction\n"
+)
+
+func TestAutocommitIsRefused(t *testing.T) {
+	t.Parallel()
+	t.Run("Python", func(t *testing.T) {
+		checkTwice(t, failsWith(newPostgreSQL, "autocommit mode", "python", "-c", psycopgStart+"fence.fence(conn, ['k'], 1)"),
+			edit{"fence.py", "if conn.autocommit", "if False"})
+	})
+	t.Run("Django", func(t *testing.T) {
+		checkTwice(t, failsWith(newPostgreSQL, "autocommit mode", "python", "-c", djangoStart+"fence.fence(['k'], 1)"),
+			edit{"bank/fence.py", "not connection.in_atomic_block", "False"})
+	})
+	t.Run("cron", func(t *testing.T) {
+		check := failsWith(newPostgreSQL, "SAVEPOINT can only be used in transaction blocks", "sh", "transfer", "alice", "bob", "10")
+		checkTwice(t, func(t *testing.T, f files) error {
+			return check(t, f.with(t, edit{"transfer", "--single-transaction", ""}))
+		},
+			edit{"transfer", "SAVEPOINT s; RELEASE s;", ""})
+	})
+	t.Run("Go", func(t *testing.T) {
+		_, err := compileGo(page(t).with(t, edit{"fence.go", "fence(ctx, tx,", "fence(ctx, db,"}).save(t))
+		if err == nil || !strings.Contains(err.Error(), "does not implement pgx.Tx") {
+			t.Errorf("want the compiler to refuse a pool, got %v", err)
+		}
+	})
+}
+
+// Inside another transaction the fence would not come first, and the claim would not be committed.
+func TestAnOpenTransactionIsRefused(t *testing.T) {
+	t.Parallel()
+	t.Run("Python", func(t *testing.T) {
+		checkTwice(t, failsWith(newPostgreSQL, "already open", "python", "-c", psycopgStart+"with conn.transaction(): fence.fenced(conn, ['k'], 1)"),
+			edit{"fence.py", "!= TransactionStatus.IDLE", "is None"})
+	})
+	t.Run("Django", func(t *testing.T) {
+		checkTwice(t, failsWith(newPostgreSQL, "cannot be nested", "python", "-c", djangoStart+"with transaction.atomic(): fence.fenced(['k'], 1)"),
+			edit{"bank/fence.py", "durable=True", ""})
+	})
+	t.Run("MariaDB", func(t *testing.T) {
+		const program = "import holder, transfer_mariadb; conn = holder.connect_mariadb(); conn.begin(); transfer_mariadb.fenced(conn, ['k'], 1)"
+		checkTwice(t, failsWith(newMariaDB, "already open", "python", "-c", program), edit{"transfer_mariadb.py", "if cursor.fetchone()[0]", "if False"})
+	})
+}
+
+// See testdata/s3_races.py.
+func TestOnS3AClaimBetweenTheCheckAndTheWriteWins(t *testing.T) {
+	t.Parallel()
+	const file = "transfer_s3.py"
+	check := func(t *testing.T, f files) error {
+		out, err := output(command(f.save(t), newS3(t, f).env, "python", "s3_races.py"))
+		must(t, err)
+		if out != "" {
+			return fmt.Errorf("%s", out)
+		}
+		return nil
+	}
+	checkTwice(t, check, edit{file, `{"IfMatch": found["ETag"]}`, "{}"}, edit{file, `{"IfNoneMatch": "*"}`, "{}"})
+	t.Run("the token in the metadata", func(t *testing.T) {
+		err := check(t, page(t).with(t,
+			edit{file, `json.load(found["Body"])`, `{"token": int(found["Metadata"]["token"]), "data": json.load(found["Body"])}`},
+			edit{file, "Body=json.dumps(document)", `Body=json.dumps(document["data"]), Metadata={"token": str(token)}`}))
+		if err == nil {
+			t.Error("the former holder was refused although the ETag stayed the same")
+		}
+	})
+}

@@ -1,0 +1,109 @@
+//go:build fencing
+
+package recipes
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"ticketing/deploy/fencing"
+)
+
+// files maps the name of a file to its text.
+type files map[string]string
+
+const (
+	pagePath = "../../../docs/FENCING.md"
+	sqlFile  = "postgresql.sql"
+)
+
+// block is a marked block of the page, whose first comment names its file.
+var block = regexp.MustCompile("(?ms)^```\\w+ fencing\n((?:#![^\n]*\n)?(?:#|//|--) (\\S+)\n.*?)^```$")
+
+var readPage = sync.OnceValues(func() ([]byte, error) { return os.ReadFile(pagePath) })
+
+// page returns what a user copies: the page's files, and the shipped SQL file.
+func page(t *testing.T) files {
+	t.Helper()
+	text, err := readPage()
+	must(t, err)
+	found := files{sqlFile: fencing.PostgreSQL}
+	for _, m := range block.FindAllStringSubmatch(string(text), -1) {
+		found[m[2]] = m[1]
+	}
+	if marked := strings.Count(string(text), " fencing\n"); marked != len(found)-1 {
+		t.Fatalf("the page has %d marked blocks, but they name %d files", marked, len(found)-1)
+	}
+	return found
+}
+
+// An edit replaces every occurrence of a text in one file.
+type edit struct{ file, old, new string }
+
+// with returns an edited copy. An edit that matches nothing would make a test meaningless.
+func (f files) with(t *testing.T, edits ...edit) files {
+	t.Helper()
+	edited := maps.Clone(f)
+	for _, e := range edits {
+		if !strings.Contains(edited[e.file], e.old) {
+			t.Fatalf("%s no longer contains %q; adapt the test", e.file, e.old)
+		}
+		edited[e.file] = strings.ReplaceAll(edited[e.file], e.old, e.new)
+	}
+	return edited
+}
+
+// save writes the files into a new directory, beside the drivers in testdata.
+func (f files) save(t *testing.T) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	must(t, os.CopyFS(dir, os.DirFS("testdata")))
+	for name, text := range f {
+		path := filepath.Join(dir, name)
+		must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		must(t, os.WriteFile(path, []byte(text), 0o755))
+	}
+	return dir
+}
+
+// A new block needs a test. This list says that somebody has written one.
+func TestEveryFileOfThePageIsKnown(t *testing.T) {
+	want := []string{
+		"accounts.sql", "bank/fence.py", "bank/migrations/0002_fence.py", "bank/models.py", "bank/test_views.py", "bank/views.py",
+		"column.sql", "crontab", "fence.go", "fence.py", "mariadb.sql", sqlFile, "test_transfer.py",
+		"transfer", "transfer.go", "transfer.py", "transfer_column.py", "transfer_mariadb.py", "transfer_s3.py",
+	}
+	if got := slices.Sorted(maps.Keys(page(t))); !slices.Equal(got, want) {
+		t.Errorf("the page has %q, want %q", got, want)
+	}
+}
+
+func TestTheWheelHasTheSQLFile(t *testing.T) {
+	t.Parallel()
+	folder, err := output(command(t.TempDir(), nil, "python", "-c", "import ticketlock; print(*ticketlock.__path__)"))
+	must(t, err)
+	text, err := os.ReadFile(filepath.Join(strings.TrimSpace(folder), "fencing", sqlFile))
+	must(t, err)
+	if string(text) != fencing.PostgreSQL {
+		t.Error("the wheel has another text")
+	}
+}
+
+func TestTheFirstExample(t *testing.T) {
+	t.Parallel()
+	text, err := readPage()
+	must(t, err)
+	_, rest, _ := strings.Cut(string(text), "```sql\n")
+	example, _, _ := strings.Cut(rest, "```")
+	s := newPostgreSQL(t, page(t))
+	s.exec(t, example)
+	if got := s.balances(t)["alice"]; got != 110 {
+		t.Errorf("alice has %d, want 110", got)
+	}
+}

@@ -1,0 +1,8 @@
+"""Importing this sets Django up."""
+
+import os
+
+import django
+
+os.environ["DJANGO_SETTINGS_MODULE"] = "mysite.settings"
+django.setup()

@@ -144,7 +144,7 @@ func (t *Table) repeatWaiter(c *command, id waiterID) {
 	case !t.supersedes(c, w.profile, t.waiterKeys(w, new(keyBuffer))): // c is stale
 		t.answer(TimedOut, c)
 	case t.attached(w): // the earlier try ends, and c takes its position
-		t.answerTimedOut(w)
+		t.refuseWaiter(id)
 		t.detach(id)
 		t.acquire(c, id)
 	default: // c resumes a detached waiter
@@ -175,14 +175,25 @@ func (t *Table) supersedes(c *command, earlier profileID, keys []keyID) bool {
 	return c.try > p.try && c.limit == p.limit && t.namesExactly(c, keys)
 }
 
-// fitsWaiterCaps reports whether an acquire may wait. Detached waiters count for no cap.
+// fitsWaiterCaps reports whether an acquire may wait. Detached waiters within their own
+// cap count for no other.
 func (t *Table) fitsWaiterCaps(a *attempt) bool {
 	for _, key := range a.found() {
 		if uint32(t.queueLen(key)) >= t.settings.MaxWaitersPerKey {
 			return false
 		}
 	}
-	return t.Waiters()+len(a.found()) <= t.settings.waiterCap()
+	return t.Waiters()+t.surplus()+len(a.found()) <= t.settings.waiterCap()
+}
+
+// surplus is by how much holds and detached waiters exceed their caps. No cap applies to a
+// hand-off, so readers that queue behind a writer could add holds without end. Rules 4 therefore
+// count the surplus as if it were still waiting.
+func (t *Table) surplus() int {
+	if !t.bounded() {
+		return 0
+	}
+	return max(0, t.Keys()-t.settings.keyCap()) + max(0, t.Detached()-t.settings.waiterCap())
 }
 
 // fitsKeyCap reports whether an acquire stays within the cap on holds and reserved

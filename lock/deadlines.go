@@ -3,9 +3,9 @@ package lock
 import "slices"
 
 // NextWait returns when waiters next need an entry, even an empty one: a wait or the grace
-// period has ended, or a hand-off is paused.
+// period has ended, or an entry has left work over.
 func (t *Table) NextWait() (Time, bool) {
-	if len(t.handOffs.paused) > 0 {
+	if t.handOffs.paused.Len() > 0 || len(t.closing) > 0 || t.anyUnresumable() || t.Detached() > t.settings.waiterCap() {
 		return t.now, true
 	}
 	at, ok := t.waiters.deadlines.Next()
@@ -26,10 +26,10 @@ func (t *Table) NextExpiry(onlyWaited bool) (Time, bool) {
 }
 
 // AppendExpires appends to b an Expire for up to max grants that are expired at now, and
-// returns how many. Those that somebody waits for come first, so that a mass expiry does
-// not delay them; with onlyWaited there are no others. It also stops at ExpiresBytes, and
-// does not change the table.
-func (t *Table) AppendExpires(b []byte, now Time, onlyWaited bool, max int) (out []byte, n int) {
+// returns how many, and how many of those are done. Those that somebody waits for come first,
+// so that a mass expiry does not delay them; with onlyWaited there are no others. It also stops
+// at ExpiresBytes, and does not change the table.
+func (t *Table) AppendExpires(b []byte, now Time, onlyWaited bool, max int) (out []byte, n, done int) {
 	due := &t.grants.due
 	due.ids = due.ids[:0]
 	t.keys.contended.EachDue(uint64(now), func(details keyDetailsID) bool {
@@ -58,10 +58,13 @@ func (t *Table) AppendExpires(b []byte, now Time, onlyWaited bool, max int) (out
 		if g := t.grants.At(id); len(b) < end {
 			b = AppendExpire(b, g.token(), t.keys.Bytes(g.firstKey))
 			n++
+			if t.done(id) {
+				done++
+			}
 		}
 		delete(due.seen, id)
 	}
-	return b, n
+	return b, n, done
 }
 
 type dueGrants struct {

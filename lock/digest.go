@@ -20,14 +20,17 @@ func (t *Table) Digest() uint64 {
 	if !t.extended() {
 		return h
 	}
-	for _, key := range t.handOffs.paused {
+	for key := range t.handOffs.paused.All {
 		h = mixBytes(h, []byte(key))
+	}
+	for _, conn := range t.closing {
+		h = mixAll(h, seedClosing, uint64(conn))
 	}
 	return mixAll(h, t.term, uint64(t.graceEnd), t.profiles.clientsDigest, uint64(t.history.epoch), t.history.total, t.history.digest)
 }
 
 // Seeds of the kinds of hash: digits of the golden ratio, of pi, of e, and of the roots of
-// two, three and five.
+// two, three, five and seven.
 const (
 	seedTable          = 0x9e3779b97f4a7c15
 	seedGrant          = 0x243f6a8885a308d3
@@ -35,6 +38,7 @@ const (
 	seedMultiKeyGrant  = 0x6a09e667f3bcc908
 	seedMultiKeyWaiter = 0xbb67ae8584caa73b
 	seedIdentity       = 0x3c6ef372fe94f82b
+	seedClosing        = 0xa54ff53a5f1d36f1
 )
 
 func mixHash(h, v uint64) uint64 {

@@ -54,7 +54,7 @@ func tableWithSharing() *Table {
 	b = AppendDisconnect(AppendAcquire(b, 3, 10, 30, 40, []byte("a")), 3)
 	b = AppendRequest(b, 2, &Request{Number: 11, WaitMillis: 70, LeaseMillis: 80, Limit: 1, Keys: keysOf("b")})
 	t.Apply(2, b, &discard{})
-	t.handOffs.pause("b")
+	t.pause(t.keys.find([]byte("b")))
 	return t
 }
 

@@ -37,6 +37,7 @@
 //	position  where a waiter stands in a queue
 //	limit     a client's bound on the holders of a key
 //	cap       the server's bound on holds or waiters, beyond which the answer is Busy
+//	done      a grant that was released with a delay, and lasts until that is over
 //	term      the time from one leader's first entry to the next leader's
 //	profile   identity, limit and try, stored once for all acquires that agree in them
 //
@@ -45,15 +46,17 @@
 // Time and settings come with the entries, so equal logs give equal outcomes and an
 // equal Digest on every machine. The table starts nothing by itself: NextWait and
 // NextExpiry tell the leader when to propose an entry. That is at once if the last one
-// stopped at SharersPerEntry or TimeoutsPerEntry.
+// stopped at one of the limits on its work, such as SharersPerEntry.
 //
 // # Where to start reading
 //
-// Three files have the rules:
+// Five files have the rules:
 //
 //	acquire.go  who is granted, waits or is refused; repeated requests; caps
 //	handoff.go  the rule of room, and who is next
-//	release.go  release, renewal, expiry, withdrawal, disconnect
+//	release.go  release, renewal, expiry, withdrawal
+//	done.go     release later
+//	closing.go  disconnect
 //
 // table.go takes an entry through them, and leadership.go has the change of leader. The
 // comment at the top of key.go explains the records and their links.

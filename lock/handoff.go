@@ -2,7 +2,7 @@ package lock
 
 import (
 	"math"
-	"slices"
+	"strings"
 
 	"ticketing/lock/internal/container"
 )
@@ -49,8 +49,12 @@ func (t *Table) hasRoomWithoutExpired(key keyID, l limit) bool {
 type handOffs struct {
 	changed container.Heap[keyID] // keys whose front waiter may be next, by their bytes; empty between commands
 	sharers int                   // how many waiters this entry has granted beside other holders
-	paused  []string              // keys at which this entry stopped for SharersPerEntry, sorted
+	paused  *keySet               // keys at which an entry has stopped for SharersPerEntry or RemovalsPerEntry
 }
+
+type keySet = container.Tree[string, struct{}]
+
+func newKeySet() *keySet { return container.NewTree[string, struct{}](strings.Compare) }
 
 // markChanged notes that a key has lost a holder or a waiter, so that grantWaiters looks at its
 // queue. Without that, a waiter could be left in front of a free key. The key must have details.
@@ -83,8 +87,11 @@ func (t *Table) handOffNext() {
 func (t *Table) serveFront(key keyID) {
 	switch front := t.front(key); {
 	case front == 0 || t.full(key):
-	case t.overdue(front):
+	case t.abandoned(t.waiters.At(front)): // its removal will mark the key again
+	case t.overdue(front) && t.mayRemove():
 		t.dismiss(front)
+	case t.overdue(front):
+		t.pause(key)
 	case !t.isNext(front):
 	case t.TokensLeft() == 0:
 		t.answerWaiter(Busy, t.waiters.At(front))
@@ -95,7 +102,7 @@ func (t *Table) serveFront(key keyID) {
 		t.handOffs.sharers++
 		t.grantWaiter(front)
 	default:
-		t.handOffs.pause(string(t.keys.Bytes(key)))
+		t.pause(key)
 	}
 }
 
@@ -120,21 +127,30 @@ func (t *Table) grantWaiter(id waiterID) {
 	t.grant(r, since, keys)
 }
 
-func (h *handOffs) pause(key string) {
-	if i, found := slices.BinarySearch(h.paused, key); !found {
-		h.paused = slices.Insert(h.paused, i, key)
-	}
+func (t *Table) pause(key keyID) {
+	t.handOffs.paused.ReplaceOrInsert(string(t.keys.Bytes(key)), struct{}{})
 }
 
-// continueHandOffs grants the sharers that the previous entry had to leave, and gives this
+// heldUp reports whether an attached waiter for keys has to wait for a later entry, even if it is next.
+func (t *Table) heldUp(w *waiter, keys []keyID) bool {
+	for _, key := range keys {
+		if t.handOffs.paused.Has(string(t.keys.Bytes(key))) {
+			return true
+		}
+	}
+	return t.abandoned(w)
+}
+
+// continueHandOffs goes on at the keys at which earlier entries have stopped, and gives this
 // entry its own allowance of SharersPerEntry.
 func (t *Table) continueHandOffs() {
-	for _, name := range t.handOffs.paused {
+	for n := 0; t.handOffs.paused.Len() > 0 && (n < SharersPerEntry || !t.bounded()); n++ {
+		name, _, _ := t.handOffs.paused.DeleteMin()
 		if key := t.keys.find([]byte(name)); t.queueLen(key) > 0 {
 			t.markChanged(key)
 		}
 	}
-	t.handOffs.paused, t.handOffs.sharers = nil, 0
+	t.handOffs.sharers = 0
 	t.grantWaiters()
 }
 

@@ -145,13 +145,12 @@ func (t *Table) checkGrants(c census) {
 func (t *Table) checkWaiters(c census) {
 	var arrival, digest uint64
 	var limited int
-	paused := func(key keyID) bool { return slices.Contains(t.handOffs.paused, string(t.keys.Bytes(key))) }
 	n := t.checkArrivalList(t.waiters.all, t.waiters.allLinks, func(id waiterID) {
 		w := t.waiters.At(id)
 		keys := t.waiterKeys(w, new(keyBuffer))
 		assert(arrival < w.arrival() && w.arrival() <= t.waiters.arrivals, "arrivals ascend", w.arrival())
 		arrival = w.arrival()
-		assert(!t.isNext(id) || slices.ContainsFunc(keys, paused), "no waiter is left behind", arrival)
+		assert(!t.isNext(id) || t.heldUp(w, keys), "no waiter is left behind", arrival)
 		t.checkKeyOrder(keys, w.profile)
 		for _, key := range keys {
 			k := c.keys[key]
@@ -172,7 +171,7 @@ func (t *Table) checkWaiters(c census) {
 	})
 	assert(n == t.waiters.Len(), "all waiters are listed", uint64(n))
 	assert(digest == t.waiters.digest, "the digest of the waiters is up to date", digest)
-	assert(t.Detached() <= t.settings.waiterCap(), "detached waiters are bounded", uint64(t.Detached()))
+	assert(t.Detached() <= t.settings.waiterCap() || t.bounded(), "detached waiters are bounded", uint64(t.Detached()))
 	checkDeadlines(&t.waiters.deadlines, limited, func(id waiterID) container.Timer[waiterID] { return t.waiters.At(id).wait })
 }
 
@@ -191,7 +190,7 @@ func (t *Table) checkArrivalList(l arrivalList, links waiterLinks, f func(waiter
 func (t *Table) checkWaiterIndexes() {
 	ws := &t.waiters
 	n := len(ws.byRequest) + checkList(ws.transient, ws.originLinks, func(id waiterID) {
-		assert(t.attached(ws.At(id)), "a waiter that cannot be resumed is attached", uint64(id))
+		assert(t.attached(ws.At(id)) || t.bounded() && t.anyUnresumable(), "a waiter that cannot be resumed is attached", uint64(id))
 	})
 	//tidy:unordered only checks
 	for number, id := range ws.byRequest {
@@ -207,11 +206,19 @@ func (t *Table) checkWaiterIndexes() {
 	assert(n == ws.Len(), "each waiter is indexed by its origin", uint64(n))
 	var queued uint64
 	//tidy:unordered only checks
-	for conn, list := range ws.byConn {
+	for conn, list := range ws.byConn.inOrder {
+		var arrival uint64
 		checkList(list, ws.connLinks, func(id waiterID) {
 			assert(ws.At(id).conn == conn && t.attached(ws.At(id)), "a waiter is listed with its connection", uint64(conn))
+			assert(arrival < ws.At(id).arrival(), "a connection's waiters are listed by arrival", arrival)
+			arrival = ws.At(id).arrival()
 			queued += t.positionCount(ws.At(id))
 		})
+	}
+	for at, id := range ws.byConn.resumed.All {
+		w := ws.At(id)
+		assert(at == connArrival{w.conn, w.arrival()} && t.attached(w), "a resumed waiter is found by its connection", at.arrival)
+		queued += t.positionCount(w)
 	}
 	assert(queued == uint64(ws.queued), "all attached waiters have a connection", queued)
 }

@@ -1,11 +1,6 @@
 package lock
 
-import (
-	"fmt"
-	"math"
-
-	"ticketing/lock/internal/container"
-)
+import "fmt"
 
 const (
 	noTerm    = 0 // of a waiter that was detached within a term, as by a disconnect
@@ -19,9 +14,10 @@ func (t *Table) Start(now Time, s Settings) {
 	if s.Version > Version {
 		panic(fmt.Sprintf("BUG: lock: settings of version %d reached a table of version %d", s.Version, Version))
 	}
-	t.dropLapsed(math.MaxInt) // or the new grace period would revive them
-	t.advance(now)
 	t.adopt(s)
+	t.removals = 0
+	t.forestallRevival()
+	t.advance(now)
 	t.detachAll()
 	t.unbindAll()
 	t.profiles.forgetAll()
@@ -53,14 +49,19 @@ func (t *Table) adopt(s Settings) {
 // detachAll begins a new term. That alone detaches all waiters and empties all queues,
 // however many there are; only the waiters that cannot be resumed cost time.
 func (t *Table) detachAll() {
+	t.dropUnresumable()
 	before := t.Detached()
 	t.term++
-	t.waiters.queued, t.waiters.byConn = 0, container.Lists[Conn, waiterID]{}
-	t.keys.reserved, t.handOffs.paused = 0, nil
+	t.waiters.queued, t.waiters.byConn = 0, newConnWaiters()
+	t.keys.reserved, t.handOffs.paused, t.closing = 0, newKeySet(), nil
 	t.keys.contended.Clear()
 	t.grants.putBackAll()
-	for t.waiters.transient.First != 0 {
-		t.removeWaiter(t.waiters.transient.First)
+	for id := t.waiters.transient.First; id != 0; id = t.waiters.transient.First {
+		// The record of a waiter from before rules 3 can't say that it is detached, so it can't stay.
+		if t.profiles.At(t.waiters.At(id).profile).origin != fromBaseRules && !t.mayRemove() {
+			break
+		}
+		t.removeWaiter(id)
 	}
 	t.observers.stats.PositionsKept += uint64(t.Detached() - before)
 	t.trimDetached()
@@ -70,7 +71,7 @@ func (t *Table) detachAll() {
 // and begins a grace period, or each disconnect would end grants and remove waiters.
 func (t *Table) drain() {
 	t.unbindAll()
-	t.dropLapsed(math.MaxInt)
+	t.forestallRevival()
 	t.graceEnd = t.after(GracePeriod)
 }
 
@@ -78,16 +79,42 @@ func (t *Table) inGracePeriod() bool { return t.now < t.graceEnd }
 
 func (t *Table) attached(w *waiter) bool { return w.term == t.term }
 
-// dropLapsed removes up to n detached waiters if the grace period has ended.
-func (t *Table) dropLapsed(n int) {
-	for ; n > 0 && t.Detached() > 0 && !t.inGracePeriod(); n-- {
-		t.dismiss(t.firstDetached(&t.waiters.all, t.waiters.allLinks))
+// anyLapsed reports whether there are detached waiters although the grace period has ended.
+func (t *Table) anyLapsed() bool { return t.Detached() > 0 && !t.inGracePeriod() }
+
+func (t *Table) dropFirstDetached() { t.dismiss(t.firstDetached(&t.waiters.all, t.waiters.allLinks)) }
+
+// dropLapsed removes as many lapsed waiters as one entry may.
+func (t *Table) dropLapsed() {
+	for n := 0; n < TimeoutsPerEntry && t.anyLapsed(); n++ {
+		t.dropFirstDetached()
+	}
+}
+
+// forestallRevival removes the lapsed waiters before a new grace period would revive them. Those
+// that this entry may not remove are revived, which only lets them keep their positions longer.
+func (t *Table) forestallRevival() {
+	for t.anyLapsed() && t.mayRemove() {
+		t.dropFirstDetached()
+	}
+}
+
+// anyUnresumable reports whether a leader's first entry has left detached waiters that no
+// client can resume.
+func (t *Table) anyUnresumable() bool {
+	first := t.waiters.transient.First
+	return first != 0 && !t.attached(t.waiters.At(first))
+}
+
+func (t *Table) dropUnresumable() {
+	for t.anyUnresumable() && t.mayRemove() {
+		t.dismiss(t.waiters.transient.First)
 	}
 }
 
 // trimDetached removes the oldest detached waiters while there are too many.
 func (t *Table) trimDetached() {
-	for t.Detached() > t.settings.waiterCap() {
-		t.dismiss(t.firstDetached(&t.waiters.all, t.waiters.allLinks))
+	for t.Detached() > t.settings.waiterCap() && t.mayRemove() {
+		t.dropFirstDetached()
 	}
 }

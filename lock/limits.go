@@ -34,7 +34,8 @@ const (
 // are dealt with. The next entry goes on with the rest.
 const (
 	TimeoutsPerEntry = 4096 // overdue waiters, and again detached ones after the grace period
-	SharersPerEntry  = 4096 // waiters that are granted a key beside other holders
+	SharersPerEntry  = 4096 // waiters that are granted a key beside other holders, and from rules 4 on paused keys
+	RemovalsPerEntry = 4096 // from rules 4 on: other waiters and grants that go although no command names them
 )
 
 // ExpiresBytes is where AppendExpires stops. It exceeds that by less than one Expire.

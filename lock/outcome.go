@@ -39,8 +39,6 @@ func (t *Table) answer(v Result, c *command) {
 	t.observers.sink.Outcome(o)
 }
 
-func (t *Table) answerTimedOut(w *waiter) { t.answerWaiter(TimedOut, w) }
-
 func (t *Table) answerWaiter(v Result, w *waiter) {
 	keys := t.waiterKeys(w, new(keyBuffer))
 	t.observers.sink.Outcome(t.newOutcome(v, w.conn, w.owner, t.keys.Bytes(keys[0]), len(keys)))

@@ -49,8 +49,11 @@ func (t *Table) refuseTry(a *attempt) {
 // refuseWaiter answers an attached waiter that is about to leave without its keys. One that is
 // withdrawn or replaced before its wait is over gets no Refusal.
 func (t *Table) refuseWaiter(id waiterID) {
-	var in obstacle
 	w := t.waiters.At(id)
+	if t.abandoned(w) {
+		return
+	}
+	var in obstacle
 	p, keys := t.profiles.At(w.profile), t.waiterKeys(w, new(keyBuffer))
 	if p.detailed && t.overdue(id) {
 		for _, key := range keys {

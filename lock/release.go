@@ -105,24 +105,3 @@ func (t *Table) withdraw(c *command) {
 	}
 	t.answer(Withdrawn, c)
 }
-
-// disconnect removes a connection's waiters. Around a change of leader it detaches them
-// instead, or a graceful restart would cost the positions that a crash keeps. Its grants
-// stay, unless ReleaseOnDisconnect has bound them to it.
-func (t *Table) disconnect(conn Conn) {
-	for id := t.waiters.byConn[conn].First; id != 0; id = t.waiters.byConn[conn].First {
-		if w := t.waiters.At(id); t.inGracePeriod() && t.profiles.At(w.profile).origin.resumable() {
-			t.observers.stats.PositionsKept += t.positionCount(w)
-			t.detach(id)
-		} else {
-			t.removeWaiter(id)
-		}
-	}
-	t.trimDetached()
-	t.grantWaiters()
-	for id := t.bindings.firstOf(conn); id != 0; id = t.bindings.firstOf(conn) {
-		t.endGrant(id, EndDisconnected)
-		t.grantWaiters()
-	}
-	t.profiles.forget(conn)
-}

@@ -59,6 +59,8 @@ func (r *Restorer) addRecord(kind byte) error {
 		return r.addClient()
 	case kind == recordPaused && inPreamble:
 		return r.addPaused()
+	case kind == recordClosing && inPreamble && r.table.bounded():
+		return r.addClosing()
 	case kind == recordEnd && inPreamble && r.ends > 0:
 		return r.addEnd()
 	case r.grants > 0:
@@ -115,11 +117,20 @@ func (r *Restorer) addClient() error {
 }
 
 func (r *Restorer) addPaused() error {
-	key, paused := string(r.in.keys(false).first), &r.table.handOffs.paused
-	if r.in.broken || len(*paused) > 0 && key <= (*paused)[len(*paused)-1] {
+	key, paused := string(r.in.keys(false).first), r.table.handOffs.paused
+	if last, _, _ := paused.Max(); r.in.broken || key <= last {
 		return errors.New("lock: snapshot with a broken paused key")
 	}
-	*paused = append(*paused, key)
+	paused.ReplaceOrInsert(key, struct{}{})
+	return nil
+}
+
+func (r *Restorer) addClosing() error {
+	conn, t := Conn(r.in.uint64()), r.table
+	if r.in.broken || len(t.closing) > 0 && conn <= t.closing[len(t.closing)-1] {
+		return errors.New("lock: snapshot with a broken closing connection")
+	}
+	t.closing = append(t.closing, conn)
 	return nil
 }
 
@@ -192,7 +203,7 @@ func (r *Restorer) addWaiter(kind byte) error {
 	}
 	p, names := in.profileAndKeys(kind)
 	in.require(w.term <= t.term && w.since <= t.now)
-	in.require(t.attached(w) || p.origin.resumable())
+	in.require(t.attached(w) || p.origin.resumable() || t.bounded() && !t.lastTransientAttached())
 	in.require(p.plain() || p.origin != fromAcquire)
 	in.require(!p.done)
 	var previous uint64
@@ -209,7 +220,8 @@ func (r *Restorer) addWaiter(kind byte) error {
 	if err != nil {
 		return err
 	}
-	if t.attached(w) && !slices.ContainsFunc(keys, func(key keyID) bool { return t.holderCount(key)+t.queueLen(key) > 0 }) {
+	inUse := func(key keyID) bool { return t.holderCount(key)+t.queueLen(key) > 0 }
+	if t.attached(w) && !slices.ContainsFunc(keys, inUse) && !t.heldUp(w, keys) {
 		return fmt.Errorf("lock: snapshot with a waiter for %q, which is not held", names.first)
 	}
 	w.profile = t.profiles.intern(p)
@@ -218,10 +230,16 @@ func (r *Restorer) addWaiter(kind byte) error {
 	return nil
 }
 
+// lastTransientAttached reports whether a detached waiter would be out of order in waiters.transient.
+func (t *Table) lastTransientAttached() bool {
+	last := t.waiters.transient.Last
+	return last != 0 && t.attached(t.waiters.At(last))
+}
+
 // admit makes the checks that grants and waiters have in common, and enters their keys.
 func (r *Restorer) admit(p *profile, owner uint64, names keyList, buffer *keyBuffer) ([]keyID, error) {
 	t := r.table
-	if p.originByte()&originFlags != 0 && t.settings.Version < ReleaseLaterVersion {
+	if p.originByte()&originFlags != 0 && !t.bounded() {
 		return nil, fmt.Errorf("lock: snapshot of rules %d with a record of later rules for %q", t.settings.Version, names.first)
 	}
 	if p.origin == fromExtended && (t.grants.ofRequest(owner) != 0 || t.waiters.byRequest[owner] != 0) {

@@ -26,7 +26,7 @@ func TestAMillionDeadlinesAtOnce(t *testing.T) {
 		other := table.LastToken()
 		var last uint64
 		for left := n; left > 0; {
-			batch, count := table.AppendExpires(nil, now, false, slice)
+			batch, count, _ := table.AppendExpires(nil, now, false, slice)
 			if count != min(left, slice) {
 				t.Fatalf("%d expires of %d left", count, left)
 			}
@@ -144,7 +144,7 @@ func TestTableFreesItsMemoryAfterABurst(t *testing.T) {
 		table.Apply(never-1, nil, &discard{})
 	}
 	for table.Keys() > 0 {
-		batch, _ := table.AppendExpires(nil, never-1, false, 1000)
+		batch, _, _ := table.AppendExpires(nil, never-1, false, 1000)
 		table.Apply(never-1, batch, &discard{})
 	}
 	left := heapInUse() - before

@@ -161,14 +161,14 @@ func TestKeySetsLeaveNoRecordsBehind(t *testing.T) {
 				t.Fatalf("%d wait, and nobody holds", w.table.Waiters())
 			}
 			w.table.Apply(max(at, w.table.now), nil, &ignored)
-			b, _ := w.table.AppendExpires(nil, w.table.now, false, 1+w.IntN(4))
+			b, _, _ := w.table.AppendExpires(nil, w.table.now, false, 1+w.IntN(4))
 			w.table.Apply(w.table.now, b, &ignored)
 		}
 		w.table.Apply(w.table.now+GracePeriod, nil, &ignored)
 		for name, n := range map[string]int{
 			"keys": w.table.keys.Len(), "key details": w.table.keys.details.Len(), "reserved keys": w.table.Reserved(),
 			"grants": w.table.grants.Len(), "details": len(w.table.grants.details), "bindings": len(w.table.bindings.byConn),
-			"waiters": w.table.waiters.Len(), "claims": w.table.waiters.claims.Len(), "connections": len(w.table.waiters.byConn),
+			"waiters": w.table.waiters.Len(), "claims": w.table.waiters.claims.Len(), "connections": len(w.table.waiters.byConn.inOrder),
 			"owners": len(w.table.waiters.byOwner), "requests": len(w.table.waiters.byRequest),
 			"digests":        int(w.table.grants.digest | w.table.waiters.digest),
 			"kept positions": int(w.table.Stats().PositionsKept - w.table.Stats().PositionsResumed - w.table.Stats().PositionsGivenUp),

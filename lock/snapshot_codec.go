@@ -21,9 +21,10 @@ const (
 	// and from ExtendedVersion on term:8 grace-end:8 epoch:8 ends:8
 	recordHeader = 'S'
 
-	recordClient = 'N' // conn:8 address secret-name
-	recordPaused = 'P' // key
-	recordEnd    = 'E' // token:8 owner:8 granted:8 deadline:8 ended:8 unix:8 waiters:8 waited:8 reason:1 origin:1 identity key
+	recordClient  = 'N' // conn:8 address secret-name
+	recordPaused  = 'P' // key
+	recordClosing = 'C' // conn:8
+	recordEnd     = 'E' // token:8 owner:8 granted:8 deadline:8 ended:8 unix:8 waiters:8 waited:8 reason:1 origin:1 identity key
 
 	recordGrant            = 'G' // grant place:2 profile keys
 	recordOldGrant         = 'H' // grant key
@@ -59,8 +60,11 @@ func (t *Table) preamble() [][]byte {
 		b := appendNumbers(append(scratch, recordClient), uint64(conn))
 		records = append(records, bytes.Clone(appendText(appendText(b, c.Address), c.SecretName)))
 	}
-	for _, key := range t.handOffs.paused {
+	for key := range t.handOffs.paused.All {
 		records = append(records, appendText([]byte{recordPaused}, key))
+	}
+	for _, conn := range t.closing {
+		records = append(records, appendNumbers([]byte{recordClosing}, uint64(conn)))
 	}
 	for i := range t.history.ring {
 		records = append(records, bytes.Clone(appendEnd(scratch, t.history.at(i))))

@@ -28,6 +28,8 @@ type Table struct {
 	bindings *bindings
 	handOffs handOffs
 	history  history
+	closing  []Conn // sorted; see closing.go
+	removals int    // how many this entry has asked mayRemove for
 
 	observers observers // not replicated
 	snapshot  *Snapshot // the one being read, or nil
@@ -42,6 +44,7 @@ func New() *Table {
 	t.keys.init()
 	t.waiters.init()
 	t.handOffs.changed.Less = func(a, b keyID) bool { return bytes.Compare(t.keys.Bytes(a), t.keys.Bytes(b)) < 0 }
+	t.handOffs.paused = newKeySet()
 	t.observers.watchers = map[string][]*watcher{}
 	return t
 }
@@ -52,9 +55,13 @@ func New() *Table {
 func (t *Table) Apply(now Time, batch []byte, sink Sink) {
 	t.advance(now)
 	t.observers.sink = sink
+	t.removals = 0
 	t.continueHandOffs()
 	t.timeOutOverdue()
-	t.dropLapsed(TimeoutsPerEntry)
+	t.dropLapsed()
+	t.dropUnresumable()
+	t.trimDetached()
+	t.continueDisconnects()
 	t.applyBatch(batch)
 	t.observers.sink = nil
 	if t.checks.due(t) {
@@ -138,6 +145,9 @@ func (t *Table) after(span Time) Time { return t.now + min(span, never-t.now) }
 
 // extended reports whether rules 3 are active.
 func (t *Table) extended() bool { return t.settings.Version >= ExtendedVersion }
+
+// bounded reports whether rules 4 are active, with their bounds on memory and on the work of an entry.
+func (t *Table) bounded() bool { return t.settings.Version >= ReleaseLaterVersion }
 
 // Keys is how many holds there are: a key counts once for each holder, expired or not.
 func (t *Table) Keys() int { return t.keys.holds }

@@ -22,7 +22,7 @@ type waiter struct {
 	firstClaim claimID
 
 	all      container.Links[waiterID] // in waiters.all
-	ofConn   container.Links[waiterID] // in waiters.byConn, while it is attached
+	ofConn   container.Links[waiterID] // in waiters.byConn.inOrder, if it is attached and joined at the end
 	ofOrigin container.Links[waiterID] // in waiters.byOwner or waiters.transient; unused for a Q
 }
 
@@ -44,12 +44,12 @@ type waiters struct {
 	claims    container.Slab[claimID, claim]
 	all       arrivalList
 	deadlines container.DeadlineQueue[waiterID] // those whose wait is limited
-	byConn    container.Lists[Conn, waiterID]   // the attached ones
+	byConn    connWaiters                       // the attached ones
 
 	// Each waiter is in one of these, depending on its origin.
 	byOwner   map[ownerAtKey]arrivalList // from an A; several may have the same owner and key
 	byRequest map[uint64]waiterID        // from a Q, by request number
-	transient container.List[waiterID]   // cannot be resumed, so they are never detached
+	transient container.List[waiterID]   // cannot be resumed; the detached ones come first, and are about to go
 
 	queued   int    // claims of attached waiters
 	arrivals uint64 // the last arrival number
@@ -64,7 +64,7 @@ type ownerAtKey struct {
 
 func (ws *waiters) init() {
 	ws.deadlines = container.NewDeadlineQueue(func(id waiterID) *container.Timer[waiterID] { return &ws.At(id).wait })
-	ws.byConn = container.Lists[Conn, waiterID]{}
+	ws.byConn = newConnWaiters()
 	ws.resetMaps()
 }
 
@@ -212,7 +212,7 @@ func (t *Table) linkWaiter(id waiterID) {
 		ws.deadlines.Add(id, &w.wait)
 	}
 	if t.attached(w) {
-		ws.byConn.Push(w.conn, id, ws.connLinks)
+		ws.joinConn(id)
 		for c := w.firstClaim; c != 0; c = ws.claims.At(c).next {
 			t.joinQueue(c)
 		}
@@ -233,7 +233,7 @@ func (t *Table) unlinkWaiter(id waiterID) {
 		ws.deadlines.Remove(id, &w.wait)
 	}
 	if t.attached(w) {
-		ws.byConn.Remove(w.conn, id, ws.connLinks)
+		ws.leaveConn(id)
 		for c := w.firstClaim; c != 0; c = ws.claims.At(c).next {
 			t.leaveQueue(c)
 		}

@@ -90,7 +90,7 @@ func newWalk(d dice) *walk {
 
 func (w *walk) settings() Settings {
 	return Settings{
-		Version:             uint32(BaseVersion + w.IntN(2)),
+		Version:             uint32(BaseVersion + w.IntN(3)),
 		MaxKeys:             uint32(2 + w.IntN(w.keys)),
 		MaxWaiters:          uint32(w.IntN(9)),
 		MaxWaitersPerKey:    uint32(1 + w.IntN(5)),
@@ -108,7 +108,7 @@ func (w *walk) next(sink Sink) entry {
 		s := w.settings()
 		e.start = &s
 	} else if w.IntN(30) == 0 {
-		e.batch = EncodeUpgrade(ExtendedVersion)
+		e.batch = EncodeUpgrade(uint32(ExtendedVersion + w.IntN(2)))
 	} else {
 		for range w.IntN(6) {
 			e.batch = w.command(e.batch, e.now)
@@ -216,11 +216,11 @@ func (w *walk) command(b []byte, now Time) []byte {
 		token, key := w.held()
 		return AppendExpire(b, token, key)
 	}
-	b, _ = w.table.AppendExpires(b, now, w.IntN(2) == 0, w.IntN(4))
+	b, _, _ = w.table.AppendExpires(b, now, w.IntN(2) == 0, w.IntN(4))
 	return b
 }
 
-// sharingCommand appends a command of ExtendedVersion. A request's keys and limit mostly
+// sharingCommand appends a command of rules 3 or 4. A request's keys and limit mostly
 // follow from its number, so that repeats match.
 func (w *walk) sharingCommand(b []byte, c Conn) []byte {
 	number := w.IntN(4 * w.keys)
@@ -241,11 +241,19 @@ func (w *walk) sharingCommand(b []byte, c Conn) []byte {
 		return AppendDrain(AppendClock(b, int64(w.IntN(1<<30))))
 	case 5:
 		keys = w.set()
+	case 6, 7:
+		if w.table.bounded() {
+			return AppendReleaseLater(b, c, token, uint32(w.IntN(3)*2000), key)
+		}
 	}
-	return AppendRequest(b, c, &Request{
+	r := &Request{
 		Number: uint64(number), WaitMillis: uint32(w.IntN(5)-1) * uint32(1+w.IntN(2)*2500), LeaseMillis: uint32(w.IntN(6000)),
 		Limit: uint16(number % 4), Try: uint16(w.IntN(4)), Keys: keys, Note: []byte("xy"[w.IntN(3):]),
-	})
+	}
+	if w.table.bounded() {
+		r.Detailed, r.CallID[0] = w.IntN(2) == 0, byte(w.IntN(3))
+	}
+	return AppendRequest(b, c, r)
 }
 
 func equalDigests(t rapid.TB, when string, a, b *Table) {
@@ -295,7 +303,7 @@ func view(table *Table) []string {
 	})
 	for _, onlyWaited := range []bool{false, true} {
 		at, ok := table.NextExpiry(onlyWaited)
-		batch, n := table.AppendExpires(nil, table.now, onlyWaited, CountMax)
+		batch, n, _ := table.AppendExpires(nil, table.now, onlyWaited, CountMax)
 		lines = append(lines, fmt.Sprint(at, ok, batch, n))
 	}
 	table.History("", func(e *End) bool {

@@ -27,10 +27,11 @@ func (n *Node) collectExpires() (count int) {
 	now := n.logTime()
 	onlyWaited := n.cfg.Settings.TakeOverExpired && !n.sweepIsDue()
 	size := n.expiry.throttle.sliceSize()
-	n.expiry.commands, count = n.table.AppendExpires(n.expiry.commands, now, onlyWaited, size)
+	var done int
+	n.expiry.commands, count, done = n.table.AppendExpires(n.expiry.commands, now, onlyWaited, size)
 	full := count == size || len(n.expiry.commands) >= lock.ExpiresBytes
 	n.expiry.throttle.collected(full)
-	n.stats.Expires += uint64(count)
+	n.stats.Expires += uint64(count - done) // a done grant was released
 	if n.cfg.Settings.TakeOverExpired && !onlyWaited && !full {
 		n.expiry.lastSweep = n.now // the last slice of this sweep
 	}
@@ -50,7 +51,7 @@ func (n *Node) sweepIsDue() bool {
 
 // timeIsDue reports whether an entry is needed although no command waits, because the table
 // sees time pass only through entries. That is so if a wait is over, if the last entry has left
-// sharers to be granted, or if nothing has been logged for idleInterval while a lease or wait
+// work over, or if nothing has been logged for idleInterval while a lease or wait
 // runs. A draining node leaves all of that to the next leader.
 func (n *Node) timeIsDue() bool {
 	if n.drain.begun() {

@@ -14,7 +14,7 @@ func (m *Model) request(c Command) {
 		m.timeOut(w)
 		m.handOff()
 		m.acquire(c, nil)
-	case w != nil && !c.repeats(&w.Claim), g != nil && !c.repeats(&g.Claim):
+	case w != nil && !c.repeats(&w.Claim), g != nil && !c.repeats(&g.Claim), g != nil && m.lingers(g):
 		m.answer(TimedOut, c)
 	case w != nil:
 		m.timeOut(w)
@@ -61,7 +61,7 @@ func (m *Model) acquire(c Command, predecessor *Waiter) {
 		m.endExpired(filter(w.Keys, is(byTakeover)))
 		m.grant(w.Claim)
 	case w.Until == m.now:
-		m.answer(TimedOut, c)
+		m.refuse(w, filter(w.Keys, is(unavailable)))
 	case capped && (m.queuesFull(w.Keys) || !m.makeSpace(w.Keys, m.unused)):
 		m.answer(Busy, c)
 	default:
@@ -73,6 +73,7 @@ func (m *Model) claim(c Command) Claim {
 	claim := Claim{Op: c.Op, Keys: c.keys(), Conn: c.Conn, Owner: c.Owner, Limit: 1, Lease: c.lease(), Label: m.labels[c.Conn]}
 	if c.Op == Request {
 		claim.Limit, claim.Try, claim.Note = c.Limit, c.Try, c.Note
+		claim.Detailed, claim.CallID = c.Detailed, c.CallID
 	}
 	return claim
 }
@@ -135,7 +136,11 @@ func (m *Model) makeSpace(keys []string, needsSpace func(key string) bool) bool 
 }
 
 func (m *Model) queuesFull(keys []string) bool {
-	return m.Waiters()+len(keys) > int(m.settings.MaxWaiters) ||
+	surplus := 0
+	if m.bounded() {
+		surplus = max(0, m.Keys()-int(m.settings.MaxKeys)) + max(0, m.Detached()-int(m.settings.MaxWaiters))
+	}
+	return m.Waiters()+len(keys)+surplus > int(m.settings.MaxWaiters) ||
 		slices.ContainsFunc(keys, func(key string) bool { return len(m.queues[key]) >= int(m.settings.MaxWaitersPerKey) })
 }
 

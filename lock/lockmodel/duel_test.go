@@ -25,7 +25,7 @@ type step struct {
 	now     uint64
 	start   *Settings // a LeaderStart; nil: a batch
 	batch   []Command
-	upgrade bool // to extendedVersion, before the batch
+	upgrade uint32 // if not 0, the version that is activated before the batch
 	// snapshot, if positive, is the chunk size of a snapshot that begins before the entry. The
 	// restored table then replaces the original.
 	snapshot int
@@ -53,6 +53,8 @@ type view struct {
 	Holders            []held // of each key: the first to expire, then all
 	Waiting            []waiting
 	History            []ended
+	Calls              [][]uint64 // for each key and each of callIDs, its first callTokensMax tokens
+	DoneExpires        int
 }
 
 type instant struct {
@@ -67,7 +69,7 @@ type held struct {
 	Waiters               int
 	Keys                  int // of its grant
 	Holders, Limit, Place int
-	HasPlace              bool
+	HasPlace, Done        bool
 	Label
 }
 
@@ -97,7 +99,7 @@ func (i instant) String() string {
 func (m *Model) held(key string, g *Grant) held {
 	return held{
 		key, g.Token, shownOwner(&g.Claim), g.Granted, g.Deadline, len(m.queues[key]), len(g.Keys),
-		len(m.holders[key]), int(g.Limit), g.Place, g.HasPlace(), g.Label,
+		len(m.holders[key]), int(g.Limit), g.Place, g.HasPlace(), g.Done, g.Label,
 	}
 }
 
@@ -114,9 +116,7 @@ func (m *Model) play(s step) []Outcome {
 		m.Start(s.now, *s.start)
 		return nil
 	}
-	if s.upgrade {
-		m.Upgrade(extendedVersion)
-	}
+	m.Upgrade(s.upgrade)
 	return m.Apply(s.now, s.batch)
 }
 
@@ -136,6 +136,15 @@ func (m *Model) view(p probe) view {
 		for _, g := range m.Holders(key) {
 			v.Holders = append(v.Holders, m.held(key, &g))
 		}
+		for _, call := range callIDs {
+			var tokens []uint64
+			for _, g := range m.Holders(key) {
+				if g.CallID == call && call != noCall && len(tokens) < callTokensMax {
+					tokens = append(tokens, g.Token)
+				}
+			}
+			v.Calls = append(v.Calls, tokens)
+		}
 		waiters := slices.Concat(k.Queue, m.DetachedAt(key))
 		slices.SortFunc(waiters, func(a, b Waiter) int { return cmp.Compare(a.Arrival, b.Arrival) })
 		for _, w := range waiters {
@@ -149,6 +158,7 @@ func (m *Model) view(p probe) view {
 		v.History = append(v.History, ended{e.Key, e.Reason, e.Token, shownOwner(&e.Claim), e.Granted, e.Deadline, e.Ended, e.Waited, e.UnixNanos, e.Waiters, e.Label})
 	}
 	v.Expires = m.Expires(p.now, p.onlyWaited, p.limit)
+	v.DoneExpires = len(filter(v.Expires, func(c Command) bool { return m.holder(c.Key, c.Token).Done }))
 	return v
 }
 
@@ -289,8 +299,8 @@ func (c contest) story(log []step) string {
 		if s.snapshot > 0 {
 			fmt.Fprintf(&b, "snapshot in chunks of %d\n", s.snapshot)
 		}
-		if s.upgrade {
-			b.WriteString("upgrade\n")
+		if s.upgrade != 0 {
+			fmt.Fprintf(&b, "upgrade to rules %d\n", s.upgrade)
 		}
 		outcomes := m.play(s)
 		if s.start != nil {

@@ -58,7 +58,36 @@ func (g *generator) request() Command {
 	if g.sets && g.one(3) {
 		c.Set = g.set()
 	}
+	if g.model.bounded() {
+		c.Detailed, c.CallID = g.one(2), pick(g, callIDs...)
+	}
 	return c
+}
+
+// Requests have few call IDs, so that they meet at one key.
+var (
+	noCall  [16]byte
+	callIDs = [][16]byte{noCall, {1}, {1, 15: 1}}
+)
+
+const callTokensMax = 2
+
+// releaseLater returns an L, or one of the commands that must not undo it.
+func (g *generator) releaseLater() Command {
+	key := g.key()
+	c := Command{Op: ReleaseLater, Conn: g.conn(), Token: g.token(key), LeaseMillis: pick(g, 0, 1, g.millis(), g.millis()), Key: key}
+	done := filter(g.model.grants, func(held *Grant) bool { return held.Done })
+	if len(done) == 0 || g.one(2) {
+		return c
+	}
+	held := pick(g, done...)
+	c.Token, c.Key = held.Token, held.Keys[0]
+	repeat := g.request()
+	repeat.Owner, repeat.Try, repeat.Set, repeat.Limit = held.Owner, held.Try+1, held.Keys, held.Limit
+	return pick(g, c, repeat,
+		Command{Op: Withdraw, Conn: c.Conn, Owner: held.Owner, Key: c.Key},
+		Command{Op: Renew, Conn: c.Conn, Token: c.Token, LeaseMillis: g.millis(), Key: c.Key},
+		Command{Op: pick(g, Free, Force), Token: c.Token, Key: c.Key})
 }
 
 // repeat asks again for something that waits or holds, sometimes with one thing changed.

@@ -27,6 +27,7 @@ type generator struct {
 	made        int
 	limits      []uint16 // that its requests choose from
 	sharingFrom int      // the step that switches to extendedVersion
+	doneFrom    int      // the one that switches to releaseLaterVersion
 }
 
 func newGenerator(seed uint64, c contest) *generator {
@@ -43,6 +44,7 @@ func newGenerator(seed uint64, c contest) *generator {
 	}
 	g.limits = pick(g, []uint16{0, 0, 0, 0, 1}, []uint16{2, 3, 5}, []uint16{0, 1, 1, 2, 3, 65535})
 	g.sharingFrom = pick(g, 1, 1, 2+g.rng.IntN(stepsPerRun), 0)
+	g.doneFrom = pick(g, 1, g.sharingFrom, 2+g.rng.IntN(stepsPerRun), 0)
 	if g.one(20) {
 		g.now = 1 << 62
 	}
@@ -67,10 +69,10 @@ func (g *generator) next() (s step, ok bool) {
 		s.snapshot = 1 + g.rng.IntN(pick(g, 100, 1000, 10_000))*g.scale()
 	}
 	switch {
-	case g.made == 1, g.made == 2 && g.one(4), g.made <= stepsPerRun && g.one(20), g.made == g.sharingFrom && g.one(4):
+	case g.made == 1, g.made == 2 && g.one(4), g.made <= stepsPerRun && g.one(20), g.upgrade() != 0 && g.one(4):
 		s.start = g.settings()
-	case g.made == g.sharingFrom:
-		s.upgrade = true
+	case g.upgrade() != 0:
+		s.upgrade = g.upgrade()
 	case g.made <= stepsPerRun:
 		s.batch = g.batch()
 	default:
@@ -78,6 +80,17 @@ func (g *generator) next() (s step, ok bool) {
 		return s, len(s.batch) > 0 && g.made <= stepsPerRun+10
 	}
 	return s, true
+}
+
+// upgrade is the version that this step switches to, or 0.
+func (g *generator) upgrade() uint32 {
+	switch g.made {
+	case g.doneFrom:
+		return releaseLaterVersion
+	case g.sharingFrom:
+		return extendedVersion
+	}
+	return 0
 }
 
 // scale is how much larger a table is in a large log.
@@ -99,9 +112,10 @@ func (g *generator) settings() *Settings {
 		TakeOverExpired:     g.one(2),
 		TokenSeed:           []uint64{0, 0, 5, 1000}[g.rng.IntN(4)],
 	}
-	if g.made == g.sharingFrom || g.model.extended() && g.one(2) {
-		s.Version = extendedVersion
+	if g.one(2) {
+		s.Version = max(s.Version, g.model.settings.Version)
 	}
+	s.Version = max(s.Version, g.upgrade())
 	if g.one(2) {
 		s.MaxKeys, s.MaxWaiters, s.MaxWaitersPerKey = 1000, 1000, 1000
 	}
@@ -175,6 +189,9 @@ func (g *generator) rush() []Command {
 }
 
 func (g *generator) command() Command {
+	if g.model.bounded() && g.one(8) {
+		return g.releaseLater()
+	}
 	if g.model.extended() && g.one(2) {
 		return g.sharingCommand()
 	}

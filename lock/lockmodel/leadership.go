@@ -8,7 +8,7 @@ func (m *Model) Start(now uint64, s Settings) {
 	if m.lastToken == 0 && !(s.TakeOverExpired && m.outOfTokens()) {
 		s.TokenSeed = max(s.TokenSeed, m.settings.TokenSeed)
 	}
-	m.settings = s
+	m.settings, m.removals = s, 0
 	if m.extended() && s.TakeOverExpired && m.lastToken != 0 && s.TokenSeed != math.MaxUint64 {
 		m.lastToken = max(m.lastToken, s.TokenSeed)
 	}
@@ -16,8 +16,13 @@ func (m *Model) Start(now uint64, s Settings) {
 		m.beginGrace(now) // while m.now is still the time of the previous entry
 	}
 	m.advance(now)
-	m.detach(func(*Waiter) bool { return true })
-	m.changed, m.paused, m.wallOffset = nil, nil, nil
+	for _, w := range m.waiters {
+		if !w.Detached {
+			m.detach(w)
+		}
+	}
+	m.dropUnwanted()
+	m.changed, m.paused, m.closing, m.wallOffset = nil, nil, nil, nil
 	clear(m.labels)
 	m.unbindGrants()
 }
@@ -34,30 +39,35 @@ func (m *Model) Upgrade(version uint32) { m.settings.Version = max(m.settings.Ve
 func (m *Model) inGrace() bool { return m.now < m.graceEnd }
 
 func (m *Model) beginGrace(at uint64) {
-	if !m.inGrace() {
-		m.dropDetached(math.MaxInt)
+	for _, w := range filter(m.waiters, isDetached) {
+		if !m.inGrace() && m.mayRemove() {
+			m.leave(w)
+		}
 	}
 	m.graceEnd = at + gracePeriod
 }
 
-// detach takes the waiters that have lost their connection out of the queues. Those
-// that can come back keep their positions.
-func (m *Model) detach(lost func(*Waiter) bool) {
-	for _, w := range filter(m.waiters, lost) {
-		switch {
-		case w.Detached:
-		case m.inGrace() && w.Op != AcquireSet && !w.legacy:
-			m.leaveQueues(w)
-			w.Detached, w.Conn = true, 0
-		default:
+func (w *Waiter) resumable() bool { return w.Op != AcquireSet && !w.legacy }
+
+// detach takes a waiter that has lost its connection out of the queues. It keeps its position.
+func (m *Model) detach(w *Waiter) {
+	m.leaveQueues(w)
+	w.Detached, w.Conn = true, 0
+}
+
+// dropUnwanted removes the detached waiters that can't come back, and then those beyond the cap.
+func (m *Model) dropUnwanted() {
+	for _, w := range filter(m.waiters, isStranded) {
+		if w.legacy || m.mayRemove() {
 			m.leave(w)
 		}
 	}
-	for m.Detached() > int(m.settings.MaxWaiters) {
+	for m.Detached() > int(m.settings.MaxWaiters) && m.mayRemove() {
 		m.dropDetached(1)
 	}
 }
 
+func isStranded(w *Waiter) bool { return w.Detached && !w.resumable() }
 func isDetached(w *Waiter) bool { return w.Detached }
 
 func (m *Model) dropDetached(atMost int) {

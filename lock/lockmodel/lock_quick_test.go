@@ -145,6 +145,9 @@ func altered(g *generator, log []step) []step {
 			changes = append(changes, func() { a.Lease++ }, func() { a.Wait++ })
 		case Request:
 			changes = append(changes, func() { a.LeaseMillis++ }, func() { a.Limit++ }, func() { a.Try++ }, func() { a.Note = "other" })
+			if a.CallID != noCall {
+				changes = append(changes, func() { a.CallID[7]++ }, func() { a.Detailed = !a.Detailed })
+			}
 		default:
 			continue
 		}
@@ -160,13 +163,14 @@ func altered(g *generator, log []step) []step {
 func stateText(m *Model) string {
 	text := fmt.Sprintf("%s last=%d", settingsText(m.settings), m.lastToken)
 	for _, k := range m.List() {
-		text += fmt.Sprintf("\n%s n%d y%d p%d %v", keyText(k), k.Limit, k.Try, k.Place, k.Label)
+		text += fmt.Sprintf("\n%s n%d y%d p%d %v %t %x", keyText(k), k.Limit, k.Try, k.Place, k.Label, k.Detailed, k.CallID)
 		if m.settings.ReleaseOnDisconnect {
 			text += fmt.Sprintf(" tied to c%d", k.Conn)
 		}
 	}
 	for _, w := range m.waiters {
 		text += fmt.Sprintf("; %v c%d o%d l%d n%d y%d until %d %v", w.Keys, w.Conn, w.Owner, w.Lease, w.Limit, w.Try, w.Until, w.Label)
+		text += fmt.Sprintf(" %t %x", w.Detailed, w.CallID)
 	}
 	return text
 }

@@ -28,17 +28,19 @@ type Model struct {
 	queues  map[string][]*Waiter // by arrival, only attached ones
 	labels  map[uint64]Label     // by connection
 	paused  []string
-	history []End // oldest first
+	closing []uint64 // connections that are gone, and still have waiters or grants
+	history []End    // oldest first
 
 	// Within one entry.
 	changed  []string
 	sharers  int
+	removals int
 	outcomes []Outcome
 }
 
 // New returns an empty table. perEntry is 4,096 in the real rules: the most time-outs,
-// removals of detached waiters, and hand-offs of shared keys in one entry. The history
-// has twice as many records. A small number lets short tests reach these bounds.
+// lapsed waiters, other removals, resumed keys and hand-offs of shared keys in one entry. The
+// history has twice as many records. A small number lets short tests reach these bounds.
 func New(perEntry int) *Model {
 	return &Model{perEntry: perEntry, holders: map[string][]*Grant{}, queues: map[string][]*Waiter{}, labels: map[uint64]Label{}}
 }
@@ -46,8 +48,8 @@ func New(perEntry int) *Model {
 // Apply applies one entry stamped now and returns its outcomes in order.
 func (m *Model) Apply(now uint64, batch []Command) []Outcome {
 	m.advance(now)
-	m.outcomes, m.sharers = nil, 0
-	m.step(nil, func() { m.changed, m.paused = m.paused, nil })
+	m.outcomes, m.sharers, m.removals = nil, 0, 0
+	m.step(nil, m.resumePaused)
 	for range m.perEntry {
 		w := m.firstWait()
 		if w == nil || !m.overdue(w) {
@@ -58,10 +60,34 @@ func (m *Model) Apply(now uint64, batch []Command) []Outcome {
 	if !m.inGrace() {
 		m.dropDetached(m.perEntry)
 	}
+	m.dropUnwanted()
+	m.step(nil, func() {
+		for len(m.closing) > 0 && m.close(slices.Min(m.closing)) {
+		}
+	})
 	for i, c := range batch {
 		m.step(&batch[i], func() { m.apply(c) })
 	}
 	return m.outcomes
+}
+
+func (m *Model) resumePaused() {
+	slices.Sort(m.paused)
+	m.paused = slices.Compact(m.paused)
+	n := len(m.paused)
+	if m.bounded() {
+		n = min(n, m.perEntry)
+	}
+	m.changed, m.paused = slices.Clone(m.paused[:n]), m.paused[n:]
+}
+
+// mayRemove spends one of the removals that an entry has under releaseLaterVersion.
+func (m *Model) mayRemove() bool {
+	if m.bounded() && m.removals == m.perEntry {
+		return false
+	}
+	m.removals++
+	return true
 }
 
 func (m *Model) step(c *Command, do func()) {
@@ -90,6 +116,8 @@ func (m *Model) apply(c Command) {
 		m.request(c)
 	case Release:
 		m.release(c)
+	case ReleaseLater:
+		m.releaseLater(c)
 	case ReleaseSet:
 		m.releaseSet(c)
 	case Keep, Renew:
@@ -132,6 +160,9 @@ func (m *Model) handOff() {
 			continue
 		}
 		switch w := queue[0]; {
+		case slices.Contains(m.closing, w.Conn):
+		case m.overdue(w) && !m.mayRemove():
+			m.paused = append(m.paused, key)
 		case m.overdue(w):
 			m.timeOut(w)
 		case !m.ready(w):
@@ -173,7 +204,7 @@ func (m *Model) grant(c Claim) {
 	for _, key := range g.Keys {
 		m.holders[key] = append(m.holders[key], g)
 	}
-	m.outcomes = append(m.outcomes, Outcome{Granted, g.Conn, g.Owner, g.Token, g.Keys[0], len(g.Keys), g.Place, g.HasPlace()})
+	m.outcomes = append(m.outcomes, Outcome{Granted, g.Conn, g.Owner, g.Token, g.Keys[0], len(g.Keys), g.Place, g.HasPlace(), Refusal{}})
 	if g.Conn >= firstGatewayConn {
 		g.Conn = 0
 	}
@@ -198,16 +229,20 @@ func (m *Model) end(g *Grant, reason string) {
 
 // record adds the end of g to the history, if it is notable.
 func (m *Model) record(g *Grant, reason string) {
-	notable := reason == "forced" || m.expired(g) || m.now-g.Granted > second
+	ended := m.now
+	if g.Done && reason != "forced" {
+		reason, ended = "released", min(m.now, g.Deadline)
+	}
+	notable := reason == "forced" || m.expired(g) && !g.Done || ended-g.Granted > second
 	var ends []End
 	for _, key := range g.Keys {
 		queue := m.queues[key]
-		e := End{Key: key, Grant: *g, Reason: reason, Ended: m.now, Waiters: len(queue)}
+		e := End{Key: key, Grant: *g, Reason: reason, Ended: ended, Waiters: len(queue)}
 		if len(queue) > 0 && !queue[0].legacy {
 			e.Waited = m.now - queue[0].Since
 		}
 		if m.wallOffset != nil {
-			e.UnixNanos = m.now + *m.wallOffset
+			e.UnixNanos = ended + *m.wallOffset
 		}
 		notable = notable || e.Waited > second
 		ends = append(ends, e)
@@ -219,10 +254,36 @@ func (m *Model) record(g *Grant, reason string) {
 }
 
 func (m *Model) timeOut(w *Waiter) {
-	if !w.Detached {
-		m.answer(TimedOut, Command{Conn: w.Conn, Owner: w.Owner, Set: w.Keys})
+	if !w.Detached && !slices.Contains(m.closing, w.Conn) {
+		inTheWay := func(key string) bool {
+			return m.overdue(w) && (m.queues[key][0] != w || !hasRoom(m.holders[key], w.Limit))
+		}
+		m.refuse(w, filter(w.Keys, inTheWay))
 	}
 	m.leave(w)
+}
+
+// refuse answers TimedOut. If the request asks why, it describes the first of the keys in its way
+// that has no room, or else the first of them.
+func (m *Model) refuse(w *Waiter, inTheWay []string) {
+	m.answer(TimedOut, Command{Conn: w.Conn, Owner: w.Owner, Set: w.Keys})
+	if !w.Detailed || len(inTheWay) == 0 {
+		return
+	}
+	r := Refusal{Reason: RefusedReserved, Key: inTheWay[0]}
+	if full := filter(inTheWay, func(key string) bool { return !hasRoom(m.holders[key], w.Limit) }); len(full) > 0 {
+		r.Reason, r.Key = RefusedHeld, full[0]
+	}
+	if k, held := m.Key(r.Key); held {
+		r.Holders, r.Label, r.Held = len(m.holders[r.Key]), k.Label, m.now-k.Granted
+		if !m.expired(&k.Grant) {
+			r.Remaining = k.Deadline - m.now
+		}
+		if k.Done && r.Reason == RefusedHeld {
+			r.Reason = RefusedDone
+		}
+	}
+	m.outcomes[len(m.outcomes)-1].Refusal = r
 }
 
 func (m *Model) leave(w *Waiter) {
@@ -242,5 +303,7 @@ func (m *Model) answer(v Result, c Command) {
 }
 
 func (m *Model) extended() bool         { return m.settings.Version >= extendedVersion }
+func (m *Model) bounded() bool          { return m.settings.Version >= releaseLaterVersion }
+func (m *Model) lingers(g *Grant) bool  { return g.Done && !m.expired(g) }
 func (m *Model) expired(g *Grant) bool  { return m.now >= g.Deadline }
 func (m *Model) overdue(w *Waiter) bool { return m.now >= w.Until }

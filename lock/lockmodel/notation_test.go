@@ -43,7 +43,7 @@ func layout(c *Command) (format string, fields []any) {
 		return " c%d o%d t%d", []any{&c.Conn, &c.Owner, &c.Token}
 	case Keep:
 		return " c%d t%d l%d", []any{&c.Conn, &c.Token, &c.Lease}
-	case Renew:
+	case Renew, ReleaseLater:
 		return " c%d t%d l%d", []any{&c.Conn, &c.Token, &c.LeaseMillis}
 	case Withdraw:
 		return " c%d o%d", []any{&c.Conn, &c.Owner}
@@ -61,6 +61,9 @@ func commandText(c Command) string {
 		fields[i] = reflect.ValueOf(field).Elem()
 	}
 	text := strings.TrimSpace(string(c.Op) + fmt.Sprintf(format, fields...) + " " + setName(c.keys()))
+	if c.Detailed || c.CallID != noCall {
+		text += fmt.Sprintf(" detailed=%t call=%x", c.Detailed, c.CallID[:1])
+	}
 	if c.Label != (Label{}) {
 		text += fmt.Sprintf(" %.3q", c.Label)
 	}
@@ -90,6 +93,9 @@ func outcomeText(o Outcome) string {
 	}
 	if o.HasPlace {
 		key += fmt.Sprintf(" p%d", o.Place)
+	}
+	if o.Refusal != (Refusal{}) {
+		key += fmt.Sprintf(" %+.8v", o.Refusal)
 	}
 	switch o.Result {
 	case Granted:
@@ -156,6 +162,9 @@ func parseSettings(t *testing.T, text string) Settings {
 // keyText shows a held key: token, owner, grant and deadline, queue.
 func keyText(k Key) string {
 	text := fmt.Sprintf("%s t%d o%d %s..%s", keyName(k.Name), k.Token, k.Owner, clockText(k.Granted), clockText(k.Deadline))
+	if k.Done {
+		text += " done"
+	}
 	for _, w := range k.Queue {
 		text += fmt.Sprintf(" <c%d until %s", w.Conn, clockText(w.Until))
 	}

@@ -26,10 +26,24 @@ func (m *Model) release(c Command) {
 	m.revoke(c, "released")
 }
 
+func (m *Model) releaseLater(c Command) {
+	switch g := m.holder(c.Key, c.Token); {
+	case g == nil, !m.standsFor(c.Key, g), m.foreignSet(c.Conn, g), !g.Done && (m.expired(g) || c.lease() == 0):
+		m.release(c)
+	case m.expired(g):
+		m.answer(NotHeld, c)
+	case g.Done:
+		m.answer(Released, c)
+	default:
+		g.Done, g.Deadline, g.Conn, g.CallID = true, m.now+c.lease(), 0, [16]byte{}
+		m.answer(Released, c)
+	}
+}
+
 // revoke ends a grant by any of its keys.
 func (m *Model) revoke(c Command, reason string) {
 	g := m.holder(c.Key, c.Token)
-	if g == nil {
+	if g == nil || reason == "given back" && m.lingers(g) {
 		m.answer(NotHeld, c)
 		return
 	}
@@ -55,7 +69,7 @@ func (m *Model) renew(c Command) {
 	switch g := m.holder(c.Key, c.Token); {
 	case g != nil && (!m.standsFor(c.Key, g) || m.foreignSet(c.Conn, g)):
 		m.answer(Mismatch, c)
-	case g == nil || m.expired(g):
+	case g == nil || m.expired(g) || g.Done:
 		m.answer(NotHeld, c)
 	default:
 		g.Deadline = max(g.Deadline, m.now+c.lease())
@@ -73,7 +87,7 @@ func (m *Model) withdraw(c Command) {
 	switch w, g := m.byNumber(c.Owner); {
 	case w != nil && slices.Contains(w.Keys, c.Key):
 		m.timeOut(w)
-	case g != nil && slices.Contains(g.Keys, c.Key):
+	case g != nil && slices.Contains(g.Keys, c.Key) && !m.lingers(g):
 		m.end(g, "given back")
 	}
 	m.answer(Withdrawn, c)
@@ -81,10 +95,35 @@ func (m *Model) withdraw(c Command) {
 
 func (m *Model) disconnect(conn uint64) {
 	delete(m.labels, conn)
-	m.detach(func(w *Waiter) bool { return w.Conn == conn })
-	m.handOff()
-	for _, g := range filter(m.grants, func(g *Grant) bool { return m.settings.ReleaseOnDisconnect && g.Conn == conn }) {
-		m.end(g, "disconnected")
-		m.handOff()
+	m.closing = append(m.closing, conn)
+	m.close(conn)
+}
+
+// close removes what this entry may of a connection's waiters and grants, and reports whether
+// none is left.
+func (m *Model) close(conn uint64) bool {
+	waits := func(w *Waiter) bool { return !w.Detached && w.Conn == conn }
+	bound := func(g *Grant) bool { return m.settings.ReleaseOnDisconnect && g.Conn == conn }
+	for _, w := range filter(m.waiters, waits) {
+		switch {
+		case !m.mayRemove():
+		case m.inGrace() && w.resumable():
+			m.detach(w)
+		default:
+			m.leave(w)
+		}
 	}
+	m.dropUnwanted()
+	m.handOff()
+	for _, g := range filter(m.grants, bound) {
+		if m.mayRemove() {
+			m.end(g, "disconnected")
+			m.handOff()
+		}
+	}
+	if first(m.waiters, waits) != nil || first(m.grants, bound) != nil {
+		return false
+	}
+	m.closing = without(m.closing, conn)
+	return true
 }

@@ -95,7 +95,7 @@ func (m *Model) NextWait() (uint64, bool) {
 	if m.Detached() > 0 {
 		next = min(next, m.graceEnd)
 	}
-	if len(m.paused) > 0 {
+	if len(m.paused)+len(m.closing) > 0 || first(m.waiters, isStranded) != nil || m.Detached() > int(m.settings.MaxWaiters) {
 		next = m.now
 	}
 	if next == Forever {

@@ -22,8 +22,8 @@ func TestTableWithSmallBoundsAgreesWithModel(t *testing.T) {
 		t.Fatal(err)
 	}
 	bounds := regexp.MustCompile(`(PerEntry|HistoryMax) += \d+`)
-	if n := len(bounds.FindAll(text, -1)); n != 3 {
-		t.Fatalf("found %d bounds in %s, want 3", n, limits)
+	if n := len(bounds.FindAll(text, -1)); n != 4 {
+		t.Fatalf("found %d bounds in %s, want 4", n, limits)
 	}
 	small, overlay := filepath.Join(t.TempDir(), "limits.go"), filepath.Join(t.TempDir(), "overlay.json")
 	if err := errors.Join(

@@ -60,10 +60,8 @@ func enter(t *lock.Table, s step) (outcomes sink) {
 		t.Start(lock.Time(s.now), settingsOf(*s.start))
 		return nil
 	}
-	if s.upgrade {
-		if err := t.Upgrade(extendedVersion); err != nil {
-			panic(err)
-		}
+	if err := t.Upgrade(s.upgrade); err != nil {
+		panic(err)
 	}
 	t.Apply(lock.Time(s.now), encode(nil, s.batch), &outcomes)
 	return outcomes
@@ -104,8 +102,10 @@ func encode(b []byte, commands []Command) []byte {
 		case Request:
 			b = lock.AppendRequest(b, lock.Conn(c.Conn), &lock.Request{
 				Number: c.Owner, WaitMillis: c.WaitMillis, LeaseMillis: c.LeaseMillis, Limit: c.Limit, Try: c.Try,
-				Keys: bytesOf(c.Set), Note: []byte(c.Note),
+				Keys: bytesOf(c.Set), Note: []byte(c.Note), Detailed: c.Detailed, CallID: c.CallID,
 			})
+		case ReleaseLater:
+			b = lock.AppendReleaseLater(b, lock.Conn(c.Conn), c.Token, c.LeaseMillis, key)
 		case Renew:
 			b = lock.AppendRenew(b, lock.Conn(c.Conn), c.Token, c.LeaseMillis, key)
 		case Withdraw:
@@ -148,7 +148,11 @@ func decode(batch []byte) (commands []Command) {
 type sink []Outcome
 
 func (s *sink) Outcome(o *lock.Outcome) {
-	*s = append(*s, Outcome{Result(o.Result), uint64(o.Conn), o.Owner, o.Token, string(o.Key), o.Keys, o.Place, o.HasPlace})
+	var why Refusal
+	if r := o.Refusal; r != nil {
+		why = Refusal{RefusalReason(r.Reason), r.Key, r.Holders, Label(r.Identity), uint64(r.Held), uint64(r.Remaining)}
+	}
+	*s = append(*s, Outcome{Result(o.Result), uint64(o.Conn), o.Owner, o.Token, string(o.Key), o.Keys, o.Place, o.HasPlace, why})
 }
 
 // snapshot begins one; one that is still being read is given up.
@@ -234,15 +238,18 @@ func (b *table) view(p probe) view {
 			v.Holders = append(v.Holders, heldOf(&h))
 		}
 		t.Holders(key, collect(&v.Holders, heldOf))
+		for _, call := range callIDs {
+			v.Calls = append(v.Calls, t.AppendCallTokens(nil, []byte(key), call, callTokensMax))
+		}
 		t.Queue(key, collect(&v.Waiting, func(w *lock.WaiterInfo) waiting { return waitingOf(key, w) }))
 	}
 	t.History("", collect(&v.History, endedOf))
 	b.checkObservers()
 	b.checkFewExpires(lock.Time(p.now))
 	before := []byte("what was there")
-	after, n := t.AppendExpires(before, lock.Time(p.now), p.onlyWaited, p.limit)
+	after, n, done := t.AppendExpires(before, lock.Time(p.now), p.onlyWaited, p.limit)
 	expires, whole := bytes.CutPrefix(after, before)
-	v.Expires = decode(expires)
+	v.Expires, v.DoneExpires = decode(expires), done
 	if !whole || n != len(v.Expires) {
 		panic(fmt.Sprintf("AppendExpires says %d, gives %q", n, after))
 	}
@@ -264,8 +271,8 @@ func (b *table) checkObservers() {
 
 // checkFewExpires checks that a small limit is spent on distinct waited grants.
 func (b *table) checkFewExpires(now lock.Time) {
-	all, n := b.t.AppendExpires(nil, now, true, b.t.Keys())
-	some, _ := b.t.AppendExpires(nil, now, false, n/2)
+	all, n, _ := b.t.AppendExpires(nil, now, true, b.t.Keys())
+	some, _, _ := b.t.AppendExpires(nil, now, false, n/2)
 	chosen := map[uint64]bool{}
 	for _, c := range decode(some) {
 		chosen[c.Token] = true
@@ -285,7 +292,7 @@ func collect[From, To any](list *[]To, convert func(From) To) func(From) bool {
 func heldOf(h *lock.LockInfo) held {
 	return held{
 		h.Key, h.Token, h.Owner, uint64(h.Granted), uint64(h.Deadline), h.Waiters, h.Keys,
-		h.Holders, h.Limit, h.Place, h.HasPlace, Label(h.Identity),
+		h.Holders, h.Limit, h.Place, h.HasPlace, h.Done, Label(h.Identity),
 	}
 }
 

@@ -16,6 +16,10 @@ const (
 // waiters and history.
 const extendedVersion = 3
 
+// releaseLaterVersion is the first with done grants, call IDs, refusals, a cap that counts the
+// surplus, and a limit on the removals of one entry.
+const releaseLaterVersion = 4
+
 // Settings are what a leader's first entry decides, as in package lock.
 type Settings struct {
 	Version             uint32
@@ -33,21 +37,22 @@ type Op byte
 
 // The commands, and the fields of Command that they use.
 const (
-	Acquire    Op = 'A' // Conn, Owner, Wait, Lease, Key
-	AcquireSet Op = 'a' // Conn, Owner, WaitMillis, Lease, Set
-	Request    Op = 'Q' // Conn, Owner, WaitMillis, LeaseMillis, Limit, Try, Set, Note
-	Release    Op = 'R' // Conn, Token, Key
-	ReleaseSet Op = 'r' // Conn, Owner, Token, Set
-	Keep       Op = 'K' // Conn, Token, Lease, Key
-	Renew      Op = 'P' // Conn, Token, LeaseMillis, Key
-	Withdraw   Op = 'W' // Conn, Owner, Key
-	Expire     Op = 'E' // Token, Key
-	Free       Op = 'F' // Conn, Token, Key
-	Force      Op = 'X' // Conn, Token, Key
-	Identify   Op = 'N' // Conn, Address, SecretName
-	Gone       Op = 'G' // Conn
-	Drain      Op = 'D'
-	Clock      Op = 'C' // Token: the wall clock, in Unix nanoseconds
+	Acquire      Op = 'A' // Conn, Owner, Wait, Lease, Key
+	AcquireSet   Op = 'a' // Conn, Owner, WaitMillis, Lease, Set
+	Request      Op = 'Q' // Conn, Owner, WaitMillis, LeaseMillis, Limit, Try, Set, Note, Detailed, CallID
+	Release      Op = 'R' // Conn, Token, Key
+	ReleaseLater Op = 'L' // Conn, Token, LeaseMillis: the delay, Key
+	ReleaseSet   Op = 'r' // Conn, Owner, Token, Set
+	Keep         Op = 'K' // Conn, Token, Lease, Key
+	Renew        Op = 'P' // Conn, Token, LeaseMillis, Key
+	Withdraw     Op = 'W' // Conn, Owner, Key
+	Expire       Op = 'E' // Token, Key
+	Free         Op = 'F' // Conn, Token, Key
+	Force        Op = 'X' // Conn, Token, Key
+	Identify     Op = 'N' // Conn, Address, SecretName
+	Gone         Op = 'G' // Conn
+	Drain        Op = 'D'
+	Clock        Op = 'C' // Token: the wall clock, in Unix nanoseconds
 )
 
 // Command is one command of a log entry. Fields that its Op does not use are zero.
@@ -63,6 +68,8 @@ type Command struct {
 	Limit, Try  uint16
 	Key         string
 	Set         []string // one key or more, sorted
+	Detailed    bool
+	CallID      [16]byte
 	Label
 }
 
@@ -103,7 +110,28 @@ type Outcome struct {
 	Keys     int    // how many it named
 	Place    int
 	HasPlace bool
+	Refusal  Refusal // zero if it has none
 }
+
+// Refusal explains the TimedOut of a Detailed request.
+type Refusal struct {
+	Reason  RefusalReason
+	Key     string
+	Holders int
+	// About the holder that expires first.
+	Label
+	Held, Remaining uint64
+}
+
+// RefusalReason is what was in the way.
+type RefusalReason uint8
+
+// The reasons.
+const (
+	RefusedHeld RefusalReason = iota + 1
+	RefusedDone
+	RefusedReserved
+)
 
 // Claim is what an acquire asks for. It passes from a waiter to its grant.
 type Claim struct {
@@ -115,6 +143,8 @@ type Claim struct {
 	Try   uint16
 	Lease uint64
 	Label
+	Detailed bool
+	CallID   [16]byte
 }
 
 // HasPlace reports whether its grant gets a place number.
@@ -127,6 +157,7 @@ type Grant struct {
 	Place    int
 	Granted  uint64
 	Deadline uint64 // expired from this instant on
+	Done     bool   // it was released with a delay
 
 	superseded bool // it had expired when its request was repeated
 }

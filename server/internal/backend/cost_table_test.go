@@ -85,7 +85,7 @@ var firstKey, otherKey = numberedKey(0), []byte("other")
 
 // applyingJobs are the commands, and what else entries cause.
 func applyingJobs() (all []job) {
-	for _, group := range [][]job{commandJobs(), crowdJobs(), tableJobs(), growingJobs()} {
+	for _, group := range [][]job{commandJobs(), crowdJobs(), tableJobs(), slicedJobs(), growingJobs()} {
 		all = append(all, group...)
 	}
 	return all
@@ -200,45 +200,57 @@ func tableJobs() []job {
 	}
 }
 
-// growingJobs are what one entry has to do in full. docs/internals/TABLE.md lists them.
-func growingJobs() []job {
+// slicedJobs are what one entry had to do in full before rules 4.
+func slicedJobs() []job {
 	disconnect := lock.AppendDisconnect(nil, 1)
 	return []job{
-		{"disconnect with many waiters", usualCrowd, linear, func(b *testing.B, n int, w *stopwatch) {
+		{"disconnect with many waiters", usualCrowd, flat, func(b *testing.B, n int, w *stopwatch) {
 			t := newBareTable(b).crowd(n, 1, time.Hour)
 			t.now += lock.GracePeriod
 			w.time(func() { t.apply(disconnect) })
+			t.settleWaiters(w)
 		}},
-		{"disconnect with many bound grants", usualCrowd, linear, func(b *testing.B, n int, w *stopwatch) {
+		{"disconnect with many bound grants", usualCrowd, flat, func(b *testing.B, n int, w *stopwatch) {
 			t := newBareTable(b, releaseOnDisconnect).locks(n)
 			w.time(func() { t.apply(disconnect) })
+			t.settleWaiters(w)
 		}},
-		{"take-over from many expired readers", usualCrowd, linear, func(b *testing.B, n int, w *stopwatch) {
-			t := newBareTable(b).crowd(n, 0, 0)
-			t.pass(time.Minute)
-			w.time(func() { t.expect(lock.Granted, t.request(firstKey, 1, 0)) })
-		}},
-		{"hand-off past many overdue waiters", 2 * usualCrowd, linear, func(b *testing.B, n int, w *stopwatch) {
+		{"hand-off past many overdue waiters", 2 * usualCrowd, flat, func(b *testing.B, n int, w *stopwatch) {
 			t := newBareTable(b, func(s *lock.Settings) { s.MaxWaitersPerKey = uint32(n) }).crowd(n, 1, time.Second)
 			t.pass(time.Second)
 			w.time(func() { t.release(1, firstKey) })
+			t.settleWaiters(w)
 		}},
-		{"an entry with many paused keys", usualCrowd, linear, func(b *testing.B, n int, w *stopwatch) {
+		{"an entry with many paused keys", usualCrowd, flat, func(b *testing.B, n int, w *stopwatch) {
 			t := newBareTable(b).locks(n)
 			t.times(3*n, func(i int) []byte { return t.request(numberedKey(i/3), 0, time.Hour) })
 			t.times(n, func(i int) []byte { return lock.AppendRelease(nil, 1, uint64(i+1), numberedKey(i)) })
 			w.time(func() { t.apply(nil) })
+			t.settleWaiters(w)
 		}},
-		{"a new leader with waiters of wire 3", usualCrowd, linear, func(b *testing.B, n int, w *stopwatch) {
+		{"a new leader with waiters of wire 3", usualCrowd, flat, func(b *testing.B, n int, w *stopwatch) {
 			t := newBareTable(b).times(n, func(int) []byte { return lock.AppendAcquireSet(nil, 1, 0, 60_000, 60, [][]byte{firstKey}) })
 			w.time(t.newLeader)
+			t.settleWaiters(w)
 		}},
-		{"a new leader with lapsed waiters", usualCrowd, linear, func(b *testing.B, n int, w *stopwatch) {
+		{"a new leader with lapsed waiters", usualCrowd, flat, func(b *testing.B, n int, w *stopwatch) {
 			t := newBareTable(b).crowd(n+lock.TimeoutsPerEntry, 1, time.Hour)
 			t.newLeader()
 			t.now += lock.GracePeriod
 			t.apply(nil)
 			w.time(t.newLeader)
+			t.settleWaiters(w)
+		}},
+	}
+}
+
+// growingJobs are what one entry has to do in full. docs/internals/TABLE.md lists them.
+func growingJobs() []job {
+	return []job{
+		{"take-over from many expired readers", usualCrowd, linear, func(b *testing.B, n int, w *stopwatch) {
+			t := newBareTable(b).crowd(n, 0, 0)
+			t.pass(time.Minute)
+			w.time(func() { t.expect(lock.Granted, t.request(firstKey, 1, 0)) })
 		}},
 		{"a deposed leader finds its waiters", usualCrowd, linear, func(b *testing.B, n int, w *stopwatch) {
 			t := newBareTable(b).crowd(n, 1, time.Hour)

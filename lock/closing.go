@@ -1,0 +1,61 @@
+package lock
+
+import "slices"
+
+// A connection may have tens of thousands of waiters and millions of grants. From rules 4 on one
+// entry removes no more than RemovalsPerEntry of them, since a leader that is busy for too long
+// is deposed. A connection with some left is closing, and the next entries go on with it. Its
+// waiters keep their positions meanwhile, but get neither a grant nor any other outcome.
+
+// mayRemove reports whether this entry may remove one more waiter or grant that no command has
+// named, and counts that removal.
+func (t *Table) mayRemove() bool {
+	t.removals++
+	return t.removals <= RemovalsPerEntry || !t.bounded()
+}
+
+// disconnect removes a connection's waiters. Around a change of leader it detaches them
+// instead, or a graceful restart would cost the positions that a crash keeps. Its grants
+// stay, unless ReleaseOnDisconnect has bound them to it.
+func (t *Table) disconnect(conn Conn) {
+	t.profiles.forget(conn)
+	at, found := slices.BinarySearch(t.closing, conn)
+	if !found {
+		t.closing = slices.Insert(t.closing, at, conn)
+	}
+	if t.clearConn(conn) {
+		t.closing = slices.Delete(t.closing, at, at+1)
+	}
+}
+
+// continueDisconnects goes on with the connections that earlier entries have left closing.
+func (t *Table) continueDisconnects() {
+	for len(t.closing) > 0 && t.clearConn(t.closing[0]) {
+		t.closing = t.closing[1:]
+	}
+}
+
+// clearConn does as much of a disconnect as this entry may, and reports whether that was all.
+func (t *Table) clearConn(conn Conn) bool {
+	for id := t.waiters.firstOf(conn); id != 0 && t.mayRemove(); id = t.waiters.firstOf(conn) {
+		if w := t.waiters.At(id); t.inGracePeriod() && t.profiles.At(w.profile).origin.resumable() {
+			t.observers.stats.PositionsKept += t.positionCount(w)
+			t.detach(id)
+		} else {
+			t.removeWaiter(id)
+		}
+	}
+	t.trimDetached()
+	t.grantWaiters()
+	for id := t.bindings.firstOf(conn); id != 0 && t.mayRemove(); id = t.bindings.firstOf(conn) {
+		t.endGrant(id, EndDisconnected)
+		t.grantWaiters()
+	}
+	return t.waiters.firstOf(conn) == 0 && t.bindings.firstOf(conn) == 0
+}
+
+// abandoned reports whether the connection of an attached waiter is closing.
+func (t *Table) abandoned(w *waiter) bool {
+	_, found := slices.BinarySearch(t.closing, w.conn)
+	return found
+}

@@ -3,6 +3,7 @@
 package lockmodel
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
@@ -81,4 +82,39 @@ func TestMutantTables(t *testing.T) {
 		}
 		t.Logf("%s was caught with seed %d", b.Name, seed)
 	}
+}
+
+func TestMutantTablesWithWorkLeftOver(t *testing.T) {
+	defer func() { active.Bug = "" }()
+	missed := map[string]string{}
+	for _, b := range mutation.Bugs() {
+		if b.Check == t.Name() {
+			missed[b.Name] = b.About
+		}
+	}
+	for name, log := range logsWithWorkLeftOver(t) {
+		// The model is slow with so many waiters, so it plays each log once for all bugs.
+		model := recordingOf(New(lock.RemovalsPerEntry), log)
+		active.Bug = ""
+		if !reflect.DeepEqual(model, recordingOf(newTable(), log)) {
+			t.Fatalf("%s: the intact table differs from the model", name)
+		}
+		for active.Bug = range missed {
+			if !reflect.DeepEqual(model, recordingOf(newTable(), log)) {
+				delete(missed, active.Bug)
+			}
+		}
+	}
+	for name, about := range missed {
+		t.Errorf("%s was not caught: %s", name, about)
+	}
+}
+
+// recordingOf returns the outcomes and the view of each step, up to a panic.
+func recordingOf(s subject, log []step) (recording []any) {
+	defer func() { _ = recover() }() // a shorter recording differs too
+	for _, entry := range log {
+		recording = append(recording, s.play(entry), s.view(entry.probe))
+	}
+	return recording
 }

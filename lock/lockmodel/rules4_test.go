@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ticketing/lock"
+	"ticketing/test/need"
 )
 
 func TestReleaseLater(t *testing.T) {
@@ -81,9 +82,19 @@ func TestWorkThatAnEntryLeavesOver(t *testing.T) {
 		1s = T c2 o6 k; A c3 o7 t2 k`)
 }
 
-// Random logs rarely reach the real limit on removals, so each of these logs exceeds it in one way.
-// A snapshot replaces the table while the work is half done.
 func TestTableAgreesWithModelOnWorkThatIsLeftOver(t *testing.T) {
+	need.Nightly(t) // the model takes seconds for so many waiters
+	for name, log := range logsWithWorkLeftOver(t) {
+		if at, difference := (contest{perEntry: lock.RemovalsPerEntry, challenger: newTable}).duel(log); at >= 0 {
+			t.Errorf("%s, step %d: %.2000s", name, at, difference)
+		}
+	}
+}
+
+// Random logs rarely reach the real limits of an entry, so each of these logs exceeds one. A
+// snapshot replaces the table while the work is half done.
+func logsWithWorkLeftOver(t *testing.T) map[string][]step {
+	t.Helper()
 	const many, whole, later = lock.RemovalsPerEntry + 10, 1 << 30, 2 * gracePeriod
 	roomy := Settings{Version: releaseLaterVersion, MaxKeys: 1 << 20, MaxWaiters: 1 << 20, MaxWaitersPerKey: 1 << 20, ReleaseOnDisconnect: true}
 	tight := roomy
@@ -105,18 +116,27 @@ func TestTableAgreesWithModelOnWorkThatIsLeftOver(t *testing.T) {
 	hold := func(i uint64) Command { return Command{Op: Acquire, Conn: 2, Lease: 99, Key: fmt.Sprint(i)} }
 	waitInWire3 := func(uint64) Command { return Command{Op: AcquireSet, Conn: 2, WaitMillis: 1000, Set: []string{"a"}} }
 	leave := step{now: later, batch: parseBatch(t, "A c3 o3 w9 l9 a; G c2; R c1 t1 a")}
-	for name, steps := range map[string][]step{
+	// Each key passes to one reader, and is paused for the second once the entry has no sharers
+	// left. If the next entry went on at all of them, it would find that those readers have left.
+	const pausing = 2 * many
+	read := func(i uint64) Command {
+		return Command{Op: Request, Conn: 3, Owner: i, WaitMillis: math.MaxUint32, LeaseMillis: 50, Set: []string{fmt.Sprint(i / 2)}}
+	}
+	release := func(i uint64) Command { return Command{Op: Release, Token: 2 + i, Key: fmt.Sprint(i)} }
+	withdraw := func(i uint64) Command { return Command{Op: Withdraw, Owner: 2*i + 1, Key: fmt.Sprint(i)} }
+	logs := map[string][]step{
 		"grants":             {{batch: times(many, hold)}, leave},
 		"resumed waiters":    {{batch: slices.Concat(times(many, wait), times(many, resumeBackwards))}, leave},
 		"overdue waiters":    {{batch: times(2*many, waitInWire3)}, {now: later, batch: parseBatch(t, "R c1 t1 a")}},
 		"waiters of wire 3":  {{batch: times(many, waitInWire3)}, {start: &roomy}},
 		"waiters beyond cap": {{batch: times(many, wait)}, {now: later, start: &tight}},
-	} {
+		"lapsed waiters":     {{batch: times(2*many, wait)}, {start: &roomy}, {now: later, batch: parseBatch(t, "D")}},
+		"paused keys":        {{batch: slices.Concat(times(pausing, hold), times(2*pausing, read), times(pausing, release), times(pausing, withdraw))}},
+	}
+	for name, steps := range logs {
 		log := slices.Concat([]step{{start: &roomy}, {batch: parseBatch(t, "A c1 o1 w0 l99 a")}}, steps)
 		log[len(log)-1].probe.keys = []string{"a"}
-		log = append(log, step{now: later, snapshot: whole}, step{now: later})
-		if at, difference := (contest{perEntry: lock.RemovalsPerEntry, challenger: newTable}).duel(log); at >= 0 {
-			t.Errorf("%s, step %d: %.2000s", name, at, difference)
-		}
+		logs[name] = append(log, step{now: later, snapshot: whole}, step{now: later})
 	}
+	return logs
 }

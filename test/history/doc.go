@@ -9,7 +9,8 @@
 // A key set is granted and released as one. Keys that sets connect are searched together if
 // they are few (joined.go), and a key may be reserved for a waiting set (reservers.go). Shared
 // keys have checks of their own (shared.go). Repeats, withdrawals and sets named by their
-// first key are resolved beforehand (link.go).
+// first key are resolved beforehand (link.go). A release with a delay moves the bounds on
+// the end of its grant (later.go).
 //
 // It does no I/O and uses no randomness.
 //

@@ -98,8 +98,10 @@ func (k *keyLog) heldUntil(r *Rules) []int64 {
 		i, ok := k.place[o.Token]
 		switch {
 		case !ok || o.Kind == Acquire:
-		case o.Outcome == Released:
+		case o.releasedNow():
 			freed[i] = min(freed[i], o.Call)
+		case o.Outcome == Released:
+			end[i] = k.holds[i].later.extend(end[i], o)
 		case o.Outcome == Kept:
 			end[i] = max(end[i], o.Call+r.least(o.lease()))
 		}

@@ -9,8 +9,9 @@ import (
 // holdInterval is one grant of a key.
 type holdInterval struct {
 	grant *Op
-	// freed is the earliest time at which an unanswered release, a disconnect or a repeat may have
-	// ended it.
+	later laterReleases
+	// freed is the earliest time at which an unanswered release, a disconnect, a repeat or the end
+	// of a delay may have ended it.
 	freed int64
 	// released: the answer to a release says that it ended so.
 	released bool
@@ -111,17 +112,20 @@ func byKey(ops []Op, r *Rules) []*keyLog {
 }
 
 func (k *keyLog) findHolds(r *Rules, gone map[int]int64) {
+	delays := k.findLaterReleases(r)
 	for _, o := range k.ops {
 		if o.Kind != Acquire || o.Outcome != Granted {
 			continue
 		}
 		t := holdInterval{grant: o, freed: Never, over: r.by(o.Return, o.lease()), sure: o.Call + r.least(o.lease()), gone: Never}
+		t.later = cmp.Or(delays[o.Token], noLaterReleases)
 		if at, ok := gone[o.Conn]; ok && r.ReleaseOnDisconnect {
 			t.freed = at
 		}
 		if o.sequel != nil {
 			t.freed, t.over = min(t.freed, o.sequel.cancelled), min(t.over, o.sequel.withdrawn)
 		}
+		t.freed, t.over = min(t.later.unlessDone(t.freed), t.later.end), max(t.over, t.later.over)
 		k.holds = append(k.holds, t)
 	}
 	slices.SortFunc(k.holds, func(a, b holdInterval) int { return cmp.Compare(a.grant.Token, b.grant.Token) })
@@ -141,6 +145,7 @@ func (k *keyLog) findHolds(r *Rules, gone map[int]int64) {
 			continue
 		}
 		switch {
+		case o.releasesLater(): // it is in t.later
 		case o.Outcome == Released:
 			t.released = true
 			t.sure, t.gone = min(t.sure, o.Call), min(t.gone, o.Return)

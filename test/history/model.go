@@ -12,6 +12,7 @@ import (
 type state struct {
 	grants int   // how many there have been: the holder has the last of them
 	held   bool  // by that one
+	done   bool  // which has released it with a delay
 	now    int64 // no earlier than this, judging by what came before
 	end    int64 // the holder's lease is not over before
 	over   int64 // and surely is from then on, in calm
@@ -43,11 +44,16 @@ func (k *keyLog) step(r *Rules, s state, o *Op) (state, bool) {
 		return k.grant(r, s, o)
 	case Released:
 		ok := mine && !s.mustBeOver(o, r.unnoticed(s.over))
-		s.held = false
 		s.now = max(s.now, o.Call)
+		if ok && o.releasesLater() {
+			later := &k.holds[s.grants-1].later
+			s.done, s.end, s.over = true, later.extend(s.end, o), later.over
+		} else {
+			s.held = false
+		}
 		return s, ok
 	case Kept:
-		ok := mine && !s.mustBeOver(o, s.over)
+		ok := mine && !s.done && !s.mustBeOver(o, s.over)
 		s.now = max(s.now, o.Call)
 		s.end = max(s.end, s.now+r.least(o.lease()))
 		s.over = max(s.over, r.by(o.Return, o.lease()))
@@ -57,11 +63,11 @@ func (k *keyLog) step(r *Rules, s state, o *Op) (state, bool) {
 			return s, true
 		}
 		end := k.mayEnd(s)
-		if o.Kind == Release {
+		if o.Kind == Release && !o.releasesLater() {
 			s.held = false
 			s.now = max(s.now, o.Call, end)
 		}
-		return s, end <= o.Return
+		return s, end <= o.Return || k.holds[s.grants-1].later.mayExplain(o)
 	case TimedOut:
 		return s, s.held && !s.mustBeOver(o, s.over)
 	}

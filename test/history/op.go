@@ -63,6 +63,10 @@ type Op struct {
 	// WaitMillis and LeaseMillis take the place of Wait and Lease in a Q or P.
 	WaitMillis  uint32 `json:"wait_ms,omitempty"`
 	LeaseMillis uint32 `json:"lease_ms,omitempty"`
+	// DelayMillis, if not 0, makes a Release a D.
+	DelayMillis uint32 `json:"delay_ms,omitempty"`
+	// Detailed makes a Q an X. Its H is recorded as TimedOut.
+	Detailed bool `json:"detailed,omitempty"`
 	// Request is the number of a Q or W, and not 0. Each try is an Op of its own.
 	Request uint64 `json:"request,omitempty,string"`
 	Try     uint16 `json:"try,omitempty"`
@@ -122,6 +126,9 @@ func (o *Op) String() string {
 		s += fmt.Sprintf(" request %d", o.Request)
 	case Release:
 		s += fmt.Sprintf(" token %d", o.Token)
+		if o.releasesLater() {
+			s += fmt.Sprintf(" after %gs", float64(o.delay())/second)
+		}
 	case Keep:
 		s += fmt.Sprintf(" token %d lease %gs", o.Token, float64(o.lease())/second)
 	}

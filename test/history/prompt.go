@@ -44,6 +44,9 @@ func (k *keyLog) findFree(r *Rules) {
 		case o.Set == nil && k.holds[i].grant.Set != nil && o.Outcome == NotHeld: // one key of a set
 		case o.Outcome == Kept:
 			lapsed[i] = max(lapsed[i], r.by(o.Return, o.lease()))
+		case o.Outcome == Released && o.releasesLater():
+			ended[i] = min(ended[i], k.holds[i].later.over)
+		case k.holds[i].later.mayExplain(o):
 		case o.Outcome == Released, o.Outcome == NotHeld && o.Call > k.holds[i].grant.Return:
 			ended[i] = min(ended[i], o.Return)
 		}

@@ -49,10 +49,10 @@ type rival struct {
 func (k *keyLog) findRivals(r *Rules) {
 	lapsed, released := map[uint64]int64{}, map[uint64]int64{} // by token
 	for _, o := range k.ops {
-		switch o.Outcome {
-		case Kept:
+		switch {
+		case o.Outcome == Kept:
 			lapsed[o.Token] = max(lapsed[o.Token], r.by(o.Return, o.lease()))
-		case Released:
+		case o.releasedNow():
 			released[o.Token] = o.Return
 		}
 	}

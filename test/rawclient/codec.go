@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 
 	"ticketing/proto"
 	"ticketing/proto/wire3"
@@ -48,7 +49,7 @@ func (v Version) Parse(b []byte) (r Reply, n int, err error) {
 		r = Reply{Op: f.Op, Token: f.Token, ID: f.ID, Slot: f.Slot, Code: f.Code}
 	} else {
 		var f proto.Reply
-		n, ok = proto.ParseReply(b, &f)
+		n, ok = proto.ParseDetailedReply(b, &f, new(proto.Refusal))
 		r = Reply{Op: f.Op, Token: f.Token, Owner: f.Owner, Text: string(f.Text), HasPlace: f.HasPlace, Place: f.Place}
 	}
 	if !ok {
@@ -69,9 +70,15 @@ func (v Version) Append(b []byte, id uint64, o *history.Op) []byte {
 		return proto.AppendWithdraw(b, o.Request, keys[0])
 	case v == V2 && o.Request != 0:
 		limit := max(cmp.Or(o.Limit, 1), 0) // history.Shared is 0 in the frame
-		return proto.AppendAcquireExtended(b, &proto.Request{
+		acquire := proto.AppendAcquireExtended
+		if o.Detailed {
+			acquire = proto.AppendAcquireDetailed
+		}
+		return acquire(b, &proto.Request{
 			WaitMillis: o.WaitMillis, LeaseMillis: o.LeaseMillis, Owner: o.Request, Limit: uint16(limit), Try: o.Try, Keys: bytes.Join(keys, []byte(" ")),
 		})
+	case v == V2 && o.DelayMillis != 0:
+		return proto.AppendReleaseLater(b, o.Token, o.DelayMillis, keys[0])
 	case v == V2 && o.LeaseMillis != 0:
 		return proto.AppendRenew(b, o.Token, o.LeaseMillis, keys[0])
 	case v == V2 && o.Kind == history.Acquire:
@@ -98,6 +105,9 @@ func (v Version) Answers(r Reply, id uint64, o *history.Op) bool {
 		f := wire3.Reply{Op: r.Op, Code: r.Code}
 		return r.ID == id && f.Answers(wire3.Op(v.Append(nil, id, o)[0])) // a frame starts with its opcode
 	}
+	if r.Op == proto.ReplyRefused { // its key is the one that was in the way
+		return o.Detailed && o.Request == r.Owner && slices.Contains(o.Keys(), r.Text)
+	}
 	if r.Text != o.Keys()[0] || o.Set != nil && o.Request == 0 {
 		return false
 	}
@@ -117,6 +127,8 @@ func (v Version) Answers(r Reply, id uint64, o *history.Op) bool {
 // Outcome is what a history records for a reply that answers a request.
 func (r Reply) Outcome() history.Outcome {
 	switch {
+	case r.Op == proto.ReplyRefused:
+		return history.TimedOut
 	case r.Op == wire3.ReplyAcquiredSet:
 		return history.Granted
 	case r.Op == wire3.ReplyReleasedSet:

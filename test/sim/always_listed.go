@@ -3,6 +3,7 @@ package sim
 import (
 	"ticketing/lock"
 	"ticketing/lock/lockmodel"
+	"ticketing/proto"
 )
 
 // alwaysListed checks what operators see and no answer shows: the names of holders, the
@@ -17,6 +18,18 @@ func (alwaysListed) granted(o *op) {
 	}
 	if l, held := s.host.node.FindToken(o.Keys()[0], o.Token); held && (l.Address != s.client.name() || l.Note != o.note()) {
 		checkListings.failf("%v lists %v with the address %q and the note %q", s.host, o, l.Address, l.Note)
+	}
+}
+
+// explained checks that an X gets its H. The only try of a request that does not wait can't
+// have been stale or withdrawn, so something was in its way.
+func (alwaysListed) explained(o *op, r *reply) {
+	sim := o.session.sim
+	if r.Op == proto.ReplyRefused {
+		sim.checks.stats.Explained++
+	}
+	if r.Op == proto.ReplyTimedOut && o.Detailed && o.Try == 0 && o.WaitMillis == 0 && o.call != nil && o.call.last == o {
+		checkListings.failf("%v refused %v without saying why", o.session.host, o)
 	}
 }
 

@@ -32,6 +32,9 @@ func (a *alwaysOldRules) wrote(h *host, e *consensus.Entry) {
 	if e.Slot > 1 {
 		delay = Time(float64(h.sim.params.UpgradeDelay) * (1 - h.sim.params.Drift))
 		h.sim.checks.stats.Upgrades++
+		if h.sim.params.OldRules == lock.ExtendedVersion {
+			h.sim.checks.stats.UpgradesFromRules3++
+		}
 	}
 	for _, other := range h.sim.hosts {
 		if since, ok := a.newSince[other.id]; !ok || h.sim.now-since < delay {

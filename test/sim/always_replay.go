@@ -177,7 +177,7 @@ func modelCommands(payload []byte) (batch []lockmodel.Command, err error) {
 func modelCommand(c lock.Command) lockmodel.Command {
 	m := lockmodel.Command{
 		Op: lockmodel.Op(c.Op), Conn: uint64(c.Conn), Owner: c.Owner, Token: c.Token, Wait: c.Wait, WaitMillis: c.WaitMillis,
-		Lease: c.Lease, Key: c.Key, Set: c.Set, LeaseMillis: c.LeaseMillis, Limit: c.Limit, Try: c.Try,
+		Lease: c.Lease, Key: c.Key, Set: c.Set, LeaseMillis: c.LeaseMillis, Limit: c.Limit, Try: c.Try, Detailed: c.Detailed, CallID: c.CallID,
 		Label: lockmodel.Label{Address: c.Address, SecretName: c.SecretName, Note: c.Note},
 	}
 	if m.Set != nil {

@@ -97,6 +97,8 @@ func (c *call) next() *op {
 		left := c.deadline - min(c.deadline, c.task.c.sim.now)
 		q.WaitMillis = max(1, uint32(left/millisecond))
 	}
+	client := c.task.c
+	q.Detailed = client.sendsD() && client.sim.rules4Rand.chance(client.sim.params.Sharing.Detailed)
 	return &op{call: c, Op: q}
 }
 

@@ -330,6 +330,7 @@ func (c *client) settle(s *session, o *op, r *reply) {
 	if r.HasPlace {
 		o.Place = new(int(r.Place))
 	}
+	c.sim.checks.listed.explained(o, r)
 	c.sim.checks.answered(o)
 	if t := o.task; t != nil {
 		o.task = nil
@@ -350,7 +351,10 @@ func (c *client) believe(o *op) *heldLock {
 	return o.hold
 }
 
-func (c *client) safeUntil(o *op) Time {
+func (c *client) safeUntil(o *op) Time { return c.safeAfter(Time(o.Call), o.lease()) }
+
+// safeAfter is until when a span of log time surely lasts that a request sent at a time has begun.
+func (c *client) safeAfter(sent, span Time) Time {
 	d := c.sim.params.Drift
-	return Time(o.Call) + Time(float64(o.lease())*(1-d)/(1+d)/c.rate)
+	return sent + Time(float64(span)*(1-d)/(1+d)/c.rate)
 }

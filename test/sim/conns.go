@@ -16,8 +16,8 @@ const linger = second
 // accept admits a client's connection at one of the edges.
 func (h *host) accept(s *session) {
 	s.edge = h.edges[h.sim.edgeRand.IntN(len(h.edges))]
-	s.extended = s.edge.Extended()
-	var codec edge.Codec = edge.V2{Extended: s.extended}
+	s.extended, s.detailed = s.edge.Extended(), s.edge.Detailed()
+	var codec edge.Codec = edge.V2{Extended: s.extended, Detailed: s.detailed}
 	if s.wire3 {
 		codec = edge.V3{}
 	}

@@ -97,7 +97,7 @@ func describeValue(e *consensus.Entry) string {
 
 var commandNames = map[byte]string{
 	'A': "acquire", 'a': "acquire", 'R': "release", 'r': "release", 'K': "renew", 'G': "disconnect", 'E': "expire", 'F': "free",
-	'Q': "acquire", 'P': "renew", 'W': "withdraw", 'X': "force", 'N': "identify", 'D': "drain", 'C': "wall clock",
+	'Q': "acquire", 'P': "renew", 'W': "withdraw", 'X': "force", 'N': "identify", 'D': "drain", 'C': "wall clock", 'L': "release later",
 }
 
 // describePayload summarizes an entry. It leaves decoding errors to alwaysReplay.

@@ -49,6 +49,9 @@ func (o *op) String() string {
 	case history.Withdraw:
 		return fmt.Sprintf("#%d (c%d withdraw %v, number %04x)", o.number, o.Client, keys, uint16(o.Request))
 	}
+	if o.DelayMillis > 0 {
+		return fmt.Sprintf("#%d (c%d release %v after %d ms, %v)", o.number, o.Client, keys, o.DelayMillis, token(o.Token))
+	}
 	return fmt.Sprintf("#%d (c%d release %v, %v)", o.number, o.Client, keys, token(o.Token))
 }
 
@@ -63,6 +66,7 @@ func (o *op) extras() string {
 var (
 	replyNames = map[byte]string{
 		'T': "timed out", 'B': "busy", 'R': "released", 'G': "released", 'K': "renewed", 'N': "not held", 'I': "indeterminate", 'W': "withdrawn",
+		'H': "timed out, with the reason",
 	}
 	errorNames = map[wire3.Code]string{
 		wire3.BadKey: "bad key", wire3.BadLease: "bad lease", wire3.NotActive: "not active", wire3.NoLeader: "no leader",

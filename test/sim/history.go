@@ -40,13 +40,15 @@ type heldLock struct {
 	op    *op
 	keys  []string
 	token uint64
-	until Time // in real time
-	ended bool // a release was sent
+	until Time          // in real time
+	ended bool          // a release was sent
+	later *laterRelease // the only release that was sent, if that has a delay
+	done  bool          // it stands for the delay of a release, which outlasts the connection
 }
 
 // valid reports whether the client may rely on l.
 func (l *heldLock) valid(sim *Simulation) bool {
-	return !l.ended && sim.now < l.until && !l.op.session.mayHaveReleased
+	return !l.ended && sim.now < l.until && (l.done || !l.op.session.mayHaveReleased)
 }
 
 // keyring is the keys in use. Each is replaced after a number of requests, so that keys come

@@ -87,7 +87,7 @@ func (s *session) requestIn(c *lockmodel.Command) *op {
 		case o.Kind == history.Keep:
 			return (c.Op == lockmodel.Keep || c.Op == lockmodel.Renew) && o.Key == c.Key && o.Token == c.Token
 		}
-		return c.Op == lockmodel.Release && o.Key == c.Key && o.Token == c.Token
+		return (c.Op == lockmodel.Release || c.Op == lockmodel.ReleaseLater) && o.Key == c.Key && o.Token == c.Token
 	})
 }
 

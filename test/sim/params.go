@@ -166,6 +166,7 @@ func draw(seed uint64) Params {
 		p.Fault.LongIsolation = 20 * second // ten seconds there are as hours elsewhere
 	}
 	drawSharing(newRNG(seed, streamSharingParams), &p)
+	drawRules4(newRNG(seed, streamRules4Params), &p)
 	return p
 }
 

@@ -8,7 +8,7 @@ import (
 	"ticketing/test/history"
 )
 
-// SharingParams say how clients use rules 3. Floats are probabilities.
+// SharingParams say how clients use rules 3 and 4. Floats are probabilities.
 type SharingParams struct {
 	Extended   float64 // a client of wire 2 sends Q, P and W where it can
 	Persistent float64 // any other repeats a lost acquire soon, with the same owner
@@ -16,13 +16,15 @@ type SharingParams struct {
 	// the request IDs of wire 3.
 	SmallOwners bool
 
-	SharedKeys int   // so many keys are acquired with one of
-	Limits     []int // these limits
-	Set        float64
-	Withdraw   float64
-	Delay      float64 // a Q is held up until its client has reconnected
-	BadRepeat  float64 // a holder sends a repeat that must be refused
-	Force      float64 // an operator releases a lock
+	SharedKeys   int   // so many keys are acquired with one of
+	Limits       []int // these limits
+	Set          float64
+	Withdraw     float64
+	Delay        float64 // a Q is held up until its client has reconnected
+	BadRepeat    float64 // a holder sends a repeat that must be refused
+	Force        float64 // an operator releases a lock
+	ReleaseLater float64 // a release has a delay
+	Detailed     float64 // a try is an X
 	// ReaderBurstAt is when more readers queue than one entry can grant; 0 is never.
 	ReaderBurstAt Time
 }
@@ -103,6 +105,16 @@ func drawSharingClients(r rng, p *Params) {
 		s.Limits = append(s.Limits, []int{history.Shared, history.Shared, 1, 2, 3, 5}[r.IntN(6)])
 	}
 	s.Set, s.Withdraw, s.Delay, s.BadRepeat, s.Force = upTo(0.5), upTo(0.3), upTo(0.05), upTo(0.05), upTo(0.02)
+}
+
+// drawRules4 draws how clients use rules 4, and lets some upgrades begin at rules 3.
+func drawRules4(r rng, p *Params) {
+	if r.chance(0.6) {
+		p.Sharing.ReleaseLater, p.Sharing.Detailed = r.Float64()*0.6, []float64{0, 0.5, 1}[r.IntN(3)]
+	}
+	if p.OldRules == lock.BaseVersion && r.chance(0.5) {
+		p.OldRules = lock.ExtendedVersion
+	}
 }
 
 // mayShare reports whether rules 3 can become active.

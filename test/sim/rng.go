@@ -22,6 +22,8 @@ const (
 	streamEdges
 	streamSharingParams
 	streamSharing
+	streamRules4Params
+	streamRules4
 )
 
 func newRNG(seed, name uint64) rng {

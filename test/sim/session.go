@@ -18,6 +18,7 @@ type session struct {
 	wire3  bool // it speaks wire 3
 
 	extended        bool // the server has announced Q, P and W
+	detailed        bool // and also X and D
 	mayHaveReleased bool // it has closed, in a run with ReleaseOnDisconnect
 
 	// The server's side.

@@ -31,7 +31,7 @@ type Simulation struct {
 	reduction Reduction
 	faults    []fault // that the reduction leaves
 
-	netRand, diskRand, clockRand, clientRand, hostRand, faultRand, wire3Rand, edgeRand, sharingRand rng
+	netRand, diskRand, clockRand, clientRand, hostRand, faultRand, wire3Rand, edgeRand, sharingRand, rules4Rand rng
 
 	// faulty: faults have not ended yet.
 	faulty bool
@@ -152,6 +152,7 @@ func newSimulation(seed uint64, opt Options) *Simulation {
 		wire3Rand:   newRNG(seed, streamWire3),
 		edgeRand:    newRNG(seed, streamEdges),
 		sharingRand: newRNG(seed, streamSharing),
+		rules4Rand:  newRNG(seed, streamRules4),
 		faulty:      true,
 		trace:       trace{out: opt.Trace, keep: opt.Explain, hash: seed},
 		reduction:   opt.Reduction,

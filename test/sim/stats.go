@@ -23,6 +23,9 @@ type Stats struct {
 	GrantedAfterResuming            int
 	Forced                          int // releases by an operator
 
+	Done, LateFrames int // releases with a delay that a client could rely on; frames sent for them afterwards
+	Explained        int // time-outs that said why
+
 	Overslept               int // leaders that woke up after another had taken over
 	LateAnswers, LateGrants int // by deposed leaders; grants include renewals
 	StaleAnswers            int // that they had to suppress
@@ -41,6 +44,7 @@ type Stats struct {
 	Reverted, RejectedAsStale   int // stores; processes on them that were told so
 	BareMajorities              int
 	Upgrades                    int // switches to newer rules
+	UpgradesFromRules3          int // of these
 	Rejected, NotAdmitted       int // hellos; messages
 	ZombieStarts, ZombieBatches int // chosen after their leader was superseded
 	Faults                      [faultKinds]int

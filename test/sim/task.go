@@ -110,6 +110,8 @@ func (t *task) settled(o *op) {
 	switch {
 	case o.call != nil:
 		o.call.settled(o)
+	case o.DelayMillis > 0:
+		t.releasedLater(o)
 	case o.badRepeat:
 		t.plan(c.think(), t.release)
 	case o.Outcome == history.Granted:
@@ -171,6 +173,8 @@ func (t *task) drop() {
 func (t *task) release() {
 	keys, r, p := t.grant.keys, t.c.sim.wire3Rand, &t.c.sim.params.Client
 	switch {
+	case t.choosesReleaseLater():
+		t.releaseLater()
 	case t.c.wire3 && r.chance(p.OddKeys):
 		t.oddRelease(t.oddKeys())
 	case len(keys) > 1 && r.chance(p.OneOfSet):
@@ -257,7 +261,7 @@ func (t *task) giveUp(token uint64) {
 		o.Op = o.About(t.grant.keys)
 	}
 	if token == t.grant.token {
-		t.grant.ended = true
+		t.grant.ended, t.grant.later = true, nil
 	}
 	t.try(o, func() { t.giveUp(token) })
 }

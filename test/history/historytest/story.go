@@ -35,8 +35,8 @@ func Story(text string) ([]history.Op, error) {
 //	from to conn key request = answer
 //
 // Times are seconds, requests are A/wait/lease, R/token, K/token/lease, gone,
-// Q/wait/lease/limit/request/try, P/token/lease and W/request. Answers are those
-// of the protocol, A with its token and place, mismatch, and ? for none. A set
+// Q/wait/lease/limit/request/try, P/token/lease, D/token/delay and W/request. Answers
+// are those of the protocol, A with its token and place, mismatch, and ? for none. A set
 // is its keys with a plus between them. Owner and client are the connection's
 // number.
 func Line(line string) (o history.Op, err error) {
@@ -64,6 +64,8 @@ func Line(line string) (o history.Op, err error) {
 		o.Limit, o.Request, o.Try = cmp.Or(int(Number(parts[3], &err)), history.Shared), Number(parts[4], &err), uint16(Number(parts[5], &err))
 	case "P":
 		o.Kind, o.Token, o.LeaseMillis = history.Keep, Number(parts[1], &err), millis(parts[2])
+	case "D":
+		o.Kind, o.Token, o.DelayMillis = history.Release, Number(parts[1], &err), millis(parts[2])
 	case "W":
 		o.Kind, o.Request = history.Withdraw, Number(parts[1], &err)
 	case "gone":

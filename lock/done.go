@@ -13,7 +13,7 @@ func (t *Table) releaseLater(c *command) {
 	case !t.standsFor(key, id), t.foreignSet(c.conn, id):
 		t.answer(Mismatch, c)
 	case t.lingers(id): // a repeat, which must not move the end
-		t.answer(Released, c)
+		t.answerDelayed(c)
 	case t.done(id): // a repeat after the end
 		t.answer(NotHeld, c)
 	case t.expired(id), c.lease == 0:
@@ -22,8 +22,14 @@ func (t *Table) releaseLater(c *command) {
 	default:
 		t.markDone(id)
 		t.setDeadline(id, t.after(c.lease))
-		t.answer(Released, c)
+		t.answerDelayed(c)
 	}
+}
+
+func (t *Table) answerDelayed(c *command) {
+	o := t.newOutcome(Released, c.conn, c.owner, c.keys.first, c.keys.count)
+	o.Token, o.Delayed = c.token, true
+	t.observers.sink.Outcome(o)
 }
 
 func (t *Table) done(id grantID) bool { return t.profiles.At(t.grants.At(id).profile).done }

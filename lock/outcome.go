@@ -24,10 +24,14 @@ type Outcome struct {
 	Keys     int    // how many the command named
 	Place    int    // the grant's index in a semaphore, if HasPlace
 	HasPlace bool
+	Delayed  bool // a Released after which the grant still keeps its keys, until its delay is over
 	// Refusal comes with the TimedOut of a Detailed request whose wait is over or was 0, if
 	// something is still in its way. It may be kept.
 	Refusal *Refusal
 }
+
+// PromisesTime reports whether a client concludes from o that a grant lasts for some time.
+func (o *Outcome) PromisesTime() bool { return o.Result == Granted || o.Result == Kept || o.Delayed }
 
 // Sink takes outcomes in the order of docs/internals/TABLE.md. It must not call the Table, nor keep o.
 type Sink interface{ Outcome(o *Outcome) }
@@ -48,6 +52,6 @@ func (t *Table) answerWaiter(v Result, w *waiter) {
 func (t *Table) newOutcome(v Result, c Conn, owner uint64, key []byte, keys int) *Outcome {
 	o := &t.observers.outcome
 	o.Result, o.Conn, o.Owner, o.Key, o.Keys = v, c, owner, key, keys
-	o.Token, o.Place, o.HasPlace, o.Refusal = 0, 0, false, nil
+	o.Token, o.Place, o.HasPlace, o.Delayed, o.Refusal = 0, 0, false, false, nil
 	return o
 }

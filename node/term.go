@@ -33,9 +33,9 @@ import (
 // of these are true, and becomes Unknown otherwise:
 //
 //   - its entry was proposed at most lateAnswerMax ago, by a clock that counts pauses;
-//   - for a grant or a renewal, the node has also applied all that the current leader has
-//     announced, and later leaders are known to continue this term's log time, the clock that
-//     leases are measured by, so that they cannot end the lease early (see inherited);
+//   - for a grant, a renewal or a release with a delay, the node has also applied all that the
+//     current leader has announced, and later leaders are known to continue this term's log time,
+//     the clock that leases are measured by, so that they cannot end the lease early (see inherited);
 //   - for a grant, the table then still has it, and its lease has not run out.
 //
 // Outcomes go out in the order of the log, also from one term to the next, because a client may
@@ -152,7 +152,7 @@ func (n *Node) answerLate(t *term) {
 	for ; len(t.withheld) > 0; t.withheld = t.withheld[1:] {
 		a := &t.withheld[0]
 		valid := n.now <= a.proposedAt+lateAnswerMax
-		if valid && (a.Result == lock.Granted || a.Result == lock.Kept) {
+		if valid && a.PromisesTime() {
 			if t.phase != termSuperseded || !n.core.CaughtUp() {
 				return
 			}

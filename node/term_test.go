@@ -164,6 +164,19 @@ func TestDeposedLeaderReportsLeasesOnlyUnderItsDirectSuccessor(t *testing.T) {
 	s.expect("N 7 x, E no_leader", "I 2")
 }
 
+// Such a leader's clock could end the delay early.
+func TestDeposedLeaderConfirmsADelayOnlyUnderItsDirectSuccessor(t *testing.T) {
+	s := newSuccession(t)
+	s.v2 = s.old.open(detailed)
+	s.deafen()
+	s.old.releaseLater(s.v2, "held", 1001, 60_000)
+	s.old.release(s.v2, "x", 7)
+	s.depose()
+	s.handOver(s.next, s.follower(s.next))
+	s.heal()
+	s.expect("N 7 x, E no_leader", "")
+}
+
 // The votes for its last entry wait in the sockets of a leader that is frozen.
 func TestLeaderThatWakesUpAnswersOnlyOnceItIsConfirmed(t *testing.T) {
 	for name, c := range map[string]struct {

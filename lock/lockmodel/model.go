@@ -204,7 +204,7 @@ func (m *Model) grant(c Claim) {
 	for _, key := range g.Keys {
 		m.holders[key] = append(m.holders[key], g)
 	}
-	m.outcomes = append(m.outcomes, Outcome{Granted, g.Conn, g.Owner, g.Token, g.Keys[0], len(g.Keys), g.Place, g.HasPlace(), Refusal{}})
+	m.outcomes = append(m.outcomes, Outcome{Granted, g.Conn, g.Owner, g.Token, g.Keys[0], len(g.Keys), g.Place, g.HasPlace(), false, Refusal{}})
 	if g.Conn >= firstGatewayConn {
 		g.Conn = 0
 	}

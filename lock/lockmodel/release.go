@@ -32,11 +32,12 @@ func (m *Model) releaseLater(c Command) {
 		m.release(c)
 	case m.expired(g):
 		m.answer(NotHeld, c)
-	case g.Done:
-		m.answer(Released, c)
 	default:
-		g.Done, g.Deadline, g.Conn, g.CallID = true, m.now+c.lease(), 0, [16]byte{}
+		if !g.Done {
+			g.Done, g.Deadline, g.Conn, g.CallID = true, m.now+c.lease(), 0, [16]byte{}
+		}
 		m.answer(Released, c)
+		m.outcomes[len(m.outcomes)-1].Delayed = true
 	}
 }
 

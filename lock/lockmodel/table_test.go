@@ -152,7 +152,7 @@ func (s *sink) Outcome(o *lock.Outcome) {
 	if r := o.Refusal; r != nil {
 		why = Refusal{RefusalReason(r.Reason), r.Key, r.Holders, Label(r.Identity), uint64(r.Held), uint64(r.Remaining)}
 	}
-	*s = append(*s, Outcome{Result(o.Result), uint64(o.Conn), o.Owner, o.Token, string(o.Key), o.Keys, o.Place, o.HasPlace, why})
+	*s = append(*s, Outcome{Result(o.Result), uint64(o.Conn), o.Owner, o.Token, string(o.Key), o.Keys, o.Place, o.HasPlace, o.Delayed, why})
 }
 
 // snapshot begins one; one that is still being read is given up.

@@ -110,6 +110,7 @@ type Outcome struct {
 	Keys     int    // how many it named
 	Place    int
 	HasPlace bool
+	Delayed  bool    // a Released that leaves a done grant
 	Refusal  Refusal // zero if it has none
 }
 

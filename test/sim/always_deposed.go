@@ -173,7 +173,7 @@ func (o *owedAnswer) age(sim *Simulation) Time {
 }
 
 func (o *owedAnswer) promisesLease() bool {
-	return o.Result == lockmodel.Granted || o.Result == lockmodel.Kept
+	return o.Result == lockmodel.Granted || o.Result == lockmodel.Kept || o.Delayed
 }
 
 // stale reports whether a deposed leader may suppress the answer. A replacement carries the

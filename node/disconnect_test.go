@@ -11,7 +11,9 @@ import (
 // No client sends anything after the disconnect, and no time passes.
 func TestALargeDisconnectGoesOnByItself(t *testing.T) {
 	const grants = 2*lock.RemovalsPerEntry + 1
-	r := newReplica(t, func(c *Config) { c.Settings.ReleaseOnDisconnect, c.Settings.MaxKeys, c.MaxInflight = true, grants, grants })
+	r := newReplica(t, func(c *Config) {
+		c.Settings.ReleaseOnDisconnect, c.Settings.MaxKeys, c.MaxInflight = true, grants, grants
+	})
 	c := r.open(edge.V2{})
 	for i := range grants {
 		r.acquire(c, fmt.Sprint(i), 0, 600, 1)

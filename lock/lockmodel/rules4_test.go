@@ -114,7 +114,7 @@ func logsWithWorkLeftOver(t *testing.T) map[string][]step {
 		return c
 	}
 	hold := func(i uint64) Command { return Command{Op: Acquire, Conn: 2, Lease: 99, Key: fmt.Sprint(i)} }
-	waitInWire3 := func(uint64) Command { return Command{Op: AcquireSet, Conn: 2, WaitMillis: 1000, Set: []string{"a"}} }
+	waitInWire3 := func(uint64) Command { return Command{Op: AcquireSet, Conn: 2, WaitMillis: 60_000, Set: []string{"a"}} }
 	leave := step{now: later, batch: parseBatch(t, "A c3 o3 w9 l9 a; G c2; R c1 t1 a")}
 	// Each key passes to one reader, and is paused for the second once the entry has no sharers
 	// left. If the next entry went on at all of them, it would find that those readers have left.
@@ -127,16 +127,17 @@ func logsWithWorkLeftOver(t *testing.T) map[string][]step {
 	logs := map[string][]step{
 		"grants":             {{batch: times(many, hold)}, leave},
 		"resumed waiters":    {{batch: slices.Concat(times(many, wait), times(many, resumeBackwards))}, leave},
-		"overdue waiters":    {{batch: times(2*many, waitInWire3)}, {now: later, batch: parseBatch(t, "R c1 t1 a")}},
-		"waiters of wire 3":  {{batch: times(many, waitInWire3)}, {start: &roomy}},
+		"overdue waiters":    {{batch: times(2*many, waitInWire3)}, {now: 60 * second, batch: parseBatch(t, "R c1 t1 a")}},
+		"waiters of wire 3":  {{batch: times(many, waitInWire3)}, {now: later, start: &roomy}},
 		"waiters beyond cap": {{batch: times(many, wait)}, {now: later, start: &tight}},
 		"lapsed waiters":     {{batch: times(2*many, wait)}, {start: &roomy}, {now: later, batch: parseBatch(t, "D")}},
 		"paused keys":        {{batch: slices.Concat(times(pausing, hold), times(2*pausing, read), times(pausing, release), times(pausing, withdraw))}},
 	}
 	for name, steps := range logs {
 		log := slices.Concat([]step{{start: &roomy}, {batch: parseBatch(t, "A c1 o1 w0 l99 a")}}, steps)
-		log[len(log)-1].probe.keys = []string{"a"}
-		logs[name] = append(log, step{now: later, snapshot: whole}, step{now: later})
+		last := &log[len(log)-1]
+		last.probe.keys = []string{"a"}
+		logs[name] = append(log, step{now: last.now, snapshot: whole}, step{now: last.now})
 	}
 	return logs
 }

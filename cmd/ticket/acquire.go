@@ -135,7 +135,12 @@ func (f *lockFlags) acquire(ctx context.Context, c *client.Client, out *output, 
 		return c.TryAcquireSet(ctx, keys.sorted(), options...)
 	}
 	defer out.showWaiting("the lock "+printable(string(keys)), f.wait())()
-	return c.AcquireSet(ctx, keys.sorted(), append(options, client.WithWait(rest))...)
+	set, err := c.AcquireSet(ctx, keys.sorted(), append(options, client.WithWait(rest))...)
+	if errors.Is(err, client.ErrUnsupported) && f.wait()%time.Second == 0 {
+		// Release 1.0.0 takes only whole seconds, and the fraction is ours, not the user's.
+		return c.AcquireSet(ctx, keys.sorted(), append(options, client.WithWait((rest+time.Second-1).Truncate(time.Second)))...)
+	}
+	return set, err
 }
 
 func endedBy(s os.Signal) error {

@@ -31,7 +31,7 @@ func prepareAndIsolate(o options, clients []*client) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	if err := prepare(o, clients); err != nil {
+	if err := prepare(o, clients, dir); err != nil {
 		return err
 	}
 	self, err := os.Executable()
@@ -64,13 +64,17 @@ func prepareAndIsolate(o options, clients []*client) error {
 }
 
 // prepare builds the server and the adapters.
-func prepare(o options, clients []*client) error {
+func prepare(o options, clients []*client, dir string) error {
 	var steps [][]string
 	if o.ticketd == "" {
-		steps = append(steps, []string{"go", "build", "-buildvcs=false", "-ldflags=-w", "-o", builtServer, "./cmd/ticketd"})
+		steps = append(steps, goBuild(builtServer, "./cmd/ticketd"))
 	}
 	if o.mutations {
-		steps = append(steps, buildMutant)
+		build, err := mutantBuild(dir)
+		if err != nil {
+			return err
+		}
+		steps = append(steps, build)
 	}
 	for _, c := range clients {
 		if c.prepare != "" {
@@ -83,6 +87,11 @@ func prepare(o options, clients []*client) error {
 		}
 	}
 	return nil
+}
+
+// goBuild leaves out the debug information, which makes linking much faster.
+func goBuild(program string, args ...string) []string {
+	return append([]string{"go", "build", "-buildvcs=false", "-ldflags=-w", "-o", program}, args...)
 }
 
 // furnishNamespaces makes the new namespaces usable, and points name lookups at the driver.

@@ -84,7 +84,8 @@ var validByTheClock = []scenario{
 	}},
 	{name: "a renewal counts from when it was sent", play: func(s *scene) {
 		c := s.start().hold(ask{})
-		s.setRule(answerLateThenNever(proxy.Renew, proxy.Renewed, s.lease*2/5))
+		// After a longer delay, a client would have given up on that answer.
+		s.setRule(answerLateThenNever(proxy.Renew, proxy.Renewed, s.lease/5))
 		expectInvalidOnceTaken(c)
 	}},
 	{name: "a grant counts from when it was asked for", play: func(s *scene) {

@@ -43,7 +43,7 @@ type edit struct{ old, new []string }
 
 // Bugs returns the bugs that a mutant build can enable.
 func Bugs() []Bug {
-	bugs, err := load(bugFiles)
+	bugs, err := Load(bugFiles)
 	if err != nil {
 		panic(fmt.Sprintf("BUG: %v", err))
 	}
@@ -61,7 +61,8 @@ func (b *Bug) Record(dir string, seed uint64) error {
 	return os.WriteFile(name, caught.ReplaceAll(text, fmt.Appendf(nil, "${1}%d", seed)), 0o644)
 }
 
-func load(files fs.FS) ([]Bug, error) {
+// Load reads the files bugs/*.txt.
+func Load(files fs.FS) ([]Bug, error) {
 	names, err := fs.Glob(files, "bugs/*.txt")
 	if err != nil {
 		return nil, err

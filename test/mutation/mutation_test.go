@@ -15,7 +15,7 @@ import (
 var project = os.DirFS("../..")
 
 func mutate(tree, bugFiles fs.FS) (map[string]string, error) {
-	bugs, err := load(bugFiles)
+	bugs, err := Load(bugFiles)
 	if err != nil {
 		return nil, err
 	}

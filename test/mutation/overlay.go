@@ -12,15 +12,20 @@ import (
 // Overlay writes mutated copies of the current module's files into dir, and returns
 // the flag with which the go command builds from them.
 func Overlay(dir string) (flag string, err error) {
+	bugs, err := Load(bugFiles)
+	if err != nil {
+		return "", err
+	}
+	return OverlayOf(dir, bugs)
+}
+
+// OverlayOf is Overlay for bugs that are kept in another package; see Load.
+func OverlayOf(dir string, bugs []Bug) (flag string, err error) {
 	goMod, err := exec.Command("go", "env", "GOMOD").Output()
 	if err != nil {
 		return "", fmt.Errorf("find the module: %w", err)
 	}
 	root := filepath.Dir(string(goMod))
-	bugs, err := load(bugFiles)
-	if err != nil {
-		return "", err
-	}
 	files, err := rewrite(os.DirFS(root), bugs)
 	if err != nil {
 		return "", err

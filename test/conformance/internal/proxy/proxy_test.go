@@ -1,0 +1,134 @@
+package proxy
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/proto"
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func start(t *testing.T, config Config, server string) (*Proxy, <-chan Frame) {
+	frames := make(chan Frame, 100)
+	config.Fronts, config.Observe = []Front{{"127.0.0.1:0", server}}, func(f Frame, _ Action) { frames <- f }
+	p := must(Start(config))
+	t.Cleanup(p.Close)
+	return p, frames
+}
+
+func next(frames <-chan Frame, kind Kind) Frame {
+	for {
+		if f := <-frames; f.Kind == kind {
+			return f
+		}
+	}
+}
+
+// connect returns both ends of a connection through a proxy, after the handshake.
+func connect(t *testing.T, config Config) (p *Proxy, frames <-chan Frame, client, server net.Conn) {
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer listener.Close()
+	p, frames = start(t, config, listener.Addr().String())
+	client = must(net.Dial("tcp", p.Addrs()[0]))
+	server = must(listener.Accept())
+	t.Cleanup(func() { client.Close(); server.Close() })
+	for _, ends := range [][2]net.Conn{{server, client}, {client, server}} {
+		must(io.WriteString(ends[0], "handshake\n"))
+		must(bufio.NewReader(ends[1]).ReadString('\n'))
+	}
+	return p, frames, client, server
+}
+
+func TestOneFrameIsSwallowedAndTheCloseArrives(t *testing.T) {
+	p, frames, client, server := connect(t, Config{})
+	p.SetRule(First(Renew, Action{Fate: Swallow}))
+	renewal := proto.AppendRenew(nil, '\n', 1500, []byte("k")) // a newline in the header
+	must(client.Write(append(renewal, renewal...)))
+	client.Close()
+	if got := must(io.ReadAll(server)); string(got) != string(renewal) {
+		t.Errorf("the server got %q, want %q", got, renewal)
+	}
+	if f := next(frames, Renew); f.Text != "k" || f.Token != '\n' || f.Lease != 1500*time.Millisecond {
+		t.Errorf("got %+v", f)
+	}
+}
+
+func TestASilencedConnectionStaysSilent(t *testing.T) {
+	p, frames, client, server := connect(t, Config{})
+	p.SetRule(First(Renew, Action{Fate: Silence}))
+	must(client.Write(proto.AppendRelease(proto.AppendRenew(nil, 1, 1500, []byte("k")), 1, []byte("k"))))
+	next(frames, Release)
+	must(server.Write(proto.AppendKept(nil, 1, []byte("k"))))
+	next(frames, Renewed)
+	p.CutAll()
+	for _, end := range []net.Conn{client, server} {
+		if got, err := io.ReadAll(end); len(got) > 0 || err == nil {
+			t.Errorf("got %q and %v, want only a reset", got, err)
+		}
+	}
+}
+
+func TestRedirectsNameTheProxyUnlessPortsAreMapped(t *testing.T) {
+	for _, mapped := range []bool{false, true} {
+		p, _, client, server := connect(t, Config{MappedPorts: mapped})
+		must(server.Write(proto.AppendMoved(nil, server.LocalAddr().String())))
+		want := p.Addrs()[0]
+		if mapped {
+			want = server.LocalAddr().String()
+		}
+		if got := must(bufio.NewReader(client).ReadString('\n')); got != "M"+want+"\n" {
+			t.Errorf("mapped %v: got %q, want %s", mapped, got, want)
+		}
+	}
+}
+
+func TestHTTPCallsBecomeFrames(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/renew" {
+			w.WriteHeader(http.StatusConflict)
+		}
+		must(io.WriteString(w, `{"key":"k","token":"7"}`))
+	}))
+	defer server.Close()
+	p, frames := start(t, Config{HTTP: true}, server.Listener.Addr().String())
+	post := func(route, body string) error {
+		response, err := server.Client().Post("http://"+p.Addrs()[0]+route, "", strings.NewReader(body))
+		if err == nil {
+			must(io.ReadAll(response.Body))
+		}
+		return err
+	}
+	for _, c := range []struct {
+		route, body     string
+		request, answer Kind
+		wait, delay     time.Duration
+	}{
+		{"/acquire", "key=k&wait=1500ms", Acquire, Granted, 1500 * time.Millisecond, 0},
+		{"/renew?key=k", "", Renew, NotHeld, 0, 0},
+		{"/release", `{"key":"k","after":2.5}`, ReleaseLater, Released, 0, 2500 * time.Millisecond},
+	} {
+		if err := post(c.route, c.body); err != nil {
+			t.Fatal(err)
+		}
+		request, answer := next(frames, c.request), <-frames
+		if request.Text != "k" || request.Wait != c.wait || request.Delay != c.delay || answer.Kind != c.answer || answer.Token != 7 {
+			t.Errorf("%s: got %v and %v", c.route, request, answer)
+		}
+	}
+	p.SetRule(Every(Granted, Action{Fate: Cut}))
+	if post("/acquire", "key=k") == nil {
+		t.Error("an answer that was cut has arrived")
+	}
+}

@@ -29,6 +29,7 @@ PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./test/sim
 CONCURRENT  := ./server/... ./client ./internal/credentials/... ./internal/logqueue ./loop ./proto/peer ./storage/... ./cmd/ticket ./cmd/ticketd
 TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) ./test/lint),$(shell $(GO) list ./...))
 MUTATE      := $(GO) run ./test/mutation/mutate
+CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
 TAGS        := invariants,canary,browser,compat,fencing
 # Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
 FUZZTIME    ?= 100000x
@@ -117,7 +118,7 @@ fuzz: need-go ## run every fuzz target (FUZZTIME=100000x inputs each)
 	done
 
 .PHONY: interop
-interop: build ## the published Python and Rust clients, and their own tests, against our server
+interop: build ## the published Python and Rust clients against our server; with NIGHTLY=1, also their own tests
 	test/interop/run
 
 .PHONY: python
@@ -129,6 +130,15 @@ python: build ## test our Python package with the oldest and the newest Python
 python-frameworks: build ## test our Python package in gunicorn, uWSGI, Celery, Django and multiprocessing
 	@.ci/install redis-server gcc
 	client/python/integration/run frameworks --numprocesses 4
+
+.PHONY: conformance
+conformance: build ## check every client against the contract of docs/CLIENTS.md, each scenario once
+	$(CONFORMANCE)
+
+.PHONY: conformance-full
+conformance-full: build ## the same against a standalone server and a cluster, and with mutations of the Go client
+	$(CONFORMANCE) -both
+	$(CONFORMANCE) -mutations
 
 .PHONY: bench
 bench: build ## compare with Redis and etcd, and record results and charts (BENCH=short: a quick trial run)
@@ -227,7 +237,7 @@ test-programs:
 ci: test-programs ## what CI runs, and how long each part took
 	@.ci/parts "build mutants"
 	@SIM_SEED=$(TREE_SEED) SEEDS=200 .ci/parts \
-	  "interop python demo demo-fencing fencing jepsen compat deploy-check" \
+	  "conformance interop python demo demo-fencing fencing jepsen compat deploy-check" \
 	  "test race" \
 	  "lint sim sim-canary cross-site"
 
@@ -237,6 +247,6 @@ nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, 
 	@.ci/parts "build mutants bench-guard"
 	@NIGHTLY=1 TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
-	  "jepsen-canary bank deploy-check image-check" \
+	  "conformance-full jepsen-canary bank deploy-check image-check" \
 	  "report-browser test compat race-tools" \
 	  "python-frameworks fencing-all fuzz sim lint-other"

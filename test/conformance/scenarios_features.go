@@ -151,6 +151,10 @@ var environment = []scenario{
 			s.start().hold(ask{lease: longLease}).succeed()
 		}
 	}},
+	{name: "a CA file does not turn TLS on", needs: needs(hasTLS), play: func(s *scene) {
+		s.env["TICKET_TLS_CA"] = s.file("ca.pem", string(certtest.NewAuthority().PEM))
+		s.start().hold(ask{lease: longLease}).succeed()
+	}},
 	{name: "TLS reaches a server's own listener", needs: needs(hasTLS, lockProtocol), only: standalone, play: func(s *scene) {
 		certificate, key, ca, err := certtest.NewAuthority().Files(s.dir, certtest.Options{})
 		s.must(err)

@@ -1,0 +1,160 @@
+package main
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"ticketing/test/mutation"
+)
+
+// firstColumn returns what matches cell in the first column of the table under a heading.
+func firstColumn(t *testing.T, page, heading, cell string) (found []string) {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(text), heading+"\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	for _, row := range regexp.MustCompile(`(?m)^\|[^|]*\|`).FindAllString(section, -1) {
+		for _, match := range regexp.MustCompile(cell).FindAllStringSubmatch(row, -1) {
+			found = append(found, match[1])
+		}
+	}
+	return found
+}
+
+func TestTheDocumentedContractIsTheTestedOne(t *testing.T) {
+	for heading, groups := range map[string][]group{"## The contract": rules, "### Features": features} {
+		var tested []string
+		for _, g := range groups {
+			if tested = append(tested, g.name); len(g.scenarios) == 0 {
+				t.Errorf("%q has no scenario", g.name)
+			}
+		}
+		if documented := firstColumn(t, "../../docs/CLIENTS.md", heading, `\*\*(.+)\*\*`); !slices.Equal(documented, tested) {
+			t.Errorf("docs/CLIENTS.md has under %q\n%q\nbut the suite has\n%q", heading, documented, tested)
+		}
+	}
+}
+
+func TestTheDocumentedAbilitiesAreThoseThatScenariosNeed(t *testing.T) {
+	var needed []string
+	for _, s := range allScenarios() {
+		for _, a := range s.needs {
+			needed = append(needed, string(a))
+		}
+	}
+	slices.Sort(needed)
+	documented := firstColumn(t, "README.md", "### What a client cannot do", "`([a-z_]+)`")
+	if slices.Sort(documented); !slices.Equal(documented, slices.Compact(needed)) {
+		t.Errorf("README.md has\n%q\nbut the scenarios need\n%q", documented, needed)
+	}
+}
+
+func TestEveryRuleHasAMutationThatFitsTheClient(t *testing.T) {
+	bugs, err := mutation.Load(bugFiles)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, rule := range rules {
+		if !slices.ContainsFunc(bugs, func(b mutation.Bug) bool { return ruleOf(b) == rule.name }) {
+			t.Errorf("%q has no mutation", rule.name)
+		}
+	}
+	for _, bug := range bugs {
+		if !slices.ContainsFunc(rules, func(g group) bool { return ruleOf(bug) == g.name }) {
+			t.Errorf("%s names %q, which is no rule", bug.Name, bug.Check)
+		}
+	}
+	if _, err := mutantBuild(t.TempDir()); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestDeclarationsMustBeKnownAndGiveAReason(t *testing.T) {
+	first := allScenarios()[0]
+	for _, c := range []struct{ key, reason, want string }{
+		{"block", "one thread", ""},
+		{first.group, "too small", ""},
+		{first.String(), "too small", ""},
+		{"blok", "one thread", "no ability, rule or scenario"},
+		{"block", "", "gives no reason"},
+	} {
+		err := (&client{cannot: map[string]string{c.key: c.reason}}).checkDeclarations()
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%q: got %v, want %q", c.key, err, c.want)
+		}
+	}
+}
+
+// worldForTests can play scenarios that need no server.
+func worldForTests(t *testing.T) *world {
+	return &world{options: options{pace: 1, repeat: true}, dir: t.TempDir(), stalls: &stallMeter{}, starting: make(chan struct{}, 1)}
+}
+
+func TestOnlyWhatABusyMachineExplainsIsRepeated(t *testing.T) {
+	slow := func(s *scene) { s.require(s.lease > baseLease, "too slow") }
+	unsafe := func(s *scene) { s.forbid(s.lease == baseLease, "two holders") }
+	for _, c := range []struct {
+		busy bool
+		fail func(*scene)
+		want string
+	}{
+		{true, slow, `^ok .*\n.*slower pace.*too slow`},
+		{false, slow, `^FAIL .*\n +too slow`},
+		{true, unsafe, `^FAIL .*\n +two holders`},
+	} {
+		w, tested := worldForTests(t), &client{name: "c"}
+		r := w.runJob(job{client: tested, scenario: scenario{play: func(s *scene) {
+			if c.busy {
+				w.stalls.stalls.Add(1)
+			}
+			c.fail(s)
+		}}})
+		if got := r.describe(false); !regexp.MustCompile(c.want).MatchString(got) {
+			t.Errorf("got %s, want %s", got, c.want)
+		}
+		if text, passed := summarize([]*client{tested}, []result{r}); passed != strings.HasPrefix(c.want, "^ok") {
+			t.Errorf("passed is %v after\n%s", passed, text)
+		}
+	}
+}
+
+func TestAScenarioThatDoesNotApplyIsShownWithItsReason(t *testing.T) {
+	tested := &client{name: "c", cannot: map[string]string{"block": "one thread"}}
+	r := worldForTests(t).runJob(job{client: tested, scenario: scenario{needs: needs(canBlock)}})
+	summary, _ := summarize([]*client{tested}, []result{r})
+	if got := r.describe(false) + summary; !strings.Contains(got, "block: one thread") || !strings.Contains(got, "1 do not apply") {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestABrokenAdapterIsReported(t *testing.T) {
+	for script, want := range map[string]string{
+		`echo oops >&2; exit 3`: `(?s)exited while.*stderr: oops.*exit status 3`,
+		`echo hello; read -r _`: `no event: "hello"`,
+	} {
+		r := worldForTests(t).runJob(job{client: &client{command: []string{"sh", "-c", script}}, scenario: scenario{play: func(s *scene) {
+			s.giveAddresses("127.0.0.1:1")
+			s.start()
+		}}})
+		if got := r.describe(false); r.failure == nil || !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("%s: got %s, want %s", script, got, want)
+		}
+	}
+}
+
+func TestAMutantThatFailsNowhereIsNotCaught(t *testing.T) {
+	caught, missed := &client{name: "caught"}, &client{name: "missed"}
+	results := []result{{job: job{client: caught}, failure: &failure{}}, {job: job{client: caught}}, {job: job{client: missed}}}
+	if text, all := listCatches([]*client{caught, missed}, results); all || !strings.Contains(text, "NOT CAUGHT missed") {
+		t.Errorf("got %v and\n%s", all, text)
+	}
+	if text, all := listCatches([]*client{caught}, results); !all {
+		t.Errorf("got %s", text)
+	}
+}

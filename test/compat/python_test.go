@@ -43,12 +43,12 @@ func TestPythonTalksToServersOfAnotherVersion(t *testing.T) {
 // Today's package must not take a lock that it can't keep for as long as it was asked to.
 func TestPythonWithoutRules4(t *testing.T) {
 	const script = `
-from ticketlock import Timeout, Unsupported, lock
+from ticketlock import LockTimeout, Unsupported, lock
 with lock("job") as held:
     print(held.token)
     try:
         with lock("job", wait=0): pass
-    except Timeout:
+    except LockTimeout:
         print("held")
 try:
     with lock("job", at_least=60): print("ran")
@@ -57,12 +57,13 @@ except Unsupported:
 with lock("job", wait=0) as held:
     print(held.token)
 `
-	forEachRelease(t, func(t *testing.T, released version) {
+	t.Parallel()
+	for _, released := range releases(rules3) { // the package has never worked without them
 		cmd := exec.CommandContext(patiently(t), "python3", "-B", "-c", script)
 		cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(today.source(t), "client", "python", "src"),
-			"TICKET_ADDR="+released.serveNewestRules(t).Addr)
+			"TICKET_ADDR="+released.serveRules3(t).Addr)
 		if got, want := string(output(t, "", cmd)), fmt.Sprintf("%d\nheld\nunsupported\n%d\n", nthToken(1), nthToken(2)); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-	})
+	}
 }

@@ -81,6 +81,9 @@ func TestADoneHolderEndsAsReleased(t *testing.T) {
 	if ended := getJSON[[]api.EndedLock](s, "/locks/history"); len(ended) != 1 || ended[0].Reason != "released" || ended[0].HeldS < 1.1 {
 		t.Errorf("the history says %+v", ended)
 	}
+	if _, metrics := s.get("/metrics"); !strings.Contains(metrics, "\nticketd_expires_total 0\n") {
+		t.Errorf("it counts as expired:\n%s", metrics)
+	}
 }
 
 func TestAbandonedCallsAreFoundAfterARestartAndNeverShown(t *testing.T) {

@@ -33,7 +33,7 @@ func (*runFlags) Help() string {
 
 If the lease cannot be renewed, COMMAND and all processes that it started receive SIGTERM before the lease expires (--stop-before) and SIGKILL when it does. By default that can happen if the server is unreachable for more than 40% of the lease. A separate process, lock-guard, does this even if ticket is killed or stopped.
 
-Nothing stops COMMAND in time if lock-guard is killed too, if the machine freezes, or if the server runs with --release-on-disconnect and the connection breaks. COMMAND therefore receives the fencing token in TICKET_TOKEN; the protected resource should reject any token lower than one it has already seen. ` + guard.Limits + `
+Nothing stops COMMAND in time if lock-guard is killed too, if the machine freezes, or if the server runs with --release-on-disconnect and the connection breaks. COMMAND therefore receives the fencing token in TICKET_TOKEN; the protected resource should refuse a holder once a later one has claimed it, as docs/FENCING.md shows. ` + guard.Limits + `
 
 With --limit N and one key, TICKET_PLACE is a number from 0 to N-1 that no other holder has. The shortest lease for this command is 250ms.
 

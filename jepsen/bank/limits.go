@@ -47,7 +47,7 @@ func (s span) draw(r *rand.Rand) time.Duration {
 
 var (
 	// think is between two transfers of one process. It leaves the processors to the servers.
-	think = span{300 * time.Millisecond, 1200 * time.Millisecond}
+	think = span{500 * time.Millisecond, 1800 * time.Millisecond}
 	// intoStep is how long after a line a teller is hit that is to be hit at a random moment.
 	// It is about as long as an acquire or a transaction takes.
 	intoStep = span{0, 4 * time.Millisecond}

@@ -51,7 +51,7 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	w.begin(watching)
 	pool := workload.Start(c, workload.Options{
 		Seed: o.Seed, Start: start, Names: o.Workloads, Clients: o.Clients, Secret: o.Secret, Fingerprint: status.Fingerprint,
-		KeyPrefix: o.KeyPrefix, OnlyVersion2: o.OnlyVersion2, DialHTTP: o.DialHTTP,
+		KeyPrefix: o.KeyPrefix, OnlyVersion2: o.OnlyVersion2, DialHTTP: o.DialHTTP, Rules4: status.Rules.Active >= 4,
 	})
 	m := &nemesis{cluster: c, clients: pool, eventLog: d, reserved: h, script: o.Script}
 	err = m.run(ctx, o.Plan)
@@ -74,7 +74,7 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 		err = errors.Join(err, finish(run))
 	}
 	run.Sort()
-	judge(run, checker.Options{Least: least(o)})
+	judge(run, checker.Options{Least: least(o, status.Rules.Active)})
 	return run, err
 }
 
@@ -105,7 +105,7 @@ func (w *watch) compare(ctx context.Context) {
 }
 
 // least is what must have happened in a run for its verdict to mean anything.
-func least(o Options) map[string]int {
+func least(o Options, rules uint32) map[string]int {
 	seconds := int(o.Plan.Length / time.Second)
 	least := map[string]int{
 		checker.Requests:     seconds * leastRequestsPerSecond,
@@ -120,6 +120,9 @@ func least(o Options) map[string]int {
 		if count := purposes[name]; count != "" {
 			least[count] = seconds / leastEverySeconds
 		}
+	}
+	if rules >= 4 && slices.Contains(o.Workloads, workload.Sharing) {
+		least[checker.LaterReleases] = seconds / leastEverySeconds
 	}
 	for _, f := range o.Plan.firstOfEachKind() {
 		least[checker.FaultCount+string(f.Kind)] = 1

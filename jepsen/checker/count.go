@@ -20,6 +20,7 @@ const (
 	SetGrants      = "key set grants" // of several keys at once
 	SharedGrants   = "shared grants"  // with a limit other than 1
 	HTTPGrants     = "HTTP grants"
+	LaterReleases  = "releases with a delay"
 	Withdrawals    = "withdrawals"
 	Repeats        = "grants to repeats" // after an unanswered try
 	Wire3Answers   = "wire 3 responses"
@@ -102,6 +103,8 @@ func countOps(r *record.Run, of map[string]int) {
 			if o.Try > 0 {
 				of[Repeats]++
 			}
+		case o.Outcome == history.Released && o.DelayMillis != 0:
+			of[LaterReleases]++
 		case o.Outcome == history.Withdrawn:
 			of[Withdrawals]++
 		case o.Outcome == history.TimedOut:

@@ -74,6 +74,10 @@ func (o *Op) validExtension() error {
 		return errors.New(`"request" is required for withdraw, and not allowed for release and keep`)
 	case (o.Try != 0 || o.Limit != 0) && (!acquire || o.Request == 0):
 		return errors.New(`"try" and "limit" are only allowed for an acquire with "request"`)
+	case o.Detailed && (!acquire || o.Request == 0):
+		return errors.New(`"detailed" is only allowed for an acquire with "request"`)
+	case o.DelayMillis != 0 && o.Kind != history.Release:
+		return errors.New(`"delay_ms" is only allowed for release`)
 	case o.Limit < history.Shared || o.Limit > math.MaxUint16:
 		return errors.New(`"limit" must be from 1 to 65535, or -1 for a shared lock`)
 	case o.Place != nil && (o.Outcome != history.Granted || *o.Place < 0):

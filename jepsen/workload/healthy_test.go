@@ -135,6 +135,7 @@ var purposes = map[string][]shown{
 		{"queued grants", 10, queuedGrants("contend")},
 	},
 	Sharing: {
+		{"releases with a delay", 2, releasedLater(Sharing)},
 		{"withdrawals", 5, answered(Sharing, history.Withdrawn)},
 		{"renewals", 5, answered(Sharing, history.Kept)},
 		{"grants beside another holder", 5, func(r *Result) int {
@@ -177,6 +178,7 @@ var purposes = map[string][]shown{
 		{"grants over a connection", 2, func(r *Result) int {
 			return count(r.Ops, func(o *record.Op) bool { return o.Workload == HTTP && !o.HTTP && o.Outcome == history.Granted })
 		}},
+		{"releases with a delay", 1, releasedLater(HTTP)},
 		{"renewals", 2, answered(HTTP, history.Kept)},
 	},
 	"soak": {
@@ -188,6 +190,14 @@ var purposes = map[string][]shown{
 func answered(workload string, want history.Outcome) func(r *Result) int {
 	return func(r *Result) int {
 		return count(r.Ops, func(o *record.Op) bool { return o.Workload == workload && o.Return != 0 && o.Outcome == want })
+	}
+}
+
+func releasedLater(workload string) func(r *Result) int {
+	return func(r *Result) int {
+		return count(r.Ops, func(o *record.Op) bool {
+			return o.Workload == workload && o.DelayMillis != 0 && o.Outcome == history.Released
+		})
 	}
 }
 

@@ -31,23 +31,30 @@ func overHTTP(c *client, keys *keyring) error {
 		return err
 	}
 	if got.Outcome == history.Granted && !c.percent(httpForgetPercent) {
-		if err := c.pause(httpHold); err != nil {
+		if err := holdOverHTTP(c, key, got.Token); err != nil { // also a grant of another protocol
 			return err
-		}
-		steps := []history.Op{releasing(key, got.Token)}
-		switch {
-		case c.percent(httpRenewPercent):
-			steps = []history.Op{{Kind: history.Keep, Key: key, Token: got.Token, Lease: c.seconds(httpLease)}, steps[0]}
-		case c.percent(httpTwicePercent):
-			steps = append(steps, steps[0])
-		}
-		for _, o := range steps {
-			if _, err := c.askHTTP(o); err != nil { // also for a grant of another protocol
-				return err
-			}
 		}
 	}
 	return c.pause(httpThink)
+}
+
+func holdOverHTTP(c *client, key string, token uint64) error {
+	if err := c.pause(httpHold); err != nil {
+		return err
+	}
+	if c.percent(httpRenewPercent) {
+		if _, err := c.askHTTP(history.Op{Kind: history.Keep, Key: key, Token: token, Lease: c.seconds(httpLease)}); err != nil {
+			return err
+		}
+	}
+	if c.pool.rules4 && c.percent(laterPercent) {
+		return releaseLater(c, c.askHTTP, key, token)
+	}
+	_, err := c.askHTTP(releasing(key, token))
+	if err == nil && c.percent(httpTwicePercent) {
+		_, err = c.askHTTP(releasing(key, token))
+	}
+	return err
 }
 
 // askHTTP makes one call, to a node that has just shown that it serves. Without that probe an
@@ -142,6 +149,9 @@ func post(nc net.Conn, secret []byte, op *record.Op) (status int, body []byte, e
 		if value != 0 {
 			form.Set(name, fmt.Sprint(value))
 		}
+	}
+	if op.DelayMillis != 0 {
+		form.Set("after", fmt.Sprint(op.DelayMillis, "ms"))
 	}
 	request, err := http.NewRequest(http.MethodPost, "http://"+nc.RemoteAddr().String()+routes[op.Kind], strings.NewReader(form.Encode()))
 	if err != nil {

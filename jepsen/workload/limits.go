@@ -99,6 +99,8 @@ var (
 	sharingWait  = span{20 * time.Millisecond, 6 * time.Second}
 	sharingLease = span{50 * time.Millisecond, 2 * time.Second}
 
+	laterDelay = span{time.Millisecond, 300 * time.Millisecond}
+
 	httpThink = span{20 * time.Millisecond, 100 * time.Millisecond}
 	httpHold  = span{0, 30 * time.Millisecond}
 	// A call is given up before its lease could end, so the lease is well above the wait.
@@ -149,6 +151,9 @@ const (
 	sharingWithdrawPercent = 15
 	sharingRenewPercent    = 25
 	sharingForgetPercent   = 2
+	sharingDetailedPercent = 50
+	laterPercent           = 15 // release later, in the workloads sharing and http
+	laterFollowPercent     = 50 // of those send another request for the grant
 	httpRawPercent         = 25 // acquire in wire 2 or wire 3
 	httpRenewPercent       = 25
 	httpTwicePercent       = 15

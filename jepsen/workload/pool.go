@@ -66,6 +66,8 @@ type Options struct {
 	KeyPrefix string
 	// OnlyVersion2 is for servers without wire 3. It rules out "sets".
 	OnlyVersion2 bool
+	// Rules4 says that the servers have release later and detailed refusals.
+	Rules4 bool
 	// DialHTTP connects to the HTTP address of node n. Only the workload HTTP needs it.
 	DialHTTP func(ctx context.Context, n int) (net.Conn, error)
 }
@@ -101,6 +103,7 @@ type ClientPool struct {
 	fingerprint  wire3.Fingerprint
 	keyPrefix    string
 	onlyVersion2 bool
+	rules4       bool
 	dialHTTP     func(ctx context.Context, n int) (net.Conn, error)
 
 	clients  []*client
@@ -137,7 +140,7 @@ func Start(g Cluster, o Options) *ClientPool {
 		panic(fmt.Sprintf("BUG: the fingerprint %q", o.Fingerprint))
 	}
 	c := &ClientPool{cluster: g, seed: o.Seed, start: o.Start, secret: o.Secret, fingerprint: wire3.Fingerprint(fingerprint)}
-	c.keyPrefix, c.onlyVersion2, c.dialHTTP = o.KeyPrefix, o.OnlyVersion2, o.DialHTTP
+	c.keyPrefix, c.onlyVersion2, c.rules4, c.dialHTTP = o.KeyPrefix, o.OnlyVersion2, o.Rules4, o.DialHTTP
 	c.stopping, c.stop = context.WithCancel(context.Background())
 	c.over, c.end = context.WithCancel(context.Background())
 	works := map[string]workload{}

@@ -14,7 +14,7 @@ import (
 // handshake authenticates a new connection to c's target node.
 func (c *client) handshake(nc net.Conn) error {
 	if c.name == Sharing {
-		return extendedHandshake(nc, c.pool.secret)
+		return extendedHandshake(nc, c.pool.secret, c.pool.rules4)
 	}
 	if c.version == rawclient.V2 {
 		return lockclient.Handshake(nc, c.pool.secret)
@@ -27,15 +27,15 @@ func (c *client) handshake(nc net.Conn) error {
 	})
 }
 
-// extendedHandshake fails unless the node offers extended requests, as one that has
-// just started may not.
-func extendedHandshake(nc net.Conn, secret []byte) error {
+// extendedHandshake fails unless the node offers extended requests, and with detailed
+// those of rules 4. A node that has just started may not.
+func extendedHandshake(nc net.Conn, secret []byte, detailed bool) error {
 	line, err := bufio.NewReader(nc).ReadBytes('\n') // nothing follows until we answer
 	if err != nil {
 		return err
 	}
 	var challenge proto.Challenge
-	if _, ok := proto.ParseChallenge(line, &challenge); !ok || !challenge.Extended() {
+	if _, ok := proto.ParseChallenge(line, &challenge); !ok || !challenge.Extended() || detailed && !challenge.Detailed() {
 		return fmt.Errorf("no extended requests after the challenge %q", line)
 	}
 	_, err = nc.Write(append(proto.Digest(secret, challenge.Nonce), '\n'))

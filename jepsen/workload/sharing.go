@@ -10,7 +10,8 @@ import (
 const Sharing = "sharing"
 
 // sharing mixes locks, semaphores, shared locks and key sets on a few keys. Some
-// acquires are withdrawn, and unanswered ones are repeated with a higher try.
+// acquires are withdrawn, and unanswered ones are repeated with a higher try. Under
+// rules 4, some ask why they are refused, and some grants are released later.
 func sharing(c *client, keys *keyring) error {
 	turn := acquireAndHold
 	if c.percent(sharingWithdrawPercent) {
@@ -33,6 +34,7 @@ func (c *client) extendedAcquire(ring *keyring) history.Op {
 	if !c.percent(sharingTryPercent) {
 		o.WaitMillis = c.millis(sharingWait)
 	}
+	o.Detailed = c.pool.rules4 && c.percent(sharingDetailedPercent)
 	return o.About(slices.Compact(keys))
 }
 
@@ -69,7 +71,24 @@ func acquireAndHold(c *client, o history.Op) error {
 			return err
 		}
 	}
+	if c.pool.rules4 && c.percent(laterPercent) {
+		return releaseLater(c, c.ask, key, got.Token)
+	}
 	_, err = c.release(key, got.Token)
+	return err
+}
+
+// releaseLater may follow its release with what a client must not send, but a network can
+// deliver late: a renewal, which must fail, or a repeat, which must not move the end.
+func releaseLater(c *client, ask func(history.Op) (history.Op, error), key string, token uint64) error {
+	release := releasing(key, token)
+	release.DelayMillis = c.millis(laterDelay)
+	if _, err := ask(release); err != nil || !c.percent(laterFollowPercent) {
+		return err
+	}
+	release.DelayMillis = c.millis(laterDelay)
+	sequels := []history.Op{release, releasing(key, token), {Kind: history.Keep, Key: key, Token: token, Lease: c.seconds(httpLease)}}
+	_, err := ask(sequels[c.rand.IntN(len(sequels))])
 	return err
 }
 

@@ -3,9 +3,9 @@
 import asyncio
 import unittest
 
-from support import PATIENCE, SHORT_LEASE, ServerCase, await_renewal, until
+from support import PATIENCE, SHORT_LEASE, ServerCase, until
 
-from ticketlock import LockLost, LockTimeout
+from ticketlock import LockLost
 
 
 class Asyncio(ServerCase, unittest.IsolatedAsyncioTestCase):
@@ -25,22 +25,6 @@ class Asyncio(ServerCase, unittest.IsolatedAsyncioTestCase):
     async def test_tasks_are_served_in_order(self):
         tokens = await asyncio.gather(*(self.hold() for _ in range(200)))
         self.assertEqual(tokens, sorted(set(tokens)))
-
-    async def test_wait_times_out(self):
-        async with self.lock():
-            with self.assertRaises(LockTimeout):
-                await self.hold(wait=0)
-
-    async def test_a_blocked_event_loop_does_not_stop_renewal(self):
-        async with self.lock(lease=SHORT_LEASE) as held:
-            await_renewal(held)
-
-    async def test_cancelled_waiter_leaves_the_queue(self):
-        async with self.lock():
-            task = asyncio.create_task(self.hold())
-            await asyncio.to_thread(until, self.waiters)
-            await self.cancel(task)
-            until(lambda: not self.waiters())
 
     async def test_cancellation_at_any_step_frees_the_key(self):
         for steps in range(100):

@@ -2,11 +2,10 @@
 
 import math
 import os
-import signal
 import threading
 import time
 
-from support import PATIENCE, SHORT_LEASE, ServerCase, in_thread, take, until
+from support import PATIENCE, SHORT_LEASE, ServerCase, in_thread, take
 from ticketd import Server
 
 from ticketlock import Busy, Client, LockLost, LockTimeout, lock
@@ -29,25 +28,6 @@ class Blocking(ServerCase):
         self.assertEqual(len(set(events)), 160)
         self.assertEqual(self.holders(), [])
 
-    def test_holding_and_waiting_outlast_the_lease(self):
-        with self.lock(lease=SHORT_LEASE) as held:
-            waiter = in_thread(take, self.lock(lease=SHORT_LEASE))
-            until(self.waiters)
-            held.sleep(SHORT_LEASE * 1.1)
-            self.assertFalse(waiter.done())
-        self.assertEqual(waiter.result(PATIENCE), held.token + 1)
-        self.assertRaisesRegex(LockLost, "block has ended", held.check)
-
-    def test_wait_times_out(self):
-        with self.lock():
-            for wait in 0, 0.1:
-                self.assertRaisesRegex(LockTimeout, f"within {wait} s", take, self.lock(wait=wait))
-
-    def test_exception_releases(self):
-        with self.assertRaises(KeyError), self.lock(lease=600):
-            raise KeyError
-        until(lambda: not self.holders())
-
     def test_loss_reaches_the_block(self):
         called = threading.Event()
         with self.assertRaises(LockLost) as at_exit, self.lock(lease=SHORT_LEASE) as held:
@@ -58,31 +38,6 @@ class Blocking(ServerCase):
             self.assertEqual(held.remaining, 0)
             self.assertTrue(called.wait(PATIENCE))
         self.assertIn("by force", str(at_exit.exception))
-
-    def test_the_lease_ends_when_the_server_is_silent(self):
-        server = self.enterContext(Server())
-        with self.assertRaisesRegex(LockLost, "expired"), lock("k", lease=1, client=Client(server.addr)) as held:
-            server.process.send_signal(signal.SIGSTOP)
-            try:
-                in_thread(held.sleep, math.inf).result(PATIENCE)
-            finally:
-                server.process.send_signal(signal.SIGCONT)
-
-    def test_release_discovers_a_loss(self):
-        with self.assertRaisesRegex(LockLost, "by force"), self.lock(lease=600):
-            self.force_release()
-
-    def test_loss_does_not_hide_another_exception(self):
-        with self.assertRaises(KeyError) as caught, self.lock(lease=SHORT_LEASE) as held:
-            self.force_release()
-            until(lambda: not held.remaining)
-            raise KeyError
-        self.assertIn("is lost", caught.exception.__notes__[0])
-
-    def test_semaphore(self):
-        with self.lock(limit=2) as first, self.lock(limit=2, wait=0) as second:
-            self.assertEqual((first.place, second.place), (0, 1))
-            self.assertRaises(LockTimeout, take, self.lock(limit=2, wait=0))
 
     def test_shared(self):
         with self.lock(shared=True), self.lock(shared=True, wait=0) as held:

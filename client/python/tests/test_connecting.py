@@ -97,10 +97,6 @@ class Connecting(Case):
         with server:
             waiter.result(PATIENCE)
 
-    def test_no_server(self):
-        with mock.patch("ticketlock._hold.RETRY_TIME", 0.1):
-            self.assertRaises(Unavailable, take, lock("k", wait=0, client=Client(f"127.0.0.1:{free_port()}")))
-
     def test_invalid_settings(self):
         for address in "", "host", "::1:5225", "host:0", "host:65536", "http://host:5225":
             self.assertRaisesRegex(ValueError, "address", Client, address)

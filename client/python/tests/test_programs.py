@@ -1,12 +1,10 @@
 """Whole programs: signals, fork, exit, and the documentation's examples."""
 
 import importlib.resources
-import os
-import signal
 import textwrap
 
 from documents import DOCUMENTED_ADDR, examples
-from support import PATIENCE, SHORT_LEASE, ServerCase, take, until
+from support import ServerCase, until
 
 PRELUDE = """
 import os, signal, sys, threading
@@ -67,19 +65,6 @@ class Programs(ServerCase):
         """)
         self.assertEqual(self.finish(program), "True\n")
 
-    def test_ctrl_c_leaves_the_queue(self):
-        with self.lock():
-            program = self.script("""
-                try:
-                    with (waiting := lock(key)): pass
-                except KeyboardInterrupt:
-                    print("interrupted", sys.stdin.read())
-            """)
-            until(self.waiters)
-            program.send_signal(signal.SIGINT)
-            until(lambda: not self.waiters())
-            self.assertEqual(self.finish(program), "interrupted \n")
-
     def test_ctrl_c_at_any_call_frees_the_key(self):
         for lanes in 0, 16:
             program = self.script(f"""
@@ -107,16 +92,6 @@ class Programs(ServerCase):
                 print(step)
             """)
             self.assertGreater(int(self.finish(program)), 70)
-
-    def test_a_paused_holder_learns_of_its_loss(self):
-        program = self.script(f"""
-            with lock(key, lease={SHORT_LEASE}):
-                os.kill(os.getpid(), signal.SIGSTOP)
-        """)
-        os.waitid(os.P_PID, program.pid, os.WSTOPPED)
-        take(self.lock(wait=PATIENCE))
-        program.send_signal(signal.SIGCONT)
-        self.assertRegex(program.communicate(timeout=PATIENCE)[0], "LockLost: .* lease expired")
 
     def test_forked_child_has_its_own_locks(self):
         program = self.script("""

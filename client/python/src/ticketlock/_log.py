@@ -1,7 +1,9 @@
 """Warnings, which reach the application's log handlers without making anybody wait for those."""
 
 import collections
+import contextlib
 import logging
+import threading
 from collections.abc import Callable
 
 from ._green import Hub
@@ -27,10 +29,9 @@ class Log:
         if self.hub:
             self.hub.spawn(self._write)
             return
-        try:
-            start_thread(self._write, ())
-        except RuntimeError:  # no thread can be started now, so the next warning takes this one along
-            return
+        with contextlib.suppress(RuntimeError):  # no thread can be started now; the next warning takes this one along
+            # A bare thread would stay in threading.enumerate() for good, and Thread.start makes its caller wait.
+            start_thread(threading.Thread(target=self._write, name="ticketlock-log", daemon=True).start, ())
 
     def _write(self) -> None:
         while self._backlog and self._writing.acquire(False):

@@ -7,9 +7,11 @@ from support import SHORT_LEASE, ServerCase
 PATCHES = {
     "gevent": "import gevent.monkey; gevent.monkey.patch_all(); from gevent import Timeout, sleep, spawn",
     "eventlet": """
-import warnings
+import logging, warnings
+logging.disable()  # on newer Pythons, it complains of a lock that it cannot patch
 with warnings.catch_warnings(record=True):  # it is deprecated
     import eventlet; eventlet.monkey_patch()
+logging.disable(logging.NOTSET)
 warnings.filterwarnings("ignore", "Using fork")
 from eventlet import Timeout, sleep, spawn
 """,

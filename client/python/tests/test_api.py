@@ -130,4 +130,4 @@ class Details(ServerCase):
         self.assertEqual(
             installed["Version"].replace(".", ""), ticketlock.__version__.replace(".", "").replace("-", "")
         )
-        self.assertIn("with lock(", installed.get_payload())
+        self.assertIn("with lock(", importlib.metadata.distribution("ticketlock").read_text("METADATA"))

@@ -4,6 +4,7 @@ import signal
 import threading
 from unittest import mock
 
+from cluster import Cluster
 from support import PATIENCE, SHORT_LEASE, ServerCase, await_renewal, in_thread, take, until
 from ticketd import Server
 
@@ -90,3 +91,32 @@ class Lanes(ServerCase):
                 with mock.patch.object(_lanes.Lane, "exchange", side_effect=KeyboardInterrupt):
                     until(lambda: isinstance(in_thread(take, lock("b", client=client)).exception(), KeyboardInterrupt))
                 take(lock("b", wait=PATIENCE, client=client))
+
+    def test_busy_threads_follow_the_leader(self):
+        def work(key):
+            while not stop.is_set():
+                with lock(key, lease=PATIENCE, client=client) as held:
+                    tokens[key].append(held.token)
+                    tokens[key].append(held.token)
+
+        def await_progress():
+            before = {key: len(seen) for key, seen in tokens.items()}
+            until(lambda: all(len(tokens[key]) > count + 50 for key, count in before.items()))
+            until(lambda: any(lane.proven for lane in client._router().lanes.all))
+
+        def freeze(leader):
+            cluster.processes[leader].send_signal(signal.SIGSTOP)
+
+        for fault in Cluster.kill, lambda _, leader: freeze(leader):
+            with Cluster() as cluster:
+                client, stop, tokens = Client(cluster.addrs_from(0)), threading.Event(), {"a": [], "b": [], "c": []}
+                self.addCleanup(stop.set)
+                workers = [in_thread(work, key) for key in [*tokens] * 2]
+                await_progress()
+                fault(cluster, cluster.leader())
+                await_progress()
+                stop.set()
+                for worker in workers:
+                    worker.result(PATIENCE)
+                for seen in tokens.values():
+                    self.assertEqual(seen, sorted(seen))

@@ -4,7 +4,7 @@ import importlib.resources
 import textwrap
 
 from documents import DOCUMENTED_ADDR, examples
-from support import ServerCase, until
+from support import SHORT_LEASE, ServerCase, until
 
 PRELUDE = """
 import os, signal, sys, threading
@@ -47,6 +47,17 @@ class Programs(ServerCase):
             while len(os.listdir("/proc/self/task")) > 1:
                 time.sleep(0.01)
             with lock(key, wait=0): pass
+        """)
+        self.assertEqual(self.finish(program), "")
+
+    def test_without_poll_as_on_windows(self):
+        program = self.script(f"""
+            from ticketlock import _keeper, _lanes, _system
+            _keeper.new_poller = _lanes.new_poller = _system.SelectPoller
+            for _ in range(100):
+                with lock(key, wait=0): pass
+            with lock(key, lease={SHORT_LEASE}) as held:
+                held.sleep({SHORT_LEASE} / 2)
         """)
         self.assertEqual(self.finish(program), "")
 

@@ -81,8 +81,9 @@ func (s *scene) start() *adapter {
 	process.Stdout = &lineWriter{take: a.takeEvent}
 	process.Stderr = &lineWriter{take: func(line []byte) { s.journal.remark("%s stderr: %s", a.name, line) }}
 	process.WaitDelay = time.Second // an orphan may keep the pipes open
-	// Without a terminal, `ticket run` behaves the same wherever the suite is started.
-	process.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	// No session of its own: Linux shares the processors among sessions, so the adapters
+	// together would starve the driver and the servers.
+	process.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	var err error
 	a.input, err = process.StdinPipe()
 	s.must(err)

@@ -120,7 +120,17 @@ func furnishNamespaces(dir string) error {
 			return fmt.Errorf("replace /etc/%s: %w", name, err)
 		}
 	}
-	return raiseLoopback()
+	return errors.Join(raiseLoopback(), leaveTerminal())
+}
+
+// leaveTerminal makes `ticket run` behave the same wherever the suite is started.
+func leaveTerminal() error {
+	terminal, err := os.Open("/dev/tty")
+	if err != nil {
+		return nil // there is none
+	}
+	defer terminal.Close()
+	return os.NewSyscallError("leave the terminal", unix.IoctlSetInt(int(terminal.Fd()), unix.TIOCNOTTY, 0))
 }
 
 func raiseLoopback() error {

@@ -32,6 +32,10 @@ const (
 	Redirect  Kind = "redirect"
 )
 
+// Probe is the release of a token that was never granted, or the answer to it. Clients use that
+// to find the leader or to test a connection, and it says nothing about any lock.
+const Probe Kind = "probe"
+
 // Other is any other frame in either direction, such as a keep-alive or an error.
 const Other Kind = "other"
 

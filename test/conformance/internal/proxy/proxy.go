@@ -43,6 +43,7 @@ type Proxy struct {
 	mu          sync.Mutex
 	rule        Rule
 	certificate *tls.Certificate
+	granted     map[uint64]bool      // the tokens that have passed
 	cuts        []context.CancelFunc // one for each connection so far
 }
 
@@ -54,7 +55,7 @@ type codec interface {
 
 // Start listens on all fronts, and passes everything until it gets a rule.
 func Start(config Config) (*Proxy, error) {
-	p := &Proxy{config: config}
+	p := &Proxy{config: config, granted: map[uint64]bool{}}
 	p.closed, p.close = context.WithCancel(context.Background())
 	for _, front := range config.Fronts {
 		listener, err := net.Listen("tcp", front.Listen)
@@ -227,6 +228,11 @@ func (c *conn) decide(f Frame) (action Action) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f.Front, f.Conn, f.At = c.front, c.number, time.Now()
+	if f.Kind == Granted {
+		p.granted[f.Token] = true
+	} else if (f.Kind == Release || f.Kind == NotHeld) && f.Token != 0 && !p.granted[f.Token] {
+		f.Kind = Probe
+	}
 	switch {
 	case c.silent.Load() || c.ended.Err() != nil:
 		action.Fate = Silence

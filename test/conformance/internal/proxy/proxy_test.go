@@ -69,7 +69,7 @@ func TestASilencedConnectionStaysSilent(t *testing.T) {
 	p, frames, client, server := connect(t, Config{})
 	p.SetRule(First(Renew, Action{Fate: Silence}))
 	must(client.Write(proto.AppendRelease(proto.AppendRenew(nil, 1, 1500, []byte("k")), 1, []byte("k"))))
-	next(frames, Release)
+	next(frames, Probe) // nobody was granted that token
 	must(server.Write(proto.AppendKept(nil, 1, []byte("k"))))
 	next(frames, Renewed)
 	p.CutAll()

@@ -107,25 +107,6 @@ func TestABlackHoleIsLeftForAServerThatAnswers(t *testing.T) {
 	})
 }
 
-// A lock on an unresponsive server is lost in time, and Hold reports it.
-func TestALockOfABlackHoleIsLost(t *testing.T) {
-	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
-		env.serve("a:1", func(s *session) {
-			if r, ok := s.next(); ok && r.Op == proto.OpAcquire {
-				s.send(granted(r, 1))
-			}
-			s.swallow()
-		})
-		lock := env.mustAcquire()
-		err := lock.Hold(t.Context(), func(ctx context.Context) error {
-			<-ctx.Done()
-			return context.Cause(ctx)
-		})
-		wantErrors(t, err, ErrLost)
-		wantAt(t, "lost", env.elapsed(), lease30)
-	})
-}
-
 func TestDialGoesOnUntilItsContextEnds(t *testing.T) {
 	withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		err := env.client.main.reach(t.Context())

@@ -32,15 +32,10 @@ func (r *records) add(job string, token uint64) {
 // once runs a job unless it is already done. If another process is running it,
 // once waits, and takes over if that process fails.
 func once(ctx context.Context, c *client.Client, r *records, job string, do func(context.Context) error) error {
-	lock, err := c.Acquire(ctx, "job/"+job)
-	if err != nil {
-		return err
-	}
-	defer lock.Release(context.WithoutCancel(ctx))
-	if r.has(job) {
-		return nil
-	}
-	return lock.Hold(ctx, func(ctx context.Context) error {
+	return c.Do(ctx, "job/"+job, func(ctx context.Context, lock *client.Lock) error {
+		if r.has(job) {
+			return nil
+		}
 		if err := do(ctx); err != nil {
 			return err
 		}

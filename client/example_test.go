@@ -13,28 +13,47 @@ import (
 // Work under a lock, and stop if the lock is lost.
 func Example() {
 	ctx := context.Background()
-	c, err := client.Dial(ctx, servers()) // such as []string{"127.0.0.1:5225"}
+	c, err := client.New(servers()) // such as []string{"127.0.0.1:5225"}; or use FromEnvironment
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer c.Close()
 
-	lock, err := c.Acquire(ctx, "invoices", client.WithWait(10*time.Second))
+	err = c.Do(ctx, "invoices", func(ctx context.Context, lock *client.Lock) error {
+		// ctx is cancelled when the lock is lost. Writes should carry lock.Token(); see
+		// the example for Token.
+		fmt.Println("writing invoices")
+		return ctx.Err()
+	}, client.WithWait(10*time.Second))
 	if errors.Is(err, client.ErrTimeout) {
 		return // another client holds the lock
 	}
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer lock.Release(ctx)
-	err = lock.Hold(ctx, func(ctx context.Context) error {
-		// ctx is cancelled when the lock is lost. Writes should carry lock.Token(); see
-		// the example for Token.
-		fmt.Println("writing invoices")
-		return ctx.Err()
-	})
+	// Output: writing invoices
+}
+
+// Several hosts start the same short job at about the same time, and only one runs it.
+func ExampleWithAtLeast() {
+	c, err := client.New(servers())
 	if err != nil {
 		log.Fatal(err)
 	}
-	// Output: writing invoices
+	defer c.Close()
+
+	for _, host := range []string{"web-1", "web-2"} {
+		err := c.Do(context.Background(), "hourly-mail", func(context.Context, *client.Lock) error {
+			fmt.Println(host, "sends the mail")
+			return nil
+		}, client.TryOnce(), client.WithAtLeast(time.Minute), client.WithLease(time.Minute), client.WithNote(host))
+		if held, ok := errors.AsType[*client.HeldError](err); ok {
+			fmt.Println(host, "leaves it to", held.Note)
+		} else if err != nil {
+			log.Fatal(err)
+		}
+	}
+	// Output:
+	// web-1 sends the mail
+	// web-2 leaves it to web-1
 }

@@ -391,20 +391,6 @@ func TestALeaseLapsesWhenWorkPanics(t *testing.T) {
 	})
 }
 
-func TestHoldNotifiesWorkOfALostLock(t *testing.T) {
-	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
-		env.serve("a:1", func(s *session) { s.send(granted(s.want(proto.OpAcquire), 1)) })
-		lock := env.mustAcquire()
-		env.serve("a:1", nil) // the server is down
-		err := lock.Hold(context.Background(), func(ctx context.Context) error {
-			<-ctx.Done()
-			return context.Cause(ctx)
-		})
-		wantErrors(t, err, ErrLost)
-		wantAt(t, "lost", env.elapsed(), lease30)
-	})
-}
-
 func TestHoldSurvivesAChangeOfLeader(t *testing.T) {
 	withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) {

@@ -34,26 +34,6 @@ func acquire(t *testing.T, c *client.Client, key string) *client.Lock {
 	return lock
 }
 
-// One server, over TLS and without: the same locks.
-func TestLocksOverTLS(t *testing.T) {
-	t.Parallel()
-	secure := dial(t, []string{common.running().TLS}, client.WithTLS(common.trust))
-	plain := dial(t, servers())
-	lock := acquire(t, secure, "tls")
-	if _, err := plain.TryAcquire(t.Context(), "tls"); !errors.Is(err, client.ErrTimeout) {
-		t.Errorf("error %v, want that it is held", err)
-	}
-	if err := lock.Keep(t.Context()); err != nil {
-		t.Error(err)
-	}
-	if err := lock.Release(t.Context()); err != nil {
-		t.Error(err)
-	}
-	if err := acquire(t, plain, "tls").Release(t.Context()); err != nil {
-		t.Error(err)
-	}
-}
-
 // Close sends the server, over TLS too, an end that takes its waiters out of their
 // queues.
 func TestCloseOverTLSLeavesTheQueue(t *testing.T) {

@@ -149,6 +149,9 @@ func (p *pool) try(ctx context.Context, cn *conn, r *request) (answer, error) {
 	if r.op == proto.OpAcquire && ctx.Err() != nil {
 		return answer{}, ctx.Err()
 	}
+	if r.lock != nil && r.lock.left() == 0 { // it may have been released while r waited for a connection
+		return answer{}, errOutOfTime
+	}
 	cl := p.send(ctx, cn, r)
 	lateAt := cl.sentAt + r.wait + answerTimeOf(r)
 	probeAt := cl.sentAt + freshnessInterval(cn, r)

@@ -85,16 +85,16 @@ func hold(c *client.Client) (figures, error) {
 	wait := inParallel(*locks, func(key string) error {
 		// As in a real program, the locks are of all ages, and so do not fall due together.
 		time.Sleep(*lease / 3 * time.Duration(started.Add(1)) / time.Duration(*locks))
-		lock, err := c.TryAcquire(ctx, key, client.WithLease(*lease))
+		lock, err := c.Acquire(ctx, key, client.WithLease(*lease), client.WithWait(time.Minute))
 		holding.Done()
 		if err != nil {
 			return err
 		}
-		err = lock.Hold(ctx, func(ctx context.Context) error {
+		defer lock.Release(context.Background()) // after the measurement, so its error spoils nothing
+		return lock.Hold(ctx, func(ctx context.Context) error {
 			<-ctx.Done()
 			return nil
 		})
-		return errors.Join(err, lock.Release(context.Background()))
 	})
 	holding.Wait()
 	runtime.GC() // of the garbage from acquiring

@@ -210,7 +210,7 @@ func slicedJobs() []job {
 			w.time(func() { t.apply(disconnect) })
 			t.settleWaiters(w)
 		}},
-		{"disconnect with many bound grants", usualCrowd, flat, func(b *testing.B, n int, w *stopwatch) {
+		{"disconnect with many bound grants", usualTable, flat, func(b *testing.B, n int, w *stopwatch) {
 			t := newBareTable(b, releaseOnDisconnect).locks(n)
 			w.time(func() { t.apply(disconnect) })
 			t.settleWaiters(w)

@@ -40,6 +40,7 @@ class Programs(ServerCase):
     def test_the_thread_ends_with_the_connections_and_comes_back(self):
         program = self.script("""
             import time, ticketlock._router
+            ticketlock._keeper.THREAD_STAYS = False
             ticketlock._router.IDLE_TIME, ticketlock._router.TICK = 0, 0.001
             for step in range(100):
                 with lock(key, wait=0): pass
@@ -49,6 +50,18 @@ class Programs(ServerCase):
             with lock(key, wait=0): pass
         """)
         self.assertEqual(self.finish(program), "")
+
+    def test_a_lock_at_exit_after_an_idle_time(self):
+        program = self.script("""
+            import atexit, time, ticketlock._router
+            ticketlock._router.IDLE_TIME, ticketlock._router.TICK = 0, 0.001
+            job = lock(key, wait=0)(print)
+            job("early")
+            while ticketlock._keeper.current_keeper().ticking:
+                time.sleep(0.01)
+            atexit.register(job, "late")
+        """)
+        self.assertEqual(self.finish(program), "early\nlate\n")
 
     def test_without_poll_as_on_windows(self):
         program = self.script(f"""

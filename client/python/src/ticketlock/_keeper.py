@@ -12,9 +12,12 @@ import traceback
 from collections.abc import Callable
 from typing import Any, Protocol
 
-from ._flag import Flag
+from ._flag import LONGEST_SLEEP, Flag
 from ._log import Log
 from ._system import READABLE, Socket, new_mutex, new_poller, now, socket_pair, start_thread
+
+# Python 3.12 starts no thread once the program is exiting, so a lock in an atexit handler needs the one that exists.
+THREAD_STAYS = sys.version_info[:2] == (3, 12)
 
 
 class Ticking(Protocol):
@@ -89,7 +92,7 @@ class Keeper:
         started()
         while running:
             ended = self.ended = Flag()
-            while self._inbox or self.ticking:
+            while self._inbox or self.ticking or (THREAD_STAYS and not in_uwsgi_master()):
                 self._turn()
             self._running.release()
             ended.set()
@@ -98,7 +101,7 @@ class Keeper:
     def _turn(self) -> None:
         # The time is read before the sockets. After a pause of the process, an answer that is waiting is not overdue.
         time = now()
-        next_tick = min((each.next_tick for each in self.ticking), default=time)
+        next_tick = min((each.next_tick for each in self.ticking), default=time + LONGEST_SLEEP)
         for fd, _ in self._poller.poll(0 if self._inbox else math.ceil(max(next_tick - time, 0) * 1000)):
             if handler := self._handlers.get(fd):
                 self._call(handler, ())

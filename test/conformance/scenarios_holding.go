@@ -70,6 +70,7 @@ var validByTheClock = []scenario{
 		c := a.hold(ask{})
 		c.tell(command{Do: "check_after_pause", MS: s.lease.Milliseconds()})
 		c.await("spinning")
+		awaitSpin(a)
 		a.pause()
 		s.letPass(s.lease)
 		s.take(s.key)
@@ -95,6 +96,19 @@ var validByTheClock = []scenario{
 			expectInvalidOnceTaken(c)
 		}
 	}},
+}
+
+// awaitSpin waits until the adapter is really in its loop. A pause between its event and its
+// first reading of the clock would go unseen, and it would spin for ever.
+func awaitSpin(a *adapter) {
+	const surelySpinning = 30 * time.Millisecond
+	before, err := processorTime(a.pid)
+	a.scene.must(err)
+	a.scene.poll("the work to spin", func() bool {
+		now, err := processorTime(a.pid)
+		a.scene.must(err)
+		return now-before > surelySpinning
+	})
 }
 
 func expectInvalidOnceTaken(c *call) {

@@ -1,4 +1,4 @@
-// This program compares the Go client with that of a release, in paired runs against one server.
+// Command go compares the Go client with that of a release, in paired runs against one server.
 // Start it with the script run, which builds it against both. So it may use only the released API.
 package main
 

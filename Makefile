@@ -30,7 +30,7 @@ CONCURRENT  := ./server/... ./client ./internal/credentials/... ./internal/logqu
 TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) ./test/lint),$(shell $(GO) list ./...))
 MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
-TAGS        := invariants,canary,browser,compat,fencing
+TAGS        := invariants,canary,browser,compat,fencing,installed
 # Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
 FUZZTIME    ?= 100000x
 SEED        ?= 1
@@ -130,6 +130,11 @@ python: build ## test our Python package with the oldest and the newest Python
 python-frameworks: build ## test our Python package in gunicorn, uWSGI, Celery, Django and multiprocessing
 	@.ci/install redis-server gcc
 	client/python/integration/run frameworks --numprocesses 4
+
+.PHONY: installed
+installed: need-go ## install the last commit's clients into projects outside the clone, and hold a lock there through a failover
+	@.ci/install node=nodejs npm javac=default-jdk-headless mvn=maven
+	$(TEST) -count=1 -tags installed ./test/installed
 
 .PHONY: conformance
 conformance: build ## check every client against the contract of docs/CLIENTS.md, each scenario once

@@ -125,3 +125,18 @@ func (c *Cluster) StartWithNewStore(ctx context.Context, number int, args ...str
 func (c *Cluster) AskToReplace(ctx context.Context, asked, number int, store string) (code int, body string, err error) {
 	return c.AdminPost(ctx, asked, fmt.Sprintf("/members/replace?node=%d&store=%s", number, store))
 }
+
+// AwaitSettled waits until every node is ready, votes and uses the newest rules. Before that,
+// losing the leader can cause an outage, and some kinds of request are refused.
+func (c *Cluster) AwaitSettled(ctx context.Context) error {
+	for number := 1; number <= c.Size(); number++ {
+		err := Poll(ctx, func() bool {
+			s, err := c.Status(ctx, number)
+			return err == nil && s.Ready && s.Role != "learner" && s.Rules.Active == s.Rules.Newest
+		})
+		if err != nil {
+			return fmt.Errorf("node %d has not settled: %w", number, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,4 @@
+// Package installed tests the clients as a user gets them. Each is installed into a project
+// outside the clone, from the package of a release and from a clone, and holds a lock there
+// over TLS with a secret while the leader is killed. "make installed" runs it.
+package installed

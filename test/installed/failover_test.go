@@ -1,0 +1,139 @@
+//go:build installed
+
+package installed
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/internal/api"
+	"ticketing/internal/credentials/certtest"
+	"ticketing/test/cluster"
+)
+
+const (
+	// Every program under test holds this key with this lease.
+	key   = "installed"
+	lease = 10 * time.Second
+
+	patience = 3 * time.Minute
+)
+
+// holdThroughFailover runs a program that makes its client from the environment and holds key.
+// It must print "holding TOKEN", keep the lock until its standard input ends, and then exit
+// with 0 only if it has not lost the lock.
+func holdThroughFailover(t *testing.T, program *exec.Cmd) {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	nodes, settings := startSecureCluster(t)
+	program.Env = append(program.Environ(), settings...)
+	input, err := program.StdinPipe()
+	must(t, err)
+	var output cluster.Log
+	holder, err := cluster.Start(program, &output, func(line string) bool { return strings.HasPrefix(line, "holding ") })
+	must(t, err)
+	defer holder.Kill()
+	must(t, holder.AwaitReady())
+	var token string
+	_, rest, _ := strings.Cut(output.String(), "holding ")
+	_, err = fmt.Sscan(rest, &token)
+	must(t, err)
+
+	leader, err := nodes.Leader(ctx)
+	must(t, err)
+	must(t, nodes.Kill(leader))
+	_, err = nodes.Leader(ctx)
+	must(t, err)
+	// Only renewals by the new leader can keep the lock for longer than a lease.
+	end := time.Now().Add(lease * 3 / 2)
+	must(t, cluster.Poll(ctx, func() bool {
+		if got := tokens(ctx, t, nodes); got != token {
+			t.Fatalf("the key is held with %q, want the token %s. The program's output:\n%s", got, token, &output)
+		}
+		return time.Now().After(end)
+	}))
+
+	must(t, input.Close())
+	must(t, cluster.Poll(ctx, func() bool { return !holder.Running() }))
+	if holder.ExitCode() != 0 {
+		t.Fatalf("the program exited with %d:\n%s", holder.ExitCode(), &output)
+	}
+	if got := tokens(ctx, t, nodes); got != "" {
+		t.Errorf("after the program has ended, the key is held with %s", got)
+	}
+}
+
+// startSecureCluster returns three nodes, and the environment of a client that uses their TLS ports.
+func startSecureCluster(t *testing.T) (nodes *cluster.Cluster, settings []string) {
+	dir := t.TempDir()
+	certificate, privateKey, ca, err := certtest.NewAuthority().Files(dir, certtest.Options{})
+	must(t, err)
+	secretFile := filepath.Join(dir, "secret")
+	must(t, os.WriteFile(secretFile, []byte("the-secret-of-the-installed-client\n"), 0o600))
+	nodes, err = cluster.New(cluster.Options{
+		Program: cluster.Build(t, "ticketing/cmd/ticketd"), Nodes: 3, Dir: dir, TLS: true,
+		Args: []string{"--tls-cert", certificate, "--tls-key", privateKey, "--auth-token-file", secretFile},
+	})
+	must(t, err)
+	t.Cleanup(func() { must(t, nodes.Close()) })
+	must(t, nodes.StartAll())
+	// While a node does not vote yet, the others could not replace the leader.
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	must(t, nodes.AwaitSettled(ctx))
+	return nodes, []string{
+		"TICKET_ADDR=" + strings.Join(nodes.AddrsTLS(), ","), "TICKET_AUTH_TOKEN_FILE=" + secretFile, "TICKET_TLS=1", "TICKET_TLS_CA=" + ca,
+	}
+}
+
+// tokens returns those with which the leader sees key held, separated by spaces.
+func tokens(ctx context.Context, t *testing.T, nodes *cluster.Cluster) string {
+	leader, err := nodes.Leader(ctx)
+	must(t, err)
+	code, body, err := nodes.AdminGet(ctx, leader, "/locks?key="+key)
+	must(t, err)
+	if code != http.StatusOK {
+		t.Fatalf("list the holders: %d %s", code, body)
+	}
+	var holders []api.Lock
+	must(t, json.Unmarshal([]byte(body), &holders))
+	var found []string
+	for _, holder := range holders {
+		found = append(found, fmt.Sprint(holder.Token))
+	}
+	return strings.Join(found, " ")
+}
+
+// clone returns a new clone of this repository's last commit, in which nothing has been built.
+func clone(t *testing.T) string {
+	dir := t.TempDir()
+	run(t, "../..", "git", "clone", "--quiet", ".", dir)
+	return dir
+}
+
+// run runs a command in dir, and returns its output.
+func run(t *testing.T, dir string, command ...string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
+	cmd.Dir = dir
+	output, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %v\n%s", command, err, output)
+	}
+	return string(output)
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -141,7 +141,7 @@ conformance: build ## check every client against the contract of docs/CLIENTS.md
 	$(CONFORMANCE)
 
 .PHONY: conformance-full
-conformance-full: build ## the same against a standalone server and a cluster, and with mutations of the Go client
+conformance-full: build ## the same against a standalone server and a cluster, also for the HTTP examples, and with mutations
 	$(CONFORMANCE) -both
 	$(CONFORMANCE) -mutations
 
@@ -236,7 +236,7 @@ image-check: need-go ## run the container image, alone and with Compose (Debian,
 .PHONY: test-programs
 test-programs:
 	@.ci/install openssl redis-server ip=iproute2 mkfs.ext4=e2fsprogs mmdebstrap systemd-nspawn=systemd-container
-	@.ci/install curl jq node=nodejs javac=default-jdk-headless php=php-cli ruby chromium
+	@.ci/install curl jq node=nodejs javac=default-jdk-headless chromium
 
 .PHONY: ci
 ci: test-programs ## what CI runs, and how long each part took
@@ -248,7 +248,7 @@ ci: test-programs ## what CI runs, and how long each part took
 
 .PHONY: nightly
 nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, browser, containers
-	@.ci/install chromium tmux zsh fish groff=groff-base promtool=prometheus
+	@.ci/install chromium tmux zsh fish groff=groff-base promtool=prometheus php=php-cli ruby
 	@.ci/parts "build mutants bench-guard"
 	@NIGHTLY=1 TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \

@@ -1,48 +1,108 @@
 <?php
-// Holds the lock "report" while it handles each line of its input. Needs PHP 8.
+// Holds a lock while it handles each line of its input. Needs PHP 8, and a server of release 1.2.0.
 // Usage: seq 3 | php lock.php URL...    (one URL for each node; a secret goes in TICKET_SECRET)
+//
+// Unlike a client library, it renews only between steps, so each step must take less than half
+// the lease. It cannot stop a step whose lock is lost, and its clock does not count a suspend.
+// It reads no secret or CA file, and does not get around a slow or failing name lookup.
+// After a signal or exit(), the key stays locked until the lease ends.
 $nodes = array_slice($argv, 1);
-$lease = (int) (getenv('LEASE') ?: 10);
+define('KEY', getenv()['KEY'] ?? 'report');
+define('LEASE', (float) (getenv()['LEASE'] ?? 10));
+define('WAIT', (float) (getenv()['WAIT'] ?? 30));
+const PATIENCE = 3; // seconds for a node to answer
 
-// Tries the nodes in turn until one decides.
-function call(string $path, array $params): array
+function now(): float
+{
+    return hrtime(true) / 1e9;
+}
+
+// Asks one node. If that does not decide, the next call goes to another.
+function post(string $path, array $params): array
 {
     global $nodes;
-    $context = stream_context_create(['http' => [
+    $sent = now();
+    $text = @file_get_contents($nodes[0] . $path, false, stream_context_create(['http' => [
         'method' => 'POST',
         'header' => ['Content-Type: application/json', 'Authorization: Bearer ' . getenv('TICKET_SECRET')],
-        'content' => json_encode(['key' => 'report'] + $params),
-        'timeout' => ($params['wait'] ?? 0) + 3,
+        'content' => json_encode(['key' => KEY] + $params),
+        'timeout' => ($params['wait'] ?? 0) + PATIENCE,
         'ignore_errors' => true,
-    ]]);
-    for ($attempt = 0; $attempt < 100; $attempt++) {
-        $body = json_decode((string) @file_get_contents("$nodes[0]/$path", false, $context), true);
-        if ($body && !in_array($body['error'] ?? '', ['busy', 'unavailable'])) {
-            return $body;
-        }
-        $nodes[] = array_shift($nodes);
-        usleep(300_000);
+    ]]));
+    $answer = json_decode((string) $text, true);
+    if (is_array($answer) && !in_array($answer['error'] ?? '', ['busy', 'unavailable'])) {
+        return $answer + ['sent' => $sent, 'text' => trim($text), 'error' => null];
     }
-    throw new RuntimeException($body['message'] ?? 'no node answers');
+    $nodes[] = array_shift($nodes);
+    usleep(300_000);
+    return ['error' => 'failed', 'text' => 'no answer: ' . ($text === false ? error_get_last()['message'] : $text)];
 }
 
-function renew(string $token, int $lease): void
+function repeatUntil(float $limit, string $path, array $params): array
 {
-    $renewal = call('renew', ['token' => $token, 'lease' => $lease]);
-    if (!isset($renewal['lease_s'])) {
-        throw new RuntimeException("lock lost: $renewal[message]");
+    $answer = post($path, $params);
+    while ($answer['error'] === 'failed' && now() < $limit) {
+        $answer = post($path, $params) + ['repeated' => true];
+    }
+    return $answer;
+}
+
+function release(string $token): array
+{
+    return repeatUntil(now() + PATIENCE, '/release', ['token' => $token]);
+}
+
+function acquire(): string
+{
+    [$waitEnds, $wait, $abandoned] = [now() + WAIT, 0, []]; // queue only at a node that has just answered
+    while (true) {
+        $id = bin2hex(random_bytes(16));
+        $answer = post('/acquire', ['lease' => LEASE, 'wait' => $wait, 'call_id' => $id, 'abandoned' => $abandoned]);
+        // A call whose answer was lost may have been granted, and would block the key for a lease.
+        $leftovers = array_map('release', $answer['abandoned_tokens'] ?? []);
+        if (isset($answer['token'])) {
+            return $answer['token'];
+        } elseif ($answer['error'] === 'failed' && now() < $waitEnds + PATIENCE) {
+            [$wait, $abandoned] = [0, array_slice([$id, ...$abandoned], 0, 64)];
+        } elseif ($answer['error'] === 'held' && (now() < $waitEnds || $leftovers)) {
+            [$wait, $abandoned] = [round(max($waitEnds - now(), 0), 3), []];
+        } else {
+            throw new RuntimeException("not acquired: $answer[text]");
+        }
     }
 }
 
-// The wait is longer than the lease, so a repeat outlasts a grant whose response was lost.
-$grant = call('acquire', ['lease' => $lease, 'wait' => 3 * $lease]);
-$token = $grant['token'] ?? throw new RuntimeException("not acquired: $grant[message]");
-try {
-    while (($line = fgets(STDIN)) !== false) {
-        renew($token, $lease);
-        echo rtrim($line), " under token $token\n"; // your work; each step must be well within the lease
+// Returns the new deadline. It counts from the sending, because the answer may have been delayed.
+function renew(string $token, float $limit): float
+{
+    $answer = repeatUntil($limit, '/renew', ['token' => $token, 'lease' => LEASE]);
+    $left = $answer['lease_s'] ?? throw new RuntimeException("lock lost: $answer[text]");
+    return $answer['sent'] + $left;
+}
+
+function check(float $deadline): void
+{
+    if (now() >= $deadline) {
+        throw new RuntimeException('lock lost: no answer to a renewal within the lease');
     }
-    renew($token, $lease); // fails if the lock did not outlast the last step
+}
+
+$token = acquire();
+try {
+    $deadline = renew($token, now() + LEASE); // after a wait, only a renewal says when the lease ends
+    while (($line = fgets(STDIN)) !== false) {
+        check($deadline);
+        if ($deadline - now() < LEASE * 2 / 3) {
+            $deadline = renew($token, $deadline);
+            check($deadline);
+        }
+        echo rtrim($line), " under token $token\n"; // your work
+    }
+    check($deadline);
 } finally {
-    call('release', ['token' => $token]);
+    $released = release($token); // if no node answers, the lease runs out
+}
+// A repeated release also gets this answer if its first try has worked.
+if ($released['error'] === 'not_held' && !isset($released['repeated'])) {
+    throw new RuntimeException("lock lost: $released[text]");
 }

@@ -1,45 +1,88 @@
-# Holds the lock "report" while it handles each line of its input. Needs Ruby 3.1.
+# Holds a lock while it handles each line of its input. Needs Ruby 3.1, and a server of release 1.2.0.
 # Usage: seq 3 | ruby lock.rb URL...    (one URL for each node; a secret goes in TICKET_SECRET)
+#
+# Unlike a client library, it renews only between steps, so each step must take less than half
+# the lease. It cannot stop a step whose lock is lost, and its clock does not count a suspend.
+# It reads no secret or CA file, and does not get around a slow or failing name lookup.
 require "json"
 require "net/http"
+require "securerandom"
 
 NODES = ARGV.map { |url| URI(url) }
-LEASE = Integer(ENV.fetch("LEASE", 10))
+KEY = ENV.fetch("KEY", "report")
+LEASE = Float(ENV.fetch("LEASE", 10))
+WAIT = Float(ENV.fetch("WAIT", 30))
+PATIENCE = 3 # seconds for a node to answer
 HEADERS = { "Content-Type" => "application/json", "Authorization" => "Bearer #{ENV['TICKET_SECRET']}" }.freeze
 
-# Tries the nodes in turn until one decides.
-def call(path, attempts = 100, **params)
-  node = NODES.first
-  options = { use_ssl: node.scheme == "https", open_timeout: 3, read_timeout: params.fetch(:wait, 0) + 3 }
-  response = Net::HTTP.start(node.hostname, node.port, **options) do |http|
-    http.post(path, { key: "report", **params }.to_json, HEADERS)
+def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
+
+# Asks one node. If that does not decide, the next call goes to another.
+def post(path, **params)
+  node, sent = NODES.first, now
+  response = Timeout.timeout(params.fetch(:wait, 0) + PATIENCE) do
+    Net::HTTP.start(node.hostname, node.port, use_ssl: node.scheme == "https", read_timeout: nil) do |http|
+      http.post(path, { key: KEY, **params }.to_json, HEADERS)
+    end
   end
   raise IOError, response.body if response.code.start_with?("429", "5")
 
-  JSON.parse(response.body)
-rescue IOError, SystemCallError, SocketError, Timeout::Error, OpenSSL::SSL::SSLError
-  raise if (attempts -= 1).zero?
-
+  JSON.parse(response.body, symbolize_names: true).merge(sent:, text: response.body)
+rescue IOError, SystemCallError, SocketError, Timeout::Error, OpenSSL::SSL::SSLError, JSON::ParserError => e
   NODES.rotate!
   sleep 0.3
-  retry
+  { failed: true, text: "no answer: #{e.message}" }
 end
 
-def renew(token)
-  renewal = call("/renew", token:, lease: LEASE)
-  abort "lock lost: #{renewal['message']}" unless renewal["lease_s"]
+def repeat_until(limit, path, **params)
+  answer = post(path, **params)
+  answer = post(path, **params).merge(repeated: true) while answer[:failed] && now < limit
+  answer
 end
 
-# The wait is longer than the lease, so a repeat outlasts a grant whose response was lost.
-grant = call("/acquire", lease: LEASE, wait: 3 * LEASE)
-token = grant["token"] or abort "not acquired: #{grant['message']}"
-$stdout.sync = true
-begin
-  $stdin.each_line(chomp: true) do |line|
-    renew(token)
-    puts "#{line} under token #{token}" # your work; each step must be well within the lease
+def release(token) = repeat_until(now + PATIENCE, "/release", token:)
+
+def acquire
+  wait_ends, wait, abandoned = now + WAIT, 0, [] # queue only at a node that has just answered
+  loop do
+    call_id = SecureRandom.hex(16)
+    answer = post("/acquire", lease: LEASE, wait:, call_id:, abandoned:)
+    # A call whose answer was lost may have been granted, and would block the key for a lease.
+    leftovers = answer[:abandoned_tokens].to_a.each { |token| release(token) }
+    return answer[:token] if answer[:token]
+
+    if answer[:failed] && now < wait_ends + PATIENCE
+      wait, abandoned = 0, [call_id, *abandoned].first(64)
+    elsif answer[:error] == "held" && (now < wait_ends || leftovers.any?)
+      wait, abandoned = [wait_ends - now, 0].max.round(3), []
+    else
+      abort "not acquired: #{answer[:text]}"
+    end
   end
-  renew(token) # fails if the lock did not outlast the last step
-ensure
-  call("/release", token:)
 end
+
+# Returns the new deadline. It counts from the sending, because the answer may have been delayed.
+def renew(token, limit)
+  answer = repeat_until(limit, "/renew", token:, lease: LEASE)
+  abort "lock lost: #{answer[:text]}" unless answer[:lease_s]
+  answer[:sent] + answer[:lease_s]
+end
+
+def check(deadline) = now < deadline || abort("lock lost: no answer to a renewal within the lease")
+
+$stdout.sync = true
+token = acquire
+begin
+  deadline = renew(token, now + LEASE) # after a wait, only a renewal says when the lease ends
+  $stdin.each_line(chomp: true) do |line|
+    check(deadline)
+    deadline = renew(token, deadline) if deadline - now < LEASE * 2 / 3
+    check(deadline)
+    puts "#{line} under token #{token}" # your work
+  end
+  check(deadline)
+ensure
+  released = release(token) # if no node answers, the lease runs out
+end
+# A repeated release also gets this answer if its first try has worked.
+abort "lock lost: #{released[:text]}" if released[:error] == "not_held" && !released[:repeated]

@@ -11,7 +11,11 @@ import (
 	"slices"
 )
 
-const adaptersDir = "test/conformance/adapters"
+const (
+	adaptersDir = "test/conformance/adapters"
+	// nightlyMarker is a file in the folder of an adapter that costs too much time for CI.
+	nightlyMarker = "nightly"
+)
 
 // client is a client under test.
 type client struct {
@@ -33,7 +37,10 @@ func findClients(o options) (clients []*client, err error) {
 	} else if len(names) == 0 && !o.mutations {
 		programs, _ := filepath.Glob(filepath.Join(adaptersDir, "*", "run")) // the pattern is valid
 		for _, program := range programs {
-			names = append(names, filepath.Base(filepath.Dir(program)))
+			dir := filepath.Dir(program)
+			if _, err := os.Stat(filepath.Join(dir, nightlyMarker)); err != nil || o.both {
+				names = append(names, filepath.Base(dir))
+			}
 		}
 	}
 	for _, name := range names {

@@ -65,7 +65,7 @@ func run(args []string) error {
 
 func parseOptions(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("go run ./test/conformance [flags] [-- ADAPTER COMMAND]", flag.ExitOnError)
-	clients := flags.String("clients", "", "adapters in "+adaptersDir+", separated by commas (default: all, unless a command is given)")
+	clients := flags.String("clients", "", "adapters in "+adaptersDir+", separated by commas (default without a command: all, but nightly ones only with -both)")
 	only := flags.String("run", "", "run only the scenarios whose RULE/SCENARIO matches this regular expression")
 	skip := flags.String("skip", "^$", "leave out the scenarios whose RULE/SCENARIO matches this regular expression")
 	flags.BoolVar(&o.both, "both", false, "run each scenario against a standalone server and against a cluster, where it fits both")

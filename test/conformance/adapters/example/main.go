@@ -1,0 +1,87 @@
+// Command example is the adapter for the programs in docs/examples. Its arguments are the
+// command that runs one of them, and each call is one such process.
+// ../../README.md describes the commands and events.
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"log"
+	"os"
+	"sync"
+)
+
+type command struct {
+	Do      string   `json:"do"`
+	Call    int      `json:"call"`
+	Keys    []string `json:"keys"`
+	WaitMS  *int64   `json:"wait_ms"`
+	LeaseMS int64    `json:"lease_ms"`
+	Fail    bool     `json:"fail"`
+}
+
+type fields map[string]any
+
+const (
+	leftOut      = "an example leaves this feature out"
+	betweenSteps = "an example acts only between the steps of its work"
+	lookups      = "an example leaves name lookups to its HTTP library"
+)
+
+var cannot = map[string]string{
+	"lock_protocol":     "an example uses HTTP",
+	"long_life":         "each call is a new process",
+	"hold_many":         "an example holds one lock",
+	"both_errors":       "an example ends at its first error",
+	"block_log":         "an example has no log",
+	"Follows rotation":  "an example takes its secret from the environment",
+	"block":             betweenSteps,
+	"interrupt":         betweenSteps,
+	"check_after_pause": betweenSteps,
+	"cancel":            leftOut,
+	"release_later":     leftOut,
+	"at_least":          leftOut,
+	"note":              leftOut,
+	"limit":             leftOut,
+	"shared":            leftOut,
+	"key_sets":          leftOut,
+	"tls":               "an example reads no CA file",
+
+	"Finds the cluster/one name with a silent address":                    lookups,
+	"Finds the cluster/a slow lookup delays a call":                       lookups,
+	"Finds the cluster/a slow lookup costs no lock":                       lookups,
+	"Finds the cluster/the last addresses are kept when the name is gone": lookups,
+}
+
+var output sync.Mutex
+
+func emit(event string, more fields) {
+	more["event"] = event
+	output.Lock()
+	defer output.Unlock()
+	must(json.NewEncoder(os.Stdout).Encode(more))
+}
+
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func main() {
+	emit("ready", fields{"cannot": cannot})
+	calls := map[int]*call{}
+	for input := json.NewDecoder(os.Stdin); ; {
+		var line command
+		err := input.Decode(&line)
+		if err == io.EOF {
+			return
+		}
+		must(err)
+		if line.Do == "call" {
+			calls[line.Call] = startCall(os.Args[1:], line)
+		} else {
+			calls[line.Call].orders <- line
+		}
+	}
+}

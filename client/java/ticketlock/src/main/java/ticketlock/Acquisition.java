@@ -1,0 +1,138 @@
+package ticketlock;
+
+import java.util.Optional;
+import ticketlock.LockLostException.Reason;
+
+/** One call of acquire, on the caller's thread. It takes turns in the queue until it has a usable grant or its wait is over. */
+final class Acquisition {
+    /** The shortest wait whose early end is taken for a missing right. */
+    private static final long DENIAL_WAIT_MIN = 500 * Limits.MILLISECOND;
+
+    private final Router router;
+    private final Clock clock;
+    private final Options options;
+    private final long wait;
+    private final long waitEndsAt;
+    private Reply reply;
+
+    Acquisition(Router router, Options options, long wait) {
+        this.router = router;
+        this.options = options;
+        this.wait = wait;
+        clock = router.loop.clock;
+        waitEndsAt = clock.now() + wait;
+    }
+
+    /** Returns nothing if the key stayed held. */
+    Optional<Held> run() throws InterruptedException {
+        while (true) {
+            Request request = newRequest();
+            reply = router.ask(request);
+            if (reply.op() == Reply.BUSY) {
+                throw new BusyException();
+            }
+            if (reply.op() != Reply.ACQUIRED) {
+                if (!mustQueueAgain(request.call)) {
+                    return Optional.empty();
+                }
+                continue;
+            }
+            try {
+                return Optional.of(accept(request.call));
+            } catch (LockLostException | UnavailableException e) {
+                if (clock.now() >= waitEndsAt) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    /** Says why run has returned nothing. */
+    LockHeldException refusal() {
+        if (reply.holder() != null) {
+            return new LockHeldException(reply.holder().toString(), reply.holder());
+        }
+        boolean reserved = reply.obstacle() == Reply.OBSTACLE_RESERVED;
+        return new LockHeldException(reserved ? '"' + reply.text() + "\" is reserved for earlier waiters" : options.keys + " is held", null);
+    }
+
+    private Request newRequest() {
+        Request request = new Request(Request.Kind.ACQUIRE, options.keys, RequestNumbers.next(), waitEndsAt + Limits.RETRY_TIME);
+        request.lease = options.lease;
+        request.limit = options.limit;
+        request.note = options.note;
+        request.wait = wait;
+        request.waitEndsAt = waitEndsAt;
+        request.releasesLater = options.atLeast > 0;
+        return request;
+    }
+
+    /** Reports whether the try has ended only because the protocol could not express the whole wait. */
+    private boolean mustQueueAgain(Call call) {
+        boolean waited = clock.now() - call.sentAt >= call.wait / 2;
+        // A server before release 1.2.0 denies a key by ending the wait at once.
+        boolean deniedSilently = !waited && call.wait >= DENIAL_WAIT_MIN && call.connection.features != Features.DETAILED
+                && !call.connection.secret.isEmpty();
+        if (deniedSilently || reply.obstacle() == Reply.OBSTACLE_DENIED) {
+            throw new DeniedException(options.keys);
+        }
+        return waited && call.sentAt + call.wait < waitEndsAt && wait > 0;
+    }
+
+    /** Turns the grant into a valid lock, or gives it back. */
+    private Held accept(Call granted) throws InterruptedException {
+        long drift = options.atLeast - Limits.guaranteedPart(options.atLeast);
+        long keptUntil = options.atLeast == 0 ? 0 : clock.now() + options.atLeast + drift;
+        int place = options.limit == 0 || options.keys.count() > 1 ? -1 : reply.place();
+        Lease lease = null;
+        try {
+            lease = startLease(confirm(granted));
+        } finally {
+            if (lease == null) {
+                router.loop.lock();
+                try {
+                    router.releaseInBackground(options.keys, reply.token());
+                } finally {
+                    router.loop.unlock();
+                }
+            }
+        }
+        Held held = new Held(router, lease, place, keptUntil, granted.connection.features);
+        if (options.interrupts) {
+            held.interruptOnLoss(Thread.currentThread());
+        }
+        return held;
+    }
+
+    /**
+     * Returns the call from which the lease counts. The client must assume that the lease began when the request was sent, so after a
+     * long wait the caller would get little or none of it. Such a grant is renewed first.
+     */
+    private Call confirm(Call granted) throws InterruptedException {
+        long now = clock.now();
+        if (Math.max(now - granted.sentAt, clock.wall() - granted.sentAtWall) <= options.lease / 10) {
+            return granted;
+        }
+        Request renewal = Request.renewal(options.keys, reply.token(), options.lease, Math.min(now, waitEndsAt) + Limits.RETRY_TIME);
+        if (router.ask(renewal).op() == Reply.NOT_HELD) {
+            throw new LockLostException(options.keys, Reason.NOT_HELD, null);
+        }
+        return renewal.call;
+    }
+
+    private Lease startLease(Call confirmed) {
+        router.loop.lock();
+        try {
+            if (router.isClosing()) {
+                throw new ClientClosedException();
+            }
+            Lease lease = new Lease(router, confirmed, reply.token(), options.automatic);
+            if (lease.settle() != null) {
+                throw lease.loss();
+            }
+            return lease;
+        } finally {
+            router.loop.unlock();
+        }
+    }
+}

@@ -1,0 +1,168 @@
+package ticketlock;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.nio.file.Path;
+import java.security.NoSuchAlgorithmException;
+import java.util.Collection;
+import java.util.List;
+import java.util.Objects;
+import javax.net.ssl.SSLContext;
+
+/**
+ * Acquires locks from a ticketd server or cluster. It is thread-safe, and an application needs only one.
+ *
+ * <pre>{@code
+ * try (var held = client.lock("report").waitAtMost(Duration.ofSeconds(30)).acquire()) {
+ *     writeReport(held.token());
+ * }
+ * }</pre>
+ *
+ * <p>It connects at the first request, so a program can start while the servers are down. Its threads do not keep the JVM alive. It logs
+ * warnings to the {@link System.Logger} named {@code ticketlock}.
+ */
+public final class Client implements AutoCloseable {
+    static final String DEFAULT_ADDRESS = "127.0.0.1:5225";
+
+    private final Router router;
+
+    private Client(Builder builder, Clock clock) {
+        Threads threads = new Threads();
+        Log log = new Log(threads);
+        Credentials credentials = new Credentials(builder.secret, builder.secretFile, builder.tls, builder.caFile, log);
+        router = new Router(new Loop(clock, threads), log, builder.addresses, credentials);
+        router.start();
+    }
+
+    /**
+     * Returns a client with the settings that {@link Builder#environment} describes.
+     *
+     * @throws IllegalArgumentException if a value or a file cannot be used
+     */
+    public static Client fromEnvironment() {
+        return builder().environment().build();
+    }
+
+    /** Returns a builder whose defaults are 127.0.0.1:5225, no secret and no TLS. */
+    public static Builder builder() {
+        return new Builder();
+    }
+
+    /**
+     * Begins a request for one key, or for up to 16 that are granted together or not at all. Nothing is sent yet.
+     *
+     * @throws IllegalArgumentException unless each key is 1 to 128 bytes of UTF-8 without spaces or line breaks, and none is repeated
+     */
+    public LockRequest lock(String... keys) {
+        return new LockRequest(router, new Options(new Keys(keys)));
+    }
+
+    /** Is like {@link #lock(String...)}. */
+    public LockRequest lock(Collection<String> keys) {
+        return lock(keys.toArray(new String[0]));
+    }
+
+    /**
+     * Closes the connections and ends the client's threads. Waiting calls leave their queues and throw {@link ClientClosedException}.
+     * Held locks are not released, because their work may still be running: they end with their leases, and their
+     * {@link Held#onLost} actions run now. This takes up to two seconds if releases are under way and no server answers.
+     */
+    @Override
+    public void close() {
+        router.loop.lock();
+        try {
+            router.close();
+        } finally {
+            router.loop.unlock();
+        }
+        router.loop.join();
+    }
+
+    /** Collects the settings of a client. Of two calls that set the same thing, the later wins. */
+    public static final class Builder {
+        private List<Address> addresses = List.of(Address.parse(DEFAULT_ADDRESS));
+        private String secret = "";
+        private Path secretFile;
+        private SSLContext tls;
+        private Path caFile;
+
+        private Builder() {
+        }
+
+        /**
+         * Takes the settings that all clients read: {@code TICKET_ADDR} (addresses with commas between them),
+         * {@code TICKET_AUTH_TOKEN_FILE}, {@code TICKET_TLS} (true, 1 or yes) and {@code TICKET_TLS_CA}, which does not turn TLS on by
+         * itself. A blank variable counts as unset.
+         */
+        public Builder environment() {
+            Environment.apply(System.getenv(), this);
+            return this;
+        }
+
+        /** Sets the servers' addresses, as host:port. For a cluster, give all members, or a name that stands for all. */
+        public Builder addresses(String... hostsAndPorts) {
+            return addresses(List.of(hostsAndPorts));
+        }
+
+        /** Is like {@link #addresses(String...)}. */
+        public Builder addresses(Collection<String> hostsAndPorts) {
+            if (hostsAndPorts.isEmpty()) {
+                throw new IllegalArgumentException("there must be at least one address");
+            }
+            addresses = hostsAndPorts.stream().distinct().map(Address::parse).toList();
+            return this;
+        }
+
+        /** Sets the client secret. */
+        public Builder secret(String value) {
+            secret = new String(value.getBytes(UTF_8), ISO_8859_1);
+            secretFile = null;
+            return this;
+        }
+
+        /**
+         * Takes the client secret from the first line of a file that is not a # comment. The file is read again for each new
+         * connection, so the secret can be rotated. While it is unreadable or empty, its last good contents are used.
+         */
+        public Builder secretFile(Path file) {
+            secretFile = Objects.requireNonNull(file, "file");
+            return this;
+        }
+
+        /** Connects over TLS, and trusts the certificates that the JVM trusts. */
+        public Builder tls() {
+            try {
+                return tls(SSLContext.getDefault());
+            } catch (NoSuchAlgorithmException e) {
+                throw new IllegalStateException("this JVM has no usable default for TLS", e);
+            }
+        }
+
+        /** Connects over TLS with this context, which may have a client certificate. The server's name is checked in any case. */
+        public Builder tls(SSLContext context) {
+            tls = Objects.requireNonNull(context, "context");
+            caFile = null;
+            return this;
+        }
+
+        /** Connects over TLS, and trusts only the CA certificates in a PEM file. It is read again like {@link #secretFile}. */
+        public Builder caFile(Path file) {
+            caFile = Objects.requireNonNull(file, "file");
+            return this;
+        }
+
+        /**
+         * Returns the client, without connecting.
+         *
+         * @throws IllegalArgumentException if a file cannot be used
+         */
+        public Client build() {
+            return build(new Clock());
+        }
+
+        Client build(Clock clock) {
+            return new Client(this, clock);
+        }
+    }
+}

@@ -1,0 +1,156 @@
+package ticketlock;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.regex.Pattern;
+
+/** The bytes of wire 2, which docs/PROTOCOL.md describes. */
+final class Frames {
+    static final int REQUEST_BYTES_MAX = 2301;
+    static final int REPLY_BYTES_MAX = 193;
+    static final byte NEWLINE = '\n';
+
+    private static final int REFUSAL_BYTES_MAX = 512;
+    private static final int NOTE_BYTES_MAX = 120;
+    private static final Pattern KEY_AND_PLACE = Pattern.compile("[^ ]+ [0-9]{1,5}");
+
+    private Frames() {
+    }
+
+    /** Returns the line that answers a challenge. Each character of the secret and the nonce stands for one byte. */
+    static byte[] digest(String secret, String nonce) {
+        try {
+            byte[] hash = MessageDigest.getInstance("SHA-256").digest(secret.concat(nonce).getBytes(ISO_8859_1));
+            return Base64.getUrlEncoder().withoutPadding().encodeToString(hash).concat("\n").getBytes(ISO_8859_1);
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("every Java platform must have SHA-256", e);
+        }
+    }
+
+    /** Cuts a note to the length that servers accept, and replaces its control characters. */
+    static byte[] note(String text) {
+        ByteBuffer note = ByteBuffer.allocate(NOTE_BYTES_MAX);
+        for (int character : text.codePoints().toArray()) {
+            byte[] bytes = Character.toString(Character.isISOControl(character) ? ' ' : character).getBytes(UTF_8);
+            if (bytes.length > note.remaining()) {
+                break;
+            }
+            note.put(bytes);
+        }
+        byte[] bytes = new byte[note.flip().remaining()];
+        note.get(bytes);
+        return bytes;
+    }
+
+    /** Appends a request. The buffer must have room for REQUEST_BYTES_MAX. */
+    static void write(ByteBuffer out, Request request, long wait, Features features) {
+        boolean basic = features == Features.BASIC;
+        switch (request.kind) {
+            case ACQUIRE -> {
+                if (!basic) {
+                    writeExtendedAcquire(out, request, wait, features);
+                    return;
+                }
+                out.put((byte) 'A').putShort(seconds(wait)).putShort(seconds(request.lease)).putLong(request.id);
+            }
+            case RENEW -> {
+                if (basic) {
+                    out.put((byte) 'K').putLong(request.id).putShort(seconds(request.lease));
+                } else {
+                    out.put((byte) 'P').putLong(request.id).putInt(millis(request.lease));
+                }
+            }
+            case RELEASE_LATER -> out.put((byte) 'D').putLong(request.id).putInt(millis(request.delay));
+            case WITHDRAW -> out.put((byte) 'W').putLong(request.id);
+            default -> out.put((byte) 'R').putLong(request.id);
+        }
+        out.put(request.keys.get(0)).put(NEWLINE);
+    }
+
+    private static void writeExtendedAcquire(ByteBuffer out, Request request, long wait, Features features) {
+        out.put((byte) (features == Features.DETAILED ? 'X' : 'Q')).putInt(millis(wait)).putInt(millis(request.lease)).putLong(request.id);
+        out.putShort((short) request.limit).putShort((short) request.tries).put((byte) request.keys.count()).put(request.keys.get(0));
+        for (int i = 1; i < request.keys.count(); i++) {
+            out.put((byte) ' ').put(request.keys.get(i));
+        }
+        if (request.note.length > 0) {
+            out.put((byte) ' ').put(request.note);
+        }
+        out.put(NEWLINE);
+    }
+
+    private static short seconds(long time) {
+        return (short) (time / Limits.SECOND);
+    }
+
+    /** A wait without limit becomes the highest number, which is how the protocol says it. */
+    private static int millis(long time) {
+        return (int) (Math.min(time, Limits.LEASE_MAX) / Limits.MILLISECOND);
+    }
+
+    /** Takes the next frame from the buffer, skipping keep-alives. Returns null if it has not arrived whole. */
+    static Reply read(ByteBuffer in) {
+        while (in.hasRemaining() && in.get(in.position()) == NEWLINE) {
+            in.get();
+        }
+        if (!in.hasRemaining()) {
+            return null;
+        }
+        int start = in.position();
+        char op = (char) (in.get(start) & 0xFF);
+        int textStart = start + 1 + headerBytes(op);
+        int limit = start + (op == Reply.REFUSED ? REFUSAL_BYTES_MAX : REPLY_BYTES_MAX);
+        for (int end = textStart; end < in.limit(); end++) {
+            if (end >= limit) {
+                throw LockException.protocol("a frame is too long");
+            }
+            if (in.get(end) == NEWLINE) {
+                byte[] text = new byte[end - textStart];
+                in.get(textStart, text).position(end + 1);
+                return decode(op, in, start + 1, new String(text, UTF_8));
+            }
+        }
+        return null;
+    }
+
+    private static int headerBytes(char op) {
+        return switch (op) {
+            case Reply.ACQUIRED -> 16;
+            case Reply.REFUSED -> 25;
+            case Reply.TIMED_OUT, Reply.BUSY, Reply.RELEASED, Reply.NOT_HELD, Reply.RENEWED, Reply.WITHDRAWN -> 8;
+            case Reply.MOVED, Reply.LEADER, Reply.ERROR -> 0;
+            default -> throw LockException.protocol("unknown opcode " + (int) op);
+        };
+    }
+
+    private static Reply decode(char op, ByteBuffer in, int header, String text) {
+        if (op == Reply.ACQUIRED) {
+            if (text.indexOf(' ') >= 0 && !KEY_AND_PLACE.matcher(text).matches()) {
+                throw LockException.protocol("a grant has a malformed place");
+            }
+            return new Reply(op, in.getLong(header + 8), in.getLong(header), text, 0, null);
+        }
+        if (op == Reply.REFUSED) {
+            return decodeRefusal(in.slice(header, headerBytes(op)), text.split(" ", 3));
+        }
+        return new Reply(op, headerBytes(op) == 0 ? 0 : in.getLong(header), 0, text, 0, null);
+    }
+
+    private static Reply decodeRefusal(ByteBuffer header, String[] words) {
+        long id = header.getLong();
+        int obstacle = header.get();
+        Holder holder = null;
+        if (obstacle == Reply.OBSTACLE_HELD || obstacle == Reply.OBSTACLE_DONE) {
+            String address = words.length < 2 || words[1].equals("-") ? "" : words[1];
+            holder = new Holder(words[0], header.getInt(), words.length < 3 ? "" : words[2], address, Duration.ofMillis(header.getLong()),
+                    Duration.ofMillis(Integer.toUnsignedLong(header.getInt())), obstacle == Reply.OBSTACLE_DONE);
+        }
+        return new Reply(Reply.REFUSED, id, 0, words[0], obstacle, holder);
+    }
+}

@@ -1,0 +1,221 @@
+package ticketlock;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import ticketlock.LockLostException.Reason;
+
+/**
+ * A lock that has been granted. It is renewed until it is closed, and any thread may use or close it.
+ *
+ * <p>The server counts a lease from the grant, which comes after the request was sent. So whatever the network does, the lock is held
+ * until one lease after that moment, less 0.2% for the drift of two clocks. This does not hold if the server runs with
+ * {@code --release-on-disconnect}: it then gives the lock away as soon as a connection breaks.
+ */
+public final class Held implements AutoCloseable {
+    private final Router router;
+    private final Loop loop;
+    private final Lease lease;
+    private final int place;
+    /** Until when the key must stay taken after the work; 0 for no such time. */
+    private final long keptUntil;
+    private final Features grantedWith;
+    /** Whether close or releaseAfter has been called. The loop's mutex guards it. */
+    private boolean closed;
+
+    Held(Router router, Lease lease, int place, long keptUntil, Features grantedWith) {
+        this.router = router;
+        this.lease = lease;
+        this.place = place;
+        this.keptUntil = keptUntil;
+        this.grantedWith = grantedWith;
+        loop = router.loop;
+    }
+
+    /** Returns the fencing token, which is higher than that of every earlier grant of any key. */
+    public long token() {
+        return lease.token;
+    }
+
+    /** Returns the locked keys, in byte order. */
+    public List<String> keys() {
+        return lease.keys.names();
+    }
+
+    /** Returns a number below the limit that no other holder of the key has, or -1 for a shared lock and for several keys. */
+    public int place() {
+        return place;
+    }
+
+    /** Reports whether the lock is guaranteed to be held. It asks the clock, so it is right even straight after a pause. */
+    public boolean isValid() {
+        return left() > 0;
+    }
+
+    /** Returns how long the lock is guaranteed to last without another renewal, or zero if it is not valid. */
+    public Duration remaining() {
+        return Duration.ofNanos(left());
+    }
+
+    private long left() {
+        long left = lease.left();
+        if (left > 0) {
+            return left;
+        }
+        loop.lock();
+        try {
+            left = lease.left();
+            lease.advance();
+            return left;
+        } finally {
+            loop.unlock();
+        }
+    }
+
+    /**
+     * Returns if the lock is valid. If the wall clock has just jumped past its deadline, this waits for the server's word.
+     *
+     * @throws LockLostException if the lock has ended
+     */
+    public void check() {
+        if (lease.left() > 0) {
+            return;
+        }
+        loop.lock();
+        try {
+            if (lease.settle() != null) {
+                throw lease.loss();
+            }
+        } finally {
+            loop.unlock();
+        }
+    }
+
+    /**
+     * Runs an action once if the lock is lost before it is released, or if the client is closed first. All actions of a client share
+     * one thread. One that blocks delays the others, but no renewal.
+     */
+    public void onLost(Runnable action) {
+        Objects.requireNonNull(action, "action");
+        loop.lock();
+        try {
+            lease.onLost(action);
+        } finally {
+            loop.unlock();
+        }
+    }
+
+    /** Interrupts the thread on a loss, but never once close has begun, when the thread may be doing something else. */
+    void interruptOnLoss(Thread thread) {
+        onLost(() -> loop.runLocked(() -> {
+            if (!closed) {
+                thread.interrupt();
+            }
+        }));
+    }
+
+    /**
+     * Makes the lock last for at least this long from now. A renewal never shortens a lease.
+     *
+     * @throws LockLostException if the lock has ended
+     * @throws UnavailableException if no server answered; the lock then lasts as long as it would have
+     */
+    public void renew(Duration length) throws InterruptedException {
+        long nanos = Limits.checked("the lease", length, Limits.LEASE_MIN);
+        check();
+        Request renewal = Request.renewal(lease.keys, lease.token, nanos, Math.min(lease.until(), loop.clock.now() + Limits.RETRY_TIME));
+        try {
+            router.ask(renewal);
+        } catch (LockException e) {
+            record(renewal);
+            throw e;
+        }
+        record(renewal);
+    }
+
+    private void record(Request renewal) {
+        loop.lock();
+        try {
+            lease.record(renewal);
+        } finally {
+            loop.unlock();
+        }
+        check();
+    }
+
+    /**
+     * Closes the lock, but has the server keep the key taken for the delay, whether that ends before or after the lease. The program
+     * may exit meanwhile. A later {@link #close} does nothing. If no server answers, a warning is logged and the lease decides.
+     *
+     * @throws LockLostException as {@link #close} does
+     * @throws ServerTooOldException if the lock was granted by a server before release 1.2.0; it is then still held
+     */
+    public void releaseAfter(Duration delay) {
+        long nanos = Limits.checked("the delay", delay, 0);
+        if (nanos > 0 && grantedWith != Features.DETAILED) {
+            throw new ServerTooOldException("a release after a delay");
+        }
+        release(nanos);
+    }
+
+    /**
+     * Releases the lock, and waits up to six seconds for the answer, even if the thread is interrupted. If the lock was valid until
+     * now, this succeeds although no server may answer; the key is then free when the lease ends. A second call does nothing.
+     *
+     * @throws LockLostException if the lock was lost before this call
+     */
+    @Override
+    public void close() {
+        long rest = keptUntil == 0 ? 0 : Math.max(keptUntil - loop.clock.now(), 0);
+        release(Math.min(Limits.roundUp(rest, Limits.MILLISECOND), Limits.LEASE_MAX));
+    }
+
+    private void release(long delay) {
+        Request.Kind kind = delay > 0 ? Request.Kind.RELEASE_LATER : Request.Kind.RELEASE;
+        Request release = new Request(kind, lease.keys, lease.token, loop.clock.now() + Limits.RETRY_TIME);
+        release.delay = delay;
+        LockLostException loss = null;
+        loop.lock();
+        try {
+            if (closed) {
+                return;
+            }
+            closed = true;
+            if (lease.settle() == null) {
+                lease.end(Reason.RELEASED);
+            } else {
+                loss = lease.loss();
+            }
+            if (loss != null && delay == 0) { // probably no server answers, and the caller should learn of the loss now
+                router.submit(release);
+                throw loss;
+            }
+            release.waiter = Thread.currentThread();
+            router.submit(release);
+        } finally {
+            loop.unlock();
+        }
+        Router.awaitUninterruptibly(release);
+        logFailure(release);
+        if (loss != null) {
+            throw loss;
+        }
+        // "Not held" proves nothing if an earlier try may have worked, or if the lease may have run out while this one was under way.
+        if (release.failure == null && release.answer.op() == Reply.NOT_HELD && !release.repeated && loop.clock.now() < lease.until()) {
+            throw new LockLostException(lease.keys, Reason.NOT_HELD, null);
+        }
+    }
+
+    private void logFailure(Request release) {
+        if (release.failure != null && release.delay > 0) {
+            router.log.warn("could not keep " + lease.keys + " for the time asked; it becomes free when its lease ends", release.failure);
+        } else if (release.failure != null) {
+            router.log.trouble("could not release a lock; it ends with its lease", release.failure);
+        }
+    }
+
+    @Override
+    public String toString() {
+        return "lock on " + lease.keys + " with token " + lease.token;
+    }
+}

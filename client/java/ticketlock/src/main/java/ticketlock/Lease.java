@@ -1,0 +1,228 @@
+package ticketlock;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import ticketlock.LockLostException.Reason;
+
+/**
+ * Knows until when a lock is guaranteed to be held, and renews it. Unless a method says otherwise, its caller holds the loop's mutex.
+ *
+ * <p>The lease has a deadline on each clock. When the monotonic one passes, the lock has ended for good. When only the wall clock's does,
+ * either the machine was suspended or somebody has set that clock. The lock is then in doubt: it is not valid, but a renewal that is
+ * confirmed shows that nothing was lost.
+ */
+final class Lease {
+    /** The wall clock is read in whole milliseconds, which must not look like a jump. */
+    private static final long WALL_TOLERANCE = 2 * Limits.MILLISECOND;
+    /** How often per lease the renewals that are nearly due go out together. */
+    private static final int BEATS = 30;
+
+    final Keys keys;
+    final long token;
+
+    private final Router router;
+    private final Clock clock;
+    private final long length;
+    private final boolean automatic;
+    /** The shortest lease that the server accepts. */
+    private final long shortest;
+    private final Loop.Alarm alarm;
+
+    private volatile long until;
+    private volatile long untilWall;
+    private volatile Reason ending;
+    private LockException failure;
+    /** The router's count when a server last confirmed the lock. If that has grown, the holder should learn the truth now. */
+    private long breaks;
+    private Request renewal;
+    private long retryAt;
+    private final List<Runnable> onLost = new ArrayList<>();
+    /** The threads that wait for the end of a doubt. */
+    private final List<Thread> doubters = new ArrayList<>();
+
+    /** Confirmed is the call, an acquire or a renewal, from which the lease counts. */
+    Lease(Router router, Call confirmed, long token, boolean automatic) {
+        this.router = router;
+        this.token = token;
+        this.automatic = automatic;
+        clock = router.loop.clock;
+        keys = confirmed.request.keys;
+        length = confirmed.request.lease;
+        shortest = Math.max(Limits.LEASE_MIN, confirmed.connection.features.unit);
+        alarm = router.loop.newAlarm(this::advance);
+        router.leases.add(this);
+        extend(confirmed);
+        advance();
+    }
+
+    /** Returns how long the lock is guaranteed to last, or 0. It needs no mutex, but a 0 is final only once ending says so. */
+    long left() {
+        long left = Math.min(until - clock.now(), untilWall - clock.wall());
+        return ending == null ? Math.max(left, 0) : 0;
+    }
+
+    long until() {
+        return until;
+    }
+
+    /** Returns how the lock has ended, or null. It first ends one whose time is up, so that no late answer can revive that. */
+    Reason ending() {
+        if (ending == null && (clock.now() >= until || !mayRenew() && clock.wall() >= untilWall)) {
+            if (renewal != null) {
+                failure = router.whyUnanswered();
+            }
+            if (failure == null || failure instanceof ClientClosedException) {
+                end(Reason.NOT_RENEWED);
+            } else {
+                end(failure instanceof AuthenticationException ? Reason.SECRET_REFUSED : Reason.NO_ANSWER);
+            }
+        }
+        return ending;
+    }
+
+    private boolean mayRenew() {
+        return automatic && !router.isClosing();
+    }
+
+    /** Waits until the lock is either valid or has ended, which takes at most RETRY_TIME. It lets go of the mutex meanwhile. */
+    Reason settle() {
+        boolean interrupted = false;
+        while (left() == 0 && ending() == null) {
+            advance();
+            doubters.add(Thread.currentThread());
+            router.loop.unlock();
+            interrupted |= Thread.interrupted();
+            LockSupport.parkNanos(this, until - clock.now());
+            router.loop.lock();
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+        return ending;
+    }
+
+    /** Returns a new exception each time, because one cannot suppress itself. The lock must have ended. */
+    LockLostException loss() {
+        return new LockLostException(keys, ending, ending == Reason.NOT_HELD || ending == Reason.RELEASED ? null : failure);
+    }
+
+    void end(Reason reason) {
+        ending = reason;
+        alarm.cancel();
+        router.leases.remove(this);
+        if (renewal != null) {
+            router.cancel(renewal);
+            renewal = null;
+        }
+        if (reason != Reason.RELEASED) {
+            tellOfLoss();
+        }
+        wakeDoubters();
+    }
+
+    void onLost(Runnable action) {
+        if (ending() != Reason.RELEASED) {
+            onLost.add(action);
+            if (ending != null || router.isClosing()) {
+                tellOfLoss();
+            }
+        }
+    }
+
+    /** Nothing renews the lock from now on, and no thread will be left to announce its end. So the work is told now. */
+    void clientClosed() {
+        if (renewal != null) {
+            router.cancel(renewal);
+            renewal = null;
+        }
+        failure = new ClientClosedException();
+        tellOfLoss();
+        wakeDoubters();
+    }
+
+    private void tellOfLoss() {
+        onLost.forEach(router.callbacks::add);
+        onLost.clear();
+    }
+
+    private void wakeDoubters() {
+        doubters.forEach(router.loop::unpark);
+        doubters.clear();
+    }
+
+    void advanceSoon() {
+        alarm.setNow();
+    }
+
+    /** Does whatever is due, and sets the alarm for what is due next. */
+    void advance() {
+        if (ending() != null || router.isClosing()) {
+            return;
+        }
+        long now = clock.now();
+        if (clock.wall() >= untilWall) { // after a suspend, the work must not wait a whole lease for the news
+            until = Math.min(until, now + Limits.RETRY_TIME);
+        }
+        long due = Math.max(renewalDue(), retryAt);
+        if (renewal == null && now >= due) {
+            // A renewal never shortens a lease, so the shortest one only asks whether the lock is still held.
+            renewal = Request.renewal(keys, token, automatic ? length : shortest, Limits.FOREVER);
+            renewal.then = this::renewalEnded;
+            router.submit(renewal);
+        }
+        alarm.set(renewal == null ? Math.min(due, until) : until);
+    }
+
+    private long renewalDue() {
+        if (breaks != router.breaks() || automatic && clock.wall() >= untilWall) {
+            return 0;
+        }
+        if (!automatic) {
+            return until;
+        }
+        // A third of the lease, rounded down to a common beat. Locks of different ages then share a wake-up and a write.
+        long beat = length / BEATS;
+        return (until - Limits.guaranteedPart(length) + length / 3) / beat * beat;
+    }
+
+    private void renewalEnded(Request ended) {
+        if (ended.failure == null && clock.now() >= until) {
+            failure = new UnavailableException(Router.silence());
+        }
+        renewal = null;
+        retryAt = ended.failure == null ? 0 : clock.now() + Limits.renewalRetry(length);
+        record(ended);
+    }
+
+    /** Takes the result of a renewal, be it the client's own or one that the holder has asked for. */
+    void record(Request ended) {
+        if (ending() != null) {
+            return;
+        }
+        if (ended.failure != null) {
+            failure = ended.failure;
+        } else if (ended.answer.op() == Reply.NOT_HELD) {
+            end(Reason.NOT_HELD);
+        } else if (automatic || ended.waiter != null) {
+            extend(ended.call);
+        } else { // it was only a check
+            breaks = Math.max(breaks, ended.call.breaks);
+            failure = null;
+        }
+        advance();
+    }
+
+    private void extend(Call call) {
+        long guaranteed = Limits.guaranteedPart(call.request.lease);
+        if (call.sentAt + guaranteed > until) { // the wall clock's deadline can move back, if that clock has been set back
+            untilWall = call.sentAtWall + guaranteed + WALL_TOLERANCE;
+            until = call.sentAt + guaranteed;
+        } else {
+            untilWall = Math.max(untilWall, call.sentAtWall + guaranteed + WALL_TOLERANCE);
+        }
+        breaks = Math.max(breaks, call.breaks);
+        failure = null;
+        wakeDoubters();
+    }
+}

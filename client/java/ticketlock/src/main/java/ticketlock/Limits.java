@@ -1,0 +1,73 @@
+package ticketlock;
+
+import java.time.Duration;
+import java.util.concurrent.ThreadLocalRandom;
+
+/** The client's time limits, in nanoseconds. They are those of the Go client. */
+final class Limits {
+    static final long MILLISECOND = 1_000_000;
+    static final long SECOND = 1000 * MILLISECOND;
+    /** The wait of an acquire that only an interrupt ends. It is small enough to be added to any time. */
+    static final long FOREVER = 100 * 365 * 24 * 3600 * SECOND;
+
+    static final long LEASE_MIN = 50 * MILLISECOND;
+    static final long LEASE_MAX = 0xFFFF_FFFFL * MILLISECOND;
+
+    /** How long a request looks for a server that answers it, beyond its wait. An election takes about a second. */
+    static final long RETRY_TIME = 6 * SECOND;
+    /** How long an answer may take, beyond the wait, before its connection is in doubt. */
+    static final long ANSWER_TIME = 3 * SECOND;
+    /** Replaces ANSWER_TIME for the renewal of a very short lease, and for a leader whose successor has been announced. */
+    static final long ANSWER_TIME_MIN = 200 * MILLISECOND;
+    /** How far an old connection may lag behind a new one. A server that has stalled serves both when it comes back. */
+    static final long ANSWER_TIME_AFTER_STALL = 500 * MILLISECOND;
+    /** How long the answers may take that are under way when a connection or the client is closed. */
+    static final long LINGER_TIME = 2 * SECOND;
+
+    /** For the connection and its handshakes together. */
+    static final long DIAL_TIMEOUT = 2 * SECOND;
+    /** How long requests wait for one dial before the next server is tried too. */
+    static final long DIAL_HEAD_START = 250 * MILLISECOND;
+    static final long BACKOFF_MIN = 20 * MILLISECOND;
+    static final long BACKOFF_MAX = SECOND;
+
+    /** How long the client waits for threads that run the application's code, or that cannot be interrupted. */
+    static final long THREAD_PATIENCE = 200 * MILLISECOND;
+
+    /** Each of two clocks may drift by one part in this many. */
+    private static final long DRIFT = 1000;
+
+    private Limits() {
+    }
+
+    /** Returns the part of a lease that the drift of two clocks cannot take away. */
+    static long guaranteedPart(long lease) {
+        return lease - (2 * lease + DRIFT) / (DRIFT + 1);
+    }
+
+    /** Returns the pause before a dial, with jitter so that many clients do not come back at once. */
+    static long backoff(int failures) {
+        if (failures == 0) {
+            return 0;
+        }
+        long longest = Math.min(BACKOFF_MIN << Math.min(failures - 1, 10), BACKOFF_MAX);
+        return ThreadLocalRandom.current().nextLong(longest / 2, longest);
+    }
+
+    /** Returns the longest pause between attempts to renew a lease. */
+    static long renewalRetry(long lease) {
+        return Math.min(Math.max(lease / 100, BACKOFF_MIN / 2), BACKOFF_MAX);
+    }
+
+    static long roundUp(long time, long unit) {
+        return (time + unit - 1) / unit * unit;
+    }
+
+    /** Checks that an argument is from min to LEASE_MAX, and rounds it up to a millisecond. */
+    static long checked(String name, Duration value, long min) {
+        if (value.compareTo(Duration.ofNanos(min)) < 0 || value.compareTo(Duration.ofNanos(LEASE_MAX)) > 0) {
+            throw new IllegalArgumentException(name + " must be from " + min / MILLISECOND + " ms to 49 days, but is " + value);
+        }
+        return roundUp(value.toNanos(), MILLISECOND);
+    }
+}

@@ -1,0 +1,20 @@
+package ticketlock;
+
+import java.util.Optional;
+
+/** The key stayed held for the whole wait. */
+public final class LockHeldException extends LockException {
+    private static final long serialVersionUID = 1L;
+
+    private final Holder holder;
+
+    LockHeldException(String message, Holder holder) {
+        super(message, null);
+        this.holder = holder;
+    }
+
+    /** Returns who was in the way. It is empty if only earlier waiters were, or if the server is older than release 1.2.0. */
+    public Optional<Holder> holder() {
+        return Optional.ofNullable(holder);
+    }
+}

@@ -1,0 +1,41 @@
+package ticketlock;
+
+/** The lock is no longer guaranteed to be held. That does not mean that the work had no effect. */
+public final class LockLostException extends LockException {
+    private static final long serialVersionUID = 1L;
+
+    /** Why a lock has ended. */
+    public enum Reason {
+        /** The lease ran out because no server answered. The exception's cause has the last failure. */
+        NO_ANSWER,
+        /** The server no longer knows the lock. */
+        NOT_HELD,
+        /** The lease ran out because the server refused the secret. */
+        SECRET_REFUSED,
+        /** The lease ran out before a renewal was tried: the process was paused, the client was closed, or nobody asked for one. */
+        NOT_RENEWED,
+        /** Its holder has released it. */
+        RELEASED
+    }
+
+    private final Reason reason;
+
+    LockLostException(Keys keys, Reason reason, LockException failure) {
+        super("the lock on " + keys + " is lost: " + describe(reason) + (failure == null ? "" : ": " + failure.getMessage()), failure);
+        this.reason = reason;
+    }
+
+    /** Returns why the lock has ended. */
+    public Reason reason() {
+        return reason;
+    }
+
+    private static String describe(Reason reason) {
+        return switch (reason) {
+            case NO_ANSWER, SECRET_REFUSED -> "the lease ran out while renewal failed";
+            case NOT_HELD -> "the server no longer knows it";
+            case NOT_RENEWED -> "the lease ran out before it was renewed";
+            case RELEASED -> "it has been released";
+        };
+    }
+}

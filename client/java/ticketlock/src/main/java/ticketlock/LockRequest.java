@@ -1,0 +1,104 @@
+package ticketlock;
+
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/**
+ * Says which lock to acquire, and how. Get one from {@link Client#lock}. It is immutable: each option returns a new one, so it can be
+ * kept in a field and used by many threads. An option throws {@link IllegalArgumentException} for a value that is out of range.
+ *
+ * <p>Locks are not re-entrant. A thread that asks for a key that it holds waits behind itself.
+ */
+public final class LockRequest {
+    private static final int LIMIT_MAX = 0xFFFF;
+
+    private final Router router;
+    private final Options options;
+
+    LockRequest(Router router, Options options) {
+        this.router = router;
+        this.options = options;
+    }
+
+    private LockRequest with(Consumer<Options> change) {
+        Options changed = new Options(options);
+        change.accept(changed);
+        return new LockRequest(router, changed);
+    }
+
+    /** Sets how long the key stays taken after the last renewal, from 50 ms to 49 days. The default is 30 s. */
+    public LockRequest lease(Duration lease) {
+        return with(o -> o.lease = Limits.checked("the lease", lease, Limits.LEASE_MIN));
+    }
+
+    /** Sets how long to wait for the key, including the time to connect. Zero tries once. */
+    public LockRequest waitAtMost(Duration wait) {
+        if (wait.isNegative()) {
+            throw new IllegalArgumentException("the wait must not be negative, but is " + wait);
+        }
+        boolean endless = wait.compareTo(Duration.ofNanos(Limits.FOREVER)) >= 0;
+        return with(o -> o.wait = endless ? Limits.FOREVER : Limits.roundUp(wait.toNanos(), Limits.MILLISECOND));
+    }
+
+    /** Does not wait if the key is held. */
+    public LockRequest tryOnce() {
+        return waitAtMost(Duration.ZERO);
+    }
+
+    /** Says who is asking and why, for listings and for others' errors. It is cut to 120 bytes, and control characters become spaces. */
+    public LockRequest note(String note) {
+        return with(o -> o.note = Frames.note(note));
+    }
+
+    /** Makes the key a semaphore that at most this many may hold at once, from 1 to 65535. {@link Held#place} tells them apart. */
+    public LockRequest limit(int holders) {
+        if (holders < 1 || holders > LIMIT_MAX) {
+            throw new IllegalArgumentException("the limit must be from 1 to " + LIMIT_MAX + ", but is " + holders);
+        }
+        return with(o -> o.limit = holders);
+    }
+
+    /** Asks for a read lock. A request without this option or a limit is the matching write lock. */
+    public LockRequest shared() {
+        return with(o -> o.limit = 0);
+    }
+
+    /**
+     * Keeps the key taken until this long after the grant arrived, even if the lock is closed sooner. Closing does not wait for that.
+     * If the program dies first, the key is free after one lease, so choose a lease that is no shorter.
+     */
+    public LockRequest atLeast(Duration time) {
+        return with(o -> o.atLeast = Limits.checked("\"at least\"", time, 0));
+    }
+
+    /** Lets the lock end with its lease unless {@link Held#renew} is called, so that work that hangs cannot keep the key. */
+    public LockRequest renewOnlyOnRequest() {
+        return with(o -> o.automatic = false);
+    }
+
+    /** Interrupts the acquiring thread if the lock is lost, or the client closed, before the lock is closed. */
+    public LockRequest interruptOnLoss() {
+        return with(o -> o.interrupts = true);
+    }
+
+    /**
+     * Acquires the lock, waiting in a first-come, first-served queue. Unless a wait was set, it has no limit. Finding a leader may
+     * take six seconds more than the wait.
+     *
+     * @throws LockHeldException if the key stayed held for the whole wait
+     * @throws UnavailableException if no server answered
+     * @throws LockLostException if the grant arrived after its lease, and the wait is over
+     * @throws LockException for the other failures, which its subclasses describe
+     * @throws InterruptedException if the thread is interrupted; the request then leaves the queue
+     */
+    public Held acquire() throws InterruptedException {
+        Acquisition acquisition = new Acquisition(router, options, options.wait == Options.UNSET ? Limits.FOREVER : options.wait);
+        return acquisition.run().orElseThrow(acquisition::refusal);
+    }
+
+    /** Is like {@link #acquire}, but returns nothing if the key stays held. Unless a wait was set, it tries once. */
+    public Optional<Held> tryAcquire() throws InterruptedException {
+        return new Acquisition(router, options, options.wait == Options.UNSET ? 0 : options.wait).run();
+    }
+}

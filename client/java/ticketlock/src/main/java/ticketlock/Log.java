@@ -1,0 +1,39 @@
+package ticketlock;
+
+import java.lang.System.Logger.Level;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** Keeps the application's log handler away from the client's threads. A handler that blocks only loses lines. */
+final class Log {
+    private static final int LINES_MAX = 100;
+    private static final long REPEAT_EVERY = 10 * Limits.SECOND;
+
+    private record Trouble(String detail, long loggedAt) {
+    }
+
+    private final System.Logger logger = System.getLogger("ticketlock");
+    private final Worker worker;
+    /** Has a few entries for each address and file, so it stays small. */
+    private final Map<String, Trouble> latest = new ConcurrentHashMap<>();
+
+    Log(Threads threads) {
+        worker = new Worker(threads, "log", LINES_MAX);
+    }
+
+    /** Logs an error that the client works around, unless it has just logged the same one. */
+    void trouble(String message, Throwable error) {
+        Trouble trouble = new Trouble(String.valueOf(error.getMessage()), System.nanoTime());
+        Trouble last = latest.get(message);
+        if (last == null || !last.detail.equals(trouble.detail) || trouble.loggedAt - last.loggedAt >= REPEAT_EVERY) {
+            latest.put(message, trouble);
+            worker.add(() -> logger.log(Level.WARNING, message + ": " + trouble.detail));
+        }
+    }
+
+    /** Logs an error that no call throws, and gives the line a moment to be written, since the program may be about to exit. */
+    void warn(String message, Throwable error) {
+        worker.add(() -> logger.log(Level.WARNING, message + ": " + error.getMessage()));
+        worker.flush();
+    }
+}

@@ -1,0 +1,251 @@
+package ticketlock;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Holds a client's connections, and tracks which server is presumed to lead. A redirect, an announcement or a failure changes that
+ * presumption. The loop's mutex guards it.
+ */
+final class Pool {
+    /** Precedes the connection to a second member, which spares short-lived clients the cost. */
+    private static final long WATCH_DELAY = 100 * Limits.MILLISECOND;
+    /** Replaces WATCH_DELAY after the secret was refused. */
+    private static final long WATCH_PAUSE_AFTER_REFUSAL = 60 * Limits.SECOND;
+
+    private final Router router;
+    private final Loop loop;
+    private final Log log;
+    private final Credentials credentials;
+    private final Directory directory;
+    private final List<Connection> connections = new ArrayList<>();
+    private final List<Dial> dials = new ArrayList<>();
+
+    /** The presumed leader; null until a lookup has worked. */
+    private Endpoint leader;
+    /** Whether it is merely the next in the list, and no server has named it. */
+    private boolean guessed;
+    private long presumedAt;
+    private Endpoint watched;
+    private long watchAt = Long.MAX_VALUE;
+    /** Of any server, since one last decided a request. */
+    private Exception lastFailure;
+    private boolean secretRefused;
+
+    Pool(Router router, Loop loop, Log log, List<Address> addresses, Credentials credentials) {
+        this.router = router;
+        this.loop = loop;
+        this.log = log;
+        this.credentials = credentials;
+        directory = new Directory(addresses, loop, log, this::lookupEnded);
+    }
+
+    /** Returns the connection to the presumed leader, or null. */
+    Connection current() {
+        return leader == null ? null : leader.connection;
+    }
+
+    List<Connection> connections() {
+        return List.copyOf(connections);
+    }
+
+    /** Returns why requests get no answer. */
+    LockException whyUnanswered() {
+        return secretRefused ? new AuthenticationException() : new UnavailableException(lastFailure);
+    }
+
+    /** Takes the next step towards a connection to the leader, and returns when to call it again. */
+    long search(long now, long pauseMax) {
+        if (leader == null) {
+            directory.refresh(now);
+            return now + Directory.LOOKUP_PAUSE;
+        }
+        if (leader.dial == null && now < leader.nextDialAt(pauseMax)) {
+            return leader.nextDialAt(pauseMax);
+        }
+        dial(leader, now);
+        long headStartEndsAt = Math.max(leader.dial.beganAt, presumedAt) + Limits.DIAL_HEAD_START;
+        if (now < headStartEndsAt) {
+            return headStartEndsAt;
+        }
+        moveOnFrom(leader); // the dial goes on, but a silent server must not use up a short lease
+        return now;
+    }
+
+    /** Dials a server again to see whether it has been upgraded, and returns when to ask again. */
+    long checkFeatures(Connection connection, long now) {
+        if (now >= connection.endpoint.nextDialAt(Limits.BACKOFF_MAX)) {
+            dial(connection.endpoint, now);
+        }
+        return now + Limits.DIAL_HEAD_START;
+    }
+
+    /**
+     * Keeps an idle connection to a second member, and returns when to call it again. A leader whose machine vanishes closes no
+     * connections, so acquires would wait there until its keep-alives are missed. But the other members announce its successor.
+     */
+    long watch(long now) {
+        if (current() == null || current().features == Features.BASIC) {
+            return Long.MAX_VALUE;
+        }
+        List<Endpoint> others = directory.endpoints().stream().filter(this::isAnotherServer).toList();
+        if (others.isEmpty() || others.stream().anyMatch(other -> other.connection != null || other.dial != null)) {
+            return Long.MAX_VALUE;
+        }
+        Endpoint next = others.get((others.indexOf(watched) + 1) % others.size());
+        watchAt = watchAt == Long.MAX_VALUE ? now + WATCH_DELAY : watchAt;
+        long at = Math.max(watchAt, next.nextDialAt(Limits.BACKOFF_MAX));
+        if (now < at) {
+            return at;
+        }
+        watched = next;
+        watchAt = Long.MAX_VALUE;
+        dial(next, now);
+        return Long.MAX_VALUE;
+    }
+
+    /** The IPv4 and the IPv6 address of one name normally belong to the same machine. */
+    private boolean isAnotherServer(Endpoint other) {
+        boolean sameVersion = other.socketAddress.getAddress().getClass() == leader.socketAddress.getAddress().getClass();
+        return other != leader && (other.address != leader.address || sameVersion);
+    }
+
+    private void dial(Endpoint endpoint, long now) {
+        if (endpoint.dial == null) {
+            directory.refresh(now);
+            endpoint.dial = new Dial(endpoint, loop, credentials, this::dialEnded);
+            dials.add(endpoint.dial);
+        }
+    }
+
+    private void dialEnded(Dial dial) {
+        Endpoint endpoint = dial.endpoint;
+        Connection old = endpoint.connection;
+        endpoint.dial = null;
+        dials.remove(dial);
+        router.routeSoon();
+        if (dial.failure != null) {
+            dialFailed(endpoint, dial.failure);
+        } else if (old != null && dial.features.compareTo(old.features) <= 0) {
+            old.featuresCheckedAt = dial.beganAt;
+            dial.cancel();
+        } else {
+            try {
+                // An old connection stays open, because a server may release the locks of one that closes.
+                endpoint.connection = new Connection(router, loop, dial);
+                connections.add(endpoint.connection);
+                if (guessed && current() == null) { // requests have moved on from this dial
+                    presume(endpoint, true);
+                }
+            } catch (IOException e) {
+                dial.cancel();
+                dialFailed(endpoint, e);
+            }
+        }
+    }
+
+    private void dialFailed(Endpoint endpoint, Exception failure) {
+        if (current() != null) { // no request is held up by this
+            endpoint.failed(loop.clock.now());
+            return;
+        }
+        if (endpoint == leader && failure instanceof LockException) {
+            router.failUnsent(failure);
+        }
+        failed(endpoint, failure);
+    }
+
+    private void lookupEnded(Exception failure) {
+        if (leader == null && failure != null) {
+            lastFailure = failure;
+        } else if (leader == null || current() == null && !directory.endpoints().contains(leader)) {
+            presume(directory.after(null), true);
+        }
+        router.routeSoon();
+    }
+
+    /** Records that a server has decided a request. */
+    void answered(Connection connection) {
+        lastFailure = null;
+        secretRefused = false;
+        connection.endpoint.forgetFailures();
+    }
+
+    /** Sends new requests to another server, and not to this connection. */
+    void distrust(Connection connection, Exception cause) {
+        boolean inUse = connection == current();
+        boolean wasOpen = connection.endpoint.connection == connection;
+        connection.retire();
+        router.routeSoon();
+        Endpoint named = cause instanceof Router.Redirect redirect ? directory.named(redirect.leader, connection.endpoint) : null;
+        if (inUse && named == null && !(cause instanceof AuthenticationException)) {
+            failed(connection.endpoint, cause);
+        } else if (wasOpen) {
+            // After a refusal, the same server is dialled again: that reads the secret's file, which an idle connection has not.
+            connection.endpoint.failed(loop.clock.now());
+            if (inUse && named != null) {
+                presume(named, false);
+            }
+        }
+    }
+
+    /** Forgets a connection that has been closed. Cause is null if the client chose that. */
+    void remove(Connection connection, Exception cause) {
+        connections.remove(connection);
+        if (cause instanceof AuthenticationException) {
+            secretRefused = true;
+            watchAt = loop.clock.now() + WATCH_PAUSE_AFTER_REFUSAL;
+            credentials.refused(connection.secret);
+            log.trouble("cannot use the lock server " + connection.endpoint.address.text(), cause);
+        }
+        if (cause == null) {
+            connection.retire();
+        } else {
+            distrust(connection, cause);
+        }
+    }
+
+    /** Handles the announcement of a new leader. That need not be one of the client's addresses: it may know mapped ports. */
+    void follow(String address) {
+        Endpoint named = directory.named(address, leader);
+        if (named != null) {
+            named.forgetFailures();
+            presume(named, false);
+        }
+        // Requests that wait at another server have to move. But the announcement may be out of date, and leaving a live leader would
+        // cost them their positions in the queues. So its connection ends only if it redirects a probe or does not answer it.
+        for (Connection connection : connections) {
+            if (connection.endpoint != named && connection.lastKeys != null && connection.features != Features.BASIC) {
+                connection.challenge(connection.lastKeys, loop.clock.now() + Limits.ANSWER_TIME_MIN);
+            }
+        }
+    }
+
+    private void failed(Endpoint endpoint, Exception failure) {
+        endpoint.failed(loop.clock.now());
+        lastFailure = failure;
+        if (!(failure instanceof Router.Redirect)) { // behind mapped ports, that is the normal way to the leader
+            log.trouble("cannot use the lock server " + endpoint.address.text() + "; trying again", failure);
+        }
+        moveOnFrom(endpoint);
+    }
+
+    private void moveOnFrom(Endpoint endpoint) {
+        if (leader == endpoint) {
+            presume(directory.after(endpoint), true);
+        }
+    }
+
+    private void presume(Endpoint endpoint, boolean isGuess) {
+        leader = endpoint;
+        guessed = isGuess;
+        presumedAt = loop.clock.now();
+        router.routeSoon();
+    }
+
+    void close() {
+        dials.forEach(Dial::cancel);
+        connections().forEach(connection -> connection.end(null));
+    }
+}

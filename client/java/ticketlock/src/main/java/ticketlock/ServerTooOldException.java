@@ -1,0 +1,10 @@
+package ticketlock;
+
+/** The server lacks a feature that the call needs. The message says how to get it. The call had no effect. */
+public final class ServerTooOldException extends LockException {
+    private static final long serialVersionUID = 1L;
+
+    ServerTooOldException(String feature) {
+        super(feature + " needs a newer server: install ticketd 1.2.0 or later, then run `ticket upgrade`", null);
+    }
+}

@@ -1,0 +1,43 @@
+package ticketlock;
+
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+
+/** Starts the threads of one client, so that closing it can wait for them. */
+final class Threads {
+    private final Set<Thread> started = ConcurrentHashMap.newKeySet();
+
+    /** Starts a daemon thread that inherits no thread-local values from whichever caller happens to need it. */
+    Thread start(String job, Runnable body) {
+        Thread thread = new Thread(null, body, "ticketlock-".concat(job), 0, false);
+        thread.setDaemon(true);
+        thread.start();
+        started.removeIf(other -> !other.isAlive());
+        started.add(thread);
+        return thread;
+    }
+
+    void joinAll(long patience) {
+        long until = System.nanoTime() + patience;
+        for (Thread thread : started) {
+            join(thread, until - System.nanoTime());
+        }
+    }
+
+    /** Waits for a thread's end. An interrupt does not shorten the wait, and is kept for the caller. */
+    static void join(Thread thread, long patience) {
+        long until = System.nanoTime() + patience;
+        boolean interrupted = false;
+        while (thread != Thread.currentThread() && thread.isAlive() && until - System.nanoTime() > 0) {
+            try {
+                TimeUnit.NANOSECONDS.timedJoin(thread, until - System.nanoTime());
+            } catch (InterruptedException e) {
+                interrupted = true;
+            }
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

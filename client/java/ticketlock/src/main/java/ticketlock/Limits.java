@@ -8,7 +8,7 @@ final class Limits {
     static final long MILLISECOND = 1_000_000;
     static final long SECOND = 1000 * MILLISECOND;
     /** The wait of an acquire that only an interrupt ends. It is small enough to be added to any time. */
-    static final long FOREVER = 100 * 365 * 24 * 3600 * SECOND;
+    static final long FOREVER = Duration.ofDays(100 * 365).toNanos();
 
     static final long LEASE_MIN = 50 * MILLISECOND;
     static final long LEASE_MAX = 0xFFFF_FFFFL * MILLISECOND;

@@ -1,0 +1,128 @@
+package ticketlock.test;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import ticketlock.Client;
+
+/**
+ * A real, throw-away ticketd for an application's tests. It listens on a free port of 127.0.0.1,
+ * requires no secret, and keeps its locks in memory.
+ *
+ * <pre>{@code
+ * try (var server = LockServer.start()) {
+ *     var held = server.client().lock("report").acquire();
+ *     server.forceRelease("report");
+ *     assertThrows(LockLostException.class, held::close);
+ * }
+ * }</pre>
+ *
+ * <p>Each instance has a server of its own, so tests may run in parallel. The server ends at
+ * {@link #close}, or else with the JVM, even if that is killed. This class is thread-safe.
+ */
+public final class LockServer implements AutoCloseable {
+    private final Path program;
+    private final Relay relay;
+    private final Client client;
+    private ServerProcess process; // null while the server is stopped
+    private boolean closed;
+
+    private LockServer(Path program) throws IOException {
+        this.program = program;
+        relay = new Relay();
+        client = Client.builder().addresses(relay.address()).build();
+    }
+
+    /**
+     * Starts the program that {@code TICKETLOCK_TICKETD} names, or else {@code ticketd} from {@code PATH}.
+     *
+     * @return a server that grants locks
+     * @throws IllegalStateException if the program is missing or does not start
+     */
+    public static LockServer start() {
+        return start(ServerProcess.findProgram(System.getenv()));
+    }
+
+    static LockServer start(Path program) {
+        LockServer server;
+        try {
+            server = new LockServer(program);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        try {
+            server.restart();
+            return server;
+        } catch (RuntimeException e) {
+            server.close();
+            throw e;
+        }
+    }
+
+    /** Returns HOST:PORT for clients, as in TICKET_ADDR. It stays the same after a restart. */
+    public String address() {
+        return relay.address();
+    }
+
+    /** Returns a client of this server, which is closed with it. It ignores the environment. */
+    public Client client() {
+        return client;
+    }
+
+    /**
+     * Takes a key from all its holders, and so makes their locks get lost. All connections are then
+     * broken once, so that holders notice within moments, and not at their next renewal.
+     *
+     * @param key a key that is held
+     * @throws IllegalStateException if nobody holds it, or the server is stopped
+     */
+    public synchronized void forceRelease(String key) {
+        if (process == null) {
+            throw new IllegalStateException("cannot release " + key + ": the server is stopped");
+        }
+        try {
+            new OperatorRoutes(process.httpPort()).forceRelease(key);
+        } catch (IOException e) {
+            throw new IllegalStateException("cannot release " + key + ": " + e.getMessage(), e);
+        }
+        relay.breakConnections();
+    }
+
+    /** Kills the server, to test an outage. Its locks are lost when their leases end. */
+    public synchronized void stop() {
+        relay.leadNowhere();
+        if (process != null) {
+            process.kill();
+            process = null;
+        }
+    }
+
+    /** Replaces the server, stopped or not, with a new one at the same address. It knows no locks. */
+    public synchronized void restart() {
+        if (closed) {
+            throw new IllegalStateException("the server is closed");
+        }
+        stop();
+        try {
+            process = new ServerProcess(program);
+            new OperatorRoutes(process.httpPort()).awaitNewestRules();
+            relay.leadTo(process.lockPort());
+        } catch (IOException e) {
+            throw new IllegalStateException(e.getMessage(), e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("interrupted while ticketd was starting", e);
+        }
+    }
+
+    /** Closes the {@link #client}, and ends the server for good. */
+    @Override
+    public synchronized void close() {
+        closed = true;
+        try (relay) {
+            client.close();
+        } finally {
+            stop();
+        }
+    }
+}

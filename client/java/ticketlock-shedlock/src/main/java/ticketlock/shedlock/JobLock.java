@@ -1,0 +1,146 @@
+package ticketlock.shedlock;
+
+import static ticketlock.shedlock.TicketLockProvider.LOG;
+
+import java.lang.System.Logger.Level;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import net.javacrumbs.shedlock.core.ClockProvider;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import ticketlock.Held;
+import ticketlock.LockException;
+import ticketlock.LockLostException;
+import ticketlock.ServerTooOldException;
+
+/**
+ * The lock under which a job runs. Get it with {@link #current()}, and pass its key and token to the resource that the job changes.
+ * Any thread may use it.
+ */
+public final class JobLock {
+    private static final Duration LEASE_MIN = Duration.ofMillis(50);
+    private static final Duration LEASE_MAX = Duration.ofDays(49);
+
+    /** The locks that a thread has taken, the innermost first. The lists never change, since ShedLock may unlock on any thread. */
+    private static final ThreadLocal<List<JobLock>> OF_THREAD = ThreadLocal.withInitial(List::of);
+
+    private final String key;
+    private final Held held;
+    /** It has ShedLock's own deadline, which the server's lease may outlast. An extension replaces it. */
+    private volatile LockConfiguration configuration;
+    private volatile boolean unlocked;
+
+    JobLock(LockConfiguration configuration, String key, Held held) {
+        this.configuration = configuration;
+        this.key = key;
+        this.held = held;
+    }
+
+    /**
+     * Returns the lock of the job on this thread, even if it has been lost. If one locked method calls another, it is the innermost.
+     *
+     * @throws IllegalStateException if this thread runs no job of a {@link TicketLockProvider}
+     */
+    public static JobLock current() {
+        return find(job -> true, "a lock");
+    }
+
+    /** Is like {@link #current()}, for the lock with this name in {@code @SchedulerLock}. */
+    public static JobLock current(String name) {
+        return find(job -> job.name().equals(name), "the lock " + name);
+    }
+
+    private static JobLock find(Predicate<JobLock> wanted, String what) {
+        return OF_THREAD.get().stream().filter(job -> !job.unlocked).filter(wanted).findFirst().orElseThrow(
+                () -> new IllegalStateException("this thread runs no job under " + what + " of a TicketLockProvider"));
+    }
+
+    /** Returns the fencing token. An extension does not change it. */
+    public long token() {
+        return held.token();
+    }
+
+    /** Returns the key on the server. See {@link TicketLockProvider#keyFor}. */
+    public String key() {
+        return key;
+    }
+
+    /** Reports whether the lock is guaranteed to be held, and {@code lockAtMostFor} has not ended. It asks the clock. */
+    public boolean isValid() {
+        return held.isValid() && !isOverdue();
+    }
+
+    String name() {
+        return configuration.getName();
+    }
+
+    static Duration leaseFor(LockConfiguration configuration) {
+        return clamp(configuration.getLockAtMostFor(), LEASE_MIN);
+    }
+
+    /** Returns what is left of lockAtLeastFor. */
+    static Duration delayFor(LockConfiguration configuration) {
+        return clamp(Duration.between(ClockProvider.now(), configuration.getLockAtLeastUntil()), Duration.ZERO);
+    }
+
+    private static Duration clamp(Duration time, Duration min) {
+        if (time.compareTo(min) < 0) {
+            return min;
+        }
+        return time.compareTo(LEASE_MAX) > 0 ? LEASE_MAX : time;
+    }
+
+    /** Makes this the thread's current lock. An earlier one of the same key has ended, even if nobody has unlocked it. */
+    void begin() {
+        List<JobLock> jobs = new ArrayList<>(OF_THREAD.get());
+        jobs.removeIf(job -> job.unlocked || job.key.equals(key));
+        jobs.add(0, this);
+        OF_THREAD.set(jobs);
+    }
+
+    /** Reports whether the lock now lasts as asked. If no server answers, it lasts as long as it would have. */
+    boolean extend(LockConfiguration next) {
+        if (isOverdue()) {
+            release();
+            return false;
+        }
+        try {
+            held.renew(leaseFor(next));
+            configuration = next;
+            return true;
+        } catch (LockException e) {
+            LOG.log(Level.WARNING, "cannot extend the lock of the job " + name() + ": " + e.getMessage());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        return false;
+    }
+
+    void end() {
+        unlocked = true;
+        if (OF_THREAD.get().stream().allMatch(job -> job.unlocked)) {
+            OF_THREAD.remove(); // a pool's thread may outlive the application
+        }
+        release();
+    }
+
+    /** Does nothing the second time. */
+    private void release() {
+        boolean outlastedOnlyShedLocksDeadline = isOverdue() && held.isValid();
+        try {
+            held.releaseAfter(delayFor(configuration));
+            if (outlastedOnlyShedLocksDeadline) {
+                LOG.log(Level.WARNING, "the job " + name() + " has lost its lock: it has outlasted lockAtMostFor");
+            }
+        } catch (LockLostException e) {
+            LOG.log(Level.WARNING, "the job " + name() + " has lost its lock, so another run may have overlapped: " + e.getMessage());
+        } catch (ServerTooOldException e) { // only an extension can have asked for a delay
+            LOG.log(Level.WARNING, "the job " + name() + " stays locked until lockAtMostFor ends: " + e.getMessage());
+        }
+    }
+
+    private boolean isOverdue() {
+        return !ClockProvider.now().isBefore(configuration.getLockAtMostUntil());
+    }
+}

@@ -1,0 +1,128 @@
+package ticketlock.shedlock;
+
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import net.javacrumbs.shedlock.support.LockException;
+import ticketlock.Client;
+import ticketlock.Held;
+import ticketlock.LockLostException;
+import ticketlock.LockRequest;
+
+/**
+ * Keeps ShedLock's locks on a lock server. A job finds its fencing token in {@link JobLock}.
+ *
+ * <pre>
+ * &#64;Bean
+ * LockProvider lockProvider() {
+ *     return TicketLockProvider.fromEnvironment();
+ * }
+ * </pre>
+ *
+ * <p>{@code lockAtMostFor} is the lease, which is renewed only when ShedLock extends the lock.
+ */
+public final class TicketLockProvider implements ExtensibleLockProvider, AutoCloseable {
+    static final Logger LOG = System.getLogger("ticketlock.shedlock");
+
+    /** A try may take this long even on a good day, for example if it is the first and has to connect. */
+    private static final Duration USUAL_TRY = Duration.ofSeconds(1);
+
+    private final Client client;
+    private final boolean ownsClient;
+
+    /** Makes a provider that shares a client, which stays open when the provider is closed. */
+    public TicketLockProvider(Client client) {
+        this(client, false);
+    }
+
+    private TicketLockProvider(Client client, boolean ownsClient) {
+        this.client = Objects.requireNonNull(client, "client");
+        this.ownsClient = ownsClient;
+    }
+
+    /** Returns a provider with a client of its own, from {@link Client#fromEnvironment}. */
+    public static TicketLockProvider fromEnvironment() {
+        return new TicketLockProvider(Client.fromEnvironment(), true);
+    }
+
+    /** Returns the key for a name in {@code @SchedulerLock}. A name that is a valid key is that key, and any other gets a hash. */
+    public static String keyFor(String name) {
+        return Keys.forName(name);
+    }
+
+    /**
+     * Tries once to get the lock.
+     *
+     * @throws LockException if no server answers, or it refuses the secret or is too old
+     */
+    @Override
+    public Optional<SimpleLock> lock(LockConfiguration configuration) {
+        String name = configuration.getName();
+        long began = System.nanoTime();
+        try {
+            Optional<Held> held = tryOnce(configuration, began);
+            if (held.isEmpty()) {
+                return Optional.empty();
+            }
+            Duration took = since(began);
+            if (mayRepeatTick(took, configuration.getLockAtLeastFor())) {
+                LOG.log(Level.WARNING, "skipping the job " + name + ": getting its lock took " + took.toMillis()
+                        + " ms, so another host may have run it already");
+                held.get().releaseAfter(Duration.ZERO);
+                return Optional.empty();
+            }
+            JobLock job = new JobLock(configuration, keyFor(name), held.get());
+            job.begin();
+            return Optional.of(new Term(job));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new LockException("interrupted while locking the job " + name, e);
+        } catch (ticketlock.LockException e) {
+            throw new LockException("cannot lock the job " + name + ": " + e.getMessage(), e);
+        }
+    }
+
+    /** Closes the client if it is the provider's own. Spring calls this when it shuts down. */
+    @Override
+    public void close() {
+        if (ownsClient) {
+            client.close();
+        }
+    }
+
+    private Optional<Held> tryOnce(LockConfiguration configuration, long began) throws InterruptedException {
+        LockRequest request = client.lock(keyFor(configuration.getName()))
+                .lease(JobLock.leaseFor(configuration))
+                .renewOnlyOnRequest()
+                .atLeast(JobLock.delayFor(configuration)) // so that an old server is refused before the job runs
+                .note("ShedLock: " + configuration.getName());
+        while (true) {
+            try {
+                return request.tryAcquire();
+            } catch (LockLostException e) { // a short lease can end before its grant arrives
+                if (since(began).compareTo(USUAL_TRY) > 0) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private static Duration since(long nanoTime) {
+        return Duration.ofNanos(System.nanoTime() - nanoTime);
+    }
+
+    /**
+     * A try that spans a leader change can be granted after another host has run the same tick, and its
+     * lockAtLeastFor has ended. Half of that time is left for the difference between the hosts' schedulers.
+     */
+    static boolean mayRepeatTick(Duration took, Duration atLeast) {
+        return atLeast.compareTo(Duration.ZERO) > 0
+                && took.compareTo(USUAL_TRY) > 0
+                && took.compareTo(atLeast.dividedBy(2)) > 0;
+    }
+}

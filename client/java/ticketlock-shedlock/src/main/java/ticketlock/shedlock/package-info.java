@@ -1,0 +1,2 @@
+/** A ShedLock provider. Start with {@link ticketlock.shedlock.TicketLockProvider}. */
+package ticketlock.shedlock;

@@ -1,0 +1,219 @@
+package ticketlock.shedlock;
+
+import static java.time.Duration.ZERO;
+import static java.time.Duration.ofDays;
+import static java.time.Duration.ofHours;
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Clock;
+import java.time.Duration;
+import java.time.ZoneOffset;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.logging.Logger;
+import net.javacrumbs.shedlock.core.ClockProvider;
+import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockExtender;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import net.javacrumbs.shedlock.support.LockException;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import ticketlock.Client;
+import ticketlock.Holder;
+import ticketlock.LockHeldException;
+import ticketlock.test.LockServer;
+
+/** ShedLock's clock stands still in these tests, unless they move it. */
+class TicketLockProviderTest {
+    private static final Duration HOUR = ofHours(1);
+
+    private final LockServer server = LockServer.start();
+    private final TicketLockProvider provider = new TicketLockProvider(server.client());
+    private final Logger logger = Logger.getLogger("ticketlock.shedlock");
+    private final List<String> warnings = new CopyOnWriteArrayList<>();
+
+    @BeforeEach
+    void stopClockAndCatchWarnings() {
+        advanceClock(ZERO);
+        logger.setFilter(record -> !warnings.add(record.getMessage()));
+    }
+
+    @AfterEach
+    void cleanUp() {
+        server.close();
+        logger.setFilter(null);
+        ClockProvider.setClock(Clock.systemUTC());
+    }
+
+    @Test
+    void eachJobFindsItsOwnToken() {
+        run("outer job", () -> {
+            JobLock outer = JobLock.current();
+            assertEquals(TicketLockProvider.keyFor("outer job"), outer.key());
+            assertEquals("ShedLock: outer job", holder(outer.key()).note());
+            run("inner", () -> {
+                long token = JobLock.current().token();
+                assertTrue(token > outer.token());
+                LockExtender.extendActiveLock(HOUR, ZERO);
+                assertEquals(token, JobLock.current().token());
+                assertEquals(outer, JobLock.current("outer job"));
+            });
+            assertEquals(outer, JobLock.current());
+            assertThrows(IllegalStateException.class, () -> JobLock.current("inner"));
+        });
+        assertThrows(IllegalStateException.class, () -> JobLock.current("outer job"));
+        assertEquals(List.of(), warnings);
+    }
+
+    @Test
+    void anotherThreadMayUnlock() {
+        CompletableFuture.runAsync(lock(HOUR, ZERO)::unlock).join();
+        assertThrows(IllegalStateException.class, () -> JobLock.current("job"));
+        lock(HOUR, ZERO).unlock();
+    }
+
+    @Test
+    void theLeaseIsNotRenewedAndItsLossIsOnlyLogged() throws Exception {
+        SimpleLock lock = lock(ofSeconds(1), ZERO);
+        server.client().lock("job").waitAtMost(ofMinutes(1)).acquire().close();
+        assertFalse(JobLock.current().isValid());
+        lock.unlock();
+        assertWarned("has lost its lock");
+    }
+
+    @Test
+    void theLeaseIsKeptWithinTheServersLimits() {
+        assertEquals(ofMillis(50), JobLock.leaseFor(configuration("job", ZERO, ZERO)));
+        SimpleLock lock = lock(ofDays(365), ofDays(100));
+        assertRemaining(ofDays(49));
+        lock.extend(ofDays(365), ofDays(100)).orElseThrow().unlock();
+        assertRemaining(ofDays(49));
+    }
+
+    @Test
+    void atLeastEndsAtShedLocksTime() {
+        SimpleLock lock = lock(ofHours(10), ofHours(3));
+        advanceClock(HOUR);
+        lock.unlock();
+        assertRemaining(ofHours(2));
+        assertTrue(provider.lock(configuration("job", HOUR, ZERO)).isEmpty());
+    }
+
+    @Test
+    void anExtensionMovesBothTimes() {
+        SimpleLock first = lock(HOUR, HOUR);
+        SimpleLock second = first.extend(ofHours(5), ofHours(4)).orElseThrow();
+        assertRemaining(ofHours(5));
+        assertThrows(IllegalStateException.class, first::unlock);
+        advanceClock(ofHours(2));
+        assertTrue(JobLock.current().isValid());
+        second.unlock();
+        assertRemaining(ofHours(2));
+    }
+
+    @Test
+    void anExtensionAfterShedLocksDeadlineReleasesTheKey() {
+        SimpleLock lock = lock(HOUR, HOUR);
+        advanceClock(HOUR);
+        assertFalse(JobLock.current().isValid());
+        assertTrue(lock.extend(HOUR, ZERO).isEmpty());
+        lock(HOUR, ZERO).unlock();
+        lock.unlock();
+        assertWarned("has outlasted lockAtMostFor");
+    }
+
+    @Test
+    void aJobWhoseExtensionFailsKeepsItsTokenAndItsOwnError() {
+        assertThrows(LockExtender.LockCanNotBeExtendedException.class, () -> run("job", () -> {
+            long token = JobLock.current().token();
+            server.forceRelease("job");
+            try {
+                LockExtender.extendActiveLock(HOUR, ZERO);
+            } finally {
+                assertEquals(token, JobLock.current().token());
+            }
+        }));
+        assertWarned("has lost its lock");
+    }
+
+    @Test
+    void anInterruptedThreadUnlocksButDoesNotLock() {
+        SimpleLock lock = lock(HOUR, ZERO);
+        Thread.currentThread().interrupt();
+        lock.unlock();
+        assertThrows(LockException.class, () -> lock(HOUR, ZERO));
+        assertTrue(Thread.interrupted());
+        lock(HOUR, ZERO).unlock();
+    }
+
+    @Test
+    void aFailureIsNotTakenForAHeldLock() {
+        Client closed = Client.builder().addresses(server.address()).build();
+        closed.close();
+        assertThrows(LockException.class, () -> new TicketLockProvider(closed).lock(configuration("job", HOUR, ZERO)));
+    }
+
+    @Test
+    void aSharedClientStaysOpen() {
+        provider.close();
+        lock(HOUR, ZERO).unlock();
+    }
+
+    @Test
+    void onlyASlowTryCanRepeatATick() {
+        assertTrue(TicketLockProvider.mayRepeatTick(ofMillis(1001), ofMillis(1500)));
+        assertTrue(TicketLockProvider.mayRepeatTick(ofSeconds(3), ofSeconds(5)));
+        assertFalse(TicketLockProvider.mayRepeatTick(ofSeconds(2), ofSeconds(5)));
+        assertFalse(TicketLockProvider.mayRepeatTick(ofMillis(900), ofMillis(5)));
+        assertFalse(TicketLockProvider.mayRepeatTick(ofSeconds(5), ZERO));
+    }
+
+    @Test
+    void aGrantThatComesTooLateIsGivenBack() {
+        server.stop();
+        var outage = CompletableFuture.runAsync(server::restart, CompletableFuture.delayedExecutor(2, TimeUnit.SECONDS));
+        assertTrue(provider.lock(configuration("job", HOUR, ofSeconds(1))).isEmpty());
+        outage.join();
+        assertWarned("skipping the job");
+        lock(HOUR, ZERO).unlock();
+    }
+
+    private static LockConfiguration configuration(String name, Duration atMost, Duration atLeast) {
+        return new LockConfiguration(ClockProvider.now(), name, atMost, atLeast);
+    }
+
+    private static void advanceClock(Duration time) {
+        ClockProvider.setClock(Clock.fixed(ClockProvider.now().plus(time), ZoneOffset.UTC));
+    }
+
+    private SimpleLock lock(Duration atMost, Duration atLeast) {
+        return provider.lock(configuration("job", atMost, atLeast)).orElseThrow();
+    }
+
+    private void run(String name, Runnable job) {
+        new DefaultLockingTaskExecutor(provider).executeWithLock(job, configuration(name, HOUR, ZERO));
+    }
+
+    private Holder holder(String key) {
+        return assertThrows(LockHeldException.class, () -> server.client().lock(key).tryOnce().acquire()).holder().orElseThrow();
+    }
+
+    private void assertRemaining(Duration expected) {
+        Duration remaining = holder("job").remaining();
+        assertTrue(expected.minus(remaining).abs().compareTo(expected.dividedBy(100)) < 0, remaining + " remain, not " + expected);
+    }
+
+    private void assertWarned(String text) {
+        assertEquals(1, warnings.stream().filter(warning -> warning.contains(text)).count(), warnings::toString);
+    }
+}

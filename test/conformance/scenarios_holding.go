@@ -89,6 +89,24 @@ var validByTheClock = []scenario{
 		s.setRule(answerLateThenNever(proxy.Renew, proxy.Renewed, s.lease/5))
 		expectInvalidOnceTaken(c)
 	}},
+	{name: "a renewal is answered after the key has moved on", play: func(s *scene) {
+		// A client that renews between the steps of its work is still waiting for that answer.
+		c := s.start().hold(ask{lease: s.lease * 2 / 3})
+		taken, answered := make(chan struct{}), false
+		s.setRule(func(f proxy.Frame) proxy.Action {
+			switch {
+			case !answered && f.Kind == proxy.Renewed:
+				answered = true
+				return proxy.Action{Until: taken}
+			case answered && f.Kind == proxy.Renew:
+				return swallow
+			}
+			return proxy.Action{}
+		})
+		s.take(s.key)
+		close(taken)
+		s.forbid(c.valid(), "two holders: the client calls its lock valid after the rival got the key")
+	}},
 	{name: "a grant counts from when it was asked for", play: func(s *scene) {
 		s.setRule(answerLateThenNever(proxy.Acquire, proxy.Granted, s.lease*2/5))
 		// A client may also decline to start with so little of its lease left.

@@ -2,6 +2,9 @@ module ticketing
 
 go 1.26.0
 
+// Some of the tools of client/typescript ship Go files.
+ignore node_modules
+
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
 	github.com/KimMachineGun/automemlimit v1.0.2

@@ -1,0 +1,119 @@
+/** The base of this package's errors. A bad argument is a `TypeError` or a `RangeError` instead. */
+export class LockError extends Error {
+  override name = "LockError";
+}
+
+/** One of the holders of a key. */
+export interface Holder {
+  /** What it gave as `note`; may be empty. */
+  readonly note: string;
+  /** The address of its connection; may be empty. */
+  readonly address: string;
+  /** The time since its grant. */
+  readonly heldMs: number;
+  /** What is left of its lease, which it may renew unless it is done. */
+  readonly remainingMs: number;
+  /** Its work is over, and it has released the lock with a delay. */
+  readonly done: boolean;
+  /** How many hold the key, including this one. */
+  readonly count: number;
+}
+
+/** The key stayed held for the whole wait. */
+export class LockHeldError extends LockError {
+  override name = "LockHeldError";
+
+  constructor(
+    /** The key that was in the way. For a set it need not be the first. */
+    readonly key: string,
+    /** Undefined if only earlier waiters were in the way, or if the server is older than release 1.2.0. */
+    readonly holder?: Holder,
+  ) {
+    super(`${JSON.stringify(key)} ${holder ? describeHolder(holder) : "is held or reserved for earlier waiters"}`);
+  }
+}
+
+function describeHolder({ note, address, heldMs, remainingMs, done, count }: Holder): string {
+  return [
+    `has been held for ${heldMs / 1000} s`,
+    note && ` by ${JSON.stringify(note)}`,
+    address && ` from ${address}`,
+    count > 1 ? ` (one of ${count} holders)` : "",
+    done ? `; that holder is done, and its lock ends in ${remainingMs / 1000} s` : "",
+  ].join("");
+}
+
+const LOSSES = {
+  "no-answer": "the lease ran out while renewal failed",
+  "secret-refused": "the lease ran out while the server refused the secret",
+  "not-held": "the server no longer knows it",
+  "not-renewed": "the lease ran out before it was renewed, because the event loop was blocked or the process was paused",
+  "clock-jump": "the machine was suspended or its clock was set forward, and no server has confirmed the lock since",
+  closed: "the lease ran out after the client was closed",
+  released: "it has been released",
+} as const;
+
+/** Why a lock is no longer guaranteed to be held. */
+export type LossReason = keyof typeof LOSSES;
+
+/**
+ * The lock is no longer guaranteed to be held. That does not mean that the work had no effect.
+ * If the work failed too, its error is the `cause`.
+ */
+export class LockLostError extends LockError {
+  override name = "LockLostError";
+
+  constructor(
+    readonly key: string,
+    readonly reason: LossReason,
+    /** Why renewal failed, if it did. */
+    readonly lastError?: Error,
+    options?: { cause?: unknown },
+  ) {
+    super(`lock ${JSON.stringify(key)} lost: ${LOSSES[reason]}${lastError ? `: ${lastError.message}` : ""}`, options);
+  }
+}
+
+/** No server answered in time. The message has the last failure of each, and `cause` is the latest. */
+export class UnavailableError extends LockError {
+  override name = "UnavailableError";
+}
+
+/** The server expects another secret, or none. */
+export class AuthenticationError extends LockError {
+  override name = "AuthenticationError";
+}
+
+/** The secret has no right to lock the key. */
+export class PermissionError extends LockError {
+  override name = "PermissionError";
+}
+
+/** The server stayed at its limit on keys or waiters for the whole wait. */
+export class ServerBusyError extends LockError {
+  override name = "ServerBusyError";
+}
+
+/** The server is too old for the call. The message says what it needs. */
+export class UnsupportedError extends LockError {
+  override name = "UnsupportedError";
+}
+
+/** The other end does not speak the lock protocol. */
+export class ProtocolError extends LockError {
+  override name = "ProtocolError";
+}
+
+/** The client was closed. */
+export class ClientClosedError extends LockError {
+  override name = "ClientClosedError";
+
+  constructor() {
+    super("the client is closed");
+  }
+}
+
+/** Returns what was thrown as an Error. `instanceof` would fail for Node's own errors under Jest. */
+export function asError(thrown: unknown): Error {
+  return typeof thrown === "object" && thrown !== null && "message" in thrown ? (thrown as Error) : new Error(String(thrown));
+}

@@ -1,0 +1,350 @@
+import { inspect } from "node:util";
+import { Alarm } from "./alarms.js";
+import { checkDuration, type Wish } from "./arguments.js";
+import { jumps, now } from "./clock.js";
+import { ClientClosedError, LockLostError, type LossReason } from "./errors.js";
+import type { Held } from "./held.js";
+import { guaranteedPart, MAX_DURATION, renewalAnswerTime, renewalPause, RETRY_TIME } from "./limits.js";
+import type { Activity, Pool } from "./pool.js";
+import { Request, type Requester } from "./request.js";
+import { type AbortListener, listen, stopListening } from "./signals.js";
+import { Level, Reply, type ReplyFrame } from "./wire.js";
+
+/** Renewals fall due on a common beat, so that locks of all ages share their wake-ups and writes. */
+const BEATS_PER_LEASE = 30;
+
+/** A granted lock. It knows its deadline, renews itself, and remembers why it ended. */
+export class Lease extends Alarm implements Held, Activity, Requester, AbortListener {
+  readonly token: bigint;
+  readonly place: number | undefined;
+
+  // The pool leads to the secret, so nothing that prints or serialises a lock may reach it.
+  readonly #pool: Pool;
+  readonly #wish: Wish;
+  readonly #arrivedAt: number;
+  /** The acquire or renewal that a server has confirmed last. The lease counts from when it was sent. */
+  #confirmed: Request;
+  #renewal: Request | undefined;
+  /** Set after a renewal has failed for a reason that another try at once would not remove. */
+  #renewNotBefore = 0;
+  /** Set while only a jump of the wall clock says that the lease is over: when to stop waiting for a server's word. */
+  #doubtUntil: number | undefined;
+  #whenDoubtEnds: (() => void) | undefined;
+  /** Why the lock has ended. Once it is set, no late answer revives the lock. */
+  #ending: LossReason | undefined;
+  #lastError: Error | undefined;
+  #error: LockLostError | undefined;
+  #controller: AbortController | undefined;
+  #release: Promise<void> | undefined;
+
+  constructor(pool: Pool, wish: Wish, grant: ReplyFrame, confirmed: Request, arrivedAt: number) {
+    super();
+    this.token = grant.token;
+    this.place = wish.limit === 0 || wish.keys.length > 1 ? undefined : grant.place;
+    this.#pool = pool;
+    this.#wish = wish;
+    this.#arrivedAt = arrivedAt;
+    this.#confirmed = confirmed;
+    pool.activities.add(this);
+    pool.alarms.keepAlive();
+    this.ring(now());
+  }
+
+  get key(): string {
+    return this.#wish.keys[0];
+  }
+
+  get keys(): readonly string[] {
+    return [...this.#wish.keys];
+  }
+
+  get remainingMs(): number {
+    return this.#left(now());
+  }
+
+  get valid(): boolean {
+    return this.#left(now()) > 0;
+  }
+
+  check(): void {
+    if (!this.valid) {
+      throw this.#whyNotValid();
+    }
+  }
+
+  /** Made on demand, because an AbortController costs as much as the rest of a lock. */
+  get signal(): AbortSignal {
+    this.#left(now());
+    if (!this.#controller) {
+      const { signal } = this.#wish;
+      this.#controller = new AbortController();
+      if (this.#ending) {
+        this.aborted(this.#whyNotValid());
+      } else if (signal?.aborted) {
+        this.aborted(signal.reason);
+      } else if (this.#pool.closing) {
+        this.aborted(new ClientClosedError());
+      } else {
+        listen(signal, this);
+      }
+    }
+    return this.#controller.signal;
+  }
+
+  aborted(reason: unknown): void {
+    const controller = this.#controller;
+    controller?.abort(reason);
+  }
+
+  /** The deadline by the monotonic clock alone. */
+  get #until(): number {
+    return this.#confirmed.sentAt + guaranteedPart(this.#wish.lease);
+  }
+
+  /** Returns what is left of the lease, and ends the lock if that is nothing. */
+  #left(time: number): number {
+    if (this.#ending) {
+      return 0;
+    }
+    const left = this.#until - time - (jumps(time) - this.#confirmed.jumpsWhenSent);
+    if (left > 0) {
+      return left;
+    }
+    if (time >= this.#until) {
+      this.#expire("not-renewed");
+    } else if (this.#doubtUntil === undefined) {
+      this.#doubtUntil = time + renewalAnswerTime(this.#wish.lease);
+      this.#pool.alarms.set(this, time);
+    } else if (time >= this.#doubtUntil) {
+      this.#expire("clock-jump");
+    }
+    return 0;
+  }
+
+  #expire(reason: LossReason): void {
+    const pool = this.#pool;
+    if (pool.closing) {
+      this.#end("closed");
+    } else if (this.#renewal || this.#lastError) {
+      // A server takes a second to refuse a secret, and the latest renewal may not have waited that long.
+      this.#lastError = pool.refusal ?? this.#lastError ?? pool.unavailable();
+      this.#end(pool.refusal ? "secret-refused" : "no-answer");
+    } else {
+      this.#end(reason);
+    }
+  }
+
+  #end(reason: LossReason): void {
+    this.#ending = reason;
+    this.#stopRenewing();
+    this.#pool.alarms.cancel(this);
+    this.#whenDoubtEnds?.();
+    if (this.#controller) {
+      stopListening(this.#wish.signal, this);
+      // The application's listeners must not run in the middle of the client's work, but `check` already throws.
+      queueMicrotask(() => {
+        this.aborted(this.#whyNotValid());
+      });
+    }
+  }
+
+  #stopRenewing(): void {
+    const renewal = this.#renewal;
+    this.#renewal = undefined;
+    if (this.#pool.activities.delete(this)) {
+      this.#pool.alarms.letExit();
+    }
+    renewal?.cancel();
+  }
+
+  #whyNotValid(): LockLostError {
+    if (!this.#ending) {
+      return new LockLostError(this.key, "clock-jump");
+    }
+    return (this.#error ??= new LockLostError(this.key, this.#ending, this.#lastError));
+  }
+
+  /** Starts a renewal if one is due, and sets the alarm for what is due next. */
+  ring(time: number): void {
+    this.#left(time);
+    if (this.#ending) {
+      return;
+    }
+    let next = Math.min(this.#until, this.#doubtUntil ?? Infinity);
+    if (!this.#renewal && !this.#pool.closing) {
+      const due = Math.max(this.#renewalDue(time), this.#renewNotBefore);
+      if (due <= time) {
+        this.#renewal = new Request(this.#pool, "renew", this.#wish, this.token, Infinity, this);
+        this.#renewal.submit();
+      } else {
+        next = Math.min(next, due);
+      }
+    }
+    this.#pool.alarms.set(this, next);
+  }
+
+  #renewalDue(time: number): number {
+    const { sentAt, breaksWhenSent, jumpsWhenSent } = this.#confirmed;
+    if (breaksWhenSent !== this.#pool.breaks || jumpsWhenSent !== jumps(time)) {
+      return time;
+    }
+    const due = sentAt + this.#wish.lease / 3;
+    return due - (due % (this.#wish.lease / BEATS_PER_LEASE));
+  }
+
+  recheck(time: number): void {
+    this.ring(time);
+  }
+
+  answered(renewal: Request, frame: ReplyFrame): void {
+    if (this.#ending) {
+      return;
+    }
+    this.#renewal = this.#lastError = undefined;
+    if (frame.reply === Reply.NotHeld) {
+      this.#end("not-held");
+      return;
+    }
+    this.#confirmed = renewal;
+    this.#doubtUntil = undefined;
+    this.ring(now());
+    this.#whenDoubtEnds?.();
+  }
+
+  failed(_: Request, error: Error): void {
+    this.#renewal = undefined;
+    this.#lastError = error;
+    this.#renewNotBefore = now() + renewalPause(this.#wish.lease);
+    this.ring(now());
+  }
+
+  clientClosed(): void {
+    this.#stopRenewing();
+    this.aborted(new ClientClosedError());
+  }
+
+  /** The error for a lock that has ended against its holder's will, and otherwise undefined. */
+  get loss(): LockLostError | undefined {
+    return this.#ending && this.#ending !== "released" ? this.#whyNotValid() : undefined;
+  }
+
+  /** Releases the lock unless that has been done. It never rejects: see `loss`. */
+  finish(delay = this.#restOfAtLeast()): Promise<void> {
+    return (this.#release ??= this.valid || this.#ending ? this.#sendRelease(delay) : this.#releaseAfterDoubt(delay));
+  }
+
+  async release(): Promise<void> {
+    await this.#releaseOnce(this.#restOfAtLeast());
+  }
+
+  async releaseAfter(delayMs: number): Promise<void> {
+    const delay = checkDuration("delayMs", delayMs, 0);
+    if (delay > 0 && this.#confirmed.level < Level.Detailed && !this.#release) {
+      // The server may have been upgraded since. If not, the lock must stay as it is.
+      await new Promise((resolve, reject) => {
+        const probe = this.#pool.probe(this.#wish, {
+          answered: resolve,
+          failed: (_, error) => {
+            reject(error);
+          },
+        });
+        probe.needs = Level.Detailed;
+        probe.submit();
+      });
+    }
+    await this.#releaseOnce(delay);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  async #releaseOnce(delay: number): Promise<void> {
+    const first = !this.#release;
+    await this.finish(delay);
+    const { loss } = this;
+    if (first && loss) {
+      throw loss;
+    }
+  }
+
+  /** Returns the delay that keeps the key for as long as `atLeastMs` asks, even if the clocks drift. */
+  #restOfAtLeast(): number {
+    const { atLeast } = this.#wish;
+    if (atLeast === 0) {
+      return 0;
+    }
+    const drift = atLeast - guaranteedPart(atLeast);
+    return Math.min(Math.max(Math.ceil(this.#arrivedAt + atLeast + drift - now()), 0), MAX_DURATION);
+  }
+
+  /** Waits until a server has said whether the jump of the wall clock has cost the lock. */
+  async settleDoubt(): Promise<void> {
+    while (!this.valid && !this.#ending) {
+      const earlier = this.#whenDoubtEnds;
+      await new Promise<void>((resolve) => {
+        this.#whenDoubtEnds = () => {
+          this.#whenDoubtEnds = undefined;
+          earlier?.();
+          resolve();
+        };
+      });
+    }
+  }
+
+  async #releaseAfterDoubt(delay: number): Promise<void> {
+    this.#pool.alarms.keepAlive(); // a closed client no longer does so for its locks
+    await this.settleDoubt();
+    this.#pool.alarms.letExit();
+    await this.#sendRelease(delay);
+  }
+
+  #sendRelease(delay: number): Promise<void> {
+    const pool = this.#pool;
+    const wasValid = !this.#ending;
+    if (wasValid) {
+      this.#end("released"); // a deadline that passes from here on is no loss
+    } else if (delay === 0) {
+      // Probably no server answers, and the caller should learn of the loss now.
+      if (this.#ending !== "not-held") {
+        pool.giveBack(this.#wish, this.token);
+      }
+      return Promise.resolve();
+    }
+    return new Promise((resolve) => {
+      const request = new Request(pool, delay > 0 ? "release later" : "release", this.#wish, this.token, now() + RETRY_TIME, {
+        answered: (_, { reply }) => {
+          // "Not held" proves nothing if an earlier try may have worked, or if the lease has run out on the way.
+          if (reply === Reply.NotHeld && wasValid && !request.repeated && now() < this.#until) {
+            this.#ending = "not-held";
+            this.#error = undefined;
+          }
+          pool.countCleanups(-1);
+          resolve();
+        },
+        failed: (_, error) => {
+          if (delay > 0) {
+            pool.log.warn(`could not keep ${JSON.stringify(this.key)} for the time asked; it is free when its lease ends: ${error.message}`);
+          } else {
+            pool.log.trouble("could not release a lock; it ends with its lease", error);
+          }
+          pool.countCleanups(-1);
+          resolve();
+        },
+      });
+      request.delay = delay;
+      request.needs = delay > 0 ? Level.Detailed : Level.Basic;
+      pool.countCleanups(1);
+      request.submit();
+    });
+  }
+
+  /** Has the token as a string, since JSON has no bigint. */
+  toJSON(): object {
+    return { keys: this.keys, token: String(this.token), place: this.place };
+  }
+
+  [inspect.custom](): string {
+    return `Held ${inspect({ keys: this.keys, token: this.token, place: this.place, valid: this.valid })}`;
+  }
+}

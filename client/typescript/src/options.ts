@@ -1,0 +1,40 @@
+import type { ConnectionOptions } from "node:tls";
+import type { Logger } from "./log.js";
+
+/** How a client connects. */
+export interface ClientOptions {
+  /** The client secret. Without it or `secretFile`, only servers that require none can be used. */
+  secret?: string | Uint8Array | undefined;
+  /** A file whose first line is the secret. It is read again for each new connection, so it can be rotated. */
+  secretFile?: string | undefined;
+  /** Connects over TLS, with these options of `tls.connect` if it is an object. */
+  tls?: boolean | ConnectionOptions | undefined;
+  /** Connects over TLS, and trusts the certificates in this PEM file instead of Node's. It is read again like `secretFile`. */
+  caFile?: string | undefined;
+  /** Takes warnings. The default is `console`. */
+  logger?: Logger | undefined;
+}
+
+/** What to ask for with a key. */
+export interface LockOptions {
+  /** How long to wait for the key, which includes connecting. 0 tries once. By default there is no limit. */
+  waitMs?: number | undefined;
+  /** How long the key stays locked after its holder has died: from 50 ms to 49 days, and 30 s by default. */
+  leaseMs?: number | undefined;
+  /** Ends the wait, and later aborts `held.signal`. The lock is still renewed until the work has returned. */
+  signal?: AbortSignal | undefined;
+  /** Says who is asking and why, in lists of holders and in other callers' errors. It is cut to 120 bytes. */
+  note?: string | undefined;
+  /** Makes the key a semaphore for at most this many holders. See `held.place`. */
+  limit?: number | undefined;
+  /** Asks for a read lock, which other shared holders may have at the same time. */
+  shared?: boolean | undefined;
+  /**
+   * Keeps the key until this long after the grant, even if the work ends sooner. The server sees to that, so the process
+   * may exit. If it dies during the work, the key is free after one lease, so choose a lease that is no shorter.
+   */
+  atLeastMs?: number | undefined;
+}
+
+/** One key, or up to 16 that are locked together. A key is 1 to 128 bytes of UTF-8 without spaces or line breaks. */
+export type Keys = string | readonly string[];

@@ -1,0 +1,202 @@
+// The subpath `ticketlock/testing`: a real, throw-away ticketd for an application's tests.
+
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { request } from "node:http";
+import { type AddressInfo, connect, createServer, Socket } from "node:net";
+import { createInterface } from "node:readline";
+import { text } from "node:stream/consumers";
+import { clearTimeout, setTimeout } from "node:timers";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Client } from "./client.js";
+import { asError } from "./errors.js";
+import type { ClientOptions } from "./options.js";
+
+/** Machines that run tests are often overloaded. */
+const PATIENCE = 60_000;
+const MAX_ROWS = 10_000;
+const HOW_TO_GET_IT =
+  "Install the .deb or unpack the archive of a ticketd release, or run `make build` in a clone of its repository, " +
+  "which writes bin/ticketd. Then put it on PATH, or set TICKETLOCK_TICKETD to its path.";
+
+/** Runs the server as its child, and kills it at the end of its input. So the server also ends if the test's process is killed. */
+const KEEPER = `
+  const [program, ...flags] = process.argv.slice(1);
+  const server = require("node:child_process").spawn(program, flags, { stdio: ["ignore", 1, 1] });
+  server.on("error", (error) => console.log(error.message)).on("close", () => process.exit());
+  const stop = () => server.kill("SIGKILL");
+  process.on("SIGINT", stop).on("SIGTERM", stop).stdin.on("end", stop).resume();
+`;
+
+/** A standalone server that keeps its locks in memory. It does not keep the process alive, and ends with it. */
+export class TestServer implements AsyncDisposable {
+  // Clients reach the server through a relay. That keeps the address over a restart, and can break their connections.
+  readonly #relay = createServer({ noDelay: true }, (socket) => {
+    this.#forward(socket);
+  }).unref();
+  readonly #sockets = new Set<Socket>();
+  readonly #clients: Client[] = [];
+  #address = "";
+  #keeper: ChildProcess | undefined;
+  #ports: { locks: number; http: number } | undefined;
+
+  private constructor() {
+    // See start.
+  }
+
+  /** Starts the program that TICKETLOCK_TICKETD names, or else `ticketd` from PATH. */
+  static async start(): Promise<TestServer> {
+    const server = new TestServer();
+    await once(server.#relay.listen({ host: "127.0.0.1", port: 0, exclusive: true }), "listening");
+    server.#address = `127.0.0.1:${(server.#relay.address() as AddressInfo).port}`;
+    try {
+      await server.restart();
+    } catch (error) {
+      await server.close();
+      throw error;
+    }
+    return server;
+  }
+
+  /** HOST:PORT for clients. */
+  get address(): string {
+    return this.#address;
+  }
+
+  /** The variables that point `Client.fromEnvironment` or a child process at this server, and away from real credentials. */
+  get env(): Record<string, string> {
+    return { TICKET_ADDR: this.address, TICKET_AUTH_TOKEN_FILE: "", TICKET_TLS: "", TICKET_TLS_CA: "" };
+  }
+
+  /** Returns a new client of this server, which is closed with it. */
+  client(options?: ClientOptions): Client {
+    const client = new Client(this.address, options);
+    this.#clients.push(client);
+    return client;
+  }
+
+  /**
+   * Takes the key from all its holders, and so makes their locks get lost. It rejects if nobody holds it.
+   * All connections are then broken once, so that holders notice within moments and not at their next renewal.
+   */
+  async forceRelease(key: string): Promise<void> {
+    const holders = (await this.#ask("GET", "/locks", { key, limit: String(MAX_ROWS) })) as { token: string }[];
+    if (holders.length === 0 || holders.length === MAX_ROWS) {
+      throw new Error(`cannot release ${JSON.stringify(key)}: ${holders.length === 0 ? "nobody holds it" : "it has too many holders"}`);
+    }
+    for (const { token } of holders) {
+      await this.#ask("POST", "/locks/release", { key, token });
+    }
+    this.#breakConnections();
+  }
+
+  /** Kills the server, to test an outage. Its locks are lost when their leases end. */
+  async stop(): Promise<void> {
+    const keeper = this.#keeper;
+    this.#keeper = this.#ports = undefined;
+    this.#breakConnections();
+    if (keeper?.exitCode === null && keeper.signalCode === null) {
+      keeper.ref();
+      keeper.stdin?.end();
+      await once(keeper, "exit");
+    }
+  }
+
+  /** Replaces the server, stopped or not, with a new one at the same address. It knows no locks. */
+  async restart(): Promise<void> {
+    await this.stop();
+    const named = process.env.TICKETLOCK_TICKETD;
+    const program = named?.trim() ? named : "ticketd";
+    const flags = ["serve", "--memory", "--listen=127.0.0.1:0", "--http=127.0.0.1:0", "--log-format=json"];
+    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(TICKETD_|NODE_OPTIONS$)/.test(name)));
+    const keeper = spawn(process.execPath, ["-e", KEEPER, "--", program, ...flags], { env, stdio: ["pipe", "pipe", "ignore"] });
+    this.#keeper = keeper;
+    const impatience = setTimeout(() => void this.stop(), PATIENCE);
+    try {
+      const ports = await readPorts(keeper.stdout);
+      this.#ports = { locks: 0, http: ports.http };
+      await this.#awaitNewestRules();
+      this.#ports = ports;
+    } catch (error) {
+      throw new Error(`cannot start ${program}: ${asError(error).message}\n${HOW_TO_GET_IT}`, { cause: error });
+    } finally {
+      clearTimeout(impatience);
+    }
+    keeper.unref();
+    for (const pipe of [keeper.stdin, keeper.stdout.resume()]) {
+      if (pipe instanceof Socket) {
+        pipe.unref();
+      }
+    }
+  }
+
+  /** Closes the clients from `client`, and stops the server for good. */
+  async close(): Promise<void> {
+    await Promise.all(this.#clients.map((client) => client.close()));
+    this.#relay.close();
+    await this.stop();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Until they are active, the server refuses some kinds of request. A server of release 1.0.0 lists none. */
+  async #awaitNewestRules(): Promise<void> {
+    for (;;) {
+      const { rules } = (await this.#ask("GET", "/status")) as { rules?: { active: number; newest: number } };
+      if (rules?.active === rules?.newest) {
+        return;
+      }
+      await sleep(5);
+    }
+  }
+
+  #forward(client: Socket): void {
+    if (!this.#ports?.locks) {
+      client.destroy();
+      return;
+    }
+    const server = connect({ host: "127.0.0.1", port: this.#ports.locks, noDelay: true });
+    for (const [from, to] of [[client, server], [server, client]] as const) {
+      this.#sockets.add(from.unref());
+      from.on("error", () => to.destroy()).on("close", () => this.#sockets.delete(from));
+      from.pipe(to);
+    }
+  }
+
+  #breakConnections(): void {
+    for (const socket of this.#sockets) {
+      socket.destroy();
+    }
+  }
+
+  /** Does not use `fetch`, which tests often replace. */
+  async #ask(method: string, route: string, query: Record<string, string> = {}): Promise<unknown> {
+    if (!this.#ports) {
+      throw new Error("the server is stopped");
+    }
+    const path = `${route}?${new URLSearchParams(query).toString()}`;
+    const options = { host: "127.0.0.1", port: this.#ports.http, method, path, headers: { "Ticketd-Admin": "1" }, agent: false };
+    const [response] = (await once(request(options).end(), "response")) as [NodeJS.ReadableStream & { statusCode: number }];
+    const body = await text(response);
+    // 409 means that a holder has gone by itself since it was listed.
+    if (response.statusCode !== 200 && response.statusCode !== 409) {
+      throw new Error(`${method} ${route} got ${response.statusCode}: ${body}`);
+    }
+    return method === "GET" ? JSON.parse(body) : undefined;
+  }
+}
+
+/** Reads the server's log up to the line that says where it listens. */
+async function readPorts(log: NodeJS.ReadableStream): Promise<{ locks: number; http: number }> {
+  const output: string[] = [];
+  for await (const line of createInterface({ input: log })) {
+    if (line.includes('"msg":"ready"')) {
+      const { listen, http } = JSON.parse(line) as { listen: string; http: string };
+      return { locks: Number(listen.split(":").pop()), http: Number(http.split(":").pop()) };
+    }
+    output.push(line);
+  }
+  throw new Error(output.join("\n"));
+}

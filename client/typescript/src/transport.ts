@@ -1,0 +1,110 @@
+import { connect, isIP, type Socket } from "node:net";
+import { nextTick } from "node:process";
+import { connect as connectSecurely, type ConnectionOptions } from "node:tls";
+import { asError, ProtocolError } from "./errors.js";
+import type { Endpoint } from "./servers.js";
+import { type Level, MAX_REQUEST_BYTES, type RequestFrame, writeRequest } from "./wire.js";
+
+const BUFFER_BYTES = 32 * 1024;
+
+export interface Receiver {
+  /** Handles the complete frames in `data` before `end`, and returns how many bytes they took. */
+  receive(data: Buffer, end: number): number;
+  end(cause: Error): void;
+}
+
+/** The socket of a connection. All frames of one tick share a write. It never keeps the process alive. */
+export class Transport {
+  private readonly tcp: Socket;
+  private socket: Socket;
+  /** The start of a frame whose rest has not arrived. */
+  private partial: Buffer | undefined;
+  // The bytes of `out` from `flushed` to `filled` are still to be written. Those before may be in use by a write.
+  private out = Buffer.allocUnsafe(BUFFER_BYTES);
+  private flushed = 0;
+  private filled = 0;
+
+  constructor(
+    { ip, server }: Endpoint,
+    tls: ConnectionOptions | undefined,
+    private readonly receiver: Receiver,
+  ) {
+    const target = { host: ip, port: server.port, noDelay: true };
+    const buffer = Buffer.allocUnsafe(BUFFER_BYTES);
+    // onread spares each read a new buffer and the way through a stream.
+    this.socket = this.tcp = connect(tls ? target : { ...target, onread: { buffer, callback: (size) => this.read(buffer, size) } });
+    this.watch(this.tcp);
+    if (tls) {
+      this.tcp.once("connect", () => {
+        try {
+          const servername = isIP(server.host) ? undefined : server.host;
+          this.socket = connectSecurely({ servername, ...tls, host: server.host, socket: this.tcp });
+          this.watch(this.socket);
+          this.socket.on("data", (data: Buffer) => this.read(data, data.length));
+        } catch (error) {
+          receiver.end(asError(error));
+        }
+      });
+    }
+  }
+
+  private watch(socket: Socket): void {
+    socket.unref();
+    socket.on("error", (error: NodeJS.ErrnoException) => {
+      this.receiver.end(error.code === "ERR_SSL_WRONG_VERSION_NUMBER" ? new ProtocolError("this port does not use TLS") : error);
+    });
+    for (const event of ["end", "close"]) {
+      socket.on(event, () => {
+        this.receiver.end(new Error("the server closed the connection"));
+      });
+    }
+  }
+
+  private read(data: Buffer, size: number): true {
+    if (this.partial) {
+      data = Buffer.concat([this.partial, data.subarray(0, size)]);
+      size = data.length;
+    }
+    const taken = this.receiver.receive(data, size);
+    this.partial = taken < size ? Buffer.from(data.subarray(taken, size)) : undefined;
+    return true;
+  }
+
+  writeLine(line: string): void {
+    this.socket.write(line);
+  }
+
+  writeFrame(frame: RequestFrame, level: Level): void {
+    if (this.filled + MAX_REQUEST_BYTES > this.out.length) {
+      this.flush();
+      this.out = Buffer.allocUnsafe(BUFFER_BYTES);
+      this.flushed = this.filled = 0;
+    }
+    if (this.flushed === this.filled) {
+      nextTick(this.flush); // from a promise callback, this runs after all the others that are ready
+    }
+    this.filled = writeRequest(this.out, this.filled, frame, level);
+  }
+
+  private readonly flush = (): void => {
+    if (this.flushed < this.filled && this.socket.writable) {
+      this.socket.write(this.out.subarray(this.flushed, this.filled));
+    }
+    this.flushed = this.filled;
+  };
+
+  /** Closes the sending side, and goes on reading. */
+  finish(): void {
+    this.flush();
+    this.socket.end();
+  }
+
+  /** A reset discards what is unsent. A try that arrived after its lock was released would block the key for a lease. */
+  close(reset: boolean): void {
+    if (reset && !this.tcp.destroyed && !this.socket.writableEnded) {
+      this.tcp.resetAndDestroy();
+    }
+    this.socket.destroy();
+    this.tcp.destroy();
+  }
+}

@@ -1,0 +1,214 @@
+// The bytes of wire 2, as docs/PROTOCOL.md defines them.
+
+import { createHash, randomFillSync } from "node:crypto";
+import { type Holder, ProtocolError } from "./errors.js";
+import { MAX_DURATION } from "./limits.js";
+
+/** What a server offers, from its challenge. Each level includes those below it. */
+export enum Level {
+  Basic,
+  Extended,
+  Detailed,
+}
+
+export type Operation = "acquire" | "renew" | "release" | "release later" | "withdraw";
+
+/** The opcodes of a server's frames. */
+export enum Reply {
+  KeepAlive = 0x0a,
+  Acquired = 0x41,
+  Busy = 0x42,
+  Error = 0x45,
+  Refused = 0x48,
+  Renewed = 0x4b,
+  Leader = 0x4c,
+  Moved = 0x4d,
+  NotHeld = 0x4e,
+  Released = 0x52,
+  TimedOut = 0x54,
+  Withdrawn = 0x57,
+}
+
+/** What an acquire asks for, apart from its wait. */
+export interface Terms {
+  /** In byte order. */
+  readonly keys: readonly [string, ...string[]];
+  readonly lease: number;
+  /** 0 for a shared lock. */
+  readonly limit: number;
+  readonly note: string;
+}
+
+export interface RequestFrame {
+  readonly operation: Operation;
+  readonly terms: Terms;
+  /** The request number of an acquire or withdrawal, and otherwise the token. */
+  readonly id: bigint;
+  readonly wait: number;
+  readonly delay: number;
+  /** How often the acquire has been sent as an extended request before. */
+  readonly tries: number;
+}
+
+export interface ReplyFrame {
+  reply: Reply;
+  /** What the frame echoes of its request. */
+  id: bigint;
+  /** Only for Acquired. */
+  token: bigint;
+  place: number;
+  /** The address or reason of Moved, Leader and Error; the key of Refused. */
+  text: string;
+  /** Only for Refused. */
+  denied: boolean;
+  holder: Holder | undefined;
+  /** The offset of the first byte after the frame. */
+  end: number;
+}
+
+export const MAX_REQUEST_BYTES = 2301;
+export const MAX_REPLY_BYTES = 512;
+export const NEWLINE = 0x0a;
+const SPACE = 0x20;
+const OBSTACLE = { held: 1, done: 2, denied: 4 };
+
+/** Writes a frame at `at`, where there must be room for MAX_REQUEST_BYTES, and returns its end. */
+export function writeRequest(out: Buffer, at: number, request: RequestFrame, level: Level): number {
+  const { terms, id } = request;
+  const basic = level === Level.Basic;
+  let text = terms.keys[0];
+  let opcode: string;
+  let next = at + 1;
+  if (request.operation !== "acquire") {
+    next = out.writeBigUInt64BE(id, next);
+  }
+  switch (request.operation) {
+    case "acquire":
+      if (basic) {
+        opcode = "A";
+        next = out.writeUInt16BE(request.wait / 1000, next);
+        next = out.writeUInt16BE(terms.lease / 1000, next);
+        next = out.writeBigUInt64BE(id, next);
+        break;
+      }
+      opcode = level === Level.Detailed ? "X" : "Q";
+      next = out.writeUInt32BE(Math.min(request.wait, MAX_DURATION), next);
+      next = out.writeUInt32BE(terms.lease, next);
+      next = out.writeBigUInt64BE(id, next);
+      next = out.writeUInt16BE(terms.limit, next);
+      next = out.writeUInt16BE(request.tries, next);
+      next = out.writeUInt8(terms.keys.length, next);
+      text = terms.keys.length > 1 ? terms.keys.join(" ") : text;
+      text = terms.note ? `${text} ${terms.note}` : text;
+      break;
+    case "renew":
+      opcode = basic ? "K" : "P";
+      next = basic ? out.writeUInt16BE(terms.lease / 1000, next) : out.writeUInt32BE(terms.lease, next);
+      break;
+    case "release later":
+      opcode = "D";
+      next = out.writeUInt32BE(request.delay, next);
+      break;
+    case "release":
+      opcode = "R";
+      break;
+    case "withdraw":
+      opcode = "W";
+  }
+  out[at] = opcode.charCodeAt(0);
+  next += out.write(text, next);
+  out[next] = NEWLINE;
+  return next + 1;
+}
+
+/** The size of each reply's header, between its opcode and its text. */
+const HEADER_BYTES: [number, Reply[]][] = [
+  [0, [Reply.KeepAlive, Reply.Moved, Reply.Leader, Reply.Error]],
+  [8, [Reply.TimedOut, Reply.Busy, Reply.Released, Reply.NotHeld, Reply.Renewed, Reply.Withdrawn]],
+  [16, [Reply.Acquired]],
+  [25, [Reply.Refused]],
+];
+const LAYOUTS = new Map<number, { reply: Reply; header: number }>(
+  HEADER_BYTES.flatMap(([header, replies]) => replies.map((reply) => [reply, { reply, header }] as const)),
+);
+
+/** Reads the frame that starts at `at`. Returns undefined if it is not complete at `end`. */
+export function readReply(data: Buffer, at: number, end: number): ReplyFrame | undefined {
+  const layout = LAYOUTS.get(data.readUInt8(at));
+  if (!layout) {
+    throw new ProtocolError(`the server sent the unknown opcode ${data.readUInt8(at)}`);
+  }
+  const { reply, header } = layout;
+  const frame: ReplyFrame = { reply, id: 0n, token: 0n, place: 0, text: "", denied: false, holder: undefined, end: at + 1 };
+  if (reply === Reply.KeepAlive) {
+    return frame;
+  }
+  const textAt = at + 1 + header; // a header may contain newlines
+  let textEnd = textAt;
+  let spaceAt = -1;
+  for (; textEnd < end && data[textEnd] !== NEWLINE; textEnd++) {
+    spaceAt = data[textEnd] === SPACE ? textEnd : spaceAt;
+  }
+  if (textEnd - at >= MAX_REPLY_BYTES) {
+    throw new ProtocolError("the server sent a frame that is too long");
+  }
+  if (textEnd >= end) {
+    return undefined;
+  }
+  frame.end = textEnd + 1;
+  if (header === 0) {
+    frame.text = data.toString("utf8", textAt, textEnd);
+  } else if (reply === Reply.Acquired) {
+    frame.token = data.readBigUInt64BE(at + 1);
+    frame.id = data.readBigUInt64BE(at + 9);
+    frame.place = spaceAt < 0 ? 0 : Number(data.toString("latin1", spaceAt + 1, textEnd));
+  } else {
+    frame.id = data.readBigUInt64BE(at + 1);
+    if (reply === Reply.Refused) {
+      readRefusal(frame, data.subarray(at + 9, textAt), data.toString("utf8", textAt, textEnd));
+    }
+  }
+  return frame;
+}
+
+function readRefusal(frame: ReplyFrame, header: Buffer, text: string): void {
+  const [key = "", address = "-", ...note] = text.split(" ");
+  const obstacle = header[0];
+  frame.text = key;
+  frame.denied = obstacle === OBSTACLE.denied;
+  if (obstacle === OBSTACLE.held || obstacle === OBSTACLE.done) {
+    frame.holder = {
+      note: note.join(" "),
+      address: address === "-" ? "" : address,
+      heldMs: Number(header.readBigUInt64BE(5)),
+      remainingMs: header.readUInt32BE(13),
+      done: obstacle === OBSTACLE.done,
+      count: header.readUInt32BE(1),
+    };
+  }
+}
+
+/** Takes the server's first line without its newline, one character for each byte. */
+export function answerChallenge(line: string, secret: Uint8Array): { answer: string; level: Level } {
+  const nonce = /^sha256 (.+)$/.exec(line)?.[1];
+  if (nonce === undefined) {
+    throw /^\w+$/.test(line)
+      ? new Error(`the server rejected the connection: ${line}`)
+      : new ProtocolError(`unexpected greeting ${JSON.stringify(line)}; is this the lock server's port?`);
+  }
+  return {
+    answer: `${createHash("sha256").update(secret).update(nonce, "latin1").digest("base64url")}\n`,
+    level: nonce.endsWith(".d.q") ? Level.Detailed : nonce.endsWith(".q") ? Level.Extended : Level.Basic,
+  };
+}
+
+const randomNumbers = new BigUint64Array(256);
+let randomNumbersLeft = 0;
+
+/** Whoever knows a request's number can withdraw it or take over its grant, so it must not be guessable. */
+export function newRequestNumber(): bigint {
+  if (randomNumbersLeft === 0) {
+    randomNumbersLeft = randomFillSync(randomNumbers).length;
+  }
+  return randomNumbers[--randomNumbersLeft] ?? 0n;
+}

@@ -1,0 +1,64 @@
+// A suspend looks like a forward jump of the wall clock. The conformance suite can cause neither.
+const assert = require("node:assert/strict");
+const { test } = require("node:test");
+const { aborted, start, until } = require("./helpers.js");
+
+const HOUR = 3_600_000;
+const leaseMs = HOUR / 2;
+
+function moveWallClock(by) {
+  const before = Date.now;
+  Date.now = () => before() + by;
+}
+
+test("a jump beyond the lease makes the lock invalid until a renewal is confirmed", async (t) => {
+  const { client } = await start(t);
+  await client.withLock("k", { leaseMs }, async (held) => {
+    const { signal } = held;
+    moveWallClock(HOUR);
+    assert.throws(() => held.check(), { name: "LockLostError", reason: "clock-jump" });
+    await until(() => held.valid || signal.aborted);
+    assert.equal(signal.aborted, false);
+  });
+});
+
+test("work that returns right after a jump succeeds if the lock is confirmed", async (t) => {
+  const { client } = await start(t);
+  await client.withLock("k", { leaseMs }, () => moveWallClock(HOUR));
+});
+
+test("a short jump counts as elapsed time, and causes a renewal", async (t) => {
+  const { client } = await start(t);
+  await client.withLock("k", { leaseMs }, async (held) => {
+    moveWallClock(leaseMs / 4);
+    assert.ok(held.remainingMs < (leaseMs * 3) / 4);
+    await until(() => held.remainingMs > (leaseMs * 3) / 4);
+  });
+});
+
+test("a jump is noticed without a question, and costs the lock if no server confirms it", async (t) => {
+  const { server, client } = await start(t);
+  const work = async ({ signal }) => {
+    await server.stop();
+    moveWallClock(HOUR);
+    await aborted(signal);
+  };
+  await assert.rejects(client.withLock("k", { leaseMs }, work), { name: "LockLostError", reason: "no-answer" });
+});
+
+test("a jump backwards does not lengthen the lease", async (t) => {
+  const { client } = await start(t);
+  await client.withLock("k", { leaseMs }, (held) => {
+    moveWallClock(-HOUR);
+    assert.ok(held.valid && held.remainingMs < leaseMs);
+  });
+});
+
+test("a blocked event loop costs the lock, and the loss is reported", async (t) => {
+  const { client } = await start(t);
+  const block = (held) => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, held.remainingMs + 5);
+    assert.equal(held.valid, false);
+  };
+  await assert.rejects(client.withLock("k", { leaseMs: 300 }, block), (error) => error.reason === "not-renewed" && !error.cause);
+});

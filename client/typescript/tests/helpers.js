@@ -1,0 +1,41 @@
+const { spawn } = require("node:child_process");
+const { once } = require("node:events");
+const { createInterface } = require("node:readline");
+const { setTimeout: sleep } = require("node:timers/promises");
+const { TestServer } = require("ticketlock/testing");
+
+/** Returns a server that ends with the test, and a client that logs nothing. */
+async function start(t) {
+  const server = await TestServer.start();
+  t.after(() => server.close());
+  return { server, client: server.client({ logger: { warn() {} } }) };
+}
+
+async function aborted(signal) {
+  if (!signal.aborted) {
+    await once(signal, "abort");
+  }
+  return signal.reason;
+}
+
+async function until(condition) {
+  while (!(await condition())) {
+    await sleep(5);
+  }
+}
+
+async function isFree(client, key) {
+  const held = await client.tryAcquire(key);
+  await held?.release();
+  return held !== null;
+}
+
+/** Runs Node with these arguments, in a folder from which it finds the package. */
+function runNode(t, env, ...args) {
+  const child = spawn(process.execPath, args, { cwd: __dirname, env: { ...process.env, ...env }, stdio: ["ignore", "pipe", "inherit"] });
+  t.after(() => child.kill("SIGKILL"));
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  return { child, nextLine: async () => (await lines.next()).value, exitCode: once(child, "exit").then(([code]) => code) };
+}
+
+module.exports = { aborted, isFree, runNode, start, until };

@@ -1,0 +1,77 @@
+// When the client keeps a process alive, and where it runs.
+const assert = require("node:assert/strict");
+const { test } = require("node:test");
+const { isFree, runNode, start } = require("./helpers.js");
+
+function run(t, server, program) {
+  const prelude = `import { Client } from "ticketlock"; const client = Client.fromEnvironment({ logger: { warn() {} } });`;
+  return runNode(t, server.env, "--input-type=module", "-e", prelude + program);
+}
+
+// Node ends a module whose top-level await can never finish with the exit code 13.
+
+test("an idle client keeps no handle that holds the process", async (t) => {
+  const { server, client } = await start(t);
+  const { nextLine, exitCode } = run(t, server, `
+    await client.withLock("k", () => {});
+    await new Promise(setImmediate);
+    console.log(process.getActiveResourcesInfo().filter((name) => /TCP|Timeout/.test(name)).join());`);
+  assert.equal(await nextLine(), "");
+  assert.equal(await exitCode, 0);
+  assert.ok(await isFree(client, "k"));
+});
+
+test("a process that waits and then holds stays alive, and exits after the loss", async (t) => {
+  const { server, client } = await start(t);
+  const first = await client.acquire("k");
+  const { nextLine, exitCode } = run(t, server, `
+    const waiting = client.acquire("k");
+    await client.withLock("other", () => {}); // answered after the server has seen the acquire
+    console.log("waiting");
+    const held = await waiting;
+    console.log("holding");
+    await new Promise((resolve) => held.signal.addEventListener("abort", resolve));
+    console.log(held.signal.reason.reason);`);
+  assert.equal(await nextLine(), "waiting");
+  await first.release();
+  assert.equal(await nextLine(), "holding");
+  await server.forceRelease("k");
+  assert.equal(await nextLine(), "not-held");
+  assert.equal(await exitCode, 0);
+});
+
+test("a release that nobody awaits is finished before the process exits", async (t) => {
+  const { server } = await start(t);
+  const { nextLine, exitCode } = run(t, server, `(await client.acquire("k")).release().then(() => console.log("released"));`);
+  assert.equal(await nextLine(), "released");
+  assert.equal(await exitCode, 0);
+});
+
+test("a process that waits for a server stays alive", async (t) => {
+  const { server } = await start(t);
+  await server.stop();
+  const { nextLine, exitCode } = run(t, server, `console.log("calling"); await client.withLock("k", () => {});`);
+  await nextLine();
+  await server.restart();
+  assert.equal(await exitCode, 0);
+});
+
+test("a closed client lets the process exit, although it has a lock and a waiter", async (t) => {
+  const { server } = await start(t);
+  const { nextLine, exitCode } = run(t, server, `
+    const held = await client.acquire("k", { leaseMs: 3_600_000 });
+    const waiting = client.acquire("k").catch((error) => error);
+    await client.close();
+    console.log(held.signal.reason.name, (await waiting).name, (await client.acquire("k").catch((error) => error)).name);`);
+  assert.equal(await nextLine(), "ClientClosedError ClientClosedError ClientClosedError");
+  assert.equal(await exitCode, 0);
+});
+
+for (const kind of ["threads", "cluster"]) {
+  test(`workers take turns, and end by themselves: ${kind}`, async (t) => {
+    const { server } = await start(t);
+    const { nextLine, exitCode } = runNode(t, server.env, "workers.js", kind);
+    assert.equal(await nextLine(), "60");
+    assert.equal(await exitCode, 0);
+  });
+}

@@ -1,0 +1,68 @@
+const assert = require("node:assert/strict");
+const { readFileSync } = require("node:fs");
+const { join } = require("node:path");
+const { test } = require("node:test");
+const { TestServer } = require("ticketlock/testing");
+const { isFree, runNode, start, until } = require("./helpers.js");
+
+test("import and require give the same classes", async () => {
+  for (const name of ["ticketlock", "ticketlock/testing"]) {
+    const imported = await import(name);
+    const required = Object.entries(require(name));
+    assert.ok(required.length > 0);
+    for (const [key, value] of required) {
+      assert.equal(imported[key], value, key);
+    }
+  }
+});
+
+test("await using works through TypeScript", async (t) => {
+  assert.equal(await runNode(t, {}, "types/out/using.mjs").exitCode, 0);
+});
+
+test("there is no runtime dependency, and the lock file names no registry", () => {
+  assert.equal(require("../package.json").dependencies, undefined);
+  assert.doesNotMatch(readFileSync(join(__dirname, "../package-lock.json"), "utf8"), /"resolved"/);
+});
+
+test("the examples of the documents run", async (t) => {
+  const { server } = await start(t);
+  for (const page of ["docs/TYPESCRIPT.md", "docs/MIGRATION.md", "client/typescript/README.md", "README.md"]) {
+    const examples = [...readFileSync(join(__dirname, "../../..", page), "utf8").matchAll(/^```js node\n(.*?)^```$/gms)];
+    assert.ok(examples.length > 0, page);
+    for (const [, example] of examples) {
+      const { exitCode } = runNode(t, { ...server.env, NODE_TEST_CONTEXT: undefined }, "--input-type=module", "-e", example);
+      assert.equal(await exitCode, 0, example);
+    }
+  }
+});
+
+test("the test server says how to get a missing ticketd", async (t) => {
+  const program = process.env.TICKETLOCK_TICKETD;
+  t.after(() => (process.env.TICKETLOCK_TICKETD = program));
+  process.env.TICKETLOCK_TICKETD = join(__dirname, "no-such-program");
+  await assert.rejects(TestServer.start(), /no-such-program.*ENOENT.*make build/s);
+});
+
+test("the test server refuses to release a free key, and forgets its locks in a restart", async (t) => {
+  const { server, client } = await start(t);
+  await assert.rejects(server.forceRelease("k"), /nobody holds it/);
+  const held = await client.acquire("k");
+  await server.restart();
+  await until(() => !held.valid);
+  assert.ok(await isFree(client, "k"));
+});
+
+test("the test server keeps no process alive, and ends with one that is killed", async (t) => {
+  const program = `require("ticketlock/testing").TestServer.start().then(() => console.log("started"));`;
+  assert.equal(await runNode(t, {}, "-e", program).exitCode, 0);
+
+  const { child, nextLine } = runNode(t, {}, "-e", `${program} setInterval(() => {}, 1000);`);
+  await nextLine();
+  const childOf = (pid) => readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim();
+  const keeper = childOf(child.pid);
+  const ticketd = childOf(keeper);
+  assert.match(ticketd, /^\d+$/);
+  child.kill("SIGKILL");
+  await until(() => !require("node:fs").existsSync(`/proc/${ticketd}`));
+});

@@ -1,0 +1,50 @@
+// What the client does with a released server. test/installed runs this with TICKETLOCK_TICKETD and RELEASE set.
+const assert = require("node:assert/strict");
+const { test } = require("node:test");
+const { setTimeout: sleep } = require("node:timers/promises");
+const { isFree, start, until } = require("../helpers.js");
+
+const needs = (release) => ({ name: "UnsupportedError", message: new RegExp(`release ${release} on the server`) });
+
+test("a lock is held, renewed, refused to others and passed on", async (t) => {
+  const { client } = await start(t);
+  let next;
+  await client.withLock("k", { leaseMs: 3000, note: "first" }, async (held) => {
+    next = client.withLock("k", ({ token }) => assert.ok(token > held.token));
+    await assert.rejects(client.acquire("k", { waitMs: 1000 }), { name: "LockHeldError", holder: undefined });
+    await sleep(2500); // with the wait above, that is more than the lease
+    assert.equal(await client.tryAcquire("k"), null);
+  });
+  await next;
+});
+
+test("a cancelled acquire holds nothing", async (t) => {
+  const { client } = await start(t);
+  const options = (controller) => ({ signal: controller.signal, leaseMs: 3_600_000 });
+  await client.withLock("k", async () => {
+    for (const key of ["k", "free"]) {
+      const controller = new AbortController();
+      const waiting = client.acquire(key, options(controller));
+      controller.abort();
+      await assert.rejects(waiting, { name: "AbortError" });
+    }
+  });
+  await until(async () => (await isFree(client, "k")) && isFree(client, "free"));
+});
+
+test("a release with a delay says what it needs, and changes nothing", async (t) => {
+  const { client } = await start(t);
+  await assert.rejects(client.withLock("k", { atLeastMs: 1000 }, assert.fail), needs("1.2.0"));
+  await client.withLock("k", { waitMs: 0 }, async (held) => {
+    await assert.rejects(held.releaseAfter(1000), needs("1.2.0"));
+    held.check();
+  });
+});
+
+test("the features of release 1.1.0 work, or say what they need", async (t) => {
+  const { client } = await start(t);
+  for (const [keys, options] of [["k", { limit: 2 }], ["k", { shared: true }], [["k", "l"], {}], ["k", { leaseMs: 30_500 }]]) {
+    const call = client.withLock(keys, options, () => {});
+    await (process.env.RELEASE === "1.0.0" ? assert.rejects(call, needs("1.1.0")) : call);
+  }
+});

@@ -1,0 +1,123 @@
+// The vectors of proto/testdata/frames.txt.
+const assert = require("node:assert/strict");
+const { readFileSync } = require("node:fs");
+const { join } = require("node:path");
+const { test } = require("node:test");
+const { ProtocolError } = require("ticketlock");
+const { answerChallenge, Level, readReply, Reply, writeRequest } = require("../dist/wire.js");
+
+const vectors = new Map(
+  readFileSync(join(__dirname, "../../../proto/testdata/frames.txt"), "utf8")
+    .split("\n")
+    .filter((line) => /^[cs] /.test(line))
+    .map((line) => line.split("|"))
+    .map(([name, hex]) => [name.trim(), Buffer.from(hex.replaceAll(" ", ""), "hex")]),
+);
+
+const NEWLINES = 0x0a0a0a0a0a0a0a0an;
+const OWNER = 0x1122334455667788n;
+const set = { wait: 5000, lease: 50, limit: 3, tries: 1, keys: ["k", "l"], note: "a b" };
+const tooShort = { wait: 0, lease: 49, limit: 0 };
+
+// Each is the level, the operation, the ID, and the other fields.
+const requests = {
+  "c acquire": [Level.Basic, "acquire", OWNER, { wait: 5000, keys: ["order-1"] }],
+  "c acquire, wait 0": [Level.Basic, "acquire", 7n, { lease: 1000 }],
+  "c acquire, all limits": [Level.Basic, "acquire", 2n ** 64n - 1n, { wait: 65_535_000, lease: 65_535_000 }],
+  "c acquire, newlines": [Level.Basic, "acquire", NEWLINES, { wait: 2_570_000, lease: 2_570_000 }],
+  "c acquire, utf-8": [Level.Basic, "acquire", 1n, { keys: ["주문/1"] }],
+  "c release": [Level.Basic, "release", 42n, { keys: ["order-1"] }],
+  "c release, newlines": [Level.Basic, "release", NEWLINES],
+  "c keep": [Level.Basic, "renew", 42n, { keys: ["order-1"] }],
+  "c keep, newlines": [Level.Basic, "renew", NEWLINES, { lease: 2_570_000 }],
+  "c no lease": [Level.Basic, "acquire", 7n, { wait: 5000, lease: 0 }],
+  "c keep without lease": [Level.Basic, "renew", 42n, { lease: 0 }],
+  "c no key": [Level.Basic, "acquire", 7n, { wait: 5000, keys: [""] }],
+  "c key with space": [Level.Basic, "release", 42n, { keys: ["a b"] }],
+  "c key ends in CR": [Level.Basic, "release", 42n, { keys: ["k\r"] }],
+  "c extended acquire": [Level.Extended, "acquire", 7n, set],
+  "c extended, 49 ms": [Level.Extended, "acquire", 0n, tooShort],
+  "c renew": [Level.Extended, "renew", 42n, { lease: 1500 }],
+  "c renew, 49 ms": [Level.Extended, "renew", 42n, { lease: 49 }],
+  "c withdraw": [Level.Extended, "withdraw", 7n],
+  "c withdraw, no key": [Level.Extended, "withdraw", 7n, { keys: [""] }],
+  "c detailed acquire": [Level.Detailed, "acquire", 7n, set],
+  "c detailed, 49 ms": [Level.Detailed, "acquire", 0n, tooShort],
+  "c release later": [Level.Detailed, "release later", 42n, { delay: 1500 }],
+  "c release later, 0 ms": [Level.Detailed, "release later", 42n],
+  "c release later, bad": [Level.Detailed, "release later", 42n, { delay: 1500, keys: ["a b"] }],
+};
+
+const holder = { note: "", address: "", heldMs: 0, remainingMs: 0, done: false, count: 1 };
+const refused = { reply: Reply.Refused, id: 7n, text: "k" };
+const reasons = ["auth_failed", "no_leader", "not_active", "bad_frame", "bad_key", "bad_lease"];
+const replies = {
+  "s acquired": { reply: Reply.Acquired, token: 0x0001020304050607n, id: OWNER },
+  "s acquired, newlines": { reply: Reply.Acquired, token: NEWLINES, id: NEWLINES },
+  "s acquired, place": { reply: Reply.Acquired, token: 42n, id: 7n, place: 12 },
+  "s timed out": { reply: Reply.TimedOut, id: OWNER },
+  "s busy": { reply: Reply.Busy, id: OWNER },
+  "s released": { reply: Reply.Released, id: 42n },
+  "s not held": { reply: Reply.NotHeld, id: 42n },
+  "s kept": { reply: Reply.Renewed, id: 42n },
+  "s kept, newlines": { reply: Reply.Renewed, id: NEWLINES },
+  "s withdrawn": { reply: Reply.Withdrawn, id: 7n },
+  "s moved": { reply: Reply.Moved, text: "127.0.0.1:5226" },
+  "s leader": { reply: Reply.Leader, text: "127.0.0.1:5226" },
+  "s keep-alive": { reply: Reply.KeepAlive },
+  "s refused": { ...refused, holder: { ...holder, note: "a b", address: "[::1]:9", heldMs: 2570, remainingMs: 1500, count: 2 } },
+  "s refused, no note": { ...refused, holder: { ...holder, address: "[::1]:9", remainingMs: 2 ** 32 - 1, done: true } },
+  "s refused, no address": { ...refused, holder: { ...holder, note: "a b" } },
+  "s refused, reserved": refused,
+  "s refused, denied": { ...refused, denied: true },
+  ...Object.fromEntries(reasons.map((text) => [`s ${text}`, { reply: Reply.Error, text }])),
+};
+
+const challenges = { "s challenge": Level.Basic, "s challenge, .q": Level.Extended, "s challenge, .d.q": Level.Detailed };
+const rejections = ["s rejected", "s shutting down"];
+
+test("every vector is tested", () => {
+  const known = [...Object.keys({ ...requests, ...replies, ...challenges }), ...rejections, "c digest", "c keep-alive"];
+  assert.deepEqual(known.sort(), [...vectors.keys()].sort());
+});
+
+test("requests have the bytes of their vectors", () => {
+  for (const [name, [level, operation, id, fields]] of Object.entries(requests)) {
+    const all = { keys: ["k"], lease: 30_000, limit: 1, note: "", wait: 0, delay: 0, tries: 0, ...fields };
+    const out = Buffer.alloc(100);
+    assert.deepEqual(out.subarray(3, writeRequest(out, 3, { ...all, operation, id, terms: all }, level)), vectors.get(name), name);
+  }
+});
+
+test("replies are read, but only once they are complete", () => {
+  for (const [name, fields] of Object.entries(replies)) {
+    const data = Buffer.concat([Buffer.from("\n"), vectors.get(name), Buffer.from("\n")]);
+    const end = data.length - 1;
+    const empty = { id: 0n, token: 0n, place: 0, text: "", denied: false, holder: undefined };
+    assert.deepEqual(readReply(data, 1, data.length), { ...empty, ...fields, end }, name);
+    for (let size = 2; size < end; size++) {
+      assert.equal(readReply(data, 1, size), undefined, name);
+    }
+  }
+});
+
+test("a malformed reply is an error", () => {
+  for (const text of ["?\n", `E${"x".repeat(600)}`]) {
+    assert.throws(() => readReply(Buffer.from(text), 0, text.length), ProtocolError);
+  }
+});
+
+test("the handshake", () => {
+  const secret = Buffer.from("secret");
+  const line = (name) => vectors.get(name).toString("latin1").trimEnd();
+  assert.equal(answerChallenge("sha256 aB3dEf_g", secret).answer, vectors.get("c digest").toString());
+  for (const [name, level] of Object.entries(challenges)) {
+    assert.equal(answerChallenge(line(name), secret).level, level);
+  }
+  for (const name of rejections) {
+    assert.throws(() => answerChallenge(line(name), secret), { name: "Error", message: new RegExp(line(name)) });
+  }
+  for (const greeting of ["", "sha256 ", "SSH-2.0-OpenSSH_9.2 Debian"]) {
+    assert.throws(() => answerChallenge(greeting, secret), ProtocolError);
+  }
+});

@@ -136,6 +136,10 @@ installed: need-go ## install the last commit's clients into projects outside th
 	@.ci/install node=nodejs npm javac=default-jdk-headless mvn=maven
 	$(TEST) -count=1 -tags installed ./test/installed
 
+.PHONY: typescript
+typescript: build ## compile, lint and test our npm package
+	client/typescript/tests/run
+
 .PHONY: conformance
 conformance: build ## check every client against the contract of docs/CLIENTS.md, each scenario once
 	$(CONFORMANCE)
@@ -213,9 +217,9 @@ cross-site: need-go ## check in Chromium that a page of another site cannot take
 	$(TEST) -count=1 -tags browser -run TestAnotherSite ./cmd/ticketd
 
 .PHONY: packages
-packages: need-go ## build an archive, a .deb and a container image for this machine, and the wheel, into dist/
+packages: need-go ## build an archive, a .deb and a container image for this machine, the wheel and the npm tarball, into dist/
 	version=$$(deploy/packaging/version); GZIP_LEVEL=1 deploy/packaging/build "$$version" "$$($(GO) env GOHOSTARCH)"; \
-	  deploy/packaging/wheel "$$version"
+	  deploy/packaging/wheel "$$version"; deploy/packaging/npm "$$version"
 
 .PHONY: release
 release: need-go ## build all packages, SBOMs, notes and checksums into dist/; with VERSION=1.2.3 also commit and tag
@@ -242,7 +246,7 @@ test-programs:
 ci: test-programs ## what CI runs, and how long each part took
 	@.ci/parts "build mutants"
 	@SIM_SEED=$(TREE_SEED) SEEDS=200 .ci/parts \
-	  "conformance interop python demo demo-fencing fencing jepsen compat deploy-check" \
+	  "conformance interop python typescript demo demo-fencing fencing jepsen compat deploy-check" \
 	  "test race" \
 	  "lint sim sim-canary cross-site"
 

@@ -39,9 +39,10 @@ func TestReleaseMakesNotesAndTag(t *testing.T) {
 		r.want("git describe --dirty; git log --format=%s", "v1.2.3\nRelease 1.2.3\nfirst")
 		r.want("cat dist/built", "1.2.3 amd64 arm64")
 		r.want("cat dist/wheel", "1.2.3")
+		r.want("cat dist/npm", "1.2.3")
 		r.want("cat dist/NOTES.md", notes)
 		r.want("git tag --format='%(contents)'", notes)
-		r.want("cd dist; LC_ALL=C sha256sum -c SHA256SUMS", "NOTES.md: OK\nbuilt: OK\nwheel: OK")
+		r.want("cd dist; LC_ALL=C sha256sum -c SHA256SUMS", "NOTES.md: OK\nbuilt: OK\nnpm: OK\nwheel: OK")
 	}
 }
 

@@ -1,0 +1,76 @@
+//go:build installed
+
+package installed
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"ticketing/test/cluster"
+)
+
+// npmProject returns a new project that has run npm install with these arguments.
+func npmProject(t *testing.T, args ...string) (dir string) {
+	dir = t.TempDir()
+	must(t, os.CopyFS(dir, os.DirFS("testdata/npm")))
+	must(t, os.WriteFile(filepath.Join(dir, "package.json"), []byte("{}"), 0o644))
+	run(t, dir, append([]string{"npm", "install", "--no-audit", "--no-fund"}, args...)...)
+	return dir
+}
+
+func holdWithNode(t *testing.T, project string) {
+	program := exec.Command("node", "holder.mjs")
+	program.Dir = project
+	holdThroughFailover(t, program)
+}
+
+func TestTheNPMTarball(t *testing.T) {
+	t.Parallel()
+	const name = "dist/ticketlock-1.2.3-rc1.tgz"
+	var builds [2][]byte
+	var source string
+	for i := range builds {
+		source = clone(t)
+		run(t, source, "deploy/packaging/npm", "1.2.3-rc1")
+		var err error
+		builds[i], err = os.ReadFile(filepath.Join(source, name))
+		must(t, err)
+	}
+	if !bytes.Equal(builds[0], builds[1]) {
+		t.Error("two builds of the tarball differ")
+	}
+	project := npmProject(t, filepath.Join(source, name))
+	must(t, os.RemoveAll(source))
+	if got := strings.TrimSpace(run(t, project, "node", "-p", "require('ticketlock/package.json').version")); got != "1.2.3-rc1" {
+		t.Errorf("the package has the version %s", got)
+	}
+	for _, file := range []string{"LICENSE", "NOTICE", "fencing/postgresql.sql", "dist/index.d.ts", "dist/testing.js"} {
+		_, err := os.Stat(filepath.Join(project, "node_modules/ticketlock", file))
+		must(t, err)
+	}
+	holdWithNode(t, project)
+}
+
+// npm installs from a git URL only what is at the root of a repository, so this takes a clone.
+func TestNPMInstallsFromAClone(t *testing.T) {
+	t.Parallel()
+	source := clone(t)
+	project := npmProject(t, "--install-links", filepath.Join(source, "client/typescript"))
+	must(t, os.RemoveAll(source))
+	holdWithNode(t, project)
+}
+
+func TestTheNodeClientWithReleasedServers(t *testing.T) {
+	t.Parallel()
+	run(t, "../..", "client/typescript/build")
+	for name, release := range map[string]cluster.Release{"1.0.0": cluster.Release100, "1.1.0": cluster.Release110} {
+		t.Run(name, func(t *testing.T) {
+			run(t, "../../client/typescript", "env", "RELEASE="+name, "TICKETLOCK_TICKETD="+release.Program(t, "ticketd"),
+				"node", "--test", "--test-timeout=120000", "tests/released/server.test.js")
+		})
+	}
+}

@@ -126,7 +126,7 @@ public final class Held implements AutoCloseable {
         Request renewal = Request.renewal(lease.keys, lease.token, nanos, Math.min(lease.until(), loop.clock.now() + Limits.RETRY_TIME));
         try {
             router.ask(renewal);
-        } catch (LockException e) {
+        } catch (UnavailableException | AuthenticationException e) {
             record(renewal);
             throw e;
         }

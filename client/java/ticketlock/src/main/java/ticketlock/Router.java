@@ -280,6 +280,11 @@ final class Router {
             }
             request.answer = reply;
             finish(request);
+        } else if (request.kind == Request.Kind.RENEW && !request.done) { // otherwise a server that is always this slow costs the lock
+            giveUp(request);
+            request.call = call;
+            request.answer = reply;
+            finish(request);
         } else if (reply.op() == Reply.ACQUIRED && call.connection.features == Features.BASIC) {
             releaseInBackground(request.keys, reply.token());
         }

@@ -1,0 +1,82 @@
+package ticketlock;
+
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
+
+/** No client here sends a request, so none connects. */
+class ArgumentsTest {
+    private static void assertRefused(String mention, Executable call) {
+        String message = assertThrows(IllegalArgumentException.class, call).getMessage();
+        assertTrue(message.contains(mention), message);
+    }
+
+    @Test
+    void badKeysAreRefused() {
+        for (String key : List.of("", "a b", "a\n", "a\r", "é".repeat(65), "half" + (char) 0xD83D)) {
+            assertRefused("128 bytes", () -> new Keys(key));
+        }
+        assertRefused("twice", () -> new Keys("a", "b", "a"));
+        assertRefused("1 to 16", Keys::new);
+        assertRefused("1 to 16", () -> new Keys(IntStream.range(0, 17).mapToObj(String::valueOf).toArray(String[]::new)));
+        assertEquals(List.of("é".repeat(64)), new Keys("é".repeat(64)).names());
+    }
+
+    @Test
+    void optionsOutOfRangeAreRefused() {
+        try (Client client = Client.builder().build()) {
+            LockRequest request = client.lock("k").waitAtMost(ChronoUnit.FOREVER.getDuration());
+            assertRefused("lease", () -> request.lease(Duration.ofMillis(49)));
+            assertRefused("lease", () -> request.lease(ChronoUnit.FOREVER.getDuration()));
+            assertRefused("wait", () -> request.waitAtMost(Duration.ofNanos(-1)));
+            assertRefused("at least", () -> request.atLeast(Duration.ofDays(50)));
+            assertRefused("limit", () -> request.limit(0));
+            assertRefused("limit", () -> request.limit(65536));
+        }
+    }
+
+    @Test
+    void aNoteIsCleanedAndCutBetweenCharacters() {
+        assertEquals("a b" + "é".repeat(58), new String(Frames.note("a\nb" + "é".repeat(100)), UTF_8));
+    }
+
+    @Test
+    void badVariablesAreNamed() {
+        for (String addresses : List.of("host", "host:0", "host:65536", "http://host:1", "::1:5225", ",", "a:1;b:1")) {
+            assertRefused("TICKET_ADDR", () -> Environment.apply(Map.of("TICKET_ADDR", addresses), Client.builder()));
+        }
+        assertRefused("TICKET_TLS", () -> Environment.apply(Map.of("TICKET_TLS", "maybe"), Client.builder()));
+        assertEquals(new Address("[::1]:5225", "::1", 5225), Address.parse("[::1]:5225"));
+    }
+
+    @Test
+    void unusableFilesAreRefusedAtTheStart(@TempDir Path folder) throws IOException {
+        Path file = folder.resolve("file");
+        assertRefused("no such file", Client.builder().secretFile(file)::build);
+        Files.writeString(file, "\n# only a comment\n");
+        assertRefused("no secret", Client.builder().secretFile(file)::build);
+        assertRefused("PEM", Client.builder().caFile(file)::build);
+        Files.writeString(file, "secret", UTF_16LE);
+        assertRefused("UTF-16", Client.builder().secretFile(file)::build);
+    }
+
+    @Test
+    void aSecretIsTriedAsWrittenFirst() {
+        assertEquals(List.of("one"), Credentials.spellingsIn(" # comment\r\n\r\none\r\ntwo"));
+        assertEquals(List.of("\"#one\" ", "\"#one\"", "#one"), Credentials.spellingsIn("\"#one\" \r\n"));
+    }
+}

@@ -1,0 +1,235 @@
+package ticketlock;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Semaphore;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import ticketlock.FakeServer.Frame;
+import ticketlock.LockLostException.Reason;
+
+/** What the conformance suite does not state: interrupts, threads, clocks, and renewal on request. */
+@Timeout(120)
+class ClientTest {
+    private static final Duration HOUR = Duration.ofHours(1);
+
+    /** Both clocks stand still until the test moves them, so a slow machine changes nothing. */
+    private static final class TestClock extends Clock {
+        volatile long now = 1;
+        volatile long wall = 1;
+
+        @Override
+        long now() {
+            return now;
+        }
+
+        @Override
+        long wall() {
+            return wall;
+        }
+    }
+
+    private final Set<Thread> threadsBefore = Thread.getAllStackTraces().keySet();
+    private final TestClock clock = new TestClock();
+    private FakeServer server;
+    private Client client;
+
+    private LockRequest request(String nonceSuffix) throws IOException {
+        server = new FakeServer(nonceSuffix);
+        client = server.client().build(clock);
+        return client.lock("k").lease(HOUR);
+    }
+
+    private Held hold(LockRequest request, char op) throws Exception {
+        Caller<Held> caller = new Caller<>(request::acquire);
+        server.answer(server.expect(op), 'A');
+        return caller.get();
+    }
+
+    /** Lets the pause before a dial pass, but slowly enough for no time limit to be reached. */
+    private void passTimeUntil(Caller<?> caller) throws InterruptedException {
+        while (!caller.isDone()) {
+            clock.now += Limits.MILLISECOND / 4;
+            caller.thread.join(10);
+        }
+    }
+
+    @AfterEach
+    void closingLeavesNoThread() throws Exception {
+        Caller<Void> closing = Caller.running(client::close);
+        while (closing.thread.isAlive()) { // it may be waiting for answers that the test never gives
+            clock.now += Limits.SECOND;
+            closing.thread.join(20);
+        }
+        closing.get();
+        server.close();
+        Set<Thread> left = new HashSet<>(Thread.getAllStackTraces().keySet());
+        left.removeAll(threadsBefore);
+        assertEquals(List.of(), left.stream().map(Thread::getName).filter(name -> name.startsWith("ticketlock")).toList());
+    }
+
+    @Test
+    void anInterruptWithdrawsTheAcquire() throws Exception {
+        Caller<Held> caller = new Caller<>(request(".d.q")::acquire);
+        Frame acquire = server.expect('X');
+        caller.thread.interrupt();
+        caller.failsWith(InterruptedException.class);
+        Frame withdrawal = server.expect('W');
+        assertEquals(acquire.id(), withdrawal.id());
+        server.answer(withdrawal, 'W');
+    }
+
+    @Test
+    void anInterruptedThreadStillReleasesAndLeavesTheConnectionOpen() throws Exception {
+        LockRequest request = request(".d.q");
+        Held held = hold(request, 'X');
+        Caller<Boolean> caller = new Caller<>(() -> {
+            Thread.currentThread().interrupt();
+            held.close();
+            return Thread.interrupted();
+        });
+        server.answer(server.expect('R'), 'R');
+        assertTrue(caller.get());
+        held.close();
+        assertTrue(hold(request, 'X').isValid());
+    }
+
+    @Test
+    void closingTheClientEndsAWaitAndTellsHolders() throws Exception {
+        LockRequest request = request(".d.q");
+        CountDownLatch told = new CountDownLatch(1);
+        hold(request, 'X').onLost(told::countDown);
+        Caller<Held> waiter = new Caller<>(request::acquire);
+        server.expect('X');
+        Caller<Void> closing = Caller.running(client::close);
+        waiter.failsWith(ClientClosedException.class);
+        server.answer(server.expect('W'), 'W');
+        closing.get();
+        told.await();
+        assertThrows(ClientClosedException.class, request::acquire);
+    }
+
+    @Test
+    void validityIsAskedOfTheClock() throws Exception {
+        Held held = hold(request(".d.q").renewOnlyOnRequest(), 'X');
+        assertTrue(held.remaining().compareTo(HOUR.minusSeconds(7)) < 0, "the lease must be shortened for drift");
+        clock.now += held.remaining().toNanos() - 1;
+        assertTrue(held.isValid());
+        clock.now++;
+        assertFalse(held.isValid());
+        assertEquals(Reason.NOT_RENEWED, assertThrows(LockLostException.class, () -> held.renew(HOUR)).reason());
+        assertThrows(LockLostException.class, held::close);
+        server.answer(server.expect('R'), 'N'); // no renewal came before it
+    }
+
+    @Test
+    void aRenewalOnRequestCountsFromWhenItWasSent() throws Exception {
+        Held held = hold(request(".d.q").renewOnlyOnRequest(), 'X');
+        Caller<Duration> caller = new Caller<>(() -> {
+            held.renew(HOUR.multipliedBy(2));
+            return held.remaining();
+        });
+        Frame renewal = server.expect('P');
+        clock.now += Limits.SECOND;
+        server.answer(renewal, 'K');
+        assertEquals(Limits.guaranteedPart(2 * HOUR.toNanos()) - Limits.SECOND, caller.get().toNanos());
+    }
+
+    @Test
+    void aRenewalThatWasGivenUpAsLateStillCounts() throws Exception {
+        Held held = hold(request(".d.q").renewOnlyOnRequest(), 'X');
+        Caller<Duration> caller = new Caller<>(() -> {
+            held.renew(HOUR.multipliedBy(2));
+            return held.remaining();
+        });
+        Frame renewal = server.expect('P');
+        clock.now += Limits.ANSWER_TIME;
+        Caller<Void> redial = new Caller<>(server::refuseNextDial);
+        passTimeUntil(redial);
+        server.answer(renewal, 'K');
+        assertTrue(caller.get().compareTo(HOUR) > 0);
+    }
+
+    @Test
+    void aBreakChecksALockOnRequestWithoutProlongingIt() throws Exception {
+        Held held = hold(request(".d.q").renewOnlyOnRequest(), 'X');
+        CountDownLatch lost = new CountDownLatch(1);
+        held.onLost(lost::countDown);
+        server.hangUp();
+        Caller<Frame> check = new Caller<>(() -> server.expect('P'));
+        passTimeUntil(check);
+        assertEquals(50, check.get().header().getInt(8));
+        server.answer(check.get(), 'N');
+        lost.await();
+        assertEquals(Reason.NOT_HELD, assertThrows(LockLostException.class, held::check).reason());
+    }
+
+    @Test
+    void aJumpOfTheWallClockLosesNothingIfTheServerConfirms() throws Exception {
+        Held held = hold(request(".d.q"), 'X');
+        clock.wall += 2 * HOUR.toNanos();
+        assertFalse(held.isValid());
+        Caller<Void> checking = Caller.running(held::check);
+        server.answer(server.expect('P'), 'K');
+        checking.get();
+        assertTrue(held.isValid());
+    }
+
+    @Test
+    void aSuspendIsNoticedWithoutBeingAskedAndACallbackThatBlocksStopsNoRenewal() throws Exception {
+        LockRequest request = request(".d.q");
+        Semaphore entered = new Semaphore(0);
+        Semaphore mayReturn = new Semaphore(0);
+        hold(request, 'X').onLost(() -> {
+            entered.release();
+            mayReturn.acquireUninterruptibly();
+        });
+        clock.wall += 2 * HOUR.toNanos();
+        server.answer(server.expect('P'), 'N');
+        entered.acquire();
+        hold(request, 'X');
+        clock.now += HOUR.toNanos() / 1000;
+        clock.wall += HOUR.toNanos();
+        server.answer(server.expect('P'), 'K');
+        mayReturn.release();
+    }
+
+    @Test
+    void releaseAfterLeavesTheLockHeldIfTheServerIsTooOld() throws Exception {
+        Held held = hold(request(".q"), 'Q');
+        assertThrows(ServerTooOldException.class, () -> held.releaseAfter(HOUR));
+        assertTrue(held.isValid());
+    }
+
+    @Test
+    void aServerWithoutWithdrawalGetsItsLateGrantBack() throws Exception {
+        Caller<Held> caller = new Caller<>(request("")::acquire);
+        Frame acquire = server.expect('A');
+        caller.thread.interrupt();
+        caller.failsWith(InterruptedException.class);
+        server.expectEnd();
+        server.answer(acquire, 'A');
+        server.hangUp();
+        Frame release = server.expect('R');
+        assertEquals(FakeServer.TOKEN, release.id());
+        server.answer(release, 'R');
+    }
+
+    @Test
+    void aMalformedFrameFailsTheCall() throws Exception {
+        Caller<Held> caller = new Caller<>(request(".d.q")::acquire);
+        server.expect('X');
+        server.send("?\n");
+        assertTrue(caller.failsWith(LockException.class).getMessage().startsWith("protocol error"));
+    }
+}

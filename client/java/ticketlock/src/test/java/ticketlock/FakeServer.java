@@ -1,0 +1,105 @@
+package ticketlock;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.io.DataInputStream;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.nio.ByteBuffer;
+
+/** A server that the test plays by hand, one frame at a time. */
+final class FakeServer implements AutoCloseable {
+    static final long TOKEN = 42;
+    private static final int DIGEST_LINE_BYTES = 44;
+
+    /** A request, with its number or token. */
+    record Frame(char op, ByteBuffer header, long id, String text) {
+    }
+
+    private final ServerSocket listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+    private final String nonceSuffix;
+    private Socket socket;
+    private DataInputStream in;
+
+    FakeServer(String nonceSuffix) throws IOException {
+        this.nonceSuffix = nonceSuffix;
+        listener.setSoTimeout(60_000);
+    }
+
+    Client.Builder client() {
+        return Client.builder().addresses("127.0.0.1:" + listener.getLocalPort());
+    }
+
+    /** Returns the next request, which must have this opcode. It accepts a connection if there is none. */
+    Frame expect(char op) throws IOException {
+        while (socket == null) {
+            accept();
+        }
+        int got = in.read();
+        while (got == '\n') {
+            got = in.read();
+        }
+        assertEquals(op, (char) got);
+        ByteBuffer header = ByteBuffer.wrap(in.readNBytes(switch (op) {
+            case 'Q', 'X' -> 21;
+            case 'A', 'P', 'D' -> 12;
+            case 'K' -> 10;
+            default -> 8;
+        }));
+        StringBuilder text = new StringBuilder();
+        for (int next = in.readUnsignedByte(); next != '\n'; next = in.readUnsignedByte()) {
+            text.append((char) next);
+        }
+        return new Frame(op, header, header.getLong(op == 'Q' || op == 'X' ? 8 : op == 'A' ? 4 : 0), text.toString());
+    }
+
+    private void accept() throws IOException {
+        socket = listener.accept();
+        socket.setSoTimeout(60_000);
+        in = new DataInputStream(socket.getInputStream());
+        send("sha256 nonce" + nonceSuffix + "\n");
+        if (in.readNBytes(DIGEST_LINE_BYTES).length < DIGEST_LINE_BYTES) { // on a slow machine, the client has given up on this dial
+            hangUp();
+        }
+    }
+
+    /** Waits for another connection and closes it. The present one stays open. */
+    Void refuseNextDial() throws IOException {
+        listener.accept().close();
+        return null;
+    }
+
+    void answer(Frame request, char op) throws IOException {
+        ByteBuffer frame = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX).put((byte) op);
+        if (op == 'A') {
+            frame.putLong(TOKEN);
+        }
+        frame.putLong(request.id).put((request.text + "\n").getBytes(UTF_8));
+        socket.getOutputStream().write(frame.array(), 0, frame.position());
+    }
+
+    void send(String text) throws IOException {
+        socket.getOutputStream().write(text.getBytes(UTF_8));
+    }
+
+    /** Returns once the client has closed its sending side, and fails if it sends a request first. */
+    void expectEnd() throws IOException {
+        assertEquals("", new String(in.readAllBytes(), UTF_8).strip());
+    }
+
+    void hangUp() throws IOException {
+        socket.close();
+        socket = null;
+    }
+
+    @Override
+    public void close() throws IOException {
+        listener.close();
+        if (socket != null) {
+            hangUp();
+        }
+    }
+}

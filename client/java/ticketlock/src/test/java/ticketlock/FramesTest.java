@@ -1,0 +1,107 @@
+package ticketlock;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static ticketlock.Limits.MILLISECOND;
+import static ticketlock.Limits.SECOND;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import ticketlock.Request.Kind;
+
+/** Checks the codec against the test vectors that the server is checked against. */
+class FramesTest {
+    private static final Map<String, byte[]> VECTORS = new HashMap<>();
+
+    @BeforeAll
+    static void readVectors() throws IOException {
+        for (String line : Files.readAllLines(Path.of("../../../proto/testdata/frames.txt"))) {
+            if (!line.isBlank() && !line.startsWith("#")) {
+                String[] columns = line.split("\\|");
+                VECTORS.put(columns[0].strip(), HexFormat.of().parseHex(columns[1].replace(" ", "")));
+            }
+        }
+    }
+
+    private static void assertWrites(String name, Request request, long wait, Features features) {
+        ByteBuffer out = ByteBuffer.allocate(Frames.REQUEST_BYTES_MAX);
+        Frames.write(out, request, wait, features);
+        assertArrayEquals(VECTORS.get(name), Arrays.copyOf(out.array(), out.position()), name);
+    }
+
+    private static Request request(Kind kind, long id, long time, String... keys) {
+        Request request = new Request(kind, new Keys(keys), id, 0);
+        request.lease = time;
+        request.delay = time;
+        return request;
+    }
+
+    private static Reply read(String name) {
+        return Frames.read(ByteBuffer.wrap(VECTORS.get(name)));
+    }
+
+    @Test
+    void writesRequests() {
+        assertWrites("c acquire", request(Kind.ACQUIRE, 0x1122334455667788L, 30 * SECOND, "order-1"), 5 * SECOND, Features.BASIC);
+        assertWrites("c acquire, all limits", request(Kind.ACQUIRE, -1, 65535 * SECOND, "k"), 65535 * SECOND, Features.BASIC);
+        assertWrites("c acquire, utf-8", request(Kind.ACQUIRE, 1, 30 * SECOND, "주문/1"), 0, Features.BASIC);
+        assertWrites("c release", request(Kind.RELEASE, 42, 0, "order-1"), 0, Features.BASIC);
+        assertWrites("c keep", request(Kind.RENEW, 42, 30 * SECOND, "order-1"), 0, Features.BASIC);
+        assertWrites("c renew", request(Kind.RENEW, 42, 1500 * MILLISECOND, "k"), 0, Features.EXTENDED);
+        assertWrites("c withdraw", request(Kind.WITHDRAW, 7, 0, "k"), 0, Features.EXTENDED);
+        assertWrites("c release later", request(Kind.RELEASE_LATER, 42, 1500 * MILLISECOND, "k"), 0, Features.DETAILED);
+        Request set = request(Kind.ACQUIRE, 7, 50 * MILLISECOND, "l", "k");
+        set.limit = 3;
+        set.tries = 1;
+        set.note = Frames.note("a b");
+        assertWrites("c extended acquire", set, 5 * SECOND, Features.EXTENDED);
+        assertWrites("c detailed acquire", set, 5 * SECOND, Features.DETAILED);
+        assertArrayEquals(VECTORS.get("c digest"), Frames.digest("secret", "aB3dEf_g"));
+    }
+
+    @Test
+    void readsEveryReplyOnlyOnceItIsWhole() {
+        VECTORS.forEach((name, bytes) -> {
+            if (name.startsWith("s ") && !name.matches("s (challenge.*|rejected|shutting down|keep-alive)")) {
+                for (int length = 0; length < bytes.length; length++) {
+                    assertNull(Frames.read(ByteBuffer.wrap(bytes, 0, length)), name);
+                }
+                ByteBuffer whole = ByteBuffer.wrap(bytes);
+                assertEquals((char) bytes[0], Frames.read(whole).op(), name);
+                assertFalse(whole.hasRemaining(), name);
+            }
+        });
+    }
+
+    @Test
+    void readsTheFieldsOfReplies() {
+        assertEquals(new Reply('A', 0x1122334455667788L, 0x0001020304050607L, "order-1", 0, null), read("s acquired"));
+        assertEquals(12, read("s acquired, place").place());
+        assertEquals("127.0.0.1:5226", read("s moved").text());
+        assertEquals(new Holder("k", 2, "a b", "[::1]:9", Duration.ofMillis(2570), Duration.ofMillis(1500), false),
+                read("s refused").holder());
+        assertEquals(new Holder("k", 1, "", "[::1]:9", Duration.ZERO, Duration.ofMillis(0xFFFF_FFFFL), true),
+                read("s refused, no note").holder());
+        assertEquals("", read("s refused, no address").holder().address());
+        assertEquals(Reply.OBSTACLE_DENIED, read("s refused, denied").obstacle());
+        assertNull(read("s keep-alive"));
+    }
+
+    @Test
+    void refusesAFrameWithoutEnd() {
+        assertThrows(LockException.class, () -> Frames.read(ByteBuffer.wrap("E".repeat(200).getBytes(UTF_8))));
+    }
+}

@@ -1,0 +1,191 @@
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.stream.Collectors;
+import ticketlock.AuthenticationException;
+import ticketlock.Client;
+import ticketlock.Held;
+import ticketlock.LockHeldException;
+import ticketlock.LockLostException;
+import ticketlock.LockRequest;
+import ticketlock.ServerTooOldException;
+import ticketlock.UnavailableException;
+
+/** One call of the driver, on a thread of its own. */
+final class Work {
+    /** The work's own error. */
+    private static final class Failure extends Exception {
+        private static final long serialVersionUID = 1L;
+    }
+
+    private final Client client;
+    private final JsonObject call;
+    private final BlockingQueue<JsonObject> commands = new LinkedBlockingQueue<>();
+    private final Thread thread = new Thread(this::run);
+
+    Work(Client client, JsonObject call) {
+        this.client = client;
+        this.call = call;
+        thread.setDaemon(true);
+        thread.start();
+    }
+
+    void cancel() {
+        thread.interrupt();
+    }
+
+    void tell(JsonObject command) {
+        commands.add(command);
+    }
+
+    private void run() {
+        List<String> keys = call.getAsJsonArray("keys").asList().stream().map(JsonElement::getAsString).toList();
+        List<Throwable> errors = new ArrayList<>();
+        try {
+            if (call.get("do").getAsString().equals("hold_many")) {
+                holdMany(keys);
+            } else {
+                hold(keys);
+            }
+        } catch (InterruptedException | Failure | RuntimeException e) {
+            errors.add(e);
+            errors.addAll(List.of(e.getSuppressed()));
+        }
+        JsonObject ended = event("ended");
+        JsonArray names = new JsonArray();
+        errors.forEach(error -> names.add(describe(error, ended)));
+        ended.add("errors", names);
+        ended.addProperty("message", errors.stream().map(Throwable::toString).collect(Collectors.joining("; ")));
+        Adapter.send(ended);
+    }
+
+    private void hold(List<String> keys) throws InterruptedException, Failure {
+        try (Held held = request(keys).interruptOnLoss().acquire()) {
+            JsonObject working = event("working");
+            working.addProperty("token", Long.toUnsignedString(held.token()));
+            working.addProperty("place", held.place());
+            Adapter.send(working);
+            obey(held);
+        }
+    }
+
+    private void holdMany(List<String> keys) throws InterruptedException, Failure {
+        List<Held> locks = new ArrayList<>();
+        for (String key : keys) {
+            locks.add(request(List.of(key)).acquire());
+        }
+        Adapter.send(event("working"));
+        obey(locks.get(0));
+        locks.forEach(Held::close);
+    }
+
+    private LockRequest request(List<String> keys) {
+        LockRequest request = client.lock(keys);
+        for (String field : call.keySet()) {
+            JsonElement value = call.get(field);
+            request = switch (field) {
+                case "wait_ms" -> request.waitAtMost(Duration.ofMillis(value.getAsLong()));
+                case "lease_ms" -> request.lease(Duration.ofMillis(value.getAsLong()));
+                case "at_least_ms" -> request.atLeast(Duration.ofMillis(value.getAsLong()));
+                case "note" -> request.note(value.getAsString());
+                case "limit" -> request.limit(value.getAsInt());
+                case "shared" -> value.getAsBoolean() ? request.shared() : request;
+                default -> request;
+            };
+        }
+        return request;
+    }
+
+    private void obey(Held held) throws Failure {
+        while (true) {
+            try {
+                JsonObject command = commands.take();
+                Duration time = Duration.ofMillis(command.has("ms") ? command.get("ms").getAsLong() : 0);
+                switch (command.get("do").getAsString()) {
+                    case "check" -> checked(held.isValid());
+                    case "check_after_pause" -> checkAfterPause(held, time);
+                    case "block" -> block(time, command.has("compute"));
+                    case "release_later" -> {
+                        held.releaseAfter(time);
+                        Adapter.send(event("released"));
+                    }
+                    case "finish" -> {
+                        if (command.has("fail")) {
+                            throw new Failure();
+                        }
+                        return;
+                    }
+                    default -> throw new IllegalArgumentException("unknown command " + command);
+                }
+            } catch (InterruptedException e) {
+                Adapter.send(event("interrupted"));
+            }
+        }
+    }
+
+    private void checkAfterPause(Held held, Duration pause) {
+        long last = System.nanoTime();
+        Adapter.send(event("spinning"));
+        for (long now = System.nanoTime(); now - last < pause.toNanos(); now = System.nanoTime()) {
+            last = now;
+        }
+        checked(held.isValid());
+    }
+
+    private void checked(boolean valid) {
+        JsonObject checked = event("checked");
+        checked.addProperty("valid", valid);
+        Adapter.send(checked);
+    }
+
+    private void block(Duration time, boolean compute) throws InterruptedException {
+        long began = System.nanoTime();
+        while (System.nanoTime() - began < time.toNanos()) {
+            if (!compute) {
+                Thread.sleep(time.toMillis());
+            }
+        }
+        Adapter.send(event("unblocked"));
+    }
+
+    /** Returns the driver's name for an error, and adds its details to the event. */
+    private static String describe(Throwable error, JsonObject ended) {
+        if (error instanceof LockHeldException held) {
+            held.holder().ifPresent(holder -> {
+                JsonObject details = new JsonObject();
+                details.addProperty("note", holder.note());
+                details.addProperty("held_ms", holder.heldFor().toMillis());
+                ended.add("holder", details);
+            });
+            return "held";
+        } else if (error instanceof LockLostException lost) {
+            ended.addProperty("cause", switch (lost.reason()) {
+                case NO_ANSWER -> "no_answer";
+                case NOT_HELD -> "not_held";
+                case SECRET_REFUSED -> "secret";
+                default -> "";
+            });
+            return "lost";
+        } else if (error instanceof Failure) {
+            return "work";
+        } else if (error instanceof InterruptedException) {
+            return "cancelled";
+        } else if (error instanceof UnavailableException) {
+            return "unavailable";
+        } else if (error instanceof AuthenticationException) {
+            return "secret";
+        }
+        return error instanceof ServerTooOldException ? "unsupported" : "other";
+    }
+
+    private JsonObject event(String name) {
+        JsonObject event = Adapter.event(name);
+        event.add("call", call.get("call"));
+        return event;
+    }
+}

@@ -53,7 +53,8 @@ final class Acquisition {
             return new LockHeldException(reply.holder().toString(), reply.holder());
         }
         boolean reserved = reply.obstacle() == Reply.OBSTACLE_RESERVED;
-        return new LockHeldException(reserved ? '"' + reply.text() + "\" is reserved for earlier waiters" : options.keys + " is held", null);
+        String message = reserved ? '"' + reply.text() + "\" is reserved for earlier waiters" : options.keys + " is held";
+        return new LockHeldException(message, null);
     }
 
     private Request newRequest() {

@@ -9,7 +9,8 @@ import java.util.regex.Pattern;
  * @param text the address as it was written, which is how redirects name it
  */
 record Address(String text, String host, int port) {
-    private static final Pattern HOST_AND_PORT = Pattern.compile("(?:\\[([0-9a-fA-F:.]+(?:%[\\w.-]+)?)]|([^\\s:\\[\\]/;,\"'=@#]*)):([0-9]{1,5})");
+    private static final Pattern HOST_AND_PORT =
+            Pattern.compile("(?:\\[([0-9a-fA-F:.]+(?:%[\\w.-]+)?)]|([^\\s:\\[\\]/;,\"'=@#]*)):([0-9]{1,5})");
     private static final int PORT_MAX = 0xFFFF;
 
     static Address parse(String text) {

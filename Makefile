@@ -140,6 +140,10 @@ installed: need-go ## install the last commit's clients into projects outside th
 typescript: build ## compile, lint and test our npm package
 	client/typescript/tests/run
 
+.PHONY: java
+java: build ## lint, compile and test our Java artifacts
+	client/java/check
+
 .PHONY: conformance
 conformance: build ## check every client against the contract of docs/CLIENTS.md, each scenario once
 	$(CONFORMANCE)
@@ -246,7 +250,7 @@ test-programs:
 ci: test-programs ## what CI runs, and how long each part took
 	@.ci/parts "build mutants"
 	@SIM_SEED=$(TREE_SEED) SEEDS=200 .ci/parts \
-	  "conformance interop python typescript demo demo-fencing fencing jepsen compat deploy-check" \
+	  "conformance interop python typescript java demo demo-fencing fencing jepsen compat deploy-check" \
 	  "test race" \
 	  "lint sim sim-canary cross-site"
 

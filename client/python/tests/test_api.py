@@ -1,8 +1,10 @@
 """The decorator, release later, the errors' details, and what users get wrong."""
 
 import asyncio
+import contextlib
 import copy
 import datetime
+import functools
 import importlib.metadata
 import os
 import pickle
@@ -53,6 +55,22 @@ class Decorator(ServerCase):
             self.assertRaisesRegex(TypeError, "generator", self.lock(), function)
         self.assertRaisesRegex(TypeError, "coroutine", self.lock()(lambda: asyncio.sleep(0)))
         self.assertRaisesRegex(TypeError, "to decorate", lock, generator)
+
+    def test_so_is_a_generator_behind_another_decorator(self):
+        def generator():
+            yield 1
+
+        async def async_generator():
+            yield 1
+
+        def wrap(function, convert=lambda result: result):
+            return functools.wraps(function)(lambda: convert(function()))
+
+        managers = contextlib.contextmanager(generator), contextlib.asynccontextmanager(async_generator)
+        for function in *managers, wrap(generator), wrap(async_generator):
+            self.assertRaisesRegex(TypeError, "generator", self.lock()(function))
+        self.assertEqual(self.lock()(wrap(generator, list))(), [1])
+        self.assertEqual(list(self.lock()(lambda: generator())()), [1])
 
     def test_the_environment_is_read_by_the_first_call_after_a_reset(self):
         self.addCleanup(reset_default_client)

@@ -4,11 +4,12 @@ import math
 import os
 import threading
 import time
+from unittest import mock
 
 from support import PATIENCE, SHORT_LEASE, ServerCase, in_thread, take
 from ticketd import Server
 
-from ticketlock import Busy, Client, LockLost, LockTimeout, lock
+from ticketlock import Busy, Client, LockLost, LockTimeout, _log, lock
 
 
 class Blocking(ServerCase):
@@ -38,6 +39,14 @@ class Blocking(ServerCase):
             self.assertEqual(held.remaining, 0)
             self.assertTrue(called.wait(PATIENCE))
         self.assertIn("by force", str(at_exit.exception))
+
+    def test_a_burst_of_warnings_starts_one_thread(self):
+        log = _log.Log()
+        with mock.patch.object(_log, "start_thread") as start_thread:
+            self.enterContext(mock.patch.object(_log, "START_TIME", PATIENCE))
+            for _ in range(100):
+                log.warn("lost")
+        self.assertEqual(start_thread.call_count, 1)
 
     def test_shared(self):
         with self.lock(shared=True), self.lock(shared=True, wait=0) as held:

@@ -1,7 +1,9 @@
 """Threads that send their requests themselves, and hand over to the keeper when the answer is not the usual one."""
 
+import contextlib
 import signal
 import threading
+import types
 from unittest import mock
 
 from cluster import Cluster
@@ -72,10 +74,25 @@ class Lanes(ServerCase):
                 held.sleep(PATIENCE)
             take(lock("k", wait=0, client=client))
 
+    def test_waiters_keep_their_order_when_all_connections_break(self):
+        with Server() as server:
+            self.server, self.client = server, with_a_lane(server.addr)
+            lanes, waiters = self.client._router().lanes, []
+            with contextlib.suppress(LockLost), self.lock():
+                for count in range(1, 9):
+                    waiters.append(in_thread(take, self.lock()))
+                    until(lambda count=count: self.waiters() == count and all(lane.ready for lane in lanes.all))
+                server.kill()
+                until(lambda: not lanes.all)
+                server.start()
+            tokens = [waiter.result(PATIENCE) for waiter in waiters]
+            self.assertEqual(tokens, sorted(tokens))
+
     def test_an_oserror_from_a_signal_handler_reaches_the_caller(self):
         def time_out(*_):
             raise TimeoutError
 
+        time_out = types.FunctionType(time_out.__code__, {"__name__": "ssl_jobs"})  # a module of the application
         self.enterContext(mock.patch.object(_lanes, "PATIENCE_MS", PATIENCE * 1000))
         self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, time_out))
         main = threading.get_ident()

@@ -36,6 +36,12 @@ class Green(ServerCase):
                 program = self.start("\n".join([before_patching, patch, PRELUDE, textwrap.dedent(code)]))
                 self.assertEqual(self.finish(program), output)
 
+    def expect_without_patches(self, code, output):
+        for name in PATCHES:
+            with self.subTest(name):
+                head = f"import warnings\nwith warnings.catch_warnings(record=True): from {name} import sleep, spawn"
+                self.assertEqual(self.finish(self.start(head + PRELUDE + textwrap.dedent(code))), output)
+
     def test_renewal_goes_on_while_a_greenlet_computes(self):
         self.expect(f"with lock(key, lease={SHORT_LEASE}) as held: await_renewal(held)", "")
 
@@ -95,6 +101,51 @@ class Green(ServerCase):
             print(os.waitpid(child, 0)[1])
         """
         self.expect(code, "0\n")
+
+    def test_the_main_greenlet_does_not_block_the_others_without_patches(self):
+        code = """
+            def work():
+                with lock(key):
+                    entered.append(True)
+                    sleep(0)
+            entered = []
+            spawn(work)
+            while not entered: sleep(0)
+            with lock(key, wait=20): pass
+        """
+        self.expect_without_patches(code, "")
+
+    def test_callbacks_and_log_handlers_get_a_thread_unless_threads_are_patched(self):
+        code = f"""
+            import threading
+            def work():
+                called, logged = threading.Event(), threading.Event()
+                logging.getLogger("ticketlock").addFilter(lambda _: logged.set())
+                try:
+                    with lock(key, lease={SHORT_LEASE}) as held:
+                        held.on_lost(called.set)
+                        subprocess.run({list(map(str, self.force_command()))}, check=True, capture_output=True)
+                        print(called.wait(20), logged.wait(20))  # which lets no other greenlet run
+                except LockLost:
+                    pass
+            greenlet = spawn(work)
+            (getattr(greenlet, "get", None) or greenlet.wait)()
+        """
+        self.expect_without_patches(code, "True True\n")
+
+    def test_real_threads_leave_no_descriptors_open(self):
+        code = """
+            import threading
+            for _ in range(100):
+                (thread := threading.Thread(target=lock(key)(int))).start()
+                thread.join()
+            print(len(os.listdir("/proc/self/fd")) < 100)
+        """
+        for name, patch in PATCHES.items():
+            with self.subTest(name):
+                patch = patch.replace("patch_all()", "patch_all(thread=False)")
+                patch = patch.replace("monkey_patch()", "monkey_patch(thread=False)")
+                self.assertEqual(self.finish(self.start(patch + PRELUDE + textwrap.dedent(code))), "True\n")
 
 
 class FrozenTime(ServerCase):

@@ -20,6 +20,10 @@ class Canceller:
     def cancel(self, message: str) -> None:
         self._fired = self._task.cancel(message)
 
+    def is_abandoned(self) -> bool:
+        """Report whether the task can never go on, because its loop was closed. Any thread may ask."""
+        return self._task.get_loop().is_closed() and not self._task.done()
+
     def disarm(self) -> bool:
         """Return whether this, and nothing else, has cancelled the task."""
         self.armed = False

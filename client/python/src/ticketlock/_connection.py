@@ -1,6 +1,7 @@
 """One connection to one server: its handshake, and the requests that it has yet to answer."""
 
 import dataclasses
+import math
 import os
 import sys
 from collections.abc import Callable
@@ -46,6 +47,7 @@ class Request:
     rules: int = wire.RULES_EXTENDED  # the least that the server must offer
     persistent: bool = False  # only the deadline makes it fail, not a wrong secret or certificate
     repeated: bool = False  # an earlier, unanswered try may have taken effect
+    waiting_since: float = -math.inf  # for an acquire, when its caller began to wait
     over: bool = False  # it has been answered, has failed or is no longer wanted
     # Of the latest try:
     connection: "Connection | None" = None
@@ -73,11 +75,11 @@ class Connection:
         self.ready = False  # the server has greeted, so requests can be sent
         self.proven = False  # the server has answered a request, so it was the leader and has accepted the secret
         self.ended = False
-        self.probe: Request | None = None  # the latest, which is for this connection alone
+        self.probe: Request | None = None  # the latest probe, which is never repeated on another connection
         self.rules = 0
         self.secret = b""
         self.pending: dict[wire.Tag, list[Request]] = {}
-        self.received = b""  # and not yet parsed
+        self.received = b""  # what has arrived and is not yet parsed
         self._owner = owner
         self._keeper = owner.keeper
         self._batch: list[bytes] = []

@@ -27,24 +27,47 @@ class Hub(Protocol):
 
 
 def current_hub() -> Hub | None:
-    """Return the caller's hub, or None if the caller is an ordinary thread."""
+    """Return the hub that has to run while the caller waits, or None if the caller may block its thread.
+
+    A real thread without a hub has no greenlets that could run. It must not be given one, whose descriptors would
+    outlive it. The hub's own greenlet, where signal handlers often run, cannot wait for the hub. It blocks too,
+    unless threads are patched: then it gets the library's error, as it does from any other lock.
+    """
     modules = sys.modules
     if "greenlet" not in modules:
         return None
-    if (gevent := modules.get("gevent")) and (
-        isinstance(gevent.getcurrent(), gevent.Greenlet)
-        or ((monkey := modules.get("gevent.monkey")) and monkey.is_anything_patched())
-    ):
-        return GeventHub(gevent)
-    if (eventlet := modules.get("eventlet")) and (
-        isinstance(eventlet.getcurrent(), eventlet.greenthread.GreenThread) or eventlet.patcher.already_patched
-    ):
-        hub = eventlet.hubs.get_hub()
-        ours: EventletHub | None = getattr(hub, "_ticketlock", None)
-        if not ours or ours.pid != os.getpid():
-            ours = hub._ticketlock = EventletHub(eventlet)
-        return ours
+    if gevent := modules.get("gevent"):
+        hub = gevent._hub_local.get_hub_if_exists()
+        if hub is not None and gevent.getcurrent() is not hub:
+            return GeventHub(gevent)
+    if eventlet := modules.get("eventlet"):
+        hub = getattr(eventlet.hubs._threadlocal, "hub", None)
+        if hub is not None and eventlet.getcurrent() is not hub.greenlet:
+            return _eventlet_hub(eventlet)
+    return hub_for_callbacks()
+
+
+def hub_for_callbacks() -> Hub | None:
+    """Return the caller's hub if the application's threads are greenlets.
+
+    Otherwise callbacks get a real thread, because a caller that blocks without patches would keep them from running.
+    """
+    modules = sys.modules
+    if "greenlet" not in modules:
+        return None
+    if (monkey := modules.get("gevent.monkey")) and monkey.is_module_patched("threading"):
+        return GeventHub(modules["gevent"])
+    if (patcher := modules.get("eventlet.patcher")) and patcher.is_monkey_patched("thread"):
+        return _eventlet_hub(modules["eventlet"])
     return None
+
+
+def _eventlet_hub(eventlet: Any) -> Hub:
+    hub = eventlet.hubs.get_hub()
+    ours: EventletHub | None = getattr(hub, "_ticketlock", None)
+    if not ours or ours.pid != os.getpid():
+        ours = hub._ticketlock = EventletHub(eventlet)
+    return ours
 
 
 class GeventHub:

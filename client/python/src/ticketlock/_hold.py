@@ -18,12 +18,13 @@ GUARANTEED = (1 - DRIFT) / (1 + DRIFT)  # the part of the server's time that has
 RETRY_TIME = 6.0  # how long a call looks for a leader, beyond its wait
 MIN_DENIED_WAIT = 0.5  # for an older server a denial is a timeout that comes early, which a shorter wait cannot show
 MIN_RENEWAL_ANSWER_TIME = 1.0  # an overdue response ends the connection for other locks too
-MAX_SLACK = 0.1
+MAX_SLACK = 0.1  # by how much a renewal may come early, to share a write with others
 
 NOT_HELD = (
     "the server no longer knows it: it was released by force or for a disconnect, "
     "the server has forgotten it, or the right to it was revoked"
 )
+ABANDONED = "its event loop was closed in the middle of the block, so it is no longer renewed"
 
 
 class Hold:
@@ -38,27 +39,29 @@ class Hold:
     error: LockError | None = None  # why the lock was not granted
     loss: str | None = None  # how it was lost
     loss_cause: LockError | None = None
-    rules = 0  # that the server is known to offer
+    is_abandoned: Callable[[], bool] | None = None  # whether the block can never end, if there is a way to tell
+    rules = 0  # the version of the log's rules that the server is known to offer
     renew_at = math.inf
     slack = 0.0
-    _number = b""  # of the acquire that may be in effect
-    _tries = 0
+    _number = b""  # the request number of the acquire that may be in effect
+    _tries = 0  # how often that acquire was sent; 0 if there is nothing to withdraw
     _granted_at = _valid_until = _free_at = -math.inf
     _request: Request | None = None  # the keeper's acquire or renewal that is under way
-    _renew_again = False
-    _stopped = False
-    _release_sent = False  # by the caller
+    _renew_again = False  # a connection broke after the renewal that is under way was sent
+    _stopped = False  # the caller no longer wants the lock
+    _release_sent = False  # the caller has sent the release itself, on a lane
     _ending = False  # the keeper is releasing or withdrawing
 
     def __init__(self, claim: Claim, router: Router) -> None:
         self.decided = Flag()  # token and place, or error, are known
         self.lost = Flag()
         self.finished = Flag()  # nothing more is sent
-        self.reported = self.finished  # and a warning about that, if any, has been written
+        self.reported = self.finished  # if the release fails, a new flag that is set once the warning is written
         self.router = router
         self._claim = claim
         self._key = claim.keys[0]
-        self._wait_ends = now() + claim.wait
+        self._began_at = now()
+        self._wait_ends = self._began_at + claim.wait
         self._needs = wire.RULES_RELEASE_LATER if claim.at_least else wire.RULES_EXTENDED
 
     # The caller's part.
@@ -92,6 +95,7 @@ class Hold:
             router.keeper.post(self._on_decision, response, sent_at)
 
     def inherited(self) -> bool:
+        """Report whether this is a forked child's copy of its parent's hold."""
         return os.getpid() != self.router.keeper.pid
 
     def remaining(self) -> float:
@@ -156,6 +160,7 @@ class Hold:
             self._fail,
             self._wait_ends + RETRY_TIME,
             self._needs,
+            waiting_since=self._began_at,
         )
         return self._request
 
@@ -190,6 +195,8 @@ class Hold:
         return now() - sent_at < self._claim.lease / 10
 
     def _confirm(self, grant: wire.Response, granted_at: float) -> None:
+        """Renew a grant that is not fresh before the block starts. If it has expired, queue again."""
+
         def on_answer(request: Request, response: wire.Response) -> None:
             self._request = None
             if response.op == wire.RENEWED and now() < request.sent_at + self._claim.lease * GUARANTEED:
@@ -238,6 +245,9 @@ class Hold:
         """Renew now, because it is time or because a connection has broken."""
         if self._stopped or not self.token:
             return
+        if self.is_abandoned and self.is_abandoned():
+            # Only stop renewing. A thread that the block has started may still be at work.
+            self.loss, self.is_abandoned = self.loss or ABANDONED, None
         if not self.remaining():
             self._announce_loss()
         elif self._request:  # if it was sent before the break, its answer proves nothing
@@ -301,6 +311,7 @@ class Hold:
     # Releasing.
 
     def _end(self) -> None:
+        """Undo whatever may have been sent: release the lock, or withdraw the acquire."""
         if self._ending:
             return
         self._ending = True

@@ -1,6 +1,6 @@
 """The keeper: one thread of the operating system that renews leases, and does all I/O that takes more than a moment.
 
-It never runs the application's code, and it ends when no client has a connection.
+It never calls the application's code, and it ends when no client has a connection.
 """
 
 import collections
@@ -14,7 +14,7 @@ from typing import Any, Protocol
 
 from ._flag import LONGEST_SLEEP, Flag
 from ._log import Log
-from ._system import READABLE, Socket, new_mutex, new_poller, now, socket_pair, start_thread
+from ._system import READABLE, Socket, new_mutex, new_poller, now, socket_pair, start_thread, thread_id
 
 # Python 3.12 starts no thread once the program is exiting, so a lock in an atexit handler needs the one that exists.
 THREAD_STAYS = sys.version_info[:2] == (3, 12)
@@ -27,15 +27,16 @@ class Ticking(Protocol):
 
 
 class Keeper:
-    """Any thread may call post. Everything else is for the keeper's own thread."""
+    """Any thread may call post and can_serve_caller. Everything else is for the keeper's own thread."""
 
     def __init__(self) -> None:
         self.pid = os.getpid()
         self.log = Log()
         self.ticking: set[Ticking] = set()
-        self.ended = Flag()  # the latest thread has
+        self.ended = Flag()  # set when the latest thread has ended
         self._inbox: collections.deque[tuple[Callable[..., object], tuple[Any, ...]]] = collections.deque()
         self._running = new_mutex()
+        self._thread_ids: set[int] = set()  # one, except while a thread starts or ends
         self._poller = new_poller()
         self._handlers: dict[int, Callable[[], object]] = {}
         self._inodes: dict[Socket, int] = {}
@@ -54,6 +55,14 @@ class Keeper:
         started.acquire()
         start_thread(self._run, (started.release,))
         started.acquire()  # or a burst of calls would start a thread each
+
+    def can_serve_caller(self) -> bool:
+        """Report whether the caller may wait for the keeper. A finalizer may not, in two cases.
+
+        The garbage collector can run it on the keeper's own thread. And at the very end of
+        the program, Python runs finalizers after it has stopped all other threads.
+        """
+        return thread_id() not in self._thread_ids and not sys.is_finalizing()
 
     def soon(self, function: Callable[..., object], *args: Any) -> None:
         """Like post, for the keeper's own thread."""
@@ -88,6 +97,7 @@ class Keeper:
             sock.detach()
 
     def _run(self, started: Callable[[], object]) -> None:
+        self._thread_ids.add(thread_id())
         running = self._running.acquire(False)
         started()
         while running:
@@ -97,6 +107,7 @@ class Keeper:
             self._running.release()
             ended.set()
             running = bool(self._inbox) and self._running.acquire(False)  # a post may have seen it still locked
+        self._thread_ids.remove(thread_id())
 
     def _turn(self) -> None:
         # The time is read before the sockets. After a pause of the process, an answer that is waiting is not overdue.

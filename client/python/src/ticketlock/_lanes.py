@@ -11,11 +11,15 @@ import math
 from . import _wire as wire
 from ._addresses import Endpoint
 from ._connection import Connection, Owner
+from ._stream import Stream
 from ._system import HUNG_UP, READABLE, new_poller, now
 
 MAX_LANES = 16
 PATIENCE_MS = 100  # how long a caller waits for its answer before it hands over
 PAUSE_AFTER_FAILURE = 10.0  # the server may be at its limit on connections, or behind a load balancer
+
+# Where the errors of an exchange come from.
+_OUR_MODULES = (__name__, Stream.__module__, wire.__name__, "ssl", contextlib.__name__)
 
 
 class Lane(Connection):
@@ -76,7 +80,7 @@ def _comes_from_signal_handler(error: BaseException) -> bool:
     """Report whether the application raised the error, as a handler of SIGALRM does with TimeoutError."""
     trace = error.__traceback__
     while trace:
-        if not trace.tb_frame.f_globals.get("__name__", "").startswith((__package__, "ssl", contextlib.__name__)):
+        if trace.tb_frame.f_globals.get("__name__") not in _OUR_MODULES:
             return True
         trace = trace.tb_next
     return False

@@ -1,12 +1,13 @@
 """The context manager and decorator: it starts and stops a hold, and tells the block of a loss."""
 
+import contextlib
 import contextvars
 import functools
 import inspect
 import sys
 import threading
 import warnings
-from collections.abc import Callable
+from collections.abc import AsyncGenerator, Callable, Generator
 from typing import TYPE_CHECKING, Any, Self, TypeVar, cast
 
 from . import _wire as wire
@@ -14,8 +15,9 @@ from ._claim import Claim, Duration, bounded_seconds, make_claim, to_seconds
 from ._client import Client, default_client
 from ._errors import LockError, LockLost, Unavailable
 from ._flag import Flag
-from ._green import current_hub
+from ._green import current_hub, hub_for_callbacks
 from ._hold import RETRY_TIME, Hold
+from ._keeper import current_keeper
 from ._system import start_thread
 
 if TYPE_CHECKING:
@@ -27,6 +29,8 @@ HURRIED_EXIT_TIME = 1.0
 WARNING_TIME = 0.25
 
 Function = TypeVar("Function", bound=Callable[..., Any])
+
+_RUNS_LATER = (Generator, AsyncGenerator, contextlib.ContextDecorator, contextlib.AsyncContextDecorator)
 
 _decorating: contextvars.ContextVar["Lock"] = contextvars.ContextVar("ticketlock")
 
@@ -66,13 +70,26 @@ def current_lock() -> "Lock":
     return held
 
 
+class _Entered(dict[str, Hold]):
+    """A lock's hold, once it has one. One call of setdefault decides which thread gets to enter.
+
+    The finalizer is here and not in Lock, so that dropping a copy of a Lock releases nothing.
+    """
+
+    def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
+        # A KeyboardInterrupt can strike before the first line of __exit__, and must not leave the lock renewed forever.
+        # Nothing is released at exit, though, when daemon threads may still be in their blocks.
+        if self and not is_finalizing():
+            self["hold"].stop()
+
+
 class Lock:
     """What lock() returns, and what `as` binds. Any thread may use it during the block."""
 
     _canceller: "Canceller"
 
     def __init__(self, claim: Claim, client: Client | None) -> None:
-        self._entered: dict[str, Hold] = {}  # one call of setdefault decides which thread gets to enter
+        self._entered = _Entered()
         self._claim = claim
         self._client = client
 
@@ -113,9 +130,9 @@ class Lock:
     def on_lost(self, callback: Callable[[], object]) -> None:
         """Run callback in a new thread if the lock is lost during the block, or already has been.
 
-        Under gevent and eventlet it runs in a new greenlet.
+        If gevent or eventlet has patched threads, it runs in a new greenlet.
         """
-        if hub := current_hub():
+        if hub := hub_for_callbacks():
             self._hold.lost.then(lambda: hub.spawn(callback))
         else:  # Thread.start waits for the thread, which the keeper must not
             self._hold.lost.then(functools.partial(start_thread, threading.Thread(target=callback).start, ()))
@@ -145,9 +162,12 @@ class Lock:
 
     def __call__(self, function: Function) -> Function:
         """Take a lock like this one for each call of function. current_lock() returns it there."""
-        if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
-            raise TypeError(f"{self._claim} cannot decorate a generator, whose body runs only after the call returns")
         claim, client = self._claim, self._client
+        no_generator = f"{claim} cannot decorate a generator, whose body runs only after the call returns"
+        if _is_generator_function(function):
+            raise TypeError(no_generator)
+        # Another decorator may run the generator to its end, or hand it on, as @contextmanager does.
+        wraps_generator = _is_generator_function(inspect.unwrap(function))
 
         def locked(*args: Any, **kwargs: Any) -> Any:
             with Lock(claim, client) as held:
@@ -159,6 +179,8 @@ class Lock:
             if inspect.iscoroutine(result):
                 result.close()
                 raise TypeError(f"{claim} would not cover the coroutine that {function!r} returns: use `async def`")
+            if wraps_generator and isinstance(result, _RUNS_LATER):
+                raise TypeError(no_generator)
             return result
 
         async def locked_async(*args: Any, **kwargs: Any) -> Any:
@@ -179,11 +201,10 @@ class Lock:
         return True
 
     def __enter__(self) -> Self:
-        hub = current_hub()
         hold = self._new_hold()
         try:
-            hold.router.keeper.log.hub = hub
-            hold.start(may_block=not hub)
+            hold.router.keeper.log.hub = hub_for_callbacks()
+            hold.start(may_block=not current_hub())
             hold.decided.wait()
             self._check_grant()
             return self
@@ -197,14 +218,16 @@ class Lock:
         try:
             hold = self._hold
             hold.keep_for(0)
-            hold.stop(may_block=not current_hub())
+            may_wait = hold.router.keeper.can_serve_caller()
+            hold.stop(may_block=may_wait and not current_hub())
         except BaseException:  # raised by a signal handler
             self._hold.keep_for(0)
             self._hold.stop()
             raise
         if not hold.inherited():
-            self._wait_for_release(error)
-            self._wait_for_keeper()
+            if may_wait:
+                self._wait_for_release(error)
+                self._wait_for_keeper()
             self._report_loss(error)
 
     async def __aenter__(self) -> Self:
@@ -213,7 +236,8 @@ class Lock:
         canceller = Canceller(sys._getframe(1))
         hold = self._new_hold()
         try:
-            hold.router.keeper.log.hub = current_hub()
+            hold.router.keeper.log.hub = hub_for_callbacks()
+            hold.is_abandoned = canceller.is_abandoned
             hold.start(may_block=False)
             await hold.decided.wait_async()
             self._check_grant()
@@ -222,8 +246,9 @@ class Lock:
             return self
         except BaseException:
             hold.stop()
-            await hold.finished.wait_async(self._withdrawal_time())
-            self._wait_for_keeper()
+            if not canceller.is_abandoned():  # otherwise its coroutine is being destroyed, and cannot await
+                await hold.finished.wait_async(self._withdrawal_time())
+                self._wait_for_keeper()
             raise
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
@@ -232,15 +257,10 @@ class Lock:
         hold.stop()
         cancelled = self._canceller.disarm() and isinstance(error, sys.modules["asyncio"].CancelledError)
         if not hold.inherited():
-            await self._wait_for_release_async(error)
-            self._wait_for_keeper()
+            if not self._canceller.is_abandoned():
+                await self._wait_for_release_async(error)
+                self._wait_for_keeper()
             self._report_loss(None if cancelled else error)
-
-    def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
-        # A KeyboardInterrupt can strike before the first line of __exit__, and must not leave the lock renewed forever.
-        # Nothing is released at exit, though, when daemon threads may still be in their blocks.
-        if (hold := self.__dict__.get("_entered", {}).get("hold")) and not is_finalizing():
-            hold.stop()
 
     @property
     def _hold(self) -> Hold:
@@ -249,6 +269,8 @@ class Lock:
         return self._entered["hold"]
 
     def _new_hold(self) -> Hold:
+        if not current_keeper().can_serve_caller():
+            raise RuntimeError(f"{self._claim} cannot be taken in a finalizer, such as __del__: nothing could renew it")
         # The default client is looked up only now, so that importing a decorated function reads no settings.
         hold = Hold(self._claim, (self._client or default_client())._router())
         if self._entered.setdefault("hold", hold) is not hold:
@@ -261,6 +283,7 @@ class Lock:
         self.check()  # a pause, or a busy event loop, may have left the grant waiting
 
     def _check_support(self) -> tuple[Flag, list[LockError | None]]:
+        """Ask whether the server can release later. Once the flag is set, the list has one item: None, or why not."""
         self.check()
         checked, errors = Flag(), list[LockError | None]()
 
@@ -319,6 +342,10 @@ class Lock:
         if hold.loss_cause:
             lost.__cause__ = hold.loss_cause
         return lost
+
+
+def _is_generator_function(function: object) -> bool:
+    return inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
 
 
 def _interrupt(canceller: "Canceller", claim: Claim, hold: Hold) -> None:

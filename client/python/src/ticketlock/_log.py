@@ -3,37 +3,42 @@
 import collections
 import contextlib
 import logging
+import math
 import threading
 from collections.abc import Callable
 
 from ._green import Hub
-from ._system import new_mutex, start_thread
+from ._system import new_mutex, now, start_thread
 
 logger = logging.getLogger("ticketlock")
 
 BACKLOG = 10_000  # if a handler never returns, only the latest warnings are kept
+START_TIME = 1.0  # if a writer has not begun after this, the next warning starts another
 
 
 class Log:
     """A process's warnings. A thread or greenlet writes them, and ends when there are no more."""
 
     def __init__(self) -> None:
-        self.hub: Hub | None = None  # under gevent and eventlet, handlers expect to run in a greenlet
+        self.hub: Hub | None = None  # where threads are patched, handlers expect to run in a greenlet
         self._backlog: collections.deque[tuple[str, Callable[[], object] | None]] = collections.deque(maxlen=BACKLOG)
         self._writing = new_mutex()
+        self._writer_due = -math.inf  # so that a burst of warnings does not start a thread each
 
     def warn(self, message: str, written: Callable[[], object] | None = None) -> None:
         self._backlog.append((message, written))
-        if self._writing.locked():
+        if self._writing.locked() or now() < self._writer_due:
             return
+        self._writer_due = now() + START_TIME
         if self.hub:
             self.hub.spawn(self._write)
             return
-        with contextlib.suppress(RuntimeError):  # no thread can be started now; the next warning takes this one along
+        with contextlib.suppress(RuntimeError):  # no thread can be started now; a later warning takes this one along
             # A bare thread would stay in threading.enumerate() for good, and Thread.start makes its caller wait.
             start_thread(threading.Thread(target=self._write, name="ticketlock-log", daemon=True).start, ())
 
     def _write(self) -> None:
+        self._writer_due = -math.inf
         while self._backlog and self._writing.acquire(False):
             try:
                 while self._backlog:

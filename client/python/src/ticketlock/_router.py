@@ -37,8 +37,8 @@ class Router:
         self.keeper = keeper
         self.renewals = Renewals()
         self.lanes = Lanes(self)
-        self.used = False  # since the last tick; any thread may set it
-        self.probe_key = b""  # one in use, because the secret may have no right to others; any thread may set it
+        self.used = False  # whether a lock was entered since the last tick; any thread may set it
+        self.probe_key = b""  # a key in use, because the secret may have no right to others; any thread may set it
         self.trouble: LockError | None = None  # why requests get no answer at present
         self.next_tick = math.inf
         self._directory = Directory(settings.addresses, keeper, self._on_new_endpoints)
@@ -76,6 +76,7 @@ class Router:
             self._connections += filter(None, [self.lanes.add(leader.endpoint, now())])
 
     def tick_by(self, time: float) -> None:
+        """Have the keeper call tick no later than time. With -math.inf, it does so in its next turn."""
         if time < self.next_tick:
             self.next_tick = min(time, now() + TICK)
             self.keeper.ticking.add(self)
@@ -163,7 +164,8 @@ class Router:
         self._directory.refresh()
 
     def _send_unsent(self, connection: Connection) -> None:
-        unsent, self._unsent = self._unsent, []
+        # Waiters come from several broken connections, and must queue again in the order in which they came.
+        unsent, self._unsent = sorted(self._unsent, key=lambda request: request.waiting_since), []
         for request in unsent:
             if connection.rules < request.rules:
                 self._unsent.append(request)
@@ -217,6 +219,7 @@ class Router:
             dial.close(_NOT_NEEDED)
 
     def _suspect(self, connection: Connection, answer_time: float) -> None:
+        """Probe a connection that may lead to a dead or former leader, unless a caller is using it."""
         if connection.ready and connection not in self._search.dials and self._take(connection):
             self._probe(connection, answer_time)
 

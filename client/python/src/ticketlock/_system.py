@@ -37,6 +37,7 @@ else:
 Socket = _socket.socket  # the libraries patch only its subclass in the module socket
 start_thread = _thread.start_new_thread
 new_mutex = _thread.allocate_lock
+thread_id = _thread.get_ident
 
 # A clock that keeps counting while the machine is suspended, as leases do.
 now: Callable[[], float]

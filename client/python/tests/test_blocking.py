@@ -6,7 +6,7 @@ import threading
 import time
 from unittest import mock
 
-from support import PATIENCE, SHORT_LEASE, ServerCase, in_thread, take
+from support import PATIENCE, SHORT_LEASE, ServerCase, in_thread, take, until
 from ticketd import Server
 
 from ticketlock import Busy, Client, LockLost, LockTimeout, _log, lock
@@ -39,6 +39,16 @@ class Blocking(ServerCase):
             self.assertEqual(held.remaining, 0)
             self.assertTrue(called.wait(PATIENCE))
         self.assertIn("by force", str(at_exit.exception))
+
+    def test_a_callback_without_a_thread_hides_the_loss_from_nobody_else(self):
+        self.enterContext(mock.patch("ticketlock._lock.start_thread", side_effect=RuntimeError("too many threads")))
+        with self.assertLogs("ticketlock") as logged:
+            with self.assertRaises(LockLost), self.lock(lease=SHORT_LEASE) as held:
+                held.on_lost(print)
+                sleeper = in_thread(held.sleep, math.inf)
+                self.force_release()
+                self.assertIsInstance(sleeper.exception(PATIENCE), LockLost)
+            until(lambda: "could not run its on_lost callback: too many threads" in str(logged.output))
 
     def test_a_burst_of_warnings_starts_one_thread(self):
         log = _log.Log()

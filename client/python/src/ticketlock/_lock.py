@@ -134,8 +134,9 @@ class Lock:
         """
         if hub := hub_for_callbacks():
             self._hold.lost.then(lambda: hub.spawn(callback))
-        else:  # Thread.start waits for the thread, which the keeper must not
-            self._hold.lost.then(functools.partial(start_thread, threading.Thread(target=callback).start, ()))
+        else:
+            thread = threading.Thread(target=callback)
+            self._hold.lost.then(functools.partial(_start_callback, thread, self._claim, self._hold))
 
     def release_after(self, delay: Duration) -> None:
         """End the lock now, but have the server keep others out for delay seconds more.
@@ -346,6 +347,13 @@ class Lock:
 
 def _is_generator_function(function: object) -> bool:
     return inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
+
+
+def _start_callback(thread: threading.Thread, claim: Claim, hold: Hold) -> None:
+    try:
+        start_thread(thread.start, ())  # Thread.start waits for the thread, which the keeper must not do
+    except RuntimeError as error:  # the others who wait for the loss must still hear of it
+        hold.router.keeper.log.warn(f"{claim} could not run its on_lost callback: {error}")
 
 
 def _interrupt(canceller: "Canceller", claim: Claim, hold: Hold) -> None:

@@ -40,9 +40,10 @@ func TestReleaseMakesNotesAndTag(t *testing.T) {
 		r.want("cat dist/built", "1.2.3 amd64 arm64")
 		r.want("cat dist/wheel", "1.2.3")
 		r.want("cat dist/npm", "1.2.3")
+		r.want("cat dist/jars", "1.2.3")
 		r.want("cat dist/NOTES.md", notes)
 		r.want("git tag --format='%(contents)'", notes)
-		r.want("cd dist; LC_ALL=C sha256sum -c SHA256SUMS", "NOTES.md: OK\nbuilt: OK\nnpm: OK\nwheel: OK")
+		r.want("cd dist; LC_ALL=C sha256sum -c SHA256SUMS", "NOTES.md: OK\nbuilt: OK\njars: OK\nnpm: OK\nwheel: OK")
 	}
 }
 

@@ -31,6 +31,7 @@ func newRepository(t *testing.T) repository {
 	r.write("deploy/packaging/sbom", "#!/bin/sh\n")
 	r.write("deploy/packaging/wheel", "#!/bin/sh\necho \"$@\" >dist/wheel\n")
 	r.write("deploy/packaging/npm", "#!/bin/sh\necho \"$@\" >dist/npm\n")
+	r.write("deploy/packaging/jars", "#!/bin/sh\necho \"$@\" >dist/jars\n")
 	r.write("CHANGELOG.md", "# Changelog\n\n## Unreleased\n\n### Added\n\n- New.\n\n## 1.0.0\n\n- Old.\n")
 	r.run("git init -q; git config user.name test; git config user.email test@example.invalid; git add .; git commit -qm first")
 	return r

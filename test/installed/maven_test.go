@@ -1,0 +1,63 @@
+//go:build installed
+
+package installed
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Both ways are those of docs/JAVA.md.
+func TestJavaFromTheJars(t *testing.T) {
+	const version = "1.2.3-rc1"
+	source, dist, maven := clone(t), t.TempDir(), newMaven(t)
+	run(t, source, "deploy/packaging/jars", version, dist)
+	must(t, os.RemoveAll(source))
+	for _, artifact := range []string{"ticketlock", "ticketlock-shedlock", "ticketlock-test"} {
+		name := artifact + "-" + version
+		maven.run(dist, "install:install-file", "-Dfile="+name+".jar", "-DpomFile="+name+".pom")
+	}
+	holdThroughFailover(t, maven.buildApplication(version))
+}
+
+func TestJavaFromAClone(t *testing.T) {
+	const version = "1.2.4"
+	source, maven := clone(t), newMaven(t)
+	maven.run(source, "-f", "client/java", "-Drevision="+version, "-Dmaven.test.skip", "install")
+	must(t, os.RemoveAll(source))
+	holdThroughFailover(t, maven.buildApplication(version))
+}
+
+// maven has an empty local repository, so that it finds only the jars that the test installs.
+type maven struct {
+	t          *testing.T
+	repository string
+}
+
+func newMaven(t *testing.T) maven { return maven{t, t.TempDir()} }
+
+func (m maven) run(dir string, args ...string) {
+	m.t.Helper()
+	run(m.t, dir, append([]string{"mvn", "--batch-mode", "--quiet", "-Dmaven.repo.local=" + m.repository}, args...)...)
+}
+
+// buildApplication compiles testdata/maven outside the clone, and returns the command that runs it.
+func (m maven) buildApplication(version string) *exec.Cmd {
+	t, dir := m.t, m.t.TempDir()
+	must(t, os.CopyFS(dir, os.DirFS("testdata/maven")))
+	m.run(dir, "-Dticketlock.version="+version, "compile", "dependency:build-classpath", "-Dmdep.outputFile=libraries")
+	libraries, err := os.ReadFile(filepath.Join(dir, "libraries"))
+	must(t, err)
+	for _, jar := range filepath.SplitList(string(libraries)) {
+		name := filepath.Base(jar)
+		if !strings.HasPrefix(name, "ticketlock-") && !strings.HasPrefix(name, "shedlock-core-") && !strings.HasPrefix(name, "slf4j-api-") {
+			t.Errorf("our artifacts depend on %s", name)
+		}
+	}
+	application := exec.Command("java", "-cp", "target/classes:"+string(libraries), "Application")
+	application.Dir = dir
+	return application
+}

@@ -30,7 +30,7 @@ CONCURRENT  := ./server/... ./client ./internal/credentials/... ./internal/logqu
 TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) ./test/lint),$(shell $(GO) list ./...))
 MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
-TAGS        := invariants,canary,browser,compat,fencing,installed
+TAGS        := invariants,canary,browser,compat,fencing,installed,shedlock
 # Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
 FUZZTIME    ?= 100000x
 SEED        ?= 1
@@ -131,6 +131,11 @@ python-frameworks: build ## test our Python package in gunicorn, uWSGI, Celery, 
 	@.ci/install redis-server gcc
 	client/python/integration/run frameworks --numprocesses 4
 
+.PHONY: shedlock
+shedlock: need-go ## test the ShedLock provider on a cluster: ShedLock's own suite, and Spring while the leader is killed
+	@.ci/install javac=default-jdk-headless mvn=maven
+	$(TEST) -count=1 -tags shedlock ./test/shedlock
+
 .PHONY: installed
 installed: need-go ## install the last commit's clients into projects outside the clone, and hold a lock there through a failover
 	@.ci/install node=nodejs npm javac=default-jdk-headless mvn=maven
@@ -221,9 +226,9 @@ cross-site: need-go ## check in Chromium that a page of another site cannot take
 	$(TEST) -count=1 -tags browser -run TestAnotherSite ./cmd/ticketd
 
 .PHONY: packages
-packages: need-go ## build an archive, a .deb and a container image for this machine, the wheel and the npm tarball, into dist/
+packages: need-go ## build an archive, a .deb and a container image for this machine, and the clients' packages, into dist/
 	version=$$(deploy/packaging/version); GZIP_LEVEL=1 deploy/packaging/build "$$version" "$$($(GO) env GOHOSTARCH)"; \
-	  deploy/packaging/wheel "$$version"; deploy/packaging/npm "$$version"
+	  deploy/packaging/wheel "$$version"; deploy/packaging/npm "$$version"; deploy/packaging/jars "$$version"
 
 .PHONY: release
 release: need-go ## build all packages, SBOMs, notes and checksums into dist/; with VERSION=1.2.3 also commit and tag
@@ -260,6 +265,6 @@ nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, 
 	@.ci/parts "build mutants bench-guard"
 	@NIGHTLY=1 TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
-	  "conformance-full jepsen-canary bank deploy-check image-check" \
+	  "conformance-full shedlock jepsen-canary bank deploy-check image-check" \
 	  "report-browser test compat race-tools" \
-	  "python-frameworks fencing-all fuzz sim lint-other"
+	  "python-frameworks installed fencing-all fuzz sim lint-other"

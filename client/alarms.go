@@ -16,9 +16,12 @@ type alarms struct {
 
 	mu      sync.Mutex
 	pending alarmHeap
-	wakeful int         // how many of pending are
+	wakeful int         // how many alarms in pending are wakeful
 	timer   *time.Timer // calls fire; nil before the first alarm
-	firesAt time.Duration
+	// firesAt is by Go's monotonic clock, which stands still during a suspend just as the timer
+	// does. By the client's clock, a timer that was set before a suspend would seem to fire sooner
+	// than it will.
+	firesAt time.Time
 	running bool // the timer is set for firesAt
 	closed  bool // the Client is closed, so the timer stops with the last alarm
 }
@@ -72,19 +75,19 @@ func (s *alarms) startTimer(now time.Duration) {
 	if len(s.pending) == 0 {
 		return
 	}
-	at := s.pending[0].at
+	delay := s.pending[0].at - now
 	if s.wakeful > 0 {
-		at = min(at, now+suspendCheck)
+		delay = min(delay, suspendCheck)
 	}
 	switch {
 	case s.timer == nil:
-		s.timer = time.AfterFunc(at-now, s.fire)
-	case !s.running || at < s.firesAt || s.firesAt < now-suspendCheck: // the last: after a suspend
-		s.timer.Reset(at - now)
+		s.timer = time.AfterFunc(delay, s.fire)
+	case !s.running || delay < time.Until(s.firesAt):
+		s.timer.Reset(delay)
 	default:
 		return
 	}
-	s.firesAt, s.running = at, true
+	s.firesAt, s.running = time.Now().Add(delay), true
 }
 
 // fire rings the alarms that are due.

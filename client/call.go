@@ -75,10 +75,12 @@ func (cl *call) ring() { signal(cl.wake) }
 // await waits until cl has completed, until has come, ctx is done or, if closable, the Client
 // is closing. It reports whether cl has completed.
 func (c *Client) await(ctx context.Context, cl *call, until time.Duration, closable bool) bool {
-	now := c.now()
-	c.alarms.set(&cl.alarm, until, now)
 	defer c.alarms.cancel(&cl.alarm)
 	for cancelled := ctx.Done(); !cl.done.Load(); {
+		// The alarm is set on each round, because it may have rung and the clock have stepped back
+		// since. It is set before the look at closing, because Close rings only the alarms that are set.
+		now := c.now()
+		c.alarms.set(&cl.alarm, until, now)
 		if now >= until || closable && c.closing.Load() {
 			return false
 		}
@@ -90,9 +92,6 @@ func (c *Client) await(ctx context.Context, cl *call, until time.Duration, closa
 			case <-cancelled:
 				return cl.done.Load()
 			}
-		}
-		if !cl.done.Load() {
-			now = c.now()
 		}
 	}
 	return true

@@ -24,7 +24,7 @@ type reading struct {
 	boot time.Duration
 }
 
-// now has no meaningful zero.
+// now has no meaningful zero. It can step back by up to clockTolerance after a system call.
 func (c *clock) now() time.Duration {
 	t := time.Now()
 	return c.at(t, t.UnixNano())

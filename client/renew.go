@@ -68,7 +68,7 @@ func (l *Lock) renewalDue() time.Duration {
 }
 
 // sendRenewal sends the queued renewal on cn, unless it is no longer needed. That happens under
-// mu, so that no renewal follows the lock's release.
+// mu, so that no such renewal follows the lock's release.
 func (l *Lock) sendRenewal(cn *conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -102,14 +102,16 @@ func (l *Lock) renewalRequest() request {
 	return request{op: proto.OpKeep, keys: l.keys, id: l.token, lease: l.lease}
 }
 
-// renewalEnded takes the result of a background renewal.
+// renewalEnded takes the result of a background renewal. An answer counts even if the renewal was
+// given up as late: a server that is always that slow would otherwise cost the lock.
 func (l *Lock) renewalEnded(cl *call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.renewal.call != cl { // it was given up
+	if l.renewal.call == cl {
+		l.renewal.call, l.renewal.conn = nil, nil
+	} else if cl.err != nil { // it was given up, and another has taken its place
 		return
 	}
-	l.renewal.call, l.renewal.conn = nil, nil
 	switch {
 	case l.ending != notEnded:
 	case cl.err != nil:
@@ -118,10 +120,10 @@ func (l *Lock) renewalEnded(cl *call) {
 	case cl.answer.op == proto.ReplyNotHeld:
 		l.endLocked(forgotten)
 	case cl.request.lease == l.lease:
-		l.renewal.breaks = cl.answer.breaks
+		l.renewal.breaks = max(l.renewal.breaks, cl.answer.breaks)
 		l.extend(cl.answer.since)
 	default: // it was only a check
-		l.renewal.breaks, l.failure = cl.answer.breaks, nil
+		l.renewal.breaks, l.failure = max(l.renewal.breaks, cl.answer.breaks), nil
 		l.advance()
 	}
 }

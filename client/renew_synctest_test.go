@@ -121,3 +121,23 @@ func TestRenewalErrSaysWhyBeforeTheLockIsLost(t *testing.T) {
 		}))
 	})
 }
+
+// Each answer comes after the client has sent the renewal again, but well within the lease.
+func TestALateAnswerStillRenews(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", func(s *session) {
+			for r, ok := s.next(); ok; r, ok = s.next() {
+				switch r.Op {
+				case opX:
+					s.send(granted(r, 5))
+				case proto.OpRenew:
+					pass(1200 * time.Millisecond)
+					s.send(kept(r))
+				case proto.OpRelease:
+					s.send(released(r))
+				}
+			}
+		})
+		wantErrors(t, env.client.Do(t.Context(), "k", workFor(time.Minute), WithLease(3*time.Second)))
+	})
+}

@@ -37,20 +37,23 @@ func (c *Client) DoSet(ctx context.Context, keys []string, work func(context.Con
 
 // holdAndRelease is hold, followed by the release. That may be the first to find the lock gone.
 func (l *Lock) holdAndRelease(ctx context.Context, work func(context.Context) error) (loss, result error) {
-	started, wasValid := false, false
+	var delay time.Duration // stays 0 if the work never starts
+	mustRelease, wasValid := true, false
 	defer func() { // also if work panics
-		var delay time.Duration
-		if started {
-			delay = l.restOfAtLeast()
+		if mustRelease {
+			l.releaseAfterWork(ctx, wasValid, delay)
 		}
-		l.releaseAfterWork(ctx, wasValid, delay)
 		if l.isLost() {
 			loss = l.whyEnded()
 		}
 	}()
 	return l.hold(ctx, func(ctx context.Context) error {
-		started = true
-		defer func() { wasValid = l.end(givenUp) }() // a deadline that passes from here on is no loss
+		defer func() {
+			// This comes first, because the end may wake a goroutine that calls Release.
+			mustRelease = l.release.CompareAndSwap(unreleased, releaseSettled)
+			wasValid = l.end(givenUp) // a deadline that passes from here on is no loss
+			delay = l.restOfAtLeast()
+		}()
 		return work(ctx)
 	})
 }
@@ -65,16 +68,14 @@ func (l *Lock) restOfAtLeast() time.Duration {
 	return min(max(l.arrivedAt+l.atLeast+drift-l.pool.client.now(), 0), MaxLease)
 }
 
-// releaseAfterWork releases the lock after delay, unless the work has seen to that itself.
+// releaseAfterWork releases the lock after delay. wasValid says whether it outlasted the work.
 func (l *Lock) releaseAfterWork(ctx context.Context, wasValid bool, delay time.Duration) {
 	r := request{op: proto.OpRelease, keys: l.keys, id: l.token}
 	if delay > 0 {
 		r.op, r.delay = proto.OpReleaseLater, roundUp(delay, time.Millisecond)
 	}
-	if l.releasedByHolder.Load() {
-		return
-	}
-	if !wasValid && delay == 0 && !errors.Is(l.whyEnded(), ErrNotHeld) { // probably no server answers, and the caller should learn of the loss now
+	if !wasValid && delay == 0 && !errors.Is(l.whyEnded(), ErrNotHeld) {
+		// Probably no server answers, and the caller should learn of the loss now.
 		l.pool.releaseInBackground(r)
 		return
 	}

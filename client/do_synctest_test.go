@@ -268,3 +268,53 @@ func TestElectKeepsTheErrorOfALeaderThatLostItsLock(t *testing.T) {
 		}
 	}, log.option())
 }
+
+// A plain release would end the delay, or overtake Do's own release and make that look like a loss.
+func TestReleaseDoesNothingOnceTheWorkOfDoHasReturned(t *testing.T) {
+	for op, atLeast := range map[proto.Op]time.Duration{proto.OpReleaseLater: time.Hour, proto.OpRelease: 0} {
+		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+			env.serve("a:1", func(s *session) {
+				s.send(granted(s.want(opX), 5))
+				s.send(released(s.want(op)))
+				s.wantEnd()
+			})
+			late := make(chan error)
+			wantErrors(t, env.client.Do(t.Context(), "k", func(ctx context.Context, lock *Lock) error {
+				context.AfterFunc(ctx, func() { late <- lock.Release(t.Context()) })
+				return nil
+			}, WithAtLeast(atLeast)))
+			wantErrors(t, <-late)
+		})
+	}
+}
+
+// A release cancels the context of the work, and must not cancel itself that way.
+func TestTheWorkCanReleaseWithItsOwnContext(t *testing.T) {
+	for op, release := range map[proto.Op]func(context.Context, *Lock) error{
+		proto.OpRelease:      func(ctx context.Context, lock *Lock) error { return lock.Release(ctx) },
+		proto.OpReleaseLater: func(ctx context.Context, lock *Lock) error { return lock.ReleaseAfter(ctx, time.Hour) },
+	} {
+		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+			env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opX), 5)); s.want(op) }, func(s *session) {
+				s.send(released(s.want(op)))
+				s.wantEnd()
+			})
+			wantErrors(t, env.client.Do(t.Context(), "k", release))
+		})
+	}
+}
+
+func TestDoReleasesIfTheWorksOwnReleaseFailed(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opX), 5)) })
+		var freed atomic.Bool
+		wantErrors(t, env.client.Do(t.Context(), "k", func(ctx context.Context, lock *Lock) error {
+			wantErrors(t, lock.Release(ctx), ErrUnavailable)
+			env.serve("a:1", func(s *session) { s.send(released(s.want(proto.OpRelease))); freed.Store(true) })
+			return nil
+		}))
+		if pass(retryTime); !freed.Load() {
+			t.Error("the key stays held for the rest of its lease")
+		}
+	})
+}

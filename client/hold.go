@@ -17,8 +17,8 @@ import (
 // returns work's result. If work fails after Close, that also matches ErrClosed.
 //
 // Hold does not release the lock: call Release, or let the lease expire. A Release that
-// ends a valid lock while work runs is not a loss, but it cancels work's context, so
-// give it another one. Client.Do acquires, holds and releases in one call.
+// ends a valid lock while work runs is not a loss, but it cancels work's context.
+// Client.Do acquires, holds and releases in one call.
 func (l *Lock) Hold(ctx context.Context, work func(context.Context) error) error {
 	return joinLoss(l.hold(ctx, work))
 }

@@ -33,11 +33,19 @@ type Lock struct {
 	atLeast   time.Duration // see WithAtLeast
 	arrivedAt time.Duration // when the grant arrived, by the client's clock
 
-	releasedByHolder atomic.Bool // Release or ReleaseAfter was called
-	releasedLater    atomic.Bool // ReleaseAfter was
+	release atomic.Int32 // unreleased, releasedByHolder or releaseSettled
 
 	leaseState
 }
+
+// Who sees to the release of a Lock.
+const (
+	unreleased       = iota // nobody yet, or Release has failed
+	releasedByHolder        // Release does, so Do need not
+	// releaseSettled means that ReleaseAfter or Do does. A Release would now undo the delay, or
+	// overtake Do's request and make its answer look like a loss.
+	releaseSettled
+)
 
 func newLock(p *pool, r *request, got answer) *Lock {
 	l := &Lock{pool: p, keys: r.keys, token: got.token, place: int(got.place), lease: r.lease, grantedBy: got.by, forGateway: r.caller != nil}
@@ -148,13 +156,18 @@ func (l *Lock) Keep(ctx context.Context) error {
 // Client.Release; ErrNotHeld means that the lock had already ended.
 //
 // If an answer is lost and the retry finds the lock gone, Release succeeds,
-// provided that it was called before the lease ran out. After ReleaseAfter it does nothing.
+// provided that it was called before the lease ran out. It does nothing after ReleaseAfter,
+// or once the work of Do has returned.
 func (l *Lock) Release(ctx context.Context) error {
-	if l.releasedLater.Load() {
+	first := l.release.CompareAndSwap(unreleased, releasedByHolder)
+	if !first && l.release.Load() == releaseSettled {
 		return nil
 	}
-	l.releasedByHolder.Store(true)
-	return l.sendRelease(ctx, request{op: proto.OpRelease, keys: l.keys, id: l.token}, l.end(givenUp))
+	err := l.giveUp(ctx, request{op: proto.OpRelease, keys: l.keys, id: l.token})
+	if first && err != nil && !errors.Is(err, ErrNotHeld) {
+		l.release.CompareAndSwap(releasedByHolder, unreleased)
+	}
+	return err
 }
 
 // ReleaseAfter is like Release, but the key stays taken for delay, from 0 to MaxLease, whether
@@ -173,9 +186,19 @@ func (l *Lock) ReleaseAfter(ctx context.Context, delay time.Duration) error {
 	if err != nil {
 		return err
 	}
-	l.releasedLater.Store(true)
-	l.releasedByHolder.Store(true)
-	return l.sendRelease(ctx, r, l.end(givenUp))
+	l.release.Store(releaseSettled)
+	return l.giveUp(ctx, r)
+}
+
+// giveUp ends the lock and sends its release, r. The end cancels the context of the work that
+// holds the lock. If ctx is that context, the release must go on all the same.
+func (l *Lock) giveUp(ctx context.Context, r request) error {
+	wasLive := ctx.Err() == nil
+	wasValid := l.end(givenUp)
+	if wasLive && context.Cause(ctx) == ErrLost {
+		ctx = context.WithoutCancel(ctx)
+	}
+	return l.sendRelease(ctx, r, wasValid)
 }
 
 // sendRelease sends r for a lock that has just ended. wasValid says whether it was valid until then.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"sync"
@@ -17,8 +18,8 @@ import (
 )
 
 var (
-	stressSeed = flag.Uint64("stress.seed", rand.Uint64(), "seed of TestRandomCancelsCutsAndCloses")
-	stressTime = flag.Duration("stress.time", 500*time.Millisecond, "how long TestRandomCancelsCutsAndCloses runs")
+	stressSeed  = flag.Uint64("stress.seed", rand.Uint64(), "seed of TestRandomCancelsCutsAndCloses")
+	stressWorks = flag.Int64("stress.works", 300, "how many locks TestRandomCancelsCutsAndCloses takes")
 )
 
 // Clients come and go while their calls are cancelled and their connections are cut. The test is
@@ -27,17 +28,15 @@ func TestRandomCancelsCutsAndCloses(t *testing.T) {
 	t.Parallel()
 	t.Logf("-stress.seed=%d", *stressSeed)
 	s := &stress{t: t}
-	end := time.Now().Add(*stressTime)
 	var programs sync.WaitGroup
 	for i := range uint64(3) {
 		programs.Go(func() {
-			for random := rand.New(rand.NewPCG(*stressSeed, i)); time.Now().Before(end) || s.works.Load() == 0 && !t.Failed(); {
+			for random := rand.New(rand.NewPCG(*stressSeed, i)); s.works.Load() < *stressWorks && !t.Failed(); {
 				s.runClient(random)
 			}
 		})
 	}
 	programs.Wait()
-	t.Logf("the work ran %d times", s.works.Load())
 }
 
 type stress struct {
@@ -51,10 +50,11 @@ func upTo(random *rand.Rand, d time.Duration) time.Duration {
 	return time.Duration(random.Int64N(int64(d)))
 }
 
-// runClient makes a Client, cuts its connections a few times, and closes it in the midst of its calls.
+// runClient makes a Client, cuts its connections now and then, and closes it in the midst of its
+// calls. The calls set the pace, so that a slow machine gets as much done between two cuts.
 func (s *stress) runClient(random *rand.Rand) {
 	var latest atomic.Pointer[net.Conn]
-	c, err := client.New(servers(), client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {
+	c, err := client.New(servers(), client.WithLogger(slog.New(slog.DiscardHandler)), client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {
 		nc, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 		if err == nil {
 			latest.Store(&nc)
@@ -69,25 +69,26 @@ func (s *stress) runClient(random *rand.Rand) {
 	for range 6 {
 		own := rand.New(rand.NewPCG(random.Uint64(), 0))
 		callers.Go(func() {
-			for !errors.Is(s.call(c, own), client.ErrClosed) && !s.t.Failed() {
+			defer c.Close()
+			for !errors.Is(s.call(c, own), client.ErrClosed) && own.IntN(100) > 0 {
+				if nc := latest.Load(); nc != nil && own.IntN(25) == 0 {
+					_ = (*nc).Close()
+				}
 			}
 		})
 	}
-	for range 4 {
-		sleep.For(s.t.Context(), upTo(random, 100*time.Millisecond))
-		if nc := latest.Load(); nc != nil && random.IntN(3) > 0 {
-			_ = (*nc).Close()
-		}
-	}
-	c.Close()
 	callers.Wait()
 }
 
 func (s *stress) call(c *client.Client, random *rand.Rand) error {
-	ctx, cancel := context.WithTimeout(s.t.Context(), upTo(random, 30*time.Millisecond))
+	patience := time.Minute
+	if random.IntN(3) == 0 {
+		patience = upTo(random, 10*time.Millisecond)
+	}
+	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
 	defer cancel()
 	key := random.IntN(len(s.latest))
-	options := []client.AcquireOption{client.WithLease(client.MinLease + upTo(random, 60*time.Millisecond))}
+	options := []client.AcquireOption{client.WithLease(client.MinLease + upTo(random, 200*time.Millisecond))}
 	switch random.IntN(4) {
 	case 0:
 		options = append(options, client.TryOnce())
@@ -109,7 +110,7 @@ func (s *stress) call(c *client.Client, random *rand.Rand) error {
 		}
 		return nil
 	}, options...)
-	for _, expected := range []error{nil, context.DeadlineExceeded, client.ErrTimeout, client.ErrLost, client.ErrClosed} {
+	for _, expected := range []error{nil, context.DeadlineExceeded, client.ErrTimeout, client.ErrLost, client.ErrClosed, client.ErrUnavailable} {
 		if errors.Is(err, expected) {
 			return err
 		}

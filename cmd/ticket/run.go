@@ -166,7 +166,8 @@ func (h *holder) releaseLater(until time.Duration) {
 	drift := time.Duration(h.flags.AtLeast) / 1e6 * 2 * client.DriftPPM
 	err := h.lock.ReleaseAfter(context.Background(), max(until+drift-guard.Now(), 0))
 	switch {
-	case errors.Is(err, client.ErrUnsupported):
+	case errors.Is(err, client.ErrUnsupported), h.lock.Err() == nil:
+		// The second: an older server granted the lock, and has not said whether it was upgraded since.
 		h.linger(until)
 	case err != nil:
 		h.afterRelease(fmt.Errorf("%s may not be kept for --at-least, but only until its lease ends: %w", printable(h.lock.Key()), err))

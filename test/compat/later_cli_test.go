@@ -3,8 +3,10 @@
 package compat
 
 import (
+	"fmt"
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -36,4 +38,17 @@ func TestTicketMakesUpForWhatRelease110Lacks(t *testing.T) {
 		t.Errorf("--no-linger ended after %v, and printed %q", time.Since(began), got)
 	}
 	ticket(0, "acquire", "job", "--wait=0")
+}
+
+// ticket asks whether the server has been upgraded since the grant. No answer is no reason to exit.
+func TestNoLingerWaitsWhileRelease110IsSilent(t *testing.T) {
+	t.Parallel()
+	s := cluster.StartServer(t, cluster.Command{Program: cluster.Release110.Program(t, "ticketd"), Args: []string{"--memory"}}.Standalone())
+	defer s.Signal(syscall.SIGCONT)
+	cmd := exec.CommandContext(t.Context(), cluster.Build(t, "ticketing/cmd/ticket"), "run", "job", "--addr="+s.Addr,
+		"--at-least=7s", "--no-linger", "--", "sh", "-c", fmt.Sprint("kill -STOP ", s.PID()))
+	// Only a ticket that has waited sends a plain release.
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "job not released") {
+		t.Errorf("%v: %s", err, out)
+	}
 }

@@ -66,8 +66,8 @@ func TestEveryRuleHasAMutationThatFitsTheClient(t *testing.T) {
 		}
 	}
 	for _, bug := range bugs {
-		if !slices.ContainsFunc(rules, func(g group) bool { return ruleOf(bug) == g.name }) {
-			t.Errorf("%s names %q, which is no rule", bug.Name, bug.Check)
+		if !slices.ContainsFunc(slices.Concat(rules, features), func(g group) bool { return ruleOf(bug) == g.name }) {
+			t.Errorf("%s names %q, which is no rule or feature", bug.Name, bug.Check)
 		}
 	}
 	if _, err := mutantBuild(t.TempDir()); err != nil {

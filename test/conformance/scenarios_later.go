@@ -29,13 +29,14 @@ var releasingLater = []scenario{
 		expectKeptFor(s, r, s.awaitFrame(proxy.Granted).At.Add(lateBy), s.lease)
 	}},
 	{name: "at least allows for drift", needs: needs(hasAtLeast), play: func(s *scene) {
-		// Two clocks that drift by 0.1% each can differ by minutes in a day.
+		// Two clocks that drift by 0.1% each can differ by minutes in a day. An allowance for only
+		// one of them is too little.
 		const atLeast, drift = 24 * time.Hour, 24 * time.Hour / 1000
 		c := s.start().hold(ask{atLeast: atLeast, lease: longLease})
 		c.succeed()
 		later := s.awaitFrame(proxy.ReleaseLater)
 		covered := later.At.Add(later.Delay).Sub(s.awaitFrame(proxy.Granted).At)
-		s.forbid(covered < atLeast+drift || covered > atLeast+5*drift, "for at least %v, the client keeps the key for %v", atLeast, covered)
+		s.forbid(covered < atLeast+drift*3/2 || covered > atLeast+5*drift, "for at least %v, the client keeps the key for %v", atLeast, covered)
 	}},
 	{name: "work that outlasts at least frees the key at once", needs: needs(hasAtLeast), play: func(s *scene) {
 		const atLeast = time.Second

@@ -61,8 +61,10 @@ func startHolder(t *testing.T, dir string, env []string, args ...string) *holder
 }
 
 func (h *holder) tell(words ...any) {
-	_, err := fmt.Fprintln(h.input, words...)
-	must(h.t, err)
+	h.t.Helper()
+	if _, err := fmt.Fprintln(h.input, words...); err != nil {
+		h.t.Fatalf("the holder has ended with exit code %d; its output:\n%s", h.process.ExitCode(), h.log.Tail())
+	}
 }
 
 func (h *holder) hear() string {

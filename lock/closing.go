@@ -5,7 +5,9 @@ import "slices"
 // A connection may have tens of thousands of waiters and millions of grants. From rules 4 on one
 // entry removes no more than RemovalsPerEntry of them, since a leader that is busy for too long
 // is deposed. A connection with some left is closing, and the next entries go on with it. Its
-// waiters keep their positions meanwhile, but get neither a grant nor any other outcome.
+// waiters keep their positions meanwhile, but get neither a grant nor any other outcome. The
+// grants that are to end with it are not renewed: their client, which checks its locks after a
+// break, would learn that they last, just before they pass to somebody else.
 
 // mayRemove reports whether this entry may remove one more waiter or grant that no command has
 // named, and counts that removal.
@@ -54,8 +56,13 @@ func (t *Table) clearConn(conn Conn) bool {
 	return t.waiters.firstOf(conn) == 0 && t.bindings.firstOf(conn) == 0
 }
 
-// abandoned reports whether the connection of an attached waiter is closing.
-func (t *Table) abandoned(w *waiter) bool {
-	_, found := slices.BinarySearch(t.closing, w.conn)
+// boundToClosing reports whether a grant lasts only because its disconnect is not finished.
+func (t *Table) boundToClosing(id grantID) bool {
+	conn := t.bindings.connOf(id)
+	return conn != 0 && t.isClosing(conn)
+}
+
+func (t *Table) isClosing(conn Conn) bool {
+	_, found := slices.BinarySearch(t.closing, conn)
 	return found
 }

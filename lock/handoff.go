@@ -87,7 +87,7 @@ func (t *Table) handOffNext() {
 func (t *Table) serveFront(key keyID) {
 	switch front := t.front(key); {
 	case front == 0 || t.full(key):
-	case t.abandoned(t.waiters.At(front)): // its removal will mark the key again
+	case t.isClosing(t.waiters.At(front).conn): // its removal will mark the key again
 	case t.overdue(front) && t.mayRemove():
 		t.dismiss(front)
 	case t.overdue(front):
@@ -138,7 +138,7 @@ func (t *Table) heldUp(w *waiter, keys []keyID) bool {
 			return true
 		}
 	}
-	return t.abandoned(w)
+	return t.isClosing(w.conn)
 }
 
 // continueHandOffs goes on at the keys at which earlier entries have stopped, and gives this

@@ -50,7 +50,7 @@ func (t *Table) refuseTry(a *attempt) {
 // withdrawn or replaced before its wait is over gets no Refusal.
 func (t *Table) refuseWaiter(id waiterID) {
 	w := t.waiters.At(id)
-	if t.abandoned(w) {
+	if t.isClosing(w.conn) {
 		return
 	}
 	var in obstacle

@@ -64,7 +64,7 @@ func (t *Table) renew(c *command) {
 		t.answer(NotHeld, c)
 	case !t.standsFor(key, id), t.foreignSet(c.conn, id):
 		t.answer(Mismatch, c)
-	case t.expired(id), t.done(id):
+	case t.expired(id), t.done(id), t.boundToClosing(id):
 		t.answer(NotHeld, c)
 	default:
 		if deadline := t.after(c.lease); deadline > t.grants.At(id).deadline() {

@@ -72,6 +72,8 @@ func (m *Model) renew(c Command) {
 		m.answer(Mismatch, c)
 	case g == nil || m.expired(g) || g.Done:
 		m.answer(NotHeld, c)
+	case m.settings.ReleaseOnDisconnect && g.Conn != 0 && slices.Contains(m.closing, g.Conn):
+		m.answer(NotHeld, c)
 	default:
 		g.Deadline = max(g.Deadline, m.now+c.lease())
 		m.answer(Kept, c)

@@ -70,6 +70,11 @@ func TestWorkThatAnEntryLeavesOver(t *testing.T) {
 		0s A c1 o1 w0 l9 a; A c1 o1 w0 l9 b; A c1 o1 w0 l9 c; A c2 o2 w9 l1 c = A c1 o1 t1 a; A c1 o1 t2 b; A c1 o1 t3 c
 		0s G c1 =
 		0s = A c2 o2 t4 c`)
+	claimBoth(t, "they are not renewed meanwhile, since the next entry would break that promise", `
+		0s start REGIME rules=4 tie
+		0s A c1 o1 w0 l9 a; A c1 o1 w0 l9 b; A c1 o1 w0 l9 c; A c2 o2 w9 l1 c = A c1 o1 t1 a; A c1 o1 t2 b; A c1 o1 t3 c
+		0s G c1; P c3 t3 l9000 c; K c3 t3 l9 c = N c3 t3 c; N c3 t3 c
+		0s = A c2 o2 t4 c`)
 	claimBoth(t, "its waiters, which get no grant meanwhile", `
 		0s start REGIME rules=4
 		10s A c1 o1 w0 l9 k; A c2 o2 w9 l1 k; A c2 o3 w9 l1 k; A c2 o4 w9 l1 k; A c3 o5 w9 l1 k = A c1 o1 t1 k
@@ -124,8 +129,9 @@ func logsWithWorkLeftOver(t *testing.T) map[string][]step {
 	}
 	release := func(i uint64) Command { return Command{Op: Release, Token: 2 + i, Key: fmt.Sprint(i)} }
 	withdraw := func(i uint64) Command { return Command{Op: Withdraw, Owner: 2*i + 1, Key: fmt.Sprint(i)} }
+	renewLast := Command{Op: Renew, Conn: 3, Token: 1 + many, LeaseMillis: 50, Key: fmt.Sprint(many - 1)}
 	logs := map[string][]step{
-		"grants":             {{batch: times(many, hold)}, leave},
+		"grants":             {{batch: times(many, hold)}, {now: later, batch: append(slices.Clone(leave.batch), renewLast)}},
 		"resumed waiters":    {{batch: slices.Concat(times(many, wait), times(many, resumeBackwards))}, leave},
 		"overdue waiters":    {{batch: times(2*many, waitInWire3)}, {now: 60 * second, batch: parseBatch(t, "R c1 t1 a")}},
 		"waiters of wire 3":  {{batch: times(many, waitInWire3)}, {now: later, start: &roomy}},

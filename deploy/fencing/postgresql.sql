@@ -14,9 +14,7 @@ CREATE TABLE IF NOT EXISTS ticket_fences (
 -- SQLSTATE TK001 if the token is stale. Otherwise no other holder of the key gets past it
 -- until the transaction ends.
 CREATE OR REPLACE FUNCTION ticket_fence(key bytea, token bigint, place integer DEFAULT 0, shared boolean DEFAULT false)
-RETURNS void LANGUAGE plpgsql
-SET search_path FROM CURRENT -- so that every caller finds the same table
-AS $$
+RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     idle_limit CONSTANT interval := '10s';
     idle_now   CONSTANT interval := current_setting('idle_in_transaction_session_timeout');
@@ -52,3 +50,9 @@ BEGIN
     END IF;
 END
 $$;
+
+-- Every caller must find the same table, so name its schema. The default search path would not do:
+-- it begins with the caller's temporary tables and with the schema that has the caller's name.
+DO $$ BEGIN
+    EXECUTE format('ALTER FUNCTION ticket_fence(bytea, bigint, integer, boolean) SET search_path = %I, pg_temp', current_schema());
+END $$;

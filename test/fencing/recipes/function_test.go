@@ -246,8 +246,8 @@ func TestInstallingAgainKeepsTheTokens(t *testing.T) {
 	must(t, s.play(t, call{token: 1, refused: true}))
 }
 
-// The application has only the rights that the page names, and has a table of the same name in a
-// schema of its own.
+// The application has only the rights that the page names. It has a table of the same name in a
+// schema that is named after its role, which the default search path puts first, and a temporary one.
 func TestEveryCallerUsesTheSameTable(t *testing.T) {
 	t.Parallel()
 	checkTwice(t, func(t *testing.T, f files) error {
@@ -255,8 +255,12 @@ func TestEveryCallerUsesTheSameTable(t *testing.T) {
 		s.db.SetMaxOpenConns(1)
 		must(t, s.play(t, call{token: 2}))
 		s.exec(t, fmt.Sprintf(`CREATE ROLE %s; GRANT SELECT, INSERT, UPDATE ON ticket_fences TO %[1]s;
-			CREATE SCHEMA tenant AUTHORIZATION %[1]s; SET ROLE %[1]s; SET search_path = tenant, public;
-			CREATE TABLE tenant.ticket_fences (LIKE public.ticket_fences INCLUDING ALL)`, s.name))
-		return s.play(t, call{token: 1, refused: true}, call{token: 3}, call{key: "new", token: 3})
-	}, pg("SET search_path FROM CURRENT", "")...)
+			CREATE SCHEMA AUTHORIZATION %[1]s; SET ROLE %[1]s;
+			CREATE TABLE %[1]s.ticket_fences (LIKE public.ticket_fences INCLUDING ALL)`, s.name))
+		if err := s.play(t, call{token: 1, refused: true}, call{token: 3}, call{key: "new", token: 3}); err != nil {
+			return err
+		}
+		s.exec(t, "CREATE TEMPORARY TABLE ticket_fences (LIKE public.ticket_fences INCLUDING ALL)")
+		return s.play(t, call{token: 2, refused: true})
+	}, edit{sqlFile, "= %I, pg_temp", "FROM CURRENT"}, edit{sqlFile, ", pg_temp", ""})
 }

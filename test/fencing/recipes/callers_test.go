@@ -98,6 +98,28 @@ func TestATransferToTheSameAccountCreatesNoMoney(t *testing.T) {
 	}, func(recipe) []edit { return nil })
 }
 
+// If the lease runs out and nobody else claims the keys, the write is committed although the lock
+// is lost. A recipe that reported an error then would make its caller pay twice.
+func TestACommittedTransferIsASuccessEvenIfTheLockWasLost(t *testing.T) {
+	t.Parallel()
+	for _, r := range allRecipes {
+		t.Run(r.name, func(t *testing.T) {
+			t.Parallel()
+			b := r.setUp(t, page(t))
+			h := b.startHolder(t, shortLease)
+			h.read(payment{"alice", "bob", 10})
+			h.stop()
+			for _, key := range []string{"account/alice", "accounts"} { // each recipe holds one of them
+				_, err := output(command(b.dir, b.holderEnv, "ticket", "run", key, "--wait", patience.String(), "--", "true"))
+				must(t, err)
+			}
+			if !h.write() || b.balances(t)["alice"] != 90 {
+				t.Error("the transfer was not committed")
+			}
+		})
+	}
+}
+
 // failsWith returns a check that runs a command among the page's files, and requires it to fail with a message.
 func failsWith(newStore func(*testing.T, files) *store, message string, args ...string) func(*testing.T, files) error {
 	return func(t *testing.T, f files) error {
@@ -152,6 +174,17 @@ func TestAnOpenTransactionIsRefused(t *testing.T) {
 	t.Run("Django", func(t *testing.T) {
 		checkTwice(t, failsWith(newPostgreSQL, "cannot be nested", "python", "-c", djangoStart+"with transaction.atomic(): fence.fenced(['k'], 1)"),
 			edit{"bank/fence.py", "durable=True", ""})
+	})
+	t.Run("column", func(t *testing.T) {
+		const program = "import holder, transfer_column; conn = holder.connect_postgresql(); conn.execute('SELECT 1'); transfer_column.transfer(conn, 'alice', 'bob', 10)"
+		checkTwice(t, func(t *testing.T, f files) error {
+			withLocks := func(t *testing.T, f files) *store {
+				s := newPostgreSQLWithColumn(t, f)
+				s.env = append(s.env, startLocks(t))
+				return s
+			}
+			return failsWith(withLocks, "already open", "python", "-c", program)(t, f)
+		}, edit{"transfer_column.py", "!= TransactionStatus.IDLE", "is None"})
 	})
 	t.Run("MariaDB", func(t *testing.T) {
 		const program = "import holder, transfer_mariadb; conn = holder.connect_mariadb(); conn.begin(); transfer_mariadb.fenced(conn, ['k'], 1)"

@@ -39,7 +39,7 @@ func main() {
 		switch err := transfer(ctx, locks, db, source, target, amount); {
 		case errors.Is(err, errStaleToken):
 			fmt.Println("refused")
-		case err == nil || errors.Is(err, client.ErrLost):
+		case err == nil:
 			fmt.Println("committed")
 		default:
 			fmt.Printf("%q\n", err)

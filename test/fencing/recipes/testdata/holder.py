@@ -6,8 +6,6 @@ import sys
 from functools import partial
 from urllib.parse import urlsplit
 
-from ticketlock import LockLost
-
 
 def connect_postgresql():
     import psycopg
@@ -33,8 +31,6 @@ def connect_s3():
 def call_function(module, connection, source, target, amount):
     try:
         module.transfer(connection, source, target, int(amount))
-    except LockLost:
-        pass  # the block has run to its end
     except Exception as error:
         if type(error).__name__ == "StaleToken":
             return "refused"

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -25,6 +26,7 @@ import (
 // refused, or an error of any other kind.
 type holder struct {
 	t       *testing.T
+	cmd     *exec.Cmd
 	process *cluster.Process
 	log     cluster.Log
 	input   io.Writer
@@ -38,8 +40,8 @@ const (
 )
 
 func startHolder(t *testing.T, dir string, env []string, args ...string) *holder {
-	h := &holder{t: t, lines: make(chan string, 16)}
 	cmd := command(dir, env, args...)
+	h := &holder{t: t, cmd: cmd, lines: make(chan string, 16)}
 	var err error
 	h.input, err = cmd.StdinPipe()
 	must(t, err)
@@ -63,8 +65,15 @@ func startHolder(t *testing.T, dir string, env []string, args ...string) *holder
 func (h *holder) tell(words ...any) {
 	h.t.Helper()
 	if _, err := fmt.Fprintln(h.input, words...); err != nil {
-		h.t.Fatalf("the holder has ended with exit code %d; its output:\n%s", h.process.ExitCode(), h.log.Tail())
+		h.failBecauseEnded()
 	}
+}
+
+// failBecauseEnded tells a crash of the holder from a signal that somebody else has sent it.
+func (h *holder) failBecauseEnded() {
+	h.t.Helper()
+	<-h.process.Ended()
+	h.t.Fatalf("the holder has ended (%v); its output:\n%s", h.cmd.ProcessState, h.log.Tail())
 }
 
 func (h *holder) hear() string {
@@ -74,10 +83,10 @@ func (h *holder) hear() string {
 		if ok {
 			return line
 		}
-		<-h.process.Ended()
+		h.failBecauseEnded()
 	case <-time.After(patience):
 	}
-	h.t.Fatalf("the holder has ended or hangs; its output:\n%s", h.log.Tail())
+	h.t.Fatalf("the holder hangs; its output:\n%s", h.log.Tail())
 	return ""
 }
 

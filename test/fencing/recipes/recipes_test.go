@@ -64,7 +64,9 @@ var withFunction = []recipe{{
 	onlyOneKey: edit{"fence.go", "Values(keys)", "Values(keys[:1])"},
 	keyAsText:  edit{"fence.go", "[]byte(key)", "key"},
 }, {
-	name: "cron", newStore: newPostgreSQL, lease: edit{"crontab", "--lease 30s", `--lease "$LEASE"`},
+	// "ticket run" ends the job as soon as the lock is in doubt. On a busy machine that could happen
+	// before the test has stopped it, so this lease is longer than the others.
+	name: "cron", newStore: newPostgreSQL, lease: edit{"crontab", "--lease 30s", `--lease "$((4 * LEASE))"`},
 	driver:   func(*testing.T, files, string) []string { return []string{"sh", "cron/holder"} },
 	fenceOff: functionOff, constantToken: functionConst,
 	noClaim:    edit{"transfer", `fenced "" #`, "#"},

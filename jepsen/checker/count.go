@@ -22,11 +22,11 @@ const (
 	HTTPGrants     = "HTTP grants"
 	LaterReleases  = "releases with a delay"
 	Withdrawals    = "withdrawals"
-	Repeats        = "grants to repeats" // after an unanswered try
-	Wire3Answers   = "wire 3 responses"
-	Indeterminates = "indeterminate"  // unknowns of which the node itself has said so
-	RegisterWrites = "fenced writes"  // increments that a register took
-	LeaderChanges  = "leader changes" // how often a node began to lead, the first one too
+	Repeats        = "grants to repeats"   // after an unanswered try
+	Wire3Answers   = "version 3 responses" // released as a key in summaries
+	Indeterminates = "indeterminate"       // unknowns of which the node itself has said so
+	RegisterWrites = "fenced writes"       // increments that a register took
+	LeaderChanges  = "leader changes"      // how often a node began to lead, the first one too
 	CalmPhases     = "calm phases"
 	Faults         = "faults" // of all kinds, whose effect was seen
 	NoEffect       = "faults without effect"

@@ -35,9 +35,18 @@ final class Dial {
         this.credentials = credentials;
         this.report = report;
         beganAt = loop.clock.now();
-        timeout = loop.newAlarm(() -> finish(new IOException("could not connect to " + endpoint.address.text() + " within 2 s")));
-        timeout.set(beganAt + Limits.DIAL_TIMEOUT);
+        timeout = loop.newAlarm(this::timeOut);
+        timeout.set(beganAt + endpoint.dialTimeout);
         loop.threads.start("dial", this::run);
+    }
+
+    /** A JVM that is cold and short of processor time can need longer for every TLS handshake, so the next one gets more time. */
+    private void timeOut() {
+        String limit = Clock.describe(endpoint.dialTimeout / Limits.MILLISECOND);
+        if (channel != null && channel.isConnected()) {
+            endpoint.dialTimeout = Math.min(2 * endpoint.dialTimeout, Limits.DIAL_TIMEOUT_MAX);
+        }
+        finish(new IOException("could not connect to " + endpoint.address.text() + " within " + limit));
     }
 
     /** Ends the dial without a report. Closing the channel wakes its thread. */

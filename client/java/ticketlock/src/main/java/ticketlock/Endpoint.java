@@ -11,6 +11,7 @@ final class Endpoint {
     Connection connection;
     /** The dial in progress, or null. */
     Dial dial;
+    long dialTimeout = Limits.DIAL_TIMEOUT;
 
     /** Counts failed dials and connections since the server last decided a request. */
     private int failures;
@@ -31,6 +32,7 @@ final class Endpoint {
     void forgetFailures() {
         failures = 0;
         backoff = 0;
+        dialTimeout = Limits.DIAL_TIMEOUT;
     }
 
     /** Returns when the pause after the last failure is over, for somebody who can pause for no longer than pauseMax. */

@@ -26,6 +26,7 @@ final class Limits {
 
     /** For the connection and its handshakes together. */
     static final long DIAL_TIMEOUT = 2 * SECOND;
+    static final long DIAL_TIMEOUT_MAX = 8 * SECOND;
     /** How long requests wait for one dial before the next server is tried too. */
     static final long DIAL_HEAD_START = 250 * MILLISECOND;
     static final long BACKOFF_MIN = 20 * MILLISECOND;

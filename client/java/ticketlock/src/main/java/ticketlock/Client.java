@@ -66,7 +66,8 @@ public final class Client implements AutoCloseable {
     /**
      * Closes the connections and ends the client's threads. Waiting calls leave their queues and throw {@link ClientClosedException}.
      * Held locks are not released, because their work may still be running: they end with their leases, and their
-     * {@link Held#onLost} actions run now. This takes up to two seconds if releases are under way and no server answers.
+     * {@link Held#onLost} actions run now. It waits up to two seconds for releases that are under way, and as long again for a
+     * name lookup, log handler or callback.
      */
     @Override
     public void close() {

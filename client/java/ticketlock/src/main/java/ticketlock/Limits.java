@@ -32,8 +32,8 @@ final class Limits {
     static final long BACKOFF_MIN = 20 * MILLISECOND;
     static final long BACKOFF_MAX = SECOND;
 
-    /** How long the client waits for threads that run the application's code, or that cannot be interrupted. */
-    static final long THREAD_PATIENCE = 200 * MILLISECOND;
+    /** How long the client waits for a warning to be written. */
+    static final long LOG_FLUSH_TIME = 200 * MILLISECOND;
 
     /** Each of two clocks may drift by one part in this many. */
     private static final long DRIFT = 1000;

@@ -114,7 +114,7 @@ final class Loop {
     /** Waits for the end of the client's threads. The caller does not hold the mutex. */
     void join() {
         Threads.join(thread, Limits.FOREVER);
-        threads.joinAll(Limits.THREAD_PATIENCE);
+        threads.joinAll(Limits.LINGER_TIME);
     }
 
     void lock() {

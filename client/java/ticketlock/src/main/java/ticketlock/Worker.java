@@ -36,7 +36,7 @@ final class Worker {
             running = thread;
         }
         if (running != null) {
-            Threads.join(running, Limits.THREAD_PATIENCE);
+            Threads.join(running, Limits.LOG_FLUSH_TIME);
         }
     }
 

@@ -75,6 +75,12 @@ class ClientTest {
         server.close();
         Set<Thread> left = new HashSet<>(Thread.getAllStackTraces().keySet());
         left.removeAll(threadsBefore);
+        for (Thread thread : left) {
+            if (thread.getName().equals("ticketlock-log")) { // closing waits only so long for a handler, and the JVM's first is slow
+                thread.join(60_000);
+            }
+        }
+        left.removeIf(thread -> !thread.isAlive());
         assertEquals(List.of(), left.stream().map(Thread::getName).filter(name -> name.startsWith("ticketlock")).toList());
     }
 

@@ -1,5 +1,4 @@
-import { clearTimeout, setImmediate, setTimeout } from "node:timers";
-import { now } from "./clock.js";
+import { clearTimeout, now, setImmediate, setTimeout } from "./clock.js";
 
 /** Timers stand still during a suspend, so the timer fires at least this often to look for one. */
 const LONGEST_SLEEP = 1000;

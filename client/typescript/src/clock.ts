@@ -1,4 +1,9 @@
 import { performance } from "node:perf_hooks";
+import * as timers from "node:timers";
+
+// These are taken now, so that the fake timers of an application's tests do not stop the client.
+export const { clearTimeout, setImmediate, setTimeout } = timers;
+export const nextTick: (callback: () => void) => void = process.nextTick.bind(process);
 
 // Node's monotonic clock stands still while the machine is suspended, but leases go on. The wall
 // clock goes on too, so whatever it gains on the monotonic clock may have been a suspend.
@@ -6,7 +11,7 @@ import { performance } from "node:perf_hooks";
 /** Above the wall clock's resolution, and far below any suspend. */
 const TOLERANCE = 4;
 
-/** Reads the monotonic clock. It is bound now, so that an application's fake timers do not stop it. */
+/** Reads the monotonic clock. */
 export const now: () => number = performance.now.bind(performance);
 
 let offset = Date.now() - now();

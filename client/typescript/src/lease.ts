@@ -142,7 +142,7 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
     if (this.#controller) {
       stopListening(this.#wish.signal, this);
       // The application's listeners must not run in the middle of the client's work, but `check` already throws.
-      queueMicrotask(() => {
+      void Promise.resolve().then(() => {
         this.aborted(this.#whyNotValid());
       });
     }

@@ -1,5 +1,4 @@
-import { setImmediate } from "node:timers";
-import { now } from "./clock.js";
+import { now, setImmediate } from "./clock.js";
 
 /** Takes the client's warnings. `console`, pino and winston all fit. */
 export interface Logger {

@@ -6,9 +6,8 @@ import { request } from "node:http";
 import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
-import { clearTimeout, setTimeout } from "node:timers";
-import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "./client.js";
+import { clearTimeout, setTimeout } from "./clock.js";
 import { asError } from "./errors.js";
 import type { ClientOptions } from "./options.js";
 
@@ -148,7 +147,7 @@ export class TestServer implements AsyncDisposable {
       if (rules?.active === rules?.newest) {
         return;
       }
-      await sleep(5);
+      await new Promise((resolve) => setTimeout(resolve, 5));
     }
   }
 

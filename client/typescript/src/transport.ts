@@ -1,6 +1,6 @@
 import { connect, isIP, type Socket } from "node:net";
-import { nextTick } from "node:process";
 import { connect as connectSecurely, type ConnectionOptions } from "node:tls";
+import { nextTick } from "./clock.js";
 import { asError, ProtocolError } from "./errors.js";
 import type { Endpoint } from "./servers.js";
 import { type Level, MAX_REQUEST_BYTES, type RequestFrame, writeRequest } from "./wire.js";

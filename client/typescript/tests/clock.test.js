@@ -62,3 +62,13 @@ test("a blocked event loop costs the lock, and the loss is reported", async (t) 
   };
   await assert.rejects(client.withLock("k", { leaseMs: 300 }, block), (error) => error.reason === "not-renewed" && !error.cause);
 });
+
+test("an application's fake timers do not stop the client", async (t) => {
+  t.mock.timers.enable();
+  const { server, client } = await start(t);
+  const work = async ({ signal }) => {
+    await server.forceRelease("k");
+    await aborted(signal);
+  };
+  await assert.rejects(client.withLock("k", work), { reason: "not-held" });
+});

@@ -1,5 +1,5 @@
 const assert = require("node:assert/strict");
-const { readFileSync } = require("node:fs");
+const { existsSync, readFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { test } = require("node:test");
 const { TestServer } = require("ticketlock/testing");
@@ -64,5 +64,5 @@ test("the test server keeps no process alive, and ends with one that is killed",
   const ticketd = childOf(keeper);
   assert.match(ticketd, /^\d+$/);
   child.kill("SIGKILL");
-  await until(() => !require("node:fs").existsSync(`/proc/${ticketd}`));
+  await until(() => !existsSync(`/proc/${ticketd}`));
 });

@@ -55,7 +55,7 @@ func TestTheNPMTarball(t *testing.T) {
 	holdWithNode(t, project)
 }
 
-// npm installs from a git URL only what is at the root of a repository, so this takes a clone.
+// npm 11.19 fails to install a folder of a repository from a git URL, so this takes a clone.
 func TestNPMInstallsFromAClone(t *testing.T) {
 	t.Parallel()
 	source := clone(t)

@@ -76,8 +76,8 @@ func (f files) save(t *testing.T) (dir string) {
 func TestEveryFileOfThePageIsKnown(t *testing.T) {
 	want := []string{
 		"accounts.sql", "bank/fence.py", "bank/migrations/0002_fence.py", "bank/models.py", "bank/test_views.py", "bank/views.py",
-		"column.sql", "crontab", "fence.go", "fence.py", "mariadb.sql", sqlFile, "test_transfer.py",
-		"transfer", "transfer.go", "transfer.py", "transfer_column.py", "transfer_mariadb.py", "transfer_s3.py",
+		"column.sql", "crontab", "fence.go", "fence.mjs", "fence.py", "mariadb.sql", sqlFile, "test_transfer.py",
+		"transfer", "transfer.go", "transfer.mjs", "transfer.py", "transfer_column.py", "transfer_mariadb.py", "transfer_s3.py",
 	}
 	if got := slices.Sorted(maps.Keys(page(t))); !slices.Equal(got, want) {
 		t.Errorf("the page has %q, want %q", got, want)

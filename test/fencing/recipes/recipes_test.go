@@ -3,6 +3,7 @@
 package recipes
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -64,6 +65,14 @@ var withFunction = []recipe{{
 	onlyOneKey: edit{"fence.go", "Values(keys)", "Values(keys[:1])"},
 	keyAsText:  edit{"fence.go", "[]byte(key)", "key"},
 }, {
+	name: "Node", newStore: newPostgreSQL, driver: nodeDriver, lease: edit{"transfer.mjs", "30_000", "process.env.LEASE * 1000"},
+	fenceOff: functionOff, constantToken: functionConst,
+	noClaim:    edit{"transfer.mjs", "await fenced(pool, held); //", "//"},
+	noRetry:    edit{"fence.mjs", `"40001"`, `""`},
+	noOrder:    edit{"fence.mjs", "of held.keys", "of held.keys.toReversed()"},
+	onlyOneKey: edit{"fence.mjs", "of held.keys", "of held.keys.slice(0, 1)"},
+	keyAsText:  edit{"fence.mjs", "Buffer.from(key)", "key"},
+}, {
 	// "ticket run" ends the job as soon as the lock is in doubt. On a busy machine that could happen
 	// before the test has stopped it, so this lease is longer than the others.
 	name: "cron", newStore: newPostgreSQL, lease: edit{"crontab", "--lease 30s", `--lease "$((4 * LEASE))"`},
@@ -93,6 +102,17 @@ var allRecipes = append(slices.Clone(withFunction), columnRecipe, mariaDBRecipe,
 	fenceOff:      edit{"transfer_s3.py", `token < stored["token"]`, "False"},
 	constantToken: edit{"transfer_s3.py", "held.token", "1"},
 })
+
+// nodeDriver gives dir the two packages, which the script "run" has built and installed.
+func nodeDriver(t *testing.T, _ files, dir string) []string {
+	client, err := filepath.Abs("../../../client/typescript")
+	must(t, err)
+	modules := filepath.Join(dir, "node_modules")
+	must(t, os.Mkdir(modules, 0o755))
+	must(t, os.Symlink(client, filepath.Join(modules, "ticketlock")))
+	must(t, os.Symlink(filepath.Join(client, "node_modules/pg"), filepath.Join(modules, "pg")))
+	return []string{"node", "holder.mjs"}
+}
 
 // goPrograms has one build for each text of the Go recipe.
 var goPrograms sync.Map

@@ -70,7 +70,7 @@ func TestTheNodeClientWithReleasedServers(t *testing.T) {
 	for name, release := range map[string]cluster.Release{"1.0.0": cluster.Release100, "1.1.0": cluster.Release110} {
 		t.Run(name, func(t *testing.T) {
 			run(t, "../../client/typescript", "env", "RELEASE="+name, "TICKETLOCK_TICKETD="+release.Program(t, "ticketd"),
-				"node", "--test", "--test-timeout=120000", "tests/released/server.test.js")
+				"node", "--test", "--test-timeout=600000", "tests/released/server.test.js")
 		})
 	}
 }

@@ -144,7 +144,7 @@ test("the answer to a renewal counts although the client has sent another by the
     far.on("data", async (data) => near.write(data[0] === "K".charCodeAt(0) ? await secondRenewal.then(() => data) : data));
   });
   await once(relay.listen(0, "127.0.0.1").unref(), "listening");
-  const client = new Client(`127.0.0.1:${relay.address().port}`);
+  const client = new Client(`127.0.0.1:${relay.address().port}`, { logger: { warn() {} } });
   t.after(() => client.close());
   await client.withLock("warm", () => {});
   const leaseMs = 3_600_000;

@@ -13,6 +13,10 @@ import { parseServers } from "./servers.js";
 /** What to do while a lock is held. */
 export type Work<Result> = (held: Held) => Result | PromiseLike<Result>;
 
+function isPromiseLike<Result>(value: Result | PromiseLike<Result>): value is PromiseLike<Result> {
+  return typeof (value as Partial<PromiseLike<Result>> | null | undefined)?.then === "function";
+}
+
 /**
  * Takes locks from one server or cluster. Make one for the process or worker thread, and share it. It connects at the
  * first call, and keeps the process alive only while it waits for, holds or releases a lock.
@@ -53,12 +57,14 @@ export class Client implements AsyncDisposable {
       throw new TypeError("the last argument of withLock must be a function");
     }
     const lease = await acquire(this.#pool, checkWish(keys, options));
-    if (!this.#mayStart(lease, options)) {
+    while (!this.#mayStart(lease, options)) {
       await this.#reconsider(lease, options);
     }
     let result: Result;
     try {
-      result = await work(lease);
+      // An await lets other callbacks run. If one blocks, work that has returned in time would count as late.
+      const outcome = work(lease);
+      result = isPromiseLike(outcome) ? await outcome : outcome;
     } catch (error) {
       await lease.finish();
       const { loss } = lease;
@@ -75,7 +81,7 @@ export class Client implements AsyncDisposable {
   /** Acquires a lock for `await using`, or for a `release` of your own. Until then it is renewed, and keeps the process alive. */
   async acquire(keys: Keys, options: LockOptions = {}): Promise<Held> {
     const lease = await acquire(this.#pool, checkWish(keys, options));
-    if (!this.#mayStart(lease, options)) {
+    while (!this.#mayStart(lease, options)) {
       await this.#reconsider(lease, options);
     }
     return lease;

@@ -241,6 +241,7 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
     const delay = checkDuration("delayMs", delayMs, 0);
     if (delay > 0 && this.#confirmed.level < Level.Detailed && !this.#release) {
       // The server may have been upgraded since. If not, the lock must stay as it is.
+      this.#pool.alarms.keepAlive(); // a lock that is lost no longer does so
       await new Promise((resolve, reject) => {
         const probe = this.#pool.probe(this.#wish, {
           answered: resolve,
@@ -250,6 +251,8 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
         });
         probe.needs = Level.Detailed;
         probe.submit();
+      }).finally(() => {
+        this.#pool.alarms.letExit();
       });
     }
     await this.#releaseOnce(delay);

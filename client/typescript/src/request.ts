@@ -53,6 +53,9 @@ export class Request extends Alarm implements RequestFrame {
     private readonly requester: Requester,
   ) {
     super();
+    if (operation === "renew" && terms.lease > MAX_BASIC_DURATION) {
+      this.needs = Level.Extended;
+    }
   }
 
   /** Sends the next try, or waits for a connection. */

@@ -103,7 +103,8 @@ export function writeRequest(out: Buffer, at: number, request: RequestFrame, lev
       break;
     case "renew":
       opcode = basic ? "K" : "P";
-      next = basic ? out.writeUInt16BE(terms.lease / 1000, next) : out.writeUInt32BE(terms.lease, next);
+      // The lock may come from a connection that offered more. Rounding down would end it before its holder expects.
+      next = basic ? out.writeUInt16BE(Math.ceil(terms.lease / 1000), next) : out.writeUInt32BE(terms.lease, next);
       break;
     case "release later":
       opcode = "D";

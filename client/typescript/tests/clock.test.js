@@ -11,6 +11,10 @@ function moveWallClock(by) {
   Date.now = () => before() + by;
 }
 
+function block(ms) {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
 test("a jump beyond the lease makes the lock invalid until a renewal is confirmed", async (t) => {
   const { client } = await start(t);
   await client.withLock("k", { leaseMs }, async (held) => {
@@ -56,11 +60,40 @@ test("a jump backwards does not lengthen the lease", async (t) => {
 
 test("a blocked event loop costs the lock, and the loss is reported", async (t) => {
   const { client } = await start(t);
-  const block = (held) => {
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, held.remainingMs + 5);
+  const work = (held) => {
+    block(held.remainingMs + 5);
     assert.equal(held.valid, false);
   };
-  await assert.rejects(client.withLock("k", { leaseMs: 300 }, block), (error) => error.reason === "not-renewed" && !error.cause);
+  await assert.rejects(client.withLock("k", { leaseMs: 300 }, work), (error) => error.reason === "not-renewed" && !error.cause);
+});
+
+test("work that had to wait for a renewal after a jump does not start if other work has used up its lease since", async (t) => {
+  const { client } = await start(t);
+  await client.withLock("warm", () => {});
+  // The three grants arrive together. The first work puts the other two in doubt, and their renewals are answered together.
+  const short = { leaseMs: 1000 };
+  const validAtStart = [];
+  const work = (held) => {
+    validAtStart.push(held.valid);
+    block(short.leaseMs);
+  };
+  await Promise.allSettled([
+    client.withLock("a", { leaseMs }, () => moveWallClock(short.leaseMs)),
+    client.withLock("b", short, work),
+    client.withLock("c", short, work),
+  ]);
+  assert.ok(!validAtStart.includes(false));
+});
+
+test("synchronous work that returned in time succeeds, although other work then blocks the event loop", async (t) => {
+  const { client } = await start(t);
+  await client.withLock("warm", () => {});
+  let finishedInTime = false;
+  const quick = client.withLock("a", { leaseMs: 1000 }, (held) => {
+    finishedInTime = held.remainingMs > 500;
+  });
+  const [{ status }] = await Promise.allSettled([quick, client.withLock("b", () => block(1000))]);
+  assert.ok(status === "fulfilled" || !finishedInTime);
 });
 
 test("an application's fake timers do not stop the client", async (t) => {

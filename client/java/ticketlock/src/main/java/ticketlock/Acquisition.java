@@ -92,7 +92,7 @@ final class Acquisition {
             if (lease == null) {
                 router.loop.lock();
                 try {
-                    router.releaseInBackground(options.keys, reply.token());
+                    router.giveBack(options.keys, reply.token());
                 } finally {
                     router.loop.unlock();
                 }
@@ -131,6 +131,7 @@ final class Acquisition {
             if (lease.settle() != null) {
                 throw lease.loss();
             }
+            router.grantTaken();
             return lease;
         } finally {
             router.loop.unlock();

@@ -23,7 +23,7 @@ import javax.net.ssl.SSLContext;
  * warnings to the {@link System.Logger} named {@code ticketlock}.
  */
 public final class Client implements AutoCloseable {
-    static final String DEFAULT_ADDRESS = "127.0.0.1:5225";
+    private static final String DEFAULT_ADDRESS = "127.0.0.1:5225";
 
     private final Router router;
 

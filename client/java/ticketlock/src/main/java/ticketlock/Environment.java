@@ -13,8 +13,10 @@ final class Environment {
     static void apply(Map<String, String> variables, Client.Builder builder) {
         String addresses = get(variables, "TICKET_ADDR");
         try {
-            String[] items = (addresses.isEmpty() ? Client.DEFAULT_ADDRESS : addresses).split("(?U)[,\\s\\x{FEFF}]+");
-            builder.addresses(Arrays.stream(items).filter(item -> !item.isEmpty()).toList());
+            if (!addresses.isEmpty()) {
+                String[] items = addresses.split("(?U)[,\\s\\x{FEFF}]+");
+                builder.addresses(Arrays.stream(items).filter(item -> !item.isEmpty()).toList());
+            }
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException("TICKET_ADDR: " + e.getMessage(), e);
         }

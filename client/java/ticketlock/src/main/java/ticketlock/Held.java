@@ -3,6 +3,7 @@ package ticketlock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.locks.ReentrantLock;
 import ticketlock.LockLostException.Reason;
 
 /**
@@ -20,7 +21,9 @@ public final class Held implements AutoCloseable {
     /** Until when the key must stay taken after the work; 0 for no such time. */
     private final long keptUntil;
     private final Features grantedWith;
-    /** Whether close or releaseAfter has been called. The loop's mutex guards it. */
+    /** Guards closed. The loop's mutex must not: an interrupt can block while it closes a channel, and that would stop all renewals. */
+    private final ReentrantLock closing = new ReentrantLock();
+    /** Whether close or releaseAfter has been called. */
     private boolean closed;
 
     Held(Router router, Lease lease, int place, long keptUntil, Features grantedWith) {
@@ -107,11 +110,28 @@ public final class Held implements AutoCloseable {
 
     /** Interrupts the thread on a loss, but never once close has begun, when the thread may be doing something else. */
     void interruptOnLoss(Thread thread) {
-        onLost(() -> loop.runLocked(() -> {
-            if (!closed) {
-                thread.interrupt();
+        onLost(() -> {
+            closing.lock();
+            try {
+                if (!closed) {
+                    thread.interrupt();
+                }
+            } finally {
+                closing.unlock();
             }
-        }));
+        });
+    }
+
+    /** Reports whether this is the first call. */
+    private boolean beginClosing() {
+        closing.lock();
+        try {
+            boolean first = !closed;
+            closed = true;
+            return first;
+        } finally {
+            closing.unlock();
+        }
     }
 
     /**
@@ -123,9 +143,18 @@ public final class Held implements AutoCloseable {
     public void renew(Duration length) throws InterruptedException {
         long nanos = Limits.checked("the lease", length, Limits.LEASE_MIN);
         check();
-        Request renewal = Request.renewal(lease.keys, lease.token, nanos, Math.min(lease.until(), loop.clock.now() + Limits.RETRY_TIME));
+        if (Thread.interrupted()) {
+            throw new InterruptedException();
+        }
+        Request renewal;
+        loop.lock();
         try {
-            router.ask(renewal);
+            renewal = lease.requestRenewal(nanos);
+        } finally {
+            loop.unlock();
+        }
+        try {
+            router.await(renewal);
         } catch (UnavailableException | AuthenticationException e) {
             record(renewal);
             throw e;
@@ -171,16 +200,15 @@ public final class Held implements AutoCloseable {
     }
 
     private void release(long delay) {
+        if (!beginClosing()) {
+            return;
+        }
         Request.Kind kind = delay > 0 ? Request.Kind.RELEASE_LATER : Request.Kind.RELEASE;
         Request release = new Request(kind, lease.keys, lease.token, loop.clock.now() + Limits.RETRY_TIME);
         release.delay = delay;
         LockLostException loss = null;
         loop.lock();
         try {
-            if (closed) {
-                return;
-            }
-            closed = true;
             if (lease.settle() == null) {
                 lease.end(Reason.RELEASED);
             } else {

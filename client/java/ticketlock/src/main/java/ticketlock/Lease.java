@@ -36,6 +36,8 @@ final class Lease {
     /** The router's count when a server last confirmed the lock. If that has grown, the holder should learn the truth now. */
     private long breaks;
     private Request renewal;
+    /** The renewals that the holder has asked for and waits for. They end with the lock, so that none is sent after its release. */
+    private final List<Request> requested = new ArrayList<>();
     private long retryAt;
     private final List<Runnable> onLost = new ArrayList<>();
     /** The threads that wait for the end of a doubt. */
@@ -69,7 +71,7 @@ final class Lease {
     /** Returns how the lock has ended, or null. It first ends one whose time is up, so that no late answer can revive that. */
     Reason ending() {
         if (ending == null && (clock.now() >= until || !mayRenew() && clock.wall() >= untilWall)) {
-            if (renewal != null) {
+            if (renewal != null || requested.stream().anyMatch(request -> !request.done)) {
                 failure = router.whyUnanswered();
             }
             if (failure == null || failure instanceof ClientClosedException) {
@@ -115,10 +117,24 @@ final class Lease {
             router.cancel(renewal);
             renewal = null;
         }
+        requested.forEach(request -> router.fail(request, loss()));
         if (reason != Reason.RELEASED) {
             tellOfLoss();
         }
         wakeDoubters();
+    }
+
+    /** Submits a renewal for which this thread will wait, or throws if the lock has ended. */
+    Request requestRenewal(long lease) {
+        if (settle() != null) {
+            throw loss();
+        }
+        Request request = Request.renewal(keys, token, lease, Math.min(until, clock.now() + Limits.RETRY_TIME));
+        request.waiter = Thread.currentThread();
+        requested.removeIf(earlier -> earlier.done);
+        requested.add(request);
+        router.submit(request);
+        return request;
     }
 
     void onLost(Runnable action) {

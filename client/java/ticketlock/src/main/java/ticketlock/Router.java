@@ -45,6 +45,8 @@ final class Router {
     private long pauseMax = Limits.BACKOFF_MAX;
     /** Counts the events after which a server may have lost a lock, or given it away. */
     private long breaks;
+    /** Counts the grants that callers have neither taken nor given back. A client that is closing waits for them. */
+    private int grantsInTransit;
     private long nextUpgradeCheckAt = UPGRADE_CHECK_EVERY;
     private boolean closing;
     private long closesAt;
@@ -90,6 +92,11 @@ final class Router {
         } finally {
             loop.unlock();
         }
+        return await(request);
+    }
+
+    /** Waits for a request whose waiter is this thread. An interrupt cancels it. The caller does not hold the mutex. */
+    Reply await(Request request) throws InterruptedException {
         while (!request.done) {
             LockSupport.park(this);
             if (Thread.interrupted()) {
@@ -140,11 +147,25 @@ final class Router {
             giveUp(request);
             forget(request);
         } else if (request.answer != null && request.answer.op() == Reply.ACQUIRED) {
-            releaseInBackground(request.keys, request.answer.token());
+            giveBack(request.keys, request.answer.token());
         }
     }
 
-    void releaseInBackground(Keys keys, long token) {
+    /** Records that a grant has become a lock, which its holder will release. */
+    void grantTaken() {
+        grantsInTransit--;
+        if (closing) {
+            routeSoon();
+        }
+    }
+
+    /** Releases a grant that was handed to a caller, but has not become a lock. */
+    void giveBack(Keys keys, long token) {
+        releaseInBackground(keys, token);
+        grantTaken();
+    }
+
+    private void releaseInBackground(Keys keys, long token) {
         submit(new Request(Request.Kind.RELEASE, keys, token, loop.clock.now() + Limits.RETRY_TIME));
     }
 
@@ -191,11 +212,15 @@ final class Router {
         }
         if (!closing) {
             routing.setNoLaterThan(pool.watch(now));
-        } else if (now >= closesAt || active.isEmpty() && pool.connections().stream().noneMatch(Router::mayBringGrant)) {
+        } else if (now >= closesAt || hasNothingToFree()) {
             loop.stop();
         } else {
             routing.setNoLaterThan(closesAt);
         }
+    }
+
+    private boolean hasNothingToFree() {
+        return active.isEmpty() && grantsInTransit == 0 && pool.connections().stream().noneMatch(Router::mayBringGrant);
     }
 
     private static boolean mayBringGrant(Connection connection) {
@@ -277,6 +302,8 @@ final class Router {
         if (!call.abandoned) {
             if (reply.op() == Reply.BUSY && request.tries > 1) { // the server may have refused this try, yet still hold an earlier one
                 withdraw(request, null);
+            } else if (reply.op() == Reply.ACQUIRED) {
+                grantsInTransit++;
             }
             request.answer = reply;
             finish(request);
@@ -329,7 +356,8 @@ final class Router {
         }
     }
 
-    private void fail(Request request, LockException failure) {
+    /** Ends a request with a failure, unless it is done. */
+    void fail(Request request, LockException failure) {
         if (!request.done) {
             giveUp(request);
             request.failure = failure;

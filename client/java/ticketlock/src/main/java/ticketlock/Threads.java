@@ -2,7 +2,7 @@ package ticketlock;
 
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 
 /** Starts the threads of one client, so that closing it can wait for them. */
 final class Threads {
@@ -25,16 +25,16 @@ final class Threads {
         }
     }
 
-    /** Waits for a thread's end. An interrupt does not shorten the wait, and is kept for the caller. */
+    /**
+     * Waits for a thread's end. An interrupt does not shorten the wait, and is kept for the caller. It polls, because Thread.join waits
+     * on a monitor, which pins a virtual thread before Java 24.
+     */
     static void join(Thread thread, long patience) {
         long until = System.nanoTime() + patience;
         boolean interrupted = false;
         while (thread != Thread.currentThread() && thread.isAlive() && until - System.nanoTime() > 0) {
-            try {
-                TimeUnit.NANOSECONDS.timedJoin(thread, until - System.nanoTime());
-            } catch (InterruptedException e) {
-                interrupted = true;
-            }
+            interrupted |= Thread.interrupted();
+            LockSupport.parkNanos(thread, Limits.MILLISECOND);
         }
         if (interrupted) {
             Thread.currentThread().interrupt();

@@ -6,11 +6,15 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadInfo;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -27,9 +31,11 @@ class ClientTest {
     private static final class TestClock extends Clock {
         volatile long now = 1;
         volatile long wall = 1;
+        volatile Runnable onReading = () -> { };
 
         @Override
         long now() {
+            onReading.run();
             return now;
         }
 
@@ -215,6 +221,103 @@ class ClientTest {
         Held held = hold(request(".q"), 'Q');
         assertThrows(ServerTooOldException.class, () -> held.releaseAfter(HOUR));
         assertTrue(held.isValid());
+    }
+
+    @Test
+    void aRenewalOnRequestIsNotRepeatedAfterAReleaseLater() throws Exception {
+        Held held = hold(request(".d.q"), 'X');
+        Caller<Void> renewing = new Caller<>(() -> {
+            held.renew(HOUR);
+            return null;
+        });
+        server.expect('P');
+        Caller<Void> releasing = Caller.running(() -> held.releaseAfter(HOUR));
+        server.expect('D');
+        server.hangUp();
+        Caller<Frame> repeated = new Caller<>(() -> server.expect('D'));
+        passTimeUntil(repeated);
+        server.answer(repeated.get(), 'R');
+        releasing.get();
+        assertEquals(Reason.RELEASED, renewing.failsWith(LockLostException.class).reason());
+    }
+
+    @Test
+    void closingTheClientGivesBackAGrantThatNoCallerHasYet() throws Exception {
+        Caller<Held> caller = new Caller<>(request(".d.q")::acquire);
+        Frame acquire = server.expect('X');
+        Semaphore entered = new Semaphore(0);
+        Semaphore mayGoOn = new Semaphore(0);
+        clock.onReading = () -> { // the caller's first step with a grant is to read the clock
+            if (Thread.currentThread() == caller.thread) {
+                entered.release();
+                mayGoOn.acquireUninterruptibly();
+            }
+        };
+        server.answer(acquire, 'A');
+        entered.acquire();
+        clock.onReading = () -> { };
+        Caller<Void> closing = Caller.running(client::close);
+        while (closing.thread.isAlive() && closing.thread.getState() != Thread.State.TIMED_WAITING) {
+            closing.thread.join(1);
+        }
+        closing.thread.join(200); // a client that does not wait for the caller has ended by now
+        mayGoOn.release();
+        caller.failsWith(ClientClosedException.class);
+        server.answer(server.expect('R'), 'R');
+        closing.get();
+    }
+
+    /** An interrupt closes the channel that its thread is using, and a FileChannel then waits for the disk. */
+    @Test
+    void anInterruptThatBlocksStopsNoOtherLock() throws Exception {
+        LockRequest request = request(".d.q");
+        Semaphore entered = new Semaphore(0);
+        Semaphore mayReturn = new Semaphore(0);
+        FutureTask<Held> acquiring = new FutureTask<>(request.interruptOnLoss()::acquire);
+        new Thread(acquiring) {
+            @Override
+            public void interrupt() {
+                entered.release();
+                mayReturn.acquireUninterruptibly();
+            }
+        }.start();
+        server.answer(server.expect('X'), 'A');
+        acquiring.get();
+        clock.wall += 2 * HOUR.toNanos();
+        server.answer(server.expect('P'), 'N');
+        entered.acquire();
+        try {
+            assertTrue(hold(request, 'X').isValid());
+        } finally {
+            mayReturn.release();
+        }
+    }
+
+    /** Before Java 24, a virtual thread that waits on a monitor keeps its carrier. Thread.join waits in that way. */
+    @Test
+    void closingDoesNotWaitOnAMonitor() throws Exception {
+        Caller<Held> waiter = new Caller<>(request(".d.q")::acquire);
+        server.expect('X');
+        Caller<Void> closing = Caller.running(client::close);
+        waiter.failsWith(ClientClosedException.class);
+        Frame withdrawal = server.expect('W');
+        ThreadInfo info;
+        do {
+            info = ManagementFactory.getThreadMXBean().getThreadInfo(closing.thread.getId(), 1);
+        } while (info.getThreadState() != Thread.State.TIMED_WAITING);
+        server.answer(withdrawal, 'W');
+        assertEquals("park", info.getStackTrace()[0].getMethodName());
+    }
+
+    @Test
+    void anUnsetVariableKeepsTheAddressesThatWereGivenInCode() throws Exception {
+        server = new FakeServer(".d.q");
+        Client.Builder builder = server.client();
+        Environment.apply(Map.of("TICKET_ADDR", " "), builder);
+        client = builder.build(clock);
+        var addresses = Client.Builder.class.getDeclaredField("addresses"); // a dial would go to the default port if this failed
+        addresses.setAccessible(true);
+        assertEquals(addresses.get(server.client()), addresses.get(builder));
     }
 
     @Test

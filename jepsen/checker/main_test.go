@@ -1,0 +1,9 @@
+package checker
+
+import (
+	"testing"
+
+	"ticketing/test/need"
+)
+
+func TestMain(m *testing.M) { need.RunWithFewCollections(m) }

@@ -1,0 +1,9 @@
+package lockmodel
+
+import (
+	"testing"
+
+	"ticketing/test/need"
+)
+
+func TestMain(m *testing.M) { need.RunWithFewCollections(m) }

@@ -1,0 +1,9 @@
+package sim
+
+import (
+	"testing"
+
+	"ticketing/test/need"
+)
+
+func TestMain(m *testing.M) { need.RunWithFewCollections(m) }

@@ -78,8 +78,8 @@ func (c *Core) onList(h *Hello) bool {
 // operator, the caller must close the connection. Without one, the sender is either
 // Admitted or a newcomer, which may turn up in Output.Copies later.
 func (c *Core) HandleHello(h *Hello) error {
-	if int(h.Node) > c.cfg.Members || h.Node == c.cfg.Node {
-		return fmt.Errorf("peer claims to be node %d, but this is node %d of %d", h.Node, c.cfg.Node, c.cfg.Members)
+	if int(h.Node) > len(c.cfg.List.Members) || h.Node == c.cfg.Node {
+		return fmt.Errorf("peer claims to be node %d, but this is node %d of %d", h.Node, c.cfg.Node, len(c.cfg.List.Members))
 	}
 	m := &c.membership
 	// A copy may bring a list from a cluster of copies, in which a store was replaced.

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 )
@@ -53,7 +54,7 @@ func TestCopiesBesideTheirMembersAreTurnedAwayAndLeaveNoTrace(t *testing.T) {
 			sim.helloToOthers(copyOf(m))
 		}
 		sim.quiesce()
-		if !slices.Equal(sim.settledRecords(), before) {
+		if !reflect.DeepEqual(sim.settledRecords(), before) {
 			t.Errorf("%d copies have changed a member's record", copies)
 		}
 		for _, m := range sim.members[:copies] {
@@ -137,7 +138,7 @@ func TestACopyDoesNotBringItsListOfStores(t *testing.T) {
 	h.Stores[2], h.At = StoreID{99}, 100
 	sim.deliver(packet{from: 2, to: 1, hello: h})
 	sim.quiesce()
-	if !slices.Equal(sim.settledRecords(), before) {
+	if !reflect.DeepEqual(sim.settledRecords(), before) {
 		t.Error("a member's record has changed")
 	}
 }

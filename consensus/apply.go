@@ -33,7 +33,7 @@ func (c *Core) deliverChosen() {
 // ones. A cluster keeps everything above the snapshot, since a lagging member could get
 // it from nowhere else.
 func (c *Core) compactMemory() {
-	if c.cfg.Members == 1 {
+	if len(c.cfg.List.Members) == 1 {
 		c.log.dropTo(c.applied)
 		return
 	}

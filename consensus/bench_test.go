@@ -23,7 +23,7 @@ func newReplicas() *replicas {
 	for i := range r.cores {
 		r.cores[i] = New(Config{
 			Node:            NodeID(i + 1),
-			Members:         3,
+			List:            Founders(3),
 			Heartbeat:       100_000_000,
 			ElectionTimeout: 500_000_000,
 			SnapshotBytes:   1 << 20,

@@ -130,10 +130,10 @@ func TestCorePanicsOnMisuse(t *testing.T) {
 		}
 	}
 	hole := Recovered{Entries: []Entry{{Slot: 1}, {Slot: 3}}}
-	if got := panicOf(func() { New(Config{Node: 1, Members: 3}, hole, 0) }); !strings.HasPrefix(got, "BUG: ") {
+	if got := panicOf(func() { New(Config{Node: 1, List: Founders(3)}, hole, 0) }); !strings.HasPrefix(got, "BUG: ") {
 		t.Errorf("a hole in the log: %q", got)
 	}
-	if got := panicOf(func() { New(Config{Node: 1, Members: 3}, Recovered{Commit: 1}, 0) }); !strings.HasPrefix(got, "BUG: ") {
+	if got := panicOf(func() { New(Config{Node: 1, List: Founders(3)}, Recovered{Commit: 1}, 0) }); !strings.HasPrefix(got, "BUG: ") {
 		t.Errorf("a commit index above the log: %q", got)
 	}
 }

@@ -7,8 +7,11 @@ import (
 
 // Config is fixed for the life of a Core.
 type Config struct {
-	Node    NodeID
-	Members int // 1, 3 or 5; their ids are 1..Members
+	Node NodeID
+	// List is the list that the store was created with. For a founder its Slot is 0, and it is in
+	// force until the log has one. For a joiner it is the leader's, and only says whom to dial and
+	// admit. A standalone server has one voter, and no Store.
+	List MemberList
 	// Store is this node's store. Zero disables the membership checks, for a standalone
 	// server or for members in one process.
 	Store StoreID
@@ -96,7 +99,7 @@ func New(cfg Config, rec Recovered, now MonotonicTime) *Core {
 	cfg.Limits = cfg.Limits.withDefaults()
 	c := &Core{
 		cfg:      cfg,
-		quorum:   cfg.Members/2 + 1,
+		quorum:   len(cfg.List.Members)/2 + 1,
 		now:      now,
 		rng:      rand.New(rand.NewPCG(cfg.Seed, uint64(cfg.Node))),
 		promised: rec.Promised,
@@ -104,7 +107,7 @@ func New(cfg Config, rec Recovered, now MonotonicTime) *Core {
 	c.acceptor.promisedDurably = rec.Promised
 	c.recover(rec)
 	c.recoverMembership(rec.Membership)
-	if cfg.Members == 1 {
+	if len(cfg.List.Members) == 1 {
 		c.campaign()
 		c.Tick(now)
 		return c
@@ -142,8 +145,8 @@ func (c *Core) recover(rec Recovered) {
 
 // Step handles a message from another member.
 func (c *Core) Step(from NodeID, m *Message) {
-	if from == 0 || int(from) > c.cfg.Members || from == c.cfg.Node {
-		panic(fmt.Sprintf("BUG: message of member %d to member %d of %d", from, c.cfg.Node, c.cfg.Members))
+	if from == 0 || int(from) > len(c.cfg.List.Members) || from == c.cfg.Node {
+		panic(fmt.Sprintf("BUG: message of member %d to member %d of %d", from, c.cfg.Node, len(c.cfg.List.Members)))
 	}
 	if c.stepPing(from, m) || c.onProbation() || !c.acceptsMessage(m) {
 		return
@@ -221,7 +224,7 @@ func (c *Core) Take(out *Output) {
 	if at := c.snapshot.resumeAt; at != 0 && (out.Wake == 0 || at < out.Wake) {
 		out.Wake = at
 	}
-	if c.cfg.Members == 1 {
+	if len(c.cfg.List.Members) == 1 {
 		out.Sends, out.Restores, out.Reads = nil, nil, nil
 		return
 	}
@@ -244,7 +247,7 @@ func (c *Core) send(to NodeID, m Message) {
 
 // broadcast sends a message to every other member.
 func (c *Core) broadcast(m Message) {
-	for n := NodeID(1); int(n) <= c.cfg.Members; n++ {
+	for n := NodeID(1); int(n) <= len(c.cfg.List.Members); n++ {
 		if n != c.cfg.Node {
 			c.send(n, m)
 		}
@@ -313,18 +316,15 @@ type Follower struct {
 	// Durable is the last slot that it has reported to be on its disk. Has can be higher,
 	// because it includes chosen entries that the member holds only in memory.
 	Durable Slot
+	// CaughtUp says that its disk lacks at most the entries that may be in flight.
+	CaughtUp bool
 }
 
-// Followers returns the leader's view of the members, by NodeID-1, or nil on any other
-// node. The leader's own element is meaningless.
-func (c *Core) Followers() []Follower {
-	if c.role != RoleLeader {
-		return nil
+// Follower returns the leader's view of another member, or false on any other node.
+func (c *Core) Follower(n NodeID) (Follower, bool) {
+	if c.role != RoleLeader || n == c.cfg.Node || n == 0 || int(n) > len(c.leadership.followers) {
+		return Follower{}, false
 	}
-	list := make([]Follower, len(c.leadership.followers))
-	for i := range list {
-		f := &c.leadership.followers[i]
-		list[i] = Follower{Alive: c.alive(f), Learner: f.learner, Has: f.has, Durable: f.durable}
-	}
-	return list
+	f := &c.leadership.followers[n-1]
+	return Follower{Alive: c.alive(f), Learner: f.learner, Has: f.has, Durable: f.durable, CaughtUp: f.durable+maxInflight >= c.log.last()}, true
 }

@@ -103,7 +103,7 @@ func (c *Core) campaign() {
 	c.election.votes.add(c.cfg.Node)
 	c.leadership = leadership{}
 	c.resetElection()
-	for n := NodeID(1); int(n) <= c.cfg.Members; n++ {
+	for n := NodeID(1); int(n) <= len(c.cfg.List.Members); n++ {
 		if n == c.cfg.Node {
 			continue
 		}

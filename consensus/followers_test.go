@@ -10,12 +10,12 @@ func TestALeaderShowsItsFollowers(t *testing.T) {
 	sim.quiesce()
 	leader.heartbeat()
 	sim.quiesce()
-	for i, f := range leader.core.Followers()[1:] {
-		if !f.Alive || f.Learner || f.Has != leader.core.commit {
-			t.Errorf("member %d: %+v at commit %d", i+2, f, leader.core.commit)
+	for n := NodeID(2); n <= 3; n++ {
+		if f, _ := leader.core.Follower(n); !f.Alive || f.Learner || f.Has != leader.core.commit {
+			t.Errorf("member %d: %+v at commit %d", n, f, leader.core.commit)
 		}
 	}
-	if got := sim.members[1].core.Followers(); got != nil {
+	if got, ok := sim.members[1].core.Follower(3); ok {
 		t.Errorf("a follower shows %+v", got)
 	}
 	sim.members[2].crash(0)
@@ -27,10 +27,10 @@ func TestALeaderShowsItsFollowers(t *testing.T) {
 	sim.now += float64(leader.core.cfg.ElectionTimeout)
 	leader.heartbeat()
 	sim.quiesce()
-	if f := leader.core.Followers()[2]; f.Alive || f.Has != at || leader.core.commit != at+3 {
+	if f, _ := leader.core.Follower(3); f.Alive || f.Has != at || leader.core.commit != at+3 {
 		t.Errorf("one that is down: %+v, and it was at %d of %d", f, at, leader.core.commit)
 	}
-	if f := leader.core.Followers()[1]; !f.Alive || f.Has != at+3 {
+	if f, _ := leader.core.Follower(2); !f.Alive || f.Has != at+3 {
 		t.Errorf("one that is up: %+v", f)
 	}
 }

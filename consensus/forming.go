@@ -60,7 +60,7 @@ func (c *Core) tryFormCluster() {
 		}
 		stores[i] = h.Store
 	}
-	others := c.cfg.Members - 1
+	others := len(c.cfg.List.Members) - 1
 	switch {
 	case !m.record.formed() && met == others && c.storeListsAgree(stores):
 		m.record.Stores = stores

@@ -33,9 +33,9 @@ func (c *Core) lead() {
 	c.leadership = leadership{
 		ballot:      c.promised,
 		clock:       c.startClock(),
-		followers:   make([]progress, c.cfg.Members),
-		matches:     make([]Slot, c.cfg.Members),
-		acks:        make([]MonotonicTime, c.cfg.Members),
+		followers:   make([]progress, len(c.cfg.List.Members)),
+		matches:     make([]Slot, len(c.cfg.List.Members)),
+		acks:        make([]MonotonicTime, len(c.cfg.List.Members)),
 		heartbeatAt: c.now,
 	}
 	for i := range c.leadership.followers {
@@ -70,7 +70,7 @@ func (c *Core) Leading() bool {
 	if c.role != RoleLeader {
 		return false
 	}
-	if c.cfg.Members == 1 {
+	if len(c.cfg.List.Members) == 1 {
 		return true
 	}
 	at, ok := c.lastQuorumAck()
@@ -82,7 +82,7 @@ func (c *Core) Leading() bool {
 // too much is in flight, so that waiting requests are batched.
 func (c *Core) Ready() bool {
 	limit := Slot(maxInflight)
-	if c.cfg.Members == 1 {
+	if len(c.cfg.List.Members) == 1 {
 		limit = maxInflightStandalone
 	}
 	return c.role == RoleLeader && c.log.last()-c.commit < limit && c.pending < maxInflightBytes &&

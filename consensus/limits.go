@@ -2,8 +2,18 @@ package consensus
 
 // All limits of this package.
 const (
+	// MaxVoters and MaxLearners limit a member list.
+	MaxVoters   = 5
+	MaxLearners = 2
+
+	// MaxMembers is the longest list, and the highest number of a member.
+	MaxMembers = MaxVoters + MaxLearners
+
 	// maxMembers is the largest cluster.
 	maxMembers = 5
+
+	// maxAddressBytes fits the longest DNS name with a port.
+	maxAddressBytes = 300
 
 	// processHistoryLen is how many restarts of a member a peer can miss and still tell
 	// it from a stale copy.

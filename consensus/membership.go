@@ -46,6 +46,8 @@ type MembershipRecord struct {
 	MinBallot Ballot
 	// LastSeen is each member's latest report, by NodeID-1.
 	LastSeen [maxMembers]LastSeen
+	// List is the last list that this member has applied. Its Slot is 0 if there is none.
+	List MemberList
 }
 
 // ProcessHistory has the process IDs of earlier incarnations, newest first, padded with

@@ -48,7 +48,7 @@ func (c *Core) RejectedBy(from NodeID, why string) {
 // RejectedAsStale returns a member whose rejection keeps this process from taking part,
 // or 0.
 func (c *Core) RejectedAsStale() NodeID {
-	for n := NodeID(1); int(n) <= c.cfg.Members; n++ {
+	for n := NodeID(1); int(n) <= len(c.cfg.List.Members); n++ {
 		if c.membership.probation.rejected.has(n) {
 			return n
 		}
@@ -59,7 +59,7 @@ func (c *Core) RejectedAsStale() NodeID {
 // onProbation reports whether this process must neither promise, accept nor lead.
 func (c *Core) onProbation() bool {
 	p := &c.membership.probation
-	return p.rejected != 0 || p.waiting && p.accepted.count() < c.cfg.Members-1
+	return p.rejected != 0 || p.waiting && p.accepted.count() < len(c.cfg.List.Members)-1
 }
 
 func (c *Core) tickProbation() {

@@ -44,7 +44,7 @@ func (c *Core) CheckReplace(n NodeID, store StoreID) error {
 	switch {
 	case !c.Ready():
 		return errors.New("not the leader, or too many proposals in flight")
-	case n == 0 || int(n) > c.cfg.Members || store == StoreID{} || !m.record.formed():
+	case n == 0 || int(n) > len(c.cfg.List.Members) || store == StoreID{} || !m.record.formed():
 		return fmt.Errorf("there is no node %d in this cluster", n)
 	case n == c.cfg.Node:
 		return errors.New("cannot replace the leader's store: stop that member first")
@@ -125,7 +125,7 @@ func (c *Core) computeMinBallot() {
 		return
 	}
 	var minBallot Ballot
-	for i := range c.cfg.Members {
+	for i := range len(c.cfg.List.Members) {
 		h := &c.membership.peers[i]
 		if NodeID(i+1) == c.cfg.Node {
 			continue

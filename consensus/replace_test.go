@@ -212,7 +212,7 @@ func TestALearnerWaitsForABallotAboveItsMinimum(t *testing.T) {
 		{Ballot{5, 1}, Ballot{5, 2}, true},
 	} {
 		membership := MembershipRecord{State: MemberLearner, MinBallot: c.floor, Stores: [maxMembers]StoreID{{1}, {2}, {3}}}
-		core := New(Config{Node: 2, Members: 3, Store: StoreID{2}}, Recovered{
+		core := New(Config{Node: 2, List: Founders(3), Store: StoreID{2}}, Recovered{
 			Promised:   Ballot{4, 1},
 			Commit:     1,
 			Membership: AppendMembership(nil, &membership),
@@ -270,7 +270,7 @@ func TestAReplacementWithoutEffectChangesNothing(t *testing.T) {
 	entry := func(s Slot, origin Ballot, kind Kind, payload []byte) Entry {
 		return Entry{Slot: s, Ballot: Ballot{9, 1}, Origin: origin, Kind: kind, Payload: payload}
 	}
-	c := New(Config{Node: 2, Members: 3, Store: StoreID{2}}, Recovered{
+	c := New(Config{Node: 2, List: Founders(3), Store: StoreID{2}}, Recovered{
 		Promised:   Ballot{9, 1},
 		Commit:     2,
 		Membership: AppendMembership(nil, &membership),

@@ -53,7 +53,7 @@ type member struct {
 const never = MonotonicTime(1) << 50
 
 func newSimulation(cfg Config, rates []float64) *simulation {
-	cfg.Members = len(rates)
+	cfg.List = Founders(len(rates))
 	if cfg.ElectionTimeout == 0 {
 		cfg.ElectionTimeout, cfg.Heartbeat = never, never
 	}

@@ -24,7 +24,7 @@ func newSingle(snapshotBytes uint64) *single {
 
 func (s *single) start(snapshotBytes uint64) {
 	s.got = nil
-	s.core = New(Config{Node: 1, Members: 1, Start: func(Slot) []byte { return []byte("settings") }, SnapshotBytes: snapshotBytes}, s.disk.crash(), s.now)
+	s.core = New(Config{Node: 1, List: Founders(1), Start: func(Slot) []byte { return []byte("settings") }, SnapshotBytes: snapshotBytes}, s.disk.crash(), s.now)
 	s.take()
 }
 
@@ -321,7 +321,7 @@ func checkHistory(t *testing.T, acked []string, got []Chosen, base int) []string
 }
 
 func BenchmarkSingle(b *testing.B) {
-	c := New(Config{Node: 1, Members: 1}, Recovered{}, 0)
+	c := New(Config{Node: 1, List: Founders(1)}, Recovered{}, 0)
 	var out Output
 	payload := make([]byte, 64)
 	c.Take(&out)

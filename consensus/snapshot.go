@@ -41,7 +41,7 @@ func (c *Core) RequestSnapshot() { c.snapshot.urgent = true }
 // upload that is as far as possible, or a slow receiver would keep restarting.
 func (c *Core) snapshotDue() uint64 {
 	due := snapshotGrowth * c.snapshot.current.Bytes
-	if c.cfg.Members > 1 {
+	if len(c.cfg.List.Members) > 1 {
 		due = min(due, c.cfg.Limits.LogBytes)
 		if c.uploading() {
 			due = c.cfg.Limits.LogBytes

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -400,7 +401,7 @@ func sampleHello() Hello {
 func TestMembershipRecordSurvivesTheStore(t *testing.T) {
 	r := sampleMembership()
 	b := AppendMembership(nil, &r)
-	if got, err := DecodeMembership(b); err != nil || got != r {
+	if got, err := DecodeMembership(b); err != nil || !reflect.DeepEqual(got, r) {
 		t.Errorf("%+v comes back as %+v, %v", r, got, err)
 	}
 	for _, broken := range [][]byte{nil, b[1:], append(slices.Clone(b), 0), slices.Concat([]byte{9}, b[1:]),

@@ -46,7 +46,7 @@ func (c *Core) Tick(now MonotonicTime) {
 	}
 	c.now = now
 	c.tickSnapshot()
-	if c.cfg.Members > 1 {
+	if len(c.cfg.List.Members) > 1 {
 		c.timestampEvents(gap)
 		c.tickProbation()
 		c.repeatHello()
@@ -55,7 +55,7 @@ func (c *Core) Tick(now MonotonicTime) {
 		c.lead()
 	}
 	switch {
-	case c.cfg.Members == 1:
+	case len(c.cfg.List.Members) == 1:
 	case c.role == RoleLeader:
 		c.tickLeader()
 	case now >= c.timers.elect:
@@ -119,7 +119,7 @@ func (c *Core) hearsLeader() bool {
 
 // wake returns when Tick must be called even without events.
 func (c *Core) wake() MonotonicTime {
-	if c.cfg.Members == 1 {
+	if len(c.cfg.List.Members) == 1 {
 		return 0
 	}
 	at := c.timers.elect

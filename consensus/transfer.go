@@ -16,7 +16,7 @@ func (h *leadershipTransfer) succeeding() bool { return h.active && h.successor 
 // start phase one. If none takes over within two election timeouts, this node resumes.
 // Chosen entries are still delivered. It does nothing unless this node leads a cluster.
 func (c *Core) TransferLeadership() {
-	if c.role == RoleLeader && c.cfg.Members > 1 && !c.leadership.transfer.active {
+	if c.role == RoleLeader && len(c.cfg.List.Members) > 1 && !c.leadership.transfer.active {
 		c.leadership.transfer = leadershipTransfer{active: true, until: c.now + 2*c.cfg.ElectionTimeout}
 	}
 }
@@ -42,7 +42,7 @@ func (c *Core) tickTransfer() {
 // case one does not react.
 func (c *Core) askSuccessor() {
 	h := &c.leadership.transfer
-	n := NodeID(c.cfg.Members)
+	n := NodeID(len(c.cfg.List.Members))
 	for i := NodeID(1); i <= n; i++ {
 		to := (h.successor+i-1)%n + 1
 		f := &c.leadership.followers[to-1]

@@ -5,7 +5,7 @@ import "fmt"
 // Slot numbers an entry of the replicated log. The first is 1; 0 means none.
 type Slot uint64
 
-// NodeID names a member, 1 to 5. 0 means none.
+// NodeID names a member, 1 to MaxMembers. 0 means none.
 type NodeID uint8
 
 // Ballot orders the attempts to lead: by round, then by node. The zero ballot
@@ -188,6 +188,8 @@ type Output struct {
 	// Hello says that Core.Hello has changed: send it on every connection to
 	// another member. Only where Config.Store is set.
 	Hello bool
+	// Members says that Core.List or Core.Contacts has changed.
+	Members bool
 	// Copies are to be turned away: close their connections, with the Copy as the reason.
 	Copies []Copy
 	// WantSnapshot asks the state machine to begin a snapshot of itself as

@@ -163,7 +163,7 @@ func (c *cluster) start(i int) {
 func (c *cluster) nodeConfig(i int) node.Config {
 	cfg := node.Config{
 		Consensus: consensus.Config{
-			Node: consensus.NodeID(i + 1), Members: 3, Store: c.stores[i].id, Join: c.stores[i].join,
+			Node: consensus.NodeID(i + 1), List: consensus.Founders(3), Store: c.stores[i].id, Join: c.stores[i].join,
 			Heartbeat: consensus.MonotonicTime(testHeartbeat), ElectionTimeout: consensus.MonotonicTime(c.electionTimeout),
 			SnapshotBytes: testSnapshotBytes, Seed: rand.Uint64(),
 			Limits: consensus.Limits{AwaitedBytes: testSnapshotBytes, KeptBytes: testSnapshotBytes},

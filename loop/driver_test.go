@@ -19,7 +19,7 @@ func startReal(t *testing.T, change func(*node.Config, *Config)) *process {
 	p := &process{}
 	p.testServer = start(t, func(cfg *Config) {
 		nodeCfg := node.Config{
-			Consensus:   consensus.Config{Node: 1, Members: 1},
+			Consensus:   consensus.Config{Node: 1, List: consensus.Founders(1)},
 			Settings:    lock.Settings{Version: lock.Version, MaxKeys: 1 << 16, MaxWaiters: 1 << 16, MaxWaitersPerKey: 1 << 16, TakeOverExpired: true},
 			MaxInflight: 1 << 16,
 		}

@@ -35,7 +35,7 @@ func newTrio(t *testing.T, change ...func(*Config)) *trio {
 		s := settings()
 		s.TakeOverExpired = false
 		cfg := Config{
-			Consensus: consensus.Config{Node: consensus.NodeID(i + 1), Members: 3,
+			Consensus: consensus.Config{Node: consensus.NodeID(i + 1), List: consensus.Founders(3),
 				Heartbeat: testHeartbeat, ElectionTimeout: testElection, Seed: uint64(i)},
 			Settings: s, MaxInflight: 10, Addresses: addresses, PingInterval: testElection,
 		}

@@ -111,7 +111,7 @@ func (n *Node) handedOver() bool {
 	case n.core.TransferringLeadership():
 		return false
 	case n.isLeader():
-		return late || n.cfg.Consensus.Members == 1
+		return late || len(n.cfg.Consensus.List.Members) == 1
 	}
 	return late || n.lead.leader != 0
 }

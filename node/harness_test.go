@@ -35,7 +35,7 @@ func settings() lock.Settings {
 
 func newReplica(t testing.TB, change ...func(*Config)) *replica {
 	cfg := Config{
-		Consensus:   consensus.Config{Node: 1, Members: 1},
+		Consensus:   consensus.Config{Node: 1, List: consensus.Founders(1)},
 		Settings:    settings(),
 		MaxInflight: 10,
 	}

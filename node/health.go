@@ -77,7 +77,7 @@ func (n *Node) reportOf(m *member) *report {
 func (n *Node) ownReport() (r report) {
 	self := &r[n.cfg.Consensus.Node-1]
 	self.reaches, self.condition = true, n.ownCondition()
-	followers := n.core.Followers()
+	followers := n.followers()
 	for i := range n.others {
 		m := &n.others[i]
 		r[m.id-1].reaches = m.watchdog.up
@@ -127,7 +127,7 @@ func (n *Node) behind(has consensus.Slot) bool {
 
 // clusterHealth combines the current reports.
 func (n *Node) clusterHealth() []MemberHealth {
-	members := make([]MemberHealth, n.cfg.Consensus.Members)
+	members := make([]MemberHealth, len(n.cfg.Consensus.List.Members))
 	add := func(from consensus.NodeID, r *report) {
 		for i := range members {
 			members[from-1].Reaches = append(members[from-1].Reaches, r[i].reaches)

@@ -19,7 +19,7 @@ type member struct {
 }
 
 func otherMembers(cfg *consensus.Config) (others []member) {
-	for id := consensus.NodeID(1); int(id) <= cfg.Members; id++ {
+	for id := consensus.NodeID(1); int(id) <= len(cfg.List.Members); id++ {
 		if id != cfg.Node {
 			others = append(others, member{id: id})
 		}
@@ -88,7 +88,7 @@ func (n *Node) PeerDisconnected(from consensus.NodeID) {
 
 // Up reports by NodeID-1 which of the other members have answered lately.
 func (n *Node) Up() []bool {
-	up := make([]bool, n.cfg.Consensus.Members)
+	up := make([]bool, len(n.cfg.Consensus.List.Members))
 	for i := range n.others {
 		up[n.others[i].id-1] = n.others[i].watchdog.up
 	}

@@ -310,7 +310,7 @@ func TestDrainLeavesExpiriesAndTimeoutsToTheNextLeader(t *testing.T) {
 
 func TestNodeThatDoesNotLeadDecidesNothing(t *testing.T) {
 	cfg := Config{
-		Consensus:   consensus.Config{Node: 1, Members: 3, Heartbeat: second / 10, ElectionTimeout: second / 2},
+		Consensus:   consensus.Config{Node: 1, List: consensus.Founders(3), Heartbeat: second / 10, ElectionTimeout: second / 2},
 		Settings:    lock.Settings{Version: 1, MaxKeys: 1, MaxWaiters: 1, MaxWaitersPerKey: 1},
 		MaxInflight: 1, Addresses: []exchange.Address{{Plain: "a:1"}, {Plain: "b:2"}, {Plain: "c:3"}},
 	}
@@ -348,7 +348,7 @@ func TestEveryMultipleOf1024SlotsHasADigest(t *testing.T) {
 func TestALogOfANewerVersionIsAnError(t *testing.T) {
 	newer := settings()
 	newer.Version++
-	n, err := New(Config{Consensus: consensus.Config{Node: 1, Members: 1}, Settings: newer, MaxInflight: 10}, consensus.Recovered{}, nil, second)
+	n, err := New(Config{Consensus: consensus.Config{Node: 1, List: consensus.Founders(1)}, Settings: newer, MaxInflight: 10}, consensus.Recovered{}, nil, second)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -100,7 +100,7 @@ func (n *Node) Status() Status {
 		Conns:        n.edges.conns,
 		LastToken:    n.table.LastToken(),
 		Waits:        n.table.Arrivals(),
-		Followers:    n.core.Followers(),
+		Followers:    n.followers(),
 		Health:       n.clusterHealth(),
 		RejectedBy:   n.core.RejectedAsStale(),
 		PendingBytes: n.pending.queuedBytes(),
@@ -127,4 +127,16 @@ func (n *Node) Find(key string) (h lock.LockInfo, held bool) { return n.table.Fi
 // FindToken is Find for one of several holders.
 func (n *Node) FindToken(key string, token uint64) (h lock.LockInfo, held bool) {
 	return n.table.FindToken(key, token)
+}
+
+// followers returns the leader's view of the members by NodeID-1, or nil on any other node.
+func (n *Node) followers() []consensus.Follower {
+	if n.core.State().Role != consensus.RoleLeader {
+		return nil
+	}
+	list := make([]consensus.Follower, len(n.cfg.Consensus.List.Members))
+	for i := range list {
+		list[i], _ = n.core.Follower(consensus.NodeID(i + 1))
+	}
+	return list
 }

@@ -128,11 +128,11 @@ func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (nod
 func (c *Config) consensusConfig() consensus.Config {
 	m := c.Member
 	if m == nil {
-		return consensus.Config{Node: 1, Members: 1}
+		return consensus.Config{Node: 1, List: consensus.Founders(1)}
 	}
 	return consensus.Config{
 		Node:            m.Self,
-		Members:         len(m.Members),
+		List:            consensus.Founders(len(m.Members)),
 		Store:           m.Store,
 		Join:            m.Join,
 		Heartbeat:       consensus.MonotonicTime(c.Heartbeat),

@@ -129,7 +129,7 @@ func (h *host) config(empty bool) node.Config {
 		SnapshotChunkBytes: p.SnapshotChunkBytes,
 		Consensus: consensus.Config{
 			Node:            h.id,
-			Members:         p.Members,
+			List:            consensus.Founders(p.Members),
 			Store:           h.store,
 			Join:            h.join,
 			Heartbeat:       consensus.MonotonicTime(p.Heartbeat),

@@ -35,7 +35,7 @@ func newMemoryNode(t testing.TB) *memoryNode {
 	t.Helper()
 	settings := lock.Settings{Version: lock.Version, MaxKeys: 1 << 20, MaxWaiters: 1 << 20, MaxWaitersPerKey: 1 << 16, TakeOverExpired: true}
 	n, err := node.New(node.Config{
-		Consensus:   consensus.Config{Node: 1, Members: 1},
+		Consensus:   consensus.Config{Node: 1, List: consensus.Founders(1)},
 		Settings:    settings,
 		MaxInflight: 1 << 20,
 	}, consensus.Recovered{}, nil, 1)

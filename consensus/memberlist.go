@@ -1,0 +1,166 @@
+package consensus
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// ClusterID tells a cluster from every other, also from one with the same name and
+// addresses. Zero means none.
+type ClusterID [16]byte
+
+// Addresses say where a member listens. This package carries them, and never interprets them.
+type Addresses struct{ Client, Peer, HTTP, TLS, Wire3 string }
+
+func (a *Addresses) fields() [5]*string {
+	return [...]*string{&a.Client, &a.Peer, &a.HTTP, &a.TLS, &a.Wire3}
+}
+
+// Member is one line of a member list.
+type Member struct {
+	Node  NodeID
+	Store StoreID
+	Voter bool
+	// Replacing marks a learner that takes a voter's place. It is promoted ahead of any spare.
+	Replacing bool
+	Addresses
+}
+
+// MemberList says who the members of a cluster are. It is a value: copies share Members,
+// which must never be changed in place.
+type MemberList struct {
+	Cluster ClusterID
+	// Generation counts how often the cluster was recovered from the loss of a majority.
+	Generation uint32
+	// Slot is that of the list's LeaderStart. 0: it is not in the log, but the one that the
+	// store was created with.
+	Slot    Slot
+	Members []Member // by rising Node
+}
+
+// Founders returns the list of the voters 1 to n, without stores or addresses.
+func Founders(n int) MemberList {
+	l := MemberList{Members: make([]Member, n)}
+	for i := range l.Members {
+		l.Members[i] = Member{Node: NodeID(i + 1), Voter: true}
+	}
+	return l
+}
+
+// Member returns the member with that number, if there is one.
+func (l MemberList) Member(n NodeID) (Member, bool) {
+	for i := range l.Members {
+		if l.Members[i].Node == n {
+			return l.Members[i], true
+		}
+	}
+	return Member{}, false
+}
+
+// Voters returns how many of the members vote.
+func (l MemberList) Voters() int {
+	voters := 0
+	for i := range l.Members {
+		if l.Members[i].Voter {
+			voters++
+		}
+	}
+	return voters
+}
+
+// Equal reports whether two lists are the same in everything.
+func (l MemberList) Equal(o MemberList) bool {
+	return l.Cluster == o.Cluster && l.Generation == o.Generation && l.Slot == o.Slot && slices.Equal(l.Members, o.Members)
+}
+
+// check returns why no cluster can have these members, or nil. Stores may be missing.
+func (l MemberList) check() error {
+	var last NodeID
+	for i := range l.Members {
+		m := &l.Members[i]
+		switch {
+		case m.Node == 0 || m.Node > MaxMembers:
+			return fmt.Errorf("there can be no node %d: members are numbered from 1 to %d", m.Node, MaxMembers)
+		case m.Node <= last:
+			return fmt.Errorf("node %d is listed twice, or out of order", m.Node)
+		case m.Voter && m.Replacing:
+			return fmt.Errorf("node %d is a voter, and only a learner can wait to replace one", m.Node)
+		}
+		last = m.Node
+		for _, earlier := range l.Members[:i] {
+			if m.Store == earlier.Store && m.Store != (StoreID{}) {
+				return fmt.Errorf("store %x already belongs to node %d", m.Store, earlier.Node)
+			}
+		}
+		for _, address := range m.fields() {
+			if len(*address) > maxAddressBytes {
+				return fmt.Errorf("node %d has an address of %d bytes, and the limit is %d", m.Node, len(*address), maxAddressBytes)
+			}
+		}
+	}
+	switch voters := l.Voters(); {
+	case voters == 0:
+		return errors.New("a cluster needs at least one voter")
+	case voters > MaxVoters:
+		return fmt.Errorf("%d voters: a cluster has at most %d", voters, MaxVoters)
+	case len(l.Members)-voters > MaxLearners:
+		return fmt.Errorf("%d learners: a cluster has at most %d", len(l.Members)-voters, MaxLearners)
+	}
+	return nil
+}
+
+// AppendMemberList appends the form that a list has on disk and on the wire:
+//
+//	cluster 16, generation 4, slot 8, count 1, then for each member
+//	node 1, store 16, voter 1, replacing 1, and five times: length 4, address
+func AppendMemberList(b []byte, l MemberList) []byte {
+	b = append(b, l.Cluster[:]...)
+	b = binary.BigEndian.AppendUint32(b, l.Generation)
+	b = binary.BigEndian.AppendUint64(b, uint64(l.Slot))
+	b = append(b, byte(len(l.Members)))
+	for i := range l.Members {
+		m := &l.Members[i]
+		b = append(append(b, byte(m.Node)), m.Store[:]...)
+		b = appendBool(appendBool(b, m.Voter), m.Replacing)
+		for _, address := range m.fields() {
+			b = append(binary.BigEndian.AppendUint32(b, uint32(len(*address))), *address...)
+		}
+	}
+	return b
+}
+
+// DecodeMemberList reads what AppendMemberList wrote.
+func DecodeMemberList(b []byte) (MemberList, error) {
+	d := decoder{b: b}
+	l := d.memberList()
+	if len(d.b) != 0 {
+		d.fail("trailing bytes")
+	}
+	if d.err != nil {
+		return MemberList{}, fmt.Errorf("member list: %w", d.err)
+	}
+	return l, nil
+}
+
+func (d *decoder) memberList() (l MemberList) {
+	copy(l.Cluster[:], d.take(len(l.Cluster)))
+	l.Generation, l.Slot = d.u32(), Slot(d.u64())
+	for range d.u8() {
+		m := Member{Node: NodeID(d.u8())}
+		copy(m.Store[:], d.take(len(m.Store)))
+		m.Voter, m.Replacing = d.bool(), d.bool()
+		for _, address := range m.fields() {
+			*address = string(d.bytes(maxAddressBytes))
+		}
+		if d.err != nil {
+			return MemberList{}
+		}
+		l.Members = append(l.Members, m)
+	}
+	if err := l.check(); err != nil {
+		d.fail(err.Error())
+	}
+	return l
+}

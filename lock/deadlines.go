@@ -30,6 +30,9 @@ func (t *Table) NextExpiry(onlyWaited bool) (Time, bool) {
 // so that a mass expiry does not delay them; with onlyWaited there are no others. It also stops
 // at ExpiresBytes, and does not change the table.
 func (t *Table) AppendExpires(b []byte, now Time, onlyWaited bool, max int) (out []byte, n, done int) {
+	if first, ok := t.NextExpiry(onlyWaited); !ok || first > now {
+		return b, 0, 0 // as in nearly every round
+	}
 	due := &t.grants.due
 	due.ids = due.ids[:0]
 	t.keys.contended.EachDue(uint64(now), func(details keyDetailsID) bool {

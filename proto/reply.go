@@ -102,7 +102,7 @@ func AppendAcquired(b []byte, token, owner uint64, key []byte) []byte {
 	b = append(b, ReplyAcquired)
 	b = binary.BigEndian.AppendUint64(b, token)
 	b = binary.BigEndian.AppendUint64(b, owner)
-	return finish(append(b, key...), len(b), KeyMaxBytes)
+	return finishWithKey(b, key, KeyMaxBytes)
 }
 
 // AppendAcquiredPlace answers a Q frame for one key with a limit of 2 or more.
@@ -162,7 +162,7 @@ func AppendKeepAlive(b []byte) []byte { return append(b, newline) }
 
 func appendEcho(b []byte, op byte, id uint64, key []byte) []byte {
 	b = binary.BigEndian.AppendUint64(append(b, op), id)
-	return finish(append(b, key...), len(b), KeyMaxBytes)
+	return finishWithKey(b, key, KeyMaxBytes)
 }
 
 func appendText(b []byte, op byte, t string) []byte {

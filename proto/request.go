@@ -121,5 +121,5 @@ func AppendKeep(b []byte, token uint64, lease uint16, key []byte) []byte {
 }
 
 func finishRequest(b []byte, headerBytes int, key []byte) []byte {
-	return finish(append(b, key...), len(b), LineMaxBytes-opcodeBytes-headerBytes)
+	return finishWithKey(b, key, LineMaxBytes-opcodeBytes-headerBytes)
 }

@@ -82,12 +82,23 @@ func text(b []byte, headerBytes, lineMaxBytes int) (t []byte, n int, broken bool
 	return b[start : start+i : start+i], start + i + newlineBytes, false
 }
 
-// finish ends the frame whose text begins at b[start]. It checks only what would corrupt
-// the stream; the server validates keys.
+// finish ends the frame whose text begins at b[start].
 func finish(b []byte, start, maxBytes int) []byte {
-	t := b[start:]
-	if len(t) > maxBytes || bytes.IndexByte(t, newline) >= 0 {
+	checkText(b[start:], maxBytes)
+	return append(b, newline)
+}
+
+// finishWithKey ends a frame whose text is a key. It checks the key and not its copy, because
+// reading bytes that were just written stalls the processor.
+func finishWithKey(b, key []byte, maxBytes int) []byte {
+	checkText(key, maxBytes)
+	return append(append(b, key...), newline)
+}
+
+// checkText panics only on what would corrupt the stream; the server validates keys.
+func checkText(t []byte, maxBytes int) {
+	usual := len(t) >= 8 && asciiAboveSpace(t)
+	if len(t) > maxBytes || !usual && bytes.IndexByte(t, newline) >= 0 {
 		panicText(t, maxBytes)
 	}
-	return append(b, newline)
 }

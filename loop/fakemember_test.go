@@ -183,7 +183,7 @@ func (ms *memberServer) accept(t *testing.T, n consensus.NodeID) *line {
 		t.Fatal(err)
 	}
 	l := newLine(t, nc)
-	if _, err := peer.ServerHandshake(nc, identity(n), 3); err != nil {
+	if _, err := peer.ServerHandshake(nc, identity(n)); err != nil {
 		t.Fatal(err)
 	}
 	return l

@@ -18,7 +18,7 @@ func TestANonMemberIsRejected(t *testing.T) {
 		"another secret":  {func(id *peer.Identity) { id.Secrets = [][]byte{[]byte("two")} }, "peer authentication failed: wrong cluster secret"},
 		"another cluster": {func(id *peer.Identity) { id.Cluster = "red" }, `cluster \"red\"`},
 		"this node's id":  {func(id *peer.Identity) { id.Node = 1 }, "both sides claim to be node 1"},
-		"no member":       {func(id *peer.Identity) { id.Node = 4 }, "node 4 is not a member"},
+		"no member":       {func(id *peer.Identity) { id.Node = 8 }, "node 8 is not a member"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ms := startMember(t, nil)

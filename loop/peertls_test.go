@@ -37,7 +37,7 @@ func (ms *memberServer) acceptTLS(t *testing.T, n consensus.NodeID) *line {
 		t.Fatal(err)
 	}
 	l := newLine(t, tls.Server(nc, good()))
-	if _, err := peer.ServerHandshake(l.Conn, identity(n), 3); err != nil {
+	if _, err := peer.ServerHandshake(l.Conn, identity(n)); err != nil {
 		t.Fatal(err)
 	}
 	return l
@@ -160,7 +160,7 @@ func TestMembersThatThisNodeRefusesOverTLS(t *testing.T) {
 			if tc.cfg != nil {
 				way = tls.Server(nc, tc.cfg)
 			}
-			if _, err := peer.ServerHandshake(way, identity(2), 3); err == nil {
+			if _, err := peer.ServerHandshake(way, identity(2)); err == nil {
 				t.Error("they come to terms")
 			} else if tc.cfg == nil && !strings.Contains(err.Error(), "peer uses TLS but this node does not") {
 				t.Errorf("the one without TLS says %v", err)

@@ -107,7 +107,7 @@ func (w *testLinks) connect(from, to int) (dialler, acceptor net.Conn) {
 		greeted <- err
 	}()
 	acceptor = w.accept(to)
-	who, err := peer.ServerHandshake(acceptor, identity(to), 3)
+	who, err := peer.ServerHandshake(acceptor, identity(to))
 	w.must(errors.Join(err, <-greeted))
 	if int(who.Node) != from {
 		w.t.Fatalf("node %d has dialled, and is taken for %d", from, who.Node)
@@ -233,7 +233,7 @@ func TestNoNewConnectionOverACut(t *testing.T) {
 		}
 		received := make(chan error, 1)
 		go func() {
-			_, err := peer.ServerHandshake(w.accept(2), identity(2), 3)
+			_, err := peer.ServerHandshake(w.accept(2), identity(2))
 			received <- err
 		}()
 		w.must(w.Heal(cut[0], cut[1]))

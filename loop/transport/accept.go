@@ -33,6 +33,9 @@ func (t *Transport) serve(nc net.Conn) error {
 	if err != nil {
 		return err
 	}
+	if who.Visitor || int(who.Node) > len(t.members) {
+		return fmt.Errorf("node %d is not a member", who.Node)
+	}
 	if who.Tunnel {
 		t.driver.ServeTunnel(nc, secure)
 		return nil

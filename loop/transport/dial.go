@@ -146,8 +146,8 @@ func (o *outgoing) awaitEnd() error {
 }
 
 // dialTCP returns a connection whose deadline is that of the handshake.
-func (t *Transport) dialTCP(ctx context.Context, address string) (net.Conn, error) {
-	deadline := time.Now().Add(t.limits.Handshake)
+func dialTCP(ctx context.Context, address string, handshake time.Duration) (net.Conn, error) {
+	deadline := time.Now().Add(handshake)
 	d := net.Dialer{Deadline: deadline, KeepAlive: -1, Control: tcpTimeouts.Set}
 	nc, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {

@@ -15,11 +15,11 @@ import (
 
 // dialMember connects to m, and returns the address that has answered.
 func (t *Transport) dialMember(ctx context.Context, m *member) (nc net.Conn, address string, err error) {
-	nc, err = t.dialTCP(ctx, m.address)
+	nc, err = dialTCP(ctx, m.address, t.limits.Handshake)
 	// Members on one machine have the same source address, so a fallback that is in the
 	// member list may belong to another member.
 	if from, _ := m.fallback.Load().(string); err != nil && from != "" && !slices.Contains(t.cfg.Members, from) {
-		if nc, err := t.dialTCP(ctx, from); err == nil {
+		if nc, err := dialTCP(ctx, from, t.limits.Handshake); err == nil {
 			return nc, from, nil
 		}
 	}

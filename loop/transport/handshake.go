@@ -12,28 +12,41 @@ import (
 
 // clientHandshake authenticates a dialled connection. conn is nc, or TLS on top of it.
 func (t *Transport) clientHandshake(nc net.Conn, self peer.Identity, m *member) (conn net.Conn, who peer.Member, err error) {
-	if t.cfg.TLS == nil {
-		who, err = peer.ClientHandshake(nc, self, m.id)
-		return nc, who, err
+	var cfg *tls.Config
+	if t.cfg.TLS != nil {
+		cfg = t.cfg.TLS()
 	}
-	cfg := t.cfg.TLS().Clone()
-	cfg.ServerName, _, _ = net.SplitHostPort(m.address)
+	conn, err = authenticate(nc, cfg, m.address, func(c net.Conn) (err error) {
+		who, err = peer.ClientHandshake(c, self, m.id)
+		return err
+	})
+	return conn, who, err
+}
+
+// authenticate runs a dialler's handshake, over TLS unless cfg is nil. The certificate of the
+// other side must be valid for address.
+func authenticate(nc net.Conn, cfg *tls.Config, address string, handshake func(net.Conn) error) (conn net.Conn, err error) {
+	if cfg == nil {
+		return nc, handshake(nc)
+	}
+	cfg = cfg.Clone()
+	cfg.ServerName, _, _ = net.SplitHostPort(address)
 	secure := tls.Client(nc, cfg)
 	if err = secure.Handshake(); err == nil {
-		who, err = peer.ClientHandshake(secure, self, m.id)
+		err = handshake(secure)
 	}
-	return secure, who, explainTLSError(err)
+	return secure, explainTLSError(err)
 }
 
 // serverHandshake is clientHandshake for the accepting side. secure is nil without TLS.
 func (t *Transport) serverHandshake(nc net.Conn) (secure *socket.TLS, who peer.Member, err error) {
 	if t.cfg.TLS == nil {
-		who, err = peer.ServerHandshake(nc, t.cfg.Self(), len(t.cfg.Members))
+		who, err = peer.ServerHandshake(nc, t.cfg.Self())
 		return nil, who, err
 	}
 	secure = socket.NewTLS(nc, t.cfg.TLS())
 	if err = secure.Handshake(); err == nil {
-		who, err = peer.ServerHandshake(secure.Conn, t.cfg.Self(), len(t.cfg.Members)) // binds the proof to the session
+		who, err = peer.ServerHandshake(secure.Conn, t.cfg.Self()) // binds the proof to the session
 	}
 	return secure, who, explainTLSError(err)
 }

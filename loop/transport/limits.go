@@ -51,6 +51,14 @@ const (
 	// ReconnectPause is how soon a member is dialled after it has connected to this one.
 	ReconnectPause = 20 * time.Millisecond
 
+	// visitTimeout is how long a visitor and a member wait for each other's next step.
+	visitTimeout = 5 * time.Second
+
+	// joinPoll is how soon a request to join is repeated, and joinRetry how soon another member is
+	// tried after one has not answered.
+	joinPoll  = 20 * time.Millisecond
+	joinRetry = 200 * time.Millisecond
+
 	// stopFlush is how long a stopping server waits for its last messages to be taken.
 	stopFlush = 250 * time.Millisecond
 

@@ -38,7 +38,7 @@ func TestHandshakeOverTLS(t *testing.T) {
 	dialler, acceptor := tlsPair(t, certtest.NewAuthority())
 	got := make(chan error, 1)
 	go func() {
-		_, err := ServerHandshake(acceptor, member(2), 3)
+		_, err := ServerHandshake(acceptor, member(2))
 		got <- err
 	}()
 	if _, err := ClientHandshake(dialler, member(1), 2); err != nil {
@@ -70,7 +70,7 @@ func TestRelayedProofIsRejectedOverTLS(t *testing.T) {
 	go between(faraway, nearby)
 	got := make(chan error, 1)
 	go func() {
-		_, err := ServerHandshake(acceptor, member(2), 3)
+		_, err := ServerHandshake(acceptor, member(2))
 		acceptor.NetConn().Close()
 		dialler.NetConn().Close()
 		got <- err

@@ -20,6 +20,11 @@
 // The handshake does not protect what follows. That takes a private network or TLS, to
 // which the proofs are then bound.
 //
+// # Visitors
+//
+// "ticketd join" uses the same handshake with a mark in its nonce (visit.go). It then sends
+// questions instead of frames (question.go).
+//
 // # Frames
 //
 //	length of the body 4 | type 1 | CRC-32C of type and body 4 | body

@@ -13,6 +13,7 @@ type Member struct {
 	Store   consensus.StoreID
 	Program Program
 	Tunnel  bool // see Identity.Tunnel
+	Visitor bool // it has called VisitHandshake, so the other fields say nothing
 }
 
 // ClientHandshake authenticates a connection that was dialled to member to. An error that
@@ -20,24 +21,9 @@ type Member struct {
 // TLS handshake first, and closes c.
 func ClientHandshake(c net.Conn, self Identity, to consensus.NodeID) (Member, error) {
 	self.check()
-	own := newHello(&self, to).append(nil)
-	if _, err := c.Write(own); err != nil {
-		return Member{}, fmt.Errorf("send hello: %w", err)
-	}
-	other, raw, err := readHello(c)
-	if err == nil {
-		err = other.checkVersion()
-	}
+	other, t, err := prove(c, newHello(&self, to), self.Secrets)
 	if err != nil {
 		return Member{}, err
-	}
-	channel, err := binding(c)
-	if err != nil {
-		return Member{}, err
-	}
-	t := &transcript{secrets: self.Secrets, channel: channel, dialler: own, acceptor: raw}
-	if err := t.write(c, diallerProves, ""); err != nil {
-		return Member{}, fmt.Errorf("send authentication: %w", err)
 	}
 	if err := t.await(c, acceptorAnswers); err != nil {
 		return Member{}, err
@@ -48,9 +34,33 @@ func ClientHandshake(c net.Conn, self Identity, to consensus.NodeID) (Member, er
 	return other.member(), nil
 }
 
-// ServerHandshake is ClientHandshake for the accepting side. It admits any other node from
-// 1 to members.
-func ServerHandshake(c net.Conn, self Identity, members int) (Member, error) {
+// prove exchanges hellos as the dialler, and sends the first proof.
+func prove(c net.Conn, h *hello, secrets [][]byte) (other *hello, t *transcript, err error) {
+	own := h.append(nil)
+	if _, err := c.Write(own); err != nil {
+		return nil, nil, fmt.Errorf("send hello: %w", err)
+	}
+	other, raw, err := readHello(c)
+	if err == nil {
+		err = other.checkVersion()
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	channel, err := binding(c)
+	if err != nil {
+		return nil, nil, err
+	}
+	t = &transcript{secrets: secrets, channel: channel, dialler: own, acceptor: raw}
+	if err := t.write(c, diallerProves, ""); err != nil {
+		return nil, nil, fmt.Errorf("send authentication: %w", err)
+	}
+	return other, t, nil
+}
+
+// ServerHandshake is ClientHandshake for the accepting side. It admits a visitor, and any other
+// node of the cluster, whether listed or not: this member's list may be out of date.
+func ServerHandshake(c net.Conn, self Identity) (Member, error) {
 	self.check()
 	other, raw, err := readHello(c)
 	if err != nil {
@@ -71,11 +81,7 @@ func ServerHandshake(c net.Conn, self Identity, members int) (Member, error) {
 	if err := t.await(c, diallerProves); err != nil {
 		return Member{}, err
 	}
-	why := self.mismatch(other, other.node)
-	if why == "" && (other.node == 0 || int(other.node) > members) {
-		why = fmt.Sprintf("node %d is not a member: valid nodes are 1 to %d", other.node, members)
-	}
-	if err := t.decide(c, acceptorAnswers, why); err != nil {
+	if err := t.decide(c, acceptorAnswers, self.objection(other)); err != nil {
 		return Member{}, err
 	}
 	if err := t.await(c, diallerAnswers); err != nil {
@@ -111,6 +117,18 @@ func (h *hello) checkVersion() error {
 	}
 	return &RejectedError{Why: fmt.Sprintf("incompatible peer protocol: remote version %d, local version %d",
 		h.version, version)}
+}
+
+// objection returns why an authenticated dialler is rejected, or "".
+func (id *Identity) objection(o *hello) string {
+	if o.member().Visitor {
+		return ""
+	}
+	why := id.mismatch(o, o.node)
+	if why == "" && (o.node == 0 || o.node > consensus.MaxMembers) {
+		why = fmt.Sprintf("node %d is not a member: valid nodes are 1 to %d", o.node, consensus.MaxMembers)
+	}
+	return why
 }
 
 // mismatch returns why an authenticated peer cannot be node want, or "". Both sides log

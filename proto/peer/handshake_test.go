@@ -63,8 +63,8 @@ func TestRejectionReasons(t *testing.T) {
 			atDialler: "node 1 dialed node 3 but reached node 2", atAcceptor: "node 1 dialed node 3 but reached node 2"},
 		{name: "own id", dialler: func(id *Identity) { id.Node = 2 },
 			atDialler: "both sides claim to be node 2", atAcceptor: "both sides claim to be node 2"},
-		{name: "unknown node ID", dialler: func(id *Identity) { id.Node = 4 },
-			atDialler: "node 4 is not a member: valid nodes are 1 to 3", atAcceptor: "node 4 is not a member: valid nodes are 1 to 3"},
+		{name: "unknown node ID", dialler: func(id *Identity) { id.Node = 8 },
+			atDialler: "node 8 is not a member: valid nodes are 1 to 7", atAcceptor: "node 8 is not a member: valid nodes are 1 to 7"},
 		{name: "the same store", dialler: func(id *Identity) { id.Store = consensus.StoreID{2} },
 			atDialler: "have the same store ID", atAcceptor: "have the same store ID"},
 	} {
@@ -139,7 +139,7 @@ func TestBothSidesReportVersionMismatch(t *testing.T) {
 	}
 	const want = "remote version 9, local version 2"
 	s := newScriptedConn(newer())
-	_, err := ServerHandshake(s, member(2), 3)
+	_, err := ServerHandshake(s, member(2))
 	wantError(t, "acceptor", err, want)
 	if h, _, err := readHello(&s.written); err != nil || h.version != version {
 		t.Errorf("the other is shown version %v, %v", h, err)
@@ -154,7 +154,7 @@ func TestReplayedHandshakeIsRejected(t *testing.T) {
 	if o := (pipe{d, a}).handshake(member(1), 2, member(2)); o.diallerErr != nil || o.acceptorErr != nil {
 		t.Fatal(o.diallerErr, o.acceptorErr)
 	}
-	_, err := ServerHandshake(newScriptedConn(d.sent.Bytes()), member(2), 3)
+	_, err := ServerHandshake(newScriptedConn(d.sent.Bytes()), member(2))
 	wantError(t, "acceptor", err, "peer authentication failed: wrong cluster secret")
 	_, err = ClientHandshake(newScriptedConn(a.sent.Bytes()), member(1), 2)
 	wantError(t, "dialler", err, "peer authentication failed: wrong cluster secret")
@@ -252,7 +252,7 @@ func TestLengthsAreBoundedBeforeTheSecretIsProven(t *testing.T) {
 		"reason of 65535 bytes":  append(newHello(&a, 2).append(nil), 0xff, 0xff),
 	} {
 		s := newScriptedConn(append(in, bytes.Repeat([]byte{'x'}, 1<<17)...))
-		_, err := ServerHandshake(s, member(2), 3)
+		_, err := ServerHandshake(s, member(2))
 		if read := int(s.in.Size()) - s.in.Len(); read > len(in) || !isRejection(err) {
 			t.Errorf("%s: %d bytes read of %d, %v", name, read, len(in), err)
 		}

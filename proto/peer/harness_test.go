@@ -58,7 +58,7 @@ func (w pipe) handshake(dialler Identity, to consensus.NodeID, acceptor Identity
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		o.accepted, o.acceptorErr = ServerHandshake(w.acceptor, acceptor, 3)
+		o.accepted, o.acceptorErr = ServerHandshake(w.acceptor, acceptor)
 		if o.acceptorErr != nil {
 			_ = w.acceptor.Close()
 		}

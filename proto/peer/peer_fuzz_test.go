@@ -36,7 +36,7 @@ func FuzzServerHandshake(f *testing.F) {
 	f.Add(newHello(&a, 2).append(nil))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		s := newScriptedConn(in)
-		if who, err := ServerHandshake(s, member(2), 3); err == nil {
+		if who, err := ServerHandshake(s, member(2)); err == nil {
 			t.Fatalf("admitted as %v", who)
 		}
 		if read := len(in) - s.in.Len(); read > helloMax+2+reasonMax+32 {

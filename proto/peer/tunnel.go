@@ -6,5 +6,9 @@ import "bytes"
 const tunnelMagic = "tunnel/1"
 
 func (h *hello) member() Member {
-	return Member{h.node, h.store, programOf(&h.nonce), bytes.HasPrefix(h.nonce[:], []byte(tunnelMagic))}
+	return Member{
+		Node: h.node, Store: h.store, Program: programOf(&h.nonce),
+		Tunnel:  bytes.HasPrefix(h.nonce[:], []byte(tunnelMagic)),
+		Visitor: bytes.HasPrefix(h.nonce[:], []byte(visitMagic)),
+	}
 }

@@ -1,0 +1,164 @@
+package transport
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"ticketing/consensus"
+	"ticketing/internal/sleep"
+	"ticketing/proto/peer"
+)
+
+// This file is the visitor's side of the peer port. visitor.go is the member's side.
+
+// JoinConfig says how to reach a cluster.
+type JoinConfig struct {
+	Address string      // the peer address of any member
+	Secrets [][]byte    // the cluster secrets
+	TLS     *tls.Config // nil if the members do not use TLS
+	// Self is the caller's number if it is a member already. It only shows in logs and to proxies.
+	Self consensus.NodeID
+}
+
+// Joined describes a cluster.
+type Joined struct {
+	Cluster string
+	Config  [32]byte         // the hash of its first member list
+	Node    consensus.NodeID // the new member's number; 0 from Describe
+	List    consensus.MemberList
+}
+
+// Describe asks the member at cfg.Address for its list. It tries once. The error wraps
+// peer.ErrNoVisits if that member answers, but runs a released program.
+func Describe(ctx context.Context, cfg JoinConfig) (Joined, error) {
+	v, err := visit(ctx, &cfg, cfg.Address)
+	if err != nil {
+		return Joined{}, err
+	}
+	defer v.close()
+	a, err := v.ask(nil)
+	return v.describe(a), err
+}
+
+// Join asks the cluster to add a store as a learner, and returns when that is done. It fails at
+// once if cfg.Address does not answer or the leader refuses. Otherwise it follows the leader
+// until ctx ends, and calls progress whenever it waits for something else than before.
+func Join(ctx context.Context, cfg JoinConfig, r peer.JoinRequest, progress func(waitingFor string)) (Joined, error) {
+	v, err := visit(ctx, &cfg, cfg.Address)
+	if err != nil {
+		return Joined{}, err
+	}
+	j := joining{cfg: &cfg, cluster: v.host, visit: v, address: cfg.Address, known: []string{cfg.Address}}
+	defer j.leave()
+	for waitingFor := ""; ; {
+		a, err := j.ask(ctx, &r)
+		pause := joinPoll
+		switch {
+		case err == nil && a.Refusal != "":
+			return Joined{}, errors.New(a.Refusal)
+		case err == nil && a.Node != 0:
+			return j.visit.describe(a), nil
+		case ctx.Err() != nil:
+		case isRejection(err), errors.Is(err, peer.ErrNoVisits):
+			return Joined{}, err
+		case err != nil:
+			a.WaitingFor, pause = "an answer from "+withoutAddresses(err), joinRetry
+			j.moveTo(j.known[(slices.Index(j.known, j.address)+1)%len(j.known)])
+		case a.Leader != "":
+			j.moveTo(a.Leader)
+		}
+		if a.WaitingFor != "" && a.WaitingFor != waitingFor {
+			waitingFor = a.WaitingFor
+			progress(waitingFor)
+		}
+		if !sleep.For(ctx, pause) {
+			return Joined{}, fmt.Errorf("gave up waiting for %s: %w", cmp.Or(waitingFor, "the leader"), ctx.Err())
+		}
+	}
+}
+
+// joining is the state of a Join, which outlives its connections: a change of members is a
+// change of term, and the leader may also fail meanwhile.
+type joining struct {
+	cfg     *JoinConfig
+	cluster peer.Host // what the first member said
+	address string    // where to ask next
+	visit   *visiting // the connection to address; nil: none yet
+	known   []string  // the peer addresses heard of so far
+}
+
+func (j *joining) ask(ctx context.Context, r *peer.JoinRequest) (a peer.Answer, err error) {
+	if j.visit == nil {
+		if j.visit, err = visit(ctx, j.cfg, j.address); err != nil {
+			return a, err
+		}
+	}
+	if host := j.visit.host; host.Cluster != j.cluster.Cluster || host.Config != j.cluster.Config {
+		return a, &peer.RejectedError{Why: fmt.Sprintf("%s and %s belong to different clusters: check the member addresses", j.cfg.Address, j.address)}
+	}
+	a, err = j.visit.ask(r)
+	for _, m := range a.List.Members {
+		if m.Peer != r.Addresses.Peer && !slices.Contains(j.known, m.Peer) {
+			j.known = append(j.known, m.Peer)
+		}
+	}
+	return a, err
+}
+
+func (j *joining) moveTo(address string) {
+	j.leave()
+	j.address = address
+}
+
+func (j *joining) leave() {
+	if j.visit != nil {
+		j.visit.close()
+		j.visit = nil
+	}
+}
+
+// visiting is an authenticated connection of a visitor.
+type visiting struct {
+	conn    net.Conn
+	address string
+	host    peer.Host
+	close   func()
+}
+
+// visit connects to the member at address. The connection ends with ctx.
+func visit(ctx context.Context, cfg *JoinConfig, address string) (*visiting, error) {
+	nc, err := dialTCP(ctx, address, visitTimeout)
+	if err != nil {
+		return nil, fmt.Errorf("the peer port at %s: %w", address, err)
+	}
+	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
+	v := &visiting{address: address, close: func() { stop(); _ = nc.Close() }}
+	v.conn, err = authenticate(nc, cfg.TLS, address, func(c net.Conn) (err error) {
+		v.host, err = peer.VisitHandshake(c, cfg.Secrets, cfg.Self)
+		return err
+	})
+	if err != nil {
+		v.close()
+		return nil, fmt.Errorf("the peer port at %s: %w", address, err)
+	}
+	return v, nil
+}
+
+func (v *visiting) ask(r *peer.JoinRequest) (peer.Answer, error) {
+	_ = v.conn.SetDeadline(time.Now().Add(visitTimeout))
+	a, err := peer.Ask(v.conn, r)
+	if err != nil {
+		return peer.Answer{}, fmt.Errorf("the peer port at %s: %w", v.address, err)
+	}
+	return a, nil
+}
+
+func (v *visiting) describe(a peer.Answer) Joined {
+	return Joined{Cluster: v.host.Cluster, Config: v.host.Config, Node: a.Node, List: a.List}
+}

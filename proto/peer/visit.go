@@ -1,0 +1,50 @@
+package peer
+
+import (
+	"errors"
+	"fmt"
+	"net"
+
+	"ticketing/consensus"
+)
+
+// visitMagic replaces the Program in the nonce of a visitor: a dialler that asks for the member
+// list or for a place in it. It need not be a member, and proves only that it has the secret.
+const visitMagic = "visit/1."
+
+// visitorCluster fills the hello of a visitor, which learns the cluster's name only from the
+// answer. No cluster can have this name, so a released program rejects the visitor.
+const visitorCluster = "(joining)"
+
+// ErrNoVisits says that the member runs a program that knows no visitors.
+var ErrNoVisits = errors.New("it runs a release before 1.2.0, in which the members cannot change: " +
+	"install the current ticketd on every member, then run `ticket upgrade`")
+
+// Host is the member that a visitor has reached.
+type Host struct {
+	Cluster string
+	Config  [32]byte // see Identity.Config
+	Node    consensus.NodeID
+}
+
+// VisitHandshake is ClientHandshake for a visitor, which may then call Ask. node is the
+// visitor's number, or 0 if it has none.
+func VisitHandshake(c net.Conn, secrets [][]byte, node consensus.NodeID) (Host, error) {
+	own := newHello(&Identity{Cluster: visitorCluster, Node: node}, 0)
+	copy(own.nonce[:], visitMagic)
+	other, t, err := prove(c, own, secrets)
+	if err != nil {
+		return Host{}, err
+	}
+	reason, err := t.read(c, acceptorAnswers)
+	switch {
+	case err != nil:
+		return Host{}, err
+	case reason != "": // a program that knows visitors accepts each one that has the secret
+		return Host{}, ErrNoVisits
+	}
+	if err := t.write(c, diallerAnswers, ""); err != nil {
+		return Host{}, fmt.Errorf("send handshake response: %w", err)
+	}
+	return Host{Cluster: other.cluster, Config: other.config, Node: other.node}, nil
+}

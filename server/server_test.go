@@ -93,7 +93,10 @@ func TestStartRefusesAConfigThatCannotWork(t *testing.T) {
 func TestRedirectsNameTheMemberListsAddressesAndNotTheBoundOnes(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.Addresses = Addresses{Listen: "0.0.0.0:1", TLS: "0.0.0.0:2"}
-	cfg.Member = &memberlist.List{Self: 1, Members: []memberlist.Member{{Client: "a:7001", TLS: "a:7301"}, {Client: "b:7001", TLS: "b:7301"}}}
+	cfg.Member = &memberlist.List{Self: 1, Members: []consensus.Member{
+		{Node: 1, Addresses: consensus.Addresses{Client: "a:7001", TLS: "a:7301"}},
+		{Node: 2, Addresses: consensus.Addresses{Client: "b:7001", TLS: "b:7301"}},
+	}}
 	got, err := cfg.nodeConfig(consensus.Recovered{}, nil)
 	if want := []exchange.Address{{Plain: "a:7001", TLS: "a:7301"}, {Plain: "b:7001", TLS: "b:7301"}}; err != nil || !slices.Equal(got.Addresses, want) {
 		t.Errorf("got %+v, %v", got.Addresses, err)

@@ -9,7 +9,20 @@ import (
 	"ticketing/consensus"
 )
 
-// Mode says what kind of server a store belongs to. A store never changes it.
+// Format says how a store's files and keys are laid out. A store of a newer format is rejected.
+type Format uint8
+
+const (
+	// FormatReleased is the only format that releases 1.0.0 and 1.1.0 read.
+	FormatReleased Format = 1
+	// FormatListed differs only in what Identity.Members holds: a list with a cluster ID and
+	// store IDs. The number makes those releases refuse the store before they touch it.
+	FormatListed Format = 2
+
+	formatNewest = FormatListed
+)
+
+// Mode says what kind of server a store belongs to.
 type Mode uint8
 
 const (
@@ -34,6 +47,12 @@ func (m Mode) String() string {
 // store has a new one. The zero ID means none.
 type ID [16]byte
 
+// NewID returns a random ID.
+func NewID() (id ID) {
+	rand.Read(id[:]) // never fails: the runtime ends the process instead
+	return id
+}
+
 // String returns the ID as 32 hexadecimal digits.
 func (id ID) String() string { return hex.EncodeToString(id[:]) }
 
@@ -51,7 +70,9 @@ func ParseID(s string) (ID, error) {
 
 // Identity says which server a store belongs to. It is written once, at creation.
 type Identity struct {
-	Mode Mode
+	// Format is set to FormatReleased by Create if it is zero.
+	Format Format
+	Mode   Mode
 	// Cluster is the name that all members share; empty for a standalone server.
 	Cluster string
 	// Node is this member's ID; 0 for a standalone server.
@@ -74,11 +95,12 @@ func (id Identity) check() {
 	}
 }
 
-// complete fills in the ID and creation time.
+// complete fills in the format, the ID and creation time.
 func (id Identity) complete() Identity {
 	if id.Store == (ID{}) {
-		rand.Read(id.Store[:]) // never fails: the runtime ends the process instead
+		id.Store = NewID()
 	}
+	id.Format = max(id.Format, FormatReleased)
 	if id.Created.IsZero() {
 		id.Created = time.Now()
 	}

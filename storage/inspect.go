@@ -34,7 +34,7 @@ func Inspect(dir string, opt Options) (Summary, error) {
 	if err != nil {
 		return Summary{}, ioError(dir, "can't be read", err)
 	}
-	sum := Summary{Identity: identity, Format: formatVersion, Engine: fmt.Sprintf("pebble %d", desc.FormatMajorVersion)}
+	sum := Summary{Identity: identity, Format: int(identity.Format), Engine: fmt.Sprintf("pebble %d", desc.FormatMajorVersion)}
 	for _, name := range names {
 		if info, err := opt.FS.Stat(opt.FS.PathJoin(dir, name)); err == nil { // the server may have removed it
 			sum.Bytes += uint64(info.Size())

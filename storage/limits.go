@@ -3,9 +3,6 @@ package storage
 import "time"
 
 const (
-	// formatVersion covers all files and keys that this package defines. A newer store is rejected.
-	formatVersion = 1
-
 	// maxRecordBytes bounds the payload of an entry and a chunk of a
 	// snapshot. The consensus core stays far below it.
 	maxRecordBytes = 32 << 20

@@ -47,7 +47,7 @@ const (
 //	check: crc32c of all lines above, 8 hexadecimal digits
 func identityText(id Identity) []byte {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "%s%d\n", identityTitle, formatVersion)
+	fmt.Fprintf(&b, "%s%d\n", identityTitle, id.Format)
 	fmt.Fprintf(&b, "mode: %s\ncluster: %q\nnode: %d\nstore: %s\n", id.Mode, id.Cluster, id.Node, id.Store)
 	fmt.Fprintf(&b, "members: %s\n", base64.StdEncoding.EncodeToString(id.Members))
 	fmt.Fprintf(&b, "created: %s\n", id.Created.Format(time.RFC3339))
@@ -64,7 +64,10 @@ func parseIdentity(file string, text []byte) (Identity, error) {
 	if err != nil {
 		return Identity{}, err
 	}
-	id := Identity{Mode: ModeSingle}
+	id := Identity{Format: FormatReleased, Mode: ModeSingle}
+	if f["format"] == fmt.Sprint(FormatListed) {
+		id.Format = FormatListed
+	}
 	if f["mode"] == ModeCluster.String() {
 		id.Mode = ModeCluster
 	}
@@ -115,7 +118,7 @@ type watermark struct {
 //	batch: 3456
 //	check: as above
 func watermarkText(w watermark) []byte {
-	return appendCheck(fmt.Appendf(nil, "%s%d\nlog: %d\nbatch: %d\n", watermarkTitle, formatVersion, w.log, w.batch))
+	return appendCheck(fmt.Appendf(nil, "%s%d\nlog: %d\nbatch: %d\n", watermarkTitle, FormatReleased, w.log, w.batch))
 }
 
 func parseWatermark(file string, text []byte) (watermark, error) {
@@ -132,7 +135,7 @@ func parseWatermark(file string, text []byte) (watermark, error) {
 	return w, nil
 }
 
-// parseTextFile checks the title and the checksum and returns the fields.
+// parseTextFile checks the title and the checksum and returns the fields, among them "format".
 func parseTextFile(file string, text []byte, title string, names ...string) (map[string]string, error) {
 	lines := strings.SplitAfter(string(text), "\n")
 	number, ok := strings.CutPrefix(lines[0], title)
@@ -140,9 +143,9 @@ func parseTextFile(file string, text []byte, title string, names ...string) (map
 		return nil, damaged(file, "it does not begin with %q", title)
 	}
 	format, err := strconv.ParseUint(strings.TrimSuffix(number, "\n"), 10, 32)
-	if err == nil && format > formatVersion {
+	if err == nil && format > uint64(formatNewest) {
 		return nil, &Error{File: file, Kind: ErrNewer,
-			What:   fmt.Sprintf("written by a newer version: format %d, but this version supports up to %d", format, formatVersion),
+			What:   fmt.Sprintf("written by a newer version: format %d, but this version supports up to %d", format, formatNewest),
 			Advice: "run the version that wrote it, or a newer one"}
 	}
 	if err != nil || len(lines) != len(names)+3 || lines[len(lines)-1] != "" {
@@ -152,7 +155,7 @@ func parseTextFile(file string, text []byte, title string, names ...string) (map
 	if string(appendCheck([]byte(whole))) != string(text) {
 		return nil, damaged(file, "the checksum does not match")
 	}
-	fields := map[string]string{}
+	fields := map[string]string{"format": fmt.Sprint(format)}
 	for i, name := range names {
 		v, ok := strings.CutPrefix(lines[i+1], name+": ")
 		if !ok {

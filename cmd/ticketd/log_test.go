@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"testing"
 
+	"ticketing/consensus"
 	"ticketing/internal/memberlist"
 	"ticketing/storage"
 )
@@ -13,7 +14,7 @@ import (
 // Both log formats show a store's ID in the form that replace-store takes.
 func TestALogInJSONNamesTheStoreAsOthersDo(t *testing.T) {
 	var out bytes.Buffer
-	m := &memberlist.List{Cluster: "prod", Self: 1, Members: make([]memberlist.Member, 3), Store: [16]byte{0xab}}
+	m := &memberlist.List{Cluster: "prod", Self: 1, Members: consensus.Founders(3).Members, Store: [16]byte{0xab}}
 	(&serveFlags{}).logStartup(m, slog.New(slog.NewJSONHandler(&out, nil)))
 	for line := range bytes.Lines(out.Bytes()) {
 		var output struct{ Store string }

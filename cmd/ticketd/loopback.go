@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"ticketing/internal/memberaddr"
 	"ticketing/internal/memberlist"
 	"ticketing/internal/sleep"
 	"ticketing/server"
@@ -42,7 +43,7 @@ func (c loopbackCheck) run(ctx context.Context) {
 	var causes []error
 	for _, a := range addressFlags(c.at) {
 		// An address that is not from the member list was chosen with a flag, on purpose.
-		if !slices.Contains(own.Addresses(), a.value) {
+		if !slices.Contains(memberaddr.All(own.Addresses), a.value) {
 			continue
 		}
 		if ip, err := c.resolve(ctx, a.value); err == nil && ip.IP.IsLoopback() {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"ticketing/internal/memberlist"
+	"ticketing/consensus"
 )
 
 // docs/internals/SPEC.md D23: a wiped and recreated store is a different store. With or without --join, it
@@ -181,7 +181,7 @@ func TestSwappedVolumes(t *testing.T) {
 	a, b := c.followers()
 	c.must(c.Stop(a))
 	c.must(c.Stop(b))
-	at := [4]*memberlist.Member{}
+	at := [4]consensus.Member{}
 	for _, n := range []int{a, b} {
 		at[n] = c.membership(c.Dir(n)).Own()
 	}

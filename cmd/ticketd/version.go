@@ -52,7 +52,7 @@ func (f *versionFlags) printMember(out *output, options storage.Options) error {
 	}
 	fmt.Fprintf(out.stdout, "cluster  %s\nnode     %d\n", m.Cluster, m.Self)
 	for i := range m.Members {
-		fmt.Fprintf(out.stdout, "member   %s\n", &m.Members[i])
+		fmt.Fprintf(out.stdout, "member   %s\n", memberlist.FormatMember(m.Members[i]))
 	}
 	fmt.Fprintf(out.stdout, "wire3    %s\n", memberlist.HexFingerprint(m))
 	b, err := storage.Membership(f.DataDir, options)

@@ -7,10 +7,16 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// Hash is the same on all members that were given the same cluster and list.
+// Hash is made of the cluster's name and its first list. No change of members and no recovery
+// changes it, because members and wire 3 clients recognise their cluster by it.
 func (m *List) Hash() [32]byte {
-	return sha256.Sum256([]byte(m.Cluster + "\n" + m.list()))
+	if m.fromInitMember() {
+		return m.hashOfMembers()
+	}
+	return m.firstHash
 }
+
+func (m *List) hashOfMembers() [32]byte { return sha256.Sum256([]byte(m.Cluster + "\n" + m.list())) }
 
 // Fingerprint identifies the cluster to wire 3 clients. m is nil for a standalone
 // server.

@@ -1,10 +1,14 @@
 package memberlist
 
 import (
+	"reflect"
 	"strings"
 	"testing"
+	"time"
 
-	"ticketing/storage"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ticketing/consensus"
 )
 
 var threeMembers = []string{
@@ -19,7 +23,7 @@ func TestAStoreKeepsItsMembership(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := Decode(storage.Identity{Cluster: "blue", Node: 2, Members: m.encode()})
+		got, err := Decode(m.identity())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -47,5 +51,39 @@ func TestTheHashDistinguishesMemberLists(t *testing.T) {
 	}
 	if hash("blue", 1, false, threeMembers[0], threeMembers[1], "3=127.0.0.1:7004,127.0.0.1:7103") == first {
 		t.Error("another list has the same hash")
+	}
+}
+
+func TestAStoreKeepsEachKindOfList(t *testing.T) {
+	founder, err := New("blue", 3, false, threeMembers)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first := NewSole("blue", consensus.StoreID{1}, founder.Own().Addresses)
+	grown := first.First()
+	grown.Slot = 9
+	grown.Members = append(grown.Members, consensus.Member{Node: 4, Store: consensus.StoreID{4}, Addresses: founder.Members[0].Addresses})
+	joiner, err := FromList("blue", first.Hash(), 4, grown)
+	if err != nil {
+		t.Fatal(err)
+	}
+	recovered := founder.Successor(founder.Own().Addresses)
+	recovered.GrantAfter, recovered.TokenFloor = time.Minute, 1<<60
+
+	for name, m := range map[string]*List{"first": first, "joiner": joiner, "recovered": recovered} {
+		fs := vfs.NewMem()
+		if err := m.CreateStore(fs, "/store"); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := Read(fs, "/store", "blue"); err != nil || !reflect.DeepEqual(got, m) || got.Own().Store != m.Store {
+			t.Errorf("%s: got %+v, %v; want %+v", name, got, err, m)
+		}
+	}
+	if joiner.Hash() != first.Hash() || recovered.Hash() != founder.Hash() || first.Hash() == founder.Hash() {
+		t.Error("a hash is not that of the cluster's first list")
+	}
+	again := recovered.Successor(founder.Own().Addresses)
+	if again.Generation != 2 || again.ID == recovered.ID || again.Store == recovered.Store || again.Self != 3 {
+		t.Errorf("the successor of %+v is %+v", recovered, again)
 	}
 }

@@ -3,7 +3,6 @@ package memberlist
 import (
 	"fmt"
 	"log/slog"
-	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -11,9 +10,9 @@ import (
 	"ticketing/storage"
 )
 
-// CreateStore creates the store of this member in dir, and sets m.Store.
+// CreateStore creates the store of this member in dir, and sets m.Store if it is zero.
 func (m *List) CreateStore(fs vfs.FS, dir string) error {
-	options := quietOptions(fs, storage.Identity{Mode: storage.ModeCluster, Cluster: m.Cluster, Node: m.Self, Members: m.encode()})
+	options := quietOptions(fs, m.identity())
 	if err := storage.Create(dir, options); err != nil {
 		return err
 	}
@@ -37,41 +36,6 @@ func Read(fs vfs.FS, dir, cluster string) (*List, error) {
 
 func quietOptions(fs vfs.FS, identity storage.Identity) storage.Options {
 	return storage.Options{Identity: identity, FS: fs, Logger: slog.New(slog.DiscardHandler)}
-}
-
-// joinLine precedes the member list of a replacement store.
-const joinLine = "join"
-
-// encode returns the form that is stored.
-func (m *List) encode() []byte {
-	text := m.list()
-	if m.Join {
-		text = joinLine + "\n" + text
-	}
-	return []byte(text)
-}
-
-func (m *List) list() string {
-	var b strings.Builder
-	for i := range m.Members {
-		b.WriteString(m.Members[i].String() + "\n")
-	}
-	return b.String()
-}
-
-// Decode reads what encode wrote, from a store's identity.
-func Decode(id storage.Identity) (*List, error) {
-	lines := strings.Split(strings.TrimSuffix(string(id.Members), "\n"), "\n")
-	join := lines[0] == joinLine
-	if join {
-		lines = lines[1:]
-	}
-	m, err := New(id.Cluster, int(id.Node), join, lines)
-	if err != nil {
-		return nil, fmt.Errorf("the member list in the store: %w", err)
-	}
-	m.Store = consensus.StoreID(id.Store)
-	return m, nil
 }
 
 // DecodeRecord decodes a store's membership record, which says which stores the member knows.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"net/http"
 	"net/url"
 	"strconv"
 )
@@ -29,9 +30,17 @@ func (f *replaceFlags) Run(a *adminClient, out *output) error {
 	if f.Force {
 		query.Set("force", "true")
 	}
-	if err := a.change(out, "/members/replace", query); err != nil {
-		return err
+	server, err := a.post("/members/replace", query)
+	if responseCode(err) == http.StatusServiceUnavailable { // begun, perhaps, and safe to repeat
+		if c, unreachable := a.meetCluster(out); unreachable == nil {
+			_, err = c.converge(http.MethodPost, "/members/replace", query)
+			server = c.answered
+		}
 	}
+	if err != nil {
+		return a.explain(err)
+	}
+	a.announce(out, server)
 	return out.result(struct {
 		Node  int    `json:"node"`
 		Store string `json:"store"`

@@ -42,10 +42,14 @@ func shell(t *testing.T, s *cluster.Server, http, line string) *exec.Cmd {
 }
 
 // changes is an HTTP proxy that fakes the changes that a standalone server does not support.
-func changes(t *testing.T, s *cluster.Server) (addr string) {
+func changes(t *testing.T, s *cluster.Server, asMember bool) (addr string) {
 	behind := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.HTTP})
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
+		case r.URL.Path == "/status" && asMember:
+			fmt.Fprintln(w, `{"role":"leader","ready":true}`)
+		case strings.HasPrefix(r.URL.Path, "/members") && asMember:
+			fmt.Fprintln(w, `{"members":[{"node":1,"voter":true}]}`)
 		case r.Method == http.MethodGet:
 			behind.ServeHTTP(w, r)
 		case r.Header.Get("Ticketd-Admin") != "1":
@@ -66,7 +70,7 @@ func changes(t *testing.T, s *cluster.Server) (addr string) {
 func TestTheExamplesRun(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	front := changes(t, s)
+	front, member := changes(t, s, false), changes(t, s, true)
 	stdout, _ := wantCode(t, ticket(t, nil, "--help"), 0)
 	_, list, _ := strings.Cut(stdout, "Commands:\n")
 	ran := 0
@@ -75,13 +79,20 @@ func TestTheExamplesRun(t *testing.T) {
 		if !strings.HasPrefix(line, "  ") || strings.HasPrefix(line, "   ") || name == "" {
 			continue
 		}
-		help, _ := wantCode(t, ticket(t, nil, name, "--help"), 0)
-		lines := examples(help)
+		var lines []string
+		commands, http := []string{name}, front
+		if name == "member" {
+			commands, http = []string{"member list", "member remove", "member set", "member lead"}, member
+		}
+		for _, command := range commands {
+			help, _ := wantCode(t, ticket(t, nil, append(strings.Fields(command), "--help")...), 0)
+			lines = append(lines, examples(help)...)
+		}
 		if len(lines) == 0 && name != "help" && name != "version" {
 			t.Errorf("%s has no examples", name)
 		}
 		for _, example := range lines {
-			wantCode(t, shell(t, s, front, example), 0)
+			wantCode(t, shell(t, s, http, example), 0)
 			ran++
 		}
 	}
@@ -92,7 +103,7 @@ func TestTheExamplesRun(t *testing.T) {
 
 func TestAKeyIsReleasedByForce(t *testing.T) {
 	t.Parallel()
-	front := changes(t, serve(t))
+	front := changes(t, serve(t), false)
 	if stdout, _ := wantCode(t, ticket(t, nil, "force-release", "k", "--http", front), 0); stdout != "k is released\n" {
 		t.Errorf("printed %q", stdout)
 	}

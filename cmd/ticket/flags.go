@@ -28,6 +28,7 @@ type cli struct {
 	Watch   watchFlags   `cmd:"" help:"Show who holds a key, and each change as it happens."`
 
 	ForceRelease forceFlags   `cmd:"" help:"Release a lock regardless of its holder."`
+	Member       memberFlags  `cmd:"" help:"List or change the members of a cluster."`
 	ReplaceStore replaceFlags `cmd:"" help:"Replace the store of a cluster member that was lost or is being retired."`
 	Upgrade      upgradeFlags `cmd:"" help:"Switch to the newest rules now. Older releases cannot take over afterwards."`
 
@@ -136,7 +137,7 @@ type statusFlags struct {
 
 // Help is printed below the flags.
 func (*statusFlags) Help() string {
-	return `The first line starts with OK, DEGRADED or NOT READY; the exit code is 0 whenever a server answered. A cluster is OK only if it would survive the loss of any one member. One address shows that server's own view, several show the leader's. Scripts should use --json or --ready.
+	return `The first line starts with OK, DEGRADED or NOT READY; the exit code is 0 whenever a server answered. A cluster of several voters is OK only if it would survive the loss of any one. Learners and spares do not count. One address shows that server's own view, several show the leader's. Scripts should use --json or --ready.
 
 Examples:
 
@@ -180,7 +181,7 @@ type replaceFlags struct {
 
 // Help is printed below the flags.
 func (*replaceFlags) Help() string {
-	return `The old store is permanently removed from the cluster. The new one votes once it has caught up. Without --http, this command asks 127.0.0.1:5280, whatever --addr says.
+	return `The old store is permanently removed from the cluster. The new one votes once it has caught up. "ticketd join --replaces" does the same in one step, and allows another address. Without --http, this command asks 127.0.0.1:5280, whatever --addr says.
 
 Examples:
 

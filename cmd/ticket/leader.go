@@ -81,13 +81,13 @@ func (a *adminClient) change(out *output, path string, query url.Values) error {
 	return nil
 }
 
-// post repeats a request only if a follower has rejected it. After any other failure
+// post repeats a request only if a server has rejected it. After any other failure
 // it may have taken effect, and a second forced release would hit the next holder.
 func (a *adminClient) post(path string, query url.Values) (url.URL, error) {
 	var rejected error
 	if len(a.servers) == 1 {
 		_, rejected = a.ask(context.Background(), a.servers[0], http.MethodPost, path, query)
-		if response, _ := errors.AsType[api.ResponseError](rejected); response.Code != http.StatusMisdirectedRequest {
+		if code := responseCode(rejected); code != http.StatusMisdirectedRequest && code != http.StatusForbidden {
 			return a.servers[0], rejected
 		}
 	}
@@ -95,6 +95,26 @@ func (a *adminClient) post(path string, query url.Values) (url.URL, error) {
 	if err != nil {
 		return url.URL{}, cmp.Or(rejected, err)
 	}
-	_, err = a.ask(context.Background(), leader.server, http.MethodPost, path, query)
-	return leader.server, err
+	_, server, err := a.askLeader(context.Background(), leader, http.MethodPost, path, query)
+	return server, err
+}
+
+// askLeader returns the response, and the address that gave it. A server takes changes only
+// under its own name. So if it was reached by another, such as the DNS name for all members,
+// and refuses, it is asked again under the listed one.
+func (a *adminClient) askLeader(ctx context.Context, leader *serverStatus, method, path string, query url.Values) ([]byte, url.URL, error) {
+	body, err := a.ask(ctx, leader.server, method, path, query)
+	if responseCode(err) == http.StatusForbidden && leader.LeaderHTTP != leader.server.Host {
+		if listed := a.statusOfMember(ctx, leader, leader.LeaderHTTP); listed != nil {
+			body, err = a.ask(ctx, listed.server, method, path, query)
+			return body, listed.server, err
+		}
+	}
+	return body, leader.server, err
+}
+
+// responseCode returns the HTTP status of a refusal, and 0 for any other error.
+func responseCode(err error) int {
+	response, _ := errors.AsType[api.ResponseError](err)
+	return response.Code
 }

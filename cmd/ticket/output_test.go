@@ -20,7 +20,7 @@ func inEnv(cmd *exec.Cmd, env ...string) *exec.Cmd {
 func TestJSONEverywhere(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
-	front := changes(t, s)
+	front := changes(t, s, false)
 	lock := take(t, s, "held", time.Second, time.Minute)
 	for _, c := range []struct {
 		args           string

@@ -2,31 +2,25 @@ package main
 
 import (
 	"cmp"
-	"context"
-	"sync"
 
 	"ticketing/internal/api"
 )
 
-// askUnreported completes s with the view of each member whose health the server does not
+// completeUnreported completes s with the view of each member whose health the server does not
 // know. Members of releases 1.0.0 and 1.1.0 neither send reports to the others nor read
 // them, but their /status says whom they reach. A member that cannot be asked stays unreported.
-func (a *adminClient) askUnreported(s *serverStatus) {
-	views := make([]*serverStatus, len(s.Members))
-	var asking sync.WaitGroup
+func (s *serverStatus) completeUnreported() {
 	for i := range s.Members {
-		m := &s.Members[i]
-		if s.released() {
+		if m := &s.Members[i]; s.released() {
 			m.Unreported, m.Condition = true, conditionOf(m)
 		}
-		if m.Unreported && m.Up && m.Node != s.Node {
-			asking.Go(func() { views[i] = a.statusOfMember(context.Background(), s, m.HTTP) })
-		}
 	}
-	asking.Wait()
-	for i, view := range views {
+	for i, view := range s.views {
 		m := &s.Members[i]
-		answered := view != nil && view.Node == m.Node && len(view.Members) == len(s.Members)
+		if !m.IsVoter() {
+			continue
+		}
+		answered := m.Unreported && view != nil && len(view.Members) == len(s.Members)
 		if answered {
 			adoptView(s.Members, m, view)
 		}
@@ -50,7 +44,7 @@ func conditionOf(m *api.Member) string {
 	switch {
 	case m.Condition != "":
 		return m.Condition
-	case m.Role == "learner":
+	case m.Role == "learner" && m.IsVoter():
 		return api.ConditionLearner
 	case m.FarBehind():
 		return api.ConditionBehind

@@ -8,11 +8,16 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"ticketing/internal/api"
 	"ticketing/internal/dial"
 )
+
+// remarkPatience is how long status waits for a member that could only add a remark. Its HTTP
+// port may well be closed to this machine.
+const remarkPatience = time.Second
 
 // serverStatus is the part of /status that ticket uses.
 type serverStatus struct {
@@ -27,6 +32,9 @@ type serverStatus struct {
 	NotReady   string  `json:"not_ready"`
 	UptimeS    float64 `json:"uptime_s"`
 	Members    []api.Member
+	Change     *api.Change
+	GrantsInS  float64 `json:"grants_in_s"`
+	Redirected []api.Redirected
 	Rules      struct {
 		Active, Newest int
 		WaitingFor     string `json:"waiting_for"`
@@ -34,7 +42,9 @@ type serverStatus struct {
 	Places       *api.Places // nil from release 1.0.0
 	SurvivesLoss *bool       `json:"survives_loss"` // nil from releases 1.0.0 and 1.1.0
 
-	// hasUncheckedDisk is set by askUnreported if some member does not check its own disk.
+	// views are set by askMembers: the other members' own status, in the order of Members, or nil.
+	views []*serverStatus
+	// hasUncheckedDisk is set by completeUnreported if some member does not check its own disk.
 	hasUncheckedDisk bool
 }
 
@@ -62,13 +72,40 @@ func (f *statusFlags) Run(a *adminClient, out *output) (err error) {
 		return out.print("%s", s.body)
 	}
 	if s.Cluster != "" && s.Ready {
-		a.askUnreported(s)
+		a.askMembers(s)
+		s.completeUnreported()
 	}
 	parts := []string{out.paint.as(s.verdict()) + "\n"}
 	if s.Cluster != "" {
 		parts = append(parts, s.memberTable().render(out.paint))
 	}
+	if remarks := s.remarks(); remarks != nil {
+		parts = append(parts, strings.Join(remarks, "\n")+"\n")
+	}
 	return out.print("%s", strings.Join(append(parts, s.details().render(out.paint)), "\n"))
+}
+
+// askMembers fills in s.views, for what only each member itself knows.
+func (a *adminClient) askMembers(s *serverStatus) {
+	s.views = make([]*serverStatus, len(s.Members))
+	var asking sync.WaitGroup
+	for i, m := range s.Members {
+		if !m.Up || m.Node == s.Node {
+			continue
+		}
+		asking.Go(func() {
+			patience := remarkPatience
+			if m.Unreported || s.released() {
+				patience = dialPatience // the verdict depends on it
+			}
+			ctx, cancel := context.WithTimeout(context.Background(), patience)
+			defer cancel()
+			if view := a.statusOfMember(ctx, s, m.HTTP); view != nil && view.Node == m.Node {
+				s.views[i] = view
+			}
+		})
+	}
+	asking.Wait()
 }
 
 // checkReady succeeds if any of the servers is ready.
@@ -85,16 +122,22 @@ func checkReady(a *adminClient, out *output) error {
 
 // verdict says in one line whether all is well.
 func (s *serverStatus) verdict() (textStyle, string) {
-	cluster := api.Assess(s.Members)
+	cluster := api.Assess(s.Members, s.Change)
 	switch {
 	case !s.Ready:
 		return red, "NOT READY: " + s.NotReady
+	case s.GrantsInS > 0:
+		return yellow, "DEGRADED: no lock is granted for another " + api.Seconds(s.GrantsInS) + ", so that the leases from before the recovery can end"
 	case s.Cluster == "":
 		return green, "OK: the standalone server is ready"
 	case cluster.Summary() != "":
 		return yellow, fmt.Sprintf("DEGRADED: cluster %s has a leader, but %s", s.Cluster, cluster.Summary())
 	}
-	verdict := fmt.Sprintf("OK: cluster %s has a leader, and all %d members are up", s.Cluster, len(s.Members))
+	voters := len(api.Voters(s.Members))
+	if voters == 1 {
+		return green, fmt.Sprintf("OK: cluster %s is ready; it has only one voter, and stops if that is lost", s.Cluster)
+	}
+	verdict := fmt.Sprintf("OK: cluster %s has a leader, and all %d voters are up", s.Cluster, voters)
 	if s.hasUncheckedDisk {
 		return green, verdict + "; members of an older release do not check their disks"
 	}
@@ -110,7 +153,7 @@ func (s *serverStatus) memberState(m *api.Member) (textStyle, string) {
 		return yellow, "unready"
 	case !m.Up:
 		return red, "down"
-	case m.Condition != "" && m.Condition != m.Role:
+	case m.Condition != "" && m.Condition != m.Role && m.Condition != m.Kind:
 		return yellow, m.Condition
 	}
 	return plain, "up"
@@ -128,7 +171,11 @@ func (s *serverStatus) memberTable() *table {
 		if m.HTTP != "" {
 			link = "http://" + m.HTTP
 		}
-		t.add(seen, strconv.Itoa(m.Node), cmp.Or(m.Role, "-"), state, lag, m.Client, link)
+		role := cmp.Or(m.Role, "-")
+		if !m.IsVoter() {
+			role = m.Kind
+		}
+		t.add(seen, strconv.Itoa(m.Node), role, state, lag, m.Client, link)
 	}
 	return &t
 }

@@ -11,7 +11,7 @@ import (
 type Assessment struct {
 	// Faults are what is known to be wrong, worst first.
 	Faults []Fault
-	// SurvivesLoss is true if, whichever member is lost, another can lead a healthy majority.
+	// SurvivesLoss is true if, whichever voter is lost, another can lead a healthy majority.
 	SurvivesLoss bool
 	// Doubt says why SurvivesLoss is false although no fault is known. It is empty otherwise.
 	Doubt string
@@ -50,9 +50,12 @@ func (m *Member) state() string {
 	return m.Condition
 }
 
-// Assess judges a cluster by what one of its members knows.
-func Assess(members []Member) Assessment {
-	a := Assessment{Faults: append(faultsOfMembers(members), faultsOfLinks(members)...), SurvivesLoss: true}
+// Assess judges a cluster by what one of its members knows. Only voters count: no learner or
+// spare can cost the majority, or save it. change may be nil.
+func Assess(members []Member, change *Change) Assessment {
+	members = Voters(members)
+	// During a change, a majority of two lists is needed, and this looks at only one of them.
+	a := Assessment{Faults: slices.Concat(faultsOfMembers(members), faultsOfLinks(members), faultsOfList(members, change)), SurvivesLoss: change == nil}
 	var unreported []Member
 	for _, m := range members {
 		a.SurvivesLoss = a.SurvivesLoss && survivesWithout(members, m.Node)
@@ -99,6 +102,18 @@ func faultsOfLinks(members []Member) (faults []Fault) {
 				faults = append(faults, Fault{Title: pair + " disconnected", What: pair + " do not reach each other"})
 			}
 		}
+	}
+	return faults
+}
+
+// faultsOfList does not count a sole voter as a fault. Like a standalone server, that is a
+// choice, whereas two voters fail more often than one.
+func faultsOfList(voters []Member, change *Change) (faults []Fault) {
+	if len(voters) == 2 {
+		faults = append(faults, Fault{Title: "only two voters", What: "there are only two voters, so both are needed"})
+	}
+	if change != nil {
+		faults = append(faults, Fault{Title: "members changing", What: "a change of the members is under way (" + change.What + ")"})
 	}
 	return faults
 }

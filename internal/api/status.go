@@ -1,5 +1,7 @@
 package api
 
+import "slices"
+
 // Rules says which version of the log's rules is in use.
 type Rules struct {
 	Active uint32 `json:"active"`
@@ -44,15 +46,29 @@ type Status struct {
 	// Fingerprint identifies the server or cluster to clients of wire 3:
 	// 64 hexadecimal digits.
 	Fingerprint string `json:"fingerprint"`
-	// Members includes this node.
+	// Members are those of the list in force, by rising number. The numbers may have gaps.
 	Members []Member `json:"members"`
-	Rules   Rules    `json:"rules"`
-	Places  Places   `json:"places"`
+	// Change is nil unless this node knows that the members are being changed.
+	Change *Change `json:"change"`
+	// GrantsInS is what is left of the waiting period after a recovery, in which nothing is granted.
+	GrantsInS float64 `json:"grants_in_s"`
+	// Redirected are the hosts that this node keeps sending to the leader, most often first.
+	Redirected []Redirected `json:"redirected"`
+	Rules      Rules        `json:"rules"`
+	Places     Places       `json:"places"`
 	// SurvivesLoss is true if this node is ready, and knows that its cluster would go on
 	// serving without any one member.
 	SurvivesLoss bool `json:"survives_loss"`
 	// Problem is nil if all is well.
 	Problem *Problem `json:"problem"`
+}
+
+// Redirected is a host whose clients come back to a follower again and again. Most likely
+// they do not know the leader's address, and so do not follow the redirect.
+type Redirected struct {
+	Host  string  `json:"host"`
+	Count uint64  `json:"count"`
+	ForS  float64 `json:"for_s"` // from the first of these redirects to the last
 }
 
 // Places counts the positions in queues that outlived a leader or a restart.
@@ -69,6 +85,12 @@ type Member struct {
 	Node   int    `json:"node"`
 	Client string `json:"client"` // where clients connect
 	HTTP   string `json:"http"`   // empty: none
+	Peer   string `json:"peer"`   // where the other members connect; empty on a standalone server
+	// Kind says whether the list gives it a vote. Releases 1.0.0 and 1.1.0, which have only
+	// voters, leave it empty.
+	Kind string `json:"kind"`
+	// WaitingFor is what a learner's or spare's promotion waits for. Only the leader knows.
+	WaitingFor string `json:"waiting_for"`
 	// Fallback is where this node has dialled it, because its listed name does not answer.
 	// Empty: it is not connected in that way.
 	Fallback string `json:"fallback"`
@@ -87,6 +109,22 @@ type Member struct {
 	// Unreported: this node has no report from it, because it is down or runs release 1.0.0
 	// or 1.1.0. Its links and its disk are then known only as far as the others see them.
 	Unreported bool `json:"unreported"`
+}
+
+// The values of Member.Kind.
+const (
+	KindVoter   = "voter"
+	KindLearner = "learner"
+	KindSpare   = "spare" // a learner that answers, has caught up, and is not needed yet
+)
+
+// IsVoter reports whether the member counts for a majority. That includes a voter whose
+// store has no vote yet, and whose Role is therefore "learner".
+func (m *Member) IsVoter() bool { return m.Kind != KindLearner && m.Kind != KindSpare }
+
+// Voters returns a new list without the learners and spares.
+func Voters(members []Member) []Member {
+	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return !m.IsVoter() })
 }
 
 // The values of Member.Condition.

@@ -11,17 +11,17 @@ func fishCompletion(app *kong.Application) string {
 	var b strings.Builder
 	b.WriteString(fishHead)
 	var names []string
-	for _, c := range commands(app) {
+	for _, c := range commands(app.Node) {
 		names = append(names, c.Name)
 	}
 	none := "not __fish_seen_subcommand_from " + strings.Join(names, " ")
-	for _, c := range commands(app) {
+	for _, c := range commands(app.Node) {
 		fmt.Fprintf(&b, "complete -c @PROGRAM@ -n %s -a %s -d %s\n", fishQuoted(none), c.Name, fishQuoted(brief(c.Help)))
 	}
 	for _, f := range visibleFlags(app.Node) {
 		b.WriteString(fishFlag("", f))
 	}
-	for _, c := range commands(app) {
+	for _, c := range commands(app.Node) {
 		seen := "__fish_seen_subcommand_from " + c.Name
 		for _, f := range visibleFlags(c) {
 			b.WriteString(fishFlag(seen, f))

@@ -9,7 +9,7 @@ import (
 
 func zshCompletion(app *kong.Application) string {
 	var names, cases strings.Builder
-	for _, c := range commands(app) {
+	for _, c := range commands(app.Node) {
 		fmt.Fprintf(&names, "        %s\n", quoted(c.Name+":"+brief(c.Help)))
 		fmt.Fprintf(&cases, "                %s)\n", c.Name)
 		if RunsCommand(c) {
@@ -55,6 +55,9 @@ func zshFlags(flags []*kong.Flag) (specs []string) {
 }
 
 func zshArguments(c *kong.Node) (specs []string) {
+	if len(c.Children) > 0 {
+		return []string{"1:command:(" + strings.TrimSpace(argumentWords(c)) + ")", "*:argument:"}
+	}
 	for i, v := range c.Positional {
 		if !v.Passthrough {
 			specs = append(specs, fmt.Sprintf("%d:%s:(%s)", i+1, argumentNames(c)[i], strings.Join(choices(v), " ")))

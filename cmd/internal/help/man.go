@@ -28,7 +28,7 @@ func (m Manual) Page(app *kong.Application) string {
 	p.section("NAME")
 	p.line(`%s \- %s`, app.Name, roff(lowerFirst(strings.TrimSuffix(app.Help, "."))))
 	p.section("SYNOPSIS")
-	for i, c := range commands(app) {
+	for i, c := range app.Leaves(true) {
 		if i > 0 {
 			p.line(".br")
 		}
@@ -37,7 +37,7 @@ func (m Manual) Page(app *kong.Application) string {
 	p.section("DESCRIPTION")
 	p.line("%s", roff(m.Description))
 	p.section("COMMANDS")
-	for _, c := range commands(app) {
+	for _, c := range app.Leaves(true) {
 		p.command(c)
 	}
 	p.section("OPTIONS")
@@ -76,7 +76,7 @@ func (p *page) item(term, means string) {
 }
 
 func (p *page) command(c *kong.Node) {
-	p.line(".SS %s", roff(c.Name))
+	p.line(".SS %s", roff(commandName(c)))
 	p.line("%s", synopsis(c))
 	p.line(".PP")
 	p.line("%s", roff(c.Help))
@@ -121,7 +121,7 @@ func (p *page) prose(text string) {
 
 // synopsis is how a command is written. Another command line comes last.
 func synopsis(c *kong.Node) string {
-	line, last := `\fB`+roff(c.Parent.Name+" "+c.Name)+`\fR`, ""
+	line, last := `\fB`+roff(fullName(c))+`\fR`, ""
 	for i, v := range c.Positional {
 		name := `\fI` + roff(argumentNames(c)[i]) + `\fR`
 		if v.Passthrough {
@@ -134,6 +134,21 @@ func synopsis(c *kong.Node) string {
 		line += " " + name
 	}
 	return line + " [options]" + last
+}
+
+// fullName is the program's name and the words of the command, without the aliases that
+// kong's FullPath adds.
+func fullName(c *kong.Node) string {
+	if c.Parent == nil {
+		return c.Name
+	}
+	return fullName(c.Parent) + " " + c.Name
+}
+
+// commandName is fullName without the program.
+func commandName(c *kong.Node) string {
+	_, name, _ := strings.Cut(fullName(c), " ")
+	return name
 }
 
 // roff escapes text for the formatter.

@@ -45,16 +45,16 @@ func readReplacement(w http.ResponseWriter, r *http.Request) (Replacement, error
 	if err != nil {
 		return Replacement{}, err
 	}
-	node, err := strconv.ParseUint(v.Get("node"), 10, 8)
-	if err != nil || node == 0 {
-		return Replacement{}, fmt.Errorf("node %q: expected the number of a member", v.Get("node"))
+	node, err := readNode(v.Get("node"))
+	if err != nil {
+		return Replacement{}, err
 	}
 	// Other words for true have never forced a replacement, and must not start to.
 	force := v.Get("force")
 	if yes, err := strconv.ParseBool(force); force != "" && force != "true" && (yes || err != nil) {
 		return Replacement{}, fmt.Errorf("force %q: expected true or false", force)
 	}
-	return Replacement{Node: int(node), Store: v.Get("store"), Force: force == "true"}, nil
+	return Replacement{Node: node, Store: v.Get("store"), Force: force == "true", By: r.RemoteAddr}, nil
 }
 
 // upgrade activates the newest rules.

@@ -8,14 +8,22 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"ticketing/internal/api"
 )
+
+const someStore = "9f86d081884c7d659a2feaa0c55ad015"
 
 // changes maps each valid changing request to the call that the Source receives.
 var changes = map[string]string{
-	"/members/replace?node=2&store=ab":            "{2 ab false}",
-	"/members/replace?node=2&store=ab&force=true": "{2 ab true}",
-	"/upgrade": "upgrade",
-	"/locks/release?key=%3Cb%3E%26%0A%22&token=9": `{<b>&` + "\n" + `" 9 192.0.2.1:1234 <nil>}`,
+	"/members/replace?node=2&store=ab":            "{2 ab false 192.0.2.1:1234}",
+	"/members/replace?node=2&store=ab&force=true": "{2 ab true 192.0.2.1:1234}",
+	"/upgrade":                             "upgrade",
+	"/members/remove?node=4&node=2&node=4": "{[2 4] [] 0  0 false 192.0.2.1:1234}",
+	"/members/remove?node=2&dry_run=true&store=" + someStore: "{[2] [" + someStore + "] 0  0 true 192.0.2.1:1234}",
+	"/members/set?node=2&address=e.example":                  "{[] [] 2 e.example 0 false 192.0.2.1:1234}",
+	"/members/lead?node=3":                                   "{[] [] 0  3 false 192.0.2.1:1234}",
+	"/locks/release?key=%3Cb%3E%26%0A%22&token=9":            `{<b>&` + "\n" + `" 9 192.0.2.1:1234 <nil>}`,
 }
 
 // replacing returns a handler that records the change in asked and fails it with err.
@@ -29,6 +37,10 @@ func replacing(err error, asked *string) http.Handler {
 		return err
 	}
 	source.Replace = func(ctx context.Context, r Replacement) error { return note(ctx, r) }
+	source.Members = func(context.Context) (api.MemberList, error) { return api.MemberList{}, nil }
+	source.ChangeMembers = func(ctx context.Context, c MemberChange) (api.MemberPlan, error) {
+		return api.MemberPlan{Done: true}, note(ctx, c)
+	}
 	source.Release = func(ctx context.Context, r Release) error { return note(ctx, r) }
 	source.Upgrade = func(ctx context.Context) error { return note(ctx, "upgrade") }
 	return Handler(Config{Source: source, Secrets: oneSecret, Refused: func(*http.Request) {}, Hosts: []string{"db-1.example.net:5280"}})
@@ -124,6 +136,17 @@ func TestInvalidReplacement(t *testing.T) {
 	standalone := Handler(Config{Source: (&fakeSource{}).source()})
 	if code, _ := do(standalone, change("/members/replace?node=2&store=ab")); code != 404 {
 		t.Errorf("a standalone server: %d", code)
+	}
+}
+
+func TestInvalidChangeOfMembers(t *testing.T) {
+	for _, path := range []string{"remove", "remove?node=", "remove?node=2&node=x", "remove?node=2,3", "remove?node=8", "remove?node=2&store=",
+		"remove?node=2&store=ab", "remove?node=2&dry_run=", "remove?node=2&dry_run=yes", "remove?node=2&dryrun=true", "set?node=2", "set?address=a",
+		"set?node=2&node=3&address=a", "set?node=2&address=a:1,b", "lead", "lead?node=0", "lead?node=1&node=2"} {
+		asked := ""
+		if code, body := do(replacing(nil, &asked), change("/members/"+path)); code != 400 || asked != "" {
+			t.Errorf("%s: %d, %q, asked for %q", path, code, body, asked)
+		}
 	}
 }
 

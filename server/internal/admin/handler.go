@@ -54,6 +54,12 @@ func Handler(cfg Config) http.Handler {
 	if cfg.Source.Replace != nil {
 		operators("POST /members/replace", requireSameOrigin(cfg.Hosts, h.replace))
 	}
+	if cfg.Source.Members != nil {
+		private("GET /members", ignoringParams(h.members))
+		for path, read := range memberChanges {
+			operators("POST "+path, requireSameOrigin(cfg.Hosts, h.changeMembers(read)))
+		}
+	}
 	if cfg.Profiling {
 		operators("/debug/pprof/", pprof.Index)
 		operators("/debug/pprof/cmdline", pprof.Cmdline)
@@ -110,7 +116,10 @@ func (h *handler) status(w http.ResponseWriter, r *http.Request) {
 		fail(w, err)
 		return
 	}
-	s.Digests, s.Members = notNil(s.Digests), notNil(s.Members)
+	s.Digests, s.Members, s.Redirected = notNil(s.Digests), notNil(s.Members), notNil(s.Redirected)
+	if callerOf(r).session != nil {
+		s.Redirected = s.Redirected[:0] // they may be the hosts of other teams
+	}
 	writeJSON(w, s)
 }
 

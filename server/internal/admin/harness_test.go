@@ -59,11 +59,14 @@ func (s *pipeServer) get(c net.Conn, path, userAgent string) *http.Response {
 }
 
 // clusterStatus is node 1's view. Each letter is a member: up, down, learner, behind,
-// stopping, with a hung disk, with a lost store (x), or of a release.
+// stopping, with a hung disk, with a lost store (x), or of a release. Capitals have no vote
+// in the list: a Spare, a Learner, and a learner that is Down.
 func clusterStatus(members string) api.Status {
 	s := api.Status{Mode: "cluster", Node: 1, Role: "follower", Ready: members[0] == 'u', NotReady: "no leader"}
 	for i, state := range members {
-		s.Members = append(s.Members, api.Member{Node: i + 1, Up: state != 'd', Role: map[rune]string{'l': "learner"}[state], Unreported: state == 'r',
+		s.Members = append(s.Members, api.Member{Node: i + 1, Up: state != 'd' && state != 'D', Unreported: state == 'r',
+			Role:      map[rune]string{'l': "learner", 'L': "learner", 'S': "learner"}[state],
+			Kind:      map[rune]string{'S': api.KindSpare, 'L': api.KindLearner, 'D': api.KindLearner}[state],
 			Condition: map[rune]string{'b': api.ConditionBehind, 's': api.ConditionStopping, 'h': api.ConditionDiskHung, 'x': api.ConditionStoreLost}[state]})
 	}
 	return s

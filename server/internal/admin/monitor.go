@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -115,9 +116,13 @@ func (m *Monitor) Status(ctx context.Context) (api.Status, error) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	// A number that has left the list may be given to a new member.
+	maps.DeleteFunc(m.downSince, func(node int, _ time.Time) bool {
+		return !slices.ContainsFunc(s.Members, func(member api.Member) bool { return member.Node == node })
+	})
 	for i := range s.Members {
 		member := &s.Members[i]
-		if member.Up && member.Role != "learner" {
+		if member.Up && (member.Role != "learner" || member.Kind == api.KindSpare) {
 			delete(m.downSince, member.Node)
 		} else if since, down := m.downSince[member.Node]; down {
 			member.DownS = time.Since(since).Seconds()
@@ -125,7 +130,7 @@ func (m *Monitor) Status(ctx context.Context) (api.Status, error) {
 			m.downSince[member.Node] = time.Now()
 		}
 	}
-	s.SurvivesLoss, s.Problem = s.Ready && api.Assess(s.Members).SurvivesLoss, diagnose(&s)
+	s.SurvivesLoss, s.Problem = s.Ready && api.Assess(s.Members, s.Change).SurvivesLoss, diagnose(&s)
 	m.date(s.Problem)
 	return s, nil
 }

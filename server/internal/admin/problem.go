@@ -13,10 +13,14 @@ func diagnose(s *api.Status) *api.Problem {
 	if !s.Ready {
 		return outage(s)
 	}
+	if s.GrantsInS > 0 {
+		return &api.Problem{Title: "Waiting period", What: "No lock is granted yet", Meaning: "after a recovery, the leases from before must end first. " +
+			"Acquires wait for another " + api.Seconds(s.GrantsInS) + "."}
+	}
 	if s.Mode == "single" {
 		return nil
 	}
-	a := api.Assess(s.Members)
+	a := api.Assess(s.Members, s.Change)
 	switch {
 	case a.Doubt != "":
 		return &api.Problem{Title: "Health unknown", What: capitalize(a.Doubt), Meaning: "locks work, but might not if a node fails. " +
@@ -35,9 +39,10 @@ func diagnose(s *api.Status) *api.Problem {
 func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 
 func outage(s *api.Status) *api.Problem {
-	silent := slices.DeleteFunc(slices.Clone(s.Members), func(m api.Member) bool { return m.Up || m.Node == s.Node })
+	voters := api.Voters(s.Members)
+	silent := slices.DeleteFunc(slices.Clone(voters), func(m api.Member) bool { return m.Up || m.Node == s.Node })
 	p := &api.Problem{Title: "Not ready", What: "This node is not ready (" + s.NotReady + ")", ForS: s.Self().DownS}
-	switch missing := len(silent) - (len(s.Members)-1)/2; {
+	switch missing := len(silent) - (len(voters)-1)/2; {
 	case s.Mode == "single":
 		p.Meaning = "nobody gets a lock until it is."
 	case missing > 0 && s.Role != "learner": // a learner needs all the others
@@ -45,7 +50,10 @@ func outage(s *api.Status) *api.Problem {
 		if missing > 1 {
 			back = fmt.Sprint(missing, " are")
 		}
-		p.Title, p.What = "No majority", fmt.Sprintf("%d of %d nodes do not answer", len(silent), len(s.Members))
+		p.Title, p.What = "No majority", fmt.Sprintf("%d of %d nodes do not answer", len(silent), len(voters))
+		if len(voters) < len(s.Members) || len(silent) == 1 {
+			p.What = fmt.Sprintf("No answer from %d of the %d voters", len(silent), len(voters))
+		}
 		p.Meaning = "nobody gets a lock until " + back + " back; held locks stay held, but cannot be renewed or released. " +
 			"If only this node is cut off, the others still serve: check their pages."
 	default:

@@ -28,6 +28,14 @@ func TestAssessSaysWhatIsWrongAndWhetherALossIsSurvived(t *testing.T) {
 		{"uuuuu", [][2]int{{2, 3}}, "nodes 2 and 3 do not reach each other", true},
 		{"uuuud", [][2]int{{2, 3}, {2, 4}}, "node 5 does not answer, and nodes 2 and 3 do not reach each other, and nodes 2 and 4 do not reach each other", false},
 		{"uurrr", nil, "", true},
+		{"uuuS", nil, "", true},
+		{"uuuDL", [][2]int{{1, 5}}, "", true},
+		{"uudS", nil, "node 3 does not answer", false},
+		{"u", nil, "", false},
+		{"uLL", nil, "", false},
+		{"uLu", nil, "there are only two voters, so both are needed", false},
+		{"uuuu", nil, "", true},
+		{"uuudS", nil, "node 4 does not answer", false},
 		{"urrrr", nil, "it is unknown whether nodes 2, 3, 4 and 5 reach each other", false},
 	} {
 		s := clusterStatus(c.members)
@@ -35,11 +43,30 @@ func TestAssessSaysWhatIsWrongAndWhetherALossIsSurvived(t *testing.T) {
 			m := &s.Members[link[0]-1]
 			m.Unreached = append(m.Unreached, link[1])
 		}
-		if a := api.Assess(s.Members); a.Summary() != c.summary || a.SurvivesLoss != c.survives {
+		if a := api.Assess(s.Members, nil); a.Summary() != c.summary || a.SurvivesLoss != c.survives {
 			t.Errorf("%s with %v cut: %q, survives: %v", c.members, c.cut, a.Summary(), a.SurvivesLoss)
 		}
 		if p := diagnose(&s); (p == nil) != (c.summary == "") || p != nil && !strings.EqualFold(p.What, c.summary) {
 			t.Errorf("%s with %v cut: the problem is %+v", c.members, c.cut, p)
+		}
+	}
+}
+
+func TestProblemsWhileTheMembersChange(t *testing.T) {
+	changing, recovered := clusterStatus("uuuSS"), clusterStatus("u")
+	changing.Change, recovered.GrantsInS = &api.Change{What: "node 4 gets a vote"}, 89.2
+	if api.Assess(changing.Members, changing.Change).SurvivesLoss {
+		t.Error("a cluster is said to survive a loss in the middle of a change")
+	}
+	for want, s := range map[string]api.Status{
+		"under way (node 4 gets a vote)": changing,
+		"another 1m30s":                  recovered,
+		"No answer from 2 of the 3 voters: nobody gets a lock until one is back": clusterStatus("sddSS"),
+		"No answer from 1 of the 2 voters":                                       clusterStatus("sd"),
+		"This node is not ready":                                                 clusterStatus("suuDD"),
+	} {
+		if p := diagnose(&s); p == nil || !strings.Contains(p.What+": "+p.Meaning, want) {
+			t.Errorf("the problem is %+v, want %q", p, want)
 		}
 	}
 }

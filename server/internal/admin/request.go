@@ -16,6 +16,12 @@ import (
 // part of the request would go unused. Most parameters narrow a request down, so dropping
 // one would list or release more than the caller asked for.
 func readParams(w http.ResponseWriter, r *http.Request, names ...string) (url.Values, error) {
+	return readParamsWithLists(w, r, nil, names...)
+}
+
+// readParamsWithLists is readParams for a route on which those of the names that are in lists
+// may have several values.
+func readParamsWithLists(w http.ResponseWriter, r *http.Request, lists []string, names ...string) (url.Values, error) {
 	values, err := readQuery(w, r)
 	if err != nil {
 		return nil, err
@@ -26,7 +32,7 @@ func readParams(w http.ResponseWriter, r *http.Request, names ...string) (url.Va
 			return nil, fmt.Errorf("unknown parameter %q: this route takes none", name)
 		case !slices.Contains(names, name):
 			return nil, fmt.Errorf("unknown parameter %q: valid parameters are %s", name, strings.Join(names, ", "))
-		case len(slices.Compact(values[name])) > 1:
+		case !slices.Contains(lists, name) && len(slices.Compact(values[name])) > 1:
 			return nil, fmt.Errorf("parameter %s is given more than once", name)
 		}
 	}

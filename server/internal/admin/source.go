@@ -18,6 +18,8 @@ type Source struct {
 	// Status and Rates are those of a Monitor.
 	Status func(ctx context.Context) (api.Status, error)
 	Rates  func() []Rate
+	// Members returns the list in force. Nil for a standalone server, like ChangeMembers.
+	Members func(ctx context.Context) (api.MemberList, error)
 
 	// Locks lists holders in the order of q.Compare.
 	Locks func(ctx context.Context, q Query) ([]api.Lock, error)
@@ -37,6 +39,8 @@ type Source struct {
 	Release func(ctx context.Context, r Release) error
 	// Replace replaces a member's store. Nil for a standalone server.
 	Replace func(ctx context.Context, r Replacement) error
+	// ChangeMembers returns the list that results. After an error it may be called again.
+	ChangeMembers func(ctx context.Context, c MemberChange) (api.MemberPlan, error)
 	// Upgrade activates the newest rules.
 	Upgrade func(ctx context.Context) error
 }
@@ -45,7 +49,24 @@ type Source struct {
 type Replacement struct {
 	Node  int
 	Store string
-	Force bool // even if it looks like a typo
+	Force bool   // even if it looks like a typo
+	By    string // the caller's address, for the audit log
+}
+
+// MemberChange is a wish about the members. Exactly one of Remove, Set and Lead is given.
+type MemberChange struct {
+	Remove []int
+	// Stores, if there are any, restricts Remove to the members that have one of them. A number
+	// that is free goes to the next member that joins, which a repeated request must not remove.
+	Stores []string
+
+	Set     int
+	Address string // of Set, as the operator wrote it
+
+	Lead int
+
+	DryRun bool
+	By     string // the caller's address, for the audit log
 }
 
 // Release names the key to release.

@@ -96,7 +96,7 @@ func (b *Backend) metrics(ctx context.Context, w io.Writer) {
 		writeNodeMetrics(w, &v.node, v.now)
 		v.table.write(w, v.node.Serving)
 		if b.cfg.Member != nil {
-			writeClusterMetrics(w, &v.node, api.Assess(b.describe(&v).Members))
+			writeClusterMetrics(w, &v.node, api.Assess(b.describe(&v).Members, nil))
 		}
 	}
 	if store := b.store(); store != nil {

@@ -39,7 +39,8 @@ export function showHealth(status) {
 
 // showLeader points from a follower to the same view on the leader.
 function showLeader(status) {
-  one("#follower").hidden = !status.ready || status.role !== "follower";
+  one("#follower").hidden = !status.ready || status.role !== "follower" && status.role !== "learner";
+  put(one("#follows-as"), status.role === "learner" ? "spare" : "follower"); // a learner is ready once it is a spare
   put(one("#leader"), status.leader);
   one("#to-leader").hidden = !status.leader_http;
   one("#to-leader a").href = `http://${status.leader_http}/${location.hash}`;

@@ -6,7 +6,7 @@ import { Chart } from "./chart.js";
 import { loadHistory } from "./history.js";
 import { loadQueue, selectedKey, showSelectedKey } from "./key.js";
 import * as locks from "./locks.js";
-import { showNodes } from "./nodes.js";
+import { showNodes, votes } from "./nodes.js";
 import { Poller } from "./poll.js";
 import * as release from "./release.js";
 import { loadRights } from "./rights.js";
@@ -22,7 +22,8 @@ async function loadStatus(signal) {
   const s = await ask("status", { signal });
   one("#main").hidden = false;
   put(one("#name"), s.cluster || "ticketd");
-  const who = s.mode === "single" ? "standalone server" : `node ${s.node} of ${s.members.length}, ${s.role}`;
+  const self = s.members.find((m) => m.node === s.node);
+  const who = s.mode === "single" ? "standalone server" : `node ${s.node}, ${self && !votes(self) ? self.kind : s.role}`;
   put(one("#about"), [who, s.durable ? "on disk" : "in memory only", "up " + duration(s.uptime_s), s.version]
     .filter((part) => part !== "unknown").join(" · "));
   put(one("#keys"), count(s.keys));
@@ -33,7 +34,7 @@ async function loadStatus(signal) {
   one("#old-rules").hidden = s.rules.active >= 3;
   showNodes(s);
   showHealth(s);
-  locks.setTotals(s.keys, s.ready && s.role !== "follower");
+  locks.setTotals(s.keys, s.ready && (s.role === "leader" || s.role === "single"));
 }
 
 function statusLoaded(failure) {

@@ -5,11 +5,12 @@ const cards = new Map(); // by node
 
 function newCard(node) {
   const c = { item: make("li", "node"), name: make("a", "name", "Node " + node), role: make("span", "role"), dot: make("i", "dot"),
-    health: make("span"), client: make("span", "mono soft"), lag: make("span", "lag soft") };
+    health: make("span"), client: make("span", "mono soft"), lag: make("span", "lag soft"), remark: make("p", "remark soft") };
   c.name.rel = "noreferrer";
   c.item.append(
     make("div", "line", c.name, c.role, make("span", "health", c.dot, c.health)),
     make("div", "line", c.client, c.lag),
+    c.remark,
   );
   cards.set(node, c);
   return c;
@@ -26,12 +27,23 @@ function lag(m) {
 
 const conditions = { store_lost: "store lost", disk_hung: "disk hangs", stopping: "stopping", learner: "no vote yet", behind: "behind" };
 
+// votes is false for learners and spares, which the cluster does not depend on.
+export const votes = (m) => m.kind !== "learner" && m.kind !== "spare";
+
+// remark says what a member is waiting for, or that its address does not answer.
+function remark(m, status) {
+  if (m.fallback) return `No answer at ${m.peer}; dialled at ${m.fallback} instead.`;
+  if (!m.up && m.peer && m.node !== status.node) return `No answer at ${m.peer}.`;
+  return m.waiting_for ? `Its vote waits for ${m.waiting_for}.` : "";
+}
+
 // health returns how bad a member's state is, and its name.
 function health(m, status) {
   if (m.condition === "store_lost" || m.condition === "disk_hung") return ["bad", conditions[m.condition]];
-  if (!m.up) return ["bad", m.node === status.node ? "not ready" : "not responding"];
+  if (!votes(m) && m.node === status.node && m.condition === "learner") return ["warn", conditions.learner];
+  if (!m.up) return [votes(m) ? "bad" : "warn", m.node === status.node ? "not ready" : "not responding"];
   if (m.condition) return ["warn", conditions[m.condition]];
-  const cutOff = status.members.filter((o) => o.up && (m.unreached?.includes(o.node) || o.unreached?.includes(m.node)));
+  const cutOff = status.members.filter((o) => o.up && votes(o) && (m.unreached?.includes(o.node) || o.unreached?.includes(m.node)));
   if (cutOff.length > 0) return ["warn", "no link to " + cutOff.map((o) => o.node).join(", ")];
   return ["good", "up"];
 }
@@ -41,8 +53,9 @@ export function showNodes(status) {
   const items = status.members.map((m) => {
     const c = cards.get(m.node) ?? newCard(m.node);
     const self = m.node === status.node;
-    put(c.role, m.role || "member"); // only the leader knows the others' roles
-    c.role.className = "role " + m.role;
+    const role = votes(m) ? m.role : m.kind;
+    put(c.role, role || "member"); // only the leader knows the others' roles
+    c.role.className = "role " + role;
     const [kind, state] = health(m, status);
     c.item.className = "node" + { good: "", warn: " sick", bad: " down" }[kind];
     if (self || !m.http) c.name.removeAttribute("href");
@@ -52,8 +65,17 @@ export function showNodes(status) {
     c.dot.className = "dot " + kind;
     put(c.health, state);
     put(c.lag, lag(m));
+    put(c.remark, remark(m, status));
     return c.item;
   });
   const list = one("#nodes");
   if (items.length !== list.children.length || items.some((item, i) => item !== list.children[i])) list.replaceChildren(...items);
+  showRedirected(status);
+}
+
+// showRedirected names the hosts that this node keeps sending to the leader.
+function showRedirected({ redirected, leader }) {
+  one("#redirected").hidden = redirected.length === 0;
+  put(one("#redirected b"), redirected.map((r) => `${r.host} (${count(r.count)} times in ${duration(r.for_s)})`).join(", "));
+  put(one("#redirected span"), leader);
 }

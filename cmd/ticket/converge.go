@@ -1,0 +1,121 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"ticketing/internal/api"
+	"ticketing/internal/dial"
+	"ticketing/internal/sleep"
+)
+
+const (
+	// convergePatience bounds the repetitions of one request. A change takes well under a second
+	// unless it waits for a member.
+	convergePatience = time.Minute
+	convergePause    = 100 * time.Millisecond
+	// convergeQuiet keeps an ordinary change of leader from printing anything.
+	convergeQuiet = time.Second
+)
+
+var errNoLeader = errors.New("no leader can be reached")
+
+// clusterClient sends requests that are safe to repeat to whichever member leads. It remembers
+// the members' HTTP addresses, because a change may remove the only one that the user named.
+type clusterClient struct {
+	admin *adminClient
+	out   *output
+	// known is the latest status from this cluster.
+	known *serverStatus
+	// answered is the server that gave the last response.
+	answered url.URL
+}
+
+// meetCluster fails at once if none of the given servers answers.
+func (a *adminClient) meetCluster(out *output) (*clusterClient, error) {
+	s, err := a.findLeader()
+	if err != nil {
+		return nil, err
+	}
+	return &clusterClient{admin: a, out: out, known: s}, nil
+}
+
+// converge repeats a request until the leader has carried it out or refused it.
+func (c *clusterClient) converge(method, path string, query url.Values) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), convergePatience)
+	defer cancel()
+	began, told := time.Now(), ""
+	for reason := errNoLeader.Error(); ; {
+		body, err := c.try(ctx, method, path, query)
+		if code := responseCode(err); err == nil || code != 0 && code != http.StatusMisdirectedRequest && code < http.StatusInternalServerError {
+			return body, err
+		}
+		if ctx.Err() == nil {
+			reason = briefly(err)
+		}
+		if reason != told && time.Since(began) > convergeQuiet {
+			told = reason
+			c.out.warnf("%s; trying again", reason)
+		}
+		if !sleep.For(ctx, convergePause) {
+			return nil, fmt.Errorf("gave up after %v: %s. It is safe to run the command again", convergePatience, reason)
+		}
+	}
+}
+
+func (c *clusterClient) try(ctx context.Context, method, path string, query url.Values) (body []byte, err error) {
+	leader, _, err := dial.First(ctx, c.candidates(), c.leaderAt, nil)
+	if err != nil {
+		return nil, errNoLeader
+	}
+	c.known = leader
+	body, c.answered, err = c.admin.askLeader(ctx, leader, method, path, query)
+	return body, err
+}
+
+// candidate is a way to a member: an address from the user, or else one from the list.
+type candidate struct {
+	given  url.URL
+	listed string
+}
+
+// candidates begins with the server that led last.
+func (c *clusterClient) candidates() []candidate {
+	list := []candidate{{given: c.known.server}}
+	for _, server := range c.admin.servers {
+		list = appendNew(list, candidate{given: server})
+	}
+	for _, m := range c.known.Members {
+		list = append(list, candidate{listed: m.HTTP})
+	}
+	return list
+}
+
+// leaderAt accepts only a leader of the same cluster.
+func (c *clusterClient) leaderAt(ctx context.Context, way candidate) (*serverStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialPatience) // a member that hangs must not hold up the next try
+	defer cancel()
+	var s *serverStatus
+	if way.given.Host != "" {
+		s, _ = c.admin.leaderVia(ctx, way.given) // without a leader, the error says no more than nil does
+	} else {
+		s = c.admin.statusOfMember(ctx, c.known, way.listed)
+	}
+	if s == nil || !s.leads() || s.Fingerprint != c.known.Fingerprint {
+		return nil, errNoLeader
+	}
+	return s, nil
+}
+
+// briefly leaves out the host and the status of a response, which change with the leader.
+func briefly(err error) string {
+	if response, ok := errors.AsType[api.ResponseError](err); ok {
+		return strings.TrimSpace(response.Body)
+	}
+	return err.Error()
+}

@@ -1,0 +1,53 @@
+//go:build browser
+
+package admin
+
+import (
+	"testing"
+
+	"ticketing/internal/api"
+	"ticketing/test/browser"
+)
+
+// growing is the leader's view of three voters with a gap in their numbers, a spare, and a learner.
+func growing() *fakeServer {
+	s := standalone()
+	s.status.Mode, s.status.Cluster, s.status.Role, s.status.Leader = "cluster", "prod", "leader", "a.example:5225"
+	s.status.Members = []api.Member{
+		{Node: 1, Client: "a.example:5225", Kind: api.KindVoter, Role: "leader", Up: true, Lag: behind(0)},
+		{Node: 2, Client: "e.example:5225", Peer: "e.example:5226", Kind: api.KindLearner, Role: "learner", Condition: api.ConditionLearner,
+			Up: true, Lag: behind(48_200), WaitingFor: "it to catch up"},
+		{Node: 3, Client: "c.example:5225", Kind: api.KindVoter, Role: "follower", Up: true, Lag: behind(0)},
+		{Node: 4, Client: "d.example:5225", Kind: api.KindVoter, Role: "follower", Up: true, Lag: behind(2)},
+		{Node: 6, Client: "f.example:5225", Kind: api.KindSpare, Role: "learner", Up: true, Lag: behind(0), WaitingFor: "a second learner"},
+	}
+	return s
+}
+
+func TestAChangeOfMembersInABrowser(t *testing.T) {
+	s := growing()
+	p, server := open(t, s, wide)
+	awaitText(p, ".node:nth-child(2)", "48,200 entries behind")
+	awaitText(p, ".node:nth-child(2)", "Its vote waits for it to catch up.")
+	awaitText(p, ".node:nth-child(5) .role", "spare")
+	awaitText(p, "#pulse", "live") // neither is an alarm
+	picture(p, "learners")
+
+	s.change(func() {
+		s.status.Members = growing().status.Members // a handler may still read the old ones
+		s.status.Members[1].Up = false
+		s.status.Change = &api.Change{Phase: "pending", What: "node 6 gets a vote, and node 4 leaves"}
+		s.status.Redirected = []api.Redirected{{Host: "192.0.2.9", Count: 1204, ForS: 75}}
+	})
+	awaitText(p, "#notice", "A change of the members is under way (node 6 gets a vote, and node 4 leaves)")
+	awaitText(p, ".node:nth-child(2)", "No answer at e.example:5226.")
+	awaitText(p, "#redirected", "192.0.2.9 (1,204 times in 1 m 15 s)")
+	picture(p, "changing")
+
+	s.change(func() { s.status.Change, s.status.GrantsInS = nil, 598 })
+	awaitText(p, "#notice", "Acquires wait for another 9m58s.")
+	p.SetView(browser.View{Width: 390, Height: 1290, Phone: true, Dark: true})
+	p.CheckWidth()
+	picture(p, "waiting-period")
+	quiet(t, p, server, "")
+}

@@ -10,12 +10,13 @@ import (
 
 // contents is everything that a store holds.
 type contents struct {
-	codec     recordCodec
-	identity  []byte // the text of m/ident
-	state     state
-	recovered consensus.Recovered
-	chunks    [][]byte // of recovered.Snapshot
-	leftovers bool     // there are chunks of a snapshot that is not active
+	codec      recordCodec
+	identity   []byte // the text of m/ident
+	state      state
+	recovered  consensus.Recovered
+	chunks     [][]byte // of recovered.Snapshot
+	leftovers  bool     // there are chunks of a snapshot that is not active
+	converting bool     // m/ident is still that of the standalone server; see convert.go
 }
 
 // load reads all records and checks their integrity and consistency. Blocks and log

@@ -15,10 +15,11 @@ import (
 type presence int
 
 const (
-	absent     presence = iota // nothing, or no directory
-	unfinished                 // a store whose making was cut short: nothing was ever in it
-	present                    // a store, whole or damaged
-	foreign                    // something else
+	absent      presence = iota // nothing, or no directory
+	unfinished                  // a store whose making was cut short: nothing was ever in it
+	present                     // a store, whole or damaged
+	superseding                 // between two stores; see supersede.go
+	foreign                     // something else
 )
 
 // lockFile is the engine's, and empty.
@@ -42,6 +43,8 @@ func inspectDir(fsys vfs.FS, dir string) (presence, []string, error) {
 	switch {
 	case len(names) == 0:
 		return absent, names, nil
+	case slices.Contains(names, nextFile) && !slices.Contains(names, identityFile):
+		return superseding, names, nil
 	case slices.Contains(names, identityFile), slices.Contains(names, watermarkFile) && !slices.Contains(names, unfinishedFile):
 		return present, names, nil
 	case slices.Contains(names, unfinishedFile):
@@ -53,19 +56,77 @@ func inspectDir(fsys vfs.FS, dir string) (presence, []string, error) {
 // Create atomically creates a store in dir, which must be empty or missing. It removes
 // the remains of an interrupted Create and never touches an existing store.
 func Create(dir string, opt Options) error {
-	opt = opt.withDefaults()
-	what, names, err := inspectDir(opt.FS, dir)
+	opt.Identity.check()
+	r, err := Reserve(dir, opt)
 	if err != nil {
 		return err
 	}
+	return errors.Join(r.Create(opt.Identity), r.Close())
+}
+
+// Reserved is a directory in which a store can be created, and which nobody else can use until Close.
+type Reserved struct {
+	dir  string
+	opt  Options
+	lock *pebble.Lock
+}
+
+// Reserve is the first half of Create, for a caller that must know that it can have a store before
+// it knows the store's identity.
+func Reserve(dir string, opt Options) (*Reserved, error) {
+	opt = opt.withDefaults()
+	if err := checkVacant(dir, opt.FS); err != nil {
+		return nil, err
+	}
+	if err := makeDir(opt.FS, dir); err != nil {
+		return nil, err
+	}
+	lock, err := lockDir(dir, opt.FS)
+	if err != nil {
+		return nil, err
+	}
+	err = checkVacant(dir, opt.FS) // another process may have had the lock meanwhile
+	if err == nil {
+		err = writeTextFile(opt.FS, opt.FS.PathJoin(dir, unfinishedFile), nil) // shows that dir can be written
+	}
+	if err != nil {
+		return nil, errors.Join(err, unlock(dir, lock))
+	}
+	return &Reserved{dir: dir, opt: opt, lock: lock}, nil
+}
+
+// Create writes all files, then commits the store by renaming its identity file.
+func (r *Reserved) Create(id Identity) error {
+	id.check()
+	id, fsys := id.complete(), r.opt.FS
+	if err := clearUnfinished(r.dir, fsys); err != nil {
+		return err
+	}
+	if err := writeTextFile(fsys, fsys.PathJoin(r.dir, unfinishedFile), identityText(id)); err != nil {
+		return err
+	}
+	if err := syncDir(fsys, r.dir); err != nil {
+		return err
+	}
+	return buildAndCommit(r.dir, r.opt, id, r.lock, unfinishedFile)
+}
+
+// Close lets others use the directory.
+func (r *Reserved) Close() error { return unlock(r.dir, r.lock) }
+
+// checkVacant requires that dir holds nothing but the remains of an interrupted Create.
+func checkVacant(dir string, fsys vfs.FS) error {
+	what, names, err := inspectDir(fsys, dir)
 	switch what {
 	case present:
 		return &Error{File: dir, What: "already contains a store", Kind: ErrExists,
 			Advice: "use it, or choose another directory"}
+	case superseding:
+		return interruptedError(dir)
 	case foreign:
 		return foreignError(dir, names)
 	}
-	return create(dir, opt)
+	return err
 }
 
 func foreignError(dir string, names []string) error {
@@ -74,35 +135,8 @@ func foreignError(dir string, names []string) error {
 		Advice: "check the path, or choose an empty directory"}
 }
 
-// create creates a store where there is none, or an unfinished one.
-func create(dir string, opt Options) error {
-	opt.Identity.check()
-	id := opt.Identity.complete()
-	if err := makeDir(opt.FS, dir); err != nil {
-		return err
-	}
-	lock, err := lockDir(dir, opt.FS)
-	if err != nil {
-		return err
-	}
-	err = build(dir, opt, id, lock)
-	if err1 := lock.Close(); err == nil && err1 != nil {
-		err = ioError(dir, "can't be unlocked", err1)
-	}
-	return err
-}
-
-// build writes all files, then commits the store by renaming its identity file.
-func build(dir string, opt Options, id Identity, lock *pebble.Lock) error {
-	if err := clearUnfinished(dir, opt.FS); err != nil {
-		return err
-	}
-	if err := writeTextFile(opt.FS, opt.FS.PathJoin(dir, unfinishedFile), identityText(id)); err != nil {
-		return err
-	}
-	if err := syncDir(opt.FS, dir); err != nil {
-		return err
-	}
+// buildAndCommit writes the files of an empty store, and then renames draft, which has its identity.
+func buildAndCommit(dir string, opt Options, id Identity, lock *pebble.Lock, draft string) error {
 	if err := buildEngine(dir, opt, id, lock); err != nil {
 		return err
 	}
@@ -112,7 +146,7 @@ func build(dir string, opt Options, id Identity, lock *pebble.Lock) error {
 	if err := syncDir(opt.FS, dir); err != nil {
 		return err
 	}
-	return rename(opt.FS, dir, unfinishedFile, identityFile)
+	return rename(opt.FS, dir, draft, identityFile)
 }
 
 // makeDir creates dir and syncs all its parents, which an interrupted attempt may have
@@ -180,15 +214,21 @@ func buildEngine(dir string, opt Options, id Identity, lock *pebble.Lock) error 
 
 // writeFirstBatch fills batch 1.
 func writeFirstBatch(b *pebble.Batch, id Identity) {
-	codec, text := newRecordCodec(id.Store), identityText(id)
+	codec := newRecordCodec(id.Store)
 	op := b.SetDeferred(len(keyState), stateLen)
 	copy(op.Key, keyState)
 	codec.putState(op.Value, state{batch: 1})
 	op.Finish()
-	op = b.SetDeferred(len(keyIdent), valueHeaderLen+len(text))
+	codec.putIdentity(b, id)
+}
+
+// putIdentity adds m/ident to b.
+func (c recordCodec) putIdentity(b *pebble.Batch, id Identity) {
+	text := identityText(id)
+	op := b.SetDeferred(len(keyIdent), valueHeaderLen+len(text))
 	copy(op.Key, keyIdent)
 	copy(op.Value[valueHeaderLen:], text)
-	codec.putChecksum(keyIdent, op.Value)
+	c.putChecksum(keyIdent, op.Value)
 	op.Finish()
 }
 
@@ -204,4 +244,11 @@ func lockDir(dir string, fsys vfs.FS) (*pebble.Lock, error) {
 	}
 	return nil, &Error{File: file, What: "another process uses this store", Kind: ErrLocked, Err: err,
 		Advice: "stop it first, or choose another directory; don't remove the file"}
+}
+
+func unlock(dir string, lock *pebble.Lock) error {
+	if err := lock.Close(); err != nil {
+		return ioError(dir, "can't be unlocked", err)
+	}
+	return nil
 }

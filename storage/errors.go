@@ -11,6 +11,7 @@ import (
 var (
 	ErrMissing      = errors.New("no store")
 	ErrExists       = errors.New("store exists")
+	ErrInterrupted  = errors.New("recovery interrupted")
 	ErrNotAStore    = errors.New("not a store")
 	ErrMismatch     = errors.New("store of another server")
 	ErrNewer        = errors.New("store of a newer version")

@@ -68,7 +68,8 @@ func ParseID(s string) (ID, error) {
 	return id, nil
 }
 
-// Identity says which server a store belongs to. It is written once, at creation.
+// Identity says which server a store belongs to. It is written at creation, and again only
+// by Stopped.Convert.
 type Identity struct {
 	// Format is set to FormatReleased by Create if it is zero.
 	Format Format

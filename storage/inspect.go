@@ -23,6 +23,9 @@ func Inspect(dir string, opt Options) (Summary, error) {
 	if err != nil {
 		return Summary{}, err
 	}
+	if what == superseding {
+		return Summary{}, interruptedError(dir)
+	}
 	if what != present {
 		return Summary{}, &Error{File: dir, What: "no store here", Kind: ErrMissing}
 	}
@@ -46,19 +49,13 @@ func Inspect(dir string, opt Options) (Summary, error) {
 // Membership returns the membership record of the store in dir, or nil. It verifies the store
 // as Open does, and modifies nothing. A store in use gives ErrLocked.
 func Membership(dir string, opt Options) ([]byte, error) {
-	opt = opt.withDefaults()
-	identity, err := Identify(dir, opt)
+	if _, err := Identify(dir, opt); err != nil {
+		return nil, err
+	}
+	s, err := Take(dir, opt)
 	if err != nil {
 		return nil, err
 	}
-	lock, err := lockDir(dir, opt.FS)
-	if err != nil {
-		return nil, err
-	}
-	v := verifier{dir: dir, opt: opt, identity: identity, lock: lock}
-	c, err := v.verify()
-	if err = errors.Join(err, lock.Close()); err != nil {
-		return nil, err
-	}
-	return c.recovered.Membership, nil
+	recovered, _, err := s.Read()
+	return recovered.Membership, errors.Join(err, s.Close())
 }

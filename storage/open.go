@@ -27,20 +27,32 @@ func open(dir string, opt Options) (*Store, *contents, error) {
 	if err := ensureStore(dir, opt); err != nil {
 		return nil, nil, err
 	}
-	identity, err := checkIdentity(dir, opt)
-	if err != nil {
+	if _, err := checkIdentity(dir, opt); err != nil {
 		return nil, nil, err
 	}
 	lock, err := lockDir(dir, opt.FS)
 	if err != nil {
 		return nil, nil, err
 	}
+	identity, err := checkIdentity(dir, opt) // again: whoever had the lock may have changed it
+	if err != nil {
+		return nil, nil, errors.Join(err, lock.Close())
+	}
+	s, c, err := start(dir, opt, identity, lock)
+	if err != nil {
+		return nil, nil, errors.Join(err, lock.Close())
+	}
+	return s, c, nil
+}
+
+// start opens a store whose lock the caller has.
+func start(dir string, opt Options, identity Identity, lock *pebble.Lock) (*Store, *contents, error) {
 	s := &Store{dir: dir, opt: opt, identity: identity, codec: newRecordCodec(identity.Store),
 		fatal: &fatal{hook: opt.OnFatal}, lock: lock}
 	c, err := s.start()
 	if err != nil {
 		s.watch.stop()
-		return nil, nil, errors.Join(err, lock.Close())
+		return nil, nil, err
 	}
 	return s, c, nil
 }
@@ -64,16 +76,18 @@ func ensureStore(dir string, opt Options) error {
 		return err
 	case what == foreign:
 		return foreignError(dir, names)
+	case what == superseding:
+		return interruptedError(dir)
 	case what == present:
 		return nil
 	case opt.Create:
 		opt.Logger.Warn("creating a NEW, EMPTY store in which every lock is free; "+
 			"if this server has run before, that gives two holders: stop it and check --data-dir and its mount", "dir", dir)
-		return create(dir, opt)
+		return Create(dir, opt)
 	}
 	e := &Error{File: dir, What: "no store here", Kind: ErrMissing}
 	if opt.Identity.Mode == ModeCluster {
-		e.Advice = "if the volume is not mounted, mount it; if this member is new, create its store with `ticketd init`"
+		e.Advice = "if the volume is not mounted, mount it; if this member is new, create its store with `ticketd join` or `ticketd init`"
 	} else {
 		e.Advice = "if the volume is not mounted, mount it; if this server is new, start it once without --require-store"
 	}
@@ -116,7 +130,7 @@ func (s *Store) start() (*contents, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.removeUnfinishedName(v.names); err != nil {
+	if err := s.removeDrafts(v.names); err != nil {
 		return nil, err
 	}
 	s.progress, s.durable = c.progress(), c.state.batch
@@ -139,21 +153,29 @@ func (s *Store) start() (*contents, error) {
 		return nil, ioError(s.dir, "can't be opened", err)
 	}
 	s.batch = s.db.NewBatch()
+	if c.converting {
+		s.completeConversion()
+	}
 	s.dropLeftovers(c)
 	return c, nil
 }
 
-// removeUnfinishedName removes the identity file's temporary name, which a crash may
+// removeDrafts removes the identity file's temporary names, which a crash may
 // have left. If the identity file were then lost, the store would look unfinished.
-func (s *Store) removeUnfinishedName(names []string) error {
-	if !slices.Contains(names, unfinishedFile) {
-		return nil
+func (s *Store) removeDrafts(names []string) error {
+	for _, draft := range []string{unfinishedFile, nextFile} {
+		if !slices.Contains(names, draft) {
+			continue
+		}
+		file := s.opt.FS.PathJoin(s.dir, draft)
+		if err := s.opt.FS.Remove(file); err != nil {
+			return ioError(file, "can't be removed", err)
+		}
+		if err := syncDir(s.opt.FS, s.dir); err != nil {
+			return err
+		}
 	}
-	file := s.opt.FS.PathJoin(s.dir, unfinishedFile)
-	if err := s.opt.FS.Remove(file); err != nil {
-		return ioError(file, "can't be removed", err)
-	}
-	return syncDir(s.opt.FS, s.dir)
+	return nil
 }
 
 // listener adds the store's own bookkeeping to the common event handlers.

@@ -175,6 +175,14 @@ func (s *Store) Close() error {
 	if err := s.usable(); err != nil {
 		return err
 	}
+	if err := s.closeEngine(); err != nil {
+		return err
+	}
+	return unlock(s.dir, s.lock)
+}
+
+// closeEngine releases all but the lock.
+func (s *Store) closeEngine() error {
 	s.closed = true
 	s.watch.stop()
 	s.paced.closing.Store(true) // Pebble waits for its compaction
@@ -182,9 +190,6 @@ func (s *Store) Close() error {
 		return ioError(s.dir, "close failed", err)
 	}
 	if err := s.db.Close(); err != nil {
-		return ioError(s.dir, "close failed", err)
-	}
-	if err := s.lock.Close(); err != nil {
 		return ioError(s.dir, "close failed", err)
 	}
 	return nil

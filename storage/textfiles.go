@@ -23,6 +23,8 @@ const (
 	// last step of creation.
 	identityFile   = "STORE"
 	unfinishedFile = "STORE.unfinished"
+	// nextFile holds the identity that is about to take the place of identityFile.
+	nextFile = "STORE.next"
 	// watermarkFile says how far the engine's log had come when it last
 	// began a new file.
 	watermarkFile = "WATERMARK"
@@ -92,7 +94,10 @@ func parseIdentity(file string, text []byte) (Identity, error) {
 
 // readIdentity reads dir's identity file.
 func readIdentity(dir string, fsys vfs.FS) (Identity, error) {
-	file := fsys.PathJoin(dir, identityFile)
+	return readIdentityFile(fsys, fsys.PathJoin(dir, identityFile))
+}
+
+func readIdentityFile(fsys vfs.FS, file string) (Identity, error) {
 	text, err := readTextFile(fsys, file)
 	if err != nil {
 		return Identity{}, err

@@ -31,15 +31,20 @@ func (v *verifier) verify() (*contents, error) {
 	if err := v.checkFiles(); err != nil {
 		return nil, err
 	}
-	logger := engineLogger{v.opt.Logger, v.dir, &fatal{hook: v.opt.OnFatal}}
-	o := engineOptions(readOnlyFS{v.opt.FS}, v.opt.memTable, logger, quietListener())
-	o.ReadOnly, o.ErrorIfNotExists, o.Lock = true, true, v.lock
-	db, err := pebble.Open(v.dir, o)
+	db, err := v.openEngine()
 	if err != nil {
 		return nil, v.explain(err)
 	}
 	c, err := v.checkEngine(db)
 	return c, errors.Join(err, db.Close())
+}
+
+// openEngine opens the engine for reading.
+func (v *verifier) openEngine() (*pebble.DB, error) {
+	logger := engineLogger{v.opt.Logger, v.dir, &fatal{hook: v.opt.OnFatal}}
+	o := engineOptions(readOnlyFS{v.opt.FS}, v.opt.memTable, logger, quietListener())
+	o.ReadOnly, o.ErrorIfNotExists, o.Lock = true, true, v.lock
+	return pebble.Open(v.dir, o)
 }
 
 // checkFiles runs the checks that the engine omits, before the engine opens the files.
@@ -75,7 +80,8 @@ func (v *verifier) checkEngine(db *pebble.DB) (*contents, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !bytes.Equal(c.identity, identityText(v.identity)) {
+	c.converting = v.identity.Format == FormatListed && bytes.Equal(c.identity, identityText(v.identity.beforeConversion()))
+	if !c.converting && !bytes.Equal(c.identity, identityText(v.identity)) {
 		return nil, damaged(v.opt.FS.PathJoin(v.dir, identityFile), "this identity file belongs to a different store")
 	}
 	flushed, err := flushedBatch(db, codec)

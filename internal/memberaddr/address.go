@@ -33,7 +33,7 @@ func ParseAddress(text string, like Addresses) (a Addresses, err error) {
 		a, err = parseHost(text, like)
 	}
 	if err == nil {
-		err = checkUsable(a)
+		err = Check(a)
 	}
 	if err != nil {
 		return Addresses{}, fmt.Errorf("%q: %w", text, err)
@@ -72,7 +72,7 @@ func parseHost(host string, like Addresses) (Addresses, error) {
 	if _, port, err := net.SplitHostPort(like.Wire3); err == nil {
 		a.Wire3 = at(port)
 	}
-	return a, checkEach(a)
+	return a, nil
 }
 
 // ParseLong reads CLIENT,PEER[,http=A][,tls=A][,wire3=A]. Released stores hold this form, so
@@ -112,8 +112,11 @@ func checkEach(a Addresses) error {
 	return nil
 }
 
-// checkUsable refuses addresses that a server could not listen on, or that others could not dial.
-func checkUsable(a Addresses) error {
+// Check refuses addresses that a server could not listen on, or that others could not dial.
+func Check(a Addresses) error {
+	if err := checkEach(a); err != nil {
+		return err
+	}
 	all := All(a)
 	for i, address := range all {
 		host, _, _ := net.SplitHostPort(address)

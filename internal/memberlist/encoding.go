@@ -23,8 +23,8 @@ import (
 // joinLine precedes the text of a replacement store's list.
 const joinLine = "join"
 
-// identity returns the identity of this member's store.
-func (m *List) identity() storage.Identity {
+// Identity returns the identity of this member's store.
+func (m *List) Identity() storage.Identity {
 	id := storage.Identity{Mode: storage.ModeCluster, Cluster: m.Cluster, Node: m.Self, Store: storage.ID(m.Store)}
 	switch {
 	case !m.fromInitMember():

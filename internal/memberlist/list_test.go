@@ -23,7 +23,7 @@ func TestAStoreKeepsItsMembership(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := Decode(m.identity())
+		got, err := Decode(m.Identity())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -12,7 +13,7 @@ import (
 
 // CreateStore creates the store of this member in dir, and sets m.Store if it is zero.
 func (m *List) CreateStore(fs vfs.FS, dir string) error {
-	options := quietOptions(fs, m.identity())
+	options := quietOptions(fs, m.Identity())
 	if err := storage.Create(dir, options); err != nil {
 		return err
 	}
@@ -32,6 +33,32 @@ func Read(fs vfs.FS, dir, cluster string) (*List, error) {
 		return nil, err
 	}
 	return Decode(identity)
+}
+
+// Latest returns the last list that the member has applied, or else First. Its store in dir
+// must not be in use.
+func (m *List) Latest(fs vfs.FS, dir string) (consensus.MemberList, error) {
+	s, err := storage.Take(dir, quietOptions(fs, m.Identity()))
+	if err != nil {
+		return consensus.MemberList{}, err
+	}
+	record, err := s.Membership()
+	if err = errors.Join(err, s.Close()); err != nil {
+		return consensus.MemberList{}, err
+	}
+	return m.LatestOf(record)
+}
+
+// LatestOf is Latest for a caller that has the store's membership record, which may be nil.
+func (m *List) LatestOf(record []byte) (consensus.MemberList, error) {
+	if record == nil {
+		return m.First(), nil
+	}
+	r, err := DecodeRecord(record)
+	if err != nil || r.List.Slot == 0 || r.List.Slot < m.Slot { // a joiner applies the lists before its own, too
+		return m.First(), err
+	}
+	return r.List, nil
 }
 
 func quietOptions(fs vfs.FS, identity storage.Identity) storage.Options {

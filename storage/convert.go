@@ -1,0 +1,44 @@
+package storage
+
+import "fmt"
+
+// A store has its identity twice, in identityFile and in m/ident, and no write covers both. So a
+// conversion takes effect with the rename of the file, and whoever opens the store next brings
+// m/ident up to date before anything else. From then on, putting the old file back does not make
+// a standalone server of it again.
+
+// Convert gives a standalone server's store the identity of a member. The store keeps its
+// contents, its time of creation, and its ID, which is part of every checksum. After a crash it
+// has one identity or the other. Converting a store to the identity that it has does no harm.
+func (s *Stopped) Convert(to Identity) error {
+	to.check()
+	if to.Format != FormatListed || to.Store != s.identity.Store {
+		panic(fmt.Sprintf("BUG: conversion of store %s to store %s of format %d", s.identity.Store, to.Store, to.Format))
+	}
+	to.Created = s.identity.Created
+	if err := writeTextFile(s.opt.FS, s.opt.FS.PathJoin(s.dir, nextFile), identityText(to)); err != nil {
+		return err
+	}
+	if err := rename(s.opt.FS, s.dir, nextFile, identityFile); err != nil {
+		return err
+	}
+	s.identity = to
+	store, _, err := start(s.dir, s.opt, to, s.lock)
+	if err != nil {
+		return err
+	}
+	return store.closeEngine()
+}
+
+// beforeConversion returns the identity that the store had if it was ever converted.
+func (id Identity) beforeConversion() Identity {
+	return Identity{Format: FormatReleased, Mode: ModeSingle, Store: id.Store, Created: id.Created}
+}
+
+// completeConversion makes m/ident agree with the identity file.
+func (s *Store) completeConversion() {
+	s.progress.batch++
+	s.encode(nil)
+	s.codec.putIdentity(s.batch, s.identity)
+	s.sync()
+}

@@ -21,7 +21,6 @@ import (
 	"ticketing/lock"
 	"ticketing/loop/transport"
 	"ticketing/node"
-	"ticketing/node/exchange"
 	"ticketing/proto"
 	"ticketing/proto/peer"
 	"ticketing/storage/storagetest"
@@ -173,7 +172,7 @@ func (c *cluster) nodeConfig(i int) node.Config {
 		PingInterval: consensus.MonotonicTime(c.electionTimeout),
 	}
 	for i := range 3 {
-		cfg.Addresses = append(cfg.Addresses, exchange.Address{Plain: clientAddress(i)})
+		cfg.Consensus.List.Members[i].Client = clientAddress(i)
 	}
 	return cfg
 }

@@ -67,7 +67,7 @@ func (f *fakeMember) Message(from consensus.NodeID, m *consensus.Message) {
 	f.messages = append(f.messages, *m)
 }
 
-func (f *fakeMember) PeerConnected(consensus.NodeID) {}
+func (f *fakeMember) PeerConnected(consensus.NodeID, node.Dialled) {}
 
 func (f *fakeMember) PeerDisconnected(from consensus.NodeID) {
 	f.mu.Lock()

@@ -6,7 +6,6 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/node/edge"
-	"ticketing/node/exchange"
 )
 
 // trio is three replicas that are linked without delay and have quick disks.
@@ -28,16 +27,29 @@ const (
 	testElection  = second / 2
 )
 
+// addressesAt returns the addresses of a host: "a:1" and so on for the first.
+func addressesAt(host consensus.NodeID) consensus.Addresses {
+	name := string(rune('a' + host - 1))
+	return consensus.Addresses{Client: name + ":1", TLS: name + ":2", Peer: name + ":3"}
+}
+
+func founders(n int) consensus.MemberList {
+	list := consensus.Founders(n)
+	for i := range list.Members {
+		list.Members[i].Addresses = addressesAt(list.Members[i].Node)
+	}
+	return list
+}
+
 func newTrio(t *testing.T, change ...func(*Config)) *trio {
 	tr := &trio{t: t, silent: map[link]bool{}}
-	addresses := []exchange.Address{{Plain: "a:1", TLS: "a:2"}, {Plain: "b:1", TLS: "b:2"}, {Plain: "c:1", TLS: "c:2"}}
 	for i := range tr.replicas {
 		s := settings()
 		s.TakeOverExpired = false
 		cfg := Config{
-			Consensus: consensus.Config{Node: consensus.NodeID(i + 1), List: consensus.Founders(3),
+			Consensus: consensus.Config{Node: consensus.NodeID(i + 1), List: founders(3),
 				Heartbeat: testHeartbeat, ElectionTimeout: testElection, Seed: uint64(i)},
-			Settings: s, MaxInflight: 10, Addresses: addresses, PingInterval: testElection,
+			Settings: s, MaxInflight: 10, PingInterval: testElection,
 		}
 		for _, f := range change {
 			f(&cfg)
@@ -81,7 +93,7 @@ func (tr *trio) round() (busy bool) {
 		for _, to := range r.out.Redials {
 			tr.redials++
 			delete(tr.silent, link{from, to})
-			r.node.PeerConnected(to)
+			r.node.PeerConnected(to, Dialled{})
 		}
 	}
 	return busy
@@ -143,8 +155,8 @@ func TestFollowerRedirectsToTheListenerOfTheSameKind(t *testing.T) {
 	f.acquire(plain, "k", 0, 5, 1)
 	f.acquire(secure, "k", 0, 5, 1)
 	f.flush()
-	a := leader.node.cfg.Addresses[leader.node.cfg.Consensus.Node-1]
-	f.expect(plain, "M "+a.Plain)
+	a := addressesAt(leader.id())
+	f.expect(plain, "M "+a.Client)
 	f.expect(secure, "M "+a.TLS)
 }
 
@@ -162,7 +174,7 @@ func TestADrainingLeaderAnswersThenHandsOver(t *testing.T) {
 		t.Errorf("idle %d ms after the drain began: an election time-out has passed", took/1_000_000)
 	}
 	next := tr.leader(old)
-	addr := next.node.cfg.Addresses[next.node.cfg.Consensus.Node-1].Plain
+	addr := next.address()
 	old.expect(a, "A 1001 1 k, L "+addr)
 	old.expect(b, "L "+addr+", M "+addr+", end")
 	if took := next.now - began; took >= testElection {

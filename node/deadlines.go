@@ -93,6 +93,9 @@ func (n *Node) wake() consensus.MonotonicTime {
 	for _, t := range n.lead.former {
 		earlier(t.giveUpAt)
 	}
+	if n.listening() {
+		earlier(n.listenUntil)
+	}
 	if n.snapshot.wantsRound(n.core) {
 		earlier(n.now)
 	}

@@ -103,7 +103,7 @@ func (n *Node) handedOver() bool {
 		n.drain.handOverBy = n.now + 2*n.cfg.Consensus.ElectionTimeout
 	}
 	late := n.now >= n.drain.handOverBy
-	if n.isLeader() && !late && !n.core.TransferringLeadership() {
+	if n.isLeader() && !late && n.list.Voters() > 1 && !n.core.TransferringLeadership() {
 		n.core.TransferLeadership()
 		n.coreOutput.Wake = n.now // the successor is asked in the next round
 	}
@@ -111,7 +111,7 @@ func (n *Node) handedOver() bool {
 	case n.core.TransferringLeadership():
 		return false
 	case n.isLeader():
-		return late || len(n.cfg.Consensus.List.Members) == 1
+		return late || n.list.Voters() == 1
 	}
 	return late || n.lead.leader != 0
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 
+	"ticketing/consensus"
 	"ticketing/lock"
 	"ticketing/node/exchange"
 )
@@ -115,8 +116,22 @@ func (n *Node) view() exchange.View {
 		Self:        n.cfg.Consensus.Node,
 		MaxInflight: n.cfg.MaxInflight,
 	}
-	if id := n.lead.leader; id != 0 && int(id) <= len(n.cfg.Addresses) {
-		v.Leader, v.LeaderAddress = id, n.cfg.Addresses[id-1]
+	if a := n.addressesOf(n.lead.leader); a != nil {
+		v.Leader, v.LeaderAddress = n.lead.leader, exchange.Address{Plain: a.Client, TLS: a.TLS}
 	}
 	return v
+}
+
+// addressesOf returns where clients find a member, or nil. A node that lags may follow a leader
+// that is a contact, and not on its list yet.
+func (n *Node) addressesOf(id consensus.NodeID) *consensus.Addresses {
+	if m := n.member(id); m != nil {
+		return &m.addresses
+	}
+	for i := range n.list.Members {
+		if m := &n.list.Members[i]; m.Node == id && !n.standalone() {
+			return &m.Addresses
+		}
+	}
+	return nil
 }

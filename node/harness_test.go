@@ -131,7 +131,7 @@ func (r *replica) readChunks() {
 	}
 }
 
-func (r *replica) address() string { return r.node.cfg.Addresses[r.id()-1].Plain }
+func (r *replica) address() string { return addressesAt(r.id()).Client }
 
 // settle goes on until nothing is left to do at this instant.
 func (r *replica) settle() {

@@ -1,6 +1,10 @@
 package node
 
-import "ticketing/consensus"
+import (
+	"slices"
+
+	"ticketing/consensus"
+)
 
 // health lets each member see the whole cluster. A leader cannot tell from its own traffic
 // that two followers do not reach each other, or that an idle follower's disk hangs, so all
@@ -29,8 +33,9 @@ type reportExchange struct {
 // MemberHealth is what a node knows about a member, from all reports and its own view.
 type MemberHealth struct {
 	Condition Condition
-	// Reaches says by NodeID-1 which members answer it, including itself. It is nil if the
-	// member does not report: it is down, or runs release 1.0.0 or 1.1.0.
+	// Reaches says by NodeID-1 which members answer it, including itself; it is also true for a
+	// number that no member has. It is nil if the member does not report: it is down, or runs
+	// release 1.0.0 or 1.1.0.
 	Reaches []bool
 }
 
@@ -77,12 +82,11 @@ func (n *Node) reportOf(m *member) *report {
 func (n *Node) ownReport() (r report) {
 	self := &r[n.cfg.Consensus.Node-1]
 	self.reaches, self.condition = true, n.ownCondition()
-	followers := n.followers()
 	for i := range n.others {
 		m := &n.others[i]
 		r[m.id-1].reaches = m.watchdog.up
-		if followers != nil && m.watchdog.up {
-			r[m.id-1].condition = n.followerCondition(m, &followers[m.id-1])
+		if f, leads := n.core.Follower(m.id); leads && m.watchdog.up {
+			r[m.id-1].condition = n.followerCondition(m, &f)
 		}
 	}
 	return r
@@ -97,7 +101,7 @@ func (n *Node) ownCondition() Condition {
 	switch st := n.core.State(); {
 	case n.drain.begun():
 		return Stopping
-	case st.Role == consensus.RoleLearner:
+	case st.Role == consensus.RoleLearner && !n.isSpare(n.cfg.Consensus.Node, st.Applied):
 		return Learner
 	case n.behind(st.Applied):
 		return Behind
@@ -108,7 +112,7 @@ func (n *Node) ownCondition() Condition {
 // followerCondition is the leader's judgement of a member that answers its pings.
 func (n *Node) followerCondition(m *member, f *consensus.Follower) Condition {
 	switch {
-	case f.Learner:
+	case f.Learner && !n.isSpare(m.id, f.Has):
 		return Learner
 	case !f.Alive || n.behind(f.Has):
 		return Behind
@@ -120,6 +124,13 @@ func (n *Node) followerCondition(m *member, f *consensus.Follower) Condition {
 	return Healthy
 }
 
+// isSpare reports whether a member that has the log up to a slot is a learner that has caught up,
+// and takes nobody's place. Nothing is wrong with it.
+func (n *Node) isSpare(id consensus.NodeID, has consensus.Slot) bool {
+	m, listed := n.list.Member(id)
+	return listed && !m.Voter && !m.Replacing && has >= n.list.Slot && !n.behind(has)
+}
+
 // behind reports whether a member that has the log up to a slot is behind.
 func (n *Node) behind(has consensus.Slot) bool {
 	return has < n.stats.health.overdue || has+behindEntries < n.core.State().Heard
@@ -127,16 +138,18 @@ func (n *Node) behind(has consensus.Slot) bool {
 
 // clusterHealth combines the current reports.
 func (n *Node) clusterHealth() []MemberHealth {
-	members := make([]MemberHealth, len(n.cfg.Consensus.List.Members))
+	members := make([]MemberHealth, n.highestNumber())
 	add := func(from consensus.NodeID, r *report) {
-		for i := range members {
-			members[from-1].Reaches = append(members[from-1].Reaches, r[i].reaches)
-			members[i].Condition = max(members[i].Condition, r[i].condition)
+		reaches := slices.Repeat([]bool{true}, len(members))
+		for _, m := range n.list.Members {
+			i := m.Node - 1
+			reaches[i], members[i].Condition = r[i].reaches, max(members[i].Condition, r[i].condition)
 		}
+		members[from-1].Reaches = reaches
 	}
 	add(n.cfg.Consensus.Node, new(n.ownReport()))
 	for i := range n.others {
-		if r := n.reportOf(&n.others[i]); r != nil {
+		if r := n.reportOf(&n.others[i]); r != nil && n.others[i].listed {
 			add(n.others[i].id, r)
 		}
 	}

@@ -45,6 +45,14 @@ const (
 	// outcome, and how long that node waits for the next leader's first entry.
 	lateAnswerMax = 1 * second
 
+	// listenTime is how long a sole voter waits after a start. Members that cannot reach it dial
+	// again several times in that time.
+	listenTime = 3 * second
+
+	// stepTimeouts is within how many election timeouts a step of a change of the members has
+	// succeeded or failed. The longest is a transfer of leadership, with two.
+	stepTimeouts = 3
+
 	// snapshotChunkBytes is about how much of a snapshot is encoded in one
 	// round.
 	snapshotChunkBytes = 256 << 10

@@ -1,40 +1,72 @@
 package node
 
 import (
-	"fmt"
 	"slices"
 
 	"ticketing/consensus"
 )
 
-// member is what a node knows of another member, beyond what consensus needs.
+// member is what a node knows of a contact, beyond what consensus needs. A contact is another
+// member of the list in force, or one that is about to join or has just left.
 type member struct {
-	id       consensus.NodeID
-	watchdog watchdog
-	process  uint64 // the one met last; 0: none yet
-	program  Program
+	id     consensus.NodeID
+	store  consensus.StoreID // zero until the cluster is formed
+	listed bool              // the list in force has this store
+
+	addresses consensus.Addresses
+	dialled   Dialled
+	watchdog  watchdog
+	process   uint64 // the one met last; 0: none yet
+	program   Program
 	// rejected is the last store that was rejected under this member's id: a new
 	// store waits like that for Replace.
 	rejected consensus.StoreID
+	// caughtUpUntil is how long a learner counts as caught up. Under load it is so only now
+	// and then, and two learners might otherwise never be so at the same moment.
+	caughtUpUntil consensus.MonotonicTime
 }
 
-func otherMembers(cfg *consensus.Config) (others []member) {
-	for id := consensus.NodeID(1); int(id) <= len(cfg.List.Members); id++ {
-		if id != cfg.Node {
-			others = append(others, member{id: id})
+// Dialled says where the driver has reached a member.
+type Dialled struct {
+	Address string
+	// Fallback says that the member's listed name did not answer, and that Address is the one
+	// from which it connects.
+	Fallback bool
+}
+
+// readMembers copies the list and the contacts from the core, so that a round need not ask for them.
+func (n *Node) readMembers() {
+	n.list = n.core.List()
+	var others []member
+	for _, contact := range n.core.Contacts() {
+		m := member{id: contact.Node}
+		if known := n.member(contact.Node); known != nil {
+			m = *known
 		}
+		if m.store != contact.Store && m.store != (consensus.StoreID{}) {
+			m.watchdog.up, m.caughtUpUntil = false, 0 // they were those of the store before
+		}
+		listed, ok := n.list.Member(contact.Node)
+		m.store, m.addresses, m.listed = contact.Store, contact.Addresses, ok && listed.Store == contact.Store
+		others = append(others, m)
 	}
-	return others
+	n.others = others
 }
 
-// member returns the other member with that id.
+// member returns the contact with that id, or nil. Messages may be under way from and to a
+// member that has just left.
 func (n *Node) member(id consensus.NodeID) *member {
 	for i := range n.others {
 		if n.others[i].id == id {
 			return &n.others[i]
 		}
 	}
-	panic(fmt.Sprintf("BUG: node %d is not another member of node %d's cluster", id, n.cfg.Consensus.Node))
+	return nil
+}
+
+// standalone reports whether this node is no member of a cluster, not even of a cluster of one.
+func (n *Node) standalone() bool {
+	return len(n.list.Members) == 1 && n.cfg.Consensus.Store == consensus.StoreID{}
 }
 
 // Hello introduces this node to another member, at the start of
@@ -44,21 +76,22 @@ func (n *Node) Hello() (consensus.Hello, bool) { return n.core.Hello() }
 // HandleHello handles the hello of another member, which runs program. An error says
 // why that member is rejected: its connection is to be closed.
 func (n *Node) HandleHello(h *consensus.Hello, program Program) error {
+	err := n.core.HandleHello(h)
+	n.readMembers() // the hello may have brought a list, and its sender with it
 	m := n.member(h.Node)
-	if err := n.core.HandleHello(h); err != nil {
-		if h.Store != n.core.Membership().Stores[h.Node-1] {
+	switch {
+	case m == nil:
+	case err != nil:
+		if h.Store != m.store {
 			m.rejected = h.Store
 		}
-		return err
+	case n.core.Admitted(h): // otherwise it may be a copy, whose program must not decide an upgrade
+		if m.process != h.Self.Process {
+			n.upgrade.due = 0 // a member that keeps restarting has not proved its program
+		}
+		m.process, m.program = h.Self.Process, program
 	}
-	if !n.core.Admitted(h) {
-		return nil // it may be a copy, whose program must not decide an upgrade
-	}
-	if m.process != h.Self.Process {
-		n.upgrade.due = 0 // a member that keeps restarting has not proved its program
-	}
-	m.process, m.program = h.Self.Process, program
-	return nil
+	return err
 }
 
 // RejectedBy records that a member has closed the connection from this one, and why.
@@ -70,55 +103,52 @@ func (n *Node) AcceptsFrom(h *consensus.Hello) bool { return n.core.AcceptsFrom(
 
 // Message handles a message of another member.
 func (n *Node) Message(from consensus.NodeID, m *consensus.Message) {
-	w := &n.member(from).watchdog
-	w.answered = w.answered || m.IsAnswer()
-	w.carried(m)
+	if sender := n.member(from); sender != nil {
+		w := &sender.watchdog
+		w.answered = w.answered || m.IsAnswer()
+		w.carried(m)
+	}
 	n.core.Step(from, m)
 }
 
 // PeerConnected records that this node has a new connection for sending to a member.
-func (n *Node) PeerConnected(to consensus.NodeID) { n.member(to).watchdog.connected = true }
+func (n *Node) PeerConnected(to consensus.NodeID, at Dialled) {
+	if m := n.member(to); m != nil {
+		m.watchdog.connected, m.dialled = true, at
+	}
+}
 
 // PeerDisconnected records that the connection on which a member sends has ended by itself.
 func (n *Node) PeerDisconnected(from consensus.NodeID) {
-	w := &n.member(from).watchdog
-	w.up, w.answered = false, false
-	n.core.PeerDisconnected(from)
-}
-
-// Up reports by NodeID-1 which of the other members have answered lately.
-func (n *Node) Up() []bool {
-	up := make([]bool, len(n.cfg.Consensus.List.Members))
-	for i := range n.others {
-		up[n.others[i].id-1] = n.others[i].watchdog.up
+	if m := n.member(from); m != nil {
+		m.watchdog.up, m.watchdog.answered = false, false
+		n.core.PeerDisconnected(from)
 	}
-	return up
 }
 
-// isolated reports whether all other members of a cluster are known to be down.
+// Up reports whether another member has answered lately.
+func (n *Node) Up(id consensus.NodeID) bool {
+	m := n.member(id)
+	return m != nil && m.watchdog.up
+}
+
+// isolated reports whether there are other voters, and all of them are known to be down.
 func (n *Node) isolated() bool {
-	return len(n.others) > 0 && n.cfg.PingInterval != 0 && !slices.Contains(n.Up(), true)
-}
-
-// Replace proposes that store replaces a member's, and returns the
-// slot of the entry. An error says why that can't be done, or not now. Without
-// force it also refuses what looks like a typo in id or store.
-func (n *Node) Replace(id consensus.NodeID, store consensus.StoreID, force bool) (consensus.Slot, error) {
-	if n.drain.finished() {
-		return 0, ErrNotServing
-	}
-	if err := n.core.CheckReplace(id, store); err != nil {
-		return 0, err
-	}
-	switch m := n.member(id); {
-	case force:
-	case m.watchdog.up:
-		return 0, fmt.Errorf("node %d still answers with its current store: check the node number, stop that node first, or use --force", id)
-	case m.rejected != store:
-		return 0, fmt.Errorf("store %x has not connected as node %d: check the store id, start the node with the new store first, or use --force", store, id)
-	}
-	return n.core.Replace(id, store)
+	return n.list.Voters() > 1 && n.cfg.PingInterval != 0 &&
+		!slices.ContainsFunc(n.list.Members, func(m consensus.Member) bool { return m.Voter && n.Up(m.Node) })
 }
 
 // Membership is what this node has recorded of the cluster's stores.
 func (n *Node) Membership() consensus.MembershipRecord { return n.core.Membership() }
+
+// List returns the member list in force.
+func (n *Node) List() consensus.MemberList { return n.core.List() }
+
+// Contacts returns the members that the driver is to dial and to admit.
+func (n *Node) Contacts() []consensus.Member { return n.core.Contacts() }
+
+// ChangeState returns what this node knows of a change of the members that is under way.
+func (n *Node) ChangeState() consensus.ChangeState { return n.core.ChangeState() }
+
+// Retired says whether this node's store has left its cluster for good, and why.
+func (n *Node) Retired() consensus.Retirement { return n.core.Retired() }

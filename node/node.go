@@ -6,7 +6,6 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/lock"
-	"ticketing/node/exchange"
 )
 
 // Config is fixed for the life of a Node.
@@ -23,9 +22,6 @@ type Config struct {
 	// MaxInflight is how many requests of one connection may be unanswered:
 	// above it an acquire gets B at once.
 	MaxInflight int
-	// Addresses are the members' as clients know them, by NodeID-1. Nil on a
-	// standalone server.
-	Addresses []exchange.Address
 	// WallClock returns Unix nanoseconds. It only dates the history, and may be nil.
 	WallClock func() int64
 	// StoreCondition returns Healthy, DiskHung or StoreLost at once. Nil: always Healthy.
@@ -43,7 +39,14 @@ type Node struct {
 	table      *lock.Table
 	edges      edges
 	pending    pending
-	others     []member
+
+	list         consensus.MemberList // in force, as of the last round or hello
+	others       []member
+	listenUntil  consensus.MonotonicTime // see listening
+	lastStep     lastStep
+	replacing    replacement
+	promoteAt    consensus.MonotonicTime // when the leader next looks at its learners
+	promotionErr error                   // why the core refused the last promotion
 
 	lead     leadership
 	drain    drain
@@ -69,7 +72,6 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 	}
 	n := &Node{
 		cfg:    cfg,
-		others: otherMembers(&cfg.Consensus),
 		table:  table,
 		now:    now,
 		expiry: expiry{lastEntry: now, lastSweep: now},
@@ -78,6 +80,10 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 	}
 	cfg.Consensus.Start = n.leaderStart
 	n.core = consensus.New(cfg.Consensus, rec, now)
+	n.readMembers()
+	if cfg.Consensus.Store != (consensus.StoreID{}) && (rec.Snapshot != nil || len(rec.Entries) > 0) {
+		n.listenUntil = now + listenTime
+	}
 	return n, nil
 }
 
@@ -98,7 +104,7 @@ func (n *Node) Persisted(seq uint64) { n.core.Persisted(seq) }
 func (n *Node) ChunkRead(r consensus.ChunkRead, data []byte) { n.core.ChunkRead(r, data) }
 
 // Serving reports whether requests are answered here: this node leads, its own
-// LeaderStart is applied, and it is not draining.
+// LeaderStart is applied, and it is neither draining nor listening.
 func (n *Node) Serving() bool {
-	return !n.drain.begun() && n.core.Leading() && n.core.State().LeaderBallot == n.lead.ballot
+	return !n.drain.begun() && !n.listening() && n.core.Leading() && n.core.State().LeaderBallot == n.lead.ballot
 }

@@ -8,7 +8,6 @@ import (
 	"ticketing/consensus"
 	"ticketing/lock"
 	"ticketing/node/edge"
-	"ticketing/node/exchange"
 )
 
 func TestAnAnswerWaitsForTheDisk(t *testing.T) {
@@ -310,9 +309,9 @@ func TestDrainLeavesExpiriesAndTimeoutsToTheNextLeader(t *testing.T) {
 
 func TestNodeThatDoesNotLeadDecidesNothing(t *testing.T) {
 	cfg := Config{
-		Consensus:   consensus.Config{Node: 1, List: consensus.Founders(3), Heartbeat: second / 10, ElectionTimeout: second / 2},
+		Consensus:   consensus.Config{Node: 1, List: founders(3), Heartbeat: second / 10, ElectionTimeout: second / 2},
 		Settings:    lock.Settings{Version: 1, MaxKeys: 1, MaxWaiters: 1, MaxWaitersPerKey: 1},
-		MaxInflight: 1, Addresses: []exchange.Address{{Plain: "a:1"}, {Plain: "b:2"}, {Plain: "c:3"}},
+		MaxInflight: 1,
 	}
 	n, err := New(cfg, consensus.Recovered{}, nil, second)
 	if err != nil {

@@ -17,6 +17,8 @@ type Output struct {
 	// Hello says that Node.Hello has changed: send it on every connection to
 	// another member.
 	Hello bool
+	// Members says that Node.List, Node.Contacts or Node.Retired has changed.
+	Members bool
 	// Copies are to be turned away: close their connections, with the Copy as the reason.
 	Copies []consensus.Copy
 	// Deliveries are by edge. They accumulate until the caller moves or delivers them.

@@ -10,7 +10,7 @@ type Condition uint8
 const (
 	Healthy Condition = iota
 	Behind            // it lacks entries that were chosen a while ago
-	Learner           // it has no vote
+	Learner           // it has no vote, and is no spare
 	Stopping
 	DiskHung
 	StoreLost
@@ -20,16 +20,14 @@ const (
 // operators: no decision of the cluster depends on it.
 //
 // Releases 1.0.0 and 1.1.0 reject unknown messages, so it travels in the commit index of a ping,
-// which they only require to be huge. From the top, that has the bits 0110 and, in the low five
+// which they only require to be huge. From the top, that has the bits 0110 and, in the low seven
 // bytes, one byte for each member: reachesBit, and the condition below it.
-type report [membersMax]struct {
+type report [consensus.MaxMembers]struct {
 	reaches   bool // the member answers the sender, or is the sender
 	condition Condition
 }
 
 const (
-	membersMax = 5
-
 	reportMark      = 0b0110
 	reportMarkShift = 60
 	reachesBit      = 0x80

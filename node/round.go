@@ -13,6 +13,7 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 	n.observeLeader(n.core.State())
 	n.watchMembers(out)
 	n.tickUpgrade()
+	n.promoteLearners()
 	n.propose()
 	n.snapshot.writeChunk(n.core)
 	n.take(out)
@@ -31,7 +32,8 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 // synced, commands gather until they fill an entry. They would wait for the disks anyway, and
 // each entry costs messages and wake-ups on all members.
 func (n *Node) mayPropose() bool {
-	return n.core.Ready() && (!n.core.Syncing() || n.pending.queuedBytes() >= entryBytes) && !n.expiry.throttle.holdsCommands()
+	return n.core.Ready() && (!n.core.Syncing() || n.pending.queuedBytes() >= entryBytes) &&
+		!n.expiry.throttle.holdsCommands() && !n.listening()
 }
 
 // propose makes the next entry, if commands wait, leases have expired or log time must move on.
@@ -55,11 +57,16 @@ func (n *Node) take(out *Output) {
 	n.core.Take(t)
 	out.Writes = append(out.Writes, t.Writes...)
 	out.Sends = append(out.Sends, t.Sends...)
+	if t.Members {
+		n.readMembers()
+	}
 	for i := range t.Sends {
-		n.member(t.Sends[i].To).watchdog.carried(&t.Sends[i].Message)
+		if m := n.member(t.Sends[i].To); m != nil {
+			m.watchdog.carried(&t.Sends[i].Message)
+		}
 	}
 	out.Reads = append(out.Reads, t.Reads...)
-	out.Hello, out.Copies = t.Hello, t.Copies
+	out.Hello, out.Members, out.Copies = t.Hello, t.Members, t.Copies
 	for i := range t.Restores {
 		n.restoreChunk(&t.Restores[i])
 	}

@@ -64,6 +64,8 @@ type stats struct {
 type Status struct {
 	Consensus consensus.State
 	Serving   bool
+	// Listening says that a sole voter does not serve yet, because it has only just started.
+	Listening bool
 	Leader    string // as clients know it; empty on a standalone server or if unknown
 	Keys      int    // holds: a key counts once for each holder
 	Reserved  int    // free keys, kept for a set that waits for another
@@ -93,6 +95,7 @@ func (n *Node) Status() Status {
 	return Status{
 		Consensus:    n.core.State(),
 		Serving:      n.Serving(),
+		Listening:    n.listening(),
 		Leader:       n.view().LeaderAddress.Plain,
 		Keys:         n.table.Keys(),
 		Reserved:     n.table.Reserved(),
@@ -134,9 +137,14 @@ func (n *Node) followers() []consensus.Follower {
 	if n.core.State().Role != consensus.RoleLeader {
 		return nil
 	}
-	list := make([]consensus.Follower, len(n.cfg.Consensus.List.Members))
+	list := make([]consensus.Follower, n.highestNumber())
 	for i := range list {
 		list[i], _ = n.core.Follower(consensus.NodeID(i + 1))
 	}
 	return list
+}
+
+// highestNumber is the length of a slice by NodeID-1 that has room for the list and for this node.
+func (n *Node) highestNumber() int {
+	return int(max(n.list.Members[len(n.list.Members)-1].Node, n.cfg.Consensus.Node))
 }

@@ -73,6 +73,7 @@ func (n *Node) upgradeObstacle() (o obstacle, id consensus.NodeID) {
 	}
 	for i := range n.others {
 		switch m := &n.others[i]; {
+		case !m.listed:
 		case !m.watchdog.up:
 			return memberSilent, m.id
 		case m.program.Rules < n.newestRules():

@@ -15,7 +15,7 @@ func (tr *trio) wait(d consensus.MonotonicTime) {
 
 func (r *replica) id() consensus.NodeID { return r.node.cfg.Consensus.Node }
 
-func (r *replica) seesUp(other *replica) bool { return r.node.Up()[other.id()-1] }
+func (r *replica) seesUp(other *replica) bool { return r.node.Up(other.id()) }
 
 func TestAnySetOfSilentConnectionsRecoversWithinThreeSeconds(t *testing.T) {
 	links := []link{{1, 2}, {1, 3}, {2, 1}, {2, 3}, {3, 1}, {3, 2}}
@@ -53,7 +53,7 @@ func TestUpMeansHasAnsweredLately(t *testing.T) {
 			tr.wait(4 * testElection)
 			for _, r := range tr.replicas {
 				if want := tr.cut == 0; r != away && (r.seesUp(away) != want || away.seesUp(r) != want) {
-					t.Errorf("nodes %d and %d see %v and %v, want %v", r.id(), away.id(), r.node.Up(), away.node.Up(), want)
+					t.Errorf("nodes %d and %d see %v and %v, want %v", r.id(), away.id(), r.seesUp(away), away.seesUp(r), want)
 				}
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"ticketing/internal/memberlist"
 	"ticketing/lock"
 	"ticketing/node"
-	"ticketing/node/exchange"
 	"ticketing/server/internal/backend"
 	"ticketing/storage"
 )
@@ -113,8 +112,8 @@ func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (nod
 		WallClock:   func() int64 { return time.Now().UnixNano() },
 	}
 	if c.Member != nil {
-		for _, m := range c.Member.Members {
-			cfg.Addresses = append(cfg.Addresses, exchange.Address{Plain: m.Client, TLS: m.TLS})
+		for i, m := range c.Member.Members {
+			cfg.Consensus.List.Members[i].Addresses = consensus.Addresses{Client: m.Client, Peer: m.Peer, HTTP: m.HTTP, TLS: m.TLS, Wire3: m.Wire3}
 		}
 		cfg.PingInterval = cfg.Consensus.ElectionTimeout
 	}

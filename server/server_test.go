@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"os"
 	"runtime"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,7 +14,6 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/memberlist"
-	"ticketing/node/exchange"
 )
 
 func TestAStoppedServerFreesItsPortsAndItsStore(t *testing.T) {
@@ -98,7 +96,7 @@ func TestRedirectsNameTheMemberListsAddressesAndNotTheBoundOnes(t *testing.T) {
 		{Node: 2, Addresses: consensus.Addresses{Client: "b:7001", TLS: "b:7301"}},
 	}}
 	got, err := cfg.nodeConfig(consensus.Recovered{}, nil)
-	if want := []exchange.Address{{Plain: "a:7001", TLS: "a:7301"}, {Plain: "b:7001", TLS: "b:7301"}}; err != nil || !slices.Equal(got.Addresses, want) {
-		t.Errorf("got %+v, %v", got.Addresses, err)
+	if m, _ := got.Consensus.List.Member(2); err != nil || m.Client != "b:7001" || m.TLS != "b:7301" {
+		t.Errorf("redirects to node 2 would name %+v, error %v", m.Addresses, err)
 	}
 }

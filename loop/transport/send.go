@@ -63,7 +63,7 @@ func (t *Transport) Send(out *node.Output) {
 func (t *Transport) connected(m *member, o *outgoing) {
 	m.out = o
 	t.metrics.connected.Inc()
-	t.driver.Sequencer.PeerConnected(m.id)
+	t.driver.Sequencer.PeerConnected(m.id, node.Dialled{Address: m.address})
 	t.addHello(m)
 }
 

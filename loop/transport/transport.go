@@ -50,7 +50,7 @@ type Sequencer interface {
 	AcceptsFrom(h *consensus.Hello) bool
 	RejectedBy(from consensus.NodeID, why string)
 	Message(from consensus.NodeID, m *consensus.Message)
-	PeerConnected(to consensus.NodeID)
+	PeerConnected(to consensus.NodeID, at node.Dialled)
 	PeerDisconnected(from consensus.NodeID)
 	ChunkRead(r consensus.ChunkRead, data []byte)
 }

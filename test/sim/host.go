@@ -7,7 +7,6 @@ import (
 	"ticketing/jepsen/record"
 	"ticketing/lock"
 	"ticketing/node"
-	"ticketing/node/exchange"
 )
 
 // host is a machine with a server process on it, or without one while it is
@@ -143,7 +142,7 @@ func (h *host) config(empty bool) node.Config {
 	}
 	if p.Members > 1 {
 		for i := range p.Members {
-			cfg.Addresses = append(cfg.Addresses, exchange.Address{Plain: address(consensus.NodeID(i + 1))})
+			cfg.Consensus.List.Members[i].Client = address(consensus.NodeID(i + 1))
 		}
 	}
 	cfg.WallClock = func() int64 { return h.sim.wall[h.id-1]*int64(microsecond) + int64(h.sim.now) }

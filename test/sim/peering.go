@@ -67,7 +67,7 @@ func (h *host) notifyDisconnect(to *host, l *link) {
 func (h *host) connect(to *host) {
 	if h.node != nil {
 		h.sim.network.link(h, to).hangUp()
-		h.node.PeerConnected(to.id)
+		h.node.PeerConnected(to.id, node.Dialled{})
 		h.sendHello(to)
 	}
 }

@@ -65,3 +65,12 @@ func describeHealth(m *api.Member, h *node.MemberHealth) {
 		}
 	}
 }
+
+// membersUp reports by NodeID-1 which of the other members have answered lately.
+func membersUp(n *node.Node) []bool {
+	up := make([]bool, consensus.MaxMembers)
+	for i := range up {
+		up[i] = n.Up(consensus.NodeID(i + 1))
+	}
+	return up
+}

@@ -33,7 +33,7 @@ type loopSnapshot struct {
 func (b *Backend) snapshot(ctx context.Context) (loopSnapshot, error) {
 	return onLoop(ctx, b, func(r *Replica) loopSnapshot {
 		n := r.Node
-		return loopSnapshot{n.Status(), n.LogTime(), n.Up(), n.Rules(), showPlaces(n.Table()), readTableMetrics(n), r.Loop.Addr(), r.Loop.Fallbacks()}
+		return loopSnapshot{n.Status(), n.LogTime(), membersUp(n), n.Rules(), showPlaces(n.Table()), readTableMetrics(n), r.Loop.Addr(), r.Loop.Fallbacks()}
 	})
 }
 

@@ -1,85 +1,88 @@
-package consensus
+package consensus_test
 
 import (
 	"slices"
 	"testing"
+
+	. "ticketing/consensus"
+	"ticketing/test/logsim"
 )
 
 // copyOf returns the hello of a process that starts on a copy of m's store at this moment.
-func copyOf(m *member) *Hello {
-	h, _ := m.core.Hello()
+func copyOf(m *logsim.Member) *Hello {
+	h, _ := m.Core.Hello()
 	copy(h.History[1:], h.History[:])
 	h.History[0] = h.Self.Process
 	h.Self.Incarnation++
 	h.Self.Process += 1000
-	h.KnownProcesses = [maxMembers]uint64{}
+	h.KnownProcesses = [MaxMembers]uint64{}
 	return &h
 }
 
 // helloToOthers puts h on its way to the members other than the one that it claims to be.
-func (sim *simulation) helloToOthers(h *Hello) {
-	for _, to := range sim.members {
-		if to.id != h.Node {
-			sim.net = append(sim.net, packet{from: h.Node, to: to.id, hello: h})
+func helloToOthers(sim *logsim.Simulation, h *Hello) {
+	for _, to := range sim.Members {
+		if to.ID != h.Node {
+			sim.Net = append(sim.Net, logsim.Packet{From: h.Node, To: to.ID, Hello: h})
 		}
 	}
 }
 
 // settledRecords returns the members' records once they know all about each other.
-func (sim *simulation) settledRecords() (records []MembershipRecord) {
-	sim.jump(helloInterval)
-	sim.quiesce()
-	for _, m := range sim.members {
-		records = append(records, m.core.Membership())
+func settledRecords(sim *logsim.Simulation) (records []MembershipRecord) {
+	jump(sim, HelloInterval)
+	sim.Quiesce()
+	for _, m := range sim.Members {
+		records = append(records, m.Core.Membership())
 	}
 	return records
 }
 
 // expectElection has the members elect m, and fails if they don't.
-func expectElection(t *testing.T, m *member) {
+func expectElection(t *testing.T, m *logsim.Member) {
 	t.Helper()
-	m.elect()
-	m.sim.quiesce()
-	if !m.core.Ready() {
-		t.Fatalf("member %d is not elected: %s; refused: %v", m.id, m.sim.summary(), m.sim.refused)
+	m.Elect()
+	m.Sim.Quiesce()
+	if !m.Core.Ready() {
+		t.Fatalf("member %d is not elected: %s; refused: %v", m.ID, m.Sim.Summary(), m.Sim.Refused)
 	}
 }
 
 func TestCopiesBesideTheirMembersAreTurnedAwayAndLeaveNoTrace(t *testing.T) {
 	for copies := 1; copies <= 3; copies++ {
 		sim := formedCluster(t, 3)
-		before := sim.settledRecords()
-		for _, m := range sim.members[:copies] {
-			sim.helloToOthers(copyOf(m))
+		before := settledRecords(sim)
+		for _, m := range sim.Members[:copies] {
+			helloToOthers(sim, copyOf(m))
 		}
-		sim.quiesce()
-		if !slices.Equal(sim.settledRecords(), before) {
+		sim.Quiesce()
+		if !slices.Equal(settledRecords(sim), before) {
 			t.Errorf("%d copies have changed a member's record", copies)
 		}
-		for _, m := range sim.members[:copies] {
-			found := Copy{Node: m.id, Process: copyOf(m).Self.Process}
-			if n := len(slices.DeleteFunc(slices.Clone(sim.refused), func(err error) bool { return err != found })); n != 2 {
-				t.Errorf("%d members have turned away the copy of member %d: %v", n, m.id, sim.refused)
+		for _, m := range sim.Members[:copies] {
+			found := Copy{Node: m.ID, Process: copyOf(m).Self.Process}
+			if n := len(slices.DeleteFunc(slices.Clone(sim.Refused), func(err error) bool { return err != found })); n != 2 {
+				t.Errorf("%d members have turned away the copy of member %d: %v", n, m.ID, sim.Refused)
 			}
 		}
-		sim.members[0].crash(0)
-		expectElection(t, sim.members[1])
+		sim.Members[0].Crash(0)
+		expectElection(t, sim.Members[1])
 	}
 }
 
 func TestACopyLeavesNoTraceWhileItsMemberIsDown(t *testing.T) {
 	sim := formedCluster(t, 3)
-	m := sim.members[2]
+	m := sim.Members[2]
 	h := copyOf(m)
-	m.crash(0)
-	sim.helloToOthers(h)
-	sim.quiesce()
-	m.start()
-	sim.quiesce()
-	sim.members[0].crash(0)
+	m.Crash(0)
+	helloToOthers(sim, h)
+	sim.Quiesce()
+	m.Start()
+	sim.Quiesce()
+	sim.Members[0].Crash(0)
 	expectElection(t, m)
-	if len(sim.refused) != 0 {
-		t.Errorf("refused: %v", sim.refused)
+	if len(sim.Refused) != 0 {
+		t.Errorf("refused: %v", sim.Refused)
 	}
 }
 
@@ -88,56 +91,56 @@ func TestACopyLeavesNoTraceWhileItsMemberIsDown(t *testing.T) {
 func TestMembersThatRestartBesideTheirCopiesFindEachOther(t *testing.T) {
 	sim := formedCluster(t, 3)
 	var copies []*Hello
-	for _, m := range sim.members {
+	for _, m := range sim.Members {
 		copies = append(copies, copyOf(m))
-		m.crash(0)
+		m.Crash(0)
 	}
-	for _, m := range sim.members {
-		m.start()
-		m.syncAll()
+	for _, m := range sim.Members {
+		m.Start()
+		m.SyncAll()
 	}
-	for rounds := 0; len(sim.net) > 0 && rounds < 10; rounds++ {
-		net := sim.net
-		sim.net = nil
+	for rounds := 0; len(sim.Net) > 0 && rounds < 10; rounds++ {
+		net := sim.Net
+		sim.Net = nil
 		for _, p := range net {
-			to := sim.members[p.to-1]
-			for _, h := range []*Hello{p.hello, copies[p.from-1]} {
-				if err := to.core.HandleHello(h); err != nil && h == p.hello {
+			to := sim.Members[p.To-1]
+			for _, h := range []*Hello{p.Hello, copies[p.From-1]} {
+				if err := to.Core.HandleHello(h); err != nil && h == p.Hello {
 					t.Fatal(err)
 				}
 			}
-			to.settle()
+			to.Settle()
 		}
-		sim.net = slices.DeleteFunc(sim.net, func(p packet) bool { return p.hello == nil })
+		sim.Net = slices.DeleteFunc(sim.Net, func(p logsim.Packet) bool { return p.Hello == nil })
 	}
-	expectElection(t, sim.members[0])
+	expectElection(t, sim.Members[0])
 }
 
 // The process answered a ping and died. Its successor connects before the answer arrives.
 func TestALateAnswerDoesNotTurnAwayARestartedMember(t *testing.T) {
 	sim := formedCluster(t, 3)
-	leader, m := sim.members[0], sim.members[1]
-	old := m.hello
-	m.crash(0)
-	m.start()
-	m.syncAll()
-	sim.deliver(packet{from: m.id, to: leader.id, hello: copyOf(m)})
-	sim.deliver(packet{from: m.id, to: leader.id, as: old, m: Message{Type: MsgPreVoteAnswer, Ballot: Ballot{Node: leader.id}}})
-	sim.quiesce()
-	if len(sim.refused) != 0 || !leader.core.AcceptsFrom(m.hello) {
-		t.Errorf("the restarted member is not admitted; refused: %v", sim.refused)
+	leader, m := sim.Members[0], sim.Members[1]
+	old := m.Hello
+	m.Crash(0)
+	m.Start()
+	m.SyncAll()
+	sim.Deliver(logsim.Packet{From: m.ID, To: leader.ID, Hello: copyOf(m)})
+	sim.Deliver(logsim.Packet{From: m.ID, To: leader.ID, As: old, M: Message{Type: MsgPreVoteAnswer, Ballot: Ballot{Node: leader.ID}}})
+	sim.Quiesce()
+	if len(sim.Refused) != 0 || !leader.Core.AcceptsFrom(m.Hello) {
+		t.Errorf("the restarted member is not admitted; refused: %v", sim.Refused)
 	}
 }
 
 // Copies of all members have run as a cluster of their own, and replaced a store there.
 func TestACopyDoesNotBringItsListOfStores(t *testing.T) {
 	sim := formedCluster(t, 3)
-	before := sim.settledRecords()
-	h := copyOf(sim.members[1])
+	before := settledRecords(sim)
+	h := copyOf(sim.Members[1])
 	h.Stores[2], h.At = StoreID{99}, 100
-	sim.deliver(packet{from: 2, to: 1, hello: h})
-	sim.quiesce()
-	if !slices.Equal(sim.settledRecords(), before) {
+	sim.Deliver(logsim.Packet{From: 2, To: 1, Hello: h})
+	sim.Quiesce()
+	if !slices.Equal(settledRecords(sim), before) {
 		t.Error("a member's record has changed")
 	}
 }

@@ -1,20 +1,23 @@
-package consensus
+package consensus_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
+
+	. "ticketing/consensus"
+	"ticketing/test/logsim"
 )
 
 // led returns a cluster of three with member 1 at its head and everything at
 // rest.
-func led(t *testing.T, cfg Config) *simulation {
+func led(t *testing.T, cfg Config) *logsim.Simulation {
 	t.Helper()
-	sim := newSimulation(cfg, []float64{1, 1, 1})
-	sim.members[0].elect()
-	sim.quiesce()
-	if !sim.members[0].core.Ready() {
-		t.Fatal("no leader: " + sim.summary())
+	sim := logsim.NewSimulation(cfg, []float64{1, 1, 1})
+	sim.Members[0].Elect()
+	sim.Quiesce()
+	if !sim.Members[0].Core.Ready() {
+		t.Fatal("no leader: " + sim.Summary())
 	}
 	return sim
 }
@@ -22,66 +25,66 @@ func led(t *testing.T, cfg Config) *simulation {
 func TestALeadersMemoryDoesNotGrowForADeadFollower(t *testing.T) {
 	const entries, kept = 10, 5
 	sim := led(t, Config{
-		SnapshotBytes: entries * entryOverhead,
-		Limits:        Limits{KeptBytes: kept * entryOverhead, AwaitedBytes: 4 * entries * entryOverhead},
+		SnapshotBytes: entries * EntryOverhead,
+		Limits:        Limits{KeptBytes: kept * EntryOverhead, AwaitedBytes: 4 * entries * EntryOverhead},
 	})
-	leader := sim.members[0].core
+	leader := sim.Members[0].Core
 	most := 0
 	for range 1000 {
 		if leader.Ready() {
-			leader.Tick(leader.now)
+			leader.Tick(leader.Clock())
 			leader.Propose(nil)
-			sim.members[0].finish()
+			sim.Members[0].Finish()
 		}
-		sim.quiesceWithout(3)
-		most = max(most, leader.log.count)
+		sim.QuiesceWithout(3)
+		most = max(most, leader.LogCount())
 	}
 	// The log above a snapshot while it is taken, and no more than is kept
 	// for those who live.
-	if most > 5*entries || leader.commit < 1000 {
-		t.Errorf("%d entries in memory at most, %d chosen", most, leader.commit)
+	if most > 5*entries || leader.State().Commit < 1000 {
+		t.Errorf("%d entries in memory at most, %d chosen", most, leader.State().Commit)
 	}
-	if f := &leader.leadership.followers[2]; len(f.inflight) > maxStreamMessages {
-		t.Errorf("%d messages to a dead follower", len(f.inflight))
+	if f := leader.Progress(3); f.Inflight() > MaxStreamMessages {
+		t.Errorf("%d messages to a dead follower", f.Inflight())
 	}
 }
 
 func TestProposalsInFlightAreBounded(t *testing.T) {
 	sim := led(t, Config{})
-	leader := sim.members[0].core
+	leader := sim.Members[0].Core
 	n := 0
 	for leader.Ready() {
-		sim.members[0].propose()
+		sim.Members[0].Propose()
 		n++
 	}
-	if n != maxInflight {
-		t.Errorf("%d entries were taken with nothing chosen, not %d", n, maxInflight)
+	if n != MaxInflight {
+		t.Errorf("%d entries were taken with nothing chosen, not %d", n, MaxInflight)
 	}
-	sim.net = nil // nothing arrives, and no acknowledgement comes
+	sim.Net = nil // nothing arrives, and no acknowledgement comes
 	for range 10 {
-		sim.members[0].settle()
+		sim.Members[0].Settle()
 	}
-	if len(sim.net) != 0 {
-		t.Errorf("%d messages are sent again by themselves", len(sim.net))
+	if len(sim.Net) != 0 {
+		t.Errorf("%d messages are sent again by themselves", len(sim.Net))
 	}
 
 	sim = led(t, Config{})
-	leader = sim.members[0].core
+	leader = sim.Members[0].Core
 	n = 0
 	for leader.Ready() {
 		leader.Propose(make([]byte, MaxPayload))
-		sim.members[0].finish()
+		sim.Members[0].Finish()
 		n++
 	}
-	if n*MaxPayload > maxInflightBytes+MaxPayload {
+	if n*MaxPayload > MaxInflightBytes+MaxPayload {
 		t.Errorf("%d MiB are in flight", n)
 	}
-	for _, wr := range sim.members[0].disk.waiting {
+	for _, wr := range sim.Members[0].Disk.Waiting {
 		bytes := 0
 		for i := range wr.Entries {
 			bytes += len(wr.Entries[i].Payload)
 		}
-		if bytes > maxWriteBytes {
+		if bytes > MaxWriteBytes {
 			t.Errorf("a write of %d bytes", bytes)
 		}
 	}
@@ -89,41 +92,41 @@ func TestProposalsInFlightAreBounded(t *testing.T) {
 
 func TestAStreamIsBounded(t *testing.T) {
 	sim := led(t, Config{Limits: Limits{MessageBytes: 1}})
-	leader := sim.members[0].core
+	leader := sim.Members[0].Core
 	// 2 acknowledges, 3 only answers heartbeats.
 	for range 500 {
-		sim.members[0].propose()
-		sim.quiesceWithout(3)
+		sim.Members[0].Propose()
+		sim.QuiesceWithout(3)
 	}
-	f := &leader.leadership.followers[2]
-	if len(f.inflight) != maxStreamMessages || f.next > f.match+1+maxStreamMessages {
-		t.Errorf("%d messages under way, slots %d..%d", len(f.inflight), f.match+1, f.next-1)
+	f := leader.Progress(3)
+	if f.Inflight() != MaxStreamMessages || f.Next() > f.Match()+1+MaxStreamMessages {
+		t.Errorf("%d messages under way, slots %d..%d", f.Inflight(), f.Match()+1, f.Next()-1)
 	}
 	for range 500 {
-		sim.now += 1e6 // it gets what it lacks at a pace
-		sim.members[0].heartbeat()
-		sim.quiesce()
+		sim.Now += 1e6 // it gets what it lacks at a pace
+		sim.Members[0].Heartbeat()
+		sim.Quiesce()
 	}
-	if last := leader.log.last(); f.match != last || sim.members[2].sm.slot != last {
-		t.Errorf("the follower has %d of %d slots after it has come back", f.match, last)
+	if last := leader.State().Last; f.Match() != last || sim.Members[2].Machine.Slot != last {
+		t.Errorf("the follower has %d of %d slots after it has come back", f.Match(), last)
 	}
 }
 
 func TestCorePanicsOnMisuse(t *testing.T) {
 	sim := led(t, Config{})
-	leader, follower := sim.members[0].core, sim.members[1].core
+	leader, follower := sim.Members[0].Core, sim.Members[1].Core
 	for name, act := range map[string]func(){
 		"propose at a follower":    func() { follower.Propose(nil) },
 		"too large a payload":      func() { leader.Propose(make([]byte, MaxPayload+1)) },
-		"a clock that goes back":   func() { leader.Tick(leader.now - 1) },
-		"a write never delivered":  func() { leader.Persisted(leader.barrier.newest + 1) },
+		"a clock that goes back":   func() { leader.Tick(leader.Clock() - 1) },
+		"a write never delivered":  func() { leader.Persisted(leader.NewestWrite() + 1) },
 		"a write less than before": func() { leader.Persisted(0) },
 		"a message from node 0":    func() { leader.Step(0, &Message{Type: MsgHeartbeatResponse}) },
 		"a message of member 4":    func() { leader.Step(4, &Message{Type: MsgHeartbeatResponse}) },
 		"a message from itself":    func() { leader.Step(1, &Message{Type: MsgHeartbeatResponse}) },
 		"a message of no type":     func() { leader.Step(2, &Message{}) },
 		"an unrequested snapshot":  func() { leader.SnapshotChunk(nil, true) },
-		"a stamp of before a term": func() { leader.LogTime(leader.leadership.clock.since - 1) },
+		"a stamp of before a term": func() { leader.LogTime(leader.TermStart() - 1) },
 	} {
 		if got := panicOf(act); !strings.HasPrefix(got, "BUG: ") {
 			t.Errorf("%s: %q", name, got)
@@ -150,22 +153,22 @@ func panicOf(act func()) (text string) {
 
 // A snapshot whose chunks do not add up never becomes active.
 func TestInconsistentSnapshotIsDropped(t *testing.T) {
-	c := led(t, Config{}).members[1].core
+	c := led(t, Config{}).Members[1].Core
 	meta := SnapshotMeta{Gen: 7, Slot: 100, LeaderBallot: Ballot{1, 1}, Chunks: 2, Bytes: 10}
 	var out Output
 	c.Step(1, &Message{Type: MsgSnapshotOffer, Meta: meta})
 	c.Step(1, &Message{Type: MsgChunk, Meta: meta, Data: []byte("12345")})
 	c.Step(1, &Message{Type: MsgChunk, Meta: meta, Index: 1, Data: []byte("6789")})
 	c.Take(&out)
-	if len(out.Restores) != 1 || c.applied == meta.Slot || c.download.active() {
-		t.Errorf("%d chunks restored, applied %d, fetch %+v", len(out.Restores), c.applied, c.download)
+	if len(out.Restores) != 1 || c.State().Applied == meta.Slot || c.Downloading() {
+		t.Errorf("%d chunks restored, applied %d, fetch %+v", len(out.Restores), c.State().Applied, c.Probe())
 	}
 	c.Step(1, &Message{Type: MsgSnapshotOffer, Meta: meta})
 	c.Step(1, &Message{Type: MsgChunk, Meta: meta, Data: []byte("12345")})
 	c.Step(1, &Message{Type: MsgChunk, Meta: meta, Index: 1, Data: []byte("67890")})
 	c.Take(&out)
-	if len(out.Restores) != 2 || c.applied != meta.Slot {
-		t.Errorf("%d chunks restored, applied %d", len(out.Restores), c.applied)
+	if len(out.Restores) != 2 || c.State().Applied != meta.Slot {
+		t.Errorf("%d chunks restored, applied %d", len(out.Restores), c.State().Applied)
 	}
 }
 
@@ -173,42 +176,37 @@ func TestInconsistentSnapshotIsDropped(t *testing.T) {
 // that something is broken beyond repair: better to stop than to go on.
 func TestConflictingValuesStopAMember(t *testing.T) {
 	sim := led(t, Config{})
-	b := sim.members[0].core.promised
+	b := sim.Members[0].Core.State().Ballot
 	other := Entry{Slot: 1, Ballot: b, Origin: Ballot{Round: 9, Node: 2}, Kind: KindCommands}
 	got := panicOf(func() {
-		sim.members[1].core.Step(1, &Message{Type: MsgAccept, Ballot: b, Entries: []Entry{other}})
+		sim.Members[1].Core.Step(1, &Message{Type: MsgAccept, Ballot: b, Entries: []Entry{other}})
 	})
 	if !strings.HasPrefix(got, "BUG: slot 1 holds") {
 		t.Errorf("another value in a chosen slot: %q", got)
 	}
-	r := recovery{from: 1}
-	r.take(&Entry{Slot: 1, Ballot: b, Origin: b})
-	if got := panicOf(func() { r.take(&other) }); !strings.HasPrefix(got, "BUG: slot 1 was accepted") {
-		t.Errorf("two values at one ballot in promises: %q", got)
-	}
 }
 
 func TestAFollowersMemoryIsBoundedWhileItsDiskIsFrozen(t *testing.T) {
-	const bound = maxUnsyncedBytes + maxStreamBytes + 2*MaxMessage
+	const bound = MaxUnsyncedBytes + MaxStreamBytes + 2*MaxMessage
 	sim := led(t, Config{})
-	leader, frozen := sim.members[0], sim.members[2]
+	leader, frozen := sim.Members[0], sim.Members[2]
 	payload := make([]byte, MaxPayload)
 	for range 3 * bound / 2 / MaxPayload {
-		leader.core.Propose(payload)
-		leader.heartbeat()
-		for len(sim.net) > 0 {
-			p := sim.net[0]
-			sim.net = sim.net[1:]
-			sim.deliver(p)
-			leader.syncAll()
-			sim.members[1].syncAll()
+		leader.Core.Propose(payload)
+		leader.Heartbeat()
+		for len(sim.Net) > 0 {
+			p := sim.Net[0]
+			sim.Net = sim.Net[1:]
+			sim.Deliver(p)
+			leader.SyncAll()
+			sim.Members[1].SyncAll()
 		}
 	}
-	if frozen.core.log.bytes > bound {
-		t.Errorf("the follower keeps %d MiB", frozen.core.log.bytes>>20)
+	if frozen.Core.LogBytes() > bound {
+		t.Errorf("the follower keeps %d MiB", frozen.Core.LogBytes()>>20)
 	}
-	sim.quiesce()
-	if last := leader.core.log.last(); frozen.sm.slot != last {
-		t.Errorf("after its disk recovered, the follower applied %d of %d slots", frozen.sm.slot, last)
+	sim.Quiesce()
+	if last := leader.Core.State().Last; frozen.Machine.Slot != last {
+		t.Errorf("after its disk recovered, the follower applied %d of %d slots", frozen.Machine.Slot, last)
 	}
 }

@@ -1,52 +1,57 @@
-package consensus
+package consensus_test
 
-import "testing"
+import (
+	"testing"
+
+	. "ticketing/consensus"
+	"ticketing/test/logsim"
+)
 
 const (
 	paceRate   = 64 << 10 // bytes a second
-	paceBehind = 1000     // entries of entryOverhead bytes each
+	paceBehind = 1000     // entries of EntryOverhead bytes each
 )
 
 // behind returns a cluster of three in which member 3 lacks paceBehind entries,
 // and has just been heard of again.
-func behind(t *testing.T, snapshotBytes uint64) (sim *simulation, f *progress) {
+func behind(t *testing.T, snapshotBytes uint64) (sim *logsim.Simulation, f *Progress) {
 	t.Helper()
 	sim = led(t, Config{SnapshotBytes: snapshotBytes, Limits: Limits{CatchUpRate: paceRate}})
 	for range paceBehind {
-		sim.members[0].propose()
-		sim.quiesceWithout(3)
+		sim.Members[0].Propose()
+		sim.QuiesceWithout(3)
 	}
-	f = &sim.members[0].core.leadership.followers[2]
-	sim.members[0].heartbeat()
-	sim.quiesce()
+	f = sim.Members[0].Core.Progress(3)
+	sim.Members[0].Heartbeat()
+	sim.Quiesce()
 	return sim, f
 }
 
 // pass lets time pass, in steps of a millisecond.
-func (sim *simulation) pass(milliseconds int) {
+func pass(sim *logsim.Simulation, milliseconds int) {
 	for range milliseconds {
-		sim.now += 1e6
-		for _, m := range sim.members {
-			if m.core != nil {
-				m.settle()
+		sim.Now += 1e6
+		for _, m := range sim.Members {
+			if m.Core != nil {
+				m.Settle()
 			}
 		}
-		sim.quiesce()
+		sim.Quiesce()
 	}
 }
 
 func TestCatchingUpIsRateLimited(t *testing.T) {
 	sim, f := behind(t, 0)
-	before := f.match
-	sim.pass(250)
-	got := uint64(f.match-before) * entryOverhead
-	most := uint64(paceRate/4 + 4*sim.members[0].core.piece())
+	before := f.Match()
+	pass(sim, 250)
+	got := uint64(f.Match()-before) * EntryOverhead
+	most := uint64(paceRate/4 + 4*sim.Members[0].Core.Piece())
 	if got < paceRate/8 || got > most {
 		t.Errorf("in a quarter of a second it got %d bytes, want %d to %d", got, paceRate/8, most)
 	}
-	sim.pass(1000)
-	if last := sim.members[0].core.log.last(); f.match != last {
-		t.Errorf("it has %d of %d slots in the end", f.match, last)
+	pass(sim, 1000)
+	if last := sim.Members[0].Core.State().Last; f.Match() != last {
+		t.Errorf("it has %d of %d slots in the end", f.Match(), last)
 	}
 }
 
@@ -55,39 +60,39 @@ func TestCatchingUpIsRateLimited(t *testing.T) {
 func TestCatchUpRateIsReachedInSlowRounds(t *testing.T) {
 	sim := led(t, Config{Limits: Limits{CatchUpRate: paceRate, MessageBytes: 1}})
 	for range paceBehind {
-		sim.members[0].propose()
-		sim.quiesceWithout(3)
+		sim.Members[0].Propose()
+		sim.QuiesceWithout(3)
 	}
-	f := &sim.members[0].core.leadership.followers[2]
-	sim.members[0].heartbeat()
-	sim.quiesce()
-	before := f.match
+	f := sim.Members[0].Core.Progress(3)
+	sim.Members[0].Heartbeat()
+	sim.Quiesce()
+	before := f.Match()
 	for range 10 {
-		sim.now += 1e9 / minPiecesPerSecond
-		sim.members[0].settle()
-		sim.quiesce()
+		sim.Now += 1e9 / MinPiecesPerSecond
+		sim.Members[0].Settle()
+		sim.Quiesce()
 	}
-	if got, least := uint64(f.match-before)*entryOverhead, uint64(paceRate*8/minPiecesPerSecond); got < least {
+	if got, least := uint64(f.Match()-before)*EntryOverhead, uint64(paceRate*8/MinPiecesPerSecond); got < least {
 		t.Errorf("in ten rounds it got %d bytes, want at least %d", got, least)
 	}
 }
 
 func TestLeaderWakesWhenTheRateLimitAllowsMore(t *testing.T) {
 	sim, _ := behind(t, 0)
-	leader := sim.members[0]
-	c := leader.core
-	if wake := leader.out.Wake; wake <= c.now || wake > c.now+c.timeFor(c.piece())+1 {
-		t.Errorf("at %d it wants to be woken at %d", c.now, wake)
+	leader := sim.Members[0]
+	c := leader.Core
+	if wake := leader.Out.Wake; wake <= c.Clock() || wake > c.Clock()+c.TimeFor(c.Piece())+1 {
+		t.Errorf("at %d it wants to be woken at %d", c.Clock(), wake)
 	}
 }
 
 func TestMemberNeededForAQuorumIsSentTheLogAtOnce(t *testing.T) {
 	sim, f := behind(t, 0)
-	sim.members[0].core.leadership.followers[1].ackedAt = 0 // member 2 is not heard of any more
-	sim.members[0].settle()
-	sim.quiesce()
-	if last := sim.members[0].core.log.last(); f.match != last {
-		t.Errorf("it has %d of %d slots", f.match, last)
+	sim.Members[0].Core.Progress(2).ForgetAnswers() // member 2 is not heard of any more
+	sim.Members[0].Settle()
+	sim.Quiesce()
+	if last := sim.Members[0].Core.State().Last; f.Match() != last {
+		t.Errorf("it has %d of %d slots", f.Match(), last)
 	}
 }
 
@@ -95,77 +100,43 @@ func TestMemberNeededForAQuorumIsSentTheLogAtOnce(t *testing.T) {
 func TestAMemberCatchesUpWithALogThatGrowsFasterThanTheRateLimit(t *testing.T) {
 	sim, f := behind(t, 0)
 	for range 2 * paceBehind { // at twice the pace
-		sim.now += 1e9 / (2 * paceRate / entryOverhead)
-		sim.members[0].propose()
-		sim.quiesce()
+		sim.Now += 1e9 / (2 * paceRate / EntryOverhead)
+		sim.Members[0].Propose()
+		sim.Quiesce()
 	}
-	if last := sim.members[0].core.log.last(); f.match+farBehind < last {
-		t.Errorf("it has %d of %d slots", f.match, last)
-	}
-}
-
-// work has the leader make 21 MiB of log a second for so many seconds.
-func (r *replicas) work(seconds int) {
-	const entry = 64 << 10
-	payload := make([]byte, entry-entryOverhead)
-	for ms := range 1000 * seconds {
-		r.now += second / 1000
-		r.cores[0].Tick(r.now)
-		if ms%3 == 0 && r.cores[0].Ready() {
-			r.cores[0].Propose(payload)
-		}
-		r.take(0)
-		r.round()
-	}
-}
-
-// Nor can a log that outgrows its bounds while a large snapshot is downloaded.
-func TestAMemberCatchesUpThoughItsSnapshotIsReplaced(t *testing.T) {
-	r := newReplicas()
-	r.chunk, r.chunks = make([]byte, 256<<10), 240
-	r.away = true
-	r.work(20)
-	r.away = false
-	leader, back := r.cores[0], r.cores[2]
-	for seconds := 1; seconds == 1 || back.commit+farBehind < leader.commit; seconds++ {
-		if seconds > 60 {
-			t.Fatalf("after a minute it has %d of %d slots", back.commit, leader.commit)
-		}
-		r.work(1)
-	}
-	if back.snapshot.current.Slot == 0 {
-		t.Error("it needed no snapshot: this shows nothing")
+	if last := sim.Members[0].Core.State().Last; f.Match()+FarBehind < last {
+		t.Errorf("it has %d of %d slots", f.Match(), last)
 	}
 }
 
 func TestSnapshotDownloadIsRateLimitedWhileOthersCommit(t *testing.T) {
 	for _, atWork := range []bool{true, false} {
 		sim := led(t, Config{Limits: Limits{CatchUpRate: paceRate}})
-		sim.members[0].heartbeat() // with news of what is chosen
-		sim.quiesce()
-		c := sim.members[2].core
+		sim.Members[0].Heartbeat() // with news of what is chosen
+		sim.Quiesce()
+		c := sim.Members[2].Core
 		meta := SnapshotMeta{Gen: 7, Slot: 100, Chunks: 20, Bytes: 20 * 1024}
 		if !atWork {
-			c.cluster.at = 0
+			c.ForgetClusterCommits()
 		}
 		c.Step(1, &Message{Type: MsgSnapshotOffer, Meta: meta})
-		sim.members[2].settle()
-		sim.net = nil
+		sim.Members[2].Settle()
+		sim.Net = nil
 		for i := uint32(0); i < 10; i++ {
 			c.Step(1, &Message{Type: MsgChunk, Meta: meta, Index: i, Data: make([]byte, 1024)})
-			sim.members[2].settle()
-			sim.members[2].syncAll()
+			sim.Members[2].Settle()
+			sim.Members[2].SyncAll()
 		}
 		// Of 10 KiB that took no time, at 64 KiB a second.
-		if held := c.download.asked <= c.download.next; held != atWork {
-			t.Errorf("others at work %v: it has %d chunks and has asked for %d", atWork, c.download.next, c.download.asked)
+		if held := c.ChunksRequested() <= c.ChunksReceived(); held != atWork {
+			t.Errorf("others at work %v: it has %d chunks and has asked for %d", atWork, c.ChunksReceived(), c.ChunksRequested())
 		}
-		if wake := sim.members[2].out.Wake; atWork && (wake <= c.now || wake > c.now+MonotonicTime(second)/paceRate*10*1024) {
-			t.Errorf("at %d it wants to be woken at %d", c.now, wake)
+		if wake := sim.Members[2].Out.Wake; atWork && (wake <= c.Clock() || wake > c.Clock()+MonotonicTime(second)/paceRate*10*1024) {
+			t.Errorf("at %d it wants to be woken at %d", c.Clock(), wake)
 		}
-		sim.now += second / paceRate * 10 * 1024
-		sim.members[2].settle()
-		if c.download.asked <= c.download.next {
+		sim.Now += second / paceRate * 10 * 1024
+		sim.Members[2].Settle()
+		if c.ChunksRequested() <= c.ChunksReceived() {
 			t.Errorf("others at work %v: it asks for nothing in time", atWork)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -204,6 +205,49 @@ func FuzzDecodeMessage(f *testing.F) {
 		}
 		if again := AppendMessage(nil, &m); !bytes.Equal(again, b) {
 			t.Errorf("%x decodes to %+v, which encodes to %x", b, m, again)
+		}
+	})
+}
+
+// sampleMembership has every field set.
+func sampleMembership() MembershipRecord {
+	r := MembershipRecord{State: MemberLearner, Incarnation: 7, Process: 6, History: ProcessHistory{5: 8}, At: 9, MinBallot: Ballot{3, 2}}
+	for i := range r.Stores {
+		r.Stores[i] = StoreID{byte(i), 1}
+		r.LastSeen[i] = LastSeen{Incarnation: uint64(i), Process: 5, Promised: Ballot{uint64(i), 4}, Last: Slot(i)}
+	}
+	return r
+}
+
+func sampleHello() Hello {
+	return Hello{Node: 2, Store: StoreID{1}, State: MemberVoter, Stores: [maxMembers]StoreID{{1}, {2}}, At: 3,
+		Self: LastSeen{Incarnation: 4, Process: 5, Promised: Ballot{6, 1}, Last: 7}, KnownProcesses: [maxMembers]uint64{8, 0, 10}, History: ProcessHistory{1: 9}}
+}
+
+func TestMembershipRecordSurvivesTheStore(t *testing.T) {
+	r := sampleMembership()
+	b := AppendMembership(nil, &r)
+	if got, err := DecodeMembership(b); err != nil || got != r {
+		t.Errorf("%+v comes back as %+v, %v", r, got, err)
+	}
+	for _, broken := range [][]byte{nil, b[1:], append(slices.Clone(b), 0), slices.Concat([]byte{9}, b[1:]),
+		slices.Concat(b[:1], []byte{0}, b[2:]), slices.Concat(b[:1], []byte{4}, b[2:])} {
+		if got, err := DecodeMembership(broken); err == nil {
+			t.Errorf("%x decodes to %+v", broken, got)
+		}
+	}
+}
+
+func FuzzDecodeHello(f *testing.F) {
+	h := sampleHello()
+	f.Add(AppendHello(nil, &h))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		h, err := DecodeHello(b)
+		if err != nil {
+			return
+		}
+		if again := AppendHello(nil, &h); !slices.Equal(again, b) {
+			t.Errorf("%x decodes to %+v, which encodes to %x", b, h, again)
 		}
 	})
 }

@@ -66,4 +66,5 @@
 //	probation.go   a new process waits for the others' verdicts
 //	message.go     messages; codec.go and decoder.go encode them
 //	limits.go      all limits
+//	probe.go       what simulations need of the inside
 package consensus

@@ -1,36 +1,41 @@
-package consensus
+package consensus_test
 
-import "testing"
+import (
+	"testing"
+
+	. "ticketing/consensus"
+	"ticketing/test/logsim"
+)
 
 // Only a leader reports followers: which of them respond, and their progress.
 func TestALeaderShowsItsFollowers(t *testing.T) {
 	sim := formedCluster(t, 3)
-	leader := sim.members[0]
-	leader.propose()
-	sim.quiesce()
-	leader.heartbeat()
-	sim.quiesce()
-	for i, f := range leader.core.Followers()[1:] {
-		if !f.Alive || f.Learner || f.Has != leader.core.commit {
-			t.Errorf("member %d: %+v at commit %d", i+2, f, leader.core.commit)
+	leader := sim.Members[0]
+	leader.Propose()
+	sim.Quiesce()
+	leader.Heartbeat()
+	sim.Quiesce()
+	for i, f := range leader.Core.Followers()[1:] {
+		if !f.Alive || f.Learner || f.Has != leader.Core.State().Commit {
+			t.Errorf("member %d: %+v at commit %d", i+2, f, leader.Core.State().Commit)
 		}
 	}
-	if got := sim.members[1].core.Followers(); got != nil {
+	if got := sim.Members[1].Core.Followers(); got != nil {
 		t.Errorf("a follower shows %+v", got)
 	}
-	sim.members[2].crash(0)
-	at := leader.core.commit
+	sim.Members[2].Crash(0)
+	at := leader.Core.State().Commit
 	for range 3 {
-		leader.propose()
-		sim.quiesce()
+		leader.Propose()
+		sim.Quiesce()
 	}
-	sim.now += float64(leader.core.cfg.ElectionTimeout)
-	leader.heartbeat()
-	sim.quiesce()
-	if f := leader.core.Followers()[2]; f.Alive || f.Has != at || leader.core.commit != at+3 {
-		t.Errorf("one that is down: %+v, and it was at %d of %d", f, at, leader.core.commit)
+	sim.Now += float64(leader.Core.Config().ElectionTimeout)
+	leader.Heartbeat()
+	sim.Quiesce()
+	if f := leader.Core.Followers()[2]; f.Alive || f.Has != at || leader.Core.State().Commit != at+3 {
+		t.Errorf("one that is down: %+v, and it was at %d of %d", f, at, leader.Core.State().Commit)
 	}
-	if f := leader.core.Followers()[1]; !f.Alive || f.Has != at+3 {
+	if f := leader.Core.Followers()[1]; !f.Alive || f.Has != at+3 {
 		t.Errorf("one that is up: %+v", f)
 	}
 }
@@ -38,19 +43,19 @@ func TestALeaderShowsItsFollowers(t *testing.T) {
 // A follower shows how far the leader is, though it lacks what comes before.
 func TestAFollowerShowsWhatItLacks(t *testing.T) {
 	sim := formedCluster(t, 3)
-	leader := sim.members[0]
-	at := sim.members[2].core.commit
-	accept := func(p packet) bool { return p.to == 3 && p.m.Type == MsgAccept }
+	leader := sim.Members[0]
+	at := sim.Members[2].Core.State().Commit
+	accept := func(p logsim.Packet) bool { return p.To == 3 && p.M.Type == MsgAccept }
 	for range 4 {
-		leader.propose()
-		sim.quiesceBut(accept)
+		leader.Propose()
+		sim.QuiesceBut(accept)
 	}
-	leader.heartbeat()
-	sim.quiesceBut(accept)
-	if st := sim.members[2].core.State(); st.Commit > at+1 || st.Heard != leader.core.commit || st.Heard < at+4 {
-		t.Errorf("%+v, and the leader is at %d", st, leader.core.commit)
+	leader.Heartbeat()
+	sim.QuiesceBut(accept)
+	if st := sim.Members[2].Core.State(); st.Commit > at+1 || st.Heard != leader.Core.State().Commit || st.Heard < at+4 {
+		t.Errorf("%+v, and the leader is at %d", st, leader.Core.State().Commit)
 	}
-	if st := leader.core.State(); st.Heard != st.Commit {
+	if st := leader.Core.State(); st.Heard != st.Commit {
 		t.Errorf("the leader: %+v", st)
 	}
 }

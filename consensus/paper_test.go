@@ -1,27 +1,32 @@
-package consensus
+package consensus_test
 
-import "testing"
+import (
+	"testing"
+
+	. "ticketing/consensus"
+	"ticketing/test/logsim"
+)
 
 // The claims of "Paxos Made Simple" (Leslie Lamport, 2001), one test for each
 // that is about what this package does. "Proposal number" there is ballot here.
 
 // acceptorOf returns a member of three with an empty log, and a function that
 // gives it a message, makes everything durable, and returns its answers.
-func acceptorOf(t *testing.T) (*member, func(from NodeID, m Message) []Message) {
+func acceptorOf(t *testing.T) (*logsim.Member, func(from NodeID, m Message) []Message) {
 	t.Helper()
-	sim := newSimulation(Config{}, []float64{1, 1, 1})
-	m := sim.members[2]
+	sim := logsim.NewSimulation(Config{}, []float64{1, 1, 1})
+	m := sim.Members[2]
 	return m, func(from NodeID, msg Message) []Message {
-		sim.net = nil
+		sim.Net = nil
 		for _, e := range msg.Entries {
-			sim.checker.slot(e.Slot).stamped[e.Origin] = sim.now
+			sim.Checker.Slot(e.Slot).Stamped[e.Origin] = sim.Now
 		}
-		m.core.Step(from, &msg)
-		m.settle()
-		m.syncAll()
+		m.Core.Step(from, &msg)
+		m.Settle()
+		m.SyncAll()
 		var answers []Message
-		for _, p := range sim.net {
-			answers = append(answers, p.m)
+		for _, p := range sim.Net {
+			answers = append(answers, p.M)
 		}
 		return answers
 	}
@@ -49,7 +54,7 @@ func TestP1TheFirstProposalIsAccepted(t *testing.T) {
 	if a := has(answers, MsgAccepted); a == nil || a.Slot != 1 || a.Ballot != (Ballot{4, 1}) {
 		t.Errorf("the answer is %+v", answers)
 	}
-	if e := m.disk.state.entries; len(e) != 1 || string(e[0].Payload) != "v" {
+	if e := m.Disk.State.Entries; len(e) != 1 || string(e[0].Payload) != "v" {
 		t.Errorf("the disk has %+v", e)
 	}
 }
@@ -88,8 +93,8 @@ func TestAnAcceptorRemembersOverARestart(t *testing.T) {
 	m, give := acceptorOf(t)
 	give(1, proposal(Ballot{4, 1}, "v"))
 	give(2, Message{Type: MsgPrepare, Ballot: Ballot{7, 2}, Slot: 1})
-	m.crash(0)
-	m.start()
+	m.Crash(0)
+	m.Start()
 	if answers := give(1, proposal(Ballot{6, 1}, "sim")); has(answers, MsgNack) == nil {
 		t.Errorf("6.1 is answered with %+v, 7.2 was promised", answers)
 	}
@@ -118,23 +123,23 @@ func TestPhase1bAPromiseHasWhatIsAccepted(t *testing.T) {
 // Phase 2 (a): v is "the value of the highest-numbered proposal among the
 // responses, or is any value if the responses reported no proposals".
 func TestPhase2aTheValueOfTheHighestBallotOrAny(t *testing.T) {
-	sim := newSimulation(Config{}, []float64{1, 1, 1})
-	voter, candidate := sim.members[1], sim.members[0]
-	voter.core.Step(3, &Message{Type: MsgAccept, Ballot: Ballot{2, 3}, Entries: []Entry{
+	sim := logsim.NewSimulation(Config{}, []float64{1, 1, 1})
+	voter, candidate := sim.Members[1], sim.Members[0]
+	voter.Core.Step(3, &Message{Type: MsgAccept, Ballot: Ballot{2, 3}, Entries: []Entry{
 		{Slot: 1, Ballot: Ballot{2, 3}, Origin: Ballot{2, 3}, Kind: KindLeaderStart, Payload: []byte("found")}}})
-	sim.checker.slot(1).stamped[Ballot{2, 3}] = sim.now
-	sim.members[2].crash(0)
-	voter.settle()
-	voter.syncAll()
-	candidate.elect() // refused: it has not heard of round 2
-	sim.quiesce()
-	candidate.elect()
-	sim.quiesce()
-	log := candidate.disk.state.entries
+	sim.Checker.Slot(1).Stamped[Ballot{2, 3}] = sim.Now
+	sim.Members[2].Crash(0)
+	voter.Settle()
+	voter.SyncAll()
+	candidate.Elect() // refused: it has not heard of round 2
+	sim.Quiesce()
+	candidate.Elect()
+	sim.Quiesce()
+	log := candidate.Disk.State.Entries
 	if len(log) != 2 || string(log[0].Payload) != "found" || string(log[1].Payload) != "start of 1" {
 		t.Fatalf("the log is %+v", log)
 	}
-	if log[0].Ballot != candidate.core.promised || log[0].Origin != (Ballot{2, 3}) {
+	if log[0].Ballot != candidate.Core.State().Ballot || log[0].Origin != (Ballot{2, 3}) {
 		t.Errorf("the value found is proposed again under the own ballot: %+v", log[0])
 	}
 }
@@ -144,20 +149,20 @@ func TestPhase2aTheValueOfTheHighestBallotOrAny(t *testing.T) {
 // remembers (in stable storage) the highest-numbered proposal it has tried to
 // issue."
 func TestBallotsAreNeverUsedTwice(t *testing.T) {
-	sim := newSimulation(Config{}, []float64{1, 1, 1})
+	sim := logsim.NewSimulation(Config{}, []float64{1, 1, 1})
 	used := map[Ballot]NodeID{}
 	for range 20 {
-		for _, m := range sim.members {
-			m.core.campaign()
-			b := m.core.promised
-			if by, known := used[b]; known || b.Node != m.id {
-				t.Fatalf("member %d takes ballot %v, which member %d has used", m.id, b, by)
+		for _, m := range sim.Members {
+			m.Core.Probe().Campaign()
+			b := m.Core.State().Ballot
+			if by, known := used[b]; known || b.Node != m.ID {
+				t.Fatalf("member %d takes ballot %v, which member %d has used", m.ID, b, by)
 			}
-			used[b] = m.id
-			m.settle()
-			m.syncAll()
-			m.crash(0)
-			m.start()
+			used[b] = m.ID
+			m.Settle()
+			m.SyncAll()
+			m.Crash(0)
+			m.Start()
 		}
 	}
 }
@@ -170,16 +175,16 @@ func TestPhaseOneIsDoneOnceForAllSlots(t *testing.T) {
 	sim := led(t, Config{})
 	prepares := 0
 	for range 50 {
-		sim.members[0].propose()
-		for _, p := range sim.net {
-			if p.m.Type == MsgPrepare {
+		sim.Members[0].Propose()
+		for _, p := range sim.Net {
+			if p.M.Type == MsgPrepare {
 				prepares++
 			}
 		}
-		sim.quiesce()
+		sim.Quiesce()
 	}
-	if prepares != 0 || sim.members[0].core.commit != 51 {
-		t.Errorf("%d Prepares for %d slots", prepares, sim.members[0].core.commit)
+	if prepares != 0 || sim.Members[0].Core.State().Commit != 51 {
+		t.Errorf("%d Prepares for %d slots", prepares, sim.Members[0].Core.State().Commit)
 	}
 }
 
@@ -190,42 +195,42 @@ func TestPhaseOneIsDoneOnceForAllSlots(t *testing.T) {
 // the value of the highest-numbered proposal among all proposals numbered less
 // than n accepted by the acceptors in S.
 //
-// Each random walk checks all four at every step: see checker.choose (P2),
-// checker.vote (P2a), checker.proposed (P2b) and checker.backed (P2c). These tests
+// Each random walk checks all four at every step: see Checker.choose (P2),
+// Checker.Vote (P2a), Checker.Proposed (P2b) and Checker.backed (P2c). These tests
 // check that the checks see what they should.
 func TestCheckerDetectsViolationsOfP2(t *testing.T) {
 	low, high := Ballot{1, 1}, Ballot{2, 2}
 	entry := func(b Ballot, value string) *Entry {
 		return &Entry{Slot: 1, Ballot: b, Origin: low, Kind: KindCommands, Payload: []byte(value)}
 	}
-	ghostWith := func(voters ...NodeID) *checker {
-		var g checker
-		g.init(3)
+	ghostWith := func(voters ...NodeID) *logsim.Checker {
+		var g logsim.Checker
+		g.Init(3)
 		for _, n := range voters {
-			g.vote(n, entry(low, "v"))
+			g.Vote(n, entry(low, "v"))
 		}
 		return &g
 	}
 	g := ghostWith(1, 2)
-	if got := panicOf(func() { g.vote(3, entry(high, "sim")) }); got == "no panic" {
+	if got := panicOf(func() { g.Vote(3, entry(high, "sim")) }); got == "no panic" {
 		t.Error("P2a: sim accepted at 2.2 after v was chosen at 1.1")
 	}
 	g = ghostWith(1, 2)
-	if got := panicOf(func() { g.proposed(high, entry(high, "sim")) }); got == "no panic" {
+	if got := panicOf(func() { g.Proposed(high, entry(high, "sim")) }); got == "no panic" {
 		t.Error("P2b: sim proposed at 2.2 after v was chosen at 1.1")
 	}
 	g = ghostWith(1)
-	if got := panicOf(func() { g.proposed(high, entry(high, "sim")) }); got != "no panic" {
+	if got := panicOf(func() { g.Proposed(high, entry(high, "sim")) }); got != "no panic" {
 		t.Errorf("P2c: sim may be proposed with the majority of 2 and 3 behind it: %s", got)
 	}
 	g = ghostWith(1)
-	g.vote(2, entry(Ballot{1, 2}, "x"))
-	g.vote(3, entry(Ballot{1, 3}, "y"))
+	g.Vote(2, entry(Ballot{1, 2}, "x"))
+	g.Vote(3, entry(Ballot{1, 3}, "y"))
 	for value, backed := range map[string]bool{"v": false, "x": true, "y": true, "sim": false} {
-		got := panicOf(func() { g.proposed(high, entry(high, value)) }) == "no panic"
+		got := panicOf(func() { g.Proposed(high, entry(high, value)) }) == "no panic"
 		if got != backed {
 			t.Errorf("P2c: v at 1.1, x at 1.2 and y at 1.3 are accepted, %s is proposed at 2.2: allowed %v", value, got)
 		}
-		delete(g.slots[1].sentAt, high)
+		delete(g.Slots[1].SentAt, high)
 	}
 }

@@ -1,129 +1,129 @@
-package consensus
+package consensus_test
 
 import (
 	"slices"
 	"testing"
+
+	. "ticketing/consensus"
+	"ticketing/test/logsim"
 )
 
 // cloneDisk returns what m's disk durably holds at this moment.
-func (m *member) cloneDisk() stored {
-	state := m.disk.state
-	state.entries = slices.Clone(state.entries)
+func cloneDisk(m *logsim.Member) logsim.Stored {
+	state := m.Disk.State
+	state.Entries = slices.Clone(state.Entries)
 	return state
 }
 
 // jump moves the time on, and gives each running member a round.
-func (sim *simulation) jump(d MonotonicTime) {
-	sim.now += float64(d)
-	for _, m := range sim.members {
-		if m.core != nil {
-			m.settle()
+func jump(sim *logsim.Simulation, d MonotonicTime) {
+	sim.Now += float64(d)
+	for _, m := range sim.Members {
+		if m.Core != nil {
+			m.Settle()
 		}
 	}
 }
 
-// endProbation lets m's wait for verdicts run out, without moving any other timer.
-func (m *member) endProbation() { m.core.membership.probation.waiting = false }
-
 // revertedLeader returns a cluster whose leader, member 1, has just restarted on a snapshot
 // of its disk. Member 2 knows better. Member 3 has heard nothing since the snapshot.
-func revertedLeader(t *testing.T) *simulation {
+func revertedLeader(t *testing.T) *logsim.Simulation {
 	t.Helper()
 	sim := formedCluster(t, 3)
-	leader := sim.members[0]
-	snapshot := leader.cloneDisk()
-	leader.propose()
-	sim.quiesceWithout(3)
-	sim.jump(helloInterval)
-	sim.quiesceWithout(3)
-	sim.net = nil
-	leader.swapDisk(snapshot)
-	leader.start()
+	leader := sim.Members[0]
+	snapshot := cloneDisk(leader)
+	leader.Propose()
+	sim.QuiesceWithout(3)
+	jump(sim, HelloInterval)
+	sim.QuiesceWithout(3)
+	sim.Net = nil
+	leader.SwapDisk(snapshot)
+	leader.Start()
 	return sim
 }
 
 func TestARevertedLeaderTakesNoPartWhileAMemberRejectsIt(t *testing.T) {
 	sim := revertedLeader(t)
-	reverted, lagging := sim.members[0], sim.members[2]
-	sim.quiesce()
-	if by := reverted.core.RejectedAsStale(); by != 2 {
-		t.Fatalf("rejected by member %d; refused: %v", by, sim.refused)
+	reverted, lagging := sim.Members[0], sim.Members[2]
+	sim.Quiesce()
+	if by := reverted.Core.RejectedAsStale(); by != 2 {
+		t.Fatalf("rejected by member %d; refused: %v", by, sim.Refused)
 	}
-	sim.members[1].crash(0)
-	promised := reverted.core.promised
+	sim.Members[1].Crash(0)
+	promised := reverted.Core.State().Ballot
 	for range 3 {
-		sim.jump(2 * never)
-		sim.quiesce()
-		lagging.elect()
-		sim.quiesce()
+		jump(sim, 2*logsim.Never)
+		sim.Quiesce()
+		lagging.Elect()
+		sim.Quiesce()
 	}
-	if reverted.core.promised != promised || reverted.core.role != RoleFollower || lagging.core.role == RoleLeader {
-		t.Errorf("the reverted member has taken part: %s", sim.summary())
+	if reverted.Core.State().Ballot != promised || reverted.Core.State().Role != RoleFollower || lagging.Core.Probe().Leads() {
+		t.Errorf("the reverted member has taken part: %s", sim.Summary())
 	}
-	reverted.core.Step(3, new(Ping(3)))
-	reverted.settle()
-	if len(sim.net) != 0 {
-		t.Errorf("it answers a ping, and so would count as up: %+v", sim.net)
+	reverted.Core.Step(3, new(Ping(3)))
+	reverted.Settle()
+	if len(sim.Net) != 0 {
+		t.Errorf("it answers a ping, and so would count as up: %+v", sim.Net)
 	}
 }
 
 func TestANewProcessPromisesNothingBeforeTheVerdicts(t *testing.T) {
 	sim := revertedLeader(t)
-	sim.quiesceWithout(2)
-	sim.members[2].elect()
-	sim.quiesceWithout(2)
-	if sim.members[2].core.role == RoleLeader {
-		t.Errorf("the reverted member has promised: %s", sim.summary())
+	sim.QuiesceWithout(2)
+	sim.Members[2].Elect()
+	sim.QuiesceWithout(2)
+	if sim.Members[2].Core.Probe().Leads() {
+		t.Errorf("the reverted member has promised: %s", sim.Summary())
 	}
 }
 
 func TestANewProcessWaitsOneTimeoutForAMemberThatIsDown(t *testing.T) {
 	sim := formedCluster(t, 3)
-	m := sim.members[1]
-	sim.members[2].crash(0)
-	m.crash(0)
-	m.start()
-	sim.quiesce()
-	if !m.core.onProbation() || m.out.Wake > m.clock()+never {
-		t.Fatalf("on probation: %v; asks for a round after %d", m.core.onProbation(), m.out.Wake-m.clock())
+	m := sim.Members[1]
+	sim.Members[2].Crash(0)
+	m.Crash(0)
+	m.Start()
+	sim.Quiesce()
+	if !m.Core.OnProbation() || m.Out.Wake > m.Clock()+logsim.Never {
+		t.Fatalf("on probation: %v; asks for a round after %d", m.Core.OnProbation(), m.Out.Wake-m.Clock())
 	}
-	sim.jump(never)
-	sim.quiesce()
-	expectElection(t, sim.members[0])
+	jump(sim, logsim.Never)
+	sim.Quiesce()
+	expectElection(t, sim.Members[0])
 }
 
 // Its Accepts and its commit index were ahead of its disk.
 func TestALeaderThatLostUnsyncedEntriesIsNotStale(t *testing.T) {
 	sim := formedCluster(t, 3)
-	leader := sim.members[0]
+	leader := sim.Members[0]
 	for range 3 {
-		leader.propose()
-		sim.jump(helloInterval)
-		for len(sim.net) > 0 {
-			p := sim.net[0]
-			sim.net = sim.net[1:]
-			sim.deliver(p)
-			sim.members[1].syncAll()
-			sim.members[2].syncAll()
+		leader.Propose()
+		jump(sim, HelloInterval)
+		for len(sim.Net) > 0 {
+			p := sim.Net[0]
+			sim.Net = sim.Net[1:]
+			sim.Deliver(p)
+			sim.Members[1].SyncAll()
+			sim.Members[2].SyncAll()
 		}
 	}
-	if leader.core.commit <= leader.core.barrier.last {
-		t.Fatalf("nothing is chosen beyond the leader's disk: %s", sim.summary())
+	if leader.Core.State().Commit <= leader.Core.LastDurable() {
+		t.Fatalf("nothing is chosen beyond the leader's disk: %s", sim.Summary())
 	}
-	leader.crash(0)
-	leader.start()
-	sim.quiesce()
-	if len(sim.refused) != 0 || leader.core.onProbation() {
-		t.Errorf("refused: %v", sim.refused)
+	leader.Crash(0)
+	leader.Start()
+	sim.Quiesce()
+	if len(sim.Refused) != 0 || leader.Core.OnProbation() {
+		t.Errorf("refused: %v", sim.Refused)
 	}
 }
 
 func TestOnlyAFirstVerdictOfStaleStopsAProcess(t *testing.T) {
 	const firstRelease = "it says {1} of itself, and {2} is known of it: it is an older copy of its store, or a second process on one"
 	const secondRelease = "peer reports {1} but was last seen at {2}: stale copy of the store, or a second process using it"
-	nothing := func(*simulation) {}
+	nothing := func(*logsim.Simulation) {}
 	for name, c := range map[string]struct {
-		before func(*simulation)
+		before func(*logsim.Simulation)
 		why    string
 		stops  bool
 	}{
@@ -131,31 +131,31 @@ func TestOnlyAFirstVerdictOfStaleStopsAProcess(t *testing.T) {
 		"stale, from release 1.1.0": {nothing, secondRelease, true},
 		"taken for a copy":          {nothing, Copy{Node: 2}.Error(), false},
 		"the rejecter is stale":     {nothing, "this store is a stale copy: the peer's cluster was formed with it", false},
-		"after it has accepted":     {(*simulation).quiesce, secondRelease, false},
-		"late, and without a leader": {func(sim *simulation) {
-			sim.quiesceWithout(3)
-			sim.members[1].endProbation()
+		"after it has accepted":     {(*logsim.Simulation).Quiesce, secondRelease, false},
+		"late, and without a leader": {func(sim *logsim.Simulation) {
+			sim.QuiesceWithout(3)
+			sim.Members[1].Core.EndProbation()
 		}, secondRelease, true},
-		"late, and with a leader": {func(sim *simulation) {
-			sim.quiesceWithout(3)
-			sim.members[1].endProbation()
-			sim.members[0].heartbeat()
-			sim.quiesceWithout(3)
+		"late, and with a leader": {func(sim *logsim.Simulation) {
+			sim.QuiesceWithout(3)
+			sim.Members[1].Core.EndProbation()
+			sim.Members[0].Heartbeat()
+			sim.QuiesceWithout(3)
 		}, secondRelease, false},
 	} {
 		sim := formedCluster(t, 3)
-		m := sim.members[1]
-		m.crash(0)
-		m.start()
+		m := sim.Members[1]
+		m.Crash(0)
+		m.Start()
 		c.before(sim)
-		m.core.RejectedBy(3, c.why)
-		if stops := m.core.RejectedAsStale() == 3; stops != c.stops {
+		m.Core.RejectedBy(3, c.why)
+		if stops := m.Core.RejectedAsStale() == 3; stops != c.stops {
 			t.Errorf("%s: stopped = %v", name, stops)
 		}
-		sim.members[2].sendHello(m.id)
-		m.sendHello(3)
-		sim.quiesce()
-		if m.core.onProbation() {
+		sim.Members[2].SendHello(m.ID)
+		m.SendHello(3)
+		sim.Quiesce()
+		if m.Core.OnProbation() {
 			t.Errorf("%s: it is still stopped although the member has accepted it since", name)
 		}
 	}
@@ -164,18 +164,18 @@ func TestOnlyAFirstVerdictOfStaleStopsAProcess(t *testing.T) {
 // Only the leader has seen the follower's last acknowledgement.
 func TestARejectionOutlastsTheLeaderTerm(t *testing.T) {
 	sim := formedCluster(t, 3)
-	leader, m := sim.members[0], sim.members[1]
-	snapshot := m.cloneDisk()
-	leader.propose()
-	sim.quiesce()
-	m.swapDisk(snapshot)
-	m.start()
-	sim.quiesce()
-	leader.crash(0)
-	leader.start()
-	m.sendHello(leader.id)
-	sim.quiesce()
-	if by := m.core.RejectedAsStale(); by != leader.id {
+	leader, m := sim.Members[0], sim.Members[1]
+	snapshot := cloneDisk(m)
+	leader.Propose()
+	sim.Quiesce()
+	m.SwapDisk(snapshot)
+	m.Start()
+	sim.Quiesce()
+	leader.Crash(0)
+	leader.Start()
+	m.SendHello(leader.ID)
+	sim.Quiesce()
+	if by := m.Core.RejectedAsStale(); by != leader.ID {
 		t.Errorf("rejected by member %d", by)
 	}
 }

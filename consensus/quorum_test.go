@@ -3,6 +3,7 @@ package consensus
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -133,15 +134,15 @@ func TestRecoveryAgreesWithItsModel(t *testing.T) {
 
 // randomChunks cuts the promises of all but the first into chunks, in any
 // order, some twice and some never.
-func randomChunks(rng *rand.Rand, logs [][]Entry) []packet {
-	var chunks []packet
+func randomChunks(rng *rand.Rand, logs [][]Entry) []promiseChunk {
+	var chunks []promiseChunk
 	for i, log := range logs[1:] {
 		m := Message{Type: MsgPromise, Slot: 3, Last: Slot(2 + len(log))}
 		for rest := log; ; {
 			n := min(len(rest), 1+rng.IntN(3))
 			m.Entries, rest = rest[:n], rest[n:]
 			for range []int{0, 1, 1, 1, 1, 1, 1, 2}[rng.IntN(8)] {
-				chunks = append(chunks, packet{from: NodeID(i + 2), m: m})
+				chunks = append(chunks, promiseChunk{from: NodeID(i + 2), m: m})
 			}
 			if len(rest) == 0 {
 				break
@@ -150,4 +151,23 @@ func randomChunks(rng *rand.Rand, logs [][]Entry) []packet {
 	}
 	rng.Shuffle(len(chunks), func(i, j int) { chunks[i], chunks[j] = chunks[j], chunks[i] })
 	return chunks
+}
+
+// promiseChunk is a part of a promise on its way.
+type promiseChunk struct {
+	from NodeID
+	m    Message
+}
+
+// Two values for one slot and ballot mean that something is broken beyond repair.
+func TestConflictingPromisesStopACandidate(t *testing.T) {
+	defer func() {
+		if got, _ := recover().(string); !strings.HasPrefix(got, "BUG: slot 1 was accepted") {
+			t.Errorf("two values at one ballot in promises: %q", got)
+		}
+	}()
+	b := Ballot{1, 1}
+	r := recovery{from: 1}
+	r.take(&Entry{Slot: 1, Ballot: b, Origin: b})
+	r.take(&Entry{Slot: 1, Ballot: b, Origin: Ballot{9, 2}})
 }

@@ -1,16 +1,19 @@
-package consensus
+package consensus_test
 
 import (
 	"bytes"
 	"fmt"
 	"slices"
 	"testing"
+
+	. "ticketing/consensus"
+	"ticketing/test/logsim"
 )
 
 // single is a log with one member and its disk.
 type single struct {
 	core *Core
-	disk disk
+	disk logsim.Disk
 	out  Output
 	now  MonotonicTime
 	got  []Chosen // everything delivered by this process
@@ -24,19 +27,19 @@ func newSingle(snapshotBytes uint64) *single {
 
 func (s *single) start(snapshotBytes uint64) {
 	s.got = nil
-	s.core = New(Config{Node: 1, Members: 1, Start: func(Slot) []byte { return []byte("settings") }, SnapshotBytes: snapshotBytes}, s.disk.crash(), s.now)
+	s.core = New(Config{Node: 1, Members: 1, Start: func(Slot) []byte { return []byte("settings") }, SnapshotBytes: snapshotBytes}, s.disk.Crash(), s.now)
 	s.take()
 }
 
 func (s *single) take() {
 	s.core.Take(&s.out)
-	s.disk.add(s.out.Writes)
+	s.disk.Add(s.out.Writes)
 	s.got = append(s.got, s.out.Chosen...)
 }
 
 // sync makes everything durable and takes what comes of it.
 func (s *single) sync() {
-	s.core.Persisted(s.disk.sync(len(s.disk.waiting)))
+	s.core.Persisted(s.disk.Sync(len(s.disk.Waiting)))
 	s.take()
 }
 
@@ -88,8 +91,8 @@ func TestStandaloneTakesAHigherBallotAtEachStart(t *testing.T) {
 		}
 		last = b
 		s.sync()
-		if s.disk.state.promised != b {
-			t.Fatalf("durable promise %v, ballot %v", s.disk.state.promised, b)
+		if s.disk.State.Promised != b {
+			t.Fatalf("durable promise %v, ballot %v", s.disk.State.Promised, b)
 		}
 		s.start(0)
 	}
@@ -99,7 +102,7 @@ func TestStandaloneLosesOnlyWhatWasNotDurable(t *testing.T) {
 	s := newSingle(0)
 	s.sync()
 	s.propose("kept")
-	s.disk.sync(len(s.disk.waiting))
+	s.disk.Sync(len(s.disk.Waiting))
 	s.start(0) // durable, but the process died before it heard so
 	s.sync()
 	if got := s.log(); got != "1@0:settings:true 2@10:kept:true 3@10:settings:true " {
@@ -117,16 +120,16 @@ func TestStandaloneRewritesWhatIsAboveTheHintUnderItsOwnBallot(t *testing.T) {
 	s := newSingle(0)
 	s.sync()
 	s.propose("a")
-	s.disk.sync(len(s.disk.waiting))
+	s.disk.Sync(len(s.disk.Waiting))
 	s.start(0)
 	b := s.core.State().Ballot
 	s.sync()
-	for _, e := range s.disk.state.entries[1:] {
+	for _, e := range s.disk.State.Entries[1:] {
 		if e.Ballot != b {
 			t.Fatalf("entry %d is at %v, the leader's ballot is %v", e.Slot, e.Ballot, b)
 		}
 	}
-	if e := s.disk.state.entries[1]; e.Ballot != b || e.Origin == b || string(e.Payload) != "a" {
+	if e := s.disk.State.Entries[1]; e.Ballot != b || e.Origin == b || string(e.Payload) != "a" {
 		t.Fatalf("a value keeps its origin: %+v", e)
 	}
 }
@@ -156,8 +159,8 @@ func TestStandaloneKeepsNothingInMemoryOnceItIsDelivered(t *testing.T) {
 		s.propose("x")
 		s.sync()
 	}
-	if s.core.log.count != 0 || s.core.log.bytes != 0 || len(s.core.log.ring) > 16 {
-		t.Fatalf("%d entries of %d bytes in a ring of %d", s.core.log.count, s.core.log.bytes, len(s.core.log.ring))
+	if s.core.LogCount() != 0 || s.core.LogBytes() != 0 || s.core.LogCapacity() > 16 {
+		t.Fatalf("%d entries of %d bytes in a ring of %d", s.core.LogCount(), s.core.LogBytes(), s.core.LogCapacity())
 	}
 }
 
@@ -191,7 +194,7 @@ func TestStandaloneLogTimePausesWhileTheServerIsDown(t *testing.T) {
 }
 
 func TestStandaloneSnapshots(t *testing.T) {
-	s := newSingle(3 * entryOverhead)
+	s := newSingle(3 * EntryOverhead)
 	s.sync()
 	s.propose("a")
 	s.sync()
@@ -213,13 +216,13 @@ func TestStandaloneSnapshots(t *testing.T) {
 	}
 	s.sync()
 	want := SnapshotMeta{Gen: 1, Slot: 3, LeaderBallot: mark, Now: at, Chunks: 2, Bytes: 14}
-	if got := s.disk.state.snapshot; got == nil || *got != want {
+	if got := s.disk.State.Snapshot; got == nil || *got != want {
 		t.Fatalf("active: %+v, want %+v", got, want)
 	}
-	if n := len(s.disk.state.entries); n != 1 {
+	if n := len(s.disk.State.Entries); n != 1 {
 		t.Fatalf("%d entries are left above the snapshot", n)
 	}
-	s.start(3 * entryOverhead)
+	s.start(3 * EntryOverhead)
 	s.sync()
 	if got := s.log(); got != "4@30:c:true 5@30:settings:true " {
 		t.Fatalf("delivered above the snapshot: %s", got)
@@ -227,7 +230,7 @@ func TestStandaloneSnapshots(t *testing.T) {
 }
 
 func TestStandaloneCrashBetweenChunksLeavesTheOldSnapshot(t *testing.T) {
-	s := newSingle(entryOverhead)
+	s := newSingle(EntryOverhead)
 	s.sync()
 	if !s.out.WantSnapshot {
 		t.Fatal("no snapshot asked for")
@@ -235,8 +238,8 @@ func TestStandaloneCrashBetweenChunksLeavesTheOldSnapshot(t *testing.T) {
 	s.core.SnapshotChunk([]byte("half"), false)
 	s.take()
 	s.sync()
-	s.start(entryOverhead)
-	if s.disk.state.snapshot != nil {
+	s.start(EntryOverhead)
+	if s.disk.State.Snapshot != nil {
 		t.Fatal("half a snapshot is active")
 	}
 	if !s.core.SnapshotReady() {
@@ -245,20 +248,20 @@ func TestStandaloneCrashBetweenChunksLeavesTheOldSnapshot(t *testing.T) {
 	s.core.SnapshotChunk([]byte("whole"), true)
 	s.take()
 	s.sync()
-	if got := s.disk.state.chunks[ChunkRead{1, 0}]; string(got) != "whole" {
+	if got := s.disk.State.Chunks[ChunkRead{1, 0}]; string(got) != "whole" {
 		t.Fatalf("chunk 0 is %q", got)
 	}
 }
 
 func TestStandaloneSnapshotWaitsForASlowDisk(t *testing.T) {
-	s := newSingle(entryOverhead)
+	s := newSingle(EntryOverhead)
 	s.sync()
 	n := 0
 	for s.core.SnapshotReady() {
 		s.core.SnapshotChunk([]byte{byte(n)}, false)
 		n++
 	}
-	if n != maxChunksInFlight {
+	if n != MaxChunksInFlight {
 		t.Fatalf("%d chunks went out to a disk that answers nothing", n)
 	}
 	s.take()
@@ -269,11 +272,11 @@ func TestStandaloneSnapshotWaitsForASlowDisk(t *testing.T) {
 }
 
 func TestStandaloneRandomCrashes(t *testing.T) {
-	rng, done := seeded(t)
+	rng, done := Seeded(t)
 	defer done()
 	for range 200 {
-		s := newSingle(uint64(rng.IntN(6)) * entryOverhead)
-		limit := s.core.cfg.SnapshotBytes
+		s := newSingle(uint64(rng.IntN(6)) * EntryOverhead)
+		limit := s.core.Config().SnapshotBytes
 		var acked []string // payloads delivered, once for each slot
 		base := 0          // slots covered by the snapshot at the last start
 		for range 60 {
@@ -283,14 +286,14 @@ func TestStandaloneRandomCrashes(t *testing.T) {
 					s.propose(fmt.Sprint(rng.Uint32()))
 				}
 			case 2, 3:
-				n := rng.IntN(len(s.disk.waiting) + 1)
+				n := rng.IntN(len(s.disk.Waiting) + 1)
 				if n > 0 {
-					s.core.Persisted(s.disk.sync(n))
+					s.core.Persisted(s.disk.Sync(n))
 					s.take()
 				}
 			case 4:
-				s.disk.sync(rng.IntN(len(s.disk.waiting) + 1))
-				base = int(s.disk.state.first() - 1)
+				s.disk.Sync(rng.IntN(len(s.disk.Waiting) + 1))
+				base = int(s.disk.State.First() - 1)
 				s.start(limit)
 			}
 			if s.core.SnapshotReady() {

@@ -20,7 +20,7 @@ type late struct {
 
 // pass lets a millisecond pass.
 func (r *slowLinks) pass() {
-	r.now += second / 1000
+	r.now += oneSecond / 1000
 	for i, c := range r.cores {
 		if r.ended && i == 0 {
 			continue
@@ -57,7 +57,7 @@ func (r *slowLinks) send(line *[]late, m Message) {
 	for i := range m.Entries {
 		bytes += cost(&m.Entries[i])
 	}
-	*line = append(*line, late{m, begin + MonotonicTime(bytes*second/r.rate)})
+	*line = append(*line, late{m, begin + MonotonicTime(bytes*uint64(oneSecond)/r.rate)})
 }
 
 // newSlowLinks takes no snapshots.
@@ -118,5 +118,40 @@ func TestALeaderOutlivesABurstOverSlowLinks(t *testing.T) {
 		if leader.promised == ballot && leader.role == RoleLeader {
 			t.Errorf("it leads on though %s", what)
 		}
+	}
+}
+
+// work has the leader make 21 MiB of log a second for so many seconds.
+func (r *replicas) work(seconds int) {
+	const entry = 64 << 10
+	payload := make([]byte, entry-entryOverhead)
+	for ms := range 1000 * seconds {
+		r.now += oneSecond / 1000
+		r.cores[0].Tick(r.now)
+		if ms%3 == 0 && r.cores[0].Ready() {
+			r.cores[0].Propose(payload)
+		}
+		r.take(0)
+		r.round()
+	}
+}
+
+// A log that outgrows its bounds while a large snapshot is downloaded cannot keep a member
+// behind forever.
+func TestAMemberCatchesUpThoughItsSnapshotIsReplaced(t *testing.T) {
+	r := newReplicas()
+	r.chunk, r.chunks = make([]byte, 256<<10), 240
+	r.away = true
+	r.work(20)
+	r.away = false
+	leader, back := r.cores[0], r.cores[2]
+	for seconds := 1; seconds == 1 || back.commit+farBehind < leader.commit; seconds++ {
+		if seconds > 60 {
+			t.Fatalf("after a minute it has %d of %d slots", back.commit, leader.commit)
+		}
+		r.work(1)
+	}
+	if back.snapshot.current.Slot == 0 {
+		t.Error("it needed no snapshot: this shows nothing")
 	}
 }

@@ -1,13 +1,17 @@
-package consensus
+package consensus_test
 
-import "testing"
+import (
+	"testing"
+
+	. "ticketing/consensus"
+)
 
 const testPause = 1000
 
 // pausedSnapshot returns a member that has just handed over a snapshot's first chunk.
 func pausedSnapshot(chunk []byte) *single {
-	s := newSingle(entryOverhead)
-	s.core.cfg.SnapshotPause = testPause
+	s := newSingle(EntryOverhead)
+	s.core.SetSnapshotPause(testPause)
 	s.sync()
 	s.core.SnapshotChunk(chunk, false)
 	s.take()
@@ -48,7 +52,7 @@ func TestSnapshotPausesAfterEachDurableChunk(t *testing.T) {
 func TestSnapshotDoesNotPauseWhileTheLogOutgrowsIt(t *testing.T) {
 	s := pausedSnapshot(make([]byte, 1000))
 	s.sync()
-	s.propose(string(make([]byte, snapshotGrowth*1000)))
+	s.propose(string(make([]byte, SnapshotGrowth*1000)))
 	s.sync()
 	if !s.core.SnapshotReady() {
 		t.Fatal("still paused")

@@ -1,158 +1,161 @@
-package consensus
+package consensus_test
 
 import (
 	"slices"
 	"strings"
 	"testing"
+
+	. "ticketing/consensus"
+	"ticketing/test/logsim"
 )
 
 // memberStates is what each member's store may do.
-func (sim *simulation) memberStates() string {
+func memberStates(sim *logsim.Simulation) string {
 	var out []string
-	for _, m := range sim.members {
-		if m.core == nil {
+	for _, m := range sim.Members {
+		if m.Core == nil {
 			out = append(out, "down")
 			continue
 		}
-		out = append(out, m.core.Membership().State.String())
+		out = append(out, m.Core.Membership().State.String())
 	}
 	return strings.Join(out, " ")
 }
 
-func expectMemberStates(t *testing.T, sim *simulation, want string) {
+func expectMemberStates(t *testing.T, sim *logsim.Simulation, want string) {
 	t.Helper()
-	if got := sim.memberStates(); got != want {
+	if got := memberStates(sim); got != want {
 		t.Fatalf("the members are %s, not %s", got, want)
 	}
 }
 
-func expectMemberState(t *testing.T, m *member, want MemberState) {
+func expectMemberState(t *testing.T, m *logsim.Member, want MemberState) {
 	t.Helper()
-	if got := m.core.Membership().State; got != want {
-		t.Fatalf("member %d is a %v, not a %v", m.id, got, want)
+	if got := m.Core.Membership().State; got != want {
+		t.Fatalf("member %d is a %v, not a %v", m.ID, got, want)
 	}
 }
 
 // formedCluster returns a cluster of fresh stores that have met, led by member 1.
-func formedCluster(t *testing.T, n int) *simulation {
+func formedCluster(t *testing.T, n int) *logsim.Simulation {
 	t.Helper()
-	sim := newCluster(Config{}, slices.Repeat([]float64{1}, n))
-	sim.quiesce()
-	sim.members[0].elect()
-	sim.quiesce()
-	if !sim.members[0].core.Ready() {
-		t.Fatalf("no leader: %s", sim.summary())
+	sim := logsim.NewCluster(Config{}, slices.Repeat([]float64{1}, n))
+	sim.Quiesce()
+	sim.Members[0].Elect()
+	sim.Quiesce()
+	if !sim.Members[0].Core.Ready() {
+		t.Fatalf("no leader: %s", sim.Summary())
 	}
 	return sim
 }
 
 // refusedWith returns whether a member was rejected with such a message.
-func (sim *simulation) refusedWith(text string) bool {
-	return slices.ContainsFunc(sim.refused, func(err error) bool { return strings.Contains(err.Error(), text) })
+func refusedWith(sim *logsim.Simulation, text string) bool {
+	return slices.ContainsFunc(sim.Refused, func(err error) bool { return strings.Contains(err.Error(), text) })
 }
 
 func TestAClusterFormsWhenAllHaveMet(t *testing.T) {
-	sim := newCluster(Config{}, []float64{1, 1, 1})
-	sim.members[2].crash(0)
-	sim.quiesce()
+	sim := logsim.NewCluster(Config{}, []float64{1, 1, 1})
+	sim.Members[2].Crash(0)
+	sim.Quiesce()
 	expectMemberStates(t, sim, "unformed unformed down")
-	for _, m := range sim.members[:2] {
-		if m.core.Membership().Stores != [maxMembers]StoreID{} {
+	for _, m := range sim.Members[:2] {
+		if m.Core.Membership().Stores != [MaxMembers]StoreID{} {
 			t.Error("a list is recorded before all have been met")
 		}
-		m.core.preVote()
-		m.settle()
+		m.Core.Probe().PreVote()
+		m.Settle()
 	}
-	sim.quiesce()
-	sim.members[1].core.Step(1, &Message{Type: MsgPrepare, Ballot: Ballot{1, 1}, Slot: 1})
-	sim.members[1].core.Step(1, &Message{Type: MsgHeartbeat, Ballot: Ballot{1, 1}})
-	sim.quiesce()
-	if p := sim.members[1].core.promised; p != (Ballot{}) {
+	sim.Quiesce()
+	sim.Members[1].Core.Step(1, &Message{Type: MsgPrepare, Ballot: Ballot{1, 1}, Slot: 1})
+	sim.Members[1].Core.Step(1, &Message{Type: MsgHeartbeat, Ballot: Ballot{1, 1}})
+	sim.Quiesce()
+	if p := sim.Members[1].Core.State().Ballot; p != (Ballot{}) {
 		t.Errorf("an unformed member promises %v", p)
 	}
-	sim.members[2].start()
-	sim.quiesce()
+	sim.Members[2].Start()
+	sim.Quiesce()
 	expectMemberStates(t, sim, "voter voter voter")
 }
 
 // Until the last has durably recorded the list no member votes: had it not, and
 // were its disk wiped, it could come back as another without anyone noticing.
 func TestNoMemberVotesBeforeAllHaveRecordedTheList(t *testing.T) {
-	sim := newCluster(Config{}, []float64{1, 1, 1})
-	last := sim.members[2]
+	sim := logsim.NewCluster(Config{}, []float64{1, 1, 1})
+	last := sim.Members[2]
 	for range 20 {
-		for _, m := range sim.members[:2] {
-			m.syncAll()
+		for _, m := range sim.Members[:2] {
+			m.SyncAll()
 		}
-		if len(last.disk.waiting) > 0 && last.core.Membership().formed() {
+		if len(last.Disk.Waiting) > 0 && last.Core.Membership().Formed() {
 			break // its list is on its way to the disk
 		}
-		last.syncAll()
-		net := sim.net
-		sim.net = nil
+		last.SyncAll()
+		net := sim.Net
+		sim.Net = nil
 		for _, p := range net {
-			sim.deliver(p)
+			sim.Deliver(p)
 		}
 	}
-	if !last.core.Membership().formed() {
+	if !last.Core.Membership().Formed() {
 		t.Fatal("the list never comes together")
 	}
 	expectMemberStates(t, sim, "unformed unformed unformed")
-	last.crash(0)
-	sim.net = nil
-	last.newStore(false)
-	last.start()
-	sim.quiesce()
+	last.Crash(0)
+	sim.Net = nil
+	last.NewStore(false)
+	last.Start()
+	sim.Quiesce()
 	expectMemberStates(t, sim, "unformed unformed unformed")
-	if !sim.refusedWith("for node 3 (expected") {
-		t.Errorf("refused: %v", sim.refused)
+	if !refusedWith(sim, "for node 3 (expected") {
+		t.Errorf("refused: %v", sim.Refused)
 	}
 }
 
 func TestAWipedStoreDoesNotVote(t *testing.T) {
 	sim := formedCluster(t, 3)
-	sim.members[0].propose()
-	sim.quiesce()
-	wiped := sim.members[1]
-	wiped.crash(0)
-	wiped.newStore(false)
-	wiped.start()
-	sim.members[0].crash(0)
-	sim.refused = nil
-	wiped.elect()
-	sim.members[2].elect()
-	sim.quiesce()
-	sim.members[2].elect()
-	sim.quiesce()
-	if sim.members[2].core.role == RoleLeader || wiped.core.role == RoleLeader {
-		t.Errorf("one member of three and a wiped store have a leader: %s", sim.summary())
+	sim.Members[0].Propose()
+	sim.Quiesce()
+	wiped := sim.Members[1]
+	wiped.Crash(0)
+	wiped.NewStore(false)
+	wiped.Start()
+	sim.Members[0].Crash(0)
+	sim.Refused = nil
+	wiped.Elect()
+	sim.Members[2].Elect()
+	sim.Quiesce()
+	sim.Members[2].Elect()
+	sim.Quiesce()
+	if sim.Members[2].Core.Probe().Leads() || wiped.Core.Probe().Leads() {
+		t.Errorf("one member of three and a wiped store have a leader: %s", sim.Summary())
 	}
-	if !sim.refusedWith("for node 2 (expected") || !sim.refusedWith("peer expects store") {
-		t.Errorf("refused: %v", sim.refused)
+	if !refusedWith(sim, "for node 2 (expected") || !refusedWith(sim, "peer expects store") {
+		t.Errorf("refused: %v", sim.Refused)
 	}
 }
 
 func TestAnOlderCopyOfAStoreIsRejected(t *testing.T) {
 	sim := formedCluster(t, 3)
-	m := sim.members[1]
-	backup := m.disk.state
-	m.crash(0)
-	m.start()
-	sim.quiesce()
-	m.crash(0)
-	m.start()
-	sim.quiesce()
-	sim.refused = nil
-	m.swapDisk(backup)
-	m.start()
-	sim.quiesce()
-	if !sim.refusedWith("stale copy of the store") {
-		t.Fatalf("refused: %v", sim.refused)
+	m := sim.Members[1]
+	backup := m.Disk.State
+	m.Crash(0)
+	m.Start()
+	sim.Quiesce()
+	m.Crash(0)
+	m.Start()
+	sim.Quiesce()
+	sim.Refused = nil
+	m.SwapDisk(backup)
+	m.Start()
+	sim.Quiesce()
+	if !refusedWith(sim, "stale copy of the store") {
+		t.Fatalf("refused: %v", sim.Refused)
 	}
-	sim.members[0].crash(0)
-	sim.members[2].elect()
-	sim.quiesce()
-	if sim.members[2].core.role == RoleLeader {
+	sim.Members[0].Crash(0)
+	sim.Members[2].Elect()
+	sim.Quiesce()
+	if sim.Members[2].Core.Probe().Leads() {
 		t.Error("the older copy has voted")
 	}
 }
@@ -161,16 +164,16 @@ func TestAnOlderCopyOfAStoreIsRejected(t *testing.T) {
 // promised and acknowledged since.
 func TestACopyOfARunningStoreIsRejected(t *testing.T) {
 	sim := formedCluster(t, 3)
-	m := sim.members[1]
-	copied := m.cloneDisk()
-	sim.members[0].propose()
-	sim.quiesce()
-	sim.refused = nil
-	m.swapDisk(copied)
-	m.start()
-	sim.quiesce()
-	if !sim.refusedWith("stale copy of the store") {
-		t.Errorf("refused: %v, %s", sim.refused, sim.summary())
+	m := sim.Members[1]
+	copied := cloneDisk(m)
+	sim.Members[0].Propose()
+	sim.Quiesce()
+	sim.Refused = nil
+	m.SwapDisk(copied)
+	m.Start()
+	sim.Quiesce()
+	if !refusedWith(sim, "stale copy of the store") {
+		t.Errorf("refused: %v, %s", sim.Refused, sim.Summary())
 	}
 }
 
@@ -178,92 +181,92 @@ func TestACopyOfARunningStoreIsRejected(t *testing.T) {
 // repeatedly: peers know that process's ID, which the copy's history lacks.
 func TestAnOlderCopyIsRejectedHoweverOftenItIsStarted(t *testing.T) {
 	sim := formedCluster(t, 3)
-	leader, second, third := sim.members[0], sim.members[1], sim.members[2]
-	copied := third.cloneDisk()
-	third.crash(0)
-	third.start()
-	sim.quiesce()
-	leader.heartbeat()
-	sim.quiesce()
+	leader, second, third := sim.Members[0], sim.Members[1], sim.Members[2]
+	copied := cloneDisk(third)
+	third.Crash(0)
+	third.Start()
+	sim.Quiesce()
+	leader.Heartbeat()
+	sim.Quiesce()
 	for range 3 {
-		leader.propose()
-		sim.quiesceWithout(2)
+		leader.Propose()
+		sim.QuiesceWithout(2)
 	}
-	leader.crash(0)
-	third.swapDisk(copied)
+	leader.Crash(0)
+	third.SwapDisk(copied)
 	for range 5 {
-		sim.refused = nil
-		third.start()
-		sim.quiesce()
-		if !sim.refusedWith("stale copy of the store") {
-			t.Fatalf("refused: %v", sim.refused)
+		sim.Refused = nil
+		third.Start()
+		sim.Quiesce()
+		if !refusedWith(sim, "stale copy of the store") {
+			t.Fatalf("refused: %v", sim.Refused)
 		}
-		third.crash(0)
+		third.Crash(0)
 	}
-	third.start()
-	sim.quiesce()
-	second.elect()
-	sim.quiesce()
-	if second.core.role == RoleLeader {
+	third.Start()
+	sim.Quiesce()
+	second.Elect()
+	sim.Quiesce()
+	if second.Core.Probe().Leads() {
 		t.Error("the copy has voted")
 	}
 }
 
 func TestAStoreThatWasStartedOftenIsMetAgain(t *testing.T) {
 	sim := formedCluster(t, 3)
-	m := sim.members[1]
-	sim.members[2].crash(0)
-	for range processHistoryLen {
-		m.crash(0)
-		m.start()
-		sim.quiesce()
+	m := sim.Members[1]
+	sim.Members[2].Crash(0)
+	for range ProcessHistoryLen {
+		m.Crash(0)
+		m.Start()
+		sim.Quiesce()
 	}
-	sim.refused = nil
-	sim.members[2].start()
-	sim.quiesce()
-	if len(sim.refused) != 0 {
-		t.Errorf("after %d starts: %v", processHistoryLen, sim.refused)
+	sim.Refused = nil
+	sim.Members[2].Start()
+	sim.Quiesce()
+	if len(sim.Refused) != 0 {
+		t.Errorf("after %d starts: %v", ProcessHistoryLen, sim.Refused)
 	}
-	sim.members[2].crash(0)
-	for range processHistoryLen + 1 {
-		m.crash(0)
-		m.start()
-		sim.quiesce()
+	sim.Members[2].Crash(0)
+	for range ProcessHistoryLen + 1 {
+		m.Crash(0)
+		m.Start()
+		sim.Quiesce()
 	}
-	sim.members[2].start()
-	sim.quiesce()
-	if !sim.refusedWith("replace its store") {
-		t.Errorf("an indistinguishable store is accepted: %v", sim.refused)
+	sim.Members[2].Start()
+	sim.Quiesce()
+	if !refusedWith(sim, "replace its store") {
+		t.Errorf("an indistinguishable store is accepted: %v", sim.Refused)
 	}
 }
 
 // The leader that knew better may be gone: what it has recorded with its last
 // snapshot is left.
 func TestRecordOfAStoreSurvivesALeaderChange(t *testing.T) {
-	sim := newCluster(Config{SnapshotBytes: 3 * entryOverhead}, []float64{1, 1, 1})
-	sim.quiesce()
-	sim.members[0].elect()
-	sim.quiesce()
-	h, _ := sim.members[1].core.Hello()
+	sim := logsim.NewCluster(Config{SnapshotBytes: 3 * EntryOverhead}, []float64{1, 1, 1})
+	sim.Quiesce()
+	sim.Members[0].Elect()
+	sim.Quiesce()
+	h, _ := sim.Members[1].Core.Hello()
 	for range 3 {
-		sim.members[0].propose()
-		sim.quiesce()
+		sim.Members[0].Propose()
+		sim.Quiesce()
 	}
-	leader := sim.members[0]
-	if leader.core.snapshot.current.Slot == 0 {
+	leader := sim.Members[0]
+	if leader.Core.Probe().Snapshot().Slot == 0 {
 		t.Fatal("no snapshot")
 	}
-	leader.crash(0)
-	leader.start()
-	if err := leader.core.HandleHello(&h); err == nil {
+	leader.Crash(0)
+	leader.Start()
+	if err := leader.Core.HandleHello(&h); err == nil {
 		t.Error("a store is met whose log is shorter than it was")
 	}
 }
 
 func TestTwoProcessesOnOneStoreAreDistinguished(t *testing.T) {
 	sim := formedCluster(t, 3)
-	h, _ := sim.members[1].core.Hello()
-	leader := sim.members[0].core
+	h, _ := sim.Members[1].Core.Hello()
+	leader := sim.Members[0].Core
 	if !leader.AcceptsFrom(&h) {
 		t.Fatal("the member itself is rejected")
 	}
@@ -289,39 +292,39 @@ func TestTwoProcessesOnOneStoreAreDistinguished(t *testing.T) {
 // the answers for its own.
 func TestAMessageIsForTheProcessThatItsSenderHasMet(t *testing.T) {
 	sim := formedCluster(t, 3)
-	asleep, gone := sim.members[1], sim.members[2]
-	copied := gone.disk
-	h, _ := asleep.core.Hello()
-	if h.KnownProcesses[gone.id-1] != gone.core.Membership().Process || !gone.core.AcceptsFrom(&h) {
-		t.Fatalf("member %d is not heard by one that it has met: %v", asleep.id, h.KnownProcesses)
+	asleep, gone := sim.Members[1], sim.Members[2]
+	copied := gone.Disk
+	h, _ := asleep.Core.Hello()
+	if h.KnownProcesses[gone.ID-1] != gone.Core.Membership().Process || !gone.Core.AcceptsFrom(&h) {
+		t.Fatalf("member %d is not heard by one that it has met: %v", asleep.ID, h.KnownProcesses)
 	}
-	gone.crash(0)
-	gone.disk = copied
-	gone.start()
-	gone.sync(len(gone.disk.waiting), true)
-	if err := gone.core.HandleHello(&h); err != nil {
+	gone.Crash(0)
+	gone.Disk = copied
+	gone.Start()
+	gone.Sync(len(gone.Disk.Waiting), true)
+	if err := gone.Core.HandleHello(&h); err != nil {
 		t.Fatal(err) // only the other can tell
 	}
-	if gone.core.AcceptsFrom(&h) {
+	if gone.Core.AcceptsFrom(&h) {
 		t.Error("a process takes messages that were meant for the one before it")
 	}
-	own, _ := gone.core.Hello()
-	if err := asleep.core.HandleHello(&own); err != nil {
+	own, _ := gone.Core.Hello()
+	if err := asleep.Core.HandleHello(&own); err != nil {
 		t.Fatal(err) // a right restart this time
 	}
-	again, _ := asleep.core.Hello()
-	if err := gone.core.HandleHello(&again); err != nil || !gone.core.AcceptsFrom(&again) {
+	again, _ := asleep.Core.Hello()
+	if err := gone.Core.HandleHello(&again); err != nil || !gone.Core.AcceptsFrom(&again) {
 		t.Errorf("two members that have met each other are not heard: %v", err)
 	}
-	asleep.core.Take(&asleep.out)
-	if !asleep.out.Hello {
+	asleep.Core.Take(&asleep.Out)
+	if !asleep.Out.Hello {
 		t.Error("the hello omits a known process")
 	}
 }
 
 func TestHellosOfUnknownNodesAreRefused(t *testing.T) {
 	sim := formedCluster(t, 3)
-	h, _ := sim.members[1].core.Hello()
+	h, _ := sim.Members[1].Core.Hello()
 	for name, change := range map[string]func(h *Hello){
 		"this node itself": func(h *Hello) { h.Node = 1 },
 		"node 4 of 3":      func(h *Hello) { h.Node = 4 },
@@ -330,7 +333,7 @@ func TestHellosOfUnknownNodesAreRefused(t *testing.T) {
 	} {
 		foreign := h
 		change(&foreign)
-		if err := sim.members[0].core.HandleHello(&foreign); err == nil {
+		if err := sim.Members[0].Core.HandleHello(&foreign); err == nil {
 			t.Errorf("%s is met", name)
 		}
 	}
@@ -339,14 +342,14 @@ func TestHellosOfUnknownNodesAreRefused(t *testing.T) {
 // One that votes has seen that all have recorded the list: a member that has
 // recorded it, too, need not wait for them again.
 func TestUnformedMemberVotesOnceItMeetsAVoter(t *testing.T) {
-	sim := newCluster(Config{}, []float64{1, 1, 1})
-	sim.quiesceBut(func(p packet) bool {
-		return p.to == 2 && p.hello != nil && p.hello.Stores != [maxMembers]StoreID{}
+	sim := logsim.NewCluster(Config{}, []float64{1, 1, 1})
+	sim.QuiesceBut(func(p logsim.Packet) bool {
+		return p.To == 2 && p.Hello != nil && p.Hello.Stores != [MaxMembers]StoreID{}
 	})
 	expectMemberStates(t, sim, "voter unformed voter")
-	sim.members[2].crash(0)
-	sim.members[0].sendHello(2)
-	sim.quiesce()
+	sim.Members[2].Crash(0)
+	sim.Members[0].SendHello(2)
+	sim.Quiesce()
 	expectMemberStates(t, sim, "voter voter down")
 }
 
@@ -358,12 +361,12 @@ func TestHelloNeverGoesBack(t *testing.T) {
 		"log":         func(s *LastSeen) { s.Last-- },
 	} {
 		sim := formedCluster(t, 3)
-		h, _ := sim.members[2].core.Hello()
-		if err := sim.members[1].core.HandleHello(&h); err != nil {
+		h, _ := sim.Members[2].Core.Hello()
+		if err := sim.Members[1].Core.HandleHello(&h); err != nil {
 			t.Fatal(err)
 		}
 		change(&h.Self)
-		if err := sim.members[1].core.HandleHello(&h); err == nil {
+		if err := sim.Members[1].Core.HandleHello(&h); err == nil {
 			t.Errorf("%s has decreased, but the hello is accepted", name)
 		}
 	}
@@ -371,56 +374,13 @@ func TestHelloNeverGoesBack(t *testing.T) {
 
 func TestAHelloReportsOnlyDurablePromises(t *testing.T) {
 	sim := formedCluster(t, 3)
-	m := sim.members[1]
+	m := sim.Members[1]
 	for _, b := range []Ballot{{5, 3}, {6, 3}} {
-		m.core.Step(3, &Message{Type: MsgPrepare, Ballot: b, Slot: 1})
-		m.settle()
+		m.Core.Step(3, &Message{Type: MsgPrepare, Ballot: b, Slot: 1})
+		m.Settle()
 	}
-	m.sync(1, true)
-	if h, _ := m.core.Hello(); h.Self.Promised != (Ballot{5, 3}) {
+	m.Sync(1, true)
+	if h, _ := m.Core.Hello(); h.Self.Promised != (Ballot{5, 3}) {
 		t.Errorf("5.3 is durable and 6.3 is not, but it reports %v", h.Self.Promised)
 	}
-}
-
-// sampleMembership has every field set.
-func sampleMembership() MembershipRecord {
-	r := MembershipRecord{State: MemberLearner, Incarnation: 7, Process: 6, History: ProcessHistory{5: 8}, At: 9, MinBallot: Ballot{3, 2}}
-	for i := range r.Stores {
-		r.Stores[i] = StoreID{byte(i), 1}
-		r.LastSeen[i] = LastSeen{Incarnation: uint64(i), Process: 5, Promised: Ballot{uint64(i), 4}, Last: Slot(i)}
-	}
-	return r
-}
-
-func sampleHello() Hello {
-	return Hello{Node: 2, Store: StoreID{1}, State: MemberVoter, Stores: [maxMembers]StoreID{{1}, {2}}, At: 3,
-		Self: LastSeen{Incarnation: 4, Process: 5, Promised: Ballot{6, 1}, Last: 7}, KnownProcesses: [maxMembers]uint64{8, 0, 10}, History: ProcessHistory{1: 9}}
-}
-
-func TestMembershipRecordSurvivesTheStore(t *testing.T) {
-	r := sampleMembership()
-	b := AppendMembership(nil, &r)
-	if got, err := DecodeMembership(b); err != nil || got != r {
-		t.Errorf("%+v comes back as %+v, %v", r, got, err)
-	}
-	for _, broken := range [][]byte{nil, b[1:], append(slices.Clone(b), 0), slices.Concat([]byte{9}, b[1:]),
-		slices.Concat(b[:1], []byte{0}, b[2:]), slices.Concat(b[:1], []byte{4}, b[2:])} {
-		if got, err := DecodeMembership(broken); err == nil {
-			t.Errorf("%x decodes to %+v", broken, got)
-		}
-	}
-}
-
-func FuzzDecodeHello(f *testing.F) {
-	h := sampleHello()
-	f.Add(AppendHello(nil, &h))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		h, err := DecodeHello(b)
-		if err != nil {
-			return
-		}
-		if again := AppendHello(nil, &h); !slices.Equal(again, b) {
-			t.Errorf("%x decodes to %+v, which encodes to %x", b, h, again)
-		}
-	})
 }

@@ -1,22 +1,25 @@
-package consensus
+package consensus_test
 
 import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	. "ticketing/consensus"
+	"ticketing/test/logsim"
 )
 
 // TestWalkWithStores runs simulations in which disks are lost and replaced.
 func TestWalkWithStores(t *testing.T) {
-	first := seed(t)
+	first := Seed(t)
 	runs := runCount(t, 100, 1000)
 	formed, replaced := 0, 0
 	for n := first; n < first+uint64(runs) && !t.Failed(); n++ {
 		sim := runStoreWalk(t, n)
-		if sim.terms() > 0 {
+		if terms(sim) > 0 {
 			formed++
 		}
-		replaced += sim.stores - len(sim.members)
+		replaced += sim.Stores - len(sim.Members)
 	}
 	t.Logf("%d runs, %d of them with a leader, %d stores replaced", runs, formed, replaced)
 	if !t.Failed() && (formed < runs*9/10 || replaced < runs/8) {
@@ -24,58 +27,58 @@ func TestWalkWithStores(t *testing.T) {
 	}
 }
 
-func (sim *simulation) terms() int { return len(sim.checker.terms) }
+func terms(sim *logsim.Simulation) int { return len(sim.Checker.Terms) }
 
-func runStoreWalk(t *testing.T, n uint64) (sim *simulation) {
+func runStoreWalk(t *testing.T, n uint64) (sim *logsim.Simulation) {
 	defer func() {
 		if r := recover(); r != nil {
-			t.Errorf("%v\nagain with %s=%d", r, seedVariable, n)
+			t.Errorf("%v\nagain with %s=%d", r, SeedVariable, n)
 		}
 	}()
 	rng := rand.New(rand.NewPCG(n, 3))
-	sim = newCluster(walkConfig(rng), walkClocks(rng))
-	sim.drive(rng, 200+rng.IntN(400))
-	if err := sim.calm(rng); err != nil {
-		t.Errorf("%v\n%v\nagain with %s=%d", err, sim.refused, seedVariable, n)
+	sim = logsim.NewCluster(walkConfig(rng), walkClocks(rng))
+	drive(sim, rng, 200+rng.IntN(400))
+	if err := calm(sim, rng); err != nil {
+		t.Errorf("%v\n%v\nagain with %s=%d", err, sim.Refused, SeedVariable, n)
 	}
-	if s := sim.memberStates(); strings.Contains(s, "unformed") || strings.Contains(s, "learner") {
-		t.Errorf("the members are %s\nagain with %s=%d", s, seedVariable, n)
+	if s := memberStates(sim); strings.Contains(s, "unformed") || strings.Contains(s, "learner") {
+		t.Errorf("the members are %s\nagain with %s=%d", s, SeedVariable, n)
 	}
-	sim.checker.checkLogTime()
+	sim.Checker.CheckLogTime()
 	return sim
 }
 
 // loseDisk gives a member a new store, if all others are known to vote.
 // Messages of the old store may still be in flight.
-func (m *member) loseDisk() {
-	for _, other := range m.sim.members {
-		r, err := DecodeMembership(other.disk.state.membership)
-		if err != nil || r.State != MemberVoter || r.Stores[m.id-1] != m.store {
+func loseDisk(m *logsim.Member) {
+	for _, other := range m.Sim.Members {
+		r, err := DecodeMembership(other.Disk.State.Membership)
+		if err != nil || r.State != MemberVoter || r.Stores[m.ID-1] != m.Store {
 			return
 		}
 	}
-	m.newStore(m.sim.stores%2 == 0) // forgetting --join must be harmless
-	m.start()
+	m.NewStore(m.Sim.Stores%2 == 0) // forgetting --join must be harmless
+	m.Start()
 }
 
 // replaceLost proposes the replacement of whatever store is not on the list.
-func (m *member) replaceLost() {
-	m.core.Tick(m.clock())
-	for _, other := range m.sim.members {
-		if m.core.role == RoleLeader && m.core.Membership().Stores[other.id-1] != other.store {
-			m.core.Replace(other.id, other.store) // or not, if it can't be now
+func replaceLost(m *logsim.Member) {
+	m.Core.Tick(m.Clock())
+	for _, other := range m.Sim.Members {
+		if m.Core.Probe().Leads() && m.Core.Membership().Stores[other.ID-1] != other.Store {
+			m.Core.Replace(other.ID, other.Store) // or not, if it can't be now
 		}
 	}
-	m.finish()
+	m.Finish()
 }
 
 // reconnect begins a connection to another member again. A walk has no timers, so this
 // also ends the wait for verdicts.
-func (m *member) reconnect(rng *rand.Rand) {
-	m.endProbation()
-	other := m.sim.members[rng.IntN(len(m.sim.members))]
-	if other != m && other.core != nil {
-		m.sendHello(other.id)
-		other.sendHello(m.id)
+func reconnect(m *logsim.Member, rng *rand.Rand) {
+	m.Core.EndProbation()
+	other := m.Sim.Members[rng.IntN(len(m.Sim.Members))]
+	if other != m && other.Core != nil {
+		m.SendHello(other.ID)
+		other.SendHello(m.ID)
 	}
 }

@@ -1,25 +1,28 @@
-package consensus
+package consensus_test
 
 import (
 	"math/rand/v2"
 	"testing"
+
+	. "ticketing/consensus"
+	"ticketing/test/logsim"
 )
 
 // timed is a simulation in which time passes and the cores' own timers run: slow and
 // lossy links, hanging disks, pauses, crashes, and then none of that.
 type timed struct {
-	*simulation
+	*logsim.Simulation
 	rng     *rand.Rand
 	transit []arriving
 	cuts    map[[2]NodeID]bool
-	idle    [maxMembers]int // steps for which a member does nothing
-	stuck   [maxMembers]int // steps for which its disk does nothing
+	idle    [MaxMembers]int // steps for which a member does nothing
+	stuck   [MaxMembers]int // steps for which its disk does nothing
 	loss    float64
 	delay   float64
 }
 
 type arriving struct {
-	packet
+	logsim.Packet
 	at float64
 }
 
@@ -34,7 +37,7 @@ func newTimed(rng *rand.Rand) *timed {
 	cfg.ElectionTimeout, cfg.Heartbeat = testTimeout, second/10
 	cfg.Limits.CatchUpRate = []uint64{0, 4 << 10, 64 << 10}[rng.IntN(3)]
 	return &timed{
-		simulation: newSimulation(cfg, walkClocks(rng)),
+		Simulation: logsim.NewSimulation(cfg, walkClocks(rng)),
 		rng:        rng,
 		cuts:       map[[2]NodeID]bool{},
 		loss:       []float64{0, 0.01, 0.2}[rng.IntN(3)],
@@ -44,14 +47,14 @@ func newTimed(rng *rand.Rand) *timed {
 
 // pass lets d nanoseconds pass, with faults or without.
 func (sim *timed) pass(d float64, faults bool) {
-	for end := sim.now + d; sim.now < end; sim.now += step {
+	for end := sim.Now + d; sim.Now < end; sim.Now += step {
 		if faults && sim.rng.IntN(20) == 0 {
 			sim.fault()
 		}
-		for i, m := range sim.members {
+		for i, m := range sim.Members {
 			if sim.idle[i] > 0 {
 				sim.idle[i]--
-			} else if m.core != nil {
+			} else if m.Core != nil {
 				sim.live(i, m)
 			}
 		}
@@ -60,43 +63,43 @@ func (sim *timed) pass(d float64, faults bool) {
 }
 
 // live is what one member does in one step.
-func (sim *timed) live(i int, m *member) {
+func (sim *timed) live(i int, m *logsim.Member) {
 	if sim.stuck[i] > 0 {
 		sim.stuck[i]--
 	} else {
-		m.syncAll()
-		m.readAll()
-		m.chunkAll()
+		m.SyncAll()
+		m.ReadAll()
+		m.ChunkAll()
 	}
 	if sim.rng.IntN(4) == 0 {
-		m.propose()
+		m.Propose()
 	} else {
-		m.settle()
+		m.Settle()
 	}
 }
 
 // carry puts new messages on their way, and delivers what has arrived.
 func (sim *timed) carry() {
-	for _, p := range sim.net {
-		if !sim.cuts[[2]NodeID{p.from, p.to}] && sim.rng.Float64() >= sim.loss {
-			sim.transit = append(sim.transit, arriving{p, sim.now + sim.rng.Float64()*sim.delay})
+	for _, p := range sim.Net {
+		if !sim.cuts[[2]NodeID{p.From, p.To}] && sim.rng.Float64() >= sim.loss {
+			sim.transit = append(sim.transit, arriving{p, sim.Now + sim.rng.Float64()*sim.delay})
 		}
 	}
-	sim.net = nil
+	sim.Net = nil
 	kept := sim.transit[:0]
 	for _, a := range sim.transit {
-		if a.at > sim.now || sim.idle[a.to-1] > 0 {
+		if a.at > sim.Now || sim.idle[a.To-1] > 0 {
 			kept = append(kept, a)
 			continue
 		}
-		sim.deliver(a.packet)
+		sim.Deliver(a.Packet)
 	}
 	sim.transit = kept
 }
 
 func (sim *timed) fault() {
-	i := sim.rng.IntN(len(sim.members))
-	m := sim.members[i]
+	i := sim.rng.IntN(len(sim.Members))
+	m := sim.Members[i]
 	steps := 1 + sim.rng.IntN(100)
 	switch sim.rng.IntN(6) {
 	case 0:
@@ -104,15 +107,15 @@ func (sim *timed) fault() {
 	case 1:
 		sim.stuck[i] = steps
 	case 2:
-		if m.core != nil {
-			m.crash(sim.rng.IntN(len(m.disk.waiting) + 1))
+		if m.Core != nil {
+			m.Crash(sim.rng.IntN(len(m.Disk.Waiting) + 1))
 		}
 	case 3:
-		if m.core == nil {
-			m.start()
+		if m.Core == nil {
+			m.Start()
 		}
 	case 4:
-		sim.cuts[[2]NodeID{m.id, NodeID(1 + sim.rng.IntN(len(sim.members)))}] = true
+		sim.cuts[[2]NodeID{m.ID, NodeID(1 + sim.rng.IntN(len(sim.Members)))}] = true
 	case 5:
 		clear(sim.cuts)
 	}
@@ -120,29 +123,29 @@ func (sim *timed) fault() {
 
 func (sim *timed) heal() {
 	clear(sim.cuts)
-	sim.idle, sim.stuck = [maxMembers]int{}, [maxMembers]int{}
+	sim.idle, sim.stuck = [MaxMembers]int{}, [MaxMembers]int{}
 	sim.loss, sim.delay = 0, step
-	for _, m := range sim.members {
-		if m.core == nil {
-			m.start()
+	for _, m := range sim.Members {
+		if m.Core == nil {
+			m.Start()
 		}
 	}
 }
 
 // leading returns the member that leads, if there is exactly one and all others
 // follow it.
-func (sim *timed) leading() *member {
-	var leader *member
-	for _, m := range sim.members {
-		if m.core.Leading() {
+func (sim *timed) leading() *logsim.Member {
+	var leader *logsim.Member
+	for _, m := range sim.Members {
+		if m.Core.Leading() {
 			if leader != nil {
 				return nil
 			}
 			leader = m
 		}
 	}
-	for _, m := range sim.members {
-		if leader == nil || m.core.leader != leader.id {
+	for _, m := range sim.Members {
+		if leader == nil || m.Core.State().Leader != leader.ID {
 			return nil
 		}
 	}
@@ -151,7 +154,7 @@ func (sim *timed) leading() *member {
 
 func TestAClusterWithTimersRecovers(t *testing.T) {
 	runs := uint64(runCount(t, 10, 60))
-	first := seed(t)
+	first := Seed(t)
 	terms := 0
 	for n := first; n < first+runs && !t.Failed(); n++ {
 		terms += runTimed(t, n)
@@ -165,7 +168,7 @@ func TestAClusterWithTimersRecovers(t *testing.T) {
 func runTimed(t *testing.T, n uint64) int {
 	defer func() {
 		if r := recover(); r != nil {
-			t.Errorf("%v\nagain with %s=%d", r, seedVariable, n)
+			t.Errorf("%v\nagain with %s=%d", r, SeedVariable, n)
 		}
 	}()
 	sim := newTimed(rand.New(rand.NewPCG(n, 2)))
@@ -174,20 +177,20 @@ func runTimed(t *testing.T, n uint64) int {
 	sim.pass(8*second, false)
 	leader := sim.leading()
 	if leader == nil {
-		t.Errorf("no leader after 8 s of calm: %s\nagain with %s=%d", sim.summary(), seedVariable, n)
+		t.Errorf("no leader after 8 s of calm: %s\nagain with %s=%d", sim.Summary(), SeedVariable, n)
 		return 0
 	}
-	ballot, commit := leader.core.promised, leader.core.commit
+	ballot, commit := leader.Core.State().Ballot, leader.Core.State().Commit
 	sim.pass(2*second, false)
-	if sim.leading() != leader || leader.core.promised != ballot || leader.core.commit < commit+10 {
+	if sim.leading() != leader || leader.Core.State().Ballot != ballot || leader.Core.State().Commit < commit+10 {
 		t.Errorf("there is no calm: %v led and had %d chosen, %s\nagain with %s=%d",
-			ballot, commit, sim.summary(), seedVariable, n)
+			ballot, commit, sim.Summary(), SeedVariable, n)
 	}
-	for _, m := range sim.members {
-		if m.sm.slot+20 < leader.sm.slot {
-			t.Errorf("member %d has not caught up: %s\nagain with %s=%d", m.id, sim.summary(), seedVariable, n)
+	for _, m := range sim.Members {
+		if m.Machine.Slot+20 < leader.Machine.Slot {
+			t.Errorf("member %d has not caught up: %s\nagain with %s=%d", m.ID, sim.Summary(), SeedVariable, n)
 		}
 	}
-	sim.checker.checkLogTime()
-	return len(sim.checker.terms)
+	sim.Checker.CheckLogTime()
+	return len(sim.Checker.Terms)
 }

@@ -1,50 +1,52 @@
-package consensus
+package logsim
 
 import (
 	"fmt"
 	"strings"
+
+	"ticketing/consensus"
 )
 
 // did is what a scenario prints of a round of member m.
-func (m *member) note(format string, args ...any) {
-	m.did = append(m.did, fmt.Sprintf("%d ", m.id)+fmt.Sprintf(format, args...))
+func (m *Member) note(format string, args ...any) {
+	m.did = append(m.did, fmt.Sprintf("%d ", m.ID)+fmt.Sprintf(format, args...))
 }
 
-func (m *member) noteOutput() {
-	for i := range m.out.Writes {
-		m.note("%s", printWrite(&m.out.Writes[i]))
+func (m *Member) noteOutput() {
+	for i := range m.Out.Writes {
+		m.note("%s", printWrite(&m.Out.Writes[i]))
 	}
-	for i := range m.out.Sends {
-		s := &m.out.Sends[i]
+	for i := range m.Out.Sends {
+		s := &m.Out.Sends[i]
 		m.note("-> %d %s", s.To, printMessage(&s.Message))
 	}
-	for _, r := range m.out.Restores {
+	for _, r := range m.Out.Restores {
 		m.note("restores chunk %d of %d of the snapshot at slot %d", r.Index+1, r.Meta.Chunks, r.Meta.Slot)
 	}
-	for _, ch := range m.out.Chosen {
+	for _, ch := range m.Out.Chosen {
 		effect := ""
 		if !ch.Effective {
 			effect = " without effect"
 		}
 		m.note("delivers %d %s at %s%s", ch.Slot, printValue(ch.Origin, ch.Payload), printTime(uint64(ch.Now)), effect)
 	}
-	for _, r := range m.out.Reads {
+	for _, r := range m.Out.Reads {
 		m.note("reads chunk %d of generation %d", r.Index+1, r.Gen)
 	}
-	if m.out.WantSnapshot {
+	if m.Out.WantSnapshot {
 		m.note("requests a snapshot")
 	}
 }
 
-func printBallot(b Ballot) string { return fmt.Sprintf("%d.%d", b.Round, b.Node) }
+func printBallot(b consensus.Ballot) string { return fmt.Sprintf("%d.%d", b.Round, b.Node) }
 
 func printTime(ns uint64) string { return fmt.Sprintf("%dms", ns/1_000_000) }
 
-func printValue(origin Ballot, payload []byte) string {
+func printValue(origin consensus.Ballot, payload []byte) string {
 	return fmt.Sprintf("%q of %s", payload, printBallot(origin))
 }
 
-func printEntries(entries []Entry) string {
+func printEntries(entries []consensus.Entry) string {
 	var parts []string
 	for i := range entries {
 		e := &entries[i]
@@ -53,9 +55,9 @@ func printEntries(entries []Entry) string {
 	return strings.Join(parts, ", ")
 }
 
-func printWrite(w *Write) string {
+func printWrite(w *consensus.Write) string {
 	var parts []string
-	if w.Promised != (Ballot{}) {
+	if w.Promised != (consensus.Ballot{}) {
 		parts = append(parts, "promise "+printBallot(w.Promised))
 	}
 	if len(w.Entries) > 0 {
@@ -76,37 +78,37 @@ func printWrite(w *Write) string {
 	return fmt.Sprintf("writes #%d: %s", w.Seq, strings.Join(parts, "; "))
 }
 
-var messageNames = map[MessageType]string{
-	MsgPreVote: "PreVote", MsgPreVoteAnswer: "PreVoteAnswer", MsgPrepare: "Prepare", MsgPromise: "Promise",
-	MsgAccept: "Accept", MsgAccepted: "Accepted", MsgHeartbeat: "Heartbeat", MsgHeartbeatResponse: "Alive", MsgNack: "Nack",
-	MsgSnapshotOffer: "Offer", MsgChunkRequest: "Ask", MsgChunk: "Chunk", MsgTransferLeadership: "HandOver",
+var messageNames = map[consensus.MessageType]string{
+	consensus.MsgPreVote: "PreVote", consensus.MsgPreVoteAnswer: "PreVoteAnswer", consensus.MsgPrepare: "Prepare", consensus.MsgPromise: "Promise",
+	consensus.MsgAccept: "Accept", consensus.MsgAccepted: "Accepted", consensus.MsgHeartbeat: "Heartbeat", consensus.MsgHeartbeatResponse: "Alive", consensus.MsgNack: "Nack",
+	consensus.MsgSnapshotOffer: "Offer", consensus.MsgChunkRequest: "Ask", consensus.MsgChunk: "Chunk", consensus.MsgTransferLeadership: "HandOver",
 }
 
-func printMessage(m *Message) string {
+func printMessage(m *consensus.Message) string {
 	name := fmt.Sprintf("%s %s", messageNames[m.Type], printBallot(m.Ballot))
 	switch m.Type {
-	case MsgPreVote:
+	case consensus.MsgPreVote:
 		return fmt.Sprintf("%s promised %s commit %d", name, printBallot(m.Promised), m.Commit)
-	case MsgPreVoteAnswer:
+	case consensus.MsgPreVoteAnswer:
 		return fmt.Sprintf("%s granted %v promised %s", name, m.Granted, printBallot(m.Promised))
-	case MsgPrepare:
+	case consensus.MsgPrepare:
 		return fmt.Sprintf("%s from %d", name, m.Slot)
-	case MsgPromise:
+	case consensus.MsgPromise:
 		return strings.TrimSuffix(fmt.Sprintf("%s %d..%d: %s", name, m.Slot, m.Last, printEntries(m.Entries)), ": ")
-	case MsgAccept:
+	case consensus.MsgAccept:
 		return strings.TrimSuffix(fmt.Sprintf("%s after %d commit %d: %s", name, m.Slot, m.Commit, printEntries(m.Entries)), ": ")
-	case MsgHeartbeat:
+	case consensus.MsgHeartbeat:
 		return fmt.Sprintf("%s after %d commit %d at %s", name, m.Slot, m.Commit, printTime(uint64(m.Stamp)))
-	case MsgAccepted, MsgHeartbeatResponse:
+	case consensus.MsgAccepted, consensus.MsgHeartbeatResponse:
 		return fmt.Sprintf("%s up to %d", name, m.Slot)
-	case MsgNack:
+	case consensus.MsgNack:
 		if m.Slot != 0 {
 			return fmt.Sprintf("%s go on from %d", name, m.Slot)
 		}
 		return fmt.Sprintf("%s promised %s", name, printBallot(m.Promised))
-	case MsgSnapshotOffer:
+	case consensus.MsgSnapshotOffer:
 		return fmt.Sprintf("%s snapshot at slot %d", name, m.Meta.Slot)
-	case MsgChunkRequest, MsgChunk:
+	case consensus.MsgChunkRequest, consensus.MsgChunk:
 		return fmt.Sprintf("%s %d of %d of the snapshot at slot %d", messageNames[m.Type], m.Index+1, m.Meta.Chunks, m.Meta.Slot)
 	}
 	return name

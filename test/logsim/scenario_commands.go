@@ -1,4 +1,4 @@
-package consensus
+package logsim
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"ticketing/consensus"
 )
 
 // commands of a scenario. N, A and B are members.
@@ -45,7 +47,7 @@ func init() {
 }
 
 func (s *scenario) cluster(args []string) error {
-	cfg := Config{DriftPPM: drift * 1_000_000}
+	cfg := consensus.Config{DriftPPM: Drift * 1_000_000}
 	rates := make([]float64, number(args[0]))
 	for i := range rates {
 		rates[i] = 1
@@ -54,18 +56,18 @@ func (s *scenario) cluster(args []string) error {
 		key, value, _ := strings.Cut(arg, "=")
 		switch key {
 		case "election":
-			cfg.ElectionTimeout = MonotonicTime(duration(value))
+			cfg.ElectionTimeout = consensus.MonotonicTime(duration(value))
 		case "heartbeat":
-			cfg.Heartbeat = MonotonicTime(duration(value))
+			cfg.Heartbeat = consensus.MonotonicTime(duration(value))
 		case "snapshot":
-			cfg.SnapshotBytes = uint64(number(value)) * entryOverhead
+			cfg.SnapshotBytes = uint64(number(value)) * consensus.EntryOverhead
 		case "kept":
-			cfg.Limits.KeptBytes = uint64(number(value)) * entryOverhead
+			cfg.Limits.KeptBytes = uint64(number(value)) * consensus.EntryOverhead
 			cfg.Limits.AwaitedBytes = cfg.Limits.KeptBytes
 		case "log":
-			cfg.Limits.LogBytes = uint64(number(value)) * entryOverhead
+			cfg.Limits.LogBytes = uint64(number(value)) * consensus.EntryOverhead
 		case "message":
-			cfg.Limits.MessageBytes = uint64(number(value)) * entryOverhead
+			cfg.Limits.MessageBytes = uint64(number(value)) * consensus.EntryOverhead
 		case "rates":
 			for i, rate := range strings.Split(value, ",") {
 				f, err := strconv.ParseFloat(rate, 64)
@@ -78,7 +80,7 @@ func (s *scenario) cluster(args []string) error {
 			return fmt.Errorf("unknown setting %s", key)
 		}
 	}
-	s.sim = newSimulation(cfg, rates)
+	s.sim = NewSimulation(cfg, rates)
 	s.sim.noted = true
 	return nil
 }
@@ -99,32 +101,32 @@ func duration(text string) time.Duration {
 	return d
 }
 
-func (s *scenario) member(text string) *member { return s.sim.members[number(text)-1] }
+func (s *scenario) member(text string) *Member { return s.sim.Members[number(text)-1] }
 
 func (s *scenario) campaign(args []string) error {
 	m := s.member(args[0])
-	m.core.campaign()
-	m.settle()
+	m.Core.Probe().Campaign()
+	m.Settle()
 	s.show()
 	return nil
 }
 
 func (s *scenario) prevote(args []string) error {
 	m := s.member(args[0])
-	m.core.preVote()
-	m.settle()
+	m.Core.Probe().PreVote()
+	m.Settle()
 	s.show()
 	return nil
 }
 
 // matching takes the messages under way that args name out of the network:
 // A>B, then a type and a number of messages, each of which may be missing.
-func (s *scenario) matching(args []string) ([]packet, error) {
+func (s *scenario) matching(args []string) ([]Packet, error) {
 	from, to, ok := strings.Cut(args[0], ">")
 	if !ok {
 		return nil, fmt.Errorf("%s is not A>B", args[0])
 	}
-	kind, most := "", len(s.sim.net)
+	kind, most := "", len(s.sim.Net)
 	for _, arg := range args[1:] {
 		if n, err := strconv.Atoi(arg); err == nil {
 			most = n
@@ -132,10 +134,10 @@ func (s *scenario) matching(args []string) ([]packet, error) {
 			kind = arg
 		}
 	}
-	var taken []packet
-	s.sim.net = slices.DeleteFunc(s.sim.net, func(p packet) bool {
-		if from != "*" && NodeID(number(from)) != p.from || to != "*" && NodeID(number(to)) != p.to ||
-			kind != "" && kind != messageNames[p.m.Type] || len(taken) == most {
+	var taken []Packet
+	s.sim.Net = slices.DeleteFunc(s.sim.Net, func(p Packet) bool {
+		if from != "*" && consensus.NodeID(number(from)) != p.From || to != "*" && consensus.NodeID(number(to)) != p.To ||
+			kind != "" && kind != messageNames[p.M.Type] || len(taken) == most {
 			return false
 		}
 		taken = append(taken, p)
@@ -143,8 +145,8 @@ func (s *scenario) matching(args []string) ([]packet, error) {
 	})
 	if len(taken) == 0 {
 		var all strings.Builder
-		for _, p := range s.sim.net {
-			fmt.Fprintf(&all, "\n%d>%d %s", p.from, p.to, printMessage(&p.m))
+		for _, p := range s.sim.Net {
+			fmt.Fprintf(&all, "\n%d>%d %s", p.From, p.To, printMessage(&p.M))
 		}
 		return nil, fmt.Errorf("there is no such message, but only%s", all.String())
 	}
@@ -154,7 +156,7 @@ func (s *scenario) matching(args []string) ([]packet, error) {
 func (s *scenario) deliver(args []string) error {
 	packets, err := s.matching(args)
 	for _, p := range packets {
-		s.sim.deliver(p)
+		s.sim.Deliver(p)
 		s.lose()
 	}
 	s.show()
@@ -168,9 +170,9 @@ func (s *scenario) drop(args []string) error {
 
 func (s *scenario) dup(args []string) error {
 	packets, err := s.matching(args)
-	s.sim.net = append(s.sim.net, packets...)
+	s.sim.Net = append(s.sim.Net, packets...)
 	for _, p := range packets {
-		s.sim.deliver(p)
+		s.sim.Deliver(p)
 	}
 	s.show()
 	return err
@@ -178,13 +180,13 @@ func (s *scenario) dup(args []string) error {
 
 func (s *scenario) keep(args []string) error {
 	packets, err := s.matching(args)
-	s.sim.net = append(s.sim.net, packets...)
+	s.sim.Net = append(s.sim.Net, packets...)
 	s.kept = append(s.kept, packets...)
 	return err
 }
 
 func (s *scenario) replay([]string) error {
-	s.sim.net = append(s.sim.net, s.kept...)
+	s.sim.Net = append(s.sim.Net, s.kept...)
 	s.kept = nil
 	return nil
 }
@@ -192,7 +194,7 @@ func (s *scenario) replay([]string) error {
 func (s *scenario) cut(args []string) error {
 	for _, arg := range args {
 		from, to, _ := strings.Cut(arg, ">")
-		s.cuts[[2]NodeID{NodeID(number(from)), NodeID(number(to))}] = true
+		s.cuts[[2]consensus.NodeID{consensus.NodeID(number(from)), consensus.NodeID(number(to))}] = true
 	}
 	s.lose()
 	return nil
@@ -205,48 +207,48 @@ func (s *scenario) heal([]string) error {
 
 // lose drops what is under way over links that are cut.
 func (s *scenario) lose() {
-	s.sim.net = slices.DeleteFunc(s.sim.net, func(p packet) bool { return s.cuts[[2]NodeID{p.from, p.to}] })
+	s.sim.Net = slices.DeleteFunc(s.sim.Net, func(p Packet) bool { return s.cuts[[2]consensus.NodeID{p.From, p.To}] })
 }
 
 func (s *scenario) persist(args []string) error {
 	m := s.member(args[0])
-	n := len(m.disk.waiting)
+	n := len(m.Disk.Waiting)
 	if len(args) > 1 {
 		n = number(args[1])
 	}
 	if n == 0 {
 		return fmt.Errorf("nothing waits for the disk")
 	}
-	m.sync(n, true)
+	m.Sync(n, true)
 	s.show()
 	return nil
 }
 
 func (s *scenario) write(args []string) error {
-	s.member(args[0]).sync(number(args[1]), false)
+	s.member(args[0]).Sync(number(args[1]), false)
 	return nil
 }
 
 func (s *scenario) crash(args []string) error {
-	s.member(args[0]).crash(0)
+	s.member(args[0]).Crash(0)
 	return nil
 }
 
 func (s *scenario) restart(args []string) error {
-	s.member(args[0]).start()
+	s.member(args[0]).Start()
 	s.show()
 	return nil
 }
 
 func (s *scenario) pause(args []string) error {
-	s.paused[NodeID(number(args[0]))] = true
+	s.paused[consensus.NodeID(number(args[0]))] = true
 	return nil
 }
 
 func (s *scenario) resume(args []string) error {
 	m := s.member(args[0])
-	delete(s.paused, m.id)
-	m.settle()
+	delete(s.paused, m.ID)
+	m.Settle()
 	s.show()
 	return nil
 }
@@ -254,10 +256,10 @@ func (s *scenario) resume(args []string) error {
 func (s *scenario) time(args []string) error {
 	const step = 10 * time.Millisecond
 	for d := duration(args[0]); d > 0; d -= step {
-		s.sim.now += float64(min(d, step))
-		for _, m := range s.sim.members {
-			if m.core != nil && !s.paused[m.id] {
-				m.settle()
+		s.sim.Now += float64(min(d, step))
+		for _, m := range s.sim.Members {
+			if m.Core != nil && !s.paused[m.ID] {
+				m.Settle()
 			}
 		}
 		s.lose()
@@ -279,47 +281,47 @@ func (s *scenario) settleUp([]string) error {
 func (s *scenario) settleAll() {
 	for moved := true; moved; {
 		moved = false
-		for _, m := range s.sim.members {
-			if m.core == nil || s.paused[m.id] {
+		for _, m := range s.sim.Members {
+			if m.Core == nil || s.paused[m.ID] {
 				continue
 			}
-			for _, act := range []func() bool{m.syncAll, m.readAll, m.chunkAll} {
+			for _, act := range []func() bool{m.SyncAll, m.ReadAll, m.ChunkAll} {
 				moved = act() || moved
 			}
 		}
 		s.lose()
-		var net []packet
-		s.sim.net = slices.DeleteFunc(s.sim.net, func(p packet) bool {
-			if s.paused[p.to] {
+		var net []Packet
+		s.sim.Net = slices.DeleteFunc(s.sim.Net, func(p Packet) bool {
+			if s.paused[p.To] {
 				return false
 			}
 			net = append(net, p)
 			return true
 		})
 		for _, p := range net {
-			s.sim.deliver(p)
+			s.sim.Deliver(p)
 			moved = true
 		}
 	}
 }
 
 func (s *scenario) heartbeat(args []string) error {
-	s.member(args[0]).heartbeat()
+	s.member(args[0]).Heartbeat()
 	s.show()
 	return nil
 }
 
 func (s *scenario) propose(args []string) error {
 	m := s.member(args[0])
-	m.core.Tick(m.clock())
-	m.core.Propose([]byte(strings.Join(args[1:], " ")))
-	m.finish()
+	m.Core.Tick(m.Clock())
+	m.Core.Propose([]byte(strings.Join(args[1:], " ")))
+	m.Finish()
 	s.show()
 	return nil
 }
 
 func (s *scenario) chunk(args []string) error {
-	s.member(args[0]).chunk()
+	s.member(args[0]).Chunk()
 	s.show()
 	return nil
 }
@@ -332,16 +334,16 @@ func (s *scenario) read(args []string) error {
 
 func (s *scenario) handOver(args []string) error {
 	m := s.member(args[0])
-	m.core.TransferLeadership()
-	m.settle()
+	m.Core.TransferLeadership()
+	m.Settle()
 	s.show()
 	return nil
 }
 
 func (s *scenario) lost(args []string) error {
 	m := s.member(args[0])
-	m.core.PeerDisconnected(s.member(args[1]).id)
-	m.settle()
+	m.Core.PeerDisconnected(s.member(args[1]).ID)
+	m.Settle()
 	s.show()
 	return nil
 }

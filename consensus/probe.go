@@ -1,0 +1,44 @@
+package consensus
+
+import "fmt"
+
+// EntryOverhead is the size that Limits and Config.SnapshotBytes assume for an entry without
+// its payload.
+const EntryOverhead = entryOverhead
+
+// Probe lets a simulation do at once what a Core otherwise does when a timer runs out, and
+// look at what State leaves out. A server has no use for it.
+type Probe struct{ c *Core }
+
+// Probe returns the probe of c.
+func (c *Core) Probe() Probe { return Probe{c} }
+
+// PreVote starts a pre-vote.
+func (p Probe) PreVote() { p.c.preVote() }
+
+// Campaign starts phase one without a pre-vote.
+func (p Probe) Campaign() { p.c.campaign() }
+
+// SendHeartbeats makes a leader send a heartbeat to every other member.
+func (p Probe) SendHeartbeats() { p.c.sendHeartbeats() }
+
+// Votes reports whether the member may vote, and so campaign.
+func (p Probe) Votes() bool { return p.c.votes() }
+
+// Leads reports whether the member acts as a leader, even if it should not.
+func (p Probe) Leads() bool { return p.c.role == RoleLeader }
+
+// First returns the first slot of the log in memory.
+func (p Probe) First() Slot { return p.c.log.first }
+
+// Entry returns an entry of the log in memory.
+func (p Probe) Entry(s Slot) Entry { return *p.c.log.at(s) }
+
+// Snapshot returns the durable snapshot, which is zero if there is none.
+func (p Probe) Snapshot() SnapshotMeta { return p.c.snapshot.current }
+
+// String describes the member for the report of a failed test.
+func (p Probe) String() string {
+	c := p.c
+	return fmt.Sprintf("%+v, log %d..%d, snapshot %+v, fetch %+v", c.State(), c.log.first, c.log.last(), c.snapshot.current, c.download)
+}

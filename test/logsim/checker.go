@@ -2,6 +2,7 @@ package logsim
 
 import (
 	"fmt"
+	"slices"
 
 	"ticketing/consensus"
 )
@@ -16,15 +17,14 @@ type Checker struct {
 	commands   int
 	promised   []consensus.Ballot           // by NodeID-1: the highest ballot that was sent in a vote
 	Slots      []SlotHistory                // by Slot
-	leaders    map[consensus.Ballot]*Member // who has led under each ballot
-	Terms      map[consensus.Ballot]*consensus.Core
+	Terms      map[consensus.Ballot]process // who has led under each ballot
 	digests    map[consensus.Slot]uint64
 	Answered   map[consensus.Slot]bool // its leader has delivered it, under its own ballot
 }
 
 // SlotHistory is what is known of one slot.
 type SlotHistory struct {
-	accepted []acceptedAt
+	accepted []acceptedAt // by ballot, so that the order of the votes leaves no trace
 	SentAt   map[consensus.Ballot]valueID
 	chosen   *consensus.Entry
 	made     map[consensus.Ballot]consensus.Entry // by origin
@@ -50,8 +50,7 @@ func idOf(e *consensus.Entry) valueID { return valueID{e.Origin, e.Stamp, e.Kind
 func (g *Checker) Init(members int) {
 	g.quorum = members/2 + 1
 	g.promised = make([]consensus.Ballot, members)
-	g.leaders = map[consensus.Ballot]*Member{}
-	g.Terms = map[consensus.Ballot]*consensus.Core{}
+	g.Terms = map[consensus.Ballot]process{}
 	g.digests = map[consensus.Slot]uint64{}
 	g.Answered = map[consensus.Slot]bool{}
 }
@@ -68,38 +67,30 @@ func (g *Checker) command() []byte {
 	return fmt.Appendf(nil, "command %d", g.commands)
 }
 
-// started checks what a process begins with against what earlier ones promised.
-func (g *Checker) started(m *Member, rec *consensus.Recovered) {
-	if rec.Promised.Less(g.promised[m.ID-1]) {
-		panic(fmt.Sprintf("member %d recovers promise %v after a vote at %v", m.ID, rec.Promised, g.promised[m.ID-1]))
+// check compares what a process begins with to what earlier ones promised.
+func (e started) check(g *Checker) {
+	if e.promised.Less(g.promised[e.member-1]) {
+		panic(fmt.Sprintf("member %d recovers promise %v after a vote at %v", e.member, e.promised, g.promised[e.member-1]))
 	}
 }
 
-// written notes when the values that a leader makes are stamped.
-func (g *Checker) written(m *Member, writes []consensus.Write) {
-	for _, w := range writes {
-		for i := range w.Entries {
-			e := &w.Entries[i]
-			s := g.Slot(e.Slot)
-			if _, known := s.Stamped[e.Origin]; known {
-				continue
-			}
-			if e.Ballot != e.Origin || e.Origin.Node != m.ID {
-				panic(fmt.Sprintf("slot %d: member %d has a value of %v that its leader never made", e.Slot, m.ID, e.Origin))
-			}
-			s.made[e.Origin] = *e
-			s.Stamped[e.Origin] = m.Sim.Now
-		}
+// check notes when the values that a leader makes are stamped.
+func (w written) check(g *Checker) {
+	e := &w.entry
+	s := g.Slot(e.Slot)
+	if _, known := s.Stamped[e.Origin]; known {
+		return
 	}
+	if e.Ballot != e.Origin || e.Origin.Node != w.member {
+		panic(fmt.Sprintf("slot %d: member %d has a value of %v that its leader never made", e.Slot, w.member, e.Origin))
+	}
+	s.made[e.Origin] = *e
+	s.Stamped[e.Origin] = w.at
 }
 
-// durable notes what is accepted, once it is on the disk.
-func (g *Checker) durable(m *Member, w *consensus.Write) {
-	for i := range w.Entries {
-		g.Vote(m.ID, &w.Entries[i])
-	}
-}
+func (e accepted) check(g *Checker) { g.Vote(e.member, &e.entry) }
 
+// Vote notes what is accepted, once it is on the disk.
 func (g *Checker) Vote(by consensus.NodeID, e *consensus.Entry) {
 	s := g.Slot(e.Slot)
 	for i := range s.accepted {
@@ -121,7 +112,11 @@ func (g *Checker) Vote(by consensus.NodeID, e *consensus.Entry) {
 	}
 	a := acceptedAt{ballot: e.Ballot, value: *e}
 	a.by.Add(by)
-	s.accepted = append(s.accepted, a)
+	at := slices.IndexFunc(s.accepted, func(other acceptedAt) bool { return a.ballot.Less(other.ballot) })
+	if at < 0 {
+		at = len(s.accepted)
+	}
+	s.accepted = slices.Insert(s.accepted, at, a)
 	if g.quorum == 1 {
 		g.choose(s, e)
 	}
@@ -175,39 +170,23 @@ func (g *Checker) CheckLogTime() {
 	}
 }
 
-// leaves checks a message as it leaves its sender.
-func (g *Checker) leaves(m *Member, s *consensus.Send) {
-	msg := &s.Message
-	disk := &m.Disk.State
-	switch msg.Type {
-	case consensus.MsgPrepare, consensus.MsgPromise:
-		g.checkPromise(m, msg.Ballot)
-	case consensus.MsgAccepted, consensus.MsgHeartbeatResponse:
-		g.checkPromise(m, msg.Ballot)
-		for k := disk.First(); k <= msg.Slot; k++ {
-			if k <= disk.last() && !disk.Entries[k-disk.First()].Ballot.Less(msg.Ballot) {
-				continue
-			}
-			if g.Slot(k).chosen == nil {
-				panic(fmt.Sprintf("member %d acknowledges slot %d at %v, which is neither chosen nor on its disk", m.ID, k, msg.Ballot))
-			}
-		}
-	case consensus.MsgAccept:
-		for i := range msg.Entries {
-			g.Proposed(msg.Ballot, &msg.Entries[i])
-		}
+// check requires that what a vote promises is durable.
+func (e voted) check(g *Checker) {
+	if e.durable.Less(e.ballot) {
+		panic(fmt.Sprintf("member %d votes at %v with promise %v on its disk", e.member, e.ballot, e.durable))
+	}
+	if g.promised[e.member-1].Less(e.ballot) {
+		g.promised[e.member-1] = e.ballot
 	}
 }
 
-// checkPromise checks that what a vote promises is durable.
-func (g *Checker) checkPromise(m *Member, b consensus.Ballot) {
-	if m.Disk.State.Promised.Less(b) {
-		panic(fmt.Sprintf("member %d votes at %v with promise %v on its disk", m.ID, b, m.Disk.State.Promised))
-	}
-	if g.promised[m.ID-1].Less(b) {
-		g.promised[m.ID-1] = b
+func (e vouched) check(g *Checker) {
+	if g.Slot(e.slot).chosen == nil {
+		panic(fmt.Sprintf("member %d acknowledges slot %d at %v, which is neither chosen nor on its disk", e.member, e.slot, e.ballot))
 	}
 }
+
+func (e proposed) check(g *Checker) { g.Proposed(e.ballot, &e.entry) }
 
 // Proposed checks that a ballot has one value for a slot, and the chosen one if
 // there is one.
@@ -247,32 +226,32 @@ func (g *Checker) backed(s *SlotHistory, b consensus.Ballot, value valueID) bool
 	return false
 }
 
-// led checks that a ballot has one leader, in one process.
-func (g *Checker) led(m *Member) {
-	if !m.Core.Probe().Leads() {
-		return
+// check requires that a ballot has one leader, in one process.
+func (e led) check(g *Checker) {
+	if e.ballot.Node != e.by.member {
+		panic(fmt.Sprintf("member %d leads under %v, which is not its own ballot", e.by.member, e.ballot))
 	}
-	b := m.Core.State().Ballot
-	if have := g.Terms[b]; have != nil && have != m.Core || b.Node != m.ID {
-		panic(fmt.Sprintf("member %d leads under %v, as member %d did", m.ID, b, g.leaders[b].ID))
+	if have, known := g.Terms[e.ballot]; known && have != e.by {
+		panic(fmt.Sprintf("member %d leads under %v, as an earlier process did", e.by.member, e.ballot))
 	}
-	g.leaders[b], g.Terms[b] = m, m.Core
+	g.Terms[e.ballot] = e.by
 }
 
-// delivered checks an entry that reaches a state machine.
-func (g *Checker) delivered(m *Member, ch *consensus.Chosen) {
+// check requires that the entry is chosen, and takes effect only if it should.
+func (d delivered) check(g *Checker) {
+	ch := &d.chosen
 	c := g.Slot(ch.Slot).chosen
 	if c == nil && g.byDelivery {
 		value := g.Slot(ch.Slot).made[ch.Origin]
-		value.Ballot = m.Core.State().Ballot // chosen there, or below
+		value.Ballot = d.promised // chosen there, or below
 		g.choose(g.Slot(ch.Slot), &value)
 		c = g.Slot(ch.Slot).chosen
 	}
 	if c == nil || c.Origin != ch.Origin || c.Kind != consensus.KindReplace &&
 		(c.Kind != ch.Kind || string(c.Payload) != string(ch.Payload)) {
-		panic(fmt.Sprintf("member %d delivers %+v, chosen is %+v", m.ID, *ch, c))
+		panic(fmt.Sprintf("member %d delivers %+v, chosen is %+v", d.member, *ch, c))
 	}
-	if m.Core.Probe().Leads() && m.Core.State().Ballot == ch.Origin {
+	if d.leads && d.promised == ch.Origin {
 		g.Answered[ch.Slot] = true
 	}
 	var mark consensus.Ballot
@@ -290,13 +269,10 @@ func (g *Checker) delivered(m *Member, ch *consensus.Chosen) {
 	}
 }
 
-// digest checks that equal logs give equal state.
-func (g *Checker) digest(m *Member) {
-	if m.Machine.Slot == 0 {
-		return
+// check requires that equal logs give equal state.
+func (e reached) check(g *Checker) {
+	if have, known := g.digests[e.slot]; known && have != e.hash {
+		panic(fmt.Sprintf("member %d has another state at slot %d than others", e.member, e.slot))
 	}
-	if have, known := g.digests[m.Machine.Slot]; known && have != m.Machine.Hash {
-		panic(fmt.Sprintf("member %d has another state at slot %d than others", m.ID, m.Machine.Slot))
-	}
-	g.digests[m.Machine.Slot] = m.Machine.Hash
+	g.digests[e.slot] = e.hash
 }

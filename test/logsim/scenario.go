@@ -16,16 +16,48 @@ import (
 
 const separator = "----"
 
-// scenario is a file that is being run.
-type scenario struct {
-	sim    *Simulation
+// Scenario is a file that is being run.
+type Scenario struct {
+	Sim    *Simulation
 	out    strings.Builder
 	cuts   map[[2]consensus.NodeID]bool
 	paused map[consensus.NodeID]bool
 	kept   []Packet
 }
 
-// Outcome is what came of a scenario whose commands all succeeded.
+// NewScenario returns a scenario that goes on from sim. With nil, it begins with "cluster".
+func NewScenario(sim *Simulation) *Scenario {
+	return &Scenario{Sim: sim, cuts: map[[2]consensus.NodeID]bool{}, paused: map[consensus.NodeID]bool{}}
+}
+
+// Run executes one command.
+func (s *Scenario) Run(command string) error {
+	s.out.Reset()
+	return s.run(strings.Fields(command))
+}
+
+// Paused reports whether a member waits for "resume".
+func (s *Scenario) Paused(id consensus.NodeID) bool { return s.paused[id] }
+
+// Commands returns the commands of a scenario file, without comments and answers.
+func Commands(text string) (list []string) {
+	lines := strings.Split(text, "\n")
+	for i := 0; i < len(lines); i++ {
+		if command := commandIn(lines[i]); command != "" {
+			list = append(list, command)
+			_, skip := expected(lines[i+1:])
+			i += skip
+		}
+	}
+	return list
+}
+
+func commandIn(line string) string {
+	command, _, _ := strings.Cut(line, "#")
+	return strings.TrimSpace(command)
+}
+
+// Outcome is what came of a scenario, up to the command that failed if one did.
 type Outcome struct {
 	Text        string   // the scenario, with the answers that the members gave
 	Differences []string // the answers that are not those of the file
@@ -34,19 +66,19 @@ type Outcome struct {
 // RunScenario runs the text of a scenario file; name is for messages. It stops with an error at
 // a violation, and at a command that fails.
 func RunScenario(name, text string) (Outcome, error) {
-	s := &scenario{cuts: map[[2]consensus.NodeID]bool{}, paused: map[consensus.NodeID]bool{}}
+	s := NewScenario(nil)
 	var o Outcome
 	var updated strings.Builder
 	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 	for i := 0; i < len(lines); i++ {
 		line := lines[i]
 		fmt.Fprintln(&updated, line)
-		command, _, _ := strings.Cut(line, "#")
-		if strings.TrimSpace(command) == "" {
+		command := commandIn(line)
+		if command == "" {
 			continue
 		}
-		s.out.Reset()
-		if err := s.run(strings.Fields(command)); err != nil {
+		if err := s.Run(command); err != nil {
+			o.Text = updated.String()
 			return o, fmt.Errorf("%s:%d: %s: %w\n%s", name, i+1, line, err, s.out.String())
 		}
 		got := s.out.String()
@@ -85,7 +117,7 @@ func expected(rest []string) (want string, lines int) {
 
 // run executes one command. A panic is how a member, its disk or the checker says
 // that something is wrong.
-func (s *scenario) run(words []string) (err error) {
+func (s *Scenario) run(words []string) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("panic: %v", r)
@@ -95,15 +127,15 @@ func (s *scenario) run(words []string) (err error) {
 	if !known {
 		return fmt.Errorf("unknown command")
 	}
-	if s.sim == nil && words[0] != "cluster" {
+	if s.Sim == nil && words[0] != "cluster" {
 		return fmt.Errorf("there is no cluster")
 	}
 	return command(s, words[1:])
 }
 
 // show prints what the members have done since it was last called.
-func (s *scenario) show() {
-	for _, m := range s.sim.Members {
+func (s *Scenario) show() {
+	for _, m := range s.Sim.Members {
 		for _, line := range m.did {
 			fmt.Fprintln(&s.out, line)
 		}

@@ -11,42 +11,42 @@ import (
 )
 
 // commands of a scenario. N, A and B are members.
-var commands map[string]func(s *scenario, args []string) error
+var commands map[string]func(s *Scenario, args []string) error
 
 func init() {
-	commands = map[string]func(s *scenario, args []string) error{
-		"cluster":        (*scenario).cluster,  // N [election=500ms] [heartbeat=100ms] [rates=1,1,1] [snapshot=ENTRIES] [kept=ENTRIES] [log=ENTRIES] [message=ENTRIES]
-		"campaign":       (*scenario).campaign, // N: phase one at once
-		"prevote":        (*scenario).prevote,  // N: as when its election timer runs out
-		"deliver":        (*scenario).deliver,  // A>B [TYPE] [COUNT]: what is under way now, in order; * for any
-		"drop":           (*scenario).drop,     // A>B [TYPE] [COUNT]
-		"dup":            (*scenario).dup,      // A>B [TYPE] [COUNT]: deliver, and keep a copy under way
-		"keep":           (*scenario).keep,     // A>B [TYPE] [COUNT]: remember what is under way
-		"replay":         (*scenario).replay,   // what was kept is under way again
-		"cut":            (*scenario).cut,      // A>B ...: what is sent there from now on is lost
-		"heal":           (*scenario).heal,
-		"persist":        (*scenario).persist,       // N [COUNT]: the disk makes writes durable and notifies the core
-		"write":          (*scenario).write,         // N COUNT: the disk makes writes durable without notifying the core
-		"settle":         (*scenario).settleUp,      // everything is delivered and synced until nothing moves
-		"crash":          (*scenario).crash,         // N: what is not durable is lost
-		"restart":        (*scenario).restart,       // N
-		"pause":          (*scenario).pause,         // N: it does nothing until "resume"
-		"resume":         (*scenario).resume,        // N
-		"time":           (*scenario).time,          // DURATION [settle]: passes in steps of 10ms
-		"beat":           (*scenario).heartbeat,     // N: a heartbeat to all
-		"propose":        (*scenario).propose,       // N TEXT...
-		"chunk":          (*scenario).chunk,         // N: the next chunk of its own snapshot
-		"read":           (*scenario).read,          // N: the disk answers a read of a chunk
-		"handover":       (*scenario).handOver,      // N
-		"lost":           (*scenario).lost,          // N M: N's connection from M ends by itself
-		"expect":         (*scenario).expect,        // N KEY=VALUE...
-		"expect-log":     (*scenario).expectLog,     // N SLOT:BALLOT:TEXT...: the log in memory
-		"expect-pending": (*scenario).expectPending, // COUNT: messages under way
-		"quiet":          (*scenario).quiet,         // COMMAND...: without printing what is done
+	commands = map[string]func(s *Scenario, args []string) error{
+		"cluster":        (*Scenario).cluster,  // N [election=500ms] [heartbeat=100ms] [rates=1,1,1] [snapshot=ENTRIES] [kept=ENTRIES] [log=ENTRIES] [message=ENTRIES]
+		"campaign":       (*Scenario).campaign, // N: phase one at once
+		"prevote":        (*Scenario).prevote,  // N: as when its election timer runs out
+		"deliver":        (*Scenario).deliver,  // A>B [TYPE] [COUNT] [skip=N]: what is under way now, in order; * for any
+		"drop":           (*Scenario).drop,     // A>B [TYPE] [COUNT] [skip=N]
+		"dup":            (*Scenario).dup,      // A>B [TYPE] [COUNT] [skip=N]: deliver, and keep a copy under way
+		"keep":           (*Scenario).keep,     // A>B [TYPE] [COUNT] [skip=N]: remember what is under way
+		"replay":         (*Scenario).replay,   // what was kept is under way again
+		"cut":            (*Scenario).cut,      // A>B ...: what is sent there from now on is lost
+		"heal":           (*Scenario).heal,
+		"persist":        (*Scenario).persist,       // N [COUNT]: the disk makes writes durable and notifies the core
+		"write":          (*Scenario).write,         // N COUNT: the disk makes writes durable without notifying the core
+		"settle":         (*Scenario).settleUp,      // everything is delivered and synced until nothing moves
+		"crash":          (*Scenario).crash,         // N: what is not durable is lost
+		"restart":        (*Scenario).restart,       // N
+		"pause":          (*Scenario).pause,         // N: it does nothing until "resume"
+		"resume":         (*Scenario).resume,        // N
+		"time":           (*Scenario).time,          // DURATION [settle]: passes in steps of 10ms
+		"beat":           (*Scenario).heartbeat,     // N: a heartbeat to all
+		"propose":        (*Scenario).propose,       // N TEXT...
+		"chunk":          (*Scenario).chunk,         // N: the next chunk of its own snapshot
+		"read":           (*Scenario).read,          // N: the disk answers a read of a chunk
+		"handover":       (*Scenario).handOver,      // N
+		"lost":           (*Scenario).lost,          // N M: N's connection from M ends by itself
+		"expect":         (*Scenario).expect,        // N KEY=VALUE...
+		"expect-log":     (*Scenario).expectLog,     // N SLOT:BALLOT:TEXT...: the log in memory
+		"expect-pending": (*Scenario).expectPending, // COUNT: messages under way
+		"quiet":          (*Scenario).quiet,         // COMMAND...: without printing what is done
 	}
 }
 
-func (s *scenario) cluster(args []string) error {
+func (s *Scenario) cluster(args []string) error {
 	cfg := consensus.Config{DriftPPM: Drift * 1_000_000}
 	rates := make([]float64, number(args[0]))
 	for i := range rates {
@@ -80,8 +80,8 @@ func (s *scenario) cluster(args []string) error {
 			return fmt.Errorf("unknown setting %s", key)
 		}
 	}
-	s.sim = NewSimulation(cfg, rates)
-	s.sim.noted = true
+	s.Sim = NewSimulation(cfg, rates)
+	s.Sim.noted = true
 	return nil
 }
 
@@ -101,9 +101,9 @@ func duration(text string) time.Duration {
 	return d
 }
 
-func (s *scenario) member(text string) *Member { return s.sim.Members[number(text)-1] }
+func (s *Scenario) member(text string) *Member { return s.Sim.Members[number(text)-1] }
 
-func (s *scenario) campaign(args []string) error {
+func (s *Scenario) campaign(args []string) error {
 	m := s.member(args[0])
 	m.Core.Probe().Campaign()
 	m.Settle()
@@ -111,7 +111,7 @@ func (s *scenario) campaign(args []string) error {
 	return nil
 }
 
-func (s *scenario) prevote(args []string) error {
+func (s *Scenario) prevote(args []string) error {
 	m := s.member(args[0])
 	m.Core.Probe().PreVote()
 	m.Settle()
@@ -120,24 +120,31 @@ func (s *scenario) prevote(args []string) error {
 }
 
 // matching takes the messages under way that args name out of the network:
-// A>B, then a type and a number of messages, each of which may be missing.
-func (s *scenario) matching(args []string) ([]Packet, error) {
+// A>B, then a type, a number of messages, and how many to skip before them, each of
+// which may be missing.
+func (s *Scenario) matching(args []string) ([]Packet, error) {
 	from, to, ok := strings.Cut(args[0], ">")
 	if !ok {
 		return nil, fmt.Errorf("%s is not A>B", args[0])
 	}
-	kind, most := "", len(s.sim.Net)
+	kind, most, skip := "", len(s.Sim.Net), 0
 	for _, arg := range args[1:] {
 		if n, err := strconv.Atoi(arg); err == nil {
 			most = n
+		} else if n, ok := strings.CutPrefix(arg, "skip="); ok {
+			skip = number(n)
 		} else {
 			kind = arg
 		}
 	}
 	var taken []Packet
-	s.sim.Net = slices.DeleteFunc(s.sim.Net, func(p Packet) bool {
+	s.Sim.Net = slices.DeleteFunc(s.Sim.Net, func(p Packet) bool {
 		if from != "*" && consensus.NodeID(number(from)) != p.From || to != "*" && consensus.NodeID(number(to)) != p.To ||
-			kind != "" && kind != messageNames[p.M.Type] || len(taken) == most {
+			kind != "" && kind != p.Name() || len(taken) == most {
+			return false
+		}
+		if skip > 0 {
+			skip--
 			return false
 		}
 		taken = append(taken, p)
@@ -145,7 +152,7 @@ func (s *scenario) matching(args []string) ([]Packet, error) {
 	})
 	if len(taken) == 0 {
 		var all strings.Builder
-		for _, p := range s.sim.Net {
+		for _, p := range s.Sim.Net {
 			fmt.Fprintf(&all, "\n%d>%d %s", p.From, p.To, printMessage(&p.M))
 		}
 		return nil, fmt.Errorf("there is no such message, but only%s", all.String())
@@ -153,45 +160,45 @@ func (s *scenario) matching(args []string) ([]Packet, error) {
 	return taken, nil
 }
 
-func (s *scenario) deliver(args []string) error {
+func (s *Scenario) deliver(args []string) error {
 	packets, err := s.matching(args)
 	for _, p := range packets {
-		s.sim.Deliver(p)
+		s.Sim.Deliver(p)
 		s.lose()
 	}
 	s.show()
 	return err
 }
 
-func (s *scenario) drop(args []string) error {
+func (s *Scenario) drop(args []string) error {
 	_, err := s.matching(args)
 	return err
 }
 
-func (s *scenario) dup(args []string) error {
+func (s *Scenario) dup(args []string) error {
 	packets, err := s.matching(args)
-	s.sim.Net = append(s.sim.Net, packets...)
+	s.Sim.Net = append(s.Sim.Net, packets...)
 	for _, p := range packets {
-		s.sim.Deliver(p)
+		s.Sim.Deliver(p)
 	}
 	s.show()
 	return err
 }
 
-func (s *scenario) keep(args []string) error {
+func (s *Scenario) keep(args []string) error {
 	packets, err := s.matching(args)
-	s.sim.Net = append(s.sim.Net, packets...)
+	s.Sim.Net = append(s.Sim.Net, packets...)
 	s.kept = append(s.kept, packets...)
 	return err
 }
 
-func (s *scenario) replay([]string) error {
-	s.sim.Net = append(s.sim.Net, s.kept...)
+func (s *Scenario) replay([]string) error {
+	s.Sim.Net = append(s.Sim.Net, s.kept...)
 	s.kept = nil
 	return nil
 }
 
-func (s *scenario) cut(args []string) error {
+func (s *Scenario) cut(args []string) error {
 	for _, arg := range args {
 		from, to, _ := strings.Cut(arg, ">")
 		s.cuts[[2]consensus.NodeID{consensus.NodeID(number(from)), consensus.NodeID(number(to))}] = true
@@ -200,17 +207,17 @@ func (s *scenario) cut(args []string) error {
 	return nil
 }
 
-func (s *scenario) heal([]string) error {
+func (s *Scenario) heal([]string) error {
 	clear(s.cuts)
 	return nil
 }
 
 // lose drops what is under way over links that are cut.
-func (s *scenario) lose() {
-	s.sim.Net = slices.DeleteFunc(s.sim.Net, func(p Packet) bool { return s.cuts[[2]consensus.NodeID{p.From, p.To}] })
+func (s *Scenario) lose() {
+	s.Sim.Net = slices.DeleteFunc(s.Sim.Net, func(p Packet) bool { return s.cuts[[2]consensus.NodeID{p.From, p.To}] })
 }
 
-func (s *scenario) persist(args []string) error {
+func (s *Scenario) persist(args []string) error {
 	m := s.member(args[0])
 	n := len(m.Disk.Waiting)
 	if len(args) > 1 {
@@ -224,28 +231,28 @@ func (s *scenario) persist(args []string) error {
 	return nil
 }
 
-func (s *scenario) write(args []string) error {
+func (s *Scenario) write(args []string) error {
 	s.member(args[0]).Sync(number(args[1]), false)
 	return nil
 }
 
-func (s *scenario) crash(args []string) error {
+func (s *Scenario) crash(args []string) error {
 	s.member(args[0]).Crash(0)
 	return nil
 }
 
-func (s *scenario) restart(args []string) error {
+func (s *Scenario) restart(args []string) error {
 	s.member(args[0]).Start()
 	s.show()
 	return nil
 }
 
-func (s *scenario) pause(args []string) error {
+func (s *Scenario) pause(args []string) error {
 	s.paused[consensus.NodeID(number(args[0]))] = true
 	return nil
 }
 
-func (s *scenario) resume(args []string) error {
+func (s *Scenario) resume(args []string) error {
 	m := s.member(args[0])
 	delete(s.paused, m.ID)
 	m.Settle()
@@ -253,11 +260,11 @@ func (s *scenario) resume(args []string) error {
 	return nil
 }
 
-func (s *scenario) time(args []string) error {
+func (s *Scenario) time(args []string) error {
 	const step = 10 * time.Millisecond
 	for d := duration(args[0]); d > 0; d -= step {
-		s.sim.Now += float64(min(d, step))
-		for _, m := range s.sim.Members {
+		s.Sim.Now += float64(min(d, step))
+		for _, m := range s.Sim.Members {
 			if m.Core != nil && !s.paused[m.ID] {
 				m.Settle()
 			}
@@ -271,17 +278,17 @@ func (s *scenario) time(args []string) error {
 	return nil
 }
 
-func (s *scenario) settleUp([]string) error {
+func (s *Scenario) settleUp([]string) error {
 	s.settleAll()
 	s.show()
 	return nil
 }
 
 // settleAll moves everything that can move without time passing.
-func (s *scenario) settleAll() {
+func (s *Scenario) settleAll() {
 	for moved := true; moved; {
 		moved = false
-		for _, m := range s.sim.Members {
+		for _, m := range s.Sim.Members {
 			if m.Core == nil || s.paused[m.ID] {
 				continue
 			}
@@ -291,7 +298,7 @@ func (s *scenario) settleAll() {
 		}
 		s.lose()
 		var net []Packet
-		s.sim.Net = slices.DeleteFunc(s.sim.Net, func(p Packet) bool {
+		s.Sim.Net = slices.DeleteFunc(s.Sim.Net, func(p Packet) bool {
 			if s.paused[p.To] {
 				return false
 			}
@@ -299,19 +306,19 @@ func (s *scenario) settleAll() {
 			return true
 		})
 		for _, p := range net {
-			s.sim.Deliver(p)
+			s.Sim.Deliver(p)
 			moved = true
 		}
 	}
 }
 
-func (s *scenario) heartbeat(args []string) error {
+func (s *Scenario) heartbeat(args []string) error {
 	s.member(args[0]).Heartbeat()
 	s.show()
 	return nil
 }
 
-func (s *scenario) propose(args []string) error {
+func (s *Scenario) propose(args []string) error {
 	m := s.member(args[0])
 	m.Core.Tick(m.Clock())
 	m.Core.Propose([]byte(strings.Join(args[1:], " ")))
@@ -320,19 +327,19 @@ func (s *scenario) propose(args []string) error {
 	return nil
 }
 
-func (s *scenario) chunk(args []string) error {
+func (s *Scenario) chunk(args []string) error {
 	s.member(args[0]).Chunk()
 	s.show()
 	return nil
 }
 
-func (s *scenario) read(args []string) error {
+func (s *Scenario) read(args []string) error {
 	s.member(args[0]).read()
 	s.show()
 	return nil
 }
 
-func (s *scenario) handOver(args []string) error {
+func (s *Scenario) handOver(args []string) error {
 	m := s.member(args[0])
 	m.Core.TransferLeadership()
 	m.Settle()
@@ -340,7 +347,7 @@ func (s *scenario) handOver(args []string) error {
 	return nil
 }
 
-func (s *scenario) lost(args []string) error {
+func (s *Scenario) lost(args []string) error {
 	m := s.member(args[0])
 	m.Core.PeerDisconnected(s.member(args[1]).ID)
 	m.Settle()
@@ -348,7 +355,7 @@ func (s *scenario) lost(args []string) error {
 	return nil
 }
 
-func (s *scenario) quiet(args []string) error {
+func (s *Scenario) quiet(args []string) error {
 	err := s.run(args)
 	s.out.Reset()
 	return err

@@ -24,7 +24,7 @@ var facts = map[string]func(m *Member) string{
 	"first":    func(m *Member) string { return fmt.Sprint(m.Core.Probe().First()) },
 }
 
-func (s *scenario) expect(args []string) error {
+func (s *Scenario) expect(args []string) error {
 	m := s.member(args[0])
 	for _, arg := range args[1:] {
 		key, want, _ := strings.Cut(arg, "=")
@@ -33,13 +33,13 @@ func (s *scenario) expect(args []string) error {
 			return fmt.Errorf("nothing is known of %s", key)
 		}
 		if got := fact(m); got != want {
-			return fmt.Errorf("%s is %s%s", key, got, s.sim.Summary())
+			return fmt.Errorf("%s is %s%s", key, got, s.Sim.Summary())
 		}
 	}
 	return nil
 }
 
-func (s *scenario) expectLog(args []string) error {
+func (s *Scenario) expectLog(args []string) error {
 	m := s.member(args[0])
 	var got []string
 	for slot := m.Core.Probe().First(); slot <= m.Core.State().Last; slot++ {
@@ -52,8 +52,8 @@ func (s *scenario) expectLog(args []string) error {
 	return nil
 }
 
-func (s *scenario) expectPending(args []string) error {
-	if n := len(s.sim.Net); n != number(args[0]) {
+func (s *Scenario) expectPending(args []string) error {
+	if n := len(s.Sim.Net); n != number(args[0]) {
 		return fmt.Errorf("%d messages are under way", n)
 	}
 	return nil

@@ -84,6 +84,14 @@ var messageNames = map[consensus.MessageType]string{
 	consensus.MsgSnapshotOffer: "Offer", consensus.MsgChunkRequest: "Ask", consensus.MsgChunk: "Chunk", consensus.MsgTransferLeadership: "HandOver",
 }
 
+// Name returns what a scenario calls the packet's type.
+func (p *Packet) Name() string {
+	if p.Hello != nil {
+		return "Hello"
+	}
+	return messageNames[p.M.Type]
+}
+
 func printMessage(m *consensus.Message) string {
 	name := fmt.Sprintf("%s %s", messageNames[m.Type], printBallot(m.Ballot))
 	switch m.Type {

@@ -21,7 +21,8 @@ type Simulation struct {
 	Stores  int  // made so far; 0: a simulation without store ids
 	Refused []error
 
-	processes uint64 // started so far
+	isolated bool // see Isolated
+	Events   []Event
 }
 
 // Packet is a message on its way.
@@ -48,6 +49,7 @@ type Member struct {
 	parts    [][]byte                                // what is left of the snapshot that is being handed over
 	did      []string                                // what a scenario prints
 	rate     float64                                 // of its clock
+	starts   uint64                                  // processes so far
 	Restored int                                     // snapshots of others that it has installed
 }
 
@@ -89,14 +91,15 @@ func (m *Member) Clock() consensus.MonotonicTime { return consensus.MonotonicTim
 // Start begins a process on what the disk holds.
 func (m *Member) Start() {
 	rec := m.Disk.Crash()
-	m.Sim.Checker.started(m, &rec)
+	m.starts++
+	m.Sim.report(started{m.ID, rec.Promised})
 	cfg := m.Sim.cfg
 	cfg.Node = m.ID
-	cfg.Start = func(consensus.Slot) []byte { return fmt.Appendf(nil, "start of %d", m.ID) }
+	payload := fmt.Appendf(nil, "start of %d", m.ID)
+	cfg.Start = func(consensus.Slot) []byte { return payload }
 	m.Machine, m.parts, m.reads, m.Hello, m.met = Machine{}, nil, nil, nil, map[consensus.NodeID]consensus.LastSeen{}
 	if m.Store != (consensus.StoreID{}) {
-		m.Sim.processes++
-		cfg.Store, cfg.Join, cfg.Seed = m.Store, m.join, cfg.Seed+m.Sim.processes
+		cfg.Store, cfg.Join, cfg.Seed = m.Store, m.join, cfg.Seed+m.starts<<8+uint64(m.ID)
 	}
 	if rec.Snapshot != nil {
 		m.Machine.restore(rec.Snapshot, m.chunks(rec.Snapshot))
@@ -121,7 +124,9 @@ func (m *Member) Crash(synced int) {
 // Sync makes the next n writes durable; notify says whether the core learns of it.
 func (m *Member) Sync(n int, notify bool) {
 	for range n {
-		m.Sim.Checker.durable(m, &m.Disk.Waiting[0])
+		for _, e := range m.Disk.Waiting[0].Entries {
+			m.Sim.report(accepted{m.ID, e})
+		}
 		m.Disk.Sync(1)
 	}
 	if notify && n > 0 {
@@ -195,8 +200,15 @@ func (m *Member) Finish() {
 	if m.Sim.noted {
 		m.noteOutput()
 	}
-	m.Sim.Checker.led(m)
-	m.Sim.Checker.written(m, m.Out.Writes)
+	promised, leads := m.Core.State().Ballot, m.Core.Probe().Leads()
+	if leads {
+		m.Sim.report(led{process{m.ID, m.starts}, promised})
+	}
+	for _, w := range m.Out.Writes {
+		for _, e := range w.Entries {
+			m.Sim.report(written{m.ID, e, m.Sim.Now})
+		}
+	}
 	m.Disk.Add(m.Out.Writes)
 	for _, r := range m.Out.Restores {
 		if r.Index == 0 {
@@ -210,10 +222,12 @@ func (m *Member) Finish() {
 		}
 	}
 	for i := range m.Out.Chosen {
-		m.Sim.Checker.delivered(m, &m.Out.Chosen[i])
+		m.Sim.report(delivered{m.ID, m.Out.Chosen[i], promised, leads})
 		m.Machine.apply(&m.Out.Chosen[i])
 	}
-	m.Sim.Checker.digest(m)
+	if m.Machine.Slot != 0 {
+		m.Sim.report(reached{m.ID, m.Machine.Slot, m.Machine.Hash})
+	}
 	if m.Out.Hello {
 		for _, other := range m.Sim.Members {
 			if other != m {
@@ -225,7 +239,7 @@ func (m *Member) Finish() {
 		m.Sim.Refused = append(m.Sim.Refused, found)
 	}
 	for _, s := range m.Out.Sends {
-		m.Sim.Checker.leaves(m, &s)
+		m.reportSend(&s.Message)
 		m.Sim.Net = append(m.Sim.Net, Packet{From: m.ID, To: s.To, M: s.Message, As: m.Hello})
 	}
 	m.reads = append(m.reads, m.Out.Reads...)
@@ -243,10 +257,16 @@ func (m *Member) Propose() {
 	m.Finish()
 }
 
+// HasChunk reports whether Chunk would hand one over.
+func (m *Member) HasChunk() bool { return len(m.parts) > 0 && m.Core.SnapshotReady() }
+
+// HasRead reports whether a read of a chunk waits for the disk.
+func (m *Member) HasRead() bool { return len(m.reads) > 0 }
+
 // Chunk hands over the next chunk of the snapshot that is asked for.
 func (m *Member) Chunk() {
 	m.Core.Tick(m.Clock())
-	if len(m.parts) > 0 && m.Core.SnapshotReady() {
+	if m.HasChunk() {
 		m.Core.SnapshotChunk(m.parts[0], len(m.parts) == 1)
 		m.parts = m.parts[1:]
 	}
@@ -321,7 +341,7 @@ func (m *Member) ReadAll() bool {
 
 func (m *Member) ChunkAll() bool {
 	moved := false
-	for len(m.parts) > 0 && m.Core.SnapshotReady() {
+	for m.HasChunk() {
 		m.Chunk()
 		moved = true
 	}

@@ -33,11 +33,13 @@ type checks struct {
 	holders     alwaysHolders
 	tokens      alwaysRisingTokens
 	rules       alwaysOldRules
+	calm        alwaysCalm
 }
 
 func (c *checks) init(sim *Simulation) {
 	c.sim = sim
 	c.handedOver.since = map[*host]Time{}
+	c.calm.startedAt = map[*host]Time{}
 	c.order.askers = map[askerID]*asker{}
 	c.replay.conns = map[consensus.Ballot]map[lock.Conn]*session{}
 	c.replay.model = lockmodel.New(lock.TimeoutsPerEntry)
@@ -58,6 +60,7 @@ func (c *checks) step(command *lockmodel.Command, outcomes []lockmodel.Outcome) 
 // started: a process begins with what its disk holds.
 func (c *checks) started(h *host, rec *consensus.Recovered, process uint64) {
 	c.members.started(h, process)
+	c.calm.started(h)
 	if h.onCopy {
 		return
 	}
@@ -77,6 +80,7 @@ func (c *checks) started(h *host, rec *consensus.Recovered, process uint64) {
 // crashed: a process has ended.
 func (c *checks) crashed(h *host) {
 	c.stats.Crashes++
+	c.calm.leaves(h)
 	c.undelivered.ended(h)
 }
 
@@ -117,6 +121,7 @@ func (c *checks) flushed(h *host, out *node.Output) {
 	if !h.voter {
 		c.noticeVoter(h)
 	}
+	c.calm.flushed(h, &st)
 	ended := c.leads(h, &st)
 	if c.sim.trace.wanted() {
 		c.sim.narrator.wrote(h, out.Writes)
@@ -269,6 +274,7 @@ func (c *checks) redirected(s *session, r *reply) {
 	case r.Op == 'M' && len(c.sim.hosts) == 1:
 		checkProtocol.failf("the standalone server %v redirected c%d: %v", s.host, s.client.id, *r)
 	}
+	c.calm.redirected(s, r)
 }
 
 // answered: a client has an outcome.

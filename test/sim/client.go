@@ -291,7 +291,7 @@ func (c *client) reply3(s *session, r *reply) {
 func (c *client) redirected(r *reply) {
 	next := c.target + 1 + c.sim.clientRand.IntN(len(c.sim.hosts))
 	for i, h := range c.sim.hosts {
-		if r.Op == 'M' && (address(h.id) == r.Text || c.session.wire3 && h.index == int(r.Slot)) {
+		if c.session.redirectsTo(r, h) {
 			next = i
 		}
 	}

@@ -36,6 +36,7 @@ const (
 	checkProtocol      Check = "protocol"
 	checkLate          Check = "late-answers"
 	checkHandOver      Check = "hand-over"
+	checkCalm          Check = "calm"
 	checkHistory       Check = "history"
 	checkStorage       Check = "storage"
 
@@ -52,7 +53,7 @@ var Checks = []Check{
 	checkAgreement, checkEffective, checkLogTime, checkPromises, checkVotes, checkMembers, checkRules,
 	checkDigests, checkAnswers, checkHolders, checkTokens, checkUndelivered, checkOpenRequests, checkKeySets,
 	checkLimits, checkQueueOrder, checkGhosts, checkKnownOutcomes, checkListings, checkDeposed, checkNoEffect,
-	checkProtocol, checkLate, checkHandOver, checkHistory, checkStorage, Recovery,
+	checkProtocol, checkLate, checkHandOver, checkCalm, checkHistory, checkStorage, Recovery,
 }
 
 // Failure is what ended a run.

@@ -113,6 +113,7 @@ func (h *host) sendHello(to *host) {
 func (h *host) handleHello(from *host, hello consensus.Hello, program node.Program, conn int) {
 	err := h.node.HandleHello(&hello, program)
 	if err != nil {
+		h.sim.checks.calm.helloRejected(h.sim)
 		h.reject(from, conn, err)
 		return
 	}

@@ -54,6 +54,11 @@ func (s *session) isOutcome(r *reply) bool {
 	return true
 }
 
+// redirectsTo reports whether r sends the client to h.
+func (s *session) redirectsTo(r *reply, h *host) bool {
+	return r.Op == 'M' && (address(h.id) == r.Text || s.wire3 && h.index == int(r.Slot))
+}
+
 // outcomeFrame encodes an outcome for s.
 func (s *session) outcomeFrame(o *lockmodel.Outcome) []byte {
 	if s.wire3 {

@@ -23,6 +23,7 @@ func (h *host) stop() {
 	}
 	h.shutdown.requested = true
 	h.sim.checks.handedOver.stopping(h.sim, h)
+	h.sim.checks.calm.leaves(h)
 	life := h.life
 	h.deliver(life, h.drain)
 	h.sim.after(stopTime, func() {

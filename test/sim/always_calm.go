@@ -1,0 +1,84 @@
+package sim
+
+import "ticketing/consensus"
+
+// alwaysCalm checks that a cluster which nothing disturbs keeps its leader, and sends clients
+// there. The simulator has no noise, so every election needs a cause.
+type alwaysCalm struct {
+	excusedUntil Time
+	startedAt    map[*host]Time // of the running processes
+}
+
+// excuse allows elections from now until the cluster has settled. Whatever takes the leader
+// or its majority away after the faults have ended must call it.
+func (a *alwaysCalm) excuse(sim *Simulation) { a.excusedUntil = sim.now + settling }
+
+func (a *alwaysCalm) applies(sim *Simulation) bool {
+	return sim.now >= max(a.excusedUntil, Time(sim.checks.calmFrom()))
+}
+
+func (a *alwaysCalm) started(h *host) { a.startedAt[h] = h.sim.now }
+
+// isNew reports whether the process of h may not have heard of the leader yet.
+func (a *alwaysCalm) isNew(h *host) bool { return h.sim.now < a.startedAt[h]+settling }
+
+// leaves is called when the process of h ends or is asked to. The loss of a follower
+// excuses nothing, as long as a majority is left.
+func (a *alwaysCalm) leaves(h *host) {
+	voters := 0
+	h.others(func(other *host) {
+		if other.node != nil && other.voter && !other.shutdown.requested {
+			voters++
+		}
+	})
+	if h.leads() || h.sim.leader() == nil || voters <= len(h.sim.hosts)/2 {
+		a.excuse(h.sim)
+	}
+}
+
+// helloRejected excuses the connection that ends. A network that keeps no order goes on
+// reordering after the faults, and a hello looks stale once a later vote has overtaken it.
+func (a *alwaysCalm) helloRejected(sim *Simulation) {
+	if !sim.params.Network.Ordered {
+		a.excuse(sim)
+	}
+}
+
+// flushed checks the role of h after a round, before h.term follows it.
+func (a *alwaysCalm) flushed(h *host, st *consensus.State) {
+	termEnds := h.leads() && (st.Role != consensus.RoleLeader || st.Ballot != h.term)
+	switch {
+	case !a.applies(h.sim):
+	case termEnds && mustRaiseBallot(h):
+		a.excuse(h.sim)
+	case termEnds:
+		checkCalm.failf("%v ceased to lead under ballot %v, although nothing disturbed the cluster", h, ballot(h.term))
+	case st.Role == consensus.RoleCandidate && !a.isNew(h):
+		checkCalm.failf("%v stood for election, although nothing disturbed the cluster", h)
+	}
+}
+
+// mustRaiseBallot reports whether some member cannot vote under the leader's ballot: it has
+// come back with a higher promise, or has a new store, which votes only under a later ballot.
+func mustRaiseBallot(leader *host) (must bool) {
+	leader.others(func(h *host) {
+		if h.node != nil && (!h.voter || leader.term.Less(h.copy.promised)) {
+			must = true
+		}
+	})
+	return must
+}
+
+// redirected checks an M or an E that says that the node does not lead.
+func (a *alwaysCalm) redirected(s *session, r *reply) {
+	h, leader := s.host, s.host.sim.leader()
+	switch {
+	case !a.applies(h.sim), h.node == nil, h.shutdown.requested, a.isNew(h):
+	case leader == nil:
+		checkCalm.failf("%v sent c%d away with %v, and no node leads, although nothing disturbed the cluster", h, s.client.id, *r)
+	case h == leader:
+		checkCalm.failf("the leader %v sent c%d away with %v, although nothing disturbed the cluster", h, s.client.id, *r)
+	case !s.redirectsTo(r, leader):
+		checkCalm.failf("%v sent c%d %v instead of a redirect to the leader %v, although nothing disturbed the cluster", h, s.client.id, *r, leader)
+	}
+}

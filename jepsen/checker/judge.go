@@ -17,7 +17,7 @@ const (
 	Digests           = "digests"            // equal tables after equal entries
 	Nodes             = "nodes"              // no process ended by itself
 	UnexpectedReplies = "unexpected replies" // every reply answers what was asked, once
-	Serves            = "serves in calm"     // without a fault there are grants, and no request fails
+	Serves            = "serves in calm"     // without a fault there are grants, the leader stays, and no request fails
 	NotVacuous        = "not vacuous"        // enough happened
 )
 

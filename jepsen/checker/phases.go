@@ -42,6 +42,7 @@ type traffic struct {
 	ops     []record.Op
 	byCall  []int   // indexes in ops
 	granted []int64 // sorted
+	served  []int64 // sorted
 }
 
 func newTraffic(ops []record.Op) *traffic {
@@ -49,6 +50,9 @@ func newTraffic(ops []record.Op) *traffic {
 	for i := range ops {
 		if ops[i].Kind != history.Gone {
 			t.byCall = append(t.byCall, i)
+			if wasServed(&ops[i]) {
+				t.served = append(t.served, ops[i].Return)
+			}
 		}
 		if ops[i].Outcome == history.Granted {
 			t.granted = append(t.granted, ops[i].Return)
@@ -56,6 +60,7 @@ func newTraffic(ops []record.Op) *traffic {
 	}
 	slices.SortFunc(t.byCall, func(a, b int) int { return cmp.Compare(ops[a].Call, ops[b].Call) })
 	slices.Sort(t.granted)
+	slices.Sort(t.served)
 	return t
 }
 
@@ -65,6 +70,10 @@ func (t *traffic) sent(s history.Interval) []int {
 
 func (t *traffic) grants(s history.Interval) int {
 	return len(within(t.granted, s, func(at int64) int64 { return at }))
+}
+
+func (t *traffic) servedIn(s history.Interval) bool {
+	return len(within(t.served, s, func(at int64) int64 { return at })) > 0
 }
 
 // within returns the part of a list, sorted by time, that lies in s.

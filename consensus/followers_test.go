@@ -1,36 +1,41 @@
-package consensus
+package consensus_test
 
-import "testing"
+import (
+	"testing"
+
+	. "ticketing/consensus"
+	"ticketing/test/logsim"
+)
 
 // Only a leader reports followers: which of them respond, and their progress.
 func TestALeaderShowsItsFollowers(t *testing.T) {
 	sim := formedCluster(t, 3)
-	leader := sim.members[0]
-	leader.propose()
-	sim.quiesce()
-	leader.heartbeat()
-	sim.quiesce()
+	leader := sim.Members[0]
+	leader.Propose()
+	sim.Quiesce()
+	leader.Heartbeat()
+	sim.Quiesce()
 	for n := NodeID(2); n <= 3; n++ {
-		if f, _ := leader.core.Follower(n); !f.Alive || f.Learner || f.Has != leader.core.commit {
-			t.Errorf("member %d: %+v at commit %d", n, f, leader.core.commit)
+		if f, _ := leader.Core.Follower(n); !f.Alive || f.Learner || f.Has != leader.Core.State().Commit {
+			t.Errorf("member %d: %+v at commit %d", n, f, leader.Core.State().Commit)
 		}
 	}
-	if got, ok := sim.members[1].core.Follower(3); ok {
+	if got, ok := sim.Members[1].Core.Follower(3); ok {
 		t.Errorf("a follower shows %+v", got)
 	}
-	sim.members[2].crash(0)
-	at := leader.core.commit
+	sim.Members[2].Crash(0)
+	at := leader.Core.State().Commit
 	for range 3 {
-		leader.propose()
-		sim.quiesce()
+		leader.Propose()
+		sim.Quiesce()
 	}
-	sim.now += float64(leader.core.cfg.ElectionTimeout)
-	leader.heartbeat()
-	sim.quiesce()
-	if f, _ := leader.core.Follower(3); f.Alive || f.Has != at || leader.core.commit != at+3 {
-		t.Errorf("one that is down: %+v, and it was at %d of %d", f, at, leader.core.commit)
+	sim.Now += float64(leader.Core.Config().ElectionTimeout)
+	leader.Heartbeat()
+	sim.Quiesce()
+	if f, _ := leader.Core.Follower(3); f.Alive || f.Has != at || leader.Core.State().Commit != at+3 {
+		t.Errorf("one that is down: %+v, and it was at %d of %d", f, at, leader.Core.State().Commit)
 	}
-	if f, _ := leader.core.Follower(2); !f.Alive || f.Has != at+3 {
+	if f, _ := leader.Core.Follower(2); !f.Alive || f.Has != at+3 {
 		t.Errorf("one that is up: %+v", f)
 	}
 }
@@ -38,19 +43,19 @@ func TestALeaderShowsItsFollowers(t *testing.T) {
 // A follower shows how far the leader is, though it lacks what comes before.
 func TestAFollowerShowsWhatItLacks(t *testing.T) {
 	sim := formedCluster(t, 3)
-	leader := sim.members[0]
-	at := sim.members[2].core.commit
-	accept := func(p packet) bool { return p.to == 3 && p.m.Type == MsgAccept }
+	leader := sim.Members[0]
+	at := sim.Members[2].Core.State().Commit
+	accept := func(p logsim.Packet) bool { return p.To == 3 && p.M.Type == MsgAccept }
 	for range 4 {
-		leader.propose()
-		sim.quiesceBut(accept)
+		leader.Propose()
+		sim.QuiesceBut(accept)
 	}
-	leader.heartbeat()
-	sim.quiesceBut(accept)
-	if st := sim.members[2].core.State(); st.Commit > at+1 || st.Heard != leader.core.commit || st.Heard < at+4 {
-		t.Errorf("%+v, and the leader is at %d", st, leader.core.commit)
+	leader.Heartbeat()
+	sim.QuiesceBut(accept)
+	if st := sim.Members[2].Core.State(); st.Commit > at+1 || st.Heard != leader.Core.State().Commit || st.Heard < at+4 {
+		t.Errorf("%+v, and the leader is at %d", st, leader.Core.State().Commit)
 	}
-	if st := leader.core.State(); st.Heard != st.Commit {
+	if st := leader.Core.State(); st.Heard != st.Commit {
 		t.Errorf("the leader: %+v", st)
 	}
 }

@@ -1,7 +1,6 @@
 package consensus_test
 
 import (
-	"reflect"
 	"slices"
 	"strings"
 	"testing"

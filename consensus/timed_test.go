@@ -123,7 +123,7 @@ func (sim *timed) fault() {
 
 func (sim *timed) heal() {
 	clear(sim.cuts)
-	sim.idle, sim.stuck = [MaxVoters]int{}, [MaxMembers]int{}
+	sim.idle, sim.stuck = [MaxVoters]int{}, [MaxVoters]int{}
 	sim.loss, sim.delay = 0, step
 	for _, m := range sim.Members {
 		if m.Core == nil {

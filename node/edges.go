@@ -82,6 +82,7 @@ func (n *Node) Submit(edge int, s *exchange.Submission) {
 	n.edges.conns += s.Counts.Conns
 	n.stats.Busy += s.Counts.Busy
 	n.stats.Redirects += s.Counts.Redirects
+	n.countRedirects(s.Redirected)
 	n.stats.GivenBack += s.Counts.GivenBack
 	s.Reset()
 }

@@ -56,8 +56,9 @@ func (d *digests) add(slot consensus.Slot, hash uint64) {
 
 type stats struct {
 	Counts
-	digests digests
-	health  health
+	digests   digests
+	health    health
+	redirects redirects
 }
 
 // Status is a summary of a Node.

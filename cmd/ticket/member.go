@@ -45,27 +45,15 @@ func (f *memberRemoveFlags) Run(a *adminClient, out *output) error {
 	if err != nil {
 		return err
 	}
-	var list api.MemberList
-	if err := c.convergeJSON(http.MethodGet, "/members", nil, &list); err != nil {
+	query, unknown, err := c.queryFor(f.Nodes...)
+	if err != nil {
 		return err
 	}
-	// The stores tie the request to these very members, whoever gets their numbers meanwhile.
-	query := url.Values{}
-	for _, node := range f.Nodes {
-		query.Add("node", strconv.Itoa(node))
-		i := slices.IndexFunc(list.Members, func(m api.ListedMember) bool { return m.Node == node })
-		if i < 0 {
-			out.warnf("node %d is not a member", node)
-			query.Add("store", noStore)
-		} else {
-			query.Add("store", cmp.Or(list.Members[i].Store, noStore))
-		}
+	for _, node := range unknown {
+		out.warnf("node %d is not a member", node) // no error, since the command may be run again
 	}
 	return c.changeMembers("/members/remove", query, f.DryRun, showList)
 }
-
-// noStore is the ID that no store has.
-const noStore = "00000000000000000000000000000000"
 
 // Run changes a member's addresses.
 func (f *memberSetFlags) Run(a *adminClient, out *output) error {
@@ -73,7 +61,34 @@ func (f *memberSetFlags) Run(a *adminClient, out *output) error {
 	if err != nil {
 		return err
 	}
-	return c.changeMembers("/members/set", url.Values{"node": {strconv.Itoa(f.Node)}, "address": {f.Address}}, f.DryRun, showList)
+	query, _, err := c.queryFor(f.Node)
+	if err != nil {
+		return err
+	}
+	query.Set("address", f.Address)
+	return c.changeMembers("/members/set", query, f.DryRun, showList)
+}
+
+// queryFor names the nodes, and the stores that are listed now. That ties a request to these
+// very members, whoever gets their numbers while it is being repeated.
+func (c *clusterClient) queryFor(nodes ...int) (query url.Values, unknown []int, err error) {
+	var list api.MemberList
+	if err := c.convergeJSON(http.MethodGet, "/members", nil, &list); err != nil {
+		return nil, nil, err
+	}
+	query = url.Values{}
+	for _, m := range list.Members {
+		if m.Store != "" {
+			query.Add("store", m.Store)
+		}
+	}
+	for _, node := range nodes {
+		query.Add("node", strconv.Itoa(node))
+		if !slices.ContainsFunc(list.Members, func(m api.ListedMember) bool { return m.Node == node }) {
+			unknown = append(unknown, node)
+		}
+	}
+	return query, unknown, nil
 }
 
 // Run moves the leadership.

@@ -92,9 +92,9 @@ func TestMemberCommandsFollowTheLeaderUntilTheyAreDone(t *testing.T) {
 		"a refusal":                     {remove, "n1:1", false, script{answer(409, "no majority would be left")}, exitNo, []string{"refused: no majority would be left"}},
 		"an old server":                 {remove, "n1:1", false, script{answer(404, "not found")}, exitNo, []string{"release 1.2.0"}},
 		"JSON":                          {remove, "n1:1", true, script{done}, 0, []string{`{"done":true,`, `"advice":["Tell the clients."]}`}},
-		"run again":                     {(&memberRemoveFlags{Nodes: []int{5}}).Run, "n1:1", false, script{done}, 0, []string{"node 5 is not a member", "node=5&store=" + noStore}},
+		"run again":                     {(&memberRemoveFlags{Nodes: []int{5}}).Run, "n1:1", false, script{done}, 0, []string{"node 5 is not a member", "node=5&store=aa]"}},
 		"a dry run":                     {(&memberSetFlags{Node: 2, Address: "e", DryRun: true}).Run, "n1:1", false, nil, 0, []string{"Tell the clients.", "nothing was changed", "planned:2"}},
-		"a bad address":                 {(&memberSetFlags{Node: 2, Address: "e"}).Run, "n1:1", false, script{answer(400, "no port")}, exitUsage, []string{"address=e&node=2]", "no port"}},
+		"a bad address":                 {(&memberSetFlags{Node: 2, Address: "e"}).Run, "n1:1", false, script{answer(400, "no port")}, exitUsage, []string{"address=e&node=2&store=aa]", "no port"}},
 		"lead":                          {(&memberLeadFlags{Node: 2}).Run, "n1:1", false, script{handsOver, done}, 0, []string{"[n1/members/lead?node=2]", "[n2/", "node 2 is the leader"}},
 		"list":                          {new(memberListFlags).Run, "n2:1", false, nil, 0, []string{"NODE VOTES CLIENT STORE", "1 yes n1:2 aa", "4 no n4:2 -"}},
 		"standalone":                    {new(memberListFlags).Run, "single:1", false, nil, exitNo, []string{"init --convert"}},
@@ -144,7 +144,7 @@ func TestStatusShowsWhatAChangeOfMembersInvolves(t *testing.T) {
 	for body, wants := range map[string][]string{
 		`"members":[{"node":1,"up":true}]`: {"OK: cluster c is ready; it has only one voter"},
 		`"members":[` + voters + `,{"node":5,"up":true,"kind":"spare","role":"learner","waiting_for":"a second learner"}]`: {
-			"OK: cluster c has a leader, and all 3 voters are up", "5 spare up", "Node 5 is a spare, and has caught up; its promotion waits for a second learner."},
+			"OK: cluster c has a leader, and all 3 voters are up", "5 spare up", "Node 5 is a spare, and has caught up; it waits for a second learner."},
 		`"members":[` + voters + `,{"node":5,"up":true,"kind":"learner","condition":"learner","lag":1200}]`: {"OK:", "5 learner up 1200", "Node 5 is a learner"},
 		`"members":[` + voters + `,{"node":5,"kind":"learner","peer":"e:5226"}]`:                            {"OK:", "5 learner down", "Node 5 does not answer at its listed address e:5226."},
 		`"members":[{"node":1,"up":true},{"node":3,"up":true}]`:                                             {"DEGRADED: cluster c has a leader, but there are only two voters"},

@@ -17,7 +17,7 @@ func (s *serverStatus) remarks() (lines []string) {
 		if !m.IsVoter() && m.Up {
 			lines = append(lines, remarkOnLearner(m))
 		}
-		if m.Node != s.Node && m.Peer != "" && (!m.Up || m.Fallback != "") {
+		if m.Node != s.Node && m.Peer != "" && m.Unanswered() {
 			lines = append(lines, fmt.Sprintf("Node %d does not answer at its listed address %s.", m.Node, m.Peer))
 		}
 	}
@@ -32,7 +32,7 @@ func remarkOnLearner(m *api.Member) string {
 		remark = fmt.Sprintf("Node %d is a spare, and has caught up", m.Node)
 	}
 	if m.WaitingFor != "" {
-		remark += "; its promotion waits for " + m.WaitingFor
+		remark += "; it waits for " + m.WaitingFor
 	}
 	return remark + "."
 }

@@ -122,6 +122,9 @@ const (
 // store has no vote yet, and whose Role is therefore "learner".
 func (m *Member) IsVoter() bool { return m.Kind != KindLearner && m.Kind != KindSpare }
 
+// Unanswered reports whether another member does not answer at the peer address that the list has for it.
+func (m *Member) Unanswered() bool { return !m.Up || m.Fallback != "" }
+
 // Voters returns a new list without the learners and spares.
 func Voters(members []Member) []Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return !m.IsVoter() })

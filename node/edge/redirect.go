@@ -95,6 +95,9 @@ func (e *Edge) sendRedirect(c *Conn, id uint64, why refusal) (result lock.Result
 	if result == exchange.Moved || result == exchange.NoLeader {
 		e.submission.Counts.Redirects++
 	}
+	if _, gateway := c.codec.(Gateway); result == exchange.Moved && !gateway { // a gateway knows every member
+		e.submission.AddRedirected(c.client.Address)
+	}
 	e.refuse(c, id, result, nil)
 	return result
 }

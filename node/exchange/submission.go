@@ -14,6 +14,8 @@ type Submission struct {
 	// are applied or given up.
 	Marks  []lock.Conn
 	Counts Counts
+	// Redirected has the client's address for each of the first Counts.Redirects that named a leader.
+	Redirected []string
 	// Draining says that the edge admits no more requests, and has dealt with its
 	// first Answered answers.
 	Draining bool
@@ -43,6 +45,14 @@ func (s *Submission) Extend(ballot consensus.Ballot, commands []byte) {
 	s.Commands = commands
 }
 
+// redirectedMax bounds Redirected while the sequencer is stalled. It is only for reports.
+const redirectedMax = 256
+
+// AddRedirected appends to Redirected as many addresses as there is room for.
+func (s *Submission) AddRedirected(addresses ...string) {
+	s.Redirected = append(s.Redirected, addresses[:min(len(addresses), redirectedMax-len(s.Redirected))]...)
+}
+
 // Empty reports whether s has nothing to say.
 func (s *Submission) Empty() bool {
 	return len(s.Commands) == 0 && len(s.Marks) == 0 && s.Counts == Counts{} && !s.Draining
@@ -53,6 +63,10 @@ func (s *Submission) MoveTo(dst *Submission) {
 	move(&dst.Commands, &s.Commands)
 	move(&dst.Batches, &s.Batches)
 	move(&dst.Marks, &s.Marks)
+	if s.Redirected != nil {
+		dst.AddRedirected(s.Redirected...)
+		s.Redirected = nil
+	}
 	dst.Counts.Conns += s.Counts.Conns
 	dst.Counts.Requests += s.Counts.Requests
 	dst.Counts.Busy += s.Counts.Busy

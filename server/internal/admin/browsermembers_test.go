@@ -16,7 +16,7 @@ func growing() *fakeServer {
 	s.status.Members = []api.Member{
 		{Node: 1, Client: "a.example:5225", Kind: api.KindVoter, Role: "leader", Up: true, Lag: behind(0)},
 		{Node: 2, Client: "e.example:5225", Peer: "e.example:5226", Kind: api.KindLearner, Role: "learner", Condition: api.ConditionLearner,
-			Up: true, Lag: behind(48_200), WaitingFor: "it to catch up"},
+			Up: true, Lag: behind(48_200), WaitingFor: "node 2 to catch up"},
 		{Node: 3, Client: "c.example:5225", Kind: api.KindVoter, Role: "follower", Up: true, Lag: behind(0)},
 		{Node: 4, Client: "d.example:5225", Kind: api.KindVoter, Role: "follower", Up: true, Lag: behind(2)},
 		{Node: 6, Client: "f.example:5225", Kind: api.KindSpare, Role: "learner", Up: true, Lag: behind(0), WaitingFor: "a second learner"},
@@ -28,7 +28,7 @@ func TestAChangeOfMembersInABrowser(t *testing.T) {
 	s := growing()
 	p, server := open(t, s, wide)
 	awaitText(p, ".node:nth-child(2)", "48,200 entries behind")
-	awaitText(p, ".node:nth-child(2)", "Its vote waits for it to catch up.")
+	awaitText(p, ".node:nth-child(2)", "Waits for node 2 to catch up.")
 	awaitText(p, ".node:nth-child(5) .role", "spare")
 	awaitText(p, "#pulse", "live") // neither is an alarm
 	picture(p, "learners")

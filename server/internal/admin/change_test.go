@@ -12,17 +12,17 @@ import (
 	"ticketing/internal/api"
 )
 
-const someStore = "9f86d081884c7d659a2feaa0c55ad015"
+const someStore = "ab000000000000000000000000000001"
 
 // changes maps each valid changing request to the call that the Source receives.
 var changes = map[string]string{
 	"/members/replace?node=2&store=ab":            "{2 ab false 192.0.2.1:1234}",
 	"/members/replace?node=2&store=ab&force=true": "{2 ab true 192.0.2.1:1234}",
 	"/upgrade":                             "upgrade",
-	"/members/remove?node=4&node=2&node=4": "{[2 4] [] 0  0 false 192.0.2.1:1234}",
-	"/members/remove?node=2&dry_run=true&store=" + someStore: "{[2] [" + someStore + "] 0  0 true 192.0.2.1:1234}",
-	"/members/set?node=2&address=e.example":                  "{[] [] 2 e.example 0 false 192.0.2.1:1234}",
-	"/members/lead?node=3":                                   "{[] [] 0  3 false 192.0.2.1:1234}",
+	"/members/remove?node=4&node=2&node=4": "{[2 4] 0  0 [] false 192.0.2.1:1234}",
+	"/members/remove?node=2&dry_run=true&store=" + someStore: "{[2] 0  0 [[171 0 0 0 0 0 0 0 0 0 0 0 0 0 0 1]] true 192.0.2.1:1234}",
+	"/members/set?node=2&address=e.example":                  "{[] 2 e.example 0 [] false 192.0.2.1:1234}",
+	"/members/lead?node=3":                                   "{[] 0  3 [] false 192.0.2.1:1234}",
 	"/locks/release?key=%3Cb%3E%26%0A%22&token=9":            `{<b>&` + "\n" + `" 9 192.0.2.1:1234 <nil>}`,
 }
 

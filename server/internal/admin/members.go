@@ -34,7 +34,7 @@ type memberRoute struct {
 
 var memberChanges = map[string]memberRoute{
 	"/members/remove": {names: []string{"node", "store"}, lists: []string{"node", "store"}, read: readRemove},
-	"/members/set":    {names: []string{"node", "address"}, read: readSet},
+	"/members/set":    {names: []string{"node", "address", "store"}, lists: []string{"store"}, read: readSet},
 	"/members/lead":   {names: []string{"node"}, read: readLead},
 }
 
@@ -71,6 +71,13 @@ func (route memberRoute) parse(w http.ResponseWriter, r *http.Request) (MemberCh
 	}
 	change, err := route.read(v)
 	change.DryRun, change.By = dryRun == "true", r.RemoteAddr
+	for _, text := range v["store"] {
+		id, err := hex.DecodeString(text)
+		if err != nil || len(id) != len(consensus.StoreID{}) {
+			return change, fmt.Errorf("store %q: expected an ID as /members shows it", text)
+		}
+		change.Stores = append(change.Stores, consensus.StoreID(id))
+	}
 	return change, err
 }
 
@@ -90,13 +97,6 @@ func readRemove(v url.Values) (c MemberChange, err error) {
 	}
 	slices.Sort(c.Remove)
 	c.Remove = slices.Compact(c.Remove)
-	for _, text := range v["store"] {
-		id, err := hex.DecodeString(text)
-		if err != nil || len(id) != len(consensus.StoreID{}) {
-			return c, fmt.Errorf("store %q: expected an ID as /members shows it", text)
-		}
-		c.Stores = append(c.Stores, hex.EncodeToString(id))
-	}
 	return c, nil
 }
 

@@ -30,7 +30,10 @@ func diagnose(s *api.Status) *api.Problem {
 	}
 	p := &api.Problem{Title: capitalize(a.Faults[0].Title), What: capitalize(a.Summary()), ForS: a.Faults[0].ForS,
 		Meaning: "locks still work, but not if another node fails."}
-	if a.SurvivesLoss {
+	switch {
+	case s.Change != nil:
+		p.Meaning = "locks still work; stop no node until the change is done."
+	case a.SurvivesLoss:
 		p.Meaning = "locks still work, even if another node fails."
 	}
 	return p

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"ticketing/consensus"
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 )
@@ -56,15 +57,15 @@ type Replacement struct {
 // MemberChange is a wish about the members. Exactly one of Remove, Set and Lead is given.
 type MemberChange struct {
 	Remove []int
-	// Stores, if there are any, restricts Remove to the members that have one of them. A number
-	// that is free goes to the next member that joins, which a repeated request must not remove.
-	Stores []string
 
 	Set     int
 	Address string // of Set, as the operator wrote it
 
 	Lead int
 
+	// Stores, if there are any, restricts Remove and Set to the members that have one of them. A
+	// number that is free goes to the next member that joins, which a repeated request must not hit.
+	Stores []consensus.StoreID
 	DryRun bool
 	By     string // the caller's address, for the audit log
 }

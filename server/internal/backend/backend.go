@@ -77,7 +77,7 @@ func (b *Backend) Source() admin.Source {
 		Release: b.release, Upgrade: b.upgrade,
 	}
 	if b.cfg.Member != nil {
-		src.Replace = b.replace
+		src.Members, src.ChangeMembers, src.Replace = b.memberList, b.changeMembers, b.replace
 	}
 	return src
 }

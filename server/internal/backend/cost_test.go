@@ -140,7 +140,14 @@ func readingJobs() []job {
 	return []job{
 		{"status and metrics", usualTable, flat, func(b *testing.B, n int, w *stopwatch) {
 			m := nodeWithLocks(b, n)
-			w.repeat(func() { m.Status(); membersUp(m.Node); m.Rules(); showPlaces(m.Table()); readTableMetrics(m.Node) })
+			w.repeat(func() {
+				m.Status()
+				viewMembers(m.Node, nil)
+				m.Redirected()
+				m.Rules()
+				showPlaces(m.Table())
+				readTableMetrics(m.Node)
+			})
 		}},
 		{"the holder in a 409", usualCrowd, flat, func(b *testing.B, n int, w *stopwatch) {
 			m := nodeWithReaders(b, n)

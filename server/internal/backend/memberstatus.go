@@ -1,6 +1,8 @@
 package backend
 
 import (
+	"time"
+
 	"ticketing/consensus"
 	"ticketing/internal/api"
 	"ticketing/node"
@@ -12,28 +14,41 @@ func (b *Backend) members(self *api.Status, v *loopSnapshot) []api.Member {
 	st := &v.node.Consensus
 	lag := uint64(st.Heard - st.Applied)
 	if b.cfg.Member == nil {
-		return []api.Member{{Node: 1, Client: self.Leader, Role: storage.ModeSingle.String(), Up: self.Ready, Lag: &lag,
+		return []api.Member{{Node: 1, Client: self.Leader, Kind: api.KindVoter, Role: storage.ModeSingle.String(), Up: self.Ready, Lag: &lag,
 			Condition: conditionNames[v.node.Health[0].Condition], Unreached: []int{}}}
 	}
 	var list []api.Member
-	for i := range b.cfg.Member.Members {
-		m := &b.cfg.Member.Members[i]
-		one := api.Member{Node: int(m.Node), Client: m.Client, HTTP: m.HTTP, Fallback: v.fallbacks[i]}
+	for _, m := range v.list.Members {
+		i := m.Node - 1
+		seen := &v.members[i]
+		one := api.Member{Node: int(m.Node), Client: m.Client, Peer: m.Peer, HTTP: m.HTTP, Fallback: seen.fallback, WaitingFor: seen.waitingFor}
 		switch {
 		case m.Node == b.cfg.Member.Self:
 			one.Role, one.Up, one.Lag = self.Role, self.Ready, &lag
 		case v.node.Followers != nil:
 			describeFollower(&one, &v.node.Followers[i], st.Commit)
 		default:
-			one.Up = v.up[i]
+			one.Up = seen.up
 			if m.Node == st.Leader {
 				one.Role = consensus.RoleLeader.String()
 			}
 		}
 		describeHealth(&one, &v.node.Health[i])
+		one.Kind = kindOf(m, &one)
 		list = append(list, one)
 	}
 	return list
+}
+
+// kindOf takes a learner for a spare only on its own word, which any member can have.
+func kindOf(listed consensus.Member, m *api.Member) string {
+	switch {
+	case listed.Voter:
+		return api.KindVoter
+	case m.Up && !m.Unreported && m.Condition != api.ConditionLearner:
+		return api.KindSpare
+	}
+	return api.KindLearner
 }
 
 // describeFollower fills in what the leader knows about a follower.
@@ -66,11 +81,28 @@ func describeHealth(m *api.Member, h *node.MemberHealth) {
 	}
 }
 
-// membersUp reports by NodeID-1 which of the other members have answered lately.
-func membersUp(n *node.Node) []bool {
-	up := make([]bool, consensus.MaxMembers)
-	for i := range up {
-		up[i] = n.Up(consensus.NodeID(i + 1))
+// memberView is what the node and the loop know of a member, beyond node.Status.
+type memberView struct {
+	up         bool
+	fallback   string // the address at which it is connected in place of its own
+	waitingFor string // of a learner
+}
+
+// viewMembers returns the views by NodeID-1. fallbacks is in the same order, and may be shorter.
+func viewMembers(n *node.Node, fallbacks []string) (views [consensus.MaxMembers]memberView) {
+	for i := range views {
+		id := consensus.NodeID(i + 1)
+		views[i] = memberView{up: n.Up(id), waitingFor: n.Learner(id)}
 	}
-	return up
+	for i, address := range fallbacks {
+		views[i].fallback = address
+	}
+	return views
+}
+
+func showRedirected(hosts []node.Redirected) (shown []api.Redirected) {
+	for _, h := range hosts {
+		shown = append(shown, api.Redirected{Host: h.Host, Count: h.Count, ForS: time.Duration(h.Last - h.First).Seconds()})
+	}
+	return shown
 }

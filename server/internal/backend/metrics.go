@@ -2,6 +2,7 @@ package backend
 
 import (
 	"context"
+	"fmt"
 	"io"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -44,8 +45,9 @@ func writeNodeMetrics(w io.Writer, n *node.Status, now lock.Time) {
 }
 
 // writeClusterMetrics writes the metrics that only cluster members have.
-func writeClusterMetrics(w io.Writer, n *node.Status, cluster api.Assessment) {
-	metrics.WriteGaugeUint64(w, "ticketd_cluster_faults", uint64(len(cluster.Faults)))
+func writeClusterMetrics(w io.Writer, n *node.Status, s *api.Status) {
+	metrics.WriteGaugeUint64(w, "ticketd_cluster_faults", uint64(len(api.Assess(s.Members, s.Change).Faults)))
+	writeMemberMetrics(w, s)
 	metrics.WriteGaugeUint64(w, "ticketd_ballot_round", n.Consensus.Ballot.Round)
 	metrics.WriteGaugeUint64(w, "ticketd_leader_node", uint64(n.Consensus.Leader))
 	metrics.WriteCounterUint64(w, "ticketd_reigns_total", n.Counts.Terms)
@@ -53,6 +55,26 @@ func writeClusterMetrics(w io.Writer, n *node.Status, cluster api.Assessment) {
 	for role := consensus.RoleFollower; role <= consensus.RoleLearner; role++ {
 		writeFlag(w, `ticketd_role{role="`+role.String()+`"}`, n.Consensus.Role == role)
 	}
+}
+
+// writeMemberMetrics describes the list in force, as this node sees it.
+func writeMemberMetrics(w io.Writer, s *api.Status) {
+	kinds, unanswered := map[string]uint64{}, uint64(0)
+	for _, m := range s.Members {
+		kinds[m.Kind]++
+		if m.Node != s.Node && m.Unanswered() {
+			unanswered++
+		}
+		if !m.IsVoter() && m.Lag != nil {
+			metrics.WriteGaugeUint64(w, fmt.Sprintf(`ticketd_learner_lag_entries{node="%d"}`, m.Node), *m.Lag)
+		}
+	}
+	for _, kind := range []string{api.KindVoter, api.KindLearner, api.KindSpare} {
+		metrics.WriteGaugeUint64(w, `ticketd_members{kind="`+kind+`"}`, kinds[kind])
+	}
+	metrics.WriteGaugeUint64(w, "ticketd_unanswered_addresses", unanswered)
+	metrics.WriteGaugeUint64(w, "ticketd_redirected_hosts", uint64(len(s.Redirected)))
+	writeFlag(w, "ticketd_members_changing", s.Change != nil)
 }
 
 // writeFlag writes a gauge that is 1 or 0.
@@ -96,7 +118,7 @@ func (b *Backend) metrics(ctx context.Context, w io.Writer) {
 		writeNodeMetrics(w, &v.node, v.now)
 		v.table.write(w, v.node.Serving)
 		if b.cfg.Member != nil {
-			writeClusterMetrics(w, &v.node, api.Assess(b.describe(&v).Members, nil))
+			writeClusterMetrics(w, &v.node, new(b.describe(&v)))
 		}
 	}
 	if store := b.store(); store != nil {

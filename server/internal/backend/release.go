@@ -76,8 +76,5 @@ func (b *Backend) notServing(n *node.Node) error {
 	if b.cfg.Member == nil {
 		return errors.New("the server is starting or stopping")
 	}
-	if leader := n.Status().Consensus.Leader; leader != b.cfg.Member.Self {
-		return &admin.NotLeaderError{HTTP: b.cfg.Member.HTTPOf(leader)}
-	}
-	return errors.New("leader has lost contact with a majority or is shutting down")
+	return cmp.Or(b.otherLeader(n), errors.New("leader has lost contact with a majority, or is starting or shutting down"))
 }

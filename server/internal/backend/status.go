@@ -20,20 +20,25 @@ import (
 type loopSnapshot struct {
 	node   node.Status
 	now    lock.Time
-	up     []bool
 	rules  node.Rules
 	places api.Places
 	table  tableMetrics
 	listen net.Addr // where clients connect
-	// fallbacks are the addresses at which members are connected in place of their own.
-	fallbacks []string
+
+	list       consensus.MemberList // in force
+	change     consensus.ChangeState
+	members    [consensus.MaxMembers]memberView // by NodeID-1
+	redirected []node.Redirected
 }
 
 // snapshot copies the node's state.
 func (b *Backend) snapshot(ctx context.Context) (loopSnapshot, error) {
 	return onLoop(ctx, b, func(r *Replica) loopSnapshot {
 		n := r.Node
-		return loopSnapshot{n.Status(), n.LogTime(), membersUp(n), n.Rules(), showPlaces(n.Table()), readTableMetrics(n), r.Loop.Addr(), r.Loop.Fallbacks()}
+		return loopSnapshot{
+			node: n.Status(), now: n.LogTime(), rules: n.Rules(), places: showPlaces(n.Table()), table: readTableMetrics(n), listen: r.Loop.Addr(),
+			list: n.List(), change: n.ChangeState(), members: viewMembers(n, r.Loop.Fallbacks()), redirected: n.Redirected(),
+		}
 	})
 }
 
@@ -73,22 +78,28 @@ func (b *Backend) readiness(n *node.Status) error {
 	case b.cfg.Member == nil:
 		return nil
 	}
-	return memberReady(n)
+	return memberReady(n, b.cfg.Member.Self)
 }
 
 // memberReady returns nil if a member leads or follows a live leader. A leader without
-// a majority stops its heartbeats within an election timeout.
-func memberReady(n *node.Status) error {
+// a majority stops its heartbeats within an election timeout. A spare is as ready as a
+// follower. Any other learner is not, so that an update waits for it.
+func memberReady(n *node.Status, self consensus.NodeID) error {
 	role := n.Consensus.Role
+	spare := role == consensus.RoleLearner && n.Health[self-1].Condition != node.Learner
 	switch {
-	case n.Serving, role == consensus.RoleFollower && n.Consensus.Leader != 0:
+	case n.Serving, (role == consensus.RoleFollower || spare) && n.Consensus.Leader != 0:
 		return nil
+	case n.Listening:
+		return errors.New("the only voter has just started, and first listens for members that it may not know of")
 	case n.RejectedBy != 0:
 		return fmt.Errorf("node %d rejects this store as a stale copy, so this node takes no part: "+
 			"if it is a second process, stop it; otherwise replace the store", n.RejectedBy)
 	case role == consensus.RoleLeader:
 		return errors.New("leader has lost contact with a majority")
-	case role == consensus.RoleLearner:
+	case role == consensus.RoleLearner && n.Consensus.Leader != 0:
+		return errors.New("not a voting member yet: catching up with the leader")
+	case role == consensus.RoleLearner && !spare:
 		return errors.New("not a voting member yet: waiting for the other members, or for \"ticket replace-store\"")
 	}
 	return errors.New("no leader")
@@ -134,7 +145,9 @@ func (b *Backend) describe(v *loopSnapshot) api.Status {
 	}
 	if m := b.cfg.Member; m != nil {
 		status.Mode, status.Cluster, status.Node = storage.ModeCluster.String(), m.Cluster, int(m.Self)
-		status.Role, status.Leader, status.LeaderHTTP = n.Consensus.Role.String(), n.Leader, m.HTTPOf(n.Consensus.Leader)
+		leader, _ := v.list.Member(n.Consensus.Leader)
+		status.Role, status.Leader, status.LeaderHTTP = n.Consensus.Role.String(), n.Leader, leader.HTTP
+		status.Change, status.Redirected = showMemberChange(v.list, v.change), showRedirected(v.redirected)
 	}
 	status.Members = b.members(&status, v)
 	for _, d := range n.Digests {

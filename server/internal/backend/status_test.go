@@ -11,7 +11,13 @@ import (
 // A member is ready while it can serve or redirect clients.
 func TestWhenAMemberIsReady(t *testing.T) {
 	status := func(role consensus.Role, leader consensus.NodeID, serving bool) *node.Status {
-		return &node.Status{Consensus: consensus.State{Role: role, Leader: leader}, Serving: serving}
+		return &node.Status{Consensus: consensus.State{Role: role, Leader: leader}, Serving: serving,
+			Health: []node.MemberHealth{{Condition: node.Learner}}}
+	}
+	spare := func(leader consensus.NodeID) *node.Status {
+		s := status(consensus.RoleLearner, leader, false)
+		s.Health[0].Condition = node.Healthy
+		return s
 	}
 	for _, tc := range []struct {
 		status *node.Status
@@ -23,9 +29,13 @@ func TestWhenAMemberIsReady(t *testing.T) {
 		{status(consensus.RoleFollower, 0, false), "no leader"},
 		{status(consensus.RoleCandidate, 0, false), "no leader"},
 		{status(consensus.RoleLearner, 1, false), "not a voting member"},
+		{status(consensus.RoleLearner, 0, false), "replace-store"},
+		{spare(2), ""},
+		{spare(0), "no leader"},
+		{&node.Status{Listening: true}, "has just started"},
 	} {
 		got := ""
-		if err := memberReady(tc.status); err != nil {
+		if err := memberReady(tc.status, 1); err != nil {
 			got = err.Error()
 		}
 		if (got == "") != (tc.want == "") || !strings.Contains(got, tc.want) {

@@ -34,7 +34,7 @@ export const votes = (m) => m.kind !== "learner" && m.kind !== "spare";
 function remark(m, status) {
   if (m.fallback) return `No answer at ${m.peer}; dialled at ${m.fallback} instead.`;
   if (!m.up && m.peer && m.node !== status.node) return `No answer at ${m.peer}.`;
-  return m.waiting_for ? `Its vote waits for ${m.waiting_for}.` : "";
+  return m.waiting_for ? `Waits for ${m.waiting_for}.` : "";
 }
 
 // health returns how bad a member's state is, and its name.

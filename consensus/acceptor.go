@@ -135,6 +135,9 @@ func (c *Core) onAccept(from NodeID, m *Message) {
 		}
 		c.acceptFrom(&m.Entries[i])
 	}
+	if c.lists.touched {
+		c.reviewLists()
+	}
 	c.learnCommit(m.Commit)
 	c.requestMissing(from, m)
 }
@@ -154,6 +157,9 @@ func (c *Core) acceptFrom(e *Entry) {
 			}
 			return
 		}
+	}
+	if e.Kind == KindLeaderStartWithList || e.Slot <= c.log.last() {
+		c.lists.touched = true
 	}
 	c.accept(*e)
 }
@@ -191,7 +197,7 @@ func (c *Core) acknowledge() {
 		c.acceptor.acked = k
 		c.sendAfter(c.barrier.newest, c.leader, Message{
 			Type:    MsgAccepted,
-			Learner: c.isLearner(),
+			Learner: c.awaitsMinBallot(),
 			Ballot:  c.promised,
 			Slot:    k,
 		})
@@ -216,7 +222,7 @@ func (c *Core) onHeartbeat(from NodeID, m *Message) {
 	c.learnCommit(m.Commit)
 	c.sendAfter(c.acceptor.promisedIn, from, Message{
 		Type:     MsgHeartbeatResponse,
-		Learner:  c.isLearner(),
+		Learner:  c.awaitsMinBallot(),
 		Ballot:   m.Ballot,
 		Promised: c.membership.record.MinBallot,
 		Slot:     c.reportedPosition(),

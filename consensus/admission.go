@@ -68,25 +68,33 @@ func (c *Core) namedBy(h *Hello) bool {
 	return h.KnownProcesses[c.cfg.Node-1] == c.membership.record.Process
 }
 
-// onList reports whether h names the store that is recorded for its member, if any is.
+// onList reports whether the sender of h is a contact, with the right store if that is known.
 func (c *Core) onList(h *Hello) bool {
-	listed := c.membership.record.Stores[h.Node-1]
-	return listed == h.Store || listed == StoreID{}
+	listed := c.contacts.stores[h.Node-1]
+	return c.contacts.set.has(h.Node) && (listed == h.Store || listed == StoreID{})
 }
 
 // HandleHello handles another member's hello. On an error, which is worded for the
 // operator, the caller must close the connection. Without one, the sender is either
 // Admitted or a newcomer, which may turn up in Output.Copies later.
+//
+// The sender need not be a contact: its hello may make it one.
 func (c *Core) HandleHello(h *Hello) error {
-	if int(h.Node) > len(c.cfg.List.Members) || h.Node == c.cfg.Node {
-		return fmt.Errorf("peer claims to be node %d, but this is node %d of %d", h.Node, c.cfg.Node, len(c.cfg.List.Members))
-	}
 	m := &c.membership
+	theirs := h.Newest.Unpack()
+	if err := c.checkCluster(h, theirs); err != nil {
+		return err
+	}
+	if h.Node == c.cfg.Node {
+		return fmt.Errorf("peer claims to be node %d, but this is node %d of %d", h.Node, c.cfg.Node, len(c.List().Members))
+	}
+	c.retireIfOutdated(theirs)
 	// A copy may bring a list from a cluster of copies, in which a store was replaced.
 	if c.namedBy(h) || !m.record.formed() {
 		c.learnMembership(h)
 	}
-	if err := c.rejectReason(h); err != nil {
+	c.learnList(h, theirs)
+	if err := c.rejectReason(h, theirs); err != nil {
 		c.recordSeen() // or the rejection would end with this node's leader term
 		return err
 	}
@@ -103,12 +111,15 @@ func (c *Core) HandleHello(h *Hello) error {
 // admit records h as the latest that is known of its member.
 func (c *Core) admit(h *Hello) {
 	m := &c.membership
-	if seen := &m.record.LastSeen[h.Node-1]; m.record.formed() && *seen != h.Self {
-		*seen = h.Self
+	if m.record.see(h) {
 		c.writeMembership()
 	}
 	if !c.Admitted(h) {
 		m.newcomers[h.Node-1] = newcomer{}
+		// Phase one may have found this member in a list, and could not reach it before (rule 3).
+		if c.election.preparing && (m.record.hasList() || len(c.lists.pending) > 0) {
+			c.sendPrepare(h.Node)
+		}
 	}
 	m.peers[h.Node-1] = *h
 	if c.namedBy(h) {
@@ -116,13 +127,14 @@ func (c *Core) admit(h *Hello) {
 	}
 	c.tryFormCluster()
 	c.computeMinBallot()
+	c.countApplied()
 }
 
 // noteNewcomer keeps one newcomer for each member. One that somebody dials has precedence,
 // or two members that start beside their copies could each name the other's copy for ever.
 func (c *Core) noteNewcomer(h *Hello) {
 	m := &c.membership
-	next := newcomer{process: h.Self.Process, dialled: h.KnownProcesses != [maxMembers]uint64{}}
+	next := newcomer{process: h.Self.Process, dialled: h.KnownProcesses != [MaxMembers]uint64{}}
 	if m.newcomers[h.Node-1].dialled && !next.dialled {
 		return
 	}
@@ -152,20 +164,21 @@ func (c *Core) pingAnswered(from NodeID) {
 }
 
 // rejectReason returns why the sender of h must be rejected, or nil.
-func (c *Core) rejectReason(h *Hello) error {
+func (c *Core) rejectReason(h *Hello, theirs MemberList) error {
 	r := &c.membership.record
+	if c.retiring() {
+		return fmt.Errorf("node %d takes no part in the cluster any more: its store is %v", c.cfg.Node, r.Retired)
+	}
 	if !c.onList(h) {
-		return fmt.Errorf("unknown store %x for node %d (expected %x); to replace the old store, run: ticket replace-store %[2]d %[1]x",
-			h.Store, h.Node, r.Stores[h.Node-1])
+		return c.strangerReason(h, theirs)
 	}
-	if own := h.Stores[c.cfg.Node-1]; own != (StoreID{}) && own != c.cfg.Store {
-		return fmt.Errorf("peer expects store %x for this node, which has store %x; to replace the old store, run: ticket replace-store %d %[2]x",
-			own, c.cfg.Store, c.cfg.Node)
+	if err := c.checkOwnStore(h, theirs); err != nil {
+		return err
 	}
-	if h.State == MemberVoter && r.State == MemberUnformed && !r.formed() {
-		return errors.New("this store is a stale copy: the peer's cluster was formed with it, but it has no record of that")
+	var seen LastSeen
+	if r.seenStore(h.Node) == h.Store {
+		seen = r.LastSeen[h.Node-1]
 	}
-	seen := r.LastSeen[h.Node-1]
 	if c.role == RoleLeader {
 		seen.Last = max(seen.Last, c.leadership.followers[h.Node-1].durable)
 	}
@@ -180,6 +193,31 @@ func (c *Core) rejectReason(h *Hello) error {
 	return nil
 }
 
+// checkOwnStore returns an error if the sender of h does not take this store for a member. Once
+// there are lists that proves nothing: the sender may lag, or still need a removed member.
+func (c *Core) checkOwnStore(h *Hello, theirs MemberList) error {
+	r := &c.membership.record
+	if r.hasList() || r.formed() && theirs.exists() {
+		return nil
+	}
+	own := h.Stores[c.cfg.Node-1]
+	if theirs.exists() {
+		listed, ok := theirs.Member(c.cfg.Node)
+		if !ok {
+			return fmt.Errorf("peer's cluster has no node %d any more: add this machine with ticketd join", c.cfg.Node)
+		}
+		own = listed.Store
+	}
+	if own != (StoreID{}) && own != c.cfg.Store {
+		return fmt.Errorf("peer expects store %x for this node, which has store %x; to replace the old store, run: ticket replace-store %d %[2]x",
+			own, c.cfg.Store, c.cfg.Node)
+	}
+	if theirs.exists() || h.State == MemberVoter && r.State == MemberUnformed && !r.formed() {
+		return errors.New("this store is a stale copy: the peer's cluster was formed with it, but it has no record of that")
+	}
+	return nil
+}
+
 // recordSeen persists how far each follower has acknowledged, which its hellos tell only
 // later, and those of releases 1.0.0 and 1.1.0 not at all. That is not worth a write for
 // each acknowledgement.
@@ -187,11 +225,12 @@ func (c *Core) recordSeen() {
 	if c.cfg.Store == (StoreID{}) || c.role != RoleLeader {
 		return
 	}
-	seen := &c.membership.record.LastSeen
+	r := &c.membership.record
+	seen := &r.LastSeen
 	before := *seen
-	for i := range c.leadership.followers {
-		if NodeID(i+1) != c.cfg.Node {
-			seen[i].Last = max(seen[i].Last, c.leadership.followers[i].durable)
+	for _, n := range c.contacts.nodes {
+		if r.seenStore(n) == c.contacts.stores[n-1] {
+			seen[n-1].Last = max(seen[n-1].Last, c.leadership.followers[n-1].durable)
 		}
 	}
 	if *seen != before {

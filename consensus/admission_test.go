@@ -16,7 +16,7 @@ func copyOf(m *logsim.Member) *Hello {
 	h.History[0] = h.Self.Process
 	h.Self.Incarnation++
 	h.Self.Process += 1000
-	h.KnownProcesses = [MaxVoters]uint64{}
+	h.KnownProcesses = [MaxMembers]uint64{}
 	return &h
 }
 

@@ -16,10 +16,10 @@ func (c *Core) deliverChosen() {
 		}
 		chosen.Now = c.state.now
 		c.applied = e.Slot
-		if e.Kind == KindReplace {
-			chosen.Kind, chosen.Payload = KindCommands, nil
+		if e.Kind != KindCommands {
+			chosen.Kind, chosen.Payload = e.Plain()
 			if chosen.Effective {
-				c.applyReplacement(e)
+				c.applyToMembers(e)
 			}
 		}
 		c.chosen = append(c.chosen, chosen)
@@ -29,11 +29,20 @@ func (c *Core) deliverChosen() {
 	c.becomeVoter()
 }
 
+// applyToMembers carries out what an effective entry says about the members, if anything.
+func (c *Core) applyToMembers(e *Entry) {
+	if l, ok := e.List(); ok {
+		c.applyList(l)
+	} else if e.Kind == KindReplace {
+		c.applyReplacement(e)
+	}
+}
+
 // compactMemory drops entries that no member needs. A standalone server drops all applied
 // ones. A cluster keeps everything above the snapshot, since a lagging member could get
 // it from nowhere else.
 func (c *Core) compactMemory() {
-	if len(c.cfg.List.Members) == 1 {
+	if c.standalone {
 		c.log.dropTo(c.applied)
 		return
 	}
@@ -53,8 +62,8 @@ func (c *Core) minNeededSlot() Slot {
 	if c.role != RoleLeader {
 		return needed
 	}
-	for i := range c.leadership.followers {
-		if f := &c.leadership.followers[i]; NodeID(i+1) != c.cfg.Node && c.alive(f) {
+	for _, n := range c.contacts.nodes {
+		if f := &c.leadership.followers[n-1]; c.alive(f) {
 			needed = min(needed, f.has+1)
 		}
 	}

@@ -122,7 +122,7 @@ func TestCorePanicsOnMisuse(t *testing.T) {
 		"a write never delivered":  func() { leader.Persisted(leader.NewestWrite() + 1) },
 		"a write less than before": func() { leader.Persisted(0) },
 		"a message from node 0":    func() { leader.Step(0, &Message{Type: MsgHeartbeatResponse}) },
-		"a message of member 4":    func() { leader.Step(4, &Message{Type: MsgHeartbeatResponse}) },
+		"a message of member 8":    func() { leader.Step(8, &Message{Type: MsgHeartbeatResponse}) },
 		"a message from itself":    func() { leader.Step(1, &Message{Type: MsgHeartbeatResponse}) },
 		"a message of no type":     func() { leader.Step(2, &Message{}) },
 		"an unrequested snapshot":  func() { leader.SnapshotChunk(nil, true) },

@@ -24,16 +24,13 @@ func (c *Core) rateLimited(n NodeID, f *progress) bool {
 // quorum.
 func (c *Core) hasQuorumWithout(without NodeID) bool {
 	var v votes
-	for i := range c.leadership.followers {
-		n, f := NodeID(i+1), &c.leadership.followers[i]
-		if n == without || !c.counts(n) {
-			continue
-		}
-		if n == c.cfg.Node || c.alive(f) && f.match+farBehind >= c.log.last() {
+	v.add(c.cfg.Node)
+	for _, n := range c.contacts.nodes {
+		if f := &c.leadership.followers[n-1]; n != without && c.counts(n) && c.alive(f) && f.match+farBehind >= c.log.last() {
 			v.add(n)
 		}
 	}
-	return v.count() >= c.quorum
+	return c.lists.quorum.isMetBy(v)
 }
 
 // sendPiece sends a follower that is far behind the next piece of the log.

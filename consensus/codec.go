@@ -23,6 +23,7 @@ import (
 //	entries      count 4, and if that is not 0 the first slot 8, then for each
 //	             ballot 9, origin 9, stamp 8, kind 1, length 4, payload
 //	data         length 4, bytes
+//	list         the snapshot's member list, or nothing if it has none
 type fields uint16
 
 const (
@@ -39,6 +40,7 @@ const (
 	hasMeta
 	hasEntries
 	hasData
+	hasList
 )
 
 // layouts says which fields each type of message has.
@@ -52,7 +54,7 @@ var layouts = [...]fields{
 	MsgHeartbeat:          hasBallot | hasSlot | hasCommit | hasStamp | hasSent,
 	MsgHeartbeatResponse:  hasLearner | hasBallot | hasPromised | hasSlot | hasSent,
 	MsgNack:               hasBallot | hasPromised | hasSlot | hasSent,
-	MsgSnapshotOffer:      hasBallot | hasMeta,
+	MsgSnapshotOffer:      hasBallot | hasMeta | hasList,
 	MsgChunkRequest:       hasMeta | hasIndex,
 	MsgChunk:              hasMeta | hasIndex | hasData,
 	MsgTransferLeadership: hasBallot,
@@ -102,6 +104,9 @@ func AppendMessage(b []byte, m *Message) []byte {
 	if has&hasData != 0 {
 		b = binary.BigEndian.AppendUint32(b, uint32(len(m.Data)))
 		b = append(b, m.Data...)
+	}
+	if has&hasList != 0 {
+		b = append(b, m.Meta.List...)
 	}
 	return b
 }
@@ -179,6 +184,10 @@ func (m *Message) check(from NodeID) error {
 		if m.Slot == 0 {
 			return errors.New("slot 0 asked for")
 		}
+	case MsgSnapshotOffer:
+		if l := m.Meta.List.Unpack(); l.exists() && (l.Slot == 0 || l.Slot > m.Meta.Slot) {
+			return errors.New("the snapshot does not cover its member list")
+		}
 	case MsgChunkRequest, MsgChunk:
 		if m.Index >= m.Meta.Chunks {
 			return errors.New("no such chunk in the snapshot")
@@ -207,11 +216,16 @@ func (m *Message) checkEntries() error {
 	}
 	for i := range m.Entries {
 		e := &m.Entries[i]
-		if e.Kind < KindCommands || e.Kind > KindReplace {
+		if e.Kind < KindCommands || e.Kind > KindLeaderStartWithList {
 			return errors.New("unknown kind of entry")
 		}
 		if e.Kind == KindReplace && !isReplacement(e.Payload) {
 			return errors.New("replacement names no member")
+		}
+		if e.Kind == KindLeaderStartWithList {
+			if _, _, err := e.splitList(); err != nil {
+				return err
+			}
 		}
 		if m.Type == MsgAccept && e.Ballot != m.Ballot {
 			return errors.New("an entry of another ballot")

@@ -212,7 +212,7 @@ func FuzzDecodeMessage(f *testing.F) {
 // sampleMembership has every field set.
 func sampleMembership() MembershipRecord {
 	r := MembershipRecord{State: MemberLearner, Incarnation: 7, Process: 6, History: ProcessHistory{5: 8}, At: 9, MinBallot: Ballot{3, 2}}
-	for i := range r.Stores {
+	for i := range maxFounders {
 		r.Stores[i] = StoreID{byte(i), 1}
 		r.LastSeen[i] = LastSeen{Incarnation: uint64(i), Process: 5, Promised: Ballot{uint64(i), 4}, Last: Slot(i)}
 	}
@@ -220,8 +220,8 @@ func sampleMembership() MembershipRecord {
 }
 
 func sampleHello() Hello {
-	return Hello{Node: 2, Store: StoreID{1}, State: MemberVoter, Stores: [maxMembers]StoreID{{1}, {2}}, At: 3,
-		Self: LastSeen{Incarnation: 4, Process: 5, Promised: Ballot{6, 1}, Last: 7}, KnownProcesses: [maxMembers]uint64{8, 0, 10}, History: ProcessHistory{1: 9}}
+	return Hello{Node: 2, Store: StoreID{1}, State: MemberVoter, Stores: [MaxMembers]StoreID{{1}, {2}}, At: 3,
+		Self: LastSeen{Incarnation: 4, Process: 5, Promised: Ballot{6, 1}, Last: 7}, KnownProcesses: [MaxMembers]uint64{8, 0, 10}, History: ProcessHistory{1: 9}}
 }
 
 func TestMembershipRecordSurvivesTheStore(t *testing.T) {

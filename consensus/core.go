@@ -21,14 +21,14 @@ type Config struct {
 	// Start returns the payload of this node's LeaderStart entry in a slot.
 	// Nil: there is none.
 	Start func(Slot) []byte
-	// Heartbeat and ElectionTimeout in nanoseconds; unused with one member.
+	// Heartbeat and ElectionTimeout in nanoseconds; unused by a standalone server.
 	Heartbeat       MonotonicTime
 	ElectionTimeout MonotonicTime
 	// DriftPPM is how far the rate of any member's clock may be from true
 	// time, in parts per million. 0: 1000.
 	DriftPPM uint32
 	// A snapshot is due after SnapshotBytes of applied entries, or four times the last
-	// snapshot's size if that is more. 0 disables snapshots.
+	// snapshot's size if that is more. 0: only after a change of the members.
 	SnapshotBytes uint64
 	// SnapshotPause is the time from one chunk of a snapshot being durable to the next
 	// being taken, so that a request waits for one chunk at most. 0: no pause.
@@ -46,10 +46,12 @@ type Config struct {
 // number of Propose and SnapshotChunk; one Take. What depends on the time
 // happens in Tick, so an event is never taken to be older than it is.
 type Core struct {
-	cfg    Config
-	quorum int
-	now    MonotonicTime
-	rng    *rand.Rand
+	cfg Config
+	now MonotonicTime
+	rng *rand.Rand
+	// standalone says that there can never be another member. That is more than being the only
+	// voter, which keeps its log and its timers for those that may join.
+	standalone bool
 
 	// What this node has promised and accepted. It may be ahead of the disk: the barrier
 	// holds the messages that depend on it.
@@ -76,6 +78,9 @@ type Core struct {
 	cluster    clusterProgress
 
 	membership membership
+	lists      lists
+	contacts   contacts
+	change     change
 
 	chosen   []Chosen
 	sends    []Send // for the next Take
@@ -98,22 +103,27 @@ func New(cfg Config, rec Recovered, now MonotonicTime) *Core {
 	}
 	cfg.Limits = cfg.Limits.withDefaults()
 	c := &Core{
-		cfg:      cfg,
-		quorum:   len(cfg.List.Members)/2 + 1,
-		now:      now,
-		rng:      rand.New(rand.NewPCG(cfg.Seed, uint64(cfg.Node))),
-		promised: rec.Promised,
+		cfg:        cfg,
+		standalone: len(cfg.List.Members) == 1 && cfg.Store == StoreID{},
+		now:        now,
+		rng:        rand.New(rand.NewPCG(cfg.Seed, uint64(cfg.Node))),
+		promised:   rec.Promised,
 	}
 	c.acceptor.promisedDurably = rec.Promised
 	c.recover(rec)
 	c.recoverMembership(rec.Membership)
-	if len(cfg.List.Members) == 1 {
-		c.campaign()
-		c.Tick(now)
-		return c
+	c.reviewLists()
+	if m := rec.Snapshot; m != nil {
+		c.applyList(m.List.Unpack()) // a crash may have come between the snapshot and the record
 	}
-	c.timers.heardAt = now
-	c.resetElection()
+	c.contacts.changed = false
+	if !c.standalone {
+		c.timers.heardAt = now
+		c.resetElection()
+	}
+	if c.lists.alone {
+		c.Tick(now) // it need not wait for anybody to lead
+	}
 	return c
 }
 
@@ -145,10 +155,10 @@ func (c *Core) recover(rec Recovered) {
 
 // Step handles a message from another member.
 func (c *Core) Step(from NodeID, m *Message) {
-	if from == 0 || int(from) > len(c.cfg.List.Members) || from == c.cfg.Node {
-		panic(fmt.Sprintf("BUG: message of member %d to member %d of %d", from, c.cfg.Node, len(c.cfg.List.Members)))
+	if from == 0 || from > MaxMembers || from == c.cfg.Node {
+		panic(fmt.Sprintf("BUG: message of member %d to member %d", from, c.cfg.Node))
 	}
-	if c.stepPing(from, m) || c.onProbation() || !c.acceptsMessage(m) {
+	if !c.contacts.set.has(from) || c.stepPing(from, m) || c.onProbation() || !c.acceptsMessage(m) {
 		return
 	}
 	if c.promised.Less(m.Promised) {
@@ -186,14 +196,15 @@ func (c *Core) Step(from NodeID, m *Message) {
 	}
 }
 
-// acceptsMessage reports whether this member's state lets it handle m.
+// acceptsMessage reports whether this member's state lets it handle m. A listed store
+// promises and accepts even as a learner, since it may not know yet that it votes (rule 6).
 func (c *Core) acceptsMessage(m *Message) bool {
-	if c.votes() {
+	if c.votes() || c.membership.record.hasList() && !c.awaitsMinBallot() {
 		return true
 	}
 	switch m.Type {
 	case MsgAccept, MsgHeartbeat, MsgSnapshotOffer, MsgChunkRequest, MsgChunk:
-		return c.isLearner() && c.membership.record.formed()
+		return c.awaitsMinBallot() && c.membership.record.formed()
 	}
 	return false
 }
@@ -220,11 +231,12 @@ func (c *Core) Take(out *Output) {
 	out.Writes = c.barrier.take(c.commit, c.log.last(), c.now)
 	out.Hello, c.membership.changed = c.membership.changed, false
 	out.Copies, c.membership.copies = c.membership.copies, nil
+	out.Members = c.takeContactsChanged()
 	out.Wake = c.wake()
 	if at := c.snapshot.resumeAt; at != 0 && (out.Wake == 0 || at < out.Wake) {
 		out.Wake = at
 	}
-	if len(c.cfg.List.Members) == 1 {
+	if c.standalone {
 		out.Sends, out.Restores, out.Reads = nil, nil, nil
 		return
 	}
@@ -247,10 +259,8 @@ func (c *Core) send(to NodeID, m Message) {
 
 // broadcast sends a message to every other member.
 func (c *Core) broadcast(m Message) {
-	for n := NodeID(1); int(n) <= len(c.cfg.List.Members); n++ {
-		if n != c.cfg.Node {
-			c.send(n, m)
-		}
+	for _, n := range c.contacts.nodes {
+		c.send(n, m)
 	}
 }
 
@@ -273,7 +283,9 @@ func (c *Core) release(s Send) {
 		c.onAccepted(s.To, &s.Message)
 		return
 	}
-	c.sends = append(c.sends, s)
+	if c.contacts.set.has(s.To) {
+		c.sends = append(c.sends, s)
+	}
 }
 
 // State is a summary of a Core.
@@ -322,9 +334,15 @@ type Follower struct {
 
 // Follower returns the leader's view of another member, or false on any other node.
 func (c *Core) Follower(n NodeID) (Follower, bool) {
-	if c.role != RoleLeader || n == c.cfg.Node || n == 0 || int(n) > len(c.leadership.followers) {
+	if c.role != RoleLeader || !c.contacts.set.has(n) {
 		return Follower{}, false
 	}
 	f := &c.leadership.followers[n-1]
-	return Follower{Alive: c.alive(f), Learner: f.learner, Has: f.has, Durable: f.durable, CaughtUp: f.durable+maxInflight >= c.log.last()}, true
+	return Follower{
+		Alive:    c.alive(f),
+		Learner:  f.learner || !c.lists.quorum[0].of.has(n),
+		Has:      f.has,
+		Durable:  f.durable,
+		CaughtUp: c.hasCaughtUp(n),
+	}, true
 }

@@ -117,6 +117,9 @@ func (d *decoder) message(m *Message) {
 	if has&hasData != 0 {
 		m.Data = d.bytes(MaxChunk)
 	}
+	if has&hasList != 0 && len(d.b) > 0 {
+		m.Meta.List = d.packedList()
+	}
 }
 
 func (d *decoder) meta() SnapshotMeta {

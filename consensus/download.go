@@ -69,7 +69,7 @@ func (c *Core) requestChunks() {
 		return
 	}
 	for d.asked < d.meta.Chunks && d.asked-d.next+uint32(len(d.stored)) < maxChunksInFlight {
-		c.send(d.from, Message{Type: MsgChunkRequest, Meta: d.meta, Index: d.asked})
+		c.send(d.from, Message{Type: MsgChunkRequest, Meta: d.meta.withoutList(), Index: d.asked})
 		d.asked++
 	}
 }
@@ -93,7 +93,7 @@ func (c *Core) tickDownload() {
 
 func (c *Core) onChunk(from NodeID, m *Message) {
 	d := &c.download
-	if !d.active() || from != d.from || m.Meta != d.meta || m.Index != d.next {
+	if !d.active() || from != d.from || m.Meta != d.meta.withoutList() || m.Index != d.next {
 		return
 	}
 	d.bytes += uint64(len(m.Data))
@@ -128,6 +128,12 @@ func (c *Core) onChunk(from NodeID, m *Message) {
 // entries above the snapshot stay.
 func (c *Core) install(meta SnapshotMeta) {
 	c.download.stop()
+	if meta.List != "" && c.promised.Less(meta.LeaderBallot) {
+		// The snapshot came without a leader (rule 11). An older leader must not be told that
+		// slots are chosen of which it has never heard.
+		c.promise(meta.LeaderBallot)
+		c.follow(0)
+	}
 	c.barrier.snapshot(meta)
 	c.snapshot.activate(meta, c.barrier.newest)
 	c.snapshot.grown = 0
@@ -141,4 +147,6 @@ func (c *Core) install(meta SnapshotMeta) {
 	c.state = logState{leaderBallot: meta.LeaderBallot, now: meta.Now}
 	c.applied = meta.Slot
 	c.commit = max(c.commit, meta.Slot)
+	c.applyList(meta.List.Unpack())
+	c.reviewLists()
 }

@@ -15,6 +15,8 @@ func (c *Core) follow(leader NodeID) {
 	c.leader = leader
 	c.election = election{}
 	c.leadership = leadership{}
+	c.giveUpChange(errNotLeader)
+	c.reviewLists()
 }
 
 // learnOf notes a ballot that some member has promised.
@@ -29,10 +31,16 @@ func (c *Core) learnOf(b Ballot) {
 // has a stalled disk.
 func (c *Core) standForElection() {
 	c.resetElection()
-	if c.stalled() || !c.votes() || c.onProbation() {
+	if c.onProbation() {
 		return
 	}
-	c.preVote()
+	c.offerNewerList()
+	switch {
+	case !c.votes() && c.membership.record.hasList():
+		c.follow(0) // it has lost its leader, as a voter has that stands
+	case c.votes() && !c.stalled():
+		c.preVote()
+	}
 }
 
 func (c *Core) preVote() {
@@ -40,6 +48,8 @@ func (c *Core) preVote() {
 	c.leader = 0
 	c.election = election{ballot: c.nextBallot()}
 	c.election.votes.add(c.cfg.Node)
+	c.giveUpChange(errNotLeader)
+	c.reviewLists()
 	c.broadcast(Message{
 		Type:     MsgPreVote,
 		Ballot:   c.election.ballot,
@@ -55,9 +65,10 @@ func (c *Core) nextBallot() Ballot {
 
 func (c *Core) onPreVote(from NodeID, m *Message) {
 	behind := m.Commit+1 < c.log.first
+	unfit := behind || c.tooFarBehind(m.Commit) || c.lostItsVote(from, m.Commit)
 	c.send(from, Message{
 		Type:     MsgPreVoteAnswer,
-		Granted:  !behind && !c.hearsLeader() && !c.tooFarBehind(m.Commit) && m.Ballot.Round > c.promised.Round,
+		Granted:  !unfit && !c.hearsLeader() && m.Ballot.Round > c.promised.Round,
 		Ballot:   m.Ballot,
 		Promised: c.promised,
 	})
@@ -81,7 +92,7 @@ func (c *Core) onPreVoteAnswer(from NodeID, m *Message) {
 	}
 	if m.Granted {
 		v.votes.add(from)
-		if v.votes.count() >= c.quorum {
+		if c.lists.quorum.isMetBy(v.votes) {
 			c.campaign()
 		}
 		return
@@ -103,28 +114,30 @@ func (c *Core) campaign() {
 	c.election.votes.add(c.cfg.Node)
 	c.leadership = leadership{}
 	c.resetElection()
-	for n := NodeID(1); int(n) <= len(c.cfg.List.Members); n++ {
-		if n == c.cfg.Node {
-			continue
-		}
-		c.sendAfter(c.barrier.newest, n, Message{
-			Type:   MsgPrepare,
-			Ballot: b,
-			Slot:   c.election.recovery.from,
-			Sent:   c.now,
-		})
+	c.reviewLists()
+	for _, n := range c.contacts.nodes {
+		c.sendPrepare(n)
 	}
 }
 
-// elected reports whether phase one is complete. Promises of stores that the
-// recovered log replaces do not count.
+func (c *Core) sendPrepare(to NodeID) {
+	c.sendAfter(c.barrier.newest, to, Message{
+		Type:   MsgPrepare,
+		Ballot: c.election.ballot,
+		Slot:   c.election.recovery.from,
+		Sent:   c.now,
+	})
+}
+
+// elected reports whether phase one is complete, and this node may lead. Promises of stores
+// that the recovered log replaces do not count.
 func (c *Core) elected() bool {
 	v := &c.election
-	if c.role != RoleCandidate || !v.preparing || v.votes.count() < c.quorum {
+	if c.role != RoleCandidate || !v.preparing || !c.lists.quorum.isMetBy(v.votes) {
 		return false
 	}
 	replaced := c.replaced(v.recovery.from, v.recovery.complete())
-	return (v.votes&^replaced).count() >= c.quorum && !replaced.has(c.cfg.Node)
+	return c.lists.quorum.isMetBy(v.votes&^replaced) && (c.lists.votesInAll &^ replaced).has(c.cfg.Node)
 }
 
 func (c *Core) onPromise(from NodeID, m *Message) {
@@ -134,5 +147,6 @@ func (c *Core) onPromise(from NodeID, m *Message) {
 	}
 	if v.recovery.add(from, m) {
 		v.votes.add(from)
+		c.reviewLists()
 	}
 }

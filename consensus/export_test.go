@@ -36,7 +36,7 @@ func (c *Core) LogBytes() uint64                   { return c.log.bytes }
 func (c *Core) LogCapacity() int                   { return len(c.log.ring) }
 func (c *Core) Piece() uint64                      { return c.piece() }
 func (c *Core) TimeFor(bytes uint64) MonotonicTime { return c.timeFor(bytes) }
-func (c *Core) IsLearner() bool                    { return c.isLearner() }
+func (c *Core) IsLearner() bool                    { return c.awaitsMinBallot() }
 func (c *Core) OnProbation() bool                  { return c.onProbation() }
 func (c *Core) HasVoteOf(n NodeID) bool            { return c.election.votes.has(n) }
 func (c *Core) VoteCount() int                     { return c.election.votes.count() }

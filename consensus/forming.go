@@ -1,40 +1,39 @@
 package consensus
 
 // formed reports whether the list of stores has been recorded.
-func (r MembershipRecord) formed() bool { return r.Stores != [maxMembers]StoreID{} }
+func (r *MembershipRecord) formed() bool { return r.Stores != [MaxMembers]StoreID{} }
+
+// goesByStores reports whether Stores says who the members are. That ends when a member list is
+// applied, and never begins for a store that came in through one.
+func (r *MembershipRecord) goesByStores() bool {
+	return !r.List.exists() && (!r.hasList() || r.formed())
+}
 
 // learnMembership adopts a newer list of stores, which is safe because only chosen
 // replacements are recorded. An unformed store that first hears of its cluster this way
 // is a replacement, with or without Config.Join.
 func (c *Core) learnMembership(h *Hello) {
 	r := &c.membership.record
-	if h.At <= r.At || h.Stores[c.cfg.Node-1] != c.cfg.Store {
+	if h.At <= r.At || h.Stores[c.cfg.Node-1] != c.cfg.Store || !r.goesByStores() {
 		return
 	}
 	if r.State == MemberUnformed && !r.formed() {
 		r.State = MemberLearner
 	}
 	for i := range h.Stores {
-		c.setMemberStore(NodeID(i+1), h.Stores[i])
+		r.setStore(NodeID(i+1), h.Stores[i])
 	}
 	r.At = h.At
 	c.writeMembership()
+	c.reviewLists()
 }
 
-// setMemberStore records a member's store, and forgets all about its previous one.
-func (c *Core) setMemberStore(n NodeID, store StoreID) {
-	m := &c.membership
-	if m.record.Stores[n-1] == store {
-		return
+// setStore records a member's store, and forgets what its previous one has reported.
+func (r *MembershipRecord) setStore(n NodeID, store StoreID) {
+	if r.Stores[n-1] != store && !r.hasList() {
+		r.LastSeen[n-1] = LastSeen{}
 	}
-	m.record.Stores[n-1] = store
-	m.record.LastSeen[n-1] = LastSeen{}
-	if m.peers[n-1].Store != store {
-		m.peers[n-1], m.newcomers[n-1] = Hello{}, newcomer{}
-	}
-	if c.role == RoleLeader && n != c.cfg.Node {
-		c.leadership.followers[n-1] = progress{next: c.log.last() + 1}
-	}
+	r.Stores[n-1] = store
 }
 
 // tryFormCluster takes the next step in forming the cluster. After a hello from every
@@ -70,12 +69,13 @@ func (c *Core) tryFormCluster() {
 		return
 	}
 	c.writeMembership()
+	c.reviewLists()
 }
 
 // storeListsAgree reports whether no peer has recorded a different list.
-func (c *Core) storeListsAgree(stores [maxMembers]StoreID) bool {
+func (c *Core) storeListsAgree(stores [MaxMembers]StoreID) bool {
 	for i := range c.membership.peers {
-		if h := &c.membership.peers[i]; h.Stores != ([maxMembers]StoreID{}) && h.Stores != stores {
+		if h := &c.membership.peers[i]; h.Stores != ([MaxMembers]StoreID{}) && h.Stores != stores {
 			return false
 		}
 	}

@@ -12,26 +12,43 @@ type Hello struct {
 	Node           NodeID
 	Store          StoreID
 	State          MemberState
-	Stores         [maxMembers]StoreID // durably recorded; all zero: none yet
+	Stores         [MaxMembers]StoreID // durably recorded; all zero: none yet
 	At             Slot                // of the last replacement in Stores
 	Self           LastSeen            // the sender's durable state
-	KnownProcesses [maxMembers]uint64  // the peer processes that its messages are addressed to; 0: none yet
+	KnownProcesses [MaxMembers]uint64  // the peer processes that its messages are addressed to; 0: none yet
 	History        ProcessHistory      // its processes before this one
+
+	// These are as in the sender's MembershipRecord, and zero until it knows of a member list.
+	Newest  PackedList
+	Applied Slot // of the last list that it has applied
+	Done    Slot
 }
 
-const helloBytes = 1 + 16 + 1 + maxMembers*16 + 8 + seenBytes + maxMembers*8 // without the history
+// helloWithList begins the longer form of a hello. The shorter, which is all that releases 1.0.0
+// and 1.1.0 know, begins with the sender's number.
+const helloWithList = 0x80
+
+// needsLongForm reports whether h says anything for which the shorter form has no room.
+func (h *Hello) needsLongForm() bool {
+	return h.Newest != "" || [MaxLearners]uint64(h.KnownProcesses[maxFounders:]) != [MaxLearners]uint64{}
+}
 
 // AppendHello appends the body of a hello.
 func AppendHello(b []byte, h *Hello) []byte {
+	members := maxFounders
+	if h.needsLongForm() {
+		members = MaxMembers
+		b = appendOptionalList(append(b, helloWithList), h.Newest)
+		b = binary.BigEndian.AppendUint64(b, uint64(h.Applied))
+		b = binary.BigEndian.AppendUint64(b, uint64(h.Done))
+	}
 	b = append(b, byte(h.Node))
 	b = append(b, h.Store[:]...)
 	b = append(b, byte(h.State))
-	for i := range h.Stores {
-		b = append(b, h.Stores[i][:]...)
-	}
+	b = appendStores(b, h.Stores[:members])
 	b = binary.BigEndian.AppendUint64(b, uint64(h.At))
 	b = appendSeen(b, &h.Self)
-	for _, process := range h.KnownProcesses {
+	for _, process := range h.KnownProcesses[:members] {
 		b = binary.BigEndian.AppendUint64(b, process)
 	}
 	return appendHistory(b, &h.History)
@@ -39,23 +56,31 @@ func AppendHello(b []byte, h *Hello) []byte {
 
 // DecodeHello reads what AppendHello wrote.
 func DecodeHello(b []byte) (Hello, error) {
-	if !fitsHistory(b, helloBytes) {
-		return Hello{}, fmt.Errorf("hello of %d bytes: unsupported format", len(b))
-	}
+	var h Hello
 	d := decoder{b: b}
-	h := Hello{Node: NodeID(d.u8())}
+	members, long := maxFounders, len(b) > 0 && b[0] == helloWithList
+	if long {
+		members, d.b = MaxMembers, b[1:]
+		h.Newest, h.Applied, h.Done = d.optionalList(), Slot(d.u64()), Slot(d.u64())
+	}
+	h.Node = NodeID(d.u8())
 	copy(h.Store[:], d.take(len(h.Store)))
 	h.State = MemberState(d.u8())
-	h.Stores = d.stores()
+	h.Stores = d.stores(members)
 	h.At = Slot(d.u64())
 	h.Self = d.seen()
-	for i := range h.KnownProcesses {
+	for i := range members {
 		h.KnownProcesses[i] = d.u64()
 	}
 	h.History = d.history()
-	if h.Node == 0 || h.Node > maxMembers || h.Store == (StoreID{}) || h.Self.Incarnation == 0 ||
-		h.State < MemberUnformed || h.State > MemberLearner {
+	switch {
+	case d.err != nil || long != h.needsLongForm():
+		return Hello{}, fmt.Errorf("hello of %d bytes: unsupported format", len(b))
+	case h.Node == 0 || int(h.Node) > members || h.Store == (StoreID{}) || h.Self.Incarnation == 0 ||
+		h.State < MemberUnformed || h.State > MemberLearner:
 		return Hello{}, errors.New("hello without a valid sender")
+	case max(h.Applied, h.Done) > h.Newest.Unpack().Slot:
+		return Hello{}, errors.New("hello that reports on a later member list than its newest")
 	}
 	return h, nil
 }

@@ -6,14 +6,12 @@ import "fmt"
 type leadership struct {
 	ballot      Ballot
 	clock       clock
-	followers   []progress      // by NodeID-1, including the leader's own votes
-	preempted   bool            // some member has promised a higher ballot
-	preemptedAt MonotonicTime   // when that was noticed, plus 1; 0: it was not
-	heartbeatAt MonotonicTime   // when the next heartbeat is due
-	grown       uint64          // cost of all that was proposed
-	nextPieceAt MonotonicTime   // when a rate-limited follower is next served; 0: none is waiting
-	matches     []Slot          // scratch
-	acks        []MonotonicTime // scratch
+	followers   []progress    // by NodeID-1, including the leader's own votes
+	preempted   bool          // some member has promised a higher ballot
+	preemptedAt MonotonicTime // when that was noticed, plus 1; 0: it was not
+	heartbeatAt MonotonicTime // when the next heartbeat is due
+	grown       uint64        // cost of all that was proposed
+	nextPieceAt MonotonicTime // when a rate-limited follower is next served; 0: none is waiting
 	transfer    leadershipTransfer
 }
 
@@ -33,9 +31,7 @@ func (c *Core) lead() {
 	c.leadership = leadership{
 		ballot:      c.promised,
 		clock:       c.startClock(),
-		followers:   make([]progress, len(c.cfg.List.Members)),
-		matches:     make([]Slot, len(c.cfg.List.Members)),
-		acks:        make([]MonotonicTime, len(c.cfg.List.Members)),
+		followers:   make([]progress, MaxMembers),
 		heartbeatAt: c.now,
 	}
 	for i := range c.leadership.followers {
@@ -47,7 +43,8 @@ func (c *Core) lead() {
 	}
 	c.membership.replacedMembers = c.replaced(c.log.last()+1, nil)
 	c.election = election{}
-	c.append(KindLeaderStart, c.cfg.Start(c.log.last()+1))
+	c.reviewLists()
+	c.appendLeaderStart()
 }
 
 // startClock continues log time from the end of the recovered log, or from a recent
@@ -70,7 +67,7 @@ func (c *Core) Leading() bool {
 	if c.role != RoleLeader {
 		return false
 	}
-	if len(c.cfg.List.Members) == 1 {
+	if c.lists.alone {
 		return true
 	}
 	at, ok := c.lastQuorumAck()
@@ -82,8 +79,8 @@ func (c *Core) Leading() bool {
 // too much is in flight, so that waiting requests are batched.
 func (c *Core) Ready() bool {
 	limit := Slot(maxInflight)
-	if len(c.cfg.List.Members) == 1 {
-		limit = maxInflightStandalone
+	if c.lists.alone {
+		limit = maxInflightAlone
 	}
 	return c.role == RoleLeader && c.log.last()-c.commit < limit && c.pending < maxInflightBytes &&
 		!c.leadership.transfer.active && c.Leading()
@@ -146,11 +143,17 @@ func (c *Core) onAccepted(from NodeID, m *Message) {
 	if m.Type == MsgAccepted {
 		f.durable = max(f.durable, m.Slot)
 	}
-	for i := range c.leadership.followers {
-		c.leadership.matches[i] = 0
-		if c.counts(NodeID(i + 1)) {
-			c.leadership.matches[i] = c.leadership.followers[i].match
+	c.countVotes()
+}
+
+// countVotes advances the commit index to what a quorum has accepted.
+func (c *Core) countVotes() {
+	var matches [MaxMembers]Slot
+	matches[c.cfg.Node-1] = c.leadership.followers[c.cfg.Node-1].match
+	for _, n := range c.contacts.nodes {
+		if c.counts(n) {
+			matches[n-1] = c.leadership.followers[n-1].match
 		}
 	}
-	c.commit = max(c.commit, nthLargest(c.leadership.matches, c.quorum))
+	c.commit = max(c.commit, reachedBy(c.lists.quorum, &matches))
 }

@@ -9,11 +9,15 @@ const (
 	// MaxMembers is the longest list, and the highest number of a member.
 	MaxMembers = MaxVoters + MaxLearners
 
-	// maxMembers is the largest cluster.
-	maxMembers = 5
+	// maxFounders is the largest cluster that has no list in its log. Hellos and records without
+	// a list have room for no more.
+	maxFounders = 5
 
 	// maxAddressBytes fits the longest DNS name with a port.
 	maxAddressBytes = 300
+
+	// MaxMembershipRecord bounds the stored record, with two of the longest lists in it, in bytes.
+	MaxMembershipRecord = 32 << 10
 
 	// processHistoryLen is how many restarts of a member a peer can miss and still tell
 	// it from a stale copy.
@@ -43,9 +47,9 @@ const (
 	// entryOverhead is the size that limits assume for an entry without its payload.
 	entryOverhead = 64
 
-	// maxInflightStandalone is how many entries a standalone server has in flight.
+	// maxInflightAlone is how many entries a standalone server or a sole voter has in flight.
 	// Requests that arrive during a write form the next entry.
-	maxInflightStandalone = 1
+	maxInflightAlone = 1
 
 	// maxInflight is how many entries a leader with followers has in flight.
 	maxInflight = 16

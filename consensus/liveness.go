@@ -11,7 +11,10 @@ func (c *Core) tickLeader() {
 		return
 	}
 	c.tickTransfer()
-	if c.now >= c.leadership.heartbeatAt && !c.stalled() {
+	if c.tickChange() {
+		return
+	}
+	if c.now >= c.leadership.heartbeatAt && (!c.stalled() || c.lists.alone) {
 		c.sendHeartbeats()
 	}
 }
@@ -40,21 +43,20 @@ func (c *Core) lastQuorumAck() (MonotonicTime, bool) {
 	return c.majority(func(f *progress) MonotonicTime { return f.ackedAt })
 }
 
-// majority returns the latest time that a majority has reached. of gives each member's
-// time plus 1, or 0 for none. The leader counts as current unless its disk is stalled.
+// majority returns the latest time that a quorum has reached. of gives each member's
+// time plus 1, or 0 for none. The leader counts as current unless its disk is stalled and
+// another member could do better.
 func (c *Core) majority(of func(*progress) MonotonicTime) (MonotonicTime, bool) {
-	for i := range c.leadership.followers {
-		c.leadership.acks[i] = 0
-		if c.counts(NodeID(i + 1)) {
-			c.leadership.acks[i] = of(&c.leadership.followers[i])
+	var times [MaxMembers]MonotonicTime
+	for _, n := range c.contacts.nodes {
+		if c.counts(n) {
+			times[n-1] = of(&c.leadership.followers[n-1])
 		}
 	}
-	own := &c.leadership.acks[c.cfg.Node-1]
-	*own = 0
-	if !c.stalled() {
-		*own = c.now + 1
+	if !c.stalled() || c.lists.alone {
+		times[c.cfg.Node-1] = c.now + 1
 	}
-	at := nthLargest(c.leadership.acks, c.quorum)
+	at := reachedBy(c.lists.quorum, &times)
 	return at - 1, at != 0
 }
 
@@ -75,12 +77,8 @@ func (c *Core) lastQuorumContact() MonotonicTime {
 // sendHeartbeats sends one to every other member.
 func (c *Core) sendHeartbeats() {
 	c.leadership.heartbeatAt = c.now + c.cfg.Heartbeat
-	for i := range c.leadership.followers {
-		to := NodeID(i + 1)
-		if to == c.cfg.Node {
-			continue
-		}
-		f := &c.leadership.followers[i]
+	for _, to := range c.contacts.nodes {
+		f := &c.leadership.followers[to-1]
 		c.send(to, Message{
 			Type:   MsgHeartbeat,
 			Ballot: c.promised,

@@ -15,7 +15,7 @@ type logState struct {
 // old leader's unchosen value can be recovered later, with or without its LeaderStart.
 func (r *logState) apply(e *Entry) bool {
 	switch e.Kind {
-	case KindLeaderStart:
+	case KindLeaderStart, KindLeaderStartWithList:
 		if !r.leaderBallot.Less(e.Origin) {
 			return false
 		}

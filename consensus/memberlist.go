@@ -164,3 +164,106 @@ func (d *decoder) memberList() (l MemberList) {
 	}
 	return l
 }
+
+// names reports whether the list has that store under that number.
+func (l MemberList) names(n NodeID, store StoreID) bool {
+	m, ok := l.Member(n)
+	return ok && m.Store == store
+}
+
+// namesVoter reports whether the list has that store under that number, as a voter.
+func (l MemberList) namesVoter(n NodeID, store StoreID) bool {
+	m, _ := l.Member(n)
+	return m.Voter && m.Store == store
+}
+
+// exists tells a list from the zero value.
+func (l MemberList) exists() bool { return len(l.Members) > 0 }
+
+// PackedList is a list as AppendMemberList writes it, for values that must be comparable.
+// The empty string means none.
+type PackedList string
+
+// Pack returns the packed form of l.
+func (l MemberList) Pack() PackedList {
+	if !l.exists() {
+		return ""
+	}
+	return PackedList(AppendMemberList(nil, l))
+}
+
+// Unpack returns the list, or the zero value for none. It panics unless p is from Pack, or
+// has passed DecodeMemberList.
+func (p PackedList) Unpack() MemberList {
+	if p == "" {
+		return MemberList{}
+	}
+	l, err := DecodeMemberList([]byte(p))
+	if err != nil {
+		panic(fmt.Sprintf("BUG: %v", err))
+	}
+	return l
+}
+
+// packedList reads a list, and returns its bytes.
+func (d *decoder) packedList() PackedList {
+	all := d.b
+	d.memberList()
+	return PackedList(all[:len(all)-len(d.b)])
+}
+
+// optionalList reads what appendOptionalList wrote.
+func (d *decoder) optionalList() PackedList {
+	if !d.bool() {
+		return ""
+	}
+	return d.packedList()
+}
+
+func appendOptionalList(b []byte, p PackedList) []byte { return append(appendBool(b, p != ""), p...) }
+
+// splitList reads the payload of a KindLeaderStartWithList.
+func (e *Entry) splitList() (l MemberList, settings []byte, err error) {
+	d := decoder{b: e.Payload}
+	l = d.memberList()
+	if l.Slot != e.Slot {
+		d.fail("it names another slot")
+	}
+	if slices.ContainsFunc(l.Members, func(m Member) bool { return m.Store == StoreID{} }) {
+		d.fail("a member has no store")
+	}
+	if d.err != nil {
+		return MemberList{}, nil, fmt.Errorf("member list in slot %d: %w", e.Slot, d.err)
+	}
+	return l, d.b, nil
+}
+
+func (e *Entry) mustSplitList() (MemberList, []byte) {
+	l, settings, err := e.splitList()
+	if err != nil {
+		panic(fmt.Sprintf("BUG: %v", err))
+	}
+	return l, settings
+}
+
+// List returns the member list that e carries, if it has one.
+func (e *Entry) List() (MemberList, bool) {
+	if e.Kind != KindLeaderStartWithList {
+		return MemberList{}, false
+	}
+	l, _ := e.mustSplitList()
+	return l, true
+}
+
+// Plain returns the kind and the payload that the state machine is given for e. It knows
+// nothing of members.
+func (e *Entry) Plain() (Kind, []byte) {
+	switch e.Kind {
+	case KindReplace:
+		return KindCommands, nil
+	case KindLeaderStartWithList:
+		_, settings := e.mustSplitList()
+		return KindLeaderStart, settings
+	}
+	return e.Kind, e.Payload
+}

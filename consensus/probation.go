@@ -37,9 +37,10 @@ func (p *probation) acceptedBy(n NodeID) {
 // RejectedBy reports that a member has closed the connection from this one, for the
 // reason that its HandleHello gave.
 func (c *Core) RejectedBy(from NodeID, why string) {
+	c.retireIfTold(why)
 	p := &c.membership.probation
 	stale := strings.Contains(why, staleCopy) || strings.Contains(why, staleCopyFirstRelease)
-	if stale && !p.over && !p.accepted.has(from) {
+	if stale && c.contacts.set.has(from) && !p.over && !p.accepted.has(from) {
 		p.rejected.add(from)
 		c.follow(0)
 	}
@@ -48,7 +49,7 @@ func (c *Core) RejectedBy(from NodeID, why string) {
 // RejectedAsStale returns a member whose rejection keeps this process from taking part,
 // or 0.
 func (c *Core) RejectedAsStale() NodeID {
-	for n := NodeID(1); int(n) <= len(c.cfg.List.Members); n++ {
+	for _, n := range c.contacts.nodes {
 		if c.membership.probation.rejected.has(n) {
 			return n
 		}
@@ -59,7 +60,7 @@ func (c *Core) RejectedAsStale() NodeID {
 // onProbation reports whether this process must neither promise, accept nor lead.
 func (c *Core) onProbation() bool {
 	p := &c.membership.probation
-	return p.rejected != 0 || p.waiting && p.accepted.count() < len(c.cfg.List.Members)-1
+	return p.rejected != 0 || p.waiting && c.contacts.set&^p.accepted != 0
 }
 
 func (c *Core) tickProbation() {
@@ -71,6 +72,9 @@ func (c *Core) tickProbation() {
 	}
 	if p.until != 0 && c.now >= p.until {
 		p.waiting = false
+	}
+	if p.waiting && c.membership.record.hasList() && c.contacts.set&^p.accepted == 0 {
+		p.waiting = false // or a member that joins now would put this one on probation again
 	}
 	p.over = p.over || c.leader != 0
 }

@@ -8,7 +8,7 @@ import "fmt"
 type recovery struct {
 	from   Slot
 	best   []Entry // by slot - from; Slot 0 where nothing is known yet
-	voters [maxMembers + 1]voter
+	voters [MaxMembers + 1]voter
 }
 
 // voter collects the chunks of one member's promise. None counts until all have arrived.

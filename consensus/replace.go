@@ -9,6 +9,8 @@ import (
 // already counted. So the change goes through the log. A leader stops counting the old
 // store as soon as it has the entry, and the new store votes only under a ballot above
 // any that the old one can have promised. docs/internals/CONSENSUS.md has the argument.
+//
+// This is the older way, for a cluster that has no member list in its log.
 
 const replacementBytes = 1 + len(StoreID{})
 
@@ -18,7 +20,7 @@ func encodeReplacement(n NodeID, store StoreID) []byte {
 
 // isReplacement reports whether b is what encodeReplacement makes.
 func isReplacement(b []byte) bool {
-	return len(b) == replacementBytes && b[0] != 0 && b[0] <= maxMembers
+	return len(b) == replacementBytes && b[0] != 0 && b[0] <= maxFounders
 }
 
 // replacement reads the payload of a KindReplace.
@@ -44,6 +46,8 @@ func (c *Core) CheckReplace(n NodeID, store StoreID) error {
 	switch {
 	case !c.Ready():
 		return errors.New("not the leader, or too many proposals in flight")
+	case m.record.hasList() || len(c.lists.pending) > 0 || c.change.wanted != nil:
+		return errors.New("this cluster has a member list, so a store is replaced by changing that")
 	case n == 0 || int(n) > len(c.cfg.List.Members) || store == StoreID{} || !m.record.formed():
 		return fmt.Errorf("there is no node %d in this cluster", n)
 	case n == c.cfg.Node:
@@ -56,7 +60,7 @@ func (c *Core) CheckReplace(n NodeID, store StoreID) error {
 			return fmt.Errorf("store %x already belongs to node %d", store, i+1)
 		}
 	}
-	if v := c.liveVoters(); (v &^ (1 << n)).count() < c.quorum {
+	if v := c.liveVoters(); !c.lists.quorum.isMetBy(v &^ (1 << n)) {
 		return errors.New("not enough voting members are up to commit the change")
 	}
 	return nil
@@ -86,18 +90,12 @@ func (c *Core) replaced(from Slot, best []Entry) votes {
 	if c.cfg.Store == (StoreID{}) {
 		return 0
 	}
-	r := c.state
-	see := func(e *Entry) {
-		if r.apply(e) && e.Kind == KindReplace {
+	for e := range c.effectiveEntries(from, best) {
+		// A member that has applied a list meets these only when it replays its log.
+		if e.Kind == KindReplace && e.Slot > c.lists.inForce.Slot {
 			n, _ := e.replacement()
 			replaced.add(n)
 		}
-	}
-	for s := c.applied + 1; s < from; s++ {
-		see(c.log.at(s))
-	}
-	for i := range best {
-		see(&best[i])
 	}
 	return replaced
 }
@@ -106,14 +104,22 @@ func (c *Core) replaced(from Slot, best []Entry) votes {
 func (c *Core) applyReplacement(e *Entry) {
 	m := &c.membership
 	n, store := e.replacement()
-	if e.Slot > m.record.At {
-		c.setMemberStore(n, store)
+	if e.Slot > m.record.At && m.record.goesByStores() {
+		m.record.setStore(n, store)
 		m.record.At = e.Slot
 		c.writeMembership()
+		c.reviewLists()
 	}
 	if c.role == RoleLeader {
 		m.replacedMembers = c.replaced(c.log.last()+1, nil)
 	}
+}
+
+// awaitsMinBallot reports whether this store is a learner of the older kind, which must neither
+// promise nor be counted. That ends with becomeVoter, or when it applies a list.
+func (c *Core) awaitsMinBallot() bool {
+	r := &c.membership.record
+	return r.State == MemberLearner && r.goesByStores()
 }
 
 // computeMinBallot takes the highest promise of the other members, once all know of the
@@ -121,7 +127,7 @@ func (c *Core) applyReplacement(e *Entry) {
 // higher.
 func (c *Core) computeMinBallot() {
 	r := &c.membership.record
-	if r.State != MemberLearner || r.MinBallot != (Ballot{}) || !r.formed() {
+	if !c.awaitsMinBallot() || r.MinBallot != (Ballot{}) || !r.formed() {
 		return
 	}
 	var minBallot Ballot
@@ -146,7 +152,7 @@ func (c *Core) computeMinBallot() {
 func (c *Core) becomeVoter() {
 	r := &c.membership.record
 	above := r.MinBallot != (Ballot{}) && r.MinBallot.Less(c.state.leaderBallot)
-	if !c.isLearner() || !above {
+	if !above || !c.awaitsMinBallot() {
 		return
 	}
 	if c.promised.Less(c.state.leaderBallot) {

@@ -214,7 +214,7 @@ func TestALearnerWaitsForABallotAboveItsMinimum(t *testing.T) {
 		{Ballot{5, 1}, Ballot{5, 1}, false},
 		{Ballot{5, 1}, Ballot{5, 2}, true},
 	} {
-		membership := MembershipRecord{State: MemberLearner, MinBallot: c.floor, Stores: [MaxVoters]StoreID{{1}, {2}, {3}}}
+		membership := MembershipRecord{State: MemberLearner, MinBallot: c.floor, Stores: [MaxMembers]StoreID{{1}, {2}, {3}}}
 		core := New(Config{Node: 2, List: Founders(3), Store: StoreID{2}}, Recovered{
 			Promised:   Ballot{4, 1},
 			Commit:     1,
@@ -269,7 +269,7 @@ func TestAnOlderReplacementChangesNothing(t *testing.T) {
 }
 
 func TestAReplacementWithoutEffectChangesNothing(t *testing.T) {
-	membership := MembershipRecord{State: MemberVoter, Incarnation: 1, Stores: [MaxVoters]StoreID{{1}, {2}, {3}}}
+	membership := MembershipRecord{State: MemberVoter, Incarnation: 1, Stores: [MaxMembers]StoreID{{1}, {2}, {3}}}
 	entry := func(s Slot, origin Ballot, kind Kind, payload []byte) Entry {
 		return Entry{Slot: s, Ballot: Ballot{9, 1}, Origin: origin, Kind: kind, Payload: payload}
 	}

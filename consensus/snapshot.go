@@ -23,14 +23,16 @@ type snapshots struct {
 // that.
 func (c *Core) wantSnapshot() bool {
 	s := &c.snapshot
-	due := s.grown >= c.snapshotDue() || s.urgent && c.applied > s.current.Slot
-	if c.cfg.SnapshotBytes == 0 || s.taking || s.seq != 0 || c.download.active() || !due {
+	due := c.cfg.SnapshotBytes != 0 && (s.grown >= c.snapshotDue() || s.urgent && c.applied > s.current.Slot) ||
+		c.snapshotLacksList()
+	if s.taking || s.seq != 0 || c.download.active() || !due {
 		return false
 	}
 	s.gen++
 	s.taking = true
 	s.grown, s.urgent = 0, false
 	s.meta = SnapshotMeta{Gen: s.gen, Slot: c.applied, LeaderBallot: c.state.leaderBallot, Now: c.state.now}
+	s.meta.List = c.membership.record.List.Pack()
 	return true
 }
 
@@ -41,7 +43,7 @@ func (c *Core) RequestSnapshot() { c.snapshot.urgent = true }
 // upload that is as far as possible, or a slow receiver would keep restarting.
 func (c *Core) snapshotDue() uint64 {
 	due := snapshotGrowth * c.snapshot.current.Bytes
-	if len(c.cfg.List.Members) > 1 {
+	if !c.standalone {
 		due = min(due, c.cfg.Limits.LogBytes)
 		if c.uploading() {
 			due = c.cfg.Limits.LogBytes

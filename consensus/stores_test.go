@@ -60,7 +60,7 @@ func TestAClusterFormsWhenAllHaveMet(t *testing.T) {
 	sim.Quiesce()
 	expectMemberStates(t, sim, "unformed unformed down")
 	for _, m := range sim.Members[:2] {
-		if m.Core.Membership().Stores != [MaxVoters]StoreID{} {
+		if m.Core.Membership().Stores != [MaxMembers]StoreID{} {
 			t.Error("a list is recorded before all have been met")
 		}
 		m.Core.Probe().PreVote()
@@ -344,7 +344,7 @@ func TestHellosOfUnknownNodesAreRefused(t *testing.T) {
 func TestUnformedMemberVotesOnceItMeetsAVoter(t *testing.T) {
 	sim := logsim.NewCluster(Config{}, []float64{1, 1, 1})
 	sim.QuiesceBut(func(p logsim.Packet) bool {
-		return p.To == 2 && p.Hello != nil && p.Hello.Stores != [MaxVoters]StoreID{}
+		return p.To == 2 && p.Hello != nil && p.Hello.Stores != [MaxMembers]StoreID{}
 	})
 	expectMemberStates(t, sim, "voter unformed voter")
 	sim.Members[2].Crash(0)

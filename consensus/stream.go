@@ -64,10 +64,9 @@ func (c *Core) stream() {
 	}
 	c.leadership.nextPieceAt = 0
 	var shared []Entry // followers mostly need the same
-	for i := range c.leadership.followers {
-		to := NodeID(i + 1)
-		f := &c.leadership.followers[i]
-		if to == c.cfg.Node || !c.alive(f) || f.next < c.log.first {
+	for _, to := range c.contacts.nodes {
+		f := &c.leadership.followers[to-1]
+		if !c.alive(f) || f.next < c.log.first {
 			continue
 		}
 		for f.next <= c.log.last() && !f.full() {

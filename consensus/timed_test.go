@@ -15,8 +15,8 @@ type timed struct {
 	rng     *rand.Rand
 	transit []arriving
 	cuts    map[[2]NodeID]bool
-	idle    [MaxVoters]int // steps for which a member does nothing
-	stuck   [MaxVoters]int // steps for which its disk does nothing
+	idle    [MaxMembers]int // steps for which a member does nothing
+	stuck   [MaxMembers]int // steps for which its disk does nothing
 	loss    float64
 	delay   float64
 }
@@ -123,7 +123,7 @@ func (sim *timed) fault() {
 
 func (sim *timed) heal() {
 	clear(sim.cuts)
-	sim.idle, sim.stuck = [MaxVoters]int{}, [MaxVoters]int{}
+	sim.idle, sim.stuck = [MaxMembers]int{}, [MaxMembers]int{}
 	sim.loss, sim.delay = 0, step
 	for _, m := range sim.Members {
 		if m.Core == nil {

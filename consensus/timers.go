@@ -46,16 +46,22 @@ func (c *Core) Tick(now MonotonicTime) {
 	}
 	c.now = now
 	c.tickSnapshot()
-	if len(c.cfg.List.Members) > 1 {
+	if c.retiring() {
+		return
+	}
+	if !c.standalone {
 		c.timestampEvents(gap)
 		c.tickProbation()
 		c.repeatHello()
+	}
+	if c.lists.alone && c.role != RoleLeader && !c.election.preparing && c.votes() && !c.onProbation() {
+		c.campaign()
 	}
 	if c.elected() {
 		c.lead()
 	}
 	switch {
-	case len(c.cfg.List.Members) == 1:
+	case c.standalone:
 	case c.role == RoleLeader:
 		c.tickLeader()
 	case now >= c.timers.elect:
@@ -119,7 +125,7 @@ func (c *Core) hearsLeader() bool {
 
 // wake returns when Tick must be called even without events.
 func (c *Core) wake() MonotonicTime {
-	if len(c.cfg.List.Members) == 1 {
+	if c.standalone || c.retiring() {
 		return 0
 	}
 	at := c.timers.elect

@@ -1,9 +1,12 @@
 package consensus
 
+import "fmt"
+
 // leadershipTransfer is a planned change of leader.
 type leadershipTransfer struct {
 	active    bool
 	until     MonotonicTime // when it is abandoned
+	only      NodeID        // the one follower that may take over; 0: any
 	successor NodeID        // the follower that was asked last
 	askedAt   MonotonicTime
 }
@@ -14,11 +17,45 @@ func (h *leadershipTransfer) succeeding() bool { return h.active && h.successor 
 
 // TransferLeadership stops proposing and tells the first follower that has caught up to
 // start phase one. If none takes over within two election timeouts, this node resumes.
-// Chosen entries are still delivered. It does nothing unless this node leads a cluster.
+// Chosen entries are still delivered. It does nothing unless this node leads, and is not the
+// only voter.
 func (c *Core) TransferLeadership() {
-	if c.role == RoleLeader && len(c.cfg.List.Members) > 1 && !c.leadership.transfer.active {
-		c.leadership.transfer = leadershipTransfer{active: true, until: c.now + 2*c.cfg.ElectionTimeout}
+	if c.role != RoleLeader || c.lists.alone {
+		return
 	}
+	h := &c.leadership.transfer
+	if !h.active {
+		*h = leadershipTransfer{active: true, until: c.now + 2*c.cfg.ElectionTimeout}
+	}
+	h.only = 0
+}
+
+// TransferTo is TransferLeadership to one given voter. It refuses one that could not take over
+// soon, because no request is served meanwhile.
+func (c *Core) TransferTo(n NodeID) error {
+	h := &c.leadership.transfer
+	f, known := c.Follower(n)
+	switch {
+	case c.role != RoleLeader:
+		return errNotLeader
+	case n == c.cfg.Node || h.active && h.only == n:
+		return nil
+	case h.active:
+		return errTransferring
+	case !known:
+		return fmt.Errorf("there is no node %d in this cluster", n)
+	case f.Learner || !c.lists.votesInAll.has(n):
+		return fmt.Errorf("node %d is not a voter, and so can't lead", n)
+	case !f.Alive || !f.CaughtUp:
+		err := fmt.Errorf("node %d does not answer or has not caught up, and so can't lead", n)
+		if c.now-c.leadership.clock.since < c.cfg.ElectionTimeout { // its first answer may be on its way
+			err = fmt.Errorf("%w: %w", err, ErrTryAgain)
+		}
+		return err
+	}
+	c.TransferLeadership()
+	h.only, c.leadership.heartbeatAt = n, c.now
+	return nil
 }
 
 // TransferringLeadership reports whether a transfer has neither completed nor been
@@ -42,11 +79,10 @@ func (c *Core) tickTransfer() {
 // case one does not react.
 func (c *Core) askSuccessor() {
 	h := &c.leadership.transfer
-	n := NodeID(len(c.cfg.List.Members))
-	for i := NodeID(1); i <= n; i++ {
-		to := (h.successor+i-1)%n + 1
+	for i := range NodeID(MaxMembers) {
+		to := (h.successor+i)%MaxMembers + 1
 		f := &c.leadership.followers[to-1]
-		if to == c.cfg.Node || !c.alive(f) || f.match < c.log.last() {
+		if !c.maySucceed(to) || !c.alive(f) || f.match < c.log.last() {
 			continue
 		}
 		h.successor, h.askedAt = to, c.now
@@ -55,8 +91,16 @@ func (c *Core) askSuccessor() {
 	}
 }
 
+// maySucceed reports whether n is wanted as the successor, and would stand if it were asked: a
+// promoted learner does so only once it has applied its promotion.
+func (c *Core) maySucceed(n NodeID) bool {
+	only := c.leadership.transfer.only
+	return n != c.cfg.Node && (only == 0 || only == n) && c.lists.votesInAll.has(n) &&
+		(c.lists.inForce.Slot == 0 || c.membership.peers[n-1].State == MemberVoter)
+}
+
 func (c *Core) onTransferLeadership(from NodeID, m *Message) {
-	if c.role == RoleFollower && c.leader == from && m.Ballot == c.promised {
+	if c.role == RoleFollower && c.leader == from && m.Ballot == c.promised && c.votes() {
 		c.campaign()
 	}
 }

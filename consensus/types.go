@@ -47,6 +47,9 @@ const (
 	// KindReplace replaces a member's store. The state machine sees it as an empty
 	// batch.
 	KindReplace Kind = 3
+	// KindLeaderStartWithList is a LeaderStart whose payload begins with a member list. The state
+	// machine sees it as a KindLeaderStart without that.
+	KindLeaderStartWithList Kind = 4
 )
 
 // Entry is what a slot holds: a value, and the ballot under which this node
@@ -71,6 +74,14 @@ type SnapshotMeta struct {
 	Now          LogTime // log time at Slot
 	Chunks       uint32  // number of chunks, at least 1
 	Bytes        uint64  // sum of the chunks' lengths
+	// List is the member list in force at Slot, if the log has had one.
+	List PackedList
+}
+
+// withoutList is how chunks and their requests name a snapshot. Only its offer carries the list.
+func (m SnapshotMeta) withoutList() SnapshotMeta {
+	m.List = ""
+	return m
 }
 
 // Chunk is one piece of a snapshot that is being stored.
@@ -188,7 +199,7 @@ type Output struct {
 	// Hello says that Core.Hello has changed: send it on every connection to
 	// another member. Only where Config.Store is set.
 	Hello bool
-	// Members says that Core.List or Core.Contacts has changed.
+	// Members says that Core.List, Core.Contacts or Core.Retired has changed.
 	Members bool
 	// Copies are to be turned away: close their connections, with the Copy as the reason.
 	Copies []Copy

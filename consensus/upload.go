@@ -21,7 +21,7 @@ func (c *Core) offer(to NodeID, b Ballot) {
 func (c *Core) onChunkRequest(from NodeID, m *Message) {
 	s := &c.uploads
 	s.askedAt = c.now + 1
-	if m.Meta != c.snapshot.current {
+	if m.Meta != c.snapshot.current.withoutList() {
 		c.offer(from, Ballot{})
 		return
 	}
@@ -45,7 +45,7 @@ func (c *Core) ChunkRead(r ChunkRead, data []byte) {
 			kept = append(kept, have)
 			continue
 		}
-		if m := c.snapshot.current; data != nil && m.Gen == r.Gen {
+		if m := c.snapshot.current.withoutList(); data != nil && m.Gen == r.Gen {
 			c.send(have.to, Message{Type: MsgChunk, Meta: m, Index: r.Index, Data: data})
 		}
 	}

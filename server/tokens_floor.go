@@ -44,10 +44,11 @@ func highestSeed(recovered consensus.Recovered, chunks [][]byte) (seed uint64) {
 		seed = table.TokenSeed()
 	}
 	for _, e := range recovered.Entries {
-		if e.Kind != consensus.KindLeaderStart {
+		kind, payload := e.Plain()
+		if kind != consensus.KindLeaderStart {
 			continue
 		}
-		if s, err := lock.DecodeSettings(e.Payload); err == nil {
+		if s, err := lock.DecodeSettings(payload); err == nil {
 			seed = max(seed, s.TokenSeed)
 		}
 	}

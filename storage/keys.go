@@ -15,7 +15,7 @@ import (
 //	key                          value, after its header
 //	m/ident                      the identity file's text (textfiles.go)
 //	m/state                      batch(8) promised(9) commit(8) last(8) gen(8)
-//	m/snap                       gen(8) slot(8) mark(9) now(8) chunks(4) bytes(8)
+//	m/snap                       gen(8) slot(8) mark(9) now(8) chunks(4) bytes(8), and the member list if there is one
 //	m/roster                     what the log's core knows of its members
 //	l/ slot(8)                   ballot(9) origin(9) stamp(8) kind(1) payload
 //	s/ gen(8) index(4)           the chunk
@@ -159,13 +159,18 @@ func (c recordCodec) putSnap(value []byte, m *consensus.SnapshotMeta) {
 	v = binary.BigEndian.AppendUint64(v, uint64(m.Now))
 	v = binary.BigEndian.AppendUint32(v, m.Chunks)
 	binary.BigEndian.AppendUint64(v, m.Bytes)
+	copy(value[snapLen:], m.List)
 	c.putChecksum(keySnap, value)
 }
 
 func (c recordCodec) parseSnap(value []byte) (m consensus.SnapshotMeta, ok bool) {
 	r, ok := c.verifyChecksum(keySnap, value)
 	ok = ok && r.ReadUint64(&m.Gen) && r.ReadUint64((*uint64)(&m.Slot)) && readBallot(&r, &m.LeaderBallot) &&
-		r.ReadUint64((*uint64)(&m.Now)) && r.ReadUint32(&m.Chunks) && r.ReadUint64(&m.Bytes) && r.Empty()
+		r.ReadUint64((*uint64)(&m.Now)) && r.ReadUint32(&m.Chunks) && r.ReadUint64(&m.Bytes)
+	if ok && !r.Empty() {
+		_, err := consensus.DecodeMemberList(r)
+		m.List, ok = consensus.PackedList(r), err == nil
+	}
 	return m, ok
 }
 

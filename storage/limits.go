@@ -1,6 +1,10 @@
 package storage
 
-import "time"
+import (
+	"time"
+
+	"ticketing/consensus"
+)
 
 const (
 	// maxRecordBytes bounds the payload of an entry and a chunk of a
@@ -8,7 +12,7 @@ const (
 	maxRecordBytes = 32 << 20
 
 	// maxMembershipBytes bounds the membership record.
-	maxMembershipBytes = 4 << 10
+	maxMembershipBytes = consensus.MaxMembershipRecord
 
 	// maxMembersBytes and maxClusterBytes bound what an Identity carries.
 	maxMembersBytes = 64 << 10

@@ -107,7 +107,7 @@ func (s *Store) encode(ws []consensus.Write) {
 // encodeSnapshot activates m, and deletes the entries and snapshots that it replaces.
 func (s *Store) encodeSnapshot(m *consensus.SnapshotMeta) {
 	b := s.batch
-	op := b.SetDeferred(len(keySnap), snapLen)
+	op := b.SetDeferred(len(keySnap), snapLen+len(m.List))
 	copy(op.Key, keySnap)
 	s.codec.putSnap(op.Value, m)
 	op.Finish()

@@ -34,7 +34,7 @@ type answer struct {
 	op      byte // a reply opcode of package proto; ReplyRefused counts as ReplyTimedOut
 	token   uint64
 	place   uint16        // in a semaphore
-	refusal error         // why an acquire timed out, if the server said: ErrDenied or a *HeldError
+	refusal error         // why an acquire timed out, if the server said: ErrDenied, a *HeldError or a *WaitingPeriodError
 	by      *features     // of the connection
 	breaks  uint64        // the pool's count from before that connection could break
 	sentAt  time.Duration // of the try that was answered

@@ -52,11 +52,27 @@ func (e *HeldError) Error() string {
 // Unwrap returns ErrTimeout.
 func (*HeldError) Unwrap() error { return ErrTimeout }
 
+// WaitingPeriodError says that the servers grant nothing yet. They have lost their locks, and wait
+// until the old leases must have ended. It matches ErrTimeout.
+type WaitingPeriodError struct {
+	Remaining time.Duration // until they grant locks again
+}
+
+// Error says for how much longer nothing is granted.
+func (e *WaitingPeriodError) Error() string {
+	return fmt.Sprintf("%v: the servers have lost their locks, and grant none for another %v, so that old leases can end", ErrTimeout, e.Remaining)
+}
+
+// Unwrap returns ErrTimeout.
+func (*WaitingPeriodError) Unwrap() error { return ErrTimeout }
+
 // errorOfRefusal returns nil for an obstacle that this release does not know.
 func errorOfRefusal(key []byte, why *proto.Refusal) error {
 	switch why.Obstacle {
 	case proto.ObstacleDenied:
 		return ErrDenied
+	case proto.ObstacleWaitingPeriod:
+		return &WaitingPeriodError{Remaining: time.Duration(why.RemainingMillis) * time.Millisecond}
 	case proto.ObstacleReserved:
 		return &HeldError{Key: string(key)}
 	case proto.ObstacleHeld, proto.ObstacleDone:

@@ -43,7 +43,7 @@ type attempt struct {
 	// Set by assess.
 	ids       keyBuffer // 0 for a key that is not in the table
 	access    [SetMax]access
-	available bool // no key is blocked
+	available bool // no key is blocked, and there is no waiting period
 }
 
 func (a *attempt) found() []keyID { return a.ids[:a.keys.count] }
@@ -59,7 +59,7 @@ const (
 
 // assess looks up the keys of a, and notes for each whether a can have it now.
 func (t *Table) assess(a *attempt) {
-	a.available = true
+	a.available = !t.inWaitingPeriod()
 	for i := range a.found() {
 		a.ids[i], a.access[i] = t.findKey(a.command, i), open
 		if a.ids[i] != 0 {

@@ -142,7 +142,7 @@ func TestSettingsThatCannotBeReadAreRefused(t *testing.T) {
 	newer := bytes.Clone(good)
 	newer[3] = Version + 1
 	flags := bytes.Clone(good)
-	flags[16] |= 1 << 3
+	flags[16] |= 1 << 7
 	for want, b := range map[string][]byte{
 		"0 bytes":       nil,
 		"24 bytes":      good[:24],

@@ -2,15 +2,19 @@ package lock
 
 import "slices"
 
-// NextWait returns when waiters next need an entry, even an empty one: a wait or the grace
-// period has ended, or an entry has left work over.
+// NextWait returns when waiters next need an entry, even an empty one: a wait, the grace period or
+// the waiting period has ended, or an entry has left work over.
 func (t *Table) NextWait() (Time, bool) {
-	if t.handOffs.paused.Len() > 0 || len(t.closing) > 0 || t.anyUnresumable() || t.Detached() > t.settings.waiterCap() {
+	paused := t.handOffs.paused.Len() > 0 && !t.inWaitingPeriod()
+	if paused || len(t.closing) > 0 || t.anyUnresumable() || t.Detached() > t.settings.waiterCap() {
 		return t.now, true
 	}
 	at, ok := t.waiters.deadlines.Next()
 	if t.Detached() > 0 && (!ok || t.graceEnd < Time(at)) {
-		return t.graceEnd, true
+		at, ok = uint64(t.graceEnd), true
+	}
+	if t.inWaitingPeriod() && (!ok || t.grantsFrom < Time(at)) {
+		return t.grantsFrom, true
 	}
 	return Time(at), ok
 }

@@ -23,6 +23,9 @@ func (t *Table) Digest() uint64 {
 	for key := range t.handOffs.paused.All {
 		h = mixBytes(h, []byte(key))
 	}
+	if t.inWaitingPeriod() {
+		h = mixAll(h, seedWaitingPeriod, uint64(t.grantsFrom))
+	}
 	for _, conn := range t.closing {
 		h = mixAll(h, seedClosing, uint64(conn))
 	}
@@ -30,7 +33,7 @@ func (t *Table) Digest() uint64 {
 }
 
 // Seeds of the kinds of hash: digits of the golden ratio, of pi, of e, and of the roots of
-// two, three, five and seven.
+// two, three, five, seven and eleven.
 const (
 	seedTable          = 0x9e3779b97f4a7c15
 	seedGrant          = 0x243f6a8885a308d3
@@ -39,6 +42,7 @@ const (
 	seedMultiKeyWaiter = 0xbb67ae8584caa73b
 	seedIdentity       = 0x3c6ef372fe94f82b
 	seedClosing        = 0xa54ff53a5f1d36f1
+	seedWaitingPeriod  = 0x510e527fade682d1
 )
 
 func mixHash(h, v uint64) uint64 {

@@ -58,6 +58,7 @@
 //	done.go     release later
 //	closing.go  disconnect
 //
-// table.go takes an entry through them, and leadership.go has the change of leader. The
+// table.go takes an entry through them, leadership.go has the change of leader, and
+// waitingperiod.go the time in which a new log grants nothing. The
 // comment at the top of key.go explains the records and their links.
 package lock

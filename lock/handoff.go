@@ -49,7 +49,7 @@ func (t *Table) hasRoomWithoutExpired(key keyID, l limit) bool {
 type handOffs struct {
 	changed container.Heap[keyID] // keys whose front waiter may be next, by their bytes; empty between commands
 	sharers int                   // how many waiters this entry has granted beside other holders
-	paused  *keySet               // keys at which an entry has stopped for SharersPerEntry or RemovalsPerEntry
+	paused  *keySet               // keys at which an entry has stopped for SharersPerEntry, RemovalsPerEntry or the waiting period
 }
 
 type keySet = container.Tree[string, struct{}]
@@ -87,6 +87,7 @@ func (t *Table) handOffNext() {
 func (t *Table) serveFront(key keyID) {
 	switch front := t.front(key); {
 	case front == 0 || t.full(key):
+	case t.inWaitingPeriod(): // the key is paused
 	case t.isClosing(t.waiters.At(front).conn): // its removal will mark the key again
 	case t.overdue(front) && t.mayRemove():
 		t.dismiss(front)
@@ -131,6 +132,8 @@ func (t *Table) pause(key keyID) {
 	t.handOffs.paused.ReplaceOrInsert(string(t.keys.Bytes(key)), struct{}{})
 }
 
+func (t *Table) unpause(key keyID) { t.handOffs.paused.Delete(string(t.keys.Bytes(key))) }
+
 // heldUp reports whether an attached waiter for keys has to wait for a later entry, even if it is next.
 func (t *Table) heldUp(w *waiter, keys []keyID) bool {
 	for _, key := range keys {
@@ -144,6 +147,9 @@ func (t *Table) heldUp(w *waiter, keys []keyID) bool {
 // continueHandOffs goes on at the keys at which earlier entries have stopped, and gives this
 // entry its own allowance of SharersPerEntry.
 func (t *Table) continueHandOffs() {
+	if t.inWaitingPeriod() {
+		return
+	}
 	for n := 0; t.handOffs.paused.Len() > 0 && (n < SharersPerEntry || !t.bounded()); n++ {
 		name, _, _ := t.handOffs.paused.DeleteMin()
 		if key := t.keys.find([]byte(name)); t.queueLen(key) > 0 {

@@ -243,6 +243,9 @@ func (t *Table) checkKeys(c census) {
 			assert(timer.At == lease.At && timer.Seq == lease.Seq, "a queue knows its first holder's lease", lease.Seq)
 		}
 	}
+	if t.inWaitingPeriod() {
+		assert(holds == 0 && t.handOffs.paused.Len() == reserved, "in the waiting period nothing is held, and each queue is paused", uint64(reserved))
+	}
 	assert(len(c.keys) == t.keys.Len() && details == t.keys.details.Len(), "no unused key or details are left", uint64(t.keys.Len()))
 	assert(holds == t.Keys() && reserved == t.Reserved() && claims == t.waiters.claims.Len(), "the counts are right", uint64(holds))
 	checkDeadlines(&t.keys.contended, contended, func(id keyDetailsID) container.Timer[keyDetailsID] {

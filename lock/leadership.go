@@ -14,10 +14,14 @@ func (t *Table) Start(now Time, s Settings) {
 	if s.Version > Version {
 		panic(fmt.Sprintf("BUG: lock: settings of version %d reached a table of version %d", s.Version, Version))
 	}
+	first := t.settings.Version == 0
 	t.adopt(s)
 	t.removals = 0
 	t.forestallRevival()
 	t.advance(now)
+	if first {
+		t.beginWaitingPeriod(s.GrantAfter)
+	}
 	t.detachAll()
 	t.unbindAll()
 	t.profiles.forgetAll()
@@ -40,9 +44,10 @@ func (t *Table) adopt(s Settings) {
 	case t.grants.lastToken == 0 && s.TakeOverExpired && t.settings.TokenSeed == TokenMax:
 	case t.grants.lastToken == 0:
 		s.TokenSeed = max(s.TokenSeed, t.settings.TokenSeed) // only the first leader may have had one
-	case s.TakeOverExpired && s.Version >= ExtendedVersion && s.TokenSeed != TokenMax:
+	case s.raisesTokens() && s.TokenSeed != TokenMax:
 		t.grants.lastToken = max(t.grants.lastToken, s.TokenSeed) // the store may be a restored copy
 	}
+	s.GrantAfter = 0 // the table keeps the end of the waiting period instead
 	t.settings = s
 }
 

@@ -12,7 +12,7 @@ const (
 	// waiters and the history.
 	ExtendedVersion = 3
 	// ReleaseLaterVersion is rules 4. They brought release later, call IDs, caps that bound
-	// memory, and limits on more of the work of one entry.
+	// memory, limits on more of the work of one entry, and the waiting period.
 	ReleaseLaterVersion = 4
 	// Version is the newest that this program knows. docs/STORAGE.md lists them all.
 	Version = ReleaseLaterVersion

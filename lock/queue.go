@@ -57,6 +57,9 @@ func (t *Table) joinQueue(id claimID) {
 	if q.term != t.term {
 		*q = queue{term: t.term}
 		t.trackQueue(t.keys.At(c.key))
+		if t.inWaitingPeriod() {
+			t.pause(c.key)
+		}
 	}
 	q.len++
 	t.waiters.queued++
@@ -84,6 +87,9 @@ func (t *Table) leaveQueue(id claimID) {
 		t.putBackHolders(key)
 		t.untrackQueue(t.keys.At(key))
 		*q = queue{}
+		if t.inWaitingPeriod() {
+			t.unpause(key) // or the paused keys would pile up for as long as it lasts
+		}
 	}
 	t.markChanged(key)
 }

@@ -9,16 +9,17 @@ type Refusal struct {
 	// The rest is about the holder of Key that expires first, and zero if there is none.
 	Identity
 	Held      Time // since its grant
-	Remaining Time // of its lease, or of its delay if it is done
+	Remaining Time // of its lease, or of its delay if it is done; for RefusedWaitingPeriod, of that period
 }
 
 // RefusalReason is what was in the way of an acquire.
 type RefusalReason uint8
 
 const (
-	RefusedHeld     RefusalReason = iota + 1 // the key has no room
-	RefusedDone                              // the same, and the holder that is described is done
-	RefusedReserved                          // each key has room, but others have waited longer
+	RefusedHeld          RefusalReason = iota + 1 // the key has no room
+	RefusedDone                                   // the same, and the holder that is described is done
+	RefusedReserved                               // each key has room, but others have waited longer
+	RefusedWaitingPeriod                          // nothing is granted yet; see waitingperiod.go
 )
 
 // obstacle is the key that keeps an acquire from being granted, or 0.
@@ -37,6 +38,10 @@ func (o *obstacle) consider(key keyID, hasRoom bool) {
 
 // refuseTry answers an acquire that can't have its keys now and does not wait.
 func (t *Table) refuseTry(a *attempt) {
+	if a.detailed && t.inWaitingPeriod() {
+		t.refuseForWaitingPeriod(t.newOutcome(TimedOut, a.conn, a.owner, a.keys.first, a.keys.count), a.keys.first)
+		return
+	}
 	var in obstacle
 	for i, key := range a.found() {
 		if a.detailed && a.access[i] == blocked {
@@ -56,6 +61,10 @@ func (t *Table) refuseWaiter(id waiterID) {
 	var in obstacle
 	p, keys := t.profiles.At(w.profile), t.waiterKeys(w, new(keyBuffer))
 	if p.detailed && t.overdue(id) {
+		if first := t.keys.Bytes(keys[0]); t.inWaitingPeriod() {
+			t.refuseForWaitingPeriod(t.newOutcome(TimedOut, w.conn, w.owner, first, len(keys)), first)
+			return
+		}
 		for _, key := range keys {
 			if room := t.hasRoom(key, p.limit); !room || t.front(key) != id {
 				in.consider(key, room)

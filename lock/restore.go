@@ -55,6 +55,8 @@ func (r *Restorer) addRecord(kind byte) error {
 	switch {
 	case kind == recordHeader && r.table == nil:
 		return r.addHeader()
+	case kind == recordWaitingPeriod && inPreamble && r.table.bounded():
+		return r.addWaitingPeriod()
 	case kind == recordClient && inPreamble:
 		return r.addClient()
 	case kind == recordPaused && inPreamble:
@@ -106,6 +108,15 @@ func (r *Restorer) addHeader() (err error) {
 // recordsMax is how many grants or waiters leave an ID for each of their keys. It is above
 // CountMax, since hand-offs and detached waiters are subject to no cap.
 const recordsMax = 1<<32/SetMax - 1
+
+func (r *Restorer) addWaitingPeriod() error {
+	end, t := r.in.time(), r.table
+	if r.in.broken || end == 0 || t.inWaitingPeriod() || t.grants.lastToken != 0 {
+		return errors.New("lock: snapshot with a broken waiting period")
+	}
+	t.grantsFrom = end
+	return nil
+}
 
 func (r *Restorer) addClient() error {
 	conn, who := Conn(r.in.uint64()), Identity{Address: string(r.in.text()), SecretName: string(r.in.text())}

@@ -2,6 +2,7 @@ package lock
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 )
 
@@ -15,7 +16,20 @@ type Settings struct {
 	WaitZeroBlocks      bool   // wait 0 waits without limit
 	ReleaseOnDisconnect bool   // a grant ends with its connection
 	TakeOverExpired     bool   // a standalone server: an expired key is taken over by the next acquire
-	TokenSeed           uint64 // the first token is above the highest of all settings so far; in a standalone server, later ones too
+	TokenSeed           uint64 // the first token is above the highest of all settings so far
+
+	// These two need rules 4.
+
+	// RaiseTokens puts later tokens above TokenSeed too, as TakeOverExpired does from rules 3 on. A sole
+	// voter sets it, because nobody would notice if its store were an old copy.
+	RaiseTokens bool
+	// GrantAfter is the length of the waiting period. It counts only in the first entry of a log.
+	GrantAfter Time
+}
+
+// raisesTokens reports whether the token counter rises to the seed.
+func (s *Settings) raisesTokens() bool {
+	return s.TakeOverExpired && s.Version >= ExtendedVersion || s.RaiseTokens && s.Version >= ReleaseLaterVersion
 }
 
 func (s *Settings) keyCap() int    { return int(min(s.MaxKeys, CountMax)) }
@@ -27,17 +41,23 @@ const (
 	flagWaitZeroBlocks = 1 << iota
 	flagReleaseOnDisconnect
 	flagTakeOverExpired
+	flagRaiseTokens
+	flagGrantAfter
 	flagsKnown = 1<<iota - 1
 )
 
-// AppendSettings appends s to b: 25 bytes, the version first.
+// AppendSettings appends s to b: 25 bytes, the version first, and 8 more if it has GrantAfter.
 func AppendSettings(b []byte, s Settings) []byte {
 	b = binary.BigEndian.AppendUint32(b, s.Version)
 	b = binary.BigEndian.AppendUint32(b, s.MaxKeys)
 	b = binary.BigEndian.AppendUint32(b, s.MaxWaiters)
 	b = binary.BigEndian.AppendUint32(b, s.MaxWaitersPerKey)
 	b = append(b, s.flags())
-	return binary.BigEndian.AppendUint64(b, s.TokenSeed)
+	b = binary.BigEndian.AppendUint64(b, s.TokenSeed)
+	if s.GrantAfter != 0 {
+		b = binary.BigEndian.AppendUint64(b, uint64(s.GrantAfter))
+	}
+	return b
 }
 
 func (s *Settings) flags() byte {
@@ -51,6 +71,12 @@ func (s *Settings) flags() byte {
 	if s.TakeOverExpired {
 		f |= flagTakeOverExpired
 	}
+	if s.RaiseTokens {
+		f |= flagRaiseTokens
+	}
+	if s.GrantAfter != 0 {
+		f |= flagGrantAfter
+	}
 	return f
 }
 
@@ -62,14 +88,21 @@ func DecodeSettings(b []byte) (Settings, error) {
 			return Settings{}, err
 		}
 	}
-	if len(b) != settingsLen {
-		return Settings{}, fmt.Errorf("lock: settings of %d bytes, want %d", len(b), settingsLen)
+	var flags byte
+	if len(b) >= settingsLen {
+		flags = b[16]
 	}
-	flags := b[16]
 	if flags&^flagsKnown != 0 {
 		return Settings{}, fmt.Errorf("lock: settings with unknown flags %#x", flags)
 	}
-	return Settings{
+	want := settingsLen
+	if flags&flagGrantAfter != 0 {
+		want += 8
+	}
+	if len(b) != want {
+		return Settings{}, fmt.Errorf("lock: settings of %d bytes, want %d", len(b), want)
+	}
+	s := Settings{
 		Version:             binary.BigEndian.Uint32(b),
 		MaxKeys:             binary.BigEndian.Uint32(b[4:]),
 		MaxWaiters:          binary.BigEndian.Uint32(b[8:]),
@@ -78,5 +111,12 @@ func DecodeSettings(b []byte) (Settings, error) {
 		ReleaseOnDisconnect: flags&flagReleaseOnDisconnect != 0,
 		TakeOverExpired:     flags&flagTakeOverExpired != 0,
 		TokenSeed:           binary.BigEndian.Uint64(b[17:]),
-	}, nil
+		RaiseTokens:         flags&flagRaiseTokens != 0,
+	}
+	if flags&flagGrantAfter != 0 {
+		if s.GrantAfter = Time(binary.BigEndian.Uint64(b[settingsLen:])); s.GrantAfter == 0 {
+			return Settings{}, errors.New("lock: settings with a waiting period of no length")
+		}
+	}
+	return s, nil
 }

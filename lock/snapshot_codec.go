@@ -21,10 +21,11 @@ const (
 	// and from ExtendedVersion on term:8 grace-end:8 epoch:8 ends:8
 	recordHeader = 'S'
 
-	recordClient  = 'N' // conn:8 address secret-name
-	recordPaused  = 'P' // key
-	recordClosing = 'C' // conn:8
-	recordEnd     = 'E' // token:8 owner:8 granted:8 deadline:8 ended:8 unix:8 waiters:8 waited:8 reason:1 origin:1 identity key
+	recordWaitingPeriod = 'T' // end:8
+	recordClient        = 'N' // conn:8 address secret-name
+	recordPaused        = 'P' // key
+	recordClosing       = 'C' // conn:8
+	recordEnd           = 'E' // token:8 owner:8 granted:8 deadline:8 ended:8 unix:8 waiters:8 waited:8 reason:1 origin:1 identity key
 
 	recordGrant            = 'G' // grant place:2 profile keys
 	recordOldGrant         = 'H' // grant key
@@ -48,6 +49,9 @@ const recordMax = 1 + 4*8 + 4 + 2*8 + 5 + 3 + 2*NameMax + NoteMax + callIDLen + 
 // preamble returns the records before the grants.
 func (t *Table) preamble() [][]byte {
 	records := [][]byte{t.appendHeader(nil)}
+	if t.inWaitingPeriod() {
+		records = append(records, appendNumbers([]byte{recordWaitingPeriod}, uint64(t.grantsFrom)))
+	}
 	scratch := make([]byte, 0, recordMax)
 	conns := make([]Conn, 0, len(t.profiles.clients))
 	//tidy:unordered sorted below

@@ -16,10 +16,11 @@ const (
 
 // Table is the replicated lock table. One goroutine at a time may use it.
 type Table struct {
-	settings Settings
-	now      Time
-	term     uint64 // rises with each leader; a waiter is attached in one term only
-	graceEnd Time   // until then, detached waiters can be resumed
+	settings   Settings
+	now        Time
+	term       uint64 // rises with each leader; a waiter is attached in one term only
+	graceEnd   Time   // until then, detached waiters can be resumed
+	grantsFrom Time   // the end of the waiting period; 0 if there is none
 
 	grants   grants
 	keys     keys
@@ -56,6 +57,7 @@ func (t *Table) Apply(now Time, batch []byte, sink Sink) {
 	t.advance(now)
 	t.observers.sink = sink
 	t.removals = 0
+	t.endWaitingPeriodIfDue()
 	t.continueHandOffs()
 	t.timeOutOverdue()
 	t.dropLapsed()

@@ -63,9 +63,17 @@ func (n *Node) timeIsDue() bool {
 	return n.needsLogTime() && n.now >= n.expiry.lastEntry+idleInterval
 }
 
-// needsLogTime reports whether a lease or a grace period is running. A restart goes on from the
-// time of the last entry, so without regular entries it would extend them by all the idle time.
-func (n *Node) needsLogTime() bool { return n.table.Keys() > 0 || n.table.Detached() > 0 }
+// needsLogTime reports whether a lease, a grace period or the waiting period is running. A restart goes
+// on from the time of the last entry, so without regular entries it would extend them by all the idle time.
+func (n *Node) needsLogTime() bool {
+	return n.table.Keys() > 0 || n.table.Detached() > 0 || n.table.WaitingPeriod() > 0
+}
+
+// WaitingPeriod returns for how much longer nothing is granted, or 0. It is as of the last entry that
+// this node has applied, and the leader writes one every second.
+func (n *Node) WaitingPeriod() consensus.MonotonicTime {
+	return consensus.MonotonicTime(n.table.WaitingPeriod())
+}
 
 // inFlight reports whether the log has an entry that is not applied yet. Any entry ends the
 // waits that are overdue at its stamp, so none is proposed for that purpose meanwhile.

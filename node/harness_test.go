@@ -193,7 +193,7 @@ func words(t testing.TB, b []byte) (list []string) {
 		case 'T', 'B', 'W':
 			list = append(list, fmt.Sprintf("%c %d %s", f.Op, f.Owner, f.Text))
 		case 'H':
-			obstacle := [...]string{1: "held", "done", "reserved", "denied"}[why.Obstacle]
+			obstacle := [...]string{1: "held", "done", "reserved", "denied", "waiting period"}[why.Obstacle]
 			list = append(list, strings.TrimSpace(fmt.Sprintf("H %d %s %s by %d for %d left %d %s %s",
 				f.Owner, f.Text, obstacle, why.Holders, why.HeldMillis, why.RemainingMillis, why.Address, why.Note)))
 		case 'R', 'N', 'K':

@@ -98,6 +98,14 @@ func (n *Node) leaderStart(slot consensus.Slot) []byte {
 		}
 	}
 	s.Version = max(version, cmp.Or(n.cfg.Upgrade.From, s.Version))
+	if slot != 1 {
+		s.GrantAfter = 0
+	}
+	// A sole voter of a cluster runs under rules 4, though its table may not have got that far in the
+	// log yet. And it is better that an older program exits than that it skips the waiting period.
+	if s.RaiseTokens || s.GrantAfter != 0 {
+		s.Version = max(s.Version, lock.ReleaseLaterVersion)
+	}
 	return lock.AppendSettings(nil, s)
 }
 

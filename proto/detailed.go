@@ -29,6 +29,9 @@ const (
 	ObstacleReserved
 	// ObstacleDenied: the client's secret has no right to lock the key.
 	ObstacleDenied
+	// ObstacleWaitingPeriod: the servers have lost their locks, and grant nothing until the old leases
+	// must have ended. RemainingMillis is the time until then.
+	ObstacleWaitingPeriod
 )
 
 // Refusal is what an H frame says about its key. The fields after Holders describe one of

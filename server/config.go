@@ -31,6 +31,7 @@ type Config struct {
 	Memory       bool
 	RequireStore bool
 	TokenFloor   uint64
+	GrantAfter   time.Duration
 
 	Heartbeat       time.Duration
 	ElectionTimeout time.Duration

@@ -106,6 +106,8 @@ func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (nod
 			ReleaseOnDisconnect: c.ReleaseOnDisconnect,
 			TakeOverExpired:     c.Member == nil,
 			TokenSeed:           tokenSeed,
+			RaiseTokens:         c.isSoleVoter(recovered),
+			GrantAfter:          c.waitingPeriod(recovered),
 		},
 		Upgrade:     node.UpgradeConfig{From: lock.BaseVersion, Delay: consensus.MonotonicTime(c.UpgradeDelay), Stay: c.StayOnVersion},
 		MaxInflight: int(c.MaxInflight),

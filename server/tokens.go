@@ -17,10 +17,24 @@ func (c *Config) tokenSeed(recovered consensus.Recovered, chunks [][]byte, log *
 	var seed uint64
 	if clock := (tokenClock{time.Now(), c.Built}); isEmpty(recovered) {
 		seed, err = clock.seedForNewStore()
-	} else if c.Member == nil {
+	} else if c.Member == nil || c.isSoleVoter(recovered) {
 		seed = clock.seedForRestart(log)
 	}
+	if c.Member != nil {
+		floor = max(floor, c.Member.TokenFloor)
+	}
 	return max(seed, floor), err
+}
+
+// isSoleVoter reports whether this node is the only voter of a cluster. Nobody would then notice that
+// its store is an old copy, so it raises its tokens as a standalone server does.
+func (c *Config) isSoleVoter(recovered consensus.Recovered) bool {
+	if c.Member == nil {
+		return false
+	}
+	list, err := c.Member.LatestOf(recovered.Membership) // openReplica reports a record that can't be read
+	own, _ := list.Member(c.Member.Self)
+	return err == nil && own.Voter && list.Voters() == 1
 }
 
 func isEmpty(store consensus.Recovered) bool { return store.Snapshot == nil && len(store.Entries) == 0 }

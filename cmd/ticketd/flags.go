@@ -33,10 +33,11 @@ type serveFlags struct {
 	TLSCert     string  `type:"path" placeholder:"FILE" help:"Certificate chain for --listen-tls, --listen3-tls and --listen-https, in PEM. Secret and certificate files are reloaded when they change and on SIGHUP."`
 	TLSKey      string  `type:"path" placeholder:"FILE" help:"Private key for --tls-cert, in PEM."`
 
-	DataDir      string `default:"./data" type:"path" placeholder:"DIR" help:"Data directory, created on first start (default ./data)."`
-	Memory       bool   `help:"Keep all state in memory: faster, but a restart loses every lock."`
-	RequireStore bool   `help:"Fail if --data-dir contains no store instead of creating one."`
-	TokenFloor   uint64 `placeholder:"N" help:"Lowest token for a new cluster, or for this start of a standalone server. The next token is above both N and a seed that is derived from the current time in microseconds. At most 2^64 - 2^53 (default 0)."`
+	DataDir      string        `default:"./data" type:"path" placeholder:"DIR" help:"Data directory, created on first start (default ./data)."`
+	Memory       bool          `help:"Keep all state in memory: faster, but a restart loses every lock."`
+	RequireStore bool          `help:"Fail if --data-dir contains no store instead of creating one."`
+	TokenFloor   uint64        `placeholder:"N" help:"Lowest token for a new cluster, or for this start of a standalone server or a sole voter. The next token is above both N and a seed that is derived from the current time in microseconds. At most 2^64 - 2^53 (default 0)."`
+	GrantAfter   time.Duration `placeholder:"DURATION" help:"If the store is new, and at every start with --memory, grant nothing for this long, so that the leases from a lost store can end. Give the longest lease in use. It does nothing to a store that has been used, so it can stay set. In a new cluster, set it on all members (default: no wait)."`
 
 	StayOnVersion bool `help:"Do not switch to newer rules automatically, so that the previous release can still take over. On one member it holds for the whole cluster."`
 

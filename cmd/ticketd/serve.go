@@ -51,6 +51,7 @@ func (f *serveFlags) configure(cfg *server.Config) (err error) {
 // copySettings copies the flags that go into cfg as they are.
 func (f *serveFlags) copySettings(cfg *server.Config) {
 	cfg.DataDir, cfg.Memory, cfg.RequireStore, cfg.TokenFloor = f.DataDir, f.Memory, f.RequireStore, f.TokenFloor
+	cfg.GrantAfter = f.GrantAfter
 	cfg.Heartbeat, cfg.ElectionTimeout, cfg.StayOnVersion = f.Heartbeat, f.ElectionTimeout, f.StayOnVersion
 	cfg.WaitZeroBlocks, cfg.ReleaseOnDisconnect = f.WaitZero == "block", f.ReleaseOnDisconnect
 	cfg.MaxKeys, cfg.MaxWaiters, cfg.MaxWaitersPerKey = f.MaxKeys, f.MaxWaiters, f.MaxWaitersPerKey
@@ -72,10 +73,20 @@ func (f *serveFlags) check() error {
 	case f.Pprof && f.HTTP != nil && *f.HTTP == "":
 		return usage("--pprof requires --http")
 	}
+	if err := checkGrantAfter(f.GrantAfter); err != nil {
+		return err
+	}
 	if err := f.checkCluster(); err != nil {
 		return err
 	}
 	return f.checkTLS()
+}
+
+func checkGrantAfter(d time.Duration) error {
+	if d < 0 || d > server.GrantAfterMax {
+		return usage("--grant-after %v: expected 0s to %v, which covers the longest possible lease", d, server.GrantAfterMax)
+	}
+	return nil
 }
 
 // checkCluster validates the cluster flags.

@@ -151,9 +151,3 @@ func (m *List) Peers() (list []string) {
 	}
 	return list
 }
-
-// HTTPOf is a member's HTTP address; empty if it has none.
-func (m *List) HTTPOf(n consensus.NodeID) string {
-	member, _ := m.First().Member(n)
-	return member.HTTP
-}

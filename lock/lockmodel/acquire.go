@@ -97,6 +97,8 @@ func (m *Model) availability(key string, w *Waiter) availability {
 	holders, queue := m.holders[key], m.queues[key]
 	live := func(g *Grant) bool { return !m.settings.TakeOverExpired || !m.expired(g) }
 	switch {
+	case m.waitingPeriod():
+		return unavailable
 	case len(holders) > 0 && first(holders, live) == nil:
 		return byTakeover
 	case len(queue) > 0 && queue[0].Arrival < w.Arrival:

@@ -116,6 +116,10 @@ func (g *generator) settings() *Settings {
 		s.Version = max(s.Version, g.model.settings.Version)
 	}
 	s.Version = max(s.Version, g.upgrade())
+	s.RaiseTokens = g.one(2)
+	if g.one(3) {
+		s.GrantAfter = (1 + g.rng.Uint64N(30)) * second
+	}
 	if g.one(2) {
 		s.MaxKeys, s.MaxWaiters, s.MaxWaitersPerKey = 1000, 1000, 1000
 	}
@@ -148,6 +152,9 @@ func (g *generator) advance() {
 // deadline is an instant ahead at which a lease, a wait or the grace period ends, or now.
 func (g *generator) deadline() uint64 {
 	ahead := []uint64{g.model.graceEnd}
+	if g.model.waitingPeriod() {
+		ahead = append(ahead, g.model.grantsFrom)
+	}
 	for _, grant := range g.model.grants {
 		ahead = append(ahead, grant.Deadline)
 	}

@@ -4,12 +4,16 @@ import "math"
 
 // Start applies a leader's first entry, stamped now. It has no outcomes.
 func (m *Model) Start(now uint64, s Settings) {
+	if m.settings.Version == 0 && s.Version >= releaseLaterVersion && s.GrantAfter > 0 {
+		m.grantsFrom = now + s.GrantAfter
+	}
 	s.Version = max(s.Version, m.settings.Version)
 	if m.lastToken == 0 && !(s.TakeOverExpired && m.outOfTokens()) {
 		s.TokenSeed = max(s.TokenSeed, m.settings.TokenSeed)
 	}
 	m.settings, m.removals = s, 0
-	if m.extended() && s.TakeOverExpired && m.lastToken != 0 && s.TokenSeed != math.MaxUint64 {
+	raises := m.extended() && s.TakeOverExpired || m.bounded() && s.RaiseTokens
+	if raises && m.lastToken != 0 && s.TokenSeed != math.MaxUint64 {
 		m.lastToken = max(m.lastToken, s.TokenSeed)
 	}
 	if m.extended() {

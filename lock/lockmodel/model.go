@@ -20,6 +20,7 @@ type Model struct {
 	lastToken  uint64 // 0: none was ever issued
 	arrivals   uint64
 	graceEnd   uint64
+	grantsFrom uint64  // the end of the waiting period; 0: none
 	wallOffset *uint64 // wall clock minus log time, if this leader gave it
 
 	grants  []*Grant             // by token
@@ -49,6 +50,9 @@ func New(perEntry int) *Model {
 func (m *Model) Apply(now uint64, batch []Command) []Outcome {
 	m.advance(now)
 	m.outcomes, m.sharers, m.removals = nil, 0, 0
+	if m.waitingPeriod() && now >= m.grantsFrom {
+		m.endWaitingPeriod()
+	}
 	m.step(nil, m.resumePaused)
 	for range m.perEntry {
 		w := m.firstWait()
@@ -69,6 +73,17 @@ func (m *Model) Apply(now uint64, batch []Command) []Outcome {
 		m.step(&batch[i], func() { m.apply(c) })
 	}
 	return m.outcomes
+}
+
+func (m *Model) waitingPeriod() bool { return m.grantsFrom != 0 }
+
+func (m *Model) endWaitingPeriod() {
+	m.grantsFrom = 0
+	for _, w := range m.waiters {
+		if !w.Detached {
+			m.paused = append(m.paused, w.Keys...)
+		}
+	}
 }
 
 func (m *Model) resumePaused() {
@@ -160,6 +175,7 @@ func (m *Model) handOff() {
 			continue
 		}
 		switch w := queue[0]; {
+		case m.waitingPeriod():
 		case slices.Contains(m.closing, w.Conn):
 		case m.overdue(w) && !m.mayRemove():
 			m.paused = append(m.paused, key)
@@ -256,6 +272,9 @@ func (m *Model) record(g *Grant, reason string) {
 func (m *Model) timeOut(w *Waiter) {
 	if !w.Detached && !slices.Contains(m.closing, w.Conn) {
 		inTheWay := func(key string) bool {
+			if m.waitingPeriod() {
+				return m.overdue(w)
+			}
 			return m.overdue(w) && (m.queues[key][0] != w || !hasRoom(m.holders[key], w.Limit))
 		}
 		m.refuse(w, filter(w.Keys, inTheWay))
@@ -273,6 +292,9 @@ func (m *Model) refuse(w *Waiter, inTheWay []string) {
 	r := Refusal{Reason: RefusedReserved, Key: inTheWay[0]}
 	if full := filter(inTheWay, func(key string) bool { return !hasRoom(m.holders[key], w.Limit) }); len(full) > 0 {
 		r.Reason, r.Key = RefusedHeld, full[0]
+	}
+	if m.waitingPeriod() {
+		r.Reason, r.Remaining = RefusedWaitingPeriod, m.grantsFrom-m.now
 	}
 	if k, held := m.Key(r.Key); held {
 		r.Holders, r.Label, r.Held = len(m.holders[r.Key]), k.Label, m.now-k.Granted

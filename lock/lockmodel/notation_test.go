@@ -118,6 +118,12 @@ func settingsText(s Settings) string {
 	if s.ReleaseOnDisconnect {
 		words = append(words, "tie")
 	}
+	if s.RaiseTokens {
+		words = append(words, "raise")
+	}
+	if s.GrantAfter != 0 {
+		words = append(words, fmt.Sprintf("after=%d", s.GrantAfter/second))
+	}
 	return fmt.Sprintf("%s keys=%d waiters=%d perkey=%d seed=%d rules=%d", strings.Join(words, " "),
 		s.MaxKeys, s.MaxWaiters, s.MaxWaitersPerKey, s.TokenSeed, s.Version)
 }
@@ -148,6 +154,10 @@ func parseSettings(t *testing.T, text string) Settings {
 			s.TokenSeed = n
 		case "lazy", "strict":
 			s.TakeOverExpired = name == "lazy"
+		case "raise":
+			s.RaiseTokens = true
+		case "after":
+			s.GrantAfter = n * second
 		case "block":
 			s.WaitZeroBlocks = true
 		case "tie":

@@ -95,6 +95,9 @@ func (m *Model) NextWait() (uint64, bool) {
 	if m.Detached() > 0 {
 		next = min(next, m.graceEnd)
 	}
+	if m.waitingPeriod() {
+		next = min(next, m.grantsFrom)
+	}
 	if len(m.paused)+len(m.closing) > 0 || first(m.waiters, isStranded) != nil || m.Detached() > int(m.settings.MaxWaiters) {
 		next = m.now
 	}

@@ -77,6 +77,8 @@ func settingsOf(s Settings) lock.Settings {
 		ReleaseOnDisconnect: s.ReleaseOnDisconnect,
 		TakeOverExpired:     s.TakeOverExpired,
 		TokenSeed:           s.TokenSeed,
+		RaiseTokens:         s.RaiseTokens,
+		GrantAfter:          lock.Time(s.GrantAfter),
 	}
 }
 

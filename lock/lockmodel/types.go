@@ -17,7 +17,7 @@ const (
 const extendedVersion = 3
 
 // releaseLaterVersion is the first with done grants, call IDs, refusals, a cap that counts the
-// surplus, and a limit on the removals of one entry.
+// surplus, a limit on the removals of one entry, and the waiting period.
 const releaseLaterVersion = 4
 
 // Settings are what a leader's first entry decides, as in package lock.
@@ -30,6 +30,8 @@ type Settings struct {
 	ReleaseOnDisconnect bool
 	TakeOverExpired     bool // standalone: an acquire may end expired grants
 	TokenSeed           uint64
+	RaiseTokens         bool   // a sole voter: the counter rises to the seed
+	GrantAfter          uint64 // the length of the waiting period, in the first entry of a log
 }
 
 // Op is a command's letter in the log.
@@ -132,6 +134,7 @@ const (
 	RefusedHeld RefusalReason = iota + 1
 	RefusedDone
 	RefusedReserved
+	RefusedWaitingPeriod
 )
 
 // Claim is what an acquire asks for. It passes from a waiter to its grant.

@@ -1,6 +1,8 @@
 package edge
 
 import (
+	"math"
+
 	"ticketing/lock"
 	"ticketing/node/exchange"
 	"ticketing/proto"
@@ -12,6 +14,8 @@ var obstacles = [...]proto.Obstacle{
 	lock.RefusedHeld:     proto.ObstacleHeld,
 	lock.RefusedDone:     proto.ObstacleDone,
 	lock.RefusedReserved: proto.ObstacleReserved,
+
+	lock.RefusedWaitingPeriod: proto.ObstacleWaitingPeriod,
 }
 
 // routeRefusal tells a client what was in the way of its acquire, whose first key is given. A
@@ -30,7 +34,7 @@ func (e *Edge) routeRefusal(a *exchange.Answer, firstKey []byte, why *lock.Refus
 	const millisecond lock.Time = 1e6
 	c.out = proto.AppendRefused(c.out, a.ID, key, &proto.Refusal{
 		Obstacle: obstacles[why.Reason], Holders: uint32(why.Holders),
-		HeldMillis: uint64(why.Held / millisecond), RemainingMillis: uint32(why.Remaining / millisecond),
+		HeldMillis: uint64(why.Held / millisecond), RemainingMillis: uint32(min(why.Remaining/millisecond, math.MaxUint32)),
 		Address: []byte(why.Address), Note: []byte(why.Note),
 	})
 	e.markDirty(c)

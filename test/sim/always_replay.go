@@ -163,6 +163,7 @@ func modelSettings(s lock.Settings) lockmodel.Settings {
 	return lockmodel.Settings{
 		Version: s.Version, MaxKeys: s.MaxKeys, MaxWaiters: s.MaxWaiters, MaxWaitersPerKey: s.MaxWaitersPerKey,
 		WaitZeroBlocks: s.WaitZeroBlocks, ReleaseOnDisconnect: s.ReleaseOnDisconnect, TakeOverExpired: s.TakeOverExpired, TokenSeed: s.TokenSeed,
+		RaiseTokens: s.RaiseTokens, GrantAfter: uint64(s.GrantAfter),
 	}
 }
 

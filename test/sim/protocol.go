@@ -93,6 +93,7 @@ func (s *session) outcomeFrame(o *lockmodel.Outcome) []byte {
 func refusalFrame(request uint64, why *lockmodel.Refusal) []byte {
 	obstacles := [...]proto.Obstacle{
 		lockmodel.RefusedHeld: proto.ObstacleHeld, lockmodel.RefusedDone: proto.ObstacleDone, lockmodel.RefusedReserved: proto.ObstacleReserved,
+		lockmodel.RefusedWaitingPeriod: proto.ObstacleWaitingPeriod,
 	}
 	return proto.AppendRefused(nil, request, []byte(why.Key), &proto.Refusal{
 		Obstacle: obstacles[why.Reason], Holders: uint32(why.Holders), Address: []byte(why.Address), Note: []byte(why.Note),

@@ -1,0 +1,70 @@
+package lock
+
+import (
+	"fmt"
+	"testing"
+)
+
+func inAWaitingPeriod() *Table {
+	return tableOfRules4(func(s *Settings) { s.GrantAfter = 60 * second })
+}
+
+func TestSettingsOfRules4ComeBack(t *testing.T) {
+	want := Settings{Version: ReleaseLaterVersion, RaiseTokens: true, GrantAfter: 6}
+	b := AppendSettings(nil, want)
+	if got := fmt.Sprintf("%x", b[16:]); got != "18"+"0000000000000000"+"0000000000000006" {
+		t.Errorf("the settings end in %s", got)
+	}
+	if got, err := DecodeSettings(b); got != want || err != nil {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	for _, broken := range [][]byte{b[:settingsLen], append(b[:len(b)-1:len(b)-1], 0)} {
+		if _, err := DecodeSettings(broken); err == nil {
+			t.Errorf("%x was accepted", broken)
+		}
+	}
+}
+
+func TestASnapshotKeepsTheWaitingPeriodAndItsWaiters(t *testing.T) {
+	table := inAWaitingPeriod()
+	table.Apply(20*second, AppendAcquire(nil, 1, 1, 99, 5, []byte("k")), &discard{})
+	restored := copyOf(t, table)
+	if at, _ := restored.NextWait(); at != 60*second || restored.WaitingPeriod() != 40*second {
+		t.Fatalf("the next entry is due at %d, and %d are left", at, restored.WaitingPeriod())
+	}
+	restored.Apply(60*second, nil, &discard{})
+	if restored.Keys() != 1 || restored.WaitingPeriod() != 0 {
+		t.Errorf("%d keys are held, and %d are left", restored.Keys(), restored.WaitingPeriod())
+	}
+}
+
+func TestWaitersThatGiveUpInTheWaitingPeriodLeaveNothingBehind(t *testing.T) {
+	table := inAWaitingPeriod()
+	table.Apply(0, AppendAcquire(nil, 1, 1, 1, 5, []byte("k")), &discard{})
+	table.Apply(second, nil, &discard{})
+	if table.keys.Len() != 0 || table.handOffs.paused.Len() != 0 {
+		t.Errorf("%d keys, %d of them paused", table.keys.Len(), table.handOffs.paused.Len())
+	}
+}
+
+func TestLongestLease(t *testing.T) {
+	table, key := tableOfRules4(func(*Settings) {}), []byte("k")
+	for _, step := range []struct {
+		batch              []byte
+		inBatch, afterward Time
+	}{
+		{AppendAcquire(nil, 1, 1, 0, 5, key), 5 * second, 5 * second},
+		{nil, 0, 4 * second},
+		{AppendRenew(AppendKeep(nil, 1, 1, 9, key), 1, 1, 7000, key), 9 * second, 9 * second},
+		{AppendAcquire(nil, 1, 2, 99, 20, key), 20 * second, 20 * second},
+		{AppendReleaseLater(nil, 1, 1, 30_000, key), 30 * second, 30 * second},
+	} {
+		table.Apply(table.now+second, step.batch, &discard{})
+		if in, after := LongestLeaseIn(step.batch), table.LongestLease(); in != step.inBatch || after != step.afterward {
+			t.Errorf("%q: %d in the batch, and %d in the table", step.batch, in, after)
+		}
+	}
+	if got := inAWaitingPeriod().LongestLease(); got != 60*second {
+		t.Errorf("in a waiting period: %d", got)
+	}
+}

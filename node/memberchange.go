@@ -59,15 +59,23 @@ func (n *Node) RequestMembers(r MemberRequest) (Progress, error) {
 		// The others would hang up on a leader that is removed or moved, and clients would wait for an election.
 		return n.transfer(numbers(wanted, func(m consensus.Member) bool { return m.Voter && m.Node != self }))
 	}
-	if n.repeats(lastStep{wanted: wanted}) && n.core.ChangeState().Err != nil {
+	if err := n.core.ChangeState().Err; err != nil && n.repeats(lastStep{wanted: wanted}) {
 		n.lastStep = lastStep{}
-		return Progress{}, n.core.ChangeState().Err
+		return refuseOrWait(err)
 	}
 	if err := n.core.Change(wanted, n.moving(list, wanted)); err != nil {
-		return Progress{}, err
+		return refuseOrWait(err)
 	}
 	n.remember(lastStep{wanted: wanted})
 	return Progress{WaitingFor: changePhases[consensus.ChangeChecking]}, nil
+}
+
+// refuseOrWait passes an error of the core on, unless it only says that the moment was bad.
+func refuseOrWait(err error) (Progress, error) {
+	if errors.Is(err, consensus.ErrTryAgain) {
+		return Progress{WaitingFor: "another attempt (" + err.Error() + ")"}, nil
+	}
+	return Progress{}, err
 }
 
 var changePhases = map[consensus.ChangePhase]string{
@@ -122,7 +130,7 @@ func (n *Node) transfer(candidates []consensus.NodeID) (Progress, error) {
 			return Progress{}, fmt.Errorf("node %d did not take over as the leader: look at its log", id)
 		}
 		if err := n.core.TransferTo(id); err != nil {
-			return Progress{}, err
+			return refuseOrWait(err)
 		}
 		n.remember(lastStep{successor: id})
 		return Progress{WaitingFor: fmt.Sprintf("node %d to take over as the leader", id)}, nil

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ticketing/consensus"
+	"ticketing/lock"
 )
 
 func withStores(c *Config) { c.Consensus.Store = consensus.StoreID{byte(c.Consensus.Node)} }
@@ -37,7 +38,7 @@ func TestReplaceRefusesWhatLooksLikeATypo(t *testing.T) {
 		{store: fresh, stopped: true, connected: true, want: "<nil>"},
 		{store: mistyped, force: true, want: "<nil>"},
 	} {
-		tr := newTrio(t, withStores)
+		tr := newTrio(t, withStores, func(c *Config) { c.Settings.Version = lock.ExtendedVersion })
 		leader := tr.leader(nil)
 		id := tr.follower(leader).id()
 		if c.stopped {

@@ -37,6 +37,11 @@ func (n *Node) Replace(id consensus.NodeID, store consensus.StoreID, force bool)
 	case m.rejected != store:
 		return Progress{}, fmt.Errorf("store %x has not connected as node %d: check the store id, start the node with the new store first, or use --force", store, id)
 	}
+	// A learner from a replacement under older rules prevents the first list. If its store is
+	// lost too, it must therefore be replaced in the old way.
+	if f, _ := n.core.Follower(id); list.Slot != 0 || n.membersMayChange() && !f.Learner {
+		return n.RequestMembers(MemberRequest{Join: &JoinRequest{Store: store, Addresses: old.Addresses, Replaces: id, force: true}})
+	}
 	if _, err := n.core.Replace(id, store); err != nil {
 		return Progress{}, err
 	}

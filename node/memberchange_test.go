@@ -1,0 +1,230 @@
+package node
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"ticketing/consensus"
+	"ticketing/lock"
+	"ticketing/node/edge"
+)
+
+func expectIn(t *testing.T, got any, want string) {
+	t.Helper()
+	if !strings.Contains(fmt.Sprint(got), want) {
+		t.Errorf("got %q, want %q in it", fmt.Sprint(got), want)
+	}
+}
+
+func TestLearnersArePromotedOnlyToAnOddNumberOfVoters(t *testing.T) {
+	f := newFleet(t, 1)
+	first := f.leader()
+	first.acquire(first.open(edge.V2{}), "k", 0, 6000, 1)
+	f.join(0)
+	f.expect(ids(1), ids(2))
+	expectIn(t, first.node.Learner(2), "a second learner")
+	if c := first.node.Status().Health[1].Condition; c != Healthy {
+		t.Errorf("a spare has condition %d", c)
+	}
+	f.join(0)
+	f.expect(ids(1, 2, 3), nil)
+	f.join(0)
+	f.join(0)
+	f.expect(ids(1, 2, 3, 4, 5), nil)
+	f.join(0)
+	f.join(0)
+	f.expect(ids(1, 2, 3, 4, 5), ids(6, 7))
+	expectIn(t, f.leader().node.Learner(7), "a voter to be removed")
+	f.must(MemberRequest{Remove: ids(2)})
+	f.expect(ids(1, 3, 4, 5, 6), ids(7))
+	f.stop(1)
+	if _, held := f.leader().node.Find("k"); !held {
+		t.Error("the lock was lost on the way")
+	}
+}
+
+func TestALearnerThatTheOthersCouldNotReachIsNotPromoted(t *testing.T) {
+	for want, fault := range map[string]func(*machine){
+		"node 3 to answer":                       func(m *machine) { m.off = true },
+		"node 3 to answer at its listed address": func(m *machine) { m.fallback = true },
+	} {
+		f := newFleet(t, 1)
+		f.join(0)
+		fault(f.join(0))
+		f.expect(ids(1), ids(2, 3))
+		expectIn(t, f.leader().node.Learner(3), want)
+	}
+}
+
+func TestAReplacementNeedsOnlyAMajorityAndGoesAheadOfASpare(t *testing.T) {
+	f := newFleet(t, 5)
+	f.join(0)
+	f.stop(2, 3)
+	replacement := f.join(2)
+	replacement.off = true
+	f.expect(ids(1, 3, 4, 5), ids(2, 6))
+	expectIn(t, f.leader().node.Learner(6), "the replacement of node 2")
+	replacement.off = false
+	f.expect(ids(1, 2, 3, 4, 5), ids(6))
+}
+
+func TestReplaceStoreNeedsOnlyAMajority(t *testing.T) {
+	f := newFleet(t, 5)
+	f.stop(2, 3)
+	store := f.nextStore()
+	f.start(2, addressesAt(2), founders(5), func(c *Config) { c.Consensus.Join = true })
+	f.wait(testElection)
+	if _, err := f.ask(func(n *Node) (Progress, error) { return n.Replace(2, store, false) }); err != nil {
+		t.Fatal(err)
+	}
+	f.expect(ids(1, 2, 3, 4, 5), nil)
+	f.stop(4)
+	f.leader() // which needs the new store's vote
+}
+
+func TestARepeatedJoinTakesThePlaceOfTheInterruptedOne(t *testing.T) {
+	f := newFleet(t, 3)
+	f.stop(2)
+	interrupted := f.joinRequest(2)
+	interrupted.Join.Store = consensus.StoreID{99}
+	f.must(interrupted)
+	if id := f.join(0).id(); id != 2 {
+		t.Errorf("it is node %d", id)
+	}
+	f.expect(ids(1, 2, 3), nil)
+}
+
+func TestARepeatedRemovalSparesTheNextStoreWithThatNumber(t *testing.T) {
+	f := newFleet(t, 3)
+	remove := MemberRequest{Remove: ids(2), Among: []consensus.StoreID{{1}, {2}, {3}}}
+	f.must(remove)
+	f.join(0)
+	f.must(remove)
+	f.expect(ids(1, 2, 3), nil)
+	if got := f.machines[1].node.Retired(); got != consensus.Removed {
+		t.Errorf("the removed member's retirement is %d", got)
+	}
+}
+
+func TestALeaderThatIsRemovedOrMovedHandsOverFirst(t *testing.T) {
+	for _, r := range []MemberRequest{{Remove: ids(2)}, {Set: &SetRequest{Node: 2, Addresses: addressesAt(9)}}} {
+		f := newFleet(t, 3)
+		f.must(MemberRequest{Lead: 2})
+		if id := f.leader().id(); id != 2 {
+			t.Fatalf("node %d leads", id)
+		}
+		began := f.now
+		f.must(r)
+		if id := f.leader().id(); id == 2 || f.now-began >= testElection {
+			t.Errorf("%+v: node %d leads after %d ms", r, id, (f.now-began)/1_000_000)
+		}
+	}
+}
+
+func TestRedirectsNameTheAddressesOfTheListInForce(t *testing.T) {
+	f := newFleet(t, 3)
+	f.must(MemberRequest{Set: &SetRequest{Node: 3, Addresses: addressesAt(9)}})
+	f.machines[2].at = addressesAt(9)
+	f.wait(2 * testElection)
+	f.must(MemberRequest{Lead: 3})
+	follower := f.machines[0]
+	c := follower.open(edge.V2{})
+	follower.acquire(c, "k", 0, 5, 1)
+	follower.flush()
+	follower.expect(c, "M "+addressesAt(9).Client)
+}
+
+func TestATransferThatFailsIsNotRepeatedForEver(t *testing.T) {
+	f := newFleet(t, 3)
+	f.must(MemberRequest{Lead: 1})
+	f.wait(testElection)
+	f.machines[1].misses = consensus.MsgTransferLeadership
+	_, err := f.request(MemberRequest{Lead: 2})
+	expectIn(t, err, "node 2 did not take over")
+}
+
+func TestAChangeThatCostsTheQuorumIsRefusedEvenIfAMemberHasOnlyJustDied(t *testing.T) {
+	f := newFleet(t, 3)
+	f.join(0)
+	f.must(MemberRequest{Lead: 1})
+	f.machines[1].off = true
+	if _, err := f.request(MemberRequest{Remove: ids(3)}); err == nil {
+		t.Error("the change was made")
+	}
+	f.expect(ids(1, 2, 3), ids(4))
+}
+
+func TestRefusalsSayWhyAndChangeNothing(t *testing.T) {
+	f := newFleet(t, 3)
+	f.must(MemberRequest{Lead: 1})
+	f.join(0)
+	f.stop(3)
+	join := func(replaces consensus.NodeID, at consensus.Addresses) MemberRequest {
+		return MemberRequest{Join: &JoinRequest{Store: consensus.StoreID{99}, Addresses: at, Replaces: replaces}}
+	}
+	set := func(id consensus.NodeID, at consensus.Addresses) MemberRequest {
+		return MemberRequest{Set: &SetRequest{Node: id, Addresses: at}}
+	}
+	free := addressesAt(9)
+	withoutTLS, withWire3, stale := free, free, set(3, free)
+	withoutTLS.TLS, withWire3.Wire3, stale.Among = "", "i:4", []consensus.StoreID{{99}}
+	before := f.leader().node.List()
+	for want, r := range map[string]MemberRequest{
+		"names no member":      {},
+		"would leave no voter": {Remove: ids(1, 2, 3)},
+		"1 of 2 voters would be up, and 2 are needed, because there is no answer from node 3": {Remove: ids(2)},
+		"no answer from node 3 and node 2 has not answered at its new address":                set(2, free),
+		"there is no node 5":                 set(5, free),
+		"address a:1 belongs to node 1":      set(3, addressesAt(1)),
+		"node 3 has been replaced meanwhile": stale,
+		"needs an address for clients":       set(3, consensus.Addresses{}),
+		"there is no node 6":                 {Lead: 6},
+		"node 3 does not answer":             {Lead: 3},
+		"node 4 is a learner":                {Lead: 4},
+		"node 1 still answers":               join(1, free),
+		"node 2 still answers":               join(2, free),
+		"there is no node 7":                 join(7, free),
+		"join with --replaces 3":             join(0, addressesAt(3)),
+		"join with --replaces 4":             join(0, addressesAt(4)),
+		"have a tls= address":                join(0, withoutTLS),
+		"has a wire3= address":               join(0, withWire3),
+		"has no store ID":                    {Join: &JoinRequest{Addresses: free}},
+		"already belongs to node 2":          {Join: &JoinRequest{Store: consensus.StoreID{2}, Addresses: free, Replaces: 3}},
+	} {
+		_, err := f.leader().node.PlanMembers(r)
+		expectIn(t, err, want)
+		_, err = f.request(r)
+		expectIn(t, err, want)
+	}
+	f.wait(testElection)
+	if after := f.leader().node.List(); !after.Equal(before) {
+		t.Errorf("the list has become %+v", after)
+	}
+	f.join(0).off = true
+	_, err := f.request(join(0, free))
+	expectIn(t, err, "nodes 4 and 5 have no vote yet")
+}
+
+func TestTheMembersChangeOnlyUnderTheRulesThatHaveLists(t *testing.T) {
+	f := newFleet(t, 3, func(c *Config) { c.Settings.Version = lock.ExtendedVersion })
+	_, err := f.request(f.joinRequest(0))
+	expectIn(t, err, "ticket upgrade")
+	f.must(MemberRequest{Lead: 2}) // which needs no list
+
+	_, err = newReplica(t).node.RequestMembers(f.joinRequest(0))
+	expectIn(t, err, "init --convert")
+}
+
+func TestASoleVoterListensBeforeItGrants(t *testing.T) {
+	m := newFleet(t, 1).leader()
+	m.reopen()
+	c := m.open(edge.V2{})
+	m.acquire(c, "k", 0, 60, 1)
+	m.pass(listenTime - 1)
+	if s := m.node.Status(); len(m.got[c]) > 0 || s.Serving || !s.Listening {
+		t.Fatalf("it has answered %v, and its status is %+v", m.got[c], s)
+	}
+	m.pass(1)
+	expectIn(t, m.got[c], "A ")
+}

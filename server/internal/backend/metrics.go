@@ -116,6 +116,7 @@ func (b *Backend) metrics(ctx context.Context, w io.Writer) {
 	metrics.WriteCounterUint64(w, "ticketd_log_lines_dropped_total", b.cfg.Log.Dropped())
 	if v, err := b.snapshot(ctx); err == nil {
 		writeNodeMetrics(w, &v.node, v.now)
+		metrics.WriteGaugeFloat64(w, "ticketd_waiting_period_seconds", v.grantsIn.Seconds())
 		v.table.write(w, v.node.Serving)
 		if b.cfg.Member != nil {
 			writeClusterMetrics(w, &v.node, new(b.describe(&v)))

@@ -18,12 +18,13 @@ import (
 
 // loopSnapshot is the node's state, copied on the event loop.
 type loopSnapshot struct {
-	node   node.Status
-	now    lock.Time
-	rules  node.Rules
-	places api.Places
-	table  tableMetrics
-	listen net.Addr // where clients connect
+	node     node.Status
+	now      lock.Time
+	grantsIn time.Duration // what is left of the waiting period
+	rules    node.Rules
+	places   api.Places
+	table    tableMetrics
+	listen   net.Addr // where clients connect
 
 	list       consensus.MemberList // in force
 	change     consensus.ChangeState
@@ -37,7 +38,7 @@ func (b *Backend) snapshot(ctx context.Context) (loopSnapshot, error) {
 		n := r.Node
 		return loopSnapshot{
 			node: n.Status(), now: n.LogTime(), rules: n.Rules(), places: showPlaces(n.Table()), table: readTableMetrics(n), listen: r.Loop.Addr(),
-			list: n.List(), change: n.ChangeState(), members: viewMembers(n, r.Loop.Fallbacks()), redirected: n.Redirected(),
+			grantsIn: time.Duration(n.WaitingPeriod()), list: n.List(), change: n.ChangeState(), members: viewMembers(n, r.Loop.Fallbacks()), redirected: n.Redirected(),
 		}
 	})
 }
@@ -129,6 +130,7 @@ func (b *Backend) describe(v *loopSnapshot) api.Status {
 		Commit:     uint64(n.Consensus.Commit),
 		Applied:    uint64(n.Consensus.Applied),
 		LogTimeS:   seconds(v.now),
+		GrantsInS:  v.grantsIn.Seconds(),
 		Keys:       n.Keys,
 		Reserved:   n.Reserved,
 		Waiters:    n.Waiters,

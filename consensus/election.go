@@ -136,6 +136,11 @@ func (c *Core) elected() bool {
 	if c.role != RoleCandidate || !v.preparing || !c.lists.quorum.isMetBy(v.votes) {
 		return false
 	}
+	// Others answer only once the own promise is durable, but a sole voter needs no answer. After a
+	// crash it could use the ballot again, and send its learners other values under it.
+	if !c.standalone && c.acceptor.promisedDurably != v.ballot {
+		return false
+	}
 	replaced := c.replaced(v.recovery.from, v.recovery.complete())
 	return c.lists.quorum.isMetBy(v.votes&^replaced) && (c.lists.votesInAll &^ replaced).has(c.cfg.Node)
 }

@@ -47,7 +47,6 @@ func (c *Core) ChunksReceived() uint32             { return c.download.next }
 func (c *Core) ChunksRequested() uint32            { return c.download.asked }
 
 // These do what would otherwise take a timeout.
-func (c *Core) EndProbation()         { c.membership.probation.waiting = false }
 func (c *Core) AbandonDownload()      { c.download.from = 0 }
 func (c *Core) AbandonTransfer()      { c.leadership.transfer = leadershipTransfer{} }
 func (c *Core) ForgetClusterCommits() { c.cluster.at = 0 }

@@ -111,12 +111,17 @@ func (l MemberList) check() error {
 	return nil
 }
 
+const (
+	listBytes   = 16 + 4 + 8 + 1       // without members
+	memberBytes = 1 + 16 + 1 + 1 + 5*4 // without the text of the addresses
+)
+
 // AppendMemberList appends the form that a list has on disk and on the wire:
 //
 //	cluster 16, generation 4, slot 8, count 1, then for each member
 //	node 1, store 16, voter 1, replacing 1, and five times: length 4, address
 func AppendMemberList(b []byte, l MemberList) []byte {
-	b = append(b, l.Cluster[:]...)
+	b = append(slices.Grow(b, listBytes+len(l.Members)*memberBytes), l.Cluster[:]...)
 	b = binary.BigEndian.AppendUint32(b, l.Generation)
 	b = binary.BigEndian.AppendUint64(b, uint64(l.Slot))
 	b = append(b, byte(len(l.Members)))
@@ -147,7 +152,9 @@ func DecodeMemberList(b []byte) (MemberList, error) {
 func (d *decoder) memberList() (l MemberList) {
 	copy(l.Cluster[:], d.take(len(l.Cluster)))
 	l.Generation, l.Slot = d.u32(), Slot(d.u64())
-	for range d.u8() {
+	count := d.u8()
+	l.Members = make([]Member, 0, min(count, MaxMembers))
+	for range count {
 		m := Member{Node: NodeID(d.u8())}
 		copy(m.Store[:], d.take(len(m.Store)))
 		m.Voter, m.Replacing = d.bool(), d.bool()

@@ -134,11 +134,11 @@ func TestOnlyAFirstVerdictOfStaleStopsAProcess(t *testing.T) {
 		"after it has accepted":     {(*logsim.Simulation).Quiesce, secondRelease, false},
 		"late, and without a leader": {func(sim *logsim.Simulation) {
 			sim.QuiesceWithout(3)
-			sim.Members[1].Core.EndProbation()
+			sim.Members[1].Core.Probe().EndProbation()
 		}, secondRelease, true},
 		"late, and with a leader": {func(sim *logsim.Simulation) {
 			sim.QuiesceWithout(3)
-			sim.Members[1].Core.EndProbation()
+			sim.Members[1].Core.Probe().EndProbation()
 			sim.Members[0].Heartbeat()
 			sim.QuiesceWithout(3)
 		}, secondRelease, false},

@@ -19,6 +19,18 @@ func (p Probe) PreVote() { p.c.preVote() }
 // Campaign starts phase one without a pre-vote.
 func (p Probe) Campaign() { p.c.campaign() }
 
+// TimeOut lets the election timer of a member that does not lead run out.
+func (p Probe) TimeOut() { p.c.standForElection() }
+
+// EndProbation stops the wait for the other members' verdicts.
+func (p Probe) EndProbation() { p.c.membership.probation.waiting = false }
+
+// Applied returns the slot of the last list that the member has applied, or 0.
+func (p Probe) Applied() Slot { return p.c.membership.record.List.Slot }
+
+// Done returns the slot of the last list that the member knows to be done, or 0.
+func (p Probe) Done() Slot { return p.c.membership.record.Done }
+
 // SendHeartbeats makes a leader send a heartbeat to every other member.
 func (p Probe) SendHeartbeats() { p.c.sendHeartbeats() }
 
@@ -39,6 +51,8 @@ func (p Probe) Snapshot() SnapshotMeta { return p.c.snapshot.current }
 
 // String describes the member for the report of a failed test.
 func (p Probe) String() string {
-	c := p.c
-	return fmt.Sprintf("%+v, log %d..%d, snapshot %+v, fetch %+v", c.State(), c.log.first, c.log.last(), c.snapshot.current, c.download)
+	c, r := p.c, &p.c.membership.record
+	return fmt.Sprintf("%+v, log %d..%d, snapshot %+v, fetch %+v, lists: applied %d, newest %d, done %d, %d pending, quorum %b, contacts %d, %v",
+		c.State(), c.log.first, c.log.last(), c.snapshot.current.withoutList(), c.download,
+		r.List.Slot, r.Newest.Slot, r.Done, len(c.lists.pending), c.lists.quorum, c.contacts.nodes, r.Retired)
 }

@@ -72,7 +72,7 @@ func TestALearnerCountsForNothing(t *testing.T) {
 	m := replaceStore3(t, sim)
 	sim.QuiesceBut(func(p logsim.Packet) bool { return p.From == 2 && p.To == 3 })
 	sim.Members[1].Crash(0) // so the learner never hears what it has promised
-	m.Core.EndProbation()
+	m.Core.Probe().EndProbation()
 	leader := sim.Members[0]
 	commit := leader.Core.State().Commit
 	for range 3 {

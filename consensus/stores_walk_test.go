@@ -75,7 +75,7 @@ func replaceLost(m *logsim.Member) {
 // reconnect begins a connection to another member again. A walk has no timers, so this
 // also ends the wait for verdicts.
 func reconnect(m *logsim.Member, rng *rand.Rand) {
-	m.Core.EndProbation()
+	m.Core.Probe().EndProbation()
 	other := m.Sim.Members[rng.IntN(len(m.Sim.Members))]
 	if other != m && other.Core != nil {
 		m.SendHello(other.ID)

@@ -79,6 +79,9 @@ func message(sim *logsim.Simulation, rng *rand.Rand) {
 	}
 }
 
+// happeningsWithoutStores is how many of the first happenings neither lose nor replace a store.
+const happeningsWithoutStores = len(happenings) - 2
+
 // happenings are what can happen to a member that is up.
 var happenings = [...]struct {
 	often int

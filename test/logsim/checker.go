@@ -15,11 +15,16 @@ type Checker struct {
 	// Where stores are replaced, the disks do not tell whose vote counted.
 	byDelivery bool
 	commands   int
-	promised   []consensus.Ballot           // by NodeID-1: the highest ballot that was sent in a vote
+	promised   []consensus.Ballot           // by ID-1: the highest ballot that was sent in a vote
 	Slots      []SlotHistory                // by Slot
 	Terms      map[consensus.Ballot]process // who has led under each ballot
 	digests    map[consensus.Slot]uint64
 	Answered   map[consensus.Slot]bool // its leader has delivered it, under its own ballot
+
+	machines  []machineState         // by ID-1
+	Proposals []consensus.MemberList // every list that a leader has put into its log
+	Lists     []consensus.MemberList // those that are chosen and effective
+	Done      consensus.Slot         // of the last list that a member has taken to be done
 }
 
 // SlotHistory is what is known of one slot.
@@ -47,9 +52,14 @@ type valueID struct {
 
 func idOf(e *consensus.Entry) valueID { return valueID{e.Origin, e.Stamp, e.Kind, string(e.Payload)} }
 
+func isLeaderStart(e *consensus.Entry) bool {
+	return e.Kind == consensus.KindLeaderStart || e.Kind == consensus.KindLeaderStartWithList
+}
+
 func (g *Checker) Init(members int) {
 	g.quorum = members/2 + 1
 	g.promised = make([]consensus.Ballot, members)
+	g.machines = make([]machineState, members)
 	g.Terms = map[consensus.Ballot]process{}
 	g.digests = map[consensus.Slot]uint64{}
 	g.Answered = map[consensus.Slot]bool{}
@@ -69,6 +79,12 @@ func (g *Checker) command() []byte {
 
 // check compares what a process begins with to what earlier ones promised.
 func (e started) check(g *Checker) {
+	for len(g.machines) < int(e.member) {
+		g.machines, g.promised = append(g.machines, machineState{}), append(g.promised, consensus.Ballot{})
+	}
+	if g.machines[e.member-1].store != e.store {
+		g.machines[e.member-1] = machineState{store: e.store}
+	}
 	if e.promised.Less(g.promised[e.member-1]) {
 		panic(fmt.Sprintf("member %d recovers promise %v after a vote at %v", e.member, e.promised, g.promised[e.member-1]))
 	}
@@ -81,14 +97,18 @@ func (w written) check(g *Checker) {
 	if _, known := s.Stamped[e.Origin]; known {
 		return
 	}
-	if e.Ballot != e.Origin || e.Origin.Node != w.member {
-		panic(fmt.Sprintf("slot %d: member %d has a value of %v that its leader never made", e.Slot, w.member, e.Origin))
+	if e.Ballot != e.Origin || e.Origin.Node != w.node {
+		panic(fmt.Sprintf("slot %d: member %d has a value of %v that its leader never made", e.Slot, w.node, e.Origin))
 	}
 	s.made[e.Origin] = *e
 	s.Stamped[e.Origin] = w.at
 }
 
-func (e accepted) check(g *Checker) { g.Vote(e.member, &e.entry) }
+func (e accepted) check(g *Checker) {
+	m := &g.machines[e.member-1]
+	m.last = max(m.last, e.entry.Slot)
+	g.Vote(e.member, &e.entry)
+}
 
 // Vote notes what is accepted, once it is on the disk.
 func (g *Checker) Vote(by consensus.NodeID, e *consensus.Entry) {
@@ -117,7 +137,7 @@ func (g *Checker) Vote(by consensus.NodeID, e *consensus.Entry) {
 		at = len(s.accepted)
 	}
 	s.accepted = slices.Insert(s.accepted, at, a)
-	if g.quorum == 1 {
+	if g.quorum == 1 && !g.byDelivery {
 		g.choose(s, e)
 	}
 }
@@ -139,10 +159,10 @@ func (g *Checker) Effective() (entries []*consensus.Entry, chosen int) {
 	var mark consensus.Ballot
 	for s := 1; s < len(g.Slots) && g.Slots[s].chosen != nil; s++ {
 		e := g.Slots[s].chosen
-		if e.Kind == consensus.KindLeaderStart && mark.Less(e.Origin) {
+		if isLeaderStart(e) && mark.Less(e.Origin) {
 			mark = e.Origin
 			entries = append(entries, e)
-		} else if e.Kind != consensus.KindLeaderStart && e.Origin == mark {
+		} else if !isLeaderStart(e) && e.Origin == mark {
 			entries = append(entries, e)
 		}
 		chosen = s
@@ -228,11 +248,11 @@ func (g *Checker) backed(s *SlotHistory, b consensus.Ballot, value valueID) bool
 
 // check requires that a ballot has one leader, in one process.
 func (e led) check(g *Checker) {
-	if e.ballot.Node != e.by.member {
+	if e.ballot.Node != e.node {
 		panic(fmt.Sprintf("member %d leads under %v, which is not its own ballot", e.by.member, e.ballot))
 	}
 	if have, known := g.Terms[e.ballot]; known && have != e.by {
-		panic(fmt.Sprintf("member %d leads under %v, as an earlier process did", e.by.member, e.ballot))
+		panic(fmt.Sprintf("member %d leads under %v, as an earlier process of member %d did", e.by.member, e.ballot, have.member))
 	}
 	g.Terms[e.ballot] = e.by
 }
@@ -246,9 +266,10 @@ func (d delivered) check(g *Checker) {
 		value.Ballot = d.promised // chosen there, or below
 		g.choose(g.Slot(ch.Slot), &value)
 		c = g.Slot(ch.Slot).chosen
+		g.noteList(c)
+		g.checkQuorum(c)
 	}
-	if c == nil || c.Origin != ch.Origin || c.Kind != consensus.KindReplace &&
-		(c.Kind != ch.Kind || string(c.Payload) != string(ch.Payload)) {
+	if c == nil || !isDeliveryOf(ch, c) {
 		panic(fmt.Sprintf("member %d delivers %+v, chosen is %+v", d.member, *ch, c))
 	}
 	if d.leads && d.promised == ch.Origin {
@@ -256,7 +277,7 @@ func (d delivered) check(g *Checker) {
 	}
 	var mark consensus.Ballot
 	for s := consensus.Slot(1); s < ch.Slot; s++ {
-		if e := g.Slots[s].chosen; e.Kind == consensus.KindLeaderStart && mark.Less(e.Origin) {
+		if e := g.Slots[s].chosen; isLeaderStart(e) && mark.Less(e.Origin) {
 			mark = e.Origin
 		}
 	}
@@ -269,10 +290,16 @@ func (d delivered) check(g *Checker) {
 	}
 }
 
+func isDeliveryOf(ch *consensus.Chosen, e *consensus.Entry) bool {
+	kind, payload := e.Plain()
+	return e.Origin == ch.Origin && kind == ch.Kind && string(payload) == string(ch.Payload)
+}
+
 // check requires that equal logs give equal state.
 func (e reached) check(g *Checker) {
 	if have, known := g.digests[e.slot]; known && have != e.hash {
 		panic(fmt.Sprintf("member %d has another state at slot %d than others", e.member, e.slot))
 	}
 	g.digests[e.slot] = e.hash
+	g.checkInForce(e)
 }

@@ -19,20 +19,22 @@ type process struct {
 // started is a new process, with the promise that it has recovered.
 type started struct {
 	member   consensus.NodeID
+	store    consensus.StoreID
 	promised consensus.Ballot
 }
 
 // led is a process that acts as the leader of a ballot.
 type led struct {
 	by     process
+	node   consensus.NodeID
 	ballot consensus.Ballot
 }
 
 // written is an entry on its way to a member's disk, at a true time.
 type written struct {
-	member consensus.NodeID
-	entry  consensus.Entry
-	at     float64
+	node  consensus.NodeID
+	entry consensus.Entry
+	at    float64
 }
 
 // accepted is an entry that has become durable.
@@ -73,6 +75,7 @@ type reached struct {
 	member consensus.NodeID
 	slot   consensus.Slot
 	hash   uint64
+	list   consensus.Slot // of the member list in force
 }
 
 // report hands an event to the Checker, or to whoever takes its place.
@@ -109,7 +112,7 @@ func (m *Member) reportSend(msg *consensus.Message) {
 func (sim *Simulation) Isolated(id consensus.NodeID) *Simulation {
 	alone := &Simulation{cfg: sim.cfg, Now: sim.Now, Stores: sim.Stores, isolated: true}
 	for _, m := range sim.Members {
-		kept := Member{ID: m.ID, Store: m.Store}
+		kept := Member{ID: m.ID, Node: m.Node, Address: m.Address, Store: m.Store}
 		if m.ID == id {
 			kept = *m
 		}

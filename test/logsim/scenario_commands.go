@@ -1,6 +1,7 @@
 package logsim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -15,7 +16,7 @@ var commands map[string]func(s *Scenario, args []string) error
 
 func init() {
 	commands = map[string]func(s *Scenario, args []string) error{
-		"cluster":        (*Scenario).cluster,  // N [election=500ms] [heartbeat=100ms] [rates=1,1,1] [snapshot=ENTRIES] [kept=ENTRIES] [log=ENTRIES] [message=ENTRIES]
+		"cluster":        (*Scenario).cluster,  // N [stores] [election=500ms] [heartbeat=100ms] [rates=1,1,1] [snapshot=ENTRIES] [kept=ENTRIES] [log=ENTRIES] [message=ENTRIES]
 		"campaign":       (*Scenario).campaign, // N: phase one at once
 		"prevote":        (*Scenario).prevote,  // N: as when its election timer runs out
 		"deliver":        (*Scenario).deliver,  // A>B [TYPE] [COUNT] [skip=N]: what is under way now, in order; * for any
@@ -39,6 +40,14 @@ func init() {
 		"read":           (*Scenario).read,          // N: the disk answers a read of a chunk
 		"handover":       (*Scenario).handOver,      // N
 		"lost":           (*Scenario).lost,          // N M: N's connection from M ends by itself
+		"machine":        (*Scenario).machine,       // N [NUMBER]: a new machine with a new store, which is to be node N or NUMBER
+		"change":         (*Scenario).change,        // N LIST: N is asked to change the members to LIST, such as 1,2,3+4, where 4 is a learner
+		"join":           (*Scenario).join,          // N M: N starts for the first time, with the list that M has
+		"move":           (*Scenario).move,          // N ADDRESS: N listens there from now on, and later lists say so
+		"redial":         (*Scenario).redial,        // N...: says hello again to all that it dials
+		"trust":          (*Scenario).trust,         // N...: stops waiting for the others' verdicts on its process
+		"timeout":        (*Scenario).timeOut,       // N: its election timer runs out
+		"expect-refusal": (*Scenario).expectRefusal, // N LIST: as change, but N must refuse
 		"expect":         (*Scenario).expect,        // N KEY=VALUE...
 		"expect-log":     (*Scenario).expectLog,     // N SLOT:BALLOT:TEXT...: the log in memory
 		"expect-pending": (*Scenario).expectPending, // COUNT: messages under way
@@ -52,9 +61,12 @@ func (s *Scenario) cluster(args []string) error {
 	for i := range rates {
 		rates[i] = 1
 	}
+	stores := false
 	for _, arg := range args[1:] {
 		key, value, _ := strings.Cut(arg, "=")
 		switch key {
+		case "stores":
+			stores = true
 		case "election":
 			cfg.ElectionTimeout = consensus.MonotonicTime(duration(value))
 		case "heartbeat":
@@ -80,7 +92,14 @@ func (s *Scenario) cluster(args []string) error {
 			return fmt.Errorf("unknown setting %s", key)
 		}
 	}
-	s.Sim = NewSimulation(cfg, rates)
+	switch {
+	case !stores:
+		s.Sim = NewSimulation(cfg, rates)
+	case len(rates) == 1:
+		s.Sim = NewSoleVoter(cfg, rates[0])
+	default:
+		s.Sim = NewCluster(cfg, rates)
+	}
 	s.Sim.noted = true
 	return nil
 }
@@ -153,7 +172,7 @@ func (s *Scenario) matching(args []string) ([]Packet, error) {
 	if len(taken) == 0 {
 		var all strings.Builder
 		for _, p := range s.Sim.Net {
-			fmt.Fprintf(&all, "\n%d>%d %s", p.From, p.To, printMessage(&p.M))
+			fmt.Fprintf(&all, "\n%d>%d %s", p.From, p.To, cmp.Or(printMessage(&p.M), p.Name()))
 		}
 		return nil, fmt.Errorf("there is no such message, but only%s", all.String())
 	}

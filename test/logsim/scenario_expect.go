@@ -21,6 +21,13 @@ var facts = map[string]func(m *Member) string{
 	"mark":     func(m *Member) string { return printBallot(m.Core.State().LeaderBallot) },
 	"now":      func(m *Member) string { return printTime(uint64(m.Core.State().Now)) },
 	"snapshot": func(m *Member) string { return fmt.Sprint(m.Core.Probe().Snapshot().Slot) },
+	"list":     func(m *Member) string { return m.Sim.printList(m.Core.List().Members) },
+	"contacts": func(m *Member) string { return m.Sim.printList(m.Core.Contacts()) },
+	"change": func(m *Member) string {
+		return [...]string{"none", "checking", "pending", "spreading"}[m.Core.ChangeState().Phase]
+	},
+	"given-up": func(m *Member) string { return fmt.Sprint(m.Core.ChangeState().Err != nil) },
+	"retired":  func(m *Member) string { return strings.ReplaceAll(m.Core.Retired().String(), " ", "-") },
 	"first":    func(m *Member) string { return fmt.Sprint(m.Core.Probe().First()) },
 }
 
@@ -44,7 +51,7 @@ func (s *Scenario) expectLog(args []string) error {
 	var got []string
 	for slot := m.Core.Probe().First(); slot <= m.Core.State().Last; slot++ {
 		e := m.Core.Probe().Entry(slot)
-		got = append(got, fmt.Sprintf("%d:%s:%s", slot, printBallot(e.Ballot), strings.ReplaceAll(string(e.Payload), " ", "-")))
+		got = append(got, fmt.Sprintf("%d:%s:%s", slot, printBallot(e.Ballot), strings.ReplaceAll(string(printedPayload(&e)), " ", "-")))
 	}
 	if want := strings.Join(args[1:], " "); strings.Join(got, " ") != want {
 		return fmt.Errorf("the log is %s", strings.Join(got, " "))

@@ -46,11 +46,25 @@ func printValue(origin consensus.Ballot, payload []byte) string {
 	return fmt.Sprintf("%q of %s", payload, printBallot(origin))
 }
 
+// printedPayload puts the numbers of a member list in place of its bytes. A learner's has a "+".
+func printedPayload(e *consensus.Entry) []byte {
+	l, ok := e.List()
+	if !ok {
+		return e.Payload
+	}
+	_, settings := e.Plain()
+	text := fmt.Appendf(nil, "%s with", settings)
+	for _, m := range l.Members {
+		text = fmt.Appendf(text, " %s%d", map[bool]string{false: "+"}[m.Voter], m.Node)
+	}
+	return text
+}
+
 func printEntries(entries []consensus.Entry) string {
 	var parts []string
 	for i := range entries {
 		e := &entries[i]
-		parts = append(parts, fmt.Sprintf("%d %s at %s", e.Slot, printValue(e.Origin, e.Payload), printBallot(e.Ballot)))
+		parts = append(parts, fmt.Sprintf("%d %s at %s", e.Slot, printValue(e.Origin, printedPayload(e)), printBallot(e.Ballot)))
 	}
 	return strings.Join(parts, ", ")
 }
@@ -93,6 +107,9 @@ func (p *Packet) Name() string {
 }
 
 func printMessage(m *consensus.Message) string {
+	if m.Type == 0 { // the packet is a hello
+		return ""
+	}
 	name := fmt.Sprintf("%s %s", messageNames[m.Type], printBallot(m.Ballot))
 	switch m.Type {
 	case consensus.MsgPreVote:

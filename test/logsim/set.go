@@ -6,8 +6,8 @@ import (
 	"ticketing/consensus"
 )
 
-// Set is a set of members.
-type Set uint8
+// Set is a set of members, by their IDs up to 15.
+type Set uint16
 
 // Add puts n into the set.
 func (s *Set) Add(n consensus.NodeID) { *s |= 1 << n }
@@ -16,4 +16,4 @@ func (s *Set) Add(n consensus.NodeID) { *s |= 1 << n }
 func (s Set) Has(n consensus.NodeID) bool { return s&(1<<n) != 0 }
 
 // Count returns the size of the set.
-func (s Set) Count() int { return bits.OnesCount8(uint8(s)) }
+func (s Set) Count() int { return bits.OnesCount16(uint16(s)) }

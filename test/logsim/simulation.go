@@ -12,7 +12,7 @@ import (
 // no timers: the test decides what happens next.
 type Simulation struct {
 	cfg     consensus.Config
-	Members []*Member // by NodeID-1
+	Members []*Member // by ID-1
 	Net     []Packet
 	Now     float64 // true time, in nanoseconds
 	Apart   Set     // in a walk: the members on one side of a partition
@@ -36,7 +36,13 @@ type Packet struct {
 // Member is one core with its disk, its state machine and its clock.
 type Member struct {
 	Sim      *Simulation
-	ID       consensus.NodeID
+	ID       consensus.NodeID // of the machine; see members.go
+	Node     consensus.NodeID
+	Address  string
+	first    consensus.MemberList // what its store was created with
+	dialled  Set
+	request  request
+	done     consensus.Slot  // the last that it has reported
 	Core     *consensus.Core // nil while it is down
 	Disk     Disk
 	Out      consensus.Output
@@ -61,17 +67,24 @@ const Never = consensus.MonotonicTime(1) << 50
 
 // NewSimulation starts a member without a store ID for each clock rate.
 func NewSimulation(cfg consensus.Config, rates []float64) *Simulation {
-	cfg.List = consensus.Founders(len(rates))
+	sim := newEmpty(cfg, len(rates))
+	for i, rate := range rates {
+		id := consensus.NodeID(i + 1)
+		m := &Member{Sim: sim, ID: id, Node: id, Address: defaultAddress(id), first: consensus.Founders(len(rates)), rate: rate}
+		sim.Members = append(sim.Members, m)
+	}
+	for _, m := range sim.Members {
+		m.Start()
+	}
+	return sim
+}
+
+func newEmpty(cfg consensus.Config, founders int) *Simulation {
 	if cfg.ElectionTimeout == 0 {
 		cfg.ElectionTimeout, cfg.Heartbeat = Never, Never
 	}
 	sim := &Simulation{cfg: cfg, Now: 1000}
-	sim.Checker.Init(len(rates))
-	for i, rate := range rates {
-		m := &Member{Sim: sim, ID: consensus.NodeID(i + 1), rate: rate}
-		sim.Members = append(sim.Members, m)
-		m.Start()
-	}
+	sim.Checker.Init(founders)
 	return sim
 }
 
@@ -92,9 +105,10 @@ func (m *Member) Clock() consensus.MonotonicTime { return consensus.MonotonicTim
 func (m *Member) Start() {
 	rec := m.Disk.Crash()
 	m.starts++
-	m.Sim.report(started{m.ID, rec.Promised})
+	m.Sim.report(started{m.ID, m.Store, rec.Promised})
 	cfg := m.Sim.cfg
-	cfg.Node = m.ID
+	cfg.Node, cfg.List = m.Node, m.first
+	m.request, m.done = request{}, 0
 	payload := fmt.Appendf(nil, "start of %d", m.ID)
 	cfg.Start = func(consensus.Slot) []byte { return payload }
 	m.Machine, m.parts, m.reads, m.Hello, m.met = Machine{}, nil, nil, nil, map[consensus.NodeID]consensus.LastSeen{}
@@ -105,6 +119,7 @@ func (m *Member) Start() {
 		m.Machine.restore(rec.Snapshot, m.chunks(rec.Snapshot))
 	}
 	m.Core = consensus.New(cfg, rec, m.Clock())
+	m.dialled = m.reaches()
 	m.Settle()
 }
 
@@ -127,6 +142,7 @@ func (m *Member) Sync(n int, notify bool) {
 		for _, e := range m.Disk.Waiting[0].Entries {
 			m.Sim.report(accepted{m.ID, e})
 		}
+		m.reportSaved(&m.Disk.Waiting[0])
 		m.Disk.Sync(1)
 	}
 	if notify && n > 0 {
@@ -143,25 +159,26 @@ func (sim *Simulation) Deliver(p Packet) {
 	}
 	switch {
 	case p.Hello != nil:
-		to.handleHello(p.Hello)
+		to.handleHello(sim.Members[p.From-1], p.Hello)
 	case p.As == nil || to.Core.AcceptsFrom(p.As):
-		to.Core.Step(p.From, &p.M)
+		to.noteAnswer(&p)
+		to.Core.Step(sim.Members[p.From-1].Node, &p.M)
 	}
 	to.Settle()
 }
 
 // handleHello acts as a driver does: it answers an unknown process with its own
 // hello, as at the start of a connection.
-func (m *Member) handleHello(h *consensus.Hello) {
+func (m *Member) handleHello(from *Member, h *consensus.Hello) {
 	peer := consensus.LastSeen{Incarnation: h.Self.Incarnation, Process: h.Self.Process}
-	if m.met[h.Node] != peer {
-		m.met[h.Node] = peer
-		m.SendHello(h.Node)
+	if m.met[from.ID] != peer && m.dialled.Has(from.ID) {
+		m.met[from.ID] = peer
+		m.SendHello(from.ID)
 	}
 	if err := m.Core.HandleHello(h); err != nil {
 		m.Sim.Refused = append(m.Sim.Refused, err)
-		if from := m.Sim.Members[h.Node-1].Core; from != nil && from.Membership().Process == h.Self.Process {
-			from.RejectedBy(m.ID, err.Error())
+		if from.Core != nil && from.Core.Membership().Process == h.Self.Process {
+			from.Core.RejectedBy(m.Node, err.Error())
 		}
 	}
 }
@@ -185,7 +202,9 @@ func (m *Member) NewStore(join bool) {
 func (m *Member) SwapDisk(state Stored) {
 	m.Core = nil
 	m.Disk = Disk{State: state}
-	m.Sim.Checker.promised[m.ID-1] = consensus.Ballot{}
+	if m.Created() {
+		m.Sim.Checker.promised[m.ID-1] = consensus.Ballot{}
+	}
 }
 
 // Settle ends a round and starts the work that the core has requested.
@@ -202,11 +221,14 @@ func (m *Member) Finish() {
 	}
 	promised, leads := m.Core.State().Ballot, m.Core.Probe().Leads()
 	if leads {
-		m.Sim.report(led{process{m.ID, m.starts}, promised})
+		m.Sim.report(led{process{m.ID, m.starts}, m.Node, promised})
 	}
 	for _, w := range m.Out.Writes {
 		for _, e := range w.Entries {
-			m.Sim.report(written{m.ID, e, m.Sim.Now})
+			m.Sim.report(written{m.Node, e, m.Sim.Now})
+			if l, ok := e.List(); ok && leads && e.Origin == promised {
+				m.Sim.report(changeBegun{m.ID, l.Pack(), m.request})
+			}
 		}
 	}
 	m.Disk.Add(m.Out.Writes)
@@ -226,21 +248,22 @@ func (m *Member) Finish() {
 		m.Machine.apply(&m.Out.Chosen[i])
 	}
 	if m.Machine.Slot != 0 {
-		m.Sim.report(reached{m.ID, m.Machine.Slot, m.Machine.Hash})
+		m.Sim.report(reached{m.ID, m.Machine.Slot, m.Machine.Hash, m.Core.Probe().Applied()})
 	}
+	m.reportProgress()
 	if m.Out.Hello {
-		for _, other := range m.Sim.Members {
-			if other != m {
-				m.SendHello(other.ID)
-			}
-		}
+		m.greet(0)
+	} else if m.Out.Members {
+		m.greet(m.dialled)
 	}
 	for _, found := range m.Out.Copies {
 		m.Sim.Refused = append(m.Sim.Refused, found)
 	}
 	for _, s := range m.Out.Sends {
 		m.reportSend(&s.Message)
-		m.Sim.Net = append(m.Sim.Net, Packet{From: m.ID, To: s.To, M: s.Message, As: m.Hello})
+		if to := m.dials(s.To); to != 0 {
+			m.Sim.Net = append(m.Sim.Net, Packet{From: m.ID, To: to, M: s.Message, As: m.Hello})
+		}
 	}
 	m.reads = append(m.reads, m.Out.Reads...)
 	if m.Out.WantSnapshot {

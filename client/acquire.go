@@ -53,7 +53,7 @@ func (p *pool) acquire(ctx context.Context, keys []string, a acquireOptions, opt
 			lock.atLeast = a.atLeast
 		}
 		if a.outwaitsBusy && errors.Is(err, ErrBusy) && p.waitLeft(&a.request) > 0 {
-			p.client.log.trouble("the server is at its limit; trying again", p.addrs[0], err)
+			p.client.log.trouble("the server is at its limit; trying again", p.addresses()[0], err)
 			err = p.pause(ctx, &a.request, min(backoff(pauses), p.waitLeft(&a.request)))
 			again = err == nil
 		}

@@ -62,9 +62,9 @@ func WithDialer(dialer func(ctx context.Context, addr string) (net.Conn, error))
 
 // Dial connects to a standalone server or to one member of a cluster.
 //
-// addrs are host:port pairs in any order. For a cluster, list all members exactly
-// as they were given to ticketd init --member: a Client follows redirects only to
-// addresses in this list.
+// addrs are host:port pairs in any order. For a cluster, give one DNS name that has
+// the addresses of all members, or list all members exactly as "ticket member list"
+// shows them: a Client follows redirects only to addresses in this list.
 //
 // Dial tries the addresses in turn until ctx is done, or for a few seconds if ctx
 // has no deadline, and then returns ErrUnavailable. It returns ErrArgument and

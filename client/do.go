@@ -88,6 +88,6 @@ func (l *Lock) releaseAfterWork(ctx context.Context, wasValid bool, delay time.D
 		l.pool.client.log.warn("could not keep the key for the time asked with WithAtLeast; it becomes free when its lease ends",
 			"key", l.Key(), "error", err)
 	default:
-		l.pool.client.log.trouble("could not release a lock; it ends with its lease", l.pool.addrs[0], err)
+		l.pool.client.log.trouble("could not release a lock; it ends with its lease", l.pool.addresses()[0], err)
 	}
 }

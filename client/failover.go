@@ -2,9 +2,18 @@ package client
 
 import (
 	"math/rand/v2"
+	"slices"
 
 	"ticketing/internal/sleep"
 )
+
+// startWatch starts watch, if cn's cluster has use for it. The caller holds mu.
+func (p *pool) startWatch(cn *conn) {
+	// While cn is among conns its reader runs, so Close cannot have finished waiting for workers.
+	if _, running := p.conns[cn]; running && cn.features.extended && len(p.addrs) > 1 {
+		p.watching.Do(func() { p.client.workers.Go(p.watch) })
+	}
+}
 
 // watch keeps an idle connection to a member other than the leader. A leader whose machine
 // vanishes closes no connections, so acquires would wait there until its keep-alives are
@@ -13,7 +22,7 @@ import (
 func (p *pool) watch() {
 	ctx := p.client.open
 	var current *conn
-	for i, failures := rand.N(len(p.addrs)), 0; ; i++ {
+	for i, failures := rand.N(len(p.addresses())), 0; ; i++ {
 		pause := watchDelay + backoff(failures)
 		if current != nil && p.awaitUseless(current) == ErrAuth {
 			current, pause = nil, watchAuthPause
@@ -25,10 +34,12 @@ func (p *pool) watch() {
 		if current != nil && current.node.addr != leader && !isClosed(current.ended) {
 			continue // its member was presumed to lead only for a moment, so it still serves
 		}
-		if p.addrs[i%len(p.addrs)] == leader {
-			i++
+		others := slices.DeleteFunc(slices.Clone(p.addresses()), func(addr string) bool { return addr == leader })
+		if len(others) == 0 {
+			failures++
+			continue
 		}
-		next, err := p.dial(ctx, &node{addr: p.addrs[i%len(p.addrs)]})
+		next, err := p.dial(ctx, &node{addr: others[i%len(others)]})
 		if err != nil {
 			failures++
 			continue
@@ -68,8 +79,9 @@ func (p *pool) leader() (addr string, changed <-chan struct{}) {
 // of the Client's addresses: it may know the members by mapped ports, for example.
 func (p *pool) followLeader(addr string) {
 	p.mu.Lock()
-	n := p.nodes[addr]
-	if n != nil {
+	var n *node
+	if slices.Contains(p.addrs, addr) {
+		n = p.nodes[addr]
 		n.failures = 0
 		if n.attempt != nil {
 			n.attempt.skipBackoff()

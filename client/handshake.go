@@ -112,7 +112,7 @@ func (p *pool) dial(ctx context.Context, n *node) (*conn, error) {
 	if ctx.Err() != nil {
 		return nil, ErrClosed
 	}
-	endpoints, err := p.resolve(ctx, p.nodes[n.addr])
+	endpoints, err := p.resolve(ctx, n.addr)
 	if err != nil {
 		return nil, err
 	}

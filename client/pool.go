@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"math/rand/v2"
 	"net"
@@ -17,8 +16,6 @@ import (
 // lead. A redirect, an announcement or a failure changes that presumption.
 type pool struct {
 	client    *Client
-	addrs     []string
-	nodes     map[string]*node // one for each of addrs; the map never changes
 	negotiate negotiator
 	features  *features // of the best codec that negotiate can return
 	watching  sync.Once // starts watch
@@ -34,8 +31,10 @@ type pool struct {
 	refused atomic.Bool
 
 	mu            sync.Mutex
+	addrs         []string           // replaced as a whole, never changed in place
+	nodes         map[string]*node   // one for each address that was ever in addrs
 	conns         map[*conn]struct{} // all whose reader runs, including retired ones
-	leaderAddr    string             // the presumed leader; always one of addrs
+	leaderAddr    string             // the presumed leader; always one of nodes
 	leaderGuessed bool               // it is merely the next in addrs; no server has named it
 	leaderChanged chan struct{}      // closed and replaced when leaderAddr changes
 	lastFailure   error              // of any server, since one last began to answer
@@ -62,6 +61,10 @@ type node struct {
 	misconfigured bool   // it failed for a reason that waiting does not remove
 }
 
+// servers returns how many servers n may stand for. Each gets a try before the pause grows, as
+// it would if the Client had been given their addresses.
+func (n *node) servers() int { return max(1, len(n.endpoints)) }
+
 // attempt is a dial that any number of requests wait for.
 type attempt struct {
 	skipBackoff func()        // ends the pause before the dial
@@ -72,20 +75,14 @@ type attempt struct {
 }
 
 func newPool(c *Client, addrs []string, negotiate negotiator, best *features) (*pool, error) {
-	if len(addrs) == 0 {
-		return nil, invalid("no server address")
-	}
-	nodes := map[string]*node{}
-	for _, addr := range addrs {
-		if _, _, err := net.SplitHostPort(addr); err != nil {
-			return nil, fmt.Errorf("%w: %w (expected host:port)", ErrArgument, err)
-		}
-		nodes[addr] = &node{addr: addr}
-	}
 	p := &pool{
-		client: c, addrs: slices.Clone(addrs), nodes: nodes, negotiate: negotiate, features: best,
-		conns: map[*conn]struct{}{}, leaderAddr: addrs[0], leaderChanged: make(chan struct{}),
+		client: c, nodes: map[string]*node{}, negotiate: negotiate, features: best,
+		conns: map[*conn]struct{}{}, leaderChanged: make(chan struct{}),
 	}
+	if err := p.setAddresses(addrs); err != nil {
+		return nil, err
+	}
+	p.leaderAddr = addrs[0]
 	p.renewer.pool = p
 	return p, nil
 }
@@ -150,7 +147,7 @@ func (p *pool) startDial(n *node) *attempt {
 		// failures would delay that, and send the dial to another IP address of its name.
 		n.failures = 0
 	}
-	pause, skip := context.WithTimeout(p.client.online, backoff(n.failures))
+	pause, skip := context.WithTimeout(p.client.online, backoff(n.failures/n.servers()))
 	a := &attempt{skipBackoff: skip, dialling: make(chan struct{}), done: make(chan struct{})}
 	n.attempt = a
 	p.client.workers.Go(func() {
@@ -186,7 +183,7 @@ func (p *pool) finishDial(n *node, cn *conn, err error) (used bool) {
 	a.conn, a.err = n.conn, err
 	close(a.done)
 	if n.conn == nil {
-		n.failures++
+		n.failures += n.servers() // a dial tries them all
 		p.recordFailure(n, err)
 		p.tryNextServer(n.addr)
 	}
@@ -207,9 +204,7 @@ func (p *pool) start(cn *conn) {
 		defer p.mu.Unlock()
 		delete(p.conns, cn)
 	})
-	if cn.features.extended && len(p.nodes) > 1 {
-		p.watching.Do(func() { c.workers.Go(p.watch) })
-	}
+	p.startWatch(cn)
 }
 
 // checkForUpgrade now and then dials a server that did not offer all features, so that a
@@ -294,9 +289,6 @@ func (p *pool) checkLocks() {
 	p.breaks.Add(1)
 	p.client.alarms.ringAll()
 }
-
-// knows reports whether addr was given to the Client, which talks to no others.
-func (p *pool) knows(addr string) bool { return p.nodes[addr] != nil }
 
 // tryNextServer moves on if failed is the presumed leader. The caller holds mu.
 func (p *pool) tryNextServer(failed string) {

@@ -15,10 +15,11 @@ type lookup struct {
 	err  error
 }
 
-// resolve returns the endpoints (ip:port) of n. If the name server is slow or fails, they are
+// resolve returns the endpoints (ip:port) of addr. If the name server is slow or fails, they are
 // those of the last lookup that worked, so that its trouble costs no lock.
-func (p *pool) resolve(ctx context.Context, n *node) ([]string, error) {
+func (p *pool) resolve(ctx context.Context, addr string) ([]string, error) {
 	p.mu.Lock()
+	n := p.nodes[addr]
 	// The first redirect should not have to wait for a second slow lookup.
 	p.resolving.Do(func() {
 		for _, other := range p.nodes {

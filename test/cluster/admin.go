@@ -31,16 +31,16 @@ func Poll(ctx context.Context, done func() bool) error {
 
 // AdminGet sends a GET request to a node's HTTP address.
 func (c *Cluster) AdminGet(ctx context.Context, number int, path string) (code int, body string, err error) {
-	return c.nodes[number-1].request(ctx, http.MethodGet, path)
+	return c.node(number).request(ctx, http.MethodGet, path)
 }
 
 // AdminPost sends a POST request with the header that changes require.
 func (c *Cluster) AdminPost(ctx context.Context, number int, path string) (code int, body string, err error) {
-	return c.nodes[number-1].request(ctx, http.MethodPost, path)
+	return c.node(number).request(ctx, http.MethodPost, path)
 }
 
 func (n *node) request(ctx context.Context, method, path string) (code int, body string, err error) {
-	b, err := n.httpClient().Ask(ctx, method, "http://"+n.http+path)
+	b, err := n.httpClient().Ask(ctx, method, "http://"+n.at().HTTP+path)
 	if response, ok := errors.AsType[api.ResponseError](err); ok {
 		return response.Code, response.Body, nil
 	}
@@ -58,8 +58,8 @@ func (n *node) httpClient() api.HTTPClient {
 
 // Status returns a node's /status.
 func (c *Cluster) Status(ctx context.Context, number int) (s api.Status, err error) {
-	n := c.nodes[number-1]
-	if err := n.httpClient().GetJSON(ctx, "http://"+n.http+"/status", &s); err != nil {
+	n := c.node(number)
+	if err := n.httpClient().GetJSON(ctx, "http://"+n.at().HTTP+"/status", &s); err != nil {
 		return s, fmt.Errorf("status of node %d: %w", number, err)
 	}
 	return s, nil
@@ -74,7 +74,7 @@ func (c *Cluster) Ready(ctx context.Context, number int) bool {
 // Leader waits until a node is the leader and ready, and returns its number.
 func (c *Cluster) Leader(ctx context.Context) (leader int, err error) {
 	err = Poll(ctx, func() bool {
-		for leader = 1; leader <= c.Size(); leader++ {
+		for _, leader = range c.Numbers() {
 			if c.leads(ctx, leader) {
 				return true
 			}
@@ -129,7 +129,7 @@ func (c *Cluster) AskToReplace(ctx context.Context, asked, number int, store str
 // AwaitSettled waits until every node is ready, votes and uses the newest rules. Before that,
 // losing the leader can cause an outage, and some kinds of request are refused.
 func (c *Cluster) AwaitSettled(ctx context.Context) error {
-	for number := 1; number <= c.Size(); number++ {
+	for _, number := range c.Numbers() {
 		err := Poll(ctx, func() bool {
 			s, err := c.Status(ctx, number)
 			return err == nil && s.Ready && s.Role != "learner" && s.Rules.Active == s.Rules.Newest

@@ -8,11 +8,15 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
+
+	"ticketing/internal/memberaddr"
 )
 
 // Options describe a cluster. Slices with one element per node begin with node 1.
@@ -20,7 +24,7 @@ type Options struct {
 	Program string   // ticketd
 	Args    []string // extra flags of serve
 	Env     []string // added to this process's environment
-	Nodes   int      // 3 or 5
+	Nodes   int      // at first: 1, 3 or 5
 	Dir     string   // the stores go into directories below it,
 	Dirs    []string // or into these, one per node
 	Logs    string   // a directory for the complete logs; empty: only their tails are kept
@@ -33,6 +37,11 @@ type Options struct {
 	ProxyAddrs []string
 	// Hosts are where the nodes run, if not on this machine's loopback.
 	Hosts []Host
+	// SamePorts gives each node an IP address of its own on loopback, and all the same ports, so
+	// that one name can stand for them. It replaces Hosts.
+	SamePorts bool
+	// NoStores leaves it to the caller to create the stores, for example with Convert.
+	NoStores bool
 }
 
 // Command says how a server is run.
@@ -56,89 +65,112 @@ type Host interface {
 	Enter(f func() error) error
 }
 
-type loopback struct{}
+// loopback is an IP address of this machine.
+type loopback string
 
-func (loopback) IP() string                 { return "127.0.0.1" }
+const localhost loopback = "127.0.0.1"
+
+func (l loopback) IP() string               { return string(l) }
 func (loopback) Enter(f func() error) error { return f() }
 
-// Cluster is a set of nodes, numbered from 1. It is safe for concurrent use, but only
-// one goroutine at a time may start, stop or configure a given node.
+// Cluster is a set of nodes, numbered from 1, with gaps once one has been removed. It is safe
+// for concurrent use, but only one goroutine at a time may start, stop or configure a given node.
 type Cluster struct {
-	nodes []*node
+	opt         Options
+	sharedPorts []int        // nil without Options.SamePorts
+	machines    atomic.Int32 // how many have been made
+
+	mu    sync.Mutex
+	nodes []*node // all that there have been, oldest first
 }
 
 // Name is the name of every Cluster: they share no ports.
 const Name = "fleet"
 
 // New chooses the addresses and creates the stores. It starts nothing.
-func New(opt Options) (*Cluster, error) {
-	c := &Cluster{}
+func New(opt Options) (c *Cluster, err error) {
+	c = &Cluster{opt: opt}
+	if opt.SamePorts {
+		if c.sharedPorts, err = FreePorts(portsPerMachine); err != nil {
+			return nil, err
+		}
+	}
 	for i := range opt.Nodes {
-		n, err := newNode(opt, i)
+		m, err := c.NewMachine(Site{Host: nth(opt.Hosts, i), ProxyAddr: nth(opt.ProxyAddrs, i), Dir: nth(opt.Dirs, i), Command: nth(opt.Commands, i)})
 		if err != nil {
 			return nil, err
 		}
-		c.nodes = append(c.nodes, n)
+		c.add(i+1, m)
 	}
-	for _, n := range c.nodes {
-		if err := c.Init(n.number, false); err != nil {
+	for number := 1; number <= opt.Nodes && !opt.NoStores; number++ {
+		if err := c.Init(number, false); err != nil {
 			return nil, err
 		}
 	}
 	return c, nil
 }
 
-func newNode(opt Options, i int) (*node, error) {
-	ports, err := FreePorts(5)
-	if err != nil {
-		return nil, err
+// add makes a node. An earlier one with its number counts as removed.
+func (c *Cluster) add(number int, m *Machine) *node {
+	n := &node{number: number, founder: m.Addresses, command: m.command}
+	n.machine.Store(m)
+	if c.opt.Logs != "" {
+		n.log.File = filepath.Join(c.opt.Logs, m.name+".log")
 	}
-	name := fmt.Sprint("node", i+1)
-	n := &node{
-		number:  i + 1,
-		dir:     nth(opt.Dirs, i, filepath.Join(opt.Dir, name)),
-		host:    nth[Host](opt.Hosts, i, loopback{}),
-		command: nth(opt.Commands, i, Command{opt.Program, opt.Args, opt.Env}),
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, earlier := range c.nodes {
+		if earlier.number == number {
+			earlier.removed.Store(true)
+		}
 	}
-	address := func(h Host, k int) string { return net.JoinHostPort(h.IP(), strconv.Itoa(ports[k])) }
-	n.client, n.peerListen = address(n.host, 0), address(n.host, 1)
-	n.peer = nth(opt.ProxyAddrs, i, n.peerListen)
-	n.http = address(loopback{}, 2) // any other address would need a secret
-	if opt.TLS {
-		n.tls = address(n.host, 3)
-	}
-	if opt.Wire3 {
-		n.wire3 = address(n.host, 4)
-	}
-	if opt.Logs != "" {
-		n.log.File = filepath.Join(opt.Logs, name+".log")
-	}
-	return n, nil
+	c.nodes = append(c.nodes, n)
+	return n
 }
 
-func nth[T any](perNode []T, i int, otherwise T) T {
-	if perNode == nil {
-		return otherwise
-	}
-	return perNode[i]
+func (c *Cluster) allNodes() []*node {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.nodes)
 }
 
-// Init creates a node's store; with join, one that is to replace an earlier one.
+// node returns the latest node with that number, even if it has been removed.
+func (c *Cluster) node(number int) *node {
+	for _, n := range slices.Backward(c.allNodes()) {
+		if n.number == number {
+			return n
+		}
+	}
+	panic(fmt.Sprintf("BUG: there has never been a node %d", number))
+}
+
+// members returns the nodes that have not been removed, by rising number.
+func (c *Cluster) members() []*node {
+	nodes := slices.DeleteFunc(c.allNodes(), func(n *node) bool { return n.removed.Load() })
+	slices.SortFunc(nodes, func(a, b *node) int { return a.number - b.number })
+	return nodes
+}
+
+// nth returns the zero value if there is no slice.
+func nth[T any](perNode []T, i int) (value T) {
+	if perNode != nil {
+		value = perNode[i]
+	}
+	return value
+}
+
+// Init creates the store of one of the first nodes; with join, one that is to replace an earlier one.
 func (c *Cluster) Init(number int, join bool) error {
-	n := c.nodes[number-1]
-	args := []string{"init", "--data-dir", n.dir, "--cluster", Name, "--node", strconv.Itoa(number)}
+	if c.opt.Nodes == 1 {
+		return c.initSole()
+	}
+	n := c.node(number)
+	args := []string{"init", "--data-dir", n.at().Dir, "--cluster", Name, "--node", strconv.Itoa(number)}
 	if join {
 		args = append(args, "--join")
 	}
-	for _, m := range c.nodes {
-		member := fmt.Sprintf("%d=%s,%s,http=%s", m.number, m.client, m.peer, m.http)
-		if m.tls != "" {
-			member += ",tls=" + m.tls
-		}
-		if m.wire3 != "" {
-			member += ",wire3=" + m.wire3
-		}
-		args = append(args, "--member", member)
+	for _, m := range c.allNodes()[:c.opt.Nodes] {
+		args = append(args, "--member", fmt.Sprintf("%d=%s", m.number, memberaddr.Format(m.founder)))
 	}
 	out, err := run(n.command.with(args...))
 	if err == nil {
@@ -152,51 +184,62 @@ func (c *Cluster) Init(number int, join bool) error {
 }
 
 // SetCommand changes how a node is run from its next Init or Start on.
-func (c *Cluster) SetCommand(number int, cmd Command) { c.nodes[number-1].command = cmd }
+func (c *Cluster) SetCommand(number int, cmd Command) { c.node(number).command = cmd }
 
-// Size is the number of nodes.
-func (c *Cluster) Size() int { return len(c.nodes) }
+// Size is the number of nodes that have not been removed.
+func (c *Cluster) Size() int { return len(c.members()) }
 
-// Addrs are the client addresses, node 1 first.
-func (c *Cluster) Addrs() []string { return c.each(func(n *node) string { return n.client }) }
+// Numbers are the numbers of those nodes, rising.
+func (c *Cluster) Numbers() (numbers []int) {
+	for _, n := range c.members() {
+		numbers = append(numbers, n.number)
+	}
+	return numbers
+}
+
+// Machine is where a node is now.
+func (c *Cluster) Machine(number int) *Machine { return c.node(number).at() }
+
+// Addrs are the client addresses, in the order of Numbers.
+func (c *Cluster) Addrs() []string { return c.each(func(n *node) string { return n.at().Client }) }
 
 // AddrsTLS are the addresses for TLS clients; see Options.TLS.
-func (c *Cluster) AddrsTLS() []string { return c.each(func(n *node) string { return n.tls }) }
+func (c *Cluster) AddrsTLS() []string { return c.each(func(n *node) string { return n.at().TLS }) }
 
 // AddrsWire3 are the addresses for wire 3; see Options.Wire3.
-func (c *Cluster) AddrsWire3() []string { return c.each(func(n *node) string { return n.wire3 }) }
+func (c *Cluster) AddrsWire3() []string { return c.each(func(n *node) string { return n.at().Wire3 }) }
 
 func (c *Cluster) each(field func(*node) string) (values []string) {
-	for _, n := range c.nodes {
+	for _, n := range c.members() {
 		values = append(values, field(n))
 	}
 	return values
 }
 
 // Host is where a node runs.
-func (c *Cluster) Host(number int) Host { return c.nodes[number-1].host }
+func (c *Cluster) Host(number int) Host { return c.node(number).at().Host }
 
 // HTTP is a node's HTTP address.
-func (c *Cluster) HTTP(number int) string { return c.nodes[number-1].http }
+func (c *Cluster) HTTP(number int) string { return c.node(number).at().HTTP }
 
 // PeerListenAddr is where a node listens for other members.
-func (c *Cluster) PeerListenAddr(number int) string { return c.nodes[number-1].peerListen }
+func (c *Cluster) PeerListenAddr(number int) string { return c.node(number).at().PeerListen }
 
 // Dir is a node's data directory.
-func (c *Cluster) Dir(number int) string { return c.nodes[number-1].dir }
+func (c *Cluster) Dir(number int) string { return c.node(number).at().Dir }
 
-// Store is the id of the store that Init created last for a node.
-func (c *Cluster) Store(number int) string { return c.nodes[number-1].store }
+// Store is the id of the store that was created last for a node.
+func (c *Cluster) Store(number int) string { return c.node(number).store }
 
 // Log is the tail of a node's output, across restarts.
-func (c *Cluster) Log(number int) string { return c.nodes[number-1].log.String() }
+func (c *Cluster) Log(number int) string { return c.node(number).log.String() }
 
 // LogLines is all of a node's output. It requires Options.Logs.
-func (c *Cluster) LogLines(number int) []Line { return c.nodes[number-1].log.Lines() }
+func (c *Cluster) LogLines(number int) []Line { return c.node(number).log.Lines() }
 
 // StartAll starts every node.
 func (c *Cluster) StartAll() error {
-	for _, n := range c.nodes {
+	for _, n := range c.members() {
 		if err := c.Start(n.number); err != nil {
 			return err
 		}
@@ -206,7 +249,7 @@ func (c *Cluster) StartAll() error {
 
 // Close kills the nodes that still run.
 func (c *Cluster) Close() (err error) {
-	for _, n := range c.nodes {
+	for _, n := range c.allNodes() {
 		if p := n.process.Load(); p != nil {
 			err = errors.Join(err, p.Kill())
 		}

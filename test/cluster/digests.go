@@ -22,7 +22,7 @@ func (c *Cluster) AwaitEqualDigests(ctx context.Context, from uint64) (index uin
 
 func (c *Cluster) compare(ctx context.Context, from uint64) (index uint64, err error) {
 	var digests [][]api.Digest
-	for _, n := range c.nodes {
+	for _, n := range c.members() {
 		s, err := c.Status(ctx, n.number)
 		if err != nil {
 			return 0, nil // not up yet

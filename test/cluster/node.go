@@ -8,29 +8,32 @@ import (
 	"slices"
 	"sync/atomic"
 	"syscall"
+
+	"ticketing/consensus"
 )
 
 // node is one member of a cluster, running or not.
 type node struct {
-	number           int
-	dir, store       string
-	client, http     string
-	tls, wire3       string // empty: none
-	peer, peerListen string // they differ behind a proxy
-	host             Host
-	command          Command
-	log              Log
-	process          atomic.Pointer[Process] // the one started last
+	number  int
+	store   string
+	founder consensus.Addresses // that it had at first
+	machine atomic.Pointer[Machine]
+	removed atomic.Bool
+	command Command
+	log     Log
+	process atomic.Pointer[Process] // the one started last
 }
+
+func (n *node) at() *Machine { return n.machine.Load() }
 
 // ServeCommand is what Start runs, for callers that have to start it themselves.
 func (c *Cluster) ServeCommand(number int, args ...string) *exec.Cmd {
-	n := c.nodes[number-1]
-	serve := []string{"serve", "--cluster", Name, "--data-dir", n.dir}
-	if n.peer != n.peerListen {
-		serve = append(serve, "--listen-peer", n.peerListen)
+	n := c.node(number)
+	serve := []string{"serve", "--cluster", Name, "--data-dir", n.at().Dir}
+	if n.at().Peer != n.at().PeerListen {
+		serve = append(serve, "--listen-peer", n.at().PeerListen)
 	}
-	if _, local := n.host.(loopback); !local {
+	if _, local := n.at().Host.(loopback); !local {
 		serve = append(serve, "--insecure") // nobody else is on that network
 	}
 	return n.command.with(slices.Concat(serve, n.command.Args, args)...)
@@ -40,13 +43,13 @@ func (c *Cluster) ServeCommand(number int, args ...string) *exec.Cmd {
 // host's loopback, so that the original can go on running.
 func (c *Cluster) CopyCommand(number int, dir string) *exec.Cmd {
 	const anyPort = "127.0.0.1:0"
-	n := c.nodes[number-1]
+	n := c.node(number)
 	// Of a repeated flag, the last one counts.
 	args := []string{"--data-dir", dir, "--listen", anyPort, "--listen-peer", anyPort, "--http", anyPort}
-	if n.tls != "" {
+	if n.at().TLS != "" {
 		args = append(args, "--listen-tls", anyPort)
 	}
-	if n.wire3 != "" {
+	if n.at().Wire3 != "" {
 		args = append(args, "--listen3", anyPort)
 	}
 	return c.ServeCommand(number, args...)
@@ -58,8 +61,8 @@ func (c *Cluster) Start(number int, args ...string) error {
 	if c.Running(number) {
 		return fmt.Errorf("node %d is already running", number)
 	}
-	n := c.nodes[number-1]
-	p, err := StartOn(n.host, c.ServeCommand(number, args...), &n.log, readyLine.MatchString)
+	n := c.node(number)
+	p, err := StartOn(n.at().Host, c.ServeCommand(number, args...), &n.log, readyLine.MatchString)
 	if err == nil {
 		n.process.Store(p)
 		err = p.AwaitReady()
@@ -78,7 +81,7 @@ func (c *Cluster) withProcess(number int, do func(*Process) error) error {
 	if !c.Running(number) {
 		return fmt.Errorf("node %d is not running", number)
 	}
-	return nodeError(number, do(c.nodes[number-1].process.Load()))
+	return nodeError(number, do(c.node(number).process.Load()))
 }
 
 // Kill ends a node at once (SIGKILL).
@@ -98,28 +101,28 @@ func (c *Cluster) Resume(number int) error {
 }
 
 // PID is the id of the node's process that was started last.
-func (c *Cluster) PID(number int) int { return c.nodes[number-1].process.Load().PID() }
+func (c *Cluster) PID(number int) int { return c.node(number).process.Load().PID() }
 
 // Running reports whether a node's process is alive.
 func (c *Cluster) Running(number int) bool {
-	p := c.nodes[number-1].process.Load()
+	p := c.node(number).process.Load()
 	return p != nil && p.Running()
 }
 
 // Dial connects to a node's client address.
 func (c *Cluster) Dial(ctx context.Context, number int) (net.Conn, error) {
-	n := c.nodes[number-1]
-	return n.dial(ctx, "tcp", n.client)
+	n := c.node(number)
+	return n.dial(ctx, "tcp", n.at().Client)
 }
 
 // DialWire3 is Dial for wire 3.
 func (c *Cluster) DialWire3(ctx context.Context, number int) (net.Conn, error) {
-	n := c.nodes[number-1]
-	return n.dial(ctx, "tcp", n.wire3)
+	n := c.node(number)
+	return n.dial(ctx, "tcp", n.at().Wire3)
 }
 
 func (n *node) dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
-	err = n.host.Enter(func() error {
+	err = n.at().Host.Enter(func() error {
 		conn, err = new(net.Dialer).DialContext(ctx, network, address)
 		return err
 	})

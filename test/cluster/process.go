@@ -33,7 +33,7 @@ type Process struct {
 // isReady, if not nil, is called from another goroutine with each line until it reports
 // true. On Linux the process is killed when this one dies.
 func Start(cmd *exec.Cmd, log *Log, isReady func(line string) bool) (*Process, error) {
-	return StartOn(loopback{}, cmd, log, isReady)
+	return StartOn(localhost, cmd, log, isReady)
 }
 
 // StartOn is Start on a given host.

@@ -44,7 +44,7 @@ func StartServer(t testing.TB, cmd *exec.Cmd) *Server {
 }
 
 // Launch is StartServer outside a test: the caller stops the server.
-func Launch(cmd *exec.Cmd) (*Server, error) { return LaunchOn(loopback{}, cmd, "") }
+func Launch(cmd *exec.Cmd) (*Server, error) { return LaunchOn(localhost, cmd, "") }
 
 // LaunchOn is Launch on a given host. See Log.File for logFile.
 func LaunchOn(host Host, cmd *exec.Cmd, logFile string) (s *Server, err error) {

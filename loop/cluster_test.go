@@ -143,9 +143,6 @@ func (c *cluster) start(i int) {
 	cfg.Store, cfg.Metrics = c.stores[i], p.set
 	cfg.Log = slog.New(slog.NewTextHandler(p.log, nil)).With("on", i+1)
 	cfg.Transport = &transport.Config{Self: self(peer.Identity{Cluster: "blue", Node: consensus.NodeID(i + 1), Store: c.stores[i].id}), Listen: "127.0.0.1:0"}
-	for j := range c.links[i] {
-		cfg.Transport.Members = append(cfg.Transport.Members, c.links[i][j].address())
-	}
 	cfg.Transport.ElectionTimeout = c.electionTimeout
 	cfg.IOLoops = max(cfg.IOLoops, i+1)
 	c.change(&cfg)
@@ -171,8 +168,11 @@ func (c *cluster) nodeConfig(i int) node.Config {
 		MaxInflight:  1 << 16,
 		PingInterval: consensus.MonotonicTime(c.electionTimeout),
 	}
-	for i := range 3 {
-		cfg.Consensus.List.Members[i].Client = clientAddress(i)
+	for j := range 3 {
+		cfg.Consensus.List.Members[j].Addresses = consensus.Addresses{Client: clientAddress(j)}
+		if link := c.links[i][j]; link != nil {
+			cfg.Consensus.List.Members[j].Peer = link.address()
+		}
 	}
 	return cfg
 }
@@ -295,7 +295,7 @@ func TestAStartWithoutItsPortsLeavesTheStoreAsItWas(t *testing.T) {
 		}
 		cfg := testConfig(n)
 		cfg.Store = c.stores[0]
-		cfg.Transport = &transport.Config{Self: self(peer.Identity{Node: 1}), Listen: "127.0.0.1:0", Members: make([]string, 3)}
+		cfg.Transport = &transport.Config{Self: self(peer.Identity{Node: 1}), Listen: "127.0.0.1:0"}
 		change(&cfg)
 		if _, err := Start(cfg); !errors.Is(err, syscall.EADDRINUSE) {
 			t.Fatalf("without its port %s: %v", name, err)

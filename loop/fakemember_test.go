@@ -19,16 +19,21 @@ import (
 // fakeMember is node 1 of three. It sends what the test sets, and records what it receives.
 type fakeMember struct {
 	*fakeSequencer
-	sends      []consensus.Send // of the next flush
-	reads      []consensus.ChunkRead
-	sayHello   bool
-	meetError  error
-	keptOut    bool
-	copies     []consensus.Copy // of the next flush
-	rejections []string
+	sends           []consensus.Send // of the next flush
+	reads           []consensus.ChunkRead
+	sayHello        bool
+	meetError       error
+	keptOut         bool
+	copies          []consensus.Copy // of the next flush
+	rejections      []string
+	leader          consensus.NodeID
+	contacts        []consensus.Member
+	contactsChanged bool
+	request         func(node.MemberRequest) (node.Progress, error)
 
 	met      []consensus.Hello
 	messages []consensus.Message
+	dialled  []node.Dialled
 	lost     []consensus.NodeID
 	chunks   map[consensus.ChunkRead][]byte
 }
@@ -67,7 +72,25 @@ func (f *fakeMember) Message(from consensus.NodeID, m *consensus.Message) {
 	f.messages = append(f.messages, *m)
 }
 
-func (f *fakeMember) PeerConnected(consensus.NodeID, node.Dialled) {}
+func (f *fakeMember) PeerConnected(_ consensus.NodeID, at node.Dialled) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.dialled = append(f.dialled, at)
+}
+
+func (f *fakeMember) Contacts() []consensus.Member {
+	return look(f.fakeSequencer, func() []consensus.Member { return f.contacts })
+}
+
+func (f *fakeMember) List() consensus.MemberList {
+	return consensus.MemberList{Members: append(consensus.Founders(1).Members, f.Contacts()...)}
+}
+
+func (f *fakeMember) RequestMembers(r node.MemberRequest) (node.Progress, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.request(r)
+}
 
 func (f *fakeMember) PeerDisconnected(from consensus.NodeID) {
 	f.mu.Lock()
@@ -89,6 +112,8 @@ func (f *fakeMember) EndRound(now consensus.MonotonicTime, out *node.Output) {
 	out.Copies, f.copies = f.copies, nil
 	out.Reads, f.reads = f.reads, nil
 	out.Hello, f.sayHello = f.sayHello, false
+	out.Members, f.contactsChanged = f.contactsChanged, false
+	out.Leader = f.leader
 }
 
 // chunkStore is a fakeStore with chunks to read.
@@ -125,21 +150,16 @@ func self(id peer.Identity) func() peer.Identity { return func() peer.Identity {
 func startMember(t *testing.T, change func(*Config)) *memberServer {
 	t.Helper()
 	ms := &memberServer{store: &chunkStore{}}
-	addresses := []string{""}
+	var contacts []consensus.Member
 	for i := range ms.others {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { ln.Close() })
-		ms.others[i] = ln
-		addresses = append(addresses, ln.Addr().String())
+		ms.others[i] = listen(t)
+		contacts = append(contacts, contact(consensus.NodeID(i+2), ms.others[i]))
 	}
 	ms.testServer = start(t, func(cfg *Config) {
-		ms.fake = &fakeMember{fakeSequencer: cfg.Sequencer.(*fakeSequencer), chunks: map[consensus.ChunkRead][]byte{}}
+		ms.fake = &fakeMember{fakeSequencer: cfg.Sequencer.(*fakeSequencer), chunks: map[consensus.ChunkRead][]byte{}, contacts: contacts}
 		cfg.Sequencer = ms.fake
 		cfg.Store = ms.store
-		cfg.Transport = &transport.Config{Self: self(identity(1)), Listen: "127.0.0.1:0", Members: addresses}
+		cfg.Transport = &transport.Config{Self: self(identity(1)), Listen: "127.0.0.1:0"}
 		cfg.Limits.Peer.Handshake = patience // the test may have to wait for a processor
 		if change != nil {
 			change(cfg)
@@ -178,12 +198,18 @@ func newLine(t *testing.T, nc net.Conn) *line {
 // accept takes the server's connection to node 2 or 3.
 func (ms *memberServer) accept(t *testing.T, n consensus.NodeID) *line {
 	t.Helper()
-	nc, err := ms.others[n-2].Accept()
+	return acceptAs(t, ms.others[n-2], identity(n))
+}
+
+func acceptAs(t *testing.T, ln net.Listener, who peer.Identity) *line {
+	t.Helper()
+	_ = ln.(*net.TCPListener).SetDeadline(time.Now().Add(patience))
+	nc, err := ln.Accept()
 	if err != nil {
 		t.Fatal(err)
 	}
 	l := newLine(t, nc)
-	if _, err := peer.ServerHandshake(nc, identity(n)); err != nil {
+	if _, err := peer.ServerHandshake(nc, who); err != nil {
 		t.Fatal(err)
 	}
 	return l

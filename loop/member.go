@@ -31,6 +31,15 @@ func (s *Server) Fallbacks() []string {
 	return s.transport.Fallbacks()
 }
 
+// SilentMembers returns the peer addresses of the members that this one reaches, but that do not
+// connect to it. It is nil on a standalone server. Call it only inside Do.
+func (s *Server) SilentMembers() []string {
+	if s.transport == nil {
+		return nil
+	}
+	return s.transport.Silent()
+}
+
 func (m *memberConn) WriteLast(b []byte) {
 	_ = m.link.sock.AsyncWrite(nil, func(_ gnet.Conn, err error) error {
 		if err == nil {

@@ -80,8 +80,9 @@ func TestTheReplicaLearnsWhyItWasRejected(t *testing.T) {
 func TestAMemberThatHasMovedIsDialledWhereItConnectsFrom(t *testing.T) {
 	ms := startMember(t, func(cfg *Config) {
 		longBackOff(cfg)
-		_, port, _ := net.SplitHostPort(cfg.Transport.Members[1])
-		cfg.Transport.Members[1] = net.JoinHostPort("no such name", port) // refused without asking any DNS server
+		two := &cfg.Sequencer.(*fakeMember).contacts[0]
+		_, port, _ := net.SplitHostPort(two.Peer)
+		two.Peer = net.JoinHostPort("no such name", port) // refused without asking any DNS server
 	})
 	ms.join(t, identity(2)).say(helloFrame(2))
 	ms.accept(t, 2).hello()
@@ -89,7 +90,7 @@ func TestAMemberThatHasMovedIsDialledWhereItConnectsFrom(t *testing.T) {
 	if err := ms.Do(t.Context(), func() { got = ms.Fallbacks() }); err != nil {
 		t.Fatal(err)
 	}
-	if want := []string{"", ms.others[0].Addr().String(), ""}; !slices.Equal(got, want) {
+	if want := []string{"", ms.others[0].Addr().String(), "", "", "", "", ""}; !slices.Equal(got, want) {
 		t.Errorf("the fallbacks are %q, want %q", got, want)
 	}
 }

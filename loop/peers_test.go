@@ -407,7 +407,7 @@ func TestAMembersConfigurationIsChecked(t *testing.T) {
 		cfg := testConfig(fake)
 		cfg.Sequencer = &fakeMember{fakeSequencer: fake}
 		cfg.Store = &fakeStore{}
-		cfg.Transport = &transport.Config{Self: self(identity(1)), Listen: "127.0.0.1:0", Members: make([]string, 3)}
+		cfg.Transport = &transport.Config{Self: self(identity(1)), Listen: "127.0.0.1:0"}
 		change(&cfg)
 		if _, err := Start(cfg); err == nil {
 			t.Errorf("%s: it starts", name)

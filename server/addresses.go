@@ -1,12 +1,13 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
 	"syscall"
 
-	"ticketing/internal/memberlist"
+	"ticketing/consensus"
 )
 
 // Addresses are where a server listens. An empty one is disabled.
@@ -17,9 +18,8 @@ type Addresses struct {
 	Peer            string // the other members
 }
 
-// MemberAddresses returns the addresses that a member's list gives it.
-func MemberAddresses(m *memberlist.List) Addresses {
-	own := m.Own()
+// MemberAddresses returns where a member with these addresses listens.
+func MemberAddresses(own consensus.Addresses) Addresses {
 	return Addresses{Listen: own.Client, TLS: own.TLS, Wire3: own.Wire3, HTTP: own.HTTP, Peer: own.Peer}
 }
 
@@ -41,11 +41,21 @@ func addressOf(a net.Addr) string {
 	return a.String()
 }
 
+// OtherPeers returns the addresses at which a member would dial the others in c.Listed.
+func (c *Config) OtherPeers() (addresses []string) {
+	for _, m := range c.Listed.Members {
+		if m.Node != c.Member.Self {
+			addresses = append(addresses, cmp.Or(c.Peers[m.Node], m.Peer))
+		}
+	}
+	return addresses
+}
+
 // httpHosts returns the configured names of the HTTP server.
 func (c *Config) httpHosts() []string {
 	hosts := []string{c.Addresses.HTTP}
 	if c.Member != nil {
-		hosts = append(hosts, c.Member.Own().HTTP)
+		hosts = append(hosts, c.Own.HTTP)
 	}
 	return hosts
 }

@@ -27,6 +27,13 @@ type Config struct {
 	Member      *memberlist.List // from the store in DataDir; nil for a standalone server
 	Credentials Credentials
 
+	// Listed is the latest member list that is known before the start, and Own has the addresses by
+	// which the others know this member. Neither has a part in consensus.
+	Listed consensus.MemberList
+	Own    consensus.Addresses
+	// Peers are addresses at which to dial members in place of their listed ones.
+	Peers map[consensus.NodeID]string
+
 	DataDir      string
 	Memory       bool
 	RequireStore bool

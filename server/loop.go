@@ -68,9 +68,9 @@ func (c *Config) transportConfig() *transport.Config {
 				Program: peer.Program{Rules: lock.Version, Stay: c.StayOnVersion},
 			}
 		},
-		TLS:     configOf(c.Credentials.PeerTLS),
-		Listen:  c.Addresses.Peer,
-		Members: m.Peers(),
+		TLS:    configOf(c.Credentials.PeerTLS),
+		Listen: c.Addresses.Peer,
+		Peers:  c.Peers,
 
 		ElectionTimeout: c.ElectionTimeout,
 	}

@@ -114,9 +114,6 @@ func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (nod
 		WallClock:   func() int64 { return time.Now().UnixNano() },
 	}
 	if c.Member != nil {
-		for i, m := range c.Member.Members {
-			cfg.Consensus.List.Members[i].Addresses = consensus.Addresses{Client: m.Client, Peer: m.Peer, HTTP: m.HTTP, TLS: m.TLS, Wire3: m.Wire3}
-		}
 		cfg.PingInterval = cfg.Consensus.ElectionTimeout
 	}
 	if !c.Memory {
@@ -133,7 +130,7 @@ func (c *Config) consensusConfig() consensus.Config {
 	}
 	return consensus.Config{
 		Node:            m.Self,
-		List:            consensus.Founders(len(m.Members)),
+		List:            m.First(),
 		Store:           m.Store,
 		Join:            m.Join,
 		Heartbeat:       consensus.MonotonicTime(c.Heartbeat),

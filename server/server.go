@@ -37,6 +37,7 @@ type Server struct {
 	stopJobs context.CancelFunc // ends the background jobs
 	jobs     sync.WaitGroup
 	stop     func() error // runs shutDown once
+	retired  error        // written by a job, so it may be read once they have ended
 }
 
 // Start opens the store and the ports, and returns while the server runs. A member may not have a
@@ -61,6 +62,9 @@ func Start(cfg Config) (*Server, error) {
 	s.backend.Attach(&backend.Replica{Node: s.replica.node, Loop: s.loop, Store: s.replica.health})
 	s.logReady()
 	s.jobs.Go(func() { warnAboutTokens(ctx, s.backend, cfg.TokenFloor, cfg.Log.Logger) })
+	if cfg.Member != nil {
+		s.jobs.Go(func() { s.stopWhenRetired(ctx) })
+	}
 	return s, nil
 }
 
@@ -72,6 +76,9 @@ func (s *Server) open(set *metrics.Set) (err error) {
 		return err
 	}
 	if s.replica, err = openReplica(&s.cfg); err != nil {
+		return err
+	}
+	if err := s.cfg.retiredError(s.replica.node.Retired()); err != nil {
 		return err
 	}
 	s.loop, err = loop.Start(s.cfg.loopConfig(s.replica, set))
@@ -119,7 +126,8 @@ func (s *Server) shutDown() error {
 		s.loop.Drain(time.Since(began))
 		<-s.loop.Done()
 	}
-	return errors.Join(s.loop.Err(), s.close())
+	closed := s.close()
+	return errors.Join(s.loop.Err(), s.retired, closed)
 }
 
 // close takes down what is left once the loop has ended, or has failed to start. The store comes

@@ -40,15 +40,8 @@ type web struct {
 }
 
 func newWeb(c *Config, b *backend.Backend, set *metrics.Set) *web {
-	members := []string{c.Addresses.Listen}
-	if c.Member != nil {
-		members = nil
-		for _, m := range c.Member.Members {
-			members = append(members, m.Client)
-		}
-	}
 	return &web{cfg: c, backend: b, metrics: set, gateway: gateway.New(gateway.Config{
-		Node: b, Members: members, LeaderTimeout: max(leaderTimeoutMin, leaderTimeoutElections*c.ElectionTimeout),
+		Node: b, LeaderTimeout: max(leaderTimeoutMin, leaderTimeoutElections*c.ElectionTimeout),
 		Clients: c.Credentials.Clients, Hosts: append(c.httpHosts(), c.Addresses.HTTPS), MaxWaiting: int(c.MaxHTTPWaiters),
 		Log: c.Log.Logger, Metrics: set,
 	})}

@@ -4,7 +4,7 @@ import (
 	"net"
 	"strings"
 
-	"ticketing/internal/memberlist"
+	"ticketing/consensus"
 	"ticketing/server"
 )
 
@@ -14,11 +14,11 @@ const (
 )
 
 // addresses resolves the listen addresses. Flags override the defaults, which in a
-// cluster come from the member list.
-func (f *serveFlags) addresses(m *memberlist.List) server.Addresses {
+// cluster are the member's own addresses.
+func (f *serveFlags) addresses(own consensus.Addresses) server.Addresses {
 	at := server.Addresses{Listen: defaultListen, HTTP: defaultHTTP}
-	if m != nil {
-		at = server.MemberAddresses(m)
+	if own != (consensus.Addresses{}) {
+		at = server.MemberAddresses(own)
 	}
 	for _, flag := range []struct {
 		to    *string

@@ -1,8 +1,8 @@
 package main
 
 import (
+	"ticketing/consensus"
 	"ticketing/internal/credentials"
-	"ticketing/internal/memberlist"
 	"ticketing/server"
 )
 
@@ -43,25 +43,31 @@ func (f *serveFlags) checkTLS() error {
 	return nil
 }
 
-// readCertificates reads the certificates that the flags name.
-func (f *serveFlags) readCertificates(k *server.Credentials, m *memberlist.List) (err error) {
+// readCertificates reads the certificates that the flags name. own is zero for a standalone server.
+func (f *serveFlags) readCertificates(k *server.Credentials, own consensus.Addresses) (err error) {
 	if f.TLSCert != "" {
-		host := ""
-		if m != nil {
-			host = m.Own().TLS
-		}
 		pair := credentials.Pair{CertFlag: "--tls-cert", Cert: f.TLSCert, KeyFlag: "--tls-key", Key: f.TLSKey}
-		if k.TLS, err = credentials.ForClients(pair, host); err != nil {
+		if k.TLS, err = credentials.ForClients(pair, own.TLS); err != nil {
 			return usageError{err}
 		}
 	}
 	if f.PeerTLSCert != "" {
-		pair := credentials.Pair{CertFlag: "--peer-tls-cert", Cert: f.PeerTLSCert, KeyFlag: "--peer-tls-key", Key: f.PeerTLSKey}
-		if k.PeerTLS, err = credentials.ForMembers(pair, "--peer-tls-ca", f.PeerTLSCA, m.Own().Peer); err != nil {
-			return usageError{err}
+		if k.PeerTLS, err = f.readPeerCertificate(own.Peer); err != nil {
+			return peerCertificateError{usageError{err}}
 		}
 	}
 	return nil
+}
+
+// peerCertificateError may only mean that the certificate is for the member's new address.
+type peerCertificateError struct{ error }
+
+func (e peerCertificateError) Unwrap() error { return e.error }
+
+// readPeerCertificate requires that the certificate is valid for address, unless that is empty.
+func (f *serveFlags) readPeerCertificate(address string) (*credentials.Reloadable[*credentials.Certificate], error) {
+	pair := credentials.Pair{CertFlag: "--peer-tls-cert", Cert: f.PeerTLSCert, KeyFlag: "--peer-tls-key", Key: f.PeerTLSKey}
+	return credentials.ForMembers(pair, "--peer-tls-ca", f.PeerTLSCA, address)
 }
 
 // readRights returns nil without --rights-file. With it, no port may be left open.

@@ -9,5 +9,6 @@
 // (stop.go), the service manager (systemd.go) and the Go runtime (memory.go, procs.go).
 // Start reading at run.go.
 //
-// Exit codes: 0 after a requested stop, 1 after a failure, 2 for bad usage or a panic.
+// Exit codes: 0 after a requested stop, 1 after a failure, 2 for bad usage or a panic, 3 for
+// a member that has left its cluster for good.
 package main

@@ -43,6 +43,7 @@ type serveFlags struct {
 
 	Cluster           string        `placeholder:"NAME" help:"Run as a member of this cluster, using the store created by \"ticketd init\"."`
 	ListenPeer        string        `placeholder:"HOST:PORT" help:"Address for connections from other members (default: the member's configured address)."`
+	Peer              []string      `sep:" " placeholder:"N=ADDRESS" help:"Dial member N here instead of at its listed address; for this member's own number, listen here. ADDRESS is HOST:PORT of the peer port, or as for \"ticketd join --address\". Needed only while most addresses in the list are wrong. May be repeated (default: none)."`
 	ClusterSecretFile string        `type:"path" placeholder:"FILE" help:"Cluster secrets, one per line. The first is sent, any is accepted. Required unless bound to loopback (default: none)."`
 	PeerTLSCert       string        `name:"peer-tls-cert" type:"path" placeholder:"FILE" help:"PEM certificate chain for connections between members. Enables mutual TLS; set it on all members or on none. Must be valid for server and client authentication (default: no TLS)."`
 	PeerTLSKey        string        `name:"peer-tls-key" type:"path" placeholder:"FILE" help:"Private key for --peer-tls-cert, in PEM."`

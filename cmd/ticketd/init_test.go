@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/consensus"
 	"ticketing/internal/memberlist"
 	"ticketing/server"
 )
@@ -111,19 +112,19 @@ func TestFlagsOverrideWhatIsBound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := (&serveFlags{}).addresses(m), (server.Addresses{
+	if got, want := (&serveFlags{}).addresses(m.Own().Addresses), (server.Addresses{
 		Listen: "127.0.0.1:7002", TLS: "127.0.0.1:7302", Wire3: "127.0.0.1:7402", HTTP: "127.0.0.1:7202", Peer: "127.0.0.1:7102",
 	}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	web := ""
 	f := serveFlags{Listen: "0.0.0.0:1", ListenTLS: "0.0.0.0:2", HTTP: &web, ListenPeer: "0.0.0.0:3", Listen3: "0.0.0.0:4", Listen3TLS: "0.0.0.0:5"}
-	if got, want := f.addresses(m), (server.Addresses{
+	if got, want := f.addresses(m.Own().Addresses), (server.Addresses{
 		Listen: "0.0.0.0:1", TLS: "0.0.0.0:2", Wire3: "0.0.0.0:4", Wire3TLS: "0.0.0.0:5", Peer: "0.0.0.0:3",
 	}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
-	if got, want := (&serveFlags{}).addresses(nil), (server.Addresses{Listen: defaultListen, HTTP: defaultHTTP}); got != want {
+	if got, want := (&serveFlags{}).addresses(consensus.Addresses{}), (server.Addresses{Listen: defaultListen, HTTP: defaultHTTP}); got != want {
 		t.Errorf("standalone: %+v, want %+v", got, want)
 	}
 }

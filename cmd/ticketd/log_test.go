@@ -8,6 +8,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/memberlist"
+	"ticketing/server"
 	"ticketing/storage"
 )
 
@@ -15,7 +16,7 @@ import (
 func TestALogInJSONNamesTheStoreAsOthersDo(t *testing.T) {
 	var out bytes.Buffer
 	m := &memberlist.List{Cluster: "prod", Self: 1, Members: consensus.Founders(3).Members, Store: [16]byte{0xab}}
-	(&serveFlags{}).logStartup(m, slog.New(slog.NewJSONHandler(&out, nil)))
+	(&serveFlags{}).logStartup(&server.Config{Member: m, Listed: m.First()}, slog.New(slog.NewJSONHandler(&out, nil)))
 	for line := range bytes.Lines(out.Bytes()) {
 		var output struct{ Store string }
 		if err := json.Unmarshal(line, &output); err != nil {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"ticketing/consensus"
 	"ticketing/internal/memberaddr"
-	"ticketing/internal/memberlist"
 	"ticketing/internal/sleep"
 	"ticketing/server"
 )
@@ -27,7 +27,8 @@ const (
 // elsewhere. Debian, for one, maps a host's own name to 127.0.1.1 in /etc/hosts.
 type loopbackCheck struct {
 	network
-	member *memberlist.List
+	own    consensus.Addresses
+	others []string // their peer addresses
 	at     server.Addresses
 	ready  func() bool
 	log    *slog.Logger
@@ -38,12 +39,11 @@ type loopbackCheck struct {
 // It runs beside the server, because /etc/hosts answers for the member's own name long
 // before DNS may answer for the others.
 func (c loopbackCheck) run(ctx context.Context) {
-	own := c.member.Own()
 	var deaf error
 	var causes []error
 	for _, a := range addressFlags(c.at) {
 		// An address that is not from the member list was chosen with a flag, on purpose.
-		if !slices.Contains(memberaddr.All(own.Addresses), a.value) {
+		if !slices.Contains(memberaddr.All(c.own), a.value) {
 			continue
 		}
 		if ip, err := c.resolve(ctx, a.value); err == nil && ip.IP.IsLoopback() {
@@ -81,7 +81,7 @@ func (c loopbackCheck) run(ctx context.Context) {
 func (c loopbackCheck) awaitMemberBeyondLoopback(ctx context.Context) (found, remote bool) {
 	for {
 		unknown := false
-		for _, address := range c.member.Peers() {
+		for _, address := range append([]string{c.own.Peer}, c.others...) {
 			ip, err := c.resolve(ctx, address)
 			if err != nil {
 				unknown = true
@@ -95,10 +95,8 @@ func (c loopbackCheck) awaitMemberBeyondLoopback(ctx context.Context) (found, re
 	}
 }
 
-// checkLoopback runs a loopbackCheck if the server is a member.
+// checkLoopback runs a loopbackCheck for a member.
 func checkLoopback(ctx context.Context, s *server.Server, cfg *server.Config) {
-	if cfg.Member != nil {
-		ready := func() bool { return s.Ready(ctx) == nil }
-		loopbackCheck{realNetwork(), cfg.Member, cfg.Addresses, ready, cfg.Log.Logger}.run(ctx)
-	}
+	ready := func() bool { return s.Ready(ctx) == nil }
+	loopbackCheck{realNetwork(), cfg.Own, cfg.OtherPeers(), cfg.Addresses, ready, cfg.Log.Logger}.run(ctx)
 }

@@ -17,6 +17,8 @@ import (
 const (
 	exitFailure = 1
 	exitUsage   = 2
+	// exitRetired tells a supervisor not to start the server again.
+	exitRetired = 3
 )
 
 func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr, server.DefaultConfig())) }
@@ -62,6 +64,8 @@ func exitCode(err error, stderr io.Writer) int {
 		return 0
 	case errors.Is(err, errLogged):
 		return exitFailure
+	case errors.Is(err, errRetired):
+		return exitRetired
 	case errors.As(err, &wrong):
 		fmt.Fprintf(stderr, "ticketd: %v\n", err)
 		return exitUsage

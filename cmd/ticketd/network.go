@@ -59,7 +59,15 @@ func (n network) resolve(ctx context.Context, address string) (net.IPAddr, error
 func (f *serveFlags) awaitAddresses(cfg *server.Config, n network, log *slog.Logger) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
-	return awaitNetwork(ctx, cfg.Member != nil, log, func() error { return f.checkNetwork(ctx, cfg, n) })
+	return awaitNetwork(ctx, cfg.Member != nil, log, func() error {
+		err := f.checkNetwork(ctx, cfg, n)
+		if errors.As(err, new(lateError)) && f.askMembers(ctx, cfg, nil) { // the store may have been moved
+			if err = f.place(cfg); err == nil {
+				err = f.checkNetwork(ctx, cfg, n)
+			}
+		}
+		return err
+	})
 }
 
 // lateError is a failure that may pass, because at boot the server can start before DNS

@@ -141,7 +141,7 @@ func TestAMemberWhoseNameResolvesToLoopback(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), tc.late+loopbackGrace+loopbackReminder*3/2)
 			defer cancel()
 			loopbackCheck{
-				namedNetwork(tc.own, tc.others, tc.late), m, tc.flags.addresses(m),
+				namedNetwork(tc.own, tc.others, tc.late), m.Own().Addresses, []string{"n2.test:2", "n3.test:2"}, tc.flags.addresses(m.Own().Addresses),
 				func() bool { return tc.ready }, slog.New(slog.NewTextHandler(&log, nil)),
 			}.run(ctx)
 			cause := regexp.MustCompile(`level=ERROR .*n1.test:2 resolves to the loopback address 127.0.1.1`)

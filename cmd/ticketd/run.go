@@ -6,19 +6,24 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"strings"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/alecthomas/kong"
 
 	"ticketing/internal/logqueue"
-	"ticketing/internal/memberlist"
+	"ticketing/internal/memberaddr"
 	"ticketing/server"
 	"ticketing/storage"
 )
 
 // errLogged is a failure that has already been logged.
 var errLogged = errors.New("failed")
+
+// errRetired is a server.RetiredError that has already been logged.
+var errRetired = errors.New("retired")
 
 // Run runs a server until it is stopped or fails. cfg has the defaults, which the flags override.
 func (f *serveFlags) Run(out *output, parsed *kong.Context, cfg *server.Config) error {
@@ -41,6 +46,9 @@ func (f *serveFlags) Run(out *output, parsed *kong.Context, cfg *server.Config) 
 	switch {
 	case errors.As(err, new(usageError)), errors.As(err, new(server.ConfigError)):
 		return usageError{err}
+	case errors.As(err, new(server.RetiredError)):
+		log.Error("ticketd exiting", "error", err)
+		return errRetired
 	case err != nil:
 		return logged(log, err)
 	}
@@ -60,25 +68,55 @@ func (f *serveFlags) serve(cfg *server.Config) error {
 	ctx, stop := stopContext(cfg.Log)
 	defer stop()
 	slog.SetDefault(log) // for libraries that use package log
-	f.logStartup(cfg.Member, log)
+	f.logStartup(cfg, log)
 	limitHeap(ctx, memlimit.FromCgroup, log)
 	raiseProcs(wantedProcs(cfg.IOLoops, cfg.Memory))
 	s, err := server.Start(*cfg)
 	if err != nil {
 		return err
 	}
-	go notifySystemd(ctx, s, cfg)
-	go checkLoopback(ctx, s, cfg)
+	var current atomic.Pointer[server.Server]
+	current.Store(s)
+	go notifySystemd(ctx, func(ctx context.Context) (bool, error) { return current.Load().Health(ctx) }, *cfg)
+	for {
+		next := f.watch(ctx, s, *cfg)
+		if next == nil {
+			stop() // puts a time limit on Stop, as a signal does
+			return s.Stop()
+		}
+		log.Info("this member has new addresses; starting again on them", "addresses", memberaddr.Format(next.Own))
+		if err := s.Stop(); err != nil || ctx.Err() != nil {
+			return err
+		}
+		if s, err = server.Start(*next); err != nil {
+			return err
+		}
+		cfg = next
+		current.Store(s)
+	}
+}
+
+// watch returns nil when ctx or the server ends, or the new configuration of a member that has moved.
+func (f *serveFlags) watch(ctx context.Context, s *server.Server, cfg server.Config) *server.Config {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	moved := make(chan *server.Config, 1)
+	if cfg.Member != nil {
+		go checkLoopback(ctx, s, &cfg)
+		go func() { moved <- f.awaitMove(ctx, s, cfg) }()
+	}
 	select {
+	case next := <-moved:
+		return next
 	case <-s.Done():
-		stop() // puts a time limit on Stop, as a signal does
 	case <-ctx.Done():
 	}
-	return s.Stop()
+	return nil
 }
 
 // logStartup logs the mode, and the settings that could surprise an operator.
-func (f *serveFlags) logStartup(m *memberlist.List, log *slog.Logger) {
+func (f *serveFlags) logStartup(cfg *server.Config, log *slog.Logger) {
+	m := cfg.Member
 	log.Info("starting ticketd", "version", version, "pid", os.Getpid())
 	switch {
 	case f.Insecure && f.AuthTokenFile == "":
@@ -89,7 +127,10 @@ func (f *serveFlags) logStartup(m *memberlist.List, log *slog.Logger) {
 		log.Warn("secrets in --auth-token-file have all rights for all keys, unless --rights-file lists them too")
 	}
 	if m != nil {
-		log.Info("running as a cluster member", "cluster", m.Cluster, "node", m.Self, "members", len(m.Members), "store", storage.ID(m.Store).String())
+		log.Info("running as a cluster member", "cluster", m.Cluster, "node", m.Self, "members", len(cfg.Listed.Members), "store", storage.ID(m.Store).String())
+	}
+	if f.Peer != nil {
+		log.Warn("--peer overrides the member list: correct the list with \"ticket member set\", then remove the flag", "peer", strings.Join(f.Peer, " "))
 	}
 	if f.Memory {
 		log.Warn("running with --memory: all locks are lost when the process exits")

@@ -14,6 +14,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/internal/memberlist"
+	"ticketing/server"
 	"ticketing/test/rawclient"
 )
 
@@ -209,7 +210,7 @@ func TestStartupWarningsNameWhatIsUnprotected(t *testing.T) {
 		"all rights":               {RightsFile: "rights", AuthTokenFile: "auth"},
 	} {
 		var log strings.Builder
-		f.logStartup(new(memberlist.List), slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn})))
+		f.logStartup(&server.Config{Member: new(memberlist.List)}, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn})))
 		if !strings.Contains(log.String(), want) || strings.Count(log.String(), "\n") != 1 {
 			t.Errorf("want one warning with %q, got %s", want, &log)
 		}

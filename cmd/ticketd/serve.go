@@ -2,6 +2,8 @@ package main
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"time"
 
 	"ticketing/cmd/internal/build"
@@ -30,12 +32,12 @@ func (f *serveFlags) configure(cfg *server.Config) (err error) {
 		return err
 	}
 	if f.Cluster != "" { // a member never creates a store, or falls back to standalone mode
-		if cfg.Member, err = memberlist.Read(cfg.FS, f.DataDir, f.Cluster); err != nil {
+		if cfg.Member, err = memberlist.Read(cfg.FS, f.DataDir, f.Cluster); err == nil {
+			cfg.Listed, err = cfg.Member.Latest(cfg.FS, f.DataDir)
+		}
+		if err != nil {
 			return logged(cfg.Log, err)
 		}
-	}
-	if err := f.readCertificates(&cfg.Credentials, cfg.Member); err != nil {
-		return err
 	}
 	if upgradeDelay != "" {
 		if cfg.UpgradeDelay, err = time.ParseDuration(upgradeDelay); err != nil {
@@ -44,8 +46,11 @@ func (f *serveFlags) configure(cfg *server.Config) (err error) {
 	}
 	f.copySettings(cfg)
 	cfg.Version, cfg.Built = version, build.Date()
-	cfg.Addresses = f.addresses(cfg.Member)
-	return checkAddresses(cfg.Addresses, cfg.Credentials.TLS != nil)
+	err = f.place(cfg)
+	if errors.As(err, new(peerCertificateError)) && f.askMembers(context.Background(), cfg, nil) {
+		err = f.place(cfg)
+	}
+	return err
 }
 
 // copySettings copies the flags that go into cfg as they are.
@@ -94,6 +99,8 @@ func (f *serveFlags) checkCluster() error {
 	switch {
 	case f.Cluster == "" && (f.ListenPeer != "" || f.ClusterSecretFile != "" || f.PeerTLSCert != "" || f.PeerTLSKey != "" || f.PeerTLSCA != ""):
 		return usage("--listen-peer, --cluster-secret-file and --peer-tls-... require --cluster")
+	case f.Cluster == "" && f.Peer != nil:
+		return usage("--peer requires --cluster")
 	case f.Cluster != "" && f.Memory:
 		return usage("--cluster cannot be combined with --memory: cluster members need durable storage")
 	case f.Heartbeat < heartbeatMin || f.ElectionTimeout > electionTimeoutMax:

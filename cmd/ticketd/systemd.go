@@ -34,11 +34,11 @@ type notifier struct {
 
 // notifySystemd reports on a running server until ctx ends. Without systemd it does
 // nothing.
-func notifySystemd(ctx context.Context, s *server.Server, cfg *server.Config) {
+func notifySystemd(ctx context.Context, health func(context.Context) (alive bool, notReady error), cfg server.Config) {
 	if os.Getenv("NOTIFY_SOCKET") == "" {
 		return
 	}
-	n := notifier{send: systemdSender(cfg.Log.Logger), health: s.Health, interval: healthCheckInterval}
+	n := notifier{send: systemdSender(cfg.Log.Logger), health: health, interval: healthCheckInterval}
 	if cfg.Member != nil {
 		n.leaderWait = min(leaderWaitElections*cfg.ElectionTimeout, leaderWaitMax)
 	}

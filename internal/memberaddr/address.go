@@ -100,14 +100,22 @@ func ParseLong(text string) (Addresses, error) {
 // checkEach requires a host and a port in each address.
 func checkEach(a Addresses) error {
 	for _, address := range All(a) {
-		host, port, err := net.SplitHostPort(address)
-		if err != nil {
+		if err := CheckOne(address); err != nil {
 			return err
 		}
-		number, err := strconv.ParseUint(port, 10, 16)
-		if err != nil || number == 0 || host == "" || len(address) > addressMaxBytes || strings.ContainsAny(address, " \r\n\t,=") {
-			return fmt.Errorf("address %q: expected a host and a port from 1 to 65535, in at most %d bytes", address, addressMaxBytes)
-		}
+	}
+	return nil
+}
+
+// CheckOne requires a host and a port.
+func CheckOne(address string) error {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return err
+	}
+	number, err := strconv.ParseUint(port, 10, 16)
+	if err != nil || number == 0 || host == "" || len(address) > addressMaxBytes || strings.ContainsAny(address, " \r\n\t,=") {
+		return fmt.Errorf("address %q: expected a host and a port from 1 to 65535, in at most %d bytes", address, addressMaxBytes)
 	}
 	return nil
 }

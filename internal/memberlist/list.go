@@ -143,11 +143,3 @@ func (m *List) Own() consensus.Member {
 	own, _ := m.First().Member(m.Self)
 	return own
 }
-
-// Peers are the addresses at which the members reach each other.
-func (m *List) Peers() (list []string) {
-	for i := range m.Members {
-		list = append(list, m.Members[i].Peer)
-	}
-	return list
-}

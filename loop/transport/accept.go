@@ -33,15 +33,19 @@ func (t *Transport) serve(nc net.Conn) error {
 	if err != nil {
 		return err
 	}
-	if who.Visitor || int(who.Node) > len(t.members) {
-		return fmt.Errorf("node %d is not a member", who.Node)
-	}
-	if who.Tunnel {
+	switch {
+	case who.Visitor && secure != nil:
+		return t.serveVisitor(secure)
+	case who.Visitor:
+		return t.serveVisitor(nc)
+	case who.Tunnel:
 		t.driver.ServeTunnel(nc, secure)
 		return nil
 	}
 	c := &Incoming{t: t, member: t.members[who.Node-1], program: who.Program, remote: nc.RemoteAddr().String()}
-	c.member.signalReconnect()
+	if r := c.member.route.Load(); r != nil {
+		r.signalReconnect()
+	}
 	if err := t.driver.Poll(nc, secure, c); err != nil {
 		return fmt.Errorf("register the connection with the event loop: %w", err)
 	}

@@ -19,15 +19,15 @@ var (
 	errSilent = errors.New("no answers on the connection; dialling again")
 )
 
-// maintainConnection keeps a member connected until the transport stops.
-func (t *Transport) maintainConnection(m *member) {
+// maintainConnection keeps a member connected until its route ends.
+func (t *Transport) maintainConnection(m *member, r *route) {
 	again := backOff{least: t.limits.Retry, most: t.limits.RetryMax}
 	level := slog.LevelInfo
 	for {
 		began := time.Now()
-		m.clearReconnect()
-		err := t.dial(m, level)
-		if t.ctx.Err() != nil {
+		r.clearReconnect()
+		err := t.dial(m, r, level)
+		if r.ctx.Err() != nil {
 			return
 		}
 		level = slog.LevelInfo
@@ -35,44 +35,44 @@ func (t *Transport) maintainConnection(m *member) {
 			level = slog.LevelDebug // each retry may connect for a moment, which would flood the log
 		}
 		t.metrics.countRejection(err)
-		t.warnings.warn("could not connect to cluster member", err, slog.Any("node", m.id), slog.String("address", m.address))
+		t.warnings.warn("could not connect to cluster member", err, slog.Any("node", m.id), slog.String("address", r.address))
 		if errors.Is(err, errSilent) {
 			again.last = 0 // the watchdog has waited already
 		}
 		wait := again.next(time.Since(began))
 		switch {
 		case isRejection(err):
-			t.pause(wait, nil) // in full, or two members that reject each other would dial without a break
-		case t.pause(wait, m.reconnected): // a restarted member receives nothing until it is dialled
+			r.pause(wait, nil) // in full, or two members that reject each other would dial without a break
+		case r.pause(wait, r.reconnected): // a restarted member receives nothing until it is dialled
 			again.last = 0
-			t.pause(ReconnectPause, nil)
+			r.pause(ReconnectPause, nil)
 		}
 	}
 }
 
-// pause waits for d, unless the transport stops. It reports whether interrupt came first.
-func (t *Transport) pause(d time.Duration, interrupt <-chan struct{}) bool {
+// pause waits for d, unless the route ends. It reports whether interrupt came first.
+func (r *route) pause(d time.Duration, interrupt <-chan struct{}) bool {
 	select {
 	case <-interrupt:
 		return true
 	case <-time.After(d):
-	case <-t.ctx.Done():
+	case <-r.ctx.Done():
 	}
 	return false
 }
 
 // signalReconnect has the member dialled without the usual pause. Any goroutine.
-func (m *member) signalReconnect() {
+func (r *route) signalReconnect() {
 	select {
-	case m.reconnected <- struct{}{}:
+	case r.reconnected <- struct{}{}:
 	default: // already signalled
 	}
 }
 
 // clearReconnect discards a pending signal.
-func (m *member) clearReconnect() {
+func (r *route) clearReconnect() {
 	select {
-	case <-m.reconnected:
+	case <-r.reconnected:
 	default:
 	}
 }
@@ -94,16 +94,16 @@ func (b *backOff) next(held time.Duration) time.Duration {
 }
 
 // dial connects to a member, logs that at level, and returns why the connection ended.
-func (t *Transport) dial(m *member, level slog.Level) error {
+func (t *Transport) dial(m *member, r *route, level slog.Level) error {
 	t.metrics.dials.Inc()
-	nc, address, err := t.dialMember(t.ctx, m)
+	nc, address, err := t.dialMember(r.ctx, r)
 	if err != nil {
 		return fmt.Errorf("peer unreachable: %w", err)
 	}
 	defer nc.Close()
-	stop := context.AfterFunc(t.ctx, func() { _ = nc.Close() })
+	stop := context.AfterFunc(r.ctx, func() { _ = nc.Close() })
 	w := socket.NewWriter(nc)
-	conn, who, err := t.clientHandshake(w, t.cfg.Self(), m)
+	conn, who, err := t.clientHandshake(w, t.cfg.Self(), r)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		err = fmt.Errorf("%w (no handshake within %v; on a slow link, raise --election-timeout above that)", err, t.limits.Handshake)
 	}
@@ -113,14 +113,18 @@ func (t *Transport) dial(m *member, level slog.Level) error {
 	_ = nc.SetDeadline(time.Time{})
 	t.driver.Log.LogAttrs(t.ctx, level, "connected to cluster member",
 		slog.Any("node", m.id), slog.String("address", address), store(who.Store))
-	o := &outgoing{conn: conn, writer: w, address: address}
-	t.inRound(func() { t.connected(m, o) })
-	defer t.inRound(func() { t.disconnected(m) })
-	stop = context.AfterFunc(t.ctx, func() { w.CloseFlushed(time.Now().Add(stopFlush)) })
+	o := &outgoing{conn: conn, writer: w, address: address, who: who}
+	t.inRound(func() { t.connected(m, r, o) })
+	defer t.inRound(func() { t.disconnected(m, o) })
+	stop = context.AfterFunc(r.ctx, func() { w.CloseFlushed(time.Now().Add(stopFlush)) })
 	defer stop()
 	err = o.awaitEnd()
-	if r, ok := errors.AsType[*peer.RejectedError](err); ok && r.ByRemote {
-		t.inRound(func() { t.driver.Sequencer.RejectedBy(m.id, r.Why) })
+	if rejected, ok := errors.AsType[*peer.RejectedError](err); ok && rejected.ByRemote {
+		t.inRound(func() {
+			if m.out == o { // else the number may be another store's by now
+				t.driver.Sequencer.RejectedBy(m.id, rejected.Why)
+			}
+		})
 	}
 	return err
 }

@@ -13,22 +13,34 @@ import (
 // a copy that is dialled counts as the member. So a member that is listed by its IP
 // address has no fallback, and a process that was turned away is never dialled.
 
-// dialMember connects to m, and returns the address that has answered.
-func (t *Transport) dialMember(ctx context.Context, m *member) (nc net.Conn, address string, err error) {
-	nc, err = dialTCP(ctx, m.address, t.limits.Handshake)
+// dialMember connects to a member, and returns the address that has answered.
+func (t *Transport) dialMember(ctx context.Context, r *route) (nc net.Conn, address string, err error) {
+	nc, err = dialTCP(ctx, r.address, t.limits.Handshake)
 	// Members on one machine have the same source address, so a fallback that is in the
 	// member list may belong to another member.
-	if from, _ := m.fallback.Load().(string); err != nil && from != "" && !slices.Contains(t.cfg.Members, from) {
+	if from, _ := r.fallback.Load().(string); err != nil && from != "" && !t.dials(from) {
 		if nc, err := dialTCP(ctx, from, t.limits.Handshake); err == nil {
 			return nc, from, nil
 		}
 	}
-	return nc, m.address, err
+	return nc, r.address, err
+}
+
+// dials reports whether address is that of some member. Any goroutine.
+func (t *Transport) dials(address string) bool {
+	return slices.ContainsFunc(t.members[:], func(m *member) bool {
+		r := m.route.Load()
+		return r != nil && r.address == address
+	})
 }
 
 // updateFallback follows a change among the connections from m.
 func (m *member) updateFallback() {
-	name, port, _ := net.SplitHostPort(m.address)
+	r := m.route.Load()
+	if r == nil {
+		return
+	}
+	name, port, _ := net.SplitHostPort(r.address)
 	if _, err := netip.ParseAddr(name); err == nil {
 		return
 	}
@@ -39,8 +51,8 @@ func (m *member) updateFallback() {
 			fallback = net.JoinHostPort(host, port)
 		}
 	}
-	if m.fallback.Swap(fallback) != fallback && fallback != "" {
-		m.signalReconnect()
+	if r.fallback.Swap(fallback) != fallback && fallback != "" {
+		r.signalReconnect()
 	}
 }
 
@@ -49,7 +61,7 @@ func (m *member) updateFallback() {
 func (t *Transport) Fallbacks() []string {
 	addresses := make([]string, len(t.members))
 	for i, m := range t.members {
-		if m != nil && m.out != nil && m.out.address != m.address {
+		if m.out != nil && m.out.address != m.route.Load().address {
 			addresses[i] = m.out.address
 		}
 	}

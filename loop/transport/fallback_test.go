@@ -30,14 +30,15 @@ func TestFallbackIsWhereTheMemberConnectsFrom(t *testing.T) {
 		"a listed IPv4 address": {"192.0.2.2:7", []*Incoming{from("192.0.2.1", 1)}, ""},
 		"a listed IPv6 address": {"[2001:db8::2]:7", []*Incoming{from("192.0.2.1", 1)}, ""},
 	} {
-		m := &member{address: c.address}
+		m, r := new(member), &route{address: c.address}
+		m.route.Store(r)
 		m.turnAway(consensus.Copy{Node: 2, Process: olderCopy})
 		for range 100 { // it keeps dialling
 			m.turnAway(consensus.Copy{Node: 2, Process: newerCopy})
 		}
 		m.in = c.in
 		m.updateFallback()
-		if got, _ := m.fallback.Load().(string); got != c.want {
+		if got, _ := r.fallback.Load().(string); got != c.want {
 			t.Errorf("%s: the fallback is %q, want %q", name, got, c.want)
 		}
 	}
@@ -50,11 +51,15 @@ func TestFallbackNeverDialsAnotherMember(t *testing.T) {
 	}
 	defer ln.Close()
 	lastSeen := ln.Addr().String()
-	m := &member{address: "undialable"}
-	m.fallback.Store(lastSeen)
+	r := &route{address: "undialable"}
+	r.fallback.Store(lastSeen)
 	for other, want := range map[string]bool{"elsewhere": true, lastSeen: false} {
-		tr := &Transport{cfg: &Config{Members: []string{m.address, other}}, limits: Limits{Handshake: time.Minute}}
-		nc, _, err := tr.dialMember(t.Context(), m)
+		tr := &Transport{limits: Limits{Handshake: time.Minute}}
+		for i := range tr.members {
+			tr.members[i] = new(member)
+		}
+		tr.members[2].route.Store(&route{address: other})
+		nc, _, err := tr.dialMember(t.Context(), r)
 		if err == nil {
 			nc.Close()
 		}

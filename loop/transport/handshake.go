@@ -11,13 +11,13 @@ import (
 )
 
 // clientHandshake authenticates a dialled connection. conn is nc, or TLS on top of it.
-func (t *Transport) clientHandshake(nc net.Conn, self peer.Identity, m *member) (conn net.Conn, who peer.Member, err error) {
+func (t *Transport) clientHandshake(nc net.Conn, self peer.Identity, r *route) (conn net.Conn, who peer.Member, err error) {
 	var cfg *tls.Config
 	if t.cfg.TLS != nil {
 		cfg = t.cfg.TLS()
 	}
-	conn, err = authenticate(nc, cfg, m.address, func(c net.Conn) (err error) {
-		who, err = peer.ClientHandshake(c, self, m.id)
+	conn, err = authenticate(nc, cfg, r.address, func(c net.Conn) (err error) {
+		who, err = peer.ClientHandshake(c, self, r.to)
 		return err
 	})
 	return conn, who, err

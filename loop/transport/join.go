@@ -145,6 +145,9 @@ func visit(ctx context.Context, cfg *JoinConfig, address string) (*visiting, err
 	})
 	if err != nil {
 		v.close()
+		if cfg.TLS == nil && errors.Is(err, peer.ErrNoHello) {
+			err = fmt.Errorf("%w (is that the peer port? If the members use TLS, set --peer-tls-cert, --peer-tls-key and --peer-tls-ca)", err)
+		}
 		return nil, fmt.Errorf("the peer port at %s: %w", address, err)
 	}
 	return v, nil

@@ -21,7 +21,11 @@ type roundTrips struct {
 }
 
 func newRoundTrips(set *metrics.Set, to consensus.NodeID) roundTrips {
-	return roundTrips{seconds: latency.NewHistogram(set, fmt.Sprintf(`ticketd_peer_round_trip_seconds{peer="%d"}`, to))}
+	return roundTrips{seconds: latency.NewHistogram(set, roundTripMetric(to))}
+}
+
+func roundTripMetric(to consensus.NodeID) string {
+	return fmt.Sprintf(`ticketd_peer_round_trip_seconds{peer="%d"}`, to)
 }
 
 // timeAnswer measures round trips by the messages that echo this node's clock, and warns if
@@ -30,6 +34,9 @@ func newRoundTrips(set *metrics.Set, to consensus.NodeID) roundTrips {
 func (t *Transport) timeAnswer(from *member, m *consensus.Message) {
 	if m.Type != consensus.MsgHeartbeatResponse && m.Type != consensus.MsgPromise {
 		return
+	}
+	if from.route.Load() == nil {
+		return // it has become a contact in this very round, and has no histogram yet
 	}
 	now := t.driver.Clock()
 	if m.Sent > now {

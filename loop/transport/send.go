@@ -16,6 +16,7 @@ type outgoing struct {
 	conn    net.Conn // writer, or TLS on top of it
 	writer  *socket.Writer
 	address string      // that was dialled
+	who     peer.Member // what has answered there
 	silent  atomic.Bool // it was closed because the member had stopped answering
 }
 
@@ -32,7 +33,7 @@ func (t *Transport) Send(out *node.Output) {
 	}
 	unsent := 0
 	for _, m := range t.members {
-		if m != nil && m.out != nil {
+		if m.out != nil {
 			t.write(m)
 			unsent += m.out.writer.Buffered()
 		}
@@ -54,26 +55,36 @@ func (t *Transport) Send(out *node.Output) {
 			t.driver.Sequencer.ChunkRead(r, nil)
 		}
 	}
+	if out.Members { // after the writes, which may be the last that a removed member gets
+		t.followContacts()
+	}
 	if out.Leader != t.leader {
 		t.leader = out.Leader
 		t.logLeader()
 	}
 }
 
-func (t *Transport) connected(m *member, o *outgoing) {
+func (t *Transport) connected(m *member, r *route, o *outgoing) {
+	if m.route.Load() != r {
+		return // it has ended meanwhile, which closes o
+	}
 	m.out = o
 	t.metrics.connected.Inc()
-	t.driver.Sequencer.PeerConnected(m.id, node.Dialled{Address: m.address})
+	t.driver.Sequencer.PeerConnected(m.id, node.Dialled{Address: o.address, Fallback: o.address != r.address})
 	t.addHello(m)
 }
 
-func (t *Transport) disconnected(m *member) {
+// disconnected does nothing unless o is the connection in use.
+func (t *Transport) disconnected(m *member, o *outgoing) {
+	if o == nil || m.out != o {
+		return
+	}
 	m.out, m.batch = nil, nil
 	t.metrics.connected.Dec()
 }
 
 func (t *Transport) addHello(m *member) {
-	if m != nil && m.out != nil {
+	if m.out != nil {
 		h, _ := t.driver.Sequencer.Hello() // Listen has checked that there is one
 		m.batch = peer.AppendHello(m.batch, &h)
 	}

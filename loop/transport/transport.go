@@ -2,7 +2,8 @@
 // of the Go API, and may change in any release.
 //
 // Each member dials each other one and sends only on the connection that it has
-// dialled. Messages may be lost; consensus repeats what matters.
+// dialled. Messages may be lost; consensus repeats what matters. Who the others are changes
+// while the server runs (members.go). The same port serves "ticketd join" (join.go).
 //
 // A Transport has no lock. Its goroutines dial, authenticate and read, and leave the
 // rest to the goroutine that drives the replica, through Driver.Call.
@@ -17,7 +18,6 @@ import (
 	"log/slog"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -37,8 +37,8 @@ type Config struct {
 	TLS func() *tls.Config
 	// Listen is the host:port that the others connect to.
 	Listen string
-	// Members are their addresses by NodeID-1. This node's own is not used.
-	Members []string
+	// Peers are addresses at which to dial members in place of their listed ones.
+	Peers map[consensus.NodeID]string
 	// ElectionTimeout says how long round trips may be.
 	ElectionTimeout time.Duration
 }
@@ -50,9 +50,12 @@ type Sequencer interface {
 	AcceptsFrom(h *consensus.Hello) bool
 	RejectedBy(from consensus.NodeID, why string)
 	Message(from consensus.NodeID, m *consensus.Message)
-	PeerConnected(to consensus.NodeID, at node.Dialled)
+	PeerConnected(to consensus.NodeID, d node.Dialled)
 	PeerDisconnected(from consensus.NodeID)
 	ChunkRead(r consensus.ChunkRead, data []byte)
+	Contacts() []consensus.Member
+	List() consensus.MemberList
+	RequestMembers(r node.MemberRequest) (node.Progress, error)
 }
 
 // Driver is what a Transport needs of its server. Any goroutine may call the functions.
@@ -91,31 +94,12 @@ type Transport struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 
-	members []*member // by NodeID-1; nil for this node
+	members [consensus.MaxMembers]*member // by NodeID-1; this node's own stays idle
 
 	// These belong to the driving goroutine.
 	leader   consensus.NodeID
-	rejected []*Incoming // about to be closed, oldest first
-}
-
-// member is another member of the cluster.
-type member struct {
-	id      consensus.NodeID
-	address string
-	// reconnected holds a signal if the member has connected to this node since it was last
-	// dialled. It is then likely to be up, and is dialled without the usual pause.
-	reconnected chan struct{}
-	// fallback is a string: where to dial if address does not answer, or "". See fallback.go.
-	fallback atomic.Value
-
-	// These belong to the driving goroutine.
-	out   *outgoing   // nil while it is not connected
-	in    []*Incoming // oldest first
-	batch []byte      // frames of this round
-	// copies are the processes that were turned away as copies of this member, oldest first.
-	copies []uint64
-
-	roundTrips roundTrips
+	listSlot consensus.Slot // of the list that was logged last
+	rejected []*Incoming    // about to be closed, oldest first
 }
 
 // Listen opens the port for the other members. The replica must not be running yet.
@@ -132,13 +116,10 @@ func Listen(cfg *Config, limits Limits, d Driver) (*Transport, error) {
 	t := &Transport{
 		cfg: cfg, limits: limits, driver: d, metrics: newPeerMetrics(d.Metrics), warnings: newRateLimitedLogger(d.Log),
 		ln: ln, lobby: socket.Lobby{Max: HandshakesMax}, chunks: make(chan consensus.ChunkRead, chunkReadsMax),
-		members: make([]*member, len(cfg.Members)),
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	for i, address := range cfg.Members {
-		if id := consensus.NodeID(i + 1); id != self {
-			t.members[i] = &member{id: id, address: address, reconnected: make(chan struct{}, 1), roundTrips: newRoundTrips(d.Metrics, id)}
-		}
+	for i := range t.members {
+		t.members[i] = &member{id: consensus.NodeID(i + 1)}
 	}
 	return t, nil
 }
@@ -149,12 +130,8 @@ func (t *Transport) Addr() net.Addr { return t.ln.Addr() }
 // Start begins to accept and to dial.
 func (t *Transport) Start() {
 	t.running.Go(t.readChunks)
+	t.inRound(t.followContacts)
 	t.running.Go(func() { socket.Accept(t.ln, t.driver.Log, t.admit) })
-	for _, m := range t.members {
-		if m != nil {
-			t.running.Go(func() { t.maintainConnection(m) })
-		}
-	}
 }
 
 // Stop closes the port, and all connections but those given to Poll or ServeTunnel. What

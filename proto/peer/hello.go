@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/rand"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 
@@ -65,12 +66,16 @@ func (h *hello) append(b []byte) []byte {
 	return append(b, h.cluster...)
 }
 
+// ErrNoHello says that the other side has ended the connection, or stayed silent, instead of
+// introducing itself.
+var ErrNoHello = errors.New("no hello from peer")
+
 // readHello returns the remote hello and its bytes, and reads nothing beyond it. Of
 // another protocol version it returns only the version.
 func readHello(r io.Reader) (*hello, []byte, error) {
 	raw := make([]byte, helloHeaderBytes, helloMax)
 	if _, err := io.ReadFull(r, raw); err != nil {
-		return nil, nil, fmt.Errorf("no hello from peer: %w", err)
+		return nil, nil, fmt.Errorf("%w: %w", ErrNoHello, err)
 	}
 	if raw[0] == recordHandshake {
 		return nil, nil, &RejectedError{Why: "peer uses TLS but this node does not: set --peer-tls-cert on all members or on none"}

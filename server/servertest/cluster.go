@@ -60,7 +60,7 @@ func (s *Servers) addMember(number int, entries []string) error {
 		return err
 	}
 	cfg := config()
-	cfg.Member, cfg.Addresses = list, server.MemberAddresses(list)
+	cfg.Member, cfg.Addresses = list, server.MemberAddresses(list.Own().Addresses)
 	cfg.FS, cfg.DataDir = vfs.NewMem(), "/store"
 	if err := list.CreateStore(cfg.FS, cfg.DataDir); err != nil {
 		return err

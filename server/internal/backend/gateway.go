@@ -3,6 +3,7 @@ package backend
 import (
 	"context"
 	"net"
+	"slices"
 
 	"ticketing/consensus"
 	"ticketing/lock"
@@ -17,10 +18,27 @@ func (b *Backend) State(ctx context.Context) (gateway.State, error) {
 	if err == nil && v.rules.Active == 0 { // it takes a leader to apply the first entry
 		err = errStarting
 	}
+	if err != nil {
+		return gateway.State{}, err
+	}
+	members, err := onLoop(ctx, b, b.clientAddresses)
 	return gateway.State{
-		Leader: v.node.Leader, Ready: b.readiness(&v.node) == nil,
+		Members: members, Leader: v.node.Leader, Ready: b.readiness(&v.node) == nil,
 		Extended: v.rules.Active >= lock.ExtendedVersion, Detailed: v.rules.Active >= lock.ReleaseLaterVersion,
 	}, err
+}
+
+// clientAddresses returns the members that a redirect may name. The contacts are among them,
+// because the member that redirects may have applied a later list than this one.
+func (b *Backend) clientAddresses(r *Replica) map[string]consensus.NodeID {
+	if b.cfg.Member == nil {
+		return map[string]consensus.NodeID{r.Loop.Addr().String(): 1}
+	}
+	members := map[string]consensus.NodeID{}
+	for _, m := range slices.Concat(r.Node.Contacts(), r.Node.List().Members) {
+		members[m.Client] = m.Node
+	}
+	return members
 }
 
 // tokensPerCall bounds the work for a caller that has given many acquires the same ID.
@@ -36,13 +54,13 @@ func (b *Backend) TokensOf(ctx context.Context, key string, calls []gateway.Call
 	})
 }
 
-// Dial connects the gateway to the member with this index.
-func (b *Backend) Dial(ctx context.Context, member int) (net.Conn, error) {
+// Dial connects the gateway to a member.
+func (b *Backend) Dial(ctx context.Context, member consensus.NodeID) (net.Conn, error) {
 	r, err := b.replica()
 	if err != nil {
 		return nil, net.ErrClosed
 	}
-	return r.Loop.DialGateway(ctx, consensus.NodeID(member+1))
+	return r.Loop.DialGateway(ctx, member)
 }
 
 // BorrowDescriptor takes a file descriptor from those of the lock clients, if one is left.

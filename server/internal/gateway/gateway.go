@@ -20,6 +20,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"ticketing/client"
+	"ticketing/consensus"
 	"ticketing/internal/api"
 	"ticketing/internal/caller"
 	"ticketing/internal/credentials"
@@ -32,8 +33,8 @@ type Node interface {
 	admin.Descriptors
 	// State fails while the node is starting.
 	State(ctx context.Context) (State, error)
-	// Dial connects to the member with this index in Config.Members.
-	Dial(ctx context.Context, member int) (net.Conn, error)
+	// Dial connects to one of State.Members.
+	Dial(ctx context.Context, member consensus.NodeID) (net.Conn, error)
 	// Locks reads this node's copy of the table.
 	Locks(ctx context.Context, q admin.Query) ([]api.Lock, error)
 	// TokensOf returns the tokens with which these calls hold key, by this node's copy of the table.
@@ -42,7 +43,10 @@ type Node interface {
 
 // State is what a Node knows of its cluster.
 type State struct {
-	Leader   string // one of Config.Members, if known
+	// Members has all that may lead, by their client addresses as redirects name them. These are
+	// never dialled. It is not empty.
+	Members  map[string]consensus.NodeID
+	Leader   string // one of Members, if known
 	Ready    bool   // it leads, or follows a live leader
 	Extended bool   // the active rules have extended requests
 	Detailed bool   // they also have release later and call IDs
@@ -51,8 +55,6 @@ type State struct {
 // Config configures a Gateway.
 type Config struct {
 	Node Node
-	// Members are the client addresses, as redirects name them. They are never dialled.
-	Members []string
 	// LeaderTimeout is how long the node may be without a leader before calls fail.
 	LeaderTimeout time.Duration
 	Clients       *credentials.Clients

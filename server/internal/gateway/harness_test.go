@@ -18,6 +18,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"ticketing/consensus"
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 	"ticketing/node/edge"
@@ -39,7 +40,8 @@ type rig struct {
 
 type request struct {
 	edge.Request
-	conn net.Conn
+	conn   net.Conn
+	member consensus.NodeID // that was dialled
 }
 
 // key is the one that the tests lock.
@@ -54,7 +56,7 @@ func withRig(t *testing.T, test func(*rig)) {
 		r.state.Store(&State{Extended: true, Detailed: true, Ready: true})
 		r.descriptors.Store(10)
 		r.Gateway = New(Config{
-			Node: r, Members: []string{"node:1"}, LeaderTimeout: leaderTimeout, Clients: new(credentials.Clients),
+			Node: r, LeaderTimeout: leaderTimeout, Clients: new(credentials.Clients),
 			MaxWaiting: 1, Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet(),
 		})
 		r.Register(&r.mux)
@@ -66,9 +68,17 @@ func withRig(t *testing.T, test func(*rig)) {
 	})
 }
 
-func (r *rig) State(context.Context) (State, error) { return *r.state.Load(), nil }
-func (r *rig) BorrowDescriptor() bool               { return r.descriptors.Load() > 0 && r.descriptors.Add(-1) >= 0 }
-func (r *rig) ReturnDescriptor()                    { r.descriptors.Add(1) }
+// State has one member, unless the test has stored others.
+func (r *rig) State(context.Context) (State, error) {
+	state := *r.state.Load()
+	if state.Members == nil {
+		state.Members = map[string]consensus.NodeID{"node:1": 1}
+	}
+	return state, nil
+}
+
+func (r *rig) BorrowDescriptor() bool { return r.descriptors.Load() > 0 && r.descriptors.Add(-1) >= 0 }
+func (r *rig) ReturnDescriptor()      { r.descriptors.Add(1) }
 
 func (r *rig) Locks(context.Context, admin.Query) ([]api.Lock, error) {
 	return []api.Lock{{Token: 4711, HeldS: 2, RemainingS: 3, Client: api.Client{Note: "backup"}}}, nil
@@ -82,7 +92,7 @@ func (r *rig) TokensOf(_ context.Context, _ string, calls []CallID) (tokens []ui
 	return tokens, nil
 }
 
-func (r *rig) Dial(context.Context, int) (net.Conn, error) {
+func (r *rig) Dial(_ context.Context, member consensus.NodeID) (net.Conn, error) {
 	near, far := net.Pipe()
 	go func() {
 		defer far.Close()
@@ -91,7 +101,7 @@ func (r *rig) Dial(context.Context, int) (net.Conn, error) {
 			challenge = proto.AppendDetailedChallenge
 		}
 		_, _ = far.Write(challenge(nil, make([]byte, proto.NonceBytes)))
-		in, q := bufio.NewReader(far), request{conn: far}
+		in, q := bufio.NewReader(far), request{conn: far, member: member}
 		_, _ = in.ReadString('\n')
 		var frame []byte
 		for b, err := in.ReadByte(); err == nil; b, err = in.ReadByte() {

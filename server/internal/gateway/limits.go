@@ -20,7 +20,8 @@ const (
 	wrongSecretDelay = time.Second
 	warningInterval  = 10 * time.Second
 
-	// leaderCheckInterval is how often a gateway in use checks that there is a leader.
+	// leaderCheckInterval is how often a gateway in use checks that there is a leader, and who
+	// the members are.
 	leaderCheckInterval = 250 * time.Millisecond
 
 	// A follower may learn of a holder after the leader's refusal has arrived, so it

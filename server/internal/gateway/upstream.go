@@ -3,6 +3,8 @@ package gateway
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -10,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/consensus"
 	"ticketing/internal/sleep"
 )
 
@@ -31,7 +34,8 @@ type upstream struct {
 	endRunning context.CancelFunc
 
 	mu           sync.Mutex
-	client       *client.Client // nil before the first call
+	client       *client.Client              // nil before the first call
+	members      map[string]consensus.NodeID // what client knows; replaced as a whole
 	lastReady    time.Time
 	available    context.Context // ends with each outage, and is replaced after it
 	endAvailable context.CancelFunc
@@ -105,7 +109,7 @@ func (u *upstream) refresh(ctx context.Context) error {
 	case !state.Extended:
 		return errNotExtended
 	case u.client == nil:
-		return u.start(state.Leader)
+		return u.start(state)
 	case state.Ready:
 		if u.lastReady = time.Now(); u.available.Err() != nil {
 			u.available, u.endAvailable = context.WithCancel(context.Background())
@@ -113,7 +117,22 @@ func (u *upstream) refresh(ctx context.Context) error {
 	case time.Since(u.lastReady) >= u.cfg.LeaderTimeout:
 		u.endAvailable()
 	}
-	return nil
+	if maps.Equal(u.members, state.Members) {
+		return nil
+	}
+	u.members = state.Members
+	return u.client.SetAddresses(slices.Sorted(maps.Keys(u.members)))
+}
+
+// dial is the Client's dialer.
+func (u *upstream) dial(ctx context.Context, addr string) (net.Conn, error) {
+	u.mu.Lock()
+	member, listed := u.members[addr]
+	u.mu.Unlock()
+	if !listed {
+		return nil, fmt.Errorf("no member has the address %s any more", addr)
+	}
+	return u.cfg.Node.Dial(ctx, member)
 }
 
 // detailed reports whether rules 4 are active. Until they are, it asks the node each time, so
@@ -125,14 +144,12 @@ func (u *upstream) detailed(ctx context.Context) bool {
 	return u.knownDetailed.Load()
 }
 
-// start creates a Client that tries leader first. The caller holds mu.
-func (u *upstream) start(leader string) (err error) {
-	members := u.cfg.Members
-	first := max(slices.Index(members, leader), 0)
-	dial := func(ctx context.Context, addr string) (net.Conn, error) {
-		return u.cfg.Node.Dial(ctx, slices.Index(members, addr))
-	}
-	if u.client, err = client.New(slices.Concat(members[first:], members[:first]), client.WithDialer(dial)); err != nil {
+// start creates a Client that tries the leader first. The caller holds mu.
+func (u *upstream) start(state State) (err error) {
+	u.members = state.Members
+	members := slices.Sorted(maps.Keys(u.members))
+	first := max(slices.Index(members, state.Leader), 0)
+	if u.client, err = client.New(slices.Concat(members[first:], members[:first]), client.WithDialer(u.dial)); err != nil {
 		return err
 	}
 	u.lastReady = time.Now()

@@ -1,0 +1,182 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"ticketing/consensus"
+	"ticketing/internal/memberaddr"
+	"ticketing/internal/sleep"
+	"ticketing/server"
+)
+
+// A member listens where the latest list that it knows of says, and "ticket member set" can change
+// that at any time:
+//
+//   - If the member runs, and its machine has the new addresses, it stops gracefully and starts
+//     again on them, within the same process. If the machine lacks them, the store is about to be
+//     moved, so the member only says so.
+//   - If it was down, its store has the old addresses. Then it cannot listen on those, or its
+//     certificate does not fit them, or nobody connects to it. In each case it asks the others.
+//   - If there is nobody to ask, because all addresses have changed, --peer says where everybody is.
+
+const (
+	// moveCheckInterval is how often a running member looks at its addresses. It acts on the second
+	// look that finds a reason, so that the command which moves it gets its answer first.
+	moveCheckInterval = 200 * time.Millisecond
+	// moveReminder is the pause between two warnings about addresses that cannot be used.
+	moveReminder = time.Minute
+)
+
+// readPeers parses the values of --peer. like says which optional addresses the members have. If
+// a value is only a peer address, the other fields of its result are empty.
+func readPeers(values []string, like consensus.Addresses) (map[consensus.NodeID]consensus.Addresses, error) {
+	peers := map[consensus.NodeID]consensus.Addresses{}
+	for _, value := range values {
+		number, address, _ := strings.Cut(value, "=")
+		n, err := strconv.ParseUint(number, 10, 8)
+		if err != nil || n == 0 || n > consensus.MaxMembers {
+			return nil, usage("--peer %s: expected N=ADDRESS, where N is from 1 to %d", value, consensus.MaxMembers)
+		}
+		if _, twice := peers[consensus.NodeID(n)]; twice {
+			return nil, usage("--peer names node %d twice", n)
+		}
+		if peers[consensus.NodeID(n)], err = parsePeer(address, like); err != nil {
+			return nil, usage("--peer %s: %w", value, err)
+		}
+	}
+	return peers, nil
+}
+
+func parsePeer(text string, like consensus.Addresses) (consensus.Addresses, error) {
+	if _, _, err := net.SplitHostPort(text); err == nil && !memberaddr.IsLong(text) {
+		return consensus.Addresses{Peer: text}, memberaddr.CheckOne(text)
+	}
+	return memberaddr.ParseAddress(text, like)
+}
+
+// place fills in the parts of cfg that depend on the addresses in cfg.Listed and --peer.
+func (f *serveFlags) place(cfg *server.Config) error {
+	if cfg.Member != nil {
+		if err := f.overrideAddresses(cfg); err != nil {
+			return err
+		}
+	}
+	if err := f.readCertificates(&cfg.Credentials, cfg.Own); err != nil {
+		return err
+	}
+	cfg.Addresses = f.addresses(cfg.Own)
+	return checkAddresses(cfg.Addresses, cfg.Credentials.TLS != nil)
+}
+
+// overrideAddresses sets cfg.Own and cfg.Peers.
+func (f *serveFlags) overrideAddresses(cfg *server.Config) error {
+	// A store that has been removed keeps the addresses that it had, for as long as it still runs.
+	cfg.Own = cmp.Or(cfg.Own, cfg.Member.Own().Addresses)
+	if own, _ := cfg.Listed.Member(cfg.Member.Self); own.Store == cfg.Member.Store {
+		cfg.Own = own.Addresses
+	}
+	peers, err := readPeers(f.Peer, cfg.Own)
+	cfg.Peers = map[consensus.NodeID]string{}
+	for n, at := range peers {
+		switch {
+		case n != cfg.Member.Self:
+			cfg.Peers[n] = at.Peer
+		case at.Client == "":
+			cfg.Own.Peer = at.Peer
+		default:
+			cfg.Own = at
+		}
+	}
+	return err
+}
+
+// askMembers has cfg.Listed brought up to date by the other members, and reports whether that has
+// changed it. If addresses is nil, it asks all of them.
+func (f *serveFlags) askMembers(ctx context.Context, cfg *server.Config, addresses []string) bool {
+	if cfg.Member == nil {
+		return false
+	}
+	var peerTLS *tls.Config
+	if f.PeerTLSCert != "" {
+		certificate, err := f.readPeerCertificate("") // the address that it must fit is what we ask for
+		if err != nil {
+			return false
+		}
+		peerTLS = certificate.Get().Config
+	}
+	if addresses == nil {
+		addresses = cfg.OtherPeers()
+	}
+	list, found := cfg.LaterList(ctx, addresses, peerTLS)
+	if found {
+		cfg.Listed = list
+	}
+	return found
+}
+
+// awaitMove returns the configuration with which to start again, once a running member has new
+// addresses that it can use. It returns nil when ctx ends.
+func (f *serveFlags) awaitMove(ctx context.Context, s *server.Server, running server.Config) *server.Config {
+	next, warning := running, rate.Sometimes{Interval: moveReminder}
+	for wasSilent, wasMoved := false, false; sleep.For(ctx, moveCheckInterval); {
+		if list, err := s.MemberList(ctx); err == nil && list.Slot > next.Listed.Slot {
+			next.Listed = list
+		}
+		silent, _ := s.SilentMembers(ctx)
+		if wasSilent && silent != nil {
+			f.askMembers(ctx, &next, silent)
+		}
+		wasSilent = silent != nil && !wasSilent
+		moved := f.overrideAddresses(&next) == nil && next.Own != running.Own
+		if moved && wasMoved {
+			err := f.checkMove(ctx, &next, running.Addresses)
+			if err == nil {
+				return &next
+			}
+			warning.Do(func() {
+				running.Log.Warn("this member has new addresses, and cannot use them here: stop it, and start it on the same store where they are",
+					"addresses", memberaddr.Format(next.Own), "error", err)
+			})
+		}
+		wasMoved = moved
+	}
+	return nil
+}
+
+// checkMove completes next, and returns why a server could not start with it. The server that
+// still runs must not be given up for one that fails.
+func (f *serveFlags) checkMove(ctx context.Context, next *server.Config, old server.Addresses) error {
+	if err := f.place(next); err != nil {
+		return err
+	}
+	if err := f.checkNetwork(ctx, next, realNetwork()); err != nil {
+		return err
+	}
+	for _, a := range addressFlags(next.Addresses) {
+		// A port that the server has now is free by then, and may well be the same socket.
+		if a.value == "" || slices.ContainsFunc(addressFlags(old), func(o flagged) bool { return portOf(o.value) == portOf(a.value) }) {
+			continue
+		}
+		ln, err := net.Listen("tcp", a.value)
+		if err != nil {
+			return fmt.Errorf("%s: %w", a.flag, err)
+		}
+		_ = ln.Close() // nothing was accepted
+	}
+	return nil
+}
+
+func portOf(address string) string {
+	_, port, _ := net.SplitHostPort(address)
+	return port
+}

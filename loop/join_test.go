@@ -1,0 +1,134 @@
+package loop
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"ticketing/consensus"
+	"ticketing/loop/transport"
+	"ticketing/node"
+	"ticketing/proto/peer"
+)
+
+var joiner = peer.JoinRequest{Store: consensus.StoreID{9}, Addresses: consensus.Addresses{Client: "new:1", Peer: "new:2"}, Replaces: 3}
+
+func (ms *memberServer) joinConfig() transport.JoinConfig {
+	return transport.JoinConfig{Address: ms.transport.Addr().String(), Secrets: identity(1).Secrets}
+}
+
+// answering has the fake answer requests to join with these in turn, and then with the last one.
+func answering(t *testing.T, answers ...node.Progress) func(*Config) {
+	return func(cfg *Config) {
+		cfg.Sequencer.(*fakeMember).request = func(r node.MemberRequest) (node.Progress, error) {
+			if *r.Join != (node.JoinRequest{Store: joiner.Store, Addresses: joiner.Addresses, Replaces: joiner.Replaces}) {
+				t.Errorf("the replica was asked for %+v", r.Join)
+			}
+			next := answers[0]
+			answers = answers[min(1, len(answers)-1):]
+			return next, nil
+		}
+	}
+}
+
+func refusing(err error) func(*Config) {
+	return func(cfg *Config) {
+		cfg.Sequencer.(*fakeMember).request = func(node.MemberRequest) (node.Progress, error) { return node.Progress{}, err }
+	}
+}
+
+func TestJoinAsksUntilItIsDone(t *testing.T) {
+	for name, secure := range map[string]bool{"plain": false, "TLS": true} {
+		ms := startMember(t, func(cfg *Config) {
+			answering(t, node.Progress{WaitingFor: "a"}, node.Progress{WaitingFor: "a"}, node.Progress{WaitingFor: "b"}, node.Progress{Done: true, Node: 3})(cfg)
+			if secure {
+				byTLSPeers(cfg)
+			}
+		})
+		cfg := ms.joinConfig()
+		if secure {
+			cfg.TLS = good()
+		}
+		if got, err := transport.Describe(t.Context(), cfg); err != nil || got.Cluster != "blue" || got.Node != 0 || len(got.List.Members) != 3 {
+			t.Errorf("%s: described as %+v, %v", name, got, err)
+		}
+		var waited []string
+		got, err := transport.Join(t.Context(), cfg, joiner, func(what string) { waited = append(waited, what) })
+		if err != nil || got.Node != 3 || len(got.List.Members) != 3 || !slices.Equal(waited, []string{"a", "b"}) {
+			t.Errorf("%s: joined as %+v, %v, after waiting for %q", name, got, err, waited)
+		}
+	}
+}
+
+// startFollower starts a member that takes the one at leader for its node 2, and for the leader.
+func startFollower(t *testing.T, leader *memberServer) *memberServer {
+	return startMember(t, func(cfg *Config) {
+		refusing(node.ErrNotLeader)(cfg)
+		f := cfg.Sequencer.(*fakeMember)
+		f.leader, f.contacts[0].Peer = 2, leader.joinConfig().Address
+	})
+}
+
+func TestJoinGoesToTheLeader(t *testing.T) {
+	follower := startFollower(t, startMember(t, answering(t, node.Progress{Done: true, Node: 3})))
+	if got, err := transport.Join(t.Context(), follower.joinConfig(), joiner, func(string) {}); err != nil || got.Node != 3 {
+		t.Errorf("joined as %+v, %v", got, err)
+	}
+}
+
+func TestJoinOutlivesTheLeader(t *testing.T) {
+	leader := startMember(t, answering(t, node.Progress{WaitingFor: "a majority"}))
+	follower := startFollower(t, leader)
+	follower.want(func(f *fakeMember) { f.contacts = f.contacts[:1] }) // nobody answers for node 3
+	got, err := transport.Join(t.Context(), follower.joinConfig(), joiner, func(what string) {
+		if what == "a majority" {
+			leader.stop(t)
+			for _, ln := range leader.others {
+				ln.Close()
+			}
+			follower.want(func(f *fakeMember) {
+				f.request = func(node.MemberRequest) (node.Progress, error) { return node.Progress{Done: true, Node: 3}, nil }
+			})
+		}
+	})
+	if err != nil || got.Node != 3 {
+		t.Errorf("joined as %+v, %v", got, err)
+	}
+}
+
+func TestJoinSaysWhyItFails(t *testing.T) {
+	done := answering(t, node.Progress{Done: true, Node: 3})
+	otherCluster := startMember(t, func(cfg *Config) {
+		done(cfg)
+		id := identity(1)
+		id.Config[0] = 1
+		cfg.Transport.Self = self(id)
+	})
+	closed := listen(t)
+	closed.Close()
+	for want, c := range map[string]struct {
+		member *memberServer
+		spoil  func(*transport.JoinConfig, *peer.JoinRequest)
+	}{
+		"wrong cluster secret":       {startMember(t, done), func(cfg *transport.JoinConfig, _ *peer.JoinRequest) { cfg.Secrets = [][]byte{[]byte("two")} }},
+		"connection refused":         {startMember(t, done), func(cfg *transport.JoinConfig, _ *peer.JoinRequest) { cfg.Address = closed.Addr().String() }},
+		"set --peer-tls-cert":        {startMember(t, done), func(cfg *transport.JoinConfig, _ *peer.JoinRequest) { cfg.TLS = good() }},
+		"--peer-tls-cert":            {member: startMember(t, byTLSPeers)},
+		"missing port":               {startMember(t, done), func(_ *transport.JoinConfig, r *peer.JoinRequest) { r.Addresses.Client = "new" }},
+		"the cluster is full":        {member: startMember(t, refusing(errors.New("the cluster is full")))},
+		"different clusters":         {member: startFollower(t, otherCluster)},
+		"gave up waiting for a lead": {member: startMember(t, refusing(node.ErrNotLeader))},
+	} {
+		cfg, r := c.member.joinConfig(), joiner
+		if c.spoil != nil {
+			c.spoil(&cfg, &r)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		_, err := transport.Join(ctx, cfg, r, func(string) { cancel() })
+		if cancel(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

@@ -1,0 +1,26 @@
+package gateway
+
+import (
+	"testing"
+	"time"
+
+	"ticketing/consensus"
+	"ticketing/node/edge"
+	"ticketing/proto"
+)
+
+func TestAWaitingCallFollowsARedirectToAMemberThatHasJoinedMeanwhile(t *testing.T) {
+	withRig(t, func(r *rig) {
+		want := r.start(post("/acquire", "key=k&wait=30s"))
+		first := r.next(edge.AcquireExtended)
+		r.state.Store(&State{Extended: true, Detailed: true, Ready: true, Members: map[string]consensus.NodeID{"node:1": 1, "a:1": 2, "new:1": 7}})
+		time.Sleep(2 * leaderCheckInterval)
+		first.answer(proto.AppendMoved(nil, "new:1"))
+		second := r.next(edge.AcquireExtended)
+		if second.member != 7 || second.ID != first.ID {
+			r.t.Errorf("node %d got request %d, want node 7 to get %d", second.member, second.ID, first.ID)
+		}
+		second.grant()
+		want(200, `"token"`)
+	})
+}

@@ -1,0 +1,99 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"time"
+
+	"ticketing/consensus"
+	"ticketing/internal/dial"
+	"ticketing/internal/sleep"
+	"ticketing/loop/transport"
+)
+
+// retirementCheckInterval is how often a member looks whether it still is one.
+const retirementCheckInterval = 100 * time.Millisecond
+
+// RetiredError means that the store has left its cluster for good, so starting again cannot help.
+type RetiredError struct {
+	Why     consensus.Retirement
+	Node    consensus.NodeID
+	DataDir string
+}
+
+// Error says what has happened, and what to do.
+func (e RetiredError) Error() string {
+	what := "was removed from its cluster, or replaced by another store"
+	switch e.Why {
+	case consensus.Superseded:
+		what = "belongs to a cluster that \"ticketd recover\" has since replaced"
+	case consensus.Outdated:
+		what = "runs on an old copy of its store, from before the cluster grew"
+	case consensus.NotRetired, consensus.Removed:
+	}
+	return fmt.Sprintf("node %d %s, and will never serve again: disable this service and delete %s; "+
+		"to use this machine again, run \"ticketd join\" with an empty directory", e.Node, what, e.DataDir)
+}
+
+// retiredError returns nil for NotRetired.
+func (c *Config) retiredError(why consensus.Retirement) error {
+	if why == consensus.NotRetired {
+		return nil
+	}
+	return RetiredError{Why: why, Node: c.Member.Self, DataDir: c.DataDir}
+}
+
+// stopWhenRetired stops a member that has left its cluster. The stop is a graceful one, so that
+// clients are sent on to the leader.
+func (s *Server) stopWhenRetired(ctx context.Context) {
+	for sleep.For(ctx, retirementCheckInterval) {
+		if why, err := onLoop(ctx, s, s.replica.node.Retired); err == nil && why != consensus.NotRetired {
+			s.retired = s.cfg.retiredError(why)
+			go s.stop() //nolint:errcheck // it waits for this job, and Stop returns its result
+			return
+		}
+	}
+}
+
+// onLoop runs f with exclusive access to the replica, and returns its result.
+func onLoop[T any](ctx context.Context, s *Server, f func() T) (result T, err error) {
+	got := make(chan T, 1) // f may still run after ctx has ended
+	if err := s.loop.Do(ctx, func() { got <- f() }); err != nil {
+		return result, err
+	}
+	return <-got, nil
+}
+
+// MemberList returns the list in force at this member.
+func (s *Server) MemberList(ctx context.Context) (consensus.MemberList, error) {
+	return onLoop(ctx, s, s.replica.node.List)
+}
+
+// SilentMembers returns the peer addresses of the members that this one reaches, but that do not
+// connect to it.
+func (s *Server) SilentMembers(ctx context.Context) ([]string, error) {
+	return onLoop(ctx, s, s.loop.SilentMembers)
+}
+
+// LaterList asks the members at these peer addresses for a list that is later than c.Listed and
+// still has this store. That is how a member learns that its address has changed while it was
+// down: the log would tell it too, but the others send that to the new address. peerTLS is nil
+// if the members do not use TLS.
+func (c *Config) LaterList(ctx context.Context, addresses []string, peerTLS *tls.Config) (list consensus.MemberList, found bool) {
+	ask := func(ctx context.Context, address string) (consensus.MemberList, error) {
+		cluster, err := transport.Describe(ctx, transport.JoinConfig{
+			Address: address, Secrets: c.Credentials.ClusterSecrets.Get(), TLS: peerTLS, Self: c.Member.Self,
+		})
+		if own, _ := cluster.List.Member(c.Member.Self); err == nil && (own.Store != c.Member.Store || cluster.List.Slot <= c.Listed.Slot) {
+			err = errors.New("no later list")
+		}
+		return cluster.List, err
+	}
+	if len(addresses) == 0 {
+		return list, false
+	}
+	list, _, err := dial.First(ctx, addresses, ask, nil)
+	return list, err == nil
+}

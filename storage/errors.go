@@ -65,6 +65,15 @@ func damaged(file, format string, args ...any) error {
 	return &Error{File: file, What: "corrupt: " + fmt.Sprintf(format, args...), Advice: restoreAdvice, Kind: ErrDamaged}
 }
 
+// unreadable reports an error with which the engine refused file. A failed system call is no
+// sign of corruption, and the advice for corruption would have a sound store given up.
+func unreadable(file string, err error) error {
+	if errno := syscall.Errno(0); errors.As(err, &errno) && errno != syscall.ENOENT {
+		return ioError(file, "can't be read", err)
+	}
+	return damaged(file, "%v", err)
+}
+
 // lost reports what has happened to a file of an open store.
 func lost(file, how string) error {
 	return &Error{File: file, What: how + " while the store was in use", Kind: ErrLost,

@@ -40,7 +40,7 @@ func checkTable(fsys vfs.FS, path string) error {
 	}
 	r, err := sstable.NewReader(context.Background(), readable, sstable.ReaderOptions{})
 	if err != nil {
-		return errors.Join(damaged(path, "%v", err), readable.Close())
+		return errors.Join(unreadable(path, err), readable.Close())
 	}
 	return errors.Join(checkBlocks(f, path, r), r.Close())
 }
@@ -50,7 +50,7 @@ func checkTable(fsys vfs.FS, path string) error {
 func checkBlocks(f vfs.File, path string, r *sstable.Reader) error {
 	l, err := r.Layout()
 	if err != nil {
-		return damaged(path, "%v", err)
+		return unreadable(path, err)
 	}
 	handles := []block.Handle{l.TopIndex, l.RangeDel, l.RangeKey, l.ValueIndex, l.Properties, l.MetaIndex, l.BlobReferenceIndex}
 	handles = append(append(handles, l.Index...), l.ValueBlock...)

@@ -63,7 +63,7 @@ func (v *verifier) checkNames() error {
 func (v *verifier) checkManifest() error {
 	desc, err := pebble.Peek(v.dir, readOnlyFS{v.opt.FS})
 	if err != nil {
-		return damaged(v.dir, "%v", err)
+		return unreadable(v.dir, err)
 	}
 	v.manifest = desc.ManifestFilename
 	found, err := scan(v.opt.FS, v.manifest, 0, func([]byte) {})

@@ -209,6 +209,7 @@ func (m *Member) Finish() {
 			m.Sim.report(written{m.ID, e, m.Sim.Now})
 		}
 	}
+	m.checkRound()
 	m.Disk.Add(m.Out.Writes)
 	for _, r := range m.Out.Restores {
 		if r.Index == 0 {

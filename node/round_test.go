@@ -1,0 +1,228 @@
+package node
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"ticketing/consensus"
+	"ticketing/lock"
+	"ticketing/node/edge"
+	"ticketing/node/exchange"
+)
+
+func TestNothingOfOneRoundIsLeftInTheOutputOfTheNext(t *testing.T) {
+	r := newReplica(t)
+	out := Output{
+		Writes: make([]consensus.Write, 1), Sends: make([]consensus.Send, 1), Reads: make([]consensus.ChunkRead, 1),
+		Redials: make([]consensus.NodeID, 1), Copies: make([]consensus.Copy, 1), Applied: make([]consensus.Chosen, 1),
+		Hello: true, Leader: 9, Wake: 9, Idle: true, Err: ErrNotServing,
+	}
+	var fresh Output
+	r.node.EndRound(r.now, &out)
+	r.node.EndRound(r.now, &fresh)
+	if fmt.Sprint(out) != fmt.Sprint(fresh) {
+		t.Errorf("got %+v, want %+v", out, fresh)
+	}
+}
+
+// work describes what a round has asked for, or is empty.
+func (o *Output) work() string {
+	if len(o.Writes)+len(o.Sends)+len(o.Redials) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d writes, %d messages and %d redials", len(o.Writes), len(o.Sends), len(o.Redials))
+}
+
+// An idle node sleeps until Wake. So a round before then must find nothing to do, and the round
+// at that time something, or the server would be late or wake for nothing.
+func TestAStandaloneServerWakesExactlyWhenThereIsWork(t *testing.T) {
+	for _, lazy := range []bool{false, true} {
+		r := newReplica(t, func(c *Config) { c.Settings.TakeOverExpired = lazy })
+		c := r.open(edge.V2{})
+		for i, lease := range []uint16{1, 4, 7, 9} {
+			r.now += second / 4
+			r.acquire(c, fmt.Sprint(i), 0, lease, 1)
+			r.acquire(c, fmt.Sprint(i), uint16(i%3), 2, 2)
+			r.acquire(c, "0", 3, 1, uint64(3+i))
+			r.settle()
+		}
+		for rounds := 0; r.out.Wake != 0; rounds++ {
+			wake := r.out.Wake
+			r.now = wake - 1
+			if r.flush(); r.out.work() != "" || r.out.Wake != wake || rounds > 50 {
+				t.Fatalf("lazy %t: before the wake at %d: %s, and a wake at %d", lazy, wake, r.out.work(), r.out.Wake)
+			}
+			r.now = wake
+			if r.flush(); r.out.work() == "" {
+				t.Fatalf("lazy %t: it wakes for nothing at %d", lazy, wake)
+			}
+			r.settle()
+		}
+		if keys := r.node.Status().Keys; keys > 0 {
+			t.Errorf("lazy %t: it sleeps with %d keys", lazy, keys)
+		}
+	}
+}
+
+func TestALeaseIsSweptAtTheFirstSweepFromItsEndOn(t *testing.T) {
+	for late, sweep := range map[consensus.MonotonicTime]consensus.MonotonicTime{0: sweepInterval, 1: 2 * sweepInterval} {
+		r := newReplica(t)
+		began := r.now
+		r.now += late
+		r.acquire(r.open(edge.V2{}), "k", 0, uint16(sweepInterval/second), 1)
+		r.settle()
+		r.pass(began + sweep - 1 - r.now)
+		before := r.node.Status().Keys
+		if r.pass(1); before != 1 || r.node.Status().Keys != 0 {
+			t.Errorf("granted at %d: %d keys before the sweep, and %d after", late, before, r.node.Status().Keys)
+		}
+	}
+}
+
+func TestAMemberOfAClusterDoesNothingBeforeItsWake(t *testing.T) {
+	s := newSuccession(t)
+	s.cut = 6 - s.old.id() - s.next.id()
+	s.old.acquire(s.v2, "held", 1, 1, 4)
+	s.old.acquire(s.v2, "short", 0, 1, 5)
+	s.wait(0)
+	for end := s.old.now + 3*second; s.old.now < end; {
+		wake := min(s.replicas[0].out.Wake, s.replicas[1].out.Wake, s.replicas[2].out.Wake)
+		if wake <= s.old.now {
+			t.Fatalf("at %d, a member with nothing to do asks for a round at %d", s.old.now, wake)
+		}
+		for _, r := range s.replicas {
+			r.now = wake - 1
+			r.flush()
+			if len(r.out.Writes)+len(r.out.Redials) > 0 {
+				t.Fatalf("node %d has %s before the wake at %d", r.id(), r.out.work(), wake)
+			}
+			r.now = wake
+		}
+		s.wait(0)
+	}
+}
+
+func TestANodeThatCannotReadItsLogOrASnapshotSaysSoAndAppliesNoMore(t *testing.T) {
+	leader := consensus.Ballot{Round: 9, Node: 2}
+	entry := func(slot consensus.Slot, kind consensus.Kind, payload []byte) consensus.Entry {
+		return consensus.Entry{Slot: slot, Ballot: leader, Origin: leader, Kind: kind, Payload: payload}
+	}
+	start := entry(1, consensus.KindLeaderStart, lock.AppendSettings(nil, settings()))
+	accept := func(first, second consensus.Entry) []consensus.Message {
+		acquire := entry(3, consensus.KindCommands, lock.AppendAcquire(nil, 1, 1, 0, 60, []byte("k")))
+		return []consensus.Message{{Type: consensus.MsgAccept, Ballot: leader, Commit: 3, Entries: []consensus.Entry{first, second, acquire}}}
+	}
+	meta := consensus.SnapshotMeta{Slot: 9, Chunks: 2, Bytes: 2}
+	for want, messages := range map[string][]consensus.Message{
+		"slot 1 of the log": accept(entry(1, consensus.KindLeaderStart, nil), entry(2, consensus.KindCommands, nil)),
+		"log entry 2":       accept(start, entry(2, consensus.KindCommands, lock.EncodeUpgrade(lock.Version+1))),
+		"chunk 0": {
+			{Type: consensus.MsgSnapshotOffer, Meta: meta},
+			{Type: consensus.MsgChunk, Meta: meta, Data: []byte{1}},
+			{Type: consensus.MsgChunk, Meta: meta, Index: 1, Data: []byte{1}},
+		},
+	} {
+		r := newTrio(t).replicas[0]
+		for _, m := range messages {
+			r.node.Message(2, &m)
+		}
+		r.flush()
+		if !strings.HasPrefix(fmt.Sprint(r.out.Err), want) || r.node.Status().Keys != 0 {
+			t.Errorf("got %v and %d keys, want %q", r.out.Err, r.node.Status().Keys, want)
+		}
+	}
+	for want, chunks := range map[string][][]byte{"snapshot at slot 9: chunk 0": {{1}}, "snapshot at slot 9": nil} {
+		if _, err := New(newReplica(t).node.cfg, consensus.Recovered{Snapshot: &meta}, chunks, second); !strings.HasPrefix(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestEachEdgeBeginsWithTheViewAndThereAreOnlySoMany(t *testing.T) {
+	r := newReplica(t)
+	for want := 1; want < exchange.EdgesMax; want++ {
+		got := r.node.AddEdge()
+		if r.flushNode(); got != want || r.out.Deliveries[got].View == nil || r.out.Deliveries[0].View != nil {
+			t.Fatalf("edge %d has the index %d, or the wrong edge gets the view", want, got)
+		}
+	}
+	defer func() {
+		if recover() == nil {
+			t.Error("one edge too many is added")
+		}
+	}()
+	r.node.AddEdge()
+}
+
+func TestTheViewOffersWhatTheActiveRulesHave(t *testing.T) {
+	for version := uint32(1); version <= lock.Version; version++ {
+		r := newReplica(t, func(c *Config) { c.Settings.Version = version; c.WallClock = func() int64 { return 1 } })
+		v, extended := r.node.view(), version >= lock.ExtendedVersion
+		loggedClock := r.node.core.State().Last > 1
+		if v.Extended != extended || loggedClock != extended || v.Detailed != (version >= lock.ReleaseLaterVersion) {
+			t.Errorf("rules %d: %+v, and the clock is logged: %t", version, v, loggedClock)
+		}
+		r.acquire(r.open(edge.V2{}), "k", 0, 60, 1)
+		r.settle()
+		err := r.node.ForceRelease("k", 1001)
+		if r.settle(); err != nil || r.node.Status().Keys != 0 {
+			t.Errorf("rules %d: a forced release: %v", version, err)
+		}
+	}
+}
+
+func TestTheWallClockIsLoggedAgainOnlyIfItWasSet(t *testing.T) {
+	r, set, reads := newReplica(t), int64(0), 0
+	r.node.cfg.WallClock = func() int64 { reads++; return 1e18 + int64(r.now) + set }
+	const tolerance = int64(wallClockTolerance)
+	for _, step := range []struct {
+		set     int64
+		entries consensus.Slot
+	}{{0, 1}, {0, 0}, {tolerance, 0}, {-tolerance, 0}, {tolerance + 1, 1}, {1, 0}, {0, 1}} {
+		last := r.node.core.State().Last
+		set, reads = step.set, 0
+		r.settle()
+		r.pass(wallClockTolerance - 1)
+		if got := r.node.core.State().Last - last; got != step.entries || reads != 1 {
+			t.Errorf("%+v: %d entries, and the clock was read %d times", step, got, reads)
+		}
+		r.now++
+	}
+}
+
+func TestEachLeaderLogsTheWallClockAndNoFollower(t *testing.T) {
+	s := newSuccession(t, func(c *Config) { c.WallClock = func() int64 { return 1e18 } })
+	for _, pair := range [][2]*replica{{s.old, s.next}, {s.next, s.old}} {
+		s.handOver(pair[0], pair[1])
+		if n := pair[1].node; n.lead.clock.ballot != n.lead.ballot || pair[0].node.Status().PendingBytes != 0 {
+			t.Errorf("node %d has logged its clock under %v", pair[1].id(), n.lead.clock.ballot)
+		}
+	}
+}
+
+// However many snapshots it has taken or been sent, a member has none of them open.
+func TestSnapshotsLeaveNothingBehind(t *testing.T) {
+	s := newSuccession(t, func(c *Config) {
+		c.SnapshotChunkBytes = 1
+		c.Consensus.SnapshotBytes, c.Consensus.Limits = 1, consensus.Limits{KeptBytes: 1, AwaitedBytes: 1, LogBytes: 1}
+	})
+	resets := 0
+	s.next.node.Table().Watch("held", func(c lock.Change) { resets++ })
+	for i := range 3 {
+		s.cut = s.next.id()
+		for j := range 3 {
+			s.old.acquire(s.v2, fmt.Sprint(i, "-", j), 0, 60, 1)
+			s.wait(0)
+		}
+		s.heal()
+	}
+	for _, r := range s.replicas {
+		if open := r.node.snapshot; open.source != nil || open.restorer != nil || r.node.Digest() != s.old.node.Digest() {
+			t.Errorf("node %d: %+v at %v", r.id(), open, r.node.Digest())
+		}
+	}
+	if resets < 3 {
+		t.Errorf("a watcher has heard of %d of 3 snapshots", resets)
+	}
+}

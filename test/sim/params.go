@@ -345,7 +345,7 @@ func (p *Params) capsWaiters() bool {
 // mayBeBusy reports whether a cap can be reached.
 func (p *Params) mayBeBusy() bool {
 	perTask := max(1, p.Client.SetMax)
-	if p.Sharing.Withdraw > 0 {
+	if p.Sharing.Withdraw > 0 || p.Sharing.ReleaseLater > 0 { // a task does not wait for those frames
 		perTask++
 	}
 	for _, n := range p.MaxInflight {

@@ -104,7 +104,7 @@ func parse(file, text string) (bugs []Bug, err error) {
 		origin := fmt.Sprintf("%s:%d", file, i+1)
 		switch word, rest, _ := strings.Cut(strings.TrimSpace(line), " "); {
 		case word == "" || word == "#":
-		case word == "bug" && rest != "", line == "always":
+		case word == "bug" && rest != "", word == "always" && rest == "":
 			bugs = append(bugs, Bug{Name: rest, file: file})
 		case len(bugs) == 0:
 			err = errors.New(`expected "bug NAME"`)

@@ -1,0 +1,114 @@
+package credentials
+
+import (
+	"bytes"
+	"encoding/pem"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/pelletier/go-toml/v2"
+)
+
+// FuzzSecretFile: a server accepts whatever a client sends that has the same file, also if an
+// editor has given the client's copy Windows line ends. An empty secret is never accepted.
+func FuzzSecretFile(f *testing.F) {
+	for _, text := range []string{"s3cret\n", "\ufeffnew\r\nold\r\n", "\"quoted\" \r\n", "a\n# b\n'#c'", "# a\nb", " \n", "\"\"", "a\x00b\x00"} {
+		f.Add([]byte(text))
+	}
+	path := filepath.Join(f.TempDir(), "secret")
+	f.Fuzz(func(t *testing.T, text []byte) {
+		write := func(text []byte) {
+			if err := os.WriteFile(path, text, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write(text)
+		server, err := Secrets("--flag", path)
+		if err != nil {
+			return
+		}
+		accepted := server.Get()
+		if len(accepted) == 0 || slices.ContainsFunc(accepted, func(s []byte) bool { return len(s) == 0 }) {
+			t.Fatalf("%q makes a server accept %q", text, accepted)
+		}
+		for _, theirs := range [][]byte{text, bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))} {
+			write(theirs)
+			sent, err := ClientSecret(path, func(string) {})
+			if err != nil && checkEncoding(path, theirs) == nil {
+				t.Errorf("a server takes %q, but a client refuses %q: %v", text, theirs, err)
+			}
+			for _, s := range sent {
+				if !slices.ContainsFunc(accepted, func(a []byte) bool { return bytes.Equal(a, s) }) {
+					t.Errorf("with %q a client sends %q, and a server accepts only %q", theirs, s, accepted)
+				}
+			}
+		}
+	})
+}
+
+// FuzzRights: each spelling of a secret that the handshake accepts has a name, and that name has
+// the prefixes that a plain TOML decoder finds under it.
+func FuzzRights(f *testing.F) {
+	for _, text := range []string{teams, "\ufeff['a.b']\r\nsecrets=['#x']\r\nwrite=['']", "a={secrets=['x'],read=[{}]}", "[a@b]\nsecrets=['x']"} {
+		f.Add([]byte(text))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		rights, err := parseRights(text)
+		if err != nil || repeatedFields(text) != nil {
+			return
+		}
+		var tables map[string]map[string]any
+		if err := toml.Unmarshal(trimMark(text), &tables); err != nil {
+			t.Fatalf("%q is accepted, but is not made of TOML tables: %v", text, err)
+		}
+		for _, spelling := range rights.secrets {
+			id := rights.identities[hashSecret(spelling)]
+			if id == nil {
+				t.Fatalf("with %q the secret %q is accepted, but has no name", text, spelling)
+			}
+			for field, got := range map[string][]string{"read": id.Read, "write": id.Write} {
+				if want, ok := stringsOf(tables[id.Name], field); ok && !slices.Equal(got, want) {
+					t.Errorf("with %q, %s may %s %q, want %q", text, id.Name, field, got, want)
+				}
+			}
+		}
+	})
+}
+
+// stringsOf returns false if the field is not a list of strings.
+func stringsOf(table map[string]any, field string) (texts []string, ok bool) {
+	for name, value := range table {
+		if strings.ToLower(name) != field {
+			continue
+		}
+		list, ok := value.([]any)
+		for _, item := range list {
+			text, isString := item.(string)
+			texts, ok = append(texts, text), ok && isString
+		}
+		return texts, ok
+	}
+	return nil, true
+}
+
+// FuzzCleanPEM: no line end, indentation or byte order mark costs a block, or changes it.
+func FuzzCleanPEM(f *testing.F) {
+	f.Add(bytes.Repeat([]byte("0\x82\x01\n"), 40), []byte{0, 1, 2, 3, 4, 5})
+	f.Fuzz(func(t *testing.T, contents, manglings []byte) {
+		var text []byte
+		for line := range bytes.Lines(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: contents})) {
+			forms := [][2]string{{"", "\n"}, {"", "\r\n"}, {"", "\r"}, {byteOrderMark, "\n"}, {"\t  ", " \n"}, {"\n\n", "\r\r\n"}}
+			form := forms[0]
+			if len(manglings) > 0 {
+				form, manglings = forms[int(manglings[0])%len(forms)], manglings[1:]
+			}
+			text = slices.Concat(text, []byte(form[0]), bytes.TrimSpace(line), []byte(form[1]))
+		}
+		if block, rest := pem.Decode(cleanPEM(text)); block == nil || !bytes.Equal(block.Bytes, contents) || len(rest) > 0 {
+			t.Errorf("%q is read as %+v and %q", text, block, rest)
+		}
+	})
+}

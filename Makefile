@@ -33,6 +33,8 @@ CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
 TAGS        := invariants,canary,browser,compat,fencing,installed,shedlock
 # Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
 FUZZTIME    ?= 100000x
+# The same for the clients in other languages, whose fuzzers are slower.
+FUZZ_RUNS   ?= 10000
 SEED        ?= 1
 DURATION    ?= 2m
 SIM_SEED    ?= $(SEED)
@@ -111,7 +113,18 @@ lint-other: need-go ## vet what needs builds of its own: ticket for macOS and Fr
 	$(GO) vet -C benchmarks/charts .
 
 .PHONY: fuzz
-fuzz: need-go ## run every fuzz target (FUZZTIME=100000x inputs each)
+fuzz: fuzz-go fuzz-clients ## run every fuzz target
+
+.PHONY: fuzz-clients
+fuzz-clients: build ## fuzz the clients for Python, TypeScript and Java (FUZZ_RUNS=10000 inputs each)
+	FUZZ_RUNS=$(FUZZ_RUNS) client/python/tests/run -k Fuzz
+	client/typescript/build
+	FUZZ_RUNS=$(FUZZ_RUNS) node --test --test-reporter=spec client/typescript/tests/fuzz.test.js
+	@.ci/install javac=default-jdk-headless mvn=maven
+	mvn --quiet --batch-mode --file client/java --projects ticketlock test -Dtest=FuzzTest -Djqwik.tries.default=$(FUZZ_RUNS)
+
+.PHONY: fuzz-go
+fuzz-go: need-go ## run the fuzz targets in Go (FUZZTIME=100000x inputs each)
 	@git grep -o '^func Fuzz[A-Za-z0-9]*' -- '*_test.go' | sed 's,/[^/]*:func , ,' | while read -r folder target; do \
 	  echo "== $$folder $$target"; \
 	  $(TEST) -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) ./$$folder; \
@@ -195,7 +208,7 @@ mutants: need-go ## build ticketd and ticketsim into bin/mutant/, with the bugs 
 
 .PHONY: sim-canary
 sim-canary: build mutants ## check that the simulator catches every mutation; RECORD=1 replaces seeds that miss
-	$(MUTATE) test -count=1 -tags canary -run TestMutant ./lock/lockmodel ./test/sim ./test/mutation
+	$(MUTATE) test -count=1 -tags canary -run TestMutant ./lock/lockmodel ./test/sim ./test/mutation ./jepsen/checker
 	test/mutation/sim
 
 .PHONY: jepsen

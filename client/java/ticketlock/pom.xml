@@ -11,6 +11,15 @@
   <artifactId>ticketlock</artifactId>
   <description>The Java client of ticketd. It has no dependencies.</description>
 
+  <dependencies>
+    <dependency>
+      <groupId>net.jqwik</groupId>
+      <artifactId>jqwik</artifactId>
+      <version>1.9.3</version>
+      <scope>test</scope>
+    </dependency>
+  </dependencies>
+
   <build>
     <plugins>
       <plugin>

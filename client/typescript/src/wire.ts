@@ -148,7 +148,7 @@ export function readReply(data: Buffer, at: number, end: number): ReplyFrame | u
   let textEnd = textAt;
   let spaceAt = -1;
   for (; textEnd < end && data[textEnd] !== NEWLINE; textEnd++) {
-    spaceAt = data[textEnd] === SPACE ? textEnd : spaceAt;
+    spaceAt = spaceAt < 0 && data[textEnd] === SPACE ? textEnd : spaceAt;
   }
   if (textEnd - at >= MAX_REPLY_BYTES) {
     throw new ProtocolError("the server sent a frame that is too long");
@@ -162,7 +162,7 @@ export function readReply(data: Buffer, at: number, end: number): ReplyFrame | u
   } else if (reply === Reply.Acquired) {
     frame.token = data.readBigUInt64BE(at + 1);
     frame.id = data.readBigUInt64BE(at + 9);
-    frame.place = spaceAt < 0 ? 0 : Number(data.toString("latin1", spaceAt + 1, textEnd));
+    frame.place = spaceAt < 0 ? 0 : readPlace(data.toString("latin1", spaceAt + 1, textEnd));
   } else {
     frame.id = data.readBigUInt64BE(at + 1);
     if (reply === Reply.Refused) {
@@ -170,6 +170,13 @@ export function readReply(data: Buffer, at: number, end: number): ReplyFrame | u
     }
   }
   return frame;
+}
+
+function readPlace(digits: string): number {
+  if (!/^[0-9]{1,5}$/.test(digits)) {
+    throw new ProtocolError("the server sent a grant with a malformed place");
+  }
+  return Number(digits);
 }
 
 function readRefusal(frame: ReplyFrame, header: Buffer, text: string): void {

@@ -25,6 +25,7 @@ RULES_RELEASE_LATER = 4  # D and X
 # The opcodes of responses.
 ACQUIRED, TIMED_OUT, HELD, BUSY, RELEASED, RENEWED, NOT_HELD, WITHDRAWN, MOVED, LEADER, ERROR = b"ATHBRKNWMLE"
 _KEEP_ALIVE = ord("\n")
+_MAX_PLACE_DIGITS = 5
 
 # The reasons in a response HELD.
 REASON_HELD, REASON_DONE, REASON_RESERVED, REASON_DENIED = 1, 2, 3, 4
@@ -129,6 +130,9 @@ def parse(data: bytes, start: int) -> tuple[Response | None, int]:
         if size - start >= MAX_RESPONSE_BYTES:
             raise ValueError("the server sent a response that is too long")
         return None, start
+    place = data.find(b" ", text, end) + 1 if op == ACQUIRED else 0
+    if place and (end - place > _MAX_PLACE_DIGITS or not data[place:end].isdigit()):
+        raise ValueError("the server sent a grant with a malformed place")
     header = data[start + 1 : text]
     return Response(op, (kind, header[at : at + 8]), header, data[text:end]), end + 1
 

@@ -1,0 +1,150 @@
+package ticketlock;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import net.jqwik.api.Arbitraries;
+import net.jqwik.api.Arbitrary;
+import net.jqwik.api.Combinators;
+import net.jqwik.api.Example;
+import net.jqwik.api.ForAll;
+import net.jqwik.api.Property;
+import net.jqwik.api.Provide;
+
+/** The client's parsers, with generated input. A failure prints its input and its seed, which goes into {@code @Property(seed = ...)}. */
+class FuzzTest {
+    /** The replies of docs/PROTOCOL.md, stated once more. Bytes are strings in Latin-1 here. */
+    private static final Pattern REPLY =
+            Pattern.compile("(?s)\n*((?:A.{16}(?:[^\n ]*|[^\n ]+ ([0-9]{1,5}))|(?:H.{25}|[TBRNKW].{8}|[MLE])[^\n]*)\n)");
+
+    private record Patch(int at, int length, String text) {
+        String applyTo(String data) {
+            int start = at % (data.length() + 1);
+            return data.substring(0, start) + text + data.substring(Math.min(start + length, data.length()));
+        }
+    }
+
+    private record Reading(List<Reply> replies, boolean refused) {
+    }
+
+    /** Some samples in a row, with a few stretches replaced. */
+    private static Arbitrary<String> damaged(List<String> samples) {
+        Arbitrary<String> texts = Arbitraries.oneOf(Arbitraries.strings().withCharRange((char) 0, (char) 0xFF).ofMaxLength(3),
+                Arbitraries.of(" ", "\n", "\r", "-", "#", "\"", "7", "k".repeat(170), "k".repeat(490)));
+        Arbitrary<Patch> patches =
+                Combinators.combine(Arbitraries.integers().between(0, 999), Arbitraries.integers().between(0, 2), texts).as(Patch::new);
+        return Combinators.combine(Arbitraries.of(samples).list().ofMinSize(1).ofMaxSize(3), patches.list().ofMaxSize(3))
+                .as((parts, edits) -> {
+                    String data = String.join("", parts);
+                    for (Patch edit : edits) {
+                        data = edit.applyTo(data);
+                    }
+                    return data;
+                });
+    }
+
+    private static List<String> vectors() throws IOException {
+        return Files.readAllLines(Path.of("../../../proto/testdata/frames.txt")).stream().filter(line -> line.startsWith("s "))
+                .map(line -> new String(HexFormat.of().parseHex(line.split("\\|")[1].replace(" ", "")), ISO_8859_1)).toList();
+    }
+
+    @Provide
+    Arbitrary<String> replies() throws IOException {
+        return damaged(vectors());
+    }
+
+    @Provide
+    Arbitrary<String> addresses() {
+        return damaged(List.of("127.0.0.1:5225", "[fe80::1%eth0]:65535", "locks-0.locks:1", ":5225", ","));
+    }
+
+    @Provide
+    Arbitrary<String> secretFiles() {
+        return damaged(List.of("s3cret\n", "ï»¿# old\r\n", " \"#quoted\" \r\n", "\n"));
+    }
+
+    /** Reads data as it arrives, so many bytes at a time. */
+    private static Reading read(String data, int piece) {
+        List<Reply> replies = new ArrayList<>();
+        ByteBuffer in = ByteBuffer.wrap(data.getBytes(ISO_8859_1)).limit(0);
+        try {
+            while (in.limit() < in.capacity()) {
+                in.limit(Math.min(in.limit() + piece, in.capacity()));
+                for (Reply reply = Frames.read(in); reply != null; reply = Frames.read(in)) {
+                    replies.add(reply);
+                }
+            }
+        } catch (LockException e) {
+            return new Reading(replies, true);
+        }
+        return new Reading(replies, false);
+    }
+
+    @Example
+    void readsRecordedReplies() throws IOException {
+        vectors().forEach(this::readsRepliesAsTheProtocolSays);
+    }
+
+    @Property
+    void readsRepliesAsTheProtocolSays(@ForAll("replies") String data) {
+        Reading whole = read(data, data.length());
+        assertEquals(whole, read(data, 1));
+        assertEquals(whole, read(data, 7));
+        Matcher frame = REPLY.matcher(data);
+        for (Reply reply : whole.replies) {
+            assertTrue(frame.lookingAt(), "a malformed reply was accepted");
+            assertEquals(frame.group(1).charAt(0), reply.op());
+            if (reply.op() == Reply.ACQUIRED) {
+                ByteBuffer bytes = ByteBuffer.wrap(frame.group(1).getBytes(ISO_8859_1));
+                assertEquals(List.of(bytes.getLong(1), bytes.getLong(9)), List.of(reply.token(), reply.id()));
+                assertEquals(frame.group(2) == null ? 0 : Integer.parseInt(frame.group(2)), reply.place());
+            }
+            frame.region(frame.end(), data.length());
+        }
+        assertFalse(frame.lookingAt() && frame.group(1).length() <= Frames.REPLY_BYTES_MAX, "a valid reply was left");
+    }
+
+    @Property
+    void splitsAnAddressAtItsLastColon(@ForAll("addresses") String text) {
+        Address address;
+        try {
+            address = Address.parse(text);
+        } catch (IllegalArgumentException e) {
+            assertTrue(e.getMessage().contains("HOST:PORT"), e::toString);
+            return;
+        }
+        int colon = text.lastIndexOf(':');
+        assertEquals(colon == 0 ? "localhost" : text.substring(0, colon).replaceAll("^\\[|]$", ""), address.host());
+        assertEquals(Integer.parseInt(text.substring(colon + 1)), address.port());
+    }
+
+    @Property
+    void namesTheVariableThatItRefuses(@ForAll("addresses") String list) {
+        try {
+            Environment.apply(Map.of("TICKET_ADDR", list), Client.builder());
+        } catch (IllegalArgumentException e) {
+            assertTrue(e.getMessage().startsWith("TICKET_ADDR: "), e::toString);
+        }
+    }
+
+    @Property
+    void findsASecretWhateverCommentsAndLineEndsTheFileHas(@ForAll("secretFiles") String text) {
+        List<String> spellings = Credentials.spellingsIn(text);
+        for (String secret : spellings) {
+            assertTrue(!secret.isEmpty() && !secret.contains("\n") && text.contains(secret), secret);
+        }
+        assertEquals(spellings, Credentials.spellingsIn("# comment\n\n" + text.replace("\n", "\r\n")));
+    }
+}

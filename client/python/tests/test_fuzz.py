@@ -1,0 +1,130 @@
+"""Every parser of the package, with generated input. `make fuzz` sets FUZZ_RUNS, and then the inputs are random."""
+
+import codecs
+import os
+import pathlib
+import re
+import tempfile
+import unittest
+
+from hypothesis import HealthCheck, given, seed, settings
+from hypothesis import strategies as st
+
+from ticketlock import _connection, _settings, _wire
+
+RUNS = os.environ.get("FUZZ_RUNS")
+FRAMES = pathlib.Path(__file__).parents[3] / "proto/testdata/frames.txt"
+VECTORS = [bytes.fromhex(line.split("|")[1]) for line in FRAMES.read_text().splitlines() if line.startswith("s ")]
+
+# The responses of docs/PROTOCOL.md, stated once more.
+RESPONSE = re.compile(
+    rb"\n*(?:(A)(.{16})([^\n ]*(?: [0-9]{1,5})?)|(H)(.{25})([^\n]*)|([TBRNKW])(.{8})([^\n]*)|([MLE])()([^\n]*))\n", re.S
+)
+
+
+def fuzz(*strategies):
+    def decorate(test):
+        test = given(*strategies)(test)
+        if "TEST_SEED" in os.environ:
+            test = seed(int(os.environ["TEST_SEED"]))(test)
+        runs = {"max_examples": int(RUNS)} if RUNS else {"derandomize": True}
+        return settings(deadline=None, database=None, print_blob=True, suppress_health_check=list(HealthCheck), **runs)(
+            test
+        )
+
+    return decorate
+
+
+@st.composite
+def damaged(draw, samples):
+    """Some samples in a row, with a few stretches replaced."""
+    data = b"".join(draw(st.lists(st.sampled_from(samples), min_size=1, max_size=3)))
+    patches = st.binary(max_size=3) | st.sampled_from([b" ", b"\n", b"\r", b"-", b"#", b'"', b"7", b"k" * 490])
+    for _ in range(draw(st.integers(0, 3))):
+        at = draw(st.integers(0, len(data)))
+        data = data[:at] + draw(patches) + data[at + draw(st.integers(0, 2)) :]
+    return data
+
+
+def read(data, piece):
+    """Return the responses in data when it arrives piece bytes at a time, and whether the connection then ends."""
+    responses, received = [], b""
+    for at in range(0, len(data), piece):
+        received, start = received + data[at : at + piece], 0
+        while True:
+            try:
+                response, start = _wire.parse(received, start)
+            except ValueError:
+                return responses, True
+            if not response:
+                break
+            responses.append(response)
+        received = received[start:]
+    return responses, False
+
+
+class Fuzz(unittest.TestCase):
+    def check_responses(self, data, piece):
+        responses, refused = read(data, len(data) + 1)
+        self.assertEqual(read(data, piece), (responses, refused))
+        for response in responses:
+            match = RESPONSE.match(data)
+            self.assertTrue(match, response)
+            parts = [part for part in match.groups() if part is not None]
+            self.assertEqual([bytes([response.op]), response.header, response.text], parts)
+            if response.op == _wire.ACQUIRED:
+                self.assertGreaterEqual(response.place, 0)
+            if response.op == _wire.HELD:
+                self.assertNotIn(" ", response.holder.address)
+            data = data[match.end() :]
+        if match := RESPONSE.match(data):
+            self.assertGreater(len(match[0].lstrip(b"\n")), _wire.MAX_RESPONSE_BYTES, "a valid response was left")
+
+    def test_recorded_responses(self):
+        for vector in VECTORS:
+            self.check_responses(vector, 1)
+        for place in b"x", b"-1", b"1 2":
+            self.assertEqual(read(b"A" + bytes(16) + b"k " + place + b"\n", 1), ([], True))
+
+    @fuzz(damaged(VECTORS), st.integers(1, 40))
+    def test_responses(self, data, piece):
+        self.check_responses(data, piece)
+
+    @fuzz(damaged([b"sha256 aB3dEf_g.d.q", b"this_is_the_http_port", b"HTTP/1.1 400 Bad Request\r"]))
+    def test_greeting(self, greeting):
+        try:
+            nonce = _connection._nonce(greeting)
+        except _connection.Disconnected:
+            self.assertNotRegex(greeting, rb"\Asha256 [\w.-]+\Z")
+        else:
+            self.assertRegex(greeting, rb"\A\s*sha256\s+" + re.escape(nonce) + rb"\s*\Z")
+
+    @fuzz(damaged([b"127.0.0.1:5225,", b"[fe80::1%eth0]:65535 ", codecs.BOM_UTF8 + b"locks-0.locks:1\r", b":5225,"]))
+    def test_addresses(self, data):
+        try:
+            addresses = _settings.load_addresses(os.fsdecode(data))
+        except ValueError:
+            return
+        self.assertEqual(_settings.load_addresses(addresses), addresses)
+        for address in addresses:
+            host, port = _settings.split_address(address)
+            written_host, _, written_port = address.rpartition(":")
+            self.assertEqual((host, port), (written_host.strip("[]") or "localhost", int(written_port)))
+            self.assertIn(port, range(1, 65536))
+
+    def secret_in(self, text):
+        with tempfile.NamedTemporaryFile() as file:
+            file.write(text)
+            file.flush()
+            try:
+                return _settings.FromFile(file.name, _settings._parse_secret).read()
+            except ValueError:
+                return None
+
+    @fuzz(damaged([b"s3cret\n", codecs.BOM_UTF8 + b"# old\r\n", b' "#quoted" \r\n', b"\n"]))
+    def test_secret_file(self, text):
+        if (secret := self.secret_in(text)) is not None:
+            self.assertRegex(secret, rb"\A[^\n]+\Z")
+            self.assertIn(secret, text)
+        if 0 not in text:  # whether zeros pass for UTF-16 depends on the length
+            self.assertEqual(self.secret_in(b"# comment\n\n" + text.replace(b"\n", b"\r\n")), secret)

@@ -1,0 +1,121 @@
+// Every parser of the package, with generated input. make fuzz sets FUZZ_RUNS, and then the inputs are random.
+// A failure prints its seed, which TEST_SEED passes back.
+const assert = require("node:assert/strict");
+const { mkdtempSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
+const { tmpdir } = require("node:os");
+const { join } = require("node:path");
+const { test } = require("node:test");
+const fc = require("fast-check");
+const { ProtocolError } = require("ticketlock");
+const { Credentials } = require("../dist/credentials.js");
+const { parseServers } = require("../dist/servers.js");
+const { answerChallenge, MAX_REPLY_BYTES, readReply, Reply } = require("../dist/wire.js");
+
+const { FUZZ_RUNS, TEST_SEED } = process.env;
+fc.configureGlobal({ numRuns: Number(FUZZ_RUNS ?? 200), seed: Number(TEST_SEED ?? (FUZZ_RUNS ? Date.now() : 1)) });
+
+// Bytes are strings in Latin-1 here.
+const vectors = readFileSync(join(__dirname, "../../../proto/testdata/frames.txt"), "utf8")
+  .split("\n")
+  .filter((line) => line.startsWith("s "))
+  .map((line) => Buffer.from(line.split("|")[1].replaceAll(" ", ""), "hex").toString("latin1"));
+
+/** Checks each sample, and then some of them in a row, with a few stretches replaced. */
+function fuzz(samples, check) {
+  const bytes = fc.uint8Array({ maxLength: 3 }).map((array) => Buffer.from(array).toString("latin1"));
+  const patch = fc.tuple(fc.nat(), fc.nat(2), fc.oneof(bytes, fc.constantFrom(" ", "\n", "\r", "-", "#", '"', "7", "k".repeat(490))));
+  const apply = (data, [at, length, text]) => data.slice(0, at % (data.length + 1)) + text + data.slice((at % (data.length + 1)) + length);
+  const damaged = fc
+    .tuple(fc.array(fc.constantFrom(...samples), { minLength: 1, maxLength: 3 }), fc.array(patch, { maxLength: 3 }))
+    .map(([parts, patches]) => patches.reduce(apply, parts.join("")));
+  samples.forEach((sample) => check(sample));
+  fc.assert(fc.property(damaged, check));
+}
+
+/** Returns the frames in data when it arrives so many bytes at a time, and whether the connection then ends. */
+function read(data, piece) {
+  const frames = [];
+  let at = 0;
+  try {
+    for (let arrived = piece; arrived < data.length + piece; arrived += piece) {
+      const end = Math.min(arrived, data.length);
+      for (let frame; at < end && (frame = readReply(data, at, end)); at = frame.end) {
+        frames.push(frame);
+      }
+    }
+  } catch (error) {
+    assert.ok(error instanceof ProtocolError, error);
+    return { frames, refused: true };
+  }
+  return { frames, refused: false };
+}
+
+// The replies of docs/PROTOCOL.md, stated once more.
+const REPLY = /^(?:\n|A.{16}[^\n ]*(?: ([0-9]{1,5}))?\n|(?:H.{25}|[TBRNKW].{8}|[MLE])[^\n]*\n)/s;
+
+test("replies are read as the protocol says, however they are split", () => {
+  const badPlaces = ["x", "-1", "1 2", ""].map((place) => `A${"\0".repeat(16)}k ${place}\n`);
+  fuzz([...vectors, ...badPlaces], (text) => {
+    const data = Buffer.from(text, "latin1");
+    const whole = read(data, data.length + 1);
+    assert.deepEqual(read(data, 1), whole);
+    assert.deepEqual(read(data, 7), whole);
+    let at = 0;
+    for (const { reply, end, place, token, id } of whole.frames) {
+      const match = REPLY.exec(text.slice(at));
+      assert.ok(match, "a malformed reply was accepted");
+      assert.deepEqual([reply, end, place], [data[at], at + match[0].length, Number(match[1] ?? 0)]);
+      if (reply === Reply.Acquired) {
+        assert.deepEqual([token, id], [data.readBigUInt64BE(at + 1), data.readBigUInt64BE(at + 9)]);
+      }
+      at = end;
+    }
+    assert.ok((REPLY.exec(text.slice(at))?.[0].length ?? Infinity) > MAX_REPLY_BYTES, "a valid reply was left");
+  });
+});
+
+/** Returns undefined if parse throws one of its own errors, and fails on any other. */
+function unlessRefused(message, parse) {
+  try {
+    return parse();
+  } catch (error) {
+    assert.match(error.message, message);
+    return undefined;
+  }
+}
+
+test("only a challenge is answered", () => {
+  fuzz(["sha256 aB3dEf_g.d.q", "this_is_the_http_port", "HTTP/1.1 400 Bad Request\r"], (line) => {
+    const result = unlessRefused(/^unexpected greeting|^the server rejected/, () => answerChallenge(line, Buffer.from("secret")));
+    assert.ok(result ? line.startsWith("sha256 ") && /^[\w-]{43}\n$/.test(result.answer) : !/^sha256 [\w.-]+$/.test(line));
+  });
+});
+
+test("addresses are split at their last colon", () => {
+  fuzz(["127.0.0.1:5225,", "[fe80::1%eth0]:65535 ", "\uFEFFlocks-0.locks:1\r", ":5225,"], (list) => {
+    for (const { address, host, port } of unlessRefused(/HOST:PORT/, () => parseServers(list)) ?? []) {
+      const colon = address.lastIndexOf(":");
+      assert.equal(host, address.slice(0, colon).replace(/^\[(.*)\]$/, "$1") || "127.0.0.1");
+      assert.equal(port, Number(address.slice(colon + 1)));
+      assert.ok(list.includes(address) && Number.isInteger(port) && port >= 1 && port <= 65_535);
+    }
+  });
+});
+
+test("a secret is part of one line, whatever comments and line ends the file has", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "ticketlock-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const secretIn = (text) => {
+    const secretFile = join(folder, "secret");
+    writeFileSync(secretFile, text, "latin1");
+    return unlessRefused(/contains no secret|UTF-16/, () => new Credentials({ secretFile }).secret.toString("latin1"));
+  };
+  fuzz(["s3cret\n", "\xEF\xBB\xBF# old\r\n", ' "#quoted" \r\n', "\n"], (text) => {
+    const secret = secretIn(text);
+    assert.ok(secret === undefined || (/^[^\n]+$/.test(secret) && text.includes(secret)));
+    // Whether zeros pass for UTF-16 depends on the length.
+    if (!text.includes("\0")) {
+      assert.equal(secretIn(`# comment\n\n${text.replaceAll("\n", "\r\n")}`), secret);
+    }
+  });
+});

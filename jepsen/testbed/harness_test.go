@@ -12,7 +12,6 @@ import (
 	"ticketing/client"
 	"ticketing/internal/api"
 	"ticketing/test/cluster"
-	"ticketing/test/need"
 )
 
 const ticketd = "ticketing/cmd/ticketd"
@@ -21,7 +20,6 @@ const ticketd = "ticketing/cmd/ticketd"
 const patience = 90 * time.Second
 
 func TestMain(m *testing.M) {
-	need.ParallelWaiting()
 	code := m.Run()
 	if left, _ := filepath.Glob(filepath.Join(netnsDir, namespacePrefix+"*")); len(left) > 0 {
 		fmt.Printf("network namespaces are left: %q\n", left)

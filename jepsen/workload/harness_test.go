@@ -22,7 +22,6 @@ func TestMain(m *testing.M) {
 	// The tests sit out waits and leases, and short ones show the same.
 	waitsWait, registerLease, shortLease = secondsSpan{2, 2}, secondsSpan{1, 1}, secondsSpan{1, 1}
 	contendLease, httpLease = secondsSpan{2, 2}, secondsSpan{4, 4}
-	need.ParallelWaiting()
 	goleak.VerifyTestMain(m, goleak.IgnoreCurrent())
 }
 

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"ticketing/test/conformance/internal/adapter"
 )
 
 // stepInterval is how often the work takes a step, which lets the example renew if that is due.
@@ -19,23 +21,23 @@ const stepInterval = 100 * time.Millisecond
 // call is one run of an example. Its work is a stream of steps, one for each line of input.
 type call struct {
 	number  int
-	orders  chan command
+	orders  chan adapter.Command
 	input   io.WriteCloser
 	handled *bufio.Scanner
 }
 
-func startCall(program []string, line command) *call {
+func startCall(program []string, line adapter.Command) *call {
 	example := exec.Command(program[0], slices.Concat(program[1:], strings.Split(os.Getenv("TICKET_HTTP"), ","))...)
 	example.Env = append(os.Environ(), settings(line)...)
 	var complaint strings.Builder
 	example.Stderr = &complaint
 	input, err := example.StdinPipe()
-	must(err)
+	adapter.Must(err)
 	handled, err := example.StdoutPipe()
-	must(err)
-	must(example.Start())
+	adapter.Must(err)
+	adapter.Must(example.Start())
 	// The buffer takes the orders that come after the end.
-	c := &call{number: line.Call, orders: make(chan command, 1000), input: input, handled: bufio.NewScanner(handled)}
+	c := &call{number: line.Call, orders: make(chan adapter.Command, 1000), input: input, handled: bufio.NewScanner(handled)}
 	go func() {
 		c.work()
 		_ = input.Close() // it fails if the example has exited
@@ -45,9 +47,9 @@ func startCall(program []string, line command) *call {
 	return c
 }
 
-func settings(line command) []string {
+func settings(line adapter.Command) []string {
 	secrets, err := os.ReadFile(os.Getenv("TICKET_AUTH_TOKEN_FILE"))
-	must(err)
+	adapter.Must(err)
 	wait := time.Hour.Seconds()
 	if line.WaitMS != nil {
 		wait = float64(*line.WaitMS) / 1000
@@ -62,7 +64,7 @@ func settings(line command) []string {
 func (c *call) work() {
 	token, running := c.step("first")
 	if running {
-		c.emit("working", fields{"token": token})
+		c.emit("working", adapter.Fields{"token": token})
 	}
 	for running {
 		select {
@@ -72,7 +74,7 @@ func (c *call) work() {
 			switch order.Do {
 			case "check":
 				_, running = c.step("check")
-				c.emit("checked", fields{"valid": running})
+				c.emit("checked", adapter.Fields{"valid": running})
 			case "finish":
 				if order.Fail {
 					c.step("fail") // see prepare
@@ -94,21 +96,21 @@ func (c *call) step(line string) (token string, ok bool) {
 	return strings.CutPrefix(c.handled.Text(), line+" under token ")
 }
 
-func (c *call) emit(event string, more fields) {
+func (c *call) emit(event string, more adapter.Fields) {
 	more["call"] = c.number
-	emit(event, more)
+	adapter.Emit(event, more)
 }
 
 // describe returns the fields of the event "ended", from what the example has printed.
-func describe(succeeded bool, complaint string) fields {
+func describe(succeeded bool, complaint string) adapter.Fields {
 	var answer struct {
 		Error, Note string
 		HeldS       float64 `json:"held_s"`
 	}
 	if _, rest, quotesAnswer := strings.Cut(complaint, ": {"); quotesAnswer {
-		must(json.NewDecoder(strings.NewReader("{" + rest)).Decode(&answer))
+		adapter.Must(json.NewDecoder(strings.NewReader("{" + rest)).Decode(&answer))
 	}
-	end, kinds := fields{"message": complaint}, []string{"other"}
+	end, kinds := adapter.Fields{"message": complaint}, []string{"other"}
 	says := func(text string) bool { return strings.Contains(complaint, text) }
 	switch {
 	case succeeded:
@@ -124,7 +126,7 @@ func describe(succeeded bool, complaint string) fields {
 	case answer.Error == "unauthorized":
 		kinds = []string{"secret"}
 	case answer.Error == "held":
-		kinds, end["holder"] = []string{"held"}, fields{"note": answer.Note, "held_ms": answer.HeldS * 1000}
+		kinds, end["holder"] = []string{"held"}, adapter.Fields{"note": answer.Note, "held_ms": answer.HeldS * 1000}
 	}
 	end["errors"] = kinds
 	return end

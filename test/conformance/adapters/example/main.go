@@ -4,23 +4,10 @@
 package main
 
 import (
-	"encoding/json"
-	"io"
-	"log"
 	"os"
-	"sync"
+
+	"ticketing/test/conformance/internal/adapter"
 )
-
-type command struct {
-	Do      string   `json:"do"`
-	Call    int      `json:"call"`
-	Keys    []string `json:"keys"`
-	WaitMS  *int64   `json:"wait_ms"`
-	LeaseMS int64    `json:"lease_ms"`
-	Fail    bool     `json:"fail"`
-}
-
-type fields map[string]any
 
 const (
 	leftOut      = "an example leaves this feature out"
@@ -53,31 +40,14 @@ var cannot = map[string]string{
 	"Finds the cluster/the last addresses are kept when the name is gone": lookups,
 }
 
-var output sync.Mutex
-
-func emit(event string, more fields) {
-	more["event"] = event
-	output.Lock()
-	defer output.Unlock()
-	must(json.NewEncoder(os.Stdout).Encode(more))
-}
-
-func must(err error) {
-	if err != nil {
-		log.Fatal(err)
-	}
-}
-
 func main() {
-	emit("ready", fields{"cannot": cannot})
+	adapter.Emit("ready", adapter.Fields{"cannot": cannot})
 	calls := map[int]*call{}
-	for input := json.NewDecoder(os.Stdin); ; {
-		var line command
-		err := input.Decode(&line)
-		if err == io.EOF {
+	for {
+		line, ok := adapter.NextCommand()
+		if !ok {
 			return
 		}
-		must(err)
 		if line.Do == "call" {
 			calls[line.Call] = startCall(os.Args[1:], line)
 		} else {

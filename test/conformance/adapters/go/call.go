@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/test/conformance/internal/adapter"
 )
 
 // ordersMax is more than the driver sends to a work that is busy or has ended.
@@ -18,10 +19,10 @@ var errWork = errors.New("the work has failed")
 
 // call is one use of Client.Do, with the commands for its work.
 type call struct {
-	command
+	adapter.Command
 	client *client.Client
 	cancel context.CancelFunc
-	orders chan command
+	orders chan adapter.Command
 }
 
 // held is what a Lock and a Set have in common.
@@ -34,9 +35,9 @@ type held interface {
 
 func milliseconds(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
 
-func (c *call) emit(event string, more fields) {
+func (c *call) emit(event string, more adapter.Fields) {
 	more["call"] = c.Call
-	emit(event, more)
+	adapter.Emit(event, more)
 }
 
 func (c *call) run(ctx context.Context) {
@@ -71,24 +72,24 @@ func (c *call) options() (options []client.AcquireOption) {
 }
 
 func (c *call) work(ctx context.Context, lock held) error {
-	c.emit("working", fields{"token": strconv.FormatUint(lock.Token(), 10), "place": lock.Place()})
-	defer context.AfterFunc(ctx, func() { c.emit("interrupted", fields{}) })()
+	c.emit("working", adapter.Fields{"token": strconv.FormatUint(lock.Token(), 10), "place": lock.Place()})
+	defer context.AfterFunc(ctx, func() { c.emit("interrupted", adapter.Fields{}) })()
 	for {
 		switch order := <-c.orders; order.Do {
 		case "check":
-			c.emit("checked", fields{"valid": lock.Err() == nil})
+			c.emit("checked", adapter.Fields{"valid": lock.Err() == nil})
 		case "check_after_pause":
-			c.emit("spinning", fields{})
+			c.emit("spinning", adapter.Fields{})
 			spinUntilPaused(milliseconds(order.MS))
-			c.emit("checked", fields{"valid": lock.Err() == nil})
+			c.emit("checked", adapter.Fields{"valid": lock.Err() == nil})
 		case "block":
-			block(milliseconds(order.MS), order.Compute)
-			c.emit("unblocked", fields{})
+			adapter.Block(order)
+			c.emit("unblocked", adapter.Fields{})
 		case "release_later":
 			if err := lock.ReleaseAfter(context.WithoutCancel(ctx), milliseconds(order.MS)); err != nil {
 				return err
 			}
-			c.emit("released", fields{})
+			c.emit("released", adapter.Fields{})
 		case "finish":
 			if order.Fail {
 				return errWork
@@ -103,15 +104,6 @@ func (c *call) work(ctx context.Context, lock held) error {
 func spinUntilPaused(gap time.Duration) {
 	for last, now := time.Now(), time.Now(); now.Sub(last) < gap; {
 		last, now = now, time.Now()
-	}
-}
-
-func block(d time.Duration, compute bool) {
-	if !compute {
-		time.Sleep(d)
-		return
-	}
-	for end := time.Now().Add(d); time.Now().Before(end); {
 	}
 }
 
@@ -133,7 +125,7 @@ func (c *call) holdMany(ctx context.Context) error {
 		})
 	}
 	acquired.Wait()
-	c.emit("working", fields{})
+	c.emit("working", adapter.Fields{})
 	<-c.orders
 	close(finish)
 	ended.Wait()
@@ -141,11 +133,11 @@ func (c *call) holdMany(ctx context.Context) error {
 }
 
 // describe returns the fields of the event "ended".
-func describe(err error) fields {
+func describe(err error) adapter.Fields {
 	if err == nil {
-		return fields{"errors": []string{}}
+		return adapter.Fields{"errors": []string{}}
 	}
-	end := fields{"message": err.Error()}
+	end := adapter.Fields{"message": err.Error()}
 	found := matching(err, map[string]error{
 		"held": client.ErrTimeout, "lost": client.ErrLost, "work": errWork, "cancelled": context.Canceled,
 		"unavailable": client.ErrUnavailable, "secret": client.ErrAuth, "unsupported": client.ErrUnsupported,
@@ -162,7 +154,7 @@ func describe(err error) fields {
 		end["cause"] = "no_answer"
 	}
 	if holder, ok := errors.AsType[*client.HeldError](err); ok {
-		end["holder"] = fields{"note": holder.Note, "held_ms": holder.HeldFor.Milliseconds()}
+		end["holder"] = adapter.Fields{"note": holder.Note, "held_ms": holder.HeldFor.Milliseconds()}
 	}
 	return end
 }

@@ -4,45 +4,13 @@ package main
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"io"
 	"log"
 	"log/slog"
-	"os"
-	"sync"
 	"sync/atomic"
 
 	"ticketing/client"
+	"ticketing/test/conformance/internal/adapter"
 )
-
-type command struct {
-	Do        string   `json:"do"`
-	Call      int      `json:"call"`
-	Keys      []string `json:"keys"`
-	WaitMS    *int64   `json:"wait_ms"`
-	LeaseMS   int64    `json:"lease_ms"`
-	Note      string   `json:"note"`
-	Limit     int      `json:"limit"`
-	Shared    bool     `json:"shared"`
-	AtLeastMS int64    `json:"at_least_ms"`
-	MS        int64    `json:"ms"`
-	Compute   bool     `json:"compute"`
-	Fail      bool     `json:"fail"`
-}
-
-type fields map[string]any
-
-var output sync.Mutex
-
-func emit(event string, more fields) {
-	more["event"] = event
-	output.Lock()
-	defer output.Unlock()
-	if err := json.NewEncoder(os.Stdout).Encode(more); err != nil {
-		log.Fatal(err)
-	}
-}
 
 // logEvents is the application's log.
 type logEvents struct{ blocked atomic.Bool }
@@ -51,7 +19,7 @@ func (l *logEvents) Write(line []byte) (int, error) {
 	if l.blocked.Load() {
 		select {}
 	}
-	emit("log", fields{"message": string(line)})
+	adapter.Emit("log", adapter.Fields{"message": string(line)})
 	return len(line), nil
 }
 
@@ -62,26 +30,24 @@ func main() {
 		log.Fatal(err)
 	}
 	defer c.Close()
-	emit("ready", fields{})
+	adapter.Emit("ready", adapter.Fields{})
 
 	calls := map[int]*call{}
-	for input := json.NewDecoder(os.Stdin); ; {
-		var line command
-		if err := input.Decode(&line); errors.Is(err, io.EOF) {
+	for {
+		line, ok := adapter.NextCommand()
+		if !ok {
 			return
-		} else if err != nil {
-			log.Fatal(err)
 		}
 		switch line.Do {
 		case "call", "hold_many":
 			ctx, cancel := context.WithCancel(context.Background())
-			calls[line.Call] = &call{command: line, client: c, cancel: cancel, orders: make(chan command, ordersMax)}
+			calls[line.Call] = &call{Command: line, client: c, cancel: cancel, orders: make(chan adapter.Command, ordersMax)}
 			go calls[line.Call].run(ctx)
 		case "cancel":
 			calls[line.Call].cancel()
 		case "block_log":
 			logs.blocked.Store(true)
-			emit("log_blocked", fields{})
+			adapter.Emit("log_blocked", adapter.Fields{})
 		default:
 			calls[line.Call].orders <- line
 		}

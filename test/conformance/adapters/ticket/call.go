@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"ticketing/test/conformance/internal/adapter"
 )
 
 // Exit codes. The first two are of our own choosing.
@@ -29,25 +31,25 @@ type call struct {
 	stderr *errorStream
 }
 
-func startCall(ticket string, line command) *call {
+func startCall(ticket string, line adapter.Command) *call {
 	self, err := os.Executable()
-	must(err)
+	adapter.Must(err)
 	c := &call{ticket: exec.Command(ticket, append(arguments(line), "--", self, "work", strconv.Itoa(line.Call))...), stderr: newErrorStream()}
 	c.ticket.Stdout, c.ticket.Stderr = os.Stdout, c.stderr.writer
 	c.ticket.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	c.orders, err = c.ticket.StdinPipe()
-	must(err)
-	must(c.ticket.Start())
+	adapter.Must(err)
+	adapter.Must(c.ticket.Start())
 	go func() {
 		_ = c.ticket.Wait() // the exit code says how it went
 		end := describe(c.ticket.ProcessState.ExitCode(), c.stderr.close())
 		end["call"] = line.Call
-		emit("ended", end)
+		adapter.Emit("ended", end)
 	}()
 	return c
 }
 
-func arguments(line command) []string {
+func arguments(line adapter.Command) []string {
 	args := []string{"run", strings.Join(line.Keys, " "), "--wait=forever", fmt.Sprint("--conflict-exit-code=", exitHeld)}
 	add := func(wanted bool, format string, values ...any) {
 		if wanted {
@@ -67,7 +69,7 @@ func arguments(line command) []string {
 }
 
 // tell ignores errors, which mean that the call has ended.
-func (c *call) tell(line command) {
+func (c *call) tell(line adapter.Command) {
 	if line.Do == "cancel" {
 		_ = c.ticket.Process.Signal(syscall.SIGTERM)
 		return
@@ -78,8 +80,8 @@ func (c *call) tell(line command) {
 var holder = regexp.MustCompile(`held by (.*?)(?: and \d+ more)? for (\d[\w.]*)`)
 
 // describe returns the fields of the event "ended", from what a script or a person would see.
-func describe(code int, lastLine string) fields {
-	end, kinds := fields{"message": lastLine}, []string{"other"}
+func describe(code int, lastLine string) adapter.Fields {
+	end, kinds := adapter.Fields{"message": lastLine}, []string{"other"}
 	says := func(text string) bool { return strings.Contains(lastLine, text) }
 	switch {
 	case code == 0:
@@ -92,8 +94,8 @@ func describe(code int, lastLine string) fields {
 		kinds = []string{"held"}
 		if m := holder.FindStringSubmatch(lastLine); m != nil {
 			held, err := time.ParseDuration(m[2])
-			must(err)
-			end["holder"] = fields{"note": m[1], "held_ms": held.Milliseconds()}
+			adapter.Must(err)
+			end["holder"] = adapter.Fields{"note": m[1], "held_ms": held.Milliseconds()}
 		}
 	case code == exitNotAcquired && says("authentication failed"):
 		kinds = []string{"secret"}

@@ -4,30 +4,11 @@
 package main
 
 import (
-	"encoding/json"
-	"io"
-	"log"
 	"os"
 	"runtime"
-	"sync"
+
+	"ticketing/test/conformance/internal/adapter"
 )
-
-type command struct {
-	Do        string   `json:"do"`
-	Call      int      `json:"call"`
-	Keys      []string `json:"keys"`
-	WaitMS    *int64   `json:"wait_ms"`
-	LeaseMS   int64    `json:"lease_ms"`
-	Note      string   `json:"note"`
-	Limit     int      `json:"limit"`
-	Shared    bool     `json:"shared"`
-	AtLeastMS int64    `json:"at_least_ms"`
-	MS        int64    `json:"ms"`
-	Compute   bool     `json:"compute"`
-	Fail      bool     `json:"fail"`
-}
-
-type fields map[string]any
 
 var cannot = map[string]string{
 	"check_after_pause": "a command does not ask whether its lock is valid: it is stopped by signals",
@@ -37,41 +18,16 @@ var cannot = map[string]string{
 	"refuse_at_least":   "with an older server, ticket run waits instead",
 }
 
-var output sync.Mutex
-
-// emit writes an event in one piece, so that those of several processes do not get mixed.
-func emit(event string, more fields) {
-	more["event"] = event
-	output.Lock()
-	defer output.Unlock()
-	must(json.NewEncoder(os.Stdout).Encode(more))
-}
-
-func must(err error) {
-	if err != nil {
-		log.Fatal(err)
-	}
-}
-
-// nextCommand reports false at the end of the input.
-func nextCommand(input *json.Decoder) (line command, ok bool) {
-	err := input.Decode(&line)
-	if err != io.EOF {
-		must(err)
-	}
-	return line, err == nil
-}
-
 func main() {
 	if os.Args[1] == "work" {
 		work(os.Args[2])
 		return
 	}
 	runtime.LockOSThread() // each ticket is killed when the thread that started it ends
-	emit("ready", fields{"cannot": cannot})
+	adapter.Emit("ready", adapter.Fields{"cannot": cannot})
 	calls := map[int]*call{}
-	for input := json.NewDecoder(os.Stdin); ; {
-		line, ok := nextCommand(input)
+	for {
+		line, ok := adapter.NextCommand()
 		switch {
 		case !ok:
 			return
@@ -81,7 +37,7 @@ func main() {
 			for _, c := range calls {
 				c.stderr.block()
 			}
-			emit("log_blocked", fields{})
+			adapter.Emit("log_blocked", adapter.Fields{})
 		default:
 			calls[line.Call].tell(line)
 		}

@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"sync/atomic"
+
+	"ticketing/test/conformance/internal/adapter"
 )
 
 // errorStream is ticket's standard error, which stands for the application's log.
@@ -16,7 +18,7 @@ type errorStream struct {
 
 func newErrorStream() *errorStream {
 	reader, writer, err := os.Pipe()
-	must(err)
+	adapter.Must(err)
 	s := &errorStream{writer: writer, lastLine: make(chan string)}
 	go func() {
 		defer reader.Close()
@@ -26,7 +28,7 @@ func newErrorStream() *errorStream {
 				select {}
 			}
 			last = lines.Text()
-			emit("log", fields{"message": last})
+			adapter.Emit("log", adapter.Fields{"message": last})
 		}
 		s.lastLine <- last
 	}()
@@ -41,6 +43,6 @@ func (s *errorStream) block() {
 
 // close returns the last line, which is the error if ticket has failed.
 func (s *errorStream) close() string {
-	must(s.writer.Close())
+	adapter.Must(s.writer.Close())
 	return <-s.lastLine
 }

@@ -8,26 +8,27 @@ import (
 	"os/signal"
 	"strconv"
 	"syscall"
-	"time"
+
+	"ticketing/test/conformance/internal/adapter"
 )
 
 // work is the command of `ticket run`. For a command, a lock is valid until SIGTERM arrives.
 func work(number string) {
-	tell := func(event string, more fields) {
+	tell := func(event string, more adapter.Fields) {
 		more["call"] = json.Number(number)
-		emit(event, more)
+		adapter.Emit(event, more)
 	}
 	interrupted, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	defer context.AfterFunc(interrupted, func() { tell("interrupted", fields{}) })()
+	defer context.AfterFunc(interrupted, func() { tell("interrupted", adapter.Fields{}) })()
 
-	started := fields{"token": os.Getenv("TICKET_TOKEN")}
+	started := adapter.Fields{"token": os.Getenv("TICKET_TOKEN")}
 	if place, err := strconv.Atoi(os.Getenv("TICKET_PLACE")); err == nil {
 		started["place"] = place
 	}
 	tell("working", started)
-	for input := json.NewDecoder(os.Stdin); ; {
-		switch order, ok := nextCommand(input); {
+	for {
+		switch order, ok := adapter.NextCommand(); {
 		case order.Do == "finish" && order.Fail:
 			os.Exit(exitWorkFailed)
 		case order.Do == "finish":
@@ -36,21 +37,12 @@ func work(number string) {
 			<-interrupted.Done()
 			return
 		case order.Do == "check":
-			tell("checked", fields{"valid": interrupted.Err() == nil})
+			tell("checked", adapter.Fields{"valid": interrupted.Err() == nil})
 		case order.Do == "block":
-			block(time.Duration(order.MS)*time.Millisecond, order.Compute)
-			tell("unblocked", fields{})
+			adapter.Block(order)
+			tell("unblocked", adapter.Fields{})
 		default:
 			log.Fatalf("unknown command %q", order.Do)
 		}
-	}
-}
-
-func block(d time.Duration, compute bool) {
-	if !compute {
-		time.Sleep(d)
-		return
-	}
-	for end := time.Now().Add(d); time.Now().Before(end); {
 	}
 }

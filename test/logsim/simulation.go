@@ -231,6 +231,7 @@ func (m *Member) Finish() {
 			}
 		}
 	}
+	m.checkRound()
 	m.Disk.Add(m.Out.Writes)
 	for _, r := range m.Out.Restores {
 		if r.Index == 0 {

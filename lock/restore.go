@@ -22,6 +22,17 @@ type Restorer struct {
 // NewRestorer begins with no chunk.
 func NewRestorer() *Restorer { return &Restorer{} }
 
+// Restore returns the table of a snapshot whose chunks are all at hand.
+func Restore(chunks [][]byte) (*Table, error) {
+	r := NewRestorer()
+	for i, chunk := range chunks {
+		if err := r.Add(chunk); err != nil {
+			return nil, fmt.Errorf("chunk %d: %w", i, err)
+		}
+	}
+	return r.Table()
+}
+
 // Add takes the next chunk, which it does not keep. After an error it returns that again.
 func (r *Restorer) Add(chunk []byte) error {
 	for r.in.rest = chunk; r.err == nil && len(r.in.rest) > 0; {

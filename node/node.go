@@ -64,7 +64,7 @@ type Node struct {
 func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.MonotonicTime) (*Node, error) {
 	table := lock.New()
 	if rec.Snapshot != nil {
-		restored, err := restore(chunks)
+		restored, err := lock.Restore(chunks)
 		if err != nil {
 			return nil, fmt.Errorf("snapshot at slot %d: %w", rec.Snapshot.Slot, err)
 		}
@@ -85,16 +85,6 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 		n.listenUntil = now + listenTime
 	}
 	return n, nil
-}
-
-func restore(chunks [][]byte) (*lock.Table, error) {
-	r := lock.NewRestorer()
-	for i, chunk := range chunks {
-		if err := r.Add(chunk); err != nil {
-			return nil, fmt.Errorf("chunk %d: %w", i, err)
-		}
-	}
-	return r.Table()
 }
 
 // Persisted records that the write seq and all before it are durable.

@@ -78,7 +78,7 @@ func TestStartRefusesAConfigThatCannotWork(t *testing.T) {
 		"DefaultConfig":   func(c *Config) { *c = Config{} },
 		"needs a store":   func(c *Config) { c.Member = new(memberlist.List) },
 		"Credentials.TLS": func(c *Config) { c.Addresses.HTTPS = "127.0.0.1:0" },
-		"too few tokens":  func(c *Config) { c.TokenFloor = tokenFloorMax + 1 },
+		"too few tokens":  func(c *Config) { c.TokenFloor = TokenFloorMax + 1 },
 	} {
 		cfg := inMemory()
 		spoil(&cfg)

@@ -13,7 +13,7 @@ import (
 )
 
 func TestAFloorThatAReleaseAcceptedDoesNotStopAnUpgrade(t *testing.T) {
-	const high = tokenFloorMax + 100
+	const high = TokenFloorMax + 100
 	inLog := func(seed uint64) consensus.Recovered {
 		payload := lock.AppendSettings(nil, lock.Settings{Version: lock.Version, TokenSeed: seed})
 		return consensus.Recovered{Entries: []consensus.Entry{{Kind: consensus.KindLeaderStart, Payload: payload}}}

@@ -16,7 +16,7 @@ type contents struct {
 	recovered  consensus.Recovered
 	chunks     [][]byte // of recovered.Snapshot
 	leftovers  bool     // there are chunks of a snapshot that is not active
-	converting bool     // m/ident is still that of the standalone server; see convert.go
+	converting bool     // m/ident is still the identity from before a conversion; see convert.go
 }
 
 // load reads all records and checks their integrity and consistency. Blocks and log

@@ -9,7 +9,8 @@ import "fmt"
 
 // Convert gives a standalone server's store the identity of a member. The store keeps its
 // contents, its time of creation, and its ID, which is part of every checksum. After a crash it
-// has one identity or the other. Converting a store to the identity that it has does no harm.
+// has one identity or the other. Until a member has run on the store, Convert may be repeated with
+// another identity, and afterwards with the same.
 func (s *Stopped) Convert(to Identity) error {
 	to.check()
 	if to.Format != FormatListed || to.Store != s.identity.Store {
@@ -30,9 +31,12 @@ func (s *Stopped) Convert(to Identity) error {
 	return store.closeEngine()
 }
 
-// beforeConversion returns the identity that the store had if it was ever converted.
-func (id Identity) beforeConversion() Identity {
-	return Identity{Format: FormatReleased, Mode: ModeSingle, Store: id.Store, Created: id.Created}
+// mayBecome reports whether a conversion can have given the identity file of these contents the identity to.
+// That is over once a member has run on the store.
+func (c *contents) mayBecome(to Identity) bool {
+	from, err := parseIdentity(string(keyIdent), c.identity)
+	return err == nil && to.Format == FormatListed && from.Store == to.Store &&
+		(from.Mode == ModeSingle || c.recovered.Membership == nil)
 }
 
 // completeConversion makes m/ident agree with the identity file.

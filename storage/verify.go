@@ -80,8 +80,8 @@ func (v *verifier) checkEngine(db *pebble.DB) (*contents, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.converting = v.identity.Format == FormatListed && bytes.Equal(c.identity, identityText(v.identity.beforeConversion()))
-	if !c.converting && !bytes.Equal(c.identity, identityText(v.identity)) {
+	c.converting = !bytes.Equal(c.identity, identityText(v.identity))
+	if c.converting && !c.mayBecome(v.identity) {
 		return nil, damaged(v.opt.FS.PathJoin(v.dir, identityFile), "this identity file belongs to a different store")
 	}
 	flushed, err := flushedBatch(db, codec)

@@ -13,7 +13,9 @@ import (
 // --max-keys); the flag wins.
 type cli struct {
 	Serve   serveFlags   `cmd:"" help:"Run a standalone server, or with --cluster one cluster member. Logs \"ready\" once it accepts clients."`
-	Init    initFlags    `cmd:"" help:"Create the data directory of a cluster member (run once)."`
+	Init    initFlags    `cmd:"" help:"Create the data directory of a new cluster's member, or convert a standalone server's (run once)."`
+	Join    joinFlags    `cmd:"" help:"Add a member to a running cluster, and create its data directory (run once)."`
+	Recover recoverFlags `cmd:"" help:"Begin a cluster anew on one surviving member, after the loss of a majority. All locks are lost."`
 	Version versionFlags `cmd:"" help:"Print the version and, with --data-dir, the identity of that store."`
 	Help    help.Command `cmd:"" help:"Show help for a command."`
 
@@ -41,7 +43,7 @@ type serveFlags struct {
 
 	StayOnVersion bool `help:"Do not switch to newer rules automatically, so that the previous release can still take over. On one member it holds for the whole cluster."`
 
-	Cluster           string        `placeholder:"NAME" help:"Run as a member of this cluster, using the store created by \"ticketd init\"."`
+	Cluster           string        `placeholder:"NAME" help:"Run as a member of this cluster, using the store created by \"ticketd init\" or \"ticketd join\"."`
 	ListenPeer        string        `placeholder:"HOST:PORT" help:"Address for connections from other members (default: the member's configured address)."`
 	Peer              []string      `sep:" " placeholder:"N=ADDRESS" help:"Dial member N here instead of at its listed address; for this member's own number, listen here. ADDRESS is HOST:PORT of the peer port, or as for \"ticketd join --address\". Needed only while most addresses in the list are wrong. May be repeated (default: none)."`
 	ClusterSecretFile string        `type:"path" placeholder:"FILE" help:"Cluster secrets, one per line. The first is sent, any is accepted. Required unless bound to loopback (default: none)."`

@@ -138,7 +138,7 @@ func TestEnvironmentVariables(t *testing.T) {
 	if code != exitUsage || !strings.Contains(stderr, "max-keys") {
 		t.Fatalf("exit code %d, %q", code, stderr)
 	}
-	for _, what := range []string{"serve", "init", "version"} {
+	for _, what := range []string{"serve", "init", "join", "version"} {
 		wantVariables(t, what)
 	}
 	s := serveEnv(t, []string{"TICKETD_MAX_KEYS=1", "TICKETD_MEMORY=true", "TICKETD_WAIT_ZERO=block"}, "--wait-zero=try")

@@ -1,0 +1,195 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"ticketing/consensus"
+	"ticketing/internal/memberaddr"
+	"ticketing/internal/memberlist"
+	"ticketing/loop/transport"
+	"ticketing/proto/peer"
+	"ticketing/storage"
+)
+
+type joinFlags struct {
+	Via string `arg:"" name:"member" placeholder:"HOST[:PORT]" help:"The peer address of any running member (the default port is 5226)."`
+
+	DataDir  string        `required:"" type:"path" placeholder:"DIR" help:"Data directory to create; must be empty or not exist."`
+	Address  string        `required:"" placeholder:"HOST|CLIENT,PEER[,http=A][,tls=A][,wire3=A]" help:"Where others reach the new member. A bare host implies the ports 5225 for clients, 5226 for members and 5280 for HTTP, and the cluster's ports for TLS and wire 3."`
+	Replaces *int          `placeholder:"N" help:"Take the number and the vote of this member, which must be down, and whose store is never admitted again (default: add a member)."`
+	Cluster  string        `placeholder:"NAME" help:"Fail unless the cluster has this name (default: any)."`
+	Timeout  time.Duration `default:"1m" placeholder:"DURATION" help:"How long to wait for the cluster to add the member (default ${default})."`
+
+	ClusterSecretFile string `type:"path" placeholder:"FILE" help:"Cluster secrets, as for \"ticketd serve\" (default: none)."`
+	PeerTLSCert       string `name:"peer-tls-cert" type:"path" placeholder:"FILE" help:"The new member's certificate chain for connections between members, as for \"ticketd serve\" (default: no TLS)."`
+	PeerTLSKey        string `name:"peer-tls-key" type:"path" placeholder:"FILE" help:"Private key for --peer-tls-cert, in PEM."`
+	PeerTLSCA         string `name:"peer-tls-ca" type:"path" placeholder:"FILE" help:"PEM certificates of the CAs that sign the members' certificates."`
+}
+
+// recheckTimeout bounds the question whether a store that has joined is still a member.
+const recheckTimeout = 3 * time.Second
+
+// Run adds a member to a cluster, and creates its store.
+func (f *joinFlags) Run(out *output, parsed *kong.Context) error {
+	warnOfVariables(out, parsed)
+	at, err := f.check()
+	if err != nil {
+		return err
+	}
+	via, err := f.contact(at)
+	if err != nil {
+		return err
+	}
+	return forOwner(f.DataDir, func() error {
+		// The directory comes first, or a typo in its name would leave a member without a store.
+		dir, err := storage.Reserve(f.DataDir, storage.Options{Logger: slog.New(slog.DiscardHandler)})
+		if errors.Is(err, storage.ErrExists) {
+			return f.confirm(out, via, at, err)
+		}
+		if err != nil {
+			return err
+		}
+		return errors.Join(f.join(out, via, dir), dir.Close())
+	})
+}
+
+// check validates the flags, and returns the addresses as far as they are known without the cluster.
+func (f *joinFlags) check() (at consensus.Addresses, err error) {
+	switch {
+	case f.Replaces != nil && (*f.Replaces < 1 || *f.Replaces > consensus.MaxMembers):
+		return at, usage("--replaces %d: members are numbered from 1 to %d", *f.Replaces, consensus.MaxMembers)
+	case f.Timeout <= 0:
+		return at, usage("--timeout must be positive")
+	}
+	if at, err = memberaddr.ParseAddress(f.Address, consensus.Addresses{}); err != nil {
+		return at, usage("--address %w", err)
+	}
+	return at, nil
+}
+
+// contact says how to reach the cluster. It reads the credentials as serve will, so that a member
+// which could not start with them is not added.
+func (f *joinFlags) contact(at consensus.Addresses) (via transport.JoinConfig, err error) {
+	var isHost bool
+	if via.Address, isHost = memberaddr.WithPort(f.Via, memberaddr.PeerPort); !isHost {
+		if via.Address = f.Via; memberaddr.CheckOne(f.Via) != nil {
+			return via, usage("%q: expected the host of a running member, or the host and port of its peer address", f.Via)
+		}
+	}
+	serve := serveFlags{ClusterSecretFile: f.ClusterSecretFile, PeerTLSCert: f.PeerTLSCert, PeerTLSKey: f.PeerTLSKey, PeerTLSCA: f.PeerTLSCA}
+	if err := serve.checkTLS(); err != nil {
+		return via, err
+	}
+	k, err := serve.readSecrets()
+	if err == nil {
+		err = serve.readCertificates(&k, at)
+	}
+	if err == nil && k.PeerTLS != nil {
+		via.TLS = k.PeerTLS.Get().Config
+	}
+	via.Secrets = k.ClusterSecrets.Get()
+	return via, err
+}
+
+// join creates the store only once the cluster has added it, since the leader chooses its number. If it
+// is interrupted in between, the list has a learner that never starts, and the next join from the
+// same address takes its place.
+func (f *joinFlags) join(out *output, via transport.JoinConfig, dir *storage.Reserved) error {
+	ctx, cancel := context.WithTimeout(context.Background(), f.Timeout)
+	defer cancel()
+	request, err := f.prepare(ctx, out, via)
+	if err != nil {
+		return err
+	}
+	joined, err := transport.Join(ctx, via, request, func(waitingFor string) { fmt.Fprintf(out.stderr, "waiting for %s\n", waitingFor) })
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("%w; the member may have been added all the same, and it is safe to run this command again", err)
+	}
+	if err != nil {
+		return err
+	}
+	m, err := memberlist.FromList(joined.Cluster, joined.Config, joined.Node, joined.List)
+	if err == nil {
+		err = dir.Create(m.Identity())
+	}
+	if err != nil {
+		return fmt.Errorf("%w; the cluster has added node %d as a learner: run this command again, or `ticket member remove %[2]d`", err, joined.Node)
+	}
+	printCreated(out, m, f.DataDir)
+	printStart(out, m, f.DataDir)
+	fmt.Fprintln(out.stdout, "it gets a vote by itself once it has caught up, if it replaces a voter or the number of voters is then odd; `ticket member list` shows that")
+	return nil
+}
+
+// prepare asks for the list, completes the addresses, and says what the change means for clients.
+func (f *joinFlags) prepare(ctx context.Context, out *output, via transport.JoinConfig) (r peer.JoinRequest, err error) {
+	cluster, err := transport.Describe(ctx, via)
+	switch {
+	case err != nil:
+		return r, err
+	case f.Cluster != "" && f.Cluster != cluster.Cluster:
+		return r, fmt.Errorf("%s belongs to cluster %q, and --cluster is %q", via.Address, cluster.Cluster, f.Cluster)
+	case len(cluster.List.Members) == 0:
+		return r, fmt.Errorf("%s knows of no members; ask another", via.Address)
+	}
+	r.Store = consensus.StoreID(storage.NewID())
+	if f.Replaces != nil {
+		r.Replaces = consensus.NodeID(*f.Replaces)
+	}
+	if r.Addresses, err = memberaddr.ParseAddress(f.Address, cluster.List.Members[0].Addresses); err != nil {
+		return r, usage("--address %w", err)
+	}
+	for _, advice := range memberaddr.ClientAdvice(cluster.List, expectedList(cluster.List, r)) {
+		fmt.Fprintln(out.stdout, advice)
+	}
+	return r, nil
+}
+
+// expectedList is what the leader will make of r, as far as it matters to clients. A learner that an
+// interrupted join has left is replaced.
+func expectedList(list consensus.MemberList, r peer.JoinRequest) consensus.MemberList {
+	joiner := consensus.Member{Node: r.Replaces, Addresses: r.Addresses}
+	list.Members = slices.DeleteFunc(slices.Clone(list.Members), func(m consensus.Member) bool {
+		replaced := m.Node == r.Replaces || !m.Voter && m.Peer == r.Addresses.Peer
+		joiner.Replacing = joiner.Replacing || replaced && (m.Voter || m.Replacing)
+		return replaced
+	})
+	for n := consensus.NodeID(1); joiner.Node == 0; n++ {
+		if _, taken := list.Member(n); !taken {
+			joiner.Node = n
+		}
+	}
+	list.Members = append(list.Members, joiner)
+	return list
+}
+
+// confirm succeeds if the store in the directory is what an earlier run of this command has made, and
+// returns exists otherwise. It does not need the cluster, which may be waiting for this very member.
+func (f *joinFlags) confirm(out *output, via transport.JoinConfig, at consensus.Addresses, exists error) error {
+	found, err := storage.Inspect(f.DataDir, storage.Options{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil || found.Identity.Mode != storage.ModeCluster {
+		return exists
+	}
+	m, err := memberlist.Decode(found.Identity)
+	if err != nil || m.Slot == 0 || m.Own().Peer != at.Peer || m.Own().Client != at.Client || f.Cluster != "" && f.Cluster != m.Cluster {
+		return exists
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), recheckTimeout)
+	defer cancel()
+	if cluster, err := transport.Describe(ctx, via); err == nil {
+		own, _ := cluster.List.Member(m.Self)
+		if cluster.List.Cluster != m.ID || own.Store != m.Store && cluster.List.Slot >= m.Slot {
+			return fmt.Errorf("%s: this store is not a member of the cluster at %s, or not any more; empty the directory, and join again", f.DataDir, via.Address)
+		}
+	}
+	fmt.Fprintf(out.stdout, "store %s in %s has already joined cluster %s as node %d\n", storage.ID(m.Store), f.DataDir, m.Cluster, m.Self)
+	printStart(out, m, f.DataDir)
+	return nil
+}

@@ -1,0 +1,87 @@
+package main
+
+import (
+	"fmt"
+	"net"
+	"path/filepath"
+	"time"
+
+	"github.com/alecthomas/kong"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ticketing/internal/memberlist"
+	"ticketing/internal/provision"
+	"ticketing/server"
+	"ticketing/storage"
+)
+
+type recoverFlags struct {
+	DataDir    string        `required:"" type:"path" placeholder:"DIR" help:"Data directory of one surviving member. Stop it and all other old members first."`
+	GrantAfter time.Duration `required:"" placeholder:"DURATION" help:"Grant nothing for this long after the start, so that the old leases can end. It must cover the longest lease in use."`
+	TokenFloor uint64        `placeholder:"N" help:"Tokens start above N. They also start above the clock's seed, and 2^32 above the last token that this store knows (default 0)."`
+	DryRun     bool          `env:"-" help:"Make the checks, and print the longest lease that this store knows, but change nothing."`
+	Force      bool          `env:"-" help:"Go on although this store knows of a lease that is longer than --grant-after, is damaged, or has left its cluster."`
+}
+
+// probeTimeout is how long a member has to accept a connection. It allows for two lost packets.
+const probeTimeout = 5 * time.Second
+
+// Run begins a new cluster on a survivor of one that has lost its majority.
+func (f *recoverFlags) Run(out *output, parsed *kong.Context) error {
+	warnOfVariables(out, parsed)
+	if err := checkGrantAfter(f.GrantAfter); err != nil {
+		return err
+	}
+	if f.TokenFloor > server.TokenFloorMax {
+		return usage("--token-floor %d leaves too few tokens: it must be at most %d", f.TokenFloor, server.TokenFloorMax)
+	}
+	recovery := provision.Recovery{
+		GrantAfter: f.GrantAfter, TokenFloor: f.TokenFloor, Force: f.Force, DryRun: f.DryRun, Answers: acceptsConnections,
+		Found: func(longestLease time.Duration, unreadable error) { printLongestLease(out, longestLease, unreadable) },
+	}
+	return forOwner(f.DataDir, func() error {
+		m, already, err := recovery.Run(vfs.Default, f.DataDir)
+		if err == nil {
+			f.printResult(out, m, already)
+		}
+		return err
+	})
+}
+
+// acceptsConnections asks for no more than that. A handshake would miss a member that is paused, and one
+// whose secret this command does not have.
+func acceptsConnections(address string) bool {
+	conn, err := net.DialTimeout("tcp", address, probeTimeout)
+	if err == nil {
+		_ = conn.Close()
+	}
+	return err == nil
+}
+
+func printLongestLease(out *output, longest time.Duration, unreadable error) {
+	switch {
+	case unreadable != nil:
+		fmt.Fprintf(out.stderr, "ticketd: %v\n", unreadable)
+	case longest == 0:
+		fmt.Fprintln(out.stdout, "this store knows of no lease, but it has only the recent requests, and may have missed the last")
+	default:
+		fmt.Fprintf(out.stdout, "the longest lease that this store knows is %v; clients may use longer ones that it has not seen\n", longest)
+	}
+}
+
+func (f *recoverFlags) printResult(out *output, m *memberlist.List, already bool) {
+	switch {
+	case already:
+		fmt.Fprintf(out.stdout, "store %s of node %d in cluster %s has already been recovered in %s\n", storage.ID(m.Store), m.Self, m.Cluster, f.DataDir)
+	case f.DryRun:
+		fmt.Fprintf(out.stdout, "no other member answers, so node %d can begin cluster %s anew; nothing was changed\n", m.Self, m.Cluster)
+		return
+	default:
+		printCreated(out, m, f.DataDir)
+	}
+	fmt.Fprintf(out.stdout, "it is the only member, holds no locks, grants none for its first %v, and issues tokens above %d\n", m.GrantAfter, m.TokenFloor)
+	fmt.Fprintf(out.stdout, "the old store is in %s; never start a server on it\n", filepath.Join(f.DataDir, storage.AsideName(storage.ID(m.Store))))
+	fmt.Fprintln(out.stdout, "wipe the stores of all other old members, or change the clients' secret: a majority of them that returns would grant locks too")
+	printStart(out, m, f.DataDir)
+	printGrowth(out, m)
+}

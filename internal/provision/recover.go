@@ -1,0 +1,124 @@
+package provision
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ticketing/consensus"
+	"ticketing/internal/memberlist"
+	"ticketing/lock"
+	"ticketing/storage"
+)
+
+// unseenGrants is how many grants the survivor may have missed without a token being issued twice,
+// even if the clock is no help.
+const unseenGrants = 1 << 32
+
+// Recovery says how a survivor begins a new cluster after the loss of a majority. It keeps no
+// locks: the survivor may lack grants, releases and renewals, so no key is known to be free, and
+// renewing a holder that it remembers could make a second one.
+type Recovery struct {
+	GrantAfter time.Duration
+	TokenFloor uint64
+	// Force goes on although the store can't be read, has left its cluster, or knows of a lease
+	// that is longer than GrantAfter.
+	Force  bool
+	DryRun bool
+	// Answers reports whether something accepts connections at a peer address. It is called
+	// concurrently.
+	Answers func(address string) bool
+	// Found is told the longest lease that the survivor knows, or why it can't tell. That comes
+	// before any refusal, so that an operator who tries a value learns a better one.
+	Found func(longestLease time.Duration, unreadable error)
+}
+
+// Run sets the store in dir aside, and creates the store of the new cluster's only member. already
+// is set if an earlier Run has done that, and the member has not been started since.
+func (r Recovery) Run(fs vfs.FS, dir string) (next *memberlist.List, already bool, err error) {
+	store, err := r.take(fs, dir)
+	if err != nil {
+		return nil, false, err
+	}
+	defer func() { err = errors.Join(err, store.Close()) }()
+	if store.Identity().Mode != storage.ModeCluster {
+		return nil, false, fmt.Errorf("%s: this is a standalone server's store; if it is damaged or an old copy, "+
+			"move it away and start with `ticketd serve --grant-after DURATION`", dir)
+	}
+	old, err := examine(store)
+	if err != nil {
+		return nil, false, err
+	}
+	if old.isUnusedSuccessor() && old.GrantAfter == r.GrantAfter && old.TokenFloor >= r.TokenFloor {
+		return old.List, true, nil
+	}
+	r.Found(old.longestLease, old.unreadable)
+	if err := r.checkAlone(old.others()); err != nil {
+		return nil, false, err
+	}
+	if err := r.checkKnowledge(old); err != nil && !r.Force {
+		return nil, false, err
+	}
+	next = old.Successor(old.addresses())
+	next.GrantAfter = r.GrantAfter
+	next.TokenFloor = max(r.TokenFloor, old.TokenFloor, old.tokenCounter+min(unseenGrants, lock.TokenMax-old.tokenCounter))
+	if r.DryRun {
+		return next, false, nil
+	}
+	return next, false, store.Supersede(next.Identity())
+}
+
+func (r Recovery) take(fs vfs.FS, dir string) (*storage.Stopped, error) {
+	if !r.DryRun {
+		if err := storage.FinishSuperseding(dir, options(fs)); err != nil {
+			return nil, err
+		}
+	}
+	store, err := storage.Take(dir, options(fs))
+	if missing, ok := errors.AsType[*storage.Error](err); ok && errors.Is(err, storage.ErrMissing) {
+		missing.Advice = "run this on a member that still has its store; if none has, create a new cluster " +
+			"with `ticketd init`, and start it with `ticketd serve --grant-after DURATION`"
+	}
+	return store, err
+}
+
+// checkAlone refuses while another member of the old cluster runs. It might be part of a majority
+// that is still alive, or become one, and grant beside the new cluster.
+func (r Recovery) checkAlone(others []consensus.Member) error {
+	answering := make([]string, len(others))
+	var probes sync.WaitGroup
+	for i, m := range others {
+		probes.Go(func() {
+			if r.Answers(m.Peer) {
+				answering[i] = fmt.Sprintf("node %d still answers at %s", m.Node, m.Peer)
+			}
+		})
+	}
+	probes.Wait()
+	if answering = slices.DeleteFunc(answering, func(s string) bool { return s == "" }); len(answering) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s; if a majority of the voters can still run, do not recover, but replace the others with "+
+		"`ticketd join --replaces`; otherwise stop every old member first", strings.Join(answering, ", and "))
+}
+
+// checkKnowledge returns the doubt that Force overrides, or nil.
+func (r Recovery) checkKnowledge(old *survivor) error {
+	switch {
+	case old.unreadable != nil:
+		return errors.New("this store knows neither the leases nor the last token; recover from another survivor, " +
+			"or make sure of the clock or of --token-floor, and add --force")
+	case old.retired != consensus.NotRetired:
+		return fmt.Errorf("this store is %s, so its cluster may have members that it does not know; "+
+			"recover from one of those, or make sure that none runs, and add --force", old.retired)
+	case r.GrantAfter < old.longestLease:
+		return fmt.Errorf("--grant-after %v is shorter than a lease of %v, so a key could get two holders; "+
+			"give a longer time, or stop the holders of such leases and add --force", r.GrantAfter, old.longestLease)
+	}
+	return nil
+}

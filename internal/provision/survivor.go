@@ -1,0 +1,67 @@
+package provision
+
+import (
+	"errors"
+	"slices"
+
+	"ticketing/consensus"
+	"ticketing/internal/memberlist"
+	"ticketing/storage"
+)
+
+// survivor is what is left of a cluster that has lost its majority.
+type survivor struct {
+	*memberlist.List // from its identity
+	survey
+	unreadable error // why the survey is empty
+	latest     consensus.MemberList
+	retired    consensus.Retirement
+}
+
+// examine makes do with the identity of a store that is damaged.
+func examine(store *storage.Stopped) (s *survivor, err error) {
+	s = new(survivor)
+	if s.List, err = memberlist.Decode(store.Identity()); err != nil {
+		return nil, err
+	}
+	if s.survey, err = surveyStore(store); errors.Is(err, storage.ErrDamaged) {
+		s.unreadable = err
+	} else if err != nil {
+		return nil, err
+	}
+	if s.rules == 0 { // a waiting period that has not begun is still owed in full
+		s.longestLease = s.GrantAfter
+	}
+	if s.latest, err = s.LatestOf(s.record); err != nil || s.record == nil {
+		return s, err
+	}
+	record, err := memberlist.DecodeRecord(s.record)
+	s.retired, s.lists = record.Retired, append(s.lists, record.Newest)
+	return s, err
+}
+
+// isUnusedSuccessor reports whether a recovery has made this store, and no server has run on it.
+func (s *survivor) isUnusedSuccessor() bool {
+	return s.Generation > 0 && s.Slot == 0 && s.record == nil && s.unreadable == nil
+}
+
+// addresses returns where the survivor listens.
+func (s *survivor) addresses() consensus.Addresses {
+	if own, ok := s.latest.Member(s.Self); ok && (own.Store == s.Store || own.Store == consensus.StoreID{}) {
+		return own.Addresses
+	}
+	return s.Own().Addresses
+}
+
+// others returns a member for each peer address in the list in force and in later ones.
+func (s *survivor) others() (others []consensus.Member) {
+	seen := []string{s.addresses().Peer}
+	for _, list := range append([]consensus.MemberList{s.latest}, s.lists...) {
+		for _, m := range list.Members {
+			if list.Slot >= s.latest.Slot && !slices.Contains(seen, m.Peer) {
+				others, seen = append(others, m), append(seen, m.Peer)
+			}
+		}
+	}
+	return others
+}

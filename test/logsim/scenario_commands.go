@@ -29,6 +29,7 @@ func init() {
 		"persist":        (*Scenario).persist,       // N [COUNT]: the disk makes writes durable and notifies the core
 		"write":          (*Scenario).write,         // N COUNT: the disk makes writes durable without notifying the core
 		"settle":         (*Scenario).settleUp,      // everything is delivered and synced until nothing moves
+		"until":          (*Scenario).until,         // N KEY=VALUE...: as settle, but stops as soon as "expect" would pass
 		"crash":          (*Scenario).crash,         // N: what is not durable is lost
 		"restart":        (*Scenario).restart,       // N
 		"pause":          (*Scenario).pause,         // N: it does nothing until "resume"
@@ -38,7 +39,7 @@ func init() {
 		"propose":        (*Scenario).propose,       // N TEXT...
 		"chunk":          (*Scenario).chunk,         // N: the next chunk of its own snapshot
 		"read":           (*Scenario).read,          // N: the disk answers a read of a chunk
-		"handover":       (*Scenario).handOver,      // N
+		"handover":       (*Scenario).handOver,      // N [SUCCESSOR]
 		"lost":           (*Scenario).lost,          // N M: N's connection from M ends by itself
 		"machine":        (*Scenario).machine,       // N [NUMBER]: a new machine with a new store, which is to be node N or NUMBER
 		"change":         (*Scenario).change,        // N LIST: N is asked to change the members to LIST, such as 1,2,3+4, where 4 is a learner
@@ -331,6 +332,30 @@ func (s *Scenario) settleAll() {
 	}
 }
 
+// until takes the steps of settleAll one at a time: first the oldest message, and else a disk.
+func (s *Scenario) until(args []string) error {
+	defer s.show()
+	for {
+		err := s.expect(args)
+		if err == nil || !s.moveOne() {
+			return err
+		}
+	}
+}
+
+func (s *Scenario) moveOne() bool {
+	s.lose()
+	if i := slices.IndexFunc(s.Sim.Net, func(p Packet) bool { return !s.paused[p.To] }); i >= 0 {
+		p := s.Sim.Net[i]
+		s.Sim.Net = slices.Delete(s.Sim.Net, i, i+1)
+		s.Sim.Deliver(p)
+		return true
+	}
+	return slices.ContainsFunc(s.Sim.Members, func(m *Member) bool {
+		return m.Core != nil && !s.paused[m.ID] && (m.SyncAll() || m.ReadAll() || m.ChunkAll())
+	})
+}
+
 func (s *Scenario) heartbeat(args []string) error {
 	s.member(args[0]).Heartbeat()
 	s.show()
@@ -360,7 +385,11 @@ func (s *Scenario) read(args []string) error {
 
 func (s *Scenario) handOver(args []string) error {
 	m := s.member(args[0])
-	m.Core.TransferLeadership()
+	if len(args) == 1 {
+		m.Core.TransferLeadership()
+	} else if err := m.Core.TransferTo(s.member(args[1]).Node); err != nil {
+		return err
+	}
 	m.Settle()
 	s.show()
 	return nil

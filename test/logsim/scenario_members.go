@@ -18,6 +18,7 @@ func (s *Scenario) machine(args []string) error {
 }
 
 func (s *Scenario) change(args []string) error {
+	s.Sim.Now += 1000 // or all earlier heartbeats would be new enough for rule 4
 	err := s.member(args[0]).Change(s.Sim.ParseList(args[1]))
 	s.show()
 	return err

@@ -179,6 +179,7 @@ func (m *Member) handleHello(from *Member, h *consensus.Hello) {
 		m.Sim.Refused = append(m.Sim.Refused, err)
 		if from.Core != nil && from.Core.Membership().Process == h.Self.Process {
 			from.Core.RejectedBy(m.Node, err.Error())
+			from.Settle()
 		}
 	}
 }

@@ -113,7 +113,7 @@ func TestInvalidMessagesAreRejected(t *testing.T) {
 		"gap before the entries":   {Type: MsgAccept, Ballot: b, Slot: 4, Entries: entry(6)},
 		"entry of another ballot": {Type: MsgAccept, Ballot: b, Slot: 4,
 			Entries: []Entry{{Slot: 5, Ballot: Ballot{6, 2}, Kind: KindCommands}}},
-		"unknown kind": {Type: MsgAccept, Ballot: b, Slot: 4, Entries: []Entry{{Slot: 5, Ballot: b, Kind: 4}}},
+		"unknown kind": {Type: MsgAccept, Ballot: b, Slot: 4, Entries: []Entry{{Slot: 5, Ballot: b, Kind: 5}}},
 		"replacement of node 0": {Type: MsgAccept, Ballot: b, Slot: 4, Entries: []Entry{
 			{Slot: 5, Ballot: b, Kind: KindReplace, Payload: encodeReplacement(6, StoreID{1})}}},
 		"no such chunk": {Type: MsgChunkRequest, Meta: meta, Index: 2},
@@ -195,7 +195,7 @@ func randomMessage(rng *rand.Rand) Message {
 }
 
 func FuzzDecodeMessage(f *testing.F) {
-	for _, m := range samples() {
+	for _, m := range append(samples(), samplesWithList()...) {
 		f.Add(uint8(m.sender()), AppendMessage(nil, &m))
 	}
 	f.Fuzz(func(t *testing.T, from uint8, b []byte) {
@@ -239,8 +239,9 @@ func TestMembershipRecordSurvivesTheStore(t *testing.T) {
 }
 
 func FuzzDecodeHello(f *testing.F) {
-	h := sampleHello()
-	f.Add(AppendHello(nil, &h))
+	for _, h := range []Hello{sampleHello(), sampleHelloWithList()} {
+		f.Add(AppendHello(nil, &h))
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		h, err := DecodeHello(b)
 		if err != nil {

@@ -1,6 +1,7 @@
 package consensus_test
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -12,6 +13,7 @@ import (
 func cloneDisk(m *logsim.Member) logsim.Stored {
 	state := m.Disk.State
 	state.Entries = slices.Clone(state.Entries)
+	state.Chunks = maps.Clone(state.Chunks)
 	return state
 }
 

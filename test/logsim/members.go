@@ -18,10 +18,21 @@ func defaultAddress(id consensus.NodeID) string { return "123456789abcdef"[id-1 
 // NewSoleVoter is NewCluster for a cluster that begins with one member.
 func NewSoleVoter(cfg consensus.Config, rate float64) *Simulation {
 	sim := newEmpty(cfg, 1)
-	sim.Checker.byDelivery = true
-	m := sim.AddMachine(1, rate)
-	m.StartWith(consensus.MemberList{Cluster: consensus.ClusterID{1}, Members: []consensus.Member{m.Listed(true)}})
+	sim.AddMachine(1, rate).found()
 	return sim
+}
+
+// Convert restarts the only member of a simulation without store IDs as a sole voter, on the same disk.
+func (m *Member) Convert() {
+	state := m.Disk.State
+	m.NewStore(false)
+	m.SwapDisk(state)
+	m.found()
+}
+
+func (m *Member) found() {
+	m.Sim.Checker.byDelivery = true
+	m.StartWith(consensus.MemberList{Cluster: consensus.ClusterID{1}, Members: []consensus.Member{m.Listed(true)}})
 }
 
 // AddMachine adds a machine with a new store, which is to have that number. It does not start it.

@@ -1,0 +1,181 @@
+package consensus_test
+
+import (
+	"strings"
+	"testing"
+
+	. "ticketing/consensus"
+	"ticketing/test/logsim"
+)
+
+// expectRetired checks that m has retired durably, and takes no part.
+func expectRetired(t *testing.T, m *logsim.Member, want Retirement) {
+	t.Helper()
+	m.Settle()
+	m.SyncAll()
+	for range 2 {
+		if got := m.Core.Retired(); got != want || m.Core.Probe().Leads() || m.Core.Probe().Votes() || len(m.Core.Contacts()) > 0 || m.Out.Wake != 0 {
+			t.Fatalf("member %d is %v, and should be %v: %s", m.ID, got, want, m.Sim.Summary())
+		}
+		m.Start()
+	}
+}
+
+// soleFounder returns the core and the hello of node 1 of a cluster that it has just founded.
+func soleFounder(id ClusterID, generation uint32) (*Core, *Hello) {
+	store := StoreID{0xff}
+	c := New(Config{Node: 1, Store: store, Heartbeat: 1, ElectionTimeout: 5, Seed: 1,
+		List: MemberList{Cluster: id, Generation: generation, Members: []Member{{Node: 1, Store: store, Voter: true}}}}, Recovered{}, 0)
+	var out Output
+	c.Take(&out)
+	c.Persisted(c.NewestWrite())
+	h, _ := c.Hello()
+	return c, &h
+}
+
+func TestAMemberThatDialsItsClustersSuccessorRetires(t *testing.T) {
+	for name, sim := range map[string]*logsim.Simulation{"without a list": formedCluster(t, 3), "with one": listedCluster(t)} {
+		successor, itsHello := soleFounder(ClusterID{9}, 1)
+		old := sim.Members[1]
+		expectElection(t, old)
+		// A successor from a drill that reaches production must not stop it.
+		if err := old.Core.HandleHello(itsHello); err == nil || !old.Core.Ready() {
+			t.Fatalf("%s: being dialled by the successor: %v%s", name, err, sim.Summary())
+		}
+		h, _ := old.Core.Hello()
+		err := successor.HandleHello(&h)
+		if err == nil || !strings.Contains(err.Error(), "stale copy of the store") {
+			t.Fatalf("%s: released programs would not understand %v", name, err)
+		}
+		old.Core.RejectedBy(1, err.Error())
+		if old.Core.Leading() || old.Core.Retired() != NotRetired {
+			t.Errorf("%s: it must stop at once, and say so only when that is durable", name)
+		}
+		expectRetired(t, old, Superseded)
+	}
+}
+
+func TestAnotherClusterOfTheSameNameRetiresNobody(t *testing.T) {
+	for name, sim := range map[string]*logsim.Simulation{"without a list": formedCluster(t, 3), "with one": listedCluster(t)} {
+		other, itsHello := soleFounder(ClusterID{9}, 0)
+		m := sim.Members[1]
+		h, _ := m.Core.Hello()
+		itsHello.KnownProcesses[1] = h.Self.Process
+		if err := m.Core.HandleHello(itsHello); err == nil || !strings.Contains(err.Error(), "another cluster") {
+			t.Errorf("%s: %v", name, err)
+		}
+		err := other.HandleHello(&h)
+		if err == nil {
+			t.Fatalf("%s: the other cluster admits a member of this one", name)
+		}
+		m.Core.RejectedBy(1, err.Error())
+		expectElection(t, m)
+	}
+}
+
+func TestAnOldCopyOfASoleVoterRetiresWhenItsClusterDialsIt(t *testing.T) {
+	sim := logsim.NewSoleVoter(Config{}, 1)
+	sim.Quiesce()
+	first := sim.Members[0]
+	backup := cloneDisk(first)
+	joiner := sim.AddMachine(2, 1)
+	changeTo(t, first, "1+2")
+	joiner.StartWith(first.Core.List())
+	catchUp(first)
+	changeTo(t, first, "1,2")
+
+	// The Checker would rightly object to what the copy does before it is dialled.
+	first.SwapDisk(backup)
+	first = sim.Isolated(1).Members[0]
+	first.Start()
+	first.SyncAll()
+	if !first.Core.Leading() {
+		t.Fatal("the copy is not its own quorum, so this test shows nothing")
+	}
+	h, _ := joiner.Core.Hello()
+	if err := first.Core.HandleHello(&h); err == nil {
+		t.Error("it admits the member")
+	}
+	expectRetired(t, first, Outdated)
+}
+
+func TestASoleVoterThatCrashedBeforeApplyingItsListIsNoCopy(t *testing.T) {
+	sim := withTwoLearners(t, Config{})
+	first := sim.Members[0]
+	sim.Now += 1000
+	if err := first.Change(sim.ParseList("1+2")); err != nil {
+		t.Fatal(err)
+	}
+	for first.Core.Probe().Applied() != 3 {
+		first.SyncAll()
+	}
+	// It tells the learners that the list is chosen, and its own record of that is lost.
+	for range 10 {
+		net := sim.Net
+		sim.Net = nil
+		for _, p := range net {
+			sim.Deliver(p)
+		}
+		sim.Members[1].SyncAll()
+	}
+	first.Start()
+	if sim.Members[1].Core.Probe().Applied() != 3 || first.Core.Probe().Applied() != 2 {
+		t.Fatalf("the test has not reached its case: %s", sim.Summary())
+	}
+	catchUp(first)
+	if !first.Core.Ready() {
+		t.Error(sim.Summary())
+	}
+}
+
+func TestAStaleCopyOfAJoinerIsRejected(t *testing.T) {
+	sim := withTwoLearners(t, Config{})
+	leader, joiner := sim.Members[0], sim.Members[2]
+	backup := cloneDisk(joiner)
+	changeTo(t, leader, "1,2,3")
+	settledRecords(sim)
+	joiner.SwapDisk(backup)
+	joiner.Start()
+	sim.Quiesce()
+	joiner.Core.Probe().EndProbation()
+	if joiner.Core.RejectedAsStale() == 0 || !joiner.Core.OnProbation() {
+		t.Errorf("%v%s", sim.Refused, sim.Summary())
+	}
+}
+
+func TestAnUnstartedCopyOfAFounderIsRejectedByItself(t *testing.T) {
+	sim := listedCluster(t)
+	m := sim.Members[2]
+	m.SwapDisk(logsim.Stored{})
+	m.Start()
+	sim.Quiesce()
+	if !refusedWith(sim, "this store is a stale copy") || m.Core.Membership().State != MemberUnformed {
+		t.Errorf("%v%s", sim.Refused, sim.Summary())
+	}
+}
+
+func TestACopyBesideAJoinerIsTurnedAwayAndItsListIgnored(t *testing.T) {
+	sim := withTwoLearners(t, Config{})
+	changeTo(t, sim.Members[0], "1,2,3")
+	h := copyOf(sim.Members[2])
+	l := h.Newest.Unpack()
+	l.Slot, l.Members = 100, l.Members[2:]
+	h.Newest, h.Applied, h.Done = l.Pack(), 100, 100
+	helloToOthers(sim, h)
+	sim.Quiesce()
+	if !refusedWith(sim, "second process on a copy") {
+		t.Errorf("refused: %v", sim.Refused)
+	}
+	for _, m := range sim.Members {
+		if m.Core.Membership().Newest.Slot == 100 || len(m.Core.Contacts()) != 2 {
+			t.Error(sim.Summary())
+		}
+	}
+}
+
+func TestAJoinerThatIsNotUpPutsNobodyOnProbation(t *testing.T) {
+	sim := listedCluster(t)
+	sim.AddMachine(4, 1)
+	changeTo(t, sim.Members[0], "1,2,3+4")
+	expectElection(t, sim.Members[1])
+}

@@ -14,6 +14,8 @@ x-node: &node
     - --cluster-secret-file=/run/secrets/cluster
     - --admin-token-file=/run/secrets/admin
   secrets: [auth, cluster, admin]
+  # One name for all members, so that clients need no new settings when the members change.
+  networks: {default: {aliases: [locks]}}
   # Without a limit, because a failure such as a full disk may pass.
   restart: unless-stopped
   read_only: true

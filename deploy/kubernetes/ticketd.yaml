@@ -6,6 +6,7 @@ metadata:
   namespace: ticketd
   labels: {app.kubernetes.io/name: ticketd}
 spec:
+  # The service's name leads to every member, so it is the only address that our clients need.
   clusterIP: None
   # Members must find each other before any of them can be ready.
   publishNotReadyAddresses: true

@@ -31,8 +31,23 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "a member or a link is faulty, and another failure may stop the cluster: run ticket status, and restart no healthy member"
+          summary: "a voter or a link is faulty, and another failure may stop the cluster: run ticket status, and restart no healthy member"
           runbook: docs/OPERATIONS.md#cluster-health
+      - alert: TicketdLearnerStuck
+        # A learner is no fault, because the cluster does not depend on it. One that has caught
+        # up is a spare, and is not counted here.
+        expr: min(ticketd_members{kind="learner"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "a new member does not answer or does not catch up: run ticket status, and repair or remove it"
+          runbook: docs/MEMBERS.md#watch-a-change
+      - alert: TicketdWaitingPeriod
+        expr: max(ticketd_waiting_period_seconds) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "after a recovery, no lock is granted for another {{ $value | humanizeDuration }}"
+          runbook: docs/MEMBERS.md#recover-from-the-loss-of-a-majority
       - alert: TicketdMemberKeepsDialling
         # Releases 1.0.0 and 1.1.0 do not report their links, and one that is refused or silent
         # counts as connected for much of the time.
@@ -70,7 +85,9 @@ groups:
           summary: "frequent leader changes: check for a slow disk, an overloaded CPU or an unreliable network"
           runbook: docs/OPERATIONS.md#monitoring
       - alert: TicketdMemberNotConnected
-        expr: ticketd_peers_connected < scalar(count(ticketd_peers_connected)) - 1
+        # For releases 1.0.0 and 1.1.0. Later ones report their links in ticketd_cluster_faults,
+        # which leaves out learners and spares.
+        expr: ticketd_peers_connected < scalar(count(ticketd_peers_connected)) - 1 unless ticketd_cluster_faults
         for: 1m
         labels: {severity: warning}
         annotations:

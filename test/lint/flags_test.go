@@ -16,7 +16,7 @@ var (
 	flagName    = regexp.MustCompile("(?:^|[\\s`(\\[|])--([a-z][a-z0-9-]*)")
 	flagInHelp  = regexp.MustCompile(`--(?:\[no-\])?([a-z][a-z0-9-]*)`)
 	envName     = regexp.MustCompile(`\b(TICKETD?_[A-Z0-9_]+)\b`)
-	subcommand  = regexp.MustCompile(`(?m)^  ([a-z][a-z0-9-]*)`)
+	subcommand  = regexp.MustCompile(`(?m)^  ([a-z][a-z0-9-]*(?: [a-z]+)?)`)
 	otherTools  = regexp.MustCompile(`\b(git|cargo|pip|npm|go (test|run|build)|redis-[a-z]+|curl|apt-get|prometheus|docker|kubectl|systemctl|useradd|gunicorn|psql|pytest)\b`)
 	ourPrograms = []string{"cmd/ticketd", "cmd/ticket", "cmd/ticketbench", "cmd/ticketsim", "cmd/ticketjepsen"}
 )
@@ -74,7 +74,7 @@ var programHelp = sync.OnceValues(func() (string, error) {
 		all.Write(text)
 		_, commands, _ := strings.Cut(string(text), "Commands:")
 		for _, m := range subcommand.FindAllStringSubmatch(commands, -1) {
-			text, err := exec.Command(program, m[1], "--help").CombinedOutput()
+			text, err := exec.Command(program, append(strings.Fields(m[1]), "--help")...).CombinedOutput()
 			if err != nil {
 				return "", fmt.Errorf("%s %s --help: %v\n%s", dir, m[1], err, text)
 			}

@@ -59,3 +59,21 @@ tests:
           - {labels: '{alertname="TicketdStoreLost", instance="lost"}', value: 1}
           - {labels: '{alertname="TicketdStuck", instance="released"}', value: 1}
       - {eval_time: 25m, expr: ALERTS, exp_samples: []}
+  # A spare that not every member reaches raises nothing. After an hour it stops answering, and
+  # counts as a learner again.
+  - interval: 1m
+    input_series:
+      - {series: 'ticketd_members{instance="voter",kind="spare"}', values: 1x59 0x60}
+      - {series: 'ticketd_members{instance="voter",kind="learner"}', values: 0x59 1x60}
+      - {series: 'ticketd_cluster_faults{instance="voter"}', values: 0x120}
+      - {series: 'ticketd_cluster_faults{instance="spare"}', values: 0x120}
+      - {series: 'ticketd_peers_connected{instance="voter"}', values: 0x120}
+      - {series: 'ticketd_peers_connected{instance="spare"}', values: 1x120}
+      - {series: 'ticketd_waiting_period_seconds{instance="voter"}', values: 0x99 600-60x10}
+    promql_expr_test:
+      - {eval_time: 59m, expr: 'count_over_time(ALERTS[59m])', exp_samples: []}
+      - eval_time: 105m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="TicketdLearnerStuck"}', value: 1}
+          - {labels: '{alertname="TicketdWaitingPeriod"}', value: 1}

@@ -1,0 +1,5 @@
+// Package procedures runs the procedures of docs/MEMBERS.md as they are written, while a client
+// holds a lock. Each machine is a set of namespaces with its own address, files and processes,
+// on a network that has nothing else but a name server. That needs root, and takes minutes, so it
+// runs only with NIGHTLY=1: see "make procedures".
+package procedures

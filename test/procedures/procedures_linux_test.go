@@ -1,0 +1,182 @@
+package procedures
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/internal/api"
+)
+
+const (
+	prepareHeading = "Prepare a machine"
+	growHeading    = "From one server to three"
+	recoverHeading = "Recover from the loss of a majority"
+)
+
+// outcomes has the voters after each block of each procedure.
+var outcomes = map[string][]string{
+	growHeading:                   {"1=a", "1=a 2=b 3=c"},
+	"From three to five and back": {"1=a 2=b 3=c 4=d 5=e", "1=a 2=b 3=c"},
+	"Replace a machine":           {"1=a 2=d 3=c", "1=a 2=d 3=c"},
+	"Move a member":               {"1=a 2=b 3=c.new", "1=a 2=e 3=c.new"},
+	"Renumber everything":         {"1=a.new 2=b.new 3=c.new"},
+	recoverHeading:                {"1=a 2=d 3=e"},
+}
+
+// This test needs no root, so a page that the others cannot follow is noticed at once.
+func TestEveryBlockOfThePageIsFollowed(t *testing.T) {
+	blocks := readBlocks(t)
+	want := map[string]int{"": 1, prepareHeading: 1}
+	for heading, voters := range outcomes {
+		want[heading] = len(voters)
+	}
+	got := map[string]int{}
+	for heading, list := range blocks {
+		got[heading] = len(list)
+		for _, line := range slices.Concat(list...) {
+			known := prompt.MatchString(line)
+			for _, action := range actions {
+				known = known || action.words.MatchString(line)
+			}
+			if !known {
+				t.Errorf("%s: the test cannot carry out %q", heading, line)
+			}
+		}
+	}
+	if !maps.Equal(got, want) {
+		t.Errorf("the page has the blocks %v, and the test follows %v", got, want)
+	}
+}
+
+// eachWay runs a test twice. The second time, the service's user runs ticketd, the members use TLS,
+// and the leader is the member that is least convenient.
+func eachWay(t *testing.T, test func(r *reader, h *holder, awkward bool)) {
+	for _, user := range []string{root, serviceUser} {
+		t.Run("as "+user, func(t *testing.T) {
+			t.Parallel()
+			r := &reader{site: newSite(t, user != root), blocks: readBlocks(t), runsTicketd: user}
+			r.follow(r.blocks[""][0])
+			r.machine("a").run(root, `install -d -m 700 -o ticketd -g ticketd /var/lib/ticketd
+				printf 'TICKETD_%%s\n' LISTEN=0.0.0.0:5225 AUTH_TOKEN_FILE=/etc/ticketd/auth ADMIN_TOKEN_FILE=/etc/ticketd/admin >>/etc/default/ticketd
+				systemctl start ticketd`)
+			r.share("a")
+			h := r.hold()
+			r.procedure(growHeading, h, nil)
+			test(r, h, user != root)
+		})
+	}
+}
+
+// procedure follows a section. leaders, unless it is nil, has the node that is to lead before each block, or 0.
+func (r *reader) procedure(heading string, h *holder, leaders []int) {
+	r.t.Helper()
+	for i, block := range r.blocks[heading] {
+		if leaders != nil && leaders[i] != 0 {
+			r.follow([]string{fmt.Sprint("$ ticket member lead ", leaders[i])})
+		}
+		r.follow(block)
+		h.check()
+		r.expectVoters(outcomes[heading][i])
+	}
+}
+
+func (r *reader) expectVoters(want string) {
+	r.t.Helper()
+	var list api.MemberList
+	r.must(json.Unmarshal([]byte(r.network.run(operator, "%sticket member list --json 2>/dev/null", r.exports)), &list))
+	var got []string
+	for _, m := range list.Members {
+		got = append(got, fmt.Sprintf("%d=%s%s", m.Node, strings.TrimSuffix(m.Client, ".example:5225"), map[bool]string{false: " (no vote)"}[m.Voter]))
+	}
+	if strings.Join(got, " ") != want {
+		r.t.Fatalf("the members are %q, want %q", got, want)
+	}
+}
+
+func TestALockIsKeptThroughEachProcedure(t *testing.T) {
+	for heading, c := range map[string]struct {
+		awkwardLeaders []int
+		advice, audit  string
+	}{
+		"From three to five and back": {[]int{3, 4}, "no longer use d.example:5225 and e.example:5225", `request="remove 4 5"`},
+		"Replace a machine":           {[]int{2, 3}, "must add d.example:5225", ""},
+		"Move a member":               {[]int{3, 2}, "must add c.new.example:5225", `request="set 2 --address e.example"`},
+		"Renumber everything":         {[]int{2}, "must add b.new.example:5225", `request="set 3 --address c.new.example"`},
+	} {
+		t.Run(heading, func(t *testing.T) {
+			t.Parallel()
+			eachWay(t, func(r *reader, h *holder, awkward bool) {
+				r.procedure(heading, h, map[bool][]int{true: c.awkwardLeaders}[awkward])
+				if !strings.Contains(r.printed, c.advice) {
+					r.t.Errorf("no command has said %q", c.advice)
+				}
+				if !strings.Contains(r.logs(), c.audit) {
+					r.t.Errorf("no member has logged %s", c.audit)
+				}
+				r.restartEach(h)
+				if code := h.finish(); code != 0 {
+					r.t.Errorf("the holder has exited with %d", code)
+				}
+			})
+		})
+	}
+}
+
+// restartEach shows that the members' stores and settings are fit for the next start.
+func (r *reader) restartEach(h *holder) {
+	for _, host := range r.shared {
+		r.follow([]string{host[:1] + "# systemctl restart ticketd", "$ until ticket status | grep '^OK.* 3 voters'; do sleep 1; done"})
+	}
+	h.check()
+}
+
+func (r *reader) logs() (all string) {
+	for name := range r.machines {
+		text, err := os.ReadFile(filepath.Join(r.dir, name+".log"))
+		r.must(err)
+		all += string(text)
+	}
+	return all
+}
+
+// The holder's key goes to a waiter only after the holder's lease, and with a higher token.
+func TestRecoveryWaitsForTheOldLeases(t *testing.T) {
+	t.Parallel()
+	const lease, exitLost = 30 * time.Second, 76
+	eachWay(t, func(r *reader, h *holder, awkward bool) {
+		if awkward {
+			r.follow([]string{"$ ticket member lead 2"})
+		}
+		type grant struct {
+			token string
+			at    time.Time
+		}
+		granted, lost := make(chan grant), time.Now()
+		block := r.blocks[recoverHeading][0]
+		r.follow(block[:len(block)-1]) // the last line waits for the end of the period
+		go func() {
+			token, _ := r.network.try(operator, asClient+"ticket run kept --wait 2m -- printenv TICKET_TOKEN 2>/dev/null")
+			granted <- grant{token, time.Now()}
+		}()
+		if status := r.network.run(operator, "%sticket status", r.exports); !strings.Contains(status, "no lock is granted for another") {
+			r.t.Errorf("ticket status does not show the waiting period:\n%s", status)
+		}
+		r.follow(block[len(block)-1:])
+		next := <-granted
+		if waited := next.at.Sub(lost); waited < lease {
+			r.t.Errorf("the key was granted again after %v", waited)
+		}
+		h.rises(next.token)
+		if code := h.finish(); code != exitLost {
+			r.t.Errorf("the old holder has exited with %d", code)
+		}
+		r.expectVoters(outcomes[recoverHeading][0])
+	})
+}

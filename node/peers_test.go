@@ -64,24 +64,24 @@ func TestAQuietMemberIsPingedThenDownAndDialledAgain(t *testing.T) {
 	if l.out.Wake != l.now+pingInterval {
 		t.Errorf("it wakes in %d", l.out.Wake-l.now)
 	}
-	l.expectAfter(silentIntervals*interval, "down", func() bool { return !l.node.Up()[1] })
+	l.expectAfter(silentIntervals*interval, "down", func() bool { return !l.node.Up(2) })
 	if !l.redials() {
 		t.Error("a silent member is not dialled")
 	}
 	l.expectAfter(silentIntervals*interval, "the next redial", l.redials)
 	l.stepsUntil(l.pings)
-	l.node.PeerConnected(2)
+	l.node.PeerConnected(2, Dialled{})
 	l.flush()
 	l.expectAfter(silentIntervals*interval, "the redial of a new connection", l.redials)
 
 	l.get(2, consensus.Ping(2))
-	if l.node.Up()[1] {
+	if l.node.Up(2) {
 		t.Error("a message that is no answer shows that a member is up")
 	}
 	l.get(2, aPong)
 	l.node.Message(2, &aPong)
 	l.node.PeerDisconnected(2)
-	if l.flush(); l.node.Up()[1] {
+	if l.flush(); l.node.Up(2) {
 		t.Error("a member that has disconnected is up")
 	}
 }
@@ -314,7 +314,7 @@ func TestAStoppedNodeReplacesNothingAndAnInvalidNodeIsAnError(t *testing.T) {
 	}
 	leader.node.Drain()
 	tr.pass(func() bool { return leader.out.Idle })
-	if _, err := leader.node.Replace(f.id(), consensus.StoreID{9}, true); err != ErrNotServing {
+	if _, err := leader.node.Replace(f.id(), consensus.StoreID{9}, true); err != ErrNotLeader {
 		t.Error(err)
 	}
 }

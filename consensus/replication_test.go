@@ -67,7 +67,7 @@ func TestAStreamIsRewoundOncePerLoss(t *testing.T) {
 	s.expectStream(3, "[]", "after Nacks that name no loss in this term")
 	nack(ballot, 2, lost)
 	s.expectStream(3, "[2-5]", "after a loss")
-	s.require(s.Followers()[2].Has == 1 && s.Progress(3).Inflight() == 1, "what was lost still counts")
+	s.require(s.follower(3).Has == 1 && s.Progress(3).Inflight() == 1, "what was lost still counts")
 	nack(ballot, 2, lost)
 	s.expectStream(3, "[]", "after another Nack for that loss")
 	nack(ballot, 5, s.now)

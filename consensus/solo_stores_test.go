@@ -2,6 +2,7 @@ package consensus_test
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -70,16 +71,16 @@ func TestANewListChangesOnlyWhatIsKnownOfTheReplacedStore(t *testing.T) {
 	s.accepted(3, 1)
 	before := s.Membership()
 	s.meet(helloOf(2, withStore3(9, 0)))
-	s.require(s.Membership() == before, "it adopts a list that is not newer")
+	s.require(reflect.DeepEqual(s.Membership(), before), "it adopts a list that is not newer")
 	s.require(s.HandleHello(helloOf(3, withStore3(3, 5), func(h *Hello) { h.Stores[0] = StoreID{9} })) != nil &&
 		s.Membership().Stores == threeStores, "it adopts a list that does not have its own store")
 	s.meet(helloOf(2, withStore3(9, 5)))
 	want := before
 	want.Stores[2], want.At, want.LastSeen[2] = StoreID{9}, 5, LastSeen{}
-	s.require(s.Membership() == want && s.AcceptsFrom(helloOf(2)) && !s.Admitted(helloOf(3)), fmt.Sprint("the record is ", s.Membership().LastSeen))
-	s.require(s.Followers()[1].Alive && s.Followers()[2] == Follower{} && s.Progress(3).Next() == 2, "it takes the new store for the old one")
+	s.require(reflect.DeepEqual(s.Membership(), want) && s.AcceptsFrom(helloOf(2)) && !s.Admitted(helloOf(3)), fmt.Sprint("the record is ", s.Membership().LastSeen))
+	s.require(s.follower(2).Alive && s.follower(3) == Follower{} && s.Progress(3).Next() == 2, "it takes the new store for the old one")
 	s.meet(helloOf(2, withStore3(8, 4)))
-	s.require(s.Membership() == want, "it adopts an older list")
+	s.require(reflect.DeepEqual(s.Membership(), want), "it adopts an older list")
 }
 
 func TestAHelloCostsAWriteOnlyIfItHasNews(t *testing.T) {

@@ -34,7 +34,7 @@ const (
 var theirs = Ballot{Round: 5, Node: 2}
 
 func newSolo(t *testing.T, members int, rec Recovered, change ...func(*Config)) *solo {
-	cfg := Config{Node: 1, Members: members, Heartbeat: soloHeartbeat, ElectionTimeout: soloTimeout}
+	cfg := Config{Node: 1, List: Founders(members), Heartbeat: soloHeartbeat, ElectionTimeout: soloTimeout}
 	for _, f := range change {
 		f(&cfg)
 	}
@@ -176,4 +176,9 @@ func (s *solo) choose(entries, size int) {
 		s.round()
 		s.accepted(2, slot)
 	}
+}
+
+func (s *solo) follower(n NodeID) Follower {
+	f, _ := s.Follower(n)
+	return f
 }

@@ -149,7 +149,7 @@ func TestAStoreKeepsTheIdentityThatItWasGivenOrGot(t *testing.T) {
 		for _, data := range copyFiles(t, opt.FS) {
 			size += len(data)
 		}
-		if err != nil || summary.Bytes != uint64(size) || summary.Format != FormatReleased {
+		if err != nil || summary.Bytes != uint64(size) || summary.Format != int(FormatReleased) {
 			t.Fatalf("%d bytes are summed up as %+v: %v", size, summary, err)
 		}
 		return summary.Identity

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -44,39 +45,55 @@ func (f *versionFlags) Run(out *output) error {
 	return nil
 }
 
-// printMember prints the cluster configuration in a member's store.
+// printMember prints the cluster configuration in a member's store. While the store is in use, only the
+// members that it was created with can be read.
 func (f *versionFlags) printMember(out *output, options storage.Options) error {
 	m, err := memberlist.Decode(options.Identity)
 	if err != nil {
 		return err
 	}
+	b, readErr := storage.Membership(f.DataDir, options)
+	list, err := m.LatestOf(b)
 	fmt.Fprintf(out.stdout, "cluster  %s\nnode     %d\n", m.Cluster, m.Self)
-	for i := range m.Members {
-		fmt.Fprintf(out.stdout, "member   %s\n", memberlist.FormatMember(m.Members[i]))
+	for _, member := range list.Members {
+		role := "member "
+		if !member.Voter {
+			role = "learner"
+		}
+		fmt.Fprintf(out.stdout, "%s  %s\n", role, memberlist.FormatMember(member))
 	}
 	fmt.Fprintf(out.stdout, "wire3    %s\n", memberlist.HexFingerprint(m))
-	b, err := storage.Membership(f.DataDir, options)
+	if m.Generation > 0 {
+		fmt.Fprintf(out.stdout, "recovery number %d of this cluster\n", m.Generation)
+	}
 	switch {
-	case errors.Is(err, storage.ErrLocked):
-		fmt.Fprintln(out.stdout, "standing unknown while the store is in use; see ticket status")
-		return nil
-	case err != nil:
-		return err
+	case errors.Is(readErr, storage.ErrLocked):
+		fmt.Fprintln(out.stdout, "standing unknown while the store is in use, and the members may have changed; see ticket status")
+	case readErr != nil || err != nil:
+		return errors.Join(readErr, err)
 	case b == nil && m.Join:
 		fmt.Fprintln(out.stdout, "standing never started; waiting to replace another store")
-		return nil
 	case b == nil:
 		fmt.Fprintln(out.stdout, "standing never started")
-		return nil
+	default:
+		return printStanding(out, b, list)
 	}
-	r, err := memberlist.DecodeRecord(b)
+	return nil
+}
+
+func printStanding(out *output, record []byte, list consensus.MemberList) error {
+	r, err := memberlist.DecodeRecord(record)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out.stdout, "standing %s, after %d starts\n", r.State, r.Incarnation)
-	for i := range m.Members {
-		if r.Stores[i] != (consensus.StoreID{}) {
-			fmt.Fprintf(out.stdout, "knows    %s as node %d's store\n", storage.ID(r.Stores[i]), i+1)
+	standing := r.State.String()
+	if r.Retired != consensus.NotRetired {
+		standing = r.Retired.String()
+	}
+	fmt.Fprintf(out.stdout, "standing %s, after %d starts\n", standing, r.Incarnation)
+	for _, member := range list.Members {
+		if store := cmp.Or(member.Store, r.Stores[member.Node-1]); store != (consensus.StoreID{}) {
+			fmt.Fprintf(out.stdout, "knows    %s as node %d's store\n", storage.ID(store), member.Node)
 		}
 	}
 	return nil

@@ -1,0 +1,165 @@
+//go:build compat
+
+package compat
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"ticketing/test/cluster"
+)
+
+// A cluster of a release replaces a machine, grows to five and shrinks to three. A standalone server of a
+// release grows to three, and then loses its first machine.
+func TestAnUpgradedDeploymentChangesItsMembers(t *testing.T) {
+	fromEachRelease(t, func(t *testing.T, d *deployment, released version) {
+		l := startLoad(d)
+		if d.cluster == nil {
+			growStandalone(l, released)
+		} else {
+			changeCluster(l, released)
+		}
+	})
+}
+
+func changeCluster(l *load, released version) {
+	d, t := l.deployment, l.t
+	c := d.cluster
+	first := d.nodes[0]
+	secret := first.flags[slices.Index(first.flags, "--cluster-secret-file")+1]
+	wantJoinRefused := func() {
+		t.Helper()
+		if r := run(t, joinCommand(d, c.Machine(1).Peer, newMachine(t, c), secret)); r.end != "exit status 1" || !bytes.Contains(r.stderr, []byte("ticket upgrade")) {
+			t.Fatalf("a join before the switch: %s: %s", r.end, r.stderr)
+		}
+	}
+	wantJoinRefused()
+	d.startAll(today.server(t, "--stay-on-version"))
+	wantJoinRefused()
+	upgrade(d)
+	awaitRules(d, today.Rules)
+	l.check()
+
+	// The load's clients know only the first three addresses, so one of those machines must lead.
+	lost := d.nodes[2]
+	lost.stop(syscall.SIGKILL)
+	must(t, os.RemoveAll(lost.dir))
+	succeed(t, joinCommand(d, c.Machine(1).Peer, c.Machine(3), secret, "--replaces", "3"))
+	wantReleaseRefusesNewStore(lost, released)
+	lost.start(today.server(t))
+	awaitVoters(d, 3)
+	l.check()
+
+	for range 2 {
+		m := newMachine(t, c)
+		succeed(t, joinCommand(d, c.Machine(1).Peer, m, secret))
+		d.addNode(m.Dir, first.flags...)
+		d.nodes[len(d.nodes)-1].start(today.server(t))
+	}
+	awaitVoters(d, 5)
+	changeMembers(d, "lead", "3")
+	l.check()
+
+	changeMembers(d, "remove", "1", "4")
+	d.nodes = d.except(first, d.nodes[3])
+	awaitVoters(d, 3)
+	changeMembers(d, "lead", "2")
+	l.check()
+}
+
+func growStandalone(l *load, released version) {
+	d, t := l.deployment, l.t
+	first, secret := d.nodes[0], secretFile(t)
+	address := strings.Join([]string{first.Addr, freeAddrs(t, 1)[0], "http=" + first.HTTP, "wire3=" + first.Wire3}, ",")
+	convert := func() *exec.Cmd {
+		return exec.Command(today.program(t, "ticketd"), "init", "--convert", "--data-dir", first.dir, "--cluster", cluster.Name, "--address", address)
+	}
+	first.stop(syscall.SIGTERM)
+	if r := run(t, convert()); r.end != "exit status 1" || !bytes.Contains(r.stderr, []byte("ticket upgrade")) {
+		t.Fatalf("a conversion before the switch: %s: %s", r.end, r.stderr)
+	}
+	d.startAll(released.server(t))
+	l.check()
+
+	d.startAll(today.server(t))
+	upgrade(d)
+	first.stop(syscall.SIGTERM)
+	succeed(t, convert())
+	wantReleaseRefusesNewStore(first, released)
+	first.flags = []string{"--cluster", cluster.Name, "--cluster-secret-file", secret}
+	first.start(today.server(t))
+	d.settle()
+
+	machines, err := cluster.New(cluster.Options{Dir: t.TempDir(), Wire3: true})
+	must(t, err)
+	for range 2 {
+		m := newMachine(t, machines)
+		succeed(t, joinCommand(d, strings.Split(address, ",")[1], m, secret))
+		d.addNode(m.Dir, first.flags...)
+		d.nodes[len(d.nodes)-1].start(today.server(t))
+	}
+	awaitVoters(d, 3)
+	l.c = d.client() // clients of wire 3 need the cluster's addresses and fingerprint
+	changeMembers(d, "lead", "1")
+	l.check()
+
+	first.stop(syscall.SIGKILL)
+	d.settle()
+	if lock, held := listed(d, l.held.Key()); !held || lock.Token != l.held.Token() {
+		t.Errorf("without the first machine, the lock from the release is %+v", lock)
+	}
+	l.holdAnotherSet()
+}
+
+func newMachine(t *testing.T, c *cluster.Cluster) *cluster.Machine {
+	t.Helper()
+	m, err := c.NewMachine(cluster.Site{})
+	must(t, err)
+	return m
+}
+
+func joinCommand(d *deployment, via string, m *cluster.Machine, secret string, args ...string) *exec.Cmd {
+	join := []string{"join", via, "--data-dir", m.Dir, "--address", m.Flag(), "--cluster-secret-file", secret}
+	return exec.Command(today.program(d.t, "ticketd"), append(join, args...)...)
+}
+
+func succeed(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
+	if r := run(t, cmd); r.end != succeeded {
+		t.Fatalf("%v: %s: %s", cmd, r.end, r.stderr)
+	}
+}
+
+func changeMembers(d *deployment, args ...string) {
+	d.t.Helper()
+	succeed(d.t, today.ticket(d.t, d.leader().Server, append([]string{"member"}, args...)...))
+}
+
+func awaitVoters(d *deployment, voters int) {
+	d.t.Helper()
+	await(d.t, strconv.Itoa(voters)+" voters", func() bool {
+		var list struct {
+			Members []struct{ Voter bool }
+			Change  any
+		}
+		if json.Unmarshal(request(d.t, d.leader().HTTP, "GET /members").body, &list) != nil {
+			return false
+		}
+		return list.Change == nil && len(list.Members) == voters && !slices.Contains(list.Members, struct{ Voter bool }{false})
+	})
+}
+
+// wantReleaseRefusesNewStore is followed by a start of today's program, which shows that no harm was done.
+func wantReleaseRefusesNewStore(n *node, released version) {
+	n.t.Helper()
+	if r := run(n.t, n.serve(released.server(n.t))); r.end != "exit status 1" || !bytes.Contains(r.stderr, []byte("written by a newer version")) {
+		n.t.Fatalf("the released program on the store of node %d: %s: %s", n.number, r.end, r.stderr)
+	}
+}

@@ -255,6 +255,11 @@ release-check: need-go ## check that two builds of a release are identical
 deploy-check: need-go ## install, run, upgrade and purge the package under systemd (Debian, root)
 	deploy/trials/systemd
 
+.PHONY: procedures
+procedures: need-go ## follow docs/MEMBERS.md on machines made of namespaces (root); make nightly does too
+	@.ci/install ip=iproute2
+	NIGHTLY=1 $(TEST) -count=1 ./test/procedures
+
 .PHONY: image-check
 image-check: need-go ## run the container image, alone and with Compose (Debian, root)
 	deploy/trials/container
@@ -274,7 +279,7 @@ ci: test-programs ## what CI runs, and how long each part took
 
 .PHONY: nightly
 nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, browser, containers
-	@.ci/install chromium tmux zsh fish groff=groff-base promtool=prometheus php=php-cli ruby
+	@.ci/install chromium tmux zsh fish groff=groff-base promtool=prometheus php=php-cli ruby ip=iproute2
 	@.ci/parts "build mutants bench-guard"
 	@NIGHTLY=1 TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \

@@ -61,12 +61,20 @@ func (V3) Append(b []byte, a *exchange.Answer, _ []byte, view *exchange.View) []
 	case exchange.Unknown:
 		return wire3.AppendIndeterminate(b, a.ID)
 	case exchange.Moved:
-		return wire3.AppendMoved(b, a.ID, uint8(view.Leader-1))
+		return wire3.AppendMoved(b, a.ID, leaderSlot(view))
 	case exchange.LeaderChanged:
-		return wire3.AppendLeader(b, uint8(view.Leader-1))
+		return wire3.AppendLeader(b, leaderSlot(view))
 	}
 	if code := slices.Index(wire3Errors[:], a.Result); code > 0 {
 		return wire3.AppendError(b, a.ID, wire3.Code(code))
 	}
 	panic(fmt.Sprintf("BUG: result %d in wire 3", a.Result))
+}
+
+// leaderSlot returns what wire 3 calls the leader. It has no slots for nodes 6 and 7.
+func leaderSlot(view *exchange.View) uint8 {
+	if view.Leader == 0 || view.Leader > wire3.SlotsMax {
+		return wire3.NoSlot
+	}
+	return uint8(view.Leader - 1)
 }

@@ -1,6 +1,9 @@
 package node
 
-import "ticketing/lock"
+import (
+	"ticketing/consensus"
+	"ticketing/lock"
+)
 
 // TableReader is the part of lock.Table that shows locks without changing them.
 type TableReader interface {
@@ -14,6 +17,7 @@ type TableReader interface {
 	History(key string, f func(*lock.End) bool)
 	Watch(key string, f func(lock.Change)) (cancel func())
 	Keys() int
+	Reserved() int
 	LastToken() uint64
 	Detached() int
 	Stats() lock.Stats
@@ -22,3 +26,6 @@ type TableReader interface {
 // Table returns the lock table. It is valid until the next EndRound, in which a snapshot may
 // replace it.
 func (n *Node) Table() TableReader { return n.table }
+
+// Consensus returns the state of the log. It is a part of Status, and costs far less.
+func (n *Node) Consensus() consensus.State { return n.core.State() }

@@ -19,12 +19,13 @@ import (
 
 // The flags in a group need a single run.
 type flags struct {
-	Seed   uint64        `help:"Seed of the simulation, or of the first of several." default:"1"`
-	Seeds  int           `help:"Number of simulations to run, starting at --seed." default:"1"`
-	For    time.Duration `help:"Run as many simulations as fit in this time, starting at --seed. Takes precedence over --seeds." placeholder:"60s"`
-	Shrink bool          `help:"If a run fails, search for one that fails alike with fewer faults, clients and requests in less time, and show that."`
-	Bug    string        `help:"Enable this mutation; 'help' lists them." placeholder:"NAME"`
-	Canary bool          `help:"Require each mutation, or just --bug, to be caught by the check named for it: with its recorded seed, or else within --seeds simulations."`
+	Seed    uint64        `help:"Seed of the simulation, or of the first of several." default:"1"`
+	Seeds   int           `help:"Number of simulations to run, starting at --seed." default:"1"`
+	For     time.Duration `help:"Run as many simulations as fit in this time, starting at --seed. Takes precedence over --seeds." placeholder:"60s"`
+	Changes bool          `help:"Change the members in every simulation. Without it, every third seed from 51 on does."`
+	Shrink  bool          `help:"If a run fails, search for one that fails alike with fewer faults, clients and requests in less time, and show that."`
+	Bug     string        `help:"Enable this mutation; 'help' lists them." placeholder:"NAME"`
+	Canary  bool          `help:"Require each mutation, or just --bug, to be caught by the check named for it: with its recorded seed, or else within --seeds simulations."`
 
 	Record   bool `help:"With --canary, replace the recorded seeds that missed, in test/mutation/bugs."`
 	Coverage bool `help:"Print how often each situation occurred, over all simulations."`
@@ -77,7 +78,7 @@ func (f *flags) overriding(given *kong.Flag) string {
 	switch name := given.Name; {
 	case f.Bug == "help" && name != "bug":
 		return "--bug help"
-	case f.Canary && (single || name == "shrink" || name == "coverage"):
+	case f.Canary && (single || name == "shrink" || name == "changes" || name == "coverage"):
 		return "--canary"
 	case f.Coverage && single:
 		return "--coverage"
@@ -115,8 +116,11 @@ func (f *flags) reduce() (err error) {
 		return err
 	}
 	f.reduction = r
-	return r.Validate(f.Seed)
+	opt := f.options()
+	return opt.Validate(f.Seed)
 }
+
+func (f *flags) options() sim.Options { return sim.Options{Changes: f.Changes, Reduction: f.reduction} }
 
 func isNone(words []string) bool { return slices.Equal(words, []string{"none"}) }
 
@@ -141,6 +145,9 @@ func (f *flags) command() string {
 		if wanted {
 			line += fmt.Sprintf(" --%s %v", flag, value)
 		}
+	}
+	if f.Changes {
+		line += " --changes"
 	}
 	r := &f.reduction
 	faults, clients := join(r.Faults) != "none", join(r.Clients) != "none"

@@ -58,12 +58,13 @@ func run(args []string, stdout, stderr io.Writer) int {
 	if !f.Shrink {
 		return show(f, explained(f, stdout), stdout, stderr)
 	}
-	return repeat(f, sim.Run(f.Seed, sim.Options{Reduction: f.reduction}), stdout, stderr)
+	return repeat(f, sim.Run(f.Seed, f.options()), stdout, stderr)
 }
 
 // explained runs one simulation with its trace.
 func explained(f *flags, stdout io.Writer) sim.Result {
-	opt := sim.Options{Explain: true, Reduction: f.reduction}
+	opt := f.options()
+	opt.Explain = true
 	if f.Verbose && !f.filtered() {
 		opt.Trace = stdout
 	}
@@ -76,7 +77,7 @@ func repeat(f *flags, first sim.Result, stdout, stderr io.Writer) int {
 	original := *f
 	if f.Shrink && first.Failed() {
 		fmt.Fprintf(stdout, "shrinking from %s\n", extent(first))
-		f.reduction = sim.Shrink(first, sim.Options{Reduction: f.reduction}, shrinkTries)
+		f.reduction = sim.Shrink(first, f.options(), shrinkTries)
 	}
 	r := explained(f, stdout)
 	if first.Failed() && !r.Failed() {
@@ -114,7 +115,7 @@ func several(f *flags, stdout, stderr io.Writer) int {
 
 // search runs the seeds that f selects until each returns false.
 func search(f *flags, each func(sim.Result) bool) {
-	sim.Many(f.Seed, f.Seeds, f.For, func(uint64) sim.Options { return sim.Options{} }, each)
+	sim.Many(f.Seed, f.Seeds, f.For, func(uint64) sim.Options { return f.options() }, each)
 }
 
 func exitCode(r sim.Result) int {

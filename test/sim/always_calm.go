@@ -25,13 +25,12 @@ func (a *alwaysCalm) isNew(h *host) bool { return h.sim.now < a.startedAt[h]+set
 // leaves is called when the process of h ends or is asked to. The loss of a follower
 // excuses nothing, as long as a majority is left.
 func (a *alwaysCalm) leaves(h *host) {
-	voters := 0
-	h.others(func(other *host) {
-		if other.node != nil && other.voter && !other.shutdown.requested {
-			voters++
-		}
+	l := h.sim.list()
+	left := majority(l, func(m consensus.Member) bool {
+		other := h.sim.hostOf(m.Store)
+		return other != h && h.sim.sound(m) && other.node != nil && other.voter && !other.shutdown.requested
 	})
-	if h.leads() || h.sim.leader() == nil || voters <= len(h.sim.hosts)/2 {
+	if h.leads() || h.sim.leader() == nil || !left {
 		a.excuse(h.sim)
 	}
 }
@@ -48,8 +47,8 @@ func (a *alwaysCalm) helloRejected(sim *Simulation) {
 func (a *alwaysCalm) flushed(h *host, st *consensus.State) {
 	termEnds := h.leads() && (st.Role != consensus.RoleLeader || st.Ballot != h.term)
 	switch {
-	case !a.applies(h.sim):
-	case termEnds && mustRaiseBallot(h):
+	case !a.applies(h.sim), !h.isMember():
+	case termEnds && (mustRaiseBallot(h) || h.node.ChangeState().Phase != consensus.ChangeNone):
 		a.excuse(h.sim)
 	case termEnds:
 		checkCalm.failf("%v ceased to lead under ballot %v, although nothing disturbed the cluster", h, ballot(h.term))
@@ -62,7 +61,7 @@ func (a *alwaysCalm) flushed(h *host, st *consensus.State) {
 // come back with a higher promise, or has a new store, which votes only under a later ballot.
 func mustRaiseBallot(leader *host) (must bool) {
 	leader.others(func(h *host) {
-		if h.node != nil && (!h.voter || leader.term.Less(h.copy.promised)) {
+		if h.node != nil && (!h.voter && h.sim.list().Slot == 0 || leader.term.Less(h.copy.promised)) {
 			must = true
 		}
 	})
@@ -73,7 +72,7 @@ func mustRaiseBallot(leader *host) (must bool) {
 func (a *alwaysCalm) redirected(s *session, r *reply) {
 	h, leader := s.host, s.host.sim.leader()
 	switch {
-	case !a.applies(h.sim), h.node == nil, h.shutdown.requested, a.isNew(h):
+	case !a.applies(h.sim), h.node == nil, h.shutdown.requested, a.isNew(h), !h.isMember():
 	case leader == nil:
 		checkCalm.failf("%v sent c%d away with %v, and no node leads, although nothing disturbed the cluster", h, s.client.id, *r)
 	case h == leader:

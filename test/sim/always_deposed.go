@@ -70,7 +70,7 @@ func (a *alwaysDeposed) resumed(h *host, pause Time) {
 func (a *alwaysDeposed) applied(h *host, e *consensus.Chosen, outcomes []lockmodel.Outcome) {
 	for _, t := range a.terms {
 		if !t.superseded && t.ballot.Less(e.Origin) {
-			t.superseded, t.inherited = true, h.node.Status().Consensus.Ballot == e.Origin
+			t.superseded, t.inherited = true, h.node.Consensus().Ballot == e.Origin
 		}
 		for _, o := range outcomes {
 			if t.ballot == e.Origin && o.Conn != 0 {

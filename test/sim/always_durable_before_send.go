@@ -2,7 +2,7 @@ package sim
 
 import "ticketing/consensus"
 
-// alwaysDurableBeforeSend checks that a promise is on its sender's disk before it is sent, and
+// alwaysDurableBeforeSend checks that a promise is on its sender's disk before its ballot is used, and
 // so is every acknowledged slot that is not chosen. A ballot has one leader, in one process,
 // on the node that it names.
 type alwaysDurableBeforeSend struct {
@@ -25,7 +25,7 @@ type leading struct {
 // leaves: h sends m.
 func (a *alwaysDurableBeforeSend) leaves(sim *Simulation, h *host, m *consensus.Message) {
 	switch m.Type {
-	case consensus.MsgPrepare, consensus.MsgPromise:
+	case consensus.MsgPrepare, consensus.MsgPromise, consensus.MsgHeartbeat, consensus.MsgAccept:
 	case consensus.MsgAccepted, consensus.MsgHeartbeatResponse:
 		a.acknowledges(sim, h, m)
 	default:
@@ -60,7 +60,7 @@ func (a *alwaysDurableBeforeSend) acknowledges(sim *Simulation, h *host, m *cons
 // leads is called when a term begins. A standalone server leads before its promise is durable,
 // so it may reuse a ballot after a crash.
 func (a *alwaysDurableBeforeSend) leads(h *host, b consensus.Ballot) {
-	if len(h.sim.hosts) == 1 {
+	if h.standalone() {
 		return
 	}
 	if a.leaders == nil {

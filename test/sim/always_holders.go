@@ -61,6 +61,9 @@ func (a *alwaysHolders) applied(sim *Simulation) {
 }
 
 func (a *alwaysHolders) checkLog(sim *Simulation, l *heldLock) {
+	if l.op.session.host.first.Generation < sim.generation() { // a recovery keeps no locks
+		return
+	}
 	for _, key := range l.keys {
 		if !sim.checks.replay.model.Holds(key, l.token) {
 			checkHolders.failf("c%d may rely on %v with %v until %.3f s, but has lost it in the log",

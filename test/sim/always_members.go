@@ -9,7 +9,7 @@ import "ticketing/consensus"
 type alwaysMembers struct {
 	// lists are the stores of each member, by NodeID-1, in the order in which
 	// they were its own.
-	lists [maxMembers][]listing
+	lists [consensus.MaxMembers][]listing
 	// copies are processes on copies, by what hellos call them.
 	copies map[uint64]bool
 }
@@ -31,6 +31,24 @@ func (a *alwaysMembers) replaced(e *consensus.Entry) {
 	a.lists[id-1] = append(a.lists[id-1], listing{consensus.StoreID(e.Payload[1:]), e.Slot})
 }
 
+// relisted is called when l takes effect.
+func (a *alwaysMembers) relisted(l consensus.MemberList) {
+	for _, m := range l.Members {
+		if !a.isCurrent(m.Node, m.Store) {
+			a.lists[m.Node-1] = append(a.lists[m.Node-1], listing{m.Store, l.Slot})
+		}
+	}
+}
+
+// used reports whether any store has had a number.
+func (a *alwaysMembers) used(id consensus.NodeID) bool { return len(a.lists[id-1]) > 0 }
+
+// isCurrent reports whether store is the last that has had a number.
+func (a *alwaysMembers) isCurrent(id consensus.NodeID, store consensus.StoreID) bool {
+	return a.used(id) && a.lists[id-1][len(a.lists[id-1])-1].store == store
+}
+
+// listed reports whether store has ever had a number.
 func (a *alwaysMembers) listed(id consensus.NodeID, store consensus.StoreID) bool {
 	return a.indexOf(id, store) >= 0
 }
@@ -63,6 +81,9 @@ func (a *alwaysMembers) heard(h *host, as *consensus.Hello) {
 		checkMembers.failf("%v accepted a message from a process that runs on a copy of the store of n%d", h, as.Node)
 	}
 	i := a.indexOf(as.Node, as.Store)
+	if i < 0 && h.sim.checks.lists.proposedStores[as.Store] { // a pending list may name it
+		return
+	}
 	if i < 0 {
 		checkMembers.failf("%v accepted a message from n%d, whose store is not a member", h, as.Node)
 	}
@@ -70,7 +91,7 @@ func (a *alwaysMembers) heard(h *host, as *consensus.Hello) {
 	if i+1 == len(list) {
 		return
 	}
-	if h.node.Status().Consensus.Applied >= list[i+1].from {
+	if h.node.Consensus().Applied >= list[i+1].from {
 		checkMembers.failf("%v accepted a message from the old store of n%d after applying its replacement in slot %d",
 			h, as.Node, list[i+1].from)
 	}
@@ -78,7 +99,10 @@ func (a *alwaysMembers) heard(h *host, as *consensus.Hello) {
 
 // recorded is called when h has made its record of the other members durable.
 func (a *alwaysMembers) recorded(h *host) {
-	r, _ := h.disk.membership()
+	if len(a.copies) == 0 {
+		return
+	}
+	r, _ := h.disk.image.record()
 	for i, seen := range r.LastSeen {
 		if a.copies[seen.Process] {
 			checkMembers.failf("%v has recorded a process on a copy of the store of n%d as that member", h, i+1)

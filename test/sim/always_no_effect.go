@@ -45,7 +45,7 @@ func (a *alwaysNoEffect) redirected(s *session, f *reply) {
 	switch {
 	case s.wire3:
 		a.voidIDs[f.ID] = true
-	case f.Text == address(s.host.id): // it leads again; requests that cross the M are void too
+	case f.Text == s.host.addresses.Client: // it leads again; requests that cross the M are void too
 		a.voidUpTo = s.edge.term
 		s.sim.checks.stats.RedirectsToSelf++
 	default:

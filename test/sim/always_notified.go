@@ -70,7 +70,7 @@ func (alwaysNotified) redirected(s *session, f *reply) {
 	}
 	if f.Op == 'M' {
 		s.effects.redirected(s, f)
-	} else if len(s.sim.hosts) > 1 {
+	} else if !s.host.standalone() {
 		s.sim.checks.handedOver.leftOpen(s)
 	}
 }

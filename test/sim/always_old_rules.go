@@ -55,7 +55,7 @@ func rulesOf(e *consensus.Entry) uint32 {
 
 // stuckUpgrade says what a switch waits for though all members run the new program.
 func stuckUpgrade(sim *Simulation) *Failure {
-	for _, h := range sim.hosts {
+	for _, h := range sim.members() {
 		if h.program.Rules == sim.params.OldRules {
 			return nil
 		}

@@ -156,7 +156,7 @@ func (a *alwaysQueueOrder) granted(sim *Simulation, x *waiter, atOnce bool) {
 	if x.resumed && !atOnce {
 		sim.checks.stats.GrantedAfterResuming++
 	}
-	if replaces || atOnce && len(sim.hosts) == 1 { // a standalone server lets it take over an expired key
+	if replaces || atOnce && sim.params.beginsStandalone() { // a standalone server lets it take over an expired key
 		return
 	}
 	for _, y := range a.waiters {

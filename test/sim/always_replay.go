@@ -71,7 +71,9 @@ func (a *alwaysReplay) replay(sim *Simulation, e *consensus.Chosen) []lockmodel.
 		if s := a.session(outcomes[i].Conn); s != nil {
 			s.effects.decided(s, e.Origin, &outcomes[i])
 		}
-		sim.checks.tokens.begun = sim.checks.tokens.begun || outcomes[i].Result == lockmodel.Granted
+		if outcomes[i].Result == lockmodel.Granted {
+			sim.checks.tokens.logged(outcomes[i].Token)
+		}
 	}
 	return outcomes
 }

@@ -7,7 +7,8 @@ import "sort"
 type alwaysRisingTokens struct {
 	// begin is the highest seed that any term up to the first grant had.
 	begin   uint64
-	begun   bool // the log has a grant
+	begun   bool   // the log has a grant
+	last    uint64 // the highest that any log has granted
 	seen    map[uint64]bool
 	answers []answeredToken // in the order in which they came
 }
@@ -23,6 +24,9 @@ func (a *alwaysRisingTokens) started(seed uint64) {
 		a.begin = max(a.begin, seed)
 	}
 }
+
+// logged is called for each grant in the chosen log.
+func (a *alwaysRisingTokens) logged(token uint64) { a.begun, a.last = true, max(a.last, token) }
 
 func (a *alwaysRisingTokens) granted(o *op) {
 	if a.seen == nil {

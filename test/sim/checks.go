@@ -19,6 +19,8 @@ type checks struct {
 	log         alwaysAgreement
 	counts      alwaysEffective
 	members     alwaysMembers
+	lists       alwaysLists
+	asked       alwaysAsked
 	promises    alwaysPromises
 	digests     alwaysEqualDigests
 	replay      alwaysReplay
@@ -40,9 +42,16 @@ func (c *checks) init(sim *Simulation) {
 	c.sim = sim
 	c.handedOver.since = map[*host]Time{}
 	c.calm.startedAt = map[*host]Time{}
-	c.order.askers = map[askerID]*asker{}
-	c.replay.conns = map[consensus.Ballot]map[lock.Conn]*session{}
-	c.replay.model = lockmodel.New(lock.TimeoutsPerEntry)
+	c.newLog()
+}
+
+// newLog resets the checkers that follow the log.
+func (c *checks) newLog() {
+	c.log, c.counts, c.members, c.asked = alwaysAgreement{}, alwaysEffective{}, alwaysMembers{}, alwaysAsked{}
+	c.digests, c.ghosts, c.votes, c.clock = alwaysEqualDigests{}, alwaysNoGhosts{}, alwaysDurableBeforeSend{}, alwaysLogTime{}
+	c.lists = alwaysLists{proposedStores: map[consensus.StoreID]bool{}}
+	c.order = alwaysQueueOrder{askers: map[askerID]*asker{}}
+	c.replay = alwaysReplay{conns: map[consensus.Ballot]map[lock.Conn]*session{}, model: lockmodel.New(lock.TimeoutsPerEntry)}
 	c.replay.model.Watch = c.step
 }
 
@@ -65,12 +74,9 @@ func (c *checks) started(h *host, rec *consensus.Recovered, process uint64) {
 		return
 	}
 	c.promises.recovered(h, rec)
-	h.voter = len(c.sim.hosts) == 1
-	if r, ok := h.disk.membership(); ok {
+	h.voter = h.first.Voters() == 1 && h.first.Slot == 0
+	if r, ok := h.disk.image.record(); ok {
 		h.voter = r.State == consensus.MemberVoter
-	}
-	if !h.voter {
-		return
 	}
 	for i := range rec.Entries { // some came through the crash without an ack
 		c.log.accepted(c.sim, h, &rec.Entries[i])
@@ -97,9 +103,7 @@ func (c *checks) durable(h *host, w *consensus.Write) {
 		c.members.recorded(h)
 	}
 	for i := range w.Entries {
-		if h.voter {
-			c.log.accepted(c.sim, h, &w.Entries[i])
-		}
+		c.log.accepted(c.sim, h, &w.Entries[i])
 	}
 	if w.Snapshot != nil {
 		c.stats.Snapshots++
@@ -111,8 +115,7 @@ func (c *checks) durable(h *host, w *consensus.Write) {
 
 // flushed: a round of a process has ended.
 func (c *checks) flushed(h *host, out *node.Output) {
-	status := h.node.Status()
-	st, known := status.Consensus, len(c.replay.slots)
+	st, known := h.node.Consensus(), len(c.replay.slots)
 	c.sim.trace.mix(uint64(c.sim.now)<<8 | uint64(h.index))
 	if h.onCopy {
 		c.members.flushed(h, &st)
@@ -128,13 +131,14 @@ func (c *checks) flushed(h *host, out *node.Output) {
 	}
 	c.undelivered.wrote(h, out.Writes)
 	c.notified.wrote(h, out.Writes)
-	if status.Reserved > 0 {
+	if h.node.Table().Reserved() > 0 {
 		c.stats.Reserved++
 	}
 	for i := range out.Writes {
 		for j := range out.Writes[i].Entries {
 			c.clock.stamped(c.sim.now, &out.Writes[i].Entries[j])
-			c.rules.wrote(h, &out.Writes[i].Entries[j])
+			c.rules.wrote(h, plain(&out.Writes[i].Entries[j]))
+			c.lists.wrote(h, &out.Writes[i].Entries[j])
 		}
 	}
 	for i := range out.Applied {
@@ -155,6 +159,7 @@ func (c *checks) flushed(h *host, out *node.Output) {
 	}
 	installed := st.Applied > h.applied+consensus.Slot(len(out.Applied))
 	h.applied = st.Applied
+	c.lists.flushed(h, st.Applied, out.Members)
 	h.answers.flushed(h, out, installed)
 	c.notified.flushed(h, ended, out.Idle)
 	c.table(h, installed, len(c.replay.slots) > known)
@@ -271,7 +276,7 @@ func (c *checks) redirected(s *session, r *reply) {
 	switch {
 	case r.Op == 'E' && !known:
 		checkProtocol.failf("%v sent c%d the error %v for a valid request", s.host, s.client.id, *r)
-	case r.Op == 'M' && len(c.sim.hosts) == 1:
+	case r.Op == 'M' && s.host.standalone():
 		checkProtocol.failf("the standalone server %v redirected c%d: %v", s.host, s.client.id, *r)
 	}
 	c.calm.redirected(s, r)

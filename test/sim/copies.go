@@ -13,18 +13,24 @@ import (
 // from the store: it has recorded that the store was started since, or is in a
 // process other than the one that would run on the copy.
 func (sim *Simulation) canDetectCopy(h *host) bool {
-	if h.copy == nil || h.copy.membership == nil || !sim.canLoseStore(h) {
+	if h.copy == nil || h.copy.membership == nil || !sim.canLoseStore(h) || !sim.isOfLatestList(h.copy) {
 		return false
 	}
-	copied := disk{image: *h.copy}
-	old, _ := copied.membership()
-	for _, other := range sim.hosts {
-		r, _ := other.disk.membership()
+	old, _ := h.copy.record()
+	for _, other := range sim.members() {
+		r, _ := other.disk.image.record()
 		if other != h && r.LastSeen[h.id-1].Incarnation <= old.Incarnation {
 			return false
 		}
 	}
 	return old.State == consensus.MemberVoter
+}
+
+// isOfLatestList reports whether a copy has the members that the cluster has now. One from
+// the time when its store was the sole voter is its own majority, and can't always be stopped.
+func (sim *Simulation) isOfLatestList(copied *image) bool {
+	r, _ := copied.record()
+	return r.List.Slot == sim.checks.lists.latest().Slot
 }
 
 // restoreOldCopy runs a member on an old copy of its store, until the operator sees it.
@@ -64,17 +70,17 @@ func (h *host) restoreRealDisk() {
 // startDuplicates runs a second process of h, and perhaps of other members, on copies of
 // their stores. A copy that is taken at this moment differs in nothing from its store.
 func (sim *Simulation) startDuplicates(h *host, f fault) {
-	for _, member := range sim.hosts {
+	for _, member := range sim.soundVoters(sim.list()) {
 		if member != h && f.pick>>8>>member.id&1 == 0 {
 			continue
 		}
 		source := &member.disk.image
-		if f.pick&3 == 0 && member.copy != nil {
+		if f.pick&3 == 0 && member.copy != nil && sim.isOfLatestList(member.copy) {
 			source = member.copy
 		}
 		duplicate := &host{
-			sim: sim, id: member.id, index: maxMembers + member.index, name: fmt.Sprintf("%s'", member.name),
-			store: member.store, onCopy: true,
+			sim: sim, id: member.id, index: maxHosts + member.index, name: fmt.Sprintf("%s'", member.name),
+			store: member.store, first: member.first, wall: member.wall, onCopy: true,
 			disk: &disk{image: source.clone()}, clock: clock{base: member.clock.base, rate: sim.drawRate()},
 		}
 		sim.checks.stats.Duplicates++
@@ -102,7 +108,7 @@ func (sim *Simulation) revertLater(h *host, f fault) {
 		sim.after(age, sim.network.cut(func(from, to *host) bool { return from == lagging || to == lagging }))
 	}
 	sim.after(age, func() {
-		if sim.faulty && h.store == store && sim.canLoseStore(h) && sim.knownToBeBeyond(h, snapshot.last()) {
+		if sim.faulty && h.store == store && sim.canLoseStore(h) && sim.isOfLatestList(&snapshot) && sim.knownToBeBeyond(h, snapshot.last()) {
 			h.needsVerdict = true
 			h.revert(snapshot, f.long)
 		}
@@ -111,8 +117,8 @@ func (sim *Simulation) revertLater(h *host, f fault) {
 
 // knownToBeBeyond reports whether another member has recorded that h's log goes beyond last.
 func (sim *Simulation) knownToBeBeyond(h *host, last consensus.Slot) bool {
-	for _, other := range sim.hosts {
-		if r, _ := other.disk.membership(); other != h && r.LastSeen[h.id-1].Last > last {
+	for _, other := range sim.soundVoters(sim.list()) {
+		if r, _ := other.disk.image.record(); other != h && r.LastSeen[h.id-1].Last > last {
 			return true
 		}
 	}

@@ -92,7 +92,14 @@ func describeEntry(e *consensus.Chosen) phrase {
 }
 
 func describeValue(e *consensus.Entry) string {
-	return fmt.Sprintf("[%s, from ballot %v at log time %.6f]", describePayload(e.Kind, e.Payload), ballot(e.Origin), Time(e.Stamp).Seconds())
+	return fmt.Sprintf("[%s, from ballot %v at log time %.6f]", describeContent(e), ballot(e.Origin), Time(e.Stamp).Seconds())
+}
+
+func describeContent(e *consensus.Entry) string {
+	if l, ok := e.List(); ok {
+		return fmt.Sprintf("leader-start with %v", memberList(l))
+	}
+	return describePayload(e.Kind, e.Payload)
 }
 
 var commandNames = map[byte]string{
@@ -127,6 +134,9 @@ func describePayload(kind consensus.Kind, payload []byte) string {
 
 func (sim *Simulation) describeFault(h *host, f fault) string {
 	what := faultNames[f.kind]
+	if f.kind.isProcedure() {
+		return what
+	}
 	switch f.kind {
 	case faultDrift:
 		return fmt.Sprintf("drift to %.6f times real time", f.speed)
@@ -150,7 +160,7 @@ func (sim *Simulation) describeLinks(chosen func(from, to *host) bool) string {
 		case !chosen(from, to):
 		case !chosen(to, from):
 			links = append(links, from.name+">"+to.name)
-		case from.id < to.id:
+		case from.index < to.index:
 			links = append(links, from.name+"-"+to.name)
 		}
 	})

@@ -19,22 +19,25 @@ func eventuallyAtRest(sim *Simulation) *Failure {
 			return Recovery.failure("c%d never got the error %s", c.id, c.session.refusals[0])
 		}
 	}
-	serving := 0
-	for _, h := range sim.hosts {
+	if f := eventuallyChanged(sim); f != nil {
+		return f
+	}
+	serving, members := 0, sim.members()
+	for _, h := range members {
 		if h.node == nil {
 			return Recovery.failure("%s is not running", h)
 		}
 		if h.node.Serving() {
 			serving++
 		}
-		if r := h.node.Membership(); len(sim.hosts) > 1 && (r.State != consensus.MemberVoter || r.Stores[h.id-1] != h.store) {
+		if r := h.node.Membership(); !h.standalone() && sim.list().Slot == 0 && (r.State != consensus.MemberVoter || r.Stores[h.id-1] != h.store) {
 			return Recovery.failure("the store of %s does not vote: its standing is %v", h, r.State)
 		}
-		a, b := h.node.Status(), sim.hosts[0].node.Status()
+		a, b := h.node.Status(), members[0].node.Status()
 		switch {
 		// The last entries may be on their way.
 		case a.Consensus.Applied+3 < b.Consensus.Applied:
-			return Recovery.failure("%s does not catch up: it has applied slot %d, and n1 slot %d", h, a.Consensus.Applied, b.Consensus.Applied)
+			return Recovery.failure("%s does not catch up: it has applied slot %d, and %s slot %d", h, a.Consensus.Applied, members[0], b.Consensus.Applied)
 		case a.Keys > 0 || a.Waiters > 0:
 			f := Recovery.failure("%s still has locks long after all leases should have expired (keys: %d, waiters: %d)", h, a.Keys, a.Waiters)
 			h.node.Locks(func(l *lock.LockInfo) bool {

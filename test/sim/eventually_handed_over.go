@@ -7,7 +7,7 @@ type eventuallyHandedOver struct {
 }
 
 func (e *eventuallyHandedOver) stopping(sim *Simulation, h *host) {
-	if h.leads() && int64(sim.now) >= sim.checks.calmFrom() {
+	if h.leads() && (h.standalone() || len(sim.soundVoters(sim.list())) > 1) && int64(sim.now) >= sim.checks.calmFrom() {
 		e.since[h] = sim.now
 	}
 }
@@ -23,7 +23,7 @@ func (e *eventuallyHandedOver) leftOpen(s *session) {
 func (e *eventuallyHandedOver) drained(sim *Simulation, h *host) {
 	since, planned := e.since[h]
 	delete(e.since, h)
-	if !planned || len(sim.hosts) == 1 {
+	if !planned || sim.list().Voters() == 1 {
 		return
 	}
 	if took := sim.now - since; took >= 2*sim.params.ElectionTimeout {

@@ -24,7 +24,7 @@ func (sim *Simulation) explain(f *Failure) {
 		f.detail("log has", "%s %s (after slot %d)", key, sim.narrator.state(key), uint64(sim.checks.replay.entry.Slot))
 		for _, h := range f.hosts {
 			if h.node != nil {
-				f.detail(h.name+" has", "%s %s (after slot %d)", key, h.state(key), uint64(h.node.Status().Consensus.Applied))
+				f.detail(h.name+" has", "%s %s (after slot %d)", key, h.state(key), uint64(h.node.Consensus().Applied))
 			}
 		}
 	}
@@ -101,6 +101,8 @@ func (r *Result) LeadUp() (lines []Line) {
 		{6, func(l *Line) bool { return l.Event == "log" && intersect(l.Keys, f.Keys) }},
 		{12, func(l *Line) bool { return l.Event != "recv" && l.sharesSlot(&f.Subject) }},
 		{3, func(l *Line) bool { return l.Event == "fault" }},
+		{3, func(l *Line) bool { return l.Event == "list" }},
+		{4, func(l *Line) bool { return l.Where == "op" }},
 		{5, (*Line).isClusterEvent},
 		{6, func(l *Line) bool { // without a key, what the node did last is the best lead
 			return len(f.Keys) == 0 && (len(f.hosts) == 0 || l.Where == f.hosts[0].name)

@@ -96,7 +96,7 @@ func failAnAssertion(*Simulation) { panic("BUG: on purpose") }
 func TestPanicIsReportedAsAnAssertionOrACrash(t *testing.T) {
 	for want, watch := range map[Check]func(*Simulation){
 		"assertion in sim.failAnAssertion": failAnAssertion,
-		crash:                              func(sim *Simulation) { sim.hosts[maxMembers].pause() },
+		crash:                              func(sim *Simulation) { sim.hosts[maxHosts].pause() },
 	} {
 		f := Run(2, Options{watch: watch}).Failure
 		if f == nil || f.Check != want || !strings.Contains(fmt.Sprint(f.Details), "explain_test.go") {

@@ -18,6 +18,9 @@ const (
 	checkPromises      Check = "promises"
 	checkVotes         Check = "durable-votes"
 	checkMembers       Check = "members"
+	checkLists         Check = "lists"
+	checkChanges       Check = "changes"
+	checkQuorum        Check = "quorum"
 	checkRules         Check = "rules-version"
 	checkDigests       Check = "digests"
 	checkAnswers       Check = "answers"
@@ -51,6 +54,7 @@ const (
 // Checks lists the simulator's own checks.
 var Checks = []Check{
 	checkAgreement, checkEffective, checkLogTime, checkPromises, checkVotes, checkMembers, checkRules,
+	checkLists, checkChanges, checkQuorum,
 	checkDigests, checkAnswers, checkHolders, checkTokens, checkUndelivered, checkOpenRequests, checkKeySets,
 	checkLimits, checkQueueOrder, checkGhosts, checkKnownOutcomes, checkListings, checkDeposed, checkNoEffect,
 	checkProtocol, checkLate, checkHandOver, checkCalm, checkHistory, checkStorage, Recovery,

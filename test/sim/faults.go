@@ -32,13 +32,27 @@ const (
 	faultSuspend                        // a client is paused, its clock does not
 	faultSilence                        // some open connections swallow everything, for good; new ones work
 	faultDepose                         // the others briefly take the leader for dead
+
+	// The operator's procedures, in procedures.go and recover.go.
+	faultGrow
+	faultRemove
+	faultReplace
+	faultMove
+	faultLead
+	faultTypo
+	faultLose
+	faultMend
+	faultRecover
 	faultKinds
 )
+
+func (k faultKind) isProcedure() bool { return k >= faultGrow }
 
 var faultNames = [faultKinds]string{
 	"crash", "crash-all", "stop", "stop-all", "pause", "partition", "clog", "lag", "exile", "short-reigns",
 	"wipe", "old-copy", "twin", "revert", "revenant",
 	"stall", "sync-fail", "full", "corrupt", "drift", "suspend", "silence", "depose",
+	"grow", "remove", "replace", "move", "lead", "typo", "lose", "mend", "recover",
 }
 
 // fault is one entry of the schedule. The schedule is drawn before the run
@@ -80,7 +94,7 @@ func schedule(seed uint64, p *Params) []fault {
 	add(faultCorrupt, f.Corrupt)
 	add(faultDrift, f.Drift)
 	add(faultSuspend, f.Suspend)
-	if p.Members > 1 {
+	if p.Members > 1 || p.changesMembers() {
 		add(faultPartition, f.Partition)
 		add(faultClog, f.Clog)
 		add(faultLag, f.Lag)
@@ -94,6 +108,16 @@ func schedule(seed uint64, p *Params) []fault {
 		add(faultDepose, f.Depose)
 		add(faultRevert, f.Revert)
 	}
+	c := &p.Changes
+	add(faultGrow, c.Grow)
+	add(faultRemove, c.Remove)
+	add(faultReplace, c.Replace)
+	add(faultMove, c.Move)
+	add(faultLead, c.Lead)
+	add(faultTypo, c.Typo)
+	add(faultLose, c.Lose)
+	add(faultMend, c.Mend)
+	add(faultRecover, c.Recover)
 	slices.SortStableFunc(list, func(a, b fault) int { return cmp.Compare(a.at, b.at) })
 	for i := range list {
 		list[i].number = i
@@ -103,7 +127,7 @@ func schedule(seed uint64, p *Params) []fault {
 
 func drawFault(r rng, p *Params, kind faultKind, at Time) fault {
 	f := fault{
-		at: at, kind: kind, host: r.IntN(p.Members), pick: r.Uint64(),
+		at: at, kind: kind, host: r.IntN(p.hostChoices()), pick: r.Uint64(),
 		atLeader: r.chance(p.Fault.AtLeader),
 		long:     r.around(p.Fault.Last),
 		speed:    1 + p.Drift*(2*r.Float64()-1),

@@ -11,14 +11,14 @@ import (
 func TestFaultScheduleDependsOnlyOnTheSeed(t *testing.T) {
 	kinds := map[faultKind]int{}
 	for seed := *firstSeed; seed < *firstSeed+100; seed++ {
-		p := draw(seed)
+		p := paramsOf(seed, &Options{})
 		list := schedule(seed, &p)
 		if !reflect.DeepEqual(list, schedule(seed, &p)) {
 			t.Fatalf("seed %d: two schedules", seed)
 		}
 		var last Time
 		for _, f := range list {
-			if f.at < last || f.at >= p.Duration || f.host >= p.Members {
+			if f.at < last || f.at >= p.Duration || f.host >= p.hostChoices() {
 				t.Fatalf("seed %d: %v comes after %d, or too late, or hits nobody", seed, f, last)
 			}
 			last = f.at

@@ -15,13 +15,29 @@ type host struct {
 	sim     *Simulation
 	id      consensus.NodeID
 	name    string
-	index   int        // no two hosts share one; the members' are NodeID-1
+	index   int        // no two hosts share one
 	node    *node.Node // nil: no process
 	disk    *disk
 	clock   clock
+	wall    *int64       // microseconds of the wall clock at time 0
 	program node.Program // that the process runs
 
-	store   consensus.StoreID // of disk; zero where there is one member
+	addresses consensus.Addresses
+	// misnamed is a wrong peer address under which it is listed. The members dial it all the
+	// same, by the fallback address.
+	misnamed string
+	first    consensus.MemberList // that its store was made with
+	contacts []consensus.Member   // that the process dials
+	// grantAfter and tokenFloor are what ticketd recover has left in its store.
+	grantAfter lock.Time
+	tokenFloor uint64
+	// dead: the machine is off, and the end of the faults does not change that.
+	dead bool
+	// retiredIn is the last life in which a process learned of its removal; 0: none has.
+	retiredIn int
+	listSlot  consensus.Slot // of the list that the process was last checked against
+
+	store   consensus.StoreID // of disk; zero on a standalone server
 	join    bool              // it was made to take another's place
 	copy    *image            // the disk as the last process found it
 	applied consensus.Slot    // by the process
@@ -65,7 +81,7 @@ const supervise = 700 * millisecond
 
 // restart runs a process if there is none.
 func (h *host) restart() {
-	if h.node != nil || h.away {
+	if h.node != nil || h.away || h.dead {
 		return
 	}
 	if why := h.disk.refuses(h.sim.now); why != "" {
@@ -92,6 +108,8 @@ func (h *host) start() {
 	h.node = n
 	h.begin()
 	h.addEdges()
+	h.contacts = n.Contacts()
+	h.sim.checks.lists.started(h)
 	h.applied = h.disk.image.first() - 1
 	h.sim.trace.line(h.sim.now, h.name, "start", "promised=%v commit=%d snapshot=%d log=%d",
 		ballot(rec.Promised), rec.Commit, h.disk.image.first()-1, len(rec.Entries))
@@ -107,20 +125,21 @@ func (h *host) start() {
 func (h *host) begin() {
 	h.life++
 	h.conns = map[lock.Conn]*session{}
-	h.edges, h.backlog = nil, nil
+	h.edges, h.backlog, h.contacts, h.listSlot = nil, nil, nil, 0
 	h.inRound, h.wake, h.toldStale = false, 0, false
 	h.term, h.shutdown, h.answers, h.paused = consensus.Ballot{}, shutdown{}, alwaysDeposed{}, false
 }
 
 // config is what the next process starts with. As in ticketd, the wall clock seeds the
-// tokens of an empty store and of a standalone server.
+// tokens of an empty store, of a standalone server and of a sole voter.
 func (h *host) config(empty bool) node.Config {
 	p, r := &h.sim.params, h.sim.hostRand
 	s := p.Settings[r.IntN(len(p.Settings))]
-	if seed := h.sim.wallMicros(h); empty || p.Members == 1 {
-		s.TokenSeed = seed
+	s.RaiseTokens, s.GrantAfter = h.soleVoter(), h.grantAfter
+	if seed := h.sim.wallMicros(h); empty || h.standalone() || s.RaiseTokens {
+		s.TokenSeed = max(seed, h.tokenFloor)
 	}
-	s.TakeOverExpired = p.Members == 1
+	s.TakeOverExpired = h.standalone()
 	cfg := node.Config{
 		Settings:           s,
 		PingInterval:       consensus.MonotonicTime(p.PingInterval),
@@ -128,7 +147,7 @@ func (h *host) config(empty bool) node.Config {
 		SnapshotChunkBytes: p.SnapshotChunkBytes,
 		Consensus: consensus.Config{
 			Node:            h.id,
-			List:            consensus.Founders(p.Members),
+			List:            h.first,
 			Store:           h.store,
 			Join:            h.join,
 			Heartbeat:       consensus.MonotonicTime(p.Heartbeat),
@@ -140,18 +159,10 @@ func (h *host) config(empty bool) node.Config {
 			Seed:            r.Uint64(),
 		},
 	}
-	if p.Members > 1 {
-		for i := range p.Members {
-			cfg.Consensus.List.Members[i].Client = address(consensus.NodeID(i + 1))
-		}
-	}
-	cfg.WallClock = func() int64 { return h.sim.wall[h.id-1]*int64(microsecond) + int64(h.sim.now) }
+	cfg.WallClock = func() int64 { return *h.wall*int64(microsecond) + int64(h.sim.now) }
 	h.installProgram(&cfg)
 	return cfg
 }
-
-// address is what clients know a member by.
-func address(id consensus.NodeID) string { return fmt.Sprintf("n%d:5225", id) }
 
 // crash ends the process, with whatever the disk had not made durable.
 func (h *host) crash(why string) {

@@ -1,8 +1,14 @@
 package sim
 
+import (
+	"slices"
+
+	"ticketing/consensus"
+)
+
 // inject starts a fault.
 func (sim *Simulation) inject(f fault) {
-	h := sim.hosts[f.host]
+	h := sim.hosts[f.host%len(sim.hosts)]
 	if f.atLeader {
 		if l := sim.leader(); l != nil {
 			h = l
@@ -11,6 +17,10 @@ func (sim *Simulation) inject(f fault) {
 	sim.traceFault(h, f)
 	sim.checks.stats.Faults[f.kind]++
 	if sim.skips(h, f) {
+		return
+	}
+	if f.kind.isProcedure() {
+		sim.operate(h, f)
 		return
 	}
 	switch f.kind {
@@ -31,7 +41,7 @@ func (sim *Simulation) inject(f fault) {
 		sim.after(f.long, h.resume)
 	case faultDrift:
 		h.setRate(f.speed)
-		sim.wall[h.id-1] += int64(f.long / microsecond) // the wall clock is set too
+		*h.wall += int64(f.long / microsecond) // the wall clock is set too
 	case faultSuspend:
 		c := picked(f, sim.clients)
 		c.suspend()
@@ -124,9 +134,12 @@ func (sim *Simulation) shape(h *host, pick uint64) func(from, to *host) bool {
 		return func(from, _ *host) bool { return from == h }
 	case 4:
 		n := len(sim.hosts)
-		return func(from, to *host) bool { d := (from.index - to.index + n) % n; return d > 1 && d < n-1 }
+		return func(from, to *host) bool {
+			d := (slices.Index(sim.hosts, from) - slices.Index(sim.hosts, to) + n) % n
+			return d > 1 && d < n-1
+		}
 	}
-	return func(from, to *host) bool { return pick>>8>>(int(from.id)*maxMembers+int(to.id))&1 == 1 }
+	return func(from, to *host) bool { return pick>>8>>(int(from.id)*consensus.MaxVoters+int(to.id))&1 == 1 }
 }
 
 // lag makes links slower than an election: from a node, to it, or both.

@@ -47,7 +47,7 @@ func (n *narrator) proposed(h *host, e *consensus.Entry) {
 		n.sim.trace.line(n.sim.now, h.name, "propose", "slot=%d b=%v %v", e.Slot, ballot(e.Origin), what)
 	}
 	if len(commands) == 0 {
-		say(describePayload(e.Kind, e.Payload))
+		say(describeContent(e))
 	}
 	for _, c := range commands {
 		say(describeCommand(h.conns[lock.Conn(c.Conn)], &c))

@@ -20,15 +20,17 @@ type link struct {
 // network carries messages between members.
 type network struct {
 	sim   *Simulation
-	links [2 * maxMembers][2 * maxMembers]link // by host.index; the second half is for duplicates
+	links [2 * maxHosts][2 * maxHosts]link // by host.index; the second half is for duplicates
 }
-
-const maxMembers = 5
 
 // send puts a message on its way: late, twice, or not at all.
 func (n *network) send(from *host, s *consensus.Send) {
 	r, p := n.sim.netRand, &n.sim.params.Network
-	l := n.link(from, n.sim.hosts[s.To-1])
+	to := from.peer(s.To)
+	if to == nil {
+		return
+	}
+	l := n.link(from, to)
 	if l.said == nil || l.silent {
 		return
 	}
@@ -38,16 +40,15 @@ func (n *network) send(from *host, s *consensus.Send) {
 		}
 		return
 	}
-	n.carry(from, s)
+	n.carry(from, to, s)
 	if n.sim.faulty && r.chance(p.Duplicate) {
-		n.carry(from, s)
+		n.carry(from, to, s)
 	}
 }
 
 func (n *network) link(from, to *host) *link { return &n.links[from.index][to.index] }
 
-func (n *network) carry(from *host, s *consensus.Send) {
-	to := n.sim.hosts[s.To-1]
+func (n *network) carry(from, to *host, s *consensus.Send) {
 	l := n.link(from, to)
 	at := max(n.sim.now+n.delay(l), l.clogged)
 	if n.sim.params.Network.Ordered {

@@ -8,7 +8,7 @@ import (
 // Params describe one run, and are drawn from its seed. Each run lacks many kinds of fault
 // entirely (swarm testing).
 type Params struct {
-	Members  int
+	Members  int  // at the start
 	Duration Time // of the faults
 	Calm     Time // after Duration, without faults, clients go on so long at least
 	Rest     Time // then they begin nothing new, and all must come to rest
@@ -34,6 +34,7 @@ type Params struct {
 	Client  ClientParams
 	Sharing SharingParams
 	Fault   FaultParams
+	Changes ChangeParams
 
 	// RoundDelay: a host gathers events at most so long.
 	RoundDelay Time
@@ -132,7 +133,7 @@ const (
 	runRequests = 2000
 )
 
-// draw returns the parameters of a seed.
+// draw returns the parameters of a seed, without changes of members.
 func draw(seed uint64) Params {
 	r := newRNG(seed, streamSwarm)
 	p := Params{

@@ -14,7 +14,7 @@ import (
 // redialAfter is about how soon a connection that has ended is begun again.
 const redialAfter = 200 * millisecond
 
-// others are the hosts of the other members.
+// others are the hosts in service that have another number.
 func (h *host) others(f func(to *host)) {
 	for _, to := range h.sim.hosts {
 		if to.id != h.id {
@@ -23,12 +23,61 @@ func (h *host) others(f func(to *host)) {
 	}
 }
 
+// dialledAddress returns the address at which a process with these contacts reaches h, or "".
+// The handshake fails where another number answers.
+func (h *host) dialledAddress(contacts []consensus.Member) string {
+	for i := range contacts {
+		if m := &contacts[i]; m.Node == h.id && (m.Peer == h.addresses.Peer || m.Peer == h.misnamed) {
+			return m.Peer
+		}
+	}
+	return ""
+}
+
+func (h *host) dials(to *host) bool { return to.dialledAddress(h.contacts) != "" }
+
+// peer returns the host that gets what h sends to a number, or nil.
+func (h *host) peer(id consensus.NodeID) *host {
+	for _, to := range h.sim.hosts {
+		if to.id == id && h.dials(to) {
+			return to
+		}
+	}
+	return nil
+}
+
+// followContacts hangs up where an address is no longer a contact's, and dials the new ones.
+// It also closes the connections that come from a number which is none any more.
+func (h *host) followContacts() {
+	before := h.contacts
+	h.contacts = h.node.Contacts()
+	h.others(func(to *host) {
+		if to.dialledAddress(before) != to.dialledAddress(h.contacts) {
+			l := h.sim.network.link(h, to)
+			h.notifyDisconnect(to, l)
+			l.hangUp()
+			h.connect(to)
+		}
+		if l := h.sim.network.link(to, h); l.said != nil && hasNumber(before, to.id) && !hasNumber(h.contacts, to.id) {
+			to.redial(h, l.conn)
+		}
+	})
+}
+
+func hasNumber(contacts []consensus.Member, id consensus.NodeID) bool {
+	return slices.ContainsFunc(contacts, func(m consensus.Member) bool { return m.Node == id })
+}
+
 // joinNetwork connects a new process with the others. They never dial a duplicate, which has
 // another address.
 func (h *host) joinNetwork() {
 	h.others(func(to *host) {
 		h.connect(to)
-		if h.sim.hosts[h.id-1] == h {
+		switch {
+		case h.index >= maxHosts, h.first.Generation < h.sim.generation():
+		case h.misnamed != "": // its own connection prompts theirs
+			to.connect(h)
+		default:
 			h.sim.after(h.sim.netRand.around(redialAfter/4), func() { to.connect(h) })
 		}
 	})
@@ -63,11 +112,11 @@ func (h *host) notifyDisconnect(to *host, l *link) {
 	})
 }
 
-// connect begins a connection to another member.
+// connect begins a connection to another host, if the process has its address.
 func (h *host) connect(to *host) {
-	if h.node != nil {
+	if address := to.dialledAddress(h.contacts); address != "" {
 		h.sim.network.link(h, to).hangUp()
-		h.node.PeerConnected(to.id, node.Dialled{})
+		h.node.PeerConnected(to.id, node.Dialled{Address: to.addresses.Peer, Fallback: address != to.addresses.Peer})
 		h.sendHello(to)
 	}
 }
@@ -88,6 +137,9 @@ func (h *host) giveUp(to *host) {
 
 // sendHello says hello to another member, if that is possible yet.
 func (h *host) sendHello(to *host) {
+	if !h.dials(to) {
+		return
+	}
 	hello, ok := h.node.Hello()
 	if !ok {
 		return // Output.Hello will say when
@@ -101,6 +153,8 @@ func (h *host) sendHello(to *host) {
 	sim.at(l.helloAt, func() {
 		switch {
 		case l.conn != conn, l.silent:
+		case to.dead: // its start will make the others dial
+			l.hangUp()
 		case lost, l.cuts > 0, to.node == nil:
 			h.redial(to, conn)
 		default:

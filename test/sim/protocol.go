@@ -56,7 +56,10 @@ func (s *session) isOutcome(r *reply) bool {
 
 // redirectsTo reports whether r sends the client to h.
 func (s *session) redirectsTo(r *reply, h *host) bool {
-	return r.Op == 'M' && (address(h.id) == r.Text || s.wire3 && h.index == int(r.Slot))
+	if s.wire3 && h.id > wire3.SlotsMax {
+		return r.Op == 'M' && r.Slot == wire3.NoSlot && h.leads() // it has no slot, so the client has to try all
+	}
+	return r.Op == 'M' && (h.addresses.Client == r.Text || s.wire3 && int(h.id)-1 == int(r.Slot) && h.isMember())
 }
 
 // outcomeFrame encodes an outcome for s.

@@ -16,9 +16,9 @@ type Reduction struct {
 	HealAt   Time  // faults end at this time
 }
 
-// Validate rejects what the run of seed does not have.
-func (r *Reduction) Validate(seed uint64) error {
-	p := draw(seed)
+// Validate rejects a reduction that names what the run of seed does not have.
+func (opt *Options) Validate(seed uint64) error {
+	r, p := &opt.Reduction, paramsOf(seed, opt)
 	faults := schedule(seed, &p)
 	kept := r.faults(slices.Clone(faults))
 	for _, n := range r.Faults {

@@ -33,7 +33,14 @@ func TestRegressionScenariosPass(t *testing.T) {
 
 // quietCluster has three members, and neither faults nor clients.
 func quietCluster(seed uint64, healAt Time) *Simulation {
-	return newSimulation(seed, Options{Members: 3, Reduction: Reduction{Clients: []int{}, HealAt: healAt}, params: func(p *Params) {
+	return quietRun(seed, 3, healAt, ChangeParams{})
+}
+
+func quietRun(seed uint64, members int, healAt Time, changes ChangeParams) *Simulation {
+	return newSimulation(seed, Options{Members: members, Reduction: Reduction{Clients: []int{}, HealAt: healAt}, params: func(p *Params) {
+		if p.Changes = changes; p.changesMembers() {
+			p.useNewestRules()
+		}
 		p.Network, p.RoundDelay, p.SyncSpike = NetworkParams{Delay: millisecond, Ordered: true}, millisecond, 0
 		p.RealStore, p.Rolling, p.BareMajority, p.Failovers, p.UpgradeDelay = false, false, false, 0, 0
 		p.Calm = 15 * second

@@ -24,6 +24,8 @@ const (
 	streamSharing
 	streamRules4Params
 	streamRules4
+	streamChangeParams
+	streamChanges
 )
 
 func newRNG(seed, name uint64) rng {
@@ -32,6 +34,8 @@ func newRNG(seed, name uint64) rng {
 
 // chance is true with probability p.
 func (s rng) chance(p float64) bool { return p > 0 && s.Float64() < p }
+
+func oneOf[T any](r rng, list []T) T { return list[r.IntN(len(list))] }
 
 // between is uniform in [lo, hi].
 func (s rng) between(lo, hi int) int { return lo + s.IntN(hi-lo+1) }

@@ -38,6 +38,9 @@ func (h *host) endRound(life int) {
 		h.sim.termBegins(h)
 	}
 	h.submit(h.out.Writes)
+	if h.out.Members {
+		h.followContacts()
+	}
 	if h.out.Hello {
 		h.others(h.sendHello)
 	}
@@ -46,7 +49,9 @@ func (h *host) endRound(life int) {
 		h.sim.network.send(h, &h.out.Sends[i])
 	}
 	for _, id := range h.out.Redials {
-		h.giveUp(h.sim.hosts[id-1])
+		if to := h.peer(id); to != nil {
+			h.giveUp(to)
+		}
 	}
 	for _, found := range h.out.Copies {
 		h.turnAway(found)
@@ -59,6 +64,9 @@ func (h *host) endRound(life int) {
 	}
 	if h.out.Idle && !h.shutdown.drained {
 		h.exit()
+	}
+	if !h.onCopy && h.node.Retired() != consensus.NotRetired {
+		h.retire()
 	}
 	h.planWake(h.out.Wake)
 }

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"io"
 	"math"
 
@@ -14,7 +13,8 @@ type Simulation struct {
 	queue
 	seed       uint64
 	params     Params
-	hosts      []*host
+	hosts      []*host // in service
+	everyHost  []*host // ever made
 	clients    []*client
 	sessions   int     // ever made
 	stores     int     // ever made
@@ -28,10 +28,17 @@ type Simulation struct {
 	trace      trace
 	narrator   narrator
 
+	founders      []*host // of the cluster or, after a recovery, of its successor
+	formerMembers []*host // of the cluster before the last recovery, which come back
+	operator      operator
+	numbersUsed   [consensus.MaxMembers + 1]int // how many machines have had each
+	addressesMade int
+	lostStores    map[consensus.StoreID]*image
+
 	reduction Reduction
 	faults    []fault // that the reduction leaves
 
-	netRand, diskRand, clockRand, clientRand, hostRand, faultRand, wire3Rand, edgeRand, sharingRand, rules4Rand rng
+	netRand, diskRand, clockRand, clientRand, hostRand, faultRand, wire3Rand, edgeRand, sharingRand, rules4Rand, changeRand rng
 
 	// faulty: faults have not ended yet.
 	faulty bool
@@ -40,7 +47,6 @@ type Simulation struct {
 	staleLeader *staleLeader // the last, nil: none yet
 	// closing: clients begin nothing new.
 	closing bool
-	wall    []int64 // microseconds of each host's wall clock at time 0
 }
 
 // Options choose what Run shows and leaves out.
@@ -49,6 +55,8 @@ type Options struct {
 	Trace io.Writer
 	// Members takes the place of what the seed would draw, if not 0: 1, 3 or 5.
 	Members int
+	// Changes makes an operator change the members, which otherwise depends on the seed.
+	Changes bool
 	// Explain keeps the trace, for Failure.Details and for Timeline, Filter and LeadUp of the Result.
 	Explain bool
 	Reduction
@@ -63,7 +71,7 @@ type Result struct {
 	Seed      uint64
 	Hash      uint64 // of the trace
 	Simulated Time
-	Members   int
+	Members   int // at the start
 	Requests  int
 	Faults    []int    // that happened
 	Clients   []int    // that took part
@@ -130,8 +138,11 @@ func (sim *Simulation) run() (f *Failure) {
 // paramsOf returns the parameters of a seed, as changed by opt.
 func paramsOf(seed uint64, opt *Options) Params {
 	p := draw(seed)
+	if opt.Changes || changesByDefault(seed) {
+		drawChanges(newRNG(seed, streamChangeParams), &p)
+	}
 	if opt.Members != 0 {
-		p.Members = opt.Members
+		p.Members, p.Changes.ClusterOfOne = opt.Members, p.Changes.ClusterOfOne && opt.Members == 1
 	}
 	if opt.params != nil {
 		opt.params(&p)
@@ -153,6 +164,8 @@ func newSimulation(seed uint64, opt Options) *Simulation {
 		edgeRand:    newRNG(seed, streamEdges),
 		sharingRand: newRNG(seed, streamSharing),
 		rules4Rand:  newRNG(seed, streamRules4),
+		changeRand:  newRNG(seed, streamChanges),
+		lostStores:  map[consensus.StoreID]*image{},
 		faulty:      true,
 		trace:       trace{out: opt.Trace, keep: opt.Explain, hash: seed},
 		reduction:   opt.Reduction,
@@ -166,9 +179,7 @@ func newSimulation(seed uint64, opt Options) *Simulation {
 	sim.network.sim = sim
 
 	sim.trace.line(0, "--", "world", "%+v", *p)
-	for i := range p.Members {
-		sim.addHost(consensus.NodeID(i + 1))
-	}
+	sim.found()
 	for i := range p.Client.Count {
 		sim.clients = append(sim.clients, &client{
 			sim: sim, id: i + 1, target: i, rate: sim.drawRate(), wire3: sim.wire3Rand.chance(p.Client.Wire3),
@@ -181,27 +192,12 @@ func newSimulation(seed uint64, opt Options) *Simulation {
 // drawRate draws the rate of a clock.
 func (sim *Simulation) drawRate() float64 { return 1 + sim.params.Drift*(2*sim.clockRand.Float64()-1) }
 
-func (sim *Simulation) addHost(id consensus.NodeID) {
-	h := &host{sim: sim, id: id, name: fmt.Sprintf("n%d", id), disk: newDisk(sim.params.RealStore, sim.seed)}
-	h.index = len(sim.hosts)
-	if sim.params.Members > 1 {
-		h.store = sim.newStore()
-	}
-	sim.checks.members.founded(h)
-	h.clock = clock{
-		base: consensus.MonotonicTime(sim.clockRand.span(second, 1_000_000*second)),
-		rate: sim.drawRate(),
-	}
-	sim.hosts = append(sim.hosts, h)
-	sim.wall = append(sim.wall, int64(sim.clockRand.span(0, 1_000_000*second)))
-}
-
 // wallMicros is what the host's wall clock shows: it may jump at will.
 func (sim *Simulation) wallMicros(h *host) uint64 {
 	if sim.clockRand.chance(0.2) {
-		sim.wall[h.id-1] = int64(sim.clockRand.span(0, 1_000_000*second))
+		*h.wall = int64(sim.clockRand.span(0, 1_000_000*second))
 	}
-	return uint64(sim.wall[h.id-1]) + uint64(sim.now/microsecond)
+	return uint64(*h.wall) + uint64(sim.now/microsecond)
 }
 
 // calmFactorMax times runDuration is how long clients may take for their requests. Eight
@@ -221,6 +217,9 @@ func (sim *Simulation) live() (stuck *Failure) {
 	}
 	sim.until(sim.params.Duration)
 	sim.heal()
+	if sim.params.changesMembers() {
+		sim.keepMending()
+	}
 	if !sim.keepBareMajority() {
 		sim.rollingRestart()
 		sim.failOver()
@@ -257,9 +256,9 @@ func (sim *Simulation) rest(end Time) (stuck *Failure) {
 // leastApplied is the applied slot of the slowest running member.
 func (sim *Simulation) leastApplied() consensus.Slot {
 	least := consensus.Slot(math.MaxUint64)
-	for _, h := range sim.hosts {
+	for _, h := range sim.members() {
 		if h.node != nil {
-			least = min(least, h.node.Status().Consensus.Applied)
+			least = min(least, h.node.Consensus().Applied)
 		}
 	}
 	return least
@@ -293,12 +292,13 @@ func (sim *Simulation) heal() {
 
 // keepBareMajority takes a minority down if the parameters say so, and reports whether it did.
 func (sim *Simulation) keepBareMajority() bool {
-	if !sim.params.BareMajority || !sim.canLoseStore(sim.hosts[0]) {
+	voters := sim.soundVoters(sim.list())
+	if !sim.params.BareMajority || len(voters) == 0 || !sim.canLoseStore(voters[0]) {
 		return false
 	}
-	first := sim.hostRand.IntN(len(sim.hosts))
-	for i := range (len(sim.hosts) - 1) / 2 {
-		h := sim.hosts[(first+i)%len(sim.hosts)]
+	first := sim.hostRand.IntN(len(voters))
+	for i := range (len(voters) - 1) / 2 {
+		h := voters[(first+i)%len(voters)]
 		h.away = true
 		h.crash("killed; the majority must serve without it")
 	}
@@ -319,7 +319,7 @@ func (sim *Simulation) rollingRestart() {
 	if !sim.params.Rolling {
 		return
 	}
-	for i, h := range sim.hosts {
+	for i, h := range sim.members() {
 		sim.after(settling+Time(i)*rollingPause, h.stop)
 	}
 }
@@ -349,7 +349,7 @@ const failoverInterval = 11 * second
 
 // close frees the real stores.
 func (sim *Simulation) close() {
-	for _, h := range sim.hosts {
+	for _, h := range sim.everyHost {
 		h.disk.close()
 	}
 }

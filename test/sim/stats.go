@@ -1,6 +1,10 @@
 package sim
 
-import "reflect"
+import (
+	"reflect"
+
+	"ticketing/consensus"
+)
 
 // Stats count the situations that a run has reached. A check proves nothing about one that never occurs.
 type Stats struct {
@@ -47,7 +51,47 @@ type Stats struct {
 	UpgradesFromRules3          int // of these
 	Rejected, NotAdmitted       int // hellos; messages
 	ZombieStarts, ZombieBatches int // chosen after their leader was superseded
-	Faults                      [faultKinds]int
+
+	// Changes of members that have taken effect.
+	Converted, Joined, Promoted, Moved int
+	VotersRemoved, LearnersRemoved     int
+	MembersReplaced                    int // by a joiner with the same number
+	NumbersReused                      int
+	GrownFromOne, GrownToFive          int
+	ShrunkFromFive, ShrunkToOne        int
+	LeadsDone, LeadersToRemove         int // commands
+	CommandsAtOnce                     int // that began while another was open
+	CommandsRefused, Interrupted       int
+	Recovered, Superseded              int // clusters; former members that were told
+	StaleLists                         int // chosen after their leader was superseded
+	Retired, OldStoresBack             int // removed members that were told; that came back from the dead
+
+	Faults [faultKinds]int
+}
+
+func (s *Stats) countDropped(m consensus.Member, next consensus.MemberList) {
+	switch _, numberTaken := next.Member(m.Node); {
+	case numberTaken:
+		s.MembersReplaced++
+	case m.Voter:
+		s.VotersRemoved++
+	default:
+		s.LearnersRemoved++
+	}
+}
+
+func (s *Stats) countResized(from, to int) {
+	switch {
+	case from == to:
+	case from == 1:
+		s.GrownFromOne++
+	case to == 1:
+		s.ShrunkToOne++
+	case to == 5:
+		s.GrownToFive++
+	case from == 5:
+		s.ShrunkFromFive++
+	}
 }
 
 // AddTo adds the counts to totals, by name.

@@ -1,6 +1,10 @@
 package sim
 
-import "ticketing/consensus"
+import (
+	"slices"
+
+	"ticketing/consensus"
+)
 
 // A store is lost and replaced. This fault and those of copies.go never overlap, and happen
 // only while all members vote.
@@ -11,31 +15,36 @@ func (sim *Simulation) newStore() consensus.StoreID {
 	return consensus.StoreID{byte(sim.stores >> 8), byte(sim.stores)}
 }
 
-// membership is what the disk durably holds of the cluster.
-func (d *disk) membership() (consensus.MembershipRecord, bool) {
-	if d.image.membership == nil {
+// storeNumber counts the stores from 1, in the order in which newStore has made them.
+func storeNumber(s consensus.StoreID) int { return int(s[0])<<8 | int(s[1]) }
+
+// record is what the disk durably holds of the cluster.
+func (d *image) record() (consensus.MembershipRecord, bool) {
+	if d.membership == nil {
 		return consensus.MembershipRecord{}, false
 	}
-	r, err := consensus.DecodeMembership(d.image.membership)
+	r, err := consensus.DecodeMembership(d.membership)
 	if err != nil {
 		checkStorage.failf("the member list on a disk is malformed: %v", err)
 	}
 	return r, true
 }
 
-// canLoseStore reports whether h's store may be lost, or stay away for long: every
-// member votes, durably, with the store that it should have.
+// canLoseStore reports whether h's store may be lost, or stay away for long: no change is
+// under way, and every voter votes, durably, with the store that it should have.
 func (sim *Simulation) canLoseStore(h *host) bool {
-	if len(sim.duplicates) > 0 {
+	l := sim.list()
+	voters := sim.soundVoters(l)
+	if len(sim.duplicates) > 0 || len(voters) < max(3, l.Voters()) || !slices.Contains(voters, h) {
 		return false
 	}
-	for _, other := range sim.hosts {
-		r, ok := other.disk.membership()
-		if !ok || other.onCopy || r.State != consensus.MemberVoter || r.Stores[h.id-1] != h.store {
+	for _, other := range voters {
+		r, ok := other.disk.image.record()
+		if !ok || other.onCopy || r.List.Slot != l.Slot || l.Slot == 0 && (r.State != consensus.MemberVoter || r.Stores[h.id-1] != h.store) {
 			return false
 		}
 	}
-	return len(sim.hosts) > 1
+	return l.Slot == 0 && !sim.params.changesMembers() || sim.settled()
 }
 
 // skips reports whether f is more than the cluster promises to survive just now.
@@ -46,25 +55,39 @@ func (sim *Simulation) skips(h *host, f fault) bool {
 	case faultOldCopy:
 		return !sim.canDetectCopy(h)
 	}
-	return false
+	return f.kind.isProcedure() && !sim.canOperate(h, f)
 }
 
-// wipe replaces a store with an empty one, which the operator activates later.
+// wipe replaces a store with an empty one, which the operator activates later: with
+// ticket replace-store if ticketd init --member has made the old one, and else by joining.
 func (sim *Simulation) wipe(h *host, f fault) {
 	h.crash("killed; its store is wiped")
 	h.disk.close()
-	h.gone = &h.disk.image
+	lost := h.store
+	h.gone, sim.lostStores[lost] = &h.disk.image, &h.disk.image
 	h.disk = newDisk(sim.params.RealStore, sim.seed)
 	h.store, h.join = sim.newStore(), f.pick&1 == 0
 	h.copy = nil
 	sim.checks.wiped(h)
+	p, noticed := sim.newProcedure(f.pick), Time(f.pick>>8)%(8*second)
+	if !h.founder() {
+		h.dead = true
+		p.after(noticed, func() { p.join(h, h.id) })
+		return
+	}
+	sim.checks.asked.begins(sim, new(h.joinRequest(h.id)))
 	sim.after(f.long, h.restart)
-	sim.after(Time(f.pick>>8)%(8*second), func() { sim.replace(h, h.store) })
+	p.after(noticed, func() { p.replaceStore(h, lost, h.store) })
 }
 
-// replace asks the leader to activate a member's new store, until that is chosen.
-func (sim *Simulation) replace(h *host, store consensus.StoreID) {
+// replaceStore asks the leader to activate a member's new store, until that is chosen.
+func (p *procedure) replaceStore(h *host, lost, store consensus.StoreID) {
+	sim := p.sim
 	if sim.checks.members.listed(h.id, store) {
+		return
+	}
+	if l := sim.checks.lists.latest(); l.Slot != 0 && (!isListed(l, lost) || len(l.Members)-l.Voters() == consensus.MaxLearners) {
+		h.switchOff("switched off: its member has been removed, or the list has no room for a learner")
 		return
 	}
 	if l := sim.leader(); l != nil {
@@ -76,7 +99,7 @@ func (sim *Simulation) replace(h *host, store consensus.StoreID) {
 			sim.trace.line(sim.now, l.name, "replace", "store of %s", h.name)
 		})
 	}
-	sim.after(operatorAgain, func() { sim.replace(h, store) })
+	p.after(operatorAgain, func() { p.replaceStore(h, lost, store) })
 }
 
 // operatorAgain is how soon an operator tries again what did not work.

@@ -14,7 +14,7 @@ import (
 func (sim *Simulation) timeline(f *Failure) *record.Run {
 	s := &sim.checks.stats
 	run := &record.Run{
-		Seed: sim.seed, Nodes: len(sim.hosts), Started: "in simulated time",
+		Seed: sim.seed, Nodes: sim.highestNumber(), Started: "in simulated time",
 		End: int64(sim.now + sim.now/50 + 1), // a margin keeps the failure off the edge
 		Ops: sim.recordedOps(), Events: sim.trace.events, Logs: sim.recordedLogs(f), Verdicts: sim.verdicts(f),
 		Counts: []record.Count{
@@ -29,6 +29,13 @@ func (sim *Simulation) timeline(f *Failure) *record.Run {
 		run.Events[i].Until = min(run.Events[i].Until, run.End)
 	}
 	return run
+}
+
+func (sim *Simulation) highestNumber() (highest int) {
+	for _, h := range sim.everyHost {
+		highest = max(highest, int(h.id))
+	}
+	return highest
 }
 
 // recordedOps returns the requests. Request number n has index n-1.
@@ -116,7 +123,7 @@ func (sim *Simulation) traceFault(h *host, f fault) {
 	}
 	where := "--"
 	switch f.kind {
-	case faultCrashAll, faultStopAll, faultPartition, faultSilence, faultShortTerms, faultStaleLeader:
+	case faultCrashAll, faultStopAll, faultPartition, faultSilence, faultShortTerms, faultStaleLeader, faultGrow, faultMend:
 	case faultSuspend:
 		e.Kind = "client-pause" // the report has a lane for it
 	default:
@@ -126,6 +133,9 @@ func (sim *Simulation) traceFault(h *host, f fault) {
 	case faultStall:
 		e.Kind = "disk-stall" // to the report, a stall is one of the test machine
 	case faultDrift, faultSilence: // these are never undone
+		e.Until = e.From
+	}
+	if f.kind.isProcedure() { // its length is not known yet
 		e.Until = e.From
 	}
 	if sim.skips(h, f) {

@@ -174,3 +174,11 @@ func TestStatusAsksTheFollowersWhomTheyKeepRedirecting(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusAsksTheLeaderHowFarALearnerIs(t *testing.T) {
+	const view = `"ready":true,"survives_loss":false,"members":[{"node":1,"up":true},{"node":2,"up":true,"http":"n2:1"},{"node":3,"up":true,"http":"n3:1","kind":"learner"%s}]`
+	got := statusAmong(t, fmt.Sprintf(view, ""), `"role":"leader",`+fmt.Sprintf(view, `,"lag":4321,"waiting_for":"node 3 to catch up"`), "")
+	if !strings.Contains(got, " 4321 ") || !strings.Contains(got, "it waits for node 3 to catch up") {
+		t.Errorf("a follower's view is shown as:\n%s", got)
+	}
+}

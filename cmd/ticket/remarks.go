@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 
 	"ticketing/internal/api"
 )
@@ -22,6 +23,20 @@ func (s *serverStatus) remarks() (lines []string) {
 		}
 	}
 	return append(lines, s.remarksOnRedirects()...)
+}
+
+// completeLearners takes the learners' progress from the leader, which alone knows it. With one
+// DNS name for all members, the operator cannot choose to ask the leader.
+func (s *serverStatus) completeLearners() {
+	i := slices.IndexFunc(s.views, func(view *serverStatus) bool { return view != nil && view.leads() })
+	if i < 0 {
+		return
+	}
+	for _, seen := range s.views[i].Members {
+		if j := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Node == seen.Node && !m.IsVoter() }); j >= 0 {
+			s.Members[j].Lag, s.Members[j].WaitingFor = seen.Lag, seen.WaitingFor
+		}
+	}
 }
 
 var changePhases = map[string]string{"checking": "waiting for the new voters to answer", "pending": "in the log", "spreading": "being applied"}

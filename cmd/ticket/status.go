@@ -74,6 +74,7 @@ func (f *statusFlags) Run(a *adminClient, out *output) (err error) {
 	if s.Cluster != "" && s.Ready {
 		a.askMembers(s)
 		s.completeUnreported()
+		s.completeLearners()
 	}
 	parts := []string{out.paint.as(s.verdict()) + "\n"}
 	if s.Cluster != "" {

@@ -209,6 +209,8 @@ func TestARefusalSaysWhy(t *testing.T) {
 		proto.ObstacleReserved: `the key is held: "b" is reserved for earlier waiters`,
 		proto.ObstacleDenied:   "permission denied",
 		99:                     "the key is held",
+
+		proto.ObstacleWaitingPeriod: "the servers have lost their locks, and grant none for another 20ms, so that old leases can end",
 	} {
 		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
 			holder.Obstacle = obstacle

@@ -60,7 +60,7 @@ type WaitingPeriodError struct {
 
 // Error says for how much longer nothing is granted.
 func (e *WaitingPeriodError) Error() string {
-	return fmt.Sprintf("%v: the servers have lost their locks, and grant none for another %v, so that old leases can end", ErrTimeout, e.Remaining)
+	return fmt.Sprintf("the servers have lost their locks, and grant none for another %v, so that old leases can end", e.Remaining)
 }
 
 // Unwrap returns ErrTimeout.

@@ -154,7 +154,7 @@ func TestAStoreKeepsTheIdentityThatItWasGivenOrGot(t *testing.T) {
 		}
 		return summary.Identity
 	}
-	largest := Identity{Mode: ModeCluster, Cluster: strings.Repeat("\n", maxClusterBytes), Node: 255, Store: ID{15: 1},
+	largest := Identity{Format: FormatReleased, Mode: ModeCluster, Cluster: strings.Repeat("\n", maxClusterBytes), Node: 255, Store: ID{15: 1},
 		Members: make([]byte, maxMembersBytes), Created: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)}
 	given := largest
 	given.Created = given.Created.Add(time.Millisecond).In(time.FixedZone("", 3600))

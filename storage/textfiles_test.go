@@ -35,7 +35,7 @@ func TestATextFileHasOneForm(t *testing.T) {
 		expect(append(bytes.Clone(file.text), 'x'), ErrDamaged, "unexpected lines")
 		expect(bytes.Replace(file.text, []byte("3"), []byte("4"), 1), ErrDamaged, "checksum")
 		expect(withLine(0, "x"+lines[0]), ErrDamaged, "does not begin with")
-		for format, kind := range map[string]error{"0": ErrDamaged, "01": ErrDamaged, "2": ErrNewer} {
+		for format, kind := range map[string]error{"0": ErrDamaged, "01": ErrDamaged, fmt.Sprint(formatNewest + 1): ErrNewer} {
 			expect(withLine(0, strings.Replace(lines[0], "1", format, 1)), kind, "")
 		}
 		for _, format := range []string{"x", "99999999999"} {

@@ -231,7 +231,6 @@ func (c *Core) Take(out *Output) {
 	out.Writes = c.barrier.take(c.commit, c.log.last(), c.now)
 	out.Hello, c.membership.changed = c.membership.changed, false
 	out.Copies, c.membership.copies = c.membership.copies, nil
-	out.Members = c.takeContactsChanged()
 	out.Wake = c.wake()
 	if at := c.snapshot.resumeAt; at != 0 && (out.Wake == 0 || at < out.Wake) {
 		out.Wake = at
@@ -240,6 +239,7 @@ func (c *Core) Take(out *Output) {
 		out.Sends, out.Restores, out.Reads = nil, nil, nil
 		return
 	}
+	out.Members = c.takeContactsChanged()
 	out.Sends = swapBuffers(&c.sends, &c.sent)
 	out.Restores = swapBuffers(&c.restores, &c.restored)
 	out.Reads = swapBuffers(&c.reads, &c.asked)

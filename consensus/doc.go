@@ -1,5 +1,5 @@
 // Package consensus is the replicated log: Multi-Paxos over opaque payloads, for
-// one, three or five members. It is not part of the Go API.
+// up to five voters and two learners. It is not part of the Go API.
 //
 // It does no I/O, reads no clock and starts no goroutine. A Core takes events (Step,
 // Persisted, Tick, Propose, ...) and returns work (Take): writes, messages and chosen
@@ -24,6 +24,10 @@
 //
 // A pre-vote keeps elections rare, and a leader that no majority answers steps down.
 // Neither is needed for safety, which depends only on promises and the disk.
+//
+// The members change through the log: a LeaderStart may carry a member list. Until that
+// is applied, "a majority" means one of the old list and one of the new.
+// docs/internals/MEMBERSHIP.md has the twelve rules that the comments refer to by number.
 //
 // # Messages
 //
@@ -61,10 +65,18 @@
 //	logtime.go     effective entries and log time; apply.go delivers chosen entries
 //	snapshot.go    local snapshots; download.go and upload.go transfer them
 //	transfer.go    leadership transfer
-//	membership.go  the members' stores; forming.go forms the cluster, replace.go changes it
-//	hello.go       how a process introduces itself; admission.go tells it from a copy
-//	probation.go   a new process waits for the others' verdicts
 //	message.go     messages; codec.go and decoder.go encode them
 //	limits.go      all limits
-//	probe.go       what simulations need of the inside
+//
+// # Files about the members
+//
+//	memberlist.go  a member list and its encoding
+//	lists.go       which lists count; quorum.go does the arithmetic
+//	change.go      how a leader changes the members
+//	contacts.go    whom a member dials and admits; hearsay.go adds what hellos tell
+//	retirement.go  stores that have left the cluster
+//	record.go      what a member keeps on disk about the others; membership.go writes it
+//	hello.go       how a process introduces itself; admission.go tells it from a copy
+//	probation.go   a new process waits for the others' verdicts
+//	forming.go     founders meet; replace.go replaces a store while the log has no list
 package consensus

@@ -70,9 +70,9 @@ func (c *Core) Leading() bool {
 	if c.lists.alone {
 		return true
 	}
-	at, ok := c.lastQuorumAck()
-	lately := func(at MonotonicTime) bool { return c.now-at < c.cfg.ElectionTimeout }
-	return ok && at >= c.timers.resumed && (lately(at) || lately(c.lastQuorumContact()))
+	recently := c.now + 1 - min(c.now+1, c.cfg.ElectionTimeout)
+	return c.confirmedSince(max(c.timers.resumed, recently)) ||
+		c.confirmedSince(c.timers.resumed) && c.lastQuorumContact() >= recently
 }
 
 // Ready reports whether Propose may be called. It is false while not Leading, and while
@@ -148,8 +148,13 @@ func (c *Core) onAccepted(from NodeID, m *Message) {
 
 // countVotes advances the commit index to what a quorum has accepted.
 func (c *Core) countVotes() {
+	own := c.leadership.followers[c.cfg.Node-1].match
+	if c.lists.alone {
+		c.commit = max(c.commit, own)
+		return
+	}
 	var matches [MaxMembers]Slot
-	matches[c.cfg.Node-1] = c.leadership.followers[c.cfg.Node-1].match
+	matches[c.cfg.Node-1] = own
 	for _, n := range c.contacts.nodes {
 		if c.counts(n) {
 			matches[n-1] = c.leadership.followers[n-1].match

@@ -14,7 +14,7 @@ func (c *Core) tickLeader() {
 	if c.tickChange() {
 		return
 	}
-	if c.now >= c.leadership.heartbeatAt && (!c.stalled() || c.lists.alone) {
+	if c.now >= c.leadership.heartbeatAt && c.fitToLead() {
 		c.sendHeartbeats()
 	}
 }
@@ -30,22 +30,34 @@ func (c *Core) raiseBallot() bool {
 		r.preemptedAt = c.now + 1
 		r.heartbeatAt = c.now
 	}
-	at, ok := c.lastQuorumAck()
-	if ok && at+1 >= r.preemptedAt || c.Leading() && c.now-r.clock.since >= c.cfg.ElectionTimeout {
+	if c.confirmedSince(r.preemptedAt-1) || c.Leading() && c.now-r.clock.since >= c.cfg.ElectionTimeout {
 		c.campaign()
 		return true
 	}
 	return false
 }
 
-// lastQuorumAck returns the send time of the last heartbeat that a majority answered.
-func (c *Core) lastQuorumAck() (MonotonicTime, bool) {
-	return c.majority(func(f *progress) MonotonicTime { return f.ackedAt })
+// confirmedSince reports whether a quorum has answered heartbeats that were sent at that time
+// or later. Each request asks this, so it does without the sorting of majority.
+func (c *Core) confirmedSince(at MonotonicTime) bool {
+	var v votes
+	for _, n := range c.contacts.nodes {
+		if c.leadership.followers[n-1].ackedAt > at && c.counts(n) {
+			v.add(n)
+		}
+	}
+	if c.fitToLead() {
+		v.add(c.cfg.Node)
+	}
+	return c.lists.quorum.isMetBy(v)
 }
 
-// majority returns the latest time that a quorum has reached. of gives each member's
-// time plus 1, or 0 for none. The leader counts as current unless its disk is stalled and
-// another member could do better.
+// fitToLead reports whether the leader counts itself, and sends heartbeats. It does unless its
+// disk is stalled and another member could do better.
+func (c *Core) fitToLead() bool { return !c.stalled() || c.lists.alone }
+
+// majority returns the latest time that a quorum has reached. of gives each follower's
+// time plus 1, or 0 for none. A leader that is fit counts as current.
 func (c *Core) majority(of func(*progress) MonotonicTime) (MonotonicTime, bool) {
 	var times [MaxMembers]MonotonicTime
 	for _, n := range c.contacts.nodes {
@@ -53,7 +65,7 @@ func (c *Core) majority(of func(*progress) MonotonicTime) (MonotonicTime, bool) 
 			times[n-1] = of(&c.leadership.followers[n-1])
 		}
 	}
-	if !c.stalled() || c.lists.alone {
+	if c.fitToLead() {
 		times[c.cfg.Node-1] = c.now + 1
 	}
 	at := reachedBy(c.lists.quorum, &times)
@@ -65,7 +77,7 @@ func (c *Core) majority(of func(*progress) MonotonicTime) (MonotonicTime, bool) 
 // leader would only have to send the data again.
 func (c *Core) lastQuorumContact() MonotonicTime {
 	from := max(c.leadership.clock.since, c.timers.resumed)
-	if at, ok := c.lastQuorumAck(); ok {
+	if at, ok := c.majority(func(f *progress) MonotonicTime { return f.ackedAt }); ok {
 		from = max(from, at)
 	}
 	if at, ok := c.majority(func(f *progress) MonotonicTime { return f.advancedAt }); ok {

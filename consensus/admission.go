@@ -176,7 +176,7 @@ func (c *Core) rejectReason(h *Hello, theirs MemberList) error {
 		return err
 	}
 	var seen LastSeen
-	if r.seenStore(h.Node) == h.Store {
+	if r.SeenStore(h.Node) == h.Store {
 		seen = r.LastSeen[h.Node-1]
 	}
 	if c.role == RoleLeader {
@@ -229,7 +229,7 @@ func (c *Core) recordSeen() {
 	seen := &r.LastSeen
 	before := *seen
 	for _, n := range c.contacts.nodes {
-		if r.seenStore(n) == c.contacts.stores[n-1] {
+		if r.SeenStore(n) == c.contacts.stores[n-1] {
 			seen[n-1].Last = max(seen[n-1].Last, c.leadership.followers[n-1].durable)
 		}
 	}

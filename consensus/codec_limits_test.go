@@ -32,7 +32,7 @@ func TestTheLastValidMessageOfEachKindIsAcceptedAndTheNextIsNot(t *testing.T) {
 		{accept(math.MaxUint64, 1, KindCommands, nil), accept(math.MaxUint64, 2, KindCommands, nil)},
 		{accept(1, 1, KindCommands, nil), accept(1, 1, 0, nil)},
 		{replace(1), replace(0)},
-		{replace(MaxVoters), replace(MaxVoters + 1)},
+		{replace(maxFounders), replace(maxFounders + 1)},
 		{replace(1), replace(1, 0)},
 	} {
 		_, valid := DecodeMessage(2, AppendMessage(nil, &pair[0]))
@@ -61,7 +61,7 @@ func TestTheErrorNamesTheFirstThingThatIsWrongWithAMessage(t *testing.T) {
 }
 
 func TestAHelloNeedsAValidSenderAndAWholeHistory(t *testing.T) {
-	valid := Hello{Node: MaxVoters, Store: StoreID{1}, State: MemberLearner, Self: LastSeen{Incarnation: 1}}
+	valid := Hello{Node: maxFounders, Store: StoreID{1}, State: MemberLearner, Self: LastSeen{Incarnation: 1}}
 	for i, tc := range []struct {
 		change func(*Hello)
 		ok     bool

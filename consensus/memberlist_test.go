@@ -175,15 +175,3 @@ func FuzzDecodeMemberList(f *testing.F) {
 		}
 	})
 }
-
-func FuzzDecodeMembership(f *testing.F) {
-	for _, r := range []MembershipRecord{sampleMembership(), sampleMembershipWithList()} {
-		f.Add(AppendMembership(nil, &r))
-	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		r, err := DecodeMembership(b)
-		if again := AppendMembership(nil, &r); err == nil && !bytes.Equal(again, b) {
-			t.Errorf("%x decodes to %+v, which encodes to %x", b, r, again)
-		}
-	})
-}

@@ -70,8 +70,8 @@ func (r *MembershipRecord) setNewest(l MemberList) {
 	r.Newest = l
 }
 
-// seenStore returns the store that the LastSeen of number n is about.
-func (r *MembershipRecord) seenStore(n NodeID) StoreID {
+// SeenStore returns the store that the LastSeen of number n is about.
+func (r *MembershipRecord) SeenStore(n NodeID) StoreID {
 	if r.hasList() {
 		return r.SeenStores[n-1]
 	}
@@ -84,7 +84,7 @@ func (r *MembershipRecord) see(h *Hello) bool {
 		r.SeenStores[h.Node-1] = h.Store
 	}
 	seen := &r.LastSeen[h.Node-1]
-	if r.seenStore(h.Node) != h.Store || *seen == h.Self {
+	if r.SeenStore(h.Node) != h.Store || *seen == h.Self {
 		return false
 	}
 	*seen = h.Self

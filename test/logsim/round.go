@@ -10,7 +10,7 @@ import (
 // of the others. The round's writes must not be on their way to the disk yet.
 func (m *Member) checkRound() {
 	state := m.Core.State()
-	if state.Role == consensus.RoleCandidate && state.Leader != 0 || m.Core.Probe().Leads() != (state.Leader == m.ID) {
+	if state.Role == consensus.RoleCandidate && state.Leader != 0 || m.Core.Probe().Leads() != (state.Leader == m.Node) {
 		panic(fmt.Sprintf("member %d is a %v and names member %d as the leader", m.ID, state.Role, state.Leader))
 	}
 	for i, w := range m.Out.Writes {
@@ -41,7 +41,7 @@ func (m *Member) checkMemory(older, newer []byte) {
 	for i, was := range before.LastSeen {
 		is := after.LastSeen[i]
 		wentBack := is.Incarnation < was.Incarnation || is.Promised.Less(was.Promised) || is.Last < was.Last
-		if wentBack && before.Stores[i] == after.Stores[i] {
+		if n := consensus.NodeID(i + 1); wentBack && before.SeenStore(n) == after.SeenStore(n) {
 			panic(fmt.Sprintf("member %d remembered %+v of member %d's store, and now %+v", m.ID, was, i+1, is))
 		}
 	}

@@ -111,6 +111,12 @@ func (c *Core) sendPromise(to NodeID, m *Message) {
 // observeLeader follows the sender of m. If its ballot is superseded, it rejects m and
 // returns false.
 func (c *Core) observeLeader(from NodeID, m *Message) bool {
+	if applied := c.state.leaderBallot; m.Ballot.Less(applied) && c.promised.Less(applied) {
+		// A snapshot has come from a member that does not lead. An older leader must not be told
+		// that slots are chosen of which it has never heard.
+		c.promise(applied)
+		c.follow(0)
+	}
 	if m.Ballot.Less(c.promised) {
 		c.reject(from, m)
 		return false

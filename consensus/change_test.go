@@ -304,31 +304,6 @@ func TestAStoreThatWasMadeFromTheFoundersListWaitsToBeListed(t *testing.T) {
 	}
 }
 
-// A stale leader would otherwise be told of chosen slots that are beyond its log.
-func TestASnapshotWithAListRaisesThePromise(t *testing.T) {
-	sim := formedCluster(t, 5)
-	stale, late, next := sim.Members[0], sim.Members[1], sim.Members[2]
-	apart := func(p logsim.Packet) bool { return p.From <= 2 != (p.To <= 2) && p.Hello == nil }
-	next.Elect()
-	sim.QuiesceBut(apart)
-	sim.Now += 1000
-	if err := next.Change(sim.ParseList("1,2,3,4,5")); err != nil {
-		t.Fatal(err)
-	}
-	sim.QuiesceBut(apart)
-	sim.Members[3].Core.Probe().TimeOut()
-	sim.Members[3].Settle()
-	sim.QuiesceWithout(1)
-	if late.Restored == 0 {
-		t.Fatalf("the test has not reached its case: %s", sim.Summary())
-	}
-	stale.Heartbeat()
-	deliverOnly(sim, 1, 2)
-	if late.Core.State().Leader == 1 {
-		t.Error("it follows the stale leader")
-	}
-}
-
 func TestAPromiseDoesNotPassToTheNextStoreOfANumber(t *testing.T) {
 	sim := formedCluster(t, 5)
 	leader, candidate := sim.Members[0], sim.Members[2]

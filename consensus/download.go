@@ -128,12 +128,6 @@ func (c *Core) onChunk(from NodeID, m *Message) {
 // entries above the snapshot stay.
 func (c *Core) install(meta SnapshotMeta) {
 	c.download.stop()
-	if meta.List != "" && c.promised.Less(meta.LeaderBallot) {
-		// The snapshot came without a leader (rule 11). An older leader must not be told that
-		// slots are chosen of which it has never heard.
-		c.promise(meta.LeaderBallot)
-		c.follow(0)
-	}
 	c.barrier.snapshot(meta)
 	c.snapshot.activate(meta, c.barrier.newest)
 	c.snapshot.grown = 0

@@ -15,15 +15,21 @@ import (
 // State returns what the node knows of its cluster.
 func (b *Backend) State(ctx context.Context) (gateway.State, error) {
 	v, err := b.snapshot(ctx)
+	// A new member serves calls before it has caught up, since the leader decides them. Its own
+	// table may not show the rules yet, but there are lists in the log only under rules 4.
+	if v.list.Slot > 0 {
+		v.rules.Active = max(v.rules.Active, lock.ReleaseLaterVersion)
+	}
 	if err == nil && v.rules.Active == 0 { // it takes a leader to apply the first entry
 		err = errStarting
 	}
 	if err != nil {
 		return gateway.State{}, err
 	}
+	learning := v.node.Consensus.Role == consensus.RoleLearner && v.node.Consensus.Leader != 0
 	members, err := onLoop(ctx, b, b.clientAddresses)
 	return gateway.State{
-		Members: members, Leader: v.node.Leader, Ready: b.readiness(&v.node) == nil,
+		Members: members, Leader: v.node.Leader, Ready: learning || b.readiness(&v.node) == nil,
 		Extended: v.rules.Active >= lock.ExtendedVersion, Detailed: v.rules.Active >= lock.ReleaseLaterVersion,
 	}, err
 }

@@ -47,7 +47,7 @@ type State struct {
 	// never dialled. It is not empty.
 	Members  map[string]consensus.NodeID
 	Leader   string // one of Members, if known
-	Ready    bool   // it leads, or follows a live leader
+	Ready    bool   // it leads, or hears from a live leader
 	Extended bool   // the active rules have extended requests
 	Detailed bool   // they also have release later and call IDs
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"net"
 	"net/http"
@@ -68,8 +69,11 @@ func withRig(t *testing.T, test func(*rig)) {
 	})
 }
 
-// State has one member, unless the test has stored others.
+// State has one member, unless the test has stored others. Without a state, the node is starting.
 func (r *rig) State(context.Context) (State, error) {
+	if r.state.Load() == nil {
+		return State{}, errors.New("the server is starting")
+	}
 	state := *r.state.Load()
 	if state.Members == nil {
 		state.Members = map[string]consensus.NodeID{"node:1": 1}

@@ -24,6 +24,9 @@ const (
 	// the members are.
 	leaderCheckInterval = 250 * time.Millisecond
 
+	// startPoll is how often a call looks whether its node has started.
+	startPoll = 20 * time.Millisecond
+
 	// A follower may learn of a holder after the leader's refusal has arrived, so it
 	// checks its table up to holderLookups times, holderPause apart.
 	holderLookups = 5

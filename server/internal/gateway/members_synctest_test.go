@@ -24,3 +24,17 @@ func TestAWaitingCallFollowsARedirectToAMemberThatHasJoinedMeanwhile(t *testing.
 		want(200, `"token"`)
 	})
 }
+
+func TestACallSitsOutAShortStart(t *testing.T) {
+	withRig(t, func(r *rig) {
+		started, began := r.state.Swap(nil), time.Now()
+		if r.start(post("/acquire", "key=k"))(503, "the server is starting"); time.Since(began) != leaderTimeout {
+			r.t.Errorf("the call failed after %v", time.Since(began))
+		}
+		want := r.start(post("/acquire", "key=k"))
+		time.Sleep(leaderTimeout / 2)
+		r.state.Store(started)
+		r.next(edge.AcquireExtended).grant()
+		want(200, `"token"`)
+	})
+}

@@ -94,6 +94,13 @@ func (u *upstream) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, u.cfg.LeaderTimeout)
 	defer cancel()
 	state, err := u.cfg.Node.State(ctx)
+	// A node that is starting is sat out like a missing leader. One name for all members leads
+	// callers to a new member from the moment that its port opens.
+	for err != nil && u.running.Err() == nil && sleep.For(ctx, startPoll) {
+		if again, later := u.cfg.Node.State(ctx); ctx.Err() == nil {
+			state, err = again, later
+		}
+	}
 	if err == nil && state.Detailed {
 		u.knownDetailed.Store(true)
 	}

@@ -15,6 +15,7 @@ import (
 	"ticketing/internal/logqueue"
 	"ticketing/internal/memberlist"
 	"ticketing/loop"
+	"ticketing/proto/wire3"
 )
 
 // Config describes a server. Start from DefaultConfig. The fields that have no comment are the
@@ -109,6 +110,11 @@ func (c *Config) complete() (err error) {
 		return ConfigError{errors.New("a cluster member needs a store, so Memory must not be set")}
 	case c.Credentials.TLS == nil && (c.Addresses.TLS != "" || c.Addresses.Wire3TLS != "" || c.Addresses.HTTPS != ""):
 		return ConfigError{errors.New("an address for TLS needs Credentials.TLS")}
+	}
+	if c.Member != nil && c.Member.Self > wire3.SlotsMax && (c.Addresses.Wire3 != "" || c.Addresses.Wire3TLS != "") {
+		c.Addresses.Wire3, c.Addresses.Wire3TLS = "", ""
+		c.Log.Warn("the ports for wire 3 stay closed, because that protocol knows only nodes 1 to 5: "+
+			"its clients have no service while this node leads", "node", c.Member.Self)
 	}
 	if c.Credentials.Clients == nil {
 		c.Credentials.Clients = new(credentials.Clients)

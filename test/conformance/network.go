@@ -10,6 +10,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/conformance/internal/proxy"
+	"ticketing/test/nameserver"
 )
 
 // The actions that scenarios give to the proxy's rules.
@@ -91,12 +92,12 @@ func (s *scene) hostName() string { return fmt.Sprintf("scene%d.locks.test", s.n
 
 // resolveTo makes lookups of the scene's name take a time, and find these fronts.
 func (s *scene) resolveTo(delay time.Duration, fronts ...int) {
-	r := record{delay: delay}
+	r := nameserver.Record{Delay: delay}
 	for _, front := range fronts {
-		r.addresses = append(r.addresses, s.frontIP(front))
+		r.Addresses = append(r.Addresses, s.frontIP(front))
 	}
-	s.journal.remark("lookups now take %v and find %v", delay, r.addresses)
-	s.world.names.set(s.hostName(), r)
+	s.journal.remark("lookups now take %v and find %v", delay, r.Addresses)
+	s.world.names.Set(s.hostName(), r)
 }
 
 // useNewCA gives the proxy a certificate of a new CA, and the client a file with that CA.

@@ -7,15 +7,20 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"ticketing/test/nameserver"
 )
 
-const builtServer = ".cache/conformance/ticketd"
+const (
+	builtServer  = ".cache/conformance/ticketd"
+	nameServerIP = "127.0.0.1"
+)
 
 // world is what all scenes of a run share.
 type world struct {
 	options
 	dir    string
-	names  *nameServer
+	names  *nameserver.Server
 	stalls *stallMeter
 	scenes atomic.Int64 // numbers them, so that their keys and names differ
 	// starting limits how many programs start at once, since starting is most of their
@@ -28,7 +33,7 @@ func newWorld(o options, dir string) (*world, error) {
 	if err := furnishNamespaces(dir); err != nil {
 		return nil, err
 	}
-	names, err := startNameServer(nameServerIP + ":53")
+	names, err := nameserver.Start(nameServerIP + ":53")
 	if err != nil {
 		return nil, fmt.Errorf("start the name server: %w", err)
 	}
@@ -43,7 +48,7 @@ func newWorld(o options, dir string) (*world, error) {
 }
 
 // close leaves the shared servers to the kernel, which ends them with the PID namespace.
-func (w *world) close() { w.names.close() }
+func (w *world) close() { w.names.Close() }
 
 // takeTurnToStart waits until a program may start. Call done when it is ready.
 func (w *world) takeTurnToStart() (done func()) {

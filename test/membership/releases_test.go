@@ -3,7 +3,8 @@
 package membership
 
 import (
-	"slices"
+	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,7 +49,19 @@ func BenchmarkRejoin(b *testing.B) {
 	}
 }
 
-func medianMs(times []time.Duration) float64 {
-	slices.Sort(times)
-	return times[len(times)/2].Seconds() * 1000
+func TestAJoinAmongReleasesSaysWhatToDo(t *testing.T) {
+	for _, release := range cluster.Releases {
+		c, err := cluster.New(cluster.Options{Program: release.Program(t, "ticketd"), Nodes: members, Dir: t.TempDir()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		m, err := c.NewMachine(cluster.Site{Command: cluster.Command{Program: ticketd(t)}})
+		if err := errors.Join(err, c.Start(1)); err != nil {
+			t.Fatal(err)
+		}
+		if out, err := c.JoinCommand(m, 1, 0).CombinedOutput(); err == nil || !strings.Contains(string(out), "a release before 1.2.0") {
+			t.Errorf("%v: %v: %s", release, err, out)
+		}
+	}
 }

@@ -1,6 +1,8 @@
-package main
+// Package nameserver is a DNS server for tests, whose names a test can change at any time.
+package nameserver
 
 import (
+	"context"
 	"net"
 	"net/netip"
 	"strings"
@@ -10,35 +12,43 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 )
 
-const nameServerIP = "127.0.0.1"
-
-// record is what the name server says about a name. Without addresses, the name does not exist.
-type record struct {
-	addresses []netip.Addr
-	delay     time.Duration
+// Record is what the server says about a name. Without addresses, the name does not exist.
+type Record struct {
+	Addresses []netip.Addr
+	Delay     time.Duration
 }
 
-// nameServer answers the lookups of all adapters. Its answers may not be cached.
-type nameServer struct {
+// Server answers lookups. Its answers may not be cached. It is safe for concurrent use.
+type Server struct {
 	socket  net.PacketConn
-	records sync.Map // from a name without the final dot to its record
+	records sync.Map // from a name without the final dot to its Record
 }
 
-func startNameServer(address string) (*nameServer, error) {
+// Start listens on a UDP address.
+func Start(address string) (*Server, error) {
 	socket, err := net.ListenPacket("udp", address)
 	if err != nil {
 		return nil, err
 	}
-	n := &nameServer{socket: socket}
+	n := &Server{socket: socket}
 	go n.serve()
 	return n, nil
 }
 
-func (n *nameServer) set(name string, r record) { n.records.Store(name, r) }
+// Set changes what a name stands for.
+func (n *Server) Set(name string, r Record) { n.records.Store(name, r) }
 
-func (n *nameServer) close() { _ = n.socket.Close() }
+// Resolver returns a resolver that asks only this server.
+func (n *Server) Resolver() *net.Resolver {
+	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "udp", n.socket.LocalAddr().String())
+	}}
+}
 
-func (n *nameServer) serve() {
+// Close stops the server.
+func (n *Server) Close() { _ = n.socket.Close() }
+
+func (n *Server) serve() {
 	for buffer := make([]byte, 1500); ; {
 		size, asker, err := n.socket.ReadFrom(buffer)
 		if err != nil {
@@ -55,25 +65,25 @@ func (n *nameServer) serve() {
 	}
 }
 
-func (n *nameServer) answer(query dnsmessage.Message) (dnsmessage.Message, time.Duration) {
+func (n *Server) answer(query dnsmessage.Message) (dnsmessage.Message, time.Duration) {
 	question := query.Questions[0]
 	stored, _ := n.records.Load(strings.TrimSuffix(question.Name.String(), "."))
-	r, _ := stored.(record)
+	r, _ := stored.(Record)
 	answer := dnsmessage.Message{
 		Header:    dnsmessage.Header{ID: query.ID, Response: true, Authoritative: true, RecursionAvailable: true},
 		Questions: query.Questions,
 	}
-	if len(r.addresses) == 0 {
+	if len(r.Addresses) == 0 {
 		answer.RCode = dnsmessage.RCodeNameError
 	}
 	if question.Type != dnsmessage.TypeA {
 		return answer, 0 // a resolver that asks for IPv6 and IPv4 in turn must not wait twice
 	}
-	for _, address := range r.addresses {
+	for _, address := range r.Addresses {
 		answer.Answers = append(answer.Answers, dnsmessage.Resource{
 			Header: dnsmessage.ResourceHeader{Name: question.Name, Class: dnsmessage.ClassINET},
 			Body:   &dnsmessage.AResource{A: address.As4()},
 		})
 	}
-	return answer, r.delay
+	return answer, r.Delay
 }

@@ -42,6 +42,7 @@ var findsTheCluster = []scenario{
 		c.surviveCut()
 		c.succeed()
 	}},
+	{name: "the members behind the name change", only: threeNodes, play: changeMembersBehindTheName},
 	{name: "one name with a silent address", only: standalone, play: func(s *scene) {
 		silenceFirstContact(s)
 		s.giveName()

@@ -63,21 +63,28 @@ func startStandalone(w *world, flags ...string) (*servers, error) {
 }
 
 func startCluster(w *world, electionTimeout time.Duration) (*servers, error) {
+	return startNodes(w, cluster.Options{Nodes: 3}, electionTimeout)
+}
+
+// startNodes fills in the rest of opt.
+func startNodes(w *world, opt cluster.Options, electionTimeout time.Duration) (*servers, error) {
 	s, dir, err := newServers(w)
 	if err != nil {
 		return nil, err
 	}
 	done := w.takeTurnToStart()
-	s.nodes, err = cluster.New(cluster.Options{
-		Program: w.ticketd, Nodes: 3, Dir: dir,
-		Args: []string{"--auth-token-file", s.secretFile, "--election-timeout", electionTimeout.String()},
-	})
+	opt.Program, opt.Dir = w.ticketd, dir
+	opt.Args = []string{"--auth-token-file", s.secretFile, "--election-timeout", electionTimeout.String()}
+	s.nodes, err = cluster.New(opt)
 	if err == nil {
 		err = s.nodes.StartAll()
 	}
 	done()
 	if err == nil {
-		s.addrs, s.http = s.nodes.Addrs(), []string{s.nodes.HTTP(1), s.nodes.HTTP(2), s.nodes.HTTP(3)}
+		s.addrs = s.nodes.Addrs()
+		for _, node := range s.nodes.Numbers() {
+			s.http = append(s.http, s.nodes.HTTP(node))
+		}
 		err = s.awaitNewestRules()
 	}
 	if err != nil && s.nodes != nil {

@@ -112,7 +112,7 @@ func New(opt Options) (c *Cluster, err error) {
 
 // add makes a node. An earlier one with its number counts as removed.
 func (c *Cluster) add(number int, m *Machine) *node {
-	n := &node{number: number, founder: m.Addresses, command: m.command}
+	n := &node{number: number, founder: m.Addresses, command: m.Command}
 	n.machine.Store(m)
 	if c.opt.Logs != "" {
 		n.log.File = filepath.Join(c.opt.Logs, m.name+".log")

@@ -22,15 +22,15 @@ type Site struct {
 }
 
 // Machine is a place for a node, with its addresses. They are chosen before a node runs there, so
-// that clients and proxies can be told first. Its fields must not be changed.
+// that clients and proxies can be told first.
 type Machine struct {
 	consensus.Addresses        // as the member list has them; TLS and Wire3 may be empty
 	PeerListen          string // differs from Peer behind a proxy
 	Host                Host
 	Dir                 string
+	Command             Command // may be changed until a node runs there
 
-	name    string
-	command Command
+	name string
 }
 
 // Flag returns the value of --address for m.
@@ -42,10 +42,10 @@ const portsPerMachine = 5
 // NewMachine chooses the addresses for a node that is to join, or to move there.
 func (c *Cluster) NewMachine(at Site) (m *Machine, err error) {
 	serial := c.machines.Add(1)
-	m = &Machine{name: fmt.Sprint("node", serial), Host: at.Host, command: at.Command}
+	m = &Machine{name: fmt.Sprint("node", serial), Host: at.Host, Command: at.Command}
 	m.Dir = cmp.Or(at.Dir, filepath.Join(c.opt.Dir, m.name))
-	if m.command.Program == "" {
-		m.command = Command{c.opt.Program, c.opt.Args, c.opt.Env}
+	if m.Command.Program == "" {
+		m.Command = Command{c.opt.Program, c.opt.Args, c.opt.Env}
 	}
 	ports, httpHost := c.sharedPorts, Host(localhost) // HTTP at any other address would need a secret
 	if ports != nil {

@@ -41,7 +41,7 @@ var identityLines = regexp.MustCompile(`(?ms)^id +(\S+)$.*^node +(\d+)$`)
 
 // identify returns the number and the ID of the store on m.
 func identify(m *Machine) (number int, store string, err error) {
-	out, err := run(m.command.with("version", "--data-dir", m.Dir))
+	out, err := run(m.Command.with("version", "--data-dir", m.Dir))
 	if err != nil {
 		return 0, "", err
 	}
@@ -60,14 +60,14 @@ func (c *Cluster) JoinCommand(m *Machine, via, replaces int) *exec.Cmd {
 	if replaces != 0 {
 		args = append(args, "--replaces", strconv.Itoa(replaces))
 	}
-	for i, arg := range m.command.Args {
+	for i, arg := range m.Command.Args {
 		if strings.HasPrefix(arg, "--cluster-secret-file") || strings.HasPrefix(arg, "--peer-tls-") {
 			if args = append(args, arg); !strings.Contains(arg, "=") {
-				args = append(args, m.command.Args[i+1])
+				args = append(args, m.Command.Args[i+1])
 			}
 		}
 	}
-	return m.command.with(args...)
+	return m.Command.with(args...)
 }
 
 // Adopt makes the store that "ticketd join" has created on m a node, and returns its number. It

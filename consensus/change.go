@@ -164,11 +164,11 @@ func (c *Core) loggedChange() (ChangePhase, []Member) {
 // it did.
 func (c *Core) tickChange() bool {
 	ch := &c.change
-	if ch.wanted == nil || c.leadership.transfer.active {
+	if ch.wanted == nil {
 		return false
 	}
-	if phase, _ := c.loggedChange(); phase != ChangeNone {
-		ch.askedAt = 0
+	if phase, _ := c.loggedChange(); phase != ChangeNone || c.leadership.transfer.active {
+		ch.askedAt = 0 // answers from before this wait would be too old
 		return false
 	}
 	if ch.askedAt == 0 {

@@ -24,6 +24,7 @@ func TestTheLastValidMessageOfEachKindIsAcceptedAndTheNextIsNot(t *testing.T) {
 	replace := func(n NodeID, extra ...byte) Message {
 		return accept(1, 1, KindReplace, append(encodeReplacement(n, StoreID{}), extra...))
 	}
+	huge := make([]byte, MaxPayload+1)
 	for i, pair := range [][2]Message{
 		{promise(5, 4, 0, 0), promise(5, 3, 0, 0)},
 		{promise(5, 9, 5, 1), promise(5, 9, 4, 1)},
@@ -31,6 +32,7 @@ func TestTheLastValidMessageOfEachKindIsAcceptedAndTheNextIsNot(t *testing.T) {
 		{accept(1, 1, KindCommands, nil), accept(0, 1, KindCommands, nil)},
 		{accept(math.MaxUint64, 1, KindCommands, nil), accept(math.MaxUint64, 2, KindCommands, nil)},
 		{accept(1, 1, KindCommands, nil), accept(1, 1, 0, nil)},
+		{accept(1, 1, KindCommands, huge[1:]), accept(1, 1, KindCommands, huge)},
 		{replace(1), replace(0)},
 		{replace(maxFounders), replace(maxFounders + 1)},
 		{replace(1), replace(1, 0)},

@@ -2,8 +2,11 @@ package consensus_test
 
 import (
 	"fmt"
+	"reflect"
+	"runtime"
 	"slices"
 	"testing"
+	"weak"
 
 	. "ticketing/consensus"
 )
@@ -251,4 +254,121 @@ func TestTheRateLimitIsForAFollowerThatIsFarBehindAndNotNeeded(t *testing.T) {
 	s.expectStream(3, "[7-8 9-10 11-12]", "while the log grows")
 	s.passWith(soloTimeout/2, func() { s.answer(3, 0) })
 	s.require(s.Progress(3).Next() == 104, "it is not sent everything once it is needed for a majority")
+}
+
+func TestOnlyOtherFollowersThatAreNearlyUpToDateMakeOneDispensable(t *testing.T) {
+	for _, tc := range []struct {
+		third   Message
+		limited bool
+	}{
+		{Message{Slot: 100 - FarBehind}, true},
+		{Message{Slot: 99 - FarBehind}, false},
+		{Message{Slot: 100, Learner: true}, false},
+	} {
+		s := newSolo(t, 5, Recovered{}).win(2, 3)
+		for slot := Slot(1); slot < 100; slot = s.Propose(nil) {
+			s.round()
+			s.accepted(2, slot)
+			s.accepted(5, slot) // but it answers no heartbeat
+		}
+		tc.third.Type, tc.third.Ballot = MsgAccepted, s.State().Ballot
+		s.get(3, tc.third)
+		s.answer(4, 0)
+		s.require((s.Progress(4).Next() == 1) == tc.limited, fmt.Sprintf("beside %+v", tc.third))
+	}
+}
+
+// Credit is earned only while the follower is far behind, and the leader wakes when the first has enough.
+func TestEachFollowerEarnsItsOwnCredit(t *testing.T) {
+	s := newSolo(t, 5, Recovered{}, func(c *Config) { c.Limits.CatchUpRate = second / 1000 }).win(2, 3)
+	for slot := Slot(1); slot < 100; slot = s.Propose(nil) {
+		s.round()
+		s.accepted(2, slot)
+		s.accepted(3, slot)
+	}
+	s.answer(5, 0)
+	due := s.out.Wake
+	s.pass(5000)
+	s.answer(4, 0)
+	s.require(s.out.Wake == due, "a follower that comes later moves the wake")
+	s.pass(due - s.now)
+	s.require(s.Progress(5).Next() > 1 && s.Progress(4).Next() == 1 && s.out.Wake-(due+5000) <= 1, "each is not served at its time")
+
+	s.accepted(4, 99)
+	s.pass(soloHeartbeat)
+	s.get(4, Message{Type: MsgNack, Ballot: s.State().Ballot, Slot: 1, Sent: s.now})
+	s.require(s.Progress(4).Next() == 1, "it has earned credit while it was up to date")
+}
+
+// A server runs for months, so nothing may be kept for each entry, write or ballot.
+func TestNothingIsKeptOfWhatHasLeftTheLog(t *testing.T) {
+	s := newSolo(t, 3, Recovered{}, func(c *Config) { c.SnapshotBytes, c.Limits.KeptBytes = 1<<20, 1 }).win(2, 3)
+	var payloads []weak.Pointer[[1000]byte]
+	for range 5 { // more at a time than later rounds overwrite
+		payload := new([1000]byte)
+		payloads = append(payloads, weak.Make(payload))
+		s.Propose(payload[:])
+	}
+	s.round()
+	s.accepted(2, 6)
+	s.accepted(3, 6)
+	s.snapshot(1)
+	s.sent, s.writes = nil, nil
+	runtime.GC()
+	s.require(s.LogCount() == 0, "an entry that nobody needs is in the log")
+	s.require(!slices.ContainsFunc(payloads, func(p weak.Pointer[[1000]byte]) bool { return p.Value() != nil }), "a payload is still in memory")
+
+	elements := func() int { return countElements(reflect.ValueOf(s.Core).Elem()) }
+	var first int
+	for i := range 10 {
+		s.win(2).accepted(2, s.State().Last)
+		s.snapshot(1)
+		s.round()
+		if i == 1 {
+			first = elements()
+		}
+	}
+	s.require(elements() <= first, fmt.Sprintf("the core has %d elements after 2 terms and snapshots, and %d after 10", first, elements()))
+}
+
+// countElements counts those of all slices and maps in v, without following pointers.
+func countElements(v reflect.Value) (n int) {
+	switch v.Kind() {
+	case reflect.Struct:
+		for i := range v.NumField() {
+			n += countElements(v.Field(i))
+		}
+	case reflect.Slice:
+		for i := range v.Len() {
+			n += 1 + countElements(v.Index(i))
+		}
+	case reflect.Map:
+		n = v.Len()
+	}
+	return n
+}
+
+func TestTheDurableWriteNeitherGoesBackNorPassesThoseHandedOut(t *testing.T) {
+	s := newSolo(t, 3, Recovered{}).win(2)
+	s.Propose(nil)
+	for ahead, valid := range []bool{false, true, false} {
+		func() {
+			defer func() { s.require((recover() == nil) == valid, fmt.Sprint("case ", ahead)) }()
+			s.Persisted(s.NewestWrite() - 2 + uint64(ahead))
+		}()
+	}
+}
+
+func TestAPromiseCountsOnlyIfItsPartsAnswerThePrepareAndAgree(t *testing.T) {
+	s := newSolo(t, 3, Recovered{Promised: theirs})
+	s.Probe().Campaign()
+	part := func(from, last, slot Slot) {
+		s.get(2, Message{Type: MsgPromise, Ballot: s.State().Ballot, Slot: from, Last: last, Entries: theirEntries(slot, slot, 0)})
+	}
+	part(2, 1, 1)
+	part(1, 2, 1)
+	part(1, 3, 2)
+	s.require(s.is(RoleCandidate), "a wrong part counts")
+	part(1, 2, 2)
+	s.require(s.is(RoleLeader), "the right parts do not")
 }

@@ -74,13 +74,20 @@ func TestANewListChangesOnlyWhatIsKnownOfTheReplacedStore(t *testing.T) {
 	s.require(reflect.DeepEqual(s.Membership(), before), "it adopts a list that is not newer")
 	s.require(s.HandleHello(helloOf(3, withStore3(3, 5), func(h *Hello) { h.Stores[0] = StoreID{9} })) != nil &&
 		s.Membership().Stores == threeStores, "it adopts a list that does not have its own store")
+	s.meet(helloOf(3, func(h *Hello) {
+		h.Self, h.History[0], h.KnownProcesses[0] = LastSeen{Incarnation: 2, Process: 99, Last: 1}, 23, 0
+	}))
 	s.meet(helloOf(2, withStore3(9, 5)))
+	own, _ := s.Hello()
+	s.require(own.KnownProcesses == [MaxMembers]uint64{1: 22}, "it still names a process of the old store")
 	want := before
 	want.Stores[2], want.At, want.LastSeen[2] = StoreID{9}, 5, LastSeen{}
 	s.require(reflect.DeepEqual(s.Membership(), want) && s.AcceptsFrom(helloOf(2)) && !s.Admitted(helloOf(3)), fmt.Sprint("the record is ", s.Membership().LastSeen))
 	s.require(s.follower(2).Alive && s.follower(3) == Follower{} && s.Progress(3).Next() == 2, "it takes the new store for the old one")
 	s.meet(helloOf(2, withStore3(8, 4)))
 	s.require(reflect.DeepEqual(s.Membership(), want), "it adopts an older list")
+	first := helloOf(3, withStore3(7, 6), func(h *Hello) { h.Store = StoreID{7} })
+	s.require(s.meet(first).AcceptsFrom(first), "the new store is not admitted with the list that it brings")
 }
 
 func TestAHelloCostsAWriteOnlyIfItHasNews(t *testing.T) {
@@ -88,6 +95,9 @@ func TestAHelloCostsAWriteOnlyIfItHasNews(t *testing.T) {
 	writes := len(s.writes)
 	s.meet(helloOf(2))
 	s.require(len(s.writes) == writes, "the same hello is recorded again")
+	unformed := storedSolo(t, MembershipRecord{State: MemberUnformed}, Recovered{})
+	unformed.meet(helloOf(2, func(h *Hello) { h.State = MemberUnformed }))
+	s.require(len(unformed.writes) == 1, "a hello is recorded before the cluster is formed")
 	further := helloOf(2, func(h *Hello) { h.Self.Last = 5 })
 	s.require(s.meet(further).Membership().LastSeen[1] == further.Self, "progress is not recorded")
 }
@@ -209,10 +219,14 @@ func TestANewcomerIsACopyOnceItsMemberHasAnsweredTwice(t *testing.T) {
 	s.require(s.meet(newcomer).AcceptsFrom(newcomer) && answer() == nil && answer() == nil, "an admitted process is still a newcomer")
 }
 
-func TestARejectionSaysHowOftenThePeerHasRestarted(t *testing.T) {
-	err := voterSolo(t).HandleHello(helloOf(2, func(h *Hello) { h.Self.Incarnation += 300 }))
-	if !strings.Contains(fmt.Sprint(err), "restarted 300 times") {
-		t.Error(err)
+func TestARejectionHasTheFactsThatTheOperatorNeeds(t *testing.T) {
+	for want, change := range map[string]func(*Hello){
+		"restarted 300 times":                    func(h *Hello) { h.Self.Incarnation += 300 },
+		fmt.Sprintf("(expected %x)", StoreID{2}): func(h *Hello) { h.Store = StoreID{9} },
+	} {
+		if err := voterSolo(t).HandleHello(helloOf(2, change)); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
 	}
 }
 
@@ -293,4 +307,50 @@ func TestAReplacementNeedsAMajorityWithoutTheOldStoreAndComesAlone(t *testing.T)
 	expect(3, 8, "<nil>")
 	s.get(3, Message{Type: MsgHeartbeatResponse, Ballot: s.State().Ballot, Learner: true, Sent: s.now})
 	expect(2, 8, "not enough")
+}
+
+// Wherever the replacement is in the log, from the moment that the leader has it.
+func TestAReplacedStoreCountsForNoMajority(t *testing.T) {
+	replacement := Entry{Slot: 2, Ballot: theirs, Origin: theirs, Kind: KindReplace, Payload: EncodeReplacement(3, StoreID{9})}
+	record := MembershipRecord{State: MemberVoter, Stores: threeStores}
+	recovered := Recovered{Promised: theirs, Entries: append(theirEntries(1, 1, 0), replacement)}
+	inherited := storedSolo(t, record, recovered).meet(helloOf(2), helloOf(3)).win(2, 3)
+	own := voterSolo(t).win(2, 3)
+	own.hung = true
+	own.accepted(3, 1) // so that its vote has counted before
+	own.Replace(3, StoreID{9})
+	own.hung = false
+	own.round()
+	own.accepted(2, 1)
+	for _, s := range []*solo{inherited, own} {
+		last := s.State().Last
+		s.accepted(3, last)
+		s.require(s.State().Commit < 2, "its vote counts")
+		s.passWith(soloTimeout, func() { s.answer(3, last) })
+		s.require(!s.Leading(), "its answers keep the leader")
+	}
+}
+
+// Only replacements that are not applied yet take a store's vote away.
+func TestAppliedAndPendingReplacementsAreToldApart(t *testing.T) {
+	replace := func(slot Slot, store byte) Entry {
+		return Entry{Slot: slot, Ballot: theirs, Origin: theirs, Kind: KindReplace, Payload: EncodeReplacement(3, StoreID{store})}
+	}
+	recovered := Recovered{Promised: theirs, Entries: append(theirEntries(1, 1, 0), replace(2, 8), replace(3, 9))}
+	s := storedSolo(t, MembershipRecord{State: MemberVoter, Stores: threeStores}, recovered).meet(helloOf(2), helloOf(3)).win(2)
+	s.accepted(2, 2)
+	s.require(strings.Contains(fmt.Sprint(s.CheckReplace(3, StoreID{7})), "another store"), "the second replacement is forgotten")
+	s.accepted(2, 3)
+	s.require(s.CheckReplace(3, StoreID{7}) == nil, "an applied replacement is still pending")
+	s.TransferLeadership()
+	s.require(s.CheckReplace(3, StoreID{7}) != nil, "a leader that proposes nothing takes a replacement")
+}
+
+func TestARestartedMemberReportsTheLogThatItHas(t *testing.T) {
+	record := MembershipRecord{State: MemberVoter, Stores: threeStores}
+	rec := Recovered{Promised: theirs, Entries: theirEntries(1, 3, 0), Membership: AppendMembership(nil, &record)}
+	c := New(voterSolo(t).Config(), rec, soloStart)
+	if h, _ := c.Hello(); h.Self.Last != 3 || h.Self.Promised != theirs || c.Syncing() {
+		t.Errorf("%+v, syncing: %t", h.Self, c.Syncing())
+	}
 }

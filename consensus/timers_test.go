@@ -63,6 +63,7 @@ func TestAPreVoteIsGrantedOnlyWithoutALiveLeader(t *testing.T) {
 	s.require(grants(), "refused although the leader has disconnected")
 	s.hear(0)
 	s.require(!grants(), "granted although the leader is back")
+	s.pass(soloTimeout / 2)
 	s.win(2)
 	s.changesAfter(soloTimeout, "a grant by a leader", grants)
 }
@@ -342,4 +343,20 @@ func TestAMemberHasCaughtUpOnceItHasAllThatItsLeaderAnnounced(t *testing.T) {
 	s = newSolo(t, 3, Recovered{})
 	accept(1)
 	s.require(!s.CaughtUp(), "without a heartbeat")
+}
+
+func TestAMemberWakesForTheEarliestOfItsTimers(t *testing.T) {
+	for _, pause := range []MonotonicTime{soloHeartbeat / 2, 2 * soloHeartbeat} {
+		s := newSolo(t, 3, Recovered{}, func(c *Config) { c.SnapshotBytes, c.SnapshotPause = 1, pause }).win(2)
+		s.accepted(2, 1)
+		s.SnapshotChunk([]byte{1}, false)
+		s.round()
+		s.require(s.out.Wake == s.now+min(pause, soloHeartbeat), "with a snapshot's pause and a heartbeat")
+	}
+	s := newSolo(t, 3, Recovered{})
+	s.Probe().Campaign()
+	s.round()
+	s.Step(2, &Message{Type: MsgPromise, Ballot: s.State().Ballot, Slot: 1})
+	s.Take(&s.out)
+	s.require(s.out.Wake == s.now, "with a majority's promises")
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -224,5 +225,65 @@ func TestSnapshotsLeaveNothingBehind(t *testing.T) {
 	}
 	if resets < 3 {
 		t.Errorf("a watcher has heard of %d of 3 snapshots", resets)
+	}
+}
+
+func TestAnExpireIsProposedOnceAndByEachLeaderAnew(t *testing.T) {
+	s := newSuccession(t)
+	s.old.acquire(s.v2, "short", 0, 1, 2)
+	s.wait(0)
+	s.deafen(consensus.MsgAccepted, consensus.MsgHeartbeatResponse)
+	s.old.node.expiry.commands = lock.AppendExpire(nil, 1, []byte("stale"))
+	s.old.node.expiry.throttle.proposed(1000, s.old.now, 0, 1) // an entry that the next leader will not have
+	s.old.release(s.v2, "x", 1)
+	if s.old.flush(); bytes.Contains(s.old.written[0].Entries[0].Payload, []byte("stale")) {
+		t.Error("the Expires of an earlier entry are proposed again")
+	}
+	s.depose()
+	s.heal()
+	s.handOver(s.next, s.old)
+	if s.wait(second); s.old.node.Status().Keys != 1 {
+		t.Error("a leader waits for a slice of its earlier term")
+	}
+}
+
+func TestAStandaloneServerSweepsOncePerIntervalAndLeavesTheRest(t *testing.T) {
+	r := newReplica(t)
+	c := r.open(edge.V2{})
+	for i, lease := range []uint16{1, 5, 6} {
+		r.acquire(c, fmt.Sprint(i), 0, lease, 1)
+	}
+	r.settle()
+	for i, want := range []int{3, 3, 3, 3, 1, 1, 1, 1, 1, 0} {
+		if r.pass(second); r.node.Status().Keys != want {
+			t.Errorf("%d keys after %d s, want %d", r.node.Status().Keys, i+1, want)
+		}
+	}
+}
+
+func TestAStoppingServerProposesNothingOfItsOwnAccord(t *testing.T) {
+	r := newReplica(t)
+	c := r.open(edge.V2{})
+	r.acquire(c, "k", 0, 60, 1)
+	r.acquire(c, "k", 1, 60, 2)
+	r.settle()
+	r.node.edges.progress[0].sent++ // so that the drain goes on
+	r.node.Drain()
+	r.settle()
+	last := r.node.core.State().Last
+	r.now += 5 * second
+	if r.settle(); r.node.core.State().Last != last || r.out.Wake != 0 {
+		t.Errorf("the log has grown from %d to %d, or it wakes at %d", last, r.node.core.State().Last, r.out.Wake)
+	}
+}
+
+func TestAppliedEntriesAreHandedOutOnce(t *testing.T) {
+	r := newReplica(t)
+	r.release(r.open(edge.V2{}), "k", 1)
+	for _, want := range []int{0, 1, 0} {
+		if r.flush(); len(r.out.Applied) != want {
+			t.Errorf("%d entries, want %d", len(r.out.Applied), want)
+		}
+		r.sync()
 	}
 }

@@ -25,7 +25,7 @@ AT_A_TIME   := $(shell echo $$(( $$(nproc) + 2 )))
 TEST        := $(TEMP_DIR) $(GO) test -timeout 30m -vet=off -p $(AT_A_TIME) -parallel $(AT_A_TIME)
 # Packages without goroutines, where the race detector would only cost time; the rest
 # of the product; and the test tools.
-PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./test/sim
+PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./test/sim ./test/explore
 CONCURRENT  := ./server/... ./client ./internal/credentials/... ./internal/logqueue ./loop ./proto/peer ./storage/... ./cmd/ticket ./cmd/ticketd
 TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) ./test/lint),$(shell $(GO) list ./...))
 MUTATE      := $(GO) run ./test/mutation/mutate
@@ -186,6 +186,10 @@ sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED (1)
 	$(TEST) ./test/sim -count=1 -run TestRegressionScenariosPass
 	bin/ticketsim --seed $(SIM_SEED) --seeds $(SEEDS)
 
+.PHONY: explore
+explore: build ## try every order of events in the replicated log, within small bounds; with NIGHTLY=1, large ones
+	bin/ticketsim --explore $(if $(filter 1,$(NIGHTLY)),large,small)
+
 .PHONY: demo
 demo: build ## three nodes on this machine, clients at work, the leader killed and brought back
 	$(TEMP_DIR) $(GO) run ./test/demo bin/ticketd
@@ -208,7 +212,7 @@ mutants: need-go ## build ticketd and ticketsim into bin/mutant/, with the bugs 
 
 .PHONY: sim-canary
 sim-canary: build mutants ## check that the simulator catches every mutation; RECORD=1 replaces seeds that miss
-	$(MUTATE) test -count=1 -tags canary -run TestMutant ./lock/lockmodel ./test/sim ./test/mutation ./jepsen/checker
+	$(MUTATE) test -count=1 -tags canary -run TestMutant ./lock/lockmodel ./test/sim ./test/explore ./test/mutation ./jepsen/checker
 	test/mutation/sim
 
 .PHONY: jepsen
@@ -275,7 +279,7 @@ ci: test-programs ## what CI runs, and how long each part took
 	@SIM_SEED=$(TREE_SEED) SEEDS=200 .ci/parts \
 	  "conformance interop python typescript java demo demo-fencing fencing jepsen compat deploy-check" \
 	  "test race" \
-	  "lint sim sim-canary cross-site"
+	  "lint sim explore sim-canary cross-site"
 
 .PHONY: nightly
 nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, browser, containers
@@ -285,4 +289,4 @@ nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, 
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
 	  "conformance-full shedlock jepsen-canary bank deploy-check image-check" \
 	  "report-browser test compat race-tools" \
-	  "python-frameworks installed fencing-all fuzz sim lint-other"
+	  "python-frameworks installed fencing-all fuzz sim explore lint-other"

@@ -27,6 +27,8 @@ type flags struct {
 	Bug     string        `help:"Enable this mutation; 'help' lists them." placeholder:"NAME"`
 	Canary  bool          `help:"Require each mutation, or just --bug, to be caught by the check named for it: with its recorded seed, or else within --seeds simulations."`
 
+	Explore *string `help:"Instead of simulating, try every order of events in the replicated log, within small or large bounds." enum:"small,large" placeholder:"SIZE"`
+
 	Record   bool `help:"With --canary, replace the recorded seeds that missed, in test/mutation/bugs."`
 	Coverage bool `help:"Print how often each situation occurred, over all simulations."`
 
@@ -78,6 +80,8 @@ func (f *flags) overriding(given *kong.Flag) string {
 	switch name := given.Name; {
 	case f.Bug == "help" && name != "bug":
 		return "--bug help"
+	case f.Explore != nil && name != "explore" && name != "bug":
+		return "--explore"
 	case f.Canary && (single || name == "shrink" || name == "changes" || name == "coverage"):
 		return "--canary"
 	case f.Coverage && single:

@@ -42,6 +42,10 @@ func TestFlagsWithoutEffectAreRefused(t *testing.T) {
 		"--faults none,1":          "takes numbers",
 		"--clients 0":              "no client 0",
 		"--idle 1h":                "within the 60 s",
+		"--explore small --seed 2": "--seed has no effect with --explore",
+		"--explore small --canary": "--canary has no effect with --explore",
+		"--explore huge":           "must be one of",
+		"--explore large":          "must run at the top of the source tree",
 		"--record":                 "requires --canary",
 		"--bug nope":               "unknown bug",
 	} {

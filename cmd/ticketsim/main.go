@@ -19,7 +19,7 @@ import (
 const (
 	exitFine   = 0
 	exitUnsafe = 1 // a safety property was violated
-	exitStuck  = 2 // no progress after healing
+	exitStuck  = 2 // no progress after healing, or an exploration that does not end
 	exitUsage  = 3
 )
 
@@ -51,6 +51,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 		return catchAll(f, stdout, stderr)
 	case f.Bug != "":
 		active.Bug = f.Bug
+	}
+	if f.Explore != nil {
+		return exploreAll(*f.Explore, stdout, stderr)
 	}
 	if f.Seeds > 1 || f.For > 0 || f.Coverage {
 		return several(f, stdout, stderr)

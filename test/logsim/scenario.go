@@ -30,14 +30,28 @@ func NewScenario(sim *Simulation) *Scenario {
 	return &Scenario{Sim: sim, cuts: map[[2]consensus.NodeID]bool{}, paused: map[consensus.NodeID]bool{}}
 }
 
-// Run executes one command.
-func (s *Scenario) Run(command string) error {
+// Run executes the command on a line, if there is one.
+func (s *Scenario) Run(line string) error {
 	s.out.Reset()
+	command := commandIn(line)
+	if command == "" {
+		return nil
+	}
 	return s.run(strings.Fields(command))
 }
 
-// Paused reports whether a member waits for "resume".
-func (s *Scenario) Paused(id consensus.NodeID) bool { return s.paused[id] }
+// Thaw returns the commands that heal all links and resume all members.
+func (s *Scenario) Thaw() (commands []string) {
+	if len(s.cuts) > 0 {
+		commands = append(commands, "heal")
+	}
+	for _, m := range s.Sim.Members {
+		if s.paused[m.ID] && m.Core != nil {
+			commands = append(commands, fmt.Sprint("resume ", m.ID))
+		}
+	}
+	return commands
+}
 
 // Commands returns the commands of a scenario file, without comments and answers.
 func Commands(text string) (list []string) {

@@ -31,7 +31,7 @@ func init() {
 		"settle":         (*Scenario).settleUp,      // everything is delivered and synced until nothing moves
 		"until":          (*Scenario).until,         // N KEY=VALUE...: as settle, but stops as soon as "expect" would pass
 		"crash":          (*Scenario).crash,         // N: what is not durable is lost
-		"restart":        (*Scenario).restart,       // N
+		"restart":        (*Scenario).restart,       // N: it crashes first, if it is up
 		"pause":          (*Scenario).pause,         // N: it does nothing until "resume"
 		"resume":         (*Scenario).resume,        // N
 		"time":           (*Scenario).time,          // DURATION [settle]: passes in steps of 10ms

@@ -1,0 +1,101 @@
+package explore
+
+import (
+	"fmt"
+	"strings"
+
+	"ticketing/test/logsim"
+)
+
+// resource is something of which an exploration has only so many.
+type resource uint8
+
+const (
+	// campaigns includes those that a member starts by itself, as a preempted leader does.
+	campaigns resource = iota
+	raises             // campaigns of a leader that nothing forces it to
+	proposals
+	crashes
+	heartbeats
+	handOvers
+	departures
+	resources
+
+	free = resources // the cost of a step that may happen any number of times
+)
+
+func (r resource) isCampaign() bool { return r == campaigns || r == raises }
+
+// budget is how much there is of each resource.
+type budget [resources]int8
+
+// pay takes one of r, and reports whether there was one.
+func (b *budget) pay(r resource) bool {
+	if r == free {
+		return true
+	}
+	b[r]--
+	return b[r] >= 0
+}
+
+func (b budget) atLeast(other budget) bool {
+	for r := range b {
+		if b[r] < other[r] {
+			return false
+		}
+	}
+	return true
+}
+
+func (b budget) String() string {
+	names := [resources]string{"campaigns", "raises", "proposals", "crashes", "heartbeats", "hand-overs", "k"}
+	var parts []string
+	for r, n := range b {
+		if n > 0 {
+			parts = append(parts, fmt.Sprintf("%s=%d", names[r], n))
+		}
+	}
+	return strings.Join(parts, " ")
+}
+
+// step is something that happens to one member, other than the arrival of a message. It is
+// given as a command of a scenario, so whatever a scenario can do can be explored.
+type step struct {
+	cost    resource
+	command string
+}
+
+// stepsOf lists what can happen to m now. The free steps come first, and the first of them is
+// what an orderly schedule does next.
+func stepsOf(m *logsim.Member) (steps []step) {
+	add := func(cost resource, command string) {
+		steps = append(steps, step{cost, strings.Replace(command, "N", fmt.Sprint(m.ID), 1)})
+	}
+	if m.Core == nil {
+		add(crashes, "restart N")
+		return steps
+	}
+	for n := len(m.Disk.Waiting); n > 0; n-- {
+		add(free, fmt.Sprint("persist N ", n))
+	}
+	if m.HasRead() {
+		add(free, "read N")
+	}
+	if m.HasChunk() {
+		add(free, "chunk N")
+	}
+	if m.Core.Probe().Leads() {
+		add(raises, "campaign N")
+		add(heartbeats, "beat N")
+		add(handOvers, "handover N")
+	} else if m.Core.Probe().Votes() {
+		add(campaigns, "campaign N")
+	}
+	if m.Core.Ready() {
+		add(proposals, fmt.Sprint("propose N v", m.Core.State().Last+1))
+	}
+	// This is a crash too. To the others, a member that stays down is one whose messages are lost.
+	// A write that is durable but not reported is likewise a "persist" whose messages are lost.
+	add(crashes, "restart N")
+	return steps
+}

@@ -22,6 +22,9 @@ func (p Probe) Campaign() { p.c.campaign() }
 // TimeOut lets the election timer of a member that does not lead run out.
 func (p Probe) TimeOut() { p.c.standForElection() }
 
+// OnProbation reports whether the process may not take part yet.
+func (p Probe) OnProbation() bool { return p.c.onProbation() }
+
 // EndProbation stops the wait for the other members' verdicts.
 func (p Probe) EndProbation() { p.c.membership.probation.waiting = false }
 

@@ -32,7 +32,7 @@ func exploreAll(size string, stdout, stderr io.Writer) int {
 		began := time.Now()
 		r, err := e.Run()
 		states += r.States
-		fmt.Fprintf(stdout, "# %-80s %9d states %6.1f s\n", e, r.States, time.Since(began).Seconds())
+		fmt.Fprintf(stdout, "# %-90s %9d states %6.1f s\n", e, r.States, time.Since(began).Seconds())
 		if err != nil {
 			fmt.Fprintln(stderr, "ticketsim:", err)
 			return exitStuck

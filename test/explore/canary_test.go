@@ -20,6 +20,8 @@ func TestMutantsComeOutAsShortestScenarios(t *testing.T) {
 		"commit-over-old-ballot":  lateHeartbeat,
 		"promise-cut-by-snapshot": compactedPromise,
 		"lowest-ballot-recovered": rivalLeaders,
+		"commit-by-new-list":      swap,
+		"commit-by-old-list":      swap,
 	} {
 		t.Run(bug, func(t *testing.T) {
 			active.Bug = bug
@@ -34,6 +36,9 @@ func TestMutantsComeOutAsShortestScenarios(t *testing.T) {
 			}
 			commands := logsim.Commands(v.Scenario)
 			for i := len(e.commands); i < len(commands); i++ {
+				if strings.HasPrefix(commands[i], "quiet ") {
+					continue // it belongs to the start
+				}
 				if fewer := slices.Delete(slices.Clone(commands), i, i+1); failsWith(fewer, v.What) {
 					t.Errorf("it fails without %q too:\n%s", commands[i], v.Scenario)
 				}

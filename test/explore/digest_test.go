@@ -87,7 +87,7 @@ func TestEveryExceptionNamesAField(t *testing.T) {
 		}
 	}
 	collect(reflect.TypeFor[logsim.Simulation]())
-	for name := range newMirror(irrelevant, irrelevantWithoutTime).exceptions {
+	for name := range newMirror(irrelevant, irrelevantInEveryOrder).exceptions {
 		if !fields[name] {
 			t.Errorf("there is no field %s", name)
 		}

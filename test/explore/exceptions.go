@@ -32,10 +32,6 @@ var irrelevant = treatments{
 	"consensus.durabilityBarrier.free":  scratch,
 	"logsim.Member.Out":                 scratch,
 
-	// Filled anew before each use.
-	"consensus.leadership.matches": ignored,
-	"consensus.leadership.acks":    ignored,
-
 	// Statistics for other tests, which no check reads.
 	"logsim.Member.Restored":    ignored,
 	"logsim.Simulation.Refused": scratch,
@@ -45,14 +41,21 @@ var irrelevant = treatments{
 	"logsim.Member.Sim": ignored,
 }
 
-// irrelevantWithoutTime lists more fields, for simulations in which no time has ever passed, so
-// that all clocks and stamps are equal. They would multiply the states by ten.
-var irrelevantWithoutTime = treatments{
+// irrelevantInEveryOrder lists more fields, for the explorations in which no time has ever passed
+// and no hello arrives. They would multiply the states by ten and more.
+var irrelevantInEveryOrder = treatments{
 	// Compared with the time of a Nack, which is never earlier.
 	"consensus.progress.rewound": ignored,
 	// The log time that a new leader continues, which is always 0.
 	"consensus.timers.leaderClock": ignored,
 	// For rate limits and reports.
-	"consensus.Core.cluster":     ignored,
+	"consensus.Core.cluster": ignored,
+	// For judging hellos, and for rule 4 if a member lacks more entries than these logs have.
 	"consensus.progress.durable": ignored,
+	// They decide only when hellos are sent.
+	"consensus.membership.repeated": ignored,
+	"consensus.membership.repeatAt": ignored,
+	// The hello that a message is sent under. It only has to name the processes, which stay the same.
+	"logsim.Member.Hello": ignored,
+	"logsim.Packet.As":    ignored,
 }

@@ -16,12 +16,19 @@ type Exploration struct {
 	name     string
 	commands []string // the scenario that leads to the start, or passes through the starts
 	budget   budget   // with departures: nearlyInOrder; without: everyOrder
+	lists    []string // that the members may be changed to, as a scenario writes them
+	script   []string // see nearlyInOrder
+
+	noLateRefusals bool // see everyOrder
 }
 
 // String names the exploration and its bounds.
 func (e Exploration) String() string {
 	if e.budget[departures] > 0 {
 		return fmt.Sprintf("around %s: %v", e.name, e.budget)
+	}
+	if e.noLateRefusals {
+		return fmt.Sprintf("every order from %s: %v, late refusals lost", e.name, e.budget)
 	}
 	return fmt.Sprintf("every order from %s: %v", e.name, e.budget)
 }
@@ -41,10 +48,12 @@ func (e Exploration) Run() (Result, error) {
 func (e Exploration) prepare() (*model, schedules) {
 	if e.budget[departures] > 0 {
 		m := newModel(irrelevant)
-		return m, &nearlyInOrder{model: m}
+		m.lists = e.lists
+		return m, &nearlyInOrder{model: m, script: e.script}
 	}
-	m := newModel(irrelevant, irrelevantWithoutTime)
-	return m, &everyOrder{model: m}
+	m := newModel(irrelevant, irrelevantInEveryOrder)
+	m.lists = e.lists
+	return m, &everyOrder{model: m, noSnapshots: len(e.lists) > 0, noLateRefusals: e.noLateRefusals}
 }
 
 func (e Exploration) run(m *model, s *search) (r Result, err error) {
@@ -60,14 +69,15 @@ func (e Exploration) run(m *model, s *search) (r Result, err error) {
 	return r, err
 }
 
-// starts runs the scenario, and returns its last state, or with departures all its states.
+// starts runs the scenario, and returns its last state. With departures and no script, it returns
+// all its states.
 func (e Exploration) starts(m *model) (starts []start, v *Violation) {
 	scenario := logsim.NewScenario(nil)
 	for i, command := range e.commands {
 		if err := scenario.Run(command); err != nil {
 			return nil, newViolation(err, e.commands[:i+1])
 		}
-		if e.budget[departures] == 0 && i < len(e.commands)-1 {
+		if onlyLast := e.budget[departures] == 0 || e.script != nil; onlyLast && i < len(e.commands)-1 {
 			continue
 		}
 		// Only the search decides from here on what is lost and who waits.
@@ -86,11 +96,33 @@ func (e Exploration) starts(m *model) (starts []start, v *Violation) {
 
 // completely explores every order within a budget, from the end of a scenario.
 func completely(name, scenario string, b budget) Exploration {
-	return Exploration{name, logsim.Commands(scenario), b}
+	return Exploration{name: name, commands: logsim.Commands(scenario), budget: b}
 }
 
 // around explores the schedules with up to k departures, from each state of a scenario.
 func around(name, scenario string, k int8) Exploration {
 	commands := slices.DeleteFunc(logsim.Commands(scenario), func(c string) bool { return strings.HasPrefix(c, "expect") })
-	return Exploration{name, commands, budget{departures: k}}
+	return Exploration{name: name, commands: commands, budget: budget{departures: k}}
+}
+
+// changing explores every order of a change from one member list to another, within a budget.
+func changing(from, to string, b budget) Exploration {
+	b[changes] = 1
+	e := completely(from+" to "+to, inPlace(from), b)
+	e.lists = []string{to}
+	return e
+}
+
+// changingTwice explores the schedules with up to k departures of a change from one list to a
+// second, an election of member 2, and a change to a third list.
+func changingTwice(first, second, third string, k int8) Exploration {
+	e := around(first+" to "+second+", new leader, to "+third, inPlace(first), k)
+	e.lists = []string{second, third}
+	e.script = []string{changeTo(second), "campaign 2", changeTo(third)}
+	return e
+}
+
+func (e Exploration) withoutLateRefusals() Exploration {
+	e.noLateRefusals = true
+	return e
 }

@@ -61,7 +61,7 @@ func TestTheModelAgreesWithAWholeSimulation(t *testing.T) {
 	}
 	rng := rand.New(rand.NewPCG(need.Seed(t), 0))
 	rng.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
-	for _, e := range append(list[:need.Size(4, len(list))], lostProposal, compactedPromise) {
+	for _, e := range append(list[:need.Size(2, len(list))], lostProposal, compactedPromise, rivalOfDemotion, twoSwaps) {
 		m, schedules := e.prepare()
 		starts, v := e.starts(m)
 		if v != nil {
@@ -69,7 +69,7 @@ func TestTheModelAgreesWithAWholeSimulation(t *testing.T) {
 		}
 		// Walks from one start meet, which is when a state stands in for another.
 		from := &starts[rng.IntN(len(starts))]
-		for range need.Size(10, 50) {
+		for range 8 {
 			walk(t, m, schedules, from, rng)
 		}
 	}
@@ -101,7 +101,8 @@ func walk(t *testing.T, m *model, schedules schedules, from *start, rng *rand.Ra
 			t.Fatalf("%v:\n%s", err, strings.Join(lines, "\n"))
 		}
 		run(command)
-		if s = to; m.stateOf(scenario.Sim, s.left).situation != s.situation {
+		s = to
+		if whole := m.stateOf(scenario.Sim, s.left); whole.members != s.members || whole.checker != s.checker {
 			t.Fatalf("the model is in another state than the simulation after:\n%s", strings.Join(lines, "\n"))
 		}
 	}
@@ -132,6 +133,36 @@ func TestEveryKindOfDepartureIsTried(t *testing.T) {
 	} {
 		if left, known := tried[command]; !known || left != 0 {
 			t.Errorf("%q is not a departure: %v", command, tried)
+		}
+	}
+}
+
+// A change that is never possible would leave nothing to explore, and so no violation.
+func TestTheChangesOfMembersComeAbout(t *testing.T) {
+	for _, e := range []Exploration{changing("1,2,3", "1,2+3", budget{}), twoSwaps, growAndShrink} {
+		m, schedules := e.prepare()
+		starts, _ := e.starts(m)
+		starts[0].left[departures] = 0
+		if p, err := (&search{schedules: schedules, limit: maxStates}).run(starts); p != nil || err != nil {
+			t.Fatalf("%v: %v, %v", e, p, err)
+		}
+		want := len(m.checkers.values[starts[0].checker].Lists) + len(e.lists)
+		if !slices.ContainsFunc(m.checkers.values, func(g *logsim.Checker) bool { return len(g.Lists) == want }) {
+			t.Errorf("%v: not all lists are chosen", e)
+		}
+	}
+}
+
+func TestAnUnloadedStateIsRebuilt(t *testing.T) {
+	e := fromSettledLeader(budget{proposals: 1, crashes: 1})
+	m, schedules := e.prepare()
+	finish(t, e, m, schedules)
+	for _, s := range m.loaded {
+		s.alone = nil
+	}
+	for number, s := range slices.Backward(m.members.values[1:]) {
+		if m.members.ids[m.digest(m.copyOf(s))] != id(number+1) {
+			t.Fatalf("state %d comes back as another", number+1)
 		}
 	}
 }

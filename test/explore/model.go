@@ -33,6 +33,8 @@ func (n *numbered[T]) number(d digest, value func() T) id {
 // model holds the states of members and of the checker, and the transitions tried so far.
 type model struct {
 	*mirror
+	lists    []string       // that the members may be changed to
+	loaded   []*memberState // those that may be unloaded, the oldest first
 	members  numbered[*memberState]
 	checkers numbered[*logsim.Checker]
 	packets  numbered[packet]
@@ -44,7 +46,11 @@ type model struct {
 
 // memberState is a member with its core, its disk and its state machine.
 type memberState struct {
-	alone *logsim.Simulation
+	alone *logsim.Simulation // nil while it is not loaded
+	// It is what act makes of parent. A start has neither.
+	parent *memberState
+	act    func(*logsim.Simulation)
+
 	node  consensus.NodeID
 	steps []step
 	after []*transition // by step; nil until it is tried
@@ -53,7 +59,9 @@ type memberState struct {
 // packet is a message or a hello.
 type packet struct {
 	*logsim.Packet
-	link int // the sender's number times 256, plus the receiver's
+	hello   bool
+	refusal bool // of a ballot, because of a higher promise
+	link    int  // the sender's number times 256, plus the receiver's
 }
 
 // transition is what a member does with one input.
@@ -61,7 +69,7 @@ type transition struct {
 	to        id
 	sends     []id
 	report    id
-	campaigns bool // it has taken a new ballot
+	campaigns bool // it has taken a new ballot, other than for a change that is paid for
 	panics    bool
 }
 
@@ -77,11 +85,45 @@ func newModel(exceptions ...treatments) *model {
 }
 
 // member numbers the state of an isolated member. The model keeps alone.
-func (m *model) member(alone *logsim.Simulation, node consensus.NodeID) id {
+func (m *model) member(alone *logsim.Simulation, s *memberState) id {
 	return m.members.number(m.digest(alone), func() *memberState {
-		steps := stepsOf(alone.Members[node-1])
-		return &memberState{alone: alone, node: node, steps: steps, after: make([]*transition, len(steps))}
+		s.steps = stepsOf(alone.Members[s.node-1], m.lists)
+		s.after = make([]*transition, len(s.steps))
+		m.keep(s, alone)
+		return s
 	})
+}
+
+// maxLoaded limits the memory for member states, which take tens of kilobytes each.
+const maxLoaded = 10_000
+
+// keep loads s, and unloads another state if there are too many.
+func (m *model) keep(s *memberState, alone *logsim.Simulation) {
+	if s.alone = alone; s.parent == nil {
+		return
+	}
+	if m.loaded = append(m.loaded, s); len(m.loaded) > maxLoaded {
+		m.loaded[0].alone, m.loaded = nil, m.loaded[1:]
+	}
+}
+
+// copyOf returns a copy of the member in a state.
+func (m *model) copyOf(s *memberState) *logsim.Simulation {
+	if s.alone == nil {
+		m.keep(s, m.rebuild(s))
+	}
+	return clone(m.mirror, s.alone)
+}
+
+// rebuild repeats the inputs that led to s, from the nearest state that is loaded.
+func (m *model) rebuild(s *memberState) *logsim.Simulation {
+	if s.alone != nil {
+		return clone(m.mirror, s.alone)
+	}
+	alone := m.rebuild(s.parent)
+	s.act(alone)
+	alone.Net, alone.Events = nil, nil
+	return alone
 }
 
 // checker numbers the state of a checker. The model keeps g.
@@ -90,7 +132,9 @@ func (m *model) checker(g *logsim.Checker) id {
 }
 
 func (m *model) packet(p *logsim.Packet) id {
-	return m.packets.number(m.digest(p), func() packet { return packet{clone(m.mirror, p), int(p.From)<<8 | int(p.To)} })
+	return m.packets.number(m.digest(p), func() packet {
+		return packet{clone(m.mirror, p), p.Hello != nil, p.M.Type == consensus.MsgNack && p.M.Slot == 0, int(p.From)<<8 | int(p.To)}
+	})
 }
 
 // take returns the transition of a member state by one of its steps.
@@ -118,11 +162,12 @@ func (m *model) deliver(state, packet id) *transition {
 
 // try runs act on a copy of the member.
 func (m *model) try(s *memberState, act func(*logsim.Simulation)) *transition {
-	alone := clone(m.mirror, s.alone)
+	alone := m.copyOf(s)
+	before := s.alone.Members[s.node-1]
 	if panics(func() { act(alone) }) {
 		return &transition{panics: true}
 	}
-	t := &transition{campaigns: tookBallot(s.alone.Members[s.node-1], alone.Members[s.node-1])}
+	t := &transition{campaigns: tookBallot(before, alone.Members[s.node-1])}
 	for i := range alone.Net {
 		// The digest does not see how many equal messages are held, so neither may the result.
 		if p := m.packet(&alone.Net[i]); !slices.Contains(t.sends, p) {
@@ -131,16 +176,16 @@ func (m *model) try(s *memberState, act func(*logsim.Simulation)) *transition {
 	}
 	t.report = m.reports.number(m.digest(&alone.Events), func() []logsim.Event { return alone.Events })
 	alone.Net, alone.Events = nil, nil
-	t.to = m.member(alone, s.node)
+	t.to = m.member(alone, &memberState{parent: s, act: act, node: s.node})
 	return t
 }
 
 func tookBallot(before, after *logsim.Member) bool {
-	if before.Core == nil {
+	if before.Core == nil || before.Core.ChangeState().Phase == consensus.ChangeChecking {
 		return false
 	}
 	b := after.Core.State().Ballot
-	return b.Node == after.ID && before.Core.State().Ballot.Less(b)
+	return b.Node == after.Node && before.Core.State().Ballot.Less(b)
 }
 
 // check returns the state of the checker after a transition, or violated.
@@ -180,7 +225,7 @@ func (m *model) stateOf(sim *logsim.Simulation, left budget) state {
 	s := state{left: left}
 	s.checker = m.checker(clone(m.mirror, &sim.Checker))
 	for i, member := range sim.Members {
-		s.members[i] = m.member(clone(m.mirror, sim.Isolated(member.ID)), member.ID)
+		s.members[i] = m.member(clone(m.mirror, sim.Isolated(member.ID)), &memberState{node: member.ID})
 	}
 	for i := range sim.Net {
 		s.net = append(s.net, m.packet(&sim.Net[i]))

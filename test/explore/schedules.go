@@ -34,15 +34,20 @@ const (
 
 // everyOrder is all schedules within the budget, over links that keep their order but may lose
 // messages. A message is lost when a later one of its link arrives, so loss is no move of its own.
+// All hellos are lost, since they would multiply the states beyond reach.
 type everyOrder struct {
 	*model
-	to state
+	noSnapshots bool // for the same reason
+	// noLateRefusals loses the refusals of a ballot once no campaign is left. All that they can
+	// cause is another campaign, and they more than double the states.
+	noLateRefusals bool
+	to             state
 }
 
 func (o *everyOrder) next(s *state, visit func(move, *state)) {
 	for i, member := range s.members {
 		for j, step := range o.members.values[member].steps {
-			if left := s.left; left.pay(step.cost) {
+			if left := s.left; left.pay(step.cost) && !(o.noSnapshots && step.pattern == "chunk N") {
 				t := o.take(member, j)
 				if !t.campaigns || step.cost.isCampaign() || left.pay(campaigns) {
 					o.to.become(s, left, 0, 0)
@@ -67,9 +72,17 @@ func (o *everyOrder) next(s *state, visit func(move, *state)) {
 
 func (o *everyOrder) finish(from *state, m move, member uint8, t *transition, visit func(move, *state)) {
 	o.apply(&o.to, member, t)
+	if len(t.sends) > 0 || o.to.left != from.left {
+		spent := o.noLateRefusals && o.to.left[campaigns] == 0
+		o.to.net = slices.DeleteFunc(o.to.net, func(packet id) bool {
+			p := &o.packets.values[packet]
+			return p.hello || spent && p.refusal
+		})
+	}
 	if len(t.sends) > 0 {
 		o.arrange(o.to.net)
-	} else if o.to.situation == from.situation {
+	}
+	if o.to.situation == from.situation && o.covers(from.net, o.to.net) {
 		return // the move has only used something up
 	}
 	visit(m, &o.to)
@@ -92,25 +105,35 @@ func (o *everyOrder) covers(a, b []id) bool {
 }
 
 // nearlyInOrder is all schedules that depart only so often from the orderly one. In that one,
-// disks finish their work at once, and then the oldest message arrives.
+// disks finish their work at once, and then the oldest message arrives. When all has come to rest,
+// the next step of the script happens.
 type nearlyInOrder struct {
 	*model
-	to state
+	script []string // commands, or patterns with N for any member
+	to     state
 }
 
 func (o *nearlyInOrder) next(s *state, visit func(move, *state)) {
 	departed := s.left
 	mayDepart := departed.pay(departures)
-	idle := true // no member has a free step
+	busy := slices.IndexFunc(s.members[:], func(member id) bool {
+		steps := o.members.values[member].steps
+		return len(steps) > 0 && steps[0].cost == free
+	})
+	idle := busy < 0
 	for i, member := range s.members {
 		for j, step := range o.members.values[member].steps {
+			scripted := o.isScripted(s, &step)
 			left := departed
-			if idle && step.cost == free {
-				idle, left = false, s.left
+			if i == busy && j == 0 || scripted && idle && len(s.net) == 0 {
+				left = s.left
 			} else if !mayDepart {
-				break
+				continue
 			}
 			o.to.become(s, left, 0, 0)
+			if scripted {
+				o.to.scripted++
+			}
 			o.apply(&o.to, uint8(i), o.take(member, j))
 			visit(move{takeStep, uint8(i), j}, &o.to)
 		}
@@ -127,6 +150,11 @@ func (o *nearlyInOrder) next(s *state, visit func(move, *state)) {
 			o.move(s, move{kind: kind}, departed, visit)
 		}
 	}
+}
+
+func (o *nearlyInOrder) isScripted(s *state, step *step) bool {
+	rest := o.script[s.scripted:]
+	return len(rest) > 0 && (rest[0] == step.pattern || rest[0] == step.command)
 }
 
 // move does something to a packet.

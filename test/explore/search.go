@@ -6,7 +6,7 @@ import (
 )
 
 // maxMembers is the size of the largest simulation that can be explored.
-const maxMembers = 7
+const maxMembers = 8
 
 // state is a whole cluster, in the numbers of a model.
 type state struct {
@@ -17,8 +17,9 @@ type state struct {
 
 // situation is the part of a state that must be equal for one state to cover another.
 type situation struct {
-	members [maxMembers]id // by NodeID-1; 0: there is no such member
-	checker id
+	members  [maxMembers]id // by ID-1; 0: there is no such member
+	checker  id
+	scripted uint32 // how many steps of the script have happened
 }
 
 // become makes s a copy of from, without the packets net[i:j].

@@ -2,8 +2,10 @@ package explore
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
+	"ticketing/consensus"
 	"ticketing/test/logsim"
 )
 
@@ -18,13 +20,14 @@ const (
 	crashes
 	heartbeats
 	handOvers
-	departures
+	changes
+	departures // also the cost of the steps that happen only as one
 	resources
 
 	free = resources // the cost of a step that may happen any number of times
 )
 
-func (r resource) isCampaign() bool { return r == campaigns || r == raises }
+func (r resource) isCampaign() bool { return r == campaigns || r == raises || r == changes }
 
 // budget is how much there is of each resource.
 type budget [resources]int8
@@ -48,7 +51,7 @@ func (b budget) atLeast(other budget) bool {
 }
 
 func (b budget) String() string {
-	names := [resources]string{"campaigns", "raises", "proposals", "crashes", "heartbeats", "hand-overs", "k"}
+	names := [resources]string{"campaigns", "raises", "proposals", "crashes", "heartbeats", "hand-overs", "changes", "k"}
 	var parts []string
 	for r, n := range b {
 		if n > 0 {
@@ -62,17 +65,21 @@ func (b budget) String() string {
 // given as a command of a scenario, so whatever a scenario can do can be explored.
 type step struct {
 	cost    resource
+	pattern string // the command with N for the member
 	command string
 }
 
 // stepsOf lists what can happen to m now. The free steps come first, and the first of them is
 // what an orderly schedule does next.
-func stepsOf(m *logsim.Member) (steps []step) {
+// The members may be changed to any of lists.
+func stepsOf(m *logsim.Member, lists []string) (steps []step) {
 	add := func(cost resource, command string) {
-		steps = append(steps, step{cost, strings.Replace(command, "N", fmt.Sprint(m.ID), 1)})
+		steps = append(steps, step{cost, command, strings.Replace(command, "N", fmt.Sprint(m.ID), 1)})
 	}
 	if m.Core == nil {
-		add(crashes, "restart N")
+		if m.Created() {
+			add(crashes, "restart N")
+		}
 		return steps
 	}
 	for n := len(m.Disk.Waiting); n > 0; n-- {
@@ -91,6 +98,20 @@ func stepsOf(m *logsim.Member) (steps []step) {
 	} else if m.Core.Probe().Votes() {
 		add(campaigns, "campaign N")
 	}
+	if m.Sim.Stores > 0 {
+		add(departures, "redial N")
+		if m.Core.Probe().OnProbation() {
+			add(departures, "trust N")
+		}
+		if !m.Core.Probe().Leads() {
+			add(departures, "timeout N")
+		}
+	}
+	for _, list := range lists {
+		if mayChange(m, m.Sim.ParseList(list)) {
+			add(changes, changeTo(list))
+		}
+	}
 	if m.Core.Ready() {
 		add(proposals, fmt.Sprint("propose N v", m.Core.State().Last+1))
 	}
@@ -98,4 +119,14 @@ func stepsOf(m *logsim.Member) (steps []step) {
 	// A write that is durable but not reported is likewise a "persist" whose messages are lost.
 	add(crashes, "restart N")
 	return steps
+}
+
+func changeTo(list string) string { return "change N " + list + " frozen" }
+
+// mayChange reports whether m would begin a change to wanted.
+func mayChange(m *logsim.Member, wanted []consensus.Member) bool {
+	c := m.Core
+	slices.SortFunc(wanted, func(a, b consensus.Member) int { return int(a.Node) - int(b.Node) })
+	return c.Probe().Leads() && !c.TransferringLeadership() && c.ChangeState().Phase == consensus.ChangeNone &&
+		c.CheckChange(wanted) == nil && !slices.Equal(wanted, c.List().Members)
 }

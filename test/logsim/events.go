@@ -110,7 +110,7 @@ func (m *Member) reportSend(msg *consensus.Message) {
 // Isolated returns a simulation of which only member id is left, and that shares its memory with
 // this one. What the member sends collects in Net, and what it reports in Events, unchecked.
 func (sim *Simulation) Isolated(id consensus.NodeID) *Simulation {
-	alone := &Simulation{cfg: sim.cfg, Now: sim.Now, Stores: sim.Stores, isolated: true}
+	alone := &Simulation{cfg: sim.cfg, Now: sim.Now, Stores: sim.Stores, slowRejections: true, isolated: true}
 	for _, m := range sim.Members {
 		kept := Member{ID: m.ID, Node: m.Node, Address: m.Address, Store: m.Store}
 		if m.ID == id {

@@ -125,7 +125,7 @@ func (m *Member) Change(wanted []consensus.Member) error {
 	m.Core.Tick(m.Clock())
 	err := m.Core.Change(wanted, nil)
 	if err == nil {
-		m.request = request{at: m.Clock(), last: m.Core.State().Last}
+		m.request = request{at: m.Clock(), last: m.Core.State().Last, answered: m.answeredNow()}
 	}
 	m.Settle()
 	return err
@@ -137,6 +137,19 @@ func (m *Member) noteAnswer(p *Packet) {
 	if answer && m.request.at != 0 && p.M.Sent >= m.request.at {
 		m.request.answered.Add(p.From)
 	}
+	if answer && p.As != nil && p.M.Sent == m.Clock() {
+		m.instant = request{at: m.Clock(), answered: m.answeredNow()}
+		m.instant.answered.Add(p.From)
+	}
+}
+
+// answeredNow returns the machines that have answered a message which was sent at this very
+// time. While time stands still, no answer can be newer.
+func (m *Member) answeredNow() Set {
+	if m.instant.at != m.Clock() {
+		return 0
+	}
+	return m.instant.answered
 }
 
 // printList shows a list by its machines: the voters, and after a "+" the learners.

@@ -40,8 +40,12 @@ func (s *Scenario) Run(line string) error {
 	return s.run(strings.Fields(command))
 }
 
-// Thaw returns the commands that heal all links and resume all members.
+// Thaw returns the commands that heal all links, resume all members, and let no member act on
+// another but through the network.
 func (s *Scenario) Thaw() (commands []string) {
+	if s.Sim.Stores > 0 && !s.Sim.slowRejections {
+		commands = append(commands, "slow-rejections")
+	}
 	if len(s.cuts) > 0 {
 		commands = append(commands, "heal")
 	}

@@ -16,43 +16,44 @@ var commands map[string]func(s *Scenario, args []string) error
 
 func init() {
 	commands = map[string]func(s *Scenario, args []string) error{
-		"cluster":        (*Scenario).cluster,  // N [stores] [election=500ms] [heartbeat=100ms] [rates=1,1,1] [snapshot=ENTRIES] [kept=ENTRIES] [log=ENTRIES] [message=ENTRIES]
-		"campaign":       (*Scenario).campaign, // N: phase one at once
-		"prevote":        (*Scenario).prevote,  // N: as when its election timer runs out
-		"deliver":        (*Scenario).deliver,  // A>B [TYPE] [COUNT] [skip=N]: what is under way now, in order; * for any
-		"drop":           (*Scenario).drop,     // A>B [TYPE] [COUNT] [skip=N]
-		"dup":            (*Scenario).dup,      // A>B [TYPE] [COUNT] [skip=N]: deliver, and keep a copy under way
-		"keep":           (*Scenario).keep,     // A>B [TYPE] [COUNT] [skip=N]: remember what is under way
-		"replay":         (*Scenario).replay,   // what was kept is under way again
-		"cut":            (*Scenario).cut,      // A>B ...: what is sent there from now on is lost
-		"heal":           (*Scenario).heal,
-		"persist":        (*Scenario).persist,       // N [COUNT]: the disk makes writes durable and notifies the core
-		"write":          (*Scenario).write,         // N COUNT: the disk makes writes durable without notifying the core
-		"settle":         (*Scenario).settleUp,      // everything is delivered and synced until nothing moves
-		"until":          (*Scenario).until,         // N KEY=VALUE...: as settle, but stops as soon as "expect" would pass
-		"crash":          (*Scenario).crash,         // N: what is not durable is lost
-		"restart":        (*Scenario).restart,       // N: it crashes first, if it is up
-		"pause":          (*Scenario).pause,         // N: it does nothing until "resume"
-		"resume":         (*Scenario).resume,        // N
-		"time":           (*Scenario).time,          // DURATION [settle]: passes in steps of 10ms
-		"beat":           (*Scenario).heartbeat,     // N: a heartbeat to all
-		"propose":        (*Scenario).propose,       // N TEXT...
-		"chunk":          (*Scenario).chunk,         // N: the next chunk of its own snapshot
-		"read":           (*Scenario).read,          // N: the disk answers a read of a chunk
-		"handover":       (*Scenario).handOver,      // N [SUCCESSOR]
-		"lost":           (*Scenario).lost,          // N M: N's connection from M ends by itself
-		"machine":        (*Scenario).machine,       // N [NUMBER]: a new machine with a new store, which is to be node N or NUMBER
-		"change":         (*Scenario).change,        // N LIST: N is asked to change the members to LIST, such as 1,2,3+4, where 4 is a learner
-		"join":           (*Scenario).join,          // N M: N starts for the first time, with the list that M has
-		"move":           (*Scenario).move,          // N ADDRESS: N listens there from now on, and later lists say so
-		"redial":         (*Scenario).redial,        // N...: says hello again to all that it dials
-		"trust":          (*Scenario).trust,         // N...: stops waiting for the others' verdicts on its process
-		"timeout":        (*Scenario).timeOut,       // N: its election timer runs out
-		"expect-refusal": (*Scenario).expectRefusal, // N LIST: as change, but N must refuse
-		"expect":         (*Scenario).expect,        // N KEY=VALUE...
-		"expect-log":     (*Scenario).expectLog,     // N SLOT:BALLOT:TEXT...: the log in memory
-		"expect-pending": (*Scenario).expectPending, // COUNT: messages under way
-		"quiet":          (*Scenario).quiet,         // COMMAND...: without printing what is done
+		"cluster":         (*Scenario).cluster,  // N [stores] [election=500ms] [heartbeat=100ms] [rates=1,1,1] [snapshot=ENTRIES] [kept=ENTRIES] [log=ENTRIES] [message=ENTRIES]
+		"campaign":        (*Scenario).campaign, // N: phase one at once
+		"prevote":         (*Scenario).prevote,  // N: as when its election timer runs out
+		"deliver":         (*Scenario).deliver,  // A>B [TYPE] [COUNT] [skip=N]: what is under way now, in order; * for any
+		"drop":            (*Scenario).drop,     // A>B [TYPE] [COUNT] [skip=N]
+		"dup":             (*Scenario).dup,      // A>B [TYPE] [COUNT] [skip=N]: deliver, and keep a copy under way
+		"keep":            (*Scenario).keep,     // A>B [TYPE] [COUNT] [skip=N]: remember what is under way
+		"replay":          (*Scenario).replay,   // what was kept is under way again
+		"cut":             (*Scenario).cut,      // A>B ...: what is sent there from now on is lost
+		"heal":            (*Scenario).heal,
+		"persist":         (*Scenario).persist,        // N [COUNT]: the disk makes writes durable and notifies the core
+		"write":           (*Scenario).write,          // N COUNT: the disk makes writes durable without notifying the core
+		"settle":          (*Scenario).settleUp,       // everything is delivered and synced until nothing moves
+		"until":           (*Scenario).until,          // N KEY=VALUE...: as settle, but stops as soon as "expect" would pass
+		"crash":           (*Scenario).crash,          // N: what is not durable is lost
+		"restart":         (*Scenario).restart,        // N: it crashes first, if it is up
+		"pause":           (*Scenario).pause,          // N: it does nothing until "resume"
+		"resume":          (*Scenario).resume,         // N
+		"time":            (*Scenario).time,           // DURATION [settle]: passes in steps of 10ms
+		"beat":            (*Scenario).heartbeat,      // N: a heartbeat to all
+		"propose":         (*Scenario).propose,        // N TEXT...
+		"chunk":           (*Scenario).chunk,          // N: the next chunk of its own snapshot
+		"read":            (*Scenario).read,           // N: the disk answers a read of a chunk
+		"handover":        (*Scenario).handOver,       // N [SUCCESSOR]
+		"lost":            (*Scenario).lost,           // N M: N's connection from M ends by itself
+		"machine":         (*Scenario).machine,        // N [NUMBER]: a new machine with a new store, which is to be node N or NUMBER
+		"change":          (*Scenario).change,         // N LIST [frozen: no time passes]: N is asked to change the members to LIST, such as 1,2,3+4, where 4 is a learner
+		"join":            (*Scenario).join,           // N M: N starts for the first time, with the list that M has
+		"move":            (*Scenario).move,           // N ADDRESS: N listens there from now on, and later lists say so
+		"redial":          (*Scenario).redial,         // N...: says hello again to all that it dials
+		"slow-rejections": (*Scenario).slowRejections, // from now on the rejection of a hello is a message
+		"trust":           (*Scenario).trust,          // N...: stops waiting for the others' verdicts on its process
+		"timeout":         (*Scenario).timeOut,        // N: its election timer runs out
+		"expect-refusal":  (*Scenario).expectRefusal,  // N LIST: as change, but N must refuse
+		"expect":          (*Scenario).expect,         // N KEY=VALUE...
+		"expect-log":      (*Scenario).expectLog,      // N SLOT:BALLOT:TEXT...: the log in memory
+		"expect-pending":  (*Scenario).expectPending,  // COUNT: messages under way
+		"quiet":           (*Scenario).quiet,          // COMMAND...: without printing what is done
 	}
 }
 

@@ -3,6 +3,7 @@ package logsim
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"ticketing/consensus"
 )
@@ -18,7 +19,9 @@ func (s *Scenario) machine(args []string) error {
 }
 
 func (s *Scenario) change(args []string) error {
-	s.Sim.Now += 1000 // or all earlier heartbeats would be new enough for rule 4
+	if !slices.Contains(args, "frozen") {
+		s.Sim.Now += 1000 // or all earlier heartbeats would be new enough for rule 4
+	}
 	err := s.member(args[0]).Change(s.Sim.ParseList(args[1]))
 	s.show()
 	return err
@@ -49,6 +52,11 @@ func (s *Scenario) redial(args []string) error {
 		s.member(arg).Redial()
 	}
 	s.lose()
+	return nil
+}
+
+func (s *Scenario) slowRejections([]string) error {
+	s.Sim.slowRejections = true
 	return nil
 }
 

@@ -100,6 +100,9 @@ var messageNames = map[consensus.MessageType]string{
 
 // Name returns what a scenario calls the packet's type.
 func (p *Packet) Name() string {
+	if p.Rejection != "" {
+		return "Rejection"
+	}
 	if p.Hello != nil {
 		return "Hello"
 	}

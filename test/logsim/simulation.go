@@ -21,16 +21,18 @@ type Simulation struct {
 	Stores  int  // made so far; 0: a simulation without store ids
 	Refused []error
 
-	isolated bool // see Isolated
-	Events   []Event
+	slowRejections bool // they are packets, instead of reaching the other member at once
+	isolated       bool // see Isolated
+	Events         []Event
 }
 
 // Packet is a message on its way.
 type Packet struct {
-	From, To consensus.NodeID
-	M        consensus.Message
-	Hello    *consensus.Hello // instead of a message
-	As       *consensus.Hello // in a simulation with stores: what the sender's connection began with
+	From, To  consensus.NodeID
+	M         consensus.Message
+	Hello     *consensus.Hello // instead of a message
+	Rejection string           // why From has rejected Hello, which is then that of To
+	As        *consensus.Hello // in a simulation with stores: what the sender's connection began with
 }
 
 // Member is one core with its disk, its state machine and its clock.
@@ -42,6 +44,7 @@ type Member struct {
 	first    consensus.MemberList // what its store was created with
 	dialled  Set
 	request  request
+	instant  request         // see answeredNow
 	done     consensus.Slot  // the last that it has reported
 	Core     *consensus.Core // nil while it is down
 	Disk     Disk
@@ -108,7 +111,7 @@ func (m *Member) Start() {
 	m.Sim.report(started{m.ID, m.Store, rec.Promised})
 	cfg := m.Sim.cfg
 	cfg.Node, cfg.List = m.Node, m.first
-	m.request, m.done = request{}, 0
+	m.request, m.instant, m.done = request{}, request{}, 0
 	payload := fmt.Appendf(nil, "start of %d", m.ID)
 	cfg.Start = func(consensus.Slot) []byte { return payload }
 	m.Machine, m.parts, m.reads, m.Hello, m.met = Machine{}, nil, nil, nil, map[consensus.NodeID]consensus.LastSeen{}
@@ -158,6 +161,8 @@ func (sim *Simulation) Deliver(p Packet) {
 		return
 	}
 	switch {
+	case p.Rejection != "":
+		to.handleRejection(&p)
 	case p.Hello != nil:
 		to.handleHello(sim.Members[p.From-1], p.Hello)
 	case p.As == nil || to.Core.AcceptsFrom(p.As):
@@ -177,11 +182,22 @@ func (m *Member) handleHello(from *Member, h *consensus.Hello) {
 	}
 	if err := m.Core.HandleHello(h); err != nil {
 		m.Sim.Refused = append(m.Sim.Refused, err)
-		if from.Core != nil && from.Core.Membership().Process == h.Self.Process {
-			from.Core.RejectedBy(m.Node, err.Error())
+		rejection := Packet{From: m.ID, To: from.ID, Hello: h, Rejection: err.Error()}
+		if m.Sim.slowRejections {
+			m.Sim.Net = append(m.Sim.Net, rejection)
+		} else if from.Core != nil && from.handleRejection(&rejection) {
 			from.Settle()
 		}
 	}
+}
+
+// handleRejection reports whether the rejected hello was of this process.
+func (m *Member) handleRejection(p *Packet) bool {
+	own := m.Core.Membership().Process == p.Hello.Self.Process
+	if own {
+		m.Core.RejectedBy(m.Sim.Members[p.From-1].Node, p.Rejection)
+	}
+	return own
 }
 
 // SendHello sends this member's hello, if it has one.

@@ -31,7 +31,10 @@ func BenchmarkChange(b *testing.B) {
 			stalls := make([][]time.Duration, len(steps))
 			for b.Loop() {
 				for i, step := range steps {
-					s.must(s.AwaitSettled(s.ctx))
+					s.allow(patience)
+					for _, n := range s.Numbers() {
+						s.awaitReady(n)
+					}
 					stalls[i] = append(stalls[i], watch.during(step.do))
 				}
 			}
@@ -124,7 +127,7 @@ type watch struct {
 
 func (s *site) startWatch() *watch {
 	w, c := &watch{site: s}, s.dial()
-	running, stop := context.WithCancel(s.ctx)
+	running, stop := context.WithCancel(s.t.Context())
 	var ended sync.WaitGroup
 	s.t.Cleanup(func() { stop(); ended.Wait() })
 	ended.Go(func() {

@@ -50,13 +50,8 @@ func newSite(t testing.TB, opt cluster.Options) *site {
 	opt.Program, opt.Dir, opt.SamePorts = ticketd(t), t.TempDir(), true
 	secret := filepath.Join(opt.Dir, "cluster-secret")
 	opt.Args = append(opt.Args, "--cluster-secret-file", secret)
-	life := 3 * patience
-	if _, benchmark := t.(*testing.B); benchmark {
-		life = time.Hour
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), life)
-	t.Cleanup(cancel)
-	s := &site{t: t, ctx: ctx}
+	s := &site{t: t}
+	s.allow(3 * patience)
 	s.must(os.WriteFile(secret, []byte("known to the members of a test"), 0o600))
 	var err error
 	s.Cluster, err = cluster.New(opt)
@@ -84,6 +79,13 @@ func runningSite(t testing.TB, opt cluster.Options) *site {
 	s.must(s.StartAll())
 	s.must(s.AwaitSettled(s.ctx))
 	return s
+}
+
+// allow gives what follows that much time. Then it fails, and shows the logs.
+func (s *site) allow(d time.Duration) {
+	ctx, cancel := context.WithTimeout(s.t.Context(), d)
+	s.t.Cleanup(cancel)
+	s.ctx = ctx
 }
 
 func (s *site) must(err error) {

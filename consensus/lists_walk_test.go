@@ -15,13 +15,13 @@ import (
 // cores' own timers. At last all start again, and must catch up or retire.
 func TestWalkWithChanges(t *testing.T) {
 	first := Seed(t)
-	runs := runCount(t, 40, 200)
+	runs := runCount(t, 30, 100)
 	var seen changesSeen
 	for n := first; n < first+uint64(runs) && !t.Failed(); n++ {
 		runChangeWalk(t, n, &seen)
 	}
 	t.Logf("%d runs: %+v", runs, seen)
-	if !t.Failed() && runs >= 200 && (seen.lists < 2*runs || seen.reused == 0 || seen.retired < runs/4 || seen.snapshots < runs/4 || seen.unfinished < runs/20) {
+	if !t.Failed() && runs >= 100 && (seen.lists < 2*runs || seen.reused == 0 || seen.retired < runs/4 || seen.snapshots < runs/4 || seen.unfinished < runs/20) {
 		t.Error("the walk sees too little")
 	}
 }

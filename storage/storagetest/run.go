@@ -176,6 +176,9 @@ func snapshot(_ *testing.T, d *session) {
 	d.reopen()
 	d.write(consensus.Write{Entries: entries(4, "d")})
 	d.reopen()
+	d.write(chunk(2, 0, "x"), consensus.Write{Snapshot: &consensus.SnapshotMeta{
+		Gen: 2, Slot: 3, Chunks: 1, Bytes: 1, List: consensus.Founders(3).Pack()}})
+	d.reopen()
 }
 
 func snapshotAbove(_ *testing.T, d *session) {

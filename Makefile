@@ -39,6 +39,7 @@ SEED        ?= 1
 DURATION    ?= 2m
 SIM_SEED    ?= $(SEED)
 SEEDS       ?= 1000
+MUTANTS     ?= 300
 # CI's sample of seeds changes with every change, and is the same when it is run again.
 TREE_SEED    = $(shell echo $$(( 0x$$(git rev-parse 'HEAD^{tree}' | cut -c1-8) )))
 # What `make bench` measures: see benchmarks/README.md.
@@ -215,6 +216,11 @@ sim-canary: build mutants ## check that the simulator catches every mutation; RE
 	$(MUTATE) test -count=1 -tags canary -run TestMutant ./lock/lockmodel ./test/sim ./test/explore ./test/mutation ./jepsen/checker
 	test/mutation/sim
 
+.PHONY: random-mutants
+random-mutants: need-go ## list which of MUTANTS (300) random small changes no test notices; SEED draws them
+	rm -rf .cache/random-mutants
+	$(TEMP_DIR) $(GO) run ./test/mutation/random --dir .cache/random-mutants --seed $(SIM_SEED) --count $(MUTANTS) --max-percent 15
+
 .PHONY: jepsen
 jepsen: build mutants ## real processes, real faults, a verdict, and a report in .cache/jepsen (SEED=1)
 	bin/ticketjepsen clean .cache/jepsen
@@ -289,4 +295,4 @@ nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, 
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
 	  "conformance-full shedlock jepsen-canary bank deploy-check image-check" \
 	  "report-browser test compat race-tools" \
-	  "python-frameworks installed fencing-all fuzz sim explore lint-other"
+	  "python-frameworks installed fencing-all fuzz sim explore lint-other random-mutants"

@@ -94,7 +94,9 @@ func TestEachRuleOfASoundTableIsCheckedWhileItIsRestored(t *testing.T) {
 	client := func(conn byte) []byte { return append(appendNumbers([]byte{recordClient}, uint64(conn)), 0, 0) }
 	closing := func(conn uint64) []byte { return appendNumbers([]byte{recordClosing}, conn) }
 	paused := func(key string) []byte { return appendText([]byte{recordPaused}, key) }
-	end := func(reason EndReason) []byte { return appendEnd(nil, &endRecord{End: End{Reason: reason}, key: []byte("a")}) }
+	end := func(reason EndReason) []byte {
+		return appendEnd(nil, &endRecord{End: End{Reason: reason}, key: []byte("a")})
+	}
 	oneEnd := forgery{version: Version, ends: 1, term: 2}.header()
 	oldSet := func(kind byte, numbers int) []byte {
 		return slices.Concat(appendNumbers([]byte{kind}, 1), make([]byte, numbers), []byte{2, 1, 'a', 1, 'b'})
@@ -105,7 +107,7 @@ func TestEachRuleOfASoundTableIsCheckedWhileItIsRestored(t *testing.T) {
 		want          string
 	}{
 		"a term":               {records{head(Version, 0, 0)}, records{forgery{version: Version}.header()}, "broken header"},
-		"a whole header":       {nil, records{head(Version, 0, 0)[:3]}, "settings"},
+		"a whole header":       {nil, records{head(Version, 0, 0)[:3]}, "broken header"},
 		"a cut header":         {nil, records{head(Version, 0, 0)[:50]}, "broken header"},
 		"the version":          {nil, records{slices.Concat(head(BaseVersion, 0, 0)[:5], head(Version, 0, 0)[5:])}, "broken header"},
 		"how many grants":      {records{head(Version, recordsMax, 0)}, records{head(Version, recordsMax+1, 0)}, "more than"},

@@ -96,24 +96,34 @@ func (s *site) round() []step {
 
 // fill acquires that many keys for longer than the benchmark runs.
 func (s *site) fill(keys int) {
-	const batch, leaseSeconds = 1000, 60_000
+	const batch = 5000
+	for first := 0; first < keys; first += batch {
+		s.allow(patience)
+		s.await("a batch of keys is held", func() bool { return s.acquireAll(first, first+batch) })
+	}
+}
+
+// acquireAll reports whether the keys from first up to end are held. On a busy machine the leader
+// may change under it; a second try is then refused the keys that the first has got.
+func (s *site) acquireAll(first, end int) bool {
+	const leaseSeconds = 60_000
 	conn, err := rawclient.Dial(s.Machine(s.leader()).Client, "")
 	s.must(err)
 	defer conn.Close()
-	for first := 0; first < keys; first += batch {
-		var requests []byte
-		for i := first; i < first+batch; i++ {
-			requests = proto.AppendAcquire(requests, 0, leaseSeconds, uint64(i+1), fmt.Append(nil, "held/", i))
-		}
-		_ = conn.SetDeadline(time.Now().Add(patience))
-		_, err := conn.Write(requests)
-		s.must(err)
-		for range batch {
-			if r, err := conn.Next(); err != nil || r.Token == 0 {
-				s.t.Fatalf("a key was not granted: %+v, %v", r, err)
-			}
+	var requests []byte
+	for i := first; i < end; i++ {
+		requests = proto.AppendAcquire(requests, 0, leaseSeconds, uint64(i+1), fmt.Append(nil, "held/", i))
+	}
+	_ = conn.SetDeadline(time.Now().Add(patience))
+	if _, err := conn.Write(requests); err != nil {
+		return false
+	}
+	for range end - first {
+		if r, err := conn.Next(); err != nil || r.Op != 'A' && r.Op != 'T' {
+			return false
 		}
 	}
+	return true
 }
 
 // watch is a client that acquires and releases a key every few milliseconds.

@@ -31,7 +31,7 @@ func TestAnErrorShowsAndWrapsThePartsThatItHas(t *testing.T) {
 func TestEachCauseHasItsAdvice(t *testing.T) {
 	for cause, want := range map[syscall.Errno]string{
 		syscall.ENOSPC: "free space", syscall.EDQUOT: "free space", syscall.EROFS: "remount",
-		syscall.EACCES: "read and write access", syscall.EMFILE: "open files", syscall.ENFILE: "open files",
+		syscall.EACCES: "read and write access", syscall.EMFILE: "raise the limit", syscall.ENFILE: "raise the limit",
 		syscall.EIO: "replace the disk", syscall.EINVAL: "check the disk",
 	} {
 		if err := ioError("f", "bad", fmt.Errorf("wrapped: %w", cause)); !strings.Contains(err.Error(), want) {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"os/exec"
 	"reflect"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ticketing/consensus"
 )
@@ -46,6 +48,8 @@ func TestEachCallOnEachKindOfDirectory(t *testing.T) {
 	whole, _ := smallStore(t)
 	empty := map[string][]byte{lockFile: {}}
 	interrupted := with(without(whole, identityFile), unfinishedFile, whole[identityFile])
+	other, _ := parseIdentity("", whole[identityFile])
+	other.Node++
 	calls := []func(Options) error{
 		func(opt Options) error { return Create("/data", opt) },
 		tryOpen,
@@ -67,6 +71,7 @@ func TestEachCallOnEachKindOfDirectory(t *testing.T) {
 		"foreign":               {with(empty, "notes", nil), []error{ErrNotAStore, ErrNotAStore, ErrNotAStore, ErrNotAStore, ErrNotAStore, ErrMissing}},
 		"a store":               {whole, sound},
 		"with the old name too": {with(whole, unfinishedFile, whole[identityFile]), sound},
+		"with another identity": {with(whole, identityFile, identityText(other)), []error{ErrExists, ErrDamaged, ErrDamaged, nil, ErrDamaged, nil}},
 		"without its identity":  {without(whole, identityFile), []error{ErrExists, ErrDamaged, ErrDamaged, ErrDamaged, ErrDamaged, ErrDamaged}},
 		"without its watermark": {without(whole, watermarkFile), []error{ErrExists, ErrDamaged, ErrDamaged, nil, ErrDamaged, nil}},
 	} {
@@ -235,7 +240,61 @@ func TestAStoreOwnsItsDirectoryFromOpenToClose(t *testing.T) {
 			t.Errorf("call %d after Close: %v", i, err)
 		}
 	}
+	if !s.paced.closing.Load() {
+		t.Error("Close has waited for a paced compaction")
+	}
 	if s.Lost() != nil || s.Waiting() != 0 {
 		t.Errorf("after Close, Lost says %v, and Waiting %v", s.Lost(), s.Waiting())
+	}
+}
+
+func TestEveryCallWorksWithDefaultOptions(t *testing.T) {
+	dir, opt := t.TempDir(), Options{Identity: Identity{Mode: ModeSingle}}
+	if err := errors.Join(Create(dir, opt), errorOf(Identify(dir, opt)), errorOf(Inspect(dir, opt)), errorOf(Membership(dir, opt))); err != nil {
+		t.Fatal(err)
+	}
+	if o := opt.withDefaults(); o.Logger != slog.Default() || o.memTable != memTableBytes || o.LogFill != logFillBytes {
+		t.Errorf("%+v", o)
+	}
+}
+
+func TestByDefaultAFailureEndsTheProcess(t *testing.T) {
+	const variable = "STORAGE_TEST_FAILS"
+	if os.Getenv(variable) != "" {
+		Options{}.withDefaults().OnFatal(errors.New("the cause"))
+		return
+	}
+	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), variable+"=1")
+	if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 1 || !bytes.Contains(out, []byte("the cause")) {
+		t.Errorf("%v: %s", cmd.ProcessState, out)
+	}
+}
+
+// A parent that the user may not read can't be synced, and was not made by this user either.
+func TestANewStoreOutlastsACrashWithAllItsParents(t *testing.T) {
+	mem := vfs.NewCrashableMem()
+	if err := Create("/a/b/data", testOptions(mem)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Membership("/a/b/data", testOptions(mem.CrashClone(vfs.CrashCloneCfg{}))); err != nil {
+		t.Error(err)
+	}
+	unreadableRoot := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Path == "/" {
+			return os.ErrPermission
+		}
+		return nil
+	}))
+	if err := Create("/a/data", testOptions(unreadableRoot)); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAFailedOpenKeepsNoDescriptor(t *testing.T) {
+	dir, watchesBefore := t.TempDir(), watches(t)
+	fs := newBrittleFS(vfs.Default, func(op errorfs.Op) bool { return strings.HasSuffix(op.Path, watermarkTemp) })
+	if _, _, _, err := Open(dir, testOptions(fs)); err == nil || watches(t) != watchesBefore {
+		t.Errorf("%v, and these are open: %s", err, openDescriptors(t))
 	}
 }

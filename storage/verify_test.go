@@ -153,3 +153,68 @@ func TestOnlyAWholeBatchOfThisStoreHasANumber(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryBlockOfATableIsChecked(t *testing.T) {
+	whole, _ := smallStore(t)
+	const footerBytes = 61 // Pebble checks those itself, and not all of them matter
+	for name, data := range whole {
+		for at := 0; strings.HasSuffix(name, ".sst") && at < len(data)-footerBytes; at += 37 {
+			changed := bytes.Clone(data)
+			changed[at] ^= 1
+			if err := checkTable(putFiles(t, map[string][]byte{name: changed}), "/data/"+name); !errors.Is(err, ErrDamaged) {
+				t.Errorf("byte %d of %d of %s: %v", at, len(data), name, err)
+			}
+		}
+	}
+}
+
+func TestWhatIsWrongWithAManifestIsSaid(t *testing.T) {
+	whole, _ := smallStore(t)
+	desc, err := pebble.Peek("/data", putFiles(t, whole))
+	if err != nil {
+		t.Fatal(err)
+	}
+	name := strings.TrimPrefix(desc.ManifestFilename, "/data/")
+	for want, files := range map[string]map[string][]byte{
+		"missing":              without(whole, name),
+		"no readable records":  with(whole, name, nil),
+		"unreadable at byte 0": with(whole, name, append([]byte{0xff}, whole[name]...)),
+	} {
+		if _, err := Membership("/data", testOptions(putFiles(t, files))); !strings.Contains(fmt.Sprint(err), name+": corrupt: "+want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+// backwardsFS lists a directory in an order that the kernel is free to use.
+type backwardsFS struct{ vfs.FS }
+
+func (b backwardsFS) List(dir string) ([]string, error) {
+	names, err := b.FS.List(dir)
+	slices.Sort(names)
+	slices.Reverse(names)
+	return names, err
+}
+
+func TestTheOrderOfAListingDoesNotMatter(t *testing.T) {
+	files := map[string][]byte{"000002.log": nil, "000003.log": nil, "000010.log": nil, "notes": nil}
+	opt := testOptions(backwardsFS{putFiles(t, files)})
+	v := verifier{dir: "/data", opt: opt}
+	v.names, _ = opt.FS.List("/data")
+	if err := v.readLogs(); err != nil || len(v.logs) != 3 || v.logs[0].number != 2 || v.logs[2].number != 10 {
+		t.Errorf("%d logs, or in the wrong order: %v", len(v.logs), err)
+	}
+	if err := Create("/data", opt); !strings.Contains(fmt.Sprint(err), `contains "000002.log"`) {
+		t.Error(err)
+	}
+}
+
+func TestBatchesWithoutAGapAreOneRun(t *testing.T) {
+	var l logFile
+	for _, batch := range []uint64{3, 4, 5, 7, 8, 8} {
+		l.add(batch)
+	}
+	if want := []run{{3, 5}, {7, 8}, {8, 8}}; !slices.Equal(l.runs, want) {
+		t.Errorf("got %v, want %v", l.runs, want)
+	}
+}

@@ -11,10 +11,18 @@ import pickle
 import warnings
 from unittest import mock
 
-from support import PATIENCE, ServerCase, take, until
+from support import PATIENCE, Case, ServerCase, take, until
+from ticketd import Server
 
 import ticketlock
 from ticketlock import Client, LockLost, LockTimeout, current_lock, lock, reset_default_client
+
+
+class WaitingPeriod(Case):
+    def test_a_refusal_says_that_nothing_is_granted_yet(self):
+        with Server("--grant-after=1h") as server:
+            attempt = lock("k", client=Client(server.addr), wait=0)
+            self.assertRaisesRegex(LockTimeout, "grant none for another 3", take, attempt)
 
 
 class Decorator(ServerCase):

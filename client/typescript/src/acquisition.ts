@@ -91,6 +91,9 @@ class Acquisition implements Activity, Requester, AbortListener {
       this.aborted(new PermissionError(`the secret has no right to lock ${JSON.stringify(this.wish.keys.join(" "))}`));
     } else if (!endedEarly && request.sentAt + request.wait < this.waitUntil && request.wait > 0) {
       this.queue(); // the protocol could not express the whole wait
+    } else if (frame.inWaitingPeriod) {
+      const why = "was not granted: the servers have lost their locks, and grant none until the old leases must have ended";
+      this.aborted(new LockHeldError(key, undefined, why));
     } else {
       this.aborted(new LockHeldError(key, frame.holder));
     }

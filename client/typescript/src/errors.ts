@@ -28,8 +28,10 @@ export class LockHeldError extends LockError {
     readonly key: string,
     /** Undefined if only earlier waiters were in the way, or if the server is older than release 1.2.0. */
     readonly holder?: Holder,
+    /** What the message says after the key. */
+    why = holder ? describeHolder(holder) : "is held or reserved for earlier waiters",
   ) {
-    super(`${JSON.stringify(key)} ${holder ? describeHolder(holder) : "is held or reserved for earlier waiters"}`);
+    super(`${JSON.stringify(key)} ${why}`);
   }
 }
 

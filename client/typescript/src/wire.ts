@@ -61,6 +61,7 @@ export interface ReplyFrame {
   text: string;
   /** Only for Refused. */
   denied: boolean;
+  inWaitingPeriod: boolean;
   holder: Holder | undefined;
   /** The offset of the first byte after the frame. */
   end: number;
@@ -70,7 +71,7 @@ export const MAX_REQUEST_BYTES = 2301;
 export const MAX_REPLY_BYTES = 512;
 export const NEWLINE = 0x0a;
 const SPACE = 0x20;
-const OBSTACLE = { held: 1, done: 2, denied: 4 };
+const OBSTACLE = { held: 1, done: 2, denied: 4, waitingPeriod: 5 };
 
 /** Writes a frame at `at`, where there must be room for MAX_REQUEST_BYTES, and returns its end. */
 export function writeRequest(out: Buffer, at: number, request: RequestFrame, level: Level): number {
@@ -140,7 +141,9 @@ export function readReply(data: Buffer, at: number, end: number): ReplyFrame | u
     throw new ProtocolError(`the server sent the unknown opcode ${data.readUInt8(at)}`);
   }
   const { reply, header } = layout;
-  const frame: ReplyFrame = { reply, id: 0n, token: 0n, place: 0, text: "", denied: false, holder: undefined, end: at + 1 };
+  const frame: ReplyFrame = {
+    reply, id: 0n, token: 0n, place: 0, text: "", denied: false, inWaitingPeriod: false, holder: undefined, end: at + 1,
+  };
   if (reply === Reply.KeepAlive) {
     return frame;
   }
@@ -184,6 +187,7 @@ function readRefusal(frame: ReplyFrame, header: Buffer, text: string): void {
   const obstacle = header[0];
   frame.text = key;
   frame.denied = obstacle === OBSTACLE.denied;
+  frame.inWaitingPeriod = obstacle === OBSTACLE.waitingPeriod;
   if (obstacle === OBSTACLE.held || obstacle === OBSTACLE.done) {
     frame.holder = {
       note: note.join(" "),

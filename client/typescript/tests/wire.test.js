@@ -93,12 +93,18 @@ test("replies are read, but only once they are complete", () => {
   for (const [name, fields] of Object.entries(replies)) {
     const data = Buffer.concat([Buffer.from("\n"), vectors.get(name), Buffer.from("\n")]);
     const end = data.length - 1;
-    const empty = { id: 0n, token: 0n, place: 0, text: "", denied: false, holder: undefined };
+    const empty = { id: 0n, token: 0n, place: 0, text: "", denied: false, inWaitingPeriod: false, holder: undefined };
     assert.deepEqual(readReply(data, 1, data.length), { ...empty, ...fields, end }, name);
     for (let size = 2; size < end; size++) {
       assert.equal(readReply(data, 1, size), undefined, name);
     }
   }
+});
+
+test("a refusal can name the waiting period", () => {
+  const data = Buffer.from(vectors.get("s refused, reserved"));
+  data[9] = 5;
+  assert.ok(readReply(data, 0, data.length).inWaitingPeriod);
 });
 
 test("a malformed reply is an error", () => {

@@ -228,6 +228,9 @@ class Hold:
         message = f"{claim} was not granted within {claim.wait:g} s"
         if reason == wire.REASON_RESERVED:
             return LockTimeout(f"{message}: {response.holder.key!r} is reserved for earlier waiters")
+        if reason == wire.REASON_WAITING_PERIOD:
+            left = response.holder.remaining
+            return LockTimeout(f"{message}: the servers have lost their locks, and grant none for another {left:.0f} s")
         if reason not in (wire.REASON_HELD, wire.REASON_DONE):
             return LockTimeout(message)
         error = LockTimeout(f"{message}: {response.holder}")

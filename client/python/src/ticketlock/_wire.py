@@ -28,7 +28,7 @@ _KEEP_ALIVE = ord("\n")
 _MAX_PLACE_DIGITS = 5
 
 # The reasons in a response HELD.
-REASON_HELD, REASON_DONE, REASON_RESERVED, REASON_DENIED = 1, 2, 3, 4
+REASON_HELD, REASON_DONE, REASON_RESERVED, REASON_DENIED, REASON_WAITING_PERIOD = 1, 2, 3, 4, 5
 
 # A response belongs to the oldest unanswered request with the same tag: a kind, and a request number or token.
 Tag = tuple[str, bytes]

@@ -52,6 +52,9 @@ final class Acquisition {
         if (reply.holder() != null) {
             return new LockHeldException(reply.holder().toString(), reply.holder());
         }
+        if (reply.obstacle() == Reply.OBSTACLE_WAITING_PERIOD) {
+            return new LockHeldException("the servers have lost their locks, and grant none until the old leases must have ended", null);
+        }
         boolean reserved = reply.obstacle() == Reply.OBSTACLE_RESERVED;
         String message = reserved ? '"' + reply.text() + "\" is reserved for earlier waiters" : options.keys + " is held";
         return new LockHeldException(message, null);

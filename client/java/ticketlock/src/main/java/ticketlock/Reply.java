@@ -26,6 +26,7 @@ record Reply(char op, long id, long token, String text, int obstacle, Holder hol
     static final int OBSTACLE_DONE = 2;
     static final int OBSTACLE_RESERVED = 3;
     static final int OBSTACLE_DENIED = 4;
+    static final int OBSTACLE_WAITING_PERIOD = 5;
 
     /** Returns the place that a grant names after its key, or 0. */
     int place() {

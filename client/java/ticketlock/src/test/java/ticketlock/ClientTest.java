@@ -91,6 +91,13 @@ class ClientTest {
     }
 
     @Test
+    void aRefusalNamesTheWaitingPeriod() throws Exception {
+        Caller<Held> caller = new Caller<>(request(".d.q").tryOnce()::acquire);
+        server.refuse(server.expect('X'), Reply.OBSTACLE_WAITING_PERIOD);
+        assertTrue(caller.failsWith(LockHeldException.class).getMessage().contains("grant none"));
+    }
+
+    @Test
     void anInterruptWithdrawsTheAcquire() throws Exception {
         Caller<Held> caller = new Caller<>(request(".d.q")::acquire);
         Frame acquire = server.expect('X');

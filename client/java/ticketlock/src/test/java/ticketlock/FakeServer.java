@@ -81,6 +81,13 @@ final class FakeServer implements AutoCloseable {
         socket.getOutputStream().write(frame.array(), 0, frame.position());
     }
 
+    /** Answers with an H whose numbers are all 0. */
+    void refuse(Frame request, int obstacle) throws IOException {
+        ByteBuffer frame = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX).put((byte) 'H').putLong(request.id).put((byte) obstacle);
+        frame.putInt(0).putLong(0).putInt(0).put((request.text + "\n").getBytes(UTF_8));
+        socket.getOutputStream().write(frame.array(), 0, frame.position());
+    }
+
     void send(String text) throws IOException {
         socket.getOutputStream().write(text.getBytes(UTF_8));
     }

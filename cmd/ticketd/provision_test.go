@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"io/fs"
+	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -125,6 +127,10 @@ func TestAServerWithoutAStoreCanWaitAtEachStart(t *testing.T) {
 	s := serve(t, "--memory", "--grant-after=1h")
 	if got := must(t)(s.connect().Ask(acquire(0, 60, 1, "k"))); got.Op != 'T' {
 		t.Errorf("got %+v", got)
+	}
+	if code, body := s.answer(http.PostForm("http://"+s.HTTP+"/acquire", url.Values{"key": {"k"}, "wait": {"0"}})); code != http.StatusConflict ||
+		!strings.Contains(body, "grant none for another") {
+		t.Errorf("over HTTP: %d %s", code, body)
 	}
 }
 

@@ -18,7 +18,7 @@ func (c *call) acquire(ctx context.Context) error {
 	lock, err := c.queue(ctx)
 	switch {
 	case errors.Is(err, client.ErrTimeout):
-		return c.heldError(ctx, err)
+		return c.heldError(ctx)
 	case err != nil:
 		return err
 	}
@@ -68,9 +68,10 @@ func (c *call) warning() string {
 	return "many proxies and HTTP clients end a call after 60 s: raise their timeouts, or use wait=50s and repeat after 409"
 }
 
-func (c *call) heldError(ctx context.Context, refusal error) error {
-	if period, ok := errors.AsType[*client.WaitingPeriodError](refusal); ok {
-		return held.errorf("the servers have lost their locks, and grant none for another %v, so that old leases can end", period.Remaining)
+func (c *call) heldError(ctx context.Context) error {
+	if state, _ := c.g.cfg.Node.State(ctx); state.WaitingPeriod > 0 {
+		return held.errorf("the servers have lost their locks, and grant none for another %v, so that old leases can end",
+			state.WaitingPeriod.Round(time.Second))
 	}
 	err := held.errorf("the key is held, or others are waiting for it")
 	err.holder, err.Warning = c.findHolder(ctx), c.warning()

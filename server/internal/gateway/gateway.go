@@ -50,6 +50,8 @@ type State struct {
 	Ready    bool   // it leads, or hears from a live leader
 	Extended bool   // the active rules have extended requests
 	Detailed bool   // they also have release later and call IDs
+	// WaitingPeriod is for how much longer nothing is granted.
+	WaitingPeriod time.Duration
 }
 
 // Config configures a Gateway.

@@ -192,7 +192,7 @@ explore: build ## try every order of events in the replicated log, within small 
 	bin/ticketsim --explore $(if $(filter 1,$(NIGHTLY)),large,small)
 
 .PHONY: demo
-demo: build ## three nodes on this machine, clients at work, the leader killed and brought back
+demo: build ## one server grows to three under load, and then loses its first machine
 	$(TEMP_DIR) $(GO) run ./test/demo bin/ticketd
 
 .PHONY: demo-fencing

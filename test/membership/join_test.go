@@ -1,0 +1,45 @@
+package membership
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"ticketing/test/cluster"
+)
+
+func TestJoinCanBeRepeatedAndARefusedOneChangesNothing(t *testing.T) {
+	t.Parallel()
+	s := runningSite(t, cluster.Options{Nodes: 1})
+	m := s.newMachine()
+	join := func(succeeds bool, want string, members int, args ...string) {
+		t.Helper()
+		cmd := s.JoinCommand(m, 1, 0)
+		cmd.Args = append(cmd.Args, args...)
+		out, err := cmd.CombinedOutput()
+		if (err == nil) != succeeds || !strings.Contains(string(out), want) {
+			t.Fatalf("%s: %v, want %q in:\n%s", args, err, want, out)
+		}
+		list, err := s.Members(s.ctx, 1)
+		if err != nil || len(list.Members) != members {
+			t.Fatalf("%s: the members are %+v, %v", args, list.Members, err)
+		}
+	}
+	wrongSecret := t.TempDir() + "/secret"
+	s.must(os.WriteFile(wrongSecret, []byte("not that of the cluster"), 0o600))
+	join(false, "secret", 1, "--cluster-secret-file", wrongSecret)
+	join(false, `belongs to cluster "fleet"`, 1, "--cluster", "other")
+	join(false, "not part of a store", 1, "--data-dir", strings.TrimSuffix(wrongSecret, "secret"))
+	join(false, "still answers", 1, "--replaces", "1")
+	join(false, "belongs to node 1", 1, "--address", s.Machine(1).Flag())
+
+	join(true, "must add "+m.Client, 2)
+	s.must(os.RemoveAll(m.Dir)) // as if it had been killed before it made the store
+	join(true, "of node 2 in cluster fleet created", 2)
+	join(true, "has already joined", 2)
+
+	_, err := s.Adopt(m)
+	s.must(err)
+	s.must(s.RemoveMembers(s.ctx, 2))
+	join(false, "not any more", 1)
+}

@@ -18,8 +18,8 @@ import (
 //
 // Progress is never made impossible for good. Any number of nodes may be down, cut
 // off or without a disk at a time, since all of them come back, before the round
-// settles, with everything that they had synced. Only a wipe, corruption or revert takes
-// that from a node, one node at a time, and nothing else in that round stops a process, a
+// settles, with everything that they had synced. Only a wipe, corruption, revert or change of
+// the members takes that from a node, and nothing else in that round stops a process, a
 // disk or a link, so that all others run until the store is replaced.
 //
 // kinds are not empty and each is there once. nodes is from 3 to 5, clients is how
@@ -62,10 +62,28 @@ type planner struct {
 	*rand.Rand
 	nodes, clients int
 	limits         Limits
+
+	changes       []Change // that are still to be dealt; see deal
+	interruptions []Interruption
+}
+
+// deal takes the next value from a deck, which it refills with all values in random order. So
+// few faults cover every value.
+func deal[T any](d *planner, deck *[]T, all []T) T {
+	if len(*deck) == 0 {
+		*deck = slices.Clone(all)
+		d.Shuffle(len(all), func(i, j int) { (*deck)[i], (*deck)[j] = (*deck)[j], (*deck)[i] })
+	}
+	next := (*deck)[0]
+	*deck = (*deck)[1:]
+	return next
 }
 
 // assignKinds gives each of n rounds the kinds that it is to have.
 func (d *planner) assignKinds(kinds []Kind, n int) [][]Kind {
+	if n < len(kinds) && slices.Contains(kinds, KindMembers) {
+		return d.assignWithMembers(kinds, n)
+	}
 	kinds = slices.Clone(kinds)
 	d.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
 	if n < len(kinds) {
@@ -74,7 +92,7 @@ func (d *planner) assignKinds(kinds []Kind, n int) [][]Kind {
 	var hands [][]Kind
 	for _, k := range kinds {
 		hand := []Kind{k}
-		if !k.wipes() && d.IntN(2) == 0 {
+		if !k.needsAll() && d.IntN(2) == 0 {
 			hand = append(hand, k)
 		}
 		hands = append(hands, hand)
@@ -88,6 +106,21 @@ func (d *planner) assignKinds(kinds []Kind, n int) [][]Kind {
 		hands = append(hands, d.combine(kinds))
 	}
 	return hands
+}
+
+// assignWithMembers is assignKinds for too few rounds. Changes of the members fill a round, and
+// get one only if the other kinds do not need it.
+func (d *planner) assignWithMembers(kinds []Kind, n int) [][]Kind {
+	others := slices.DeleteFunc(slices.Clone(kinds), func(k Kind) bool { return k == KindMembers })
+	crowding := len(slices.DeleteFunc(slices.Clone(others), Kind.besideWipe))
+	needed := (crowding + kindsPerRound - 1) / kindsPerRound
+	if slices.ContainsFunc(others, Kind.wipes) {
+		needed++
+	}
+	if n <= max(needed, 1) {
+		return d.assignKinds(others, n)
+	}
+	return slices.Insert(d.assignKinds(others, n-1), d.IntN(n), []Kind{KindMembers})
 }
 
 // dealShort gives each kind to one of too few rounds: the one with the fewest,
@@ -121,9 +154,9 @@ func (d *planner) dealShort(kinds []Kind, n int) [][]Kind {
 // combine draws the kinds of a round that has several.
 func (d *planner) combine(kinds []Kind) []Kind {
 	hand := []Kind{kinds[d.IntN(len(kinds))]}
-	wipe := hand[0].wipes()
+	wipe := hand[0].needsAll()
 	others := slices.DeleteFunc(slices.Clone(kinds), func(k Kind) bool {
-		return k.wipes() || wipe && !k.besideWipe()
+		return k.needsAll() || wipe && !k.besideWipe()
 	})
 	for n := togetherLeast + d.IntN(togetherMost-togetherLeast+1); len(hand) < n && len(others) > 0; {
 		hand = append(hand, others[d.IntN(len(others))])
@@ -147,6 +180,11 @@ func (d *planner) round(begin, end time.Duration, hand []Kind) Round {
 	}
 	cover(r.Faults)
 	slices.SortStableFunc(r.Faults, func(a, b Fault) int { return cmp.Compare(a.From, b.From) })
+	for i := range r.Faults {
+		if f := &r.Faults[i]; f.Kind == KindMembers {
+			f.Change, f.Interruption = deal(d, &d.changes, changes), deal(d, &d.interruptions, interruptions)
+		}
+	}
 	return r
 }
 
@@ -177,6 +215,8 @@ func (d *planner) wanted(hand []Kind) []Kind {
 			first = slices.Insert(first, 0, k)
 		case KindKillAll, KindPower:
 			first = append(first, k)
+		case KindMembers:
+			rest = append(rest, slices.Repeat([]Kind{k}, changesPerRound)...)
 		case KindClient:
 			rest = append(rest, slices.Repeat([]Kind{k}, min(clientsAtOnce, d.clients))...)
 		default:
@@ -213,7 +253,7 @@ func (d *planner) fault(k Kind, window span) Fault {
 		f.AtLeader = true
 	case KindCopy:
 		f = d.at(f, []int{1, 2, d.nodes}[d.IntN(3)])
-	case KindCorrupt:
+	case KindCorrupt, KindMembers:
 		f.Seed = d.Uint64()
 	case KindKill, KindPause, KindDiskFull, KindDiskFreeze:
 		f = d.at(f, 1+d.IntN(4)/3)

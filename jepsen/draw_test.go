@@ -134,6 +134,8 @@ func wrong(f Fault, nodes int) string {
 		return "a wall clock that is right"
 	case (f.Shape != "") != slices.Contains([]Kind{KindPartition, KindSlowLinks, KindResetLinks, KindSilentHop}, f.Kind):
 		return "shape and kind"
+	case (f.Change != "") != (f.Kind == KindMembers):
+		return "change and kind"
 	case f.Kind == KindRevert && !f.AtLeader:
 		return "a revert hits the leader"
 	case f.Kind == KindWipe && hits != 1 && !f.AtLeader:
@@ -145,7 +147,9 @@ func wrong(f Fault, nodes int) string {
 // A store is wiped only if all other nodes stay up and connected until the round ends.
 func TestNothingThatKeepsAStoreFromBeingReplacedIsInItsRound(t *testing.T) {
 	harmless := []Kind{KindClock, KindClient, KindClientPause, KindWallClock}
-	losesStore := func(f Fault) bool { return f.Kind == KindWipe || f.Kind == KindCorrupt || f.Kind == KindRevert }
+	losesStore := func(f Fault) bool {
+		return slices.Contains([]Kind{KindWipe, KindCorrupt, KindRevert, KindMembers}, f.Kind)
+	}
 	wipes, company := 0, 0
 	eachPlan(t, func(t *testing.T, p Plan) {
 		for i, r := range p.Rounds {
@@ -342,6 +346,34 @@ func TestLongRunsHaveLateLinksWithEachDiskFault(t *testing.T) {
 		}
 		if !covered[KindPower] || !covered[KindDiskFull] || !covered[KindDiskFreeze] {
 			t.Errorf("seed %d: %v", seed, covered)
+		}
+	}
+}
+
+func TestAMinuteOfChangesHasEachChangeAndEachInterruption(t *testing.T) {
+	for seed := range uint64(seeds()) {
+		changes, interruptions := map[Change]bool{}, map[Interruption]bool{}
+		for _, r := range Draw(seed, time.Minute, []Kind{KindMembers}, 3, 16, ordinary).Rounds {
+			for _, f := range r.Faults {
+				changes[f.Change], interruptions[f.Interruption] = true, true
+			}
+		}
+		if len(changes) != 5 || len(interruptions) != 5 {
+			t.Errorf("seed %d: %v, %v", seed, changes, interruptions)
+		}
+	}
+}
+
+// make jepsen must not get longer, or lose another fault.
+func TestChangesOfTheMembersTakeNoRoomFromOtherKinds(t *testing.T) {
+	others := Kinds[:slices.Index(Kinds, KindUpgrade)]
+	all := append(slices.Clone(others), KindMembers)
+	for seed := range uint64(5) {
+		if with, without := Draw(seed, 90*time.Second, all, 3, 16, ordinary), Draw(seed, 90*time.Second, others, 3, 16, ordinary); !reflect.DeepEqual(with, without) {
+			t.Errorf("seed %d gives\n%v\nand not\n%v", seed, with, without)
+		}
+		if got := kindsOf(Draw(seed, 150*time.Second, all, 3, 16, ordinary).Rounds); len(got) != len(all) {
+			t.Errorf("seed %d: a longer run has only %v", seed, got)
 		}
 	}
 }

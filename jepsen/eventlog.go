@@ -22,6 +22,8 @@ type eventLog struct {
 	mu      sync.Mutex
 	events  []record.Event
 	digests map[record.Digest]bool
+	// outdated is the highest entry whose digest may be that of a store which has since left.
+	outdated uint64
 }
 
 func newEventLog(start time.Time, log io.Writer) *eventLog {
@@ -77,12 +79,24 @@ func (l *eventLog) digest(g record.Digest) {
 	l.digests[g] = true
 }
 
-// common is the highest entry with a digest from every node, or 0.
+// outdateDigests keeps the digests so far from counting for common, since a node has a new store.
+func (l *eventLog) outdateDigests() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for g := range l.digests {
+		l.outdated = max(l.outdated, g.Index)
+	}
+}
+
+// common is the highest entry with a digest from each of the nodes 1 to nodes, or 0.
 func (l *eventLog) common(nodes int) (index uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	of := map[uint64]map[int]bool{}
 	for g := range l.digests {
+		if g.Node > nodes || g.Index <= l.outdated {
+			continue
+		}
 		if of[g.Index] == nil {
 			of[g.Index] = map[int]bool{}
 		}

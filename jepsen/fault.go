@@ -26,7 +26,10 @@ type Fault struct {
 	// Client is the index among the clients at work, from 0. From equal to Until:
 	// its connection is reset. Else nothing is read or sent on it meanwhile.
 	Client int
-	Seed   uint64 // chooses the follower and the byte to corrupt
+	Seed   uint64 // chooses the follower and the byte to corrupt, and the details of a change
+
+	Change       Change       // of the members
+	Interruption Interruption // of each step of that change
 }
 
 func (f Fault) length() time.Duration { return f.Until - f.From }
@@ -131,6 +134,8 @@ func (f Fault) String() string {
 		return fmt.Sprintf("client %d stops reading and sending", f.Client)
 	case KindCorrupt:
 		return "corrupt a follower's store"
+	case KindMembers:
+		return fmt.Sprintf("members: %s%s", f.Change, sayIf(f.Interruption != Uninterrupted, ", interrupted by %s", f.Interruption))
 	case KindKillAll, KindClientPause, KindUpgrade, KindScript:
 		return string(f.Kind)
 	}
@@ -161,7 +166,7 @@ func (f Fault) whom() string {
 // the same process or disk, or undo what the other does, at the same time; or a
 // wipe and anything that keeps the other nodes from replacing the store.
 func clash(a, b Fault) bool {
-	if a.Kind.wipes() && !b.Kind.besideWipe() || b.Kind.wipes() && !a.Kind.besideWipe() {
+	if a.Kind.needsAll() && !b.Kind.besideWipe() || b.Kind.needsAll() && !a.Kind.besideWipe() {
 		return true
 	}
 	return !a.apart(b) && conflict(a, b)
@@ -170,7 +175,7 @@ func clash(a, b Fault) bool {
 // conflict reports whether a and b must not be active at the same time. A script runs
 // alone, so that what is seen meanwhile is its effect.
 func conflict(a, b Fault) bool {
-	if a.Kind == KindScript || b.Kind == KindScript || a.Kind.wipes() && b.Kind.wipes() {
+	if a.Kind == KindScript || b.Kind == KindScript || a.Kind.needsAll() && b.Kind.needsAll() {
 		return true
 	}
 	if a.Kind == KindCopy && b.Kind == KindUpgrade || a.Kind == KindUpgrade && b.Kind == KindCopy {

@@ -31,13 +31,14 @@ const (
 	KindRevert      Kind = "revert"       // the leader is restarted on an old snapshot of its disk, then its store is replaced
 	KindClientPause Kind = "client-pause" // a client process is stopped while it holds a lock, then goes on
 	KindUpgrade     Kind = "upgrade"      // node after node is restarted with the old program, then with the new one
+	KindMembers     Kind = "members"      // the members are changed, and changed back: Fault.Change
 	KindScript      Kind = "script"       // whatever Options.Script does
 )
 
 // Kinds lists every kind of fault.
 var Kinds = []Kind{KindKill, KindKillAll, KindPause, KindPartition, KindPower, KindDiskFull, KindDiskFreeze,
 	KindWipe, KindCorrupt, KindCopy, KindRevert, KindClock, KindClient, KindClientPause, KindSlowLinks, KindResetLinks,
-	KindSilentHop, KindUpgrade, KindScript, KindWallClock}
+	KindSilentHop, KindUpgrade, KindMembers, KindScript, KindWallClock}
 
 // ParseKinds reads kinds from a list with commas between them. The error lists
 // those that there are.
@@ -88,7 +89,12 @@ func (k Kind) onDisk() bool { return slices.Contains(needs[k], NeedDisks) }
 // wipes reports whether a fault of this kind costs a node its store.
 func (k Kind) wipes() bool { return k == KindWipe || k == KindCorrupt || k == KindRevert }
 
-// besideWipe reports whether a fault of this kind may share a round with a wipe. All
-// other nodes must stay up and connected until the store is replaced. Wipes may follow
+// needsAll reports whether a fault of this kind gives up stores, and so needs all other nodes.
+func (k Kind) needsAll() bool { return k.wipes() || k == KindMembers }
+
+// besideWipe reports whether a fault of this kind may share a round with one that needs all
+// nodes. They must stay up and connected until the store is replaced. Such faults may follow
 // each other. A copy would go on connecting with the store that is to be replaced.
-func (k Kind) besideWipe() bool { return k.wipes() || !k.onLinks() && !k.takesNode() && k != KindCopy }
+func (k Kind) besideWipe() bool {
+	return k.needsAll() || !k.onLinks() && !k.takesNode() && k != KindCopy
+}

@@ -38,6 +38,10 @@ const (
 	togetherMost  = 4
 	// clientsAtOnce is how many clients one turn of KindClient disturbs.
 	clientsAtOnce = 3
+	// changesPerRound is how many changes one turn of KindMembers makes.
+	changesPerRound = 3
+	// kindsPerRound is how many kinds that stop nodes or links surely fit into a round.
+	kindsPerRound = 5
 
 	// A fault that clashes with others of its round is drawn again so often, and
 	// the whole round so often; then it is left out.
@@ -76,6 +80,15 @@ const (
 	electionsTried = 2 * time.Second
 	// repairTimeout bounds the replacement of a store, and a call of the user's script.
 	repairTimeout = 5 * time.Minute
+	// stepPatience bounds one step of a change of the members, with all its repetitions, and
+	// stepPause lies between two of those.
+	stepPatience = 2 * time.Minute
+	stepPause    = 200 * time.Millisecond
+	// interruptionLasts is how long a node stays dead or cut off in the middle of a change: the
+	// others have elected a leader by then, which has to go on with the change.
+	interruptionLasts = 1500 * time.Millisecond
+	// changedFor is how long the clients work with the changed members before they are changed back.
+	changedFor = time.Second
 	// panicLines of a panic are recorded with an exit, or else the last exitLines.
 	panicLines = 40
 	exitLines  = 10
@@ -111,6 +124,10 @@ var stallBefore = span{20 * time.Millisecond, 150 * time.Millisecond}
 // longer than an election time-out.
 var linkDelay = span{10 * time.Millisecond, 300 * time.Millisecond}
 
+// interruptionDelay is how long after the leader has taken up a command, or a new member has
+// started, an interruption comes. A step takes some milliseconds on an idle machine.
+var interruptionDelay = span{0, 20 * time.Millisecond}
+
 // lastComesAfter is how much later than the others a node starts that was the last
 // to lose its power: they have elected and granted by then.
 const lastComesAfter = 1500 * time.Millisecond
@@ -124,7 +141,8 @@ var lengths = map[Kind]span{
 	KindSlowLinks:  {3 * time.Second, 9 * time.Second},
 	KindResetLinks: {0, 0},
 	KindSilentHop:  {6 * time.Second, 8 * time.Second}, // members wait longer after a large message
-	KindWipe:       {2 * time.Second, 2 * time.Second}, // these three take as long as they need
+	KindWipe:       {2 * time.Second, 2 * time.Second}, // these four take as long as they need
+	KindMembers:    {2 * time.Second, 2 * time.Second},
 	KindCorrupt:    {2 * time.Second, 2 * time.Second},
 	KindRevert:     {2 * time.Second, 2 * time.Second},
 	KindCopy:       {3 * time.Second, 8 * time.Second},

@@ -14,6 +14,7 @@ const (
 	NeedOldProgram = "old-program"
 	NeedScript     = "script"
 	NeedClocks     = "clocks"
+	NeedOperator   = "operator" // programs that can change the members
 )
 
 // needs says which fault works in which way of running. A test compares it with the
@@ -37,6 +38,7 @@ var needs = map[Kind][]string{
 	KindResetLinks:  {NeedNodes, NeedProxies},
 	KindSilentHop:   {NeedNodes, NeedProxies},
 	KindUpgrade:     {NeedNodes, NeedOldProgram},
+	KindMembers:     {NeedNodes, NeedOperator, NeedProxies},
 	KindScript:      {NeedScript},
 	KindWallClock:   {NeedNodes, NeedWallClock},
 }
@@ -46,12 +48,19 @@ var needs = map[Kind][]string{
 func Missing(kinds []Kind, missing func(need string) string) error {
 	var errs []error
 	for _, k := range kinds {
-		for _, need := range needs[k] {
-			if lack := missing(need); lack != "" {
-				errs = append(errs, fmt.Errorf("the fault %s requires %s", k, lack))
-				break
-			}
+		if lack := Lack(k, missing); lack != "" {
+			errs = append(errs, fmt.Errorf("the fault %s requires %s", k, lack))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// Lack describes the first unmet need of a kind, or returns "".
+func Lack(k Kind, missing func(need string) string) string {
+	for _, need := range needs[k] {
+		if lack := missing(need); lack != "" {
+			return lack
+		}
+	}
+	return ""
 }

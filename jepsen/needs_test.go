@@ -19,7 +19,8 @@ func TestTheDocsSayWhichFaultWorksWhere(t *testing.T) {
 		{NeedDisks, NeedWallClock},
 		{NeedNodes},
 	}
-	flags := map[string]string{NeedOldProgram: "`--old-program` ", NeedScript: "`--fault-script` ", NeedClocks: "a mutant build "}
+	flags := map[string]string{NeedOldProgram: "`--old-program` ", NeedScript: "`--fault-script` ", NeedClocks: "a mutant build ",
+		NeedOperator: "Release 1.2.0, and no `--old-program` "}
 	table := "| Fault | `--netns` (root) | `--proxy`, root | `--proxy`, unprivileged | `--attach` | Also requires |\n|---|---|---|---|---|---|\n"
 	for _, k := range Kinds {
 		if needs[k] == nil {

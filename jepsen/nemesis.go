@@ -31,6 +31,8 @@ type nemesis struct {
 	eventLog *eventLog
 	reserved *nodeReservations
 	script   func(ctx context.Context, verb string, n int) error
+	operator Operator
+	stranded atomic.Bool // a change of the members has failed half-way
 	scripts  int         // injected so far
 	copied   atomic.Bool // a copy has run since the last calm phase
 
@@ -50,7 +52,7 @@ func (m *nemesis) run(ctx context.Context, p Plan) error {
 			}
 		}
 		behind = m.now() - r.End
-		if m.now() >= p.Length && m.enoughCalm(len(p.Rounds)) && m.ineffective(p) == nil {
+		if m.now() >= p.Length && m.enoughCalm(len(p.Rounds)) && m.ineffective(p) == nil && !hasNewChange(p.Rounds[:i+1], p.Rounds[i+1:]) {
 			break // delays have used up the time
 		}
 	}
@@ -99,7 +101,7 @@ func (m *nemesis) faults(ctx context.Context, faults []Fault, behind time.Durati
 func (m *nemesis) repeatIneffective(ctx context.Context, p Plan) {
 	for try := range uint64(repeatTries) {
 		faults := slices.DeleteFunc(m.ineffective(p), KindScript.is)
-		if len(faults) == 0 || !m.allRun() {
+		if len(faults) == 0 || !m.allRun() || m.stranded.Load() {
 			return
 		}
 		for _, f := range faults {
@@ -172,6 +174,13 @@ func (m *nemesis) poll(ctx context.Context, patience time.Duration, done func() 
 
 // fault injects one fault, looks for its effect, and heals it.
 func (m *nemesis) fault(ctx context.Context, f Fault) {
+	switch {
+	case m.stranded.Load():
+		return // the plan is made for other members than there are now
+	case f.Kind == KindMembers:
+		m.changeMembers(ctx, f)
+		return
+	}
 	var nodes []int
 	free := func() bool {
 		nodes = m.targets(f)
@@ -231,9 +240,12 @@ func (m *nemesis) targets(f Fault) []int {
 	return m.allNodes()
 }
 
-func (m *nemesis) allNodes() (all []int) {
-	for n := range m.cluster.Size() {
-		all = append(all, n+1)
+func (m *nemesis) allNodes() []int { return numbers(1, m.cluster.Size()) }
+
+// numbers are those from first to last.
+func numbers(first, last int) (all []int) {
+	for n := first; n <= last; n++ {
+		all = append(all, n)
 	}
 	return all
 }

@@ -203,8 +203,8 @@ func runRounds(t *testing.T, f *fake, rounds ...Round) (c finishedRun) {
 	d, h := newEventLog(time.Now(), io.Discard), newNodeReservations()
 	ctx, done := context.WithCancel(t.Context())
 	w := &watch{cluster: f, eventLog: d, reserved: h, ballots: map[string]bool{}}
-	w.begin(ctx)
-	m := &nemesis{cluster: f, clients: fakeClients{f}, eventLog: d, reserved: h}
+	w.begin(ctx, f.Size())
+	m := &nemesis{cluster: f, clients: fakeClients{f}, eventLog: d, reserved: h, operator: newFakeMembers(t, f, f.Size())}
 	m.script = func(_ context.Context, verb string, n int) error { return f.did("%s %d", verb, n) }
 	plan := Plan{Nodes: 3, Length: cmp.Or(f.length, time.Hour), Settle: seconds(0.5), Rounds: rounds}
 	c = finishedRun{fake: f, err: m.run(ctx, plan)}

@@ -20,6 +20,10 @@ type Options struct {
 	Secret    []byte // that clients must know
 	// Asked are the kinds that the plan was drawn from.
 	Asked []Kind
+	// Impossible says for other kinds why the run cannot have them.
+	Impossible map[Kind]string
+	// Operator carries out KindMembers.
+	Operator Operator
 	// Script carries out KindScript. verb is "inject" or "heal", and n counts from 1.
 	Script func(ctx context.Context, verb string, n int) error
 	// Log gets one line per event.
@@ -27,6 +31,7 @@ type Options struct {
 
 	KeyPrefix    string // see workload.Options
 	OnlyVersion2 bool
+	Addrs        map[string]int
 	DialHTTP     func(ctx context.Context, n int) (net.Conn, error)
 	Sources      []Source
 }
@@ -75,4 +80,26 @@ type Cluster interface {
 	RemoveCopy(n int) error
 	SkewClock(n int, rate float64, jump time.Duration) error
 	StepWallClock(by time.Duration) error
+}
+
+// Operator changes the members with the commands of the manual. One goroutine calls it, but for
+// ExitCode. Each node has two sets of addresses, and is "away" at the second one.
+//
+// A command is tried once. It is killed when ctx ends. If takenUp is not nil, it is called at
+// most once, from any goroutine, when the leader has begun to act on the command.
+type Operator interface {
+	// Join makes a store for node n, by way of node via. The node is not started.
+	Join(ctx context.Context, n, via int, away, replaces bool, takenUp func()) error
+	Remove(ctx context.Context, nodes []int, takenUp func()) error
+	Move(ctx context.Context, n int, away bool, takenUp func()) error
+	Lead(ctx context.Context, n int, takenUp func()) error
+
+	// Members returns the list in force at node n.
+	Members(ctx context.Context, n int) (api.MemberList, error)
+	// ExitCode is that of the last process of node n, which must have ended.
+	ExitCode(n int) int
+	// Discard deletes the store of node n, which must not run.
+	Discard(n int) error
+	// Announce makes size the cluster's Size, so that clients try that many nodes.
+	Announce(size int)
 }

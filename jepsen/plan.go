@@ -51,6 +51,19 @@ func (p Plan) String() string {
 	return b.String()
 }
 
+// Has reports whether the plan has a fault of that kind.
+func (p Plan) Has(k Kind) bool { return slices.ContainsFunc(p.firstOfEachKind(), k.is) }
+
+// hasNewChange reports whether the later rounds have a change of the members that the earlier ones lack.
+func hasNewChange(earlier, later []Round) bool {
+	has := func(rounds []Round, c Change) bool {
+		return slices.ContainsFunc(rounds, func(r Round) bool {
+			return slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Change == c })
+		})
+	}
+	return slices.ContainsFunc(changes, func(c Change) bool { return has(later, c) && !has(earlier, c) })
+}
+
 // firstOfEachKind returns one fault for each kind in the plan.
 func (p Plan) firstOfEachKind() (faults []Fault) {
 	for _, r := range p.Rounds {

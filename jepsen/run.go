@@ -48,12 +48,17 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	watching, done := context.WithCancel(ctx)
 	defer done()
 	w := &watch{cluster: c, eventLog: d, reserved: h, ballots: map[string]bool{}}
-	w.begin(watching)
+	nodes, highest := c.Size(), c.Size()
+	if o.Plan.Has(KindMembers) {
+		highest = nodesMost
+	}
+	w.begin(watching, highest)
 	pool := workload.Start(c, workload.Options{
 		Seed: o.Seed, Start: start, Names: o.Workloads, Clients: o.Clients, Secret: o.Secret, Fingerprint: status.Fingerprint,
 		KeyPrefix: o.KeyPrefix, OnlyVersion2: o.OnlyVersion2, DialHTTP: o.DialHTTP, Rules4: status.Rules.Active >= 4,
+		Addrs: o.Addrs,
 	})
-	m := &nemesis{cluster: c, clients: pool, eventLog: d, reserved: h, script: o.Script}
+	m := &nemesis{cluster: c, clients: pool, eventLog: d, reserved: h, script: o.Script, operator: o.Operator}
 	err = m.run(ctx, o.Plan)
 	if m.allRun() {
 		w.compare(ctx) // while the clients still add entries
@@ -65,8 +70,11 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	w.asking.Wait()
 
 	run := &record.Run{
-		Seed: o.Seed, Version: status.Version, Nodes: c.Size(), Started: start.Format(time.RFC3339Nano), End: d.now(),
+		Seed: o.Seed, Version: status.Version, Nodes: nodes, Started: start.Format(time.RFC3339Nano), End: d.now(),
 		Workloads: o.Workloads, Ops: result.Ops, Facts: result.Facts, UnexpectedReplies: result.UnexpectedReplies,
+	}
+	if highest > nodes {
+		run.HighestNode = highest
 	}
 	d.fill(run)
 	run.Asked, run.LeftOut = leftOut(o, d)
@@ -144,13 +152,16 @@ var purposes = map[string]string{
 // leftOut names the kinds that were asked for, and says why some do not count.
 func leftOut(o Options, d *eventLog) (asked []string, why map[string]string) {
 	why = map[string]string{}
+	for k, reason := range o.Impossible {
+		why[string(k)] = reason
+	}
 	for _, k := range o.Asked {
 		asked = append(asked, string(k))
 		switch injected, effective := d.count(k); {
 		case effective > 0:
 		case injected > 0:
 			why[string(k)] = "no effect was seen"
-		case slices.ContainsFunc(o.Plan.firstOfEachKind(), k.is):
+		case o.Plan.Has(k):
 			why[string(k)] = "the run was interrupted"
 		default:
 			why[string(k)] = "the run is too short"

@@ -22,8 +22,11 @@ type watch struct {
 	ballots map[string]bool // under which a node was seen to lead
 }
 
-func (w *watch) begin(ctx context.Context) {
-	for n := 1; n <= w.cluster.Size(); n++ {
+// begin watches the nodes up to highest. Those beyond the cluster's size are not expected to run
+// until a change of the members starts them.
+func (w *watch) begin(ctx context.Context, highest int) {
+	w.reserved.take(numbers(w.cluster.Size()+1, highest))
+	for n := 1; n <= highest; n++ {
 		w.asking.Go(func() {
 			every := time.NewTicker(watchInterval)
 			defer every.Stop()
@@ -42,6 +45,9 @@ func (w *watch) begin(ctx context.Context) {
 func (w *watch) look(ctx context.Context, n int) {
 	if w.reserved.ended(n, func() bool { return w.cluster.Running(n) }) {
 		w.eventLog.exit(n, "exited unexpectedly", w.cluster.Log(n))
+		return
+	}
+	if n > w.cluster.Size() {
 		return
 	}
 	s, err := w.cluster.Status(ctx, n)

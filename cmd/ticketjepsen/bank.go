@@ -32,7 +32,7 @@ func (s *settings) findTellers() error {
 }
 
 func (s *settings) prepareBank(ctx context.Context, t *target) (*bank.Bank, error) {
-	o := bank.Options{Tellers: s.Bank, Fence: s.BankFence, Seed: s.Seed, Dir: s.Out, Addrs: t.own.Addrs(), SecretFile: t.secretFile}
+	o := bank.Options{Tellers: s.Bank, Fence: s.BankFence, Seed: s.Seed, Dir: s.Out, Addrs: t.own.AllAddrs(), SecretFile: t.secretFile}
 	for n := 1; n <= t.own.Size(); n++ {
 		o.HTTP = append(o.HTTP, t.own.HTTP(n))
 	}

@@ -52,6 +52,8 @@ func TestJudgeTheDocumentedExample(t *testing.T) {
 		{history, `{}`, "\nok\n", 0},
 		{strings.Replace(history, `"R"`, `"N"`, 1), `{}`, "linearizable: violated", 1},
 		{history + busy, `{}`, "answers: violated", 1},
+		{history, `{"nodes":3,"highest_node":5,"events":[{"from":1,"until":2,"kind":"members","nodes":[4,5],"changes":["grow"]}]}`, "1  change grow", 0},
+		{history, `{"nodes":3,"events":[{"from":1,"until":2,"kind":"members","nodes":[4,5]}]}`, "node 4 is not between 1 and 3", exitNoVerdict},
 		{history + busy, `{"limits":true}`, "\nok\n", 0},
 		{history, `{"error":"lost a file"}`, "\ninconclusive", 2},
 		{history, `{"counts":[{"name":"grants","value":5,"least":2}]}`, "\nvacuous\n", 2},

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"ticketing/jepsen"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/testbed"
 )
@@ -65,6 +66,8 @@ func TestWrongUsage(t *testing.T) {
 		"--program /none/of/this":                  "--program",
 		"--faults script":                          "requires --fault-script",
 		"--faults upgrade":                         "requires --old-program",
+		"--faults members --program /bin/true":     "requires a server of release 1.2.0",
+		attach + " --faults members":               "no --attach",
 		"--faults kill --fault-script x":           "--fault-script has no effect",
 		"--faults kill --old-program x":            "--old-program has no effect",
 		"--netns --workload-program x":             "can't reach",
@@ -161,6 +164,22 @@ func TestTheCommandLineRepeatsTheRun(t *testing.T) {
 		if words[0] != first.self || !reflect.DeepEqual(first, second) {
 			t.Errorf("%s\n%+v\n%+v", first.commandLine(), first, second)
 		}
+	}
+}
+
+func TestARunSaysWhyItsDefaultFaultsLackChangesOfTheMembers(t *testing.T) {
+	p := program(t)
+	for want, args := range map[string][]string{
+		"release 1.2.0":    {"--proxy", "--program", p},
+		"no --old-program": {"--proxy", "--program", p, "--old-program", p},
+		"no --attach":      {attach},
+	} {
+		if why := settingsOf(t, args).impossible()[jepsen.KindMembers]; !strings.Contains(why, want) {
+			t.Errorf("%q: %q, want %q", args, why, want)
+		}
+	}
+	if why := settingsOf(t, []string{attach, "--faults=client"}).impossible(); why != nil {
+		t.Errorf("nobody asked for %v", why)
 	}
 }
 

@@ -56,20 +56,24 @@ func (s *settings) run(ctx context.Context, log io.Writer) (r *record.Run, err e
 			err = errors.Join(err, claim.Release())
 		}
 	}()
-	if err := t.open(ctx, s); err != nil {
+	plan := jepsen.Draw(s.Seed, s.For, s.kinds, s.Nodes, s.Clients, limits)
+	if err := t.open(ctx, s, plan); err != nil {
 		return nil, err
 	}
 	env := func() []string {
 		return append(t.environment(), fmt.Sprint("JEPSEN_SEED=", s.Seed), "JEPSEN_OUT="+s.Out)
 	}
 	o := jepsen.Options{
-		Plan: jepsen.Draw(s.Seed, s.For, s.kinds, s.Nodes, s.Clients, limits), Asked: s.kinds, Seed: s.Seed, Log: log,
+		Plan: plan, Asked: s.kinds, Impossible: s.impossible(), Seed: s.Seed, Log: log,
 		Workloads: s.workloads, Clients: s.Clients, Secret: t.secret, KeyPrefix: t.keyPrefix, OnlyVersion2: s.onlyVersion2(),
 		Script:  external.Script{Path: s.FaultScript, Log: filepath.Join(s.Out, "fault-script.log"), Env: env}.Call,
 		Sources: []jepsen.Source{t.logs},
 	}
 	if t.own != nil {
 		o.DialHTTP = t.own.DialHTTP
+	}
+	if plan.Has(jepsen.KindMembers) {
+		o.Operator, o.Addrs = t.own.Operator(), t.own.NodesByAddr()
 	}
 	if s.WorkloadProgram != "" {
 		o.Sources = append(o.Sources, s.workload(env()))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -112,10 +113,29 @@ func (s *settings) missing(what string) string {
 		return when(s.OldProgram == "", "--old-program")
 	case jepsen.NeedClocks:
 		return when(!testbed.CanSkewClock(s.Program), "a mutant build (make mutants; --program bin/mutant/ticketd)")
+	case jepsen.NeedOperator:
+		_, noTicket := exec.LookPath(s.ticket())
+		return cmp.Or(
+			when(s.OldProgram != "", "the newest rules (no --old-program)"),
+			when(!testbed.CanChangeMembers(s.Program), "a server of release 1.2.0 or later"),
+			when(noTicket != nil, "the program ticket next to this one"),
+		)
 	case jepsen.NeedScript:
 		return when(s.FaultScript == "", "--fault-script")
 	}
 	return testbed.Missing(what)
+}
+
+// ticket is the program that changes the members.
+func (s *settings) ticket() string { return filepath.Join(filepath.Dir(s.self), "ticket") }
+
+// impossible says why the default faults lack changes of the members, if they do. Unlike with
+// the other faults, that can depend on the server's release, so a user might not expect it.
+func (s *settings) impossible() map[jepsen.Kind]string {
+	if s.Faults != "" || slices.Contains(s.kinds, jepsen.KindMembers) {
+		return nil
+	}
+	return map[jepsen.Kind]string{jepsen.KindMembers: "it requires " + jepsen.Lack(jepsen.KindMembers, s.missing)}
 }
 
 func when(condition bool, text string) string {

@@ -27,14 +27,14 @@ type target struct {
 }
 
 // open must be followed by close, even if it fails.
-func (t *target) open(ctx context.Context, s *settings) (err error) {
+func (t *target) open(ctx context.Context, s *settings, plan jepsen.Plan) (err error) {
 	if s.Attach != "" {
 		return t.attach(ctx, s)
 	}
 	t.own, err = testbed.New(testbed.Options{
 		Program: s.Program, OldProgram: s.OldProgram, Bug: s.Bug, Dir: s.Out, Nodes: s.Nodes,
 		Netns: s.Netns, Disks: s.disks, TLS: s.PeerTLS, Clocks: slices.Contains(s.kinds, jepsen.KindClock),
-		VaryIOLoops: os.Getenv(testbed.IOLoopsVariable) == "",
+		VaryIOLoops: os.Getenv(testbed.IOLoopsVariable) == "", Ticket: when(plan.Has(jepsen.KindMembers), s.ticket()),
 	})
 	if err != nil {
 		return err
@@ -84,7 +84,12 @@ func (t *target) environment() []string {
 			pids = append(pids, when(t.own.Running(n), fmt.Sprint(t.own.PID(n)))) // an old one may have been reused
 		}
 	}
+	all := addrs
+	if t.own != nil {
+		all = t.own.AllAddrs()
+	}
 	return []string{
+		"JEPSEN_ALL_ADDRS=" + strings.Join(all, ","),
 		"JEPSEN_ADDRS=" + strings.Join(addrs, ","), "JEPSEN_PIDS=" + strings.Join(pids, ","),
 		"JEPSEN_SECRET_FILE=" + t.secretFile, "JEPSEN_KEY_PREFIX=" + t.keyPrefix + "own-",
 	}

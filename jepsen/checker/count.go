@@ -31,7 +31,8 @@ const (
 	Faults         = "faults" // of all kinds, whose effect was seen
 	NoEffect       = "faults without effect"
 	Stalls         = "machine stalls"
-	FaultCount     = "fault " // and its kind
+	FaultCount     = "fault "  // and its kind
+	ChangeCount    = "change " // and one of record.Event.Changes
 )
 
 // count counts what happened in a run. Each name of least is among the counts.
@@ -44,6 +45,9 @@ func count(r *record.Run, least map[string]int) []record.Count {
 		}
 	}
 	for i := range r.Events {
+		for _, change := range r.Events[i].Changes {
+			of[ChangeCount+change]++
+		}
 		switch e := &r.Events[i]; {
 		case e.Kind == record.StallKind:
 			of[Stalls]++

@@ -9,7 +9,7 @@ import (
 )
 
 // judgeDigests: at each index all nodes have the same digest. At least one index must
-// have a digest from every node.
+// have a digest from every node, not counting those that were members only for a while.
 func judgeDigests(r *record.Run) record.Verdict {
 	v := fine(Digests)
 	byIndex := map[uint64][]record.Digest{}
@@ -21,7 +21,9 @@ func judgeDigests(r *record.Run) record.Verdict {
 		first := byIndex[index][0]
 		reported := map[int]bool{}
 		for _, d := range byIndex[index] {
-			reported[d.Node] = true
+			if d.Node <= r.Nodes {
+				reported[d.Node] = true
+			}
 			if d.Hash != first.Hash {
 				violate(&v, record.Violation{At: r.End, Summary: "Lock tables differ after the same log entry", Nodes: []int{first.Node, d.Node}},
 					"after entry %d node %d has %s and node %d has %s", index, first.Node, first.Hash, d.Node, d.Hash)

@@ -20,7 +20,7 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-ADDRS = os.environ["JEPSEN_ADDRS"].split(",")
+ADDRS = (os.environ.get("JEPSEN_ALL_ADDRS") or os.environ["JEPSEN_ADDRS"]).split(",")
 SECRET_FILE = os.environ.get("JEPSEN_SECRET_FILE")
 SECRET_LINES = Path(SECRET_FILE).read_bytes().splitlines() if SECRET_FILE else []
 SECRET = next((line for line in SECRET_LINES if line.strip() and not line.lstrip().startswith(b"#")), b"")

@@ -35,6 +35,9 @@ type Run struct {
 	Phases  []Phase           `json:"phases,omitempty"`
 	Logs    []LogLine         `json:"-"` // a line each in logs.jsonl, by time
 
+	// HighestNode is set if changes of the members may have added nodes beyond Nodes for a while.
+	HighestNode int `json:"highest_node,omitempty"`
+
 	Clients   int      `json:"clients,omitempty"`
 	Workloads []string `json:"workloads,omitempty"`
 	Setup     []string `json:"setup,omitempty"` // how the nodes were run, such as "netns"
@@ -49,6 +52,9 @@ type Run struct {
 	Standalone bool `json:"standalone,omitempty"`
 	Limits     bool `json:"limits,omitempty"`
 }
+
+// Highest is the highest number that a node can have had.
+func (r *Run) Highest() int { return max(r.Nodes, r.HighestNode) }
 
 // LogLine is a line of a node's log, on the run's clock.
 type LogLine struct {
@@ -137,6 +143,8 @@ type Event struct {
 	What  string `json:"what"`  // in words
 	// Effect is what the fault was seen to cause. A fault without one does not count.
 	Effect string `json:"effect,omitempty"`
+	// Changes are the changes of the members that the fault has completed, such as "grow".
+	Changes []string `json:"changes,omitempty"`
 	// Log is, for an exit, the node's panic or its last lines.
 	Log []string `json:"log,omitempty"`
 }

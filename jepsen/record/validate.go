@@ -122,6 +122,9 @@ func (r *Run) validate() error {
 	if r.Nodes < 0 || r.Nodes > maxNodes {
 		return fmt.Errorf(`"nodes" must be from 0 to %d`, maxNodes)
 	}
+	if r.HighestNode < 0 || r.HighestNode > maxNodes {
+		return fmt.Errorf(`"highest_node" must be from 0 to %d`, maxNodes)
+	}
 	if r.Accounts < 0 || r.Accounts > maxAccounts {
 		return fmt.Errorf(`"accounts" must be from 0 to %d`, maxAccounts)
 	}
@@ -134,7 +137,7 @@ func (r *Run) validate() error {
 		}
 	}
 	for i, d := range r.Digests {
-		if err := validNodes(r.Nodes, d.Node); err != nil {
+		if err := validNodes(r.Highest(), d.Node); err != nil {
 			return fmt.Errorf("digest %d: %w", i+1, err)
 		}
 	}
@@ -159,5 +162,5 @@ func (r *Run) validEvent(i int) error {
 	case slices.Contains([]string{LeaderKind, StartKind, ExitKind, MisjudgedKind}, e.Kind) && len(e.Nodes) != 1:
 		return fmt.Errorf(`"nodes" must name one node for %s`, e.Kind)
 	}
-	return cmp.Or(validSpan("from", e.From, "until", e.Until), validNodes(r.Nodes, e.Nodes...))
+	return cmp.Or(validSpan("from", e.From, "until", e.Until), validNodes(r.Highest(), e.Nodes...))
 }

@@ -70,9 +70,9 @@ func draw(r *record.Run, checks []check, holds map[string][]*hold, first record.
 	lanes, of := assign(r.Ops, end)
 	fill(lanes, of, r.Ops, end, cell)
 	d := drawing{
-		End: seconds(end), Nodes: r.Nodes, Events: eventsOf(r, first.At), Lanes: lanes, Cell: seconds(cell),
+		End: seconds(end), Nodes: r.Highest(), Events: eventsOf(r, first.At), Lanes: lanes, Cell: seconds(cell),
 		Curves: curvesOf(r.Ops, end), Marks: []mark{},
-		Keys: keyLanes(holds, first, end), Logs: logsNear(r.Logs, first.At, logsMost/max(r.Nodes, 1)),
+		Keys: keyLanes(holds, first, end), Logs: logsNear(r.Logs, first.At, logsMost/max(r.Highest(), 1)),
 	}
 	marked := map[int]bool{}
 	for _, c := range checks {

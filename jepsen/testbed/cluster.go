@@ -7,14 +7,12 @@
 // this process. Everything that is made is removed by Close.
 //
 // Start reading at cluster.go; then proxy.go or netns_linux.go (links), disks.go,
-// store.go, copies.go, clock.go.
+// store.go, copies.go, clock.go, and machines.go and operator.go (changes of the members).
 package testbed
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -45,6 +43,17 @@ type Options struct {
 	// VaryIOLoops gives the nodes three, two and one I/O loops, in turn. On a small machine
 	// they would otherwise all have one.
 	VaryIOLoops bool
+	// Ticket is the program ticket. If it is set, the members can be changed; see Operator.
+	// That requires proxies.
+	Ticket string
+}
+
+// highest is the highest number that a node can get.
+func (opt Options) highest() int {
+	if opt.Ticket != "" {
+		return nodesMost
+	}
+	return opt.Nodes
 }
 
 // IOLoopsVariable sets a server's number of I/O loops. Unlike the flag, it does no harm to
@@ -69,15 +78,21 @@ type Cluster struct {
 	oldProgram string
 
 	copies []atomic.Pointer[cluster.Server] // by number less one; nil: none runs
+
+	size     atomic.Int64 // see Size
+	machines [][]*machine // by number less one; see makeMachines
+	operator *Operator    // nil without Options.Ticket
 }
 
 // links lead from each node to each other one.
 type links interface {
-	// proxyAddrs are where nodes find each other; nil: where they listen.
+	// proxyAddrs are where nodes find each other; nil: where they listen. If the members can
+	// change, the nodes' first addresses are followed by their second ones.
 	proxyAddrs() []string
 	hosts() []cluster.Host
-	// begin is called when it is known where the nodes listen.
-	begin(back func(n int) string, dialler identify)
+	// begin is called when it is known where the nodes listen. back says that for each of
+	// proxyAddrs, counted from 1, and returns "" while an address leads nowhere.
+	begin(back func(front int) string, dialler identify)
 	// Cut silently stops what node from sends to node to, until Heal.
 	Cut(from, to int) error
 	Heal(from, to int) error
@@ -111,7 +126,8 @@ func New(opt Options) (g *Cluster, err error) {
 	if err := errors.Join(checkDir(opt.Dir), checkBug(opt)); err != nil {
 		return g, err
 	}
-	g.copies = make([]atomic.Pointer[cluster.Server], opt.Nodes)
+	g.size.Store(int64(opt.Nodes))
+	g.copies = make([]atomic.Pointer[cluster.Server], opt.highest())
 	if g.links, err = newLinks(opt); err != nil {
 		return g, err
 	}
@@ -126,18 +142,26 @@ func New(opt Options) (g *Cluster, err error) {
 		Commands: g.commands, Dir: opt.Dir, Dirs: dirs, Nodes: opt.Nodes, Wire3: true, Logs: opt.Dir,
 		ProxyAddrs: g.proxyAddrs(), Hosts: g.hosts(),
 	})
+	if err != nil {
+		return g, err
+	}
+	if err := g.makeMachines(opt); err != nil {
+		return g, err
+	}
 	dialler := introduced
 	if opt.TLS {
 		dialler = g.socketOwner
 	}
-	if err == nil {
-		g.begin(g.PeerListenAddr, dialler)
+	if opt.Ticket != "" {
+		g.operator = newOperator(g, opt.Ticket)
+		dialler = g.operator.orJoiner(dialler)
 	}
-	return g, err
+	g.begin(g.behind, dialler)
+	return g, nil
 }
 
 // ownNames are the files that a cluster creates in its directory, and may remove.
-var ownNames = regexp.MustCompile(`^(node\d(\.log)?|copy\d\.log|snapshot\d|disk\d(\.ext4)?|clock\d(\.next)?|secret|sync|(cert|key|ca)\.pem)$`)
+var ownNames = regexp.MustCompile(`^(node\d(\.log)?|copy\d\.log|snapshot\d|disk\d(\.ext4)?|clock\d(\.next)?|secret|sync|members\.log|(cert|key|ca)\.pem)$`)
 
 // checkDir fails if a file in dir would be overwritten or removed.
 func checkDir(dir string) error {
@@ -169,10 +193,15 @@ func checkBug(opt Options) error {
 }
 
 func newLinks(opt Options) (links, error) {
-	if opt.Netns {
+	switch {
+	case opt.Netns && opt.Ticket != "":
+		return nil, errNoProxies // ticket could not follow the leader: plain HTTP is only on its loopback
+	case opt.Netns:
 		return newNamespaces(opt.Nodes)
+	case opt.Ticket != "":
+		return newProxies(nodesMost, machinesPerNode, opt.Names)
 	}
-	return newProxies(opt.Nodes, opt.Names)
+	return newProxies(opt.Nodes, 1, opt.Names)
 }
 
 // Start starts a node and returns when it says that it is ready.
@@ -200,18 +229,6 @@ func (g *Cluster) Sync() error {
 	}
 	_, err = f.WriteString("x")
 	return errors.Join(err, f.Sync(), f.Close(), os.Remove(f.Name()))
-}
-
-// Addr is where clients connect to node n.
-func (g *Cluster) Addr(n int) string { return g.Addrs()[n-1] }
-
-// DialHTTP connects to node n's HTTP address from the node's own host, as plain HTTP calls must.
-func (g *Cluster) DialHTTP(ctx context.Context, n int) (conn net.Conn, err error) {
-	err = g.Host(n).Enter(func() error {
-		conn, err = new(net.Dialer).DialContext(ctx, "tcp", g.HTTP(n))
-		return err
-	})
-	return conn, err
 }
 
 // Close kills what runs, and removes all but the nodes' logs, and their stores

@@ -22,7 +22,7 @@ const (
 // makeCommands decides how each node is run, and writes the files that its flags name.
 func (g *Cluster) makeCommands(opt Options) error {
 	shared, err := g.credentials(opt)
-	for n := 1; n <= opt.Nodes && err == nil; n++ {
+	for n := 1; n <= opt.highest() && err == nil; n++ {
 		args := slices.Concat(shared, opt.Args)
 		if opt.Clocks {
 			args = append(args, clockFlag, g.clockFile(n))

@@ -70,7 +70,7 @@ func remount(d *cluster.Disk) (err error) {
 
 // thawed fails if the disk of node n is frozen.
 func (g *Cluster) thawed(n int) error {
-	if g.disks != nil && g.disks[n-1].Frozen() {
+	if n <= len(g.disks) && g.disks[n-1].Frozen() {
 		return fmt.Errorf("the disk of node %d is frozen: thaw it first", n)
 	}
 	return nil

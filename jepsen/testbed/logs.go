@@ -14,7 +14,7 @@ const maxLogDelay = 30 * time.Second
 
 // LogsSince returns the output of all nodes on the clock of a run that began at start.
 func (g *Cluster) LogsSince(start time.Time) (lines []record.LogLine) {
-	for n := 1; n <= g.Size(); n++ {
+	for n := 1; n <= len(g.machines); n++ {
 		for _, line := range g.LogLines(n) {
 			lines = append(lines, record.LogLine{At: int64(writtenAt(line).Sub(start)), Node: n, Text: strings.TrimSuffix(line.Text, "\n")})
 		}

@@ -26,10 +26,11 @@ const (
 // member sends on the connections that it has dialled, so a connection is a link,
 // and what comes back on it is of the link the other way.
 type proxies struct {
-	fronted []net.Listener // before each node, by number less one
+	nodes   int
+	fronted []net.Listener // before each node, by number less one; then again, if a node has several
 	listed  []string       // their addresses in the member list
 	sources sync.Map       // node -> the *net.TCPAddr that its connections come from; see Masquerade
-	back    func(n int) string
+	back    func(front int) string
 	dialler identify
 	links   map[[2]int]*link // by who sends and who is sent to
 	ctx     context.Context  // until close
@@ -37,10 +38,10 @@ type proxies struct {
 	running sync.WaitGroup
 }
 
-func newProxies(nodes int, names bool) (links, error) {
-	p := &proxies{links: map[[2]int]*link{}}
+func newProxies(nodes, frontsPerNode int, names bool) (links, error) {
+	p := &proxies{nodes: nodes, links: map[[2]int]*link{}}
 	p.ctx, p.end = context.WithCancel(context.Background())
-	ports, err := cluster.FreePorts(nodes) // they stay reserved after a Move
+	ports, err := cluster.FreePorts(nodes * frontsPerNode) // they stay reserved after a Move
 	if err != nil {
 		return nil, errors.Join(err, p.close())
 	}
@@ -48,14 +49,16 @@ func newProxies(nodes int, names bool) (links, error) {
 	if names {
 		host = "localhost"
 	}
-	for to := 1; to <= nodes; to++ {
-		port := strconv.Itoa(ports[to-1])
+	for _, number := range ports {
+		port := strconv.Itoa(number)
 		ln, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", port))
 		if err != nil {
 			return nil, errors.Join(err, p.close())
 		}
 		p.fronted = append(p.fronted, ln)
 		p.listed = append(p.listed, net.JoinHostPort(host, port))
+	}
+	for to := 1; to <= nodes; to++ {
 		for from := 1; from <= nodes; from++ {
 			p.links[[2]int{from, to}] = &link{}
 		}
@@ -67,21 +70,21 @@ func (p *proxies) proxyAddrs() []string { return p.listed }
 
 func (p *proxies) hosts() []cluster.Host { return nil }
 
-func (p *proxies) begin(back func(n int) string, dialler identify) {
+func (p *proxies) begin(back func(front int) string, dialler identify) {
 	p.back, p.dialler = back, dialler
 	for i, ln := range p.fronted {
 		p.running.Go(func() { p.accept(ln, i+1) })
 	}
 }
 
-// accept serves the connections to node to, until ln is closed.
-func (p *proxies) accept(ln net.Listener, to int) {
+// accept serves the connections to a front, until ln is closed.
+func (p *proxies) accept(ln net.Listener, front int) {
 	for {
 		c, err := ln.Accept()
 		if err != nil {
 			return
 		}
-		p.running.Go(func() { p.serve(c.(*net.TCPConn), to) })
+		p.running.Go(func() { p.serve(c.(*net.TCPConn), front) })
 	}
 }
 
@@ -118,8 +121,9 @@ func introduced(c *net.TCPConn) (from int, read []byte, err error) {
 	return int(id), read, errors.Join(err, c.SetDeadline(time.Time{}))
 }
 
-// serve forwards one connection to node to.
-func (p *proxies) serve(c *net.TCPConn, to int) {
+// serve forwards one connection to the node behind a front.
+func (p *proxies) serve(c *net.TCPConn, front int) {
+	to := (front-1)%p.nodes + 1
 	defer c.Close()
 	defer context.AfterFunc(p.ctx, func() { _ = c.Close() })()
 	from, intro, err := p.dialler(c)
@@ -134,7 +138,7 @@ func (p *proxies) serve(c *net.TCPConn, to int) {
 	if source, set := p.sources.Load(from); set {
 		dialler.LocalAddr = source.(*net.TCPAddr)
 	}
-	nc, err := dialler.DialContext(p.ctx, "tcp", p.back(to))
+	nc, err := dialler.DialContext(p.ctx, "tcp", p.back(front)) // fails if that is empty
 	if err != nil {
 		if back.pass(p.ctx) {
 			abort(c)

@@ -25,6 +25,11 @@ func (g *Cluster) socketOwner(c *net.TCPConn) (from int, _ []byte, err error) {
 			return n, nil, nil
 		}
 	}
+	if g.operator != nil {
+		if join := g.operator.joining.Load(); join != nil && owns(join.pid) {
+			return join.node, nil, nil
+		}
+	}
 	return 0, nil, fmt.Errorf("no node has dialled from %v", c.RemoteAddr())
 }
 

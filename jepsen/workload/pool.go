@@ -34,7 +34,7 @@ import (
 // Cluster is the servers, as clients see them: numbered from 1. Any goroutine
 // calls it, at any time.
 type Cluster interface {
-	// Size is the number of nodes.
+	// Size is the number of nodes that are worth trying. It changes with the members.
 	Size() int
 	// Addr is the client address of node n, as it appears in redirects.
 	Addr(n int) string
@@ -68,6 +68,9 @@ type Options struct {
 	OnlyVersion2 bool
 	// Rules4 says that the servers have release later and detailed refusals.
 	Rules4 bool
+	// Addrs has every client address that a node will have during the run, with the node's
+	// number. It is needed only if the members change.
+	Addrs map[string]int
 	// DialHTTP connects to the HTTP address of node n. Only the workload HTTP needs it.
 	DialHTTP func(ctx context.Context, n int) (net.Conn, error)
 }
@@ -99,6 +102,7 @@ type ClientPool struct {
 	start    time.Time
 	recorder recorder
 
+	addrs        map[string]int
 	secret       []byte
 	fingerprint  wire3.Fingerprint
 	keyPrefix    string
@@ -141,6 +145,7 @@ func Start(g Cluster, o Options) *ClientPool {
 	}
 	c := &ClientPool{cluster: g, seed: o.Seed, start: o.Start, secret: o.Secret, fingerprint: wire3.Fingerprint(fingerprint)}
 	c.keyPrefix, c.onlyVersion2, c.rules4, c.dialHTTP = o.KeyPrefix, o.OnlyVersion2, o.Rules4, o.DialHTTP
+	c.addrs = o.Addrs
 	c.stopping, c.stop = context.WithCancel(context.Background())
 	c.over, c.end = context.WithCancel(context.Background())
 	works := map[string]workload{}

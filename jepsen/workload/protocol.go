@@ -91,8 +91,16 @@ func (c *client) leaderIn(r rawclient.Reply) int {
 	if c.version == rawclient.V3 && r.Slot == wire3.NoSlot {
 		return 0
 	}
+	names := func(n int, addr string) bool {
+		return c.version == rawclient.V3 && int(r.Slot) == n-1 || r.Text == addr
+	}
+	for addr, n := range c.pool.addrs {
+		if names(n, addr) {
+			return n
+		}
+	}
 	for n := 1; n <= c.pool.cluster.Size(); n++ {
-		if c.version == rawclient.V3 && int(r.Slot) == n-1 || r.Text == c.pool.cluster.Addr(n) {
+		if names(n, c.pool.cluster.Addr(n)) {
 			return n
 		}
 	}

@@ -115,3 +115,15 @@ func TestARefusalIsRecordedWithItsReason(t *testing.T) {
 		}
 	}
 }
+
+func TestARedirectMayNameAnyAddressThatWasKnownBeforehand(t *testing.T) {
+	pool := &ClientPool{cluster: newFake(t, 3), addrs: map[string]int{"moved:1": 2, "joined:1": 5}}
+	wire2, wire3 := &client{pool: pool, version: rawclient.V2}, &client{pool: pool, version: rawclient.V3}
+	got := []int{
+		wire2.leaderIn(rawclient.Reply{Text: "moved:1"}), wire2.leaderIn(rawclient.Reply{Text: "joined:1"}),
+		wire2.leaderIn(rawclient.Reply{Text: "other:1"}), wire3.leaderIn(rawclient.Reply{Slot: 4}), wire3.leaderIn(rawclient.Reply{Slot: 3}),
+	}
+	if want := []int{2, 5, noNode, 5, noNode}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

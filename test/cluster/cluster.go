@@ -128,6 +128,10 @@ func (c *Cluster) add(number int, m *Machine) *node {
 	return n
 }
 
+// Vacate says that no member has this number, and that the next one will be on m. Until then,
+// the node with that number can be asked about like one that is down.
+func (c *Cluster) Vacate(number int, m *Machine) { c.add(number, m).removed.Store(true) }
+
 func (c *Cluster) allNodes() []*node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -234,8 +238,15 @@ func (c *Cluster) Store(number int) string { return c.node(number).store }
 // Log is the tail of a node's output, across restarts.
 func (c *Cluster) Log(number int) string { return c.node(number).log.String() }
 
-// LogLines is all of a node's output. It requires Options.Logs.
-func (c *Cluster) LogLines(number int) []Line { return c.node(number).log.Lines() }
+// LogLines is all output of the nodes that have had a number. It requires Options.Logs.
+func (c *Cluster) LogLines(number int) (lines []Line) {
+	for _, n := range c.allNodes() {
+		if n.number == number {
+			lines = append(lines, n.log.Lines()...)
+		}
+	}
+	return lines
+}
 
 // StartAll starts every node.
 func (c *Cluster) StartAll() error {

@@ -9,6 +9,9 @@ import (
 // calmSlack is how long an answer may take after healing, beyond what it has to.
 const calmSlack = 3 * time.Second
 
+// soleVoterListens is how long a sole voter lets requests wait after a start.
+const soleVoterListens = 3 * time.Second
+
 // searchTime bounds the search for an explanation of one key's answers.
 const searchTime = 60 * time.Second
 
@@ -28,6 +31,10 @@ func finallyExplained(sim *Simulation) *Failure {
 			ops[len(ops)-1].Outcome = history.Moved
 		}
 	}
+	patience := calmSlack
+	if p.changesMembers() {
+		patience += soleVoterListens
+	}
 	f := history.Check(ops, history.Rules{
 		Drift:               p.Drift,
 		TakeOverExpired:     p.beginsStandalone(),
@@ -35,7 +42,7 @@ func finallyExplained(sim *Simulation) *Failure {
 		WaitZeroBlocks:      p.mayBlock(),
 		ReleaseOnDisconnect: p.mayReleaseOnDisconnect(),
 		Calm:                []history.Interval{{From: sim.checks.calmFrom(), Until: history.Never}},
-		Slack:               calmSlack,
+		Slack:               patience,
 		Search:              searchTime,
 	})
 	switch f.Verdict {

@@ -160,7 +160,6 @@ func (p *procedure) lead(h *host) { p.command(node.MemberRequest{Lead: h.id}, fu
 
 // typo makes one of the mistakes that must not cost the quorum.
 func (p *procedure) typo(h *host) {
-	wrong := p.sim.newAddress("typo")
 	switch p.r.IntN(5) {
 	case 0: // a joiner that never starts, in place of a member that may be alive
 		p.command(p.newJoiner().joinRequest(consensus.NodeID(p.r.IntN(2))*h.id), func(outcome) {})
@@ -170,19 +169,29 @@ func (p *procedure) typo(h *host) {
 			joiner.store = p.sim.newStore()
 			p.join(joiner, 0)
 		})
-	case 2: // a joiner with a wrong address; if that is a name, it is dialled where it comes from
-		joiner := p.newJoiner()
-		request := joiner.joinRequest(0)
-		request.Join.Addresses.Peer = wrong
-		if p.r.chance(0.5) {
-			joiner.misnamed = wrong
-		}
-		p.joinAs(joiner, request)
+	case 2:
+		p.joinWithWrongAddress(p.r.chance(0.5))
 	default:
-		to := h.addresses
-		to.Peer = wrong
-		p.command(node.MemberRequest{Set: &node.SetRequest{Node: h.id, Addresses: to}}, func(outcome) {})
+		p.setWrongAddress(h)
 	}
+}
+
+// joinWithWrongAddress starts a joiner that is not where the list says. If the wrong address is a
+// name, the members dial the joiner where its connections come from.
+func (p *procedure) joinWithWrongAddress(isName bool) {
+	joiner := p.newJoiner()
+	request := joiner.joinRequest(0)
+	request.Join.Addresses.Peer = p.sim.newAddress("typo")
+	if isName {
+		joiner.misnamed = request.Join.Addresses.Peer
+	}
+	p.joinAs(joiner, request)
+}
+
+func (p *procedure) setWrongAddress(h *host) {
+	to := h.addresses
+	to.Peer = p.sim.newAddress("typo")
+	p.command(node.MemberRequest{Set: &node.SetRequest{Node: h.id, Addresses: to}}, func(outcome) {})
 }
 
 // mend corrects a wrong address or, if there is none, removes the dead members.

@@ -1,13 +1,14 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 
 	"ticketing/consensus"
 	"ticketing/lock"
 )
 
-// regressions stage past bugs that random runs meet once in thousands. They are scripts,
+// regressions stage bugs, mostly past ones, that random runs rarely meet. They are scripts,
 // because a seed loses its meaning with any change of timing. Each has a mutation that brings
 // its bug back, and a mutant build checks that the script still exposes it.
 var regressions = []struct {
@@ -19,6 +20,9 @@ var regressions = []struct {
 	{"stopping-candidate-exits", checkHandOver, 4, leaderStopsWhileRaisingBallot},
 	{"catch-up-credit-per-message", Recovery, 1, memberCatchesUpInSlowRounds},
 	{"hello-not-repeated", checkMembers, 2, leaderIsReverted},
+	{"promoted-by-fallback", checkChanges, 1, joinerHasAWrongName},
+	{"new-address-trusted", checkQuorum, 1, typoWhileAMemberIsLost},
+	{"recovery-grants-at-once", checkLimits, 2, majorityIsLostUnderHolders},
 }
 
 func TestRegressionScenariosPass(t *testing.T) {
@@ -47,7 +51,9 @@ func quietRun(seed uint64, members int, healAt Time, changes ChangeParams) *Simu
 	}})
 }
 
-func (sim *Simulation) follower() *host { return sim.hosts[(sim.leader().index+1)%len(sim.hosts)] }
+func (sim *Simulation) follower() *host {
+	return sim.hosts[(slices.Index(sim.hosts, sim.leader())+1)%len(sim.hosts)]
+}
 
 // A leader raises its ballot to promote a new store just after it was asked to stop. It must
 // still hand over. A first run finds the moment.
@@ -112,6 +118,36 @@ func leaderIsReverted(seed uint64) *Failure {
 			leader.revert(snapshot, 9*second)
 		})
 	})
+	return sim.run()
+}
+
+// Two machines join, and the address of one is a name that does not answer.
+func joinerHasAWrongName(seed uint64) *Failure {
+	sim := quietRun(seed, 3, 10*second, ChangeParams{SwitchOff: 1})
+	sim.at(3*second, func() {
+		p := sim.newProcedure(seed)
+		p.join(p.newJoiner(), 0)
+		p.joinWithWrongAddress(true)
+	})
+	return sim.run()
+}
+
+// One of three members is lost, and the operator mistypes a new address for another.
+func typoWhileAMemberIsLost(seed uint64) *Failure {
+	sim := quietRun(seed, 3, 10*second, ChangeParams{SwitchOff: 1})
+	sim.at(3*second, func() { sim.follower().switchOff("lost") })
+	sim.at(6*second, func() { sim.newProcedure(seed).setWrongAddress(sim.follower()) })
+	return sim.run()
+}
+
+// The cluster is recovered while clients hold long leases, which they never release.
+func majorityIsLostUnderHolders(seed uint64) *Failure {
+	sim := quietRun(seed, 3, 10*second, ChangeParams{SwitchOff: 1})
+	p := &sim.params
+	sim.reduction.Clients, p.Sharing = nil, SharingParams{}
+	p.Settings = []lock.Settings{{Version: lock.Version, MaxKeys: 1 << 20, MaxWaiters: 1 << 20, MaxWaitersPerKey: 1 << 16}}
+	p.Client.StartAt, p.Client.LeaseMax, p.Client.WaitMax, p.Client.Forget, p.Client.BackOff = 0, 5, 1, 1, second/10
+	sim.at(5*second, func() { sim.newProcedure(seed).recoverOn(sim.follower()) })
 	return sim.run()
 }
 

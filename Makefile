@@ -227,6 +227,14 @@ jepsen: build mutants ## real processes, real faults, a verdict, and a report in
 	rm -rf .cache/jepsen
 	bin/ticketjepsen --program bin/mutant/ticketd --for 90s --seed $(SEED) --out .cache/jepsen
 
+.PHONY: jepsen-members
+jepsen-members: build ## the members change under load, with kills and partitions in between; reports in .cache/jepsen-members (SEED=1)
+	for nodes in 3 5; do \
+	  out=.cache/jepsen-members/$$nodes; \
+	  bin/ticketjepsen clean $$out && rm -rf $$out && \
+	  bin/ticketjepsen --proxy --faults members --nodes $$nodes --for 60s --seed $(SEED) --out $$out || exit; \
+	done
+
 .PHONY: bank
 bank: build mutants ## the shipped clients move money in PostgreSQL under faults, and lose it without the fence (DURATION=2m SEED=1)
 	jepsen/bank/run $(DURATION) $(SEED)
@@ -291,7 +299,7 @@ ci: test-programs ## what CI runs, and how long each part took
 nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, browser, containers
 	@.ci/install chromium tmux zsh fish groff=groff-base promtool=prometheus php=php-cli ruby ip=iproute2
 	@.ci/parts "build mutants bench-guard"
-	@NIGHTLY=1 TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen"
+	@NIGHTLY=1 TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen jepsen-members"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
 	  "conformance-full shedlock jepsen-canary bank deploy-check image-check" \
 	  "report-browser test compat race-tools" \

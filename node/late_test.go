@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"testing"
@@ -152,5 +153,26 @@ func TestAStoppingLeaderStaysUntilItsTimeIsUpIfNobodyTakesOver(t *testing.T) {
 	s.pass(func() bool { return s.old.out.Idle })
 	if took := s.old.now - began; took != 2*testElection {
 		t.Errorf("idle after %d", took)
+	}
+}
+
+// The command may have been lost with the earlier term, and a new term's first entry ends what it began.
+func TestAStoppingLeaderAnnouncesItsDrainInEachTerm(t *testing.T) {
+	s := newSuccession(t)
+	s.old.node.edges.progress[0].sent++ // so that the drain goes on
+	s.old.node.Drain()
+	s.wait(0)
+	s.reelect()
+	s.wait(testHeartbeat)
+	announced := map[consensus.Ballot]int{}
+	for _, w := range s.old.disk {
+		for _, e := range w.Entries {
+			if bytes.Equal(e.Payload, lock.AppendDrain(nil)) {
+				announced[e.Origin]++
+			}
+		}
+	}
+	if len(announced) != 2 || announced[s.old.node.lead.ballot] != 1 {
+		t.Errorf("announced under %v", announced)
 	}
 }

@@ -129,6 +129,9 @@ func TestANodeThatCannotReadItsLogOrASnapshotSaysSoAndAppliesNoMore(t *testing.T
 			r.node.Message(2, &m)
 		}
 		r.flush()
+		if r.node.upgrade.applied {
+			t.Errorf("%s: it prepares a snapshot of a table that has missed an entry", want)
+		}
 		if !strings.HasPrefix(fmt.Sprint(r.out.Err), want) || r.node.Status().Keys != 0 {
 			t.Errorf("got %v and %d keys, want %q", r.out.Err, r.node.Status().Keys, want)
 		}
@@ -285,5 +288,17 @@ func TestAppliedEntriesAreHandedOutOnce(t *testing.T) {
 			t.Errorf("%d entries, want %d", len(r.out.Applied), want)
 		}
 		r.sync()
+	}
+}
+
+func TestEachMultipleOfTheSweepIntervalHasOneSweep(t *testing.T) {
+	r := newReplica(t)
+	r.acquire(r.open(edge.V2{}), "k", 0, 1, 1)
+	r.settle()
+	r.node.now += sweepInterval
+	for ago, due := range []bool{false, true} {
+		if r.node.expiry.lastSweep = r.node.now - consensus.MonotonicTime(ago); r.node.sweepIsDue() != due {
+			t.Errorf("%d ns after a sweep, the next must be due: %t", ago, due)
+		}
 	}
 }

@@ -95,3 +95,15 @@ func TestAChunkThatCannotBeReadIsNotTakenForDroppedOrCorrupt(t *testing.T) {
 
 // calledFrom keeps the engine's background reads out of a test.
 func calledFrom(function string) bool { return strings.Contains(string(debug.Stack()), function) }
+
+// Its descriptor's number may be another file's by now.
+func TestAWatchThatHasEndedOrFailedSuspectsAChangeAndReadsNothing(t *testing.T) {
+	var ended, failed dirWatch
+	before, dir := watches(t), t.TempDir()
+	ended.start(dir)
+	ended.stop()
+	failed.start(dir + "/missing")
+	if ended.active || failed.active || !ended.mayHaveChanged() || !failed.mayHaveChanged() || watches(t) != before {
+		t.Errorf("active: %t and %t, with %d descriptors more", ended.active, failed.active, watches(t)-before)
+	}
+}

@@ -48,19 +48,25 @@ func TestARedirectToARemovedAddressIsNotFollowed(t *testing.T) {
 	})
 }
 
-// Redirects name a member, not the shared name, so the client has to try one address after the other.
+// Redirects name a member, not the shared name. If the member's name leads to none of the shared
+// name's addresses, the client has to try one after the other.
 func TestOneNameLeadsToTheLeaderWithoutAPause(t *testing.T) {
-	withEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
-		var ips []string
-		for i := range 7 {
-			ips = append(ips, fmt.Sprint("127.0.0.", i+1))
-			env.serve(ips[i]+":1", redirectTo("g.test:1"))
-		}
-		env.serve("127.0.0.7:1", grantAll)
-		env.client.lookup = func(context.Context, string) ([]string, error) { return ips, nil }
-		if _, err := env.client.TryAcquire(t.Context(), "k"); err != nil {
-			t.Fatal(err)
-		}
-		wantAt(t, "the grant", env.elapsed(), 0)
-	})
+	for leaderIP, wantDials := range map[string]int{"127.0.0.7": 2, "192.0.2.7": 7} {
+		withEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
+			hosts := map[string][]string{"g.test": {leaderIP}}
+			for i := range 7 {
+				ip := fmt.Sprint("127.0.0.", i+1)
+				hosts["locks.test"] = append(hosts["locks.test"], ip)
+				env.serve(ip+":1", redirectTo("g.test:1"))
+			}
+			env.serve("127.0.0.7:1", grantAll)
+			env.client.lookup = func(_ context.Context, host string) ([]string, error) { return hosts[host], nil }
+			if _, err := env.client.TryAcquire(t.Context(), "k"); err != nil {
+				t.Fatal(err)
+			}
+			if wantAt(t, "the grant", env.elapsed(), 0); len(env.dials) != wantDials {
+				t.Errorf("with the leader's name at %s, it has dialled %v", leaderIP, env.dials)
+			}
+		})
+	}
 }

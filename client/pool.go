@@ -55,6 +55,10 @@ type node struct {
 	lookup    *lookup  // the one in progress, or nil
 	endpoints []string // from the last lookup that worked
 
+	// named is the leader that its last redirect has named, if that is not among the Client's
+	// addresses. The next dial uses it up.
+	named string
+
 	// About the latest attempt:
 	dialledAt     time.Duration
 	endpoint      string // ip:port
@@ -249,6 +253,7 @@ func (p *pool) dropConn(cn *conn, cause error, answered bool) {
 	if moved, ok := cause.(movedError); ok && moved.known {
 		p.setLeader(moved.addr)
 	} else {
+		n.named = moved.addr
 		p.recordFailure(n, cause)
 		p.tryNextServer(n.addr)
 	}

@@ -53,7 +53,7 @@ func misconfigured(err error) bool {
 
 // openAny connects to one of the IP addresses of n.
 func (p *pool) openAny(ctx context.Context, n *node, endpoints []string) (*conn, error) {
-	endpoints = p.rotate(n, endpoints)
+	endpoints = p.leaderFirst(ctx, n, p.rotate(n, endpoints))
 	cn, endpoint, err := dial.First(ctx, endpoints,
 		func(ctx context.Context, endpoint string) (*conn, error) { return p.open(ctx, n, endpoint) },
 		func(cn *conn) { _ = cn.nc.Close() })
@@ -94,4 +94,25 @@ func (p *pool) rotate(n *node, endpoints []string) []string {
 		first++
 	}
 	return slices.Concat(endpoints[first:], endpoints[:first])
+}
+
+// leaderFirst moves to the front the endpoint of the leader that n has named, if n stands for that
+// member too. So one name for all members finds the leader as fast as a list of them, and a server
+// still cannot send the Client to an address that it was not given.
+func (p *pool) leaderFirst(ctx context.Context, n *node, endpoints []string) []string {
+	p.mu.Lock()
+	named := n.named
+	n.named = ""
+	p.mu.Unlock()
+	if named == "" || len(endpoints) == 1 {
+		return endpoints
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupPatience)
+	defer cancel()
+	leader, _ := dial.Resolve(ctx, p.client.lookup, named) // without it, the endpoints are tried in turn
+	i := slices.IndexFunc(endpoints, func(endpoint string) bool { return slices.Contains(leader, endpoint) })
+	if i < 0 {
+		return endpoints
+	}
+	return slices.Concat(endpoints[i:i+1], endpoints[:i], endpoints[i+1:])
 }

@@ -65,7 +65,8 @@ func printLongestLease(out *output, longest time.Duration, unreadable error) {
 	case longest == 0:
 		fmt.Fprintln(out.stdout, "this store knows of no lease, but it has only the recent requests, and may have missed the last")
 	default:
-		fmt.Fprintf(out.stdout, "the longest lease that this store knows is %v; clients may use longer ones that it has not seen\n", longest)
+		fmt.Fprintf(out.stdout, "the longest lease that this store knows is %v; that may be only the rest of one, "+
+			"and clients may use longer ones that it has not seen\n", longest)
 	}
 }
 

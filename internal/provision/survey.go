@@ -50,7 +50,8 @@ func surveyStore(store *storage.Stopped) (survey, error) {
 		}
 	}
 	s.rules, s.tokenCounter = table.Version(), lock.TokenMax-table.TokensLeft()
-	s.longestLease = time.Duration(max(longest, table.LongestLease()))
+	rest := time.Duration(table.LongestLease()) + time.Second - 1 // rounded up, for an operator to type
+	s.longestLease = max(time.Duration(longest), rest.Truncate(time.Second))
 	return s, nil
 }
 

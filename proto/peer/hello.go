@@ -81,7 +81,7 @@ func readHello(r io.Reader) (*hello, []byte, error) {
 		return nil, nil, &RejectedError{Why: "peer uses TLS but this node does not: set --peer-tls-cert on all members or on none"}
 	}
 	if !bytes.HasPrefix(raw, []byte(magic)) {
-		return nil, nil, &RejectedError{Why: "unknown protocol on a peer connection"}
+		return nil, nil, &RejectedError{Why: "unknown protocol on a peer connection: check that the address is a member's peer address, not one for clients"}
 	}
 	if v := binary.BigEndian.Uint16(raw[len(magic):]); v != version {
 		return &hello{version: v}, nil, nil

@@ -221,3 +221,14 @@ func TestAnInterruptedRecoveryIsFinishedByTheNext(t *testing.T) {
 		t.Errorf("got %+v, %v", m, err)
 	}
 }
+
+// A store from "init --join" is made without asking the cluster, so only its record has the generation.
+func TestASuccessorIsOfALaterGenerationThanAnyThatTheSurvivorKnows(t *testing.T) {
+	list := consensus.MemberList{Cluster: consensus.ClusterID{1}, Generation: 2, Slot: 2, Members: []consensus.Member{
+		{Node: 2, Store: consensus.StoreID{2}, Voter: true, Addresses: here},
+	}}
+	fs, _ := survivorStore(t, consensus.MembershipRecord{List: list, Newest: list})
+	if m, _, err := recovery(time.Minute).Run(fs, dir); err != nil || m.Generation != 3 {
+		t.Errorf("got %+v, %v", m, err)
+	}
+}

@@ -65,6 +65,9 @@ func (r Recovery) Run(fs vfs.FS, dir string) (next *memberlist.List, already boo
 		return nil, false, err
 	}
 	next = old.Successor(old.addresses())
+	for _, list := range old.lists { // the identity of a store from "init --join" has no generation
+		next.Generation = max(next.Generation, list.Generation+1)
+	}
 	next.GrantAfter = r.GrantAfter
 	next.TokenFloor = max(r.TokenFloor, old.TokenFloor, old.tokenCounter+min(unseenGrants, lock.TokenMax-old.tokenCounter))
 	if r.DryRun {

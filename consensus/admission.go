@@ -88,7 +88,9 @@ func (c *Core) HandleHello(h *Hello) error {
 	if h.Node == c.cfg.Node {
 		return fmt.Errorf("peer claims to be node %d, but this is node %d of %d", h.Node, c.cfg.Node, len(c.List().Members))
 	}
-	c.retireIfOutdated(theirs)
+	if err := c.checkSoleVoter(h, theirs); err != nil {
+		return err
+	}
 	// A copy may bring a list from a cluster of copies, in which a store was replaced.
 	if c.namedBy(h) || !m.record.formed() {
 		c.learnMembership(h)

@@ -27,6 +27,10 @@ func (l MemberList) descendsFrom(stores [MaxMembers]StoreID) bool {
 		slices.ContainsFunc(l.Members, func(m Member) bool { return m.Store == stores[m.Node-1] })
 }
 
+// ErrAnotherCluster is wrapped by the error of HandleHello for a member of a cluster that has this
+// one's name, and that goes on regardless of this one.
+var ErrAnotherCluster = errors.New("peer belongs to another cluster")
+
 // checkCluster returns an error if the sender of h, whose list is theirs, belongs to another
 // cluster or generation. A new store belongs to none yet.
 func (c *Core) checkCluster(h *Hello, theirs MemberList) error {
@@ -39,10 +43,10 @@ func (c *Core) checkCluster(h *Hello, theirs MemberList) error {
 		// Releases 1.0.0 and 1.1.0 know only the words for a stale copy.
 		return fmt.Errorf("%s, so node %d runs on a %s: delete it, and join with a new one", supersededByRecovery, h.Node, staleCopy)
 	case theirs.Generation > ours.Generation:
-		return errors.New("peer belongs to a cluster that was made from this one by ticketd recover")
+		return fmt.Errorf("%w, which ticketd recover has made", ErrAnotherCluster)
 	case theirs.exists() && ours.exists() && theirs.Cluster != ours.Cluster,
 		theirs.exists() && !ours.exists() && !theirs.descendsFrom(r.Stores):
-		return fmt.Errorf("peer belongs to another cluster of the same name, with the ID %x", theirs.Cluster)
+		return fmt.Errorf("%w of the same name, with the ID %x", ErrAnotherCluster, theirs.Cluster)
 	}
 	return nil
 }

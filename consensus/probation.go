@@ -27,6 +27,8 @@ type probation struct {
 	// over is set once the process has had a leader. A member that rejects it after that
 	// may have been away with a record that a copy has spoilt, and must not end the service.
 	over bool
+	// withdrawn keeps the process on probation for as long as it runs.
+	withdrawn bool
 }
 
 func (p *probation) acceptedBy(n NodeID) {
@@ -57,10 +59,17 @@ func (c *Core) RejectedAsStale() NodeID {
 	return 0
 }
 
+// Withdraw keeps this process from taking any further part. Nothing is recorded, so the next
+// process on this store is judged afresh.
+func (c *Core) Withdraw() {
+	c.membership.probation.withdrawn = true
+	c.follow(0)
+}
+
 // onProbation reports whether this process must neither promise, accept nor lead.
 func (c *Core) onProbation() bool {
 	p := &c.membership.probation
-	return p.rejected != 0 || p.waiting && c.contacts.set&^p.accepted != 0
+	return p.withdrawn || p.rejected != 0 || p.waiting && c.contacts.set&^p.accepted != 0
 }
 
 func (c *Core) tickProbation() {

@@ -88,18 +88,26 @@ func (c *Core) knowsRemoved(h *Hello, theirs MemberList) bool {
 	return h.Stores[h.Node-1] == h.Store && r.Newest.descendsFrom(h.Stores)
 }
 
-// retireIfOutdated retires a sole voter that hears of a chosen list which its log lacks. No list
-// can be chosen without being on its disk, so this is an old copy, and would grant beside the
-// real cluster.
-func (c *Core) retireIfOutdated(theirs MemberList) {
+// checkSoleVoter deals with a sole voter that hears of a chosen list which its log lacks. No list
+// can be chosen without being on its disk, so a second process has run on this store. If the
+// sender of h has had the log from that one, this is taken for the old copy, which would grant
+// beside the real cluster.
+func (c *Core) checkSoleVoter(h *Hello, theirs MemberList) error {
 	if !c.lists.alone || !c.votes() {
-		return
+		return nil
 	}
 	last := c.lists.inForce.Slot
 	for _, l := range c.lists.pending {
 		last = l.Slot
 	}
-	if theirs.Slot > last {
+	switch {
+	case theirs.Slot <= last:
+	case h.Applied == 0:
+		// A copy that runs elsewhere gives its joiners the original's address. They never get its log.
+		return fmt.Errorf("node %d has a member list that node %d has never written, so it has joined a copy of that store: delete its store",
+			h.Node, c.cfg.Node)
+	default:
 		c.retire(Outdated)
 	}
+	return nil
 }

@@ -99,6 +99,34 @@ func TestAnOldCopyOfASoleVoterRetiresWhenItsClusterDialsIt(t *testing.T) {
 	expectRetired(t, first, Outdated)
 }
 
+// A copy has the original's address in its list, so whoever joins the copy dials the original.
+func TestJoiningACopyOfASoleVoterDoesNotRetireTheOriginal(t *testing.T) {
+	sim := logsim.NewSoleVoter(Config{}, 1)
+	sim.Quiesce()
+	first := sim.Members[0]
+	original := cloneDisk(first)
+	joiner := sim.AddMachine(2, 1)
+	changeTo(t, first, "1+2")
+	list := first.Core.List()
+	first.SwapDisk(original)
+	joiner.StartWith(list)
+	joiner.SyncAll()
+	h, _ := joiner.Core.Hello()
+
+	first = sim.Isolated(1).Members[0]
+	first.Start()
+	for _, when := range []string{"before it leads", "while it leads"} {
+		if err := first.Core.HandleHello(&h); err == nil || !strings.Contains(err.Error(), "has joined a copy") {
+			t.Errorf("%s: %v", when, err)
+		}
+		first.Settle()
+		first.SyncAll()
+		if !first.Core.Leading() || len(first.Core.Contacts()) > 0 {
+			t.Fatalf("%s: it is %v%s", when, first.Core.Retired(), first.Sim.Summary())
+		}
+	}
+}
+
 func TestASoleVoterThatCrashedBeforeApplyingItsListIsNoCopy(t *testing.T) {
 	sim := withTwoLearners(t, Config{})
 	first := sim.Members[0]

@@ -101,8 +101,8 @@ func (n *Node) wake() consensus.MonotonicTime {
 	for _, t := range n.lead.former {
 		earlier(t.giveUpAt)
 	}
-	if n.listening() {
-		earlier(n.listenUntil)
+	if n.listening() && n.listener.until != 0 {
+		earlier(n.listener.until)
 	}
 	if n.snapshot.wantsRound(n.core) {
 		earlier(n.now)

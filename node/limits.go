@@ -45,8 +45,8 @@ const (
 	// outcome, and how long that node waits for the next leader's first entry.
 	lateAnswerMax = 1 * second
 
-	// listenTime is how long a sole voter waits after a start. Members that cannot reach it dial
-	// again several times in that time.
+	// listenTime is how long a sole voter waits after a start. It is also the longest pause
+	// of a member between two attempts to dial it.
 	listenTime = 3 * second
 
 	// stepTimeouts is within how many election timeouts a step of a change of the members has

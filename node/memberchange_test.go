@@ -215,16 +215,3 @@ func TestTheMembersChangeOnlyUnderTheRulesThatHaveLists(t *testing.T) {
 	_, err = newReplica(t).node.RequestMembers(f.joinRequest(0))
 	expectIn(t, err, "init --convert")
 }
-
-func TestASoleVoterListensBeforeItGrants(t *testing.T) {
-	m := newFleet(t, 1).leader()
-	m.reopen()
-	c := m.open(edge.V2{})
-	m.acquire(c, "k", 0, 60, 1)
-	m.pass(listenTime - 1)
-	if s := m.node.Status(); len(m.got[c]) > 0 || s.Serving || !s.Listening {
-		t.Fatalf("it has answered %v, and its status is %+v", m.got[c], s)
-	}
-	m.pass(1)
-	expectIn(t, m.got[c], "A ")
-}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"slices"
 
 	"ticketing/consensus"
@@ -77,6 +78,9 @@ func (n *Node) Hello() (consensus.Hello, bool) { return n.core.Hello() }
 // why that member is rejected: its connection is to be closed.
 func (n *Node) HandleHello(h *consensus.Hello, program Program) error {
 	err := n.core.HandleHello(h)
+	if errors.Is(err, consensus.ErrAnotherCluster) {
+		return n.dialledByAnotherCluster(h, err)
+	}
 	n.readMembers() // the hello may have brought a list, and its sender with it
 	m := n.member(h.Node)
 	switch {

@@ -42,7 +42,7 @@ type Node struct {
 
 	list         consensus.MemberList // in force, as of the last round or hello
 	others       []member
-	listenUntil  consensus.MonotonicTime // see listening
+	listener     listener
 	lastStep     lastStep
 	replacing    replacement
 	promoteAt    consensus.MonotonicTime // when the leader next looks at its learners
@@ -81,9 +81,6 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 	cfg.Consensus.Start = n.leaderStart
 	n.core = consensus.New(cfg.Consensus, rec, now)
 	n.readMembers()
-	if cfg.Consensus.Store != (consensus.StoreID{}) && (rec.Snapshot != nil || len(rec.Entries) > 0) {
-		n.listenUntil = now + listenTime
-	}
 	return n, nil
 }
 

@@ -10,6 +10,7 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 	out.reset()
 	n.now = now
 	n.core.Tick(now)
+	n.beginListening()
 	n.observeLeader(n.core.State())
 	n.watchMembers(out)
 	n.tickUpgrade()

@@ -83,6 +83,9 @@ type Status struct {
 	// RejectedBy is a member that takes this store for a stale copy, which keeps this
 	// node from taking part in the cluster; 0: none.
 	RejectedBy consensus.NodeID
+	// ClaimedBy is a member of another cluster that has this sole voter's address on its list,
+	// which keeps this node from serving until it is restarted; 0: none.
+	ClaimedBy consensus.NodeID
 	// PendingBytes wait to be proposed.
 	PendingBytes int
 	Counts       Counts
@@ -107,6 +110,7 @@ func (n *Node) Status() Status {
 		Followers:    n.followers(),
 		Health:       n.clusterHealth(),
 		RejectedBy:   n.core.RejectedAsStale(),
+		ClaimedBy:    n.listener.claimedBy,
 		PendingBytes: n.pending.queuedBytes(),
 		Counts:       n.stats.Counts,
 		Digests:      append([]Digest(nil), n.stats.digests.list...),

@@ -93,6 +93,9 @@ func memberReady(n *node.Status, self consensus.NodeID) error {
 		return nil
 	case n.Listening:
 		return errors.New("the only voter has just started, and first listens for members that it may not know of")
+	case n.ClaimedBy != 0:
+		return fmt.Errorf("node %d of another cluster of this name has this address on its list, so this node grants nothing: "+
+			"join that cluster with an empty directory, or stop it and restart this node", n.ClaimedBy)
 	case n.RejectedBy != 0:
 		return fmt.Errorf("node %d rejects this store as a stale copy, so this node takes no part: "+
 			"if it is a second process, stop it; otherwise replace the store", n.RejectedBy)

@@ -2,6 +2,7 @@ package lock
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 )
 
@@ -66,5 +67,96 @@ func TestExpiresAreBoundedInNumberAndWaitedOnesComeFirst(t *testing.T) {
 				t.Errorf("at most %d, only waited %t: got %d, %q; want %q", most, onlyWaited, n, got, want)
 			}
 		}
+	}
+}
+
+// results are those of the outcomes for one connection.
+type results struct {
+	conn Conn
+	got  []Result
+}
+
+func (r *results) Outcome(o *Outcome) {
+	if o.Conn == r.conn {
+		r.got = append(r.got, o.Result)
+	}
+}
+
+func expectResults(t *testing.T, table *Table, now Time, batch []byte, conn Conn, want ...Result) {
+	t.Helper()
+	r := results{conn: conn}
+	if table.Apply(now, batch, &r); !slices.Equal(r.got, want) {
+		t.Errorf("connection %d gets the results %d, want %d", conn, r.got, want)
+	}
+}
+
+// A waiter that an entry had no time to remove has lost its position all the same.
+func TestAWaiterThatIsLeftOverCannotBeResumed(t *testing.T) {
+	const last, later = TimeoutsPerEntry + 1, 2 * GracePeriod
+	key := []byte("k")
+	table := tableOfRules4(func(*Settings) {})
+	table.Apply(0, appendSharers(AppendAcquire(nil, 1, 0, 0, 99, key), "k", 1, last, 1), &discard{})
+	table.Start(0, table.settings)
+	repeat := Request{Number: last, Try: 1, WaitMillis: WaitForever, LeaseMillis: 9, Limit: 1, Keys: keysOf("k")}
+	expectResults(t, table, later, AppendRequest(nil, 2, &repeat), 2)
+	if s := table.Stats(); s.PositionsResumed != 0 || s.PositionsGivenUp != last || table.Waiters() != 1 || table.Arrivals() != last+1 {
+		t.Errorf("after the grace period: %d resumed, %d given up, %d waiting", s.PositionsResumed, s.PositionsGivenUp, table.Waiters())
+	}
+
+	table = tableOfRules4(func(*Settings) {})
+	batch := AppendAcquire(nil, 1, 0, 0, 99, key)
+	for owner := range uint64(last) {
+		batch = AppendAcquire(batch, 1, 1+owner, 1, 9, key)
+	}
+	table.Apply(0, batch, &discard{})
+	table.Start(0, table.settings)
+	expectResults(t, table, second, AppendAcquire(nil, 2, last, 9, 9, key), 2)
+	if s := table.Stats(); s.PositionsResumed != 0 || s.PositionsGivenUp != last {
+		t.Errorf("after its wait: %d resumed, %d given up", s.PositionsResumed, s.PositionsGivenUp)
+	}
+}
+
+func TestWhatIsLeftOfAClosingConnectionGetsNoOutcomeAndNoRenewal(t *testing.T) {
+	const many = 2*RemovalsPerEntry + 1
+	table := tableOfRules4(func(s *Settings) { s.ReleaseOnDisconnect = true })
+	batch := appendSharers(AppendAcquire(nil, 1, 0, 0, 99, []byte("k")), "k", 1, many, 1)
+	table.Apply(0, AppendAcquire(batch, 1, 0, 1, 9, []byte("k")), &discard{})
+	expectResults(t, table, 0, AppendKeep(AppendDisconnect(nil, 1), 2, 1, 99, []byte("k")), 2, NotHeld)
+	expectResults(t, table, second, nil, 1)
+}
+
+func TestAWaiterBehindMoreOverdueOnesThanAnEntryRemovesIsGrantedByTheNext(t *testing.T) {
+	key := []byte("k")
+	table := tableOfRules4(func(*Settings) {})
+	batch := AppendAcquire(nil, 1, 0, 0, 99, key)
+	for i := range 3 * TimeoutsPerEntry { // the later they come, the earlier they time out
+		batch = AppendAcquireSet(batch, 1, 0, uint32(20_000-i), 9, keysOf("k"))
+	}
+	table.Apply(0, AppendAcquire(batch, 2, 0, 99, 9, key), &discard{})
+	expectResults(t, table, 20*second, AppendRelease(nil, 1, 1, key), 2)
+	expectResults(t, copyOf(t, table), 20*second, nil, 2, Granted)
+}
+
+func TestAnEntryGoesOnAtOnlySoManyPausedKeys(t *testing.T) {
+	for version, left := range map[uint32]int{ExtendedVersion: 0, Version: 2} {
+		table := tableOfRules4(func(s *Settings) { s.Version = version })
+		for i := range SharersPerEntry + 2 {
+			table.handOffs.paused.ReplaceOrInsert(fmt.Sprint(i), struct{}{})
+		}
+		if table.Apply(0, nil, &discard{}); table.handOffs.paused.Len() != left {
+			t.Errorf("rules %d: %d keys are still paused", version, table.handOffs.paused.Len())
+		}
+	}
+}
+
+// The disconnect uses up one allowance, and leaves one waiter more to remove than the next covers.
+func TestALeadersFirstEntryHasAnAllowanceOfItsOwn(t *testing.T) {
+	table := tableOfRules4(func(*Settings) {})
+	batch := appendSharers(AppendAcquire(nil, 2, 0, 0, 99, []byte("k")), "k", 1, RemovalsPerEntry, 1)
+	table.Apply(0, AppendDisconnect(AppendAcquireSet(batch, 2, 0, 99_000, 9, keysOf("k")), 1), &discard{})
+	s := table.settings
+	s.MaxWaiters = 0
+	if table.Start(0, s); table.Detached() != 1 {
+		t.Errorf("%d waiters are left", table.Detached())
 	}
 }

@@ -86,6 +86,10 @@ func TestEachRuleOfASoundTableIsCheckedWhileItIsRestored(t *testing.T) {
 	none := func(*forged) {}
 	places := func(place uint16) change { return func(f *forged) { f.limit, f.place = 3, place } }
 	twoGrants := func(a, b change) records { return records{head(Version, 2, 0), forgedGrant(1, a), forgedGrant(2, b)} }
+	threeGrants := func(place uint16) records {
+		of99 := func(place uint16) change { return func(f *forged) { f.limit, f.place = 99, place } }
+		return records{head(Version, 3, 0), forgedGrant(1, of99(0)), forgedGrant(2, of99(1)), forgedGrant(3, of99(place))}
+	}
 	shared := func(f *forged) { f.limit = 0 }
 	transient := func(term uint64) change { return func(f *forged) { f.origin, f.term = fromAcquireSet, term } }
 	twoWaiters := func(version uint32, a, b change) records {
@@ -136,6 +140,7 @@ func TestEachRuleOfASoundTableIsCheckedWhileItIsRestored(t *testing.T) {
 		"the last place":       {grant(places(2)), grant(places(3)), "broken held key"},
 		"places in semaphores": {nil, grant(func(f *forged) { f.limit, f.place = 0, 1 }), "broken held key"},
 		"a place is for one":   {twoGrants(places(1), places(0)), twoGrants(places(1), places(1)), "twice"},
+		"also among several":   {threeGrants(64), threeGrants(1), "twice"},
 		"done and unbound":     {grant(func(f *forged) { f.conn = 1 }), grant(func(f *forged) { f.conn, f.done = 1, true }), "bound"},
 		"done without a call":  {grant(func(f *forged) { f.call[0] = 1 }), grant(func(f *forged) { f.call[0], f.done = 1, true }), "broken held key"},
 		"the first origin":     {grant(func(f *forged) { f.origin = fromAcquireSet }), grant(func(f *forged) { f.origin = fromBaseRules }), "broken held key"},

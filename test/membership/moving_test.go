@@ -31,6 +31,7 @@ func (s *site) awaitReady(n int) {
 }
 
 func TestARunningMemberFollowsItsAddresses(t *testing.T) {
+	need.Nightly(t)
 	t.Parallel()
 	s := runningSite(t, cluster.Options{Nodes: 3, Args: []string{patientElections}})
 	lock, n := s.hold("k"), s.leader()
@@ -95,6 +96,7 @@ func TestAllMembersGetNewAddressesAtOnce(t *testing.T) {
 
 // Each certificate is for one address only, so that of a moved member does not fit what its store says.
 func TestMembersJoinAndMoveOverTLS(t *testing.T) {
+	need.Nightly(t)
 	t.Parallel()
 	s, authority := newSite(t, cluster.Options{Nodes: 1, Args: []string{patientElections}}), certtest.NewAuthority()
 	withCertificate := func(m *cluster.Machine) cluster.Command {

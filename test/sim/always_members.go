@@ -45,7 +45,11 @@ func (a *alwaysMembers) used(id consensus.NodeID) bool { return len(a.lists[id-1
 
 // isCurrent reports whether store is the last that has had a number.
 func (a *alwaysMembers) isCurrent(id consensus.NodeID, store consensus.StoreID) bool {
-	return a.used(id) && a.lists[id-1][len(a.lists[id-1])-1].store == store
+	return a.used(id) && a.current(id) == store
+}
+
+func (a *alwaysMembers) current(id consensus.NodeID) consensus.StoreID {
+	return a.lists[id-1][len(a.lists[id-1])-1].store
 }
 
 // listed reports whether store has ever had a number.

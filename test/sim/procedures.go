@@ -14,7 +14,11 @@ func (p *procedure) known() consensus.MemberList {
 	if l := p.sim.checks.lists.latestSpread(p.sim); l.Slot != 0 {
 		return l
 	}
-	return p.sim.list()
+	l := p.sim.firstMembers()
+	for i := range l.Members { // a wiped store stays listed until it is replaced
+		l.Members[i].Store = p.sim.checks.members.current(l.Members[i].Node)
+	}
+	return l
 }
 
 // grow adds a member, or two at about the same time. A standalone server is converted first.

@@ -88,7 +88,7 @@ func (c *Core) HandleHello(h *Hello) error {
 	if h.Node == c.cfg.Node {
 		return fmt.Errorf("peer claims to be node %d, but this is node %d of %d", h.Node, c.cfg.Node, len(c.List().Members))
 	}
-	if err := c.checkSoleVoter(h, theirs); err != nil {
+	if err := c.checkFork(h, theirs); err != nil {
 		return err
 	}
 	// A copy may bring a list from a cluster of copies, in which a store was replaced.

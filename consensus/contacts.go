@@ -19,10 +19,15 @@ type contacts struct {
 	// discovered are the pending lists that phase one has found. They outlast the attempt, which
 	// may time out before their members are connected (rule 3).
 	discovered []MemberList
-	// introduced is the list of a process that this member does not dial yet, and introducedDone
-	// is its Hello.Done. Neither is recorded, since that process may run on a copy.
-	introduced     MemberList
-	introducedDone Slot
+	introduced introduction
+}
+
+// introduction is what a process has said that this member does not dial yet. It is not
+// recorded, since that process may run on a copy.
+type introduction struct {
+	MemberList
+	done      Slot // its Hello.Done
+	elections int  // that have begun since
 }
 
 // List returns the list in force, with the stores as far as they are known. A store that has
@@ -54,7 +59,7 @@ func (c *Core) reviewContacts() {
 		own = r.Newest
 	}
 	if c.leader != 0 {
-		k.discovered, k.introduced = nil, MemberList{}
+		k.discovered, k.introduced = nil, introduction{}
 	} else if c.election.preparing && len(c.lists.pending) > 0 {
 		k.discovered = c.lists.pending
 	}
@@ -96,7 +101,7 @@ func (c *Core) directoryFrom(own MemberList) (d directory) {
 	d.add(r.Newest, r.Done > own.Slot)
 	latest := r.Newest.Slot
 	if k.introduced.Slot > latest {
-		d.add(k.introduced, k.introducedDone > own.Slot)
+		d.add(k.introduced.MemberList, k.introduced.done > own.Slot)
 		latest = k.introduced.Slot
 	}
 	for _, l := range slices.Concat(k.discovered, c.lists.pending) {

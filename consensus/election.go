@@ -31,6 +31,7 @@ func (c *Core) learnOf(b Ballot) {
 // has a stalled disk.
 func (c *Core) standForElection() {
 	c.resetElection()
+	c.ageIntroduction()
 	if c.onProbation() {
 		return
 	}

@@ -68,7 +68,20 @@ func (c *Core) learnList(h *Hello, theirs MemberList) {
 	case c.leader == 0 && theirs.Slot > r.Newest.Slot && theirs.Slot >= c.contacts.introduced.Slot:
 		// The sender can name this process only once it is dialled. A member that has a leader
 		// learns of the sender from the log, and need not trust what may be a copy.
-		c.contacts.introduced, c.contacts.introducedDone = theirs, h.Done
+		c.contacts.introduced = introduction{MemberList: theirs, done: h.Done}
+		c.reviewLists()
+	}
+}
+
+// ageIntroduction forgets an introduction that has brought no leader. One from a copy could
+// otherwise displace the real members until this process ends.
+func (c *Core) ageIntroduction() {
+	i := &c.contacts.introduced
+	if !i.exists() {
+		return
+	}
+	if i.elections++; i.elections > introductionElections {
+		*i = introduction{}
 		c.reviewLists()
 	}
 }

@@ -32,6 +32,10 @@ const (
 	// show that another one, which has connected meanwhile, runs on a copy.
 	answersAgainstNewcomer = 2
 
+	// introductionElections is for how many elections a member goes by the list of a process that
+	// has not named it. That leaves time to dial the process more than once.
+	introductionElections = 8
+
 	// MaxPayload is the largest payload of one entry, in bytes.
 	MaxPayload = 1 << 20
 

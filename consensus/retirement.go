@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"fmt"
+	"math"
 	"strings"
 )
 
@@ -88,26 +89,29 @@ func (c *Core) knowsRemoved(h *Hello, theirs MemberList) bool {
 	return h.Stores[h.Node-1] == h.Store && r.Newest.descendsFrom(h.Stores)
 }
 
-// checkSoleVoter deals with a sole voter that hears of a chosen list which its log lacks. No list
-// can be chosen without being on its disk, so a second process has run on this store. If the
-// sender of h has had the log from that one, this is taken for the old copy, which would grant
-// beside the real cluster.
-func (c *Core) checkSoleVoter(h *Hello, theirs MemberList) error {
-	if !c.lists.alone || !c.votes() {
-		return nil
-	}
-	last := c.lists.inForce.Slot
-	for _, l := range c.lists.pending {
-		last = l.Slot
+// checkFork deals with a hello whose list can't have been chosen in this member's log. Copies of
+// the cluster's stores must then have gone their own way.
+//
+// A sole voter takes itself for the copy, since it would grant beside the real cluster. That needs
+// a sender that has had the log from another process. A copy that runs elsewhere gives its joiners
+// the original's address, so they never get its log.
+func (c *Core) checkFork(h *Hello, theirs MemberList) error {
+	sole := c.lists.alone && c.votes()
+	// After the last list, the log is known to have no other up to this slot.
+	last, known := c.membership.record.List.Slot, c.applied
+	if sole { // no list is chosen without being on its disk
+		known = math.MaxUint64
+		for _, l := range c.lists.pending {
+			last = l.Slot
+		}
 	}
 	switch {
-	case theirs.Slot <= last:
-	case h.Applied == 0:
-		// A copy that runs elsewhere gives its joiners the original's address. They never get its log.
-		return fmt.Errorf("node %d has a member list that node %d has never written, so it has joined a copy of that store: delete its store",
-			h.Node, c.cfg.Node)
-	default:
+	case theirs.Slot <= last || theirs.Slot > known:
+		return nil
+	case sole && h.Applied != 0:
 		c.retire(Outdated)
+		return nil
 	}
-	return nil
+	return fmt.Errorf("node %d has a member list that is not in the log of node %d, so it has joined a copy of this cluster: stop it, and delete its store",
+		h.Node, c.cfg.Node)
 }

@@ -127,6 +127,50 @@ func TestJoiningACopyOfASoleVoterDoesNotRetireTheOriginal(t *testing.T) {
 	}
 }
 
+func TestAListThatTheLogContradictsIsNotBelieved(t *testing.T) {
+	sim := listedCluster(t)
+	m := sim.Members[0]
+	m.Propose()
+	catchUp(m)
+	sim.Members[1].Elect()
+	sim.Net = nil
+	m = sim.Members[1]
+
+	// In a copy of the cluster, this slot has given node 3's number to another store.
+	h := copyOf(sim.Members[2])
+	l := h.Newest.Unpack()
+	l.Slot, l.Members[2].Store = m.Core.State().Applied, StoreID{99}
+	h.Store, h.Newest, h.Applied, h.Done = StoreID{99}, l.Pack(), l.Slot, l.Slot
+	if m.Core.State().Leader != 0 || l.Slot <= m.Core.List().Slot {
+		t.Fatalf("the test has not reached its case: %s", sim.Summary())
+	}
+	if err := m.Core.HandleHello(h); err == nil || !strings.Contains(err.Error(), "has joined a copy") {
+		t.Errorf("got %v", err)
+	}
+	if got := m.Core.Contacts()[1].Store; got != sim.Members[2].Store {
+		t.Errorf("it takes store %x for node 3", got)
+	}
+}
+
+func TestAnIntroductionThatLeadsNowhereIsForgotten(t *testing.T) {
+	sim := listedCluster(t)
+	m := sim.Members[1]
+	m.Elect()
+	h := copyOf(sim.Members[2])
+	l := h.Newest.Unpack()
+	l.Slot, l.Members[0].Store, l.Members[2].Store = 100, StoreID{98}, StoreID{99}
+	h.Store, h.Newest, h.Applied, h.Done = StoreID{99}, l.Pack(), 100, 100
+	if err := m.Core.HandleHello(h); err != nil || m.Core.Contacts()[0].Store != (StoreID{98}) {
+		t.Fatalf("the test has not reached its case: %v", err)
+	}
+	for range 20 {
+		m.Core.Probe().TimeOut()
+	}
+	if got := m.Core.Contacts()[0].Store; got != sim.Members[0].Store {
+		t.Errorf("it still takes store %x for node 1, and so can never hear a leader", got)
+	}
+}
+
 func TestASoleVoterThatCrashedBeforeApplyingItsListIsNoCopy(t *testing.T) {
 	sim := withTwoLearners(t, Config{})
 	first := sim.Members[0]

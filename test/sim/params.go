@@ -349,6 +349,9 @@ func (p *Params) mayBeBusy() bool {
 	if p.Sharing.Withdraw > 0 || p.Sharing.ReleaseLater > 0 { // a task does not wait for those frames
 		perTask++
 	}
+	if p.Sharing.ReleaseLater > 0 {
+		perTask += 4 // the late frames of two releases, for whose answers no task waits
+	}
 	for _, n := range p.MaxInflight {
 		if n < p.Client.Tasks*perTask {
 			return true

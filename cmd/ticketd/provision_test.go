@@ -107,7 +107,7 @@ func TestRootLeavesTheStoreToTheOwnerOfItsDirectory(t *testing.T) {
 	serve(t, "--data-dir", dir).stop()
 	for _, args := range [][]string{
 		{"init", "--data-dir", dir, "--cluster", "blue", "--address", address, "--convert"},
-		{"recover", "--data-dir", dir, "--grant-after", "1m"},
+		{"recover", "--data-dir", dir, "--grant-after", "1m", "--force"},
 	} {
 		wantOutcome(t, 0, "start it", args...)
 		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {

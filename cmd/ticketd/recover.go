@@ -20,7 +20,7 @@ type recoverFlags struct {
 	GrantAfter time.Duration `required:"" placeholder:"DURATION" help:"Grant nothing for this long after the start, so that the old leases can end. It must cover the longest lease in use."`
 	TokenFloor uint64        `placeholder:"N" help:"Tokens start above N. They also start above the clock's seed, and 2^32 above the last token that this store knows (default 0)."`
 	DryRun     bool          `env:"-" help:"Make the checks, and print the longest lease that this store knows, but change nothing."`
-	Force      bool          `env:"-" help:"Go on although this store knows of a lease that is longer than --grant-after, is damaged, or has left its cluster."`
+	Force      bool          `env:"-" help:"Go on although this store knows of a lease that is longer than --grant-after, is damaged, has never caught up, has left its cluster, or is its only voter."`
 }
 
 // probeTimeout is how long a member has to accept a connection. It allows for two lost packets.

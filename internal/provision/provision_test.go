@@ -228,7 +228,9 @@ func TestASuccessorIsOfALaterGenerationThanAnyThatTheSurvivorKnows(t *testing.T)
 		{Node: 2, Store: consensus.StoreID{2}, Voter: true, Addresses: here},
 	}}
 	fs, _ := survivorStore(t, consensus.MembershipRecord{List: list, Newest: list})
-	if m, _, err := recovery(time.Minute).Run(fs, dir); err != nil || m.Generation != 3 {
+	r := recovery(time.Minute)
+	r.Force = true // it is the only voter
+	if m, _, err := r.Run(fs, dir); err != nil || m.Generation != 3 {
 		t.Errorf("got %+v, %v", m, err)
 	}
 }

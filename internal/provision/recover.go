@@ -26,7 +26,7 @@ const unseenGrants = 1 << 32
 type Recovery struct {
 	GrantAfter time.Duration
 	TokenFloor uint64
-	// Force goes on although the store can't be read, has left its cluster, or knows of a lease
+	// Force goes on although the store may be the wrong one (see checkFitness), or knows of a lease
 	// that is longer than GrantAfter.
 	Force  bool
 	DryRun bool
@@ -110,18 +110,31 @@ func (r Recovery) checkAlone(others []consensus.Member) error {
 		"`ticketd join --replaces`; otherwise stop every old member first", strings.Join(answering, ", and "))
 }
 
-// checkKnowledge returns the doubt that Force overrides, or nil.
+// checkKnowledge returns the doubts that Force overrides, or nil. It names the lease beside any other,
+// or an operator who forces that one would never learn of it.
 func (r Recovery) checkKnowledge(old *survivor) error {
+	var tooShort error
+	if r.GrantAfter < old.longestLease {
+		tooShort = fmt.Errorf("--grant-after %v is shorter than a lease of %v, so a key could get two holders; "+
+			"give a longer time, or stop the holders of such leases and add --force", r.GrantAfter, old.longestLease)
+	}
+	return errors.Join(checkFitness(old), tooShort)
+}
+
+// checkFitness returns why this may be the wrong store to recover from, or nil.
+func checkFitness(old *survivor) error {
+	const useAnother = "recover from another survivor, or make sure of the clock or of --token-floor, and add --force"
 	switch {
 	case old.unreadable != nil:
-		return errors.New("this store knows neither the leases nor the last token; recover from another survivor, " +
-			"or make sure of the clock or of --token-floor, and add --force")
+		return errors.New("this store knows neither the leases nor the last token; " + useAnother)
 	case old.retired != consensus.NotRetired:
 		return fmt.Errorf("this store is %s, so its cluster may have members that it does not know; "+
 			"recover from one of those, or make sure that none runs, and add --force", old.retired)
-	case r.GrantAfter < old.longestLease:
-		return fmt.Errorf("--grant-after %v is shorter than a lease of %v, so a key could get two holders; "+
-			"give a longer time, or stop the holders of such leases and add --force", r.GrantAfter, old.longestLease)
+	case old.isOwnMajority() && !old.isUnusedSuccessor():
+		return errors.New("this member is the only voter, so it needs no recovery: start it, and it keeps its locks; " +
+			"if its store is an old copy, add --force")
+	case old.neverCaughtUp():
+		return errors.New("this store has never caught up, so it knows neither the leases nor the last token; " + useAnother)
 	}
 	return nil
 }

@@ -20,6 +20,7 @@ func options(fs vfs.FS) storage.Options {
 // tell which of its last entries the others have acted on.
 type survey struct {
 	rules        uint32 // 0: the log is empty
+	last         consensus.Slot
 	tokenCounter uint64 // no token in this log is higher
 	longestLease time.Duration
 	record       []byte                 // the membership record; nil if it has never run as a member
@@ -38,13 +39,16 @@ func surveyStore(store *storage.Stopped) (survey, error) {
 		}
 	}
 	s := survey{record: recovered.Membership}
+	if recovered.Snapshot != nil {
+		s.last = recovered.Snapshot.Slot
+	}
 	var longest lock.Time
 	for now, e := range recovered.Effective() {
 		lease, err := replay(table, lock.Time(now), e)
 		if err != nil {
 			return survey{}, fmt.Errorf("slot %d of the log can't be read: %w", e.Slot, err)
 		}
-		longest = max(longest, lease)
+		s.last, longest = e.Slot, max(longest, lease)
 		if list, ok := e.List(); ok {
 			s.lists = append(s.lists, list)
 		}

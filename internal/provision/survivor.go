@@ -45,6 +45,20 @@ func (s *survivor) isUnusedSuccessor() bool {
 	return s.Generation > 0 && s.Slot == 0 && s.record == nil && s.unreadable == nil
 }
 
+// neverCaughtUp reports whether the store lacks the log from before it became a member. The first
+// member of a recovered cluster needs none, since its identity has what its predecessor knew.
+func (s *survivor) neverCaughtUp() bool {
+	isSuccessor := s.Generation > 0 && s.Slot == 0
+	return !isSuccessor && s.last < max(s.Slot, 1)
+}
+
+// isOwnMajority reports whether the survivor is the only voter of the list in force and of all later ones.
+func (s *survivor) isOwnMajority() bool {
+	own, _ := s.latest.Member(s.Self)
+	return own.Voter && s.latest.Voters() == 1 &&
+		!slices.ContainsFunc(s.lists, func(l consensus.MemberList) bool { return l.Slot > s.latest.Slot && l.Voters() > 1 })
+}
+
 // addresses returns where the survivor listens.
 func (s *survivor) addresses() consensus.Addresses {
 	if own, ok := s.latest.Member(s.Self); ok && (own.Store == s.Store || own.Store == consensus.StoreID{}) {

@@ -189,7 +189,24 @@ func (f *joinFlags) confirm(out *output, via transport.JoinConfig, at consensus.
 			return fmt.Errorf("%s: this store is not a member of the cluster at %s, or not any more; empty the directory, and join again", f.DataDir, via.Address)
 		}
 	}
+	if f.Replaces != nil && *f.Replaces != int(m.Self) {
+		return fmt.Errorf("%s: this store has joined as node %d, and not in the place of node %d; start it, and once it has caught up, "+
+			"`ticket member remove %[3]d` gives it the vote", f.DataDir, m.Self, *f.Replaces)
+	}
+	if err := verifyStore(f.DataDir); errors.Is(err, storage.ErrDamaged) {
+		return fmt.Errorf("%w; empty the directory, and join again with --replaces %d", err, m.Self)
+	}
 	fmt.Fprintf(out.stdout, "store %s in %s has already joined cluster %s as node %d\n", storage.ID(m.Store), f.DataDir, m.Cluster, m.Self)
 	printStart(out, m, f.DataDir)
 	return nil
+}
+
+// verifyStore reads the whole store, unless a server has it.
+func verifyStore(dir string) error {
+	store, err := storage.Take(dir, storage.Options{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	_, _, err = store.Read()
+	return errors.Join(err, store.Close())
 }

@@ -139,7 +139,7 @@ func (f *serveFlags) awaitMove(ctx context.Context, s *server.Server, running se
 		wasSilent = silent != nil && !wasSilent
 		moved := f.overrideAddresses(&next) == nil && next.Own != running.Own
 		if moved && wasMoved {
-			err := f.checkMove(ctx, &next, running.Addresses)
+			err := f.checkMove(ctx, &next, s.Addresses())
 			if err == nil {
 				return &next
 			}
@@ -163,8 +163,8 @@ func (f *serveFlags) checkMove(ctx context.Context, next *server.Config, old ser
 		return err
 	}
 	for _, a := range addressFlags(next.Addresses) {
-		// A port that the server has now is free by then, and may well be the same socket.
-		if a.value == "" || slices.ContainsFunc(addressFlags(old), func(o flagged) bool { return portOf(o.value) == portOf(a.value) }) {
+		// An address that the server has now is free by then.
+		if a.value == "" || slices.ContainsFunc(addressFlags(old), func(o flagged) bool { return realNetwork().overlap(ctx, o.value, a.value) }) {
 			continue
 		}
 		ln, err := net.Listen("tcp", a.value)
@@ -174,6 +174,16 @@ func (f *serveFlags) checkMove(ctx context.Context, next *server.Config, old ser
 		_ = ln.Close() // nothing was accepted
 	}
 	return nil
+}
+
+// overlap reports whether a listener on one address may keep another from listening on the other.
+func (n network) overlap(ctx context.Context, a, b string) bool {
+	if portOf(a) != portOf(b) {
+		return false
+	}
+	x, errX := n.resolve(ctx, a)
+	y, errY := n.resolve(ctx, b)
+	return errX != nil || errY != nil || x.IP.IsUnspecified() || y.IP.IsUnspecified() || x.IP.Equal(y.IP)
 }
 
 func portOf(address string) string {

@@ -1,12 +1,16 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"maps"
+	"net"
 	"strings"
+	"syscall"
 	"testing"
 
 	"ticketing/consensus"
+	"ticketing/internal/credentials"
 	"ticketing/internal/memberlist"
 	"ticketing/server"
 )
@@ -52,6 +56,26 @@ func TestAMemberDoesNotTakeTheAddressesOfItsReplacement(t *testing.T) {
 		cfg.Listed = consensus.MemberList{Slot: 5, Members: []consensus.Member{{Node: 2, Store: store, Addresses: consensus.Addresses{Peer: "new:2"}}}}
 		if err := new(serveFlags).overrideAddresses(cfg); err != nil || cfg.Own.Peer != want {
 			t.Errorf("with store %x listed, it listens at %s, %v", store, cfg.Own.Peer, err)
+		}
+	}
+}
+
+// A member that gave up its addresses for some that are in use would exit, and could not start again.
+func TestAMemberDoesNotMoveToAPortThatAnotherProgramHas(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	port := portOf(ln.Addr().String())
+	_, peer := freeAddress(t)
+	for oldHost, isOwn := range map[string]bool{"127.0.0.1": true, "0.0.0.0": true, "::": true, "127.0.0.2": false} {
+		cfg := memberTwo(t)
+		cfg.Credentials.Clients = new(credentials.Clients)
+		cfg.Own = consensus.Addresses{Client: ln.Addr().String(), Peer: peer}
+		err := (&serveFlags{Insecure: true}).checkMove(t.Context(), cfg, server.Addresses{Listen: net.JoinHostPort(oldHost, port)})
+		if isOwn && err != nil || !isOwn && !errors.Is(err, syscall.EADDRINUSE) {
+			t.Errorf("from %s: %v", oldHost, err)
 		}
 	}
 }

@@ -113,6 +113,9 @@ func unresolved(flag string, err error) error {
 // that a script with a mistyped address gets an exit code.
 func awaitNetwork(ctx context.Context, member bool, log *slog.Logger, check func() error) error {
 	var reported time.Time
+	if member {
+		log = log.With("hint", "if the member list has a wrong address for this member, start it with --peer N=ADDRESS, then use \"ticket member set\"")
+	}
 	for began := time.Now(); ; {
 		var late lateError
 		err := check()

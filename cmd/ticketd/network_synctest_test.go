@@ -71,6 +71,9 @@ func TestALateNetworkIsWaitedFor(t *testing.T) {
 			if err != nil || waited != time.Hour || strings.Count(log, tc.cause) != 60 || strings.Count(log, "level=ERROR") != 59 {
 				t.Errorf("a member, an hour late: %v after %v, log:\n%s", err, waited, log)
 			}
+			if first, _, _ := strings.Cut(log, "\n"); !strings.Contains(first, "--peer") {
+				t.Errorf("a member is not told how to start with a mistyped address: %s", first)
+			}
 		})
 	}
 }

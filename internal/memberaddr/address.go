@@ -44,7 +44,15 @@ func ParseAddress(text string, like Addresses) (a Addresses, err error) {
 // IsLong reports whether text spells out its addresses, so that ParseAddress ignores like.
 func IsLong(text string) bool { return strings.Contains(text, ",") }
 
-var hostName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
+var (
+	nameCharacters = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
+	onlyNumbers    = regexp.MustCompile(`^[0-9.]+$`)
+)
+
+// isHostName does not take a mistyped IP address, or a member's number, for a name.
+func isHostName(host string) bool {
+	return nameCharacters.MatchString(host) && !onlyNumbers.MatchString(host)
+}
 
 // WithPort returns the address of a port on host, which is a name or an IP address, in brackets
 // or not. It returns false for anything else, such as a host that has a port already.
@@ -53,7 +61,7 @@ func WithPort(host, port string) (string, bool) {
 		host = host[1 : len(host)-1]
 	}
 	_, err := netip.ParseAddr(host)
-	return net.JoinHostPort(host, port), err == nil || hostName.MatchString(host)
+	return net.JoinHostPort(host, port), err == nil || isHostName(host)
 }
 
 func parseHost(host string, like Addresses) (Addresses, error) {
@@ -130,7 +138,7 @@ func Check(a Addresses) error {
 		host, _, _ := net.SplitHostPort(address)
 		ip, err := netip.ParseAddr(host)
 		switch {
-		case err != nil && !hostName.MatchString(host):
+		case err != nil && !isHostName(host):
 			return fmt.Errorf("%q is neither a host name nor an IP address", host)
 		case ip.IsUnspecified():
 			return fmt.Errorf("others can't dial %s: give a name or an address of the machine; "+

@@ -84,6 +84,9 @@ func memberRequest(c admin.MemberChange, list consensus.MemberList) (r node.Memb
 		old, _ := list.Member(consensus.NodeID(c.Set))
 		r.Set = &node.SetRequest{Node: consensus.NodeID(c.Set)}
 		r.Set.Addresses, err = memberaddr.ParseAddress(c.Address, old.Addresses)
+		if err == nil && old.HTTP != "" && r.Set.Addresses.HTTP == "" {
+			err = fmt.Errorf("node %d would serve no HTTP, so no command could reach it while it leads: add http= to the address", c.Set)
+		}
 	}
 	return r, err
 }

@@ -2,12 +2,14 @@ package backend
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"ticketing/consensus"
 	"ticketing/internal/api"
 	"ticketing/internal/memberlist"
 	"ticketing/node"
+	"ticketing/server/internal/admin"
 )
 
 func TestAChangeIsPutIntoWords(t *testing.T) {
@@ -47,5 +49,19 @@ func TestMembersAreThoseOfTheListInForce(t *testing.T) {
 	}
 	if m := members[1]; m.Node != 4 || m.Role != "leader" || !m.Up || !slices.Equal(m.Unreached, []int{7}) {
 		t.Errorf("the leader is shown as %+v", m)
+	}
+}
+
+// No command could undo that while the member leads.
+func TestAMoveDoesNotDropTheAddressForHTTP(t *testing.T) {
+	list := consensus.Founders(3)
+	list.Members[0].HTTP = "a:3"
+	if _, err := memberRequest(admin.MemberChange{Set: 1, Address: "e:1,e:2"}, list); err == nil || !strings.Contains(err.Error(), "add http=") {
+		t.Errorf("got %v", err)
+	}
+	for node, address := range map[int]string{1: "e:1,e:2,http=e:3", 2: "e:1,e:2"} {
+		if _, err := memberRequest(admin.MemberChange{Set: node, Address: address}, list); err != nil {
+			t.Errorf("node %d: %v", node, err)
+		}
 	}
 }

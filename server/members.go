@@ -25,16 +25,17 @@ type RetiredError struct {
 
 // Error says what has happened, and what to do.
 func (e RetiredError) Error() string {
-	what := "was removed from its cluster, or replaced by another store"
+	what, unless := "was removed from its cluster, or replaced by another store", ""
 	switch e.Why {
 	case consensus.Superseded:
 		what = "belongs to a cluster that \"ticketd recover\" has since replaced"
 	case consensus.Outdated:
 		what = "runs on an old copy of its store, from before the cluster grew"
+		unless = "; but if this is the original, and a copy of it was grown, keep the store, stop that cluster, and run \"ticketd recover\" here"
 	case consensus.NotRetired, consensus.Removed:
 	}
 	return fmt.Sprintf("node %d %s, and will never serve again: disable this service and delete %s; "+
-		"to use this machine again, run \"ticketd join\" with an empty directory", e.Node, what, e.DataDir)
+		"to use this machine again, run \"ticketd join\" with an empty directory%s", e.Node, what, e.DataDir, unless)
 }
 
 // retiredError returns nil for NotRetired.

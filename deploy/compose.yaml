@@ -16,7 +16,8 @@ x-node: &node
   secrets: [auth, cluster, admin]
   # One name for all members, so that clients need no new settings when the members change.
   networks: {default: {aliases: [locks]}}
-  # Without a limit, because a failure such as a full disk may pass.
+  # Without a limit, because a failure such as a full disk may pass. Docker cannot make an
+  # exception for a removed member, so take its service away: docs/DEPLOY.md.
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]

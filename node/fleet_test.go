@@ -20,6 +20,7 @@ type machine struct {
 	*replica
 	at       consensus.Addresses
 	off      bool
+	hung     bool                             // its disk syncs nothing, and it knows that
 	fallback bool                             // it is reached, but not at its listed address
 	misses   consensus.MessageType            // messages of this type do not reach it
 	links    map[consensus.NodeID]*connection // those that it has dialled
@@ -56,11 +57,18 @@ func (f *fleet) start(id consensus.NodeID, at consensus.Addresses, list consensu
 	for _, c := range change {
 		c(&cfg)
 	}
+	m := &machine{at: at, links: map[consensus.NodeID]*connection{}}
+	cfg.StoreCondition = func() Condition {
+		if m.hung {
+			return DiskHung
+		}
+		return Healthy
+	}
 	n, err := New(cfg, consensus.Recovered{}, nil, f.now)
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	m := &machine{replica: (&replica{t: f.t, now: f.now}).attach(n), at: at, links: map[consensus.NodeID]*connection{}}
+	m.replica = (&replica{t: f.t, now: f.now}).attach(n)
 	f.machines = append(f.machines, m)
 	return m
 }
@@ -194,8 +202,10 @@ func (f *fleet) round() (busy bool) {
 	for _, m := range f.running() {
 		m.now = f.now
 		m.flush()
-		busy = busy || len(m.written) > 0 || len(m.out.Sends) > 0 || m.out.Hello || !m.up.Empty()
-		m.sync()
+		busy = busy || len(m.written) > 0 && !m.hung || len(m.out.Sends) > 0 || m.out.Hello || !m.up.Empty()
+		if !m.hung {
+			m.sync()
+		}
 		m.readChunks()
 		for to := consensus.NodeID(1); to <= consensus.MaxMembers; to++ {
 			if c := m.links[to]; c != nil && !c.to.off && m.out.Hello {

@@ -78,6 +78,22 @@ func (n *Node) reportOf(m *member) *report {
 	return nil
 }
 
+// unfit returns why no change of the members may count on a member although it answers, or "".
+// The core cannot tell: on an idle log, one whose disk hangs lacks no entry.
+func (n *Node) unfit(id consensus.NodeID) string {
+	m := n.member(id)
+	if m == nil || n.reportOf(m) == nil {
+		return ""
+	}
+	switch c := n.reportOf(m)[id-1].condition; {
+	case c >= DiskHung:
+		return "has a failing disk"
+	case c == Stopping:
+		return "is stopping"
+	}
+	return ""
+}
+
 // ownReport says what this node sees for itself. It passes on nothing that it was told.
 func (n *Node) ownReport() (r report) {
 	self := &r[n.cfg.Consensus.Node-1]

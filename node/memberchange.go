@@ -63,7 +63,7 @@ func (n *Node) RequestMembers(r MemberRequest) (Progress, error) {
 		n.lastStep = lastStep{}
 		return refuseOrWait(err)
 	}
-	if err := n.core.Change(wanted, n.moving(list, wanted)); err != nil {
+	if err := n.core.Change(wanted, n.down(list, wanted)); err != nil {
 		return refuseOrWait(err)
 	}
 	n.remember(lastStep{wanted: wanted})
@@ -122,7 +122,7 @@ func (n *Node) membersMayChange() bool { return n.table.Version() >= lock.Releas
 // proposes nothing during a transfer, so it must not wait for one that is behind.
 func (n *Node) transfer(candidates []consensus.NodeID) (Progress, error) {
 	for _, id := range candidates {
-		if f, _ := n.core.Follower(id); !f.Alive || !f.CaughtUp || !n.Up(id) {
+		if f, _ := n.core.Follower(id); !f.Alive || !f.CaughtUp || !n.Up(id) || n.unfit(id) != "" {
 			continue
 		}
 		if n.repeats(lastStep{successor: id}) {

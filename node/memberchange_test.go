@@ -155,6 +155,34 @@ func TestAChangeThatCostsTheQuorumIsRefusedEvenIfAMemberHasOnlyJustDied(t *testi
 	f.expect(ids(1, 2, 3), ids(4))
 }
 
+// Such a member answers heartbeats, and lacks no entry while the log is idle.
+func TestAChangeDoesNotCountOnAMemberWhoseDiskHangs(t *testing.T) {
+	f := newFleet(t, 3)
+	f.join(0)
+	f.must(MemberRequest{Lead: 1})
+	f.wait(2 * testElection)
+	f.machines[1].hung = true
+	f.wait(testElection)
+	for _, r := range []MemberRequest{{Remove: ids(3)}, {Set: &SetRequest{Node: 3, Addresses: addressesAt(9)}}, {Lead: 2}} {
+		_, err := f.request(r)
+		expectIn(t, err, "node 2 has a failing disk")
+	}
+	f.must(MemberRequest{Remove: ids(1, 2)})
+	f.expect(ids(3), ids(4))
+}
+
+func TestALearnerWhoseDiskHangsIsNotPromoted(t *testing.T) {
+	f := newFleet(t, 1)
+	learners := []*machine{f.join(0), f.join(0)}
+	learners[1].fallback = true // which holds the promotion back until both have caught up
+	f.expect(ids(1), ids(2, 3))
+	learners[0].hung, learners[1].hung = true, true
+	f.wait(testElection)
+	f.leader().node.PeerConnected(3, Dialled{Address: learners[1].at.Peer})
+	f.expect(ids(1), ids(2, 3))
+	expectIn(t, f.leader().node.Learner(2), "failing disk")
+}
+
 func TestRefusalsSayWhyAndChangeNothing(t *testing.T) {
 	f := newFleet(t, 3)
 	f.must(MemberRequest{Lead: 1})

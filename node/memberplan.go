@@ -199,6 +199,8 @@ func (n *Node) checkSuccessor(list consensus.MemberList, id consensus.NodeID) er
 		return fmt.Errorf("node %d is a learner, and only a voter can lead", id)
 	case id != n.cfg.Consensus.Node && !n.Up(id):
 		return fmt.Errorf("node %d does not answer", id)
+	case n.unfit(id) != "":
+		return fmt.Errorf("node %d %s", id, n.unfit(id))
 	}
 	return nil
 }
@@ -214,7 +216,7 @@ func (n *Node) checkQuorum(list consensus.MemberList, wanted []consensus.Member)
 	silent := numbers(wanted, func(m consensus.Member) bool {
 		return m.Voter && m.Node != n.cfg.Consensus.Node && !n.Up(m.Node) && !slices.Contains(moving, m.Node)
 	})
-	live, needed := voters-len(silent)-len(moving), voters/2+1
+	live, needed := voters-len(silent)-len(n.down(list, wanted)), voters/2+1
 	if live >= needed {
 		return nil
 	}
@@ -225,8 +227,21 @@ func (n *Node) checkQuorum(list consensus.MemberList, wanted []consensus.Member)
 	if len(moving) > 0 {
 		reasons = append(reasons, nodes(moving)+" has not answered at its new address")
 	}
+	for _, m := range wanted {
+		if why := n.unfit(m.Node); m.Voter && why != "" {
+			reasons = append(reasons, fmt.Sprintf("node %d %s", m.Node, why))
+		}
+	}
 	return fmt.Errorf("that would cost the quorum: %d of %d voters would be up, and %d are needed, because %s",
 		live, voters, needed, strings.Join(reasons, " and "))
+}
+
+// down returns the wanted voters that do not count even if they answer.
+func (n *Node) down(list consensus.MemberList, wanted []consensus.Member) []consensus.NodeID {
+	moving := n.moving(list, wanted)
+	return numbers(wanted, func(m consensus.Member) bool {
+		return slices.Contains(moving, m.Node) || m.Voter && n.unfit(m.Node) != ""
+	})
 }
 
 // moving returns the voters whose address for the other members changes, and which this node has

@@ -35,7 +35,7 @@ func (n *Node) promoteLearners() {
 		}
 	}
 	// An attempt that fails is repeated, after a pause in which an operator's change can begin.
-	n.promotionErr = n.core.Change(wanted, nil)
+	n.promotionErr = n.core.Change(wanted, n.down(n.list, wanted))
 	n.promoteAt = n.now + stepTimeouts*n.cfg.Consensus.ElectionTimeout
 }
 
@@ -68,6 +68,8 @@ func (n *Node) learnerLacks(id consensus.NodeID) string {
 		return fmt.Sprintf("node %d to answer", id)
 	case m.dialled.Fallback: // members that it has not dialled could never reach it
 		return fmt.Sprintf("node %d to answer at its listed address, %s", id, m.addresses.Peer)
+	case n.unfit(id) != "":
+		return fmt.Sprintf("node %d, which %s", id, n.unfit(id))
 	case n.now >= m.caughtUpUntil:
 		return fmt.Sprintf("node %d to catch up", id)
 	}

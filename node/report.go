@@ -16,8 +16,8 @@ const (
 	StoreLost
 )
 
-// report is what one member tells the others about the cluster's health. It only informs
-// operators: no decision of the cluster depends on it.
+// report is what one member tells the others about the cluster's health. It informs operators,
+// and holds back a change of the members. The safety of the log does not depend on it.
 //
 // Releases 1.0.0 and 1.1.0 reject unknown messages, so it travels in the commit index of a ping,
 // which they only require to be huge. From the top, that has the bits 0110 and, in the low seven

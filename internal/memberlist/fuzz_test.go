@@ -1,11 +1,13 @@
 package memberlist
 
 import (
+	"bytes"
 	"encoding/base64"
 	"reflect"
 	"regexp"
 	"testing"
 
+	"ticketing/consensus"
 	"ticketing/storage"
 	"ticketing/test/fuzzseed"
 )
@@ -25,9 +27,29 @@ func FuzzList(f *testing.F) {
 		if err != nil {
 			return
 		}
-		again, err := Decode(storage.Identity{Cluster: "c", Node: 3, Members: list.encode()})
+		again, err := Decode(storage.Identity{Cluster: "c", Node: 3, Members: list.Identity().Members})
 		if !reflect.DeepEqual(again, list) || list.Own().Node != 3 {
 			t.Errorf("%q is %+v, and comes back as %+v, %v", text, list, again, err)
+		}
+	})
+}
+
+// FuzzListedIdentity: an identity in storage.FormatListed that is accepted has its own member, and
+// is written again byte for byte.
+func FuzzListedIdentity(f *testing.F) {
+	at := consensus.Addresses{Client: "a:5225", Peer: "a:5226", HTTP: "a:5280"}
+	sole := NewSole("c", consensus.StoreID{1}, at)
+	recovered := sole.Successor(at)
+	recovered.GrantAfter, recovered.TokenFloor = 1e9, 7
+	f.Add(sole.Identity().Members)
+	f.Add(recovered.Identity().Members)
+	f.Fuzz(func(t *testing.T, data []byte) {
+		list, err := Decode(storage.Identity{Format: storage.FormatListed, Cluster: "c", Node: 1, Members: data})
+		if err != nil {
+			return
+		}
+		if again := list.Identity(); again.Format != storage.FormatListed || !bytes.Equal(again.Members, data) || list.Own().Node != 1 {
+			t.Errorf("%x is %+v, and is written as %+v", data, list, again)
 		}
 	})
 }

@@ -58,7 +58,7 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-func scenarios(t *testing.T) []string {
+func scenarios(t testing.TB) []string {
 	paths, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no scenario in testdata: %v", err)
@@ -81,7 +81,7 @@ func compareLines(t *testing.T, got, want string) {
 
 // player plays one story.
 type player struct {
-	t     *testing.T
+	t     testing.TB
 	table *Table
 	out   []string // the story again, with what the table answers
 	again int      // how often the last of out was said again
@@ -89,7 +89,7 @@ type player struct {
 
 // play returns the story with what the table answers. With restored, a copy
 // out of a snapshot takes the table's place before each line.
-func play(t *testing.T, story string, restored bool) string {
+func play(t testing.TB, story string, restored bool) string {
 	p := &player{t: t, table: New()}
 	lines := strings.Split(strings.TrimRight(story, "\n"), "\n")
 	for i := 0; i < len(lines); i++ {
@@ -248,15 +248,19 @@ func seconds(at Time) string {
 
 // arguments are the name=value words of a line, and the bare ones.
 type arguments struct {
-	t      *testing.T
+	t      testing.TB
 	values map[string]string
+	unused map[string]bool // the names with a value that nothing has asked for
 }
 
-func parseArgs(t *testing.T, words []string) arguments {
-	a := arguments{t, map[string]string{}}
+func parseArgs(t testing.TB, words []string) arguments {
+	a := arguments{t, map[string]string{}, map[string]bool{}}
 	for _, word := range words {
-		name, value, _ := strings.Cut(word, "=")
+		name, value, hasValue := strings.Cut(word, "=")
 		a.values[name] = value
+		if hasValue {
+			a.unused[name] = true
+		}
 	}
 	return a
 }
@@ -266,13 +270,20 @@ func (a arguments) flag(name string) bool {
 	return ok
 }
 
+func (a arguments) text(name string) string {
+	delete(a.unused, name)
+	return a.values[name]
+}
+
 // number is 0 when it is not given.
-func (a arguments) number(name string) uint64 {
-	value, ok := a.values[name]
-	if !ok {
+func (a arguments) number(name string) uint64 { return a.sized(name, 64) }
+
+// sized is a number that must fit into so many bits.
+func (a arguments) sized(name string, bits int) uint64 {
+	if !a.flag(name) {
 		return 0
 	}
-	n, err := strconv.ParseUint(value, 10, 64)
+	n, err := strconv.ParseUint(a.text(name), 10, bits)
 	if err != nil {
 		a.t.Fatalf("%s: %v", name, err)
 	}
@@ -280,7 +291,7 @@ func (a arguments) number(name string) uint64 {
 }
 
 func (a arguments) keys() (keys [][]byte) {
-	for key := range strings.SplitSeq(a.values["keys"], ",") {
+	for key := range strings.SplitSeq(a.text("keys"), ",") {
 		keys = append(keys, []byte(key))
 	}
 	return keys
@@ -299,14 +310,14 @@ func (a arguments) settings(regime string) Settings {
 	}
 	for name, cap := range map[string]*uint32{"rules": &s.Version, "keys": &s.MaxKeys, "waiters": &s.MaxWaiters, "waiters-per-key": &s.MaxWaitersPerKey} {
 		if a.flag(name) {
-			*cap = uint32(a.number(name))
+			*cap = uint32(a.sized(name, 32))
 		}
 	}
 	return s
 }
 
 // appendRepeated appends a command as often as a number before it says.
-func appendRepeated(t *testing.T, b []byte, words []string) []byte {
+func appendRepeated(t testing.TB, b []byte, words []string) []byte {
 	times, err := strconv.Atoi(words[0])
 	if err != nil {
 		return appendCommand(t, b, words)
@@ -317,48 +328,64 @@ func appendRepeated(t *testing.T, b []byte, words []string) []byte {
 	return b
 }
 
-func appendCommand(t *testing.T, b []byte, words []string) []byte {
+func appendCommand(t testing.TB, b []byte, words []string) []byte {
 	if len(words) == 0 {
 		return b
 	}
+	named := map[string]bool{}
+	for _, word := range words {
+		name, _, hasValue := strings.Cut(word, "=")
+		if hasValue && named[name] {
+			t.Fatalf("%q has %s twice", words, name)
+		}
+		named[name] = true
+	}
 	a := parseArgs(t, words)
+	b = a.appendCommand(b, words)
+	for name := range a.unused { // or a typo would leave the story testing something else
+		t.Fatalf("%q: the command takes no %s", words, name)
+	}
+	return b
+}
+
+func (a arguments) appendCommand(b []byte, words []string) []byte {
 	var c Conn
 	if len(words) > 1 && words[1][0] == 'c' {
 		n, err := strconv.ParseUint(words[1][1:], 10, 64)
 		if err != nil {
-			t.Fatalf("connection: %v", err)
+			a.t.Fatalf("connection: %v", err)
 		}
 		c = Conn(n)
 	}
-	key := []byte(a.values["key"])
+	key := func() []byte { return []byte(a.text("key")) }
 	switch words[0] {
 	case "acquire":
-		return AppendAcquire(b, c, a.number("owner"), uint16(a.number("wait")), uint16(a.number("lease")), key)
+		return AppendAcquire(b, c, a.number("owner"), uint16(a.sized("wait", 16)), uint16(a.sized("lease", 16)), key())
 	case "release":
-		return AppendRelease(b, c, a.number("token"), key)
+		return AppendRelease(b, c, a.number("token"), key())
 	case "keep":
-		return AppendKeep(b, c, a.number("token"), uint16(a.number("lease")), key)
+		return AppendKeep(b, c, a.number("token"), uint16(a.sized("lease", 16)), key())
 	case "gone":
 		return AppendDisconnect(b, c)
 	case "expire":
-		return AppendExpire(b, a.number("token"), key)
+		return AppendExpire(b, a.number("token"), key())
 	case "free":
-		return AppendRevoke(b, c, a.number("token"), key)
+		return AppendRevoke(b, c, a.number("token"), key())
 	case "acquire-set":
-		return AppendAcquireSet(b, c, a.number("owner"), uint32(a.number("wait-ms")), uint16(a.number("lease")), a.keys())
+		return AppendAcquireSet(b, c, a.number("owner"), uint32(a.sized("wait-ms", 32)), uint16(a.sized("lease", 16)), a.keys())
 	case "request":
 		return AppendRequest(b, c, &Request{
-			Number: a.number("number"), WaitMillis: uint32(a.number("wait-ms")), LeaseMillis: uint32(a.number("lease-ms")),
-			Limit: uint16(a.number("limit")), Try: uint16(a.number("try")), Keys: a.keys(), Note: []byte(a.values["note"]),
+			Number: a.number("number"), WaitMillis: uint32(a.sized("wait-ms", 32)), LeaseMillis: uint32(a.sized("lease-ms", 32)),
+			Limit: uint16(a.sized("limit", 16)), Try: uint16(a.sized("try", 16)), Keys: a.keys(), Note: []byte(a.text("note")),
 		})
 	case "renew":
-		return AppendRenew(b, c, a.number("token"), uint32(a.number("lease-ms")), key)
+		return AppendRenew(b, c, a.number("token"), uint32(a.sized("lease-ms", 32)), key())
 	case "withdraw":
-		return AppendWithdraw(b, c, a.number("number"), key)
+		return AppendWithdraw(b, c, a.number("number"), key())
 	case "force":
-		return AppendForce(b, c, a.number("token"), key)
+		return AppendForce(b, c, a.number("token"), key())
 	case "identify":
-		return AppendIdentify(b, c, a.values["address"], a.values["secret"])
+		return AppendIdentify(b, c, a.text("address"), a.text("secret"))
 	case "clock":
 		return AppendClock(b, int64(a.number("unix"))*1e9)
 	case "drain":
@@ -366,7 +393,7 @@ func appendCommand(t *testing.T, b []byte, words []string) []byte {
 	case "release-set":
 		return AppendReleaseSet(b, c, a.number("owner"), a.number("token"), a.keys())
 	}
-	t.Fatalf("what is the command %q?", words)
+	a.t.Fatalf("what is the command %q?", words)
 	return nil
 }
 

@@ -126,24 +126,25 @@ func appendBytes(b []byte, field protowire.Number, v []byte) []byte {
 }
 
 func numberField(message []byte, field protowire.Number) uint64 {
-	n, _ := protowire.ConsumeVarint(fieldValue(message, field))
+	n, _ := protowire.ConsumeVarint(fieldValue(message, field, protowire.VarintType))
 	return n
 }
 
 func bytesField(message []byte, field protowire.Number) []byte {
-	v, _ := protowire.ConsumeBytes(fieldValue(message, field))
+	v, _ := protowire.ConsumeBytes(fieldValue(message, field, protowire.BytesType))
 	return v
 }
 
-// fieldValue returns a field's encoded value, or nil if it is absent.
-func fieldValue(message []byte, field protowire.Number) []byte {
+// fieldValue returns a field's encoded value, or nil if there is no such field of that type.
+func fieldValue(message []byte, field protowire.Number, want protowire.Type) []byte {
 	for {
-		number, _, n := protowire.ConsumeField(message)
+		number, kind, n := protowire.ConsumeField(message)
 		if n < 0 {
 			return nil
 		}
-		if number == field {
-			return message[protowire.SizeTag(field):n]
+		if number == field && kind == want {
+			_, _, tag := protowire.ConsumeTag(message)
+			return message[tag:n]
 		}
 		message = message[n:]
 	}

@@ -1,11 +1,13 @@
 package admin
 
 import (
+	"encoding/hex"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"ticketing/internal/api"
@@ -52,6 +54,51 @@ func FuzzQuery(f *testing.F) {
 		got, err := readReplacement(httptest.NewRecorder(), r)
 		if err == nil && (malformed != nil || !isNumber("node", uint64(got.Node)) || !says("store", got.Store) || got.Force != (values.Get("force") == "true")) {
 			t.Errorf("%q is read as %+v", query, got)
+		}
+	})
+}
+
+// FuzzMemberChange: a change of the members that is accepted has exactly the nodes, stores and
+// address of its query, and is a dry run if the query says so.
+func FuzzMemberChange(f *testing.F) {
+	store := strings.Repeat("aB", 16)
+	for _, query := range []string{
+		"node=3", "node=3&node=2&node=03&dry_run=true", "node=2&address=e.example&store=" + store, "node=2&dry_run=",
+		"node=1&address=a:1,a:2&dry_run=false", "node=2&store=" + store + "&store=ab",
+	} {
+		f.Add(query)
+	}
+	f.Fuzz(func(t *testing.T, query string) {
+		values, malformed := url.ParseQuery(query)
+		for path, route := range memberChanges {
+			c, err := route.parse(httptest.NewRecorder(), &http.Request{URL: &url.URL{RawQuery: query}, Body: http.NoBody})
+			if err != nil {
+				continue
+			}
+			nodes := map[string][]int{"/members/remove": c.Remove, "/members/set": {c.Set}, "/members/lead": {c.Lead}}[path]
+			got := map[string][]string{"address": {c.Address}, "dry_run": {strconv.FormatBool(c.DryRun)}}
+			for _, node := range nodes {
+				got["node"] = append(got["node"], strconv.Itoa(node))
+			}
+			for _, id := range c.Stores {
+				got["store"] = append(got["store"], hex.EncodeToString(id[:]))
+			}
+			for name, list := range values {
+				for _, value := range list {
+					switch name {
+					case "node":
+						value = strings.TrimLeft(value, "0")
+					case "store":
+						value = strings.ToLower(value)
+					}
+					if !slices.Contains(got[name], value) {
+						t.Errorf("%s?%s: %s=%s is lost in %+v", path, query, name, value, c)
+					}
+				}
+			}
+			if malformed != nil || len(nodes) == 0 || len(nodes) > len(values["node"]) || len(c.Stores) > len(values["store"]) {
+				t.Errorf("%s?%s is read as %+v", path, query, c)
+			}
 		}
 	})
 }

@@ -4,6 +4,7 @@ import codecs
 import os
 import pathlib
 import re
+import ssl
 import tempfile
 import unittest
 
@@ -15,6 +16,7 @@ from ticketlock import _connection, _settings, _wire
 RUNS = os.environ.get("FUZZ_RUNS")
 FRAMES = pathlib.Path(__file__).parents[3] / "proto/testdata/frames.txt"
 VECTORS = [bytes.fromhex(line.split("|")[1]) for line in FRAMES.read_text().splitlines() if line.startswith("s ")]
+CERTIFICATE = ssl.DER_cert_to_PEM_cert(ssl.create_default_context().get_ca_certs(binary_form=True)[0]).encode()
 
 # The responses of docs/PROTOCOL.md, stated once more.
 RESPONSE = re.compile(
@@ -128,3 +130,20 @@ class Fuzz(unittest.TestCase):
             self.assertIn(secret, text)
         if 0 not in text:  # whether zeros pass for UTF-16 depends on the length
             self.assertEqual(self.secret_in(b"# comment\n\n" + text.replace(b"\n", b"\r\n")), secret)
+
+    def authorities_in(self, text):
+        with tempfile.NamedTemporaryFile() as file:
+            file.write(text)
+            file.flush()
+            try:
+                return _settings.load_tls(file.name).read().get_ca_certs(binary_form=True)
+            except ValueError as error:
+                self.assertIn(file.name, str(error))
+                return None
+
+    @fuzz(damaged([CERTIFICATE, codecs.BOM_UTF8 + b"# comment\r\n", b"\n"]))
+    def test_ca_file(self, text):
+        authorities = self.authorities_in(text)
+        # Given no text, the ssl module would trust all authorities of the system.
+        self.assertLessEqual(len(authorities or []), text.count(b"BEGIN"))
+        self.assertEqual(self.authorities_in(b"# comment\n\n" + text.replace(b"\n", b"\r\n")), authorities)

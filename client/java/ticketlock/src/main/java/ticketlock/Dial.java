@@ -102,14 +102,7 @@ final class Dial {
         channel.connect(endpoint.socketAddress);
         SSLContext tls = credentials.tls();
         transport = tls == null ? new Transport(channel) : secure(tls);
-        String greeting = readGreeting();
-        if (!greeting.isEmpty() && greeting.indexOf(' ') < 0) {
-            throw new IOException("the server rejected the connection: " + greeting);
-        }
-        String nonce = greeting.substring(greeting.indexOf(' ') + 1);
-        if (!greeting.startsWith("sha256 ") || nonce.isEmpty()) {
-            throw unexpectedGreeting();
-        }
+        String nonce = readNonce(transport, endpoint.address);
         features = Features.of(nonce);
         secret = credentials.secret();
         transport.write(ByteBuffer.wrap(Frames.digest(secret, nonce)));
@@ -123,7 +116,20 @@ final class Dial {
         }
     }
 
-    private String readGreeting() throws IOException {
+    /** Reads the greeting, and returns its nonce if it is a challenge. */
+    static String readNonce(Transport transport, Address server) throws IOException {
+        String greeting = readGreeting(transport, server);
+        if (!greeting.isEmpty() && greeting.indexOf(' ') < 0) {
+            throw new IOException("the server rejected the connection: " + greeting);
+        }
+        String nonce = greeting.substring(greeting.indexOf(' ') + 1);
+        if (!greeting.startsWith("sha256 ") || nonce.isEmpty()) {
+            throw unexpectedGreeting(server);
+        }
+        return nonce;
+    }
+
+    private static String readGreeting(Transport transport, Address server) throws IOException {
         ByteBuffer line = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX);
         while (line.hasRemaining()) {
             transport.read(line);
@@ -135,10 +141,10 @@ final class Dial {
                 return text.substring(0, end);
             }
         }
-        throw unexpectedGreeting();
+        throw unexpectedGreeting(server);
     }
 
-    private LockException unexpectedGreeting() {
-        return LockException.protocol(endpoint.address.text() + " does not greet like the lock port of a ticketd server");
+    private static LockException unexpectedGreeting(Address server) {
+        return LockException.protocol(server.text() + " does not greet like the lock port of a ticketd server");
     }
 }

@@ -3,18 +3,24 @@ package ticketlock;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509TrustManager;
 import net.jqwik.api.Arbitraries;
 import net.jqwik.api.Arbitrary;
 import net.jqwik.api.Combinators;
@@ -75,6 +81,55 @@ class FuzzTest {
         return damaged(List.of("s3cret\n", "ï»¿# old\r\n", " \"#quoted\" \r\n", "\n"));
     }
 
+    @Provide
+    Arbitrary<String> greetings() {
+        return damaged(List.of("sha256 aB3dEf_g.d.q\n", "this_is_the_http_port\n", "HTTP/1.1 400 Bad Request\r\n"));
+    }
+
+    /** Starts from a certificate that the JDK trusts. */
+    @Provide
+    Arbitrary<String> caFiles() throws GeneralSecurityException {
+        TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+        trust.init((KeyStore) null);
+        byte[] der = ((X509TrustManager) trust.getTrustManagers()[0]).getAcceptedIssuers()[0].getEncoded();
+        String body = Base64.getMimeEncoder().encodeToString(der).replace("\r", "");
+        return damaged(List.of("-----BEGIN CERTIFICATE-----\n" + body + "\n-----END CERTIFICATE-----\n", "# comment\n"));
+    }
+
+    /** Returns the nonce of a greeting that arrives so many bytes at a time, or null if it is refused. */
+    private static String nonceIn(String data, int piece) {
+        ByteBuffer rest = ByteBuffer.wrap(data.getBytes(ISO_8859_1));
+        Transport server = new Transport(null) {
+            @Override
+            int read(ByteBuffer in) throws IOException {
+                if (!rest.hasRemaining()) {
+                    throw new IOException("the server closed the connection");
+                }
+                byte[] bytes = new byte[Math.min(piece, Math.min(rest.remaining(), in.remaining()))];
+                rest.get(bytes);
+                in.put(bytes);
+                return bytes.length;
+            }
+        };
+        try {
+            return Dial.readNonce(server, Address.parse("127.0.0.1:1"));
+        } catch (IOException | LockException e) {
+            return null;
+        }
+    }
+
+    private static boolean isAcceptedAsCaFile(String text) throws IOException {
+        Path file = Files.writeString(Files.createTempFile("ticketlock", ".pem"), text, ISO_8859_1);
+        try {
+            return new Credentials("", null, null, file, null).tls() != null;
+        } catch (IllegalArgumentException e) {
+            assertTrue(e.getMessage().contains(file.toString()), e::toString);
+            return false;
+        } finally {
+            Files.delete(file);
+        }
+    }
+
     /** Reads data as it arrives, so many bytes at a time. */
     private static Reading read(String data, int piece) {
         List<Reply> replies = new ArrayList<>();
@@ -114,6 +169,25 @@ class FuzzTest {
             frame.region(frame.end(), data.length());
         }
         assertFalse(frame.lookingAt() && frame.group(1).length() <= Frames.REPLY_BYTES_MAX, "a valid reply was left");
+    }
+
+    @Property
+    void answersOnlyAChallenge(@ForAll("greetings") String data) {
+        Matcher challenge = Pattern.compile("sha256 ([^\n]+)\n").matcher(data);
+        if (!challenge.lookingAt() || challenge.end() > Frames.REPLY_BYTES_MAX) {
+            assertNull(nonceIn(data, 1));
+            assertNull(nonceIn(data, data.length()));
+            return;
+        }
+        assertEquals(challenge.group(1), nonceIn(data, 1));
+        assertEquals(challenge.group(1), nonceIn(challenge.group(), data.length()));
+    }
+
+    @Property
+    void needsACertificateWhateverCommentsAndLineEndsTheCaFileHas(@ForAll("caFiles") String text) throws IOException {
+        boolean accepted = isAcceptedAsCaFile(text);
+        assertTrue(!accepted || text.contains("-----BEGIN CERTIFICATE-----") && text.contains("-----END CERTIFICATE-----"));
+        assertEquals(accepted, isAcceptedAsCaFile("# comment\n\n" + text.replace("\n", "\r\n")));
     }
 
     @Property

@@ -45,7 +45,11 @@ function readAuthorities(path: string): string[] {
   if (!certificates) {
     throw new Error(`${path} contains no certificate in PEM format`);
   }
-  return certificates.map((pem) => new X509Certificate(pem).toString()); // node:tls would skip a damaged one in silence
+  try {
+    return certificates.map((pem) => new X509Certificate(pem).toString()); // node:tls would skip a damaged one in silence
+  } catch (error) {
+    throw new Error(`${path} contains a damaged certificate: ${asError(error).message}`, { cause: error });
+  }
 }
 
 /** What a new connection needs to authenticate the client and the server. */

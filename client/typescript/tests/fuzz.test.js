@@ -5,6 +5,7 @@ const { mkdtempSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
 const { tmpdir } = require("node:os");
 const { join } = require("node:path");
 const { test } = require("node:test");
+const { rootCertificates } = require("node:tls");
 const fc = require("fast-check");
 const { ProtocolError } = require("ticketlock");
 const { Credentials } = require("../dist/credentials.js");
@@ -117,5 +118,22 @@ test("a secret is part of one line, whatever comments and line ends the file has
     if (!text.includes("\0")) {
       assert.equal(secretIn(`# comment\n\n${text.replaceAll("\n", "\r\n")}`), secret);
     }
+  });
+});
+
+test("a CA file gives at least one certificate or an error, whatever comments and line ends it has", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "ticketlock-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const authoritiesIn = (text) => {
+    const caFile = join(folder, "ca.pem");
+    writeFileSync(caFile, text, "latin1");
+    return unlessRefused(/ca\.pem/, () => new Credentials({ caFile }).tls.ca);
+  };
+  const pem = `${rootCertificates[0]}\n`;
+  assert.equal(authoritiesIn(pem + pem).length, 2);
+  fuzz([pem, "\xEF\xBB\xBF# comment\r\n", pem.replace("\nMII", "\nAAA")], (text) => {
+    const authorities = authoritiesIn(text);
+    assert.notEqual(authorities?.length, 0);
+    assert.deepEqual(authoritiesIn(`# comment\n\n${text.replaceAll("\n", "\r\n")}`), authorities);
   });
 });

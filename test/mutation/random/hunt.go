@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"slices"
+	"time"
 )
 
 // maxGroup bounds how many mutants are enabled together. One mutant can hide another, which is then
@@ -68,11 +69,18 @@ func (h *hunt) examine(group []*mutant, suspect bool) (clean bool, err error) {
 	return false, err
 }
 
-// confirm kills a mutant if it fails again, with twice the limits, and the test still passes without
+// What confirm adds to a test's limits. A real run of the tests would pass with a mutant that only
+// slows a quick test down, or makes it wait for a timer, so the limits must not kill that one.
+const (
+	extraProcessor = 5 * time.Second
+	extraAsleep    = 15 * time.Second
+)
+
+// confirm kills a mutant if it fails again, with much wider limits, and the test still passes without
 // it. So neither a flaky test nor a full disk makes the tests look better than they are.
 func (h *hunt) confirm(m *mutant) (clean bool, err error) {
 	limit := h.test.limit()
-	limit = usage{2 * limit.Processor, 2 * limit.Asleep, 2 * limit.Bytes}
+	limit = usage{2*limit.Processor + extraProcessor, 2*limit.Asleep + extraAsleep, 2 * limit.Bytes}
 	result, err := h.try(h.test, []*mutant{m}, limit)
 	if err != nil || result == passed {
 		return true, err

@@ -90,6 +90,22 @@ func TestATestThatHasBegunToFailKillsNothing(t *testing.T) {
 	}
 }
 
+// A real run of the tests has no such limits, and would pass with these mutants.
+func TestAMutantThatOnlySlowsATestSurvives(t *testing.T) {
+	for _, needs := range []usage{{Processor: 3 * time.Second}, {Asleep: 10 * time.Second}} {
+		h := hunt{test: &test{}, kill: func(_ *mutant, how outcome) error { return fmt.Errorf("killed, since it %s", how) }}
+		h.try = func(_ *test, group []*mutant, limit usage) (outcome, error) {
+			if excess := needs.excess(limit); len(group) > 0 && excess != "" {
+				return excess, nil
+			}
+			return passed, nil
+		}
+		if err := h.among([]*mutant{{}}); err != nil {
+			t.Errorf("%+v: %v", needs, err)
+		}
+	}
+}
+
 func TestEachLimitEndsAProcess(t *testing.T) {
 	for _, tc := range []struct {
 		script string

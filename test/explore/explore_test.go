@@ -153,6 +153,25 @@ func TestTheChangesOfMembersComeAbout(t *testing.T) {
 	}
 }
 
+// The larger explorations are too slow for the test above, but each must at least begin its change.
+func TestEveryExplorationOfAChangeCanBeginIt(t *testing.T) {
+	list, err := Large(os.DirFS(scenarioFolder))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range slices.DeleteFunc(list, func(e Exploration) bool { return len(e.lists) == 0 }) {
+		m, _ := e.prepare()
+		starts, v := e.starts(m)
+		if v != nil {
+			t.Fatalf("%v:\n%s", e, v.Scenario)
+		}
+		leader := m.members.values[starts[0].members[0]]
+		if !slices.ContainsFunc(leader.steps, func(s step) bool { return s.pattern == changeTo(e.lists[0]) }) {
+			t.Errorf("%v: the leader can only %v", e, leader.steps)
+		}
+	}
+}
+
 func TestAnUnloadedStateIsRebuilt(t *testing.T) {
 	e := fromSettledLeader(budget{proposals: 1, crashes: 1})
 	m, schedules := e.prepare()

@@ -53,6 +53,9 @@ func (c *checks) newLog() {
 	c.order = alwaysQueueOrder{askers: map[askerID]*asker{}}
 	c.replay = alwaysReplay{conns: map[consensus.Ballot]map[lock.Conn]*session{}, model: lockmodel.New(lock.TimeoutsPerEntry)}
 	c.replay.model.Watch = c.step
+	if !c.tokens.begun { // the seed of a log that granted nothing binds no successor
+		c.tokens.begin = 0
+	}
 }
 
 // step takes each command of the chosen log, or nil for the passing of time, with its outcomes.

@@ -212,11 +212,11 @@ func TestANewcomerIsACopyOnceItsMemberHasAnsweredTwice(t *testing.T) {
 	s.meet(helloOf(2))
 	s.require(answer() == nil && pinged(), "one answer is enough")
 	s.require(slices.Equal(answer(), []Copy{{Node: 2, Process: 99}}) && !pinged(), "two answers are not")
-	s.require(answer() == nil && answer() == nil && !pinged(), "the copy is not forgotten")
+	s.require(slices.Concat(answer(), answer()) == nil && !pinged(), "the copy is not forgotten")
 
 	s.meet(newcomer)
 	newcomer.KnownProcesses[0] = soloProcess
-	s.require(s.meet(newcomer).AcceptsFrom(newcomer) && answer() == nil && answer() == nil, "an admitted process is still a newcomer")
+	s.require(s.meet(newcomer).AcceptsFrom(newcomer) && slices.Concat(answer(), answer()) == nil, "an admitted process is still a newcomer")
 }
 
 func TestARejectionHasTheFactsThatTheOperatorNeeds(t *testing.T) {

@@ -123,7 +123,9 @@ func (n *network) silence(chosen func(from, to *host) bool) {
 // begins: nothing that comes later may stay behind the clog.
 func (n *network) heal() {
 	n.each(func(from, to *host, l *link) {
-		clogged := l.clogged > n.sim.now
+		// A slow message holds up all behind it, and two voters have no way around that link.
+		heldUp := n.sim.params.changesMembers() && l.last > n.sim.now+settling/2
+		clogged := l.clogged > n.sim.now || heldUp
 		*l = link{last: l.last, breaks: l.breaks, conn: l.conn, said: l.said, helloAt: l.helloAt, silent: l.silent}
 		if clogged {
 			l.breaks++

@@ -71,6 +71,11 @@ func hasNumber(contacts []consensus.Member, id consensus.NodeID) bool {
 // joinNetwork connects a new process with the others. They never dial a duplicate, which has
 // another address.
 func (h *host) joinNetwork() {
+	for _, former := range h.sim.formerMembers { // they have given up on a machine that was dead
+		if !h.onCopy && h.sim.network.link(former, h).said == nil {
+			former.connect(h)
+		}
+	}
 	h.others(func(to *host) {
 		h.connect(to)
 		switch {

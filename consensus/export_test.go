@@ -4,22 +4,24 @@ package consensus
 // logsim imports this one. This file shows them what they need of the inside.
 
 const (
-	FarBehind          = farBehind
-	HelloInterval      = helloInterval
-	MaxChunksInFlight  = maxChunksInFlight
-	MaxInflight        = maxInflight
-	MaxInflightBytes   = maxInflightBytes
-	MaxStreamBytes     = maxStreamBytes
-	MaxStreamMessages  = maxStreamMessages
-	MaxUnsyncedBytes   = maxUnsyncedBytes
-	MaxWriteBytes      = maxWriteBytes
-	MinPiecesPerSecond = minPiecesPerSecond
-	ProcessHistoryLen  = processHistoryLen
-	SeedVariable       = seedVariable
-	SnapshotGrowth     = snapshotGrowth
+	FarBehind             = farBehind
+	HelloInterval         = helloInterval
+	IntroductionElections = introductionElections
+	MaxChunksInFlight     = maxChunksInFlight
+	MaxInflight           = maxInflight
+	MaxInflightBytes      = maxInflightBytes
+	MaxStreamBytes        = maxStreamBytes
+	MaxStreamMessages     = maxStreamMessages
+	MaxUnsyncedBytes      = maxUnsyncedBytes
+	MaxWriteBytes         = maxWriteBytes
+	MinPiecesPerSecond    = minPiecesPerSecond
+	ProcessHistoryLen     = processHistoryLen
+	SeedVariable          = seedVariable
+	SnapshotGrowth        = snapshotGrowth
 )
 
 var (
+	ClusterOf         = clusterOf
 	Rewrite           = rewrite
 	Seed              = seed
 	Seeded            = seeded

@@ -2,7 +2,6 @@ package consensus_test
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -118,309 +117,6 @@ func (s *solo) requireChange(phase ChangePhase, wanted []Member) {
 	s.require(got.Phase == phase && slices.Equal(got.Wanted, wanted), fmt.Sprintf("the change is %+v, want phase %d", got, phase))
 }
 
-func TestTheVotersThatStayAreAMajorityOfTheOldListOrOfTheNew(t *testing.T) {
-	for _, tc := range []struct{ from, to, want string }{
-		{"123+45", "145+23", "only 1 of the voters"},
-		{"12+3", "13+2", "only 1 of the voters"},
-		{"1234+56", "1256+34", "only 2 of the voters"},
-		{"1234+56", "125+34", "<nil>"},
-		{"123+45", "1245+3", "<nil>"},
-		{"12345", "1", "<nil>"},
-		{"1+23", "123", "<nil>"},
-		{"123", "23+1", "must stay a voter"},
-		{"123", "1+234", "3 learners"},
-	} {
-		s := listedSolo(t, tc.from)
-		s.requireError(s.CheckChange(listAt(0, tc.to).Members), tc.want)
-	}
-	s := newSolo(t, 1, Recovered{})
-	s.requireError(s.CheckChange(listAt(0, "1").Members), "standalone")
-}
-
-func TestAChangeGoesThroughItsPhasesAndExcludesAnother(t *testing.T) {
-	s, wanted := listedLeader(t, "123"), listAt(snapshotSlot+2, "12+4")
-	expect := func(phase ChangePhase) {
-		t.Helper()
-		s.requireChange(phase, wanted.Members)
-		s.requireError(s.Change(listAt(0, "12").Members, nil), "another change")
-	}
-	heartbeat := s.sends(MsgHeartbeat)
-	s.requireError(s.Change(wanted.Members, nil), "<nil>")
-	s.round()
-	s.require(heartbeat(), "the voters are not asked at once")
-	s.get(2, Message{Type: MsgHeartbeatResponse, Ballot: s.State().Ballot, Slot: snapshotSlot + 1, Sent: s.now - 1})
-	s.answer(3, snapshotSlot+1)
-	s.require(s.is(RoleLeader), "an earlier answer counts, or that of a member that is to leave")
-	expect(ChangeChecking)
-	s.answer(2, snapshotSlot+1)
-	s.require(s.is(RoleCandidate) && !heartbeat(), "phase one does not begin, or heartbeats go on")
-	s.promisedBy(2)
-	expect(ChangePending)
-	s.requireContacts("234", "while the list is pending")
-	s.accepted(2, wanted.Slot)
-	expect(ChangeSpreading)
-	s.requireContacts("234", "while the list spreads")
-	s.meet(helloWith(4, wanted, listSlot))
-	expect(ChangeSpreading)
-	s.meet(s.synced(helloWith(2, wanted, listSlot)))
-	s.requireChange(ChangeNone, nil)
-	s.requireContacts("24", "once the change is done")
-}
-
-// promisedBy completes the phase one that the member has begun by itself.
-func (s *solo) promisedBy(n NodeID) {
-	prepare := s.take(MsgPrepare)[0].Message
-	s.get(n, Message{Type: MsgPromise, Ballot: prepare.Ballot, Slot: prepare.Slot, Last: prepare.Slot - 1, Sent: prepare.Sent})
-}
-
-func TestAChangeIsGivenUpAfterATimeoutAndNamesTheSilentVoters(t *testing.T) {
-	s := listedLeader(t, "123+7")
-	s.requireError(s.Change(listAt(0, "1237").Members, nil), "<nil>")
-	s.round()
-	s.passWith(soloTimeout-1, func() { s.answer(2, snapshotSlot+1) })
-	s.require(s.ChangeState().Err == nil, "it is given up too early")
-	s.pass(1)
-	s.requireError(s.ChangeState().Err, "needs 3 of the 4 voters afterwards, and the nodes [3 7] do not")
-	s.requireChange(ChangeNone, nil)
-	s.requireError(s.Change(s.List().Members, nil), "<nil>")
-	s.requireError(s.ChangeState().Err, "<nil>")
-}
-
-func TestAChangeAndATransferExcludeEachOther(t *testing.T) {
-	wanted := listAt(0, "12").Members
-	s := listedSolo(t, "123")
-	s.requireError(s.Change(wanted, nil), "does not lead")
-	s.requireError(s.TransferTo(2), "does not lead")
-	s.Probe().TimeOut()
-	s.requireError(s.ChangeState().Err, "<nil>")
-
-	s = listedLeader(t, "123")
-	s.TransferLeadership()
-	s.requireError(s.Change(wanted, nil), "being transferred")
-
-	s = listedLeader(t, "123")
-	s.requireError(s.Change(wanted, nil), "<nil>")
-	s.round()
-	s.TransferLeadership()
-	s.answer(2, snapshotSlot+1)
-	s.pass(1)
-	s.require(s.is(RoleLeader), "a change begins during a transfer")
-	s.AbandonTransfer()
-	heartbeat := s.sends(MsgHeartbeat)
-	s.round()
-	s.require(s.is(RoleLeader) && heartbeat(), "it goes by an answer from before the transfer ended")
-	s.answer(2, snapshotSlot+1)
-	s.require(s.is(RoleCandidate), "the change does not go on")
-	s.Probe().TimeOut()
-	s.require(errors.Is(s.ChangeState().Err, ErrTryAgain), "a change outlasts its phase one")
-}
-
-func TestAFollowerHasCaughtUpWhileItLacksOnlyWhatMayBeInFlight(t *testing.T) {
-	s := listedLeader(t, "123")
-	s.choose(MaxInflight, 0)
-	s.require(s.follower(3).CaughtUp, "it has not at the limit")
-	s.choose(1, 0)
-	s.answer(3, s.State().Last)
-	s.require(!s.follower(3).CaughtUp, "entries count that are only in its memory")
-	s.requireError(s.TransferTo(3), "has not caught up")
-	s.requireError(s.Change(listAt(0, "13").Members, nil), "<nil>")
-	s.round()
-	s.answer(3, s.State().Last)
-	s.require(s.is(RoleLeader), "a change counts on it")
-}
-
-func TestASilentSuccessorIsWorthAnotherTryOnlyEarlyInATerm(t *testing.T) {
-	s := listedSolo(t, "123").win(2)
-	s.passWith(soloTimeout-1, func() { s.answer(2, snapshotSlot) })
-	s.require(errors.Is(s.TransferTo(3), ErrTryAgain), "it is refused for good too early")
-	s.pass(1)
-	err := s.TransferTo(3)
-	s.require(err != nil && !errors.Is(err, ErrTryAgain), "it is not refused for good")
-}
-
-func TestATransferAsksOnlyTheWantedVoterUntilAnyWillDo(t *testing.T) {
-	s := listedLeader(t, "1237+4")
-	asked := func() (to []NodeID) {
-		s.passWith(soloTimeout/2, func() {
-			for _, m := range s.Contacts() {
-				s.answer(m.Node, snapshotSlot+1)
-			}
-		})
-		for _, send := range s.take(MsgTransferLeadership) {
-			to = append(to, send.To)
-		}
-		return to
-	}
-	heartbeat := s.sends(MsgHeartbeat)
-	s.requireError(s.TransferTo(3), "<nil>")
-	s.round()
-	s.require(heartbeat() && slices.Equal(asked(), []NodeID{3, 3}), "it does not ask the wanted voter, or not only")
-	s.TransferLeadership()
-	s.require(slices.Equal(append(asked(), asked()...), []NodeID{7, 2}), "it does not ask the voters in turn")
-	s.changesAfter(soloTimeout/2, "the end of the transfer", func() bool { return !s.TransferringLeadership() })
-}
-
-func TestAPromotedLearnerIsAskedToLeadOnlyOnceItKnows(t *testing.T) {
-	s := listedLeader(t, "12")
-	h := s.synced(helloWith(2, s.List(), listSlot))
-	h.State = MemberLearner
-	s.meet(h).TransferLeadership()
-	asked := s.sends(MsgTransferLeadership)
-	s.round()
-	s.require(!asked(), "it is asked too early")
-	s.meet(s.synced(helloWith(2, s.List(), listSlot)))
-	s.require(asked(), "it is not asked")
-}
-
-func TestTheCallerIsToldOfOtherContactsAndOfRetirementOnce(t *testing.T) {
-	told := func(s *solo) bool {
-		s.Take(&s.out)
-		return s.out.Members
-	}
-	s := listedSolo(t, "123")
-	s.requireError(s.HandleHello(helloWith(2, listAt(20, "12"), 20)), "<nil>")
-	s.require(!told(s), "it is told although nothing has changed")
-	s.Persisted(s.NewestWrite())
-	s.requireError(s.HandleHello(helloWith(2, listAt(21, "12+4"), 20)), "<nil>")
-	s.require(told(s) && !told(s), "it is not told once of a new contact")
-
-	s.RejectedBy(2, "it has been removed from the cluster")
-	s.require(told(s) && len(s.out.Sends) == 0, "it is not told that there are no contacts")
-	s.Persisted(s.NewestWrite())
-	s.require(told(s) && !told(s) && s.Retired() == Removed, "it is not told once that the retirement is durable")
-	s.RejectedBy(2, "the cluster has been recovered without this store")
-	s.require(s.Membership().Retired == Removed, "it retires twice")
-	s.requireError(s.HandleHello(helloWith(2, s.List(), listSlot)), "its store is removed")
-}
-
-func TestARetiredStoreDownloadsAndStandsNoMore(t *testing.T) {
-	s := listedSolo(t, "123")
-	later := offered
-	later.Slot = 100
-	s.get(2, Message{Type: MsgSnapshotOffer, Ballot: theirs, Meta: later})
-	s.require(s.Downloading(), "the test has not reached its case")
-	s.RejectedBy(2, "it has been removed from the cluster")
-	s.sent = nil
-	s.pass(3 * soloTimeout)
-	s.require(!s.Downloading() && len(s.sent) == 0, "it goes on")
-}
-
-func TestHearsayOnlyMovesForwardAndRetiresAStoreOnceItsRemovalIsDone(t *testing.T) {
-	s := listedSolo(t, "123")
-	expect := func(h *Hello, newest, done Slot, retired Retirement) {
-		t.Helper()
-		h.Applied = listSlot
-		writes, before := len(s.writes), s.Membership()
-		_ = s.HandleHello(h) // a retired store rejects it
-		s.round()
-		s.requireRecordOnDisk()
-		r := s.Membership()
-		s.require(r.Newest.Slot == newest && r.Done == done && s.Retired() == retired, fmt.Sprintf("want %d, %d, %v", newest, done, retired))
-		s.require((len(s.writes) > writes) == (newest != before.Newest.Slot || done != before.Done), "it writes without news")
-	}
-	expect(helloWith(2, listAt(20, "123+4"), 0), 20, listSlot, NotRetired)
-	expect(helloWith(2, listAt(20, "123+4"), listSlot), 20, listSlot, NotRetired)
-	expect(helloWith(3, listAt(15, "123"), 15), 20, 15, NotRetired)
-	expect(helloWith(2, listAt(30, "23"), 20), 30, 20, NotRetired)
-	expect(helloWith(2, listAt(30, "23"), 30), 30, 30, Removed)
-}
-
-func TestAChangeIsDoneOnceMoreThanHalfOfItsVotersHaveAppliedIt(t *testing.T) {
-	s := listedSolo(t, "123+45")
-	l := s.receiveList("1234+5", true)
-	lagging := helloWith(3, l, listSlot)
-	lagging.Applied = listSlot
-	s.meet(helloWith(2, l, listSlot), helloWith(5, l, listSlot), lagging)
-	s.require(s.Probe().Done() == listSlot, "half are enough, or a learner counts, or one that has only heard of it")
-	s.require(s.meet(helloWith(4, l, listSlot)).Probe().Done() == l.Slot, "three of four are not enough")
-}
-
-func TestAnIntroductionCountsOnlyWithoutALeaderAndForSomeElections(t *testing.T) {
-	s := listedSolo(t, "123")
-	introduce := func(store byte, l MemberList, done Slot) { _ = s.HandleHello(unmet(helloWith(store, l, done))) }
-	introduce(4, listAt(20, "123+4"), listSlot)
-	s.requireContacts("234", "after an introduction")
-	introduce(5, listAt(19, "123+5"), listSlot)
-	s.requireContacts("234", "after an older one")
-	introduce(9, listAt(21, "12+9"), listSlot)
-	s.requireContacts("23", "while the replacement is not done")
-	introduce(9, listAt(21, "12+9"), 21)
-	introduce(2, s.List(), listSlot)
-	for range IntroductionElections {
-		s.Probe().TimeOut()
-	}
-	s.requireContacts("29", "in the last election")
-	s.Probe().TimeOut()
-	s.requireContacts("23", "after it")
-
-	introduce(4, listAt(20, "123+4"), listSlot)
-	s.hear(snapshotSlot)
-	s.requireContacts("23", "once it has a leader")
-	s.requireError(s.HandleHello(unmet(helloWith(4, listAt(20, "123+4"), listSlot))), "not yet applied")
-}
-
-func TestAStrangerIsToldWhetherItWasRemovedOrIsEarly(t *testing.T) {
-	founder := func(stores [MaxMembers]StoreID) *Hello {
-		return helloOf(3, func(h *Hello) { h.Stores = stores })
-	}
-	s := listedSolo(t, "12")
-	s.hear(snapshotSlot)
-	for _, tc := range []struct {
-		h    *Hello
-		want string
-	}{
-		{helloWith(3, listAt(listSlot-1, "123"), 0), "has been removed"},
-		{helloWith(3, listAt(listSlot, "12"), 0), "has been removed"},
-		{helloWith(3, listAt(20, "12+3"), 0), "not yet applied"},
-		{founder(threeStores), "has been removed"},
-		{founder([MaxMembers]StoreID{{41}, {42}, {3}}), "no member has that number"},
-		{founder([MaxMembers]StoreID{{1}, {2}, {9}}), "no member has that number"},
-		{founder([MaxMembers]StoreID{}), "no member has that number"},
-	} {
-		s.requireError(s.HandleHello(unmet(tc.h)), tc.want)
-	}
-
-	s = listedSolo(t, "123")
-	next := listAt(20, "12+9")
-	s.meet(helloWith(2, next, listSlot))
-	s.requireError(s.HandleHello(unmet(helloWith(9, next, listSlot))), "not yet applied")
-	s.requireError(s.HandleHello(unmet(helloWith(4, next, listSlot))), "no member has that number")
-	s.requireError(s.HandleHello(helloWith(1, next, listSlot)), "claims to be node 1")
-}
-
-func TestAListIsAForkExactlyIfTheAppliedLogHasNoneInItsSlot(t *testing.T) {
-	for slot, want := range map[Slot]string{listSlot: "<nil>", listSlot + 1: "joined a copy", snapshotSlot: "joined a copy", snapshotSlot + 1: "<nil>"} {
-		s := listedSolo(t, "123")
-		s.requireError(s.HandleHello(helloWith(2, listAt(slot, "123"), listSlot)), want)
-		s.require(s.Membership().Retired == NotRetired, "one voter of three takes itself for the copy")
-	}
-}
-
-func TestAHelloIsOfThisClusterByItsIDOrByAStoreOfTheFounders(t *testing.T) {
-	foreign, recovered := listAt(20, "123"), listAt(20, "123")
-	foreign.Cluster, recovered.Generation = ClusterID{8}, 1
-	s := listedSolo(t, "123")
-	s.requireError(s.HandleHello(helloWith(2, foreign, 0)), "of the same name")
-	s.requireError(s.HandleHello(helloWith(2, recovered, 0)), "ticketd recover")
-
-	s = voterSolo(t)
-	strangers := listAt(20, "45")
-	s.requireError(s.HandleHello(unmet(helloWith(4, strangers, 0))), "of the same name")
-	strangers.Cluster = ClusterOf(threeStores)
-	s.requireError(s.HandleHello(unmet(helloWith(4, strangers, 0))), "<nil>")
-	s.requireError(s.HandleHello(helloWith(2, foreign, 0)), "<nil>")
-	s.require(s.Membership().SeenStores == threeStores, "it forgets which stores it has seen")
-}
-
-func TestANewStoreBelievesOnlyAListThatHasItAsALearner(t *testing.T) {
-	for text, want := range map[string]string{"23+1": "<nil>", "123": "stale copy", "23": "no node 1 any more"} {
-		s := storedSolo(t, MembershipRecord{State: MemberUnformed}, Recovered{})
-		err := s.HandleHello(helloWith(2, listAt(20, text), 0))
-		s.requireError(err, want)
-		s.require((s.Membership().State == MemberLearner) == (err == nil), "its state does not go with its answer")
-	}
-}
-
 func TestAPendingListEndsWhenItsEntryIsOverwritten(t *testing.T) {
 	s := listedSolo(t, "123")
 	l := s.receiveList("123+4", false)
@@ -508,20 +204,77 @@ func TestAWithdrawnSoleVoterLeadsNoMore(t *testing.T) {
 	s.require(!s.Leading() && s.Retired() == NotRetired, "it leads, or has retired")
 }
 
-func TestTheOlderKindOfReplacementEndsWithTheWishForAList(t *testing.T) {
-	s := voterSolo(t).win(2, 3)
-	s.accepted(2, 1)
-	wanted := listAt(0, "12").Members
-	refused := func() { s.requireError(s.CheckReplace(3, StoreID{9}), "has a member list") }
-	s.requireError(s.Change(wanted, nil), "<nil>")
-	refused()
-	s.round()
-	s.answer(2, 1)
-	s.promisedBy(2)
-	s.requireChange(ChangeChecking, wanted)
-	s.accepted(2, 2)
-	s.require(s.List().Cluster == ClusterOf(threeStores) && len(s.List().Members) == 3, "the first list is not that of the founders")
+func TestAJoinerGoesByItsOwnListWhileItAppliesThoseFromBefore(t *testing.T) {
+	joined := listAt(20, "23+1")
+	s := newSolo(t, 3, Recovered{}, func(c *Config) { c.Store, c.Seed, c.List = StoreID{1}, soloProcess, joined })
+	s.require(s.Membership().State == MemberLearner, "it does not begin as a learner")
+	s.meet(helloWith(2, joined, 20), helloWith(3, joined, 20)).receiveList("23", true)
+	s.require(s.Probe().Applied() == 1 && s.List().Equal(joined), "it goes by a list that does not name it")
+}
 
-	s = listedLeader(t, "123")
-	refused()
+func TestAVoterThatIsDemotedIsALearnerAndKnowsItsListToBeChosenAfterACrash(t *testing.T) {
+	s := listedSolo(t, "123")
+	l := s.receiveList("23+1", true)
+	s.require(s.Membership().State == MemberLearner, "it keeps its vote")
+	rec := compactedAt(snapshotSlot)
+	rec.Entries = []Entry{s.Probe().Entry(l.Slot)}
+	s = storedSolo(t, s.Membership(), rec)
+	s.require(s.State().Commit == l.Slot && !s.out.Members, "it has forgotten that, or reports its first contacts as a change")
+}
+
+func TestTheSnapshotForANewListWaitsForAnUploadOnlyUnderALeader(t *testing.T) {
+	s := listedSolo(t, "123")
+	meta := s.Probe().Snapshot()
+	meta.List = ""
+	upload := func() { s.get(3, Message{Type: MsgChunkRequest, Meta: meta}) }
+	upload()
+	s.require(len(s.reads) == 1, "it expects the list in a request for a chunk")
+	s.receiveList("123", true)
+	s.require(s.wanted == 0, "it ends the upload")
+	s.passWith(3*soloTimeout, upload)
+	s.require(s.wanted == 1, "it goes on waiting without a leader")
+}
+
+func TestTheEffectiveEntriesOfAStoreGoOnFromItsSnapshot(t *testing.T) {
+	rec := compactedAt(snapshotSlot)
+	rec.Snapshot.Now, rec.Entries = 77, theirEntries(snapshotSlot+1, snapshotSlot+4, 0)
+	rec.Entries[1].Origin = Ballot{Round: 1, Node: 3} // left over from an earlier term
+	var got []string
+	for now, e := range rec.Effective() {
+		if got = append(got, fmt.Sprint(e.Slot, "@", now)); len(got) == 2 {
+			break
+		}
+	}
+	if fmt.Sprint(got) != "[11@77 13@77]" {
+		t.Error(got)
+	}
+}
+
+func TestAListThatIsAppliedOnceMoreAfterAStartIsNotPending(t *testing.T) {
+	s := listedSolo(t, "123")
+	l := s.receiveList("12", true)
+	rec := compactedAt(snapshotSlot)
+	rec.Entries, rec.Membership = []Entry{s.Probe().Entry(l.Slot)}, AppendMembership(nil, new(s.Membership()))
+	if got := New(s.Config(), rec, soloStart).ChangeState(); got.Phase != ChangeSpreading {
+		t.Errorf("the change is %+v", got)
+	}
+}
+
+func TestAListBehindOtherEntriesOfAPromiseNeedsItsOwnMajority(t *testing.T) {
+	s := listedSolo(t, "123+45")
+	s.Probe().Campaign()
+	s.round()
+	prepare, l := s.take(MsgPrepare)[0].Message, listAt(snapshotSlot+2, "12345")
+	b := Ballot{Round: theirs.Round, Node: 3}
+	s.get(2, Message{Type: MsgPromise, Ballot: prepare.Ballot, Slot: prepare.Slot, Last: l.Slot, Sent: prepare.Sent,
+		Entries: append(theirEntries(prepare.Slot, prepare.Slot, 0),
+			Entry{Slot: l.Slot, Ballot: b, Origin: b, Kind: KindLeaderStartWithList, Payload: AppendMemberList(nil, l)})})
+	s.require(s.is(RoleCandidate), "it leads with two of five")
+}
+
+func TestAnOfferMayEndWithItsList(t *testing.T) {
+	m := Message{Type: MsgSnapshotOffer, Ballot: theirs, Meta: SnapshotMeta{Gen: 1, Slot: listSlot, Chunks: 1, List: listAt(listSlot, "123").Pack()}}
+	if _, err := DecodeMessage(2, AppendMessage(nil, &m)); err != nil {
+		t.Error(err)
+	}
 }

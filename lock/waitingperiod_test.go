@@ -2,6 +2,7 @@ package lock
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -66,5 +67,61 @@ func TestLongestLease(t *testing.T) {
 	}
 	if got := inAWaitingPeriod().LongestLease(); got != 60*second {
 		t.Errorf("in a waiting period: %d", got)
+	}
+}
+
+func TestLongestLeaseInStopsAtBytesThatAreNoCommand(t *testing.T) {
+	if got := LongestLeaseIn(append(AppendAcquire(nil, 1, 1, 0, 5, []byte("k")), 0xff)); got != 5*second {
+		t.Errorf("got %d", got)
+	}
+}
+
+func TestTheEndOfTheWaitingPeriodNeedsAnEntryAndIsInTheDigest(t *testing.T) {
+	table := inAWaitingPeriod()
+	if at, ok := table.NextWait(); !ok || at != 60*second {
+		t.Errorf("without waiters the next entry is due at %d, %t", at, ok)
+	}
+	table.Apply(0, AppendAcquire(nil, 1, 1, 7, 5, []byte("k")), &discard{})
+	if at, _ := table.NextWait(); at != 7*second {
+		t.Errorf("with a shorter wait it is due at %d", at)
+	}
+	if longer := tableOfRules4(func(s *Settings) { s.GrantAfter = 61 * second }); longer.Digest() == inAWaitingPeriod().Digest() {
+		t.Error("two lengths have one digest")
+	}
+}
+
+func TestTheWaitingPeriodAndRaisedTokensNeedTheirSettingAndRules4(t *testing.T) {
+	for _, version := range []uint32{ExtendedVersion, ReleaseLaterVersion} {
+		for _, set := range []bool{false, true} {
+			s, table := roomy(false), New()
+			if s.Version, s.RaiseTokens = version, set; set {
+				s.GrantAfter = second
+			}
+			table.Start(second, s)
+			want := set && version == ReleaseLaterVersion
+			if table.inWaitingPeriod() != want || s.raisesTokens() != want {
+				t.Errorf("%+v: it waits: %t, it raises tokens: %t", s, table.inWaitingPeriod(), s.raisesTokens())
+			}
+		}
+	}
+}
+
+func TestASnapshotHasOneWaitingPeriodAndOnlyBeforeAnyGrant(t *testing.T) {
+	granted := tableOfRules4(func(*Settings) {})
+	granted.Apply(0, AppendAcquire(nil, 1, 1, 0, 5, []byte("k")), &discard{})
+	header := inAWaitingPeriod().appendHeader(nil)
+	endsAt := func(end Time) []byte { return appendNumbers([]byte{recordWaitingPeriod}, uint64(end)) }
+	if _, err := Restore([][]byte{header, endsAt(60 * second)}); err != nil {
+		t.Error(err)
+	}
+	for name, chunks := range map[string][][]byte{
+		"without an end": {header, endsAt(0)},
+		"cut short":      {header, endsAt(60 * second)[:8]},
+		"twice":          {header, endsAt(60 * second), endsAt(60 * second)},
+		"after a grant":  {granted.appendHeader(nil), endsAt(60 * second)},
+	} {
+		if _, err := Restore(chunks); !strings.Contains(fmt.Sprint(err), fmt.Sprintf("chunk %d: lock: snapshot with a broken waiting period", len(chunks)-1)) {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }

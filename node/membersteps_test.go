@@ -313,7 +313,8 @@ func TestTheStatusHasRoomForGapsBetweenNumbers(t *testing.T) {
 	f.must(MemberRequest{Remove: ids(3)})
 	f.expect(ids(1, 2, 4), nil)
 	s := leader.Status()
-	if got := fmt.Sprint(s.Health[1].Reaches, s.Health[2].Reaches, s.Followers[2].Alive, s.Followers[3].Alive); got != "[true true true true] [] false true" {
+	got := fmt.Sprint(s.Health[1].Reaches, s.Health[2].Reaches, s.Followers[0].Alive, s.Followers[1].Alive, s.Followers[2].Alive, s.Followers[3].Alive)
+	if got != "[true true true true] [] false true false true" {
 		t.Error(got)
 	}
 	if s := f.machines[1].node.Status(); s.Followers != nil {
@@ -378,5 +379,87 @@ func TestAStandaloneServerNamesNoLeaderAndAClusterOfOneItself(t *testing.T) {
 	alone := newReplica(t, func(c *Config) { c.Consensus.List = founders(1) })
 	if got := alone.node.Status().Leader + newFleet(t, 1).leader().node.Status().Leader; got != addressesAt(1).Client {
 		t.Errorf("they name %q", got)
+	}
+}
+
+func TestASoleVoterStopsWithoutWaitingForASuccessor(t *testing.T) {
+	f := newFleet(t, 1)
+	f.join(0)
+	leader := f.leader().node
+	if leader.Drain(); !leader.handedOver() {
+		t.Error("it waits")
+	}
+}
+
+func TestATransferThatTheCoreRefusesForNowIsWaitedOut(t *testing.T) {
+	_, leader := ledByFirst(t)
+	leader.core.TransferLeadership()
+	expectIn(t, outcome(leader.transfer(ids(2))), "waits for another attempt")
+}
+
+func TestALearnerCountsAsCaughtUpForATimeoutAfterTheLeaderHasLastLooked(t *testing.T) {
+	_, leader := ledByFirst(t)
+	look := func(at consensus.MonotonicTime) consensus.MonotonicTime {
+		leader.now = at
+		leader.promoteLearners()
+		return leader.member(4).caughtUpUntil - testElection
+	}
+	first := leader.promoteAt
+	next := first + testHeartbeat/2
+	if look(first) != first || look(next-1) != first || look(next) != next {
+		t.Error("it does not look twice in a heartbeat")
+	}
+	leader.now = next + testElection - 1
+	expectIn(t, leader.Learner(4), "a second learner")
+	leader.now++
+	expectIn(t, leader.Learner(4), "to catch up")
+	expectIn(t, leader.learnerLacks(5), "node 5 to answer")
+}
+
+func TestAHelloMakesItsSenderAContactAtOnceButNotAListedOne(t *testing.T) {
+	f, leader := ledByFirst(t)
+	h, _ := f.machines[1].node.Hello()
+	l := h.Newest.Unpack()
+	l.Slot, l.Members[3].Store = 1000, consensus.StoreID{99}
+	l.Members = append(l.Members, consensus.Member{Node: 5, Store: consensus.StoreID{5}, Addresses: addressesAt(5)})
+	h.Newest, h.Done = l.Pack(), l.Slot
+	expectIn(t, leader.HandleHello(&h, Program{}), "<nil>")
+	if m := leader.member(4); m.store != (consensus.StoreID{99}) || m.listed || !leader.member(3).listed {
+		t.Errorf("node 4 is %+v", m)
+	}
+	if at := leader.addressesOf(5); at == nil || *at != addressesAt(5) {
+		t.Errorf("node 5 is at %+v", at)
+	}
+}
+
+func TestALearnerBesideTheMostVotersWaitsOnlyForARemoval(t *testing.T) {
+	f := newFleet(t, consensus.MaxVoters)
+	f.join(0)
+	f.wait(testElection)
+	if got := f.leader().node.Learner(6); got != "a voter to be removed" {
+		t.Errorf("it waits for %s", got)
+	}
+}
+
+func TestAStoppingLeaderPromotesNobody(t *testing.T) {
+	f := newFleet(t, 1)
+	f.join(0)
+	late := f.join(0)
+	late.fallback = true // which holds the promotion back
+	f.wait(testElection)
+	leader := f.leader().node
+	leader.PeerConnected(3, Dialled{Address: late.at.Peer})
+	leader.Drain()
+	leader.now = leader.promoteAt
+	if leader.promoteLearners(); len(leader.dueForPromotion()) != 2 || leader.ChangeState().Phase != consensus.ChangeNone {
+		t.Errorf("%v are due, and the change is %+v", leader.dueForPromotion(), leader.ChangeState())
+	}
+}
+
+func TestANodeGoesByANewListWithoutWaitingForAHello(t *testing.T) {
+	f := newFleet(t, 1)
+	f.must(f.joinRequest(0))
+	if leader := f.leader().node; leader.member(2) == nil || len(leader.Status().Health) != 2 {
+		t.Errorf("it has the contacts %+v", leader.others)
 	}
 }

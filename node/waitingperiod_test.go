@@ -48,3 +48,13 @@ func TestASoleVoterRaisesItsTokensAtAStart(t *testing.T) {
 	r.settle()
 	r.expect(c, "A 5001 1 b")
 }
+
+func TestOnlyTheFirstEntryHasTheWaitingPeriodAndItNamesRules4(t *testing.T) {
+	n := newReplica(t, func(c *Config) { c.Upgrade.From, c.Settings.Version = lock.BaseVersion, lock.BaseVersion }).node
+	waitAMinute(&n.cfg)
+	first, _ := lock.DecodeSettings(n.leaderStart(1))
+	later, _ := lock.DecodeSettings(n.leaderStart(2))
+	if first.GrantAfter == 0 || first.Version != lock.ReleaseLaterVersion || later.GrantAfter != 0 || later.Version != lock.BaseVersion {
+		t.Errorf("the first has %+v, and the next %+v", first, later)
+	}
+}

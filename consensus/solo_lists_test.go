@@ -278,3 +278,31 @@ func TestAnOfferMayEndWithItsList(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestASnapshotEndsAPendingListThatWasNotChosen(t *testing.T) {
+	s := listedSolo(t, "123")
+	s.receiveList("123+4", false)
+	later := offered
+	later.LeaderBallot, later.List = Ballot{Round: 9, Node: 2}, s.List().Pack()
+	s.offer(2, later)
+	later.List = ""
+	for i := range later.Chunks {
+		s.chunk(2, later, i)
+	}
+	s.require(s.State().Applied == later.Slot, "the test has not reached its case")
+	s.requireChange(ChangeNone, nil)
+}
+
+func TestHalfAPromiseDoesNotPassToTheNextStoreOfANumber(t *testing.T) {
+	s := listedSolo(t, "123")
+	s.Probe().Campaign()
+	s.round()
+	prepare := s.take(MsgPrepare)[0].Message
+	promise := Message{Type: MsgPromise, Ballot: prepare.Ballot, Slot: prepare.Slot, Last: prepare.Slot + 1, Sent: prepare.Sent}
+	promise.Entries = theirEntries(promise.Slot, promise.Slot, 0)
+	s.get(3, promise)
+	s.meet(helloWith(2, listAt(20, "12+9"), 20))
+	promise.Entries = theirEntries(promise.Last, promise.Last, 0)
+	s.get(3, promise)
+	s.require(!s.HasVoteOf(3), "two stores have made one promise")
+}

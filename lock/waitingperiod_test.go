@@ -125,3 +125,9 @@ func TestASnapshotHasOneWaitingPeriodAndOnlyBeforeAnyGrant(t *testing.T) {
 		}
 	}
 }
+
+func TestSettingsOfNewerRulesAreNamedEvenIfTheyHaveOnlyTheirVersion(t *testing.T) {
+	if _, err := DecodeSettings(AppendSettings(nil, Settings{Version: Version + 1})[:4]); !strings.Contains(fmt.Sprint(err), "run a newer ticketd") {
+		t.Errorf("got %v", err)
+	}
+}

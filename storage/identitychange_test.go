@@ -143,3 +143,12 @@ func TestADraftOfAnIdentityIsRemovedWhenTheStoreOpens(t *testing.T) {
 		t.Error("it is still there")
 	}
 }
+
+func TestReadingTheMembershipOfAStoppedStoreLeavesNoFileOpen(t *testing.T) {
+	used, _ := usedStore(t, standalone)
+	fs := newBrittleFS(used, nil)
+	must(t, changeStore(fs, func(s *Stopped) error { return errorOf(s.Membership()) }))
+	if open := fs.openFiles(); len(open) > 0 {
+		t.Errorf("%v are still open", open)
+	}
+}

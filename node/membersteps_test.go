@@ -323,14 +323,14 @@ func TestTheStatusHasRoomForGapsBetweenNumbers(t *testing.T) {
 }
 
 func TestAVoterIsIsolatedOnlyIfItHasOtherVotersAndNoneAnswers(t *testing.T) {
-	f, leader := ledByFirst(t)
+	_, leader := ledByFirst(t)
 	if leader.PeerDisconnected(2); leader.isolated() {
 		t.Error("it is isolated although a voter answers")
 	}
 	if leader.PeerDisconnected(3); !leader.isolated() {
 		t.Error("a learner keeps it from being isolated")
 	}
-	if f = newFleet(t, 1); f.leader().node.isolated() {
+	if newFleet(t, 1).leader().node.isolated() {
 		t.Error("a sole voter is isolated")
 	}
 }

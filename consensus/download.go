@@ -131,8 +131,8 @@ func (c *Core) install(meta SnapshotMeta) {
 	c.barrier.snapshot(meta)
 	c.snapshot.activate(meta, c.barrier.newest)
 	c.snapshot.grown = 0
-	if c.role == RoleCandidate {
-		c.follow(0)
+	if c.role == RoleCandidate || c.leader != 0 && c.promised.Less(meta.LeaderBallot) {
+		c.follow(0) // a leader from before the snapshot must get no acknowledgement of its slots
 	}
 	for s := c.applied + 1; s <= min(meta.Slot, c.log.last()); s++ {
 		c.pending -= cost(c.log.at(s))

@@ -131,8 +131,10 @@ func (c *Core) onAccepted(from NodeID, m *Message) {
 		return
 	}
 	if m.Slot > c.log.last() {
-		panic(fmt.Sprintf("BUG: member %d has accepted slot %d at %v, the log ends at %d",
-			from, m.Slot, m.Ballot, c.log.last()))
+		// The member has a snapshot with slots that only a later leader can have chosen.
+		c.follow(0)
+		c.resetElection()
+		return
 	}
 	f := &c.leadership.followers[from-1]
 	f.learner = m.Learner

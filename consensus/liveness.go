@@ -109,6 +109,9 @@ func (c *Core) onHeartbeatResponse(from NodeID, m *Message) {
 	f := &c.leadership.followers[from-1]
 	f.heard(m.Sent)
 	c.onAccepted(from, m)
+	if c.role != RoleLeader {
+		return
+	}
 	c.promoteLearner(f, m.Promised)
 	if f.next < c.log.first {
 		c.offer(from, Ballot{})

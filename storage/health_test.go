@@ -73,7 +73,7 @@ func (w *watchedStore) expectLoss(f func()) {
 func removeMatching(dir, pattern string) error {
 	files, err := filepath.Glob(filepath.Join(dir, pattern))
 	for _, file := range files {
-		err = errors.Join(err, os.Remove(file))
+		err = errors.Join(err, os.RemoveAll(file)) // which does not mind if the engine has just deleted it
 	}
 	return err
 }

@@ -67,15 +67,17 @@ func (s *Server) admitPlain(nc net.Conn, p *protocol) {
 		reject(nc, p, why)
 		return
 	}
-	s.enrolClient(nc, nil, p)
+	c := newConn(p, nil)
+	c.mayNameClient = s.cfg.Proxies.HasPeer(nc)
+	s.enrolClient(nc, c)
 }
 
 // enrolClient hands a connection to an event loop, which keeps a duplicate of its descriptor,
-// and closes nc. secure is the TLS on top of nc, or nil.
-func (s *Server) enrolClient(nc net.Conn, secure *socket.TLS, p *protocol) {
+// and closes nc.
+func (s *Server) enrolClient(nc net.Conn, c *conn) {
 	l, client := s.assign(), nc.RemoteAddr().String()
-	if err := l.enrol(nc, newConn(p, secure)); err != nil {
-		l.unassign(p)
+	if err := l.enrol(nc, c); err != nil {
+		l.unassign(c.protocol)
 		s.cfg.Log.Error("could not register connection with the event loop", slog.String("client", client), slog.Any("error", err))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"ticketing/consensus"
+	"ticketing/internal/proxied"
 	"ticketing/loop/transport"
 	"ticketing/node"
 	"ticketing/node/exchange"
@@ -58,6 +59,8 @@ type Config struct {
 	// TLS is called for each connection, on any goroutine.
 	TLS func() *tls.Config
 	Auth
+	// Proxies may name the client of a connection in a PROXY header.
+	Proxies proxied.Trusted
 	// MaxConns is at least 1 and at most what MaxConns() returned.
 	MaxConns int
 	Limits   Limits

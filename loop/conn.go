@@ -19,6 +19,9 @@ import (
 //	phaseChallenged ─┬─▶ phaseOpen ─▶ phaseMalformed ─┬─▶ phaseClosing ─▶ phaseClosed
 //	                 └─▶ phaseAuthFailed ─────────────┘   (any phase may be skipped)
 //
+// A trusted proxy may send a PROXY header first, which is read in phaseChallenged, or on a TLS
+// port before the TLS handshake. The challenge does not wait for it, since it may never come.
+//
 // The frontend sends a challenge, which the client must answer with proof of its secret. A
 // wrong answer is rejected only after a delay, because third-party clients reconnect at once.
 // A right one opens the connection: it gets an edge.Conn, and the edge turns its bytes into
@@ -68,8 +71,10 @@ type conn struct {
 	// hears of the end of a connection exactly once, when detach clears this field.
 	edge      *edge.Conn
 	phase     phase
-	requested bool                    // its first request has been read
-	lastSent  consensus.MonotonicTime // the next keep-alive is counted from here
+	requested bool // its first request has been read
+	// mayNameClient is set while a trusted proxy may still begin the stream with a PROXY header.
+	mayNameClient bool
+	lastSent      consensus.MonotonicTime // the next keep-alive is counted from here
 
 	// queuedBytes is the length of edge.Output when a full socket last kept it from being
 	// written, and 0 after a write. It leaves out the newest answers, so that one large burst
@@ -94,7 +99,7 @@ func newConn(p *protocol, secure *socket.TLS) *conn {
 func (f *frontend) handleBytes(c *conn, b []byte) (used int) {
 	f.fetchAnswers() // so that requests are admitted by the latest news of who leads
 	if c.phase == phaseChallenged {
-		used = f.handleAuth(c, b)
+		used = f.handleFirstBytes(c, b)
 	}
 	switch c.phase {
 	case phaseChallenged:

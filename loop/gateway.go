@@ -53,7 +53,7 @@ func (s *Server) acceptLocalGateway() {
 // serveGateway hands nc to an event loop. secure is nil, or the TLS on top of it.
 func (s *Server) serveGateway(nc net.Conn, secure *socket.TLS) {
 	s.gate.lent.Add(1) // beyond the quota if need be: all HTTP calls depend on it
-	s.enrolClient(nc, secure, protocolGateway())
+	s.enrolClient(nc, newConn(protocolGateway(), secure))
 }
 
 // openGateway opens a gateway's connection without checking its response to the challenge: it

@@ -1,6 +1,11 @@
 package loop
 
-import "ticketing/node/edge"
+import (
+	"errors"
+
+	"ticketing/internal/proxied"
+	"ticketing/node/edge"
+)
 
 // Auth says who may connect. Its functions are called for each client, on any goroutine.
 type Auth struct {
@@ -33,6 +38,26 @@ func (f *frontend) connOpened(c *conn) {
 	f.write(c, c.handshake.challenge())
 }
 
+// handleFirstBytes reads a trusted proxy's header, if there is one, and then goes on to handleAuth.
+func (f *frontend) handleFirstBytes(c *conn, b []byte) (used int) {
+	if c.mayNameClient {
+		client, n, err := proxied.ParseHeader(b)
+		switch {
+		case errors.Is(err, proxied.ErrIncomplete):
+			return 0
+		case err != nil:
+			f.misdirected.warn(badProxyHeader, c.link.remote(), err)
+			f.metrics.handshakeFailures.Inc()
+			f.finish(c, nil)
+			return 0
+		case client.IsValid():
+			c.link.client = client.String()
+		}
+		c.mayNameClient, used = false, n // a second header would be the client's own
+	}
+	return used + f.handleAuth(c, b[used:])
+}
+
 // handleAuth reads the response to the challenge. Requests may follow it in b.
 func (f *frontend) handleAuth(c *conn, b []byte) (used int) {
 	if c.protocol.gateway {
@@ -42,6 +67,9 @@ func (f *frontend) handleAuth(c *conn, b []byte) (used int) {
 	used, failure := c.handshake.verify(b, secrets)
 	switch {
 	case failure != "":
+		if proxied.ResemblesHeader(b) {
+			failure = untrustedProxy
+		}
 		f.misdirected.warn(failure, c.link.remote(), nil)
 		f.delayRejection(c)
 		f.metrics.handshakeFailures.Inc()

@@ -14,6 +14,7 @@ type link struct {
 	sock    gnet.Conn
 	tls     *socket.TLS // nil: plaintext
 	partial []byte      // decrypted, but not a whole frame yet
+	client  string      // if set, the client's address in place of the socket's
 	closed  bool
 
 	// These two are zero outside send. They are for failedMidway.
@@ -77,8 +78,15 @@ func (l *link) send(b []byte) {
 func (l *link) failedMidway() bool { return l.sent > 0 || l.writing && l.buffered() > 0 }
 
 // buffered is how many written bytes the socket has not taken yet.
-func (l *link) buffered() int  { return l.sock.OutboundBuffered() }
-func (l *link) remote() string { return l.sock.RemoteAddr().String() }
+func (l *link) buffered() int { return l.sock.OutboundBuffered() }
+
+// remote is the client's address.
+func (l *link) remote() string {
+	if l.client != "" {
+		return l.client
+	}
+	return l.sock.RemoteAddr().String()
+}
 
 // close calls OnClose before it returns.
 func (l *link) close() { _ = l.sock.EventLoop().Close(l.sock) }

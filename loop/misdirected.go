@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"ticketing/consensus"
+	"ticketing/internal/proxied"
 	"ticketing/loop/internal/socket"
 )
 
@@ -27,6 +28,9 @@ const (
 	speaksWire2         = "wire 2 client on the wire 3 port"
 	showsSomeOrOther    = "client authentication failed: wrong fingerprint, or a secret that the server does not require"
 	showsAnotherOrOther = "client authentication failed: wrong fingerprint or wrong secret"
+
+	untrustedProxy = "PROXY header from an address that is not in --trusted-proxies"
+	badProxyHeader = "a trusted proxy sent a PROXY header that cannot be read"
 
 	noTLS      = "plaintext client on the TLS port; use the --listen address"
 	silentTLS  = "TLS handshake timed out; plaintext clients must use the --listen address"
@@ -79,6 +83,10 @@ func tlsFailureReason(err error, begun bool) string {
 	switch {
 	case errors.As(err, &header) && isHTTP(&header):
 		return speaksHTTP
+	case errors.As(err, &header) && proxied.ResemblesHeader(header.RecordHeader[:]):
+		return untrustedProxy
+	case errors.Is(err, proxied.ErrMalformed):
+		return badProxyHeader
 	case errors.As(err, &header):
 		return noTLS
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):

@@ -36,8 +36,11 @@ func (s *Server) enrolTLS(nc net.Conn, p *protocol) {
 		reject(secure, p, proto.ShuttingDown)
 		s.gate.conns.release()
 	default:
+		client := secure.RemoteAddr().String() // a proxy may have named it, which the socket does not know
+		c := newConn(p, secure)
+		c.link.client = client
 		s.gate.enrolments <- struct{}{}
-		s.enrolClient(nc, secure, p)
+		s.enrolClient(nc, c)
 		<-s.gate.enrolments
 	}
 }
@@ -46,20 +49,23 @@ func (s *Server) enrolTLS(nc net.Conn, p *protocol) {
 func (s *Server) handshakeTLS(nc net.Conn) *socket.TLS {
 	ctx, cancel := context.WithTimeout(s.life.ctx, s.cfg.Limits.Handshake)
 	defer cancel()
-	limiter := &handshakeLimiter{Conn: nc, slots: s.gate.handshakes}
+	limiter := &handshakeLimiter{Conn: s.cfg.Proxies.Wrap(nc), slots: s.gate.handshakes}
 	secure := socket.NewTLS(limiter, s.cfg.TLS())
 	err := secure.HandshakeContext(ctx)
 	limiter.release()
 	if err != nil {
-		s.handshakeFailed(secure.Conn, err)
+		s.handshakeFailed(secure.Conn, err, s.cfg.Proxies.HasPeer(nc))
 		_ = nc.Close()
 		return nil
 	}
 	return secure
 }
 
-func (s *Server) handshakeFailed(secure *tls.Conn, err error) {
+func (s *Server) handshakeFailed(secure *tls.Conn, err error, fromProxy bool) {
 	why := tlsFailureReason(err, secure.ConnectionState().Version != 0)
+	if why == "" && fromProxy {
+		return // its health check
+	}
 	if why == speaksHTTP {
 		_, _ = secure.NetConn().Write([]byte(httpAnswer))
 	}

@@ -50,6 +50,7 @@ type Config struct {
 
 	WaitZeroBlocks      bool // --wait-zero=block
 	ReleaseOnDisconnect bool
+	AllowPlainHTTP      bool
 
 	MaxKeys          uint32
 	MaxWaiters       uint32

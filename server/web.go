@@ -43,7 +43,7 @@ func newWeb(c *Config, b *backend.Backend, set *metrics.Set) *web {
 	return &web{cfg: c, backend: b, metrics: set, gateway: gateway.New(gateway.Config{
 		Node: b, LeaderTimeout: max(leaderTimeoutMin, leaderTimeoutElections*c.ElectionTimeout),
 		Clients: c.Credentials.Clients, Hosts: append(c.httpHosts(), c.Addresses.HTTPS), MaxWaiting: int(c.MaxHTTPWaiters),
-		Log: c.Log.Logger, Metrics: set,
+		AllowPlainHTTP: c.AllowPlainHTTP, Log: c.Log.Logger, Metrics: set,
 	})}
 }
 

@@ -106,8 +106,21 @@ func (f *serveFlags) checkReach(at server.Addresses, c server.Credentials, loopb
 			return usage("%s %s is not a loopback address: set %s, bind to 127.0.0.1, or pass --insecure", a.flag, a.value, a.want)
 		}
 	}
-	if at.HTTP != "" && c.AdminSecrets == nil && c.Clients.Rights == nil && !loopback[at.HTTP] {
-		return usage("--http %s is not a loopback address: set --admin-token-file or bind to 127.0.0.1", at.HTTP)
+	switch {
+	case at.HTTP == "" || loopback[at.HTTP]:
+		return nil
+	case c.AdminSecrets == nil && c.Clients.Rights == nil && !f.isOpenToAll(c):
+		return usage("--http %s is not a loopback address: set --admin-token-file or bind to 127.0.0.1; "+
+			"a standalone server without any secret may pass --insecure --allow-plain-http instead", at.HTTP)
+	case f.AllowPlainHTTP && !c.Clients.Required() && !f.Insecure:
+		return usage("--http %s is not a loopback address, and --allow-plain-http serves lock calls there: "+
+			"set --auth-token-file, bind to 127.0.0.1, or pass --insecure", at.HTTP)
 	}
 	return nil
+}
+
+// isOpenToAll reports whether every caller of --http may take and release any lock. The operators'
+// routes then have little left to protect, unless there are members that they could change.
+func (f *serveFlags) isOpenToAll(c server.Credentials) bool {
+	return f.Insecure && f.AllowPlainHTTP && !c.Clients.Required() && f.Cluster == ""
 }

@@ -57,6 +57,7 @@ type serveFlags struct {
 	AdminTokenFile string `type:"path" placeholder:"FILE" help:"Admin secrets for --http, one per line, sent as Authorization: Bearer SECRET (default: none)."`
 	RightsFile     string `type:"path" placeholder:"FILE" help:"TOML file of named client secrets and the key prefixes that each may read or write. With it, every port requires a secret, on loopback too (default: none)."`
 	Insecure       bool   `help:"Allow non-loopback addresses without secrets: anyone who can reach the port can acquire and release any lock."`
+	AllowPlainHTTP bool   `name:"allow-plain-http" help:"Serve lock calls on --http to other machines too, although their secrets then travel in clear. With --insecure, a standalone server that has no client secrets needs no admin secret either."`
 
 	WaitZero            string `enum:"try,block" default:"try" placeholder:"try|block" help:"Meaning of wait=0 in an acquire: \"try\" returns immediately, \"block\" waits forever (default ${default})."`
 	ReleaseOnDisconnect bool   `help:"Release locks when their connection closes. This voids the clients' promise that a lock is valid until its deadline: the next holder may start before the last one notices. Third-party clients sometimes close healthy connections."`

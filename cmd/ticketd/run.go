@@ -126,6 +126,9 @@ func (f *serveFlags) logStartup(cfg *server.Config, log *slog.Logger) {
 	case f.RightsFile != "" && f.AuthTokenFile != "":
 		log.Warn("secrets in --auth-token-file have all rights for all keys, unless --rights-file lists them too")
 	}
+	if f.AllowPlainHTTP {
+		log.Warn("running with --allow-plain-http: whoever can read the traffic of --http sees the secrets and tokens of lock calls")
+	}
 	if m != nil {
 		log.Info("running as a cluster member", "cluster", m.Cluster, "node", m.Self, "members", len(cfg.Listed.Members), "store", storage.ID(m.Store).String())
 	}

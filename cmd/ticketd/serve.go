@@ -59,6 +59,7 @@ func (f *serveFlags) copySettings(cfg *server.Config) {
 	cfg.GrantAfter = f.GrantAfter
 	cfg.Heartbeat, cfg.ElectionTimeout, cfg.StayOnVersion = f.Heartbeat, f.ElectionTimeout, f.StayOnVersion
 	cfg.WaitZeroBlocks, cfg.ReleaseOnDisconnect = f.WaitZero == "block", f.ReleaseOnDisconnect
+	cfg.AllowPlainHTTP = f.AllowPlainHTTP
 	cfg.MaxKeys, cfg.MaxWaiters, cfg.MaxWaitersPerKey = f.MaxKeys, f.MaxWaiters, f.MaxWaitersPerKey
 	cfg.MaxHTTPWaiters, cfg.MaxInflight, cfg.MaxConns = f.MaxHTTPWaiters, f.MaxInflight, f.MaxConns
 	cfg.IOLoops, cfg.Pprof = cmp.Or(f.IOLoops, cfg.IOLoops), f.Pprof
@@ -77,6 +78,8 @@ func (f *serveFlags) check() error {
 		return usage("--io-loops must be between 1 and %d", loop.IOLoopsMax)
 	case f.Pprof && f.HTTP != nil && *f.HTTP == "":
 		return usage("--pprof requires --http")
+	case f.AllowPlainHTTP && f.HTTP != nil && *f.HTTP == "":
+		return usage("--allow-plain-http requires --http")
 	}
 	if err := checkGrantAfter(f.GrantAfter); err != nil {
 		return err

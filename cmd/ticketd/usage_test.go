@@ -90,6 +90,7 @@ func TestWrongCredentials(t *testing.T) {
 		{"serve --listen-tls [::]:0 --tls-cert " + cert + " --tls-key " + key, "--auth-token-file"},
 		{"serve --listen-https [::]:0 --tls-cert " + cert + " --tls-key " + key, "--auth-token-file"},
 		{"serve --insecure --http 0.0.0.0:0", "--admin-token-file"},
+		{"serve --allow-plain-http --http=", "--allow-plain-http requires --http"},
 		{"serve --listen 127.0.0.1:0 --tls-key " + key, "--tls-cert"},
 		{"serve --peer-tls-cert " + cert, "--cluster"},
 		{"serve --cluster blue --peer-tls-cert " + cert + " --peer-tls-key " + key, "--peer-tls-ca"},

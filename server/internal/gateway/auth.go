@@ -13,8 +13,9 @@ import (
 // headers matter only if none is required.
 func (c *call) authenticate() error {
 	cfg := &c.g.cfg
-	if from, _ := netip.ParseAddrPort(c.r.RemoteAddr); c.r.TLS == nil && !from.Addr().IsLoopback() {
-		return forbidden.errorf("plain HTTP serves this call only on loopback: use the address of --listen-https")
+	if from, _ := netip.ParseAddrPort(c.r.RemoteAddr); c.r.TLS == nil && !from.Addr().IsLoopback() && !cfg.AllowPlainHTTP {
+		return forbidden.errorf("plain HTTP serves this call only on loopback: use the address of --listen-https, " +
+			"or start the server with --allow-plain-http if secrets may cross this network in clear")
 	}
 	if why := admin.CrossSiteReason(c.r, cfg.Hosts); why != "" && !cfg.Clients.Required() {
 		return forbidden.errorf("%s", why)

@@ -224,5 +224,27 @@ func TestWhoMayCall(t *testing.T) {
 		remote := post("/acquire", "", secret)
 		remote.RemoteAddr = "192.0.2.1:4000"
 		r.start(remote)(403, "--listen-https")
+		r.start(remote)(403, "--allow-plain-http")
+	})
+}
+
+// A published port of a container makes even the developer's own browser a caller from elsewhere.
+func TestPlainHTTPBeyondLoopbackKeepsTheOtherChecks(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.cfg.AllowPlainHTTP = true
+		check := func(status int, headers ...string) {
+			r.t.Helper()
+			for _, rt := range routes {
+				remote := post("/"+rt.name, "", headers...)
+				remote.RemoteAddr = "192.0.2.1:4000"
+				r.start(remote)(status, "")
+			}
+		}
+		check(400) // admitted, and it lacks a key
+		check(403, "Origin: http://other.example")
+		check(403, "Host: rebound.example", "Origin: http://rebound.example")
+		r.requireSecret("right")
+		check(401)
+		check(400, "Authorization: Bearer right")
 	})
 }

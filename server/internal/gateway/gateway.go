@@ -60,6 +60,8 @@ type Config struct {
 	// LeaderTimeout is how long the node may be without a leader before calls fail.
 	LeaderTimeout time.Duration
 	Clients       *credentials.Clients
+	// AllowPlainHTTP admits calls without TLS from beyond loopback.
+	AllowPlainHTTP bool
 	// Hosts are the server's names; see admin.CrossSiteReason.
 	Hosts      []string
 	MaxWaiting int

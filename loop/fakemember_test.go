@@ -3,6 +3,7 @@ package loop
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -29,6 +30,7 @@ type fakeMember struct {
 	leader          consensus.NodeID
 	contacts        []consensus.Member
 	contactsChanged bool
+	planError       error
 	request         func(node.MemberRequest) (node.Progress, error)
 
 	met      []consensus.Hello
@@ -84,6 +86,10 @@ func (f *fakeMember) Contacts() []consensus.Member {
 
 func (f *fakeMember) List() consensus.MemberList {
 	return consensus.MemberList{Members: append(consensus.Founders(1).Members, f.Contacts()...)}
+}
+
+func (f *fakeMember) PlanMembers(node.MemberRequest) (consensus.MemberList, error) {
+	return f.List(), look(f.fakeSequencer, func() error { return f.planError })
 }
 
 func (f *fakeMember) RequestMembers(r node.MemberRequest) (node.Progress, error) {
@@ -159,7 +165,7 @@ func startMember(t *testing.T, change func(*Config)) *memberServer {
 		ms.fake = &fakeMember{fakeSequencer: cfg.Sequencer.(*fakeSequencer), chunks: map[consensus.ChunkRead][]byte{}, contacts: contacts}
 		cfg.Sequencer = ms.fake
 		cfg.Store = ms.store
-		cfg.Transport = &transport.Config{Self: self(identity(1)), Listen: "127.0.0.1:0"}
+		cfg.Transport = &transport.Config{Self: self(identity(1)), Listen: "127.0.0.1:0", Audit: auditLog(io.Discard)}
 		cfg.Limits.Peer.Handshake = patience // the test may have to wait for a processor
 		if change != nil {
 			change(cfg)

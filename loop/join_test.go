@@ -3,11 +3,16 @@ package loop
 import (
 	"context"
 	"errors"
+	"io"
+	"log/slog"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"ticketing/consensus"
+	"ticketing/internal/logqueue"
 	"ticketing/loop/transport"
 	"ticketing/node"
 	"ticketing/proto/peer"
@@ -130,5 +135,79 @@ func TestJoinSaysWhyItFails(t *testing.T) {
 		if cancel(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
+	}
+}
+
+func auditLog(w io.Writer) *logqueue.Logger {
+	return logqueue.NewLogger(logqueue.NewWriter(w), "text", slog.LevelError)
+}
+
+// auditFile is where an audit log goes.
+type auditFile struct {
+	mu     sync.Mutex
+	text   strings.Builder
+	broken bool
+}
+
+func (f *auditFile) Write(line []byte) (int, error) {
+	if f.broken {
+		return 0, io.ErrClosedPipe
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.text.Write(line)
+}
+
+func TestAJoinIsAuditedOnce(t *testing.T) {
+	const request = ` request="join --address new:1,new:2 --replaces 3" store=090+ by=127.0.0.1:\d+\n`
+	const begun = `.* msg="change of members"` + request
+	waiting := node.Progress{WaitingFor: "a majority"}
+	unplanned := func(err error) func(*Config) {
+		return func(cfg *Config) { cfg.Sequencer.(*fakeMember).planError = err }
+	}
+	for name, c := range map[string]struct {
+		member  func(*Config)
+		givesUp bool
+		want    string
+	}{
+		"done":            {answering(t, waiting, waiting, node.Progress{Done: true, Node: 3}), false, begun},
+		"refused at once": {unplanned(errors.New("full")), false, ""},
+		"at a follower":   {unplanned(node.ErrNotLeader), true, ""},
+		"refused later":   {refusing(errors.New("full")), false, begun + `.* msg="change of members was not carried out" error=full` + request},
+		"interrupted":     {answering(t, waiting), true, begun + `.* msg="change of members is not finished here" .*` + request},
+	} {
+		var file auditFile
+		log := auditLog(&file)
+		ms := startMember(t, func(cfg *Config) {
+			c.member(cfg)
+			cfg.Transport.Audit = log
+		})
+		ctx, cancel := context.WithCancel(t.Context())
+		_, _ = transport.Join(ctx, ms.joinConfig(), joiner, func(string) {
+			if c.givesUp {
+				cancel()
+			}
+		})
+		cancel()
+		ms.stop(t)
+		log.Flush()
+		file.mu.Lock()
+		if got := file.text.String(); !regexp.MustCompile("^" + c.want + "$").MatchString(got) {
+			t.Errorf("%s: the audit log is\n%s", name, got)
+		}
+		file.mu.Unlock()
+	}
+}
+
+func TestAJoinThatCannotBeAuditedIsRefused(t *testing.T) {
+	ms := startMember(t, func(cfg *Config) {
+		cfg.Transport.Audit = auditLog(&auditFile{broken: true})
+		cfg.Sequencer.(*fakeMember).request = func(node.MemberRequest) (node.Progress, error) {
+			t.Error("the replica was asked to add the member")
+			return node.Progress{Done: true, Node: 3}, nil
+		}
+	})
+	if _, err := transport.Join(t.Context(), ms.joinConfig(), joiner, func(string) {}); err == nil || !strings.Contains(err.Error(), "audit log") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -73,5 +73,6 @@ func (c *Config) transportConfig() *transport.Config {
 		Peers:  c.Peers,
 
 		ElectionTimeout: c.ElectionTimeout,
+		Audit:           c.Log,
 	}
 }

@@ -39,6 +39,9 @@ func (l *Logger) warning(msg string, args ...any) []byte {
 	return line.Bytes()
 }
 
+// MemberChange is the action of the audit lines about the member list.
+const MemberChange = "change of members"
+
 // Audit logs an action that must not be taken if there is an error.
 func (l *Logger) Audit(action string, args ...any) error {
 	started, err := l.out.writeNow(l.warning(action, args...))
@@ -54,6 +57,11 @@ func (l *Logger) Audit(action string, args ...any) error {
 // Retract records that an audited action was not taken after all.
 func (l *Logger) Retract(action string, cause error, args ...any) {
 	l.Amend(action+" was not carried out", append([]any{"error", cause}, args...)...)
+}
+
+// Unfinished records that an audited action has begun, and that this server does not know its end.
+func (l *Logger) Unfinished(action string, cause error, args ...any) {
+	l.Amend(action+" is not finished here", append([]any{"error", cause}, args...)...)
 }
 
 // Amend follows up on an audit line, and is never dropped either.

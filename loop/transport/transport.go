@@ -23,6 +23,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"ticketing/consensus"
+	"ticketing/internal/logqueue"
 	"ticketing/loop/internal/socket"
 	"ticketing/node"
 	"ticketing/proto/peer"
@@ -41,6 +42,8 @@ type Config struct {
 	Peers map[consensus.NodeID]string
 	// ElectionTimeout says how long round trips may be.
 	ElectionTimeout time.Duration
+	// Audit takes the lines about joins.
+	Audit *logqueue.Logger
 }
 
 // Sequencer is the part of node.Node that a Transport calls.
@@ -55,6 +58,7 @@ type Sequencer interface {
 	ChunkRead(r consensus.ChunkRead, data []byte)
 	Contacts() []consensus.Member
 	List() consensus.MemberList
+	PlanMembers(r node.MemberRequest) (consensus.MemberList, error)
 	RequestMembers(r node.MemberRequest) (node.Progress, error)
 }
 

@@ -12,9 +12,11 @@ import (
 	"ticketing/proto/peer"
 )
 
-// serveVisitor answers the questions of Describe and Join until the visitor leaves. Nothing is
-// remembered between two questions, so a join that is interrupted leaves nothing to clean up.
+// serveVisitor answers the questions of Describe and Join until the visitor leaves. The replica
+// remembers nothing between two questions, so a join that is interrupted leaves nothing to clean up.
 func (t *Transport) serveVisitor(conn net.Conn) error {
+	audit := joinAudit{log: t.cfg.Audit, by: conn.RemoteAddr().String()}
+	defer audit.abandon()
 	for {
 		_ = conn.SetDeadline(time.Now().Add(visitTimeout))
 		r, err := peer.ReadQuestion(conn)
@@ -24,31 +26,74 @@ func (t *Transport) serveVisitor(conn net.Conn) error {
 		if err != nil {
 			return fmt.Errorf("read a request to join: %w", err)
 		}
-		answered := make(chan peer.Answer, 1)
-		t.inRound(func() { answered <- t.answer(r) })
-		select {
-		case <-t.ctx.Done():
+		a := t.answerAudited(r, &audit)
+		if t.ctx.Err() != nil {
 			return nil
-		case a := <-answered:
-			if err := peer.WriteAnswer(conn, a); err != nil {
-				return fmt.Errorf("answer a request to join: %w", err)
-			}
+		}
+		if err := peer.WriteAnswer(conn, a); err != nil {
+			return fmt.Errorf("answer a request to join: %w", err)
 		}
 	}
 }
 
-// answer runs on the driving goroutine. r is nil if the visitor wants only the list.
-func (t *Transport) answer(r *peer.JoinRequest) peer.Answer {
-	a := peer.Answer{List: t.driver.Sequencer.List()}
+// answerAudited takes no step towards a join before the audit log has its line. Writing that may
+// block, so it happens between two rounds. r is nil if the visitor wants only the list. The answer
+// means nothing once the transport has stopped.
+func (t *Transport) answerAudited(r *peer.JoinRequest, audit *joinAudit) peer.Answer {
+	if !audit.covers(r) {
+		a, acceptable := t.askReplica(r, t.planJoin)
+		if !acceptable {
+			return a
+		}
+		if err := audit.begin(r); err != nil {
+			a.Refusal = err.Error()
+			return a
+		}
+	}
+	a, _ := t.askReplica(r, t.driver.Sequencer.RequestMembers)
+	audit.follow(&a)
+	return a
+}
+
+// planJoin is a step that changes nothing.
+func (t *Transport) planJoin(r node.MemberRequest) (node.Progress, error) {
+	_, err := t.driver.Sequencer.PlanMembers(r)
+	return node.Progress{}, err
+}
+
+// joinStep is Sequencer.RequestMembers, or planJoin.
+type joinStep func(node.MemberRequest) (node.Progress, error)
+
+// askReplica runs answer in a round.
+func (t *Transport) askReplica(r *peer.JoinRequest, step joinStep) (a peer.Answer, accepted bool) {
+	type outcome struct {
+		answer   peer.Answer
+		accepted bool
+	}
+	answered := make(chan outcome, 1)
+	t.inRound(func() {
+		a, accepted := t.answer(r, step)
+		answered <- outcome{a, accepted}
+	})
+	select {
+	case <-t.ctx.Done():
+		return a, false
+	case got := <-answered:
+		return got.answer, got.accepted
+	}
+}
+
+// answer runs on the driving goroutine. accepted says that this node leads, and has not refused r.
+func (t *Transport) answer(r *peer.JoinRequest, step joinStep) (a peer.Answer, accepted bool) {
+	a.List = t.driver.Sequencer.List()
 	if r == nil {
-		return a
+		return a, false
 	}
 	if err := memberaddr.Check(r.Addresses); err != nil {
 		a.Refusal = err.Error()
-		return a
+		return a, false
 	}
-	join := node.JoinRequest{Store: r.Store, Addresses: r.Addresses, Replaces: r.Replaces}
-	progress, err := t.driver.Sequencer.RequestMembers(node.MemberRequest{Join: &join})
+	progress, err := step(node.MemberRequest{Join: &node.JoinRequest{Store: r.Store, Addresses: r.Addresses, Replaces: r.Replaces}})
 	switch {
 	case errors.Is(err, node.ErrNotLeader):
 		if a.Leader = t.leaderAddress(); a.Leader == "" {
@@ -61,7 +106,7 @@ func (t *Transport) answer(r *peer.JoinRequest) peer.Answer {
 	default:
 		a.WaitingFor = progress.WaitingFor
 	}
-	return a
+	return a, err == nil
 }
 
 // leaderAddress returns where this node dials the leader, or "" if no other member leads.

@@ -6,18 +6,16 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"slices"
 
 	"ticketing/consensus"
 	"ticketing/internal/api"
+	"ticketing/internal/logqueue"
 	"ticketing/internal/memberaddr"
 	"ticketing/internal/sleep"
 	"ticketing/node"
 	"ticketing/server/internal/admin"
 	"ticketing/storage"
 )
-
-const memberChange = "change of members"
 
 // memberList returns the list in force.
 func (b *Backend) memberList(ctx context.Context) (api.MemberList, error) {
@@ -63,7 +61,7 @@ func (b *Backend) changeMembers(ctx context.Context, c admin.MemberChange) (api.
 	if c.DryRun {
 		return shown, nil
 	}
-	err = b.audited(memberChange, []any{"request", describeRequest(c), "by", c.By}, func() error {
+	err = b.audited(logqueue.MemberChange, []any{"request", describeRequest(c), "by", c.By}, func() error {
 		list, err := askLeader(ctx, b, func(n *node.Node) (consensus.MemberList, node.Progress, error) {
 			progress, err := n.RequestMembers(plan.request)
 			return n.List(), progress, err
@@ -121,7 +119,7 @@ func (b *Backend) replace(ctx context.Context, r admin.Replacement) error {
 	if r.Force {
 		request += " --force"
 	}
-	return b.audited(memberChange, []any{"request", request, "by", r.By}, func() error {
+	return b.audited(logqueue.MemberChange, []any{"request", request, "by", r.By}, func() error {
 		_, err := askLeader(ctx, b, func(n *node.Node) (struct{}, node.Progress, error) {
 			progress, err := n.Replace(consensus.NodeID(r.Node), consensus.StoreID(id), r.Force)
 			return struct{}{}, progress, err
@@ -140,7 +138,7 @@ func (b *Backend) audited(action string, attrs []any, change func() error) error
 	if _, refused := errors.AsType[*admin.ConflictError](err); refused {
 		b.cfg.Log.Retract(action, err, attrs...)
 	} else if err != nil {
-		b.cfg.Log.Amend(action+" is not finished here", slices.Concat([]any{"error", err}, attrs)...)
+		b.cfg.Log.Unfinished(action, err, attrs...)
 	}
 	return err
 }

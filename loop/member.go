@@ -22,13 +22,13 @@ func (s *Server) enrolMember(nc net.Conn, secure *socket.TLS, c *transport.Incom
 	return s.loops[0].enrol(nc, &memberConn{link: newLink(secure), incoming: c})
 }
 
-// Fallbacks returns by NodeID-1 the address at which each member is connected in place of
-// its listed one, or "". It is nil on a standalone server. Call it only inside Do.
-func (s *Server) Fallbacks() []string {
+// Links returns by NodeID-1 what is known about the way to each member. It is nil on a standalone
+// server. Call it only inside Do.
+func (s *Server) Links() []transport.Link {
 	if s.transport == nil {
 		return nil
 	}
-	return s.transport.Fallbacks()
+	return s.transport.Links()
 }
 
 // SilentMembers returns the peer addresses of the members that this one reaches, but that do not

@@ -87,7 +87,11 @@ func TestAMemberThatHasMovedIsDialledWhereItConnectsFrom(t *testing.T) {
 	ms.join(t, identity(2)).say(helloFrame(2))
 	ms.accept(t, 2).hello()
 	var got []string
-	if err := ms.Do(t.Context(), func() { got = ms.Fallbacks() }); err != nil {
+	if err := ms.Do(t.Context(), func() {
+		for _, link := range ms.Links() {
+			got = append(got, link.Fallback)
+		}
+	}); err != nil {
 		t.Fatal(err)
 	}
 	if want := []string{"", ms.others[0].Addr().String(), "", "", "", "", ""}; !slices.Equal(got, want) {

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"sync/atomic"
 	"time"
+
+	"ticketing/internal/recent"
 )
 
 // Probe finds the faults that Write does not: the loss of a file other than the current log,
@@ -65,6 +67,10 @@ func (s *Store) Lost() error {
 // Waiting returns how long the current write or probe has been waiting for the disk, or 0
 // if there is none. It never waits, and is safe for concurrent use.
 func (s *Store) Waiting() time.Duration { return max(s.writing.elapsed(), s.checking.elapsed()) }
+
+// Syncs returns how long writes have taken lately, those of Probe included. It never waits for the
+// disk, and is safe for concurrent use.
+func (s *Store) Syncs() recent.Summary { return s.syncs.Summary(time.Since(processStart)) }
 
 // stopwatch times one operation at a time, for other goroutines to see.
 type stopwatch struct {

@@ -42,10 +42,18 @@ func (s *Store) Stats() Stats {
 	for i := range m.Levels {
 		stats.Written.Tables += m.Levels[i].TableBytesFlushed + m.Levels[i].TableBytesCompacted
 	}
-	if usage, err := s.opt.FS.GetDiskUsage(s.dir); err == nil { // not every file system knows
-		stats.FreeBytes, stats.TotalBytes = usage.AvailBytes, usage.TotalBytes
-	}
+	stats.FreeBytes, stats.TotalBytes = s.Space()
 	return stats
+}
+
+// Space returns what is available on the store's file system, and its size. Both are 0 if the file
+// system does not know. It may wait for the disk, and is safe for concurrent use.
+func (s *Store) Space() (freeBytes, totalBytes uint64) {
+	usage, err := s.opt.FS.GetDiskUsage(s.dir)
+	if err != nil {
+		return 0, 0
+	}
+	return usage.AvailBytes, usage.TotalBytes
 }
 
 // logBytes measures the log files. Pebble counts a new one as empty until it is closed.

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"ticketing/consensus"
+	"ticketing/internal/recent"
 )
 
 // Store is an open store. Close it when done.
@@ -25,6 +27,7 @@ type Store struct {
 	stalls            atomic.Uint64 // times that writes waited for a flush
 	files             *inventoryFS
 	writing, checking stopwatch
+	syncs             recent.Durations
 
 	mu          sync.Mutex // one writer at a time; guards what follows
 	progress    progress
@@ -143,6 +146,7 @@ func (s *Store) sync() {
 		}
 	}
 	s.durable = s.progress.batch
+	s.syncs.Add(time.Since(processStart), s.writing.elapsed())
 }
 
 // ReadChunk returns a chunk of the snapshot with generation gen, or ErrChunkDropped if

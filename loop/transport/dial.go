@@ -34,6 +34,9 @@ func (t *Transport) maintainConnection(m *member, r *route) {
 		if isRejection(err) {
 			level = slog.LevelDebug // each retry may connect for a moment, which would flood the log
 		}
+		if !errors.Is(err, errLost) && !errors.Is(err, errSilent) { // these come from an address that has answered
+			r.dialError.Store(err.Error())
+		}
 		t.metrics.countRejection(err)
 		t.warnings.warn("could not connect to cluster member", err, slog.Any("node", m.id), slog.String("address", r.address))
 		if errors.Is(err, errSilent) {
@@ -111,6 +114,7 @@ func (t *Transport) dial(m *member, r *route, level slog.Level) error {
 		return err
 	}
 	_ = nc.SetDeadline(time.Time{})
+	r.dialError.Store("")
 	t.driver.Log.LogAttrs(t.ctx, level, "connected to cluster member",
 		slog.Any("node", m.id), slog.String("address", address), store(who.Store))
 	o := &outgoing{conn: conn, writer: w, address: address, who: who}

@@ -55,15 +55,3 @@ func (m *member) updateFallback() {
 		r.signalReconnect()
 	}
 }
-
-// Fallbacks returns by NodeID-1 the address at which each member is connected in place of
-// its listed one, or "". Only the driving goroutine may call it.
-func (t *Transport) Fallbacks() []string {
-	addresses := make([]string, len(t.members))
-	for i, m := range t.members {
-		if m.out != nil && m.out.address != m.route.Load().address {
-			addresses[i] = m.out.address
-		}
-	}
-	return addresses
-}

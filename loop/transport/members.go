@@ -42,6 +42,8 @@ type route struct {
 	reconnected chan struct{}
 	// fallback is a string: where to dial if address does not answer, or "". See fallback.go.
 	fallback atomic.Value
+	// dialError is a string: see Link.
+	dialError atomic.Value
 
 	ctx context.Context // ends with the route
 	end context.CancelFunc

@@ -7,6 +7,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"ticketing/consensus"
+	"ticketing/internal/recent"
 	"ticketing/loop/internal/latency"
 )
 
@@ -16,12 +17,13 @@ const advisedRoundTrips = 5
 // roundTrips watches how long a member takes to answer.
 type roundTrips struct {
 	seconds    *metrics.PrometheusHistogram
+	lately     *recent.Durations
 	slowSince  consensus.MonotonicTime // 0: its last answer was in time
 	quietUntil consensus.MonotonicTime
 }
 
 func newRoundTrips(set *metrics.Set, to consensus.NodeID) roundTrips {
-	return roundTrips{seconds: latency.NewHistogram(set, roundTripMetric(to))}
+	return roundTrips{seconds: latency.NewHistogram(set, roundTripMetric(to)), lately: new(recent.Durations)}
 }
 
 func roundTripMetric(to consensus.NodeID) string {
@@ -30,7 +32,7 @@ func roundTripMetric(to consensus.NodeID) string {
 
 // timeAnswer measures round trips by the messages that echo this node's clock, and warns if
 // they are too long. A promise includes two syncs, so it stays out of the histogram. It counts
-// for the warning, because there are no heartbeats if no election ever succeeds.
+// for the warning and for Link, because there are no heartbeats if no election ever succeeds.
 func (t *Transport) timeAnswer(from *member, m *consensus.Message) {
 	if m.Type != consensus.MsgHeartbeatResponse && m.Type != consensus.MsgPromise {
 		return
@@ -46,6 +48,7 @@ func (t *Transport) timeAnswer(from *member, m *consensus.Message) {
 	if m.Type == consensus.MsgHeartbeatResponse {
 		from.roundTrips.seconds.Update(took.Seconds())
 	}
+	from.roundTrips.lately.Add(time.Duration(now), took)
 	if from.roundTrips.warningDue(m.Sent, now, t.cfg.ElectionTimeout) {
 		t.driver.Log.Warn("round trips are too long for --election-timeout: a leader steps down unless a majority answers "+
 			"within it; raise it on all members, or check the link and that member's load",

@@ -5,6 +5,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/api"
+	"ticketing/loop/transport"
 	"ticketing/node"
 	"ticketing/storage"
 )
@@ -21,7 +22,7 @@ func (b *Backend) members(self *api.Status, v *loopSnapshot) []api.Member {
 	for _, m := range v.list.Members {
 		i := m.Node - 1
 		seen := &v.members[i]
-		one := api.Member{Node: int(m.Node), Client: m.Client, Peer: m.Peer, HTTP: m.HTTP, Fallback: seen.fallback, WaitingFor: seen.waitingFor}
+		one := api.Member{Node: int(m.Node), Client: m.Client, Peer: m.Peer, HTTP: m.HTTP, Fallback: seen.link.Fallback, WaitingFor: seen.waitingFor}
 		switch {
 		case m.Node == b.cfg.Member.Self:
 			one.Role, one.Up, one.Lag = self.Role, self.Ready, &lag
@@ -84,18 +85,18 @@ func describeHealth(m *api.Member, h *node.MemberHealth) {
 // memberView is what the node and the loop know of a member, beyond node.Status.
 type memberView struct {
 	up         bool
-	fallback   string // the address at which it is connected in place of its own
+	link       transport.Link
 	waitingFor string // of a learner
 }
 
-// viewMembers returns the views by NodeID-1. fallbacks is in the same order, and may be shorter.
-func viewMembers(n *node.Node, fallbacks []string) (views [consensus.MaxMembers]memberView) {
+// viewMembers returns the views by NodeID-1. links is in the same order, and may be shorter.
+func viewMembers(n *node.Node, links []transport.Link) (views [consensus.MaxMembers]memberView) {
 	for i := range views {
 		id := consensus.NodeID(i + 1)
 		views[i] = memberView{up: n.Up(id), waitingFor: n.Learner(id)}
 	}
-	for i, address := range fallbacks {
-		views[i].fallback = address
+	for i, link := range links {
+		views[i].link = link
 	}
 	return views
 }

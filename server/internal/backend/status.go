@@ -38,7 +38,7 @@ func (b *Backend) snapshot(ctx context.Context) (loopSnapshot, error) {
 		n := r.Node
 		return loopSnapshot{
 			node: n.Status(), now: n.LogTime(), rules: n.Rules(), places: showPlaces(n.Table()), table: readTableMetrics(n), listen: r.Loop.Addr(),
-			grantsIn: time.Duration(n.WaitingPeriod()), list: n.List(), change: n.ChangeState(), members: viewMembers(n, r.Loop.Fallbacks()), redirected: n.Redirected(),
+			grantsIn: time.Duration(n.WaitingPeriod()), list: n.List(), change: n.ChangeState(), members: viewMembers(n, r.Loop.Links()), redirected: n.Redirected(),
 		}
 	})
 }

@@ -1,0 +1,33 @@
+package transport
+
+import (
+	"time"
+)
+
+// Link is what this node knows about its way to a member.
+type Link struct {
+	// Fallback is the address at which the member is connected in place of its listed one, or "".
+	Fallback string
+	// DialError says why the last attempt to connect has failed. It is empty after one that succeeded.
+	DialError string
+	// RoundTrip is how long the member's answers have taken lately. It is 0 unless this node has led
+	// or tried to.
+	RoundTrip time.Duration
+}
+
+// Links returns the links by NodeID-1. Only the driving goroutine may call it.
+func (t *Transport) Links() []Link {
+	links := make([]Link, len(t.members))
+	for i, m := range t.members {
+		r := m.route.Load()
+		if r == nil {
+			continue
+		}
+		if m.out != nil && m.out.address != r.address {
+			links[i].Fallback = m.out.address
+		}
+		links[i].DialError, _ = r.dialError.Load().(string)
+		links[i].RoundTrip = m.roundTrips.lately.Summary(time.Duration(t.driver.Clock())).Typical
+	}
+	return links
+}

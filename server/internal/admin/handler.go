@@ -18,7 +18,7 @@ import (
 type Config struct {
 	Source Source
 	// Secrets returns the current admin secrets, and may be nil. If there are any, all
-	// routes but /healthz, /readyz and the page's files require one in the Authorization header.
+	// routes but the Probes and the page's files require one in the Authorization header.
 	Secrets func() [][]byte
 	// Clients may be nil. With a rights file, a secret is required even without
 	// Secrets, and client secrets are accepted for the keys that they have rights for.
@@ -36,8 +36,7 @@ type Config struct {
 func Handler(cfg Config) http.Handler {
 	h := &handler{cfg.Source, newAuthMiddleware(&cfg), make(chan struct{}, 1), make(chan struct{}, watchersMax)}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", h.healthz)
-	mux.HandleFunc("GET /readyz", h.readyz)
+	Probes(mux, cfg.Source)
 	page(mux)
 	private := func(pattern string, f http.HandlerFunc) { mux.Handle(pattern, h.auth.wrap(f)) }
 	operators := func(pattern string, f http.HandlerFunc) { private(pattern, requireOperator(f)) }
@@ -85,18 +84,6 @@ type handler struct {
 	source          Source
 	auth            *authMiddleware
 	scans, watchers chan struct{} // semaphores
-}
-
-func (h *handler) healthz(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") }
-
-func (h *handler) readyz(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
-	defer cancel()
-	if err := h.source.Ready(ctx); err != nil {
-		fail(w, fmt.Errorf("not ready: %w", err))
-		return
-	}
-	fmt.Fprintln(w, "ready")
 }
 
 func (h *handler) metrics(w http.ResponseWriter, r *http.Request) {

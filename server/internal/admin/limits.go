@@ -11,8 +11,11 @@ const (
 
 	// These bound the cost of a client that sends nothing, or too much.
 	readHeaderTimeout = 5 * time.Second
-	idleTimeout       = time.Minute
 	headerMaxBytes    = 16 << 10
+
+	// idleTimeout outlasts those of common balancers, which are up to ten minutes. If the server
+	// closed first, a request that a balancer was just sending would fail with 502.
+	idleTimeout = 11 * time.Minute
 
 	// emptyBodyMaxBytes is how much of a body is read to see that it says nothing.
 	emptyBodyMaxBytes = 64

@@ -14,6 +14,8 @@ import (
 type Source struct {
 	// Ready returns nil if the node can serve or redirect clients, or the reason why not.
 	Ready func(ctx context.Context) error
+	// Serving returns nil if the node is ready and redirects nobody: it leads, or is standalone.
+	Serving func(ctx context.Context) error
 	// Metrics writes the Prometheus text.
 	Metrics func(ctx context.Context, w io.Writer)
 	// Status and Rates are those of a Monitor.

@@ -72,7 +72,7 @@ func (b *Backend) Status(ctx context.Context) (api.Status, error) { return b.mon
 // Source returns the backend in the form that the admin handlers take.
 func (b *Backend) Source() admin.Source {
 	src := admin.Source{
-		Ready: b.Ready, Metrics: b.metrics, Status: b.Status, Rates: b.monitor.Rates,
+		Ready: b.Ready, Serving: b.serving, Metrics: b.metrics, Status: b.Status, Rates: b.monitor.Rates,
 		Locks: b.Locks, Waiters: b.waiters, History: b.history, Watch: b.watch,
 		Release: b.release, Upgrade: b.upgrade,
 	}

@@ -66,7 +66,8 @@ func portError(err error) error {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("%w: stop the process that uses it, or choose another address", err)
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Errorf("%w: choose a port above 1023, or give the program CAP_NET_BIND_SERVICE", err)
+		return fmt.Errorf("%w: choose a port above 1023, or give the program CAP_NET_BIND_SERVICE "+
+			"(the systemd service also needs PrivateUsers=no for that)", err)
 	}
 	return err
 }

@@ -2,9 +2,13 @@ package main
 
 import (
 	"context"
+	"io/fs"
 	"log/slog"
 	"math"
+	"path"
 	"runtime"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
@@ -41,4 +45,36 @@ func limitHeap(ctx context.Context, containerLimit memlimit.Provider, log *slog.
 	} else if limit != math.MaxInt64 {
 		log.Info("limiting the heap", "bytes", limit)
 	}
+}
+
+// orMemoryHigh lowers a container's hard limit to systemd's MemoryHigh=. Beyond that limit the
+// kernel stalls the process, which costs a leader its leadership. root is the whole file system.
+func orMemoryHigh(hardLimit memlimit.Provider, root fs.FS) memlimit.Provider {
+	return func() (uint64, error) {
+		limit, err := hardLimit()
+		if high := memoryHigh(root); high != math.MaxUint64 && (err != nil || high < limit) {
+			return high, nil
+		}
+		return limit, err
+	}
+}
+
+// memoryHigh returns the lowest memory.high of this process's cgroup and those above it, or
+// math.MaxUint64. Only version 2 of cgroups has that file.
+func memoryHigh(root fs.FS) uint64 {
+	lowest := uint64(math.MaxUint64)
+	groups, _ := fs.ReadFile(root, "proc/self/cgroup") // without it there is no limit to find
+	for line := range strings.Lines(string(groups)) {
+		group, ok := strings.CutPrefix(strings.TrimSpace(line), "0::")
+		if !ok {
+			continue
+		}
+		for dir := path.Join("sys/fs/cgroup", group); strings.HasPrefix(dir, "sys/fs/cgroup"); dir = path.Dir(dir) {
+			text, _ := fs.ReadFile(root, dir+"/memory.high") // a group without a limit lacks it, or has "max"
+			if high, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64); err == nil {
+				lowest = min(lowest, high)
+			}
+		}
+	}
+	return lowest
 }

@@ -69,7 +69,7 @@ func (f *serveFlags) serve(cfg *server.Config) error {
 	defer stop()
 	slog.SetDefault(log) // for libraries that use package log
 	f.logStartup(cfg, log)
-	limitHeap(ctx, memlimit.FromCgroup, log)
+	limitHeap(ctx, orMemoryHigh(memlimit.FromCgroup, os.DirFS("/")), log)
 	raiseProcs(wantedProcs(cfg.IOLoops, cfg.Memory))
 	s, err := server.Start(*cfg)
 	if err != nil {

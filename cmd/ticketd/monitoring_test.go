@@ -30,9 +30,8 @@ func names(e *regexp.Regexp, text string) map[string]bool {
 	return found
 }
 
-// What the alerts and the dashboard ask for is there, from a standalone server or
-// from a member: a query for a name that is not stays silent for ever.
-func TestEachMetricThatIsWatchedExists(t *testing.T) {
+// metricsOfEachKindOfServer returns the pages of a standalone server, a leader and its followers.
+func metricsOfEachKindOfServer(t *testing.T) []string {
 	secret := filepath.Join(t.TempDir(), "secret") // so that its age is there
 	write(t, secret, "right\n")
 	byTLS := append(issue(t, authority(), certtest.Options{}).args(), "--listen-tls", "127.0.0.1:0")
@@ -41,13 +40,22 @@ func TestEachMetricThatIsWatchedExists(t *testing.T) {
 		t.Fatal("the secret is not known")
 	}
 	_, standalone := s.get("/metrics")
-	shown := names(shownMetric, standalone)
+	pages := []string{standalone}
 
 	trio := servingTrio(t)
 	for n := 1; n <= trio.Size(); n++ {
-		maps.Copy(shown, names(shownMetric, trio.metrics(n)))
+		pages = append(pages, trio.metrics(n))
 	}
+	return pages
+}
 
+// What the alerts and the dashboard ask for is there, from a standalone server or
+// from a member: a query for a name that is not stays silent for ever.
+func TestEachMetricThatIsWatchedExists(t *testing.T) {
+	shown := map[string]bool{}
+	for _, page := range metricsOfEachKindOfServer(t) {
+		maps.Copy(shown, names(shownMetric, page))
+	}
 	for _, file := range []string{"alerts.yaml", "dashboard.json"} {
 		text, err := os.ReadFile(filepath.Join("../../deploy/monitoring", file))
 		if err != nil {
@@ -70,6 +78,18 @@ func promtool(t *testing.T, args ...string) {
 	need.Nightly(t)
 	if out, err := exec.Command(need.Program(t, "promtool"), args...).CombinedOutput(); err != nil {
 		t.Errorf("%v:\n%s", err, out)
+	}
+}
+
+func TestPrometheusHasNoComplaintAboutTheMetrics(t *testing.T) {
+	need.Nightly(t)
+	program := need.Program(t, "promtool")
+	for i, page := range metricsOfEachKindOfServer(t) {
+		check := exec.Command(program, "check", "metrics")
+		check.Stdin = strings.NewReader(page)
+		if out, err := check.CombinedOutput(); err != nil || len(out) > 0 {
+			t.Errorf("page %d: %v:\n%s", i, err, out)
+		}
 	}
 }
 

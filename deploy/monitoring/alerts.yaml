@@ -18,6 +18,22 @@ groups:
         annotations:
           summary: "no server is responding: locks probably cannot be acquired"
           runbook: docs/OPERATIONS.md#log-messages
+      - alert: TicketdTargetMissing
+        # Service discovery drops the target of a pod that is gone, so TicketdDown cannot fire. This
+        # counts the targets, because a pod that is replaced comes back as another instance.
+        expr: max(sum without (kind) (ticketd_members)) - count(up{job="ticketd"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus has no target for {{ $value }} of the members: run ticket status, and check the service discovery"
+          runbook: docs/OPERATIONS.md#cluster-health
+      - alert: TicketdAllTargetsMissing
+        expr: absent(up{job="ticketd"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus has no target in the job ticketd: all servers are gone, or nothing watches them"
+          runbook: docs/DEPLOY.md#monitoring
       - alert: TicketdNoLeader
         expr: count(ticketd_leader_node) > 0 and max(ticketd_leader_node) == 0
         for: 10s

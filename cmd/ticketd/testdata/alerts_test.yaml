@@ -3,6 +3,8 @@ rule_files: [../../../deploy/monitoring/alerts.yaml]
 tests:
   - interval: 1m
     input_series:
+      - {series: 'up{job="ticketd",instance="a"}', values: 1x60}
+      - {series: 'ticketd_keys{job="ticketd",instance="a"}', values: 1x60}
       # The leader changes, and later the lock is released.
       - {series: 'ticketd_oldest_lock_age_seconds{instance="a"}', values: 1200+60x49 stale}
       - {series: 'ticketd_oldest_lock_age_seconds{instance="b"}', values: _x51 4260 0x10}
@@ -63,6 +65,8 @@ tests:
   # counts as a learner again.
   - interval: 1m
     input_series:
+      - {series: 'up{job="ticketd",instance="voter"}', values: 1x120}
+      - {series: 'ticketd_keys{job="ticketd",instance="voter"}', values: 0x120}
       - {series: 'ticketd_members{instance="voter",kind="spare"}', values: 1x59 0x60}
       - {series: 'ticketd_members{instance="voter",kind="learner"}', values: 0x59 1x60}
       - {series: 'ticketd_cluster_faults{instance="voter"}', values: 0x120}
@@ -77,3 +81,22 @@ tests:
         exp_samples:
           - {labels: '{alertname="TicketdLearnerStuck"}', value: 1}
           - {labels: '{alertname="TicketdWaitingPeriod"}', value: 1}
+  # Targets that disappear. After ten minutes, pod c is replaced by d within two. Pod d goes for good
+  # after 30 minutes, and is removed from the list after 45. After an hour, all pods are gone.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="ticketd",instance="a"}', values: 1x59 stale}
+      - {series: 'up{job="ticketd",instance="b"}', values: 1x59 stale}
+      - {series: 'up{job="ticketd",instance="c"}', values: 1x9 stale}
+      - {series: 'up{job="ticketd",instance="d"}', values: _x12 1x17 stale}
+      - {series: 'ticketd_members{job="ticketd",instance="a",kind="voter"}', values: 3x44 2x14 stale}
+      - {series: 'ticketd_members{job="ticketd",instance="b",kind="voter"}', values: 3x44 2x14 stale}
+    promql_expr_test:
+      - {eval_time: 29m, expr: 'count_over_time(ALERTS{alertname=~".*Missing",alertstate="firing"}[29m])', exp_samples: []}
+      - eval_time: 40m
+        expr: count by (alertname) (ALERTS{alertname=~".*Missing",alertstate="firing"})
+        exp_samples: [{labels: '{alertname="TicketdTargetMissing"}', value: 1}]
+      - {eval_time: 50m, expr: 'ALERTS{alertname=~".*Missing"}', exp_samples: []}
+      - eval_time: 62m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="TicketdAllTargetsMissing"}', value: 1}]

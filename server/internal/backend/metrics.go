@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"ticketing/internal/api"
 	"ticketing/lock"
 	"ticketing/node"
+	"ticketing/server/internal/families"
 )
 
 func writeNodeMetrics(w io.Writer, n *node.Status, now lock.Time) {
@@ -109,9 +111,16 @@ func writeStoreMetrics(w io.Writer, h *StoreHealth) {
 	metrics.WriteCounterUint64(w, "ticketd_store_stalls_total", f.Stalls)
 }
 
-// metrics writes all metrics. The node's are missing if the event loop hangs, and most of
-// the store's if the disk does.
+// metrics writes the page of metrics.
 func (b *Backend) metrics(ctx context.Context, w io.Writer) {
+	var samples bytes.Buffer
+	b.writeSamples(ctx, &samples)
+	families.Describe(w, samples.Bytes())
+}
+
+// writeSamples writes all samples. The node's are missing if the event loop hangs, and most of
+// the store's if the disk does.
+func (b *Backend) writeSamples(ctx context.Context, w io.Writer) {
 	b.cfg.Metrics.WritePrometheus(w)
 	metrics.WriteCounterUint64(w, "ticketd_log_lines_dropped_total", b.cfg.Log.Dropped())
 	if v, err := b.snapshot(ctx); err == nil {

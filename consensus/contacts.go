@@ -20,6 +20,9 @@ type contacts struct {
 	// may time out before their members are connected (rule 3).
 	discovered []MemberList
 	introduced introduction
+
+	addressInDoubt    bool // a pending list gives a member another address
+	doubtfulElections int  // that have begun since
 }
 
 // introduction is what a process has said that this member does not dial yet. It is not
@@ -65,7 +68,7 @@ func (c *Core) reviewContacts() {
 	}
 	var d directory
 	if r.Retired == NotRetired {
-		d = c.directoryFrom(own)
+		d = k.settleAddresses(c.directoriesFrom(own))
 	}
 	d[c.cfg.Node-1] = Member{Store: c.cfg.Store}
 
@@ -88,11 +91,12 @@ func (c *Core) reviewContacts() {
 	}
 }
 
-// directoryFrom adds to own the members of all other lists that matter.
+// directoriesFrom adds to own the members of all other lists that matter: in chosen without the
+// pending lists, and in d with them.
 //
 // A store keeps its number against a later list until a later change is done. Up to then this
 // member may need its promise (rule 10), and afterwards it can get a snapshot instead.
-func (c *Core) directoryFrom(own MemberList) (d directory) {
+func (c *Core) directoriesFrom(own MemberList) (chosen, d directory) {
 	k, r := &c.contacts, &c.membership.record
 	if c.membership.hello.Done < own.Slot {
 		d.add(k.previous, true)
@@ -104,12 +108,43 @@ func (c *Core) directoryFrom(own MemberList) (d directory) {
 		d.add(k.introduced.MemberList, k.introduced.done > own.Slot)
 		latest = k.introduced.Slot
 	}
+	chosen = d
 	for _, l := range slices.Concat(k.discovered, c.lists.pending) {
 		if l.Slot > latest {
 			d.add(l, false)
 		}
 	}
+	return chosen, d
+}
+
+// settleAddresses picks one address for each member that a pending list moves.
+//
+// That list may have failed, and the member stays where it was. Or it is chosen, and the member has
+// moved. Without a leader there is no way to tell, and the member may be needed for a quorum, so
+// both addresses are tried in turn. The turn stays once there is a leader, since that address works.
+func (k *contacts) settleAddresses(chosen, d directory) directory {
+	k.addressInDoubt = false
+	for i, m := range chosen {
+		if m.Node == 0 || m.Peer == d[i].Peer {
+			continue
+		}
+		k.addressInDoubt = true
+		if k.doubtfulElections/electionsPerAddress%2 == 1 {
+			d[i] = m
+		}
+	}
+	if !k.addressInDoubt {
+		k.doubtfulElections = 0
+	}
 	return d
+}
+
+// countDoubtfulElection is called when an election begins.
+func (c *Core) countDoubtfulElection() {
+	if c.contacts.addressInDoubt {
+		c.contacts.doubtfulElections++
+		c.reviewLists()
+	}
 }
 
 // forgetOtherStore drops all that is known of number n, unless it is about the store that has

@@ -32,6 +32,7 @@ func (c *Core) learnOf(b Ballot) {
 func (c *Core) standForElection() {
 	c.resetElection()
 	c.ageIntroduction()
+	c.countDoubtfulElection()
 	if c.onProbation() {
 		return
 	}

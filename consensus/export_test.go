@@ -7,6 +7,7 @@ const (
 	FarBehind             = farBehind
 	HelloInterval         = helloInterval
 	IntroductionElections = introductionElections
+	ElectionsPerAddress   = electionsPerAddress
 	MaxChunksInFlight     = maxChunksInFlight
 	MaxInflight           = maxInflight
 	MaxInflightBytes      = maxInflightBytes

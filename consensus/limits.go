@@ -36,6 +36,10 @@ const (
 	// has not named it. That leaves time to dial the process more than once.
 	introductionElections = 8
 
+	// electionsPerAddress is for how many elections a member dials one of two possible addresses
+	// of another. The messages of the first election may be sent before the connection is up.
+	electionsPerAddress = 2
+
 	// MaxPayload is the largest payload of one entry, in bytes.
 	MaxPayload = 1 << 20
 

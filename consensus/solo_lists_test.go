@@ -128,6 +128,32 @@ func TestAPendingListEndsWhenItsEntryIsOverwritten(t *testing.T) {
 	s.requireContacts("23", "afterwards")
 }
 
+// A pending list that moves member 2 may have failed long ago, or may be chosen and obeyed. If
+// member 2 is needed for the quorum, only its answers can tell.
+func TestAMemberWithoutALeaderTriesBothAddressesOfOneThatAPendingListMoves(t *testing.T) {
+	s := listedSolo(t, "123")
+	l, b := listAt(snapshotSlot+1, "123+4"), Ballot{Round: 8, Node: 3}
+	l.Members[1].Peer, l.Members[3].Peer = "moved:1", "new:1"
+	s.get(3, Message{Type: MsgAccept, Ballot: b, Slot: snapshotSlot,
+		Entries: []Entry{{Slot: l.Slot, Ballot: b, Origin: b, Kind: KindLeaderStartWithList, Payload: AppendMemberList(nil, l)}}})
+	for _, want := range []string{"moved:1", "", "moved:1", ""} {
+		for range ElectionsPerAddress {
+			got := s.Contacts()
+			s.require(got[0].Peer == want && got[2].Peer == "new:1", fmt.Sprintf("it dials %+v, want member 2 at %q", got, want))
+			s.Probe().TimeOut()
+		}
+	}
+
+	for range ElectionsPerAddress {
+		s.Probe().TimeOut()
+	}
+	b = Ballot{Round: 20, Node: 2}
+	s.get(2, Message{Type: MsgHeartbeat, Ballot: b, Slot: snapshotSlot, Commit: snapshotSlot})
+	s.require(s.State().Leader == 2 && s.Contacts()[0].Peer == "", "it leaves the address at which it has found a leader")
+	s.get(2, Message{Type: MsgAccept, Ballot: b, Slot: snapshotSlot, Entries: []Entry{{Slot: l.Slot, Ballot: b, Origin: b, Kind: KindLeaderStart}}})
+	s.require(len(s.Contacts()) == 2 && s.Contacts()[0].Peer == "", "the list counts although it is overwritten")
+}
+
 func TestAPendingListDisplacesNoStoreAndCountsOnlyUntilItIsDone(t *testing.T) {
 	s := listedSolo(t, "123")
 	s.receiveList("123+4", false)

@@ -47,8 +47,10 @@ func (a *alwaysCalm) helloRejected(sim *Simulation) {
 func (a *alwaysCalm) flushed(h *host, st *consensus.State) {
 	termEnds := h.leads() && (st.Role != consensus.RoleLeader || st.Ballot != h.term)
 	switch {
+	case termEnds && h.node.ChangeState().Phase != consensus.ChangeNone:
+		a.excuse(h.sim) // even just before the calm, since the term's answers may come after it has begun
 	case !a.applies(h.sim), !h.isMember():
-	case termEnds && (mustRaiseBallot(h) || h.node.ChangeState().Phase != consensus.ChangeNone):
+	case termEnds && mustRaiseBallot(h):
 		a.excuse(h.sim)
 	case termEnds:
 		checkCalm.failf("%v ceased to lead under ballot %v, although nothing disturbed the cluster", h, ballot(h.term))

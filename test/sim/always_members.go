@@ -1,6 +1,10 @@
 package sim
 
-import "ticketing/consensus"
+import (
+	"slices"
+
+	"ticketing/consensus"
+)
 
 // alwaysMembers checks that messages are accepted only from a member's current store, as far
 // as the receiver has applied the log. A process on a copy of a store exchanges no messages,
@@ -57,8 +61,9 @@ func (a *alwaysMembers) listed(id consensus.NodeID, store consensus.StoreID) boo
 	return a.indexOf(id, store) >= 0
 }
 
+// indexOf returns the last listing of a store. Two rival joins can each be listed more than once.
 func (a *alwaysMembers) indexOf(id consensus.NodeID, store consensus.StoreID) int {
-	for i, l := range a.lists[id-1] {
+	for i, l := range slices.Backward(a.lists[id-1]) {
 		if l.store == store {
 			return i
 		}

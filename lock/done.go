@@ -6,12 +6,8 @@ package lock
 
 // releaseLater makes a grant done, and moves its deadline to the end of the delay.
 func (t *Table) releaseLater(c *command) {
-	key := t.findKey(c, 0)
-	switch id := t.holderWithToken(key, c.token); {
+	switch id := t.grantNamedBy(c); {
 	case id == 0:
-		t.answer(NotHeld, c)
-	case !t.standsFor(key, id), t.foreignSet(c.conn, id):
-		t.answer(Mismatch, c)
 	case t.lingers(id): // a repeat, which must not move the end
 		t.answerDelayed(c)
 	case t.done(id): // a repeat after the end

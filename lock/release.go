@@ -7,6 +7,15 @@ func (t *Table) expired(id grantID) bool { return t.now >= t.grants.At(id).deadl
 
 // release ends a grant, expired or not. It need not come from the holder's connection.
 func (t *Table) release(c *command) {
+	if id := t.grantNamedBy(c); id != 0 {
+		t.answer(Released, c)
+		t.endGrant(id, EndReleased)
+	}
+}
+
+// grantNamedBy returns the grant that a release or a renewal names by its token and one key. If
+// there is none that c may act on, it answers c and returns 0.
+func (t *Table) grantNamedBy(c *command) grantID {
 	key := t.findKey(c, 0)
 	switch id := t.holderWithToken(key, c.token); {
 	case id == 0:
@@ -14,9 +23,9 @@ func (t *Table) release(c *command) {
 	case !t.standsFor(key, id), t.foreignSet(c.conn, id):
 		t.answer(Mismatch, c)
 	default:
-		t.answer(Released, c)
-		t.endGrant(id, EndReleased)
+		return id
 	}
+	return 0
 }
 
 // standsFor reports whether a grant can be released and renewed by naming key alone. A key set
@@ -58,12 +67,8 @@ func (t *Table) releaseSet(c *command) {
 
 // renew extends a lease that is neither expired nor done, whoever waits. It never shortens one.
 func (t *Table) renew(c *command) {
-	key := t.findKey(c, 0)
-	switch id := t.holderWithToken(key, c.token); {
+	switch id := t.grantNamedBy(c); {
 	case id == 0:
-		t.answer(NotHeld, c)
-	case !t.standsFor(key, id), t.foreignSet(c.conn, id):
-		t.answer(Mismatch, c)
 	case t.expired(id), t.done(id), t.boundToClosing(id):
 		t.answer(NotHeld, c)
 	default:

@@ -100,7 +100,7 @@ func (t *Table) grantAtOnce(a *attempt) {
 			t.findKeys(a.command, &a.ids) // keys may have left the table with it
 		}
 	}
-	t.grant(t.requesterOf(a.command), a.since, t.addMissingKeys(a.command, a.found()))
+	t.grant(t.requesterOf(a.command), t.notes.intern(a.note()), a.since, t.addMissingKeys(a.command, a.found()))
 }
 
 // detachedOfOwner returns the predecessor of an A: the first detached waiter with its
@@ -164,7 +164,7 @@ func (t *Table) repeatGrant(c *command, id grantID) {
 		t.answer(Busy, c)
 	default: // a new token for the same keys, with no hand-off in between
 		t.endGrant(id, EndReplaced)
-		t.grant(t.requesterOf(c), t.now, t.addMissingKeys(c, t.findKeys(c, new(keyBuffer))))
+		t.grant(t.requesterOf(c), t.notes.intern(c.note()), t.now, t.addMissingKeys(c, t.findKeys(c, new(keyBuffer))))
 	}
 }
 

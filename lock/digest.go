@@ -81,7 +81,8 @@ func (t *Table) mixKeys(h uint64, keys []keyID) uint64 {
 	return h
 }
 
-func (t *Table) grantDigest(g *grant, boundTo Conn) (h uint64) {
+func (t *Table) grantDigest(id grantID, boundTo Conn) (h uint64) {
+	g := t.grants.At(id)
 	p := t.profiles.At(g.profile)
 	if p.keys == 1 {
 		h = mixBytes(seedGrant, t.keys.Bytes(g.firstKey))
@@ -92,7 +93,7 @@ func (t *Table) grantDigest(g *grant, boundTo Conn) (h uint64) {
 	h = mixHash(h, g.owner)
 	h = mixHash(h, uint64(g.granted))
 	h = mixHash(h, uint64(g.deadline()))
-	h = mixHash(h, uint64(boundTo)^p.digest)
+	h = mixHash(h, uint64(boundTo)^p.digestWith(t.grantNote(id)))
 	if p.numbered() {
 		h = mixHash(h, uint64(t.grants.details[g.token()].place))
 	}
@@ -100,17 +101,17 @@ func (t *Table) grantDigest(g *grant, boundTo Conn) (h uint64) {
 }
 
 // grantDigests returns the hash of a grant, and how much less it would be without its binding.
-func (t *Table) grantDigests(id grantID, g *grant) (whole, ofBinding uint64) {
+func (t *Table) grantDigests(id grantID) (whole, ofBinding uint64) {
 	boundTo := t.bindings.connOf(id)
-	whole = t.grantDigest(g, boundTo)
+	whole = t.grantDigest(id, boundTo)
 	if boundTo != 0 {
-		ofBinding = whole - t.grantDigest(g, 0)
+		ofBinding = whole - t.grantDigest(id, 0)
 	}
 	return whole, ofBinding
 }
 
-func (t *Table) addToDigest(id grantID, g *grant) {
-	whole, ofBinding := t.grantDigests(id, g)
+func (t *Table) addToDigest(id grantID) {
+	whole, ofBinding := t.grantDigests(id)
 	t.grants.digest += whole
 	t.bindings.digest += ofBinding
 }
@@ -122,7 +123,7 @@ func (t *Table) grantWillChange(id grantID, g *grant) {
 		t.snapshot.grants.willChange(id)
 	}
 	if t.grants.hashed(g) {
-		whole, ofBinding := t.grantDigests(id, g)
+		whole, ofBinding := t.grantDigests(id)
 		t.grants.digest -= whole
 		t.bindings.digest -= ofBinding
 	}
@@ -132,7 +133,7 @@ func (t *Table) grantWillChange(id grantID, g *grant) {
 // miss it.
 func (t *Table) grantChanged(id grantID, g *grant) {
 	if t.grants.hashed(g) {
-		t.addToDigest(id, g)
+		t.addToDigest(id)
 	} else if g.token()-t.grants.hashedToken > unhashedMax {
 		t.hashNewGrants()
 	}
@@ -148,7 +149,7 @@ func (t *Table) hashNewGrants() {
 	gs := &t.grants
 	newest := gs.hashedToken
 	for id := gs.byToken.Last; id != 0 && !gs.hashed(gs.At(id)); id = gs.links(id).Prev {
-		t.addToDigest(id, gs.At(id))
+		t.addToDigest(id)
 		newest = max(newest, gs.At(id).token())
 	}
 	gs.hashedToken = newest
@@ -164,18 +165,29 @@ func (t *Table) waiterDigest(w *waiter) uint64 {
 	if p.origin == fromBaseRules {
 		return mixHash(h, uint64(w.leaseMillis/1000))
 	}
-	return mixAll(h, uint64(w.leaseMillis)^p.digest, w.term, uint64(w.since))
+	return mixAll(h, uint64(w.leaseMillis)^p.digestWith(t.notes.text(w.note)), w.term, uint64(w.since))
 }
 
 func identityDigest(n Identity) uint64 {
-	return mixBytes(mixBytes(mixBytes(seedIdentity, []byte(n.Address)), []byte(n.SecretName)), []byte(n.Note))
+	return senderDigest(sender{n.Address, n.SecretName}, []byte(n.Note))
 }
 
-func profileDigest(p *profile) uint64 {
+func senderDigest(s sender, note []byte) uint64 {
+	return mixBytes(mixBytes(mixBytes(seedIdentity, []byte(s.address)), []byte(s.secretName)), note)
+}
+
+func (p *profileRecord) digestWith(note []byte) uint64 {
+	if len(note) == 0 {
+		return p.digest
+	}
+	return profileDigest(&p.profile, note)
+}
+
+func profileDigest(p *profile, note []byte) uint64 {
 	if p.origin == fromBaseRules {
 		return 0
 	}
-	h := mixAll(identityDigest(p.Identity), uint64(p.originByte()), uint64(p.limit), uint64(p.try))
+	h := mixAll(senderDigest(p.sender, note), uint64(p.originByte()), uint64(p.limit), uint64(p.try))
 	if p.hasCall() {
 		h = mixBytes(h, p.call[:])
 	}

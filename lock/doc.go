@@ -39,7 +39,7 @@
 //	cap       the server's bound on holds or waiters, beyond which the answer is Busy
 //	done      a grant that was released with a delay, and lasts until that is over
 //	term      the time from one leader's first entry to the next leader's
-//	profile   identity, limit and try, stored once for all acquires that agree in them
+//	profile   a client's address and secret's name, limit and try, stored once for all acquires that agree in them
 //
 // # No clock
 //

@@ -33,12 +33,13 @@ type grantDetails struct {
 // grants is all grants, and the ways to find one.
 type grants struct {
 	container.Slab[grantID, grant]
-	byToken   container.List[grantID]          // all; tokens only rise, so appending keeps the order
-	byRequest container.Index[grantID]         // those from a Q, by request number
-	byCall    *callIndex                       // the holds of those with a call ID
-	deadlines container.DeadlineQueue[grantID] // all but those in aside
-	aside     map[grantID]bool                 // expired, and taken out of deadlines; see reclaim.go
-	details   map[uint64]grantDetails          // by token
+	byToken   container.List[grantID]           // all; tokens only rise, so appending keeps the order
+	byRequest container.Index[grantID]          // those from a Q, by request number
+	byCall    *callIndex                        // the holds of those with a call ID
+	deadlines container.DeadlineQueue[grantID]  // all but those in aside
+	aside     map[grantID]bool                  // expired, and taken out of deadlines; see reclaim.go
+	details   map[uint64]grantDetails           // by token
+	notes     container.Column[grantID, noteID] // each grant owns one reference to its note
 	lastToken uint64
 	due       dueGrants // scratch of AppendExpires
 
@@ -78,11 +79,13 @@ func (t *Table) requesterOf(c *command) requester {
 }
 
 // grant makes r, who began to wait at since, a holder of each of keys, and answers it. The
-// caller has checked that the keys have room and that a token is left.
-func (t *Table) grant(r requester, since Time, keys []keyID) {
+// caller has checked that the keys have room and that a token is left. The grant takes over the
+// reference to note.
+func (t *Table) grant(r requester, note noteID, since Time, keys []keyID) {
 	id, g := t.grants.Add()
 	g.lease.At, g.lease.Seq = uint64(t.after(Time(r.leaseMillis)*millisecond)), t.nextToken()
 	g.owner, g.granted, g.profile = r.owner, t.now, r.profile
+	t.attachNote(id, note)
 	if t.settings.ReleaseOnDisconnect && r.conn != 0 && r.conn&GatewayConn == 0 {
 		t.bindings.bind(id, r.conn)
 	}
@@ -149,7 +152,7 @@ func (t *Table) endGrant(id grantID, reason EndReason) {
 		t.notifyWatchers(id, keys, reason)
 	}
 	if t.notable(g, keys, reason, ended) {
-		t.recordEnd(g, keys, reason, ended)
+		t.recordEnd(id, keys, reason, ended)
 	}
 	t.grantWillChange(id, g)
 	for _, key := range keys {
@@ -174,6 +177,7 @@ func (t *Table) endGrant(id grantID, reason EndReason) {
 	}
 	t.grants.deadlines.Remove(id, &g.lease)
 	t.profiles.release(g.profile)
+	t.dropNote(id)
 	t.grants.Remove(id)
 }
 

@@ -122,10 +122,11 @@ func (t *Table) isNext(id waiterID) bool {
 
 func (t *Table) grantWaiter(id waiterID) {
 	w := t.waiters.At(id)
-	r, since, keys := w.requester, w.since, t.waiterKeys(w, new(keyBuffer))
-	t.profiles.retain(r.profile) // for the grant: removeWaiter gives up the waiter's reference
+	r, note, since, keys := w.requester, w.note, w.since, t.waiterKeys(w, new(keyBuffer))
+	t.profiles.retain(r.profile) // for the grant: removeWaiter gives up the waiter's references
+	t.notes.retain(note)
 	t.removeWaiter(id)
-	t.grant(r, since, keys)
+	t.grant(r, note, since, keys)
 }
 
 func (t *Table) pause(key keyID) {

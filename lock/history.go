@@ -93,10 +93,11 @@ func (t *Table) longestWait(key keyID) Time {
 	return 0
 }
 
-func (t *Table) recordEnd(g *grant, keys []keyID, reason EndReason, ended Time) {
+func (t *Table) recordEnd(id grantID, keys []keyID, reason EndReason, ended Time) {
+	g := t.grants.At(id)
 	p := t.profiles.At(g.profile)
 	end := End{
-		Token: g.token(), Owner: g.owner, Identity: p.Identity, Reason: reason,
+		Token: g.token(), Owner: g.owner, Identity: t.grantIdentity(id), Reason: reason,
 		Granted: g.granted, Deadline: g.deadline(), Ended: ended,
 	}
 	if t.history.epoch != 0 {

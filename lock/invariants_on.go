@@ -35,8 +35,9 @@ func assert(ok bool, claim string, about uint64) {
 
 // census is what the grants and waiters say about everything else.
 type census struct {
-	keys map[keyID]keyCensus
-	refs map[profileID]int
+	keys  map[keyID]keyCensus
+	refs  map[profileID]int
+	notes map[noteID]uint32
 }
 
 type keyCensus struct {
@@ -47,12 +48,13 @@ type keyCensus struct {
 // checkNow recomputes all indexes and counts from the grants and waiters, checks the
 // rules on them, and panics where they disagree.
 func (t *Table) checkNow() {
-	c := census{map[keyID]keyCensus{}, map[profileID]int{}}
+	c := census{map[keyID]keyCensus{}, map[profileID]int{}, map[noteID]uint32{}}
 	t.checkGrants(c)
 	t.checkWaiters(c)
 	t.checkWaiterIndexes()
 	t.checkKeys(c)
 	t.checkProfiles(c)
+	t.checkNotes(c)
 }
 
 // checkList calls f for each record of a list, and returns their number.
@@ -118,9 +120,10 @@ func (t *Table) checkGrants(c census) {
 			bound++
 		}
 		c.refs[g.profile]++
+		c.notes[t.grants.notes.At(id)]++
 		if t.grants.hashed(g) {
-			digest += t.grantDigest(g, t.bindings.connOf(id))
-			unboundDigest += t.grantDigest(g, 0)
+			digest += t.grantDigest(id, t.bindings.connOf(id))
+			unboundDigest += t.grantDigest(id, 0)
 		}
 		if t.grants.aside[id] {
 			wanted := func(key keyID) bool { return t.queueLen(key) > 0 && t.detailsOf(key).hasAside }
@@ -167,6 +170,7 @@ func (t *Table) checkWaiters(c census) {
 			limited++
 		}
 		c.refs[w.profile]++
+		c.notes[w.note]++
 		digest += t.waiterDigest(w)
 	})
 	assert(n == t.waiters.Len(), "all waiters are listed", uint64(n))
@@ -297,6 +301,15 @@ func (t *Table) checkSharers(key keyID, s *sharers) {
 	assert(expired == s.expired, "a key knows its expired holders", uint64(key))
 	assert(numbered == 0, "each place has one holder", uint64(key))
 	assert(maps.Equal(withLimit, s.withLimit), "a key knows its holders' limits", uint64(key))
+}
+
+func (t *Table) checkNotes(c census) {
+	delete(c.notes, 0)
+	assert(len(c.notes) == t.notes.texts.Len(), "no unused note is left", uint64(t.notes.texts.Len()))
+	//tidy:unordered only checks
+	for id, refs := range c.notes {
+		assert(*t.notes.texts.At(id) == refs, "a note counts its references", uint64(id))
+	}
 }
 
 func (t *Table) checkProfiles(c census) {

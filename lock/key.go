@@ -27,6 +27,7 @@ import (
 // several keys. A waiter must then stand in several lists at once, so it has one claim for
 // each key, and the claims are what the keys link. Each grant and waiter also refers to a
 // profile, which many of them share: who the client is, and how many holders it allows the key.
+// Its note, if it has one, is stored apart (note.go).
 //
 // A waiter is attached while it has a connection to the current leader. A change of leader
 // detaches it, or removes it if its client has no way to resume it. A detached waiter keeps its

@@ -66,7 +66,7 @@ func (t *Table) describe(key keyID, id grantID) LockInfo {
 	p := t.profiles.At(g.profile)
 	place, hasPlace := t.placeOf(g)
 	return LockInfo{
-		Key: string(t.keys.Bytes(key)), Token: g.token(), Owner: publicOwner(g.owner, p.origin), Identity: p.Identity,
+		Key: string(t.keys.Bytes(key)), Token: g.token(), Owner: publicOwner(g.owner, p.origin), Identity: t.grantIdentity(id),
 		Granted: g.granted, Deadline: g.deadline(), Limit: int(p.limit), Place: place, HasPlace: hasPlace, Done: p.done,
 		Holders: t.holderCount(key), Waiters: t.queueLen(key), Keys: int(p.keys),
 	}
@@ -129,7 +129,7 @@ func (t *Table) Queue(key string, f func(w *WaiterInfo) bool) {
 		w := t.waiters.At(t.waiters.claims.At(id).waiter)
 		p := t.profiles.At(w.profile)
 		info := WaiterInfo{
-			Owner: publicOwner(w.owner, p.origin), Identity: p.Identity, Since: w.since, Limited: w.deadline() != never,
+			Owner: publicOwner(w.owner, p.origin), Identity: t.waiterIdentity(w), Since: w.since, Limited: w.deadline() != never,
 			Deadline: w.deadline(), Limit: int(p.limit), Keys: int(p.keys), Detached: !t.attached(w),
 		}
 		if !f(&info) {

@@ -10,6 +10,11 @@ type Identity struct {
 	Note       string // free text that the client sent with the acquire
 }
 
+// sender is an Identity without its note.
+type sender struct{ address, secretName string }
+
+func (s sender) with(note string) Identity { return Identity{s.address, s.secretName, note} }
+
 // origin is the kind of acquire that a grant or waiter came from. Snapshots contain it.
 type origin uint8
 
@@ -40,7 +45,7 @@ type profileID uint32
 // profile is the part of an acquire that rarely differs from its client's previous one.
 // Grants and waiters with equal profiles share one record.
 type profile struct {
-	Identity
+	sender
 	origin origin
 	keys   uint8 // how many
 	limit  limit
@@ -60,16 +65,10 @@ func (p *profile) numbered() bool { return p.keys == 1 && p.limit > exclusive }
 
 func (p *profile) hasCall() bool { return p.call != CallID{} }
 
-// hasNote reports whether p has that note. Most notes are empty, and the test of the lengths
-// spares them the call that compares strings.
-func (p *profile) hasNote(note []byte) bool {
-	return len(p.Note)+len(note) == 0 || p.Note == string(note)
-}
-
 type profileRecord struct {
 	profile
-	refs   int // from grants, waiters and client.last; the record is freed at 0
-	digest uint64
+	refs   int    // from grants, waiters and client.last; the record is freed at 0
+	digest uint64 // without a note
 }
 
 // client is a connection's identity, and a reference to the profile of its last acquire. The
@@ -109,16 +108,16 @@ func (ps *profiles) of(c *command, o origin) profileID {
 	from := ps.recent
 	if from.last != 0 {
 		p := ps.At(from.last)
-		if p.origin == o && int(p.keys) == c.keys.count && p.limit == c.limit && p.try == c.try && p.hasNote(c.note()) &&
-			p.detailed == c.detailed && p.call == c.callID() {
+		if p.origin == o && int(p.keys) == c.keys.count && p.limit == c.limit && p.try == c.try && p.detailed == c.detailed &&
+			p.call == c.callID() {
 			p.refs++
 			return from.last
 		}
 		ps.release(from.last)
 	}
-	who := Identity{Address: from.Address, SecretName: from.SecretName, Note: string(c.note())}
+	who := sender{from.Address, from.SecretName}
 	from.last = ps.intern(profile{
-		Identity: who, origin: o, keys: uint8(c.keys.count), limit: c.limit, try: c.try, detailed: c.detailed, call: c.callID(),
+		sender: who, origin: o, keys: uint8(c.keys.count), limit: c.limit, try: c.try, detailed: c.detailed, call: c.callID(),
 	})
 	ps.retain(from.last)
 	return from.last
@@ -130,7 +129,7 @@ func (ps *profiles) intern(p profile) profileID {
 	if id == 0 {
 		var record *profileRecord
 		id, record = ps.Add()
-		record.profile, record.digest = p, profileDigest(&p)
+		record.profile, record.digest = p, profileDigest(&p, nil)
 		ps.ids[p] = id
 	}
 	ps.retain(id)

@@ -86,9 +86,10 @@ func (t *Table) explain(in obstacle) *Refusal {
 	if r.Holders == 0 {
 		return r
 	}
-	g := t.grants.At(t.keys.At(in.key).holder)
+	holder := t.keys.At(in.key).holder
+	g := t.grants.At(holder)
 	p := t.profiles.At(g.profile)
-	r.Identity, r.Held, r.Remaining = p.Identity, t.now-g.granted, max(g.deadline(), t.now)-t.now
+	r.Identity, r.Held, r.Remaining = t.grantIdentity(holder), t.now-g.granted, max(g.deadline(), t.now)-t.now
 	switch {
 	case in.hasRoom:
 	case p.done:

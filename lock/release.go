@@ -44,7 +44,7 @@ func (t *Table) foreignSet(conn Conn, id grantID) bool {
 		return false
 	}
 	from := t.profiles.clients[conn]
-	return from != nil && from.SecretName != "" && from.SecretName != p.SecretName
+	return from != nil && from.SecretName != "" && from.SecretName != p.secretName
 }
 
 // releaseSet is the release of wire 3, which must name all the grant's keys.

@@ -181,7 +181,7 @@ func (r *Restorer) addGrant(kind byte) error {
 	if kind == recordGrant {
 		place = int(in.uint16())
 	}
-	p, names := in.profileAndKeys(kind)
+	p, note, names := in.profileAndKeys(kind)
 	var previous uint64
 	if last := t.grants.byToken.Last; last != 0 {
 		previous = t.grants.At(last).token()
@@ -209,6 +209,7 @@ func (r *Restorer) addGrant(kind byte) error {
 		t.bindings.bind(id, boundTo)
 	}
 	g.profile = t.profiles.intern(p)
+	t.attachNote(id, t.notes.intern(note))
 	t.insertGrant(id, g, keys, place)
 	r.grants--
 	return nil
@@ -223,7 +224,7 @@ func (r *Restorer) addWaiter(kind byte) error {
 	} else {
 		w.leaseMillis, w.term, w.since = 1000*uint32(in.uint16()), t.term, t.now
 	}
-	p, names := in.profileAndKeys(kind)
+	p, note, names := in.profileAndKeys(kind)
 	in.require(w.term <= t.term && w.since <= t.now)
 	in.require(t.attached(w) || p.origin.resumable() || t.bounded() && !t.lastTransientAttached())
 	in.require(p.plain() || p.origin != fromAcquire)
@@ -246,7 +247,7 @@ func (r *Restorer) addWaiter(kind byte) error {
 	if t.attached(w) && !slices.ContainsFunc(keys, inUse) && !t.heldUp(w, keys) {
 		return fmt.Errorf("lock: snapshot with a waiter for %q, which is not held", names.first)
 	}
-	w.profile = t.profiles.intern(p)
+	w.profile, w.note = t.profiles.intern(p), t.notes.intern(note)
 	t.insertWaiter(id, keys)
 	r.waiters--
 	return nil

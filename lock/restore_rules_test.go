@@ -32,6 +32,7 @@ func (f forgery) header() []byte {
 // forged is a grant or a waiter for the keys "a", "b" and so on.
 type forged struct {
 	profile
+	note          string
 	number, owner uint64 // the number is its token or arrival
 	from, to      Time
 	conn          Conn
@@ -58,14 +59,14 @@ func forge(number uint64, changes []func(*forged)) forged {
 func forgedGrant(token uint64, changes ...func(*forged)) []byte {
 	f := forge(token, changes)
 	b := appendNumbers([]byte{recordGrant}, f.number, f.owner, uint64(f.from), uint64(f.to), uint64(f.conn))
-	return append(appendProfile(binary.BigEndian.AppendUint16(b, f.place), &f.profile), f.keyBytes()...)
+	return append(appendProfile(binary.BigEndian.AppendUint16(b, f.place), &f.profile, []byte(f.note)), f.keyBytes()...)
 }
 
 func forgedWaiter(arrival uint64, changes ...func(*forged)) []byte {
 	f := forge(arrival, changes)
 	b := appendNumbers([]byte{recordWaiter}, f.number, 1, 100+f.owner, uint64(f.to))
 	b = appendNumbers(binary.BigEndian.AppendUint32(b, 1000), f.term, uint64(f.from))
-	return append(appendProfile(b, &f.profile), f.keyBytes()...)
+	return append(appendProfile(b, &f.profile, []byte(f.note)), f.keyBytes()...)
 }
 
 // firstComplaint returns the error of the first record that is refused, or nil.
@@ -145,7 +146,7 @@ func TestEachRuleOfASoundTableIsCheckedWhileItIsRestored(t *testing.T) {
 		"done without a call":  {grant(func(f *forged) { f.call[0] = 1 }), grant(func(f *forged) { f.call[0], f.done = 1, true }), "broken held key"},
 		"the first origin":     {grant(func(f *forged) { f.origin = fromAcquireSet }), grant(func(f *forged) { f.origin = fromBaseRules }), "broken held key"},
 		"the last origin":      {nil, grant(func(f *forged) { f.origin++ }), "broken held key"},
-		"the longest note":     {grant(func(f *forged) { f.Note = strings.Repeat("n", NoteMax) }), grant(func(f *forged) { f.Note = strings.Repeat("n", NoteMax+1) }), "broken held key"},
+		"the longest note":     {grant(func(f *forged) { f.note = strings.Repeat("n", NoteMax) }), grant(func(f *forged) { f.note = strings.Repeat("n", NoteMax+1) }), "broken held key"},
 		"flags of rules 4":     {nil, records{head(ExtendedVersion, 1, 0), forgedGrant(1, func(f *forged) { f.detailed = true })}, "later rules"},
 		"a request's grant":    {twoGrants(shared, func(f *forged) { f.limit, f.owner, f.origin = 0, 1, fromAcquireSet }), twoGrants(shared, func(f *forged) { f.limit, f.owner = 0, 1 }), "a request for"},
 		"a request's waiter":   {twoWaiters(Version, none, none), twoWaiters(Version, none, func(f *forged) { f.owner = 1 }), "a request for"},

@@ -131,6 +131,38 @@ func TestAMillionHeldKeysCostLittle(t *testing.T) {
 	runtime.KeepAlive(table)
 }
 
+// Many clients put the name of a job into the note, so no two notes are equal.
+func TestANoteOfItsOwnCostsLittleAndIsFreed(t *testing.T) {
+	n := many()
+	fill := func(noteLen int) (*Table, float64) {
+		before := heapInUse()
+		table := New()
+		table.Start(0, roomy(true))
+		var batch []byte
+		var key [20]byte
+		for i := range uint64(n) {
+			writeKey(key[:], i)
+			batch = AppendRequest(batch[:0], 1, &Request{Number: i, LeaseMillis: 1, Limit: 1, Keys: [][]byte{key[:]}, Note: key[:noteLen]})
+			table.Apply(0, batch, &discard{})
+		}
+		return table, float64(heapInUse()-before) / float64(n)
+	}
+	_, plain := fill(0)
+	before := heapInUse()
+	table, noted := fill(20)
+	t.Logf("%.1f bytes a lock, and %.1f with a note", plain, noted)
+	if noted-plain > 45 {
+		t.Errorf("a note of 20 bytes takes %.1f, want at most 45", noted-plain)
+	}
+	for table.Keys() > 0 {
+		batch, _, _ := table.AppendExpires(nil, second, false, 1000)
+		table.Apply(second, batch, &discard{})
+	}
+	if left := heapInUse() - before; left > 4<<20 || table.notes.texts.Len() > 0 {
+		t.Errorf("%d KiB and %d notes are left", left>>10, table.notes.texts.Len())
+	}
+}
+
 // When a burst is over, its memory goes back, but for a few chunks of each
 // container; a table that was small stays small.
 func TestTableFreesItsMemoryAfterABurst(t *testing.T) {

@@ -100,7 +100,7 @@ func (t *Table) appendGrant(b []byte, id grantID, boundTo Conn) []byte {
 	b = appendNumbers(append(b, kind), g.token(), g.owner, uint64(g.granted), uint64(g.deadline()), uint64(boundTo))
 	if kind == recordGrant {
 		place, _ := t.placeOf(g)
-		b = appendProfile(binary.BigEndian.AppendUint16(b, uint16(place)), p)
+		b = appendProfile(binary.BigEndian.AppendUint16(b, uint16(place)), p, t.grantNote(id))
 	}
 	return t.appendKeysOf(b, t.grantKeys(g, new(keyBuffer)), kind != recordOldGrant)
 }
@@ -112,7 +112,7 @@ func (t *Table) appendWaiter(b []byte, id waiterID) []byte {
 	b = appendNumbers(append(b, kind), w.arrival(), uint64(w.conn), w.owner, uint64(w.deadline()))
 	if kind == recordWaiter {
 		b = binary.BigEndian.AppendUint32(b, w.leaseMillis)
-		b = appendProfile(appendNumbers(b, w.term, uint64(w.since)), p)
+		b = appendProfile(appendNumbers(b, w.term, uint64(w.since)), p, t.notes.text(w.note))
 	} else {
 		b = binary.BigEndian.AppendUint16(b, uint16(w.leaseMillis/1000))
 	}
@@ -139,9 +139,10 @@ func (t *Table) appendKeysOf(b []byte, keys []keyID, counted bool) []byte {
 	return b
 }
 
-func appendProfile(b []byte, p *profile) []byte {
+func appendProfile(b []byte, p *profile, note []byte) []byte {
 	b = binary.BigEndian.AppendUint16(append(b, p.originByte()), uint16(p.limit))
-	b = appendIdentity(binary.BigEndian.AppendUint16(b, p.try), p.Identity)
+	b = binary.BigEndian.AppendUint16(b, p.try)
+	b = appendText(appendText(appendText(b, p.address), p.secretName), note)
 	if p.hasCall() {
 		b = append(b, p.call[:]...)
 	}
@@ -177,9 +178,9 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 
 // recordReader reads the fields of records. Once it is broken they mean nothing.
 type recordReader struct {
-	rest         []byte
-	broken       bool
-	lastIdentity Identity // most records repeat it, and then cost no allocation
+	rest       []byte
+	broken     bool
+	lastSender sender // most records repeat it, and then cost no allocation
 }
 
 func (r *recordReader) require(ok bool) { r.broken = r.broken || !ok }
@@ -202,14 +203,20 @@ func (r *recordReader) time() Time     { return Time(r.uint64()) }
 func (r *recordReader) text() []byte   { return r.take(int(r.uint8())) }
 
 func (r *recordReader) identity() Identity {
-	n := &r.lastIdentity
-	for _, part := range [...]*string{&n.Address, &n.SecretName, &n.Note} {
+	from, note := r.senderAndNote()
+	return from.with(string(note))
+}
+
+func (r *recordReader) senderAndNote() (sender, []byte) {
+	from := &r.lastSender
+	for _, part := range [...]*string{&from.address, &from.secretName} {
 		if text := r.text(); *part != string(text) {
 			*part = string(text)
 		}
 	}
-	r.require(len(n.Note) <= NoteMax)
-	return *n
+	note := r.text()
+	r.require(len(note) <= NoteMax)
+	return *from, note
 }
 
 func (r *recordReader) keys(counted bool) (l keyList) {
@@ -220,7 +227,7 @@ func (r *recordReader) keys(counted bool) (l keyList) {
 }
 
 // profileAndKeys reads the end of a grant's or waiter's record.
-func (r *recordReader) profileAndKeys(kind byte) (p profile, keys keyList) {
+func (r *recordReader) profileAndKeys(kind byte) (p profile, note []byte, keys keyList) {
 	switch kind {
 	case recordOldGrant, recordOldWaiter:
 		p.limit, keys = exclusive, r.keys(false)
@@ -232,7 +239,7 @@ func (r *recordReader) profileAndKeys(kind byte) (p profile, keys keyList) {
 		p.origin, p.done, p.detailed = origin(first&^originFlags), first&originDone != 0, first&originDetailed != 0
 		p.limit = limit(r.uint16())
 		p.try = r.uint16()
-		p.Identity = r.identity()
+		p.sender, note = r.senderAndNote()
 		if first&originHasCall != 0 {
 			p.call = CallID(r.take(callIDLen))
 			r.require(p.hasCall() && !p.done)
@@ -241,5 +248,5 @@ func (r *recordReader) profileAndKeys(kind byte) (p profile, keys keyList) {
 		r.require(p.origin != fromBaseRules && p.origin <= fromExtended)
 	}
 	p.keys = uint8(keys.count)
-	return p, keys
+	return p, note, keys
 }

@@ -26,6 +26,7 @@ type Table struct {
 	keys     keys
 	waiters  waiters
 	profiles profiles
+	notes    notes
 	bindings *bindings
 	handOffs handOffs
 	history  history
@@ -40,7 +41,7 @@ type Table struct {
 
 // New returns an empty table. Until Start gives it settings all its caps are 0.
 func New() *Table {
-	t := &Table{term: firstTerm, profiles: newProfiles(), bindings: newBindings()}
+	t := &Table{term: firstTerm, profiles: newProfiles(), notes: newNotes(), bindings: newBindings()}
 	t.grants.init()
 	t.keys.init()
 	t.waiters.init()

@@ -20,6 +20,7 @@ type waiter struct {
 	term uint64
 	// firstClaim begins the chain of its claims: one for each key, in the order of the keys' bytes.
 	firstClaim claimID
+	note       noteID // the waiter owns one reference to it
 
 	all      container.Links[waiterID] // in waiters.all
 	ofConn   container.Links[waiterID] // in waiters.byConn.inOrder, if it is attached and joined at the end
@@ -116,7 +117,7 @@ func (t *Table) positionCount(w *waiter) uint64 { return uint64(t.profiles.At(w.
 func (t *Table) enqueue(c *command, keys []keyID) {
 	t.waiters.arrivals++
 	id, w := t.waiters.Add()
-	w.requester, w.since, w.term = t.requesterOf(c), t.now, t.term
+	w.requester, w.note, w.since, w.term = t.requesterOf(c), t.notes.intern(c.note()), t.now, t.term
 	w.wait.At, w.wait.Seq = uint64(t.waitDeadline(c)), t.waiters.arrivals
 	t.insertWaiter(id, keys)
 }
@@ -179,6 +180,7 @@ func (t *Table) removeWaiter(id waiterID) {
 		next = c.next
 	}
 	t.profiles.release(w.profile)
+	t.notes.release(w.note)
 	ws.Remove(id)
 	if ws.Len() == 0 && ws.peak > burstMin {
 		ws.resetMaps()
@@ -199,7 +201,9 @@ func (t *Table) resume(id waiterID, c *command) {
 	w := t.waiters.At(id)
 	t.unlinkWaiter(id)
 	t.profiles.release(w.profile)
-	w.requester, w.term, w.wait.At = t.requesterOf(c), t.term, uint64(t.waitDeadline(c))
+	t.notes.release(w.note)
+	w.requester, w.note = t.requesterOf(c), t.notes.intern(c.note())
+	w.term, w.wait.At = t.term, uint64(t.waitDeadline(c))
 	t.linkWaiter(id)
 }
 

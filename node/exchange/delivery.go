@@ -40,8 +40,8 @@ type Answer struct {
 
 const (
 	answerBytes = 32
-	// refusalBytes is the most that a lock.Refusal takes. It shares all texts but its key with the table.
-	refusalBytes = 96 + lock.KeyMax
+	// refusalBytes is the most that a lock.Refusal takes. It shares all texts but its key and note with the table.
+	refusalBytes = 96 + lock.KeyMax + lock.NoteMax
 )
 
 // Delivery goes from the sequencer to an edge.

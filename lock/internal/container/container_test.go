@@ -235,3 +235,21 @@ func TestSlabReusesAFewFreedChunksWithoutAllocating(t *testing.T) {
 		t.Errorf("%v allocations", n)
 	}
 }
+
+func TestAColumnHasMemoryOnlyWhereItHasValues(t *testing.T) {
+	var c Column[uint32, uint32]
+	const near, far = 1, 100*chunkLen + 1
+	c.Set(far, 7)
+	c.Set(far+1, 8)
+	c.Clear(far)
+	if c.At(near) != 0 || c.At(far) != 0 || c.At(far+1) != 8 || c.At(2*far) != 0 {
+		t.Fatalf("values %d, %d, %d and %d, want only the third, 8", c.At(near), c.At(far), c.At(far+1), c.At(2*far))
+	}
+	c.Clear(far + 1)
+	if i := slices.IndexFunc(c.chunks, func(chunk *columnChunk[uint32]) bool { return chunk != nil }); i >= 0 {
+		t.Errorf("chunk %d is left in an empty column", i)
+	}
+	if n := testing.AllocsPerRun(10, func() { c.Set(near, 9); c.Clear(near) }); n != 0 {
+		t.Errorf("%v allocations for a value that comes and goes", n)
+	}
+}

@@ -105,8 +105,16 @@ func (s *Server) startAccepting() {
 	}
 }
 
-// Addr is where clients connect to. Any goroutine.
-func (s *Server) Addr() net.Addr { return s.addr(plainListener) }
+// Addr is where clients connect to: without TLS, unless there is no such port. Any goroutine.
+func (s *Server) Addr() net.Addr {
+	if plain := s.AddrPlain(); plain != nil {
+		return plain
+	}
+	return s.AddrTLS()
+}
+
+// AddrPlain is where clients connect to without TLS; nil if they can't. Any goroutine.
+func (s *Server) AddrPlain() net.Addr { return s.addr(plainListener) }
 
 // AddrTLS is where clients connect to over TLS; nil if they can't. Any goroutine.
 func (s *Server) AddrTLS() net.Addr { return s.addr(tlsListener) }

@@ -119,6 +119,9 @@ func (n *Node) view() exchange.View {
 	}
 	if a := n.addressesOf(n.lead.leader); a != nil {
 		v.Leader, v.LeaderAddress = n.lead.leader, exchange.Address{Plain: a.Client, TLS: a.TLS}
+		if a.TLS == "" && n.cfg.TLSOnClientPort {
+			v.LeaderAddress.TLS = a.Client
+		}
 	}
 	return v
 }

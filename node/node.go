@@ -22,6 +22,8 @@ type Config struct {
 	// MaxInflight is how many requests of one connection may be unanswered:
 	// above it an acquire gets B at once.
 	MaxInflight int
+	// TLSOnClientPort says that a member without an address for TLS serves it at its client address.
+	TLSOnClientPort bool
 	// WallClock returns Unix nanoseconds. It only dates the history, and may be nil.
 	WallClock func() int64
 	// StoreCondition returns Healthy, DiskHung or StoreLost at once. Nil: always Healthy.

@@ -27,7 +27,7 @@ func MemberAddresses(own consensus.Addresses) Addresses {
 // Peer is as configured.
 func (s *Server) Addresses() Addresses {
 	return Addresses{
-		Listen: addressOf(s.loop.Addr()), TLS: addressOf(s.loop.AddrTLS()),
+		Listen: addressOf(s.loop.AddrPlain()), TLS: addressOf(s.loop.AddrTLS()),
 		Wire3: addressOf(s.loop.AddrWire3()), Wire3TLS: addressOf(s.loop.AddrWire3TLS()),
 		HTTP: addressOf(s.web.httpAddr), HTTPS: addressOf(s.web.httpsAddr),
 		Peer: s.cfg.Addresses.Peer,

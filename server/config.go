@@ -27,6 +27,9 @@ type Config struct {
 	Addresses   Addresses
 	Member      *memberlist.List // from the store in DataDir; nil for a standalone server
 	Credentials Credentials
+	// TLSOnly is what --secrets-dir means beyond Addresses and Credentials: Addresses.HTTP speaks
+	// HTTPS, and members that list no address for TLS are taken to serve it at their client address.
+	TLSOnly bool
 
 	// Listed is the latest member list that is known before the start, and Own has the addresses by
 	// which the others know this member. Neither has a part in consensus.
@@ -109,7 +112,7 @@ func (c *Config) complete() (err error) {
 		return ConfigError{errors.New("the configuration lacks Log, FS or Clock: start from DefaultConfig")}
 	case c.Memory && c.Member != nil:
 		return ConfigError{errors.New("a cluster member needs a store, so Memory must not be set")}
-	case c.Credentials.TLS == nil && (c.Addresses.TLS != "" || c.Addresses.Wire3TLS != "" || c.Addresses.HTTPS != ""):
+	case c.Credentials.TLS == nil && (c.TLSOnly || c.Addresses.TLS != "" || c.Addresses.Wire3TLS != "" || c.Addresses.HTTPS != ""):
 		return ConfigError{errors.New("an address for TLS needs Credentials.TLS")}
 	}
 	if c.Member != nil && c.Member.Self > wire3.SlotsMax && (c.Addresses.Wire3 != "" || c.Addresses.Wire3TLS != "") {

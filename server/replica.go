@@ -114,7 +114,7 @@ func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (nod
 		WallClock:   func() int64 { return time.Now().UnixNano() },
 	}
 	if c.Member != nil {
-		cfg.PingInterval = cfg.Consensus.ElectionTimeout
+		cfg.PingInterval, cfg.TLSOnClientPort = cfg.Consensus.ElectionTimeout, c.TLSOnly
 	}
 	if !c.Memory {
 		cfg.Consensus.SnapshotBytes = snapshotBytes

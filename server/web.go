@@ -50,6 +50,8 @@ func newWeb(c *Config, b *backend.Backend, set *metrics.Set) *web {
 // listen opens the ports. Call close even if it fails.
 func (w *web) listen() error {
 	c, log := w.cfg, w.cfg.Log.Logger
+	// This offers no HTTP/2, so the limit on connections also bounds the calls.
+	secure := &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return c.Credentials.TLS.Get().Config, nil }}
 	if c.Addresses.HTTP != "" {
 		ln, err := net.Listen("tcp", c.Addresses.HTTP)
 		if err != nil {
@@ -62,17 +64,19 @@ func (w *web) listen() error {
 			Clients: c.Credentials.Clients, Hosts: c.httpHosts(), Profiling: c.Pprof,
 		}))
 		w.httpAddr = ln.Addr()
-		w.serve(admin.WrongPortListener(ln, w.backend, httpPortLine, logMisdirectedClient(c.Addresses.Listen, log)), mux)
+		if c.TLSOnly {
+			w.serve(admin.TLSListener(ln, w.backend, secure), mux)
+		} else {
+			w.serve(admin.WrongPortListener(ln, w.backend, httpPortLine, logMisdirectedClient(c.Addresses.Listen, log)), mux)
+		}
 	}
 	if c.Addresses.HTTPS != "" {
 		ln, err := net.Listen("tcp", c.Addresses.HTTPS)
 		if err != nil {
 			return portError(fmt.Errorf("the HTTPS port: %w", err))
 		}
-		// This offers no HTTP/2, so the limit on connections also bounds the calls.
-		cfg := &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return c.Credentials.TLS.Get().Config, nil }}
 		w.httpsAddr = ln.Addr()
-		w.serve(tls.NewListener(admin.BoundedListener(ln, httpsConnsReserved, w.backend), cfg), http.NewServeMux())
+		w.serve(tls.NewListener(admin.BoundedListener(ln, httpsConnsReserved, w.backend), secure), http.NewServeMux())
 	}
 	return nil
 }

@@ -19,6 +19,8 @@ func (f *serveFlags) addresses(own consensus.Addresses) server.Addresses {
 	at := server.Addresses{Listen: defaultListen, HTTP: defaultHTTP}
 	if own != (consensus.Addresses{}) {
 		at = server.MemberAddresses(own)
+	} else if f.SecretsDir != "" {
+		at = server.Addresses{Listen: defaultListenWithSecrets, HTTP: defaultHTTPWithSecrets}
 	}
 	for _, flag := range []struct {
 		to    *string
@@ -33,6 +35,9 @@ func (f *serveFlags) addresses(own consensus.Addresses) server.Addresses {
 	}
 	if f.HTTP != nil {
 		at.HTTP = *f.HTTP
+	}
+	if f.SecretsDir != "" {
+		return f.encrypted(at)
 	}
 	return at
 }

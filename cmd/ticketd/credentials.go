@@ -34,7 +34,7 @@ func (f *serveFlags) checkTLS() error {
 	case f.ListenHTTPS != "" && (f.TLSCert == "" || f.TLSKey == ""):
 		return usage("--listen-https requires --tls-cert and --tls-key")
 	case (f.TLSCert == "") != (f.TLSKey == ""),
-		f.Cluster == "" && f.ListenTLS == "" && f.Listen3TLS == "" && f.ListenHTTPS == "" && f.TLSCert != "",
+		f.Cluster == "" && f.SecretsDir == "" && f.ListenTLS == "" && f.Listen3TLS == "" && f.ListenHTTPS == "" && f.TLSCert != "",
 		(f.ListenTLS != "" || f.Listen3TLS != "") && f.TLSCert == "":
 		return usage("--listen-tls or --listen3-tls, --tls-cert and --tls-key must be set together")
 	case (f.PeerTLSCert == "") != (f.PeerTLSKey == ""), (f.PeerTLSCert == "") != (f.PeerTLSCA == ""):
@@ -47,6 +47,9 @@ func (f *serveFlags) checkTLS() error {
 func (f *serveFlags) readCertificates(k *server.Credentials, own consensus.Addresses) (err error) {
 	if f.TLSCert != "" {
 		pair := credentials.Pair{CertFlag: "--tls-cert", Cert: f.TLSCert, KeyFlag: "--tls-key", Key: f.TLSKey}
+		if own.TLS == "" && f.SecretsDir != "" {
+			own.TLS = own.Client
+		}
 		if k.TLS, err = credentials.ForClients(pair, own.TLS); err != nil {
 			return usageError{err}
 		}
@@ -57,6 +60,22 @@ func (f *serveFlags) readCertificates(k *server.Credentials, own consensus.Addre
 		}
 	}
 	return nil
+}
+
+// readAsMember reads the credentials as serve will for a member at these addresses, so that
+// init and join make no member that could not start with them.
+func (f *serveFlags) readAsMember(at consensus.Addresses) (k server.Credentials, err error) {
+	if err := f.useSecretsDir(true); err != nil {
+		return k, err
+	}
+	if err := f.checkTLS(); err != nil {
+		return k, err
+	}
+	if k, err = f.readSecrets(); err != nil {
+		return k, err
+	}
+	err = f.readCertificates(&k, at)
+	return k, err
 }
 
 // peerCertificateError may only mean that the certificate is for the member's new address.

@@ -13,6 +13,7 @@ import (
 // --max-keys); the flag wins.
 type cli struct {
 	Serve   serveFlags   `cmd:"" help:"Run a standalone server, or with --cluster one cluster member. Logs \"ready\" once it accepts clients."`
+	Certs   certsFlags   `cmd:"" help:"Make the CA, certificates and secrets: one folder for each host, and one for clients. Run it again to add a host or to renew."`
 	Init    initFlags    `cmd:"" help:"Create the data directory of a new cluster's member, or convert a standalone server's (run once)."`
 	Join    joinFlags    `cmd:"" help:"Add a member to a running cluster, and create its data directory (run once)."`
 	Recover recoverFlags `cmd:"" help:"Begin a cluster anew on one surviving member, after the loss of a majority. All locks are lost."`
@@ -53,6 +54,7 @@ type serveFlags struct {
 	Heartbeat         time.Duration `default:"100ms" placeholder:"DURATION" help:"Interval between leader heartbeats (default ${default})."`
 	ElectionTimeout   time.Duration `default:"500ms" placeholder:"DURATION" help:"Time without a heartbeat before an election starts; at least three times --heartbeat (default ${default})."`
 
+	SecretsDir     string `type:"path" placeholder:"DIR" help:"This host's folder from \"ticketd certs\". It stands in for the flags that name certificates and secrets. All ports then speak only TLS, and --http serves HTTPS; a standalone server listens on all interfaces (default: none)."`
 	AuthTokenFile  string `type:"path" placeholder:"FILE" help:"Client secrets, one per line; any is accepted. In all secret files, a line that starts with # is a comment, and must not come first. This or --rights-file is required unless bound to loopback (default: none)."`
 	AdminTokenFile string `type:"path" placeholder:"FILE" help:"Admin secrets for --http, one per line, sent as Authorization: Bearer SECRET (default: none)."`
 	RightsFile     string `type:"path" placeholder:"FILE" help:"TOML file of named client secrets and the key prefixes that each may read or write. With it, every port requires a secret, on loopback too (default: none)."`

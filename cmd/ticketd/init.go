@@ -24,6 +24,8 @@ type initFlags struct {
 	Member  []string `sep:" " placeholder:"N=CLIENT,PEER[,http=A][,tls=A][,wire3=A]" help:"Instead of --address: a member and its client and peer addresses. Repeat for each of the three or five members, with the same list on all of them."`
 	Node    *int     `placeholder:"N" help:"With --member: the number of this member, starting at 1."`
 	Join    bool     `help:"With --member: create a replacement for a lost or retired store; activate it with \"ticket replace-store\"."`
+
+	SecretsDir string `type:"path" placeholder:"DIR" help:"The folder from \"ticketd certs\" that the member will be started with. Nothing is created unless it fits the member's address (default: no check)."`
 }
 
 // nameMaxBytes bounds a cluster's name.
@@ -65,6 +67,9 @@ func (f *initFlags) createFounder(out *output) error {
 	if err := m.CheckOptionalAddresses(); err != nil {
 		return usage("--member: %w", err)
 	}
+	if err := checkSecretsDir(f.SecretsDir, m.Own().Addresses); err != nil {
+		return err
+	}
 	if err := m.CreateStore(vfs.Default, f.DataDir); err != nil {
 		return err
 	}
@@ -78,10 +83,13 @@ func (f *initFlags) createFounder(out *output) error {
 // createSole creates the store of a cluster of one.
 func (f *initFlags) createSole(out *output) error {
 	at, err := memberaddr.ParseAddress(f.Address, consensus.Addresses{})
-	switch {
-	case err != nil:
+	if err != nil {
 		return usage("--address %w", err)
-	case f.Convert:
+	}
+	if err := checkSecretsDir(f.SecretsDir, at); err != nil {
+		return err
+	}
+	if f.Convert {
 		return f.convert(out, at)
 	}
 	m := memberlist.NewSole(f.Cluster, consensus.StoreID(storage.NewID()), at)
@@ -93,8 +101,8 @@ func (f *initFlags) createSole(out *output) error {
 		return err
 	}
 	printCreated(out, m, f.DataDir)
-	printStart(out, m, f.DataDir)
-	printGrowth(out, m)
+	printStart(out, m, f.DataDir, f.SecretsDir)
+	printGrowth(out, m, f.SecretsDir)
 	return nil
 }
 
@@ -115,8 +123,8 @@ func (f *initFlags) convert(out *output, at consensus.Addresses) error {
 		fmt.Fprintf(out.stdout, "clients of wire 3 have no service until the cluster has three voters, and then need their addresses and the fingerprint %s\n",
 			memberlist.HexFingerprint(m))
 	}
-	printStart(out, m, f.DataDir)
-	printGrowth(out, m)
+	printStart(out, m, f.DataDir, f.SecretsDir)
+	printGrowth(out, m, f.SecretsDir)
 	fmt.Fprintln(out.stdout, "delete all backups and snapshots of this store: a server that starts on one would grant locks beside the cluster")
 	return nil
 }
@@ -148,10 +156,20 @@ func printCreated(out *output, m *memberlist.List, dir string) {
 	fmt.Fprintf(out.stdout, "store %s of node %d in cluster %s created in %s\n", storage.ID(m.Store), m.Self, m.Cluster, dir)
 }
 
-func printStart(out *output, m *memberlist.List, dir string) {
+// printStart and printGrowth take an empty secretsDir if none was given.
+func printStart(out *output, m *memberlist.List, dir, secretsDir string) {
+	if secretsDir != "" {
+		fmt.Fprintf(out.stdout, "start it: ticketd serve --data-dir %s --cluster %s --secrets-dir %s (for the service, set TICKETD_CLUSTER=%[2]s and TICKETD_SECRETS_DIR=%[3]s)\n",
+			dir, m.Cluster, secretsDir)
+		return
+	}
 	fmt.Fprintf(out.stdout, "start it, with its secrets: ticketd serve --data-dir %s --cluster %s (for the service, set TICKETD_CLUSTER=%[2]s)\n", dir, m.Cluster)
 }
 
-func printGrowth(out *output, m *memberlist.List) {
-	fmt.Fprintf(out.stdout, "to add a member, run on its machine: ticketd join %s --data-dir DIR --address HOST\n", m.Own().Peer)
+func printGrowth(out *output, m *memberlist.List, secretsDir string) {
+	flags := "--data-dir DIR --address HOST"
+	if secretsDir != "" {
+		flags += " --secrets-dir ITS_FOLDER"
+	}
+	fmt.Fprintf(out.stdout, "to add a member, run on its machine: ticketd join %s %s\n", m.Own().Peer, flags)
 }

@@ -27,6 +27,7 @@ type joinFlags struct {
 	Cluster  string        `placeholder:"NAME" help:"Fail unless the cluster has this name (default: any)."`
 	Timeout  time.Duration `default:"1m" placeholder:"DURATION" help:"How long to wait for the cluster to add the member (default ${default})."`
 
+	SecretsDir        string `type:"path" placeholder:"DIR" help:"The new member's folder from \"ticketd certs\". It stands in for the four flags below (default: none)."`
 	ClusterSecretFile string `type:"path" placeholder:"FILE" help:"Cluster secrets, as for \"ticketd serve\" (default: none)."`
 	PeerTLSCert       string `name:"peer-tls-cert" type:"path" placeholder:"FILE" help:"The new member's certificate chain for connections between members, as for \"ticketd serve\" (default: no TLS)."`
 	PeerTLSKey        string `name:"peer-tls-key" type:"path" placeholder:"FILE" help:"Private key for --peer-tls-cert, in PEM."`
@@ -74,8 +75,7 @@ func (f *joinFlags) check() (at consensus.Addresses, err error) {
 	return at, nil
 }
 
-// contact says how to reach the cluster. It reads the credentials as serve will, so that a member
-// which could not start with them is not added.
+// contact says how to reach the cluster.
 func (f *joinFlags) contact(at consensus.Addresses) (via transport.JoinConfig, err error) {
 	var isHost bool
 	if via.Address, isHost = memberaddr.WithPort(f.Via, memberaddr.PeerPort); !isHost {
@@ -83,14 +83,11 @@ func (f *joinFlags) contact(at consensus.Addresses) (via transport.JoinConfig, e
 			return via, usage("%q: expected the host of a running member, or the host and port of its peer address", f.Via)
 		}
 	}
-	serve := serveFlags{ClusterSecretFile: f.ClusterSecretFile, PeerTLSCert: f.PeerTLSCert, PeerTLSKey: f.PeerTLSKey, PeerTLSCA: f.PeerTLSCA}
-	if err := serve.checkTLS(); err != nil {
-		return via, err
+	serve := serveFlags{
+		SecretsDir: f.SecretsDir, ClusterSecretFile: f.ClusterSecretFile,
+		PeerTLSCert: f.PeerTLSCert, PeerTLSKey: f.PeerTLSKey, PeerTLSCA: f.PeerTLSCA,
 	}
-	k, err := serve.readSecrets()
-	if err == nil {
-		err = serve.readCertificates(&k, at)
-	}
+	k, err := serve.readAsMember(at)
 	if err == nil && k.PeerTLS != nil {
 		via.TLS = k.PeerTLS.Get().Config
 	}
@@ -123,7 +120,7 @@ func (f *joinFlags) join(out *output, via transport.JoinConfig, dir *storage.Res
 		return fmt.Errorf("%w; the cluster has added node %d as a learner: run this command again, or `ticket member remove %[2]d`", err, joined.Node)
 	}
 	printCreated(out, m, f.DataDir)
-	printStart(out, m, f.DataDir)
+	printStart(out, m, f.DataDir, f.SecretsDir)
 	fmt.Fprintln(out.stdout, "it gets a vote by itself once it has caught up, if it replaces a voter or the number of voters is then odd; `ticket member list` shows that")
 	return nil
 }
@@ -197,7 +194,7 @@ func (f *joinFlags) confirm(out *output, via transport.JoinConfig, at consensus.
 		return fmt.Errorf("%w; empty the directory, and join again with --replaces %d", err, m.Self)
 	}
 	fmt.Fprintf(out.stdout, "store %s in %s has already joined cluster %s as node %d\n", storage.ID(m.Store), f.DataDir, m.Cluster, m.Self)
-	printStart(out, m, f.DataDir)
+	printStart(out, m, f.DataDir, f.SecretsDir)
 	return nil
 }
 

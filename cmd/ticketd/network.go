@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,7 +94,7 @@ func (f *serveFlags) checkNetwork(ctx context.Context, cfg *server.Config, n net
 				a.flag, a.value, ip.String())}
 		}
 	}
-	if err := f.checkReach(cfg.Addresses, cfg.Credentials, loopback); err != nil {
+	if err := cmp.Or(f.checkClear(cfg.Addresses, loopback), f.checkReach(cfg.Addresses, cfg.Credentials, loopback)); err != nil {
 		return err
 	}
 	return missing

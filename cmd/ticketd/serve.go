@@ -22,6 +22,9 @@ var upgradeDelay string
 
 // configure checks the flags, reads the files that they name, and fills in cfg.
 func (f *serveFlags) configure(cfg *server.Config) (err error) {
+	if err := f.useSecretsDir(f.Cluster != ""); err != nil {
+		return err
+	}
 	if err := f.check(); err != nil {
 		return err
 	}
@@ -56,7 +59,7 @@ func (f *serveFlags) configure(cfg *server.Config) (err error) {
 // copySettings copies the flags that go into cfg as they are.
 func (f *serveFlags) copySettings(cfg *server.Config) {
 	cfg.DataDir, cfg.Memory, cfg.RequireStore, cfg.TokenFloor = f.DataDir, f.Memory, f.RequireStore, f.TokenFloor
-	cfg.GrantAfter = f.GrantAfter
+	cfg.GrantAfter, cfg.TLSOnly = f.GrantAfter, f.SecretsDir != ""
 	cfg.Heartbeat, cfg.ElectionTimeout, cfg.StayOnVersion = f.Heartbeat, f.ElectionTimeout, f.StayOnVersion
 	cfg.WaitZeroBlocks, cfg.ReleaseOnDisconnect = f.WaitZero == "block", f.ReleaseOnDisconnect
 	cfg.AllowPlainHTTP = f.AllowPlainHTTP

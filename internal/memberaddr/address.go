@@ -49,8 +49,8 @@ var (
 	onlyNumbers    = regexp.MustCompile(`^[0-9.]+$`)
 )
 
-// isHostName does not take a mistyped IP address, or a member's number, for a name.
-func isHostName(host string) bool {
+// IsHostName reports whether host can be a DNS name. It does not take a mistyped IP address, or a member's number, for a name.
+func IsHostName(host string) bool {
 	return nameCharacters.MatchString(host) && !onlyNumbers.MatchString(host)
 }
 
@@ -61,7 +61,7 @@ func WithPort(host, port string) (string, bool) {
 		host = host[1 : len(host)-1]
 	}
 	_, err := netip.ParseAddr(host)
-	return net.JoinHostPort(host, port), err == nil || isHostName(host)
+	return net.JoinHostPort(host, port), err == nil || IsHostName(host)
 }
 
 func parseHost(host string, like Addresses) (Addresses, error) {
@@ -138,7 +138,7 @@ func Check(a Addresses) error {
 		host, _, _ := net.SplitHostPort(address)
 		ip, err := netip.ParseAddr(host)
 		switch {
-		case err != nil && !isHostName(host):
+		case err != nil && !IsHostName(host):
 			return fmt.Errorf("%q is neither a host name nor an IP address", host)
 		case ip.IsUnspecified():
 			return fmt.Errorf("others can't dial %s: give a name or an address of the machine; "+

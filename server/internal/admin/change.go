@@ -12,11 +12,13 @@ import (
 type NotLeaderError struct{ HTTP string } // its HTTP address; empty: not known
 
 // Error names the leader.
-func (e *NotLeaderError) Error() string {
+func (e *NotLeaderError) Error() string { return e.text("http") }
+
+func (e *NotLeaderError) text(scheme string) string {
 	if e.HTTP == "" {
 		return "not the leader, and no leader with an HTTP address is known"
 	}
-	return "not the leader; use http://" + e.HTTP
+	return "not the leader; use " + scheme + "://" + e.HTTP
 }
 
 // ConflictError is a change that the current state does not allow.
@@ -37,7 +39,7 @@ func (h *handler) replace(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
 	defer cancel()
-	writeOutcome(w, h.source.Replace(ctx, replacement))
+	writeOutcome(w, r, h.source.Replace(ctx, replacement))
 }
 
 func readReplacement(w http.ResponseWriter, r *http.Request) (Replacement, error) {
@@ -65,23 +67,25 @@ func (h *handler) upgrade(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
 	defer cancel()
-	writeOutcome(w, h.source.Upgrade(ctx))
+	writeOutcome(w, r, h.source.Upgrade(ctx))
 }
 
 // release takes a key from its holder.
 func (h *handler) release(w http.ResponseWriter, r *http.Request, q Query) {
 	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
 	defer cancel()
-	writeOutcome(w, h.source.Release(ctx, Release{Key: q.Key, Token: q.Token, By: r.RemoteAddr, Caller: q.Caller}))
+	writeOutcome(w, r, h.source.Release(ctx, Release{Key: q.Key, Token: q.Token, By: r.RemoteAddr, Caller: q.Caller}))
 }
 
 // writeOutcome answers a request for a change.
-func writeOutcome(w http.ResponseWriter, err error) {
+func writeOutcome(w http.ResponseWriter, r *http.Request, err error) {
 	var notLeader *NotLeaderError
 	var conflict *ConflictError
 	switch {
 	case err == nil:
 		fmt.Fprintln(w, "done")
+	case errors.As(err, &notLeader) && r.TLS != nil:
+		http.Error(w, notLeader.text("https"), http.StatusMisdirectedRequest)
 	case errors.As(err, &notLeader):
 		http.Error(w, err.Error(), http.StatusMisdirectedRequest)
 	case errors.As(err, &conflict):

@@ -22,6 +22,12 @@ func BoundedListener(ln net.Listener, reserved int, spare Descriptors) net.Liste
 	return &boundedListener{Listener: ln, reserved: reserved, spare: spare}
 }
 
+// TLSListener is a BoundedListener for the routes of Handler over TLS. It greets no silent
+// connection, as a WrongPortListener does, because a lock client with TLS speaks first.
+func TLSListener(ln net.Listener, spare Descriptors, cfg *tls.Config) net.Listener {
+	return tls.NewListener(BoundedListener(ln, connsReserved, spare), cfg)
+}
+
 type boundedListener struct {
 	net.Listener
 	reserved int

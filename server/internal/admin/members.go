@@ -51,7 +51,7 @@ func (h *handler) changeMembers(route memberRoute) http.HandlerFunc {
 		defer cancel()
 		plan, err := h.source.ChangeMembers(ctx, change)
 		if err != nil {
-			writeOutcome(w, err)
+			writeOutcome(w, r, err)
 			return
 		}
 		plan.Advice = notNil(plan.Advice)

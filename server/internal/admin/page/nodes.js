@@ -59,7 +59,7 @@ export function showNodes(status) {
     const [kind, state] = health(m, status);
     c.item.className = "node" + { good: "", warn: " sick", bad: " down" }[kind];
     if (self || !m.http) c.name.removeAttribute("href");
-    else c.name.href = "http://" + m.http + "/";
+    else c.name.href = location.protocol + "//" + m.http + "/";
     c.name.title = self ? "this page" : m.http ? "its page" : "";
     put(c.client, m.client);
     c.dot.className = "dot " + kind;

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"ticketing/internal/secretsdir"
+)
+
+type certsFlags struct {
+	Hosts []string `arg:"" optional:"" name:"host" sep:"none" help:"The name or IP address of a server, as in its --address. Further names of the same server follow after commas."`
+
+	Name      []string `env:"-" placeholder:"NAME[:PORT]" help:"A name for every certificate, such as the DNS name for all members, or a load balancer's. Clients dial the first one that was ever given. May be repeated (default: clients dial the hosts)."`
+	Dir       string   `env:"-" default:"ticketd-secrets" placeholder:"DIR" help:"Where the folders are (default ./${default})."`
+	Renew     bool     `env:"-" help:"Replace the certificates of the hosts that are named, or else of all."`
+	Days      int      `env:"-" default:"730" placeholder:"N" help:"How long a new certificate is valid (default ${default})."`
+	Remove    []string `env:"-" placeholder:"NAME" help:"Forget a host, or one name. May be repeated (default: none)."`
+	Overwrite bool     `env:"-" help:"After you have changed a secret or ca.crt in DIR/ca: replace the copies in the other folders."`
+}
+
+// Help is printed below the flags.
+func (*certsFlags) Help() string {
+	return `The first run creates DIR/ca, with a CA and three secrets, and later runs never change those. Keep that folder off the servers. Copy DIR/HOST to its server, for "ticketd serve --secrets-dir", and DIR/clients to the clients, for TICKET_SECRETS_DIR. Hosts and names are remembered, so a later run needs only the new ones. If clients reach a host at another port than 5225, write HOST:PORT.
+
+Examples:
+
+    ticketd certs a.example b.example c.example --name locks.example
+    ticketd certs d.example,192.0.2.4
+    ticketd certs --renew`
+}
+
+// Run makes or updates the folders.
+func (f *certsFlags) Run(out *output) error {
+	request, err := f.request()
+	if err != nil {
+		return err
+	}
+	result, err := secretsdir.Update(request)
+	if errors.As(err, new(secretsdir.RequestError)) {
+		return usageError{err}
+	}
+	if err == nil {
+		f.print(out, result)
+	}
+	return err
+}
+
+func (f *certsFlags) request() (r secretsdir.Request, err error) {
+	switch {
+	case f.Dir == "":
+		return r, usage("--dir must not be empty")
+	case f.Days < 1 || f.Days > secretsdir.AuthorityDays:
+		return r, usage("--days %d: expected 1 to %d", f.Days, secretsdir.AuthorityDays)
+	}
+	r = secretsdir.Request{Dir: f.Dir, Renew: f.Renew, Overwrite: f.Overwrite, Days: f.Days, Now: time.Now()}
+	if r.Hosts, err = parseEach(f.Hosts, secretsdir.ParseHost); err != nil {
+		return r, usageError{err}
+	}
+	if r.Shared, err = parseEach(f.Name, secretsdir.ParseName); err != nil {
+		return r, usage("--name: %w", err)
+	}
+	if r.Remove, err = parseEach(f.Remove, secretsdir.ParseName); err != nil {
+		return r, usage("--remove: %w", err)
+	}
+	return r, nil
+}
+
+func parseEach[T any](texts []string, parse func(string) (T, error)) (values []T, err error) {
+	for _, text := range texts {
+		value, err := parse(text)
+		if err != nil {
+			return nil, err
+		}
+		values = append(values, value)
+	}
+	return values, nil
+}
+
+func (f *certsFlags) print(out *output, result secretsdir.Result) {
+	state := "unchanged"
+	if result.NewAuthority {
+		state = "created, with a NEW CA and new secrets; keep it safe, and off the servers"
+	}
+	fmt.Fprintf(out.stdout, "%s: %s (the CA is valid until %s)\n", filepath.Join(f.Dir, "ca"), state, result.AuthorityEnd.Format(time.DateOnly))
+	for _, folder := range result.Folders {
+		fmt.Fprintf(out.stdout, "%s: %s\n", folder.Path, describeFolder(folder))
+		for _, name := range folder.Kept {
+			fmt.Fprintf(out.stderr, "ticketd: %s differs from the file in %s, and was kept; --overwrite replaces it\n",
+				filepath.Join(folder.Path, name), filepath.Join(f.Dir, "ca"))
+		}
+	}
+	if f.Remove != nil {
+		fmt.Fprintln(out.stdout, "--remove deletes no folder and revokes nothing: whoever has a host's folder keeps access until the secrets are changed")
+	}
+}
+
+func describeFolder(folder secretsdir.Folder) string {
+	to, use, certificate := "the clients", "TICKET_SECRETS_DIR", ""
+	if folder.Names != nil {
+		to, use = "that host", "--secrets-dir"
+		certificate = fmt.Sprintf(" (valid until %s for %s)", folder.End.Format(time.DateOnly), strings.Join(folder.Names, ", "))
+	}
+	switch {
+	case folder.Created:
+		return fmt.Sprintf("created; copy it to %s, for %s%s", to, use, certificate)
+	case folder.Written != nil:
+		return fmt.Sprintf("changed; copy %s to %s%s", strings.Join(folder.Written, ", "), to, certificate)
+	}
+	return "unchanged" + certificate
+}

@@ -1,0 +1,209 @@
+package secretsdir
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"ticketing/internal/clientenv"
+)
+
+// Request is the command line of "ticketd certs".
+type Request struct {
+	Dir    string
+	Hosts  []Host // to add, or to give more names
+	Shared []Name // to add to every certificate
+	Remove []Name
+	// Renew replaces the certificates of Hosts, or all if there are none, even if they are still good.
+	Renew bool
+	// Overwrite replaces the copies of the CA's certificate and of the secrets where they differ from DIR/ca.
+	Overwrite bool
+	Days      int // how long a new certificate is valid
+	Now       time.Time
+}
+
+// RequestError is a mistake in the request. Nothing has been changed.
+type RequestError struct{ error }
+
+// Result says what Update has done.
+type Result struct {
+	NewAuthority bool
+	AuthorityEnd time.Time
+	Folders      []Folder // those of the hosts, and then the one for clients
+}
+
+// Folder is the outcome for one folder.
+type Folder struct {
+	Path    string
+	Created bool
+	Names   []string  // in its certificate; nil for the clients' folder
+	End     time.Time // of its certificate
+	Written []string  // the names of the files that are new or have changed
+	Kept    []string  // those of the files that differ from DIR/ca, and were left alone
+
+	texts map[string][]byte // of Written
+}
+
+// Update brings the folders in r.Dir in line with DIR/ca, which it first creates if r.Dir is new. It
+// never changes the CA or a secret in DIR/ca. It writes nothing else before it has checked all
+// folders, and if it is interrupted, the next run completes the work.
+func Update(r Request) (result Result, err error) {
+	if err := r.prepare(); err != nil {
+		return result, err
+	}
+	lock, err := lockFolder(r.Dir)
+	if err != nil {
+		return result, err
+	}
+	defer lock.Close()
+	if result.NewAuthority = !exists(r.sourceDir()); result.NewAuthority {
+		if err := r.begin(); err != nil {
+			return result, err
+		}
+	}
+	s, err := readSource(r.sourceDir(), r.Now)
+	if err != nil {
+		return result, err
+	}
+	result.AuthorityEnd = s.authority.cert.NotAfter
+	if err := s.roster.apply(&r); err != nil {
+		return result, RequestError{err}
+	}
+	if result.Folders, err = r.plan(s); err != nil {
+		return result, err
+	}
+	return result, r.write(s, result.Folders)
+}
+
+func (r *Request) sourceDir() string { return filepath.Join(r.Dir, authorityFolder) }
+
+// exists is false only if path is surely absent.
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// prepare creates r.Dir, unless the request is wrong for a directory that has no CA.
+func (r *Request) prepare() error {
+	if exists(r.sourceDir()) {
+		return nil
+	}
+	if r.Renew || r.Overwrite || r.Remove != nil {
+		return RequestError{fmt.Errorf("there is no CA in %s: give the directory of the first run with --dir", r.sourceDir())}
+	}
+	if err := new(roster).apply(r); err != nil {
+		return RequestError{err}
+	}
+	return os.MkdirAll(r.Dir, folderMode)
+}
+
+// begin creates DIR/ca, unless there are signs that it has only been moved away.
+func (r *Request) begin() error {
+	entries, err := os.ReadDir(r.Dir)
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		path := filepath.Join(r.Dir, entry.Name())
+		if entry.Name() == clientenv.CAFile || entry.IsDir() && entry.Name()[0] != '.' && exists(filepath.Join(path, clientenv.CAFile)) {
+			return fmt.Errorf("%s belongs to a CA, but %s is missing: put that folder back, or choose another --dir for a new CA", path, r.sourceDir())
+		}
+	}
+	var first roster
+	if err := first.apply(r); err != nil {
+		return RequestError{err}
+	}
+	return createSource(r.sourceDir(), first, r.Now)
+}
+
+// plan decides what to write.
+func (r *Request) plan(s *source) (folders []Folder, err error) {
+	for _, h := range s.roster.Hosts {
+		f, err := r.planCopies(s, h.folder(), hostCopies)
+		if err == nil {
+			err = r.planCertificate(s, h, &f)
+		}
+		if err != nil {
+			return nil, err
+		}
+		folders = append(folders, f)
+	}
+	f, err := r.planCopies(s, ClientsFolder, clientsCopies)
+	return append(folders, f), err
+}
+
+func (f *Folder) put(name string, text []byte) {
+	f.Written, f.texts[name] = append(f.Written, name), text
+}
+
+// planCopies covers everything but a certificate and its key.
+func (r *Request) planCopies(s *source, folder string, copies []string) (Folder, error) {
+	f := Folder{Path: filepath.Join(r.Dir, folder), texts: map[string][]byte{}}
+	f.Created = !exists(f.Path)
+	for _, name := range copies {
+		path := filepath.Join(f.Path, name)
+		switch old, err := readIfThere(path); {
+		case err != nil:
+			return f, err
+		case bytes.Equal(old, s.files[name]):
+		case old == nil || r.Overwrite:
+			f.put(name, s.files[name])
+		case name == clientenv.CAFile && !s.authority.isAmong(old):
+			return f, fmt.Errorf("%s is of another CA than the one in %s: move that folder away, or pass --overwrite to replace its CA and its secrets", path, r.sourceDir())
+		default:
+			f.Kept = append(f.Kept, name)
+		}
+	}
+	addresses := []byte(strings.Join(s.roster.addresses(), "\n") + "\n")
+	old, err := readIfThere(filepath.Join(f.Path, clientenv.AddressesFile))
+	if !bytes.Equal(old, addresses) {
+		f.put(clientenv.AddressesFile, addresses)
+	}
+	return f, err
+}
+
+func (r *Request) planCertificate(s *source, h Host, f *Folder) (err error) {
+	var p keyPair
+	if p.cert, err = readIfThere(filepath.Join(f.Path, clientenv.CertificateFile)); err != nil {
+		return err
+	}
+	if p.key, err = readIfThere(filepath.Join(f.Path, clientenv.KeyFile)); err != nil {
+		return err
+	}
+	f.Names = s.roster.certified(h)
+	renew := r.Renew && (len(r.Hosts) == 0 || slices.ContainsFunc(r.Hosts, h.sameFolder))
+	if renew || !s.authority.vouchesFor(p, f.Names, r.Now) {
+		if p, err = s.authority.issue(f.Names, r.Now, r.Days); err != nil {
+			return fmt.Errorf("the certificate for %s: %w", h.folder(), err)
+		}
+		f.put(clientenv.KeyFile, p.key)
+		f.put(clientenv.CertificateFile, p.cert)
+	}
+	f.End = parseCertificates(p.cert)[0].NotAfter
+	return nil
+}
+
+func (r *Request) write(s *source, folders []Folder) error {
+	if text := s.roster.encode(); !bytes.Equal(text, s.files[rosterFile]) {
+		if err := writeFile(filepath.Join(r.sourceDir(), rosterFile), text, modeOf(rosterFile)); err != nil {
+			return err
+		}
+	}
+	for _, f := range folders {
+		if err := os.MkdirAll(f.Path, folderMode); err != nil {
+			return err
+		}
+		for _, name := range f.Written {
+			if err := writeFile(filepath.Join(f.Path, name), f.texts[name], modeOf(name)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,272 @@
+package secretsdir
+
+import (
+	"bytes"
+	"crypto/x509"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"ticketing/internal/credentials"
+)
+
+// folders is a directory of "ticketd certs".
+type folders struct {
+	t   *testing.T
+	dir string
+}
+
+func newFolders(t *testing.T, hosts ...string) folders {
+	f := folders{t, filepath.Join(t.TempDir(), "secrets")}
+	if hosts != nil {
+		f.update(Request{}, hosts...)
+	}
+	return f
+}
+
+func (f folders) must(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func (f folders) at(name string) string { return filepath.Join(f.dir, name) }
+
+func (f folders) read(name string) []byte {
+	f.t.Helper()
+	text, err := os.ReadFile(f.at(name))
+	f.must(err)
+	return text
+}
+
+func (f folders) write(name string, text []byte) { f.must(os.WriteFile(f.at(name), text, 0o600)) }
+
+func (f folders) try(r Request, hosts ...string) (Result, error) {
+	r.Dir, r.Days = f.dir, 30
+	if r.Now.IsZero() {
+		r.Now = time.Now()
+	}
+	for _, text := range hosts {
+		h, err := ParseHost(text)
+		if err != nil {
+			return Result{}, err
+		}
+		r.Hosts = append(r.Hosts, h)
+	}
+	return Update(r)
+}
+
+func (f folders) update(r Request, hosts ...string) Result {
+	f.t.Helper()
+	result, err := f.try(r, hosts...)
+	f.must(err)
+	return result
+}
+
+func (f folders) contents() map[string]string {
+	files := map[string]string{}
+	_ = fs.WalkDir(os.DirFS(f.dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			files[name] = string(f.read(name))
+		}
+		return nil
+	})
+	return files
+}
+
+// changes runs an update, and requires that exactly these files are new or different afterwards.
+func (f folders) changes(want string, r Request, hosts ...string) Result {
+	f.t.Helper()
+	before := f.contents()
+	result := f.update(r, hosts...)
+	after := f.contents()
+	maps.DeleteFunc(after, func(name, text string) bool { return before[name] == text })
+	if got := strings.Join(slices.Sorted(maps.Keys(after)), " "); got != want {
+		f.t.Errorf("changed %q, want %q", got, want)
+	}
+	return result
+}
+
+// refuses requires an error, and that nothing has changed.
+func (f folders) refuses(want string, r Request, hosts ...string) {
+	f.t.Helper()
+	before := f.contents()
+	if _, err := f.try(r, hosts...); err == nil || !strings.Contains(err.Error(), want) {
+		f.t.Errorf("got %v, want %q", err, want)
+	}
+	if !maps.Equal(before, f.contents()) {
+		f.t.Errorf("files have changed in spite of %q", want)
+	}
+}
+
+// trusts reports whether a client with the clients' folder accepts the host's certificate for name.
+func (f folders) trusts(host, name string) bool {
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(f.read("clients/ca.crt"))
+	_, err := parseCertificates(f.read(host + "/tls.crt"))[0].Verify(x509.VerifyOptions{Roots: roots, DNSName: name})
+	return err == nil
+}
+
+func hostFiles(host string) string {
+	return strings.ReplaceAll("@/addresses @/admin-secret @/ca.crt @/client-secret @/cluster-secret @/tls.crt @/tls.key", "@", host)
+}
+
+func TestTheFirstRunGivesEachFolderOnlyWhatItNeeds(t *testing.T) {
+	f := newFolders(t)
+	f.changes(hostFiles("192.0.2.2")+" "+hostFiles("a.example")+
+		" ca/admin-secret ca/ca.crt ca/ca.key ca/client-secret ca/cluster-secret ca/hosts.json clients/addresses clients/ca.crt clients/client-secret",
+		Request{}, "A.example,[2001:db8::1],*.a.example", "192.0.2.2:6000")
+	secrets := map[string]bool{}
+	for name, text := range f.contents() {
+		file, _ := os.Stat(f.at(name))
+		folder, _ := os.Stat(filepath.Dir(f.at(name)))
+		public := strings.HasSuffix(name, ".crt") || strings.HasSuffix(name, "addresses")
+		if folder.Mode().Perm() != 0o700 || file.Mode().Perm() != map[bool]fs.FileMode{true: 0o644, false: 0o600}[public] {
+			t.Errorf("%s has the mode %v, and its folder %v", name, file.Mode(), folder.Mode())
+		}
+		if strings.HasSuffix(name, "-secret") || strings.HasSuffix(name, ".key") {
+			secrets[text] = true
+		}
+	}
+	if len(secrets) != 6 {
+		t.Errorf("%d different secrets and keys, want three of each", len(secrets))
+	}
+	if got := string(f.read("clients/addresses")); got != "a.example:5225\n192.0.2.2:6000\n" {
+		t.Errorf("addresses: %q", got)
+	}
+	for name, want := range map[string]bool{"a.example": true, "2001:db8::1": true, "x.a.example": true, "localhost": true, "127.0.0.1": true, "192.0.2.2": false} {
+		if f.trusts("a.example", name) != want {
+			t.Errorf("valid for %s: %v", name, !want)
+		}
+	}
+	pair := credentials.Pair{Cert: f.at("192.0.2.2/tls.crt"), Key: f.at("192.0.2.2/tls.key")}
+	if _, err := credentials.ForMembers(pair, "", f.at("a.example/ca.crt"), "192.0.2.2:5226"); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestLaterRunsChangeOnlyWhatTheyAreAskedTo(t *testing.T) {
+	f := newFolders(t, "a,a2", "b")
+	const certificates = "a/tls.crt a/tls.key b/tls.crt b/tls.key"
+	f.changes("", Request{}, "a", "b")
+	f.changes("a/tls.crt a/tls.key", Request{Renew: true}, "a")
+	f.changes(certificates, Request{Renew: true})
+	f.changes("b/tls.crt b/tls.key ca/hosts.json", Request{}, "b,b2")
+	f.changes("a/addresses a/tls.crt a/tls.key b/addresses b/tls.crt b/tls.key ca/hosts.json clients/addresses", Request{Shared: []Name{{Host: "all"}}})
+	f.changes(certificates+" ca/hosts.json", Request{Shared: []Name{{"balancer", "443"}}})
+	f.changes(hostFiles("c")+" ca/hosts.json", Request{}, "c")
+	f.changes("b/tls.crt b/tls.key ca/hosts.json", Request{Remove: []Name{{Host: "c"}, {Host: "b2"}}})
+	f.changes(certificates, Request{Renew: true})
+	if !f.trusts("a", "a2") || !f.trusts("c", "all") || !f.trusts("c", "balancer") || f.trusts("b", "b2") || string(f.read("b/addresses")) != "all:5225\n" {
+		t.Errorf("the names were not remembered: %s", f.read("ca/hosts.json"))
+	}
+}
+
+func TestWhatIsLostOrUnusableInAFolderIsMadeAgain(t *testing.T) {
+	f := newFolders(t, "a", "b")
+	f.must(os.RemoveAll(f.at("a")))
+	f.write("b/tls.key", f.read("ca/ca.key")) // as if a renewal had been interrupted
+	f.changes(hostFiles("a")+" b/tls.crt b/tls.key", Request{})
+	f.changes("a/tls.crt a/tls.key b/tls.crt b/tls.key", Request{Now: time.Now().AddDate(0, 0, 31)})
+}
+
+func TestNoCAOrSecretIsReplacedByAccident(t *testing.T) {
+	for _, name := range []string{"ca.key", "ca.crt", "cluster-secret", "hosts.json"} {
+		f := newFolders(t, "a")
+		f.write("ca/"+name, []byte("\n"))
+		f.refuses(name, Request{}, "b")
+		f.must(os.Remove(f.at("ca/" + name)))
+		f.refuses(name+" is missing", Request{}, "b")
+	}
+	f, other := newFolders(t, "a"), newFolders(t, "b")
+	f.must(os.Rename(other.at("b"), f.at("b")))
+	f.refuses("of another CA", Request{Renew: true}, "a", "b")
+	f.write("a/admin-secret", []byte("edited\n"))
+	if kept := f.changes("", Request{}).Folders[0].Kept; !slices.Equal(kept, []string{"admin-secret"}) {
+		t.Errorf("kept %q", kept)
+	}
+	f.changes("a/admin-secret", Request{Overwrite: true})
+	f.must(os.RemoveAll(f.at("ca")))
+	f.refuses("put that folder back", Request{}, "c")
+	newFolders(t).refuses("there is no CA", Request{Renew: true}, "a")
+}
+
+// These are the steps of docs/SECURITY.md. Each certificate is trusted with the CA files of the steps beside it.
+func TestTheCACanBeChangedWithoutAGap(t *testing.T) {
+	f, next := newFolders(t, "a"), newFolders(t, "localhost")
+	step := func(file string, text []byte, r Request, changes string) {
+		t.Helper()
+		f.write(file, text)
+		f.changes(changes, r)
+		if !f.trusts("a", "a") {
+			t.Errorf("not trusted after the change of %s", changes)
+		}
+	}
+	step("ca/ca.crt", append(f.read("ca/ca.crt"), next.read("ca/ca.crt")...), Request{Overwrite: true}, "a/ca.crt clients/ca.crt")
+	step("ca/ca.key", next.read("ca/ca.key"), Request{Renew: true}, "a/tls.crt a/tls.key")
+	step("ca/ca.crt", next.read("ca/ca.crt"), Request{Overwrite: true}, "a/ca.crt clients/ca.crt")
+}
+
+func TestNoCertificateOutlivesItsCA(t *testing.T) {
+	f := newFolders(t, "a")
+	if r := f.update(Request{Now: time.Now().AddDate(0, 0, AuthorityDays-2)}); !r.Folders[0].End.Equal(r.AuthorityEnd) {
+		t.Errorf("the certificate ends %v, and the CA %v", r.Folders[0].End, r.AuthorityEnd)
+	}
+	f.refuses("expired", Request{Now: time.Now().AddDate(0, 0, AuthorityDays+1)})
+}
+
+func TestARenewalKeepsTheGroupsRightToReadAndNoMore(t *testing.T) {
+	f := newFolders(t, "a")
+	f.must(os.Chmod(f.at("a/tls.key"), 0o666))
+	f.update(Request{Renew: true})
+	if info, _ := os.Stat(f.at("a/tls.key")); info.Mode().Perm() != 0o640 {
+		t.Errorf("mode %v", info.Mode())
+	}
+}
+
+func TestWrongNamesChangeNothing(t *testing.T) {
+	fresh, used := newFolders(t), newFolders(t, "a")
+	for host, want := range map[string]string{
+		"../a": "neither", "..": "neither", "": "neither", "a,": "neither", "a..b": "neither", "a b": "neither", "192.0.2.256": "neither",
+		"https://a": "port", "bücher.example": "neither", strings.Repeat("a", 64): "neither", "a:0": "port", "0.0.0.0": "dial", "fe80::1%eth0": "dial",
+		"ca": "another folder", "Clients": "another folder", "*.example": "first name",
+	} {
+		fresh.refuses(want, Request{}, "good", host)
+		used.refuses(want, Request{}, "good", host)
+	}
+	fresh.refuses("at least one host", Request{})
+	if _, err := os.Stat(fresh.dir); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the directory was created: %v", err)
+	}
+	used.refuses("first --name", Request{Shared: []Name{{Host: "*.example"}}})
+	used.refuses("no host or name", Request{Remove: []Name{{Host: "b"}}})
+	used.refuses("at least one host", Request{Remove: []Name{{Host: "a"}}})
+	used.write("ca/hosts.json", bytes.ReplaceAll(used.read("ca/hosts.json"), []byte(`"a"`), []byte(`"../a"`)))
+	used.refuses("hosts.json", Request{})
+}
+
+func TestRunsAtTheSameTimeShareOneCA(t *testing.T) {
+	f, hosts := newFolders(t), []string{"a", "b", "c", "d"}
+	var runs sync.WaitGroup
+	for _, host := range hosts {
+		runs.Go(func() {
+			if _, err := f.try(Request{}, host); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	runs.Wait()
+	for _, host := range hosts {
+		if !f.trusts(host, host) || !bytes.Contains(f.read("clients/addresses"), []byte(host)) {
+			t.Errorf("%s is left out", host)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -19,7 +20,7 @@ const (
 // lockAddrs returns the addresses in --addr, each once.
 func (g *globals) lockAddrs() ([]string, error) {
 	addrs, err := clientenv.Addrs("--addr", g.Addr)
-	if err != nil {
+	if err = cmp.Or(g.folder.err, err); err != nil {
 		return nil, exitError{exitUsage, err}
 	}
 	return addrs, nil
@@ -27,7 +28,13 @@ func (g *globals) lockAddrs() ([]string, error) {
 
 // httpServers returns the servers in --http, or else the hosts in --addr.
 func (g *globals) httpServers() (servers []url.URL, err error) {
+	if g.folder.err != nil {
+		return nil, exitError{exitUsage, g.folder.err}
+	}
 	for _, text := range clientenv.SplitList(g.HTTP) {
+		if g.folder.https && !strings.Contains(text, "://") {
+			text = withScheme("https", text)
+		}
 		server, err := parseServer(text)
 		if err != nil {
 			return nil, exitError{exitUsage, fmt.Errorf("--http %q: %w", text, err)}
@@ -40,7 +47,7 @@ func (g *globals) httpServers() (servers []url.URL, err error) {
 	addrs, err := g.lockAddrs()
 	for _, addr := range addrs {
 		host, _, _ := net.SplitHostPort(addr)
-		servers = appendNew(servers, url.URL{Scheme: "http", Host: net.JoinHostPort(host, defaultHTTPPort)})
+		servers = appendNew(servers, url.URL{Scheme: g.folder.scheme(), Host: net.JoinHostPort(host, defaultHTTPPort)})
 	}
 	return servers, err
 }
@@ -48,7 +55,7 @@ func (g *globals) httpServers() (servers []url.URL, err error) {
 // parseServer reads HOST:PORT, or a URL, whose path it ignores.
 func parseServer(text string) (url.URL, error) {
 	if !strings.Contains(text, "://") {
-		text = "http://" + strings.ReplaceAll(text, "%", "%25") // an IPv6 zone
+		text = withScheme("http", text)
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https" || strings.ContainsAny(u.Host, `;"'=`) {
@@ -58,6 +65,10 @@ func parseServer(text string) (url.URL, error) {
 		err = clientenv.CheckPort(u.Port())
 	}
 	return url.URL{Scheme: u.Scheme, Host: u.Host}, err
+}
+
+func withScheme(scheme, address string) string {
+	return scheme + "://" + strings.ReplaceAll(address, "%", "%25") // an IPv6 zone
 }
 
 func appendNew[T comparable](list []T, item T) []T {

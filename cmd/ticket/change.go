@@ -24,7 +24,7 @@ func (f *forceFlags) Run(a *adminClient, out *output) error {
 // Run replaces a store.
 func (f *replaceFlags) Run(a *adminClient, out *output) error {
 	if a.guessed { // scripts run this command on a member, whatever their --addr
-		a.servers = []url.URL{{Scheme: "http", Host: "127.0.0.1:" + defaultHTTPPort}}
+		a.servers = []url.URL{{Scheme: a.servers[0].Scheme, Host: "127.0.0.1:" + defaultHTTPPort}}
 	}
 	query := url.Values{"node": {strconv.Itoa(f.Node)}, "store": {f.Store}}
 	if f.Force {

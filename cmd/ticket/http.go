@@ -37,7 +37,11 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 	if err != nil {
 		return nil, err
 	}
-	adminSecret, err := g.readSecret("--admin-token-file", g.AdminTokenFile)
+	adminFile, err := g.adminSecretFile(servers)
+	if err != nil {
+		return nil, err
+	}
+	adminSecret, err := g.readSecret("--admin-token-file", adminFile)
 	if err != nil {
 		return nil, err
 	}

@@ -55,5 +55,6 @@ func run(args []string, stdout, stderr io.Writer) int {
 	for _, n := range octal.Numbers(command) {
 		out.warnf("%s: %s is read as octal, so it means %v; leave out the leading zero for a decimal number", n.Setting, n.Written, n.Value)
 	}
+	flags.useSecretsDir(command)
 	return out.exit(command.Run())
 }

@@ -15,7 +15,11 @@ import (
 
 // maySendSecret keeps the client secret, which the lock protocol never reveals, from
 // crossing a network in the clear unless the user has asked for that with --http.
-func (a *adminClient) maySendSecret(server url.URL) bool { return !a.guessed || isLocal(server) }
+func (a *adminClient) maySendSecret(server url.URL) bool {
+	return !a.guessed || !travelsInClear(server)
+}
+
+func travelsInClear(server url.URL) bool { return server.Scheme != "https" && !isLocal(server) }
 
 // missingRight returns a client.ErrDenied if a server says that the client secret may
 // not lock one of keys. known is false if no server tells.

@@ -170,7 +170,7 @@ func (s *serverStatus) memberTable() *table {
 			lag = strconv.FormatUint(*m.Lag, 10)
 		}
 		if m.HTTP != "" {
-			link = "http://" + m.HTTP
+			link = s.server.Scheme + "://" + m.HTTP
 		}
 		role := cmp.Or(m.Role, "-")
 		if !m.IsVoter() {

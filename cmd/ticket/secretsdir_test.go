@@ -1,0 +1,128 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"ticketing/test/cluster"
+	"ticketing/test/need"
+)
+
+// secureTrio is three members on loopback that were set up with "ticketd certs".
+type secureTrio struct {
+	dir          string
+	client, http [3]string
+}
+
+func startSecureTrio(t *testing.T) (c secureTrio) {
+	c.dir = t.TempDir()
+	server := cluster.Build(t, "ticketing/cmd/ticketd")
+	ports, err := cluster.FreePorts(9)
+	if err != nil {
+		t.Fatal(err)
+	}
+	address := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[i]) }
+	run := func(args ...string) {
+		if out, err := cluster.Run(server, args...); err != nil {
+			t.Fatal(err, out)
+		}
+	}
+	run("certs", "--dir", c.dir, address(0))
+	for n := range 3 {
+		c.client[n], c.http[n] = address(n), address(6+n)
+		common := []string{"--cluster=c", "--data-dir", filepath.Join(c.dir, fmt.Sprint(n)), "--secrets-dir", c.dir + "/127.0.0.1"}
+		create := []string{"join", address(3)}
+		if n == 0 {
+			create = []string{"init"}
+		}
+		run(append(append(create, "--address", c.client[n]+","+address(3+n)+",http="+c.http[n]), common...)...)
+		cluster.StartServer(t, exec.Command(server, append([]string{"serve"}, common...)...))
+	}
+	return c
+}
+
+func TestOneFolderServesLocksAndAdministration(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if out, err := cluster.Run(cluster.Build(t, "ticketing/cmd/ticketd"), "certs", "--dir", dir, "localhost"); err != nil {
+		t.Fatal(err, out)
+	}
+	s := serveProcess(t, "--secrets-dir", dir+"/localhost")
+	if err := os.WriteFile(dir+"/clients/addresses", []byte(s.TLS), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []struct {
+		folder, args string
+		code         int
+		want         string
+	}{
+		{"clients", "acquire k", 0, ""},
+		{"localhost", "acquire k --wait 0 --addr " + s.TLS, exitNotAcquired, "held"},
+		{"localhost", "locks", 0, "\nk "},
+		{"clients", "locks", exitNo, "secret"},
+		{"localhost", "force-release k", 0, "released"},
+		{"localhost", "locks --admin-token-file " + dir + "/missing", exitUsage, "/missing"},
+		{"missing", "acquire k", exitUsage, "does not exist"},
+		{"missing", "status", exitUsage, "does not exist"},
+		{"missing", "version", 0, ""},
+	} {
+		args := append(strings.Fields(step.args), "--secrets-dir", filepath.Join(dir, step.folder), "--http", s.HTTP)
+		if stdout, stderr := wantCode(t, ticket(t, nil, args...), step.code); !strings.Contains(stdout+stderr, step.want) {
+			t.Errorf("%+v:\n%s%s", step, stdout, stderr)
+		}
+	}
+}
+
+func TestWithAFolderCommandsFollowTheLeaderOverTLS(t *testing.T) {
+	need.Nightly(t) // the first member waits for three seconds
+	t.Parallel()
+	c := startSecureTrio(t)
+	with := func(folder, args string) *exec.Cmd {
+		cmd := ticket(t, nil, strings.Fields(args)...)
+		cmd.Env = append(cmd.Env, "TICKET_SECRETS_DIR="+filepath.Join(c.dir, folder), "TICKET_HTTP="+c.http[0])
+		return cmd
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	var status string
+	if cluster.Poll(ctx, func() bool {
+		_, status, _ = finish(t, with("127.0.0.1", "status"))
+		return strings.Contains(status, "3 voters")
+	}) != nil || !strings.Contains(status, "https://"+c.http[2]) {
+		t.Fatal(status)
+	}
+	wantCode(t, with("127.0.0.1", "member lead 1"), 0)
+	wantCode(t, with("clients", "acquire k"), 0)
+	wantCode(t, with("127.0.0.1", "member lead 2"), 0)
+	for _, step := range []struct {
+		folder, args string
+		code         int
+		want         string
+	}{
+		{"127.0.0.1", "locks", 0, "\nk "},
+		{"127.0.0.1", "force-release k", 0, "answered by https://" + c.http[1]},
+		{"clients", "run k --addr " + strings.Join(c.client[:], ",") + " -- true", 0, ""},
+		{"clients", "acquire k --wait 0", exitNotAcquired, c.client[1]}, // the redirect names the port for TLS
+	} {
+		if stdout, stderr := wantCode(t, with(step.folder, step.args), step.code); !strings.Contains(stdout+stderr, step.want) {
+			t.Errorf("%+v:\n%s%s", step, stdout, stderr)
+		}
+	}
+}
+
+func TestTheFoldersAdminSecretIsNeverSentInClear(t *testing.T) {
+	for http, want := range map[string]string{
+		"": "https://a.example:5280", "b.example:1": "https://b.example:1", "http://localhost:1": "http://localhost:1", "http://b.example:1": "",
+	} {
+		g := globals{Addr: []string{"a.example:5225"}, HTTP: []string{http}, folder: secretsFolder{https: true, adminSecretFile: "file"}}
+		servers, _ := g.httpServers()
+		if _, err := g.adminSecretFile(servers); (err != nil) != (want == "") || err == nil && servers[0].String() != want {
+			t.Errorf("--http %q: %v, %v", http, servers, err)
+		}
+	}
+}

@@ -182,11 +182,13 @@ func TestAStandaloneStoreBecomesTheFirstMember(t *testing.T) {
 }
 
 func TestAListSurvivesACrashBetweenItsSnapshotAndTheRecord(t *testing.T) {
-	sim := withTwoLearners(t, Config{Limits: Limits{KeptBytes: 1, AwaitedBytes: 1}})
+	sim := withTwoLearners(t, Config{SnapshotBytes: 1, Limits: Limits{KeptBytes: 1, AwaitedBytes: 1}})
 	leader, late := sim.Members[0], sim.Members[2]
 	late.Crash(0)
 	record := late.Disk.State.Membership
 	changeTo(t, leader, "1,2,3")
+	leader.Core.RequestSnapshot()
+	catchUp(leader)
 	late.Start()
 	catchUp(leader)
 	catchUp(leader)

@@ -117,22 +117,19 @@ func (c *Core) applyList(l MemberList) {
 	}
 }
 
-// snapshotLacksList reports whether a snapshot is due because a list has been applied since the
-// last one (rule 11). While there is a leader that can wait for a download to end, which would
-// otherwise begin again.
-func (c *Core) snapshotLacksList() bool {
-	return c.snapshot.current.Slot < c.membership.record.List.Slot && (c.leader == 0 || !c.uploading())
-}
-
-// offerNewerList offers the snapshot to the members that have not applied its list (rule 11).
+// offerNewerList offers a snapshot to the members that have not applied the list in force (rule 11).
 // They may be needed for a quorum and unable to take part, or to lead, until they have it.
+//
+// A snapshot with that list is made only now. To make one after every change would slow clients
+// down, although the leader nearly always spreads the list through the log.
 func (c *Core) offerNewerList() {
 	applied := c.membership.record.List.Slot
-	if c.snapshot.current.Slot < applied {
-		return
-	}
 	for _, n := range c.contacts.nodes {
 		if h := &c.membership.peers[n-1]; h.Node != 0 && h.Applied < applied {
+			if c.snapshot.current.Slot < applied {
+				c.snapshot.neededAt = applied
+				return
+			}
 			c.offer(n, Ballot{})
 		}
 	}

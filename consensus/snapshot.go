@@ -9,6 +9,8 @@ type snapshots struct {
 	gen     uint64       // the newest generation used
 	grown   uint64       // cost of the entries delivered above the newest
 	urgent  bool         // the next is due however little the log has grown
+	// neededAt is the slot of a list that another member lacks, and that a snapshot must cover.
+	neededAt Slot
 
 	taking bool         // the state machine is still supplying chunks
 	meta   SnapshotMeta // of the one being taken or activated
@@ -24,7 +26,7 @@ type snapshots struct {
 func (c *Core) wantSnapshot() bool {
 	s := &c.snapshot
 	due := c.cfg.SnapshotBytes != 0 && (s.grown >= c.snapshotDue() || s.urgent && c.applied > s.current.Slot) ||
-		c.snapshotLacksList()
+		s.current.Slot < s.neededAt
 	if s.taking || s.seq != 0 || c.download.active() || !due {
 		return false
 	}

@@ -192,6 +192,7 @@ func TestAMemberOffersItsSnapshotToThoseThatLackItsList(t *testing.T) {
 
 	s.require(s.wanted == 0, "it wants a snapshot without a new list")
 	s.receiveList("123", true)
+	s.require(s.wanted == 0, "it wants a snapshot although the leader can spread the list")
 	s.Probe().TimeOut()
 	s.round()
 	s.require(s.wanted == 1 && len(s.take(MsgSnapshotOffer)) == 0, "it offers a snapshot without its list, or wants no other")

@@ -20,8 +20,9 @@ import (
 const afterStep = time.Second
 
 // BenchmarkChange reports the longest that a client waits for a call during each step of a change of
-// the members. Each round begins with a planned restart of the leader, on the same cluster. The
-// results are the medians of those times, and of their ratios to the round's restart.
+// the members. The results are the medians of those times, and of their ratios to a planned restart
+// of the leader in the same round. All members share one disk and a few processors here, so a step
+// is compared with a restart among about as many processes.
 func BenchmarkChange(b *testing.B) {
 	for _, keys := range []int{0, 1_000_000} {
 		b.Run(fmt.Sprint("held=", keys), func(b *testing.B) {
@@ -42,8 +43,8 @@ func BenchmarkChange(b *testing.B) {
 			for i, step := range steps {
 				b.Log(step.name, stalls[i])
 				b.ReportMetric(medianMs(stalls[i]), step.name+"-ms")
-				if i > 0 {
-					b.ReportMetric(medianRatio(stalls[i], stalls[0]), step.name+"/restart")
+				if j := slices.IndexFunc(steps, step.isComparedWith); j >= 0 {
+					b.ReportMetric(medianRatio(stalls[i], stalls[j]), step.name+"/"+step.baseline)
 				}
 			}
 		})
@@ -51,41 +52,46 @@ func BenchmarkChange(b *testing.B) {
 }
 
 type step struct {
-	name string
-	do   func()
+	name     string
+	baseline string // the name of the restart that it is compared with; empty for a restart
+	do       func()
 }
+
+func (s step) isComparedWith(other step) bool { return other.name == s.baseline }
 
 // round returns steps that lead from three voters to five and back. Those that concern one member
 // concern the leader, which costs most.
 func (s *site) round() []step {
-
+	const ofThree, ofFive = "restart3", "restart5"
+	restart := func() {
+		n := s.leader()
+		s.must(s.Stop(n))
+		s.must(s.Start(n))
+		s.awaitReady(n)
+	}
 	return []step{
-		{"restart", func() {
-			n := s.leader()
-			s.must(s.Stop(n))
-			s.must(s.Start(n))
-			s.awaitReady(n)
-		}},
-		{"join", func() { s.awaitReady(s.join(0)) }},
-		{"join+promote", func() {
+		{ofThree, "", restart},
+		{"join", ofThree, func() { s.awaitReady(s.join(0)) }},
+		{"join+promote", ofFive, func() {
 			s.join(0)
 			s.must(s.AwaitVoters(s.ctx, 5))
 		}},
-		{"lead", func() { s.must(s.Lead(s.ctx, s.follower())) }},
-		{"move", func() {
+		{ofFive, "", restart},
+		{"lead", ofFive, func() { s.must(s.Lead(s.ctx, s.follower())) }},
+		{"move", ofFive, func() {
 			n := s.leader()
 			s.withdraw(s.Machine(n))
 			s.must(s.SetAddresses(s.ctx, n, s.newMachine()))
 			s.awaitReady(n)
 		}},
-		{"replace", func() {
+		{"replace", ofFive, func() {
 			dead := s.follower()
 			s.must(s.Kill(dead))
 			s.withdraw(s.Machine(dead))
 			s.join(dead)
 			s.must(s.AwaitVoters(s.ctx, 5))
 		}},
-		{"remove", func() {
+		{"remove", ofFive, func() {
 			leader, follower := s.leader(), s.follower()
 			s.withdraw(s.Machine(leader))
 			s.withdraw(s.Machine(follower))

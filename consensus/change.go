@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // A leader changes the members by starting a new leader term, whose LeaderStart carries the list.
@@ -205,8 +206,24 @@ func notReadyError(wanted majority, ready votes) error {
 			missing = append(missing, n)
 		}
 	}
-	return fmt.Errorf("the change would cost the quorum: it needs %d of the %d voters afterwards, and the nodes %d do not answer or have not caught up",
-		wanted.need, wanted.of.count(), missing)
+	return fmt.Errorf("the change would cost the quorum: it needs %d of the %d voters afterwards, and cannot count on %s (no answer, or not caught up)",
+		wanted.need, wanted.of.count(), NameNodes(missing))
+}
+
+// NameNodes words numbers for a message: "node 2", or "nodes 2, 4 and 5".
+func NameNodes(ids []NodeID) string {
+	last := len(ids) - 1
+	switch last {
+	case -1:
+		return "no node"
+	case 0:
+		return fmt.Sprintf("node %d", ids[0])
+	}
+	var first []string
+	for _, id := range ids[:last] {
+		first = append(first, fmt.Sprint(id))
+	}
+	return fmt.Sprintf("nodes %s and %d", strings.Join(first, ", "), ids[last])
 }
 
 // hasCaughtUp reports whether a follower's disk lacks at most the entries that may be in flight.

@@ -71,7 +71,7 @@ func TestAChangeIsGivenUpAfterATimeoutAndNamesTheSilentVoters(t *testing.T) {
 	s.passWith(soloTimeout-1, func() { s.answer(2, snapshotSlot+1) })
 	s.require(s.ChangeState().Err == nil, "it is given up too early")
 	s.pass(1)
-	s.requireError(s.ChangeState().Err, "needs 3 of the 4 voters afterwards, and the nodes [3 7] do not")
+	s.requireError(s.ChangeState().Err, "needs 3 of the 4 voters afterwards, and cannot count on nodes 3 and 7")
 	s.requireChange(ChangeNone, nil)
 	s.requireError(s.Change(s.List().Members, nil), "<nil>")
 	s.requireError(s.ChangeState().Err, "<nil>")

@@ -135,7 +135,7 @@ func (n *Node) transfer(candidates []consensus.NodeID) (Progress, error) {
 		n.remember(lastStep{successor: id})
 		return Progress{WaitingFor: fmt.Sprintf("node %d to take over as the leader", id)}, nil
 	}
-	return Progress{WaitingFor: nodes(candidates) + " to catch up"}, nil
+	return Progress{WaitingFor: consensus.NameNodes(candidates) + " to catch up"}, nil
 }
 
 func (n *Node) remember(step lastStep) {

@@ -139,7 +139,7 @@ func checkJoiner(others []consensus.Member, joiner consensus.Member) error {
 	}
 	if learners := numbers(others, func(m consensus.Member) bool { return !m.Voter }); len(learners) >= consensus.MaxLearners {
 		return fmt.Errorf("%s have no vote yet, and a cluster has at most %d learners: wait until they are promoted, or remove one",
-			nodes(learners), consensus.MaxLearners)
+			consensus.NameNodes(learners), consensus.MaxLearners)
 	}
 	// Clients of a kind that only some members serve would have no service under the others.
 	for _, kind := range []struct {
@@ -222,10 +222,10 @@ func (n *Node) checkQuorum(list consensus.MemberList, wanted []consensus.Member)
 	}
 	var reasons []string
 	if len(silent) > 0 {
-		reasons = append(reasons, "there is no answer from "+nodes(silent))
+		reasons = append(reasons, "there is no answer from "+consensus.NameNodes(silent))
 	}
 	if len(moving) > 0 {
-		reasons = append(reasons, nodes(moving)+" has not answered at its new address")
+		reasons = append(reasons, consensus.NameNodes(moving)+" has not answered at its new address")
 	}
 	for _, m := range wanted {
 		if why := n.unfit(m.Node); m.Voter && why != "" {
@@ -280,17 +280,4 @@ func numbers(members []consensus.Member, is func(consensus.Member) bool) (ids []
 		}
 	}
 	return ids
-}
-
-// nodes words one number or more: "node 2", or "nodes 2, 4 and 5".
-func nodes(ids []consensus.NodeID) string {
-	last := len(ids) - 1
-	if last == 0 {
-		return fmt.Sprintf("node %d", ids[0])
-	}
-	var first []string
-	for _, id := range ids[:last] {
-		first = append(first, fmt.Sprint(id))
-	}
-	return fmt.Sprintf("nodes %s and %d", strings.Join(first, ", "), ids[last])
 }

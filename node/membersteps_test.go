@@ -96,7 +96,7 @@ func TestAFailedStepIsReportedOnceAndThenTriedAgain(t *testing.T) {
 		misses      consensus.MessageType
 		fails, next string
 	}{
-		{MemberRequest{Remove: ids(3)}, consensus.MsgHeartbeat, "nodes [2] do not answer", "waits for a majority"},
+		{MemberRequest{Remove: ids(3)}, consensus.MsgHeartbeat, "cannot count on node 2", "waits for a majority"},
 		{MemberRequest{Lead: 2}, consensus.MsgTransferLeadership, "did not take over", "waits for node 2 to take over"},
 	} {
 		f, leader := ledByFirst(t)

@@ -92,7 +92,7 @@ func (n *Node) Learner(id consensus.NodeID) string {
 	case due:
 		return "its promotion to be chosen"
 	case len(n.replacements()) > 0:
-		return "the replacement of " + nodes(n.replacements())
+		return "the replacement of " + consensus.NameNodes(n.replacements())
 	case n.list.Voters() == consensus.MaxVoters:
 		return "a voter to be removed"
 	}

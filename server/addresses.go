@@ -53,7 +53,7 @@ func (c *Config) OtherPeers() (addresses []string) {
 
 // httpHosts returns the configured names of the HTTP server.
 func (c *Config) httpHosts() []string {
-	hosts := []string{c.Addresses.HTTP}
+	hosts := append([]string{c.Addresses.HTTP}, c.HTTPHosts...)
 	if c.Member != nil {
 		hosts = append(hosts, c.Own.HTTP)
 	}

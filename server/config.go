@@ -14,6 +14,7 @@ import (
 	"ticketing/internal/credentials"
 	"ticketing/internal/logqueue"
 	"ticketing/internal/memberlist"
+	"ticketing/internal/proxied"
 	"ticketing/loop"
 	"ticketing/proto/wire3"
 )
@@ -54,6 +55,9 @@ type Config struct {
 	WaitZeroBlocks      bool // --wait-zero=block
 	ReleaseOnDisconnect bool
 	AllowPlainHTTP      bool
+
+	TrustedProxies proxied.Trusted
+	HTTPHosts      []string // --http-host
 
 	MaxKeys          uint32
 	MaxWaiters       uint32

@@ -21,6 +21,7 @@ func (c *Config) loopConfig(r *replica, set *metrics.Set) loop.Config {
 		Wire3:       c.wire3Config(),
 		Transport:   c.transportConfig(),
 		Auth:        loopAuth(c.Credentials.Clients),
+		Proxies:     c.TrustedProxies,
 		MaxConns:    c.MaxConns,
 		IOLoops:     c.IOLoops,
 		Limits:      loop.DefaultLimits(),

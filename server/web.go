@@ -65,7 +65,7 @@ func (w *web) listen() error {
 		}))
 		w.httpAddr = ln.Addr()
 		if c.TLSOnly {
-			w.serve(admin.TLSListener(ln, w.backend, secure), mux)
+			w.serve(admin.TLSListener(c.TrustedProxies.Listener(ln), w.backend, secure), mux)
 		} else {
 			w.serve(admin.WrongPortListener(ln, w.backend, httpPortLine, logMisdirectedClient(c.Addresses.Listen, log)), mux)
 		}
@@ -76,7 +76,9 @@ func (w *web) listen() error {
 			return portError(fmt.Errorf("the HTTPS port: %w", err))
 		}
 		w.httpsAddr = ln.Addr()
-		w.serve(tls.NewListener(admin.BoundedListener(ln, httpsConnsReserved, w.backend), secure), http.NewServeMux())
+		mux := http.NewServeMux()
+		admin.Probes(mux, w.backend.Source())
+		w.serve(tls.NewListener(admin.BoundedListener(c.TrustedProxies.Listener(ln), httpsConnsReserved, w.backend), secure), mux)
 	}
 	return nil
 }
@@ -84,7 +86,7 @@ func (w *web) listen() error {
 // serve adds the lock calls to mux, and serves it in the background.
 func (w *web) serve(ln net.Listener, mux *http.ServeMux) {
 	w.gateway.Register(mux)
-	server := admin.Server(mux)
+	server := admin.Server(admin.BehindProxies(w.cfg.TrustedProxies, mux))
 	server.ErrorLog = slog.NewLogLogger(w.cfg.Log.Handler(), slog.LevelDebug)
 	w.servers = append(w.servers, server)
 	w.serving.Go(func() {

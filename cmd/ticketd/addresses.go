@@ -95,6 +95,9 @@ func checkDistinct(at server.Addresses) error {
 
 // checkReach requires secrets for the addresses that are not in the set loopback.
 func (f *serveFlags) checkReach(at server.Addresses, c server.Credentials, loopback map[string]bool) error {
+	if err := f.checkProxiedReach(at, c); err != nil {
+		return err
+	}
 	for _, a := range []struct {
 		flag, value string
 		hasSecrets  bool

@@ -32,7 +32,7 @@ type serveFlags struct {
 	ListenTLS   string  `placeholder:"HOST:PORT" help:"Address for client connections over TLS (default: disabled; in a cluster, the member's configured address). Requires --tls-cert and --tls-key."`
 	Listen3     string  `name:"listen3" env:"TICKETD_LISTEN3" placeholder:"HOST:PORT" help:"Address for clients using wire 3 (default: disabled; in a cluster, the member's configured address)."`
 	Listen3TLS  string  `name:"listen3-tls" env:"TICKETD_LISTEN3_TLS" placeholder:"HOST:PORT" help:"Address for wire 3 over TLS (default: disabled). Requires --tls-cert and --tls-key."`
-	ListenHTTPS string  `name:"listen-https" placeholder:"HOST:PORT" help:"Address for /acquire, /renew and /release over HTTPS (default: disabled). Requires --tls-cert and --tls-key."`
+	ListenHTTPS string  `name:"listen-https" placeholder:"HOST:PORT" help:"Address for /acquire, /renew, /release and the probes over HTTPS (default: disabled). Requires --tls-cert and --tls-key."`
 	TLSCert     string  `type:"path" placeholder:"FILE" help:"Certificate chain for --listen-tls, --listen3-tls and --listen-https, in PEM. Secret and certificate files are reloaded when they change and on SIGHUP."`
 	TLSKey      string  `type:"path" placeholder:"FILE" help:"Private key for --tls-cert, in PEM."`
 
@@ -60,6 +60,9 @@ type serveFlags struct {
 	RightsFile     string `type:"path" placeholder:"FILE" help:"TOML file of named client secrets and the key prefixes that each may read or write. With it, every port requires a secret, on loopback too (default: none)."`
 	Insecure       bool   `help:"Allow non-loopback addresses without secrets: anyone who can reach the port can acquire and release any lock."`
 	AllowPlainHTTP bool   `name:"allow-plain-http" help:"Serve lock calls on --http to other machines too, although their secrets then travel in clear. With --insecure, a standalone server that has no client secrets needs no admin secret either."`
+
+	TrustedProxies []string `placeholder:"ADDRESS" help:"IP addresses and CIDR ranges of the proxies that may name the real client, with the PROXY protocol or X-Forwarded-For. Requires the same secrets as an address beyond loopback (default: none)."`
+	HTTPHost       []string `name:"http-host" placeholder:"NAME" help:"Further host names under which HTTP requests reach this server, such as a proxy's (default: none)."`
 
 	WaitZero            string `enum:"try,block" default:"try" placeholder:"try|block" help:"Meaning of wait=0 in an acquire: \"try\" returns immediately, \"block\" waits forever (default ${default})."`
 	ReleaseOnDisconnect bool   `help:"Release locks when their connection closes. This voids the clients' promise that a lock is valid until its deadline: the next holder may start before the last one notices. Third-party clients sometimes close healthy connections."`

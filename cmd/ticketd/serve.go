@@ -34,6 +34,9 @@ func (f *serveFlags) configure(cfg *server.Config) (err error) {
 	if err := f.checkConns(); err != nil {
 		return err
 	}
+	if err := f.configureProxies(cfg); err != nil {
+		return err
+	}
 	if f.Cluster != "" { // a member never creates a store, or falls back to standalone mode
 		if cfg.Member, err = memberlist.Read(cfg.FS, f.DataDir, f.Cluster); err == nil {
 			cfg.Listed, err = cfg.Member.Latest(cfg.FS, f.DataDir)

@@ -36,7 +36,7 @@ func csrfReason(r *http.Request, hosts []string) string {
 // are the server's names.
 func CrossSiteReason(r *http.Request, hosts []string) string {
 	scheme := "http://"
-	if r.TLS != nil {
+	if RouteOf(r).HTTPS {
 		scheme = "https://"
 	}
 	switch origin := r.Header.Get("Origin"); {
@@ -49,7 +49,7 @@ func CrossSiteReason(r *http.Request, hosts []string) string {
 }
 
 func unknownHost(host string) string {
-	return fmt.Sprintf("unknown host %q: use the server's IP address or configured name", host)
+	return fmt.Sprintf("unknown host %q: use the server's IP address or configured name, or add this one with --http-host", host)
 }
 
 // isOwnHost reports whether a Host header is an IP address, localhost or one of hosts.

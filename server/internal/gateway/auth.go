@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"net/netip"
 	"strings"
 
 	"ticketing/internal/credentials"
@@ -13,7 +12,7 @@ import (
 // headers matter only if none is required.
 func (c *call) authenticate() error {
 	cfg := &c.g.cfg
-	if from, _ := netip.ParseAddrPort(c.r.RemoteAddr); c.r.TLS == nil && !from.Addr().IsLoopback() && !cfg.AllowPlainHTTP {
+	if !admin.RouteOf(c.r).Private && !cfg.AllowPlainHTTP {
 		return forbidden.errorf("plain HTTP serves this call only on loopback: use the address of --listen-https, " +
 			"or start the server with --allow-plain-http if secrets may cross this network in clear")
 	}

@@ -1,0 +1,77 @@
+package admin
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"ticketing/internal/proxied"
+)
+
+// Route is the way that a request has taken, as far as trusted proxies tell.
+type Route struct {
+	// HTTPS says that the client has used TLS, to this server or to a proxy.
+	HTTPS bool
+	// Private says that the request has not travelled between machines in clear.
+	Private bool
+}
+
+type routeKey struct{}
+
+// RouteOf returns the route of a request.
+func RouteOf(r *http.Request) Route {
+	if route, ok := r.Context().Value(routeKey{}).(Route); ok {
+		return route
+	}
+	peer, _ := netip.ParseAddrPort(r.RemoteAddr)
+	return Route{HTTPS: r.TLS != nil, Private: r.TLS != nil || isLoopback(peer)}
+}
+
+func isLoopback(a netip.AddrPort) bool { return a.Addr().IsLoopback() }
+
+// BehindProxies gives next the requests of trusted proxies with the client's address in RemoteAddr,
+// and with their Route. That address has no port unless the proxy names one. The server must be a Server.
+func BehindProxies(trusted proxied.Trusted, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if peer, _ := netip.ParseAddrPort(r.RemoteAddr); trusted.Has(peer.Addr()) {
+			r = fromClient(r, peer, trusted)
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// fromClient returns a copy of r, which has come from the trusted proxy at peer.
+func fromClient(r *http.Request, peer netip.AddrPort, trusted proxied.Trusted) *http.Request {
+	client := peer
+	if nc, ok := r.Context().Value(connKey{}).(net.Conn); ok {
+		// A proxy that passes TLS through names the client in a PROXY header. The HTTP headers are
+		// then the client's own.
+		client, _ = netip.ParseAddrPort(nc.RemoteAddr().String())
+	}
+	route := RouteOf(r)
+	if hops := trusted.Forwarded(client.Addr(), r.Header.Values("X-Forwarded-For")); len(hops) > 0 {
+		route.HTTPS = usedHTTPS(r)
+		remote := slices.ContainsFunc(hops, func(hop netip.AddrPort) bool { return !isLoopback(hop) })
+		route.Private = route.Private && (route.HTTPS || !remote)
+		if last := hops[len(hops)-1]; last.IsValid() {
+			client = last
+		}
+	}
+	r = r.WithContext(context.WithValue(r.Context(), routeKey{}, route))
+	if r.RemoteAddr = client.String(); client.Port() == 0 {
+		r.RemoteAddr = client.Addr().String()
+	}
+	return r
+}
+
+// usedHTTPS goes by what the nearest proxy says, or else by how it has called this server.
+func usedHTTPS(r *http.Request) bool {
+	schemes := strings.Join(r.Header.Values("X-Forwarded-Proto"), ",")
+	if schemes == "" {
+		return r.TLS != nil
+	}
+	return strings.EqualFold(strings.TrimSpace(schemes[strings.LastIndexByte(schemes, ',')+1:]), "https")
+}

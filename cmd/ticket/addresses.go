@@ -52,7 +52,7 @@ func (g *globals) httpServers() (servers []url.URL, err error) {
 	return servers, err
 }
 
-// parseServer reads HOST:PORT, or a URL, whose path it ignores.
+// parseServer reads HOST:PORT, or a URL, whose path is the prefix of all routes.
 func parseServer(text string) (url.URL, error) {
 	if !strings.Contains(text, "://") {
 		text = withScheme("http", text)
@@ -64,7 +64,7 @@ func parseServer(text string) (url.URL, error) {
 	if u.Port() != "" {
 		err = clientenv.CheckPort(u.Port())
 	}
-	return url.URL{Scheme: u.Scheme, Host: u.Host}, err
+	return url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.TrimRight(u.Path, "/")}, err
 }
 
 func withScheme(scheme, address string) string {

@@ -30,6 +30,9 @@ type adminClient struct {
 	// clientSecret returns those of the client secret, which is read only if a server takes it.
 	clientSecret func() ([][]byte, error)
 	http         http.Client
+
+	out          *output
+	ignoredPaths sync.Map // the servers whose path has been warned about
 }
 
 func (g *globals) adminClient(n network) (*adminClient, error) {
@@ -56,6 +59,7 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 		servers: servers, guessed: len(clientenv.SplitList(g.HTTP)) == 0, adminSecret: adminSecret,
 		clientSecret: sync.OnceValues(func() ([][]byte, error) { return g.readSecret("--auth-token-file", g.AuthTokenFile) }),
 		http:         http.Client{Transport: transport, Timeout: httpTimeout},
+		out:          g.out,
 	}, nil
 }
 
@@ -72,9 +76,8 @@ func (a *adminClient) ask(ctx context.Context, server url.URL, method, path stri
 	return body, nil
 }
 
-// open sends one request, with the admin secret or else the client secret. The caller must close the body.
-func (a *adminClient) open(ctx context.Context, server url.URL, method, path string, query url.Values) (body io.ReadCloser, err error) {
-	server.Path, server.RawQuery = path, query.Encode()
+// send sends one request, with the admin secret or else the client secret. The caller must close the body.
+func (a *adminClient) send(ctx context.Context, server url.URL, method string) (body io.ReadCloser, err error) {
 	body, err = a.sendWithEach(ctx, server, method, a.adminSecret)
 	response, _ := errors.AsType[api.ResponseError](err)
 	if !response.TakesClientSecrets || a.adminSecret[0] != nil || !a.maySendSecret(server) {

@@ -18,8 +18,10 @@ func (t *Table) acquire(c *command, predecessor waiterID) {
 	case a.available && (predecessor != 0 || t.fitsKeyCap(&a)) && t.TokensLeft() > 0:
 		t.grantAtOnce(&a)
 	case a.available:
+		t.recordAttempt(&a, t.whichCap(&a))
 		t.answer(Busy, c)
 	case t.triesOnce(c):
+		t.recordAttempt(&a, TriedOnce)
 		t.refuseTry(&a)
 	case predecessor != 0:
 		t.resume(predecessor, c)
@@ -27,6 +29,7 @@ func (t *Table) acquire(c *command, predecessor waiterID) {
 	case t.fitsWaiterCaps(&a) && t.fitsKeyCap(&a):
 		t.enqueue(c, t.addMissingKeys(c, a.found()))
 	default:
+		t.recordAttempt(&a, t.whichCap(&a))
 		t.answer(Busy, c)
 	}
 	if predecessor != 0 {
@@ -178,12 +181,16 @@ func (t *Table) supersedes(c *command, earlier profileID, keys []keyID) bool {
 // fitsWaiterCaps reports whether an acquire may wait. Detached waiters within their own
 // cap count for no other.
 func (t *Table) fitsWaiterCaps(a *attempt) bool {
+	return !t.anyQueueFull(a) && t.Waiters()+t.surplus()+len(a.found()) <= t.settings.waiterCap()
+}
+
+func (t *Table) anyQueueFull(a *attempt) bool {
 	for _, key := range a.found() {
 		if uint32(t.queueLen(key)) >= t.settings.MaxWaitersPerKey {
-			return false
+			return true
 		}
 	}
-	return t.Waiters()+t.surplus()+len(a.found()) <= t.settings.waiterCap()
+	return false
 }
 
 // surplus is by how much holds and detached waiters exceed their caps. No cap applies to a

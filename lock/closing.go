@@ -44,6 +44,7 @@ func (t *Table) clearConn(conn Conn) bool {
 			t.observers.stats.PositionsKept += t.positionCount(w)
 			t.detach(id)
 		} else {
+			t.recordWaiter(id, ClientLeft)
 			t.removeWaiter(id)
 		}
 	}

@@ -29,6 +29,7 @@ const (
 	opDisconnect      = 'G' // conn:8
 	opClock           = 'C' // unix-nanoseconds:8
 	opDrain           = 'D'
+	opRejection       = 'J' // conn:8 keys note
 )
 
 // Conn names a client connection of one leadership. 0 is none: no grant is bound to it.
@@ -156,6 +157,13 @@ func AppendIdentify(b []byte, c Conn, address, secretName string) []byte {
 // AppendDisconnect appends the end of a connection.
 func AppendDisconnect(b []byte, c Conn) []byte {
 	return binary.BigEndian.AppendUint64(append(b, opDisconnect), uint64(c))
+}
+
+// AppendRejection appends the notice that an edge has answered an acquire as busy. It is for the
+// history, and has no outcome. It needs ReleaseLaterVersion, and cuts the note to NoteMax.
+func AppendRejection(b []byte, c Conn, keys [][]byte, note []byte) []byte {
+	b = binary.BigEndian.AppendUint64(append(b, opRejection), uint64(c))
+	return appendText(appendKeys(b, keys), note[:min(len(note), NoteMax)])
 }
 
 // AppendDrain appends the notice that the leader is about to go: for GracePeriod,

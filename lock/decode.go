@@ -41,6 +41,7 @@ var layouts = [256]layout{
 	opDisconnect:      {head: 9},
 	opClock:           {head: 9, since: ExtendedVersion},
 	opDrain:           {head: 1, since: ExtendedVersion},
+	opRejection:       {head: 9, keys: SetMax, texts: 1, textMax: NoteMax, since: ReleaseLaterVersion},
 }
 
 // command is one decoded command. Its slices alias the batch.
@@ -199,13 +200,17 @@ type Command struct {
 	LeaseMillis uint32   // Q, P; of L, the delay
 	Limit, Try  uint16   // Q
 	Key         string   // of several, the first
-	Set         []string // all keys of a, r, Q
+	Set         []string // all keys of a, r, Q, J
 
 	Detailed            bool   // Q
 	CallID              CallID // Q
-	Note                string // Q
+	Note                string // Q, J
 	Address, SecretName string // N
 }
+
+// Answered reports whether a client waits for the outcome of c. An Expire, a disconnect and
+// the like have no connection or no key.
+func (c *Command) Answered() bool { return c.Conn != 0 && c.Key != "" && c.Op != opRejection }
 
 // Decode returns the commands of a batch, or an error if it is not valid.
 func Decode(batch []byte) ([]Command, error) {
@@ -235,6 +240,8 @@ func (c *command) exported() Command {
 		e.Detailed, e.CallID = c.detailed, c.callID()
 	case opRenew, opReleaseLater:
 		e.LeaseMillis = uint32(c.lease / millisecond)
+	case opRejection:
+		e.Note = string(c.note())
 	case opIdentify:
 		who := c.identity()
 		e.Address, e.SecretName = who.Address, who.SecretName

@@ -95,6 +95,7 @@ func (t *Table) serveFront(key keyID) {
 		t.pause(key)
 	case !t.isNext(front):
 	case t.TokensLeft() == 0:
+		t.recordWaiter(front, NoTokenLeft)
 		t.answerWaiter(Busy, t.waiters.At(front))
 		t.removeWaiter(front)
 	case t.holderCount(key) == 0:
@@ -178,6 +179,7 @@ func (t *Table) timeOutOverdue() {
 
 // dismiss removes a waiter that will not be granted. If it is attached it gets TimedOut.
 func (t *Table) dismiss(id waiterID) {
+	t.recordWaiter(id, t.whyDismissed(id))
 	if w := t.waiters.At(id); t.attached(w) {
 		t.refuseWaiter(id)
 	} else {

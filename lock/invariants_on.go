@@ -20,11 +20,18 @@ type checks struct {
 
 func (c *checks) due(t *Table) bool {
 	c.entries++
-	if c.entries <= (t.Keys()+t.waiters.claims.Len()+len(t.profiles.clients))/16 {
+	if c.entries <= (t.Keys()+t.waiters.claims.Len()+len(t.profiles.clients)+t.shelved())/16 {
 		return false
 	}
 	c.entries = 0
 	return true
+}
+
+func (t *Table) shelved() int {
+	if t.history.shelves == nil {
+		return 0
+	}
+	return t.history.shelves.Len()
 }
 
 func assert(ok bool, claim string, about uint64) {
@@ -55,6 +62,47 @@ func (t *Table) checkNow() {
 	t.checkKeys(c)
 	t.checkProfiles(c)
 	t.checkNotes(c)
+	t.checkHistory()
+}
+
+func (t *Table) checkHistory() {
+	s := t.history.shelves
+	assert(t.bounded() == (s != nil), "exactly rules 4 have shelves", uint64(t.settings.Version))
+	if s == nil {
+		return
+	}
+	assert(len(t.history.ring.records) == 0, "rules 4 have no ring", t.history.total)
+	var digest uint64
+	records, lastRefusals := 0, map[asker]recordID{}
+	for kind := range shelfKinds {
+		sh, size, number, told, crowded := &s.shelf[kind], 0, uint64(0), 0, 0
+		count := checkList(sh.records, s.shelfLinks, func(id recordID) {
+			r := s.At(id)
+			key, _, _ := r.about()
+			assert(r.shelf() == kind && r.story == sh.stories[key], "a record is on its shelf and in its story", r.number)
+			assert(number < r.number && r.number <= s.lastNumber, "the numbers of records rise", r.number)
+			assert(r.factDigest == mixBytes(seedHistory, r.appendTo(nil)), "a record's hash is up to date", r.number)
+			assert(r.inTheWayUpTo <= t.history.inTheWayUpTo, "no grant that was in the way is overlooked", r.number)
+			if refused, ok := r.fact.(*Refused); ok {
+				lastRefusals[askerOf(r.story, refused)] = id
+			}
+			size, number, digest = size+r.bytes(), r.number, digest+r.digest()
+		})
+		//tidy:unordered it only counts
+		for _, story := range sh.stories {
+			n := checkList(story.records, s.storyLinks, func(recordID) {})
+			assert(n > 0 && n == story.count && sh.crowded.Has(story) == (n > quietRecords), "a story knows its length", uint64(n))
+			told += n
+			if n > quietRecords {
+				crowded++
+			}
+		}
+		assert(count == sh.count && count == told && crowded == sh.crowded.Len(), "a shelf knows its records", uint64(kind))
+		assert(size == sh.bytes && size <= kind.bytesMax(), "a shelf is within its share", uint64(size))
+		records += count
+	}
+	assert(records == s.Len() && digest == s.digest, "the shelves have all records", uint64(records))
+	assert(maps.Equal(lastRefusals, s.lastRefusals), "each client's last refusal is known", uint64(len(lastRefusals)))
 }
 
 // checkList calls f for each record of a list, and returns their number.

@@ -16,16 +16,20 @@ func (t *Table) Start(now Time, s Settings) {
 	}
 	first := t.settings.Version == 0
 	t.adopt(s)
+	t.shelveHistory()
 	t.removals = 0
 	t.forestallRevival()
+	if t.bounded() {
+		t.history.calendar.leaderFrom = t.now + 1
+	}
 	t.advance(now)
+	t.history.epoch = 0 // log time was paused while there was no leader
 	if first {
 		t.beginWaitingPeriod(s.GrantAfter)
 	}
 	t.detachAll()
 	t.unbindAll()
 	t.profiles.forgetAll()
-	t.history.epoch = 0 // log time was paused while there was no leader
 	if !t.extended() {
 		t.term = firstTerm // snapshots before rules 3 have no term, and no waiter is left that needs it
 	} else {
@@ -66,6 +70,7 @@ func (t *Table) detachAll() {
 		if t.profiles.At(t.waiters.At(id).profile).origin != fromBaseRules && !t.mayRemove() {
 			break
 		}
+		t.recordWaiter(id, t.whyDismissed(id))
 		t.removeWaiter(id)
 	}
 	t.observers.stats.PositionsKept += uint64(t.Detached() - before)

@@ -12,7 +12,7 @@ const (
 	// waiters and the history.
 	ExtendedVersion = 3
 	// ReleaseLaterVersion is rules 4. They brought release later, call IDs, caps that bound
-	// memory, limits on more of the work of one entry, and the waiting period.
+	// memory, limits on more of the work of one entry, the waiting period, and refusals in the history.
 	ReleaseLaterVersion = 4
 	// Version is the newest that this program knows. docs/STORAGE.md lists them all.
 	Version = ReleaseLaterVersion
@@ -44,8 +44,28 @@ const ExpiresBytes = 640 << 10
 // CountMax is how many keys, and how many waiters, a table can hold, whatever the caps.
 const CountMax = container.KeysMax
 
-// HistoryMax is how many notable ends a table remembers.
+// HistoryMax is how many notable ends a table remembers under rules 3.
 const HistoryMax = 8192
+
+// Limits of the history under rules 4. They are part of those rules; see shelves.go.
+const (
+	refusalShelfBytes = 8 << 20
+	holdShelfBytes    = 4 << 20 // each of three
+	// What a record counts for, besides its texts.
+	endBytes     = 400
+	refusedBytes = 640
+
+	// quietRecords is how many records a key may have on a full shelf without counting as busy.
+	quietRecords = 16
+	// staleAfter is the age from which a record goes before those of busy keys. Otherwise keys that
+	// nobody uses any more would fill the shelves for good.
+	staleAfter = 3 * 24 * 3600 * second
+	// repeatWithin is how soon a client must ask again for its refusals by different holders to
+	// share a record.
+	repeatWithin = 10 * second
+	// erasMax is how many changes of leader, and settings of the wall clock, the calendar knows.
+	erasMax = 64
+)
 
 // GracePeriod is how long detached waiters keep their positions.
 const GracePeriod = 10 * second

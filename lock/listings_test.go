@@ -118,7 +118,7 @@ func TestTheNamesOfConnectionsAreInASnapshotInOrder(t *testing.T) {
 	for conn := range Conn(20) {
 		table.Apply(0, AppendIdentify(nil, 20-conn, "host", ""), &discard{})
 	}
-	if names := records(table)[1:]; len(names) != 20 || !slices.IsSortedFunc(names, bytes.Compare) {
+	if names := records(table)[1:21]; names[19][0] != recordClient || !slices.IsSortedFunc(names, bytes.Compare) {
 		t.Errorf("%x", names)
 	}
 }

@@ -76,6 +76,12 @@ func (r *Restorer) addRecord(kind byte) error {
 		return r.addClosing()
 	case kind == recordEnd && inPreamble && r.ends > 0:
 		return r.addEnd()
+	case kind == recordHistory && inPreamble && r.table.bounded():
+		return r.addHistory()
+	case kind == recordHold && inPreamble && r.table.bounded():
+		return r.addShelved(r.in.hold())
+	case kind == recordRefused && inPreamble && r.table.bounded():
+		return r.addShelved(r.in.refused())
 	case r.grants > 0:
 		if kind == recordOldGrant || kind == recordOldMultiKeyGrant && multiKey || kind == recordGrant && extended {
 			return r.addGrant(kind)
@@ -103,6 +109,10 @@ func (r *Restorer) addHeader() (err error) {
 	if r.version >= ExtendedVersion {
 		t.term, t.graceEnd, t.history.epoch, t.history.total = in.uint64(), in.time(), int64(in.uint64()), in.uint64()
 		in.require(t.term != noTerm)
+	}
+	if t.bounded() {
+		t.history.shelves = newShelves(0)
+	} else {
 		r.ends = min(t.history.total, HistoryMax)
 		t.history.total -= r.ends
 	}
@@ -168,7 +178,9 @@ func (r *Restorer) addEnd() error {
 	if in.broken || end.Reason < EndReleased || end.Reason > EndReplaced {
 		return errors.New("lock: snapshot with a broken record of history")
 	}
-	r.table.history.add(&end, key, from)
+	r.table.history.total++
+	end.ID = r.table.history.total
+	r.table.history.ring.add(&end, key, from)
 	r.ends--
 	return nil
 }

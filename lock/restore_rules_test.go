@@ -102,7 +102,7 @@ func TestEachRuleOfASoundTableIsCheckedWhileItIsRestored(t *testing.T) {
 	end := func(reason EndReason) []byte {
 		return appendEnd(nil, &endRecord{End: End{Reason: reason}, key: []byte("a")})
 	}
-	oneEnd := forgery{version: Version, ends: 1, term: 2}.header()
+	oneEnd := forgery{version: ExtendedVersion, ends: 1, term: 2}.header()
 	oldSet := func(kind byte, numbers int) []byte {
 		return slices.Concat(appendNumbers([]byte{kind}, 1), make([]byte, numbers), []byte{2, 1, 'a', 1, 'b'})
 	}

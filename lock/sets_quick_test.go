@@ -195,7 +195,7 @@ func TestTheLargestSetGoesThroughASnapshot(t *testing.T) {
 	b := AppendAcquireSet(AppendIdentify(nil, 1, long, long), 1, 2, 0, 60, keys)
 	table.Apply(1, append(b, request...), &discard{})
 	chunks := records(table)
-	if len(chunks) != 4 || len(chunks[3]) != recordMax || len(request) != CommandMaxBytes {
+	if len(chunks) != 5 || len(chunks[4]) != recordMax || len(request) != CommandMaxBytes {
 		t.Fatalf("%d chunks, the last of %d bytes; a command of %d", len(chunks), len(chunks[len(chunks)-1]), len(request))
 	}
 	equalDigests(t, "restored", table, copyOf(t, table))

@@ -10,12 +10,13 @@ import (
 // Snapshot is a view of the table as it was when the snapshot began. It is read in chunks
 // while the table goes on changing.
 //
-// The small parts of the state are encoded at the beginning. Grants follow by token, then
-// waiters by arrival. Both lists grow only at their ends, so a cursor can walk them; a
-// record that changes before the cursor reaches it is first saved in an overlay.
+// The small parts of the state are encoded at the beginning. The history follows shelf by
+// shelf, then grants by token and waiters by arrival. These lists grow only at their ends, so a cursor
+// can walk them; a record that changes before the cursor reaches it is first saved in an overlay.
 type Snapshot struct {
 	table    *Table
 	preamble [][]byte // records not yet handed out
+	history  []recordCursor[recordID]
 	grants   recordCursor[grantID]
 	waiters  recordCursor[waiterID]
 }
@@ -39,6 +40,9 @@ func (t *Table) Snapshot() *Snapshot {
 		links:  t.waiters.allLinks, encode: t.appendWaiter, overlay: newOverlay(),
 		bound: t.waiters.arrivals, next: t.waiters.all.First, left: t.waiters.Len(),
 	}
+	if t.bounded() {
+		s.history = t.history.shelves.openCursors()
+	}
 	t.snapshot = s
 	return s
 }
@@ -55,6 +59,9 @@ func (s *Snapshot) Next(max int) (chunk []byte, last bool) {
 	for ; len(s.preamble) > 0 && len(chunk) < max; s.preamble = s.preamble[1:] {
 		chunk = append(chunk, s.preamble[0]...)
 	}
+	for i := range s.history {
+		chunk = s.history[i].fill(chunk, max)
+	}
 	chunk = s.grants.fill(chunk, max)
 	chunk = s.waiters.fill(chunk, max)
 	last = s.recordsLeft() == 0
@@ -64,11 +71,20 @@ func (s *Snapshot) Next(max int) (chunk []byte, last bool) {
 	return chunk, last
 }
 
-func (s *Snapshot) recordsLeft() int { return len(s.preamble) + s.grants.left + s.waiters.left }
+func (s *Snapshot) recordsLeft() int {
+	n := len(s.preamble) + s.grants.left + s.waiters.left
+	for i := range s.history {
+		n += s.history[i].left
+	}
+	return n
+}
 
 // Close ends a snapshot that is not wanted any more. It may be called again.
 func (s *Snapshot) Close() {
 	if s.table != nil {
+		if s.history != nil {
+			s.table.history.shelves.cursors = nil
+		}
 		s.table.snapshot = nil
 		*s = Snapshot{}
 	}

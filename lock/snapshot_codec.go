@@ -27,6 +27,11 @@ const (
 	recordClosing       = 'C' // conn:8
 	recordEnd           = 'E' // token:8 owner:8 granted:8 deadline:8 ended:8 unix:8 waiters:8 waited:8 reason:1 origin:1 identity key
 
+	// From rules 4 on these take the place of recordEnd. The last two end with number:8 lost:8 in-the-way-up-to:8.
+	recordHistory = 'Y' // last-number:8 leader-from:8, lost:8 for each shelf, count:1, and from:8 epoch:8 for each era
+	recordHold    = 'O' // see End.appendTo
+	recordRefused = 'R' // see Refused.appendTo
+
 	recordGrant            = 'G' // grant place:2 profile keys
 	recordOldGrant         = 'H' // grant key
 	recordOldMultiKeyGrant = 'h' // grant keys
@@ -46,7 +51,7 @@ const (
 // recordMax is the length of the longest record, a waiter's.
 const recordMax = 1 + 4*8 + 4 + 2*8 + 5 + 3 + 2*NameMax + NoteMax + callIDLen + 1 + SetMax*(1+KeyMax)
 
-// preamble returns the records before the grants.
+// preamble returns the records that are encoded at once.
 func (t *Table) preamble() [][]byte {
 	records := [][]byte{t.appendHeader(nil)}
 	if t.inWaitingPeriod() {
@@ -70,8 +75,11 @@ func (t *Table) preamble() [][]byte {
 	for _, conn := range t.closing {
 		records = append(records, appendNumbers([]byte{recordClosing}, uint64(conn)))
 	}
-	for i := range t.history.ring {
-		records = append(records, bytes.Clone(appendEnd(scratch, t.history.at(i))))
+	for i := range t.history.ring.records {
+		records = append(records, bytes.Clone(appendEnd(scratch, t.history.ring.at(i))))
+	}
+	if t.bounded() {
+		records = append(records, t.appendHistory(nil))
 	}
 	return records
 }

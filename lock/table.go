@@ -130,7 +130,9 @@ func (t *Table) apply(c *command) {
 	case opIdentify:
 		t.profiles.identify(c.conn, c.identity())
 	case opClock:
-		t.history.epoch = int64(c.token) - int64(t.now)
+		t.setClock(int64(c.token))
+	case opRejection:
+		t.recordRejection(c)
 	case opDrain:
 		t.drain()
 	}

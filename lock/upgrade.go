@@ -34,6 +34,7 @@ func (t *Table) Upgrade(version uint32) error {
 		return err
 	}
 	t.settings.Version = max(t.settings.Version, version)
+	t.shelveHistory()
 	return nil
 }
 

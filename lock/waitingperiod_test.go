@@ -111,7 +111,7 @@ func TestASnapshotHasOneWaitingPeriodAndOnlyBeforeAnyGrant(t *testing.T) {
 	granted.Apply(0, AppendAcquire(nil, 1, 1, 0, 5, []byte("k")), &discard{})
 	header := inAWaitingPeriod().appendHeader(nil)
 	endsAt := func(end Time) []byte { return appendNumbers([]byte{recordWaitingPeriod}, uint64(end)) }
-	if _, err := Restore([][]byte{header, endsAt(60 * second)}); err != nil {
+	if _, err := Restore([][]byte{header, endsAt(60 * second), inAWaitingPeriod().appendHistory(nil)}); err != nil {
 		t.Error(err)
 	}
 	for name, chunks := range map[string][][]byte{

@@ -310,6 +310,7 @@ func view(table *Table) []string {
 		lines = append(lines, fmt.Sprintf("%+v", *e))
 		return true
 	})
+	lines = append(lines, fmt.Sprint(refusalsOf(table, ""), table.Reach("", everyKey)))
 	at, ok := table.NextWait()
 	return append(lines, fmt.Sprint(at, ok, table.Keys(), table.Reserved(), table.Waiters(), table.Detached(), table.LastToken()))
 }

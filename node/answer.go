@@ -50,15 +50,14 @@ func (n *Node) fail(c lock.Conn, owner uint64, keys int, result lock.Result) {
 	n.edges.send(&lock.Outcome{Result: result, Conn: c, Owner: owner, Keys: keys})
 }
 
-// failRequests fails those of the commands that a client waits for. The others, such as an
-// Expire or a disconnect, have no connection or no key.
+// failRequests fails those of the commands that a client waits for.
 func (n *Node) failRequests(commands []byte, result lock.Result) {
 	list, err := lock.Decode(commands)
 	if err != nil {
 		panic(fmt.Sprintf("BUG: commands of an edge: %v", err))
 	}
 	for _, c := range list {
-		if c.Conn != 0 && c.Key != "" {
+		if c.Answered() {
 			n.fail(c.Conn, c.Owner, max(1, len(c.Set)), result)
 		}
 	}

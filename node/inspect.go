@@ -15,6 +15,9 @@ type TableReader interface {
 	AppendCallTokens(tokens []uint64, key []byte, call lock.CallID, most int) []uint64
 	Queue(key string, f func(*lock.WaiterInfo) bool)
 	History(key string, f func(*lock.End) bool)
+	Refusals(key string, f func(*lock.Refused) bool)
+	Reach(key string, match func(key string) bool) lock.Reach
+	Date(at lock.Time) int64
 	Watch(key string, f func(lock.Change)) (cancel func())
 	Keys() int
 	Reserved() int

@@ -11,7 +11,7 @@ func (m *Model) request(c Command) {
 	w, g := m.byNumber(c.Owner)
 	switch {
 	case w != nil && (m.overdue(w) || w.Detached && !m.inGrace()):
-		m.timeOut(w)
+		m.dismiss(w)
 		m.handOff()
 		m.acquire(c, nil)
 	case w != nil && !c.repeats(&w.Claim), g != nil && !c.repeats(&g.Claim), g != nil && m.lingers(g):
@@ -52,17 +52,22 @@ func (m *Model) acquire(c Command, predecessor *Waiter) {
 	is := func(a availability) func(string) bool {
 		return func(key string) bool { return m.availability(key, w) == a }
 	}
+	lose := func(how string) { m.lose(w, how, filter(w.Keys, is(unavailable))) }
 	switch available := !slices.ContainsFunc(w.Keys, is(unavailable)); {
 	case available && capped && !m.makeSpace(w.Keys, is(open)):
+		lose(m.capReached(w.Keys, true))
 		m.answer(Busy, c)
 	case available && m.outOfTokens():
+		lose("no token left")
 		m.answer(Busy, c)
 	case available:
 		m.endExpired(filter(w.Keys, is(byTakeover)))
 		m.grant(w.Claim)
 	case w.Until == m.now:
+		lose("refused")
 		m.refuse(w, filter(w.Keys, is(unavailable)))
 	case capped && (m.queuesFull(w.Keys) || !m.makeSpace(w.Keys, m.unused)):
+		lose(m.capReached(w.Keys, false))
 		m.answer(Busy, c)
 	default:
 		m.enqueue(w)
@@ -144,6 +149,19 @@ func (m *Model) queuesFull(keys []string) bool {
 	}
 	return m.Waiters()+len(keys)+surplus > int(m.settings.MaxWaiters) ||
 		slices.ContainsFunc(keys, func(key string) bool { return len(m.queues[key]) >= int(m.settings.MaxWaitersPerKey) })
+}
+
+// capReached says why an acquire is Busy.
+func (m *Model) capReached(keys []string, available bool) string {
+	switch {
+	case available && m.outOfTokens():
+		return "no token left"
+	case available || !m.queuesFull(keys):
+		return "too many keys"
+	case slices.ContainsFunc(keys, func(key string) bool { return len(m.queues[key]) >= int(m.settings.MaxWaitersPerKey) }):
+		return "queue full"
+	}
+	return "too many waiters"
 }
 
 func (m *Model) enqueue(w *Waiter) {

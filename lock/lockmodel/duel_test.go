@@ -53,6 +53,7 @@ type view struct {
 	Holders            []held // of each key: the first to expire, then all
 	Waiting            []waiting
 	History            []ended
+	Losses             map[Loss]int
 	Calls              [][]uint64 // for each key and each of callIDs, its first callTokensMax tokens
 	DoneExpires        int
 }
@@ -86,6 +87,7 @@ type ended struct {
 	Token, Owner                                uint64
 	Granted, Deadline, Ended, Waited, UnixNanos uint64
 	Waiters                                     int
+	InTheWay                                    bool
 	Label
 }
 
@@ -155,8 +157,9 @@ func (m *Model) view(p probe) view {
 		}
 	}
 	for _, e := range slices.Backward(m.history) {
-		v.History = append(v.History, ended{e.Key, e.Reason, e.Token, shownOwner(&e.Claim), e.Granted, e.Deadline, e.Ended, e.Waited, e.UnixNanos, e.Waiters, e.Label})
+		v.History = append(v.History, ended{e.Key, e.Reason, e.Token, shownOwner(&e.Claim), e.Granted, e.Deadline, e.Ended, e.Waited, e.UnixNanos, e.Waiters, e.InTheWay, e.Label})
 	}
+	v.Losses = m.losses
 	v.Expires = m.Expires(p.now, p.onlyWaited, p.limit)
 	v.DoneExpires = len(filter(v.Expires, func(c Command) bool { return m.holder(c.Key, c.Token).Done }))
 	return v

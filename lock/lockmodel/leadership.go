@@ -45,7 +45,7 @@ func (m *Model) inGrace() bool { return m.now < m.graceEnd }
 func (m *Model) beginGrace(at uint64) {
 	for _, w := range filter(m.waiters, isDetached) {
 		if !m.inGrace() && m.mayRemove() {
-			m.leave(w)
+			m.dismiss(w)
 		}
 	}
 	m.graceEnd = at + gracePeriod
@@ -63,7 +63,7 @@ func (m *Model) detach(w *Waiter) {
 func (m *Model) dropUnwanted() {
 	for _, w := range filter(m.waiters, isStranded) {
 		if w.legacy || m.mayRemove() {
-			m.leave(w)
+			m.dismiss(w)
 		}
 	}
 	for m.Detached() > int(m.settings.MaxWaiters) && m.mayRemove() {
@@ -77,7 +77,7 @@ func isDetached(w *Waiter) bool { return w.Detached }
 func (m *Model) dropDetached(atMost int) {
 	detached := filter(m.waiters, isDetached)
 	for _, w := range detached[:min(atMost, len(detached))] {
-		m.leave(w)
+		m.dismiss(w)
 	}
 }
 
@@ -88,10 +88,11 @@ func (m *Model) resume(c Command) *Waiter {
 	}
 	matches := func(w *Waiter) bool { return w.Detached && w.Op == Acquire && w.Owner == c.Owner && w.Keys[0] == c.Key }
 	for _, w := range filter(m.waiters, matches) {
-		m.leave(w)
 		if !m.overdue(w) {
+			m.leave(w)
 			return w
 		}
+		m.dismiss(w)
 	}
 	return nil
 }

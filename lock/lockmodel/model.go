@@ -30,7 +30,8 @@ type Model struct {
 	labels  map[uint64]Label     // by connection
 	paused  []string
 	closing []uint64 // connections that are gone, and still have waiters or grants
-	history []End    // oldest first
+	history []End    // oldest first; under rules 4 it forgets nothing
+	losses  map[Loss]int
 
 	// Within one entry.
 	changed  []string
@@ -41,9 +42,9 @@ type Model struct {
 
 // New returns an empty table. perEntry is 4,096 in the real rules: the most time-outs,
 // lapsed waiters, other removals, resumed keys and hand-offs of shared keys in one entry. The
-// history has twice as many records. A small number lets short tests reach these bounds.
+// history of rules 3 has twice as many records. A small number lets short tests reach these bounds.
 func New(perEntry int) *Model {
-	return &Model{perEntry: perEntry, holders: map[string][]*Grant{}, queues: map[string][]*Waiter{}, labels: map[uint64]Label{}}
+	return &Model{perEntry: perEntry, holders: map[string][]*Grant{}, queues: map[string][]*Waiter{}, labels: map[uint64]Label{}, losses: map[Loss]int{}}
 }
 
 // Apply applies one entry stamped now and returns its outcomes in order.
@@ -59,7 +60,7 @@ func (m *Model) Apply(now uint64, batch []Command) []Outcome {
 		if w == nil || !m.overdue(w) {
 			break
 		}
-		m.step(nil, func() { m.timeOut(w) })
+		m.step(nil, func() { m.dismiss(w) })
 	}
 	if !m.inGrace() {
 		m.dropDetached(m.perEntry)
@@ -152,6 +153,8 @@ func (m *Model) apply(c Command) {
 	case Drain:
 		m.beginGrace(m.now)
 		m.unbindGrants()
+	case Rejection:
+		m.lose(&Waiter{Claim: Claim{Keys: c.Set}}, "too many requests", nil)
 	case Clock:
 		m.wallOffset = new(c.Token - m.now)
 	default:
@@ -180,9 +183,10 @@ func (m *Model) handOff() {
 		case m.overdue(w) && !m.mayRemove():
 			m.paused = append(m.paused, key)
 		case m.overdue(w):
-			m.timeOut(w)
+			m.dismiss(w)
 		case !m.ready(w):
 		case m.outOfTokens():
+			m.giveUp(w, "no token left")
 			m.answer(Busy, Command{Conn: w.Conn, Owner: w.Owner, Set: w.Keys})
 			m.leave(w)
 		case len(holders) > 0 && m.sharers == m.perEntry:
@@ -253,20 +257,59 @@ func (m *Model) record(g *Grant, reason string) {
 	var ends []End
 	for _, key := range g.Keys {
 		queue := m.queues[key]
-		e := End{Key: key, Grant: *g, Reason: reason, Ended: ended, Waiters: len(queue)}
+		e := End{Key: key, Grant: *g, Reason: reason, Ended: ended, Waiters: len(queue), InTheWay: slices.Contains(g.inTheWayAt, key)}
 		if len(queue) > 0 && !queue[0].legacy {
 			e.Waited = m.now - queue[0].Since
 		}
 		if m.wallOffset != nil {
 			e.UnixNanos = ended + *m.wallOffset
 		}
-		notable = notable || e.Waited > second
+		notable = notable || e.Waited > second || e.InTheWay
 		ends = append(ends, e)
 	}
 	if notable && m.extended() {
 		m.history = append(m.history, ends...)
-		m.history = m.history[max(0, len(m.history)-2*m.perEntry):]
+		if !m.bounded() {
+			m.history = m.history[max(0, len(m.history)-2*m.perEntry):]
+		}
 	}
+}
+
+// lose counts an acquire that goes without its keys, and marks the holders of those in its way.
+func (m *Model) lose(w *Waiter, how string, inTheWay []string) {
+	if !m.bounded() {
+		return
+	}
+	for _, key := range w.Keys {
+		m.losses[Loss{key, how}]++
+	}
+	for _, key := range inTheWay {
+		for _, g := range m.holders[key] {
+			if !slices.Contains(g.inTheWayAt, key) {
+				g.inTheWayAt = append(g.inTheWayAt, key)
+			}
+		}
+	}
+}
+
+// giveUp counts a waiter that is about to leave for good.
+func (m *Model) giveUp(w *Waiter, how string) {
+	m.lose(w, how, filter(w.Keys, func(key string) bool {
+		return !hasRoom(m.holders[key], w.Limit) || !w.Detached && m.queues[key][0] != w
+	}))
+}
+
+// dismiss removes a waiter that is overdue, withdrawn, or detached and no longer expected.
+func (m *Model) dismiss(w *Waiter) {
+	switch {
+	case m.overdue(w):
+		m.giveUp(w, "timed out")
+	case w.Detached:
+		m.giveUp(w, "leader changed")
+	default:
+		m.giveUp(w, "cancelled")
+	}
+	m.timeOut(w)
 }
 
 func (m *Model) timeOut(w *Waiter) {

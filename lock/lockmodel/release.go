@@ -89,7 +89,7 @@ func (m *Model) expire(c Command) {
 func (m *Model) withdraw(c Command) {
 	switch w, g := m.byNumber(c.Owner); {
 	case w != nil && slices.Contains(w.Keys, c.Key):
-		m.timeOut(w)
+		m.dismiss(w)
 	case g != nil && slices.Contains(g.Keys, c.Key) && !m.lingers(g):
 		m.end(g, "given back")
 	}
@@ -113,6 +113,7 @@ func (m *Model) close(conn uint64) bool {
 		case m.inGrace() && w.resumable():
 			m.detach(w)
 		default:
+			m.giveUp(w, "disconnected")
 			m.leave(w)
 		}
 	}

@@ -44,6 +44,9 @@ func (m *Model) LastEnd() (End, bool) {
 	return m.history[len(m.history)-1], true
 }
 
+// Losses returns how often an acquire has gone without a key in that way, under rules 4.
+func (m *Model) Losses(l Loss) int { return m.losses[l] }
+
 // DetachedAt returns the detached waiters of a key, by arrival.
 func (m *Model) DetachedAt(key string) []Waiter {
 	return copies(filter(m.waiters, func(w *Waiter) bool { return w.Detached && slices.Contains(w.Keys, key) }))

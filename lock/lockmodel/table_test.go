@@ -246,6 +246,11 @@ func (b *table) view(p probe) view {
 		t.Queue(key, collect(&v.Waiting, func(w *lock.WaiterInfo) waiting { return waitingOf(key, w) }))
 	}
 	t.History("", collect(&v.History, endedOf))
+	v.Losses = map[Loss]int{}
+	t.Refusals("", func(r *lock.Refused) bool {
+		v.Losses[Loss{r.Key, r.How.String()}] += int(r.Count)
+		return true
+	})
 	b.checkObservers()
 	b.checkFewExpires(lock.Time(p.now))
 	before := []byte("what was there")
@@ -309,6 +314,6 @@ func waitingOf(key string, w *lock.WaiterInfo) waiting {
 func endedOf(e *lock.End) ended {
 	return ended{
 		e.Key, e.Reason.String(), e.Token, e.Owner, uint64(e.Granted), uint64(e.Deadline), uint64(e.Ended),
-		uint64(e.Waited), uint64(e.UnixNanos), e.Waiters, Label(e.Identity),
+		uint64(e.Waited), uint64(e.UnixNanos), e.Waiters, e.InTheWay, Label(e.Identity),
 	}
 }

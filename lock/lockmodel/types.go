@@ -51,6 +51,7 @@ const (
 	Expire       Op = 'E' // Token, Key
 	Free         Op = 'F' // Conn, Token, Key
 	Force        Op = 'X' // Conn, Token, Key
+	Rejection    Op = 'J' // Conn, Set, Note
 	Identify     Op = 'N' // Conn, Address, SecretName
 	Gone         Op = 'G' // Conn
 	Drain        Op = 'D'
@@ -163,7 +164,8 @@ type Grant struct {
 	Deadline uint64 // expired from this instant on
 	Done     bool   // it was released with a delay
 
-	superseded bool // it had expired when its request was repeated
+	superseded bool     // it had expired when its request was repeated
+	inTheWayAt []string // the keys at which it has turned somebody away
 }
 
 // Waiter wants to hold each of its keys.
@@ -193,7 +195,11 @@ type End struct {
 	UnixNanos uint64 // Ended by the wall clock; 0: unknown
 	Waiters   int
 	Waited    uint64 // by the front waiter
+	InTheWay  bool
 }
+
+// Loss is a way in which acquires have gone without a key.
+type Loss struct{ Key, How string }
 
 // Connections from firstGatewayConn up belong to HTTP gateways, and bind no grants.
 const firstGatewayConn = 1 << 63

@@ -28,6 +28,8 @@ type Edge struct {
 	submission exchange.Submission // what has collected since the last TakeSubmission
 	// backedUp is set while so many commands wait for the sequencer that no more are accepted.
 	backedUp bool
+	// rejections counts those that were logged since a request was last admitted.
+	rejections int
 	// answered counts the answers received from the sequencer. A draining sequencer waits
 	// until it equals the number sent, since any of them may be a grant that must be released.
 	answered uint64

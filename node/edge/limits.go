@@ -8,6 +8,8 @@ const (
 	// queuedBytesMax bounds the commands that wait for a stalled sequencer.
 	queuedBytesMax = 16 << 20
 
+	// rejectionsMax bounds the busy answers that are logged for the history while no request is admitted.
+	rejectionsMax = 256
 	// bufferKeepBytes is the largest buffer that a connection keeps for reuse.
 	bufferKeepBytes = 64 << 10
 

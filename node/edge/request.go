@@ -79,15 +79,13 @@ func (e *Edge) handle(c *Conn, r *Request) {
 	case r.Op.acquires() && (full || inflight > e.maxInflight(c)):
 		e.submission.Counts.Busy++
 		e.refuse(c, r.ID, lock.Busy, r.Keys[0])
+		e.logRejection(c, r)
 	case full || inflight > DropFactor*e.maxInflight(c):
 		c.state = Overloaded
 		e.markDirty(c)
 	default:
-		c.inflight = inflight
-		if c.ballot != e.view.Ballot {
-			c.ballot, c.identified = e.view.Ballot, false
-		}
-		if !c.identified && e.view.Extended {
+		c.inflight, c.rejected, e.rejections = inflight, false, 0
+		if c.ballot != e.view.Ballot || !c.identified {
 			e.identify(c)
 		}
 		e.submit(appendCommand(e.submission.Commands, c, r))
@@ -97,8 +95,29 @@ func (e *Edge) handle(c *Conn, r *Request) {
 // identify tells the table who the client of c is, for listings and the history. The table
 // forgets that whenever a new term begins.
 func (e *Edge) identify(c *Conn) {
-	c.identified = true
-	e.submit(lock.AppendIdentify(e.submission.Commands, c.id, c.client.Address, c.client.SecretName))
+	if c.ballot != e.view.Ballot {
+		c.ballot, c.identified = e.view.Ballot, false
+	}
+	if !c.identified && e.view.Extended {
+		c.identified = true
+		e.submit(lock.AppendIdentify(e.submission.Commands, c.id, c.client.Address, c.client.SecretName))
+	}
+}
+
+// logRejection tells the history of an acquire that the edge has answered as busy. That must not
+// add to the overload, so of those that a client sends in a row only the first is logged.
+func (e *Edge) logRejection(c *Conn, r *Request) {
+	if !e.view.Detailed || c.rejected || e.rejections == rejectionsMax {
+		return
+	}
+	c.rejected = true
+	e.rejections++
+	var note []byte
+	if r.Op == AcquireExtended { // the others leave that of an earlier request in r
+		note = r.Note
+	}
+	e.identify(c)
+	e.submit(lock.AppendRejection(e.submission.Commands, c.id, r.Keys, note))
 }
 
 func appendCommand(b []byte, from *Conn, r *Request) []byte {

@@ -42,16 +42,40 @@ func (alwaysListed) applied(h *host, model *lockmodel.Model) {
 	type record struct {
 		Key, Reason, Address, Note string
 		Token, Ended, UnixNanos    uint64
+		InTheWay                   bool
 	}
 	var got, want record
 	table.History("", func(e *lock.End) bool {
-		got = record{e.Key, e.Reason.String(), e.Address, e.Note, e.Token, uint64(e.Ended), uint64(e.UnixNanos)}
+		got = record{e.Key, e.Reason.String(), e.Address, e.Note, e.Token, uint64(e.Ended), uint64(e.UnixNanos), e.InTheWay}
 		return false
 	})
 	if e, ok := model.LastEnd(); ok {
-		want = record{e.Key, e.Reason, e.Address, e.Note, e.Token, e.Ended, e.UnixNanos}
+		want = record{e.Key, e.Reason, e.Address, e.Note, e.Token, e.Ended, e.UnixNanos, e.InTheWay}
 	}
 	if got != want {
 		checkListings.failf("the history of %v ends with %+v, but the log says %+v", h, got, want)
+	}
+	checkRefusals(h, model)
+}
+
+// checkRefusals counts the refusals that are like the newest one. That all replicas have the same
+// records follows from their digests.
+func checkRefusals(h *host, model *lockmodel.Model) {
+	table := h.node.Table()
+	var newest *lock.Refused
+	table.Refusals("", func(r *lock.Refused) bool { newest = r; return false })
+	if newest == nil {
+		return
+	}
+	got := 0
+	table.Refusals(newest.Key, func(r *lock.Refused) bool {
+		if r.How == newest.How {
+			got += int(r.Count)
+		}
+		return true
+	})
+	// No run is long enough to fill the history.
+	if loss := (lockmodel.Loss{Key: newest.Key, How: newest.How.String()}); got != model.Losses(loss) {
+		checkListings.failf("the history of %v has %+v %d times, but the log says %d", h, loss, got, model.Losses(loss))
 	}
 }

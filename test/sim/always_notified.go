@@ -32,7 +32,7 @@ func (alwaysNotified) wrote(h *host, ws []consensus.Write) {
 			for _, c := range commands {
 				if s := h.sessionOf(c.Conn); s != nil {
 					s.proposedUnder = e.Origin
-					if s.wire3 && len(c.Set) > 0 {
+					if s.wire3 && len(c.Set) > 0 && c.Answered() {
 						s.proposed[c.Owner] = true
 					}
 				}

@@ -64,6 +64,8 @@ func describeCommand(s *session, c *lockmodel.Command) phrase {
 		return phrasef("force the release of %v, %v", keyList{c.Key}, token(c.Token))
 	case c.Op == lockmodel.Drain, c.Op == lockmodel.Clock:
 		return phrasef("%s", commandNames[byte(c.Op)])
+	case c.Op == lockmodel.Rejection:
+		return phrasef("record that %v was answered as busy", keyList(c.Set))
 	case c.Op == lockmodel.Identify:
 		return phrasef("identify %s", c.Address)
 	case c.Op == lockmodel.Gone && s != nil:

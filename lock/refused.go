@@ -1,0 +1,252 @@
+package lock
+
+import "strings"
+
+// Refused records that a client did not get a key: once, or many times in a row.
+type Refused struct {
+	ID  uint64 // see End
+	Key string
+	// Identity is that of the first time. The others may have had another port, and another
+	// number after "pid" in the note.
+	Identity
+	How          HowRefused
+	Count        uint64
+	Asked, Ended Time // when it first asked, and when it last went without the key
+	// The same by the wall clock; see End.
+	AskedUnixNanos, UnixNanos int64
+	Waited                    Time // the longest wait, including any time without a leader
+	Way                            // the last time
+}
+
+// Way is what was in the way of an acquire at one of its keys. It is zero if nothing was.
+type Way struct {
+	Reason   RefusalReason // 0 if this key was to be had
+	OtherKey string        // then: the first key of its set that was not
+	Holders  int
+
+	// By is the oldest holder or, for RefusedReserved, the waiter in front, which has no token.
+	By             Identity
+	Token          uint64
+	Since          Time // its grant, or the beginning of its wait
+	SinceUnixNanos int64
+}
+
+// HowRefused says how an acquire came to end without its keys. Snapshots contain it.
+type HowRefused uint8
+
+const (
+	TriedOnce       HowRefused = iota + 1
+	WaitRanOut                 // also for a detached waiter
+	Cancelled                  // by a withdrawal
+	ClientLeft                 // its connection ended
+	NotResumed                 // after a change of leader
+	QueueFull                  // Busy, for the cap on one key's waiters
+	TooManyWaiters             // Busy, for the cap on all waiters
+	TooManyKeys                // Busy, for the key cap
+	NoTokenLeft                // Busy
+	TooManyRequests            // Busy from an edge; see AppendRejection
+)
+
+// String returns the word that people are shown.
+func (h HowRefused) String() string {
+	return [...]string{
+		"", "refused", "timed out", "cancelled", "disconnected", "leader changed",
+		"queue full", "too many waiters", "too many keys", "no token left", "too many requests",
+	}[h]
+}
+
+// Refusals is like History, for refusals. The newest is the one that was last repeated.
+func (t *Table) Refusals(key string, f func(*Refused) bool) {
+	if s := t.history.shelves; s != nil {
+		s.newestFirst(key, []shelfKind{refusalShelf}, func(e fact) bool { return f(e.(*Refused)) })
+	}
+}
+
+// loser is an acquire that goes without its keys.
+type loser struct {
+	Identity
+	how     HowRefused
+	since   Time
+	limit   limit
+	keys    int
+	names   [SetMax][]byte
+	blocked keyBuffer // those of its keys that are in its way, at their indexes; otherwise 0
+}
+
+// fillLoser fills in what the command of an acquire says.
+func (t *Table) fillLoser(l *loser, c *command) {
+	if from := t.profiles.clients[c.conn]; from != nil {
+		l.Address, l.SecretName = from.Address, from.SecretName
+	}
+	l.Note, l.limit, l.keys = string(c.note()), c.limit, c.keys.count
+	for i := range l.keys {
+		l.names[i] = c.keys.at(i)
+	}
+}
+
+// recordAttempt records an acquire that neither gets its keys nor waits.
+func (t *Table) recordAttempt(a *attempt, how HowRefused) {
+	if !t.bounded() {
+		return
+	}
+	l := loser{how: how, since: a.since}
+	t.fillLoser(&l, a.command)
+	for i, key := range a.found() {
+		if a.access[i] == blocked {
+			l.blocked[i] = key
+		}
+	}
+	t.recordLoser(&l)
+}
+
+// whichCap returns the cap that has kept an acquire from being granted or from waiting.
+func (t *Table) whichCap(a *attempt) HowRefused {
+	switch {
+	case a.available && t.TokensLeft() == 0:
+		return NoTokenLeft
+	case a.available || t.fitsWaiterCaps(a):
+		return TooManyKeys
+	case t.anyQueueFull(a):
+		return QueueFull
+	}
+	return TooManyWaiters
+}
+
+// recordRejection records an acquire that an edge has answered without asking the table.
+func (t *Table) recordRejection(c *command) {
+	l := loser{how: TooManyRequests, since: t.now}
+	t.fillLoser(&l, c)
+	t.recordLoser(&l)
+}
+
+// recordWaiter records a waiter that is about to leave without its keys.
+func (t *Table) recordWaiter(id waiterID, how HowRefused) {
+	if !t.bounded() {
+		return
+	}
+	w := t.waiters.At(id)
+	p := t.profiles.At(w.profile)
+	l := loser{Identity: t.waiterIdentity(w), how: how, since: t.waitingSince(w), limit: p.limit, keys: int(p.keys)}
+	for i, key := range t.waiterKeys(w, new(keyBuffer)) {
+		l.names[i] = t.keys.Bytes(key)
+		if !t.hasRoom(key, p.limit) || t.attached(w) && t.front(key) != id {
+			l.blocked[i] = key
+		}
+	}
+	t.recordLoser(&l)
+}
+
+func (t *Table) whyDismissed(id waiterID) HowRefused {
+	switch {
+	case t.overdue(id):
+		return WaitRanOut
+	case t.attached(t.waiters.At(id)):
+		return Cancelled
+	}
+	return NotResumed
+}
+
+// recordLoser adds a record at each key, since an operator may ask about any key of a set.
+func (t *Table) recordLoser(l *loser) {
+	r := Refused{
+		Identity: l.Identity, How: l.how, Count: 1, Asked: l.since, Ended: t.now, Waited: t.now - l.since,
+		AskedUnixNanos: t.Date(l.since),
+	}
+	if epoch := t.history.epoch; epoch != 0 {
+		r.UnixNanos = epoch + int64(t.now)
+		if l.since == t.now {
+			r.AskedUnixNanos = r.UnixNanos
+		}
+		r.Waited = max(r.Waited, Time(max(0, r.UnixNanos-r.AskedUnixNanos)))
+	}
+	otherKey := ""
+	for i := 0; i < l.keys && l.keys > 1 && otherKey == ""; i++ {
+		if l.blocked[i] != 0 {
+			otherKey = string(l.names[i])
+		}
+	}
+	for i, name := range l.names[:l.keys] {
+		var newestHolder uint64
+		switch key := l.blocked[i]; {
+		case t.inWaitingPeriod():
+			r.Way = Way{Reason: RefusedWaitingPeriod}
+		case key == 0:
+			r.Way = Way{OtherKey: otherKey}
+		default:
+			r.Way, newestHolder = t.wayAt(key, l.limit)
+		}
+		t.shelveRefusal(name, &r, newestHolder)
+	}
+}
+
+// wayAt describes a key that an acquire can't have, and returns the highest token that holds it.
+func (t *Table) wayAt(key keyID, l limit) (way Way, newestHolder uint64) {
+	oldest := t.keys.At(key).holder
+	if s := t.sharersOf(key); s != nil {
+		_, oldest, _ = s.byToken.Min()
+		newestHolder, _, _ = s.byToken.Max()
+	} else if oldest != 0 {
+		newestHolder = t.grants.At(oldest).token()
+	}
+	if t.hasRoom(key, l) {
+		w := t.waiters.At(t.front(key))
+		way = Way{Reason: RefusedReserved, By: t.waiterIdentity(w), Since: t.waitingSince(w)}
+	} else {
+		g := t.grants.At(oldest)
+		way = Way{Reason: RefusedHeld, By: t.grantIdentity(oldest), Token: g.token(), Since: g.granted}
+		if t.done(oldest) {
+			way.Reason = RefusedDone
+		}
+	}
+	way.Holders, way.SinceUnixNanos = t.holderCount(key), t.Date(way.Since)
+	return way, newestHolder
+}
+
+// shelveRefusal counts r in the client's last record at key, or else keeps a copy of it.
+func (t *Table) shelveRefusal(key []byte, r *Refused, newestHolder uint64) {
+	h, s := &t.history, t.history.shelves
+	h.inTheWayUpTo = max(h.inTheWayUpTo, newestHolder)
+	story := s.shelf[refusalShelf].stories[string(key)]
+	if id := s.lastRefusals[askerOf(story, r)]; id != 0 && r.repeats(s.At(id).fact.(*Refused)) {
+		s.rewrite(id, newestHolder, func(e fact) {
+			last := e.(*Refused)
+			last.Count++
+			last.Ended, last.UnixNanos, last.Waited, last.Way = r.Ended, r.UnixNanos, max(last.Waited, r.Waited), r.Way
+		})
+	} else {
+		h.total++
+		kept := *r
+		kept.ID, kept.Key = h.total, string(key)
+		s.add(&kept, newestHolder)
+	}
+	s.trim(refusalShelf, t.now)
+}
+
+// repeats reports whether r goes on where the same client's last record ends.
+func (r *Refused) repeats(last *Refused) bool {
+	soon := r.Asked <= last.Ended+repeatWithin && r.AskedUnixNanos <= last.UnixNanos+int64(repeatWithin)
+	return soon || r.Token != 0 && r.Token == last.Token
+}
+
+// asker is what the refusals in one record have in common. A script that polls has a new port
+// and, in the notes of our clients, a new process ID each time.
+type asker struct {
+	story                     *story
+	host, secretName          string
+	noteBeforePID, noteBehind string
+	how                       HowRefused
+}
+
+func askerOf(s *story, r *Refused) asker {
+	before, behind, _ := strings.Cut(r.Note, " pid ")
+	return asker{s, hostOf(r.Address), r.SecretName, before, strings.TrimLeft(behind, "0123456789"), r.How}
+}
+
+// hostOf returns an address without its port. An IPv6 address has a port only behind brackets.
+func hostOf(address string) string {
+	i := strings.LastIndexByte(address, ':')
+	if i > 0 && (address[i-1] == ']' || strings.IndexByte(address, ':') == i) {
+		return address[:i]
+	}
+	return address
+}

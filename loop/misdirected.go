@@ -32,8 +32,8 @@ const (
 	untrustedProxy = "PROXY header from an address that is not in --trusted-proxies"
 	badProxyHeader = "a trusted proxy sent a PROXY header that cannot be read"
 
-	noTLS      = "plaintext client on the TLS port; use the --listen address"
-	silentTLS  = "TLS handshake timed out; plaintext clients must use the --listen address"
+	noTLS      = "plaintext client on the TLS port; turn on TLS in the client, or use a port without it"
+	silentTLS  = "TLS handshake timed out; a plaintext client must turn on TLS, or use a port without it"
 	refusesTLS = "client rejected the server's certificate"
 	leavesTLS  = "client disconnected during the TLS handshake; it may not trust the server's certificate"
 	failsTLS   = "TLS handshake failed"

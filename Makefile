@@ -274,8 +274,8 @@ deploy-check: need-go ## install, run, upgrade and purge the package under syste
 	deploy/trials/systemd
 
 .PHONY: procedures
-procedures: need-go ## follow docs/MEMBERS.md on machines made of namespaces (root); make nightly does too
-	@.ci/install ip=iproute2
+procedures: need-go ## follow docs/SETUP.md and MEMBERS.md on machines made of namespaces (root); make nightly does too
+	@.ci/install ip=iproute2 curl /usr/bin/python3=python3
 	NIGHTLY=1 $(TEST) -count=1 ./test/procedures
 
 .PHONY: image-check
@@ -297,7 +297,7 @@ ci: test-programs ## what CI runs, and how long each part took
 
 .PHONY: nightly
 nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, browser, containers
-	@.ci/install chromium tmux zsh fish groff=groff-base promtool=prometheus php=php-cli ruby ip=iproute2
+	@.ci/install chromium tmux zsh fish groff=groff-base promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
 	@.ci/parts "build mutants bench-guard"
 	@NIGHTLY=1 TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen jepsen-members"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \

@@ -7,10 +7,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // The users of every machine. The operator may read the secrets, and nothing else of the service.
@@ -30,6 +33,7 @@ type machine struct {
 	site *site
 	name string
 	init *exec.Cmd
+	env  []string // of every command, and of the service
 }
 
 // bootScript installs what the package would, and ends when the test does. $1 is the site's directory.
@@ -45,7 +49,8 @@ done
 rm -rf /etc/resolv.conf /etc/ticketd /var/lib/ticketd /var/lib/ticketd.started /usr/bin/ticketd /usr/bin/ticket /usr/bin/systemctl
 cp -r "$1"/root/. /
 chmod 755 /etc /usr
-chown -R root:ticketd /etc/ticketd
+install -d -m 750 -g ticketd /etc/ticketd
+for user in root ticketd operator; do install -d -m 700 -o $user /run/home/$user; done
 ln -s "$1"/programs/* /usr/bin/
 ip link set lo up
 echo up
@@ -79,11 +84,30 @@ func (m *machine) pid() string { return strconv.Itoa(m.init.Process.Pid) }
 // path is how the test reaches a file of the machine.
 func (m *machine) path(name string) string { return filepath.Join("/proc", m.pid(), "root", name) }
 
-// command returns a shell on the machine that runs script.
+// inNetwork calls f, whose new sockets belong to the machine's network.
+func (m *machine) inNetwork(f func() error) error {
+	network, err := os.Open(filepath.Join("/proc", m.pid(), "ns/net"))
+	if err != nil {
+		return err
+	}
+	defer network.Close()
+	result := make(chan error)
+	go func() {
+		runtime.LockOSThread() // for good, so that the thread ends with this goroutine
+		err := unix.Setns(int(network.Fd()), unix.CLONE_NEWNET)
+		if err == nil {
+			err = f()
+		}
+		result <- err
+	}()
+	return <-result
+}
+
+// command returns a shell on the machine that runs script in the user's home.
 func (m *machine) command(ctx context.Context, user, script string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "nsenter", "--target", m.pid(), "--net", "--mount", "--pid",
-		"setpriv", "--reuid", user, "--regid", user, "--init-groups", "bash", "-euc", script)
-	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "SITE=" + m.site.dir, "MACHINE=" + m.name}
+		"setpriv", "--reuid", user, "--regid", user, "--init-groups", "bash", "-euc", "cd /run/home/"+user+"\n"+script)
+	cmd.Env = append([]string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "SITE=" + m.site.dir, "MACHINE=" + m.name}, m.env...)
 	cmd.WaitDelay = time.Second
 	return cmd
 }

@@ -3,10 +3,6 @@ package procedures
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +11,8 @@ import (
 )
 
 const (
+	membersPage = "../../docs/MEMBERS.md"
+
 	prepareHeading = "Prepare a machine"
 	growHeading    = "From one server to three"
 	recoverHeading = "Recover from the loss of a majority"
@@ -32,36 +30,40 @@ var outcomes = map[string][]string{
 
 // This test needs no root, so a page that the others cannot follow is noticed at once.
 func TestEveryBlockOfThePageIsFollowed(t *testing.T) {
-	blocks := readBlocks(t)
 	want := map[string]int{"": 1, prepareHeading: 1}
 	for heading, voters := range outcomes {
 		want[heading] = len(voters)
 	}
-	got := map[string]int{}
-	for heading, list := range blocks {
-		got[heading] = len(list)
-		for _, line := range slices.Concat(list...) {
-			known := prompt.MatchString(line)
-			for _, action := range actions {
-				known = known || action.words.MatchString(line)
-			}
-			if !known {
-				t.Errorf("%s: the test cannot carry out %q", heading, line)
-			}
-		}
-	}
-	if !maps.Equal(got, want) {
-		t.Errorf("the page has the blocks %v, and the test follows %v", got, want)
-	}
+	checkBlocks(t, readBlocks(t, membersPage), want)
 }
 
-// eachWay runs a test twice. The second time, the service's user runs ticketd, the members use TLS,
+func withSecretFiles(m *machine) {
+	m.run(root, `cd /etc/ticketd; for name in auth cluster admin; do echo the-secret-that-is-called-$name >$name; done
+		chmod 640 *; chgrp ticketd *`)
+}
+
+// withTLS adds a folder from "ticketd certs". The page's own settings win over its secrets.
+func withTLS(m *machine) {
+	withSecretFiles(m)
+	if m == m.site.network {
+		for _, host := range allHosts {
+			m.run(operator, "ticketd certs --name %s %s.example,%[2]s.new.example", sharedName, host)
+		}
+		m.env = []string{"TICKET_SECRETS_DIR=ticketd-secrets/clients"}
+		return
+	}
+	m.site.copyFolder(m.name, root, serviceSecrets)
+	m.run(root, "chown -R ticketd: %s", serviceSecrets)
+	m.env = []string{"TICKET_SECRETS_DIR=" + serviceSecrets, "TICKETD_SECRETS_DIR=" + serviceSecrets}
+}
+
+// eachWay runs a test twice. The second time, the service's user runs ticketd, everything uses TLS,
 // and the leader is the member that is least convenient.
 func eachWay(t *testing.T, test func(r *reader, h *holder, awkward bool)) {
-	for _, user := range []string{root, serviceUser} {
+	for user, equip := range map[string]func(*machine){root: withSecretFiles, serviceUser: withTLS} {
 		t.Run("as "+user, func(t *testing.T) {
 			t.Parallel()
-			r := &reader{site: newSite(t, user != root), blocks: readBlocks(t), runsTicketd: user}
+			r := &reader{site: newSite(t, equip), blocks: readBlocks(t, membersPage), runsTicketd: user}
 			r.follow(r.blocks[""][0])
 			r.machine("a").run(root, `install -d -m 700 -o ticketd -g ticketd /var/lib/ticketd
 				printf 'TICKETD_%%s\n' LISTEN=0.0.0.0:5225 AUTH_TOKEN_FILE=/etc/ticketd/auth ADMIN_TOKEN_FILE=/etc/ticketd/admin >>/etc/default/ticketd
@@ -139,9 +141,7 @@ func (r *reader) restartEach(h *holder) {
 
 func (r *reader) logs() (all string) {
 	for name := range r.machines {
-		text, err := os.ReadFile(filepath.Join(r.dir, name+".log"))
-		r.must(err)
-		all += string(text)
+		all += r.logOf(name)
 	}
 	return all
 }

@@ -4,28 +4,22 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
-
-	"golang.org/x/net/dns/dnsmessage"
 )
 
-// On the machines, the test binary stands in for two programs.
+// On the machines, the test binary stands in for systemctl.
 func TestMain(m *testing.M) {
-	program := map[string]func([]string) error{"systemctl": systemctl, "name-server": nameServer}[filepath.Base(os.Args[0])]
-	if program == nil {
+	if filepath.Base(os.Args[0]) != "systemctl" {
 		os.Exit(m.Run())
 	}
-	if err := program(os.Args[1:]); err != nil {
+	if err := systemctl(os.Args[1:]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -99,58 +93,4 @@ func stopService() error {
 		time.Sleep(20 * time.Millisecond)
 	}
 	return nil
-}
-
-// nameServer returns once it listens, and leaves a child that answers.
-func nameServer(args []string) error {
-	if slices.Equal(args, []string{"child"}) {
-		conn, err := net.FilePacketConn(os.Stdin)
-		if err != nil {
-			return err
-		}
-		return answerLookups(conn)
-	}
-	conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.ParseIP(nameServerIP), Port: 53})
-	if err != nil {
-		return err
-	}
-	child := exec.Command(os.Args[0], "child")
-	if child.Stdin, err = conn.File(); err != nil {
-		return err
-	}
-	return child.Start()
-}
-
-var machineName = regexp.MustCompile(`^([a-e](?:\.new)?)\.example\.$`)
-
-func answerLookups(conn net.PacketConn) error {
-	for packet := make([]byte, 1500); ; {
-		n, from, err := conn.ReadFrom(packet)
-		if err != nil {
-			return err
-		}
-		var m dnsmessage.Message
-		if m.Unpack(packet[:n]) != nil || len(m.Questions) != 1 {
-			continue
-		}
-		m.Response, m.Authoritative, m.Additionals = true, true, nil
-		var hosts []string
-		question := m.Questions[0]
-		if match := machineName.FindStringSubmatch(question.Name.String()); match != nil {
-			hosts = match[1:]
-		} else if shared, err := os.ReadFile(filepath.Join(os.Getenv("SITE"), "shared")); err == nil && question.Name.String() == sharedName+"." {
-			hosts = strings.Fields(string(shared))
-		} else {
-			m.RCode = dnsmessage.RCodeNameError
-		}
-		for _, host := range hosts {
-			if question.Type == dnsmessage.TypeA {
-				m.Answers = append(m.Answers, dnsmessage.Resource{Header: dnsmessage.ResourceHeader{Name: question.Name, Class: question.Class},
-					Body: &dnsmessage.AResource{A: netip.MustParseAddr(addressOf(host)).As4()}})
-			}
-		}
-		if answer, err := m.Pack(); err == nil {
-			_, _ = conn.WriteTo(answer, from) // its machine may be gone
-		}
-	}
 }

@@ -1,6 +1,7 @@
 package procedures
 
 import (
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -8,10 +9,8 @@ import (
 	"testing"
 )
 
-const page = "../../docs/MEMBERS.md"
-
 // readBlocks returns the lines of each code block, by the heading above it. The title counts as "".
-func readBlocks(t *testing.T) map[string][][]string {
+func readBlocks(t *testing.T, page string) map[string][][]string {
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
@@ -24,14 +23,47 @@ func readBlocks(t *testing.T) map[string][][]string {
 		}
 		for j, part := range strings.Split(section, "```") {
 			if j%2 == 1 {
-				blocks[heading] = append(blocks[heading], strings.Split(strings.TrimSpace(part), "\n")[1:])
+				blocks[heading] = append(blocks[heading], joinContinued(strings.Split(strings.TrimSpace(part), "\n")[1:]))
 			}
 		}
 	}
 	return blocks
 }
 
-// reader follows the page.
+// joinContinued makes one line of a command that goes on after a backslash, or within single quotes.
+func joinContinued(lines []string) (joined []string) {
+	open := false
+	for _, line := range lines {
+		if open {
+			line, joined = joined[len(joined)-1]+"\n"+line, joined[:len(joined)-1]
+		}
+		joined = append(joined, line)
+		open = prompt.MatchString(line) && (strings.HasSuffix(line, `\`) || strings.Count(line, "'")%2 == 1)
+	}
+	return joined
+}
+
+// checkBlocks requires that a page has as many blocks under each heading as the tests follow, and no line that they cannot.
+func checkBlocks(t *testing.T, blocks map[string][][]string, want map[string]int) {
+	got := map[string]int{}
+	for heading, list := range blocks {
+		got[heading] = len(list)
+		for _, line := range slices.Concat(list...) {
+			known := prompt.MatchString(line)
+			for _, action := range actions {
+				known = known || action.words.MatchString(line)
+			}
+			if !known {
+				t.Errorf("%s: the test cannot carry out %q", heading, line)
+			}
+		}
+	}
+	if !maps.Equal(got, want) {
+		t.Errorf("the page has the blocks %v, and the test follows %v", got, want)
+	}
+}
+
+// reader follows a page.
 type reader struct {
 	*site
 	blocks map[string][][]string
@@ -41,7 +73,8 @@ type reader struct {
 	printed     string // by the commands so far
 }
 
-var prompt = regexp.MustCompile(`^(?:\$|([a-e](?:,[a-e])*)#) (.+)$`)
+// prompt has the machines, # for root or $ for the operator, and the command. A comment has no machine.
+var prompt = regexp.MustCompile(`(?s)^(?:\$|([a-e](?:,[a-e])*)([#$])) (.+)$`)
 
 // follow carries out the lines of a block.
 func (r *reader) follow(lines []string) {
@@ -51,13 +84,13 @@ func (r *reader) follow(lines []string) {
 		switch m := prompt.FindStringSubmatch(line); {
 		case m == nil:
 			r.act(line)
-		case strings.HasPrefix(m[2], "export "):
-			r.exports += m[2] + "\n"
+		case strings.HasPrefix(m[3], "export "):
+			r.exports += m[3] + "\n"
 		case m[1] == "":
-			r.note(r.network.run(operator, "%s%s", r.exports, m[2]))
+			r.note(r.network.run(operator, "%s%s", r.exports, m[3]))
 		default:
 			for name := range strings.SplitSeq(m[1], ",") {
-				r.note(r.onMachine(r.machine(name), m[2]))
+				r.note(r.onMachine(r.machine(name), m[2], m[3]))
 			}
 		}
 	}
@@ -71,18 +104,19 @@ func (r *reader) note(output string) {
 	}
 }
 
-// peerTLS is what the section on certificates adds, for the service and for ticketd join.
-const peerTLS = "TICKETD_PEER_TLS_CERT=/etc/ticketd/cert.pem TICKETD_PEER_TLS_KEY=/etc/ticketd/key.pem TICKETD_PEER_TLS_CA=/etc/ticketd/ca.pem"
-
-func (r *reader) onMachine(m *machine, command string) string {
+func (r *reader) onMachine(m *machine, sign, command string) string {
 	r.t.Helper()
-	if !strings.HasPrefix(command, "ticketd ") {
-		return m.run(root, "%s", command)
+	user := root
+	switch {
+	case strings.HasPrefix(command, "ticketd serve "):
+		m.serve(command)
+		return ""
+	case sign == "$":
+		user = operator
+	case strings.HasPrefix(command, "ticketd "):
+		user = r.runsTicketd
 	}
-	if r.authority != nil && strings.HasPrefix(command, "ticketd join") {
-		command = peerTLS + " " + command
-	}
-	return m.run(r.runsTicketd, "%s", command)
+	return m.run(user, "%s", command)
 }
 
 // actions are the steps that the page gives in words. Each gets the hosts that its first group names.
@@ -91,6 +125,11 @@ var actions = []struct {
 	do    func(r *reader, hosts []string)
 }{
 	{regexp.MustCompile(`^# Prepare (.+)\.$`), (*reader).prepare},
+	{regexp.MustCompile(`^# Copy (?:their folders|its folder) in ticketd-secrets to (.+)\.$`), (*reader).copyToHomes},
+	{regexp.MustCompile(`^# Copy their folders to ` + serviceSecrets + ` on (.+)\.$`), (*reader).copyToServices},
+	{regexp.MustCompile(`^# Copy the changed files to (.+), and wait until they log "reloaded"\.$`), (*reader).copyAndAwaitReload},
+	// The only client uses its folder where it was made.
+	{regexp.MustCompile(`^# Copy clients/ca\.crt to (every client)\.$`), func(*reader, []string) {}},
 	{regexp.MustCompile(`^# Add (.+) to locks\.example\.$`), func(r *reader, hosts []string) { r.share(append(r.shared, hosts...)...) }},
 	{regexp.MustCompile(`^# Take (.+) out of locks\.example\.$`), func(r *reader, hosts []string) {
 		r.share(slices.DeleteFunc(r.shared, func(host string) bool { return slices.Contains(hosts, host) })...)
@@ -131,10 +170,7 @@ func (r *reader) act(line string) {
 func (r *reader) prepare(hosts []string) {
 	for _, host := range hosts {
 		for _, line := range r.blocks[prepareHeading][0] {
-			r.machine(host).run(root, "%s", prompt.FindStringSubmatch(line)[2])
-		}
-		if r.authority != nil {
-			r.machine(host).run(root, `printf '%%s\n' %s >>/etc/default/ticketd`, peerTLS)
+			r.machine(host).run(root, "%s", prompt.FindStringSubmatch(line)[3])
 		}
 	}
 }

@@ -16,9 +16,8 @@ func (r *reader) await(command, pattern string) {
 // operator makes the mistakes that ticket status is there to show.
 func TestTheOperatorSeesEachStepAndMistake(t *testing.T) {
 	t.Parallel()
-	eachWay(t, func(r *reader, h *holder, withTLS bool) {
-		via := map[bool]string{false: sharedName, true: "b.example"}[withTLS]
-		join := "d# ticketd join " + via + " --address d.example --data-dir /var/lib/ticketd --cluster-secret-file /etc/ticketd/cluster"
+	eachWay(t, func(r *reader, h *holder, _ bool) {
+		join := "d# ticketd join " + sharedName + " --address d.example --data-dir /var/lib/ticketd --cluster-secret-file /etc/ticketd/cluster"
 		r.follow([]string{"# Prepare d.", "# Add d to locks.example.", join, join})
 		r.await("ticket status", "^Node 4 does not answer at its listed address d.example:5226")
 		r.await("ticket status", "^OK.* 3 voters")

@@ -2,6 +2,7 @@ package procedures
 
 import (
 	"fmt"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -9,14 +10,16 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/internal/credentials/certtest"
 	"ticketing/test/cluster"
+	"ticketing/test/nameserver"
 	"ticketing/test/need"
 )
 
 const (
 	sharedName   = "locks.example"
 	nameServerIP = "192.0.2.254"
+	// serviceSecrets is where the service has its folder from "ticketd certs".
+	serviceSecrets = "/etc/ticketd/secrets"
 )
 
 // site is the machines of one test, and their network.
@@ -27,8 +30,8 @@ type site struct {
 	network  *machine
 	machines map[string]*machine
 	shared   []string // the hosts that sharedName leads to, such as "a" and "c.new"
-	// authority signs the certificates of the members. It is nil without TLS.
-	authority *certtest.Authority
+	names    *nameserver.Server
+	equip    func(*machine) // is called for each machine that has booted, and first for network
 }
 
 // addressOf gives "a" 192.0.2.1, and "a.new" 192.0.2.101.
@@ -40,7 +43,7 @@ func addressOf(host string) string {
 	return fmt.Sprint("192.0.2.", n)
 }
 
-func newSite(t *testing.T, withTLS bool) *site {
+func newSite(t *testing.T, equip func(*machine)) *site {
 	need.Nightly(t)
 	if os.Getuid() != 0 {
 		need.Capability(t, "root, for namespaces with several users")
@@ -49,18 +52,39 @@ func newSite(t *testing.T, withTLS bool) *site {
 		need.Program(t, program)
 	}
 	dir, err := os.MkdirTemp("", "procedures") // other users cannot enter t.TempDir
-	s := &site{t: t, dir: dir, machines: map[string]*machine{}}
+	s := &site{t: t, dir: dir, machines: map[string]*machine{}, equip: equip}
 	s.must(err)
 	t.Cleanup(func() { s.showLogs(); s.must(os.RemoveAll(dir)) })
 	s.must(os.Chmod(dir, 0o755))
-	if withTLS {
-		s.authority = certtest.NewAuthority()
-	}
 	s.layOutFiles()
-	s.share()
 	s.network = s.boot("network")
-	s.network.run(root, "ip link add name switch type bridge; ip address add %s/24 dev switch; ip link set switch up; name-server", nameServerIP)
+	s.network.run(root, "ip link add name switch type bridge; ip address add %s/24 dev switch; ip link set switch up", nameServerIP)
+	s.startNameServer()
+	equip(s.network)
 	return s
+}
+
+var allHosts = []string{"a", "b", "c", "d", "e"}
+
+func (s *site) startNameServer() {
+	s.must(s.network.inNetwork(func() (err error) {
+		s.names, err = nameserver.Start(nameServerIP + ":53")
+		return err
+	}))
+	s.t.Cleanup(s.names.Close)
+	for _, host := range allHosts {
+		s.publish(host+".example", host)
+		s.publish(host+".new.example", host+".new")
+	}
+}
+
+// publish makes a name lead to these hosts.
+func (s *site) publish(name string, hosts ...string) {
+	var record nameserver.Record
+	for _, host := range hosts {
+		record.Addresses = append(record.Addresses, netip.MustParseAddr(addressOf(host)))
+	}
+	s.names.Set(name, record)
 }
 
 // layOutFiles writes what bootScript installs.
@@ -71,7 +95,6 @@ func (s *site) layOutFiles() {
 		"programs/ticketd":                 cluster.Build(s.t, "ticketing/cmd/ticketd"),
 		"programs/ticket":                  cluster.Build(s.t, "ticketing/cmd/ticket"),
 		"programs/systemctl":               self,
-		"programs/name-server":             self,
 		"root/usr/libexec/ticketd-service": "../../deploy/systemd/ticketd-service",
 		"root/etc/default/ticketd":         "../../deploy/systemd/ticketd.default",
 	} {
@@ -86,9 +109,6 @@ func (s *site) layOutFiles() {
 		"nsswitch.conf": "passwd: files\ngroup: files\nhosts: files dns\n",
 	} {
 		s.write(filepath.Join(s.dir, "root/etc", name), text, 0o644)
-	}
-	for _, name := range []string{"auth", "cluster", "admin"} {
-		s.write(filepath.Join(s.dir, "root/etc/ticketd", name), "the-secret-that-is-called-"+name+"\n", 0o640)
 	}
 }
 
@@ -118,21 +138,14 @@ func (s *site) machine(name string) *machine {
 		s.t.Fatalf("%v: %s", err, out)
 	}
 	m.run(root, "ip address add %s/24 dev eth0; ip link set eth0 up", addressOf(name))
-	if s.authority != nil {
-		cert, key := s.authority.Issue(certtest.Options{Hosts: []string{name + ".example", name + ".new.example"}})
-		for file, pem := range map[string][]byte{"cert": cert, "key": key, "ca": s.authority.PEM} {
-			s.write(m.path("/etc/ticketd/"+file+".pem"), string(pem), 0o640)
-		}
-		m.run(root, "chgrp %s /etc/ticketd/*.pem", serviceUser)
-	}
+	s.equip(m)
 	return m
 }
 
 // share makes sharedName lead to these hosts.
 func (s *site) share(hosts ...string) {
 	s.shared = slices.Clone(hosts)
-	s.write(filepath.Join(s.dir, "shared.next"), strings.Join(hosts, " "), 0o644)
-	s.must(os.Rename(filepath.Join(s.dir, "shared.next"), filepath.Join(s.dir, "shared")))
+	s.publish(sharedName, hosts...)
 }
 
 func (s *site) showLogs() {

@@ -1,0 +1,71 @@
+package procedures
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"ticketing/test/cluster"
+)
+
+// copyFolder copies a host's folder from the operator's "ticketd certs" to dir on that host, as user.
+func (s *site) copyFolder(host, user, dir string) {
+	s.t.Helper()
+	archive := s.network.run(operator, "tar -C ticketd-secrets/%s.example -c . | base64 -w 0", host)
+	s.machine(host).run(user, "mkdir -p %s; echo %s | base64 -d | tar -C %[1]s -xp --no-same-owner", dir, archive)
+}
+
+func (r *reader) copyToHomes(hosts []string) {
+	for _, host := range hosts {
+		r.copyFolder(host, operator, host+".example")
+	}
+}
+
+func (r *reader) copyToServices(hosts []string) {
+	for _, host := range hosts {
+		r.copyFolder(host, root, serviceSecrets)
+	}
+}
+
+// copyAndAwaitReload waits for the certificate between members, which is reloaded for a new CA too.
+// A server reloads the one for clients just before it.
+func (r *reader) copyAndAwaitReload(hosts []string) {
+	for _, host := range hosts {
+		const reloaded = "--peer-tls-ca: reloaded"
+		before := strings.Count(r.logOf(host), reloaded)
+		r.copyFolder(host, operator, host+".example")
+		r.awaitLog(host, reloaded, before+1)
+	}
+}
+
+func (s *site) logFile(host string) string { return filepath.Join(s.dir, host+".log") }
+
+func (s *site) logOf(host string) string {
+	text, err := os.ReadFile(s.logFile(host))
+	s.must(err)
+	return string(text)
+}
+
+func (s *site) awaitLog(host, text string, times int) {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	defer cancel()
+	if cluster.Poll(ctx, func() bool { return strings.Count(s.logOf(host), text) >= times }) != nil {
+		s.t.Fatalf("%s does not log %q", host, text)
+	}
+}
+
+// serve starts a server from the operator's shell, and returns once it has logged that it is ready.
+func (m *machine) serve(command string) {
+	s := m.site
+	s.t.Helper()
+	log, err := os.Create(s.logFile(m.name))
+	s.must(err)
+	defer log.Close()
+	server := m.command(s.t.Context(), operator, command)
+	server.Stderr = log
+	s.must(server.Start())
+	s.t.Cleanup(func() { _ = server.Wait() }) // the end of the test kills it
+	s.awaitLog(m.name, "msg=ready", 1)
+}

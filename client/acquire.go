@@ -46,9 +46,9 @@ func (p *pool) acquire(ctx context.Context, keys []string, a acquireOptions, opt
 	}
 	defer p.client.calls.Done()
 	a.began = p.client.now()
-	a.deadline = a.began + a.timeout + retryTime
+	a.readAt, a.deadline = a.began, a.began+a.timeout+retryTime
 	for pauses := 1; ; pauses++ {
-		lock, again, err := p.queueOnce(ctx, a.request)
+		lock, again, err := p.queueOnce(ctx, &a.request)
 		if err == nil {
 			lock.atLeast = a.atLeast
 		}
@@ -76,16 +76,16 @@ func (p *pool) pause(ctx context.Context, r *request, d time.Duration) error {
 
 // queueOnce takes one turn in the queue. again means that it ended without a
 // usable grant, and that the caller's wait allows another.
-func (p *pool) queueOnce(ctx context.Context, r request) (lock *Lock, again bool, err error) {
-	r.id = rand.Uint64()
-	got, err := p.do(ctx, &r)
+func (p *pool) queueOnce(ctx context.Context, r *request) (lock *Lock, again bool, err error) {
+	r.id, r.tries = rand.Uint64(), 0
+	got, err := p.do(ctx, r)
 	switch {
 	case err != nil:
-		p.withdraw(&r, nil)
+		p.withdraw(r, nil)
 		return nil, false, err
 	case got.op == proto.ReplyBusy:
 		if r.tries > 1 { // a busy server may have refused this try, yet still hold an earlier one
-			p.withdraw(&r, nil)
+			p.withdraw(r, nil)
 		}
 		return nil, false, withUnknownOutcome(ErrBusy, got.unknown)
 	case got.op == proto.ReplyTimedOut:
@@ -93,20 +93,20 @@ func (p *pool) queueOnce(ctx context.Context, r request) (lock *Lock, again bool
 		// But an older server also denies a key by timing out at once, and asking again would spin.
 		shortened := got.sentAt+r.wait < r.began+r.timeout
 		waited := p.client.now()-got.sentAt >= r.wait/2
-		if !waited && r.wait >= denialWaitMin && !explains(got.by, &r) && len(p.client.keyring.secret()) > 0 {
+		if !waited && r.wait >= denialWaitMin && !explains(got.by, r) && len(p.client.keyring.secret()) > 0 {
 			got.refusal = ErrDenied
 		}
 		return nil, shortened && waited && got.refusal != ErrDenied, withUnknownOutcome(cmp.Or(got.refusal, ErrTimeout), got.unknown)
 	}
 	arrivedAt := p.client.now()
-	if got.since, err = p.confirm(ctx, &r, got, arrivedAt); err == nil {
-		lock = newLock(p, &r, got)
+	if got.since, err = p.confirm(ctx, r, got, arrivedAt); err == nil {
+		lock = newLock(p, r, got)
 		lock.arrivedAt = arrivedAt
 		return lock, false, nil
 	}
 	p.inBackground(request{op: proto.OpRelease, keys: r.keys, id: got.token}, nil)
 	temporary := errors.Is(err, ErrLost) || errors.Is(err, ErrUnavailable) && ctx.Err() == nil
-	return nil, temporary && p.waitLeft(&r) > 0, err
+	return nil, temporary && p.waitLeft(r) > 0, err
 }
 
 // confirm returns the time from which the lease of a new grant counts. The client must assume
@@ -127,7 +127,7 @@ func (p *pool) confirm(ctx context.Context, r *request, got answer, now time.Dur
 }
 
 func (p *pool) waitLeft(r *request) time.Duration {
-	return max(r.began+r.timeout-p.client.now(), 0)
+	return max(r.began+r.timeout-p.client.nowFor(r), 0)
 }
 
 // nextWait is the wait that the next try of r asks for. It rounds up, so that the

@@ -3,6 +3,7 @@ package client
 import (
 	"container/heap"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -34,6 +35,7 @@ type alarm struct {
 	wakeful  bool
 	at       time.Duration // by the client's clock
 	position int           // in the heap, from 1; 0 if it is not set
+	isSet    atomic.Bool   // for its owner to read without mu; it is cleared before the alarm rings
 }
 
 // ringer owns an alarm. ring must not block. It can run just after the alarm was cancelled or
@@ -65,6 +67,7 @@ func (s *alarms) cancel(a *alarm) {
 }
 
 func (s *alarms) count(a *alarm, n int) {
+	a.isSet.Store(n > 0)
 	if a.wakeful {
 		s.wakeful += n
 	}

@@ -12,12 +12,14 @@ type call struct {
 	request request
 	renews  *Lock // set for a renewal in the background, which no goroutine waits for
 
-	number uint64        // on its connection, from 1; 0 if it was never queued
-	sentAt time.Duration // by the client's clock, before the bytes left
+	number      uint64        // on its connection, from 1; 0 if it was never queued
+	sentAt      time.Duration // by the client's clock, before the bytes left
+	echo        replyKey      // what its answer will echo
+	readsAnswer bool          // its caller must call readAnswer
 	// The connection's mu guards these three.
 	abandoned bool  // no caller waits for it
 	removed   bool  // its answer has come, and it is about to complete
-	next      *call // the next unanswered call whose answer will look the same
+	next      *call // in its chain of the callTable
 
 	done   atomic.Bool // set after answer or err
 	answer answer
@@ -55,7 +57,8 @@ func (c *Client) newCall(r *request) *call {
 
 // recycle takes back a completed call that nothing refers to any more.
 func (c *Client) recycle(cl *call) {
-	cl.request, cl.renews, cl.number, cl.abandoned, cl.removed, cl.next = request{}, nil, 0, false, false, nil
+	cl.request, cl.renews, cl.number, cl.next = request{}, nil, 0, nil
+	cl.readsAnswer, cl.abandoned, cl.removed = false, false, false
 	cl.answer, cl.err = answer{}, nil
 	cl.done.Store(false)
 	c.spareCalls.Put(cl)
@@ -72,27 +75,46 @@ func (cl *call) complete() {
 
 func (cl *call) ring() { signal(cl.wake) }
 
+// awaitBriefly is a cheaper start of await, for the answer that comes at once. It returns at the
+// first event that might concern cl, which is after briefWait at the latest.
+//
+// It reads no clock, and leaves the alarm set. The next use of the call then finds an alarm that
+// rings soon enough, so a busy caller touches the heap of alarms only once in each briefWait.
+func (c *Client) awaitBriefly(ctx context.Context, cl *call) {
+	if !cl.alarm.isSet.Load() {
+		c.alarms.set(&cl.alarm, cl.sentAt+briefWait, cl.sentAt)
+	}
+	if !c.closing.Load() { // as in await, this comes after the alarm
+		cl.sleep(ctx)
+	}
+}
+
+// sleep returns when cl is rung or ctx is done.
+func (cl *call) sleep(ctx context.Context) {
+	cancelled := ctx.Done()
+	if cancelled == nil {
+		<-cl.wake // much cheaper than a select
+		return
+	}
+	select {
+	case <-cl.wake:
+	case <-cancelled:
+	}
+}
+
 // await waits until cl has completed, until has come, ctx is done or, if closable, the Client
 // is closing. It reports whether cl has completed.
 func (c *Client) await(ctx context.Context, cl *call, until time.Duration, closable bool) bool {
 	defer c.alarms.cancel(&cl.alarm)
-	for cancelled := ctx.Done(); !cl.done.Load(); {
+	for !cl.done.Load() {
 		// The alarm is set on each round, because it may have rung and the clock have stepped back
 		// since. It is set before the look at closing, because Close rings only the alarms that are set.
 		now := c.now()
 		c.alarms.set(&cl.alarm, until, now)
-		if now >= until || closable && c.closing.Load() {
-			return false
+		if now >= until || closable && c.closing.Load() || ctx.Err() != nil {
+			return cl.done.Load()
 		}
-		if cancelled == nil {
-			<-cl.wake // much cheaper than a select
-		} else {
-			select {
-			case <-cl.wake:
-			case <-cancelled:
-				return cl.done.Load()
-			}
-		}
+		cl.sleep(ctx)
 	}
 	return true
 }

@@ -16,9 +16,12 @@ type request struct {
 	delay time.Duration // release later
 	probe bool          // it has no effect, and only shows that the leader answers
 
-	deadline   time.Duration // when to stop trying, by the client's clock
-	background bool          // it cleans up, so Close lets it finish
-	lock       *Lock         // if not nil, stop trying when this lock has ended
+	deadline time.Duration // when to stop trying, by the client's clock
+	// readAt is a reading of the clock that was taken just now, or 0. It spares the next try another
+	// one, and is cleared by whatever takes time.
+	readAt     time.Duration
+	background bool  // it cleans up, so Close lets it finish
+	lock       *Lock // if not nil, stop trying when this lock has ended
 
 	caller *proto.Caller // whom the HTTP gateway asks for; nil everywhere else
 
@@ -30,6 +33,14 @@ type request struct {
 	tries         uint16        // how often it has been sent with this id as an extended request
 	note          []byte
 	releasesLater bool // the grant is of no use unless the server accepts OpReleaseLater
+}
+
+// nowFor is the present time, or a little earlier.
+func (c *Client) nowFor(r *request) time.Duration {
+	if r.readAt != 0 {
+		return r.readAt
+	}
+	return c.now()
 }
 
 // codec encodes and decodes the frames of one connection. The handshake chooses it.

@@ -14,7 +14,7 @@ import (
 
 // conn is one connection to one server, after its handshake. All callers share it: send
 // queues a request as a call, the queued bytes are written in order (see flush), and the
-// goroutine in read matches each answer, in whatever order they come, to its call.
+// reader (see read) matches each answer, in whatever order they come, to its call.
 //
 // A connection goes through these phases, never backwards, and can end in any of them:
 //
@@ -52,17 +52,22 @@ type conn struct {
 	ended     chan struct{} // closed after cause is set, which may then be read without mu
 	alarm     alarm         // see ring
 
-	frame      serverFrame  // the reader's; a local variable would be allocated for each frame
-	lastReadAt atomic.Int64 // a time.Duration
+	input      input
+	lastReadAt atomic.Int64  // a time.Duration
+	crowded    atomic.Bool   // the latest read has answered several calls, whose callers may be about to send more
+	recalled   chan struct{} // tells the reader that it no longer stands aside
+	interrupt  func()        // makes the present or the next readOnce return errInterrupted
+	loneGap    time.Duration // the constant, except in tests
 
 	mu          sync.Mutex    // guards the rest, and the codec's append
 	out         []byte        // frames that nobody has begun to write
 	spare       []byte        // the buffer of the last write, which becomes out at the next
 	writing     bool          // the writer or a lone caller is in a write
 	lastWriteAt time.Duration // when the latest write began
-	// calls are the unanswered calls, by what their answer will echo. Each is the oldest of a list
-	// (see call.next). Whoever removes a call from here completes it, and nobody else does.
-	calls      map[replyKey]*call
+	reader      readerRole
+	ownReads    uint64 // how often a caller has begun to read
+	// calls are the unanswered calls. Whoever removes one from here completes it, and nobody else does.
+	calls      callTable
 	callCounts // always agrees with calls, until the connection ends
 	// About the call that was queued last. Before the first, its number is 0 and it has no keys.
 	lastNumber    uint64
@@ -87,7 +92,9 @@ func newConn(p *pool, n *node, nc net.Conn, codec codec) *conn {
 	now := p.client.now()
 	c := &conn{
 		pool: p, node: n, nc: nc, codec: codec, features: codec.features(), direct: newDirectWriter(nc),
-		wake: make(chan struct{}, 1), ended: make(chan struct{}), calls: map[replyKey]*call{},
+		wake: make(chan struct{}, 1), ended: make(chan struct{}), recalled: make(chan struct{}, 1),
+		input: input{unparsed: make([]byte, 0, readBufferBytes)}, loneGap: loneGap,
+		interrupt:   func() { _ = nc.SetReadDeadline(time.Unix(1, 0)) },
 		lastWriteAt: now, lastRequestAt: now,
 	}
 	c.alarm.owner = c
@@ -105,9 +112,13 @@ func (c *conn) carries(r *request) bool {
 func (c *conn) repeatable(r *request) bool { return r.op == proto.OpAcquire && c.features.extended }
 
 // send queues a request. If the connection lingers or has ended, the call fails at once.
-func (c *conn) send(r request) *call {
-	cl := c.pool.client.newCall(&r)
-	if err := c.queue(cl); err != nil {
+func (c *conn) send(r request) *call { return c.start(&r, false) }
+
+// start is send for a caller that may offer to read the answer itself. It must then call
+// readAnswer if the call has readsAnswer set.
+func (c *conn) start(r *request, offersToRead bool) *call {
+	cl := c.pool.client.newCall(r)
+	if err := c.queue(cl, offersToRead); err != nil {
 		cl.err = err
 		cl.complete()
 	}
@@ -115,10 +126,10 @@ func (c *conn) send(r request) *call {
 }
 
 // queue sends cl on its way without blocking. After an error, cl is unchanged and never completes.
-func (c *conn) queue(cl *call) error {
+func (c *conn) queue(cl *call, offersToRead bool) error {
 	// Both are read before the frame can leave: the lease counts from sentAt, and any later break
 	// must count as one after the answer.
-	now, breaks := c.pool.client.now(), c.pool.breaks.Load()
+	now, breaks := c.pool.client.nowFor(&cl.request), c.pool.breaks.Load()
 	c.mu.Lock()
 	if c.cause != nil || c.linger != nil {
 		defer c.mu.Unlock()
@@ -126,18 +137,11 @@ func (c *conn) queue(cl *call) error {
 	}
 	c.lastNumber, c.lastKeys, c.lastRequestAt = c.lastNumber+1, cl.request.keys, now
 	cl.number, cl.sentAt, cl.answer.breaks = c.lastNumber, now, breaks
-	var key replyKey
-	c.out, key = c.codec.append(c.out, cl)
-	if last := c.calls[key]; last == nil {
-		c.calls[key] = cl
-	} else {
-		for last.next != nil {
-			last = last.next
-		}
-		last.next = cl
-	}
+	c.out, cl.echo = c.codec.append(c.out, cl)
+	c.calls.add(cl)
 	c.count(cl, 1)
-	c.flush(c.open == 1 && cl.renews == nil) // background renewals come in batches
+	c.findReader(cl, offersToRead)
+	c.flush(c.open == 1 && !c.crowded.Load() && cl.renews == nil) // background renewals come in batches
 	return nil
 }
 
@@ -154,7 +158,7 @@ func (c *conn) end(cause error) {
 	}
 	c.retire(cause)
 	calls, open, answered := c.calls, c.open, c.answered
-	c.cause, c.calls, c.out = cause, nil, nil
+	c.cause, c.calls, c.out = cause, callTable{}, nil
 	c.mu.Unlock()
 
 	c.pool.client.alarms.cancel(&c.alarm)
@@ -172,20 +176,17 @@ func (c *conn) end(cause error) {
 	// so we know that only if there was just one.
 	_, moved := cause.(movedError)
 	unknown := !errors.As(cause, new(doubtfulRefusal)) && cause != ErrAuth && (!moved || open > 1)
-	for _, cl := range calls {
-		for cl != nil {
-			next := cl.next
-			cl.err = abortedError{cause: cause, unknown: unknown && !cl.request.probe, repeatable: c.repeatable(&cl.request)}
-			cl.complete()
-			cl = next
-		}
+	for cl := range calls.all() {
+		cl.err = abortedError{cause: cause, unknown: unknown && !cl.request.probe, repeatable: c.repeatable(&cl.request)}
+		cl.complete()
 	}
 }
 
-// receive handles the complete frames at the start of b. An error ends the connection.
+// receive handles the complete frames at the start of b. Its caller completes the calls in
+// input.answered, and ends the connection after an error.
 func (c *conn) receive(b []byte) (taken int, err error) {
 	for err == nil {
-		f := &c.frame
+		f := &c.input.frame
 		*f = serverFrame{}
 		n, ok := c.codec.parse(b[taken:], f)
 		switch {
@@ -211,18 +212,20 @@ func (c *conn) receive(b []byte) (taken int, err error) {
 	return taken, err
 }
 
-// deliver completes the oldest call that f answers.
+// deliver gives f to the oldest call that it answers, and moves that to input.answered.
 func (c *conn) deliver(f *serverFrame) error {
 	c.mu.Lock()
-	cl := c.remove(f)
-	switch {
-	case cl == nil:
-		c.mu.Unlock()
+	defer c.mu.Unlock()
+	cl := c.calls.take(f)
+	if cl == nil {
 		return fmt.Errorf("%w: response %q for %d %q matches no request", ErrProtocol, f.op, f.to.id, f.key)
-	case f.rejected != nil:
+	}
+	c.count(cl, -1)
+	cl.removed = true
+	if f.rejected != nil {
 		c.retire(f.rejected) // first, or the caller's next try would come back to this server
 		cl.err = abortedError{cause: f.rejected, unknown: f.rejected == errIndeterminate, rejected: true}
-	default:
+	} else {
 		if cl.request.probe && !c.features.renewal {
 			c.probedAt = max(c.probedAt, cl.sentAt)
 		}
@@ -234,30 +237,6 @@ func (c *conn) deliver(f *serverFrame) error {
 		cl.answer = f.answer
 	}
 	c.retireIfAbandoned()
-	c.mu.Unlock()
-	cl.complete()
+	c.input.answered = append(c.input.answered, cl)
 	return nil
-}
-
-// remove takes the oldest call that f is for out of calls. It returns nil if there is none, or
-// if f is no possible answer to it. The caller holds mu.
-func (c *conn) remove(f *serverFrame) *call {
-	var previous *call
-	cl := c.calls[f.to]
-	for cl != nil && f.key != nil && cl.request.keys[0] != string(f.key) {
-		previous, cl = cl, cl.next
-	}
-	switch {
-	case cl == nil || !f.answers(&cl.request):
-		return nil
-	case previous != nil:
-		previous.next = cl.next
-	case cl.next != nil:
-		c.calls[f.to] = cl.next
-	default:
-		delete(c.calls, f.to)
-	}
-	c.count(cl, -1)
-	cl.removed = true
-	return cl
 }

@@ -1,9 +1,7 @@
 package client
 
 import (
-	"cmp"
 	"crypto/tls"
-	"io"
 	"net"
 	"runtime"
 	"time"
@@ -75,25 +73,6 @@ func (c *conn) write() {
 	}
 	if half, ok := c.nc.(interface{ CloseWrite() error }); ok {
 		_ = half.CloseWrite() // otherwise the linger timer closes both sides
-	}
-}
-
-// read is the reader's goroutine.
-func (c *conn) read() {
-	buf := make([]byte, 0, readBufferBytes)
-	for {
-		n, err := c.nc.Read(buf[len(buf):cap(buf)])
-		if err == io.EOF {
-			err = io.ErrUnexpectedEOF
-		}
-		c.lastReadAt.Store(int64(c.pool.client.now()))
-		buf = buf[:len(buf)+n]
-		taken, fatal := c.receive(buf)
-		if err := cmp.Or(fatal, err); err != nil {
-			c.end(err)
-			return
-		}
-		buf = buf[:copy(buf, buf[taken:])]
 	}
 }
 

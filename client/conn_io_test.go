@@ -3,15 +3,18 @@ package client
 import (
 	"bufio"
 	"context"
+	"math"
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"ticketing/proto"
 )
 
 // socketPair returns both ends of a TCP connection on loopback, and a Client that uses the first.
-func socketPair(t *testing.T) (c *Client, cn *conn, far net.Conn) {
+// gap replaces loneGap.
+func socketPair(t *testing.T, gap time.Duration) (c *Client, cn *conn, far net.Conn) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -30,41 +33,78 @@ func socketPair(t *testing.T) (c *Client, cn *conn, far net.Conn) {
 	t.Cleanup(func() { far.Close(); c.Close() })
 	n := c.main.nodes["a:1"]
 	cn, n.attempt = newConn(c.main, n, near, &wire2Codec{offered: &detailedFeatures}), &attempt{done: make(chan struct{})}
+	cn.loneGap = gap
 	c.main.finishDial(n, cn, nil)
 	return c, cn, far
 }
 
-func TestAPairAllocatesNextToNothing(t *testing.T) {
-	c, _, far := socketPair(t)
-	go func() { // a server that allocates nothing
-		in, out := make([]byte, 512), make([]byte, 0, 512)
+// grantAllButHeld is a server that allocates nothing. It leaves each acquire of the key "held"
+// unanswered, and reports it.
+func grantAllButHeld(far net.Conn) (waiting <-chan struct{}) {
+	held := make(chan struct{}, 1)
+	go func() {
+		in, out := make([]byte, 4096), make([]byte, 0, 512)
 		var r proto.Request
-		for n, err := far.Read(in); err == nil; n, err = far.Read(in) {
-			if proto.ParseDetailedRequest(in[:n], &r); r.Op == opX {
-				far.Write(proto.AppendAcquired(out, 5, r.Owner, r.Key))
-			} else if r.Op != 0 {
-				far.Write(proto.AppendReleased(out, 5, r.Key))
+		for size, err := far.Read(in); err == nil; size, err = far.Read(in) {
+			for b, n := in[:size], 1; n > 0; b = b[n:] {
+				switch n, _ = proto.ParseDetailedRequest(b, &r); {
+				case n == 0:
+				case r.Op == opX && string(r.Key) == "held":
+					held <- struct{}{}
+				case r.Op == opX:
+					far.Write(proto.AppendAcquired(out, 5, r.Owner, r.Key))
+				case r.Op == proto.OpWithdraw:
+					far.Write(proto.AppendWithdrawn(out, r.Owner, r.Key))
+				case r.Op == proto.OpRelease:
+					far.Write(proto.AppendReleased(out, r.Token, r.Key))
+				}
 			}
 		}
 	}()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	key := strings.Repeat("k", proto.KeyMaxBytes)
-	got := testing.AllocsPerRun(100, func() {
-		lock, err := c.TryAcquire(ctx, key)
-		if err != nil || lock.Release(ctx) != nil {
-			t.Fatal("the pair failed: ", err)
+	return held
+}
+
+var longestKey = strings.Repeat("k", proto.KeyMaxBytes)
+
+func makePair(ctx context.Context, t *testing.T, c *Client) {
+	lock, err := c.TryAcquire(ctx, longestKey)
+	if err == nil {
+		err = lock.Release(ctx)
+	}
+	if err != nil {
+		t.Fatal("the pair failed: ", err)
+	}
+}
+
+func TestAPairAllocatesNextToNothing(t *testing.T) {
+	const lockAndKeys, afterFunc = 2, 2
+	for name, tc := range map[string]struct {
+		ctx  context.Context
+		gap  time.Duration
+		want float64
+	}{
+		"the reader reads":                  {t.Context(), 0, lockAndKeys},
+		"the caller reads":                  {context.Background(), time.Hour, lockAndKeys},
+		"the caller reads, and may give up": {t.Context(), time.Hour, lockAndKeys + 2*afterFunc},
+	} {
+		c, _, far := socketPair(t, tc.gap)
+		grantAllButHeld(far)
+		// The least of many counts, because a sync.Pool drops calls now and then, and often under the race detector.
+		got := math.Inf(1)
+		for i := range 100 {
+			if n := testing.AllocsPerRun(1, func() { makePair(tc.ctx, t, c) }); i > loneStreak {
+				got = min(got, n)
+			}
 		}
-	})
-	// The Lock, its keys and the options. The race detector makes sync.Pool drop some calls.
-	if got > 3+1 {
-		t.Errorf("%v allocations", got)
+		if got > tc.want {
+			t.Errorf("%s: %v allocations, want %v", name, got, tc.want)
+		}
 	}
 }
 
 // A lone caller writes for itself, and must not block or tear a frame when the socket is full.
 func TestTheWriterTakesOverWhatTheSocketRefuses(t *testing.T) {
-	_, cn, far := socketPair(t)
+	_, cn, far := socketPair(t, loneGap)
 	const lines = 400
 	line := strings.Repeat("x", 64<<10) + "\n"
 	for i := range lines {

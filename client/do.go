@@ -51,7 +51,7 @@ func (l *Lock) holdAndRelease(ctx context.Context, work func(context.Context) er
 		defer func() {
 			// This comes first, because the end may wake a goroutine that calls Release.
 			mustRelease = l.release.CompareAndSwap(unreleased, releaseSettled)
-			wasValid = l.end(givenUp) // a deadline that passes from here on is no loss
+			wasValid = l.end(givenUp, l.pool.client.now()) // a deadline that passes from here on is no loss
 			delay = l.restOfAtLeast()
 		}()
 		return work(ctx)
@@ -82,7 +82,7 @@ func (l *Lock) releaseAfterWork(ctx context.Context, wasValid bool, delay time.D
 	if ctx.Done() != nil {
 		ctx = context.WithoutCancel(ctx)
 	}
-	switch err := l.sendRelease(ctx, r, wasValid); {
+	switch err := l.sendRelease(ctx, &r, wasValid); {
 	case err == nil, errors.Is(err, ErrNotHeld):
 	case delay > 0:
 		l.pool.client.log.warn("could not keep the key for the time asked with WithAtLeast; it becomes free when its lease ends",

@@ -185,7 +185,7 @@ func TestTriesDoNotWrapAround(t *testing.T) {
 			s.send(withdrawn(old), timedOut(r))
 			s.wantEnd()
 		})
-		_, err := env.client.main.ask(t.Context(), request{op: proto.OpAcquire, keys: []string{"k"}, id: 7, lease: time.Second, tries: math.MaxUint16})
+		_, err := env.client.main.ask(t.Context(), &request{op: proto.OpAcquire, keys: []string{"k"}, id: 7, lease: time.Second, tries: math.MaxUint16})
 		wantErrors(t, err)
 	})
 }

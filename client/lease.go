@@ -130,11 +130,12 @@ func (l *Lock) extend(since time.Duration) bool {
 	return true
 }
 
-// end reports whether the lock was valid until now. If not, its first ending stands.
-func (l *Lock) end(how ending) (wasValid bool) {
+// end reports whether the lock was valid until now, which the caller has just read. If not, its
+// first ending stands.
+func (l *Lock) end(how ending, now time.Duration) (wasValid bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	wasValid = l.leftAt(l.pool.client.now()) > 0
+	wasValid = l.leftAt(now) > 0
 	if wasValid {
 		l.endLocked(how)
 	}

@@ -85,6 +85,13 @@ const (
 	writeTimeout = 15 * time.Second
 	userTimeout  = 15 * time.Second
 
+	// briefWait is how long a call may wait for its answer without an alarm for its own deadline.
+	briefWait = time.Second
+	// The reader leaves the socket to a lone caller after loneStreak answers that each came within
+	// loneGap of the one before. It then notices a break up to two loneGaps late.
+	loneStreak = 8
+	loneGap    = 2 * time.Millisecond
+
 	// readBufferBytes holds many frames, and more than the longest one.
 	readBufferBytes = 16 << 10
 

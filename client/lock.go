@@ -53,7 +53,7 @@ func newLock(p *pool, r *request, got answer) *Lock {
 		l.place = -1
 	}
 	l.until, l.renewal.breaks = got.since+guaranteedPart(r.lease), got.breaks
-	l.alarm = alarm{owner: l, wakeful: true}
+	l.alarm.owner, l.alarm.wakeful = l, true
 	return l
 }
 
@@ -132,7 +132,7 @@ func (l *Lock) Keep(ctx context.Context) error {
 	}
 	r := l.renewalRequest()
 	r.lock, r.deadline = l, l.pool.client.now()+min(left, retryTime)
-	got, err := l.pool.ask(ctx, r)
+	got, err := l.pool.ask(ctx, &r)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -163,7 +163,7 @@ func (l *Lock) Release(ctx context.Context) error {
 	if !first && l.release.Load() == releaseSettled {
 		return nil
 	}
-	err := l.giveUp(ctx, request{op: proto.OpRelease, keys: l.keys, id: l.token})
+	err := l.giveUp(ctx, &request{op: proto.OpRelease, keys: l.keys, id: l.token})
 	if first && err != nil && !errors.Is(err, ErrNotHeld) {
 		l.release.CompareAndSwap(releasedByHolder, unreleased)
 	}
@@ -187,14 +187,15 @@ func (l *Lock) ReleaseAfter(ctx context.Context, delay time.Duration) error {
 		return err
 	}
 	l.release.Store(releaseSettled)
-	return l.giveUp(ctx, r)
+	return l.giveUp(ctx, &r)
 }
 
 // giveUp ends the lock and sends its release, r. The end cancels the context of the work that
 // holds the lock. If ctx is that context, the release must go on all the same.
-func (l *Lock) giveUp(ctx context.Context, r request) error {
+func (l *Lock) giveUp(ctx context.Context, r *request) error {
 	wasLive := ctx.Err() == nil
-	wasValid := l.end(givenUp)
+	r.readAt = l.pool.client.now()
+	wasValid := l.end(givenUp, r.readAt)
 	if wasLive && context.Cause(ctx) == ErrLost {
 		ctx = context.WithoutCancel(ctx)
 	}
@@ -202,7 +203,7 @@ func (l *Lock) giveUp(ctx context.Context, r request) error {
 }
 
 // sendRelease sends r for a lock that has just ended. wasValid says whether it was valid until then.
-func (l *Lock) sendRelease(ctx context.Context, r request, wasValid bool) error {
+func (l *Lock) sendRelease(ctx context.Context, r *request, wasValid bool) error {
 	err := l.pool.release(ctx, r)
 	if wasValid && errors.Is(err, ErrNotHeld) {
 		if errors.Is(err, ErrUnknownOutcome) {

@@ -66,8 +66,12 @@ func WithAtLeast(d time.Duration) AcquireOption {
 func (a *acquireOptions) apply(keys []string, options []AcquireOption) error {
 	a.op, a.lease, a.limit = proto.OpAcquire, DefaultLease, 1
 	a.keys, a.err = sortedKeys(keys...)
-	for _, option := range options {
-		option(a)
+	if len(options) > 0 {
+		changed := *a // what an option gets is on the heap, which a call without options is spared
+		for _, option := range options {
+			option(&changed)
+		}
+		*a = changed
 	}
 	switch {
 	case a.once && a.timeout != 0:
@@ -120,7 +124,8 @@ func sortedKeys(keys ...string) ([]string, error) {
 	if len(keys) < 1 || len(keys) > SetKeysMax {
 		return nil, invalid("got %d keys, a key set must have 1 to %d", len(keys), SetKeysMax)
 	}
-	sorted := slices.Clone(keys)
+	sorted := make([]string, len(keys)) // faster than slices.Clone
+	copy(sorted, keys)
 	slices.Sort(sorted)
 	for i, key := range sorted {
 		if !proto.ValidKey([]byte(key)) {

@@ -81,7 +81,7 @@ func (l *Lock) sendRenewal(cn *conn) {
 	}
 	cl := l.pool.client.newCall(&r)
 	cl.renews = l
-	if l.renewal.queued = false; cn.queue(cl) == nil {
+	if l.renewal.queued = false; cn.queue(cl, false) == nil {
 		l.renewal.call, l.renewal.conn = cl, cn
 	}
 	l.advance()

@@ -12,12 +12,12 @@ import (
 )
 
 // ask is do for a public method that sends just one request. Close interrupts it and waits for it.
-func (p *pool) ask(ctx context.Context, r request) (answer, error) {
+func (p *pool) ask(ctx context.Context, r *request) (answer, error) {
 	if err := p.client.beginCall(); err != nil {
 		return answer{}, err
 	}
 	defer p.client.calls.Done()
-	return p.do(ctx, &r)
+	return p.do(ctx, r)
 }
 
 // do sends r until a server decides it. When a connection ends, r goes out again on the next
@@ -27,15 +27,21 @@ func (p *pool) do(ctx context.Context, r *request) (got answer, err error) {
 		return got, err
 	}
 	r.caller = caller.From(ctx)
-	failed, err := p.retry(ctx, r, func() error {
+	p.startDeadline(r)
+	// This is retry written out. Each frame on the way to a wait costs a busy client time.
+	for failed := (failures{}); ; {
 		cn, err := p.connectionFor(ctx, r)
 		if err == nil {
 			got, err = p.try(ctx, cn, r)
 		}
-		return err
-	})
-	got.unknown = failed.unknown
-	return got, err
+		if r.readAt = 0; err == nil {
+			got.unknown = failed.unknown
+			return got, nil
+		}
+		if err := p.giveUpAfter(ctx, r, &failed, err); err != nil {
+			return answer{}, err
+		}
+	}
 }
 
 // require returns ErrUnsupported if the leader could not serve r. It does not send r.
@@ -53,29 +59,43 @@ func (p *pool) require(ctx context.Context, r request) error {
 // retry calls try until it succeeds, cannot succeed, or r must stop. It also returns what went
 // wrong on the way.
 func (p *pool) retry(ctx context.Context, r *request, try func() error) (failed failures, err error) {
-	if r.deadline == 0 {
-		r.deadline = p.client.now() + retryTime
-	}
+	p.startDeadline(r)
 	for {
 		if err = try(); err == nil {
 			return failed, nil
 		}
-		stop := p.mustStop(ctx, r)
-		failed.add(err, stop)
-		if failed.last == nil && !failed.waiting {
-			failed.last = p.failure() // r may have moved on before each dial failed
-		}
-		switch {
-		case stop == ErrClosed:
-			return failed, failed.qualify(ErrClosed)
-		case ctx.Err() != nil:
-			return failed, failed.because(ctx.Err())
-		case final(err):
-			return failed, failed.qualify(err)
-		case stop != nil:
-			return failed, failed.because(ErrUnavailable)
+		if err = p.giveUpAfter(ctx, r, &failed, err); err != nil {
+			return failed, err
 		}
 	}
+}
+
+func (p *pool) startDeadline(r *request) {
+	if r.deadline == 0 {
+		r.readAt = p.client.nowFor(r)
+		r.deadline = r.readAt + retryTime
+	}
+}
+
+// giveUpAfter records that a try of r has failed with err. It returns the error for r's caller,
+// or nil if r should be tried again.
+func (p *pool) giveUpAfter(ctx context.Context, r *request, failed *failures, err error) error {
+	stop := p.mustStop(ctx, r)
+	failed.add(err, stop)
+	if failed.last == nil && !failed.waiting {
+		failed.last = p.failure() // r may have moved on before each dial failed
+	}
+	switch {
+	case stop == ErrClosed:
+		return failed.qualify(ErrClosed)
+	case ctx.Err() != nil:
+		return failed.because(ctx.Err())
+	case final(err):
+		return failed.qualify(err)
+	case stop != nil:
+		return failed.because(ErrUnavailable)
+	}
+	return nil
 }
 
 // mustStop returns why r may go on no longer: ErrClosed, the error of ctx, or errOutOfTime.
@@ -98,6 +118,7 @@ func (p *pool) connectionFor(ctx context.Context, r *request) (*conn, error) {
 		p.checkForUpgrade(cn)
 		return cn, nil
 	}
+	r.readAt = 0
 	// Only a request that has to wait for a connection pays for a context and a timer.
 	limited, cancel := context.WithTimeout(ctx, r.deadline-p.client.now())
 	defer cancel()
@@ -155,7 +176,13 @@ func (p *pool) try(ctx context.Context, cn *conn, r *request) (answer, error) {
 	cl := p.send(ctx, cn, r)
 	lateAt := cl.sentAt + r.wait + answerTimeOf(r)
 	probeAt := cl.sentAt + freshnessInterval(cn, r)
-	for !c.await(ctx, cl, min(lateAt, probeAt, r.deadline), !r.background) {
+	if cl.readsAnswer {
+		cn.readAnswer(ctx)
+	}
+	if min(lateAt, probeAt, r.deadline)-cl.sentAt > briefWait {
+		c.awaitBriefly(ctx, cl)
+	}
+	for !cl.done.Load() && !c.await(ctx, cl, min(lateAt, probeAt, r.deadline), !r.background) {
 		if stop := p.mustStop(ctx, r); stop != nil {
 			p.cancel(cn, cl, r)
 			return answer{}, abortedError{cause: stop, unknown: r.op != proto.OpAcquire && !r.probe}
@@ -177,11 +204,13 @@ func (p *pool) try(ctx context.Context, cn *conn, r *request) (answer, error) {
 	return got, err
 }
 
-// send queues the next try of r on cn.
+// send queues the next try of r on cn. See conn.start for what its caller must do.
 func (p *pool) send(ctx context.Context, cn *conn, r *request) *call {
 	r.wait = p.nextWait(ctx, r, cn.features)
+	// A caller that reads may notice its deadline a little late. That is seconds away at first, but not for a renewal.
+	offersToRead := r.readAt != 0 && r.op != proto.OpKeep
 	if !cn.repeatable(r) {
-		return cn.send(*r)
+		return cn.start(r, offersToRead)
 	}
 	if r.tries == math.MaxUint16 { // the number would wrap around, so begin again with a new id
 		p.withdraw(r, cn)
@@ -191,7 +220,7 @@ func (p *pool) send(ctx context.Context, cn *conn, r *request) *call {
 		// differ from that of an earlier plain try, which servers show in their listings.
 		r.id = rand.Uint64()
 	}
-	cl := cn.send(*r)
+	cl := cn.start(r, offersToRead)
 	if cl.number > 0 { // it was queued, so the server may see it
 		r.tries++
 	}

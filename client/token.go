@@ -28,7 +28,7 @@ func (c *Client) ReleaseAfter(ctx context.Context, key string, token uint64, del
 	if err := errors.Join(badKey, badDelay); err != nil {
 		return err
 	}
-	return c.main.release(ctx, r)
+	return c.main.release(ctx, &r)
 }
 
 func releaseLater(keys []string, token uint64, delay time.Duration) (request, error) {
@@ -43,10 +43,10 @@ func (p *pool) releaseKeys(ctx context.Context, keys []string, token uint64) err
 	if err != nil {
 		return err
 	}
-	return p.release(ctx, request{op: proto.OpRelease, keys: keys, id: token})
+	return p.release(ctx, &request{op: proto.OpRelease, keys: keys, id: token})
 }
 
-func (p *pool) release(ctx context.Context, r request) error {
+func (p *pool) release(ctx context.Context, r *request) error {
 	got, err := p.ask(ctx, r)
 	if err == nil && got.op == proto.ReplyNotHeld {
 		return withUnknownOutcome(ErrNotHeld, got.unknown)
@@ -63,7 +63,7 @@ func (c *Client) Keep(ctx context.Context, key string, token uint64, lease time.
 	if err := errors.Join(err, checkLease(lease)); err != nil {
 		return err
 	}
-	got, err := c.main.ask(ctx, request{op: proto.OpKeep, keys: keys, id: token, lease: roundUp(lease, time.Millisecond)})
+	got, err := c.main.ask(ctx, &request{op: proto.OpKeep, keys: keys, id: token, lease: roundUp(lease, time.Millisecond)})
 	if err == nil && got.op == proto.ReplyNotHeld {
 		return ErrNotHeld
 	}

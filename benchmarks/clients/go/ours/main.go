@@ -1,91 +1,59 @@
+// Command ours makes one run of the Go client's benchmark with this project's client. It is also
+// built against the client of a release, so it may use only the released API.
 package main
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"os"
 	"runtime"
-	"strings"
 	"sync"
-	"sync/atomic"
-	"syscall"
 	"time"
 
+	"ticketing/benchmarks/clients/go/load"
 	"ticketing/client"
 )
 
-// figures are the results of one run.
-type figures []struct {
-	Name  string
-	Value float64
+func main() {
+	load.Main(map[string]func(load.Run) (load.Figures, error){"pairs": connected(pairs), "hold": connected(hold)})
 }
 
-var workloads = map[string]func(*client.Client) (figures, error){
-	"pairs-1":  func(c *client.Client) (figures, error) { return pairs(c, 1) },
-	"pairs-64": func(c *client.Client) (figures, error) { return pairs(c, 64) },
-	"hold":     hold,
-}
-
-// measure runs the first of names in this process.
-func measure(names []string) error {
-	c, err := client.Dial(context.Background(), []string{*measureAt})
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	got, err := workloads[names[0]](c)
-	if err != nil {
-		return err
-	}
-	return json.NewEncoder(os.Stdout).Encode(got)
-}
-
-// pairs has each goroutine acquire and release a key of its own, again and again.
-func pairs(c *client.Client, goroutines int) (figures, error) {
-	var stop atomic.Bool
-	var count atomic.Int64
-	ctx, cancel := context.WithCancel(context.Background()) // as an application's, it can be cancelled
-	defer cancel()
-	wait := inParallel(goroutines, func(key string) error {
-		for !stop.Load() {
-			lock, err := c.TryAcquire(ctx, key)
-			if err == nil {
-				err = lock.Release(ctx)
-			}
-			if err != nil {
-				return err
-			}
-			count.Add(1)
+func connected(workload func(*client.Client, load.Run) (load.Figures, error)) func(load.Run) (load.Figures, error) {
+	return func(r load.Run) (load.Figures, error) {
+		c, err := client.Dial(context.Background(), r.Addrs)
+		if err != nil {
+			return load.Figures{}, err
 		}
-		return nil
-	})
-	time.Sleep(200 * time.Millisecond) // buffers and stacks grow
-	first := count.Load()
-	used, err := usageDuring(cmp.Or(*duration, 3*time.Second))
-	n := float64(count.Load() - first)
-	stop.Store(true)
-	return figures{
-		{"pairs a second", n / used.seconds},
-		{"processor µs for a pair", used.processorSeconds * 1e6 / n},
-		{"allocations for a pair", used.allocations / n},
-		{"writes for a pair", used.writes / n},
-	}, errors.Join(err, wait())
+		defer c.Close()
+		return workload(c, r)
+	}
 }
 
-// hold measures the renewals alone, from when all locks are held.
-func hold(c *client.Client) (figures, error) {
+// pairs tries once where the rival is redislock, which does the same, and otherwise waits as etcd's mutex does.
+func pairs(c *client.Client, r load.Run) (load.Figures, error) {
+	acquire := c.Acquire
+	if r.Keys == load.Unique {
+		acquire = c.TryAcquire
+	}
+	return r.Pairs(func(ctx context.Context, _ int, key string) error {
+		lock, err := acquire(ctx, key)
+		if err != nil {
+			return err
+		}
+		return lock.Release(ctx)
+	})
+}
+
+// hold measures the renewals alone, for one lease from when each goroutine holds a lock.
+func hold(c *client.Client, r load.Run) (load.Figures, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
+	lease := r.Duration
 	var holding sync.WaitGroup
-	holding.Add(*locks)
-	var started atomic.Int64
-	wait := inParallel(*locks, func(key string) error {
+	holding.Add(r.Goroutines)
+	wait := load.InParallel(r.Goroutines, func(goroutine int) error {
 		// As in a real program, the locks are of all ages, and so do not fall due together.
-		time.Sleep(*lease / 3 * time.Duration(started.Add(1)) / time.Duration(*locks))
-		lock, err := c.Acquire(ctx, key, client.WithLease(*lease), client.WithWait(time.Minute))
+		time.Sleep(lease / 3 * time.Duration(goroutine) / time.Duration(r.Goroutines))
+		lock, err := c.Acquire(ctx, load.Key(goroutine), client.WithLease(lease), client.WithWait(time.Minute))
 		holding.Done()
 		if err != nil {
 			return err
@@ -98,53 +66,7 @@ func hold(c *client.Client) (figures, error) {
 	})
 	holding.Wait()
 	runtime.GC() // of the garbage from acquiring
-	used, err := usageDuring(cmp.Or(*duration, *lease))
+	got, err := load.Measure(lease, func() int64 { return 0 })
 	stop()
-	return figures{
-		{"processor ms a second", used.processorSeconds * 1e3 / used.seconds},
-		{"allocations a second", used.allocations / used.seconds},
-		{"writes a second", used.writes / used.seconds},
-	}, errors.Join(err, wait())
-}
-
-// inParallel calls f with n different keys. wait returns the first error.
-func inParallel(n int, f func(key string) error) (wait func() error) {
-	var all sync.WaitGroup
-	errs := make([]error, n)
-	for i := range n {
-		all.Go(func() { errs[i] = f(fmt.Sprintf("bench/%d/%d", os.Getpid(), i)) })
-	}
-	return func() error {
-		all.Wait()
-		return cmp.Or(errs...)
-	}
-}
-
-// usage is what this process has used.
-type usage struct{ seconds, processorSeconds, allocations, writes float64 }
-
-func usageDuring(d time.Duration) (usage, error) {
-	a, errBefore := usageSoFar()
-	time.Sleep(d)
-	b, errAfter := usageSoFar()
-	return usage{b.seconds - a.seconds, b.processorSeconds - a.processorSeconds, b.allocations - a.allocations, b.writes - a.writes},
-		errors.Join(errBefore, errAfter)
-}
-
-var start = time.Now()
-
-func usageSoFar() (u usage, err error) {
-	var memory runtime.MemStats
-	runtime.ReadMemStats(&memory)
-	var times syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &times); err != nil {
-		return u, err
-	}
-	u = usage{time.Since(start).Seconds(), float64(times.Utime.Nano()+times.Stime.Nano()) / 1e9, float64(memory.Mallocs), 0}
-	counters, err := os.ReadFile("/proc/self/io")
-	if err == nil {
-		_, writes, _ := strings.Cut(string(counters), "syscw:")
-		_, err = fmt.Sscan(writes, &u.writes)
-	}
-	return u, err
+	return got, errors.Join(err, wait())
 }

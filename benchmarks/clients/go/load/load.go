@@ -1,0 +1,125 @@
+// Package load puts the same load on any lock library, and measures what that costs this process.
+// It is also built inside the source of a release, so it imports nothing of the project.
+package load
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// WarmUp lets connections open, and buffers and stacks grow.
+const WarmUp = 300 * time.Millisecond
+
+// Keys says which keys the goroutines lock.
+type Keys string
+
+// The choices of keys.
+const (
+	Unique Keys = "unique" // a new one for each pair, as ticketbench does
+	Own    Keys = "own"    // one for each goroutine
+	One    Keys = "one"    // the same for all, so that they queue
+)
+
+// Run describes one measurement.
+type Run struct {
+	Addrs      []string
+	Goroutines int
+	Keys       Keys
+	Duration   time.Duration
+}
+
+// Args are the flags from which Main gets r back.
+func (r Run) Args() []string {
+	return []string{"-addr", strings.Join(r.Addrs, ","), "-goroutines", strconv.Itoa(r.Goroutines), "-keys", string(r.Keys), "-duration", r.Duration.String()}
+}
+
+// Figures are the results of a Run, under the names that ticketbench gives them.
+type Figures struct {
+	Seconds          float64 `json:"seconds"`
+	Pairs            float64 `json:"pairs"`
+	ProcessorSeconds float64 `json:"generator_cpu_s"`
+	Allocations      float64 `json:"allocations"`
+	Writes           float64 `json:"writes"`
+}
+
+// Main runs the workload that the command line names, and prints its figures as JSON.
+func Main(workloads map[string]func(Run) (Figures, error)) {
+	log.SetFlags(0)
+	var r Run
+	addrs := flag.String("addr", "", "the servers' addresses, separated by commas")
+	keys := flag.String("keys", string(Unique), "unique, own or one")
+	flag.IntVar(&r.Goroutines, "goroutines", 1, "number of callers")
+	flag.DurationVar(&r.Duration, "duration", time.Second, "length of the measurement")
+	flag.Parse()
+	r.Addrs, r.Keys = strings.Split(*addrs, ","), Keys(*keys)
+	workload := workloads[flag.Arg(0)]
+	if workload == nil || r.Keys != Unique && r.Keys != Own && r.Keys != One {
+		log.Fatalf("unknown workload %q or keys %q", flag.Arg(0), r.Keys)
+	}
+	got, err := workload(r)
+	if err == nil {
+		err = json.NewEncoder(os.Stdout).Encode(got)
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// Pair acquires and releases key for the goroutine with the given number, from 0.
+type Pair func(ctx context.Context, goroutine int, key string) error
+
+// Pairs has each goroutine call pair again and again.
+func (r Run) Pairs(pair Pair) (Figures, error) {
+	var stop atomic.Bool
+	var count atomic.Int64
+	ctx, cancel := context.WithCancel(context.Background()) // as an application's, it can be cancelled
+	defer cancel()
+	wait := InParallel(r.Goroutines, func(goroutine int) error {
+		key := Key(goroutine)
+		if r.Keys == One {
+			key = Key(0)
+		}
+		prefix := append(make([]byte, 0, 64), key+"/"...)
+		for n := int64(0); !stop.Load(); n++ {
+			if r.Keys == Unique {
+				key = string(strconv.AppendInt(prefix, n, 10))
+			}
+			if err := pair(ctx, goroutine, key); err != nil {
+				return err
+			}
+			count.Add(1)
+		}
+		return nil
+	})
+	time.Sleep(WarmUp)
+	got, err := Measure(r.Duration, count.Load)
+	stop.Store(true)
+	return got, errors.Join(err, wait())
+}
+
+// Key is a key that no other goroutine or process uses.
+func Key(goroutine int) string { return fmt.Sprintf("bench/%d/%d", os.Getpid(), goroutine) }
+
+// InParallel calls f in n goroutines. wait returns the first error.
+func InParallel(n int, f func(goroutine int) error) (wait func() error) {
+	var all sync.WaitGroup
+	errs := make([]error, n)
+	for i := range n {
+		all.Go(func() { errs[i] = f(i) })
+	}
+	return func() error {
+		all.Wait()
+		return cmp.Or(errs...)
+	}
+}

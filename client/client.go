@@ -39,6 +39,7 @@ type Client struct {
 // config is fixed once the options have been applied.
 type config struct {
 	wire3      *wire3Option
+	fallback   fallback
 	httpAddrs  []string
 	httpSecret string
 	now        func() time.Duration
@@ -91,6 +92,9 @@ func New(addrs []string, options ...Option) (c *Client, err error) {
 	c.log.latest = map[troubleKey]trouble{}
 	for _, option := range options {
 		option(c)
+	}
+	if addrs, err = c.fallback.fill(&c.keyring, addrs); err != nil {
+		return nil, err
 	}
 	if err := c.keyring.load(&c.log); err != nil {
 		return nil, err

@@ -48,12 +48,7 @@ func WithTLS(cfg *tls.Config) Option {
 // only turns TLS on. Other settings may come from WithTLS; if those include RootCAs, the later
 // of the two options wins.
 func WithCAFile(path string) Option {
-	return func(c *Client) {
-		c.keyring.caFile = absolute(path)
-		if c.keyring.tls == nil {
-			c.keyring.tls = &tls.Config{}
-		}
-	}
+	return func(c *Client) { c.keyring.trust(path) }
 }
 
 // absolute keeps a path valid if the program changes its working directory later.
@@ -75,6 +70,14 @@ type keyring struct {
 	spellings   [][]byte
 	refused     int
 	authorities *x509.CertPool // from caFile
+}
+
+// trust turns TLS on, with the CA certificates in a file.
+func (k *keyring) trust(caFile string) {
+	k.caFile = absolute(caFile)
+	if k.tls == nil {
+		k.tls = &tls.Config{}
+	}
 }
 
 // load reads the files for the first time.

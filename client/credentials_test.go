@@ -25,7 +25,7 @@ func TestFromEnvironment(t *testing.T) {
 		{"AUTH_TOKEN_FILE=/missing", "secret file: open /missing"},
 		{"TLS=1|TLS_CA=" + secretFile, "contains no PEM certificate"},
 	} {
-		for _, variable := range slices.Concat([]string{"ADDR", "TLS", "TLS_CA", "AUTH_TOKEN_FILE"}, strings.Split(tc.variables, "|")) {
+		for _, variable := range slices.Concat([]string{"ADDR", "TLS", "TLS_CA", "AUTH_TOKEN_FILE", "SECRETS_DIR"}, strings.Split(tc.variables, "|")) {
 			name, value, _ := strings.Cut(variable, "=")
 			t.Setenv("TICKET_"+name, value)
 		}

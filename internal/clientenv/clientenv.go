@@ -4,7 +4,6 @@
 package clientenv
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -21,25 +20,31 @@ const DefaultAddr = "127.0.0.1:5225"
 
 // Settings say how to reach the servers.
 type Settings struct {
-	Addrs      []string // TICKET_ADDR
+	SecretsDir string   // TICKET_SECRETS_DIR, for ReadFolder; the other settings win over its files
+	Addrs      []string // TICKET_ADDR; nil if it is unset
 	SecretFile string   // TICKET_AUTH_TOKEN_FILE; empty if there is no secret
-	TLS        bool     // TICKET_TLS
+	TLS, NoTLS bool     // TICKET_TLS is true, or is false; neither if it is unset
 	CAFile     string   // TICKET_TLS_CA; empty for the system's certificates. It does not turn TLS on
 }
 
-// Read reads the four variables. It opens no file.
+// Read reads the variables. It opens no file.
 func Read() (s Settings, err error) {
-	if s.Addrs, err = Addrs("TICKET_ADDR", strings.Split(cmp.Or(get("TICKET_ADDR"), DefaultAddr), ",")); err != nil {
-		return Settings{}, err
+	if list := get("TICKET_ADDR"); list != "" {
+		if s.Addrs, err = Addrs("TICKET_ADDR", strings.Split(list, ",")); err != nil {
+			return Settings{}, err
+		}
 	}
 	switch value := get("TICKET_TLS"); strings.ToLower(value) {
 	case "true", "1", "yes":
 		s.TLS = true
-	case "false", "0", "no", "":
+	case "false", "0", "no":
+		s.NoTLS = true
+	case "":
 	default:
 		return Settings{}, fmt.Errorf("TICKET_TLS %q: expected true, 1, yes, false, 0 or no", value)
 	}
 	s.SecretFile, s.CAFile = expandHome(get("TICKET_AUTH_TOKEN_FILE")), expandHome(get("TICKET_TLS_CA"))
+	s.SecretsDir = get("TICKET_SECRETS_DIR")
 	return s, nil
 }
 

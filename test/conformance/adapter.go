@@ -54,8 +54,9 @@ type event struct {
 
 // The driver adds these to an adapter's events.
 const (
-	exited  = "(exited)"
-	garbled = "(garbled)"
+	exited     = "(exited)"
+	garbled    = "(garbled)"
+	complained = "(stderr)"
 )
 
 // adapter is a running adapter process.
@@ -74,12 +75,24 @@ func (s *scene) start() *adapter {
 	if s.env["TICKET_ADDR"] == "" {
 		s.useProxy()
 	}
+	defer s.world.takeTurnToStart()()
+	a := s.launch()
+	defer func(usual time.Duration) { s.patience = usual }(s.patience)
+	s.patience = adapterStartTimeout
+	a.cannot = a.await("ready").Cannot
+	return a
+}
+
+// launch starts an adapter's process.
+func (s *scene) launch() *adapter {
 	s.adapters++
 	a := &adapter{scene: s, name: fmt.Sprint("client ", s.adapters), gone: make(chan struct{})}
 	process := exec.Command(s.client.command[0], s.client.command[1:]...)
 	process.Env = s.environment()
 	process.Stdout = &lineWriter{take: a.takeEvent}
-	process.Stderr = &lineWriter{take: func(line []byte) { s.journal.remark("%s stderr: %s", a.name, line) }}
+	process.Stderr = &lineWriter{take: func(line []byte) {
+		s.journal.add(event{Event: complained, Message: string(line), from: a}, "%s stderr: %s", a.name, line)
+	}}
 	process.WaitDelay = time.Second // an orphan may keep the pipes open
 	// No session of its own: Linux shares the processors among sessions, so the adapters
 	// together would starve the driver and the servers.
@@ -87,8 +100,6 @@ func (s *scene) start() *adapter {
 	var err error
 	a.input, err = process.StdinPipe()
 	s.must(err)
-
-	defer s.world.takeTurnToStart()()
 	s.must(process.Start())
 	a.pid = process.Process.Pid
 	go func() {
@@ -97,10 +108,6 @@ func (s *scene) start() *adapter {
 		close(a.gone)
 	}()
 	s.atEnd(a.kill)
-
-	defer func(usual time.Duration) { s.patience = usual }(s.patience)
-	s.patience = adapterStartTimeout
-	a.cannot = a.await("ready").Cannot
 	return a
 }
 

@@ -30,6 +30,7 @@ var features = []group{
 	{"Key sets", keySets},
 	{"Release later", releasingLater},
 	{"Environment", environment},
+	{"Secrets folder", secretsFolder},
 }
 
 type group struct {

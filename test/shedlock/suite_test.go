@@ -53,7 +53,7 @@ func maven(t *testing.T, dir string, nodes *cluster.Cluster, goals ...string) st
 // environment replaces the settings of whoever runs the test.
 func environment(nodes *cluster.Cluster) []string {
 	return append(os.Environ(), "TICKET_ADDR="+strings.Join(nodes.Addrs(), ","), "TICKET_AUTH_TOKEN_FILE=", "TICKET_TLS=",
-		"JAVA_TOOL_OPTIONS=-XX:+UseSerialGC -XX:TieredStopAtLevel=1")
+		"TICKET_SECRETS_DIR=", "JAVA_TOOL_OPTIONS=-XX:+UseSerialGC -XX:TieredStopAtLevel=1")
 }
 
 // testClassPath compiles the provider's tests, and returns what they need to run.

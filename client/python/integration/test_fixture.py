@@ -130,7 +130,7 @@ def test_before():
 {TAKES_A_LOCK}
 def test_after():
     test_before()
-    os.environ.update(TICKET_TLS="true", TICKET_AUTH_TOKEN_FILE="missing")
+    os.environ.update(TICKET_TLS="true", TICKET_AUTH_TOKEN_FILE="missing", TICKET_SECRETS_DIR="missing")
 
 def test_with_credentials(lock_server, monkeypatch):
     monkeypatch.undo()

@@ -54,6 +54,18 @@ class Connecting(Case):
         self.assertIn("carriage return", logged.output[0])
         self.assertNotIn("hunter2", logged.output[0])
 
+    def test_a_secrets_folder_in_code(self):
+        self.assertRaisesRegex(ValueError, "secrets_dir: .* has none of", Client, secrets_dir=self.dir)
+        self.assertRaisesRegex(ValueError, "is not a folder", Client, secrets_dir=self.file(""))
+        (self.dir / "addresses").write_text("host")
+        self.assertRaisesRegex(ValueError, "addresses: invalid server address", Client, secrets_dir=self.dir)
+        (self.dir / "client-secret").write_text("right")
+        with Server(f"--auth-token-file={secret_file(self.dir, 'right')}") as server:
+            (self.dir / "addresses").write_text(server.addr)
+            with mock.patch.dict(os.environ, TICKET_SECRETS_DIR="missing"):
+                use(pickle.loads(pickle.dumps(Client(secrets_dir=self.dir))))
+            self.assertRaises(AuthFailed, use, Client(secret="wrong", secrets_dir=self.dir))
+
     def test_rights(self):
         rights = secret_file(self.dir, '[team-a]\nsecrets = ["s"]\nwrite = ["a/"]')
         with Server(f"--rights-file={rights}") as server:

@@ -32,6 +32,7 @@ const CLIENT_OPTIONS: Types<ClientOptions> = {
   secretFile: ["string"],
   tls: ["boolean", "object"],
   caFile: ["string"],
+  secretsDir: ["string"],
   logger: ["object", "function"],
 };
 

@@ -3,6 +3,7 @@ import { checkClientOptions, checkWish } from "./arguments.js";
 import { Credentials } from "./credentials.js";
 import { readEnvironment } from "./environment.js";
 import { ClientClosedError, LockHeldError, LockLostError } from "./errors.js";
+import { readFolder, withFiles } from "./folder.js";
 import type { Held } from "./held.js";
 import type { Lease } from "./lease.js";
 import { Log } from "./log.js";
@@ -24,16 +25,21 @@ function isPromiseLike<Result>(value: Result | PromiseLike<Result>): value is Pr
 export class Client implements AsyncDisposable {
   readonly #pool: Pool;
 
-  /** `addresses` are HOST:PORT, in an array or separated by commas. For a cluster, list all members. */
+  /**
+   * `addresses` are HOST:PORT, in an array or separated by commas. For a cluster, list all members. Pass `[]` to use
+   * those of `options.secretsDir`.
+   */
   constructor(addresses: string | readonly string[], options: ClientOptions = {}) {
     checkClientOptions(options);
     const log = new Log(options.logger ?? console);
-    this.#pool = new Pool(parseServers(addresses), new Credentials(options, log), log);
+    const folder = readFolder("secretsDir", options.secretsDir);
+    const servers = parseServers(Array.isArray(addresses) && addresses.length === 0 ? (folder.addresses ?? []) : addresses);
+    this.#pool = new Pool(servers, new Credentials(withFiles(options, folder), log), log);
   }
 
   /**
-   * Makes a client from `TICKET_ADDR` (127.0.0.1:5225 by default), `TICKET_AUTH_TOKEN_FILE`, `TICKET_TLS` and
-   * `TICKET_TLS_CA`, like the other clients and `ticket`. `options` override the variables.
+   * Makes a client from `TICKET_SECRETS_DIR`, `TICKET_ADDR` (127.0.0.1:5225 by default), `TICKET_AUTH_TOKEN_FILE`,
+   * `TICKET_TLS` and `TICKET_TLS_CA`, like the other clients and `ticket`. `options` override the variables.
    */
   static fromEnvironment(options: ClientOptions = {}): Client {
     checkClientOptions(options);

@@ -11,6 +11,11 @@ export interface ClientOptions {
   tls?: boolean | ConnectionOptions | undefined;
   /** Connects over TLS, and trusts the certificates in this PEM file instead of Node's. It is read again like `secretFile`. */
   caFile?: string | undefined;
+  /**
+   * A folder that `ticketd certs` has made. Its `client-secret` and `ca.crt` stand in for `secretFile` and `caFile`, and
+   * its `addresses` are used if the client is given none. The other options win over its files.
+   */
+  secretsDir?: string | undefined;
   /** Takes warnings. The default is `console`. */
   logger?: Logger | undefined;
 }

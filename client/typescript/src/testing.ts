@@ -64,7 +64,7 @@ export class TestServer implements AsyncDisposable {
 
   /** The variables that point `Client.fromEnvironment` or a child process at this server, and away from real credentials. */
   get env(): Record<string, string> {
-    return { TICKET_ADDR: this.address, TICKET_AUTH_TOKEN_FILE: "", TICKET_TLS: "", TICKET_TLS_CA: "" };
+    return { TICKET_ADDR: this.address, TICKET_SECRETS_DIR: "", TICKET_AUTH_TOKEN_FILE: "", TICKET_TLS: "", TICKET_TLS_CA: "" };
   }
 
   /** Returns a new client of this server, which is closed with it. */

@@ -1,7 +1,10 @@
 // What is particular to this client's API.
 const assert = require("node:assert/strict");
 const { getEventListeners, once } = require("node:events");
+const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
 const { connect, createServer, Socket } = require("node:net");
+const { tmpdir } = require("node:os");
+const { join } = require("node:path");
 const { test } = require("node:test");
 const { inspect } = require("node:util");
 const { Client, LockHeldError, LockLostError } = require("ticketlock");
@@ -42,6 +45,21 @@ test("bad settings are refused", (t) => {
   t.after(() => delete process.env.TICKET_TLS);
   process.env.TICKET_TLS = "on";
   assert.throws(() => Client.fromEnvironment(), /TICKET_TLS "on"/);
+});
+
+test("a secrets folder supplies what the other options leave open", async (t) => {
+  const { server } = await start(t);
+  const secretsDir = mkdtempSync(join(tmpdir(), "ticketlock-"));
+  t.after(() => rmSync(secretsDir, { recursive: true }));
+  assert.throws(() => new Client([], { secretsDir }), /secretsDir: .* has none of/);
+  writeFileSync(join(secretsDir, "addresses"), "host");
+  assert.throws(() => new Client([], { secretsDir }), /addresses: address "host"/);
+  writeFileSync(join(secretsDir, "addresses"), server.address);
+  writeFileSync(join(secretsDir, "ca.crt"), "");
+  writeFileSync(join(secretsDir, "client-secret"), "");
+  assert.throws(() => new Client([], { secretsDir, secret: "" }), /ca.crt contains no certificate/);
+  assert.throws(() => Client.fromEnvironment({ secretsDir, tls: false }), /client-secret contains no secret/);
+  assert.equal(await new Client([], { secretsDir, secret: "", tls: false }).withLock("k", () => 7), 7);
 });
 
 test("the work's result and its error reach the caller as they are", async (t) => {

@@ -23,7 +23,13 @@ __all__ = ["LockServer"]
 
 PROGRAM_VARIABLE = "TICKETLOCK_TICKETD"
 # With these, a client would offer the throw-away server the credentials of a real one, and be refused.
-CREDENTIAL_VARIABLES = ["TICKET_AUTH_TOKEN_FILE", "TICKET_ADMIN_TOKEN_FILE", "TICKET_TLS", "TICKET_TLS_CA"]
+CREDENTIAL_VARIABLES = [
+    "TICKET_SECRETS_DIR",
+    "TICKET_AUTH_TOKEN_FILE",
+    "TICKET_ADMIN_TOKEN_FILE",
+    "TICKET_TLS",
+    "TICKET_TLS_CA",
+]
 HOW_TO_GET_IT = (
     "Install the .deb or unpack the archive of a ticketd release, or run `make build` in a clone of its repository, "
     f"which writes bin/ticketd. Then put it on PATH, or set {PROGRAM_VARIABLE} to its path."

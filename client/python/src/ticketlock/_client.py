@@ -1,7 +1,9 @@
 """Client, which ties settings to a process's connections."""
 
+import os
 from collections.abc import Iterable
 
+from ._folder import load_folder
 from ._keeper import current_keeper
 from ._router import Router
 from ._settings import TLS, Settings, load_addresses, load_secret, load_tls
@@ -17,6 +19,8 @@ class Client:
         addresses: HOST:PORT of the server or of every member. Default: TICKET_ADDR, or 127.0.0.1:5225.
         secret: The client secret. Default: the first secret in TICKET_AUTH_TOKEN_FILE, or none.
         tls: Whether to use TLS, or the file of CAs to trust, or a context. Default: TICKET_TLS and TICKET_TLS_CA.
+        secrets_dir: A folder that `ticketd certs` has made. Its files `addresses`, `client-secret` and `ca.crt` supply
+            what the other arguments and their variables leave open. Default: TICKET_SECRETS_DIR, or none.
     """
 
     def __init__(
@@ -25,8 +29,10 @@ class Client:
         *,
         secret: str | bytes | None = None,
         tls: "TLS | None" = None,
+        secrets_dir: str | os.PathLike[str] | None = None,
     ) -> None:
-        self._settings = Settings(load_addresses(addresses), load_secret(secret), load_tls(tls))
+        folder = load_folder(secrets_dir)
+        self._settings = Settings(load_addresses(addresses, folder), load_secret(secret, folder), load_tls(tls, folder))
         self._routers: dict[object, Router] = {}
 
     def __getstate__(self) -> dict[str, object]:

@@ -202,7 +202,7 @@ class Router:
         self._search.failed(connection.endpoint, why, now())
         # If the file has changed since the dial, the new secret deserves a try.
         if why.wrong_secret and connection.secret == self.settings.secret.read():
-            advice = "check TICKET_AUTH_TOKEN_FILE or Client(secret=...)"
+            advice = "check TICKET_SECRETS_DIR, TICKET_AUTH_TOKEN_FILE or Client(secret=...)"
             self.trouble = AuthFailed(f"{connection.endpoint.address} {why.reason}: {advice}")
         else:
             if not isinstance(self.trouble, AuthFailed):  # that says more than another member's silence

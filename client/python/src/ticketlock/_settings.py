@@ -1,4 +1,4 @@
-"""Where the servers are and how to connect: from arguments, or else from the variables of `ticket`."""
+"""Where the servers are and how to connect: from arguments, or else the variables of `ticket`, or else a folder."""
 
 import codecs
 import contextlib
@@ -8,6 +8,7 @@ import re
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Generic, TypeAlias, TypeVar
 
+from ._folder import NO_FOLDER, Folder
 from ._log import logger
 
 if TYPE_CHECKING:
@@ -79,7 +80,9 @@ class Settings:
     tls: TLSSource
 
 
-def load_addresses(given: str | Iterable[str] | None) -> list[str]:
+def load_addresses(given: str | Iterable[str] | None, folder: Folder = NO_FOLDER) -> list[str]:
+    if given is None and folder.addresses and not os.environ.get("TICKET_ADDR", "").strip():
+        return _read_addresses(folder.addresses)
     if given is None:
         given = os.environ.get("TICKET_ADDR", "127.0.0.1:5225")
     addresses = re.findall(r"[^,\s\ufeff]+", given if isinstance(given, str) else ",".join(given))
@@ -90,6 +93,14 @@ def load_addresses(given: str | Iterable[str] | None) -> list[str]:
     return list(dict.fromkeys(addresses))
 
 
+def _read_addresses(path: str) -> list[str]:
+    lines = _read_lines(path)
+    try:
+        return load_addresses(line.decode() for line in lines)
+    except ValueError as error:
+        raise ValueError(f"{path}: {error}") from error
+
+
 def split_address(address: str) -> tuple[str, int]:
     match = re.fullmatch(r"(?:\[([\w:.%-]+)\]|([\w.-]*)):([0-9]+)", address)
     if not match or not 0 < int(match[3]) < 65536:
@@ -97,10 +108,10 @@ def split_address(address: str) -> tuple[str, int]:
     return match[1] or match[2] or "localhost", int(match[3])
 
 
-def load_secret(given: str | bytes | None) -> SecretSource:
+def load_secret(given: str | bytes | None, folder: Folder) -> SecretSource:
     if given is not None:
         return Fixed(given.encode() if isinstance(given, str) else given)
-    if not (path := os.environ.get("TICKET_AUTH_TOKEN_FILE")):
+    if not (path := os.environ.get("TICKET_AUTH_TOKEN_FILE") or folder.secret):
         return Fixed(b"")
     source = FromFile(path, _parse_secret)
     if b"\r" in source.read():
@@ -116,12 +127,12 @@ def _parse_secret(path: str, lines: list[bytes]) -> bytes:
     return quoted[2] if quoted else secret  # servers accept it without quotes, whether or not their file has them
 
 
-def load_tls(given: "TLS | None") -> TLSSource:
+def load_tls(given: "TLS | None", folder: Folder = NO_FOLDER) -> TLSSource:
     if given is None:
-        given = _is_on("TICKET_TLS")
+        given = _is_on("TICKET_TLS", default=folder.ca is not None)
     if given is False:
         return Fixed(None)
-    path = os.environ.get("TICKET_TLS_CA") if given is True else given
+    path = (os.environ.get("TICKET_TLS_CA") or folder.ca) if given is True else given
     if not path:
         return SystemCAs()
     if isinstance(path, str | os.PathLike):
@@ -140,11 +151,11 @@ def _parse_certificates(path: str, lines: list[bytes]) -> "ssl.SSLContext":
         raise ValueError(f"{path} is not a PEM file of certificates") from error
 
 
-def _is_on(variable: str) -> bool:
+def _is_on(variable: str, *, default: bool) -> bool:
     value = os.environ.get(variable, "").lower()
     if value not in ("true", "yes", "1", "false", "no", "0", ""):
         raise ValueError(f"{variable} must be true or false, not {value!r}")
-    return value in ("true", "yes", "1")
+    return value in ("true", "yes", "1") if value else default
 
 
 def _read_lines(path: str) -> list[bytes]:

@@ -1,5 +1,7 @@
 package ticketlock;
 
+import java.util.Arrays;
+import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -12,6 +14,19 @@ record Address(String text, String host, int port) {
     private static final Pattern HOST_AND_PORT =
             Pattern.compile("(?:\\[([0-9a-fA-F:.]+(?:%[\\w.-]+)?)]|([^\\s:\\[\\]/;,\"'=@#]*)):([0-9]{1,5})");
     private static final int PORT_MAX = 0xFFFF;
+
+    /** Parses addresses with commas or white space between them. Errors begin with source, the variable or file that has the list. */
+    static List<Address> parseList(String source, String list) {
+        List<String> items = Arrays.stream(list.split("(?U)[,\\s\\x{FEFF}]+")).filter(item -> !item.isEmpty()).distinct().toList();
+        if (items.isEmpty()) {
+            throw new IllegalArgumentException(source + ": there must be at least one address");
+        }
+        try {
+            return items.stream().map(Address::parse).toList();
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException(source + ": " + e.getMessage(), e);
+        }
+    }
 
     static Address parse(String text) {
         Matcher parts = HOST_AND_PORT.matcher(text);

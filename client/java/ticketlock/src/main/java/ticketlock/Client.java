@@ -28,10 +28,11 @@ public final class Client implements AutoCloseable {
     private final Router router;
 
     private Client(Builder builder, Clock clock) {
+        SecretsFolder folder = builder.readFolder();
         Threads threads = new Threads();
         Log log = new Log(threads);
-        Credentials credentials = new Credentials(builder.secret, builder.secretFile, builder.tls, builder.caFile, log);
-        router = new Router(new Loop(clock, threads), log, builder.addresses, credentials);
+        Credentials credentials = builder.credentials(folder, log);
+        router = new Router(new Loop(clock, threads), log, builder.addressesOr(folder), credentials);
         router.start();
     }
 
@@ -82,23 +83,53 @@ public final class Client implements AutoCloseable {
 
     /** Collects the settings of a client. Of two calls that set the same thing, the later wins. */
     public static final class Builder {
-        private List<Address> addresses = List.of(Address.parse(DEFAULT_ADDRESS));
-        private String secret = "";
+        // Each is null until it is set, so that a secrets folder can tell what is left to it.
+        private List<Address> addresses;
+        private String secret;
         private Path secretFile;
         private SSLContext tls;
         private Path caFile;
+        private Path secretsDir;
+
+        private String folderSource;
+        /** Whether tls is the JVM's default, and so names no CA. */
+        private boolean defaultTls;
+        /** Whether TICKET_TLS is false, so that the folder must not turn TLS on. */
+        private boolean tlsDeclined;
+        /** TICKET_TLS_CA, which stands in for the folder's CA file. */
+        private Path preferredCaFile;
 
         private Builder() {
         }
 
         /**
-         * Takes the settings that all clients read: {@code TICKET_ADDR} (addresses with commas between them),
-         * {@code TICKET_AUTH_TOKEN_FILE}, {@code TICKET_TLS} (true, 1 or yes) and {@code TICKET_TLS_CA}, which does not turn TLS on by
-         * itself. A blank variable counts as unset.
+         * Takes the settings that all clients read: {@code TICKET_SECRETS_DIR}, {@code TICKET_ADDR} (addresses with commas between
+         * them), {@code TICKET_AUTH_TOKEN_FILE}, {@code TICKET_TLS} (true, 1 or yes) and {@code TICKET_TLS_CA}, which does not turn TLS
+         * on by itself. A blank variable counts as unset.
          */
         public Builder environment() {
             Environment.apply(System.getenv(), this);
             return this;
+        }
+
+        /**
+         * Takes the settings from a folder that {@code ticketd certs} has made: its {@code ca.crt} as with {@link #caFile}, its
+         * {@code client-secret} as with {@link #secretFile}, and its {@code addresses}. Any other call or variable wins over the
+         * folder's file, in whatever order. {@link #build} fails if the folder does not exist or has none of the three.
+         */
+        public Builder secretsDir(Path folder) {
+            return secretsDir("secretsDir", Objects.requireNonNull(folder, "folder"));
+        }
+
+        Builder secretsDir(String source, Path folder) {
+            folderSource = source;
+            secretsDir = folder;
+            return this;
+        }
+
+        void overrideFoldersTls(boolean declined, Path preferred) {
+            tlsDeclined = declined;
+            preferredCaFile = preferred;
         }
 
         /** Sets the servers' addresses, as host:port. For a cluster, give all members, or a name that stands for all. */
@@ -131,10 +162,12 @@ public final class Client implements AutoCloseable {
             return this;
         }
 
-        /** Connects over TLS, and trusts the certificates that the JVM trusts. */
+        /** Connects over TLS, and trusts the CA of the secrets folder, or else the certificates that the JVM trusts. */
         public Builder tls() {
             try {
-                return tls(SSLContext.getDefault());
+                tls(SSLContext.getDefault());
+                defaultTls = true;
+                return this;
             } catch (NoSuchAlgorithmException e) {
                 throw new IllegalStateException("this JVM has no usable default for TLS", e);
             }
@@ -143,6 +176,7 @@ public final class Client implements AutoCloseable {
         /** Connects over TLS with this context, which may have a client certificate. The server's name is checked in any case. */
         public Builder tls(SSLContext context) {
             tls = Objects.requireNonNull(context, "context");
+            defaultTls = false;
             caFile = null;
             return this;
         }
@@ -164,6 +198,23 @@ public final class Client implements AutoCloseable {
 
         Client build(Clock clock) {
             return new Client(this, clock);
+        }
+
+        private SecretsFolder readFolder() {
+            return secretsDir == null ? SecretsFolder.NONE : SecretsFolder.read(folderSource, secretsDir);
+        }
+
+        private List<Address> addressesOr(SecretsFolder folder) {
+            return addresses != null ? addresses : Objects.requireNonNullElse(folder.addresses(), List.of(Address.parse(DEFAULT_ADDRESS)));
+        }
+
+        private Credentials credentials(SecretsFolder folder, Log log) {
+            Path authorities = caFile;
+            if (caFile == null && folder.caFile() != null && (tls == null ? !tlsDeclined : defaultTls)) {
+                authorities = Objects.requireNonNullElse(preferredCaFile, folder.caFile());
+            }
+            Path file = secret == null && secretFile == null ? folder.secretFile() : secretFile;
+            return new Credentials(Objects.requireNonNullElse(secret, ""), file, tls, authorities, log);
         }
     }
 }

@@ -1,37 +1,35 @@
 package ticketlock;
 
 import java.nio.file.Path;
-import java.util.Arrays;
 import java.util.Locale;
 import java.util.Map;
 
-/** Reads the four variables that every client takes its settings from. */
+/** Reads the variables that every client takes its settings from. */
 final class Environment {
     private Environment() {
     }
 
     static void apply(Map<String, String> variables, Client.Builder builder) {
         String addresses = get(variables, "TICKET_ADDR");
-        try {
-            if (!addresses.isEmpty()) {
-                String[] items = addresses.split("(?U)[,\\s\\x{FEFF}]+");
-                builder.addresses(Arrays.stream(items).filter(item -> !item.isEmpty()).toList());
-            }
-        } catch (IllegalArgumentException e) {
-            throw new IllegalArgumentException("TICKET_ADDR: " + e.getMessage(), e);
+        if (!addresses.isEmpty()) {
+            builder.addresses(Address.parseList("TICKET_ADDR", addresses).stream().map(Address::text).toList());
+        }
+        String folder = get(variables, "TICKET_SECRETS_DIR");
+        if (!folder.isEmpty()) {
+            builder.secretsDir("TICKET_SECRETS_DIR", path(folder));
         }
         String secretFile = get(variables, "TICKET_AUTH_TOKEN_FILE");
         if (!secretFile.isEmpty()) {
             builder.secretFile(path(secretFile));
         }
-        if (usesTls(get(variables, "TICKET_TLS"))) {
-            String caFile = get(variables, "TICKET_TLS_CA");
-            if (caFile.isEmpty()) {
-                builder.tls();
-            } else {
-                builder.caFile(path(caFile));
-            }
+        String tls = get(variables, "TICKET_TLS");
+        String caFile = get(variables, "TICKET_TLS_CA");
+        if (usesTls(tls) && caFile.isEmpty()) {
+            builder.tls();
+        } else if (usesTls(tls)) {
+            builder.caFile(path(caFile));
         }
+        builder.overrideFoldersTls(!tls.isEmpty() && !usesTls(tls), caFile.isEmpty() ? null : path(caFile));
     }
 
     private static boolean usesTls(String value) {

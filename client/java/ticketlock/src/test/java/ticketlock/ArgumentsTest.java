@@ -75,6 +75,19 @@ class ArgumentsTest {
     }
 
     @Test
+    void aSecretsFolderSuppliesWhatNothingElseSets(@TempDir Path folder) throws IOException {
+        assertRefused("secretsDir: the secrets folder", Client.builder().secretsDir(folder)::build);
+        Files.writeString(folder.resolve("addresses"), "host");
+        assertRefused("addresses: the address", Client.builder().secretsDir(folder)::build);
+        Files.writeString(folder.resolve("addresses"), "a:1\nb:2\n");
+        Files.writeString(folder.resolve("client-secret"), "");
+        Files.writeString(folder.resolve("ca.crt"), "");
+        assertRefused("client-secret", Client.builder().secretsDir(folder)::build);
+        assertRefused("ca.crt", Client.builder().secret("s").tls().secretsDir(folder)::build);
+        assertRefused("other.crt", Client.builder().secret("s").caFile(folder.resolve("other.crt")).secretsDir(folder)::build);
+    }
+
+    @Test
     void aSecretIsTriedAsWrittenFirst() {
         assertEquals(List.of("one"), Credentials.spellingsIn(" # comment\r\n\r\none\r\ntwo"));
         assertEquals(List.of("\"#one\" ", "\"#one\"", "#one"), Credentials.spellingsIn("\"#one\" \r\n"));

@@ -1,0 +1,48 @@
+"""The secrets folder that `ticketd certs` makes."""
+
+import dataclasses
+import os
+
+CA_FILE, SECRET_FILE, ADDRESSES_FILE = "ca.crt", "client-secret", "addresses"
+
+
+@dataclasses.dataclass(frozen=True)
+class Folder:
+    """The paths of the files that the folder has."""
+
+    ca: str | None = None
+    secret: str | None = None
+    addresses: str | None = None
+
+
+NO_FOLDER = Folder()
+
+
+def load_folder(given: str | os.PathLike[str] | None) -> Folder:
+    source = "secrets_dir"
+    if given is None:
+        source = "TICKET_SECRETS_DIR"
+        given = os.environ.get(source, "").removesuffix("\r")
+    if not (path := os.path.expanduser(given)).strip():
+        return NO_FOLDER
+    if not _exists(path):
+        raise ValueError(f"{source}: the secrets folder {path} does not exist")
+    if not os.path.isdir(path):
+        raise ValueError(f"{source}: {path} is not a folder")
+    files = (os.path.join(path, name) for name in (CA_FILE, SECRET_FILE, ADDRESSES_FILE))
+    folder = Folder(*(file if _exists(file) else None for file in files))
+    if folder == NO_FOLDER:
+        raise ValueError(
+            f"{source}: the secrets folder {path} has none of {CA_FILE}, {SECRET_FILE} and {ADDRESSES_FILE}: "
+            'name the folder "clients" that "ticketd certs" made'
+        )
+    return folder
+
+
+def _exists(path: str) -> bool:
+    """Unlike os.path.exists, this passes over neither a broken link nor a lack of rights. That would turn TLS off."""
+    try:
+        os.lstat(path)
+    except FileNotFoundError:
+        return False
+    return True

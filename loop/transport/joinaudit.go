@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"ticketing/internal/logqueue"
+	"ticketing/internal/memberaddr"
 	"ticketing/proto/peer"
 )
 
@@ -51,12 +52,7 @@ func (j *joinAudit) abandon() {
 
 // attrs uses the words of "ticketd join".
 func (j *joinAudit) attrs(r *peer.JoinRequest) []any {
-	request := "join --address " + r.Addresses.Client + "," + r.Addresses.Peer
-	for _, a := range [][2]string{{"http", r.Addresses.HTTP}, {"tls", r.Addresses.TLS}, {"wire3", r.Addresses.Wire3}} {
-		if a[1] != "" {
-			request += "," + a[0] + "=" + a[1]
-		}
-	}
+	request := "join --address " + memberaddr.Format(r.Addresses)
 	if r.Replaces != 0 {
 		request += fmt.Sprint(" --replaces ", r.Replaces)
 	}

@@ -70,8 +70,9 @@ type Config struct {
 
 	// The rest is what the server takes from the process that it runs in.
 
-	Version string    // of the program, for /status
-	Built   time.Time // a wall clock before this, or many years after it, is not trusted to seed tokens
+	Version string            // of the program, for /status
+	Flags   map[string]string // of its command line by name, for /settings
+	Built   time.Time         // a wall clock before this, or many years after it, is not trusted to seed tokens
 	Log     *logqueue.Logger
 	FS      vfs.FS                         // the store's file system
 	Clock   func() consensus.MonotonicTime // measures leases

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"crypto/tls"
+	"iter"
 	"log/slog"
 	"sync"
 
@@ -21,6 +22,37 @@ type Credentials struct {
 	ClusterSecrets *credentials.Reloadable[[][]byte]
 	TLS            *credentials.Reloadable[*credentials.Certificate]
 	PeerTLS        *credentials.Reloadable[*credentials.Certificate]
+}
+
+// The flags that name the files of Credentials, in the order of its fields.
+const (
+	clientSecretsFlag  = "auth-token-file"
+	rightsFlag         = "rights-file"
+	adminSecretsFlag   = "admin-token-file"
+	clusterSecretsFlag = "cluster-secret-file"
+	tlsFlag            = "tls-cert"
+	peerTLSFlag        = "peer-tls-cert"
+)
+
+// secretFiles yields the files of secrets that the server has, with their flags.
+func (k *Credentials) secretFiles() iter.Seq2[string, *credentials.Reloadable[[][]byte]] {
+	return present([]string{clientSecretsFlag, adminSecretsFlag, clusterSecretsFlag}, k.Clients.Unnamed, k.AdminSecrets, k.ClusterSecrets)
+}
+
+// certificateFiles yields the certificates that the server has, with their flags.
+func (k *Credentials) certificateFiles() iter.Seq2[string, *credentials.Reloadable[*credentials.Certificate]] {
+	return present([]string{tlsFlag, peerTLSFlag}, k.TLS, k.PeerTLS)
+}
+
+// present yields the files that are not nil, each with the flag at the same index.
+func present[T any](flags []string, files ...*T) iter.Seq2[string, *T] {
+	return func(yield func(string, *T) bool) {
+		for i, file := range files {
+			if file != nil && !yield(flags[i], file) {
+				return
+			}
+		}
+	}
 }
 
 // configOf returns a getter for the current TLS configuration, or nil without a
@@ -43,31 +75,21 @@ func (k *Credentials) watcher(set *metrics.Set, log *slog.Logger) *credentials.W
 			return 0
 		})
 	}
-	for _, s := range []struct {
-		flag  string
-		value *credentials.Reloadable[[][]byte]
-	}{{"auth-token-file", k.Clients.Unnamed}, {"admin-token-file", k.AdminSecrets}, {"cluster-secret-file", k.ClusterSecrets}} {
-		if s.value != nil {
-			w.Secrets(s.value)
-			staleGauge(s.flag, s.value)
-		}
+	for flag, secrets := range k.secretFiles() {
+		w.Secrets(secrets)
+		staleGauge(flag, secrets)
 	}
 	k.Clients.Denied = logDenied(set, log)
 	if rights := k.Clients.Rights; rights != nil {
 		w.Rights(rights)
-		staleGauge("rights-file", rights)
+		staleGauge(rightsFlag, rights)
 	}
-	for _, c := range []struct {
-		flag  string
-		value *credentials.Reloadable[*credentials.Certificate]
-	}{{"tls-cert", k.TLS}, {"peer-tls-cert", k.PeerTLS}} {
-		if c.value != nil {
-			w.Certificate(c.value)
-			staleGauge(c.flag, c.value)
-			set.NewGauge(`ticketd_certificate_expiry_timestamp_seconds{flag="`+c.flag+`"}`, func() float64 {
-				return float64(c.value.Get().Leaf.NotAfter.Unix())
-			})
-		}
+	for flag, c := range k.certificateFiles() {
+		w.Certificate(c)
+		staleGauge(flag, c)
+		set.NewGauge(`ticketd_certificate_expiry_timestamp_seconds{flag="`+flag+`"}`, func() float64 {
+			return float64(c.Get().Leaf.NotAfter.Unix())
+		})
 	}
 	return w
 }

@@ -52,12 +52,13 @@ func TestShellCompletions(t *testing.T) {
 		line string
 		want []string
 	}{
-		{"ticket ", []string{"acquire", "completion", "force-release", "help", "history", "locks", "man", "member", "release", "renew", "replace-store", "run", "status", "upgrade", "version", "watch"}},
+		{"ticket ", []string{"acquire", "completion", "doctor", "force-release", "help", "history", "locks", "man", "member", "release", "renew", "replace-store", "run", "status", "upgrade", "version", "watch"}},
 		{"ticket re", []string{"release", "renew", "replace-store"}},
 		{"ticket --json re", []string{"release", "renew", "replace-store"}},
 		{"ticket run k --no-", []string{"--no-keep"}},
 		{"ticket acquire --le", []string{"--lease"}},
 		{"ticket locks --json --p", []string{"--prefix"}},
+		{"ticket doctor --re", []string{"--report"}},
 		{"ticket member ", []string{"lead", "list", "remove", "set"}},
 		{"ticket member remove 2 --dry", []string{"--dry-run"}},
 		{"ticket completion ", []string{"bash", "fish", "zsh"}},

@@ -14,6 +14,7 @@ import (
 const (
 	exitNo          = 1
 	exitUsage       = 2
+	exitFound       = 3
 	exitNotAcquired = 75
 	exitLost        = 76
 	exitCannotRun   = 126
@@ -29,6 +30,7 @@ var exits = []struct {
 	{0, "Success; for run, the command exited with 0"},
 	{exitNo, "renew, release: the lock is not held with that token. Other commands: the server refused the request or could not be reached"},
 	{exitUsage, "Invalid usage"},
+	{exitFound, "doctor: it has found a problem"},
 	{exitNotAcquired, "run, acquire: the lock was not acquired, for any reason (but see run -E). renew, release: no server answered"},
 	{exitLost, "run: the lock was lost or about to expire while the command ran"},
 	{exitCannotRun, "run: the command cannot be executed"},

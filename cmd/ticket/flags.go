@@ -23,6 +23,7 @@ type cli struct {
 	Renew   renewFlags   `cmd:"" help:"Renew the lease of a lock."`
 	Release releaseFlags `cmd:"" help:"Release a lock."`
 	Status  statusFlags  `cmd:"" help:"Show whether a server or cluster is healthy."`
+	Doctor  doctorFlags  `cmd:"" help:"Look for problems on all members, and say what to do about them."`
 	Locks   locksFlags   `cmd:"" aliases:"ls" help:"List held locks, oldest first."`
 	History historyFlags `cmd:"" help:"Show how recent notable locks ended, newest first."`
 	Watch   watchFlags   `cmd:"" help:"Show who holds a key, and each change as it happens."`

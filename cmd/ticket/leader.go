@@ -42,18 +42,24 @@ func (a *adminClient) leaderVia(ctx context.Context, server url.URL) (*serverSta
 // statusOfMember asks the member whose HTTP address the status s names. It returns nil if
 // there is no address, or no answer from that cluster.
 func (a *adminClient) statusOfMember(ctx context.Context, s *serverStatus, address string) *serverStatus {
-	// A loopback address from another machine does not mean this one. Through a
-	// tunnel, the address may still lead to another cluster.
-	named := url.URL{Scheme: s.server.Scheme, Host: address}
-	if address == "" || !isLocal(s.server) && isLocal(named) {
+	named, ok := s.memberServer(address)
+	if !ok {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialPatience)
 	defer cancel()
+	// Through a tunnel, the address may lead to another cluster.
 	if member, err := a.status(ctx, named); err == nil && member.Fingerprint == s.Fingerprint {
 		return member
 	}
 	return nil
+}
+
+// memberServer returns the URL for an address that s lists. ok is false if there is no address, or
+// if it is a loopback address from another machine, which does not mean this one.
+func (s *serverStatus) memberServer(address string) (named url.URL, ok bool) {
+	named = url.URL{Scheme: s.server.Scheme, Host: address}
+	return named, address != "" && (isLocal(s.server) || !isLocal(named))
 }
 
 func isLocal(server url.URL) bool {

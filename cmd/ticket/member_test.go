@@ -156,7 +156,7 @@ func TestStatusShowsWhatAChangeOfMembersInvolves(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, verdict := s.verdict()
-		got := strings.Join(strings.Fields(verdict+" "+s.memberTable().render(false)+strings.Join(s.remarks(), " ")), " ")
+		got := strings.Join(strings.Fields(verdict+" "+s.memberTable().render(false)+s.remarks(false)), " ")
 		for _, want := range wants {
 			if !strings.Contains(got, want) {
 				t.Errorf("no %q in %s", want, got)

@@ -3,26 +3,26 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"ticketing/internal/api"
+	"ticketing/internal/checkup"
 )
 
-// remarks are what ticket status says beside its verdict: the things that an operator who
-// changes the members has to know, and that do not decide whether a failure is survived.
-func (s *serverStatus) remarks() (lines []string) {
+// remarks are what ticket status says beside its verdict: how far a change of the members has come,
+// and the findings.
+func (s *serverStatus) remarks(paint painter) string {
+	var text strings.Builder
 	if s.Change != nil {
-		lines = append(lines, fmt.Sprintf("A change of the members is %s: %s.", changePhases[s.Change.Phase], s.Change.What))
+		fmt.Fprintf(&text, "A change of the members is %s: %s.\n", changePhases[s.Change.Phase], s.Change.What)
 	}
 	for i := range s.Members {
-		m := &s.Members[i]
-		if !m.IsVoter() && m.Up {
-			lines = append(lines, remarkOnLearner(m))
-		}
-		if m.Node != s.Node && m.Peer != "" && m.Unanswered() {
-			lines = append(lines, fmt.Sprintf("Node %d does not answer at its listed address %s.", m.Node, m.Peer))
+		if m := &s.Members[i]; !m.IsVoter() && m.Up {
+			fmt.Fprintln(&text, remarkOnLearner(m))
 		}
 	}
-	return append(lines, s.remarksOnRedirects()...)
+	return text.String() + renderFindings(checkup.Examine(time.Now(), s.allViews()...), paint)
 }
 
 // completeLearners takes the learners' progress from the leader, which alone knows it. With one
@@ -52,18 +52,13 @@ func remarkOnLearner(m *api.Member) string {
 	return remark + "."
 }
 
-// remarksOnRedirects collects from all members, since only a follower sees such clients.
-func (s *serverStatus) remarksOnRedirects() (lines []string) {
-	for _, view := range append([]*serverStatus{s}, s.views...) {
-		if view == nil {
-			continue
-		}
-		for _, r := range view.Redirected {
-			lines = append(lines, fmt.Sprintf("Clients on %s keep being redirected: %d times in %s by node %d.", printable(r.Host), r.Count, api.Seconds(r.ForS), view.Node))
+// allViews returns s and the other members' statuses, as package checkup takes them.
+func (s *serverStatus) allViews() []*api.Status {
+	views := []*api.Status{&s.Status}
+	for _, view := range s.views {
+		if view != nil {
+			views = append(views, &view.Status)
 		}
 	}
-	if lines != nil {
-		lines = append(lines, fmt.Sprintf(`If they do not know the leader, %s, they have no service: add it to their settings, or use "ticket member lead".`, s.Leader))
-	}
-	return lines
+	return views
 }

@@ -19,27 +19,14 @@ import (
 // port may well be closed to this machine.
 const remarkPatience = time.Second
 
-// serverStatus is the part of /status that ticket uses.
+// serverStatus is a server's /status.
 type serverStatus struct {
 	server url.URL
 	body   []byte
 
-	Version, Cluster, Role, Leader, Fingerprint string
-	Node, Keys, Waiters, Conns                  int
-	Ready, Durable                              bool
-
-	LeaderHTTP string  `json:"leader_http"`
-	NotReady   string  `json:"not_ready"`
-	UptimeS    float64 `json:"uptime_s"`
-	Members    []api.Member
-	Change     *api.Change
-	GrantsInS  float64 `json:"grants_in_s"`
-	Redirected []api.Redirected
-	Rules      struct {
-		Active, Newest int
-		WaitingFor     string `json:"waiting_for"`
-	}
-	Places       *api.Places // nil from release 1.0.0
+	api.Status
+	// These hide fields of Status, to tell which releases lack them.
+	Places       *api.Places `json:"places"`        // nil from release 1.0.0
 	SurvivesLoss *bool       `json:"survives_loss"` // nil from releases 1.0.0 and 1.1.0
 
 	// views are set by askMembers: the other members' own status, in the order of Members, or nil.
@@ -80,8 +67,8 @@ func (f *statusFlags) Run(a *adminClient, out *output) (err error) {
 	if s.Cluster != "" {
 		parts = append(parts, s.memberTable().render(out.paint))
 	}
-	if remarks := s.remarks(); remarks != nil {
-		parts = append(parts, strings.Join(remarks, "\n")+"\n")
+	if remarks := s.remarks(out.paint); remarks != "" {
+		parts = append(parts, remarks)
 	}
 	return out.print("%s", strings.Join(append(parts, s.details().render(out.paint)), "\n"))
 }

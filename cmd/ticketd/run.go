@@ -3,9 +3,11 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"os/signal"
+	"reflect"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -29,7 +31,7 @@ var errRetired = errors.New("retired")
 func (f *serveFlags) Run(out *output, parsed *kong.Context, cfg *server.Config) error {
 	log := logqueue.NewLogger(out.stderr, f.LogFormat, f.LogLevel)
 	warnOfSettings(parsed, log.Logger)
-	cfg.Log, cfg.Exit = log, func() { exit(log) }
+	cfg.Log, cfg.Exit, cfg.Flags = log, func() { exit(log) }, flagValues(parsed)
 	if err := f.configure(cfg); err != nil {
 		return err
 	}
@@ -54,6 +56,17 @@ func (f *serveFlags) Run(out *output, parsed *kong.Context, cfg *server.Config) 
 	}
 	log.Info("stopped")
 	return nil
+}
+
+// flagValues returns the value of each flag of the command, wherever it has come from.
+func flagValues(parsed *kong.Context) map[string]string {
+	values := map[string]string{}
+	for _, flag := range parsed.Selected().Flags {
+		if value := reflect.Indirect(flag.Target); value.IsValid() { // else it is an optional one that was not given
+			values[flag.Name] = fmt.Sprint(value)
+		}
+	}
+	return values
 }
 
 func logged(log *logqueue.Logger, err error) error {

@@ -19,6 +19,8 @@ type Assessment struct {
 
 // Fault is one thing that is wrong with some members. The texts begin in lower case.
 type Fault struct {
+	Kind        string // a Member.Condition, or one of the constants below
+	Nodes       []int
 	Title, What string
 	ForS        float64 // for how long it has been seen; 0: not known
 }
@@ -29,13 +31,19 @@ var memberFaults = []struct {
 }{
 	{ConditionStoreLost, "without a store", "%s has lost its store", "%s have lost their stores"},
 	{ConditionDiskHung, "stalled", "the disk of %s hangs", "the disks of %s hang"},
-	{stateDown, "down", "%s does not answer", "%s do not answer"},
+	{FaultDown, "down", "%s does not answer", "%s do not answer"},
 	{ConditionStopping, "stopping", "%s is stopping", "%s are stopping"},
 	{ConditionLearner, "joining", "%s does not vote yet", "%s do not vote yet"},
 	{ConditionBehind, "behind", "%s is behind", "%s are behind"},
 }
 
-const stateDown = "down"
+// The kinds of Fault that are no condition of a member.
+const (
+	FaultDown      = "down"
+	FaultLink      = "link"
+	FaultTwoVoters = "two_voters"
+	FaultChange    = "change"
+)
 
 // state returns the worst that is known about a member, or "" if it is healthy.
 func (m *Member) state() string {
@@ -43,7 +51,7 @@ func (m *Member) state() string {
 	case m.Condition == ConditionStoreLost, m.Condition == ConditionDiskHung:
 		return m.Condition // it may be why the member does not answer
 	case !m.Up:
-		return stateDown
+		return FaultDown
 	case m.Role == "learner":
 		return ConditionLearner
 	}
@@ -64,7 +72,7 @@ func Assess(members []Member, change *Change) Assessment {
 		}
 	}
 	if !a.SurvivesLoss && a.Faults == nil && len(unreported) > 1 {
-		a.Doubt = "it is unknown whether " + nameNodes(unreported) + " reach each other"
+		a.Doubt = "it is unknown whether " + NameNodes(numbers(unreported)) + " reach each other"
 	}
 	return a
 }
@@ -88,7 +96,8 @@ func faultsOfMembers(members []Member) (faults []Fault) {
 		for _, m := range sick[1:] {
 			text, forS = kind.several, min(forS, m.DownS)
 		}
-		faults = append(faults, Fault{nameNodes(sick) + " " + kind.title, fmt.Sprintf(text, nameNodes(sick)), forS})
+		nodes := numbers(sick)
+		faults = append(faults, Fault{kind.state, nodes, NameNodes(nodes) + " " + kind.title, fmt.Sprintf(text, NameNodes(nodes)), forS})
 	}
 	return faults
 }
@@ -98,8 +107,9 @@ func faultsOfLinks(members []Member) (faults []Fault) {
 	for i, a := range members {
 		for _, b := range members[i+1:] {
 			if a.Up && b.Up && separated(&a, &b) {
-				pair := nameNodes([]Member{a, b})
-				faults = append(faults, Fault{Title: pair + " disconnected", What: pair + " do not reach each other"})
+				nodes := []int{a.Node, b.Node}
+				pair := NameNodes(nodes)
+				faults = append(faults, Fault{Kind: FaultLink, Nodes: nodes, Title: pair + " disconnected", What: pair + " do not reach each other"})
 			}
 		}
 	}
@@ -110,10 +120,10 @@ func faultsOfLinks(members []Member) (faults []Fault) {
 // choice, whereas two voters fail more often than one.
 func faultsOfList(voters []Member, change *Change) (faults []Fault) {
 	if len(voters) == 2 {
-		faults = append(faults, Fault{Title: "only two voters", What: "there are only two voters, so both are needed"})
+		faults = append(faults, Fault{Kind: FaultTwoVoters, Title: "only two voters", What: "there are only two voters, so both are needed"})
 	}
 	if change != nil {
-		faults = append(faults, Fault{Title: "members changing", What: "a change of the members is under way (" + change.What + ")"})
+		faults = append(faults, Fault{Kind: FaultChange, Title: "members changing", What: "a change of the members is under way (" + change.What + ")"})
 	}
 	return faults
 }
@@ -138,15 +148,22 @@ func survivesWithout(members []Member, lost int) bool {
 	})
 }
 
-// nameNodes returns "node 1", "nodes 1 and 2" or "nodes 1, 2 and 3".
-func nameNodes(members []Member) string {
-	var numbers []string
+func numbers(members []Member) (nodes []int) {
 	for _, m := range members {
-		numbers = append(numbers, strconv.Itoa(m.Node))
+		nodes = append(nodes, m.Node)
 	}
-	last := len(numbers) - 1
+	return nodes
+}
+
+// NameNodes returns "node 1", "nodes 1 and 2" or "nodes 1, 2 and 3". There must be at least one.
+func NameNodes(nodes []int) string {
+	var texts []string
+	for _, node := range nodes {
+		texts = append(texts, strconv.Itoa(node))
+	}
+	last := len(texts) - 1
 	if last == 0 {
-		return "node " + numbers[0]
+		return "node " + texts[0]
 	}
-	return "nodes " + strings.Join(numbers[:last], ", ") + " and " + numbers[last]
+	return "nodes " + strings.Join(texts[:last], ", ") + " and " + texts[last]
 }

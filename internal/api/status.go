@@ -61,6 +61,13 @@ type Status struct {
 	SurvivesLoss bool `json:"survives_loss"`
 	// Problem is nil if all is well.
 	Problem *Problem `json:"problem"`
+	// Findings are all that this node knows to be wrong, worst first. Problem has only what
+	// endangers the service now.
+	Findings []Finding `json:"findings"`
+	// Vitals and Settings are nil from releases 1.0.0 and 1.1.0. Settings are those in which the
+	// members of a cluster should agree, by the name of their flag.
+	Vitals   *Vitals           `json:"vitals"`
+	Settings map[string]string `json:"settings"`
 }
 
 // Redirected is a host whose clients come back to a follower again and again. Most likely
@@ -85,6 +92,7 @@ type Member struct {
 	Node   int    `json:"node"`
 	Client string `json:"client"` // where clients connect
 	HTTP   string `json:"http"`   // empty: none
+	TLS    string `json:"tls"`    // where clients connect over TLS, if that has a port of its own
 	Peer   string `json:"peer"`   // where the other members connect; empty on a standalone server
 	// Kind says whether the list gives it a vote. Releases 1.0.0 and 1.1.0, which have only
 	// voters, leave it empty.
@@ -94,6 +102,10 @@ type Member struct {
 	// Fallback is where this node has dialled it, because its listed name does not answer.
 	// Empty: it is not connected in that way.
 	Fallback string `json:"fallback"`
+	// DialError says why this node's last attempt to connect to it has failed. Empty: it has not.
+	DialError string `json:"dial_error"`
+	// RoundTripS is how long its answers have taken lately. It is 0 unless this node has led, or tried to.
+	RoundTripS float64 `json:"round_trip_s"`
 	// Role is what Status.Role may be. Empty: unknown. Only the leader knows all roles.
 	Role string `json:"role"`
 	// Up: it has answered this node lately. This node itself is up if it is ready.
@@ -152,9 +164,12 @@ type Digest struct {
 }
 
 // Self returns the member that gave this status.
-func (s *Status) Self() Member {
+func (s *Status) Self() Member { return s.Member(s.Node) }
+
+// Member returns the member with that number, or the zero value.
+func (s *Status) Member(node int) Member {
 	for _, m := range s.Members {
-		if m.Node == s.Node {
+		if m.Node == node {
 			return m
 		}
 	}

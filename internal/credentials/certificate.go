@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 )
@@ -15,6 +16,8 @@ type Certificate struct {
 	// Config must not be modified.
 	Config *tls.Config
 	Leaf   *x509.Certificate
+	// Issuers are the CAs above Leaf, as far as the server has their certificates.
+	Issuers []*x509.Certificate
 	// host is the name that others dial; empty if unknown.
 	host string
 }
@@ -37,7 +40,7 @@ func ForClients(p Pair, host string) (*Reloadable[*Certificate], error) {
 			return nil, err
 		}
 		config := &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
-		c := &Certificate{config, pair.Leaf, hostname(host)}
+		c := &Certificate{config, pair.Leaf, chainOf(pair), hostname(host)}
 		if err := c.checkHost(); err != nil { // some clients may expect another name
 			warn("the certificate does not match the address that clients are redirected to: " + err.Error())
 		}
@@ -58,7 +61,7 @@ func ForMembers(p Pair, caFlag, ca, address string) (*Reloadable[*Certificate], 
 		if err != nil {
 			return nil, err
 		}
-		c := &Certificate{membersConfig(pair, roots), pair.Leaf, hostname(address)}
+		c := &Certificate{membersConfig(pair, roots), pair.Leaf, chainOf(pair), hostname(address)}
 		if err := c.verify(roots); err != nil {
 			return nil, fmt.Errorf("other members would reject %s when verifying it against %s: %w", p.Cert, ca, err)
 		}
@@ -105,16 +108,34 @@ func (p *Pair) load(texts [][]byte) (tls.Certificate, error) {
 	return pair, nil
 }
 
-// verify checks the certificate as the other members will.
-func (c *Certificate) verify(roots *x509.CertPool) error {
-	intermediates := x509.NewCertPool()
-	for _, der := range c.Config.Certificates[0].Certificate[1:] {
+// chainOf returns the certificates that follow the first in its file.
+func chainOf(pair tls.Certificate) (issuers []*x509.Certificate) {
+	for _, der := range pair.Certificate[1:] {
 		if cert, err := x509.ParseCertificate(der); err == nil { // else the others can't use it either
-			intermediates.AddCert(cert)
+			issuers = append(issuers, cert)
 		}
 	}
+	return issuers
+}
+
+// longestLasting returns the chain that is the last to have an expired certificate. While a CA is
+// being renewed, there is one through its old certificate and one through its new one.
+func longestLasting(chains [][]*x509.Certificate) []*x509.Certificate {
+	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+	end := func(chain []*x509.Certificate) *x509.Certificate {
+		return slices.MinFunc(chain[min(1, len(chain)-1):], byExpiry) // the leaf is the same in all
+	}
+	return slices.MaxFunc(chains, func(a, b []*x509.Certificate) int { return byExpiry(end(a), end(b)) })
+}
+
+// verify checks the certificate as the other members will, and sets Issuers to what they rely on.
+func (c *Certificate) verify(roots *x509.CertPool) error {
+	intermediates := x509.NewCertPool()
+	for _, cert := range c.Issuers {
+		intermediates.AddCert(cert)
+	}
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		_, err := c.Leaf.Verify(x509.VerifyOptions{
+		chains, err := c.Leaf.Verify(x509.VerifyOptions{
 			Roots: roots, Intermediates: intermediates, DNSName: c.host, KeyUsages: []x509.ExtKeyUsage{usage},
 		})
 		var wrong x509.CertificateInvalidError
@@ -124,6 +145,7 @@ func (c *Certificate) verify(roots *x509.CertPool) error {
 		case err != nil:
 			return errors.New(strings.TrimPrefix(err.Error(), "x509: "))
 		}
+		c.Issuers = longestLasting(chains)[1:]
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package credentials
 import (
 	"bytes"
 	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"io/fs"
 	"os"
@@ -47,6 +48,20 @@ func Authorities(path string) (*x509.CertPool, error) {
 		return nil, err
 	}
 	return parseAuthorities(path, text)
+}
+
+// AuthorityCertificates returns the certificates that Authorities puts into its pool.
+func AuthorityCertificates(path string) (certs []*x509.Certificate, err error) {
+	if path == "" {
+		return nil, nil
+	}
+	text, err := readClientFile(path)
+	for block, rest := pem.Decode(cleanPEM(text)); block != nil; block, rest = pem.Decode(rest) {
+		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
+			certs = append(certs, cert)
+		}
+	}
+	return certs, err
 }
 
 // pipes holds the contents of the files that are not regular, such as the result of <(…) in a

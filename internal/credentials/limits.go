@@ -18,8 +18,8 @@ const (
 	// that a half-written file is not loaded.
 	pollInterval = time.Second
 
-	// expiryWarning is how long before a certificate expires the warnings start.
-	expiryWarning         = 14 * 24 * time.Hour
+	// ExpiryWarning is how long before a certificate expires the warnings start.
+	ExpiryWarning         = 14 * 24 * time.Hour
 	expiryWarningInterval = 24 * time.Hour
 )
 

@@ -91,7 +91,7 @@ func (w *Watcher) warnOfExpiry() {
 		end := v.certificate().Leaf.NotAfter
 		expired := now.After(end)
 		switch {
-		case end.Sub(now) > expiryWarning:
+		case end.Sub(now) > ExpiryWarning:
 			v.warnedAt = time.Time{}
 			continue
 		case now.Sub(v.warnedAt) < expiryWarningInterval && expired == v.warnedExpired:

@@ -199,7 +199,7 @@ func TestCertificateExpiryIsLoggedInTime(t *testing.T) {
 	const soon, expired = "certificate expires soon", "certificate expired"
 	synctest.Test(t, func(t *testing.T) {
 		f, a := newFolder(t), certtest.NewAuthority()
-		k, err := ForClients(f.pair(a, certtest.Options{Ends: expiryWarning + time.Minute}), "")
+		k, err := ForClients(f.pair(a, certtest.Options{Ends: ExpiryWarning + time.Minute}), "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -218,7 +218,7 @@ func TestCertificateExpiryIsLoggedInTime(t *testing.T) {
 		w.polls(120)
 		w.want(3, soon)
 		w.want(1, expired)
-		f.pair(a, certtest.Options{Ends: 2 * expiryWarning})
+		f.pair(a, certtest.Options{Ends: 2 * ExpiryWarning})
 		w.polls(120)
 		w.want(3, soon)
 		w.want(1, expired)

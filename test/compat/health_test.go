@@ -61,9 +61,24 @@ func TestStatusJudgesAMixedCluster(t *testing.T) {
 			}
 			restartFollowers("common\none\nother\n", "common\none\nother\n")
 			awaitVerdict(b, "OK: ")
+			checkDoctor(t, c.HTTP(b), followers != [2]string{current, current})
 			// Each follower now has a secret that only the leader accepts.
 			restartFollowers("one\ncommon\n", "other\ncommon\n")
 			awaitVerdict(leader, fmt.Sprintf("but nodes %d and %d do not reach each other", min(a, b), max(a, b)))
 		})
+	}
+}
+
+// checkDoctor runs ticket doctor on a healthy cluster, in which only the versions may differ.
+func checkDoctor(t *testing.T, http string, mixed bool) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "report")
+	got := run(t, exec.Command(cluster.Build(t, "ticketing/cmd/ticket"), "doctor", "--http", http, "--settle", "1m", "--report", path))
+	report, err := os.ReadFile(path)
+	must(t, err)
+	findings := strings.Count(string(got.stdout), "\n") / 2
+	if findings > 1 || findings == 1 && !(mixed && strings.Contains(string(got.stdout), "different versions")) ||
+		strings.Contains(string(got.stderr), "runs an older release") != mixed || strings.Count(string(report), "\nticketd_keys ") != 3 {
+		t.Errorf("ticket doctor printed\n%s%s", got.stdout, got.stderr)
 	}
 }

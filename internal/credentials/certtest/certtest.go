@@ -37,14 +37,17 @@ type Options struct {
 	ServerOnly bool
 }
 
-// NewAuthority makes an authority.
-func NewAuthority() *Authority {
+// NewAuthority makes an authority that lasts for a year.
+func NewAuthority() *Authority { return NewAuthorityFor(365 * 24 * time.Hour) }
+
+// NewAuthorityFor makes an authority whose own certificate ends after that time.
+func NewAuthorityFor(lifetime time.Duration) *Authority {
 	a := &Authority{key: newKey()}
 	template := &x509.Certificate{
 		SerialNumber:          serial(),
 		Subject:               pkix.Name{CommonName: "test authority"},
 		NotBefore:             time.Now().Add(-time.Hour),
-		NotAfter:              time.Now().Add(24 * 365 * time.Hour),
+		NotAfter:              time.Now().Add(lifetime),
 		IsCA:                  true,
 		BasicConstraintsValid: true,
 		KeyUsage:              x509.KeyUsageCertSign,

@@ -14,8 +14,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"ticketing/internal/api"
+	"ticketing/internal/checkup"
 	"ticketing/test/browser"
 )
 
@@ -59,7 +61,7 @@ func (s *fakeServer) getStatus(context.Context) (api.Status, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	status := s.status
-	status.Problem = diagnose(&status)
+	status.Problem, status.Findings = checkup.Problem(&status), checkup.Examine(time.Now(), &status)
 	return status, s.err
 }
 

@@ -37,11 +37,13 @@ func TestAChangeOfMembersInABrowser(t *testing.T) {
 		s.status.Members = growing().status.Members // a handler may still read the old ones
 		s.status.Members[1].Up = false
 		s.status.Change = &api.Change{Phase: "pending", What: "node 6 gets a vote, and node 4 leaves"}
+		s.status.Vitals = &api.Vitals{ElectionTimeoutS: 0.5, Disk: &api.Disk{SyncS: 0.12}}
 		s.status.Redirected = []api.Redirected{{Host: "192.0.2.9", Count: 1204, ForS: 75}}
 	})
 	awaitText(p, "#notice", "A change of the members is under way (node 6 gets a vote, and node 4 leaves)")
-	awaitText(p, ".node:nth-child(2)", "No answer at e.example:5226.")
-	awaitText(p, "#redirected", "192.0.2.9 (1,204 times in 1 m 15 s)")
+	awaitText(p, "#findings", "Node 2 does not answer at its listed address e.example:5226.")
+	awaitText(p, "#findings", "192.0.2.9 keep being redirected: 1204 times in 1m15s")
+	awaitText(p, "#findings", "The disk of node 1 is slow: a synced write takes 120ms.")
 	picture(p, "changing")
 
 	s.change(func() { s.status.Change, s.status.GrantsInS = nil, 598 })

@@ -9,7 +9,10 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
+	"slices"
 
+	"ticketing/internal/api"
+	"ticketing/internal/checkup"
 	"ticketing/internal/credentials"
 	"ticketing/internal/safejson"
 )
@@ -28,6 +31,10 @@ type Config struct {
 	// Hosts are the server's names, with or without a port. Changes must use one or an
 	// IP address; where no secret is required, so must reads.
 	Hosts []string
+	// Flags are those of "ticketd serve", for /settings.
+	Flags map[string]string
+	// Essences returns the credentials.Essence of each file that has secrets, by flag.
+	Essences func() map[string][]byte
 	// Profiling adds /debug/pprof/.
 	Profiling bool
 }
@@ -49,6 +56,10 @@ func Handler(cfg Config) http.Handler {
 	private("GET /locks/history", aboutKeys(credentials.Read, historyParams, listOf(h.source.History, answerTimeout)))
 	private("GET /locks/watch", aboutKeys(credentials.Read, watchParams, h.watch))
 	private("POST /locks/release", requireSameOrigin(cfg.Hosts, aboutKeys(credentials.Write, releaseParams, h.release)))
+	settings := newSettings(&cfg)
+	operators("GET /settings", ignoringParams(settings.show))
+	operators("GET /settings/secrets", settings.secrets)
+	operators("GET /goroutines", ignoringParams(goroutines))
 	operators("POST /upgrade", requireSameOrigin(cfg.Hosts, h.upgrade))
 	if cfg.Source.Replace != nil {
 		operators("POST /members/replace", requireSameOrigin(cfg.Hosts, h.replace))
@@ -106,7 +117,9 @@ func (h *handler) status(w http.ResponseWriter, r *http.Request) {
 	s.Digests, s.Members, s.Redirected = notNil(s.Digests), notNil(s.Members), notNil(s.Redirected)
 	if callerOf(r).session != nil {
 		s.Redirected = s.Redirected[:0] // they may be the hosts of other teams
+		s.Findings = slices.DeleteFunc(s.Findings, func(f api.Finding) bool { return f.Check == checkup.Redirects })
 	}
+	s.Findings = notNil(s.Findings)
 	writeJSON(w, s)
 }
 

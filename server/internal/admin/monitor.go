@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ticketing/internal/api"
+	"ticketing/internal/checkup"
 )
 
 // Monitor samples a server's status, so that an operator who comes later can see the last
@@ -108,7 +109,7 @@ func average(samples []sample) Rate {
 	return r
 }
 
-// Status returns the current status, with Member.DownS, SurvivesLoss and Problem filled in.
+// Status returns the current status, with Member.DownS, SurvivesLoss, Problem and Findings filled in.
 func (m *Monitor) Status(ctx context.Context) (api.Status, error) {
 	s, err := m.status(ctx)
 	if err != nil {
@@ -130,7 +131,8 @@ func (m *Monitor) Status(ctx context.Context) (api.Status, error) {
 			m.downSince[member.Node] = time.Now()
 		}
 	}
-	s.SurvivesLoss, s.Problem = s.Ready && api.Assess(s.Members, s.Change).SurvivesLoss, diagnose(&s)
+	s.SurvivesLoss, s.Problem = s.Ready && api.Assess(s.Members, s.Change).SurvivesLoss, checkup.Problem(&s)
+	s.Findings = checkup.Examine(time.Now(), &s)
 	m.date(s.Problem)
 	return s, nil
 }

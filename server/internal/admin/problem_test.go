@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ticketing/internal/api"
+	"ticketing/internal/checkup"
 )
 
 func TestAssessSaysWhatIsWrongAndWhetherALossIsSurvived(t *testing.T) {
@@ -46,7 +47,7 @@ func TestAssessSaysWhatIsWrongAndWhetherALossIsSurvived(t *testing.T) {
 		if a := api.Assess(s.Members, nil); a.Summary() != c.summary || a.SurvivesLoss != c.survives {
 			t.Errorf("%s with %v cut: %q, survives: %v", c.members, c.cut, a.Summary(), a.SurvivesLoss)
 		}
-		if p := diagnose(&s); (p == nil) != (c.summary == "") || p != nil && !strings.EqualFold(p.What, c.summary) {
+		if p := checkup.Problem(&s); (p == nil) != (c.summary == "") || p != nil && !strings.EqualFold(p.What, c.summary) {
 			t.Errorf("%s with %v cut: the problem is %+v", c.members, c.cut, p)
 		}
 	}
@@ -65,7 +66,7 @@ func TestProblemsWhileTheMembersChange(t *testing.T) {
 		"No answer from 1 of the 2 voters":                                       clusterStatus("sd"),
 		"This node is not ready":                                                 clusterStatus("suuDD"),
 	} {
-		if p := diagnose(&s); p == nil || !strings.Contains(p.What+": "+p.Meaning, want) {
+		if p := checkup.Problem(&s); p == nil || !strings.Contains(p.What+": "+p.Meaning, want) {
 			t.Errorf("the problem is %+v, want %q", p, want)
 		}
 	}

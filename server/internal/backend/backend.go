@@ -28,6 +28,9 @@ type Config struct {
 	Durable bool             // the server has a store
 	Log     *logqueue.Logger
 	Metrics *metrics.Set
+	// Describe adds the Vitals and Settings that the server knows, and the node does not. It is called
+	// only after Attach, on any goroutine.
+	Describe func(*api.Status)
 }
 
 // Backend answers the questions of the HTTP handlers about one node. It is safe for concurrent

@@ -114,7 +114,10 @@ func (b *Backend) status(ctx context.Context) (api.Status, error) {
 	if err != nil {
 		return api.Status{}, cmp.Or(b.store().fault(), err)
 	}
-	return b.describe(&v), nil
+	status := b.describe(&v)
+	status.Vitals = &api.Vitals{Disk: b.store().disk()}
+	b.cfg.Describe(&status)
+	return status, nil
 }
 
 // describe puts a copy of the node's state into the terms of the HTTP API.

@@ -3,8 +3,10 @@ package backend
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
+	"ticketing/internal/api"
 	"ticketing/internal/sleep"
 	"ticketing/node"
 	"ticketing/storage"
@@ -22,21 +24,37 @@ const (
 // StoreHealth watches the server's own store. Its methods never wait for the disk, and any
 // goroutine may call them. A nil *StoreHealth, for --memory, is always healthy.
 type StoreHealth struct {
-	store    *storage.Store
-	patience time.Duration
+	store                *storage.Store
+	patience             time.Duration
+	freeBytes, sizeBytes atomic.Uint64 // as of the last probe
 }
 
 // NewStoreHealth returns the health of a store. It notices an idle store's faults only while
 // Probe runs.
 func NewStoreHealth(store *storage.Store, electionTimeout time.Duration) *StoreHealth {
-	return &StoreHealth{store, max(diskPatience, electionTimeout)}
+	return &StoreHealth{store: store, patience: max(diskPatience, electionTimeout)}
 }
 
 // Probe keeps testing the store until ctx ends.
 func (h *StoreHealth) Probe(ctx context.Context) {
-	for sleep.For(ctx, storeProbeInterval) {
+	for h.measureSpace(); sleep.For(ctx, storeProbeInterval); h.measureSpace() {
 		h.store.Probe()
 	}
+}
+
+func (h *StoreHealth) measureSpace() {
+	free, size := h.store.Space()
+	h.freeBytes.Store(free)
+	h.sizeBytes.Store(size) // last, so that nobody sees a disk that has a size and nothing free
+}
+
+// disk returns nil without a store.
+func (h *StoreHealth) disk() *api.Disk {
+	if h == nil {
+		return nil
+	}
+	syncs := h.store.Syncs()
+	return &api.Disk{SyncS: syncs.Typical.Seconds(), SyncPeakS: syncs.Peak.Seconds(), SizeBytes: h.sizeBytes.Load(), FreeBytes: h.freeBytes.Load()}
 }
 
 // busy reports whether an operation is waiting for the disk.

@@ -84,6 +84,9 @@ func New(cfg Config) *Gateway {
 	return g
 }
 
+// Waiting returns how many calls count towards Config.MaxWaiting.
+func (g *Gateway) Waiting() int { return int(g.waiting.Load()) }
+
 // Stop answers waiting and later calls with 503, and lets the others finish. Call it while
 // the node still serves, so that the waiters leave their queues. It takes at most a second.
 func (g *Gateway) Stop() { g.upstream.stop() }

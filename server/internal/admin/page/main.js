@@ -3,6 +3,7 @@
 import { ask, setToken } from "./api.js";
 import { showHealth, showNoStatus, showPulse } from "./banner.js";
 import { Chart } from "./chart.js";
+import { showFindings } from "./findings.js";
 import { loadHistory } from "./history.js";
 import { loadQueue, selectedKey, showSelectedKey } from "./key.js";
 import * as locks from "./locks.js";
@@ -34,6 +35,7 @@ async function loadStatus(signal) {
   one("#old-rules").hidden = s.rules.active >= 3;
   showNodes(s);
   showHealth(s);
+  showFindings(s);
   locks.setTotals(s.keys, s.ready && (s.role === "leader" || s.role === "single"));
 }
 

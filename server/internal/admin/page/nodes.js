@@ -30,13 +30,6 @@ const conditions = { store_lost: "store lost", disk_hung: "disk hangs", stopping
 // votes is false for learners and spares, which the cluster does not depend on.
 export const votes = (m) => m.kind !== "learner" && m.kind !== "spare";
 
-// remark says what a member is waiting for, or that its address does not answer.
-function remark(m, status) {
-  if (m.fallback) return `No answer at ${m.peer}; dialled at ${m.fallback} instead.`;
-  if (!m.up && m.peer && m.node !== status.node) return `No answer at ${m.peer}.`;
-  return m.waiting_for ? `Waits for ${m.waiting_for}.` : "";
-}
-
 // health returns how bad a member's state is, and its name.
 function health(m, status) {
   if (m.condition === "store_lost" || m.condition === "disk_hung") return ["bad", conditions[m.condition]];
@@ -65,17 +58,9 @@ export function showNodes(status) {
     c.dot.className = "dot " + kind;
     put(c.health, state);
     put(c.lag, lag(m));
-    put(c.remark, remark(m, status));
+    put(c.remark, m.waiting_for ? `Waits for ${m.waiting_for}.` : "");
     return c.item;
   });
   const list = one("#nodes");
   if (items.length !== list.children.length || items.some((item, i) => item !== list.children[i])) list.replaceChildren(...items);
-  showRedirected(status);
-}
-
-// showRedirected names the hosts that this node keeps sending to the leader.
-function showRedirected({ redirected, leader }) {
-  one("#redirected").hidden = redirected.length === 0;
-  put(one("#redirected b"), redirected.map((r) => `${r.host} (${count(r.count)} times in ${duration(r.for_s)})`).join(", "));
-  put(one("#redirected span"), leader);
 }

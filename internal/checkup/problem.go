@@ -1,21 +1,20 @@
-package admin
+package checkup
 
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"ticketing/internal/api"
 )
 
-// diagnose returns nil if all is well.
-func diagnose(s *api.Status) *api.Problem {
+// Problem sums up in one line what endangers the service, for the banner of the page. It returns
+// nil if locks are granted and no member is at fault.
+func Problem(s *api.Status) *api.Problem {
 	if !s.Ready {
-		return outage(s)
+		return outage(s, "This node")
 	}
 	if s.GrantsInS > 0 {
-		return &api.Problem{Title: "Waiting period", What: "No lock is granted yet", Meaning: "after a recovery, the leases from before must end first. " +
-			"Acquires wait for another " + api.Seconds(s.GrantsInS) + "."}
+		return waitingPeriod(s)
 	}
 	if s.Mode == "single" {
 		return nil
@@ -39,12 +38,16 @@ func diagnose(s *api.Status) *api.Problem {
 	return p
 }
 
-func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
+func waitingPeriod(s *api.Status) *api.Problem {
+	return &api.Problem{Title: "Waiting period", What: "No lock is granted yet", Meaning: "after a recovery, the leases from before must end first. " +
+		"Acquires wait for another " + api.Seconds(s.GrantsInS) + "."}
+}
 
-func outage(s *api.Status) *api.Problem {
+// outage calls the node that gave s by the name self.
+func outage(s *api.Status, self string) *api.Problem {
 	voters := api.Voters(s.Members)
 	silent := slices.DeleteFunc(slices.Clone(voters), func(m api.Member) bool { return m.Up || m.Node == s.Node })
-	p := &api.Problem{Title: "Not ready", What: "This node is not ready (" + s.NotReady + ")", ForS: s.Self().DownS}
+	p := &api.Problem{Title: "Not ready", What: self + " is not ready (" + s.NotReady + ")", ForS: s.Self().DownS}
 	switch missing := len(silent) - (len(voters)-1)/2; {
 	case s.Mode == "single":
 		p.Meaning = "nobody gets a lock until it is."

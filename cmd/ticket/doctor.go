@@ -1,0 +1,121 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"ticketing/internal/api"
+	"ticketing/internal/checkup"
+	"ticketing/internal/credentials"
+)
+
+const (
+	// By default, a problem may take settleMin to pass, or settleElections election timeouts if
+	// that is longer. Meanwhile the servers are examined again each settlePause.
+	settleMin       = 5 * time.Second
+	settleElections = 6
+	settlePause     = 250 * time.Millisecond
+)
+
+type doctorFlags struct {
+	Report string    `type:"path" placeholder:"FILE" help:"Also write a new file for a bug report, with the status, settings, metrics and goroutines of all members. It has no secret (default: none)."`
+	Settle *duration `placeholder:"DURATION" help:"How long a problem that also comes with a start or an election may take to pass; 0 looks only once (default 5s, or six election timeouts if that is longer)."`
+}
+
+// Help is printed below the flags.
+func (*doctorFlags) Help() string {
+	return `Examples:
+
+    ticket doctor
+    ticket doctor --json
+    ticket doctor --report ticketd-report.txt
+
+Asks every member, and checks addresses, disks, round trips, settings, rights, secrets, certificates and limits. It changes nothing. If all is well it prints nothing and exits with 0. It exits with 3 if it has found a problem, and with 1 if no server could be asked or the report could not be written.`
+}
+
+// Run examines the server or cluster.
+func (f *doctorFlags) Run(a *adminClient, g *globals, out *output) error {
+	trusted, err := credentials.AuthorityCertificates(g.TLSCA)
+	if err != nil {
+		return exitError{exitUsage, fmt.Errorf("--tls-ca: %w", err)}
+	}
+	report, err := createReport(f.Report)
+	if err != nil {
+		return err
+	}
+	e, err := f.settle(func() (*examination, error) { return examine(a, realNetwork, trusted) })
+	if err != nil {
+		discardReport(report)
+		return a.explain(err)
+	}
+	if err := e.print(out); err != nil {
+		discardReport(report)
+		return err
+	}
+	if report != nil {
+		missing, err := e.writeReport(report)
+		if err != nil {
+			return err
+		}
+		if missing != nil {
+			out.warnf("the report lacks these, and says why: %s", strings.Join(missing, ", "))
+		}
+		out.warnf("wrote %s; it has no secret, but it does have host names, paths, and the names and prefixes of the rights file", f.Report)
+	}
+	if len(e.Findings) > 0 {
+		return exitError{code: exitFound}
+	}
+	return nil
+}
+
+// settle repeats an examination while its outcome could be that of a healthy cluster at a bad moment.
+func (f *doctorFlags) settle(examine func() (*examination, error)) (*examination, error) {
+	for began := time.Now(); ; time.Sleep(settlePause) {
+		e, err := examine()
+		patience, again := settleMin, false
+		if err != nil {
+			again = reasonOf(explain(err)) == reasonUnreachable
+		} else {
+			patience, again = max(patience, settleElections*e.electionTimeout), slices.ContainsFunc(e.Findings, checkup.MayPass)
+		}
+		if f.Settle != nil {
+			patience = time.Duration(*f.Settle)
+		}
+		if !again || time.Since(began) >= patience {
+			return e, err
+		}
+	}
+}
+
+// print lists the findings on standard output, and what was left out on standard error.
+func (e *examination) print(out *output) error {
+	if !out.json {
+		for _, text := range e.Unchecked {
+			out.warnf("%s", harmless(text))
+		}
+	}
+	return out.result(e, "%s", renderFindings(e.Findings, out.paint))
+}
+
+// renderFindings gives each finding two lines: what is wrong, and what to do.
+func renderFindings(found []api.Finding, paint painter) string {
+	var text strings.Builder
+	for _, f := range found {
+		style := map[string]textStyle{api.Critical: red, api.Warning: yellow}[f.Severity]
+		fmt.Fprintf(&text, "%s\n    %s\n", paint.as(style, harmless(f.What)), harmless(f.Advice))
+	}
+	return text.String()
+}
+
+// harmless keeps a text that quotes a server or a certificate on one line, and from acting on a terminal.
+func harmless(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return ' '
+	}, text)
+}

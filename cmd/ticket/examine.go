@@ -1,0 +1,297 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"ticketing/internal/api"
+	"ticketing/internal/checkup"
+	"ticketing/internal/dial"
+)
+
+// examinePatience bounds each question of an examination. A server whose event loop hangs takes
+// two seconds to say so.
+const examinePatience = 4 * time.Second
+
+// examination is one look at a server or cluster. It collects what package checkup judges. The
+// exported fields are the output of --json.
+type examination struct {
+	Findings []api.Finding `json:"findings"`
+	// Unchecked says what could not be looked at, and why.
+	Unchecked []string `json:"unchecked"`
+
+	a *adminClient
+	// patients are the members by rising number, or the servers of --http if none gave its status.
+	patients        []*patient
+	electionTimeout time.Duration // 0: not known
+}
+
+// patient is a server, and what it said when it was asked for its status.
+type patient struct {
+	node   int     // 0: not known
+	server url.URL // no Host: there is no address at which to ask it
+	status *serverStatus
+	err    error // why status is nil
+}
+
+func (p *patient) name() string {
+	if p.node == 0 {
+		return "the server at " + p.server.Host
+	}
+	return fmt.Sprint("node ", p.node)
+}
+
+// examine fails only if no server can be asked. trusted are the CAs in --tls-ca.
+func examine(a *adminClient, n network, trusted []*x509.Certificate) (*examination, error) {
+	e := &examination{Findings: []api.Finding{}, Unchecked: []string{}, a: a}
+	given := inParallel(a.servers, e.askStatus)
+	first := mostInformed(given)
+	if first == nil {
+		return e, e.withoutStatus(given)
+	}
+	e.leaveOutStrangers(given, first)
+	if first.Cluster == "" {
+		e.patients = []*patient{{server: first.server, status: first}}
+	} else {
+		e.visitMembers(n, given, first)
+	}
+	views := e.views()
+	if views[0].Vitals != nil {
+		e.electionTimeout = time.Duration(views[0].Vitals.ElectionTimeoutS * float64(time.Second))
+	}
+	now := time.Now()
+	e.Findings = append(slices.Concat(checkup.Examine(now, views...), checkup.TrustedCAs(now, trusted, views)), e.Findings...)
+	e.checkLongestQueue(mostInformed(e.patients))
+	e.compareCredentials()
+	// A healthy cluster can have a note, so those are left to "ticket status".
+	e.Findings = slices.DeleteFunc(append([]api.Finding{}, e.Findings...), func(f api.Finding) bool { return f.Severity == api.Note })
+	checkup.Sort(e.Findings)
+	return e, nil
+}
+
+// inParallel returns the result of f for each item, in their order.
+func inParallel[T, R any](items []T, f func(T) R) []R {
+	results := make([]R, len(items))
+	var all sync.WaitGroup
+	for i, item := range items {
+		all.Go(func() { results[i] = f(item) })
+	}
+	all.Wait()
+	return results
+}
+
+func (e *examination) askStatus(server url.URL) *patient {
+	ctx, cancel := context.WithTimeout(context.Background(), examinePatience)
+	defer cancel()
+	s, err := e.a.status(ctx, server)
+	if err == nil && s.Node == 0 {
+		err = fmt.Errorf("unexpected response from %s (is it ticketd?)", server.Host)
+	}
+	if err != nil {
+		return &patient{server: server, err: err}
+	}
+	return &patient{node: s.Node, server: server, status: s}
+}
+
+// get decodes a server's JSON into v.
+func (e *examination) get(server url.URL, path string, query url.Values, v any) error {
+	ctx, cancel := context.WithTimeout(context.Background(), examinePatience)
+	defer cancel()
+	body, err := e.a.ask(ctx, server, http.MethodGet, path, query)
+	if err != nil {
+		return err
+	}
+	return decode(server, body, v)
+}
+
+func (e *examination) skip(format string, args ...any) {
+	e.Unchecked = append(e.Unchecked, fmt.Sprintf(format, args...))
+}
+
+// mostInformed returns the status of the leader, or else of one that is ready, or else any, or nil.
+func mostInformed(patients []*patient) *serverStatus {
+	for _, fits := range []func(*serverStatus) bool{
+		(*serverStatus).leads, func(s *serverStatus) bool { return s.Ready }, func(*serverStatus) bool { return true },
+	} {
+		for _, p := range patients {
+			if p.status != nil && fits(p.status) {
+				return p.status
+			}
+		}
+	}
+	return nil
+}
+
+// whyUnready returns what a server has said that runs, but is starting or hangs.
+func whyUnready(err error) (why string, unready bool) {
+	response, _ := errors.AsType[api.ResponseError](err)
+	return cmp.Or(strings.TrimSpace(response.Body), response.Status), response.Code == http.StatusServiceUnavailable
+}
+
+// withoutStatus still counts the servers that run, since their report is the one that is needed most.
+func (e *examination) withoutStatus(given []*patient) error {
+	var errs dial.Errors
+	for _, p := range given {
+		errs = append(errs, p.err)
+		if why, unready := whyUnready(p.err); unready {
+			e.Findings = append(e.Findings, checkup.Unready(0, p.name(), why))
+		}
+	}
+	if e.patients = given; len(e.Findings) == 0 {
+		return errs
+	}
+	e.skip("nothing else was checked, because no server gave its status")
+	return nil
+}
+
+// leaveOutStrangers forgets the statuses that are not from the cluster of first.
+func (e *examination) leaveOutStrangers(given []*patient, first *serverStatus) {
+	for _, p := range given {
+		if s := p.status; s != nil && s != first && (s.Fingerprint != first.Fingerprint || s.Leader != first.Leader && s.Cluster == "") {
+			e.skip("%s was not examined: it is not in one cluster with %s", p.server.Host, first.server.Host)
+			p.status, p.err = nil, errors.New("a server of another cluster answers there")
+		}
+	}
+}
+
+// visitMembers tries the listed addresses of all members from here, and fills in e.patients.
+func (e *examination) visitMembers(n network, given []*patient, first *serverStatus) {
+	type visit struct {
+		listed    *patient // nil: it has no HTTP address that this machine could use
+		clientErr error
+	}
+	visits := inParallel(first.Members, func(m api.Member) (v visit) {
+		if server, ok := first.memberServer(m.HTTP); ok {
+			v.listed = e.askListed(given, first, server, m.Node)
+		}
+		if m.Up {
+			v.clientErr = takesClients(n, first, &m)
+		}
+		return v
+	})
+	for i, v := range visits {
+		m := &first.Members[i]
+		p := cmp.Or(v.listed, &patient{node: m.Node, err: errors.New("it lists no HTTP address that this machine could use; add one to --http")})
+		if v.listed != nil && v.listed.err != nil {
+			e.judgeFailure(m, v.listed)
+		}
+		if v.clientErr != nil {
+			e.Findings = append(e.Findings, checkup.UnreachableFromHere(m.Node, "client", cmp.Or(m.TLS, m.Client), v.clientErr))
+		}
+		// The listed address is preferred, because one from --http may lead to another member each time.
+		if j := slices.IndexFunc(given, func(g *patient) bool { return g.status != nil && g.node == m.Node }); j >= 0 && p.status == nil {
+			p = given[j]
+		}
+		if e.patients = append(e.patients, p); p.status == nil {
+			e.skip("node %d was not examined: %v", m.Node, p.err)
+		}
+	}
+	if !slices.ContainsFunc(e.patients, func(p *patient) bool { return p.node == first.Node }) { // it has just been removed
+		e.patients = append(e.patients, &patient{node: first.Node, server: first.server, status: first})
+	}
+}
+
+// askListed asks a member at its listed HTTP address, unless that has been done already.
+func (e *examination) askListed(given []*patient, first *serverStatus, server url.URL, node int) *patient {
+	var p patient
+	if i := slices.IndexFunc(given, func(g *patient) bool { return g.server == server }); i >= 0 {
+		p = *given[i]
+	} else {
+		p = *e.askStatus(server)
+	}
+	switch {
+	case p.status == nil:
+	case p.status.Fingerprint != first.Fingerprint:
+		p.status, p.err = nil, errors.New("a server of another cluster answers there")
+	case p.status.Node != node:
+		p.status, p.err = nil, fmt.Errorf("node %d answers there", p.status.Node)
+	}
+	p.node = node
+	return &p
+}
+
+// judgeFailure says nothing about a member that the others know to be down or sick.
+func (e *examination) judgeFailure(m *api.Member, p *patient) {
+	why, unready := whyUnready(p.err)
+	switch {
+	case responseCode(p.err) == http.StatusUnauthorized:
+		e.Findings = append(e.Findings, checkup.SecretRefused(m.Node))
+	case unready && m.Condition == "":
+		e.Findings = append(e.Findings, checkup.Unready(m.Node, p.name(), why))
+	case !unready && m.Up:
+		cause := p.err
+		if failed, ok := errors.AsType[*url.Error](cause); ok {
+			cause = failed.Err // without the URL
+		}
+		e.Findings = append(e.Findings, checkup.UnreachableFromHere(m.Node, "HTTP", m.HTTP, cause))
+	}
+}
+
+// takesClients connects to a member's ports for clients, and hangs up. One is enough, because a
+// member that has a port for TLS may keep the other closed.
+func takesClients(n network, first *serverStatus, m *api.Member) error {
+	addresses := slices.DeleteFunc([]string{m.TLS, m.Client}, func(address string) bool {
+		_, usable := first.memberServer(address)
+		return !usable
+	})
+	if len(addresses) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), examinePatience)
+	defer cancel()
+	return anySucceeds(addresses, func(address string) error {
+		conn, err := n.dial(ctx, "tcp", address)
+		if err == nil {
+			_ = conn.Close()
+		}
+		return err
+	})
+}
+
+// views returns the statuses for checkup.Examine.
+func (e *examination) views() []*api.Status {
+	main := mostInformed(e.patients)
+	main.views = make([]*serverStatus, len(main.Members))
+	for _, p := range e.patients {
+		if p.status == nil {
+			continue
+		}
+		if i := slices.IndexFunc(main.Members, func(m api.Member) bool { return m.Node == p.node }); i >= 0 && p.status != main {
+			main.views[i] = p.status
+		}
+		if p.status.Vitals == nil {
+			e.skip("%s runs an older release, which does not report on its disk, round trips, settings, certificates or limits", p.name())
+		}
+	}
+	if main.Cluster != "" && main.Ready {
+		main.completeUnreported()
+	}
+	return main.allViews()
+}
+
+// checkLongestQueue has the leader look through its keys only if that can find something.
+func (e *examination) checkLongestQueue(s *serverStatus) {
+	most, _ := strconv.ParseUint(s.Settings[api.LimitWaitersPerKey], 10, 64) // 0 from an older release
+	limit := api.Limit{Name: api.LimitWaitersPerKey, Used: uint64(s.Waiters), Max: most}
+	if !s.leads() || !checkup.IsNear(limit) {
+		return
+	}
+	var longest []api.Lock
+	if err := e.get(s.server, "/locks", url.Values{"sort": {"-waiters"}, "limit": {"1"}}, &longest); err != nil {
+		e.skip("the longest queue was not checked: %v", err)
+	}
+	for _, lock := range longest {
+		limit.Used = uint64(lock.Waiters)
+		e.Findings = append(e.Findings, checkup.Limit(&s.Status, limit)...)
+	}
+}

@@ -1,0 +1,251 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"ticketing/client"
+	"ticketing/internal/credentials"
+	"ticketing/internal/memberlist"
+	"ticketing/internal/sleep"
+	"ticketing/server"
+	"ticketing/test/cluster"
+)
+
+// stage is real servers in this process, on which a test stages a problem for ticket doctor.
+type stage struct {
+	t       *testing.T
+	configs []server.Config // by node-1
+	servers []*server.Server
+	flags   []string // for each run of ticket
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func stagedConfig() server.Config {
+	cfg := server.DefaultConfig()
+	cfg.IOLoops, cfg.FS, cfg.DataDir = 1, vfs.NewMem(), "/store"
+	return cfg
+}
+
+// stageStandalone starts a server with a store.
+func stageStandalone(t *testing.T, change func(*server.Config)) *stage {
+	cfg := stagedConfig()
+	cfg.Addresses = server.Addresses{Listen: "127.0.0.1:0", HTTP: "127.0.0.1:0"}
+	change(&cfg)
+	return startStage(t, cfg)
+}
+
+// stageCluster starts three members, and does not wait for an election.
+func stageCluster(t *testing.T, change func(node int, cfg *server.Config)) *stage {
+	ports := must(cluster.FreePorts(9))
+	var entries []string
+	for i := range 3 {
+		entries = append(entries, fmt.Sprintf("%d=127.0.0.1:%d,127.0.0.1:%d,http=127.0.0.1:%d", i+1, ports[3*i], ports[3*i+1], ports[3*i+2]))
+	}
+	configs := make([]server.Config, len(entries))
+	for i := range configs {
+		cfg := stagedConfig()
+		cfg.Member = must(memberlist.New("staged", i+1, false, entries))
+		cfg.Addresses = server.MemberAddresses(cfg.Member.Own().Addresses)
+		if err := cfg.Member.CreateStore(cfg.FS, cfg.DataDir); err != nil {
+			t.Fatal(err)
+		}
+		change(i+1, &cfg)
+		configs[i] = cfg
+	}
+	return startStage(t, configs...)
+}
+
+func unchanged(int, *server.Config) {}
+
+func startStage(t *testing.T, configs ...server.Config) *stage {
+	s := &stage{t: t, configs: configs}
+	t.Cleanup(func() { inParallel(s.servers, (*server.Server).Stop) })
+	for _, cfg := range configs {
+		s.servers = append(s.servers, must(server.Start(cfg)))
+	}
+	s.flags = []string{"--http", s.servers[0].Addresses().HTTP}
+	return s
+}
+
+// restart stops a member, and starts it with a changed configuration.
+func (s *stage) restart(node int, change func(*server.Config)) {
+	s.stop(node)
+	change(&s.configs[node-1])
+	s.servers[node-1] = must(server.Start(s.configs[node-1]))
+}
+
+func (s *stage) stop(node int) {
+	if err := s.servers[node-1].Stop(); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// awaitFormed returns once every member votes, so that the cluster does without any one.
+func (s *stage) awaitFormed() {
+	s.t.Helper()
+	eventually(s.t, "the cluster has formed", func() bool {
+		return !slices.ContainsFunc(s.servers, func(member *server.Server) bool {
+			status, err := member.Status(s.t.Context())
+			return err != nil || !status.SurvivesLoss
+		})
+	})
+}
+
+func (s *stage) ticket(args ...string) (code int, stdout, stderr string) {
+	var out, errs strings.Builder
+	return run(slices.Concat(args, s.flags), &out, &errs), out.String(), errs.String()
+}
+
+// wantSilence gives the doctor time, so that it does not matter how slow this machine is.
+func (s *stage) wantSilence(when string) {
+	s.t.Helper()
+	if code, stdout, stderr := s.ticket("doctor", "--settle", patience.String()); code != 0 || stdout+stderr != "" {
+		s.t.Errorf("%s: exit code %d, and\n%s%s", when, code, stdout, stderr)
+	}
+}
+
+// awaitFindings returns once the doctor finds just these, in any order. Each is a check, a colon,
+// and pieces of its texts with "…" between them.
+func (s *stage) awaitFindings(wants ...string) (e examination) {
+	s.t.Helper()
+	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+		code, stdout, stderr := s.ticket("doctor", "--json", "--settle", "0")
+		e = examination{}
+		_ = json.Unmarshal([]byte(stdout), &e) // there is none while the servers start
+		var got []string
+		for _, f := range e.Findings {
+			got = append(got, f.Check+": "+f.What+" "+f.Advice)
+		}
+		missing := func(want string) bool {
+			return !slices.ContainsFunc(got, func(text string) bool { return hasPieces(text, want) })
+		}
+		if code == exitFound && len(got) == len(wants) && !slices.ContainsFunc(wants, missing) {
+			return e
+		}
+		if time.Now().After(end) {
+			s.t.Fatalf("want %q; the last run had exit code %d, and\n%s\n%s", wants, code, strings.Join(got, "\n"), stderr)
+		}
+	}
+}
+
+func hasPieces(text, pieces string) (found bool) {
+	for piece := range strings.SplitSeq(pieces, "…") {
+		if _, text, found = strings.Cut(text, piece); !found {
+			break
+		}
+	}
+	return found
+}
+
+// keepBusy has clients contend for a key until the test ends.
+func (s *stage) keepBusy(clients int) {
+	var addrs []string
+	for _, member := range s.servers {
+		addrs = append(addrs, member.Addresses().Listen)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	c := must(client.Dial(ctx, addrs))
+	var all sync.WaitGroup
+	for range clients {
+		all.Go(func() {
+			for sleep.For(ctx, time.Millisecond) { // the other tests need the processors too
+				if lock, err := c.Acquire(ctx, "busy", client.WithWait(time.Second), client.WithLease(time.Second)); err == nil {
+					_ = lock.Release(ctx) // else the lease ends it
+				}
+			}
+		})
+	}
+	s.t.Cleanup(func() {
+		cancel()
+		all.Wait()
+		c.Close()
+	})
+}
+
+func secretsOf(t *testing.T, text string) *credentials.Reloadable[[][]byte] {
+	return must(credentials.Secrets("--secrets", privateFile(t, text)))
+}
+
+func rightsOf(t *testing.T, text string) *credentials.Reloadable[*credentials.Rights] {
+	return must(credentials.LoadRights("--rights-file", privateFile(t, text)))
+}
+
+// beforeSyncs returns a file system that calls wait before each sync.
+func beforeSyncs(fs vfs.FS, wait func()) vfs.FS {
+	return errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData {
+			wait()
+		}
+		return nil
+	}))
+}
+
+// fullFS has 3% of a gigabyte left.
+type fullFS struct{ vfs.FS }
+
+func (fullFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{AvailBytes: 30e6, TotalBytes: 1e9, UsedBytes: 970e6}, nil
+}
+
+// delayingLink returns an address that leads to target. What is sent there arrives late by delay.
+func delayingLink(t *testing.T, target string, delay *atomic.Int64) string {
+	ln := must(net.Listen("tcp", "127.0.0.1:0"))
+	t.Cleanup(func() { ln.Close() })
+	go func() {
+		for in, err := ln.Accept(); err == nil; in, err = ln.Accept() {
+			go carryLate(in, target, delay)
+		}
+	}()
+	return ln.Addr().String()
+}
+
+func carryLate(in net.Conn, target string, delay *atomic.Int64) {
+	defer in.Close()
+	out, err := net.Dial("tcp", target)
+	if err != nil {
+		return
+	}
+	type packet struct {
+		bytes []byte
+		due   time.Time
+	}
+	underWay := make(chan packet, 1024)
+	defer close(underWay)
+	go func() {
+		_, _ = io.Copy(in, out)
+		in.Close()
+	}()
+	go func() {
+		defer out.Close()
+		for p := range underWay {
+			time.Sleep(time.Until(p.due))
+			_, _ = out.Write(p.bytes) // the copy above notices the end
+		}
+	}()
+	for buffer := make([]byte, 4096); ; {
+		n, err := in.Read(buffer)
+		if err != nil {
+			return
+		}
+		underWay <- packet{slices.Clone(buffer[:n]), time.Now().Add(time.Duration(delay.Load()))}
+	}
+}

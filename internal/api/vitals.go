@@ -1,0 +1,94 @@
+package api
+
+import "time"
+
+// Vitals are what a server measures about itself, for package checkup to judge.
+type Vitals struct {
+	ElectionTimeoutS float64 `json:"election_timeout_s"`
+	// Disk is nil with --memory.
+	Disk         *Disk         `json:"disk"`
+	Limits       []Limit       `json:"limits"`
+	Certificates []Certificate `json:"certificates"`
+	// Outdated are the flags whose files could not be reloaded.
+	Outdated []string `json:"outdated"`
+}
+
+// Disk describes the disk under a store. A figure is 0 while it is not known.
+type Disk struct {
+	// SyncS is what a synced write has typically taken in the last seconds. SyncPeakS is what one
+	// has taken in three different seconds of the last thirty.
+	SyncS     float64 `json:"sync_s"`
+	SyncPeakS float64 `json:"sync_peak_s"`
+	FreeBytes uint64  `json:"free_bytes"`
+	SizeBytes uint64  `json:"size_bytes"`
+}
+
+// Limit says how much of something is in use.
+type Limit struct {
+	// Name is that of the flag that sets it, or LimitMemory.
+	Name string `json:"name"`
+	Used uint64 `json:"used"`
+	Max  uint64 `json:"max"`
+}
+
+// The values of Limit.Name.
+const (
+	LimitKeys          = "max-keys"
+	LimitWaiters       = "max-waiters"
+	LimitWaitersPerKey = "max-waiters-per-key"
+	LimitHTTPWaiters   = "max-http-waiters"
+	LimitConns         = "max-conns"
+	LimitMemory        = "memory" // in bytes
+)
+
+// Certificate is one that a server presents, or one of a CA that it depends on.
+type Certificate struct {
+	// Flag names the file of the server's certificate, also for the CAs above that.
+	Flag    string    `json:"flag"`
+	CA      bool      `json:"ca"`
+	Subject string    `json:"subject"`
+	Issuer  string    `json:"issuer"`
+	Expires time.Time `json:"expires"`
+}
+
+// Finding is something that is wrong, or soon will be.
+type Finding struct {
+	// Check says which kind of problem it is, for scripts.
+	Check    string `json:"check"`
+	Severity string `json:"severity"`
+	// Nodes are the members concerned. It is empty if that is the cluster as a whole.
+	Nodes []int `json:"nodes"`
+	// What and Advice are whole sentences for people, and may change.
+	What   string `json:"what"`
+	Advice string `json:"advice"`
+}
+
+// The values of Finding.Severity.
+const (
+	Critical = "critical" // clients are affected now, or a member has failed
+	Warning  = "warning"
+	Note     = "note" // it may well be harmless
+)
+
+// Settings is the response to /settings.
+type Settings struct {
+	// Flags are all flags of "ticketd serve" by name. Secrets are in files, so no flag holds one.
+	Flags map[string]string `json:"flags"`
+	// Rights are the names in the rights file, in order.
+	Rights []NamedRights `json:"rights"`
+}
+
+// NamedRights are the key prefixes that a name in the rights file has rights for, in order.
+type NamedRights struct {
+	Name  string   `json:"name"`
+	Read  []string `json:"read"`
+	Write []string `json:"write"`
+}
+
+// BlindedSecrets is the response to /settings/secrets. Package blind explains the values.
+type BlindedSecrets struct {
+	// Own has one value for each flag that names a file of secrets.
+	Own map[string]string `json:"own"`
+	// Again maps each value in the request to the same, blinded once more.
+	Again map[string]string `json:"again"`
+}

@@ -1,0 +1,116 @@
+package checkup
+
+import (
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/internal/api"
+)
+
+// Real servers are examined by the tests of "ticket doctor". These state where each check begins.
+
+var now = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// healthy returns the statuses of three members, each close to every threshold.
+func healthy() (views []*api.Status) {
+	for node := 1; node <= 3; node++ {
+		s := &api.Status{Cluster: "c", Node: node, Ready: true, Settings: map[string]string{"heartbeat": "100ms"}, Vitals: &api.Vitals{
+			ElectionTimeoutS: 0.5,
+			Disk:             &api.Disk{SyncS: 0.05, SyncPeakS: 0.25, FreeBytes: 1e9, SizeBytes: 10e9},
+			Limits:           []api.Limit{{Name: api.LimitKeys, Used: 899, Max: 1000}},
+			Certificates: []api.Certificate{
+				{Flag: "tls-cert", Subject: "CN=member", Issuer: "CN=ca", Expires: now.Add(14*day + time.Second)},
+				{Flag: "tls-cert", CA: true, Subject: "CN=ca", Issuer: "CN=root", Expires: now.Add(30*day + time.Second)},
+			},
+		}}
+		for other := 1; other <= 3; other++ {
+			s.Members = append(s.Members, api.Member{Node: other, Peer: "peer:1", Up: true, RoundTripS: 0.1})
+		}
+		views = append(views, s)
+	}
+	return views
+}
+
+func summary(found []api.Finding) string {
+	var lines []string
+	for _, f := range found {
+		lines = append(lines, f.Severity+" "+f.Check+": "+f.What+" "+f.Advice)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func TestWhereEachCheckBegins(t *testing.T) {
+	type views = []*api.Status
+	for name, c := range map[string]struct {
+		spoil func(views)
+		want  string // the beginning of the only finding
+	}{
+		"nothing":    {func(views) {}, ""},
+		"slow syncs": {func(v views) { v[1].Vitals.Disk.SyncS = 0.051 }, "warning slow_disk: The disk of node 2 is slow: a synced write takes 51ms."},
+		"stalls":     {func(v views) { v[1].Vitals.Disk.SyncPeakS = 0.251 }, "warning slow_disk: The disk of node 2 keeps stalling"},
+		"a long timeout": {func(v views) {
+			v[0].Vitals.ElectionTimeoutS, v[0].Vitals.Disk.SyncPeakS, v[0].Members[1].RoundTripS = 3, 1.5, 0.6
+		}, ""},
+		"a full disk":   {func(v views) { v[0].Vitals.Disk.FreeBytes-- }, "warning disk_space: The disk of node 1 is nearly full: 999 of 10000 MB"},
+		"a large disk":  {func(v views) { v[0].Vitals.Disk.FreeBytes, v[0].Vitals.Disk.SizeBytes = 5e9, 1e12 }, ""},
+		"unknown space": {func(v views) { v[0].Vitals.Disk = new(api.Disk) }, ""},
+		"a round trip, seen from both ends": {func(v views) { v[0].Members[2].RoundTripS, v[2].Members[0].RoundTripS = 0.101, 0.101 },
+			"warning round_trips: A round trip between nodes 1 and 3 takes 101ms, which is too long for --election-timeout 500ms."},
+		"near a limit":  {func(v views) { v[0].Vitals.Limits[0].Used++ }, "warning limit: Node 1 is near a limit: 900 of 1000 keys."},
+		"at a limit":    {func(v views) { v[0].Vitals.Limits[0].Used = 1000 }, "critical limit: Node 1 has reached a limit"},
+		"a newer limit": {func(v views) { v[0].Vitals.Limits[0] = api.Limit{Name: "max-x", Used: 9, Max: 10} }, "warning limit: Node 1 is near a limit: 9 of 10 for --max-x."},
+		"a certificate": {func(v views) { v[2].Vitals.Certificates[0].Expires = now.Add(14 * day) },
+			"warning certificate: The certificate of node 3 (--tls-cert) expires in 14 days, on 2030-01-15 00:00 UTC."},
+		"an expired certificate": {func(v views) { v[2].Vitals.Certificates[0].Expires = now.Add(-time.Second) }, "critical certificate: "},
+		"a CA": {func(v views) { v[2].Vitals.Certificates[1].Expires = now.Add(30 * day) },
+			`warning certificate: The CA certificate "CN=ca" of node 3 expires in 30 days`},
+		"an older release": {func(v views) { v[1].Vitals, v[1].Settings = nil, nil }, ""},
+		"a name that does not answer": {func(v views) { v[1].Members[2].Fallback = "192.0.2.3:1" },
+			"warning peer_address: Node 3 does not answer at its listed address peer:1. Tried by node 2. It is dialled at 192.0.2.3:1 instead."},
+		"a hung disk is no wrong address": {func(v views) {
+			v[0].Members[2].Up, v[0].Members[2].Condition, v[2].Ready = false, api.ConditionDiskHung, false
+		}, "critical disk_hung: The disk of node 3 hangs."},
+		"a member that is cut off blames nobody": {func(v views) {
+			v[2].Ready, v[2].NotReady, v[2].Members[0].Up, v[2].Members[0].DialError = false, "no leader", false, "no route"
+		}, "critical not_ready: Node 3 is not ready: no leader."},
+		"the waiting period": {func(v views) { v[0].GrantsInS = 9 }, "warning waiting_period: No lock is granted yet."},
+		"redirects":          {func(v views) { v[1].Redirected = []api.Redirected{{Host: "h"}} }, "note redirects: "},
+	} {
+		v := healthy()
+		c.spoil(v)
+		if got := summary(Examine(now, v...)); !strings.HasPrefix(got, c.want) || (got == "") != (c.want == "") || strings.Contains(got, "\n") {
+			t.Errorf("%s: want %q, got\n%s", name, c.want, got)
+		}
+	}
+}
+
+func TestEveryFaultOfAMemberHasAFinding(t *testing.T) {
+	for _, condition := range []string{api.ConditionBehind, api.ConditionLearner, api.ConditionStopping, api.ConditionDiskHung, api.ConditionStoreLost} {
+		v := healthy()
+		v[0].Members[1].Condition = condition
+		if found := Examine(now, v...); len(found) != 1 || found[0].Check != condition {
+			t.Errorf("%s: %+v", condition, found)
+		}
+	}
+}
+
+func TestOnlyATrustedCAThatIsNeededCounts(t *testing.T) {
+	ca := func(name string, left time.Duration) *x509.Certificate {
+		return &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotAfter: now.Add(left)}
+	}
+	for name, c := range map[string]struct {
+		trusted []*x509.Certificate
+		want    int
+	}{
+		"expiring":  {[]*x509.Certificate{ca("root", day)}, 1},
+		"unrelated": {[]*x509.Certificate{ca("other", day), ca("root", 99*day)}, 0},
+		"renewed":   {[]*x509.Certificate{ca("root", day), ca("root", 99*day)}, 0},
+	} {
+		if found := TrustedCAs(now, c.trusted, healthy()); len(found) != c.want {
+			t.Errorf("%s: %+v", name, found)
+		}
+	}
+}

@@ -1,0 +1,135 @@
+package checkup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"ticketing/internal/api"
+)
+
+// faultAdvice says what to do about each kind of api.Fault. A member that is down is left to
+// addresses, which can say more.
+var faultAdvice = map[string]struct{ severity, text string }{
+	api.ConditionStoreLost: {api.Critical, `Its files were deleted, moved or replaced. Read "Disk failures" in the manual before you restart it`},
+	api.ConditionDiskHung:  {api.Critical, "Check the kernel log and the volume. The member carries on by itself when the disk recovers"},
+	api.ConditionStopping:  {api.Warning, "Stop no other member until it is back"},
+	api.ConditionLearner:   {api.Warning, `Wait until it has caught up. If its store is new, finish replacing the old one with "ticket replace-store"`},
+	api.ConditionBehind:    {api.Warning, "Wait, or check its link, its disk and its CPU"},
+	api.FaultLink:          {api.Warning, "Read the logs of both, and check the firewall in both directions. Stop no other member meanwhile"},
+	api.FaultTwoVoters:     {api.Warning, `Add a third member with "ticketd join", or wait until it has caught up`},
+	api.FaultChange:        {api.Warning, "Stop no member until it is done"},
+}
+
+const notReadyAdvice = "Read its log, which has the cause"
+
+// health finds what keeps locks from being granted, or the cluster from surviving a failure.
+func health(views []*api.Status) (found []api.Finding) {
+	s := views[0]
+	if !s.Ready {
+		p := outage(s, capitalize(name(s)))
+		found = append(found, finding(NotReady, api.Critical, []int{s.Node}, p.What, p.Meaning))
+	} else if s.GrantsInS > 0 {
+		p := waitingPeriod(s)
+		found = append(found, finding(WaitingPeriod, api.Warning, nil, p.What, p.Meaning))
+	}
+	if s.Cluster == "" {
+		return found
+	}
+	a := api.Assess(s.Members, s.Change)
+	for _, f := range a.Faults {
+		if advice, ok := faultAdvice[f.Kind]; ok {
+			found = append(found, finding(f.Kind, advice.severity, f.Nodes, f.What, advice.text))
+		}
+	}
+	if a.Doubt != "" && s.Ready {
+		found = append(found, finding(HealthUnknown, api.Warning, nil, a.Doubt,
+			"Members of an older release do not report their health. Run \"ticket status\" where it can reach their HTTP addresses"))
+	}
+	for _, other := range views[1:] {
+		// During an outage nobody is ready, and a member's condition has been named already.
+		if m := s.Member(other.Node); s.Ready && !other.Ready && m.Condition == "" && m.IsVoter() {
+			found = append(found, Unready(other.Node, name(other), other.NotReady))
+		}
+	}
+	return found
+}
+
+// Unready is about a server that says why it is not ready, or why it can give no status. node is 0
+// if its number is not known.
+func Unready(node int, server, why string) api.Finding {
+	return finding(NotReady, api.Critical, known(node), fmt.Sprintf("%s is not ready: %s", server, why), notReadyAdvice)
+}
+
+func known(node int) []int {
+	if node == 0 {
+		return nil
+	}
+	return []int{node}
+}
+
+// addresses finds the members that others do not reach at their listed peer address.
+func addresses(views []*api.Status) (found []api.Finding) {
+	for _, m := range views[0].Members {
+		if m.Condition == api.ConditionDiskHung || m.Condition == api.ConditionStoreLost {
+			continue // that is why it does not answer
+		}
+		if f, unanswered := address(views, &m); unanswered {
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+func address(views []*api.Status, m *api.Member) (f api.Finding, unanswered bool) {
+	var witnesses []int
+	var fallback, dialError string
+	for i, s := range views {
+		seen := s.Member(m.Node)
+		// Silence may be the fault of either side, and a member that is cut off blames all others. So
+		// the word of another member counts only if it is ready, and has failed to connect.
+		if s.Node != m.Node && seen.Unanswered() && (i == 0 || s.Ready && seen.DialError+seen.Fallback != "") {
+			witnesses = append(witnesses, s.Node)
+			fallback, dialError = cmp.Or(fallback, seen.Fallback), cmp.Or(dialError, seen.DialError)
+		}
+	}
+	if witnesses == nil {
+		return f, false
+	}
+	slices.Sort(witnesses)
+	what, advice := fmt.Sprintf("node %d does not answer", m.Node), "Tried by "+api.NameNodes(witnesses)
+	if m.Peer != "" { // releases 1.0.0 and 1.1.0 do not show it
+		what += " at its listed address " + m.Peer
+	}
+	if dialError != "" {
+		advice += " (" + dialError + ")"
+	}
+	if fallback != "" {
+		advice += fmt.Sprintf(". It is dialled at %s instead. Correct its name in DNS, or its address with \"ticket member set %d\"", fallback, m.Node)
+	} else {
+		advice += fmt.Sprintf(". Start it. If it runs, read its log, open its port, or correct its address with \"ticket member set %d\"", m.Node)
+	}
+	severity := api.Warning
+	if m.IsVoter() && !m.Up {
+		severity = api.Critical
+	}
+	return finding(PeerAddress, severity, []int{m.Node}, what, advice), true
+}
+
+// UnreachableFromHere is about an address of a member that the others reach. kind is "HTTP" or "client".
+func UnreachableFromHere(node int, kind, address string, why error) api.Finding {
+	return finding(FromHere, api.Warning, []int{node},
+		fmt.Sprintf("node %d cannot be reached from this machine at its listed %s address %s (%v)", node, kind, address, why),
+		fmt.Sprintf("Callers here fail when they are sent there. Check DNS, the firewall and where it listens, or correct the address with "+
+			"\"ticket member set %d\". If this machine is not meant to reach it, run this command on one that is", node))
+}
+
+// redirects can only guess: a host that starts many short-lived clients looks the same, and is served.
+func redirects(s *api.Status) (found []api.Finding) {
+	for _, r := range s.Redirected {
+		found = append(found, finding(Redirects, api.Note, []int{s.Node},
+			fmt.Sprintf("clients on %s keep being redirected: %d times in %s by node %d", r.Host, r.Count, api.Seconds(r.ForS), s.Node),
+			fmt.Sprintf(`If they do not know the leader, %s, they have no service: add it to their settings, or use "ticket member lead"`, s.Leader)))
+	}
+	return found
+}

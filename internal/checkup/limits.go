@@ -1,0 +1,26 @@
+package checkup
+
+import "time"
+
+const (
+	// syncSlow is several times what a spinning disk takes for a synced write.
+	syncSlow = 50 * time.Millisecond
+
+	// An election timeout should last more than syncsPerTimeout of the slowest syncs, and at least
+	// roundTripsPerTimeout round trips.
+	syncsPerTimeout      = 2
+	roundTripsPerTimeout = 5
+
+	// A disk is nearly full if less than freeMinPercent of it is free, and also less than
+	// freeMinBytes, which is more than most stores ever take.
+	freeMinPercent = 10
+	freeMinBytes   = 5e9
+
+	// nearPercent of a limit count as nearly reaching it.
+	nearPercent = 90
+
+	// caExpiryWarning is longer than the warning for a server's certificate, because a new CA must
+	// first reach every client.
+	caExpiryWarning = 30 * day
+	day             = 24 * time.Hour
+)

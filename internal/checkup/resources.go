@@ -1,0 +1,99 @@
+package checkup
+
+import (
+	"fmt"
+	"time"
+
+	"ticketing/internal/api"
+)
+
+// disk finds a disk that is slow or nearly full.
+func disk(s *api.Status) (found []api.Finding) {
+	d, timeout := s.Vitals.Disk, duration(s.Vitals.ElectionTimeoutS)
+	if d == nil {
+		return nil
+	}
+	const remedy = `Move other writers off the disk, or the store to a faster one; "ticketbench disk" measures one`
+	switch typical, peak := duration(d.SyncS), duration(d.SyncPeakS); {
+	case typical > syncSlow:
+		found = append(found, finding(SlowDisk, api.Warning, []int{s.Node},
+			fmt.Sprintf("the disk of %s is slow: a synced write takes %v", name(s), typical), "Every grant waits for such a write. "+remedy))
+	case syncsPerTimeout*peak > timeout:
+		effect := "Clients wait meanwhile"
+		if s.Cluster != "" {
+			effect = fmt.Sprintf("A leader may lose its role over one that takes half of --election-timeout %v", timeout)
+		}
+		found = append(found, finding(SlowDisk, api.Warning, []int{s.Node},
+			fmt.Sprintf("the disk of %s keeps stalling: several synced writes have taken %v or more in the last half minute", name(s), peak), effect+". "+remedy))
+	}
+	if 100*d.FreeBytes < freeMinPercent*d.SizeBytes && d.FreeBytes < freeMinBytes {
+		found = append(found, finding(DiskSpace, api.Warning, []int{s.Node},
+			fmt.Sprintf("the disk of %s is nearly full: %d of %d MB are free", name(s), d.FreeBytes/1e6, d.SizeBytes/1e6),
+			"The server exits when a write fails. Free up space, or enlarge the volume"))
+	}
+	return found
+}
+
+// roundTrips finds the members that take too long to answer one that leads, or tries to.
+func roundTrips(views []*api.Status) (found []api.Finding) {
+	reported := map[[2]int]bool{} // both ends have a figure if both have led
+	for _, s := range views {
+		if s.Vitals == nil {
+			continue
+		}
+		timeout := duration(s.Vitals.ElectionTimeoutS)
+		for _, m := range s.Members {
+			took, pair := duration(m.RoundTripS), [2]int{min(s.Node, m.Node), max(s.Node, m.Node)}
+			if roundTripsPerTimeout*took <= timeout || reported[pair] {
+				continue
+			}
+			reported[pair] = true
+			const step = 100 * time.Millisecond
+			found = append(found, finding(RoundTrips, api.Warning, pair[:],
+				fmt.Sprintf("a round trip between %s takes %v, which is too long for --election-timeout %v", api.NameNodes(pair[:]), took, timeout),
+				fmt.Sprintf("Leaders may not last. Check the link and the load of both. If they are that far apart, set --election-timeout to at least %v on all members",
+					(roundTripsPerTimeout*took).Truncate(step)+step)))
+		}
+	}
+	return found
+}
+
+// limitTexts say what each limit counts, and what to do before it is reached.
+var limitTexts = map[string]struct{ unit, advice string }{
+	api.LimitKeys: {"keys", `At the limit, acquires of further keys are refused. Look for leaked locks with "ticket locks", or raise --max-keys (in a cluster, on all members)`},
+	api.LimitWaiters: {"waiters", `At the limit, acquires that would wait are refused. Look for a stuck holder with "ticket locks", ` +
+		"or raise --max-waiters (in a cluster, on all members)"},
+	api.LimitWaitersPerKey: {"waiters for one key", `At the limit, further acquires of that key are refused. Look for a stuck holder with "ticket locks", ` +
+		"or raise --max-waiters-per-key (in a cluster, on all members)"},
+	api.LimitHTTPWaiters: {"waiting HTTP calls", "At the limit, calls that would wait get 503. Spread them over the members, or raise --max-http-waiters"},
+	api.LimitConns: {"client connections", "At the limit, new clients are turned away. Look for a program that opens a client for each lock, " +
+		"or raise --max-conns and the limit on open files"},
+	api.LimitMemory: {"bytes of memory", "Near the limit the server spends its time on collecting garbage, and beyond it the kernel may kill it. " +
+		"Give it more memory (the container's limit, or GOMEMLIMIT), or lower --max-keys and --max-waiters"},
+}
+
+func limits(s *api.Status) (found []api.Finding) {
+	for _, l := range s.Vitals.Limits {
+		found = append(found, Limit(s, l)...)
+	}
+	return found
+}
+
+// IsNear reports whether l is nearly reached.
+func IsNear(l api.Limit) bool { return l.Max > 0 && float64(l.Used)*100 >= nearPercent*float64(l.Max) }
+
+// Limit judges one limit of the server that gave s.
+func Limit(s *api.Status, l api.Limit) []api.Finding {
+	texts, known := limitTexts[l.Name]
+	if !IsNear(l) {
+		return nil
+	}
+	if !known { // the server is newer than this program
+		texts.unit, texts.advice = "for --"+l.Name, "Raise the limit, or find out what uses it up"
+	}
+	severity, state := api.Warning, "is near"
+	if l.Used >= l.Max {
+		severity, state = api.Critical, "has reached"
+	}
+	return []api.Finding{finding(NearLimit, severity, []int{s.Node}, fmt.Sprintf("%s %s a limit: %d of %d %s", name(s), state, l.Used, l.Max, texts.unit), texts.advice)}
+}

@@ -30,7 +30,7 @@ CONCURRENT  := ./server/... ./client ./internal/credentials/... ./internal/logqu
 TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) ./test/lint),$(shell $(GO) list ./...))
 MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
-TAGS        := invariants,canary,browser,compat,fencing,installed,shedlock
+TAGS        := invariants,canary,browser,compat,fencing,installed,proxies,shedlock
 # Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
 FUZZTIME    ?= 100000x
 # The same for the clients in other languages, whose fuzzers are slower.
@@ -278,6 +278,12 @@ procedures: need-go ## follow docs/SETUP.md and MEMBERS.md on machines made of n
 	@.ci/install ip=iproute2 curl /usr/bin/python3=python3
 	NIGHTLY=1 $(TEST) -count=1 ./test/procedures
 
+.PHONY: proxies
+proxies: need-go ## follow docs/PROXIES.md with HAProxy and nginx, and print how long a failover takes there (root)
+	@.ci/install ip=iproute2 curl haproxy nginx=nginx-light node=nodejs npm javac=default-jdk-headless mvn=maven
+	@[ -e /usr/lib/nginx/modules/ngx_stream_module.so ] || .ci/install libnginx-mod-stream
+	NIGHTLY=1 $(TEST) -count=1 -tags proxies -v -run TestProxies ./test/procedures
+
 .PHONY: image-check
 image-check: need-go ## run the container image, alone and with Compose (Debian, root)
 	deploy/trials/container
@@ -301,6 +307,6 @@ nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, 
 	@.ci/parts "build mutants bench-guard"
 	@NIGHTLY=1 TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen jepsen-members"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
-	  "conformance-full shedlock jepsen-canary bank deploy-check image-check" \
+	  "conformance-full proxies shedlock jepsen-canary bank deploy-check image-check" \
 	  "report-browser test compat race-tools" \
 	  "python-frameworks installed fencing-all fuzz sim explore lint-other random-mutants"

@@ -106,6 +106,8 @@ func (l *roster) apply(r *Request) error {
 	for _, h := range r.Hosts {
 		if i := slices.IndexFunc(l.Hosts, h.sameFolder); i >= 0 {
 			l.Hosts[i] = addNames(l.Hosts[i], h...)
+		} else if r.Renew {
+			return fmt.Errorf("there is no host %s to renew; to add it, leave out --renew", h.folder())
 		} else {
 			l.Hosts = append(l.Hosts, slices.Clone(h))
 		}

@@ -93,7 +93,8 @@ func readSource(dir string, now time.Time) (s *source, err error) {
 		return nil, fmt.Errorf("%s and %s: %w", at(clientenv.CAFile), at(authorityKeyFile), err)
 	}
 	if end := s.authority.cert.NotAfter; now.After(end) {
-		return nil, fmt.Errorf("the CA in %s expired on %s: change the CA, as the manual describes under Security", dir, end.Format(time.DateOnly))
+		return nil, fmt.Errorf("the CA in %s expired on %s: make a new one with another --dir, copy its %s and %s here, "+
+			"and run this command with --overwrite", dir, end.Format(time.DateOnly), clientenv.CAFile, authorityKeyFile)
 	}
 	if err = json.Unmarshal(s.files[rosterFile], &s.roster); err == nil {
 		err = s.roster.check()

@@ -188,7 +188,7 @@ func TestNoCAOrSecretIsReplacedByAccident(t *testing.T) {
 	}
 	f, other := newFolders(t, "a"), newFolders(t, "b")
 	f.must(os.Rename(other.at("b"), f.at("b")))
-	f.refuses("of another CA", Request{Renew: true}, "a", "b")
+	f.refuses("of another CA", Request{}, "a,a2", "b")
 	f.write("a/admin-secret", []byte("edited\n"))
 	if kept := f.changes("", Request{}).Folders[0].Kept; !slices.Equal(kept, []string{"admin-secret"}) {
 		t.Errorf("kept %q", kept)
@@ -220,7 +220,14 @@ func TestNoCertificateOutlivesItsCA(t *testing.T) {
 	if r := f.update(Request{Now: time.Now().AddDate(0, 0, AuthorityDays-2)}); !r.Folders[0].End.Equal(r.AuthorityEnd) {
 		t.Errorf("the certificate ends %v, and the CA %v", r.Folders[0].End, r.AuthorityEnd)
 	}
-	f.refuses("expired", Request{Now: time.Now().AddDate(0, 0, AuthorityDays+1)})
+	late := Request{Now: time.Now().AddDate(0, 0, AuthorityDays+1)}
+	f.refuses("expired", late)
+	next := newFolders(t) // as the message advises
+	next.update(late, "localhost")
+	f.write("ca/ca.crt", next.read("ca/ca.crt"))
+	f.write("ca/ca.key", next.read("ca/ca.key"))
+	late.Overwrite = true
+	f.changes("a/ca.crt a/tls.crt a/tls.key clients/ca.crt", late)
 }
 
 func TestARenewalKeepsTheGroupsRightToReadAndNoMore(t *testing.T) {
@@ -247,6 +254,7 @@ func TestWrongNamesChangeNothing(t *testing.T) {
 		t.Errorf("the directory was created: %v", err)
 	}
 	used.refuses("first --name", Request{Shared: []Name{{Host: "*.example"}}})
+	used.refuses("no host b to renew", Request{Renew: true}, "b")
 	used.refuses("no host or name", Request{Remove: []Name{{Host: "b"}}})
 	used.refuses("at least one host", Request{Remove: []Name{{Host: "a"}}})
 	used.write("ca/hosts.json", bytes.ReplaceAll(used.read("ca/hosts.json"), []byte(`"a"`), []byte(`"../a"`)))

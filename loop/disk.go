@@ -17,6 +17,8 @@ type disk interface {
 	durable() uint64
 	// blocks reports whether write waits for the device. Any goroutine.
 	blocks() bool
+	// hasQueued reports whether a write has yet to begin. Any goroutine.
+	hasQueued() bool
 	// stop returns when no write is under way.
 	stop()
 }
@@ -50,6 +52,7 @@ func (d *syncWriter) write(ws []consensus.Write) {
 
 func (d *syncWriter) durable() uint64 { return d.done }
 func (d *syncWriter) blocks() bool    { return d.w != nil }
+func (d *syncWriter) hasQueued() bool { return false }
 func (d *syncWriter) stop()           {}
 
 // asyncWriter writes on a goroutine of its own. What it is given during a write becomes
@@ -77,6 +80,12 @@ func (d *asyncWriter) write(ws []consensus.Write) {
 
 func (d *asyncWriter) durable() uint64 { return d.done.Load() }
 func (d *asyncWriter) blocks() bool    { return false }
+
+func (d *asyncWriter) hasQueued() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.queued) > 0
+}
 
 func (d *asyncWriter) run() {
 	var batch []consensus.Write

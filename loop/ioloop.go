@@ -17,6 +17,7 @@ type ioLoop struct {
 	driver     *driver
 	engine     *gnet.Client
 	anchorPeer net.Conn // keeps the loopAnchor connection open
+	epoll      epoll
 	turns      turnScheduler
 	busy       *metrics.PrometheusHistogram
 
@@ -27,7 +28,7 @@ type ioLoop struct {
 }
 
 func (s *Server) newIOLoop() *ioLoop {
-	l := &ioLoop{driver: &s.driver, busy: s.metrics.loopBusy(len(s.loops))}
+	l := &ioLoop{driver: &s.driver, epoll: noEpoll, busy: s.metrics.loopBusy(len(s.loops))}
 	l.frontend = s.newFrontend(l.turns.post)
 	l.turns.run = gnet.RunnableFunc(func(context.Context) error {
 		l.turn()
@@ -60,6 +61,7 @@ func (l *ioLoop) OnOpen(g gnet.Conn) ([]byte, gnet.Action) {
 	switch c := e.context.(type) {
 	case loopAnchor:
 		l.turns.setLoop(g.EventLoop())
+		l.epoll = epollOf(g.EventLoop())
 		return nil, gnet.None
 	case *memberConn:
 		c.link.sock = g
@@ -100,12 +102,24 @@ func (l *ioLoop) OnTraffic(g gnet.Conn) gnet.Action {
 		l.readClient(c)
 	}
 	l.turnBytes += size
-	if alone && l.turns.idle() || l.turnBytes >= roundBytesMax {
+	switch {
+	case alone && l.turns.idle():
 		l.turn()
-	} else {
+		l.awaitIfIdle()
+	case l.turnBytes >= roundBytesMax:
+		l.turn()
+	default:
 		l.turns.post()
 	}
 	return gnet.None
+}
+
+// awaitIfIdle waits for the next event, unless a turn is due. Nor does it wait while the disk's
+// goroutine has a write to begin, which gets this thread sooner than another.
+func (l *ioLoop) awaitIfIdle() {
+	if l.turns.idle() && !l.driver.disk.hasQueued() {
+		l.epoll.await()
+	}
 }
 
 func (l *ioLoop) readClient(c *conn) {

@@ -101,6 +101,10 @@ const (
 	retriesPerTurn = 1024
 	retryInterval  = 2 * time.Millisecond
 
+	// awaitMax is how long a loop waits for an event by itself. A task that gnet has noticed
+	// together with a request, such as a new connection, is delayed by that much at most.
+	awaitMax = 5 * time.Millisecond
+
 	// sleepMax is the longest that a timer is set for. Go's timers stand still while the
 	// machine is suspended, so a longer one could ring much too late.
 	sleepMax = time.Second

@@ -11,8 +11,8 @@ import (
 )
 
 // A request costs no allocation on its way through the replica: what a round
-// allocates, however many requests it has, is the entry that they become. (The
-// entry stays unchanged for ever: consensus and the disk have it at the same time.)
+// allocates, however many requests it has, is the entry that they become. (Without
+// ReuseEntries it stays unchanged for ever: consensus and the disk have it at the same time.)
 func TestARequestCostsNoAllocation(t *testing.T) {
 	const requests = 100
 	r := newReplica(t, func(c *Config) { c.MaxInflight = 10 * requests })

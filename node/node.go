@@ -28,6 +28,9 @@ type Config struct {
 	WallClock func() int64
 	// StoreCondition returns Healthy, DiskHung or StoreLost at once. Nil: always Healthy.
 	StoreCondition func() Condition
+	// ReuseEntries lets the node overwrite an entry's payload in the rounds after it was applied. It
+	// is only for a standalone server whose store keeps no part of a Write.
+	ReuseEntries bool
 	// SnapshotChunkBytes lets the simulator's small tables take several chunks. 0 is the default.
 	SnapshotChunkBytes int
 }
@@ -73,10 +76,11 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 		table = restored
 	}
 	n := &Node{
-		cfg:    cfg,
-		table:  table,
-		now:    now,
-		expiry: expiry{lastEntry: now, lastSweep: now},
+		cfg:     cfg,
+		table:   table,
+		now:     now,
+		pending: pending{reuse: cfg.ReuseEntries},
+		expiry:  expiry{lastEntry: now, lastSweep: now},
 
 		snapshot: snapshotter{chunkBytes: cmp.Or(cfg.SnapshotChunkBytes, snapshotChunkBytes)},
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 // Output is the work of one round. Each EndRound reuses its slices.
-// What the Writes and Sends point to stays unchanged for ever.
+// What the Writes and Sends point to stays unchanged for ever, but see Config.ReuseEntries.
 type Output struct {
 	Writes []consensus.Write
 	Sends  []consensus.Send

@@ -16,6 +16,9 @@ type pending struct {
 	// Offsets in the stream of all commands: how many bytes have been added, taken for an
 	// entry, and applied or given up. Always settled <= taken <= added, and none goes back.
 	added, taken, settled uint64
+
+	reuse bool   // Config.ReuseEntries
+	spare []byte // with reuse, the payload that was applied last, or nil
 }
 
 // proposal is an entry that this node has proposed.
@@ -38,21 +41,32 @@ func (p *pending) add(commands []byte) {
 	p.added += uint64(len(commands))
 }
 
-// propose makes an entry of the oldest commands, followed by extra. The log keeps the
-// payload for long and accounts for its length only, so it gets no spare capacity.
+// propose makes an entry of the oldest commands, followed by extra.
 func (p *pending) propose(core *consensus.Core, extra []byte) (slot consensus.Slot, commandBytes int) {
+	payload := p.takePayload(extra)
+	commandBytes = len(payload) - len(extra)
+	slot = core.Propose(payload)
+	p.taken += uint64(commandBytes)
+	p.proposed = append(p.proposed, proposal{slot, payload, p.taken})
+	return slot, commandBytes
+}
+
+// takePayload removes the oldest commands, and returns them followed by extra. A cluster's log keeps
+// a payload for long and accounts for its length only, so it gets a copy without spare capacity.
+// With reuse, two buffers take turns, which leaves no garbage and keeps them in the cache.
+func (p *pending) takePayload(extra []byte) []byte {
 	commands := p.filling
-	if len(p.full) > 0 {
+	switch {
+	case len(p.full) > 0:
 		commands, p.full[0] = p.full[0], nil
 		p.full = p.full[1:]
-	} else {
+	case p.reuse:
+		p.filling, p.spare = p.spare[:0], nil
+		return append(commands, extra...)
+	default:
 		p.filling = p.filling[:0]
 	}
-	payload := bytes.Join([][]byte{commands, extra}, nil)
-	slot = core.Propose(payload)
-	p.taken += uint64(len(commands))
-	p.proposed = append(p.proposed, proposal{slot, payload, p.taken})
-	return slot, len(commands)
+	return bytes.Join([][]byte{commands, extra}, nil)
 }
 
 // applied forgets the proposals up to a slot.
@@ -60,9 +74,14 @@ func (p *pending) applied(upTo consensus.Slot) {
 	done := 0
 	for ; done < len(p.proposed) && p.proposed[done].slot <= upTo; done++ {
 		p.settled = p.proposed[done].end
+		if p.reuse {
+			p.spare = p.proposed[done].payload
+		}
 	}
 	p.proposed = slices.Delete(p.proposed, 0, done)
 }
 
 // clear gives up all commands.
-func (p *pending) clear() { *p = pending{added: p.added, taken: p.added, settled: p.added} }
+func (p *pending) clear() {
+	*p = pending{added: p.added, taken: p.added, settled: p.added, reuse: p.reuse}
+}

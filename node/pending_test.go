@@ -52,3 +52,33 @@ func TestTheQueueIsFullExactlyAtItsLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEntryIsReusedOnlyAfterItWasApplied(t *testing.T) {
+	r := newReplica(t, func(c *Config) { c.ReuseEntries = true })
+	type entry struct{ payload, asProposed []byte }
+	var unapplied []entry
+	buffers := map[*byte]bool{}
+	const rounds = 100
+	for round := range rounds {
+		r.node.pending.add(lock.AppendDisconnect(nil, lock.Conn(round)))
+		r.flush()
+		for _, w := range r.out.Writes {
+			for _, e := range w.Entries {
+				unapplied = append(unapplied, entry{e.Payload, bytes.Clone(e.Payload)})
+				buffers[&e.Payload[0]] = true
+			}
+		}
+		for _, e := range unapplied {
+			if !bytes.Equal(e.payload, e.asProposed) {
+				t.Fatalf("round %d: an entry has changed from %x to %x before it was applied", round, e.asProposed, e.payload)
+			}
+		}
+		unapplied = unapplied[len(r.out.Applied):]
+		if round%3 == 0 { // commands also arrive while an entry is being written
+			r.sync()
+		}
+	}
+	if len(buffers) > rounds/10 {
+		t.Errorf("the entries of %d rounds took %d buffers", rounds, len(buffers))
+	}
+}

@@ -109,9 +109,10 @@ func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (nod
 			RaiseTokens:         c.isSoleVoter(recovered),
 			GrantAfter:          c.waitingPeriod(recovered),
 		},
-		Upgrade:     node.UpgradeConfig{From: lock.BaseVersion, Delay: consensus.MonotonicTime(c.UpgradeDelay), Stay: c.StayOnVersion},
-		MaxInflight: int(c.MaxInflight),
-		WallClock:   func() int64 { return time.Now().UnixNano() },
+		Upgrade:      node.UpgradeConfig{From: lock.BaseVersion, Delay: consensus.MonotonicTime(c.UpgradeDelay), Stay: c.StayOnVersion},
+		MaxInflight:  int(c.MaxInflight),
+		ReuseEntries: c.Member == nil,
+		WallClock:    func() int64 { return time.Now().UnixNano() },
 	}
 	if c.Member != nil {
 		cfg.PingInterval, cfg.TLSOnClientPort = cfg.Consensus.ElectionTimeout, c.TLSOnly

@@ -57,22 +57,25 @@ func ParseRequest(b []byte, r *Request) (n int, reason Reason) {
 	default:
 		return 0, BadFrame
 	}
-	key, n, broken := text(b, headerBytes, LineMaxBytes)
-	if broken {
-		return 0, BadFrame
+	*r = Request{Op: op}
+	start := opcodeBytes + headerBytes
+	key := usualKey(b[min(start, len(b)):])
+	if len(key) == 0 {
+		var broken bool
+		switch key, n, broken = text(b, headerBytes, LineMaxBytes); {
+		case broken:
+			return 0, BadFrame
+		case n == 0:
+			return 0, ""
+		case !ValidKey(key):
+			return n, BadKey
+		}
 	}
-	if n == 0 {
-		return 0, ""
-	}
-	return n, r.set(op, b[opcodeBytes:opcodeBytes+headerBytes], key)
+	return start + len(key) + newlineBytes, r.set(op, b[opcodeBytes:start], key)
 }
 
-// set fills r from a complete frame and validates it.
+// set fills r from a complete frame with a valid key, and validates the rest.
 func (r *Request) set(op Op, header, key []byte) Reason {
-	*r = Request{Op: op}
-	if !ValidKey(key) {
-		return BadKey
-	}
 	switch op {
 	case OpAcquire:
 		r.Wait = binary.BigEndian.Uint16(header)

@@ -3,6 +3,7 @@ package proto
 import (
 	"encoding/binary"
 	"fmt"
+	"math/bits"
 	"unicode/utf8"
 )
 
@@ -31,14 +32,33 @@ func validText(t []byte, maxBytes int) bool {
 
 // asciiAboveSpace recognises the usual key, eight bytes at a time. t has at least eight.
 func asciiAboveSpace(t []byte) bool {
-	const each = 0x0101010101010101
-	// A byte below '!' gets its top bit from the subtraction; one beyond ASCII has it already.
-	outside := func(word uint64) uint64 { return (word - each*'!' | word) & (each * 0x80) }
-	found := outside(binary.LittleEndian.Uint64(t[len(t)-8:]))
-	for ; len(t) > 8; t = t[8:] {
-		found |= outside(binary.LittleEndian.Uint64(t))
+	found := unusual(binary.LittleEndian.Uint64(t[len(t)-8:]))
+	for i := 0; i < len(t)-8; i += 8 {
+		found |= unusual(binary.LittleEndian.Uint64(t[i : i+8]))
 	}
 	return found == 0
+}
+
+// unusual is 0 if all bytes of word are ASCII above the space. Otherwise its lowest set bit is in the
+// first byte that is not: one below '!' gets its top bit from the subtraction, and one beyond ASCII
+// has it already.
+func unusual(word uint64) uint64 {
+	const each = 0x0101010101010101
+	return (word - each*'!' | word) & (each * 0x80)
+}
+
+// usualKey finds the end of the key that b begins with and validates it, in one pass. It returns
+// nothing unless the key is ASCII above the space, and ends with a newline in a whole word of b.
+func usualKey(b []byte) []byte {
+	for i := 0; i <= min(len(b)-8, KeyMaxBytes-8); i += 8 {
+		if found := unusual(binary.LittleEndian.Uint64(b[i : i+8])); found != 0 {
+			if end := i + bits.TrailingZeros64(found)/8; b[end] == newline {
+				return b[:end:end]
+			}
+			break
+		}
+	}
+	return nil
 }
 
 // panicText is separate so that its caller stays small.

@@ -128,7 +128,7 @@ func (t *Table) insertGrant(id grantID, g *grant, keys []keyID, place int) {
 	if p.hasCall() {
 		t.indexCall(id, p.call, keys)
 	}
-	t.grants.byToken.Push(id, t.grants.links)
+	t.grants.byToken.Push(id, func(id grantID) *container.Links[grantID] { return t.grants.links(id) }) // inlined, unlike a method value
 	t.grants.deadlines.Add(id, &g.lease)
 	for _, key := range keys {
 		t.addHolder(key, id)
@@ -177,7 +177,10 @@ func (t *Table) endGrant(id grantID, reason EndReason) {
 	}
 	t.grants.deadlines.Remove(id, &g.lease)
 	t.profiles.release(g.profile)
-	t.dropNote(id)
+	if note := t.grants.notes.At(id); note != 0 {
+		t.grants.notes.Clear(id)
+		t.notes.release(note)
+	}
 	t.grants.Remove(id)
 }
 

@@ -72,13 +72,6 @@ func (t *Table) attachNote(id grantID, note noteID) {
 	}
 }
 
-func (t *Table) dropNote(id grantID) {
-	if note := t.grants.notes.At(id); note != 0 {
-		t.grants.notes.Clear(id)
-		t.notes.release(note)
-	}
-}
-
 func (t *Table) grantIdentity(id grantID) Identity {
 	return t.profiles.At(t.grants.At(id).profile).with(t.notes.copyOf(t.grants.notes.At(id)))
 }

@@ -1,7 +1,7 @@
 package container
 
 // Timer is the part of a record by which a DeadlineQueue sorts it. It must not change
-// while the record is in the queue.
+// or move while the record is in the queue.
 type Timer[I ~uint32] struct {
 	At  uint64
 	Seq uint64 // breaks ties
@@ -19,9 +19,15 @@ func (a *Timer[I]) before(b *Timer[I]) bool { return a.At < b.At || a.At == b.At
 // constant time. The others go into a heap.
 type DeadlineQueue[I ~uint32] struct {
 	timer    func(I) *Timer[I]
-	runs     []List[I] // none is empty
+	runs     []sortedRun[I] // none is empty
 	heap     Heap[I]
 	frontier Heap[I] // scratch of EachDue
+}
+
+// sortedRun is records in ascending order, linked by their Timers.
+type sortedRun[I ~uint32] struct {
+	List[I]
+	end *Timer[I] // that of Last
 }
 
 const runsMax = 8
@@ -41,20 +47,20 @@ func (q *DeadlineQueue[I]) Clear() { q.runs, q.heap.ids = nil, nil }
 
 // Add adds a record, whose Timer is t.
 func (q *DeadlineQueue[I]) Add(id I, t *Timer[I]) {
-	var run *List[I]
-	var closest *Timer[I]
+	var closest *sortedRun[I]
 	for i := range q.runs {
-		if last := q.timer(q.runs[i].Last); !t.before(last) && (closest == nil || closest.before(last)) {
-			run, closest = &q.runs[i], last
+		if r := &q.runs[i]; !t.before(r.end) && (closest == nil || closest.end.before(r.end)) {
+			closest = r
 		}
 	}
 	switch {
-	case run != nil:
-		t.prev, t.next = run.Last, 0
-		closest.next, run.Last = id, id
+	case closest != nil:
+		t.prev, t.next = closest.Last, 0
+		closest.end.next = id
+		closest.Last, closest.end = id, t
 	case len(q.runs) < runsMax:
 		t.prev, t.next = 0, 0
-		q.runs = append(q.runs, List[I]{id, id})
+		q.runs = append(q.runs, sortedRun[I]{List[I]{id, id}, t})
 	default:
 		q.heap.Push(id)
 	}
@@ -81,7 +87,7 @@ func (q *DeadlineQueue[I]) Remove(id I, t *Timer[I]) {
 		case run.First == id:
 			run.First = t.next
 		case run.Last == id:
-			run.Last = t.prev
+			run.Last, run.end = t.prev, q.timer(t.prev)
 		}
 	}
 }
@@ -91,9 +97,9 @@ func (q *DeadlineQueue[I]) First() (first I) {
 	if q.heap.Len() > 0 {
 		first = q.heap.ids[0]
 	}
-	for _, run := range q.runs {
-		if first == 0 || q.heap.Less(run.First, first) {
-			first = run.First
+	for i := range q.runs {
+		if id := q.runs[i].First; first == 0 || q.heap.Less(id, first) {
+			first = id
 		}
 	}
 	return first

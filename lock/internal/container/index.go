@@ -41,6 +41,9 @@ func (x *Index[I]) segment(hash uint64) *segment {
 // Prefetch loads the buckets of hashes into the cache. Memory serves several reads
 // in the time of one if they are issued together.
 func (x *Index[I]) Prefetch(hashes []uint64) {
+	if x.depth <= keptDepth { // all of it is in the cache
+		return
+	}
 	sum := x.fetched
 	for _, hash := range hashes {
 		sum += x.segment(hash).buckets[home(hash)].passed

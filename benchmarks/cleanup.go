@@ -39,7 +39,8 @@ func (c *Config) cleanUp(workers []*worker, failed bool) int {
 func (c *Config) finishPairs(ctx context.Context, addr string, pairs []pair) (left []pair) {
 	cfg := *c
 	cfg.Hold, cfg.HoldTime, cfg.Lease = 0, 0, 0
-	cfg.Keys = 1 // makes acquires wait
+	cfg.Extended, cfg.Notes = false, false // a repeated request would be refused
+	cfg.Keys = 1                           // makes acquires wait
 	w := newWorker(cfg)
 	w.start, w.stopped, w.leftovers = time.Now(), true, pairs
 	w.abort = func(error) {} // the pairs of a broken connection are returned

@@ -68,6 +68,9 @@ type Config struct {
 	// Hold, if not 0, is a number of keys to acquire and leave held. For is then ignored.
 	Hold     int
 	HoldFrom int // the number of the first of those keys
+	// Extended acquires those keys with Q frames, as ticketd's clients do. Notes does too, and gives each
+	// lock a note of its own: a copy of its key.
+	Extended, Notes bool
 
 	Secret    []byte
 	TLS       *tls.Config   // nil means plaintext
@@ -98,6 +101,8 @@ func (c *Config) Check() error {
 		return errors.New("--keys and --hold must not be negative")
 	case c.Hold > 0 && (c.Keys > 0 || c.Rate != 0):
 		return errors.New("--hold cannot be combined with --keys or --rate")
+	case (c.Extended || c.Notes) && (c.Hold == 0 || c.Target != "ticketd"):
+		return errors.New("--extended and --notes require --hold and --target ticketd")
 	case c.Hold == 0 && c.For <= 0:
 		return errors.New("--for must be positive")
 	case !(c.Rate >= 0 && c.Rate <= rateMax): // also NaN
@@ -122,6 +127,9 @@ func (c *Config) checkPairs() error {
 	leaseMax, keyMax := math.MaxUint16*time.Second, proto.KeyMaxBytes
 	if c.Wire == 3 {
 		leaseMax = wire3.LeaseMaxSeconds * time.Second
+	}
+	if c.Notes {
+		keyMax = proto.NoteMaxBytes
 	}
 	if c.Set > 0 {
 		keyMax-- // a letter tells the keys of a set apart
@@ -182,5 +190,8 @@ func (c *Config) driver() driver {
 	case "echo":
 		return &echoDriver{lease: uint16(lease)}
 	}
-	return &ticketdDriver{wait: uint16(wait), lease: uint16(lease), timeoutWait: uint16(c.TimeoutWait / time.Second)}
+	return &ticketdDriver{
+		wait: uint16(wait), lease: uint16(lease), timeoutWait: uint16(c.TimeoutWait / time.Second),
+		extended: c.Extended || c.Notes, notes: c.Notes,
+	}
 }

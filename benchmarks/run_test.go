@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"ticketing/proto"
+	"ticketing/server/servertest"
 	"ticketing/test/cluster"
 )
 
@@ -98,6 +99,22 @@ func TestKeysThatAreHeldStayHeld(t *testing.T) {
 		}
 		checkResult(t, cfg, r)
 	})
+}
+
+func TestLocksWithNotesOfTheirOwn(t *testing.T) {
+	cfg := Config{Target: "ticketd", Addrs: servertest.Start(t).Addrs(), Conns: 3, Pipeline: 7, Hold: 100, Notes: true}
+	if r, err := Run(t.Context(), cfg); err != nil || r.Pairs != 100 || r.Errors != 0 {
+		t.Errorf("got %+v, error %v", r, err)
+	}
+	for _, notes := range []bool{false, true} {
+		cfg.Extended, cfg.Notes = true, notes
+		c := &conn{pairs: []pair{{key: []byte("key")}}}
+		var r proto.Request
+		proto.ParseExtendedRequest(cfg.driver().acquire(nil, c, 0), &r)
+		if r.Op != proto.OpAcquireExtended || (string(r.Note) == "key") != notes {
+			t.Errorf("with notes %v, the acquire is %+v", notes, r)
+		}
+	}
 }
 
 // A run leaves no keys held by accident.
@@ -311,6 +328,8 @@ func TestAConfigIsChecked(t *testing.T) {
 		func(c *Config) { c.Conns = connsMax + 1 }, func(c *Config) { c.Pipeline = 0 }, func(c *Config) { c.Pipeline = pipelineMax + 1 },
 		func(c *Config) { c.Target, c.Pipeline = "etcd", etcdPipelineMax+1 },
 		func(c *Config) { c.Keys = -1 }, func(c *Config) { c.Keys, c.Hold = 1, 1 }, func(c *Config) { c.For = 0 },
+		func(c *Config) { c.Notes = true }, func(c *Config) { c.Target, c.Hold, c.Extended = "redis", 1, true },
+		func(c *Config) { c.Hold, c.Notes, c.KeyLength = 1, true, proto.NoteMaxBytes+1 },
 	} {
 		bad := good
 		change(&bad)

@@ -11,8 +11,9 @@ import (
 // ticketdDriver speaks wire 2. Where keys are shared its acquires wait in the
 // server's queue.
 type ticketdDriver struct {
-	wait, lease uint16 // seconds
-	timeoutWait uint16 // of a pair that is to time out
+	wait, lease     uint16 // seconds
+	timeoutWait     uint16 // of a pair that is to time out
+	extended, notes bool   // see Config
 }
 
 func (d *ticketdDriver) open(nc net.Conn, c *conn) error { return client.Handshake(nc, c.w.cfg.Secret) }
@@ -29,11 +30,23 @@ func (d *ticketdDriver) checkLeader(nc net.Conn, c *conn) error {
 
 // acquire: the owner names the slot.
 func (d *ticketdDriver) acquire(b []byte, c *conn, slot int) []byte {
+	if d.extended {
+		return d.acquireExtended(b, &c.pairs[slot], slot)
+	}
 	wait := d.wait
 	if c.pairs[slot].timesOut {
 		wait = d.timeoutWait
 	}
 	return proto.AppendAcquire(b, wait, d.lease, uint64(slot), c.pairs[slot].key)
+}
+
+// acquireExtended: the request number must be unique, so it names the key as well as the slot.
+func (d *ticketdDriver) acquireExtended(b []byte, p *pair, slot int) []byte {
+	r := proto.Request{LeaseMillis: 1000 * uint32(d.lease), Owner: p.number*pipelineMax + uint64(slot), Limit: 1, Keys: p.key}
+	if d.notes {
+		r.Note = p.key
+	}
+	return proto.AppendAcquireExtended(b, &r)
 }
 
 func (d *ticketdDriver) release(b []byte, c *conn, slot int) []byte {
@@ -49,6 +62,9 @@ func (d *ticketdDriver) parse(b []byte, c *conn) (reply, int, error) {
 	}
 	if n == 0 || r.Op == 0 { // incomplete, or a keep-alive
 		return reply{}, n, nil
+	}
+	if d.extended {
+		r.Owner %= pipelineMax
 	}
 	got, err := d.reply(&r, c)
 	return got, n, err

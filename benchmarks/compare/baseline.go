@@ -29,6 +29,7 @@ func (c *comparison) baselineParts() (parts []part) {
 		}
 		parts = append(parts, part{p.name, p.regime, c.pairedCPU, servers})
 	}
+	parts = append(parts, part{"paired-memory", inMemory, c.pairedMemory, c.memoryServers()})
 	kills := 5 * c.size.paired // most of a failover is a random delay
 	return append(parts, part{"paired-failover", threeNodes, c.failover(kills), []*server{c.threeNodes("ticketd"), c.threeNodes("baseline")}})
 }

@@ -247,7 +247,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 	t.Setenv("BASELINE", filepath.Join(bin, "ticketd"))
 	for name, want := range map[string]int{
 		"memory": 23, "disk": 26, "three": 12, "tls": 6, "hot": 7, "timeouts": 4, "held": 11, "idle": 3,
-		"failover": 2, "expiry": 1, "catchup": 2, "sizing": 7, "cpu-tls": 2,
+		"failover": 2, "expiry": 1, "catchup": 2, "sizing": 7, "cpu-tls": 2, "paired-memory": 3,
 	} {
 		t.Run(name, func(t *testing.T) {
 			var records results
@@ -276,7 +276,7 @@ func checkRecord(t *testing.T, r record) {
 	case "failover", "expiry", withStore, withEmptyStore:
 		complete = strings.Contains(figures(r.Trial), "p50_ms")
 	}
-	if r.Part == "sizing" || r.Part == "cpu-tls" {
+	if r.Part == "sizing" || r.Part == "cpu-tls" || r.Part == "paired-memory" {
 		complete = r.Trial["resident_bytes_each"] != nil || r.Trial["ratio"] != nil
 	}
 	if !complete || r.Go == "" || r.FsyncUS <= 0 || r.Command == "" ||

@@ -84,6 +84,13 @@ var (
 	most = load{"open loop at 80 % of its maximum", 64, 64, 0, ""}
 )
 
+// lockKinds are the ways to fill a server whose memory is compared with the baseline's.
+var (
+	extendedLocks = load{"locks from Q frames", 64, 16, 0, "--extended"}
+	notedLocks    = load{"locks from Q frames, each with its own note", 64, 16, 0, "--notes"}
+	lockKinds     = []load{{"locks from A frames", 64, 16, 0, ""}, extendedLocks, notedLocks}
+)
+
 // shapes are the loads that every server gets.
 var shapes = []load{serial, parallel, pipelined, deep}
 

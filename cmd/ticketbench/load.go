@@ -32,6 +32,8 @@ type loadCommand struct {
 	TimeoutPercent int           `name:"vain" default:"0" placeholder:"PERCENT" help:"Percentage of acquires that target keys already held by a previous '--hold 1000' run, and so time out (default 0)."`
 	TimeoutWait    time.Duration `name:"vain-wait" default:"0s" placeholder:"DURATION" help:"How long those acquires wait, in whole seconds; ticketd only (default 0s)."`
 	Hold           int           `default:"0" placeholder:"N" help:"Instead of running pairs, acquire N keys and exit; they stay held for --lease (default: none)."`
+	Extended       bool          `help:"With --hold, acquire with Q frames, as the clients of ticketd do."`
+	Notes          bool          `help:"Like --extended, and give each lock a note of its own, as long as its key."`
 
 	KeyLength int           `default:"22" placeholder:"BYTES" help:"Length of each key, from 22 to 128 (default ${default})."`
 	Lease     time.Duration `placeholder:"DURATION" help:"Lease of each lock, in whole seconds (default: 30s, or 18 hours with --hold)."`
@@ -71,7 +73,7 @@ func (f *loadCommand) run(stdout io.Writer) error {
 func (f *loadCommand) config() (benchmarks.Config, error) {
 	cfg := benchmarks.Config{
 		Target: f.Target, Addrs: f.Addr, Wire: f.Wire, Set: f.Set, Conns: f.Conns, Pipeline: f.Pipeline, For: f.For, Hold: f.Hold,
-		Rate: f.Rate, TimeoutPercent: f.TimeoutPercent, TimeoutWait: f.TimeoutWait,
+		Extended: f.Extended, Notes: f.Notes, Rate: f.Rate, TimeoutPercent: f.TimeoutPercent, TimeoutWait: f.TimeoutWait,
 		KeyLength: f.KeyLength, Lease: f.Lease, HoldTime: f.HoldTime, WarmUp: f.WarmUp, Threads: f.Threads,
 	}
 	if f.Keys != "unique" {

@@ -34,10 +34,10 @@ var secretsFolder = []scenario{
 		s.file(clientenv.ClientSecretFile, "not-the-secret-of-any-server\n")
 		s.file(clientenv.CAFile, string(certtest.NewAuthority().PEM))
 		s.env["TICKET_TLS"] = "false"
-		s.start().hold(ask{once: true, lease: longLease}).succeed()
+		s.start().hold(ask{lease: longLease}).succeed()
 		s.useNewCA()
 		delete(s.env, "TICKET_TLS") // the folder turns TLS on
-		s.start().hold(ask{once: true, lease: longLease}).succeed()
+		s.start().hold(ask{lease: longLease}).succeed()
 	}},
 	{name: "a folder that cannot be used is an error", needs: needs(hasTLS), only: standalone, play: func(s *scene) {
 		s.useProxy()

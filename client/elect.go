@@ -79,7 +79,8 @@ type Holder struct {
 
 // WithHTTP sets the servers' HTTP addresses, as URLs or host:port, for Leader. secret is
 // sent in the Authorization header. It is the admin secret, the client secret if the
-// servers have a rights file, or nil if they require neither.
+// servers have a rights file, or nil if they require neither. A host:port stands for
+// HTTPS if the secrets folder has a CA, and otherwise for HTTP.
 func WithHTTP(addrs []string, secret []byte) Option {
 	return func(c *Client) { c.httpAddrs, c.httpSecret = slices.Clone(addrs), string(secret) }
 }
@@ -133,7 +134,7 @@ func (c *Client) holderAt(ctx context.Context, addr, key string) (*Holder, error
 
 func (c *Client) get(ctx context.Context, addr, path string) ([]byte, error) {
 	if !strings.Contains(addr, "://") {
-		addr = "http://" + addr
+		addr = c.fallback.httpScheme() + "://" + addr
 	}
 	target := strings.TrimSuffix(addr, "/") + path
 	if _, err := url.Parse(target); err != nil {

@@ -46,6 +46,7 @@ func WithSecretsDir(dir string) Option {
 // fallback supplies the settings that the options have left open.
 type fallback struct {
 	source, dir string // the secrets folder, and what has named it
+	hasCA       bool   // set by fill
 
 	// These come from the environment.
 	noTLS  bool     // the folder must not turn TLS on
@@ -62,8 +63,9 @@ func (f *fallback) fill(k *keyring, addrs []string) ([]string, error) {
 	if k.secretFile == "" && k.spellings == nil {
 		k.secretFile = absolute(folder.SecretFile)
 	}
+	f.hasCA = folder.CAFile != ""
 	hasAuthorities := k.caFile != "" || k.tls != nil && k.tls.RootCAs != nil
-	if folder.CAFile != "" && !hasAuthorities && (k.tls != nil || !f.noTLS) {
+	if f.hasCA && !hasAuthorities && (k.tls != nil || !f.noTLS) {
 		k.trust(cmp.Or(f.caFile, folder.CAFile))
 	}
 	switch {
@@ -73,4 +75,13 @@ func (f *fallback) fill(k *keyring, addrs []string) ([]string, error) {
 		return folder.Addrs, nil
 	}
 	return f.addrs, nil
+}
+
+// httpScheme is for an HTTP address that names none. Servers with a secrets folder speak only
+// HTTPS, and a request in clear would give its secret away before it is refused.
+func (f *fallback) httpScheme() string {
+	if f.hasCA {
+		return "https"
+	}
+	return "http"
 }

@@ -3,8 +3,11 @@ package client
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -52,5 +55,20 @@ func TestASecretsFolderSuppliesWhatNothingElseSets(t *testing.T) {
 	}
 	if c, err := New(nil, WithSecretsDir(dir)); err != nil || len(c.main.addrs) != 2 {
 		t.Errorf("New does not take the folder's addresses: %v", err)
+	}
+}
+
+func TestWithASecretsFolderLeaderAsksOverHTTPS(t *testing.T) {
+	s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "[]") }))
+	defer s.Close()
+	dir := t.TempDir()
+	writeFile(t, filepath.Join(dir, "ca.crt"), string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw})))
+	c, err := New([]string{"a:1"}, WithSecretsDir(dir), WithHTTP([]string{s.Listener.Addr().String()}, nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := c.Leader(t.Context(), "role"); err != nil {
+		t.Error(err)
 	}
 }

@@ -102,10 +102,33 @@ func TestChartsAreFullAtOnceInABrowser(t *testing.T) {
 	s.rates[100].Waits = nil
 	p, server := open(t, s, browser.View{Width: 760, Height: 900, Dark: true, Before: "window.setTimeout = () => {}"}) // no second poll
 	awaitText(p, "#grants", "359")
-	awaitText(p, "#grants", "60 min ago")
+	p.Wait(`/^(\d\d:\d[05]){2,}$/.test([...document.querySelectorAll('#grants .time')].map((e) => e.textContent).join(''))`)
+	awaitText(p, "#waits", "was not serving")
+	p.Wait("!document.querySelector('.ongoing')")
 	p.Wait("document.querySelector('#grants .line').getBBox().width >= document.querySelector('#grants svg').clientWidth - 1")
 	p.Wait("document.querySelectorAll('#waits .line').length === 2 && document.querySelectorAll('.outage').length === 1")
 	p.Wait("getComputedStyle(document.body).backgroundColor === 'rgb(14, 19, 22)'")
 	p.CheckWidth()
+	quiet(t, p, server, "")
+}
+
+func TestAnOutageThatLastsIsRedInABrowser(t *testing.T) {
+	s := standalone()
+	s.rates = []Rate{{AgoS: 11, ForS: 10, Grants: new(1.0), Waits: new(0.0)}, {AgoS: 1, ForS: 10}}
+	p, server := open(t, s, browser.View{Width: 760, Height: 900})
+	awaitText(p, "#grants .legend.ongoing", "not serving now")
+	p.Wait("document.querySelector('#grants .outage.ongoing') !== null")
+	quiet(t, p, server, "")
+}
+
+// The height is what a browser's bars leave of a common phone.
+func TestAHeldKeyIsOnAPhonesFirstScreenInABrowser(t *testing.T) {
+	s := trio(2, "leader")
+	s.held = sharedKeys("gpu").held
+	p, server := open(t, s, browser.View{Width: 390, Height: 664, Phone: true})
+	rows(p, len(s.held))
+	p.Wait("document.querySelector('#locks tbody tr').getBoundingClientRect().bottom <= innerHeight")
+	p.CheckWidth()
+	picture(p, "phone-first-screen")
 	quiet(t, p, server, "")
 }

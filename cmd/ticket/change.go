@@ -24,7 +24,8 @@ func (f *forceFlags) Run(a *adminClient, out *output) error {
 // Run replaces a store.
 func (f *replaceFlags) Run(a *adminClient, out *output) error {
 	if a.guessed { // scripts run this command on a member, whatever their --addr
-		a.servers = []url.URL{{Scheme: a.servers[0].Scheme, Host: "127.0.0.1:" + defaultHTTPPort}}
+		local := url.URL{Scheme: a.servers[0].Scheme, Host: "127.0.0.1:" + defaultHTTPPort}
+		a.servers, a.doubtful = []url.URL{local}, a.doubtful || a.servers[0] != local
 	}
 	query := url.Values{"node": {strconv.Itoa(f.Node)}, "store": {f.Store}}
 	if f.Force {

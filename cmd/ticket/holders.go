@@ -9,14 +9,12 @@ import (
 	"net/url"
 	"os"
 	"os/user"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"ticketing/client"
 	"ticketing/internal/api"
-	"ticketing/internal/clientenv"
 	"ticketing/internal/dial"
 )
 
@@ -127,8 +125,8 @@ func (g *globals) lookupClient(n network) (a *adminClient, limit time.Duration) 
 		return nil, 0
 	case !a.guessed:
 		return a, holderLookupTime
-	case slices.ContainsFunc(clientenv.SplitList(g.Addr), func(addr string) bool { return !strings.HasSuffix(addr, ":"+defaultPort) }):
-		return nil, 0 // the default HTTP port may be another server's
+	case a.doubtful:
+		return nil, 0
 	}
 	return a, guessedLookupTime
 }

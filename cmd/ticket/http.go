@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -25,6 +26,8 @@ const httpTimeout = 20 * time.Second
 type adminClient struct {
 	servers []url.URL
 	guessed bool // there was no --http
+	// doubtful means that the guess may have hit another server than the one in --addr.
+	doubtful bool
 	// adminSecret has the spellings of the admin secret, or one nil if there is none.
 	adminSecret [][]byte
 	// clientSecret returns those of the client secret, which is read only if a server takes it.
@@ -55,8 +58,10 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 		}
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: n.dial, TLSClientConfig: secure}
+	guessed := len(clientenv.SplitList(g.HTTP)) == 0
+	otherPort := slices.ContainsFunc(clientenv.SplitList(g.Addr), func(addr string) bool { return !strings.HasSuffix(addr, ":"+defaultPort) })
 	return &adminClient{
-		servers: servers, guessed: len(clientenv.SplitList(g.HTTP)) == 0, adminSecret: adminSecret,
+		servers: servers, guessed: guessed, doubtful: guessed && otherPort, adminSecret: adminSecret,
 		clientSecret: sync.OnceValues(func() ([][]byte, error) { return g.readSecret("--auth-token-file", g.AuthTokenFile) }),
 		http:         http.Client{Transport: transport, Timeout: httpTimeout},
 		out:          g.out,
@@ -116,9 +121,9 @@ func (a *adminClient) explain(err error) error {
 	return explain(err)
 }
 
-// announce names the server that answered, unless the user named just that one.
+// announce names the server that answered, unless that is the only one that the user can have meant.
 func (a *adminClient) announce(out *output, server url.URL) {
-	if a.guessed || !slices.Equal(a.servers, []url.URL{server}) {
+	if a.doubtful || !slices.Equal(a.servers, []url.URL{server}) {
 		out.warnf("answered by %s", &server)
 	}
 }

@@ -64,6 +64,7 @@ func TestCommandsFindAndNameTheirServer(t *testing.T) {
 		changes              int32
 	}{
 		{force, "a:1", "", "answered by http://a:5280", 1},
+		{force, "follows-a:5225", "", "answered by http://a:5280", 1},
 		{force, "b:1", "http://follows-a:1/", "answered by http://a:5280", 1},
 		{force, "b:1", "down:1 follows-down:1 a:2", "answered by http://a:2", 1},
 		{force, "crashes:1 follows-crashes:1", "", "crashes:5280", 1},
@@ -75,7 +76,7 @@ func TestCommandsFindAndNameTheirServer(t *testing.T) {
 		{status, "b:1", "follows-a:1", " http://follows-a:1\n", 0},
 		{status, "down:1 follows-a:1", "", " http://a:5280\n", 0},
 		{ready, "down:1 a:1", "", "answered by http://a:5280", 0},
-		{new(replaceFlags).Run, "a:1", "", "answered by http://127.0.0.1:5280", 1},
+		{new(replaceFlags).Run, "a:5225", "", "answered by http://127.0.0.1:5280", 1},
 	} {
 		a, changes := fakeMembers(t, globals{Addr: []string{c.addr}, HTTP: []string{c.http}})
 		var printed strings.Builder
@@ -83,6 +84,17 @@ func TestCommandsFindAndNameTheirServer(t *testing.T) {
 		out.exit(c.run(a, out))
 		if !strings.Contains(printed.String(), c.wantText) || changes.Load() != c.changes {
 			t.Errorf("case %d: %d changes and %q, want %d and %q", i, changes.Load(), &printed, c.changes, c.wantText)
+		}
+	}
+}
+
+func TestTheOnlyServerThatWasMeantIsNotNamed(t *testing.T) {
+	t.Parallel()
+	for _, g := range []globals{{Addr: []string{"127.0.0.1:5225"}}, {Addr: []string{"a:5225"}}, {Addr: []string{"b:1"}, HTTP: []string{"a:2"}}} {
+		a, _ := fakeMembers(t, g)
+		var stdout, stderr strings.Builder
+		if err := new(locksFlags).Run(a, newOutput(&stdout, &stderr)); err != nil || stderr.Len() > 0 {
+			t.Errorf("%v %v: %v, %q", g.Addr, g.HTTP, err, &stderr)
 		}
 	}
 }

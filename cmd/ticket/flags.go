@@ -25,6 +25,7 @@ type cli struct {
 	Status  statusFlags  `cmd:"" help:"Show whether a server or cluster is healthy."`
 	Doctor  doctorFlags  `cmd:"" help:"Look for problems on all members, and say what to do about them."`
 	Locks   locksFlags   `cmd:"" aliases:"ls" help:"List held locks, oldest first."`
+	Waiters waitersFlags `cmd:"" help:"List who waits for a key, in the order of arrival."`
 	History historyFlags `cmd:"" help:"Show how recent notable locks ended, newest first."`
 	Watch   watchFlags   `cmd:"" help:"Show who holds a key, and each change as it happens."`
 
@@ -149,6 +150,7 @@ Examples:
 }
 
 type locksFlags struct {
+	Key     *lockKey `arg:"" optional:"" help:"Key whose holders to list (default: all keys)."`
 	Prefix  string   `placeholder:"TEXT" help:"List only keys with this prefix (default: all)."`
 	HeldFor duration `default:"0s" placeholder:"DURATION" help:"List only locks held for at least this long (default ${default})."`
 	Limit   *int     `placeholder:"N" help:"Maximum number of locks to list (default all)."`
@@ -158,6 +160,7 @@ type locksFlags struct {
 func (*locksFlags) Help() string {
 	return `Examples:
 
+    ticket locks report
     ticket locks --prefix jobs/
     ticket locks --held-for 5m --json`
 }

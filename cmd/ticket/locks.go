@@ -8,6 +8,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -39,7 +40,9 @@ func (f *locksFlags) Run(a *adminClient, out *output) error {
 		encoder.SetIndent("", "  ")
 		return listLocks(f, a, out, func(locks []rawLock) error { return encoder.Encode(locks) })
 	}
-	return listLocks(f, a, out, func(locks []heldLock) error { return out.print("%s", lockTable(locks).render(out.paint)) })
+	return listLocks(f, a, out, func(locks []heldLock) error {
+		return out.print("%s", lockTable(locks, !isWatched(out.stdout)).render(out.paint))
+	})
 }
 
 type lockRow interface{ cursor() string }
@@ -49,7 +52,7 @@ func listLocks[Row lockRow](f *locksFlags, a *adminClient, out *output, show fun
 	if err != nil {
 		return a.explain(err)
 	}
-	locks, err := fetchLocks[Row](f, a, server)
+	locks, err := fetchLocks[Row](a, server, f.filter(), f.Limit)
 	if response, _ := errors.AsType[api.ResponseError](err); response.Code == http.StatusBadRequest && len(locks) > 0 {
 		out.warnf("this server lists only the oldest %d locks; upgrade it, or use --prefix", len(locks))
 	} else if err != nil {
@@ -80,12 +83,20 @@ func (a *adminClient) lister() (server url.URL, stale bool, err error) {
 	return s.server, !s.leads(), nil
 }
 
-// fetchLocks reads page after page.
-func fetchLocks[Row lockRow](f *locksFlags, a *adminClient, server url.URL) ([]Row, error) {
+// filter is the query for the locks that the command line selects.
+func (f *locksFlags) filter() url.Values {
 	query := url.Values{"prefix": {f.Prefix}, "held_for": {time.Duration(f.HeldFor).String()}}
+	if f.Key != nil {
+		query.Set("key", string(*f.Key))
+	}
+	return query
+}
+
+// fetchLocks reads page after page, up to atMost rows unless that is nil. It changes query.
+func fetchLocks[Row lockRow](a *adminClient, server url.URL, query url.Values, atMost *int) ([]Row, error) {
 	limit := math.MaxInt
-	if f.Limit != nil {
-		limit = *f.Limit
+	if atMost != nil {
+		limit = *atMost
 	}
 	for locks := []Row{}; ; {
 		query.Set("limit", strconv.Itoa(min(limit-len(locks), locksPerPage)))
@@ -103,9 +114,17 @@ func fetchLocks[Row lockRow](f *locksFlags, a *adminClient, server url.URL) ([]R
 }
 
 // lockTable is read by scripts that count columns: keep their order. Only HOLDER has spaces.
-func lockTable(locks []heldLock) *table {
+// OWNER tells a person nothing, and is there only so that those scripts keep working.
+func lockTable(locks []heldLock, forScripts bool) *table {
+	const ownerColumn = 2
 	var t table
-	t.add(bold, "KEY", "TOKEN", "OWNER", "HELD", "LEFT", "WAITERS", "LIMIT", "PLACE", "HOLDER")
+	add := func(style textStyle, cells ...string) {
+		if !forScripts {
+			cells = slices.Delete(cells, ownerColumn, ownerColumn+1)
+		}
+		t.add(style, cells...)
+	}
+	add(bold, "KEY", "TOKEN", "OWNER", "HELD", "LEFT", "WAITERS", "LIMIT", "PLACE", "HOLDER")
 	for _, l := range locks {
 		style, limit, place := plain, strconv.Itoa(max(l.Limit, 1)), "-"
 		if l.RemainingS == 0 {
@@ -117,7 +136,7 @@ func lockTable(locks []heldLock) *table {
 		if l.Place != nil {
 			place = strconv.Itoa(*l.Place)
 		}
-		t.add(style, printable(l.Key), strconv.FormatUint(l.Token, 10), strconv.FormatUint(l.Owner, 10),
+		add(style, printable(l.Key), strconv.FormatUint(l.Token, 10), strconv.FormatUint(l.Owner, 10),
 			fmt.Sprintf("%.1fs", l.HeldS), fmt.Sprintf("%.1fs", l.RemainingS), strconv.Itoa(l.Waiters), limit, place, l.listed())
 	}
 	return &t

@@ -59,6 +59,20 @@ func ioctl(t *testing.T, f *os.File, request uintptr, value *int32) {
 	}
 }
 
+func TestOnlyScriptsGetTheOwnerColumn(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	take(t, s, "k", time.Second, time.Minute)
+	piped, _ := wantCode(t, ticket(t, s, "locks"), 0)
+	for text, want := range map[string]string{piped: "KEY TOKEN OWNER HELD", onTerminal(t, inEnv(ticket(t, s, "locks"), "NO_COLOR=1")): "KEY TOKEN HELD"} {
+		header, row, _ := strings.Cut(text, "\n")
+		columns := strings.Fields(header)
+		if !strings.HasPrefix(strings.Join(columns, " "), want) || len(strings.Fields(row)) != len(columns) {
+			t.Errorf("want %s, got:\n%s", want, text)
+		}
+	}
+}
+
 func TestColoursAreForTerminals(t *testing.T) {
 	t.Parallel()
 	s := serve(t)

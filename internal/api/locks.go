@@ -5,6 +5,9 @@ import "time"
 // RowsMax is the most rows that one response lists.
 const RowsMax = 10_000
 
+// WaitersMax is the most waiters of a key that one response lists.
+const WaitersMax = 1_000
+
 // Client says who holds a key or waits for it. Any field may be empty.
 type Client struct {
 	Note    string `json:"note"` // chosen by the client

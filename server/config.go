@@ -17,6 +17,7 @@ import (
 	"ticketing/internal/proxied"
 	"ticketing/loop"
 	"ticketing/proto/wire3"
+	"ticketing/server/internal/admin"
 )
 
 // Config describes a server. Start from DefaultConfig. The fields that have no comment are the
@@ -63,6 +64,7 @@ type Config struct {
 	MaxWaiters       uint32
 	MaxWaitersPerKey uint32
 	MaxHTTPWaiters   uint32
+	MaxWatchers      int
 	MaxInflight      uint32
 	MaxConns         int // 0: as many as the limit on open files allows
 	IOLoops          int
@@ -96,6 +98,7 @@ func DefaultConfig() Config {
 		MaxWaiters:       1_000_000,
 		MaxWaitersPerKey: 65_536,
 		MaxHTTPWaiters:   10_000,
+		MaxWatchers:      admin.WatchersDefault,
 		MaxInflight:      65_536,
 		IOLoops:          loop.DefaultIOLoops(runtime.GOMAXPROCS(0)),
 

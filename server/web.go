@@ -62,6 +62,7 @@ func (w *web) listen() error {
 		mux.Handle("/", admin.Handler(admin.Config{
 			Source: w.backend.Source(), Secrets: c.Credentials.AdminSecrets.Get, Refused: logWrongAdminSecret(w.metrics, log),
 			Clients: c.Credentials.Clients, Hosts: c.httpHosts(), Profiling: c.Pprof,
+			MaxWatchers: c.MaxWatchers, Spare: w.backend,
 			Flags: c.Flags, Essences: c.Credentials.essences,
 		}))
 		w.httpAddr = ln.Addr()

@@ -29,7 +29,14 @@ type runFlags struct {
 
 // Help is printed below the flags.
 func (*runFlags) Help() string {
-	return `The lease is renewed while COMMAND runs, and the lock is released when it exits. Signals sent to ticket are forwarded. If COMMAND was asked to stop, the lock is held until all processes that it started have exited too; they are killed one lease after COMMAND has exited.
+	return `Examples:
+
+    ticket run nightly -- sh -c 'echo "working with token $TICKET_TOKEN"'
+    ticket run nightly --wait 0s -E 0 --at-least 60s --lease 60s --no-linger --quiet -- true
+
+The second example is for cron: it skips the job silently if another host has the lock, but fails if no server answers. With --at-least, a short job does not run again on a host whose clock is behind. Choose a lease that is no shorter, since the key is free one lease after a crash.
+
+The lease is renewed while COMMAND runs, and the lock is released when it exits. Signals sent to ticket are forwarded. If COMMAND was asked to stop, the lock is held until all processes that it started have exited too; they are killed one lease after COMMAND has exited.
 
 If the lease cannot be renewed, COMMAND and all processes that it started receive SIGTERM before the lease expires (--stop-before) and SIGKILL when it does. By default that can happen if the server is unreachable for more than 40% of the lease. A separate process, lock-guard, does this even if ticket is killed or stopped.
 
@@ -37,14 +44,7 @@ Nothing stops COMMAND in time if lock-guard is killed too, if the machine freeze
 
 With --limit N and one key, TICKET_PLACE is a number from 0 to N-1 that no other holder has. The shortest lease for this command is 250ms.
 
-The exit code is that of COMMAND (128 plus the signal number if a signal killed it, 127 if it was not found, 126 if it cannot be executed), 75 if the lock was not acquired (see -E), or 76 if the lock was lost or about to expire while COMMAND ran. If SIGINT (Ctrl-C) kills COMMAND, ticket releases the lock and then dies of SIGINT too, so that a shell loop around it stops.
-
-The second example is for cron: it skips the job silently if another host has the lock, but fails if no server answers. With --at-least, a short job does not run again on a host whose clock is behind. Choose a lease that is no shorter, since the key is free one lease after a crash.
-
-Examples:
-
-    ticket run nightly -- sh -c 'echo "working with token $TICKET_TOKEN"'
-    ticket run nightly --wait 0s -E 0 --at-least 60s --lease 60s --no-linger --quiet -- true`
+The exit code is that of COMMAND (128 plus the signal number if a signal killed it, 127 if it was not found, 126 if it cannot be executed), 75 if the lock was not acquired (see -E), or 76 if the lock was lost or about to expire while COMMAND ran. If SIGINT (Ctrl-C) kills COMMAND, ticket releases the lock and then dies of SIGINT too, so that a shell loop around it stops.`
 }
 
 // Validate is called by the parser, which would take a lone -- for the command.

@@ -52,6 +52,7 @@ type watcher struct {
 // Run gives up only if no server answers at first, or all refuse.
 func (f *watchFlags) Run(a *adminClient, out *output) error {
 	a.http.Timeout = 0 // watchSilence takes its place
+	a.http.Transport = askingForReserve{a.http.Transport}
 	w := &watcher{watchFlags: f, admin: a, out: out}
 	for ; ; time.Sleep(watchRetry) {
 		var fatal dial.Errors
@@ -70,6 +71,16 @@ func (f *watchFlags) Run(a *adminClient, out *output) error {
 			return a.explain(suggestUpgrade(fatal))
 		}
 	}
+}
+
+// askingForReserve gets an operator's watch through when programs have taken all the room for watchers.
+type askingForReserve struct{ http.RoundTripper }
+
+// RoundTrip adds the header.
+func (a askingForReserve) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Header.Set(api.ReserveHeader, "1")
+	return a.RoundTripper.RoundTrip(r)
 }
 
 func isPermanent(err error) bool {

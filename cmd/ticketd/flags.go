@@ -27,57 +27,80 @@ type cli struct {
 }
 
 type serveFlags struct {
-	Listen      string  `placeholder:"HOST:PORT" help:"Address for client connections (default 127.0.0.1:5225; in a cluster, the member's configured address)."`
-	HTTP        *string `name:"http" placeholder:"HOST:PORT" help:"HTTP address for health, metrics, status, the web page and lock calls from this machine; empty disables it (default 127.0.0.1:5280; in a cluster, the member's configured address). Requires --admin-token-file or --rights-file unless bound to loopback."`
-	ListenTLS   string  `placeholder:"HOST:PORT" help:"Address for client connections over TLS (default: disabled; in a cluster, the member's configured address). Requires --tls-cert and --tls-key."`
-	Listen3     string  `name:"listen3" env:"TICKETD_LISTEN3" placeholder:"HOST:PORT" help:"Address for clients using wire 3 (default: disabled; in a cluster, the member's configured address)."`
-	Listen3TLS  string  `name:"listen3-tls" env:"TICKETD_LISTEN3_TLS" placeholder:"HOST:PORT" help:"Address for wire 3 over TLS (default: disabled). Requires --tls-cert and --tls-key."`
-	ListenHTTPS string  `name:"listen-https" placeholder:"HOST:PORT" help:"Address for /acquire, /renew, /release and the probes over HTTPS (default: disabled). Requires --tls-cert and --tls-key."`
-	TLSCert     string  `type:"path" placeholder:"FILE" help:"Certificate chain for --listen-tls, --listen3-tls and --listen-https, in PEM. Secret and certificate files are reloaded when they change and on SIGHUP."`
-	TLSKey      string  `type:"path" placeholder:"FILE" help:"Private key for --tls-cert, in PEM."`
+	Listen      string  `group:"addresses" placeholder:"HOST:PORT" help:"Address for client connections (default 127.0.0.1:5225; in a cluster, the member's configured address)."`
+	HTTP        *string `group:"addresses" name:"http" placeholder:"HOST:PORT" help:"HTTP address for health, metrics, status, the web page and lock calls from this machine; empty disables it (default 127.0.0.1:5280; in a cluster, the member's configured address). Requires --admin-token-file or --rights-file unless bound to loopback."`
+	ListenTLS   string  `group:"addresses" placeholder:"HOST:PORT" help:"Address for client connections over TLS (default: disabled; in a cluster, the member's configured address). Requires --tls-cert and --tls-key."`
+	Listen3     string  `group:"addresses" name:"listen3" env:"TICKETD_LISTEN3" placeholder:"HOST:PORT" help:"Address for clients using wire 3 (default: disabled; in a cluster, the member's configured address)."`
+	Listen3TLS  string  `group:"addresses" name:"listen3-tls" env:"TICKETD_LISTEN3_TLS" placeholder:"HOST:PORT" help:"Address for wire 3 over TLS (default: disabled). Requires --tls-cert and --tls-key."`
+	ListenHTTPS string  `group:"addresses" name:"listen-https" placeholder:"HOST:PORT" help:"Address for /acquire, /renew, /release and the probes over HTTPS (default: disabled). Requires --tls-cert and --tls-key."`
 
-	DataDir      string        `default:"./data" type:"path" placeholder:"DIR" help:"Data directory, created on first start (default ./data)."`
-	Memory       bool          `help:"Keep all state in memory: faster, but a restart loses every lock."`
-	RequireStore bool          `help:"Fail if --data-dir contains no store instead of creating one."`
-	TokenFloor   uint64        `placeholder:"N" help:"Lowest token for a new cluster, or for this start of a standalone server or a sole voter. The next token is above both N and a seed that is derived from the current time in microseconds. At most 2^64 - 2^53 (default 0)."`
-	GrantAfter   time.Duration `placeholder:"DURATION" help:"If the store is new, and at every start with --memory, grant nothing for this long, so that the leases from a lost store can end. Give the longest lease in use. It does nothing to a store that has been used, so it can stay set. In a new cluster, set it on all members (default: no wait)."`
+	SecretsDir     string `group:"security" type:"path" placeholder:"DIR" help:"This host's folder from \"ticketd certs\". It stands in for the flags that name certificates and secrets. All ports then speak only TLS, and --http serves HTTPS; a standalone server listens on all interfaces (default: none)."`
+	AuthTokenFile  string `group:"security" type:"path" placeholder:"FILE" help:"Client secrets, one per line; any is accepted. In all secret files, a line that starts with # is a comment, and must not come first. This or --rights-file is required unless bound to loopback (default: none)."`
+	AdminTokenFile string `group:"security" type:"path" placeholder:"FILE" help:"Admin secrets for --http, one per line, sent as Authorization: Bearer SECRET (default: none)."`
+	RightsFile     string `group:"security" type:"path" placeholder:"FILE" help:"TOML file of named client secrets and the key prefixes that each may read or write. With it, every port requires a secret, on loopback too (default: none)."`
+	TLSCert        string `group:"security" type:"path" placeholder:"FILE" help:"Certificate chain for --listen-tls, --listen3-tls and --listen-https, in PEM. Secret and certificate files are reloaded when they change and on SIGHUP."`
+	TLSKey         string `group:"security" type:"path" placeholder:"FILE" help:"Private key for --tls-cert, in PEM."`
+	Insecure       bool   `group:"security" help:"Allow non-loopback addresses without secrets: anyone who can reach the port can acquire and release any lock."`
+	AllowPlainHTTP bool   `group:"security" name:"allow-plain-http" help:"Serve lock calls on --http to other machines too, although their secrets then travel in clear. With --insecure, a standalone server that has no client secrets needs no admin secret either."`
 
-	StayOnVersion bool `help:"Do not switch to newer rules automatically, so that the previous release can still take over. On one member it holds for the whole cluster."`
+	DataDir       string        `group:"store" default:"./data" type:"path" placeholder:"DIR" help:"Data directory, created on first start (default ./data)."`
+	Memory        bool          `group:"store" help:"Keep all state in memory: faster, but a restart loses every lock."`
+	RequireStore  bool          `group:"store" help:"Fail if --data-dir contains no store instead of creating one."`
+	TokenFloor    uint64        `group:"store" placeholder:"N" help:"Lowest token for a new cluster, or for this start of a standalone server or a sole voter. The next token is above both N and a seed that is derived from the current time in microseconds. At most 2^64 - 2^53 (default 0)."`
+	GrantAfter    time.Duration `group:"store" placeholder:"DURATION" help:"If the store is new, and at every start with --memory, grant nothing for this long, so that the leases from a lost store can end. Give the longest lease in use. It does nothing to a store that has been used, so it can stay set. In a new cluster, set it on all members (default: no wait)."`
+	StayOnVersion bool          `group:"store" help:"Do not switch to newer rules automatically, so that the previous release can still take over. On one member it holds for the whole cluster."`
 
-	Cluster           string        `placeholder:"NAME" help:"Run as a member of this cluster, using the store created by \"ticketd init\" or \"ticketd join\"."`
-	ListenPeer        string        `placeholder:"HOST:PORT" help:"Address for connections from other members (default: the member's configured address)."`
-	Peer              []string      `sep:" " placeholder:"N=ADDRESS" help:"Dial member N here instead of at its listed address; for this member's own number, listen here. ADDRESS is HOST:PORT of the peer port, or as for \"ticketd join --address\". Needed only while most addresses in the list are wrong. May be repeated (default: none)."`
-	ClusterSecretFile string        `type:"path" placeholder:"FILE" help:"Cluster secrets, one per line. The first is sent, any is accepted. Required unless bound to loopback (default: none)."`
-	PeerTLSCert       string        `name:"peer-tls-cert" type:"path" placeholder:"FILE" help:"PEM certificate chain for connections between members. Enables mutual TLS; set it on all members or on none. Must be valid for server and client authentication (default: no TLS)."`
-	PeerTLSKey        string        `name:"peer-tls-key" type:"path" placeholder:"FILE" help:"Private key for --peer-tls-cert, in PEM."`
-	PeerTLSCA         string        `name:"peer-tls-ca" type:"path" placeholder:"FILE" help:"PEM certificates of the CAs that sign the members' certificates."`
-	Heartbeat         time.Duration `default:"100ms" placeholder:"DURATION" help:"Interval between leader heartbeats (default ${default})."`
-	ElectionTimeout   time.Duration `default:"500ms" placeholder:"DURATION" help:"Time without a heartbeat before an election starts; at least three times --heartbeat (default ${default})."`
+	Cluster           string        `group:"cluster" placeholder:"NAME" help:"Run as a member of this cluster, using the store created by \"ticketd init\" or \"ticketd join\"."`
+	ListenPeer        string        `group:"cluster" placeholder:"HOST:PORT" help:"Address for connections from other members (default: the member's configured address)."`
+	Peer              []string      `group:"cluster" sep:" " placeholder:"N=ADDRESS" help:"Dial member N here instead of at its listed address; for this member's own number, listen here. ADDRESS is HOST:PORT of the peer port, or as for \"ticketd join --address\". Needed only while most addresses in the list are wrong. May be repeated (default: none)."`
+	ClusterSecretFile string        `group:"cluster" type:"path" placeholder:"FILE" help:"Cluster secrets, one per line. The first is sent, any is accepted. Required unless bound to loopback (default: none)."`
+	PeerTLSCert       string        `group:"cluster" name:"peer-tls-cert" type:"path" placeholder:"FILE" help:"PEM certificate chain for connections between members. Enables mutual TLS; set it on all members or on none. Must be valid for server and client authentication (default: no TLS)."`
+	PeerTLSKey        string        `group:"cluster" name:"peer-tls-key" type:"path" placeholder:"FILE" help:"Private key for --peer-tls-cert, in PEM."`
+	PeerTLSCA         string        `group:"cluster" name:"peer-tls-ca" type:"path" placeholder:"FILE" help:"PEM certificates of the CAs that sign the members' certificates."`
+	Heartbeat         time.Duration `group:"cluster" default:"100ms" placeholder:"DURATION" help:"Interval between leader heartbeats (default ${default})."`
+	ElectionTimeout   time.Duration `group:"cluster" default:"500ms" placeholder:"DURATION" help:"Time without a heartbeat before an election starts; at least three times --heartbeat (default ${default})."`
 
-	SecretsDir     string `type:"path" placeholder:"DIR" help:"This host's folder from \"ticketd certs\". It stands in for the flags that name certificates and secrets. All ports then speak only TLS, and --http serves HTTPS; a standalone server listens on all interfaces (default: none)."`
-	AuthTokenFile  string `type:"path" placeholder:"FILE" help:"Client secrets, one per line; any is accepted. In all secret files, a line that starts with # is a comment, and must not come first. This or --rights-file is required unless bound to loopback (default: none)."`
-	AdminTokenFile string `type:"path" placeholder:"FILE" help:"Admin secrets for --http, one per line, sent as Authorization: Bearer SECRET (default: none)."`
-	RightsFile     string `type:"path" placeholder:"FILE" help:"TOML file of named client secrets and the key prefixes that each may read or write. With it, every port requires a secret, on loopback too (default: none)."`
-	Insecure       bool   `help:"Allow non-loopback addresses without secrets: anyone who can reach the port can acquire and release any lock."`
-	AllowPlainHTTP bool   `name:"allow-plain-http" help:"Serve lock calls on --http to other machines too, although their secrets then travel in clear. With --insecure, a standalone server that has no client secrets needs no admin secret either."`
+	TrustedProxies []string `group:"proxies" placeholder:"ADDRESS" help:"IP addresses and CIDR ranges of the proxies that may name the real client, with the PROXY protocol or X-Forwarded-For. Requires the same secrets as an address beyond loopback (default: none)."`
+	HTTPHost       []string `group:"proxies" name:"http-host" placeholder:"NAME" help:"Further host names under which HTTP requests reach this server, such as a proxy's (default: none)."`
 
-	TrustedProxies []string `placeholder:"ADDRESS" help:"IP addresses and CIDR ranges of the proxies that may name the real client, with the PROXY protocol or X-Forwarded-For. Requires the same secrets as an address beyond loopback (default: none)."`
-	HTTPHost       []string `name:"http-host" placeholder:"NAME" help:"Further host names under which HTTP requests reach this server, such as a proxy's (default: none)."`
+	WaitZero            string `group:"locks" enum:"try,block" default:"try" placeholder:"try|block" help:"Meaning of wait=0 in an acquire: \"try\" returns immediately, \"block\" waits forever (default ${default})."`
+	ReleaseOnDisconnect bool   `group:"locks" help:"Release locks when their connection closes. This voids the clients' promise that a lock is valid until its deadline: the next holder may start before the last one notices. Third-party clients sometimes close healthy connections."`
 
-	WaitZero            string `enum:"try,block" default:"try" placeholder:"try|block" help:"Meaning of wait=0 in an acquire: \"try\" returns immediately, \"block\" waits forever (default ${default})."`
-	ReleaseOnDisconnect bool   `help:"Release locks when their connection closes. This voids the clients' promise that a lock is valid until its deadline: the next holder may start before the last one notices. Third-party clients sometimes close healthy connections."`
+	MaxKeys          uint32 `group:"limits" default:"1000000" placeholder:"N" help:"Maximum number of held keys (default ${default})."`
+	MaxWaiters       uint32 `group:"limits" default:"1000000" placeholder:"N" help:"Maximum number of waiting acquires, over all keys (default ${default})."`
+	MaxWaitersPerKey uint32 `group:"limits" default:"65536" placeholder:"N" help:"Maximum number of waiting acquires per key (default ${default})."`
+	MaxHTTPWaiters   uint32 `group:"limits" name:"max-http-waiters" default:"10000" placeholder:"N" help:"Maximum number of waiting HTTP calls on this node (default ${default})."`
+	MaxWatchers      uint16 `group:"limits" default:"128" placeholder:"N" help:"Maximum number of streams of /locks/watch on this node. A few more are kept for the watches of operators (default ${default})."`
+	MaxConns         int    `group:"limits" default:"0" placeholder:"N" help:"Maximum number of client connections (default: from the open-file limit, at most 50000)."`
+	IOLoops          int    `group:"limits" name:"io-loops" default:"0" placeholder:"N" help:"Number of event loops that serve clients (default: 1 up to five processors, and one more for every two beyond four)."`
+	MaxInflight      uint32 `group:"limits" default:"65536" placeholder:"N" help:"Maximum number of in-flight requests per connection (default ${default})."`
 
-	MaxKeys          uint32 `default:"1000000" placeholder:"N" help:"Maximum number of held keys (default ${default})."`
-	MaxWaiters       uint32 `default:"1000000" placeholder:"N" help:"Maximum number of waiting acquires, over all keys (default ${default})."`
-	MaxWaitersPerKey uint32 `default:"65536" placeholder:"N" help:"Maximum number of waiting acquires per key (default ${default})."`
-	MaxHTTPWaiters   uint32 `name:"max-http-waiters" default:"10000" placeholder:"N" help:"Maximum number of waiting HTTP calls on this node (default ${default})."`
-	MaxConns         int    `default:"0" placeholder:"N" help:"Maximum number of client connections (default: from the open-file limit, at most 50000)."`
-	IOLoops          int    `name:"io-loops" default:"0" placeholder:"N" help:"Number of event loops that serve clients (default: 1 up to five processors, and one more for every two beyond four)."`
-	MaxInflight      uint32 `default:"65536" placeholder:"N" help:"Maximum number of in-flight requests per connection (default ${default})."`
+	LogFormat string     `group:"logging" enum:"text,json" default:"text" placeholder:"text|json" help:"Format of the log on standard error (default ${default})."`
+	LogLevel  slog.Level `group:"logging" default:"info" placeholder:"LEVEL" help:"Minimum log level: debug, info, warn, error (default ${default})."`
+	Pprof     bool       `group:"logging" help:"Serve Go profiles at /debug/pprof/ of --http."`
+}
 
-	LogFormat string     `enum:"text,json" default:"text" placeholder:"text|json" help:"Format of the log on standard error (default ${default})."`
-	LogLevel  slog.Level `default:"info" placeholder:"LEVEL" help:"Minimum log level: debug, info, warn, error (default ${default})."`
-	Pprof     bool       `help:"Serve Go profiles at /debug/pprof/ of --http."`
+// headings are those of "ticketd serve --help", by the group of the flag.
+var headings = kong.Groups{
+	"addresses": "Addresses:",
+	"security":  "Secrets and TLS:",
+	"store":     "Store and tokens:",
+	"cluster":   "Cluster:",
+	"proxies":   "Proxies and load balancers:",
+	"locks":     "Behaviour of locks:",
+	"limits":    "Limits:",
+	"logging":   "Logging and profiling:",
+}
+
+// Help is printed above the flags.
+func (*serveFlags) Help() string {
+	return `Examples:
+
+    ticketd serve --data-dir ./data
+    ticketd serve --data-dir ./data --secrets-dir ./a.example
+    ticketd serve --data-dir ./data --secrets-dir ./a.example --cluster prod
+
+The first serves this machine only. The second also serves other machines, over TLS, with the folder that "ticketd certs a.example" has made. The third runs a cluster member, whose store "ticketd init" or "ticketd join" has made.`
 }
 
 type versionFlags struct {

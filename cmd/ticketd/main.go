@@ -39,6 +39,7 @@ func run(args []string, stdout, rawStderr io.Writer, cfg server.Config) int {
 		kong.Description("A distributed lock server with leases, fencing tokens and fair queues."),
 		kong.DefaultEnvars("TICKETD"),
 		kong.Vars{"version": versionLine()},
+		headings,
 		rawargs.Option(),
 		octal.Option(),
 		kong.Writers(stdout, stderr),

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -24,6 +25,7 @@ func TestWrongUsage(t *testing.T) {
 		{"serve --max-keys 0", "--max-keys"},
 		{"serve --max-keys 4294967296", "--max-keys"},
 		{"serve --max-inflight 0", "--max-inflight"},
+		{"serve --max-watchers 0", "--max-watchers"},
 		{"serve --max-http-waiters 0", "--max-http-waiters"},
 		{"serve --max-inflight 9223372036854775807", "--max-inflight"},
 		{"serve --max-conns 1000000000", "--max-conns"},
@@ -185,6 +187,21 @@ func TestHelpNamesUnitsAndDefaults(t *testing.T) {
 	for _, want := range []string{"127.0.0.1:5225", "127.0.0.1:5280", "./data", "1000000", "65536", "50000", "microseconds", "100ms", "500ms"} {
 		if !strings.Contains(help, want) {
 			t.Errorf("no %q in the help", want)
+		}
+	}
+}
+
+func TestEachFlagOfServeHasAHeading(t *testing.T) {
+	for field := range reflect.TypeFor[serveFlags]().Fields() {
+		if field.IsExported() && headings[field.Tag.Get("group")] == "" {
+			t.Errorf("serveFlags.%s needs a tag group, with one of the keys of headings", field.Name)
+		}
+	}
+	_, help, _ := outcome(t, command("serve", "--help"))
+	_, belowExamples, _ := strings.Cut(help, "Examples:")
+	for _, heading := range headings {
+		if !strings.Contains(belowExamples, "\n"+heading+"\n") {
+			t.Errorf("no %q below the examples", heading)
 		}
 	}
 }

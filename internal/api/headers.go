@@ -4,5 +4,9 @@ package api
 // site cannot make a browser send it.
 const ChangeHeader = "Ticketd-Admin"
 
+// ReserveHeader marks a request for /locks/watch as an operator's own, which gets through
+// when the node has no room for other watchers.
+const ReserveHeader = "Ticketd-Reserve"
+
 // SecretsChallenge is the WWW-Authenticate header of a server that accepts client secrets.
 const SecretsChallenge = `Bearer realm="clients"`

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,13 +36,17 @@ type Config struct {
 	Flags map[string]string
 	// Essences returns the credentials.Essence of each file that has secrets, by flag.
 	Essences func() map[string][]byte
+	// MaxWatchers bounds the streams of /locks/watch; 0 stands for WatchersDefault. Those beyond
+	// that default need a descriptor from Spare, which may be nil.
+	MaxWatchers int
+	Spare       Descriptors
 	// Profiling adds /debug/pprof/.
 	Profiling bool
 }
 
 // Handler serves the API and the page.
 func Handler(cfg Config) http.Handler {
-	h := &handler{cfg.Source, newAuthMiddleware(&cfg), make(chan struct{}, 1), make(chan struct{}, watchersMax)}
+	h := &handler{cfg.Source, newAuthMiddleware(&cfg), make(chan struct{}, 1), &watchers{max: cmp.Or(cfg.MaxWatchers, WatchersDefault), spare: cfg.Spare}}
 	mux := http.NewServeMux()
 	Probes(mux, cfg.Source)
 	page(mux)
@@ -92,9 +97,10 @@ func Server(h http.Handler) *http.Server {
 }
 
 type handler struct {
-	source          Source
-	auth            *authMiddleware
-	scans, watchers chan struct{} // semaphores
+	source   Source
+	auth     *authMiddleware
+	scans    chan struct{} // a semaphore
+	watchers *watchers
 }
 
 func (h *handler) metrics(w http.ResponseWriter, r *http.Request) {

@@ -20,10 +20,13 @@ const (
 	// emptyBodyMaxBytes is how much of a body is read to see that it says nothing.
 	emptyBodyMaxBytes = 64
 
-	// connsReserved and watchersMax connections come out of the file
-	// descriptors that the server does not give to lock clients.
+	// connsReserved connections come out of the file descriptors that the server
+	// does not give to lock clients.
 	connsReserved = 100
-	watchersMax   = 128
+	// WatchersDefault watchers do too, and so do the watchersReserve that only operators
+	// can add to the limit. Each further watcher borrows a descriptor.
+	WatchersDefault = 128
+	watchersReserve = 8
 	// connsMax bounds a listener that can borrow more descriptors.
 	connsMax = 4096
 
@@ -39,9 +42,8 @@ const (
 	refusalDelay       = time.Second
 	delayedRefusalsMax = 64
 
-	// The lengths of lists.
+	// rowsDefault is the length of a list if the request names none.
 	rowsDefault = 100
-	waitersMax  = 1_000
 
 	// watchBacklog is how many events a watcher may fall behind before it skips to the
 	// current state. One that reads nothing for watchWriteTimeout is disconnected.

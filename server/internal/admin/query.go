@@ -71,7 +71,7 @@ type params struct {
 var (
 	locksParams   = params{names: []string{"key", "prefix", "contains", "waited", "held_for", "sort", "limit", "after"}, limitMax: api.RowsMax}
 	historyParams = params{names: []string{"key", "prefix", "contains", "limit"}, limitMax: api.RowsMax}
-	waitersParams = params{names: []string{"key", "limit"}, needsKey: true, limitMax: waitersMax}
+	waitersParams = params{names: []string{"key", "limit"}, needsKey: true, limitMax: api.WaitersMax}
 	watchParams   = params{names: []string{"key"}, needsKey: true}
 	releaseParams = params{names: []string{"key", "token"}, needsKey: true}
 )

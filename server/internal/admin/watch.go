@@ -14,15 +14,15 @@ import (
 
 // watch streams a key's holders and their changes as JSON lines.
 func (h *handler) watch(w http.ResponseWriter, r *http.Request, q Query) {
-	select {
-	case h.watchers <- struct{}{}:
-		defer func() { <-h.watchers }()
-	default:
+	leave, ok := h.watchers.admit(h.mayUseReserve(r))
+	if !ok {
 		w.Header().Set("Retry-After", "1")
 		w.Header().Set("Connection", "close")
-		http.Error(w, fmt.Sprintf("this node already has %d watchers", watchersMax), http.StatusTooManyRequests)
+		http.Error(w, fmt.Sprintf("this node has no room for more watchers: see its --max-watchers (%d) and its limit on open files",
+			h.watchers.max), http.StatusTooManyRequests)
 		return
 	}
+	defer leave()
 	w.Header().Set("Connection", "close")
 	defer LongLived(r)()
 	setContentType(w, "application/x-ndjson")

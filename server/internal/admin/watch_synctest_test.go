@@ -109,7 +109,7 @@ func TestWatchersAndOtherRequestsDoNotEvictEachOther(t *testing.T) {
 		w := serveWatched(t)
 		oldest := w.dial(1)
 		w.get(oldest, "/healthz", "curl")
-		for range watchersMax {
+		for range WatchersDefault {
 			w.watch()
 		}
 		if r := w.get(w.dial(1), "/locks/watch?key=k", "curl"); r.StatusCode != http.StatusTooManyRequests {
@@ -120,7 +120,7 @@ func TestWatchersAndOtherRequestsDoNotEvictEachOther(t *testing.T) {
 			w.get(w.dial(1), "/healthz", "curl")
 		}
 		synctest.Wait()
-		if n := w.subscribers.Load(); n != watchersMax {
+		if n := w.subscribers.Load(); n != WatchersDefault {
 			t.Errorf("%d watchers are left", n)
 		}
 		time.Sleep(2 * watchWriteTimeout)

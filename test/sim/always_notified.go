@@ -110,8 +110,11 @@ func (alwaysNotified) flushed(h *host, steppedDown, idle bool) {
 			if steppedDown || !h.leads() || idle {
 				r.atStepDown = r.submitted
 			}
-			if settled || idle {
+			switch {
+			case settled, idle:
 				r.due = r.atStepDown
+			case h.shutdown.requested && !s.wire3:
+				r.due = 0 // a redirect that the edge has not sent yet now waits for the successor
 			}
 		}
 	}

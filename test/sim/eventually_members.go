@@ -32,7 +32,7 @@ func eventuallyChanged(sim *Simulation) *Failure {
 			return Recovery.failure("%v never applies the list of slot %d", h, l.Slot)
 		case listed && h.node.ChangeState().Phase != consensus.ChangeNone:
 			return Recovery.failure("%v still reports a change as under way", h)
-		case !listed && sim.checks.members.listed(h.id, h.store) && slices.ContainsFunc(sim.members(), h.dials):
+		case !listed && h.knowsItWasListed() && slices.ContainsFunc(sim.members(), h.dials):
 			return Recovery.failure("%v has been removed and can reach a member, but never retires", h)
 		}
 	}
@@ -45,4 +45,11 @@ func eventuallyChanged(sim *Simulation) *Failure {
 		}
 	}
 	return nil
+}
+
+// knowsItWasListed reports whether the store of h has been a member, and has heard of that. A
+// replacement that never heard looks like any new store that waits for ticket replace-store.
+func (h *host) knowsItWasListed() bool {
+	r, _ := h.disk.image.record()
+	return h.sim.checks.members.listed(h.id, h.store) && (len(r.Newest.Members) > 0 || r.Stores[h.id-1] == h.store)
 }

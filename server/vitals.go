@@ -42,16 +42,16 @@ func (c *Config) sharedSettings() map[string]string {
 	settings := map[string]string{
 		"heartbeat": c.Heartbeat.String(), "election-timeout": c.ElectionTimeout.String(), "wait-zero": waitZero,
 		api.LimitKeys: fmt.Sprint(c.MaxKeys), api.LimitWaiters: fmt.Sprint(c.MaxWaiters), api.LimitWaitersPerKey: fmt.Sprint(c.MaxWaitersPerKey),
-		api.LimitHTTPWaiters: fmt.Sprint(c.MaxHTTPWaiters), "max-inflight": fmt.Sprint(c.MaxInflight), "trusted-proxies": cmp.Or(c.TrustedProxies.String(), "not set"),
+		api.LimitHTTPWaiters: fmt.Sprint(c.MaxHTTPWaiters), "max-inflight": fmt.Sprint(c.MaxInflight), "trusted-proxies": cmp.Or(c.TrustedProxies.String(), api.NotSet),
 	}
 	for flag, set := range map[string]bool{
-		"release-on-disconnect": c.ReleaseOnDisconnect, "allow-plain-http": c.AllowPlainHTTP,
+		"release-on-disconnect": c.ReleaseOnDisconnect, "allow-plain-http": c.AllowPlainHTTP, "secrets-dir": c.TLSOnly,
 		clientSecretsFlag: k.Clients.Unnamed != nil, rightsFlag: k.Clients.Rights != nil, adminSecretsFlag: k.AdminSecrets != nil,
 		clusterSecretsFlag: k.ClusterSecrets != nil, tlsFlag: k.TLS != nil, peerTLSFlag: k.PeerTLS != nil,
 	} {
-		settings[flag] = "not set"
+		settings[flag] = api.NotSet
 		if set {
-			settings[flag] = "set"
+			settings[flag] = api.Set
 		}
 	}
 	return settings

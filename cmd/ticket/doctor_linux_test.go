@@ -45,8 +45,10 @@ func TestDoctorSaysNothingAboutAHealthyCluster(t *testing.T) {
 	}
 	// Until here, silence could have come from a lack of figures.
 	eventually(t, "disks and round trips are measured", func() bool {
-		status, _ := s.servers[2].Status(t.Context())
-		return status.Vitals != nil && status.Vitals.Disk.SyncS > 0 && status.Member(1).RoundTripS > 0
+		return slices.ContainsFunc(s.servers, func(member *server.Server) bool {
+			status := must(member.Status(t.Context()))
+			return status.Vitals.Disk.SyncS > 0 && status.Member(status.Node%3+1).RoundTripS > 0
+		})
 	})
 	s.wantSilence("measured")
 	if code, stdout, stderr := s.ticket("doctor", "--json", "--settle", "1m"); code != 0 || stdout+stderr != `{"findings":[],"unchecked":[]}`+"\n" {
@@ -97,6 +99,7 @@ func TestDoctorFindsAMemberThatIsNotAtItsListedAddresses(t *testing.T) {
 
 func TestDoctorFindsABrokenLinkBetweenFollowers(t *testing.T) {
 	t.Parallel()
+	need.Nightly(t)
 	s := stageCluster(t, unchanged)
 	s.awaitFormed()
 	nowhere := fmt.Sprint("127.0.0.1:", must(cluster.FreePorts(1))[0])
@@ -163,12 +166,7 @@ func TestDoctorFindsRoundTripsThatAreTooLong(t *testing.T) {
 		}
 	})
 	s.awaitFormed()
-	// Whoever leads, the link between the other two is not measured.
-	wants := []string{"round_trips: A round trip between nodes … and 3 takes …too long for --election-timeout 500ms…to at least "}
-	if must(s.servers[2].Status(t.Context())).Role == "leader" {
-		wants = append(wants, wants[0])
-	}
-	s.awaitFindings(wants...)
+	s.awaitFindings("round_trips: A round trip between nodes … and 3 takes …too long for --election-timeout 500ms…to at least ")
 }
 
 func TestDoctorFindsSettingsRightsAndSecretsThatDiffer(t *testing.T) {
@@ -196,10 +194,10 @@ func TestDoctorFindsSettingsRightsAndSecretsThatDiffer(t *testing.T) {
 		"settings_differ: …versions: unknown on nodes 1 and 2; v9 on node 3",
 	}
 	secrets := []string{
-		"secrets_differ: The secrets in --cluster-secret-file differ: those of nodes 1 and 3 are not those of node 2",
-		"secrets_differ: …--auth-token-file differ: those of node 1 are not those of node 2 are not those of node 3",
+		"secrets_differ: The members accept different secrets (--cluster-secret-file): one set on nodes 1 and 3; another on node 2.",
+		"secrets_differ: …(--auth-token-file): one set on node 1; another on node 2; another on node 3.",
 	}
-	s.awaitFindings(slices.Concat(settings, secrets, []string{"secrets_differ: …--rights-file differ: those of nodes 1 and 2 are not those of node 3"})...)
+	s.awaitFindings(slices.Concat(settings, secrets, []string{"secrets_differ: …(--rights-file): one set on nodes 1 and 2; another on node 3."})...)
 
 	s.restart(3, func(cfg *server.Config) {
 		cfg.Credentials.Clients = &credentials.Clients{Unnamed: secretsOf(t, "z"), Rights: rightsOf(t, fmt.Sprintf(rights, "r", `"a/"`)+"[ops]\nsecrets = [\"o\"]")}
@@ -334,6 +332,9 @@ func TestTheReportHasAllMembersAndNoSecret(t *testing.T) {
 		if want := fmt.Sprintf(`node %d /status =…"node": %[1]d,…node %[1]d /settings =…"name": "team"…node %[1]d /metrics =…ticketd_keys …node %[1]d /goroutines =…loop/transport`, node); !hasPieces(report, want) {
 			t.Errorf("no %s", want)
 		}
+	}
+	if strings.Count(report, `ticketd_handshake_failures_total{why="tls"} 0`) != 3 {
+		t.Error("the doctor's connections count as failed handshakes")
 	}
 	for _, secret := range secrets {
 		hash := sha256.Sum256([]byte(secret))

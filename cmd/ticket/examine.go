@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -240,21 +241,29 @@ func (e *examination) judgeFailure(m *api.Member, p *patient) {
 // takesClients connects to a member's ports for clients, and hangs up. One is enough, because a
 // member that has a port for TLS may keep the other closed.
 func takesClients(n network, first *serverStatus, m *api.Member) error {
-	addresses := slices.DeleteFunc([]string{m.TLS, m.Client}, func(address string) bool {
-		_, usable := first.memberServer(address)
-		return !usable
-	})
+	ctx, cancel := context.WithTimeout(context.Background(), examinePatience)
+	defer cancel()
+	addresses := slices.DeleteFunc([]string{m.TLS, m.Client}, func(address string) bool { return address == "" })
 	if len(addresses) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), examinePatience)
-	defer cancel()
 	return anySucceeds(addresses, func(address string) error {
-		conn, err := n.dial(ctx, "tcp", address)
-		if err == nil {
-			_ = conn.Close()
+		if _, usable := first.memberServer(address); !usable {
+			return fmt.Errorf("%s is a loopback address of another machine", address)
 		}
-		return err
+		conn, err := n.dial(ctx, "tcp", address)
+		if err != nil {
+			return err
+		}
+		if address == m.TLS || m.TLS == "" && first.Settings["secrets-dir"] == api.Set {
+			// Hanging up at once would count as a failed handshake in the member's metrics. Nothing is
+			// sent afterwards, so it does not matter who answers.
+			secure := tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
+			_ = secure.HandshakeContext(ctx)
+			conn = secure
+		}
+		_ = conn.Close()
+		return nil
 	})
 }
 

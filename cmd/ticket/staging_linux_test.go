@@ -123,8 +123,8 @@ func (s *stage) wantSilence(when string) {
 	}
 }
 
-// awaitFindings returns once the doctor finds just these, in any order. Each is a check, a colon,
-// and pieces of its texts with "…" between them.
+// awaitFindings returns once the doctor finds all of these and nothing else. Each is a check, a
+// colon, and pieces of its texts with "…" between them.
 func (s *stage) awaitFindings(wants ...string) (e examination) {
 	s.t.Helper()
 	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
@@ -138,7 +138,10 @@ func (s *stage) awaitFindings(wants ...string) (e examination) {
 		missing := func(want string) bool {
 			return !slices.ContainsFunc(got, func(text string) bool { return hasPieces(text, want) })
 		}
-		if code == exitFound && len(got) == len(wants) && !slices.ContainsFunc(wants, missing) {
+		unwanted := func(text string) bool {
+			return !slices.ContainsFunc(wants, func(want string) bool { return hasPieces(text, want) })
+		}
+		if code == exitFound && !slices.ContainsFunc(wants, missing) && !slices.ContainsFunc(got, unwanted) {
 			return e
 		}
 		if time.Now().After(end) {

@@ -51,6 +51,12 @@ type Certificate struct {
 	Expires time.Time `json:"expires"`
 }
 
+// The values in Status.Settings of a flag that is a switch or names a file.
+const (
+	Set    = "set"
+	NotSet = "not set"
+)
+
 // Finding is something that is wrong, or soon will be.
 type Finding struct {
 	// Check says which kind of problem it is, for scripts.

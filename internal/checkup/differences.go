@@ -98,7 +98,7 @@ func Secrets(flag string, nodes []int, same func(a, b int) bool) []api.Finding {
 		parts = append(parts, api.NameNodes(g))
 	}
 	return []api.Finding{finding(SecretsDiffer, api.Warning, slices.Sorted(slices.Values(nodes)),
-		fmt.Sprintf("the secrets in --%s differ: those of %s", flag, strings.Join(parts, " are not those of ")), secretsAdvice)}
+		fmt.Sprintf("the members accept different secrets (--%s): one set on %s", flag, strings.Join(parts, "; another on ")), secretsAdvice)}
 }
 
 // SecretRefused is about a member that refuses the secret that another has accepted.

@@ -13,7 +13,7 @@ func disk(s *api.Status) (found []api.Finding) {
 	if d == nil {
 		return nil
 	}
-	const remedy = `Move other writers off the disk, or the store to a faster one; "ticketbench disk" measures one`
+	const remedy = `Measure the disk with "ticketbench disk". If it is slow, move other writers off it, or the store to a faster one. If not, the machine is short of CPU`
 	switch typical, peak := duration(d.SyncS), duration(d.SyncPeakS); {
 	case typical > syncSlow:
 		found = append(found, finding(SlowDisk, api.Warning, []int{s.Node},

@@ -108,10 +108,11 @@ lint: need-go ## gofmt, vet, staticcheck, mypy, Ruff, the rules of test/lint/, m
 	$(GO) mod verify
 
 .PHONY: lint-other
-lint-other: need-go ## vet what needs builds of its own: ticket for macOS and FreeBSD, and the charts
+lint-other: need-go ## vet what needs builds of its own: ticket for macOS and FreeBSD, the charts and the rival clients
 	GOOS=darwin $(GO) vet ./cmd/ticket/...
 	GOOS=freebsd $(GO) vet ./cmd/ticket/...
 	$(GO) vet -C benchmarks/charts .
+	$(GO) vet -C benchmarks/clients/go/rivals .
 
 .PHONY: fuzz
 fuzz: fuzz-go fuzz-clients ## run every fuzz target

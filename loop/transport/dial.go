@@ -122,6 +122,11 @@ func (t *Transport) dial(m *member, r *route, level slog.Level) error {
 	defer t.inRound(func() { t.disconnected(m, o) })
 	stop = context.AfterFunc(r.ctx, func() { w.CloseFlushed(time.Now().Add(stopFlush)) })
 	defer stop()
+	if address != r.address {
+		ctx, cancel := context.WithCancel(r.ctx)
+		defer cancel()
+		t.running.Go(func() { t.endFallback(ctx, m, r, o, address) })
+	}
 	err = o.awaitEnd()
 	if rejected, ok := errors.AsType[*peer.RejectedError](err); ok && rejected.ByRemote {
 		t.inRound(func() {

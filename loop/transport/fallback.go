@@ -5,6 +5,10 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+
+	"ticketing/internal/dial"
+	"ticketing/internal/sleep"
+	"ticketing/node"
 )
 
 // A member that restarts with another IP address, as a pod does, can't be dialled by its
@@ -24,6 +28,23 @@ func (t *Transport) dialMember(ctx context.Context, r *route) (nc net.Conn, addr
 		}
 	}
 	return nc, r.address, err
+}
+
+// endFallback waits until the member's name leads to fallback, where o is connected, and from then on
+// counts o as a connection to the listed address. A connection that works is never dialled again, so
+// one failed lookup would otherwise keep a learner from its vote for good.
+func (t *Transport) endFallback(ctx context.Context, m *member, r *route, o *outgoing, fallback string) {
+	for sleep.For(ctx, t.limits.RetryMax) {
+		if endpoints, _ := dial.Resolve(ctx, net.DefaultResolver.LookupHost, r.address); slices.Contains(endpoints, fallback) {
+			t.inRound(func() {
+				if m.out == o {
+					o.address = r.address
+					t.driver.Sequencer.PeerConnected(m.id, node.Dialled{Address: r.address})
+				}
+			})
+			return
+		}
+	}
 }
 
 // dials reports whether address is that of some member. Any goroutine.

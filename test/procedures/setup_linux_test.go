@@ -57,13 +57,16 @@ func newSetup(t *testing.T) (*reader, *capture) {
 	return r, r.capture()
 }
 
-// expectService runs the commands of the clients, which end the first block. They use a new key each time.
+// clientLines is the number of the clients' commands, which end the first block.
+const clientLines = 3
+
+// expectService runs the commands of the clients. They use a new key each time.
 func (r *reader) expectService() {
 	r.t.Helper()
 	block := r.blocks[tenHeading][0]
 	key := fmt.Sprint("report", len(r.printed))
 	before := len(r.printed)
-	for _, line := range block[len(block)-3:] {
+	for _, line := range block[len(block)-clientLines:] {
 		r.follow([]string{strings.ReplaceAll(line, "report", key)})
 	}
 	r.expectServed(r.printed[before:])
@@ -129,6 +132,19 @@ func TestTheSetupAsAService(t *testing.T) {
 	r.expectService()
 	r.await("ticket status"+asAdmin, "^OK.* 3 voters")
 	r.expectNoClearText(c)
+}
+
+// Until c's name is published, the others reach it only at the address from which it connects, so it gets no vote.
+func TestAMemberWhoseNameIsPublishedLateGetsItsVote(t *testing.T) {
+	t.Parallel()
+	r, _ := newSetup(t)
+	r.publish("c.example")
+	r.machine("c").run(root, "echo %s c.example >>/etc/hosts", addressOf("c"))
+	block := r.blocks[tenHeading][0]
+	r.follow(block[:len(block)-clientLines])
+	r.awaitLog("a", "node=3 address="+addressOf("c")+":5226", 1)
+	r.publish("c.example", "c")
+	r.await("ticket status"+asAdmin, "^OK.* 3 voters")
 }
 
 // The same secrets without TLS, to show that the capture notices clear text on each port.

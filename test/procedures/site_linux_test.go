@@ -58,7 +58,8 @@ func newSite(t *testing.T, equip func(*machine)) *site {
 	s.must(os.Chmod(dir, 0o755))
 	s.layOutFiles()
 	s.network = s.boot("network")
-	s.network.run(root, "ip link add name switch type bridge; ip address add %s/24 dev switch; ip link set switch up", nameServerIP)
+	// Left to itself, a bridge takes the address of one of its ports, and changes it when that machine is destroyed.
+	s.network.run(root, "ip link add name switch address 02:00:00:00:00:fe type bridge; ip address add %s/24 dev switch; ip link set switch up", nameServerIP)
 	s.startNameServer()
 	equip(s.network)
 	return s

@@ -5,6 +5,7 @@ package procedures
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -41,6 +42,13 @@ type balanced struct {
 func newBalanced(t *testing.T) *balanced {
 	need.Program(t, "curl")
 	b := &balanced{site: newSite(t, func(*machine) {}), blocks: readBlocks(t, proxiesPage)}
+	counts := map[string]int{}
+	for heading, list := range b.blocks {
+		counts[heading] = len(list)
+	}
+	if want := map[string]int{"Prepare the members": 2, "HAProxy": 3, "nginx": 2}; !maps.Equal(counts, want) {
+		t.Fatalf("the page has the blocks %v, and the tests follow %v", counts, want)
+	}
 	b.balancer, b.user = b.machine(balancerHost), b.machine(userHost)
 	b.share(balancerHost)
 	prepare := b.blocks["Prepare the members"]

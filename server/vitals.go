@@ -20,6 +20,7 @@ func (s *Server) describe(status *api.Status) {
 	v.Limits = []api.Limit{
 		{Name: api.LimitConns, Used: uint64(status.Conns), Max: uint64(c.MaxConns)},
 		{Name: api.LimitHTTPWaiters, Used: uint64(s.web.gateway.Waiting()), Max: uint64(c.MaxHTTPWaiters)},
+		{Name: api.LimitWatchers, Used: uint64(s.web.watching.Load()), Max: uint64(c.MaxWatchers)},
 	}
 	if status.Role == "leader" || c.Member == nil { // a cluster goes by its leader's values
 		v.Limits = append(v.Limits,
@@ -42,7 +43,8 @@ func (c *Config) sharedSettings() map[string]string {
 	settings := map[string]string{
 		"heartbeat": c.Heartbeat.String(), "election-timeout": c.ElectionTimeout.String(), "wait-zero": waitZero,
 		api.LimitKeys: fmt.Sprint(c.MaxKeys), api.LimitWaiters: fmt.Sprint(c.MaxWaiters), api.LimitWaitersPerKey: fmt.Sprint(c.MaxWaitersPerKey),
-		api.LimitHTTPWaiters: fmt.Sprint(c.MaxHTTPWaiters), "max-inflight": fmt.Sprint(c.MaxInflight), "trusted-proxies": cmp.Or(c.TrustedProxies.String(), api.NotSet),
+		api.LimitHTTPWaiters: fmt.Sprint(c.MaxHTTPWaiters), api.LimitWatchers: fmt.Sprint(c.MaxWatchers),
+		"max-inflight": fmt.Sprint(c.MaxInflight), "trusted-proxies": cmp.Or(c.TrustedProxies.String(), api.NotSet),
 	}
 	for flag, set := range map[string]bool{
 		"release-on-disconnect": c.ReleaseOnDisconnect, "allow-plain-http": c.AllowPlainHTTP, "secrets-dir": c.TLSOnly,

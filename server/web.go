@@ -9,10 +9,12 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"ticketing/internal/api"
 	"ticketing/server/internal/admin"
 	"ticketing/server/internal/backend"
 	"ticketing/server/internal/gateway"
@@ -29,10 +31,11 @@ const (
 
 // web holds the servers of --http and --listen-https.
 type web struct {
-	cfg     *Config
-	backend *backend.Backend
-	metrics *metrics.Set
-	gateway *gateway.Gateway
+	cfg      *Config
+	backend  *backend.Backend
+	metrics  *metrics.Set
+	gateway  *gateway.Gateway
+	watching atomic.Int64 // streams of /locks/watch
 
 	servers             []*http.Server
 	serving             sync.WaitGroup // the servers' accept loops, which close the listeners
@@ -60,7 +63,7 @@ func (w *web) listen() error {
 		mux := http.NewServeMux()
 		mux.HandleFunc("GET /openapi.json", gateway.ServeOpenAPI)
 		mux.Handle("/", admin.Handler(admin.Config{
-			Source: w.backend.Source(), Secrets: c.Credentials.AdminSecrets.Get, Refused: logWrongAdminSecret(w.metrics, log),
+			Source: w.source(), Secrets: c.Credentials.AdminSecrets.Get, Refused: logWrongAdminSecret(w.metrics, log),
 			Clients: c.Credentials.Clients, Hosts: c.httpHosts(), Profiling: c.Pprof,
 			MaxWatchers: c.MaxWatchers, Spare: w.backend,
 			Flags: c.Flags, Essences: c.Credentials.essences,
@@ -83,6 +86,24 @@ func (w *web) listen() error {
 		w.serve(tls.NewListener(admin.BoundedListener(c.TrustedProxies.Listener(ln), httpsConnsReserved, w.backend), secure), mux)
 	}
 	return nil
+}
+
+// source returns the backend for the admin handlers, and counts the keys that they watch.
+func (w *web) source() admin.Source {
+	src := w.backend.Source()
+	watch := src.Watch
+	src.Watch = func(ctx context.Context, q admin.Query, notify func(api.Event)) ([]api.Lock, func(), error) {
+		holders, stop, err := watch(ctx, q, notify)
+		if err != nil {
+			return nil, nil, err
+		}
+		w.watching.Add(1)
+		return holders, sync.OnceFunc(func() {
+			w.watching.Add(-1)
+			stop()
+		}), nil
+	}
+	return src
 }
 
 // serve adds the lock calls to mux, and serves it in the background.

@@ -262,7 +262,7 @@ func TestDoctorFindsAnExpiringCAThatOnlyClientsHave(t *testing.T) {
 func TestDoctorFindsLimitsThatAreNearlyReached(t *testing.T) {
 	t.Parallel()
 	s := stageStandalone(t, func(cfg *server.Config) {
-		cfg.MaxKeys, cfg.MaxWaiters, cfg.MaxWaitersPerKey, cfg.MaxHTTPWaiters, cfg.MaxConns = 10, 3, 2, 3, 20
+		cfg.MaxKeys, cfg.MaxWaiters, cfg.MaxWaitersPerKey, cfg.MaxHTTPWaiters, cfg.MaxConns, cfg.MaxWatchers = 10, 3, 2, 3, 20, 1
 	})
 	at := s.servers[0].Addresses()
 	c := must(client.Dial(t.Context(), []string{at.Listen}))
@@ -282,11 +282,15 @@ func TestDoctorFindsLimitsThatAreNearlyReached(t *testing.T) {
 	eventually(t, "two wait", func() bool { return must(s.servers[0].Status(t.Context())).Waiters == 2 })
 	s.awaitFindings(keys) // but not for one key
 	wait("k1")
+	watch := must(api.HTTPClient{Do: http.DefaultClient.Do}.Open(t.Context(), http.MethodGet, "http://"+at.HTTP+"/locks/watch?key=k0"))
 	for range 17 {
 		defer must(rawclient.Dial(at.Listen, "")).Close()
 	}
-	s.awaitFindings(keys, "limit: The server has reached a limit: 3 of 3 waiters.", "limit: …2 of 2 waiters for one key",
-		"limit: …3 of 3 waiting HTTP calls", "limit: … of 20 client connections")
+	reached := []string{keys, "limit: The server has reached a limit: 3 of 3 waiters.", "limit: …2 of 2 waiters for one key",
+		"limit: …3 of 3 waiting HTTP calls", "limit: … of 20 client connections"}
+	s.awaitFindings(append(reached, "limit: …1 of 1 watchers")...)
+	watch.Close()
+	s.awaitFindings(reached...)
 }
 
 func TestDoctorFindsAHeapNearItsLimit(t *testing.T) {

@@ -37,6 +37,7 @@ const (
 	LimitWaiters       = "max-waiters"
 	LimitWaitersPerKey = "max-waiters-per-key"
 	LimitHTTPWaiters   = "max-http-waiters"
+	LimitWatchers      = "max-watchers"
 	LimitConns         = "max-conns"
 	LimitMemory        = "memory" // in bytes
 )

@@ -52,6 +52,11 @@ const (
 	// watchHeartbeat is how often a stream checks the node's health and writes a line.
 	watchHeartbeat = time.Second
 
+	// A guess at a secret can be tested by having it blinded, so that is rationed. One request must
+	// hold a value for each file of each other member.
+	blindedPerSecond     = 100
+	blindedPerRequestMax = 32
+
 	// A Monitor takes a sample each sampleInterval, keeps an hour of them, and
 	// condenses them to at most ratesMax points.
 	sampleInterval = time.Second

@@ -66,10 +66,3 @@ func goroutines(w http.ResponseWriter, _ *http.Request) {
 	setContentType(w, "text/plain; charset=utf-8")
 	_ = pprof.Lookup("goroutine").WriteTo(w, 1) // the client may have disconnected
 }
-
-// A guess at a secret can be tested by having it blinded, so that is rationed. One request must
-// hold a value for each file of each other member.
-const (
-	blindedPerSecond     = 100
-	blindedPerRequestMax = 32
-)

@@ -5,7 +5,7 @@ let shown = "";
 
 // showFindings leaves out what the banner explains at the same length.
 export function showFindings(status) {
-  const findings = status.findings.filter((f) => f.check !== "not_ready" && f.check !== "waiting_period");
+  const findings = status.findings.filter((f) => !["not_ready", "waiting_period", "change"].includes(f.check));
   const text = JSON.stringify(findings);
   if (text === shown) return; // so that a selection lasts
   shown = text;

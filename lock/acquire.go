@@ -8,6 +8,9 @@ import "math"
 // Its predecessor, if not 0, is a detached waiter of the same client. The acquire takes over
 // that position. No cap applies to it, or a change of leader could cost a client its turn.
 func (t *Table) acquire(c *command, predecessor waiterID) {
+	if predecessor == 0 && t.grantNewKey(c) {
+		return
+	}
 	a := attempt{command: c, arrival: math.MaxUint64, since: t.now}
 	if predecessor != 0 {
 		w := t.waiters.At(predecessor)
@@ -35,6 +38,16 @@ func (t *Table) acquire(c *command, predecessor waiterID) {
 	if predecessor != 0 {
 		t.removeWaiter(predecessor)
 	}
+}
+
+// grantNewKey is a short cut for the most common acquire: of one key that nobody holds or waits
+// for, with no cap in the way. It reports false for any other, and changes nothing then.
+func (t *Table) grantNewKey(c *command) bool {
+	if c.keys.count > 1 || t.inWaitingPeriod() || !t.hasSpaceFor(1) || t.TokensLeft() == 0 || t.keys.Find(c.hash, c.keys.first) != 0 {
+		return false
+	}
+	t.grant(t.requesterOf(c), t.notes.intern(c.note()), t.now, []keyID{t.keys.Add(c.hash, c.keys.first)})
+	return true
 }
 
 // attempt is an acquire that is being decided.
@@ -208,7 +221,7 @@ func (t *Table) surplus() int {
 func (t *Table) fitsKeyCap(a *attempt) bool {
 	for {
 		needed := t.spaceNeeded(a)
-		if needed == 0 || t.Keys()+t.Reserved()+needed <= t.settings.keyCap() && t.keys.Len()+needed <= CountMax {
+		if needed == 0 || t.hasSpaceFor(needed) {
 			return true
 		}
 		if !t.settings.TakeOverExpired || !t.endFirstUnwanted() {
@@ -216,6 +229,10 @@ func (t *Table) fitsKeyCap(a *attempt) bool {
 		}
 		t.assess(a)
 	}
+}
+
+func (t *Table) hasSpaceFor(holds int) bool {
+	return t.Keys()+t.Reserved()+holds <= t.settings.keyCap() && t.keys.Len()+holds <= CountMax
 }
 
 // spaceNeeded is how many holds an acquire adds if it is granted, or else how many

@@ -87,8 +87,13 @@ func (c *command) decode(b []byte) int {
 	}
 	c.since = l.since
 	c.decodeHead(b)
-	if l.keys > 0 {
-		end = c.keys.decode(b, end, l.keys > 1)
+	switch l.keys {
+	case 1: // no text follows
+		c.keys.count = 1
+		c.keys.first, end = keyAt(b, end)
+		return end
+	case SetMax:
+		end = c.keys.decode(b, end, true)
 	}
 	for i, begin := uint8(0), end; i < l.texts && end > 0; i++ {
 		var text []byte
@@ -147,6 +152,14 @@ func textAt(b []byte, at int) (text []byte, end int) {
 	return b[at+1 : end], end
 }
 
+// keyAt is textAt for a key. It also returns 0 for one that is empty or too long.
+func keyAt(b []byte, at int) (key []byte, end int) {
+	if key, end = textAt(b, at); len(key) == 0 || len(key) > KeyMax {
+		return nil, 0
+	}
+	return key, end
+}
+
 // keyList is the keys of a command or of a snapshot's record.
 type keyList struct {
 	count  int
@@ -172,8 +185,8 @@ func (l *keyList) decode(b []byte, at int, counted bool) (end int) {
 		}
 		l.count, at = int(b[at]), at+1
 	}
-	key, end := textAt(b, at)
-	if len(key) == 0 || len(key) > KeyMax {
+	key, end := keyAt(b, at)
+	if end == 0 {
 		return 0
 	}
 	l.first = key

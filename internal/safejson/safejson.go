@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -21,9 +22,13 @@ func Marshal(v any) ([]byte, error) {
 }
 
 // Escape returns the JSON text with \u escapes for all characters that are not printable.
-// Such characters can occur only inside strings, so the text keeps its meaning.
+// Such characters can occur only inside strings, so the text keeps its meaning. It may return
+// text itself.
 func Escape(text []byte) []byte {
 	const del = 0x7f // package json has dealt with everything below it
+	if !slices.ContainsFunc(text, func(b byte) bool { return b >= del }) {
+		return text
+	}
 	escaped := make([]byte, 0, len(text))
 	for _, r := range string(text) {
 		if r < del || strconv.IsPrint(r) {

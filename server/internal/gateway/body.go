@@ -24,6 +24,9 @@ func readValues(r *http.Request) (url.Values, error) {
 	if err != nil {
 		return nil, badRequest.errorf("invalid query: %v", err)
 	}
+	if r.Body == http.NoBody {
+		return values, nil
+	}
 	body, err := io.ReadAll(io.LimitReader(r.Body, bodyMaxBytes+1))
 	if err != nil {
 		return nil, badRequest.errorf("could not read the body: %v", err)
@@ -123,7 +126,7 @@ var jsonEscape = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)
 // hasLoneSurrogate reports whether a JSON string has an escape such as \udc80 without its
 // other half. The decoder turns each into U+FFFD, and so different keys into the same.
 func hasLoneSurrogate(quoted []byte) bool {
-	return slices.ContainsFunc(jsonEscape.FindAllSubmatch(quoted, -1), func(match [][]byte) bool { return match[1] != nil })
+	return bytes.IndexByte(quoted, '\\') >= 0 && slices.ContainsFunc(jsonEscape.FindAllSubmatch(quoted, -1), func(match [][]byte) bool { return match[1] != nil })
 }
 
 // parseMultipart does not use ReadForm, which skips a part whose name it cannot read.

@@ -8,11 +8,11 @@ package gateway
 import (
 	"context"
 	_ "embed"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -180,5 +180,5 @@ func (c *call) admit() (err error) {
 }
 
 func (c *call) count(status int) {
-	c.g.cfg.Metrics.GetOrCreateCounter(fmt.Sprintf(`ticketd_http_calls_total{call=%q,code="%d"}`, c.route.name, status)).Inc()
+	c.g.cfg.Metrics.GetOrCreateCounter(`ticketd_http_calls_total{call="` + c.route.name + `",code="` + strconv.Itoa(status) + `"}`).Inc()
 }

@@ -36,9 +36,9 @@ func (rt *route) parse(r *http.Request) (params, error) {
 	if err != nil {
 		return p, err
 	}
-	valid := slices.Concat(rt.required, rt.optional)
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if !slices.Contains(valid, name) {
+		if !slices.Contains(rt.required, name) && !slices.Contains(rt.optional, name) {
+			valid := slices.Concat(rt.required, rt.optional)
 			return p, badRequest.errorf("unknown parameter %.40q: expected a form or a JSON object with %s", name, strings.Join(valid, ", "))
 		}
 		if name == listParameter {
@@ -65,12 +65,19 @@ func (rt *route) parse(r *http.Request) (params, error) {
 	return p, nil
 }
 
+var (
+	keyForm     = fmt.Sprintf("1 to %d bytes of UTF-8 without spaces or line breaks", proto.KeyMaxBytes)
+	limitForm   = fmt.Sprintf("a whole number from 1 to %d; for no limit, use shared=true", proto.HoldersMax)
+	callIDsForm = fmt.Sprintf("up to %d call IDs, each of %s", abandonedMax, callIDForm)
+)
+
+// set reports whether value is valid, and if not, what was expected.
 func (p *params) set(name, value string) (expected string, ok bool) {
 	var err error
 	switch name {
 	case "key":
 		p.key = value
-		return fmt.Sprintf("1 to %d bytes of UTF-8 without spaces or line breaks", proto.KeyMaxBytes), proto.ValidKey([]byte(value))
+		return keyForm, proto.ValidKey([]byte(value))
 	case "token":
 		// With an exponent, it has been a float and may have been rounded to another holder's token.
 		p.token, err = strconv.ParseUint(value, 10, 64)
@@ -82,8 +89,7 @@ func (p *params) set(name, value string) (expected string, ok bool) {
 	case "limit":
 		n, err := strconv.ParseFloat(value, 64) // JSON has no integers, so 10 may arrive as 10.0 or 1e1
 		p.limit = int(n)
-		return fmt.Sprintf("a whole number from 1 to %d; for no limit, use shared=true", proto.HoldersMax),
-			err == nil && n >= 1 && n <= proto.HoldersMax && n == float64(p.limit)
+		return limitForm, err == nil && n >= 1 && n <= proto.HoldersMax && n == float64(p.limit)
 	case "shared":
 		p.shared, err = strconv.ParseBool(value)
 		return "true or false", err == nil
@@ -96,12 +102,14 @@ func (p *params) set(name, value string) (expected string, ok bool) {
 		return callIDForm, ok
 	case listParameter:
 		p.abandoned, ok = parseCallIDs(value)
-		return fmt.Sprintf("up to %d call IDs, each of %s", abandonedMax, callIDForm), ok
+		return callIDsForm, ok
 	}
 	return "", true
 }
 
 func setDuration(d *time.Duration, value string, least time.Duration) (expected string, ok bool) {
-	*d, ok = timetext.Parse(value)
-	return fmt.Sprintf("seconds or a duration such as 500ms or 5m, from %v to 49 days", least), ok && *d >= least && *d <= client.MaxLease
+	if *d, ok = timetext.Parse(value); ok && *d >= least && *d <= client.MaxLease {
+		return "", true
+	}
+	return fmt.Sprintf("seconds or a duration such as 500ms or 5m, from %v to 49 days", least), false
 }

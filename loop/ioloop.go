@@ -7,6 +7,8 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/panjf2000/gnet/v2"
+
+	"ticketing/consensus"
 )
 
 // ioLoop is a gnet event loop with the frontend of its clients. The first one also reads
@@ -21,10 +23,11 @@ type ioLoop struct {
 	turns      turnScheduler
 	busy       *metrics.PrometheusHistogram
 
-	plaintext  []byte // where TLS records are decrypted to
-	lastClient *conn  // the client that sent most recently
-	turnBytes  int    // read since the last turn
-	hasCalls   bool   // connections from members have queued calls for the driver since the last turn
+	plaintext  []byte                  // where TLS records are decrypted to
+	lastClient *conn                   // the client that sent most recently
+	nextYield  consensus.MonotonicTime // see awaitIfIdle
+	turnBytes  int                     // read since the last turn
+	hasCalls   bool                    // connections from members have queued calls for the driver since the last turn
 }
 
 func (s *Server) newIOLoop() *ioLoop {
@@ -115,9 +118,13 @@ func (l *ioLoop) OnTraffic(g gnet.Conn) gnet.Action {
 }
 
 // awaitIfIdle waits for the next event, unless a turn is due. Nor does it wait while the disk's
-// goroutine has a write to begin, which gets this thread sooner than another.
+// goroutine has a write to begin, which gets this thread sooner than another. Now and then it
+// lets gnet yield after all.
 func (l *ioLoop) awaitIfIdle() {
-	if l.turns.idle() && !l.driver.disk.hasQueued() {
+	switch {
+	case l.now >= l.nextYield:
+		l.nextYield = after(l.now, yieldInterval)
+	case l.turns.idle() && !l.driver.disk.hasQueued():
 		l.epoll.await()
 	}
 }

@@ -105,6 +105,10 @@ const (
 	// together with a request, such as a new connection, is delayed by that much at most.
 	awaitMax = 5 * time.Millisecond
 
+	// yieldInterval is how often such a loop lets gnet yield. After 10 ms without that, Go's monitor
+	// thread would take the processor from it, and then wake every 20 µs for a while.
+	yieldInterval = 3 * time.Millisecond
+
 	// sleepMax is the longest that a timer is set for. Go's timers stand still while the
 	// machine is suspended, so a longer one could ring much too late.
 	sleepMax = time.Second

@@ -14,8 +14,8 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 )
 
-// gcBallastBytes delays garbage collection on a small heap. Each log entry is a new
-// buffer, so a server with few keys would otherwise collect dozens of times a second
+// gcBallastBytes delays garbage collection on a small heap. In a cluster each log entry is a new
+// buffer, so a member with few keys would otherwise collect dozens of times a second
 // and spend a sixth of its time on it.
 const gcBallastBytes = 32 << 20
 

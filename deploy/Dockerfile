@@ -18,7 +18,7 @@ COPY --from=build --chown=65532:65532 /out/data /var/lib/ticketd
 USER 65532:65532
 VOLUME /var/lib/ticketd
 ENV TICKETD_DATA_DIR=/var/lib/ticketd
-EXPOSE 5225 5226 5280
+EXPOSE 5225 5226 5228 5280
 # The image has no shell or curl, so ticket queries /readyz.
 HEALTHCHECK --interval=5s --timeout=3s --start-period=10s --retries=3 CMD ["/usr/bin/ticket", "status", "--ready"]
 ENTRYPOINT ["/usr/bin/ticketd"]

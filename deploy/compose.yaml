@@ -1,18 +1,18 @@
 # A three-node cluster for trying things out. It does not survive the loss of its one machine.
-# How to start it: docs/DEPLOY.md.
+# This file alone has no TLS, and compose.tls.yaml adds it. How to start it: docs/DEPLOY.md.
 name: ticketd
 
 x-node: &node
   image: ticketd:local
-  command:
-    - serve
-    - --cluster=compose
-    - --listen=0.0.0.0:5225
-    - --listen-peer=0.0.0.0:5226
-    - --http=0.0.0.0:5280
-    - --auth-token-file=/run/secrets/auth
-    - --cluster-secret-file=/run/secrets/cluster
-    - --admin-token-file=/run/secrets/admin
+  command: [serve, --cluster=compose, "--listen=0.0.0.0:5225", "--listen3=0.0.0.0:5228", "--listen-peer=0.0.0.0:5226", "--http=0.0.0.0:5280"]
+  # Variables, so that `ticketd join` and `ticket` find the secrets too.
+  environment:
+    TICKETD_AUTH_TOKEN_FILE: /run/secrets/auth
+    TICKETD_CLUSTER_SECRET_FILE: /run/secrets/cluster
+    TICKETD_ADMIN_TOKEN_FILE: /run/secrets/admin
+    TICKETD_ALLOW_PLAIN_HTTP: "true"
+    TICKET_AUTH_TOKEN_FILE: /run/secrets/auth
+    TICKET_ADMIN_TOKEN_FILE: /run/secrets/admin
   secrets: [auth, cluster, admin]
   # One name for all members, so that clients need no new settings when the members change.
   networks: {default: {aliases: [locks]}}
@@ -45,15 +45,40 @@ services:
       context: ..
       dockerfile: deploy/Dockerfile
     volumes: ["node1:/var/lib/ticketd"]
-    ports: ["127.0.0.1:5280:5280"]
+    ports:
+      - ${PUBLISH_ON:-127.0.0.1}:5280:5280
+      - ${PUBLISH_ON:-127.0.0.1}:5241:5225
+      - ${PUBLISH_ON:-127.0.0.1}:5251:5228
   node2:
     <<: *node
     volumes: ["node2:/var/lib/ticketd"]
-    ports: ["127.0.0.1:5281:5280"]
+    ports:
+      - ${PUBLISH_ON:-127.0.0.1}:5281:5280
+      - ${PUBLISH_ON:-127.0.0.1}:5242:5225
+      - ${PUBLISH_ON:-127.0.0.1}:5252:5228
   node3:
     <<: *node
     volumes: ["node3:/var/lib/ticketd"]
-    ports: ["127.0.0.1:5282:5280"]
+    ports:
+      - ${PUBLISH_ON:-127.0.0.1}:5282:5280
+      - ${PUBLISH_ON:-127.0.0.1}:5243:5225
+      - ${PUBLISH_ON:-127.0.0.1}:5253:5228
+  node4:
+    <<: *node
+    profiles: [five]
+    volumes: ["node4:/var/lib/ticketd"]
+    ports:
+      - ${PUBLISH_ON:-127.0.0.1}:5283:5280
+      - ${PUBLISH_ON:-127.0.0.1}:5244:5225
+      - ${PUBLISH_ON:-127.0.0.1}:5254:5228
+  node5:
+    <<: *node
+    profiles: [five]
+    volumes: ["node5:/var/lib/ticketd"]
+    ports:
+      - ${PUBLISH_ON:-127.0.0.1}:5284:5280
+      - ${PUBLISH_ON:-127.0.0.1}:5245:5225
+      - ${PUBLISH_ON:-127.0.0.1}:5255:5228
 
   init1:
     <<: *init
@@ -72,6 +97,8 @@ volumes:
   node1:
   node2:
   node3:
+  node4:
+  node5:
 
 # Compose mounts these files with their own permissions. They must be owned by the
 # image's user (65532) and not be readable by others.

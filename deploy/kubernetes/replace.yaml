@@ -50,7 +50,8 @@ spec:
             - ticketd.ticketd.svc.cluster.local
             - --address=ticketd-NODE.ticketd.ticketd.svc.cluster.local
             - --replaces=NODE
-            - --cluster-secret-file=/etc/ticketd/cluster
+          envFrom:
+            - configMapRef: {name: ticketd-settings}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -1,4 +1,19 @@
 # A three-member cluster. Create the secret `ticketd` and apply init.yaml first.
+# This file alone has no TLS, and kustomization.yaml adds it.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: ticketd-settings
+  namespace: ticketd
+# For the members, for the job of replace.yaml, and for `ticket` in a member's pod.
+data:
+  TICKETD_AUTH_TOKEN_FILE: /etc/ticketd/auth
+  TICKETD_CLUSTER_SECRET_FILE: /etc/ticketd/cluster
+  TICKETD_ADMIN_TOKEN_FILE: /etc/ticketd/admin
+  TICKETD_ALLOW_PLAIN_HTTP: "true"
+  TICKET_AUTH_TOKEN_FILE: /etc/ticketd/auth
+  TICKET_ADMIN_TOKEN_FILE: /etc/ticketd/admin
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -14,6 +29,18 @@ spec:
   ports:
     - {name: locks, port: 5225}
     - {name: peers, port: 5226}
+    - {name: wire3, port: 5228}
+    - {name: http, port: 5280}
+---
+# Any member takes HTTP lock calls, but most callers try only one address. This one leads to a ready member.
+apiVersion: v1
+kind: Service
+metadata:
+  name: ticketd-http
+  namespace: ticketd
+spec:
+  selector: {app.kubernetes.io/name: ticketd}
+  ports:
     - {name: http, port: 5280}
 ---
 apiVersion: policy/v1
@@ -70,18 +97,19 @@ spec:
           args:
             - serve
             - --listen=0.0.0.0:5225
+            - --listen3=0.0.0.0:5228
             - --listen-peer=0.0.0.0:5226
             - --http=0.0.0.0:5280
-            - --auth-token-file=/etc/ticketd/auth
-            - --cluster-secret-file=/etc/ticketd/cluster
-            - --admin-token-file=/etc/ticketd/admin
             - --log-format=json
+          envFrom:
+            - configMapRef: {name: ticketd-settings}
           env:
             - name: TICKETD_CLUSTER
               valueFrom: {configMapKeyRef: {name: ticketd-members, key: cluster}}
           ports:
             - {name: locks, containerPort: 5225}
             - {name: peers, containerPort: 5226}
+            - {name: wire3, containerPort: 5228}
             - {name: http, containerPort: 5280}
           # The delay keeps an update from stopping the next pod before both other
           # members have reconnected to this one. They dial the address it connects from.

@@ -289,6 +289,13 @@ proxies: need-go ## follow docs/PROXIES.md with HAProxy and nginx, and print how
 image-check: need-go ## run the container image, alone and with Compose (Debian, root)
 	deploy/trials/container
 
+.PHONY: kubernetes-check
+kubernetes-check: need-go ## check the Kubernetes files against a real API server, and run their pods (root, micromamba)
+	@.ci/install curl jq python3
+	$(GO) mod download # the trial has no network
+	deploy/trials/control-plane deploy/trials/node/run deploy/trials/manifests
+	deploy/trials/control-plane deploy/trials/rollout
+
 .PHONY: test-programs
 test-programs:
 	@.ci/install openssl redis-server ip=iproute2 mkfs.ext4=e2fsprogs mmdebstrap systemd-nspawn=systemd-container
@@ -308,6 +315,6 @@ nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, 
 	@.ci/parts "build mutants bench-guard"
 	@NIGHTLY=1 TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen jepsen-members"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
-	  "conformance-full proxies shedlock jepsen-canary bank deploy-check image-check" \
+	  "conformance-full proxies shedlock jepsen-canary bank deploy-check image-check kubernetes-check" \
 	  "report-browser test compat race-tools" \
 	  "python-frameworks installed fencing-all fuzz sim explore lint-other random-mutants"

@@ -112,6 +112,7 @@ func TestStatusSaysWhetherAllIsWell(t *testing.T) {
 		if err := json.Unmarshal([]byte(body), &s); err != nil {
 			t.Fatal(err)
 		}
+		s.server.Scheme = "http"
 		_, verdict := s.verdict()
 		if table := stable(s.memberTable().render(false)); !strings.HasPrefix(verdict, want[0]) || !strings.Contains(table, want[1]) {
 			t.Errorf("%s gives\n%s\n%s", body, verdict, table)

@@ -68,6 +68,7 @@ type Config struct {
 	MaxInflight      uint32
 	MaxConns         int // 0: as many as the limit on open files allows
 	IOLoops          int
+	LogHistory       bool
 	Pprof            bool
 
 	// The rest is what the server takes from the process that it runs in.

@@ -28,11 +28,12 @@ import (
 
 // Server is a running standalone server or cluster member. It is safe for concurrent use.
 type Server struct {
-	cfg     Config
-	backend *backend.Backend
-	web     *web
-	replica *replica
-	loop    *loop.Server
+	cfg        Config
+	backend    *backend.Backend
+	historyLog *backend.HistoryLog // nil without Config.LogHistory
+	web        *web
+	replica    *replica
+	loop       *loop.Server
 
 	stopJobs context.CancelFunc // ends the background jobs
 	jobs     sync.WaitGroup
@@ -62,6 +63,10 @@ func Start(cfg Config) (*Server, error) {
 	s.backend.Attach(&backend.Replica{Node: s.replica.node, Loop: s.loop, Store: s.replica.health})
 	s.logReady()
 	s.jobs.Go(func() { warnAboutTokens(ctx, s.backend, cfg.TokenFloor, cfg.Log.Logger) })
+	if cfg.LogHistory {
+		s.historyLog = s.backend.HistoryLog()
+		s.jobs.Go(func() { s.historyLog.Follow(ctx) })
+	}
 	if cfg.Member != nil {
 		s.jobs.Go(func() { s.stopWhenRetired(ctx) })
 	}
@@ -136,6 +141,9 @@ func (s *Server) close() error {
 	s.backend.Detach()
 	s.web.close()
 	s.jobs.Wait()
+	if s.historyLog != nil {
+		s.historyLog.Finish(s.replica.node)
+	}
 	if s.replica == nil {
 		return nil
 	}

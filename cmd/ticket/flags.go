@@ -26,7 +26,7 @@ type cli struct {
 	Doctor  doctorFlags  `cmd:"" help:"Look for problems on all members, and say what to do about them."`
 	Locks   locksFlags   `cmd:"" aliases:"ls" help:"List held locks, oldest first."`
 	Waiters waitersFlags `cmd:"" help:"List who waits for a key, in the order of arrival."`
-	History historyFlags `cmd:"" help:"Show how recent notable locks ended, newest first."`
+	History historyFlags `cmd:"" help:"Show who held a key and who was refused, newest first."`
 	Watch   watchFlags   `cmd:"" help:"Show who holds a key, and each change as it happens."`
 
 	ForceRelease forceFlags   `cmd:"" help:"Release a lock regardless of its holder."`

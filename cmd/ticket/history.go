@@ -8,58 +8,92 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 
 	"ticketing/internal/api"
 )
 
 type historyFlags struct {
-	Key   *lockKey `arg:"" optional:"" help:"Key to show (default: all keys)."`
-	Limit int      `default:"100" env:"-" placeholder:"N" help:"Maximum number of records (default ${default}, at most 10000)."`
+	Key    *lockKey `arg:"" optional:"" help:"Key to show (default: all keys)."`
+	Prefix string   `env:"-" placeholder:"TEXT" help:"Show only keys that begin with this."`
+	Since  moment   `env:"-" placeholder:"TIME" help:"Show only what ended after this time: 8h (ago), 03:00, or 2026-01-31T03:00."`
+	Until  moment   `env:"-" placeholder:"TIME" help:"Show only what began before this time."`
+	Limit  int      `default:"100" env:"-" placeholder:"N" help:"Maximum number of holds, and of refusals (default ${default}, at most 10000)."`
+	Story  bool     `env:"-" help:"With --json: print holders, holds, refusals and how far back they reach, not only the holds."`
 }
 
 // Help is printed below the flags.
 func (*historyFlags) Help() string {
-	return `The server keeps recent locks that expired, were released by force, or were held or waited for longer than a second. WAITERS is the length of the queue when the lock ended, WAITED how long its first had waited.
+	return `Examples:
 
-Examples:
+    ticket history report --since 8h
+    ticket history --prefix billing/ --since 02:50 --until 03:10
+    ticket history report --json --story
 
-    ticket history report
-    ticket history --limit 10 --json`
+A line is a client that held the key, or one that asked or waited for it in vain, with what was in its way. A hold is recorded if it turned somebody away, expired, was released by force, or was held or waited for longer than a second. Times are local. A last line, on standard error, says how far back the records are complete.`
 }
 
 // Validate is called by the parser.
 func (f *historyFlags) Validate() error {
-	if f.Limit < 1 || f.Limit > api.RowsMax {
+	switch {
+	case f.Limit < 1 || f.Limit > api.RowsMax:
 		return fmt.Errorf("--limit must be from 1 to %d", api.RowsMax)
+	case !f.Until.IsZero() && f.Until.Before(f.Since.Time):
+		return fmt.Errorf("--until (%s) is before --since (%s)", localTime(f.Until.Time), localTime(f.Since.Time))
 	}
 	return nil
 }
 
-// Run lists locks that have ended.
+// Run tells what has happened to some keys.
 func (f *historyFlags) Run(a *adminClient, out *output) error {
 	server, stale, err := a.lister()
 	if err != nil {
 		return a.explain(err)
 	}
-	query := url.Values{"limit": {strconv.Itoa(f.Limit)}}
-	if f.Key != nil {
-		query.Set("key", string(*f.Key))
+	var story api.Story
+	var body []byte
+	get := func(path string, into any) (err error) {
+		body, err = a.ask(context.Background(), server, http.MethodGet, path, f.query())
+		return cmp.Or(err, decode(server, body, into))
 	}
-	var ended []api.EndedLock
-	body, err := a.ask(context.Background(), server, http.MethodGet, "/locks/history", query)
-	if err := cmp.Or(err, decode(server, body, &ended)); err != nil {
+	onlyHolds := out.json && !f.Story
+	if !onlyHolds {
+		err = get("/locks/story", &story)
+	}
+	if onlyHolds || !out.json && notFound(err) && f.Since.IsZero() && f.Until.IsZero() { // release 1.1.0 has only this
+		err = get("/locks/history", &story.Holds)
+		story.MoreHolds = len(story.Holds) == f.Limit
+	}
+	if err != nil {
 		return a.explain(suggestUpgrade(err))
 	}
 	a.announceList(out, server, stale)
 	if out.json {
 		return out.print("%s", body)
 	}
-	if len(ended) == 0 {
+	if err := out.print("%s", storyTable(&story, f.Key == nil).render(out.paint)); err != nil {
+		return err
+	}
+	if len(story.Holders)+len(story.Holds)+len(story.Refusals) == 0 {
 		out.warnf("no records: %s", a.whyNoHistory(server))
 	}
-	return out.print("%s", historyTable(ended).render(out.paint))
+	for _, remark := range storyRemarks(&story, f.Since.Time) {
+		out.warnf("%s", remark)
+	}
+	return nil
+}
+
+func (f *historyFlags) query() url.Values {
+	query := url.Values{"limit": {strconv.Itoa(f.Limit)}, "prefix": {f.Prefix}}
+	if f.Key != nil {
+		query.Set("key", string(*f.Key))
+	}
+	for name, m := range map[string]moment{"since": f.Since, "until": f.Until} {
+		if !m.IsZero() {
+			query.Set(name, m.Format(time.RFC3339Nano))
+		}
+	}
+	return query
 }
 
 // whyNoHistory keeps an empty list under older rules from reading as "nothing happened".
@@ -68,31 +102,18 @@ func (a *adminClient) whyNoHistory(server url.URL) string {
 	if s, err := a.status(context.Background(), server); err == nil && s.Rules.Active < historyRules {
 		return fmt.Sprintf("the server keeps none before rules version %d; see ticket status and ticket upgrade", historyRules)
 	}
-	return "only recent locks that expired, were forced, or were held or waited for longer than a second are kept"
+	return "only recent locks that turned somebody away, expired, were forced, or were held or waited for longer than a second are kept"
 }
 
-// suggestUpgrade explains the 404 of a route that release 1.0.0 lacks.
+func notFound(err error) bool {
+	response, _ := errors.AsType[api.ResponseError](err)
+	return response.Code == http.StatusNotFound
+}
+
+// suggestUpgrade explains the 404 of a route that an older release lacks.
 func suggestUpgrade(err error) error {
-	if response, _ := errors.AsType[api.ResponseError](err); response.Code == http.StatusNotFound {
+	if notFound(err) {
 		return fmt.Errorf("%w; this command needs a newer ticketd", err)
 	}
 	return err
-}
-
-// historyTable has spaces only in its last column, for the sake of scripts.
-func historyTable(ended []api.EndedLock) *table {
-	var t table
-	t.add(bold, "ENDED", "KEY", "TOKEN", "HELD", "WAITERS", "WAITED", "HOW", "HOLDER")
-	for _, e := range ended {
-		style, at := plain, "-"
-		if e.Reason == "expired" || e.Reason == "forced" {
-			style = yellow
-		}
-		if !e.EndedAt.IsZero() {
-			at = e.EndedAt.Local().Format(time.RFC3339)
-		}
-		t.add(style, at, printable(e.Key), strconv.FormatUint(e.Token, 10), fmt.Sprintf("%.1fs", e.HeldS),
-			strconv.Itoa(e.Waiters), fmt.Sprintf("%.1fs", e.WaitedS), strings.ReplaceAll(e.Reason, " ", "-"), heldLock{Client: e.Client}.holder())
-	}
-	return &t
 }

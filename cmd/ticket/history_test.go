@@ -68,8 +68,10 @@ func TestAnEmptyHistoryNamesTheUpgradeIfThatIsWhy(t *testing.T) {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/status" {
 				fmt.Fprintf(w, `{"role":"single","rules":{"active":%d}}`, rules)
-			} else {
+			} else if r.URL.Path == "/locks/history" {
 				fmt.Fprint(w, "[]")
+			} else {
+				http.NotFound(w, r) // as release 1.1.0
 			}
 		}))
 		t.Cleanup(server.Close)

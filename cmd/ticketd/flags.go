@@ -75,9 +75,10 @@ type serveFlags struct {
 	IOLoops          int    `group:"limits" name:"io-loops" default:"0" placeholder:"N" help:"Number of event loops that serve clients (default: 1 up to five processors, and one more for every two beyond four)."`
 	MaxInflight      uint32 `group:"limits" default:"65536" placeholder:"N" help:"Maximum number of in-flight requests per connection (default ${default})."`
 
-	LogFormat string     `group:"logging" enum:"text,json" default:"text" placeholder:"text|json" help:"Format of the log on standard error (default ${default})."`
-	LogLevel  slog.Level `group:"logging" default:"info" placeholder:"LEVEL" help:"Minimum log level: debug, info, warn, error (default ${default})."`
-	Pprof     bool       `group:"logging" help:"Serve Go profiles at /debug/pprof/ of --http."`
+	LogFormat  string     `group:"logging" enum:"text,json" default:"text" placeholder:"text|json" help:"Format of the log on standard error (default ${default})."`
+	LogLevel   slog.Level `group:"logging" default:"info" placeholder:"LEVEL" help:"Minimum log level: debug, info, warn, error (default ${default})."`
+	LogHistory bool       `group:"logging" help:"Also write each record of the history to the log, as a line of JSON."`
+	Pprof      bool       `group:"logging" help:"Serve Go profiles at /debug/pprof/ of --http."`
 }
 
 // headings are those of "ticketd serve --help", by the group of the flag.

@@ -115,14 +115,14 @@ func TestATeamCannotSeeOrForceAnothersLock(t *testing.T) {
 	for path, want := range map[string]string{
 		"/locks": "a/joint", "/locks?limit=1": "shared/x", "/locks?prefix=b/": "[]", "/locks?contains=hid": "[]",
 		"/locks?sort=-waiters": "a/joint", "/locks?sort=key&limit=2": "shared/x", "/locks?after=1:b/&limit=1": "shared/x",
-		"/locks/history": "a/x", "/locks/history?limit=1": `"name": "team-a"`, "/locks/waiters?key=shared/x": "[]",
+		"/locks/story": "a/x", "/locks/history": "a/x", "/locks/history?limit=1": `"name": "team-a"`, "/locks/waiters?key=shared/x": "[]",
 		"/status": "keys", "/status/rates": "[", "/metrics": "ticketd_denied_requests_total 0", "/rights": "team-a",
 	} {
 		if body := s.wantAs("alpha", "GET "+path, 200, want); strings.Contains(body, "hidden") {
 			t.Errorf("%s reveals a key: %s", path, body)
 		}
 	}
-	for _, route := range []string{"GET /locks", "GET /locks/waiters", "GET /locks/history", "GET /locks/watch", "POST /locks/release"} {
+	for _, route := range []string{"GET /locks", "GET /locks/waiters", "GET /locks/history", "GET /locks/story", "GET /locks/watch", "POST /locks/release"} {
 		s.wantAs("alpha", route+"?key=b/hidden", 403, "right for key")
 		s.wantAs("alpha", route+"?key=b/free", 403, "right for key")
 	}

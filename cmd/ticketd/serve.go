@@ -70,6 +70,7 @@ func (f *serveFlags) copySettings(cfg *server.Config) {
 	cfg.MaxHTTPWaiters, cfg.MaxInflight, cfg.MaxConns = f.MaxHTTPWaiters, f.MaxInflight, f.MaxConns
 	cfg.MaxWatchers = int(f.MaxWatchers)
 	cfg.IOLoops, cfg.Pprof = cmp.Or(f.IOLoops, cfg.IOLoops), f.Pprof
+	cfg.LogHistory = f.LogHistory
 }
 
 // check validates the flags against each other.

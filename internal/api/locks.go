@@ -1,7 +1,5 @@
 package api
 
-import "time"
-
 // RowsMax is the most rows that one response lists.
 const RowsMax = 10_000
 
@@ -48,20 +46,6 @@ type Waiter struct {
 	Limit      int      `json:"limit"`
 	// Detached means that its position is kept for a client that has yet to reconnect.
 	Detached bool `json:"detached"`
-	Client
-}
-
-// EndedLock is a record in the history of notable locks.
-type EndedLock struct {
-	Key     string    `json:"key"`
-	Token   uint64    `json:"token,string"`
-	Owner   uint64    `json:"owner,string"`
-	Reason  string    `json:"reason"`
-	EndedAt time.Time `json:"ended_at,omitzero"`
-	HeldS   float64   `json:"held_s"`
-	// Waiters is the length of the queue at the end, WaitedS how long its first had waited.
-	Waiters int     `json:"waiters"`
-	WaitedS float64 `json:"waited_s"`
 	Client
 }
 

@@ -14,12 +14,13 @@ type Logger struct {
 	*slog.Logger
 	out    *Writer
 	format string
+	json   *slog.Logger
 }
 
 // NewLogger returns a log in the format "text" or "json". Call it before anything is written
 // to out.
 func NewLogger(out *Writer, format string, level slog.Level) *Logger {
-	l := &Logger{newSlog(out, format, level), out, format}
+	l := &Logger{newSlog(out, format, level), out, format, newSlog(out, "json", slog.LevelInfo)}
 	out.dropNotice = func(lines uint64) []byte { return l.warning("log lines dropped", "lines", lines) }
 	return l
 }
@@ -38,6 +39,9 @@ func (l *Logger) warning(msg string, args ...any) []byte {
 	newSlog(&line, l.format, slog.LevelWarn).Warn(msg, args...)
 	return line.Bytes()
 }
+
+// JSON logs a line for programs to read, regardless of --log-format and --log-level.
+func (l *Logger) JSON(msg string, args ...any) { l.json.Info(msg, args...) }
 
 // MemberChange is the action of the audit lines about the member list.
 const MemberChange = "change of members"

@@ -30,7 +30,7 @@ type fakeServer struct {
 	err      error
 	held     []api.Lock
 	queue    []api.Waiter
-	history  []api.EndedLock
+	story    api.Story
 	rates    []Rate
 	asked    Query
 	released []Release
@@ -43,7 +43,7 @@ func (s *fakeServer) serve(t *testing.T, tokens ...string) *httptest.Server {
 	cfg := Config{Source: Source{
 		Ready: func(context.Context) error { return nil }, Status: s.getStatus, Locks: s.list,
 		Waiters: func(context.Context, Query) ([]api.Waiter, error) { return s.queue, nil },
-		History: func(context.Context, Query) ([]api.EndedLock, error) { return s.history, nil },
+		Story:   func(context.Context, Query) (api.Story, error) { return s.story, nil },
 		Rates:   func() []Rate { return s.rates },
 		Release: s.release,
 	}}

@@ -20,7 +20,19 @@ func sharedKeys(semaphore string) *fakeServer {
 		{Key: semaphore, Token: 8, Limit: 2, Place: new(1), Waiters: 1, Client: api.Client{Address: "192.0.2.2:4002"}},
 	}
 	s.queue = []api.Waiter{{Owner: 5, Detached: true, Limit: 1}, {Client: api.Client{Note: "reader"}}}
-	s.history = []api.EndedLock{{Key: semaphore, Reason: "expired", EndedAt: time.Now().AddDate(0, 0, -2), HeldS: 61, Waiters: 2, WaitedS: 30}}
+	then, backup := time.Now().AddDate(0, 0, -2), api.Client{Note: "backup@db-1 pid 51 dump", Address: "192.0.2.3:4003"}
+	s.story = api.Story{
+		Holds: []api.EndedLock{{
+			Key: semaphore, Token: 5, Reason: "expired", GrantedAt: then, EndedAt: then.Add(61 * time.Second), HeldS: 40, Waiters: 2, WaitedS: 30,
+			InTheWay: true, Client: backup,
+		}},
+		Refusals: []api.Refusal{{
+			Key: semaphore, Reason: "timed out", Count: 3, AskedAt: then.Add(time.Second), EndedAt: then.Add(time.Minute), WaitedS: 10,
+			Client:   api.Client{Note: "cron@web-1 pid 22 report", Address: "192.0.2.4:4004"},
+			Obstacle: api.Obstacle{Kind: api.ObstacleHolder, Holders: 2, Token: 5, Since: then, Client: backup},
+		}},
+		CompleteSince: api.Reach{Refusals: then, HoldsInTheWay: then, Holds: then.Add(time.Hour)},
+	}
 	return s
 }
 
@@ -44,7 +56,13 @@ func TestALinkToAKeyInABrowser(t *testing.T) {
 	}
 	awaitText(p, "#queue", "1. owner 5 detached")
 	awaitText(p, "#queue", "2. reader shared")
-	awaitText(p, "#history", "expired\t1 m 01 s\t2, for 30 s")
+	for _, want := range []string{
+		"turned somebody away 2 waiting, for 30 s", "expired\theld 1 m 01 s", "report 3 times", "the last time held by backup@db-1 pid 51 dump since",
+		"timed out\twaited up to 10 s",
+	} {
+		awaitText(p, "#history", want)
+	}
+	awaitText(p, "#reach", "; refusals since")
 	picture(p, "shared")
 	click(p, "#locks tr:nth-child(2) .release")
 	click(p, "#ask-yes")

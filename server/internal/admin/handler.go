@@ -59,6 +59,7 @@ func Handler(cfg Config) http.Handler {
 	private("GET /locks", aboutKeys(credentials.Read, locksParams, listOf(h.locks, locksTimeout)))
 	private("GET /locks/waiters", aboutKeys(credentials.Read, waitersParams, listOf(h.source.Waiters, answerTimeout)))
 	private("GET /locks/history", aboutKeys(credentials.Read, historyParams, listOf(h.source.History, answerTimeout)))
+	private("GET /locks/story", aboutKeys(credentials.Read, historyParams, h.story))
 	private("GET /locks/watch", aboutKeys(credentials.Read, watchParams, h.watch))
 	private("POST /locks/release", requireSameOrigin(cfg.Hosts, aboutKeys(credentials.Write, releaseParams, h.release)))
 	settings := newSettings(&cfg)

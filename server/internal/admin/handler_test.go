@@ -34,6 +34,7 @@ func (f *fakeSource) source() Source {
 			f.asked = q
 			return f.locks, f.err
 		},
+		Story:   func(context.Context, Query) (api.Story, error) { return api.Story{}, f.err },
 		History: func(context.Context, Query) ([]api.EndedLock, error) { return nil, f.err },
 		Waiters: func(_ context.Context, q Query) ([]api.Waiter, error) {
 			f.askedFor = fmt.Sprint(q.Key, " ", q.Limit)
@@ -227,7 +228,7 @@ func TestListsWaitForEachOther(t *testing.T) {
 func TestUnknownHostIsRejected(t *testing.T) {
 	open := Handler(Config{Source: (&fakeSource{}).source(), Hosts: []string{"db-1.example.net:5280"}})
 	secured := Handler(Config{Source: (&fakeSource{}).source(), Secrets: oneSecret, Refused: func(*http.Request) {}})
-	for _, path := range []string{"/status", "/locks", "/metrics", "/locks/waiters?key=k", "/locks/history"} {
+	for _, path := range []string{"/status", "/locks", "/metrics", "/locks/waiters?key=k", "/locks/history", "/locks/story"} {
 		for host, want := range map[string]int{"evil.example:5280": 403, "db-1.example.net": 200, "localhost:5280": 200, "[::1]": 200} {
 			r := request("GET", path)
 			r.Host = host

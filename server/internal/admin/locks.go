@@ -41,6 +41,18 @@ func listOf[T any](list func(context.Context, Query) ([]T, error), timeout time.
 	}
 }
 
+func (h *handler) story(w http.ResponseWriter, r *http.Request, q Query) {
+	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
+	defer cancel()
+	s, err := h.source.Story(ctx, q)
+	if err != nil {
+		fail(w, err)
+		return
+	}
+	s.Holders, s.Holds, s.Refusals = notNil(s.Holders), notNil(s.Holds), notNil(s.Refusals)
+	writeJSON(w, s)
+}
+
 // locks runs one scan at a time, which bounds the load on the event loop. Looking up
 // one key is not a scan.
 func (h *handler) locks(ctx context.Context, q Query) ([]api.Lock, error) {

@@ -28,14 +28,26 @@ type Query struct {
 	// AfterToken and AfterKey are the last lock of the previous page, if any.
 	AfterToken uint64
 	AfterKey   string
+	// Since and Until bound a period of the history.
+	Since, Until time.Time
 	// Caller sees only the keys that it may read. It is nil for an operator.
 	Caller *credentials.Identity
 }
 
 // Matches reports whether the response may contain key.
 func (q *Query) Matches(key string) bool {
-	return (q.Key == "" || key == q.Key) && strings.HasPrefix(key, q.Prefix) && strings.Contains(key, q.Contains) &&
-		(q.Caller == nil || q.Caller.May(credentials.Read, key))
+	return (q.Key == "" || key == q.Key) && strings.HasPrefix(key, q.Prefix) && strings.Contains(key, q.Contains) && q.MayRead(key)
+}
+
+// MayRead reports whether the caller may learn anything about key.
+func (q *Query) MayRead(key string) bool {
+	return q.Caller == nil || q.Caller.May(credentials.Read, key)
+}
+
+// Overlaps reports whether something that lasted from began to ended falls into the period, at
+// least in part. A zero time is unknown, and excludes nothing.
+func (q *Query) Overlaps(began, ended time.Time) bool {
+	return (ended.IsZero() || !ended.Before(q.Since)) && (q.Until.IsZero() || !began.After(q.Until))
 }
 
 // orders are the values of sort=. A leading minus reverses one.
@@ -70,7 +82,7 @@ type params struct {
 
 var (
 	locksParams   = params{names: []string{"key", "prefix", "contains", "waited", "held_for", "sort", "limit", "after"}, limitMax: api.RowsMax}
-	historyParams = params{names: []string{"key", "prefix", "contains", "limit"}, limitMax: api.RowsMax}
+	historyParams = params{names: []string{"key", "prefix", "contains", "since", "until", "limit"}, limitMax: api.RowsMax}
 	waitersParams = params{names: []string{"key", "limit"}, needsKey: true, limitMax: api.WaitersMax}
 	watchParams   = params{names: []string{"key"}, needsKey: true}
 	releaseParams = params{names: []string{"key", "token"}, needsKey: true}
@@ -96,8 +108,20 @@ func (p params) parse(w http.ResponseWriter, r *http.Request) (Query, error) {
 		return Query{}, errors.New("missing required parameter: key")
 	case q.Sort != "" && q.AfterKey != "":
 		return Query{}, errors.New("after cannot be combined with sort")
+	case !q.Until.IsZero() && q.Until.Before(q.Since):
+		return Query{}, errors.New("until is before since")
 	}
 	return q, nil
+}
+
+const expectedTime = "how long ago, such as 8h, or a time such as 2026-01-31T03:00:00Z"
+
+func parseTime(text string) (time.Time, bool) {
+	if ago, ok := timetext.Parse(text); ok {
+		return time.Now().Add(-ago), true
+	}
+	at, err := time.Parse(time.RFC3339, strings.Replace(text, " ", "+", 1)) // a + that was not escaped arrives as a space
+	return at, err == nil
 }
 
 // set parses one parameter into q.
@@ -116,6 +140,12 @@ func (p params) set(q *Query, name, value string) (expected string, ok bool) {
 	case "held_for":
 		q.HeldFor, ok = timetext.Parse(value)
 		return "seconds, or a duration such as 90s or 5m", ok
+	case "since":
+		q.Since, ok = parseTime(value)
+		return expectedTime, ok
+	case "until":
+		q.Until, ok = parseTime(value)
+		return expectedTime, ok
 	case "sort":
 		if value != "-held" { // the table's own order, which needs no scan
 			q.Sort = value

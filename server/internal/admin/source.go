@@ -30,6 +30,8 @@ type Source struct {
 	Waiters func(ctx context.Context, q Query) ([]api.Waiter, error)
 	// History lists notable locks that have ended, newest first.
 	History func(ctx context.Context, q Query) ([]api.EndedLock, error)
+	// Story adds the refusals, the holders of q.Key, and how far back the records reach.
+	Story func(ctx context.Context, q Query) (api.Story, error)
 	// Watch returns the holders of q.Key and, until stop, calls notify for each later
 	// change, one call at a time. An EventStale means that changes were missed.
 	Watch func(ctx context.Context, q Query, notify func(api.Event)) (holders []api.Lock, stop func(), err error)

@@ -69,7 +69,7 @@ func TestABodyThatSaysNothingIsAccepted(t *testing.T) {
 func TestAReadWithAnUnreadablePartIsRefused(t *testing.T) {
 	h := Handler(Config{Source: (&fakeSource{}).source()})
 	// HEAD, so that a watch that is accepted ends.
-	for _, path := range []string{"/locks", "/locks/history", "/locks/waiters", "/locks/watch", "/status", "/metrics", "/rights"} {
+	for _, path := range []string{"/locks", "/locks/history", "/locks/story", "/locks/waiters", "/locks/watch", "/status", "/metrics", "/rights"} {
 		for _, r := range []*http.Request{
 			request("HEAD", path+"?key=a;b"),
 			request("HEAD", path+"?key=100%"),

@@ -76,7 +76,7 @@ func (b *Backend) Status(ctx context.Context) (api.Status, error) { return b.mon
 func (b *Backend) Source() admin.Source {
 	src := admin.Source{
 		Ready: b.Ready, Serving: b.serving, Metrics: b.metrics, Status: b.Status, Rates: b.monitor.Rates,
-		Locks: b.Locks, Waiters: b.waiters, History: b.history, Watch: b.watch,
+		Locks: b.Locks, Waiters: b.waiters, History: b.history, Story: b.story, Watch: b.watch,
 		Release: b.release, Upgrade: b.upgrade,
 	}
 	if b.cfg.Member != nil {

@@ -184,6 +184,7 @@ func readingJobs() []job {
 			}
 			m.settle()
 			w.time(func() { listHistory(m.Node, &admin.Query{Limit: api.RowsMax}) })
+			w.time(func() { reachOf(m.Node, &admin.Query{}) })
 		}},
 		{"mass expiry", usualTable, flat, massExpiry},
 	}

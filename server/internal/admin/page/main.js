@@ -4,7 +4,7 @@ import { ask, setToken } from "./api.js";
 import { showHealth, showNoStatus, showPulse } from "./banner.js";
 import { Chart } from "./chart.js";
 import { showFindings } from "./findings.js";
-import { loadHistory } from "./history.js";
+import * as history from "./history.js";
 import { loadQueue, selectedKey, showSelectedKey } from "./key.js";
 import * as locks from "./locks.js";
 import { showNodes, votes } from "./nodes.js";
@@ -54,7 +54,7 @@ async function loadLists(signal) {
   await loadRights(signal);
   const key = selectedKey(), contains = one("#filter").value;
   const filter = key ? { key } : { contains };
-  return Promise.all([locks.load(filter, signal), loadHistory(filter, signal), key && loadQueue(key, signal)]);
+  return Promise.all([locks.load(filter, signal), history.load(filter, signal), key && loadQueue(key, signal)]);
 }
 
 function listsLoaded(failure) {
@@ -104,6 +104,7 @@ addEventListener("hashchange", () => {
 document.addEventListener("visibilitychange", pollIfVisible);
 
 locks.start(() => lists.start());
+history.start(() => lists.start());
 release.start(() => lists.start(), askForToken);
 showSelectedKey();
 pollIfVisible();

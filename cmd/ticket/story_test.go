@@ -1,0 +1,59 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/internal/api"
+)
+
+func TestHistorySaysWhyAJobDidNotGetItsLock(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	wantCode(t, ticket(t, s, "acquire", "jobs/report", "--lease=1h", "--note=backup"), 0)
+	if ticket(t, s, "acquire", "jobs/report", "--lease=1h", "--wait=0", "--note=nightly").Run() == nil {
+		t.Fatal("it has the lock")
+	}
+	stdout, stderr := wantCode(t, ticket(t, s, "history", "jobs/report", "--since=8h"), 0)
+	wantLines(t, stdout, "BEGAN", " holds ", " nightly; held by backup since ")
+	if !strings.Contains(stderr, "the records are complete only since ") {
+		t.Errorf("it does not say how far back it knows: %s", stderr)
+	}
+	stdout, _ = wantCode(t, ticket(t, s, "history", "--prefix=jobs/"), 0)
+	wantLines(t, stdout, "KEY", "jobs/report")
+	stdout, _ = wantCode(t, ticket(t, s, "history", "--prefix=jobs/", "--until=1h"), 0)
+	wantLines(t, stdout, "KEY")
+	if stdout, _ = wantCode(t, ticket(t, s, "history", "--json", "--story"), 0); !strings.Contains(stdout, `"nightly"`) {
+		t.Errorf("the refusal is not in %s", stdout)
+	}
+	wantCode(t, ticket(t, s, "history", "--since=1h", "--until=2h"), exitUsage)
+}
+
+func TestMoments(t *testing.T) {
+	now := time.Date(2031, 3, 1, 9, 0, 0, 0, time.FixedZone("", 3600))
+	for text, want := range map[string]time.Duration{
+		"8h": 8 * time.Hour, "90": 90 * time.Second, "03:00": 6 * time.Hour, "23:00:30": 10*time.Hour - 30*time.Second, "2031-03-01": 9 * time.Hour,
+		"2031-03-01 03:00": 6 * time.Hour, "2031-03-01T03:00:00": 6 * time.Hour, "2031-03-01T03:00:00Z": 5 * time.Hour,
+	} {
+		if got, err := parseMoment(text, now); err != nil || now.Sub(got) != want {
+			t.Errorf("%s: %v, %v", text, got, err)
+		}
+	}
+	for _, text := range []string{"", "-1h", "25:00", "yesterday"} {
+		if got, err := parseMoment(text, now); err == nil {
+			t.Errorf("%q is read as %v", text, got)
+		}
+	}
+}
+
+func TestAStorySaysWhatItLeavesOut(t *testing.T) {
+	then := time.Now()
+	story := api.Story{
+		Holds: []api.EndedLock{{EndedAt: then}}, MoreHolds: true,
+		CompleteSince: api.Reach{Refusals: then.Add(-time.Hour), HoldsInTheWay: then.Add(-time.Hour), Holds: then},
+	}
+	wantLines(t, strings.Join(storyRemarks(&story, time.Time{}), "\n"),
+		"holds before "+localTime(then)+" are not shown", "; refusals since "+localTime(then.Add(-time.Hour)))
+	wantLines(t, strings.Join(storyRemarks(&api.Story{}, then), "\n"), "only under rules version 4")
+}

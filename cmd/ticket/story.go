@@ -125,7 +125,7 @@ func describeObstacle(o *api.Obstacle, asked time.Time) string {
 	case api.ObstacleWaiter:
 		return "behind the waiter " + who
 	case api.ObstacleOtherKey:
-		return strings.TrimSpace("kept out by another key of its set " + printable(o.Key))
+		return strings.TrimSuffix("kept out by another key of its set: "+printable(o.Key), ": ")
 	case api.ObstacleWaitingPeriod:
 		return "in the server's waiting period"
 	}

@@ -52,7 +52,7 @@ function describe(o) {
     case "holder": return ["held by ", ...who(), others];
     case "done holder": return ["held by ", ...who(), others, " (done, and released with a delay)"];
     case "waiter": return ["behind the waiter ", ...who()];
-    case "other key": return ["kept out by another key of its set ", o.key ? keyLink(o.key) : ""];
+    case "other key": return ["kept out by another key of its set", ...(o.key ? [": ", keyLink(o.key)] : [])];
     case "waiting period": return ["in the server's waiting period"];
     default: return [keyText(o.kind)];
   }

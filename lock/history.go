@@ -91,7 +91,7 @@ func (t *Table) notable(g *grant, keys []keyID, reason EndReason, ended Time) bo
 // so that needs no mark on the grant, of which a key may have thousands.
 func (t *Table) wasInTheWay(g *grant, key keyID) bool {
 	s := t.history.shelves
-	story := s.shelf[refusalShelf].stories[string(t.keys.Bytes(key))]
+	story := s.shelf[refusalShelf].stories.byName[string(t.keys.Bytes(key))]
 	return story != nil && g.token() <= s.At(story.records.Last).inTheWayUpTo
 }
 

@@ -190,6 +190,19 @@ func TestRepeatedRefusalsShareARecord(t *testing.T) {
 	}
 }
 
+func TestEqualAskersAreAlike(t *testing.T) {
+	notes := []string{"a", "a pid ", "a pid 1", "a pid 23", "a pid b", "a pid 1b", "ab", "a pid 1 pid 2"}
+	for _, one := range notes {
+		for _, other := range notes {
+			a, b := &Refused{Identity: Identity{Address: "h:1", Note: one}}, &Refused{Identity: Identity{Address: "h:2", Note: other}}
+			_, jobA := likeness(&a.Identity)
+			if _, jobB := likeness(&b.Identity); askerOf(nil, a) == askerOf(nil, b) && jobA != jobB {
+				t.Errorf("%q and %q share a record, but not a client", one, other)
+			}
+		}
+	}
+}
+
 func TestTheHistoryIsDatedAcrossOutages(t *testing.T) {
 	n := newNight(nil)
 	n.outage(hour)
@@ -330,6 +343,20 @@ func TestTheHistoryIsBoundedWhateverItsTexts(t *testing.T) {
 			t.Errorf("the shelves are not full: %+v", r)
 		}
 		wantSmallHeap(t, before, n)
+	}
+}
+
+func TestAClientThatPollsManyKeysDisplacesItself(t *testing.T) {
+	n := newNight(nil)
+	n.try("a:1", "backup", "report")
+	n.try("b:1", "nightly job", "report")
+	for i := range refusalShelfBytes / refusedBytes {
+		key := fmt.Sprint("task/", i)
+		n.try("a:1", "worker", key)
+		n.try("b:1", "scanner", key)
+	}
+	if job, first := refusalsOf(n.Table, "report"), refusalsOf(n.Table, "task/0"); len(job) != 1 || len(first) != 0 {
+		t.Errorf("the job has %+v, the first task %+v", job, first)
 	}
 }
 

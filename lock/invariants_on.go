@@ -75,11 +75,11 @@ func (t *Table) checkHistory() {
 	var digest uint64
 	records, lastRefusals := 0, map[asker]recordID{}
 	for kind := range shelfKinds {
-		sh, size, number, told, crowded := &s.shelf[kind], 0, uint64(0), 0, 0
+		sh, size, number := &s.shelf[kind], 0, uint64(0)
 		count := checkList(sh.records, s.shelfLinks, func(id recordID) {
 			r := s.At(id)
 			key, _, _ := r.about()
-			assert(r.shelf() == kind && r.story == sh.stories[key], "a record is on its shelf and in its story", r.number)
+			assert(r.shelf() == kind && r.story == sh.stories.byName[key], "a record is on its shelf and in its story", r.number)
 			assert(number < r.number && r.number <= s.lastNumber, "the numbers of records rise", r.number)
 			assert(r.factDigest == mixBytes(seedHistory, r.appendTo(nil)), "a record's hash is up to date", r.number)
 			assert(r.inTheWayUpTo <= t.history.inTheWayUpTo, "no grant that was in the way is overlooked", r.number)
@@ -88,21 +88,29 @@ func (t *Table) checkHistory() {
 			}
 			size, number, digest = size+r.bytes(), r.number, digest+r.digest()
 		})
-		//tidy:unordered it only counts
-		for _, story := range sh.stories {
-			n := checkList(story.records, s.storyLinks, func(recordID) {})
-			assert(n > 0 && n == story.count && sh.crowded.Has(story) == (n > quietRecords), "a story knows its length", uint64(n))
-			told += n
-			if n > quietRecords {
-				crowded++
-			}
-		}
-		assert(count == sh.count && count == told && crowded == sh.crowded.Len(), "a shelf knows its records", uint64(kind))
+		assert(count == sh.count, "a shelf knows its records", uint64(kind))
+		assert(count == checkGroups(&sh.stories, s.storyLinks), "each record is in a story", uint64(kind))
+		assert(count == checkGroups(&sh.clients, s.clientLinks), "each record is with its client", uint64(kind))
 		assert(size == sh.bytes && size <= kind.bytesMax(), "a shelf is within its share", uint64(size))
 		records += count
 	}
 	assert(records == s.Len() && digest == s.digest, "the shelves have all records", uint64(records))
 	assert(maps.Equal(lastRefusals, s.lastRefusals), "each client's last refusal is known", uint64(len(lastRefusals)))
+}
+
+// checkGroups returns how many records the groups have.
+func checkGroups(gs *groups, links func(recordID) *container.Links[recordID]) (records int) {
+	crowded := 0
+	//tidy:unordered it only counts
+	for _, g := range gs.byName {
+		n := checkList(g.records, links, func(recordID) {})
+		assert(n > 0 && n == g.count && gs.crowded.Has(g) == (n > gs.usual), "a group knows its size", uint64(n))
+		if records += n; n > gs.usual {
+			crowded++
+		}
+	}
+	assert(crowded == gs.crowded.Len(), "only groups that exist are crowded", uint64(crowded))
+	return records
 }
 
 // checkList calls f for each record of a list, and returns their number.

@@ -52,11 +52,13 @@ const (
 	refusalShelfBytes = 8 << 20
 	holdShelfBytes    = 4 << 20 // each of three
 	// What a record counts for, besides its texts.
-	endBytes     = 400
-	refusedBytes = 640
+	endBytes     = 440
+	refusedBytes = 700
 
 	// quietRecords is how many records a key may have on a full shelf without counting as busy.
 	quietRecords = 16
+	// modestRecords is the same for one client, over all keys.
+	modestRecords = 256
 	// staleAfter is the age from which a record goes before those of busy keys. Otherwise keys that
 	// nobody uses any more would fill the shelves for good.
 	staleAfter = 3 * 24 * 3600 * second

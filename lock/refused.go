@@ -206,7 +206,7 @@ func (t *Table) wayAt(key keyID, l limit) (way Way, newestHolder uint64) {
 func (t *Table) shelveRefusal(key []byte, r *Refused, newestHolder uint64) {
 	h, s := &t.history, t.history.shelves
 	h.inTheWayUpTo = max(h.inTheWayUpTo, newestHolder)
-	story := s.shelf[refusalShelf].stories[string(key)]
+	story := s.shelf[refusalShelf].stories.byName[string(key)]
 	if id := s.lastRefusals[askerOf(story, r)]; id != 0 && r.repeats(s.At(id).fact.(*Refused)) {
 		s.rewrite(id, newestHolder, func(e fact) {
 			last := e.(*Refused)
@@ -230,16 +230,20 @@ func (r *Refused) repeats(last *Refused) bool {
 
 // asker is what the refusals in one record have in common. A script that polls has a new port
 // and, in the notes of our clients, a new process ID each time.
+//
+// Equal askers must have the same likeness. Then their records are dropped in order, and a restored
+// table finds the same last one.
 type asker struct {
-	story                     *story
+	story                     *group
 	host, secretName          string
 	noteBeforePID, noteBehind string
 	how                       HowRefused
 }
 
-func askerOf(s *story, r *Refused) asker {
-	before, behind, _ := strings.Cut(r.Note, " pid ")
-	return asker{s, hostOf(r.Address), r.SecretName, before, strings.TrimLeft(behind, "0123456789"), r.How}
+func askerOf(s *group, r *Refused) asker {
+	_, fromPID, _ := strings.Cut(r.Note, " pid ")
+	before, behind := r.Note[:len(r.Note)-len(fromPID)], strings.TrimLeft(fromPID, "0123456789")
+	return asker{s, hostOf(r.Address), r.SecretName, before, behind, r.How}
 }
 
 // hostOf returns an address without its port. An IPv6 address has a port only behind brackets.

@@ -2,6 +2,7 @@ package lock
 
 import (
 	"cmp"
+	"encoding/binary"
 	"strings"
 
 	"ticketing/lock/internal/container"
@@ -9,13 +10,14 @@ import (
 
 // The history of rules 4
 //
-// Its memory is bounded, so the question is what to forget. Three rules keep a flood of records
+// Its memory is bounded, so the question is what to forget. Four rules keep a flood of records
 // from erasing the one that somebody will ask for:
 //
 //   - Each kind of record has a shelf of its own, with its own share of the memory. So no number of
 //     long holds displaces a refusal.
 //   - A full shelf takes a record from the key that has the most. So a busy key displaces itself.
 //   - That key gives up a record of the client that has the most. So does a busy client.
+//   - If no key has many, the client with the most gives one up. It may be polling many keys.
 //
 // All replicas must forget the same. The choice therefore depends only on the records and their
 // order, and their sizes are calculated, not measured.
@@ -68,33 +70,76 @@ type recordID uint32
 // record is a fact on its shelf.
 type record struct {
 	fact
-	number uint64 // rises along onShelf and inStory
+	number uint64 // rises along all its lists
 
 	// These two are about the story, and count only in its last record. Kept there, they need no
 	// part of their own in the digest and in snapshots.
 	lost         Time   // the latest end of a record of this key that may have been dropped
 	inTheWayUpTo uint64 // the highest token that held the key at a refusal
 
-	story            *story
-	onShelf, inStory container.Links[recordID]
-	factDigest       uint64
-	host, job        uint32 // see likeness
+	story, ofClient            *group
+	onShelf, inStory, inClient container.Links[recordID]
+	factDigest                 uint64
+	host, job                  uint32 // see likeness
 }
 
-// story is the records of one key on one shelf. It has at least one.
-type story struct {
-	key     string
+// group is the records of one key, which are its story, or of one client. It has at least one.
+type group struct {
+	name    string
 	records container.List[recordID]
 	count   int
+}
+
+// groups divides the records of a shelf.
+type groups struct {
+	byName  map[string]*group
+	usual   int
+	crowded *container.Tree[*group, struct{}] // those with more records than usual, the largest first
+}
+
+func newGroups(usual int) groups {
+	largestFirst := func(a, b *group) int {
+		if a.count != b.count {
+			return cmp.Compare(b.count, a.count)
+		}
+		return strings.Compare(a.name, b.name)
+	}
+	return groups{map[string]*group{}, usual, container.NewTree[*group, struct{}](largestFirst)}
+}
+
+// join counts one more record in the group of that name.
+func (gs *groups) join(name string) *group {
+	g := gs.byName[name]
+	if g == nil {
+		g = &group{name: strings.Clone(name)} // it may outlive the record
+		gs.byName[g.name] = g
+	}
+	gs.resize(g, +1)
+	return g
+}
+
+func (gs *groups) leave(g *group) {
+	if gs.resize(g, -1); g.count == 0 {
+		delete(gs.byName, g.name)
+	}
+}
+
+func (gs *groups) resize(g *group, by int) {
+	if g.count > gs.usual {
+		gs.crowded.Delete(g)
+	}
+	if g.count += by; g.count > gs.usual {
+		gs.crowded.ReplaceOrInsert(g, struct{}{})
+	}
 }
 
 type shelf struct {
 	records container.List[recordID]
 	count   int
 	bytes   int
-	stories map[string]*story
-	crowded *container.Tree[*story, struct{}] // those with more than quietRecords, the longest first
-	lost    Time                              // as in a record, for all keys that have no story
+	stories groups // by key
+	clients groups // by record.job
+	lost    Time   // as in a record, for all keys that have no story
 }
 
 type shelves struct {
@@ -110,27 +155,22 @@ type shelves struct {
 // newShelves returns a history that knows nothing of the time before now.
 func newShelves(now Time) *shelves {
 	s := &shelves{lastRefusals: map[asker]recordID{}}
-	longestFirst := func(a, b *story) int {
-		if a.count != b.count {
-			return cmp.Compare(b.count, a.count)
-		}
-		return strings.Compare(a.key, b.key)
-	}
 	for i := range s.shelf {
-		s.shelf[i] = shelf{stories: map[string]*story{}, crowded: container.NewTree[*story, struct{}](longestFirst), lost: now}
+		s.shelf[i] = shelf{stories: newGroups(quietRecords), clients: newGroups(modestRecords), lost: now}
 	}
 	return s
 }
 
-func (s *shelves) shelfLinks(id recordID) *container.Links[recordID] { return &s.At(id).onShelf }
-func (s *shelves) storyLinks(id recordID) *container.Links[recordID] { return &s.At(id).inStory }
+func (s *shelves) shelfLinks(id recordID) *container.Links[recordID]  { return &s.At(id).onShelf }
+func (s *shelves) storyLinks(id recordID) *container.Links[recordID]  { return &s.At(id).inStory }
+func (s *shelves) clientLinks(id recordID) *container.Links[recordID] { return &s.At(id).inClient }
 
 // add keeps e as the newest record. The caller must trim its shelf.
 func (s *shelves) add(e fact, inTheWayUpTo uint64) {
 	s.lastNumber++
 	r := record{fact: e, number: s.lastNumber, lost: s.shelf[e.shelf()].lost, inTheWayUpTo: inTheWayUpTo}
 	key, _, _ := e.about()
-	if story := s.shelf[e.shelf()].stories[key]; story != nil {
+	if story := s.shelf[e.shelf()].stories.byName[key]; story != nil {
 		r.takeOver(s.At(story.records.Last))
 	}
 	s.insert(&r)
@@ -147,15 +187,14 @@ func (s *shelves) insert(from *record) {
 	*r = *from
 	sh := &s.shelf[r.shelf()]
 	key, who, _ := r.about()
-	if r.story = sh.stories[key]; r.story == nil {
-		r.story = &story{key: strings.Clone(key)} // it outlives the record
-		sh.stories[r.story.key] = r.story
-	}
 	r.host, r.job = likeness(who)
+	var job [4]byte
+	binary.BigEndian.PutUint32(job[:], r.job)
+	r.story, r.ofClient = sh.stories.join(key), sh.clients.join(string(job[:]))
 	if refused, ok := r.fact.(*Refused); ok {
 		s.lastRefusals[askerOf(r.story, refused)] = id
 	}
-	sh.resize(r.story, +1)
+	sh.count++
 	s.link(id)
 }
 
@@ -177,6 +216,7 @@ func (s *shelves) link(id recordID) {
 	sh := &s.shelf[r.shelf()]
 	sh.records.Push(id, s.shelfLinks)
 	r.story.records.Push(id, s.storyLinks)
+	r.ofClient.records.Push(id, s.clientLinks)
 	sh.bytes += r.bytes()
 	s.scratch = r.appendTo(s.scratch[:0])
 	r.factDigest = mixBytes(seedHistory, s.scratch)
@@ -190,6 +230,7 @@ func (s *shelves) unlink(id recordID) {
 	s.willChange(id)
 	sh.records.Remove(id, s.shelfLinks)
 	r.story.records.Remove(id, s.storyLinks)
+	r.ofClient.records.Remove(id, s.clientLinks)
 	sh.bytes -= r.bytes()
 }
 
@@ -207,17 +248,6 @@ func (r *record) digest() uint64 {
 	return mixAll(r.factDigest, r.number, uint64(r.lost), r.inTheWayUpTo)
 }
 
-func (sh *shelf) resize(st *story, by int) {
-	if st.count > quietRecords {
-		sh.crowded.Delete(st)
-	}
-	st.count += by
-	sh.count += by
-	if st.count > quietRecords {
-		sh.crowded.ReplaceOrInsert(st, struct{}{})
-	}
-}
-
 func (k shelfKind) bytesMax() int {
 	if k == refusalShelf {
 		return refusalShelfBytes
@@ -228,19 +258,26 @@ func (k shelfKind) bytesMax() int {
 // trim drops records until a shelf is within its share.
 func (s *shelves) trim(kind shelfKind, now Time) {
 	for sh := &s.shelf[kind]; sh.bytes > kind.bytesMax(); {
-		id := sh.records.First
-		if _, _, ended := s.At(id).about(); now-ended <= staleAfter {
-			if longest, _, any := sh.crowded.Min(); any {
-				id = s.mostCommon(longest)
-			}
-		}
-		s.drop(id)
+		s.drop(s.leastMissed(sh, now))
 	}
 }
 
+func (s *shelves) leastMissed(sh *shelf, now Time) recordID {
+	if _, _, ended := s.At(sh.records.First).about(); now-ended > staleAfter {
+		return sh.records.First
+	}
+	if story, _, crowded := sh.stories.crowded.Min(); crowded {
+		return s.mostCommon(story)
+	}
+	if client, _, crowded := sh.clients.crowded.Min(); crowded {
+		return client.records.First
+	}
+	return sh.records.First
+}
+
 // mostCommon returns, among the oldest records of a crowded story, the first of those that most
-// others are like. That is never the story's last record.
-func (s *shelves) mostCommon(st *story) (common recordID) {
+// others are like.
+func (s *shelves) mostCommon(st *group) (common recordID) {
 	var ids [quietRecords]recordID
 	var hosts, jobs [quietRecords]uint32
 	for i, id := 0, st.records.First; i < quietRecords; i++ {
@@ -281,13 +318,15 @@ func likeness(who *Identity) (host, job uint32) {
 	return uint32(h), uint32(mixBytes(h, letters))
 }
 
-// drop forgets a record, and notes that it did. It must be no story's last, unless it is the only one.
+// drop forgets a record, and notes that it did.
 func (s *shelves) drop(id recordID) {
 	r := s.At(id)
 	sh, story := &s.shelf[r.shelf()], r.story
 	_, _, ended := r.about()
 	s.unlink(id)
-	sh.resize(story, -1)
+	sh.count--
+	sh.stories.leave(story)
+	sh.clients.leave(r.ofClient)
 	if refused, ok := r.fact.(*Refused); ok {
 		if asker := askerOf(story, refused); s.lastRefusals[asker] == id {
 			delete(s.lastRefusals, asker)
@@ -295,11 +334,10 @@ func (s *shelves) drop(id recordID) {
 	}
 	if story.count == 0 {
 		sh.lost = max(sh.lost, r.lost, ended)
-		delete(sh.stories, story.key)
 	} else {
 		last := s.At(story.records.Last)
 		s.willChange(story.records.Last)
-		last.lost = max(last.lost, ended)
+		last.lost, last.inTheWayUpTo = max(last.lost, r.lost, ended), max(last.inTheWayUpTo, r.inTheWayUpTo) // r may have been the last
 		s.digest += last.digest()
 	}
 	s.Remove(id)
@@ -312,7 +350,7 @@ func (s *shelves) newestFirst(key string, kinds []shelfKind, f func(fact) bool) 
 	for _, kind := range kinds {
 		if sh := &s.shelf[kind]; key == "" {
 			next[kind] = sh.records.Last
-		} else if story := sh.stories[key]; story != nil {
+		} else if story := sh.stories.byName[key]; story != nil {
 			next[kind], links = story.records.Last, s.storyLinks
 		}
 	}
@@ -334,14 +372,14 @@ func (s *shelves) newestFirst(key string, kinds []shelfKind, f func(fact) bool) 
 // empty, of any key that matches.
 func (s *shelves) lost(kind shelfKind, key string, match func(string) bool) Time {
 	sh := &s.shelf[kind]
-	if story := sh.stories[key]; story != nil {
+	if story := sh.stories.byName[key]; story != nil {
 		return s.At(story.records.Last).lost
 	}
 	lost := sh.lost
 	if key == "" {
 		//tidy:unordered it takes the maximum
-		for _, story := range sh.stories {
-			if own := s.At(story.records.Last).lost; own > lost && match(story.key) {
+		for _, story := range sh.stories.byName {
+			if own := s.At(story.records.Last).lost; own > lost && match(story.name) {
 				lost = own
 			}
 		}

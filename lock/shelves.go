@@ -39,7 +39,7 @@ var holdShelves = []shelfKind{inTheWayShelf, lateShelf, longShelf}
 type fact interface {
 	shelf() shelfKind
 	about() (key string, who *Identity, ended Time)
-	// bytes is at least the memory that it takes, with its record and its share of all indexes.
+	// bytes is about the memory that it takes, with its record and its share of all indexes.
 	bytes() int
 	appendTo(b []byte) []byte
 }

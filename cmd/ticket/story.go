@@ -100,7 +100,7 @@ func refusalLine(r *api.Refusal) storyLine {
 	if r.Count > 1 {
 		l.who += fmt.Sprintf(", %d times", r.Count)
 		if obstacle != "" {
-			obstacle = "the last time " + obstacle
+			obstacle = "the last time, " + obstacle
 		}
 	}
 	if obstacle != "" {
@@ -115,7 +115,7 @@ func describeObstacle(o *api.Obstacle, asked time.Time) string {
 		who += " since " + timeBeside(o.Since, asked)
 	}
 	if o.Holders > 1 && o.Kind != api.ObstacleWaiter {
-		who += fmt.Sprintf(" and %d more", o.Holders-1)
+		who += fmt.Sprintf(", and by %d more", o.Holders-1)
 	}
 	switch o.Kind {
 	case api.ObstacleHolder:

@@ -57,7 +57,7 @@ func TestALinkToAKeyInABrowser(t *testing.T) {
 	awaitText(p, "#queue", "1. owner 5 detached")
 	awaitText(p, "#queue", "2. reader shared")
 	for _, want := range []string{
-		"turned somebody away 2 waiting, for 30 s", "expired\theld 1 m 01 s", "report 3 times", "the last time held by backup@db-1 pid 51 dump since",
+		"turned somebody away 2 waiting, for 30 s", "expired\theld 1 m 01 s", "report 3 times", "the last time, held by backup@db-1 pid 51 dump since",
 		"timed out\twaited up to 10 s",
 	} {
 		awaitText(p, "#history", want)
@@ -83,7 +83,12 @@ func TestAThumbCannotReleaseInABrowser(t *testing.T) {
 		p.Wait("innerWidth > innerHeight || document.querySelector('#locks .key').offsetWidth > innerWidth / 2")
 		click(p, "#locks .key a")
 		awaitText(p, "#locks .release", "Release")
+		awaitText(p, "#history", "timed out")
 		p.CheckWidth()
+		if v.Height > v.Width {
+			p.Wait("(document.querySelector('#h-history').scrollIntoView(), true)")
+			picture(p, "phone-history")
+		}
 		for left := 1; left >= 0; left-- { // each release needs its own tick
 			click(p, "#locks .release")
 			p.Wait("document.querySelector('#ask-yes').disabled && document.querySelector('#ask').offsetWidth <= innerWidth")

@@ -34,7 +34,7 @@ function holdRow(e) {
 }
 
 function refusalRow(r) {
-  const obstacle = r.obstacle ? [make("span", "obstacle", r.count > 1 ? "the last time " : "", ...describe(r.obstacle))] : [];
+  const obstacle = r.obstacle ? [make("span", "obstacle", r.count > 1 ? "the last time, " : "", ...describe(r.obstacle))] : [];
   return row(
     cell("key overview", "", keyLink(r.key)),
     cell("who", "", ...client({ ...r, owner: "unknown" }, r.count > 1 && count(r.count) + " times"), ...obstacle),
@@ -47,7 +47,7 @@ function refusalRow(r) {
 
 function describe(o) {
   const who = () => [client({ ...o, owner: "unknown" })[0], o.name ? ` (${o.name})` : "", " since " + when(o.since)];
-  const others = o.holders > 1 ? ` and ${count(o.holders - 1)} more` : "";
+  const others = o.holders > 1 ? `, and by ${count(o.holders - 1)} more` : "";
   switch (o.kind) {
     case "holder": return ["held by ", ...who(), others];
     case "done holder": return ["held by ", ...who(), others, " (done, and released with a delay)"];

@@ -294,6 +294,7 @@ kubernetes-check: need-go ## check the Kubernetes files against a real API serve
 	@.ci/install curl jq python3
 	$(GO) mod download # the trial has no network
 	deploy/trials/control-plane deploy/trials/node/run deploy/trials/manifests
+	deploy/trials/control-plane deploy/trials/node/run deploy/trials/kubernetes
 	deploy/trials/control-plane deploy/trials/rollout
 
 .PHONY: test-programs

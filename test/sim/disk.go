@@ -16,6 +16,8 @@ type disk struct {
 	// none after a crash.
 	syncs int
 
+	lastRead Time // when the last read of a chunk ends
+
 	stalledUntil Time // nothing gets through
 	failNext     bool // the next sync fails
 	fullUntil    Time // whatever is written fails, and so does the start

@@ -33,6 +33,11 @@ type SharingParams struct {
 func drawSharing(r rng, p *Params) {
 	if r.chance(0.5) {
 		p.SnapshotChunkBytes = r.between(256, 8<<10)
+		if !p.Network.Ordered {
+			// A chunk that is overtaken is asked for again after a timeout. With the hundreds of small
+			// chunks that a long history makes, a download would outlast the time for recovery.
+			p.SnapshotChunkBytes = max(p.SnapshotChunkBytes, 4<<10)
+		}
 		p.SnapshotPause = Time(some(r, func() float64 { return float64(r.span(millisecond, 50*millisecond)) }))
 	}
 	if r.chance(0.25) {

@@ -97,9 +97,11 @@ func (h *host) alarm(life int, at consensus.MonotonicTime) {
 	h.deliver(life, func() {})
 }
 
+// readChunk reads a chunk for another member. As in the server, no read overtakes an earlier one.
 func (h *host) readChunk(r consensus.ChunkRead) {
 	life := h.life
-	h.sim.after(h.sim.diskRand.around(h.sim.params.SyncTime), func() {
+	h.disk.lastRead = max(h.disk.lastRead, h.sim.now+h.sim.diskRand.around(h.sim.params.SyncTime))
+	h.sim.at(h.disk.lastRead, func() {
 		h.deliver(life, func() {
 			data, _ := h.disk.chunk(r.Gen, r.Index)
 			h.node.ChunkRead(r, data)

@@ -55,6 +55,9 @@ func holdExampleLocks(s *process) {
 		}
 	}
 	s.waitFor("waiters", 3)
+	must(s.t)(s.connect().Ask(proto.AppendAcquireExtended(nil, &proto.Request{ // gives up
+		WaitMillis: 2000, LeaseMillis: 60_000, Owner: 99, Limit: 1, Keys: []byte("report/monthly"), Note: []byte("cron@web-5 pid 1534 report.py"),
+	})))
 }
 
 // makeTraffic gives the charts something to show, for as long as the server grants locks.

@@ -73,7 +73,7 @@ export class Chart {
     this.svg.setAttribute("viewBox", `0 0 ${width} ${top + height + bottom}`);
     this.svg.replaceChildren(rule("grid", scale), rule("grid", scale / 2), rule("axis", 0),
       draw("text", { x: 0, y: top - 5 }, count(scale)),
-      ...drawTimes(this.end, span, width, x, y(0)),
+      ...(this.points.length > 0 ? drawTimes(this.end, span, width, x, y(0)) : []),
       ...stretches(this.points).flatMap((points) => drawStretch(points, x, y)));
     if (this.points.some((p) => p.value === null)) {
       const ongoing = this.points.at(-1).value === null;

@@ -20,9 +20,9 @@ import (
 var pages = flag.String("pages", "", "directory for screenshots of the page")
 
 var views = map[string]browser.View{
-	"light": {Width: 1280, Height: 1040},
-	"dark":  {Width: 1280, Height: 1040, Dark: true},
-	"phone": {Width: 390, Height: 1290, Phone: true},
+	"light": {Width: 1280, Height: 1160},
+	"dark":  {Width: 1280, Height: 1160, Dark: true},
+	"phone": {Width: 390, Height: 1000, Phone: true},
 }
 
 // holdExampleLocks leaves holders, waiters and some history.
@@ -42,7 +42,7 @@ func holdExampleLocks(s *process) {
 		{"gpu", "ml@trainer-2 pid 81 train", 2, time.Hour, false},
 		{"gpu", "ml@trainer-3 pid 64 evaluate", 2, time.Hour, true},
 		{"catalog", "backup@db-1 pid 5102 dump", 0, 30 * time.Minute, false},
-		{"channel/👩\u200d💻", "", 1, 15 * time.Minute, false},
+		{"channel/general", "", 1, 15 * time.Minute, false},
 	} {
 		conn := s.connect()
 		if _, err := conn.Write(proto.AppendAcquireExtended(nil, &proto.Request{

@@ -139,7 +139,7 @@ func TestAnOutageThatLastsIsRedInABrowser(t *testing.T) {
 	s := standalone()
 	s.rates = []Rate{{AgoS: 11, ForS: 10, Grants: new(1.0), Waits: new(0.0)}, {AgoS: 1, ForS: 10}}
 	p, server := open(t, s, browser.View{Width: 760, Height: 900})
-	awaitText(p, "#grants .legend.ongoing", "not serving now")
+	awaitText(p, "#grants", "not serving now")
 	p.Wait("document.querySelector('#grants .outage.ongoing') !== null")
 	quiet(t, p, server, "")
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ticketing/consensus"
+	"ticketing/internal/clientenv"
 	"ticketing/server"
 )
 
@@ -123,6 +124,9 @@ func (f *serveFlags) checkReach(at server.Addresses, c server.Credentials, loopb
 	case f.AllowPlainHTTP && !c.Clients.Required() && !f.Insecure:
 		return usage("--http %s is not a loopback address, and --allow-plain-http serves lock calls there: "+
 			"set --auth-token-file, bind to 127.0.0.1, or pass --insecure", at.HTTP)
+	case f.SecretsDir != "" && !c.Clients.Required() && !f.Insecure:
+		return usage("--http %s is not a loopback address, and --secrets-dir serves lock calls there: "+
+			"put %s into the folder, set --auth-token-file, bind to 127.0.0.1, or pass --insecure", at.HTTP, clientenv.ClientSecretFile)
 	}
 	return nil
 }

@@ -32,6 +32,7 @@ type adminClient struct {
 	adminSecret [][]byte
 	// clientSecret returns those of the client secret, which is read only if a server takes it.
 	clientSecret func() ([][]byte, error)
+	folder       secretsFolder
 	http         http.Client
 
 	out          *output
@@ -43,11 +44,12 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 	if err != nil {
 		return nil, err
 	}
-	adminFile, err := g.adminSecretFile(servers)
-	if err != nil {
-		return nil, err
+	for _, server := range servers { // send would refuse too, but as if that server were down
+		if err := g.folder.checkAdminSecret(server); err != nil {
+			return nil, exitError{exitUsage, err}
+		}
 	}
-	adminSecret, err := g.readSecret("--admin-token-file", adminFile)
+	adminSecret, err := g.readSecret("--admin-token-file", g.AdminTokenFile)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +65,8 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 	return &adminClient{
 		servers: servers, guessed: guessed, doubtful: guessed && otherPort, adminSecret: adminSecret,
 		clientSecret: sync.OnceValues(func() ([][]byte, error) { return g.readSecret("--auth-token-file", g.AuthTokenFile) }),
-		http:         http.Client{Transport: transport, Timeout: httpTimeout},
+		folder:       g.folder,
+		http:         http.Client{Transport: transport, Timeout: httpTimeout, CheckRedirect: g.folder.checkRedirect()},
 		out:          g.out,
 	}, nil
 }
@@ -83,6 +86,9 @@ func (a *adminClient) ask(ctx context.Context, server url.URL, method, path stri
 
 // send sends one request, with the admin secret or else the client secret. The caller must close the body.
 func (a *adminClient) send(ctx context.Context, server url.URL, method string) (body io.ReadCloser, err error) {
+	if err := a.folder.checkAdminSecret(server); err != nil { // another server may have named this one
+		return nil, err
+	}
 	body, err = a.sendWithEach(ctx, server, method, a.adminSecret)
 	response, _ := errors.AsType[api.ResponseError](err)
 	if !response.TakesClientSecrets || a.adminSecret[0] != nil || !a.maySendSecret(server) {

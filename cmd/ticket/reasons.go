@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"ticketing/client"
 	"ticketing/internal/api"
@@ -61,7 +62,9 @@ func diagnose(err error) (reason, advice string) {
 	case response.TakesClientSecrets:
 		return reasonRefused, "pass --auth-token-file (and --http, for another machine), or --admin-token-file"
 	case response.Code == http.StatusUnauthorized:
-		return reasonRefused, "pass the server's admin secret with --admin-token-file"
+		return reasonRefused, "pass the server's admin secret with --admin-token-file, or a host's folder with --secrets-dir"
+	case response.Code == http.StatusBadRequest && strings.Contains(response.Body, "to an HTTPS server"): // the words of net/http
+		return reasonRefused, "pass --secrets-dir, or an https:// address in --http"
 	case response.Code == http.StatusMisdirectedRequest:
 		return reasonUnreachable, ""
 	case errors.Is(err, client.ErrBusy), errors.Is(err, client.ErrNotHeld), errors.Is(err, client.ErrUnsupported), response.Code/100 == 4:

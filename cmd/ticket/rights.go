@@ -14,9 +14,10 @@ import (
 )
 
 // maySendSecret keeps the client secret, which the lock protocol never reveals, from
-// crossing a network in the clear unless the user has asked for that with --http.
+// crossing a network in the clear unless the user has asked for that with --http. That of a
+// folder for TLS never does, since such an --http is more likely left over than meant.
 func (a *adminClient) maySendSecret(server url.URL) bool {
-	return !a.guessed || !travelsInClear(server)
+	return !travelsInClear(server) || !a.guessed && !(a.folder.https && a.folder.givesClientSecret)
 }
 
 func travelsInClear(server url.URL) bool { return server.Scheme != "https" && !isLocal(server) }

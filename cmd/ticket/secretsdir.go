@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"net/url"
 	"os"
 	"slices"
@@ -15,9 +16,10 @@ import (
 // secretsFolder is what --secrets-dir means beyond the flags that it stands in for.
 type secretsFolder struct {
 	// err is reported only by the commands that need a server, so that "ticket help" still works.
-	err             error
-	https           bool // for the HTTP addresses that name no scheme
-	adminSecretFile string
+	err   error
+	https bool // for the HTTP addresses that name no scheme
+	// These say which of the secrets in use are the folder's, and were not named by a flag.
+	givesAdminSecret, givesClientSecret bool
 }
 
 func (f *secretsFolder) scheme() string {
@@ -36,8 +38,13 @@ func (g *globals) useSecretsDir(command *kong.Context) {
 	if folder.CAFile != "" && !isGiven(command, "tls", "TICKET_TLS") {
 		g.TLS = true
 	}
-	g.AuthTokenFile, g.TLSCA = cmp.Or(g.AuthTokenFile, folder.SecretFile), cmp.Or(g.TLSCA, folder.CAFile)
-	g.folder = secretsFolder{err: err, https: folder.CAFile != "", adminSecretFile: folder.AdminSecretFile}
+	g.folder = secretsFolder{
+		err: err, https: folder.CAFile != "",
+		givesAdminSecret:  g.AdminTokenFile == "" && folder.AdminSecretFile != "",
+		givesClientSecret: g.AuthTokenFile == "" && folder.SecretFile != "",
+	}
+	g.AdminTokenFile, g.AuthTokenFile = cmp.Or(g.AdminTokenFile, folder.AdminSecretFile), cmp.Or(g.AuthTokenFile, folder.SecretFile)
+	g.TLSCA = cmp.Or(g.TLSCA, folder.CAFile)
 }
 
 // isGiven tells a flag that has its default from one that was set to the same value.
@@ -46,15 +53,21 @@ func isGiven(command *kong.Context, flag, variable string) bool {
 		slices.ContainsFunc(command.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == flag })
 }
 
-// adminSecretFile keeps the folder's admin secret off the network in clear. An http:// that is left over
+// checkAdminSecret keeps the folder's admin secret off the network in clear. An http:// that is left over
 // in a script would give it away, although the server refuses the request.
-func (g *globals) adminSecretFile(servers []url.URL) (string, error) {
-	if g.AdminTokenFile != "" || g.folder.adminSecretFile == "" {
-		return g.AdminTokenFile, nil
+func (f *secretsFolder) checkAdminSecret(server url.URL) error {
+	if f.givesAdminSecret && travelsInClear(server) {
+		return fmt.Errorf("the admin secret of --secrets-dir is not sent in clear to %s: "+
+			"use https://, or name the file with --admin-token-file", server.Host)
 	}
-	if i := slices.IndexFunc(servers, travelsInClear); i >= 0 {
-		return "", exitError{exitUsage, fmt.Errorf("the admin secret of --secrets-dir is not sent in clear to %s: "+
-			"use https://, or name the file with --admin-token-file", &servers[i])}
+	return nil
+}
+
+// checkRedirect returns the policy for an http.Client. With HTTPS it follows none, because a
+// redirect to http:// on the same host would take the secret along.
+func (f *secretsFolder) checkRedirect() func(*http.Request, []*http.Request) error {
+	if !f.https {
+		return nil
 	}
-	return g.folder.adminSecretFile, nil
+	return func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 }

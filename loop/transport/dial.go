@@ -125,7 +125,7 @@ func (t *Transport) dial(m *member, r *route, level slog.Level) error {
 	if address != r.address {
 		ctx, cancel := context.WithCancel(r.ctx)
 		defer cancel()
-		t.running.Go(func() { t.endFallback(ctx, m, r, o, address) })
+		t.running.Go(func() { t.endFallback(ctx, net.DefaultResolver.LookupHost, m, r, o) })
 	}
 	err = o.awaitEnd()
 	if rejected, ok := errors.AsType[*peer.RejectedError](err); ok && rejected.ByRemote {

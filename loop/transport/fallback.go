@@ -30,12 +30,13 @@ func (t *Transport) dialMember(ctx context.Context, r *route) (nc net.Conn, addr
 	return nc, r.address, err
 }
 
-// endFallback waits until the member's name leads to fallback, where o is connected, and from then on
+// endFallback waits until the member's name leads to the address where o is connected, and from then on
 // counts o as a connection to the listed address. A connection that works is never dialled again, so
 // one failed lookup would otherwise keep a learner from its vote for good.
-func (t *Transport) endFallback(ctx context.Context, m *member, r *route, o *outgoing, fallback string) {
+func (t *Transport) endFallback(ctx context.Context, lookup dial.Lookup, m *member, r *route, o *outgoing) {
+	fallback := o.address // nobody else changes it
 	for sleep.For(ctx, t.limits.RetryMax) {
-		if endpoints, _ := dial.Resolve(ctx, net.DefaultResolver.LookupHost, r.address); slices.Contains(endpoints, fallback) {
+		if endpoints, _ := dial.Resolve(ctx, lookup, r.address); slices.Contains(endpoints, fallback) {
 			t.inRound(func() {
 				if m.out == o {
 					o.address = r.address

@@ -1,11 +1,16 @@
 package transport
 
 import (
+	"context"
+	"errors"
 	"net"
+	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ticketing/consensus"
+	"ticketing/node"
 )
 
 func TestFallbackIsWhereTheMemberConnectsFrom(t *testing.T) {
@@ -66,5 +71,54 @@ func TestFallbackNeverDialsAnotherMember(t *testing.T) {
 		if got := err == nil; got != want {
 			t.Errorf("with another member at %s: fell back = %v, want %v", other, got, want)
 		}
+	}
+}
+
+// dialRecorder is a Sequencer that only learns of connections.
+type dialRecorder struct {
+	Sequencer
+	dialled []node.Dialled
+}
+
+func (d *dialRecorder) PeerConnected(_ consensus.NodeID, at node.Dialled) {
+	d.dialled = append(d.dialled, at)
+}
+
+func TestFallbackEndsOnceTheNameLeadsToIt(t *testing.T) {
+	const listed, fallback = "n2:7", "192.0.2.2:7"
+	for name, c := range map[string]struct {
+		answers        [][]string // of successive lookups; later ones fail
+		replaced, ends bool
+	}{
+		"published late":        {answers: [][]string{nil, {"192.0.2.9"}, {"192.0.2.9", "192.0.2.2"}}, ends: true},
+		"never published":       {},
+		"leads elsewhere":       {answers: [][]string{{"192.0.2.9"}}},
+		"an earlier connection": {answers: [][]string{{"192.0.2.2"}}, replaced: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			replica, o := new(dialRecorder), &outgoing{address: fallback}
+			tr := &Transport{limits: DefaultLimits(), driver: Driver{Sequencer: replica, Call: func(f func()) { f() }, Drive: func() {}}}
+			m := &member{out: o}
+			if c.replaced {
+				m.out = &outgoing{address: fallback}
+			}
+			lookup := func(context.Context, string) (ips []string, err error) {
+				if len(c.answers) == 0 {
+					return nil, errors.New("no such host")
+				}
+				ips, c.answers = c.answers[0], c.answers[1:]
+				return ips, nil
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			tr.endFallback(ctx, lookup, m, &route{address: listed}, o)
+			var want []node.Dialled
+			if c.ends {
+				want = []node.Dialled{{Address: listed}}
+			}
+			if !slices.Equal(replica.dialled, want) || (m.out.address == listed) != c.ends {
+				t.Errorf("%s: the replica was told %v, and the connection counts as one to %s", name, replica.dialled, m.out.address)
+			}
+		})
 	}
 }

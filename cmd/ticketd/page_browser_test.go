@@ -4,8 +4,11 @@ package main
 
 import (
 	"fmt"
+	"os"
+	"strings"
 	"testing"
 
+	goclient "ticketing/client"
 	"ticketing/test/browser"
 )
 
@@ -77,4 +80,35 @@ func TestThePageOfATeamInABrowser(t *testing.T) {
 		r.querySelector('.key').innerText + ' ' + r.querySelector('.release').checkVisibility()).join() === 'a/x true,shared/x false'`)
 	p.Eval("location.hash = 'key=b/hidden'", nil)
 	p.Wait("document.querySelector('#trouble').innerText.includes('no read right')")
+}
+
+func TestThePageOverHTTPSInABrowser(t *testing.T) {
+	dir := t.TempDir()
+	certs(t, dir, "a")
+	s := serve(t, "--memory", "--secrets-dir", dir+"/a")
+	c, err := goclient.New([]string{s.TLS}, goclient.WithSecretsDir(dir+"/clients"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	mustHold(t, c, "report")
+	secret, err := os.ReadFile(dir + "/a/admin-secret")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := browser.Start(t, browser.View{Width: 1280, Height: 900})
+	p.TrustAnyCertificate()
+	p.Open("https://" + s.HTTP)
+	p.Wait("document.querySelector('#login').checkVisibility()")
+	p.Type(strings.TrimSpace(string(secret)))
+	p.Press(browser.Enter)
+	p.Wait("document.querySelector('#locks tbody .key')?.innerText === 'report'")
+	p.Eval("document.querySelector('.release').click(); document.querySelector('#ask-yes').click()", nil)
+	p.Wait("!document.querySelector('#locks tbody .key')")
+	mustHold(t, c, "report")
+	for _, request := range p.Requests() {
+		if strings.Contains(request, "http://") {
+			t.Errorf("the page asked in clear for %s", request)
+		}
+	}
 }

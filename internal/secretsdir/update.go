@@ -195,15 +195,26 @@ func (r *Request) write(s *source, folders []Folder) error {
 			return err
 		}
 	}
+	written, err := writeFolders(folders)
+	if err != nil && written != nil {
+		return fmt.Errorf("%w; once another run has succeeded, also copy the files that this one has changed: %s", err, strings.Join(written, ", "))
+	}
+	return err
+}
+
+// writeFolders returns the paths of the files that it has written, also if it fails.
+func writeFolders(folders []Folder) (written []string, err error) {
 	for _, f := range folders {
 		if err := os.MkdirAll(f.Path, folderMode); err != nil {
-			return err
+			return written, err
 		}
 		for _, name := range f.Written {
-			if err := writeFile(filepath.Join(f.Path, name), f.texts[name], modeOf(name)); err != nil {
-				return err
+			path := filepath.Join(f.Path, name)
+			if err := writeFile(path, f.texts[name], modeOf(name)); err != nil {
+				return written, err
 			}
+			written = append(written, path)
 		}
 	}
-	return nil
+	return written, nil
 }

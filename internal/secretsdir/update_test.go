@@ -278,3 +278,12 @@ func TestRunsAtTheSameTimeShareOneCA(t *testing.T) {
 		}
 	}
 }
+
+// The next run finds those folders in order, and would not say that they must be copied.
+func TestARunThatFailsHalfwayNamesWhatItHasChanged(t *testing.T) {
+	f := newFolders(t, "a", "b")
+	f.must(errors.Join(os.RemoveAll(f.at("b")), os.Symlink("unmounted", f.at("b"))))
+	if _, err := f.try(Request{}, "c"); err == nil || !strings.HasSuffix(err.Error(), ": "+f.at("a/addresses")) {
+		t.Errorf("got %v", err)
+	}
+}

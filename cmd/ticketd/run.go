@@ -137,7 +137,7 @@ func (f *serveFlags) logStartup(cfg *server.Config, log *slog.Logger) {
 	case f.Insecure && m != nil && f.ClusterSecretFile == "":
 		log.Warn("running with --insecure and no --cluster-secret-file: anyone who can reach the peer port can pose as a member")
 	case f.RightsFile != "" && f.AuthTokenFile != "":
-		log.Warn("secrets in --auth-token-file have all rights for all keys, unless --rights-file lists them too")
+		log.Warn("secrets in --auth-token-file have all rights for all keys, unless --rights-file lists them too", "file", f.AuthTokenFile)
 	}
 	if f.AllowPlainHTTP {
 		log.Warn("running with --allow-plain-http: whoever can read the traffic of --http sees the secrets and tokens of lock calls")

@@ -135,6 +135,7 @@ func (c *Core) onAccept(from NodeID, m *Message) {
 	if !c.observeLeader(from, m) {
 		return
 	}
+	c.contacts.turnAt = 0 // the leader gets this member's answers
 	for i := range m.Entries {
 		if m.Entries[i].Slot > c.log.last()+1 {
 			break
@@ -225,6 +226,7 @@ func (c *Core) onHeartbeat(from NodeID, m *Message) {
 	}
 	c.timers.recordLeaderClock(m)
 	c.noteProgress(m.Commit)
+	c.doubtLeadersAddress()
 	c.learnCommit(m.Commit)
 	c.sendAfter(c.acceptor.promisedIn, from, Message{
 		Type:     MsgHeartbeatResponse,

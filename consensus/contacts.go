@@ -21,8 +21,9 @@ type contacts struct {
 	discovered []MemberList
 	introduced introduction
 
-	addressInDoubt    bool // a pending list gives a member another address
-	doubtfulElections int  // that have begun since
+	addressInDoubt    votes         // those to whom a pending list gives another address
+	doubtfulElections int           // that have begun since, or that a leader's heartbeats have prevented
+	turnAt            MonotonicTime // when to try the leader's other address; 0: it is not suspected
 }
 
 // introduction is what a process has said that this member does not dial yet. It is not
@@ -121,19 +122,20 @@ func (c *Core) directoriesFrom(own MemberList) (chosen, d directory) {
 //
 // That list may have failed, and the member stays where it was. Or it is chosen, and the member has
 // moved. Without a leader there is no way to tell, and the member may be needed for a quorum, so
-// both addresses are tried in turn. The turn stays once there is a leader, since that address works.
+// both addresses are tried in turn. The turn stays once there is a leader that sends entries, since
+// those settle the matter.
 func (k *contacts) settleAddresses(chosen, d directory) directory {
-	k.addressInDoubt = false
+	k.addressInDoubt = 0
 	for i, m := range chosen {
 		if m.Node == 0 || m.Peer == d[i].Peer {
 			continue
 		}
-		k.addressInDoubt = true
+		k.addressInDoubt.add(m.Node)
 		if k.doubtfulElections/electionsPerAddress%2 == 1 {
 			d[i] = m
 		}
 	}
-	if !k.addressInDoubt {
+	if k.addressInDoubt == 0 {
 		k.doubtfulElections = 0
 	}
 	return d
@@ -141,8 +143,25 @@ func (k *contacts) settleAddresses(chosen, d directory) directory {
 
 // countDoubtfulElection is called when an election begins.
 func (c *Core) countDoubtfulElection() {
-	if c.contacts.addressInDoubt {
+	c.contacts.turnAt = 0
+	if c.contacts.addressInDoubt != 0 {
 		c.contacts.doubtfulElections++
+		c.reviewLists()
+	}
+}
+
+// doubtLeadersAddress is called for each heartbeat. Heartbeats come over the leader's own connection,
+// and prevent elections even while the answers go to the wrong address. That leader then sends
+// nothing else, so the pending list would stay for as long as it leads.
+func (c *Core) doubtLeadersAddress() {
+	switch k := &c.contacts; {
+	case !k.addressInDoubt.has(c.leader) || c.download.active():
+		k.turnAt = 0
+	case k.turnAt == 0:
+		k.turnAt = c.now + electionsPerAddress*c.cfg.ElectionTimeout
+	case c.now >= k.turnAt:
+		k.turnAt = 0
+		k.doubtfulElections += electionsPerAddress
 		c.reviewLists()
 	}
 }

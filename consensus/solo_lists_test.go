@@ -154,6 +154,28 @@ func TestAMemberWithoutALeaderTriesBothAddressesOfOneThatAPendingListMoves(t *te
 	s.require(len(s.Contacts()) == 2 && s.Contacts()[0].Peer == "", "the list counts although it is overwritten")
 }
 
+// The leader's heartbeats come over its own connection, so they arrive whichever address is dialled,
+// and prevent elections. But it sends no entries to a member whose answers it does not get.
+func TestAFollowerTriesTheOtherAddressOfALeaderThatSendsOnlyHeartbeats(t *testing.T) {
+	s := listedSolo(t, "123")
+	l, failed, b := listAt(snapshotSlot+1, "123"), Ballot{Round: 8, Node: 3}, Ballot{Round: 9, Node: 2}
+	l.Members[1].Peer = "moved:1"
+	s.get(3, Message{Type: MsgAccept, Ballot: failed, Slot: snapshotSlot,
+		Entries: []Entry{{Slot: l.Slot, Ballot: failed, Origin: failed, Kind: KindLeaderStartWithList, Payload: AppendMemberList(nil, l)}}})
+
+	heartbeat := func() { s.get(2, Message{Type: MsgHeartbeat, Ballot: b, Slot: snapshotSlot, Commit: l.Slot}) }
+	const turn = ElectionsPerAddress*soloTimeout + soloHeartbeat
+	for _, want := range []string{"moved:1", "", "moved:1"} {
+		s.require(s.Contacts()[0].Peer == want, fmt.Sprintf("it dials the leader at %q, want %q", s.Contacts()[0].Peer, want))
+		s.passWith(turn, heartbeat)
+	}
+	s.passWith(2*turn, func() {
+		heartbeat()
+		s.get(2, Message{Type: MsgAccept, Ballot: b, Slot: snapshotSlot, Commit: l.Slot})
+		s.require(s.Contacts()[0].Peer == "", "it leaves the address at which the leader hears it")
+	})
+}
+
 func TestAPendingListDisplacesNoStoreAndCountsOnlyUntilItIsDone(t *testing.T) {
 	s := listedSolo(t, "123")
 	s.receiveList("123+4", false)

@@ -30,7 +30,8 @@ type fakeMember struct {
 	leader          consensus.NodeID
 	contacts        []consensus.Member
 	contactsChanged bool
-	planError       error
+	checked         node.Progress
+	checkError      error
 	request         func(node.MemberRequest) (node.Progress, error)
 
 	met      []consensus.Hello
@@ -88,8 +89,10 @@ func (f *fakeMember) List() consensus.MemberList {
 	return consensus.MemberList{Members: append(consensus.Founders(1).Members, f.Contacts()...)}
 }
 
-func (f *fakeMember) PlanMembers(node.MemberRequest) (consensus.MemberList, error) {
-	return f.List(), look(f.fakeSequencer, func() error { return f.planError })
+func (f *fakeMember) CheckMembers(node.MemberRequest) (node.Progress, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.checked, f.checkError
 }
 
 func (f *fakeMember) RequestMembers(r node.MemberRequest) (node.Progress, error) {

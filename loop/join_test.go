@@ -162,8 +162,11 @@ func TestAJoinIsAuditedOnce(t *testing.T) {
 	const request = ` request="join --address new:1,new:2 --replaces 3" store=090+ by=127.0.0.1:\d+\n`
 	const begun = `.* msg="change of members"` + request
 	waiting := node.Progress{WaitingFor: "a majority"}
-	unplanned := func(err error) func(*Config) {
-		return func(cfg *Config) { cfg.Sequencer.(*fakeMember).planError = err }
+	checked := func(p node.Progress, err error) func(*Config) {
+		return func(cfg *Config) {
+			f := cfg.Sequencer.(*fakeMember)
+			f.checked, f.checkError = p, err
+		}
 	}
 	for name, c := range map[string]struct {
 		member  func(*Config)
@@ -171,8 +174,9 @@ func TestAJoinIsAuditedOnce(t *testing.T) {
 		want    string
 	}{
 		"done":            {answering(t, waiting, waiting, node.Progress{Done: true, Node: 3}), false, begun},
-		"refused at once": {unplanned(errors.New("full")), false, ""},
-		"at a follower":   {unplanned(node.ErrNotLeader), true, ""},
+		"refused at once": {checked(node.Progress{}, errors.New("full")), false, ""},
+		"at a follower":   {checked(node.Progress{}, node.ErrNotLeader), true, ""},
+		"not its turn":    {checked(waiting, nil), true, ""},
 		"refused later":   {refusing(errors.New("full")), false, begun + `.* msg="change of members was not carried out" error=full` + request},
 		"interrupted":     {answering(t, waiting), true, begun + `.* msg="change of members is not finished here" .*` + request},
 	} {

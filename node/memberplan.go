@@ -48,6 +48,16 @@ func (n *Node) PlanMembers(r MemberRequest) (consensus.MemberList, error) {
 	return list, err
 }
 
+// CheckMembers returns the refusal that RequestMembers would find in its plan, or what it would
+// wait for before it plans. It changes nothing, and never reports Done.
+func (n *Node) CheckMembers(r MemberRequest) (Progress, error) {
+	if waitingFor, err := n.stepUnderWay(); waitingFor != "" || err != nil {
+		return Progress{WaitingFor: waitingFor}, err
+	}
+	_, err := n.plan(n.core.List(), r)
+	return Progress{}, err
+}
+
 // plan returns the members that r asks for. They equal those of list if r is fulfilled.
 func (n *Node) plan(list consensus.MemberList, r MemberRequest) (wanted []consensus.Member, err error) {
 	switch {

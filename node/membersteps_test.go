@@ -68,6 +68,27 @@ func TestALeaderTakesNoStepBeforeItServesOrOnceItStops(t *testing.T) {
 	expectIn(t, outcome(leader.RequestMembers(f.joinRequest(0))), "not the leader")
 }
 
+// A join is checked before it is audited, and the check must not refuse what a moment would mend.
+func TestACheckWaitsWheneverARequestWould(t *testing.T) {
+	f := newFleet(t, 1)
+	m := f.leader()
+	m.reopen()
+	m.settle()
+	expectIn(t, outcome(m.node.CheckMembers(f.joinRequest(0))), "waits for the leader to start serving")
+
+	f, leader := ledByFirst(t)
+	f.must(f.joinRequest(0)) // the second learner, which never starts
+	another := MemberRequest{Join: &JoinRequest{Store: consensus.StoreID{9}, Addresses: addressesAt(9)}}
+	expectIn(t, outcome(leader.CheckMembers(another)), "at most 2 learners")
+	remove := MemberRequest{Remove: ids(5)}
+	expectIn(t, outcome(leader.RequestMembers(remove)), "waits for a majority")
+	expectIn(t, outcome(leader.CheckMembers(another)), "waits for a majority")
+	f.must(remove)
+	if p, err := leader.CheckMembers(another); p != (Progress{}) || err != nil || len(leader.List().Members) != 4 {
+		t.Errorf("with room for it: %+v, %v", p, err)
+	}
+}
+
 func TestOnlyAnErrorOfTheMomentIsWaitedOut(t *testing.T) {
 	expectIn(t, outcome(refuseOrWait(fmt.Errorf("busy: %w", consensus.ErrTryAgain))), "waits for another attempt (busy: try again)")
 	expectIn(t, outcome(refuseOrWait(errors.New("never"))), "refused: never")

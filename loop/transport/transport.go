@@ -58,7 +58,7 @@ type Sequencer interface {
 	ChunkRead(r consensus.ChunkRead, data []byte)
 	Contacts() []consensus.Member
 	List() consensus.MemberList
-	PlanMembers(r node.MemberRequest) (consensus.MemberList, error)
+	CheckMembers(r node.MemberRequest) (node.Progress, error)
 	RequestMembers(r node.MemberRequest) (node.Progress, error)
 }
 

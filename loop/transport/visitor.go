@@ -41,8 +41,8 @@ func (t *Transport) serveVisitor(conn net.Conn) error {
 // means nothing once the transport has stopped.
 func (t *Transport) answerAudited(r *peer.JoinRequest, audit *joinAudit) peer.Answer {
 	if !audit.covers(r) {
-		a, acceptable := t.askReplica(r, t.planJoin)
-		if !acceptable {
+		a, acceptable := t.askReplica(r, t.driver.Sequencer.CheckMembers)
+		if !acceptable || a.WaitingFor != "" {
 			return a
 		}
 		if err := audit.begin(r); err != nil {
@@ -55,13 +55,7 @@ func (t *Transport) answerAudited(r *peer.JoinRequest, audit *joinAudit) peer.An
 	return a
 }
 
-// planJoin is a step that changes nothing.
-func (t *Transport) planJoin(r node.MemberRequest) (node.Progress, error) {
-	_, err := t.driver.Sequencer.PlanMembers(r)
-	return node.Progress{}, err
-}
-
-// joinStep is Sequencer.RequestMembers, or planJoin.
+// joinStep is Sequencer.RequestMembers, or CheckMembers, which changes nothing.
 type joinStep func(node.MemberRequest) (node.Progress, error)
 
 // askReplica runs answer in a round.

@@ -37,3 +37,15 @@ func TestAgainTakesOnlyPoints(t *testing.T) {
 		}
 	}
 }
+
+// How many hashes it takes to find a point depends on the secret alone. Whoever could time that
+// again and again would learn a few bits with which to sift a dictionary.
+func TestARepeatedCallDoesTheSameWorkForEverySecret(t *testing.T) {
+	k, work := NewKey(), map[float64]bool{}
+	for i := range byte(20) {
+		work[testing.AllocsPerRun(3, func() { k.Secret("p", []byte{i}) })] = true
+	}
+	if len(work) != 1 {
+		t.Errorf("the numbers of allocations are %v", work)
+	}
+}

@@ -64,7 +64,6 @@ func Handler(cfg Config) http.Handler {
 	private("POST /locks/release", requireSameOrigin(cfg.Hosts, aboutKeys(credentials.Write, releaseParams, h.release)))
 	settings := newSettings(&cfg)
 	operators("GET /settings", ignoringParams(settings.show))
-	operators("GET /settings/secrets", settings.secrets)
 	operators("GET /goroutines", ignoringParams(goroutines))
 	operators("POST /upgrade", requireSameOrigin(cfg.Hosts, h.upgrade))
 	if cfg.Source.Replace != nil {
@@ -72,6 +71,7 @@ func Handler(cfg Config) http.Handler {
 	}
 	if cfg.Source.Members != nil {
 		private("GET /members", ignoringParams(h.members))
+		operators("GET /settings/secrets", settings.secrets)
 		for path, read := range memberChanges {
 			operators("POST "+path, requireSameOrigin(cfg.Hosts, h.changeMembers(read)))
 		}

@@ -15,7 +15,7 @@ import (
 // since they are wanted most when that hangs.
 type settings struct {
 	cfg     *Config
-	key     blind.Key
+	key     *blind.Key
 	guesses *rate.Limiter
 }
 

@@ -57,7 +57,8 @@ func (d *Durations) Add(now, took time.Duration) {
 func (d *Durations) Summary(now time.Duration) Summary {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	var means, longest []time.Duration // newest first
+	// These are filled newest first. With a constant capacity they stay on the stack.
+	means, longest := make([]time.Duration, 0, windowSeconds), make([]time.Duration, 0, windowSeconds)
 	latest := int64(now / time.Second)
 	for number := latest; number > latest-windowSeconds && number >= 0; number-- {
 		if s := &d.seconds[number%windowSeconds]; s.number == number && s.count > 0 {

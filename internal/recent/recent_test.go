@@ -40,3 +40,14 @@ func TestOnlyWhatRecursIsReported(t *testing.T) {
 		}
 	}
 }
+
+// The event loop takes a summary for each member whenever a probe or a watcher asks for its state.
+func TestASummaryAllocatesNothing(t *testing.T) {
+	var d Durations
+	for now := range time.Duration(windowSeconds) {
+		d.Add(now*time.Second, time.Millisecond)
+	}
+	if n := testing.AllocsPerRun(10, func() { d.Summary((windowSeconds - 1) * time.Second) }); n != 0 {
+		t.Errorf("%v allocations", n)
+	}
+}

@@ -39,12 +39,18 @@ func (q *quota) acquire(limit int) bool {
 
 func (q *quota) release() { q.Add(-1) }
 
+// ConnsMax returns how many clients may be connected now. That is less than Config.MaxConns while
+// HTTP connections have borrowed the descriptors. Any goroutine.
+func (s *Server) ConnsMax() int {
+	return min(s.cfg.MaxConns, s.gate.descriptors-int(s.gate.lent.Load()))
+}
+
 // reserve counts a new client in gate.conns, or says why it is rejected.
 func (s *Server) reserve() (why proto.Reason) {
 	switch {
 	case s.drain.begun():
 		why = proto.ShuttingDown
-	case s.gate.conns.acquire(min(s.cfg.MaxConns, s.gate.descriptors-int(s.gate.lent.Load()))):
+	case s.gate.conns.acquire(s.ConnsMax()):
 		return ""
 	default:
 		why = proto.TooManyConnections

@@ -110,31 +110,39 @@ func TestDoctorFindsABrokenLinkBetweenFollowers(t *testing.T) {
 	s.awaitFindings("link: Nodes 2 and 3 do not reach each other…firewall", "peer_address: Node 3 …Tried by node 2 (…"+nowhere)
 }
 
-func TestDoctorFindsASlowAndAFullDisk(t *testing.T) {
+func TestDoctorFindsASlowDisk(t *testing.T) {
 	t.Parallel()
+	need.Nightly(t) // a figure takes three seconds
 	var delay atomic.Int64
 	s := stageCluster(t, func(node int, cfg *server.Config) {
-		switch node {
-		case 2:
+		if node == 2 {
 			cfg.FS = beforeSyncs(cfg.FS, func() { time.Sleep(time.Duration(delay.Load())) })
-		case 3:
-			cfg.FS = fullFS{cfg.FS}
 		}
 	})
 	delay.Store(int64(80 * time.Millisecond))
 	defer delay.Store(0)
 	s.awaitFormed()
 	s.keepBusy(1)
-	s.awaitFindings("slow_disk: The disk of node 2 is slow: a synced write takes …faster one", "disk_space: The disk of node 3 is nearly full: 30 of 1000 MB")
+	s.awaitFindings("slow_disk: The disk of node 2 is slow: a synced write takes …faster one")
+}
+
+func TestDoctorFindsAFullDisk(t *testing.T) {
+	t.Parallel()
+	s := stageCluster(t, func(node int, cfg *server.Config) {
+		if node == 3 {
+			cfg.FS = fullFS{cfg.FS}
+		}
+	})
+	s.awaitFindings("disk_space: The disk of node 3 is nearly full: 30 of 1000 MB")
 
 	// The page shows what its own server finds, and ticket status what all do.
 	status := must(s.servers[2].Status(t.Context()))
 	if !slices.ContainsFunc(status.Findings, func(f api.Finding) bool { return f.Check == "disk_space" }) {
 		t.Errorf("/status has %+v", status.Findings)
 	}
-	eventually(t, "ticket status names both, and keeps its verdict", func() bool {
+	eventually(t, "ticket status names it, and keeps its verdict", func() bool {
 		_, stdout, _ := s.ticket("status")
-		return hasPieces(stdout, "OK: …node 2 is slow…node 3 is nearly full")
+		return hasPieces(stdout, "OK: …node 3 is nearly full")
 	})
 }
 
@@ -157,6 +165,7 @@ func TestDoctorReportsOnAServerThatHangs(t *testing.T) {
 
 func TestDoctorFindsRoundTripsThatAreTooLong(t *testing.T) {
 	t.Parallel()
+	need.Nightly(t) // a figure takes three seconds
 	var delay atomic.Int64
 	delay.Store(int64(130 * time.Millisecond))
 	defer delay.Store(0)
@@ -371,6 +380,16 @@ func TestTheReportHasAllMembersAndNoSecret(t *testing.T) {
 		if _, err := web.Ask(t.Context(), http.MethodGet, s.flags[1]+"/settings/secrets?"+query); responseCode(err) != http.StatusBadRequest {
 			t.Errorf("%s: %v", query, err)
 		}
+	}
+}
+
+// It has nobody to be compared with, so the route would serve only for guessing.
+func TestAStandaloneServerBlindsNoSecrets(t *testing.T) {
+	t.Parallel()
+	s := stageStandalone(t, func(cfg *server.Config) { cfg.Memory = true })
+	web := api.HTTPClient{Do: http.DefaultClient.Do}
+	if _, err := web.Ask(t.Context(), http.MethodGet, "http://"+s.flags[1]+"/settings/secrets"); responseCode(err) != http.StatusNotFound {
+		t.Error(err)
 	}
 }
 

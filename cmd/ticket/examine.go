@@ -24,6 +24,11 @@ import (
 // two seconds to say so.
 const examinePatience = 4 * time.Second
 
+// secretsDirFlag is the setting that is api.Set if all ports of a server speak TLS.
+const secretsDirFlag = "secrets-dir"
+
+var errStranger = errors.New("a server of another cluster answers there")
+
 // examination is one look at a server or cluster. It collects what package checkup judges. The
 // exported fields are the output of --json.
 type examination struct {
@@ -66,6 +71,7 @@ func examine(a *adminClient, n network, trusted []*x509.Certificate) (*examinati
 	} else {
 		e.visitMembers(n, given, first)
 	}
+	e.noteSilentServers(given)
 	views := e.views()
 	if views[0].Vitals != nil {
 		e.electionTimeout = time.Duration(views[0].Vitals.ElectionTimeoutS * float64(time.Second))
@@ -160,7 +166,18 @@ func (e *examination) leaveOutStrangers(given []*patient, first *serverStatus) {
 	for _, p := range given {
 		if s := p.status; s != nil && s != first && (s.Fingerprint != first.Fingerprint || s.Leader != first.Leader && s.Cluster == "") {
 			e.skip("%s was not examined: it is not in one cluster with %s", p.server.Host, first.server.Host)
-			p.status, p.err = nil, errors.New("a server of another cluster answers there")
+			p.status, p.err = nil, errStranger
+		}
+	}
+}
+
+// noteSilentServers names the addresses of --http that gave no status, unless that has been said of
+// a member. Guessed addresses need not have a server.
+func (e *examination) noteSilentServers(given []*patient) {
+	for _, g := range given {
+		named := slices.ContainsFunc(e.patients, func(p *patient) bool { return p.server == g.server })
+		if g.err != nil && !errors.Is(g.err, errStranger) && !named && !e.a.guessed {
+			e.skip("%s was not examined: %v", g.server.Host, g.err)
 		}
 	}
 }
@@ -184,7 +201,11 @@ func (e *examination) visitMembers(n network, given []*patient, first *serverSta
 		m := &first.Members[i]
 		p := cmp.Or(v.listed, &patient{node: m.Node, err: errors.New("it lists no HTTP address that this machine could use; add one to --http")})
 		if v.listed != nil && v.listed.err != nil {
-			e.judgeFailure(m, v.listed)
+			if why := whyNotForHere(first, m, v.listed); why != "" {
+				p.err = fmt.Errorf("%s; add an address that leads to it to --http (%w)", why, p.err)
+			} else {
+				e.judgeFailure(m, v.listed)
+			}
 		}
 		if v.clientErr != nil {
 			e.Findings = append(e.Findings, checkup.UnreachableFromHere(m.Node, "client", cmp.Or(m.TLS, m.Client), v.clientErr))
@@ -213,12 +234,26 @@ func (e *examination) askListed(given []*patient, first *serverStatus, server ur
 	switch {
 	case p.status == nil:
 	case p.status.Fingerprint != first.Fingerprint:
-		p.status, p.err = nil, errors.New("a server of another cluster answers there")
+		p.status, p.err = nil, errStranger
 	case p.status.Node != node:
 		p.status, p.err = nil, fmt.Errorf("node %d answers there", p.status.Node)
 	}
 	p.node = node
 	return &p
+}
+
+// whyNotForHere returns why a healthy member may fail to answer this machine at its listed HTTP
+// address, or "". It was still worth a try, because a tunnel or a proxy may be there.
+func whyNotForHere(first *serverStatus, m *api.Member, p *patient) string {
+	switch {
+	case responseCode(p.err) != 0:
+		return "" // it has answered
+	case isLocal(p.server) && m.Peer != "" && !isLocal(url.URL{Host: m.Peer}):
+		return "it serves HTTP only on the loopback address of its machine"
+	case errors.Is(p.err, http.ErrSchemeMismatch) && first.Settings[secretsDirFlag] != api.Set:
+		return "it speaks no HTTPS at its listed address, and is not asked in clear"
+	}
+	return ""
 }
 
 // judgeFailure says nothing about a member that the others know to be down or sick.
@@ -255,7 +290,7 @@ func takesClients(n network, first *serverStatus, m *api.Member) error {
 		if err != nil {
 			return err
 		}
-		if address == m.TLS || m.TLS == "" && first.Settings["secrets-dir"] == api.Set {
+		if address == m.TLS || m.TLS == "" && first.Settings[secretsDirFlag] == api.Set {
 			// Hanging up at once would count as a failed handshake in the member's metrics. Nothing is
 			// sent afterwards, so it does not matter who answers.
 			secure := tls.Client(conn, &tls.Config{InsecureSkipVerify: true})

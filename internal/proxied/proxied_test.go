@@ -191,3 +191,10 @@ func FuzzForwardedFor(f *testing.F) {
 		}
 	})
 }
+
+func TestTheOrderOfTrustedProxiesDoesNotShow(t *testing.T) {
+	trusted, err := ParseTrusted([]string{"192.0.2.9", "192.0.2.0/30", "192.0.2.9/32"})
+	if got := trusted.String(); err != nil || got != "192.0.2.0/30,192.0.2.9/32" {
+		t.Errorf("got %s, %v", got, err)
+	}
+}

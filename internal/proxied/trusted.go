@@ -48,11 +48,13 @@ func (t Trusted) HasPeer(nc net.Conn) bool {
 	return ok && t.Has(peer.AddrPort().Addr())
 }
 
-// String lists the ranges, with commas between them.
+// String lists the ranges, with commas between them. It is the same whatever their order, since
+// members are compared by it.
 func (t Trusted) String() string {
 	texts := make([]string, len(t))
 	for i, r := range t {
 		texts[i] = r.String()
 	}
-	return strings.Join(texts, ",")
+	slices.Sort(texts)
+	return strings.Join(slices.Compact(texts), ",")
 }

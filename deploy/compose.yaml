@@ -10,9 +10,10 @@ x-node: &node
     TICKETD_AUTH_TOKEN_FILE: /run/secrets/auth
     TICKETD_CLUSTER_SECRET_FILE: /run/secrets/cluster
     TICKETD_ADMIN_TOKEN_FILE: /run/secrets/admin
-    TICKETD_ALLOW_PLAIN_HTTP: "true"
     TICKET_AUTH_TOKEN_FILE: /run/secrets/auth
     TICKET_ADMIN_TOKEN_FILE: /run/secrets/admin
+    # "true" serves HTTP lock calls without TLS. Their secrets then cross the network in clear.
+    TICKETD_ALLOW_PLAIN_HTTP: "false"
   secrets: [auth, cluster, admin]
   # One name for all members, so that clients need no new settings when the members change.
   networks: {default: {aliases: [locks]}}
@@ -40,7 +41,7 @@ x-init: &init
 services:
   node1:
     <<: *node
-    # This service builds the image for all three.
+    # This service builds the image for all.
     build:
       context: ..
       dockerfile: deploy/Dockerfile

@@ -5,14 +5,16 @@ kind: ConfigMap
 metadata:
   name: ticketd-settings
   namespace: ticketd
-# For the members, for the job of replace.yaml, and for `ticket` in a member's pod.
+# For the members, for the job of replace.yaml, and for `ticket` in a member's pod. A change here makes
+# no pod outdated, so run `kubectl rollout restart` before deploy/kubernetes/roll.
 data:
   TICKETD_AUTH_TOKEN_FILE: /etc/ticketd/auth
   TICKETD_CLUSTER_SECRET_FILE: /etc/ticketd/cluster
   TICKETD_ADMIN_TOKEN_FILE: /etc/ticketd/admin
-  TICKETD_ALLOW_PLAIN_HTTP: "true"
   TICKET_AUTH_TOKEN_FILE: /etc/ticketd/auth
   TICKET_ADMIN_TOKEN_FILE: /etc/ticketd/admin
+  # "true" serves HTTP lock calls without TLS. Their secrets then cross the network in clear.
+  TICKETD_ALLOW_PLAIN_HTTP: "false"
 ---
 apiVersion: v1
 kind: Service

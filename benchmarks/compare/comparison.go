@@ -23,9 +23,11 @@ type comparison struct {
 	size    size
 	logf    func(format string, args ...any)
 	// bench makes one run and returns its command line.
-	bench   func(s *server, length time.Duration, args []string) (benchmarks.Result, string, error)
-	machine machine
-	tls     struct {
+	bench     func(s *server, length time.Duration, args []string) (benchmarks.Result, string, error)
+	machine   machine
+	unpinned  bool      // the user wants no part pinned
+	placement placement // of the part that runs
+	tls       struct {
 		cert, key, ca string // files in scratch
 		client        *tls.Config
 	}
@@ -73,16 +75,17 @@ func (c *comparison) runPart(p part) (_ results, err error) {
 		if s.nodes, err = s.create(); err != nil {
 			return nil, err
 		}
-		defer func() { err = errors.Join(err, s.Close()) }()
-		if err := s.StartAll(); err != nil {
-			return nil, err
-		}
+		defer func() { err = errors.Join(err, s.stop()) }()
+	}
+	defer func() { err = errors.Join(err, c.unpin()) }()
+	if err := c.startServers(p.servers); err != nil {
+		return nil, err
 	}
 	return p.measure(p)
 }
 
 func (c *comparison) record(p part, s *server, load string) record {
-	return record{machine: c.machine, Part: p.name, Regime: p.regime, Load: load, Target: s.target, Variant: s.variant, Server: s.command, Held: s.held}
+	return record{machine: c.machine, placement: c.placement, Part: p.name, Regime: p.regime, Load: load, Target: s.target, Variant: s.variant, Server: s.command, Held: s.held}
 }
 
 // trialRecord logs and records named figures.
@@ -115,6 +118,9 @@ func (c *comparison) ticketbench(s *server, length time.Duration, args []string)
 		warmUp, length = length/2, 2*length
 	}
 	args = append([]string{"--target=" + s.protocol(), "--json", "--for=" + length.String(), "--warm-up=" + warmUp.String()}, args...)
+	if threads := len(c.placement.GeneratorCPUs); threads > 1 { // by default it would leave half of them to a server
+		args = append(args, fmt.Sprint("--threads=", threads))
+	}
 	if s.tls {
 		args = append(args, "--tls", "--tls-ca="+filepath.Join(c.scratch, filepath.Base(c.tls.ca)))
 	}

@@ -31,7 +31,7 @@ func TestARecordTakesTheMedians(t *testing.T) {
 
 func TestPartsAreChosenByName(t *testing.T) {
 	var c comparison
-	if got, err := c.choose(nil); err != nil || len(got) != len(c.parts()) {
+	if got, err := c.choose(nil); err != nil || len(got) != len(c.parts())+len(applications) {
 		t.Errorf("got %v, error %v", got, err)
 	}
 	if got, err := c.choose([]string{"idle", "hot"}); err != nil || len(got) != 2 || got[0].name != "hot" || got[1].name != "idle" {
@@ -246,7 +246,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 	t.Setenv("REDIS_SERVERS", "redis-server")
 	t.Setenv("BASELINE", filepath.Join(bin, "ticketd"))
 	for name, want := range map[string]int{
-		"memory": 23, "disk": 26, "three": 12, "tls": 6, "hot": 7, "timeouts": 4, "held": 11, "idle": 3,
+		"memory": 23, "disk": 26, "three": 12, "tls": 6, "latency": 3, "hot": 7, "timeouts": 4, "held": 11, "idle": 3,
 		"failover": 2, "expiry": 1, "catchup": 2, "sizing": 7, "cpu-tls": 2, "paired-memory": 3,
 	} {
 		t.Run(name, func(t *testing.T) {

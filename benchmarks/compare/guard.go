@@ -18,7 +18,7 @@ func (c *comparison) guard(home string) error {
 	}
 	parts, loads := c.throughputParts()[:2], []load{parallel, pipelined} // in memory and on disk
 	for i, p := range parts {
-		p.servers = []*server{p.servers[0], p.servers[2*len(redisPrograms())-1]} // the last Redis, without I/O threads
+		p.servers = plainRedis(p.servers)
 		parts[i] = c.narrow(p, loads...)
 	}
 	var now results

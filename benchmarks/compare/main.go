@@ -36,6 +36,7 @@ func run(args []string) error {
 	if c.machine.Short = take("short"); c.machine.Short {
 		c.size, home, readme = shortSize, "benchmarks/out/short", ""
 	}
+	c.unpinned = take("unpinned")
 	var parts []part
 	var action func() error
 	var err error
@@ -61,11 +62,14 @@ func run(args []string) error {
 	return action()
 }
 
-// needs names the kinds of server in parts, for which benchmarks/run provides programs.
+// needs names the kinds of server and the languages in parts, for which benchmarks/run provides programs.
 func needs(parts []part) (names []string) {
 	for _, p := range parts {
 		for _, s := range p.servers {
 			names = append(names, s.target)
+			if s.library != nil {
+				names = append(names, s.library.language)
+			}
 		}
 	}
 	slices.Sort(names)
@@ -89,10 +93,10 @@ func (c *comparison) runAndDraw(parts []part, home, readme string) error {
 	return err
 }
 
-// choose returns the named parts and groups, or the group "peers" if there is no name.
+// choose returns the named parts and groups, or "peers" and "applications" if there is no name.
 func (c *comparison) choose(names []string) (chosen []part, err error) {
 	if len(names) == 0 {
-		names = []string{"peers"}
+		names = []string{"peers", "applications"}
 	}
 	names = slices.Clone(names)
 	for i, name := range names {
@@ -104,7 +108,7 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 	for _, group := range []struct {
 		name  string
 		parts []part
-	}{{"peers", c.parts()}, {"baseline", c.baselineParts()}, {"cliffs", c.cliffParts()}, {"catchup", c.catchUpParts()}} {
+	}{{"peers", c.parts()}, {"applications", c.applicationParts()}, {"baseline", c.baselineParts()}, {"cliffs", c.cliffParts()}, {"catchup", c.catchUpParts()}} {
 		known = append(known, group.name)
 		for _, p := range group.parts {
 			if !slices.Contains(known, p.name) {
@@ -117,14 +121,21 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			return nil, fmt.Errorf("unknown part %q: use short, figure, draw, guard, or some of %s", name, strings.Join(known, ", "))
+			return nil, fmt.Errorf("unknown part %q: use short, unpinned, figure, draw, guard, or some of %s", name, strings.Join(known, ", "))
 		}
 	}
 	return chosen, nil
 }
 
-// chooseFigure returns a part with only one of its loads.
+// chooseFigure returns the part of an application, or another part with only one of its loads.
 func (c *comparison) chooseFigure(args []string) ([]part, error) {
+	var names []string
+	for _, a := range applications {
+		if slices.Equal(args, []string{a.name}) {
+			return []part{c.applicationPart(a)}, nil
+		}
+		names = append(names, a.name)
+	}
 	for _, p := range c.throughputParts() {
 		for _, l := range shapes {
 			if slices.Equal(args, []string{p.name, fmt.Sprint(l.conns, "x", l.pipeline)}) {
@@ -132,7 +143,7 @@ func (c *comparison) chooseFigure(args []string) ([]part, error) {
 			}
 		}
 	}
-	return nil, errors.New("usage: figure memory|disk|three|tls 1x1|64x1|64x16|16x128")
+	return nil, errors.New("usage: figure memory|disk|three|tls 1x1|64x1|64x16|16x128, or figure " + strings.Join(names, "|"))
 }
 
 // narrow leaves a part only its lock servers and the given loads.
@@ -143,14 +154,15 @@ func (c *comparison) narrow(p part, loads ...load) part {
 	return p
 }
 
+// printRatios fails if an application misses a goal.
 func printRatios(records results) error {
-	for _, s := range newReport(records).Throughput {
-		for _, p := range s.Pairings {
-			fmt.Printf("%s, ticketd / %s: %s / %s pairs/s = %.2f\n",
-				p.Ours.Load, p.Peer.Name(), thousands(p.Ours.PairsPerSec), thousands(p.Peer.PairsPerSec), p.Ratio())
+	for _, r := range records {
+		if p := records.against(r.key()); p != nil && r.Target != "ticketd" && p.Peer.Variant == r.Variant {
+			fmt.Printf("%s, ticketd / %s: %s / %s pairs/s = %v; pinned: %s\n",
+				r.Load, r.Name(), thousands(p.Ours.PairsPerSec), thousands(r.PairsPerSec), p, r.Pinning())
 		}
 	}
-	return nil
+	return records.missedGoals()
 }
 
 // draw regenerates the report and charts in home, and the figures in readme, if any.

@@ -80,6 +80,9 @@ var (
 	// same second to pass.
 	waited = load{"20,000 acquires per second, half of which time out after 1 s", 64, 256, 0, "--vain=50 --vain-wait=1s --rate=20000"}
 
+	// paced is far below what any server can do, so its tail shows what stalls the machine.
+	paced = load{"open loop at 20,000 pairs/s", 64, 16, 0, "--rate=20000"}
+
 	half = load{"open loop at 50 % of its maximum", 64, 64, 0, ""}
 	most = load{"open loop at 80 % of its maximum", 64, 64, 0, ""}
 )
@@ -119,7 +122,7 @@ type part struct {
 
 // throughputParts make the headline figures.
 func (c *comparison) throughputParts() []part {
-	return []part{
+	parts := []part{
 		{"memory", inMemory, c.closedAndOpen, append(each(c.besideRedis(c.inMemory("ticketd")), allLoads...), c.echo(shapes...))},
 		{"disk", onDisk, c.closedAndOpen, append(
 			each(c.besideRedis(c.onDisk("ticketd"), "--appendonly", "yes", "--appendfsync", "always"), allLoads...),
@@ -127,9 +130,13 @@ func (c *comparison) throughputParts() []part {
 		{"three", threeNodes, c.closedAndOpen, []*server{c.threeNodes("ticketd").with(shapes...), c.etcd(3, shapes...)}},
 		{"tls", overTLS, c.rounds, each(c.besideRedis(c.overTLS("ticketd")), serial, parallel)},
 	}
+	for _, p := range parts {
+		pinned(p.servers)
+	}
+	return parts
 }
 
-// parts are what `make bench` measures by default.
+// parts are the group "peers". Those that measure memory or need all processors are not pinned.
 func (c *comparison) parts() []part {
 	hot := each(c.besideRedis(c.inMemory("ticketd")), hotFew, hotMany)
 	hot[0].with(serial, hotFew, hotMany)
@@ -137,10 +144,11 @@ func (c *comparison) parts() []part {
 	timeouts[0].with(tried, waited)
 	held := append(c.besideRedis(c.inMemory("ticketd", c.maxKeys()).holding(c.size.many)), c.inMemory("ticketd", c.maxKeys()).holding(fewKeys))
 	return slices.Concat(c.throughputParts(), []part{
+		{"latency", inMemory, c.rounds, pinned(each(append(plainRedis(c.besideRedis(c.inMemory("ticketd"))), c.echo()), paced))},
 		{"loops", inMemory, c.loops, c.loopServers()},
 		{"sequencer", inMemory, c.sequencer, nil},
-		{"hot", inMemory, c.rounds, hot},
-		{"timeouts", inMemory, c.withHeldKeys, timeouts},
+		{"hot", inMemory, c.rounds, pinned(hot)},
+		{"timeouts", inMemory, c.withHeldKeys, pinned(timeouts)},
 		{"held", inMemory, c.withHeldKeys, each(held, parallel, pipelined)},
 		{"idle", inMemory, c.idle, c.besideRedis(c.inMemory("ticketd"))},
 		{"failover", threeNodes, c.failover(c.size.kills), []*server{c.threeNodes("ticketd"), c.etcd(3)}},

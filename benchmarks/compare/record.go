@@ -11,6 +11,7 @@ import (
 // memory, or the result of a trial.
 type record struct {
 	machine
+	placement
 
 	Part   string `json:"part"`   // of the comparison; see plan.go
 	Regime string `json:"regime"` // the same
@@ -31,7 +32,8 @@ type record struct {
 	// Runs are the pairs per second of each round. Errors, retries and timeouts are sums over
 	// the rounds, and the other figures are medians.
 	Runs        []float64    `json:"runs,omitempty"`
-	Rate        float64      `json:"rate,omitempty"` // asked for, in an open loop
+	P99Runs     []float64    `json:"p99_runs_us,omitempty"` // the p99 of each round, in an open loop
+	Rate        float64      `json:"rate,omitempty"`        // asked for, in an open loop
 	PairsPerSec float64      `json:"pairs_per_s,omitempty"`
 	P50         float64      `json:"p50_us,omitempty"`
 	P99         float64      `json:"p99_us,omitempty"`
@@ -67,6 +69,9 @@ func (r *record) summarise(rounds []benchmarks.Result) {
 	}
 	for _, round := range rounds {
 		r.Runs = append(r.Runs, round.PairsPerSec)
+		if round.Rate > 0 {
+			r.P99Runs = append(r.P99Runs, round.P99)
+		}
 		r.TimedOut += round.TimedOut
 		r.Errors += round.Errors
 		r.Retries += round.Retries
@@ -102,6 +107,9 @@ func (r record) Name() string              { return strings.TrimSpace(serverName
 func (r record) ResidentMB() float64       { return float64(r.ResidentBytes) / 1e6 }
 func (r record) EmptyMB() float64          { return float64(r.EmptyBytes) / 1e6 }
 func (r record) TimeoutsPerRound() float64 { return float64(r.TimedOut) / float64(len(r.Runs)) }
+
+// P99Spread is the range of the rounds' p99.
+func (r record) P99Spread() spread { return spreadOf(r.P99Runs) }
 
 // BytesEach is the memory per held key or idle connection.
 func (r record) BytesEach() float64 {

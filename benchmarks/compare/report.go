@@ -16,20 +16,21 @@ import (
 //go:embed report.tmpl
 var templateText string
 
-var templates = template.Must(template.New("report").Funcs(template.FuncMap{"thousands": thousands, "times": times}).Parse(templateText))
+var templates = template.Must(template.New("report").Funcs(template.FuncMap{"thousands": thousands, "rough": rough}).Parse(templateText))
 
 // report is the latest of each figure, arranged for the tables and charts.
 type report struct {
-	all        results
-	Short      bool
-	Machines   []string
-	Versions   []string
-	Throughput []section
-	Summary    []section // the rows of the README's table; a pairing is nil if it was not measured
-	Errors     uint64
+	all          results
+	Short        bool
+	Machines     []string
+	Versions     []string
+	Throughput   []section
+	Summary      []section // the rows of the README's table; a pairing is nil if it was not measured
+	Applications []applicationRow
+	Errors       uint64
 
-	Timeouts, Open, Memory, Failover, Loops, Sizing results
-	Expiry, MillionKeys, CatchUp, Sequencer         []reading
+	Timeouts, Paced, Open, Memory, Failover, Loops, Sizing results
+	Expiry, MillionKeys, CatchUp, Sequencer                []reading
 }
 
 type section struct {
@@ -56,6 +57,7 @@ func newReport(all results) *report {
 	}
 	r.Memory = append(r.Memory, all.ofEachServer("idle", 0, idleMemory)...)
 	r.Timeouts = all.ofEachServer("timeouts", fewKeys, tried.name, waited.name)
+	r.Applications, r.Paced = all.applicationRows(), all.ofPart("latency")
 	r.Failover = all.ofEachServer("failover", 0, "failover")
 	r.Expiry, r.MillionKeys = all.readings(expiryRows), all.readings(millionKeyRows)
 	r.CatchUp, r.Sequencer = all.readings(catchUpRows), all.readings(sequencerRows)
@@ -169,12 +171,12 @@ func figures(fields map[string]any) string {
 	return strings.Join(out, ", ")
 }
 
-// times formats a ratio. The figures vary too much for a third digit to mean anything.
-func times(ratio float64) string {
+// rough formats a ratio. The figures vary too much for a third digit to mean anything.
+func rough(ratio float64) string {
 	if ratio < 9.95 {
-		return fmt.Sprintf("%.1f×", ratio)
+		return fmt.Sprintf("%.1f", ratio)
 	}
-	return fmt.Sprintf("%.0f×", ratio)
+	return fmt.Sprintf("%.0f", ratio)
 }
 
 // thousands rounds a number and groups its digits. Below 10 it keeps one decimal.

@@ -62,9 +62,9 @@ func TestReportShowsTheLatestFigures(t *testing.T) {
 	got := generated(t, writeReport, sample(), "")
 	for _, want := range []string{
 		"- 2 × Some <CPU>, Linux 6\n- Appending 4 KiB to a file and syncing it takes 90 µs.\n- Go 1.26; Redis 7.0; etcd 3.7.9\n",
-		"| 64 connections | Redis | 3,000 | 6,000 | 0.50 |",
-		"| 64 connections, 16 in flight on each | Redis | 7,000 | 1,000 | 7.00 |",
-		"| 64 connections | bare gnet echo | 5,000 | 6,000 | 0.83 |",
+		"| 64 connections | Redis | 3,000 | 6,000 | 0.50 (0.50 to 0.50) |",
+		"| 64 connections, 16 in flight on each | Redis | 7,000 | 1,000 | 7.00 (7.00 to 7.00) |",
+		"| 64 connections | bare gnet echo | 5,000 | 6,000 | 0.83 (0.83 to 0.83) |",
 		"| open loop at 80 % of its maximum | 5,600 | 20 / 800 / 3 / 0 |",
 		"| ticketd | 1,000,000 keys held | 110 | 10 | 100 |", "| Redis | 10,000 idle connections | 30 | 10 | 2000 |",
 		"| ticketd | 120 | 300 |",

@@ -145,6 +145,36 @@ type pairing struct{ Ours, Peer record }
 // Ratio is above 1 if ticketd is faster.
 func (p pairing) Ratio() float64 { return p.Ours.PairsPerSec / p.Peer.PairsPerSec }
 
+// Spread is the range of the rounds' ratios. If a run was omitted, it is not known which of the
+// others belong together, so each is divided by each.
+func (p pairing) Spread() spread {
+	var ratios []float64
+	for i, ours := range p.Ours.Runs {
+		for j, peer := range p.Peer.Runs {
+			if i == j || len(p.Ours.Runs) != len(p.Peer.Runs) {
+				ratios = append(ratios, ours/peer)
+			}
+		}
+	}
+	return spreadOf(ratios)
+}
+
+// String is the ratio with its spread.
+func (p pairing) String() string {
+	s := p.Spread()
+	return fmt.Sprintf("%.2f (%.2f to %.2f)", p.Ratio(), s.Low, s.High)
+}
+
+// spread is the lowest and the highest value of a figure in the rounds.
+type spread struct{ Low, High float64 }
+
+func spreadOf(values []float64) spread {
+	if len(values) == 0 {
+		return spread{}
+	}
+	return spread{slices.Min(values), slices.Max(values)}
+}
+
 // against returns the latest pairing with a peer, or nil.
 func (all results) against(peer key) *pairing {
 	if found := all.latest(key{peer.part, peer.load, "ticketd", peer.held}, peer); found != nil {

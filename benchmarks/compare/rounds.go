@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 
 	"ticketing/benchmarks"
@@ -26,7 +27,7 @@ func (c *comparison) closedAndOpen(p part) (results, error) {
 type cell struct {
 	record
 	server   *server
-	args     []string
+	load     load
 	runs     []benchmarks.Result
 	screened float64 // pairs per second in round 0
 	out      bool    // it failed, or lost the screening
@@ -39,7 +40,7 @@ func (c *comparison) rounds(p part) (records results, err error) {
 	var cells []*cell
 	for _, s := range p.servers {
 		for _, l := range s.loads {
-			cells = append(cells, &cell{record: c.record(p, s, l.name), server: s, args: l.args()})
+			cells = append(cells, &cell{record: c.record(p, s, l.name), server: s, load: l})
 		}
 	}
 	byLoad := groupBy(cells, func(c *cell) string { return c.Load })
@@ -62,7 +63,11 @@ func (c *comparison) rounds(p part) (records results, err error) {
 	for _, r := range cells {
 		if r.runs != nil {
 			r.summarise(r.runs)
-			c.logf("%s, %s: %s, %d keys held: %.0f pairs/s, p50 %.0f µs, p99 %.0f µs", p.name, r.Load, r.Name(), r.Held, r.PairsPerSec, r.P50, r.P99)
+			text := fmt.Sprintf("%s, %s: %s, %d keys held: %.0f pairs/s", p.name, r.Load, r.Name(), r.Held, r.PairsPerSec)
+			if r.server.library == nil { // a library measures no latency
+				text += fmt.Sprintf(", p50 %.0f µs, p99 %.0f µs", r.P50, r.P99)
+			}
+			c.logf("%s", text)
 			records = append(records, r.record)
 		}
 	}
@@ -80,17 +85,25 @@ func screen(cells []*cell) {
 	}
 }
 
-func (c *comparison) runCell(cell *cell, warmUp bool) error {
+// runOnce also returns the command of the run.
+func (c *comparison) runOnce(cell *cell, warmUp bool) (benchmarks.Result, string, error) {
 	length := c.size.length
 	if warmUp {
 		length = c.size.warm
 	}
-	result, command, err := c.bench(cell.server, length, cell.args)
+	if s := cell.server; s.library != nil {
+		return s.library.run(s.Addrs(), cell.load.conns, length, warmUp)
+	}
+	return c.bench(cell.server, length, cell.load.args())
+}
+
+func (c *comparison) runCell(cell *cell, warmUp bool) error {
+	result, command, err := c.runOnce(cell, warmUp)
 	// On a busy machine the leader may change in the middle of a run.
 	for again := 0; err != nil && again < repeatsMax; again++ {
 		c.logf("repeating a failed run: %v", err)
 		cell.Repeated++
-		result, command, err = c.bench(cell.server, length, cell.args)
+		result, command, err = c.runOnce(cell, warmUp)
 	}
 	if err != nil || warmUp {
 		cell.screened = result.PairsPerSec

@@ -21,8 +21,10 @@ type server struct {
 	target  string // "baseline" is the other ticketd
 	variant string // of several with one target
 	tls     bool
-	command string // for the record
-	held    int    // keys that it holds throughout
+	command string   // for the record
+	held    int      // keys that it holds throughout
+	pinned  bool     // see pinned
+	library *library // that loads it; nil for ticketbench
 	loads   []load
 	create  func() (nodes, error)
 	nodes   // set while it runs
@@ -55,6 +57,14 @@ func each(servers []*server, loads ...load) []*server {
 		s.with(loads...)
 	}
 	return servers
+}
+
+// stop ends the server, and before it the program that loads it.
+func (s *server) stop() error {
+	if s.library != nil {
+		s.library.stop()
+	}
+	return s.Close()
 }
 
 // protocol is the server's --target for ticketbench.
@@ -117,6 +127,11 @@ func (c *comparison) besideRedis(ours *server, args ...string) []*server {
 		servers = append(servers, c.redis(program, version, ours, args), c.redis(program, version+", "+threads+" I/O threads", ours, threaded))
 	}
 	return servers
+}
+
+// plainRedis keeps, of what besideRedis returns, ours and the last Redis without I/O threads.
+func plainRedis(servers []*server) []*server {
+	return []*server{servers[0], servers[2*len(redisPrograms())-1]}
 }
 
 func (c *comparison) redis(program, variant string, like *server, args []string) *server {

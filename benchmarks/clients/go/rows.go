@@ -94,7 +94,7 @@ func (r row) measure() (runs [2][]load.Figures, err error) {
 	}
 	for round := range *rounds {
 		for _, i := range []int{round % 2, 1 - round%2} { // neither always goes first
-			got, err := runClient(commands[i])
+			got, err := runClient(commands[i], run.Input())
 			if err == nil && r.figure(got) == 0 {
 				err = fmt.Errorf("%s finished no pair: give a longer -duration, or use an idle machine", commands[i][0])
 			}
@@ -107,12 +107,12 @@ func (r row) measure() (runs [2][]load.Figures, err error) {
 	return runs, nil
 }
 
-func runClient(args []string) (got load.Figures, err error) {
+func runClient(args []string, input string) (got load.Figures, err error) {
 	if *clientCPUs != "" {
 		args = append([]string{"taskset", "-c", *clientCPUs}, args...)
 	}
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Stderr = os.Stderr
+	cmd.Stdin, cmd.Stderr = strings.NewReader(input), os.Stderr
 	out, err := cmd.Output()
 	if err == nil {
 		err = json.Unmarshal(out, &got)
@@ -127,7 +127,7 @@ func program(name string) string { return filepath.Join(*work, name) }
 
 func workload(programName, name string) func(load.Run) []string {
 	return func(r load.Run) []string {
-		return slices.Concat([]string{program(programName)}, r.Args(), []string{name})
+		return []string{program(programName), "-keys", string(r.Keys), name, strings.Join(r.Addrs, ",")}
 	}
 }
 

@@ -1,4 +1,8 @@
-"""One measurement in a process of its own, for compare.py. It prints its figures as JSON."""
+"""Loads a server through one library, and prints the figures of each run as JSON.
+
+`load.py ticketlock|redis-py ADDRESS` makes pairs, in a run for each line "CALLERS SECONDS" of its input.
+`load.py ticketlock ADDRESS SECONDS` holds locks, for compare.py.
+"""
 
 import contextlib
 import importlib
@@ -15,13 +19,13 @@ LEASE = 30
 NewLock = Callable[[str], contextlib.AbstractContextManager[object]]
 
 
-def connect(library: str, port: int) -> NewLock:
+def connect(library: str, address: str) -> NewLock:
     if library == "redis-py":
-        server = importlib.import_module("redis").Redis("127.0.0.1", port)
+        server = importlib.import_module("redis").Redis.from_url(f"redis://{address}")
         return lambda key: server.lock(key, timeout=LEASE)
     import ticketlock
 
-    client = ticketlock.Client(f"127.0.0.1:{port}")
+    client = ticketlock.Client(address)
     return lambda key: ticketlock.lock(key, lease=LEASE, client=client)
 
 
@@ -39,15 +43,15 @@ def pairs(new_lock: NewLock, threads: int, seconds: float) -> dict[str, float]:
     for worker in workers:
         worker.start()
     time.sleep(WARM_UP)
-    before, began, used = sum(counts), time.monotonic(), time.process_time()
+    before, began = sum(counts), time.monotonic()
     time.sleep(seconds)
-    count, took, used = sum(counts) - before, time.monotonic() - began, time.process_time() - used
+    count, took = sum(counts) - before, time.monotonic() - began
     failed, running = not all(worker.is_alive() for worker in workers), False
     for worker in workers:
         worker.join()
     if failed:
         sys.exit("a thread has failed")
-    return {"pairs/s": count / took, "processor µs/pair": used / count * 1e6}
+    return {"seconds": took, "pairs": count}
 
 
 def hold(new_lock: NewLock, seconds: float) -> dict[str, float]:
@@ -62,6 +66,10 @@ def hold(new_lock: NewLock, seconds: float) -> dict[str, float]:
 
 
 if __name__ == "__main__":
-    _, library, port, threads, seconds = sys.argv
-    new_lock = connect(library, int(port))
-    print(json.dumps(pairs(new_lock, int(threads), float(seconds)) if int(threads) else hold(new_lock, float(seconds))))
+    _, library, address, *hold_for = sys.argv
+    new_lock = connect(library, address)
+    if hold_for:
+        print(json.dumps(hold(new_lock, float(hold_for[0]))))
+    else:
+        for threads, seconds in map(str.split, sys.stdin):
+            print(json.dumps(pairs(new_lock, int(threads), float(seconds))), flush=True)

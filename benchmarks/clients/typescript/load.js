@@ -1,26 +1,27 @@
-// One side of the comparison, in a process of its own. For each message it runs a round, and answers with the figures.
-//   load.js ticketlock|redlock PORT
-const LEASE_MS = 30_000;
-const port = Number(process.argv[3]);
+// Loads a server through one library. For each line "CALLERS SECONDS" of its input it makes a run, and prints the figures as JSON.
+//   load.js ticketlock|redlock ADDRESS
+const { createInterface } = require("node:readline");
 
-/** For each side: a function that returns one that acquires and releases a key, with the library's default settings. */
-const SIDES = {
+const LEASE_MS = 30_000;
+const [library, address] = process.argv.slice(2);
+
+/** For each library: a function that returns one that acquires and releases a key, with the default settings. */
+const LIBRARIES = {
   ticketlock() {
-    const client = new (require("../../../client/typescript").Client)(`127.0.0.1:${port}`);
+    const client = new (require("../../../client/typescript").Client)(address);
     const work = () => {};
     return (key) => client.withLock(key, { leaseMs: LEASE_MS }, work);
   },
   redlock() {
-    const redlock = new (require("redlock"))([new (require("ioredis"))(port, "127.0.0.1")]);
+    const redlock = new (require("redlock"))([new (require("ioredis"))(`redis://${address}`)]);
     return async (key) => (await redlock.lock(key, LEASE_MS)).unlock();
   },
 };
-const pair = SIDES[process.argv[2]]();
+const pair = LIBRARIES[library]();
 
-process.on("disconnect", () => process.exit());
-process.on("message", async ({ callers, seconds }) => {
+/** Each caller has a key of its own. */
+async function run(callers, seconds) {
   const began = performance.now();
-  const usage = process.cpuUsage();
   let pairs = 0;
   const call = async (_, caller) => {
     for (const key = `bench-${caller}`; performance.now() - began < seconds * 1000; pairs++) {
@@ -28,6 +29,14 @@ process.on("message", async ({ callers, seconds }) => {
     }
   };
   await Promise.all(Array.from({ length: callers }, call));
-  const { user, system } = process.cpuUsage(usage);
-  process.send({ rate: (pairs * 1000) / (performance.now() - began), microseconds: (user + system) / pairs });
-});
+  return { seconds: (performance.now() - began) / 1000, pairs };
+}
+
+async function main() {
+  for await (const line of createInterface({ input: process.stdin })) {
+    console.log(JSON.stringify(await run(...line.split(" ").map(Number))));
+  }
+  process.exit(); // the connections would keep the program alive
+}
+
+main();

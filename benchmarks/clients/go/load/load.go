@@ -3,6 +3,7 @@
 package load
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -39,10 +40,8 @@ type Run struct {
 	Duration   time.Duration
 }
 
-// Args are the flags from which Main gets r back.
-func (r Run) Args() []string {
-	return []string{"-addr", strings.Join(r.Addrs, ","), "-goroutines", strconv.Itoa(r.Goroutines), "-keys", string(r.Keys), "-duration", r.Duration.String()}
-}
+// Input is the line that makes Main do r.
+func (r Run) Input() string { return fmt.Sprintln(r.Goroutines, r.Duration.Seconds()) }
 
 // Figures are the results of a Run, under the names that ticketbench gives them.
 type Figures struct {
@@ -53,26 +52,30 @@ type Figures struct {
 	Writes           float64 `json:"writes"`
 }
 
-// Main runs the workload that the command line names, and prints its figures as JSON.
+// Main takes the arguments "[-keys KEYS] WORKLOAD ADDRESSES". For each line "CALLERS SECONDS" of its
+// input it runs the workload, and prints the figures as JSON.
 func Main(workloads map[string]func(Run) (Figures, error)) {
 	log.SetFlags(0)
-	var r Run
-	addrs := flag.String("addr", "", "the servers' addresses, separated by commas")
 	keys := flag.String("keys", string(Unique), "unique, own or one")
-	flag.IntVar(&r.Goroutines, "goroutines", 1, "number of callers")
-	flag.DurationVar(&r.Duration, "duration", time.Second, "length of the measurement")
 	flag.Parse()
-	r.Addrs, r.Keys = strings.Split(*addrs, ","), Keys(*keys)
+	r := Run{Addrs: strings.Split(flag.Arg(1), ","), Keys: Keys(*keys)}
 	workload := workloads[flag.Arg(0)]
 	if workload == nil || r.Keys != Unique && r.Keys != Own && r.Keys != One {
 		log.Fatalf("unknown workload %q or keys %q", flag.Arg(0), r.Keys)
 	}
-	got, err := workload(r)
-	if err == nil {
-		err = json.NewEncoder(os.Stdout).Encode(got)
-	}
-	if err != nil {
-		log.Fatal(err)
+	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
+		var seconds float64
+		if _, err := fmt.Sscan(input.Text(), &r.Goroutines, &seconds); err != nil {
+			log.Fatalf("%q is not CALLERS SECONDS: %v", input.Text(), err)
+		}
+		r.Duration = time.Duration(seconds * float64(time.Second))
+		got, err := workload(r)
+		if err == nil {
+			err = json.NewEncoder(os.Stdout).Encode(got)
+		}
+		if err != nil {
+			log.Fatal(err)
+		}
 	}
 }
 

@@ -1,4 +1,4 @@
-// Command ours makes one run of the Go client's benchmark with this project's client. It is also
+// Command ours makes the runs of the Go client's benchmark with this project's client. It is also
 // built against the client of a release, so it may use only the released API.
 package main
 

@@ -1,4 +1,4 @@
-// Command rivals makes one run of the Go client's benchmark with another lock library, in its
+// Command rivals makes the runs of the Go client's benchmark with another lock library, in its
 // default settings. It has its own module, so that the project does not depend on those.
 package main
 

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestALibraryStaysForAllRunsAndIsRestartedAfterAFailure(t *testing.T) {
+	// Its pairs tell which run of the process it is, and it dies at three callers.
+	script := `[ "$0" = a,b ] && while read callers seconds && [ $callers != 3 ]; do
+		runs=$((runs + 1)); echo "{\"seconds\": $seconds, \"pairs\": $((runs * callers))}"
+	done`
+	l := &library{command: []string{"sh", "-c", script}, warmUps: 4}
+	defer l.stop()
+	for i, run := range []struct {
+		callers int
+		warmUp  bool
+		want    float64 // pairs a second; 0 for a failure
+	}{{8, true, 1}, {8, false, 8}, {3, false, 0}, {8, false, 4}} {
+		got, _, err := l.run([]string{"a", "b"}, run.callers, 2*time.Second/libraryStretch, run.warmUp)
+		if got.PairsPerSec != run.want || (err != nil) != (run.want == 0) {
+			t.Errorf("run %d: %v pairs a second, error %v", i, got.PairsPerSec, err)
+		}
+	}
+}
+
+func TestALibraryWithoutFiguresIsAnError(t *testing.T) {
+	for _, command := range [][]string{{"/no/such/program"}, {"sh", "-c", "read line; echo {}"}, {"sh", "-c", "read line; echo text"}} {
+		l := &library{command: command}
+		if _, _, err := l.run(nil, 1, time.Second, false); err == nil || !strings.Contains(err.Error(), command[0]) || l.process != nil {
+			t.Errorf("%q: error %v", command, err)
+		}
+	}
+}
+
+func pythonResults() results {
+	r := func(load, target string, runs ...float64) record {
+		return record{placement: placement{[]int{0, 1}, []int{2}}, Part: "python", Load: load, Target: target, Runs: runs, PairsPerSec: runs[0]}
+	}
+	return results{
+		r("one caller", "ticketd", 90, 80, 120), r("one caller", "redis", 100, 200, 100),
+		r("16 callers", "ticketd", 3000, 2000, 4000), r("16 callers", "redis", 1000, 1000, 1000),
+	}
+}
+
+func TestTheREADMEShowsTheApplicationsFirst(t *testing.T) {
+	got := generated(t, updateSummary, append(sample(), pythonResults()...), summaryBegin+summaryEnd)
+	ours := strings.Index(got, "|\n| Python | redis-py's `Lock` on Redis | 0.9× (0.4 to 1.2) | 3.0× (2.0 to 4.0) |\n\n")
+	if wire := strings.Index(got, "| Redis, in memory |  | 0.5× (0.5 to 0.5) |"); ours < 0 || wire < ours {
+		t.Errorf("got\n%s", got)
+	}
+}
+
+func TestTheReportGivesSpreadsAndSaysWhatWasPinned(t *testing.T) {
+	echo := record{Part: "latency", Load: paced.name, Target: "echo", Rate: 20000, P50: 1, P99: 30, P99Runs: []float64{30, 40, 20}, P999: 50}
+	got := generated(t, writeReport, append(pythonResults(), echo), "")
+	for _, want := range []string{"| 16 callers | 3,000 | 1,000 | 3.00 (2.00 to 4.00) | 2 + 1 |", "| bare gnet echo | 20,000 | 1 | 30 (20 to 40) | 50 | no |"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %q in\n%s", want, got)
+		}
+	}
+}
+
+func TestASpreadCoversAllPairingsIfARunWasOmitted(t *testing.T) {
+	if got := (pairing{record{Runs: []float64{2, 4, 8}}, record{Runs: []float64{1, 2}}}).Spread(); got != (spread{1, 8}) {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestAMissedGoalIsAnError(t *testing.T) {
+	if err := pythonResults().missedGoals(); err == nil || err.Error() != "one caller: the ratio is 0.90, and the goal is 1" {
+		t.Errorf("error %v", err)
+	}
+	if err := pythonResults()[2:].missedGoals(); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"ticketing/benchmarks"
+)
+
+const (
+	// libraryStretch makes a library's runs longer than ticketbench's, so that each has several
+	// garbage collections in it.
+	libraryStretch = 2
+	// libraryPatience is how much longer than its length a run may take.
+	libraryPatience = 2 * time.Minute
+)
+
+// library is a program that loads a server through a lock library, in place of ticketbench. It stays
+// for all rounds, so that its compiler warms up only once. For each line "CALLERS SECONDS" of its
+// input it makes a run, and prints the seconds and pairs as JSON.
+type library struct {
+	language string
+	command  []string // the servers' addresses follow it
+	warmUps  int      // how many times longer than usual the warm-up is
+
+	process *exec.Cmd // nil unless it runs
+	input   io.Writer
+	output  *json.Decoder
+}
+
+// run starts the program if need be, and ends it after a failure.
+func (l *library) run(addrs []string, callers int, length time.Duration, warmUp bool) (result benchmarks.Result, command string, err error) {
+	if length *= libraryStretch; warmUp {
+		length *= time.Duration(l.warmUps)
+	}
+	line := fmt.Sprint(callers, length.Seconds())
+	command = fmt.Sprintf("echo %s | %s ADDR", line, strings.Join(l.command, " "))
+	if l.process == nil {
+		if err := l.start(addrs); err != nil {
+			return result, command, fmt.Errorf("%s: %w", command, err)
+		}
+	}
+	process := l.process.Process
+	defer time.AfterFunc(length+libraryPatience, func() { _ = process.Kill() }).Stop()
+	if _, err = fmt.Fprintln(l.input, line); err == nil {
+		err = l.output.Decode(&result)
+	}
+	if err == nil && result.Seconds <= 0 {
+		err = errors.New("it did not say how long it ran")
+	}
+	if err != nil {
+		l.stop()
+		return result, command, fmt.Errorf("%s gave no figures: %w", command, err)
+	}
+	result.PairsPerSec = float64(result.Pairs) / result.Seconds
+	return result, command, nil
+}
+
+func (l *library) start(addrs []string) error {
+	cmd := exec.Command(l.command[0], slices.Concat(l.command[1:], []string{strings.Join(addrs, ",")})...)
+	cmd.Stderr = os.Stderr
+	input, inputErr := cmd.StdinPipe()
+	output, outputErr := cmd.StdoutPipe()
+	if err := errors.Join(inputErr, outputErr, cmd.Start()); err != nil {
+		return err
+	}
+	l.process, l.input, l.output = cmd, input, json.NewDecoder(output)
+	return nil
+}
+
+func (l *library) stop() {
+	if l.process != nil {
+		// It may have ended by itself, and has then printed why.
+		_ = l.process.Process.Kill()
+		_ = l.process.Wait()
+		l.process = nil
+	}
+}

@@ -35,7 +35,7 @@ func TestAddressLists(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"":                               "http://a:5280 http://[::1]:5280 ",
-		"b:1, http://c:2/,https://d/x\r": "http://b:1 http://c:2 https://d ",
+		"b:1, http://c:2/,https://d/x\r": "http://b:1 http://c:2 https://d/x ",
 		"b:99999":                        "", "ftp://b:1": "", "http://": "", "b:1;c:2": "",
 	} {
 		g, got := globals{Addr: []string{"a:1", "a:2", "[::1]:2"}, HTTP: strings.Split(text, ",")}, ""

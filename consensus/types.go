@@ -61,7 +61,8 @@ type Entry struct {
 	Stamp  LogTime
 	Kind   Kind
 	// Payload is opaque to this package. It must not be changed once an
-	// Entry holds it: messages, writes and the log buffer share the bytes.
+	// Entry holds it: messages, writes and the log buffer share the bytes. The core of a
+	// standalone server lets go of them when the entry is applied.
 	Payload []byte
 }
 

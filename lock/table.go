@@ -53,7 +53,7 @@ func New() *Table {
 
 // Apply applies one log entry stamped now: first what is left over or has fallen due,
 // then the commands of batch, which may be empty. It panics if now goes back, or on a
-// batch that is not valid under the active rules.
+// batch that is not valid under the active rules. It keeps no part of batch.
 func (t *Table) Apply(now Time, batch []byte, sink Sink) {
 	t.advance(now)
 	t.observers.sink = sink

@@ -63,7 +63,9 @@ func enter(t *lock.Table, s step) (outcomes sink) {
 	if err := t.Upgrade(s.upgrade); err != nil {
 		panic(err)
 	}
-	t.Apply(lock.Time(s.now), encode(nil, s.batch), &outcomes)
+	batch := encode(nil, s.batch)
+	t.Apply(lock.Time(s.now), batch, &outcomes)
+	clear(batch) // a standalone server reuses it
 	return outcomes
 }
 

@@ -66,7 +66,8 @@ final class Load {
         }
     }
 
-    private static void run(ExecutorService threads, Pair pair, int callers, double seconds) throws InterruptedException, ExecutionException {
+    private static void run(ExecutorService threads, Pair pair, int callers, double seconds)
+            throws InterruptedException, ExecutionException {
         long began = System.nanoTime();
         List<Callable<Long>> loops = new ArrayList<>();
         for (int caller = 0; caller < callers; caller++) {

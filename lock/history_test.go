@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -195,8 +196,8 @@ func TestEqualAskersAreAlike(t *testing.T) {
 	for _, one := range notes {
 		for _, other := range notes {
 			a, b := &Refused{Identity: Identity{Address: "h:1", Note: one}}, &Refused{Identity: Identity{Address: "h:2", Note: other}}
-			_, jobA := likeness(&a.Identity)
-			if _, jobB := likeness(&b.Identity); askerOf(nil, a) == askerOf(nil, b) && jobA != jobB {
+			_, clientA := likeness(&a.Identity)
+			if _, clientB := likeness(&b.Identity); askerOf(nil, a) == askerOf(nil, b) && clientA != clientB {
 				t.Errorf("%q and %q share a record, but not a client", one, other)
 			}
 		}
@@ -347,16 +348,22 @@ func TestTheHistoryIsBoundedWhateverItsTexts(t *testing.T) {
 }
 
 func TestAClientThatPollsManyKeysDisplacesItself(t *testing.T) {
-	n := newNight(nil)
-	n.try("a:1", "backup", "report")
-	n.try("b:1", "nightly job", "report")
-	for i := range refusalShelfBytes / refusedBytes {
-		key := fmt.Sprint("task/", i)
-		n.try("a:1", "worker", key)
-		n.try("b:1", "scanner", key)
-	}
-	if job, first := refusalsOf(n.Table, "report"), refusalsOf(n.Table, "task/0"); len(job) != 1 || len(first) != 0 {
-		t.Errorf("the job has %+v, the first task %+v", job, first)
+	for name, scanner := range map[string]func(i int) (address, note string){
+		"on the job's host, with a UUID": func(i int) (string, string) { return "b:1", fmt.Sprintf("scan %x", mixHash(1, uint64(i))) },
+		"elsewhere, with any notes":      func(i int) (string, string) { return "c:1", strconv.FormatUint(mixHash(1, uint64(i)), 36) },
+	} {
+		n := newNight(nil)
+		n.try("a:1", "backup", "report")
+		n.try("b:1", "nightly job", "report")
+		for i := range refusalShelfBytes / refusedBytes {
+			key := fmt.Sprint("task/", i)
+			address, note := scanner(i)
+			n.try("a:1", "worker", key)
+			n.try(address, note, key)
+		}
+		if job, first := refusalsOf(n.Table, "report"), refusalsOf(n.Table, "task/0"); len(job) != 1 || len(first) != 0 {
+			t.Errorf("%s: the job has %+v, the first task %+v", name, job, first)
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ package lock
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -91,6 +92,7 @@ func (t *Table) checkHistory() {
 		assert(count == sh.count, "a shelf knows its records", uint64(kind))
 		assert(count == checkGroups(&sh.stories, s.storyLinks), "each record is in a story", uint64(kind))
 		assert(count == checkGroups(&sh.clients, s.clientLinks), "each record is with its client", uint64(kind))
+		assert(count == checkGroups(&sh.hosts, s.hostLinks), "each record is with its host", uint64(kind))
 		assert(size == sh.bytes && size <= kind.bytesMax(), "a shelf is within its share", uint64(size))
 		records += count
 	}
@@ -99,13 +101,14 @@ func (t *Table) checkHistory() {
 }
 
 // checkGroups returns how many records the groups have.
-func checkGroups(gs *groups, links func(recordID) *container.Links[recordID]) (records int) {
+func checkGroups[N cmp.Ordered](gs *groups[N], links func(recordID) *container.Links[recordID]) (records int) {
 	crowded := 0
 	//tidy:unordered it only counts
 	for _, g := range gs.byName {
 		n := checkList(g.records, links, func(recordID) {})
-		assert(n > 0 && n == g.count && gs.crowded.Has(g) == (n > gs.usual), "a group knows its size", uint64(n))
-		if records += n; n > gs.usual {
+		assert(n > 0 && n == int(g.count), "a group knows its size", uint64(n))
+		if records += n; g.count > gs.usual {
+			assert(gs.crowded[g.position] == g && !gs.crowded.Less(int(g.position), 0), "the most crowded group is known", uint64(n))
 			crowded++
 		}
 	}

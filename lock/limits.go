@@ -57,7 +57,7 @@ const (
 
 	// quietRecords is how many records a key may have on a full shelf without counting as busy.
 	quietRecords = 16
-	// modestRecords is the same for one client, over all keys.
+	// modestRecords is the same for one client, and for one host, over all keys.
 	modestRecords = 256
 	// staleAfter is the age from which a record goes before those of busy keys. Otherwise keys that
 	// nobody uses any more would fill the shelves for good.

@@ -234,13 +234,13 @@ func (r *Refused) repeats(last *Refused) bool {
 // Equal askers must have the same likeness. Then their records are dropped in order, and a restored
 // table finds the same last one.
 type asker struct {
-	story                     *group
+	story                     *story
 	host, secretName          string
 	noteBeforePID, noteBehind string
 	how                       HowRefused
 }
 
-func askerOf(s *group, r *Refused) asker {
+func askerOf(s *story, r *Refused) asker {
 	_, fromPID, _ := strings.Cut(r.Note, " pid ")
 	before, behind := r.Note[:len(r.Note)-len(fromPID)], strings.TrimLeft(fromPID, "0123456789")
 	return asker{s, hostOf(r.Address), r.SecretName, before, behind, r.How}

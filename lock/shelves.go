@@ -1,16 +1,12 @@
 package lock
 
 import (
-	"cmp"
-	"encoding/binary"
-	"strings"
-
 	"ticketing/lock/internal/container"
 )
 
 // The history of rules 4
 //
-// Its memory is bounded, so the question is what to forget. Four rules keep a flood of records
+// Its memory is bounded, so the question is what to forget. Five rules keep a flood of records
 // from erasing the one that somebody will ask for:
 //
 //   - Each kind of record has a shelf of its own, with its own share of the memory. So no number of
@@ -18,6 +14,7 @@ import (
 //   - A full shelf takes a record from the key that has the most. So a busy key displaces itself.
 //   - That key gives up a record of the client that has the most. So does a busy client.
 //   - If no key has many, the client with the most gives one up. It may be polling many keys.
+//   - If no client has many, the host with the most does. Its poller may have a new note each time.
 //
 // All replicas must forget the same. The choice therefore depends only on the records and their
 // order, and their sizes are calculated, not measured.
@@ -77,69 +74,23 @@ type record struct {
 	lost         Time   // the latest end of a record of this key that may have been dropped
 	inTheWayUpTo uint64 // the highest token that held the key at a refusal
 
-	story, ofClient            *group
-	onShelf, inStory, inClient container.Links[recordID]
-	factDigest                 uint64
-	host, job                  uint32 // see likeness
+	story                              *story
+	client, host                       *group[uint32]
+	onShelf, inStory, inClient, inHost container.Links[recordID]
+	factDigest                         uint64
 }
 
-// group is the records of one key, which are its story, or of one client. It has at least one.
-type group struct {
-	name    string
-	records container.List[recordID]
-	count   int
-}
-
-// groups divides the records of a shelf.
-type groups struct {
-	byName  map[string]*group
-	usual   int
-	crowded *container.Tree[*group, struct{}] // those with more records than usual, the largest first
-}
-
-func newGroups(usual int) groups {
-	largestFirst := func(a, b *group) int {
-		if a.count != b.count {
-			return cmp.Compare(b.count, a.count)
-		}
-		return strings.Compare(a.name, b.name)
-	}
-	return groups{map[string]*group{}, usual, container.NewTree[*group, struct{}](largestFirst)}
-}
-
-// join counts one more record in the group of that name.
-func (gs *groups) join(name string) *group {
-	g := gs.byName[name]
-	if g == nil {
-		g = &group{name: strings.Clone(name)} // it may outlive the record
-		gs.byName[g.name] = g
-	}
-	gs.resize(g, +1)
-	return g
-}
-
-func (gs *groups) leave(g *group) {
-	if gs.resize(g, -1); g.count == 0 {
-		delete(gs.byName, g.name)
-	}
-}
-
-func (gs *groups) resize(g *group, by int) {
-	if g.count > gs.usual {
-		gs.crowded.Delete(g)
-	}
-	if g.count += by; g.count > gs.usual {
-		gs.crowded.ReplaceOrInsert(g, struct{}{})
-	}
-}
+// story is the records of one key.
+type story = group[string]
 
 type shelf struct {
 	records container.List[recordID]
 	count   int
 	bytes   int
-	stories groups // by key
-	clients groups // by record.job
-	lost    Time   // as in a record, for all keys that have no story
+	stories groups[string] // by key
+	clients groups[uint32] // see likeness
+	hosts   groups[uint32]
+	lost    Time // as in a record, for all keys that have no story
 }
 
 type shelves struct {
@@ -156,7 +107,9 @@ type shelves struct {
 func newShelves(now Time) *shelves {
 	s := &shelves{lastRefusals: map[asker]recordID{}}
 	for i := range s.shelf {
-		s.shelf[i] = shelf{stories: newGroups(quietRecords), clients: newGroups(modestRecords), lost: now}
+		s.shelf[i] = shelf{
+			stories: newGroups[string](quietRecords), clients: newGroups[uint32](modestRecords), hosts: newGroups[uint32](modestRecords), lost: now,
+		}
 	}
 	return s
 }
@@ -164,6 +117,7 @@ func newShelves(now Time) *shelves {
 func (s *shelves) shelfLinks(id recordID) *container.Links[recordID]  { return &s.At(id).onShelf }
 func (s *shelves) storyLinks(id recordID) *container.Links[recordID]  { return &s.At(id).inStory }
 func (s *shelves) clientLinks(id recordID) *container.Links[recordID] { return &s.At(id).inClient }
+func (s *shelves) hostLinks(id recordID) *container.Links[recordID]   { return &s.At(id).inHost }
 
 // add keeps e as the newest record. The caller must trim its shelf.
 func (s *shelves) add(e fact, inTheWayUpTo uint64) {
@@ -187,10 +141,8 @@ func (s *shelves) insert(from *record) {
 	*r = *from
 	sh := &s.shelf[r.shelf()]
 	key, who, _ := r.about()
-	r.host, r.job = likeness(who)
-	var job [4]byte
-	binary.BigEndian.PutUint32(job[:], r.job)
-	r.story, r.ofClient = sh.stories.join(key), sh.clients.join(string(job[:]))
+	host, client := likeness(who)
+	r.story, r.client, r.host = sh.stories.join(key), sh.clients.join(client), sh.hosts.join(host)
 	if refused, ok := r.fact.(*Refused); ok {
 		s.lastRefusals[askerOf(r.story, refused)] = id
 	}
@@ -216,7 +168,8 @@ func (s *shelves) link(id recordID) {
 	sh := &s.shelf[r.shelf()]
 	sh.records.Push(id, s.shelfLinks)
 	r.story.records.Push(id, s.storyLinks)
-	r.ofClient.records.Push(id, s.clientLinks)
+	r.client.records.Push(id, s.clientLinks)
+	r.host.records.Push(id, s.hostLinks)
 	sh.bytes += r.bytes()
 	s.scratch = r.appendTo(s.scratch[:0])
 	r.factDigest = mixBytes(seedHistory, s.scratch)
@@ -230,7 +183,8 @@ func (s *shelves) unlink(id recordID) {
 	s.willChange(id)
 	sh.records.Remove(id, s.shelfLinks)
 	r.story.records.Remove(id, s.storyLinks)
-	r.ofClient.records.Remove(id, s.clientLinks)
+	r.client.records.Remove(id, s.clientLinks)
+	r.host.records.Remove(id, s.hostLinks)
 	sh.bytes -= r.bytes()
 }
 
@@ -266,23 +220,26 @@ func (s *shelves) leastMissed(sh *shelf, now Time) recordID {
 	if _, _, ended := s.At(sh.records.First).about(); now-ended > staleAfter {
 		return sh.records.First
 	}
-	if story, _, crowded := sh.stories.crowded.Min(); crowded {
+	if story := sh.stories.mostCrowded(); story != nil {
 		return s.mostCommon(story)
 	}
-	if client, _, crowded := sh.clients.crowded.Min(); crowded {
+	if client := sh.clients.mostCrowded(); client != nil {
 		return client.records.First
+	}
+	if host := sh.hosts.mostCrowded(); host != nil {
+		return host.records.First
 	}
 	return sh.records.First
 }
 
 // mostCommon returns, among the oldest records of a crowded story, the first of those that most
 // others are like.
-func (s *shelves) mostCommon(st *group) (common recordID) {
+func (s *shelves) mostCommon(st *story) (common recordID) {
 	var ids [quietRecords]recordID
-	var hosts, jobs [quietRecords]uint32
+	var hosts, clients [quietRecords]*group[uint32]
 	for i, id := 0, st.records.First; i < quietRecords; i++ {
 		r := s.At(id)
-		ids[i], hosts[i], jobs[i], id = id, r.host, r.job, r.inStory.Next
+		ids[i], hosts[i], clients[i], id = id, r.host, r.client, r.inStory.Next
 	}
 	most := 0
 	for i := range ids {
@@ -291,7 +248,7 @@ func (s *shelves) mostCommon(st *group) (common recordID) {
 			if hosts[j] == hosts[i] {
 				alike++
 			}
-			if jobs[j] == jobs[i] {
+			if clients[j] == clients[i] {
 				alike++
 			}
 		}
@@ -305,13 +262,13 @@ func (s *shelves) mostCommon(st *group) (common recordID) {
 	return common
 }
 
-// likeness returns a hash of a client's host and secret, and one that includes its note without
-// the digits, in which the runs of one job tend to differ.
-func likeness(who *Identity) (host, job uint32) {
+// likeness returns a hash of a client's host and secret, and one that includes its note without the
+// hexadecimal digits: the runs of one job tend to differ in a number, a date or a UUID.
+func likeness(who *Identity) (host, client uint32) {
 	h := mixBytes(mixBytes(seedHistory, []byte(hostOf(who.Address))), []byte(who.SecretName))
 	letters := make([]byte, 0, NoteMax)
 	for _, c := range []byte(who.Note) {
-		if c < '0' || c > '9' {
+		if lower := c | 0x20; (c < '0' || c > '9') && (lower < 'a' || lower > 'f') {
 			letters = append(letters, c)
 		}
 	}
@@ -326,7 +283,8 @@ func (s *shelves) drop(id recordID) {
 	s.unlink(id)
 	sh.count--
 	sh.stories.leave(story)
-	sh.clients.leave(r.ofClient)
+	sh.clients.leave(r.client)
+	sh.hosts.leave(r.host)
 	if refused, ok := r.fact.(*Refused); ok {
 		if asker := askerOf(story, refused); s.lastRefusals[asker] == id {
 			delete(s.lastRefusals, asker)

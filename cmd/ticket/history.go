@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"ticketing/internal/api"
@@ -19,7 +20,7 @@ type historyFlags struct {
 	Since  moment   `env:"-" placeholder:"TIME" help:"Show only what ended after this time: 8h (ago), 03:00, or 2026-01-31T03:00."`
 	Until  moment   `env:"-" placeholder:"TIME" help:"Show only what began before this time."`
 	Limit  int      `default:"100" env:"-" placeholder:"N" help:"Maximum number of holds, and of refusals (default ${default}, at most 10000)."`
-	Story  bool     `env:"-" help:"With --json: print holders, holds, refusals and how far back they reach, not only the holds."`
+	Story  bool     `env:"-" help:"Print holders, holds, refusals and how far back they reach, also with --json or into a pipe."`
 }
 
 // Help is printed below the flags.
@@ -30,7 +31,9 @@ func (*historyFlags) Help() string {
     ticket history --prefix billing/ --since 02:50 --until 03:10
     ticket history report --json --story
 
-A line is a client that held the key, or one that asked or waited for it in vain, with what was in its way. A hold is recorded if it turned somebody away, expired, was released by force, or was held or waited for longer than a second. Times are local. A last line, on standard error, says how far back the records are complete.`
+A line is a client that held the key, or one that asked or waited for it in vain, with what was in its way. A hold is recorded if it turned somebody away, expired, was released by force, or was held or waited for longer than a second. Times are local. A last line, on standard error, says how far back the records are complete.
+
+Scripts get only the holds that have ended: with --json, and in a pipe or a file unless --since, --until or --prefix is given. Add --story for the rest.`
 }
 
 // Validate is called by the parser.
@@ -71,6 +74,9 @@ func (f *historyFlags) Run(a *adminClient, out *output) error {
 	if out.json {
 		return out.print("%s", body)
 	}
+	if !isWatched(out.stdout) && !f.asksForStory() {
+		return printHolds(a, out, server, &story)
+	}
 	if err := out.print("%s", storyTable(&story, f.Key == nil).render(out.paint)); err != nil {
 		return err
 	}
@@ -81,6 +87,32 @@ func (f *historyFlags) Run(a *adminClient, out *output) error {
 		out.warnf("%s", remark)
 	}
 	return nil
+}
+
+// asksForStory reports whether a flag is given that no script for release 1.1.0 can have used.
+func (f *historyFlags) asksForStory() bool {
+	return f.Story || f.Prefix != "" || !f.Since.IsZero() || !f.Until.IsZero()
+}
+
+// printHolds prints the table of release 1.1.0, whose lines and columns scripts count.
+func printHolds(a *adminClient, out *output, server url.URL, story *api.Story) error {
+	switch {
+	case len(story.Refusals) > 0:
+		out.warnf("refusals are left out when the output is no terminal; add --story to see them")
+	case len(story.Holds) == 0:
+		out.warnf("no records: %s", a.whyNoHistory(server))
+	}
+	var t table
+	t.add(plain, "ENDED", "KEY", "TOKEN", "HELD", "WAITERS", "WAITED", "HOW", "HOLDER")
+	for _, e := range story.Holds {
+		at := "-"
+		if !e.EndedAt.IsZero() {
+			at = e.EndedAt.Local().Format(time.RFC3339)
+		}
+		t.add(plain, at, printable(e.Key), strconv.FormatUint(e.Token, 10), fmt.Sprintf("%.1fs", e.HeldS),
+			strconv.Itoa(e.Waiters), fmt.Sprintf("%.1fs", e.WaitedS), strings.ReplaceAll(e.Reason, " ", "-"), clientName(e.Client))
+	}
+	return out.print("%s", t.render(false))
 }
 
 func (f *historyFlags) query() url.Values {

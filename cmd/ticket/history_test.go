@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -38,12 +39,28 @@ func TestWatchAndHistoryShowAForcedRelease(t *testing.T) {
 
 	stdout, _ := wantCode(t, ticket(t, s, "history", "k"), 0)
 	wantLines(t, stdout, "ENDED", fmt.Sprintf(" %s ", strings.TrimSpace(token)))
-	stdout, _ = wantCode(t, ticket(t, s, "history"), 0)
+	stdout, _ = wantCode(t, ticket(t, s, "history", "--story"), 0)
 	wantLines(t, stdout, "HOW", "forced")
 	stdout, _ = wantCode(t, ticket(t, s, "history", "other", "--json"), 0)
 	wantLines(t, stdout, "[]")
 	wantCode(t, ticket(t, s, "history", "a b"), exitUsage)
 	wantCode(t, ticket(t, s, "history", "k", "--limit=0"), exitUsage)
+}
+
+func TestHistoryInAPipeKeepsItsReleasedLinesAndColumns(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	token, _ := wantCode(t, ticket(t, s, "acquire", "k", "--lease=1h", "--note=first holder"), 0)
+	wantCode(t, ticket(t, s, "acquire", "k", "--lease=1h", "--wait=0"), exitNotAcquired)
+	wantCode(t, ticket(t, s, "force-release", "k"), 0)
+	wantCode(t, ticket(t, s, "acquire", "k", "--lease=1h"), 0)
+	stdout, stderr := wantCode(t, ticket(t, s, "history", "k"), 0)
+	want := `^ENDED +KEY +TOKEN +HELD +WAITERS +WAITED +HOW +HOLDER\n` +
+		`\d{4}-\S+T[\d:]{8}(Z|[+-][\d:]{5}) +k +` + strings.TrimSpace(token) + ` +\d+\.\ds +0 +0\.0s +forced +first holder\n$`
+	if !regexp.MustCompile(want).MatchString(stdout) {
+		t.Errorf("a script reads\n%s", stdout)
+	}
+	wantLines(t, stderr, "--story")
 }
 
 func TestStatusShowsKeptPositions(t *testing.T) {

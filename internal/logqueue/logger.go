@@ -9,7 +9,7 @@ import (
 	"ticketing/internal/safejson"
 )
 
-// Logger is the server's log. Only Audit and Flush ever wait for its reader.
+// Logger is the server's log. Only Audit, JSON and Flush ever wait for its reader.
 type Logger struct {
 	*slog.Logger
 	out    *Writer
@@ -20,7 +20,7 @@ type Logger struct {
 // NewLogger returns a log in the format "text" or "json". Call it before anything is written
 // to out.
 func NewLogger(out *Writer, format string, level slog.Level) *Logger {
-	l := &Logger{newSlog(out, format, level), out, format, newSlog(out, "json", slog.LevelInfo)}
+	l := &Logger{newSlog(out, format, level), out, format, newSlog(&bulkWriter{out: out}, "json", slog.LevelInfo)}
 	out.dropNotice = func(lines uint64) []byte { return l.warning("log lines dropped", "lines", lines) }
 	return l
 }
@@ -40,7 +40,8 @@ func (l *Logger) warning(msg string, args ...any) []byte {
 	return line.Bytes()
 }
 
-// JSON logs a line for programs to read, regardless of --log-format and --log-level.
+// JSON logs a line for programs to read, regardless of --log-format and --log-level. Such lines
+// come in bursts, so it may wait up to a second for the reader.
 func (l *Logger) JSON(msg string, args ...any) { l.json.Info(msg, args...) }
 
 // MemberChange is the action of the audit lines about the member list.

@@ -90,6 +90,40 @@ func TestLogDropsTheOldestLinesAndCountsThem(t *testing.T) {
 	})
 }
 
+// burst logs twice as many lines for programs as the queue holds.
+func burst(l *Logger) (lines int) {
+	for ; lines < 32; lines++ {
+		l.JSON("record", "text", strings.Repeat("x", queueBytes/16))
+	}
+	return lines
+}
+
+func TestABurstOfJSONLinesWaitsForAReaderThatIsBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, l := newLogDisk()
+		time.AfterFunc(100*time.Millisecond, d.resume)
+		lines := burst(l)
+		l.Flush()
+		if got := strings.Count(d.text, `"record"`); got != lines {
+			t.Errorf("%d of %d lines were written", got, lines)
+		}
+	})
+}
+
+func TestABurstOfJSONLinesGivesUpOnAStalledReaderAndDisplacesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, l := newLogDisk()
+		l.Error("first")
+		l.Error("important")
+		wantDuration(t, time.Second, func() { burst(l) })
+		d.resume()
+		l.Flush()
+		if !strings.Contains(d.text, "important") || !strings.Contains(d.text, "log lines dropped") {
+			t.Errorf("the log begins with %.300s", d.text)
+		}
+	})
+}
+
 func TestLogFlushWaitsUpToASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, l := newLogDisk()

@@ -36,7 +36,7 @@ type adminClient struct {
 	http         http.Client
 
 	out          *output
-	ignoredPaths sync.Map // the servers whose path has been warned about
+	ignoredPaths *sync.Map // the servers whose path has been warned about
 }
 
 func (g *globals) adminClient(n network) (*adminClient, error) {
@@ -66,6 +66,7 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 		servers: servers, guessed: guessed, doubtful: guessed && otherPort, adminSecret: adminSecret,
 		clientSecret: sync.OnceValues(func() ([][]byte, error) { return g.readSecret("--auth-token-file", g.AuthTokenFile) }),
 		folder:       g.folder,
+		ignoredPaths: new(sync.Map),
 		http:         http.Client{Transport: transport, Timeout: httpTimeout, CheckRedirect: g.folder.checkRedirect()},
 		out:          g.out,
 	}, nil

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -159,7 +160,7 @@ func (m *Model) view(p probe) view {
 	for _, e := range slices.Backward(m.history) {
 		v.History = append(v.History, ended{e.Key, e.Reason, e.Token, shownOwner(&e.Claim), e.Granted, e.Deadline, e.Ended, e.Waited, e.UnixNanos, e.Waiters, e.InTheWay, e.Label})
 	}
-	v.Losses = m.losses
+	v.Losses = maps.Clone(m.losses)
 	v.Expires = m.Expires(p.now, p.onlyWaited, p.limit)
 	v.DoneExpires = len(filter(v.Expires, func(c Command) bool { return m.holder(c.Key, c.Token).Done }))
 	return v

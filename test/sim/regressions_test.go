@@ -22,7 +22,7 @@ var regressions = []struct {
 	{"hello-not-repeated", checkMembers, 2, leaderIsReverted},
 	{"promoted-by-fallback", checkChanges, 1, joinerHasAWrongName},
 	{"new-address-trusted", checkQuorum, 1, typoWhileAMemberIsLost},
-	{"recovery-grants-at-once", checkLimits, 2, majorityIsLostUnderHolders},
+	{"recovery-grants-at-once", checkLimits, 10, majorityIsLostUnderHolders},
 }
 
 func TestRegressionScenariosPass(t *testing.T) {

@@ -27,6 +27,7 @@ type Progress struct {
 // again in the same term, the step has failed, and must not be tried for ever.
 type lastStep struct {
 	ballot    consensus.Ballot
+	from      []consensus.Member // before a change
 	wanted    []consensus.Member // of a change
 	successor consensus.NodeID   // of a transfer of leadership
 	// forgetAt is when the request must have ended. The same step is then a new attempt.
@@ -55,6 +56,10 @@ func (n *Node) RequestMembers(r MemberRequest) (Progress, error) {
 			done.Node = joined.Node
 		}
 		return done, nil
+	case len(r.Remove) == 0 && n.now < n.lastStep.forgetAt && slices.Equal(wanted, n.lastStep.from):
+		// Two requests that contradict each other could otherwise undo each other's change for ever,
+		// each before the other has seen it done. It is enough if one side waits, so a removal never does.
+		return Progress{WaitingFor: "the request whose change this one would undo to end"}, nil
 	case !slices.Contains(wanted, own) && list.Voters() > 1:
 		// The others would hang up on a leader that is removed or moved, and clients would wait for an election.
 		return n.transfer(numbers(wanted, func(m consensus.Member) bool { return m.Voter && m.Node != self }))
@@ -66,7 +71,7 @@ func (n *Node) RequestMembers(r MemberRequest) (Progress, error) {
 	if err := n.core.Change(wanted, n.down(list, wanted)); err != nil {
 		return refuseOrWait(err)
 	}
-	n.remember(lastStep{wanted: wanted})
+	n.remember(lastStep{from: list.Members, wanted: wanted})
 	return Progress{WaitingFor: changePhases[consensus.ChangeChecking]}, nil
 }
 

@@ -9,9 +9,8 @@ import sys
 import tempfile
 from unittest import mock
 
-from documents import examples
 from support import PATIENCE, Case, in_thread, take, until
-from ticketd import Server, free_port, secret_file
+from ticketd import BINARY, Server, free_port, secret_file
 
 from ticketlock import AuthFailed, Client, Denied, Unavailable, lock
 
@@ -74,14 +73,14 @@ class Connecting(Case):
             self.assertRaises(Denied, use, client, "b/k")
             self.assertRaises(Denied, take, lock("b/k", wait=0, client=client))
 
-    def test_tls_with_the_documented_certificate_recipe(self):
-        [recipe] = [code for _, code in examples("sh", "theirs") if "ca-key.pem" in code]
-        subprocess.run(["sh", "-ec", recipe], cwd=self.dir, check=True, capture_output=True)
-        ca, address = self.dir / "ca.pem", f"127.0.0.1:{free_port()}"
+    def test_tls_with_the_certificates_of_ticketd_certs(self):
+        subprocess.run([BINARY, "certs", "a.example"], cwd=self.dir, check=True, capture_output=True)
+        host = self.dir / "ticketd-secrets" / "a.example"
+        ca, address = host / "ca.crt", f"127.0.0.1:{free_port()}"
         context = ssl.create_default_context(cafile=ca)
         if sys.version_info >= (3, 13):
             self.assertIn(ssl.VERIFY_X509_STRICT, context.verify_flags)
-        flags = f"--listen-tls={address}", f"--tls-cert={self.dir}/cert.pem", f"--tls-key={self.dir}/key.pem"
+        flags = f"--listen-tls={address}", f"--tls-cert={host}/tls.crt", f"--tls-key={host}/tls.key"
         with Server(*flags) as server:
             use(Client(address, tls=context))
             copied = pickle.loads(pickle.dumps(Client(address, tls=ca)))

@@ -88,7 +88,9 @@ func TestARefusedProxyHeaderIsExplained(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for kind := range listenerKinds {
 				ts, admitted := startBehind(t, tc.trusted)
-				nc := ts.dialWith(t, kind, tc.sent+strings.Repeat("a", 64))
+				// One write, as from a proxy. The first bytes alone are refused too, but may not show that they are a header.
+				nc := ts.dialWith(t, kind, "")
+				_, _ = io.WriteString(nc, tc.sent+strings.Repeat("a", 64))
 				_, _ = io.Copy(io.Discard, nc) // until the server closes or resets it
 				eventually(t, tc.logged, func() bool { return ts.log.has(tc.logged) })
 				if len(admitted) > 0 {

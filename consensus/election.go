@@ -30,6 +30,7 @@ func (c *Core) learnOf(b Ballot) {
 // standForElection starts a pre-vote, unless this node can't vote, is on probation, or
 // has a stalled disk.
 func (c *Core) standForElection() {
+	mayNotLead := c.election.preparing && !c.lists.votesInAll.has(c.cfg.Node)
 	c.resetElection()
 	c.ageIntroduction()
 	c.countDoubtfulElection()
@@ -40,6 +41,10 @@ func (c *Core) standForElection() {
 	switch {
 	case !c.votes() && c.membership.record.hasList():
 		c.follow(0) // it has lost its leader, as a voter has that stands
+	case mayNotLead:
+		// Phase one has found a list without this member's vote (rule 7). Each Prepare restarts the
+		// timers of those that can lead, so it leaves them one election.
+		c.follow(0)
 	case c.votes() && !c.stalled():
 		c.preVote()
 	}

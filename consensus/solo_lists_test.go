@@ -176,6 +176,19 @@ func TestAFollowerTriesTheOtherAddressOfALeaderThatSendsOnlyHeartbeats(t *testin
 	})
 }
 
+func TestACandidateThatMayNotLeadSitsOutTheNextElection(t *testing.T) {
+	s := listedSolo(t, "12")
+	s.receiveList("2", false)
+	s.Probe().Campaign()
+	s.round()
+	for _, stands := range []bool{false, true} {
+		s.sent = nil
+		s.Probe().TimeOut()
+		s.round()
+		s.require(len(s.take(MsgPreVote)) > 0 == stands, fmt.Sprint("it should stand: ", stands))
+	}
+}
+
 func TestAPendingListDisplacesNoStoreAndCountsOnlyUntilItIsDone(t *testing.T) {
 	s := listedSolo(t, "123")
 	s.receiveList("123+4", false)

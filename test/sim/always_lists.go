@@ -159,9 +159,10 @@ func (a *alwaysLists) flushed(h *host, applied consensus.Slot, changed bool) {
 		return
 	}
 	h.listSlot = want.Slot
+	own, _ := want.Member(h.id) // a join that is run again may give its store another number
 	switch got := h.node.List(); {
 	case got.Equal(want), got.Slot == 0 && want.Slot == 0:
-	case !isListed(want, h.store) && got.Slot > want.Slot && got.Equal(a.before(got.Slot+1)): // it has heard of a later one
+	case own.Store != h.store && got.Slot > want.Slot && got.Equal(a.before(got.Slot+1)): // it has heard of a later one
 	default:
 		checkLists.failf("%v has applied slot %d and has the list of slot %d, %v, but in force there is that of slot %d, %v",
 			h, applied, got.Slot, memberList(got), want.Slot, memberList(want))

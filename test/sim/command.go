@@ -22,6 +22,7 @@ type command struct {
 	attempt     int  // a paused leader handles only the last
 	ended       bool
 	waitingFor  string
+	lastAsked   *host
 }
 
 // outcome is how a command has ended.
@@ -78,9 +79,12 @@ func (c *command) repeat() {
 
 func (c *command) send() {
 	h := c.findLeader()
-	if h == nil {
+	// The server plans a new request in a round of its own. So one that arrives during a pause is
+	// carried out only after the node has read its clock, and may have found that it is deposed.
+	if h == nil || h.paused && h != c.lastAsked {
 		return
 	}
+	c.lastAsked = h
 	c.attempt++
 	attempt := c.attempt
 	h.deliver(h.life, func() {

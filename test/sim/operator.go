@@ -14,6 +14,7 @@ type operator struct {
 	procedures  int // under way
 	commands    []*command
 	lastRefusal error
+	movedAt     Time // when a member was last stopped to get another address
 }
 
 // proceduresMax is how many procedures may be under way at once.

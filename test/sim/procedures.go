@@ -144,7 +144,7 @@ func (p *procedure) move(h *host) {
 	set := node.MemberRequest{Set: &node.SetRequest{Node: h.id, Addresses: to}}
 	relocate := func() {
 		h.crash("stopped, to move to " + to.Peer)
-		h.addresses, h.misnamed = to, ""
+		h.addresses, h.misnamed, sim.operator.movedAt = to, "", sim.now
 		sim.after(p.r.around(300*millisecond), h.restart)
 	}
 	if p.r.chance(0.5) && sim.canSpare(h) {

@@ -42,7 +42,8 @@ type memberPlan struct {
 	before, after consensus.MemberList
 }
 
-// changeMembers carries out c, or only plans it.
+// changeMembers carries out c, or only plans it. The plan takes a round of its own, which ends by
+// reading the clock. A leader that wakes from a pause could otherwise call c done by its old list.
 func (b *Backend) changeMembers(ctx context.Context, c admin.MemberChange) (api.MemberPlan, error) {
 	plan, err := askLeader(ctx, b, func(n *node.Node) (p memberPlan, _ node.Progress, err error) {
 		p.before = n.List()

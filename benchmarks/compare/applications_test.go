@@ -52,6 +52,19 @@ func TestTheREADMEShowsTheApplicationsFirst(t *testing.T) {
 	}
 }
 
+func TestACeilingIsInTheReportButNotInTheREADME(t *testing.T) {
+	all := pythonResults()
+	for target, rate := range map[string]float64{"ticketd": 100, "http": 200} {
+		all = append(all, record{Part: "http", Load: "64 callers", Target: target, PairsPerSec: rate, Runs: []float64{rate}})
+	}
+	if got := generated(t, writeReport, all, ""); !strings.Contains(got, "handler | 64 callers | 100 | 200 | 0.50 ") {
+		t.Errorf("got\n%s", got)
+	}
+	if got := generated(t, updateSummary, all, summaryBegin+summaryEnd); strings.Contains(got, "handler") {
+		t.Errorf("got\n%s", got)
+	}
+}
+
 func TestTheReportGivesSpreadsAndSaysWhatWasPinned(t *testing.T) {
 	echo := record{Part: "latency", Load: paced.name, Target: "echo", Rate: 20000, P50: 1, P99: 30, P99Runs: []float64{30, 40, 20}, P999: 50}
 	got := generated(t, writeReport, append(pythonResults(), echo), "")

@@ -157,6 +157,32 @@ func TestTheGuardJudgesByTheBestRound(t *testing.T) {
 	}
 }
 
+func TestTheGuardPinsOnlyIfTheRecordedFigureWasPinned(t *testing.T) {
+	for want, where := range map[bool]placement{false: {}, true: {[]int{0}, []int{1}}} {
+		servers := pinned([]*server{{}})
+		if pinLike(&pairing{Ours: record{placement: where}}, servers); servers[0].pinned != want {
+			t.Errorf("recorded with %v: pinned is %v", where, !want)
+		}
+	}
+}
+
+func TestAPairedRateLeavesOutTheWarmUpAndRepeatsARunWithErrors(t *testing.T) {
+	c := &comparison{size: size{paired: 3}, logf: t.Logf}
+	rates := map[string][]float64{"ticketd": {1, 200, -1, 300, 800}, "baseline": {1, 100, 100, 100}}
+	c.bench = func(s *server, _ time.Duration, _ []string) (benchmarks.Result, string, error) {
+		r := benchmarks.Result{Pairs: 1, PairsPerSec: rates[s.target][0]}
+		if rates[s.target] = rates[s.target][1:]; r.PairsPerSec < 0 {
+			r.Errors = 1
+		}
+		return r, "", nil
+	}
+	records, err := c.pairedRate(part{servers: each([]*server{{target: "ticketd"}, {target: "baseline"}}, parallel)})
+	const want = "baseline_pairs_per_s 100, pairs_per_s 300, ratio 3, ratio_highest 8, ratio_lowest 2"
+	if err != nil || len(records) != 1 || figures(records[0].Trial) != want {
+		t.Errorf("got %+v, error %v", records, err)
+	}
+}
+
 func TestAFailingPartLosesNoResults(t *testing.T) {
 	failed := errors.New("failed")
 	var kept results
@@ -191,7 +217,7 @@ func TestTheFastestRedisCounts(t *testing.T) {
 func TestPairedRunsAlternate(t *testing.T) {
 	clock := 0.0
 	got, err := inTurn([]*server{{}, {}}, 3, func(*server) (float64, error) { clock++; return clock, nil })
-	if err != nil || fmt.Sprint(got) != "[[1 4 5] [2 3 6]]" || medianRatio(got[0], got[1]) != 5.0/6 {
+	if err != nil || fmt.Sprint(got) != "[[1 4 5] [2 3 6]]" || pairedFigures("", got[0], got[1])["ratio"] != 5.0/6 {
 		t.Errorf("got %v, error %v", got, err)
 	}
 }
@@ -238,7 +264,8 @@ func TestThePartsWithRealServers(t *testing.T) {
 	need.Nightly(t)
 	need.Program(t, "redis-server")
 	bin := t.TempDir()
-	_, err1 := output("go", "build", "-o", bin, "../../cmd/ticketd", "../../cmd/ticketbench", "../echoserver")
+	_, err1 := output("go", "build", "-o", bin, "../../cmd/ticketd", "../../cmd/ticketbench", "../echoserver",
+		"../httpserver", "../clients/go/httpload", "../clients/go/ours")
 	_, err2 := output("go", "build", "-C", "../etcdserver", "-o", filepath.Join(bin, "etcdserver"), ".")
 	if err := errors.Join(err1, err2); err != nil {
 		t.Fatal(err)
@@ -248,6 +275,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 	for name, want := range map[string]int{
 		"memory": 23, "disk": 26, "three": 12, "tls": 6, "latency": 3, "hot": 7, "timeouts": 4, "held": 11, "idle": 3,
 		"failover": 2, "expiry": 1, "catchup": 2, "sizing": 7, "cpu-tls": 2, "paired-memory": 3,
+		"go-wire": 2, "http": 2, "paired-three": 1, "paired-http": 1,
 	} {
 		t.Run(name, func(t *testing.T) {
 			var records results
@@ -271,12 +299,14 @@ func checkRecord(t *testing.T, r record) {
 	t.Helper()
 	complete := len(r.Runs) == 1 && r.P50 <= r.Max && len(r.Curve) > 0 && (r.PairsPerSec > 0 || r.TimedOut > 0)
 	switch r.Load {
+	case callers(64).name: // a library measures no latency
+		complete = r.PairsPerSec > 0
 	case heldMemory, idleMemory:
 		complete = r.ResidentBytes > 1<<20 && r.EmptyBytes > 1<<20 && r.Held+r.Conns > 0
 	case "failover", "expiry", withStore, withEmptyStore:
 		complete = strings.Contains(figures(r.Trial), "p50_ms")
 	}
-	if r.Part == "sizing" || r.Part == "cpu-tls" || r.Part == "paired-memory" {
+	if r.Part == "sizing" || r.Part == "cpu-tls" || strings.HasPrefix(r.Part, "paired-") {
 		complete = r.Trial["resident_bytes_each"] != nil || r.Trial["ratio"] != nil
 	}
 	if !complete || r.Go == "" || r.FsyncUS <= 0 || r.Command == "" ||

@@ -20,6 +20,7 @@ func (c *comparison) guard(home string) error {
 	for i, p := range parts {
 		p.servers = plainRedis(p.servers)
 		parts[i] = c.narrow(p, loads...)
+		pinLike(recorded.against(key{p.name, parallel.name, "redis", 0}), parts[i].servers)
 	}
 	var now results
 	err = c.run(slices.Concat(parts, c.cliffParts()), func(records results) error {
@@ -32,6 +33,13 @@ func (c *comparison) guard(home string) error {
 		}
 	}
 	return errors.Join(err, judgeCliffs(now))
+}
+
+// pinLike pins servers only if the recorded figure was pinned, since pinning changes a ratio.
+func pinLike(recorded *pairing, servers []*server) {
+	for _, s := range servers {
+		s.pinned = recorded != nil && recorded.Ours.ServerCPUs != nil
+	}
 }
 
 // cliffBounds are the highest figures that guard accepts. They are counts and ratios, so
@@ -69,7 +77,8 @@ func (c *comparison) judge(recorded, measured results, redis key) error {
 	for i := range min(len(now.Ours.Runs), len(now.Peer.Runs)) {
 		best = max(best, now.Ours.Runs[i]/now.Peer.Runs[i])
 	}
-	summary := fmt.Sprintf("%s, %s: at best %.2f times Redis, recorded %.2f", redis.part, redis.load, best, before.Ratio())
+	summary := fmt.Sprintf("%s, %s: at best %.2f times Redis, recorded %.2f (pinned: %s, recorded %s)",
+		redis.part, redis.load, best, before.Ratio(), now.Ours.Pinning(), before.Ours.Pinning())
 	c.logf("%s", summary)
 	if best < guardShare*before.Ratio() {
 		return fmt.Errorf("%s: below %v of the recorded ratio", summary, guardShare)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -29,10 +30,20 @@ type library struct {
 	language string
 	command  []string // the servers' addresses follow it
 	warmUps  int      // how many times longer than usual the warm-up is
+	http     bool     // it gets the address of the HTTP API instead
 
 	process *exec.Cmd // nil unless it runs
 	input   io.Writer
 	output  *json.Decoder
+}
+
+// library looks for a program that begins with "bin/" among those of the comparison.
+func (c *comparison) library(language, command string, warmUps int) *library {
+	words := strings.Fields(command)
+	if dir, name := filepath.Split(words[0]); dir == "bin/" {
+		words[0] = c.program(name)
+	}
+	return &library{language: language, command: words, warmUps: warmUps, http: command == httpLoad}
 }
 
 // run starts the program if need be, and ends it after a failure.

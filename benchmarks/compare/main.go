@@ -127,14 +127,14 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 	return chosen, nil
 }
 
-// chooseFigure returns the part of an application, or another part with only one of its loads.
+// chooseFigure returns a part of the applications or of the baseline, or another part with only one of its loads.
 func (c *comparison) chooseFigure(args []string) ([]part, error) {
 	var names []string
-	for _, a := range applications {
-		if slices.Equal(args, []string{a.name}) {
-			return []part{c.applicationPart(a)}, nil
+	for _, p := range slices.Concat(c.applicationParts(), c.baselineParts()) {
+		if slices.Equal(args, []string{p.name}) {
+			return []part{p}, nil
 		}
-		names = append(names, a.name)
+		names = append(names, p.name)
 	}
 	for _, p := range c.throughputParts() {
 		for _, l := range shapes {

@@ -79,7 +79,7 @@ func TestServersAndGeneratorsStartOnTheirOwnProcessors(t *testing.T) {
 	}
 }
 
-func TestOnlyThePartsThatCompareSpeedWithPeersArePinned(t *testing.T) {
+func TestOnlyThePartsThatCompareSpeedArePinned(t *testing.T) {
 	var got []string
 	parts, err := (&comparison{}).choose([]string{"peers", "applications", "baseline", "cliffs", "catchup"})
 	for _, p := range parts {
@@ -87,7 +87,9 @@ func TestOnlyThePartsThatCompareSpeedWithPeersArePinned(t *testing.T) {
 			got = append(got, p.name)
 		}
 	}
-	if want := "memory disk three tls latency hot timeouts go python typescript java go-three go-queue"; err != nil || strings.Join(got, " ") != want {
+	const want = "memory disk three tls latency hot timeouts go python typescript java go-three go-queue go-wire http " +
+		"paired-three paired-http paired-queue paired-hold-go paired-hold-python"
+	if err != nil || strings.Join(got, " ") != want {
 		t.Errorf("got %v, error %v", got, err)
 	}
 }

@@ -22,16 +22,21 @@ type size struct {
 	pairedLength time.Duration
 	steady       time.Duration // of the load that shows the cliffs
 	calm         time.Duration // for which the usual latency is measured, before an event
+
+	renewed int           // locks that a client holds
+	lease   time.Duration // of those
 }
 
 var (
 	fullSize = size{
 		rounds: 5, length: 800 * time.Millisecond, warm: 400 * time.Millisecond, many: 1_000_000, idle: 10_000, kills: 10,
 		paired: 20, pairedLength: 500 * time.Millisecond, steady: 65 * time.Second, calm: 5 * time.Second,
+		renewed: 10_000, lease: 30 * time.Second,
 	}
 	shortSize = size{
 		rounds: 1, length: 200 * time.Millisecond, warm: 50 * time.Millisecond, many: 20_000, idle: 500, kills: 2,
 		paired: 2, pairedLength: 50 * time.Millisecond, steady: 2 * time.Second, calm: time.Second,
+		renewed: 500, lease: 2 * time.Second,
 	}
 )
 

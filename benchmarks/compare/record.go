@@ -98,7 +98,10 @@ func (r record) beats(other record) bool {
 
 var (
 	serverOrder = []string{"ticketd", "redis", "etcd", "echo", "disk"}
-	serverNames = map[string]string{"ticketd": "ticketd", "baseline": "baseline", "redis": "Redis", "etcd": "etcd", "echo": "bare gnet echo", "disk": "disk alone"}
+	serverNames = map[string]string{
+		"ticketd": "ticketd", "baseline": "baseline", "redis": "Redis", "etcd": "etcd", "echo": "bare gnet echo", "disk": "disk alone",
+		"wire": "ticketd under ticketbench", "http": "bare net/http handler",
+	}
 )
 
 // The exported methods are for report.tmpl.

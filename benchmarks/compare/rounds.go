@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"ticketing/benchmarks"
 )
@@ -86,24 +87,28 @@ func screen(cells []*cell) {
 }
 
 // runOnce also returns the command of the run.
-func (c *comparison) runOnce(cell *cell, warmUp bool) (benchmarks.Result, string, error) {
+func (c *comparison) runOnce(s *server, l load, length time.Duration, warmUp bool) (benchmarks.Result, string, error) {
+	if s.library == nil {
+		return c.bench(s, length, l.args())
+	}
+	addrs := s.Addrs()
+	if s.library.http {
+		addrs = []string{s.HTTP(1)}
+	}
+	return s.library.run(addrs, l.pipeline, length, warmUp)
+}
+
+func (c *comparison) runCell(cell *cell, warmUp bool) error {
 	length := c.size.length
 	if warmUp {
 		length = c.size.warm
 	}
-	if s := cell.server; s.library != nil {
-		return s.library.run(s.Addrs(), cell.load.conns, length, warmUp)
-	}
-	return c.bench(cell.server, length, cell.load.args())
-}
-
-func (c *comparison) runCell(cell *cell, warmUp bool) error {
-	result, command, err := c.runOnce(cell, warmUp)
+	result, command, err := c.runOnce(cell.server, cell.load, length, warmUp)
 	// On a busy machine the leader may change in the middle of a run.
 	for again := 0; err != nil && again < repeatsMax; again++ {
 		c.logf("repeating a failed run: %v", err)
 		cell.Repeated++
-		result, command, err = c.runOnce(cell, warmUp)
+		result, command, err = c.runOnce(cell.server, cell.load, length, warmUp)
 	}
 	if err != nil || warmUp {
 		cell.screened = result.PairsPerSec

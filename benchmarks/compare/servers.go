@@ -18,7 +18,7 @@ import (
 
 // server is a server, cluster or disk that takes part in a comparison.
 type server struct {
-	target  string // "baseline" is the other ticketd
+	target  string // "baseline" is the other ticketd, and "wire" is ours under ticketbench beside a client
 	variant string // of several with one target
 	tls     bool
 	command string   // for the record
@@ -69,7 +69,7 @@ func (s *server) stop() error {
 
 // protocol is the server's --target for ticketbench.
 func (s *server) protocol() string {
-	if s.target == "baseline" {
+	if s.target == "baseline" || s.target == "wire" {
 		return "ticketd"
 	}
 	return s.target
@@ -165,6 +165,12 @@ func (c *comparison) echo(loads ...load) *server {
 		create: newProcesses(1, func(p *processes, _ int) *exec.Cmd { return exec.Command(c.program("echoserver"), p.addrs[0]) })}
 }
 
+// bareHTTP shows what net/http costs alone.
+func (c *comparison) bareHTTP() *server {
+	return &server{target: "http", command: "httpserver (benchmarks/httpserver)",
+		create: newProcesses(1, func(p *processes, _ int) *exec.Cmd { return exec.Command(c.program("httpserver"), p.HTTP(1)) })}
+}
+
 // disk shows what the disk costs alone.
 func disk(loads ...load) *server {
 	return &server{target: "disk", loads: loads, create: newProcesses(0, nil),
@@ -192,7 +198,7 @@ func newProcesses(count int, command func(p *processes, i int) *exec.Cmd) func()
 	}
 }
 
-// readyLine matches those of etcdserver and echoserver, ticketd, and Redis.
+// readyLine matches those of etcdserver, echoserver and httpserver, ticketd, and Redis.
 var readyLine = regexp.MustCompile(`^ready$|msg=ready|Ready to accept connections`)
 
 // start launches the nodes from first to last before it waits for any, since a node

@@ -1,7 +1,6 @@
 """Loads a server through one library, and prints the figures of each run as JSON.
 
-`load.py ticketlock|redis-py ADDRESS` makes pairs, in a run for each line "CALLERS SECONDS" of its input.
-`load.py ticketlock ADDRESS SECONDS` holds locks, for compare.py.
+`load.py ticketlock|redis-py pairs|hold ADDRESS` makes a run for each line "CALLERS SECONDS" of its input.
 """
 
 import contextlib
@@ -13,20 +12,19 @@ import time
 from collections.abc import Callable
 
 WARM_UP = 0.5
-LOCKS = 10_000
 LEASE = 30
 
-NewLock = Callable[[str], contextlib.AbstractContextManager[object]]
+NewLock = Callable[[str, float], contextlib.AbstractContextManager[object]]
 
 
 def connect(library: str, address: str) -> NewLock:
     if library == "redis-py":
         server = importlib.import_module("redis").Redis.from_url(f"redis://{address}")
-        return lambda key: server.lock(key, timeout=LEASE)
+        return lambda key, lease: server.lock(key, timeout=lease)
     import ticketlock
 
     client = ticketlock.Client(address)
-    return lambda key: ticketlock.lock(key, lease=LEASE, client=client)
+    return lambda key, lease: ticketlock.lock(key, lease=lease, client=client)
 
 
 def pairs(new_lock: NewLock, threads: int, seconds: float) -> dict[str, float]:
@@ -36,7 +34,7 @@ def pairs(new_lock: NewLock, threads: int, seconds: float) -> dict[str, float]:
     def work(number: int) -> None:
         key = f"bench:{number}"
         while running:
-            with new_lock(key):
+            with new_lock(key, LEASE):
                 counts[number] += 1
 
     workers = [threading.Thread(target=work, args=(number,)) for number in range(threads)]
@@ -54,22 +52,20 @@ def pairs(new_lock: NewLock, threads: int, seconds: float) -> dict[str, float]:
     return {"seconds": took, "pairs": count}
 
 
-def hold(new_lock: NewLock, seconds: float) -> dict[str, float]:
-    """Only the holding is measured. Releasing fails if a lock was lost."""
+def hold(new_lock: NewLock, locks: int, lease: float) -> dict[str, float]:
+    """Only the holding is measured, for one lease. Releasing fails if a lock was lost."""
     with contextlib.ExitStack() as stack:
-        for number in range(LOCKS):
-            stack.enter_context(new_lock(f"bench:{number}"))
+        for number in range(locks):
+            stack.enter_context(new_lock(f"bench:{number}", lease))
         time.sleep(WARM_UP)
         began, used = time.monotonic(), time.process_time()
-        time.sleep(seconds)
-        return {"processor ms/s": (time.process_time() - used) / (time.monotonic() - began) * 1e3}
+        time.sleep(lease)
+        return {"seconds": time.monotonic() - began, "generator_cpu_s": time.process_time() - used}
 
 
 if __name__ == "__main__":
-    _, library, address, *hold_for = sys.argv
-    new_lock = connect(library, address)
-    if hold_for:
-        print(json.dumps(hold(new_lock, float(hold_for[0]))))
-    else:
-        for threads, seconds in map(str.split, sys.stdin):
-            print(json.dumps(pairs(new_lock, int(threads), float(seconds))), flush=True)
+    _, library, workload, address = sys.argv
+    workloads: dict[str, Callable[[NewLock, int, float], dict[str, float]]] = {"pairs": pairs, "hold": hold}
+    run, new_lock = workloads[workload], connect(library, address)
+    for callers, seconds in map(str.split, sys.stdin):
+        print(json.dumps(run(new_lock, int(callers), float(seconds))), flush=True)

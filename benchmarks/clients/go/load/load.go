@@ -19,8 +19,8 @@ import (
 	"time"
 )
 
-// WarmUp lets connections open, and buffers and stacks grow.
-const WarmUp = 300 * time.Millisecond
+// warmUp lets connections open, and buffers and stacks grow.
+const warmUp = 300 * time.Millisecond
 
 // Keys says which keys the goroutines lock.
 type Keys string
@@ -39,9 +39,6 @@ type Run struct {
 	Keys       Keys
 	Duration   time.Duration
 }
-
-// Input is the line that makes Main do r.
-func (r Run) Input() string { return fmt.Sprintln(r.Goroutines, r.Duration.Seconds()) }
 
 // Figures are the results of a Run, under the names that ticketbench gives them.
 type Figures struct {
@@ -105,7 +102,7 @@ func (r Run) Pairs(pair Pair) (Figures, error) {
 		}
 		return nil
 	})
-	time.Sleep(WarmUp)
+	time.Sleep(warmUp)
 	got, err := Measure(r.Duration, count.Load)
 	stop.Store(true)
 	return got, errors.Join(err, wait())

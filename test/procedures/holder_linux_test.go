@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// asClient gives a client the one name, and nothing else about the members.
-const asClient = "export TICKET_ADDR=" + sharedName + ":5225 TICKET_AUTH_TOKEN_FILE=/etc/ticketd/auth\n"
+// asClient gives a client the one name, and nothing else about the members. Its secret is in the machine's environment.
+const asClient = "export TICKET_ADDR=" + sharedName + ":5225\n"
 
 // holder is a "ticket run" with the default lease, whose command works until finish.
 type holder struct {

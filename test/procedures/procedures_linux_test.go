@@ -37,37 +37,58 @@ func TestEveryBlockOfThePageIsFollowed(t *testing.T) {
 	checkBlocks(t, readBlocks(t, membersPage), want)
 }
 
+// withFolder gives a machine its folder from "ticketd certs", which has its later name too.
+func withFolder(m *machine) {
+	if m != m.site.network {
+		m.site.copyFolder(m.name, root, serviceSecrets)
+		return
+	}
+	for _, host := range allHosts {
+		m.run(operator, "ticketd certs --name %s %s.example,%[2]s.new.example", sharedName, host)
+	}
+	m.env = []string{"TICKET_SECRETS_DIR=ticketd-secrets/clients"}
+}
+
 func withSecretFiles(m *machine) {
 	m.run(root, `cd /etc/ticketd; for name in auth cluster admin; do echo the-secret-that-is-called-$name >$name; done
 		chmod 640 *; chgrp ticketd *`)
-}
-
-// withTLS adds a folder from "ticketd certs". The page's own settings win over its secrets.
-func withTLS(m *machine) {
-	withSecretFiles(m)
 	if m == m.site.network {
-		for _, host := range allHosts {
-			m.run(operator, "ticketd certs --name %s %s.example,%[2]s.new.example", sharedName, host)
-		}
-		m.env = []string{"TICKET_SECRETS_DIR=ticketd-secrets/clients"}
-		return
+		m.env = []string{"TICKET_AUTH_TOKEN_FILE=/etc/ticketd/auth"}
 	}
-	m.site.copyFolder(m.name, root, serviceSecrets)
-	m.run(root, "chown -R ticketd: %s", serviceSecrets)
-	m.env = []string{"TICKET_SECRETS_DIR=" + serviceSecrets, "TICKETD_SECRETS_DIR=" + serviceSecrets}
 }
 
-// eachWay runs a test twice. The second time, the service's user runs ticketd, everything uses TLS,
-// and the leader is the member that is least convenient.
+// forSecretFiles makes the changes of the page's section "Without a secrets folder".
+var forSecretFiles = strings.NewReplacer(
+	"TICKET_SECRETS_DIR=ticketd-secrets/a.example", "TICKET_ADDR="+sharedName+":5225 TICKET_ADMIN_TOKEN_FILE=/etc/ticketd/admin",
+	"chown -R ticketd: "+serviceSecrets, "true",
+	"TICKETD_SECRETS_DIR="+serviceSecrets,
+	"TICKETD_CLUSTER_SECRET_FILE=/etc/ticketd/cluster TICKETD_AUTH_TOKEN_FILE=/etc/ticketd/auth TICKETD_ADMIN_TOKEN_FILE=/etc/ticketd/admin",
+	"upgrade --secrets-dir "+serviceSecrets, "upgrade --admin-token-file /etc/ticketd/admin",
+	"--address a.example --secrets-dir "+serviceSecrets, "--address a.example", // only in init
+	"--secrets-dir "+serviceSecrets, "--cluster-secret-file /etc/ticketd/cluster",
+)
+
+// eachWay runs a test twice. The first time, root runs ticketd, with secret files and no TLS. The second time,
+// the service's user runs it with folders, and the leader is the member that is least convenient.
 func eachWay(t *testing.T, test func(r *reader, h *holder, awkward bool)) {
-	for user, equip := range map[string]func(*machine){root: withSecretFiles, serviceUser: withTLS} {
+	for user, way := range map[string]struct {
+		equip      func(*machine)
+		changes    *strings.Replacer
+		standalone string // the settings of the first server
+	}{
+		root:        {withSecretFiles, forSecretFiles, "LISTEN=0.0.0.0:5225 AUTH_TOKEN_FILE=/etc/ticketd/auth ADMIN_TOKEN_FILE=/etc/ticketd/admin"},
+		serviceUser: {withFolder, nil, "SECRETS_DIR=" + serviceSecrets},
+	} {
 		t.Run("as "+user, func(t *testing.T) {
 			t.Parallel()
-			r := &reader{site: newSite(t, equip), blocks: readBlocks(t, membersPage), runsTicketd: user}
+			r := &reader{site: newSite(t, way.equip), blocks: readBlocks(t, membersPage), runsTicketd: user, changes: way.changes}
 			r.follow(r.blocks[""][0])
-			r.machine("a").run(root, `install -d -m 700 -o ticketd -g ticketd /var/lib/ticketd
-				printf 'TICKETD_%%s\n' LISTEN=0.0.0.0:5225 AUTH_TOKEN_FILE=/etc/ticketd/auth ADMIN_TOKEN_FILE=/etc/ticketd/admin >>/etc/default/ticketd
-				systemctl start ticketd`)
+			r.follow([]string{
+				"a# chown -R ticketd: " + serviceSecrets,
+				"a# install -d -m 700 -o ticketd -g ticketd /var/lib/ticketd",
+				`a# printf 'TICKETD_%s\n' ` + way.standalone + " >>/etc/default/ticketd",
+				"a# systemctl start ticketd",
+			})
 			r.share("a")
 			h := r.hold()
 			r.procedure(growHeading, h, nil)

@@ -69,8 +69,10 @@ type reader struct {
 	blocks map[string][][]string
 	// runsTicketd is the user who runs init, join and recover.
 	runsTicketd string
-	exports     string // the lines that have set up the operator's shell
-	printed     string // by the commands so far
+	// changes are what the page tells this reader to write differently. It may be nil.
+	changes *strings.Replacer
+	exports string // the lines that have set up the operator's shell
+	printed string // by the commands so far
 }
 
 // prompt has the machines, # for root or $ for the operator, and the command. A comment has no machine.
@@ -80,6 +82,7 @@ var prompt = regexp.MustCompile(`(?s)^(?:\$|([a-e](?:,[a-e])*)([#$])) (.+)$`)
 func (r *reader) follow(lines []string) {
 	r.t.Helper()
 	for _, line := range lines {
+		line = r.changed(line)
 		r.t.Log(line)
 		switch m := prompt.FindStringSubmatch(line); {
 		case m == nil:
@@ -94,6 +97,13 @@ func (r *reader) follow(lines []string) {
 			}
 		}
 	}
+}
+
+func (r *reader) changed(line string) string {
+	if r.changes == nil {
+		return line
+	}
+	return r.changes.Replace(line)
 }
 
 func (r *reader) note(output string) {
@@ -170,7 +180,7 @@ func (r *reader) act(line string) {
 func (r *reader) prepare(hosts []string) {
 	for _, host := range hosts {
 		for _, line := range r.blocks[prepareHeading][0] {
-			r.machine(host).run(root, "%s", prompt.FindStringSubmatch(line)[3])
+			r.machine(host).run(root, "%s", prompt.FindStringSubmatch(r.changed(line))[3])
 		}
 	}
 }

@@ -17,7 +17,7 @@ func (r *reader) await(command, pattern string) {
 func TestTheOperatorSeesEachStepAndMistake(t *testing.T) {
 	t.Parallel()
 	eachWay(t, func(r *reader, h *holder, _ bool) {
-		join := "d# ticketd join " + sharedName + " --address d.example --data-dir /var/lib/ticketd --cluster-secret-file /etc/ticketd/cluster"
+		join := "d# ticketd join " + sharedName + " --address d.example --data-dir /var/lib/ticketd --secrets-dir " + serviceSecrets
 		r.follow([]string{"# Prepare d.", "# Add d to locks.example.", join, join})
 		r.await("ticket status", "^Node 4 does not answer at its listed address d.example:5226")
 		r.await("ticket status", "^OK.* 3 voters")

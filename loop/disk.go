@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"ticketing/consensus"
 )
@@ -119,25 +118,23 @@ type writer struct {
 	store   Store
 	metrics *loopMetrics
 	fail    func(error)
-	slow    *time.Timer
+	slow    *watchdog
 }
 
 func newWriter(s *Server) *writer {
-	w := &writer{store: s.cfg.Store, metrics: s.metrics, fail: s.life.end}
-	w.slow = time.AfterFunc(time.Hour, func() {
+	slow := newWatchdog(slowWrite, func() {
 		s.cfg.Log.Warn("slow disk: a write has taken more than 1s; clients are waiting for it")
 	})
-	w.slow.Stop()
-	return w
+	return &writer{store: s.cfg.Store, metrics: s.metrics, fail: s.life.end, slow: slow}
 }
 
 // write reports whether ws is durable. An error stops the server, since only a restart can
 // find out what the disk holds.
 func (w *writer) write(ws []consensus.Write) bool {
 	began := uptime()
-	w.slow.Reset(slowWrite)
+	w.slow.begin(began)
 	err := w.store.Write(ws)
-	w.slow.Stop()
+	w.slow.end()
 	if err != nil {
 		w.fail(fmt.Errorf("write to the data directory failed; free up space or repair the disk, then restart "+
 			"(acknowledged data is safe): %w", err))

@@ -122,7 +122,6 @@ func (l *ioLoop) OnTraffic(g gnet.Conn) gnet.Action {
 // lets gnet yield after all.
 func (l *ioLoop) awaitIfIdle() {
 	switch {
-	case l.driver.disk.blocks(): // the store has just woken a thread, so the yield wakes no other
 	case l.now >= l.nextYield:
 		l.nextYield = after(l.now, yieldInterval)
 	case l.turns.idle() && !l.driver.disk.hasQueued():

@@ -3,18 +3,21 @@ package lock
 import "slices"
 
 // A connection may have tens of thousands of waiters and millions of grants. From rules 4 on one
-// entry removes no more than RemovalsPerEntry of them, since a leader that is busy for too long
+// entry stops removing them at RemovalsPerEntry keys, since a leader that is busy for too long
 // is deposed. A connection with some left is closing, and the next entries go on with it. Its
 // waiters keep their positions meanwhile, but get neither a grant nor any other outcome. The
 // grants that are to end with it are not renewed: their client, which checks its locks after a
 // break, would learn that they last, just before they pass to somebody else.
 
 // mayRemove reports whether this entry may remove one more waiter or grant that no command has
-// named, and counts that removal.
-func (t *Table) mayRemove() bool {
-	t.removals++
-	return t.removals <= RemovalsPerEntry || !t.bounded()
+// named, and counts that removal. p is its profile.
+func (t *Table) mayRemove(p profileID) bool {
+	before := t.removals
+	t.removals += t.workOf(p)
+	return before < RemovalsPerEntry || !t.bounded()
 }
+
+func (t *Table) mayRemoveWaiter(id waiterID) bool { return t.mayRemove(t.waiters.At(id).profile) }
 
 // disconnect removes a connection's waiters. Around a change of leader it detaches them
 // instead, or a graceful restart would cost the positions that a crash keeps. Its grants
@@ -39,7 +42,7 @@ func (t *Table) continueDisconnects() {
 
 // clearConn does as much of a disconnect as this entry may, and reports whether that was all.
 func (t *Table) clearConn(conn Conn) bool {
-	for id := t.waiters.firstOf(conn); id != 0 && t.mayRemove(); id = t.waiters.firstOf(conn) {
+	for id := t.waiters.firstOf(conn); id != 0 && t.mayRemoveWaiter(id); id = t.waiters.firstOf(conn) {
 		if w := t.waiters.At(id); t.inGracePeriod() && t.profiles.At(w.profile).origin.resumable() {
 			t.observers.stats.PositionsKept += t.positionCount(w)
 			t.detach(id)
@@ -50,7 +53,7 @@ func (t *Table) clearConn(conn Conn) bool {
 	}
 	t.trimDetached()
 	t.grantWaiters()
-	for id := t.bindings.firstOf(conn); id != 0 && t.mayRemove(); id = t.bindings.firstOf(conn) {
+	for id := t.bindings.firstOf(conn); id != 0 && t.mayRemove(t.grants.At(id).profile); id = t.bindings.firstOf(conn) {
 		t.endGrant(id, EndDisconnected)
 		t.grantWaiters()
 	}

@@ -48,7 +48,7 @@ func (t *Table) hasRoomWithoutExpired(key keyID, l limit) bool {
 // handOffs is the work of passing keys on to their waiters.
 type handOffs struct {
 	changed container.Heap[keyID] // keys whose front waiter may be next, by their bytes; empty between commands
-	sharers int                   // how many waiters this entry has granted beside other holders
+	sharers int                   // the workOf the waiters that this entry has granted beside other holders
 	paused  *keySet               // keys at which an entry has stopped for SharersPerEntry, RemovalsPerEntry or the waiting period
 }
 
@@ -89,7 +89,7 @@ func (t *Table) serveFront(key keyID) {
 	case front == 0 || t.full(key):
 	case t.inWaitingPeriod(): // the key is paused
 	case t.isClosing(t.waiters.At(front).conn): // its removal will mark the key again
-	case t.overdue(front) && t.mayRemove():
+	case t.overdue(front) && t.mayRemoveWaiter(front):
 		t.dismiss(front)
 	case t.overdue(front):
 		t.pause(key)
@@ -101,7 +101,7 @@ func (t *Table) serveFront(key keyID) {
 	case t.holderCount(key) == 0:
 		t.grantWaiter(front)
 	case t.handOffs.sharers < SharersPerEntry:
-		t.handOffs.sharers++
+		t.handOffs.sharers += t.workOf(t.waiters.At(front).profile)
 		t.grantWaiter(front)
 	default:
 		t.pause(key)
@@ -167,11 +167,12 @@ func (t *Table) overdue(id waiterID) bool { return t.now >= t.waiters.At(id).dea
 
 // timeOutOverdue dismisses as many overdue waiters as one entry may.
 func (t *Table) timeOutOverdue() {
-	for range TimeoutsPerEntry {
+	for work := 0; work < TimeoutsPerEntry; {
 		first := t.waiters.deadlines.First()
 		if first == 0 || !t.overdue(first) {
 			return
 		}
+		work += t.workOf(t.waiters.At(first).profile)
 		t.dismiss(first)
 		t.grantWaiters()
 	}

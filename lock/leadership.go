@@ -67,7 +67,7 @@ func (t *Table) detachAll() {
 	t.grants.putBackAll()
 	for id := t.waiters.transient.First; id != 0; id = t.waiters.transient.First {
 		// The record of a waiter from before rules 3 can't say that it is detached, so it can't stay.
-		if t.profiles.At(t.waiters.At(id).profile).origin != fromBaseRules && !t.mayRemove() {
+		if t.profiles.At(t.waiters.At(id).profile).origin != fromBaseRules && !t.mayRemoveWaiter(id) {
 			break
 		}
 		t.recordWaiter(id, t.whyDismissed(id))
@@ -92,20 +92,22 @@ func (t *Table) attached(w *waiter) bool { return w.term == t.term }
 // anyLapsed reports whether there are detached waiters although the grace period has ended.
 func (t *Table) anyLapsed() bool { return t.Detached() > 0 && !t.inGracePeriod() }
 
-func (t *Table) dropFirstDetached() { t.dismiss(t.firstDetached(&t.waiters.all, t.waiters.allLinks)) }
+func (t *Table) oldestDetached() waiterID { return t.firstDetached(&t.waiters.all, t.waiters.allLinks) }
 
 // dropLapsed removes as many lapsed waiters as one entry may.
 func (t *Table) dropLapsed() {
-	for n := 0; n < TimeoutsPerEntry && t.anyLapsed(); n++ {
-		t.dropFirstDetached()
+	for work := 0; work < TimeoutsPerEntry && t.anyLapsed(); {
+		id := t.oldestDetached()
+		work += t.workOf(t.waiters.At(id).profile)
+		t.dismiss(id)
 	}
 }
 
 // forestallRevival removes the lapsed waiters before a new grace period would revive them. Those
 // that this entry may not remove are revived, which only lets them keep their positions longer.
 func (t *Table) forestallRevival() {
-	for t.anyLapsed() && t.mayRemove() {
-		t.dropFirstDetached()
+	for t.anyLapsed() && t.mayRemoveWaiter(t.oldestDetached()) {
+		t.dismiss(t.oldestDetached())
 	}
 }
 
@@ -117,14 +119,14 @@ func (t *Table) anyUnresumable() bool {
 }
 
 func (t *Table) dropUnresumable() {
-	for t.anyUnresumable() && t.mayRemove() {
+	for t.anyUnresumable() && t.mayRemoveWaiter(t.waiters.transient.First) {
 		t.dismiss(t.waiters.transient.First)
 	}
 }
 
 // trimDetached removes the oldest detached waiters while there are too many.
 func (t *Table) trimDetached() {
-	for t.Detached() > t.settings.waiterCap() && t.mayRemove() {
-		t.dropFirstDetached()
+	for t.Detached() > t.settings.waiterCap() && t.mayRemoveWaiter(t.oldestDetached()) {
+		t.dismiss(t.oldestDetached())
 	}
 }

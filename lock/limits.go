@@ -31,7 +31,8 @@ const (
 )
 
 // Limits on the work of one entry, so that no request is held up while thousands of waiters
-// are dealt with. The next entry goes on with the rest.
+// are dealt with. The next entry goes on with the rest. From rules 4 on a key set counts once for
+// each key. The set that reaches a limit is dealt with whole, so every entry makes progress.
 const (
 	TimeoutsPerEntry = 4096 // overdue waiters, and again detached ones after the grace period
 	SharersPerEntry  = 4096 // waiters that are granted a key beside other holders, and from rules 4 on paused keys

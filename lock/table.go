@@ -31,7 +31,7 @@ type Table struct {
 	handOffs handOffs
 	history  history
 	closing  []Conn // sorted; see closing.go
-	removals int    // how many this entry has asked mayRemove for
+	removals int    // how many keys this entry has asked mayRemove for
 
 	observers observers // not replicated
 	snapshot  *Snapshot // the one being read, or nil
@@ -153,6 +153,15 @@ func (t *Table) extended() bool { return t.settings.Version >= ExtendedVersion }
 
 // bounded reports whether rules 4 are active, with their bounds on memory and on the work of an entry.
 func (t *Table) bounded() bool { return t.settings.Version >= ReleaseLaterVersion }
+
+// workOf is what a waiter or grant with profile p counts for in the limits on the work of an entry.
+// Each key of a set has its own queue, holders and history, so from rules 4 on each one counts.
+func (t *Table) workOf(p profileID) int {
+	if !t.bounded() {
+		return 1
+	}
+	return int(t.profiles.At(p).keys)
+}
 
 // Keys is how many holds there are: a key counts once for each holder, expired or not.
 func (t *Table) Keys() int { return t.keys.holds }

@@ -44,7 +44,7 @@ func (m *Model) inGrace() bool { return m.now < m.graceEnd }
 
 func (m *Model) beginGrace(at uint64) {
 	for _, w := range filter(m.waiters, isDetached) {
-		if !m.inGrace() && m.mayRemove() {
+		if !m.inGrace() && m.mayRemove(w.Claim) {
 			m.dismiss(w)
 		}
 	}
@@ -62,11 +62,11 @@ func (m *Model) detach(w *Waiter) {
 // dropUnwanted removes the detached waiters that can't come back, and then those beyond the cap.
 func (m *Model) dropUnwanted() {
 	for _, w := range filter(m.waiters, isStranded) {
-		if w.legacy || m.mayRemove() {
+		if w.legacy || m.mayRemove(w.Claim) {
 			m.dismiss(w)
 		}
 	}
-	for m.Detached() > int(m.settings.MaxWaiters) && m.mayRemove() {
+	for m.Detached() > int(m.settings.MaxWaiters) && m.mayRemove(first(m.waiters, isDetached).Claim) {
 		m.dropDetached(1)
 	}
 }
@@ -74,10 +74,13 @@ func (m *Model) dropUnwanted() {
 func isStranded(w *Waiter) bool { return w.Detached && !w.resumable() }
 func isDetached(w *Waiter) bool { return w.Detached }
 
-func (m *Model) dropDetached(atMost int) {
-	detached := filter(m.waiters, isDetached)
-	for _, w := range detached[:min(atMost, len(detached))] {
-		m.dismiss(w)
+// dropDetached removes detached waiters, by arrival, until it has done that much work.
+func (m *Model) dropDetached(work int) {
+	for _, w := range filter(m.waiters, isDetached) {
+		if work > 0 {
+			work -= m.workOf(w.Claim)
+			m.dismiss(w)
+		}
 	}
 }
 

@@ -55,11 +55,12 @@ func (m *Model) Apply(now uint64, batch []Command) []Outcome {
 		m.endWaitingPeriod()
 	}
 	m.step(nil, m.resumePaused)
-	for range m.perEntry {
+	for work := 0; work < m.perEntry; {
 		w := m.firstWait()
 		if w == nil || !m.overdue(w) {
 			break
 		}
+		work += m.workOf(w.Claim)
 		m.step(nil, func() { m.dismiss(w) })
 	}
 	if !m.inGrace() {
@@ -97,12 +98,20 @@ func (m *Model) resumePaused() {
 	m.changed, m.paused = slices.Clone(m.paused[:n]), m.paused[n:]
 }
 
-// mayRemove spends one of the removals that an entry has under releaseLaterVersion.
-func (m *Model) mayRemove() bool {
-	if m.bounded() && m.removals == m.perEntry {
+// workOf is what a waiter or grant counts for in perEntry.
+func (m *Model) workOf(c Claim) int {
+	if m.bounded() {
+		return len(c.Keys)
+	}
+	return 1
+}
+
+// mayRemove spends some of the removals that an entry has under releaseLaterVersion, if any is left.
+func (m *Model) mayRemove(c Claim) bool {
+	if m.bounded() && m.removals >= m.perEntry {
 		return false
 	}
-	m.removals++
+	m.removals += m.workOf(c)
 	return true
 }
 
@@ -180,7 +189,7 @@ func (m *Model) handOff() {
 		switch w := queue[0]; {
 		case m.waitingPeriod():
 		case slices.Contains(m.closing, w.Conn):
-		case m.overdue(w) && !m.mayRemove():
+		case m.overdue(w) && !m.mayRemove(w.Claim):
 			m.paused = append(m.paused, key)
 		case m.overdue(w):
 			m.dismiss(w)
@@ -189,11 +198,11 @@ func (m *Model) handOff() {
 			m.giveUp(w, "no token left")
 			m.answer(Busy, Command{Conn: w.Conn, Owner: w.Owner, Set: w.Keys})
 			m.leave(w)
-		case len(holders) > 0 && m.sharers == m.perEntry:
+		case len(holders) > 0 && m.sharers >= m.perEntry:
 			m.paused = append(m.paused, key)
 		default:
 			if len(holders) > 0 {
-				m.sharers++
+				m.sharers += m.workOf(w.Claim)
 			}
 			m.leave(w)
 			m.grant(w.Claim)

@@ -109,7 +109,7 @@ func (m *Model) close(conn uint64) bool {
 	bound := func(g *Grant) bool { return m.settings.ReleaseOnDisconnect && g.Conn == conn }
 	for _, w := range filter(m.waiters, waits) {
 		switch {
-		case !m.mayRemove():
+		case !m.mayRemove(w.Claim):
 		case m.inGrace() && w.resumable():
 			m.detach(w)
 		default:
@@ -120,7 +120,7 @@ func (m *Model) close(conn uint64) bool {
 	m.dropUnwanted()
 	m.handOff()
 	for _, g := range filter(m.grants, bound) {
-		if m.mayRemove() {
+		if m.mayRemove(g.Claim) {
 			m.end(g, "disconnected")
 			m.handOff()
 		}

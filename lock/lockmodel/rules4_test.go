@@ -85,6 +85,11 @@ func TestWorkThatAnEntryLeavesOver(t *testing.T) {
 		0s A c1 o1 w0 l9 k; A c2 o2 w1 l1 k; A c2 o3 w1 l1 k; A c2 o4 w1 l1 k; A c2 o5 w1 l1 k; A c2 o6 w1 l1 k; A c3 o7 w9 l1 k = A c1 o1 t1 k
 		1s R c1 t1 k = T c2 o2 k; T c2 o3 k; R c1 t1 k; T c2 o4 k; T c2 o5 k
 		1s = T c2 o6 k; A c3 o7 t2 k`)
+	claimBoth(t, "a set counts for each key, and the one that exceeds the limit still goes", `
+		0s start REGIME rules=4
+		0s A c1 o1 w0 l9 a; Q c2 o2 w9 l1 n1 y0 a+b+c; Q c2 o3 w9 l1 n1 y0 a+d+e = A c1 o1 t1 a
+		1s = T c2 o2 a(3)
+		1s = T c2 o3 a(3)`)
 }
 
 func TestTableAgreesWithModelOnWorkThatIsLeftOver(t *testing.T) {
@@ -120,6 +125,16 @@ func logsWithWorkLeftOver(t *testing.T) map[string][]step {
 	}
 	hold := func(i uint64) Command { return Command{Op: Acquire, Conn: 2, Lease: 99, Key: fmt.Sprint(i)} }
 	waitInWire3 := func(uint64) Command { return Command{Op: AcquireSet, Conn: 2, WaitMillis: 60_000, Set: []string{"a"}} }
+	waitForSet := func(i uint64) Command {
+		c := wait(i)
+		c.WaitMillis, c.Set = 60_000, []string{"a", "b", "c"}
+		return c
+	}
+	readSet := func(i uint64) Command {
+		c := waitForSet(i)
+		c.Limit = 0
+		return c
+	}
 	leave := step{now: later, batch: parseBatch(t, "A c3 o3 w9 l9 a; G c2; R c1 t1 a")}
 	// Each key passes to one reader, and is paused for the second once the entry has no sharers
 	// left. If the next entry went on at all of them, it would find that those readers have left.
@@ -137,6 +152,9 @@ func logsWithWorkLeftOver(t *testing.T) map[string][]step {
 		"waiters of wire 3":  {{batch: times(many, waitInWire3)}, {now: later, start: &roomy}},
 		"waiters beyond cap": {{batch: times(many, wait)}, {now: later, start: &tight}},
 		"lapsed waiters":     {{batch: times(2*many, wait)}, {start: &roomy}, {now: later, batch: parseBatch(t, "D")}},
+		"overdue sets":       {{batch: times(many, waitForSet)}, {now: 60 * second, batch: parseBatch(t, "R c1 t1 a")}},
+		"lapsed sets":        {{batch: times(many, waitForSet)}, {start: &roomy}, {now: later, batch: parseBatch(t, "D")}},
+		"shared sets":        {{batch: times(many/2, readSet)}, {batch: parseBatch(t, "R c1 t1 a")}},
 		"paused keys":        {{batch: slices.Concat(times(pausing, hold), times(2*pausing, read), times(pausing, release), times(pausing, withdraw))}},
 	}
 	for name, steps := range logs {

@@ -179,7 +179,11 @@ func compare(m *Model, other subject, s step) (difference string) {
 	}
 	// The rules leave open which of the waited grants a small limit selects.
 	s.probe.limit += len(m.Expires(s.probe.now, true, m.Keys()))
-	return compareViews(m.view(s.probe), other.view(s.probe))
+	modelView, otherView := m.view(s.probe), other.view(s.probe)
+	if b, ok := other.(*table); ok && m.bounded() && b.mayHaveFullShelf() {
+		otherView.History, otherView.Losses = modelView.History, modelView.Losses // the model forgets nothing
+	}
+	return compareViews(modelView, otherView)
 }
 
 // unspecified is the Since of a waiter from before extendedVersion, which snapshots lose.

@@ -319,3 +319,13 @@ func endedOf(e *lock.End) ended {
 		uint64(e.Waited), uint64(e.UnixNanos), e.Waiters, e.InTheWay, Label(e.Identity),
 	}
 }
+
+// mayHaveFullShelf reports whether the history is so long that rules 4 may have dropped records. With
+// the texts of these logs, a shelf has room for somewhat more than these numbers.
+func (b *table) mayHaveFullShelf() bool {
+	const refusalsThatFit, endsThatFit = 8000, 6000
+	var refusals, ends int
+	b.t.Refusals("", func(*lock.Refused) bool { refusals++; return true })
+	b.t.History("", func(*lock.End) bool { ends++; return true })
+	return refusals > refusalsThatFit || ends > endsThatFit
+}

@@ -39,6 +39,9 @@ func TestEncodingsAreUnchanged(t *testing.T) {
 		{"force", AppendForce(nil, 1, 2, []byte("key")), "58 0000000000000001 0000000000000002 03 6b6579"},
 		{"identify", AppendIdentify(nil, 1, "a", "bb"), "4e 0000000000000001 01 61 02 6262"},
 		{"drain and clock", AppendClock(AppendDrain(nil), 1), "44 43 0000000000000001"},
+		{"rejection", AppendRejection(nil, 1, ab, []byte("n")), "4a 0000000000000001 02 01 61 02 6262 01 6e"},
+		{"settings of rules 4", AppendSettings(nil, Settings{Version: 4, RaiseTokens: true, GrantAfter: 6}), "" +
+			"00000004 00000000 00000000 00000000 18 0000000000000000 0000000000000006"},
 		{"snapshot with sharing", bytes.Join(records(tableWithSharing()), nil), "" +
 			"53 00000003 0000000000000002" +
 			"   00000003 00400000 00400000 00400000 06 0000000000000001" +

@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -85,5 +86,21 @@ func TestAStoreKeepsEachKindOfList(t *testing.T) {
 	again := recovered.Successor(founder.Own().Addresses)
 	if again.Generation != 2 || again.ID == recovered.ID || again.Store == recovered.Store || again.Self != 3 {
 		t.Errorf("the successor of %+v is %+v", recovered, again)
+	}
+}
+
+// The bytes of the list itself are pinned in package consensus.
+func TestTheIdentityOfStoreFormat2IsUnchanged(t *testing.T) {
+	founder, err := New("blue", 3, false, threeMembers)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := founder.Successor(founder.Own().Addresses)
+	m.GrantAfter, m.TokenFloor = 1, 2
+	id := m.Identity()
+	const hash = "f347f2c84e900b3a2c0f51b5cb9cca64ff3aab3a007c21149c9f799d43d7738b"
+	want := fmt.Sprintf("2 %s%016x%016x%x", hash, 1, 2, consensus.AppendMemberList(nil, m.First()))
+	if got := fmt.Sprintf("%d %x", id.Format, id.Members); got != want {
+		t.Errorf("the format and the list are\n%s, want\n%s", got, want)
 	}
 }

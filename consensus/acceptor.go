@@ -135,7 +135,7 @@ func (c *Core) onAccept(from NodeID, m *Message) {
 	if !c.observeLeader(from, m) {
 		return
 	}
-	c.contacts.turnAt = 0 // the leader gets this member's answers
+	c.contacts.addresses.trustLeader() // it gets this member's answers
 	for i := range m.Entries {
 		if m.Entries[i].Slot > c.log.last()+1 {
 			break

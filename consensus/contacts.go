@@ -20,10 +20,7 @@ type contacts struct {
 	// may time out before their members are connected (rule 3).
 	discovered []MemberList
 	introduced introduction
-
-	addressInDoubt    votes         // those to whom a pending list gives another address
-	doubtfulElections int           // that have begun since, or that a leader's heartbeats have prevented
-	turnAt            MonotonicTime // when to try the leader's other address; 0: it is not suspected
+	addresses  addressChoice
 }
 
 // introduction is what a process has said that this member does not dial yet. It is not
@@ -69,7 +66,7 @@ func (c *Core) reviewContacts() {
 	}
 	var d directory
 	if r.Retired == NotRetired {
-		d = k.settleAddresses(c.directoriesFrom(own))
+		d = k.addresses.pick(c.directoriesFrom(own))
 	}
 	d[c.cfg.Node-1] = Member{Store: c.cfg.Store}
 
@@ -116,54 +113,6 @@ func (c *Core) directoriesFrom(own MemberList) (chosen, d directory) {
 		}
 	}
 	return chosen, d
-}
-
-// settleAddresses picks one address for each member that a pending list moves.
-//
-// That list may have failed, and the member stays where it was. Or it is chosen, and the member has
-// moved. Without a leader there is no way to tell, and the member may be needed for a quorum, so
-// both addresses are tried in turn. The turn stays once there is a leader that sends entries, since
-// those settle the matter.
-func (k *contacts) settleAddresses(chosen, d directory) directory {
-	k.addressInDoubt = 0
-	for i, m := range chosen {
-		if m.Node == 0 || m.Peer == d[i].Peer {
-			continue
-		}
-		k.addressInDoubt.add(m.Node)
-		if k.doubtfulElections/electionsPerAddress%2 == 1 {
-			d[i] = m
-		}
-	}
-	if k.addressInDoubt == 0 {
-		k.doubtfulElections = 0
-	}
-	return d
-}
-
-// countDoubtfulElection is called when an election begins.
-func (c *Core) countDoubtfulElection() {
-	c.contacts.turnAt = 0
-	if c.contacts.addressInDoubt != 0 {
-		c.contacts.doubtfulElections++
-		c.reviewLists()
-	}
-}
-
-// doubtLeadersAddress is called for each heartbeat. Heartbeats come over the leader's own connection,
-// and prevent elections even while the answers go to the wrong address. That leader then sends
-// nothing else, so the pending list would stay for as long as it leads.
-func (c *Core) doubtLeadersAddress() {
-	switch k := &c.contacts; {
-	case !k.addressInDoubt.has(c.leader) || c.download.active():
-		k.turnAt = 0
-	case k.turnAt == 0:
-		k.turnAt = c.now + electionsPerAddress*c.cfg.ElectionTimeout
-	case c.now >= k.turnAt:
-		k.turnAt = 0
-		k.doubtfulElections += electionsPerAddress
-		c.reviewLists()
-	}
 }
 
 // forgetOtherStore drops all that is known of number n, unless it is about the store that has

@@ -74,6 +74,7 @@
 //	lists.go       which lists count; quorum.go does the arithmetic
 //	change.go      how a leader changes the members
 //	contacts.go    whom a member dials and admits; hearsay.go adds what hellos tell
+//	               addresschoice.go picks one of the two addresses of a member that moves
 //	retirement.go  stores that have left the cluster
 //	record.go      what a member keeps on disk about the others; membership.go writes it
 //	hello.go       how a process introduces itself; admission.go tells it from a copy

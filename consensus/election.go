@@ -33,7 +33,9 @@ func (c *Core) standForElection() {
 	mayNotLead := c.election.preparing && !c.lists.votesInAll.has(c.cfg.Node)
 	c.resetElection()
 	c.ageIntroduction()
-	c.countDoubtfulElection()
+	if c.contacts.addresses.timedOut() {
+		c.reviewLists()
+	}
 	if c.onProbation() {
 		return
 	}

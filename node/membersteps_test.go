@@ -19,6 +19,15 @@ func ledByFirst(t *testing.T) (*fleet, *Node) {
 	return f, f.machines[0].node
 }
 
+// restartedSoleVoter returns a cluster of one whose member leads, but does not serve yet.
+func restartedSoleVoter(t *testing.T) (*fleet, *machine) {
+	f := newFleet(t, 1)
+	m := f.leader()
+	m.reopen()
+	m.settle()
+	return f, m
+}
+
 // outcome words a step's result, so that one comparison covers all of it.
 func outcome(p Progress, err error) string {
 	switch {
@@ -78,11 +87,8 @@ func TestTwoRequestsThatContradictEachOtherBothEnd(t *testing.T) {
 }
 
 func TestALeaderTakesNoStepBeforeItServesOrOnceItStops(t *testing.T) {
-	f := newFleet(t, 1)
-	m := f.leader()
-	m.reopen()
-	m.settle()
-	expectIn(t, outcome(m.node.RequestMembers(f.joinRequest(0))), "waits for the leader to start serving")
+	f, restarted := restartedSoleVoter(t)
+	expectIn(t, outcome(restarted.node.RequestMembers(f.joinRequest(0))), "waits for the leader to start serving")
 
 	f, leader := ledByFirst(t)
 	leader.Drain()
@@ -91,11 +97,8 @@ func TestALeaderTakesNoStepBeforeItServesOrOnceItStops(t *testing.T) {
 
 // A join is checked before it is audited, and the check must not refuse what a moment would mend.
 func TestACheckWaitsWheneverARequestWould(t *testing.T) {
-	f := newFleet(t, 1)
-	m := f.leader()
-	m.reopen()
-	m.settle()
-	expectIn(t, outcome(m.node.CheckMembers(f.joinRequest(0))), "waits for the leader to start serving")
+	f, restarted := restartedSoleVoter(t)
+	expectIn(t, outcome(restarted.node.CheckMembers(f.joinRequest(0))), "waits for the leader to start serving")
 
 	f, leader := ledByFirst(t)
 	f.must(f.joinRequest(0)) // the second learner, which never starts
@@ -378,9 +381,7 @@ func TestAVoterIsIsolatedOnlyIfItHasOtherVotersAndNoneAnswers(t *testing.T) {
 }
 
 func TestASoleVoterWakesWhenItHasListenedAndIgnoresAClusterWithoutAList(t *testing.T) {
-	m := newFleet(t, 1).leader()
-	m.reopen()
-	m.settle()
+	_, m := restartedSoleVoter(t)
 	until := m.now + listenTime
 	m.now = until - 1
 	if m.flush(); m.out.Wake != until {

@@ -1,5 +1,7 @@
 package consensus
 
+import "slices"
+
 // election is one attempt to lead: a pre-vote, then phase one.
 type election struct {
 	ballot    Ballot
@@ -27,10 +29,9 @@ func (c *Core) learnOf(b Ballot) {
 	}
 }
 
-// standForElection starts a pre-vote, unless this node can't vote, is on probation, or
-// has a stalled disk.
+// standForElection starts a pre-vote, unless this node can't vote, is on probation, has a
+// stalled disk, or sits this election out.
 func (c *Core) standForElection() {
-	mayNotLead := c.election.preparing && !c.lists.votesInAll.has(c.cfg.Node)
 	c.resetElection()
 	c.ageIntroduction()
 	if c.contacts.addresses.timedOut() {
@@ -43,13 +44,21 @@ func (c *Core) standForElection() {
 	switch {
 	case !c.votes() && c.membership.record.hasList():
 		c.follow(0) // it has lost its leader, as a voter has that stands
-	case mayNotLead:
-		// Phase one has found a list without this member's vote (rule 7). Each Prepare restarts the
-		// timers of those that can lead, so it leaves them one election.
+	case c.votes() && !c.timers.satOut && c.mayLoseItsVote():
+		// Each Prepare restarts the timers of those that can lead, so it leaves them one election. It
+		// must stand after that, since only phase one can show that the list has failed.
+		c.timers.satOut = true
 		c.follow(0)
 	case c.votes() && !c.stalled():
 		c.preVote()
 	}
+}
+
+// mayLoseItsVote reports whether this member knows of a pending list without its vote, from its
+// log or from phase one. It cannot lead while that list stands (rule 7).
+func (c *Core) mayLoseItsVote() bool {
+	without := func(l MemberList) bool { return !l.namesVoter(c.cfg.Node, c.cfg.Store) }
+	return slices.ContainsFunc(c.lists.pending, without) || slices.ContainsFunc(c.contacts.discovered, without)
 }
 
 func (c *Core) preVote() {
@@ -122,6 +131,7 @@ func (c *Core) campaign() {
 	c.election = election{ballot: b, preparing: true, recovery: c.ownRecovery()}
 	c.election.votes.add(c.cfg.Node)
 	c.leadership = leadership{}
+	c.timers.satOut = false
 	c.resetElection()
 	c.reviewLists()
 	for _, n := range c.contacts.nodes {

@@ -189,6 +189,34 @@ func TestACandidateThatMayNotLeadSitsOutTheNextElection(t *testing.T) {
 	}
 }
 
+// Two voters that a list removes could otherwise take turns, and restart the others' timers each time.
+func TestAVoterThatMayNotLeadAlsoSitsOutTheElectionAfterAnothersPrepare(t *testing.T) {
+	for name, learn := range map[string]func(*solo){
+		"from its log": func(s *solo) { s.receiveList("2", false) },
+		"from phase one": func(s *solo) {
+			s.Probe().Campaign()
+			s.round()
+			prepare, b := s.take(MsgPrepare)[0].Message, theirs
+			b.Round++
+			l := listAt(prepare.Slot, "2")
+			s.get(3, Message{Type: MsgPromise, Ballot: prepare.Ballot, Slot: l.Slot, Last: l.Slot,
+				Entries: []Entry{{Slot: l.Slot, Ballot: b, Origin: b, Kind: KindLeaderStartWithList, Payload: AppendMemberList(nil, l)}}})
+		},
+	} {
+		s := listedSolo(t, "123")
+		learn(s)
+		for range 2 {
+			s.get(3, Message{Type: MsgPrepare, Ballot: Ballot{Round: s.State().Ballot.Round + 9, Node: 3}, Slot: snapshotSlot + 1})
+			for _, stands := range []bool{false, true, true} {
+				s.sent = nil
+				s.Probe().TimeOut()
+				s.round()
+				s.require(len(s.take(MsgPreVote)) > 0 == stands, fmt.Sprintf("it knows the list %s, and should stand: %v", name, stands))
+			}
+		}
+	}
+}
+
 func TestAPendingListDisplacesNoStoreAndCountsOnlyUntilItIsDone(t *testing.T) {
 	s := listedSolo(t, "123")
 	s.receiveList("123+4", false)

@@ -8,6 +8,8 @@ type timers struct {
 	sampled      bool // a heartbeat's stamp, in this round
 	disconnected bool // the connection from the leader, in this round
 
+	// satOut says that this member has left an election to the others since the last Prepare or leader.
+	satOut bool
 	// leaderDown is set from a disconnect of the leader until a leader is heard again.
 	leaderDown bool
 	heardAt    MonotonicTime // when a live leader was last heard
@@ -81,6 +83,7 @@ func (c *Core) timestampEvents(gap MonotonicTime) {
 		t.leaderDown = false
 	}
 	if t.heard || t.restart {
+		t.satOut = false
 		c.resetElection()
 	}
 	if t.disconnected && !t.heard {

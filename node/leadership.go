@@ -10,8 +10,15 @@ type leadership struct {
 	term                    // the one in which this node leads; zero while it does not
 	former []*term          // those that have ended and may still owe answers, oldest first
 	leader consensus.NodeID // 0: unknown
+	latest tenure
 	router router
 	clock  wallClock
+}
+
+// tenure is the time in which one member leads, through any number of terms.
+type tenure struct {
+	leader consensus.NodeID
+	since  consensus.MonotonicTime
 }
 
 // termOf returns the term of a ballot, or nil if no client of this node waits for its entries.
@@ -55,6 +62,9 @@ func (n *Node) observeLeader(st consensus.State) {
 	}
 	if st.Leader != n.lead.leader && st.Leader != 0 {
 		n.stats.LeaderChanges++
+	}
+	if st.Leader != n.lead.latest.leader && st.Leader != 0 {
+		n.lead.latest = tenure{st.Leader, n.now}
 	}
 	n.lead.leader = st.Leader
 }

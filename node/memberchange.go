@@ -126,6 +126,11 @@ func (n *Node) membersMayChange() bool { return n.table.Version() >= lock.Releas
 // transfer passes the leadership to the first of the candidates that has caught up. A leader
 // proposes nothing during a transfer, so it must not wait for one that is behind.
 func (n *Node) transfer(candidates []consensus.NodeID) (Progress, error) {
+	if n.now < n.lead.latest.since+n.cfg.Consensus.ElectionTimeout {
+		// Another request may have made this node the leader, and be on its way here. The two could
+		// otherwise pass the leadership back and forth for ever.
+		return Progress{WaitingFor: "other requests to reach the new leader"}, nil
+	}
 	for _, id := range candidates {
 		if f, _ := n.core.Follower(id); !f.Alive || !f.CaughtUp || !n.Up(id) || n.unfit(id) != "" {
 			continue

@@ -86,6 +86,36 @@ func TestTwoRequestsThatContradictEachOtherBothEnd(t *testing.T) {
 	}
 }
 
+func TestTwoRequestsThatWantDifferentLeadersBothEnd(t *testing.T) {
+	move := func(id consensus.NodeID) MemberRequest {
+		at := addressesAt(id)
+		at.Client += "0"
+		return MemberRequest{Set: &SetRequest{Node: id, Addresses: at}}
+	}
+	for name, open := range map[string][]MemberRequest{
+		"two removals":        {{Remove: ids(1)}, {Remove: ids(2)}},
+		"two moves":           {move(1), move(2)},
+		"two leaders":         {{Lead: 2}, {Lead: 3}},
+		"a move and a leader": {move(1), {Lead: 1}},
+	} {
+		f := newFleet(t, 5)
+		f.must(MemberRequest{Lead: 1})
+		f.wait(stepTimeouts * testElection)
+		witness := f.machines[4].node
+		before := witness.stats.LeaderChanges
+		for range 20 {
+			open = slices.DeleteFunc(open, func(r MemberRequest) bool {
+				step := outcome(f.leader().node.RequestMembers(r))
+				f.wait(testElection / 4) // enough for a transfer to be done before the other asks
+				return step == "done 0"
+			})
+		}
+		if terms := witness.stats.LeaderChanges - before; len(open) > 0 || terms > 6 {
+			t.Errorf("%s: %d requests are still open after %d terms", name, len(open), terms)
+		}
+	}
+}
+
 func TestALeaderTakesNoStepBeforeItServesOrOnceItStops(t *testing.T) {
 	f, restarted := restartedSoleVoter(t)
 	expectIn(t, outcome(restarted.node.RequestMembers(f.joinRequest(0))), "waits for the leader to start serving")

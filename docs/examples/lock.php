@@ -1,16 +1,27 @@
 <?php
 // Holds a lock while it handles each line of its input. Needs PHP 8, and a server of release 1.2.0.
-// Usage: seq 3 | php lock.php URL...    (one URL for each node; a secret goes in TICKET_SECRET)
+// Usage: seq 3 | php lock.php URL...    (one URL for each node)
+// The CA and the secret come from the folder TICKET_SECRETS_DIR. TICKET_SECRET gives just a secret.
 //
 // Unlike a client library, it renews only between steps, so each step must take less than half
 // the lease. It cannot stop a step whose lock is lost, and its clock does not count a suspend.
-// It reads no secret or CA file, and does not get around a slow or failing name lookup.
+// It reads the secret only once, and does not get around a slow or failing name lookup.
 // After a signal or exit(), the key stays locked until the lease ends.
 $nodes = array_slice($argv, 1);
 define('KEY', getenv()['KEY'] ?? 'report');
 define('LEASE', (float) (getenv()['LEASE'] ?? 10));
 define('WAIT', (float) (getenv()['WAIT'] ?? 30));
 const PATIENCE = 3; // seconds for a node to answer
+
+[$folder, $secret, $tls] = [getenv('TICKET_SECRETS_DIR'), getenv('TICKET_SECRET'), []];
+if ($folder) {
+    $tls = ['cafile' => "$folder/ca.crt"];
+    is_readable($tls['cafile']) || throw new RuntimeException("cannot read $tls[cafile]");
+    $secret = $secret ?: trim((new SplFileObject("$folder/client-secret"))->fgets());
+    if (preg_grep('~^https://~', $nodes, PREG_GREP_INVERT)) { // the secret would travel in clear
+        throw new RuntimeException('with TICKET_SECRETS_DIR, each URL must begin with https://');
+    }
+}
 
 function now(): float
 {
@@ -20,22 +31,27 @@ function now(): float
 // Asks one node. If that does not decide, the next call goes to another.
 function post(string $path, array $params): array
 {
-    global $nodes;
-    $sent = now();
-    $text = @file_get_contents($nodes[0] . $path, false, stream_context_create(['http' => [
+    global $nodes, $secret, $tls;
+    [$sent, $warning] = [now(), null];
+    // Only the first warning names the cause, such as a certificate that is not trusted.
+    set_error_handler(function (int $level, string $message) use (&$warning) {
+        $warning ??= $message;
+    });
+    $text = file_get_contents($nodes[0] . $path, false, stream_context_create(['ssl' => $tls, 'http' => [
         'method' => 'POST',
-        'header' => ['Content-Type: application/json', 'Authorization: Bearer ' . getenv('TICKET_SECRET')],
+        'header' => ['Content-Type: application/json', "Authorization: Bearer $secret"],
         'content' => json_encode(['key' => KEY] + $params),
         'timeout' => ($params['wait'] ?? 0) + PATIENCE,
         'ignore_errors' => true,
     ]]));
+    restore_error_handler();
     $answer = json_decode((string) $text, true);
     if (is_array($answer) && !in_array($answer['error'] ?? '', ['busy', 'unavailable'])) {
         return $answer + ['sent' => $sent, 'text' => trim($text), 'error' => null];
     }
     $nodes[] = array_shift($nodes);
     usleep(300_000);
-    return ['error' => 'failed', 'text' => 'no answer: ' . ($text === false ? error_get_last()['message'] : $text)];
+    return ['error' => 'failed', 'text' => 'no answer: ' . ($text === false ? $warning : $text)];
 }
 
 function repeatUntil(float $limit, string $path, array $params): array

@@ -1,9 +1,10 @@
 # Holds a lock while it handles each line of its input. Needs Ruby 3.1, and a server of release 1.2.0.
-# Usage: seq 3 | ruby lock.rb URL...    (one URL for each node; a secret goes in TICKET_SECRET)
+# Usage: seq 3 | ruby lock.rb URL...    (one URL for each node)
+# The CA and the secret come from the folder TICKET_SECRETS_DIR. TICKET_SECRET gives just a secret.
 #
 # Unlike a client library, it renews only between steps, so each step must take less than half
 # the lease. It cannot stop a step whose lock is lost, and its clock does not count a suspend.
-# It reads no secret or CA file, and does not get around a slow or failing name lookup.
+# It reads the secret only once, and does not get around a slow or failing name lookup.
 require "json"
 require "net/http"
 require "securerandom"
@@ -13,7 +14,16 @@ KEY = ENV.fetch("KEY", "report")
 LEASE = Float(ENV.fetch("LEASE", 10))
 WAIT = Float(ENV.fetch("WAIT", 30))
 PATIENCE = 3 # seconds for a node to answer
-HEADERS = { "Content-Type" => "application/json", "Authorization" => "Bearer #{ENV['TICKET_SECRET']}" }.freeze
+
+folder, secret = ENV.fetch("TICKET_SECRETS_DIR", ""), ENV.fetch("TICKET_SECRET", "")
+CA_FILE = folder.empty? ? nil : "#{folder}/ca.crt"
+if CA_FILE
+  abort "cannot read #{CA_FILE}" unless File.readable?(CA_FILE)
+  secret = File.open("#{folder}/client-secret", &:readline).strip if secret.empty?
+  # Otherwise the secret would travel in clear.
+  abort "with TICKET_SECRETS_DIR, each URL must begin with https://" unless NODES.all?(URI::HTTPS)
+end
+HEADERS = { "Content-Type" => "application/json", "Authorization" => "Bearer #{secret}" }.freeze
 
 def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
 
@@ -21,7 +31,7 @@ def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
 def post(path, **params)
   node, sent = NODES.first, now
   response = Timeout.timeout(params.fetch(:wait, 0) + PATIENCE) do
-    Net::HTTP.start(node.hostname, node.port, use_ssl: node.scheme == "https", read_timeout: nil) do |http|
+    Net::HTTP.start(node.hostname, node.port, use_ssl: node.scheme == "https", ca_file: CA_FILE, read_timeout: nil) do |http|
       http.post(path, { key: KEY, **params }.to_json, HEADERS)
     end
   end

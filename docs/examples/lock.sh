@@ -1,9 +1,10 @@
 #!/bin/sh
 # Holds a lock while it handles each line of its input. Needs Linux, curl, jq, and a server of release 1.2.0.
-# Usage: seq 3 | sh lock.sh URL...    (one URL for each node; a secret goes in TICKET_SECRET)
+# Usage: seq 3 | sh lock.sh URL...    (one URL for each node)
+# The CA and the secret come from the folder TICKET_SECRETS_DIR. TICKET_SECRET gives just a secret.
 #
 # Unlike "ticket run", it renews only between steps, so each step must take less than half the
-# lease. It cannot stop a step whose lock is lost. It reads no secret or CA file, and does not
+# lease. It cannot stop a step whose lock is lost. It reads the secret only once, and does not
 # get around a slow or failing name lookup.
 set -eu
 nodes="${*:?give the URL of each node} "
@@ -22,6 +23,16 @@ before() { read_clock && [ "$now" -lt "$1" ]; }
 field() { printf %s "$body" | jq -r "$1"; }
 fail() { printf '%s\n' "$*" >&2 && exit 1; }
 
+secret=${TICKET_SECRET:-} ca_file=
+if [ -n "${TICKET_SECRETS_DIR:-}" ]; then
+  ca_file=$TICKET_SECRETS_DIR/ca.crt
+  [ -r "$ca_file" ] || fail "cannot read $ca_file"
+  [ -n "$secret" ] || secret=$(head -n 1 "$TICKET_SECRETS_DIR/client-secret")
+  for url; do # or the secret would travel in clear
+    case $url in https://*) ;; *) fail "with TICKET_SECRETS_DIR, each URL must begin with https://" ;; esac
+  done
+fi
+
 # post TIMEOUT PATH CURL_ARGS... asks one node, and sets sent, status and body.
 # If that node does not decide, it fails, and the next call goes to another.
 post() {
@@ -29,8 +40,9 @@ post() {
   shift 2
   read_clock && sent=$now
   # The header comes from a pipe, so that ps does not show the secret.
-  if body=$(printf 'Authorization: Bearer %s' "${TICKET_SECRET:-}" |
-    curl -sS -m "$seconds" -H @- -w '%{http_code}' --data-urlencode "key=$key" "$@" "$url" 2>&1); then
+  if body=$(printf 'Authorization: Bearer %s' "$secret" |
+    curl -sS -m "$seconds" ${ca_file:+--cacert "$ca_file"} -H @- -w '%{http_code}' \
+      --data-urlencode "key=$key" "$@" "$url" 2>&1); then
     status=${body#"${body%???}"} body=${body%???}
     case $status in 429 | 5??) ;; *) return 0 ;; esac
   fi

@@ -21,7 +21,7 @@ var cannot = map[string]string{
 	"hold_many":         "an example holds one lock",
 	"both_errors":       "an example ends at its first error",
 	"block_log":         "an example has no log",
-	"Follows rotation":  "an example takes its secret from the environment",
+	"Follows rotation":  "an example reads its secret only once",
 	"block":             betweenSteps,
 	"interrupt":         betweenSteps,
 	"check_after_pause": betweenSteps,
@@ -32,7 +32,7 @@ var cannot = map[string]string{
 	"limit":             leftOut,
 	"shared":            leftOut,
 	"key_sets":          leftOut,
-	"tls":               "an example reads no CA file",
+	"tls":               "an example takes its CA only from a secrets folder, which test/procedures tests",
 
 	"Finds the cluster/one name with a silent address":                    lookups,
 	"Finds the cluster/a slow lookup delays a call":                       lookups,

@@ -10,9 +10,30 @@ import (
 // startWatch starts watch, if cn's cluster has use for it. The caller holds mu.
 func (p *pool) startWatch(cn *conn) {
 	// While cn is among conns its reader runs, so Close cannot have finished waiting for workers.
-	if _, running := p.conns[cn]; running && cn.features.extended && len(p.addrs) > 1 {
+	if _, running := p.conns[cn]; running && cn.features.extended && len(p.otherMembers()) > 0 {
 		p.watching.Do(func() { p.client.workers.Go(p.watch) })
 	}
+}
+
+// otherMembers returns nodes for the watch, which lead to members other than the presumed leader.
+// The caller holds mu.
+func (p *pool) otherMembers() (others []*node) {
+	for _, addr := range p.addrs {
+		if addr != p.leaderAddr {
+			others = append(others, &node{addr: addr})
+		}
+	}
+	if len(others) > 0 {
+		return others
+	}
+	// One name may stand for all members. But its IPv4 and IPv6 addresses are normally the same machines.
+	leader := p.nodes[p.leaderAddr]
+	for _, endpoint := range leader.endpoints {
+		if endpoint != leader.endpoint && isIPv6(endpoint) == isIPv6(leader.endpoint) {
+			others = append(others, &node{addr: leader.addr, only: endpoint})
+		}
+	}
+	return others
 }
 
 // watch keeps an idle connection to a member other than the leader. A leader whose machine
@@ -22,7 +43,7 @@ func (p *pool) startWatch(cn *conn) {
 func (p *pool) watch() {
 	ctx := p.client.open
 	var current *conn
-	for i, failures := rand.N(len(p.addresses())), 0; ; i++ {
+	for i, failures := rand.Uint(), 0; ; i++ {
 		pause := watchDelay + backoff(failures)
 		if current != nil && p.awaitUseless(current) == ErrAuth {
 			current, pause = nil, watchAuthPause
@@ -30,16 +51,17 @@ func (p *pool) watch() {
 		if !sleep.For(ctx, pause) {
 			return
 		}
-		leader, _ := p.leader()
-		if current != nil && current.node.addr != leader && !isClosed(current.ended) {
+		if current != nil && !p.leads(current.node) && !isClosed(current.ended) {
 			continue // its member was presumed to lead only for a moment, so it still serves
 		}
-		others := slices.DeleteFunc(slices.Clone(p.addresses()), func(addr string) bool { return addr == leader })
+		p.mu.Lock()
+		others := p.otherMembers()
+		p.mu.Unlock()
 		if len(others) == 0 {
 			failures++
 			continue
 		}
-		next, err := p.dial(ctx, &node{addr: others[i%len(others)]})
+		next, err := p.dial(ctx, others[i%uint(len(others))])
 		if err != nil {
 			failures++
 			continue
@@ -57,9 +79,9 @@ func (p *pool) watch() {
 // awaitUseless waits for as long as cn can bring news of another leader. It returns nil when
 // cn's own server becomes the presumed leader or the Client closes, and the cause when cn ends.
 func (p *pool) awaitUseless(cn *conn) error {
-	for leader, changed := p.leader(); leader != cn.node.addr; leader, changed = p.leader() {
+	for !p.leads(cn.node) {
 		select {
-		case <-changed:
+		case <-p.leaderMoved:
 		case <-cn.ended:
 			return cn.cause
 		case <-p.client.open.Done():
@@ -69,10 +91,11 @@ func (p *pool) awaitUseless(cn *conn) error {
 	return nil
 }
 
-func (p *pool) leader() (addr string, changed <-chan struct{}) {
+// leads reports whether n, one of otherMembers, has become the presumed leader.
+func (p *pool) leads(n *node) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.leaderAddr, p.leaderChanged
+	return n.addr == p.leaderAddr && (n.only == "" || n.only == p.nodes[n.addr].endpoint)
 }
 
 // followLeader handles the announcement that addr has become the leader. That need not be one

@@ -37,6 +37,35 @@ func TestAWaiterLeavesAVanishedLeaderWhenAnotherIsAnnounced(t *testing.T) {
 	})
 }
 
+// useName makes these the IP addresses of the client's one name.
+func (env *testEnv) useName(ips ...string) {
+	env.client.lookup = func(context.Context, string) ([]string, error) { return ips, nil }
+}
+
+func TestAWaiterLeavesAVanishedLeaderWithOneNameForAllMembers(t *testing.T) {
+	withExtendedEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
+		env.useName("127.0.0.1", "127.0.0.2")
+		env.serveInTurn("127.0.0.1:1", (*session).swallow, (*session).wantEnd)
+		env.serveInTurn("127.0.0.2:1", env.announceAt(time.Second, "b.test:1"), grantAll)
+		env.mustAcquire()
+		wantAt(t, "acquired", env.elapsed().Truncate(answerTimeMin), time.Second+answerTimeMin)
+		if pass(time.Second); len(env.dialled("127.0.0.1:1")) != 2 {
+			t.Error("the second connection stayed with the new leader")
+		}
+	})
+}
+
+func TestTheOtherIPVersionOfANameIsNoSecondMember(t *testing.T) {
+	withExtendedEnv(t, []string{"localhost:1"}, func(t *testing.T, env *testEnv) {
+		env.useName("127.0.0.1", "::1")
+		env.serve("127.0.0.1:1", grantAll)
+		env.mustAcquire()
+		if pass(time.Second); len(env.dials) != 1 {
+			t.Errorf("it has dialled %v", env.dials)
+		}
+	})
+}
+
 func TestAnOutdatedAnnouncementCostsNoPosition(t *testing.T) {
 	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) {

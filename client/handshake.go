@@ -116,6 +116,9 @@ func (p *pool) dial(ctx context.Context, n *node) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	if n.only != "" {
+		endpoints = []string{n.only}
+	}
 	p.client.keyring.reload(&p.client.log)
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()

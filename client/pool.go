@@ -22,6 +22,9 @@ type pool struct {
 	resolving sync.Once // looks up all names
 	renewer   renewer
 
+	// leaderMoved tells watch that the presumed leader may have another address or IP address.
+	leaderMoved chan struct{}
+
 	// current is the connection of the presumed leader, or nil. It is written under mu, and spares
 	// a request that mutex.
 	current atomic.Pointer[conn]
@@ -46,6 +49,7 @@ type negotiator func(nc net.Conn, addr string, secret []byte) (codec, error)
 // node is one server. The pool's mu guards it.
 type node struct {
 	addr    string
+	only    string   // the one endpoint to dial, or "" for any; see otherMembers
 	conn    *conn    // takes new requests, so it is never a retired one; nil if there is none
 	attempt *attempt // the dial in progress, or nil; requests share it instead of each dialling
 	// failures counts failed dials and connections since the server last decided a request.
@@ -81,7 +85,7 @@ type attempt struct {
 func newPool(c *Client, addrs []string, negotiate negotiator, best *features) (*pool, error) {
 	p := &pool{
 		client: c, nodes: map[string]*node{}, negotiate: negotiate, features: best,
-		conns: map[*conn]struct{}{}, leaderChanged: make(chan struct{}),
+		conns: map[*conn]struct{}{}, leaderChanged: make(chan struct{}), leaderMoved: make(chan struct{}, 1),
 	}
 	if err := p.setAddresses(addrs); err != nil {
 		return nil, err
@@ -176,6 +180,7 @@ func (p *pool) finishDial(n *node, cn *conn, err error) (used bool) {
 	if used {
 		n.conn = cn
 		p.start(cn)
+		signal(p.leaderMoved)
 		if p.nodes[p.leaderAddr].conn == nil && p.leaderGuessed { // requests moved on from this dial
 			p.setLeader(n.addr)
 			p.leaderGuessed = true
@@ -310,6 +315,7 @@ func (p *pool) setLeader(addr string) {
 		close(p.leaderChanged)
 		p.leaderAddr, p.leaderChanged = addr, make(chan struct{})
 		p.current.Store(p.nodes[addr].conn)
+		signal(p.leaderMoved)
 	}
 }
 

@@ -73,7 +73,7 @@ func (p *pool) openAny(ctx context.Context, n *node, endpoints []string) (*conn,
 func decisive(endpoints []string, each dial.Errors) dial.Errors {
 	byVersion := map[bool]dial.Errors{}
 	for i, endpoint := range endpoints {
-		ipv6 := strings.HasPrefix(endpoint, "[")
+		ipv6 := isIPv6(endpoint)
 		byVersion[ipv6] = append(byVersion[ipv6], each[i])
 	}
 	for _, errs := range byVersion {
@@ -83,6 +83,8 @@ func decisive(endpoints []string, each dial.Errors) dial.Errors {
 	}
 	return each
 }
+
+func isIPv6(endpoint string) bool { return strings.HasPrefix(endpoint, "[") }
 
 // rotate starts with the endpoint used last, or after a failure with the next one.
 // So a name that stands for all members of a cluster leads to the leader.

@@ -102,19 +102,32 @@ var findsTheCluster = []scenario{
 		fallSilent(s)
 	}},
 	{name: "the leader is killed", only: threeNodes, play: func(s *scene) {
-		loseLeader(s, proxy.Config{}, func(node int) error { return s.servers.nodes.Kill(node) })
+		s.ownCluster()
+		loseLeader(s, s.servers.nodes.Kill)
 	}},
 	{name: "the leader vanishes behind mapped ports", only: threeNodes, play: func(s *scene) {
-		loseLeader(s, proxy.Config{MappedPorts: true}, func(node int) error {
-			s.setRule(func(f proxy.Frame) proxy.Action {
-				if f.Front == len(s.servers.addrs)-1 { // see targets
-					return silence
-				}
-				return proxy.Action{}
-			})
-			return s.servers.nodes.Pause(node)
-		})
+		s.ownCluster()
+		s.startProxy(proxy.Config{MappedPorts: true}, s.targets())
+		loseLeader(s, s.makeLeaderVanish)
 	}},
+	{name: "the leader vanishes behind one name", needs: needs(lockProtocol), only: threeNodes, play: func(s *scene) {
+		s.ownCluster()
+		s.startProxy(proxy.Config{MappedPorts: true}, s.targets()) // as when members name each other by names of their own
+		s.giveName()
+		s.resolveTo(0, 0, 1, 2)
+		loseLeader(s, s.makeLeaderVanish)
+	}},
+}
+
+// makeLeaderVanish stops the leader, which is this node, and closes none of its connections.
+func (s *scene) makeLeaderVanish(node int) error {
+	s.setRule(func(f proxy.Frame) proxy.Action {
+		if f.Front == len(s.servers.addrs)-1 { // see targets
+			return silence
+		}
+		return proxy.Action{}
+	})
+	return s.servers.nodes.Pause(node)
 }
 
 // silenceFirstContact gives each server two addresses, and silences for good the one that the
@@ -156,9 +169,7 @@ func fallSilent(s *scene) {
 }
 
 // loseLeader checks that a holder keeps its lock, and that a waiter in another process gets it next.
-func loseLeader(s *scene, config proxy.Config, lose func(node int) error) {
-	s.ownCluster()
-	s.startProxy(config, s.targets())
+func loseLeader(s *scene, lose func(node int) error) {
 	first, second := s.start(), s.start()
 	holder := first.hold(ask{lease: 4 * s.lease})
 	waiter := second.call(ask{lease: longLease})

@@ -1,3 +1,4 @@
+import { isIP } from "node:net";
 import { Alarms, Reminder } from "./alarms.js";
 import { jumps, now } from "./clock.js";
 import { Connection, Redirect } from "./connection.js";
@@ -287,9 +288,19 @@ export class Pool {
   }
 
   private watchSoon(delay: number): void {
-    if (this.servers.length > 1 && !this.closing) {
+    if ((this.servers.length > 1 || this.otherMembers().length > 0) && !this.closing) {
       this.alarms.set(this.watchAlarm, now() + delay);
     }
+  }
+
+  /** Returns the endpoints of the members other than the presumed leader. */
+  private otherMembers(): Endpoint[] {
+    const leader = this.current?.endpoint;
+    if (this.servers.length > 1) {
+      return this.endpointsInTurn().filter(({ server }) => server !== leader?.server);
+    }
+    // One name may stand for all members. But its IPv4 and IPv6 addresses are normally the same machines.
+    return this.endpointsInTurn().filter((other) => leader && other !== leader && isIP(other.ip) === isIP(leader.ip));
   }
 
   /**
@@ -298,7 +309,7 @@ export class Pool {
    */
   private watch(time: number): void {
     const { current } = this;
-    const others = this.endpointsInTurn().filter(({ server }) => server !== current?.endpoint.server);
+    const others = this.otherMembers();
     if (!current || current.level === Level.Basic || others.some(({ connection }) => connection)) {
       return;
     }

@@ -53,6 +53,10 @@ const (
 	// succeeded or failed. The longest is a transfer of leadership, with two.
 	stepTimeouts = 3
 
+	// minTenure is how long a new leader waits before it passes the leadership on for a request. A
+	// command that is redirected to it arrives within that time, whatever the election timeout.
+	minTenure = second / 2
+
 	// snapshotChunkBytes is about how much of a snapshot is encoded in one
 	// round.
 	snapshotChunkBytes = 256 << 10

@@ -126,7 +126,7 @@ func (n *Node) membersMayChange() bool { return n.table.Version() >= lock.Releas
 // transfer passes the leadership to the first of the candidates that has caught up. A leader
 // proposes nothing during a transfer, so it must not wait for one that is behind.
 func (n *Node) transfer(candidates []consensus.NodeID) (Progress, error) {
-	if n.now < n.lead.latest.since+n.cfg.Consensus.ElectionTimeout {
+	if n.now < n.lead.latest.since+minTenure {
 		// Another request may have made this node the leader, and be on its way here. The two could
 		// otherwise pass the leadership back and forth for ever.
 		return Progress{WaitingFor: "other requests to reach the new leader"}, nil

@@ -114,7 +114,7 @@ func TestALeaderThatIsRemovedOrMovedHandsOverFirst(t *testing.T) {
 		if id := f.leader().id(); id != 2 {
 			t.Fatalf("node %d leads", id)
 		}
-		f.wait(testElection) // a new leader keeps the leadership so long
+		f.wait(minTenure)
 		began := f.now
 		f.must(r)
 		if id := f.leader().id(); id == 2 || f.now-began >= testElection {

@@ -108,6 +108,7 @@ func TestTheAdviceFitsWhatIsThere(t *testing.T) {
 		{nil, map[string][]byte{"c": nil, "a": nil, "d": nil, "b": nil}, single, `contains "a"`},
 		{&member, nil, single, "created in cluster mode; run `ticketd serve --cluster test`"},
 		{&single, nil, member, "created in single mode; run `ticketd serve` without --cluster"},
+		{&single, nil, member, "`ticketd init --convert`"},
 		{&member, nil, Identity{Mode: ModeCluster, Cluster: "other", Node: 1}, `belongs to cluster "test"`},
 	} {
 		opt := testOptions(putFiles(t, tc.files))

@@ -115,12 +115,12 @@ func checkIdentity(dir string, opt Options) (Identity, error) {
 }
 
 func mismatch(file, what string, id Identity) error {
-	how := "`ticketd serve` without --cluster"
+	advice := "run `ticketd serve` without --cluster, make it a cluster's first member with `ticketd init --convert`, " +
+		"or choose another directory (`ticketd join` creates one for a further member)"
 	if id.Mode == ModeCluster {
-		how = fmt.Sprintf("`ticketd serve --cluster %s`", id.Cluster)
+		advice = fmt.Sprintf("run `ticketd serve --cluster %s`, or choose another directory", id.Cluster)
 	}
-	return &Error{File: file, What: what, Kind: ErrMismatch,
-		Advice: "run " + how + ", or choose another directory (`ticketd init` creates one for a member)"}
+	return &Error{File: file, What: what, Kind: ErrMismatch, Advice: advice}
 }
 
 // start verifies the store, opens it for writing and deletes unfinished snapshots.

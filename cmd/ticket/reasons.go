@@ -72,7 +72,7 @@ func diagnose(err error) (reason, advice string) {
 	case errors.Is(err, client.ErrNoLeader):
 		return reasonUnreachable, "check that a majority of its members is running"
 	case errors.Is(err, client.ErrUnavailable):
-		return reasonUnreachable, "check --addr and --tls, and that the server is running"
+		return reasonUnreachable, "check --addr, that the server is running, and whether it needs --secrets-dir or --tls"
 	}
 	return reasonUnreachable, ""
 }

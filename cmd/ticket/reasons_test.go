@@ -53,6 +53,7 @@ func TestReasons(t *testing.T) {
 	wantFailure(t, s, exitNotAcquired, reasonRefused, "limit", "acquire", "other", "-n")
 	wantFailure(t, s, exitNo, reasonRefused, "not held", "force-release", "other")
 	wantFailure(t, s, exitNotAcquired, reasonUnreachable, "--addr", "acquire", "k", "-n", "--addr", refusingAddr(t))
+	wantFailure(t, s, exitNotAcquired, reasonUnreachable, "--secrets-dir", "acquire", "k", "-n", "--addr", refusingAddr(t))
 	wantFailure(t, s, exitNo, reasonUnreachable, "refused", "locks", "--http", refusingAddr(t))
 	if reason, advice := diagnose(x509.CertificateInvalidError{Reason: x509.Expired}); reason != reasonRefused || !strings.Contains(advice, "clock") {
 		t.Errorf("an expired certificate: %s, %s", reason, advice)

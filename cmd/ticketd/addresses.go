@@ -112,15 +112,15 @@ func (f *serveFlags) checkReach(at server.Addresses, c server.Credentials, loopb
 		{"--listen-peer", at.Peer, c.ClusterSecrets != nil, "--cluster-secret-file"},
 	} {
 		if a.value != "" && !a.hasSecrets && !f.Insecure && !loopback[a.value] {
-			return usage("%s %s is not a loopback address: set %s, bind to 127.0.0.1, or pass --insecure", a.flag, a.value, a.want)
+			return usage("%s %s is not a loopback address: %sset %s, bind to 127.0.0.1, or pass --insecure", a.flag, a.value, f.folderAdvice(), a.want)
 		}
 	}
 	switch {
 	case at.HTTP == "" || loopback[at.HTTP]:
 		return nil
 	case c.AdminSecrets == nil && c.Clients.Rights == nil && !f.isOpenToAll(c):
-		return usage("--http %s is not a loopback address: set --admin-token-file or bind to 127.0.0.1; "+
-			"a standalone server without any secret may pass --insecure --allow-plain-http instead", at.HTTP)
+		return usage("--http %s is not a loopback address: %sset --admin-token-file, or bind to 127.0.0.1; "+
+			"a standalone server without any secret may pass --insecure --allow-plain-http instead", at.HTTP, f.folderAdvice())
 	case f.AllowPlainHTTP && !c.Clients.Required() && !f.Insecure:
 		return usage("--http %s is not a loopback address, and --allow-plain-http serves lock calls there: "+
 			"set --auth-token-file, bind to 127.0.0.1, or pass --insecure", at.HTTP)
@@ -129,6 +129,14 @@ func (f *serveFlags) checkReach(at server.Addresses, c server.Credentials, loopb
 			"put %s into the folder, set --auth-token-file, bind to 127.0.0.1, or pass --insecure", at.HTTP, clientenv.ClientSecretFile)
 	}
 	return nil
+}
+
+// folderAdvice begins a list of remedies with the easiest, unless the server has a folder already.
+func (f *serveFlags) folderAdvice() string {
+	if f.SecretsDir != "" {
+		return ""
+	}
+	return `give --secrets-dir a folder from "ticketd certs", `
 }
 
 // isOpenToAll reports whether every caller of --http may take and release any lock. The operators'

@@ -27,7 +27,7 @@ func TestDataDirectoriesThatAreRefused(t *testing.T) {
 		{"a cluster's", makeClusterStore, nil,
 			[]string{"cluster", "--cluster blue"}},
 		{"damaged", damagedStore, nil,
-			[]string{"no files were modified", "docs/STORAGE.md"}},
+			[]string{"no files were modified", "docs/STORAGE.md", "--grant-after"}},
 		{"in use", func(t *testing.T, dir string) { serve(t, "--data-dir", dir) }, nil,
 			[]string{"LOCK"}},
 	} {

@@ -92,6 +92,8 @@ func TestWrongCredentials(t *testing.T) {
 		{"serve --auth-token-file " + blank, "empty or blank"},
 		{"serve --admin-token-file " + utf16, "UTF-16"},
 		{"serve --listen 0.0.0.0:0", "--auth-token-file"},
+		{"serve --listen 0.0.0.0:0", "--secrets-dir"},
+		{"serve --http 0.0.0.0:0", "--secrets-dir"},
 		{"serve --listen :0 --admin-token-file " + secret, "--auth-token-file"},
 		{"serve --listen-tls [::]:0 --tls-cert " + cert + " --tls-key " + key, "--auth-token-file"},
 		{"serve --listen-https [::]:0 --tls-cert " + cert + " --tls-key " + key, "--auth-token-file"},

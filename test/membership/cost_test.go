@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
+	"ticketing/benchmarks"
 	"ticketing/client"
 	"ticketing/internal/sleep"
 	"ticketing/proto"
@@ -16,36 +18,49 @@ import (
 	"ticketing/test/rawclient"
 )
 
-// afterStep is how long a step's clients are still watched, for the snapshot that follows a change.
+// afterStep is how long a step's clients are still watched, for what follows it in the background.
 const afterStep = time.Second
 
 // BenchmarkChange reports the longest that a client waits for a call during each step of a change of
 // the members. The results are the medians of those times, and of their ratios to a planned restart
 // of the leader in the same round. All members share one disk and a few processors here, so a step
-// is compared with a restart among about as many processes.
+// is compared with a restart among about as many processes. And since the machine itself delays a
+// call now and then, the longest call grows with the time that one watches. So a step is compared
+// with an equally long time that begins with the restart.
 func BenchmarkChange(b *testing.B) {
 	for _, keys := range []int{0, 1_000_000} {
 		b.Run(fmt.Sprint("held=", keys), func(b *testing.B) {
 			s := runningSite(b, cluster.Options{Nodes: 3, Args: []string{"--max-keys=2000000"}})
 			s.fill(keys)
 			steps, watch := s.round(), s.startWatch()
-			stalls := make([][]time.Duration, len(steps))
+			ms, ratios := map[string][]float64{}, map[string][]float64{}
 			for b.Loop() {
-				for i, step := range steps {
+				seen, longestStep := map[string]observation{}, map[string]time.Duration{}
+				for _, step := range steps {
 					s.allow(patience)
 					for _, n := range s.Numbers() {
 						s.awaitReady(n)
 					}
-					stalls[i] = append(stalls[i], watch.during(step.do))
+					o := watch.during(step.do, longestStep[step.name])
+					seen[step.name], longestStep[step.baseline] = o, max(longestStep[step.baseline], o.lasted)
+				}
+				for _, step := range steps {
+					o := seen[step.name]
+					longest := o.longestWithin(o.lasted).Seconds()
+					ms[step.name+"-ms"] = append(ms[step.name+"-ms"], 1000*longest)
+					if restart, ok := seen[step.baseline]; ok {
+						name := step.name + "/" + step.baseline
+						ratios[name] = append(ratios[name], longest/restart.longestWithin(max(o.lasted, restart.lasted)).Seconds())
+					}
 				}
 			}
 			b.ReportMetric(0, "ns/op")
-			for i, step := range steps {
-				b.Log(step.name, stalls[i])
-				b.ReportMetric(medianMs(stalls[i]), step.name+"-ms")
-				if j := slices.IndexFunc(steps, step.isComparedWith); j >= 0 {
-					b.ReportMetric(medianRatio(stalls[i], stalls[j]), step.name+"/"+step.baseline)
-				}
+			for name, values := range ms {
+				b.ReportMetric(benchmarks.Median(values), name)
+			}
+			for _, name := range slices.Sorted(maps.Keys(ratios)) {
+				b.Logf("%s %.2f", name, ratios[name])
+				b.ReportMetric(benchmarks.Median(ratios[name]), name)
 			}
 		})
 	}
@@ -57,10 +72,9 @@ type step struct {
 	do       func()
 }
 
-func (s step) isComparedWith(other step) bool { return other.name == s.baseline }
-
 // round returns steps that lead from three voters to five and back. Those that concern one member
-// concern the leader, which costs most.
+// concern the leader, which costs most. A restart comes after the long steps that are compared with
+// it, so that it is known how long to watch it.
 func (s *site) round() []step {
 	const ofThree, ofFive = "restart3", "restart5"
 	restart := func() {
@@ -70,13 +84,11 @@ func (s *site) round() []step {
 		s.awaitReady(n)
 	}
 	return []step{
-		{ofThree, "", restart},
 		{"join", ofThree, func() { s.awaitReady(s.join(0)) }},
 		{"join+promote", ofFive, func() {
 			s.join(0)
 			s.must(s.AwaitVoters(s.ctx, 5))
 		}},
-		{ofFive, "", restart},
 		{"lead", ofFive, func() { s.must(s.Lead(s.ctx, s.follower())) }},
 		{"move", ofFive, func() {
 			n := s.leader()
@@ -91,12 +103,14 @@ func (s *site) round() []step {
 			s.join(dead)
 			s.must(s.AwaitVoters(s.ctx, 5))
 		}},
+		{ofFive, "", restart},
 		{"remove", ofFive, func() {
 			leader, follower := s.leader(), s.follower()
 			s.withdraw(s.Machine(leader))
 			s.withdraw(s.Machine(follower))
 			s.remove(leader, follower)
 		}},
+		{ofThree, "", restart},
 	}
 }
 
@@ -136,9 +150,9 @@ func (s *site) acquireAll(first, end int) bool {
 type watch struct {
 	site *site
 
-	mu      sync.Mutex
-	longest time.Duration // of the calls that have ended since during began
-	err     error
+	mu    sync.Mutex
+	calls []call // those that have ended since during began
+	err   error
 }
 
 func (s *site) startWatch() *watch {
@@ -162,34 +176,46 @@ func (s *site) startWatch() *watch {
 func (w *watch) note(began time.Time, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.longest, w.err = max(w.longest, time.Since(began)), cmp.Or(w.err, err)
+	w.calls, w.err = append(w.calls, call{began, time.Since(began)}), cmp.Or(w.err, err)
 }
 
-// during returns the longest call while do runs, and for afterStep more.
-func (w *watch) during(do func()) time.Duration {
+// during watches while do runs and for afterStep more, but for no less than atLeast.
+func (w *watch) during(do func(), atLeast time.Duration) observation {
 	w.take()
+	o := observation{began: time.Now()}
 	do()
-	time.Sleep(afterStep)
-	return w.take()
+	o.lasted = time.Since(o.began) + afterStep
+	time.Sleep(time.Until(o.began.Add(max(o.lasted, atLeast))))
+	o.calls = w.take()
+	return o
 }
 
-func (w *watch) take() (longest time.Duration) {
+func (w *watch) take() (calls []call) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.site.must(w.err)
-	longest, w.longest = w.longest, 0
-	return longest
+	calls, w.calls = w.calls, nil
+	return calls
 }
 
-func medianMs(times []time.Duration) float64 {
-	return slices.Sorted(slices.Values(times))[len(times)/2].Seconds() * 1000
+type call struct {
+	began time.Time
+	took  time.Duration
 }
 
-func medianRatio(times, to []time.Duration) float64 {
-	var ratios []float64
-	for i := range times {
-		ratios = append(ratios, times[i].Seconds()/to[i].Seconds())
+// observation is what a watch has seen of one step.
+type observation struct {
+	began  time.Time
+	lasted time.Duration // the step and afterStep; calls may go on beyond that
+	calls  []call
+}
+
+// longestWithin returns the longest of the calls that began no later than d after the step did.
+func (o observation) longestWithin(d time.Duration) (longest time.Duration) {
+	for _, c := range o.calls {
+		if c.began.Sub(o.began) <= d {
+			longest = max(longest, c.took)
+		}
 	}
-	slices.Sort(ratios)
-	return ratios[len(ratios)/2]
+	return longest
 }

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
+	"ticketing/benchmarks"
 	"ticketing/test/cluster"
 )
 
@@ -34,13 +34,13 @@ func BenchmarkRejoin(b *testing.B) {
 	programs := [2]string{cluster.Release110.Program(b, "ticketd"), ticketd(b)}
 	for _, r := range restarts {
 		b.Run(r.name, func(b *testing.B) {
-			var took [2][]time.Duration
+			var ms [2][]float64
 			for pair := 0; b.Loop(); pair++ {
 				for _, i := range []int{pair % 2, 1 - pair%2} { // neither always goes first
-					took[i] = append(took[i], r.check(b, mix{program: programs[i]}))
+					ms[i] = append(ms[i], 1000*r.check(b, mix{program: programs[i]}).Seconds())
 				}
 			}
-			released, today := medianMs(took[0]), medianMs(took[1])
+			released, today := benchmarks.Median(ms[0]), benchmarks.Median(ms[1])
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(released, "released-ms")
 			b.ReportMetric(today, "today-ms")

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -129,7 +130,9 @@ func (p *Page) record(event any) {
 	case *log.EventEntryAdded:
 		p.console = append(p.console, fmt.Sprintf("%s: %s %s", e.Entry.Level, e.Entry.Text, e.Entry.URL))
 	case *network.EventRequestWillBeSent:
-		p.requests = append(p.requests, e.Request.URL)
+		if !strings.HasPrefix(e.Request.URL, "data:") { // such as the browser's own icon in a field for a date
+			p.requests = append(p.requests, e.Request.URL)
+		}
 	}
 }
 
@@ -140,7 +143,7 @@ func (p *Page) Console() []string {
 	return slices.Clone(p.console)
 }
 
-// Requests returns the URLs that the page has requested so far.
+// Requests returns the URLs that the page has requested from any server so far.
 func (p *Page) Requests() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -155,7 +155,7 @@ func quiet(t *testing.T, p *browser.Page, server *httptest.Server, but string) {
 		}
 	}
 	for _, url := range p.Requests() {
-		if !strings.HasPrefix(url, server.URL+"/") && !strings.HasPrefix(url, "data:") { // the browser's icon in a field for a date
+		if !strings.HasPrefix(url, server.URL+"/") {
 			t.Errorf("it asks for %q", url)
 		}
 	}

@@ -276,7 +276,7 @@ deploy-check: need-go ## install, run, upgrade and purge the package under syste
 
 .PHONY: procedures
 procedures: need-go ## follow docs/SETUP.md and MEMBERS.md on machines made of namespaces (root); make nightly does too
-	@.ci/install ip=iproute2 curl /usr/bin/python3=python3
+	@.ci/install ip=iproute2 curl jq php=php-cli ruby /usr/bin/python3=python3
 	NIGHTLY=1 $(TEST) -count=1 ./test/procedures
 
 .PHONY: proxies

@@ -5,7 +5,7 @@ import re
 
 ROOT = pathlib.Path(__file__).parents[2]
 DOCUMENTED_ADDR = "127.0.0.1:5225"
-DOCUMENTED_WIRE3 = "127.0.0.1:5226"
+DOCUMENTED_WIRE3 = "127.0.0.1:5228"
 
 
 def examples(language: str, mark: str = "run") -> list[tuple[str, str]]:

@@ -56,6 +56,27 @@ func checkLinks(t *tree) []string {
 	})
 }
 
+var (
+	applicationPage = regexp.MustCompile(`^((client/\w+/)?README|docs/(CONCEPTS|GO|PYTHON|TYPESCRIPT|JAVA|SHEDLOCK|RUST|HTTP|CLI|FENCING|CLIENTS|MIGRATION|FAQ|COMPARISON|PROTOCOL))\.md$`)
+	// A hash is short or full, and has a digit and a letter. The bytes of example frames have even lengths below 40.
+	rulesOrHash = regexp.MustCompile(`\b([Rr]ules\s\d|[0-9a-f]{7}|[0-9a-f]{40})\b`)
+)
+
+// checkReleaseNames: an application's developer knows a server by its release, not by its rules or its commit.
+func checkReleaseNames(t *tree) []string {
+	return eachMatch(t, rulesOrHash, func(file string, g []string) string {
+		if !applicationPage.MatchString(file) || strings.Trim(g[0], "0123456789") == "" || !strings.ContainsAny(g[0], "0123456789") {
+			return ""
+		}
+		return g[0] + " means nothing to this page's readers"
+	})
+}
+
+func TestReleaseNamesAreChecked(t *testing.T) {
+	wantFinding(t, checkReleaseNames, "docs/GO.md", "It needs rules\n4, and 1000000 keys are defaced.", "rules\n4")
+	wantFinding(t, checkReleaseNames, "README.md", "Since 0411a11.", "0411a11")
+}
+
 // checkDocumentsInCode: a comment that sends its reader to a document must not
 // send them nowhere.
 func checkDocumentsInCode(t *tree) []string {

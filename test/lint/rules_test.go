@@ -26,6 +26,7 @@ var rules = []struct {
 	{"tests skip only through test/need", checkSkips, "State what the test needs with test/need."},
 	{"packages are documented", checkPackageDocs, `Begin one file with "// Package NAME ..." or "// Command NAME ...".`},
 	{"links in documents lead somewhere", checkLinks, "Correct the link. For a new file, run git add first."},
+	{"pages for application developers name releases", checkReleaseNames, "Name the release, as in \"release 1.2.0\"."},
 	{"documents named in code exist", checkDocumentsInCode, "Correct the path in the comment. For a new file, run git add first."},
 	{"functions named in documents exist", checkNamedFunctions, "Use the current name. For a new file, run git add first."},
 	{"make targets named in documents exist", checkMakeTargets, "Use a target that make help lists."},

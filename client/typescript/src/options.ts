@@ -5,7 +5,7 @@ import type { Logger } from "./log.js";
 export interface ClientOptions {
   /** The client secret. Without it or `secretFile`, only servers that require none can be used. */
   secret?: string | Uint8Array | undefined;
-  /** A file whose first line is the secret. It is read again for each new connection, so it can be rotated. */
+  /** A file with the secret on its first line that is no # comment. It is read again for each new connection. */
   secretFile?: string | undefined;
   /** Connects over TLS, with these options of `tls.connect` if it is an object. */
   tls?: boolean | ConnectionOptions | undefined;

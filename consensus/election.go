@@ -44,14 +44,20 @@ func (c *Core) standForElection() {
 	switch {
 	case !c.votes() && c.membership.record.hasList():
 		c.follow(0) // it has lost its leader, as a voter has that stands
-	case c.votes() && !c.timers.satOut && c.mayLoseItsVote():
-		// Each Prepare restarts the timers of those that can lead, so it leaves them one election. It
-		// must stand after that, since only phase one can show that the list has failed.
+	case c.votes() && c.sitsOut():
 		c.timers.satOut = true
+		c.timers.sitOuts++
 		c.follow(0)
 	case c.votes() && !c.stalled():
 		c.preVote()
 	}
+}
+
+// sitsOut reports whether this voter leaves an election to those that can lead, whose timers its
+// Prepare would restart. It must stand in the end, since only phase one can show that the list has
+// failed. That holds even if Prepares keep coming, for their sender may be unable to find that out.
+func (c *Core) sitsOut() bool {
+	return !c.timers.satOut && c.timers.sitOuts < maxSitOuts && c.mayLoseItsVote()
 }
 
 // mayLoseItsVote reports whether this member knows of a pending list without its vote, from its
@@ -131,7 +137,7 @@ func (c *Core) campaign() {
 	c.election = election{ballot: b, preparing: true, recovery: c.ownRecovery()}
 	c.election.votes.add(c.cfg.Node)
 	c.leadership = leadership{}
-	c.timers.satOut = false
+	c.timers.satOut, c.timers.sitOuts = false, 0
 	c.resetElection()
 	c.reviewLists()
 	for _, n := range c.contacts.nodes {

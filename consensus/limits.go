@@ -40,6 +40,10 @@ const (
 	// of another. The messages of the first election may be sent before the connection is up.
 	electionsPerAddress = 2
 
+	// maxSitOuts is how many elections in a row a voter leaves to the others because a pending list
+	// would take its vote.
+	maxSitOuts = 3
+
 	// MaxPayload is the largest payload of one entry, in bytes.
 	MaxPayload = 1 << 20
 

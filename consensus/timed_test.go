@@ -194,3 +194,42 @@ func runTimed(t *testing.T, n uint64) int {
 	sim.Checker.CheckLogTime()
 	return len(sim.Checker.Terms)
 }
+
+// 1 has a list without its vote in its log, and so sits elections out. But that list has failed, as
+// the log of 3 shows, and only 1 reaches 3. So 2 finds the list in each of its attempts, and never its
+// quorum. The scenario is not in testdata, so that the explorations do not pay for its 30 s.
+func TestAHopelessCandidateDoesNotKeepAVoterSittingOutForEver(t *testing.T) {
+	const scenario = `
+		cluster 5 stores election=500ms heartbeat=100ms
+		quiet settle
+		quiet campaign 5
+		quiet settle
+		quiet change 5 1,2,3,4,5
+		quiet settle
+		quiet change 5 2,3,5
+		quiet until 5 change=pending
+		quiet cut 5>2 5>3 5>4
+		quiet until 1 change=pending
+		crash 5
+		quiet settle
+
+		quiet cut 3>1
+		quiet campaign 3
+		quiet until 3 role=leader
+		quiet cut 3>2 3>4
+		quiet settle
+		crash 3
+
+		heal
+		quiet cut 2>3 3>2 3>4 4>3
+		quiet restart 3
+		trust 3
+		quiet settle
+		expect 1 change=pending
+		expect 2 change=none
+		quiet time 30s settle
+		expect 1 ready=true list=1,2,3,4,5`
+	if _, err := logsim.RunScenario(t.Name(), scenario); err != nil {
+		t.Fatal(err)
+	}
+}

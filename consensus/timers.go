@@ -10,6 +10,8 @@ type timers struct {
 
 	// satOut says that this member has left an election to the others since the last Prepare or leader.
 	satOut bool
+	// sitOuts counts those elections since its own last phase one, or the last leader.
+	sitOuts int
 	// leaderDown is set from a disconnect of the leader until a leader is heard again.
 	leaderDown bool
 	heardAt    MonotonicTime // when a live leader was last heard
@@ -81,6 +83,7 @@ func (c *Core) timestampEvents(gap MonotonicTime) {
 	if t.heard {
 		t.heardAt = c.now
 		t.leaderDown = false
+		t.sitOuts = 0
 	}
 	if t.heard || t.restart {
 		t.satOut = false

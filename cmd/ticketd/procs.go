@@ -13,7 +13,7 @@ const spareProcs = 3
 // wakes every 20 µs to take it away, which costs a cluster an eighth of its processor time.
 func wantedProcs(ioLoops int, memory bool) int {
 	if memory && ioLoops == 1 {
-		return 1
+		return 2 // with one, HTTP calls would wait for that monitor whenever the loop waits for sockets
 	}
 	return ioLoops + spareProcs
 }

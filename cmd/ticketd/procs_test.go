@@ -10,6 +10,9 @@ import (
 func TestGOMAXPROCSIsRaisedUnlessTheOperatorHasSetIt(t *testing.T) {
 	t.Parallel()
 	const loops = 1
+	if got := wantedProcs(loops, true); got <= loops {
+		t.Errorf("in memory, %d leave none for HTTP calls", got)
+	}
 	for variable, want := range map[string]int{"": max(loops+spareProcs, runtime.GOMAXPROCS(0)), "1": 1} {
 		s := serveEnv(t, []string{"GOMAXPROCS=" + variable}, "--data-dir", t.TempDir(), fmt.Sprint("--io-loops=", loops))
 		if _, page := s.get("/metrics"); !strings.Contains(page, fmt.Sprintf("\ngo_gomaxprocs %d\n", want)) {

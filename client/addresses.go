@@ -32,9 +32,7 @@ func (p *pool) setAddresses(addrs []string) error {
 			p.nodes[addr] = &node{addr: addr}
 		}
 	}
-	if cn := p.current.Load(); cn != nil {
-		p.startWatch(cn)
-	}
+	signal(p.serversChanged)
 	return nil
 }
 

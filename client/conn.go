@@ -41,7 +41,8 @@ import (
 // Calls are completed without mu, because that may take the mu of a Lock.
 type conn struct {
 	pool      *pool
-	node      *node // the server at the other end
+	node      *node  // the server at the other end
+	endpoint  string // its ip:port
 	nc        net.Conn
 	codec     codec
 	features  *features     // those of codec

@@ -3,21 +3,15 @@ package client
 import (
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"ticketing/internal/sleep"
 )
 
-// startWatch starts watch, if cn's cluster has use for it. The caller holds mu.
-func (p *pool) startWatch(cn *conn) {
-	// While cn is among conns its reader runs, so Close cannot have finished waiting for workers.
-	if _, running := p.conns[cn]; running && cn.features.extended && len(p.otherMembers()) > 0 {
-		p.watching.Do(func() { p.client.workers.Go(p.watch) })
-	}
-}
-
 // otherMembers returns nodes for the watch, which lead to members other than the presumed leader.
-// The caller holds mu.
 func (p *pool) otherMembers() (others []*node) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	for _, addr := range p.addrs {
 		if addr != p.leaderAddr {
 			others = append(others, &node{addr: addr})
@@ -34,6 +28,26 @@ func (p *pool) otherMembers() (others []*node) {
 		}
 	}
 	return others
+}
+
+// awaitOtherMembers returns otherMembers as soon as there are any, or nil when the Client closes.
+// A server may grow into a cluster without breaking its connections, so nothing else would look
+// up its name again.
+func (p *pool) awaitOtherMembers() []*node {
+	for {
+		if others := p.otherMembers(); len(others) > 0 {
+			return others
+		}
+		select {
+		case <-p.serversChanged:
+		case <-time.After(watchLookupEvery):
+			p.mu.Lock()
+			p.startLookup(p.nodes[p.leaderAddr])
+			p.mu.Unlock()
+		case <-p.client.open.Done():
+			return nil
+		}
+	}
 }
 
 // watch keeps an idle connection to a member other than the leader. A leader whose machine
@@ -54,12 +68,9 @@ func (p *pool) watch() {
 		if current != nil && !p.leads(current.node) && !isClosed(current.ended) {
 			continue // its member was presumed to lead only for a moment, so it still serves
 		}
-		p.mu.Lock()
-		others := p.otherMembers()
-		p.mu.Unlock()
-		if len(others) == 0 {
-			failures++
-			continue
+		others := p.awaitOtherMembers()
+		if others == nil {
+			return
 		}
 		next, err := p.dial(ctx, others[i%uint(len(others))])
 		if err != nil {
@@ -81,7 +92,7 @@ func (p *pool) watch() {
 func (p *pool) awaitUseless(cn *conn) error {
 	for !p.leads(cn.node) {
 		select {
-		case <-p.leaderMoved:
+		case <-p.serversChanged:
 		case <-cn.ended:
 			return cn.cause
 		case <-p.client.open.Done():
@@ -117,7 +128,7 @@ func (p *pool) followLeader(addr string) {
 	// server gets a probe, and its connection ends only if it redirects or does not answer.
 	for _, cn := range p.openConns() {
 		if cn.node != n && cn.features.extended {
-			cn.challenge(answerTimeMin)
+			cn.challenge(addr)
 		}
 	}
 }

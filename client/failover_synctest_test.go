@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -37,9 +39,31 @@ func TestAWaiterLeavesAVanishedLeaderWhenAnotherIsAnnounced(t *testing.T) {
 	})
 }
 
-// useName makes these the IP addresses of the client's one name.
+// useName makes these the IP addresses of the client's one name. The members' own names are
+// a.test for the first, b.test for the second, and so on.
 func (env *testEnv) useName(ips ...string) {
-	env.client.lookup = func(context.Context, string) ([]string, error) { return ips, nil }
+	env.client.lookup = func(_ context.Context, host string) ([]string, error) {
+		if member := strings.TrimSuffix(host, ".test"); len(member) == 1 {
+			return []string{ips[member[0]-'a']}, nil
+		}
+		return ips, nil
+	}
+}
+
+// changeName gives the client's one name other IP addresses, as soon as any time has passed.
+func (env *testEnv) changeName(before, after []string) {
+	env.client.lookup = func(context.Context, string) ([]string, error) {
+		if env.elapsed() == 0 {
+			return before, nil
+		}
+		return after, nil
+	}
+}
+
+// grantOnce is a leader that grants one acquire, and then keeps the connection alive.
+func grantOnce(s *session) {
+	s.send(granted(s.want(opQ), 5))
+	s.idle()
 }
 
 func TestAWaiterLeavesAVanishedLeaderWithOneNameForAllMembers(t *testing.T) {
@@ -63,6 +87,73 @@ func TestTheOtherIPVersionOfANameIsNoSecondMember(t *testing.T) {
 		if pass(time.Second); len(env.dials) != 1 {
 			t.Errorf("it has dialled %v", env.dials)
 		}
+	})
+}
+
+// Members are added to the name after the first one's last restart, so no connection breaks.
+func TestTheSecondConnectionFindsAMemberThatIsAddedToTheName(t *testing.T) {
+	withExtendedEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
+		env.changeName([]string{"127.0.0.1"}, []string{"127.0.0.1", "127.0.0.2"})
+		env.serveInTurn("127.0.0.1:1", grantOnce)
+		env.serve("127.0.0.2:1", (*session).idle)
+		env.mustAcquire()
+		if pass(watchLookupEvery + time.Second); len(env.dialled("127.0.0.2:1")) != 1 {
+			t.Errorf("the new member was dialled at %v", env.dialled("127.0.0.2:1"))
+		}
+	})
+}
+
+func TestTheSecondConnectionFindsAMemberThatIsAddedToTheList(t *testing.T) {
+	withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", grantOnce)
+		env.serve("b:1", (*session).idle)
+		env.mustAcquire()
+		pass(time.Second)
+		wantErrors(t, env.client.SetAddresses([]string{"a:1", "b:1"}))
+		if pass(time.Second); len(env.dialled("b:1")) != 1 {
+			t.Errorf("the new member was dialled at %v", env.dialled("b:1"))
+		}
+	})
+}
+
+func TestTheSecondConnectionAvoidsAnAddressThatHasLeftTheName(t *testing.T) {
+	withExtendedEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
+		env.changeName([]string{"127.0.0.1", "127.0.0.2"}, []string{"127.0.0.1", "127.0.0.3"})
+		env.serveInTurn("127.0.0.1:1", grantOnce)
+		env.serve("127.0.0.2:1", (*session).idle)
+		env.serve("127.0.0.3:1", (*session).idle)
+		env.mustAcquire()
+		pass(time.Second)
+		if old, next := env.dialled("127.0.0.2:1"), env.dialled("127.0.0.3:1"); len(old) != 0 || len(next) != 1 {
+			t.Errorf("the old address was dialled at %v, and the new one at %v", old, next)
+		}
+	})
+}
+
+func TestARefusalOfTheSecondConnectionIsNotBlamedForALoss(t *testing.T) {
+	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opQ), 5)); s.swallow() })
+		env.serveInTurn("b:1", func(s *session) { s.send(proto.AppendError(nil, proto.AuthFailed)) })
+		err := env.client.Do(t.Context(), "k", untilCancelled, WithLease(3*time.Second))
+		if wantErrors(t, err, ErrLost, ErrUnavailable); errors.Is(err, ErrAuth) {
+			t.Errorf("the leader fell silent, but the error is %v", err)
+		}
+	})
+}
+
+// A member that restarts announces the leader when it learns of it.
+func TestASlowLeaderThatIsAnnouncedByItsOwnNameCostsNoPosition(t *testing.T) {
+	withExtendedEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
+		env.useName("127.0.0.1", "127.0.0.2")
+		env.serveInTurn("127.0.0.1:1", func(s *session) {
+			waiter, probe := s.want(opQ), s.want(proto.OpRelease)
+			pass(2 * answerTimeMin)
+			s.send(notHeld(probe), granted(waiter, 5))
+			s.wantEnd()
+		})
+		env.serveInTurn("127.0.0.2:1", env.announceAt(time.Second, "a.test:1"))
+		_, err := env.acquire(t.Context(), "k", 10*time.Second, 30*time.Second)
+		wantErrors(t, err)
 	})
 }
 

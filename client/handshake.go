@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 
 	"ticketing/proto"
 	"ticketing/proto/wire3"
@@ -93,7 +94,7 @@ func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
 func (c *conn) judgeRefusal() error {
 	client := c.pool.client
 	c.mu.Lock()
-	answered := c.answered
+	answered, used := c.answered, c.lastNumber > 0
 	c.mu.Unlock()
 	switch {
 	case !answered && client.now()-c.dialledAt >= handshakeStallMin:
@@ -101,7 +102,9 @@ func (c *conn) judgeRefusal() error {
 	case client.keyring.refuse(c.secret):
 		return errAnotherSecret
 	}
-	c.pool.refused.Store(true)
+	if used { // a refusal of the watch does not explain why a renewal fails
+		c.pool.refused.Store(true)
+	}
 	return ErrAuth
 }
 
@@ -117,6 +120,9 @@ func (p *pool) dial(ctx context.Context, n *node) (*conn, error) {
 		return nil, err
 	}
 	if n.only != "" {
+		if !slices.Contains(endpoints, n.only) { // that IP address may be somebody else's by now
+			return nil, fmt.Errorf("%s no longer leads to %s", n.addr, n.only)
+		}
 		endpoints = []string{n.only}
 	}
 	p.client.keyring.reload(&p.client.log)
@@ -145,6 +151,7 @@ func (p *pool) open(ctx context.Context, n *node, endpoint string) (*conn, error
 		_ = raw.Close()
 		return nil, err
 	}
+	cn.endpoint = endpoint
 	return cn, nil
 }
 

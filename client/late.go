@@ -2,7 +2,7 @@ package client
 
 import (
 	"context"
-	"time"
+	"slices"
 )
 
 // This file decides what becomes of a connection whose answer is late. Its server may be gone,
@@ -13,6 +13,10 @@ import (
 // waits for. Otherwise new requests go elsewhere, and compare finds out about this one.
 func (c *conn) answerIsLate(cl *call) {
 	c.mu.Lock()
+	if cl.removed { // its answer has just come, so wanted no longer counts it
+		c.mu.Unlock()
+		return
+	}
 	others := c.wanted
 	if !cl.abandoned {
 		others--
@@ -80,9 +84,10 @@ func (c *conn) awaitOrDoubt(ctx context.Context, cl *call) bool {
 	return false
 }
 
-// challenge ends the connection unless its server answers a probe within limit. A connection
-// that has carried no request has none to lose, and a probe would only get it closed.
-func (c *conn) challenge(limit time.Duration) {
+// challenge ends the connection unless its server answers a probe within answerTimeMin, or is
+// itself the announced leader. A connection that has carried no request has none to lose, and a
+// probe would only get it closed.
+func (c *conn) challenge(leader string) {
 	c.mu.Lock()
 	keys := c.lastKeys
 	c.mu.Unlock()
@@ -91,7 +96,10 @@ func (c *conn) challenge(limit time.Duration) {
 	}
 	client, cl := c.pool.client, c.send(probe(keys))
 	client.workers.Go(func() {
-		if !client.await(client.online, cl, cl.sentAt+limit, false) {
+		// A member that has restarted announces the leader that we have, under that leader's own name.
+		if slices.Contains(c.pool.memberEndpoints(client.online, leader, answerTimeMin), c.endpoint) {
+			c.abandon(cl)
+		} else if !client.await(client.online, cl, cl.sentAt+answerTimeMin, false) {
 			c.end(errSilent)
 		}
 	})

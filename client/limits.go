@@ -66,6 +66,8 @@ const (
 	// clients the cost. watchAuthPause replaces it after the secret was rejected.
 	watchDelay     = 100 * time.Millisecond
 	watchAuthPause = time.Minute
+	// watchLookupEvery is how often a name is looked up while it stands for only one server.
+	watchLookupEvery = time.Minute
 	// upgradeCheckEvery is how often a server that lacks features is redialled.
 	upgradeCheckEvery = time.Minute
 	// probesPerLease is the rate of freshnessInterval. A wait costs one such part of the lease.

@@ -22,8 +22,8 @@ type pool struct {
 	resolving sync.Once // looks up all names
 	renewer   renewer
 
-	// leaderMoved tells watch that the presumed leader may have another address or IP address.
-	leaderMoved chan struct{}
+	// serversChanged tells watch to look again at the addresses, their endpoints and the presumed leader.
+	serversChanged chan struct{}
 
 	// current is the connection of the presumed leader, or nil. It is written under mu, and spares
 	// a request that mutex.
@@ -58,6 +58,7 @@ type node struct {
 
 	lookup    *lookup  // the one in progress, or nil
 	endpoints []string // from the last lookup that worked
+	endpoint  string   // that of conn, or of the last one
 
 	// named is the leader that its last redirect has named, if that is not among the Client's
 	// addresses. The next dial uses it up.
@@ -65,8 +66,7 @@ type node struct {
 
 	// About the latest attempt:
 	dialledAt     time.Duration
-	endpoint      string // ip:port
-	misconfigured bool   // it failed for a reason that waiting does not remove
+	misconfigured bool // it failed for a reason that waiting does not remove
 }
 
 // servers returns how many servers n may stand for. Each gets a try before the pause grows, as
@@ -85,7 +85,7 @@ type attempt struct {
 func newPool(c *Client, addrs []string, negotiate negotiator, best *features) (*pool, error) {
 	p := &pool{
 		client: c, nodes: map[string]*node{}, negotiate: negotiate, features: best,
-		conns: map[*conn]struct{}{}, leaderChanged: make(chan struct{}), leaderMoved: make(chan struct{}, 1),
+		conns: map[*conn]struct{}{}, leaderChanged: make(chan struct{}), serversChanged: make(chan struct{}, 1),
 	}
 	if err := p.setAddresses(addrs); err != nil {
 		return nil, err
@@ -178,9 +178,9 @@ func (p *pool) finishDial(n *node, cn *conn, err error) (used bool) {
 	defer p.mu.Unlock()
 	used = err == nil && (n.conn == nil || cn.features.exceeds(n.conn.features))
 	if used {
-		n.conn = cn
+		n.conn, n.endpoint = cn, cn.endpoint
 		p.start(cn)
-		signal(p.leaderMoved)
+		signal(p.serversChanged)
 		if p.nodes[p.leaderAddr].conn == nil && p.leaderGuessed { // requests moved on from this dial
 			p.setLeader(n.addr)
 			p.leaderGuessed = true
@@ -213,7 +213,9 @@ func (p *pool) start(cn *conn) {
 		defer p.mu.Unlock()
 		delete(p.conns, cn)
 	})
-	p.startWatch(cn)
+	if cn.features.extended {
+		p.watching.Do(func() { c.workers.Go(p.watch) })
+	}
 }
 
 // checkForUpgrade now and then dials a server that did not offer all features, so that a
@@ -315,7 +317,7 @@ func (p *pool) setLeader(addr string) {
 		close(p.leaderChanged)
 		p.leaderAddr, p.leaderChanged = addr, make(chan struct{})
 		p.current.Store(p.nodes[addr].conn)
-		signal(p.leaderMoved)
+		signal(p.serversChanged)
 	}
 }
 

@@ -54,15 +54,12 @@ func misconfigured(err error) bool {
 // openAny connects to one of the IP addresses of n.
 func (p *pool) openAny(ctx context.Context, n *node, endpoints []string) (*conn, error) {
 	endpoints = p.leaderFirst(ctx, n, p.rotate(n, endpoints))
-	cn, endpoint, err := dial.First(ctx, endpoints,
+	cn, _, err := dial.First(ctx, endpoints,
 		func(ctx context.Context, endpoint string) (*conn, error) { return p.open(ctx, n, endpoint) },
 		func(cn *conn) { _ = cn.nc.Close() })
 	if each, failed := errors.AsType[dial.Errors](err); failed {
 		return nil, decisive(endpoints, each)
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	n.endpoint = endpoint
 	return cn, nil
 }
 
@@ -109,9 +106,7 @@ func (p *pool) leaderFirst(ctx context.Context, n *node, endpoints []string) []s
 	if named == "" || len(endpoints) == 1 {
 		return endpoints
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupPatience)
-	defer cancel()
-	leader, _ := dial.Resolve(ctx, p.client.lookup, named) // without it, the endpoints are tried in turn
+	leader := p.memberEndpoints(ctx, named, lookupPatience) // without it, the endpoints are tried in turn
 	i := slices.IndexFunc(endpoints, func(endpoint string) bool { return slices.Contains(leader, endpoint) })
 	if i < 0 {
 		return endpoints

@@ -46,6 +46,15 @@ func (p *pool) resolve(ctx context.Context, addr string) ([]string, error) {
 	return n.endpoints, nil
 }
 
+// memberEndpoints returns the endpoints of an address that a server has named. There are none if
+// the lookup fails or takes longer than patience: clients need not be able to look up such names.
+func (p *pool) memberEndpoints(ctx context.Context, addr string, patience time.Duration) []string {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	endpoints, _ := dial.Resolve(ctx, p.client.lookup, addr)
+	return endpoints
+}
+
 // startLookup returns the running lookup, or starts one. The caller holds mu.
 func (p *pool) startLookup(n *node) *lookup {
 	if n.lookup != nil {
@@ -64,6 +73,7 @@ func (p *pool) startLookup(n *node) *lookup {
 		defer p.mu.Unlock()
 		if n.lookup, l.err = nil, err; err == nil {
 			n.endpoints = endpoints
+			signal(p.serversChanged)
 		} else if n.endpoints != nil && c.online.Err() == nil {
 			c.log.trouble("name lookup failed; using the last addresses", n.addr, err)
 		}

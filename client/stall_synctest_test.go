@@ -101,6 +101,30 @@ func TestAStalledServerCostsNoWaiterItsPosition(t *testing.T) {
 	})
 }
 
+// When a paused process goes on, its alarms ring while the reader takes in the answers.
+func TestAnAnswerThatComesJustAsItIsLateCostsNoWaiterItsPosition(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", func(s *session) {
+			waiter := s.want(opX)
+			s.send(notHeld(s.want(proto.OpRelease)))
+			pass(time.Second)
+			s.send(granted(waiter, 5))
+			s.wantEnd()
+		})
+		result := make(chan error)
+		go func() {
+			_, err := env.client.Acquire(t.Context(), "k")
+			result <- err
+		}()
+		synctest.Wait()
+		cn := env.client.main.current.Load()
+		answered := cn.send(probe([]string{"k"}))
+		synctest.Wait()
+		cn.answerIsLate(answered)
+		wantErrors(t, <-result)
+	})
+}
+
 func TestConfirmingALateGrantEndsWithTheCallsDeadline(t *testing.T) {
 	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", func(s *session) {

@@ -136,12 +136,22 @@ export class Connection extends Alarm implements Receiver {
     }
   }
 
-  /** Ends the connection unless its server answers a probe in time. One without requests has none to lose. */
-  challenge(limit: number): void {
-    if (this.isOpen && this.lastTerms && this.probeOverdue.heapIndex < 0) {
-      this.send({ operation: "release", terms: this.lastTerms, id: PROBE_TOKEN, wait: 0, delay: 0, tries: 0 });
-      this.pool.alarms.set(this.probeOverdue, now() + limit);
+  /**
+   * Ends the connection unless its server answers a probe in time. One without requests has none to lose. Returns
+   * whether it has sent a probe.
+   */
+  challenge(limit: number): boolean {
+    if (!this.isOpen || !this.lastTerms || this.probeOverdue.heapIndex >= 0) {
+      return false;
     }
+    this.send({ operation: "release", terms: this.lastTerms, id: PROBE_TOKEN, wait: 0, delay: 0, tries: 0 });
+    this.pool.alarms.set(this.probeOverdue, now() + limit);
+    return true;
+  }
+
+  /** Lifts the time limit of `challenge`. */
+  dropChallenge(): void {
+    this.pool.alarms.cancel(this.probeOverdue);
   }
 
   private retire(failure?: Error): void {
@@ -281,7 +291,7 @@ export class Connection extends Alarm implements Receiver {
       this.countStrays(-1);
     } else if (frame.id === PROBE_TOKEN) {
       this.inDoubt = false;
-      this.pool.alarms.cancel(this.probeOverdue);
+      this.dropChallenge();
     }
     this.closeIfUseless();
   }

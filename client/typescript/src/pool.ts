@@ -20,6 +20,8 @@ const QUIET_SEARCH_TIME = 2000;
 /** Precedes the connection to a second member, which spares short-lived clients the cost. */
 const WATCH_DELAY = 100;
 const WATCH_DELAY_AFTER_REFUSAL = 60_000;
+/** How often names are looked up while there is no connection to a second member. */
+const WATCH_LOOKUP_EVERY = 60_000;
 /** How often a server that lacks features is dialled again, to see whether it has been upgraded. */
 const UPGRADE_CHECK_EVERY = 60_000;
 
@@ -57,6 +59,8 @@ export class Pool {
   private searchBeganAt: number | undefined;
   /** The last failure for each address, the latest at the end, since a server last answered. */
   private readonly failures = new Map<string, Error>();
+  /** The address in the latest announcement of a leader. */
+  private announced: string | undefined;
   private upgrade: Connection | "probing" | undefined;
   private upgradeCheckedAt = now();
   private jumpsSeen = jumps(now());
@@ -127,7 +131,7 @@ export class Pool {
     }
     let wakeAt = time + MAX_BACKOFF;
     for (const server of this.servers) {
-      this.refresh(server, time);
+      this.refresh(server, time, LOOKUP_LIFE);
     }
     for (const endpoint of this.endpointsInTurn()) {
       const { connection, server } = endpoint;
@@ -157,9 +161,12 @@ export class Pool {
     return [...all.slice(first), ...all.slice(0, first)];
   }
 
-  /** Starts a lookup. It belongs to no dial, so one that takes longer than a dial may wait still serves the next. */
-  private refresh(server: Server, time: number): void {
-    if (server.lookupBeganAt !== undefined || time < server.lookedUpAt + LOOKUP_LIFE) {
+  /**
+   * Starts a lookup, unless the last one is younger than `life`. It belongs to no dial, so one that takes longer than a
+   * dial may wait still serves the next.
+   */
+  private refresh(server: Server, time: number, life: number): void {
+    if (server.lookupBeganAt !== undefined || time < server.lookedUpAt + life) {
       return;
     }
     server.lookupBeganAt = time;
@@ -271,6 +278,7 @@ export class Pool {
 
   /** Handles the announcement of a new leader, which the client may know under another address. */
   followLeader(address: string): void {
+    this.announced = address;
     const named = this.endpointOf(address);
     if (named && named.server !== this.current?.endpoint.server) {
       named.forgive();
@@ -281,14 +289,22 @@ export class Pool {
     // The announcement may be out of date, and leaving a live leader would cost waiters their positions.
     for (const connection of this.connections) {
       const isNamed = connection.endpoint === named && named.server.endpoints.length === 1;
-      if (!isNamed && connection.level > Level.Basic) {
-        connection.challenge(MIN_ANSWER_TIME);
+      const challenged = !isNamed && connection.level > Level.Basic && connection.challenge(MIN_ANSWER_TIME);
+      if (challenged && !named && connection.endpoint.server.endpoints.length > 1) {
+        void this.spareIfAnnounced(connection, address);
       }
     }
   }
 
+  /** A member that has restarted announces the leader that we have, under that leader's own name. */
+  private async spareIfAnnounced(connection: Connection, address: string): Promise<void> {
+    if ((await connection.endpoint.isCalled(address)) && address === this.announced) {
+      connection.dropChallenge();
+    }
+  }
+
   private watchSoon(delay: number): void {
-    if ((this.servers.length > 1 || this.otherMembers().length > 0) && !this.closing) {
+    if (!this.closing) {
       this.alarms.set(this.watchAlarm, now() + delay);
     }
   }
@@ -300,7 +316,7 @@ export class Pool {
       return this.endpointsInTurn().filter(({ server }) => server !== leader?.server);
     }
     // One name may stand for all members. But its IPv4 and IPv6 addresses are normally the same machines.
-    return this.endpointsInTurn().filter((other) => leader && other !== leader && isIP(other.ip) === isIP(leader.ip));
+    return this.endpointsInTurn().filter((other) => leader && other.ip !== leader.ip && isIP(other.ip) === isIP(leader.ip));
   }
 
   /**
@@ -313,9 +329,17 @@ export class Pool {
     if (!current || current.level === Level.Basic || others.some(({ connection }) => connection)) {
       return;
     }
+    // A lookup or a dial keeps the process alive, so an idle client starts neither.
+    if (this.activities.size === 0) {
+      this.watchSoon(MAX_BACKOFF);
+      return;
+    }
+    // Members come and go without breaking the connection to the leader, so no search would look for them.
+    for (const server of this.servers) {
+      this.refresh(server, time, WATCH_LOOKUP_EVERY);
+    }
     const [next] = others.sort((a, b) => a.readyAt(MAX_BACKOFF) - b.readyAt(MAX_BACKOFF));
-    // A dial keeps the process alive, so an idle client starts none.
-    if (next && next.readyAt(MAX_BACKOFF) <= time && this.activities.size > 0) {
+    if (next && next.readyAt(MAX_BACKOFF) <= time) {
       next.connection = this.dial(next);
     } else {
       this.watchSoon(MAX_BACKOFF);

@@ -30,6 +30,17 @@ export class Endpoint {
     this.failures = this.pause = 0;
   }
 
+  /** Returns whether an address that a server has named leads here. Clients need not be able to look it up. */
+  async isCalled(address: string): Promise<boolean> {
+    try {
+      const member = new Server(address);
+      await member.lookUp();
+      return member.port === this.server.port && member.endpoints.some(({ ip }) => ip === this.ip);
+    } catch {
+      return false; // it is not of the form HOST:PORT
+    }
+  }
+
   /** Returns when it may be dialled again. */
   readyAt(longestPause: number): number {
     return this.failedAt + Math.min(this.pause, longestPause);

@@ -75,8 +75,11 @@ type step struct {
 // round returns steps that lead from three voters to five and back. Those that concern one member
 // concern the leader, which costs most. A restart comes after the long steps that are compared with
 // it, so that it is known how long to watch it.
+//
+// Among five, each procedure takes two steps: a member is added and then promoted, or the leadership
+// is passed on and then the list is changed. The longer of two stalls is compared with that of two restarts.
 func (s *site) round() []step {
-	const ofThree, ofFive = "restart3", "restart5"
+	const ofThree, ofFive = "restart3", "two-restarts5"
 	restart := func() {
 		n := s.leader()
 		s.must(s.Stop(n))
@@ -89,7 +92,6 @@ func (s *site) round() []step {
 			s.join(0)
 			s.must(s.AwaitVoters(s.ctx, 5))
 		}},
-		{"lead", ofFive, func() { s.must(s.Lead(s.ctx, s.follower())) }},
 		{"move", ofFive, func() {
 			n := s.leader()
 			s.withdraw(s.Machine(n))
@@ -103,13 +105,14 @@ func (s *site) round() []step {
 			s.join(dead)
 			s.must(s.AwaitVoters(s.ctx, 5))
 		}},
-		{ofFive, "", restart},
+		{ofFive, "", func() { restart(); restart() }},
 		{"remove", ofFive, func() {
 			leader, follower := s.leader(), s.follower()
 			s.withdraw(s.Machine(leader))
 			s.withdraw(s.Machine(follower))
 			s.remove(leader, follower)
 		}},
+		{"lead", ofThree, func() { s.must(s.Lead(s.ctx, s.follower())) }},
 		{ofThree, "", restart},
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"hash"
-	"math/rand/v2"
 	"testing"
 )
 
@@ -22,16 +21,9 @@ func applyAndSum(sum hash.Hash, table *Table, e entry) {
 func TestRules3BehaveAsInRelease110(t *testing.T) {
 	sum := sha256.New()
 	for seed := range uint64(50) {
-		w := &walk{dice: rand.New(rand.NewPCG(seed, 0)), table: New(), keys: 3 + int(seed%8), conns: 4}
+		w := newPinnedWalk(seed)
 		for i := range 200 {
-			e := entry{now: max(1, w.time())}
-			if i%40 == 0 {
-				s := w.settings()
-				s.Version, s.MaxWaiters, s.TokenSeed, e.start = ExtendedVersion, 3*s.MaxWaiters, 0, &s
-			}
-			for range w.IntN(8) {
-				e.batch = w.command(e.batch, 0) // which Expires are due is the leader's choice, not a rule
-			}
+			e := w.pinnedEntry(i, func(s *Settings) { s.Version, s.TokenSeed = ExtendedVersion, 0 })
 			applyAndSum(sum, w.table, e)
 		}
 	}

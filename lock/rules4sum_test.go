@@ -3,7 +3,6 @@ package lock
 import (
 	"crypto/sha256"
 	"fmt"
-	"math/rand/v2"
 	"testing"
 )
 
@@ -12,20 +11,14 @@ import (
 func TestRules4AreUnchanged(t *testing.T) {
 	sum := sha256.New()
 	for seed := range uint64(20) {
-		w := &walk{dice: rand.New(rand.NewPCG(seed, 0)), table: New(), keys: 3 + int(seed%8), conns: 4}
+		w := newPinnedWalk(seed)
 		for i := range 120 {
-			e := entry{now: max(1, w.time())}
-			if i%40 == 0 {
-				s := w.settings()
-				s.Version, s.MaxWaiters, s.RaiseTokens, s.GrantAfter = ReleaseLaterVersion, 3*s.MaxWaiters, w.IntN(2) == 0, Time(seed%3)*5*second
+			e := w.pinnedEntry(i, func(s *Settings) {
+				s.Version, s.RaiseTokens, s.GrantAfter = ReleaseLaterVersion, w.IntN(2) == 0, Time(seed%3)*5*second
 				if i == 0 && seed%4 == 0 { // the switch has a history to move to the shelves
 					s.Version, s.RaiseTokens, s.GrantAfter = ExtendedVersion, false, 0
 				}
-				e.start = &s
-			}
-			for range w.IntN(8) {
-				e.batch = w.command(e.batch, 0) // which Expires are due is the leader's choice, not a rule
-			}
+			})
 			if w.table.bounded() && w.IntN(10) == 0 {
 				e.batch = AppendRejection(e.batch, 1, w.set(), nil)
 			}

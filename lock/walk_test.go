@@ -421,21 +421,35 @@ func (w *walk) manyKeys(t *testing.T, other *Table, entries int) {
 	}
 }
 
+// newPinnedWalk begins a walk for the tests that pin a version of the rules by a sum.
+func newPinnedWalk(seed uint64) *walk {
+	return &walk{dice: rand.New(rand.NewPCG(seed, 0)), table: New(), keys: 3 + int(seed%8), conns: 4}
+}
+
+// pinnedEntry returns entry i of such a walk. Now and then a new leader starts, whose settings
+// get their version from adjust. Any change here alters the sums.
+func (w *walk) pinnedEntry(i int, adjust func(*Settings)) entry {
+	e := entry{now: max(1, w.time())}
+	if i%40 == 0 {
+		s := w.settings()
+		s.MaxWaiters *= 3
+		adjust(&s)
+		e.start = &s
+	}
+	for range w.IntN(8) {
+		e.batch = w.command(e.batch, 0) // which Expires are due is the leader's choice, not a rule
+	}
+	return e
+}
+
 // The sum was computed by the table of release 1.0.0, from the same commands. It covers all
 // outcomes, digests and snapshots, so members that run that program agree with this one.
 func TestRules2BehaveAsInRelease100(t *testing.T) {
 	sum := sha256.New()
 	for seed := range uint64(100) {
-		w := &walk{dice: rand.New(rand.NewPCG(seed, 0)), table: New(), keys: 3 + int(seed%8), conns: 4}
+		w := newPinnedWalk(seed)
 		for i := range 200 {
-			e := entry{now: max(1, w.time())}
-			if i%40 == 0 {
-				s := w.settings()
-				s.Version, s.MaxWaiters, e.start = BaseVersion, 3*s.MaxWaiters, &s
-			}
-			for range w.IntN(8) {
-				e.batch = w.command(e.batch, 0) // which Expires are due is the leader's choice, not a rule
-			}
+			e := w.pinnedEntry(i, func(s *Settings) { s.Version = BaseVersion })
 			var outcomes transcript
 			e.applyTo(w.table, &outcomes)
 			snapshot, _ := w.table.Snapshot().Next(1 << 13)

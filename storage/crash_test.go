@@ -37,7 +37,7 @@ func testOptions(fs vfs.FS) Options {
 // crasher simulates a crash before operations that change the file system, and opens what is left.
 type crasher struct {
 	t     *testing.T
-	fs    *vfs.MemFS
+	fs    *crashableFS
 	every int // on average, of the operations
 
 	mu      sync.Mutex
@@ -70,7 +70,7 @@ func (c *crasher) String() string { return "crasher" }
 // crash opens what is left if the machine fails now and percent of what has
 // not been synced happens to be on disk anyway. It returns the state
 // found and where. The caller holds c.mu.
-func (c *crasher) crash(percent int, where string) (*vfs.MemFS, *storagetest.Model) {
+func (c *crasher) crash(percent int, where string) (*crashableFS, *storagetest.Model) {
 	c.crashes++
 	left := c.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: c.rng})
 	copied := left.CrashClone(vfs.CrashCloneCfg{})
@@ -136,7 +136,7 @@ func TestEveryCrashLeavesAPrefixWithAllThatWasAcknowledged(t *testing.T) {
 		// Pebble searches each torn record for a flipped bit, in quadratic time.
 		writes, every, maxBytes = 12, 3*every, 2<<10
 	}
-	fs, states := vfs.NewCrashableMem(), []*storagetest.Model{storagetest.NewModel()}
+	fs, states := newCrashableFS(), []*storagetest.Model{storagetest.NewModel()}
 	for g := range generations {
 		c := &crasher{t: t, fs: fs, every: every, rng: rng, states: states, exists: g > 0}
 		if g > 0 {

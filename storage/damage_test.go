@@ -64,7 +64,7 @@ func (p *plug) String() string { return "plug" }
 // makeImage makes an image with tables, older logs and a newest log of many
 // records, the last of which has about lastBytes.
 func makeImage(t *testing.T, lastBytes int) image {
-	fs, p := vfs.NewCrashableMem(), newPlug()
+	fs, p := newCrashableFS(), newPlug()
 	s := openTest(t, errorfs.Wrap(fs, p))
 	img := image{whole: storagetest.NewModel()}
 	rng := rand.New(rand.NewPCG(storagetest.Seed(t, 1), 0))
@@ -123,7 +123,7 @@ func writeTest(t *testing.T, s *Store, rng *rand.Rand, model *storagetest.Model,
 // at a time: each start finds a few small writes in a log, flushes them into a
 // table, and there is nothing to compact yet. It returns that MANIFEST's name.
 func makeFlushedImage(t *testing.T, starts int) (img image, manifest string) {
-	fs := vfs.NewCrashableMem()
+	fs := newCrashableFS()
 	img.whole = storagetest.NewModel()
 	rng := rand.New(rand.NewPCG(storagetest.Seed(t, 1), 0))
 	for range starts {

@@ -80,7 +80,7 @@ func runFaulty(opt Options, seed uint64, writes int, done func(outcome), acked f
 // failAt runs with one failing operation. It returns false if there were not
 // that many operations.
 func failAt(t *testing.T, at int, kind error, seed uint64, writes int) bool {
-	base := vfs.NewCrashableMem()
+	base := newCrashableFS()
 	inj := &faulty{at: at, err: kind}
 	opt := testOptions(errorfs.Wrap(base, inj))
 	fatal := make(chan error, 1)
@@ -138,7 +138,7 @@ func checkFailure(t *testing.T, where string, kind, failure error) {
 }
 
 // checkRest opens what is on the disk after the failure.
-func checkRest(t *testing.T, where string, base *vfs.MemFS, o outcome) {
+func checkRest(t *testing.T, where string, base *crashableFS, o outcome) {
 	for _, percent := range []int{0, 100} {
 		left := base.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rand.New(rand.NewPCG(1, 1))})
 		s, rec, chunks, err := Open("/data", testOptions(left))

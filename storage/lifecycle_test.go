@@ -274,7 +274,7 @@ func TestByDefaultAFailureEndsTheProcess(t *testing.T) {
 
 // A parent that the user may not read can't be synced, and was not made by this user either.
 func TestANewStoreOutlastsACrashWithAllItsParents(t *testing.T) {
-	mem := vfs.NewCrashableMem()
+	mem := newCrashableFS()
 	if err := Create("/a/b/data", testOptions(mem)); err != nil {
 		t.Fatal(err)
 	}

@@ -35,9 +35,9 @@ func must(t *testing.T, err error) {
 }
 
 // usedStore returns a closed store in /data that has tables and a log, and what it holds.
-func usedStore(t *testing.T, id Identity) (*vfs.MemFS, *storagetest.Model) {
+func usedStore(t *testing.T, id Identity) (*crashableFS, *storagetest.Model) {
 	t.Helper()
-	fs, m := vfs.NewCrashableMem(), storagetest.NewModel()
+	fs, m := newCrashableFS(), storagetest.NewModel()
 	must(t, Create("/data", optionsFor(fs, id)))
 	w := storagetest.NewWrites(rand.New(rand.NewPCG(storagetest.Seed(t, 1), 0)), m, 100)
 	for range 2 {
@@ -55,12 +55,12 @@ func usedStore(t *testing.T, id Identity) (*vfs.MemFS, *storagetest.Model) {
 
 // crashes is what is left of a file system after a crash before each operation that changes it.
 type crashes struct {
-	fs       *vfs.MemFS
+	fs       *crashableFS
 	percents []int // of what was not synced, and is on disk anyway
 
 	mu    sync.Mutex
 	rng   *rand.Rand
-	left  []*vfs.MemFS
+	left  []*crashableFS
 	where []string
 }
 
@@ -83,7 +83,7 @@ func (c *crashes) crash(where string) {
 }
 
 // crashAtEachStep calls check with what each crash during change leaves. The last crashes come after it.
-func crashAtEachStep(t *testing.T, fs *vfs.MemFS, percents []int, change func(*Stopped) error, check func(left vfs.FS, finished bool) error) {
+func crashAtEachStep(t *testing.T, fs *crashableFS, percents []int, change func(*Stopped) error, check func(left vfs.FS, finished bool) error) {
 	t.Helper()
 	c := &crashes{fs: fs, percents: percents, rng: rand.New(rand.NewPCG(storagetest.Seed(t, 1), 0))}
 	must(t, changeStore(errorfs.Wrap(fs, c), change))

@@ -3,6 +3,7 @@ package ticketlock;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.net.InetAddress;
 import java.nio.file.Path;
 import java.security.NoSuchAlgorithmException;
 import java.util.Collection;
@@ -27,12 +28,12 @@ public final class Client implements AutoCloseable {
 
     private final Router router;
 
-    private Client(Builder builder, Clock clock) {
+    private Client(Builder builder, Clock clock, Resolver resolver) {
         SecretsFolder folder = builder.readFolder();
         Threads threads = new Threads();
         Log log = new Log(threads);
         Credentials credentials = builder.credentials(folder, log);
-        router = new Router(new Loop(clock, threads), log, builder.addressesOr(folder), credentials);
+        router = new Router(new Loop(clock, threads), log, builder.addressesOr(folder), resolver, credentials);
         router.start();
     }
 
@@ -193,11 +194,11 @@ public final class Client implements AutoCloseable {
          * @throws IllegalArgumentException if a file cannot be used
          */
         public Client build() {
-            return build(new Clock());
+            return build(new Clock(), InetAddress::getAllByName);
         }
 
-        Client build(Clock clock) {
-            return new Client(this, clock);
+        Client build(Clock clock, Resolver resolver) {
+            return new Client(this, clock, resolver);
         }
 
         private SecretsFolder readFolder() {

@@ -57,6 +57,8 @@ final class Connection {
     private long silentSince;
     private long lastWriteAt;
     private long probeDueAt = Long.MAX_VALUE;
+    /** The limit that an announcement has set for the probe. It is kept apart, so that it can be lifted while probeDueAt stays. */
+    private long deposedAt = Long.MAX_VALUE;
     private long lingersUntil = Long.MAX_VALUE;
     private boolean retired;
     private boolean ended;
@@ -112,6 +114,20 @@ final class Connection {
         }
         probeDueAt = Math.min(probeDueAt, dueAt);
         watchdog.setNoLaterThan(probeDueAt);
+    }
+
+    /** Challenges a server whose successor seems to have been announced. It gets little time, unless it is spared. */
+    void challengeAsDeposed() {
+        challenge(lastKeys, Long.MAX_VALUE);
+        if (!ended && !isLingering()) {
+            deposedAt = Math.min(deposedAt, loop.clock.now() + Limits.ANSWER_TIME_MIN);
+            watchdog.setNoLaterThan(deposedAt);
+        }
+    }
+
+    /** Lifts the time limit of challengeAsDeposed. */
+    void spare() {
+        deposedAt = Long.MAX_VALUE;
     }
 
     /** Records that nobody waits for the call's answer any more. */
@@ -239,6 +255,7 @@ final class Connection {
         if (call == probe) {
             probe = null;
             probeDueAt = Long.MAX_VALUE;
+            deposedAt = Long.MAX_VALUE;
         }
         router.answered(call, reply);
         lingerIfUnwanted();
@@ -288,7 +305,7 @@ final class Connection {
 
     private void watch() {
         long now = loop.clock.now();
-        long deadAt = Math.min(probeDueAt, silentSince + SILENCE_LIMIT);
+        long deadAt = Math.min(Math.min(probeDueAt, deposedAt), silentSince + SILENCE_LIMIT);
         if (now >= lingersUntil) {
             end(null);
         } else if (now >= deadAt) {

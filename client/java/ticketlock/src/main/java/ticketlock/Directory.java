@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * Turns the client's addresses into endpoints. Lookups run in the background and no dial waits for one once any has worked, so a slow
- * or failed name server costs no lock. The loop's mutex guards it.
+ * Turns the client's addresses into endpoints. Lookups run in the background and no request waits for one once any has worked, so a
+ * slow or failed name server costs no lock. The loop's mutex guards it.
  */
 final class Directory {
     /** The shortest time between two lookups of one name. */
@@ -20,13 +20,18 @@ final class Directory {
         final Address address;
         /** From the last lookup that worked. */
         List<Endpoint> endpoints = List.of();
-        long nextLookupAt;
+        /** Whether its host is an IP address, so that one lookup was enough. */
+        boolean literal;
+        boolean lookingUp;
+        long lookupBeganAt;
+        long lookupEndedAt = -Limits.FOREVER;
 
         Entry(Address address) {
             this.address = address;
         }
     }
 
+    private final Resolver resolver;
     private final Loop loop;
     private final Log log;
     private final List<Entry> entries;
@@ -34,7 +39,8 @@ final class Directory {
     private final Consumer<Exception> onLookup;
     private List<Endpoint> endpoints = new ArrayList<>();
 
-    Directory(List<Address> addresses, Loop loop, Log log, Consumer<Exception> onLookup) {
+    Directory(List<Address> addresses, Resolver resolver, Loop loop, Log log, Consumer<Exception> onLookup) {
+        this.resolver = resolver;
         this.loop = loop;
         this.log = log;
         this.onLookup = onLookup;
@@ -65,35 +71,77 @@ final class Directory {
 
     /** Looks up all addresses, so that the first redirect does not have to wait for a second slow lookup. */
     void refresh(long now) {
+        refreshEvery(LOOKUP_PAUSE, now);
+    }
+
+    /** Looks up each name whose last lookup is a pause ago, and returns when that is next the case. */
+    long refreshEvery(long pause, long now) {
+        long next = Long.MAX_VALUE;
         for (Entry entry : entries) {
-            if (now >= entry.nextLookupAt) {
+            if (entry.literal || entry.lookingUp) {
+                continue;
+            }
+            if (now < entry.lookupEndedAt + pause) {
+                next = Math.min(next, entry.lookupEndedAt + pause);
+            } else {
                 loop.threads.start("lookup", () -> lookUp(entry));
-                entry.nextLookupAt = Long.MAX_VALUE;
+                entry.lookingUp = true;
+                entry.lookupBeganAt = now;
             }
         }
+        return next;
+    }
+
+    /** Returns when the running lookup of an address will have had this much time, or 0 if none is running. */
+    long patienceEndsAt(Address address, long patience) {
+        for (Entry entry : entries) {
+            if (entry.address == address && entry.lookingUp) {
+                return entry.lookupBeganAt + patience;
+            }
+        }
+        return 0;
+    }
+
+    /**
+     * Looks up an address that a server has named, and reports where it leads, under the mutex. There is no report if that fails:
+     * clients need not be able to look up the members' own names.
+     */
+    void lookUpMember(String text, Consumer<List<InetSocketAddress>> report) {
+        loop.threads.start("lookup", () -> {
+            List<InetSocketAddress> found;
+            try {
+                Address member = Address.parse(text);
+                found = Arrays.stream(resolver.lookUp(member.host())).map(ip -> new InetSocketAddress(ip, member.port())).toList();
+            } catch (IllegalArgumentException | UnknownHostException e) {
+                return;
+            }
+            loop.runLocked(() -> report.accept(found));
+        });
     }
 
     private void lookUp(Entry entry) {
         try {
-            InetAddress[] found = InetAddress.getAllByName(entry.address.host());
+            InetAddress[] found = resolver.lookUp(entry.address.host());
             loop.runLocked(() -> update(entry, found));
         } catch (UnknownHostException e) {
             Exception failure = new UnknownHostException("the name lookup failed: " + e.getMessage());
             log.trouble("cannot find the lock server " + entry.address.text(), failure);
-            loop.runLocked(() -> {
-                entry.nextLookupAt = loop.clock.now() + LOOKUP_PAUSE;
-                onLookup.accept(failure);
-            });
+            loop.runLocked(() -> lookupEnded(entry, failure));
         }
     }
 
     private void update(Entry entry, InetAddress[] found) {
         entry.endpoints = Arrays.stream(found).distinct().map(ip -> endpointOf(entry, ip)).toList();
-        boolean literal = entry.address.host().equals(found[0].getHostAddress());
-        entry.nextLookupAt = literal ? Long.MAX_VALUE : loop.clock.now() + LOOKUP_PAUSE;
+        entry.literal = entry.address.host().equals(found[0].getHostAddress());
         endpoints = new ArrayList<>();
         entries.forEach(each -> endpoints.addAll(each.endpoints));
-        onLookup.accept(null);
+        lookupEnded(entry, null);
+    }
+
+    private void lookupEnded(Entry entry, Exception failure) {
+        entry.lookingUp = false;
+        entry.lookupEndedAt = loop.clock.now();
+        onLookup.accept(failure);
     }
 
     private static Endpoint endpointOf(Entry entry, InetAddress ip) {

@@ -1,6 +1,7 @@
 package ticketlock;
 
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -13,6 +14,10 @@ final class Pool {
     private static final long WATCH_DELAY = 100 * Limits.MILLISECOND;
     /** Replaces WATCH_DELAY after the secret was refused. */
     private static final long WATCH_PAUSE_AFTER_REFUSAL = 60 * Limits.SECOND;
+    /** How often names are looked up while they have no address for a second member. */
+    private static final long WATCH_LOOKUP_EVERY = 60 * Limits.SECOND;
+    /** How long the dial of a second member waits for a lookup, before it uses the result of the last one. */
+    private static final long WATCH_LOOKUP_PATIENCE = 250 * Limits.MILLISECOND;
 
     private final Router router;
     private final Loop loop;
@@ -27,18 +32,20 @@ final class Pool {
     /** Whether it is merely the next in the list, and no server has named it. */
     private boolean guessed;
     private long presumedAt;
+    /** The address in the latest announcement of a leader. */
+    private String announced;
     private Endpoint watched;
     private long watchAt = Long.MAX_VALUE;
     /** Of any server, since one last decided a request. */
     private Exception lastFailure;
     private boolean secretRefused;
 
-    Pool(Router router, Loop loop, Log log, List<Address> addresses, Credentials credentials) {
+    Pool(Router router, Loop loop, Log log, List<Address> addresses, Resolver resolver, Credentials credentials) {
         this.router = router;
         this.loop = loop;
         this.log = log;
         this.credentials = credentials;
-        directory = new Directory(addresses, loop, log, this::lookupEnded);
+        directory = new Directory(addresses, resolver, loop, log, this::lookupEnded);
     }
 
     /** Returns the connection to the presumed leader, or null. */
@@ -90,7 +97,10 @@ final class Pool {
             return Long.MAX_VALUE;
         }
         List<Endpoint> others = directory.endpoints().stream().filter(this::isAnotherServer).toList();
-        if (others.isEmpty() || others.stream().anyMatch(other -> other.connection != null || other.dial != null)) {
+        if (others.isEmpty()) { // members join without breaking a connection, so no dial would look for them
+            return directory.refreshEvery(WATCH_LOOKUP_EVERY, now);
+        }
+        if (others.stream().anyMatch(other -> other.connection != null || other.dial != null)) {
             return Long.MAX_VALUE;
         }
         Endpoint next = others.get((others.indexOf(watched) + 1) % others.size());
@@ -99,16 +109,24 @@ final class Pool {
         if (now < at) {
             return at;
         }
+        directory.refresh(now); // the IP address may have left the name, and be somebody else's by now
+        long patienceEndsAt = directory.patienceEndsAt(next.address, WATCH_LOOKUP_PATIENCE);
+        if (now < patienceEndsAt) {
+            return patienceEndsAt;
+        }
         watched = next;
         watchAt = Long.MAX_VALUE;
         dial(next, now);
         return Long.MAX_VALUE;
     }
 
-    /** The IPv4 and the IPv6 address of one name normally belong to the same machine. */
+    /**
+     * The IPv4 and the IPv6 address of one name normally belong to the same machine. And if the leader's IP address has left its name
+     * for a while, it has come back as another endpoint.
+     */
     private boolean isAnotherServer(Endpoint other) {
         boolean sameVersion = other.socketAddress.getAddress().getClass() == leader.socketAddress.getAddress().getClass();
-        return other != leader && (other.address != leader.address || sameVersion);
+        return other.address != leader.address || sameVersion && !other.socketAddress.equals(leader.socketAddress);
     }
 
     private void dial(Endpoint endpoint, long now) {
@@ -208,6 +226,7 @@ final class Pool {
 
     /** Handles the announcement of a new leader. That need not be one of the client's addresses: it may know mapped ports. */
     void follow(String address) {
+        announced = address;
         Endpoint named = directory.named(address, leader);
         if (named != null) {
             named.forgetFailures();
@@ -215,9 +234,23 @@ final class Pool {
         }
         // Requests that wait at another server have to move. But the announcement may be out of date, and leaving a live leader would
         // cost them their positions in the queues. So its connection ends only if it redirects a probe or does not answer it.
+        boolean challenged = false;
         for (Connection connection : connections) {
             if (connection.endpoint != named && connection.lastKeys != null && connection.features != Features.BASIC) {
-                connection.challenge(connection.lastKeys, loop.clock.now() + Limits.ANSWER_TIME_MIN);
+                connection.challengeAsDeposed();
+                challenged = true;
+            }
+        }
+        if (challenged) {
+            directory.lookUpMember(address, found -> spareAnnounced(address, found));
+        }
+    }
+
+    /** A member that has restarted announces the present leader under that leader's own name, and the leader may be slow or far away. */
+    private void spareAnnounced(String address, List<InetSocketAddress> found) {
+        for (Connection connection : connections) {
+            if (address.equals(announced) && found.contains(connection.endpoint.socketAddress)) {
+                connection.spare();
             }
         }
     }

@@ -52,11 +52,11 @@ final class Router {
     private long closesAt;
     private boolean closed;
 
-    Router(Loop loop, Log log, List<Address> addresses, Credentials credentials) {
+    Router(Loop loop, Log log, List<Address> addresses, Resolver resolver, Credentials credentials) {
         this.loop = loop;
         this.log = log;
         callbacks = new Worker(loop.threads, "callbacks", Integer.MAX_VALUE);
-        pool = new Pool(this, loop, log, addresses, credentials);
+        pool = new Pool(this, loop, log, addresses, resolver, credentials);
         routing = loop.newAlarm(this::route);
     }
 

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadInfo;
+import java.net.InetAddress;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -27,24 +28,6 @@ import ticketlock.LockLostException.Reason;
 class ClientTest {
     private static final Duration HOUR = Duration.ofHours(1);
 
-    /** Both clocks stand still until the test moves them, so a slow machine changes nothing. */
-    private static final class TestClock extends Clock {
-        volatile long now = 1;
-        volatile long wall = 1;
-        volatile Runnable onReading = () -> { };
-
-        @Override
-        long now() {
-            onReading.run();
-            return now;
-        }
-
-        @Override
-        long wall() {
-            return wall;
-        }
-    }
-
     private final Set<Thread> threadsBefore = Thread.getAllStackTraces().keySet();
     private final TestClock clock = new TestClock();
     private FakeServer server;
@@ -52,7 +35,7 @@ class ClientTest {
 
     private LockRequest request(String nonceSuffix) throws IOException {
         server = new FakeServer(nonceSuffix);
-        client = server.client().build(clock);
+        client = server.client().build(clock, InetAddress::getAllByName);
         return client.lock("k").lease(HOUR);
     }
 
@@ -72,12 +55,7 @@ class ClientTest {
 
     @AfterEach
     void closingLeavesNoThread() throws Exception {
-        Caller<Void> closing = Caller.running(client::close);
-        while (closing.thread.isAlive()) { // it may be waiting for answers that the test never gives
-            clock.now += Limits.SECOND;
-            closing.thread.join(20);
-        }
-        closing.get();
+        clock.close(client);
         server.close();
         Set<Thread> left = new HashSet<>(Thread.getAllStackTraces().keySet());
         left.removeAll(threadsBefore);
@@ -321,7 +299,7 @@ class ClientTest {
         server = new FakeServer(".d.q");
         Client.Builder builder = server.client();
         Environment.apply(Map.of("TICKET_ADDR", " "), builder);
-        client = builder.build(clock);
+        client = builder.build(clock, InetAddress::getAllByName);
         var addresses = Client.Builder.class.getDeclaredField("addresses"); // a dial would go to the default port if this failed
         addresses.setAccessible(true);
         assertEquals(addresses.get(server.client()), addresses.get(builder));

@@ -2,12 +2,14 @@ package ticketlock;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.net.SocketException;
 import java.nio.ByteBuffer;
 
 /** A server that the test plays by hand, one frame at a time. */
@@ -19,25 +21,36 @@ final class FakeServer implements AutoCloseable {
     record Frame(char op, ByteBuffer header, long id, String text) {
     }
 
-    private final ServerSocket listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+    private final ServerSocket listener;
     private final String nonceSuffix;
     private Socket socket;
     private DataInputStream in;
 
     FakeServer(String nonceSuffix) throws IOException {
+        this(nonceSuffix, InetAddress.getLoopbackAddress(), 0);
+    }
+
+    FakeServer(String nonceSuffix, InetAddress ip, int port) throws IOException {
         this.nonceSuffix = nonceSuffix;
+        listener = new ServerSocket(port, 50, ip);
         listener.setSoTimeout(60_000);
     }
 
+    InetAddress ip() {
+        return listener.getInetAddress();
+    }
+
+    int port() {
+        return listener.getLocalPort();
+    }
+
     Client.Builder client() {
-        return Client.builder().addresses("127.0.0.1:" + listener.getLocalPort());
+        return Client.builder().addresses("127.0.0.1:" + port());
     }
 
     /** Returns the next request, which must have this opcode. It accepts a connection if there is none. */
     Frame expect(char op) throws IOException {
-        while (socket == null) {
-            accept();
-        }
+        awaitConnection();
         int got = in.read();
         while (got == '\n') {
             got = in.read();
@@ -54,6 +67,12 @@ final class FakeServer implements AutoCloseable {
             text.append((char) next);
         }
         return new Frame(op, header, header.getLong(op == 'Q' || op == 'X' ? 8 : op == 'A' ? 4 : 0), text.toString());
+    }
+
+    void awaitConnection() throws IOException {
+        while (socket == null) {
+            accept();
+        }
     }
 
     private void accept() throws IOException {
@@ -95,6 +114,11 @@ final class FakeServer implements AutoCloseable {
     /** Returns once the client has closed its sending side, and fails if it sends a request first. */
     void expectEnd() throws IOException {
         assertEquals("", new String(in.readAllBytes(), UTF_8).strip());
+    }
+
+    /** Returns once the client has aborted the connection, as it does if requests are unanswered. */
+    void expectReset() {
+        assertThrows(SocketException.class, in::readAllBytes);
     }
 
     void hangUp() throws IOException {

@@ -33,9 +33,12 @@ func (a *addressChoice) pick(chosen, withPending directory) directory {
 }
 
 // timedOut is called when the election timer has run out. It reports whether to pick again.
-func (a *addressChoice) timedOut() bool {
+//
+// An election that this member sits out tries no address, and does not count. The member could
+// otherwise sit out whenever it is the turn of the right one.
+func (a *addressChoice) timedOut(sitsOut bool) bool {
 	a.switchAt = 0
-	if a.inDoubt == 0 {
+	if a.inDoubt == 0 || sitsOut {
 		return false
 	}
 	a.timeouts++

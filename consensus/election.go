@@ -34,7 +34,8 @@ func (c *Core) learnOf(b Ballot) {
 func (c *Core) standForElection() {
 	c.resetElection()
 	c.ageIntroduction()
-	if c.contacts.addresses.timedOut() {
+	sitsOut := c.votes() && !c.onProbation() && c.sitsOut()
+	if c.contacts.addresses.timedOut(sitsOut) {
 		c.reviewLists()
 	}
 	if c.onProbation() {
@@ -44,7 +45,7 @@ func (c *Core) standForElection() {
 	switch {
 	case !c.votes() && c.membership.record.hasList():
 		c.follow(0) // it has lost its leader, as a voter has that stands
-	case c.votes() && c.sitsOut():
+	case sitsOut:
 		c.timers.satOut = true
 		c.timers.sitOuts++
 		c.follow(0)

@@ -233,3 +233,42 @@ func TestAHopelessCandidateDoesNotKeepAVoterSittingOutForEver(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// As above, but 1 finds the list only in phase one, in the log of 4, and the list also moves 3 to an
+// address at which it has never been. So 1 passes each pre-vote without 3, and stands at every fourth
+// timeout. If the addresses of 3 took turns by timeouts, it would dial the wrong one each time.
+func TestAVoterThatSitsOutStandsWithBothAddressesOfAMovedMember(t *testing.T) {
+	const scenario = `
+		cluster 5 stores election=500ms heartbeat=100ms
+		quiet settle
+		quiet campaign 5
+		quiet settle
+		quiet change 5 1,2,3,4,5
+		quiet settle
+		move 3 elsewhere
+		quiet change 5 2,3,5
+		move 3 3
+		quiet until 5 change=pending
+		quiet cut 5>1 5>2 5>3
+		quiet until 4 change=pending
+		crash 5
+		quiet settle
+
+		quiet cut 3>4
+		quiet campaign 3
+		quiet until 3 role=leader
+		quiet cut 3>1 3>2
+		quiet settle
+		crash 3
+
+		heal
+		quiet cut 2>3 3>2 3>4 4>3
+		quiet time 10s settle
+		quiet restart 3
+		trust 3
+		quiet time 30s settle
+		expect 1 ready=true list=1,2,3,4,5`
+	if _, err := logsim.RunScenario(t.Name(), scenario); err != nil {
+		t.Fatal(err)
+	}
+}

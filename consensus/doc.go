@@ -60,6 +60,7 @@
 //	logbuffer.go   the part of the log that is in memory
 //	acceptor.go    promises, accepting, a follower's position
 //	election.go    pre-vote, phase one; recovery.go merges promises
+//	               sitout.go says when a voter leaves an election to the others
 //	leader.go      proposing, counting votes; stream.go and catchup.go replicate
 //	liveness.go    heartbeats, stepping down, preemption; timers.go timestamps events
 //	logtime.go     effective entries and log time; apply.go delivers chosen entries

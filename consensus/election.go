@@ -1,7 +1,5 @@
 package consensus
 
-import "slices"
-
 // election is one attempt to lead: a pre-vote, then phase one.
 type election struct {
 	ballot    Ballot
@@ -34,7 +32,7 @@ func (c *Core) learnOf(b Ballot) {
 func (c *Core) standForElection() {
 	c.resetElection()
 	c.ageIntroduction()
-	sitsOut := c.votes() && !c.onProbation() && c.sitsOut()
+	sitsOut := c.sitsOut()
 	if c.contacts.addresses.timedOut(sitsOut) {
 		c.reviewLists()
 	}
@@ -46,26 +44,11 @@ func (c *Core) standForElection() {
 	case !c.votes() && c.membership.record.hasList():
 		c.follow(0) // it has lost its leader, as a voter has that stands
 	case sitsOut:
-		c.timers.satOut = true
-		c.timers.sitOuts++
+		c.timers.sitOuts.add()
 		c.follow(0)
 	case c.votes() && !c.stalled():
 		c.preVote()
 	}
-}
-
-// sitsOut reports whether this voter leaves an election to those that can lead, whose timers its
-// Prepare would restart. It must stand in the end, since only phase one can show that the list has
-// failed. That holds even if Prepares keep coming, for their sender may be unable to find that out.
-func (c *Core) sitsOut() bool {
-	return !c.timers.satOut && c.timers.sitOuts < maxSitOuts && c.mayLoseItsVote()
-}
-
-// mayLoseItsVote reports whether this member knows of a pending list without its vote, from its
-// log or from phase one. It cannot lead while that list stands (rule 7).
-func (c *Core) mayLoseItsVote() bool {
-	without := func(l MemberList) bool { return !l.namesVoter(c.cfg.Node, c.cfg.Store) }
-	return slices.ContainsFunc(c.lists.pending, without) || slices.ContainsFunc(c.contacts.discovered, without)
 }
 
 func (c *Core) preVote() {
@@ -138,7 +121,7 @@ func (c *Core) campaign() {
 	c.election = election{ballot: b, preparing: true, recovery: c.ownRecovery()}
 	c.election.votes.add(c.cfg.Node)
 	c.leadership = leadership{}
-	c.timers.satOut, c.timers.sitOuts = false, 0
+	c.timers.sitOuts = sitOuts{}
 	c.resetElection()
 	c.reviewLists()
 	for _, n := range c.contacts.nodes {

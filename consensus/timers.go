@@ -8,10 +8,7 @@ type timers struct {
 	sampled      bool // a heartbeat's stamp, in this round
 	disconnected bool // the connection from the leader, in this round
 
-	// satOut says that this member has left an election to the others since the last Prepare or leader.
-	satOut bool
-	// sitOuts counts those elections since its own last phase one, or the last leader.
-	sitOuts int
+	sitOuts sitOuts
 	// leaderDown is set from a disconnect of the leader until a leader is heard again.
 	leaderDown bool
 	heardAt    MonotonicTime // when a live leader was last heard
@@ -83,10 +80,10 @@ func (c *Core) timestampEvents(gap MonotonicTime) {
 	if t.heard {
 		t.heardAt = c.now
 		t.leaderDown = false
-		t.sitOuts = 0
+		t.sitOuts = sitOuts{}
 	}
 	if t.heard || t.restart {
-		t.satOut = false
+		t.sitOuts.timerRestarted()
 		c.resetElection()
 	}
 	if t.disconnected && !t.heard {

@@ -1,6 +1,7 @@
 """Turns the addresses that the user gave into those that can be dialled. Runs on the keeper."""
 
 import _socket
+import functools
 import math
 from collections.abc import Callable
 from typing import Any, NamedTuple
@@ -8,8 +9,6 @@ from typing import Any, NamedTuple
 from ._keeper import Keeper
 from ._settings import split_address
 from ._system import look_up, now, start_thread
-
-LOOKUP_INTERVAL = 1.0  # the least time between two lookups of a name
 
 
 class Endpoint(NamedTuple):
@@ -32,6 +31,9 @@ class Endpoint(NamedTuple):
         return self.address if self.address == self.numeric else f"{self.address} ({self.numeric})"
 
 
+OnLookup = Callable[[list[Endpoint], str], object]  # takes the endpoints, or none and the reason
+
+
 class Directory:
     """Names are looked up in threads of their own. Until a lookup succeeds, the result of the last one is used."""
 
@@ -41,32 +43,40 @@ class Directory:
         self._keeper = keeper
         self._on_change = on_change
         self._endpoints: dict[str, list[Endpoint]] = {}
-        self._next_lookup: dict[str, float] = {}
+        self._looked_up_at: dict[str, float] = {}  # for each name; math.inf during a lookup
         for address in addresses:
             try:
                 self._endpoints[address] = _resolve(address, _socket.AI_NUMERICHOST)
             except (OSError, ValueError):
-                self._endpoints[address], self._next_lookup[address] = [], -math.inf
+                self._endpoints[address], self._looked_up_at[address] = [], -math.inf
                 self.errors[address] = "its name is still being looked up"
 
     def endpoints(self) -> list[Endpoint]:
         found = [endpoint for endpoints in self._endpoints.values() for endpoint in endpoints]
         return found if not self.last_good or self.last_good in found else [*found, self.last_good]
 
-    def refresh(self) -> None:
-        for address, time in self._next_lookup.items():
-            if time <= now():
-                start_thread(self._look_up, (address,))
-                self._next_lookup[address] = math.inf
+    def refresh(self, interval: float) -> None:
+        """Look up each name whose last lookup has ended at least this long ago."""
+        for address, time in self._looked_up_at.items():
+            if time + interval <= now():
+                self._looked_up_at[address] = math.inf
+                self.look_up(address, functools.partial(self._store, address))
 
-    def _look_up(self, address: str) -> None:
+    def look_up(self, address: str, then: OnLookup) -> None:
+        """Begin to look up any address, also one that a server has named. The keeper calls then, but only later."""
         try:
-            self._keeper.post(self._store, address, _resolve(address), "")
+            start_thread(self._look_up, (address, then))
+        except RuntimeError as error:  # the process is at its limit on threads, or is exiting
+            self._keeper.soon(then, [], str(error))
+
+    def _look_up(self, address: str, then: OnLookup) -> None:
+        try:
+            self._keeper.post(then, _resolve(address), "")
         except Exception as error:
-            self._keeper.post(self._store, address, [], str(error))
+            self._keeper.post(then, [], str(error))
 
     def _store(self, address: str, endpoints: list[Endpoint], error: str) -> None:
-        self._next_lookup[address] = now() + LOOKUP_INTERVAL
+        self._looked_up_at[address] = now()
         if endpoints:
             self._endpoints[address] = endpoints
             self.errors.pop(address, None)

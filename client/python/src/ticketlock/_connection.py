@@ -100,8 +100,12 @@ class Connection:
 
     def expect(self, request: Request, tag: wire.Tag, answer_time: float) -> None:
         request.connection = self
-        request.overdue_at = request.sent_at + (answer_time if self.proven else max(answer_time, FIRST_ANSWER_TIME))
+        request.overdue_at = request.sent_at + self.patience(answer_time)
         self.pending.setdefault(tag, []).append(request)
+
+    def patience(self, answer_time: float) -> float:
+        """Return how long to wait here for an answer that should take no longer than answer_time."""
+        return answer_time if self.proven else max(answer_time, FIRST_ANSWER_TIME)
 
     def requests(self) -> list[Request]:
         return [request for requests in self.pending.values() for request in requests]

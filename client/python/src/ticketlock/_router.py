@@ -4,7 +4,7 @@ import math
 from collections.abc import Callable
 
 from . import _wire as wire
-from ._addresses import Directory
+from ._addresses import Directory, Endpoint
 from ._connection import SILENT, Connection, Disconnected, Request
 from ._errors import AuthFailed, LockError, Unavailable, Unsupported
 from ._keeper import Keeper, in_uwsgi_master
@@ -22,8 +22,11 @@ PROOF_TIME = 1.0  # a waiter gets no answer, so after this a probe shows whether
 TICK = 1.0  # timers stop while the machine is suspended, so no sleep is longer than this
 MIN_TICK = 0.005  # a tick looks at every unanswered request, so those with close deadlines share one
 IDLE_TIME = 10.0
+LOOKUP_INTERVAL = 1.0  # between the lookups of a name during a search
+LOOKOUT_LOOKUP_INTERVAL = 60.0  # and while the lookout has no member
 
 _NOT_NEEDED = Disconnected("no longer needed")
+_LATE = Disconnected("no response in time")
 
 
 class Router:
@@ -47,6 +50,7 @@ class Router:
         self._connections: list[Connection] = []  # all but the lookout
         self._current: Connection | None = None  # where the keeper sends requests
         self._second_opinion: Connection | None = None  # see _check_rules
+        self._announced = ""  # the address in the latest announcement of a leader
         self._unsent: list[Request] = []
         self._idle_since = 0.0
 
@@ -114,9 +118,15 @@ class Router:
         """Ask first: the announcement may be stale, and leaving a live leader costs waiters their positions."""
         if not (self._current and self._current.endpoint.is_called(address)):
             self._search.hint = address
+        self._announced, hurried = address, False
         for other in self._connections.copy():
             if not other.endpoint.is_called(address):
-                self._suspect(other, ANSWER_TIME if other.endpoint == connection.endpoint else DEPOSED_ANSWER_TIME)
+                probe = self._suspect(other, ANSWER_TIME)
+                if probe and other.endpoint != connection.endpoint:
+                    self._hurry(other, probe)
+                    hurried = True
+        if hurried:
+            self._directory.look_up(address, lambda endpoints, _: self._spare(address, endpoints))
 
     def on_end(self, connection: Connection, why: Disconnected, unanswered: list[Request]) -> None:
         if connection is self._lookout.connection:
@@ -161,7 +171,7 @@ class Router:
             self._search.dials.append(dial := Connection(endpoint, self))
             self._connections.append(dial)
         self.tick_by(self._search.next_dial)
-        self._directory.refresh()
+        self._directory.refresh(LOOKUP_INTERVAL)
 
     def _send_unsent(self, connection: Connection) -> None:
         # Waiters come from several broken connections, and must queue again in the order in which they came.
@@ -218,10 +228,25 @@ class Router:
         for dial in self._search.dials.copy():
             dial.close(_NOT_NEEDED)
 
-    def _suspect(self, connection: Connection, answer_time: float) -> None:
-        """Probe a connection that may lead to a dead or former leader, unless a caller is using it."""
+    def _suspect(self, connection: Connection, answer_time: float) -> Request | None:
+        """Probe a connection that may lead to a dead or former leader, unless a caller uses it. Return the probe."""
         if connection.ready and connection not in self._search.dials and self._take(connection):
             self._probe(connection, answer_time)
+            return connection.probe
+        return None
+
+    def _hurry(self, connection: Connection, probe: Request) -> None:
+        """Give a deposed leader less time. This is the probe's deadline, so that _spare can leave its other limit."""
+        probe.deadline = min(probe.deadline, now() + connection.patience(DEPOSED_ANSWER_TIME))
+        probe.on_failure = lambda _: connection.close(_LATE)
+        self.tick_by(probe.deadline)
+
+    def _spare(self, address: str, endpoints: list[Endpoint]) -> None:
+        """Undo _hurry where the announced address leads. A member that restarts announces the leader that we have."""
+        if address == self._announced:
+            for connection in self._connections:
+                if connection.probe and any(each.numeric == connection.endpoint.numeric for each in endpoints):
+                    connection.probe.deadline = math.inf
 
     def _probe(
         self, connection: Connection, answer_time: float, then: Callable[[Connection], object] | None = None
@@ -258,7 +283,7 @@ class Router:
             due = math.inf
         for request in connection.requests():
             if request.overdue_at <= time:
-                connection.close(Disconnected("no response in time"))
+                connection.close(_LATE)
                 return math.inf
             if request.deadline <= time:
                 self._fail(request, self._failure())
@@ -283,6 +308,9 @@ class Router:
             self._lookout.connection.close(SILENT)
         if not self._current or not self._current.proven:
             return math.inf
+        if not (self._lookout.connection and self._lookout.connection.ready):
+            # Members come and go without breaking the connection to the leader, so no search would look for them.
+            self._directory.refresh(LOOKOUT_LOOKUP_INTERVAL)
         return self._lookout.check(self._current.endpoint, self._directory.endpoints(), time)
 
     def _failure(self) -> LockError:

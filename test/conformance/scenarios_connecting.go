@@ -18,6 +18,8 @@ const (
 	slowLookup = 5 * time.Second
 	// handshakeStall is longer than the 10 s after which a server says auth_failed.
 	handshakeStall = 11 * time.Second
+	// slowAnswer is longer than clients wait for a deposed leader, and shorter than for any other.
+	slowAnswer = time.Second
 )
 
 var findsTheCluster = []scenario{
@@ -117,6 +119,7 @@ var findsTheCluster = []scenario{
 		s.resolveTo(0, 0, 1, 2)
 		loseLeader(s, s.makeLeaderVanish)
 	}},
+	{name: "a slow leader is announced by its own name", needs: needs(lockProtocol), only: standalone, play: announceSlowLeader},
 }
 
 // makeLeaderVanish stops the leader, which is this node, and closes none of its connections.

@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 
 	"ticketing/test/cluster"
+	"ticketing/test/conformance/internal/proxy"
 	"ticketing/test/nameserver"
 )
 
@@ -49,6 +52,37 @@ func changeMembersBehindTheName(s *scene) {
 	s.forbid(waiter.has("working"), "two holders: the second work started before the first had finished")
 	s.expect(holder.finish())
 	waiter.awaitWorking()
+	waiter.succeed()
+}
+
+// announceSlowLeader checks that a waiter keeps its position when another member announces the
+// leader that the client already has, as a member does after a restart. Two fronts of one server
+// play the members.
+func announceSlowLeader(s *scene) {
+	s.startProxy(proxy.Config{}, slices.Repeat(s.targets(), 2))
+	s.giveName()
+	s.resolveTo(0, 0, 1)
+	holder := s.take(s.key)
+	waiter := s.start().call(ask{lease: longLease})
+	s.awaitWaiters(s.key, 1)
+
+	acquires := s.frames(proxy.Acquire)
+	leader, ownName := acquires[len(acquires)-1].Front, "leader."+s.hostName()
+	s.world.names.Set(ownName, nameserver.Record{Addresses: []netip.Addr{s.frontIP(leader)}})
+	s.setRule(func(f proxy.Frame) proxy.Action {
+		if f.Kind == proxy.Probe && !f.FromClient {
+			return proxy.Action{Delay: slowAnswer}
+		}
+		return proxy.Action{}
+	})
+	s.poll("a connection to the other member", func() bool {
+		return s.proxy.Announce(1-leader, fmt.Sprint(ownName, ":", frontPort))
+	})
+	s.letPass(slowAnswer)
+
+	holder.release()
+	waiter.awaitWorking()
+	s.require(len(s.frames(proxy.Acquire)) == len(acquires), "the waiter has given up its position, and has queued again")
 	waiter.succeed()
 }
 

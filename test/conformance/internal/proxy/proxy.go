@@ -7,11 +7,14 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"ticketing/proto"
 )
 
 // Front is an address for clients, and the server behind it.
@@ -43,8 +46,8 @@ type Proxy struct {
 	mu          sync.Mutex
 	rule        Rule
 	certificate *tls.Certificate
-	granted     map[uint64]bool      // the tokens that have passed
-	cuts        []context.CancelFunc // one for each connection so far
+	granted     map[uint64]bool // the tokens that have passed
+	conns       []*conn         // all so far
 }
 
 // codec splits the two directions of one connection into frames.
@@ -98,10 +101,26 @@ func (p *Proxy) SetCertificate(certificate tls.Certificate) {
 func (p *Proxy) CutAll() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, cut := range p.cuts {
-		cut()
+	for _, c := range p.conns {
+		c.cut()
 	}
-	return len(p.cuts)
+	return len(p.conns)
+}
+
+// Announce names a leader, as a member would, on each connection of wire 2 to a front that is past
+// its handshake. It reports whether there was any.
+func (p *Proxy) Announce(front int, leader string) (delivered bool) {
+	p.mu.Lock()
+	conns := p.conns
+	p.mu.Unlock()
+	f := Frame{Kind: Redirect, Text: leader, bytes: fmt.Appendf(nil, "%c%s\n", proto.ReplyLeader, leader)}
+	for _, c := range conns {
+		if c.front == front && c.greeted.Load() && c.ended.Err() == nil && c.admit(f) {
+			_, err := c.client.Write(f.bytes)
+			delivered = delivered || err == nil
+		}
+	}
+	return delivered
 }
 
 // CloseFront makes a front refuse new connections.
@@ -125,8 +144,8 @@ func (p *Proxy) accept(front int) {
 		c := &conn{proxy: p, front: front}
 		c.ended, c.cut = context.WithCancel(p.closed)
 		p.mu.Lock()
-		p.cuts = append(p.cuts, c.cut)
-		c.number = len(p.cuts)
+		p.conns = append(p.conns, c)
+		c.number = len(p.conns)
 		p.mu.Unlock()
 		p.running.Go(func() { c.serve(client) })
 	}
@@ -139,6 +158,8 @@ type conn struct {
 	ended         context.Context
 	cut           context.CancelFunc
 	silent        atomic.Bool
+	greeted       atomic.Bool // the client has answered the challenge
+	client        net.Conn    // is set before greeted
 }
 
 func (c *conn) serve(client net.Conn) {
@@ -159,6 +180,7 @@ func (c *conn) serve(client net.Conn) {
 		client = tls.Server(client, &tls.Config{Certificates: []tls.Certificate{*certificate}})
 	}
 	c.proxy.mu.Unlock()
+	c.client = client
 
 	var frames codec = &wire2{proxy: c.proxy}
 	if c.proxy.config.HTTP {
@@ -228,7 +250,9 @@ func (c *conn) decide(f Frame) (action Action) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f.Front, f.Conn, f.At = c.front, c.number, time.Now()
-	if f.Kind == Granted {
+	if f.Kind == Digest {
+		c.greeted.Store(true)
+	} else if f.Kind == Granted {
 		p.granted[f.Token] = true
 	} else if (f.Kind == Release || f.Kind == NotHeld) && f.Token != 0 && !p.granted[f.Token] {
 		f.Kind = Probe

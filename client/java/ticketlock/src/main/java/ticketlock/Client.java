@@ -28,9 +28,8 @@ public final class Client implements AutoCloseable {
 
     private final Router router;
 
-    private Client(Builder builder, Clock clock, Resolver resolver) {
+    private Client(Builder builder, Clock clock, Resolver resolver, Threads threads) {
         SecretsFolder folder = builder.readFolder();
-        Threads threads = new Threads();
         Log log = new Log(threads);
         Credentials credentials = builder.credentials(folder, log);
         router = new Router(new Loop(clock, threads), log, builder.addressesOr(folder), resolver, credentials);
@@ -194,11 +193,11 @@ public final class Client implements AutoCloseable {
          * @throws IllegalArgumentException if a file cannot be used
          */
         public Client build() {
-            return build(new Clock(), InetAddress::getAllByName);
+            return build(new Clock(), InetAddress::getAllByName, new Threads());
         }
 
-        Client build(Clock clock, Resolver resolver) {
-            return new Client(this, clock, resolver);
+        Client build(Clock clock, Resolver resolver, Threads threads) {
+            return new Client(this, clock, resolver, threads);
         }
 
         private SecretsFolder readFolder() {

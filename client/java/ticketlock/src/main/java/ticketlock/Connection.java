@@ -36,6 +36,8 @@ final class Connection {
     Keys lastKeys;
     /** The unanswered probe of a connection that is in doubt, or null. */
     Call probe;
+    /** The latest probe that the router has compared with one on another connection. It does not do that for an announcement. */
+    Call comparedProbe;
 
     private final Router router;
     private final Loop loop;

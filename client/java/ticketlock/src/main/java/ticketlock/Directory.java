@@ -83,10 +83,12 @@ final class Directory {
             }
             if (now < entry.lookupEndedAt + pause) {
                 next = Math.min(next, entry.lookupEndedAt + pause);
-            } else {
-                loop.threads.start("lookup", () -> lookUp(entry));
+            } else if (startLookup(() -> lookUp(entry))) {
                 entry.lookingUp = true;
                 entry.lookupBeganAt = now;
+            } else {
+                entry.lookupEndedAt = now;
+                next = Math.min(next, now + pause);
             }
         }
         return next;
@@ -107,7 +109,7 @@ final class Directory {
      * clients need not be able to look up the members' own names.
      */
     void lookUpMember(String text, Consumer<List<InetSocketAddress>> report) {
-        loop.threads.start("lookup", () -> {
+        startLookup(() -> {
             List<InetSocketAddress> found;
             try {
                 Address member = Address.parse(text);
@@ -117,6 +119,16 @@ final class Directory {
             }
             loop.runLocked(() -> report.accept(found));
         });
+    }
+
+    /** Returns false if the process is at its limit on threads. That must not end the loop, whose connections may be working. */
+    private boolean startLookup(Runnable lookup) {
+        try {
+            loop.threads.start("lookup", lookup);
+            return true;
+        } catch (OutOfMemoryError e) {
+            return false;
+        }
     }
 
     private void lookUp(Entry entry) {

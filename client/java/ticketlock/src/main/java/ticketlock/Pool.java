@@ -120,13 +120,14 @@ final class Pool {
         return Long.MAX_VALUE;
     }
 
-    /**
-     * The IPv4 and the IPv6 address of one name normally belong to the same machine. And if the leader's IP address has left its name
-     * for a while, it has come back as another endpoint.
-     */
+    /** If the leader's IP address has left its name for a while, it has come back as another endpoint. */
     private boolean isAnotherServer(Endpoint other) {
-        boolean sameVersion = other.socketAddress.getAddress().getClass() == leader.socketAddress.getAddress().getClass();
-        return other.address != leader.address || sameVersion && !other.socketAddress.equals(leader.socketAddress);
+        return other.address != leader.address || isAnotherMachine(other.socketAddress, leader.socketAddress);
+    }
+
+    /** Compares two addresses of one name. Its IPv4 and its IPv6 address normally belong to the same machine. */
+    private static boolean isAnotherMachine(InetSocketAddress one, InetSocketAddress other) {
+        return one.getAddress().getClass() == other.getAddress().getClass() && !one.equals(other);
     }
 
     private void dial(Endpoint endpoint, long now) {
@@ -246,10 +247,14 @@ final class Pool {
         }
     }
 
-    /** A member that has restarted announces the present leader under that leader's own name, and the leader may be slow or far away. */
+    /**
+     * A member that has restarted announces the present leader under that leader's own name, and the leader may be slow or far away. But a
+     * name that stands for several machines does not say which of them leads.
+     */
     private void spareAnnounced(String address, List<InetSocketAddress> found) {
         for (Connection connection : connections) {
-            if (address.equals(announced) && found.contains(connection.endpoint.socketAddress)) {
+            InetSocketAddress own = connection.endpoint.socketAddress;
+            if (address.equals(announced) && found.contains(own) && found.stream().noneMatch(other -> isAnotherMachine(other, own))) {
                 connection.spare();
             }
         }

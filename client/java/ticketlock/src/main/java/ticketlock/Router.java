@@ -267,9 +267,12 @@ final class Router {
             pool.distrust(connection, silence());
             request.alarm.set(Math.min(request.deadline, now + Limits.ANSWER_TIME));
         }
-        if (connection.wanted() > 0 && connection.probe == null) {
+        if (connection.wanted() > 0) {
             connection.challenge(request.keys, Long.MAX_VALUE);
-            compare(connection, connection.probe);
+            if (connection.probe != connection.comparedProbe) {
+                connection.comparedProbe = connection.probe;
+                compare(connection, connection.probe);
+            }
         }
     }
 

@@ -4,8 +4,8 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 
-/** Starts the threads of one client, so that closing it can wait for them. */
-final class Threads {
+/** Starts the threads of one client, so that closing it can wait for them. Tests replace it. */
+class Threads {
     private final Set<Thread> started = ConcurrentHashMap.newKeySet();
 
     /** Starts a daemon thread that inherits no thread-local values from whichever caller happens to need it. */

@@ -35,7 +35,7 @@ class ClientTest {
 
     private LockRequest request(String nonceSuffix) throws IOException {
         server = new FakeServer(nonceSuffix);
-        client = server.client().build(clock, InetAddress::getAllByName);
+        client = server.client().build(clock, InetAddress::getAllByName, new Threads());
         return client.lock("k").lease(HOUR);
     }
 
@@ -299,7 +299,7 @@ class ClientTest {
         server = new FakeServer(".d.q");
         Client.Builder builder = server.client();
         Environment.apply(Map.of("TICKET_ADDR", " "), builder);
-        client = builder.build(clock, InetAddress::getAllByName);
+        client = builder.build(clock, InetAddress::getAllByName, new Threads());
         var addresses = Client.Builder.class.getDeclaredField("addresses"); // a dial would go to the default port if this failed
         addresses.setAccessible(true);
         assertEquals(addresses.get(server.client()), addresses.get(builder));

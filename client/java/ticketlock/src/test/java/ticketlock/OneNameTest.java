@@ -36,18 +36,30 @@ class OneNameTest {
     private final BlockingQueue<FakeServer> dialled = new LinkedBlockingQueue<>();
     private final CompletableFuture<Void> stallIsOver = new CompletableFuture<>();
     private volatile String stalledHost;
+    private volatile boolean outOfThreads;
     private FakeServer a;
     private FakeServer b;
     private FakeServer c;
     private Client client;
+
+    /** Fails as the JVM does when the process is at its limit on threads. */
+    private final class ScarceThreads extends Threads {
+        @Override
+        Thread start(String job, Runnable body) {
+            if (outOfThreads) {
+                throw new OutOfMemoryError("unable to create native thread");
+            }
+            return super.start(job, body);
+        }
+    }
 
     @BeforeEach
     void startMembers() throws IOException {
         a = new FakeServer(".d.q");
         b = startFollower("127.0.0.2");
         c = startFollower("127.0.0.3");
-        hosts.putAll(Map.of("a.test", List.of(a), "b.test", List.of(b)));
-        client = Client.builder().addresses(NAME + ":" + a.port()).build(clock, this::lookUp);
+        hosts.putAll(Map.of("a.test", List.of(a), "b.test", List.of(b), "all.test", List.of(a, b)));
+        client = Client.builder().addresses(NAME + ":" + a.port()).build(clock, this::lookUp, new ScarceThreads());
     }
 
     @AfterEach
@@ -93,6 +105,14 @@ class OneNameTest {
         Caller<Held> caller = new Caller<>(request()::acquire);
         a.answer(a.expect('X'), 'A');
         return caller.get();
+    }
+
+    /** Its result is whether the lock is valid afterwards. */
+    private static Caller<Boolean> startRenewal(Held held) {
+        return new Caller<>(() -> {
+            held.renew(Duration.ofHours(1));
+            return held.isValid();
+        });
     }
 
     private void pass(long time) throws Exception {
@@ -185,14 +205,34 @@ class OneNameTest {
         Held held = hold();
         stalledHost = NAME;
         pass(Limits.SECOND);
-        Caller<Boolean> renewing = new Caller<>(() -> {
-            held.renew(Duration.ofHours(1));
-            return held.isValid();
-        });
+        Caller<Boolean> renewing = startRenewal(held);
         a.answer(a.expect('P'), 'K');
         assertTrue(renewing.get());
         pass(Limits.SECOND);
         assertSame(b, dialled.take());
+    }
+
+    @Test
+    void aLookupThatGetsNoThreadCostsNoLockAndIsTriedAgain() throws Exception {
+        setName(a);
+        Held held = hold();
+        outOfThreads = true;
+        passMinute();
+        assertTrue(held.isValid());
+        outOfThreads = false;
+        passMinute();
+        finishLookups();
+        assertEquals(2, lookups.get());
+    }
+
+    @Test
+    void anAnnouncementWhoseLookupGetsNoThreadCostsNoLock() throws Exception {
+        connectToTwoMembers();
+        Held held = hold();
+        outOfThreads = true;
+        a.answer(announce("a.test:PORT"), 'N');
+        hold();
+        assertTrue(held.isValid());
     }
 
     /** A member that restarts announces the leader when it learns of it. */
@@ -209,9 +249,30 @@ class OneNameTest {
         assertTrue(waiter.get().isValid());
     }
 
+    @Test
+    void aLeaderThatWasSparedIsStillLeftWhenOnlyAnotherConnectionAnswers() throws Exception {
+        connectToTwoMembers();
+        Held held = hold();
+        Caller<Held> waiter = new Caller<>(request()::acquire);
+        a.expect('X');
+        announce("a.test:PORT");
+        finishLookups();
+        Caller<Boolean> renewing = startRenewal(held);
+        a.expect('P');
+
+        clock.now += Limits.ANSWER_TIME;
+        Frame renewal = b.expect('P');
+        b.answer(b.expect('R'), 'N');
+        b.answer(renewal, 'K');
+        assertTrue(renewing.get());
+        clock.now += Limits.ANSWER_TIME_AFTER_STALL;
+        b.answer(b.expect('X'), 'A');
+        assertTrue(waiter.get().isValid());
+    }
+
     @ParameterizedTest
-    @ValueSource(strings = {"b.test:PORT", "a.test:1", "unknown.test:PORT", "a.test"})
-    void aSlowLeaderIsLeftIfTheAnnouncedAddressDoesNotLeadToIt(String address) throws Exception {
+    @ValueSource(strings = {"b.test:PORT", "all.test:PORT", "a.test:1", "unknown.test:PORT", "a.test"})
+    void aSlowLeaderIsLeftUnlessTheAnnouncedAddressIsItsOwn(String address) throws Exception {
         connectToTwoMembers();
         announce(address);
         finishLookups();

@@ -94,6 +94,9 @@ func (s *realStore) check(gen uint64, index uint32, want []byte, there bool) {
 }
 
 // crash leaves what was synced, and nothing, half or all of the rest.
+//
+// It must not run beside open or write. Those lock the directory and reuse log files, and either can
+// deadlock with CrashClone. The engine's own goroutines do neither.
 func (s *realStore) crash() {
 	left := s.fs.CrashClone(vfs.CrashCloneCfg{
 		UnsyncedDataPercent: []int{0, 50, 100}[s.rng.IntN(3)],

@@ -64,7 +64,12 @@ func (b *Backend) changeMembers(ctx context.Context, c admin.MemberChange) (api.
 	}
 	err = b.audited(logqueue.MemberChange, []any{"request", describeRequest(c), "by", c.By}, func() error {
 		list, err := askLeader(ctx, b, func(n *node.Node) (consensus.MemberList, node.Progress, error) {
-			progress, err := n.RequestMembers(plan.request)
+			// The planned request would undo what another command has changed since.
+			request, err := memberRequest(c, n.List())
+			if err != nil {
+				return consensus.MemberList{}, node.Progress{}, err
+			}
+			progress, err := n.RequestMembers(request)
 			return n.List(), progress, err
 		})
 		shown.Done, shown.Members = true, showList(list)

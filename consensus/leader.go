@@ -75,6 +75,12 @@ func (c *Core) Leading() bool {
 		c.confirmedSince(c.timers.resumed) && c.lastQuorumContact() >= recently
 }
 
+// ConfirmedSince reports whether this node leads, and a quorum has answered heartbeats that it sent at
+// that time or later. No later leader had then got anything chosen by that time.
+func (c *Core) ConfirmedSince(at MonotonicTime) bool {
+	return c.role == RoleLeader && c.confirmedSince(at)
+}
+
 // Ready reports whether Propose may be called. It is false while not Leading, and while
 // too much is in flight, so that waiting requests are batched.
 func (c *Core) Ready() bool {

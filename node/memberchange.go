@@ -49,6 +49,8 @@ func (n *Node) RequestMembers(r MemberRequest) (Progress, error) {
 	switch {
 	case r.Lead != 0 && r.Lead != self:
 		return n.transfer([]consensus.NodeID{r.Lead})
+	case slices.Equal(wanted, list.Members) && !n.core.ConfirmedSince(r.Arrived):
+		return Progress{WaitingFor: "a majority of the voters to confirm the leader"}, nil
 	case slices.Equal(wanted, list.Members):
 		done := Progress{Done: true}
 		if r.Join != nil {

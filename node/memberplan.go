@@ -19,7 +19,13 @@ type MemberRequest struct {
 	// Among, unless it is nil, has the stores that were listed when the operator gave a Remove or
 	// Set. A number that another store has taken since is then left alone.
 	Among []consensus.StoreID
+	// Arrived is a reading of Node.Now from after the request has reached this node. The request is
+	// done only once a quorum has confirmed the leader since, for its successor may have another list.
+	Arrived consensus.MonotonicTime
 }
+
+// Now returns the time of the last round.
+func (n *Node) Now() consensus.MonotonicTime { return n.now }
 
 // JoinRequest adds a new store as a learner.
 type JoinRequest struct {

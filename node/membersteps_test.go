@@ -86,6 +86,26 @@ func TestTwoRequestsThatContradictEachOtherBothEnd(t *testing.T) {
 	}
 }
 
+// The others need not wait for a timeout if their connections from the leader break.
+func TestALeaderThatHasBeenSucceededCallsNoRequestDoneByItsOldList(t *testing.T) {
+	f, old := ledByFirst(t)
+	back := MemberRequest{Set: &SetRequest{Node: 4, Addresses: addressesAt(4)}, Arrived: old.Now()}
+	f.wait(testHeartbeat)
+	expectIn(t, outcome(old.RequestMembers(back)), "done")
+
+	f.machines[0].off = true
+	for _, m := range f.running() {
+		m.node.PeerDisconnected(1)
+	}
+	f.must(MemberRequest{Set: &SetRequest{Node: 4, Addresses: addressesAt(9)}})
+	f.machines[0].now = f.now
+	if f.machines[0].flush(); !old.Serving() {
+		t.Fatal("the old leader has noticed already")
+	}
+	back.Arrived = old.Now()
+	expectIn(t, outcome(old.RequestMembers(back)), "waits for a majority of the voters to confirm the leader")
+}
+
 func TestTwoRequestsThatWantDifferentLeadersBothEnd(t *testing.T) {
 	move := func(id consensus.NodeID) MemberRequest {
 		at := addressesAt(id)

@@ -63,12 +63,15 @@ func (b *Backend) changeMembers(ctx context.Context, c admin.MemberChange) (api.
 		return shown, nil
 	}
 	err = b.audited(logqueue.MemberChange, []any{"request", describeRequest(c), "by", c.By}, func() error {
+		var arrived consensus.MonotonicTime // used only on the loop
 		list, err := askLeader(ctx, b, func(n *node.Node) (consensus.MemberList, node.Progress, error) {
 			// The planned request would undo what another command has changed since.
 			request, err := memberRequest(c, n.List())
 			if err != nil {
 				return consensus.MemberList{}, node.Progress{}, err
 			}
+			arrived = cmp.Or(arrived, n.Now())
+			request.Arrived = arrived
 			progress, err := n.RequestMembers(request)
 			return n.List(), progress, err
 		})

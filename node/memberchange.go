@@ -27,10 +27,15 @@ type Progress struct {
 // again in the same term, the step has failed, and must not be tried for ever.
 type lastStep struct {
 	ballot    consensus.Ballot
-	from      []consensus.Member // before a change
 	wanted    []consensus.Member // of a change
 	successor consensus.NodeID   // of a transfer of leadership
 	// forgetAt is when the request must have ended. The same step is then a new attempt.
+	forgetAt consensus.MonotonicTime
+}
+
+// leftList is a list that this node has lately begun to change, as the leader.
+type leftList struct {
+	members  []consensus.Member
 	forgetAt consensus.MonotonicTime
 }
 
@@ -58,9 +63,9 @@ func (n *Node) RequestMembers(r MemberRequest) (Progress, error) {
 			done.Node = joined.Node
 		}
 		return done, nil
-	case len(r.Remove) == 0 && n.now < n.lastStep.forgetAt && slices.Equal(wanted, n.lastStep.from):
-		// Two requests that contradict each other could otherwise undo each other's change for ever,
-		// each before the other has seen it done. It is enough if one side waits, so a removal never does.
+	case len(r.Remove) == 0 && n.leftLately(wanted):
+		// Requests that contradict each other could otherwise undo each other's changes for ever,
+		// each before the last has seen its own done. It is enough if one side waits, so a removal never does.
 		return Progress{WaitingFor: "the request whose change this one would undo to end"}, nil
 	case !slices.Contains(wanted, own) && list.Voters() > 1:
 		// The others would hang up on a leader that is removed or moved, and clients would wait for an election.
@@ -73,7 +78,8 @@ func (n *Node) RequestMembers(r MemberRequest) (Progress, error) {
 	if err := n.core.Change(wanted, n.down(list, wanted)); err != nil {
 		return refuseOrWait(err)
 	}
-	n.remember(lastStep{from: list.Members, wanted: wanted})
+	n.remember(lastStep{wanted: wanted})
+	n.leave(list.Members)
 	return Progress{WaitingFor: changePhases[consensus.ChangeChecking]}, nil
 }
 
@@ -160,4 +166,14 @@ func (n *Node) repeats(step lastStep) bool {
 	last := &n.lastStep
 	return last.ballot == n.lead.ballot && n.now < last.forgetAt &&
 		last.successor == step.successor && slices.Equal(last.wanted, step.wanted)
+}
+
+// leave notes that the step which was just remembered changes this list.
+func (n *Node) leave(members []consensus.Member) {
+	n.leftLists = slices.DeleteFunc(n.leftLists, func(l leftList) bool { return n.now >= l.forgetAt })
+	n.leftLists = append(n.leftLists, leftList{members, n.lastStep.forgetAt})
+}
+
+func (n *Node) leftLately(members []consensus.Member) bool {
+	return slices.ContainsFunc(n.leftLists, func(l leftList) bool { return n.now < l.forgetAt && slices.Equal(l.members, members) })
 }

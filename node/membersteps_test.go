@@ -65,24 +65,27 @@ func TestEachStepOfAChangeSaysWhatItWaitsFor(t *testing.T) {
 	}
 }
 
-func TestTwoRequestsThatContradictEachOtherBothEnd(t *testing.T) {
-	f, leader := ledByFirst(t)
-	var open []MemberRequest
-	for _, peer := range []string{"here:1", "there:1"} {
-		spare, _ := leader.List().Member(4)
-		spare.Peer = peer
-		open = append(open, MemberRequest{Set: &SetRequest{Node: 4, Addresses: spare.Addresses}})
-	}
-	terms := leader.stats.Terms
-	for range 20 {
-		open = slices.DeleteFunc(open, func(r MemberRequest) bool {
-			step := outcome(leader.RequestMembers(r))
-			f.wait(testElection / 2) // enough for the change to be done before the other asks
-			return step == "done 0"
-		})
-	}
-	if changes := leader.stats.Terms - terms; len(open) > 0 || changes > 3 {
-		t.Errorf("%d requests are still open after %d changes", len(open), changes)
+func TestRequestsThatContradictEachOtherAllEnd(t *testing.T) {
+	for requests := 2; requests <= 5; requests++ {
+		f, leader := ledByFirst(t)
+		var open []MemberRequest
+		for i := range requests {
+			spare, _ := leader.List().Member(4)
+			spare.Peer = fmt.Sprint("elsewhere:", i+1)
+			open = append(open, MemberRequest{Set: &SetRequest{Node: 4, Addresses: spare.Addresses}})
+		}
+		terms := leader.stats.Terms
+		for range 100 {
+			open = slices.DeleteFunc(open, func(r MemberRequest) bool {
+				step := outcome(leader.RequestMembers(r))
+				f.wait(testElection / 2) // enough for the change to be done before the next one asks
+				return step == "done 0"
+			})
+		}
+		// At worst, each request that is still open makes its change once before one of them ends.
+		if changes := int(leader.stats.Terms - terms); len(open) > 0 || changes > requests*(requests+1)/2 {
+			t.Errorf("%d of %d requests are still open after %d changes", len(open), requests, changes)
+		}
 	}
 }
 

@@ -49,6 +49,7 @@ type Node struct {
 	others       []member
 	listener     listener
 	lastStep     lastStep
+	leftLists    []leftList
 	replacing    replacement
 	promoteAt    consensus.MonotonicTime // when the leader next looks at its learners
 	promotionErr error                   // why the core refused the last promotion

@@ -17,12 +17,12 @@ func TestTheHTTPExamplesWorkWithTheSetup(t *testing.T) {
 	for _, program := range []string{"/usr/bin/jq", "/usr/bin/php", "/usr/bin/ruby"} {
 		need.Program(t, program)
 	}
-	r.must(os.CopyFS(r.network.path("/opt/examples"), os.DirFS(examplesFolder)))
+	r.must(os.CopyFS(r.network.path("/usr/examples"), os.DirFS(examplesFolder)))
 	r.follow(r.blocks[tenHeading][0])
 	r.network.run(operator, "ticketd certs --dir stranger a.example --name locks.example")
 	r.network.run(operator, "cp -r ticketd-secrets/clients other-ca && cp stranger/clients/ca.crt other-ca")
 	const secure = "https://locks.example:5280"
-	for _, example := range []string{"sh /opt/examples/lock.sh", "php /opt/examples/lock.php", "ruby /opt/examples/lock.rb"} {
+	for _, example := range []string{"sh /usr/examples/lock.sh", "php /usr/examples/lock.php", "ruby /usr/examples/lock.rb"} {
 		for _, try := range []struct{ settings, url, want string }{
 			{"KEY=example", secure, "1 under token"},
 			{"TICKET_SECRET=wrong", secure, "unauthorized"},

@@ -81,7 +81,7 @@ func (m *machine) destroy() {
 
 func (m *machine) pid() string { return strconv.Itoa(m.init.Process.Pid) }
 
-// path is how the test reaches a file of the machine.
+// path is how the test reaches a file of the machine. Outside the machine's own directories, that is the host's file.
 func (m *machine) path(name string) string { return filepath.Join("/proc", m.pid(), "root", name) }
 
 // inNetwork calls f, whose new sockets belong to the machine's network.

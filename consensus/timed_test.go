@@ -195,17 +195,20 @@ func runTimed(t *testing.T, n uint64) int {
 	return len(sim.Checker.Terms)
 }
 
+// fiveListedVotersLedBy5 begins a scenario. The first list is chosen, so the next change takes one step.
+const fiveListedVotersLedBy5 = `
+	cluster 5 stores election=500ms heartbeat=100ms
+	quiet settle
+	quiet campaign 5
+	quiet settle
+	quiet change 5 1,2,3,4,5
+	quiet settle`
+
 // 1 has a list without its vote in its log, and so sits elections out. But that list has failed, as
 // the log of 3 shows, and only 1 reaches 3. So 2 finds the list in each of its attempts, and never its
 // quorum. The scenario is not in testdata, so that the explorations do not pay for its 30 s.
 func TestAHopelessCandidateDoesNotKeepAVoterSittingOutForEver(t *testing.T) {
-	const scenario = `
-		cluster 5 stores election=500ms heartbeat=100ms
-		quiet settle
-		quiet campaign 5
-		quiet settle
-		quiet change 5 1,2,3,4,5
-		quiet settle
+	const scenario = fiveListedVotersLedBy5 + `
 		quiet change 5 2,3,5
 		quiet until 5 change=pending
 		quiet cut 5>2 5>3 5>4
@@ -238,13 +241,7 @@ func TestAHopelessCandidateDoesNotKeepAVoterSittingOutForEver(t *testing.T) {
 // address at which it has never been. So 1 passes each pre-vote without 3, and stands at every fourth
 // timeout. If the addresses of 3 took turns by timeouts, it would dial the wrong one each time.
 func TestAVoterThatSitsOutStandsWithBothAddressesOfAMovedMember(t *testing.T) {
-	const scenario = `
-		cluster 5 stores election=500ms heartbeat=100ms
-		quiet settle
-		quiet campaign 5
-		quiet settle
-		quiet change 5 1,2,3,4,5
-		quiet settle
+	const scenario = fiveListedVotersLedBy5 + `
 		move 3 elsewhere
 		quiet change 5 2,3,5
 		move 3 3

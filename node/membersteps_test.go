@@ -75,7 +75,7 @@ func TestRequestsThatContradictEachOtherAllEnd(t *testing.T) {
 			open = append(open, MemberRequest{Set: &SetRequest{Node: 4, Addresses: spare.Addresses}})
 		}
 		terms := leader.stats.Terms
-		for range 100 {
+		for range 20 * (requests - 1) {
 			open = slices.DeleteFunc(open, func(r MemberRequest) bool {
 				step := outcome(leader.RequestMembers(r))
 				f.wait(testElection / 2) // enough for the change to be done before the next one asks

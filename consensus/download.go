@@ -13,12 +13,14 @@ type snapshotDownload struct {
 	stored        []uint64      // writes that hold its chunks and are not durable
 	heardAt       MonotonicTime // when it last made progress
 	retryAt       MonotonicTime // when to repeat unanswered requests
-	spent         MonotonicTime // when the rate limit has paid for the chunks received
-	askAt         MonotonicTime // when the rate limit allows the next request
+	spent         MonotonicTime // when the rate limit has paid for the chunks requested
 	rateDoublings int           // see clusterProgress.downloads
 }
 
 func (d *snapshotDownload) active() bool { return d.from != 0 }
+
+// askAt returns when the rate limit allows the next request.
+func (d *snapshotDownload) askAt() MonotonicTime { return d.spent - min(d.spent, downloadBurst) }
 
 func (d *snapshotDownload) stop() { *d = snapshotDownload{stored: d.stored} }
 
@@ -61,17 +63,29 @@ func (c *Core) resumeDownload() {
 	c.requestChunks()
 }
 
-// requestChunks fills the window of outstanding chunks. The rate limit applies only
-// while the cluster commits without this member.
+// requestChunks fills the window of outstanding chunks, as far as the rate limit allows.
+// The limit applies only while the cluster commits without this member.
 func (c *Core) requestChunks() {
 	d := &c.download
-	if c.now < d.askAt && c.clusterIsCommitting() {
-		return
-	}
 	for d.asked < d.meta.Chunks && d.asked-d.next+uint32(len(d.stored)) < maxChunksInFlight {
+		if c.clusterIsCommitting() {
+			if c.now < d.askAt() {
+				return
+			}
+			// A chunk is paid for when it is requested. If it were paid for on arrival, a whole
+			// window would be requested at once, and the sender's clients would wait for all of it.
+			d.spent = max(d.spent, c.now) + c.timeForChunk()
+		}
 		c.send(d.from, Message{Type: MsgChunkRequest, Meta: d.meta.withoutList(), Index: d.asked})
 		d.asked++
 	}
+}
+
+// timeForChunk returns how long the download's average chunk takes at its rate limit. The time
+// is capped, because a longer pause would look like a stalled download.
+func (c *Core) timeForChunk() MonotonicTime {
+	d := &c.download
+	return min(c.timeFor(d.meta.Bytes/uint64(d.meta.Chunks))>>d.rateDoublings, c.cfg.ElectionTimeout/4)
 }
 
 func (c *Core) tickDownload() {
@@ -115,8 +129,6 @@ func (c *Core) onChunk(from NodeID, m *Message) {
 	d.asked = max(d.asked, d.next) // it may answer an earlier request
 	d.heardAt = c.now
 	d.retryAt = c.now + c.cfg.ElectionTimeout/2
-	d.spent = max(d.spent, c.now) + min(c.timeFor(uint64(len(m.Data)))>>d.rateDoublings, c.cfg.ElectionTimeout/4)
-	d.askAt = d.spent - min(d.spent, downloadBurst)
 	if d.next == meta.Chunks {
 		c.install(meta)
 		return

@@ -139,12 +139,16 @@ func TestADownloadIsPacedWhileTheOthersCommit(t *testing.T) {
 		t.Helper()
 		meta.Slot += 100
 		s.hear(meta.Slot)
+		s.take(MsgChunkRequest)
 		s.offer(2, meta)
-		s.chunk(2, meta, 0)
-		s.chunk(2, meta, 1)
-		s.require(s.out.Wake == s.now+2*want-burst, fmt.Sprintf("%s: it wakes in %d", what, s.out.Wake-s.now))
-		s.changesAfter(2*want-burst, what, s.sends(MsgChunkRequest))
-		s.require(s.out.Wake > s.now, "it wakes without a cause")
+		// The requests go out one at a time, and do not wait for the answers.
+		for i, pause := range []MonotonicTime{want - burst, want, want} {
+			s.expectRequests(fmt.Sprintf("[2:%d]", i), what)
+			s.require(s.out.Wake == s.now+pause, fmt.Sprintf("%s: it wakes in %d", what, s.out.Wake-s.now))
+			s.pass(pause - 1)
+			s.expectRequests("[]", what+", during a pause")
+			s.pass(1)
+		}
 	}
 	expectPause(perChunk+1, "the first download")
 	expectPause(perChunk/2, "the second download")
@@ -163,6 +167,17 @@ func TestADownloadIsPacedWhileTheOthersCommit(t *testing.T) {
 	s.chunk(2, offered, 0)
 	s.require(s.out.Wake == s.now+soloTimeout/4-burst, "a pause is so long that the download seems to have stalled")
 	s.changesAfter(5, "the end of the limit, once nothing is chosen", s.sends(MsgChunkRequest))
+}
+
+func TestChunksThatCameWhileNothingWasChosenAreNotPaidForLater(t *testing.T) {
+	s := newSolo(t, 3, Recovered{}, func(c *Config) { c.Limits.CatchUpRate = 1 })
+	s.offer(2, offered)
+	s.chunk(2, offered, 0)
+	s.chunk(2, offered, 1)
+	s.take(MsgChunkRequest)
+	s.hear(offered.Slot)
+	s.chunk(2, offered, 2)
+	s.expectRequests("[2:6]", "once the others commit")
 }
 
 func TestAChunkIsReadOnceForEachRequestAndSentOnlyIfItIsCurrent(t *testing.T) {

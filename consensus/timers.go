@@ -146,8 +146,8 @@ func (c *Core) wake() MonotonicTime {
 	}
 	if c.download.active() {
 		at = min(at, c.download.retryAt)
-		if c.download.askAt > c.now {
-			at = min(at, c.download.askAt)
+		if askAt := c.download.askAt(); askAt > c.now {
+			at = min(at, askAt)
 		}
 	}
 	return max(at, 1)

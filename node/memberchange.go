@@ -156,8 +156,13 @@ func (n *Node) transfer(candidates []consensus.NodeID) (Progress, error) {
 	return Progress{WaitingFor: consensus.NameNodes(candidates) + " to catch up"}, nil
 }
 
+// stepDeadline returns when a step that begins now has succeeded or failed.
+func (n *Node) stepDeadline() consensus.MonotonicTime {
+	return n.now + stepTimeouts*n.cfg.Consensus.ElectionTimeout
+}
+
 func (n *Node) remember(step lastStep) {
-	step.ballot, step.forgetAt = n.lead.ballot, n.now+stepTimeouts*n.cfg.Consensus.ElectionTimeout
+	step.ballot, step.forgetAt = n.lead.ballot, n.stepDeadline()
 	n.lastStep = step
 }
 
@@ -168,10 +173,10 @@ func (n *Node) repeats(step lastStep) bool {
 		last.successor == step.successor && slices.Equal(last.wanted, step.wanted)
 }
 
-// leave notes that the step which was just remembered changes this list.
+// leave notes that a step begins to change this list.
 func (n *Node) leave(members []consensus.Member) {
 	n.leftLists = slices.DeleteFunc(n.leftLists, func(l leftList) bool { return n.now >= l.forgetAt })
-	n.leftLists = append(n.leftLists, leftList{members, n.lastStep.forgetAt})
+	n.leftLists = append(n.leftLists, leftList{members, n.stepDeadline()})
 }
 
 func (n *Node) leftLately(members []consensus.Member) bool {

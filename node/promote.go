@@ -36,7 +36,7 @@ func (n *Node) promoteLearners() {
 	}
 	// An attempt that fails is repeated, after a pause in which an operator's change can begin.
 	n.promotionErr = n.core.Change(wanted, n.down(n.list, wanted))
-	n.promoteAt = n.now + stepTimeouts*n.cfg.Consensus.ElectionTimeout
+	n.promoteAt = n.stepDeadline()
 }
 
 // dueForPromotion returns the learners that are to become voters now. A replacement takes its

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"strings"
 	"sync"
@@ -35,16 +36,26 @@ func startSoleVoter(t *testing.T, at consensus.Addresses) *soleVoter {
 	clock := func() consensus.MonotonicTime { return consensus.MonotonicTime(now.Add(int64(time.Second / 10))) }
 	self := consensus.Member{Node: 1, Store: consensus.StoreID{1}, Voter: true, Addresses: at}
 	list := consensus.MemberList{Cluster: consensus.ClusterID{1}, Members: []consensus.Member{self}}
+	return &soleVoter{t, startLoop(t, newMember(t, 1, list, clock()), clock)}
+}
+
+// newMember returns a node whose store's ID is its number.
+func newMember(t *testing.T, id consensus.NodeID, list consensus.MemberList, now consensus.MonotonicTime) *node.Node {
 	n, err := node.New(node.Config{
-		Consensus: consensus.Config{Node: 1, Store: self.Store, List: list,
+		Consensus: consensus.Config{Node: id, Store: consensus.StoreID{byte(id)}, List: list, Seed: uint64(id),
 			Heartbeat: consensus.MonotonicTime(time.Second), ElectionTimeout: consensus.MonotonicTime(2 * time.Second)},
 		Settings:     lock.Settings{Version: lock.Version, MaxKeys: 1, MaxWaiters: 1, MaxWaitersPerKey: 1},
 		MaxInflight:  10,
 		PingInterval: consensus.MonotonicTime(time.Second),
-	}, consensus.Recovered{}, nil, clock())
+	}, consensus.Recovered{}, nil, now)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return n
+}
+
+// startLoop runs n on a loop that has no transport.
+func startLoop(t *testing.T, n *node.Node, clock func() consensus.MonotonicTime) *Replica {
 	l, err := loop.Start(loop.Config{Sequencer: n, IOLoops: 1, Listen: "127.0.0.1:0", MaxConns: 1, Limits: loop.DefaultLimits(),
 		Log: slog.New(slog.DiscardHandler), Metrics: metrics.NewSet(), Clock: clock})
 	if err != nil {
@@ -54,7 +65,7 @@ func startSoleVoter(t *testing.T, at consensus.Addresses) *soleVoter {
 		l.Drain(0)
 		<-l.Done()
 	})
-	return &soleVoter{t, &Replica{Node: n, Loop: l}}
+	return &Replica{Node: n, Loop: l}
 }
 
 // backend returns one whose audit log calls audited at its first line. That is after a request has
@@ -127,5 +138,68 @@ func TestAMoveGoesByTheAddressesThatTheMemberHasAtItsTurn(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// electLeader passes messages among three new members until one of them serves, and returns that
+// one and the time.
+func electLeader(t *testing.T) (*node.Node, consensus.MonotonicTime) {
+	const step = consensus.MonotonicTime(10 * time.Millisecond)
+	list := consensus.Founders(3)
+	nodes := map[consensus.NodeID]*node.Node{}
+	for _, m := range list.Members {
+		nodes[m.Node] = newMember(t, m.Node, list, step)
+	}
+	for now := step; now < consensus.MonotonicTime(time.Minute); now += step {
+		for _, m := range list.Members {
+			n := nodes[m.Node]
+			var out node.Output
+			n.EndRound(now, &out)
+			for _, w := range out.Writes {
+				n.Persisted(w.Seq)
+			}
+			hello, ready := n.Hello()
+			for _, other := range list.Members {
+				if ready && out.Hello && other.Node != m.Node {
+					if err := nodes[other.Node].HandleHello(&hello, node.Program{Rules: lock.Version}); err != nil {
+						t.Fatal(err)
+					}
+				}
+			}
+			for _, s := range out.Sends {
+				nodes[s.To].Message(m.Node, &s.Message)
+			}
+			if n.Serving() && n.ChangeState().Phase == consensus.ChangeNone {
+				return n, now
+			}
+		}
+	}
+	t.Fatal("no member serves after a minute")
+	return nil, 0
+}
+
+// The others may have elected a successor since they last answered.
+func TestALeaderThatIsCutOffCallsNoRequestDone(t *testing.T) {
+	leader, now := electLeader(t)
+	self := leader.Status().Consensus.Leader
+	log := logqueue.NewLogger(logqueue.NewWriter(io.Discard), "text", slog.LevelError)
+	b := New(Config{Member: &memberlist.List{Self: self}, Log: log})
+	// The clock stands still, so that the leader does not notice that nobody answers. It must run for the loop to stop.
+	var passed, perReading atomic.Int64
+	defer perReading.Store(int64(time.Second))
+	b.Attach(startLoop(t, leader, func() consensus.MonotonicTime { return now + consensus.MonotonicTime(passed.Add(perReading.Load())) }))
+
+	// Only the caller's patience ends the request. On a busy machine that may be before its first step.
+	var err error
+	for patience := pollInterval; patience < time.Minute; patience *= 2 {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		_, err = b.changeMembers(ctx, admin.MemberChange{Lead: int(self)})
+		cancel()
+		if !strings.Contains(fmt.Sprint(err), "waiting for the event loop") {
+			break
+		}
+	}
+	if !strings.Contains(fmt.Sprint(err), "to confirm the leader") {
+		t.Errorf("the request gives %v", err)
 	}
 }

@@ -37,7 +37,12 @@ final class Dial {
         beganAt = loop.clock.now();
         timeout = loop.newAlarm(this::timeOut);
         timeout.set(beganAt + endpoint.dialTimeout);
-        loop.threads.start("dial", this::run);
+        try {
+            loop.threads.start("dial", this::run);
+        } catch (OutOfMemoryError e) { // the process is at its limit on threads, which must not end the loop
+            // An alarm reports it, because the caller does not have this dial yet.
+            loop.newAlarm(() -> finish(couldNotConnect(e))).setNow();
+        }
     }
 
     /** A JVM that is cold and short of processor time can need longer for every TLS handshake, so the next one gets more time. */
@@ -92,9 +97,13 @@ final class Dial {
         } catch (LockException e) {
             loop.runLocked(() -> finish(e));
         } catch (IOException | RuntimeException e) {
-            String detail = e.getMessage() == null ? e.toString() : e.getMessage();
-            loop.runLocked(() -> finish(new IOException("could not connect to " + endpoint.address.text() + ": " + detail, e)));
+            loop.runLocked(() -> finish(couldNotConnect(e)));
         }
+    }
+
+    private IOException couldNotConnect(Throwable cause) {
+        String detail = cause.getMessage() == null ? cause.toString() : cause.getMessage();
+        return new IOException("could not connect to " + endpoint.address.text() + ": " + detail, cause);
     }
 
     private void connect() throws IOException {

@@ -27,13 +27,21 @@ final class Log {
         Trouble last = latest.get(message);
         if (last == null || !last.detail.equals(trouble.detail) || trouble.loggedAt - last.loggedAt >= REPEAT_EVERY) {
             latest.put(message, trouble);
-            worker.add(() -> logger.log(Level.WARNING, message + ": " + trouble.detail));
+            write(message + ": " + trouble.detail);
         }
     }
 
     /** Logs an error that no call throws, and gives the line a moment to be written, since the program may be about to exit. */
     void warn(String message, Throwable error) {
-        worker.add(() -> logger.log(Level.WARNING, message + ": " + error.getMessage()));
+        write(message + ": " + error.getMessage());
         worker.flush();
+    }
+
+    private void write(String line) {
+        try {
+            worker.add(() -> logger.log(Level.WARNING, line));
+        } catch (OutOfMemoryError e) {
+            return; // the process is at its limit on threads; the line stays queued, and is written with the next one
+        }
     }
 }

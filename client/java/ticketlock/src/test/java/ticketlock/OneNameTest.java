@@ -37,6 +37,8 @@ class OneNameTest {
     private final CompletableFuture<Void> stallIsOver = new CompletableFuture<>();
     private volatile String stalledHost;
     private volatile boolean outOfThreads;
+    /** The jobs that have got no thread. */
+    private final BlockingQueue<String> refused = new LinkedBlockingQueue<>();
     private FakeServer a;
     private FakeServer b;
     private FakeServer c;
@@ -47,6 +49,7 @@ class OneNameTest {
         @Override
         Thread start(String job, Runnable body) {
             if (outOfThreads) {
+                refused.add(job);
                 throw new OutOfMemoryError("unable to create native thread");
             }
             return super.start(job, body);
@@ -150,6 +153,13 @@ class OneNameTest {
         return a.expect('R');
     }
 
+    private void awaitRefusalOf(String job) throws InterruptedException {
+        String next;
+        do {
+            next = refused.take();
+        } while (!next.equals(job));
+    }
+
     private void expectLeaderToBeLeft() {
         clock.now += Limits.ANSWER_TIME_MIN;
         a.expectReset();
@@ -233,6 +243,41 @@ class OneNameTest {
         a.answer(announce("a.test:PORT"), 'N');
         hold();
         assertTrue(held.isValid());
+    }
+
+    @Test
+    void aDialThatGetsNoThreadCostsNoLockAndIsTriedAgain() throws Exception {
+        setName(a, b);
+        Held held = hold();
+        outOfThreads = true;
+        clock.now += Limits.SECOND;
+        awaitRefusalOf("dial");
+        assertTrue(held.isValid());
+        hold();
+        outOfThreads = false;
+        pass(5 * Limits.SECOND);
+        finishLookups();
+        pass(Limits.SECOND);
+        assertSame(b, dialled.take());
+    }
+
+    /** Such a failure is logged, and the log gets no thread either. */
+    @Test
+    void aCallOutlastsADialOfTheLeaderThatGetsNoThread() throws Exception {
+        setName(a);
+        stalledHost = NAME;
+        Caller<Held> caller = new Caller<>(request()::acquire);
+        while (lookups.get() == 0) {
+            Thread.yield();
+        }
+        outOfThreads = true;
+        stallIsOver.complete(null);
+        awaitRefusalOf("dial");
+        awaitRefusalOf("log");
+        outOfThreads = false;
+        clock.now += Limits.SECOND;
+        a.answer(a.expect('X'), 'A');
+        assertTrue(caller.get().isValid());
     }
 
     /** A member that restarts announces the leader when it learns of it. */

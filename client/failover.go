@@ -20,14 +20,23 @@ func (p *pool) otherMembers() (others []*node) {
 	if len(others) > 0 {
 		return others
 	}
-	// One name may stand for all members. But its IPv4 and IPv6 addresses are normally the same machines.
+	// One name may stand for all members.
 	leader := p.nodes[p.leaderAddr]
 	for _, endpoint := range leader.endpoints {
-		if endpoint != leader.endpoint && isIPv6(endpoint) == isIPv6(leader.endpoint) {
+		if isAnotherMachine(endpoint, leader.endpoint) {
 			others = append(others, &node{addr: leader.addr, only: endpoint})
 		}
 	}
 	return others
+}
+
+// isAnotherMachine compares two endpoints of one name. Its IPv4 and its IPv6 address normally
+// belong to the same machine.
+func isAnotherMachine(one, other string) bool { return one != other && isIPv6(one) == isIPv6(other) }
+
+// hasAnotherMachine reports whether the endpoints of a name lead to a machine other than that of own.
+func hasAnotherMachine(endpoints []string, own string) bool {
+	return slices.ContainsFunc(endpoints, func(other string) bool { return isAnotherMachine(other, own) })
 }
 
 // awaitOtherMembers returns otherMembers as soon as there are any, or nil when the Client closes.
@@ -114,9 +123,10 @@ func (p *pool) leads(n *node) bool {
 func (p *pool) followLeader(addr string) {
 	p.mu.Lock()
 	var n *node
+	var endpoints []string
 	if slices.Contains(p.addrs, addr) {
 		n = p.nodes[addr]
-		n.failures = 0
+		n.failures, endpoints = 0, n.endpoints
 		if n.attempt != nil {
 			n.attempt.skipBackoff()
 		}
@@ -127,7 +137,8 @@ func (p *pool) followLeader(addr string) {
 	// date, and leaving a live leader would cost them their positions in the queues. So that
 	// server gets a probe, and its connection ends only if it redirects or does not answer.
 	for _, cn := range p.openConns() {
-		if cn.node != n && cn.features.extended {
+		isNamed := cn.node == n && !hasAnotherMachine(endpoints, cn.endpoint)
+		if !isNamed && cn.features.extended {
 			cn.challenge(addr)
 		}
 	}

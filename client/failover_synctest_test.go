@@ -141,19 +141,50 @@ func TestARefusalOfTheSecondConnectionIsNotBlamedForALoss(t *testing.T) {
 	})
 }
 
+// grantAfterASlowProbe is a leader that needs longer for a probe than a deposed one gets.
+func grantAfterASlowProbe(s *session) {
+	waiter, probe := s.want(opQ), s.want(proto.OpRelease)
+	pass(2 * answerTimeMin)
+	s.send(notHeld(probe), granted(waiter, 5))
+	s.wantEnd()
+}
+
 // A member that restarts announces the leader when it learns of it.
 func TestASlowLeaderThatIsAnnouncedByItsOwnNameCostsNoPosition(t *testing.T) {
 	withExtendedEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
 		env.useName("127.0.0.1", "127.0.0.2")
-		env.serveInTurn("127.0.0.1:1", func(s *session) {
-			waiter, probe := s.want(opQ), s.want(proto.OpRelease)
-			pass(2 * answerTimeMin)
-			s.send(notHeld(probe), granted(waiter, 5))
-			s.wantEnd()
-		})
+		env.serveInTurn("127.0.0.1:1", grantAfterASlowProbe)
 		env.serveInTurn("127.0.0.2:1", env.announceAt(time.Second, "a.test:1"))
 		_, err := env.acquire(t.Context(), "k", 10*time.Second, 30*time.Second)
 		wantErrors(t, err)
+	})
+}
+
+func TestANameForSeveralMachinesDoesNotKeepAWaiterAtAVanishedLeader(t *testing.T) {
+	for _, announced := range []string{"all.test:1", "locks.test:1"} {
+		t.Run(announced, func(t *testing.T) {
+			withExtendedEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
+				env.useName("127.0.0.1", "127.0.0.2")
+				env.serveInTurn("127.0.0.1:1", (*session).swallow, (*session).wantEnd)
+				env.serveInTurn("127.0.0.2:1", env.announceAt(time.Second, announced), grantAll)
+				env.mustAcquire()
+				wantAt(t, "acquired", env.elapsed().Truncate(answerTimeMin), time.Second+answerTimeMin)
+			})
+		})
+	}
+}
+
+func TestASlowLeaderWithBothIPVersionsCostsNoPosition(t *testing.T) {
+	withExtendedEnv(t, []string{"127.0.0.1:1", "127.0.0.2:1"}, func(t *testing.T, env *testEnv) {
+		env.client.lookup = func(_ context.Context, host string) ([]string, error) {
+			if host == "a.test" {
+				return []string{"127.0.0.1", "::1"}, nil
+			}
+			return []string{host}, nil
+		}
+		env.serveInTurn("127.0.0.1:1", grantAfterASlowProbe)
+		env.serveInTurn("127.0.0.2:1", env.announceAt(time.Second, "a.test:1"))
+		env.mustAcquire()
 	})
 }
 

@@ -97,7 +97,9 @@ func (c *conn) challenge(leader string) {
 	client, cl := c.pool.client, c.send(probe(keys))
 	client.workers.Go(func() {
 		// A member that has restarted announces the leader that we have, under that leader's own name.
-		if slices.Contains(c.pool.memberEndpoints(client.online, leader, answerTimeMin), c.endpoint) {
+		// But a name that stands for several machines does not say which of them leads.
+		named := c.pool.memberEndpoints(client.online, leader, answerTimeMin)
+		if slices.Contains(named, c.endpoint) && !hasAnotherMachine(named, c.endpoint) {
 			c.abandon(cl)
 		} else if !client.await(client.online, cl, cl.sentAt+answerTimeMin, false) {
 			c.end(errSilent)

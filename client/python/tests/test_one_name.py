@@ -48,7 +48,7 @@ class OneName(ScriptedCase):
             self.stalled[host].wait()
         if host not in self.hosts:
             raise socket.gaierror("unknown name")
-        return [(socket.AF_INET, (ip, port)) for ip in self.hosts[host]]
+        return [(socket.AF_INET6 if ":" in ip else socket.AF_INET, (ip, port)) for ip in self.hosts[host]]
 
     def start_thread(self, function, args):
         thread = in_thread(function, *args)
@@ -155,6 +155,7 @@ class OneName(ScriptedCase):
         self.finish_at_the_leader()
 
     def test_a_slow_leader_that_is_announced_by_its_own_name_costs_no_position(self):
+        self.hosts["a.test"] = [A, "::1"]  # one machine
         self.queue_up()
         self.accept_lookout()
         self.announce(f"a.test:{self.port}")
@@ -176,6 +177,13 @@ class OneName(ScriptedCase):
 
     def test_a_silent_leader_is_left_for_another_machine(self):
         self.check_that_the_leader_is_left_for(f"b.test:{self.port}")
+
+    def test_a_silent_leader_is_left_for_a_name_of_several_machines(self):
+        self.hosts["all.test"] = [A, B]
+        self.check_that_the_leader_is_left_for(f"all.test:{self.port}")
+
+    def test_a_silent_leader_is_left_for_the_name_of_all_members(self):
+        self.check_that_the_leader_is_left_for(self.address)
 
     def test_a_silent_leader_is_left_for_another_port(self):
         self.check_that_the_leader_is_left_for(f"a.test:{self.port + 1}")

@@ -1,4 +1,3 @@
-import { isIP } from "node:net";
 import { Alarms, Reminder } from "./alarms.js";
 import { jumps, now } from "./clock.js";
 import { Connection, Redirect } from "./connection.js";
@@ -315,8 +314,8 @@ export class Pool {
     if (this.servers.length > 1) {
       return this.endpointsInTurn().filter(({ server }) => server !== leader?.server);
     }
-    // One name may stand for all members. But its IPv4 and IPv6 addresses are normally the same machines.
-    return this.endpointsInTurn().filter((other) => leader && other.ip !== leader.ip && isIP(other.ip) === isIP(leader.ip));
+    // One name may stand for all members.
+    return this.endpointsInTurn().filter((other) => leader?.isAnotherMachine(other));
   }
 
   /**

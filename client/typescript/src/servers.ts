@@ -30,12 +30,21 @@ export class Endpoint {
     this.failures = this.pause = 0;
   }
 
-  /** Returns whether an address that a server has named leads here. Clients need not be able to look it up. */
+  /** Compares two endpoints of one name. Its IPv4 and its IPv6 address normally belong to the same machine. */
+  isAnotherMachine(other: Endpoint): boolean {
+    return other.ip !== this.ip && isIP(other.ip) === isIP(this.ip);
+  }
+
+  /**
+   * Returns whether an address that a server has named leads here, and to no other machine: a name for several does not say
+   * which is meant. Clients need not be able to look it up.
+   */
   async isCalled(address: string): Promise<boolean> {
     try {
       const member = new Server(address);
       await member.lookUp();
-      return member.port === this.server.port && member.endpoints.some(({ ip }) => ip === this.ip);
+      const leadsHere = member.port === this.server.port && member.endpoints.some(({ ip }) => ip === this.ip);
+      return leadsHere && !member.endpoints.some((other) => this.isAnotherMachine(other));
     } catch {
       return false; // it is not of the form HOST:PORT
     }

@@ -37,7 +37,7 @@ async function holdBehindName(t, ips) {
   const gone = createServer((socket) => socket.destroy());
   await once(gone.listen(a.port, GONE), "listening");
   t.after(() => gone.close());
-  const hosts = { "locks.test": ips, "a.test": [A], "b.test": [B] };
+  const hosts = { "locks.test": ips, "a.test": [A, "::1"], "b.test": [B], "all.test": [A, B] };
   t.mock.method(dns, "lookup", async (host) => hosts[host].map((address) => ({ address })));
   const client = new Client(`locks.test:${a.port}`, { logger: { warn() {} } });
   t.after(() => client.close());
@@ -66,3 +66,14 @@ test("a slow leader is left only if another one is announced", limit, async (t) 
   b.links[0].near.write(`Lb.test:${a.port}\n`);
   await until(() => near.destroyed);
 });
+
+for (const name of ["all.test", "locks.test"]) {
+  test(`a slow leader is left if ${name} is announced, which stands for several machines`, limit, async (t) => {
+    const { a, b } = await holdBehindName(t, [A, B]);
+    await until(() => b.links.length > 0);
+    const [{ near, far }] = a.links;
+    far.unpipe(near);
+    b.links[0].near.write(`L${name}:${a.port}\n`);
+    await until(() => near.destroyed || t.signal.aborted);
+  });
+}

@@ -119,8 +119,9 @@ class Router:
         if not (self._current and self._current.endpoint.is_called(address)):
             self._search.hint = address
         self._announced, hurried = address, False
+        known = self._directory.endpoints()
         for other in self._connections.copy():
-            if not other.endpoint.is_called(address):
+            if not other.endpoint.is_called(address) or other.endpoint.shares_name(address, known):
                 probe = self._suspect(other, ANSWER_TIME)
                 if probe and other.endpoint != connection.endpoint:
                     self._hurry(other, probe)
@@ -242,10 +243,14 @@ class Router:
         self.tick_by(probe.deadline)
 
     def _spare(self, address: str, endpoints: list[Endpoint]) -> None:
-        """Undo _hurry where the announced address leads. A member that restarts announces the leader that we have."""
+        """Undo _hurry where the announced address leads. A member that restarts announces the leader that we have.
+
+        But a name that stands for several machines does not say which of them leads.
+        """
         if address == self._announced:
             for connection in self._connections:
-                if connection.probe and any(each.numeric == connection.endpoint.numeric for each in endpoints):
+                named = any(each.numeric == connection.endpoint.numeric for each in endpoints)
+                if connection.probe and named and not connection.endpoint.shares_name(address, endpoints):
                     connection.probe.deadline = math.inf
 
     def _probe(

@@ -161,7 +161,9 @@ func altered(g *generator, log []step) []step {
 // and the count of arrivals. Without ReleaseOnDisconnect ties decide nothing: the
 // Start that could set it cuts them.
 func stateText(m *Model) string {
-	text := fmt.Sprintf("%s last=%d", settingsText(m.settings), m.lastToken)
+	settings := m.settings
+	settings.GrantAfter = 0 // what counts is the end of the waiting period, if this setting began one
+	text := fmt.Sprintf("%s last=%d grants from %d", settingsText(settings), m.lastToken, m.grantsFrom)
 	for _, k := range m.List() {
 		text += fmt.Sprintf("\n%s n%d y%d p%d %v %t %x", keyText(k), k.Limit, k.Try, k.Place, k.Label, k.Detailed, k.CallID)
 		if m.settings.ReleaseOnDisconnect {

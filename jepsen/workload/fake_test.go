@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	"ticketing/lock"
 	"ticketing/proto"
 	"ticketing/proto/wire3"
+	"ticketing/test/cluster"
 )
 
 // fake is a cluster in this process: the real lock table behind nodes of which one
@@ -79,8 +81,14 @@ func newFake(t *testing.T, nodes int) *fake {
 	return f
 }
 
+// listen takes a reserved port, because tests count the connections. A port that the system
+// picks may have been another test's, whose clients still dial it.
 func (f *fake) listen(node int, three bool) net.Listener {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	ports, err := cluster.FreePorts(1)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	ln, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", ports[0]))
 	if err != nil {
 		f.t.Fatal(err)
 	}

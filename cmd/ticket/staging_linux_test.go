@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -90,7 +92,15 @@ func startStage(t *testing.T, configs ...server.Config) *stage {
 func (s *stage) restart(node int, change func(*server.Config)) {
 	s.stop(node)
 	change(&s.configs[node-1])
-	s.servers[node-1] = must(server.Start(s.configs[node-1]))
+	// A process that another test is starting has a copy of the old listeners until its exec.
+	eventually(s.t, "the member's ports are free", func() bool {
+		started, err := server.Start(s.configs[node-1])
+		if errors.Is(err, syscall.EADDRINUSE) {
+			return false
+		}
+		s.servers[node-1] = must(started, err)
+		return true
+	})
 }
 
 func (s *stage) stop(node int) {

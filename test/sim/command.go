@@ -23,6 +23,13 @@ type command struct {
 	ended       bool
 	waitingFor  string
 	lastAsked   *host
+	arrivedAt   process // whose clock gave request.Arrived
+}
+
+// process is one life of a host.
+type process struct {
+	host *host
+	life int
 }
 
 // outcome is how a command has ended.
@@ -118,6 +125,10 @@ func (c *command) interrupt() {
 
 func (c *command) ask(h *host) {
 	c.sim.checks.calm.excuse(c.sim)
+	// Like the server, note when a request other than a join has reached this process.
+	if here := (process{h, h.life}); c.request.Join == nil && c.arrivedAt != here {
+		c.arrivedAt, c.request.Arrived = here, h.clock.read(c.sim.now)
+	}
 	progress, err := h.node.RequestMembers(*c.request)
 	switch {
 	case errors.Is(err, node.ErrNotLeader):

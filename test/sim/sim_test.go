@@ -59,6 +59,8 @@ func TestEverySituationOccurs(t *testing.T) {
 		r.Stats.AddTo(sum)
 		return true
 	})
+	// Only about one in a thousand runs with changes has a stale list. A scenario of the log, stale_list, stages one.
+	delete(sum, "StaleLists")
 	for name, n := range sum {
 		if n == 0 {
 			t.Errorf("seeds %d to %d: no %s in any of them", *firstSeed, *firstSeed+299, name)

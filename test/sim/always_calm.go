@@ -35,14 +35,6 @@ func (a *alwaysCalm) leaves(h *host) {
 	}
 }
 
-// helloRejected excuses the connection that ends. A network that keeps no order goes on
-// reordering after the faults, and a hello looks stale once a later vote has overtaken it.
-func (a *alwaysCalm) helloRejected(sim *Simulation) {
-	if !sim.params.Network.Ordered {
-		a.excuse(sim)
-	}
-}
-
 // flushed checks the role of h after a round, before h.term follows it.
 func (a *alwaysCalm) flushed(h *host, st *consensus.State) {
 	termEnds := h.leads() && (st.Role != consensus.RoleLeader || st.Ballot != h.term)

@@ -3,11 +3,20 @@ package sim
 // eventuallyHandedOver checks a graceful stop of the leader after the faults have ended. No
 // request is left with an unknown outcome, and another node leads without an election timeout.
 type eventuallyHandedOver struct {
-	since map[*host]Time // of the leaders that are stopping
+	since        map[*host]Time // of the leaders that are stopping
+	excusedUntil Time
+}
+
+// excuse is called when a connection between members ends although the faults have. The leader
+// may be without a majority until it is dialled again, and then need an election.
+func (e *eventuallyHandedOver) excuse(sim *Simulation) {
+	clear(e.since)
+	e.excusedUntil = sim.now + 2*redialAfter + 3*sim.params.ElectionTimeout
 }
 
 func (e *eventuallyHandedOver) stopping(sim *Simulation, h *host) {
-	if h.leads() && (h.standalone() || len(sim.soundVoters(sim.list())) > 1) && int64(sim.now) >= sim.checks.calmFrom() {
+	calm := sim.now >= max(e.excusedUntil, Time(sim.checks.calmFrom()))
+	if calm && h.leads() && (h.standalone() || len(sim.soundVoters(sim.list())) > 1) {
 		e.since[h] = sim.now
 	}
 }

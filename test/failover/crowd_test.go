@@ -3,6 +3,7 @@ package failover
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -90,6 +91,8 @@ func TestMain(m *testing.M) {
 		runGoCrowd(os.Args[2:])
 		return
 	}
+	flag.Parse()
+	chooseSizes()
 	m.Run()
 }
 

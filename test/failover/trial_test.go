@@ -26,9 +26,16 @@ var (
 
 	shortLeases = flag.Bool("short-leases", false, "use leases of 2 s, which a busy machine may fail to keep")
 
-	crowdSize = need.Size(20, 200)
-	faults    = need.Size(2, 20)
+	crowdSize, faults = 20, 2
 )
+
+// chooseSizes keeps a short run small, also at night. Such a run has the race detector, and with
+// it a large crowd on a busy machine takes longer to reconnect than a call looks for the leader.
+func chooseSizes() {
+	if !testing.Short() {
+		crowdSize, faults = need.Size(crowdSize, 200), need.Size(faults, 20)
+	}
+}
 
 // electionFlags keep a busy machine from causing elections. Short leases need the
 // default timeout, because they would not survive a split vote with a long one.

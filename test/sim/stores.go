@@ -86,7 +86,11 @@ func (p *procedure) replaceStore(h *host, lost, store consensus.StoreID) {
 	if sim.checks.members.listed(h.id, store) {
 		return
 	}
-	if l := sim.checks.lists.latest(); l.Slot != 0 && (!isListed(l, lost) || len(l.Members)-l.Voters() == consensus.MaxLearners) {
+	// Learners that wait for a change may fill the list for good. In a run without changes they are
+	// replacements, which make room when they are promoted, and nobody would remove this member.
+	list := sim.checks.lists.latest()
+	noRoom := sim.params.changesMembers() && len(list.Members)-list.Voters() == consensus.MaxLearners
+	if list.Slot != 0 && (!isListed(list, lost) || noRoom) {
 		h.switchOff("switched off: its member has been removed, or the list has no room for a learner")
 		return
 	}

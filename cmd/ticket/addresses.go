@@ -58,13 +58,20 @@ func parseServer(text string) (url.URL, error) {
 		text = withScheme("http", text)
 	}
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https" || strings.ContainsAny(u.Host, `;"'=`) {
+	if err != nil || !isUsableHost(u.Host) || u.User != nil || u.Scheme != "http" && u.Scheme != "https" {
 		return url.URL{}, errors.New("expected HOST:PORT or http://HOST:PORT, with commas between several")
 	}
 	if u.Port() != "" {
 		err = clientenv.CheckPort(u.Port())
 	}
 	return url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.TrimRight(u.Path, "/")}, err
+}
+
+// isUsableHost reports whether requests can be sent to the host of a parsed URL. Package url
+// reads some IPv6 zones that it cannot read again once it has written them.
+func isUsableHost(host string) bool {
+	_, err := url.Parse((&url.URL{Scheme: "http", Host: host}).String())
+	return err == nil && host != "" && !strings.ContainsAny(host, `;"'=`)
 }
 
 func withScheme(scheme, address string) string {

@@ -10,7 +10,7 @@ import (
 
 // FuzzServerAddress: what --http accepts is a URL that names the same server when it is used.
 func FuzzServerAddress(f *testing.F) {
-	for _, text := range []string{"127.0.0.1:5280", "https://locks.example/status?x", "[fe80::1%eth0]:5280", "http://u:p@a", "a:0"} {
+	for _, text := range []string{"127.0.0.1:5280", "https://locks.example/status?x", "[fe80::1%eth0]:5280", "http://u:p@a", "a:0", "[::%\x81]"} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -222,6 +222,23 @@ func TestCommandsOfRules3PanicUnderRules2(t *testing.T) {
 	}
 }
 
+// A request has one encoding, so what AppendRequest never writes is damage.
+func TestACallThatIsNeverWrittenIsRefused(t *testing.T) {
+	for what, change := range map[string]struct{ at, to int }{
+		"a flag of 2":    {requestHeadLen, 2},
+		"a call ID of 0": {requestHeadLen + 1, 0},
+	} {
+		call := AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, keysOf("key"), nil, true, CallID{7}})
+		if _, err := Decode(call); err != nil {
+			t.Fatal(err)
+		}
+		call[change.at] = byte(change.to)
+		if _, err := Decode(call); err == nil {
+			t.Errorf("a call with %s is accepted", what)
+		}
+	}
+}
+
 // A batch that ends early is refused wherever it ends.
 func TestTruncatedCommandIsRefused(t *testing.T) {
 	key := []byte("key")
@@ -263,6 +280,8 @@ func FuzzBatch(f *testing.F) {
 	f.Add(AppendReleaseSet(AppendAcquireSet(nil, 1, 2, 3, 4, set), 1, 2, 1, set))
 	f.Add(AppendAcquireSet(AppendRevoke(AppendAcquireSet(nil, 1, 2, 3, 4, set[1:]), 1, 1, key), 1, 2, 3000, 4, set[:2]))
 	f.Add(bytes.Join(sharingCommands(), nil))
+	f.Add(AppendReleaseLater(AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, set[2:], nil, true, CallID{7}}), 1, 1, 5, key))
+	f.Add(AppendRejection(AppendRequest(nil, 1, &Request{2, 3, 4, 1, 0, set, []byte("note"), true, CallID{}}), 2, set, []byte("note")))
 	f.Fuzz(func(t *testing.T, batch []byte) {
 		commands, err := Decode(batch)
 		if err != nil {
@@ -297,6 +316,8 @@ func FuzzBatch(f *testing.F) {
 				again = AppendForce(again, c.Conn, c.Token, key)
 			case opIdentify:
 				again = AppendIdentify(again, c.Conn, c.Address, c.SecretName)
+			case opRejection:
+				again = AppendRejection(again, c.Conn, keysOf(c.Set...), []byte(c.Note))
 			case opDrain:
 				again = AppendDrain(again)
 			case opClock:
@@ -308,8 +329,9 @@ func FuzzBatch(f *testing.F) {
 		if !bytes.Equal(again, batch) {
 			t.Fatalf("%x is read and written as %x", batch, again)
 		}
-		table := New()
-		table.Start(0, roomy(len(batch)%2 == 0))
+		table, settings := New(), roomy(len(batch)%2 == 0)
+		settings.Version = Version // earlier rules do not have all commands
+		table.Start(0, settings)
 		table.Apply(1, batch, &discard{})
 		table.Apply(70_000_000_000_000, batch, &discard{})
 		equalDigests(t, "restored", table, copyOf(t, table))

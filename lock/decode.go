@@ -87,6 +87,9 @@ func (c *command) decode(b []byte) int {
 	}
 	c.since = l.since
 	c.decodeHead(b)
+	if c.call != nil && (b[requestHeadLen] > 1 || *c.call == CallID{}) { // AppendRequest writes neither
+		return 0
+	}
 	switch l.keys {
 	case 1: // no text follows
 		c.keys.count = 1

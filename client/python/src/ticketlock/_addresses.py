@@ -27,9 +27,13 @@ class Endpoint(NamedTuple):
     def is_called(self, address: str | None) -> bool:
         return address in (self.address, self.numeric)
 
+    def is_another_machine(self, other: "Endpoint") -> bool:
+        """Compare two endpoints of one name. Its IPv4 and IPv6 address, as with localhost, count as one machine."""
+        return other.family == self.family and other.numeric != self.numeric
+
     def shares_name(self, address: str, endpoints: list["Endpoint"]) -> bool:
-        """Report whether the address also stands for another machine. Its IPv4 and IPv6 address count as one."""
-        return any(e.address == address and e.family == self.family and e.numeric != self.numeric for e in endpoints)
+        """Report whether the address also stands for another machine."""
+        return any(e.address == address and self.is_another_machine(e) for e in endpoints)
 
     def __str__(self) -> str:
         return self.address if self.address == self.numeric else f"{self.address} ({self.numeric})"

@@ -28,8 +28,7 @@ class Lookout:
             current.endpoint == leader or (not current.ready and time - current.dialled_at > DIAL_TIME)
         ):
             current.close(Disconnected("no longer needed"))
-        # A name's address in the other family, as with localhost, is most likely the same machine.
-        others = [e for e in endpoints if e != leader and (e.address != leader.address or e.family == leader.family)]
+        others = [e for e in endpoints if e.address != leader.address or leader.is_another_machine(e)]
         if self.connection or not others:
             return math.inf
         if time >= self._next_dial:

@@ -329,11 +329,23 @@ func FuzzBatch(f *testing.F) {
 		if !bytes.Equal(again, batch) {
 			t.Fatalf("%x is read and written as %x", batch, again)
 		}
-		table, settings := New(), roomy(len(batch)%2 == 0)
-		settings.Version = Version // earlier rules do not have all commands
-		table.Start(0, settings)
-		table.Apply(1, batch, &discard{})
-		table.Apply(70_000_000_000_000, batch, &discard{})
-		equalDigests(t, "restored", table, copyOf(t, table))
+		for version := max(ExtendedVersion, versionNeeded(batch)); version <= Version; version++ {
+			table, settings := New(), roomy(len(batch)%2 == 0)
+			settings.Version = version
+			table.Start(0, settings)
+			table.Apply(1, batch, &discard{})
+			table.Apply(70_000_000_000_000, batch, &discard{})
+			equalDigests(t, fmt.Sprint("restored under rules ", version), table, copyOf(t, table))
+		}
 	})
+}
+
+// versionNeeded returns the oldest rules that have all commands of a valid batch.
+func versionNeeded(batch []byte) (version uint32) {
+	for len(batch) > 0 {
+		var c command
+		batch = batch[c.decode(batch):]
+		version = max(version, uint32(c.since))
+	}
+	return version
 }

@@ -176,7 +176,9 @@ func (h *host) handleHello(from *host, hello consensus.Hello, program node.Progr
 		// stale once a later vote has overtaken it. That can't happen on a real connection.
 		if !h.sim.params.Network.Ordered {
 			h.sim.checks.calm.excuse(h.sim)
-			h.sim.checks.handedOver.excuse(h.sim)
+			if from.isMember() && !from.onCopy { // a copy or a removed member is no part of the majority
+				h.sim.checks.handedOver.excuse(h.sim)
+			}
 		}
 		h.reject(from, conn, err)
 		return

@@ -314,8 +314,8 @@ ci: test-programs ## what CI runs, and how long each part took
 nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, browser, containers
 	@.ci/install chromium tmux zsh fish groff=groff-base promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
 	@.ci/parts "build mutants bench-guard"
-	@NIGHTLY=1 TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen jepsen-members"
+	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen jepsen-members" "sim explore"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
 	  "conformance-full proxies shedlock jepsen-canary bank deploy-check image-check kubernetes-check" \
 	  "report-browser test compat race-tools" \
-	  "python-frameworks installed fencing-all fuzz sim explore lint-other random-mutants"
+	  "python-frameworks installed fencing-all fuzz lint-other random-mutants"

@@ -101,9 +101,9 @@ final class Credentials {
     static List<String> spellingsIn(String text) {
         for (String line : text.split("\r*(\n|\\z)")) {
             String written = line.startsWith(BYTE_ORDER_MARK) ? line.substring(BYTE_ORDER_MARK.length()) : line;
-            String trimmed = written.replaceAll("^\\s+|\\s+$", "");
+            String trimmed = written.replaceAll("^\\s+|\\s+\\z", ""); // $ would also match before a last byte of 0x85
             if (!trimmed.isEmpty() && !trimmed.startsWith("#")) {
-                String bare = trimmed.replaceFirst("(?s)^([\"'])(.+)\\1$", "$2");
+                String bare = trimmed.replaceFirst("(?s)^([\"'])(.+)\\1\\z", "$2");
                 return bare.equals(written) ? List.of(line) : Stream.of(line, written, trimmed, bare).distinct().toList();
             }
         }

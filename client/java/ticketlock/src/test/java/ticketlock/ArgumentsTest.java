@@ -92,4 +92,11 @@ class ArgumentsTest {
         assertEquals(List.of("one"), Credentials.spellingsIn(" # comment\r\n\r\none\r\ntwo"));
         assertEquals(List.of("\"#one\" ", "\"#one\"", "#one"), Credentials.spellingsIn("\"#one\" \r\n"));
     }
+
+    @Test
+    void onlyCrAndLfEndTheLineOfASecret() {
+        for (String secret : List.of("one \205", "\"one\"\205")) {
+            assertEquals(List.of(secret), Credentials.spellingsIn(secret + "\n"));
+        }
+    }
 }

@@ -287,9 +287,10 @@ export class Pool {
     }
     // The announcement may be out of date, and leaving a live leader would cost waiters their positions.
     for (const connection of this.connections) {
-      const isNamed = connection.endpoint === named && named.server.endpoints.length === 1;
+      const { endpoint } = connection;
+      const isNamed = named?.server.endpoints.includes(endpoint) && !named.server.endpoints.some((each) => endpoint.isAnotherMachine(each));
       const challenged = !isNamed && connection.level > Level.Basic && connection.challenge(MIN_ANSWER_TIME);
-      if (challenged && !named && connection.endpoint.server.endpoints.length > 1) {
+      if (challenged && !named && endpoint.server.endpoints.length > 1) {
         void this.spareIfAnnounced(connection, address);
       }
     }

@@ -67,6 +67,16 @@ test("a slow leader is left only if another one is announced", limit, async (t) 
   await until(() => near.destroyed);
 });
 
+test("a slow leader is kept if its given name is announced, which has an IPv4 and an IPv6 address", limit, async (t) => {
+  const { a } = await holdBehindName(t, [A, `::ffff:${A}`]);
+  for (const { near, far } of a.links) {
+    far.unpipe(near);
+    near.write(`Llocks.test:${a.port}\n`);
+  }
+  await sleep(3 * MIN_ANSWER_TIME);
+  assert.ok(a.links.every(({ near }) => !near.destroyed));
+});
+
 for (const name of ["all.test", "locks.test"]) {
   test(`a slow leader is left if ${name} is announced, which stands for several machines`, limit, async (t) => {
     const { a, b } = await holdBehindName(t, [A, B]);

@@ -130,6 +130,12 @@ final class Pool {
         return one.getAddress().getClass() == other.getAddress().getClass() && !one.equals(other);
     }
 
+    /** Returns whether the endpoint's name also stands for another machine. */
+    private boolean sharesName(Endpoint own) {
+        return directory.endpoints().stream()
+                .anyMatch(other -> other.address == own.address && isAnotherMachine(other.socketAddress, own.socketAddress));
+    }
+
     private void dial(Endpoint endpoint, long now) {
         if (endpoint.dial == null) {
             directory.refresh(now);
@@ -237,7 +243,8 @@ final class Pool {
         // cost them their positions in the queues. So its connection ends only if it redirects a probe or does not answer it.
         boolean challenged = false;
         for (Connection connection : connections) {
-            if (connection.endpoint != named && connection.lastKeys != null && connection.features != Features.BASIC) {
+            boolean isNamed = connection.endpoint == named && !sharesName(named);
+            if (!isNamed && connection.lastKeys != null && connection.features != Features.BASIC) {
                 connection.challengeAsDeposed();
                 challenged = true;
             }

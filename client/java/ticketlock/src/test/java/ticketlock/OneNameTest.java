@@ -324,6 +324,20 @@ class OneNameTest {
         expectLeaderToBeLeft();
     }
 
+    /** Each announcement of the name makes the client presume its next address, so the second comes back to the leader's. */
+    @Test
+    void aSlowLeaderIsLeftWhenTheNameOfAllMembersIsAnnouncedAgain() throws Exception {
+        connectToTwoMembers();
+        Caller<Held> waiter = new Caller<>(request()::acquire);
+        Frame acquire = a.expect('X');
+        a.answer(announce(NAME + ":PORT"), 'N');
+        a.answer(acquire, 'A');
+        waiter.get();
+        announce(NAME + ":PORT");
+        finishLookups();
+        expectLeaderToBeLeft();
+    }
+
     @Test
     void aLateLookupDoesNotSpareALeaderWhoseSuccessorHasBeenAnnouncedSince() throws Exception {
         connectToTwoMembers();

@@ -96,7 +96,8 @@ public final class Held implements AutoCloseable {
 
     /**
      * Runs an action once if the lock is lost before it is released, or if the client is closed first. All actions of a client share
-     * one thread. One that blocks delays the others, but no renewal.
+     * one thread. One that blocks delays the others, but no renewal. If the process can start no thread, they wait until it can, or until
+     * the client is closed. An action that is added after that, and gets no thread, runs in this call.
      */
     public void onLost(Runnable action) {
         Objects.requireNonNull(action, "action");
@@ -106,6 +107,7 @@ public final class Held implements AutoCloseable {
         } finally {
             loop.unlock();
         }
+        router.runStrandedCallbacks();
     }
 
     /** Interrupts the thread on a loss, but never once close has begun, when the thread may be doing something else. */

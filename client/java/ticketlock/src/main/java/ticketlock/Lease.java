@@ -158,7 +158,7 @@ final class Lease {
     }
 
     private void tellOfLoss() {
-        onLost.forEach(router.callbacks::add);
+        onLost.forEach(router::callBack);
         onLost.clear();
     }
 

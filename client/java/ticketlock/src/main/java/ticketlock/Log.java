@@ -37,11 +37,8 @@ final class Log {
         worker.flush();
     }
 
+    /** A line that gets no thread is written with the next one. */
     private void write(String line) {
-        try {
-            worker.add(() -> logger.log(Level.WARNING, line));
-        } catch (OutOfMemoryError e) {
-            return; // the process is at its limit on threads; the line stays queued, and is written with the next one
-        }
+        worker.add(() -> logger.log(Level.WARNING, line));
     }
 }

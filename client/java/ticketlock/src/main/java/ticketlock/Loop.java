@@ -31,6 +31,8 @@ final class Loop {
     private long alarmsMade;
     private List<Thread> toUnpark = new ArrayList<>();
     private Thread thread;
+    /** Whether the loop has ended. Its thread may then still be running the application's code. */
+    private volatile boolean ended;
     private boolean stopped;
     /** When the thread will next look at the alarms; 0 while it is awake or being woken. */
     private long wakesAt;
@@ -91,8 +93,11 @@ final class Loop {
         }
     }
 
-    /** Starts the thread. It runs onJump after a forward jump of the wall clock, and onEnd when it ends, for whatever reason. */
-    void start(Runnable onJump, Runnable onEnd) {
+    /**
+     * Starts the thread. It runs onJump after a forward jump of the wall clock, and onEnd when the loop ends, for whatever reason. Last it
+     * runs afterEnd, without the mutex, so that may block.
+     */
+    void start(Runnable onJump, Runnable onEnd, Runnable afterEnd) {
         thread = threads.start("loop", () -> {
             try (selector) {
                 try {
@@ -102,6 +107,9 @@ final class Loop {
                 }
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
+            } finally {
+                ended = true;
+                afterEnd.run();
             }
         });
     }
@@ -113,7 +121,7 @@ final class Loop {
 
     /** Waits for the end of the client's threads. The caller does not hold the mutex. */
     void join() {
-        Threads.join(thread, Limits.FOREVER);
+        Threads.join(thread, Limits.FOREVER, () -> ended);
         threads.joinAll(Limits.LINGER_TIME);
     }
 

@@ -15,6 +15,8 @@ final class Router {
     private static final long HANDSHAKE_STALL_MIN = 5 * Limits.SECOND;
     /** How often a server that lacks features is dialled again, so that a long-lived client gets to use them. */
     private static final long UPGRADE_CHECK_EVERY = 60 * Limits.SECOND;
+    /** How often callbacks that have got no thread ask for one again. */
+    private static final long CALLBACK_RETRY_EVERY = 100 * Limits.MILLISECOND;
     private static final int TRIES_MAX = 0xFFFF;
 
     /** Says that the server does not lead, and who does. */
@@ -31,11 +33,12 @@ final class Router {
 
     final Loop loop;
     final Log log;
-    /** Runs the application's actions for lost locks. */
-    final Worker callbacks;
     /** The locks that have not ended. */
     final Set<Lease> leases = new LinkedHashSet<>();
 
+    /** Runs the application's actions for lost locks. */
+    private final Worker callbacks;
+    private final Loop.Alarm callbackRetry;
     private final Pool pool;
     private final Loop.Alarm routing;
     private final Set<Request> active = new LinkedHashSet<>();
@@ -50,18 +53,39 @@ final class Router {
     private long nextUpgradeCheckAt = UPGRADE_CHECK_EVERY;
     private boolean closing;
     private long closesAt;
-    private boolean closed;
+    private volatile boolean closed;
 
     Router(Loop loop, Log log, List<Address> addresses, Resolver resolver, Credentials credentials) {
         this.loop = loop;
         this.log = log;
         callbacks = new Worker(loop.threads, "callbacks", Integer.MAX_VALUE);
+        callbackRetry = loop.newAlarm(this::retryCallbacks);
         pool = new Pool(this, loop, log, addresses, resolver, credentials);
         routing = loop.newAlarm(this::route);
     }
 
     void start() {
-        loop.start(this::checkLeases, this::shutDown);
+        loop.start(this::checkLeases, this::shutDown, this::runStrandedCallbacks);
+    }
+
+    /** Has an action of the application run on another thread, as soon as the process can start one. */
+    void callBack(Runnable action) {
+        if (!callbacks.add(action)) {
+            callbackRetry.setNoLaterThan(loop.clock.now() + CALLBACK_RETRY_EVERY);
+        }
+    }
+
+    private void retryCallbacks() {
+        if (!callbacks.start()) {
+            callbackRetry.set(loop.clock.now() + CALLBACK_RETRY_EVERY);
+        }
+    }
+
+    /** Once the loop has ended, nothing retries, so the callbacks that have no thread get this one. The caller does not hold the mutex. */
+    void runStrandedCallbacks() {
+        if (closed) {
+            callbacks.runStranded();
+        }
     }
 
     static IOException silence() {

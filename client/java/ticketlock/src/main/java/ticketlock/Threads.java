@@ -3,6 +3,7 @@ package ticketlock;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 
 /** Starts the threads of one client, so that closing it can wait for them. Tests replace it. */
 class Threads {
@@ -30,9 +31,14 @@ class Threads {
      * on a monitor, which pins a virtual thread before Java 24.
      */
     static void join(Thread thread, long patience) {
+        join(thread, patience, () -> false);
+    }
+
+    /** Is like the other join, but also returns as soon as enough says so. */
+    static void join(Thread thread, long patience, BooleanSupplier enough) {
         long until = System.nanoTime() + patience;
         boolean interrupted = false;
-        while (thread != Thread.currentThread() && thread.isAlive() && until - System.nanoTime() > 0) {
+        while (thread != Thread.currentThread() && thread.isAlive() && !enough.getAsBoolean() && until - System.nanoTime() > 0) {
             interrupted |= Thread.interrupted();
             LockSupport.parkNanos(thread, Limits.MILLISECOND);
         }

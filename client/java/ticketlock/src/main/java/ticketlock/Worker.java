@@ -19,14 +19,35 @@ final class Worker {
         this.capacity = capacity;
     }
 
-    /** Queues a task, or drops it if too many are queued. */
-    synchronized void add(Runnable task) {
+    /** Queues a task, or drops it if too many are queued. It returns what start does. */
+    synchronized boolean add(Runnable task) {
         if (tasks.size() < capacity) {
             tasks.add(task);
         }
-        if (thread == null) {
-            thread = threads.start(job, this::drain);
+        return start();
+    }
+
+    /** Gives the queued tasks a thread. Returns false if the process is at its limit on threads, and they stay queued. */
+    synchronized boolean start() {
+        if (thread == null && !tasks.isEmpty()) {
+            try {
+                thread = threads.start(job, this::drain);
+            } catch (OutOfMemoryError e) {
+                return false;
+            }
         }
+        return true;
+    }
+
+    /** Runs the tasks that have got no thread on the caller's, which must not hold the loop's mutex. */
+    void runStranded() {
+        synchronized (this) {
+            if (thread != null || tasks.isEmpty()) {
+                return;
+            }
+            thread = Thread.currentThread();
+        }
+        drain();
     }
 
     /** Waits for the queued tasks, but not for one that blocks. */

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
@@ -278,6 +279,52 @@ class OneNameTest {
         clock.now += Limits.SECOND;
         a.answer(a.expect('X'), 'A');
         assertTrue(caller.get().isValid());
+    }
+
+    @Test
+    void aCallbackThatGetsNoThreadCostsNoOtherLockAndIsTriedAgain() throws Exception {
+        setName(a);
+        Held kept = hold();
+        Caller<Held> caller = new Caller<>(request().lease(Duration.ofSeconds(3))::acquire);
+        a.answer(a.expect('X'), 'A');
+        CountDownLatch told = new CountDownLatch(1);
+        caller.get().onLost(told::countDown);
+        outOfThreads = true;
+        clock.now += Limits.SECOND;
+        a.answer(a.expect('P'), 'N');
+        for (int i = 0; i < 2; i++) {
+            awaitRefusalOf("callbacks");
+            hold();
+            outOfThreads = i == 0;
+            pass(Limits.SECOND);
+        }
+        told.await();
+        assertTrue(kept.isValid());
+    }
+
+    /** The callback blocks, which must not keep close from returning. */
+    @Test
+    void closingRunsACallbackThatGetsNoThread() throws Exception {
+        setName(a);
+        CountDownLatch told = new CountDownLatch(1);
+        hold().onLost(() -> {
+            told.countDown();
+            stallIsOver.join();
+        });
+        outOfThreads = true;
+        clock.close(client);
+        told.await();
+    }
+
+    @Test
+    void aCallbackThatIsAddedAfterClosingAndGetsNoThreadRunsAtOnce() throws Exception {
+        setName(a);
+        Held held = hold();
+        clock.close(client);
+        outOfThreads = true;
+        CountDownLatch told = new CountDownLatch(1);
+        Caller.running(() -> held.onLost(told::countDown)).get();
+        told.await();
     }
 
     /** A member that restarts announces the leader when it learns of it. */

@@ -34,6 +34,15 @@ func (s *Store) Probe() {
 	}
 }
 
+// ProbeSpace returns what is available on the store's file system, and its size. Both are 0 if the
+// file system does not know. Call it from the goroutine that calls Probe. Waiting covers it, because
+// a hang here would otherwise stop the probes unnoticed.
+func (s *Store) ProbeSpace() (freeBytes, totalBytes uint64) {
+	s.checking.start()
+	defer s.checking.stop()
+	return s.space()
+}
+
 // checkFiles returns ErrLost unless the directory still holds this store, whole.
 func (s *Store) checkFiles() error {
 	if err := s.files.checkAll(); err != nil {

@@ -42,13 +42,13 @@ func (s *Store) Stats() Stats {
 	for i := range m.Levels {
 		stats.Written.Tables += m.Levels[i].TableBytesFlushed + m.Levels[i].TableBytesCompacted
 	}
-	stats.FreeBytes, stats.TotalBytes = s.Space()
+	stats.FreeBytes, stats.TotalBytes = s.space()
 	return stats
 }
 
-// Space returns what is available on the store's file system, and its size. Both are 0 if the file
+// space returns what is available on the store's file system, and its size. Both are 0 if the file
 // system does not know. It may wait for the disk, and is safe for concurrent use.
-func (s *Store) Space() (freeBytes, totalBytes uint64) {
+func (s *Store) space() (freeBytes, totalBytes uint64) {
 	usage, err := s.opt.FS.GetDiskUsage(s.dir)
 	if err != nil {
 		return 0, 0

@@ -43,7 +43,7 @@ func (h *StoreHealth) Probe(ctx context.Context) {
 }
 
 func (h *StoreHealth) measureSpace() {
-	free, size := h.store.Space()
+	free, size := h.store.ProbeSpace()
 	h.freeBytes.Store(free)
 	h.sizeBytes.Store(size) // last, so that nobody sees a disk that has a size and nothing free
 }

@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ticketing/test/cluster"
-	"ticketing/test/need"
 	"ticketing/test/rawclient"
 )
 
@@ -178,8 +177,8 @@ func TestTheLeadersDiskFails(t *testing.T) {
 	}
 }
 
-// A leader with a stalled disk is replaced within two election timeouts, and follows once the
-// disk recovers.
+// A leader with a stalled disk is replaced, and follows once the disk recovers. How soon it steps
+// down is checked on a fake clock, in consensus.TestAMemberWhoseDiskHangsNeitherLeadsNorStands.
 func TestTheLeadersDiskStalls(t *testing.T) {
 	t.Parallel()
 	c := servingDiskTrio(t, "--election-timeout", patientElection.String())
@@ -189,14 +188,10 @@ func TestTheLeadersDiskStalls(t *testing.T) {
 		c.must(c.Pause(n))
 	} else {
 		c.must(c.disks[n-1].Freeze()) // which first waits for pending writes
-		began := time.Now()
 		c.wait("it loses the lead", func() bool {
 			s, err := c.Status(t.Context(), n)
 			return err == nil && s.Role != "leader"
 		})
-		if took := time.Since(began); took > need.Size(patience, 2*patientElection) { // the real bound needs an idle machine
-			t.Errorf("it led for %v, the election time-out being %v", took, patientElection)
-		}
 	}
 	c.awaitFailover(n)
 	c.grant("meanwhile")

@@ -10,8 +10,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
-
-	"ticketing/test/need"
 )
 
 // stallVariable names a file. While it exists, the server's disk hangs.
@@ -42,14 +40,10 @@ func serveAndStall(t *testing.T) (*process, *fakeSystemd) {
 func TestStopDoesNotWaitForAStalledDisk(t *testing.T) {
 	t.Parallel()
 	s, systemd := serveAndStall(t)
-	began := time.Now()
 	s.signal(syscall.SIGTERM)
 	systemd.await("STOPPING=1")
-	if code := s.exit(); code != exitFailure || strings.Contains(s.Log.String(), "msg=stopped") {
+	if code := s.exit(); code != exitFailure || !strings.Contains(s.Log.String(), "shutdown timed out") || strings.Contains(s.Log.String(), "msg=stopped") {
 		t.Errorf("exit code %d:\n%s", code, &s.Log)
-	}
-	if d := time.Since(began); d > need.Size(patience, 5*time.Second) { // the real bound needs an idle machine
-		t.Errorf("took %v", d)
 	}
 }
 

@@ -29,3 +29,14 @@ func TestOnlyADeliberateSecondSignalSkipsTheDrain(t *testing.T) {
 		})
 	}
 }
+
+// docs/internals/SPEC.md D22. Only a fake clock can show this bound on a busy machine.
+func TestAStopIsCutOffWithinFiveSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		awaitSecondSignal(nil, syscall.SIGTERM)
+		if longest := time.Since(began) + lastLineTimeout; longest >= 5*time.Second {
+			t.Errorf("a stop can take %v", longest)
+		}
+	})
+}

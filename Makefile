@@ -30,7 +30,7 @@ CONCURRENT  := ./server/... ./client ./internal/credentials/... ./internal/logqu
 TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) ./test/lint),$(shell $(GO) list ./...))
 MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
-TAGS        := invariants,canary,browser,compat,fencing,installed,proxies,shedlock
+TAGS        := invariants,benchparts,canary,browser,compat,fencing,installed,proxies,shedlock
 # Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
 FUZZTIME    ?= 100000x
 # The same for the clients in other languages, whose fuzzers are slower.
@@ -183,6 +183,11 @@ bench-guard: build ## check for a large slowdown relative to Redis, for cliffs w
 	@.ci/install redis-server
 	benchmarks/run guard
 
+.PHONY: bench-parts
+bench-parts: need-go ## try the benchmark's parts briefly, with real servers; needs an idle machine
+	@.ci/install redis-server
+	$(TEST) -count=1 -tags benchparts ./benchmarks/compare -run TestThePartsWithRealServers
+
 .PHONY: sim
 sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED (1)
 	$(TEST) ./test/sim -count=1 -run TestRegressionScenariosPass
@@ -313,9 +318,11 @@ ci: test-programs ## what CI runs, and how long each part took
 .PHONY: nightly
 nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, browser, containers
 	@.ci/install chromium tmux zsh fish groff=groff-base promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
-	@.ci/parts "build mutants bench-guard"
+	@.ci/parts "build mutants bench-guard bench-parts"
+	@# The tests sync to the disk, so only a lane that hardly uses it runs beside them.
+	@NIGHTLY=1 .ci/parts test "fuzz lint-other"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen jepsen-members" "sim explore"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
 	  "conformance-full proxies shedlock jepsen-canary bank deploy-check image-check kubernetes-check" \
-	  "report-browser test compat race-tools" \
-	  "python-frameworks installed fencing-all fuzz lint-other random-mutants"
+	  "report-browser compat race-tools random-mutants" \
+	  "python-frameworks installed fencing-all"

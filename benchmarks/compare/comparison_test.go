@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
-	"ticketing/test/need"
 )
 
 // Each figure is a separate median, whichever round it comes from.
@@ -257,60 +256,5 @@ func TestAMissingPeerIsReported(t *testing.T) {
 		if _, err := tryPart(t, empty, name, 0); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v, want %q", name, err, want)
 		}
-	}
-}
-
-func TestThePartsWithRealServers(t *testing.T) {
-	need.Nightly(t)
-	need.Program(t, "redis-server")
-	bin := t.TempDir()
-	_, err1 := output("go", "build", "-o", bin, "../../cmd/ticketd", "../../cmd/ticketbench", "../echoserver",
-		"../httpserver", "../clients/go/httpload", "../clients/go/ours")
-	_, err2 := output("go", "build", "-C", "../etcdserver", "-o", filepath.Join(bin, "etcdserver"), ".")
-	if err := errors.Join(err1, err2); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("REDIS_SERVERS", "redis-server")
-	t.Setenv("BASELINE", filepath.Join(bin, "ticketd"))
-	for name, want := range map[string]int{
-		"memory": 23, "disk": 26, "three": 12, "tls": 6, "latency": 3, "hot": 7, "timeouts": 4, "held": 11, "idle": 3,
-		"failover": 2, "expiry": 1, "catchup": 2, "sizing": 7, "cpu-tls": 2, "paired-memory": 3,
-		"go-wire": 2, "http": 2, "paired-three": 1, "paired-http": 1,
-	} {
-		t.Run(name, func(t *testing.T) {
-			var records results
-			var err error
-			// On a busy machine no pair may finish in a short run, which is then omitted.
-			for length := 150 * time.Millisecond; err == nil && len(records) < want && length < time.Minute; length *= 4 {
-				records, err = tryPart(t, bin, name, length)
-			}
-			if err != nil || len(records) != want {
-				t.Fatalf("%d records, error %v", len(records), err)
-			}
-			for _, r := range records {
-				checkRecord(t, r)
-			}
-			generated(t, writeReport, records, "")
-		})
-	}
-}
-
-func checkRecord(t *testing.T, r record) {
-	t.Helper()
-	complete := len(r.Runs) == 1 && r.P50 <= r.Max && len(r.Curve) > 0 && (r.PairsPerSec > 0 || r.TimedOut > 0)
-	switch r.Load {
-	case callers(64).name: // a library measures no latency
-		complete = r.PairsPerSec > 0
-	case heldMemory, idleMemory:
-		complete = r.ResidentBytes > 1<<20 && r.EmptyBytes > 1<<20 && r.Held+r.Conns > 0
-	case "failover", "expiry", withStore, withEmptyStore:
-		complete = strings.Contains(figures(r.Trial), "p50_ms")
-	}
-	if r.Part == "sizing" || r.Part == "cpu-tls" || strings.HasPrefix(r.Part, "paired-") {
-		complete = r.Trial["resident_bytes_each"] != nil || r.Trial["ratio"] != nil
-	}
-	if !complete || r.Go == "" || r.FsyncUS <= 0 || r.Command == "" ||
-		(r.Rate > 0) != (strings.HasPrefix(r.Load, "open loop") || r.Load == waited.name) || (r.TimedOut > 0) != (r.Part == "timeouts") {
-		t.Errorf("got %+v", r)
 	}
 }

@@ -184,9 +184,9 @@ bench-guard: build ## check for a large slowdown relative to Redis, for cliffs w
 	benchmarks/run guard
 
 .PHONY: bench-parts
-bench-parts: need-go ## try the benchmark's parts briefly, with real servers; needs an idle machine
+bench-parts: need-go need-gcc ## try the benchmark's parts briefly, with real servers; needs an idle machine
 	@.ci/install redis-server
-	$(TEST) -count=1 -tags benchparts ./benchmarks/compare -run TestThePartsWithRealServers
+	CGO_ENABLED=1 $(TEST) -race -count=1 -tags benchparts ./benchmarks/compare -run TestThePartsWithRealServers
 
 .PHONY: sim
 sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED (1)
@@ -320,9 +320,9 @@ nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, 
 	@.ci/install chromium tmux zsh fish groff=groff-base promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
 	@.ci/parts "build mutants bench-guard bench-parts"
 	@# The tests sync to the disk, so only a lane that hardly uses it runs beside them.
-	@NIGHTLY=1 .ci/parts test "fuzz lint-other"
+	@NIGHTLY=1 .ci/parts test fuzz-go
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen jepsen-members" "sim explore"
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
 	  "conformance-full proxies shedlock jepsen-canary bank deploy-check image-check kubernetes-check" \
-	  "report-browser compat race-tools random-mutants" \
-	  "python-frameworks installed fencing-all"
+	  "report-browser compat race-tools lint-other random-mutants" \
+	  "python-frameworks installed fencing-all fuzz-clients"

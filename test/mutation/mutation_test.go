@@ -40,8 +40,10 @@ func TestBugsAreNamedOnlyBelowTest(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && slices.Contains([]string{"test", ".git", ".cache", "bin", "dist", "data"}, name):
+		case entry.IsDir() && slices.Contains([]string{"test", ".git", ".cache", "bin", "data"}, name):
 			return fs.SkipDir
+		case entry.IsDir() && slices.Contains([]string{"dist", "node_modules", "target"}, entry.Name()):
+			return fs.SkipDir // other make targets may be rebuilding these
 		case !entry.Type().IsRegular() || !slices.Contains([]string{".go", ".md", ".txt", ""}, path.Ext(name)):
 			return nil
 		}

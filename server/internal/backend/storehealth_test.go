@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -18,7 +19,7 @@ import (
 // not time, an idle server would stay ready for ever.
 func TestTheStoreTimesEveryOperationOfTheProbes(t *testing.T) {
 	const measurements = 3 // of the free space, with a probe between each two
-	ctx, stop := context.WithCancel(t.Context())
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
 	var opened atomic.Pointer[storage.Store]
 	var measured, others int

@@ -14,6 +14,7 @@ import type { ClientOptions } from "./options.js";
 /** Machines that run tests are often overloaded. */
 const PATIENCE = 60_000;
 const MAX_ROWS = 10_000;
+const MAX_TRIES = 5;
 const HOW_TO_GET_IT =
   "Install the .deb or unpack the archive of a ticketd release, or run `make build` in a clone of its repository, " +
   "which writes bin/ticketd. Then put it on PATH, or set TICKETLOCK_TICKETD to its path.";
@@ -170,8 +171,25 @@ export class TestServer implements AsyncDisposable {
     }
   }
 
-  /** Does not use `fetch`, which tests often replace. */
+  /**
+   * Node writes a request only in a later turn of its event loop. If the process stalls before that, the server closes
+   * the silent connection, so the request is sent again. That is safe, since a release names its token.
+   */
   async #ask(method: string, route: string, query: Record<string, string> = {}): Promise<unknown> {
+    for (let tries = 1; ; tries++) {
+      try {
+        return await this.#askOnce(method, route, query);
+      } catch (error) {
+        const { code } = error as NodeJS.ErrnoException;
+        if ((code !== "ECONNRESET" && code !== "EPIPE") || tries === MAX_TRIES) {
+          throw error;
+        }
+      }
+    }
+  }
+
+  /** Does not use `fetch`, which tests often replace. */
+  async #askOnce(method: string, route: string, query: Record<string, string>): Promise<unknown> {
     if (!this.#ports) {
       throw new Error("the server is stopped");
     }

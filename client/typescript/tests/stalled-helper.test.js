@@ -1,0 +1,31 @@
+// The test server in a process that stands still, as on an overloaded machine or in a debugger.
+const assert = require("node:assert/strict");
+const { subscribe, unsubscribe } = require("node:diagnostics_channel");
+const { test } = require("node:test");
+const { aborted, start } = require("./helpers.js");
+
+/** Longer than the five seconds for which the server waits for an HTTP request. */
+const STALL = 6000;
+
+/** Runs action, and blocks the process between opening its first connection and writing to it. */
+async function withStall(action) {
+  let stalls = 0;
+  const stall = ({ socket }) => {
+    unsubscribe("net.client.socket", stall);
+    socket.prependOnceListener("connect", () => {
+      stalls++;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, STALL);
+    });
+  };
+  subscribe("net.client.socket", stall);
+  const result = await action();
+  assert.equal(stalls, 1);
+  return result;
+}
+
+test("the test server starts and releases a key although the process stalls before a request", async (t) => {
+  const { server, client } = await withStall(() => start(t));
+  const held = await client.tryAcquire("k", { leaseMs: 600_000 });
+  await withStall(() => server.forceRelease("k"));
+  await aborted(held.signal);
+});

@@ -322,7 +322,7 @@ nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, 
 	@# The tests sync to the disk, so only a lane that hardly uses it runs beside them.
 	@NIGHTLY=1 .ci/parts test fuzz-go
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen jepsen-members" "sim explore"
-	@# Only two lanes: a third has so low a priority that its processes stand still for seconds.
+	@# Only two lanes: beside race-tools, the processes of a third stand still for seconds.
 	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
 	  "conformance-full installed proxies shedlock jepsen-canary bank fencing-all deploy-check image-check kubernetes-check" \
 	  "report-browser python-frameworks compat race-tools lint-other fuzz-clients random-mutants"

@@ -195,7 +195,9 @@ export class TestServer implements AsyncDisposable {
     }
     const path = `${route}?${new URLSearchParams(query).toString()}`;
     const options = { host: "127.0.0.1", port: this.#ports.http, method, path, headers: { "Ticketd-Admin": "1" }, agent: false };
-    const [response] = (await once(request(options).end(), "response")) as [NodeJS.ReadableStream & { statusCode: number }];
+    // A reset during the body also makes `text` reject. Without a listener it would end the process.
+    const sent = request(options).on("error", () => undefined).end();
+    const [response] = (await once(sent, "response")) as [NodeJS.ReadableStream & { statusCode: number }];
     const body = await text(response);
     // 409 means that a holder has gone by itself since it was listed.
     if (response.statusCode !== 200 && response.statusCode !== 409) {

@@ -1,4 +1,4 @@
-// The test server in a process that stands still, as on an overloaded machine or in a debugger.
+// The test server repeats an HTTP request whose connection breaks, as on an overloaded machine or in a debugger.
 const assert = require("node:assert/strict");
 const { subscribe, unsubscribe } = require("node:diagnostics_channel");
 const { test } = require("node:test");
@@ -28,4 +28,18 @@ test("the test server starts and releases a key although the process stalls befo
   const held = await client.tryAcquire("k", { leaseMs: 600_000 });
   await withStall(() => server.forceRelease("k"));
   await aborted(held.signal);
+});
+
+test("an error after the headers of a response does not end the process", async (t) => {
+  let resets = 0;
+  const reset = ({ request }) => {
+    unsubscribe("http.client.response.finish", reset);
+    resets++;
+    // Node reports this on the request, and only after the response has been handed over.
+    setImmediate(() => request.emit("error", Object.assign(new Error("read ECONNRESET"), { code: "ECONNRESET" })));
+  };
+  subscribe("http.client.response.finish", reset);
+  const { client } = await start(t);
+  assert.ok(await client.tryAcquire("k"));
+  assert.equal(resets, 1);
 });

@@ -8,7 +8,7 @@ const { join } = require("node:path");
 const { test } = require("node:test");
 const { inspect } = require("node:util");
 const { Client, LockHeldError, LockLostError } = require("ticketlock");
-const { aborted, isFree, start, until } = require("./helpers.js");
+const { aborted, block, isFree, start, until } = require("./helpers.js");
 
 test("bad arguments are refused, and nothing is locked", async (t) => {
   const { client } = await start(t);
@@ -100,8 +100,7 @@ test("a caller's signal ends the wait, reaches the work, and keeps no listener",
 test("work does not start if its lease has ended since the grant arrived", async (t) => {
   const { client } = await start(t);
   await client.withLock("warm", () => {});
-  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 310);
-  const first = client.withLock("a", block);
+  const first = client.withLock("a", () => block(310));
   await client.withLock("b", { leaseMs: 300 }, (held) => assert.ok(held.valid)).catch((error) => assert.ok(!error.cause, error));
   await first;
 });

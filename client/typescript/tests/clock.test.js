@@ -1,7 +1,7 @@
 // A suspend looks like a forward jump of the wall clock. The conformance suite can cause neither.
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
-const { aborted, start, until } = require("./helpers.js");
+const { aborted, block, start, until } = require("./helpers.js");
 
 const HOUR = 3_600_000;
 const leaseMs = HOUR / 2;
@@ -9,10 +9,6 @@ const leaseMs = HOUR / 2;
 function moveWallClock(by) {
   const before = Date.now;
   Date.now = () => before() + by;
-}
-
-function block(ms) {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
 test("a jump beyond the lease makes the lock invalid until a renewal is confirmed", async (t) => {

@@ -2,7 +2,7 @@
 const assert = require("node:assert/strict");
 const { subscribe, unsubscribe } = require("node:diagnostics_channel");
 const { test } = require("node:test");
-const { aborted, start } = require("./helpers.js");
+const { aborted, block, start } = require("./helpers.js");
 
 /** Longer than the five seconds for which the server waits for an HTTP request. */
 const STALL = 6000;
@@ -14,7 +14,7 @@ async function withStall(action) {
     unsubscribe("net.client.socket", stall);
     socket.prependOnceListener("connect", () => {
       stalls++;
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, STALL);
+      block(STALL);
     });
   };
   subscribe("net.client.socket", stall);

@@ -24,6 +24,11 @@ async function until(condition) {
   }
 }
 
+/** Stops the event loop, as synchronous work would. */
+function block(ms) {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
 async function isFree(client, key) {
   const held = await client.tryAcquire(key);
   await held?.release();
@@ -38,4 +43,4 @@ function runNode(t, env, ...args) {
   return { child, nextLine: async () => (await lines.next()).value, exitCode: once(child, "exit").then(([code]) => code) };
 }
 
-module.exports = { aborted, isFree, runNode, start, until };
+module.exports = { aborted, block, isFree, runNode, start, until };

@@ -56,16 +56,33 @@ func reserve(port int) net.Listener {
 	if err != nil {
 		return nil
 	}
-	// A process that is started meanwhile would keep this listener open until its exec.
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
-	ln, err := listen("127.0.0.1", port)
+	fd, err := probe(port)
 	if err != nil {
 		_ = own.Close()
 		return nil
 	}
-	_ = ln.Close()
+	_ = syscall.Close(fd)
 	return own
+}
+
+// probe binds a socket to a port of 127.0.0.1, which fails if a program listens there.
+// The socket itself must not listen. A child process that is forked meanwhile keeps it open
+// for a moment after we close it, and the program that gets the port would find it in use.
+func probe(port int) (fd int, err error) {
+	fd, err = syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return -1, err
+	}
+	syscall.CloseOnExec(fd)
+	err = syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
+	if err == nil {
+		err = syscall.Bind(fd, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}})
+	}
+	if err != nil {
+		_ = syscall.Close(fd)
+		return -1, err
+	}
+	return fd, nil
 }
 
 func listen(host string, port int) (net.Listener, error) {

@@ -68,6 +68,7 @@ func reserve(port int) net.Listener {
 // probe binds a socket to a port of 127.0.0.1, which fails if a program listens there.
 // The socket itself must not listen. A child process that is forked meanwhile keeps it open
 // for a moment after we close it, and the program that gets the port would find it in use.
+// A socket that is only bound does not hinder a program that sets SO_REUSEADDR, as servers do.
 func probe(port int) (fd int, err error) {
 	fd, err = syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 	if err != nil {

@@ -6,7 +6,7 @@ import "ticketing/consensus"
 // there. The simulator has no noise, so every election needs a cause.
 type alwaysCalm struct {
 	excusedUntil Time
-	startedAt    map[*host]Time // of the running processes
+	newSince     map[*host]Time // set by started and by admitted
 }
 
 // excuse allows elections from now until the cluster has settled. Whatever takes the leader
@@ -17,10 +17,18 @@ func (a *alwaysCalm) applies(sim *Simulation) bool {
 	return sim.now >= max(a.excusedUntil, Time(sim.checks.calmFrom()))
 }
 
-func (a *alwaysCalm) started(h *host) { a.startedAt[h] = h.sim.now }
+func (a *alwaysCalm) started(h *host) { a.newSince[h] = h.sim.now }
+
+// admitted is called when a founder's new store replaces its old one without a list. The members
+// have refused its process until now, however long that has been running.
+func (a *alwaysCalm) admitted(sim *Simulation, store consensus.StoreID) {
+	if h := sim.hostOf(store); h != nil {
+		a.newSince[h] = sim.now
+	}
+}
 
 // isNew reports whether the process of h may not have heard of the leader yet.
-func (a *alwaysCalm) isNew(h *host) bool { return h.sim.now < a.startedAt[h]+settling }
+func (a *alwaysCalm) isNew(h *host) bool { return h.sim.now < a.newSince[h]+settling }
 
 // leaves is called when the process of h ends or is asked to. The loss of a follower
 // excuses nothing, as long as a majority is left.

@@ -48,6 +48,7 @@ func (a *alwaysEffective) judge(sim *Simulation, e *consensus.Entry) judgement {
 		a.now = max(a.now, e.Stamp)
 		if e.Kind == consensus.KindReplace {
 			sim.checks.members.replaced(e)
+			sim.checks.calm.admitted(sim, consensus.StoreID(e.Payload[1:]))
 			sim.checks.stats.Replaced++
 		}
 	case start:

@@ -41,7 +41,7 @@ type checks struct {
 func (c *checks) init(sim *Simulation) {
 	c.sim = sim
 	c.handedOver.since = map[*host]Time{}
-	c.calm.startedAt = map[*host]Time{}
+	c.calm.newSince = map[*host]Time{}
 	c.newLog()
 }
 

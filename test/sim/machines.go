@@ -183,10 +183,13 @@ func (sim *Simulation) members() (hosts []*host) {
 	return hosts
 }
 
-// isMember reports whether the store of h is on the latest list.
+// isMember reports whether the store of h is on the latest list. Before the first list, a
+// founder's new store is a member only once its replacement of the old one is chosen.
 func (h *host) isMember() bool {
-	l := h.sim.checks.lists.latest()
-	return l.Slot == 0 || isListed(l, h.store)
+	if l := h.sim.checks.lists.latest(); l.Slot != 0 {
+		return isListed(l, h.store)
+	}
+	return h.sim.checks.members.isCurrent(h.id, h.store)
 }
 
 // memberWith returns the member of l that has a store, if there is one.

@@ -59,7 +59,9 @@ func (s *session) redirectsTo(r *reply, h *host) bool {
 	if s.wire3 && h.id > wire3.SlotsMax {
 		return r.Op == 'M' && r.Slot == wire3.NoSlot && h.leads() // it has no slot, so the client has to try all
 	}
-	return r.Op == 'M' && (h.addresses.Client == r.Text || s.wire3 && int(h.id)-1 == int(r.Slot) && h.isMember())
+	// Until there is a list, a slot names a founder's machine, whichever store it has.
+	hasSlot := h.sim.checks.lists.latest().Slot == 0 || h.isMember()
+	return r.Op == 'M' && (h.addresses.Client == r.Text || s.wire3 && int(h.id)-1 == int(r.Slot) && hasSlot)
 }
 
 // outcomeFrame encodes an outcome for s.

@@ -123,8 +123,8 @@ func (n *network) silence(chosen func(from, to *host) bool) {
 // begins: nothing that comes later may stay behind the clog.
 func (n *network) heal() {
 	n.each(func(from, to *host, l *link) {
-		// A slow message holds up all behind it. Two voters have no way around that link, and nor has a bare majority.
-		heldUp := (n.sim.params.changesMembers() || n.sim.params.BareMajority) && l.last > n.sim.now+settling/2
+		// A slow message or hello holds up all behind it, and must not cut a member off in the calm.
+		heldUp := l.last > n.sim.now+settling/2
 		clogged := l.clogged > n.sim.now || heldUp
 		*l = link{last: l.last, breaks: l.breaks, conn: l.conn, said: l.said, helloAt: l.helloAt, silent: l.silent}
 		if clogged {

@@ -1,6 +1,10 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+
+	"ticketing/consensus"
+)
 
 // After healing nothing waits behind what was wrong before it, a hello no more than a message.
 // Otherwise a member would stay cut off in the calm, however often it dials again.
@@ -39,5 +43,23 @@ func TestHealingALinkDeliversWhatWaited(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// Members wait longer for a silent connection after a large message, which may be past the
+// beginning of the calm. That is their right, and no reason for an alarm.
+func TestSilenceAfterALargeMessageEndsBeforeTheCalm(t *testing.T) {
+	const healAt = 3 * second
+	sim := quietCluster(*firstSeed, healAt)
+	sim.at(healAt-second, func() {
+		sim.network.each(func(from, to *host, _ *link) {
+			ping := consensus.Ping(from.id)
+			ping.Data = make([]byte, bulkBytes)
+			sim.network.send(from, &consensus.Send{To: to.id, Message: ping})
+		})
+	})
+	sim.at(healAt-millisecond, func() { sim.network.silence(func(_, _ *host) bool { return true }) })
+	if f := sim.run(); f != nil {
+		t.Errorf("seed %d: %v", *firstSeed, f)
 	}
 }

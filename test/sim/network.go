@@ -3,7 +3,7 @@ package sim
 import "ticketing/consensus"
 
 // After a message of bulkBytes or more, members may wait bulkIntervals ping intervals before
-// they give up a silent connection, as CONSENSUS.md says.
+// they give up a silent connection, as docs/internals/CONSENSUS.md says.
 const (
 	bulkBytes     = 64 << 10
 	bulkIntervals = 20
@@ -156,7 +156,7 @@ func (n *network) heal() {
 	n.sim.after(settling/2, n.endPermittedSilence)
 }
 
-// endPermittedSilence ends the silent connections that a member may keep into the calm because
+// endPermittedSilence ends the silent connections that a member may keep after the faults because
 // of a large message. All others it should have given up by now.
 func (n *network) endPermittedSilence() {
 	n.each(func(from, to *host, l *link) {

@@ -40,19 +40,30 @@ type Options struct {
 // NewAuthority makes an authority that lasts for a year.
 func NewAuthority() *Authority { return NewAuthorityFor(365 * 24 * time.Hour) }
 
-// NewAuthorityFor makes an authority whose own certificate ends after that time.
-func NewAuthorityFor(lifetime time.Duration) *Authority {
+// NewAuthorityFor makes an authority that is a year old, and whose own certificate ends after that time.
+func NewAuthorityFor(left time.Duration) *Authority { return newAuthority("test authority", left, nil) }
+
+// Intermediate makes an authority below a that is a year old, and whose own certificate ends after that time.
+func (a *Authority) Intermediate(left time.Duration) *Authority {
+	return newAuthority("intermediate of "+a.cert.Subject.CommonName, left, a)
+}
+
+// newAuthority makes a root if parent is nil.
+func newAuthority(name string, left time.Duration, parent *Authority) *Authority {
 	a := &Authority{key: newKey()}
 	template := &x509.Certificate{
 		SerialNumber:          serial(),
-		Subject:               pkix.Name{CommonName: "test authority"},
-		NotBefore:             time.Now().Add(-time.Hour),
-		NotAfter:              time.Now().Add(lifetime),
+		Subject:               pkix.Name{CommonName: name},
+		NotBefore:             time.Now().AddDate(-1, 0, 0),
+		NotAfter:              time.Now().Add(left),
 		IsCA:                  true,
 		BasicConstraintsValid: true,
 		KeyUsage:              x509.KeyUsageCertSign,
 	}
-	der := must(x509.CreateCertificate(rand.Reader, template, template, a.key.Public(), a.key))
+	if parent == nil {
+		parent = &Authority{cert: template, key: a.key}
+	}
+	der := must(x509.CreateCertificate(rand.Reader, template, parent.cert, a.key.Public(), parent.key))
 	a.cert = must(x509.ParseCertificate(der))
 	a.PEM = block("CERTIFICATE", der)
 	return a

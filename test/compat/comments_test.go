@@ -16,7 +16,7 @@ import (
 	"ticketing/test/cluster"
 )
 
-// The releases send the first line of a secret file even if it starts with #. This follows
+// Releases 1.0.0 and 1.1.0 send the first line of a secret file even if it starts with #. This follows
 // the steps by which docs/SECURITY.md and the server's error lead away from such a file.
 // The members are upgraded as early as those allow.
 func TestASecretFileThatBeginsWithACommentIsChangedWithoutAnOutage(t *testing.T) {
@@ -27,7 +27,7 @@ func TestASecretFileThatBeginsWithACommentIsChangedWithoutAnOutage(t *testing.T)
 		step2  = "new\n#old\n\"#old\"\n"
 		step3  = "new\n"
 	)
-	for _, release := range cluster.Releases {
+	for _, release := range []cluster.Release{cluster.Release100, cluster.Release110} {
 		t.Run(release.Name, func(t *testing.T) {
 			t.Parallel()
 			oldServer, newServer := release.Program(t, "ticketd"), cluster.Build(t, "ticketing/cmd/ticketd")

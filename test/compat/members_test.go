@@ -19,7 +19,7 @@ import (
 // A cluster of a release replaces a machine, grows to five and shrinks to three. A standalone server of a
 // release grows to three, and then loses its first machine.
 func TestAnUpgradedDeploymentChangesItsMembers(t *testing.T) {
-	fromEachRelease(t, func(t *testing.T, d *deployment, released version) {
+	fromEach(t, beforeRules4, func(t *testing.T, d *deployment, released version) {
 		l := startLoad(d)
 		if d.cluster == nil {
 			growStandalone(l, released)

@@ -30,6 +30,7 @@ type version struct{ cluster.Release }
 var (
 	release100 = version{cluster.Release100}
 	release110 = version{cluster.Release110}
+	release120 = version{cluster.Release120}
 	today      = version{cluster.Release{Name: "today", Rules: rules4}}
 )
 
@@ -45,10 +46,17 @@ func releases(rules int) (all []version) {
 	return all
 }
 
+// beforeRules4 are the releases whose stores have a switch ahead of them, and whose members cannot change.
+var beforeRules4 = []version{release100, release110}
+
 // forEachRelease runs test once for each release, in parallel.
 func forEachRelease(t *testing.T, test func(t *testing.T, released version)) {
+	forEach(t, releases(rules2), test)
+}
+
+func forEach(t *testing.T, versions []version, test func(t *testing.T, released version)) {
 	t.Parallel()
-	for _, released := range releases(rules2) {
+	for _, released := range versions {
 		t.Run(released.Name, func(t *testing.T) {
 			t.Parallel()
 			test(t, released)

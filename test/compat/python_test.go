@@ -58,12 +58,10 @@ with lock("job", wait=0) as held:
     print(held.token)
 `
 	t.Parallel()
-	for _, released := range releases(rules3) { // the package has never worked without them
-		cmd := exec.CommandContext(patiently(t), "python3", "-B", "-c", script)
-		cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(today.source(t), "client", "python", "src"),
-			"TICKET_ADDR="+released.serveRules3(t).Addr)
-		if got, want := string(output(t, "", cmd)), fmt.Sprintf("%d\nheld\nunsupported\n%d\n", nthToken(1), nthToken(2)); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
+	cmd := exec.CommandContext(patiently(t), "python3", "-B", "-c", script)
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(today.source(t), "client", "python", "src"),
+		"TICKET_ADDR="+release110.serveRules3(t).Addr) // the package has never worked without rules 3
+	if got, want := string(output(t, "", cmd)), fmt.Sprintf("%d\nheld\nunsupported\n%d\n", nthToken(1), nthToken(2)); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -25,7 +25,7 @@ func (v version) serveNewestRules(t *testing.T) *cluster.Server {
 }
 
 func TestGoClientWithoutRules4(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, released version) {
+	forEach(t, beforeRules4, func(t *testing.T, released version) {
 		ctx, s := patiently(t), released.serveNewestRules(t)
 		c, err := client.Dial(ctx, []string{s.Addr})
 		must(t, err)
@@ -52,7 +52,7 @@ func TestGoClientWithoutRules4(t *testing.T) {
 
 func TestRunWithoutRules4WaitsInsteadOfReleasingLater(t *testing.T) {
 	const atLeast = 700 * time.Millisecond
-	forEachRelease(t, func(t *testing.T, released version) {
+	forEach(t, beforeRules4, func(t *testing.T, released version) {
 		s := released.serveNewestRules(t)
 		cmd, began := today.ticket(t, s, "run", "job", "--at-least", atLeast.String(), "--no-linger", "--", "true"), time.Now()
 		if r := run(t, cmd); r.end != succeeded || time.Since(began) < atLeast {

@@ -13,7 +13,7 @@ import (
 	"ticketing/test/cluster"
 )
 
-// Each release has rules of its own, from which a store switches straight to today's.
+// From older rules, a store switches straight to today's.
 const (
 	rules2 = 2
 	rules3 = 3
@@ -33,9 +33,9 @@ func inBothModes(t *testing.T, v version, test func(*testing.T, *deployment)) {
 	runInBothModes(t, v, test)
 }
 
-// fromEachRelease is inBothModes for each release.
-func fromEachRelease(t *testing.T, test func(t *testing.T, d *deployment, released version)) {
-	forEachRelease(t, func(t *testing.T, released version) {
+// fromEach is inBothModes for each of the versions.
+func fromEach(t *testing.T, versions []version, test func(t *testing.T, d *deployment, released version)) {
+	forEach(t, versions, func(t *testing.T, released version) {
 		runInBothModes(t, released, func(t *testing.T, d *deployment) { test(t, d, released) })
 	})
 }
@@ -55,7 +55,7 @@ func runInBothModes(t *testing.T, v version, test func(*testing.T, *deployment))
 }
 
 func TestReleaseCanTakeOverBeforeTheSwitch(t *testing.T) {
-	fromEachRelease(t, func(t *testing.T, d *deployment, released version) {
+	fromEach(t, beforeRules4, func(t *testing.T, d *deployment, released version) {
 		l := startLoad(d)
 		// The log alone comes first, since a snapshot would hide the entries before it.
 		for _, snapshot := range []bool{false, true} {
@@ -74,7 +74,7 @@ func TestReleaseCanTakeOverBeforeTheSwitch(t *testing.T) {
 }
 
 func TestUpgradeCommandSwitches(t *testing.T) {
-	fromEachRelease(t, func(t *testing.T, d *deployment, released version) {
+	fromEach(t, beforeRules4, func(t *testing.T, d *deployment, released version) {
 		l := startLoad(d)
 		d.startAll(today.server(t, "--stay-on-version"))
 		wantSwitchPending(d, released)
@@ -92,7 +92,7 @@ func TestUpgradeCommandSwitches(t *testing.T) {
 }
 
 func TestWaiterKeepsItsPlaceThroughTheSwitch(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, released version) {
+	forEach(t, beforeRules4, func(t *testing.T, released version) {
 		d := newStandalone(t, t.TempDir()) // in a cluster any election empties the queues
 		d.startAll(released.server(t, "--token-floor", tokenFloor))
 		d.writeEntry(d.client())
@@ -148,7 +148,7 @@ func TestAutomaticSwitchWaitsForLastNodeAndDelay(t *testing.T) {
 }
 
 func TestUpgradeIsRefusedWhileAMemberIsDownOrOld(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, released version) {
+	forEach(t, beforeRules4, func(t *testing.T, released version) {
 		d := newCluster(t, released)
 		d.startNew(released)
 		l, odd := startLoad(d), d.nodes[2]
@@ -172,14 +172,14 @@ func TestUpgradeIsRefusedWhileAMemberIsDownOrOld(t *testing.T) {
 
 func TestNewStoreStartsWithNewestRules(t *testing.T) {
 	inBothModes(t, today, func(t *testing.T, d *deployment) {
-		for _, released := range releases(rules2) {
+		for _, released := range beforeRules4 {
 			wantReleaseRefusesStores(d, released)
 		}
 	})
 }
 
 func TestNewClusterWithAnOldMemberStartsWithOldRules(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, released version) {
+	forEach(t, beforeRules4, func(t *testing.T, released version) {
 		d := newCluster(t, released)
 		d.nodes[0].start(today.server(t))
 		d.nodes[1].start(today.server(t))

@@ -113,7 +113,7 @@ func awaitLog(n *node, text string) {
 }
 
 func TestNewStoreThatAReleaseRuinedWithTheHighestFloorServesAgain(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, released version) {
+	forEach(t, beforeRules4, func(t *testing.T, released version) {
 		earlier := newStandalone(t, t.TempDir())
 		earlier.startNew(released)
 		before, d := mustGrant(earlier), newStandalone(t, t.TempDir())
@@ -152,7 +152,7 @@ func wantHeld(d *deployment, token uint64) {
 // Tokens that were issued can't be taken back, so these stores keep their locks and grant
 // only what is left. The flag stays, as it would in a settings file.
 func TestStoreThatAReleaseBroughtNearTheLastTokenOpens(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, released version) {
+	forEach(t, beforeRules4, func(t *testing.T, released version) {
 		for _, mode := range []string{"standalone", "cluster"} {
 			t.Run(mode, func(t *testing.T) {
 				const floor = math.MaxUint64 - 2

@@ -50,7 +50,7 @@ func BenchmarkRejoin(b *testing.B) {
 }
 
 func TestAJoinAmongReleasesSaysWhatToDo(t *testing.T) {
-	for _, release := range cluster.Releases {
+	for _, release := range []cluster.Release{cluster.Release100, cluster.Release110} {
 		c, err := cluster.New(cluster.Options{Program: release.Program(t, "ticketd"), Nodes: members, Dir: t.TempDir()})
 		if err != nil {
 			t.Fatal(err)

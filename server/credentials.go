@@ -90,6 +90,12 @@ func (k *Credentials) watcher(set *metrics.Set, log *slog.Logger) *credentials.W
 		set.NewGauge(`ticketd_certificate_expiry_timestamp_seconds{flag="`+flag+`"}`, func() float64 {
 			return float64(c.Get().Leaf.NotAfter.Unix())
 		})
+		set.NewGauge(`ticketd_certificate_chain_expiry_timestamp_seconds{flag="`+flag+`"}`, func() float64 {
+			return float64(c.Get().ChainExpires().Unix())
+		})
+		set.NewGauge(`ticketd_certificate_chain_warning_timestamp_seconds{flag="`+flag+`"}`, func() float64 {
+			return float64(c.Get().ChainWarnFrom().Unix())
+		})
 	}
 	return w
 }

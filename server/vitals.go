@@ -2,7 +2,6 @@ package server
 
 import (
 	"cmp"
-	"crypto/x509"
 	"fmt"
 	"math"
 	"runtime/metrics"
@@ -62,9 +61,10 @@ func (c *Config) sharedSettings() map[string]string {
 func (k *Credentials) certificates() []api.Certificate {
 	list := []api.Certificate{}
 	for flag, file := range k.certificateFiles() {
-		c := file.Get()
-		for i, cert := range append([]*x509.Certificate{c.Leaf}, c.Issuers...) {
-			list = append(list, api.Certificate{Flag: flag, CA: i > 0, Subject: cert.Subject.String(), Issuer: cert.Issuer.String(), Expires: cert.NotAfter})
+		for i, cert := range file.Get().Chain() {
+			list = append(list, api.Certificate{
+				Flag: flag, CA: i > 0, Subject: cert.Subject.String(), Issuer: cert.Issuer.String(), ValidFrom: cert.NotBefore, Expires: cert.NotAfter,
+			})
 		}
 	}
 	return list

@@ -224,9 +224,9 @@ func TestDoctorFindsSettingsRightsAndSecretsThatDiffer(t *testing.T) {
 	s.awaitFindings("secrets_differ: Node 2 refuses this command", "secrets_differ: Node 3 refuses this command")
 }
 
-// withTLS gives a member a certificate for both clients and members.
+// withTLS gives a member a certificate for both clients and members, issued 90 days ago.
 func withTLS(t *testing.T, cfg *server.Config, ca *certtest.Authority, ends time.Duration) (pair credentials.Pair) {
-	cert, key := ca.Issue(certtest.Options{Ends: ends})
+	cert, key := ca.Issue(certtest.Options{Begins: -90 * day, Ends: ends})
 	pair = credentials.Pair{Cert: privateFile(t, string(cert)), Key: privateFile(t, string(key))}
 	cfg.Credentials.TLS, cfg.TLSOnly = must(credentials.ForClients(pair, "")), true
 	if cfg.Member != nil {

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/cluster"
@@ -100,6 +102,25 @@ func TestVersionsOfTLS(t *testing.T) {
 	}
 }
 
+// The released metric keeps to the server's own certificate, and those of the chain see the intermediate.
+func TestAnIntermediateThatExpiresFirstIsReported(t *testing.T) {
+	t.Parallel()
+	const day = 24 * hour
+	root := certtest.NewAuthority()
+	intermediate := root.Intermediate(20 * day)
+	cert, key := intermediate.Issue(certtest.Options{Ends: 90 * day})
+	files := issue(t, root, certtest.Options{})
+	files.write(append(cert, intermediate.PEM...), key)
+	s := serve(t, append(files.args(), "--memory", "--listen-tls", "127.0.0.1:0")...)
+	s.awaitLog("CA certificate expires soon")
+	for name, want := range map[string]time.Duration{"expiry": 90 * day, "chain_expiry": 20 * day, "chain_warning": -10 * day} {
+		at, err := strconv.ParseFloat(s.metric("ticketd_certificate_"+name+`_timestamp_seconds{flag="tls-cert"}`), 64)
+		if got := time.Until(time.Unix(int64(at), 0)).Round(day); err != nil || got != want {
+			t.Errorf("%s is in %v, want %v (%v)", name, got, want, err)
+		}
+	}
+}
+
 // A certificate is reloaded when its files change, and at once on SIGHUP. A mismatched pair is
 // ignored, and open connections stay open.
 func TestACertificateIsRenewed(t *testing.T) {
@@ -133,7 +154,7 @@ func TestACertificateIsRenewed(t *testing.T) {
 	if got := s.metric(`ticketd_certificate_expiry_timestamp_seconds{flag="tls-cert"}`); got <= expiry {
 		t.Errorf("it expires at %s, the one before at %s", got, expiry)
 	}
-	files.write(old.Issue(certtest.Options{}))
+	files.write(old.Issue(certtest.Options{Begins: -24 * hour}))
 	s.signal(syscall.SIGHUP)
 	s.until("the certificate is renewed again", func() bool { return strings.Count(s.Log.String(), ": reloaded") == 2 })
 	s.awaitLog("certificate expires soon")

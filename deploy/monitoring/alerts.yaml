@@ -165,10 +165,14 @@ groups:
           summary: "{{ $labels.instance }} could not reload {{ $labels.flag }} and is still using the previous credentials"
           runbook: docs/SECURITY.md#rotating-secrets-and-certificates
       - alert: TicketdCertificateExpires
-        expr: ticketd_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        # The second part is for releases before 1.3.0, which lack the first metric.
+        expr: >-
+          ticketd_certificate_chain_warning_timestamp_seconds <= time()
+          or (ticketd_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          unless ticketd_certificate_chain_warning_timestamp_seconds)
         labels: {severity: warning}
         annotations:
-          summary: "the {{ $labels.flag }} certificate of {{ $labels.instance }} has expired or expires within two weeks"
+          summary: "the {{ $labels.flag }} certificate of {{ $labels.instance }}, or that of a CA above it, has expired or expires soon"
           runbook: docs/SECURITY.md#rotating-secrets-and-certificates
       - alert: TicketdRequestsSlow
         expr: histogram_quantile(0.99, rate(ticketd_request_duration_seconds_bucket[5m])) > 0.25

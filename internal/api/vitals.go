@@ -50,6 +50,8 @@ type Certificate struct {
 	Subject string    `json:"subject"`
 	Issuer  string    `json:"issuer"`
 	Expires time.Time `json:"expires"`
+	// ValidFrom is zero if the server is of a release before 1.3.0.
+	ValidFrom time.Time `json:"valid_from,omitzero"`
 }
 
 // The values in Status.Settings of a flag that is a switch or names a file.

@@ -66,7 +66,17 @@ func TestWhereEachCheckBegins(t *testing.T) {
 			"warning certificate: The certificate of node 3 (--tls-cert) expires in 14 days, on 2030-01-15 00:00 UTC."},
 		"an expired certificate": {func(v views) { v[2].Vitals.Certificates[0].Expires = now.Add(-time.Second) }, "critical certificate: "},
 		"a CA": {func(v views) { v[2].Vitals.Certificates[1].Expires = now.Add(30 * day) },
-			`warning certificate: The CA certificate "CN=ca" of node 3 expires in 30 days`},
+			`warning certificate: The CA certificate "CN=ca" of node 3 expires in 30 days, on 2030-01-31 00:00 UTC. Every certificate that it has signed ends with it. Get a new intermediate`},
+		"a short-lived certificate": {func(v views) {
+			v[2].Vitals.Certificates[0].ValidFrom, v[2].Vitals.Certificates[0].Expires = now.Add(-2*day), now.Add(day)
+		}, ""},
+		"a short-lived certificate that was not renewed": {func(v views) {
+			v[2].Vitals.Certificates[0].ValidFrom, v[2].Vitals.Certificates[0].Expires = now.Add(-3*day), now.Add(day)
+		},
+			"warning certificate: The certificate of node 3 (--tls-cert) expires in less than two days"},
+		"a short-lived CA": {func(v views) {
+			v[2].Vitals.Certificates[1].ValidFrom, v[2].Vitals.Certificates[1].Expires = now, now.Add(7*day)
+		}, ""},
 		"an older release": {func(v views) { v[1].Vitals, v[1].Settings = nil, nil }, ""},
 		"a name that does not answer": {func(v views) { v[1].Members[2].Fallback = "192.0.2.3:1" },
 			"warning peer_address: Node 3 does not answer at its listed address peer:1. Tried by node 2. It is dialled at 192.0.2.3:1 instead."},
@@ -105,9 +115,10 @@ func TestOnlyATrustedCAThatIsNeededCounts(t *testing.T) {
 		trusted []*x509.Certificate
 		want    int
 	}{
-		"expiring":  {[]*x509.Certificate{ca("root", day)}, 1},
-		"unrelated": {[]*x509.Certificate{ca("other", day), ca("root", 99*day)}, 0},
-		"renewed":   {[]*x509.Certificate{ca("root", day), ca("root", 99*day)}, 0},
+		"expiring":    {[]*x509.Certificate{ca("root", day)}, 1},
+		"short-lived": {[]*x509.Certificate{{Subject: pkix.Name{CommonName: "root"}, NotBefore: now, NotAfter: now.Add(day)}}, 0},
+		"unrelated":   {[]*x509.Certificate{ca("other", day), ca("root", 99*day)}, 0},
+		"renewed":     {[]*x509.Certificate{ca("root", day), ca("root", 99*day)}, 0},
 	} {
 		if found := TrustedCAs(now, c.trusted, healthy()); len(found) != c.want {
 			t.Errorf("%s: %+v", name, found)

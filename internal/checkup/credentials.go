@@ -56,14 +56,16 @@ func distinct[T cmp.Ordered](values []T) []T {
 
 // expiry judges c, which the text calls which.
 func expiry(now time.Time, c api.Certificate, nodes []int, which string) []api.Finding {
-	warning, advice := credentials.ExpiryWarning, `Renew it, with "ticketd certs --renew" if that command has made it, and replace the file. The server needs no restart`
-	if c.CA {
-		warning = caExpiryWarning
+	advice := `Renew it, with "ticketd certs --renew" if that command has made it, and replace the file. The server needs no restart`
+	switch {
+	case c.CA && c.Subject == c.Issuer:
 		advice = "Every certificate that it has signed ends with it. Have all members and clients trust a new CA as well, and then replace the certificates"
+	case c.CA:
+		advice = "Every certificate that it has signed ends with it. Get a new intermediate certificate, and replace the files that contain this one or depend on it"
 	}
 	left, date := c.Expires.Sub(now), c.Expires.UTC().Format("2006-01-02 15:04 MST")
 	switch {
-	case left > warning:
+	case now.Before(credentials.WarnFrom(c.ValidFrom, c.Expires, c.CA)):
 		return nil
 	case left < 0:
 		return []api.Finding{finding(CertificateEnds, api.Critical, nodes, which+" expired on "+date, advice)}
@@ -88,7 +90,7 @@ func TrustedCAs(now time.Time, trusted []*x509.Certificate, views []*api.Status)
 	trusted = slices.SortedFunc(slices.Values(trusted), func(a, b *x509.Certificate) int { return b.NotAfter.Compare(a.NotAfter) })
 	seen := map[string]bool{}
 	for _, ca := range trusted {
-		c := api.Certificate{CA: true, Subject: ca.Subject.String(), Expires: ca.NotAfter}
+		c := api.Certificate{CA: true, Subject: ca.Subject.String(), Issuer: ca.Issuer.String(), ValidFrom: ca.NotBefore, Expires: ca.NotAfter}
 		used := slices.ContainsFunc(reported, func(r api.Certificate) bool { return r.Issuer == c.Subject })
 		named := slices.ContainsFunc(reported, func(r api.Certificate) bool { return same(r, c) })
 		if used && !named && !seen[c.Subject] {

@@ -19,8 +19,5 @@ const (
 	// nearPercent of a limit count as nearly reaching it.
 	nearPercent = 90
 
-	// caExpiryWarning is longer than the warning for a server's certificate, because a new CA must
-	// first reach every client.
-	caExpiryWarning = 30 * day
-	day             = 24 * time.Hour
+	day = 24 * time.Hour
 )

@@ -40,7 +40,7 @@ func ForClients(p Pair, host string) (*Reloadable[*Certificate], error) {
 			return nil, err
 		}
 		config := &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
-		c := &Certificate{config, pair.Leaf, chainOf(pair), hostname(host)}
+		c := &Certificate{config, pair.Leaf, withoutRenewed(chainOf(pair)), hostname(host)}
 		if err := c.checkHost(); err != nil { // some clients may expect another name
 			warn("the certificate does not match the address that clients are redirected to: " + err.Error())
 		}
@@ -121,7 +121,6 @@ func chainOf(pair tls.Certificate) (issuers []*x509.Certificate) {
 // longestLasting returns the chain that is the last to have an expired certificate. While a CA is
 // being renewed, there is one through its old certificate and one through its new one.
 func longestLasting(chains [][]*x509.Certificate) []*x509.Certificate {
-	byExpiry := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
 	end := func(chain []*x509.Certificate) *x509.Certificate {
 		return slices.MinFunc(chain[min(1, len(chain)-1):], byExpiry) // the leaf is the same in all
 	}

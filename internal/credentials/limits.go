@@ -18,8 +18,15 @@ const (
 	// that a half-written file is not loaded.
 	pollInterval = time.Second
 
-	// ExpiryWarning is how long before a certificate expires the warnings start.
-	ExpiryWarning         = 14 * 24 * time.Hour
+	// expiryWarning is how long before a server's certificate expires the warnings start. That for a
+	// CA is longer, because a new CA must first reach every client.
+	expiryWarning   = 14 * 24 * time.Hour
+	caExpiryWarning = 30 * 24 * time.Hour
+
+	// expiryWarningDivisor limits the warnings to the last quarter of a certificate's lifetime.
+	// Tools that renew short-lived certificates usually do so while a third or more is left.
+	expiryWarningDivisor = 4
+
 	expiryWarningInterval = 24 * time.Hour
 )
 

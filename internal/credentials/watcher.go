@@ -1,6 +1,7 @@
 package credentials
 
 import (
+	"crypto/x509"
 	"log/slog"
 	"os"
 	"time"
@@ -19,7 +20,8 @@ type watched struct {
 	}
 	// certificate is nil for other kinds of value.
 	certificate func() *Certificate
-	// warnedAt is when the last expiry warning was logged.
+	// warnedOf is the certificate of the last expiry warning, which was logged at warnedAt.
+	warnedOf      *x509.Certificate
 	warnedAt      time.Time
 	warnedExpired bool
 }
@@ -71,11 +73,7 @@ func (w *Watcher) Run(stop <-chan struct{}, forced <-chan os.Signal) {
 
 func (w *Watcher) reload(forced bool) (changed bool) {
 	for _, v := range w.values {
-		if !v.value.reload(forced, w.log) {
-			continue
-		}
-		changed = true
-		v.warnedAt = time.Time{}
+		changed = v.value.reload(forced, w.log) || changed
 	}
 	w.warnOfExpiry()
 	return changed
@@ -88,19 +86,24 @@ func (w *Watcher) warnOfExpiry() {
 		if v.certificate == nil {
 			continue
 		}
-		end := v.certificate().Leaf.NotAfter
-		expired := now.After(end)
-		switch {
-		case end.Sub(now) > ExpiryWarning:
-			v.warnedAt = time.Time{}
+		c := v.certificate()
+		cert := c.expiring(now)
+		if cert == nil {
 			continue
-		case now.Sub(v.warnedAt) < expiryWarningInterval && expired == v.warnedExpired:
-			continue
-		case expired:
-			w.log.Error(v.value.name()+": certificate expired; replace the file (no restart needed)", "at", day(end))
-		default:
-			w.log.Warn(v.value.name()+": certificate expires soon; replace the file (no restart needed)", "at", day(end))
 		}
-		v.warnedAt, v.warnedExpired = now, expired
+		expired := now.After(cert.NotAfter)
+		if cert == v.warnedOf && expired == v.warnedExpired && now.Sub(v.warnedAt) < expiryWarningInterval {
+			continue
+		}
+		v.warnedOf, v.warnedAt, v.warnedExpired = cert, now, expired
+		which, details := v.value.name()+": certificate", []any{"at", day(cert.NotAfter)}
+		if cert != c.Leaf {
+			which, details = v.value.name()+": CA certificate", append(details, "subject", cert.Subject.String())
+		}
+		if expired {
+			w.log.Error(which+" expired; replace the file (no restart needed)", details...)
+		} else {
+			w.log.Warn(which+" expires soon; replace the file (no restart needed)", details...)
+		}
 	}
 }

@@ -199,7 +199,7 @@ func TestCertificateExpiryIsLoggedInTime(t *testing.T) {
 	const soon, expired = "certificate expires soon", "certificate expired"
 	synctest.Test(t, func(t *testing.T) {
 		f, a := newFolder(t), certtest.NewAuthority()
-		k, err := ForClients(f.pair(a, certtest.Options{Ends: ExpiryWarning + time.Minute}), "")
+		k, err := ForClients(f.pair(a, certtest.Options{Begins: -90 * 24 * time.Hour, Ends: expiryWarning + time.Minute}), "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -212,17 +212,59 @@ func TestCertificateExpiryIsLoggedInTime(t *testing.T) {
 		w.want(1, soon)
 		time.Sleep(expiryWarningInterval)
 		w.want(2, soon)
-		f.pair(a, certtest.Options{Ends: time.Minute})
+		f.pair(a, certtest.Options{Begins: -time.Hour, Ends: time.Minute})
 		w.polls(2)
 		w.want(3, soon)
 		w.polls(120)
 		w.want(3, soon)
 		w.want(1, expired)
-		f.pair(a, certtest.Options{Ends: 2 * ExpiryWarning})
+		f.pair(a, certtest.Options{Ends: time.Hour}) // short-lived, but new
 		w.polls(120)
 		w.want(3, soon)
 		w.want(1, expired)
 	})
+}
+
+// A server is unusable once any certificate of its chain has expired, whichever file that is in.
+func TestTheExpiryOfEveryCAIsLogged(t *testing.T) {
+	const soon, late = 10 * time.Minute, 90 * 24 * time.Hour
+	for name, c := range map[string]struct {
+		root, intermediate time.Duration
+		forMembers         bool
+		subject            string
+	}{
+		"intermediate for clients": {late, soon, false, "CN=intermediate of test authority"},
+		"intermediate for members": {late, soon, true, "CN=intermediate of test authority"},
+		"root in the CA file":      {soon, late, true, "CN=test authority"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f, root := newFolder(t), certtest.NewAuthorityFor(c.root)
+				intermediate := root.Intermediate(c.intermediate)
+				cert, key := intermediate.Issue(certtest.Options{Ends: late})
+				pair := Pair{"--cert", f.write("cert", string(cert)+string(intermediate.PEM)), "--key", f.write("key", string(key))}
+				k, err := ForClients(pair, "")
+				if c.forMembers {
+					k, err = ForMembers(pair, "--ca", f.write("ca", string(root.PEM)), "127.0.0.1:1")
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+				if left := time.Until(k.Get().ChainExpires()); left != soon {
+					t.Errorf("the chain expires in %v", left)
+				}
+				w := newWatching(t)
+				w.w.Certificate(k)
+				w.run()
+				w.polls(599)
+				w.want(1, "CA certificate expires soon")
+				w.want(0, "expired")
+				w.polls(3)
+				w.want(1, "CA certificate expired")
+				w.want(2, c.subject)
+			})
+		})
+	}
 }
 
 // Redirects send clients to a name that the certificate should have.

@@ -100,3 +100,20 @@ tests:
       - eval_time: 62m
         expr: count by (alertname) (ALERTS{alertstate="firing"})
         exp_samples: [{labels: '{alertname="TicketdAllTargetsMissing"}', value: 1}]
+  # Certificates. One lasts for an hour, one has an intermediate that expires first, and one belongs to
+  # a release that reports only its expiry. The warnings for all three begin after 45 minutes.
+  - interval: 1m
+    input_series:
+      - {series: 'ticketd_certificate_expiry_timestamp_seconds{instance="short",flag="tls-cert"}', values: 3600x60}
+      - {series: 'ticketd_certificate_chain_warning_timestamp_seconds{instance="short",flag="tls-cert"}', values: 2700x60}
+      - {series: 'ticketd_certificate_expiry_timestamp_seconds{instance="chain",flag="tls-cert"}', values: 31536000x60}
+      - {series: 'ticketd_certificate_chain_warning_timestamp_seconds{instance="chain",flag="tls-cert"}', values: 2700x60}
+      - {series: 'ticketd_certificate_expiry_timestamp_seconds{instance="released",flag="tls-cert"}', values: 1212300x60}
+    promql_expr_test:
+      - {eval_time: 44m, expr: 'count_over_time(ALERTS{alertname="TicketdCertificateExpires"}[44m])', exp_samples: []}
+      - eval_time: 46m
+        expr: count by (instance) (ALERTS{alertname="TicketdCertificateExpires",alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="short"}', value: 1}
+          - {labels: '{instance="chain"}', value: 1}
+          - {labels: '{instance="released"}', value: 1}

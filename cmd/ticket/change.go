@@ -23,8 +23,11 @@ func (f *forceFlags) Run(a *adminClient, out *output) error {
 
 // Run replaces a store.
 func (f *replaceFlags) Run(a *adminClient, out *output) error {
-	if a.guessed { // scripts run this command on a member, whatever their --addr
-		local := url.URL{Scheme: a.servers[0].Scheme, Host: "127.0.0.1:" + defaultHTTPPort}
+	// Scripts run this command on a member, whatever their --addr.
+	switch local := (url.URL{Scheme: a.servers[0].Scheme, Host: "127.0.0.1:" + defaultHTTPPort}); {
+	case a.guessed && a.folder.givesAddresses:
+		a.servers = appendNew(a.servers, local)
+	case a.guessed:
 		a.servers, a.doubtful = []url.URL{local}, a.doubtful || a.servers[0] != local
 	}
 	query := url.Values{"node": {strconv.Itoa(f.Node)}, "store": {f.Store}}

@@ -100,12 +100,17 @@ func (c *clusterClient) candidates() []candidate {
 func (c *clusterClient) leaderAt(ctx context.Context, way candidate) (*serverStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialPatience) // a member that hangs must not hold up the next try
 	defer cancel()
-	var s *serverStatus
-	if way.given.Host != "" {
-		s, _ = c.admin.leaderVia(ctx, way.given) // without a leader, the error says no more than nil does
-	} else {
-		s = c.admin.statusOfMember(ctx, c.known, way.listed)
+	if way.given.Host == "" {
+		return c.ifOurLeader(c.admin.statusOfMember(ctx, c.known, way.listed))
 	}
+	s, _, err := firstAnswer(ctx, c.admin, []url.URL{way.given}, func(ctx context.Context, server url.URL) (*serverStatus, error) {
+		s, _ := c.admin.leaderVia(ctx, server) // without a leader, the error says no more than nil does
+		return c.ifOurLeader(s)
+	})
+	return s, err
+}
+
+func (c *clusterClient) ifOurLeader(s *serverStatus) (*serverStatus, error) {
 	if s == nil || !s.leads() || s.Fingerprint != c.known.Fingerprint {
 		return nil, errNoLeader
 	}

@@ -141,7 +141,7 @@ type statusFlags struct {
 
 // Help is printed below the flags.
 func (*statusFlags) Help() string {
-	return `The first line starts with OK, DEGRADED or NOT READY; the exit code is 0 whenever a server answered. A cluster of several voters is OK only if it would survive the loss of any one. Learners and spares do not count. One address shows that server's own view, several show the leader's. Scripts should use --json or --ready.
+	return `The first line starts with OK, DEGRADED or NOT READY; the exit code is 0 whenever a server answered. A cluster of several voters is OK only if it would survive the loss of any one. Learners and spares do not count. One member's address shows its own view; several, or one name for all members, show the leader's. Scripts should use --json or --ready.
 
 Examples:
 
@@ -187,7 +187,7 @@ type replaceFlags struct {
 
 // Help is printed below the flags.
 func (*replaceFlags) Help() string {
-	return `The old store is permanently removed from the cluster. The new one votes once it has caught up. "ticketd join --replaces" does the same in one step, and allows another address. Without --http, this command asks 127.0.0.1:5280, whatever --addr says.
+	return `The old store is permanently removed from the cluster. The new one votes once it has caught up. "ticketd join --replaces" does the same in one step, and allows another address. Without --http, this command asks the addresses in --secrets-dir, and 127.0.0.1:5280. It does not use --addr.
 
 Examples:
 

@@ -15,7 +15,6 @@ import (
 
 	"ticketing/client"
 	"ticketing/internal/api"
-	"ticketing/internal/dial"
 )
 
 // How long the search for a holder may delay a refusal, with and without --http.
@@ -148,9 +147,9 @@ func (a *adminClient) nameHolder(ctx context.Context, keys keyList, held error) 
 
 // oldestHolder returns the zero value if key is free.
 func (a *adminClient) oldestHolder(ctx context.Context, key string) (heldLock, error) {
-	body, server, err := dial.First(ctx, a.servers, func(ctx context.Context, server url.URL) ([]byte, error) {
+	body, server, err := firstAnswer(ctx, a, a.servers, func(ctx context.Context, server url.URL) ([]byte, error) {
 		return a.ask(ctx, server, http.MethodGet, "/locks", url.Values{"key": {key}, "limit": {"1"}})
-	}, nil)
+	})
 	var locks [1]heldLock
 	if err == nil {
 		err = decode(server, body, &locks)

@@ -34,6 +34,11 @@ type adminClient struct {
 	clientSecret func() ([][]byte, error)
 	folder       secretsFolder
 	http         http.Client
+	// asksForReserve gets an operator's watch through when programs have taken all the room for watchers.
+	asksForReserve bool
+
+	network          network
+	pinnedTransports *sync.Map // see clientFor
 
 	out          *output
 	ignoredPaths *sync.Map // the servers whose path has been warned about
@@ -59,6 +64,7 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 			return nil, err
 		}
 	}
+	n.lookup = remembering(n.lookup)
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: n.dial, TLSClientConfig: secure}
 	guessed := len(clientenv.SplitList(g.HTTP)) == 0
 	otherPort := slices.ContainsFunc(clientenv.SplitList(g.Addr), func(addr string) bool { return !strings.HasSuffix(addr, ":"+defaultPort) })
@@ -67,8 +73,9 @@ func (g *globals) adminClient(n network) (*adminClient, error) {
 		clientSecret: sync.OnceValues(func() ([][]byte, error) { return g.readSecret("--auth-token-file", g.AuthTokenFile) }),
 		folder:       g.folder,
 		ignoredPaths: new(sync.Map),
-		http:         http.Client{Transport: transport, Timeout: httpTimeout, CheckRedirect: g.folder.checkRedirect()},
-		out:          g.out,
+		network:      n, pinnedTransports: new(sync.Map),
+		http: http.Client{Transport: transport, Timeout: httpTimeout, CheckRedirect: g.folder.checkRedirect()},
+		out:  g.out,
 	}, nil
 }
 
@@ -104,8 +111,15 @@ func (a *adminClient) send(ctx context.Context, server url.URL, method string) (
 
 // sendWithEach tries the spellings of a secret until one is accepted.
 func (a *adminClient) sendWithEach(ctx context.Context, server url.URL, method string, spellings [][]byte) (body io.ReadCloser, err error) {
+	client, target := a.clientFor(server), unpinned(server)
+	do := func(r *http.Request) (*http.Response, error) {
+		if a.asksForReserve {
+			r.Header.Set(api.ReserveHeader, "1")
+		}
+		return client.Do(r)
+	}
 	for _, secret := range spellings {
-		body, err = api.HTTPClient{Do: a.http.Do, Secret: string(secret)}.Open(ctx, method, server.String())
+		body, err = api.HTTPClient{Do: do, Secret: string(secret)}.Open(ctx, method, target.String())
 		if response, _ := errors.AsType[api.ResponseError](err); response.Code != http.StatusUnauthorized {
 			break
 		}
@@ -130,8 +144,8 @@ func (a *adminClient) explain(err error) error {
 
 // announce names the server that answered, unless that is the only one that the user can have meant.
 func (a *adminClient) announce(out *output, server url.URL) {
-	if a.doubtful || !slices.Equal(a.servers, []url.URL{server}) {
-		out.warnf("answered by %s", &server)
+	if a.doubtful || !slices.Equal(a.servers, []url.URL{unpinned(server)}) {
+		out.warnf("answered by %s", showServer(server))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"ticketing/internal/api"
@@ -19,13 +20,57 @@ type notLeaderError struct{ status *serverStatus }
 func (notLeaderError) Error() string { return "not the leader" }
 
 // findLeader returns the status of the leader or, if none can be reached, of the
-// first server in the list that answers.
-func (a *adminClient) findLeader() (*serverStatus, error) {
-	s, _, err := dial.First(context.Background(), a.servers, a.leaderVia, nil)
-	if other, ok := errors.AsType[notLeaderError](err); ok {
-		return other.status, nil
+// first server that is ready, or else of the first that answers.
+func (a *adminClient) findLeader() (*serverStatus, error) { return a.bestStatus(a.leaderVia) }
+
+// statusOfGiven is findLeader, unless the user has given one server. Then it stays with the addresses of
+// that name, which may all belong to one member whose own view is wanted.
+func (a *adminClient) statusOfGiven() (*serverStatus, error) {
+	if len(a.servers) > 1 {
+		return a.findLeader()
 	}
-	return s, err
+	return a.bestStatus(func(ctx context.Context, server url.URL) (*serverStatus, error) {
+		if isPinned(server) {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, dialPatience) // without a leader, all addresses are waited for
+			defer cancel()
+		}
+		s, err := a.status(ctx, server)
+		if err == nil && !s.leads() {
+			return nil, notLeaderError{s}
+		}
+		return s, err
+	})
+}
+
+// bestStatus returns the first result of ask, or else the best status in its notLeaderErrors.
+func (a *adminClient) bestStatus(ask func(context.Context, url.URL) (*serverStatus, error)) (*serverStatus, error) {
+	s, _, err := firstAnswer(context.Background(), a, a.servers, ask)
+	others := statusesIn(err)
+	if len(others) == 0 {
+		return s, err
+	}
+	return others[max(0, slices.IndexFunc(others, func(s *serverStatus) bool { return s.Ready }))], nil
+}
+
+// statusesIn returns those of all notLeaderErrors in an error from firstAnswer.
+func statusesIn(err error) (all []*serverStatus) {
+	if several, ok := err.(dial.Errors); ok {
+		for _, one := range several {
+			all = append(all, statusesIn(one)...)
+		}
+	} else if other, ok := errors.AsType[notLeaderError](err); ok {
+		all = append(all, other.status)
+	}
+	return all
+}
+
+// firstReady returns the first of the servers, or of their addresses, that passes /readyz.
+func (a *adminClient) firstReady(ctx context.Context, servers []url.URL) (url.URL, error) {
+	_, server, err := firstAnswer(ctx, a, servers, func(ctx context.Context, server url.URL) ([]byte, error) {
+		return a.ask(ctx, server, http.MethodGet, "/readyz", nil)
+	})
+	return server, err
 }
 
 func (a *adminClient) leaderVia(ctx context.Context, server url.URL) (*serverStatus, error) {
@@ -91,7 +136,7 @@ func (a *adminClient) change(out *output, path string, query url.Values) error {
 // it may have taken effect, and a second forced release would hit the next holder.
 func (a *adminClient) post(path string, query url.Values) (url.URL, error) {
 	var rejected error
-	if len(a.servers) == 1 {
+	if a.hasOneMachine() {
 		_, rejected = a.ask(context.Background(), a.servers[0], http.MethodPost, path, query)
 		if code := responseCode(rejected); code != http.StatusMisdirectedRequest && code != http.StatusForbidden {
 			return a.servers[0], rejected
@@ -107,16 +152,22 @@ func (a *adminClient) post(path string, query url.Values) (url.URL, error) {
 
 // askLeader returns the response, and the address that gave it. A server takes changes only
 // under its own name. So if it was reached by another, such as the DNS name for all members,
-// and refuses, it is asked again under the listed one.
+// and refuses, it is asked again under the listed one, or else under its IP address.
 func (a *adminClient) askLeader(ctx context.Context, leader *serverStatus, method, path string, query url.Values) ([]byte, url.URL, error) {
 	body, err := a.ask(ctx, leader.server, method, path, query)
-	if responseCode(err) == http.StatusForbidden && leader.LeaderHTTP != leader.server.Host {
-		if listed := a.statusOfMember(ctx, leader, leader.LeaderHTTP); listed != nil {
-			body, err = a.ask(ctx, listed.server, method, path, query)
-			return body, listed.server, err
-		}
+	if responseCode(err) != http.StatusForbidden || leader.LeaderHTTP == leader.server.Host {
+		return body, leader.server, err
 	}
-	return body, leader.server, err
+	server := leader.server
+	if listed := a.statusOfMember(ctx, leader, leader.LeaderHTTP); listed != nil {
+		server = listed.server
+	} else if isPinned(server) && server.Scheme == "http" { // over TLS, any name in the certificate will do
+		server.Host, server.Fragment = net.JoinHostPort(server.Fragment, cmp.Or(server.Port(), "80")), ""
+	} else {
+		return body, server, err
+	}
+	body, err = a.ask(ctx, server, method, path, query)
+	return body, server, err
 }
 
 // responseCode returns the HTTP status of a refusal, and 0 for any other error.

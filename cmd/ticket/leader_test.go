@@ -119,3 +119,15 @@ func TestStatusSaysWhetherAllIsWell(t *testing.T) {
 		}
 	}
 }
+
+// Scripts on a member rely on 127.0.0.1, whatever their --addr.
+func TestReplaceStoreAsksTheAddressesOfTheSecretsDirectory(t *testing.T) {
+	t.Parallel()
+	for addr, want := range map[string]string{"a:5225": "http://a:5280", "down:5225": "http://127.0.0.1:5280"} {
+		a, changes := fakeMembers(t, globals{Addr: []string{addr}, folder: secretsFolder{givesAddresses: true}})
+		var printed strings.Builder
+		if err := new(replaceFlags).Run(a, newOutput(&printed, &printed)); err != nil || !strings.Contains(printed.String(), want) || changes.Load() != 1 {
+			t.Errorf("%s: %v, %d changes, and %q", addr, err, changes.Load(), &printed)
+		}
+	}
+}

@@ -65,7 +65,7 @@ func listLocks[Row lockRow](f *locksFlags, a *adminClient, out *output, show fun
 // announceList is announce for the results of lister.
 func (a *adminClient) announceList(out *output, server url.URL, stale bool) {
 	if stale {
-		out.warnf("answered by %s, whose list may be out of date: no leader could be reached", &server)
+		out.warnf("answered by %s, whose list may be out of date: no leader could be reached", showServer(server))
 	} else {
 		a.announce(out, server)
 	}
@@ -74,7 +74,7 @@ func (a *adminClient) announceList(out *output, server url.URL, stale bool) {
 // lister returns the leader, or else a server whose list may be stale.
 func (a *adminClient) lister() (server url.URL, stale bool, err error) {
 	s, err := a.findLeader()
-	if response, ok := errors.AsType[api.ResponseError](err); ok && len(a.servers) == 1 && response.Code != http.StatusUnauthorized {
+	if response, ok := errors.AsType[api.ResponseError](err); ok && response.Code != http.StatusUnauthorized && a.hasOneMachine() {
 		return a.servers[0], false, nil // /locks waits longer for a busy server than /status
 	}
 	if err != nil {

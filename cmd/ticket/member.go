@@ -31,7 +31,7 @@ func (*memberListFlags) Run(a *adminClient, out *output) error {
 	}
 	a.announce(out, server)
 	if !c.known.leads() {
-		out.warnf("%s is not the leader, so its list may be out of date", &server)
+		out.warnf("%s is not the leader, so its list may be out of date", showServer(server))
 	}
 	if list.Change != nil {
 		out.warnf("a change of the members is under way (%s)", list.Change.What)
@@ -109,7 +109,7 @@ func (a *adminClient) meetMembers(out *output) (*clusterClient, error) {
 		return nil, a.explain(err)
 	}
 	if c.known.Role == "single" {
-		return nil, requestError{fmt.Errorf(`%s is a standalone server, which has no members; "ticketd init --convert" makes it a cluster`, &c.known.server), reasonRefused}
+		return nil, requestError{fmt.Errorf(`%s is a standalone server, which has no members; "ticketd init --convert" makes it a cluster`, showServer(c.known.server)), reasonRefused}
 	}
 	return c, nil
 }

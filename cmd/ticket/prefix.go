@@ -14,7 +14,7 @@ import (
 // route, and the proxy may have another cluster at its root.
 func (a *adminClient) open(ctx context.Context, server url.URL, method, path string, query url.Values) (io.ReadCloser, error) {
 	under := func(prefix, path string) url.URL {
-		return url.URL{Scheme: server.Scheme, Host: server.Host, Path: prefix + path, RawQuery: query.Encode()}
+		return url.URL{Scheme: server.Scheme, Host: server.Host, Path: prefix + path, RawQuery: query.Encode(), Fragment: server.Fragment}
 	}
 	body, err := a.send(ctx, under(server.Path, path), method)
 	if server.Path == "" || responseCode(err) != http.StatusNotFound {
@@ -27,8 +27,9 @@ func (a *adminClient) open(ctx context.Context, server url.URL, method, path str
 	if responseCode(probed) != http.StatusNotFound {
 		return nil, err
 	}
-	if _, warned := a.ignoredPaths.LoadOrStore(server, true); !warned {
-		a.out.warnf("no server answers under %s, so its path is ignored", &server)
+	given := unpinned(server)
+	if _, warned := a.ignoredPaths.LoadOrStore(given, true); !warned {
+		a.out.warnf("no server answers under %s, so its path is ignored", &given)
 	}
 	return a.send(ctx, under("", path), method)
 }

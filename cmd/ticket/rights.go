@@ -10,7 +10,6 @@ import (
 	"ticketing/client"
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
-	"ticketing/internal/dial"
 )
 
 // maySendSecret keeps the client secret, which the lock protocol never reveals, from
@@ -27,9 +26,9 @@ func travelsInClear(server url.URL) bool { return server.Scheme != "https" && !i
 func (a *adminClient) missingRight(ctx context.Context, keys keyList) (known bool, denied error) {
 	asClient := *a
 	asClient.adminSecret = [][]byte{nil}
-	body, server, err := dial.First(ctx, a.servers, func(ctx context.Context, server url.URL) ([]byte, error) {
+	body, server, err := firstAnswer(ctx, a, a.servers, func(ctx context.Context, server url.URL) ([]byte, error) {
 		return asClient.ask(ctx, server, http.MethodGet, "/rights", nil)
-	}, nil)
+	})
 	var id credentials.Identity
 	if err != nil || decode(server, body, &id) != nil {
 		response, answered := errors.AsType[api.ResponseError](err)

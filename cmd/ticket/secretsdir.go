@@ -18,8 +18,8 @@ type secretsFolder struct {
 	// err is reported only by the commands that need a server, so that "ticket help" still works.
 	err   error
 	https bool // for the HTTP addresses that name no scheme
-	// These say which of the secrets in use are the folder's, and were not named by a flag.
-	givesAdminSecret, givesClientSecret bool
+	// These say which of the settings in use are the folder's, and were not named by a flag.
+	givesAddresses, givesAdminSecret, givesClientSecret bool
 }
 
 func (f *secretsFolder) scheme() string {
@@ -32,14 +32,15 @@ func (f *secretsFolder) scheme() string {
 // useSecretsDir takes from the folder what neither a flag nor a variable has set.
 func (g *globals) useSecretsDir(command *kong.Context) {
 	folder, err := clientenv.ReadFolder("--secrets-dir", g.SecretsDir)
-	if folder.Addrs != nil && !isGiven(command, "addr", "TICKET_ADDR") {
+	givesAddresses := folder.Addrs != nil && !isGiven(command, "addr", "TICKET_ADDR")
+	if givesAddresses {
 		g.Addr = folder.Addrs
 	}
 	if folder.CAFile != "" && !isGiven(command, "tls", "TICKET_TLS") {
 		g.TLS = true
 	}
 	g.folder = secretsFolder{
-		err: err, https: folder.CAFile != "",
+		err: err, https: folder.CAFile != "", givesAddresses: givesAddresses,
 		givesAdminSecret:  g.AdminTokenFile == "" && folder.AdminSecretFile != "",
 		givesClientSecret: g.AuthTokenFile == "" && folder.SecretFile != "",
 	}

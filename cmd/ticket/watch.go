@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,12 +53,14 @@ type watcher struct {
 // Run gives up only if no server answers at first, or all refuse.
 func (f *watchFlags) Run(a *adminClient, out *output) error {
 	a.http.Timeout = 0 // watchSilence takes its place
-	a.http.Transport = askingForReserve{a.http.Transport}
+	a.asksForReserve = true
 	w := &watcher{watchFlags: f, admin: a, out: out}
 	for ; ; time.Sleep(watchRetry) {
 		var fatal dial.Errors
-		for _, server := range a.servers {
-			err := w.follow(server)
+		servers := a.everyAddress()
+		for i := range servers {
+			w.preferReady(servers[i:])
+			err := w.follow(servers[i], len(servers) > 1)
 			if w.printed == 0 || isPermanent(err) {
 				fatal = append(fatal, err)
 			} else if err != nil {
@@ -67,20 +70,24 @@ func (f *watchFlags) Run(a *adminClient, out *output) error {
 				return w.printErr
 			}
 		}
-		if len(fatal) == len(a.servers) {
+		if len(fatal) == len(servers) {
 			return a.explain(suggestUpgrade(fatal))
 		}
 	}
 }
 
-// askingForReserve gets an operator's watch through when programs have taken all the room for watchers.
-type askingForReserve struct{ http.RoundTripper }
-
-// RoundTrip adds the header.
-func (a askingForReserve) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
-	r.Header.Set(api.ReserveHeader, "1")
-	return a.RoundTripper.RoundTrip(r)
+// preferReady moves a ready server to the front, if an address of a name is there. The user has not
+// chosen their order, and should not wait for a silent member or read "unknown" from one that is cut off.
+func (w *watcher) preferReady(servers []url.URL) {
+	if len(servers) == 1 || !isPinned(servers[0]) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), dialPatience)
+	defer cancel()
+	ready, _ := w.admin.firstReady(ctx, servers) // if none is, following them tells why
+	if i := slices.Index(servers, ready); i > 0 {
+		servers[0], servers[i] = servers[i], servers[0]
+	}
 }
 
 func isPermanent(err error) bool {
@@ -92,10 +99,10 @@ func (w *watcher) done() bool { return w.printErr != nil || w.Count > 0 && w.pri
 
 // follow prints a server's stream. It returns nil when the watch is done, or the server
 // is cut off and there is another to try.
-func (w *watcher) follow(server url.URL) error {
+func (w *watcher) follow(server url.URL, hasOthers bool) error {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)
-	silence := time.AfterFunc(watchSilence, func() { cancel(fmt.Errorf("%s does not respond", server.Host)) })
+	silence := time.AfterFunc(watchSilence, func() { cancel(fmt.Errorf("%s does not respond", showHost(server))) })
 	defer silence.Stop()
 	body, err := w.admin.open(ctx, server, http.MethodGet, "/locks/watch", url.Values{"key": {string(w.Key)}})
 	if err != nil {
@@ -106,11 +113,11 @@ func (w *watcher) follow(server url.URL) error {
 	lines.Buffer(nil, api.BodyMaxBytes)
 	for ; lines.Scan(); silence.Reset(watchSilence) {
 		silence.Stop() // a slow reader of our output is not the server's fault
-		if err := w.handle(server, lines.Bytes()); err != nil || w.done() || w.stale && len(w.admin.servers) > 1 {
+		if err := w.handle(server, lines.Bytes()); err != nil || w.done() || w.stale && hasOthers {
 			return err
 		}
 	}
-	return cmp.Or(context.Cause(ctx), fmt.Errorf("the connection to %s was closed", server.Host))
+	return cmp.Or(context.Cause(ctx), fmt.Errorf("the connection to %s was closed", showHost(server)))
 }
 
 func (w *watcher) handle(server url.URL, line []byte) error {
@@ -122,7 +129,7 @@ func (w *watcher) handle(server url.URL, line []byte) error {
 		return err
 	}
 	if e.Kind == api.EventStale {
-		w.printStale(server.Host + ": " + e.Reason)
+		w.printStale(showHost(server) + ": " + e.Reason)
 	} else {
 		w.print(&e, json.RawMessage(line))
 	}

@@ -34,7 +34,10 @@ func TestATeamCannotTakeTheRoomOfOperatorsWatches(t *testing.T) {
 		_, err := api.HTTPClient{Do: do, Secret: secret}.Open(t.Context(), http.MethodGet, "http://"+s.HTTP+"/locks/watch?key=a/k")
 		return err // the stream ends with the test
 	}
-	asking := askingForReserve{http.DefaultTransport}.RoundTrip
+	asking := func(r *http.Request) (*http.Response, error) {
+		r.Header.Set(api.ReserveHeader, "1")
+		return http.DefaultClient.Do(r)
+	}
 	first, second, operator := watch(asking, "alpha"), watch(asking, "alpha"), watch(http.DefaultClient.Do, "admin")
 	if first != nil || responseCode(second) != http.StatusTooManyRequests || operator != nil {
 		t.Errorf("the team got %v and %v, and the operator %v", first, second, operator)

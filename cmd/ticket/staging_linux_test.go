@@ -22,6 +22,7 @@ import (
 	"ticketing/internal/credentials"
 	"ticketing/internal/memberlist"
 	"ticketing/internal/sleep"
+	"ticketing/internal/tomltext"
 	"ticketing/server"
 	"ticketing/test/cluster"
 )
@@ -199,7 +200,7 @@ func secretsOf(t *testing.T, text string) *credentials.Reloadable[[][]byte] {
 }
 
 func rightsOf(t *testing.T, text string) *credentials.Reloadable[*credentials.Rights] {
-	return must(credentials.LoadRights("--rights-file", privateFile(t, text)))
+	return must(credentials.LoadRights("--rights-file", privateFile(t, text), tomltext.Decode))
 }
 
 // beforeSyncs returns a file system that calls wait before each sync.

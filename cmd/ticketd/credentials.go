@@ -3,6 +3,7 @@ package main
 import (
 	"ticketing/consensus"
 	"ticketing/internal/credentials"
+	"ticketing/internal/tomltext"
 	"ticketing/server"
 )
 
@@ -99,7 +100,7 @@ func (f *serveFlags) readRights() (*credentials.Reloadable[*credentials.Rights],
 	case f.Cluster != "" && f.ClusterSecretFile == "":
 		return nil, usage("--rights-file requires --cluster-secret-file in a cluster, even on loopback")
 	}
-	rights, err := credentials.LoadRights("--rights-file", f.RightsFile)
+	rights, err := credentials.LoadRights("--rights-file", f.RightsFile, tomltext.Decode)
 	if err != nil {
 		return nil, usageError{err}
 	}

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/pelletier/go-toml/v2"
+
+	"ticketing/internal/tomltext"
 )
 
 // FuzzSecretFile: a server accepts whatever a client sends that has the same file, also if an
@@ -56,8 +58,8 @@ func FuzzRights(f *testing.F) {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		rights, err := parseRights(text)
-		if err != nil || repeatedFields(text) != nil {
+		rights, err := parseRights(text, tomltext.Decode)
+		if err != nil || repeatedFields(text, tomltext.Decode) != nil {
 			return
 		}
 		var tables map[string]map[string]any

@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+
+	"ticketing/internal/tomltext"
 )
 
 const teams = `
@@ -21,7 +23,7 @@ func (f folder) clients(rights, unnamed string) *Clients {
 	f.t.Helper()
 	c := new(Clients)
 	var err error
-	if c.Rights, err = LoadRights("--rights", f.write("rights", rights)); err != nil {
+	if c.Rights, err = LoadRights("--rights", f.write("rights", rights), tomltext.Decode); err != nil {
 		f.t.Fatal(err)
 	}
 	if c.Unnamed, err = Secrets("--secrets", f.write("secrets", unnamed)); err != nil {
@@ -124,7 +126,7 @@ func TestErrorsInTheRightsFileAreLocatedAndRevealNoSecret(t *testing.T) {
 		{a + "[b]\nsecrets = ['hunter2']", "[b]: one of its secrets is already listed under [a]"},
 		{"['a b']\nsecrets = ['x']", "a name has"},
 	} {
-		_, err := parseRights([]byte(tc.text))
+		_, err := parseRights([]byte(tc.text), tomltext.Decode)
 		if got := fmt.Sprint(err); !strings.Contains(got, tc.want) || strings.Contains(got, "hunter2") {
 			t.Errorf("%.60q: got %q, want %q", tc.text, got, tc.want)
 		}

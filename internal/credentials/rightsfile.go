@@ -9,19 +9,21 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-
-	"github.com/pelletier/go-toml/v2"
 )
+
+// TOMLDecoder is the type of tomltext.Decode. The server passes that in, so that the
+// applications that import this package through the Go client link no TOML parser.
+type TOMLDecoder func(text []byte, v any) (line int, err error)
 
 // LoadRights loads a rights file: TOML with one table per name. flag names the file in
 // messages.
-func LoadRights(flag, path string) (*Reloadable[*Rights], error) {
+func LoadRights(flag, path string, decode TOMLDecoder) (*Reloadable[*Rights], error) {
 	return newReloadable([]string{flag}, []file{{path, true}}, func(texts [][]byte, warn func(string)) (*Rights, error) {
-		rights, err := parseRights(texts[0])
+		rights, err := parseRights(texts[0], decode)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
-		for _, repeated := range repeatedFields(texts[0]) {
+		for _, repeated := range repeatedFields(texts[0], decode) {
 			warn(fmt.Sprintf("%s: %s are the same field, and only the last of them in the file counts", path, repeated))
 		}
 		return rights, nil
@@ -37,10 +39,10 @@ type rightsTable struct {
 	Write   []prefixValue `toml:"write"`
 }
 
-func parseRights(text []byte) (*Rights, error) {
+func parseRights(text []byte, decode TOMLDecoder) (*Rights, error) {
 	var tables map[string]rightsTable
-	if err := toml.NewDecoder(bytes.NewReader(trimMark(text))).DisallowUnknownFields().Decode(&tables); err != nil {
-		return nil, explainTOML(err, trimMark(text))
+	if line, err := decode(trimMark(text), &tables); err != nil {
+		return nil, explainTOML(err, line, trimMark(text))
 	}
 	r := &Rights{identities: map[secretHash]*Identity{}}
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
@@ -56,9 +58,9 @@ func parseRights(text []byte) (*Rights, error) {
 
 // repeatedFields finds the fields that a table of a valid file has in several spellings, such
 // as write and Write. TOML tells them apart, but the decoder ignores case and keeps the last.
-func repeatedFields(text []byte) (repeated []string) {
+func repeatedFields(text []byte, decode TOMLDecoder) (repeated []string) {
 	var tables map[string]map[string]any
-	_ = toml.Unmarshal(trimMark(text), &tables) // parseRights has accepted it
+	_, _ = decode(trimMark(text), &tables) // parseRights has accepted it
 	for name, table := range tables {
 		spellings := map[string][]string{}
 		for _, field := range slices.Sorted(maps.Keys(table)) {
@@ -78,19 +80,16 @@ func repeatedFields(text []byte) (repeated []string) {
 var unquotedName = regexp.MustCompile(`^\s*\[\s*([\w-]*[^\w\s"'\]-][^\s"'\]]*)\s*\]`)
 
 // explainTOML gives the line but, unless it is a name, not its text, which may be a secret.
-func explainTOML(err error, text []byte) error {
-	located, ok := errors.AsType[*toml.DecodeError](err)
-	if !ok {
+func explainTOML(err error, line int, text []byte) error {
+	if line == 0 {
 		return err
 	}
-	line, _ := located.Position()
 	if lines := bytes.Split(text, []byte("\n")); line <= len(lines) {
 		if header := unquotedName.FindSubmatch(lines[line-1]); header != nil && validName.Match(header[1]) {
 			return fmt.Errorf("line %d: this name must be put in quotes: [%q]", line, header[1])
 		}
 	}
-	problem, _, _ := strings.Cut(strings.TrimPrefix(located.Error(), "toml: "), " into ") // a Go type follows
-	return fmt.Errorf("line %d: %s (%s)", line, problem, rightsLayout)
+	return fmt.Errorf("line %d: %w (%s)", line, err, rightsLayout)
 }
 
 var validName = regexp.MustCompile(`^[\pL\pN._@-]{1,60}$`) // at most 240 bytes, which the log stores whole

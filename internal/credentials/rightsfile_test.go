@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"ticketing/internal/tomltext"
 )
 
 func TestAFieldInTwoSpellingsKeepsTheLastAndIsWarnedAbout(t *testing.T) {
@@ -29,11 +31,11 @@ func TestANameThatNeedsQuotesGetsThatAdvice(t *testing.T) {
 	for _, name := range []string{"billing.prod", "a.b.c", "alice@example.com", "équipe"} {
 		quoted := fmt.Sprintf("[%q]", name)
 		for _, before := range []string{"", byteOrderMark, "[billing]\r\nsecrets = ['y']\r\n  "} {
-			_, err := LoadRights("--rights", f.write("r", before+"["+name+"] # team\r\nsecrets = ['x']\r\n"))
+			_, err := LoadRights("--rights", f.write("r", before+"["+name+"] # team\r\nsecrets = ['x']\r\n"), tomltext.Decode)
 			if !strings.Contains(fmt.Sprint(err), quoted) {
 				t.Errorf("%s after %q: %v", name, before, err)
 			}
-			if _, err := LoadRights("--rights", f.write("r", before+quoted+"\nsecrets = ['x']")); err != nil {
+			if _, err := LoadRights("--rights", f.write("r", before+quoted+"\nsecrets = ['x']"), tomltext.Decode); err != nil {
 				t.Errorf("the advice does not work: %v", err)
 			}
 		}

@@ -25,6 +25,8 @@ var replica = []string{"loop", "node", "lock", "consensus", "storage"}
 var prohibitions = []prohibition{
 	{from: []string{"client", "cmd/ticket"}, to: append([]string{"server", "net/http/pprof"}, replica...),
 		why: "a client would link the server"},
+	{from: []string{"client"}, to: []string{"github.com"},
+		why: "every application that takes a lock would link this library"},
 	{from: []string{"cmd/ticketd"}, to: []string{"node", "server/internal"}, directOnly: true,
 		why: "ticketd is only the command line of package server"},
 	{from: replica, to: []string{"server", "client", "cmd"},
@@ -95,6 +97,7 @@ func withinAny(name string, roots []string) bool {
 
 func TestImportRule(t *testing.T) {
 	wantFinding(t, checkImports, "client/x.go", "package client\nimport \"ticketing/loop/transport\"", "client imports loop/transport")
+	wantFinding(t, checkImports, "client/x.go", "package client\nimport \"github.com/a/b\"", "client imports github.com/a/b")
 	wantFinding(t, checkImports, "loop/x.go", "package loop\nimport \"ticketing/client\"", "loop imports client")
 	wantFinding(t, checkImports, "client/p/x.go", "package p\nimport \"ticketing/server\"", "client/p imports server")
 	wantFinding(t, checkImports, "cmd/ticket/x.go", "package main\nimport _ \"net/http/pprof\"", "cmd/ticket imports net/http/pprof")

@@ -11,6 +11,7 @@ import (
 
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
+	"ticketing/internal/tomltext"
 )
 
 func TestAFindingNamesRedirectedHostsOnlyToTheAdmin(t *testing.T) {
@@ -18,7 +19,7 @@ func TestAFindingNamesRedirectedHostsOnlyToTheAdmin(t *testing.T) {
 	if err := os.WriteFile(path, []byte("[team]\nsecrets = [\"client\"]\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	rights, err := credentials.LoadRights("--rights-file", path)
+	rights, err := credentials.LoadRights("--rights-file", path, tomltext.Decode)
 	if err != nil {
 		t.Fatal(err)
 	}

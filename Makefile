@@ -28,6 +28,8 @@ TEST        := $(TEMP_DIR) $(GO) test -timeout 30m -vet=off -p $(AT_A_TIME) -par
 PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./test/sim ./test/explore
 CONCURRENT  := ./server/... ./client ./internal/credentials/... ./internal/logqueue ./loop ./proto/peer ./storage/... ./cmd/ticket ./cmd/ticketd
 TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) ./test/lint),$(shell $(GO) list ./...))
+# Modules that keep the libraries of tests out of the main go.mod, whose versions applications inherit.
+TEST_MODULES := jepsen/bank/goteller test/browser/driver test/fencing/demo test/fencing/recipes
 MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
 TAGS        := invariants,benchparts,canary,browser,compat,fencing,installed,proxies,shedlock
@@ -106,6 +108,9 @@ lint: need-go ## gofmt, vet, staticcheck, mypy, Ruff, the rules of test/lint/, m
 	.ci/mypy
 	$(GO) mod tidy -diff
 	$(GO) mod verify
+	for module in $(TEST_MODULES); do \
+	  $(GO) vet -C $$module -tags $(TAGS) . && $(GO) run -C $$module $(STATICCHECK) -tags $(TAGS) . && $(GO) mod tidy -C $$module -diff || exit; \
+	done
 
 .PHONY: lint-other
 lint-other: need-go ## vet what needs builds of its own: ticket for macOS and FreeBSD, the charts and the rival clients
@@ -203,7 +208,7 @@ demo: build ## one server grows to three under load, and then loses its first ma
 
 .PHONY: demo-fencing
 demo-fencing: build ## a paused job corrupts a balance in PostgreSQL without the fence, and is refused with it
-	@postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql $(TEMP_DIR) $(GO) run ./test/fencing/demo bin/ticketd
+	@postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql $(TEMP_DIR) $(GO) run -C test/fencing/demo . "$$PWD/bin/ticketd"
 
 .PHONY: fencing
 fencing: build ## test the recipes of docs/FENCING.md against PostgreSQL

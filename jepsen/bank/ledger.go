@@ -3,10 +3,9 @@ package bank
 import (
 	"context"
 	_ "embed"
+	"encoding/json"
 	"errors"
 	"fmt"
-
-	"github.com/jackc/pgx/v5"
 
 	"ticketing/jepsen/record"
 	"ticketing/test/database"
@@ -36,11 +35,12 @@ var sabotage = map[Fence]string{
 //go:embed schema.sql
 var schema string
 
+const databaseName = "bank"
+
 // ledger is the bank's database.
 type ledger struct {
 	server *database.PostgreSQL
 	url    string
-	conn   *pgx.Conn // for audits
 }
 
 func openLedger(ctx context.Context, fence Fence) (_ *ledger, err error) {
@@ -49,10 +49,7 @@ func openLedger(ctx context.Context, fence Fence) (_ *ledger, err error) {
 		return nil, err
 	}
 	opening := fmt.Sprintf("INSERT INTO accounts SELECT generate_series(0, %d), %d;", accounts-1, openingBalance)
-	if l.url, err = l.server.Create(ctx, "bank", schema+opening+sabotage[fence]); err == nil {
-		l.conn, err = pgx.Connect(ctx, l.url)
-	}
-	if err != nil {
+	if l.url, err = l.server.Create(ctx, databaseName, schema+opening+sabotage[fence]); err != nil {
 		return nil, errors.Join(err, l.server.Stop())
 	}
 	return l, nil
@@ -62,13 +59,13 @@ func openLedger(ctx context.Context, fence Fence) (_ *ledger, err error) {
 func (l *ledger) snapshot() (a record.Audit, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), auditTimeout)
 	defer cancel()
-	err = l.conn.QueryRow(ctx, `
+	row, err := l.server.Query(ctx, databaseName, `
 		WITH unseen AS (UPDATE transfers SET audited = true WHERE NOT audited RETURNING id)
-		SELECT ARRAY(SELECT balance FROM accounts ORDER BY id), ARRAY(SELECT id FROM unseen ORDER BY id)`,
-	).Scan(&a.Balances, &a.Committed)
+		SELECT json_build_array(ARRAY(SELECT balance FROM accounts ORDER BY id), ARRAY(SELECT id FROM unseen ORDER BY id))`)
+	if err == nil {
+		err = json.Unmarshal([]byte(row), &[]any{&a.Balances, &a.Committed})
+	}
 	return a, err
 }
 
-func (l *ledger) close() error {
-	return errors.Join(l.conn.Close(context.Background()), l.server.Stop())
-}
+func (l *ledger) close() error { return l.server.Stop() }

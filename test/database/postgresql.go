@@ -11,8 +11,6 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/jackc/pgx/v5"
-
 	"ticketing/deploy/fencing"
 )
 
@@ -21,6 +19,7 @@ import (
 type PostgreSQL struct {
 	server
 	password string
+	psql     string
 }
 
 // StartPostgreSQL starts a server that has no databases of the caller yet. The caller stops it.
@@ -29,7 +28,7 @@ func StartPostgreSQL() (_ *PostgreSQL, err error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &PostgreSQL{password: rand.Text()}
+	p := &PostgreSQL{password: rand.Text(), psql: filepath.Join(programs, "psql")}
 	defer p.stopIfFailed(&err)
 	if err := p.prepare("postgresql", syscall.SIGQUIT); err != nil {
 		return nil, err
@@ -55,7 +54,7 @@ func findPostgreSQL() (string, error) {
 	if found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb"); len(found) > 0 {
 		return filepath.Dir(found[len(found)-1]), nil
 	}
-	return "", errors.New("this needs PostgreSQL's initdb and postgres in PATH (Debian: apt-get install postgresql)")
+	return "", errors.New("this needs PostgreSQL's initdb, postgres and psql in PATH (Debian: apt-get install postgresql)")
 }
 
 // URL is the connection string of a database, for its superuser. pgx, psql and psycopg take it.
@@ -66,19 +65,25 @@ func (p *PostgreSQL) URL(database string) string {
 // Create makes a database that has ticket_fence, runs the statements of schema in it, and
 // returns its URL.
 func (p *PostgreSQL) Create(ctx context.Context, database, schema string) (url string, err error) {
-	if err := execute(ctx, p.URL("postgres"), "CREATE DATABASE "+pgx.Identifier{database}.Sanitize()); err != nil {
+	if _, err := p.Query(ctx, "postgres", `CREATE DATABASE "`+database+`"`); err != nil {
 		return "", err
 	}
-	url = p.URL(database)
-	return url, execute(ctx, url, fencing.PostgreSQL+schema)
+	_, err = p.Query(ctx, database, fencing.PostgreSQL+schema)
+	return p.URL(database), err
 }
 
-func execute(ctx context.Context, url, statements string) error {
-	conn, err := pgx.Connect(ctx, url)
+// Query runs statements with psql, and returns the rows that they select: a line for each, with
+// "|" between the columns. A driver would have to be in the main go.mod, from where it would
+// upgrade the driver of every application that imports the client.
+func (p *PostgreSQL) Query(ctx context.Context, database, statements string) (string, error) {
+	cmd := exec.CommandContext(ctx, p.psql, "--no-psqlrc", "--quiet", "--tuples-only", "--no-align", "--set=ON_ERROR_STOP=1",
+		"--host=127.0.0.1", "--port="+p.port, "--username=postgres", "--dbname="+database)
+	var complaints strings.Builder
+	cmd.Env, cmd.Stdin, cmd.Stderr = []string{"PGPASSWORD=" + p.password}, strings.NewReader(statements), &complaints
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Ctrl-C is for the caller, which may still want the result
+	rows, err := cmd.Output()
 	if err != nil {
-		return err
+		return "", fmt.Errorf("run %s: %w: %s", p.psql, err, &complaints)
 	}
-	defer conn.Close(ctx)
-	_, err = conn.Exec(ctx, statements)
-	return err
+	return string(rows), nil
 }

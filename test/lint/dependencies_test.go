@@ -12,7 +12,7 @@ var (
 	tool     = regexp.MustCompile(`(?m)^STATICCHECK := (\S+)/cmd/staticcheck@(v\S+)$`)
 )
 
-// checkDependencies compares go.mod, and the tool that the Makefile pins, with
+// checkDependencies compares go.mod, the modules of the tests, and the tool that the Makefile pins, with
 // the tables of the page of dependencies.
 func checkDependencies(t *tree) []string {
 	doc := t.page("DEPENDENCIES.md")
@@ -24,6 +24,11 @@ func checkDependencies(t *tree) []string {
 		return out
 	}
 	uses := append(pairs(required, "go.mod"), pairs(tool, "Makefile")...)
+	for _, file := range t.withSuffix("/go.mod") {
+		if withinAny(file, []string{"test", "jepsen"}) {
+			uses = append(uses, pairs(required, file)...)
+		}
+	}
 	documented := pairs(listed, doc)
 	var findings []string
 	for _, dependency := range uses {
@@ -48,6 +53,11 @@ func TestDependencyRule(t *testing.T) {
 	if got := checkDependencies(fakeTree(files)); len(got) != 0 {
 		t.Errorf("want nothing, got %q", got)
 	}
+	files["test/x/go.mod"] = "require github.com/e/f v1.0.0\n"
+	if got := checkDependencies(fakeTree(files)); len(got) != 1 {
+		t.Errorf("a module of the tests: want one finding, got %q", got)
+	}
+	delete(files, "test/x/go.mod")
 	files["docs/DEPENDENCIES.md"] = "| `github.com/a/b` | v1.2.4 | MIT |\n| `example.org/x/tools` | v0.8.2 | MIT |\n"
 	if got := checkDependencies(fakeTree(files)); len(got) != 2 {
 		t.Errorf("another version: want two findings, got %q", got)

@@ -61,6 +61,39 @@ func TestTheDocumentedReplaceDirectivesWork(t *testing.T) {
 	}
 }
 
+// Go raises an application's libraries to the versions in our go.mod, whether or not it links the
+// code that uses them. Empty stand-ins save the downloads; they do not change which version wins.
+func TestAnApplicationKeepsItsVersionsOfTheLibrariesOfOurTests(t *testing.T) {
+	ours, err := filepath.Abs(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	libraries := map[string]string{
+		"github.com/jackc/pgx/v5":        "v5.7.1",
+		"github.com/go-sql-driver/mysql": "v1.8.1",
+		"github.com/chromedp/chromedp":   "v0.9.5",
+		"github.com/chromedp/cdproto":    "v0.0.1",
+	}
+	dir := t.TempDir()
+	goMod, imports := fmt.Sprintf("module example\nreplace ticketing => %q\n", ours), "package main\n"
+	for library, version := range libraries {
+		write(t, filepath.Join(dir, library, "go.mod"), "module "+library)
+		write(t, filepath.Join(dir, library, "library.go"), "package library")
+		goMod += fmt.Sprintf("require %s %s\nreplace %[1]s => ./%[1]s\n", library, version)
+		imports += fmt.Sprintf("import _ %q\n", library)
+	}
+	write(t, filepath.Join(dir, "go.mod"), goMod)
+	write(t, filepath.Join(dir, "imports.go"), imports)
+	write(t, filepath.Join(dir, "main.go"), program)
+	env := append(os.Environ(), goEnv(t)...)
+	run(t, dir, env, "go mod tidy")
+	for library, want := range libraries {
+		if got := run(t, dir, env, "go list -m -f {{.Version}} "+library); got != want {
+			t.Errorf("importing the client changes %s from %s to %s", library, want, got)
+		}
+	}
+}
+
 // copyTrackedFiles copies what git tracks, with uncommitted changes, to a new
 // directory named ticketing.
 func copyTrackedFiles(t *testing.T) string {

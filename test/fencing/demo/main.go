@@ -2,7 +2,7 @@
 // job has taken over its lock, first without the fence and then with it. It exits with 0 if the
 // balance is corrupted the first time, and the late write is refused the second time.
 //
-//	go run ./test/fencing/demo bin/ticketd
+//	go run -C test/fencing/demo . "$PWD/bin/ticketd"
 package main
 
 import (

@@ -1,0 +1,14 @@
+// A module of its own keeps chromedp out of the main go.mod, whose versions applications inherit.
+module ticketing/test/browser/driver
+
+go 1.26.0
+
+replace ticketing => ../../..
+
+require (
+	github.com/chromedp/cdproto v0.160.1
+	github.com/chromedp/chromedp v0.24.0
+	ticketing v0.0.0
+)
+
+require github.com/go-json-experiment/json v0.0.0-20260213210345-44df1a37e875 // indirect

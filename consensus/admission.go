@@ -34,7 +34,7 @@ type Copy struct {
 // Error words the rejection of the copy for the operator.
 func (c Copy) Error() string {
 	return fmt.Sprintf("node %d is already running and still answers, so this is a second process on a copy of its store: "+
-		"stop the second process, and delete the copy", c.Node)
+		"stop the second process, and keep the copy from starting again", c.Node)
 }
 
 // namedProcess returns the process of member n that this node's messages are for, or 0.

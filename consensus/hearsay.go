@@ -41,7 +41,7 @@ func (c *Core) checkCluster(h *Hello, theirs MemberList) error {
 		return nil
 	case theirs.Generation < ours.Generation:
 		// Releases 1.0.0 and 1.1.0 know only the words for a stale copy.
-		return fmt.Errorf("%s, so node %d runs on a %s: delete it, and join with a new one", supersededByRecovery, h.Node, staleCopy)
+		return fmt.Errorf("%s, so node %d runs on a %s: to use its machine in this cluster, join with a new data directory", supersededByRecovery, h.Node, staleCopy)
 	case theirs.Generation > ours.Generation:
 		return fmt.Errorf("%w, which ticketd recover has made", ErrAnotherCluster)
 	case theirs.exists() && ours.exists() && theirs.Cluster != ours.Cluster,
@@ -128,7 +128,9 @@ func (c *Core) strangerReason(h *Hello, theirs MemberList) error {
 	r := &c.membership.record
 	switch {
 	case c.knowsRemoved(h, theirs):
-		return fmt.Errorf("node %d with store %x %s: delete the store; the machine can join again with a new one", h.Node, h.Store, removedFromCluster)
+		return fmt.Errorf("node %d with store %x %s: the machine can join again with a new data directory", h.Node, h.Store, removedFromCluster)
+	case !theirs.exists() && h.Stores != [MaxMembers]StoreID{} && r.hasList() && !r.Newest.descendsFrom(h.Stores):
+		return fmt.Errorf("%w of the same name, which was founded with other stores", ErrAnotherCluster)
 	case theirs.Slot > r.Newest.Slot || r.Newest.names(h.Node, h.Store):
 		return fmt.Errorf("this node has not yet applied the member list that names node %d with store %x", h.Node, h.Store)
 	case c.contacts.set.has(h.Node):

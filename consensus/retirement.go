@@ -112,6 +112,6 @@ func (c *Core) checkFork(h *Hello, theirs MemberList) error {
 		c.retire(Outdated)
 		return nil
 	}
-	return fmt.Errorf("node %d has a member list that is not in the log of node %d, so it has joined a copy of this cluster: stop it, and delete its store",
+	return fmt.Errorf("node %d has a member list that is not in the log of node %d, so it has joined a copy of this cluster, or this is the copy: stop the copy",
 		h.Node, c.cfg.Node)
 }

@@ -58,12 +58,12 @@ func TestANewClusterOnTheMachineOfAMemberGrantsNothing(t *testing.T) {
 	f.stop(2, 3) // they need not keep telling it
 	f.wait(2 * listenTime)
 	m.expect(c, "E no_leader")
-	if s := m.node.Status(); s.Serving || s.Listening || s.ClaimedBy == 0 {
+	if s := m.node.Status(); s.Serving || s.Listening || s.Claim == nil || s.Claim.Proven {
 		t.Errorf("its status is %+v", s)
 	}
 }
 
-func TestAnotherClusterDoesNotStopASoleVoterThatServes(t *testing.T) {
+func TestAnotherClusterStopsASoleVoterThatServesOnlyWithTheSecret(t *testing.T) {
 	f := newFleet(t, 1)
 	f.join(0)
 	f.join(0)
@@ -74,7 +74,54 @@ func TestAnotherClusterDoesNotStopASoleVoterThatServes(t *testing.T) {
 	f.machines[1].off = false
 	f.wait(2 * listenTime)
 	if !m.node.Serving() {
-		t.Error("it has stopped")
+		t.Fatal("a hello alone has stopped it")
+	}
+
+	c := m.open(edge.V2{})
+	if !m.node.HandleClaim(strangersClaim) || m.node.HandleClaim(strangersClaim) {
+		t.Error("the first claim is to be recorded, and no other")
+	}
+	m.acquire(c, "k", 0, 60, 1)
+	f.wait(2 * listenTime)
+	if s := m.node.Status(); s.Serving || s.Counts.Grants != 0 || s.Claim == nil || m.node.Retired() != consensus.NotRetired {
+		t.Errorf("its status is %+v", s)
+	}
+}
+
+var strangersClaim = Claim{Node: 2, Store: consensus.StoreID{0xee}, Host: "192.0.2.2", DialledAs: 1, Proven: true}
+
+func TestAClaimStopsOnlyASoleVoterOfGenerationZeroAndOnlyIfItIsAStrangers(t *testing.T) {
+	ignores := func(who string, m *machine, c Claim) {
+		t.Helper()
+		if m.node.HandleClaim(c) || m.node.Status().Claim != nil {
+			t.Errorf("%s is withdrawn", who)
+		}
+	}
+	f := newFleet(t, 1)
+	voter, learner := f.leader(), f.join(0)
+	f.wait(testElection)
+	ignores("a learner", learner, strangersClaim)
+	for _, own := range voter.node.List().Members {
+		ignores("a sole voter that its own member has dialled", voter, Claim{Node: own.Node, Store: own.Store, DialledAs: 3, Proven: true})
+	}
+	f.join(0)
+	f.expect(ids(1, 2, 3), nil)
+	ignores("one of three voters", voter, strangersClaim)
+
+	f.stop(1, 2, 3)
+	recovered := founders(1)
+	recovered.Cluster, recovered.Generation, recovered.Members[0].Store = consensus.ClusterID{2}, 1, f.nextStore()
+	ignores("a recovered sole voter", f.start(1, addressesAt(1), recovered), strangersClaim)
+}
+
+func TestASoleVoterWithALearnerIsStoppedToo(t *testing.T) {
+	f := newFleet(t, 1)
+	voter := f.leader()
+	f.join(0)
+	f.wait(testElection)
+	voter.node.HandleClaim(strangersClaim)
+	if f.wait(2 * listenTime); voter.node.Serving() {
+		t.Error("it serves")
 	}
 }
 

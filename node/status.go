@@ -83,9 +83,8 @@ type Status struct {
 	// RejectedBy is a member that takes this store for a stale copy, which keeps this
 	// node from taking part in the cluster; 0: none.
 	RejectedBy consensus.NodeID
-	// ClaimedBy is a member of another cluster that has this sole voter's address on its list,
-	// which keeps this node from serving until it is restarted; 0: none.
-	ClaimedBy consensus.NodeID
+	// Claim keeps this sole voter from serving; nil: there is none. It must not be changed.
+	Claim *Claim
 	// PendingBytes wait to be proposed.
 	PendingBytes int
 	Counts       Counts
@@ -110,7 +109,7 @@ func (n *Node) Status() Status {
 		Followers:    n.followers(),
 		Health:       n.clusterHealth(),
 		RejectedBy:   n.core.RejectedAsStale(),
-		ClaimedBy:    n.listener.claimedBy,
+		Claim:        n.listener.claim,
 		PendingBytes: n.pending.queuedBytes(),
 		Counts:       n.stats.Counts,
 		Digests:      append([]Digest(nil), n.stats.digests.list...),

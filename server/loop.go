@@ -7,19 +7,20 @@ import (
 	"ticketing/lock"
 	"ticketing/loop"
 	"ticketing/loop/transport"
+	"ticketing/node"
 	"ticketing/proto/peer"
 	"ticketing/proto/wire3"
 )
 
 // loopConfig configures the event loops and the ports for clients and members.
-func (c *Config) loopConfig(r *replica, set *metrics.Set) loop.Config {
+func (c *Config) loopConfig(r *replica, set *metrics.Set, recordClaim func(node.Claim)) loop.Config {
 	cfg := loop.Config{
 		Sequencer:   r.node,
 		WriteOnLoop: c.Member == nil,
 		Listen:      c.Addresses.Listen,
 		ListenTLS:   c.Addresses.TLS,
 		Wire3:       c.wire3Config(),
-		Transport:   c.transportConfig(),
+		Transport:   c.transportConfig(recordClaim),
 		Auth:        loopAuth(c.Credentials.Clients),
 		Proxies:     c.TrustedProxies,
 		MaxConns:    c.MaxConns,
@@ -57,7 +58,7 @@ func (c *Config) wire3Config() *loop.Wire3 {
 }
 
 // transportConfig is how the members reach each other; nil for a standalone server.
-func (c *Config) transportConfig() *transport.Config {
+func (c *Config) transportConfig(recordClaim func(node.Claim)) *transport.Config {
 	m := c.Member
 	if m == nil {
 		return nil
@@ -75,5 +76,6 @@ func (c *Config) transportConfig() *transport.Config {
 
 		ElectionTimeout: c.ElectionTimeout,
 		Audit:           c.Log,
+		RecordClaim:     recordClaim,
 	}
 }

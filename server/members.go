@@ -11,6 +11,8 @@ import (
 	"ticketing/internal/dial"
 	"ticketing/internal/sleep"
 	"ticketing/loop/transport"
+	"ticketing/node"
+	"ticketing/storage"
 )
 
 // retirementCheckInterval is how often a member looks whether it still is one.
@@ -31,11 +33,11 @@ func (e RetiredError) Error() string {
 		what = "belongs to a cluster that \"ticketd recover\" has since replaced"
 	case consensus.Outdated:
 		what = "runs on an old copy of its store, from before the cluster grew"
-		unless = "; but if this is the original, and a copy of it was grown, keep the store, stop that cluster, and run \"ticketd recover\" here"
+		unless = "; but if this is the original, and a copy of it was grown, stop that cluster, and run \"ticketd recover\" here"
 	case consensus.NotRetired, consensus.Removed:
 	}
-	return fmt.Sprintf("node %d %s, and will never serve again: disable this service and delete %s; "+
-		"to use this machine again, run \"ticketd join\" with an empty directory%s", e.Node, what, e.DataDir, unless)
+	return fmt.Sprintf("node %d %s, and will never serve again: disable this service, and keep %s until \"ticket status\" says OK for the cluster; "+
+		"to use this machine again, run \"ticketd join\" with a new data directory%s", e.Node, what, e.DataDir, unless)
 }
 
 // retiredError returns nil for NotRetired.
@@ -56,6 +58,39 @@ func (s *Server) stopWhenRetired(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// recordClaim keeps a claim that has withdrawn the node for the next start.
+func (s *Server) recordClaim(c node.Claim) {
+	s.logClaim(c)
+	if s.replica.store == nil {
+		return
+	}
+	if err := s.replica.store.RecordClaim(storage.Claim{Node: c.Node, Store: storage.ID(c.Store), Host: c.Host, DialledAs: c.DialledAs}); err != nil {
+		s.cfg.Log.Error("could not record the other cluster; after a restart this server would grant beside it", "error", err)
+	}
+}
+
+// restoreClaim withdraws the node if an earlier process has recorded a claim. It must precede the first round.
+func (s *Server) restoreClaim() error {
+	store := s.replica.store
+	if store == nil {
+		return nil
+	}
+	kept, err := store.Claim()
+	if kept == nil {
+		return err
+	}
+	c := node.Claim{Node: kept.Node, Store: consensus.StoreID(kept.Store), Host: kept.Host, DialledAs: kept.DialledAs, Proven: true}
+	if !s.replica.node.HandleClaim(c) {
+		return store.RemoveClaim() // the cluster has gained voters since, under a release that ignores claims
+	}
+	s.logClaim(c)
+	return nil
+}
+
+func (s *Server) logClaim(c node.Claim) {
+	s.cfg.Log.Error("two clusters have this name", "error", s.backend.ClaimError(&c))
 }
 
 // onLoop runs f with exclusive access to the replica, and returns its result.

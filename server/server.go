@@ -51,7 +51,8 @@ func Start(cfg Config) (*Server, error) {
 	ctx, stopJobs := context.WithCancel(context.Background())
 	s := &Server{cfg: cfg, stopJobs: stopJobs}
 	s.stop = sync.OnceValue(s.shutDown)
-	s.backend = backend.New(backend.Config{Version: cfg.Version, Member: cfg.Member, Durable: !cfg.Memory, Log: cfg.Log, Metrics: set, Describe: s.describe})
+	s.backend = backend.New(backend.Config{Version: cfg.Version, Member: cfg.Member, Durable: !cfg.Memory, DataDir: cfg.DataDir,
+		Log: cfg.Log, Metrics: set, Describe: s.describe})
 	s.jobs.Go(func() { s.backend.Monitor(ctx) })
 	// Stop does not wait for this one, because it may be reading a file on a disk that hangs.
 	go cfg.Credentials.watcher(set, cfg.Log.Logger).Run(ctx.Done(), cfg.Reload)
@@ -86,7 +87,10 @@ func (s *Server) open(set *metrics.Set) (err error) {
 	if err := s.cfg.retiredError(s.replica.node.Retired()); err != nil {
 		return err
 	}
-	s.loop, err = loop.Start(s.cfg.loopConfig(s.replica, set))
+	if err := s.restoreClaim(); err != nil {
+		return err
+	}
+	s.loop, err = loop.Start(s.cfg.loopConfig(s.replica, set, s.recordClaim))
 	return portError(err)
 }
 

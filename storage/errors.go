@@ -58,7 +58,7 @@ func (e *Error) Unwrap() []error {
 // restoreAdvice is the only remedy for corruption: a partial store is worse than none,
 // and an old copy has forgotten held locks.
 const restoreAdvice = "no files were modified. Check the disk, then see \"Corruption\" in docs/STORAGE.md:" +
-	" in a cluster replace this member's store; otherwise start on a new directory," +
+	" in a cluster replace this member's store, and keep this one until that is done; otherwise start on a new directory," +
 	" which gives two holders unless you first stop the holders, or set --grant-after to the longest lease"
 
 // damaged reports that file is corrupt.

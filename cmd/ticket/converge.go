@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ticketing/internal/api"
+	"ticketing/internal/checkup"
 	"ticketing/internal/dial"
 	"ticketing/internal/sleep"
 )
@@ -111,7 +112,7 @@ func (c *clusterClient) leaderAt(ctx context.Context, way candidate) (*serverSta
 }
 
 func (c *clusterClient) ifOurLeader(s *serverStatus) (*serverStatus, error) {
-	if s == nil || !s.leads() || s.Fingerprint != c.known.Fingerprint {
+	if s == nil || !s.leads() || checkup.DifferentClusters(&s.Status, &c.known.Status) {
 		return nil, errNoLeader
 	}
 	return s, nil

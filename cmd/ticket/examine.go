@@ -40,6 +40,9 @@ type examination struct {
 	// patients are the members by rising number, or the servers of --http if none gave its status.
 	patients        []*patient
 	electionTimeout time.Duration // 0: not known
+	// answers are all statuses that servers have given, also those of other clusters.
+	answers   []*serverStatus
+	answersMu sync.Mutex
 }
 
 // patient is a server, and what it said when it was asked for its status.
@@ -52,7 +55,7 @@ type patient struct {
 
 func (p *patient) name() string {
 	if p.node == 0 {
-		return "the server at " + p.server.Host
+		return "the server at " + showHost(p.server)
 	}
 	return fmt.Sprint("node ", p.node)
 }
@@ -60,7 +63,7 @@ func (p *patient) name() string {
 // examine fails only if no server can be asked. trusted are the CAs in --tls-ca.
 func examine(a *adminClient, n network, trusted []*x509.Certificate) (*examination, error) {
 	e := &examination{Findings: []api.Finding{}, Unchecked: []string{}, a: a}
-	given := inParallel(a.servers, e.askStatus)
+	given := inParallel(a.everyAddress(), e.askStatus)
 	first := mostInformed(given)
 	if first == nil {
 		return e, e.withoutStatus(given)
@@ -77,7 +80,7 @@ func examine(a *adminClient, n network, trusted []*x509.Certificate) (*examinati
 		e.electionTimeout = time.Duration(views[0].Vitals.ElectionTimeoutS * float64(time.Second))
 	}
 	now := time.Now()
-	e.Findings = append(slices.Concat(checkup.Examine(now, views...), checkup.TrustedCAs(now, trusted, views)), e.Findings...)
+	e.Findings = append(slices.Concat(findSplitBrain(first, e.answers), checkup.Examine(now, views...), checkup.TrustedCAs(now, trusted, views)), e.Findings...)
 	e.checkLongestQueue(mostInformed(e.patients))
 	e.compareCredentials()
 	// A healthy cluster can have a note, so those are left to "ticket status".
@@ -107,6 +110,10 @@ func (e *examination) askStatus(server url.URL) *patient {
 	if err != nil {
 		return &patient{server: server, err: err}
 	}
+	e.a.completeStores(s)
+	e.answersMu.Lock()
+	defer e.answersMu.Unlock()
+	e.answers = append(e.answers, s)
 	return &patient{node: s.Node, server: server, status: s}
 }
 
@@ -164,20 +171,21 @@ func (e *examination) withoutStatus(given []*patient) error {
 // leaveOutStrangers forgets the statuses that are not from the cluster of first.
 func (e *examination) leaveOutStrangers(given []*patient, first *serverStatus) {
 	for _, p := range given {
-		if s := p.status; s != nil && s != first && (s.Fingerprint != first.Fingerprint || s.Leader != first.Leader && s.Cluster == "") {
-			e.skip("%s was not examined: it is not in one cluster with %s", p.server.Host, first.server.Host)
+		if s := p.status; s != nil && s != first && (checkup.DifferentClusters(&s.Status, &first.Status) || s.Leader != first.Leader && s.Cluster == "") {
+			e.skip("%s was not examined: it is not in one cluster with %s", showHost(p.server), showHost(first.server))
 			p.status, p.err = nil, errStranger
 		}
 	}
 }
 
 // noteSilentServers names the addresses of --http that gave no status, unless that has been said of
-// a member. Guessed addresses need not have a server.
+// a member. Guessed addresses need not have a server, and neither does each address of a name.
 func (e *examination) noteSilentServers(given []*patient) {
 	for _, g := range given {
 		named := slices.ContainsFunc(e.patients, func(p *patient) bool { return p.server == g.server })
-		if g.err != nil && !errors.Is(g.err, errStranger) && !named && !e.a.guessed {
-			e.skip("%s was not examined: %v", g.server.Host, g.err)
+		nameAnswers := slices.ContainsFunc(given, func(p *patient) bool { return p.status != nil && unpinned(p.server) == unpinned(g.server) })
+		if g.err != nil && !errors.Is(g.err, errStranger) && !named && !nameAnswers && !e.a.guessed {
+			e.skip("%s was not examined: %v", showHost(g.server), g.err)
 		}
 	}
 }
@@ -233,7 +241,7 @@ func (e *examination) askListed(given []*patient, first *serverStatus, server ur
 	}
 	switch {
 	case p.status == nil:
-	case p.status.Fingerprint != first.Fingerprint:
+	case checkup.DifferentClusters(&p.status.Status, &first.Status):
 		p.status, p.err = nil, errStranger
 	case p.status.Node != node:
 		p.status, p.err = nil, fmt.Errorf("node %d answers there", p.status.Node)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"ticketing/internal/api"
+	"ticketing/internal/checkup"
 	"ticketing/internal/dial"
 )
 
@@ -94,7 +95,7 @@ func (a *adminClient) statusOfMember(ctx context.Context, s *serverStatus, addre
 	ctx, cancel := context.WithTimeout(ctx, dialPatience)
 	defer cancel()
 	// Through a tunnel, the address may lead to another cluster.
-	if member, err := a.status(ctx, named); err == nil && member.Fingerprint == s.Fingerprint {
+	if member, err := a.status(ctx, named); err == nil && !checkup.DifferentClusters(&member.Status, &s.Status) {
 		return member
 	}
 	return nil

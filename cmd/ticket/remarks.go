@@ -22,7 +22,7 @@ func (s *serverStatus) remarks(paint painter) string {
 			fmt.Fprintln(&text, remarkOnLearner(m))
 		}
 	}
-	return text.String() + renderFindings(checkup.Examine(time.Now(), s.allViews()...), paint)
+	return text.String() + renderFindings(slices.Concat(s.splitBrain, checkup.Examine(time.Now(), s.allViews()...)), paint)
 }
 
 // completeLearners takes the learners' progress from the leader, which alone knows it. With one

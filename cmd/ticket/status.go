@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"ticketing/internal/api"
-	"ticketing/internal/dial"
+	"ticketing/internal/checkup"
 )
 
 // remarkPatience is how long status waits for a member that could only add a remark. Its HTTP
@@ -31,6 +32,8 @@ type serverStatus struct {
 
 	// views are set by askMembers: the other members' own status, in the order of Members, or nil.
 	views []*serverStatus
+	// splitBrain is set by askMembers if a server of another cluster of this name has answered.
+	splitBrain []api.Finding
 	// hasUncheckedDisk is set by completeUnreported if some member does not check its own disk.
 	hasUncheckedDisk bool
 }
@@ -41,25 +44,28 @@ func (s *serverStatus) released() bool { return s.SurvivesLoss == nil }
 func (s *serverStatus) leads() bool { return s.Role == "single" || s.Role == "leader" && s.Ready }
 
 // Run shows the status of the only server given, or else of the leader.
-func (f *statusFlags) Run(a *adminClient, out *output) (err error) {
-	var s *serverStatus
-	switch {
-	case f.Ready:
+func (f *statusFlags) Run(a *adminClient, out *output) error {
+	if f.Ready {
 		return checkReady(a, out)
-	case len(a.servers) == 1:
-		s, err = a.status(context.Background(), a.servers[0])
-	default:
-		s, err = a.findLeader()
 	}
+	s, err := a.statusOfGiven()
 	if err != nil {
 		return a.explain(err)
 	}
+	a.completeStores(s)
 	if out.json {
 		a.announce(out, s.server)
+		if s.Cluster != "" {
+			for _, f := range findSplitBrain(s, a.askGiven(s)) { // the output is only one server's
+				out.warnf("%s", harmless(f.What))
+			}
+		}
 		return out.print("%s", s.body)
 	}
-	if s.Cluster != "" && s.Ready {
+	if s.Cluster != "" {
 		a.askMembers(s)
+	}
+	if s.Cluster != "" && s.Ready {
 		s.completeUnreported()
 		s.completeLearners()
 	}
@@ -73,34 +79,87 @@ func (f *statusFlags) Run(a *adminClient, out *output) (err error) {
 	return out.print("%s", strings.Join(append(parts, s.details().render(out.paint)), "\n"))
 }
 
-// askMembers fills in s.views, for what only each member itself knows.
+// askMembers fills in s.views, for what only each member itself knows, and s.splitBrain. It also asks
+// the members that seem down, because a server of another cluster may have taken their address.
 func (a *adminClient) askMembers(s *serverStatus) {
-	s.views = make([]*serverStatus, len(s.Members))
+	var given []*serverStatus
 	var asking sync.WaitGroup
-	for i, m := range s.Members {
-		if !m.Up || m.Node == s.Node {
-			continue
+	asking.Go(func() { given = a.askGiven(s) })
+	listed := inParallel(s.Members, func(m api.Member) *serverStatus {
+		server, usable := s.memberServer(m.HTTP)
+		switch {
+		case !usable || m.Node == s.Node:
+			return nil
+		case s.Ready && m.Up && (m.Unreported || s.released()):
+			return a.statusWithin(dialPatience, server) // the verdict depends on it
 		}
-		asking.Go(func() {
-			patience := remarkPatience
-			if m.Unreported || s.released() {
-				patience = dialPatience // the verdict depends on it
-			}
-			ctx, cancel := context.WithTimeout(context.Background(), patience)
-			defer cancel()
-			if view := a.statusOfMember(ctx, s, m.HTTP); view != nil && view.Node == m.Node {
-				s.views[i] = view
-			}
-		})
-	}
+		return a.statusWithin(remarkPatience, server)
+	})
 	asking.Wait()
+	s.splitBrain = findSplitBrain(s, slices.Concat(given, listed))
+	s.views = make([]*serverStatus, len(s.Members))
+	for i, view := range listed {
+		if m := &s.Members[i]; s.Ready && m.Up && view != nil && view.Node == m.Node && !checkup.DifferentClusters(&s.Status, &view.Status) {
+			s.views[i] = view
+		}
+	}
+}
+
+// askGiven returns the status of each other server that the user has named, or nil for it.
+func (a *adminClient) askGiven(s *serverStatus) []*serverStatus {
+	return inParallel(a.everyAddress(), func(server url.URL) *serverStatus {
+		if server == s.server {
+			return nil
+		}
+		return a.statusWithin(remarkPatience, server)
+	})
+}
+
+// statusWithin returns nil if there is no answer in time.
+func (a *adminClient) statusWithin(patience time.Duration, server url.URL) *serverStatus {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	s, err := a.status(ctx, server)
+	if err != nil {
+		return nil
+	}
+	a.completeStores(s)
+	return s
+}
+
+// completeStores adds the members' stores to a status of release 1.2.0, which has them only in /members.
+// Without an answer, its cluster is known only by its fingerprint.
+func (a *adminClient) completeStores(s *serverStatus) {
+	if s.Cluster == "" || !s.Ready || s.released() || s.Self().Store != "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), remarkPatience)
+	defer cancel()
+	var list api.MemberList
+	if body, err := a.ask(ctx, s.server, http.MethodGet, "/members", nil); err != nil || decode(s.server, body, &list) != nil {
+		return
+	}
+	for _, listed := range list.Members {
+		if i := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Node == listed.Node }); i >= 0 {
+			s.Members[i].Store = listed.Store
+		}
+	}
+}
+
+// findSplitBrain compares the cluster of s with those of the other servers, of which some may be nil.
+func findSplitBrain(s *serverStatus, others []*serverStatus) []api.Finding {
+	var servers []checkup.Server
+	for _, one := range append([]*serverStatus{s}, others...) {
+		if one != nil {
+			servers = append(servers, checkup.Server{Address: showHost(one.server), Status: &one.Status})
+		}
+	}
+	return checkup.SplitBrain(servers)
 }
 
 // checkReady succeeds if any of the servers is ready.
 func checkReady(a *adminClient, out *output) error {
-	_, server, err := dial.First(context.Background(), a.servers, func(ctx context.Context, server url.URL) ([]byte, error) {
-		return a.ask(ctx, server, http.MethodGet, "/readyz", nil)
-	}, nil)
+	server, err := a.firstReady(context.Background(), a.servers)
 	if err != nil {
 		return a.explain(err)
 	}
@@ -114,6 +173,8 @@ func (s *serverStatus) verdict() (textStyle, string) {
 	switch {
 	case !s.Ready:
 		return red, "NOT READY: " + s.NotReady
+	case s.splitBrain != nil:
+		return red, "DEGRADED: split brain: two clusters are named " + s.Cluster
 	case s.GrantsInS > 0:
 		return yellow, "DEGRADED: no lock is granted for another " + api.Seconds(s.GrantsInS) + ", so that the leases from before the recovery can end"
 	case s.Cluster == "":
@@ -172,7 +233,7 @@ func (s *serverStatus) memberTable() *table {
 func (s *serverStatus) details() *table {
 	var t table
 	add := func(name string, value any) { t.add(plain, name, fmt.Sprint(value)) }
-	add("server", &s.server)
+	add("server", showServer(s.server))
 	add("role", s.Role)
 	add("leader", s.Leader)
 	for _, m := range s.Members {

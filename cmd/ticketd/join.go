@@ -180,21 +180,39 @@ func (f *joinFlags) confirm(out *output, via transport.JoinConfig, at consensus.
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), recheckTimeout)
 	defer cancel()
-	if cluster, err := transport.Describe(ctx, via); err == nil {
-		own, _ := cluster.List.Member(m.Self)
-		if cluster.List.Cluster != m.ID || own.Store != m.Store && cluster.List.Slot >= m.Slot {
-			return fmt.Errorf("%s: this store is not a member of the cluster at %s, or not any more; empty the directory, and join again", f.DataDir, via.Address)
-		}
+	if cluster, err := transport.Describe(ctx, via); err != nil {
+		fmt.Fprintf(out.stderr, "ticketd: could not check that this store is still a member: %v\n", err)
+	} else if err := checkStillMember(m, cluster.Config, cluster.List, via.Address); err != nil {
+		return fmt.Errorf("%s: %w", f.DataDir, err)
 	}
 	if f.Replaces != nil && *f.Replaces != int(m.Self) {
 		return fmt.Errorf("%s: this store has joined as node %d, and not in the place of node %d; start it, and once it has caught up, "+
 			"`ticket member remove %[3]d` gives it the vote", f.DataDir, m.Self, *f.Replaces)
 	}
 	if err := verifyStore(f.DataDir); errors.Is(err, storage.ErrDamaged) {
-		return fmt.Errorf("%w; empty the directory, and join again with --replaces %d", err, m.Self)
+		return fmt.Errorf("%w; while the other members have a leader, join again with a new data directory and --replaces %d", err, m.Self)
+	} else if err != nil && !errors.Is(err, storage.ErrLocked) {
+		return err
 	}
 	fmt.Fprintf(out.stdout, "store %s in %s has already joined cluster %s as node %d\n", storage.ID(m.Store), f.DataDir, m.Cluster, m.Self)
 	printStart(out, m, f.DataDir, f.SecretsDir)
+	return nil
+}
+
+// checkStillMember compares a joiner's store with what the member at address has said: the hash of
+// its cluster's first list, and its list in force. That member may be the stray one, or may lag.
+func checkStillMember(m *memberlist.List, firstHash [32]byte, list consensus.MemberList, address string) error {
+	own, _ := list.Member(m.Self)
+	hasID := list.Cluster != consensus.ClusterID{} // a founder has none until it has applied a list
+	switch {
+	case firstHash == m.Hash() && list.Generation > m.Generation:
+		return fmt.Errorf("the cluster at %s has been recovered without this store; if that is the cluster in use, join it with a new data directory", address)
+	case firstHash != m.Hash() || hasID && list.Cluster != m.ID:
+		return fmt.Errorf("this store has joined another cluster than the one at %s; keep the store, because `ticketd init` may have been repeated there, "+
+			"and run `ticket doctor` with the addresses of all machines", address)
+	case own.Store != m.Store && list.Slot >= m.Slot:
+		return fmt.Errorf("this store is not a member of the cluster at %s any more; to use this machine again, join with a new data directory", address)
+	}
 	return nil
 }
 

@@ -82,7 +82,7 @@ func (f *recoverFlags) printResult(out *output, m *memberlist.List, already bool
 	}
 	fmt.Fprintf(out.stdout, "it is the only member, holds no locks, grants none for its first %v, and issues tokens above %d\n", m.GrantAfter, m.TokenFloor)
 	fmt.Fprintf(out.stdout, "the old store is in %s; never start a server on it\n", filepath.Join(f.DataDir, storage.AsideName(storage.ID(m.Store))))
-	fmt.Fprintln(out.stdout, "wipe the stores of all other old members, or change the clients' secret: a majority of them that returns would grant locks too")
+	fmt.Fprintln(out.stdout, "keep all other old members from starting again, or change the clients' secret: a majority of them that returns would grant locks too")
 	printStart(out, m, f.DataDir, "")
 	printGrowth(out, m, "")
 }

@@ -16,6 +16,9 @@ type Status struct {
 	Mode    string `json:"mode"` // single or cluster
 	Cluster string `json:"cluster"`
 	Node    int    `json:"node"`
+	// ClusterID tells clusters of one name apart. A recovery changes it. It is empty on a standalone
+	// server, before release 1.3.0, and until the members of a cluster from "init --member" first change.
+	ClusterID string `json:"cluster_id"`
 	// Role is single, leader, follower, candidate or learner.
 	Role string `json:"role"`
 	// Leader and LeaderHTTP are the leader's client and HTTP addresses, or empty.
@@ -24,7 +27,9 @@ type Status struct {
 	// Ready is the result of /readyz, and NotReady its reason.
 	Ready    bool   `json:"ready"`
 	NotReady string `json:"not_ready"`
-	Ballot   string `json:"ballot"`
+	// ClaimedBy is nil unless this sole voter grants nothing because another cluster has dialled it.
+	ClaimedBy *Claim `json:"claimed_by"`
+	Ballot    string `json:"ballot"`
 	// Commit and Applied are slots of the log.
 	Commit  uint64 `json:"commit"`
 	Applied uint64 `json:"applied"`
@@ -70,6 +75,18 @@ type Status struct {
 	Settings map[string]string `json:"settings"`
 }
 
+// Claim names a member of another cluster of this name, which has this node's address on its list.
+type Claim struct {
+	// Node, Store and Host are the dialler's. They are 0 or empty if they are not known.
+	Node  int    `json:"node"`
+	Store string `json:"store"`
+	Host  string `json:"host"`
+	// DialledAs is the number that the other cluster has for this address, or 0.
+	DialledAs int `json:"dialled_as"`
+	// File keeps the claim through restarts. Empty: it ends with the process.
+	File string `json:"file"`
+}
+
 // Redirected is a host whose clients come back to a follower again and again. Most likely
 // they do not know the leader's address, and so do not follow the redirect.
 type Redirected struct {
@@ -94,6 +111,8 @@ type Member struct {
 	HTTP   string `json:"http"`   // empty: none
 	TLS    string `json:"tls"`    // where clients connect over TLS, if that has a port of its own
 	Peer   string `json:"peer"`   // where the other members connect; empty on a standalone server
+	// Store is the ID of its store. It is empty if that is not known, and before release 1.3.0.
+	Store string `json:"store"`
 	// Kind says whether the list gives it a vote. Releases 1.0.0 and 1.1.0, which have only
 	// voters, leave it empty.
 	Kind string `json:"kind"`

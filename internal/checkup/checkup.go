@@ -19,6 +19,7 @@ import (
 // The values of Finding.Check, beside the kinds of api.Fault. Scripts may rely on them.
 const (
 	NotReady        = "not_ready"
+	TwoClusters     = "two_clusters"
 	WaitingPeriod   = "waiting_period"
 	HealthUnknown   = "health_unknown"
 	PeerAddress     = "peer_address"
@@ -40,7 +41,7 @@ const (
 func Examine(now time.Time, views ...*api.Status) []api.Finding {
 	found := slices.Concat(health(views), addresses(views), roundTrips(views), settings(views), certificates(now, views))
 	for _, s := range views {
-		found = slices.Concat(found, redirects(s))
+		found = slices.Concat(found, claim(s, name(s)), redirects(s))
 		if s.Vitals != nil {
 			found = slices.Concat(found, disk(s), limits(s), outdatedFiles(s))
 		}

@@ -49,6 +49,9 @@ func outage(s *api.Status, self string) *api.Problem {
 	silent := slices.DeleteFunc(slices.Clone(voters), func(m api.Member) bool { return m.Up || m.Node == s.Node })
 	p := &api.Problem{Title: "Not ready", What: self + " is not ready (" + s.NotReady + ")", ForS: s.Self().DownS}
 	switch missing := len(silent) - (len(voters)-1)/2; {
+	case s.ClaimedBy != nil: // a finding has the details
+		p.Title, p.What = "Two clusters", self+" is not ready (another cluster of this name has dialled it)"
+		p.Meaning = "it grants nothing, or a key could have a holder in each cluster; held locks stay held."
 	case s.Mode == "single":
 		p.Meaning = "nobody gets a lock until it is."
 	case missing > 0 && s.Role != "learner": // a learner needs all the others

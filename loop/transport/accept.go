@@ -2,10 +2,14 @@ package transport
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"time"
+
+	"ticketing/node"
+	"ticketing/proto/peer"
 )
 
 const rejectedConnection = "rejected connection from cluster member"
@@ -30,6 +34,9 @@ func (t *Transport) serve(nc net.Conn) error {
 	_ = nc.SetDeadline(time.Now().Add(t.limits.Handshake))
 	secure, who, err := t.serverHandshake(nc)
 	t.lobby.Leave(nc)
+	if rejected, ok := errors.AsType[*peer.RejectedError](err); ok && rejected.Namesake != nil {
+		t.inRound(func() { t.handleClaim(*rejected.Namesake, nc.RemoteAddr().String()) })
+	}
 	if err != nil {
 		return err
 	}
@@ -50,4 +57,14 @@ func (t *Transport) serve(nc net.Conn) error {
 		return fmt.Errorf("register the connection with the event loop: %w", err)
 	}
 	return nil
+}
+
+// handleClaim reports a dialler that has proved the secret, and that seems to be a member of another
+// cluster of this name. It runs on the driving goroutine.
+func (t *Transport) handleClaim(d peer.Dialler, remote string) {
+	host, _, _ := net.SplitHostPort(remote)
+	claim := node.Claim{Node: d.Node, Store: d.Store, Host: host, DialledAs: d.To, Proven: true}
+	if t.driver.Sequencer.HandleClaim(claim) {
+		t.cfg.RecordClaim(claim)
+	}
 }

@@ -153,6 +153,9 @@ func (c *Incoming) handleHello(body []byte) error {
 		return fmt.Errorf("node %d identified itself as node %d", c.member.id, h.Node)
 	}
 	if err := c.t.driver.Sequencer.HandleHello(&h, node.Program(c.program)); err != nil {
+		if self := c.t.cfg.Self(); errors.Is(err, consensus.ErrAnotherCluster) && len(self.Secrets) > 0 {
+			c.t.handleClaim(peer.Dialler{Node: h.Node, Store: h.Store, To: self.Node}, c.remote)
+		}
 		return err
 	}
 	c.hello = h

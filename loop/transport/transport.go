@@ -44,12 +44,16 @@ type Config struct {
 	ElectionTimeout time.Duration
 	// Audit takes the lines about joins.
 	Audit *logqueue.Logger
+	// RecordClaim makes a claim durable that has withdrawn this node. It is called at most once, inside
+	// a round, so that nobody learns of the claim before a restart would.
+	RecordClaim func(node.Claim)
 }
 
 // Sequencer is the part of node.Node that a Transport calls.
 type Sequencer interface {
 	Hello() (consensus.Hello, bool)
 	HandleHello(h *consensus.Hello, p node.Program) error
+	HandleClaim(c node.Claim) (withdrawn bool)
 	AcceptsFrom(h *consensus.Hello) bool
 	RejectedBy(from consensus.NodeID, why string)
 	Message(from consensus.NodeID, m *consensus.Message)

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"errors"
 	"fmt"
 	"net"
 
@@ -82,6 +83,9 @@ func ServerHandshake(c net.Conn, self Identity) (Member, error) {
 		return Member{}, err
 	}
 	if err := t.decide(c, acceptorAnswers, self.objection(other)); err != nil {
+		if rejected, ok := errors.AsType[*RejectedError](err); ok && other.cluster == self.Cluster && len(self.Secrets) > 0 {
+			rejected.Namesake = &Dialler{Node: other.node, Store: other.store, To: other.to}
+		}
 		return Member{}, err
 	}
 	if err := t.await(c, diallerAnswers); err != nil {

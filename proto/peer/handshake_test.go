@@ -2,7 +2,9 @@ package peer
 
 import (
 	"bytes"
+	"errors"
 	"io"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -87,6 +89,31 @@ func TestRejectionReasons(t *testing.T) {
 				t.Errorf("sent: %v, want %v: %v", sent, wanted, o.diallerErr)
 			}
 		})
+	}
+}
+
+func TestOnlyARejectedMemberWithTheNameAndTheSecretIsANamesake(t *testing.T) {
+	for name, c := range map[string]struct {
+		dialler   func(*Identity)
+		to        consensus.NodeID
+		noSecrets bool
+		want      *Dialler
+	}{
+		"another first list": {dialler: func(id *Identity) { id.Config[0]++ }, to: 2, want: &Dialler{1, consensus.StoreID{1}, 2}},
+		"another number":     {dialler: func(*Identity) {}, to: 3, want: &Dialler{1, consensus.StoreID{1}, 3}},
+		"the same number":    {dialler: func(id *Identity) { id.Node = 2 }, to: 3, want: &Dialler{2, consensus.StoreID{1}, 3}},
+		"another name":       {dialler: func(id *Identity) { id.Cluster = "red" }, to: 2},
+		"another secret":     {dialler: func(id *Identity) { id.Secrets = secrets("two") }, to: 3},
+		"no secret":          {dialler: func(id *Identity) { id.Secrets = nil }, to: 3, noSecrets: true},
+	} {
+		acceptor := member(2)
+		if c.noSecrets {
+			acceptor.Secrets = nil
+		}
+		err := newPipe().handshake(member(1).with(c.dialler), c.to, acceptor).acceptorErr
+		if rejected, ok := errors.AsType[*RejectedError](err); !ok || !reflect.DeepEqual(rejected.Namesake, c.want) {
+			t.Errorf("%s: %#v", name, err)
+		}
 	}
 }
 

@@ -39,6 +39,16 @@ type RejectedError struct {
 	Why string
 	// ByRemote is set if the remote end rejected this node.
 	ByRemote bool
+	// Namesake is set by ServerHandshake if it has rejected a member of a cluster of this name that
+	// has proved the cluster secret. It is nil if there is no secret.
+	Namesake *Dialler
+}
+
+// Dialler is who has opened a connection, and whom it meant to reach.
+type Dialler struct {
+	Node  consensus.NodeID
+	Store consensus.StoreID
+	To    consensus.NodeID
 }
 
 // Error returns the reason.

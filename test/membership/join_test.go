@@ -38,15 +38,16 @@ func TestJoinCanBeRepeatedAndARefusedOneChangesNothing(t *testing.T) {
 	s.must(os.RemoveAll(m.Dir)) // as if it had been killed before it made the store
 	join(true, "of node 2 in cluster fleet created", 2)
 	join(true, "has already joined", 2)
+	join(true, "could not check that this store is still a member", 2, "--cluster-secret-file", wrongSecret)
 	join(false, "has joined as node 2, and not in the place of node 1", 2, "--replaces", "1")
 	join(true, "has already joined", 2, "--replaces", "2")
 	manifests, _ := filepath.Glob(m.Dir + "/MANIFEST-*")
 	s.must(os.Rename(manifests[0], wrongSecret))
-	join(false, "empty the directory, and join again with --replaces 2", 2, "--replaces", "2")
+	join(false, "join again with a new data directory and --replaces 2", 2, "--replaces", "2")
 	s.must(os.Rename(wrongSecret, manifests[0]))
 
 	_, err := s.Adopt(m)
 	s.must(err)
 	s.must(s.RemoveMembers(s.ctx, 2))
-	join(false, "not any more", 1)
+	join(false, "any more", 1)
 }

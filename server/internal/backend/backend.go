@@ -26,6 +26,7 @@ type Config struct {
 	Version string           // of the program
 	Member  *memberlist.List // nil: a standalone server
 	Durable bool             // the server has a store
+	DataDir string
 	Log     *logqueue.Logger
 	Metrics *metrics.Set
 	// Describe adds the Vitals and Settings that the server knows, and the node does not. It is called

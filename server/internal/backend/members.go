@@ -3,7 +3,6 @@ package backend
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 
@@ -27,11 +26,8 @@ func (b *Backend) memberList(ctx context.Context) (api.MemberList, error) {
 
 func showList(list consensus.MemberList) (shown []api.ListedMember) {
 	for _, m := range list.Members {
-		one := api.ListedMember{Node: int(m.Node), Voter: m.Voter, Client: m.Client, Peer: m.Peer, HTTP: m.HTTP, TLS: m.TLS, Wire3: m.Wire3}
-		if m.Store != (consensus.StoreID{}) {
-			one.Store = hex.EncodeToString(m.Store[:])
-		}
-		shown = append(shown, one)
+		shown = append(shown, api.ListedMember{Node: int(m.Node), Voter: m.Voter, Store: showID(m.Store),
+			Client: m.Client, Peer: m.Peer, HTTP: m.HTTP, TLS: m.TLS, Wire3: m.Wire3})
 	}
 	return shown
 }

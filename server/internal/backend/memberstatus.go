@@ -23,7 +23,7 @@ func (b *Backend) members(self *api.Status, v *loopSnapshot) []api.Member {
 		i := m.Node - 1
 		seen := &v.members[i]
 		one := api.Member{Node: int(m.Node), Client: m.Client, Peer: m.Peer, HTTP: m.HTTP, Fallback: seen.link.Fallback, WaitingFor: seen.waitingFor,
-			TLS: m.TLS, DialError: seen.link.DialError, RoundTripS: seen.link.RoundTrip.Seconds()}
+			TLS: m.TLS, Store: showID(m.Store), DialError: seen.link.DialError, RoundTripS: seen.link.RoundTrip.Seconds()}
 		switch {
 		case m.Node == b.cfg.Member.Self:
 			one.Role, one.Up, one.Lag = self.Role, self.Ready, &lag

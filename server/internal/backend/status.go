@@ -3,6 +3,7 @@ package backend
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
@@ -10,6 +11,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/api"
+	"ticketing/internal/checkup"
 	"ticketing/internal/memberlist"
 	"ticketing/lock"
 	"ticketing/node"
@@ -78,8 +80,35 @@ func (b *Backend) readiness(n *node.Status) error {
 		return errStarting
 	case b.cfg.Member == nil:
 		return nil
+	case n.Claim != nil:
+		return b.ClaimError(n.Claim)
 	}
 	return memberReady(n, b.cfg.Member.Self)
+}
+
+// ClaimError says why a claim keeps the node from serving, and what to do.
+func (b *Backend) ClaimError(c *node.Claim) error {
+	what, advice := checkup.ExplainClaim(b.showClaim(c), "this server")
+	return fmt.Errorf("%s: %s", what, advice)
+}
+
+func (b *Backend) showClaim(c *node.Claim) *api.Claim {
+	if c == nil {
+		return nil
+	}
+	shown := &api.Claim{Node: int(c.Node), Store: showID(c.Store), Host: c.Host, DialledAs: int(c.DialledAs)}
+	if c.Proven {
+		shown.File = storage.ClaimFile(b.cfg.DataDir, storage.ID(b.cfg.Member.Store))
+	}
+	return shown
+}
+
+// showID formats the ID of a store or a cluster. It is empty for one that is not known.
+func showID(id [16]byte) string {
+	if id == [16]byte{} {
+		return ""
+	}
+	return hex.EncodeToString(id[:])
 }
 
 // memberReady returns nil if a member leads or follows a live leader. A leader without
@@ -93,9 +122,6 @@ func memberReady(n *node.Status, self consensus.NodeID) error {
 		return nil
 	case n.Listening:
 		return errors.New("the only voter has just started, and first listens for members that it may not know of")
-	case n.ClaimedBy != 0:
-		return fmt.Errorf("node %d of another cluster of this name has this address on its list, so this node grants nothing: "+
-			"join that cluster with an empty directory, or stop it and restart this node", n.ClaimedBy)
 	case n.RejectedBy != 0:
 		return fmt.Errorf("node %d rejects this store as a stale copy, so this node takes no part: "+
 			"if it is a second process, stop it; otherwise replace the store", n.RejectedBy)
@@ -153,6 +179,7 @@ func (b *Backend) describe(v *loopSnapshot) api.Status {
 	}
 	if m := b.cfg.Member; m != nil {
 		status.Mode, status.Cluster, status.Node = storage.ModeCluster.String(), m.Cluster, int(m.Self)
+		status.ClusterID, status.ClaimedBy = showID(v.list.Cluster), b.showClaim(n.Claim)
 		leader, _ := v.list.Member(n.Consensus.Leader)
 		status.Role, status.Leader, status.LeaderHTTP = n.Consensus.Role.String(), n.Leader, leader.HTTP
 		status.Change, status.Redirected = showMemberChange(v.list, v.change), showRedirected(v.redirected)

@@ -33,7 +33,6 @@ func TestWhenAMemberIsReady(t *testing.T) {
 		{spare(2), ""},
 		{spare(0), "no leader"},
 		{&node.Status{Listening: true}, "has just started"},
-		{&node.Status{ClaimedBy: 2}, "node 2 of another cluster"},
 	} {
 		got := ""
 		if err := memberReady(tc.status, 1); err != nil {

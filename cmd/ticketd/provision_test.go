@@ -58,6 +58,8 @@ func TestWrongUseOfTheCommandsThatMakeAStore(t *testing.T) {
 		{recovery + " --grant-after=-1s", "--grant-after"},
 		{recovery + " --grant-after 1201h", "longest possible lease"},
 		{recovery + " --grant-after 1m --token-floor 18446744073709551615", "too few tokens"},
+		{recovery + " --grant-after 1m --gone 0", "numbered from 1 to 7"},
+		{recovery + " --grant-after 1m --gone 2,257", "numbered from 1 to 7"},
 		{"serve --grant-after=-1s", "--grant-after"},
 	})
 	if contents(t, parent) != "" {
@@ -92,6 +94,20 @@ func TestJoinChecksItsDirectoryBeforeItAsksTheCluster(t *testing.T) {
 	for range 2 {
 		wantOutcome(t, exitFailure, "connection refused", join(empty)...)
 	}
+}
+
+// The kernel refuses to dial a link-local address that names no interface, so no packet is sent.
+func TestRecoverShowsEachMemberAndRefusesIfItCannotCheckOne(t *testing.T) {
+	dir := t.TempDir()
+	own, _ := freeAddress(t)
+	dead, deadPeer := freeAddress(t)
+	wantOutcome(t, 0, "created", "init", "--data-dir", dir, "--cluster", "blue", "--node", "1",
+		"--member", "1="+own, "--member", "2="+dead, "--member", "3=[fe80::1]:1,[fe80::1]:2")
+	args := []string{"recover", "--data-dir", dir, "--grant-after", "1m", "--force"}
+	for _, want := range []string{"node 2 at " + deadPeer + " does not answer", "node 3 at [fe80::1]:2 could not be checked", "add --gone 3"} {
+		wantOutcome(t, exitFailure, want, args...)
+	}
+	wantOutcome(t, 0, "it is the only member", append(args, "--gone", "3")...)
 }
 
 func TestRootLeavesTheStoreToTheOwnerOfItsDirectory(t *testing.T) {

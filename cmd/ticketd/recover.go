@@ -2,13 +2,13 @@ package main
 
 import (
 	"fmt"
-	"net"
 	"path/filepath"
 	"time"
 
 	"github.com/alecthomas/kong"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"ticketing/consensus"
 	"ticketing/internal/memberlist"
 	"ticketing/internal/provision"
 	"ticketing/server"
@@ -19,12 +19,10 @@ type recoverFlags struct {
 	DataDir    string        `required:"" type:"path" placeholder:"DIR" help:"Data directory of one surviving member. Stop it and all other old members first."`
 	GrantAfter time.Duration `required:"" placeholder:"DURATION" help:"Grant nothing for this long after the start, so that the old leases can end. It must cover the longest lease in use."`
 	TokenFloor uint64        `placeholder:"N" help:"Tokens start above N. They also start above the clock's seed, and 2^32 above the last token that this store knows (default 0)."`
+	Gone       []int         `env:"-" placeholder:"N" help:"Member N has stopped for good. Needed for each member that this machine cannot check, as when it has no name server or no route. May be repeated (default: none)."`
 	DryRun     bool          `env:"-" help:"Make the checks, and print the longest lease that this store knows, but change nothing."`
 	Force      bool          `env:"-" help:"Go on although this store knows of a lease that is longer than --grant-after, is damaged, has never caught up, has left its cluster, or is its only voter."`
 }
-
-// probeTimeout is how long a member has to accept a connection. It allows for two lost packets.
-const probeTimeout = 5 * time.Second
 
 // Run begins a new cluster on a survivor of one that has lost its majority.
 func (f *recoverFlags) Run(out *output, parsed *kong.Context) error {
@@ -36,8 +34,18 @@ func (f *recoverFlags) Run(out *output, parsed *kong.Context) error {
 		return usage("--token-floor %d leaves too few tokens: it must be at most %d", f.TokenFloor, server.TokenFloorMax)
 	}
 	recovery := provision.Recovery{
-		GrantAfter: f.GrantAfter, TokenFloor: f.TokenFloor, Force: f.Force, DryRun: f.DryRun, Answers: acceptsConnections,
+		GrantAfter: f.GrantAfter, TokenFloor: f.TokenFloor, Force: f.Force, DryRun: f.DryRun,
+		Probe: provision.SystemNetwork().Probe,
+		Probed: func(m consensus.Member, found provision.Finding) {
+			fmt.Fprintf(out.stdout, "node %d at %s %v\n", m.Node, m.Peer, found)
+		},
 		Found: func(longestLease time.Duration, unreadable error) { printLongestLease(out, longestLease, unreadable) },
+	}
+	for _, n := range f.Gone {
+		if n < 1 || n > consensus.MaxMembers {
+			return usage("--gone %d: members are numbered from 1 to %d", n, consensus.MaxMembers)
+		}
+		recovery.Gone = append(recovery.Gone, consensus.NodeID(n))
 	}
 	return forOwner(f.DataDir, func() error {
 		m, already, err := recovery.Run(vfs.Default, f.DataDir)
@@ -46,16 +54,6 @@ func (f *recoverFlags) Run(out *output, parsed *kong.Context) error {
 		}
 		return err
 	})
-}
-
-// acceptsConnections asks for no more than that. A handshake would miss a member that is paused, and one
-// whose secret this command does not have.
-func acceptsConnections(address string) bool {
-	conn, err := net.DialTimeout("tcp", address, probeTimeout)
-	if err == nil {
-		_ = conn.Close()
-	}
-	return err == nil
 }
 
 func printLongestLease(out *output, longest time.Duration, unreadable error) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
@@ -87,7 +88,20 @@ func identityOf(t *testing.T, fs vfs.FS, dir string) storage.Identity {
 }
 
 func recovery(grantAfter time.Duration) Recovery {
-	return Recovery{GrantAfter: grantAfter, Answers: func(string) bool { return false }, Found: func(time.Duration, error) {}}
+	return Recovery{
+		GrantAfter: grantAfter, Probe: runningAt(""),
+		Probed: func(consensus.Member, Finding) {}, Found: func(time.Duration, error) {},
+	}
+}
+
+// runningAt is a probe that finds a member at one address, and none elsewhere.
+func runningAt(at string) func(string) Finding {
+	return func(address string) Finding {
+		if address == at {
+			return Finding{Presence: Running}
+		}
+		return Finding{Presence: Absent}
+	}
 }
 
 func TestConvertNeedsRules4(t *testing.T) {
@@ -163,7 +177,7 @@ func TestARecoveryThatIsRefusedChangesNothing(t *testing.T) {
 		{Node: 4, Store: consensus.StoreID{4}, Voter: true, Addresses: consensus.Addresses{Client: "d:1", Peer: "d:2"}},
 	}}
 	answers := func(at string) func(*Recovery) {
-		return func(r *Recovery) { r.Force, r.Answers = true, func(address string) bool { return address == at } }
+		return func(r *Recovery) { r.Force, r.Probe = true, runningAt(at) }
 	}
 	for _, c := range []struct {
 		record consensus.MembershipRecord
@@ -201,6 +215,22 @@ func TestADamagedSurvivorNeedsForce(t *testing.T) {
 	if m, _, err := r.Run(fs, dir); err != nil || m.TokenFloor != 1<<60 {
 		t.Errorf("got %+v, %v", m, err)
 	}
+}
+
+func TestADamagedSurvivorStillProbesTheMembersThatItsRecordNames(t *testing.T) {
+	grown := consensus.MemberList{Cluster: consensus.ClusterID{1}, Slot: 2, Members: []consensus.Member{
+		{Node: 2, Store: consensus.StoreID{2}, Voter: true, Addresses: here},
+		{Node: 4, Store: consensus.StoreID{4}, Voter: true, Addresses: consensus.Addresses{Client: "d:1", Peer: "d:2"}},
+	}}
+	fs, _ := survivorStore(t, consensus.MembershipRecord{List: grown, Newest: grown})
+	db, err := pebble.Open(dir, &pebble.Options{FS: fs})
+	must(t, err)
+	must(t, errors.Join(db.Set([]byte("stray"), nil, pebble.Sync), db.Close()))
+	r := recovery(time.Minute)
+	r.Force, r.Probe = true, runningAt("d:2")
+	r.Found = func(_ time.Duration, unreadable error) { wantError(t, unreadable, "corrupt") }
+	_, _, err = r.Run(fs, dir)
+	wantError(t, err, "node 4 still answers")
 }
 
 // Package storage tests every crash. This shows that running the command again is the remedy.

@@ -30,9 +30,13 @@ type Recovery struct {
 	// that is longer than GrantAfter.
 	Force  bool
 	DryRun bool
-	// Answers reports whether something accepts connections at a peer address. It is called
-	// concurrently.
-	Answers func(address string) bool
+	// Gone are the members that the operator knows to be stopped for good. It counts only for those
+	// that can't be checked.
+	Gone []consensus.NodeID
+	// Probe checks a peer address. It is called concurrently.
+	Probe func(address string) Finding
+	// Probed is told the result for each address of another member, before any refusal.
+	Probed func(consensus.Member, Finding)
 	// Found is told the longest lease that the survivor knows, or why it can't tell. That comes
 	// before any refusal, so that an operator who tries a value learns a better one.
 	Found func(longestLease time.Duration, unreadable error)
@@ -90,24 +94,55 @@ func (r Recovery) take(fs vfs.FS, dir string) (*storage.Stopped, error) {
 	return store, err
 }
 
-// checkAlone refuses while another member of the old cluster runs. It might be part of a majority
+// checkAlone refuses while another member of the old cluster runs, or may. It might be part of a majority
 // that is still alive, or become one, and grant beside the new cluster.
 func (r Recovery) checkAlone(others []consensus.Member) error {
-	answering := make([]string, len(others))
+	findings := make([]Finding, len(others))
 	var probes sync.WaitGroup
 	for i, m := range others {
-		probes.Go(func() {
-			if r.Answers(m.Peer) {
-				answering[i] = fmt.Sprintf("node %d still answers at %s", m.Node, m.Peer)
-			}
-		})
+		probes.Go(func() { findings[i] = r.Probe(m.Peer) })
 	}
 	probes.Wait()
-	if answering = slices.DeleteFunc(answering, func(s string) bool { return s == "" }); len(answering) == 0 {
-		return nil
+	var answering []string
+	var unchecked []consensus.NodeID
+	for i, m := range others {
+		r.Probed(m, findings[i])
+		if findings[i].Presence == Running {
+			answering = append(answering, fmt.Sprintf("node %d still answers at %s", m.Node, m.Peer))
+		} else if findings[i].Presence == Unknown && !slices.Contains(r.Gone, m.Node) && !slices.Contains(unchecked, m.Node) {
+			unchecked = append(unchecked, m.Node)
+		}
 	}
-	return fmt.Errorf("%s; if a majority of the voters can still run, do not recover, but replace the others with "+
-		"`ticketd join --replaces`; otherwise stop every old member first", strings.Join(answering, ", and "))
+	if answering != nil {
+		return fmt.Errorf("%s; if a majority of the voters can still run, do not recover, but replace the others with "+
+			"`ticketd join --replaces`; otherwise stop every old member first", strings.Join(answering, ", and "))
+	}
+	if err := r.checkGone(others); err != nil || unchecked == nil {
+		return err
+	}
+	flags := ""
+	for _, n := range unchecked {
+		flags += fmt.Sprint(" --gone ", n)
+	}
+	return fmt.Errorf("this machine could not check %s, which may still be running; repair this machine's network or name server and try again, "+
+		"or make sure in another way that each has stopped for good, and add%s", consensus.NameNodes(unchecked), flags)
+}
+
+// checkGone refuses a number that is not another member's, since the operator then has another cluster in mind.
+func (r Recovery) checkGone(others []consensus.Member) error {
+	var nodes []consensus.NodeID
+	for _, m := range others {
+		nodes = append(nodes, m.Node)
+	}
+	slices.Sort(nodes)
+	for _, n := range r.Gone {
+		if nodes == nil {
+			return fmt.Errorf("--gone %d: this store knows of no other member", n)
+		} else if !slices.Contains(nodes, n) {
+			return fmt.Errorf("--gone %d: besides itself, this store knows only of %s", n, consensus.NameNodes(slices.Compact(nodes)))
+		}
+	}
+	return nil
 }
 
 // checkKnowledge returns the doubts that Force overrides, or nil. It names the lease beside any other,
@@ -126,7 +161,8 @@ func checkFitness(old *survivor) error {
 	const useAnother = "recover from another survivor, or make sure of the clock or of --token-floor, and add --force"
 	switch {
 	case old.unreadable != nil:
-		return errors.New("this store knows neither the leases nor the last token; " + useAnother)
+		return errors.New("this store knows neither the leases nor the last token, and may lack members that have joined or moved, " +
+			"so make sure that none of those runs; " + useAnother)
 	case old.retired != consensus.NotRetired:
 		return fmt.Errorf("this store is %s, so its cluster may have members that it does not know; "+
 			"recover from one of those, or make sure that none runs, and add --force", old.retired)

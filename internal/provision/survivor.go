@@ -26,6 +26,7 @@ func examine(store *storage.Stopped) (s *survivor, err error) {
 	}
 	if s.survey, err = surveyStore(store); errors.Is(err, storage.ErrDamaged) {
 		s.unreadable = err
+		s.record, _ = store.Membership() // it may have escaped the damage, and names the members to probe
 	} else if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package storage
 import (
 	"io/fs"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -116,13 +117,10 @@ func ofKind(kind errorfs.OpKind) func(errorfs.Op) bool {
 
 // unlessFatal runs f, and returns its error, or else the one that OnFatal got while f was blocked.
 func unlessFatal(opt Options, f func(Options) error) (wasFatal bool, err error) {
-	fatal, returned := make(chan error, 4), make(chan error, 1)
-	opt.OnFatal = func(err error) { fatal <- err }
-	go func() { returned <- f(opt) }()
-	select {
-	case err := <-fatal:
-		return true, err
-	case err := <-returned:
-		return false, err
-	}
+	var returned atomic.Bool
+	err = untilFatal(opt, func(opt Options) error {
+		defer returned.Store(true)
+		return f(opt)
+	})
+	return !returned.Load(), err
 }

@@ -24,11 +24,13 @@ func (s *Stopped) Convert(to Identity) error {
 		return err
 	}
 	s.identity = to
-	store, _, err := start(s.dir, s.opt, to, s.lock)
-	if err != nil {
-		return err
-	}
-	return store.closeEngine()
+	return untilFatal(s.opt, func(opt Options) error {
+		store, _, err := start(s.dir, opt, to, s.lock)
+		if err != nil {
+			return err
+		}
+		return store.closeEngine()
+	})
 }
 
 // mayBecome reports whether a conversion can have given the identity file of these contents the identity to.

@@ -137,7 +137,7 @@ func foreignError(dir string, names []string) error {
 
 // buildAndCommit writes the files of an empty store, and then renames draft, which has its identity.
 func buildAndCommit(dir string, opt Options, id Identity, lock *pebble.Lock, draft string) error {
-	if err := buildEngine(dir, opt, id, lock); err != nil {
+	if err := untilFatal(opt, func(opt Options) error { return buildEngine(dir, opt, id, lock) }); err != nil {
 		return err
 	}
 	if err := writeTextFile(opt.FS, opt.FS.PathJoin(dir, watermarkFile), watermarkText(watermark{batch: 1})); err != nil {

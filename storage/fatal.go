@@ -39,6 +39,20 @@ func (f *fatal) failure() error {
 	return nil
 }
 
+// untilFatal returns the result of f, or the fatal error that has blocked it for ever. It is for work
+// on a store that no server uses yet, whose caller can still report the failure and clean up.
+func untilFatal(opt Options, f func(Options) error) error {
+	result := make(chan error, 1)
+	opt.OnFatal = func(err error) {
+		select {
+		case result <- err:
+		default: // the first result counts
+		}
+	}
+	go func() { opt.OnFatal(f(opt)) }()
+	return <-result
+}
+
 // engineLogger forwards the engine's messages to the server's log.
 type engineLogger struct {
 	log   *slog.Logger

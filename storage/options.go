@@ -21,7 +21,7 @@ type Options struct {
 	Logger *slog.Logger
 	// OnFatal gets the first fatal error, on any goroutine: a failed write or sync,
 	// corruption or ErrLost. If it returns, that goroutine blocks for ever. The default logs the error
-	// and exits with 1.
+	// and exits with 1. While a store is created or converted, such an error is returned instead.
 	OnFatal func(error)
 	// FS is the file system; the operating system's if nil.
 	FS vfs.FS
@@ -38,9 +38,8 @@ func (o Options) withDefaults() Options {
 		o.Logger = slog.Default()
 	}
 	if o.OnFatal == nil {
-		log := o.Logger
 		o.OnFatal = func(err error) {
-			log.Error("storage failure", "error", err)
+			slog.Error("storage failure", "error", err) // not to Logger, which may discard it
 			os.Exit(1)
 		}
 	}

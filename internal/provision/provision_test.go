@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -249,6 +251,39 @@ func TestAnInterruptedRecoveryIsFinishedByTheNext(t *testing.T) {
 	wantError(t, err, "run `ticketd recover` again")
 	if m, _, err := recovery(time.Minute).Run(fs, dir); err != nil || m.Generation != 1 || m.TokenFloor != seed+1+1<<32 {
 		t.Errorf("got %+v, %v", m, err)
+	}
+}
+
+// A failure inside the engine must come back as an error too: these commands have no log.
+func TestAFullDiskIsReportedWhereverItStrikes(t *testing.T) {
+	for name, prepare := range map[string]func() (vfs.FS, func(vfs.FS) error){
+		"recover": func() (vfs.FS, func(vfs.FS) error) {
+			fs, _ := survivorStore(t, consensus.MembershipRecord{})
+			return fs, func(fs vfs.FS) error { _, _, err := recovery(time.Minute).Run(fs, dir); return err }
+		},
+		"convert": func() (vfs.FS, func(vfs.FS) error) {
+			return standaloneStore(t, logOf(lock.Version)), func(fs vfs.FS) error { _, _, err := Convert(fs, dir, "blue", here); return err }
+		},
+		"init and join": func() (vfs.FS, func(vfs.FS) error) {
+			return vfs.NewMem(), func(fs vfs.FS) error { return memberlist.NewSole("blue", consensus.StoreID{1}, here).CreateStore(fs, dir) }
+		},
+	} {
+		for room := int64(0); ; room++ {
+			var writes atomic.Int64
+			fs, run := prepare()
+			err := run(errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
+				if (op.Kind == errorfs.OpFileWrite || op.Kind == errorfs.OpFileWriteAt) && writes.Add(1) > room {
+					return syscall.ENOSPC
+				}
+				return nil
+			})))
+			if err == nil && room > 0 {
+				break
+			}
+			if err == nil || !strings.Contains(err.Error(), "the disk is full") {
+				t.Fatalf("%s with room for %d writes: %v", name, room, err)
+			}
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"net"
 	"slices"
 	"testing"
+	"time"
 
 	"ticketing/consensus"
 	"ticketing/node"
@@ -112,9 +113,38 @@ func TestTheHelloOfAnUnlistedMemberReachesTheReplica(t *testing.T) {
 	eventually(t, "its connection has lasted", func() bool { _, m := ms.received(); return len(m) == 2 })
 }
 
+// choicesForTwo has node 2 dialled at these addresses, and the others at their listed ones.
+func choicesForTwo(addresses ...string) func(consensus.Member) []string {
+	return func(m consensus.Member) []string {
+		if m.Node == 2 {
+			return addresses
+		}
+		return []string{m.Peer}
+	}
+}
+
+func TestAMemberWithTwoAddressesIsDialledAtEachInTurn(t *testing.T) {
+	first, second := listen(t), listen(t)
+	startMember(t, func(cfg *Config) { cfg.Transport.Peers = choicesForTwo(first.Addr().String(), second.Addr().String()) })
+	hangUpOn := func(ln net.Listener) {
+		_ = ln.(*net.TCPListener).SetDeadline(time.Now().Add(patience))
+		nc, err := ln.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		nc.Close()
+	}
+	hangUpOn(first)
+	found := acceptAs(t, second, identity(2))
+	found.hello()
+	found.Close()
+	hangUpOn(second) // the address that has worked gets the next attempt
+	acceptAs(t, first, identity(2)).hello()
+}
+
 func TestAnOverrideIsDialledInsteadOfTheListedAddress(t *testing.T) {
 	elsewhere := listen(t)
-	startMember(t, func(cfg *Config) { cfg.Transport.Peers = map[consensus.NodeID]string{2: elsewhere.Addr().String()} })
+	startMember(t, func(cfg *Config) { cfg.Transport.Peers = choicesForTwo(elsewhere.Addr().String()) })
 	acceptAs(t, elsewhere, identity(2)).hello()
 }
 

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -44,8 +43,12 @@ func addressOf(a net.Addr) string {
 // OtherPeers returns the addresses at which a member would dial the others in c.Listed.
 func (c *Config) OtherPeers() (addresses []string) {
 	for _, m := range c.Listed.Members {
-		if m.Node != c.Member.Self {
-			addresses = append(addresses, cmp.Or(c.Peers[m.Node], m.Peer))
+		switch {
+		case m.Node == c.Member.Self:
+		case c.Peers != nil:
+			addresses = append(addresses, c.Peers(m)...)
+		default:
+			addresses = append(addresses, m.Peer)
 		}
 	}
 	return addresses

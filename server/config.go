@@ -37,8 +37,9 @@ type Config struct {
 	// which the others know this member. Neither has a part in consensus.
 	Listed consensus.MemberList
 	Own    consensus.Addresses
-	// Peers are addresses at which to dial members in place of their listed ones.
-	Peers map[consensus.NodeID]string
+	// Peers, if set, returns the addresses at which to dial a member in place of its listed one. They are
+	// tried in turn. Any goroutine may call it.
+	Peers func(consensus.Member) []string
 
 	DataDir      string
 	Memory       bool

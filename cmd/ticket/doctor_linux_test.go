@@ -97,13 +97,23 @@ func TestDoctorFindsAMemberThatIsNotAtItsListedAddresses(t *testing.T) {
 	s.awaitFindings("not_ready: 2 of 3 nodes do not answer", "peer_address: Node 2", "peer_address: Node 3")
 }
 
+// dialThreeAt is a value for server.Config.Peers.
+func dialThreeAt(address string) func(consensus.Member) []string {
+	return func(m consensus.Member) []string {
+		if m.Node == 3 {
+			return []string{address}
+		}
+		return []string{m.Peer}
+	}
+}
+
 func TestDoctorFindsABrokenLinkBetweenFollowers(t *testing.T) {
 	t.Parallel()
 	need.Nightly(t)
 	s := stageCluster(t, unchanged)
 	s.awaitFormed()
 	nowhere := fmt.Sprint("127.0.0.1:", must(cluster.FreePorts(1))[0])
-	s.restart(2, func(cfg *server.Config) { cfg.Peers = map[consensus.NodeID]string{3: nowhere} })
+	s.restart(2, func(cfg *server.Config) { cfg.Peers = dialThreeAt(nowhere) })
 	if code, _, stderr := s.ticket("member", "lead", "1"); code != 0 {
 		t.Fatal(stderr)
 	}
@@ -171,7 +181,7 @@ func TestDoctorFindsRoundTripsThatAreTooLong(t *testing.T) {
 	defer delay.Store(0)
 	s := stageCluster(t, func(node int, cfg *server.Config) {
 		if far, _ := cfg.Member.First().Member(3); node != 3 {
-			cfg.Peers = map[consensus.NodeID]string{3: delayingLink(t, far.Peer, &delay)}
+			cfg.Peers = dialThreeAt(delayingLink(t, far.Peer, &delay))
 		}
 	})
 	s.awaitFormed()

@@ -7,6 +7,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/help"
+	"ticketing/internal/memberlist"
 )
 
 // cli is the command line. Each flag has an environment variable (TICKETD_MAX_KEYS for
@@ -52,7 +53,7 @@ type serveFlags struct {
 
 	Cluster           string        `group:"cluster" placeholder:"NAME" help:"Run as a member of this cluster, using the store created by \"ticketd init\" or \"ticketd join\"."`
 	ListenPeer        string        `group:"cluster" placeholder:"HOST:PORT" help:"Address for connections from other members (default: the member's configured address)."`
-	Peer              []string      `group:"cluster" sep:" " placeholder:"N=ADDRESS" help:"Dial member N here instead of at its listed address; for this member's own number, listen here. ADDRESS is HOST:PORT of the peer port, or as for \"ticketd join --address\". Needed only while most addresses in the list are wrong. May be repeated (default: none)."`
+	Peer              []string      `group:"cluster" sep:" " placeholder:"N=ADDRESS" help:"Dial member N here instead of at its listed address; for this member's own number, listen here. ADDRESS is HOST:PORT of the peer port, or as for \"ticketd join --address\". Needed only while most addresses in the list are wrong. Once the list gives N another address, that comes first. May be repeated (default: none)."`
 	ClusterSecretFile string        `group:"cluster" type:"path" placeholder:"FILE" help:"Cluster secrets, one per line. The first is sent, any is accepted. Required unless bound to loopback (default: none)."`
 	PeerTLSCert       string        `group:"cluster" name:"peer-tls-cert" type:"path" placeholder:"FILE" help:"PEM certificate chain for connections between members. Enables mutual TLS; set it on all members or on none. Must be valid for server and client authentication (default: no TLS)."`
 	PeerTLSKey        string        `group:"cluster" name:"peer-tls-key" type:"path" placeholder:"FILE" help:"Private key for --peer-tls-cert, in PEM."`
@@ -79,6 +80,8 @@ type serveFlags struct {
 	LogLevel   slog.Level `group:"logging" default:"info" placeholder:"LEVEL" help:"Minimum log level: debug, info, warn, error (default ${default})."`
 	LogHistory bool       `group:"logging" help:"Also write each record of the history to the log, as a line of JSON."`
 	Pprof      bool       `group:"logging" help:"Serve Go profiles at /debug/pprof/ of --http."`
+
+	overrides memberlist.Overrides // from Peer
 }
 
 // headings are those of "ticketd serve --help", by the group of the flag.

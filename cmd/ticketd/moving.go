@@ -1,9 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -28,6 +28,7 @@ import (
 //   - If it was down, its store has the old addresses. Then it cannot listen on those, or its
 //     certificate does not fit them, or nobody connects to it. In each case it asks the others.
 //   - If there is nobody to ask, because all addresses have changed, --peer says where everybody is.
+//     It yields to later lists: see memberlist.Overrides.
 
 const (
 	// moveCheckInterval is how often a running member looks at its addresses. It acts on the second
@@ -64,13 +65,44 @@ func parsePeer(text string, like consensus.Addresses) (consensus.Addresses, erro
 	return memberaddr.ParseAddress(text, like)
 }
 
+// loadOverrides reads --peer, and what the store's directory remembers of it.
+func (f *serveFlags) loadOverrides(cfg *server.Config) error {
+	peers, err := readPeers(f.Peer, f.ownChoices(cfg)[0])
+	if err != nil {
+		return err
+	}
+	for n, at := range peers {
+		if n != cfg.Member.Self {
+			peers[n] = consensus.Addresses{Peer: at.Peer}
+		}
+	}
+	cfg.Peers = f.overrides.Dial
+	return f.overrides.Load(cfg.FS, cfg.DataDir, peers, cfg.Listed)
+}
+
+// ownChoices returns where the member may listen according to cfg.Listed and --peer, the better choice first.
+func (f *serveFlags) ownChoices(cfg *server.Config) []consensus.Addresses {
+	own, _ := cfg.Listed.Member(cfg.Member.Self)
+	if own.Store == cfg.Member.Store {
+		return f.overrides.Listen(own)
+	}
+	// A store that has been removed keeps the addresses that it had, for as long as it still runs.
+	if cfg.Listed.Slot > 0 && cfg.Own != (consensus.Addresses{}) {
+		return []consensus.Addresses{cfg.Own}
+	}
+	return f.overrides.Listen(cfg.Member.Own())
+}
+
 // place fills in the parts of cfg that depend on the addresses in cfg.Listed and --peer.
 func (f *serveFlags) place(cfg *server.Config) error {
 	if cfg.Member != nil {
-		if err := f.overrideAddresses(cfg); err != nil {
-			return err
-		}
+		cfg.Own = f.ownChoices(cfg)[0]
 	}
+	return f.placeAtOwn(cfg)
+}
+
+// placeAtOwn fills in the parts of cfg that depend on cfg.Own.
+func (f *serveFlags) placeAtOwn(cfg *server.Config) error {
 	if err := f.readCertificates(&cfg.Credentials, cfg.Own); err != nil {
 		return err
 	}
@@ -78,23 +110,17 @@ func (f *serveFlags) place(cfg *server.Config) error {
 	return checkAddresses(cfg.Addresses, cfg.Credentials.TLS != nil)
 }
 
-// overrideAddresses sets cfg.Own and cfg.Peers.
-func (f *serveFlags) overrideAddresses(cfg *server.Config) error {
-	// A store that has been removed keeps the addresses that it had, for as long as it still runs.
-	cfg.Own = cmp.Or(cfg.Own, cfg.Member.Own().Addresses)
-	if own, _ := cfg.Listed.Member(cfg.Member.Self); own.Store == cfg.Member.Store {
-		cfg.Own = own.Addresses
+// orSecondChoice returns err, unless that says that the member's addresses are not this machine's, and it
+// can start on its second choice. It then moves as soon as it can use the first.
+func (f *serveFlags) orSecondChoice(ctx context.Context, cfg *server.Config, err error) error {
+	if cfg.Member == nil || !errors.As(err, new(lateError)) && !errors.As(err, new(peerCertificateError)) {
+		return err
 	}
-	peers, err := readPeers(f.Peer, cfg.Own)
-	cfg.Peers = map[consensus.NodeID]string{}
-	for n, at := range peers {
-		switch {
-		case n != cfg.Member.Self:
-			cfg.Peers[n] = at.Peer
-		case at.Client == "":
-			cfg.Own.Peer = at.Peer
-		default:
-			cfg.Own = at
+	for _, at := range f.ownChoices(cfg)[1:] {
+		second := *cfg
+		if second.Own = at; f.checkMove(ctx, &second, server.Addresses{}) == nil {
+			*cfg = second
+			return nil
 		}
 	}
 	return err
@@ -127,7 +153,15 @@ func (f *serveFlags) askMembers(ctx context.Context, cfg *server.Config, address
 // awaitMove returns the configuration with which to start again, once a running member has new
 // addresses that it can use. It returns nil when ctx ends.
 func (f *serveFlags) awaitMove(ctx context.Context, s *server.Server, running server.Config) *server.Config {
-	next, warning := running, rate.Sometimes{Interval: moveReminder}
+	next, warning, unsaved := running, rate.Sometimes{Interval: moveReminder}, rate.Sometimes{Interval: moveReminder}
+	updateOverrides := func() {
+		if err := f.overrides.Update(next.FS, next.DataDir, next.Listed); err != nil {
+			unsaved.Do(func() {
+				running.Log.Warn("could not record the use of --peer, so remove that flag before the next start if the list is right by then", "error", err)
+			})
+		}
+	}
+	updateOverrides()
 	for wasSilent, wasMoved := false, false; sleep.For(ctx, moveCheckInterval); {
 		if list, err := s.MemberList(ctx); err == nil && list.Slot > next.Listed.Slot {
 			next.Listed = list
@@ -137,7 +171,9 @@ func (f *serveFlags) awaitMove(ctx context.Context, s *server.Server, running se
 			f.askMembers(ctx, &next, silent)
 		}
 		wasSilent = silent != nil && !wasSilent
-		moved := f.overrideAddresses(&next) == nil && next.Own != running.Own
+		updateOverrides()
+		next.Own = f.ownChoices(&next)[0]
+		moved := next.Own != running.Own
 		if moved && wasMoved {
 			err := f.checkMove(ctx, &next, s.Addresses())
 			if err == nil {
@@ -156,7 +192,7 @@ func (f *serveFlags) awaitMove(ctx context.Context, s *server.Server, running se
 // checkMove completes next, and returns why a server could not start with it. The server that
 // still runs must not be given up for one that fails.
 func (f *serveFlags) checkMove(ctx context.Context, next *server.Config, old server.Addresses) error {
-	if err := f.place(next); err != nil {
+	if err := f.placeAtOwn(next); err != nil {
 		return err
 	}
 	if err := f.checkNetwork(ctx, next, realNetwork()); err != nil {

@@ -67,7 +67,7 @@ func (f *serveFlags) awaitAddresses(cfg *server.Config, n network, log *slog.Log
 				err = f.checkNetwork(ctx, cfg, n)
 			}
 		}
-		return err
+		return f.orSecondChoice(ctx, cfg, err)
 	})
 }
 

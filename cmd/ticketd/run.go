@@ -146,7 +146,7 @@ func (f *serveFlags) logStartup(cfg *server.Config, log *slog.Logger) {
 		log.Info("running as a cluster member", "cluster", m.Cluster, "node", m.Self, "members", len(cfg.Listed.Members), "store", storage.ID(m.Store).String())
 	}
 	if f.Peer != nil {
-		log.Warn("--peer overrides the member list: correct the list with \"ticket member set\", then remove the flag", "peer", strings.Join(f.Peer, " "))
+		log.Warn("--peer overrides the member list until that changes: correct the list with \"ticket member set\", then remove the flag", "peer", strings.Join(f.Peer, " "))
 	}
 	if f.Memory {
 		log.Warn("running with --memory: all locks are lost when the process exits")

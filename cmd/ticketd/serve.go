@@ -52,11 +52,16 @@ func (f *serveFlags) configure(cfg *server.Config) (err error) {
 	}
 	f.copySettings(cfg)
 	cfg.Version, cfg.Built = version, build.Date()
+	if cfg.Member != nil {
+		if err := f.loadOverrides(cfg); err != nil {
+			return err
+		}
+	}
 	err = f.place(cfg)
 	if errors.As(err, new(peerCertificateError)) && f.askMembers(context.Background(), cfg, nil) {
 		err = f.place(cfg)
 	}
-	return err
+	return f.orSecondChoice(context.Background(), cfg, err)
 }
 
 // copySettings copies the flags that go into cfg as they are.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/consensus"
+	"ticketing/internal/memberlist"
 )
 
 // networkOf has one name with these IP addresses. Dialling one gives its error.
@@ -147,4 +148,15 @@ func TestAMemberThatCannotBeCheckedMustBeNamedAsGone(t *testing.T) {
 			t.Errorf("%+v: shown %v", c, shown)
 		}
 	}
+}
+
+func TestMembersAreAlsoProbedWherePeerHasPutThem(t *testing.T) {
+	fs, m := survivorStore(t, consensus.MembershipRecord{})
+	var flags memberlist.Overrides
+	must(t, flags.Load(fs, dir, map[consensus.NodeID]consensus.Addresses{3: {Peer: "new:2"}}, m.First()))
+	must(t, flags.Update(fs, dir, m.First()))
+	r := recovery(time.Minute)
+	r.Probe = runningAt("new:2")
+	_, _, err := r.Run(fs, dir)
+	wantError(t, err, "node 3 still answers at new:2")
 }

@@ -265,7 +265,9 @@ func TestAFullDiskIsReportedWhereverItStrikes(t *testing.T) {
 			return standaloneStore(t, logOf(lock.Version)), func(fs vfs.FS) error { _, _, err := Convert(fs, dir, "blue", here); return err }
 		},
 		"init and join": func() (vfs.FS, func(vfs.FS) error) {
-			return vfs.NewMem(), func(fs vfs.FS) error { return memberlist.NewSole("blue", consensus.StoreID{1}, here).CreateStore(fs, dir) }
+			return vfs.NewMem(), func(fs vfs.FS) error {
+				return memberlist.NewSole("blue", consensus.StoreID{1}, here).CreateStore(fs, dir)
+			}
 		},
 	} {
 		for room := int64(0); ; room++ {

@@ -62,7 +62,11 @@ func (r Recovery) Run(fs vfs.FS, dir string) (next *memberlist.List, already boo
 		return old.List, true, nil
 	}
 	r.Found(old.longestLease, old.unreadable)
-	if err := r.checkAlone(old.others()); err != nil {
+	overridden, err := memberlist.Overridden(fs, dir)
+	if err != nil {
+		return nil, false, err
+	}
+	if err := r.checkAlone(old.others(overridden)); err != nil {
 		return nil, false, err
 	}
 	if err := r.checkKnowledge(old); err != nil && !r.Force {

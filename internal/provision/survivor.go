@@ -68,14 +68,20 @@ func (s *survivor) addresses() consensus.Addresses {
 	return s.Own().Addresses
 }
 
-// others returns a member for each peer address in the list in force and in later ones.
-func (s *survivor) others() (others []consensus.Member) {
+// others returns a member for each peer address in the list in force and in later ones, and for each
+// that --peer has given: the others are there while all members are being renumbered.
+func (s *survivor) others(overridden []consensus.Member) (others []consensus.Member) {
 	seen := []string{s.addresses().Peer}
 	for _, list := range append([]consensus.MemberList{s.latest}, s.lists...) {
 		for _, m := range list.Members {
 			if list.Slot >= s.latest.Slot && !slices.Contains(seen, m.Peer) {
 				others, seen = append(others, m), append(seen, m.Peer)
 			}
+		}
+	}
+	for _, m := range overridden {
+		if m.Node != s.Self && !slices.Contains(seen, m.Peer) {
+			others = append(others, m)
 		}
 	}
 	return others

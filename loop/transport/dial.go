@@ -20,8 +20,7 @@ var (
 )
 
 // maintainConnection keeps a member connected until its route ends.
-func (t *Transport) maintainConnection(m *member, r *route) {
-	again := backOff{least: t.limits.Retry, most: t.limits.RetryMax}
+func (t *Transport) maintainConnection(m *member, r *route, again backOff) {
 	level := slog.LevelInfo
 	for {
 		began := time.Now()
@@ -34,7 +33,8 @@ func (t *Transport) maintainConnection(m *member, r *route) {
 		if isRejection(err) {
 			level = slog.LevelDebug // each retry may connect for a moment, which would flood the log
 		}
-		if !errors.Is(err, errLost) && !errors.Is(err, errSilent) { // these come from an address that has answered
+		answered := errors.Is(err, errLost) || errors.Is(err, errSilent)
+		if !answered {
 			r.dialError.Store(err.Error())
 		}
 		t.metrics.countRejection(err)
@@ -49,6 +49,10 @@ func (t *Transport) maintainConnection(m *member, r *route) {
 		case r.pause(wait, r.reconnected): // a restarted member receives nothing until it is dialled
 			again.last = 0
 			r.pause(ReconnectPause, nil)
+		}
+		if len(r.choices) > 1 && !answered {
+			t.inRound(func() { t.tryNextChoice(m, r, again) })
+			return
 		}
 	}
 }

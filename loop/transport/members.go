@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -37,6 +36,8 @@ type member struct {
 type route struct {
 	to      consensus.NodeID
 	address string
+	// choices are all addresses to try, one after the other. It has several only under Config.Peers.
+	choices []string
 	// reconnected holds a signal if the member has connected to this node since it was last
 	// dialled. It is then likely to be up, and is dialled without the usual pause.
 	reconnected chan struct{}
@@ -67,7 +68,10 @@ func (t *Transport) followContacts() {
 
 // follow dials a contact, unless that is being done already.
 func (t *Transport) follow(m *member, contact *consensus.Member) {
-	address, old := cmp.Or(t.cfg.Peers[m.id], contact.Peer), m.route.Load()
+	choices, old := []string{contact.Peer}, m.route.Load()
+	if t.cfg.Peers != nil {
+		choices = t.cfg.Peers(*contact)
+	}
 	replaced := m.store != contact.Store && m.store != consensus.StoreID{}
 	m.store = contact.Store
 	if replaced {
@@ -77,16 +81,32 @@ func (t *Transport) follow(m *member, contact *consensus.Member) {
 	switch {
 	case old == nil:
 		m.roundTrips = newRoundTrips(t.driver.Metrics, m.id)
-	case old.address == address && (!replaced || m.out != nil && m.out.who.Store == m.store):
+	case slices.Equal(old.choices, choices) && (!replaced || m.out != nil && m.out.who.Store == m.store):
 		return
 	default:
 		t.hangUp(m)
 	}
-	r := &route{to: m.id, address: address, reconnected: make(chan struct{}, 1)}
+	t.startRoute(m, &route{address: choices[0], choices: choices}, backOff{least: t.limits.Retry, most: t.limits.RetryMax})
+}
+
+// startRoute completes r, and begins to dial it.
+func (t *Transport) startRoute(m *member, r *route, again backOff) {
+	r.to, r.reconnected = m.id, make(chan struct{}, 1)
 	r.ctx, r.end = context.WithCancel(t.ctx)
 	m.route.Store(r)
 	m.updateFallback()
-	t.running.Go(func() { t.maintainConnection(m, r) })
+	t.running.Go(func() { t.maintainConnection(m, r, again) })
+}
+
+// tryNextChoice replaces r, on which the member was not found, unless it has ended meanwhile.
+func (t *Transport) tryNextChoice(m *member, r *route, again backOff) {
+	if m.route.Load() != r || r.ctx.Err() != nil {
+		return
+	}
+	t.hangUp(m)
+	next := &route{address: r.choices[(slices.Index(r.choices, r.address)+1)%len(r.choices)], choices: r.choices}
+	next.dialError.Store(r.dialError.Load())
+	t.startRoute(m, next, again)
 }
 
 // forget ends all connections with a member that is no contact any more. If it still runs, it

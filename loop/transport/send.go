@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"log/slog"
 	"net"
 	"sync/atomic"
 
@@ -58,10 +57,7 @@ func (t *Transport) Send(out *node.Output) {
 	if out.Members { // after the writes, which may be the last that a removed member gets
 		t.followContacts()
 	}
-	if out.Leader != t.leader {
-		t.leader = out.Leader
-		t.logLeader()
-	}
+	t.leader.observe(out)
 }
 
 func (t *Transport) connected(m *member, r *route, o *outgoing) {
@@ -111,16 +107,5 @@ func (t *Transport) write(m *member) {
 	m.batch = m.batch[:0]
 	if cap(m.batch) > batchKeepBytes {
 		m.batch = nil
-	}
-}
-
-func (t *Transport) logLeader() {
-	switch log := t.driver.Log; t.leader {
-	case 0:
-		log.Warn("no leader")
-	case t.cfg.Self().Node:
-		log.Info("became leader")
-	default:
-		log.Info("following new leader", slog.Any("node", t.leader))
 	}
 }

@@ -38,8 +38,9 @@ type Config struct {
 	TLS func() *tls.Config
 	// Listen is the host:port that the others connect to.
 	Listen string
-	// Peers are addresses at which to dial members in place of their listed ones.
-	Peers map[consensus.NodeID]string
+	// Peers, if set, returns the addresses at which to dial a member in place of its listed one. They are
+	// tried in turn.
+	Peers func(consensus.Member) []string
 	// ElectionTimeout says how long round trips may be.
 	ElectionTimeout time.Duration
 	// Audit takes the lines about joins.
@@ -105,7 +106,7 @@ type Transport struct {
 	members [consensus.MaxMembers]*member // by NodeID-1; this node's own stays idle
 
 	// These belong to the driving goroutine.
-	leader   consensus.NodeID
+	leader   leaderLog
 	listSlot consensus.Slot // of the list that was logged last
 	rejected []*Incoming    // about to be closed, oldest first
 }
@@ -125,6 +126,7 @@ func Listen(cfg *Config, limits Limits, d Driver) (*Transport, error) {
 		cfg: cfg, limits: limits, driver: d, metrics: newPeerMetrics(d.Metrics), warnings: newRateLimitedLogger(d.Log),
 		ln: ln, lobby: socket.Lobby{Max: HandshakesMax}, chunks: make(chan consensus.ChunkRead, chunkReadsMax),
 	}
+	t.leader = leaderLog{log: d.Log, self: self, clock: d.Clock, timeout: consensus.MonotonicTime(cfg.ElectionTimeout)}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	for i := range t.members {
 		t.members[i] = &member{id: consensus.NodeID(i + 1)}

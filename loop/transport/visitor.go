@@ -105,8 +105,8 @@ func (t *Transport) answer(r *peer.JoinRequest, step joinStep) (a peer.Answer, a
 
 // leaderAddress returns where this node dials the leader, or "" if no other member leads.
 func (t *Transport) leaderAddress() string {
-	if t.leader != 0 {
-		if r := t.members[t.leader-1].route.Load(); r != nil {
+	if t.leader.current != 0 {
+		if r := t.members[t.leader.current-1].route.Load(); r != nil {
 			return r.address
 		}
 	}

@@ -67,13 +67,10 @@ func TestTheOnlyMemberMoves(t *testing.T) {
 	s.must(lock.Keep(s.ctx))
 }
 
-func TestAllMembersGetNewAddressesAtOnce(t *testing.T) {
-	need.Nightly(t)
-	t.Parallel()
-	s := runningSite(t, cluster.Options{Nodes: 3, Args: []string{patientElections}})
-	lock := s.hold("k")
+// renumber gives all members new addresses at once, as the manual says. They still run with the flags that it returns.
+func (s *site) renumber() (flags []string) {
+	s.t.Helper()
 	s.must(s.Close())
-	var flags []string
 	for _, n := range s.Numbers() {
 		s.withdraw(s.Machine(n))
 		s.Relocate(n, s.newMachine())
@@ -86,6 +83,37 @@ func TestAllMembersGetNewAddressesAtOnce(t *testing.T) {
 	for _, n := range s.Numbers() {
 		s.must(s.SetAddresses(s.ctx, n, s.Machine(n)))
 	}
+	return flags
+}
+
+func TestPeerYieldsToLaterChangesOfTheMembers(t *testing.T) {
+	t.Parallel()
+	s := runningSite(t, cluster.Options{Nodes: 3})
+	lock := s.hold("k")
+	flags := s.renumber()
+	s.must(s.Kill(3))
+	s.join(3)
+	s.must(s.AwaitVoters(s.ctx, 3))
+	s.must(s.SetAddresses(s.ctx, 2, s.newMachine()))
+	s.awaitReady(2)
+
+	// Node 2 could still listen where its flag says, and both would dial the old node 3.
+	for n := 1; n <= 2; n++ {
+		s.must(s.Stop(n))
+		s.must(s.Start(n, flags...))
+		s.awaitReady(n)
+	}
+	s.must(s.Kill(1))
+	s.leader()
+	s.must(lock.Keep(s.ctx))
+}
+
+func TestAllMembersGetNewAddressesAtOnce(t *testing.T) {
+	need.Nightly(t)
+	t.Parallel()
+	s := runningSite(t, cluster.Options{Nodes: 3, Args: []string{patientElections}})
+	lock := s.hold("k")
+	s.renumber()
 	for _, n := range s.Numbers() {
 		s.must(s.Stop(n))
 		s.must(s.Start(n))

@@ -63,6 +63,8 @@ func (n *Node) RequestMembers(r MemberRequest) (Progress, error) {
 			done.Node = joined.Node
 		}
 		return done, nil
+	case r.Join != nil && !r.Join.force && n.awaitedAnswer(r.Join.Replaces) != "":
+		return Progress{WaitingFor: n.awaitedAnswer(r.Join.Replaces)}, nil
 	case len(r.Remove) == 0 && n.leftLately(wanted):
 		// Requests that contradict each other could otherwise undo each other's changes for ever,
 		// each before the last has seen its own done. It is enough if one side waits, so a removal never does.

@@ -83,6 +83,33 @@ func TestReplaceStoreNeedsOnlyAMajority(t *testing.T) {
 	f.leader() // which needs the new store's vote
 }
 
+func TestAMemberIsNotReplacedBeforeItHasHadTimeToAnswer(t *testing.T) {
+	for name, unasked := range map[string]func(*fleet) *machine{
+		"the leader was paused": func(f *fleet) *machine {
+			f.now += (silentIntervals + 1) * testElection
+			return f.machines[f.machines[0].node.lead.leader%3] // a follower
+		},
+		"it is new to the leader": func(f *fleet) *machine { return f.join(0) },
+	} {
+		f := newFleet(t, 3)
+		slow := unasked(f)
+		slow.off = true
+		f.wait(testHeartbeat)
+		leader, r := f.leader().node, f.joinRequest(slow.id())
+		for _, step := range []func() (Progress, error){
+			func() (Progress, error) { return leader.RequestMembers(r) },
+			func() (Progress, error) { return leader.Replace(slow.id(), r.Join.Store, false) },
+		} {
+			if p, err := step(); !strings.Contains(p.WaitingFor, "to answer, or to stay silent") {
+				t.Errorf("%s: got %+v, %v", name, p, err)
+			}
+		}
+		slow.off = false
+		_, err := f.request(r)
+		expectIn(t, err, "still answers")
+	}
+}
+
 func TestARepeatedJoinTakesThePlaceOfTheInterruptedOne(t *testing.T) {
 	f := newFleet(t, 3)
 	f.stop(2)

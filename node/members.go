@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 
 	"ticketing/consensus"
@@ -125,7 +126,7 @@ func (n *Node) PeerConnected(to consensus.NodeID, at Dialled) {
 // PeerDisconnected records that the connection on which a member sends has ended by itself.
 func (n *Node) PeerDisconnected(from consensus.NodeID) {
 	if m := n.member(from); m != nil {
-		m.watchdog.up, m.watchdog.answered = false, false
+		m.watchdog.up, m.watchdog.answered, m.watchdog.awaitedUntil = false, false, 0
 		n.core.PeerDisconnected(from)
 	}
 }
@@ -134,6 +135,14 @@ func (n *Node) PeerDisconnected(from consensus.NodeID) {
 func (n *Node) Up(id consensus.NodeID) bool {
 	m := n.member(id)
 	return m != nil && m.watchdog.up
+}
+
+// awaitedAnswer returns what to wait for before a member that is not up may be taken for down, if anything.
+func (n *Node) awaitedAnswer(id consensus.NodeID) string {
+	if m := n.member(id); m != nil && !m.watchdog.up && n.now < m.watchdog.awaitedUntil {
+		return fmt.Sprintf("node %d to answer, or to stay silent", id)
+	}
+	return ""
 }
 
 // isolated reports whether there are other voters, and all of them are known to be down.

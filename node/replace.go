@@ -34,6 +34,8 @@ func (n *Node) Replace(id consensus.NodeID, store consensus.StoreID, force bool)
 	case force:
 	case m.watchdog.up:
 		return Progress{}, fmt.Errorf("node %d still answers with its current store: check the node number, stop that node first, or use --force", id)
+	case n.awaitedAnswer(id) != "":
+		return Progress{WaitingFor: n.awaitedAnswer(id)}, nil
 	case m.rejected != store:
 		return Progress{}, fmt.Errorf("store %x has not connected as node %d: check the store id, start the node with the new store first, or use --force", store, id)
 	}

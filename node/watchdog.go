@@ -17,6 +17,9 @@ type watchdog struct {
 	answeredAt consensus.MonotonicTime
 	waitFrom   consensus.MonotonicTime // silence counts from here
 	pingAt     consensus.MonotonicTime // when to ping, unless an answer comes first
+	// awaitedUntil is when a member that has had no chance to answer has had it: it is a new contact,
+	// or this process has just started or was paused. Until then it is neither up nor known to be down.
+	awaitedUntil consensus.MonotonicTime
 	// bulkUntil delays hanging up: on a slow link answers queue behind a large
 	// message, and a new connection would only start it over.
 	bulkUntil consensus.MonotonicTime
@@ -37,8 +40,12 @@ func (w *watchdog) tick(now, interval consensus.MonotonicTime) (ping, redial boo
 	// A tick that is this late means that this process was paused. The silence then says
 	// nothing about the connection, and is counted afresh.
 	paused := now > w.pingAt+interval
+	if paused || w.pingAt == 0 {
+		w.awaitedUntil = now + silentIntervals*interval
+	}
 	switch {
 	case w.answered:
+		w.awaitedUntil = 0
 		w.up, w.answeredAt, w.waitFrom, w.pingAt = true, now, now, now+interval
 	case w.connected, paused:
 		w.waitFrom, w.pingAt = now, now

@@ -162,6 +162,10 @@ func (f *serveFlags) awaitMove(ctx context.Context, s *server.Server, running se
 		}
 	}
 	updateOverrides()
+	bound := s.Addresses()
+	if ip, err := realNetwork().resolve(ctx, bound.Peer); err == nil { // the name may be gone by the time of a move
+		bound.Peer = net.JoinHostPort(ip.String(), portOf(bound.Peer))
+	}
 	for wasSilent, wasMoved := false, false; sleep.For(ctx, moveCheckInterval); {
 		if list, err := s.MemberList(ctx); err == nil && list.Slot > next.Listed.Slot {
 			next.Listed = list
@@ -175,7 +179,7 @@ func (f *serveFlags) awaitMove(ctx context.Context, s *server.Server, running se
 		next.Own = f.ownChoices(&next)[0]
 		moved := next.Own != running.Own
 		if moved && wasMoved {
-			err := f.checkMove(ctx, &next, s.Addresses())
+			err := f.checkMove(ctx, &next, bound)
 			if err == nil {
 				return &next
 			}
@@ -212,14 +216,14 @@ func (f *serveFlags) checkMove(ctx context.Context, next *server.Config, old ser
 	return nil
 }
 
-// overlap reports whether a listener on one address may keep another from listening on the other.
+// overlap reports whether a listener on one address is known to keep another from listening on the other.
 func (n network) overlap(ctx context.Context, a, b string) bool {
 	if portOf(a) != portOf(b) {
 		return false
 	}
 	x, errX := n.resolve(ctx, a)
 	y, errY := n.resolve(ctx, b)
-	return errX != nil || errY != nil || x.IP.IsUnspecified() || y.IP.IsUnspecified() || x.IP.Equal(y.IP)
+	return errX == nil && errY == nil && (x.IP.IsUnspecified() || y.IP.IsUnspecified() || x.IP.Equal(y.IP))
 }
 
 func portOf(address string) string {

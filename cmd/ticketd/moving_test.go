@@ -110,7 +110,7 @@ func TestAMemberDoesNotMoveToAPortThatAnotherProgramHas(t *testing.T) {
 	defer ln.Close()
 	port := portOf(ln.Addr().String())
 	_, peer := freeAddress(t)
-	for oldHost, isOwn := range map[string]bool{"127.0.0.1": true, "0.0.0.0": true, "::": true, "127.0.0.2": false} {
+	for oldHost, isOwn := range map[string]bool{"127.0.0.1": true, "0.0.0.0": true, "::": true, "127.0.0.2": false, "no..where": false} {
 		cfg := memberTwo(t)
 		cfg.Credentials.Clients = new(credentials.Clients)
 		cfg.Own = consensus.Addresses{Client: ln.Addr().String(), Peer: peer}

@@ -76,6 +76,17 @@ func TestTheServiceWarnsOfSettingsThatItDrops(t *testing.T) {
 	}
 }
 
+func TestTheServiceDoesNotTakeSettingsThatItCannotReachForNone(t *testing.T) {
+	s := newServiceScript(t)
+	s.run("load-settings")
+	if err := os.Symlink("unmounted/settings", s.dir+"/settings"); err != nil {
+		t.Fatal(err)
+	}
+	if code, _, stderr := outcome(t, exec.Command("sh", s.dir+"/script", "load-settings")); code != exitUsage || !strings.Contains(stderr, "is a link") {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}
+
 func TestTheServiceKeepsItsDataDirectoryAndSaysSo(t *testing.T) {
 	s := newServiceScript(t)
 	for dir, warns := range map[string]bool{"/srv/locks": true, s.dir + "/data": false, s.dir + "/data/": false, "": false} {

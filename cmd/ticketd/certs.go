@@ -92,6 +92,9 @@ func (f *certsFlags) print(out *output, result secretsdir.Result) {
 				filepath.Join(folder.Path, name), filepath.Join(f.Dir, "ca"))
 		}
 	}
+	for _, warning := range result.Warnings {
+		fmt.Fprintf(out.stderr, "ticketd: warning: %s\n", warning)
+	}
 	if f.Remove != nil {
 		fmt.Fprintln(out.stdout, "--remove deletes no folder and revokes nothing: whoever has a host's folder keeps access until the secrets are changed")
 	}

@@ -34,6 +34,7 @@ func TestCertsSaysWhatToCopy(t *testing.T) {
 		{"--renew b", "/b: changed; copy tls.key, tls.crt to that host (valid until "},
 		{"a", " for a, 192.0.2.1, localhost, 127.0.0.1, ::1)\n"},
 		{"--remove b", "revokes nothing"},
+		{"--name lock_server", "warning: Java's HTTP clients refuse the name lock_server"},
 	} {
 		if printed := certs(t, dir, strings.Fields(c.args)...); !strings.Contains(printed, c.want) {
 			t.Errorf("%s: %q lacks %q", c.args, printed, c.want)

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -74,10 +75,13 @@ func readFolder(dir string) (f Folder, err error) {
 	return f, err
 }
 
+// comment goes from a # to the end of the line.
+var comment = regexp.MustCompile(`#[^\r\n]*`)
+
 func readAddresses(path string) ([]string, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	return Addrs(path, strings.Split(string(text), ","))
+	return Addrs(path, strings.Split(comment.ReplaceAllString(string(text), ""), ","))
 }

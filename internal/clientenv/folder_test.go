@@ -48,6 +48,7 @@ func TestAFolderThatCannotBeUsedIsAnError(t *testing.T) {
 		other + "/gone":   "does not exist",
 		other + "/ca.pem": "is not a folder",
 		folderWith(t, map[string]string{AddressesFile: "\n"}):   "addresses is empty",
+		folderWith(t, map[string]string{AddressesFile: "#a:1"}): "addresses is empty",
 		folderWith(t, map[string]string{AddressesFile: "host"}): `addresses "host": expected HOST:PORT`,
 	} {
 		_, err := ReadFolder("X", dir)

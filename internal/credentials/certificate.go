@@ -35,7 +35,7 @@ func (p *Pair) files() []file { return []file{{p.Cert, false}, {p.Key, true}} }
 // redirects, if there is one; a certificate for another host causes a warning.
 func ForClients(p Pair, host string) (*Reloadable[*Certificate], error) {
 	return newReloadable([]string{p.CertFlag, p.KeyFlag}, p.files(), func(texts [][]byte, warn func(string)) (*Certificate, error) {
-		pair, err := p.load(texts)
+		pair, err := p.load(texts, warn)
 		if err != nil {
 			return nil, err
 		}
@@ -52,8 +52,8 @@ func ForClients(p Pair, host string) (*Reloadable[*Certificate], error) {
 // by an authority in the file ca and be valid for address, this member's host:port.
 func ForMembers(p Pair, caFlag, ca, address string) (*Reloadable[*Certificate], error) {
 	files := append(p.files(), file{ca, false})
-	return newReloadable([]string{p.CertFlag, p.KeyFlag, caFlag}, files, func(texts [][]byte, _ func(string)) (*Certificate, error) {
-		pair, err := p.load(texts)
+	return newReloadable([]string{p.CertFlag, p.KeyFlag, caFlag}, files, func(texts [][]byte, warn func(string)) (*Certificate, error) {
+		pair, err := p.load(texts, warn)
 		if err != nil {
 			return nil, err
 		}
@@ -61,6 +61,7 @@ func ForMembers(p Pair, caFlag, ca, address string) (*Reloadable[*Certificate], 
 		if err != nil {
 			return nil, err
 		}
+		reportDamage(ca, texts[2], warn)
 		c := &Certificate{membersConfig(pair, roots), pair.Leaf, chainOf(pair), hostname(address)}
 		if err := c.verify(roots); err != nil {
 			return nil, fmt.Errorf("other members would reject %s when verifying it against %s: %w", p.Cert, ca, err)
@@ -91,8 +92,9 @@ func membersConfig(pair tls.Certificate, roots *x509.CertPool) *tls.Config {
 }
 
 // load parses the pair and checks that it is currently valid.
-func (p *Pair) load(texts [][]byte) (tls.Certificate, error) {
-	pair, err := tls.X509KeyPair(cleanPEM(texts[0]), cleanPEM(texts[1]))
+func (p *Pair) load(texts [][]byte, warn func(string)) (tls.Certificate, error) {
+	reportDamage(p.Cert, texts[0], warn)
+	pair, err := ParsePair(texts[0], texts[1])
 	if err != nil {
 		return pair, fmt.Errorf("%s and %s are not a matching certificate and key: %s (PEM, unencrypted key; "+
 			"replace both when renewing)", p.Cert, p.Key, strings.TrimPrefix(err.Error(), "tls: "))

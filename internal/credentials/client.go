@@ -3,7 +3,6 @@ package credentials
 import (
 	"bytes"
 	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"io/fs"
 	"os"
@@ -51,17 +50,18 @@ func Authorities(path string) (*x509.CertPool, error) {
 }
 
 // AuthorityCertificates returns the certificates that Authorities puts into its pool.
-func AuthorityCertificates(path string) (certs []*x509.Certificate, err error) {
+func AuthorityCertificates(path string) ([]*x509.Certificate, error) {
 	if path == "" {
 		return nil, nil
 	}
 	text, err := readClientFile(path)
-	for block, rest := pem.Decode(cleanPEM(text)); block != nil; block, rest = pem.Decode(rest) {
-		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
-			certs = append(certs, cert)
-		}
-	}
-	return certs, err
+	return ParseCertificates(text), err
+}
+
+// ReadPEM returns the text of a PEM file in the form that every TLS library reads.
+func ReadPEM(path string) ([]byte, error) {
+	text, err := readClientFile(path)
+	return cleanPEM(text), err
 }
 
 // pipes holds the contents of the files that are not regular, such as the result of <(…) in a

@@ -34,6 +34,18 @@ func Secrets(flag, path string) (*Reloadable[[][]byte], error) {
 	})
 }
 
+// SecretLines returns the lines of a secret file that are secrets, without what an editor has added around
+// them. A server that has the file accepts each as it is returned.
+func SecretLines(text []byte) (secrets []string) {
+	lines, _ := parseLines("", text) // a blank file has none
+	for _, s := range lines {
+		if !s.isComment() {
+			secrets = append(secrets, string(bytes.TrimSpace(trimMark(s.written))))
+		}
+	}
+	return secrets
+}
+
 // leadingCommentError explains why a server does not just skip the line: it would then turn
 // away the released clients and members that have a copy of the file. The steps are a
 // rotation. The copy in quotes is needed beside the line because release 1.0.0 takes quotes literally.

@@ -2,7 +2,11 @@ package credentials
 
 import (
 	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
 	"fmt"
+	"regexp"
 )
 
 // byteOrderMark starts a UTF-8 file saved by Notepad. Concatenating such files moves
@@ -27,13 +31,40 @@ func checkEncoding(path string, text []byte) error {
 	return nil
 }
 
-// cleanPEM removes blank lines, indentation and byte order marks. Package pem
-// silently skips a block that does not start its line.
+var endOfBlock = regexp.MustCompile(`-----END [A-Z0-9 ]+-----`)
+
+// cleanPEM removes blank lines, indentation and byte order marks, and separates files that were joined
+// without a final newline. Package pem silently skips a block whose boundaries do not have their own lines.
 func cleanPEM(text []byte) (clean []byte) {
+	text = endOfBlock.ReplaceAll(text, []byte("$0\n"))
 	for line := range bytes.FieldsFuncSeq(text, func(r rune) bool { return r == '\r' || r == '\n' }) {
 		if line = bytes.TrimSpace(trimMark(line)); len(line) > 0 {
 			clean = append(append(clean, line...), '\n')
 		}
 	}
 	return clean
+}
+
+// ParseCertificates skips everything in a PEM text that is not a certificate.
+func ParseCertificates(text []byte) (certs []*x509.Certificate) {
+	for block, rest := pem.Decode(cleanPEM(text)); block != nil; block, rest = pem.Decode(rest) {
+		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
+			certs = append(certs, cert)
+		}
+	}
+	return certs
+}
+
+var startOfCertificate = regexp.MustCompile(`(?m)^-----BEGIN CERTIFICATE-----`)
+
+// reportDamage warns of the certificates that package pem skips in silence, such as one that was cut off.
+func reportDamage(path string, text []byte, warn func(string)) {
+	if begun, read := len(startOfCertificate.FindAll(cleanPEM(text), -1)), len(ParseCertificates(text)); read < begun {
+		warn(fmt.Sprintf("only %d of the %d certificates in %s can be read: copy the damaged ones again", read, begun, path))
+	}
+}
+
+// ParsePair is tls.X509KeyPair for files that may have been edited or joined.
+func ParsePair(chain, key []byte) (tls.Certificate, error) {
+	return tls.X509KeyPair(cleanPEM(chain), cleanPEM(key))
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"ticketing/internal/credentials/certtest"
 )
@@ -61,6 +62,47 @@ func TestUTF16IsRefusedByName(t *testing.T) {
 			if strings.Count(fmt.Sprint(errs), path+" is encoded as UTF-16") != len(errs) {
 				t.Errorf("%q: %v", encoded, errs)
 			}
+		}
+	}
+}
+
+func TestFilesMayBeJoinedWithoutAFinalNewline(t *testing.T) {
+	f, root := newFolder(t), certtest.NewAuthority()
+	upper := root.Intermediate(time.Hour)
+	lower := upper.Intermediate(time.Hour)
+	cert, key := lower.Issue(certtest.Options{})
+	for _, start := range []string{"", byteOrderMark, "Bag Attributes\n", "# a comment\r\n"} {
+		join := func(files ...[]byte) (text string) {
+			for _, file := range files {
+				text += start + strings.TrimSpace(string(file))
+			}
+			return text
+		}
+		for _, all := range []string{string(cert) + join(lower.PEM, upper.PEM) + "\n" + string(key), join(cert, lower.PEM, upper.PEM, key)} {
+			pair := Pair{Cert: f.write("all", all), Key: f.path("all")}
+			bundle := f.write("ca", join(certtest.NewAuthority().PEM, root.PEM))
+			if _, err := ForMembers(pair, "--ca", bundle, "127.0.0.1:1"); err != nil {
+				t.Errorf("%q: %v", start, err)
+			}
+			if certs, err := AuthorityCertificates(bundle); len(certs) != 2 {
+				t.Errorf("%q: a client reads %d authorities; error: %v", start, len(certs), err)
+			}
+		}
+	}
+}
+
+func TestADamagedCertificateIsNotSkippedInSilence(t *testing.T) {
+	f, a := newFolder(t), certtest.NewAuthority()
+	cert, key := a.Issue(certtest.Options{})
+	whole := string(certtest.NewAuthority().PEM)
+	for extra, warnings := range map[string]int{whole: 0, "#" + whole: 0, whole[:200]: 2, whole[:100] + "!" + whole[100:]: 2} {
+		pair := Pair{Cert: f.write("cert", string(cert)+extra), Key: f.write("key", string(key))}
+		member, err := ForMembers(pair, "--ca", f.write("ca", string(a.PEM)+extra), "127.0.0.1:1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(member.warnings); strings.Count(got, "only 1 of the 2 certificates") != warnings {
+			t.Errorf("%q: %s", extra, got)
 		}
 	}
 }

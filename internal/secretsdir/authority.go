@@ -4,7 +4,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -12,6 +11,8 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"ticketing/internal/credentials"
 )
 
 const (
@@ -42,8 +43,8 @@ func newAuthority(now time.Time) (keyPair, error) {
 
 // parseAuthority picks the certificate that belongs to the key. While the CA is being changed, there are two.
 func parseAuthority(p keyPair) (*authority, error) {
-	for _, cert := range parseCertificates(p.cert) {
-		if pair, err := tls.X509KeyPair(encodeCertificate(cert.Raw), p.key); err == nil && cert.IsCA {
+	for _, cert := range credentials.ParseCertificates(p.cert) {
+		if pair, err := credentials.ParsePair(encodeCertificate(cert.Raw), p.key); err == nil && cert.IsCA {
 			return &authority{cert, pair.PrivateKey}, nil
 		}
 	}
@@ -78,7 +79,7 @@ func (a *authority) limit(end time.Time) time.Time {
 
 // vouchesFor reports whether p is a usable certificate of this CA for exactly these names.
 func (a *authority) vouchesFor(p keyPair, names []string, now time.Time) bool {
-	pair, err := tls.X509KeyPair(p.cert, p.key)
+	pair, err := credentials.ParsePair(p.cert, p.key)
 	if err != nil || pair.Leaf.CheckSignatureFrom(a.cert) != nil || now.After(pair.Leaf.NotAfter) {
 		return false
 	}
@@ -92,7 +93,7 @@ func (a *authority) vouchesFor(p keyPair, names []string, now time.Time) bool {
 
 // isAmong reports whether the PEM text has the CA's certificate.
 func (a *authority) isAmong(text []byte) bool {
-	return slices.ContainsFunc(parseCertificates(text), a.cert.Equal)
+	return slices.ContainsFunc(credentials.ParseCertificates(text), a.cert.Equal)
 }
 
 // sign makes a key, and a certificate for it. If by is nil, that signs itself. Every client can verify P-256.
@@ -114,14 +115,4 @@ func sign(by *authority, template *x509.Certificate) (keyPair, error) {
 
 func encodeCertificate(der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-}
-
-// parseCertificates skips everything that is not a certificate.
-func parseCertificates(text []byte) (certs []*x509.Certificate) {
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
-			certs = append(certs, cert)
-		}
-	}
-	return certs
 }

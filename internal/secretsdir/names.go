@@ -12,20 +12,22 @@ import (
 	"ticketing/internal/memberaddr"
 )
 
-// Name is a DNS name or an IP address for a certificate. The port matters only if clients dial the name.
+// Name is a DNS name or an IP address for a certificate. The port and the final dot matter only if clients dial the name.
 type Name struct {
 	Host string `json:"name"`
 	Port string `json:"port,omitempty"`
+	// Absolute says that the name was given with a final dot, which keeps resolvers from trying their search domains.
+	Absolute bool `json:"absolute,omitempty"`
 }
 
-// ParseName reads NAME or NAME:PORT. A DNS name may begin with "*.".
+// ParseName reads NAME or NAME:PORT. A DNS name may begin with "*.", and end with a dot.
 func ParseName(text string) (Name, error) {
 	n := Name{Host: text}
 	if host, port, err := net.SplitHostPort(text); err == nil {
 		if err := memberaddr.CheckOne(text); err != nil {
 			return Name{}, err
 		}
-		n = Name{host, port}
+		n = Name{Host: host, Port: port}
 	} else if len(text) > 2 && text[0] == '[' && text[len(text)-1] == ']' {
 		n.Host = text[1 : len(text)-1]
 	}
@@ -36,7 +38,7 @@ func ParseName(text string) (Name, error) {
 		n.Host = ip.Unmap().String()
 		return n, nil
 	}
-	if !isDNSName(strings.TrimPrefix(n.Host, "*.")) {
+	if n.Host, n.Absolute = strings.CutSuffix(n.Host, "."); !isDNSName(strings.TrimPrefix(n.Host, "*.")) {
 		return Name{}, fmt.Errorf("%q is neither a host name nor an IP address", text)
 	}
 	n.Host = strings.ToLower(n.Host)
@@ -55,7 +57,11 @@ func isDNSName(name string) bool {
 }
 
 func (n Name) address() string {
-	return net.JoinHostPort(n.Host, cmp.Or(n.Port, memberaddr.ClientPort))
+	host := n.Host
+	if n.Absolute {
+		host += "."
+	}
+	return net.JoinHostPort(host, cmp.Or(n.Port, memberaddr.ClientPort))
 }
 
 // Host is the names of one server. The first names its folder.
@@ -75,11 +81,12 @@ func ParseHost(text string) (h Host, err error) {
 
 func (h Host) folder() string { return h[0].Host }
 
-// addNames appends the names that list lacks. For the others, it takes over a port that is given.
+// addNames appends the names that list lacks. For the others, it takes over a port or a final dot that is given.
 func addNames(list []Name, names ...Name) []Name {
 	for _, n := range names {
 		if i := slices.IndexFunc(list, n.sameHost); i >= 0 {
 			list[i].Port = cmp.Or(n.Port, list[i].Port)
+			list[i].Absolute = n.Absolute || list[i].Absolute
 		} else {
 			list = append(list, n)
 		}

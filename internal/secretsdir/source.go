@@ -1,6 +1,7 @@
 package secretsdir
 
 import (
+	"bytes"
 	"crypto/rand"
 	"encoding/hex"
 	"encoding/json"
@@ -89,6 +90,11 @@ func readSource(dir string, now time.Time) (s *source, err error) {
 			return nil, err
 		}
 	}
+	for _, name := range []string{clientenv.CAFile, authorityKeyFile} { // curl and others are less forgiving than our clients
+		if s.files[name], err = credentials.ReadPEM(at(name)); err != nil {
+			return nil, err
+		}
+	}
 	if s.authority, err = parseAuthority(keyPair{s.files[clientenv.CAFile], s.files[authorityKeyFile]}); err != nil {
 		return nil, fmt.Errorf("%s and %s: %w", at(clientenv.CAFile), at(authorityKeyFile), err)
 	}
@@ -96,13 +102,22 @@ func readSource(dir string, now time.Time) (s *source, err error) {
 		return nil, fmt.Errorf("the CA in %s expired on %s: make a new one with another --dir, copy its %s and %s here, "+
 			"and run this command with --overwrite", dir, end.Format(time.DateOnly), clientenv.CAFile, authorityKeyFile)
 	}
-	if err = json.Unmarshal(s.files[rosterFile], &s.roster); err == nil {
+	if err = json.Unmarshal(bytes.TrimPrefix(s.files[rosterFile], []byte("\ufeff")), &s.roster); err == nil {
 		err = s.roster.check()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", at(rosterFile), err)
 	}
 	return s, nil
+}
+
+// copyFor returns the text that a file has in a folder. Clients get only the secret that they are to send,
+// because curl commands and third-party clients take the whole file for it.
+func (s *source) copyFor(folder, name string) []byte {
+	if folder == ClientsFolder && name == clientenv.ClientSecretFile {
+		return []byte(credentials.SecretLines(s.files[name])[0] + "\n")
+	}
+	return s.files[name]
 }
 
 func (l *roster) encode() []byte {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/internal/clientenv"
+	"ticketing/internal/credentials"
 )
 
 // Request is the command line of "ticketd certs".
@@ -36,6 +37,7 @@ type Result struct {
 	NewAuthority bool
 	AuthorityEnd time.Time
 	Folders      []Folder // those of the hosts, and then the one for clients
+	Warnings     []string // about what has been written, each once
 }
 
 // Folder is the outcome for one folder.
@@ -47,7 +49,8 @@ type Folder struct {
 	Written []string  // the names of the files that are new or have changed
 	Kept    []string  // those of the files that differ from DIR/ca, and were left alone
 
-	texts map[string][]byte // of Written
+	texts    map[string][]byte // of Written
+	warnings []string
 }
 
 // Update brings the folders in r.Dir in line with DIR/ca, which it first creates if r.Dir is new. It
@@ -78,6 +81,11 @@ func Update(r Request) (result Result, err error) {
 	if result.Folders, err = r.plan(s); err != nil {
 		return result, err
 	}
+	for _, f := range result.Folders {
+		result.Warnings = append(result.Warnings, f.warnings...)
+	}
+	slices.Sort(result.Warnings)
+	result.Warnings = slices.Compact(result.Warnings)
 	return result, r.write(s, result.Folders)
 }
 
@@ -147,13 +155,16 @@ func (r *Request) planCopies(s *source, folder string, copies []string) (Folder,
 	f := Folder{Path: filepath.Join(r.Dir, folder), texts: map[string][]byte{}}
 	f.Created = !exists(f.Path)
 	for _, name := range copies {
-		path := filepath.Join(f.Path, name)
+		path, text := filepath.Join(f.Path, name), s.copyFor(folder, name)
 		switch old, err := readIfThere(path); {
 		case err != nil:
 			return f, err
-		case bytes.Equal(old, s.files[name]):
+		case bytes.Equal(old, text):
 		case old == nil || r.Overwrite:
-			f.put(name, s.files[name])
+			f.put(name, text)
+			if folder != ClientsFolder && slices.Contains(secretFiles, name) {
+				f.warnings = append(f.warnings, rotationWarnings(filepath.Join(r.sourceDir(), name), old, text)...)
+			}
 		case name == clientenv.CAFile && !s.authority.isAmong(old):
 			return f, fmt.Errorf("%s is of another CA than the one in %s: move that folder away, or pass --overwrite to replace its CA and its secrets", path, r.sourceDir())
 		default:
@@ -184,8 +195,9 @@ func (r *Request) planCertificate(s *source, h Host, f *Folder) (err error) {
 		}
 		f.put(clientenv.KeyFile, p.key)
 		f.put(clientenv.CertificateFile, p.cert)
+		f.warnings = append(f.warnings, nameWarnings(f.Names)...)
 	}
-	f.End = parseCertificates(p.cert)[0].NotAfter
+	f.End = credentials.ParseCertificates(p.cert)[0].NotAfter
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/internal/clientenv"
 	"ticketing/internal/credentials"
 )
 
@@ -111,7 +113,7 @@ func (f folders) refuses(want string, r Request, hosts ...string) {
 func (f folders) trusts(host, name string) bool {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(f.read("clients/ca.crt"))
-	_, err := parseCertificates(f.read(host + "/tls.crt"))[0].Verify(x509.VerifyOptions{Roots: roots, DNSName: name})
+	_, err := credentials.ParseCertificates(f.read(host + "/tls.crt"))[0].Verify(x509.VerifyOptions{Roots: roots, DNSName: name})
 	return err == nil
 }
 
@@ -161,7 +163,7 @@ func TestLaterRunsChangeOnlyWhatTheyAreAskedTo(t *testing.T) {
 	f.changes(certificates, Request{Renew: true})
 	f.changes("b/tls.crt b/tls.key ca/hosts.json", Request{}, "b,b2")
 	f.changes("a/addresses a/tls.crt a/tls.key b/addresses b/tls.crt b/tls.key ca/hosts.json clients/addresses", Request{Shared: []Name{{Host: "all"}}})
-	f.changes(certificates+" ca/hosts.json", Request{Shared: []Name{{"balancer", "443"}}})
+	f.changes(certificates+" ca/hosts.json", Request{Shared: []Name{{Host: "balancer", Port: "443"}}})
 	f.changes(hostFiles("c")+" ca/hosts.json", Request{}, "c")
 	f.changes("b/tls.crt b/tls.key ca/hosts.json", Request{Remove: []Name{{Host: "c"}, {Host: "b2"}}})
 	f.changes(certificates, Request{Renew: true})
@@ -215,6 +217,106 @@ func TestTheCACanBeChangedWithoutAGap(t *testing.T) {
 	step("ca/ca.crt", next.read("ca/ca.crt"), Request{Overwrite: true}, "a/ca.crt clients/ca.crt")
 }
 
+// These are the steps of docs/SECURITY.md. While the copies of a step are handed out, in any order, each
+// machine has either its old file or its new one, and every server must accept what any of them sends.
+func TestEachSecretCanBeRotatedWithoutAGap(t *testing.T) {
+	for _, name := range secretFiles {
+		for _, format := range []string{"%s\n%s\n", "\ufeff%s\r\n# rotation\r\n\r\n%s"} {
+			f := newFolders(t, "a")
+			old := strings.TrimSpace(string(f.read("ca/" + name)))
+			state := func() (accepted [][]byte, sent []string) {
+				server, err := credentials.Secrets(name, f.at("a/"+name))
+				f.must(err)
+				sent = []string{string(server.Get()[0])} // by a member, or by ticket with a host's folder
+				if name == clientenv.ClientSecretFile {
+					sent = append(sent, strings.TrimSuffix(string(f.read("clients/"+name)), "\n")) // by curl, with $(cat …)
+				}
+				return server.Get(), sent
+			}
+			for step, secrets := range [][]any{{old, "new"}, {"new", old}, {"new", ""}} {
+				acceptedBefore, sentBefore := state()
+				f.write("ca/"+name, fmt.Appendf(nil, format, secrets...))
+				if warnings := fmt.Sprint(f.update(Request{Overwrite: true}).Warnings); strings.Contains(warnings, "outage") {
+					t.Errorf("%s, step %d: %s", name, step+1, warnings)
+				}
+				accepted, sent := state()
+				for _, secret := range slices.Concat(sentBefore, sent) {
+					is := func(spelling []byte) bool { return string(spelling) == secret }
+					if !slices.ContainsFunc(acceptedBefore, is) || !slices.ContainsFunc(accepted, is) {
+						t.Errorf("%s, step %d: a server refuses %q", name, step+1, secret)
+					}
+				}
+				f.changes("", Request{Overwrite: true})
+			}
+		}
+	}
+}
+
+func TestASkippedStepOfARotationIsPointedOut(t *testing.T) {
+	for _, name := range secretFiles {
+		for _, c := range []struct{ before, after, want string }{
+			{"old", "new", "belongs on the second line"},
+			{"old", "new\nold", "belongs on the second line"},
+			{"old\nnew", "new", "move the new one to the first line"},
+			{"old\nnew", "new\n#old", "move the new one to the first line"},
+		} {
+			f := newFolders(t, "a", "b")
+			var warnings string
+			for _, text := range []string{c.before, c.after} {
+				f.write("ca/"+name, []byte(text))
+				warnings = fmt.Sprint(f.update(Request{Overwrite: true}).Warnings)
+			}
+			if strings.Count(warnings, c.want) != 1 || !strings.Contains(warnings, name) {
+				t.Errorf("%s from %q to %q: %s", name, c.before, c.after, warnings)
+			}
+			if want := name == clientenv.AdminSecretFile && c.after == "new\nold"; strings.Contains(warnings, "Prometheus") != want {
+				t.Errorf("%s with %q: %s", name, c.after, warnings)
+			}
+		}
+	}
+}
+
+func TestWhatEditorsAddChangesNoCopy(t *testing.T) {
+	f, next := newFolders(t, "a"), newFolders(t, "b")
+	edited := func(text []byte) []byte {
+		return slices.Concat([]byte("\ufeff"), bytes.ReplaceAll(bytes.TrimSpace(text), []byte("\n"), []byte("\r\n")))
+	}
+	both := slices.Concat(next.read("ca/ca.crt"), f.read("ca/ca.crt"))
+	for _, name := range []string{"ca/ca.crt", "ca/ca.key", "ca/hosts.json", "a/tls.crt", "a/tls.key"} {
+		f.write(name, edited(f.read(name)))
+	}
+	f.changes("ca/hosts.json", Request{Overwrite: true})
+	f.write("ca/ca.crt", slices.Concat(edited(next.read("ca/ca.crt")), f.read("ca/ca.crt")))
+	f.changes("a/ca.crt clients/ca.crt", Request{Overwrite: true})
+	if got := f.read("clients/ca.crt"); !bytes.Equal(got, both) {
+		t.Errorf("the clients get\n%s", got)
+	}
+	f.write("ca/ca.crt", bytes.Join(bytes.Split(both, nil), []byte{0}))
+	f.refuses("ca.crt is encoded as UTF-16", Request{})
+}
+
+func TestAFinalDotIsDialledButNotCertified(t *testing.T) {
+	f := newFolders(t, "a.example.:6000", "b.example")
+	f.changes("", Request{}, "a.example")
+	if got := string(f.read("clients/addresses")); got != "a.example.:6000\nb.example:5225\n" || !f.trusts("a.example", "a.example") {
+		t.Errorf("addresses: %q", got)
+	}
+	f.changes("a.example/addresses b.example/addresses ca/hosts.json clients/addresses", Request{}, "b.example.")
+}
+
+func TestNamesThatSomeRuntimeRefusesArePointedOut(t *testing.T) {
+	for name, want := range map[string]string{
+		"a-b.example": "[]", "*.a-b.example": "[]", "xn--bcher-kva.example": "[]", "2001:db8::1": "[]",
+		"a_b.example": "[Java", "a-.example": "[Java", "*.local": "[Python, Node", "*.a_b.example": "[Python ignores",
+	} {
+		f := newFolders(t)
+		warnings := f.update(Request{}, "a,"+name, "b,"+name).Warnings
+		if !strings.HasPrefix(fmt.Sprint(warnings), want) || len(warnings) > 1 {
+			t.Errorf("%s: %q", name, warnings)
+		}
+	}
+}
+
 func TestNoCertificateOutlivesItsCA(t *testing.T) {
 	f := newFolders(t, "a")
 	if r := f.update(Request{Now: time.Now().AddDate(0, 0, AuthorityDays-2)}); !r.Folders[0].End.Equal(r.AuthorityEnd) {
@@ -242,7 +344,7 @@ func TestARenewalKeepsTheGroupsRightToReadAndNoMore(t *testing.T) {
 func TestWrongNamesChangeNothing(t *testing.T) {
 	fresh, used := newFolders(t), newFolders(t, "a")
 	for host, want := range map[string]string{
-		"../a": "neither", "..": "neither", "": "neither", "a,": "neither", "a..b": "neither", "a b": "neither", "192.0.2.256": "neither",
+		"../a": "neither", "..": "neither", "": "neither", "a,": "neither", "a..b": "neither", "a..": "neither", "192.0.2.1.": "neither", "*.": "neither", "a b": "neither", "192.0.2.256": "neither",
 		"https://a": "port", "bücher.example": "neither", strings.Repeat("a", 64): "neither", "a:0": "port", "0.0.0.0": "dial", "fe80::1%eth0": "dial",
 		"ca": "another folder", "Clients": "another folder", "*.example": "first name",
 	} {

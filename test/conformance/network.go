@@ -1,7 +1,6 @@
 package main
 
 import (
-	"crypto/tls"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -107,10 +106,8 @@ func (s *scene) useNewCA() {
 		hosts = append(hosts, s.frontIP(front).String())
 	}
 	authority := certtest.NewAuthority()
-	certificate, err := tls.X509KeyPair(authority.Issue(certtest.Options{Hosts: hosts}))
-	s.must(err)
-	s.env["TICKET_TLS"], s.env["TICKET_TLS_CA"] = "true", s.file("ca.pem", string(authority.PEM))
-	s.proxy.SetCertificate(certificate)
+	s.trust(string(authority.PEM))
+	s.presentCertificate(authority, hosts...)
 }
 
 func (s *scene) setRule(rule proxy.Rule) { s.useProxy().SetRule(rule) }

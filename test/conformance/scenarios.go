@@ -31,6 +31,7 @@ var features = []group{
 	{"Release later", releasingLater},
 	{"Environment", environment},
 	{"Secrets folder", secretsFolder},
+	{"TLS", certificates},
 }
 
 type group struct {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -150,6 +151,20 @@ var environment = []scenario{
 			s.env["TICKET_TLS"], s.env["TICKET_TLS_CA"] = off, ""
 			s.start().hold(ask{lease: longLease}).succeed()
 		}
+	}},
+	{name: "a variable may end in a CR, and a blank one is unset", needs: needs(hasTLS), only: standalone, play: func(s *scene) {
+		holdWithCRs := func() {
+			for _, name := range []string{"TICKET_ADDR", "TICKET_AUTH_TOKEN_FILE", "TICKET_TLS", "TICKET_TLS_CA", "TICKET_SECRETS_DIR"} {
+				s.env[name] = cmp.Or(s.env[name], " ") + "\r"
+			}
+			s.start().hold(ask{lease: longLease}).succeed()
+		}
+		s.useNewCA()
+		holdWithCRs()
+		s.useNewCA()
+		s.writeSecret(clientSecret + "\n")
+		s.moveSettingsToFolder()
+		holdWithCRs()
 	}},
 	{name: "a CA file does not turn TLS on", needs: needs(hasTLS), play: func(s *scene) {
 		s.env["TICKET_TLS_CA"] = s.file("ca.pem", string(certtest.NewAuthority().PEM))

@@ -39,6 +39,12 @@ var secretsFolder = []scenario{
 		delete(s.env, "TICKET_TLS") // the folder turns TLS on
 		s.start().hold(ask{lease: longLease}).succeed()
 	}},
+	{name: "addresses may have comments", needs: needs(hasTLS), only: standalone, play: func(s *scene) {
+		s.useNewCA()
+		s.moveSettingsToFolder()
+		s.file(clientenv.AddressesFile, "\ufeff# Z\xfcrich, hall 2\r\n  #old.example\r"+s.proxy.Addrs()[0]+" # rack 7, top\n#")
+		s.start().hold(ask{lease: longLease}).succeed()
+	}},
 	{name: "a folder that cannot be used is an error", needs: needs(hasTLS), only: standalone, play: func(s *scene) {
 		s.useProxy()
 		expectUnusableFolder(s, filepath.Join(s.dir, "missing"), "missing does not exist")

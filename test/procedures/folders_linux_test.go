@@ -28,11 +28,18 @@ func (r *reader) copyToServices(hosts []string) {
 	}
 }
 
-// copyAndAwaitReload waits for the certificate between members, which is reloaded for a new CA too.
-// A server reloads the one for clients just before it.
+// copyAndAwaitReload waits for the secret that has changed, or else for the certificate between members, which is
+// reloaded for a new CA too. A server reloads the one for clients just before it.
 func (r *reader) copyAndAwaitReload(hosts []string) {
 	for _, host := range hosts {
-		const reloaded = "--peer-tls-ca: reloaded"
+		reloaded := "--peer-tls-ca: reloaded"
+		for file, flag := range map[string]string{
+			"client-secret": "--auth-token-file", "admin-secret": "--admin-token-file", "cluster-secret": "--cluster-secret-file",
+		} {
+			if path := host + ".example/" + file; r.machine(host).run(operator, "cat %s", path) != r.network.run(operator, "cat ticketd-secrets/%s", path) {
+				reloaded = flag + ": reloaded"
+			}
+		}
 		before := strings.Count(r.logOf(host), reloaded)
 		r.copyFolder(host, operator, host+".example")
 		r.awaitLog(host, reloaded, before+1)

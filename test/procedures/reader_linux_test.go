@@ -88,7 +88,7 @@ func (r *reader) follow(lines []string) {
 		case m == nil:
 			r.act(line)
 		case strings.HasPrefix(m[3], "export "):
-			r.exports += m[3] + "\n"
+			r.exports += r.expanded(m[3]) + "\n"
 		case m[1] == "":
 			r.note(r.network.run(operator, "%s%s", r.exports, m[3]))
 		default:
@@ -97,6 +97,15 @@ func (r *reader) follow(lines []string) {
 			}
 		}
 	}
+}
+
+// expanded runs the substitutions in an export once, since the result is repeated before every command.
+func (r *reader) expanded(export string) string {
+	if !strings.Contains(export, "$(") {
+		return export
+	}
+	names := regexp.MustCompile(`\b(\w+)=`).FindAllString(export, -1)
+	return r.network.run(operator, "%s%s\ndeclare -p %s", r.exports, export, strings.ReplaceAll(strings.Join(names, " "), "=", ""))
 }
 
 func (r *reader) changed(line string) string {
@@ -140,6 +149,7 @@ var actions = []struct {
 	{regexp.MustCompile(`^# Copy the changed files to (.+), and wait until they log "reloaded"\.$`), (*reader).copyAndAwaitReload},
 	// The only client uses its folder where it was made.
 	{regexp.MustCompile(`^# Copy clients/ca\.crt to (every client)\.$`), func(*reader, []string) {}},
+	{regexp.MustCompile(`^# Give the new secret to (everybody) who sends it\.$`), func(*reader, []string) {}},
 	{regexp.MustCompile(`^# Add (.+) to locks\.example\.$`), func(r *reader, hosts []string) { r.share(append(r.shared, hosts...)...) }},
 	{regexp.MustCompile(`^# Take (.+) out of locks\.example\.$`), func(r *reader, hosts []string) {
 		r.share(slices.DeleteFunc(r.shared, func(host string) bool { return slices.Contains(hosts, host) })...)

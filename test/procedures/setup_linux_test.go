@@ -111,7 +111,7 @@ func TestTheSetupServesPythonAndCurlWithNothingInClear(t *testing.T) {
 	r.follow(r.blocks[renewHeading][0])
 	r.expectService()
 	oldCA := r.network.run(operator, "cat ticketd-secrets/clients/ca.crt")
-	for _, line := range readBlocks(t, securityPage)[rotateHeading][0] {
+	for _, line := range readBlocks(t, securityPage)[rotateHeading][1] {
 		r.follow([]string{line})
 		r.follow([]string{"$ ticket run probe -- true"})
 	}
@@ -122,6 +122,28 @@ func TestTheSetupServesPythonAndCurlWithNothingInClear(t *testing.T) {
 	r.await("ticket status"+asAdmin, "^Node 4 is a spare")
 	r.expectService()
 	r.expectNoClearText(c)
+}
+
+// After every line, Python, curl and ticket are served with the folders that the operator has just then.
+func TestEachSecretIsRotatedWithoutLockingAnybodyOut(t *testing.T) {
+	for _, secret := range []string{"client-secret", "admin-secret", "cluster-secret"} {
+		t.Run(secret, func(t *testing.T) {
+			t.Parallel()
+			r, _ := newSetup(t)
+			r.follow(r.blocks[tenHeading][0])
+			r.await("ticket status"+asAdmin, "^OK.* 3 voters")
+			old := r.network.run(operator, "cat ticketd-secrets/ca/%s", secret)
+			r.changes = strings.NewReplacer("ca/client-secret", "ca/"+secret)
+			for _, line := range readBlocks(t, securityPage)[rotateHeading][0] {
+				r.follow([]string{line})
+				r.expectService()
+				r.follow([]string{"$ ticket status" + asAdmin})
+			}
+			if strings.Contains(r.printed, "outage") || strings.Contains(r.network.run(operator, "cat ticketd-secrets/*/%s", secret), old) {
+				t.Errorf("a step is missing:\n%s", r.printed)
+			}
+		})
+	}
 }
 
 func TestTheSetupAsAService(t *testing.T) {

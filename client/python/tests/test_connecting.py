@@ -112,6 +112,7 @@ class Connecting(Case):
         for address in "", "host", "::1:5225", "host:0", "host:65536", "http://host:5225":
             self.assertRaisesRegex(ValueError, "address", Client, address)
         self.assertRaisesRegex(ValueError, "TICKET_TLS", from_environment, TLS="maybe")
-        self.assertRaisesRegex(ValueError, "PEM", Client, tls=self.file("text"))
+        for text in "text", "# only a comment":
+            self.assertRaisesRegex(ValueError, "PEM", Client, tls=self.file(text))
         self.assertRaisesRegex(ValueError, "empty", from_environment, AUTH_TOKEN_FILE=self.file(" \n"))
         self.assertRaisesRegex(ValueError, "UTF-16", from_environment, AUTH_TOKEN_FILE=self.file("secret", "utf-16"))

@@ -38,15 +38,22 @@ function readSpellings(path: string): string[] {
   throw new Error(`${path} contains no secret: it is empty, or has only comments`);
 }
 
-function readAuthorities(path: string): string[] {
-  const lines = readText(path).split(/[\r\n]+/);
+/** Returns the text of a file without its comments, which go from a # to the end of the line. */
+export function withoutComments(text: string): string {
+  return text.replace(/#[^\r\n]*/g, "");
+}
+
+/** Returns the options that trust each certificate in the file, also an intermediate CA without its root. */
+function readAuthorities(path: string): ConnectionOptions {
+  const lines = withoutComments(readText(path)).split(/[\r\n]+/);
   const text = lines.map((line) => line.replace(BYTE_ORDER_MARK, "").trim()).join("\n");
   const certificates = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
   if (!certificates) {
     throw new Error(`${path} contains no certificate in PEM format`);
   }
   try {
-    return certificates.map((pem) => new X509Certificate(pem).toString()); // node:tls would skip a damaged one in silence
+    const ca = certificates.map((pem) => new X509Certificate(pem).toString()); // node:tls would skip a damaged one in silence
+    return { ca, allowPartialTrustChain: true };
   } catch (error) {
     throw new Error(`${path} contains a damaged certificate: ${asError(error).message}`, { cause: error });
   }
@@ -72,7 +79,7 @@ export class Credentials {
     this.spellings = this.secretFile ? readSpellings(this.secretFile) : [Buffer.from(secret ?? "").toString("latin1")];
     this.tls = typeof tls === "object" ? { ...tls } : tls ? {} : undefined;
     if (this.caFile) {
-      this.tls = { ...this.tls, ca: readAuthorities(this.caFile) };
+      this.tls = { ...this.tls, ...readAuthorities(this.caFile) };
     }
   }
 
@@ -94,7 +101,7 @@ export class Credentials {
     }
     try {
       if (this.caFile) {
-        this.tls = { ...this.tls, ca: readAuthorities(this.caFile) };
+        this.tls = { ...this.tls, ...readAuthorities(this.caFile) };
       }
     } catch (error) {
       this.log.trouble("cannot read the CA file; using its last contents", asError(error));

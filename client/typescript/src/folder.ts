@@ -2,6 +2,7 @@
 
 import { lstatSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { withoutComments } from "./credentials.js";
 import { asError } from "./errors.js";
 import type { ClientOptions } from "./options.js";
 import { parseServers } from "./servers.js";
@@ -40,7 +41,7 @@ function lookInto(folder: string): Folder {
 }
 
 function readAddresses(file: string): string {
-  const addresses = readFileSync(file, "utf8");
+  const addresses = withoutComments(readFileSync(file, "utf8"));
   try {
     parseServers(addresses);
   } catch (error) {

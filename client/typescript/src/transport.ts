@@ -37,8 +37,8 @@ export class Transport {
     if (tls) {
       this.tcp.once("connect", () => {
         try {
-          const servername = isIP(server.host) ? undefined : server.host;
-          this.socket = connectSecurely({ servername, ...tls, host: server.host, socket: this.tcp });
+          const host = server.host.replace(/\.$/, ""); // the final dot is for the resolver; TLS forbids it
+          this.socket = connectSecurely({ servername: isIP(host) ? undefined : host, ...tls, host, socket: this.tcp });
           this.watch(this.socket);
           this.socket.on("data", (data: Buffer) => this.read(data, data.length));
         } catch (error) {

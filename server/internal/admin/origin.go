@@ -26,8 +26,8 @@ func csrfReason(r *http.Request, hosts []string) string {
 	if r.Header.Get(api.ChangeHeader) != "1" {
 		return "missing required header " + api.ChangeHeader + ": 1"
 	}
-	if r.TLS != nil { // a browser has checked this name against our certificate
-		hosts = append(slices.Clip(hosts), r.TLS.ServerName)
+	if r.TLS != nil { // a browser has checked this name against our certificate; TLS drops its final dot
+		hosts = append(slices.Clip(hosts), r.TLS.ServerName, r.TLS.ServerName+".")
 	}
 	return CrossSiteReason(r, hosts)
 }

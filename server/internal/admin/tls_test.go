@@ -20,10 +20,12 @@ func TestOverTLSAFollowerNamesTheLeaderWithHTTPS(t *testing.T) {
 
 func TestOverTLSOnlyTheNameOfTheHandshakeCountsAsTheServers(t *testing.T) {
 	for name, accepted := range map[string]bool{"locks.example": true, "other.example": false, "": false} {
-		r := change("/upgrade")
-		r.Host, r.TLS = "locks.example:5280", &tls.ConnectionState{ServerName: name}
-		if code, body := do(replacing(nil, new(string)), r); (code == http.StatusOK) != accepted {
-			t.Errorf("%q: %d, %q", name, code, body)
+		for _, host := range []string{"locks.example:5280", "locks.example.:5280"} {
+			r := change("/upgrade")
+			r.Host, r.TLS = host, &tls.ConnectionState{ServerName: name}
+			if code, body := do(replacing(nil, new(string)), r); (code == http.StatusOK) != accepted {
+				t.Errorf("%q for %s: %d, %q", name, host, code, body)
+			}
 		}
 	}
 }

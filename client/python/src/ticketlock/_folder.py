@@ -1,4 +1,4 @@
-"""The secrets folder that `ticketd certs` makes."""
+"""The environment variables, and the secrets folder that `ticketd certs` makes."""
 
 import dataclasses
 import os
@@ -18,11 +18,17 @@ class Folder:
 NO_FOLDER = Folder()
 
 
+def read_variable(name: str) -> str:
+    """Return the value without the CR of a Windows line end, or "" if the variable is unset or blank."""
+    value = os.environ.get(name, "")
+    return value.removesuffix("\r") if value.strip() else ""
+
+
 def load_folder(given: str | os.PathLike[str] | None) -> Folder:
     source = "secrets_dir"
     if given is None:
         source = "TICKET_SECRETS_DIR"
-        given = os.environ.get(source, "").removesuffix("\r")
+        given = read_variable(source)
     if not (path := os.path.expanduser(given)).strip():
         return NO_FOLDER
     if not _exists(path):

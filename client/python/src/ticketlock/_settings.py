@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Generic, TypeAlias, TypeVar
 
-from ._folder import NO_FOLDER, Folder
+from ._folder import NO_FOLDER, Folder, read_variable
 from ._log import logger
 
 if TYPE_CHECKING:
@@ -58,9 +58,7 @@ class SystemCAs:
     """TLS with the certificate authorities that the system trusts."""
 
     def __init__(self) -> None:
-        import ssl
-
-        self._context = ssl.create_default_context()
+        self._context = _new_context(None)
 
     def read(self) -> "ssl.SSLContext":
         return self._context
@@ -81,10 +79,10 @@ class Settings:
 
 
 def load_addresses(given: str | Iterable[str] | None, folder: Folder = NO_FOLDER) -> list[str]:
-    if given is None and folder.addresses and not os.environ.get("TICKET_ADDR", "").strip():
+    if given is None and folder.addresses and not read_variable("TICKET_ADDR"):
         return _read_addresses(folder.addresses)
     if given is None:
-        given = os.environ.get("TICKET_ADDR", "127.0.0.1:5225")
+        given = read_variable("TICKET_ADDR") or "127.0.0.1:5225"
     addresses = re.findall(r"[^,\s\ufeff]+", given if isinstance(given, str) else ",".join(given))
     if not addresses:
         raise ValueError("the list of server addresses is empty")
@@ -96,9 +94,13 @@ def load_addresses(given: str | Iterable[str] | None, folder: Folder = NO_FOLDER
 def _read_addresses(path: str) -> list[str]:
     lines = _read_lines(path)
     try:
-        return load_addresses(line.decode() for line in lines)
+        return load_addresses(_without_comments(lines).decode())
     except ValueError as error:
         raise ValueError(f"{path}: {error}") from error
+
+
+def _without_comments(lines: list[bytes]) -> bytes:
+    return re.sub(rb"#[^\r\n]*", b"", b"\n".join(lines))
 
 
 def split_address(address: str) -> tuple[str, int]:
@@ -111,7 +113,7 @@ def split_address(address: str) -> tuple[str, int]:
 def load_secret(given: str | bytes | None, folder: Folder) -> SecretSource:
     if given is not None:
         return Fixed(given.encode() if isinstance(given, str) else given)
-    if not (path := os.environ.get("TICKET_AUTH_TOKEN_FILE") or folder.secret):
+    if not (path := read_variable("TICKET_AUTH_TOKEN_FILE") or folder.secret):
         return Fixed(b"")
     source = FromFile(path, _parse_secret)
     if b"\r" in source.read():
@@ -132,7 +134,7 @@ def load_tls(given: "TLS | None", folder: Folder = NO_FOLDER) -> TLSSource:
         given = _is_on("TICKET_TLS", default=folder.ca is not None)
     if given is False:
         return Fixed(None)
-    path = (os.environ.get("TICKET_TLS_CA") or folder.ca) if given is True else given
+    path = (read_variable("TICKET_TLS_CA") or folder.ca) if given is True else given
     if not path:
         return SystemCAs()
     if isinstance(path, str | os.PathLike):
@@ -145,14 +147,25 @@ def load_tls(given: "TLS | None", folder: Folder = NO_FOLDER) -> TLSSource:
 def _parse_certificates(path: str, lines: list[bytes]) -> "ssl.SSLContext":
     import ssl
 
+    # OpenSSL needs each boundary on a line of its own, which joining files without a final newline does not give.
+    text = re.sub(rb"-----END [A-Z0-9 ]+-----", rb"\g<0>\n", _without_comments(lines))
+    pem = b"\n".join(bare for line in text.splitlines() if (bare := line.removeprefix(codecs.BOM_UTF8).strip()))
     try:
-        return ssl.create_default_context(cadata=b"\n".join(lines).decode("ascii", "backslashreplace"))
+        return _new_context(pem.decode("ascii", "backslashreplace") + "\n")  # "" would mean the system's CAs
     except ssl.SSLError as error:
         raise ValueError(f"{path} is not a PEM file of certificates") from error
 
 
+def _new_context(authorities: str | None) -> "ssl.SSLContext":
+    import ssl
+
+    context = ssl.create_default_context(cadata=authorities)
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # an intermediate CA needs no root, as from Python 3.13 on
+    return context
+
+
 def _is_on(variable: str, *, default: bool) -> bool:
-    value = os.environ.get(variable, "").lower()
+    value = read_variable(variable).lower()
     if value not in ("true", "yes", "1", "false", "no", "0", ""):
         raise ValueError(f"{variable} must be true or false, not {value!r}")
     return value in ("true", "yes", "1") if value else default

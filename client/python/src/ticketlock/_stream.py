@@ -65,7 +65,8 @@ class TLSStream(Stream):
 
         super().__init__(sock)
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
-        self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=host)
+        name = host.removesuffix(".")  # the final dot is for the resolver; TLS forbids it
+        self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=name)
         self._needs_more = ssl.SSLWantReadError
         with contextlib.suppress(self._needs_more):
             self._tls.do_handshake()

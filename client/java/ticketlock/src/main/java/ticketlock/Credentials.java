@@ -134,7 +134,7 @@ final class Credentials {
     private static SSLContext trusting(String pem) throws GeneralSecurityException, IOException {
         KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
         store.load(null, null);
-        for (Matcher block = CERTIFICATE.matcher(pem); block.find();) {
+        for (Matcher block = CERTIFICATE.matcher(withoutComments(pem)); block.find();) {
             var der = new ByteArrayInputStream(Base64.getMimeDecoder().decode(block.group(1)));
             store.setCertificateEntry(String.valueOf(store.size()), CertificateFactory.getInstance("X.509").generateCertificate(der));
         }
@@ -146,6 +146,11 @@ final class Credentials {
         SSLContext context = SSLContext.getInstance("TLS");
         context.init(null, trust.getTrustManagers(), null);
         return context;
+    }
+
+    /** Returns the text of a file without its comments, which go from a # to the end of the line. */
+    static String withoutComments(String text) {
+        return text.replaceAll("#[^\r\n]*", "");
     }
 
     private static String read(Path file) throws IOException {

@@ -1,5 +1,7 @@
 package ticketlock;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -32,12 +34,17 @@ record SecretsFolder(Path caFile, Path secretFile, List<Address> addresses) {
         }
         Path addresses = ifPresent(folder.resolve("addresses"));
         SecretsFolder found = new SecretsFolder(ifPresent(folder.resolve("ca.crt")), ifPresent(folder.resolve("client-secret")),
-                addresses == null ? null : Address.parseList(addresses.toString(), Files.readString(addresses)));
+                addresses == null ? null : readAddresses(addresses));
         if (found.equals(NONE)) {
             throw new IllegalArgumentException("the secrets folder " + folder + " has none of ca.crt, client-secret and addresses:"
                     + " name the folder \"clients\" that \"ticketd certs\" made");
         }
         return found;
+    }
+
+    private static List<Address> readAddresses(Path file) throws IOException {
+        String text = new String(Files.readAllBytes(file), UTF_8); // readString would refuse a comment in another encoding
+        return Address.parseList(file.toString(), Credentials.withoutComments(text));
     }
 
     /** Returns null only for a file that is surely absent. To pass over a broken link or a lack of rights would turn TLS off. */

@@ -3,6 +3,7 @@ package ticketlock;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
+import java.security.cert.X509Certificate;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLEngineResult;
@@ -23,10 +24,12 @@ final class TlsTransport extends Transport {
     /** Does the handshake on a channel that blocks, and checks that the certificate is for the address's host. */
     TlsTransport(SocketChannel channel, SSLContext context, Address address) throws IOException {
         super(channel);
-        engine = context.createSSLEngine(address.host(), address.port());
+        ServerName name = new ServerName(address);
+        engine = context.createSSLEngine(name.text(), address.port());
         engine.setUseClientMode(true);
         SSLParameters parameters = engine.getSSLParameters();
-        parameters.setEndpointIdentificationAlgorithm("HTTPS");
+        boolean engineChecksName = !name.isRefusedByJdk();
+        parameters.setEndpointIdentificationAlgorithm(engineChecksName ? "HTTPS" : null);
         engine.setSSLParameters(parameters);
         int size = 2 * engine.getSession().getPacketBufferSize();
         received = ByteBuffer.allocate(size).flip();
@@ -40,6 +43,9 @@ final class TlsTransport extends Transport {
             } else if (!decrypt()) {
                 receive();
             }
+        }
+        if (!engineChecksName) {
+            name.check((X509Certificate) engine.getSession().getPeerCertificates()[0]);
         }
     }
 

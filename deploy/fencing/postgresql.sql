@@ -13,11 +13,24 @@ CREATE TABLE IF NOT EXISTS ticket_fences (
 -- Call ticket_fence first in every transaction, and never in autocommit mode. It fails with
 -- SQLSTATE TK001 if the token is stale. Otherwise no other holder of the key gets past it
 -- until the transaction ends.
+--
+-- If a former holder's transaction is in the way, the function terminates that session. If it may
+-- not, or cannot tell that a stalled transaction is a former holder's, it fails with SQLSTATE 55P03.
 CREATE OR REPLACE FUNCTION ticket_fence(key bytea, token bigint, place integer DEFAULT 0, shared boolean DEFAULT false)
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    idle_limit CONSTANT interval := '10s';
-    idle_now   CONSTANT interval := current_setting('idle_in_transaction_session_timeout');
+    stall_limit CONSTANT interval := '10s';
+    idle_now    CONSTANT interval := current_setting('idle_in_transaction_session_timeout');
+    wait_limit  CONSTANT interval := nullif(current_setting('lock_timeout')::interval, '0');
+    -- One attempt lasts longer than the default deadlock_timeout, so deadlocks are still detected.
+    attempt     CONSTANT interval := least(stall_limit / 5, wait_limit);
+    began       CONSTANT timestamptz := clock_timestamp();
+    announced   CONSTANT integer := coalesce(nullif(current_setting('ticket_fence.announced', true), ''), '0');
+    last_progress timestamptz := began;
+    high_tag bigint;
+    low_tag  bigint;
+    blocker  record;
+    obstacle text;
 BEGIN
     IF (length(key) > 0 AND token > 0 AND place >= 0 AND shared IS NOT NULL) IS NOT TRUE THEN
         RAISE invalid_parameter_value USING MESSAGE =
@@ -30,23 +43,85 @@ BEGIN
     END IF;
 
     -- A holder that stalls inside its transaction keeps the row locked, and so blocks the next one.
-    IF idle_now = '0' OR idle_now > idle_limit THEN
-        PERFORM set_config('idle_in_transaction_session_timeout', (extract(epoch FROM idle_limit) * 1000)::integer::text, true);
+    IF idle_now = '0' OR idle_now > stall_limit THEN
+        PERFORM set_config('idle_in_transaction_session_timeout', (extract(epoch FROM stall_limit) * 1000)::integer::text, true);
     END IF;
 
-    -- The row is written even if the token is the same as before. That locks it, and makes a
-    -- transaction whose snapshot is older than this one's commit fail instead of reading old data.
-    INSERT INTO ticket_fences AS stored
-    VALUES (key, place, CASE WHEN shared THEN 0 ELSE token END, token)
-    ON CONFLICT ON CONSTRAINT ticket_fences_pkey DO UPDATE
-    SET writer_token  = greatest(stored.writer_token, excluded.writer_token),
-        highest_token = greatest(stored.highest_token, token)
-    WHERE token >= CASE WHEN shared THEN stored.writer_token ELSE stored.highest_token END;
+    -- Nobody can read a token that is not committed yet, but everybody can read pg_locks. So the
+    -- transaction that has the row announces its token in the IDs of two advisory locks. Each ID
+    -- is 32 bits of a hash of the key and the place, followed by one half of the token.
+    high_tag := (hashtextextended(encode(key, 'hex'), place) >> 32) & 4294967295;
+    low_tag  := hashtextextended(encode(key, 'hex'), place) & 4294967295;
+
+    PERFORM set_config('lock_timeout', (extract(epoch FROM attempt) * 1000)::integer::text, true);
+    LOOP
+        BEGIN
+            -- The row is written even if the token is the same as before. That locks it, and makes a
+            -- transaction whose snapshot is older than this one's commit fail instead of reading old data.
+            INSERT INTO ticket_fences AS stored
+            VALUES (key, place, CASE WHEN shared THEN 0 ELSE token END, token)
+            ON CONFLICT ON CONSTRAINT ticket_fences_pkey DO UPDATE
+            SET writer_token  = greatest(stored.writer_token, excluded.writer_token),
+                highest_token = greatest(stored.highest_token, token)
+            WHERE token >= CASE WHEN shared THEN stored.writer_token ELSE stored.highest_token END;
+            EXIT;
+        EXCEPTION WHEN lock_not_available THEN
+            PERFORM pg_stat_clear_snapshot();
+        END;
+
+        -- The idle timeout misses a client that freezes inside COPY, a batch or a large result, because
+        -- its session counts as active. A former holder is one whose token this call makes stale.
+        -- For a session of another role, the columns of pg_stat_activity may be NULL.
+        SELECT pid, state_change,
+               its_token < token AND NOT (shared AND its_shared) AS is_former,
+               state = 'active' AND coalesce(wait_event_type, '') NOT IN ('Client', 'Lock') AS is_running
+        INTO blocker
+        FROM (
+            SELECT pid,
+                   (max(objid::bigint >> 1) FILTER (WHERE classid::bigint = high_tag) << 32)
+                       | max(objid::bigint) FILTER (WHERE classid::bigint = low_tag) AS its_token,
+                   bool_and(objid::bigint & 1 = 1) FILTER (WHERE classid::bigint = high_tag) AS its_shared
+            FROM pg_locks
+            WHERE locktype = 'advisory' AND objsubid = 1 AND pid <> pg_backend_pid()
+              AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+            GROUP BY pid
+        ) AS announcements LEFT JOIN pg_stat_activity USING (pid)
+        WHERE its_token IS NOT NULL;
+
+        obstacle := coalesce('process ' || blocker.pid, 'another transaction');
+        IF blocker.is_former IS NOT TRUE THEN
+            -- It may still hold its lock, so it gets as long as it needs while it is seen to work.
+            last_progress := greatest(last_progress, CASE WHEN blocker.is_running THEN clock_timestamp() ELSE blocker.state_change END);
+        ELSIF clock_timestamp() >= least(began, blocker.state_change) + stall_limit THEN
+            -- Safety does not rest on this signal: the next attempt still waits until the row is free.
+            BEGIN
+                IF pg_terminate_backend(blocker.pid) THEN
+                    RAISE WARNING 'ticket_fence has terminated %, a former holder of the key "%"', obstacle, encode(key, 'escape');
+                END IF;
+            EXCEPTION WHEN insufficient_privilege THEN
+                obstacle := format('%s, a former holder that the role %I may not terminate', obstacle, current_user);
+            END;
+        END IF;
+
+        IF clock_timestamp() >= coalesce(began + wait_limit, last_progress + 3 * stall_limit) THEN
+            RAISE lock_not_available USING
+                MESSAGE = format('the fence of the key "%s" is blocked by %s', encode(key, 'escape'), obstacle),
+                HINT = 'The token was not refused. Try again, set lock_timeout to wait longer, or end that session with pg_terminate_backend.';
+        END IF;
+    END LOOP;
 
     IF NOT FOUND THEN
         RAISE SQLSTATE 'TK001' USING
             MESSAGE = format('stale token %s: a newer holder has claimed the key "%s"', token, encode(key, 'escape')),
             HINT = 'The lock was lost. Do not repeat the transaction with this token.';
+    END IF;
+    PERFORM set_config('lock_timeout', coalesce(extract(epoch FROM wait_limit) * 1000, 0)::integer::text, true);
+
+    -- All sessions share one lock table of a fixed size, so announce no more than the largest key set needs.
+    IF announced < 64 THEN
+        PERFORM pg_try_advisory_xact_lock_shared((high_tag << 32) | ((token >> 32) << 1) | shared::integer),
+                pg_try_advisory_xact_lock_shared((low_tag << 32) | (token & 4294967295)),
+                set_config('ticket_fence.announced', (announced + 1)::text, true);
     END IF;
 END
 $$;

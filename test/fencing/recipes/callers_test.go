@@ -154,7 +154,7 @@ func TestAutocommitIsRefused(t *testing.T) {
 		checkTwice(t, func(t *testing.T, f files) error {
 			return check(t, f.with(t, edit{"transfer", "--single-transaction", ""}))
 		},
-			edit{"transfer", "SAVEPOINT s; RELEASE s;", ""})
+			edit{"transfer", "SAVEPOINT fenced_transaction; -- fails in autocommit mode\n$sql\n; RELEASE", "$sql\n--"})
 	})
 	t.Run("Go", func(t *testing.T) {
 		_, err := compileGo(page(t).with(t, edit{"fence.go", "fence(ctx, tx,", "fence(ctx, db,"}).save(t))
@@ -162,6 +162,13 @@ func TestAutocommitIsRefused(t *testing.T) {
 			t.Errorf("want the compiler to refuse a pool, got %v", err)
 		}
 	})
+}
+
+// With AUTOCOMMIT off, Django's atomic block is only a savepoint, and commits nothing.
+func TestDjangoRefusesManualTransactions(t *testing.T) {
+	t.Parallel()
+	checkTwice(t, failsWith(newPostgreSQL, "needs AUTOCOMMIT", "python", "-c", djangoStart+"transaction.set_autocommit(False); fence.fenced(['k'], 1)"),
+		edit{"bank/fence.py", "connection.get_autocommit()", "True"})
 }
 
 // Inside another transaction the fence would not come first, and the claim would not be committed.

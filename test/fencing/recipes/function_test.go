@@ -224,7 +224,7 @@ func TestTheIdleTimeoutIsLoweredForOneTransaction(t *testing.T) {
 			}
 		}
 		return nil
-	}, edit{sqlFile, "idle_now = '0' OR", ""}, edit{sqlFile, "idle_now > idle_limit", "true"}, edit{sqlFile, "::text, true)", "::text, false)"})
+	}, edit{sqlFile, "idle_now = '0' OR", ""}, edit{sqlFile, "idle_now > stall_limit", "true"}, edit{sqlFile, "::text, true)", "::text, false)"})
 }
 
 func TestMariaDBRefusesAutocommit(t *testing.T) {

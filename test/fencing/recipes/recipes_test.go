@@ -31,8 +31,13 @@ var (
 	functionConst = edit{sqlFile, "\nBEGIN\n", "\nBEGIN token := 1;\n"}
 )
 
+// runs is a driver that needs no preparation.
+func runs(args ...string) func(*testing.T, files, string) []string {
+	return func(*testing.T, files, string) []string { return args }
+}
+
 func pythonDriver(name string) func(*testing.T, files, string) []string {
-	return func(*testing.T, files, string) []string { return []string{"python", "holder.py", name} }
+	return runs("python", "holder.py", name)
 }
 
 func pythonLease(file string) edit {
@@ -76,7 +81,7 @@ var withFunction = []recipe{{
 	// "ticket run" ends the job as soon as the lock is in doubt. On a busy machine that could happen
 	// before the test has stopped it, so this lease is longer than the others.
 	name: "cron", newStore: newPostgreSQL, lease: edit{"crontab", "--lease 30s", `--lease "$((4 * LEASE))"`},
-	driver:   func(*testing.T, files, string) []string { return []string{"sh", "cron/holder"} },
+	driver:   runs("sh", "cron/holder"),
 	fenceOff: functionOff, constantToken: functionConst,
 	noClaim:    edit{"transfer", `fenced "" #`, "#"},
 	noRetry:    edit{"transfer", "SET TRANSACTION", "--"},
@@ -103,15 +108,19 @@ var allRecipes = append(slices.Clone(withFunction), columnRecipe, mariaDBRecipe,
 	constantToken: edit{"transfer_s3.py", "held.token", "1"},
 })
 
-// nodeDriver gives dir the two packages, which the script "run" has built and installed.
 func nodeDriver(t *testing.T, _ files, dir string) []string {
+	linkNodeModules(t, dir)
+	return []string{"node", "holder.mjs"}
+}
+
+// linkNodeModules gives dir the two packages, which the script "run" has built and installed.
+func linkNodeModules(t *testing.T, dir string) {
 	client, err := filepath.Abs("../../../client/typescript")
 	must(t, err)
 	modules := filepath.Join(dir, "node_modules")
 	must(t, os.Mkdir(modules, 0o755))
 	must(t, os.Symlink(client, filepath.Join(modules, "ticketlock")))
 	must(t, os.Symlink(filepath.Join(client, "node_modules/pg"), filepath.Join(modules, "pg")))
-	return []string{"node", "holder.mjs"}
 }
 
 // goPrograms has one build for each text of the Go recipe.

@@ -24,6 +24,7 @@ type store struct {
 
 	// The rest is for SQL databases.
 	db        *sql.DB
+	url       string // of db
 	name      string
 	callFence string // takes key, token, place and shared
 }
@@ -79,6 +80,7 @@ func newS3(t *testing.T, f files) *store {
 
 func (s *store) open(t *testing.T, driver, address string) {
 	var err error
+	s.url = address
 	s.db, err = sql.Open(driver, address)
 	must(t, err)
 	t.Cleanup(func() { s.db.Close() })

@@ -1,0 +1,48 @@
+import java.net.URI;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Scanner;
+import ticketlock.Client;
+import ticketlock.Held;
+
+/** Runs the class Fence of JAVA.md as work_test.go describes. */
+final class Work {
+    public static void main(String[] arguments) throws InterruptedException, SQLException {
+        URI url = URI.create(System.getenv("DATABASE_URL"));
+        String[] user = url.getUserInfo().split(":", 2);
+        String address = "jdbc:postgresql://" + url.getHost() + ":" + url.getPort() + url.getPath() + "?" + url.getQuery();
+        try (Connection database = DriverManager.getConnection(address, user[0], user[1]);
+                Client client = Client.fromEnvironment();
+                Held held = client.lock("account/alice", "account/bob").acquire()) {
+            for (Scanner input = new Scanner(System.in); input.hasNextLine();) {
+                List<String> fields = List.of(input.nextLine().split("\\|"));
+                try {
+                    System.out.println(Fence.run(database, held, () -> work(database, fields.subList(1, fields.size()))));
+                } catch (SQLException | RuntimeException e) {
+                    boolean stale = e instanceof SQLException sql && Fence.STALE_TOKEN.equals(sql.getSQLState());
+                    System.out.println(stale ? "refused" : "failed " + e.toString().replace('\n', ' '));
+                }
+            }
+        }
+    }
+
+    private static String work(Connection database, List<String> steps) throws SQLException {
+        for (String step : steps) {
+            try (var statement = database.createStatement()) {
+                switch (step) {
+                    case "raise()" -> throw new IllegalArgumentException("the work's own");
+                    case "commit()" -> database.commit();
+                    case "rollback()" -> database.rollback();
+                    default -> statement.execute(step.replaceFirst("^try ", ""));
+                }
+            } catch (SQLException e) {
+                if (!step.startsWith("try ")) {
+                    throw e;
+                }
+            }
+        }
+        return "committed";
+    }
+}

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
+
+	"ticketing/internal/credentials/certtest"
 )
 
 // unseenStore is a well-formed id that no store has.
@@ -17,7 +20,8 @@ const unseenStore = "0123456789abcdef0123456789abcdef"
 
 // observeCluster notes what members do and standalone servers don't.
 func observeCluster(t *testing.T, v version, f *facts) {
-	d := newCluster(t, v, peerTLSFlags(t)...)
+	// A certificate that is about to expire gives /status a finding, however healthy the machine is.
+	d := newCluster(t, v, peerTLSFlags(t, certtest.Options{Begins: -300 * 24 * time.Hour, Ends: time.Hour})...)
 	observeFirstElection(d, v, f)
 	observeRoles(d, f)
 	observeUp(d, f)

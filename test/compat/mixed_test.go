@@ -28,7 +28,7 @@ func TestRollingUpgradeAndBack(t *testing.T) {
 				t.Parallel()
 				var flags []string
 				if useTLS {
-					flags = peerTLSFlags(t)
+					flags = peerTLSFlags(t, certtest.Options{})
 				}
 				d := newCluster(t, released, flags...)
 				d.startNew(released)
@@ -44,7 +44,7 @@ func TestRollingUpgradeAndBack(t *testing.T) {
 // cluster uses TLS, which the single order of a short TestRollingUpgradeAndBack does not.
 func TestClusterOfThreeVersions(t *testing.T) {
 	t.Parallel()
-	d := newCluster(t, release100, peerTLSFlags(t)...)
+	d := newCluster(t, release100, peerTLSFlags(t, certtest.Options{})...)
 	d.startNew(release100)
 	l := startLoad(d)
 	d.nodes[1].start(release110.server(t))
@@ -84,8 +84,8 @@ func roll(l *load, v version, order []int) {
 	}
 }
 
-func peerTLSFlags(t *testing.T) []string {
-	cert, key, ca, err := certtest.NewAuthority().Files(t.TempDir(), certtest.Options{})
+func peerTLSFlags(t *testing.T, o certtest.Options) []string {
+	cert, key, ca, err := certtest.NewAuthority().Files(t.TempDir(), o)
 	must(t, err)
 	return []string{"--peer-tls-cert", cert, "--peer-tls-key", key, "--peer-tls-ca", ca}
 }

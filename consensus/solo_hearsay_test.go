@@ -108,7 +108,7 @@ func TestAStrangerIsToldWhetherItWasRemovedOrIsEarly(t *testing.T) {
 		{helloWith(3, listAt(listSlot, "12"), 0), "has been removed"},
 		{helloWith(3, listAt(20, "12+3"), 0), "not yet applied"},
 		{founder(threeStores), "has been removed"},
-		{founder([MaxMembers]StoreID{{41}, {42}, {3}}), "no member has that number"},
+		{founder([MaxMembers]StoreID{{41}, {42}, {3}}), "another cluster of the same name"},
 		{founder([MaxMembers]StoreID{{1}, {2}, {9}}), "no member has that number"},
 		{founder([MaxMembers]StoreID{}), "no member has that number"},
 	} {

@@ -46,6 +46,8 @@ MUTANTS     ?= 300
 TREE_SEED    = $(shell echo $$(( 0x$$(git rev-parse 'HEAD^{tree}' | cut -c1-8) )))
 # What `make bench` measures: see benchmarks/README.md.
 BENCH       ?=
+# The parts of `make nightly` to run. All of them if it is empty.
+PARTS       ?=
 
 .PHONY: help
 help: ## print the targets
@@ -314,20 +316,19 @@ test-programs:
 
 .PHONY: ci
 ci: test-programs ## what CI runs, and how long each part took
-	@.ci/parts "build mutants"
-	@SIM_SEED=$(TREE_SEED) SEEDS=200 .ci/parts \
+	@.ci/parts "build mutants" --then SIM_SEED=$(TREE_SEED) SEEDS=200 \
 	  "conformance interop python typescript java demo demo-fencing fencing jepsen compat deploy-check" \
 	  "test race" \
 	  "lint sim explore sim-canary cross-site"
 
+# The tests sync to the disk, so only a lane that hardly uses it runs beside them. The last stage
+# has only two lanes: beside race-tools, the processes of a third stand still for seconds.
 .PHONY: nightly
-nightly: test-programs ## what takes too long for CI: full test sizes, fuzzing, browser, containers
+nightly: test-programs ## what takes too long for CI, with all failures listed at the end; PARTS="bank sim" runs only those
 	@.ci/install chromium tmux zsh fish groff=groff-base promtool=prometheus php=php-cli ruby ip=iproute2 curl /usr/bin/python3=python3
-	@.ci/parts "build mutants bench-guard bench-parts"
-	@# The tests sync to the disk, so only a lane that hardly uses it runs beside them.
-	@NIGHTLY=1 .ci/parts test fuzz-go
-	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 .ci/parts "interop jepsen jepsen-members" "sim explore"
-	@# Only two lanes: beside race-tools, the processes of a third stand still for seconds.
-	@NIGHTLY=1 SIM_SEED=$(TREE_SEED) .ci/parts \
+	@.ci/parts --keep-going --only "$(PARTS)" "build mutants bench-guard bench-parts" \
+	  --then NIGHTLY=1 test fuzz-go \
+	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore" \
+	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
 	  "conformance-full installed proxies shedlock jepsen-canary bank fencing-all deploy-check image-check kubernetes-check" \
 	  "report-browser python-frameworks compat race-tools lint-other fuzz-clients random-mutants"

@@ -1,0 +1,72 @@
+// Package parts tests the script .ci/parts, which runs the parts of "make ci" and "make nightly".
+package parts
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// fakeMake notes its target with the value of SIZE. A target fails if its name begins with "bad".
+const fakeMake = `#!/bin/bash
+target=${*: -1}
+echo "$target$SIZE" >>"$0.log"
+[[ $target != bad* ]]
+`
+
+// run returns the exit code of the script, the last line of its output, and the targets that it has made, sorted.
+func run(t *testing.T, args ...string) (code int, lastLine, made string) {
+	t.Helper()
+	fake := filepath.Join(t.TempDir(), "make")
+	if err := os.WriteFile(fake, []byte(fakeMake), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command("../../.ci/parts", args...)
+	cmd.Env = append(os.Environ(), "MAKE=bash "+fake, "SIZE=")
+	out, _ := cmd.CombinedOutput()
+	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
+	log, _ := os.ReadFile(fake + ".log") // it is missing if nothing was made
+	targets := strings.Fields(string(log))
+	slices.Sort(targets)
+	return cmd.ProcessState.ExitCode(), lines[len(lines)-1], strings.Join(targets, " ")
+}
+
+func TestTheFirstFailureStopsTheRun(t *testing.T) {
+	for _, args := range [][]string{{"a bad b", "--then", "c"}, {"a", "--then", "bad b", "bad c", "--then", "d"}} {
+		code, last, made := run(t, args...)
+		if code != 1 || !strings.HasPrefix(last, "FAILED: bad") || strings.ReplaceAll(made, " bad", "") != "a" {
+			t.Errorf("%q: exit code %d after %q, and %q", args, code, made, last)
+		}
+	}
+}
+
+func TestKeepGoingRunsEveryPartAndListsAllFailures(t *testing.T) {
+	code, last, made := run(t, "--keep-going", "bad1 a", "--then", "bad2 b", "c", "--then", "d bad3", "--then", "e")
+	if code != 1 || last != "FAILED: bad1 bad2 bad3" || made != "a b bad1 bad2 bad3 c d e" {
+		t.Errorf("exit code %d after %q, and %q", code, made, last)
+	}
+}
+
+func TestChosenPartsRunAfterTheBuildWithTheSettingsOfTheirStage(t *testing.T) {
+	stages := []string{"build mutants a", "--then", "SIZE=1", "b c", "d", "--then", "e"}
+	for only, want := range map[string]string{
+		"":    "a b1 build c1 d1 e mutants",
+		"c":   "build c1 mutants",
+		"e b": "b1 build e mutants",
+		"c,d": "build c1 d1 mutants",
+	} {
+		if code, last, made := run(t, append([]string{"--only", only}, stages...)...); code != 0 || made != want {
+			t.Errorf("%q: exit code %d after %q, and %q", only, code, made, last)
+		}
+	}
+}
+
+func TestAnUnknownPartIsRefusedBeforeAnythingRuns(t *testing.T) {
+	code, last, made := run(t, "--only", "a typo", "build a", "--then", "SIZE=1", "b")
+	if code != 2 || last != `there is no part "typo"; choose from: build a b` || made != "" {
+		t.Errorf("exit code %d after %q, and %q", code, made, last)
+	}
+}

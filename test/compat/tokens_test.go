@@ -40,13 +40,13 @@ func mustGrant(d *deployment) (token uint64) {
 	return token
 }
 
-// rollbackFloor runs the shell expression that the changelog gives for a rollback.
+// rollbackFloor runs the shell expression that the manual gives for a rollback.
 func rollbackFloor(t *testing.T) string {
-	changelog, err := os.ReadFile(filepath.Join(repositoryRoot, "CHANGELOG.md"))
+	page, err := os.ReadFile(filepath.Join(repositoryRoot, "docs/UPGRADING.md"))
 	must(t, err)
-	m := regexp.MustCompile("`--token-floor (\\$\\(\\([^`]*\\)\\))`").FindSubmatch(changelog)
+	m := regexp.MustCompile("`--token-floor (\\$\\(\\([^`]*\\)\\))`").FindSubmatch(page)
 	if m == nil {
-		t.Fatal("CHANGELOG.md does not say which --token-floor a rollback needs")
+		t.Fatal("UPGRADING.md does not say which --token-floor a rollback needs")
 	}
 	return string(bytes.TrimSpace(output(t, "", exec.Command("sh", "-c", "echo "+string(m[1])))))
 }

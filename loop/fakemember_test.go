@@ -56,6 +56,9 @@ func (f *fakeMember) HandleHello(h *consensus.Hello, _ node.Program) error {
 	return f.meetError
 }
 
+// HandleClaim ignores every claim, as one of several voters does.
+func (f *fakeMember) HandleClaim(node.Claim) bool { return false }
+
 func (f *fakeMember) AcceptsFrom(h *consensus.Hello) bool {
 	return look(f.fakeSequencer, func() bool { return !f.keptOut && h.Self.Process != copyProcess })
 }

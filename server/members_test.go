@@ -33,9 +33,10 @@ func TestOnlyTheFirstFiveNodesServeWire3(t *testing.T) {
 }
 
 // A store that seems outdated may be the original, and then the only one that knows the leases and the last token.
-func TestAnOutdatedMemberIsNotSimplyToldToDeleteItsStore(t *testing.T) {
+func TestARetiredMemberIsToldToKeepItsStore(t *testing.T) {
 	for why, mayBeOriginal := range map[consensus.Retirement]bool{consensus.Outdated: true, consensus.Removed: false, consensus.Superseded: false} {
-		if text := (RetiredError{Why: why}).Error(); strings.Contains(text, "keep the store") != mayBeOriginal {
+		text := RetiredError{Why: why, DataDir: "/data"}.Error()
+		if !strings.Contains(text, "keep /data") || strings.Contains(text, "if this is the original") != mayBeOriginal {
 			t.Errorf("%s: %s", why, text)
 		}
 	}

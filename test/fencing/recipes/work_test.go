@@ -59,7 +59,7 @@ var helpers = []helper{
 
 var javaBlock = regexp.MustCompile("(?ms)^// Fence.java\n[^`]*")
 
-// javaDriver compiles the class of JAVA.md.
+// javaDriver compiles the class of docs/JAVA.md.
 func javaDriver(t *testing.T, _ files, dir string) []string {
 	text, err := os.ReadFile("../../../docs/JAVA.md")
 	must(t, err)

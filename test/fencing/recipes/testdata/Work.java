@@ -7,7 +7,7 @@ import java.util.Scanner;
 import ticketlock.Client;
 import ticketlock.Held;
 
-/** Runs the class Fence of JAVA.md as work_test.go describes. */
+/** Runs the class Fence of docs/JAVA.md as work_test.go describes. */
 final class Work {
     public static void main(String[] arguments) throws InterruptedException, SQLException {
         URI url = URI.create(System.getenv("DATABASE_URL"));

@@ -1,10 +1,12 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -109,11 +111,31 @@ func (c *Client) Leader(ctx context.Context, role string) (*Holder, error) {
 	return nil, fmt.Errorf("%w: %v", ErrUnavailable, err) // not wrapped: the deadline is not the caller's
 }
 
+// holderAt asks every IP address of addr, which may be one name for all members.
 func (c *Client) holderAt(ctx context.Context, addr, key string) (*Holder, error) {
-	if _, err := c.get(ctx, addr, "/readyz"); err != nil { // a member that is cut off has an old list
+	if !strings.Contains(addr, "://") {
+		addr = c.fallback.httpScheme() + "://" + addr
+	}
+	server, err := url.Parse(addr)
+	if err != nil {
+		return nil, invalid("%v", err)
+	}
+	port := cmp.Or(server.Port(), server.Scheme) // package net knows the ports "http" and "https"
+	endpoints, err := dial.Resolve(ctx, c.lookup, net.JoinHostPort(server.Hostname(), port))
+	if err != nil {
 		return nil, err
 	}
-	body, err := c.get(ctx, addr, "/locks?key="+url.QueryEscape(key))
+	holder, _, err := dial.First(ctx, endpoints, func(ctx context.Context, endpoint string) (*Holder, error) {
+		return c.holderAtEndpoint(ctx, addr, endpoint, key)
+	}, nil)
+	return holder, err
+}
+
+func (c *Client) holderAtEndpoint(ctx context.Context, addr, endpoint, key string) (*Holder, error) {
+	if _, err := c.get(ctx, addr, endpoint, "/readyz"); err != nil { // a member that is cut off has an old list
+		return nil, err
+	}
+	body, err := c.get(ctx, addr, endpoint, "/locks?key="+url.QueryEscape(key))
 	if err != nil {
 		return nil, err
 	}
@@ -132,18 +154,16 @@ func (c *Client) holderAt(ctx context.Context, addr, key string) (*Holder, error
 	return nil, nil
 }
 
-func (c *Client) get(ctx context.Context, addr, path string) ([]byte, error) {
-	if !strings.Contains(addr, "://") {
-		addr = c.fallback.httpScheme() + "://" + addr
-	}
+// get connects to endpoint, and uses the URL in addr for TLS and the Host header.
+func (c *Client) get(ctx context.Context, addr, endpoint, path string) ([]byte, error) {
 	target := strings.TrimSuffix(addr, "/") + path
-	if _, err := url.Parse(target); err != nil {
-		return nil, invalid("%v", err)
-	}
 	// A bare transport uses no proxy and follows no redirect, so the secret goes only to
 	// the addresses that the caller gave.
 	c.keyring.reload(&c.log)
 	transport := &http.Transport{TLSClientConfig: c.keyring.tlsConfig(), DisableKeepAlives: true}
+	transport.DialContext = func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, endpoint)
+	}
 	body, err := api.HTTPClient{Do: transport.RoundTrip, Secret: c.httpSecret}.Ask(ctx, http.MethodGet, target)
 	response, refused := errors.AsType[api.ResponseError](err)
 	switch {

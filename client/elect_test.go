@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"testing"
 
 	"ticketing/client"
 	"ticketing/server/servertest"
+	"ticketing/test/nameserver"
 )
 
 func TestCandidatesLeadInTurn(t *testing.T) {
@@ -67,5 +70,36 @@ func TestLeaderTrustsOnlyReadyServersAndRunningLeases(t *testing.T) {
 		}
 		c.Close()
 		s.Close()
+	}
+}
+
+func TestLeaderGetsPastTheFirstAddressesOfAName(t *testing.T) {
+	names, err := nameserver.Start("127.0.0.1:0")
+	check(t, err)
+	defer names.Close()
+	defer func(usual *net.Resolver) { net.DefaultResolver = usual }(net.DefaultResolver)
+	net.DefaultResolver = names.Resolver()
+	port := "0"
+	var members []netip.Addr
+	for i, member := range []http.HandlerFunc{
+		func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) },
+		func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
+		func(w http.ResponseWriter, r *http.Request) { fmt.Fprintf(w, `[{"note":%q,"remaining_s":1}]`, r.Host) },
+	} {
+		members = append(members, netip.AddrFrom4([4]byte{127, 0, 0, byte(i + 1)}))
+		ln, err := net.Listen("tcp", net.JoinHostPort(members[i].String(), port))
+		check(t, err)
+		_, port, _ = net.SplitHostPort(ln.Addr().String())
+		s := &http.Server{Handler: member}
+		defer s.Close()
+		go s.Serve(ln)
+	}
+	names.Set("locks.test", nameserver.Record{Addresses: members})
+	name := "locks.test:" + port
+	c, err := client.New([]string{name}, client.WithHTTP([]string{name}, nil))
+	check(t, err)
+	defer c.Close()
+	if leader, err := c.Leader(t.Context(), "role"); leader == nil || leader.Note != name {
+		t.Errorf("got %+v, %v", leader, err)
 	}
 }

@@ -3,7 +3,9 @@ package client
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
+	"testing/synctest"
 
 	"ticketing/proto"
 )
@@ -68,5 +70,25 @@ func TestOneNameLeadsToTheLeaderWithoutAPause(t *testing.T) {
 				t.Errorf("with the leader's name at %s, it has dialled %v", leaderIP, env.dials)
 			}
 		})
+	}
+}
+
+func TestALeaderIsCalledUnlistedOnlyIfNoAddressOfTheNameIsIt(t *testing.T) {
+	for third, wantComplaint := range map[string]bool{"leads": false, "is down": false, "follows": true} {
+		var log logBook
+		withEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
+			hosts := map[string][]string{"locks.test": {"127.0.0.1", "127.0.0.2", "127.0.0.3"}}
+			env.client.lookup = func(_ context.Context, host string) ([]string, error) { return hosts[host], nil }
+			env.serve("127.0.0.1:1", redirectTo("c.test:1"))
+			env.serve("127.0.0.2:1", redirectTo("c.test:1"))
+			if serve := map[string]func(*session){"leads": grantAll, "follows": redirectTo("c.test:1")}[third]; serve != nil {
+				env.serve("127.0.0.3:1", serve)
+			}
+			_, err := env.client.TryAcquire(t.Context(), "k")
+			synctest.Wait()
+			if logged, returned := log.count("not among") > 0, strings.Contains(fmt.Sprint(err), "not among"); logged != wantComplaint || returned != wantComplaint {
+				t.Errorf("the third %s: %v, and the log is %s", third, err, &log.text)
+			}
+		}, log.option())
 	}
 }

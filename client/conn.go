@@ -205,7 +205,7 @@ func (c *conn) receive(b []byte) (taken int, err error) {
 		taken += n
 	}
 	if moved, ok := err.(movedError); ok {
-		err = movedError{addr: moved.addr, known: c.pool.knows(moved.addr)}
+		err = c.pool.redirect(c, moved.addr)
 	}
 	if err == ErrAuth {
 		err = c.judgeRefusal()

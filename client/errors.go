@@ -74,13 +74,15 @@ func (e doubtfulRefusal) Error() string { return string(e) }
 type movedError struct {
 	addr  string
 	known bool // it is one of the Client's addresses
+	// mayBeListed means that one of them is a name for several members, which may include this one.
+	mayBeListed bool
 }
 
 func (e movedError) Error() string {
 	if e.addr == "" {
 		return "the leader is another node"
 	}
-	if e.known {
+	if e.known || e.mayBeListed {
 		return "the leader is " + e.addr
 	}
 	return "the leader is " + e.addr + ", which is not among this client's addresses"

@@ -63,6 +63,8 @@ type node struct {
 	// named is the leader that its last redirect has named, if that is not among the Client's
 	// addresses. The next dial uses it up.
 	named string
+	// namedBy has the leader that each of endpoints has named in its last redirect.
+	namedBy map[string]string
 
 	// About the latest attempt:
 	dialledAt     time.Duration
@@ -261,7 +263,11 @@ func (p *pool) dropConn(cn *conn, cause error, answered bool) {
 		p.setLeader(moved.addr)
 	} else {
 		n.named = moved.addr
-		p.recordFailure(n, cause)
+		if moved.mayBeListed { // with one name for all members, this is the usual way to the leader
+			p.lastFailure = cause
+		} else {
+			p.recordFailure(n, cause)
+		}
 		p.tryNextServer(n.addr)
 	}
 }

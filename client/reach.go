@@ -95,6 +95,26 @@ func (p *pool) rotate(n *node, endpoints []string) []string {
 	return slices.Concat(endpoints[first:], endpoints[:first])
 }
 
+// redirect returns the error for a redirect from cn. The leader is surely missing from a name only when
+// all its machines have named it, since a leader does not name itself.
+func (p *pool) redirect(cn *conn, leader string) movedError {
+	if p.knows(leader) {
+		return movedError{addr: leader, known: true}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	n, namedBy := cn.node, map[string]string{cn.endpoint: leader}
+	moved := movedError{addr: leader}
+	for _, other := range n.endpoints {
+		if other != cn.endpoint {
+			namedBy[other] = n.namedBy[other]
+		}
+		moved.mayBeListed = moved.mayBeListed || isIPv6(other) == isIPv6(cn.endpoint) && namedBy[other] != leader
+	}
+	n.namedBy = namedBy
+	return moved
+}
+
 // leaderFirst moves to the front the endpoint of the leader that n has named, if n stands for that
 // member too. So one name for all members finds the leader as fast as a list of them, and a server
 // still cannot send the Client to an address that it was not given.

@@ -5,12 +5,16 @@ import math
 import queue
 import socket
 import threading
+import unittest
 from unittest import mock
 
 from scripted import TOKEN, ScriptedCase
 from support import PATIENCE, in_thread, take, until
 
 from ticketlock import Client, _system, lock
+from ticketlock._addresses import Endpoint
+from ticketlock._connection import SILENT, Disconnected
+from ticketlock._search import Search
 
 A, B, GONE = "127.0.0.1", "127.0.0.3", "127.0.0.4"  # free_port reserves its port on 127.0.0.2
 DEPOSED_ANSWER_TIME = 2 * PATIENCE  # so that only a move of the clock makes a probe late
@@ -220,3 +224,16 @@ class OneNameWithAsyncio(OneName):
                 return held.token
 
         return asyncio.run(main())
+
+
+class UnlistedLeader(unittest.TestCase):
+    def test_a_leader_is_called_unlisted_only_if_no_address_of_the_name_is_it(self) -> None:
+        first, second = (Endpoint("locks.test:1", "locks.test", socket.AF_INET, (ip, 1)) for ip in (A, B))
+        redirect = Disconnected("it is not the leader", redirect="c.test:1")
+        for at_second, unlisted in (None, False), (SILENT, False), (redirect, True):
+            with self.subTest(at_second=at_second):
+                search = Search(mock.Mock(endpoints=lambda: [first, second], errors={}))
+                search.failed(first, redirect, 0)
+                if at_second:
+                    search.failed(second, at_second, 0)
+                self.assertEqual("not among" in search.describe(), unlisted)

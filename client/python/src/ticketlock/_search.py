@@ -68,11 +68,17 @@ class Search:
         self._warn_at = math.inf
         return True
 
+    def _may_lead(self, candidate: Endpoint, follower: Endpoint) -> bool:
+        """Report whether candidate may be the leader that follower has named. Behind one name, any that has not named it too may be."""
+        leader, failure = self.failures[follower].redirect, self.failures.get(candidate)
+        shares_name = candidate.address == follower.address and candidate.is_another_machine(follower)
+        return candidate.is_called(leader) or (shares_name and (failure is None or failure.redirect != leader))
+
     def describe(self) -> str:
         known = self._directory.endpoints()
         reasons = {str(dial.endpoint): SILENT.reason for dial in self.dials}
         for endpoint, why in self.failures.items():
-            unlisted = why.redirect and not any(each.is_called(why.redirect) for each in known)
+            unlisted = why.redirect and not any(self._may_lead(each, endpoint) for each in known)
             reasons[str(endpoint)] = why.reason + (", which is not among the client's addresses" if unlisted else "")
         listed = "; ".join(f"{where}: {reason}" for where, reason in (reasons | self._directory.errors).items())
         return f"no lock server is available ({listed or 'no response'})"

@@ -2,9 +2,12 @@ package loop
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"log/slog"
+	"net"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,10 +15,12 @@ import (
 	"testing"
 
 	"ticketing/consensus"
+	"ticketing/internal/credentials/certtest"
 	"ticketing/internal/logqueue"
 	"ticketing/loop/transport"
 	"ticketing/node"
 	"ticketing/proto/peer"
+	"ticketing/test/nameserver"
 )
 
 var joiner = peer.JoinRequest{Store: consensus.StoreID{9}, Addresses: consensus.Addresses{Client: "new:1", Peer: "new:2"}, Replaces: 3}
@@ -80,6 +85,49 @@ func TestJoinGoesToTheLeader(t *testing.T) {
 	follower := startFollower(t, startMember(t, answering(t, node.Progress{Done: true, Node: 3})))
 	if got, err := transport.Join(t.Context(), follower.joinConfig(), joiner, func(string) {}); err != nil || got.Node != 3 {
 		t.Errorf("joined as %+v, %v", got, err)
+	}
+}
+
+func TestJoinGetsPastTheFirstAddressOfAName(t *testing.T) {
+	names, err := nameserver.Start("127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer names.Close()
+	defer func(usual *net.Resolver) { net.DefaultResolver = usual }(net.DefaultResolver)
+	net.DefaultResolver = names.Resolver()
+	names.Set("locks.test", nameserver.Record{Addresses: []netip.Addr{netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2")}})
+	for _, secure := range []bool{false, true} {
+		for _, first := range []string{"dead", "silent", "cut off"} {
+			cfg := transport.JoinConfig{Secrets: identity(1).Secrets}
+			if secure {
+				cfg.TLS = membersTLS(authority(), certtest.Options{Hosts: []string{"locks.test"}})
+			}
+			startAt := func(address string, behave func(*Config)) *memberServer {
+				return startMember(t, func(c *Config) {
+					behave(c)
+					if c.Transport.Listen = address; secure {
+						c.Transport.TLS = func() *tls.Config { return cfg.TLS }
+					}
+				})
+			}
+			silent := listen(t)
+			_, port, _ := net.SplitHostPort(silent.Addr().String())
+			startAt("127.0.0.2:"+port, answering(t, node.Progress{Done: true, Node: 3}))
+			if first != "silent" {
+				silent.Close()
+			}
+			if first == "cut off" {
+				startAt("127.0.0.1:"+port, refusing(node.ErrNotLeader))
+			}
+			cfg.Address = "locks.test:" + port
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			_, described := transport.Describe(ctx, cfg)
+			if got, err := transport.Join(ctx, cfg, joiner, func(string) {}); described != nil || err != nil || got.Node != 3 {
+				t.Errorf("the first is %s, TLS %v: %v; joined as node %d, %v", first, secure, described, got.Node, err)
+			}
+			cancel()
+		}
 	}
 }
 

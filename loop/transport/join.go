@@ -11,11 +11,15 @@ import (
 	"time"
 
 	"ticketing/consensus"
+	"ticketing/internal/dial"
 	"ticketing/internal/sleep"
 	"ticketing/proto/peer"
 )
 
 // This file is the visitor's side of the peer port. visitor.go is the member's side.
+
+// waitingForLeader is the WaitingFor of a member that knows of no leader.
+const waitingForLeader = "a leader"
 
 // JoinConfig says how to reach a cluster.
 type JoinConfig struct {
@@ -34,10 +38,10 @@ type Joined struct {
 	List    consensus.MemberList
 }
 
-// Describe asks the member at cfg.Address for its list. It tries once. The error wraps
-// peer.ErrNoVisits if that member answers, but runs a released program.
+// Describe asks the member at cfg.Address for its list, or any one if that is a name for several. It tries once.
+// The error wraps peer.ErrNoVisits if that member answers, but runs a released program.
 func Describe(ctx context.Context, cfg JoinConfig) (Joined, error) {
-	v, err := visit(ctx, &cfg, cfg.Address)
+	v, err := visit(ctx, &cfg, cfg.Address, "")
 	if err != nil {
 		return Joined{}, err
 	}
@@ -50,11 +54,11 @@ func Describe(ctx context.Context, cfg JoinConfig) (Joined, error) {
 // once if cfg.Address does not answer or the leader refuses. Otherwise it follows the leader
 // until ctx ends, and calls progress whenever it waits for something else than before.
 func Join(ctx context.Context, cfg JoinConfig, r peer.JoinRequest, progress func(waitingFor string)) (Joined, error) {
-	v, err := visit(ctx, &cfg, cfg.Address)
+	v, err := visit(ctx, &cfg, cfg.Address, "")
 	if err != nil {
 		return Joined{}, err
 	}
-	j := joining{cfg: &cfg, cluster: v.host, visit: v, address: cfg.Address, known: []string{cfg.Address}}
+	j := joining{cfg: &cfg, cluster: v.host, visit: v, address: cfg.Address, lastEndpoint: v.endpoint, known: []string{cfg.Address}}
 	defer j.leave()
 	for waitingFor := ""; ; {
 		a, err := j.ask(ctx, &r)
@@ -72,6 +76,9 @@ func Join(ctx context.Context, cfg JoinConfig, r peer.JoinRequest, progress func
 			j.moveTo(j.known[(slices.Index(j.known, j.address)+1)%len(j.known)])
 		case a.Leader != "":
 			j.moveTo(a.Leader)
+		case a.WaitingFor == waitingForLeader && v.hasOtherEndpoints:
+			pause = joinRetry
+			j.moveTo(cfg.Address) // this member may be cut off from the others
 		}
 		if a.WaitingFor != "" && a.WaitingFor != waitingFor {
 			waitingFor = a.WaitingFor
@@ -91,12 +98,17 @@ type joining struct {
 	address string    // where to ask next
 	visit   *visiting // the connection to address; nil: none yet
 	known   []string  // the peer addresses heard of so far
+	// lastEndpoint is the IP address and port at which cfg.Address was last visited.
+	lastEndpoint string
 }
 
 func (j *joining) ask(ctx context.Context, r *peer.JoinRequest) (a peer.Answer, err error) {
 	if j.visit == nil {
-		if j.visit, err = visit(ctx, j.cfg, j.address); err != nil {
+		if j.visit, err = visit(ctx, j.cfg, j.address, j.lastEndpoint); err != nil {
 			return a, err
+		}
+		if j.address == j.cfg.Address {
+			j.lastEndpoint = j.visit.endpoint
 		}
 	}
 	if host := j.visit.host; host.Cluster != j.cluster.Cluster || host.Config != j.cluster.Config {
@@ -126,25 +138,55 @@ func (j *joining) leave() {
 // visiting is an authenticated connection of a visitor.
 type visiting struct {
 	conn    net.Conn
+	socket  net.Conn // below TLS
 	address string
 	host    peer.Host
 	close   func()
+
+	endpoint          string // the IP address and port
+	hasOtherEndpoints bool   // address is a name with several
 }
 
-// visit connects to the member at address. The connection ends with ctx.
-func visit(ctx context.Context, cfg *JoinConfig, address string) (*visiting, error) {
-	nc, err := dialTCP(ctx, address, visitTimeout)
+// visit connects to a member at address. If that is a name with several IP addresses, it takes the first
+// that completes the handshake, and begins after the endpoint last. The connection ends with ctx.
+func visit(ctx context.Context, cfg *JoinConfig, address, last string) (*visiting, error) {
+	limited, cancel := context.WithTimeout(ctx, visitTimeout)
+	defer cancel()
+	endpoints, err := dial.Resolve(limited, net.DefaultResolver.LookupHost, address)
 	if err != nil {
 		return nil, fmt.Errorf("the peer port at %s: %w", address, err)
 	}
-	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
-	v := &visiting{address: address, close: func() { stop(); _ = nc.Close() }}
+	if last != "" {
+		slices.Sort(endpoints) // a name server may change their order each time
+	}
+	next := slices.Index(endpoints, last) + 1
+	v, _, err := dial.First(ctx, slices.Concat(endpoints[next:], endpoints[:next]),
+		func(ctx context.Context, endpoint string) (*visiting, error) {
+			return visitEndpoint(ctx, cfg, address, endpoint)
+		},
+		func(v *visiting) { _ = v.socket.Close() })
+	if err != nil {
+		return nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { _ = v.socket.Close() })
+	v.close, v.hasOtherEndpoints = func() { stop(); _ = v.socket.Close() }, len(endpoints) > 1
+	return v, nil
+}
+
+// visitEndpoint uses ctx only until it returns.
+func visitEndpoint(ctx context.Context, cfg *JoinConfig, address, endpoint string) (*visiting, error) {
+	nc, err := dialTCP(ctx, endpoint, visitTimeout)
+	if err != nil {
+		return nil, fmt.Errorf("the peer port at %s: %w", address, err)
+	}
+	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
+	v := &visiting{address: address, endpoint: endpoint, socket: nc}
 	v.conn, err = authenticate(nc, cfg.TLS, address, func(c net.Conn) (err error) {
 		v.host, err = peer.VisitHandshake(c, cfg.Secrets, cfg.Self)
 		return err
 	})
 	if err != nil {
-		v.close()
+		_ = nc.Close()
 		if cfg.TLS == nil && errors.Is(err, peer.ErrNoHello) {
 			err = fmt.Errorf("%w (is that the peer port? If the members use TLS, set --peer-tls-cert, --peer-tls-key and --peer-tls-ca)", err)
 		}

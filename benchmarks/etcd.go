@@ -78,7 +78,7 @@ func (d *etcdDriver) release(b []byte, c *conn, slot int) []byte {
 }
 
 // parse reads one frame. A response is headers, a message, and trailers that end
-// the stream. Headers are not decoded: a response without a message is an error.
+// the stream. A response without a message is an error.
 func (d *etcdDriver) parse(b []byte, c *conn) (reply, int, error) {
 	f, n, err := c.grpc.read(b)
 	c.out = c.grpc.drain(c.out)
@@ -99,7 +99,7 @@ func (d *etcdDriver) parse(b []byte, c *conn) (reply, int, error) {
 		return reply{}, n, nil
 	}
 	if p.pending == 0 {
-		return reply{}, n, fmt.Errorf("etcd rejected a request: %q", b[:n])
+		return reply{}, n, fmt.Errorf("etcd rejected a request: %s", c.grpc.whyRefused())
 	}
 	return reply{slot, p.pending}, n, nil
 }

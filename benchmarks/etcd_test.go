@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
@@ -147,6 +148,24 @@ func TestErrorsFromEtcdEndTheRun(t *testing.T) {
 		c.grpc.window = -2
 		if _, _, err := c.w.driver.parse(frames(write), c); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got error %v, want %q", err, want)
+		}
+	}
+}
+
+// The second refusal refers to the fields of the first.
+func TestARefusalOfEtcdIsShownAsText(t *testing.T) {
+	c := etcdConn(2)
+	var block bytes.Buffer
+	encoder := hpack.NewEncoder(&block)
+	for _, stream := range []uint32{1, 3} {
+		block.Reset()
+		encoder.WriteField(hpack.HeaderField{Name: "grpc-status", Value: "8"})
+		encoder.WriteField(hpack.HeaderField{Name: "grpc-message", Value: "etcdserver: database is 100%25 full"})
+		_, _, err := c.w.driver.parse(frames(func(f *http2.Framer) {
+			f.WriteHeaders(http2.HeadersFrameParam{StreamID: stream, BlockFragment: block.Bytes(), EndHeaders: true, EndStream: true})
+		}), c)
+		if want := `etcd rejected a request: "etcdserver: database is 100% full" (gRPC status 8)`; fmt.Sprint(err) != want {
+			t.Errorf("got %v, want %s", err, want)
 		}
 	}
 }

@@ -2,9 +2,12 @@ package benchmarks
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"net/url"
+	"strconv"
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
@@ -13,6 +16,8 @@ import (
 const (
 	frameHeaderBytes   = 9 // HTTP/2: the first three are the length
 	messageHeaderBytes = 5 // gRPC: a compression flag and the length
+
+	headerTableBytes = 4096 // the default of HTTP/2
 
 	windowMax     = 1<<31 - 1
 	windowInitial = 1<<16 - 1
@@ -24,8 +29,12 @@ const (
 type grpcConn struct {
 	framer       *http2.Framer
 	headers      *hpack.Encoder
+	answers      *hpack.Decoder // must see all the server's headers, since later ones refer to earlier ones
 	in           bytes.Reader
 	out, scratch bytes.Buffer
+
+	// refusal is the status in the last headers that were decoded.
+	refusal struct{ http, code, message string }
 
 	calls    uint32
 	window   int    // bytes that may still be sent
@@ -35,6 +44,7 @@ type grpcConn struct {
 func newGRPC() *grpcConn {
 	g := &grpcConn{window: windowInitial}
 	g.framer, g.headers = http2.NewFramer(&g.out, &g.in), hpack.NewEncoder(&g.scratch)
+	g.answers = hpack.NewDecoder(headerTableBytes, g.noteField)
 	g.framer.SetReuseFrames()
 	g.out.WriteString(http2.ClientPreface)
 	_ = g.framer.WriteSettings(http2.Setting{ID: http2.SettingEnablePush}, http2.Setting{ID: http2.SettingInitialWindowSize, Val: windowMax})
@@ -77,7 +87,7 @@ func (g *grpcConn) read(b []byte) (f http2.Frame, n int, err error) {
 	return f, len(b) - g.in.Len(), g.control(f)
 }
 
-// control does flow control and queues acknowledgements.
+// control decodes headers, does flow control and queues acknowledgements.
 func (g *grpcConn) control(f http2.Frame) error {
 	switch f := f.(type) {
 	case *http2.SettingsFrame:
@@ -98,12 +108,39 @@ func (g *grpcConn) control(f http2.Frame) error {
 			g.received -= windowRefill
 			return g.framer.WriteWindowUpdate(0, windowRefill)
 		}
+	case *http2.HeadersFrame:
+		g.refusal.http, g.refusal.code, g.refusal.message = "", "", ""
+		_, err := g.answers.Write(f.HeaderBlockFragment())
+		return cmp.Or(err, g.answers.Close()) // etcd's headers are small enough for one frame
 	case *http2.GoAwayFrame:
 		return fmt.Errorf("the server is closing the connection: %v %q", f.ErrCode, f.DebugData())
 	case *http2.RSTStreamFrame:
 		return fmt.Errorf("the server reset stream %d: %v", f.StreamID, f.ErrCode)
 	}
 	return nil
+}
+
+func (g *grpcConn) noteField(f hpack.HeaderField) {
+	switch f.Name {
+	case ":status":
+		g.refusal.http = f.Value
+	case "grpc-status":
+		g.refusal.code = f.Value
+	case "grpc-message":
+		g.refusal.message = f.Value
+	}
+}
+
+// whyRefused describes the last headers.
+func (g *grpcConn) whyRefused() string {
+	r := g.refusal
+	if r.code == "" {
+		return "no gRPC status, and the HTTP status is " + strconv.Quote(r.http)
+	}
+	if plain, err := url.PathUnescape(r.message); err == nil {
+		r.message = plain
+	}
+	return fmt.Sprintf("%q (gRPC status %s)", r.message, r.code)
 }
 
 // grpcMessage unwraps a data frame. Etcd's responses are small enough for one frame.

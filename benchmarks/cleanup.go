@@ -36,7 +36,7 @@ func (c *Config) cleanUp(workers []*worker, failed bool) int {
 }
 
 // finishPairs returns the pairs that it could not finish.
-func (c *Config) finishPairs(ctx context.Context, addr string, pairs []pair) (left []pair) {
+func (c *Config) finishPairs(ctx context.Context, addr endpoint, pairs []pair) (left []pair) {
 	cfg := *c
 	cfg.Hold, cfg.HoldTime, cfg.Lease = 0, 0, 0
 	cfg.Extended, cfg.Notes = false, false // a repeated request would be refused

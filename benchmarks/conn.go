@@ -2,6 +2,7 @@ package benchmarks
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -41,8 +42,8 @@ func newConn(w *worker, slots int) *conn {
 	return c
 }
 
-func (c *conn) connect(addr string) (err error) {
-	if c.socket, err = c.w.cfg.dial(addr); err != nil {
+func (c *conn) connect(ctx context.Context, addr endpoint) (err error) {
+	if c.socket, err = c.w.cfg.dial(ctx, addr); err != nil {
 		return err
 	}
 	if err := c.w.driver.open(c.socket.stream, c); err != nil {

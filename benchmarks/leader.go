@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/internal/dial"
 	"ticketing/test/cluster"
 )
 
@@ -27,16 +28,18 @@ func (e movedError) Error() string { return "the leader changed to " + string(e)
 
 // Leader waits until the cluster at addrs has a leader, and returns its address.
 func Leader(target string, addrs []string) (string, error) {
-	return (&Config{Target: target, Addrs: addrs}).findLeader(context.Background())
+	leader, err := (&Config{Target: target, Addrs: addrs}).findLeader(context.Background())
+	return leader.String(), err
 }
 
-func (c *Config) findLeader(ctx context.Context) (addr string, err error) {
+func (c *Config) findLeader(ctx context.Context) (leader endpoint, err error) {
 	checker, ok := c.driver().(leaderChecker)
 	if !ok {
-		return c.Addrs[0], nil
+		return endpoint{addr: c.Addrs[0]}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
+	var addr string
 	next := 0
 	ended := cluster.Poll(ctx, func() bool {
 		if moved, ok := errors.AsType[movedError](err); ok {
@@ -44,16 +47,30 @@ func (c *Config) findLeader(ctx context.Context) (addr string, err error) {
 		} else {
 			addr, next = c.Addrs[next%len(c.Addrs)], next+1
 		}
-		err = c.probe(context.Background(), addr, checker.checkLeader)
+		leader, err = c.leaderAt(addr, checker)
 		return err == nil || credentialsHint(err) != ""
 	})
 	switch {
 	case ended != nil:
-		return "", fmt.Errorf("found no leader: %s: %w; check --addr and --tls", addr, err)
+		return endpoint{}, fmt.Errorf("found no leader: %s: %w; check --addr and --tls", addr, err)
 	case err != nil:
-		return "", fmt.Errorf("%s: %w; %s", addr, err, credentialsHint(err))
+		return endpoint{}, fmt.Errorf("%s: %w; %s", addr, err, credentialsHint(err))
 	}
-	return addr, nil
+	return leader, nil
+}
+
+// leaderAt asks every IP address of addr, which may be one name for all members.
+func (c *Config) leaderAt(addr string, checker leaderChecker) (endpoint, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), openTimeout)
+	defer cancel()
+	ips, err := dial.Resolve(ctx, net.DefaultResolver.LookupHost, addr)
+	if err != nil {
+		return endpoint{}, err
+	}
+	leader, _, err := dial.First(context.Background(), ips, func(ctx context.Context, ip string) (endpoint, error) {
+		return endpoint{addr, ip}, c.probe(ctx, endpoint{addr, ip}, checker.checkLeader)
+	}, nil)
+	return leader, err
 }
 
 // credentialsHint says what to do about an error that no retry will cure, or is empty.
@@ -85,7 +102,7 @@ func FirstGrant(ctx context.Context, target string, addrs []string) (time.Time, 
 	results := make(chan error)
 	attempt := func(addr string) {
 		select {
-		case results <- cfg.probe(ctx, addr, acquireOnce):
+		case results <- cfg.probe(ctx, endpoint{addr: addr}, acquireOnce):
 		case <-ctx.Done():
 		}
 	}
@@ -120,8 +137,8 @@ func acquireOnce(nc net.Conn, c *conn) error {
 }
 
 // probe calls ask with a new blocking connection that has one slot with a unique key.
-func (c *Config) probe(ctx context.Context, addr string, ask func(net.Conn, *conn) error) error {
-	nc, err := c.dial(addr)
+func (c *Config) probe(ctx context.Context, at endpoint, ask func(net.Conn, *conn) error) error {
+	nc, err := c.dial(ctx, at)
 	if err != nil {
 		return err
 	}

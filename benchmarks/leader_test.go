@@ -3,11 +3,14 @@ package benchmarks
 import (
 	"context"
 	"errors"
+	"net"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
 	"ticketing/proto"
+	"ticketing/test/nameserver"
 )
 
 // FirstGrant works with every kind of server, and leaves its key held.
@@ -53,5 +56,27 @@ func TestTheFirstGrantComesAfterWhatFails(t *testing.T) {
 	}
 	if _, err := FirstGrant(t.Context(), "mysql", []string{dumb}); err == nil || !strings.Contains(err.Error(), "mysql") {
 		t.Errorf("error %v", err)
+	}
+}
+
+func TestARunGetsPastTheFirstAddressesOfAName(t *testing.T) {
+	names, err := nameserver.Start("127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer names.Close()
+	defer func(usual *net.Resolver) { net.DefaultResolver = usual }(net.DefaultResolver)
+	net.DefaultResolver = names.Resolver()
+	_, port, _ := net.SplitHostPort(fakeTicketd(t, nil))
+	silent, err := net.Listen("tcp", "127.0.0.2:"+port)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	dead, leader := netip.MustParseAddr("127.0.0.3"), netip.MustParseAddr("127.0.0.1")
+	names.Set("locks.test", nameserver.Record{Addresses: []netip.Addr{netip.MustParseAddr("127.0.0.2"), dead, leader}})
+	cfg := Config{Target: "ticketd", Addrs: []string{"locks.test:" + port}, Conns: 2, Pipeline: 1, For: time.Millisecond}
+	if _, err := Run(t.Context(), cfg); err != nil {
+		t.Error(err)
 	}
 }

@@ -83,7 +83,7 @@ func Idle(ctx context.Context, cfg Config, while func() error) error {
 	return while()
 }
 
-func connectAll(ctx context.Context, workers []*worker, addr string) error {
+func connectAll(ctx context.Context, workers []*worker, addr endpoint) error {
 	var conns []*conn
 	for _, w := range workers {
 		conns = append(conns, w.conns...)
@@ -94,7 +94,7 @@ func connectAll(ctx context.Context, workers []*worker, addr string) error {
 	for first := range parallelDials {
 		dialers.Go(func() {
 			for i := first; i < len(conns) && ctx.Err() == nil; i += parallelDials {
-				if err := conns[i].connect(addr); err != nil {
+				if err := conns[i].connect(ctx, addr); err != nil {
 					abort(fmt.Errorf("connection %d to %s: %w%s", i+1, addr, err, limitHint(err)))
 				}
 			}

@@ -1,6 +1,8 @@
 package benchmarks
 
 import (
+	"cmp"
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -24,8 +26,16 @@ type socket struct {
 	unsent   []byte // what the kernel did not take
 }
 
-func (c *Config) dial(addr string) (*socket, error) {
-	nc, err := net.DialTimeout("tcp", addr, openTimeout)
+// endpoint is a server. Behind a name for several, only ip tells which.
+type endpoint struct {
+	addr string // as it was given, for TLS
+	ip   string // with the port; empty for any address of the name
+}
+
+func (e endpoint) String() string { return cmp.Or(e.ip, e.addr) }
+
+func (c *Config) dial(ctx context.Context, at endpoint) (*socket, error) {
+	nc, err := (&net.Dialer{Timeout: openTimeout}).DialContext(ctx, "tcp", at.String())
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +43,7 @@ func (c *Config) dial(addr string) (*socket, error) {
 	s.stream = s
 	if c.TLS != nil {
 		config := c.TLS.Clone()
-		config.ServerName, _, _ = net.SplitHostPort(addr)
+		config.ServerName, _, _ = net.SplitHostPort(at.addr)
 		config.DynamicRecordSizingDisabled = true // each record is a system call
 		if c.Target == "etcd" {
 			config.NextProtos = []string{"h2"}

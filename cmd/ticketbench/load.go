@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -15,13 +16,14 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/benchmarks"
+	"ticketing/internal/clientenv"
 	"ticketing/internal/credentials"
 )
 
 // loadCommand is ticketbench without a command name.
 type loadCommand struct {
 	Target         string        `enum:"ticketd,redis,etcd,echo" default:"ticketd" placeholder:"ticketd|redis|etcd|echo" help:"Kind of server at --addr (default ${default}). Redis: SET NX PX, then DELEX IFEQ, or a script where that is missing. Etcd: a transaction that creates the key with a lease, then a delete. Echo: a server that echoes its input."`
-	Addr           []string      `default:"127.0.0.1:5225" placeholder:"HOST:PORT" help:"Address of the server, or of cluster nodes; the leader is found automatically (default ${default})."`
+	Addr           []string      `placeholder:"HOST:PORT" help:"Address of the server, or of cluster nodes; the leader is found automatically (default: those in --secrets-dir, or 127.0.0.1:5225)."`
 	Wire           int           `default:"2" placeholder:"2|3" help:"Protocol version to use with ticketd; wire 3 needs its own port and a standalone server (default ${default})."`
 	Set            int           `default:"0" placeholder:"N" help:"Acquire and release N keys atomically in each pair; requires --wire 3 (default: one key)."`
 	Conns          int           `default:"64" placeholder:"N" help:"Number of connections (default ${default})."`
@@ -41,8 +43,9 @@ type loadCommand struct {
 	WarmUp    time.Duration `placeholder:"DURATION" help:"Run the load for this long before measuring (default 0s)."`
 	Threads   int           `placeholder:"N" help:"Threads that generate load (default: half the processors)."`
 
+	SecretsDir    string `type:"path" placeholder:"DIR" help:"A directory from \"ticketd certs\". It turns on TLS, and stands in for --addr, --tls-ca and --auth-token-file (default: none)."`
 	AuthTokenFile string `type:"path" placeholder:"FILE" help:"File with the client secret or the password of Redis: its first line that is not a # comment (default: none)."`
-	TLS           bool   `name:"tls" help:"Connect to --addr over TLS."`
+	TLS           *bool  `name:"tls" help:"Connect to --addr over TLS."`
 	TLSCA         string `name:"tls-ca" type:"path" placeholder:"FILE" help:"PEM file with the CA certificates that --tls trusts (default: the system's)."`
 
 	Files   intervalFiles    `embed:""`
@@ -71,6 +74,9 @@ func (f *loadCommand) run(stdout io.Writer) error {
 }
 
 func (f *loadCommand) config() (benchmarks.Config, error) {
+	if err := f.useSecretsDir(); err != nil {
+		return benchmarks.Config{}, err
+	}
 	cfg := benchmarks.Config{
 		Target: f.Target, Addrs: f.Addr, Wire: f.Wire, Set: f.Set, Conns: f.Conns, Pipeline: f.Pipeline, For: f.For, Hold: f.Hold,
 		Extended: f.Extended, Notes: f.Notes, Rate: f.Rate, TimeoutPercent: f.TimeoutPercent, TimeoutWait: f.TimeoutWait,
@@ -89,13 +95,35 @@ func (f *loadCommand) config() (benchmarks.Config, error) {
 	return cfg, cfg.Check()
 }
 
+// useSecretsDir fills in what neither a flag nor a variable has set.
+func (f *loadCommand) useSecretsDir() error {
+	if f.SecretsDir != "" && f.Target != "ticketd" {
+		return errors.New("--secrets-dir requires --target ticketd")
+	}
+	dir, err := clientenv.ReadFolder("--secrets-dir", f.SecretsDir)
+	if err != nil {
+		return err
+	}
+	if f.Addr == nil {
+		f.Addr = dir.Addrs
+	}
+	if f.Addr == nil {
+		f.Addr = []string{clientenv.DefaultAddr}
+	}
+	if f.TLS = cmp.Or(f.TLS, new(dir.CAFile != "")); *f.TLS {
+		f.TLSCA = cmp.Or(f.TLSCA, dir.CAFile)
+	}
+	f.AuthTokenFile = cmp.Or(f.AuthTokenFile, dir.SecretFile)
+	return nil
+}
+
 func (f *loadCommand) readCredentials(cfg *benchmarks.Config) error {
 	spellings, err := credentials.ClientSecret(f.AuthTokenFile, func(warning string) { fmt.Fprintln(os.Stderr, "ticketbench:", warning) })
 	if err != nil {
 		return fmt.Errorf("--auth-token-file: %w", err)
 	}
 	cfg.Secret = spellings[0]
-	if f.TLS {
+	if *f.TLS {
 		cfg.TLS = &tls.Config{}
 		if cfg.TLS.RootCAs, err = credentials.Authorities(f.TLSCA); err != nil {
 			return fmt.Errorf("--tls-ca: %w", err)

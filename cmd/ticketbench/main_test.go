@@ -5,8 +5,11 @@ import (
 	"encoding/json"
 	"io"
 	"net"
+	"os"
 	"strings"
 	"testing"
+
+	"ticketing/test/cluster"
 )
 
 func echoServer(t *testing.T) string {
@@ -65,6 +68,32 @@ func TestWhatCannotBeRun(t *testing.T) {
 	} {
 		if code, stdout, stderr := bench(append(strings.Fields(args), "--addr=no-port")...); code != want || !strings.HasPrefix(stderr, "ticketbench: ") {
 			t.Errorf("%q ended with %d, want %d: %s%s", args, code, want, stdout, stderr)
+		}
+	}
+}
+
+func TestASecretsDirectoryStandsInForTheConnectionFlags(t *testing.T) {
+	dir := t.TempDir()
+	if out, err := cluster.Run(cluster.Build(t, "ticketing/cmd/ticketd"), "certs", "--dir", dir, "127.0.0.1"); err != nil {
+		t.Fatal(err, out)
+	}
+	s := cluster.Serve(t, "--memory", "--secrets-dir", dir+"/127.0.0.1")
+	other := echoServer(t)
+	for _, c := range []struct {
+		listed, args string
+		want         int
+	}{
+		{s.TLS, "", 0},
+		{other, "--addr=" + s.TLS, 0},
+		{s.TLS, "--auth-token-file=" + dir + "/127.0.0.1/admin-secret", exitFailure},
+		{other, "--target=redis", exitUsage},
+		{s.TLS, "--secrets-dir=" + dir + "/missing --addr=" + s.TLS, exitUsage},
+	} {
+		if err := os.WriteFile(dir+"/clients/addresses", []byte(c.listed), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if code, stdout, stderr := bench(strings.Fields("--conns=1 --for=10ms --secrets-dir=" + dir + "/clients " + c.args)...); code != c.want {
+			t.Errorf("%q ended with %d, want %d: %s%s", c.args, code, c.want, stdout, stderr)
 		}
 	}
 }

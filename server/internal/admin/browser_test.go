@@ -422,6 +422,8 @@ func TestAFollowerInABrowser(t *testing.T) {
 		t.Errorf("links to %q", links)
 	}
 	picture(p, "follower")
+	s.change(func() { s.status.Settings = map[string]string{"secrets-dir": api.Set} })
+	p.Wait("[...document.querySelectorAll('a[href^=http]')].filter((a) => a.checkVisibility() && a.protocol === 'https:').length === 3")
 	var buttons int
 	p.Eval("[...document.querySelectorAll('.release')].filter((b) => b.checkVisibility()).length", &buttons)
 	if buttons != 0 {

@@ -1,5 +1,5 @@
 // Says what is wrong, since when and what it means, on the page and in the tab's title.
-import { clock, duration, one, put } from "./show.js";
+import { clock, duration, one, pageOf, put } from "./show.js";
 
 const startupS = 5; // a problem first seen this early may be older than the node
 let failedAt = null, shownSince = null;
@@ -43,7 +43,7 @@ function showLeader(status) {
   put(one("#follows-as"), status.role === "learner" ? "spare" : "follower"); // a learner is ready once it is a spare
   put(one("#leader"), status.leader);
   one("#to-leader").hidden = !status.leader_http;
-  one("#to-leader a").href = `http://${status.leader_http}/${location.hash}`;
+  one("#to-leader a").href = pageOf(status.leader_http, status) + location.hash;
 }
 
 // showNoStatus explains a failed request for the status.

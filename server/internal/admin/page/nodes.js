@@ -1,5 +1,5 @@
 // The nodes: role, health, how far behind.
-import { count, duration, make, one, put } from "./show.js";
+import { count, duration, make, one, pageOf, put } from "./show.js";
 
 const cards = new Map(); // by node
 
@@ -52,7 +52,7 @@ export function showNodes(status) {
     const [kind, state] = health(m, status);
     c.item.className = "node" + { good: "", warn: " sick", bad: " down" }[kind];
     if (self || !m.http) c.name.removeAttribute("href");
-    else c.name.href = location.protocol + "//" + m.http + "/";
+    else c.name.href = pageOf(m.http, status);
     c.name.title = self ? "this page" : m.http ? "its page" : "";
     put(c.client, m.client);
     c.dot.className = "dot " + kind;

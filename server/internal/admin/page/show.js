@@ -91,3 +91,10 @@ export function setChildren(parent, children) {
     else if (!old.isEqualNode(child)) old.replaceWith(child);
   });
 }
+
+// pageOf returns the URL of another member's page. Members speak HTTPS if they have a secrets directory,
+// whatever a proxy in front of this one speaks.
+export function pageOf(address, status) {
+  const protocol = { "set": "https:", "not set": "http:" }[status.settings?.["secrets-dir"]] ?? location.protocol;
+  return `${protocol}//${address}/`;
+}

@@ -29,8 +29,8 @@ const (
 	showsSomeOrOther    = "client authentication failed: wrong fingerprint, or a secret that the server does not require"
 	showsAnotherOrOther = "client authentication failed: wrong fingerprint or wrong secret"
 
-	untrustedProxy = "PROXY header from an address that is not in --trusted-proxies"
-	badProxyHeader = "a trusted proxy sent a PROXY header that cannot be read"
+	untrustedProxy = proxied.WarningUntrusted
+	badProxyHeader = proxied.WarningMalformed
 
 	noTLS      = "plaintext client on the TLS port; turn on TLS in the client, or use a port without it"
 	silentTLS  = "TLS handshake timed out; a plaintext client must turn on TLS, or use a port without it"

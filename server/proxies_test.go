@@ -89,15 +89,17 @@ func TestWhoALockCallIsFrom(t *testing.T) {
 		headers []string
 		want    string // the beginning of the holder's address
 	}{
-		"the proxy itself":        {trusting, false, "", nil, "127.0.0.1:"},
-		"a local caller":          {trusting, false, "", []string{local}, "127.0.0.2"},
-		"a remote one":            {trusting, false, "", []string{remote}, refused},
-		"an unknown one":          {trusting, false, "", []string{"X-Forwarded-For: unknown"}, refused},
-		"TLS to the proxy":        {trusting, false, "", []string{remote, secure}, "192.0.2.7"},
-		"TLS from the proxy":      {trusting, true, "", []string{remote}, "192.0.2.7"},
-		"TLS only from the proxy": {trusting, true, "", []string{remote, clear}, refused},
-		"TLS through the proxy":   {trusting, true, header, []string{remote}, "192.0.2.8:40000"},
-		"an untrusted proxy":      {other, false, "", []string{remote, secure}, "127.0.0.1:"},
+		"the proxy itself":                 {trusting, false, "", nil, "127.0.0.1:"},
+		"a local caller":                   {trusting, false, "", []string{local}, "127.0.0.2"},
+		"a remote one":                     {trusting, false, "", []string{remote}, refused},
+		"an unknown one":                   {trusting, false, "", []string{"X-Forwarded-For: unknown"}, refused},
+		"TLS to the proxy":                 {trusting, false, "", []string{remote, secure}, "192.0.2.7"},
+		"TLS from the proxy":               {trusting, true, "", []string{remote}, "192.0.2.7"},
+		"TLS only from the proxy":          {trusting, true, "", []string{remote, clear}, refused},
+		"TLS through the proxy":            {trusting, true, header, []string{remote}, "192.0.2.8:40000"},
+		"in clear through the proxy":       {trusting, false, header, []string{local, secure}, refused},
+		"a local caller through the proxy": {trusting, false, "PROXY TCP4 127.0.0.3 127.0.0.1 40000 80\r\n", []string{remote}, "127.0.0.3:40000"},
+		"an untrusted proxy":               {other, false, "", []string{remote, secure}, "127.0.0.1:"},
 	} {
 		key := strings.ReplaceAll(name, " ", "-")
 		got := refused
@@ -112,6 +114,28 @@ func TestWhoALockCallIsFrom(t *testing.T) {
 	}
 	if code, _ := other.send(true, header, "POST /acquire?key=forged"); code != 0 {
 		t.Errorf("an untrusted PROXY header: %d", code)
+	}
+}
+
+func TestPROXYHeadersOnBothHTTPPorts(t *testing.T) {
+	const header = "PROXY TCP4 192.0.2.8 192.0.2.1 40000 443\r\n"
+	const headerV2 = "\r\n\r\n\x00\r\nQUIT\n\x21\x11\x00\x0c\xc0\x00\x02\x08\xc0\x00\x02\x01\x9c\x40\x01\xbb"
+	for _, tc := range []struct{ proxy, before, warning string }{
+		{"127.0.0.1", header, ""},
+		{"127.0.0.1", headerV2, ""},
+		{"127.0.0.1", "PROXY nonsense\r\n", proxied.WarningMalformed},
+		{"192.0.2.1", header, proxied.WarningUntrusted},
+		{"192.0.2.1", headerV2, proxied.WarningUntrusted},
+	} {
+		s := behind(t, tc.proxy)
+		for i, overTLS := range []bool{false, true} {
+			if code, body := s.send(overTLS, tc.before, "GET /healthz"); (code == http.StatusOK) != (tc.warning == "") {
+				t.Errorf("%q, TLS %v: %d, %q", tc, overTLS, code, body)
+			}
+			if tc.warning != "" && strings.Count(s.logged(), tc.warning) != i+1 {
+				t.Errorf("%q, TLS %v: the log is %s", tc, overTLS, s.logged())
+			}
+		}
 	}
 }
 

@@ -69,8 +69,9 @@ func (w *web) listen() error {
 			Flags: c.Flags, Essences: c.Credentials.essences,
 		}))
 		w.httpAddr = ln.Addr()
+		ln = c.TrustedProxies.Listener(ln, logRefusedProxyHeader(log))
 		if c.TLSOnly {
-			w.serve(admin.TLSListener(c.TrustedProxies.Listener(ln), w.backend, secure), mux)
+			w.serve(admin.TLSListener(ln, w.backend, secure), mux)
 		} else {
 			w.serve(admin.WrongPortListener(ln, w.backend, httpPortLine, logMisdirectedClient(c.Addresses.Listen, log)), mux)
 		}
@@ -83,7 +84,8 @@ func (w *web) listen() error {
 		w.httpsAddr = ln.Addr()
 		mux := http.NewServeMux()
 		admin.Probes(mux, w.backend.Source())
-		w.serve(tls.NewListener(admin.BoundedListener(c.TrustedProxies.Listener(ln), httpsConnsReserved, w.backend), secure), mux)
+		ln = c.TrustedProxies.Listener(ln, logRefusedProxyHeader(log))
+		w.serve(tls.NewListener(admin.BoundedListener(ln, httpsConnsReserved, w.backend), secure), mux)
 	}
 	return nil
 }

@@ -20,20 +20,61 @@ func (t Trusted) Wrap(nc net.Conn) net.Conn {
 	return &conn{Conn: nc}
 }
 
-// Listener wraps each connection of ln.
-func (t Trusted) Listener(ln net.Listener) net.Listener { return listener{ln, t} }
+// What a server logs about a PROXY header that it refuses.
+const (
+	WarningUntrusted = "PROXY header from an address that is not in --trusted-proxies"
+	WarningMalformed = "a trusted proxy sent a PROXY header that cannot be read"
+)
+
+// Listener wraps each connection of ln. It calls warn with one of the warnings above for a header that is
+// refused, since an HTTP server does not say why a connection has failed. err may be nil.
+func (t Trusted) Listener(ln net.Listener, warn func(warning string, from net.Addr, err error)) net.Listener {
+	return &listener{ln, t, warn}
+}
 
 type listener struct {
 	net.Listener
 	trusted Trusted
+	warn    func(warning string, from net.Addr, err error)
 }
 
-func (l listener) Accept() (net.Conn, error) {
+func (l *listener) Accept() (net.Conn, error) {
 	nc, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
-	return l.trusted.Wrap(nc), nil
+	return &watchedConn{Conn: l.trusted.Wrap(nc), raw: nc, listener: l}, nil
+}
+
+// watchedConn looks at the outcome of the first read.
+type watchedConn struct {
+	net.Conn
+	raw      net.Conn
+	listener *listener
+	begun    bool
+}
+
+func (c *watchedConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	switch {
+	case c.begun:
+	case errors.Is(err, ErrMalformed):
+		c.begun = true
+		c.listener.warn(WarningMalformed, c.raw.RemoteAddr(), err)
+	case n > 0:
+		if c.begun = true; ResemblesHeader(b[:n]) && !c.listener.trusted.HasPeer(c.raw) {
+			c.listener.warn(WarningUntrusted, c.raw.RemoteAddr(), nil)
+		}
+	}
+	return n, err
+}
+
+// Unwrap returns the socket below a connection from a Listener, and any other connection as it is.
+func Unwrap(nc net.Conn) net.Conn {
+	if c, ok := nc.(*watchedConn); ok {
+		return c.raw
+	}
+	return nc
 }
 
 type conn struct {

@@ -47,11 +47,12 @@ func BehindProxies(trusted proxied.Trusted, next http.Handler) http.Handler {
 func fromClient(r *http.Request, peer netip.AddrPort, trusted proxied.Trusted) *http.Request {
 	client := peer
 	if nc, ok := r.Context().Value(connKey{}).(net.Conn); ok {
-		// A proxy that passes TLS through names the client in a PROXY header. The HTTP headers are
+		// A proxy that passes the bytes through names the client in a PROXY header. The HTTP headers are
 		// then the client's own.
 		client, _ = netip.ParseAddrPort(nc.RemoteAddr().String())
 	}
 	route := RouteOf(r)
+	route.Private = route.Private && (route.HTTPS || isLoopback(client))
 	if hops := trusted.Forwarded(client.Addr(), r.Header.Values("X-Forwarded-For")); len(hops) > 0 {
 		route.HTTPS = usedHTTPS(r)
 		remote := slices.ContainsFunc(hops, func(hop netip.AddrPort) bool { return !isLoopback(hop) })

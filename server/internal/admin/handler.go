@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"slices"
+	"time"
 
 	"ticketing/internal/api"
 	"ticketing/internal/checkup"
@@ -46,7 +47,10 @@ type Config struct {
 
 // Handler serves the API and the page.
 func Handler(cfg Config) http.Handler {
-	h := &handler{cfg.Source, newAuthMiddleware(&cfg), make(chan struct{}, 1), &watchers{max: cmp.Or(cfg.MaxWatchers, WatchersDefault), spare: cfg.Spare}}
+	h := &handler{
+		source: cfg.Source, auth: newAuthMiddleware(&cfg), scans: make(chan struct{}, 1), lookups: make(chan struct{}, lookupsMax),
+		slots: new(listSlots), watchers: &watchers{max: cmp.Or(cfg.MaxWatchers, WatchersDefault), spare: cfg.Spare},
+	}
 	mux := http.NewServeMux()
 	Probes(mux, cfg.Source)
 	page(mux)
@@ -56,10 +60,10 @@ func Handler(cfg Config) http.Handler {
 	private("GET /metrics", ignoringParams(h.metrics))
 	private("GET /status", ignoringParams(h.status))
 	private("GET /status/rates", ignoringParams(h.rates))
-	private("GET /locks", aboutKeys(credentials.Read, locksParams, listOf(h.locks, locksTimeout)))
-	private("GET /locks/waiters", aboutKeys(credentials.Read, waitersParams, listOf(h.source.Waiters, answerTimeout)))
-	private("GET /locks/history", aboutKeys(credentials.Read, historyParams, listOf(h.source.History, answerTimeout)))
-	private("GET /locks/story", aboutKeys(credentials.Read, historyParams, h.story))
+	private("GET /locks", aboutKeys(credentials.Read, locksParams, listOf(h.slots, h.locks, locksTimeout)))
+	private("GET /locks/waiters", aboutKeys(credentials.Read, waitersParams, listOf(h.slots, h.source.Waiters, answerTimeout)))
+	private("GET /locks/history", aboutKeys(credentials.Read, historyParams, listOf(h.slots, h.source.History, answerTimeout)))
+	private("GET /locks/story", aboutKeys(credentials.Read, historyParams, serveRows(h.slots, answerTimeout, h.story, storyRows, writeStory)))
 	private("GET /locks/watch", aboutKeys(credentials.Read, watchParams, h.watch))
 	private("POST /locks/release", requireSameOrigin(cfg.Hosts, aboutKeys(credentials.Write, releaseParams, h.release)))
 	settings := newSettings(&cfg)
@@ -86,10 +90,11 @@ func Handler(cfg Config) http.Handler {
 	return mux
 }
 
-// Server returns an HTTP server that bounds what each client may cost.
+// Server returns an HTTP server that bounds what each client may cost. Its listener must be a
+// BoundedListener, which bounds the time of a write.
 func Server(h http.Handler) *http.Server {
 	return &http.Server{
-		Handler:           h,
+		Handler:           withBodyTimeout(h),
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerMaxBytes,
@@ -97,10 +102,23 @@ func Server(h http.Handler) *http.Server {
 	}
 }
 
+// withBodyTimeout covers the routes that ignore a body, which the server reads all the same before
+// it answers. A handler that reads it sets a deadline of its own.
+func withBodyTimeout(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ContentLength != 0 {
+			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(readHeaderTimeout)) // if this fails, so does the read
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
 type handler struct {
 	source   Source
 	auth     *authMiddleware
 	scans    chan struct{} // a semaphore
+	lookups  chan struct{} // another
+	slots    *listSlots
 	watchers *watchers
 }
 
@@ -142,13 +160,20 @@ func notNil[T any](list []T) []T {
 	return list
 }
 
-func writeJSON(w http.ResponseWriter, v any) {
-	b, err := json.MarshalIndent(v, "", "  ")
+const jsonIndent = "  "
+
+// indentedJSON begins each line but the first with indent.
+func indentedJSON(v any, indent string) []byte {
+	b, err := json.MarshalIndent(v, indent, jsonIndent)
 	if err != nil {
 		panic(fmt.Sprintf("BUG: no JSON of %+v: %v", v, err))
 	}
+	return safejson.Escape(b)
+}
+
+func writeJSON(w http.ResponseWriter, v any) {
 	setContentType(w, "application/json")
-	_, _ = w.Write(append(safejson.Escape(b), '\n')) // the client may have disconnected
+	_, _ = w.Write(append(indentedJSON(v, ""), '\n')) // the client may have disconnected
 }
 
 func setContentType(w http.ResponseWriter, contentType string) {

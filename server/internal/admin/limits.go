@@ -13,6 +13,12 @@ const (
 	readHeaderTimeout = 5 * time.Second
 	headerMaxBytes    = 16 << 10
 
+	// A caller is disconnected once it has taken nothing of an answer for stallTimeout, or for
+	// crowdedStallTimeout if it holds a slot that another waits for. stallPoll is how often that is checked.
+	stallTimeout        = 30 * time.Second
+	crowdedStallTimeout = 5 * time.Second
+	stallPoll           = time.Second
+
 	// idleTimeout outlasts those of common balancers, which are up to ten minutes. If the server
 	// closed first, a request that a balancer was just sending would fail with 502.
 	idleTimeout = 11 * time.Minute
@@ -45,10 +51,18 @@ const (
 	// rowsDefault is the length of a list if the request names none.
 	rowsDefault = 100
 
+	// An answer with more than smallListRows needs one of largeListsMax slots, for which it waits up to
+	// listSlotTimeout. The rows of the longest take about 4 MB. A story of the default length needs none.
+	smallListRows   = 3 * rowsDefault
+	largeListsMax   = 16
+	listSlotTimeout = 30 * time.Second
+	listBufferBytes = 16 << 10
+	// lookupsMax is how many stories, or lists of one key's holders, are collected at a time.
+	lookupsMax = 4
+
 	// watchBacklog is how many events a watcher may fall behind before it skips to the
-	// current state. One that reads nothing for watchWriteTimeout is disconnected.
-	watchBacklog      = 256
-	watchWriteTimeout = 10 * time.Second
+	// current state.
+	watchBacklog = 256
 	// watchHeartbeat is how often a stream checks the node's health and writes a line.
 	watchHeartbeat = time.Second
 

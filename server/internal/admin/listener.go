@@ -2,11 +2,16 @@ package admin
 
 import (
 	"crypto/tls"
+	"errors"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
+
+	"ticketing/internal/proxied"
 )
 
 // Descriptors lends the file descriptors that lock clients are not using.
@@ -88,6 +93,45 @@ type boundedConn struct {
 	net.Conn
 	listener *boundedListener
 	browser  atomic.Bool // set by wrongPortConn
+
+	hasWriteDeadline atomic.Bool
+	slots            atomic.Pointer[listSlots] // set while it holds one of them
+}
+
+// SetWriteDeadline replaces the rule of Write, until it is called with the zero time.
+func (c *boundedConn) SetWriteDeadline(t time.Time) error {
+	c.hasWriteDeadline.Store(!t.IsZero())
+	return c.Conn.SetWriteDeadline(t)
+}
+
+// Write fails once the caller has stopped reading, however long it takes otherwise. It polls, because the
+// kernel wakes a writer only when a large part of its buffer is free, which takes a slow reader minutes.
+// That must happen below TLS, which cannot resume a write.
+func (c *boundedConn) Write(b []byte) (written int, err error) {
+	if c.hasWriteDeadline.Load() {
+		return c.Conn.Write(b)
+	}
+	for stalled := time.Duration(0); ; {
+		_ = c.Conn.SetWriteDeadline(time.Now().Add(stallPoll)) // if this fails, so does the write
+		n, err := c.Conn.Write(b[written:])
+		if written += n; !errors.Is(err, os.ErrDeadlineExceeded) {
+			return written, err
+		}
+		if stalled += stallPoll; n > 0 {
+			stalled = 0
+		}
+		if slots := c.slots.Load(); stalled >= stallTimeout || stalled >= crowdedStallTimeout && slots != nil && slots.areWanted() {
+			c.resetOnClose()   // or the kernel would keep what is unsent
+			_ = c.Conn.Close() // or TLS would wait to say goodbye
+			return written, err
+		}
+	}
+}
+
+func (c *boundedConn) resetOnClose() {
+	if tcp, ok := proxied.Unwrap(c.Conn).(*net.TCPConn); ok {
+		_ = tcp.SetLinger(0)
+	}
 }
 
 // Close makes room for another connection.
@@ -96,11 +140,13 @@ func (c *boundedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// exempt is promoted to the connections that wrap c.
 func (c *boundedConn) exempt() (end func()) {
 	c.listener.remove(c)
 	return func() { c.listener.readmit(c) }
 }
+
+// bounded is promoted to the connections that wrap c.
+func (c *boundedConn) bounded() *boundedConn { return c }
 
 // connKey finds the net.Conn in a request's context.
 type connKey struct{}
@@ -109,12 +155,19 @@ type connKey struct{}
 // others nor is evicted. The handler must bound the number of such requests, and call end
 // after it has flushed the response: that closes the connection if the listener is full.
 func LongLived(r *http.Request) (end func()) {
+	if c, ok := boundedConnOf(r); ok {
+		return c.exempt()
+	}
+	return func() {}
+}
+
+func boundedConnOf(r *http.Request) (*boundedConn, bool) {
 	conn := r.Context().Value(connKey{})
 	if secure, ok := conn.(*tls.Conn); ok {
 		conn = secure.NetConn()
 	}
-	if c, ok := conn.(interface{ exempt() func() }); ok {
-		return c.exempt()
+	if c, ok := conn.(interface{ bounded() *boundedConn }); ok {
+		return c.bounded(), true
 	}
-	return func() {}
+	return nil, false
 }

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"net/http"
-	"time"
 
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
@@ -27,42 +26,26 @@ func aboutKeys(right credentials.Right, p params, next func(http.ResponseWriter,
 	}
 }
 
-// listOf serves the rows that list returns.
-func listOf[T any](list func(context.Context, Query) ([]T, error), timeout time.Duration) func(http.ResponseWriter, *http.Request, Query) {
-	return func(w http.ResponseWriter, r *http.Request, q Query) {
-		ctx, cancel := context.WithTimeout(r.Context(), timeout)
-		defer cancel()
-		rows, err := list(ctx, q)
-		if err != nil {
-			fail(w, err)
-			return
-		}
-		writeJSON(w, notNil(rows))
-	}
-}
-
-func (h *handler) story(w http.ResponseWriter, r *http.Request, q Query) {
-	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
-	defer cancel()
-	s, err := h.source.Story(ctx, q)
-	if err != nil {
-		fail(w, err)
-		return
-	}
-	s.Holders, s.Holds, s.Refusals = notNil(s.Holders), notNil(s.Holds), notNil(s.Refusals)
-	writeJSON(w, s)
+// story takes several visits to the event loop, and holds rows between them.
+func (h *handler) story(ctx context.Context, q Query) (api.Story, error) {
+	return inTurn(ctx, h.lookups, q, h.source.Story)
 }
 
 // locks runs one scan at a time, which bounds the load on the event loop. Looking up
 // one key is not a scan.
 func (h *handler) locks(ctx context.Context, q Query) ([]api.Lock, error) {
 	if q.Key == "" {
-		select {
-		case h.scans <- struct{}{}:
-			defer func() { <-h.scans }()
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
+		return inTurn(ctx, h.scans, q, h.source.Locks)
 	}
-	return h.source.Locks(ctx, q)
+	return inTurn(ctx, h.lookups, q, h.source.Locks)
+}
+
+func inTurn[T any](ctx context.Context, semaphore chan struct{}, q Query, collect func(context.Context, Query) (T, error)) (none T, err error) {
+	select {
+	case semaphore <- struct{}{}:
+		defer func() { <-semaphore }()
+		return collect(ctx, q)
+	case <-ctx.Done():
+		return none, ctx.Err()
+	}
 }

@@ -70,16 +70,11 @@ func (s *stream) follow(ctx context.Context) error {
 	if err := s.checkFresh(ctx); err != nil {
 		return err
 	}
-	changes := &backlog{events: make(chan api.Event, watchBacklog)}
-	limited, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	holders, stop, err := s.source.Watch(limited, s.query, changes.add)
+	changes, stop, err := s.sendState(ctx)
 	if err != nil {
 		return err
 	}
 	defer stop()
-	s.stale = ""
-	s.send(api.Event{Kind: api.EventState, Holders: notNil(holders)})
 	for err == nil && ctx.Err() == nil {
 		select {
 		case e, open := <-changes.events:
@@ -94,6 +89,28 @@ func (s *stream) follow(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// sendState subscribes to the changes of the key, and sends its holders.
+func (s *stream) sendState(ctx context.Context) (changes *backlog, stop func(), err error) {
+	var holders []api.Lock
+	release, err := s.slots.hold(s.r, answerTimeout, func() (rows int, err error) {
+		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+		defer cancel()
+		changes = &backlog{events: make(chan api.Event, watchBacklog)}
+		holders, stop, err = s.source.Watch(ctx, s.query, changes.add)
+		return len(holders), err
+	}, func() {
+		stop()
+		holders = nil
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	defer release()
+	s.stale = ""
+	s.send(api.Event{Kind: api.EventState, Holders: notNil(holders)})
+	return changes, stop, nil
 }
 
 func (s *stream) checkFresh(ctx context.Context) error {
@@ -129,9 +146,7 @@ func (s *stream) writeLine(line []byte) {
 		s.end()
 		return
 	}
-	control := http.NewResponseController(s.w)
-	_ = control.SetWriteDeadline(time.Now().Add(watchWriteTimeout)) // if this fails, so does the write
-	if _, err := s.w.Write(append(line, '\n')); err != nil || control.Flush() != nil {
+	if _, err := s.w.Write(append(line, '\n')); err != nil || http.NewResponseController(s.w).Flush() != nil {
 		s.end()
 	}
 }

@@ -97,7 +97,7 @@ func TestSlowWatcherSkipsToTheCurrentState(t *testing.T) {
 			}
 		}
 		w.expect(events, api.EventState)
-		time.Sleep(2 * watchWriteTimeout)
+		time.Sleep(2 * stallTimeout)
 		if w.subscribers.Load() != 0 {
 			t.Error("a watcher that does not read is still subscribed")
 		}
@@ -123,7 +123,7 @@ func TestWatchersAndOtherRequestsDoNotEvictEachOther(t *testing.T) {
 		if n := w.subscribers.Load(); n != WatchersDefault {
 			t.Errorf("%d watchers are left", n)
 		}
-		time.Sleep(2 * watchWriteTimeout)
+		time.Sleep(2 * stallTimeout)
 		w.watch() // there is room again
 	})
 }

@@ -91,9 +91,7 @@ func (c *wrongPortConn) greet() {
 	_, _ = c.Write(c.listener.greeting) // the client may have disconnected
 	// After a plain close, a browser would take the greeting for the response to its
 	// next request. After a reset it reconnects.
-	if tcp, ok := c.Conn.(*net.TCPConn); ok {
-		_ = tcp.SetLinger(0)
-	}
+	c.resetOnClose()
 	c.listener.reportSilent(c.RemoteAddr())
 }
 

@@ -91,7 +91,7 @@ func (t *Transport) answer(r *peer.JoinRequest, step joinStep) (a peer.Answer, a
 	switch {
 	case errors.Is(err, node.ErrNotLeader):
 		if a.Leader = t.leaderAddress(); a.Leader == "" {
-			a.WaitingFor = "a leader"
+			a.WaitingFor = waitingForLeader
 		}
 	case err != nil:
 		a.Refusal = err.Error()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"time"
 
 	"ticketing/proto"
@@ -77,7 +76,7 @@ func (p *pool) pause(ctx context.Context, r *request, d time.Duration) error {
 // queueOnce takes one turn in the queue. again means that it ended without a
 // usable grant, and that the caller's wait allows another.
 func (p *pool) queueOnce(ctx context.Context, r *request) (lock *Lock, again bool, err error) {
-	r.id, r.tries = rand.Uint64(), 0
+	r.id, r.tries = 0, 0 // send gives it a number
 	got, err := p.do(ctx, r)
 	switch {
 	case err != nil:

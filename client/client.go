@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"math/rand/v2"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -17,6 +18,7 @@ type Client struct {
 	main *pool // for all requests but those for key sets
 	sets *pool // for key sets; the same as main, unless WithWire3 was given
 
+	clock      clock
 	keyring    keyring
 	log        logQueue
 	alarms     alarms
@@ -43,6 +45,7 @@ type config struct {
 	httpAddrs  []string
 	httpSecret string
 	now        func() time.Duration
+	random     func() uint64
 	lookup     dial.Lookup
 	dialer     func(ctx context.Context, addr string) (net.Conn, error)
 }
@@ -87,7 +90,8 @@ func Dial(ctx context.Context, addrs []string, options ...Option) (*Client, erro
 // New is like Dial, but does not connect until the first request. It suits programs
 // that must start while the servers are down. Its only error is ErrArgument.
 func New(addrs []string, options ...Option) (c *Client, err error) {
-	c = &Client{config: config{now: (&clock{bootTime: bootTime}).now, lookup: net.DefaultResolver.LookupHost, dialer: dialTCP}}
+	c = &Client{config: config{random: rand.Uint64, lookup: net.DefaultResolver.LookupHost, dialer: dialTCP}}
+	c.clock.bootTime, c.now = bootTime, c.clock.now
 	c.alarms.now = func() time.Duration { return c.now() } // tests replace c.now
 	c.log.latest = map[troubleKey]trouble{}
 	for _, option := range options {

@@ -44,3 +44,12 @@ func (c *clock) at(t time.Time, wall int64) time.Duration {
 	}
 	return boot
 }
+
+// wallOffset is how far the wall clock was ahead of bootTime at the last system call, or 0 before
+// the first. It changes when a machine that was restored from a snapshot corrects its wall clock.
+func (c *clock) wallOffset() time.Duration {
+	if base := c.base.Load(); base != nil {
+		return time.Duration(base.at.UnixNano()) - base.boot
+	}
+	return 0
+}

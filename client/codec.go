@@ -11,7 +11,7 @@ import (
 type request struct {
 	op    proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep or OpWithdraw
 	keys  []string      // sorted
-	id    uint64        // acquire, withdraw: a random number that names the acquire; release, renewal: the token
+	id    uint64        // acquire, withdraw: the number that names the acquire, or 0 before it is sent; release, renewal: the token
 	lease time.Duration // acquire, renewal
 	delay time.Duration // release later
 	probe bool          // it has no effect, and only shows that the leader answers
@@ -46,6 +46,8 @@ func (c *Client) nowFor(r *request) time.Duration {
 // codec encodes and decodes the frames of one connection. The handshake chooses it.
 type codec interface {
 	features() *features
+	// salt sets the connection's request numbers apart from those of all others. See conn.newNumber.
+	salt() uint64
 	// append adds the frame of a call to b, and returns what its answer will echo.
 	append(b []byte, cl *call) ([]byte, replyKey)
 	// parse reads the first frame of b. It returns 0, true if that is incomplete.

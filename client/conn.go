@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math/bits"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -111,6 +112,20 @@ func (c *conn) carries(r *request) bool {
 // repeatable reports whether r is an acquire that the server recognises when it comes again.
 // The later try then replaces the earlier one, so a lost answer leaves no key held for nobody.
 func (c *conn) repeatable(r *request) bool { return r.op == proto.OpAcquire && c.features.extended }
+
+// newNumber returns a number for the acquire r, whose first try is about to be sent here.
+//
+// A server takes two acquires with one number for tries of the same one, and lets the later replace
+// the grant of the earlier. Copies of a process, such as those restored from one snapshot, share
+// the state of their random generator. So the number also depends on the server's nonce, which is
+// new for each connection, and on both clocks, because copies also share a connection that was
+// open at the snapshot.
+func (c *conn) newNumber(r *request) uint64 {
+	client := c.pool.client
+	// The rotation keeps a difference in one clock from cancelling that in the other.
+	clocks := uint64(r.began) ^ bits.RotateLeft64(uint64(client.clock.wallOffset()), 32)
+	return client.random() ^ c.codec.salt() ^ clocks
+}
 
 // send queues a request. If the connection lingers or has ended, the call fails at once.
 func (c *conn) send(r request) *call { return c.start(&r, false) }

@@ -98,11 +98,12 @@ type session struct {
 
 	extended bool // set before handshake to offer Q, P and W
 	detailed bool // the same for X and D too
+	nonce    byte // set before handshake; the challenge repeats it
 	wasReset atomic.Bool
 }
 
 func (s *session) handshake() bool {
-	random := bytes.Repeat([]byte{7}, proto.NonceBytes)
+	random := bytes.Repeat([]byte{s.nonce}, proto.NonceBytes)
 	challenge, check := proto.AppendChallenge, proto.CheckDigest
 	if s.extended {
 		challenge, check = proto.AppendExtendedChallenge, proto.CheckExtendedDigest

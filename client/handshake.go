@@ -23,8 +23,8 @@ func Handshake(nc net.Conn, secret []byte) error {
 	return err
 }
 
-// answerChallenge also returns what the server offers.
-func answerChallenge(nc net.Conn, secret []byte) (*features, error) {
+// answerChallenge also returns the challenge.
+func answerChallenge(nc net.Conn, secret []byte) (*proto.Challenge, error) {
 	line := make([]byte, 0, proto.LineMaxBytes+1)
 	for {
 		n, err := nc.Read(line[len(line):cap(line)])
@@ -45,7 +45,7 @@ func answerChallenge(nc net.Conn, secret []byte) (*features, error) {
 			return nil, fmt.Errorf("%w: unexpected data from server", ErrProtocol)
 		}
 		_, err = nc.Write(append(proto.Digest(secret, ch.Nonce), '\n'))
-		return featuresOf(&ch), err
+		return &ch, err
 	}
 }
 

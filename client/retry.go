@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"math"
-	"math/rand/v2"
 	"time"
 
 	"ticketing/internal/caller"
@@ -210,6 +209,9 @@ func (p *pool) send(ctx context.Context, cn *conn, r *request) *call {
 	// A caller that reads may notice its deadline a little late. That is seconds away at first, but not for a renewal.
 	offersToRead := r.readAt != 0 && r.op != proto.OpKeep
 	if !cn.repeatable(r) {
+		if r.op == proto.OpAcquire && r.id == 0 {
+			r.id = cn.newNumber(r)
+		}
 		return cn.start(r, offersToRead)
 	}
 	if r.tries == math.MaxUint16 { // the number would wrap around, so begin again with a new id
@@ -218,7 +220,7 @@ func (p *pool) send(ctx context.Context, cn *conn, r *request) *call {
 	if r.tries == 0 {
 		// Whoever knows the id can withdraw the acquire or take over its grant. So it must
 		// differ from that of an earlier plain try, which servers show in their listings.
-		r.id = rand.Uint64()
+		r.id = cn.newNumber(r)
 	}
 	cl := cn.start(r, offersToRead)
 	if cl.number > 0 { // it was queued, so the server may see it

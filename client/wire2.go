@@ -1,6 +1,7 @@
 package client
 
 import (
+	"hash/fnv"
 	"math"
 	"net"
 	"time"
@@ -10,8 +11,9 @@ import (
 
 // wire2Codec speaks wire 2, with the features that the handshake has offered.
 type wire2Codec struct {
-	offered *features
-	keys    []byte // a buffer for append
+	offered   *features
+	nonceHash uint64
+	keys      []byte // a buffer for append
 }
 
 var (
@@ -32,8 +34,13 @@ var (
 )
 
 func negotiateWire2(nc net.Conn, _ string, secret []byte) (codec, error) {
-	offered, err := answerChallenge(nc, secret)
-	return &wire2Codec{offered: offered}, err
+	challenge, err := answerChallenge(nc, secret)
+	if err != nil {
+		return nil, err
+	}
+	hash := fnv.New64a()
+	_, _ = hash.Write(challenge.Nonce) // it never fails
+	return &wire2Codec{offered: featuresOf(challenge), nonceHash: hash.Sum64()}, nil
 }
 
 func featuresOf(ch *proto.Challenge) *features {
@@ -47,6 +54,8 @@ func featuresOf(ch *proto.Challenge) *features {
 }
 
 func (c *wire2Codec) features() *features { return c.offered }
+
+func (c *wire2Codec) salt() uint64 { return c.nonceHash }
 
 func (c *wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 	r := &cl.request

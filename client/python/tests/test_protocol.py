@@ -5,7 +5,7 @@ import socket
 from scripted import TOKEN, ScriptedCase
 from support import PATIENCE, in_thread, take
 
-from ticketlock import Denied, LockLost, Unsupported, _wire
+from ticketlock import Denied, LockLost, Unsupported, _system, _wire
 
 
 class Protocol(ScriptedCase):
@@ -30,6 +30,22 @@ class Protocol(ScriptedCase):
         self.accept()
         self.assertNotEqual(self.grant().number, first.number)
         self.finish(caller)
+
+    def test_clones_of_a_machine_use_different_numbers(self):
+        def number_of_clone(nonce, elapsed):
+            self.patch("_hold.now", lambda: cloned_at + elapsed)
+            caller = in_thread(take, self.lock())
+            self.accept(nonce)
+            number = self.grant().number
+            self.finish(caller)
+            return number
+
+        cloned_at = _system.now()
+        self.patch("_wire.os.urandom", bytes)
+        first = number_of_clone(b"nonce.q", 0)
+        self.assertEqual(number_of_clone(b"nonce.q", 0), first, "the clones differ in something else")
+        self.assertNotEqual(number_of_clone(b"another.q", 0), first)
+        self.assertNotEqual(number_of_clone(b"nonce.q", 1e-7), first, "clones that have inherited a connection")
 
     def test_an_immediate_timeout_is_final(self):
         self.patch("_router.IDLE_TIME", 0)

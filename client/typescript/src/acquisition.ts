@@ -5,9 +5,9 @@ import { ClientClosedError, LockHeldError, LockLostError, PermissionError, Serve
 import { Lease } from "./lease.js";
 import { backoff, guaranteedPart, RETRY_TIME } from "./limits.js";
 import type { Activity, Pool } from "./pool.js";
-import { Request, type Requester } from "./request.js";
+import { NO_NUMBER, Request, type Requester } from "./request.js";
 import { type AbortListener, listen, stopListening } from "./signals.js";
-import { Level, newRequestNumber, Reply, type ReplyFrame } from "./wire.js";
+import { Level, Reply, type ReplyFrame } from "./wire.js";
 
 /** Servers before release 1.2.0 deny a key by ending the wait at once. This is the shortest wait for which that shows. */
 const MIN_WAIT_FOR_DENIAL = 500;
@@ -53,7 +53,7 @@ class Acquisition implements Activity, Requester, AbortListener {
   }
 
   private queue(): void {
-    const request = (this.request = new Request(this.pool, "acquire", this.wish, newRequestNumber(), this.deadline, this));
+    const request = (this.request = new Request(this.pool, "acquire", this.wish, NO_NUMBER, this.deadline, this));
     request.needs = this.wish.needs;
     request.waitUntil = this.wish.wait > 0 ? this.waitUntil : undefined;
     request.submit();

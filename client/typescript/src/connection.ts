@@ -7,7 +7,7 @@ import { PROBE_TOKEN, type Request } from "./request.js";
 import type { Endpoint } from "./servers.js";
 import { type Receiver, Transport } from "./transport.js";
 import { answerChallenge, Level, MAX_REPLY_BYTES, NEWLINE, readReply, Reply } from "./wire.js";
-import type { Operation, ReplyFrame, RequestFrame, Terms } from "./wire.js";
+import type { Operation, ReplyFrame, RequestFrame, Salt, Terms } from "./wire.js";
 
 /** Servers send a keep-alive after 10 s of silence, so 25 s without a byte mean a dead connection. */
 const KEEP_ALIVE_EVERY = 6250;
@@ -45,6 +45,7 @@ export class Redirect extends Error {
  */
 export class Connection extends Alarm implements Receiver {
   level = Level.Basic;
+  salt: Salt = [0, 0];
   phase: "dialling" | "open" | "retired" | "lingering" | "ended" = "dialling";
   /** Whether the server has decided a request here. */
   answered = false;
@@ -215,9 +216,10 @@ export class Connection extends Alarm implements Receiver {
       }
       return 0;
     }
-    const { answer, level } = answerChallenge(text.slice(0, length), this.secret);
+    const { answer, level, salt } = answerChallenge(text.slice(0, length), this.secret);
     this.transport.writeLine(answer);
     this.level = level;
+    this.salt = salt;
     this.phase = "open";
     this.pool.alarms.set(this, now() + KEEP_ALIVE_EVERY);
     this.pool.opened(this);

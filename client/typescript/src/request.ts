@@ -7,6 +7,8 @@ import { Level, newRequestNumber, type Operation, type ReplyFrame, type RequestF
 
 /** Never holds a lock, since tokens start far above it. Releasing it has no effect, and only a leader answers. */
 export const PROBE_TOKEN = 1n;
+/** The id of an acquire until it is sent. */
+export const NO_NUMBER = 0n;
 
 /** A basic request counts whole seconds in 16 bits. */
 export const MAX_BASIC_DURATION = 65_535_000;
@@ -72,11 +74,12 @@ export class Request extends Alarm implements RequestFrame {
     if (extendedAcquire && this.tries === MAX_TRIES) {
       this.withdraw(connection);
     }
-    if (extendedAcquire && this.tries === 0 && this.repeated) {
-      this.id = newRequestNumber(); // servers list the number of a basic try, and an extended one must be private
-    }
     this.sentAt = time;
     this.jumpsWhenSent = jumps(time);
+    // Servers list the number of a basic try, and an extended one must be private.
+    if (this.operation === "acquire" && this.tries === 0 && (extendedAcquire || this.id === NO_NUMBER)) {
+      this.id = newRequestNumber(connection.salt, time, this.jumpsWhenSent);
+    }
     this.breaksWhenSent = this.pool.breaks;
     this.level = connection.level;
     this.wait = this.restOfWait(time);

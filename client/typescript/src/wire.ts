@@ -71,6 +71,7 @@ export const MAX_REQUEST_BYTES = 2301;
 export const MAX_REPLY_BYTES = 512;
 export const NEWLINE = 0x0a;
 const SPACE = 0x20;
+const NANOSECONDS_PER_MS = 1e6;
 const OBSTACLE = { held: 1, done: 2, denied: 4, waitingPeriod: 5 };
 
 /** Writes a frame at `at`, where there must be room for MAX_REQUEST_BYTES, and returns its end. */
@@ -201,26 +202,41 @@ function readRefusal(frame: ReplyFrame, header: Buffer, text: string): void {
 }
 
 /** Takes the server's first line without its newline, one character for each byte. */
-export function answerChallenge(line: string, secret: Uint8Array): { answer: string; level: Level } {
+export function answerChallenge(line: string, secret: Uint8Array): { answer: string; level: Level; salt: Salt } {
   const nonce = /^sha256 (.+)$/.exec(line)?.[1];
   if (nonce === undefined) {
     throw /^\w+$/.test(line)
       ? new Error(`the server rejected the connection: ${line}`)
       : new ProtocolError(`unexpected greeting ${JSON.stringify(line)}; is this the lock server's port?`);
   }
+  const hash = createHash("sha256").update(nonce, "latin1").digest();
   return {
     answer: `${createHash("sha256").update(secret).update(nonce, "latin1").digest("base64url")}\n`,
     level: nonce.endsWith(".d.q") ? Level.Detailed : nonce.endsWith(".q") ? Level.Extended : Level.Basic,
+    salt: [hash.readInt32LE(0), hash.readInt32LE(4)],
   };
 }
 
+/** A hash of the server's nonce, which is new for each connection. It is in two halves, because each bigint is an allocation. */
+export type Salt = readonly [number, number];
+
 const randomNumbers = new BigUint64Array(256);
+const randomHalves = new Int32Array(randomNumbers.buffer);
 let randomNumbersLeft = 0;
 
-/** Whoever knows a request's number can withdraw it or take over its grant, so it must not be guessable. */
-export function newRequestNumber(): bigint {
+/**
+ * Whoever knows a request's number can withdraw it or take over its grant, so it must not be guessable.
+ *
+ * Copies of a process, such as those restored from one snapshot, share the buffer above and OpenSSL's generator. So the
+ * number also depends on the connection's salt, and on both clocks, because copies also share a connection that was open
+ * at the snapshot. `time` and `jumped` are results of `now` and `jumps`.
+ */
+export function newRequestNumber(salt: Salt, time: number, jumped: number): bigint {
   if (randomNumbersLeft === 0) {
     randomNumbersLeft = randomFillSync(randomNumbers).length;
   }
-  return randomNumbers[--randomNumbersLeft] ?? 0n;
+  const at = 2 * --randomNumbersLeft;
+  randomHalves[at] = (randomHalves[at] ?? 0) ^ salt[0] ^ (time * NANOSECONDS_PER_MS);
+  randomHalves[at + 1] = (randomHalves[at + 1] ?? 0) ^ salt[1] ^ (jumped * NANOSECONDS_PER_MS);
+  return randomNumbers[randomNumbersLeft] ?? 0n;
 }

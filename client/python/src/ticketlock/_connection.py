@@ -39,8 +39,8 @@ SILENT = Disconnected("no response (is it the right port, and does it need TLS?)
 class Request:
     """What is sent, on one connection after another, until it is answered or its deadline has passed."""
 
-    # Takes the rules that the connection offers. Returns the frame, and how long its answer may take.
-    next_try: Callable[[int], tuple[wire.Frame, float]]
+    # Takes the connection that will carry the try. Returns the frame, and how long its answer may take.
+    next_try: Callable[["Connection"], tuple[wire.Frame, float]]
     on_answer: Callable[["Request", wire.Response], object]
     on_failure: Callable[[LockError], object]
     deadline: float
@@ -77,6 +77,7 @@ class Connection:
         self.ended = False
         self.probe: Request | None = None  # the latest probe, which is never repeated on another connection
         self.rules = 0
+        self.salt = 0  # sets the request numbers of this connection apart from those of all others
         self.secret = b""
         self.pending: dict[wire.Tag, list[Request]] = {}
         self.received = b""  # what has arrived and is not yet parsed
@@ -92,7 +93,7 @@ class Connection:
     def send(self, request: Request) -> None:
         """Send a try, in one write with the others of this turn of the keeper."""
         request.sent_at = now()
-        (tag, frame), answer_time = request.next_try(self.rules)
+        (tag, frame), answer_time = request.next_try(self)
         self.expect(request, tag, answer_time)
         if not self._batch:
             self._keeper.soon(self._flush_batch)
@@ -190,6 +191,7 @@ class Connection:
             return False
         nonce = _nonce(greeting)
         self.stream.send(wire.digest(self.secret, nonce))
+        self.salt = wire.salt_of(nonce)
         self.received, self.rules, self.ready = rest, wire.rules_of(nonce), True
         self._owner.on_ready(self)
         return True

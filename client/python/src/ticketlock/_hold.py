@@ -75,7 +75,7 @@ class Hold:
             router.keeper.post(self._acquire, may_block)
             return
         sent_at = now()
-        frame, answer_time = self._next_try(lane.rules)
+        frame, answer_time = self._next_try(lane)
         if not (response := lane.exchange(frame)):
             router.keeper.post(self._take_over_acquire, lane, sent_at, frame[0], answer_time)
             return
@@ -164,15 +164,15 @@ class Hold:
         )
         return self._request
 
-    def _next_try(self, rules: int) -> tuple[wire.Frame, float]:
+    def _next_try(self, connection: Connection) -> tuple[wire.Frame, float]:
         if not 0 < self._tries <= wire.MAX_TRY:
-            self._number, self._tries = os.urandom(8), 0
+            self._number, self._tries = wire.new_number(connection.salt, self._began_at), 0
         keys, wait, lease, limit, note, _ = self._claim
         wait = max(self._wait_left(), 0.001) if wait else 0
         note = default_note(self.router.keeper.pid) if note is None else note
-        frame = wire.acquire(rules, self._number, self._tries, wait, lease, limit, keys, note)
+        frame = wire.acquire(connection.rules, self._number, self._tries, wait, lease, limit, keys, note)
         self._tries += 1
-        self.rules = rules
+        self.rules = connection.rules
         return frame, wait + ANSWER_TIME
 
     def _wait_left(self) -> float:
@@ -262,7 +262,7 @@ class Hold:
             )
             self.router.submit(self._request)
 
-    def _renewal_of(self, token: bytes) -> Callable[[int], tuple[wire.Frame, float]]:
+    def _renewal_of(self, token: bytes) -> Callable[[Connection], tuple[wire.Frame, float]]:
         lease = self._claim.lease
         try_ = wire.renew(self._key, token, lease), min(max(lease / 3, MIN_RENEWAL_ANSWER_TIME), ANSWER_TIME)
         return lambda _: try_
@@ -350,7 +350,7 @@ class Hold:
     def _new_release(self, repeated: bool) -> Request:
         later = self._free_at > now()
 
-        def next_try(_: int) -> tuple[wire.Frame, float]:
+        def next_try(_: Connection) -> tuple[wire.Frame, float]:
             if later:
                 return wire.release_later(self._key, self.token, max(self._free_at - now(), 0)), ANSWER_TIME
             return wire.release(self._key, self.token), ANSWER_TIME

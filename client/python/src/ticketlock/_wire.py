@@ -3,6 +3,7 @@
 import binascii
 import hashlib
 import math
+import os
 import struct
 from typing import NamedTuple
 
@@ -82,6 +83,19 @@ def digest(secret: bytes, nonce: bytes) -> bytes:
 
 def rules_of(nonce: bytes) -> int:
     return RULES_RELEASE_LATER if nonce.endswith(b".d.q") else RULES_EXTENDED if nonce.endswith(b".q") else 0
+
+
+def salt_of(nonce: bytes) -> int:
+    return int.from_bytes(hashlib.sha256(nonce).digest()[:8])
+
+
+def new_number(salt: int, time: float) -> bytes:
+    """Return a request number. An acquire can replace the grant of another that has the same one.
+
+    Clones of a virtual machine get the same random bytes unless their kernels are told of the cloning. So the number
+    also depends on the connection's salt, and on the time, because clones also share a connection that was open.
+    """
+    return (int.from_bytes(os.urandom(8)) ^ salt ^ int(time * 1e9)).to_bytes(8)
 
 
 def acquire(

@@ -61,7 +61,7 @@ final class Acquisition {
     }
 
     private Request newRequest() {
-        Request request = new Request(Request.Kind.ACQUIRE, options.keys, RequestNumbers.next(), waitEndsAt + Limits.RETRY_TIME);
+        Request request = new Request(Request.Kind.ACQUIRE, options.keys, Request.NO_NUMBER, waitEndsAt + Limits.RETRY_TIME);
         request.lease = options.lease;
         request.limit = options.limit;
         request.note = options.note;

@@ -27,6 +27,8 @@ final class Connection {
     final Endpoint endpoint;
     final Features features;
     final String secret;
+    /** Sets the request numbers of this connection apart from those of all others. */
+    final long salt;
     final long dialledAt;
     /** When a handshake last showed that the server offers no more than features. */
     long featuresCheckedAt;
@@ -71,6 +73,7 @@ final class Connection {
         endpoint = dial.endpoint;
         features = dial.features;
         secret = dial.secret;
+        salt = dial.salt;
         transport = dial.transport;
         dialledAt = dial.beganAt;
         featuresCheckedAt = dialledAt;

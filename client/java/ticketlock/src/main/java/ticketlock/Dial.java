@@ -15,11 +15,12 @@ final class Dial {
     final Endpoint endpoint;
     final long beganAt;
 
-    // The result, which may be read once the dial has been reported: either failure, or the other three.
+    // The result, which may be read once the dial has been reported: either failure, or the other four.
     Exception failure;
     Transport transport;
     Features features;
     String secret;
+    long salt;
 
     private final Loop loop;
     private final Credentials credentials;
@@ -113,6 +114,7 @@ final class Dial {
         transport = tls == null ? new Transport(channel) : secure(tls);
         String nonce = readNonce(transport, endpoint.address);
         features = Features.of(nonce);
+        salt = Frames.salt(nonce);
         secret = credentials.secret();
         transport.write(ByteBuffer.wrap(Frames.digest(secret, nonce)));
     }

@@ -25,9 +25,17 @@ final class Frames {
 
     /** Returns the line that answers a challenge. Each character of the secret and the nonce stands for one byte. */
     static byte[] digest(String secret, String nonce) {
+        return Base64.getUrlEncoder().withoutPadding().encodeToString(sha256(secret.concat(nonce))).concat("\n").getBytes(ISO_8859_1);
+    }
+
+    /** Returns 64 bits that depend on the whole nonce. */
+    static long salt(String nonce) {
+        return ByteBuffer.wrap(sha256(nonce)).getLong();
+    }
+
+    private static byte[] sha256(String text) {
         try {
-            byte[] hash = MessageDigest.getInstance("SHA-256").digest(secret.concat(nonce).getBytes(ISO_8859_1));
-            return Base64.getUrlEncoder().withoutPadding().encodeToString(hash).concat("\n").getBytes(ISO_8859_1);
+            return MessageDigest.getInstance("SHA-256").digest(text.getBytes(ISO_8859_1));
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException("every Java platform must have SHA-256", e);
         }

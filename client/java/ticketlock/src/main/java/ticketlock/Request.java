@@ -8,13 +8,14 @@ import java.util.function.Consumer;
 final class Request {
     enum Kind { ACQUIRE, RENEW, RELEASE, RELEASE_LATER, WITHDRAW, PROBE }
 
+    static final long NO_NUMBER = 0;
     /** This never holds a lock: tokens start far above it. */
     private static final long NO_TOKEN = 1;
 
     final Kind kind;
     final Keys keys;
-    /** The request number of an acquire or a withdrawal, and otherwise the token. */
-    final long id;
+    /** The request number of an acquire or a withdrawal, and otherwise the token. An acquire has NO_NUMBER until it is sent. */
+    long id;
     long lease;
     long delay;
     /** When to stop trying. */
@@ -68,6 +69,11 @@ final class Request {
     /** Reports whether this frees a key, so that a client that is closing still sends it. */
     boolean cleansUp() {
         return kind == Kind.RELEASE || kind == Kind.RELEASE_LATER || kind == Kind.WITHDRAW;
+    }
+
+    /** Reports whether the next try needs a new number. Servers list that of a basic try, and an extended one must be private. */
+    boolean needsNumber(Features features) {
+        return kind == Kind.ACQUIRE && tries == 0 && (id == NO_NUMBER || features != Features.BASIC);
     }
 
     /** Returns the wait of the next try. It rounds up, so that the server never gives up first and a wait never becomes a single try. */

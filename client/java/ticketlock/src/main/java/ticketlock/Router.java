@@ -40,6 +40,7 @@ final class Router {
     private final Worker callbacks;
     private final Loop.Alarm callbackRetry;
     private final Pool pool;
+    private final RequestNumbers numbers = new RequestNumbers();
     private final Loop.Alarm routing;
     private final Set<Request> active = new LinkedHashSet<>();
     /** Those of the active requests that wait for a connection. */
@@ -212,6 +213,9 @@ final class Router {
 
     private void send(Request request, Connection connection) {
         Call call = new Call(request, connection, loop.clock, breaks);
+        if (request.needsNumber(connection.features)) {
+            request.id = numbers.next(call);
+        }
         request.call = call;
         request.alarm.set(Math.min(request.deadline, call.sentAt + call.wait + request.answerTime()));
         connection.send(call);

@@ -2,6 +2,7 @@ package ticketlock;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -73,6 +74,27 @@ class ClientTest {
         Caller<Held> caller = new Caller<>(request(".d.q").tryOnce()::acquire);
         server.refuse(server.expect('X'), Reply.OBSTACLE_WAITING_PERIOD);
         assertTrue(caller.failsWith(LockHeldException.class).getMessage().contains("grant none"));
+    }
+
+    @Test
+    void aRetryKeepsItsNumberUnlessServersHaveListedIt() throws Exception {
+        Caller<Held> caller = new Caller<>(request("")::acquire);
+        long listed = server.expect('A').id();
+        assertEquals(listed, nextTry('A').id());
+        server.nonceSuffix = ".q";
+        long secret = nextTry('Q').id();
+        assertNotEquals(listed, secret);
+        Frame last = nextTry('Q');
+        assertEquals(secret, last.id());
+        server.answer(last, 'A');
+        caller.get();
+    }
+
+    private Frame nextTry(char op) throws Exception {
+        server.hangUp();
+        Caller<Frame> repeated = new Caller<>(() -> server.expect(op));
+        passTimeUntil(repeated);
+        return repeated.get();
     }
 
     @Test

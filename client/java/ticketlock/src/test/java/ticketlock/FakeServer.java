@@ -21,8 +21,10 @@ final class FakeServer implements AutoCloseable {
     record Frame(char op, ByteBuffer header, long id, String text) {
     }
 
+    /** What the next connection offers. */
+    volatile String nonceSuffix;
+
     private final ServerSocket listener;
-    private final String nonceSuffix;
     private Socket socket;
     private DataInputStream in;
 

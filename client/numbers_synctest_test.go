@@ -1,0 +1,50 @@
+package client
+
+import (
+	"testing"
+	"time"
+)
+
+// restoredCopy is one of several copies of a process, whose random generators are in the same state.
+type restoredCopy struct {
+	nonce      byte          // of its connection; equal in copies that have inherited one
+	delay      time.Duration // from the restore to the acquire
+	wallOffset time.Duration // by which its machine has corrected the wall clock
+}
+
+// number returns the request number or owner of the copy's first acquire.
+func (c restoredCopy) number(t *testing.T, extended bool) (number uint64) {
+	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		env.client.random = func() uint64 { return 0x0123456789abcdef }
+		env.client.clock.base.Store(&reading{at: env.begun.Add(c.wallOffset)})
+		env.greet = func(s *session, _ string) bool {
+			s.nonce, s.extended = c.nonce, extended
+			return s.handshake()
+		}
+		env.serve("a:1", func(s *session) {
+			r, _ := s.next()
+			number = r.Owner
+			s.send(granted(r, 1))
+			s.wantEnd()
+		})
+		pass(c.delay)
+		env.mustAcquire()
+	})
+	return number
+}
+
+func TestCopiesOfAProcessUseDifferentNumbers(t *testing.T) {
+	for _, extended := range []bool{false, true} {
+		if (restoredCopy{}).number(t, extended) != (restoredCopy{}).number(t, extended) {
+			t.Fatal("the copies differ in something that this test does not control")
+		}
+		seen := map[uint64]restoredCopy{}
+		for _, c := range []restoredCopy{{}, {nonce: 1}, {delay: 1}, {wallOffset: 1}, {delay: 1, wallOffset: 1}, {delay: 1, wallOffset: -1}} {
+			number := c.number(t, extended)
+			if other, taken := seen[number]; taken {
+				t.Errorf("extended %v: the copies %+v and %+v both use %#x", extended, other, c, number)
+			}
+			seen[number] = c
+		}
+	}
+}

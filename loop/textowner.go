@@ -7,8 +7,8 @@ import (
 	"ticketing/proto"
 )
 
-const sendsTextOwner = "a client's owner looks like the start of a key; if it is the npm package saro-ticketing 0.1.0, " +
-	"it locks the wrong keys and excludes nobody: see docs/CLIENTS.md"
+const sendsTextOwner = "a client's owner looks like the start of a key; if it is a version below 0.3 of ticketing " +
+	"(PyPI, crates.io) or saro-ticketing (npm), it locks the wrong keys and excludes nobody: see docs/CLIENTS.md"
 
 // keyText has only the characters that are usual in keys, so that no more than one random
 // owner in 40,000 matches.

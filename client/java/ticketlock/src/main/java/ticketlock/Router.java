@@ -26,7 +26,7 @@ final class Router {
         final String leader;
 
         Redirect(String leader) {
-            super("the leader is " + leader + ", which is not among this client's addresses");
+            super("the leader is " + leader + "; check that one of this client's addresses leads to it");
             this.leader = leader;
         }
     }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"ticketing/test/conformance/internal/proxy"
 )
@@ -130,6 +131,18 @@ var namesTheHolder = []scenario{
 		a, began := s.start(), time.Now()
 		s.take(s.key + "-b")
 		expectHolder(s, a.call(ask{keys: []string{s.key + "-a", s.key + "-b"}, once: true}).expectRefusal(), 0, began)
+	}},
+	{name: "with an escaped key and note", needs: needs(lockProtocol, hasNote), play: func(s *scene) {
+		const invisible = "\u2028\u202e" // a line separator, and an override that reverses what follows
+		a, keys := s.start(), []string{s.key + "\x1b\x7f\u009b" + invisible}
+		holder := a.hold(ask{keys: keys, lease: longLease, note: `backup" from elsewhere` + invisible})
+		end := a.call(ask{keys: keys, once: true}).expectRefusal()
+		s.expect(end, "held")
+		unprintable := func(r rune) bool { return r != '\n' && !unicode.IsPrint(r) }
+		s.forbid(strings.ContainsFunc(end.Message, unprintable), "the error has characters that cannot be printed: %q", end.Message)
+		s.forbid(strings.Contains(end.Message, `"backup" from`), "the note ends its own quotation: %q", end.Message)
+		s.require(strings.Contains(end.Message, "from elsewhere"), "the error's text does not name the holder: %q", end.Message)
+		holder.succeed()
 	}},
 	{name: "but not beyond the caller's rights", only: standalone, play: func(s *scene) {
 		const outsider = "the-secret-of-another-team"

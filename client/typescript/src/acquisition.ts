@@ -5,6 +5,7 @@ import { ClientClosedError, LockHeldError, LockLostError, PermissionError, Serve
 import { Lease } from "./lease.js";
 import { backoff, guaranteedPart, RETRY_TIME } from "./limits.js";
 import type { Activity, Pool } from "./pool.js";
+import { quote } from "./quoting.js";
 import { NO_NUMBER, Request, type Requester } from "./request.js";
 import { type AbortListener, listen, stopListening } from "./signals.js";
 import { Level, Reply, type ReplyFrame } from "./wire.js";
@@ -88,7 +89,7 @@ class Acquisition implements Activity, Requester, AbortListener {
     if (frame.reply === Reply.Busy) {
       this.outwaitBusyServer(request, time);
     } else if (frame.denied || (looksDenied && this.pool.credentials.secret.length > 0)) {
-      this.aborted(new PermissionError(`the secret has no right to lock ${JSON.stringify(this.wish.keys.join(" "))}`));
+      this.aborted(new PermissionError(`the secret has no right to lock ${quote(this.wish.keys.join(" "))}`));
     } else if (!endedEarly && request.sentAt + request.wait < this.waitUntil && request.wait > 0) {
       this.queue(); // the protocol could not express the whole wait
     } else if (frame.inWaitingPeriod) {

@@ -3,6 +3,7 @@
 import { inspect } from "node:util";
 import { DEFAULT_LEASE, MAX_DURATION, MAX_HOLDERS, MAX_KEY_BYTES, MAX_KEYS, MAX_NOTE_BYTES, MIN_LEASE } from "./limits.js";
 import type { ClientOptions, Keys, LockOptions } from "./options.js";
+import { escapeUnprintable, quote } from "./quoting.js";
 import { MAX_BASIC_DURATION } from "./request.js";
 import { Level, type Terms } from "./wire.js";
 
@@ -109,7 +110,7 @@ function checkKeys(keys: unknown): Terms["keys"] {
     throw new RangeError(`a key set must have 1 to ${MAX_KEYS} keys, not ${keys.length}`);
   }
   if (new Set(keys).size < keys.length) {
-    throw new RangeError(`the keys of a set must differ: ${inspect(keys)}`);
+    throw new RangeError(`the keys of a set must differ: ${[first, ...rest].map(quote).join(", ")}`);
   }
   return [first, ...rest];
 }
@@ -119,10 +120,10 @@ const FORBIDDEN_IN_KEY = /[ \r\n\p{Surrogate}]/u;
 
 function checkKey(key: unknown): string {
   if (typeof key !== "string") {
-    throw new TypeError(`a key must be a string, not ${inspect(key)}`);
+    throw new TypeError(`a key must be a string, not ${escapeUnprintable(inspect(key))}`);
   }
   if (key === "" || FORBIDDEN_IN_KEY.test(key) || Buffer.byteLength(key) > MAX_KEY_BYTES) {
-    throw new RangeError(`key ${inspect(key)} must be 1 to ${MAX_KEY_BYTES} bytes of UTF-8 without spaces or line breaks`);
+    throw new RangeError(`key ${quote(key)} must be 1 to ${MAX_KEY_BYTES} bytes of UTF-8 without spaces or line breaks`);
   }
   return key;
 }

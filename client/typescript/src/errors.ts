@@ -1,3 +1,5 @@
+import { quote } from "./quoting.js";
+
 /** The base of this package's errors. A bad argument is a `TypeError` or a `RangeError` instead. */
 export class LockError extends Error {
   override name = "LockError";
@@ -31,14 +33,14 @@ export class LockHeldError extends LockError {
     /** What the message says after the key. */
     why = holder ? describeHolder(holder) : "is held or reserved for earlier waiters",
   ) {
-    super(`${JSON.stringify(key)} ${why}`);
+    super(`${quote(key)} ${why}`);
   }
 }
 
 function describeHolder({ note, address, heldMs, remainingMs, done, count }: Holder): string {
   return [
     `has been held for ${heldMs / 1000} s`,
-    note && ` by ${JSON.stringify(note)}`,
+    note && ` by ${quote(note)}`,
     address && ` from ${address}`,
     count > 1 ? ` (one of ${count} holders)` : "",
     done ? `; that holder is done, and its lock ends in ${remainingMs / 1000} s` : "",
@@ -72,7 +74,7 @@ export class LockLostError extends LockError {
     readonly lastError?: Error,
     options?: { cause?: unknown },
   ) {
-    super(`lock ${JSON.stringify(key)} lost: ${LOSSES[reason]}${lastError ? `: ${lastError.message}` : ""}`, options);
+    super(`lock ${quote(key)} lost: ${LOSSES[reason]}${lastError ? `: ${lastError.message}` : ""}`, options);
   }
 }
 

@@ -6,6 +6,7 @@ import { ClientClosedError, LockLostError, type LossReason } from "./errors.js";
 import type { Held } from "./held.js";
 import { guaranteedPart, MAX_DURATION, renewalAnswerTime, renewalPause, RETRY_TIME } from "./limits.js";
 import type { Activity, Pool } from "./pool.js";
+import { escapeUnprintable, quote } from "./quoting.js";
 import { Request, type Requester } from "./request.js";
 import { type AbortListener, listen, stopListening } from "./signals.js";
 import { Level, Reply, type ReplyFrame } from "./wire.js";
@@ -327,7 +328,7 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
         },
         failed: (_, error) => {
           if (delay > 0) {
-            pool.log.warn(`could not keep ${JSON.stringify(this.key)} for the time asked; it is free when its lease ends: ${error.message}`);
+            pool.log.warn(`could not keep ${quote(this.key)} for the time asked; it is free when its lease ends: ${error.message}`);
           } else {
             pool.log.trouble("could not release a lock; it ends with its lease", error);
           }
@@ -348,6 +349,6 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
   }
 
   [inspect.custom](): string {
-    return `Held ${inspect({ keys: this.keys, token: this.token, place: this.place, valid: this.valid })}`;
+    return `Held ${escapeUnprintable(inspect({ keys: this.keys, token: this.token, place: this.place, valid: this.valid }))}`;
   }
 }

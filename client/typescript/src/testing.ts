@@ -10,6 +10,7 @@ import { Client } from "./client.js";
 import { clearTimeout, setTimeout } from "./clock.js";
 import { asError } from "./errors.js";
 import type { ClientOptions } from "./options.js";
+import { quote } from "./quoting.js";
 
 /** Machines that run tests are often overloaded. */
 const PATIENCE = 60_000;
@@ -82,7 +83,7 @@ export class TestServer implements AsyncDisposable {
   async forceRelease(key: string): Promise<void> {
     const holders = (await this.#ask("GET", "/locks", { key, limit: String(MAX_ROWS) })) as { token: string }[];
     if (holders.length === 0 || holders.length === MAX_ROWS) {
-      throw new Error(`cannot release ${JSON.stringify(key)}: ${holders.length === 0 ? "nobody holds it" : "it has too many holders"}`);
+      throw new Error(`cannot release ${quote(key)}: ${holders.length === 0 ? "nobody holds it" : "it has too many holders"}`);
     }
     for (const { token } of holders) {
       await this.#ask("POST", "/locks/release", { key, token });

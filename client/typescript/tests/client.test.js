@@ -125,6 +125,22 @@ test("a lock can be printed and serialised", async (t) => {
   });
 });
 
+test("messages escape whatever cannot be printed in a key or a note", async (t) => {
+  const { server, client } = await start(t);
+  const key = 'é"\\\x1b\x7f\x9b\u2028\u202e\u{e0001}';
+  const escaped = String.raw`"é\"\\\u001b\u007f\u009b\u2028\u202e\udb40\udc01"`;
+  const mentions = (text) => (error) => error.message.includes(text) || assert.fail(inspect(error.message));
+  const held = await client.acquire(key, { note: 'a "b"\u2028\u202e' });
+  await assert.rejects(client.acquire(key, { waitMs: 0 }), mentions(`${escaped} has been held`));
+  await assert.rejects(client.acquire(key, { waitMs: 0 }), mentions(String.raw`by "a \"b\"\u2028\u202e"`));
+  await assert.rejects(client.acquire(`${key}\n`), mentions(`${escaped.slice(0, -1)}\\n"`));
+  await assert.rejects(client.acquire([key, key]), mentions(escaped));
+  assert.doesNotMatch(inspect(held), /[^\n -~é]/);
+  await held.release();
+  assert.throws(() => held.check(), mentions(escaped));
+  await assert.rejects(server.forceRelease(key), mentions(escaped));
+});
+
 test("a logger that throws costs nothing", async (t) => {
   const { server } = await start(t);
   let logged = false;

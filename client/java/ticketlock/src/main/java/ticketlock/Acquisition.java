@@ -56,7 +56,7 @@ final class Acquisition {
             return new LockHeldException("the servers have lost their locks, and grant none until the old leases must have ended", null);
         }
         boolean reserved = reply.obstacle() == Reply.OBSTACLE_RESERVED;
-        String message = reserved ? '"' + reply.text() + "\" is reserved for earlier waiters" : options.keys + " is held";
+        String message = reserved ? Quoting.quote(reply.text()) + " is reserved for earlier waiters" : options.keys + " is held";
         return new LockHeldException(message, null);
     }
 

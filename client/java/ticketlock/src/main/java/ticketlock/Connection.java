@@ -248,7 +248,7 @@ final class Connection {
     private void deliver(Reply reply, Map<Long, Call> calls) {
         Call call = calls.get(reply.id());
         if (call == null || !reply.answers(call.request.kind)) {
-            throw LockException.protocol("the response " + reply.op() + " for \"" + reply.text() + "\" matches no request");
+            throw LockException.protocol("the response " + reply.op() + " for " + Quoting.quote(reply.text()) + " matches no request");
         }
         if (call.next == null) {
             calls.remove(reply.id());

@@ -19,8 +19,8 @@ public record Holder(String key, int holders, String note, String address, Durat
 
     @Override
     public String toString() {
-        return '"' + key + "\" has been held for " + Clock.describe(heldFor.toMillis())
-                + (note.isEmpty() ? "" : " by \"" + note + '"')
+        return Quoting.quote(key) + " has been held for " + Clock.describe(heldFor.toMillis())
+                + (note.isEmpty() ? "" : " by " + Quoting.quote(note))
                 + (address.isEmpty() ? "" : " from " + address)
                 + (holders > 1 ? " (one of " + holders + " holders)" : "")
                 + (done ? "; that holder is done, and its lock ends in " + Clock.describe(remaining.toMillis()) : "");

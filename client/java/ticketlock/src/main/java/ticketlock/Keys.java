@@ -24,7 +24,7 @@ final class Keys {
         Arrays.sort(encoded, Arrays::compareUnsigned);
         for (int i = 1; i < encoded.length; i++) {
             if (Arrays.equals(encoded[i - 1], encoded[i])) {
-                throw new IllegalArgumentException("the key \"" + new String(encoded[i], UTF_8) + "\" is given twice");
+                throw new IllegalArgumentException("the key " + Quoting.quote(new String(encoded[i], UTF_8)) + " is given twice");
             }
         }
     }
@@ -35,7 +35,7 @@ final class Keys {
         boolean valid = bytes.length >= 1 && bytes.length <= KEY_BYTES_MAX && key.equals(new String(bytes, UTF_8));
         if (!valid || key.indexOf(' ') >= 0 || key.indexOf('\n') >= 0 || key.indexOf('\r') >= 0) {
             throw new IllegalArgumentException(
-                    "the key \"" + key + "\" must be 1 to " + KEY_BYTES_MAX + " bytes of UTF-8 without spaces or line breaks");
+                    "the key " + Quoting.quote(key) + " must be 1 to " + KEY_BYTES_MAX + " bytes of UTF-8 without spaces or line breaks");
         }
         return bytes;
     }
@@ -54,6 +54,6 @@ final class Keys {
 
     @Override
     public String toString() {
-        return '"' + String.join("\", \"", names()) + '"';
+        return String.join(", ", names().stream().map(Quoting::quote).toList());
     }
 }

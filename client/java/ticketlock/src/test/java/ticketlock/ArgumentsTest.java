@@ -37,6 +37,18 @@ class ArgumentsTest {
     }
 
     @Test
+    void keysAndNotesAreEscaped() {
+        String text = "é\"\\\t" + new String(new int[] {0x1b, 0x7f, 0x9b, 0x2028, 0x202e, 0xe0001, 0x1f512}, 0, 7);
+        String quoted = "\"é\\\"\\\\\\t\\u001b\\u007f\\u009b\\u2028\\u202e\\udb40\\udc01" + Character.toString(0x1f512) + '"';
+        assertEquals(quoted + " has been held for 0 s by " + quoted,
+                new Holder(text, 1, text, "", Duration.ZERO, Duration.ZERO, false).toString());
+        assertEquals("\"a\", " + quoted, new Keys(text, "a").toString());
+        assertRefused(quoted, () -> new Keys(text, text));
+        assertRefused("\"a b\\r\\n\\ud83d\"", () -> new Keys("a b\r\n" + (char) 0xD83D));
+        assertEquals("null", Quoting.quote(null));
+    }
+
+    @Test
     void optionsOutOfRangeAreRefused() {
         try (Client client = Client.builder().build()) {
             LockRequest request = client.lock("k").waitAtMost(ChronoUnit.FOREVER.getDuration());

@@ -1,5 +1,6 @@
 package ticketlock.shedlock;
 
+import static ticketlock.Quoting.quote;
 import static ticketlock.shedlock.TicketLockProvider.LOG;
 
 import java.lang.System.Logger.Level;
@@ -7,6 +8,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import ticketlock.Held;
@@ -43,17 +45,17 @@ public final class JobLock {
      * @throws IllegalStateException if this thread runs no job of a {@link TicketLockProvider}
      */
     public static JobLock current() {
-        return find(job -> true, "a lock");
+        return find(job -> true, () -> "a lock");
     }
 
     /** Is like {@link #current()}, for the lock with this name in {@code @SchedulerLock}. */
     public static JobLock current(String name) {
-        return find(job -> job.name().equals(name), "the lock " + name);
+        return find(job -> job.name().equals(name), () -> "the lock " + quote(name));
     }
 
-    private static JobLock find(Predicate<JobLock> wanted, String what) {
+    private static JobLock find(Predicate<JobLock> wanted, Supplier<String> what) {
         return OF_THREAD.get().stream().filter(job -> !job.unlocked).filter(wanted).findFirst().orElseThrow(
-                () -> new IllegalStateException("this thread runs no job under " + what + " of a TicketLockProvider"));
+                () -> new IllegalStateException("this thread runs no job under " + what.get() + " of a TicketLockProvider"));
     }
 
     /** Returns the fencing token. An extension does not change it. */
@@ -110,7 +112,7 @@ public final class JobLock {
             configuration = next;
             return true;
         } catch (LockException e) {
-            LOG.log(Level.WARNING, "cannot extend the lock of the job " + name() + ": " + e.getMessage());
+            LOG.log(Level.WARNING, "cannot extend the lock of the job " + quote(name()) + ": " + e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -131,12 +133,13 @@ public final class JobLock {
         try {
             held.releaseAfter(delayFor(configuration));
             if (outlastedOnlyShedLocksDeadline) {
-                LOG.log(Level.WARNING, "the job " + name() + " has lost its lock: it has outlasted lockAtMostFor");
+                LOG.log(Level.WARNING, "the job " + quote(name()) + " has lost its lock: it has outlasted lockAtMostFor");
             }
         } catch (LockLostException e) {
-            LOG.log(Level.WARNING, "the job " + name() + " has lost its lock, so another run may have overlapped: " + e.getMessage());
+            LOG.log(Level.WARNING, "the job " + quote(name()) + " has lost its lock, so another run may have overlapped: "
+                    + e.getMessage());
         } catch (ServerTooOldException e) { // only an extension can have asked for a delay
-            LOG.log(Level.WARNING, "the job " + name() + " stays locked until lockAtMostFor ends: " + e.getMessage());
+            LOG.log(Level.WARNING, "the job " + quote(name()) + " stays locked until lockAtMostFor ends: " + e.getMessage());
         }
     }
 

@@ -1,5 +1,7 @@
 package ticketlock.shedlock;
 
+import static ticketlock.Quoting.quote;
+
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -42,7 +44,7 @@ final class Term implements SimpleLock {
 
     private void useUp() {
         if (usedUp.getAndSet(true)) {
-            throw new IllegalStateException("the lock " + job.name() + " has already been unlocked or extended");
+            throw new IllegalStateException("the lock " + quote(job.name()) + " has already been unlocked or extended");
         }
     }
 }

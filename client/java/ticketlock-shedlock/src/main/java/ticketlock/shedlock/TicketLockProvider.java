@@ -1,5 +1,7 @@
 package ticketlock.shedlock;
 
+import static ticketlock.Quoting.quote;
+
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
@@ -71,7 +73,7 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
             }
             Duration took = since(began);
             if (mayRepeatTick(took, configuration.getLockAtLeastFor())) {
-                LOG.log(Level.WARNING, "skipping the job " + name + ": getting its lock took " + took.toMillis()
+                LOG.log(Level.WARNING, "skipping the job " + quote(name) + ": getting its lock took " + took.toMillis()
                         + " ms, so another host may have run it already");
                 held.get().releaseAfter(Duration.ZERO);
                 return Optional.empty();
@@ -81,9 +83,9 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
             return Optional.of(new Term(job));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new LockException("interrupted while locking the job " + name, e);
+            throw new LockException("interrupted while locking the job " + quote(name), e);
         } catch (ticketlock.LockException e) {
-            throw new LockException("cannot lock the job " + name + ": " + e.getMessage(), e);
+            throw new LockException("cannot lock the job " + quote(name) + ": " + e.getMessage(), e);
         }
     }
 

@@ -184,8 +184,20 @@ class TicketLockProviderTest {
         var outage = CompletableFuture.runAsync(server::restart, CompletableFuture.delayedExecutor(2, TimeUnit.SECONDS));
         assertTrue(provider.lock(configuration("job", HOUR, ofSeconds(1))).isEmpty());
         outage.join();
-        assertWarned("skipping the job");
+        assertWarned("skipping the job \"job\"");
         lock(HOUR, ZERO).unlock();
+    }
+
+    @Test
+    void messagesEscapeTheName() {
+        String name = "a\nb";
+        String quoted = "\"a\\nb\"";
+        SimpleLock lock = provider.lock(configuration(name, HOUR, ZERO)).orElseThrow();
+        server.forceRelease(TicketLockProvider.keyFor(name));
+        lock.unlock();
+        assertWarned("the job " + quoted + " has lost its lock");
+        assertTrue(assertThrows(IllegalStateException.class, lock::unlock).getMessage().contains(quoted));
+        assertTrue(assertThrows(IllegalStateException.class, () -> JobLock.current(name)).getMessage().contains(quoted));
     }
 
     private static LockConfiguration configuration(String name, Duration atMost, Duration atLeast) {

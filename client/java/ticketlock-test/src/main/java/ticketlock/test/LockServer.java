@@ -1,5 +1,7 @@
 package ticketlock.test;
 
+import static ticketlock.Quoting.quote;
+
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -78,12 +80,12 @@ public final class LockServer implements AutoCloseable {
      */
     public synchronized void forceRelease(String key) {
         if (process == null) {
-            throw new IllegalStateException("cannot release " + key + ": the server is stopped");
+            throw new IllegalStateException("cannot release " + quote(key) + ": the server is stopped");
         }
         try {
             new OperatorRoutes(process.httpPort()).forceRelease(key);
         } catch (IOException e) {
-            throw new IllegalStateException("cannot release " + key + ": " + e.getMessage(), e);
+            throw new IllegalStateException("cannot release " + quote(key) + ": " + e.getMessage(), e);
         }
         relay.breakConnections();
     }

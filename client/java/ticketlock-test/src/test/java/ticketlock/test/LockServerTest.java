@@ -36,6 +36,7 @@ class LockServerTest {
             }
             bystander.close();
             assertFails("nobody holds it", () -> server.forceRelease(key));
+            assertFails("cannot release \"a\\tb\"", () -> server.forceRelease("a\tb"));
         }
     }
 

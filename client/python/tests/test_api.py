@@ -59,7 +59,15 @@ class Decorator(ServerCase):
         async def async_generator():
             yield
 
-        for function in generator, async_generator:
+        class Rows:
+            def __call__(self):
+                yield
+
+        class AsyncRows:
+            async def __call__(self):
+                yield
+
+        for function in generator, async_generator, functools.partial(generator), Rows(), AsyncRows():
             self.assertRaisesRegex(TypeError, "generator", self.lock(), function)
         self.assertRaisesRegex(TypeError, "coroutine", self.lock()(lambda: asyncio.sleep(0)))
         self.assertRaisesRegex(TypeError, "to decorate", lock, generator)
@@ -79,6 +87,18 @@ class Decorator(ServerCase):
             self.assertRaisesRegex(TypeError, "generator", self.lock()(function))
         self.assertEqual(self.lock()(wrap(generator, list))(), [1])
         self.assertEqual(list(self.lock()(lambda: generator())()), [1])
+
+        def run_in_coroutine(function):
+            @self.lock()
+            @functools.wraps(function)
+            async def wrapper():
+                return function()
+
+            return asyncio.run(wrapper())
+
+        for function in *managers, generator, async_generator:
+            self.assertRaisesRegex(TypeError, "generator", run_in_coroutine, function)
+        self.assertEqual(run_in_coroutine(wrap(generator, list)), [1])
 
     def test_the_environment_is_read_by_the_first_call_after_a_reset(self):
         self.addCleanup(reset_default_client)

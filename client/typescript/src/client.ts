@@ -1,3 +1,4 @@
+import { types } from "node:util";
 import { acquire } from "./acquisition.js";
 import { checkClientOptions, checkWish } from "./arguments.js";
 import { Credentials } from "./credentials.js";
@@ -9,6 +10,7 @@ import type { Lease } from "./lease.js";
 import { Log } from "./log.js";
 import type { ClientOptions, Keys, LockOptions } from "./options.js";
 import { Pool } from "./pool.js";
+import { quote } from "./quoting.js";
 import { parseServers } from "./servers.js";
 
 /** What to do while a lock is held. */
@@ -18,12 +20,21 @@ function isPromiseLike<Result>(value: Result | PromiseLike<Result>): value is Pr
   return typeof (value as Partial<PromiseLike<Result>> | null | undefined)?.then === "function";
 }
 
+const GENERATOR_ADVICE = "run the loop over the generator inside the work, or use acquire inside the generator";
+
+/** Unlike `types.isGeneratorFunction`, the tag also reveals a bound function. */
+function isGeneratorFunction(work: object): boolean {
+  const tag = (work as { [Symbol.toStringTag]?: unknown })[Symbol.toStringTag];
+  return tag === "GeneratorFunction" || tag === "AsyncGeneratorFunction";
+}
+
 /**
  * Takes locks from one server or cluster. Make one for the process or worker thread, and share it. It connects at the
  * first call, and keeps the process alive only while it waits for, holds or releases a lock.
  */
 export class Client implements AsyncDisposable {
   readonly #pool: Pool;
+  #warnedOfGenerator = false;
 
   /**
    * `addresses` are HOST:PORT, in an array or separated by commas. For a cluster, list all members. Pass `[]` to use
@@ -49,7 +60,8 @@ export class Client implements AsyncDisposable {
 
   /**
    * Acquires a lock, renews it while `work` runs, releases it, and returns the result of `work`. Locks are not
-   * re-entrant: a second call for the same key waits for the first.
+   * re-entrant: a second call for the same key waits for the first. A generator function is refused with `TypeError`,
+   * because its body would run only after the release.
    *
    * It rejects with `LockHeldError` if the key stays held for the whole wait, and with `UnavailableError` if no server
    * has answered six seconds after that. If the lock is lost before `work` has returned, it rejects with
@@ -61,6 +73,9 @@ export class Client implements AsyncDisposable {
     const [options, work] = typeof second === "function" && third === undefined ? [{}, second] : [second as LockOptions, third];
     if (typeof work !== "function") {
       throw new TypeError("the last argument of withLock must be a function");
+    }
+    if (isGeneratorFunction(work)) {
+      throw new TypeError(`withLock cannot take a generator function, whose body would run after the release: ${GENERATOR_ADVICE}`);
     }
     const lease = await acquire(this.#pool, checkWish(keys, options));
     while (!this.#mayStart(lease, options)) {
@@ -80,6 +95,11 @@ export class Client implements AsyncDisposable {
     const { loss } = lease;
     if (loss) {
       throw loss;
+    }
+    // This is no error, since the generator may only hand out what the work has read under the lock.
+    if (!this.#warnedOfGenerator && typeof result === "object" && types.isGeneratorObject(result)) {
+      this.#warnedOfGenerator = true;
+      this.#pool.log.warn(`the work under ${quote(lease.key)} has returned a generator, which runs without the lock: ${GENERATOR_ADVICE}`);
     }
     return result;
   }

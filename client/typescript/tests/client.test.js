@@ -6,7 +6,9 @@ const { connect, createServer, Socket } = require("node:net");
 const { tmpdir } = require("node:os");
 const { join } = require("node:path");
 const { test } = require("node:test");
+const { setImmediate } = require("node:timers/promises");
 const { inspect } = require("node:util");
+const { runInNewContext } = require("node:vm");
 const { Client, LockHeldError, LockLostError } = require("ticketlock");
 const { aborted, block, isFree, start, until } = require("./helpers.js");
 
@@ -139,6 +141,33 @@ test("messages escape whatever cannot be printed in a key or a note", async (t) 
   await held.release();
   assert.throws(() => held.check(), mentions(escaped));
   await assert.rejects(server.forceRelease(key), mentions(escaped));
+});
+
+test("a generator function is refused before anything is locked", async () => {
+  const client = new Client("127.0.0.1:1");
+  await client.close(); // so that an acquire would fail with another error
+  const generators = [function* () {}, async function* () {}, ...runInNewContext("[function* () {}, async function* () {}]")];
+  for (const work of generators.flatMap((each) => [each, each.bind(null)])) {
+    await assert.rejects(client.withLock("k", work), { name: "TypeError", message: /generator/ });
+    await assert.rejects(client.withLock("k", {}, work), { name: "TypeError", message: /generator/ });
+  }
+});
+
+test("a generator that the work returns is passed on, with one warning", async (t) => {
+  const { server } = await start(t);
+  for (const generate of [function* () {}, async function* () {}]) {
+    const generator = generate();
+    for (const work of [() => generator, async () => generator]) {
+      const warn = t.mock.fn();
+      const client = server.client({ logger: { warn } });
+      await client.withLock("other", () => [generator].values());
+      assert.equal(await client.withLock("k", work), generator);
+      await client.withLock("k", work);
+      await setImmediate(); // warnings are delivered in the same way
+      assert.equal(warn.mock.callCount(), 1);
+      assert.match(warn.mock.calls[0].arguments[0], /"k" has returned a generator/);
+    }
+  }
 });
 
 test("a logger that throws costs nothing", async (t) => {

@@ -170,6 +170,11 @@ class Lock:
         # Another decorator may run the generator to its end, or hand it on, as @contextmanager does.
         wraps_generator = _is_generator_function(inspect.unwrap(function))
 
+        def covered(result: Any) -> Any:
+            if wraps_generator and isinstance(result, _RUNS_LATER):
+                raise TypeError(no_generator)
+            return result
+
         def locked(*args: Any, **kwargs: Any) -> Any:
             with Lock(claim, client) as held:
                 outer = _decorating.set(held)
@@ -180,17 +185,16 @@ class Lock:
             if inspect.iscoroutine(result):
                 result.close()
                 raise TypeError(f"{claim} would not cover the coroutine that {function!r} returns: use `async def`")
-            if wraps_generator and isinstance(result, _RUNS_LATER):
-                raise TypeError(no_generator)
-            return result
+            return covered(result)
 
         async def locked_async(*args: Any, **kwargs: Any) -> Any:
             async with Lock(claim, client) as held:
                 outer = _decorating.set(held)
                 try:
-                    return await function(*args, **kwargs)
+                    result = await function(*args, **kwargs)
                 finally:
                     _decorating.reset(outer)
+            return covered(result)
 
         asynchronous = inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(type(function).__call__)
         return cast(Function, functools.wraps(function)(locked_async if asynchronous else locked))
@@ -346,7 +350,8 @@ class Lock:
 
 
 def _is_generator_function(function: object) -> bool:
-    return inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
+    called = function, type(function).__call__
+    return any(inspect.isgeneratorfunction(each) or inspect.isasyncgenfunction(each) for each in called)
 
 
 def _start_callback(thread: threading.Thread, claim: Claim, hold: Hold) -> None:

@@ -125,6 +125,31 @@ func TestEveryWayOfGoingWithoutAKeyIsRecorded(t *testing.T) {
 	n.wantRefusals(t, "l", "set 1x too many waiters after 0s: held holder")
 }
 
+func TestGoingWithoutAKeyForLackOfTokensIsRecorded(t *testing.T) {
+	n := newNight(func(s *Settings) { s.TokenSeed = TokenMax - 1 })
+	n.pass(GracePeriod)
+	last := n.try("a:1", "holder", "k")
+	n.ask("b:1", "waiter", Request{Limit: 1, WaitMillis: 5000}, "k")
+	n.pass(second)
+	n.release("k", last)
+	n.try("c:1", "try", "k")
+	n.wantRefusals(t, "k", "try 1x no token left after 0s:", "waiter 1x no token left after 1s:")
+}
+
+// Otherwise the table would go on saving each record that changes, for a reader who has left.
+func TestAClosedSnapshotSavesNoMoreRecords(t *testing.T) {
+	n := newNight(nil)
+	n.try("a:1", "holder", "k")
+	n.try("b:1", "try", "k")
+	snapshot := n.Snapshot()
+	saved := snapshot.history[refusalShelf].overlay
+	snapshot.Close()
+	n.try("b:1", "try", "k") // changes the count in the first refusal
+	if _, _, found := saved.Min(); found {
+		t.Error("a record was saved for the snapshot")
+	}
+}
+
 func TestARefusalNamesWhatWasInTheWay(t *testing.T) {
 	n := newNight(nil)
 	first := n.ask("a:1", "reader 1", Request{}, "doc")

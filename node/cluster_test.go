@@ -2,6 +2,7 @@ package node
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"ticketing/consensus"
@@ -158,6 +159,28 @@ func TestFollowerRedirectsToTheListenerOfTheSameKind(t *testing.T) {
 	a := addressesAt(leader.id())
 	f.expect(plain, "M "+a.Client)
 	f.expect(secure, "M "+a.TLS)
+}
+
+// A client that speaks TLS is sent to the leader's client address only if that speaks TLS too, and
+// the leader has no address for TLS.
+func TestRedirectsOverTLSNameAnAddressThatSpeaksIt(t *testing.T) {
+	for _, c := range []struct {
+		hasTLSAddress, tlsOnClientPort bool
+		want                           string // the port; "" for no address
+	}{{true, false, ":2"}, {true, true, ":2"}, {false, true, ":1"}, {false, false, ""}} {
+		tr := newTrio(t, func(cfg *Config) {
+			cfg.TLSOnClientPort = c.tlsOnClientPort
+			if !c.hasTLSAddress {
+				for i := range cfg.Consensus.List.Members {
+					cfg.Consensus.List.Members[i].TLS = ""
+				}
+			}
+		})
+		view := tr.follower(tr.leader(nil)).node.view()
+		if got := strings.TrimLeft(view.LeaderAddress.TLS, "abc"); view.Leader == 0 || got != c.want {
+			t.Errorf("%+v: the leader, node %d, is at %+v", c, view.Leader, view.LeaderAddress)
+		}
+	}
 }
 
 func TestADrainingLeaderAnswersThenHandsOver(t *testing.T) {

@@ -22,7 +22,6 @@ type command struct {
 	attempt     int  // a paused leader handles only the last
 	ended       bool
 	waitingFor  string
-	lastAsked   *host
 	arrivedAt   process // whose clock gave request.Arrived
 }
 
@@ -86,12 +85,9 @@ func (c *command) repeat() {
 
 func (c *command) send() {
 	h := c.findLeader()
-	// The server plans a new request in a round of its own. So one that arrives during a pause is
-	// carried out only after the node has read its clock, and may have found that it is deposed.
-	if h == nil || h.paused && h != c.lastAsked {
+	if h == nil {
 		return
 	}
-	c.lastAsked = h
 	c.attempt++
 	attempt := c.attempt
 	h.deliver(h.life, func() {

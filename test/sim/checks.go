@@ -337,7 +337,11 @@ func (c *checks) late(o *op) {
 // held: a client has got a grant and may believe in it.
 func (c *checks) held(h *heldLock) { c.holders.held(c.sim, h) }
 
-// settling is how long the cluster gets to recover after healing.
+// settling is how long the cluster gets to recover from one disturbance on a sound network.
 const settling = 5 * second
 
-func (c *checks) calmFrom() int64 { return int64(c.sim.params.Duration + settling) }
+// aftermath is how long it gets after healing. The faults leave slow messages behind, which hold up
+// their links, and after a large message a member waits ten seconds before it gives up a silent connection.
+const aftermath = 10*second + settling
+
+func (c *checks) calmFrom() int64 { return int64(c.sim.params.Duration + aftermath) }

@@ -2,13 +2,6 @@ package sim
 
 import "ticketing/consensus"
 
-// After a message of bulkBytes or more, members may wait bulkIntervals ping intervals before
-// they give up a silent connection, as docs/internals/CONSENSUS.md says.
-const (
-	bulkBytes     = 64 << 10
-	bulkIntervals = 20
-)
-
 // link is one direction between two members.
 type link struct {
 	cuts    int  // nothing gets through while there are any
@@ -22,8 +15,6 @@ type link struct {
 	said    *consensus.Hello // what the sender has said on it last; nil: there is none
 	silent  bool             // the connection swallows what is sent; only a new one helps
 	helloAt Time             // when the last hello arrives
-
-	bulkUntil Time // the sender may put up with silence until then, because of a large message
 }
 
 // network carries messages between members.
@@ -40,7 +31,6 @@ func (n *network) send(from *host, s *consensus.Send) {
 		return
 	}
 	l := n.link(from, to)
-	n.noteBulk(l, &s.Message)
 	if l.said == nil || l.silent {
 		return
 	}
@@ -71,18 +61,8 @@ func (n *network) carry(from, to *host, s *consensus.Send) {
 		if l.cuts > 0 || l.breaks != breaks || n.sim.params.Network.Ordered && l.conn != conn {
 			return
 		}
-		to.deliver(to.life, func() {
-			n.noteBulk(n.link(to, from), &m)
-			to.handleMessage(from, as, &m)
-		})
+		to.deliver(to.life, func() { to.handleMessage(from, as, &m) })
 	})
-}
-
-// noteBulk is called when the sender of l has sent m to its receiver, or has got m from there.
-func (n *network) noteBulk(l *link, m *consensus.Message) {
-	if m.Size() >= bulkBytes {
-		l.bulkUntil = n.sim.now + bulkIntervals*n.sim.params.PingInterval
-	}
 }
 
 // delay draws how long a message takes that is sent now.
@@ -131,7 +111,7 @@ func (n *network) cut(apart func(from, to *host) bool) (heal func()) {
 }
 
 // silence makes the open connections on the chosen links swallow everything. Not
-// even heal mends them: the members have to. The one exception is endPermittedSilence.
+// even heal mends them: the members have to.
 func (n *network) silence(chosen func(from, to *host) bool) {
 	n.each(func(from, to *host, l *link) {
 		l.silent = l.silent || l.said != nil && chosen(from, to)
@@ -143,24 +123,11 @@ func (n *network) silence(chosen func(from, to *host) bool) {
 // begins: nothing that comes later may stay behind the clog.
 func (n *network) heal() {
 	n.each(func(from, to *host, l *link) {
-		// A slow message or hello holds up all behind it, and must not cut a member off in the calm.
-		heldUp := l.last > n.sim.now+settling/2
-		clogged := l.clogged > n.sim.now || heldUp
-		*l = link{last: l.last, breaks: l.breaks, conn: l.conn, said: l.said, helloAt: l.helloAt, silent: l.silent, bulkUntil: l.bulkUntil}
+		clogged := l.clogged > n.sim.now
+		*l = link{last: l.last, breaks: l.breaks, conn: l.conn, said: l.said, helloAt: l.helloAt, silent: l.silent}
 		if clogged {
 			l.breaks++
 			l.last, l.helloAt = n.sim.now, n.sim.now
-			from.redial(to, l.conn)
-		}
-	})
-	n.sim.after(settling/2, n.endPermittedSilence)
-}
-
-// endPermittedSilence ends the silent connections that a member may keep after the faults because
-// of a large message. All others it should have given up by now.
-func (n *network) endPermittedSilence() {
-	n.each(func(from, to *host, l *link) {
-		if l.silent && l.bulkUntil > n.sim.params.Duration {
 			from.redial(to, l.conn)
 		}
 	})

@@ -127,7 +127,7 @@ type FaultParams struct {
 const (
 	runClients  = 8
 	runDuration = 60 * second
-	runCalm     = 15 * second
+	runCalm     = aftermath + 10*second
 	runRest     = 20 * second
 	restsMax    = 10 // times that long, where a member still makes progress
 	runRequests = 2000

@@ -42,7 +42,7 @@ func drawSharing(r rng, p *Params) {
 	}
 	if r.chance(0.25) {
 		p.Failovers, p.Rolling, p.BareMajority = 4, false, false
-		p.Duration, p.Calm = 30*second, settling+Time(p.Failovers-1)*failoverInterval+retryTime
+		p.Duration, p.Calm = 30*second, aftermath+Time(p.Failovers-1)*failoverInterval+retryTime
 	}
 	if r.chance(0.5) {
 		p.Fault.Depose = r.span(2*second, 15*second)

@@ -47,7 +47,7 @@ func quietRun(seed uint64, members int, healAt Time, changes ChangeParams) *Simu
 		}
 		p.Network, p.RoundDelay, p.SyncSpike = NetworkParams{Delay: millisecond, Ordered: true}, millisecond, 0
 		p.RealStore, p.Rolling, p.BareMajority, p.Failovers, p.UpgradeDelay = false, false, false, 0, 0
-		p.Calm = 15 * second
+		p.Calm = runCalm
 	}})
 }
 
@@ -61,7 +61,7 @@ func leaderStopsWhileRaisingBallot(seed uint64) *Failure {
 	var leader *host
 	stage := func(then func()) *Simulation {
 		sim := quietCluster(seed, second)
-		sim.at(7*second, func() {
+		sim.at(second+aftermath+second, func() {
 			leader = sim.leader()
 			sim.wipe(sim.follower(), fault{})
 			then()

@@ -320,7 +320,7 @@ func (sim *Simulation) rollingRestart() {
 		return
 	}
 	for i, h := range sim.members() {
-		sim.after(settling+Time(i)*rollingPause, h.stop)
+		sim.after(aftermath+Time(i)*rollingPause, h.stop)
 	}
 }
 
@@ -330,7 +330,7 @@ const rollingPause = 2 * second
 // failOver kills or stops the leader again and again, with no other fault.
 func (sim *Simulation) failOver() {
 	for i := range sim.params.Failovers {
-		sim.after(settling+Time(i)*failoverInterval, func() {
+		sim.after(aftermath+Time(i)*failoverInterval, func() {
 			switch h := sim.leader(); {
 			case h == nil:
 			case sim.faultRand.chance(0.5):

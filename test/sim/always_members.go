@@ -81,8 +81,8 @@ func (a *alwaysMembers) started(h *host, process uint64) {
 	}
 }
 
-// heard is called when h accepts a message that was sent under the hello as.
-func (a *alwaysMembers) heard(h *host, as *consensus.Hello) {
+// heard is called when h accepts m, which was sent under the hello as.
+func (a *alwaysMembers) heard(h *host, as *consensus.Hello, m *consensus.Message) {
 	if h.onCopy && !h.reverted {
 		checkMembers.failf("%v runs on a copy of its store, but accepted a message that n%d sent to another process", h, as.Node)
 	}
@@ -91,6 +91,9 @@ func (a *alwaysMembers) heard(h *host, as *consensus.Hello) {
 	}
 	i := a.indexOf(as.Node, as.Store)
 	if i < 0 && h.sim.checks.lists.proposedStores[as.Store] { // a pending list may name it
+		return
+	}
+	if i < 0 && isPing(m) && knowsNoStores(h) { // it can't tell another new store from a member
 		return
 	}
 	if i < 0 {
@@ -104,6 +107,15 @@ func (a *alwaysMembers) heard(h *host, as *consensus.Hello) {
 		checkMembers.failf("%v accepted a message from the old store of n%d after applying its replacement in slot %d",
 			h, as.Node, list[i+1].from)
 	}
+}
+
+// isPing reports whether m is a ping or its answer.
+func isPing(m *consensus.Message) bool { return m.Ballot.Round == 0 }
+
+// knowsNoStores reports whether h has not learnt yet which stores are members.
+func knowsNoStores(h *host) bool {
+	hello, _ := h.node.Hello()
+	return hello.Newest == "" && hello.Stores == [consensus.MaxMembers]consensus.StoreID{}
 }
 
 // recorded is called when h has made its record of the other members durable.
@@ -121,7 +133,7 @@ func (a *alwaysMembers) recorded(h *host) {
 
 // copySends is called when a process on a copy sends m.
 func (a *alwaysMembers) copySends(h *host, m *consensus.Message) {
-	if isPing := m.Ballot.Round == 0; h.reverted && !isPing {
+	if h.reverted && !isPing(m) {
 		checkMembers.failf("%v takes part although its disk was reverted: it sends %v", h, (*message)(m))
 	}
 }

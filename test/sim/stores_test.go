@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 
 	"ticketing/lock"
@@ -27,5 +28,21 @@ func TestAStoreThatIsReplacedLateDisturbsNoCalm(t *testing.T) {
 				t.Errorf("rules %d, seed %d: %v", rules, seed, f)
 			}
 		}
+	}
+}
+
+// Two founders lose their stores, and the new ones meet each other before any member. Neither
+// knows yet which stores are members, so they are right to answer each other's pings.
+func TestTwoNewStoresMayPingEachOther(t *testing.T) {
+	sim := quietRun(*firstSeed, 5, 10*second, ChangeParams{})
+	sim.at(3*second, func() {
+		lost := slices.DeleteFunc(slices.Clone(sim.hosts), (*host).leads)[:2]
+		sim.network.cut(func(from, to *host) bool { return slices.Contains(lost, from) != slices.Contains(lost, to) })
+		for _, h := range lost {
+			sim.wipe(h, fault{pick: uint64(5*second) << 8})
+		}
+	})
+	if f := sim.run(); f != nil {
+		t.Errorf("seed %d: %v", *firstSeed, f)
 	}
 }

@@ -12,10 +12,9 @@ override GOFLAGS += -trimpath
 export GOFLAGS
 # By default each process with the race detector sleeps for a second before it exits.
 export GORACE := atexit_sleep_ms=0
-VERSION     := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
-# Only a VERSION from the command line is tagged.
+# Only a VERSION from the command line is stamped or tagged. Otherwise the programs know their own.
 RELEASE     := $(if $(filter command,$(origin VERSION)),$(VERSION))
-LDFLAGS     := -X ticketing/cmd/internal/build.version=$(VERSION)
+LDFLAGS     := -X ticketing/cmd/internal/build.version=$(RELEASE)
 PROGRAMS    := ./cmd/...
 TEMP_DIR    := TMPDIR="$$(.ci/temp-dir)"
 # More packages and more tests at a time than processors, since many tests mostly wait. Go's
@@ -95,6 +94,7 @@ race-tools: need-go need-gcc ## the same for the test and benchmark tools
 
 .PHONY: compat
 compat: need-go ## check today's programs against the released ones: fixtures, upgrades and downgrades
+	@.ci/install node=nodejs npm javac=default-jdk-headless mvn=maven
 	$(TEST) -count=1 -tags compat ./test/compat
 	$(TEST) -count=1 -tags compat -run AmongReleases ./test/membership
 

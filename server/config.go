@@ -15,6 +15,7 @@ import (
 	"ticketing/internal/logqueue"
 	"ticketing/internal/memberlist"
 	"ticketing/internal/proxied"
+	"ticketing/internal/release"
 	"ticketing/loop"
 	"ticketing/proto/wire3"
 	"ticketing/server/internal/admin"
@@ -104,7 +105,7 @@ func DefaultConfig() Config {
 		MaxInflight:      65_536,
 		IOLoops:          loop.DefaultIOLoops(runtime.GOMAXPROCS(0)),
 
-		Version: "unknown",
+		Version: release.Number(),
 		Built:   time.Now(),
 		Log:     logqueue.NewLogger(logqueue.NewWriter(io.Discard), "text", slog.LevelError),
 		FS:      vfs.Default,

@@ -35,6 +35,8 @@ type flags struct {
 
 	Bank      []string   `placeholder:"FILE" help:"Tellers that move money in PostgreSQL with the shipped clients (see jepsen/bank/tellers). Implies --proxy."`
 	BankFence bank.Fence `default:"on" enum:"on,off,constant-token" placeholder:"on|off|constant-token" help:"The fence of the bank's database. A run without it, or with a constant token, must fail (default ${default})."`
+
+	Version kong.VersionFlag `env:"-" help:"Print the version."`
 }
 
 // checkCombinations rejects flags that would be ignored because of others.

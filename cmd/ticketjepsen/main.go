@@ -14,6 +14,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"ticketing/cmd/internal/build"
 	"ticketing/cmd/internal/rawargs"
 	"ticketing/jepsen"
 	"ticketing/jepsen/workload"
@@ -69,7 +70,7 @@ func parse(args []string, options ...kong.Option) (command, *kong.Context, error
 	k, err := kong.Must(&s.flags, append(options,
 		kong.Description("Run a real cluster under fault injection and check the results."),
 		kong.DefaultEnvars("TICKETJEPSEN"),
-		kong.Vars{"faults": jepsen.KindNames(), "workloads": strings.Join(workload.Names, ", ")},
+		kong.Vars{"faults": jepsen.KindNames(), "workloads": strings.Join(workload.Names, ", "), "version": build.Version()},
 		kong.Help(helpWith(sub.Model.Children)),
 	)...).Parse(args)
 	return s, k, err

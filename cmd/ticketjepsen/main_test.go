@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"ticketing/internal/release"
 	"ticketing/jepsen"
 	"ticketing/jepsen/record"
 	"ticketing/jepsen/testbed"
@@ -208,3 +209,5 @@ func TestTheOutcomeComesLast(t *testing.T) {
 		}
 	}
 }
+
+func TestVersion(t *testing.T) { expect(t, 0, release.Number(), "--version") }

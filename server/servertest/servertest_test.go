@@ -2,9 +2,11 @@ package servertest_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"runtime"
 	"strings"
 	"testing"
@@ -13,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"ticketing/client"
+	"ticketing/internal/release"
 	"ticketing/server/servertest"
 )
 
@@ -103,6 +106,19 @@ func TestThePortsOfAStoppedServerStayTaken(t *testing.T) {
 			listener.Close()
 			t.Errorf("another server could listen on %s", addr)
 		}
+	}
+}
+
+func TestStatusHasAVersionNumber(t *testing.T) {
+	t.Parallel()
+	r, err := http.Get("http://" + servertest.Start(t).HTTPAddrs()[0] + "/status")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Body.Close()
+	var status struct{ Version string }
+	if err := json.NewDecoder(r.Body).Decode(&status); err != nil || status.Version != release.Number() {
+		t.Errorf("got version %q (%v), want %s", status.Version, err, release.Number())
 	}
 }
 

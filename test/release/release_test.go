@@ -9,22 +9,32 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/internal/release"
 	"ticketing/test/need"
 )
 
 func TestVersionsFollowCommitsAndTags(t *testing.T) {
-	r := newRepository(t)
-	r.want("deploy/packaging/version", "0~git20261217113619."+r.commit())
-	r.run("git commit -q --allow-empty -m 'in the same second'; git tag not-a-release")
-	second := "0~git20261217113620." + r.commit()
+	r, number := newRepository(t), release.Number()
+	r.want("deploy/packaging/version", number+"~git20261217113619."+r.commit())
+	r.run("git commit -q --allow-empty -m 'in the same second'; git tag not-a-release; git tag v0.0.1")
+	second := number + "~git20261217113620." + r.commit()
 	r.want("deploy/packaging/version", second)
-	r.want("git tag v1.2.3; deploy/packaging/version", "1.2.3")
+	r.want("git tag v"+number+"; deploy/packaging/version", number)
 	r.want("echo >>CHANGELOG.md; deploy/packaging/version", second+"+dirty")
-	t.Run("below every release", func(t *testing.T) {
-		if err := exec.Command(need.Program(t, "dpkg"), "--compare-versions", second, "lt", "0.0.0~rc1").Run(); err != nil {
-			t.Errorf("dpkg disagrees about %s: %v", second, err)
+	t.Run("above the last release, and below the next", func(t *testing.T) {
+		for relation, other := range map[string]string{"gt": "1.2.0", "lt": number + "~rc1"} {
+			if err := exec.Command(need.Program(t, "dpkg"), "--compare-versions", second, relation, other).Run(); err != nil {
+				t.Errorf("dpkg denies %s %s %s: %v", second, relation, other, err)
+			}
 		}
 	})
+}
+
+func TestAnArchiveWithoutGitHasAVersionAndADate(t *testing.T) {
+	r := newRepository(t)
+	r.run("mkdir archive; git archive HEAD | tar -xC archive")
+	r.want("archive/deploy/packaging/version", release.Number())
+	r.want("archive/deploy/packaging/date", r.run("deploy/packaging/date"))
 }
 
 func TestReleaseMakesNotesAndTag(t *testing.T) {
@@ -37,6 +47,7 @@ func TestReleaseMakesNotesAndTag(t *testing.T) {
 	for _, version := range []string{"1.2.3", "v1.2.3", ""} { // repeating it changes nothing
 		r.run("deploy/release " + version)
 		r.want("git describe --dirty; git log --format=%s", "v1.2.3\nRelease 1.2.3\nfirst")
+		r.want("git show v1.2.3:internal/release/VERSION", "1.2.3")
 		r.want("cat dist/built", "1.2.3 amd64 arm64")
 		r.want("cat dist/wheel", "1.2.3")
 		r.want("cat dist/npm", "1.2.3")
@@ -77,12 +88,14 @@ func TestReleaseRefusesMistakes(t *testing.T) {
 	}
 }
 
-func TestGoInstallShowsTheCommit(t *testing.T) {
+func TestGoInstallShowsTheNumberAndTheCommit(t *testing.T) {
 	r := newRepository(t)
 	r.write("go.mod", "module ticketing\n\ngo 1.26.0\n")
 	r.write("cmd/show/main.go", `package main; import "ticketing/cmd/internal/build"; func main() { print(build.Version()) }`)
-	r.run("git add .; git commit -qm program; GOBIN=$PWD/bin go install -buildvcs=auto ./cmd/...")
-	r.want("bin/show", r.commit())
+	r.run("git add .; git commit -qm program")
+	const show = "GOBIN=$PWD/bin go install -buildvcs=auto ./cmd/...; bin/show"
+	r.want(show, release.Number()+"+"+r.commit())
+	r.want("rm -rf .git; "+show, release.Number())
 }
 
 func TestReleasedServerRefusesAClockBeforeItsBuild(t *testing.T) {

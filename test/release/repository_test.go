@@ -11,6 +11,13 @@ import (
 
 const projectRoot = "../.."
 
+// filesWithTheNumber are the source of the release's number, and its copies.
+var filesWithTheNumber = []string{
+	"internal/release/VERSION", "client/python/src/ticketlock/__init__.py", "client/java/pom.xml",
+	"client/typescript/package.json", "client/typescript/package-lock.json",
+	"docs/JAVA.md", "docs/PYTHON.md", "docs/SHEDLOCK.md", "docs/TYPESCRIPT.md",
+}
+
 // repository is a temporary git repository. All its commits have the same time.
 type repository struct {
 	t   *testing.T
@@ -20,7 +27,10 @@ type repository struct {
 // newRepository commits the release scripts, with stand-ins for those that compile.
 func newRepository(t *testing.T) repository {
 	r := repository{t, t.TempDir()}
-	for _, name := range []string{".gitignore", "deploy/release", "deploy/packaging/version", "cmd/internal/build/build.go"} {
+	for _, name := range append([]string{
+		".gitignore", "deploy/release", "deploy/packaging/version", "deploy/packaging/set-version", "deploy/packaging/date",
+		"cmd/internal/build/build.go", "internal/release/release.go",
+	}, filesWithTheNumber...) {
 		text, err := os.ReadFile(filepath.Join(projectRoot, name))
 		if err != nil {
 			t.Fatal(err)

@@ -14,7 +14,11 @@ func inClone(module, modified string) *debug.BuildInfo {
 	}}
 }
 
-func TestVersionIsTheStampOrTheTagOrTheCommit(t *testing.T) {
+func asModule(version string) *debug.BuildInfo {
+	return &debug.BuildInfo{Main: debug.Module{Version: version}}
+}
+
+func TestEveryBuildHasAVersionNumber(t *testing.T) {
 	const pseudo = "v0.0.0-20261217113619-8f22b58191e8"
 	for _, c := range []struct {
 		stamped string
@@ -22,14 +26,20 @@ func TestVersionIsTheStampOrTheTagOrTheCommit(t *testing.T) {
 		want    string
 	}{
 		{"1.2.3", inClone(pseudo, "false"), "1.2.3"},
-		{"", inClone(pseudo, "false"), "8f22b58"},
-		{"", inClone("(devel)", "false"), "8f22b58"},
-		{"", inClone(pseudo+"+dirty", "true"), "8f22b58+dirty"},
-		{"", inClone("v1.2.3", "false"), "1.2.3"},
-		{"", &debug.BuildInfo{Main: debug.Module{Version: "v1.2.3"}}, "1.2.3"},
-		{"", &debug.BuildInfo{Main: debug.Module{Version: "(devel)"}}, "unknown"},
+		{"", inClone(pseudo, "false"), "1.3.0+8f22b58"},
+		{"", inClone("(devel)", "false"), "1.3.0+8f22b58"},
+		{"", inClone(pseudo+"+dirty", "true"), "1.3.0+8f22b58.dirty"},
+		{"", inClone("v1.3.0", "false"), "1.3.0"},
+		{"", inClone("v1.3.0+dirty", "true"), "1.3.0+8f22b58.dirty"},
+		{"", inClone("v1.3.0-rc1", "false"), "1.3.0-rc1"},
+		{"", inClone("v1.3.0-rc1.0.20261217113619-8f22b58191e8", "false"), "1.3.0+8f22b58"},
+		{"", asModule("v1.3.0"), "1.3.0"},
+		{"", asModule("v0.0.0-20261217113619-8f22b58191e8"), "1.3.0+8f22b58"},
+		{"", asModule("v0.0.0"), "1.3.0"}, // as an application requires it beside a replace line
+		{"", asModule("(devel)"), "1.3.0"},
+		{"", &debug.BuildInfo{}, "1.3.0"},
 	} {
-		if got := versionOf(c.stamped, c.info); got != c.want {
+		if got := versionOf(c.stamped, "1.3.0", c.info); got != c.want {
 			t.Errorf("stamp %q, module %q: got %q, want %q", c.stamped, c.info.Main.Version, got, c.want)
 		}
 	}

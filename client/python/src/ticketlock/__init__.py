@@ -10,7 +10,7 @@ from ._client import Client, reset_default_client
 from ._errors import AuthFailed, Busy, Denied, Holder, LockError, LockLost, LockTimeout, Unavailable, Unsupported
 from ._lock import Lock, current_lock, lock
 
-__version__ = "1.2.0.dev0"  # deploy/packaging/wheel puts the version of its build here
+__version__ = "1.3.0"  # deploy/packaging/wheel puts the version of its build here
 
 __all__ = [
     "AuthFailed",

@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -36,7 +38,7 @@ func (r Release) Program(t testing.TB, name string) string {
 	t.Helper()
 	buildingRelease.Lock()
 	defer buildingRelease.Unlock()
-	program := filepath.Join(mustFindRoot(t), ".cache", "compat", r.Commit, name)
+	program := filepath.Join(r.cache(t), name)
 	if _, err := os.Stat(program); err == nil {
 		return program
 	}
@@ -53,22 +55,40 @@ func (r Release) Program(t testing.TB, name string) string {
 	return program
 }
 
-// Source unpacks the release into a temporary directory, and returns that.
+// Source returns a directory with the release's files. It is kept in .cache/compat, together with
+// what the release's own scripts build there, so a test must not change those files.
 func (r Release) Source(t testing.TB) string {
 	t.Helper()
-	if err := r.findCommit(); err != nil {
+	dir := filepath.Join(r.cache(t), "source")
+	if _, err := os.Stat(dir); err == nil {
+		return dir
+	}
+	if err := errors.Join(r.findCommit(), os.MkdirAll(r.cache(t), 0o755)); err != nil {
 		t.Fatal(err)
 	}
-	dir, archive := t.TempDir(), filepath.Join(t.TempDir(), "source.tar")
+	partial, err := os.MkdirTemp(r.cache(t), "source.")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(partial)
+	archive := filepath.Join(t.TempDir(), "source.tar")
 	for _, cmd := range []*exec.Cmd{
 		exec.Command("git", "-C", mustFindRoot(t), "archive", "--output", archive, r.Commit),
-		exec.Command("tar", "-C", dir, "-xf", archive),
+		exec.Command("tar", "-C", partial, "-xf", archive),
 	} {
 		if _, err := run(cmd); err != nil {
 			t.Fatal(err)
 		}
 	}
+	if err := os.Rename(partial, dir); err != nil && !errors.Is(err, fs.ErrExist) { // another test may have been faster
+		t.Fatal(err)
+	}
 	return dir
+}
+
+func (r Release) cache(t testing.TB) string {
+	t.Helper()
+	return filepath.Join(mustFindRoot(t), ".cache", "compat", r.Commit)
 }
 
 func (r Release) findCommit() error {

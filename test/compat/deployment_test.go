@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os/exec"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -57,6 +58,39 @@ func newCluster(t *testing.T, v version, flags ...string) *deployment {
 	}
 	return d
 }
+
+// newJoinedCluster starts a member of each version. They have stores of format 2.
+func newJoinedCluster(t *testing.T, versions ...version) *deployment {
+	machines, err := cluster.New(cluster.Options{Dir: t.TempDir(), Wire3: true})
+	must(t, err)
+	d, secret := &deployment{t: t}, secretFile(t)
+	var addresses []string
+	for range versions {
+		m := newMachine(t, machines)
+		d.addNode(m.Dir, "--cluster", cluster.Name, "--cluster-secret-file", secret)
+		addresses = append(addresses, m.Flag())
+	}
+	d.foundAndJoin(addresses, versions...)
+	return d
+}
+
+// foundAndJoin has the first node found a cluster, and the others join it. Each runs its version.
+func (d *deployment) foundAndJoin(addresses []string, versions ...version) {
+	t, firstPeer := d.t, strings.Split(addresses[0], ",")[1]
+	for i, n := range d.nodes {
+		args := append([]string{"join", firstPeer}, n.flags...)
+		if i == 0 {
+			args = []string{"init", "--cluster", n.flag("--cluster")}
+		}
+		succeed(t, exec.Command(versions[i].program(t, "ticketd"), append(args, "--data-dir", n.dir, "--address", addresses[i])...))
+		n.start(versions[i].server(t))
+		d.leader()
+	}
+	awaitVoters(d, len(d.nodes))
+	d.settle()
+}
+
+func (n *node) flag(name string) string { return n.flags[slices.Index(n.flags, name)+1] }
 
 func freeAddrs(t *testing.T, count int) (addrs []string) {
 	ports, err := cluster.FreePorts(count)

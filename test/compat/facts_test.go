@@ -22,6 +22,14 @@ func (f *facts) add(subject string, value any) {
 	}
 }
 
+// addLines adds the facts that an observer in another language has printed.
+func (f *facts) addLines(text []byte) {
+	for line := range strings.Lines(string(text)) {
+		subject, value, _ := strings.Cut(strings.TrimSpace(line), arrow)
+		f.add(subject, value)
+	}
+}
+
 // addJSON adds the type of every field of a JSON document.
 func (f *facts) addJSON(subject string, document []byte) {
 	var value any

@@ -43,11 +43,23 @@ var fixtures = map[string]fixture{
 	"http-rights":        {observeRights, releases(rules3)},
 	"protocol2-extended": {observeExtendedRequests, releases(rules3)},
 
+	// What came with release 1.2.0.
+	"npm":                {observeNPM, releases(rules4)},
+	"java":               {observeJava, releases(rules4)},
+	"python-rules4":      {observePythonRules4, releases(rules4)},
+	"protocol2-detailed": {observeDetailedRequests, releases(rules4)},
+	"calls-rules4":       {observeRules4Calls, releases(rules4)},
+	"membership":         {observeMembership, releases(rules4)},
+	"certs":              {observeCerts, releases(rules4)},
+
 	// The facts of a store are those of one archive, so each has one release.
 	"store-standalone":        {rules2Stores.observeStandalone, []version{rules2Stores.release}},
 	"store-members":           {rules2Stores.observeMembers, []version{rules2Stores.release}},
 	"store-rules3-standalone": {rules3Stores.observeStandalone, []version{rules3Stores.release}},
 	"store-rules3-members":    {rules3Stores.observeMembers, []version{rules3Stores.release}},
+	"store-rules4-standalone": {rules4Stores.observeStandalone, []version{rules4Stores.release}},
+	"store-rules4-members":    {rules4Stores.observeMembers, []version{rules4Stores.release}},
+	"store-rules4-joined":     {rules4Stores.observeJoined, []version{rules4Stores.release}},
 }
 
 const exceptionsFile = "testdata/exceptions.txt"

@@ -21,18 +21,19 @@ var (
 // observeFlags reads commands, flags, defaults and environment variables from --help.
 func observeFlags(t *testing.T, v version, f *facts) {
 	for _, name := range []string{"ticketd", "ticket", "ticketbench", "ticketsim", "ticketjepsen"} {
-		help := func(command ...string) string {
-			cmd := exec.Command(v.program(t, name), append(command, "--help")...)
-			cmd.Env = append(os.Environ(), "COLUMNS=10000") // one line for each flag
-			return string(output(t, "", cmd))
-		}
 		f.add(name+" with an unknown flag", run(t, exec.Command(v.program(t, name), "--no-such-flag")).end)
-		flags, commands, _ := strings.Cut(help(), "\nCommands:\n")
+		flags, commands, _ := strings.Cut(v.help(t, name), "\nCommands:\n")
 		addFlags(f, name, flags)
 		for _, m := range helpCommand.FindAllStringSubmatch(commands, -1) {
-			addFlags(f, name+" "+m[1], help(m[1]))
+			addFlags(f, name+" "+m[1], v.help(t, name, m[1]))
 		}
 	}
+}
+
+func (v version) help(t *testing.T, program string, command ...string) string {
+	cmd := exec.Command(v.program(t, program), append(command, "--help")...)
+	cmd.Env = append(os.Environ(), "COLUMNS=10000") // one line for each flag
+	return string(output(t, "", cmd))
 }
 
 // observeSimulator runs ticketsim with flags that have no effect.

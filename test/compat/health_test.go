@@ -13,13 +13,14 @@ import (
 	"ticketing/test/cluster"
 )
 
-// Released members take today's health reports for plain pings, and send none themselves.
+// Members of releases 1.0.0 and 1.1.0 take today's health reports for plain pings, and send none themselves.
 func TestStatusJudgesAMixedCluster(t *testing.T) {
 	t.Parallel()
 	current := cluster.Build(t, "ticketing/cmd/ticketd")
 	first, second := cluster.Release100.Program(t, "ticketd"), cluster.Release110.Program(t, "ticketd")
+	third := cluster.Release120.Program(t, "ticketd")
 	for name, followers := range map[string][2]string{
-		"today's followers": {current, current}, "one of 1.0.0": {current, first}, "one of each release": {first, second},
+		"today's followers": {current, current}, "one of 1.0.0": {current, first}, "1.0.0 and 1.1.0": {first, second}, "one of 1.2.0": {current, third},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -61,7 +62,7 @@ func TestStatusJudgesAMixedCluster(t *testing.T) {
 			}
 			restartFollowers("common\none\nother\n", "common\none\nother\n")
 			awaitVerdict(b, "OK: ")
-			checkDoctor(t, c.HTTP(b), followers != [2]string{current, current})
+			checkDoctor(t, c.HTTP(b), followers != [2]string{current, current}, followers[1] == first || followers[1] == second)
 			// Each follower now has a secret that only the leader accepts.
 			restartFollowers("one\ncommon\n", "other\ncommon\n")
 			awaitVerdict(leader, fmt.Sprintf("but nodes %d and %d do not reach each other", min(a, b), max(a, b)))
@@ -70,7 +71,7 @@ func TestStatusJudgesAMixedCluster(t *testing.T) {
 }
 
 // checkDoctor runs ticket doctor on a healthy cluster, in which only the versions may differ.
-func checkDoctor(t *testing.T, http string, mixed bool) {
+func checkDoctor(t *testing.T, http string, mixed, beforeRules4 bool) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "report")
 	got := run(t, exec.Command(cluster.Build(t, "ticketing/cmd/ticket"), "doctor", "--http", http, "--settle", "1m", "--report", path))
@@ -78,7 +79,7 @@ func checkDoctor(t *testing.T, http string, mixed bool) {
 	must(t, err)
 	findings := strings.Count(string(got.stdout), "\n") / 2
 	if findings > 1 || findings == 1 && !(mixed && strings.Contains(string(got.stdout), "different versions")) ||
-		strings.Contains(string(got.stderr), "runs an older release") != mixed || strings.Count(string(report), "\nticketd_keys ") != 3 {
+		strings.Contains(string(got.stderr), "runs an older release") != beforeRules4 || strings.Count(string(report), "\nticketd_keys ") != 3 {
 		t.Errorf("ticket doctor printed\n%s%s", got.stdout, got.stderr)
 	}
 }

@@ -5,6 +5,7 @@ package compat
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"slices"
@@ -14,12 +15,13 @@ import (
 	"testing"
 
 	"ticketing/test/cluster"
+	"ticketing/test/need"
 )
 
 // A cluster of a release replaces a machine, grows to five and shrinks to three. A standalone server of a
 // release grows to three, and then loses its first machine.
 func TestAnUpgradedDeploymentChangesItsMembers(t *testing.T) {
-	fromEach(t, beforeRules4, func(t *testing.T, d *deployment, released version) {
+	fromEach(t, newestInCI(beforeRules4), func(t *testing.T, d *deployment, released version) {
 		l := startLoad(d)
 		if d.cluster == nil {
 			growStandalone(l, released)
@@ -29,11 +31,42 @@ func TestAnUpgradedDeploymentChangesItsMembers(t *testing.T) {
 	})
 }
 
+// Each version founds a cluster that the other joins. The release then takes over all stores, also
+// those that today's program has created.
+func TestVersionsJoinEachOtherAndRollBack(t *testing.T) {
+	forEach(t, releases(rules4), func(t *testing.T, released version) {
+		for founder, joiner := range map[version]version{released: today, today: released} {
+			t.Run(fmt.Sprint("founded by ", founder), func(t *testing.T) {
+				t.Parallel()
+				d := newJoinedCluster(t, founder, joiner, today)
+				l := startLoad(d)
+				for _, leader := range []string{"2", "1"} {
+					changeMembers(d, "lead", leader)
+					l.check()
+				}
+				for _, v := range []version{released, today} {
+					await(t, "ticket status of "+v.Name+" to find no fault", func() bool {
+						return bytes.Contains(run(t, v.ticket(t, d.leader().Server, "status")).stdout, []byte("OK: "))
+					})
+				}
+				d.stopAll(syscall.SIGKILL)
+				d.startAll(released.server(t))
+				l.check()
+				if need.Size(false, true) {
+					roll(l, today, []int{0, 1, 2})
+					d.snapshot(l.c)
+					roll(l, released, []int{2, 1, 0})
+				}
+			})
+		}
+	})
+}
+
 func changeCluster(l *load, released version) {
 	d, t := l.deployment, l.t
 	c := d.cluster
 	first := d.nodes[0]
-	secret := first.flags[slices.Index(first.flags, "--cluster-secret-file")+1]
+	secret := first.flag("--cluster-secret-file")
 	wantJoinRefused := func() {
 		t.Helper()
 		if r := run(t, joinCommand(d, c.Machine(1).Peer, newMachine(t, c), secret)); r.end != "exit status 1" || !bytes.Contains(r.stderr, []byte("ticket upgrade")) {

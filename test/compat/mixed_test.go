@@ -19,7 +19,7 @@ import (
 func TestRollingUpgradeAndBack(t *testing.T) {
 	// In an order, 0 is the member that leads at the beginning.
 	orders := [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
-	forEachRelease(t, func(t *testing.T, released version) {
+	forEach(t, newestInCI(releases(rules2)), func(t *testing.T, released version) {
 		random := rand.New(rand.NewPCG(need.Seed(t), 0))
 		up, down := random.Perm(len(orders)), random.Perm(len(orders))
 		for i := range need.Size(1, len(orders)) {
@@ -54,12 +54,13 @@ func TestClusterOfThreeVersions(t *testing.T) {
 		d.elect(n)
 		l.check()
 	}
+	roll(l, release120, []int{1})
 }
 
 // Release 1.0.0 takes the byte order mark, quotes and space for part of the secret, and
 // later versions still send them.
 func TestMixedClusterWithASecretSavedOnWindows(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, released version) {
+	forEach(t, oldestInCI(releases(rules2)), func(t *testing.T, released version) {
 		secret := filepath.Join(t.TempDir(), "secret")
 		must(t, os.WriteFile(secret, []byte("\ufeff\"word\" \r\n"), 0o600))
 		d := newCluster(t, released, "--cluster-secret-file", secret)
@@ -91,7 +92,7 @@ func peerTLSFlags(t *testing.T, o certtest.Options) []string {
 }
 
 func TestStandaloneUpgradeAndBack(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, released version) {
+	forEach(t, newestInCI(releases(rules2)), func(t *testing.T, released version) {
 		d := newStandalone(t, t.TempDir())
 		d.startNew(released)
 		l := startLoad(d)
@@ -111,7 +112,7 @@ func TestStandaloneUpgradeAndBack(t *testing.T) {
 }
 
 func TestMemberCatchesUpFromSnapshotOfOtherVersion(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, released version) {
+	forEach(t, newestInCI(releases(rules2)), func(t *testing.T, released version) {
 		for sender, receiver := range map[version]version{released: today, today: released} {
 			t.Run(fmt.Sprintf("%s to %s", sender, receiver), func(t *testing.T) {
 				t.Parallel()
@@ -139,7 +140,7 @@ func TestMemberCatchesUpFromSnapshotOfOtherVersion(t *testing.T) {
 // A member hangs up after three election time-outs of silence, and release 1.0.0
 // sends nothing from one follower to the other.
 func TestIdleMixedClusterKeepsItsConnections(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, released version) {
+	forEach(t, oldestInCI(releases(rules2)), func(t *testing.T, released version) {
 		d := newCluster(t, released)
 		for i, v := range []version{released, today, today} {
 			d.nodes[i].start(v.server(t))

@@ -1,8 +1,11 @@
 """Prints the facts of the package ticketlock for python_test.go, one "subject => value" a line."""
 
 import asyncio
+import importlib
 import inspect
+import sys
 from collections.abc import Callable
+from unittest import mock
 
 import ticketlock
 from ticketlock import Client, lock
@@ -80,5 +83,38 @@ def observe_use() -> None:
     fact("a wrong secret", outcome(lambda: lock("a", client=Client(secret="wrong"))))
 
 
-observe_api()
-observe_use()
+def observe_refusal() -> None:
+    with lock("job", note="first", at_least=3600):
+        pass
+    try:
+        with lock("job", wait=0):
+            fact("a key within at_least", "granted")
+    except ticketlock.LockTimeout as error:
+        for name, value in (("LockTimeout", error), ("Holder", error.holder)):
+            for attribute in dir(value):
+                if not attribute.startswith("_") and not hasattr(Exception, attribute):
+                    fact(f"{name}.{attribute}", type(getattr(value, attribute)).__name__)
+
+
+def observe_plugin() -> None:
+    """A stand-in for pytest, which need not be installed, collects the fixtures."""
+
+    def fixture(function: Callable[..., object] | None = None, **_: object) -> object:
+        if function is None:
+            return fixture
+        if not function.__name__.startswith("_"):
+            fact(f"pytest fixture {function.__name__}", "defined")
+        return function
+
+    sys.modules["pytest"] = mock.MagicMock(fixture=fixture)
+    plugin = importlib.import_module("pytest_ticketlock")
+    for name in plugin.__all__:
+        observe_class(f"pytest_ticketlock.{name}", getattr(plugin, name))
+
+
+if "--rules4" in sys.argv:
+    observe_refusal()
+    observe_plugin()
+else:
+    observe_api()
+    observe_use()

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"ticketing/test/cluster"
+	"ticketing/test/need"
 )
 
 const repositoryRoot = "../.."
@@ -48,6 +49,10 @@ func releases(rules int) (all []version) {
 
 // beforeRules4 are the releases whose stores have a switch ahead of them, and whose members cannot change.
 var beforeRules4 = []version{release100, release110}
+
+// oldestInCI and newestInCI keep CI short. They choose one version for a slow test, unless NIGHTLY=1.
+func oldestInCI(all []version) []version { return need.Size(all[:1], all) }
+func newestInCI(all []version) []version { return need.Size(all[len(all)-1:], all) }
 
 // forEachRelease runs test once for each release, in parallel.
 func forEachRelease(t *testing.T, test func(t *testing.T, released version)) {
@@ -95,7 +100,7 @@ func output(t *testing.T, dir string, cmd *exec.Cmd) []byte {
 	cmd.Dir, cmd.Stderr = dir, &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("%v: %v\n%s", cmd, err, &stderr)
+		t.Fatalf("%v: %v\n%s%s", cmd, err, out, &stderr)
 	}
 	return out
 }

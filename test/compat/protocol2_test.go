@@ -10,6 +10,9 @@ import (
 	"testing"
 )
 
+// refusalHeaderBytes is the size of the fields of an H frame.
+const refusalHeaderBytes = 8 + 1 + 4 + 8 + 4
+
 func observeProtocol2(t *testing.T, v version, f *facts) {
 	s := v.serveInMemory(t, "--auth-token-file", secretFile(t), "--max-waiters-per-key", "1")
 	c := connect2(t, s.Addr, secret)
@@ -54,7 +57,7 @@ func connect2(t *testing.T, addr, secret string) *wire {
 }
 
 func readFrame2(w *wire) string {
-	headerBytes := map[string]int{"A": 16, "T": 8, "B": 8, "R": 8, "N": 8, "K": 8, "W": 8}
+	headerBytes := map[string]int{"A": 16, "T": 8, "B": 8, "R": 8, "N": 8, "K": 8, "W": 8, "H": refusalHeaderBytes}
 	op := w.read(1)
 	for ctx := patiently(w.t); op == "\n"; op = w.read(1) {
 		if ctx.Err() != nil {

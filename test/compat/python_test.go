@@ -7,23 +7,24 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 )
 
 // observePython notes the API of the package ticketlock, and what it does with a server.
 func observePython(t *testing.T, v version, f *facts) { observePythonWith(t, v, v, f) }
 
-func observePythonWith(t *testing.T, v, server version, f *facts) {
+// observePythonRules4 notes the pytest plugin, and what the package does with rules 4.
+func observePythonRules4(t *testing.T, v version, f *facts) {
+	observePythonWith(t, v, v, f, "--rules4")
+}
+
+func observePythonWith(t *testing.T, v, server version, f *facts, args ...string) {
 	file := secretFile(t)
 	s := server.serveRules3(t, "--auth-token-file", file)
-	cmd := exec.CommandContext(patiently(t), "python3", "-B", "observe_python.py")
+	cmd := exec.CommandContext(patiently(t), "python3", append([]string{"-B", "observe_python.py"}, args...)...)
 	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(v.source(t), "client", "python", "src"),
 		"TICKET_ADDR="+s.Addr, "TICKET_AUTH_TOKEN_FILE="+file)
-	for line := range strings.Lines(string(output(t, "", cmd))) {
-		subject, value, _ := strings.Cut(strings.TrimSpace(line), arrow)
-		f.add(subject, value)
-	}
+	f.addLines(output(t, "", cmd))
 }
 
 // An application's package is upgraded before the servers, or after them.

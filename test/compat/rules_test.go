@@ -74,7 +74,7 @@ func TestReleaseCanTakeOverBeforeTheSwitch(t *testing.T) {
 }
 
 func TestUpgradeCommandSwitches(t *testing.T) {
-	fromEach(t, beforeRules4, func(t *testing.T, d *deployment, released version) {
+	fromEach(t, newestInCI(beforeRules4), func(t *testing.T, d *deployment, released version) {
 		l := startLoad(d)
 		d.startAll(today.server(t, "--stay-on-version"))
 		wantSwitchPending(d, released)
@@ -148,7 +148,7 @@ func TestAutomaticSwitchWaitsForLastNodeAndDelay(t *testing.T) {
 }
 
 func TestUpgradeIsRefusedWhileAMemberIsDownOrOld(t *testing.T) {
-	forEach(t, beforeRules4, func(t *testing.T, released version) {
+	forEach(t, oldestInCI(beforeRules4), func(t *testing.T, released version) {
 		d := newCluster(t, released)
 		d.startNew(released)
 		l, odd := startLoad(d), d.nodes[2]
@@ -175,11 +175,16 @@ func TestNewStoreStartsWithNewestRules(t *testing.T) {
 		for _, released := range beforeRules4 {
 			wantReleaseRefusesStores(d, released)
 		}
+		l := startLoad(d)
+		for _, released := range releases(today.Rules) { // these can take over at any time
+			d.startAll(released.server(t))
+			l.check()
+		}
 	})
 }
 
 func TestNewClusterWithAnOldMemberStartsWithOldRules(t *testing.T) {
-	forEach(t, beforeRules4, func(t *testing.T, released version) {
+	forEach(t, newestInCI(beforeRules4), func(t *testing.T, released version) {
 		d := newCluster(t, released)
 		d.nodes[0].start(today.server(t))
 		d.nodes[1].start(today.server(t))

@@ -17,7 +17,7 @@ var rules3Stores = recordedStores{release110, "store-rules3", fillRules3Table, o
 var requestNumbers = map[string]uint64{"snapshot": 1001, "log": 1002}
 
 func fillRules3Table(d *deployment, c *client.Client, part string) {
-	awaitRules(d, rules3)
+	await(d.t, "rules 3", func() bool { return d.leader().status().Rules.Active >= rules3 })
 	t, leader := d.t, d.leader()
 	acquire := func(key string, options ...client.AcquireOption) *client.Lock {
 		options = append([]client.AcquireOption{client.WithLease(10 * time.Hour), client.WithNote("note of " + key)}, options...)

@@ -23,10 +23,14 @@ import (
 // so these are on a loopback address and ports that nothing else uses.
 func fixtureAddr(number, kind int) string { return fmt.Sprint("127.82.25.8:", 18200+10*number+kind) }
 
+// fixtureAddress is a member's --address.
+func fixtureAddress(n int) string {
+	return fmt.Sprintf("%s,%s,http=%s,wire3=%s", fixtureAddr(n, 0), fixtureAddr(n, 1), fixtureAddr(n, 2), fixtureAddr(n, 3))
+}
+
 func fixtureMemberFlags() (flags []string) {
 	for n := 1; n <= 3; n++ {
-		flags = append(flags, fmt.Sprintf("--member=%d=%s,%s,http=%s,wire3=%s",
-			n, fixtureAddr(n, 0), fixtureAddr(n, 1), fixtureAddr(n, 2), fixtureAddr(n, 3)))
+		flags = append(flags, fmt.Sprintf("--member=%d=%s", n, fixtureAddress(n)))
 	}
 	return flags
 }

@@ -53,7 +53,7 @@ func rollbackFloor(t *testing.T) string {
 
 // Each start is without the tokens of the one before, so only the seeds keep them rising.
 func TestTokensRiseWithoutAStoreFromAReleaseAndBack(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, released version) {
+	forEach(t, oldestInCI(releases(rules2)), func(t *testing.T, released version) {
 		for _, loss := range []string{"memory", "lost store", "lost cluster"} {
 			t.Run(loss, func(t *testing.T) {
 				var last uint64

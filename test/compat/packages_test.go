@@ -1,0 +1,46 @@
+//go:build compat
+
+package compat
+
+import (
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"ticketing/test/need"
+)
+
+// observeNPM notes the entry points of the npm package, and their exports with types and members.
+func observeNPM(t *testing.T, v version, f *facts) {
+	for _, built := range []version{today, v} { // the observer uses today's compiler
+		output(t, built.source(t), exec.Command("client/typescript/build"))
+	}
+	f.addLines(output(t, "", exec.Command("node", "observe_npm.js", filepath.Join(v.source(t), "client", "typescript"))))
+}
+
+// observeJava notes the public API of the Java artifacts. Each has a package of its own.
+func observeJava(t *testing.T, v version, f *facts) {
+	sources, err := filepath.Glob(filepath.Join(v.source(t), "client/java/*/src/main/java/ticketlock/*.java"))
+	must(t, err)
+	below, err := filepath.Glob(filepath.Join(v.source(t), "client/java/*/src/main/java/ticketlock/*/*.java"))
+	must(t, err)
+	shedLock := output(t, repositoryRoot, exec.Command("client/java/classpath", "net.javacrumbs.shedlock:shedlock-core:6.6.1"))
+	classes := t.TempDir()
+	classPath := classes + ":" + strings.TrimSpace(string(shedLock))
+	options := []string{"-J-XX:+UseSerialGC", "-J-XX:TieredStopAtLevel=1", "-encoding", "UTF-8", "-proc:none", "-cp", classPath, "-d", classes}
+	output(t, "", exec.Command("javac", slices.Concat(options, sources, below, []string{"ObserveJava.java"})...))
+	f.addLines(output(t, "", exec.Command("java", "-cp", classPath, "ObserveJava", classes)))
+}
+
+// Servers are usually upgraded long before the applications. The release brings its own conformance
+// suite, since today's also asks for what has been corrected since.
+func TestReleasedClientsKeepTheirContractWithTodaysServer(t *testing.T) {
+	const sample = "^Note/|^Names the holder/after a wait|^Release later/at least keeps|/the leader is killed$"
+	forEach(t, releases(rules4), func(t *testing.T, released version) {
+		report := output(t, released.source(t), exec.Command("go", "run", "-buildvcs=false", "./test/conformance",
+			"-ticketd", today.program(t, "ticketd"), "-clients", "go,python,typescript,java", "-run", need.Size(sample, ".")))
+		t.Logf("%s", report)
+	})
+}

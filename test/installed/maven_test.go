@@ -3,6 +3,7 @@
 package installed
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +22,7 @@ func TestJavaFromTheJars(t *testing.T) {
 		maven.run(dist, "install:install-file", "-Dfile="+name+".jar", "-DpomFile="+name+".pom")
 	}
 	holdThroughFailover(t, maven.buildApplication(version))
+	maven.wantApplicationToChooseShedLock(version)
 }
 
 func TestJavaFromAClone(t *testing.T) {
@@ -60,4 +62,33 @@ func (m maven) buildApplication(version string) *exec.Cmd {
 	application := exec.Command("java", "-cp", "target/classes:"+string(libraries), "Application")
 	application.Dir = dir
 	return application
+}
+
+// wantApplicationToChooseShedLock checks which shedlock-core an application compiles against. One that
+// names no ShedLock of its own has always had ours.
+func (m maven) wantApplicationToChooseShedLock(version string) {
+	dependency := func(group, artifact, version, scope string) string {
+		return fmt.Sprintf("<dependency><groupId>%s</groupId><artifactId>%s</artifactId><version>%s</version><scope>%s</scope></dependency>",
+			group, artifact, version, scope)
+	}
+	const shedLock = "net.javacrumbs.shedlock"
+	ours := dependency("ticketlock", "ticketlock-shedlock", version, "compile")
+	spring7 := dependency(shedLock, "shedlock-spring", "7.9.0", "compile")
+	for dependencies, want := range map[string]string{
+		ours:           "6.6.1",
+		ours + spring7: "7.9.0",
+		spring7 + ours: "7.9.0",
+		ours + dependency(shedLock, "shedlock-spring", "6.10.0", "compile"):        "6.10.0",
+		ours + dependency(shedLock, "shedlock-provider-inmemory", "6.6.1", "test"): "6.6.1",
+	} {
+		t, dir := m.t, m.t.TempDir()
+		must(t, os.WriteFile(filepath.Join(dir, "pom.xml"), []byte("<project><modelVersion>4.0.0</modelVersion><groupId>example</groupId>"+
+			"<artifactId>application</artifactId><version>1</version><dependencies>"+dependencies+"</dependencies></project>"), 0o600))
+		m.run(dir, "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath", "-DincludeScope=compile", "-Dmdep.outputFile=libraries")
+		libraries, err := os.ReadFile(filepath.Join(dir, "libraries"))
+		must(t, err)
+		if !strings.Contains(string(libraries), "shedlock-core-"+want+".jar") {
+			t.Errorf("%s\ngot %s, want shedlock-core %s", dependencies, libraries, want)
+		}
+	}
 }

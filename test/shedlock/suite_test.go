@@ -16,9 +16,13 @@ const module = "ticketlock-shedlock"
 
 func TestShedLocksOwnSuite(t *testing.T) {
 	nodes := startCluster(t)
-	output := maven(t, copySources(t), nodes, "test", "-Dtest=ShedLockSuite", "-Dsurefire.failIfNoSpecifiedTests=false")
-	if want := "Tests run: 15, Failures: 0, Errors: 0, Skipped: 0"; !strings.Contains(output, want) {
-		t.Errorf("Maven did not say %q:\n%s", want, output)
+	for _, version := range []string{"6.6.1", "7.9.0"} {
+		t.Run(version, func(t *testing.T) {
+			output := maven(t, copySources(t), nodes, "test", "-Dtested.shedlock.version="+version, "-Dtest=ShedLockSuite", "-Dsurefire.failIfNoSpecifiedTests=false")
+			if want := "Tests run: 15, Failures: 0, Errors: 0, Skipped: 0"; !strings.Contains(output, want) {
+				t.Errorf("Maven did not say %q:\n%s", want, output)
+			}
+		})
 	}
 }
 

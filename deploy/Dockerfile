@@ -1,6 +1,6 @@
 # An image that contains only the static binaries ticketd and ticket, and their licences.
 # Releases build the same image without Docker, from deploy/packaging/image.json.
-#   docker build -f deploy/Dockerfile -t ticketd:local [--build-arg VERSION=1.2.3] .
+#   docker build -f deploy/Dockerfile -t ticketd:VERSION --build-arg VERSION=VERSION .
 FROM golang:1.26-bookworm AS build
 ARG VERSION=""
 ARG SOURCE_DATE_EPOCH

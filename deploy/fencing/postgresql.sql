@@ -27,6 +27,7 @@ DECLARE
     began       CONSTANT timestamptz := clock_timestamp();
     announced   CONSTANT integer := coalesce(nullif(current_setting('ticket_fence.announced', true), ''), '0');
     last_progress timestamptz := began;
+    row_hash bigint;
     high_tag bigint;
     low_tag  bigint;
     blocker  record;
@@ -49,9 +50,11 @@ BEGIN
 
     -- Nobody can read a token that is not committed yet, but everybody can read pg_locks. So the
     -- transaction that has the row announces its token in the IDs of two advisory locks. Each ID
-    -- is 32 bits of a hash of the key and the place, followed by one half of the token.
-    high_tag := (hashtextextended(encode(key, 'hex'), place) >> 32) & 4294967295;
-    low_tag  := hashtextextended(encode(key, 'hex'), place) & 4294967295;
+    -- is 32 bits of a hash of the row, followed by one half of the token. The hash includes the
+    -- table, because all schemas of a database share their advisory locks.
+    row_hash := hashtextextended(encode(key, 'hex'), ('ticket_fences'::regclass::oid::bigint << 32) | place);
+    high_tag := (row_hash >> 32) & 4294967295;
+    low_tag  := row_hash & 4294967295;
 
     PERFORM set_config('lock_timeout', (extract(epoch FROM attempt) * 1000)::integer::text, true);
     LOOP

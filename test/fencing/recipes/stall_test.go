@@ -62,6 +62,19 @@ func (s *store) newRole(t *testing.T, memberOf ...string) *store {
 	return as
 }
 
+// newSchema installs a second fence in the database, and returns a store that uses it.
+func (s *store) newSchema(t *testing.T) *store {
+	name := newName()
+	other := &store{name: s.name, callFence: s.callFence}
+	separator := "?"
+	if strings.Contains(s.url, separator) {
+		separator = "&"
+	}
+	other.open(t, "pgx", s.url+separator+"search_path="+name)
+	other.exec(t, "CREATE SCHEMA "+name+"; CREATE TABLE accounts (LIKE public.accounts);"+page(t)[sqlFile])
+	return other
+}
+
 // freeze makes the calls and a write in one transaction, and leaves it stalled. It returns a
 // function that reports whether the session still exists.
 func (s *store) freeze(t *testing.T, how stall, calls ...call) (isAlive func() bool) {
@@ -160,6 +173,7 @@ func TestHoldersOfOtherRowsAreNotTerminated(t *testing.T) {
 		"key":      s.freeze(t, inCopy, call{key: "other", token: 1}),
 		"place":    s.freeze(t, inCopy, call{token: 1, place: 1}),
 		"database": newImpatient(t, f).freeze(t, inCopy, call{token: 1}),
+		"schema":   s.newSchema(t).freeze(t, inCopy, call{token: 1}),
 	}
 	s.freeze(t, inCopy, call{token: 1})
 	must(t, s.try(t, call{token: 2}))

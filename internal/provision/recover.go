@@ -3,6 +3,7 @@ package provision
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -62,6 +63,9 @@ func (r Recovery) Run(fs vfs.FS, dir string) (next *memberlist.List, already boo
 		return old.List, true, nil
 	}
 	r.Found(old.longestLease, old.unreadable)
+	if err := checkUnclaimed(fs, dir, storage.ID(old.Store)); err != nil {
+		return nil, false, err
+	}
 	overridden, err := memberlist.Overridden(fs, dir)
 	if err != nil {
 		return nil, false, err
@@ -96,6 +100,19 @@ func (r Recovery) take(fs vfs.FS, dir string) (*storage.Stopped, error) {
 			"with `ticketd init`, and start it with `ticketd serve --grant-after DURATION`"
 	}
 	return store, err
+}
+
+// checkUnclaimed refuses a store that another cluster has stopped. That cluster's members are on none of its
+// lists, so they are not probed, and they would retire as soon as they dialled the new generation.
+func checkUnclaimed(fs vfs.FS, dir string, store storage.ID) error {
+	file := storage.ClaimFile(dir, store)
+	if _, err := fs.Stat(file); errors.Is(err, os.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return fmt.Errorf("another cluster of this name has dialled this member, and a recovery would stop that cluster for good; "+
+		`read "Two clusters of one name" in the manual, and remove %s only if that cluster is the stray one and has been stopped`, file)
 }
 
 // checkAlone refuses while another member of the old cluster runs, or may. It might be part of a majority

@@ -171,6 +171,19 @@ func claimedSoleVoter(t *testing.T) (s *site, held *client.Lock, claim *api.Clai
 	return s, held, s.awaitClaim(1).ClaimedBy
 }
 
+func TestRecoverRefusesAStoreThatAnotherClusterHasStopped(t *testing.T) {
+	t.Parallel()
+	s, _, claim := claimedSoleVoter(t)
+	s.must(s.Stop(1))
+	args := []string{"recover", "--data-dir", s.Machine(1).Dir, "--grant-after", "1h", "--force"}
+	if _, err := cluster.Run(ticketd(t), args...); err == nil || !strings.Contains(err.Error(), claim.File) {
+		t.Fatalf("recover: %v", err)
+	}
+	s.must(os.Remove(claim.File))
+	_, err := cluster.Run(ticketd(t), args...)
+	s.must(err)
+}
+
 func TestASoleVoterThatAStrayClusterHasStoppedComesBackWithItsLocks(t *testing.T) {
 	t.Parallel()
 	s, held, claim := claimedSoleVoter(t)

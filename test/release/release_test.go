@@ -37,6 +37,19 @@ func TestAnArchiveWithoutGitHasAVersionAndADate(t *testing.T) {
 	r.want("archive/deploy/packaging/date", r.run("deploy/packaging/date"))
 }
 
+func TestThePackagesAgreeOnTheNumber(t *testing.T) {
+	r := newRepository(t)
+	if changes := r.run("deploy/packaging/set-version " + release.Number() + "; git diff --unified=0"); changes != "" {
+		t.Errorf("run deploy/packaging/set-version %s, which changes this:\n%s", release.Number(), changes)
+	}
+	// That shows nothing about a copy that the script no longer finds.
+	r.run("deploy/packaging/set-version 987.6.5")
+	r.want("grep -LF 987.6.5 "+strings.Join(filesWithTheNumber, " ")+" || true", "")
+	if out, err := r.try("deploy/packaging/set-version 1.2"); err == nil || !strings.Contains(out, "usage") {
+		t.Errorf("a number with two parts: got %v and %q", err, out)
+	}
+}
+
 func TestReleaseMakesNotesAndTag(t *testing.T) {
 	const notes = "# ticketd 1.2.3\n\n### Added\n\n- New."
 	r := newRepository(t)

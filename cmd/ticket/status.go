@@ -174,7 +174,7 @@ func (s *serverStatus) verdict() (textStyle, string) {
 	case !s.Ready:
 		return red, "NOT READY: " + s.NotReady
 	case s.splitBrain != nil:
-		return red, "DEGRADED: split brain: two clusters are named " + s.Cluster
+		return red, fmt.Sprintf("DEGRADED: cluster %s has a leader, but there is a second cluster of that name (split brain)", s.Cluster)
 	case s.GrantsInS > 0:
 		return yellow, "DEGRADED: no lock is granted for another " + api.Seconds(s.GrantsInS) + ", so that the leases from before the recovery can end"
 	case s.Cluster == "":

@@ -69,7 +69,7 @@ class Search:
         return True
 
     def _may_lead(self, candidate: Endpoint, follower: Endpoint) -> bool:
-        """Report whether candidate may be the leader that follower has named. Behind one name, any that has not named it too may be."""
+        """Report whether candidate may be the leader that follower has named. A leader does not name itself."""
         leader, failure = self.failures[follower].redirect, self.failures.get(candidate)
         shares_name = candidate.address == follower.address and candidate.is_another_machine(follower)
         return candidate.is_called(leader) or (shares_name and (failure is None or failure.redirect != leader))

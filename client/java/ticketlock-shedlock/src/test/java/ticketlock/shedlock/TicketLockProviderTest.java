@@ -194,6 +194,8 @@ class TicketLockProviderTest {
         String quoted = "\"a\\nb\"";
         SimpleLock lock = provider.lock(configuration(name, HOUR, ZERO)).orElseThrow();
         server.forceRelease(TicketLockProvider.keyFor(name));
+        assertTrue(lock.extend(HOUR, ZERO).isEmpty()); // a release alone may miss the loss, if it has to be repeated
+        assertWarned("cannot extend the lock of the job " + quoted);
         lock.unlock();
         assertWarned("the job " + quoted + " has lost its lock");
         assertTrue(assertThrows(IllegalStateException.class, lock::unlock).getMessage().contains(quoted));

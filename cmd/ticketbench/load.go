@@ -23,7 +23,7 @@ import (
 // loadCommand is ticketbench without a command name.
 type loadCommand struct {
 	Target         string        `enum:"ticketd,redis,etcd,echo" default:"ticketd" placeholder:"ticketd|redis|etcd|echo" help:"Kind of server at --addr (default ${default}). Redis: SET NX PX, then DELEX IFEQ, or a script where that is missing. Etcd: a transaction that creates the key with a lease, then a delete. Echo: a server that echoes its input."`
-	Addr           []string      `placeholder:"HOST:PORT" help:"Address of the server, or of cluster nodes; the leader is found automatically (default: those in --secrets-dir, or 127.0.0.1:5225)."`
+	Addr           []string      `placeholder:"HOST:PORT" help:"Address of the server, or of cluster nodes; the leader is found automatically (default 127.0.0.1:5225, or those in --secrets-dir)."`
 	Wire           int           `default:"2" placeholder:"2|3" help:"Protocol version to use with ticketd; wire 3 needs its own port and a standalone server (default ${default})."`
 	Set            int           `default:"0" placeholder:"N" help:"Acquire and release N keys atomically in each pair; requires --wire 3 (default: one key)."`
 	Conns          int           `default:"64" placeholder:"N" help:"Number of connections (default ${default})."`

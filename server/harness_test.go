@@ -150,7 +150,7 @@ func acquire(wait, lease uint16, owner uint64, key string) []byte {
 	return proto.AppendAcquire(nil, wait, lease, owner, []byte(key))
 }
 
-func release(token uint64, key string) []byte {
+func releaseFrame(token uint64, key string) []byte {
 	return proto.AppendRelease(nil, token, []byte(key))
 }
 

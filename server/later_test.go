@@ -32,7 +32,7 @@ func (s *testServer) lockCall(want int, path string) (a callAnswer) {
 // startServing returns once the server has applied its first entry, and so takes lock calls.
 func startServing(t *testing.T, cfg Config) *testServer {
 	s := start(t, cfg)
-	must(t)(s.connect().Ask(release(1, "free")))
+	must(t)(s.connect().Ask(releaseFrame(1, "free")))
 	return s
 }
 

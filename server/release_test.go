@@ -42,7 +42,7 @@ func TestAForcedRelease(t *testing.T) {
 	if got.Op != 'A' || got.Token <= held.Token || got.Text != key {
 		t.Errorf("the next waiter got %+v", got)
 	}
-	if got := must(t)(holder.Ask(release(held.Token, key))); got.Op != 'N' {
+	if got := must(t)(holder.Ask(releaseFrame(held.Token, key))); got.Op != 'N' {
 		t.Errorf("the holder's own release: %+v", got)
 	}
 	if code, body := s.post(releasePath(key, 0)); code != http.StatusOK {
@@ -78,7 +78,7 @@ func TestAForcedReleaseOfASharedKeyNeedsAToken(t *testing.T) {
 		t.Fatalf("%d, %q", code, body)
 	}
 	for token, want := range map[uint64]byte{first: 'R', second: 'N'} {
-		if got := must(t)(c.Ask(release(token, "k"))); got.Op != want {
+		if got := must(t)(c.Ask(releaseFrame(token, "k"))); got.Op != want {
 			t.Errorf("token %d: got %+v, want %c", token, got, want)
 		}
 	}

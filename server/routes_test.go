@@ -110,7 +110,7 @@ func TestListOfManyLocks(t *testing.T) {
 	for done := false; !done; {
 		began := time.Now()
 		got := must(t)(other.Ask(acquire(0, 60, 1, "other")))
-		must(t)(other.Ask(release(got.Token, "other")))
+		must(t)(other.Ask(releaseFrame(got.Token, "other")))
 		worst = max(worst, time.Since(began))
 		select {
 		case <-listed:
@@ -141,8 +141,8 @@ func TestALockShowsInTheMetricsWhileHeldAndAfterwards(t *testing.T) {
 	young := must(t)(conn.Ask(acquire(0, 600, 3, "young")))
 	expect(`oldest_lock_age_seconds [1-9][0-9.]*`, `lock_hold_seconds_count 0`,
 		`lock_wait_seconds_bucket{le="0.001"} 2`, `lock_wait_seconds_bucket{le="\+Inf"} 2`)
-	must(t)(conn.Ask(release(old.Token, "old")))
+	must(t)(conn.Ask(releaseFrame(old.Token, "old")))
 	expect(`lock_hold_seconds_bucket{le="0.5"} 0`, `lock_hold_seconds_bucket{le="600"} 1`, `lock_hold_seconds_sum [1-9][0-9.]*`)
-	must(t)(conn.Ask(release(young.Token, "young")))
+	must(t)(conn.Ask(releaseFrame(young.Token, "young")))
 	expect(`oldest_lock_age_seconds 0`, `lock_hold_seconds_count 2`)
 }

@@ -34,7 +34,7 @@ func TestAStoppedServerFreesItsPortsAndItsStore(t *testing.T) {
 	}
 
 	cfg.Addresses = first.Addresses()
-	if got := must(t)(start(t, cfg).connect().Ask(release(held.Token, "k"))); got.Op != 'R' {
+	if got := must(t)(start(t, cfg).connect().Ask(releaseFrame(held.Token, "k"))); got.Op != 'R' {
 		t.Errorf("the release after the restart got %+v", got)
 	}
 }

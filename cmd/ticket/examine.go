@@ -42,7 +42,7 @@ type examination struct {
 	electionTimeout time.Duration // 0: not known
 	// answers are all statuses that servers have given, also those of other clusters.
 	answers   []*serverStatus
-	answersMu sync.Mutex
+	answersMu *sync.Mutex
 }
 
 // patient is a server, and what it said when it was asked for its status.
@@ -62,7 +62,7 @@ func (p *patient) name() string {
 
 // examine fails only if no server can be asked. trusted are the CAs in --tls-ca.
 func examine(a *adminClient, n network, trusted []*x509.Certificate) (*examination, error) {
-	e := &examination{Findings: []api.Finding{}, Unchecked: []string{}, a: a}
+	e := &examination{Findings: []api.Finding{}, Unchecked: []string{}, a: a, answersMu: new(sync.Mutex)}
 	given := inParallel(a.everyAddress(), e.askStatus)
 	first := mostInformed(given)
 	if first == nil {

@@ -81,7 +81,7 @@ type serveFlags struct {
 	LogHistory bool       `group:"logging" help:"Also write each record of the history to the log, as a line of JSON."`
 	Pprof      bool       `group:"logging" help:"Serve Go profiles at /debug/pprof/ of --http."`
 
-	overrides memberlist.Overrides // from Peer
+	overrides *memberlist.Overrides // from Peer; nil until a member has loaded them
 }
 
 // headings are those of "ticketd serve --help", by the group of the flag.

@@ -15,6 +15,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/memberaddr"
+	"ticketing/internal/memberlist"
 	"ticketing/internal/sleep"
 	"ticketing/server"
 )
@@ -76,6 +77,7 @@ func (f *serveFlags) loadOverrides(cfg *server.Config) error {
 			peers[n] = consensus.Addresses{Peer: at.Peer}
 		}
 	}
+	f.overrides = new(memberlist.Overrides)
 	cfg.Peers = f.overrides.Dial
 	return f.overrides.Load(cfg.FS, cfg.DataDir, peers, cfg.Listed)
 }

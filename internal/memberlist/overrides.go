@@ -22,7 +22,7 @@ import (
 // An override whose entry has changed remains a second choice, since it may be a proxy that is the only
 // way to its member. The listed address is no choice before that: a copy of the member may run there.
 //
-// The zero value has none. It is safe for concurrent use.
+// The zero value has none, and so does nil for Dial and Listen. It is safe for concurrent use.
 type Overrides struct {
 	mu    sync.Mutex
 	all   []override
@@ -130,6 +130,9 @@ func (s *Overrides) Listen(own consensus.Member) []consensus.Addresses {
 }
 
 func (s *Overrides) choices(m consensus.Member) ([]consensus.Addresses, rank) {
+	if s == nil {
+		return []consensus.Addresses{m.Addresses}, instead
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i := slices.IndexFunc(s.all, func(o override) bool { return o.Node == m.Node })

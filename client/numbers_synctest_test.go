@@ -35,7 +35,7 @@ func (c restoredCopy) number(t *testing.T, extended bool) (number uint64) {
 
 func TestCopiesOfAProcessUseDifferentNumbers(t *testing.T) {
 	for _, extended := range []bool{false, true} {
-		if (restoredCopy{}).number(t, extended) != (restoredCopy{}).number(t, extended) {
+		if first, second := (restoredCopy{}).number(t, extended), (restoredCopy{}).number(t, extended); first != second {
 			t.Fatal("the copies differ in something that this test does not control")
 		}
 		seen := map[uint64]restoredCopy{}

@@ -210,7 +210,7 @@ func TestDoctorFindsSettingsRightsAndSecretsThatDiffer(t *testing.T) {
 	settings := []string{
 		"settings_differ: The members differ in --max-keys: 1000000 on nodes 1 and 2; 5000 on node 3",
 		"settings_differ: …--release-on-disconnect: not set on nodes 1 and 2; set on node 3",
-		"settings_differ: …versions: unknown on nodes 1 and 2; v9 on node 3",
+		"settings_differ: …versions: 1.… on nodes 1 and 2; v9 on node 3",
 	}
 	secrets := []string{
 		"secrets_differ: The members accept different secrets (--cluster-secret-file): one set on nodes 1 and 3; another on node 2.",

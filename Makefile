@@ -96,7 +96,7 @@ race-tools: need-go need-gcc ## the same for the test and benchmark tools
 compat: need-go ## check today's programs against the released ones: fixtures, upgrades and downgrades
 	@.ci/install node=nodejs npm javac=default-jdk-headless mvn=maven
 	$(TEST) -count=1 -tags compat ./test/compat
-	$(TEST) -count=1 -tags compat -run AmongReleases ./test/membership
+	$(TEST) -count=1 -tags compat -run 'AmongReleases|Release120' ./test/membership
 
 .PHONY: lint
 lint: need-go ## gofmt, vet, staticcheck, mypy, Ruff, the rules of test/lint/, module files

@@ -27,7 +27,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 	t.Setenv("BASELINE", filepath.Join(bin, "ticketd"))
 	for name, want := range map[string]int{
 		"memory": 23, "disk": 26, "three": 12, "tls": 6, "latency": 3, "hot": 7, "timeouts": 4, "held": 11, "idle": 3,
-		"failover": 2, "expiry": 1, "catchup": 2, "sizing": 7, "cpu-tls": 2, "paired-memory": 3,
+		"failover": 2, "fleet": 5, "expiry": 1, "catchup": 2, "sizing": 7, "cpu-tls": 2, "paired-memory": 3,
 		"go-wire": 2, "http": 2, "paired-three": 1, "paired-http": 1,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -58,6 +58,9 @@ func checkRecord(t *testing.T, r record) {
 		complete = r.ResidentBytes > 1<<20 && r.EmptyBytes > 1<<20 && r.Held+r.Conns > 0
 	case "failover", "expiry", withStore, withEmptyStore:
 		complete = strings.Contains(figures(r.Trial), "p50_ms")
+	}
+	if r.Part == "fleet" {
+		complete = r.Trial["clients"] == float64(shortSize.fleet) && (r.Trial["renewed_ms"] != nil) != (r.Load == fleetAtRest)
 	}
 	if r.Part == "sizing" || r.Part == "cpu-tls" || strings.HasPrefix(r.Part, "paired-") {
 		complete = r.Trial["resident_bytes_each"] != nil || r.Trial["ratio"] != nil

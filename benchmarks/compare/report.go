@@ -29,8 +29,8 @@ type report struct {
 	Applications []applicationRow
 	Errors       uint64
 
-	Timeouts, Paced, Open, Memory, Failover, Loops, Sizing results
-	Expiry, MillionKeys, CatchUp, Sequencer                []reading
+	Timeouts, Paced, Open, Memory, Failover, Fleet, Loops, Sizing results
+	Expiry, MillionKeys, CatchUp, Sequencer                       []reading
 }
 
 type section struct {
@@ -39,7 +39,7 @@ type section struct {
 }
 
 func newReport(all results) *report {
-	r := &report{all: all, Loops: all.ofPart("loops"), Sizing: all.ofPart("sizing")}
+	r := &report{all: all, Fleet: all.ofPart("fleet"), Loops: all.ofPart("loops"), Sizing: all.ofPart("sizing")}
 	for _, p := range []struct{ name, title string }{{"memory", inMemory}, {"tls", overTLS}, {"disk", onDisk}, {"three", threeNodes}, {"hot", "one hot key, in memory"}} {
 		r.addThroughput(p.title, p.name, 0)
 		r.Open = append(r.Open, all.ofEachServer(p.name, 0, half.name, most.name)...)

@@ -1,23 +1,15 @@
 package main
 
 import (
-	"cmp"
-	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"os/signal"
 	"strconv"
-	"syscall"
 	"time"
 
 	"github.com/alecthomas/kong"
 
 	"ticketing/benchmarks"
-	"ticketing/internal/clientenv"
-	"ticketing/internal/credentials"
 )
 
 // loadCommand is ticketbench without a command name.
@@ -43,14 +35,10 @@ type loadCommand struct {
 	WarmUp    time.Duration `placeholder:"DURATION" help:"Run the load for this long before measuring (default 0s)."`
 	Threads   int           `placeholder:"N" help:"Threads that generate load (default: half the processors)."`
 
-	SecretsDir    string `type:"path" placeholder:"DIR" help:"A directory from \"ticketd certs\". It turns on TLS, and stands in for --addr, --tls-ca and --auth-token-file (default: none)."`
-	AuthTokenFile string `type:"path" placeholder:"FILE" help:"File with the client secret or the password of Redis: its first line that is not a # comment (default: none)."`
-	TLS           *bool  `name:"tls" help:"Connect to --addr over TLS."`
-	TLSCA         string `name:"tls-ca" type:"path" placeholder:"FILE" help:"PEM file with the CA certificates that --tls trusts (default: the system's)."`
-
-	Files   intervalFiles    `embed:""`
-	Format  format           `embed:""`
-	Version kong.VersionFlag `env:"-" help:"Print the version."`
+	Security security         `embed:""`
+	Files    intervalFiles    `embed:""`
+	Format   format           `embed:""`
+	Version  kong.VersionFlag `env:"-" help:"Print the version."`
 }
 
 func (f *loadCommand) run(stdout io.Writer) error {
@@ -58,11 +46,8 @@ func (f *loadCommand) run(stdout io.Writer) error {
 	if err != nil {
 		return usageError{err}
 	}
-	// The first signal ends the run, which releases its keys. A second one kills.
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := untilSignal()
 	defer stop()
-	context.AfterFunc(ctx, stop)
-	signal.Ignore(syscall.SIGPIPE) // a closed output must not leave keys held either
 	return f.Files.with(stdout, func(write intervalWriter) error {
 		cfg.OnInterval = write
 		result, err := benchmarks.Run(ctx, cfg)
@@ -74,11 +59,16 @@ func (f *loadCommand) run(stdout io.Writer) error {
 }
 
 func (f *loadCommand) config() (benchmarks.Config, error) {
-	if err := f.useSecretsDir(); err != nil {
+	if f.Security.SecretsDir != "" && f.Target != "ticketd" {
+		return benchmarks.Config{}, errors.New("--secrets-dir requires --target ticketd")
+	}
+	access, err := f.Security.access(f.Addr)
+	if err != nil {
 		return benchmarks.Config{}, err
 	}
 	cfg := benchmarks.Config{
-		Target: f.Target, Addrs: f.Addr, Wire: f.Wire, Set: f.Set, Conns: f.Conns, Pipeline: f.Pipeline, For: f.For, Hold: f.Hold,
+		Target: f.Target, Addrs: access.addrs, Secret: access.secret, TLS: access.tls,
+		Wire: f.Wire, Set: f.Set, Conns: f.Conns, Pipeline: f.Pipeline, For: f.For, Hold: f.Hold,
 		Extended: f.Extended, Notes: f.Notes, Rate: f.Rate, TimeoutPercent: f.TimeoutPercent, TimeoutWait: f.TimeoutWait,
 		KeyLength: f.KeyLength, Lease: f.Lease, HoldTime: f.HoldTime, WarmUp: f.WarmUp, Threads: f.Threads,
 	}
@@ -89,47 +79,5 @@ func (f *loadCommand) config() (benchmarks.Config, error) {
 		}
 		cfg.Keys = int(n)
 	}
-	if err := f.readCredentials(&cfg); err != nil {
-		return cfg, err
-	}
 	return cfg, cfg.Check()
-}
-
-// useSecretsDir fills in what neither a flag nor a variable has set.
-func (f *loadCommand) useSecretsDir() error {
-	if f.SecretsDir != "" && f.Target != "ticketd" {
-		return errors.New("--secrets-dir requires --target ticketd")
-	}
-	dir, err := clientenv.ReadFolder("--secrets-dir", f.SecretsDir)
-	if err != nil {
-		return err
-	}
-	if f.Addr == nil {
-		f.Addr = dir.Addrs
-	}
-	if f.Addr == nil {
-		f.Addr = []string{clientenv.DefaultAddr}
-	}
-	if f.TLS = cmp.Or(f.TLS, new(dir.CAFile != "")); *f.TLS {
-		f.TLSCA = cmp.Or(f.TLSCA, dir.CAFile)
-	}
-	f.AuthTokenFile = cmp.Or(f.AuthTokenFile, dir.SecretFile)
-	return nil
-}
-
-func (f *loadCommand) readCredentials(cfg *benchmarks.Config) error {
-	spellings, err := credentials.ClientSecret(f.AuthTokenFile, func(warning string) { fmt.Fprintln(os.Stderr, "ticketbench:", warning) })
-	if err != nil {
-		return fmt.Errorf("--auth-token-file: %w", err)
-	}
-	cfg.Secret = spellings[0]
-	if *f.TLS {
-		cfg.TLS = &tls.Config{}
-		if cfg.TLS.RootCAs, err = credentials.Authorities(f.TLSCA); err != nil {
-			return fmt.Errorf("--tls-ca: %w", err)
-		}
-	} else if f.TLSCA != "" {
-		return errors.New("--tls-ca requires --tls")
-	}
-	return nil
 }

@@ -3,10 +3,13 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
+	"syscall"
 
 	"github.com/alecthomas/kong"
 
@@ -19,20 +22,26 @@ const (
 	exitUsage   = 2
 )
 
+// variablePrefix differs from that of ticket, so that a shell that is set up for production sends no load there.
+const variablePrefix = "TICKETBENCH"
+
 // command is a struct of flags.
 type command interface{ run(stdout io.Writer) error }
 
 type subcommand struct {
 	name, help string
 	flags      command
+	// dials says that it connects to servers, and so takes the variables of a load.
+	dials bool
 }
 
 // subcommands have parsers of their own, because kong would give each all flags of a load.
 func subcommands() []subcommand {
 	return []subcommand{
-		{"merge", "Merge the histogram logs of several generators.", &mergeCommand{}},
-		{"compare", "Say whether two runs differ, from their histogram logs.", &compareCommand{}},
-		{"disk", "Measure whether a disk is good enough for a store.", &diskCommand{}},
+		{"fleet", "Hold a lock with each of many clients, and report what a restart of the servers costs them.", &fleetCommand{}, true},
+		{"merge", "Merge the histogram logs of several generators.", &mergeCommand{}, false},
+		{"compare", "Say whether two runs differ, from their histogram logs.", &compareCommand{}, false},
+		{"disk", "Measure whether a disk is good enough for a store.", &diskCommand{}, false},
 	}
 }
 
@@ -73,15 +82,27 @@ func run(args []string, stdout, stderr io.Writer) int {
 func choose(args []string) (cmd command, rest []string, options []kong.Option) {
 	for _, s := range subcommands() {
 		if len(args) > 0 && args[0] == s.name {
-			return s.flags, args[1:], []kong.Option{kong.Name("ticketbench " + s.name), kong.Description(s.help)}
+			options = []kong.Option{kong.Name("ticketbench " + s.name), kong.Description(s.help)}
+			if s.dials {
+				options = append(options, kong.DefaultEnvars(variablePrefix))
+			}
+			return s.flags, args[1:], options
 		}
 	}
 	return &loadCommand{}, args, []kong.Option{
 		kong.Name("ticketbench"),
 		kong.Description("Benchmark a lock server with acquire/release pairs, in a closed loop or at a fixed rate."),
-		kong.DefaultEnvars("TICKETBENCH"),
+		kong.DefaultEnvars(variablePrefix),
 		kong.Help(helpWithCommands),
 	}
+}
+
+// untilSignal ends the context at the first signal, after which a run releases its keys. A second one kills.
+func untilSignal() (context.Context, context.CancelFunc) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop)
+	signal.Ignore(syscall.SIGPIPE) // a closed output must not leave keys held either
+	return ctx, stop
 }
 
 func helpWithCommands(options kong.HelpOptions, ctx *kong.Context) error {

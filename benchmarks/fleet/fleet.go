@@ -1,0 +1,247 @@
+// Package fleet runs many separate clients that each hold one renewed lock, and reports what a restart or
+// a failure of the servers costs them. It is behind "ticketbench fleet" and the benchmark's part "fleet".
+package fleet
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ticketing/client"
+	"ticketing/internal/sleep"
+)
+
+const (
+	// A disturbance is over once no client has dialled for calmTime, which outlasts a dial. The wait for
+	// that ends after calmWaitMax, because clients keep dialling an address where nothing listens.
+	calmTime    = 3 * time.Second
+	calmWaitMax = 15 * time.Second
+
+	// pollInterval is the resolution of the times that are reported.
+	pollInterval = 20 * time.Millisecond
+
+	// releasers is how many clients give their locks back at a time, and releaseTime how long all may take.
+	releasers   = 64
+	releaseTime = 20 * time.Second
+)
+
+// Config describes a fleet.
+type Config struct {
+	Addrs   []string
+	Options []client.Option // of each client, such as its secret
+	Clients int
+	// ConnectFor, if it is not 0, makes the fleet smaller than Clients if fewer connect in that time.
+	ConnectFor time.Duration
+	Lease      time.Duration
+}
+
+// Fleet is a running fleet. Only one goroutine at a time may call its methods.
+type Fleet struct {
+	Started Started
+
+	cfg     Config
+	holders []*holder
+	stop    context.CancelFunc
+	holding sync.WaitGroup
+
+	// These count from the end of the last disturbance.
+	dials, lost atomic.Int64
+	began       atomic.Pointer[time.Time] // nil in calm
+	lastDial    atomic.Pointer[time.Time]
+}
+
+// holder is one client with its key.
+type holder struct {
+	client *client.Client
+	key    string
+	lock   atomic.Pointer[client.Lock] // the latest, which may have been lost
+}
+
+// Start connects the clients in turn, and returns once all hold their locks and have stopped dialling.
+// Unless it fails, the caller must call Close.
+func Start(ctx context.Context, cfg Config) (*Fleet, error) {
+	holdCtx, stop := context.WithCancel(context.Background())
+	f := &Fleet{cfg: cfg, stop: stop}
+	began := time.Now()
+	err := f.connect(ctx, holdCtx)
+	f.Started = Started{Event: "started", Clients: len(f.holders), Seconds: time.Since(began).Seconds()}
+	if err == nil && !f.awaitCalm(ctx) {
+		err = context.Cause(ctx)
+	}
+	if lost := f.lost.Load(); err == nil && lost > 0 {
+		err = fmt.Errorf("%d locks were lost while the clients connected: use fewer clients, or a longer lease", lost)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	f.began.Store(nil)
+	f.dials.Store(0)
+	return f, nil
+}
+
+// connect has one client for each processor connect at a time, which is as fast as this machine can.
+func (f *Fleet) connect(ctx, holdCtx context.Context) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	var mu sync.Mutex
+	var numbers atomic.Int64
+	var connecting sync.WaitGroup
+	prefix, began := "bench:fleet:"+rand.Text()[:8]+":", time.Now()
+	for range runtime.GOMAXPROCS(0) {
+		connecting.Go(func() {
+			for n := numbers.Add(1); n <= int64(f.cfg.Clients) && ctx.Err() == nil; n = numbers.Add(1) {
+				h, err := f.newHolder(ctx, fmt.Sprint(prefix, n))
+				if err != nil {
+					fail(fmt.Errorf("client %d: %w", n, err))
+					return
+				}
+				f.holding.Go(func() { f.hold(holdCtx, h) })
+				mu.Lock()
+				f.holders = append(f.holders, h)
+				mu.Unlock()
+				if f.cfg.ConnectFor != 0 && time.Since(began) >= f.cfg.ConnectFor {
+					return
+				}
+			}
+		})
+	}
+	connecting.Wait()
+	return context.Cause(ctx)
+}
+
+func (f *Fleet) newHolder(ctx context.Context, key string) (*holder, error) {
+	own := []client.Option{client.WithDialer(f.dial), client.WithLogger(slog.New(slog.DiscardHandler))}
+	c, err := client.New(f.cfg.Addrs, slices.Concat(f.cfg.Options, own)...)
+	if err != nil {
+		return nil, err
+	}
+	lock, err := c.TryAcquire(ctx, key, client.WithLease(f.cfg.Lease))
+	if err != nil {
+		c.Close()
+		return nil, err
+	}
+	h := &holder{client: c, key: key}
+	h.lock.Store(lock)
+	return h, nil
+}
+
+func (f *Fleet) dial(ctx context.Context, addr string) (net.Conn, error) {
+	f.lastDial.Store(f.disturb())
+	f.dials.Add(1)
+	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+}
+
+// Begin is for a caller that is about to cause a disturbance, which the clients may notice late or never.
+func (f *Fleet) Begin() { f.disturb() }
+
+// disturb begins a disturbance unless one is under way, and returns the time.
+func (f *Fleet) disturb() *time.Time {
+	now := new(time.Now())
+	f.began.CompareAndSwap(nil, now)
+	return now
+}
+
+// hold renews a lock until ctx ends. It takes a lost lock again, so that the next disturbance meets the whole fleet.
+func (f *Fleet) hold(ctx context.Context, h *holder) {
+	for {
+		err := h.lock.Load().Hold(ctx, func(ctx context.Context) error {
+			<-ctx.Done()
+			return nil
+		})
+		if errors.Is(err, client.ErrLost) {
+			f.disturb()
+			f.lost.Add(1)
+		}
+		for h.lock.Load().Err() != nil && ctx.Err() == nil {
+			if lock, err := h.client.Acquire(ctx, h.key, client.WithLease(f.cfg.Lease)); err == nil {
+				h.lock.Store(lock)
+			} else {
+				sleep.For(ctx, time.Second)
+			}
+		}
+		if ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// Next waits for a disturbance, which begins with a dial or a lost lock, and returns when it is over. If
+// ctx ends first, it returns what there is so far, and happened says whether a disturbance had begun.
+func (f *Fleet) Next(ctx context.Context) (d Disturbance, happened bool) {
+	if !poll(ctx, func() bool { return f.began.Load() != nil }) {
+		return d, false
+	}
+	began := *f.began.Load()
+	d = Disturbance{Event: "disturbance", Began: began, Clients: len(f.holders)}
+	pending := f.holders
+	d.AllRenewed = poll(ctx, func() bool {
+		for len(pending) > 0 && f.isRenewedSince(pending[0], began) {
+			pending = pending[1:]
+		}
+		return len(pending) == 0
+	})
+	d.Seconds = time.Since(began).Seconds()
+	f.awaitCalm(ctx)
+	f.began.Store(nil)
+	d.Lost, d.Dials = f.lost.Swap(0), f.dials.Swap(0)
+	return d, true
+}
+
+// isRenewedSince reports whether a server has confirmed a request for the lock that was sent after t.
+func (f *Fleet) isRenewedSince(h *holder, t time.Time) bool {
+	fresh := f.cfg.Lease - f.cfg.Lease/1e6*2*client.DriftPPM // what is left of a lease when its request is sent
+	// The client may read its clock for a renewal just before it dials.
+	remaining := h.lock.Load().Remaining()
+	return remaining > 0 && fresh-remaining <= time.Since(t)+pollInterval
+}
+
+func (f *Fleet) awaitCalm(ctx context.Context) bool {
+	began := time.Now()
+	return poll(ctx, func() bool {
+		return time.Since(*cmp.Or(f.lastDial.Load(), &began)) >= calmTime || time.Since(began) >= calmWaitMax
+	})
+}
+
+// poll reports whether done has become true. It asks once more after ctx has ended.
+func poll(ctx context.Context, done func() bool) bool {
+	for !done() {
+		if !sleep.For(ctx, pollInterval) {
+			return done()
+		}
+	}
+	return true
+}
+
+// Close releases the locks, and closes the clients.
+func (f *Fleet) Close() error {
+	f.stop()
+	f.holding.Wait()
+	ctx, cancel := context.WithTimeout(context.Background(), releaseTime)
+	defer cancel()
+	var unreleased atomic.Int64
+	var closing sync.WaitGroup
+	for some := range slices.Chunk(f.holders, len(f.holders)/releasers+1) {
+		closing.Go(func() {
+			for _, h := range some {
+				if lock := h.lock.Load(); lock.Err() == nil && lock.Release(ctx) != nil {
+					unreleased.Add(1)
+				}
+				h.client.Close()
+			}
+		})
+	}
+	closing.Wait()
+	if n := unreleased.Load(); n > 0 {
+		return fmt.Errorf("up to %d keys stay held until their leases end", n)
+	}
+	return nil
+}

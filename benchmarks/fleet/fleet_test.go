@@ -1,0 +1,84 @@
+package fleet
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/client"
+	"ticketing/server/servertest"
+)
+
+const size = 5
+
+func start(t *testing.T, servers *servertest.Servers, cfg Config) *Fleet {
+	t.Helper()
+	cfg.Addrs, cfg.Lease = servers.Addrs(), 20*time.Second
+	f, err := Start(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := f.Close(); err != nil {
+			t.Error(err)
+		}
+		probe, _ := client.New(cfg.Addrs)
+		defer probe.Close()
+		for _, h := range f.holders {
+			if _, err := probe.TryAcquire(context.Background(), h.key); err != nil {
+				t.Errorf("after the run: %v", err)
+			}
+		}
+	})
+	return f
+}
+
+func TestAChangeOfLeaderCostsDialsAndNoLock(t *testing.T) {
+	t.Parallel()
+	servers := servertest.Cluster(t, 3)
+	f := start(t, servers, Config{Clients: size})
+	servers.StopLeader(t)
+	if d, _ := f.Next(t.Context()); d.Clients != size || d.Lost != 0 || d.Dials < size || !d.AllRenewed {
+		t.Errorf("%+v", d)
+	}
+}
+
+func TestALostLockIsCountedOnceAndTakenAgain(t *testing.T) {
+	t.Parallel()
+	servers := servertest.Start(t)
+	f := start(t, servers, Config{Clients: size})
+	victim := f.holders[2]
+	servers.ForceRelease(t, victim.key)
+	if err := victim.lock.Load().Keep(t.Context()); !errors.Is(err, client.ErrLost) {
+		t.Fatal(err)
+	}
+	if d, _ := f.Next(t.Context()); d.Lost != 1 || !d.AllRenewed || victim.lock.Load().Err() != nil {
+		t.Errorf("%+v", d)
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if d, happened := f.Next(ended); happened {
+		t.Errorf("in calm: %+v", d)
+	}
+}
+
+func TestARunThatEndsDuringADisturbanceSaysSo(t *testing.T) {
+	t.Parallel()
+	f := start(t, servertest.Start(t), Config{Clients: size})
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	f.began.Store(new(time.Now().Add(time.Hour))) // no renewal can have come after that
+	if d, happened := f.Next(ended); !happened || d.AllRenewed || !strings.Contains(d.String(), "some had still not renewed") {
+		t.Errorf("%+v", d)
+	}
+}
+
+func TestATimeForConnectingLimitsTheFleet(t *testing.T) {
+	t.Parallel()
+	const many = 1_000_000
+	if got := start(t, servertest.Start(t), Config{Clients: many, ConnectFor: time.Nanosecond}).Started.Clients; got < 1 || got == many {
+		t.Errorf("%d clients", got)
+	}
+}

@@ -1,0 +1,66 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"strconv"
+	"strings"
+	"testing"
+
+	"ticketing/benchmarks/fleet"
+	"ticketing/test/cluster"
+)
+
+func TestAFleetThatCannotStartSaysWhy(t *testing.T) {
+	t.Parallel()
+	addr := cluster.Serve(t, "--memory", "--max-keys=3").Addr
+	for args, want := range map[string]struct {
+		code int
+		text string
+	}{
+		"--clients=0":      {exitUsage, "--clients"},
+		"--for=-1s":        {exitUsage, "negative"},
+		"--lease=1ms":      {exitUsage, "lease 1ms"},
+		"--tls-ca=main.go": {exitUsage, "requires --tls"},
+		"--clients=4":      {exitFailure, "server limit reached"},
+	} {
+		if code, _, stderr := bench(append([]string{"fleet", "--addr=" + addr}, args)...); code != want.code || !strings.Contains(stderr, want.text) {
+			t.Errorf("%s ended with %d: %s", args, code, stderr)
+		}
+	}
+}
+
+// A server without a store forgets all locks when it restarts.
+func TestAFleetReportsLostLocksAndFails(t *testing.T) {
+	t.Parallel()
+	ports, err := cluster.FreePorts(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	addr := "127.0.0.1:" + strconv.Itoa(ports[0])
+	first := cluster.Serve(t, "--memory", "--listen="+addr)
+	out, stdout := io.Pipe()
+	var stderr strings.Builder
+	code := make(chan int)
+	go func() { code <- run([]string{"fleet", "--json", "--clients=3", "--addr=" + addr}, stdout, &stderr) }()
+	lines := json.NewDecoder(out)
+	var started fleet.Started
+	if err := errors.Join(lines.Decode(&started), first.Kill()); err != nil || started.Clients != 3 {
+		t.Fatalf("%+v, %v", started, err)
+	}
+	second := cluster.Serve(t, "--memory", "--listen="+addr)
+	var d fleet.Disturbance
+	if err := lines.Decode(&d); err != nil || d.Lost != 3 || d.Dials < 3 || !d.AllRenewed {
+		t.Errorf("%+v, %v", d, err)
+	}
+
+	out.Close() // the run ends when it cannot print the next disturbance
+	if err := second.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	cluster.Serve(t, "--memory", "--listen="+addr)
+	if code := <-code; code != exitFailure || !strings.Contains(stderr.String(), "locks were lost: 6") {
+		t.Errorf("it ended with %d: %s", code, &stderr)
+	}
+}

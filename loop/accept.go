@@ -2,6 +2,7 @@ package loop
 
 import (
 	"cmp"
+	"crypto/tls"
 	"log/slog"
 	"net"
 	"slices"
@@ -17,7 +18,7 @@ type gate struct {
 	conns             quota         // client connections, from the accept to the close
 	delayedRejections quota         // connections in phaseAuthFailed
 	lobby             socket.Lobby  // TLS clients that wait for their rejection
-	handshakes        chan struct{} // see handshakeLimiter
+	tls               *tls.Config   // queues each handshake, and then uses Config.TLS
 	enrolments        chan struct{} // bounds the TLS clients that wait for a loop
 
 	descriptors  int           // how many file descriptors conns and lent may use together

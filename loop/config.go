@@ -9,6 +9,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"ticketing/consensus"
+	"ticketing/internal/handshakes"
 	"ticketing/internal/proxied"
 	"ticketing/loop/transport"
 	"ticketing/node"
@@ -58,10 +59,12 @@ type Config struct {
 	Wire3 *Wire3
 	// TLS is called for each connection, on any goroutine.
 	TLS func() *tls.Config
+	// Handshakes is where the TLS handshakes of clients wait for a processor. TLS requires it.
+	Handshakes *handshakes.Queue
 	Auth
 	// Proxies may name the client of a connection in a PROXY header.
 	Proxies proxied.Trusted
-	// MaxConns is at least 1 and at most what MaxConns() returned.
+	// MaxConns is at least 1 and at most what ClientDescriptors returned.
 	MaxConns int
 	Limits   Limits
 

@@ -57,8 +57,10 @@ func DefaultLimits() Limits {
 }
 
 const (
-	// ConnsMax bounds the client connections, whatever the system allows.
-	ConnsMax = 50_000
+	// ConnsDefault bounds the client connections where the system allows more, unless the operator asks for more.
+	ConnsDefault = 50_000
+	// ConnsMax is the most that an operator can ask for. One event loop can number that many.
+	ConnsMax = 1_000_000
 
 	// descriptorsReserved are kept for all that is not a client: the store,
 	// the log, HTTP, peers, and the second descriptor that a connection has
@@ -116,9 +118,6 @@ const (
 	// authLogInterval is the least time between log lines about failed handshakes.
 	authLogInterval = 5 * time.Second
 
-	// tlsHandshakesMax bounds the TLS handshakes that compute at a time.
-	tlsHandshakesMax = 256
-
 	// tlsRejectedMax bounds the TLS clients that wait for the reason of their rejection.
 	tlsRejectedMax = 64
 
@@ -136,14 +135,9 @@ var clientTimeouts = socket.Timeouts{User: 15 * time.Second, KeepAliveIdleSecond
 // processors to the disk and the collector, and half of the rest to the network stack.
 func DefaultIOLoops(procs int) int { return min(max((procs-2)/2, 1), IOLoopsMax) }
 
-// MaxConns returns how many connections fit into the limit on open files,
+// ClientDescriptors returns how many connections fit into the limit on open files,
 // after raising the soft limit to the hard one.
-func MaxConns() (int, error) {
-	n, err := clientDescriptors()
-	return min(n, ConnsMax), err
-}
-
-func clientDescriptors() (int, error) {
+func ClientDescriptors() (int, error) {
 	var l unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &l); err != nil {
 		return 0, fmt.Errorf("read the limit on open files: %w", err)

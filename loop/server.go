@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"ticketing/internal/handshakes"
 	"ticketing/loop/transport"
 	"ticketing/node"
 )
@@ -76,8 +77,8 @@ func newServer(cfg Config) *Server {
 	s.life.ctx, s.life.cancel = context.WithCancel(context.Background())
 	s.life.done = make(chan struct{})
 	s.gate.lobby.Max = tlsRejectedMax
-	s.gate.handshakes, s.gate.enrolments = make(chan struct{}, tlsHandshakesMax), make(chan struct{}, tlsEnrolmentsMax)
-	descriptors, _ := clientDescriptors() // MaxConns has reported any error
+	s.gate.tls, s.gate.enrolments = handshakes.Config(cfg.TLS), make(chan struct{}, tlsEnrolmentsMax)
+	descriptors, _ := ClientDescriptors() // the caller has reported any error
 	s.gate.descriptors, s.gate.localGateway = max(descriptors, cfg.MaxConns), make(chan net.Conn)
 	s.metrics = newLoopMetrics(cfg.Metrics, s)
 	s.misdirected = misdirectedLog{log: cfg.Log, clock: cfg.Clock}

@@ -17,6 +17,7 @@ import (
 	"github.com/panjf2000/gnet/v2"
 	"go.uber.org/goleak"
 
+	"ticketing/internal/handshakes"
 	"ticketing/proto"
 	"ticketing/test/rawclient"
 )
@@ -47,6 +48,8 @@ func testConfig(r Sequencer) Config {
 		Log:       slog.New(slog.DiscardHandler),
 		Metrics:   metrics.NewSet(),
 		Clock:     BootClock,
+
+		Handshakes: handshakes.NewQueue(1, metrics.NewSet(), slog.New(slog.DiscardHandler)),
 	}
 }
 

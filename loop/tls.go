@@ -3,8 +3,10 @@ package loop
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 
+	"ticketing/internal/handshakes"
 	"ticketing/loop/internal/socket"
 	"ticketing/proto"
 )
@@ -49,22 +51,23 @@ func (s *Server) enrolTLS(nc net.Conn, p *protocol) {
 func (s *Server) handshakeTLS(nc net.Conn) *socket.TLS {
 	ctx, cancel := context.WithTimeout(s.life.ctx, s.cfg.Limits.Handshake)
 	defer cancel()
-	limiter := &handshakeLimiter{Conn: s.cfg.Proxies.Wrap(nc), slots: s.gate.handshakes}
-	secure := socket.NewTLS(limiter, s.cfg.TLS())
-	err := secure.HandshakeContext(ctx)
-	limiter.release()
-	if err != nil {
-		s.handshakeFailed(secure.Conn, err, s.cfg.Proxies.HasPeer(nc))
-		_ = nc.Close()
+	queued := s.cfg.Handshakes.Wrap(s.cfg.Proxies.Wrap(nc))
+	secure := socket.NewTLS(queued, s.gate.tls)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		s.handshakeFailed(secure.Conn, err, s.cfg.Proxies.HasPeer(nc), queued.HasWaited())
+		_ = queued.Close()
 		return nil
 	}
 	return secure
 }
 
-func (s *Server) handshakeFailed(secure *tls.Conn, err error, fromProxy bool) {
+func (s *Server) handshakeFailed(secure *tls.Conn, err error, fromProxy, hasWaited bool) {
 	why := tlsFailureReason(err, secure.ConnectionState().Version != 0)
 	if why == "" && fromProxy {
 		return // its health check
+	}
+	if errors.Is(err, handshakes.ErrDropped) || hasWaited && (why == leavesTLS || why == silentTLS) {
+		why = "" // the queue warns of a storm, and these words would blame the client's settings
 	}
 	if why == speaksHTTP {
 		_, _ = secure.NetConn().Write([]byte(httpAnswer))
@@ -73,28 +76,4 @@ func (s *Server) handshakeFailed(secure *tls.Conn, err error, fromProxy bool) {
 		s.misdirected.warn(why, secure.RemoteAddr().String(), err)
 	}
 	s.metrics.tlsFailures.Inc()
-}
-
-// handshakeLimiter lets a TLS handshake compute only while it has a slot, so that a flood of
-// handshakes cannot starve the event loops. It gives the slot up while it waits for the
-// client, so silent clients block nobody.
-type handshakeLimiter struct {
-	net.Conn
-	slots   chan struct{}
-	holding bool
-}
-
-func (l *handshakeLimiter) Read(b []byte) (int, error) {
-	l.release()
-	n, err := l.Conn.Read(b)
-	l.slots <- struct{}{}
-	l.holding = true
-	return n, err
-}
-
-func (l *handshakeLimiter) release() {
-	if l.holding {
-		<-l.slots
-		l.holding = false
-	}
 }

@@ -137,7 +137,7 @@ func TestSilentClientsDoNotBlockTLS(t *testing.T) {
 		withTLS(cfg)
 		cfg.Limits.Handshake = 2 * patience
 	})
-	for range tlsHandshakesMax + acceptors {
+	for range 2 * acceptors {
 		nc, err := net.Dial("tcp", ts.AddrTLS().String())
 		if err != nil {
 			t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/credentials"
+	"ticketing/internal/handshakes"
 	"ticketing/internal/logqueue"
 	"ticketing/internal/memberlist"
 	"ticketing/internal/proxied"
@@ -68,8 +69,9 @@ type Config struct {
 	MaxHTTPWaiters   uint32
 	MaxWatchers      int
 	MaxInflight      uint32
-	MaxConns         int // 0: as many as the limit on open files allows
+	MaxConns         int // 0: as many as the limit on open files allows, up to loop.ConnsDefault
 	IOLoops          int
+	HandshakeSlots   int // how many TLS handshakes of clients compute at a time
 	LogHistory       bool
 	Pprof            bool
 
@@ -104,6 +106,7 @@ func DefaultConfig() Config {
 		MaxWatchers:      admin.WatchersDefault,
 		MaxInflight:      65_536,
 		IOLoops:          loop.DefaultIOLoops(runtime.GOMAXPROCS(0)),
+		HandshakeSlots:   handshakes.Slots(runtime.GOMAXPROCS(0)),
 
 		Version: release.Number(),
 		Built:   time.Now(),
@@ -135,7 +138,8 @@ func (c *Config) complete() (err error) {
 		c.Credentials.Clients = new(credentials.Clients)
 	}
 	if c.MaxConns == 0 {
-		c.MaxConns, err = loop.MaxConns()
+		c.MaxConns, err = loop.ClientDescriptors()
+		c.MaxConns = min(c.MaxConns, loop.ConnsDefault)
 	}
 	return err
 }

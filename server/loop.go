@@ -3,6 +3,7 @@ package server
 import (
 	"github.com/VictoriaMetrics/metrics"
 
+	"ticketing/internal/handshakes"
 	"ticketing/internal/memberlist"
 	"ticketing/lock"
 	"ticketing/loop"
@@ -13,12 +14,13 @@ import (
 )
 
 // loopConfig configures the event loops and the ports for clients and members.
-func (c *Config) loopConfig(r *replica, set *metrics.Set, recordClaim func(node.Claim)) loop.Config {
+func (c *Config) loopConfig(r *replica, set *metrics.Set, queue *handshakes.Queue, recordClaim func(node.Claim)) loop.Config {
 	cfg := loop.Config{
 		Sequencer:   r.node,
 		WriteOnLoop: c.Member == nil,
 		Listen:      c.Addresses.Listen,
 		ListenTLS:   c.Addresses.TLS,
+		Handshakes:  queue,
 		Wire3:       c.wire3Config(),
 		Transport:   c.transportConfig(recordClaim),
 		Auth:        loopAuth(c.Credentials.Clients),

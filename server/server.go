@@ -22,6 +22,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"ticketing/internal/api"
+	"ticketing/internal/handshakes"
 	"ticketing/loop"
 	"ticketing/server/internal/backend"
 )
@@ -77,7 +78,8 @@ func Start(cfg Config) (*Server, error) {
 // open starts the parts. The HTTP ports come first, so that probes see "starting" during a long
 // recovery, and a second server that is started by accident fails before it touches the store.
 func (s *Server) open(set *metrics.Set) (err error) {
-	s.web = newWeb(&s.cfg, s.backend, set)
+	queue := handshakes.NewQueue(s.cfg.HandshakeSlots, set, s.cfg.Log.Logger)
+	s.web = newWeb(&s.cfg, s.backend, set, queue)
 	if err := s.web.listen(); err != nil {
 		return err
 	}
@@ -90,7 +92,7 @@ func (s *Server) open(set *metrics.Set) (err error) {
 	if err := s.restoreClaim(); err != nil {
 		return err
 	}
-	s.loop, err = loop.Start(s.cfg.loopConfig(s.replica, set, s.recordClaim))
+	s.loop, err = loop.Start(s.cfg.loopConfig(s.replica, set, queue, s.recordClaim))
 	return portError(err)
 }
 

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,6 +14,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"ticketing/internal/api"
+	"ticketing/internal/handshakes"
 	"ticketing/server/internal/admin"
 	"ticketing/server/internal/backend"
 	"ticketing/server/internal/gateway"
@@ -31,19 +31,20 @@ const (
 
 // web holds the servers of --http and --listen-https.
 type web struct {
-	cfg      *Config
-	backend  *backend.Backend
-	metrics  *metrics.Set
-	gateway  *gateway.Gateway
-	watching atomic.Int64 // streams of /locks/watch
+	cfg        *Config
+	backend    *backend.Backend
+	metrics    *metrics.Set
+	gateway    *gateway.Gateway
+	handshakes *handshakes.Queue
+	watching   atomic.Int64 // streams of /locks/watch
 
 	servers             []*http.Server
 	serving             sync.WaitGroup // the servers' accept loops, which close the listeners
 	httpAddr, httpsAddr net.Addr       // nil if disabled
 }
 
-func newWeb(c *Config, b *backend.Backend, set *metrics.Set) *web {
-	return &web{cfg: c, backend: b, metrics: set, gateway: gateway.New(gateway.Config{
+func newWeb(c *Config, b *backend.Backend, set *metrics.Set, queue *handshakes.Queue) *web {
+	return &web{cfg: c, backend: b, metrics: set, handshakes: queue, gateway: gateway.New(gateway.Config{
 		Node: b, LeaderTimeout: max(leaderTimeoutMin, leaderTimeoutElections*c.ElectionTimeout),
 		Clients: c.Credentials.Clients, Hosts: append(c.httpHosts(), c.Addresses.HTTPS), MaxWaiting: int(c.MaxHTTPWaiters),
 		AllowPlainHTTP: c.AllowPlainHTTP, Log: c.Log.Logger, Metrics: set,
@@ -53,8 +54,7 @@ func newWeb(c *Config, b *backend.Backend, set *metrics.Set) *web {
 // listen opens the ports. Call close even if it fails.
 func (w *web) listen() error {
 	c, log := w.cfg, w.cfg.Log.Logger
-	// This offers no HTTP/2, so the limit on connections also bounds the calls.
-	secure := &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return c.Credentials.TLS.Get().Config, nil }}
+	secure := configOf(c.Credentials.TLS) // it offers no HTTP/2, so the limit on connections also bounds the calls
 	if c.Addresses.HTTP != "" {
 		ln, err := net.Listen("tcp", c.Addresses.HTTP)
 		if err != nil {
@@ -71,7 +71,7 @@ func (w *web) listen() error {
 		w.httpAddr = ln.Addr()
 		ln = c.TrustedProxies.Listener(ln, logRefusedProxyHeader(log))
 		if c.TLSOnly {
-			w.serve(admin.TLSListener(ln, w.backend, secure), mux)
+			w.serve(w.handshakes.Listener(admin.ListenerBelowTLS(ln, w.backend), secure), mux)
 		} else {
 			w.serve(admin.WrongPortListener(ln, w.backend, httpPortLine, logMisdirectedClient(c.Addresses.Listen, log)), mux)
 		}
@@ -85,7 +85,7 @@ func (w *web) listen() error {
 		mux := http.NewServeMux()
 		admin.Probes(mux, w.backend.Source())
 		ln = c.TrustedProxies.Listener(ln, logRefusedProxyHeader(log))
-		w.serve(tls.NewListener(admin.BoundedListener(ln, httpsConnsReserved, w.backend), secure), mux)
+		w.serve(w.handshakes.Listener(admin.BoundedListener(ln, httpsConnsReserved, w.backend), secure), mux)
 	}
 	return nil
 }

@@ -131,7 +131,10 @@ func (f *serveFlags) checkCluster() error {
 
 // checkConns validates --max-conns against the machine's limit.
 func (f *serveFlags) checkConns() error {
-	most, err := loop.MaxConns()
+	if f.MaxConns > loop.ConnsMax {
+		return usage("--max-conns %d: it must be at most %d", f.MaxConns, loop.ConnsMax)
+	}
+	most, err := loop.ClientDescriptors()
 	if err == nil && f.MaxConns > most {
 		return usage("--max-conns %d: the open-file limit allows at most %d (see ulimit -n)", f.MaxConns, most)
 	}

@@ -69,13 +69,8 @@ func (c *watchedConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Unwrap returns the socket below a connection from a Listener, and any other connection as it is.
-func Unwrap(nc net.Conn) net.Conn {
-	if c, ok := nc.(*watchedConn); ok {
-		return c.raw
-	}
-	return nc
-}
+// NetConn returns the socket, for netconn.Find.
+func (c *watchedConn) NetConn() net.Conn { return c.raw }
 
 type conn struct {
 	net.Conn
@@ -83,6 +78,9 @@ type conn struct {
 	unread     []byte // taken from Conn, and not yet returned by Read
 	client     atomic.Pointer[net.TCPAddr]
 }
+
+// NetConn returns the socket, for netconn.Find.
+func (c *conn) NetConn() net.Conn { return c.Conn }
 
 func (c *conn) RemoteAddr() net.Addr {
 	if client := c.client.Load(); client != nil {

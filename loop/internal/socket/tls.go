@@ -78,6 +78,9 @@ type recordStream struct {
 	in, out  []byte
 }
 
+// NetConn returns the socket, as tls.Conn does.
+func (s *recordStream) NetConn() net.Conn { return s.Conn }
+
 // Read reports an empty buffer as a timeout, after which crypto/tls can read on.
 func (s *recordStream) Read(b []byte) (int, error) {
 	if s.Conn != nil {

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"crypto/tls"
 	"errors"
 	"net"
 	"net/http"
@@ -11,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ticketing/internal/proxied"
+	"ticketing/internal/netconn"
 )
 
 // Descriptors lends the file descriptors that lock clients are not using.
@@ -20,17 +19,17 @@ type Descriptors interface {
 	ReturnDescriptor()
 }
 
-// BoundedListener closes the oldest connection if there are too many, so that
+// BoundedListener closes an old connection if there are too many, so that
 // unauthenticated clients can neither use up the store's file descriptors nor keep others
 // out. Each connection beyond the reserved number needs a descriptor from spare, which may be nil.
 func BoundedListener(ln net.Listener, reserved int, spare Descriptors) net.Listener {
 	return &boundedListener{Listener: ln, reserved: reserved, spare: spare}
 }
 
-// TLSListener is a BoundedListener for the routes of Handler over TLS. It greets no silent
+// ListenerBelowTLS is a BoundedListener for the routes of Handler over TLS. It greets no silent
 // connection, as a WrongPortListener does, because a lock client with TLS speaks first.
-func TLSListener(ln net.Listener, spare Descriptors, cfg *tls.Config) net.Listener {
-	return tls.NewListener(BoundedListener(ln, connsReserved, spare), cfg)
+func ListenerBelowTLS(ln net.Listener, spare Descriptors) net.Listener {
+	return BoundedListener(ln, connsReserved, spare)
 }
 
 type boundedListener struct {
@@ -56,10 +55,27 @@ func (l *boundedListener) add(c *boundedConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.claimRoom() {
-		_ = l.conns[0].Conn.Close() // http.Server notices
-		l.conns = l.conns[1:]
+		i := l.victim()
+		_ = l.conns[i].Conn.Close() // http.Server notices
+		l.conns = slices.Delete(l.conns, i, i+1)
 	}
 	l.conns = append(l.conns, c)
+}
+
+// victim returns the index of the connection to evict. That is the oldest. But once a quarter of them
+// have had no answer, it is the oldest of those, or a storm of handshakes would evict every caller
+// that is being served. The caller holds mu.
+func (l *boundedListener) victim() int {
+	oldest, unanswered := 0, 0
+	for i, c := range slices.Backward(l.conns) {
+		if !c.answered.Load() {
+			oldest, unanswered = i, unanswered+1
+		}
+	}
+	if 4*unanswered < len(l.conns) {
+		return 0
+	}
+	return oldest
 }
 
 // readmit closes c if there is no room. Thousands of exemptions can end at once, and would
@@ -93,6 +109,7 @@ type boundedConn struct {
 	net.Conn
 	listener *boundedListener
 	browser  atomic.Bool // set by wrongPortConn
+	answered atomic.Bool // the server has written to it
 
 	hasWriteDeadline atomic.Bool
 	slots            atomic.Pointer[listSlots] // set while it holds one of them
@@ -108,6 +125,7 @@ func (c *boundedConn) SetWriteDeadline(t time.Time) error {
 // kernel wakes a writer only when a large part of its buffer is free, which takes a slow reader minutes.
 // That must happen below TLS, which cannot resume a write.
 func (c *boundedConn) Write(b []byte) (written int, err error) {
+	c.answered.Store(true)
 	if c.hasWriteDeadline.Load() {
 		return c.Conn.Write(b)
 	}
@@ -129,7 +147,7 @@ func (c *boundedConn) Write(b []byte) (written int, err error) {
 }
 
 func (c *boundedConn) resetOnClose() {
-	if tcp, ok := proxied.Unwrap(c.Conn).(*net.TCPConn); ok {
+	if tcp, ok := netconn.Find[*net.TCPConn](c.Conn); ok {
 		_ = tcp.SetLinger(0)
 	}
 }
@@ -145,8 +163,8 @@ func (c *boundedConn) exempt() (end func()) {
 	return func() { c.listener.readmit(c) }
 }
 
-// bounded is promoted to the connections that wrap c.
-func (c *boundedConn) bounded() *boundedConn { return c }
+// NetConn returns the connection below, for netconn.Find.
+func (c *boundedConn) NetConn() net.Conn { return c.Conn }
 
 // connKey finds the net.Conn in a request's context.
 type connKey struct{}
@@ -162,12 +180,6 @@ func LongLived(r *http.Request) (end func()) {
 }
 
 func boundedConnOf(r *http.Request) (*boundedConn, bool) {
-	conn := r.Context().Value(connKey{})
-	if secure, ok := conn.(*tls.Conn); ok {
-		conn = secure.NetConn()
-	}
-	if c, ok := conn.(interface{ bounded() *boundedConn }); ok {
-		return c.bounded(), true
-	}
-	return nil, false
+	nc, _ := r.Context().Value(connKey{}).(net.Conn)
+	return netconn.Find[*boundedConn](nc)
 }

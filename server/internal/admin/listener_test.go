@@ -45,3 +45,24 @@ func TestListenerBorrowsBeforeItEvicts(t *testing.T) {
 		t.Errorf("%d descriptors were returned, want 1", spare)
 	}
 }
+
+func TestAStormOfNewcomersEvictsAtMostAQuarterOfThoseWhoAreServed(t *testing.T) {
+	const room = 8
+	pipes := &pipeServer{t: t, accepted: make(chan net.Conn, 1)}
+	ln := BoundedListener(pipes, room, nil)
+	var conns []net.Conn
+	for i := range 10 * room {
+		pipes.dial(1)
+		c, _ := ln.Accept()
+		if conns = append(conns, c); i < room {
+			_ = c.SetWriteDeadline(time.Unix(1, 0)) // nobody reads
+			_, _ = c.Write([]byte("an answer"))
+		}
+	}
+	for i, c := range conns {
+		wantOpen := i >= room/4 && i < room || i >= len(conns)-room/4
+		if isOpen := c.SetDeadline(time.Time{}) == nil; isOpen != wantOpen {
+			t.Errorf("connection %d is open: %t", i, isOpen)
+		}
+	}
+}

@@ -62,6 +62,9 @@ type wrongPortConn struct {
 	deadline time.Time // http.Server's read deadline
 }
 
+// NetConn returns the connection below, for netconn.Find.
+func (c *wrongPortConn) NetConn() net.Conn { return c.boundedConn }
+
 // Read sends the greeting if the first read times out.
 func (c *wrongPortConn) Read(b []byte) (int, error) {
 	if c.started {

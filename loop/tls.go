@@ -54,19 +54,19 @@ func (s *Server) handshakeTLS(nc net.Conn) *socket.TLS {
 	queued := s.cfg.Handshakes.Wrap(s.cfg.Proxies.Wrap(nc))
 	secure := socket.NewTLS(queued, s.gate.tls)
 	if err := secure.HandshakeContext(ctx); err != nil {
-		s.handshakeFailed(secure.Conn, err, s.cfg.Proxies.HasPeer(nc), queued.HasWaited())
+		s.handshakeFailed(secure.Conn, err, s.cfg.Proxies.HasPeer(nc), queued.WasCrowded())
 		_ = queued.Close()
 		return nil
 	}
 	return secure
 }
 
-func (s *Server) handshakeFailed(secure *tls.Conn, err error, fromProxy, hasWaited bool) {
+func (s *Server) handshakeFailed(secure *tls.Conn, err error, fromProxy, crowded bool) {
 	why := tlsFailureReason(err, secure.ConnectionState().Version != 0)
 	if why == "" && fromProxy {
 		return // its health check
 	}
-	if errors.Is(err, handshakes.ErrDropped) || hasWaited && (why == leavesTLS || why == silentTLS) {
+	if errors.Is(err, handshakes.ErrDropped) || crowded && (why == leavesTLS || why == silentTLS) {
 		why = "" // the queue warns of a storm, and these words would blame the client's settings
 	}
 	if why == speaksHTTP {

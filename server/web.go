@@ -71,7 +71,7 @@ func (w *web) listen() error {
 		w.httpAddr = ln.Addr()
 		ln = c.TrustedProxies.Listener(ln, logRefusedProxyHeader(log))
 		if c.TLSOnly {
-			w.serve(w.handshakes.Listener(admin.ListenerBelowTLS(ln, w.backend), secure), mux)
+			w.serve(w.handshakes.Listener(admin.ListenerBelowTLS(ln, w.backend), c.TrustedProxies, secure), mux)
 		} else {
 			w.serve(admin.WrongPortListener(ln, w.backend, httpPortLine, logMisdirectedClient(c.Addresses.Listen, log)), mux)
 		}
@@ -85,7 +85,7 @@ func (w *web) listen() error {
 		mux := http.NewServeMux()
 		admin.Probes(mux, w.backend.Source())
 		ln = c.TrustedProxies.Listener(ln, logRefusedProxyHeader(log))
-		w.serve(w.handshakes.Listener(admin.BoundedListener(ln, httpsConnsReserved, w.backend), secure), mux)
+		w.serve(w.handshakes.Listener(admin.BoundedListener(ln, httpsConnsReserved, w.backend), c.TrustedProxies, secure), mux)
 	}
 	return nil
 }

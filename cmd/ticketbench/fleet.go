@@ -12,7 +12,7 @@ import (
 )
 
 type fleetCommand struct {
-	Addr       []string      `placeholder:"HOST:PORT" help:"Addresses of the servers, as your clients have them (default: those in --secrets-dir, or 127.0.0.1:5225)."`
+	Addr       []string      `placeholder:"HOST:PORT" help:"Addresses of the servers, as your clients have them (default 127.0.0.1:5225, or those in --secrets-dir)."`
 	Clients    int           `default:"1000" placeholder:"N" help:"Number of clients, each with its own connections and one renewed lock (default ${default})."`
 	ConnectFor time.Duration `placeholder:"DURATION" help:"Start only as many of the clients as connect in this time (default: all)."`
 	Lease      time.Duration `env:"-" default:"30s" placeholder:"DURATION" help:"Lease of each lock (default ${default})."`

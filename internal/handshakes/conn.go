@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ticketing/internal/netconn"
+	"ticketing/internal/proxied"
 )
 
 // retryRequestRandom marks a HelloRetryRequest, which asks the client for a second hello before anything
@@ -19,7 +20,10 @@ import (
 // message, and the version.
 var retryRequestRandom = sha256.Sum256([]byte("HelloRetryRequest"))
 
-const randomOffset = 5 + 4 + 2
+const (
+	randomOffset    = 5 + 4 + 2
+	handshakeRecord = 22 // the first byte of a record with a hello
+)
 
 // Config returns the configuration for the server's side of a Conn. Its handshakes use what current returns.
 func Config(current func() *tls.Config) *tls.Config {
@@ -42,25 +46,28 @@ func Config(current func() *tls.Config) *tls.Config {
 type Conn struct {
 	net.Conn
 	queue   *Queue
-	holding atomic.Bool // Close may come from any goroutine
+	lane    lane
+	proxies proxied.Trusted // whose own connections take the lane proxyChecks instead
+	holding atomic.Bool     // Close may come from any goroutine
 
 	// Only the goroutine of the handshake writes these.
 	ctx       context.Context
-	retrying  bool // the last write was a HelloRetryRequest
+	retrying  bool // the server's last hello was a HelloRetryRequest
 	hasWaited bool
 }
 
-// Wrap makes the handshake on nc wait in q. nc must be a socket, or offer one to netconn.Find.
-func (q *Queue) Wrap(nc net.Conn) *Conn { return &Conn{Conn: nc, queue: q} }
+// Wrap makes the handshake of a lock client wait in q. nc must be a socket, or offer one to netconn.Find.
+func (q *Queue) Wrap(nc net.Conn) *Conn { return &Conn{Conn: nc, queue: q, lane: lockClients} }
 
-// Listener wraps each connection of ln, and serves TLS on it with what current returns.
-func (q *Queue) Listener(ln net.Listener, current func() *tls.Config) net.Listener {
-	return tls.NewListener(listener{ln, q}, Config(current))
+// Listener serves TLS for HTTP on ln with what current returns, and makes the handshakes wait in q.
+func (q *Queue) Listener(ln net.Listener, proxies proxied.Trusted, current func() *tls.Config) net.Listener {
+	return tls.NewListener(listener{ln, q, proxies}, Config(current))
 }
 
 type listener struct {
 	net.Listener
-	queue *Queue
+	queue   *Queue
+	proxies proxied.Trusted
 }
 
 func (l listener) Accept() (net.Conn, error) {
@@ -68,17 +75,22 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return l.queue.Wrap(nc), nil
+	return &Conn{Conn: nc, queue: l.queue, lane: httpCallers, proxies: l.proxies}, nil
 }
 
 // NetConn returns the connection that c wraps.
 func (c *Conn) NetConn() net.Conn { return c.Conn }
 
-// HasWaited reports whether the handshake has found no free slot. Call it once the handshake has ended.
-func (c *Conn) HasWaited() bool { return c.hasWaited }
+// WasCrowded reports whether the handshake has found no free slot, or has met a storm, which would
+// explain why its client gave up. Call it once the handshake has ended.
+func (c *Conn) WasCrowded() bool { return c.hasWaited || c.queue.inStorm() }
 
 func (c *Conn) acquire() error {
-	waited, err := c.queue.acquire(c.ctx, c.hasLeft)
+	l := c.lane
+	if c.proxies.HasPeer(c.Conn) { // after a PROXY header, the peer is the client that it names
+		l = proxyChecks
+	}
+	waited, err := c.queue.acquire(c.ctx, l, c.hasLeft)
 	c.hasWaited = c.hasWaited || waited
 	c.holding.Store(err == nil)
 	return err
@@ -123,10 +135,10 @@ func (c *Conn) Read(b []byte) (int, error) {
 
 // Write gives the slot up first, because the answer has been computed, and the client may not be reading.
 func (c *Conn) Write(b []byte) (int, error) {
-	if c.holding.Load() {
-		c.retrying = len(b) > randomOffset && bytes.HasPrefix(b[randomOffset:], retryRequestRandom[:])
-		c.release()
+	if len(b) > randomOffset && b[0] == handshakeRecord {
+		c.retrying = bytes.HasPrefix(b[randomOffset:], retryRequestRandom[:])
 	}
+	c.release()
 	return c.Conn.Write(b)
 }
 

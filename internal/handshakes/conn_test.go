@@ -6,15 +6,18 @@ import (
 	"io"
 	"net"
 	"runtime"
+	"slices"
 	"testing"
 
 	"ticketing/internal/credentials/certtest"
+	"ticketing/internal/proxied"
 )
 
 // site is a TLS port behind a queue with one slot.
 type site struct {
 	t      *testing.T
 	queue  *Queue
+	raw    net.Listener // below ln
 	ln     net.Listener
 	client *tls.Config
 	// signed gets the number of free slots whenever a handshake is about to sign.
@@ -29,7 +32,7 @@ func newSite(t *testing.T) *site {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { raw.Close() })
-	s := &site{t: t, client: &tls.Config{RootCAs: authority.Pool(), ServerName: "127.0.0.1"}, signed: make(chan int, 2)}
+	s := &site{t: t, raw: raw, client: &tls.Config{RootCAs: authority.Pool(), ServerName: "127.0.0.1"}, signed: make(chan int, 2)}
 	s.queue, _ = newQueue(1)
 	server := &tls.Config{CurvePreferences: []tls.CurveID{tls.X25519, tls.CurveP384}, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		s.queue.mu.Lock()
@@ -37,7 +40,7 @@ func newSite(t *testing.T) *site {
 		s.signed <- s.queue.free
 		return &pair, nil
 	}}
-	s.ln = s.queue.Listener(raw, func() *tls.Config { return server })
+	s.ln = s.queue.Listener(raw, nil, func() *tls.Config { return server })
 	return s
 }
 
@@ -106,6 +109,45 @@ func TestAFailedHandshakeGivesItsSlotBack(t *testing.T) {
 	expectIdle(t, s.queue, 1)
 }
 
+// If both hellos arrive together, the server answers the second without another read.
+func TestAFinishedHandshakeTakesNoSlotAfterAnEarlySecondHello(t *testing.T) {
+	client, server := newSite(t).connect()
+	c := server.NetConn().(*Conn)
+	c.ctx = t.Context()
+	err := c.acquire()
+	for _, random := range [][32]byte{retryRequestRandom, {}} {
+		_, writeErr := c.Write(slices.Concat([]byte{handshakeRecord}, make([]byte, randomOffset-1), random[:]))
+		err = errors.Join(err, writeErr)
+	}
+	_, writeErr := client.NetConn().Write([]byte{1})
+	_, readErr := c.Read(make([]byte, 1))
+	if err := errors.Join(err, writeErr, readErr); err != nil {
+		t.Fatal(err)
+	}
+	expectIdle(t, c.queue, 1)
+}
+
+func TestAProxysOwnConnectionsHaveALaneApartFromItsClients(t *testing.T) {
+	proxies, _ := proxied.ParseTrusted([]string{"127.0.0.1"})
+	for header, want := range map[string]lane{"": proxyChecks, "PROXY TCP4 192.0.2.7 192.0.2.1 4000 5280\r\n": httpCallers} {
+		s := newSite(t)
+		s.ln = s.queue.Listener(proxies.Listener(s.raw, nil), proxies, func() *tls.Config { return nil })
+		s.queue.enter(lockClients)
+		client, server := s.connect()
+		io.WriteString(client.NetConn(), header)
+		go client.Handshake()
+		go server.HandshakeContext(t.Context())
+		for s.queue.length() == 0 {
+			runtime.Gosched()
+		}
+		s.queue.mu.Lock()
+		if s.queue.waiting[want].Len() != 1 {
+			t.Errorf("after the header %q, nobody waits in lane %d", header, want)
+		}
+		s.queue.mu.Unlock()
+	}
+}
+
 func TestNothingIsComputedForAConnectionThatHasEnded(t *testing.T) {
 	for name, end := range map[string]func(client, server net.Conn){
 		"closed":         func(client, _ net.Conn) { client.Close() },
@@ -114,7 +156,7 @@ func TestNothingIsComputedForAConnectionThatHasEnded(t *testing.T) {
 		"evicted":        func(_, server net.Conn) { server.Close() },
 	} {
 		s := newSite(t)
-		s.queue.enter()
+		s.queue.enter(lockClients)
 		client, server := s.connect()
 		failed := make(chan error, 1)
 		go client.Handshake()
@@ -127,7 +169,7 @@ func TestNothingIsComputedForAConnectionThatHasEnded(t *testing.T) {
 			runtime.Gosched()
 		}
 		s.queue.release()
-		if err := <-failed; !errors.Is(err, ErrDropped) || len(s.signed) != 0 || s.queue.abandoned.Get() != 1 || !below.HasWaited() {
+		if err := <-failed; !errors.Is(err, ErrDropped) || len(s.signed) != 0 || s.queue.abandoned.Get() != 1 || !below.WasCrowded() {
 			t.Errorf("%s: %v, %d signed, %d abandoned", name, err, len(s.signed), s.queue.abandoned.Get())
 		}
 		expectIdle(t, s.queue, 1)

@@ -5,6 +5,9 @@
 // signature. A server that computes all of them side by side finishes each after its client has given
 // up and dialled again, so the storm never ends. A Queue therefore computes only a few at a time,
 // none for a client that has left, and the newest first, whose client will wait the longest.
+//
+// That order would bury a health check under the clients that arrive after it, and a load balancer
+// would then cut off a leader that is only busy. So there are several lanes, which take turns.
 package handshakes
 
 import (
@@ -13,6 +16,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -27,6 +31,16 @@ const (
 	waitMax = 4 * checkInterval
 	// logInterval is the least time between two warnings of a storm.
 	logInterval = 10 * time.Second
+)
+
+// lane is a kind of caller whose handshakes wait together.
+type lane int
+
+const (
+	lockClients lane = iota
+	httpCallers
+	proxyChecks // HTTP connections that a trusted proxy makes for itself, such as its health checks
+	lanes
 )
 
 // ErrDropped is the error of a handshake that was not computed, because its client had left or it had
@@ -44,10 +58,19 @@ type Queue struct {
 	warning            rate.Sometimes
 	answered           *metrics.Counter
 	abandoned, expired *metrics.Counter
+	overloaded         atomic.Pointer[time.Time] // when a handshake last had waited for checkInterval
 
 	mu      sync.Mutex
-	free    int       // slots; there are none while a handshake waits
-	waiting list.List // of chan struct{}, which is closed to hand over a slot; the newest is at the back
+	free    int              // slots; there are none while a handshake waits
+	waiting [lanes]list.List // of chan struct{}, which is closed to hand over a slot; the newest is at the back
+	served  lane             // the one that was handed a slot last
+}
+
+// place is where a handshake waits. It is empty if the handshake got a slot at once.
+type place struct {
+	lane    lane
+	element *list.Element
+	turn    chan struct{}
 }
 
 // NewQueue adds the queue's metrics to set.
@@ -62,38 +85,47 @@ func NewQueue(slots int, set *metrics.Set, log *slog.Logger) *Queue {
 	return q
 }
 
-func (q *Queue) length() int {
+func (q *Queue) length() (n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.waiting.Len()
+	for l := range lanes {
+		n += q.waiting[l].Len()
+	}
+	return n
+}
+
+// inStorm reports whether the log has a recent warning of a storm.
+func (q *Queue) inStorm() bool {
+	last := q.overloaded.Load()
+	return last != nil && time.Since(*last) < logInterval
 }
 
 // acquire returns nil once the caller has a slot, and ErrDropped otherwise. waited says that no slot was free.
-func (q *Queue) acquire(ctx context.Context, hasLeft func() bool) (waited bool, err error) {
-	place, turn := q.enter()
-	if waited = place != nil; waited {
-		err = q.await(ctx, turn, hasLeft)
+func (q *Queue) acquire(ctx context.Context, l lane, hasLeft func() bool) (waited bool, err error) {
+	p := q.enter(l)
+	if waited = p.turn != nil; waited {
+		err = q.await(ctx, p.turn, hasLeft)
 	}
 	if err == nil && hasLeft() { // the hello may have been in the kernel's backlog for long, too
 		q.abandoned.Inc()
 		err = ErrDropped
 	}
 	if err != nil {
-		q.leave(place, turn)
+		q.leave(p)
 	}
 	return waited, err
 }
 
-// enter takes a free slot and returns nil, or else returns a place in the queue.
-func (q *Queue) enter() (place *list.Element, turn chan struct{}) {
+// enter takes a free slot, or else a place in the queue.
+func (q *Queue) enter(l lane) place {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.free > 0 {
 		q.free--
-		return nil, nil
+		return place{}
 	}
-	turn = make(chan struct{})
-	return q.waiting.PushBack(turn), turn
+	turn := make(chan struct{})
+	return place{l, q.waiting[l].PushBack(turn), turn}
 }
 
 func (q *Queue) await(ctx context.Context, turn <-chan struct{}, hasLeft func() bool) error {
@@ -108,6 +140,7 @@ func (q *Queue) await(ctx context.Context, turn <-chan struct{}, hasLeft func() 
 			return ErrDropped
 		case <-check.C:
 		}
+		q.overloaded.Store(new(time.Now()))
 		q.warning.Do(func() {
 			q.log.Warn("TLS handshakes arrive faster than this server can compute them", slog.Int("waiting", q.length()))
 		})
@@ -123,14 +156,14 @@ func (q *Queue) await(ctx context.Context, turn <-chan struct{}, hasLeft func() 
 }
 
 // leave gives up what enter has returned, which may have become a slot meanwhile.
-func (q *Queue) leave(place *list.Element, turn <-chan struct{}) {
+func (q *Queue) leave(p place) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if place != nil {
+	if p.turn != nil {
 		select {
-		case <-turn:
+		case <-p.turn:
 		default:
-			q.waiting.Remove(place)
+			q.waiting[p.lane].Remove(p.element)
 			return
 		}
 	}
@@ -138,13 +171,16 @@ func (q *Queue) leave(place *list.Element, turn <-chan struct{}) {
 }
 
 // release gives a slot back.
-func (q *Queue) release() { q.leave(nil, nil) }
+func (q *Queue) release() { q.leave(place{}) }
 
-// handOver passes a slot to the newest handshake. The caller holds mu.
+// handOver passes a slot to the newest handshake of the next lane that has any. The caller holds mu.
 func (q *Queue) handOver() {
-	if newest := q.waiting.Back(); newest != nil {
-		close(q.waiting.Remove(newest).(chan struct{}))
-	} else {
-		q.free++
+	for range lanes {
+		q.served = (q.served + 1) % lanes
+		if waiting := &q.waiting[q.served]; waiting.Len() > 0 {
+			close(waiting.Remove(waiting.Back()).(chan struct{}))
+			return
+		}
 	}
+	q.free++
 }

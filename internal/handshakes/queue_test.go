@@ -24,10 +24,11 @@ func stays() bool { return false }
 // expectIdle checks that no slot and no place has leaked.
 func expectIdle(t *testing.T, q *Queue, slots int) {
 	t.Helper()
+	waiting := q.length()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.free != slots || q.waiting.Len() != 0 {
-		t.Errorf("%d of %d slots are free, and %d handshakes wait", q.free, slots, q.waiting.Len())
+	if q.free != slots || waiting != 0 {
+		t.Errorf("%d of %d slots are free, and %d handshakes wait", q.free, slots, waiting)
 	}
 }
 
@@ -42,13 +43,13 @@ func TestAProcessorIsLeftWhereThereAreTwo(t *testing.T) {
 func TestTheNewestGoesFirstAndThoseThatHaveLeftArePassedOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q, log := newQueue(1)
-		if waited, err := q.acquire(t.Context(), stays); waited || err != nil {
+		if waited, err := q.acquire(t.Context(), lockClients, stays); waited || err != nil {
 			t.Fatal(waited, err)
 		}
 		var order []int
 		for i := range 5 {
 			go func() {
-				if _, err := q.acquire(t.Context(), func() bool { return i%2 == 1 }); err == nil {
+				if _, err := q.acquire(t.Context(), lockClients, func() bool { return i%2 == 1 }); err == nil {
 					order = append(order, i)
 					q.release()
 				}
@@ -59,6 +60,29 @@ func TestTheNewestGoesFirstAndThoseThatHaveLeftArePassedOver(t *testing.T) {
 		synctest.Wait()
 		if !slices.Equal(order, []int{4, 2, 0}) || q.abandoned.Get() != 2 || log.Len() != 0 {
 			t.Errorf("order %v, %d abandoned, log %q", order, q.abandoned.Get(), log)
+		}
+		expectIdle(t, q, 1)
+	})
+}
+
+func TestAStormInOneLaneDoesNotBuryTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, _ := newQueue(1)
+		q.enter(lockClients)
+		var order []lane
+		for _, l := range []lane{proxyChecks, httpCallers, httpCallers, lockClients, lockClients, lockClients, lockClients} {
+			go func() {
+				if _, err := q.acquire(t.Context(), l, stays); err == nil {
+					order = append(order, l)
+					q.release()
+				}
+			}()
+			synctest.Wait()
+		}
+		q.release()
+		synctest.Wait()
+		if want := []lane{httpCallers, proxyChecks, lockClients, httpCallers, lockClients, lockClients, lockClients}; !slices.Equal(order, want) {
+			t.Errorf("the lanes were served in the order %v, want %v", order, want)
 		}
 		expectIdle(t, q, 1)
 	})
@@ -75,7 +99,7 @@ func TestAWaitEndsWithoutASlot(t *testing.T) {
 			after time.Duration
 		}{{brief, false, checkInterval / 2}, {t.Context(), true, checkInterval}, {t.Context(), false, waitMax}} {
 			began := time.Now()
-			if _, err := q.acquire(c.ctx, func() bool { return c.left }); !errors.Is(err, ErrDropped) || time.Since(began) != c.after {
+			if _, err := q.acquire(c.ctx, lockClients, func() bool { return c.left }); !errors.Is(err, ErrDropped) || time.Since(began) != c.after {
 				t.Errorf("%v after %v, want %v", err, time.Since(began), c.after)
 			}
 		}
@@ -83,6 +107,12 @@ func TestAWaitEndsWithoutASlot(t *testing.T) {
 			t.Errorf("%d abandoned, %d expired, log %q", q.abandoned.Get(), q.expired.Get(), log)
 		}
 		expectIdle(t, q, 0)
+
+		neverWaited := q.Wrap(nil)
+		during := neverWaited.WasCrowded()
+		if time.Sleep(logInterval); !during || neverWaited.WasCrowded() {
+			t.Errorf("crowded in the storm: %t, and long after it: %t", during, neverWaited.WasCrowded())
+		}
 	})
 }
 
@@ -94,7 +124,7 @@ func TestAStormEndsAtTheBestRateHoweverLargeItIs(t *testing.T) {
 			q, _ := newQueue(slots)
 			var computing, computed atomic.Int64
 			handshake := func(gaveUp context.Context, done chan<- struct{}) {
-				if _, err := q.acquire(t.Context(), func() bool { return gaveUp.Err() != nil }); err != nil {
+				if _, err := q.acquire(t.Context(), lockClients, func() bool { return gaveUp.Err() != nil }); err != nil {
 					return
 				}
 				if computed.Add(1); computing.Add(1) > slots {

@@ -21,7 +21,7 @@ const fleetAtRest = "at rest"
 // fleetStepMax bounds one disturbance. It allows for lost locks, which come back after a lease.
 const fleetStepMax = 3 * time.Minute
 
-// secureNodes is a cluster as SETUP.md has it for clients: over TLS, and with a secret.
+// secureNodes is a cluster as docs/SETUP.md has it for clients: over TLS, and with a secret.
 func (c *comparison) secureNodes(target string) *server {
 	return &server{target: target, command: "three nodes of ticketd serve --cluster=NAME --data-dir=DIR, with TLS and a secret for clients",
 		create: func() (nodes, error) {

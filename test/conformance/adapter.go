@@ -91,7 +91,7 @@ func (s *scene) launch() *adapter {
 	process.Env = s.environment()
 	process.Stdout = &lineWriter{take: a.takeEvent}
 	process.Stderr = &lineWriter{take: func(line []byte) {
-		s.journal.add(event{Event: complained, Message: string(line), from: a}, "%s stderr: %s", a.name, line)
+		s.journal.add(event{Event: complained, Message: string(line), from: a, at: time.Now()}, "%s stderr: %s", a.name, line)
 	}}
 	process.WaitDelay = time.Second // an orphan may keep the pipes open
 	// No session of its own: Linux shares the processors among sessions, so the adapters
@@ -104,7 +104,7 @@ func (s *scene) launch() *adapter {
 	a.pid = process.Process.Pid
 	go func() {
 		_ = process.Wait()
-		s.journal.add(event{Event: exited, from: a}, "%s has ended: %v", a.name, process.ProcessState)
+		s.journal.add(event{Event: exited, from: a, at: time.Now()}, "%s has ended: %v", a.name, process.ProcessState)
 		close(a.gone)
 	}()
 	s.atEnd(a.kill)

@@ -28,7 +28,7 @@ func firstColumn(t *testing.T, page, heading, cell string) (found []string) {
 }
 
 func TestTheDocumentedContractIsTheTestedOne(t *testing.T) {
-	for heading, groups := range map[string][]group{"## The contract": rules, "### Features": features} {
+	for heading, groups := range map[string][]group{"## The contract": rules, "### Recovery": recovery, "### Features": features} {
 		var tested []string
 		for _, g := range groups {
 			if tested = append(tested, g.name); len(g.scenarios) == 0 {
@@ -66,7 +66,7 @@ func TestEveryRuleHasAMutationThatFitsTheClient(t *testing.T) {
 		}
 	}
 	for _, bug := range bugs {
-		if !slices.ContainsFunc(slices.Concat(rules, features), func(g group) bool { return ruleOf(bug) == g.name }) {
+		if !slices.ContainsFunc(slices.Concat(rules, recovery, features), func(g group) bool { return ruleOf(bug) == g.name }) {
 			t.Errorf("%s names %q, which is no rule or feature", bug.Name, bug.Check)
 		}
 	}

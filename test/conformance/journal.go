@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -19,21 +20,24 @@ type journal struct {
 
 	mu      sync.Mutex
 	entries []entry
+	values  map[reflect.Type][]any // the events, the frames and so on
 }
 
 type entry struct {
-	at    time.Time
-	text  string
-	value any // an event or a frame; nil for a mere remark
+	at   time.Time
+	text string
 }
 
 func newJournal() *journal {
-	return &journal{began: time.Now(), changed: make(chan struct{}, 1)}
+	return &journal{began: time.Now(), changed: make(chan struct{}, 1), values: map[reflect.Type][]any{}}
 }
 
 func (j *journal) add(value any, format string, args ...any) {
 	j.mu.Lock()
-	j.entries = append(j.entries, entry{time.Now(), fmt.Sprintf(format, args...), value})
+	j.entries = append(j.entries, entry{time.Now(), fmt.Sprintf(format, args...)})
+	if value != nil {
+		j.values[reflect.TypeOf(value)] = append(j.values[reflect.TypeOf(value)], value)
+	}
 	j.mu.Unlock()
 	select {
 	case j.changed <- struct{}{}:
@@ -47,9 +51,9 @@ func (j *journal) remark(format string, args ...any) { j.add(nil, format, args..
 func find[T any](j *journal, match func(T) bool) (found []T) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for _, e := range j.entries {
-		if value, ok := e.value.(T); ok && match(value) {
-			found = append(found, value)
+	for _, value := range j.values[reflect.TypeFor[T]()] {
+		if match(value.(T)) {
+			found = append(found, value.(T))
 		}
 	}
 	return found

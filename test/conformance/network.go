@@ -118,9 +118,34 @@ func (s *scene) cutAll() int {
 	return s.proxy.CutAll()
 }
 
+// silenceAll makes the client's connections fall silent for good, and returns the number of the last of them.
+func (s *scene) silenceAll() int {
+	s.journal.remark("all connections fall silent")
+	for front := range s.proxy.Addrs() {
+		s.proxy.SilenceFront(front)
+	}
+	return len(s.frames(proxy.Connect))
+}
+
+// resetEverything breaks the client's connections and all that follow, until the rule is replaced.
+func (s *scene) resetEverything() int {
+	s.setRule(proxy.Every(proxy.Connect, cut))
+	return s.cutAll()
+}
+
 // frames returns the frames of a kind that the proxy has seen.
 func (s *scene) frames(kind proxy.Kind) []frame {
 	return find(s.journal, func(f frame) bool { return f.Kind == kind })
+}
+
+// framesAfter returns the frames of a kind on the connections that are newer than last.
+func (s *scene) framesAfter(last int, kind proxy.Kind) []frame {
+	return find(s.journal, func(f frame) bool { return f.Kind == kind && f.Conn > last })
+}
+
+// sawOn reports whether the proxy has seen a frame of a kind on a connection.
+func (s *scene) sawOn(conn int, kind proxy.Kind) bool {
+	return slices.ContainsFunc(s.frames(kind), func(f frame) bool { return f.Conn == conn })
 }
 
 // awaitFrame waits for the first frame of a kind.

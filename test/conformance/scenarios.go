@@ -19,6 +19,17 @@ var rules = []group{
 	{"Cheap to hold", cheapToHold},
 }
 
+// recovery are the rules that keep a client from losing a lock without need.
+var recovery = []group{
+	{"Kept if it can be", keptIfItCanBe},
+	{"Silence is noticed", silenceIsNoticed},
+	{"Released in the end", releasedInTheEnd},
+	{"No stampede", noStampede},
+	{"Idle is free", idleIsFree},
+	{"Survives its host", survivesItsHost},
+	{"Never silent", neverSilent},
+}
+
 // features are what every client offers.
 var features = []group{
 	{"Wait", waiting},
@@ -60,6 +71,8 @@ const (
 	canBlockLog        ability = "block_log"
 	canHoldMany        ability = "hold_many"
 	canReleaseLater    ability = "release_later"
+	canExit            ability = "exit"
+	hasDefaultLog      ability = "default_log"
 	canReportBoth      ability = "both_errors"
 	livesLong          ability = "long_life"
 	hasNote            ability = "note"
@@ -73,8 +86,9 @@ const (
 
 func needs(abilities ...ability) []ability { return abilities }
 
+// allScenarios begins with those that wait longest, so that the others run meanwhile.
 func allScenarios() (all []scenario) {
-	for _, g := range slices.Concat(rules, features) {
+	for _, g := range slices.Concat(recovery, rules, features) {
 		for _, s := range g.scenarios {
 			s.group = g.name
 			all = append(all, s)

@@ -12,27 +12,34 @@ import (
 const (
 	leftOut      = "an example leaves this feature out"
 	betweenSteps = "an example acts only between the steps of its work"
+	plainRetries = "an example repeats a request after a fixed time, and does nothing in the background"
 	lookups      = "an example leaves name lookups to its HTTP library"
 )
 
 var cannot = map[string]string{
-	"lock_protocol":     "an example uses HTTP",
-	"long_life":         "each call is a new process",
-	"hold_many":         "an example holds one lock",
-	"both_errors":       "an example ends at its first error",
-	"block_log":         "an example has no log",
-	"Follows rotation":  "an example reads its secret only once",
-	"block":             betweenSteps,
-	"interrupt":         betweenSteps,
-	"check_after_pause": betweenSteps,
-	"cancel":            leftOut,
-	"release_later":     leftOut,
-	"at_least":          leftOut,
-	"note":              leftOut,
-	"limit":             leftOut,
-	"shared":            leftOut,
-	"key_sets":          leftOut,
-	"tls":               "an example takes its CA only from a secrets folder, which test/procedures tests",
+	"lock_protocol":       "an example uses HTTP",
+	"long_life":           "each call is a new process",
+	"hold_many":           "an example holds one lock",
+	"both_errors":         "an example ends at its first error",
+	"block_log":           "an example has no log",
+	"Follows rotation":    "an example reads its secret only once",
+	"Kept if it can be":   plainRetries,
+	"Silence is noticed":  plainRetries,
+	"Released in the end": plainRetries,
+	"No stampede":         plainRetries,
+	"Idle is free":        "an example has no connection between its requests",
+	"default_log":         "an example has no log",
+	"block":               betweenSteps,
+	"interrupt":           betweenSteps,
+	"check_after_pause":   betweenSteps,
+	"cancel":              leftOut,
+	"release_later":       leftOut,
+	"at_least":            leftOut,
+	"note":                leftOut,
+	"limit":               leftOut,
+	"shared":              leftOut,
+	"key_sets":            leftOut,
+	"tls":                 "an example takes its CA only from a secrets folder, which test/procedures tests",
 
 	"Finds the cluster/one name with a silent address":                    lookups,
 	"Finds the cluster/a slow lookup delays a call":                       lookups,

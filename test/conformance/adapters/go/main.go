@@ -6,6 +6,7 @@ import (
 	"context"
 	"log"
 	"log/slog"
+	"os"
 	"sync/atomic"
 
 	"ticketing/client"
@@ -25,17 +26,21 @@ func (l *logEvents) Write(line []byte) (int, error) {
 
 func main() {
 	var logs logEvents
-	c, err := client.FromEnvironment(client.WithLogger(slog.New(slog.NewTextHandler(&logs, &slog.HandlerOptions{Level: slog.LevelWarn}))))
+	var options []client.Option
+	if os.Getenv("CONFORMANCE_DEFAULT_LOG") == "" {
+		options = append(options, client.WithLogger(slog.New(slog.NewTextHandler(&logs, &slog.HandlerOptions{Level: slog.LevelWarn}))))
+	}
+	c, err := client.FromEnvironment(options...)
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer c.Close()
 	adapter.Emit("ready", adapter.Fields{})
 
 	calls := map[int]*call{}
 	for {
 		line, ok := adapter.NextCommand()
 		if !ok {
+			c.Close()
 			return
 		}
 		switch line.Do {
@@ -45,6 +50,8 @@ func main() {
 			go calls[line.Call].run(ctx)
 		case "cancel":
 			calls[line.Call].cancel()
+		case "exit":
+			return
 		case "block_log":
 			logs.blocked.Store(true)
 			adapter.Emit("log_blocked", adapter.Fields{})

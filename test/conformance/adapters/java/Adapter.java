@@ -22,12 +22,13 @@ final class Adapter extends Handler {
 
     public static void main(String[] arguments) throws IOException {
         Adapter adapter = new Adapter();
-        LOGGER.setUseParentHandlers(false);
-        LOGGER.addHandler(adapter);
-        try (Client client = Client.fromEnvironment()) {
-            send(event("ready"));
-            adapter.serve(client);
+        if (System.getenv("CONFORMANCE_DEFAULT_LOG") == null) {
+            LOGGER.setUseParentHandlers(false);
+            LOGGER.addHandler(adapter);
         }
+        Client client = Client.fromEnvironment();
+        send(event("ready"));
+        adapter.serve(client);
     }
 
     private void serve(Client client) throws IOException {
@@ -39,6 +40,9 @@ final class Adapter extends Handler {
             switch (command.get("do").getAsString()) {
                 case "call", "hold_many" -> calls.put(call, new Work(client, command));
                 case "cancel" -> calls.get(call).cancel();
+                case "exit" -> {
+                    return;
+                }
                 case "block_log" -> {
                     logBlocked = true;
                     send(event("log_blocked"));
@@ -46,6 +50,7 @@ final class Adapter extends Handler {
                 default -> calls.get(call).tell(command);
             }
         }
+        client.close();
     }
 
     static JsonObject event(String name) {

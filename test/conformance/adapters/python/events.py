@@ -85,7 +85,8 @@ class LogHandler(logging.Handler):
     def __init__(self) -> None:
         super().__init__()
         self._blocked = False
-        logging.getLogger("ticketlock").addHandler(self)
+        if "CONFORMANCE_DEFAULT_LOG" not in os.environ:
+            logging.getLogger("ticketlock").addHandler(self)
 
     def block(self) -> None:
         self._blocked = True

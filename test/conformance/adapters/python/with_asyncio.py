@@ -55,6 +55,8 @@ async def main() -> None:
     send("ready", cannot={})
     async for line in lines:
         command = json.loads(line)
+        if command["do"] == "exit":
+            return
         if command["do"] == "block_log":
             log.block()
         elif command["do"] in ("call", "hold_many"):

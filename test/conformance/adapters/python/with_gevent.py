@@ -8,6 +8,7 @@ monkey.patch_all()
 import contextlib
 import json
 import os
+import sys
 
 import gevent
 from blocking import Call
@@ -28,6 +29,8 @@ def run(call: Call) -> None:
 log, calls, greenlets = LogHandler(), dict[int, Call](), dict[int, gevent.Greenlet]()
 send("ready", cannot={})
 for command in map(json.loads, FileObjectPosix(0, "rb")):
+    if command["do"] == "exit":
+        sys.exit()
     if command["do"] == "block_log":
         log.block()
     elif command["do"] in ("call", "hold_many"):

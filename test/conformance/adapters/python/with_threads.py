@@ -17,7 +17,7 @@ from events import LogHandler, send, send_ended
 
 import ticketlock
 
-for_main_thread: queue.SimpleQueue[Call] = queue.SimpleQueue()
+for_main_thread: queue.SimpleQueue[Call | None] = queue.SimpleQueue()
 on_main_thread: list[Call] = []
 
 
@@ -53,6 +53,9 @@ def read_commands() -> None:
     log, calls = LogHandler(), dict[int, Call]()
     send("ready", cannot={})
     for command in map(json.loads, sys.stdin):
+        if command["do"] == "exit":
+            for_main_thread.put(None)
+            return
         if command["do"] == "block_log":
             log.block()
         elif command["do"] in ("call", "hold_many"):
@@ -72,5 +75,5 @@ def read_commands() -> None:
 signal.signal(signal.SIGINT, signal.default_int_handler)
 main_thread = threading.get_ident()
 threading.Thread(target=read_commands).start()
-while True:
-    acquire(for_main_thread.get())
+while next_call := for_main_thread.get():
+    acquire(next_call)

@@ -29,7 +29,7 @@ func main() {
 	for {
 		line, ok := adapter.NextCommand()
 		switch {
-		case !ok:
+		case !ok, line.Do == "exit":
 			return
 		case line.Do == "call":
 			calls[line.Call] = startCall(os.Args[1], line)

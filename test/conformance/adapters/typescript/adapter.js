@@ -23,7 +23,8 @@ function emit(event, fields) {
   writeSync(1, `${JSON.stringify({ event, ...fields })}\n`);
 }
 
-const client = ticketlock.Client.fromEnvironment({ logger: { warn: (message) => emit("log", { message }) } });
+const logger = { warn: (message) => emit("log", { message }) };
+const client = ticketlock.Client.fromEnvironment(process.env.CONFORMANCE_DEFAULT_LOG ? {} : { logger });
 
 class Call {
   controller = new AbortController();
@@ -114,6 +115,8 @@ createInterface({ input: process.stdin })
     if (command.do === "call" || command.do === "hold_many") {
       calls.set(command.call, new Call(command));
       calls.get(command.call).run();
+    } else if (command.do === "exit") {
+      process.stdin.unref();
     } else if (command.do === "cancel") {
       calls.get(command.call).controller.abort();
     } else {

@@ -36,6 +36,9 @@ const (
 // to find the leader or to test a connection, and it says nothing about any lock.
 const Probe Kind = "probe"
 
+// Closed is no frame either: the client has closed its connection. Rules are not asked about it.
+const Closed Kind = "closed by the client"
+
 // Other is any other frame in either direction, such as a keep-alive or an error.
 const Other Kind = "other"
 
@@ -50,6 +53,7 @@ type Frame struct {
 	Text               string // the first key, an address or a reason
 	Token              uint64
 	Wait, Lease, Delay time.Duration
+	Resumed            bool // of a Digest: its connection has resumed a TLS session
 
 	bytes []byte
 }
@@ -63,6 +67,9 @@ func (f Frame) String() string {
 	if f.Token != 0 {
 		text += fmt.Sprint(" token ", f.Token)
 	}
+	if f.Resumed {
+		text += " in a resumed session"
+	}
 	switch f.Kind {
 	case Acquire:
 		text += fmt.Sprintf(" wait %v lease %v", f.Wait, f.Lease)
@@ -70,6 +77,11 @@ func (f Frame) String() string {
 		text += fmt.Sprint(" delay ", f.Delay)
 	}
 	return text
+}
+
+// IsRequest reports whether the frame is one that only a leader decides.
+func (f Frame) IsRequest() bool {
+	return f.FromClient && f.Kind != Connect && f.Kind != Digest && f.Kind != Other
 }
 
 // Fate is what becomes of a frame.
@@ -85,14 +97,19 @@ const (
 	Silence Fate = "silenced"
 	// Cut drops the frame and resets both ends of its connection.
 	Cut Fate = "cut"
+	// Spoil replaces a Digest by a wrong one, so that the server refuses the secret.
+	Spoil Fate = "spoilt"
+	// TurnAway drops a request of wire 2, and answers it as a follower would.
+	TurnAway Fate = "turned away"
 )
 
 // Action is a rule's decision. Later frames in the same direction queue behind one that is
 // kept back, as they would in TCP.
 type Action struct {
-	Fate  Fate
-	Delay time.Duration   // keeps the frame back for this long
-	Until <-chan struct{} // keeps the frame back until this is closed
+	Fate   Fate
+	Delay  time.Duration   // keeps the frame back until this long after the proxy read it
+	Until  <-chan struct{} // keeps the frame back until this is closed
+	Leader string          // the address that TurnAway names; empty if there is no leader
 }
 
 // Rule decides about each frame. The proxy calls it for one frame at a time, so it may keep

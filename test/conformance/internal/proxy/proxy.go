@@ -6,15 +6,10 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
-	"errors"
-	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
-	"sync/atomic"
-	"time"
-
-	"ticketing/proto"
 )
 
 // Front is an address for clients, and the server behind it.
@@ -43,11 +38,11 @@ type Proxy struct {
 	close     context.CancelFunc
 	running   sync.WaitGroup
 
-	mu          sync.Mutex
-	rule        Rule
-	certificate *tls.Certificate
-	granted     map[uint64]bool // the tokens that have passed
-	conns       []*conn         // all so far
+	mu      sync.Mutex
+	rule    Rule
+	tls     *tls.Config     // its connections can resume each other's sessions
+	granted map[uint64]bool // the tokens that have passed
+	conns   []*conn         // all so far
 }
 
 // codec splits the two directions of one connection into frames.
@@ -94,7 +89,7 @@ func (p *Proxy) SetRule(rule Rule) {
 func (p *Proxy) SetCertificate(certificate tls.Certificate) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.certificate = &certificate
+	p.tls = &tls.Config{Certificates: []tls.Certificate{certificate}}
 }
 
 // CutAll resets all connections, and returns the number of the last of them.
@@ -107,20 +102,50 @@ func (p *Proxy) CutAll() int {
 	return len(p.conns)
 }
 
-// Announce names a leader, as a member would, on each connection of wire 2 to a front that is past
-// its handshake. It reports whether there was any.
-func (p *Proxy) Announce(front int, leader string) (delivered bool) {
-	p.mu.Lock()
-	conns := p.conns
-	p.mu.Unlock()
-	f := Frame{Kind: Redirect, Text: leader, bytes: fmt.Appendf(nil, "%c%s\n", proto.ReplyLeader, leader)}
-	for _, c := range conns {
-		if c.front == front && c.greeted.Load() && c.ended.Err() == nil && c.admit(f) {
-			_, err := c.client.Write(f.bytes)
-			delivered = delivered || err == nil
+// CutFront resets the connections to a front, except those that are silent.
+func (p *Proxy) CutFront(front int) {
+	for _, c := range p.connsTo(front) {
+		if !c.silent.Load() {
+			c.cut()
 		}
 	}
-	return delivered
+}
+
+// SilenceFront silences the connections that a front has now.
+func (p *Proxy) SilenceFront(front int) {
+	for _, c := range p.connsTo(front) {
+		c.silent.Store(true)
+	}
+}
+
+// Announce names a leader, as a member would, on each connection of wire 2 to a front that is past
+// its handshake. It reports whether there was any.
+func (p *Proxy) Announce(front int, leader string) (found bool) {
+	for _, c := range p.connsTo(front) {
+		if c.greeted.Load() {
+			c.enqueue(c.replies, arrival{Frame: announcement(leader)})
+			found = true
+		}
+	}
+	return found
+}
+
+// Depose does what a member does when it stops leading: it turns away the requests of wire 2 that it
+// has not answered, and closes their connections.
+func (p *Proxy) Depose(front int, leader string) {
+	for _, c := range p.connsTo(front) {
+		if c.unanswered.Load() > 0 {
+			c.enqueue(c.replies, arrival{Frame: followersAnswer(leader)})
+			c.enqueue(c.replies, arrival{err: io.EOF})
+		}
+	}
+}
+
+// connsTo returns the connections to a front that have not ended.
+func (p *Proxy) connsTo(front int) []*conn {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(p.conns), func(c *conn) bool { return c.front != front || c.ended.Err() != nil })
 }
 
 // CloseFront makes a front refuse new connections.
@@ -141,7 +166,7 @@ func (p *Proxy) accept(front int) {
 		if err != nil {
 			return
 		}
-		c := &conn{proxy: p, front: front}
+		c := &conn{proxy: p, front: front, replies: make(chan arrival, queueMax)}
 		c.ended, c.cut = context.WithCancel(p.closed)
 		p.mu.Lock()
 		p.conns = append(p.conns, c)
@@ -149,120 +174,4 @@ func (p *Proxy) accept(front int) {
 		p.mu.Unlock()
 		p.running.Go(func() { c.serve(client) })
 	}
-}
-
-// conn is a client's connection together with the one to its server.
-type conn struct {
-	proxy         *Proxy
-	front, number int
-	ended         context.Context
-	cut           context.CancelFunc
-	silent        atomic.Bool
-	greeted       atomic.Bool // the client has answered the challenge
-	client        net.Conn    // is set before greeted
-}
-
-func (c *conn) serve(client net.Conn) {
-	c.resetAtEnd(client)
-	if !c.admit(Frame{Kind: Connect, FromClient: true}) {
-		_, _ = io.Copy(io.Discard, client)
-		c.cut()
-		return
-	}
-	server, err := new(net.Dialer).DialContext(c.ended, "tcp", c.proxy.config.Fronts[c.front].Server)
-	if err != nil {
-		c.cut()
-		return
-	}
-	c.resetAtEnd(server)
-	c.proxy.mu.Lock()
-	if certificate := c.proxy.certificate; certificate != nil {
-		client = tls.Server(client, &tls.Config{Certificates: []tls.Certificate{*certificate}})
-	}
-	c.proxy.mu.Unlock()
-	c.client = client
-
-	var frames codec = &wire2{proxy: c.proxy}
-	if c.proxy.config.HTTP {
-		frames = newHTTPCalls()
-	}
-	var pumps sync.WaitGroup
-	pumps.Go(func() { c.pump(client, server, frames.readRequest, true) })
-	pumps.Go(func() { c.pump(server, client, frames.readReply, false) })
-	pumps.Wait()
-	c.cut()
-}
-
-func (c *conn) resetAtEnd(socket net.Conn) {
-	context.AfterFunc(c.ended, func() {
-		_ = socket.(*net.TCPConn).SetLinger(0)
-		_ = socket.Close()
-	})
-}
-
-// pump carries the frames of one direction until its sender has closed.
-func (c *conn) pump(from, to net.Conn, read func(*bufio.Reader) (Frame, error), fromClient bool) {
-	for in := bufio.NewReader(from); ; {
-		f, err := read(in)
-		switch {
-		case err == nil:
-			if f.FromClient = fromClient; c.admit(f) {
-				_, _ = to.Write(f.bytes) // if that end is gone, the other pump finds out
-			}
-			continue
-		case c.silent.Load():
-		case errors.Is(err, io.EOF):
-			// A reset could overtake the last frame, which may say why the server has closed.
-			_ = to.(interface{ CloseWrite() error }).CloseWrite()
-		default:
-			c.cut()
-		}
-		return
-	}
-}
-
-// admit applies the rule to a frame, and reports whether to deliver it now.
-func (c *conn) admit(f Frame) bool {
-	action := c.decide(f)
-	if action.Delay > 0 {
-		select {
-		case <-time.After(action.Delay):
-		case <-c.ended.Done():
-		}
-	}
-	if action.Until != nil {
-		select {
-		case <-action.Until:
-		case <-c.ended.Done():
-		}
-	}
-	switch action.Fate {
-	case Silence:
-		c.silent.Store(true)
-	case Cut:
-		c.cut()
-	}
-	return action.Fate == Pass && c.ended.Err() == nil
-}
-
-func (c *conn) decide(f Frame) (action Action) {
-	p := c.proxy
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	f.Front, f.Conn, f.At = c.front, c.number, time.Now()
-	if f.Kind == Digest {
-		c.greeted.Store(true)
-	} else if f.Kind == Granted {
-		p.granted[f.Token] = true
-	} else if (f.Kind == Release || f.Kind == NotHeld) && f.Token != 0 && !p.granted[f.Token] {
-		f.Kind = Probe
-	}
-	switch {
-	case c.silent.Load() || c.ended.Err() != nil:
-		action.Fate = Silence
-	case p.rule != nil:
-		action = p.rule(f)
-	}
-	p.config.Observe(f, action)
-	return action
 }

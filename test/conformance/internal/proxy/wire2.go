@@ -75,6 +75,22 @@ func (w *wire2) readReply(in *bufio.Reader) (Frame, error) {
 	return f, err
 }
 
+// announcement is the frame in which a member names a new leader.
+func announcement(leader string) Frame {
+	return Frame{Kind: Redirect, Text: leader, bytes: fmt.Appendf(nil, "%c%s\n", proto.ReplyLeader, leader)}
+}
+
+// followersAnswer is what a member says to a request if it does not lead.
+func followersAnswer(leader string) Frame {
+	if leader == "" {
+		return Frame{Kind: Other, Text: string(proto.NoLeader), bytes: fmt.Appendf(nil, "%c%s\n", proto.ReplyError, proto.NoLeader)}
+	}
+	return Frame{Kind: Redirect, Text: leader, bytes: proto.AppendMoved(nil, leader)}
+}
+
+// wrongDigest is the answer of a client that has another secret.
+func wrongDigest() []byte { return append(proto.Digest([]byte("another secret"), nil), '\n') }
+
 func kindOf[Op comparable](kinds map[Op]Kind, op Op) Kind {
 	if kind, known := kinds[op]; known {
 		return kind

@@ -1,0 +1,206 @@
+package proxy
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// queueMax is how many frames the proxy reads ahead of one that it keeps back.
+const queueMax = 64
+
+// conn is a client's connection together with the one to its server.
+type conn struct {
+	proxy         *Proxy
+	front, number int
+	ended         context.Context
+	cut           context.CancelFunc
+	replies       chan arrival // the server's, and those that the proxy makes up
+	silent        atomic.Bool
+	greeted       atomic.Bool  // the client has answered the challenge
+	unanswered    atomic.Int64 // requests that have reached the server
+}
+
+// arrival is a frame that waits for its turn, or the end of its direction.
+type arrival struct {
+	Frame
+	err error
+}
+
+func (c *conn) serve(client net.Conn) {
+	defer c.cut()
+	c.resetAtEnd(client)
+	if c.admit(Frame{Kind: Connect, FromClient: true, At: time.Now()}).Fate != Pass {
+		_, _ = io.Copy(io.Discard, client)
+		c.reportClose()
+		return
+	}
+	server, err := new(net.Dialer).DialContext(c.ended, "tcp", c.proxy.config.Fronts[c.front].Server)
+	if err != nil {
+		return
+	}
+	c.resetAtEnd(server)
+	c.proxy.mu.Lock()
+	if c.proxy.tls != nil {
+		client = tls.Server(client, c.proxy.tls)
+	}
+	c.proxy.mu.Unlock()
+
+	var frames codec = &wire2{proxy: c.proxy}
+	if c.proxy.config.HTTP {
+		frames = newHTTPCalls()
+	}
+	requests := make(chan arrival, queueMax)
+	var pumps sync.WaitGroup
+	pumps.Go(func() { c.readRequests(client, frames, requests) })
+	pumps.Go(func() { c.readReplies(server, frames) })
+	pumps.Go(func() { c.deliver(requests, server) })
+	pumps.Go(func() { c.deliver(c.replies, client) })
+	pumps.Wait()
+}
+
+func (c *conn) resetAtEnd(socket net.Conn) {
+	context.AfterFunc(c.ended, func() {
+		_ = socket.(*net.TCPConn).SetLinger(0)
+		_ = socket.Close()
+	})
+}
+
+func (c *conn) readRequests(client net.Conn, frames codec, queue chan arrival) {
+	for in := bufio.NewReader(client); ; {
+		f, err := frames.readRequest(in)
+		if err != nil {
+			c.reportClose()
+			c.enqueue(queue, arrival{err: err})
+			return
+		}
+		if secure, ok := client.(*tls.Conn); ok && f.Kind == Digest {
+			f.Resumed = secure.ConnectionState().DidResume
+		}
+		f.FromClient = true
+		c.enqueue(queue, arrival{Frame: f})
+	}
+}
+
+func (c *conn) readReplies(server net.Conn, frames codec) {
+	for in := bufio.NewReader(server); ; {
+		f, err := frames.readReply(in)
+		if c.enqueue(c.replies, arrival{f, err}); err != nil {
+			return
+		}
+		if f.Kind != Challenge && f.Kind != Other {
+			c.unanswered.Add(-1)
+		}
+	}
+}
+
+func (c *conn) enqueue(queue chan arrival, a arrival) {
+	a.At = time.Now()
+	select {
+	case queue <- a:
+	case <-c.ended.Done():
+	}
+}
+
+// deliver carries the frames of one direction until its sender has closed.
+func (c *conn) deliver(queue chan arrival, to net.Conn) {
+	for {
+		var a arrival
+		select {
+		case a = <-queue:
+		case <-c.ended.Done():
+			return
+		}
+		switch {
+		case a.err == nil:
+			c.pass(a.Frame, to)
+			continue
+		case c.silent.Load():
+		case errors.Is(a.err, io.EOF):
+			// A reset could overtake the last frame, which may say why the server has closed.
+			_ = to.(interface{ CloseWrite() error }).CloseWrite()
+		default:
+			c.cut()
+		}
+		return
+	}
+}
+
+// pass ignores errors: if an end is gone, its reader finds out.
+func (c *conn) pass(f Frame, to net.Conn) {
+	switch action := c.admit(f); action.Fate {
+	case Pass:
+		if f.IsRequest() {
+			c.unanswered.Add(1)
+		}
+		_, _ = to.Write(f.bytes)
+	case Spoil:
+		_, _ = to.Write(wrongDigest())
+	case TurnAway:
+		c.enqueue(c.replies, arrival{Frame: followersAnswer(action.Leader)})
+	}
+}
+
+// admit applies the rule to a frame, and returns once the frame is no longer kept back.
+func (c *conn) admit(f Frame) Action {
+	action := c.decide(f)
+	if action.Delay > 0 {
+		select {
+		case <-time.After(time.Until(f.At.Add(action.Delay))):
+		case <-c.ended.Done():
+		}
+	}
+	if action.Until != nil {
+		select {
+		case <-action.Until:
+		case <-c.ended.Done():
+		}
+	}
+	switch action.Fate {
+	case Silence:
+		c.silent.Store(true)
+	case Cut:
+		c.cut()
+	}
+	if c.ended.Err() != nil {
+		action.Fate = Cut
+	}
+	return action
+}
+
+func (c *conn) decide(f Frame) (action Action) {
+	p := c.proxy
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f.Front, f.Conn = c.front, c.number
+	if f.Kind == Digest {
+		c.greeted.Store(true)
+	} else if f.Kind == Granted {
+		p.granted[f.Token] = true
+	} else if (f.Kind == Release || f.Kind == NotHeld) && f.Token != 0 && !p.granted[f.Token] {
+		f.Kind = Probe
+	}
+	switch {
+	case c.silent.Load() || c.ended.Err() != nil:
+		action.Fate = Silence
+	case p.rule != nil:
+		action = p.rule(f)
+	}
+	p.config.Observe(f, action)
+	return action
+}
+
+// reportClose is called when nothing more can be read from the client.
+func (c *conn) reportClose() {
+	c.proxy.mu.Lock()
+	defer c.proxy.mu.Unlock()
+	if c.ended.Err() == nil {
+		c.proxy.config.Observe(Frame{Kind: Closed, Front: c.front, Conn: c.number, At: time.Now()}, Action{})
+	}
+}

@@ -34,16 +34,17 @@ type command struct {
 
 // event is a line from an adapter.
 type event struct {
-	Event   string            `json:"event"`
-	Cannot  map[string]string `json:"cannot"`
-	Call    int               `json:"call"`
-	Token   uint64            `json:"token,string"`
-	Place   *int              `json:"place"`
-	Valid   bool              `json:"valid"`
-	Errors  []string          `json:"errors"`
-	Message string            `json:"message"`
-	Cause   string            `json:"cause"`
-	Holder  *struct {
+	Event      string            `json:"event"`
+	Cannot     map[string]string `json:"cannot"`
+	StopsEarly float64           `json:"stops_early"`
+	Call       int               `json:"call"`
+	Token      uint64            `json:"token,string"`
+	Place      *int              `json:"place"`
+	Valid      bool              `json:"valid"`
+	Errors     []string          `json:"errors"`
+	Message    string            `json:"message"`
+	Cause      string            `json:"cause"`
+	Holder     *struct {
 		Note   string  `json:"note"`
 		HeldMS float64 `json:"held_ms"`
 	} `json:"holder"`
@@ -61,13 +62,12 @@ const (
 
 // adapter is a running adapter process.
 type adapter struct {
-	scene  *scene
-	name   string
-	pid    int
-	input  io.WriteCloser
-	gone   chan struct{} // closed when the process has exited
-	cannot map[string]string
-	calls  int
+	scene *scene
+	name  string
+	pid   int
+	input io.WriteCloser
+	gone  chan struct{} // closed when the process has exited
+	calls int
 }
 
 // start starts an adapter with the scene's settings, and waits until it is ready.
@@ -79,7 +79,7 @@ func (s *scene) start() *adapter {
 	a := s.launch()
 	defer func(usual time.Duration) { s.patience = usual }(s.patience)
 	s.patience = adapterStartTimeout
-	a.cannot = a.await("ready").Cannot
+	a.await("ready")
 	return a
 }
 
@@ -104,6 +104,7 @@ func (s *scene) launch() *adapter {
 	a.pid = process.Process.Pid
 	go func() {
 		_ = process.Wait()
+		s.cost.Add(int64(process.ProcessState.UserTime() + process.ProcessState.SystemTime()))
 		s.journal.add(event{Event: exited, from: a, at: time.Now()}, "%s has ended: %v", a.name, process.ProcessState)
 		close(a.gone)
 	}()

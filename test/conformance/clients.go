@@ -19,11 +19,12 @@ const (
 
 // client is a client under test.
 type client struct {
-	name    string
-	command []string // starts its adapter
-	env     []string
-	prepare string            // a program that builds the adapter; empty if there is none
-	cannot  map[string]string // from its ready event
+	name       string
+	command    []string // starts its adapter
+	env        []string
+	prepare    string            // a program that builds the adapter; empty if there is none
+	cannot     map[string]string // from its ready event
+	stopsEarly float64           // likewise: the part of a lease that its work does not get
 }
 
 // findClients returns the clients that the command line asks for.
@@ -59,7 +60,10 @@ func findClients(o options) (clients []*client, err error) {
 
 // introduce starts the adapter once, to learn what the client cannot do.
 func (c *client) introduce(w *world) error {
-	ask := scenario{play: func(s *scene) { c.cannot = s.start().cannot }}
+	ask := scenario{play: func(s *scene) {
+		ready := s.start().await("ready")
+		c.cannot, c.stopsEarly = ready.Cannot, ready.StopsEarly
+	}}
 	if r := w.attempt(job{c, ask, standalone}, w.pace); r.failure != nil {
 		return fmt.Errorf("%s: %s\n%s", c.name, r.failure.text, r.transcript)
 	}
@@ -68,7 +72,7 @@ func (c *client) introduce(w *world) error {
 
 // checkDeclarations keeps a misspelt or outdated declaration from going unnoticed.
 func (c *client) checkDeclarations() error {
-	known := map[string]bool{}
+	known := map[string]bool{randomSchedules: true}
 	for _, s := range allScenarios() {
 		for _, key := range s.excuses() {
 			known[key] = true

@@ -66,7 +66,7 @@ func TestEveryRuleHasAMutationThatFitsTheClient(t *testing.T) {
 		}
 	}
 	for _, bug := range bugs {
-		if !slices.ContainsFunc(slices.Concat(rules, recovery, features), func(g group) bool { return ruleOf(bug) == g.name }) {
+		if ruleOf(bug) != randomSchedules && !slices.ContainsFunc(slices.Concat(rules, recovery, features), func(g group) bool { return ruleOf(bug) == g.name }) {
 			t.Errorf("%s names %q, which is no rule or feature", bug.Name, bug.Check)
 		}
 	}

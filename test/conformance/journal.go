@@ -59,16 +59,16 @@ func find[T any](j *journal, match func(T) bool) (found []T) {
 	return found
 }
 
-// String is the transcript.
-func (j *journal) String() string {
+// transcript leaves out the middle of a long journal, unless the whole is wanted.
+func (j *journal) transcript(whole bool) string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	var lines []string
 	for _, e := range j.entries {
 		lines = append(lines, fmt.Sprintf("      %7.3f %.400s\n", e.at.Sub(j.began).Seconds(), e.text))
 	}
-	if extra := len(lines) - transcriptMaxLines; extra > 0 {
-		lines = slices.Replace(lines, transcriptMaxLines/2, transcriptMaxLines/2+extra, fmt.Sprintf("      (%d more lines)\n", extra))
+	if extra := len(lines) - transcriptMaxLines; extra > 0 && !whole {
+		lines = slices.Replace(lines, transcriptMaxLines/2, transcriptMaxLines/2+extra, fmt.Sprintf("      (%d more lines, which -v shows)\n", extra))
 	}
 	return strings.Join(lines, "")
 }

@@ -6,9 +6,11 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"regexp"
 	"slices"
@@ -22,6 +24,8 @@ type options struct {
 	run, skip *regexp.Regexp
 	both      bool
 	mutations bool
+	seed      uint64
+	schedules int
 	parallel  int
 	pace      int
 	repeat    bool
@@ -70,6 +74,8 @@ func parseOptions(args []string) (o options, err error) {
 	skip := flags.String("skip", "^$", "leave out the scenarios whose RULE/SCENARIO matches this regular expression")
 	flags.BoolVar(&o.both, "both", false, "run each scenario against a standalone server and against a cluster, where it fits both")
 	flags.BoolVar(&o.mutations, "mutations", false, "check that each rule's scenarios catch its mutations of the Go client")
+	flags.Uint64Var(&o.seed, "seed", 0, "the seed of the first random schedule; the others count up from it (default: a random one)")
+	flags.IntVar(&o.schedules, "schedules", 3, "how many random schedules each client gets")
 	flags.IntVar(&o.parallel, "parallel", 48, "how many scenarios run at a time")
 	flags.IntVar(&o.pace, "pace", 1, "multiply leases and time limits by this, for a slow machine")
 	flags.BoolVar(&o.repeat, "repeat", true, "repeat a scenario at a slower pace if a busy machine may have made it fail")
@@ -77,11 +83,14 @@ func parseOptions(args []string) (o options, err error) {
 	flags.StringVar(&o.ticketd, "ticketd", "", "the server program (default: build it)")
 	_ = flags.Parse(args) // it exits after an error
 
+	o.seed = cmp.Or(o.seed, uint64(rand.Uint32()))
 	o.command = flags.Args()
 	o.clients = slices.Collect(strings.FieldsFuncSeq(*clients, func(r rune) bool { return r == ',' }))
 	switch {
 	case o.parallel < 1 || o.pace < 1:
 		return o, errors.New("-parallel and -pace must be at least 1")
+	case o.schedules < 0:
+		return o, errors.New("-schedules must not be negative")
 	case o.mutations && len(o.command)+len(o.clients) > 0:
 		return o, errors.New("-mutations is for the Go client, and takes no adapter")
 	}
@@ -97,9 +106,17 @@ func parseOptions(args []string) (o options, err error) {
 	return o, nil
 }
 
+// scenarios returns all scenarios, beginning with the random schedules, which take longest.
+func (o options) scenarios() (all []scenario) {
+	for i := range uint64(o.schedules) {
+		all = append(all, scheduleScenario(o.seed+i))
+	}
+	return append(all, allScenarios()...)
+}
+
 // selected returns the scenarios that -run and -skip leave.
 func (o options) selected() []scenario {
-	return slices.DeleteFunc(allScenarios(), func(s scenario) bool {
+	return slices.DeleteFunc(o.scenarios(), func(s scenario) bool {
 		return !o.run.MatchString(s.String()) || o.skip.MatchString(s.String())
 	})
 }

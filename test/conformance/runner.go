@@ -32,6 +32,7 @@ type result struct {
 	repeated   *failure // of a first attempt on a busy machine
 	transcript string
 	took       time.Duration
+	cost       time.Duration // the processor time of its adapters
 }
 
 // checkClients runs the selected scenarios for all clients, and prints the results.
@@ -52,7 +53,7 @@ func checkClients(w *world, clients []*client) error {
 	began := time.Now()
 	results := w.runAll(jobs, func(r result) { fmt.Print(r.describe(w.verbose)) })
 	text, passed := summarize(clients, results)
-	fmt.Printf("\n%s%d of %d scenarios selected, %.0f s\n", text, len(w.selected()), len(allScenarios()), time.Since(began).Seconds())
+	fmt.Printf("\n%s%d of %d scenarios selected, %.0f s\n", text, len(w.selected()), len(w.scenarios()), time.Since(began).Seconds())
 	if !passed {
 		return errReported
 	}
@@ -92,7 +93,7 @@ func (w *world) runJob(j job) result {
 		return first
 	}
 	second := w.attempt(j, w.pace*slowdown)
-	second.repeated = first.failure
+	second.repeated, second.cost = first.failure, first.cost+second.cost
 	return second
 }
 
@@ -100,7 +101,7 @@ func (w *world) attempt(j job, pace int) result {
 	began := time.Now()
 	s := newScene(w, j, pace)
 	failure := s.perform()
-	return result{job: j, failure: failure, transcript: s.journal.String(), took: time.Since(began)}
+	return result{job: j, failure: failure, transcript: s.journal.transcript(w.verbose), took: time.Since(began), cost: time.Duration(s.cost.Load())}
 }
 
 func (j job) String() string {
@@ -130,9 +131,12 @@ func summarize(clients []*client, results []result) (text string, passed bool) {
 	var failures, counts strings.Builder
 	for _, c := range clients {
 		var ok, repeated, failed, excused int
+		var cost time.Duration
 		for _, r := range results {
-			switch {
-			case r.client != c:
+			if r.client != c {
+				continue
+			}
+			switch cost += r.cost; {
 			case r.excuse != "":
 				excused++
 			case r.failure != nil:
@@ -145,7 +149,8 @@ func summarize(clients []*client, results []result) (text string, passed bool) {
 				ok++
 			}
 		}
-		fmt.Fprintf(&counts, "%s: %d passed (%d of them at a slower pace), %d failed, %d do not apply\n", c.name, ok, repeated, failed, excused)
+		fmt.Fprintf(&counts, "%s: %d passed (%d of them at a slower pace), %d failed, %d do not apply; %.0f s of CPU time\n",
+			c.name, ok, repeated, failed, excused, cost.Seconds())
 	}
 	return failures.String() + counts.String(), failures.Len() == 0
 }

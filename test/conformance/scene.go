@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"ticketing/test/conformance/internal/proxy"
@@ -43,6 +44,7 @@ type scene struct {
 	env      map[string]string // of the adapters
 	adapters int
 	cleanups []func()
+	cost     atomic.Int64 // the processor time of the adapters that have ended, in nanoseconds
 }
 
 func newScene(w *world, j job, pace int) *scene {

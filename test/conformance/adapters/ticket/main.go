@@ -18,13 +18,16 @@ var cannot = map[string]string{
 	"refuse_at_least":   "with an older server, ticket run waits instead",
 }
 
+// stopsEarly is the default of --stop-before, as a part of the lease.
+const stopsEarly = 0.25
+
 func main() {
 	if os.Args[1] == "work" {
 		work(os.Args[2])
 		return
 	}
 	runtime.LockOSThread() // each ticket is killed when the thread that started it ends
-	adapter.Emit("ready", adapter.Fields{"cannot": cannot})
+	adapter.Emit("ready", adapter.Fields{"cannot": cannot, "stops_early": stopsEarly})
 	calls := map[int]*call{}
 	for {
 		line, ok := adapter.NextCommand()

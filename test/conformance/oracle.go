@@ -1,0 +1,143 @@
+package main
+
+import (
+	"math"
+	"time"
+)
+
+// The oracle says from a schedule alone what a client must achieve. It never looks at what the client
+// has done, so a client cannot excuse itself. README.md explains the margin.
+
+const (
+	never time.Duration = math.MaxInt64
+
+	// These are the timers of docs/internals/RECOVERY.md.
+	callerPause          = time.Second
+	callerSecondDial     = 2 * time.Second
+	backgroundSecondDial = 5 * time.Second
+	keepAliveMissing     = 12 * time.Second
+	// deadConnectionCost is the time until an answer is late, and the grace after that.
+	deadConnectionCost = lateAnswer + 500*time.Millisecond
+
+	// renewalStep is the distance between the times for which the oracle tries a renewal.
+	renewalStep = 50 * time.Millisecond
+)
+
+// pace describes how a kind of request looks for a leader.
+type pace struct {
+	pause      time.Duration // between two rounds
+	secondDial time.Duration // until it dials beside a dial that hangs
+	unnoticed  time.Duration // for how long it may rest on a dead connection before any answer is due
+	trips      int           // to the leader
+}
+
+var (
+	// A call needs a handshake, a probe, its acquire, and a renewal if the grant was slow.
+	singleTryPace = pace{pause: callerPause, secondDial: callerSecondDial, trips: 4}
+	waiterPace    = pace{pause: callerPause, secondDial: callerSecondDial, unnoticed: keepAliveMissing, trips: 4}
+	backlogPace   = pace{pause: backlogPause, secondDial: backgroundSecondDial, trips: 3}
+)
+
+// holderPace is that of a renewal with so much of its lease left.
+func holderPace(left time.Duration) pace {
+	return pace{pause: min(backlogPause, left/10), secondDial: min(backgroundSecondDial, left/3), trips: 3}
+}
+
+type oracle struct {
+	schedule
+	starts []time.Duration
+	slack  time.Duration // for the machine
+}
+
+func newOracle(s schedule, slack time.Duration) oracle { return oracle{s, s.starts(), slack} }
+
+func (o oracle) end(i int) time.Duration {
+	if i == len(o.phases)-1 {
+		return never
+	}
+	return o.starts[i+1]
+}
+
+// servedBy returns the time by which a request that is made at a time must have its answer. That is
+// one margin into the first stretch that is so long, and in which one leader can be reached throughout.
+// paceAt gives the request's pace at the start of a stretch.
+func (o oracle) servedBy(asked time.Duration, paceAt func(time.Duration) pace) time.Duration {
+	var from time.Duration // the start of the stretch
+	for i, p := range o.phases {
+		if p.leader == noLeader || p.members[p.leader].condition != up {
+			from = o.end(i)
+			continue
+		}
+		if i > 0 && o.phases[i-1].leader != p.leader {
+			from = o.starts[i]
+		}
+		begin := max(from, asked)
+		if by := begin + o.margin(begin, i, paceAt(begin)); by <= o.end(i) {
+			return by
+		}
+	}
+	panic("BUG: the last phase of a schedule is not calm")
+}
+
+// margin is how long a client may take from begin to an answer in the phase last, if it has to try
+// every member and finds the leader last.
+func (o oracle) margin(begin time.Duration, last int, p pace) time.Duration {
+	leader := o.phases[last].leader
+	var total, unnoticed time.Duration
+	for m := range memberCount {
+		var latency, deadConnection, hangingDial time.Duration
+		for i, phase := range o.phases[:last+1] {
+			since := begin - o.end(i) // negative if the phase has not ended by then
+			switch state := phase.members[m]; {
+			case state.condition == silent && since < silenceMax, state.condition == stalled && since < 0:
+				deadConnection = deadConnectionCost
+				unnoticed = max(unnoticed, min(p.unnoticed, o.starts[i]+p.unnoticed-begin))
+				if m == leader && phase.length > 0 {
+					hangingDial = max(0, p.secondDial-since)
+				}
+			case since < state.latency:
+				latency = max(latency, state.latency)
+			}
+		}
+		trips := 2 // a handshake and a redirect
+		if m == leader {
+			trips = p.trips
+		}
+		total += deadConnection + hangingDial + time.Duration(trips)*latency
+	}
+	return total + unnoticed + p.pause + o.slack
+}
+
+func steady(p pace) func(time.Duration) pace { return func(time.Duration) pace { return p } }
+
+// workBy returns when the work of a call for a free key must have started, or never if the call may fail.
+func (o oracle) workBy(called time.Duration, once bool) time.Duration {
+	if !once {
+		return o.servedBy(called, steady(waiterPace))
+	}
+	return within(o.servedBy(called, steady(singleTryPace)), called+leaderAllowance)
+}
+
+// keptUntil returns until when a lock must stay valid. The oracle does not know when its renewals fall
+// due, so it takes the worst time. usable is the lease, less the time by which the client stops its work early.
+func (o oracle) keptUntil(called, lease, usable time.Duration) time.Duration {
+	for due := called; due < o.length()+silenceMax; due += renewalStep {
+		deadline := due + usable - lease/3
+		if o.servedBy(due, func(at time.Duration) pace { return holderPace(max(0, deadline-at)) }) > deadline {
+			return deadline - o.slack
+		}
+	}
+	return never
+}
+
+// releasedBy returns when a key must be free whose release the client repeats for a time, or never.
+func (o oracle) releasedBy(finished, repeatedFor time.Duration) time.Duration {
+	return within(o.servedBy(finished, steady(backlogPace)), finished+repeatedFor)
+}
+
+func within(by, limit time.Duration) time.Duration {
+	if by > limit {
+		return never
+	}
+	return by
+}

@@ -1,0 +1,31 @@
+//go:build compat
+
+package main
+
+import (
+	"os/exec"
+	"regexp"
+	"testing"
+
+	"ticketing/test/cluster"
+	"ticketing/test/need"
+)
+
+// The clients of 1.2.0 lose locks and releases without need, so they show that the schedules can fail. The
+// driver runs in that release's directory, and so takes its adapters and its server.
+func TestSchedulesFailTheClientsOfRelease120(t *testing.T) {
+	need.Nightly(t)
+	driver := exec.Command(cluster.Build(t, "ticketing/test/conformance"),
+		"-clients", "go,python,typescript,java", "-run", randomSchedules, "-seed", "1", "-schedules", "25", "-parallel", "100")
+	driver.Dir = cluster.Release120.Source(t)
+	report, _ := driver.CombinedOutput() // it must fail
+	for _, name := range []string{"go", "python", "typescript", "java"} {
+		failures := regexp.MustCompile(`(?m)^FAIL +`+name+`: .*: needless (loss|hold).*`).FindAllString(string(report), -1)
+		if len(failures) == 0 {
+			t.Fatalf("no schedule has caught the %s client:\n%s", name, report)
+		}
+		for _, failure := range failures {
+			t.Log(failure)
+		}
+	}
+}

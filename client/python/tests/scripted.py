@@ -22,14 +22,16 @@ class ScriptedCase(Case):
         self.listener.settimeout(PATIENCE)
         self.address = f"127.0.0.1:{port}"
         self.time = 0  # is added to the clock, as a suspend would be
-        for module in "_hold", "_router", "_keeper", "_connection", "_lanes", "_addresses":
+        for module in "_hold", "_router", "_keeper", "_connection", "_lanes", "_addresses", "_backlog":
             self.patch(f"{module}.now", lambda: _system.now() + self.time)
         for name in (
-            *("_connection.DIAL_TIME", "_connection.SILENCE_TIME", "_connection.FIRST_ANSWER_TIME"),
-            *("_hold.ANSWER_TIME", "_hold.RETRY_TIME", "_router.ANSWER_TIME", "_router.PROOF_TIME"),
-            *("_hold.MIN_RENEWAL_ANSWER_TIME", "_search.REDIAL_TIME"),
+            *("_connection.DIAL_TIME", "_connection.SILENCE_TIME", "_router.SILENCE_TIME", "_lanes.SILENCE_TIME"),
+            *("_doubts.MISSED_KEEP_ALIVE_TIME", "_hold.ANSWER_TIME", "_hold.RETRY_TIME"),
         ):
-            self.patch(name, 1000)
+            self.patch(name, 10_000)
+        self.patch("_doubts.Doubts.on_late", lambda *_: None)  # simulated.py is for the tests of recovery
+        self.patch("_search.Pace.second_dial", lambda *_: 10_000)
+        self.patch("_search.Pace.pause", lambda *_: 0.001)
         self.patch("_router.TICK", 0.01)
 
     def patch(self, name, value):

@@ -1,11 +1,14 @@
 """`async with lock(...)` against a real server."""
 
 import asyncio
+import os
+import threading
 import unittest
+from unittest import mock
 
 from support import PATIENCE, SHORT_LEASE, ServerCase, until
 
-from ticketlock import LockLost
+from ticketlock import LockLost, _keeper
 
 
 class Asyncio(ServerCase, unittest.IsolatedAsyncioTestCase):
@@ -25,6 +28,29 @@ class Asyncio(ServerCase, unittest.IsolatedAsyncioTestCase):
     async def test_tasks_are_served_in_order(self):
         tokens = await asyncio.gather(*(self.hold() for _ in range(200)))
         self.assertEqual(tokens, sorted(set(tokens)))
+
+    async def test_waiters_that_are_granted_together_cost_the_keeper_few_system_calls(self):
+        # After each, it would wait for the GIL behind all threads that compute, and renew nothing meanwhile.
+        def counted(function):
+            def call(*args):
+                callers.append(threading.get_ident())
+                return function(*args)
+
+            return call
+
+        count, callers, loop = 2000, [], asyncio.get_running_loop()
+        self.enterContext(mock.patch.object(loop, "call_soon_threadsafe", counted(loop.call_soon_threadsafe)))
+        self.enterContext(mock.patch("os.urandom", counted(os.urandom)))
+        async with self.lock():
+            readers = [asyncio.create_task(self.hold(PATIENCE, shared=True)) for _ in range(count)]
+            await asyncio.sleep(0)
+            until(lambda: self.waiters() == count)
+        holds = self.client._router().active
+        until(lambda: all(hold.decided.is_set for hold in holds.copy()))
+        self.assertLess(sum(each in _keeper.current_keeper()._thread_ids for each in callers), count / 10)
+        for reader in readers:
+            reader.cancel()
+        await asyncio.wait(readers)
 
     async def test_cancellation_at_any_step_frees_the_key(self):
         for steps in range(100):

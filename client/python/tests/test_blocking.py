@@ -40,23 +40,45 @@ class Blocking(ServerCase):
             self.assertTrue(called.wait(PATIENCE))
         self.assertIn("by force", str(at_exit.exception))
 
-    def test_a_callback_without_a_thread_hides_the_loss_from_nobody_else(self):
-        self.enterContext(mock.patch("ticketlock._lock.start_thread", side_effect=RuntimeError("too many threads")))
+    def test_a_callback_and_a_warning_wait_for_a_thread(self):
+        called, refuse = threading.Event(), mock.Mock(side_effect=RuntimeError("can't start new thread"))
         with self.assertLogs("ticketlock") as logged:
-            with self.assertRaises(LockLost), self.lock(lease=SHORT_LEASE) as held:
-                held.on_lost(print)
-                sleeper = in_thread(held.sleep, math.inf)
+            with mock.patch("ticketlock._threads.start_thread", refuse):
+                with self.assertRaises(LockLost), self.lock(lease=SHORT_LEASE) as held:
+                    held.on_lost(called.set)
+                    sleeper = in_thread(held.sleep, math.inf)
+                    self.force_release()
+                    self.assertIsInstance(sleeper.exception(PATIENCE), LockLost)
+                until(lambda: refuse.call_count > 3)
+            self.assertTrue(called.wait(PATIENCE))
+            until(lambda: "is lost" in str(logged.output))
+
+    def test_a_callback_makes_do_with_the_last_thread(self):
+        called = threading.Event()
+        with self.assertRaises(LockLost), self.lock(lease=SHORT_LEASE) as held:
+            held.on_lost(called.set)
+            with mock.patch.object(threading.Thread, "start", side_effect=RuntimeError("can't start new thread")):
                 self.force_release()
-                self.assertIsInstance(sleeper.exception(PATIENCE), LockLost)
-            until(lambda: "could not run its on_lost callback: too many threads" in str(logged.output))
+                self.assertTrue(called.wait(PATIENCE))
+
+    def test_a_slow_callback_holds_up_no_other_lock(self):
+        first, second = threading.Event(), threading.Event()
+        self.addCleanup(second.set)
+        with self.assertRaises(LockLost), self.lock(lease=SHORT_LEASE) as held:
+            held.on_lost(lambda: first.set() or second.wait())
+            self.force_release()
+            self.assertTrue(first.wait(PATIENCE))
+        with self.assertRaises(LockLost), self.lock(lease=SHORT_LEASE) as held:
+            held.on_lost(second.set)
+            self.force_release()
+            self.assertTrue(second.wait(PATIENCE))
 
     def test_a_burst_of_warnings_starts_one_thread(self):
-        log = _log.Log()
-        with mock.patch.object(_log, "start_thread") as start_thread:
-            self.enterContext(mock.patch.object(_log, "START_TIME", PATIENCE))
-            for _ in range(100):
-                log.warn("lost")
-        self.assertEqual(start_thread.call_count, 1)
+        log = _log.Log(run_in_thread := mock.Mock())
+        self.enterContext(mock.patch.object(_log, "START_TIME", PATIENCE))
+        for _ in range(100):
+            log.warn("lost")
+        self.assertEqual(run_in_thread.call_count, 1)
 
     def test_shared(self):
         with self.lock(shared=True), self.lock(shared=True, wait=0) as held:

@@ -1,5 +1,6 @@
 """Addresses, secrets and TLS, against real servers."""
 
+import math
 import os
 import pathlib
 import pickle
@@ -91,6 +92,25 @@ class Connecting(Case):
             self.assertRaisesRegex(Unavailable, "untrusted certificate", use, Client(address, tls=True))
             self.assertRaisesRegex(Unavailable, "does not use TLS", use, Client(server.addr, tls=ca))
 
+    def test_tls_sessions_are_resumed_until_the_ca_file_changes(self):
+        def is_resumed():
+            until(lambda: router.next_tick == math.inf)
+            with lock("k", client=client):
+                return router.current.stream._tls.session_reused
+
+        for name in "ours", "theirs":
+            (self.dir / name).mkdir()
+            subprocess.run([BINARY, "certs", "a.example"], cwd=self.dir / name, check=True, capture_output=True)
+        ours, theirs = (self.dir / name / "ticketd-secrets" / "a.example" for name in ("ours", "theirs"))
+        ca, address = self.file((ours / "ca.crt").read_text()), f"127.0.0.1:{free_port()}"
+        self.enterContext(mock.patch.multiple("ticketlock._router", IDLE_TIME=0, TICK=0.01))
+        with Server(f"--listen-tls={address}", f"--tls-cert={ours}/tls.crt", f"--tls-key={ours}/tls.key"):
+            client = Client(address, tls=ca)
+            router = client._router()
+            self.assertEqual([is_resumed() for _ in range(3)], [False, True, True])
+            self.file((theirs / "ca.crt").read_text())
+            self.assertRaisesRegex(Unavailable, "untrusted certificate", is_resumed)
+
     def test_ipv6_after_a_dead_address(self):
         address = f"[::1]:{free_port()}"
         with Server(f"--listen={address}") as server:
@@ -102,6 +122,7 @@ class Connecting(Case):
 
     def test_a_server_that_starts_late(self):
         server = Server()
+        self.enterContext(mock.patch("ticketlock._search.WARN_AFTER", 0.5))
         with self.assertLogs("ticketlock") as logs:
             waiter = in_thread(use, Client(server.addr))
             until(lambda: f"{server.addr}: connection refused" in str(logs.output))

@@ -4,7 +4,8 @@ import importlib.resources
 import textwrap
 
 from documents import DOCUMENTED_ADDR, examples
-from support import SHORT_LEASE, ServerCase, until
+from support import PATIENCE, SHORT_LEASE, ServerCase, until
+from ticketd import Server
 
 PRELUDE = """
 import os, signal, sys, threading
@@ -62,6 +63,68 @@ class Programs(ServerCase):
             atexit.register(job, "late")
         """)
         self.assertEqual(self.finish(program), "early\nlate\n")
+
+    def test_idle_clients_share_one_thread_and_are_collected(self):
+        program = self.script("""
+            import gc, time, weakref, ticketlock._router
+            clients = [Client() for _ in range(100)]
+            for client in clients:
+                with lock(key, client=client): pass
+            print(len(os.listdir("/proc/self/task")))
+            routers = weakref.WeakSet(client._router() for client in clients)
+            del client, clients
+            ticketlock._router.IDLE_TIME = 0
+            while routers:
+                time.sleep(0.05)
+                gc.collect()
+            print(len(os.listdir("/proc/self/fd")) < 10)
+        """)
+        self.assertEqual(self.finish(program), "2\nTrue\n")
+
+    def test_the_backlog_does_not_keep_the_process_alive(self):
+        with Server() as server:
+            program = self.script(f"""
+                import ticketlock._hold
+                client = Client("{server.addr}")
+                with lock(key, lease=3600, client=client):
+                    ticketlock._hold.RETRY_TIME = 0.1
+                    print(flush=True)
+                    input()
+                print(len(client._router().backlog.requests))
+            """)
+            program.stdout.readline()
+        output, _ = program.communicate("\n", PATIENCE)
+        self.assertIn("1", output.splitlines())
+
+    def test_a_call_fails_without_a_thread_and_the_next_works(self):
+        program = self.script("""
+            from unittest import mock
+            with mock.patch("ticketlock._keeper.start_thread", side_effect=RuntimeError("no thread")):
+                try:
+                    with lock(key): pass
+                except RuntimeError as error:
+                    print(error)
+            with lock(key, wait=0): pass
+        """)
+        self.assertEqual(self.finish(program), "no thread\n")
+
+    def test_a_lock_survives_a_full_address_space(self):
+        program = self.script(f"""
+            import resource, time
+            with lock(key, lease={SHORT_LEASE}) as held:
+                size = int(open("/proc/self/statm").read().split()[0]) * resource.getpagesize()
+                resource.setrlimit(resource.RLIMIT_AS, (size, resource.RLIM_INFINITY))
+                ballast, before = None, held.remaining
+                try:
+                    while True:
+                        ballast = ballast, bytes(1000)
+                except MemoryError:
+                    time.sleep({SHORT_LEASE} / 2.5)  # a renewal falls due
+                resource.setrlimit(resource.RLIMIT_AS, (resource.RLIM_INFINITY,) * 2)
+                while held.remaining < before - 1:
+                    held.sleep(0.01)
+        """)
+        self.finish(program)
 
     def test_without_poll_as_on_windows(self):
         program = self.script(f"""

@@ -3,7 +3,7 @@
 import socket
 
 from scripted import TOKEN, ScriptedCase
-from support import PATIENCE, in_thread, take
+from support import PATIENCE, in_thread, take, until
 
 from ticketlock import Denied, LockLost, Unsupported, _system, _wire
 
@@ -75,10 +75,12 @@ class Protocol(ScriptedCase):
         self.assertTrue(900 < held.remaining < 948.01)
         self.time = 400
         self.expect(b"P")
-        self.time = 900
+        self.time = 700
         self.send(b"K" + TOKEN)
+        until(lambda: held.remaining > 650)
+        self.assertLess(held.remaining, 698.01)
+        self.time = 800
         self.expect(b"P")
-        self.assertTrue(450 < held.remaining < 498.01)
         self.time = 1399 + PATIENCE
         self.assertRaises(LockLost, held.check)
         self.send(b"K" + TOKEN)  # too late: a loss is final
@@ -97,7 +99,6 @@ class Protocol(ScriptedCase):
             self.assertIsInstance(caller.exception(PATIENCE), outcome)
 
     def test_a_stale_announcement_does_not_move_a_waiter(self):
-        self.patch("_router.DEPOSED_ANSWER_TIME", PATIENCE)
         caller = self.start()
         number = self.expect(b"Q").number
         self.peer.sendall(b"Lunlisted.invalid:1\n")

@@ -1,7 +1,8 @@
 """Turns the addresses that the user gave into those that can be dialled. Runs on the keeper."""
 
 import _socket
-import functools
+import contextlib
+import dataclasses
 import math
 from collections.abc import Callable
 from typing import Any, NamedTuple
@@ -9,6 +10,9 @@ from typing import Any, NamedTuple
 from ._keeper import Keeper
 from ._settings import split_address
 from ._system import look_up, now, start_thread
+
+PATIENCE = 0.05  # how long the search waits for a lookup
+LOOKUP_TIME = 30.0  # a lookup cannot be cancelled, but after this another may begin
 
 
 class Endpoint(NamedTuple):
@@ -31,66 +35,111 @@ class Endpoint(NamedTuple):
         """Compare two endpoints of one name. Its IPv4 and IPv6 address, as with localhost, count as one machine."""
         return other.family == self.family and other.numeric != self.numeric
 
-    def shares_name(self, address: str, endpoints: list["Endpoint"]) -> bool:
-        """Report whether the address also stands for another machine."""
-        return any(e.address == address and self.is_another_machine(e) for e in endpoints)
+    def is_only_machine(self, endpoints: list["Endpoint"]) -> bool:
+        """Report whether the endpoints of a name all stand for this machine."""
+        return not any(self.is_another_machine(each) for each in endpoints)
+
+    def differs(self, other: "Endpoint") -> bool:
+        """Report whether the other may be another member."""
+        return self.is_another_machine(other) if other.address == self.address else other.numeric != self.numeric
 
     def __str__(self) -> str:
         return self.address if self.address == self.numeric else f"{self.address} ({self.numeric})"
 
 
-OnLookup = Callable[[list[Endpoint], str], object]  # takes the endpoints, or none and the reason
+@dataclasses.dataclass(eq=False)
+class Name:
+    """An address, and the result of the last lookup that has worked."""
+
+    address: str
+    on_lookup: Callable[[], object]
+    endpoints: list[Endpoint] = dataclasses.field(default_factory=list)
+    error: str = "its name is still being looked up"
+    began_at: float | None = None  # of the lookup that is under way
+    ended_at: float = -math.inf
+
+    def __post_init__(self) -> None:
+        with contextlib.suppress(OSError, ValueError):
+            self.endpoints, self.ended_at = _resolve(self.address, _socket.AI_NUMERICHOST), math.inf
+
+    def store(self, endpoints: list[Endpoint], error: str) -> None:
+        self.endpoints, self.error = endpoints or self.endpoints, error
+        self.began_at, self.ended_at = None, now()
+        self.on_lookup()
 
 
 class Directory:
-    """Names are looked up in threads of their own. Until a lookup succeeds, the result of the last one is used."""
-
-    def __init__(self, addresses: list[str], keeper: Keeper, on_change: Callable[[], object]) -> None:
-        self.errors: dict[str, str] = {}  # for each name that has no endpoint yet, why not
-        self.last_good: Endpoint | None = None  # it stays, even if its name no longer leads to it
+    def __init__(self, addresses: list[str], keeper: Keeper, on_lookup: Callable[[], object]) -> None:
+        self.last_leader: Endpoint | None = None  # it stays, even if its name no longer leads to it
         self._keeper = keeper
-        self._on_change = on_change
-        self._endpoints: dict[str, list[Endpoint]] = {}
-        self._looked_up_at: dict[str, float] = {}  # for each name; math.inf during a lookup
-        for address in addresses:
-            try:
-                self._endpoints[address] = _resolve(address, _socket.AI_NUMERICHOST)
-            except (OSError, ValueError):
-                self._endpoints[address], self._looked_up_at[address] = [], -math.inf
-                self.errors[address] = "its name is still being looked up"
+        self._on_lookup = on_lookup
+        self._names = [Name(address, on_lookup) for address in addresses]
+        self._unlisted: list[Name] = []  # the latest leader that a server has called by another name, if any
 
     def endpoints(self) -> list[Endpoint]:
-        found = [endpoint for endpoints in self._endpoints.values() for endpoint in endpoints]
-        return found if not self.last_good or self.last_good in found else [*found, self.last_good]
+        found = [endpoint for name in self._names for endpoint in name.endpoints]
+        return found if not self.last_leader or self.last_leader in found else [*found, self.last_leader]
 
-    def refresh(self, interval: float) -> None:
-        """Look up each name whose last lookup has ended at least this long ago."""
-        for address, time in self._looked_up_at.items():
-            if time + interval <= now():
-                self._looked_up_at[address] = math.inf
-                self.look_up(address, functools.partial(self._store, address))
+    def endpoints_called(self, address: str | None) -> list[Endpoint]:
+        """Return those of the client's endpoints for which an address is known to stand."""
+        found = {each.numeric for name in self._unlisted if name.address == address for each in name.endpoints}
+        return [each for each in self.endpoints() if each.is_called(address) or each.numeric in found]
 
-    def look_up(self, address: str, then: OnLookup) -> None:
-        """Begin to look up any address, also one that a server has named. The keeper calls then, but only later."""
+    def errors(self) -> dict[str, str]:
+        """Return for each name that has no endpoint yet, why not."""
+        return {name.address: name.error for name in self._names if not name.endpoints}
+
+    def refresh(self, interval: float, leader: str | None = None) -> None:
+        """Look up each name whose last lookup has ended at least this long ago, and the name of the leader."""
+        names = self._names
+        if leader and not any(each.is_called(leader) for each in self.endpoints()):
+            self._unlisted = [name for name in self._unlisted if name.address == leader] or [
+                Name(leader, self._on_lookup)
+            ]
+            names = names + self._unlisted
+        for name in names:
+            if now() >= (name.ended_at + interval if name.began_at is None else name.began_at + LOOKUP_TIME):
+                Lookup.join(self._keeper, name)
+
+    def awaited_until(self) -> float:
+        began = [name.began_at for name in self._names + self._unlisted if name.began_at is not None]
+        return max(began, default=-math.inf) + PATIENCE
+
+
+class Lookup:
+    """It runs in a thread of its own, which all clients of the process share that want the same address."""
+
+    def __init__(self, keeper: Keeper, address: str) -> None:
+        self.began_at = now()
+        self.names: set[Name] = set()
+        self._keeper = keeper
+        self._address = address
         try:
-            start_thread(self._look_up, (address, then))
+            start_thread(self._run, ())
         except RuntimeError as error:  # the process is at its limit on threads, or is exiting
-            self._keeper.soon(then, [], str(error))
+            keeper.soon(self._end, [], str(error))
 
-    def _look_up(self, address: str, then: OnLookup) -> None:
+    @classmethod
+    def join(cls, keeper: Keeper, name: Name) -> None:
+        lookup = keeper.lookups.get(name.address)
+        if not lookup or now() >= lookup.began_at + LOOKUP_TIME:
+            lookup = keeper.lookups[name.address] = cls(keeper, name.address)
+        lookup.names.add(name)
+        name.began_at = now()
+
+    def _run(self) -> None:
         try:
-            self._keeper.post(then, _resolve(address), "")
+            endpoints, failure = _resolve(self._address), ""
         except Exception as error:
-            self._keeper.post(then, [], str(error))
+            endpoints, failure = [], str(error) or repr(error)
+        with contextlib.suppress(RuntimeError):  # the keeper has ended, and gets the result when it next starts
+            self._keeper.post(self._end, endpoints, failure)
 
-    def _store(self, address: str, endpoints: list[Endpoint], error: str) -> None:
-        self._looked_up_at[address] = now()
-        if endpoints:
-            self._endpoints[address] = endpoints
-            self.errors.pop(address, None)
-            self._on_change()
-        elif not self._endpoints[address]:
-            self.errors[address] = error
+    def _end(self, endpoints: list[Endpoint], error: str) -> None:
+        if self._keeper.lookups.get(self._address) is self:
+            del self._keeper.lookups[self._address]
+        for name in self.names:
+            name.store(endpoints, error)
 
 
 def _resolve(address: str, flags: int = 0) -> list[Endpoint]:

@@ -4,22 +4,20 @@ import dataclasses
 import math
 import os
 import sys
-from collections.abc import Callable
+from collections.abc import Iterator
 from typing import Protocol
 
 from . import _wire as wire
 from ._addresses import Endpoint
-from ._errors import LockError
 from ._keeper import Keeper
+from ._request import Origin, Request
 from ._settings import Settings
-from ._stream import Stream, TLSStream
+from ._stream import Sessions, Stream, TLSStream
 from ._system import READABLE, WRITABLE, Socket, now
 
-DIAL_TIME = 6.0  # includes the handshake
+DIAL_TIME = 15.0  # includes the handshake, on which a server gives up after 10 s
 SILENCE_TIME = 25.0  # servers send a keep-alive every 10 s
-FIRST_ANSWER_TIME = 1.5  # a server takes a second to say that the secret is wrong
-# After 10 s a server gives up on the handshake, and says the same as for a wrong secret.
-STALLED_HANDSHAKE_TIME = 9.0
+STALLED_HANDSHAKE_TIME = 5.0  # a server that gives up on a handshake says the same as for a wrong secret
 
 
 @dataclasses.dataclass(eq=False)
@@ -29,39 +27,21 @@ class Disconnected(Exception):
     reason: str
     redirect: str | None = None  # where to repeat them; they had no effect here
     misconfigured: bool = False  # waiting will not help
-    wrong_secret: bool = False  # they had no effect here
+    wrong_secret: bool = False
+    broken: bool = False  # nothing speaks against the server
 
 
 SILENT = Disconnected("no response (is it the right port, and does it need TLS?)")
 
 
-@dataclasses.dataclass(eq=False, slots=True)
-class Request:
-    """What is sent, on one connection after another, until it is answered or its deadline has passed."""
-
-    # Takes the connection that will carry the try. Returns the frame, and how long its answer may take.
-    next_try: Callable[["Connection"], tuple[wire.Frame, float]]
-    on_answer: Callable[["Request", wire.Response], object]
-    on_failure: Callable[[LockError], object]
-    deadline: float
-    rules: int = wire.RULES_EXTENDED  # the least that the server must offer
-    persistent: bool = False  # only the deadline makes it fail, not a wrong secret or certificate
-    repeated: bool = False  # an earlier, unanswered try may have taken effect
-    waiting_since: float = -math.inf  # for an acquire, when its caller began to wait
-    over: bool = False  # it has been answered, has failed or is no longer wanted
-    # Of the latest try:
-    connection: "Connection | None" = None
-    sent_at: float = 0
-    overdue_at: float = 0
-
-
 class Owner(Protocol):
     keeper: Keeper
     settings: Settings
+    sessions: Sessions
+    connections: list["Connection"]  # each adds and removes itself
 
     def on_ready(self, connection: "Connection") -> None: ...
-    def on_proven(self, connection: "Connection") -> None: ...
-    def on_drained(self, connection: "Connection") -> None: ...
+    def on_decided(self, connection: "Connection", request: Request) -> None: ...
     def on_leader(self, connection: "Connection", address: str) -> None: ...
     def on_end(self, connection: "Connection", why: Disconnected, unanswered: list[Request]) -> None: ...
 
@@ -71,10 +51,20 @@ class Connection:
 
     def __init__(self, endpoint: Endpoint, owner: Owner) -> None:
         self.endpoint = endpoint
-        self.dialled_at = self.heard_at = now()
+        self.dialled_at = self.heard_at = self._used_at = now()
+        self.decided_at = -math.inf  # when the server last answered a request
         self.ready = False  # the server has greeted, so requests can be sent
-        self.proven = False  # the server has answered a request, so it was the leader and has accepted the secret
+        self.retired = False  # it takes no more requests
         self.ended = False
+        self.grants: set[object] = (
+            set()
+        )  # holds that --release-on-disconnect would end with it; any thread may change it
+        self.suspected = False  # it is to get a probe
+        self.deposed = False  # another leader has been announced since the server last answered
+        self.in_doubt = False
+        self.doubt_at = math.inf  # when the doubt began, or will begin unless the server answers
+        self.grace_from = math.inf  # the earliest at which its last chance can begin
+        self.reset_at = math.inf  # known once another connection has done better
         self.probe: Request | None = None  # the latest probe, which is never repeated on another connection
         self.rules = 0
         self.salt = 0  # sets the request numbers of this connection apart from those of all others
@@ -85,31 +75,66 @@ class Connection:
         self._keeper = owner.keeper
         self._batch: list[bytes] = []
         self._socket: Socket | None = None
+        owner.connections.append(self)
         try:
             self._dial()
         except Exception as error:
             self._keeper.soon(self.close, _explain(error))
 
-    def send(self, request: Request) -> None:
+    @property
+    def proven(self) -> bool:
+        """Whether the server has answered a request, so that it was the leader and has accepted the secret."""
+        return self.decided_at > -math.inf
+
+    @property
+    def is_available(self) -> bool:
+        """Whether it could become the current connection."""
+        return self.ready and not self.in_doubt and not self.retired
+
+    @property
+    def silent_at(self) -> float:
+        return self.heard_at + SILENCE_TIME if self.ready else self.dialled_at + DIAL_TIME
+
+    def take(self, user: object) -> bool:
+        """Report whether user may use the connection. Only lanes have several users."""
+        return not self.ended
+
+    def send(self, request: Request, time: float) -> None:
         """Send a try, in one write with the others of this turn of the keeper."""
-        request.sent_at = now()
-        (tag, frame), answer_time = request.next_try(self)
-        self.expect(request, tag, answer_time)
+        request.sent_at = self._used_at = time
+        (tag, frame), wait = request.next_try(self)
+        self.expect(request, tag, wait)
         if not self._batch:
             self._keeper.soon(self._flush_batch)
         self._batch.append(frame)
 
-    def expect(self, request: Request, tag: wire.Tag, answer_time: float) -> None:
+    def expect(self, request: Request, tag: wire.Tag, wait: float) -> None:
         request.connection = self
-        request.overdue_at = request.sent_at + self.patience(answer_time)
+        request.late_at = request.sent_at + wait + request.answer_time
         self.pending.setdefault(tag, []).append(request)
 
-    def patience(self, answer_time: float) -> float:
-        """Return how long to wait here for an answer that should take no longer than answer_time."""
-        return answer_time if self.proven else max(answer_time, FIRST_ANSWER_TIME)
+    def calls(self) -> Iterator[Request]:
+        """Return the requests that somebody still needs an answer to."""
+        return (each for each in self._requests() if each.is_open and each.origin is not Origin.PROBE)
 
-    def requests(self) -> list[Request]:
-        return [request for requests in self.pending.values() for request in requests]
+    def is_idle(self, time: float, idle_time: float) -> bool:
+        if self.grants or any(self.calls()):
+            self._used_at = time
+            return False
+        return time >= max(self._used_at, self.decided_at) + idle_time
+
+    def retire(self) -> None:
+        """Forget all requests. Some bytes may have been lost, so it stays open only for its grants."""
+        self.retired, self.in_doubt, self.doubt_at = True, False, math.inf
+        self.pending, self._batch, self.received = {}, [], b""
+        if self.ended or not self.ready or not self.grants:
+            self._close_socket()
+            self._owner.connections.remove(self)
+        else:
+            self.watch()
+
+    def _requests(self) -> Iterator[Request]:
+        return (request for requests in self.pending.values() for request in requests)
 
     def _flush(self) -> None:
         if self.ended:
@@ -121,7 +146,7 @@ class Connection:
             self.read()  # the server may have said why it closed the connection
             self.close(_explain(error))
         else:
-            self._watch()
+            self.watch()
 
     def read(self) -> None:
         """Handle what has arrived."""
@@ -137,25 +162,27 @@ class Connection:
         except (Disconnected, OSError, EOFError, ValueError) as error:
             self.close(_explain(error))
         if not self.ended:
-            self._watch()
-
-    def is_silent(self, time: float) -> bool:
-        return time >= (self.heard_at + SILENCE_TIME if self.ready else self.dialled_at + DIAL_TIME)
+            self.watch()
 
     def close(self, why: Disconnected) -> None:
         if self.ended:
             return
-        self.ended = True
+        self._close_socket()
+        self._owner.connections.remove(self)
+        unanswered, self.pending = [each for each in self._requests() if each.is_open and each is not self.probe], {}
+        self._owner.on_end(self, why, unanswered)
+
+    def _close_socket(self) -> None:
+        self.ended = self.retired = True
         if self._socket:
             Stream(self._socket).discard_on_close()
             self._keeper.close(self._socket)
-        unanswered, self.pending = [request for request in self.requests() if request is not self.probe], {}
-        self._owner.on_end(self, why, unanswered)
+            self._socket = None
 
     def _dial(self) -> None:
         self.secret, tls = self._owner.settings.secret.read(), self._owner.settings.tls.read()
         sock = self._socket = self._keeper.own(Socket(self.endpoint.family))
-        self.stream = TLSStream(sock, tls, self.endpoint.host) if tls else Stream(sock)
+        self.stream = TLSStream(sock, tls, self.endpoint, self._owner.sessions) if tls else Stream(sock)
         self.stream.connect(self.endpoint.socket_address)
         self._keeper.watch(sock, WRITABLE, self._on_connected)
 
@@ -167,13 +194,16 @@ class Connection:
         else:
             self._flush()
 
-    def _watch(self) -> None:
+    def watch(self) -> None:
         if self.stream.unsent:
             self._keeper.watch(self.stream.socket, READABLE | WRITABLE, self._flush_and_read)
         else:
             self._keeper.watch(self.stream.socket, READABLE, self.read)
             if self.ready and not self.pending:
-                self._owner.on_drained(self)
+                self._on_drained()
+
+    def _on_drained(self) -> None:
+        """Every request has been answered."""
 
     def _flush_batch(self) -> None:
         if self._batch:
@@ -191,6 +221,7 @@ class Connection:
             return False
         nonce = _nonce(greeting)
         self.stream.send(wire.digest(self.secret, nonce))
+        self.stream.keep_session()
         self.salt = wire.salt_of(nonce)
         self.received, self.rules, self.ready = rest, wire.rules_of(nonce), True
         self._owner.on_ready(self)
@@ -210,11 +241,10 @@ class Connection:
             request = requests.pop(0)
             if not requests:
                 del self.pending[response.tag]
-            if not self.proven:
-                self.proven = True
-                self._owner.on_proven(self)
+            self.decided_at, request.connection = self.heard_at, None
+            self._owner.on_decided(self, request)
             if not request.over:
-                request.over, request.connection = True, None
+                request.over = True
                 request.on_answer(request, response)
             return
         text = response.text.decode(errors="replace")
@@ -228,8 +258,10 @@ class Connection:
     def _refusal(self, reason: str) -> Disconnected:
         if reason != "auth_failed":
             return Disconnected(reason.replace("_", " "))
-        if now() - self.dialled_at >= STALLED_HANDSHAKE_TIME:
+        if not self.proven and now() - self.dialled_at >= STALLED_HANDSHAKE_TIME:
             return Disconnected("the handshake took too long")
+        if self.secret != self._owner.settings.secret.read():
+            return Disconnected("rejected the previous secret", broken=True)
         return Disconnected("rejected the secret" if self.secret else "requires a secret", wrong_secret=True)
 
 
@@ -254,7 +286,7 @@ def _explain(error: Exception) -> Disconnected:
         case TimeoutError():
             return SILENT
         case EOFError():
-            return Disconnected("the server closed the connection")
+            return Disconnected("the server closed the connection", broken=True)
         case ConnectionError(errno=int(errno)):
-            return Disconnected(os.strerror(errno).lower())
+            return Disconnected(os.strerror(errno).lower(), broken=True)
     return Disconnected(str(error) or repr(error))

@@ -1,13 +1,42 @@
 """Flag, by which the keeper wakes a thread, a greenlet or a task."""
 
 import contextlib
+import functools
 import math
 from collections.abc import Callable
 
 from ._green import current_hub
-from ._system import new_mutex, now
+from ._system import ThreadLocal, new_mutex, now
 
 LONGEST_SLEEP = 3600.0  # no platform refuses this, and gevent takes a wait without a timer for a deadlock
+
+Callback = Callable[[], object]
+Scheduler = Callable[[Callback], object]  # has an event loop run a callback; any thread may call it
+
+
+class Wakeups(ThreadLocal):
+    """What this thread has for event loops.
+
+    Waking a loop takes a system call, after which a thread waits for the GIL: 5 ms for each thread that computes.
+    So the keeper collects the callbacks of a whole turn, and wakes each loop once.
+    """
+
+    collected: dict[Scheduler, list[Callback]] | None = None  # None on other threads
+
+    def add(self, scheduler: Scheduler, callback: Callback) -> None:
+        if (collected := self.collected) is None:
+            _schedule(scheduler, callback)
+        else:
+            collected.setdefault(scheduler, []).append(callback)
+
+    def deliver(self) -> None:
+        collected = self.collected or {}
+        for scheduler, callbacks in list(collected.items()):
+            _schedule(scheduler, callbacks[0] if len(callbacks) == 1 else functools.partial(_run_all, callbacks))
+            del collected[scheduler]
+
+
+wakeups = Wakeups()
 
 
 class Flag:
@@ -37,13 +66,7 @@ class Flag:
     def then_on_this_loop(self, callback: Callable[[], object]) -> None:
         import asyncio
 
-        loop = asyncio.get_running_loop()
-
-        def schedule() -> None:
-            with contextlib.suppress(RuntimeError):  # the loop is closed
-                loop.call_soon_threadsafe(callback)
-
-        self.then(schedule)
+        self.then(functools.partial(wakeups.add, asyncio.get_running_loop().call_soon_threadsafe, callback))
 
     def wait(self, timeout: float = math.inf) -> None:
         """Block the calling thread, or under gevent and eventlet the calling greenlet."""
@@ -63,20 +86,35 @@ class Flag:
 
         if not self.is_set:
             done = asyncio.get_running_loop().create_future()
-            self.then_on_this_loop(lambda: done.set_result(None))
+            self.then_on_this_loop(lambda: None if done.done() else done.set_result(None))
             await asyncio.wait([done], timeout=timeout)
 
     def _run_callbacks(self) -> None:
         for callback in self._callbacks.copy():
             if self._callbacks.pop(callback, False):  # or another thread has taken it
-                callback()
+                try:
+                    callback()
+                except MemoryError:
+                    self._callbacks[callback] = True  # the keeper sets the flag again
+                    raise
+
+
+def _schedule(scheduler: Scheduler, callback: Callback) -> None:
+    with contextlib.suppress(RuntimeError):  # the loop is closed
+        scheduler(callback)
+
+
+def _run_all(callbacks: list[Callback]) -> None:
+    with contextlib.ExitStack() as stack:  # an exception in one, such as KeyboardInterrupt, must not cost the others
+        for callback in reversed(callbacks):
+            stack.callback(callback)
 
 
 def _alarm() -> tuple[Callable[[], object], Callable[[float], object]]:
     """Return a function that any thread may call once, and one that sleeps until then, or for some seconds at most."""
     if hub := current_hub():
         event = hub.new_event()
-        return lambda: hub.spawn(event.set), event.wait
+        return lambda: wakeups.add(hub.spawn, event.set), event.wait
     mutex = new_mutex()
     mutex.acquire()
     return mutex.release, lambda seconds: mutex.acquire(True, seconds)

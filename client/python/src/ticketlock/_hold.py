@@ -6,19 +6,19 @@ from collections.abc import Callable
 
 from . import _wire as wire
 from ._claim import Claim, default_note
-from ._connection import Connection, Request
+from ._connection import Connection
 from ._errors import AuthFailed, Busy, Denied, LockError, LockTimeout, Unavailable
 from ._flag import Flag
 from ._lanes import Lane
-from ._router import ANSWER_TIME, Router
+from ._request import ANSWER_TIME, MIN_ANSWER_TIME, Origin, Request
+from ._router import Router
 from ._system import now
 
 DRIFT = 0.001  # the most that the client's and the server's clock may each be off
 GUARANTEED = (1 - DRIFT) / (1 + DRIFT)  # the part of the server's time that has surely not passed on ours
 RETRY_TIME = 6.0  # how long a call looks for a leader, beyond its wait
 MIN_DENIED_WAIT = 0.5  # for an older server a denial is a timeout that comes early, which a shorter wait cannot show
-MIN_RENEWAL_ANSWER_TIME = 1.0  # an overdue response ends the connection for other locks too
-MAX_SLACK = 0.1  # by how much a renewal may come early, to share a write with others
+MAX_SLACK = 0.1  # by how much a renewal may come early, to share a wake-up and a write with others
 
 NOT_HELD = (
     "the server no longer knows it: it was released by force or for a disconnect, "
@@ -41,25 +41,26 @@ class Hold:
     loss_cause: LockError | None = None
     is_abandoned: Callable[[], bool] | None = None  # whether the block can never end, if there is a way to tell
     rules = 0  # the version of the log's rules that the server is known to offer
-    renew_at = math.inf
-    slack = 0.0
+    due_at = math.inf  # of the next renewal
     _number = b""  # the request number of the acquire that may be in effect
     _tries = 0  # how often that acquire was sent; 0 if there is nothing to withdraw
     _granted_at = _valid_until = _free_at = -math.inf
-    _request: Request | None = None  # the keeper's acquire or renewal that is under way
-    _renew_again = False  # a connection broke after the renewal that is under way was sent
+    _request: Request | None = None  # the keeper's acquire or latest renewal that is under way
+    _carrier: Connection | None = None  # of the acquire's latest try, and so of the grant
+    _queued = False  # the keeper has taken charge of the acquire
     _stopped = False  # the caller no longer wants the lock
-    _release_sent = False  # the caller has sent the release itself, on a lane
+    _release_sent = False  # a release may have taken effect that the keeper has no request for
     _ending = False  # the keeper is releasing or withdrawing
 
     def __init__(self, claim: Claim, router: Router) -> None:
         self.decided = Flag()  # token and place, or error, are known
         self.lost = Flag()
-        self.finished = Flag()  # nothing more is sent
+        self.finished = Flag()  # nothing more is sent, except from the backlog
         self.reported = self.finished  # if the release fails, a new flag that is set once the warning is written
         self.router = router
         self._claim = claim
         self._key = claim.keys[0]
+        self._seed = wire.new_seed()  # not on the keeper, which would wait for the GIL after each system call
         self._began_at = now()
         self._wait_ends = self._began_at + claim.wait
         self._needs = wire.RULES_RELEASE_LATER if claim.at_least else wire.RULES_EXTENDED
@@ -69,30 +70,32 @@ class Hold:
     def start(self, may_block: bool) -> None:
         """Begin to acquire. If the caller may block its thread, it tries that itself."""
         router = self.router
-        router.renewals.active.add(self)
+        router.active.add(self)
         router.used, router.probe_key = True, self._key
-        if not (may_block and (lane := router.lanes.borrow(self, self._needs))):
+        sent_at = self._began_at
+        if not (may_block and (lane := router.lanes.borrow(self, self._needs, sent_at))):
             router.keeper.post(self._acquire, may_block)
             return
-        sent_at = now()
-        frame, answer_time = self._next_try(lane)
+        frame, wait = self._next_try(lane)
         if not (response := lane.exchange(frame)):
-            router.keeper.post(self._take_over_acquire, lane, sent_at, frame[0], answer_time)
+            router.keeper.post(self._take_over_acquire, lane, frame[0], wait)
             return
-        if response.op == wire.ACQUIRED and self._is_fresh(sent_at):
-            self._accept(response, sent_at, now())
+        if response.op == wire.ACQUIRED:
+            lane.grants.add(self)
+            if self._is_fresh(sent_at):
+                self._accept(response, sent_at, now())
         lane.give_back()  # only now, so that a break of the lane finds the lock
         if self.token:
-            router.renewals.unscheduled.add(self)
-            if self.renew_at < router.next_tick:
-                router.keeper.post(router.tick_by, self.renew_at)
+            router.renewals.changed.add(self)
+            if self.due_at < router.next_tick:
+                router.keeper.post(router.tick_by, self.due_at)
             self.decided.set()
         elif response.op in (wire.TIMED_OUT, wire.HELD):
             self._stopped, self._tries, self.error = True, 0, self._refusal(response)
             self._finish()
             self.decided.set()
         else:
-            router.keeper.post(self._on_decision, response, sent_at)
+            router.keeper.post(self._take_over_decision, response)
 
     def inherited(self) -> bool:
         """Report whether this is a forked child's copy of its parent's hold."""
@@ -108,10 +111,8 @@ class Hold:
 
     def check_support(self, on_result: Callable[[LockError | None], object]) -> None:
         """Find out whether the server can release later."""
-        frame, deadline = wire.probe(self._key), now() + RETRY_TIME
-        request = Request(
-            lambda _: (frame, ANSWER_TIME), lambda *_: on_result(None), on_result, deadline, wire.RULES_RELEASE_LATER
-        )
+        try_, deadline = (wire.probe(self._key), 0), now() + RETRY_TIME
+        request = Request(lambda _: try_, lambda *_: on_result(None), on_result, deadline, wire.RULES_RELEASE_LATER)
         self.router.keeper.post(self.router.submit, request)
 
     def keep_for(self, delay: float) -> None:
@@ -125,20 +126,37 @@ class Hold:
         if self.finished.is_set or self.inherited():
             return
         valid = self.remaining()  # this also records an expiry that the keeper had no chance to see
-        self._stopped, self.renew_at = True, math.inf
-        router = self.router
+        self._stopped, self.due_at = True, math.inf
+        router, sent_at = self.router, now()
         # A release with a delay has to follow the last renewal, so the keeper sends it.
         simple = may_block and valid and not self._request and self._free_at == -math.inf
-        if not (simple and (lane := router.lanes.borrow(self, wire.RULES_EXTENDED))):
+        if not (simple and (lane := router.lanes.borrow(self, wire.RULES_EXTENDED, sent_at))):
             router.keeper.post(self._end)
             return
-        self._release_sent, sent_at = True, now()
+        self._release_sent = True
         frame = wire.release(self._key, self.token)
         if response := lane.exchange(frame):
             lane.give_back()
             self._on_released(response, repeated=False)
         else:
             router.keeper.post(self._take_over_release, lane, sent_at, frame[0])
+
+    # The keeper may have to repeat a call that it was given. So each notes only at its end that it has been made.
+
+    def resume(self) -> None:
+        """Send anew what is needed, because the router has forgotten all requests."""
+        if self.loss and not self._stopped:
+            self.lost.set()
+        if self.token or self.error:
+            self.decided.set()
+        if self._ending or self.error:
+            self._ending, self._release_sent = False, True
+            self._end()
+        elif self.token:
+            self._request = None
+            self.renew()
+        elif self._queued:
+            self._acquire()
 
     # Acquiring.
 
@@ -147,36 +165,50 @@ class Hold:
             self.router.add_lane()
         if not self._stopped:
             self.router.submit(self._new_acquire())
+        self._queued = True
 
-    def _take_over_acquire(self, lane: Lane, sent_at: float, tag: wire.Tag, answer_time: float) -> None:
+    def _take_over_acquire(self, lane: Lane, tag: wire.Tag, wait: float) -> None:
         request = self._new_acquire()
-        request.sent_at = sent_at
-        self.router.take_over(lane, request, tag, answer_time)
+        request.sent_at = self._began_at
+        self.router.take_over(lane, request, tag, wait)
+        self._queued = True
+
+    def _take_over_decision(self, response: wire.Response) -> None:
+        self._on_decision(response, self._began_at)
+        self._queued = True
 
     def _new_acquire(self) -> Request:
         self._request = Request(
             self._next_try,
-            lambda request, response: self._on_decision(response, request.sent_at),
+            self._on_answer,
             self._fail,
             self._wait_ends + RETRY_TIME,
             self._needs,
-            waiting_since=self._began_at,
+            rank=self._began_at,
         )
         return self._request
 
     def _next_try(self, connection: Connection) -> tuple[wire.Frame, float]:
         if not 0 < self._tries <= wire.MAX_TRY:
-            self._number, self._tries = wire.new_number(connection.salt, self._began_at), 0
+            self._seed += 1
+            self._number, self._tries = wire.new_number(self._seed, connection.salt, self._began_at), 0
+        if self._carrier:  # this try replaces any earlier grant
+            self._carrier.grants.discard(self)
         keys, wait, lease, limit, note, _ = self._claim
         wait = max(self._wait_left(), 0.001) if wait else 0
         note = default_note(self.router.keeper.pid) if note is None else note
         frame = wire.acquire(connection.rules, self._number, self._tries, wait, lease, limit, keys, note)
         self._tries += 1
-        self.rules = connection.rules
-        return frame, wait + ANSWER_TIME
+        self.rules, self._carrier = connection.rules, connection
+        return frame, wait
 
     def _wait_left(self) -> float:
         return max(self._wait_ends - now(), 0)
+
+    def _on_answer(self, request: Request, response: wire.Response) -> None:
+        if response.op == wire.ACQUIRED and self._carrier:
+            self._carrier.grants.add(self)
+        self._on_decision(response, request.sent_at)
 
     def _on_decision(self, response: wire.Response, sent_at: float) -> None:
         self._request = None
@@ -197,27 +229,41 @@ class Hold:
     def _confirm(self, grant: wire.Response, granted_at: float) -> None:
         """Renew a grant that is not fresh before the block starts. If it has expired, queue again."""
 
-        def on_answer(request: Request, response: wire.Response) -> None:
-            self._request = None
-            if response.op == wire.RENEWED and now() < request.sent_at + self._claim.lease * GUARANTEED:
-                self._grant(grant, request.sent_at, granted_at)
-            elif self._wait_left():
-                self._request = self._withdraw(None, self._wait_ends + RETRY_TIME, self._acquire)
-            else:
-                self._fail(LockTimeout(f"{self._claim} was granted too late for a lease of {self._claim.lease:g} s"))
+        def send() -> None:
+            self._replace_renewal()
+            sent.append(self._new_renewal(grant.token, on_answer, self._fail, self._wait_ends + RETRY_TIME))
+            self._request, sent[-1].on_late = sent[-1], send
+            self.router.submit(self._request)
 
-        self._request = Request(self._renewal_of(grant.token), on_answer, self._fail, self._wait_ends + RETRY_TIME)
+        def on_answer(request: Request, response: wire.Response) -> None:
+            if self.token == grant.token:  # another of these renewals was answered first
+                self._on_renewed(request, response)
+            elif self._request in sent and not (self._stopped or self.error):
+                self._replace_renewal()
+                if response.op == wire.RENEWED and now() < request.sent_at + self._claim.lease * GUARANTEED:
+                    self._grant(grant, request.sent_at, granted_at)
+                elif self._wait_left():
+                    self._queue_again()
+                else:
+                    lease = self._claim.lease
+                    self._fail(LockTimeout(f"{self._claim} was granted too late for a lease of {lease:g} s"))
+
+        sent: list[Request] = []
+        send()
+
+    def _queue_again(self) -> None:
+        try_, self._tries = (wire.withdraw(self._key, self._number), 0), 0
+        self._request = Request(lambda _: try_, lambda *_: self._acquire(), self._fail, self._wait_ends + RETRY_TIME)
         self.router.submit(self._request)
 
     def _accept(self, grant: wire.Response, sent_at: float, granted_at: float) -> None:
         self._granted_at, self.place = granted_at, grant.place if self._claim.limit > 1 else 0
-        self.slack = min(self._claim.lease / 30, MAX_SLACK)
         self._extend(sent_at)
         self.token = grant.token
 
     def _grant(self, grant: wire.Response, sent_at: float, granted_at: float) -> None:
         self._accept(grant, sent_at, granted_at)
-        self._schedule()
+        self._schedule(sent_at)
         self.decided.set()
 
     def _refusal(self, response: wire.Response) -> LockError:
@@ -239,13 +285,13 @@ class Hold:
 
     def _fail(self, error: LockError) -> None:
         self.error = error
-        self._end()
         self.decided.set()
+        self._end()
 
     # Renewing.
 
     def renew(self) -> None:
-        """Renew now, because it is time or because a connection has broken."""
+        """Renew now, because it is time, the last renewal is late, or a connection has broken."""
         if self._stopped or not self.token:
             return
         if self.is_abandoned and self.is_abandoned():
@@ -253,32 +299,44 @@ class Hold:
             self.loss, self.is_abandoned = self.loss or ABANDONED, None
         if not self.remaining():
             self._announce_loss()
-        elif self._request:  # if it was sent before the break, its answer proves nothing
-            self._renew_again = self._request.connection is not None
-        else:
-            self.renew_at = math.inf
-            self._request = Request(
-                self._renewal_of(self.token), self._on_renewed, self._on_unrenewed, self._valid_until, persistent=True
-            )
-            self.router.submit(self._request)
+        elif not self._request or self._request.connection:  # otherwise one is waiting for a connection
+            self._replace_renewal()
+            self.due_at = math.inf
+            request = self._new_renewal(self.token, self._on_renewed, self._on_unrenewed, self._valid_until)
+            request.origin, request.on_late, self._request = Origin.RENEWAL, self.renew, request
+            self.router.submit(request)
 
-    def _renewal_of(self, token: bytes) -> Callable[[Connection], tuple[wire.Frame, float]]:
+    def _new_renewal(
+        self,
+        token: bytes,
+        on_answer: Callable[[Request, wire.Response], object],
+        on_failure: Callable[[LockError], object],
+        deadline: float,
+    ) -> Request:
         lease = self._claim.lease
-        try_ = wire.renew(self._key, token, lease), min(max(lease / 3, MIN_RENEWAL_ANSWER_TIME), ANSWER_TIME)
-        return lambda _: try_
+        try_, answer_time = (wire.renew(self._key, token, lease), 0), min(max(lease / 3, MIN_ANSWER_TIME), ANSWER_TIME)
+        return Request(lambda _: try_, on_answer, on_failure, deadline, answer_time=answer_time)
+
+    def _replace_renewal(self) -> None:
+        if self._request:
+            self.router.replace(self._request)
+            self._request = None
 
     def _on_renewed(self, request: Request, response: wire.Response) -> None:
+        """Take the answer to any of the lock's renewals."""
+        if self._stopped:
+            return
+        if response.op != wire.RENEWED and self._carrier:
+            self._carrier.grants.discard(self)
         if not self.remaining():  # a loss is final, even if the server has renewed the lease after all
             self._announce_loss()
         elif response.op != wire.RENEWED:
             self.loss = NOT_HELD
             self._announce_loss()
-        else:
-            self._request = None
+        elif request.sent_at + self._claim.lease * GUARANTEED >= self._valid_until:
+            self._replace_renewal()
             self._extend(request.sent_at)
-            if self._renew_again:
-                self._renew_again, self.renew_at = False, now()
-            self._schedule()
+            self._schedule(request.sent_at)
 
     def _on_unrenewed(self, error: LockError) -> None:
         if not self._stopped:
@@ -287,11 +345,14 @@ class Hold:
 
     def _extend(self, sent_at: float) -> None:
         self._valid_until = sent_at + self._claim.lease * GUARANTEED
-        self.renew_at = sent_at + self._claim.lease / 3
+        slack = min(self._claim.lease / 30, MAX_SLACK)
+        self.due_at = (sent_at + self._claim.lease / 3) // slack * slack
 
-    def _schedule(self) -> None:
-        self.router.renewals.schedule(self)
-        self.router.tick_by(self.renew_at)
+    def _schedule(self, sent_at: float) -> None:
+        if sent_at < self.router.broke_at:  # then the answer does not show that the lock has survived the break
+            self.due_at = now()
+        self.router.renewals.changed.add(self)
+        self.router.tick_by(self.due_at)
 
     def _expire(self, error: LockError | None) -> None:
         if self.loss:
@@ -309,6 +370,7 @@ class Hold:
         # Not even a lost lock is released before its block ends: the server may still keep others out.
         if self.loss and not self._stopped and not self.lost.is_set:
             self.lost.set()
+            self._replace_renewal()
             self.router.keeper.log.warn(f"{self._claim} is lost: {self.loss}")
 
     # Releasing.
@@ -317,58 +379,85 @@ class Hold:
         """Undo whatever may have been sent: release the lock, or withdraw the acquire."""
         if self._ending:
             return
-        self._ending = True
         connection = None  # a withdrawal has to follow its acquire, or it could arrive first
         if request := self._request:
-            request.over, connection = True, request.connection
+            self.router.drop(request)
+            connection = request.connection
         for lane in self.router.lanes.all:
             if lane.is_taken_by(self):  # the caller was interrupted while it used the lane
                 lane.take_over()
                 self.router.keeper.soon(self.router.tick_by, -math.inf)
                 connection = lane
+        # A server that refuses the secret has done nothing, but another may have before.
+        refused = isinstance(self.error, AuthFailed) and not (request and request.repeated) and not self._has_grant()
         if self.token:
-            self.router.submit(self._new_release(repeated=self._release_sent), connection)
-        elif self._number and (self._tries or request) and not isinstance(self.error, AuthFailed):
-            self._withdraw(connection, now() + RETRY_TIME, self._finish)
+            self.router.submit(self._new_release(), None if connection and connection.in_doubt else connection)
+        elif self._number and (self._tries or request) and not refused:
+            self.router.submit(self._new_withdrawal(), connection)
         else:
             self._finish()
+        self._ending = True
 
-    def _withdraw(self, connection: Connection | None, deadline: float, then: Callable[[], object]) -> Request:
-        """Leave the queue, or release a grant that the caller never saw. At worst that ends with its lease."""
-        try_ = wire.withdraw(self._key, self._number), ANSWER_TIME
-        request = Request(lambda _: try_, lambda *_: then(), lambda _: then(), deadline)
-        self._tries = 0
-        self.router.submit(request, connection)
+    def _has_grant(self) -> bool:
+        return bool(self._carrier and self in self._carrier.grants)
+
+    def _new_withdrawal(self) -> Request:
+        """Leave the queue, or release a grant that the caller never saw."""
+        try_, asked_at = (wire.withdraw(self._key, self._number), 0), now()
+
+        def on_failure(error: LockError) -> None:
+            until = asked_at + self._claim.lease
+            if not self._add_to_backlog(request, until) and now() < until:
+                message = (
+                    f"{self._claim} could not be withdrawn, and the backlog is full, so it may be left to its lease"
+                )
+                self.router.keeper.log.warn(f"{message}: {error}")
+            self._finish(keep_grant=not request.over)
+
+        request = Request(lambda _: try_, lambda *_: self._finish(), on_failure, asked_at + RETRY_TIME)
         return request
 
     def _take_over_release(self, lane: Lane, sent_at: float, tag: wire.Tag) -> None:
+        request = self._new_release()
+        request.sent_at, request.repeated = sent_at, False
+        self.router.take_over(lane, request, tag, 0)
         self._ending = True
-        request = self._new_release(repeated=False)
-        request.sent_at = sent_at
-        self.router.take_over(lane, request, tag, ANSWER_TIME)
 
-    def _new_release(self, repeated: bool) -> Request:
-        later = self._free_at > now()
+    def _new_release(self) -> Request:
+        asked_at = now()
+        later = self._free_at > asked_at
 
         def next_try(_: Connection) -> tuple[wire.Frame, float]:
             if later:
-                return wire.release_later(self._key, self.token, max(self._free_at - now(), 0)), ANSWER_TIME
-            return wire.release(self._key, self.token), ANSWER_TIME
+                return wire.release_later(self._key, self.token, max(self._free_at - now(), 0)), 0
+            return wire.release(self._key, self.token), 0
 
         def on_failure(error: LockError) -> None:
             end = "ends with its lease, which may be sooner than was asked for" if later else "ends with its lease"
+            if self._add_to_backlog(request, max(asked_at + self._claim.lease, self._free_at)):
+                end += ", unless a later try gets through"
             self.reported = Flag()
             self.router.keeper.log.warn(f"{self._claim} could not be released, and {end}: {error}", self.reported.set)
-            self._finish()
+            self._finish(keep_grant=not request.over)
 
-        return Request(
+        request = Request(
             next_try,
             lambda request, response: self._on_released(response, request.repeated),
             on_failure,
-            now() + RETRY_TIME,
+            asked_at + RETRY_TIME,
             wire.RULES_RELEASE_LATER if later else wire.RULES_EXTENDED,
-            repeated=repeated,
+            repeated=self._release_sent,
         )
+        return request
+
+    def _add_to_backlog(self, request: Request, until: float) -> bool:
+        if not self.router.backlog.adopt(request, until, self._finish):
+            return False
+        if request.connection:
+            self.router.watch(request)
+        else:
+            self.router.submit(request)
+        return True
 
     def _on_released(self, response: wire.Response, repeated: bool) -> None:
         # After the deadline the lease may simply have run out, when the work was already done.
@@ -376,11 +465,13 @@ class Hold:
             self.loss = NOT_HELD
         self._finish()
 
-    def _finish(self) -> None:
+    def _finish(self, keep_grant: bool = False) -> None:
         router = self.router
-        self._request, self.renew_at = None, math.inf
-        router.renewals.unscheduled.discard(self)
-        router.renewals.active.discard(self)
+        self._request, self.due_at = None, math.inf
+        if self._carrier and not keep_grant:
+            self._carrier.grants.discard(self)
+        router.renewals.changed.discard(self)
+        router.active.discard(self)
         if not router.lingers:
             router.keeper.post(router.tick_by, -math.inf)
         self.finished.set()

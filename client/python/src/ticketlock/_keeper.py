@@ -6,24 +6,33 @@ It never calls the application's code, and it ends when no client has a connecti
 import collections
 import contextlib
 import math
+import operator
 import os
 import sys
 import traceback
 from collections.abc import Callable
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
-from ._flag import LONGEST_SLEEP, Flag
+from ._flag import LONGEST_SLEEP, Flag, wakeups
 from ._log import Log
-from ._system import READABLE, Socket, new_mutex, new_poller, now, socket_pair, start_thread, thread_id
+from ._system import READABLE, Socket, jitter, new_mutex, new_poller, now, sleep, socket_pair, start_thread, thread_id
+from ._threads import Threads
+
+if TYPE_CHECKING:
+    from ._addresses import Lookup
 
 # Python 3.12 starts no thread once the program is exiting, so a lock in an atexit handler needs the one that exists.
 THREAD_STAYS = sys.version_info[:2] == (3, 12)
+PAUSE_AFTER_ERROR = 0.02
+
+_NEXT_TICK = operator.attrgetter("next_tick")
 
 
 class Ticking(Protocol):
     next_tick: float
 
     def tick(self, time: float) -> None: ...
+    def start_over(self) -> None: ...
 
 
 class Keeper:
@@ -31,11 +40,15 @@ class Keeper:
 
     def __init__(self) -> None:
         self.pid = os.getpid()
-        self.log = Log()
+        jitter.seed()  # or forked workers would all back off alike
+        self.threads = Threads(self)
+        self.log = Log(self.threads.start_daemon)
+        self.lookups: dict[str, Lookup] = {}  # those under way, by address
         self.ticking: set[Ticking] = set()
         self.ended = Flag()  # set when the latest thread has ended
         self._inbox: collections.deque[tuple[Callable[..., object], tuple[Any, ...]]] = collections.deque()
         self._running = new_mutex()
+        self._failure: Exception | None = None  # what has ended the last turn, at any point
         self._thread_ids: set[int] = set()  # one, except while a thread starts or ends
         self._poller = new_poller()
         self._handlers: dict[int, Callable[[], object]] = {}
@@ -44,7 +57,10 @@ class Keeper:
         self.watch(self._listening, READABLE, self._stop_ringing)
 
     def post(self, function: Callable[..., object], *args: Any) -> None:
-        """Have the keeper call function, after whatever was posted before."""
+        """Have the keeper call function, after whatever was posted before.
+
+        If memory runs out during the call, it is made again once all clients have started over.
+        """
         self._inbox.append((function, args))
         if self._running.locked():
             with contextlib.suppress(BlockingIOError):  # it is ringing already
@@ -85,7 +101,7 @@ class Keeper:
         self.unwatch(sock)
         with contextlib.suppress(OSError):
             sock.close()
-        del self._inodes[sock]
+        self._inodes.pop(sock, None)
 
     def disown(self) -> None:
         """Close a forked child's copies of the sockets, or the server would not notice the parent's death."""
@@ -97,34 +113,63 @@ class Keeper:
             sock.detach()
 
     def _run(self, started: Callable[[], object]) -> None:
-        self._thread_ids.add(thread_id())
-        running = self._running.acquire(False)
-        started()
+        try:
+            self._thread_ids.add(thread_id())
+            running = self._running.acquire(False)
+        finally:
+            started()
         while running:
-            ended = self.ended = Flag()
-            while self._inbox or self.ticking or (THREAD_STAYS and not in_uwsgi_master()):
-                self._turn()
-            self._running.release()
-            ended.set()
-            running = bool(self._inbox) and self._running.acquire(False)  # a post may have seen it still locked
+            try:
+                self._serve()
+            except Exception as error:  # memory has run out, here or in the kernel
+                self._failure = error
+                sleep(PAUSE_AFTER_ERROR)
+            else:
+                ended = self.ended
+                self._running.release()
+                ended.set()
+                running = bool(self._inbox) and self._running.acquire(False)  # a post may have seen it still locked
         self._thread_ids.remove(thread_id())
+
+    def _serve(self) -> None:
+        wakeups.collected = wakeups.collected or {}
+        if self.ended.is_set:
+            self.ended = Flag()
+        if self._failure:
+            for each in self.ticking.copy():
+                each.start_over()
+            self.log.warn(f"the client repeats its requests after {self._failure!r}")
+            self._failure = None
+            self._empty_inbox()
+            wakeups.deliver()
+        while self._inbox or self.ticking or (THREAD_STAYS and not in_uwsgi_master()):
+            self._turn()
 
     def _turn(self) -> None:
         # The time is read before the sockets. After a pause of the process, an answer that is waiting is not overdue.
         time = now()
-        next_tick = min((each.next_tick for each in self.ticking), default=time + LONGEST_SLEEP)
+        next_tick = min(map(_NEXT_TICK, self.ticking), default=time + LONGEST_SLEEP)
         for fd, _ in self._poller.poll(0 if self._inbox else math.ceil(max(next_tick - time, 0) * 1000)):
             if handler := self._handlers.get(fd):
                 self._call(handler, ())
-        for _ in range(len(self._inbox)):
-            self._call(*self._inbox.popleft())
+        if self._inbox:
+            self._empty_inbox()
         if next_tick <= time:
             for each in [each for each in self.ticking if each.next_tick <= time]:
                 self._call(each.tick, (time,))
+        if wakeups.collected:
+            wakeups.deliver()
+
+    def _empty_inbox(self) -> None:
+        for _ in range(len(self._inbox)):
+            self._call(*self._inbox[0])
+            self._inbox.popleft()
 
     def _call(self, function: Callable[..., object], args: tuple[Any, ...]) -> None:
         try:
             function(*args)
+        except MemoryError:
+            raise
         except Exception:  # one failure must not end the renewal of every lock
             self.log.warn(f"internal error: {traceback.format_exc()}")
 

@@ -10,7 +10,7 @@ import math
 
 from . import _wire as wire
 from ._addresses import Endpoint
-from ._connection import Connection, Owner
+from ._connection import SILENCE_TIME, Connection, Owner
 from ._stream import Stream
 from ._system import HUNG_UP, READABLE, new_poller, now
 
@@ -32,8 +32,12 @@ class Lane(Connection):
         self._poller = new_poller()
         super().__init__(endpoint, owner)
 
+    @property
+    def is_available(self) -> bool:
+        return False
+
     def take(self, user: object) -> bool:
-        return self._taken.setdefault("by", user) is user
+        return not self.ended and self._taken.setdefault("by", user) is user
 
     def is_taken_by(self, user: object) -> bool:
         return self._taken.get("by") is user
@@ -45,8 +49,10 @@ class Lane(Connection):
         """Take the lane, for the keeper, from a caller that has stopped using it."""
         self._taken["by"] = self._owner
 
-    def offer(self) -> None:
+    def _on_drained(self) -> None:
         """Let callers take the lane. Meanwhile the keeper wakes up only if it breaks."""
+        if self.retired:
+            return
         self._poller.register(self.stream.socket.fileno(), READABLE)
         self._keeper.watch(self.stream.socket, HUNG_UP, self._on_hang_up)
         self.give_back()
@@ -66,7 +72,8 @@ class Lane(Connection):
             return None
         if not response or response.tag != frame[0] or end != len(self.received):
             return None
-        self.received, self.proven, self.heard_at = b"", True, now()
+        self.received = b""
+        self.heard_at = self.decided_at = now()
         return response
 
     def _on_hang_up(self) -> None:
@@ -94,20 +101,17 @@ class Lanes:
         self._owner = owner
         self._next_dial = -math.inf
 
-    def borrow(self, user: object, rules: int) -> Lane | None:
+    def borrow(self, user: object, rules: int, time: float) -> Lane | None:
         for lane in self.all:
-            if lane.rules >= rules and lane.take(user):
+            if lane.rules >= rules and time < lane.heard_at + SILENCE_TIME and lane.take(user):
                 return lane
         return None
 
-    def add(self, endpoint: Endpoint, time: float) -> Lane | None:
-        if len(self.all) >= MAX_LANES or time < self._next_dial or not all(lane.ready for lane in self.all):
-            return None
-        lane = Lane(endpoint, self._owner)
-        self.all += (lane,)
-        return lane
+    def add(self, endpoint: Endpoint, time: float) -> None:
+        if len(self.all) < MAX_LANES and time >= self._next_dial and all(lane.ready for lane in self.all):
+            self.all += (Lane(endpoint, self._owner),)
 
-    def remove(self, lane: Lane, failed_at: float | None) -> None:
-        self.all = tuple(other for other in self.all if other is not lane)
+    def forget_retired(self, failed_at: float | None = None) -> None:
+        self.all = tuple(lane for lane in self.all if not lane.retired)
         if failed_at is not None:
             self._next_dial = failed_at + PAUSE_AFTER_FAILURE

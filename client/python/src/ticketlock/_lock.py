@@ -13,12 +13,11 @@ from typing import TYPE_CHECKING, Any, Self, TypeVar, cast
 from . import _wire as wire
 from ._claim import Claim, Duration, bounded_seconds, make_claim, to_seconds
 from ._client import Client, default_client
-from ._errors import LockError, LockLost, Unavailable
+from ._errors import AuthFailed, LockError, LockLost, Unavailable
 from ._flag import Flag
 from ._green import current_hub, hub_for_callbacks
 from ._hold import RETRY_TIME, Hold
 from ._keeper import current_keeper
-from ._system import start_thread
 
 if TYPE_CHECKING:
     from ._cancelling import Canceller  # otherwise only for `async with`, because importing asyncio imports ssl
@@ -136,7 +135,7 @@ class Lock:
             self._hold.lost.then(lambda: hub.spawn(callback))
         else:
             thread = threading.Thread(target=callback)
-            self._hold.lost.then(functools.partial(_start_callback, thread, self._claim, self._hold))
+            self._hold.lost.then(functools.partial(self._hold.router.keeper.threads.start, thread))
 
     def release_after(self, delay: Duration) -> None:
         """End the lock now, but have the server keep others out for delay seconds more.
@@ -145,7 +144,7 @@ class Lock:
         """
         hold, delay = self._hold, bounded_seconds("delay", delay, 0)
         checked, errors = self._check_support()
-        checked.wait()
+        checked.wait(RETRY_TIME + HURRIED_EXIT_TIME)
         self._stop_with_delay(delay, errors)
         self._wait_for_release(None)
         if hold.loss:
@@ -155,7 +154,7 @@ class Lock:
         """Like release_after, for an `async with` block."""
         hold, delay = self._hold, bounded_seconds("delay", delay, 0)
         checked, errors = self._check_support()
-        await checked.wait_async()
+        await checked.wait_async(RETRY_TIME + HURRIED_EXIT_TIME)
         self._stop_with_delay(delay, errors)
         await self._wait_for_release_async(None)
         if hold.loss:
@@ -303,13 +302,16 @@ class Lock:
         return checked, errors
 
     def _stop_with_delay(self, delay: float, errors: list[LockError | None]) -> None:
+        if not errors:  # the request was forgotten when memory ran out
+            raise Unavailable("no lock server is available (no response)")
         if errors[0]:
             raise errors[0]
         self._hold.keep_for(delay)
         self._hold.stop()
 
     def _withdrawal_time(self) -> float:
-        return 0 if isinstance(self._hold.error, Unavailable) else HURRIED_EXIT_TIME  # the call's time is used up
+        # After these errors, no server is likely to answer.
+        return 0 if isinstance(self._hold.error, Unavailable | AuthFailed) else HURRIED_EXIT_TIME
 
     def _release_time(self, error: BaseException | None) -> float:
         return HURRIED_EXIT_TIME if error or self._hold.loss else RETRY_TIME + HURRIED_EXIT_TIME
@@ -330,7 +332,7 @@ class Lock:
     def _wait_for_keeper(self) -> None:
         """In a process that is about to be forked from C, wait until the keeper's thread has ended."""
         router = self._hold.router
-        if not router.lingers and not router.renewals.active and router.keeper.ticking <= {router}:
+        if not router.lingers and not router.active and router.keeper.ticking <= {router}:
             router.keeper.ended.wait(HURRIED_EXIT_TIME)
 
     def _report_loss(self, error: BaseException | None) -> None:
@@ -352,13 +354,6 @@ class Lock:
 def _is_generator_function(function: object) -> bool:
     called = function, type(function).__call__
     return any(inspect.isgeneratorfunction(each) or inspect.isasyncgenfunction(each) for each in called)
-
-
-def _start_callback(thread: threading.Thread, claim: Claim, hold: Hold) -> None:
-    try:
-        start_thread(thread.start, ())  # Thread.start waits for the thread, which the keeper must not do
-    except RuntimeError as error:  # the others who wait for the loss must still hear of it
-        hold.router.keeper.log.warn(f"{claim} could not run its on_lost callback: {error}")
 
 
 def _interrupt(canceller: "Canceller", claim: Claim, hold: Hold) -> None:

@@ -1,14 +1,12 @@
 """Warnings, which reach the application's log handlers without making anybody wait for those."""
 
 import collections
-import contextlib
 import logging
 import math
-import threading
 from collections.abc import Callable
 
 from ._green import Hub
-from ._system import new_mutex, now, start_thread
+from ._system import new_mutex, now
 
 logger = logging.getLogger("ticketlock")
 
@@ -19,7 +17,8 @@ START_TIME = 1.0  # if a writer has not begun after this, the next warning start
 class Log:
     """A process's warnings. A thread or greenlet writes them, and ends when there are no more."""
 
-    def __init__(self) -> None:
+    def __init__(self, run_in_thread: Callable[[Callable[[], object], str], object]) -> None:
+        self._run_in_thread = run_in_thread
         self.hub: Hub | None = None  # where threads are patched, handlers expect to run in a greenlet
         self._backlog: collections.deque[tuple[str, Callable[[], object] | None]] = collections.deque(maxlen=BACKLOG)
         self._writing = new_mutex()
@@ -32,10 +31,8 @@ class Log:
         self._writer_due = now() + START_TIME
         if self.hub:
             self.hub.spawn(self._write)
-            return
-        with contextlib.suppress(RuntimeError):  # no thread can be started now; a later warning takes this one along
-            # A bare thread would stay in threading.enumerate() for good, and Thread.start makes its caller wait.
-            start_thread(threading.Thread(target=self._write, name="ticketlock-log", daemon=True).start, ())
+        else:
+            self._run_in_thread(self._write, "ticketlock-log")
 
     def _write(self) -> None:
         self._writer_due = -math.inf

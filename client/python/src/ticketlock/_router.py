@@ -1,83 +1,125 @@
-"""A client's connections in one process. It repeats each request until the leader answers. Runs on the keeper."""
+"""A client's connections in one process. It repeats each request until the leader answers. Runs on the keeper.
 
+docs/internals/RECOVERY.md has the design, and the reasons for its times.
+"""
+
+import itertools
 import math
-from collections.abc import Callable
+import operator
+from typing import Protocol
 
 from . import _wire as wire
 from ._addresses import Directory, Endpoint
-from ._connection import SILENT, Connection, Disconnected, Request
-from ._errors import AuthFailed, LockError, Unavailable, Unsupported
+from ._alarms import Alarms
+from ._backlog import Backlog
+from ._connection import SILENCE_TIME, SILENT, Connection, Disconnected
+from ._doubts import Doubts
+from ._errors import LockError, Unsupported
 from ._keeper import Keeper, in_uwsgi_master
 from ._lanes import Lane, Lanes
-from ._lookout import Lookout
-from ._renewals import Renewals
-from ._search import Search
+from ._request import ANSWER_TIME, Origin, Request, new_probe
+from ._search import Search, refused_secret
 from ._settings import Settings
+from ._spare import Spare
+from ._stream import Sessions
 from ._system import now
 
-ANSWER_TIME = 3.0  # for a response, beyond the wait that the request asks for
-SUSPECT_ANSWER_TIME = 1.0  # for a server that has lost another of our connections
-DEPOSED_ANSWER_TIME = 0.2  # for a leader whose successor has been announced
-PROOF_TIME = 1.0  # a waiter gets no answer, so after this a probe shows whether its new connection works
 TICK = 1.0  # timers stop while the machine is suspended, so no sleep is longer than this
-MIN_TICK = 0.005  # a tick looks at every unanswered request, so those with close deadlines share one
-IDLE_TIME = 10.0
-LOOKUP_INTERVAL = 1.0  # between the lookups of a name during a search
-LOOKOUT_LOOKUP_INTERVAL = 60.0  # and while the lookout has no member
+IDLE_TIME = 20.0
+WORKED_TIME = 3.0  # a waiter gets no answer, so a connection that stays the current one for this long has worked
 
 _NOT_NEEDED = Disconnected("no longer needed")
-_LATE = Disconnected("no response in time")
+
+
+class Renewable(Protocol):
+    due_at: float
+
+    def renew(self) -> None: ...
+    def resume(self) -> None: ...
 
 
 class Router:
-    """A try fails only when its connection ends. So no response to an earlier try is ever read.
-
-    A connection that works is not closed while any lock is held: under --release-on-disconnect that would end locks.
-    """
+    """A request is repeated only when its connection has ended. So no response to an earlier try is ever read."""
 
     def __init__(self, settings: Settings, keeper: Keeper) -> None:
         self.settings = settings
         self.keeper = keeper
-        self.renewals = Renewals()
+        self.sessions: Sessions = {}
         self.lanes = Lanes(self)
-        self.used = False  # whether a lock was entered since the last tick; any thread may set it
-        self.probe_key = b""  # a key in use, because the secret may have no right to others; any thread may set it
-        self.trouble: LockError | None = None  # why requests get no answer at present
+        self.backlog = Backlog()
+        # Any thread may change these three.
+        self.active: set[Renewable] = set()  # from the start of the acquire to the end of the release
+        self.used = False  # whether a lock was entered since the last tick
+        self.probe_key = b""  # a key in use, because the secret may have no right to others
         self.next_tick = math.inf
-        self._directory = Directory(settings.addresses, keeper, self._on_new_endpoints)
+        self.broke_at = -math.inf  # when a connection that had worked last ended
+        self.connections: list[Connection] = []
+        self._directory = Directory(settings.addresses, keeper, self._on_lookup)
+        self._current_since = self._idle_since = -math.inf
+        self._forget_requests()
+
+    def _forget_requests(self) -> None:
+        self.current: Connection | None = None  # where the keeper sends new requests
+        self.renewals = Alarms[Renewable]()
+        self._second_opinion: Connection | None = None
+        self._next_opinion_at = -math.inf
+        self._unsent: dict[Request, None] = {}  # a set that keeps its order
+        self._alarms = Alarms[Request]()
         self._search = Search(self._directory)
-        self._lookout = Lookout(self)
-        self._connections: list[Connection] = []  # all but the lookout
-        self._current: Connection | None = None  # where the keeper sends requests
-        self._second_opinion: Connection | None = None  # see _check_rules
-        self._announced = ""  # the address in the latest announcement of a leader
-        self._unsent: list[Request] = []
-        self._idle_since = 0.0
+        self._doubts = Doubts(self)
+        self._spare = Spare(self._directory)
 
     @property
     def lingers(self) -> bool:
-        """Whether the connections, and with them the keeper's thread, stay for the next lock."""
+        """Whether the connections, and with them the keeper's thread, stay for the next lock and for the backlog."""
         return not in_uwsgi_master()
 
-    def submit(self, request: Request, preferred: Connection | None = None) -> None:
-        connection = preferred if preferred and not preferred.ended else self._current
-        if connection and connection.rules >= request.rules:
-            connection.send(request)
-            self.tick_by(min(request.overdue_at, request.deadline))
-        else:
-            self._unsent.append(request)
-            self.tick_by(-math.inf)
+    @property
+    def trouble(self) -> LockError | None:
+        return self._search.trouble
 
-    def take_over(self, lane: Lane, request: Request, tag: wire.Tag, answer_time: float) -> None:
+    # For holds.
+
+    def submit(self, request: Request, preferred: Connection | None = None) -> None:
+        connection = preferred if preferred and not preferred.retired else self.current
+        time = now()
+        # After a freeze of the process, the tick first has to find out whether the connection is alive.
+        if connection and connection.rules >= request.rules and time < connection.heard_at + SILENCE_TIME:
+            connection.send(request, time)
+            self.watch(request)
+        else:
+            self._put_aside(request)
+
+    def take_over(self, lane: Lane, request: Request, tag: wire.Tag, wait: float) -> None:
         """Carry on with a request that a caller has sent on a lane."""
+        if lane.retired:
+            request.repeated = True
+            self.submit(request)
+            return
         lane.take_over()
-        lane.expect(request, tag, answer_time)
-        self.tick_by(min(request.overdue_at, request.deadline))
-        lane.read()
+        self.tick_by(-math.inf if lane.suspected else request.deadline)
+        lane.expect(request, tag, wait)
+        self.watch(request)
+        self.keeper.soon(lane.read)
+
+    def watch(self, request: Request) -> None:
+        """Look at the request when it is late, and at its deadline."""
+        self._alarms.changed.add(request)
+        self.tick_by(min(request.deadline, request.late_at))
+
+    def drop(self, request: Request) -> None:
+        request.over = True
+        self._unsent.pop(request, None)
+
+    def replace(self, request: Request) -> None:
+        request.replaced = True
+        self._unsent.pop(request, None)
 
     def add_lane(self) -> None:
-        if self.lingers and (leader := self._current) and leader.proven:
-            self._connections += filter(None, [self.lanes.add(leader.endpoint, now())])
+        if self.lingers and (leader := self.current) and leader.proven:
+            self.lanes.add(leader.endpoint, now())
+
+    # For the keeper.
 
     def tick_by(self, time: float) -> None:
         """Have the keeper call tick no later than time. With -math.inf, it does so in its next turn."""
@@ -87,266 +129,255 @@ class Router:
 
     def tick(self, time: float) -> None:
         # Callers compare their locks' times with next_tick, so it is set before any work is looked for.
-        self.next_tick = time + TICK
-        self.keeper.ticking.add(self)
+        self.next_tick = (time // TICK + 1) * TICK  # the same for all clients, so that they share the wake-up
         if self._is_idle(time):
             self._disconnect()
             return
-        self.tick_by(self.renewals.renew_due(time))
-        due = [self._check(each, time) for each in self._connections.copy()]
-        due += self._check_unsent(time), self._check_lookout(time)
-        self.tick_by(max(min(due), time + MIN_TICK))
+        for connection in self.connections.copy():
+            self._check(connection, time)
+        for request in self._alarms.pop_due(time):
+            self._on_due(request, time)
+        for hold in self.renewals.pop_due(time):
+            hold.renew()
+        self._doubts.compare()
         self._find_leader()
+        self._check_search(time)
+        if endpoint := self._spare.check(self.current, self.connections, time):
+            Connection(endpoint, self)
+        self.tick_by(min(self._alarms.next_due(), self.renewals.next_due(), self._spare.due_at))
+
+    def start_over(self) -> None:
+        """Build everything anew from the holds and the backlog, after an error that may have struck anywhere."""
+        self.next_tick = -math.inf
+        self._forget_requests()
+        for connection in self.connections.copy():
+            if connection.ended or connection.take(self):
+                connection.retire()
+        self.lanes.forget_retired()
+        for request in self.backlog.requests:
+            request.over, request.connection, request.late_at = False, None, math.inf
+            self._put_aside(request)
+        for hold in self.active.copy():
+            hold.resume()
+
+    # For connections.
 
     def on_ready(self, connection: Connection) -> None:
+        if isinstance(connection, Lane):
+            return
+        for other in self.connections.copy():
+            if other.endpoint == connection.endpoint and not other.ready and not isinstance(other, Lane):
+                other.close(_NOT_NEEDED)
         if connection is self._second_opinion:
             self._on_second_opinion(connection)
-        elif connection in self._search.dials:
-            self._find_leader()
+        elif self._unsent and not self.current:
+            self._use(connection)
 
-    def on_proven(self, connection: Connection) -> None:
-        if connection is self._current:
-            self.trouble, self._directory.last_good = None, connection.endpoint
+    def on_decided(self, connection: Connection, request: Request) -> None:
+        self._alarms.changed.discard(request)
+        if self._doubts.connections or connection.doubt_at < math.inf or connection.deposed:
+            was_in_doubt = connection.in_doubt
+            self._doubts.on_decided(connection, request, connection.decided_at)
+            if was_in_doubt and not self.current and connection.is_available:
+                self._use(connection)
+        if connection is self.current and (self._search.is_on or request.origin is Origin.PROBE):
             self._end_search()
-            self.tick_by(-math.inf)  # for the lookout
-
-    def on_drained(self, connection: Connection) -> None:
-        if isinstance(connection, Lane):
-            connection.offer()
 
     def on_leader(self, connection: Connection, address: str) -> None:
         """Ask first: the announcement may be stale, and leaving a live leader costs waiters their positions."""
-        if not (self._current and self._current.endpoint.is_called(address)):
-            self._search.hint = address
-        self._announced, hurried = address, False
-        known = self._directory.endpoints()
-        for other in self._connections.copy():
-            if not other.endpoint.is_called(address) or other.endpoint.shares_name(address, known):
-                probe = self._suspect(other, ANSWER_TIME)
-                if probe and other.endpoint != connection.endpoint:
-                    self._hurry(other, probe)
-                    hurried = True
-        if hurried:
-            self._directory.look_up(address, lambda endpoints, _: self._spare(address, endpoints))
+        named = self._directory.endpoints_called(address)
+        leader = [each for each in named if each.is_only_machine(named)]
+        if self._search.is_on or not (self.current and self.current.endpoint in leader):
+            self._search.on_announcement(address, connection.endpoint)
+        for other in self.connections:
+            in_use = other is self.current or isinstance(other, Lane) or any(other.calls())
+            if in_use and other.endpoint not in leader:
+                other.deposed = True
+                self._doubts.suspect(other)
+        self.tick_by(-math.inf)
+
+    def on_doubt(self, connection: Connection, time: float) -> None:
+        if connection is self.current:
+            self.current = None
+        self._search.on_doubt(connection.endpoint, time)
+        for call in connection.calls():
+            self._search.join(call, time)
 
     def on_end(self, connection: Connection, why: Disconnected, unanswered: list[Request]) -> None:
-        if connection is self._lookout.connection:
-            self._lookout.ended(why, now())
-            return
-        self._connections.remove(connection)
-        searching = connection is self._current or connection in self._search.dials
-        if connection is self._current:
-            self._current = None
+        time, was_current = now(), connection is self.current
+        self._doubts.forget(connection)
+        if was_current:
+            self._end_search_if_worked(time)
+            self.current = None
+            for lane in self.lanes.all:
+                self._doubts.suspect(lane)
         elif connection is self._second_opinion:
-            self._second_opinion = None
-        elif isinstance(connection, Lane):
-            self.lanes.remove(connection, None if connection.proven or why is _NOT_NEEDED else now())
-        elif searching:
-            self._search.dials.remove(connection)
-        if why is _NOT_NEEDED:
-            return
+            self._second_opinion, self._next_opinion_at = None, time + TICK
         for request in unanswered:
-            request.connection = None
-            request.repeated |= not (why.redirect or why.wrong_secret)
-        self._unsent[:0] = unanswered
-        if searching:
-            self._search_failed(connection, why)
-        if connection.proven:
-            for other in self._connections.copy():
-                self._suspect(other, SUSPECT_ANSWER_TIME)
-            self.renewals.renew_all()  # the server may have restarted, or have released them for the disconnect
-        self.tick_by(now() + (0 if searching or unanswered or connection.proven else TICK / 4))
+            request.connection, request.late_at = None, math.inf
+            request.repeated |= not (why.redirect or (why.wrong_secret and not connection.proven))
+            self._put_aside(request)
+        if isinstance(connection, Lane):
+            self.lanes.forget_retired(None if connection.proven or why is _NOT_NEEDED else time)
+        elif why is not _NOT_NEEDED and (was_current or self._search.is_on):
+            self._on_failed_try(connection.endpoint, why, unanswered, time)
+        if why.wrong_secret:
+            self._spare.on_refused_secret(time)
+        if why is not _NOT_NEEDED:
+            if connection.proven:  # the server may have restarted, or have released the locks for the disconnect
+                self.broke_at = time
+                for hold in self.active.copy():
+                    hold.renew()
+            self.tick_by(-math.inf)
+
+    def probe(self, connection: Connection, answer_time: float) -> Request:
+        """Send a probe that belongs to this connection, and is not repeated on another."""
+        if connection.probe:
+            connection.probe.replaced = True
+        probe = connection.probe = new_probe(self.probe_key, answer_time)
+        connection.send(probe, now())
+        self.watch(probe)
+        return probe
+
+    # The search.
+
+    def _put_aside(self, request: Request) -> None:
+        self.tick_by(-math.inf)
+        self._unsent[request] = None
+        self._alarms.changed.add(request)
+        self._search.join(request, now())
 
     def _find_leader(self) -> None:
-        """Send what is unsent, or take the next step towards a connection that can carry it."""
-        self._unsent = [request for request in self._unsent if not request.over]
-        if not self._unsent:
-            return
-        if not self._current and (ready := [dial for dial in self._search.dials if dial.ready]):
-            self._current = ready[0]
-            self._search.dials.remove(ready[0])
-        if self._current:
-            self._send_unsent(self._current)
-            return
-        if endpoint := self._search.choose(now()):
-            self._search.dials.append(dial := Connection(endpoint, self))
-            self._connections.append(dial)
-        self.tick_by(self._search.next_dial)
-        self._directory.refresh(LOOKUP_INTERVAL)
+        """Send what is unsent, or take the next steps towards a connection that can carry it."""
+        if self._unsent and self.current:
+            self._send_unsent(self.current)
+        while self._unsent and not self.current:
+            waiting = itertools.chain(self._unsent, self._doubts.waiting())
+            connections = [each for each in self.connections if not isinstance(each, Lane)]
+            if not (endpoint := self._search.choose(connections, waiting, now())):
+                self.tick_by(self._search.due_at)
+                return
+            if opened := [each for each in self.connections if each.is_available and each.endpoint == endpoint]:
+                self._use(opened[-1])
+            else:
+                Connection(endpoint, self)
+
+    def _use(self, connection: Connection) -> None:
+        self.current, self._current_since = connection, now()
+        self._send_unsent(connection)
+        self.tick_by(-math.inf)  # for the spare
 
     def _send_unsent(self, connection: Connection) -> None:
         # Waiters come from several broken connections, and must queue again in the order in which they came.
-        unsent, self._unsent = sorted(self._unsent, key=lambda request: request.waiting_since), []
-        for request in unsent:
-            if connection.rules < request.rules:
-                self._unsent.append(request)
-            elif request.deadline <= now():
-                self._fail(request, self._failure())
-            else:
-                self.submit(request)
-        if self._unsent and not self._second_opinion:
-            self._probe(connection, ANSWER_TIME, self._check_rules)
+        for request in sorted(self._unsent, key=operator.attrgetter("rank")):
+            if connection.rules >= request.rules and (time := now()) < request.deadline:
+                del self._unsent[request]
+                connection.send(request, time)
+                self.watch(request)
+        too_old = any(connection.rules < request.rules for request in self._unsent)
+        asking = self._second_opinion or (connection.probe and connection.probe.is_open)
+        if too_old and not asking and now() >= self._next_opinion_at:
+            self.probe(connection, ANSWER_TIME).on_answer = lambda *_: self._ask_second_opinion(connection.endpoint)
 
-    def _check_rules(self, connection: Connection) -> None:
+    def _ask_second_opinion(self, leader: Endpoint) -> None:
         """Dial the leader anew: the handshake may predate an upgrade, or the member may have lagged at the time."""
-        if not self._second_opinion:
-            self._second_opinion = Connection(connection.endpoint, self)
-            self._connections.append(self._second_opinion)
+        self._second_opinion = self._second_opinion or Connection(leader, self)
 
     def _on_second_opinion(self, connection: Connection) -> None:
-        if self._current and connection.rules > self._current.rules:
-            self._current, self._second_opinion = connection, None  # the old one stays open for what it carries
-        else:
-            connection.close(_NOT_NEEDED)
-        for request in self._unsent.copy():
+        self._second_opinion = None
+        for request in list(self._unsent):
             if connection.rules < request.rules:
                 lack = f"{connection.endpoint.address} lacks rules {request.rules}"
                 self._fail(request, Unsupported(f"{lack}: upgrade ticketd, then run `ticket upgrade`"))
-        self._find_leader()
-
-    def _on_new_endpoints(self) -> None:
-        if self._unsent and not self._search.dials and not self._search.failures:
-            self._search.next_dial = -math.inf
-            self._find_leader()
-
-    def _search_failed(self, connection: Connection, why: Disconnected) -> None:
-        self._search.failed(connection.endpoint, why, now())
-        # If the file has changed since the dial, the new secret deserves a try.
-        if why.wrong_secret and connection.secret == self.settings.secret.read():
-            advice = "check TICKET_SECRETS_DIR, TICKET_AUTH_TOKEN_FILE or Client(secret=...)"
-            self.trouble = AuthFailed(f"{connection.endpoint.address} {why.reason}: {advice}")
+        if self.current and connection.rules <= self.current.rules:
+            connection.close(_NOT_NEEDED)
         else:
-            if not isinstance(self.trouble, AuthFailed):  # that says more than another member's silence
-                self.trouble = Unavailable(self._search.describe())
-            if not self._search.is_hopeless():
-                return
-        for request in self._unsent.copy():
-            if not request.persistent:
-                self._fail(request, self._failure())
+            self._use(connection)  # the old one stays open for what it carries
+
+    def _on_failed_try(self, endpoint: Endpoint, why: Disconnected, unanswered: list[Request], time: float) -> None:
+        self._search.on_failure(endpoint, why, self.connections, time)
+        hopeless = not self.current and self._search.is_hopeless()
+        for request in unanswered if why.wrong_secret else list(self._unsent) if hopeless else []:
+            if request.origin is Origin.CALLER:
+                self._fail(request, refused_secret(endpoint, why) if why.wrong_secret else self._error())
+
+    def _check_search(self, time: float) -> None:
+        if not self._search.is_on:
+            return
+        if self._unsent or self._doubts.probe:
+            if self._search.deserves_warning(time):
+                self.keeper.log.warn(f"{self._error()}; still trying")
+        elif self.current:
+            self._end_search_if_worked(time)
+        else:
+            self._end_search()
+
+    def _end_search_if_worked(self, time: float) -> None:
+        if self._search.is_on and time >= self._current_since + WORKED_TIME:
+            self._end_search()
 
     def _end_search(self) -> None:
-        self._search.end()
-        for dial in self._search.dials.copy():
-            dial.close(_NOT_NEEDED)
+        if self.current:
+            self._directory.last_leader = self.current.endpoint
+        self._search = Search(self._directory)
 
-    def _suspect(self, connection: Connection, answer_time: float) -> Request | None:
-        """Probe a connection that may lead to a dead or former leader, unless a caller uses it. Return the probe."""
-        if connection.ready and connection not in self._search.dials and self._take(connection):
-            self._probe(connection, answer_time)
-            return connection.probe
-        return None
+    def _on_lookup(self) -> None:
+        if self.next_tick < math.inf:
+            self.tick_by(-math.inf)
 
-    def _hurry(self, connection: Connection, probe: Request) -> None:
-        """Give a deposed leader less time. This is the probe's deadline, so that _spare can leave its other limit."""
-        probe.deadline = min(probe.deadline, now() + connection.patience(DEPOSED_ANSWER_TIME))
-        probe.on_failure = lambda _: connection.close(_LATE)
-        self.tick_by(probe.deadline)
+    # Times.
 
-    def _spare(self, address: str, endpoints: list[Endpoint]) -> None:
-        """Undo _hurry where the announced address leads. A member that restarts announces the leader that we have.
-
-        But a name that stands for several machines does not say which of them leads.
-        """
-        if address == self._announced:
-            for connection in self._connections:
-                named = any(each.numeric == connection.endpoint.numeric for each in endpoints)
-                if connection.probe and named and not connection.endpoint.shares_name(address, endpoints):
-                    connection.probe.deadline = math.inf
-
-    def _probe(
-        self, connection: Connection, answer_time: float, then: Callable[[Connection], object] | None = None
-    ) -> None:
-        """End the connection unless a leader answers on it in time."""
-        if (probe := connection.probe) and not probe.over:
-            probe.overdue_at = min(probe.overdue_at, now() + answer_time) if connection.proven else probe.overdue_at
-        else:
-            frame = wire.probe(self.probe_key)
-            probe = connection.probe = Request(lambda _: (frame, answer_time), _ignore, _ignore, math.inf)
-            connection.send(probe)
-        if then:
-            probe.on_answer = lambda *_: then(connection)
-        self.tick_by(probe.overdue_at)
-
-    def _take(self, connection: Connection) -> bool:
-        """Report whether the keeper may use the connection, which it may not while a caller does."""
-        return not connection.ended and (not isinstance(connection, Lane) or connection.take(self))
-
-    def _check(self, connection: Connection, time: float) -> float:
-        """Handle a connection's deadlines, and return the next."""
-        if not self._take(connection):
-            return math.inf
-        if isinstance(connection, Lane) and connection.ready and not connection.pending:
-            connection.read()  # nobody reads the keep-alives of a free lane; this also makes it free again
-            if connection.is_silent(time) and self._take(connection):
-                connection.close(SILENT)
-            return math.inf
-        if connection.is_silent(time):
+    def _check(self, connection: Connection, time: float) -> None:
+        """Do what is due on a connection, unless a caller is using it."""
+        is_lane = isinstance(connection, Lane)
+        # Nobody reads the keep-alives of a free lane, and the process may have been frozen since the others were read.
+        if connection.ready and (is_lane or time >= connection.silent_at) and connection.take(self):
+            connection.read()
+        if not connection.take(self):
+            return
+        if time >= connection.silent_at:
             connection.close(SILENT)
-        due = math.inf
-        if connection.pending and not connection.proven and (due := connection.dialled_at + PROOF_TIME) <= time:
-            self._probe(connection, ANSWER_TIME)
-            due = math.inf
-        for request in connection.requests():
-            if request.overdue_at <= time:
-                connection.close(_LATE)
-                return math.inf
-            if request.deadline <= time:
-                self._fail(request, self._failure())
-            due = min(due, request.overdue_at, math.inf if request.over else request.deadline)
-        return due
+        elif not connection.ready:
+            self.tick_by(connection.silent_at)
+        elif connection not in (self.current, self._spare.connection) and connection.is_idle(time, IDLE_TIME):
+            connection.close(_NOT_NEEDED)
+        elif not connection.retired:
+            self.tick_by(min(self._doubts.check(connection, time), connection.silent_at))
+            if is_lane and not connection.ended:
+                connection.watch()  # this lets callers have it again
 
-    def _check_unsent(self, time: float) -> float:
-        for request in self._unsent.copy():
-            if request.deadline <= time:
-                self._fail(request, self._failure())
-        waiting = [request.deadline for request in self._unsent if not request.over]
-        if waiting or (self._current and self._current.pending and not self._current.proven):
-            if self._search.deserves_warning(time):
-                self.keeper.log.warn(f"{self._failure()}; still trying")
-        elif not self._current:
-            self._end_search()
-            self.trouble = None
-        return min(waiting, default=math.inf)
+    def _on_due(self, request: Request, time: float) -> None:
+        if time >= request.deadline:
+            self._fail(request, self._error())
+        elif connection := request.connection:
+            request.late_at = time + request.answer_time
+            self._alarms.changed.add(request)
+            self._doubts.on_late(connection, request, time)
+            if request.on_late and request.is_open:
+                request.on_late()
 
-    def _check_lookout(self, time: float) -> float:
-        if self._lookout.connection and self._lookout.connection.is_silent(time):
-            self._lookout.connection.close(SILENT)
-        if not self._current or not self._current.proven:
-            return math.inf
-        if not (self._lookout.connection and self._lookout.connection.ready):
-            # Members come and go without breaking the connection to the leader, so no search would look for them.
-            self._directory.refresh(LOOKOUT_LOOKUP_INTERVAL)
-        return self._lookout.check(self._current.endpoint, self._directory.endpoints(), time)
-
-    def _failure(self) -> LockError:
-        """Return a new exception, because each caller needs its own traceback."""
-        if isinstance(self.trouble, AuthFailed):
-            return AuthFailed(*self.trouble.args)
-        return Unavailable(self._search.describe())
+    def _error(self) -> LockError:
+        return self._search.error(self.connections)
 
     def _fail(self, request: Request, error: LockError) -> None:
-        if not request.over:
-            request.over = True
+        if request.is_open:
+            self.drop(request)
             request.on_failure(error)
 
     def _is_idle(self, time: float) -> bool:
-        if self.used or self.renewals.active:
+        lingers = self.lingers
+        if self.used or self.active or self.backlog.requests:
             self.used, self._idle_since = False, time
-        if self.renewals.active or (self.lingers and time - self._idle_since < IDLE_TIME):
+        if self.active or (lingers and (self.backlog.requests or time - self._idle_since < IDLE_TIME)):
             return False
         # A caller becomes active before it borrows a lane. So once the keeper has them all, nobody can slip in.
-        return all(map(self._take, self._connections)) and not self.renewals.active
+        return all(each.take(self) for each in self.connections) and not self.active
 
     def _disconnect(self) -> None:
-        self._search.hint = self._current.endpoint.numeric if self._current else None
-        self._search.end()
-        self._unsent, self.trouble = [], None
-        for connection in filter(None, [*self._connections, self._lookout.connection]):
+        self._end_search()  # this remembers the leader
+        for connection in self.connections.copy():
             connection.close(_NOT_NEEDED)
-        self.renewals.renew_due(math.inf)  # forgets the locks that have ended
+        self.backlog = Backlog()
+        self._forget_requests()
         self.next_tick = math.inf
         self.keeper.ticking.discard(self)
-
-
-def _ignore(*_: object) -> None:
-    pass

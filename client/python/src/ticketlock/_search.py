@@ -1,84 +1,181 @@
-"""The search for the leader: whom to dial next, and when. It does no I/O."""
+"""The search for the leader: whom to try next, and when. It does no I/O."""
 
 import math
-import os
+from collections.abc import Iterable
 
 from ._addresses import Directory, Endpoint
 from ._connection import SILENT, Connection, Disconnected
+from ._errors import AuthFailed, LockError, Unavailable
+from ._request import Origin, Request
+from ._system import jitter
 
-STAGGER = 0.25  # a dial that takes longer goes on, but the next endpoint is dialled beside it
-REDIAL_TIME = 1.0  # after this, so is the same endpoint: it may be only that one connection that has stalled
-MIN_BACKOFF, MAX_BACKOFF = 0.01, 0.25
-WARN_AFTER = 2.0  # an outage that is shorter, such as an election, is not logged
+LOOKUP_INTERVAL = 1.0  # between the lookups of a name
+WARN_AFTER = 5.0  # an outage that is shorter, such as an election, is not logged
+
+
+class Pace:
+    """The times of the search. They depend on who waits, and the shortest applies."""
+
+    def __init__(self) -> None:
+        self.has_caller = False
+        self.lease_ends = math.inf  # the first of those whose renewals wait
+
+    def add(self, request: Request) -> None:
+        if request.origin is Origin.CALLER:
+            self.has_caller = True
+        elif request.origin is Origin.RENEWAL:
+            self.lease_ends = min(self.lease_ends, request.deadline)
+
+    def pause(self, time: float, caller_rounds: int) -> float:
+        pause = _clamp((self.lease_ends - time) / 10, 0.01, 2)
+        if not self.has_caller:
+            return pause
+        return min(pause, 0.01 * 2.0 ** min(caller_rounds, 7), 1) if caller_rounds else 0
+
+    def head_start(self, time: float) -> float:
+        return 0.25 if self.has_caller else _clamp((self.lease_ends - time) / 10, 0.25, 2)
+
+    def second_dial(self, time: float) -> float:
+        return _clamp((self.lease_ends - time) / 3, 0.25, 2 if self.has_caller else 5)
 
 
 class Search:
+    """One search. It lasts until a server has worked, or until nobody needs one any more."""
+
     def __init__(self, directory: Directory) -> None:
-        self.hint: str | None = None  # who is said to lead
-        self.dials: list[Connection] = []  # that carry no requests yet
-        self.failures: dict[Endpoint, Disconnected] = {}
-        self.next_dial = -math.inf
+        self.due_at = math.inf  # when to call choose again
+        self.trouble: LockError | None = None  # why requests get no answer; any thread may read it
+        self.is_on = False
         self._directory = directory
-        self._dialled_at: dict[Endpoint, float] = {}
-        self._followed_hint = False
-        self._backoff = 0.0
+        self._pace = Pace()
+        self._failures: dict[Endpoint, Disconnected] = {}
+        self._hint: str | None = None  # who is said to lead
+        self._announcer: Endpoint | None = None
+        self._left_at: dict[Endpoint, float] = {}  # when each was last tried or given up
+        self._round = -1  # the first try is round 0
+        self._round_began = -math.inf
+        self._tried: set[Endpoint] = set()  # in this round
+        self._caller_rounds = 0  # how many have begun since a caller came
+        self._share_of_pause = 1.0
+        self._ahead: tuple[Endpoint, float] | None = None  # whose dial has a head start, and since when
         self._warn_at: float | None = None
 
-    def choose(self, time: float) -> Endpoint | None:
-        """Return the endpoint to dial now, if any. Otherwise ask again at next_dial."""
-        if time < self.next_dial:
-            return None
-        self.next_dial = time + STAGGER
-        if self._warn_at is None:
+    def join(self, request: Request, time: float) -> None:
+        """Note that a request waits for the search."""
+        self.is_on = True
+        self._pace.add(request)
+        if self._warn_at is None and request.origin in (Origin.CALLER, Origin.RENEWAL):
             self._warn_at = time + WARN_AFTER
-        known = self._directory.endpoints()
-        self._dialled_at = {each: self._dialled_at.get(each, -math.inf) for each in known}
-        busy = {dial.endpoint for dial in self.dials if time - dial.dialled_at < REDIAL_TIME}
-        free = [each for each in known if each not in busy]
-        # Hints are followed only to addresses that the user gave, and never twice in a row:
-        # where ports are mapped, a hint can name a member that is not the leader every time.
-        hinted = [] if self._followed_hint else [each for each in free if each.is_called(self.hint)]
-        self._followed_hint, self.hint = bool(hinted), None
-        endpoint = min(hinted or free, key=self._dialled_at.__getitem__, default=None)
-        if endpoint:
-            self._dialled_at[endpoint] = time
-        return endpoint
 
-    def failed(self, endpoint: Endpoint, why: Disconnected, time: float) -> None:
-        self.failures[endpoint] = why
-        self.hint = why.redirect or self.hint
-        jitter = 0.5 + os.urandom(1)[0] / 512  # leaves the application's seeded generator alone
-        self.next_dial = time + self._backoff * jitter
-        self._backoff = min(max(self._backoff * 1.5, MIN_BACKOFF), MAX_BACKOFF)
+    def choose(self, connections: list[Connection], waiting: Iterable[Request], time: float) -> Endpoint | None:
+        """Return the endpoint to try now, if any. It has an open connection, or is to be dialled."""
+        self._directory.refresh(LOOKUP_INTERVAL, self._hint)
+        dials = {each.endpoint: each.dialled_at for each in connections if not each.ready}  # the latest of each
+        opened = {each.endpoint for each in connections if each.is_available}
+        known, named = self._directory.endpoints(), self._directory.endpoints_called(self._hint)
+        while known:
+            self.due_at = self._directory.awaited_until()
+            if self._ahead and self._ahead[0] in dials:
+                self.due_at = max(self.due_at, self._ahead[1] + self._pace.head_start(time))
+            if time < self.due_at or not (candidates := self._candidates(known, named, waiting, time)):
+                return None
+            endpoint = min(candidates, key=lambda e: (e not in named, e not in opened, self._left_at.get(e, -math.inf)))
+            self._tried.add(endpoint)
+            is_free = endpoint in opened or time >= dials.get(endpoint, -math.inf) + self._pace.second_dial(time)
+            if is_free or endpoint in named:
+                self._ahead, self._left_at[endpoint] = (endpoint, time), time
+            if endpoint in named and len(named) == 1:
+                self._hint, named = None, []
+            if is_free:
+                return endpoint
+        self.due_at = math.inf  # until a lookup has ended
+        return None
 
-    def end(self) -> None:
-        """The leader has been found, or nobody needs it any more."""
-        self.failures.clear()
-        self.next_dial, self._backoff, self._followed_hint, self._warn_at = -math.inf, 0, False, None
+    def on_announcement(self, address: str, announcer: Endpoint) -> None:
+        self._hint, self._announcer = address, announcer
+        self._round, self._caller_rounds, self._ahead = -1, 0, None
+
+    def on_doubt(self, endpoint: Endpoint, time: float) -> None:
+        self._left_at[endpoint] = time
+
+    def on_failure(self, endpoint: Endpoint, why: Disconnected, connections: list[Connection], time: float) -> None:
+        self._failures[endpoint] = why
+        if not why.broken:
+            self._left_at[endpoint] = time
+        if why.redirect:
+            named = self._directory.endpoints_called(why.redirect)
+            self._hint, self._ahead = why.redirect, (named[0], time) if named else None
+            if self._round == 0:
+                self._round_began = -math.inf
+        self.trouble = self.error(connections)
 
     def is_hopeless(self) -> bool:
-        return not self._directory.errors and all(
-            each in self.failures and self.failures[each].misconfigured for each in self._directory.endpoints()
+        return not self._directory.errors() and all(
+            each in self._failures and self._failures[each].misconfigured for each in self._directory.endpoints()
         )
 
     def deserves_warning(self, time: float) -> bool:
-        """Report, once for each search, that it takes long."""
+        """Report, once for each outage, that it lasts long."""
         if self._warn_at is None or time < self._warn_at:
             return False
         self._warn_at = math.inf
         return True
 
-    def _may_lead(self, candidate: Endpoint, follower: Endpoint) -> bool:
-        """Report whether candidate may be the leader that follower has named. A leader does not name itself."""
-        leader, failure = self.failures[follower].redirect, self.failures.get(candidate)
-        shares_name = candidate.address == follower.address and candidate.is_another_machine(follower)
-        return candidate.is_called(leader) or (shares_name and (failure is None or failure.redirect != leader))
-
-    def describe(self) -> str:
+    def error(self, connections: list[Connection]) -> LockError:
+        """Return a new exception each time, because each caller needs its own traceback."""
+        for endpoint, why in self._failures.items():
+            if why.wrong_secret:  # that says more than another member's silence
+                return refused_secret(endpoint, why)
         known = self._directory.endpoints()
-        reasons = {str(dial.endpoint): SILENT.reason for dial in self.dials}
-        for endpoint, why in self.failures.items():
+        reasons = {str(each.endpoint): SILENT.reason for each in connections if not each.ready}
+        reasons |= {str(each.endpoint): "no response in time" for each in connections if each.in_doubt}
+        for endpoint, why in self._failures.items():
             unlisted = why.redirect and not any(self._may_lead(each, endpoint) for each in known)
             reasons[str(endpoint)] = why.reason + (", which is not among the client's addresses" if unlisted else "")
-        listed = "; ".join(f"{where}: {reason}" for where, reason in (reasons | self._directory.errors).items())
-        return f"no lock server is available ({listed or 'no response'})"
+        listed = "; ".join(f"{where}: {reason}" for where, reason in (reasons | self._directory.errors()).items())
+        return Unavailable(f"no lock server is available ({listed or 'no response'})")
+
+    def _candidates(
+        self, known: list[Endpoint], named: list[Endpoint], waiting: Iterable[Request], time: float
+    ) -> list[Endpoint]:
+        """Return those that may be tried now. If there are none until the next round, set due_at."""
+        if self._round < 0:
+            self._begin_round(time)
+            if self._announcer and not (named and named[0].is_only_machine(named)):
+                return [self._announcer]
+            last = self._directory.last_leader
+            return named or ([last] if last and last not in self._left_at else known)
+        if self._round > 0 and (untried := [each for each in known if each not in self._tried]):
+            return untried
+        self.due_at = self._round_began + self._pace.pause(time, self._caller_rounds) * self._share_of_pause
+        if time < self.due_at:
+            return []
+        self._begin_round(time)
+        self._pace = Pace()  # some may have given up
+        for request in waiting:
+            self._pace.add(request)
+        self._caller_rounds = self._caller_rounds + 1 if self._pace.has_caller else 0
+        if not self._pace.has_caller and self._pace.lease_ends == math.inf:
+            self._warn_at = None  # the backlog may keep the search going for hours, and the next caller must be told
+        return known
+
+    def _begin_round(self, time: float) -> None:
+        self._round += 1
+        self._round_began, self._share_of_pause = time, jitter.uniform(0.5, 1)
+        self._tried.clear()
+
+    def _may_lead(self, candidate: Endpoint, follower: Endpoint) -> bool:
+        """Report whether candidate may be the leader that follower has named. A leader does not name itself."""
+        leader, failure = self._failures[follower].redirect, self._failures.get(candidate)
+        shares_name = candidate.address == follower.address and candidate.is_another_machine(follower)
+        named = candidate in self._directory.endpoints_called(leader)
+        return named or (shares_name and (failure is None or failure.redirect != leader))
+
+
+def refused_secret(endpoint: Endpoint, why: Disconnected) -> AuthFailed:
+    advice = "check TICKET_SECRETS_DIR, TICKET_AUTH_TOKEN_FILE or Client(secret=...)"
+    return AuthFailed(f"{endpoint.address} {why.reason}: {advice}")
+
+
+def _clamp(value: float, least: float, most: float) -> float:
+    return min(max(value, least), most)

@@ -5,14 +5,18 @@ import contextlib
 import errno
 import os
 import struct
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeAlias
 
+from ._addresses import Endpoint
 from ._system import Socket
 
 if TYPE_CHECKING:
     import ssl
 
 CHUNK = 65536
+
+# A new CA file makes a new context, so a session is of no use once the file has changed.
+Sessions: TypeAlias = "dict[Endpoint, tuple[ssl.SSLContext, ssl.SSLSession | None]]"
 
 
 class Stream:
@@ -51,6 +55,9 @@ class Stream:
             raise EOFError
         return data
 
+    def keep_session(self) -> None:
+        """Let the next dial resume this TLS session. The server sends its ticket before its greeting."""
+
     def discard_on_close(self) -> None:
         """Make closing discard unsent data: an acquire that arrived late would block its key for a lease."""
         with contextlib.suppress(OSError):
@@ -60,16 +67,22 @@ class Stream:
 class TLSStream(Stream):
     """TLS works on buffers here, because the sockets of the module ssl may be cooperative ones."""
 
-    def __init__(self, sock: Socket, context: "ssl.SSLContext", host: str) -> None:
+    def __init__(self, sock: Socket, context: "ssl.SSLContext", endpoint: Endpoint, sessions: Sessions) -> None:
         import ssl
 
         super().__init__(sock)
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
-        name = host.removesuffix(".")  # the final dot is for the resolver; TLS forbids it
-        self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=name)
+        name = endpoint.host.removesuffix(".")  # the final dot is for the resolver; TLS forbids it
+        self._context, self._endpoint, self._sessions = context, endpoint, sessions
+        earlier_context, session = sessions.get(endpoint, (None, None))
+        session = session if earlier_context is context else None
+        self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=name, session=session)
         self._needs_more = ssl.SSLWantReadError
         with contextlib.suppress(self._needs_more):
             self._tls.do_handshake()
+
+    def keep_session(self) -> None:
+        self._sessions[self._endpoint] = self._context, self._tls.session
 
     def send(self, data: bytes) -> None:
         if data:

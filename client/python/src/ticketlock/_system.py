@@ -8,6 +8,7 @@ import _socket
 import functools
 import importlib
 import importlib.util
+import random
 import select
 import socket
 import sys
@@ -38,6 +39,8 @@ Socket = _socket.socket  # the libraries patch only its subclass in the module s
 start_thread = _thread.start_new_thread
 new_mutex = _thread.allocate_lock
 thread_id = _thread.get_ident
+ThreadLocal = _thread._local
+sleep = _time.sleep
 
 # A clock that keeps counting while the machine is suspended, as leases do.
 now: Callable[[], float]
@@ -47,6 +50,8 @@ elif sys.platform == "darwin":
     now = functools.partial(_time.clock_gettime, time.CLOCK_MONOTONIC)
 else:
     now = _time.monotonic
+
+jitter = random.Random()  # leaves the application's seeded generator alone
 
 READABLE: int = getattr(_select, "POLLIN", 1)
 WRITABLE: int = getattr(_select, "POLLOUT", 4)

@@ -89,13 +89,17 @@ def salt_of(nonce: bytes) -> int:
     return int.from_bytes(hashlib.sha256(nonce).digest()[:8])
 
 
-def new_number(salt: int, time: float) -> bytes:
+def new_seed() -> int:
+    return int.from_bytes(os.urandom(8))
+
+
+def new_number(seed: int, salt: int, time: float) -> bytes:
     """Return a request number. An acquire can replace the grant of another that has the same one.
 
     Clones of a virtual machine get the same random bytes unless their kernels are told of the cloning. So the number
     also depends on the connection's salt, and on the time, because clones also share a connection that was open.
     """
-    return (int.from_bytes(os.urandom(8)) ^ salt ^ int(time * 1e9)).to_bytes(8)
+    return ((seed ^ salt ^ int(time * 1e9)) % 2**64).to_bytes(8)
 
 
 def acquire(

@@ -1,0 +1,103 @@
+"""Connections whose answers are late. One is given up only when another has done better. Runs on the keeper."""
+
+import math
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from ._connection import Connection, Disconnected
+from ._lanes import Lane
+from ._request import ANSWER_TIME, MIN_ANSWER_TIME, Origin, Request, new_probe
+
+if TYPE_CHECKING:
+    from ._router import Router
+
+MISSED_KEEP_ALIVE_TIME = 12.0  # servers send one every 10 s
+GRACE_TIME = 0.5  # a server that has stalled serves all its connections at about the same time
+
+_OUTDONE = Disconnected("no response in time")
+
+
+class Doubts:
+    def __init__(self, router: "Router") -> None:
+        self.connections: list[Connection] = []  # those in doubt
+        self.probe: Request | None = None  # the latest that has gone through the search
+        self._router = router
+
+    def waiting(self) -> Iterator[Request]:
+        """Return the calls that stay on connections in doubt, for as long as no other connection has done better."""
+        return (call for each in self.connections if each.reset_at == math.inf for call in each.calls())
+
+    def suspect(self, connection: Connection) -> None:
+        """Have a connection probed that may lead to a dead or former leader. A caller may be using it right now."""
+        connection.suspected = True
+        self._router.tick_by(-math.inf)
+
+    def on_late(self, connection: Connection, request: Request, time: float) -> None:
+        # A renewal of a short lease is late very soon, which must not cost the waiters their positions.
+        connection.grace_from = min(connection.grace_from, request.sent_at + ANSWER_TIME)
+        if connection.in_doubt:
+            return
+        # A server that is deciding other requests is only busy. The doubt begins when those stop too.
+        connection.doubt_at = min(connection.doubt_at, connection.decided_at + request.answer_time)
+        if time < connection.doubt_at:
+            self._router.tick_by(connection.doubt_at)
+            return
+        if request.origin is not Origin.PROBE:
+            # Lanes and the current connection take the same way. Or callers would find them dead one after the other.
+            for other in self._router.connections:
+                if other is not connection and (other is self._router.current or isinstance(other, Lane)):
+                    self.suspect(other)
+        self._begin(connection, time)
+
+    def on_decided(self, connection: Connection, request: Request, time: float) -> None:
+        connection.doubt_at = connection.grace_from = connection.reset_at = math.inf
+        connection.deposed = False
+        self.forget(connection)
+        for other in self.connections:
+            if request.sent_at >= other.doubt_at:
+                reset_at = time if other.deposed else max(time, other.grace_from) + GRACE_TIME
+                other.reset_at = min(other.reset_at, reset_at)
+                self._router.tick_by(other.reset_at)
+
+    def forget(self, connection: Connection) -> None:
+        if connection.in_doubt:
+            connection.in_doubt = False
+            self.connections.remove(connection)
+
+    def check(self, connection: Connection, time: float) -> float:
+        """Probe, doubt or reset an open connection if that is due. Return when to check again."""
+        suspected, connection.suspected = connection.suspected, False
+        if not connection.in_doubt and time >= connection.doubt_at:
+            self._begin(connection, time)
+        if connection.in_doubt:
+            if time < connection.reset_at:
+                return connection.reset_at
+            if any(connection.calls()):  # otherwise it stays: closing it could free keys
+                connection.close(_OUTDONE)
+            return math.inf
+        missed_at = connection.heard_at + MISSED_KEEP_ALIVE_TIME
+        if suspected:
+            self._router.probe(connection, MIN_ANSWER_TIME)
+        elif time >= missed_at and not (connection.probe and connection.probe.is_open) and any(connection.calls()):
+            self._router.probe(connection, ANSWER_TIME)
+        return min(connection.doubt_at, missed_at if time < missed_at else math.inf)
+
+    def compare(self) -> None:
+        """While calls wait in doubt, keep a probe going that shows whether another connection does better."""
+        needed = bool(self.connections) and any(self.waiting())
+        if probe := self.probe:
+            if needed and probe.is_open and not (probe.connection and probe.connection.in_doubt):
+                return
+            self._router.replace(probe)
+            self.probe = None
+        if needed:
+            self.probe = new_probe(self._router.probe_key)
+            self._router.submit(self.probe)
+
+    def _begin(self, connection: Connection, time: float) -> None:
+        connection.in_doubt, connection.doubt_at = True, time
+        self.connections.append(connection)
+        self._router.on_doubt(connection, time)
+        for call in list(connection.calls()):
+            if call.on_late:
+                call.on_late()

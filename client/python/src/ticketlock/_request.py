@@ -1,0 +1,63 @@
+"""What is sent, on one connection after another, until it is answered or its deadline has passed."""
+
+import dataclasses
+import enum
+import math
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from . import _wire as wire
+from ._errors import LockError
+
+if TYPE_CHECKING:
+    from ._connection import Connection
+
+ANSWER_TIME = 3.0  # an answer is late this long after it was due
+MIN_ANSWER_TIME = 0.2
+
+
+class Origin(enum.Enum):
+    """Who waits for a request. That sets the pace of the search, and only a caller's fails before its deadline."""
+
+    CALLER = enum.auto()
+    RENEWAL = enum.auto()
+    BACKLOG = enum.auto()
+    PROBE = enum.auto()
+
+
+def ignore(*_: object) -> None:
+    pass
+
+
+@dataclasses.dataclass(eq=False, slots=True)
+class Request:
+    # Takes the connection that will carry the try. Returns the frame, and for how long the server may queue it.
+    next_try: Callable[["Connection"], tuple[wire.Frame, float]]
+    on_answer: Callable[["Request", wire.Response], object] = ignore
+    on_failure: Callable[[LockError], object] = ignore
+    deadline: float = math.inf
+    rules: int = wire.RULES_EXTENDED  # the least that the server must offer
+    origin: Origin = Origin.CALLER
+    answer_time: float = ANSWER_TIME
+    on_late: Callable[[], object] | None = None  # replaces it with another; if None, it stays where it is
+    repeated: bool = False  # an earlier, unanswered try may have taken effect
+    rank: float = -math.inf  # requests that have waited for a connection go out in this order
+    over: bool = False  # it has been answered, has failed or is no longer wanted
+    replaced: bool = False  # it is not sent again, but its answer still counts
+    # Of the latest try:
+    connection: "Connection | None" = None
+    sent_at: float = 0
+    late_at: float = math.inf
+
+    @property
+    def is_open(self) -> bool:
+        return not (self.over or self.replaced)
+
+    @property
+    def due_at(self) -> float:
+        return min(self.deadline, self.late_at) if self.is_open else math.inf
+
+
+def new_probe(key: bytes, answer_time: float = ANSWER_TIME) -> Request:
+    try_ = wire.probe(key), 0
+    return Request(lambda _: try_, origin=Origin.PROBE, answer_time=answer_time, rules=0)

@@ -1,0 +1,429 @@
+"""The rules of recovery and the times of docs/internals/RECOVERY.md, on a simulated cluster."""
+
+import itertools
+import math
+import sys
+from unittest import mock
+
+from simulated import A, B, C, SimulatedCase, copy
+
+
+class KeptIfItCanBe(SimulatedCase):
+    def test_slow_answers_cost_no_lock_and_few_connections(self):
+        for lease, answer_time in (30, 4), (30, 14), (3, 1.4), (300, 20):
+            with self.subTest(lease=lease, answer_time=answer_time):
+                self.setUp()
+                hold = self.hold(lease=lease)
+                self.world.members[A].answer_time = answer_time
+                for _ in range(20):
+                    self.wait(lease / 2)
+                    self.assertLessEqual(len(self.world.open_links()), 10)
+                self.assertHeld(hold)
+
+    def test_a_late_answer_counts_from_its_own_renewal_and_revives_nothing(self):
+        hold = self.hold()
+        self.world.members[A].answer_time = 5
+        self.wait(15.5)
+        first, second = self.world.sent("P")[:2]
+        self.assertAlmostEqual(hold.remaining(), first.time + 30 - self.world.time, delta=0.1)
+        self.wait(3)
+        self.assertAlmostEqual(hold.remaining(), second.time + 30 - self.world.time, delta=0.1)
+        self.world.members[A].answer_time = 24
+        self.wait(60)
+        self.assertTrue(hold.lost.is_set)
+        self.assertEqual(hold.remaining(), 0)
+
+    def test_all_connections_fall_silent(self):
+        for lease in 1, 3, 30:
+            with self.subTest(lease=lease):
+                self.setUp()
+                hold = self.hold(lease=lease)
+                self.world.kill(B, C)
+                self.world.links[0].silent = True
+                self.wait(3 * lease)
+                self.assertHeld(hold)
+
+    def test_a_connection_falls_silent_just_after_another_answer(self):
+        hold = self.hold(lease=3)
+        self.world.links[0].swallows = "P"
+        self.wait(0.8)
+        self.ask("other", lease=1000)
+        self.world.links[0].silent = True
+        self.wait(10)
+        self.assertHeld(hold)
+
+    def test_a_renewal_is_swallowed_on_a_busy_connection(self):
+        hold = self.hold()
+        self.world.links[0].swallows = "P"
+        for _ in range(90):
+            self.ask("other").stop()
+            self.wait(1)
+        self.assertHeld(hold)
+        self.assertEqual(len(self.world.links), 2)
+
+    def test_a_leader_returns_just_before_the_deadline(self):
+        hold = self.hold()
+        self.world.kill(A, B, C)
+        self.wait(hold.remaining() - 0.1)
+        self.world.members[A].down = False
+        self.wait(30)
+        self.assertHeld(hold)
+
+    def test_a_slow_handshake_is_not_cut_short(self):
+        hold = self.hold()
+        self.world.kill(B, C)
+        self.world.members[A].handshake_time = 12
+        self.world.cut()
+        self.wait(60)
+        self.assertHeld(hold)
+
+    def test_a_member_that_refuses_the_secret_is_passed_over(self):
+        hold = self.hold()
+        self.world.members[A].refuses_secret, self.world.leader = True, C
+        self.world.cut()
+        self.wait(60)
+        self.assertHeld(hold)
+
+    def test_waiters_keep_their_positions_through_a_stall(self):
+        hold, waiter = self.hold(lease=60), self.queue_up()
+        self.world.stalled_until = self.world.time + 45
+        self.wait(50)
+        self.free_the_taken_key()
+        self.assertHeld(hold)
+        self.assertHeld(waiter)
+        self.assertEqual(len(self.world.sent("X")), 2)
+
+    def test_a_short_lease_does_not_hurry_a_waiter(self):
+        self.addresses = f"{A}:1"
+        self.setUp()
+        hold, waiter = self.hold(lease=1), self.queue_up()
+        first = self.world.links[0]
+        first.say = lambda data, _=0, say=first.say: say(data, 3)
+        self.wait(10)
+        self.free_the_taken_key()
+        self.wait(4)
+        self.assertHeld(hold)
+        self.assertHeld(waiter)
+        self.assertEqual(len(self.world.sent("X")), 2)
+
+    def test_a_grant_is_confirmed_on_another_connection_in_time(self):
+        self.world.holders[b"taken"] = b"rival's!", b""
+        waiter = self.ask("taken", lease=1)
+        self.wait(1)
+        self.world.links[0].swallows = "P"
+        self.free_the_taken_key()
+        self.wait(0.4)
+        self.assertHeld(waiter)
+
+    def test_a_single_try_gets_past_a_member_that_only_greets(self):
+        self.world.leader = B
+        self.world.after(0.0015, lambda: setattr(self.world.members[A], "silent", True))
+        hold = self.ask(wait=0)
+        self.wait(4)
+        self.assertHeld(hold)
+
+    def test_a_connection_in_doubt_stays_open_for_its_grants(self):
+        self.hold()
+        self.world.links[0].swallows = "P"
+        self.wait(100)
+        self.assertIsNot(self.world.sent("P")[-1].link, self.world.links[0])
+        self.assertTrue(self.world.links[0].is_open)
+
+
+class SilenceIsNoticed(SimulatedCase):
+    addresses = f"{A}:1"
+
+    def test_sending_does_not_prolong_a_connection(self):
+        self.hold(lease=1000).stop()
+        self.wait(0.1)
+        self.world.links[0].silent = True
+        callers = []
+        for number in range(16):
+            callers.append(self.ask(f"k{number}"))
+            self.wait(1)
+        for caller in callers:
+            self.assertHeld(caller)
+
+    def test_a_silent_connection_ends_after_25_seconds(self):
+        self.hold(lease=1000)
+        first = self.world.links[0]
+        first.silent = True
+        self.wait(30)
+        self.assertAlmostEqual(first.closed_at - first.dialled_at, 25, delta=0.1)
+        self.assertEqual(len(self.world.sent("P")), 1, "a break calls for a renewal")
+
+    def test_the_first_call_after_a_freeze_avoids_silent_connections(self):
+        for blocking in False, True:
+            self.setUp()
+            for key in "abc":  # the later ones open and use a lane
+                self.hold(key, lease=1000, blocking=True)
+            for link in self.world.links:
+                link.silent = True
+            self.freeze(30)
+            self.assertHeld(self.ask(blocking=blocking))
+
+    def test_a_freeze_ends_no_connection_that_is_alive(self):
+        self.hold(lease=1000)
+        self.freeze(60)
+        self.assertHeld(self.ask("other"))
+        self.assertEqual(len(self.world.links), 1)
+
+    def test_a_single_try_gets_past_silent_lanes(self):
+        for key in "abc":
+            self.hold(key, lease=1000, blocking=True)
+        for link in self.world.links:
+            link.silent = True
+        hold = self.ask(wait=0, blocking=True)
+        self.assertIsNot(self.world.sent("X")[-1].link, self.world.links[0])
+        self.wait(4.5)
+        self.assertHeld(hold)
+
+
+class ReleasedInTheEnd(SimulatedCase):
+    addresses = f"{A}:1"
+
+    def end_during_outage(self, *holds, outage):
+        self.world.kill(A)
+        for hold in holds:
+            hold.keep_for(0)
+            hold.stop()
+        self.wait(6.01)
+        self.assertTrue(all(hold.finished.is_set for hold in holds))
+        self.wait(outage - 6)
+        self.world.members[A].down = False
+        self.wait(2.1)
+
+    def test_a_release(self):
+        self.end_during_outage(self.hold(lease=3600), outage=3000)
+        self.assertEqual(self.world.holders, {})
+        self.assertIn("could not be released", str(self.world.warnings))
+        self.assertLess(len(self.world.links), 3000)
+
+    def test_a_withdrawal(self):
+        self.world.members[A].answer_time = 1
+        hold = self.ask()
+        self.world.members[A].answer_time = 0
+        self.end_during_outage(hold, outage=25)
+        self.assertEqual(self.world.holders, {})
+
+    def test_a_withdrawal_after_the_secret_was_refused(self):
+        self.world.members[A].answer_time = 1
+        hold = self.ask()
+        self.world.members[A].refuses_secret = True
+        self.world.cut()
+        self.wait(10)
+        self.assertIsInstance(hold.error, copy._errors.AuthFailed)
+        self.world.members[A].refuses_secret = False
+        self.wait(5)
+        self.assertEqual(self.world.holders, {})
+
+    def test_an_entry_ends_with_its_lease(self):
+        self.end_during_outage(self.hold(), outage=31)
+        self.wait(21)
+        self.assertEqual(self.world.sent("R"), [])
+        self.assertFalse(self.keeper.ticking)
+
+    def test_a_delayed_release_keeps_its_end(self):
+        for outage, rest in (80, 20), (10, 90):
+            self.setUp()
+            self.end_during_outage(self.hold(at_least=100), outage=outage)
+            (frame,) = self.world.frames[1:]
+            self.assertEqual(frame.op, "D")
+            self.assertAlmostEqual(int.from_bytes(frame.header[8:]) / 1000, rest, delta=2.5)
+
+    def test_the_backlog_is_bounded(self):
+        with mock.patch.object(copy._backlog, "MAX_ENTRIES", 2):
+            self.end_during_outage(*map(self.hold, "abc"), outage=10)
+        self.assertEqual(len(self.world.holders), 1)
+        self.assertEqual(sum("later try" not in each for each in self.world.warnings if "released" in each), 1)
+
+    def test_a_caller_is_not_held_to_the_pace_of_the_backlog(self):
+        hold = self.hold(lease=3600)
+        self.world.kill(A)
+        hold.stop()
+        self.wait(60)
+        self.world.members[A].down = False
+        self.assertHeld(self.ask("other"))
+
+
+class NoStampede(SimulatedCase):
+    def test_an_election_costs_at_most_one_handshake(self):
+        for successor in B, C:
+            self.setUp()
+            hold, began = self.hold(), self.world.time
+            self.world.leader = None
+            self.world.kill(A)
+            self.wait(0.9)
+            self.world.elect(successor)
+            self.wait(0.01)
+            self.assertGreater(hold.remaining(), 29.9)
+            self.assertEqual(len(self.world.open_links(successor)), 1)
+            self.assertLessEqual(sum(link.greeted for link in self.dials_since(began)), 1)
+
+    def test_a_holder_tries_at_once_and_harder_as_its_lease_runs_out(self):
+        hold, began = self.hold(), self.world.time
+        ends = began + hold.remaining()
+        self.world.kill(A, B, C)
+        self.wait(40)
+        rounds = sorted({link.dialled_at for link in self.dials_since(began)})
+        self.assertEqual(rounds[0], began)
+        for earlier, later in itertools.pairwise(rounds):
+            pause = min(max((ends - earlier) / 10, 0.01), 2)
+            self.assertTrue(pause * 0.45 <= later - earlier <= pause + 0.002, (earlier, later))
+        self.assertLessEqual(rounds[-1], ends)
+
+    def test_a_caller_backs_off_to_a_second(self):
+        self.world.kill(A, B, C)
+        self.ask()
+        self.wait(30)
+        rounds = sorted({link.dialled_at for link in self.world.links})
+        pauses = [later - earlier for earlier, later in itertools.pairwise(rounds)]
+        self.assertLess(pauses[0], 0.022)
+        self.assertTrue(all(0.5 <= pause <= 1.002 for pause in pauses[6:]), pauses)
+        self.assertGreater(len({round(pause, 2) for pause in pauses[6:]}), 10, "no jitter")
+
+    def test_a_redirect_waits_for_the_handshake_that_is_under_way(self):
+        self.world.members[A].handshake_time = 1.9
+        hold = self.ask()
+        self.wait(1.9)
+        self.assertHeld(hold)
+        self.assertEqual([link for link in self.world.links if link.ip == A], self.world.links[:1])
+
+    def test_a_second_dial_that_opens_ends_the_first(self):
+        self.world.kill(B, C)
+        self.world.members[A].handshake_time = 100
+        hold = self.ask()
+        self.world.members[A].handshake_time = 0
+        self.wait(3.1)
+        self.assertHeld(hold)
+        first, second = (link for link in self.world.links if link.ip == A)
+        self.assertGreaterEqual(second.dialled_at, first.dialled_at + 2)
+        self.assertGreater(first.closed_at, second.dialled_at)
+
+    def test_later_spares_wait(self):
+        self.hold()
+        self.assertAlmostEqual(self.world.links[1].dialled_at - self.world.links[0].dialled_at, 0.1, delta=0.01)
+        for refuses_secret, least, most in (False, 1, 5), (True, 60, 62):
+            self.world.members[B].refuses_secret = self.world.members[C].refuses_secret = refuses_secret
+            self.world.open_links()[-1].hung_up, began = True, self.world.time
+            self.wait(70)
+            dials = [began] + [link.dialled_at for link in self.dials_since(began)]
+            self.assertTrue(least <= dials[-1] - dials[-2] <= most, dials)
+
+
+class IdleIsFree(SimulatedCase):
+    def test_an_idle_client_has_nothing_and_remembers_the_leader(self):
+        self.world.leader = C
+        self.hold().stop()
+        self.wait(19)
+        self.assertEqual(len(self.world.open_links()), 2)
+        self.wait(3)
+        self.assertEqual((self.world.open_links(), self.keeper.ticking), ([], set()))
+        began = self.world.time
+        self.ask()
+        self.assertEqual([link.ip for link in self.dials_since(began)], [C])
+
+    def test_a_lane_stays_only_for_its_grant(self):
+        self.hold("a", blocking=True)
+        self.hold("b", blocking=True)
+        hold, lane = self.hold(blocking=True), self.world.sent("X")[-1].link
+        self.wait(100)
+        self.assertEqual(len(self.world.open_links()), 3)
+        hold.stop()
+        self.wait(22)
+        self.assertEqual(len(self.world.open_links()), 2)
+        self.assertFalse(lane.is_open)
+
+
+class NeverSilent(SimulatedCase):
+    def test_a_caller_is_told_once_why_it_waits(self):
+        for fault, reason in ("down", "connection refused"), ("silent", "no response"), ("leader", "no leader"):
+            with self.subTest(fault):
+                self.setUp()
+                self.world.leader = None
+                for member in self.world.members.values():
+                    setattr(member, fault, True)
+                self.ask()
+                self.wait(4.9)
+                self.assertEqual(self.world.warnings, [])
+                self.wait(2)
+                self.assertRegex(str(self.world.warnings), f"{A}:1: {reason}")
+                self.wait(60)
+                self.assertEqual(len(self.world.warnings), 1)
+
+    def test_a_mere_waiter_is_not_warned(self):
+        self.queue_up()
+        self.wait(60)
+        self.world.cut()
+        self.wait(60)
+        self.assertEqual(self.world.warnings, [])
+
+
+class SurvivesItsHost(SimulatedCase):
+    def test_memory_runs_out_at_any_call_of_the_keeper(self):
+        for step in itertools.count(1, 3):
+            self.setUp()
+            self.countdown = step
+            with self.subTest(step=step):
+                self.play()
+            if self.countdown > 0:
+                break
+        self.assertGreater(step, 1000)
+
+    def play(self):
+        def run_out(frame, event, _):
+            if frame.f_globals["__name__"].startswith(copy.__name__) and frame.f_code.co_name not in (
+                "_run",
+                "<genexpr>",
+            ):
+                self.countdown -= 1
+                if self.countdown == 0:
+                    raise MemoryError
+
+        def wait(seconds, wait=self.wait):
+            sys.settrace(run_out if self.countdown > 0 else None)
+            try:
+                wait(seconds)
+            finally:
+                sys.settrace(None)
+
+        with mock.patch.object(self, "wait", wait):
+            kept = self.ask("kept", lease=1.5)
+            self.wait(0.1)
+            doomed, waiter = self.ask("doomed", blocking=True, lease=1.5), self.queue_up()
+            cancelled = self.ask("taken", blocking=True)
+            self.world.holders.pop(b"doomed")
+            cancelled.stop()
+            self.world.cut(A)
+            self.wait(0.6)
+            self.free_the_taken_key()
+            self.assertTrue(kept.decided.is_set and waiter.decided.is_set and doomed.lost.is_set)
+            for hold in kept, waiter:
+                self.assertHeld(hold)
+            for hold in kept, waiter, doomed:
+                hold.stop()
+            self.wait(0.1)
+        self.assertEqual(self.world.holders, {})
+        self.wait(22)
+        self.assertEqual((self.world.open_links(), self.router.next_tick), ([], math.inf))
+
+    def test_a_connection_stays_open_for_its_grants_when_memory_runs_out(self):
+        hold = self.hold()
+        with mock.patch.object(self.world.links[0], "recv", side_effect=MemoryError) as recv:
+            self.world.links[0].arrived = b"\n"
+            self.world.after(0.1, lambda: setattr(self.world.links[0], "arrived", b""))
+            self.wait(1)
+        self.wait(60)
+        self.assertTrue(recv.called)
+        self.assertHeld(hold)
+        self.assertTrue(self.world.links[0].is_open)
+
+    def test_a_tick_does_not_look_at_every_waiter(self):
+        self.hold(lease=1)
+        self.queue_up()
+        for _ in range(200):
+            self.ask("taken", wait=1000)
+        is_open = mock.PropertyMock(return_value=True)
+        with mock.patch.object(copy._request.Request, "is_open", is_open):
+            self.wait(0.3)
+        self.assertLess(is_open.call_count, 20)

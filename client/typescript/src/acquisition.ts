@@ -1,11 +1,13 @@
 import { Reminder } from "./alarms.js";
 import type { Wish } from "./arguments.js";
 import { jumps, now } from "./clock.js";
+import type { Connection } from "./connection.js";
 import { ClientClosedError, LockHeldError, LockLostError, PermissionError, ServerBusyError, UnavailableError } from "./errors.js";
 import { Lease } from "./lease.js";
-import { backoff, guaranteedPart, RETRY_TIME } from "./limits.js";
+import { backoff, guaranteedPart, jitter, RETRY_TIME } from "./limits.js";
 import type { Activity, Pool } from "./pool.js";
 import { quote } from "./quoting.js";
+import { Renewals } from "./renewals.js";
 import { NO_NUMBER, Request, type Requester } from "./request.js";
 import { type AbortListener, listen, stopListening } from "./signals.js";
 import { Level, Reply, type ReplyFrame } from "./wire.js";
@@ -33,6 +35,8 @@ class Acquisition implements Activity, Requester, AbortListener {
   /** Set while a grant is not yet the caller's. */
   private grant: ReplyFrame | undefined;
   private grantArrivedAt = 0;
+  private grantArrivedOn: Connection | undefined;
+  private renewals: Renewals | undefined;
   private pause: Reminder | undefined;
   private pauses = 0;
 
@@ -66,18 +70,21 @@ class Acquisition implements Activity, Requester, AbortListener {
     if (frame.reply === Reply.Acquired) {
       this.grant = frame;
       this.grantArrivedAt = time;
+      this.grantArrivedOn = request.connection;
+      this.grantArrivedOn?.grantArrived();
     }
+    this.renewals?.cancel();
     const { grant, wish } = this;
     if (!grant) {
       this.refused(request, frame, time);
     } else if (frame === grant && age > wish.lease / 10) {
       // The lease must be assumed to have begun when the request was sent, so after a long wait little of it is left.
-      this.request = new Request(this.pool, "renew", wish, grant.token, Math.min(time + RETRY_TIME, this.deadline), this);
-      this.request.submit();
+      this.renewals = new Renewals(this.pool, wish, grant.token, this);
+      this.renewals.sendForCaller(Math.min(time + RETRY_TIME, this.deadline));
     } else if (frame.reply === Reply.NotHeld || age >= guaranteedPart(wish.lease)) {
       this.queueAgainOr(new LockLostError(wish.keys[0], frame.reply === Reply.NotHeld ? "not-held" : "not-renewed"));
     } else {
-      this.resolve(new Lease(this.pool, wish, grant, request, this.grantArrivedAt));
+      this.resolve(new Lease(this.pool, wish, grant, request, this.grantArrivedAt, this.grantArrivedOn));
       this.end();
     }
   }
@@ -113,7 +120,7 @@ class Acquisition implements Activity, Requester, AbortListener {
     this.pause = new Reminder(() => {
       this.queueAgainOr(error);
     });
-    this.pool.alarms.set(this.pause, Math.min(time + backoff(++this.pauses), this.waitUntil));
+    this.pool.alarms.set(this.pause, Math.min(time + backoff(++this.pauses) * jitter(), this.waitUntil));
   }
 
   failed(_: Request, error: Error): void {
@@ -135,7 +142,8 @@ class Acquisition implements Activity, Requester, AbortListener {
 
   private giveBackGrant(): void {
     if (this.grant) {
-      this.pool.giveBack(this.wish, this.grant.token);
+      this.renewals?.cancel();
+      this.pool.backlog.release(this.wish, this.grant.token, this.grantArrivedOn);
       this.grant = undefined;
     }
   }

@@ -7,6 +7,11 @@ const LONGEST_SLEEP = 1000;
 export abstract class Alarm {
   dueAt = 0;
   heapIndex = -1;
+
+  get isSet(): boolean {
+    return this.heapIndex >= 0;
+  }
+
   abstract ring(time: number): void;
 }
 
@@ -54,6 +59,11 @@ export class Alarms {
     alarm.heapIndex = -1;
   }
 
+  /** Whether the client has a lock, a call, or a cleanup in its first six seconds. */
+  get keepsAlive(): boolean {
+    return this.reasonsToLive > 0;
+  }
+
   /** Keeps the process alive until `letExit`, provided that some alarm is set. */
   keepAlive(): void {
     if (this.reasonsToLive++ === 0) {
@@ -72,18 +82,17 @@ export class Alarms {
     const sleep = Math.min(Math.max(Math.ceil(dueAt - time), 1), LONGEST_SLEEP);
     clearTimeout(this.timer);
     this.firesAt = time + sleep;
-    // After a blocked event loop, timers run before sockets are read. Without the immediate, an
-    // answer that has long arrived would count as late.
-    this.timer = setTimeout(() => setImmediate(this.ringDue), sleep);
+    // After a blocked event loop, timers run before sockets are read. With the immediate, whatever
+    // had arrived when an alarm was due has been read when it rings.
+    this.timer = setTimeout(() => setImmediate(this.ringDue, now()), sleep);
     if (this.reasonsToLive === 0) {
       this.timer.unref();
     }
   }
 
-  private readonly ringDue = (): void => {
-    const time = now();
-    this.onWake(time);
-    for (let first = this.heap[0]; first && first.dueAt <= time; first = this.heap[0]) {
+  private readonly ringDue = (firedAt: number): void => {
+    this.onWake(now());
+    for (let first = this.heap[0]; first && first.dueAt <= firedAt; first = this.heap[0]) {
       this.cancel(first);
       first.ring(now());
     }

@@ -1,10 +1,9 @@
 // Checks what callers pass. They may have no type checker, and the server's errors do not say which request was bad.
 
 import { inspect } from "node:util";
-import { DEFAULT_LEASE, MAX_DURATION, MAX_HOLDERS, MAX_KEY_BYTES, MAX_KEYS, MAX_NOTE_BYTES, MIN_LEASE } from "./limits.js";
+import { DEFAULT_LEASE, MAX_BASIC_DURATION, MAX_DURATION, MAX_HOLDERS, MAX_KEY_BYTES, MAX_KEYS, MAX_NOTE_BYTES, MIN_LEASE } from "./limits.js";
 import type { ClientOptions, Keys, LockOptions } from "./options.js";
 import { escapeUnprintable, quote } from "./quoting.js";
-import { MAX_BASIC_DURATION } from "./request.js";
 import { Level, type Terms } from "./wire.js";
 
 /** The checked arguments of an acquire. */

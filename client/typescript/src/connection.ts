@@ -1,26 +1,56 @@
-import { Alarm, Reminder } from "./alarms.js";
-import { now } from "./clock.js";
+import { Alarm, type Alarms } from "./alarms.js";
+import { jumps, now } from "./clock.js";
+import type { Credentials } from "./credentials.js";
 import { asError, AuthenticationError, ProtocolError } from "./errors.js";
-import { DIAL_TIMEOUT, LINGER_TIME } from "./limits.js";
-import type { Pool } from "./pool.js";
-import { PROBE_TOKEN, type Request } from "./request.js";
+import { DIAL_TIMEOUT, EXIT_DELAY, KEEP_ALIVE_MISSED, LINGER_TIME, MAX_IDLE_TIME, MAX_SILENCE } from "./limits.js";
 import type { Endpoint } from "./servers.js";
 import { type Receiver, Transport } from "./transport.js";
-import { answerChallenge, Level, MAX_REPLY_BYTES, NEWLINE, readReply, Reply } from "./wire.js";
+import { answerChallenge, Level, MAX_REPLY_BYTES, NEWLINE, PROBE_TOKEN, readReply, Reply } from "./wire.js";
 import type { Operation, ReplyFrame, RequestFrame, Salt, Terms } from "./wire.js";
 
-/** Servers send a keep-alive after 10 s of silence, so 25 s without a byte mean a dead connection. */
 const KEEP_ALIVE_EVERY = 6250;
-const MAX_SILENT_PERIODS = 4;
+/** How often a slow TCP connect checks whether it is all that keeps the process alive. */
+const EXIT_CHECK_EVERY = 100;
 /** Servers refuse a wrong secret after 1 s, and say the same when they have waited 10 s for a stalled handshake. */
 const STALLED_HANDSHAKE_AGE = 5000;
+
+/** A request, as its connection sees it. */
+export interface Sender extends RequestFrame {
+  /** No caller waits for it. */
+  readonly background: boolean;
+  readonly sentAt: number;
+  answer(frame: ReplyFrame): void;
+  /** The connection has come into doubt. */
+  doubted(): void;
+  /** The connection has ended. `final` is set if the server would refuse another try too. */
+  interrupt(mayHaveTakenEffect: boolean, final: Error | undefined): void;
+}
+
+/** What a connection needs from its client, and reports to it. */
+export interface Owner {
+  readonly alarms: Alarms;
+  readonly credentials: Credentials;
+  opened(connection: Connection): void;
+  /** Called for each answer, before its request hears of it. */
+  decided(connection: Connection, sentAt: number): void;
+  keptAlive(connection: Connection): void;
+  missedKeepAlive(connection: Connection): void;
+  announced(connection: Connection, leader: string): void;
+  /** Returns when the client last needed the connection. */
+  neededAt(connection: Connection, time: number): number;
+  /** Called before the unanswered requests are handed back. Without a cause, the server is not to blame. */
+  ended(connection: Connection, cause: Error | undefined): void;
+  /** A stray counts as a cleanup, since a grant to it must still be released. */
+  countStrays(change: number): void;
+  strayGranted(terms: Terms, token: bigint): void;
+}
 
 /** One try of a request: one frame on one connection. */
 export interface Call {
   readonly connection: Connection;
-  readonly frame: RequestFrame;
-  /** Undefined if nobody waits for the answer. */
-  request: Request | undefined;
+  readonly request: Sender;
+  /** Nobody waits for the answer. */
+  abandoned: boolean;
   /** The next unanswered call whose answer will look the same. */
   next: Call | undefined;
 }
@@ -32,76 +62,128 @@ export class Redirect extends Error {
   }
 }
 
+/** The server decides no requests, which says more against it than a connection that merely breaks. */
+export class NoService extends Error {}
+
 /**
  * One connection to one server. It matches answers to calls and repeats nothing. It goes through these phases, never
  * backwards, and can end in any of them:
  *
  * - dialling: until it has answered the challenge.
- * - open: the pool may send requests here.
- * - retired: new requests go elsewhere. It stays while anybody waits for an answer, since closing it would cost waiters
- *   their positions.
+ * - open: requests can be sent.
  * - lingering: its sending side is closed, which is the only way to take a basic acquire out of its queue. It still
  *   reads, because a grant may be under way.
  */
 export class Connection extends Alarm implements Receiver {
   level = Level.Basic;
   salt: Salt = [0, 0];
-  phase: "dialling" | "open" | "retired" | "lingering" | "ended" = "dialling";
-  /** Whether the server has decided a request here. */
-  answered = false;
+  phase: "dialling" | "open" | "lingering" | "ended" = "dialling";
+  /** Set while an answer is late. The connection then takes no new requests, but its answers count. */
+  inDoubt = false;
+  readonly dialledAt = now();
+  /** When the server last decided a request here; -Infinity if it has not. */
+  decidedAt = -Infinity;
   /** Those of the latest request, which give a probe a key that the secret may use. */
   lastTerms: Terms | undefined;
 
   private readonly transport: Transport;
   private readonly secret: Buffer;
-  private readonly dialledAt = now();
   // The unanswered calls, by the number that their answers will echo.
   private readonly acquires = new Map<bigint, Call>();
   private readonly withdrawals = new Map<bigint, Call>();
   private readonly byToken = new Map<bigint, Call>();
   private unanswered = 0;
+  /** The calls that somebody waits for, apart from probes. */
   private awaited = 0;
+  /** The grants that have arrived here, and that a server may release when the connection closes. */
+  private grants = 0;
   /** Basic acquires that nobody waits for. They are still in their queues, since they cannot be withdrawn. */
   private strays = 0;
-  private silentPeriods = 0;
-  private inDoubt = false;
-  private readonly probeOverdue = new Reminder(() => {
-    this.end(silence());
-  });
+  /** When the latest bytes arrived, and the sum of the wall clock's jumps by then. */
+  private heardAt = this.dialledAt;
+  private jumpsWhenHeard = 0;
+  private lastUsedAt = this.dialledAt;
+  private keepAliveAt = 0;
 
   constructor(
-    private readonly pool: Pool,
+    private readonly owner: Owner,
     readonly endpoint: Endpoint,
   ) {
     super();
-    pool.credentials.reload();
-    this.secret = pool.credentials.secret;
-    this.transport = new Transport(endpoint, pool.credentials.tls, this);
-    pool.alarms.set(this, this.dialledAt + DIAL_TIMEOUT);
+    owner.credentials.reload();
+    this.secret = owner.credentials.secret;
+    this.transport = new Transport(endpoint, owner.credentials.tls, this);
+    owner.alarms.set(this, this.dialledAt + EXIT_DELAY);
   }
 
-  /** Whether frames can be sent. */
-  get isOpen(): boolean {
-    return this.phase === "open" || this.phase === "retired";
+  get isConnecting(): boolean {
+    return this.transport.isConnecting;
   }
 
-  send(frame: RequestFrame, request?: Request): Call {
-    const call: Call = { connection: this, frame, request, next: undefined };
-    const calls = this.callsFor(frame.operation);
-    let last = calls.get(frame.id);
+  get hasAnswered(): boolean {
+    return this.decidedAt > -Infinity;
+  }
+
+  /** Whether a call is open, or a grant unreleased. */
+  get isInUse(): boolean {
+    return this.awaited > 0 || this.grants > 0;
+  }
+
+  usedAt(time: number): number {
+    return this.isInUse ? time : this.lastUsedAt;
+  }
+
+  /**
+   * Whether new requests may go here. It asks the clocks, because no alarm has rung if the process was frozen. A jump of
+   * the wall clock may have been a suspend, which is reason enough to avoid a connection, but not to end it.
+   */
+  isUsable(time: number, jumped: number): boolean {
+    return this.phase === "open" && !this.inDoubt && time - this.heardAt + jumped - this.jumpsWhenHeard < MAX_SILENCE;
+  }
+
+  /** Keeps the connection from being idle, until `grantEnded` is called. */
+  grantArrived(): void {
+    this.grants++;
+  }
+
+  grantEnded(time: number): void {
+    this.grants--;
+    this.lastUsedAt = time;
+  }
+
+  send(request: Sender): Call {
+    const call: Call = { connection: this, request, abandoned: false, next: undefined };
+    const calls = this.callsFor(request.operation);
+    let last = calls.get(request.id);
     if (last) {
       while (last.next) {
         last = last.next;
       }
       last.next = call;
     } else {
-      calls.set(frame.id, call);
+      calls.set(request.id, call);
     }
     this.unanswered++;
-    this.awaited += request ? 1 : 0;
-    this.lastTerms = frame.terms;
-    this.transport.writeFrame(frame, this.level);
+    this.awaited += isProbe(request) ? 0 : 1;
+    this.lastTerms = request.terms;
+    this.transport.writeFrame(request, this.level);
+    if (request.sentAt - this.heardAt >= KEEP_ALIVE_MISSED) {
+      this.owner.alarms.set(this, request.sentAt);
+    }
     return call;
+  }
+
+  /** Lists the requests that wait for an answer here. */
+  *requests(): Generator<Sender> {
+    for (const calls of [this.byToken, this.withdrawals, this.acquires]) {
+      for (let call of calls.values() as Iterable<Call | undefined>) {
+        for (; call; call = call.next) {
+          if (!call.abandoned) {
+            yield call.request;
+          }
+        }
+      }
+    }
   }
 
   private callsFor(operation: Operation): Map<bigint, Call> {
@@ -109,87 +191,74 @@ export class Connection extends Alarm implements Receiver {
   }
 
   abandon(call: Call): void {
-    call.request = undefined;
-    this.awaited--;
-    if (this.phase !== "ended" && this.level === Level.Basic && call.frame.operation === "acquire") {
+    call.abandoned = true;
+    this.stopAwaiting(call, now());
+    if (this.phase !== "ended" && this.level === Level.Basic && call.request.operation === "acquire") {
       this.countStrays(1);
     }
-    this.closeIfUseless();
+    this.shedStrays();
   }
 
-  /** A stray counts as a cleanup, since a grant to it must still be released. */
+  private stopAwaiting({ request }: Call, time: number): void {
+    if (!isProbe(request)) {
+      this.awaited--;
+      this.lastUsedAt = time;
+    }
+  }
+
   private countStrays(change: number): void {
     this.strays += change;
-    this.pool.countCleanups(change);
+    this.owner.countStrays(change);
   }
 
-  /** Takes note of a late answer. `lateCalls` is how many of the awaited calls would rather be sent elsewhere. */
-  doubt(lateCalls: number): void {
-    if (!this.isOpen) {
-      return;
-    }
-    if (this.awaited <= lateCalls && this.strays === 0) {
-      this.end(silence());
-    } else if (!this.inDoubt) {
-      this.inDoubt = true;
-      this.retire(silence());
-      this.pool.compare(this);
-    }
-  }
-
-  /**
-   * Ends the connection unless its server answers a probe in time. One without requests has none to lose. Returns
-   * whether it has sent a probe.
-   */
-  challenge(limit: number): boolean {
-    if (!this.isOpen || !this.lastTerms || this.probeOverdue.heapIndex >= 0) {
-      return false;
-    }
-    this.send({ operation: "release", terms: this.lastTerms, id: PROBE_TOKEN, wait: 0, delay: 0, tries: 0 });
-    this.pool.alarms.set(this.probeOverdue, now() + limit);
-    return true;
-  }
-
-  /** Lifts the time limit of `challenge`. */
-  dropChallenge(): void {
-    this.pool.alarms.cancel(this.probeOverdue);
-  }
-
-  private retire(failure?: Error): void {
-    if (this.phase === "open") {
-      this.phase = "retired";
-      this.pool.drop(this, failure);
-    }
-  }
-
-  private closeIfUseless(): void {
-    if (this.awaited > 0 || !this.isOpen) {
-      return;
-    }
-    if (this.strays > 0) {
-      this.retire();
+  private shedStrays(): void {
+    if (this.strays > 0 && this.awaited === 0 && this.phase === "open") {
       this.phase = "lingering";
       this.transport.finish();
-      this.pool.alarms.set(this, now() + LINGER_TIME);
-    } else if (this.phase === "retired") {
-      this.end();
+      this.owner.alarms.set(this, now() + LINGER_TIME);
     }
   }
 
   ring(time: number): void {
     if (this.phase === "dialling") {
-      this.end(new Error(`could not connect within ${DIAL_TIMEOUT / 1000} s`));
-    } else if (this.phase === "lingering" || ++this.silentPeriods > MAX_SILENT_PERIODS) {
-      this.end(silence());
+      this.checkDial(time);
+    } else if (this.phase === "lingering" || this.dueAt >= this.heardAt + MAX_SILENCE) {
+      this.end(silence()); // by dueAt, since what has arrived after that may not have been read
     } else {
-      this.transport.writeLine("\n");
-      this.pool.alarms.set(this, time + KEEP_ALIVE_EVERY);
+      this.checkOpen(time);
     }
+  }
+
+  private checkDial(time: number): void {
+    const { alarms } = this.owner;
+    if (this.dueAt >= this.dialledAt + DIAL_TIMEOUT || (this.isConnecting && !alarms.keepsAlive)) {
+      this.end(slowDial(this, time));
+    } else {
+      alarms.set(this, this.isConnecting ? time + EXIT_CHECK_EVERY : this.dialledAt + DIAL_TIMEOUT);
+    }
+  }
+
+  private checkOpen(time: number): void {
+    const idleAt = this.owner.neededAt(this, time) + MAX_IDLE_TIME;
+    if (time >= idleAt) {
+      this.end();
+      return;
+    }
+    if (time >= this.keepAliveAt) {
+      this.keepAliveAt = time + KEEP_ALIVE_EVERY;
+      this.transport.writeLine("\n");
+    }
+    const missed = this.dueAt >= this.heardAt + KEEP_ALIVE_MISSED;
+    if (missed && this.awaited > 0) {
+      this.owner.missedKeepAlive(this);
+    }
+    this.owner.alarms.set(this, Math.min(idleAt, this.keepAliveAt, this.heardAt + (missed ? MAX_SILENCE : KEEP_ALIVE_MISSED)));
   }
 
   receive(data: Buffer, end: number): number {
     let at = 0;
-    this.silentPeriods = 0;
+    this.heardAt = now();
+    this.jumpsWhenHeard = jumps(this.heardAt);
     try {
       if (this.phase === "dialling") {
         at = this.greet(data.toString("latin1", 0, end));
@@ -221,17 +290,20 @@ export class Connection extends Alarm implements Receiver {
     this.level = level;
     this.salt = salt;
     this.phase = "open";
-    this.pool.alarms.set(this, now() + KEEP_ALIVE_EVERY);
-    this.pool.opened(this);
+    this.lastUsedAt = this.heardAt;
+    this.keepAliveAt = this.heardAt + KEEP_ALIVE_EVERY;
+    this.owner.alarms.set(this, this.keepAliveAt);
+    this.owner.opened(this);
     return length + 1;
   }
 
   private handle(frame: ReplyFrame): void {
     switch (frame.reply) {
       case Reply.KeepAlive:
+        this.owner.keptAlive(this);
         return;
       case Reply.Leader:
-        this.pool.followLeader(frame.text);
+        this.owner.announced(this, frame.text);
         return;
       case Reply.Moved:
         this.end(new Redirect(frame.text));
@@ -255,14 +327,14 @@ export class Connection extends Alarm implements Receiver {
   private errorFor(reason: string): Error {
     switch (reason) {
       case "no_leader":
-        return new Error("the cluster has no leader");
+        return new NoService("the cluster has no leader");
       case "not_active":
-        return new Error("the server is shutting down");
+        return new NoService("the server is shutting down");
       case "auth_failed":
-        if (!this.answered && now() - this.dialledAt >= STALLED_HANDSHAKE_AGE) {
-          return new Error("the handshake stalled");
+        if (!this.hasAnswered && now() - this.dialledAt >= STALLED_HANDSHAKE_AGE) {
+          return new NoService("the handshake stalled");
         }
-        return this.pool.credentials.refuse(this.secret)
+        return this.owner.credentials.refuse(this.secret)
           ? new Error("the secret was refused, but its file offers another")
           : new AuthenticationError("authentication failed: the server expects another secret, or none");
       default:
@@ -272,7 +344,7 @@ export class Connection extends Alarm implements Receiver {
 
   private deliver(calls: Map<bigint, Call>, frame: ReplyFrame): void {
     const call = calls.get(frame.id);
-    if (!call || (frame.reply === Reply.Released && call.frame.operation === "renew")) {
+    if (!call || (frame.reply === Reply.Released && call.request.operation === "renew")) {
       throw new ProtocolError(`the server sent ${String.fromCharCode(frame.reply)}, which answers no request`);
     }
     if (call.next) {
@@ -281,21 +353,18 @@ export class Connection extends Alarm implements Receiver {
       calls.delete(frame.id);
     }
     this.unanswered--;
-    this.answered = true;
-    this.pool.heardFrom(this);
-    if (call.request) {
-      this.awaited--;
+    this.decidedAt = this.heardAt;
+    this.owner.decided(this, call.request.sentAt);
+    if (!call.abandoned) {
+      this.stopAwaiting(call, this.heardAt);
       call.request.answer(frame);
     } else if (calls === this.acquires && this.level === Level.Basic) {
       if (frame.reply === Reply.Acquired) {
-        this.pool.giveBack(call.frame.terms, frame.token);
+        this.owner.strayGranted(call.request.terms, frame.token);
       }
       this.countStrays(-1);
-    } else if (frame.id === PROBE_TOKEN) {
-      this.inDoubt = false;
-      this.dropChallenge();
     }
-    this.closeIfUseless();
+    this.shedStrays();
   }
 
   /** Closes the socket and hands the unanswered requests back. Without a cause, the server is not to blame. */
@@ -304,26 +373,30 @@ export class Connection extends Alarm implements Receiver {
       return;
     }
     this.phase = "ended";
-    this.pool.alarms.cancel(this);
-    this.pool.alarms.cancel(this.probeOverdue);
+    this.owner.alarms.cancel(this);
     this.transport.close(this.unanswered > 0);
-    this.pool.drop(this, cause);
+    this.owner.ended(this, cause);
     // A redirect does not say which request it is for, so it vouches only for a single one.
     const hadNoEffect = cause instanceof AuthenticationError || (cause instanceof Redirect && this.unanswered === 1);
     const final = cause instanceof AuthenticationError || cause instanceof ProtocolError ? cause : undefined;
+    for (const request of this.requests()) {
+      request.interrupt(!hadNoEffect, final);
+    }
     for (const calls of [this.byToken, this.withdrawals, this.acquires]) {
-      for (let call of calls.values() as Iterable<Call | undefined>) {
-        for (; call; call = call.next) {
-          call.request?.interrupt(!hadNoEffect, final);
-        }
-      }
       calls.clear();
     }
-    this.pool.ended(this);
     this.countStrays(-this.strays);
   }
 }
 
-function silence(): Error {
-  return new Error("the server stopped responding");
+export function isProbe({ operation, id }: RequestFrame): boolean {
+  return operation === "release" && id === PROBE_TOKEN;
+}
+
+export function silence(): Error {
+  return new NoService("the server stopped responding");
+}
+
+export function slowDial({ dialledAt }: Connection, time: number): Error {
+  return new Error(`could not connect within ${Math.round((time - dialledAt) / 100) / 10} s`);
 }

@@ -2,6 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import type { ConnectionOptions } from "node:tls";
+import { isDeepStrictEqual } from "node:util";
 import { asError } from "./errors.js";
 import type { Log } from "./log.js";
 import type { ClientOptions } from "./options.js";
@@ -61,7 +62,7 @@ function readAuthorities(path: string): ConnectionOptions {
 
 /** What a new connection needs to authenticate the client and the server. */
 export class Credentials {
-  /** Undefined for plain TCP. */
+  /** Undefined for plain TCP. It is replaced when the CA file changes, and only then. */
   tls: ConnectionOptions | undefined;
   private readonly secretFile: string | undefined;
   private readonly caFile: string | undefined;
@@ -100,8 +101,9 @@ export class Credentials {
       this.log.trouble("cannot read the secret file; using its last contents", asError(error));
     }
     try {
-      if (this.caFile) {
-        this.tls = { ...this.tls, ...readAuthorities(this.caFile) };
+      const authorities = this.caFile && readAuthorities(this.caFile);
+      if (authorities && !isDeepStrictEqual(authorities.ca, this.tls?.ca)) {
+        this.tls = { ...this.tls, ...authorities };
       }
     } catch (error) {
       this.log.trouble("cannot read the CA file; using its last contents", asError(error));

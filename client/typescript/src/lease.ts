@@ -2,17 +2,21 @@ import { inspect } from "node:util";
 import { Alarm } from "./alarms.js";
 import { checkDuration, type Wish } from "./arguments.js";
 import { jumps, now } from "./clock.js";
+import type { Connection } from "./connection.js";
 import { ClientClosedError, LockLostError, type LossReason } from "./errors.js";
 import type { Held } from "./held.js";
-import { guaranteedPart, MAX_DURATION, renewalAnswerTime, renewalPause, RETRY_TIME } from "./limits.js";
+import { guaranteedPart, MAX_DURATION, renewalAnswerTime, RETRY_TIME } from "./limits.js";
 import type { Activity, Pool } from "./pool.js";
 import { escapeUnprintable, quote } from "./quoting.js";
-import { Request, type Requester } from "./request.js";
+import { Renewals } from "./renewals.js";
+import { newProbe, type Request, type Requester } from "./request.js";
 import { type AbortListener, listen, stopListening } from "./signals.js";
 import { Level, Reply, type ReplyFrame } from "./wire.js";
 
 /** Renewals fall due on a common beat, so that locks of all ages share their wake-ups and writes. */
 const BEATS_PER_LEASE = 30;
+
+const UNLESS_REPEATED = "it ends with its lease, unless a later try reaches a server";
 
 /** A granted lock. It knows its deadline, renews itself, and remembers why it ended. */
 export class Lease extends Alarm implements Held, Activity, Requester, AbortListener {
@@ -23,11 +27,11 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
   readonly #pool: Pool;
   readonly #wish: Wish;
   readonly #arrivedAt: number;
-  /** The acquire or renewal that a server has confirmed last. The lease counts from when it was sent. */
+  /** The connection that brought the grant. It must stay open until a server no longer has the grant. */
+  #arrivedOn: Connection | undefined;
+  /** The latest acquire or renewal that a server has confirmed. The lease counts from when it was sent. */
   #confirmed: Request;
-  #renewal: Request | undefined;
-  /** Set after a renewal has failed for a reason that another try at once would not remove. */
-  #renewNotBefore = 0;
+  #renewals: Renewals | undefined;
   /** Set while only a jump of the wall clock says that the lease is over: when to stop waiting for a server's word. */
   #doubtUntil: number | undefined;
   #whenDoubtEnds: (() => void) | undefined;
@@ -38,13 +42,14 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
   #controller: AbortController | undefined;
   #release: Promise<void> | undefined;
 
-  constructor(pool: Pool, wish: Wish, grant: ReplyFrame, confirmed: Request, arrivedAt: number) {
+  constructor(pool: Pool, wish: Wish, grant: ReplyFrame, confirmed: Request, arrivedAt: number, arrivedOn: Connection | undefined) {
     super();
     this.token = grant.token;
     this.place = wish.limit === 0 || wish.keys.length > 1 ? undefined : grant.place;
     this.#pool = pool;
     this.#wish = wish;
     this.#arrivedAt = arrivedAt;
+    this.#arrivedOn = arrivedOn;
     this.#confirmed = confirmed;
     pool.activities.add(this);
     pool.alarms.keepAlive();
@@ -126,9 +131,9 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
     const pool = this.#pool;
     if (pool.closing) {
       this.#end("closed");
-    } else if (this.#renewal || this.#lastError) {
+    } else if (this.#renewals?.isUnderWay) {
       // A server takes a second to refuse a secret, and the latest renewal may not have waited that long.
-      this.#lastError = pool.refusal ?? this.#lastError ?? pool.unavailable();
+      this.#lastError = pool.refusal ?? this.#renewals.setback ?? pool.unavailable();
       this.#end(pool.refusal ? "secret-refused" : "no-answer");
     } else {
       this.#end(reason);
@@ -150,12 +155,10 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
   }
 
   #stopRenewing(): void {
-    const renewal = this.#renewal;
-    this.#renewal = undefined;
     if (this.#pool.activities.delete(this)) {
       this.#pool.alarms.letExit();
     }
-    renewal?.cancel();
+    this.#renewals?.cancel();
   }
 
   #whyNotValid(): LockLostError {
@@ -172,11 +175,11 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
       return;
     }
     let next = Math.min(this.#until, this.#doubtUntil ?? Infinity);
-    if (!this.#renewal && !this.#pool.closing) {
-      const due = Math.max(this.#renewalDue(time), this.#renewNotBefore);
+    if (!this.#renewals?.isUnderWay && !this.#pool.closing) {
+      const due = this.#renewalDue(time);
       if (due <= time) {
-        this.#renewal = new Request(this.#pool, "renew", this.#wish, this.token, Infinity, this);
-        this.#renewal.submit();
+        this.#renewals ??= new Renewals(this.#pool, this.#wish, this.token, this);
+        this.#renewals.sendInBackground(time + this.#left(time));
       } else {
         next = Math.min(next, due);
       }
@@ -201,8 +204,9 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
     if (this.#ending) {
       return;
     }
-    this.#renewal = this.#lastError = undefined;
     if (frame.reply === Reply.NotHeld) {
+      this.#arrivedOn?.grantEnded(now());
+      this.#arrivedOn = undefined;
       this.#end("not-held");
       return;
     }
@@ -212,11 +216,8 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
     this.#whenDoubtEnds?.();
   }
 
-  failed(_: Request, error: Error): void {
-    this.#renewal = undefined;
-    this.#lastError = error;
-    this.#renewNotBefore = now() + renewalPause(this.#wish.lease);
-    this.ring(now());
+  failed(): void {
+    // Only closing the client ends a renewal in the background, and `clientClosed` has seen to that.
   }
 
   clientClosed(): void {
@@ -244,7 +245,7 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
       // The server may have been upgraded since. If not, the lock must stay as it is.
       this.#pool.alarms.keepAlive(); // a lock that is lost no longer does so
       await new Promise((resolve, reject) => {
-        const probe = this.#pool.probe(this.#wish, {
+        const probe = newProbe(this.#pool, this.#wish, now() + RETRY_TIME, {
           answered: resolve,
           failed: (_, error) => {
             reject(error);
@@ -311,35 +312,29 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
     } else if (delay === 0) {
       // Probably no server answers, and the caller should learn of the loss now.
       if (this.#ending !== "not-held") {
-        pool.giveBack(this.#wish, this.token);
+        pool.backlog.release(this.#wish, this.token, this.#arrivedOn);
       }
       return Promise.resolve();
     }
     return new Promise((resolve) => {
-      const request = new Request(pool, delay > 0 ? "release later" : "release", this.#wish, this.token, now() + RETRY_TIME, {
-        answered: (_, { reply }) => {
+      pool.backlog.release(this.#wish, this.token, this.#arrivedOn, delay, {
+        answered: (request, { reply }) => {
           // "Not held" proves nothing if an earlier try may have worked, or if the lease has run out on the way.
           if (reply === Reply.NotHeld && wasValid && !request.repeated && now() < this.#until) {
             this.#ending = "not-held";
             this.#error = undefined;
           }
-          pool.countCleanups(-1);
           resolve();
         },
         failed: (_, error) => {
           if (delay > 0) {
-            pool.log.warn(`could not keep ${quote(this.key)} for the time asked; it is free when its lease ends: ${error.message}`);
+            pool.log.warn(`could not keep ${quote(this.key)} for the time asked; ${UNLESS_REPEATED}: ${error.message}`);
           } else {
-            pool.log.trouble("could not release a lock; it ends with its lease", error);
+            pool.log.trouble(`could not release a lock; ${UNLESS_REPEATED}`, error);
           }
-          pool.countCleanups(-1);
           resolve();
         },
       });
-      request.delay = delay;
-      request.needs = delay > 0 ? Level.Detailed : Level.Basic;
-      pool.countCleanups(1);
-      request.submit();
     });
   }
 

@@ -1,53 +1,74 @@
-import { Alarm } from "./alarms.js";
+import { Alarm, type Alarms } from "./alarms.js";
 import { jumps, now } from "./clock.js";
-import type { Call, Connection } from "./connection.js";
-import { ANSWER_TIME, MAX_DURATION, renewalAnswerTime, RETRY_TIME } from "./limits.js";
-import type { Pool } from "./pool.js";
-import { Level, newRequestNumber, type Operation, type ReplyFrame, type RequestFrame, type Terms } from "./wire.js";
+import type { Call, Connection, Sender } from "./connection.js";
+import { ANSWER_TIME, MAX_BASIC_DURATION, MAX_DURATION } from "./limits.js";
+import { Level, newRequestNumber, type Operation, PROBE_TOKEN, type ReplyFrame, type Terms } from "./wire.js";
 
-/** Never holds a lock, since tokens start far above it. Releasing it has no effect, and only a leader answers. */
-export const PROBE_TOKEN = 1n;
 /** The id of an acquire until it is sent. */
 export const NO_NUMBER = 0n;
 
-/** A basic request counts whole seconds in 16 bits. */
-export const MAX_BASIC_DURATION = 65_535_000;
 /** The number of a try has 16 bits. */
 const MAX_TRIES = 65_535;
 
-/** Hears how a request has ended. One method is called once, unless the request is cancelled before. */
+/** Hears how a request has ended. `answered` or `failed` is called once, unless the request is cancelled before. */
 export interface Requester {
   answered(request: Request, frame: ReplyFrame): void;
   failed(request: Request, error: Error): void;
+  /** Its answer is late, or its connection in doubt. The request stays where it is. */
+  late?(request: Request): void;
+}
+
+/** What a request needs from its client. */
+export interface Dispatcher {
+  readonly alarms: Alarms;
+  /** Counts the connections that have broken after their server had decided a request. */
+  readonly breaks: number;
+  /** Returns where to send the request. Otherwise it keeps the request, and later has it submitted again or fail. */
+  connectionFor(request: Request, time: number, jumped: number): Connection | undefined;
+  forget(request: Request): void;
+  /** Takes note of a late answer. */
+  suspect(connection: Connection, late: Request): void;
+  withdraw(terms: Terms, requestNumber: bigint, connection: Connection | undefined): void;
+  /** Returns the error for a request that no server has answered. */
+  unavailable(): Error;
 }
 
 /** Something to ask of the leader. It is sent again until a server decides it or its deadline passes. */
-export class Request extends Alarm implements RequestFrame {
+export class Request extends Alarm implements Sender {
   /** The least that a server must offer for it. */
   needs = Level.Basic;
-  delay = 0;
+  /** No caller waits for it. It sets a slower pace for the search, and goes on to other members if one refuses it. */
+  background = false;
+  /** Whether it is sent again when its connection ends. */
+  repeats = true;
+  /** How long after it was due its answer is late. */
+  answerTime = ANSWER_TIME;
+  /** For a renewal in the background: when its lease ends. */
+  leaseEnd = Infinity;
+  /** For a release with a delay: when the delay ends. */
+  delayUntil = 0;
   /** For an acquire: when the caller's wait ends. It is undefined for a single try. */
   waitUntil: number | undefined;
   ended = false;
   /** An earlier try may have taken effect. */
   repeated = false;
   tries = 0;
+  /** Why a server has refused it, if it went on all the same. */
+  setback: Error | undefined;
 
   // About the latest try. The first three are read before its frame can leave.
   sentAt = 0;
   jumpsWhenSent = 0;
   breaksWhenSent = 0;
   wait = 0;
+  delay = 0;
   level = Level.Basic;
+  connection: Connection | undefined;
   /** Set while it is unanswered. */
   private call: Call | undefined;
-  private lateAt = Infinity;
-  /** Earlier tries of a renewal, which wait on their connections until this request ends, and are not repeated. */
-  private setAside: Request[] | undefined;
-  private isSetAside = false;
 
   constructor(
-    private readonly pool: Pool,
+    private readonly dispatcher: Dispatcher,
     readonly operation: Operation,
     readonly terms: Terms,
     public id: bigint,
@@ -61,35 +82,42 @@ export class Request extends Alarm implements RequestFrame {
   }
 
   /** Sends the next try, or waits for a connection. */
-  submit(): void {
+  submit(time = now()): void {
     this.call = undefined;
-    if (!this.ended && !this.pool.send(this)) {
-      this.pool.alarms.set(this, this.deadline);
+    if (this.ended) {
+      return;
+    }
+    const jumped = jumps(time);
+    const connection = this.dispatcher.connectionFor(this, time, jumped);
+    if (connection) {
+      this.sendOn(connection, time, jumped);
+    } else {
+      this.dispatcher.alarms.set(this, this.deadline);
     }
   }
 
-  sendOn(connection: Connection): void {
-    const time = now();
+  sendOn(connection: Connection, time = now(), jumped = jumps(time)): void {
     const extendedAcquire = this.operation === "acquire" && connection.level > Level.Basic;
     if (extendedAcquire && this.tries === MAX_TRIES) {
       this.withdraw(connection);
     }
     this.sentAt = time;
-    this.jumpsWhenSent = jumps(time);
+    this.jumpsWhenSent = jumped;
     // Servers list the number of a basic try, and an extended one must be private.
     if (this.operation === "acquire" && this.tries === 0 && (extendedAcquire || this.id === NO_NUMBER)) {
       this.id = newRequestNumber(connection.salt, time, this.jumpsWhenSent);
     }
-    this.breaksWhenSent = this.pool.breaks;
+    this.breaksWhenSent = this.dispatcher.breaks;
     this.level = connection.level;
     this.wait = this.restOfWait(time);
-    this.call = connection.send(this, this);
+    this.delay = Math.min(Math.max(Math.ceil(this.delayUntil - time), 0), MAX_DURATION);
+    this.connection = connection;
+    this.call = connection.send(this);
     if (extendedAcquire) {
       this.tries++;
       this.needs = this.needs === Level.Basic ? Level.Extended : this.needs; // only such a try replaces this one
     }
-    this.lateAt = time + this.wait + (this.operation === "renew" ? renewalAnswerTime(this.terms.lease) : ANSWER_TIME);
-    this.pool.alarms.set(this, Math.min(this.lateAt, this.deadline));
+    this.expectAnswer(time + this.wait);
   }
 
   /** Rounds up, so that the server never gives up before the caller, and a wait never becomes a single try. */
@@ -104,38 +132,25 @@ export class Request extends Alarm implements RequestFrame {
     return left === Infinity ? left : Math.min(Math.ceil(left), MAX_DURATION - 1);
   }
 
+  private expectAnswer(dueAt: number): void {
+    this.dispatcher.alarms.set(this, Math.min(dueAt + this.answerTime, this.deadline));
+  }
+
   ring(time: number): void {
     const connection = this.call?.connection;
     if (time >= this.deadline || !connection) {
-      this.fail(this.pool.unavailable());
-    } else if (this.operation === "renew") {
-      this.setCallAside(); // the lease is running, so it cannot wait to learn what became of the connection
-      connection.doubt(0);
-      this.submit();
+      this.fail(this.dispatcher.unavailable());
+    } else if (connection.decidedAt + this.answerTime > this.dueAt) {
+      this.expectAnswer(connection.decidedAt); // the connection has worked in that time
+      this.requester.late?.(this);
     } else {
-      // An acquire is repeated only once its connection has ended, since the answers to its tries look alike.
-      this.lateAt = time + ANSWER_TIME;
-      this.pool.alarms.set(this, Math.min(this.lateAt, this.deadline));
-      connection.doubt(1);
+      this.dispatcher.alarms.set(this, Math.min(time + ANSWER_TIME, this.deadline));
+      this.dispatcher.suspect(connection, this);
     }
   }
 
-  /** Lets a late try's answer still count. Otherwise a server that is always this slow would cost the lock. */
-  private setCallAside(): void {
-    const { call, sentAt, jumpsWhenSent, breaksWhenSent, level } = this;
-    const late = new Request(this.pool, this.operation, this.terms, this.id, this.deadline, {
-      answered: (_, frame) => {
-        this.cancel();
-        this.requester.answered(late, frame);
-      },
-      failed: () => undefined,
-    });
-    Object.assign(late, { call, sentAt, jumpsWhenSent, breaksWhenSent, level, isSetAside: true });
-    if (call) {
-      call.request = late;
-    }
-    this.call = undefined;
-    (this.setAside ??= []).push(late);
+  doubted(): void {
+    this.requester.late?.(this);
   }
 
   answer(frame: ReplyFrame): void {
@@ -144,14 +159,30 @@ export class Request extends Alarm implements RequestFrame {
     this.requester.answered(this, frame);
   }
 
-  /** Called when the connection of the latest try has ended. `final` is set if another try cannot help. */
   interrupt(mayHaveTakenEffect: boolean, final: Error | undefined): void {
     this.call = undefined;
     this.repeated ||= mayHaveTakenEffect;
     if (final) {
-      this.fail(final);
-    } else if (!this.isSetAside) {
+      this.refuse(final);
+    }
+    if (this.repeats) {
       this.submit();
+    } else {
+      this.end();
+    }
+  }
+
+  /** Whether its latest try waits for an answer. */
+  get isSent(): boolean {
+    return this.call !== undefined;
+  }
+
+  /** A caller is told at once. In the background, another member or a later try may still help. */
+  refuse(error: Error): void {
+    if (this.background) {
+      this.setback = error;
+    } else {
+      this.fail(error);
     }
   }
 
@@ -166,7 +197,7 @@ export class Request extends Alarm implements RequestFrame {
   cancel(): void {
     if (!this.ended) {
       this.end();
-      this.pool.forget(this);
+      this.dispatcher.forget(this);
       this.withdraw(this.call?.connection);
       this.abandonCall();
     }
@@ -179,13 +210,7 @@ export class Request extends Alarm implements RequestFrame {
   withdraw(connection?: Connection): void {
     if (this.tries > 0) {
       this.tries = 0;
-      const withdrawal = new Request(this.pool, "withdraw", this.terms, this.id, now() + RETRY_TIME, this.pool.beginCleanup());
-      withdrawal.needs = Level.Extended;
-      if (connection?.isOpen) {
-        withdrawal.sendOn(connection);
-      } else {
-        withdrawal.submit();
-      }
+      this.dispatcher.withdraw(this.terms, this.id, connection);
     }
   }
 
@@ -197,9 +222,18 @@ export class Request extends Alarm implements RequestFrame {
 
   private end(): void {
     this.ended = true;
-    this.pool.alarms.cancel(this);
-    this.setAside?.forEach((late) => {
-      late.cancel();
-    });
+    this.dispatcher.alarms.cancel(this);
   }
+}
+
+/** Returns a request that has no effect, and that only a leader answers. `terms` give it a key that the secret may use. */
+export function newProbe(dispatcher: Dispatcher, terms: Terms, deadline: number, requester: Requester): Request {
+  return new Request(dispatcher, "release", terms, PROBE_TOKEN, deadline, requester);
+}
+
+/** Empties a set of waiting requests, and returns them. */
+export function take(requests: Set<Request>): Request[] {
+  const taken = [...requests];
+  requests.clear();
+  return taken;
 }

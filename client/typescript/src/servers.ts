@@ -1,58 +1,30 @@
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
-import type { Connection } from "./connection.js";
+import type { ConnectionOptions } from "node:tls";
+import { now } from "./clock.js";
 import { asError } from "./errors.js";
-import { backoff } from "./limits.js";
+import { EXIT_DELAY } from "./limits.js";
+
+/** How long a dial waits for a name lookup. */
+const LOOKUP_PATIENCE = 50;
 
 /** One IP address of a server, and how the client has fared there. */
 export class Endpoint {
-  /** Being dialled, or open for new requests. */
-  connection: Connection | undefined;
   /** Why the latest connection failed, unless the server has decided a request since. */
   failure: Error | undefined;
-  private failures = 0;
-  private failedAt = -Infinity;
-  private pause = 0;
+  /** When a connection last failed; 0 if none has. */
+  failedAt = 0;
+  /** The latest TLS session, and the options under which it was verified. */
+  session: { readonly tls: ConnectionOptions; readonly ticket: Buffer } | undefined;
 
   constructor(
     readonly server: Server,
     readonly ip: string,
   ) {}
 
-  fail(failure: Error, time: number): void {
-    this.failure = failure;
-    this.failedAt = time;
-    this.pause = backoff(++this.failures);
-  }
-
-  forgive(): void {
-    this.failure = undefined;
-    this.failures = this.pause = 0;
-  }
-
   /** Compares two endpoints of one name. Its IPv4 and its IPv6 address normally belong to the same machine. */
   isAnotherMachine(other: Endpoint): boolean {
     return other.ip !== this.ip && isIP(other.ip) === isIP(this.ip);
-  }
-
-  /**
-   * Returns whether an address that a server has named leads here, and to no other machine: a name for several does not say
-   * which is meant. Clients need not be able to look it up.
-   */
-  async isCalled(address: string): Promise<boolean> {
-    try {
-      const member = new Server(address);
-      await member.lookUp();
-      const leadsHere = member.port === this.server.port && member.endpoints.some(({ ip }) => ip === this.ip);
-      return leadsHere && !member.endpoints.some((other) => this.isAnotherMachine(other));
-    } catch {
-      return false; // it is not of the form HOST:PORT
-    }
-  }
-
-  /** Returns when it may be dialled again. */
-  readyAt(longestPause: number): number {
-    return this.failedAt + Math.min(this.pause, longestPause);
   }
 }
 
@@ -65,7 +37,8 @@ export class Server {
   /** When the running lookup began; undefined if there is none. */
   lookupBeganAt: number | undefined;
   /** When the latest lookup ended. It is Infinity for an IP address, which needs none. */
-  lookedUpAt = -Infinity;
+  private lookedUpAt = -Infinity;
+  private lookupWasSlow = false;
 
   constructor(readonly address: string) {
     const [, ipv6, name, port] = /^(?:\[([^\]\s]+)\]|([^\s:/;"'=@#,[\]]*)):(\d+)$/.exec(address) ?? [];
@@ -80,8 +53,30 @@ export class Server {
     }
   }
 
+  /** Until when it is worth waiting for the running lookup. */
+  get lookupAwaitedUntil(): number {
+    return (this.lookupBeganAt ?? -Infinity) + LOOKUP_PATIENCE;
+  }
+
+  /**
+   * Starts a lookup, unless one is running or the last is younger than `life`. It belongs to no dial, so a slow one still
+   * serves the next. A lookup cannot be cancelled, so a process that `mayExit` does not ask a slow name server again.
+   */
+  refresh(time: number, life: number, mayExit: boolean, done: (failure: Error | undefined) => void): void {
+    if (this.lookupBeganAt !== undefined || time < this.lookedUpAt + life || (mayExit && this.lookupWasSlow)) {
+      return;
+    }
+    this.lookupBeganAt = time;
+    void this.lookUp().then((failure) => {
+      this.lookupBeganAt = undefined;
+      this.lookedUpAt = now();
+      this.lookupWasSlow = this.lookedUpAt - time > EXIT_DELAY;
+      done(failure);
+    });
+  }
+
   /** Brings the endpoints up to date, or returns why it could not. */
-  async lookUp(): Promise<Error | undefined> {
+  private async lookUp(): Promise<Error | undefined> {
     try {
       const ips = new Set((await lookup(this.host, { all: true })).map(({ address }) => address));
       // The known ones keep their order. With a name server that rotates, a search could otherwise miss one.

@@ -13,7 +13,7 @@ export interface Receiver {
   end(cause: Error): void;
 }
 
-/** The socket of a connection. All frames of one tick share a write. It never keeps the process alive. */
+/** The socket of a connection. All frames of one tick share a write. Once connected, it never keeps the process alive. */
 export class Transport {
   private readonly tcp: Socket;
   private socket: Socket;
@@ -25,10 +25,11 @@ export class Transport {
   private filled = 0;
 
   constructor(
-    { ip, server }: Endpoint,
+    endpoint: Endpoint,
     tls: ConnectionOptions | undefined,
     private readonly receiver: Receiver,
   ) {
+    const { ip, server } = endpoint;
     const target = { host: ip, port: server.port, noDelay: true };
     const buffer = Buffer.allocUnsafe(BUFFER_BYTES);
     // onread spares each read a new buffer and the way through a stream.
@@ -38,7 +39,10 @@ export class Transport {
       this.tcp.once("connect", () => {
         try {
           const host = server.host.replace(/\.$/, ""); // the final dot is for the resolver; TLS forbids it
-          this.socket = connectSecurely({ servername: isIP(host) ? undefined : host, ...tls, host, socket: this.tcp });
+          // Resuming skips the check of the certificate, so a session must not outlive the CAs that have vouched for it.
+          const session = endpoint.session?.tls === tls ? endpoint.session.ticket : undefined;
+          this.socket = connectSecurely({ servername: isIP(host) ? undefined : host, session, ...tls, host, socket: this.tcp });
+          this.socket.on("session", (ticket: Buffer) => (endpoint.session = { tls, ticket }));
           this.watch(this.socket);
           this.socket.on("data", (data: Buffer) => this.read(data, data.length));
         } catch (error) {
@@ -46,6 +50,11 @@ export class Transport {
         }
       });
     }
+  }
+
+  /** Whether the TCP connect is under way, which keeps the process alive in spite of `unref`. */
+  get isConnecting(): boolean {
+    return this.tcp.connecting;
   }
 
   private watch(socket: Socket): void {
@@ -77,7 +86,12 @@ export class Transport {
   writeFrame(frame: RequestFrame, level: Level): void {
     if (this.filled + MAX_REQUEST_BYTES > this.out.length) {
       this.flush();
-      this.out = Buffer.allocUnsafe(BUFFER_BYTES);
+      try {
+        this.out = Buffer.allocUnsafe(BUFFER_BYTES);
+      } catch (error) {
+        this.socket.destroy(asError(error)); // memory is short, so the frame is repeated on another connection
+        return;
+      }
       this.flushed = this.filled = 0;
     }
     if (this.flushed === this.filled) {

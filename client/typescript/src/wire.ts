@@ -67,6 +67,9 @@ export interface ReplyFrame {
   end: number;
 }
 
+/** Never holds a lock, since tokens start far above it. Releasing it has no effect, and only a leader answers. */
+export const PROBE_TOKEN = 1n;
+
 export const MAX_REQUEST_BYTES = 2301;
 export const MAX_REPLY_BYTES = 512;
 export const NEWLINE = 0x0a;

@@ -182,6 +182,18 @@ test("a logger that throws costs nothing", async (t) => {
   await until(() => logged);
 });
 
+test("a passing lack of memory for buffers costs no call and no lock", async (t) => {
+  const { client } = await start(t);
+  await client.withLock("k", async () => {
+    const { allocUnsafe } = Buffer;
+    let failures = 0;
+    // The first failure is for the frames below, which need a second buffer, and the next is for the dial that follows.
+    t.mock.method(Buffer, "allocUnsafe", (size) => (size === 32 * 1024 && failures++ < 2 ? assert.fail("no memory") : allocUnsafe(size)));
+    await Promise.all(Array.from({ length: 300 }, (_, i) => client.withLock(`${i}`.padStart(128, "k"), () => {})));
+    assert.ok(failures > 2);
+  });
+});
+
 test("the requests of one tick share a write", async (t) => {
   const { client } = await start(t);
   await client.withLock("warm", () => {});

@@ -1,7 +1,11 @@
 // When the client keeps a process alive, and where it runs.
 const assert = require("node:assert/strict");
+const { once } = require("node:events");
+const { connect } = require("node:net");
 const { test } = require("node:test");
 const { isFree, runNode, start } = require("./helpers.js");
+
+const limit = { timeout: 60_000 };
 
 function run(t, server, program) {
   const prelude = `import { Client } from "ticketlock"; const client = Client.fromEnvironment({ logger: { warn() {} } });`;
@@ -64,6 +68,62 @@ test("a closed client lets the process exit, although it has a lock and a waiter
     await client.close();
     console.log(held.signal.reason.name, (await waiting).name, (await client.acquire("k").catch((error) => error)).name);`);
   assert.equal(await nextLine(), "ClientClosedError ClientClosedError ClientClosedError");
+  assert.equal(await exitCode, 0);
+});
+
+test("a process exits with a backlog, although its server's machine answers no connect", limit, async (t) => {
+  const { server } = await start(t);
+  // This port takes one connection, which it relays. Once that has broken, it accepts nothing, and its queue can be filled.
+  const machine = runNode(t, {}, "-e", `
+    const net = require("node:net");
+    const listener = net.createServer((near) => {
+      near.pipe(net.connect(${server.address.split(":")[1]}, "127.0.0.1")).pipe(near);
+      process.on("SIGUSR2", () => {
+        console.log("gone");
+        require("./helpers.js").block(Infinity);
+      });
+    }).listen({ host: "127.0.0.1", port: 0, backlog: 1 }, () => console.log(listener.address().port));`);
+  const port = await machine.nextLine();
+  const user = runNode(t, {}, "-e", `
+    Object.assign(require("../dist/limits.js"), { RETRY_TIME: 1000, ANSWER_TIME: 100 });
+    const client = new (require("ticketlock").Client)("127.0.0.1:${port}", { logger: { warn() {} } });
+    client.acquire("k", { leaseMs: 3_600_000 }).then((held) => {
+      process.once("SIGUSR2", () => held.release().then(() => console.log(process.getActiveResourcesInfo().includes("ConnectWrap"))));
+      console.log("holding");
+    });`);
+  assert.equal(await user.nextLine(), "holding");
+  machine.child.kill("SIGUSR2");
+  assert.equal(await machine.nextLine(), "gone");
+  const queued = [1, 2].map(() => connect(port, "127.0.0.1").on("error", () => {}));
+  await Promise.all(queued.map((socket) => once(socket, "connect")));
+  user.child.kill("SIGUSR2");
+  assert.equal(await user.nextLine(), "true", "no connect was under way when the release returned");
+  assert.equal(await user.exitCode, 0);
+});
+
+test("an idle client closes its connection, and is collected", limit, async (t) => {
+  const { server } = await start(t);
+  const { nextLine, exitCode } = runNode(t, server.env, "--expose-gc", "-e", `
+    const clock = require("../dist/clock.js");
+    const sockets = [];
+    require("node:diagnostics_channel").subscribe("net.client.socket", ({ socket }) => sockets.push(new WeakRef(socket)));
+    async function use() {
+      const logger = { warn() {} }; // all parts of the client lead to it
+      await require("ticketlock").Client.fromEnvironment({ logger }).withLock("k", () => {});
+      return new WeakRef(logger);
+    }
+    use().then((logger) => {
+      const { now } = clock;
+      clock.now = () => now() + 20_000;
+      const poll = setInterval(() => {
+        gc();
+        if (![logger, ...sockets].some((each) => each.deref())) {
+          clearInterval(poll);
+          console.log(sockets.length);
+        }
+      }, 100);
+    });`);
+  assert.equal(await nextLine(), "1");
   assert.equal(await exitCode, 0);
 });
 

@@ -1,5 +1,5 @@
 const assert = require("node:assert/strict");
-const { existsSync, readFileSync } = require("node:fs");
+const { existsSync, readdirSync, readFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { test } = require("node:test");
 const { TestServer } = require("ticketlock/testing");
@@ -25,12 +25,28 @@ test("there is no runtime dependency, and the lock file names no registry", () =
   assert.doesNotMatch(readFileSync(join(__dirname, "../package-lock.json"), "utf8"), /"resolved"/);
 });
 
+test("no module imports itself through others, not even for a type", () => {
+  const directory = join(__dirname, "../src");
+  const checked = new Set();
+  const visit = (name, path) => {
+    assert.ok(!path.includes(name), `import cycle: ${[...path.slice(path.indexOf(name)), name].join(" -> ")}`);
+    if (!checked.has(name)) {
+      for (const [, imported] of readFileSync(join(directory, name), "utf8").matchAll(/["']\.\/([^"']+)\.js["']/g)) {
+        visit(`${imported}.ts`, [...path, name]);
+      }
+      checked.add(name);
+    }
+  };
+  readdirSync(directory).forEach((name) => visit(name, []));
+});
+
 test("the examples of the documents run", async (t) => {
   const { server } = await start(t);
   for (const page of ["docs/TYPESCRIPT.md", "docs/MIGRATION.md", "client/typescript/README.md", "README.md"]) {
     const examples = [...readFileSync(join(__dirname, "../../..", page), "utf8").matchAll(/^```js node\n(.*?)^```$/gms)];
     assert.ok(examples.length > 0, page);
     for (const [, example] of examples) {
+      assert.doesNotMatch(example, /(fromEnvironment|new Client)\([^()]*\)\s*\./, `${page} makes a client for one call`);
       const { exitCode } = runNode(t, { ...server.env, NODE_TEST_CONTEXT: undefined }, "--input-type=module", "-e", example);
       assert.equal(await exitCode, 0, example);
     }

@@ -1,0 +1,135 @@
+import { jumps, now } from "./clock.js";
+import { Connection, type Owner, slowDial } from "./connection.js";
+import { asError, ProtocolError, UnavailableError } from "./errors.js";
+import type { Log } from "./log.js";
+import { type Endpoint, Server } from "./servers.js";
+
+/** How long the search uses the result of a lookup without asking again. */
+const LOOKUP_LIFE = 250;
+
+/** What the client knows of the servers: their endpoints, its connections to them, and what has gone wrong. */
+export class Cluster {
+  readonly connections = new Set<Connection>();
+  /** The last failure for each address, the latest at the end, since a server last answered. */
+  private readonly failures = new Map<string, Error>();
+  /** The latest leader that a server has named, and that is not among the client's addresses. It is never dialled. */
+  private alias: Server | undefined;
+
+  /** `onLookup` is called when a lookup has ended. */
+  constructor(
+    private readonly servers: readonly Server[],
+    private readonly owner: Owner,
+    private readonly log: Log,
+    private readonly onLookup: () => void,
+  ) {}
+
+  get endpoints(): Endpoint[] {
+    return this.servers.flatMap((server) => server.endpoints);
+  }
+
+  /** Returns the endpoints of the other members. */
+  othersThan(member: Endpoint): Endpoint[] {
+    // A single name may stand for all members.
+    return this.endpoints.filter((other) => (this.servers.length > 1 ? other.server !== member.server : member.isAnotherMachine(other)));
+  }
+
+  /** Returns the endpoints that a server means by an address. A name for several machines does not say which. */
+  endpointsOf(address: string | undefined): Endpoint[] {
+    const named = [...this.servers, this.alias].find((server) => server?.address === address);
+    if (!named || named.endpoints.some((one) => named.endpoints.some((other) => one.isAnotherMachine(other)))) {
+      return [];
+    }
+    return this.endpoints.filter(({ ip, server }) => server.port === named.port && named.endpoints.some((each) => each.ip === ip));
+  }
+
+  /** Finds out what the address of a leader stands for, if that can help. */
+  learn(address: string, time: number): void {
+    if (this.servers.some((server) => server.address === address)) {
+      return;
+    }
+    try {
+      this.alias = this.alias?.address === address ? this.alias : new Server(address);
+    } catch {
+      return; // it is not of the form HOST:PORT
+    }
+    const { alias, endpoints } = this;
+    if (this.owner.alarms.keepsAlive && endpoints.length > 1 && endpoints.some(({ server }) => server.port === alias.port)) {
+      alias.refresh(time, LOOKUP_LIFE, false, this.onLookup);
+    }
+  }
+
+  get aliasAwaitedUntil(): number {
+    return this.alias?.lookupAwaitedUntil ?? 0;
+  }
+
+  /** Looks up the names whose last lookup is older than `life`. */
+  lookUp(time: number, life = LOOKUP_LIFE): void {
+    for (const server of this.servers) {
+      server.refresh(time, life, !this.owner.alarms.keepsAlive, (failure) => {
+        if (failure && server.endpoints.length === 0) {
+          this.failures.set(server.address, failure);
+        } else if (failure) {
+          this.log.trouble("name lookup failed; using the last addresses", failure);
+        }
+        this.onLookup();
+      });
+    }
+  }
+
+  get lookupsAwaitedUntil(): number {
+    return Math.max(...this.servers.map((server) => server.lookupAwaitedUntil));
+  }
+
+  /** Returns undefined if the process lacks the means for a socket. */
+  dial(endpoint: Endpoint): Connection | undefined {
+    try {
+      const connection = new Connection(this.owner, endpoint);
+      this.connections.add(connection);
+      return connection;
+    } catch (error) {
+      this.failed(endpoint, asError(error));
+      return undefined;
+    }
+  }
+
+  /** Returns the dials that are under way, the latest at the end. */
+  dialsTo(endpoint: Endpoint): Connection[] {
+    return [...this.connections].filter((each) => each.endpoint === endpoint && each.phase === "dialling");
+  }
+
+  /** Returns the newest connection that can take requests. An older one may predate an upgrade of the server. */
+  usableTo(endpoint: Endpoint): Connection | undefined {
+    const time = now();
+    return [...this.connections].findLast((each) => each.endpoint === endpoint && each.isUsable(time, jumps(time)));
+  }
+
+  failed(endpoint: Endpoint, failure: Error): void {
+    endpoint.failure = failure;
+    endpoint.failedAt = now();
+    this.failures.delete(endpoint.server.address);
+    this.failures.set(endpoint.server.address, failure);
+  }
+
+  answered(endpoint: Endpoint): void {
+    endpoint.failure = undefined;
+    this.failures.clear();
+  }
+
+  get hasNoLockPort(): boolean {
+    return this.endpoints.every(({ failure }) => failure instanceof ProtocolError);
+  }
+
+  /** Returns the error for a request that no server has answered. */
+  unavailable(): UnavailableError {
+    const dials = [...this.connections].filter(({ phase }) => phase === "dialling").reverse();
+    // A dial that is still under way is named only if nothing else is known of its address.
+    const failures = new Map([...dials.map((dial) => [dial.endpoint.server.address, slowDial(dial, now())] as const), ...this.failures]);
+    const details = this.servers.flatMap(({ address, endpoints, lookupBeganAt }) => {
+      const unresolved = endpoints.length === 0 && lookupBeganAt !== undefined ? "the name lookup has not finished" : undefined;
+      const text = failures.get(address)?.message ?? unresolved;
+      return text ? [`${address}: ${text}`] : [];
+    });
+    const cause = [...failures.values(), ...this.failures.values()].pop();
+    return new UnavailableError(`no server answered${details.length > 0 ? ` (${details.join("; ")})` : ""}`, cause && { cause });
+  }
+}

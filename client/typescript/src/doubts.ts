@@ -1,0 +1,135 @@
+import { Alarm } from "./alarms.js";
+import { now } from "./clock.js";
+import { type Connection, isProbe, silence } from "./connection.js";
+import { ANSWER_TIME, ANSWER_TIME_AFTER_STALL, MIN_ANSWER_TIME } from "./limits.js";
+import { type Dispatcher, newProbe, type Request } from "./request.js";
+import type { Terms } from "./wire.js";
+
+/** How often a doubt checks whether its probe is still needed. */
+const CHECK_EVERY = 1000;
+
+/** Tells a slow server from a dead connection. See "Doubt" in docs/internals/RECOVERY.md. */
+export class Doubts {
+  private readonly doubts = new Map<Connection, Doubt>();
+  /** The latest probe that each connection has got of its own. */
+  private readonly ownProbes = new WeakMap<Connection, Request>();
+
+  constructor(private readonly dispatcher: Dispatcher) {}
+
+  missedKeepAlive(connection: Connection): void {
+    this.test(connection, ANSWER_TIME);
+  }
+
+  /** A member has announced a leader that may be another machine. */
+  challenge(connection: Connection): void {
+    this.doubts.get(connection)?.depose();
+    this.test(connection, MIN_ANSWER_TIME);
+  }
+
+  /** Gives a connection an answer that can be late, which waiters have not. */
+  private test(connection: Connection, answerTime: number): void {
+    const earlier = this.ownProbes.get(connection);
+    const isBeingTested = connection.inDoubt || (earlier?.isSent && earlier.answerTime <= answerTime);
+    if (connection.phase === "open" && connection.lastTerms && !isBeingTested) {
+      const probe = backgroundProbe(this.dispatcher, connection.lastTerms);
+      probe.answerTime = answerTime;
+      probe.repeats = false;
+      probe.sendOn(connection);
+      this.ownProbes.set(connection, probe);
+    }
+  }
+
+  /** The connection must no longer be the current one. */
+  raise(connection: Connection, late: Request): void {
+    const ownProbe = this.ownProbes.get(connection);
+    const doubt = new Doubt(this.dispatcher, connection, late);
+    if (ownProbe?.isSent && ownProbe.answerTime === MIN_ANSWER_TIME) {
+      doubt.depose();
+    }
+    connection.inDoubt = true;
+    this.doubts.set(connection, doubt);
+    for (const request of connection.requests()) {
+      request.doubted();
+    }
+    doubt.ring(now());
+  }
+
+  /** Called when a server has decided a request that was sent at this time. */
+  outdo(sentAt: number): void {
+    if (this.doubts.size > 0) {
+      for (const doubt of this.doubts.values()) {
+        doubt.outdo(sentAt);
+      }
+    }
+  }
+
+  /** Called when the server has decided a request on the connection, or when that has ended. */
+  settle(connection: Connection): void {
+    connection.inDoubt = false;
+    this.doubts.get(connection)?.end();
+    this.doubts.delete(connection);
+  }
+}
+
+/** Looks for a connection that does better than one in doubt, and then resets that one, so that its requests are repeated. */
+class Doubt extends Alarm {
+  private readonly since = now();
+  private readonly terms: Terms;
+  /** The renewal of a short lease is late much sooner than this, which must not cost a waiter its position. */
+  private readonly graceFrom: number;
+  private probe: Request | undefined;
+  private isOutdone = false;
+  private isDeposed = false;
+
+  constructor(
+    private readonly dispatcher: Dispatcher,
+    private readonly connection: Connection,
+    late: Request,
+  ) {
+    super();
+    this.terms = late.terms;
+    this.graceFrom = late.sentAt + ANSWER_TIME;
+  }
+
+  ring(time: number): void {
+    // Renewals see to their own repeats. Without other requests, a reset could only free keys.
+    if (![...this.connection.requests()].some((request) => request.operation !== "renew" && !isProbe(request))) {
+      this.end();
+    } else if (this.isOutdone) {
+      this.connection.end(silence());
+    } else {
+      this.dispatcher.alarms.set(this, time + CHECK_EVERY);
+      if (!this.probe) {
+        this.probe = backgroundProbe(this.dispatcher, this.terms);
+        this.probe.submit();
+      }
+    }
+  }
+
+  outdo(sentAt: number): void {
+    if (sentAt >= this.since && !this.isOutdone) {
+      this.isOutdone = true;
+      // A server that has stalled serves both connections at about the same time.
+      this.dispatcher.alarms.set(this, this.isDeposed ? 0 : Math.max(now(), this.graceFrom) + ANSWER_TIME_AFTER_STALL);
+    }
+  }
+
+  /** Takes away the grace, since another leader has been announced. */
+  depose(): void {
+    this.isDeposed = true;
+    if (this.isOutdone) {
+      this.dispatcher.alarms.set(this, 0);
+    }
+  }
+
+  end(): void {
+    this.probe?.cancel();
+    this.dispatcher.alarms.cancel(this);
+  }
+}
+
+function backgroundProbe(dispatcher: Dispatcher, terms: Terms): Request {
+  const probe = newProbe(dispatcher, terms, Infinity, { answered: () => undefined, failed: () => undefined });
+  probe.background = true;
+  return probe;
+}

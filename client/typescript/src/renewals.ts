@@ -1,0 +1,88 @@
+import { renewalAnswerTime } from "./limits.js";
+import { type Dispatcher, Request, type Requester } from "./request.js";
+import type { ReplyFrame, Terms } from "./wire.js";
+
+/** Each unanswered renewal may keep a connection open, so a long stall must not collect them without end. */
+const MAX_UNANSWERED = 8;
+
+/**
+ * The unanswered renewals of one grant. One that is late stays where it is, and another is sent, since the lease is
+ * running. The requester hears of each answer that is to a later renewal than the answers before.
+ */
+export class Renewals implements Requester {
+  /** The oldest comes first. */
+  private unanswered: Request[] = [];
+  /** The one that is repeated until a server decides it, or until it is late. */
+  private latest: Request | undefined;
+  private deadline = Infinity;
+  private leaseEnd: number | undefined;
+
+  constructor(
+    private readonly dispatcher: Dispatcher,
+    private readonly terms: Terms,
+    private readonly token: bigint,
+    private readonly requester: Requester,
+  ) {}
+
+  /** Whether no renewal has been answered since one was last asked for. */
+  get isUnderWay(): boolean {
+    return this.latest !== undefined;
+  }
+
+  get setback(): Error | undefined {
+    return this.latest?.setback;
+  }
+
+  sendForCaller(deadline: number): void {
+    this.deadline = deadline;
+    this.send();
+  }
+
+  sendInBackground(leaseEnd: number): void {
+    this.leaseEnd = leaseEnd;
+    this.send();
+  }
+
+  private send(): void {
+    const request = new Request(this.dispatcher, "renew", this.terms, this.token, this.deadline, this);
+    request.answerTime = renewalAnswerTime(this.terms.lease);
+    request.background = this.leaseEnd !== undefined;
+    request.leaseEnd = this.leaseEnd ?? Infinity;
+    this.unanswered = this.unanswered.filter(({ ended }) => !ended);
+    if (this.unanswered.push(request) > MAX_UNANSWERED) {
+      this.unanswered[1]?.cancel(); // a server that is merely slow answers the oldest first
+    }
+    this.latest = request;
+    request.submit();
+  }
+
+  late(request: Request): void {
+    if (request === this.latest) {
+      request.repeats = false;
+      this.send();
+    }
+  }
+
+  answered(request: Request, frame: ReplyFrame): void {
+    this.latest = undefined;
+    for (const other of this.unanswered) {
+      other.repeats = false;
+      if (!other.isSent || other.sentAt <= request.sentAt) {
+        other.cancel();
+      }
+    }
+    this.requester.answered(request, frame);
+  }
+
+  failed(request: Request, error: Error): void {
+    this.cancel();
+    this.requester.failed(request, error);
+  }
+
+  cancel(): void {
+    this.latest = undefined;
+    for (const request of this.unanswered.splice(0)) {
+      request.cancel();
+    }
+  }
+}

@@ -1,0 +1,267 @@
+import { Alarm, type Alarms } from "./alarms.js";
+import { now } from "./clock.js";
+import type { Cluster } from "./cluster.js";
+import { type Connection, NoService, Redirect } from "./connection.js";
+import { ProtocolError } from "./errors.js";
+import { ANSWER_TIME, jitter, type Pace, pace } from "./limits.js";
+import type { Log } from "./log.js";
+import { type Request, take } from "./request.js";
+import type { Endpoint } from "./servers.js";
+
+/** A search is logged if it takes much longer than an election. */
+const QUIET_SEARCH_TIME = 5000;
+/** Separates the dials and lookups of the backlog, so that the process finds a moment in which it can exit. */
+const EXIT_GAP = 50;
+
+/** Finds the leader, since only it decides requests. See "The search" in docs/internals/RECOVERY.md. */
+export class Search extends Alarm {
+  /** The connection to the presumed leader. */
+  current: Connection | undefined;
+  /** The requests that wait for one. */
+  readonly waiting = new Set<Request>();
+
+  /** The address of the leader that a server has named. */
+  private named: string | undefined;
+  /** Where the first try goes if `named` stands for no endpoint. */
+  private presumed: Endpoint | undefined;
+  /** False while there is nothing that `found` would have to forget. */
+  private hasBegun = false;
+  private waitingSince: number | undefined;
+  /** The first try counts as round 0. */
+  private round = 0;
+  private callerRounds = 0;
+  private roundBeganAt: number | undefined;
+  private jitter = 1;
+  private hasLookedUp = false;
+  private readonly tried = new Set<Endpoint>();
+  /** The dial that has its head start, and since when. */
+  private dial: Connection | undefined;
+  private headStartFrom = 0;
+  private currentSince = 0;
+
+  /** `onUse` is called when there is a new current connection. */
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly alarms: Alarms,
+    private readonly log: Log,
+    private readonly onUse: () => void,
+  ) {
+    super();
+  }
+
+  add(request: Request): void {
+    this.waiting.add(request);
+    this.goOn();
+  }
+
+  /** Goes through the alarm, so that the search never runs in the middle of another change. */
+  goOn(): void {
+    const dueAt = this.alarms.keepsAlive ? 0 : now() + EXIT_GAP;
+    if (!this.current && (!this.isSet || this.dueAt > 0)) {
+      this.alarms.set(this, dueAt);
+    }
+  }
+
+  ring(time: number): void {
+    if (this.current) {
+      return;
+    }
+    if (this.waiting.size === 0) {
+      this.waitingSince = undefined;
+      this.startAnew();
+      return;
+    }
+    this.hasBegun = true;
+    this.waitingSince ??= time;
+    const logAt = this.waitingSince + QUIET_SEARCH_TIME;
+    if (time >= logAt && this.alarms.keepsAlive) {
+      this.log.trouble("cannot use the lock server; trying again", this.cluster.unavailable());
+    }
+    const callerWaits = this.callerWaits();
+    this.callerRounds = callerWaits ? this.callerRounds : 0;
+    let leaseEnd = Infinity;
+    for (const request of this.waiting) {
+      leaseEnd = Math.min(leaseEnd, request.leaseEnd);
+    }
+    let wakeAt = time;
+    while (wakeAt <= time) {
+      wakeAt = this.step(time, pace(leaseEnd - time, callerWaits ? this.callerRounds : undefined));
+    }
+    if (wakeAt < Infinity) {
+      this.alarms.set(this, time < logAt ? Math.min(wakeAt, logAt) : wakeAt);
+    }
+  }
+
+  /** Those on a connection in doubt wait for the search too, since it decides what becomes of them. */
+  private callerWaits(): boolean {
+    const doubted = [...this.cluster.connections].filter(({ inDoubt }) => inDoubt).map((connection) => connection.requests());
+    for (const requests of [this.waiting, ...doubted]) {
+      for (const { background } of requests) {
+        if (!background) {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  /** Makes the next try, or begins the next round. Returns when to go on, which is Infinity if there is a connection. */
+  private step(time: number, { pause, headStart, secondDial }: Pace): number {
+    const { cluster } = this;
+    const heldUntil = Math.max(cluster.aliasAwaitedUntil, this.dial?.phase === "dialling" ? this.headStartFrom + headStart : 0);
+    if (time < heldUntil) {
+      return heldUntil;
+    }
+    this.roundBeganAt ??= time;
+    const endpoint = this.nextEndpoint();
+    const open = endpoint && cluster.usableTo(endpoint);
+    if (open) {
+      this.use(open);
+      return Infinity;
+    }
+    if (!this.alarms.keepsAlive && [...cluster.connections].some(({ isConnecting }) => isConnecting)) {
+      return time + pause + EXIT_GAP; // connects that overlap would never let the process exit
+    }
+    if (!this.hasLookedUp) {
+      this.hasLookedUp = true;
+      cluster.lookUp(time);
+    }
+    if (time < cluster.lookupsAwaitedUntil) {
+      return cluster.lookupsAwaitedUntil;
+    }
+    if (endpoint) {
+      const underWay = cluster.dialsTo(endpoint).pop();
+      this.tried.add(endpoint);
+      this.dial = underWay && time < underWay.dialledAt + secondDial ? underWay : cluster.dial(endpoint);
+      this.headStartFrom = this.dial?.dialledAt ?? 0;
+      return time;
+    }
+    const nextRoundAt = this.roundBeganAt + pause * this.jitter;
+    if (time >= nextRoundAt) {
+      this.beginRound(this.round + 1);
+    }
+    return nextRoundAt;
+  }
+
+  /** Returns undefined if the round is over. */
+  private nextEndpoint(): Endpoint | undefined {
+    if (this.round === 0 && this.tried.size > 0) {
+      return undefined;
+    }
+    const named = this.cluster.endpointsOf(this.named);
+    const rank = (endpoint: Endpoint): number =>
+      (named.includes(endpoint) ? 0 : this.round === 0 && endpoint === this.presumed ? 2 : 4) + (this.cluster.usableTo(endpoint) ? 0 : 1);
+    return this.cluster.endpoints.filter((each) => !this.tried.has(each)).sort((a, b) => rank(a) - rank(b) || a.failedAt - b.failedAt)[0];
+  }
+
+  private beginRound(round: number): void {
+    this.round = round;
+    this.callerRounds = round === 0 ? 0 : this.callerRounds + 1;
+    this.roundBeganAt = undefined;
+    this.jitter = jitter();
+    this.hasLookedUp = false;
+    this.tried.clear();
+  }
+
+  private startAnew(): void {
+    this.beginRound(0);
+    this.dial = undefined;
+  }
+
+  use(connection: Connection): void {
+    this.current = connection;
+    this.currentSince = now();
+    this.dial = undefined;
+    this.hasBegun = true;
+    this.tried.add(connection.endpoint);
+    // Renewals must not queue behind thousands of waiters, or behind the backlog.
+    const requests = take(this.waiting);
+    for (const renewalsTurn of [true, false]) {
+      for (const request of requests.filter(({ operation }) => (operation === "renew") === renewalsTurn)) {
+        request.submit();
+      }
+    }
+    this.onUse();
+  }
+
+  /** Takes a connection that has opened, or is out of doubt. If there is a current one, it is tried when that fails. */
+  offer(connection: Connection): void {
+    if (this.current) {
+      this.tried.delete(connection.endpoint);
+    } else if (this.waiting.size > 0 || connection.hasAnswered) {
+      this.use(connection);
+    }
+  }
+
+  /** Ends the search if this is the current connection, whose server has shown that it leads. */
+  found(connection: Connection): void {
+    if (this.hasBegun && connection === this.current) {
+      this.hasBegun = false;
+      this.named = this.waitingSince = undefined;
+      this.presumed = connection.endpoint;
+      this.startAnew();
+      this.cluster.answered(connection.endpoint);
+    }
+  }
+
+  /** Sends no new requests to a connection. Without a failure, the server is not to blame. */
+  drop(connection: Connection, failure?: Error): void {
+    const { endpoint } = connection;
+    if (connection === this.current) {
+      if (now() - this.currentSince > ANSWER_TIME && !(failure instanceof NoService)) {
+        this.found(connection); // a waiter may get no answer for hours
+      }
+      this.current = undefined;
+    }
+    if (failure) {
+      this.hasBegun = true;
+      this.cluster.failed(endpoint, failure);
+      this.learnFrom(endpoint, failure);
+    }
+    this.goOn();
+  }
+
+  private learnFrom(endpoint: Endpoint, failure: Error): void {
+    const wasTried = this.tried.has(endpoint);
+    if (endpoint === this.presumed && (wasTried || failure instanceof Redirect || failure instanceof NoService)) {
+      this.presumed = undefined;
+    }
+    if (failure instanceof Redirect) {
+      this.name(failure.address);
+      if (wasTried && this.round === 0) {
+        this.beginRound(1);
+      }
+      const underWay = this.cluster.endpointsOf(this.named).flatMap((leader) => this.cluster.dialsTo(leader)).pop();
+      if (underWay) {
+        this.dial = underWay;
+        this.headStartFrom = now();
+      }
+    } else if (wasTried && this.cluster.endpointsOf(this.named).includes(endpoint)) {
+      this.named = undefined;
+    }
+    if (failure instanceof ProtocolError && this.cluster.hasNoLockPort) {
+      for (const request of [...this.waiting]) {
+        request.refuse(failure);
+      }
+    }
+  }
+
+  private name(leader: string): void {
+    this.named = leader;
+    this.cluster.learn(leader, now());
+  }
+
+  /** Takes note that a member has announced a leader. Returns the endpoints that are known to be that leader's. */
+  announced(member: Endpoint, leader: string): Endpoint[] {
+    this.hasBegun = true;
+    this.presumed = member;
+    this.name(leader);
+    this.startAnew();
+    const named = this.cluster.endpointsOf(leader);
+    if (this.current && named.length > 0 && !named.includes(this.current.endpoint)) {
+      this.current = undefined;
+    }
+    this.goOn();
+    return named;
+  }
+}

@@ -1,0 +1,79 @@
+import { Alarm, type Alarms } from "./alarms.js";
+import { now } from "./clock.js";
+import type { Cluster } from "./cluster.js";
+import type { Connection } from "./connection.js";
+import { AuthenticationError } from "./errors.js";
+import type { Search } from "./search.js";
+
+/** Precedes the first spare, which saves short-lived clients its cost. */
+const FIRST_DELAY = 100;
+/** Later ones wait for a random time in this range, so that they do not compete with a fleet's renewals. */
+const [MIN_DELAY, MAX_DELAY] = [1000, 5000];
+const DELAY_AFTER_REFUSAL = 60_000;
+/** How often names are looked up while there is no spare. */
+const LOOKUP_EVERY = 60_000;
+
+/**
+ * Keeps an unused connection to a second member. A leader whose machine vanishes closes nothing, so acquires would wait
+ * there until its keep-alives are missed. But the other members announce its successor.
+ */
+export class Spare extends Alarm {
+  connection: Connection | undefined;
+  private isFirst = true;
+
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly search: Search,
+    private readonly alarms: Alarms,
+  ) {
+    super();
+  }
+
+  /** Called when there is a new current connection, which may be the spare or lead to the same member. */
+  check(): void {
+    const { current } = this.search;
+    if (current && this.connection && !this.cluster.othersThan(current.endpoint).includes(this.connection.endpoint)) {
+      this.connection = undefined;
+    }
+    if (!this.connection && !this.isSet) {
+      this.alarms.set(this, now() + (this.isFirst ? FIRST_DELAY : laterDelay()));
+    }
+  }
+
+  ended(connection: Connection, cause: Error | undefined): void {
+    if (connection === this.connection) {
+      this.connection = undefined;
+      this.alarms.set(this, now() + (cause instanceof AuthenticationError ? DELAY_AFTER_REFUSAL : laterDelay()));
+    }
+    if (!cause && this.cluster.connections.size === 0) {
+      // The client is idle or closed, and must keep no timer.
+      this.isFirst = true;
+      this.alarms.cancel(this);
+    }
+  }
+
+  ring(time: number): void {
+    const { cluster } = this;
+    const { current } = this.search;
+    if (!current) {
+      return;
+    }
+    // A lookup or a connect keeps the process alive, so an idle client starts neither.
+    if (this.alarms.keepsAlive) {
+      // Members come and go without breaking the connection to the leader, so no search would look for them.
+      cluster.lookUp(time, LOOKUP_EVERY);
+      const others = cluster.othersThan(current.endpoint).sort((a, b) => a.failedAt - b.failedAt);
+      const [existing] = others.flatMap((other) => cluster.usableTo(other) ?? cluster.dialsTo(other));
+      this.connection = existing ?? (others[0] && cluster.dial(others[0]));
+    }
+    if (this.connection) {
+      this.isFirst = false;
+    } else {
+      this.alarms.set(this, time + MIN_DELAY);
+    }
+  }
+}
+
+function laterDelay(): number {
+  return MIN_DELAY + Math.random() * (MAX_DELAY - MIN_DELAY);
+}

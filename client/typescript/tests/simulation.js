@@ -1,0 +1,199 @@
+// Runs the client on a clock that the test moves, against scripted members. It replaces the clock, the transport and name lookups.
+const dns = require("node:dns/promises");
+const { setImmediate: nextTurn } = require("node:timers/promises");
+const { Client } = require("ticketlock");
+const clock = require("../dist/clock.js");
+const transport = require("../dist/transport.js");
+const { PROBE_TOKEN } = require("../dist/wire.js");
+
+const KEEP_ALIVE_EVERY = 10_000;
+
+/** Replaces an export until the test ends. A mock of node:test would record millions of calls. */
+function replace(t, module, name, value) {
+  const original = module[name];
+  module[name] = value;
+  t.after(() => (module[name] = original));
+}
+
+function frame(opcode, ...numbers) {
+  return `${opcode}${numbers.map((number) => Buffer.from(number.toString(16).padStart(16, "0"), "hex").toString("latin1")).join("")}k\n`;
+}
+
+/** The server's end of one connection, in place of the client's Transport. */
+class Link {
+  isConnecting = true;
+  /** While it is set, nothing passes in either direction. */
+  silent = false;
+  /** The client's requests. A probe has the operation "probe". */
+  requests = [];
+  openedAt;
+  closedAt;
+
+  constructor(world, member, receiver) {
+    Object.assign(this, { world, member, receiver, dialledAt: world.time });
+    this.number = world.links.push(this) - 1;
+    if (member.state !== "vanished") {
+      world.after(1, () => this.#connect());
+    }
+  }
+
+  #connect() {
+    this.isConnecting = false;
+    if (this.member.state === "down") {
+      this.receiver.end(new Error("connection refused"));
+      return;
+    }
+    this.world.after(this.member.handshakeMs, () => {
+      this.openedAt = this.closedAt === undefined ? this.world.time : undefined;
+      this.say("sha256 nonce.d.q\n");
+      this.#keepAlive();
+    });
+  }
+
+  #keepAlive() {
+    if (this.closedAt === undefined) {
+      this.world.after(KEEP_ALIVE_EVERY, () => {
+        this.say("\n");
+        this.#keepAlive();
+      });
+    }
+  }
+
+  say(text) {
+    if (this.closedAt === undefined && !this.silent && this.member.state !== "vanished") {
+      this.receiver.receive(Buffer.from(text, "latin1"), text.length);
+    }
+  }
+
+  cut() {
+    this.receiver.end(new Error("connection reset"));
+  }
+
+  writeFrame({ operation, terms, id, delay }) {
+    const { world, member } = this;
+    const request = { operation: id === PROBE_TOKEN ? "probe" : operation, key: terms.keys[0], id, delay, at: world.time, link: this };
+    this.requests.push(request);
+    world.requests.push(request);
+    const answer = this.#answer(request);
+    if (answer && !this.silent) {
+      world.after(Math.max(member.answerMs, world.stalledUntil - world.time), () => this.say(answer));
+    }
+  }
+
+  #answer({ operation, key, id }) {
+    const { world, member } = this;
+    if (member.state === "refusing") {
+      return "Eauth_failed\n";
+    }
+    if (member !== world.leader) {
+      return world.leader ? `M${world.leader.address}\n` : "Eno_leader\n";
+    }
+    if (operation === "acquire") {
+      return key === "taken" ? undefined : frame("A", ++world.token, id);
+    }
+    return frame(operation === "probe" || world.forgotten.has(key) ? "N" : ({ renew: "K", withdraw: "W" }[operation] ?? "R"), id);
+  }
+
+  writeLine() {}
+
+  close() {
+    this.isConnecting = false;
+    this.closedAt = this.world.time;
+  }
+}
+
+/** Members grant every key except "taken", for which an acquire waits for ever. */
+class World {
+  time = 1_000_000;
+  /** The sum of the wall clock's jumps. */
+  jumped = 0;
+  token = 1000n;
+  links = [];
+  requests = [];
+  logged = [];
+  lookups = [];
+  /** Keys that the leader says are not held. */
+  forgotten = new Set();
+  /** No answer leaves before this time. */
+  stalledUntil = 0;
+  /** The IP addresses of each name. */
+  hosts = {};
+  lookupMs = 1;
+  #timers = [];
+
+  constructor(t, size) {
+    // The state of a member is "up", "down", "vanished" or "refusing".
+    this.members = Array.from({ length: size }, (_, i) => `192.0.2.${i + 1}`)
+      .map((ip) => ({ ip, address: `${ip}:5225`, state: "up", handshakeMs: 1, answerMs: 1 }));
+    this.leader = this.members[0];
+    const world = this;
+    replace(t, clock, "now", () => this.time);
+    replace(t, clock, "jumps", () => this.jumped);
+    replace(t, clock, "setTimeout", (callback, ms) => (this.clientTimer = this.after(ms, callback)));
+    replace(t, clock, "clearTimeout", (timer) => timer && (timer.isOver = true));
+    replace(t, clock, "setImmediate", (callback, argument) => this.after(0, () => callback(argument)));
+    replace(t, transport, "Transport", function (endpoint, _, receiver) {
+      world.beforeDial?.();
+      return new Link(world, world.members.find(({ ip }) => ip === endpoint.ip), receiver);
+    });
+    replace(t, dns, "lookup", async (host) => {
+      this.lookups.push(this.time);
+      await new Promise((resolve) => this.after(this.lookupMs, resolve));
+      return this.hosts[host].map((address) => ({ address }));
+    });
+  }
+
+  client(addresses = this.members.map(({ address }) => address)) {
+    return new Client(addresses, { logger: { warn: (message) => this.logged.push(message) } });
+  }
+
+  after(ms, callback) {
+    const timer = { at: this.time + ms, callback, hasRef: true, ref: () => (timer.hasRef = true), unref: () => (timer.hasRef = false) };
+    this.#timers.splice(this.#timers.findLastIndex(({ at }) => at <= timer.at) + 1, 0, timer);
+    return timer;
+  }
+
+  /** Lets time pass, but only until `stop` returns true. */
+  async pass(ms, stop = () => false) {
+    const end = this.time + ms;
+    for (await nextTurn(); !stop() && this.#timers[0]?.at <= end; await nextTurn()) {
+      this.time = Math.max(this.time, this.#timers[0].at);
+      for (const timer of this.#timers.splice(0, this.#timers.findLastIndex(({ at }) => at <= this.time) + 1)) {
+        if (!timer.isOver) {
+          timer.isOver = true;
+          timer.callback();
+        }
+      }
+    }
+    this.time = stop() ? this.time : end;
+  }
+
+  /** Lets time pass until the promise has settled, and fails if that takes longer than `limit`. */
+  async within(limit, promise) {
+    let settled = false;
+    promise.catch(() => {}).then(() => (settled = true));
+    await this.pass(limit, () => settled);
+    return settled ? promise : Promise.reject(new Error(`the call has taken more than ${limit} ms`));
+  }
+
+  get open() {
+    return this.links.filter(({ closedAt }) => closedAt === undefined);
+  }
+
+  sent(operation) {
+    return this.requests.filter((request) => request.operation === operation);
+  }
+
+  /** Breaks a member's connections, and puts it into a state. */
+  cut(member, state = "up") {
+    member.state = state;
+    this.open.filter((link) => link.member === member).forEach((link) => link.cut());
+  }
+
+  elect(leader, address = leader.address) {
+    this.leader = leader;
+    this.open.filter(({ openedAt }) => openedAt).forEach((link) => link.say(`L${address}\n`));
+  }
+}
+
+module.exports = { World };

@@ -2,7 +2,7 @@ package main
 
 import (
 	"bytes"
-	"crypto/tls"
+	"crypto/rsa"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
-	"ticketing/internal/credentials/certtest"
 )
 
 // comparison is one run of this program.
@@ -27,15 +26,12 @@ type comparison struct {
 	machine   machine
 	unpinned  bool      // the user wants no part pinned
 	placement placement // of the part that runs
-	tls       struct {
-		cert, key, ca string // files in scratch
-		client        *tls.Config
-	}
+	tls       certificates
 }
 
 func newComparison(bin, scratch string, size size, logf func(string, ...any)) *comparison {
 	c := &comparison{bin: bin, scratch: scratch, size: size, logf: logf}
-	c.bench = c.ticketbench
+	c.bench, c.tls.rsaKeys = c.ticketbench, map[keyKind]*rsa.PrivateKey{}
 	return c
 }
 
@@ -60,14 +56,10 @@ func (c *comparison) run(parts []part, keep func(results) error) (err error) {
 
 // emptyScratch leaves only a new certificate there.
 func (c *comparison) emptyScratch() error {
-	dir, err := filepath.Abs(c.scratch) // Redis changes its directory
-	if err := errors.Join(err, os.RemoveAll(c.scratch), os.MkdirAll(c.scratch, 0o755)); err != nil {
+	if err := errors.Join(os.RemoveAll(c.scratch), os.MkdirAll(c.scratch, 0o755)); err != nil {
 		return err
 	}
-	authority := certtest.NewAuthority()
-	c.tls.client = &tls.Config{RootCAs: authority.Pool()}
-	c.tls.cert, c.tls.key, c.tls.ca, err = authority.Files(dir, certtest.Options{})
-	return err
+	return c.newCertificate(ecdsaP256)
 }
 
 func (c *comparison) runPart(p part) (_ results, err error) {

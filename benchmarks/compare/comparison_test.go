@@ -30,7 +30,7 @@ func TestARecordTakesTheMedians(t *testing.T) {
 
 func TestPartsAreChosenByName(t *testing.T) {
 	var c comparison
-	if got, err := c.choose(nil); err != nil || len(got) != len(c.parts())+len(applications) {
+	if got, err := c.choose(nil); err != nil || len(got) != len(c.parts())+len(applications)+len(fleetRows)+len(c.fleetCostParts()) {
 		t.Errorf("got %v, error %v", got, err)
 	}
 	if got, err := c.choose([]string{"idle", "hot"}); err != nil || len(got) != 2 || got[0].name != "hot" || got[1].name != "idle" {
@@ -236,7 +236,8 @@ func TestTheGuardKeepsEachCliffsBound(t *testing.T) {
 
 // tryPart runs a part with real servers, too briefly for meaningful figures.
 func tryPart(t *testing.T, bin, name string, length time.Duration) (records results, err error) {
-	brief := size{rounds: 1, length: length, warm: 10 * time.Millisecond, many: 2000, idle: 50, kills: 1, paired: 1, pairedLength: length, calm: time.Second}
+	brief := size{rounds: 1, length: length, warm: 10 * time.Millisecond, many: 2000, idle: 50, kills: 1, paired: 1, pairedLength: length, calm: time.Second,
+		fleet: shortSize.fleet, connectFor: time.Second}
 	c := newComparison(bin, filepath.Join(t.TempDir(), "scratch"), brief, t.Logf)
 	parts, err := c.choose([]string{name})
 	if err != nil {

@@ -1,13 +1,19 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
+	"strconv"
+	"strings"
+	"sync"
 	"time"
 
 	"ticketing/benchmarks/fleet"
@@ -15,126 +21,330 @@ import (
 	"ticketing/test/cluster"
 )
 
-// fleetAtRest names the record of a fleet's costs.
-const fleetAtRest = "at rest"
+const (
+	// fleetStepMax bounds each step of a fleet's run. Any lock is renewed or lost long before that.
+	fleetStepMax = 3 * time.Minute
+	// fleetPoll is the resolution of the times that are reported.
+	fleetPoll = 50 * time.Millisecond
+	// fleetCalm is how long no client must have connected before the next disturbance. It is more than
+	// the second after which the first clients of a fleet replace their spare connections.
+	fleetCalm = 1500 * time.Millisecond
+	// fleetProcessesMax bounds the processes of a fleet, of which there is one for each processor.
+	fleetProcessesMax = 8
+	// fleetProcessClients keeps a process, with three connections for a client, below 20,000 descriptors.
+	fleetProcessClients = 6000
+)
 
-// fleetStepMax bounds one disturbance. It allows for lost locks, which come back after a lease.
-const fleetStepMax = 3 * time.Minute
-
-// secureNodes is a cluster as docs/SETUP.md has it for clients: over TLS, and with a secret.
-func (c *comparison) secureNodes(target string) *server {
-	return &server{target: target, command: "three nodes of ticketd serve --cluster=NAME --data-dir=DIR, with TLS and a secret for clients",
-		create: func() (nodes, error) {
-			if err := os.WriteFile(c.secretFile(), []byte(rand.Text()), 0o600); err != nil {
-				return nil, err
-			}
-			return cluster.New(cluster.Options{Program: c.ticketdProgram(target), Dir: filepath.Join(c.scratch, target), Nodes: 3, TLS: true,
-				Args: []string{"--tls-cert", c.tls.cert, "--tls-key", c.tls.key, "--auth-token-file", c.secretFile()}})
-		}}
+// fleetRow is a kind of fleet: separate clients that each hold one lock through the restarts of three nodes.
+type fleetRow struct {
+	name, title string // of its part, and for the table
+	language    string // a key of fleetPrograms
+	clients     int    // 0: as many as connect in turn within size.connectFor
+	key         keyKind
+	target      string // of the servers; empty: ticketd
+	haproxy     bool
+	leaderOnly  bool // the only disturbance is the planned restart of the leader
 }
 
-func (c *comparison) secretFile() string { return filepath.Join(c.scratch, "client-secret") }
+var fleetRows = []fleetRow{
+	{name: "fleet-go", title: "Go", language: "go", clients: 3000},
+	{name: "fleet-haproxy", title: "Go, through HAProxy", language: "go", haproxy: true},
+	{name: "fleet-python", title: "Python, RSA-4096", language: "python", key: rsa4096},
+	{name: "fleet-typescript", title: "TypeScript, RSA-4096", language: "typescript", key: rsa4096},
+	{name: "fleet-java", title: "Java, RSA-4096", language: "java", key: rsa4096},
+	{name: "fleet-old-client", title: "Go of 1.2.0, RSA-4096", language: "go-1.2.0", key: rsa4096, leaderOnly: true},
+	{name: "fleet-old-server", title: "The same, with the servers of 1.2.0", language: "go-1.2.0", key: rsa4096, leaderOnly: true, target: oldRelease},
+}
 
-// fleet has many clients hold a lock each through a rolling restart, which ends with the leader, and then
-// through the death of the next leader.
-func (c *comparison) fleet(p part) (records results, err error) {
-	s := p.servers[0]
-	members := s.nodes.(*cluster.Cluster)
-	ctx, cancel := context.WithTimeout(context.Background(), fleetStepMax)
-	defer cancel()
-	if err := members.AwaitSettled(ctx); err != nil {
-		return nil, err
+var largeFleetRows = []fleetRow{
+	{name: "fleet-go-10000", title: "Go", language: "go", clients: 10_000},
+	{name: "fleet-haproxy-5000", title: "Go, through HAProxy", language: "go", clients: 5000, haproxy: true},
+}
+
+// fleetPrograms are described in benchmarks/clients/README.md, and prepared by benchmarks/run.
+var fleetPrograms = map[string]string{
+	"go":         "bin/fleet",
+	"go-1.2.0":   "bin/fleet-1.2.0",
+	"python":     "python3 -B benchmarks/clients/python/fleet.py",
+	"typescript": "node benchmarks/clients/typescript/fleet.js",
+	"java":       "java Fleet",
+}
+
+// fleetRuns is how often each row is run.
+func fleetRuns() (int, error) {
+	runs, err := strconv.Atoi(cmp.Or(os.Getenv("FLEET_RUNS"), "1"))
+	if err != nil || runs < 1 {
+		return 0, fmt.Errorf("FLEET_RUNS=%s: it must be a number of at least 1", os.Getenv("FLEET_RUNS"))
 	}
-	empty, err := usageOf(s)
-	if err != nil {
-		return nil, err
+	return runs, nil
+}
+
+// fleetParts has a part for each run, so that each begins with new servers. The rows take turns.
+func (c *comparison) fleetParts(rows []fleetRow, runs int) (parts []part) {
+	for _, row := range slices.Repeat(rows, runs) {
+		parts = append(parts, c.fleetPart(row, (*fleetRun).disturbances))
 	}
-	clients, err := fleet.Start(ctx, fleet.Config{Addrs: members.AddrsTLS(), Clients: c.size.fleet, Lease: client.DefaultLease,
-		Options: []client.Option{client.WithTLS(c.tls.client), client.WithSecretFile(c.secretFile())}})
-	if err != nil {
-		return nil, err
+	return parts
+}
+
+// fleetRun is the state of one such part.
+type fleetRun struct {
+	*comparison
+	fleetRow
+	server    *server
+	members   *cluster.Cluster
+	https     []string // the nodes' addresses for HAProxy's health checks
+	addrs     []string // that the clients are given
+	processes []*library
+}
+
+// census is what the processes of a fleet answer, added up.
+type census struct {
+	Clients, Lost, Behind float64
+	Dials                 float64 // 0 in the languages that cannot count them
+}
+
+func (c *comparison) fleetPart(row fleetRow, measure func(*fleetRun) (map[string]any, error)) part {
+	f := &fleetRun{comparison: c, fleetRow: row}
+	f.server = &server{target: cmp.Or(row.target, "ticketd"), adminSecret: rand.Text(), create: f.createNodes,
+		library: c.library(row.language, fleetPrograms[row.language], 0),
+		command: "three nodes of ticketd serve --cluster=NAME --data-dir=DIR, with secrets, and TLS with " + row.key.String()}
+	if row.haproxy {
+		f.server.proxy = "haproxy"
 	}
-	defer func() { err = errors.Join(err, clients.Close()) }()
-	costs, err := c.fleetCosts(s, empty, clients.Started.Clients)
-	if err != nil {
-		return nil, err
-	}
-	records = append(records, c.trialRecord(p, s, fleetAtRest, costs))
-	leader, err := members.Leader(ctx)
-	if err != nil {
-		return records, err
-	}
-	followers := slices.DeleteFunc(members.Numbers(), func(n int) bool { return n == leader })
-	for _, step := range []struct {
-		name string
-		node int // 0: whichever leads by then
-		end  func(int) error
-	}{
-		{"restart of a follower", followers[0], members.Stop},
-		{"restart of the other follower", followers[1], members.Stop},
-		{"restart of the leader", 0, members.Stop},
-		{"kill -9 of the leader", 0, members.Kill},
-	} {
-		d, err := disturb(clients, members, step.node, step.end)
+	return part{row.name, threeNodes, func(p part) (results, error) {
+		trial, err := f.run(measure)
 		if err != nil {
-			return records, fmt.Errorf("%s: %w", step.name, err)
+			return nil, err
 		}
-		records = append(records, c.trialRecord(p, s, step.name, map[string]any{
-			"clients": float64(clients.Started.Clients), "lost": float64(d.Lost), "dials": float64(d.Dials), "renewed_ms": 1000 * d.Seconds,
-		}))
+		return results{c.trialRecord(p, f.server, row.title, trial)}, nil
+	}, []*server{f.server}}
+}
+
+func (f *fleetRun) secretFile(of string) string { return filepath.Join(f.scratch, of+"-secret") }
+
+func (f *fleetRun) createNodes() (_ nodes, err error) {
+	err = f.newCertificate(f.key)
+	for of, secret := range map[string]string{"client": rand.Text(), "cluster": rand.Text(), "admin": f.server.adminSecret} {
+		err = errors.Join(err, os.WriteFile(f.secretFile(of), []byte(secret), 0o600))
 	}
-	return records, nil
-}
-
-// usage is what all nodes of a cluster have used.
-type usage struct {
-	cpu                       time.Duration
-	residentBytes, handshakes float64
-}
-
-func usageOf(s *server) (u usage, err error) {
-	u.cpu, err = s.cpuTime()
-	for node := range len(s.Addrs()) {
-		g := gauges{server: s, node: node + 1}
-		u.residentBytes += g.residentBytes()
-		u.handshakes += g.metric(`ticketd_tls_hellos_total{outcome="answered"}`)
-		err = errors.Join(err, g.err)
+	if err != nil {
+		return nil, err
 	}
-	return u, err
+	commands := slices.Repeat([]cluster.Command{{Program: f.ticketdProgram(f.server.target), Args: []string{
+		"--tls-cert", f.tls.cert, "--tls-key", f.tls.key, "--peer-tls-cert", f.tls.cert, "--peer-tls-key", f.tls.key, "--peer-tls-ca", f.tls.ca,
+		"--auth-token-file", f.secretFile("client"), "--cluster-secret-file", f.secretFile("cluster"), "--admin-token-file", f.secretFile("admin"),
+	}}}, 3)
+	if f.haproxy {
+		if f.https, err = freeAddrs(len(commands)); err != nil {
+			return nil, err
+		}
+		for i, addr := range f.https {
+			commands[i].Args = slices.Concat(commands[i].Args, []string{"--trusted-proxies", "127.0.0.1", "--listen-https", addr})
+		}
+	}
+	f.members, err = cluster.New(cluster.Options{Commands: commands, Nodes: len(commands), Dir: filepath.Join(f.scratch, "nodes"), TLS: true,
+		AdminSecret: f.server.adminSecret})
+	return f.members, err
 }
 
-// fleetCosts measures a fleet that has just connected, for as long as each client takes to renew once.
-// A handshake's cost includes its share of the first acquires.
-func (c *comparison) fleetCosts(s *server, empty usage, clients int) (map[string]any, error) {
-	connected, err1 := usageOf(s)
-	time.Sleep(client.DefaultLease / 3)
-	renewed, err2 := usageOf(s)
-	return map[string]any{
-		"clients":      float64(clients),
-		"handshake_us": float64((connected.cpu - empty.cpu).Microseconds()) / (connected.handshakes - empty.handshakes),
-		"renewal_us":   float64((renewed.cpu - connected.cpu).Microseconds()) / float64(clients),
-		"bytes_each":   (renewed.residentBytes - empty.residentBytes) / float64(clients),
-	}, errors.Join(err1, err2)
+// run gives measure a cluster that serves, and the balancer in front of it. The fleet ends with measure.
+func (f *fleetRun) run(measure func(*fleetRun) (map[string]any, error)) (_ map[string]any, err error) {
+	if err := f.awaitSettled(); err != nil {
+		return nil, err
+	}
+	leader, err := f.leader()
+	if err != nil {
+		return nil, err
+	}
+	// With the leader first, each run has the same two connections for each client to begin with.
+	f.addrs = slices.Concat(f.members.AddrsTLS()[leader-1:], f.members.AddrsTLS()[:leader-1])
+	if f.haproxy {
+		balancer, addr, startErr := f.startHAProxy(f.members.AddrsTLS(), f.https)
+		if startErr != nil {
+			return nil, startErr
+		}
+		defer func() { err = errors.Join(err, balancer.Kill()) }()
+		f.addrs = []string{addr}
+	}
+	defer func() {
+		for _, process := range f.processes {
+			process.stop()
+		}
+	}()
+	return measure(f)
 }
 
-// disturb ends a node, starts it again, and returns what that has cost the clients.
-func disturb(clients *fleet.Fleet, members *cluster.Cluster, node int, end func(int) error) (d fleet.Disturbance, err error) {
+// connect starts the fleet, and returns its size once it is calm. Each process connects one client at a time.
+func (f *fleetRun) connect() (clients float64, err error) {
+	most, within := min(f.clients, f.size.fleet), fleetStepMax/2
+	count := max(min(runtime.NumCPU(), fleetProcessesMax), (most+fleetProcessClients-1)/fleetProcessClients)
+	if most == 0 {
+		most, within = min(count*fleetProcessClients, f.size.fleet), f.size.connectFor
+	}
+	// In a session of its own, a process gets one share of the processors however many threads it has.
+	command := slices.Concat([]string{"setsid", "env", "TICKET_ADDR=" + strings.Join(f.addrs, ","), "TICKET_TLS=true",
+		"TICKET_TLS_CA=" + f.tls.ca, "TICKET_AUTH_TOKEN_FILE=" + f.secretFile("client")}, f.server.library.command)
+	for range count {
+		process := &library{command: command}
+		if err := process.start(); err != nil {
+			return 0, err
+		}
+		f.processes = append(f.processes, process)
+	}
+	got, err := f.ask(func(i int) string { return fmt.Sprint((most+i)/count, within.Seconds()) })
+	if err == nil && f.clients > 0 && int(got.Clients) < most {
+		err = fmt.Errorf("only %v of %d clients connected in %v", got.Clients, most, within)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return got.Clients, f.awaitCalm()
+}
+
+// ask gives all processes their lines at the same time.
+func (f *fleetRun) ask(line func(process int) string) (sum census, err error) {
+	answers, failures := make([]census, len(f.processes)), make([]error, len(f.processes))
+	var asking sync.WaitGroup
+	for i, process := range f.processes {
+		asking.Go(func() { failures[i] = process.ask(line(i), fleetStepMax, &answers[i]) })
+	}
+	asking.Wait()
+	for _, a := range answers {
+		sum = census{sum.Clients + a.Clients, sum.Lost + a.Lost, sum.Behind + a.Behind, sum.Dials + a.Dials}
+	}
+	if err := errors.Join(failures...); err != nil {
+		return sum, fmt.Errorf("%s gave no figures: %w", fleetPrograms[f.language], err)
+	}
+	return sum, nil
+}
+
+// census counts a lock as behind unless it has been renewed since t.
+func (f *fleetRun) census(t time.Time) (census, error) {
+	return f.ask(func(int) string {
+		return fmt.Sprintf("%.3f", fleet.LeftIfRenewedSince(client.DefaultLease, t).Seconds())
+	})
+}
+
+// sum adds up a metric of all nodes.
+func (f *fleetRun) sum(metric string) (total float64, err error) {
+	for _, node := range f.members.Numbers() {
+		g := gauges{server: f.server, node: node}
+		total, err = total+g.metric(metric), errors.Join(err, g.err)
+	}
+	return total, err
+}
+
+func (f *fleetRun) awaitCalm() error {
+	began, since, last := time.Now(), time.Now(), math.NaN()
+	for ; time.Since(since) < fleetCalm; time.Sleep(fleetCalm / 6) {
+		accepted, err := f.sum("ticketd_connections_total")
+		switch {
+		case err != nil:
+			return err
+		case time.Since(began) > fleetStepMax:
+			return fmt.Errorf("the clients were still connecting after %v", fleetStepMax)
+		case accepted != last:
+			since, last = time.Now(), accepted
+		}
+	}
+	return nil
+}
+
+// disturbance ends a node, which is then started again.
+type disturbance struct {
+	name     string
+	follower int // 0: whichever node leads by then
+	end      func(node int) error
+}
+
+// disturbances are a rolling restart that ends with the leader, and then the death of the next leader. The run
+// ends early once a lock is lost.
+func (f *fleetRun) disturbances() (map[string]any, error) {
+	clients, err := f.connect()
+	if err != nil {
+		return nil, err
+	}
+	leader, err := f.leader()
+	if err != nil {
+		return nil, err
+	}
+	steps := []disturbance{{"restart", 0, f.members.Stop}}
+	if !f.leaderOnly {
+		followers := slices.DeleteFunc(f.members.Numbers(), func(n int) bool { return n == leader })
+		steps = []disturbance{{"follower_1", followers[0], f.members.Stop}, {"follower_2", followers[1], f.members.Stop}, steps[0], {"kill", 0, f.members.Kill}}
+	}
+	trial := map[string]any{"clients": clients}
+	before, err := f.census(time.Now())
+	for _, step := range steps {
+		if err != nil || before.Lost > 0 {
+			break
+		}
+		if trial[step.name], before, err = f.disturb(step, before); err != nil {
+			err = fmt.Errorf("%s: %w", step.name, err)
+		}
+	}
+	trial["lost"] = before.Lost
+	return trial, err
+}
+
+func (f *fleetRun) leader() (int, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), fleetStepMax)
 	defer cancel()
-	if node == 0 {
-		if node, err = members.Leader(ctx); err != nil {
-			return d, err
+	return f.members.Leader(ctx)
+}
+
+// disturb returns what a step has cost, and the census after it.
+func (f *fleetRun) disturb(step disturbance, before census) (cost map[string]any, after census, err error) {
+	leader, err := f.leader()
+	if err != nil {
+		return nil, after, err
+	}
+	node := cmp.Or(step.follower, leader)
+	witness := gauges{server: f.server, node: node%f.members.Size() + 1}
+	changes := witness.metric("ticketd_leader_changes_total")
+
+	cost, began := map[string]any{}, time.Now()
+	restarted := make(chan error, 1)
+	go func() { restarted <- f.restart(node, step.end) }()
+	// The restart of a follower calls for no renewal. A lock that it has cost is counted after a later step.
+	if step.follower == 0 {
+		if after, err = f.awaitRenewals(began); after.Lost == 0 {
+			cost["renewed_ms"] = float64(time.Since(began).Milliseconds())
 		}
 	}
-	restarted := make(chan error, 1)
-	clients.Begin() // a follower may have no client, which would then not notice it
-	go func() {
-		err := end(node)
-		if err == nil {
-			err = members.Start(node)
+	// A storm that has cost locks may never end.
+	if err = errors.Join(err, <-restarted); err == nil && after.Lost == 0 {
+		err = errors.Join(f.awaitSettled(), f.awaitCalm())
+		cost["leader_changes"] = witness.metric("ticketd_leader_changes_total") - changes
+	}
+	if err = errors.Join(err, witness.err); err != nil {
+		return nil, after, err
+	}
+	if after, err = f.census(began); after.Dials > 0 {
+		cost["dials"] = after.Dials - before.Dials
+	}
+	return cost, after, err
+}
+
+// awaitRenewals returns once each lock is lost or has been renewed since t, which takes at most a lease.
+func (f *fleetRun) awaitRenewals(t time.Time) (census, error) {
+	for ; ; time.Sleep(fleetPoll) {
+		if got, err := f.census(t); err != nil || got.Behind == 0 {
+			return got, err
 		}
-		restarted <- err
-	}()
-	d, _ = clients.Next(ctx)
-	return d, errors.Join(<-restarted, members.AwaitSettled(ctx))
+	}
+}
+
+func (f *fleetRun) restart(node int, end func(int) error) error {
+	if err := end(node); err != nil {
+		return err
+	}
+	return f.members.Start(node)
+}
+
+func (f *fleetRun) awaitSettled() error {
+	ctx, cancel := context.WithTimeout(context.Background(), fleetStepMax)
+	defer cancel()
+	return f.members.AwaitSettled(ctx)
 }

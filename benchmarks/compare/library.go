@@ -54,15 +54,11 @@ func (l *library) run(addrs []string, callers int, length time.Duration, warmUp 
 	line := fmt.Sprint(callers, length.Seconds())
 	command = fmt.Sprintf("echo %s | %s ADDR", line, strings.Join(l.command, " "))
 	if l.process == nil {
-		if err := l.start(addrs); err != nil {
+		if err := l.start(strings.Join(addrs, ",")); err != nil {
 			return result, command, fmt.Errorf("%s: %w", command, err)
 		}
 	}
-	process := l.process.Process
-	defer time.AfterFunc(length+libraryPatience, func() { _ = process.Kill() }).Stop()
-	if _, err = fmt.Fprintln(l.input, line); err == nil {
-		err = l.output.Decode(&result)
-	}
+	err = l.ask(line, length+libraryPatience, &result)
 	if err == nil && result.Seconds <= 0 {
 		err = errors.New("it did not say how long it ran")
 	}
@@ -74,8 +70,18 @@ func (l *library) run(addrs []string, callers int, length time.Duration, warmUp 
 	return result, command, nil
 }
 
-func (l *library) start(addrs []string) error {
-	cmd := exec.Command(l.command[0], slices.Concat(l.command[1:], []string{strings.Join(addrs, ",")})...)
+// ask gives the program a line, and kills it unless it answers in time.
+func (l *library) ask(line string, patience time.Duration, answer any) error {
+	process := l.process.Process
+	defer time.AfterFunc(patience, func() { _ = process.Kill() }).Stop()
+	if _, err := fmt.Fprintln(l.input, line); err != nil {
+		return err
+	}
+	return l.output.Decode(answer)
+}
+
+func (l *library) start(args ...string) error {
+	cmd := exec.Command(l.command[0], slices.Concat(l.command[1:], args)...)
 	cmd.Stderr = os.Stderr
 	input, inputErr := cmd.StdinPipe()
 	output, outputErr := cmd.StdoutPipe()

@@ -70,6 +70,9 @@ func needs(parts []part) (names []string) {
 			if s.library != nil {
 				names = append(names, s.library.language)
 			}
+			if s.proxy != "" {
+				names = append(names, s.proxy)
+			}
 		}
 	}
 	slices.Sort(names)
@@ -93,10 +96,14 @@ func (c *comparison) runAndDraw(parts []part, home, readme string) error {
 	return err
 }
 
-// choose returns the named parts and groups, or "peers" and "applications" if there is no name.
+// choose returns the named parts and groups, or the groups that the pages need most if there is no name.
 func (c *comparison) choose(names []string) (chosen []part, err error) {
 	if len(names) == 0 {
-		names = []string{"peers", "applications"}
+		names = []string{"peers", "applications", "fleet", "fleet-costs"}
+	}
+	runs, err := fleetRuns()
+	if err != nil {
+		return nil, err
 	}
 	names = slices.Clone(names)
 	for i, name := range names {
@@ -108,7 +115,10 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 	for _, group := range []struct {
 		name  string
 		parts []part
-	}{{"peers", c.parts()}, {"applications", c.applicationParts()}, {"baseline", c.baselineParts()}, {"cliffs", c.cliffParts()}, {"catchup", c.catchUpParts()}} {
+	}{
+		{"peers", c.parts()}, {"applications", c.applicationParts()}, {"baseline", c.baselineParts()}, {"cliffs", c.cliffParts()}, {"catchup", c.catchUpParts()},
+		{"fleet", c.fleetParts(fleetRows, runs)}, {"fleet-large", c.fleetParts(largeFleetRows, runs)}, {"fleet-costs", c.fleetCostParts()},
+	} {
 		known = append(known, group.name)
 		for _, p := range group.parts {
 			if !slices.Contains(known, p.name) {

@@ -18,7 +18,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 	need.Program(t, "redis-server")
 	bin := t.TempDir()
 	_, err1 := output("go", "build", "-o", bin, "../../cmd/ticketd", "../../cmd/ticketbench", "../echoserver",
-		"../httpserver", "../clients/go/httpload", "../clients/go/ours")
+		"../httpserver", "../clients/go/httpload", "../clients/go/ours", "../clients/go/fleet")
 	_, err2 := output("go", "build", "-C", "../etcdserver", "-o", filepath.Join(bin, "etcdserver"), ".")
 	if err := errors.Join(err1, err2); err != nil {
 		t.Fatal(err)
@@ -27,8 +27,8 @@ func TestThePartsWithRealServers(t *testing.T) {
 	t.Setenv("BASELINE", filepath.Join(bin, "ticketd"))
 	for name, want := range map[string]int{
 		"memory": 23, "disk": 26, "three": 12, "tls": 6, "latency": 3, "hot": 7, "timeouts": 4, "held": 11, "idle": 3,
-		"failover": 2, "fleet": 5, "expiry": 1, "catchup": 2, "sizing": 7, "cpu-tls": 2, "paired-memory": 3,
-		"go-wire": 2, "http": 2, "paired-three": 1, "paired-http": 1,
+		"failover": 2, "expiry": 1, "catchup": 2, "sizing": 7, "cpu-tls": 2, "paired-memory": 3,
+		"go-wire": 2, "http": 2, "paired-three": 1, "paired-http": 1, "fleet-go": 1, "handshakes": 3, "holders": 2,
 	} {
 		t.Run(name, func(t *testing.T) {
 			var records results
@@ -59,8 +59,8 @@ func checkRecord(t *testing.T, r record) {
 	case "failover", "expiry", withStore, withEmptyStore:
 		complete = strings.Contains(figures(r.Trial), "p50_ms")
 	}
-	if r.Part == "fleet" {
-		complete = r.Trial["clients"] == float64(shortSize.fleet) && (r.Trial["renewed_ms"] != nil) != (r.Load == fleetAtRest)
+	if name, ok := map[string]string{"fleet-go": "kill.renewed_ms", "handshakes": "resumed_us", "holders": "leader_us"}[r.Part]; ok {
+		_, complete = r.figure(name)
 	}
 	if r.Part == "sizing" || r.Part == "cpu-tls" || strings.HasPrefix(r.Part, "paired-") {
 		complete = r.Trial["resident_bytes_each"] != nil || r.Trial["ratio"] != nil

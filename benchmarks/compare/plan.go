@@ -17,7 +17,9 @@ type size struct {
 	many   int           // keys held, against fewKeys
 	idle   int           // connections that do nothing
 	kills  int           // of leaders
-	fleet  int           // clients that each hold a lock
+
+	fleet      int           // the most clients of a fleet
+	connectFor time.Duration // sets the size of a fleet that has no fixed one
 
 	paired       int // runs of ticketd, and as many of the baseline
 	pairedLength time.Duration
@@ -30,14 +32,14 @@ type size struct {
 
 var (
 	fullSize = size{
-		rounds: 5, length: 800 * time.Millisecond, warm: 400 * time.Millisecond, many: 1_000_000, idle: 10_000, kills: 10, fleet: 3000,
+		rounds: 5, length: 800 * time.Millisecond, warm: 400 * time.Millisecond, many: 1_000_000, idle: 10_000, kills: 10,
 		paired: 20, pairedLength: 500 * time.Millisecond, steady: 65 * time.Second, calm: 5 * time.Second,
-		renewed: 10_000, lease: 30 * time.Second,
+		renewed: 10_000, lease: 30 * time.Second, fleet: 100_000, connectFor: 5 * time.Second,
 	}
 	shortSize = size{
-		rounds: 1, length: 200 * time.Millisecond, warm: 50 * time.Millisecond, many: 20_000, idle: 500, kills: 2, fleet: 50,
+		rounds: 1, length: 200 * time.Millisecond, warm: 50 * time.Millisecond, many: 20_000, idle: 500, kills: 2,
 		paired: 2, pairedLength: 50 * time.Millisecond, steady: 2 * time.Second, calm: time.Second,
-		renewed: 500, lease: 2 * time.Second,
+		renewed: 500, lease: 2 * time.Second, fleet: 50, connectFor: time.Second,
 	}
 )
 
@@ -158,7 +160,6 @@ func (c *comparison) parts() []part {
 		{"held", inMemory, c.withHeldKeys, each(held, parallel, pipelined)},
 		{"idle", inMemory, c.idle, c.besideRedis(c.inMemory("ticketd"))},
 		{"failover", threeNodes, c.failover(c.size.kills), []*server{c.threeNodes("ticketd"), c.etcd(3)}},
-		{"fleet", threeNodes, c.fleet, []*server{c.secureNodes("ticketd")}},
 		{"expiry", threeNodes, c.expiry, []*server{c.threeNodes("ticketd")}},
 	}, c.sizingParts())
 }

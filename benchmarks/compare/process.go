@@ -1,8 +1,8 @@
 package main
 
 import (
+	"context"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/http"
 	"path/filepath"
@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"ticketing/internal/api"
 )
 
 // gauges reads figures of one running node, and keeps the first error.
@@ -38,28 +40,33 @@ func (g *gauges) metric(name string) float64 {
 	if g.err != nil {
 		return 0
 	}
-	var response *http.Response
-	if response, g.err = (&http.Client{Timeout: time.Minute}).Get("http://" + g.server.HTTP(g.node) + "/metrics"); g.err != nil {
-		return 0
-	}
-	defer response.Body.Close()
+	admin := api.HTTPClient{Do: (&http.Client{Timeout: time.Minute}).Do, Secret: g.server.adminSecret}
 	var page []byte
-	page, g.err = io.ReadAll(response.Body)
+	page, g.err = admin.Ask(context.Background(), http.MethodGet, "http://"+g.server.HTTP(g.node)+"/metrics")
 	_, value, _ := strings.Cut(string(page), "\n"+name+" ")
 	return g.number(name, value)
 }
 
-// cpuTime is the processor time of all nodes. /proc would count it in syncs of 10 ms.
+// cpuTime is the processor time of all nodes.
 func (s *server) cpuTime() (total time.Duration, err error) {
 	for i := range s.Addrs() {
-		var t unix.Timespec
-		clock := int32(^s.PID(i+1)<<3 | 2) // as clock_getcpuclockid(3) makes it
-		if err := unix.ClockGettime(clock, &t); err != nil {
-			return 0, fmt.Errorf("read the processor time of %s: %w", s.target, err)
+		t, err := s.cpuTimeOf(i + 1)
+		if err != nil {
+			return 0, err
 		}
-		total += time.Duration(t.Nano())
+		total += t
 	}
 	return total, nil
+}
+
+// cpuTimeOf does not ask /proc, which would count in ticks of 10 ms.
+func (s *server) cpuTimeOf(node int) (time.Duration, error) {
+	var t unix.Timespec
+	clock := int32(^s.PID(node)<<3 | 2) // as clock_getcpuclockid(3) makes it
+	if err := unix.ClockGettime(clock, &t); err != nil {
+		return 0, fmt.Errorf("read the processor time of %s: %w", s.target, err)
+	}
+	return time.Duration(t.Nano()), nil
 }
 
 // diskUsage is the space allocated below dir. Files of a running store may vanish meanwhile.

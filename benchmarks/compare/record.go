@@ -100,7 +100,7 @@ var (
 	serverOrder = []string{"ticketd", "redis", "etcd", "echo", "disk"}
 	serverNames = map[string]string{
 		"ticketd": "ticketd", "baseline": "baseline", "redis": "Redis", "etcd": "etcd", "echo": "bare gnet echo", "disk": "disk alone",
-		"wire": "ticketd under ticketbench", "http": "bare net/http handler",
+		"wire": "ticketd under ticketbench", "http": "bare net/http handler", oldRelease: "ticketd 1.2.0",
 	}
 )
 

@@ -27,10 +27,11 @@ type report struct {
 	Throughput   []section
 	Summary      []section // the rows of the README's table; a pairing is nil if it was not measured
 	Applications []applicationRow
+	Fleets       []fleetLine
 	Errors       uint64
 
-	Timeouts, Paced, Open, Memory, Failover, Fleet, Loops, Sizing results
-	Expiry, MillionKeys, CatchUp, Sequencer                       []reading
+	Timeouts, Paced, Open, Memory, Failover, Loops, Sizing, Handshakes, Holders results
+	Expiry, MillionKeys, CatchUp, Sequencer                                     []reading
 }
 
 type section struct {
@@ -39,7 +40,8 @@ type section struct {
 }
 
 func newReport(all results) *report {
-	r := &report{all: all, Fleet: all.ofPart("fleet"), Loops: all.ofPart("loops"), Sizing: all.ofPart("sizing")}
+	r := &report{all: all, Loops: all.ofPart("loops"), Sizing: all.ofPart("sizing")}
+	r.Fleets, r.Handshakes, r.Holders = all.fleetLines(), all.ofPart("handshakes"), all.ofPart("holders")
 	for _, p := range []struct{ name, title string }{{"memory", inMemory}, {"tls", overTLS}, {"disk", onDisk}, {"three", threeNodes}, {"hot", "one hot key, in memory"}} {
 		r.addThroughput(p.title, p.name, 0)
 		r.Open = append(r.Open, all.ofEachServer(p.name, 0, half.name, most.name)...)

@@ -94,14 +94,18 @@ func (all results) latest(keys ...key) results {
 	return nil
 }
 
-// figure returns the latest value of a named figure of ticketd. A nested one is named
-// like "late.p50_ms".
+// figure returns the latest value of a named figure of ticketd.
 func (all results) figure(part, load, name string) (value float64, found bool) {
 	records := all.latest(key{part, load, "ticketd", 0})
 	if records == nil {
 		return 0, false
 	}
-	fields := records[0].Trial
+	return records[0].figure(name)
+}
+
+// figure returns a named figure. A nested one is named like "late.p50_ms".
+func (r record) figure(name string) (value float64, found bool) {
+	fields := r.Trial
 	if outer, inner, nested := strings.Cut(name, "."); nested {
 		fields, _ = fields[outer].(map[string]any)
 		name = inner

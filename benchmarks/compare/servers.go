@@ -16,6 +16,9 @@ import (
 	"ticketing/test/cluster"
 )
 
+// oldRelease is the target of the last release whose servers did not queue TLS handshakes.
+const oldRelease = "ticketd-1.2.0"
+
 // server is a server, cluster or disk that takes part in a comparison.
 type server struct {
 	target  string // "baseline" is the other ticketd, and "wire" is ours under ticketbench beside a client
@@ -28,6 +31,9 @@ type server struct {
 	loads   []load
 	create  func() (nodes, error)
 	nodes   // set while it runs
+
+	proxy       string // the program that its part puts in front of it, if any
+	adminSecret string
 }
 
 // nodes are a server's processes, numbered from 1: a *cluster.Cluster or *processes.
@@ -79,8 +85,11 @@ func (c *comparison) program(name string) string { return filepath.Join(c.bin, n
 
 // ticketdProgram is empty for a baseline that nobody named.
 func (c *comparison) ticketdProgram(target string) string {
-	if target == "baseline" {
+	switch target {
+	case "baseline":
 		return os.Getenv("BASELINE")
+	case oldRelease:
+		return c.program(oldRelease)
 	}
 	return c.program("ticketd")
 }
@@ -186,16 +195,20 @@ type processes struct {
 
 func newProcesses(count int, command func(p *processes, i int) *exec.Cmd) func() (nodes, error) {
 	return func() (nodes, error) {
-		ports, err := cluster.FreePorts(2 * count)
+		addrs, err := freeAddrs(2 * count)
 		if err != nil {
 			return nil, err
 		}
-		var addrs []string
-		for _, port := range ports {
-			addrs = append(addrs, fmt.Sprint("127.0.0.1:", port))
-		}
 		return &processes{command, addrs[:count], addrs[count:], map[int]*cluster.Process{}}, nil
 	}
+}
+
+func freeAddrs(count int) (addrs []string, err error) {
+	ports, err := cluster.FreePorts(count)
+	for _, port := range ports {
+		addrs = append(addrs, fmt.Sprint("127.0.0.1:", port))
+	}
+	return addrs, err
 }
 
 // readyLine matches those of etcdserver, echoserver and httpserver, ticketd, and Redis.

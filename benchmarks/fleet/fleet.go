@@ -1,5 +1,6 @@
 // Package fleet runs many separate clients that each hold one renewed lock, and reports what a restart or
-// a failure of the servers costs them. It is behind "ticketbench fleet" and the benchmark's part "fleet".
+// a failure of the servers costs them. It is behind "ticketbench fleet" and the benchmark's fleets of Go
+// clients. The benchmark also builds it against release 1.2.0, so it may use only what that has.
 package fleet
 
 import (
@@ -21,10 +22,12 @@ import (
 )
 
 const (
-	// A disturbance is over once no client has dialled for calmTime, which outlasts a dial. The wait for
-	// that ends after calmWaitMax, because clients keep dialling an address where nothing listens.
-	calmTime    = 3 * time.Second
-	calmWaitMax = 15 * time.Second
+	// A disturbance is over once no client has dialled for calmTime, which outlasts a client's wait before it
+	// replaces its spare connection. The wait for that ends after calmWaitMax, because clients keep dialling an
+	// address where nothing listens. A client dials its first spare well within startCalmTime.
+	calmTime      = 6 * time.Second
+	startCalmTime = time.Second
+	calmWaitMax   = 15 * time.Second
 
 	// pollInterval is the resolution of the times that are reported.
 	pollInterval = 20 * time.Millisecond
@@ -39,6 +42,8 @@ type Config struct {
 	Addrs   []string
 	Options []client.Option // of each client, such as its secret
 	Clients int
+	// Connectors is how many clients connect at a time; 0: one for each processor, which is as fast as this machine can.
+	Connectors int
 	// ConnectFor, if it is not 0, makes the fleet smaller than Clients if fewer connect in that time.
 	ConnectFor time.Duration
 	Lease      time.Duration
@@ -63,6 +68,7 @@ type Fleet struct {
 type holder struct {
 	client *client.Client
 	key    string
+	first  *client.Lock
 	lock   atomic.Pointer[client.Lock] // the latest, which may have been lost
 }
 
@@ -74,7 +80,7 @@ func Start(ctx context.Context, cfg Config) (*Fleet, error) {
 	began := time.Now()
 	err := f.connect(ctx, holdCtx)
 	f.Started = Started{Event: "started", Clients: len(f.holders), Seconds: time.Since(began).Seconds()}
-	if err == nil && !f.awaitCalm(ctx) {
+	if err == nil && !f.awaitCalm(ctx, startCalmTime) {
 		err = context.Cause(ctx)
 	}
 	if lost := f.lost.Load(); err == nil && lost > 0 {
@@ -88,7 +94,6 @@ func Start(ctx context.Context, cfg Config) (*Fleet, error) {
 	return f, nil
 }
 
-// connect has one client for each processor connect at a time, which is as fast as this machine can.
 func (f *Fleet) connect(ctx, holdCtx context.Context) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -96,7 +101,7 @@ func (f *Fleet) connect(ctx, holdCtx context.Context) error {
 	var numbers atomic.Int64
 	var connecting sync.WaitGroup
 	prefix, began := "bench:fleet:"+rand.Text()[:8]+":", time.Now()
-	for range runtime.GOMAXPROCS(0) {
+	for range cmp.Or(f.cfg.Connectors, runtime.GOMAXPROCS(0)) {
 		connecting.Go(func() {
 			for n := numbers.Add(1); n <= int64(f.cfg.Clients) && ctx.Err() == nil; n = numbers.Add(1) {
 				h, err := f.newHolder(ctx, fmt.Sprint(prefix, n))
@@ -129,7 +134,7 @@ func (f *Fleet) newHolder(ctx context.Context, key string) (*holder, error) {
 		c.Close()
 		return nil, err
 	}
-	h := &holder{client: c, key: key}
+	h := &holder{client: c, key: key, first: lock}
 	h.lock.Store(lock)
 	return h, nil
 }
@@ -137,11 +142,23 @@ func (f *Fleet) newHolder(ctx context.Context, key string) (*holder, error) {
 func (f *Fleet) dial(ctx context.Context, addr string) (net.Conn, error) {
 	f.lastDial.Store(f.disturb())
 	f.dials.Add(1)
-	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	nc, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	return watchedConn{nc.(*net.TCPConn), f}, nil
 }
 
-// Begin is for a caller that is about to cause a disturbance, which the clients may notice late or never.
-func (f *Fleet) Begin() { f.disturb() }
+// watchedConn begins a disturbance when it ends, since its client may move to its spare without a dial.
+type watchedConn struct {
+	*net.TCPConn
+	fleet *Fleet
+}
+
+func (c watchedConn) Close() error {
+	c.fleet.disturb()
+	return c.TCPConn.Close()
+}
 
 // disturb begins a disturbance unless one is under way, and returns the time.
 func (f *Fleet) disturb() *time.Time {
@@ -174,7 +191,7 @@ func (f *Fleet) hold(ctx context.Context, h *holder) {
 	}
 }
 
-// Next waits for a disturbance, which begins with a dial or a lost lock, and returns when it is over. If
+// Next waits for a disturbance, which begins with a closed connection, a dial or a lost lock, and returns when it is over. If
 // ctx ends first, it returns what there is so far, and happened says whether a disturbance had begun.
 func (f *Fleet) Next(ctx context.Context) (d Disturbance, happened bool) {
 	if !poll(ctx, func() bool { return f.began.Load() != nil }) {
@@ -184,30 +201,43 @@ func (f *Fleet) Next(ctx context.Context) (d Disturbance, happened bool) {
 	d = Disturbance{Event: "disturbance", Began: began, Clients: len(f.holders)}
 	pending := f.holders
 	d.AllRenewed = poll(ctx, func() bool {
-		for len(pending) > 0 && f.isRenewedSince(pending[0], began) {
+		for len(pending) > 0 && pending[0].lock.Load().Remaining() > max(LeftIfRenewedSince(f.cfg.Lease, began), 0) {
 			pending = pending[1:]
 		}
 		return len(pending) == 0
 	})
 	d.Seconds = time.Since(began).Seconds()
-	f.awaitCalm(ctx)
+	f.awaitCalm(ctx, calmTime)
 	f.began.Store(nil)
 	d.Lost, d.Dials = f.lost.Swap(0), f.dials.Swap(0)
 	return d, true
 }
 
-// isRenewedSince reports whether a server has confirmed a request for the lock that was sent after t.
-func (f *Fleet) isRenewedSince(h *holder, t time.Time) bool {
-	fresh := f.cfg.Lease - f.cfg.Lease/1e6*2*client.DriftPPM // what is left of a lease when its request is sent
-	// The client may read its clock for a renewal just before it dials.
-	remaining := h.lock.Load().Remaining()
-	return remaining > 0 && fresh-remaining <= time.Since(t)+pollInterval
+// LeftIfRenewedSince is the least that remains of a lease, in every client, once a server has confirmed a
+// renewal that was sent after t.
+func LeftIfRenewedSince(lease time.Duration, t time.Time) time.Duration {
+	fresh := lease - lease/1e6*2*client.DriftPPM // what is left of a lease when its request is sent
+	// The client may read its clock for a renewal just before it closes a connection or dials.
+	return fresh - time.Since(t) - pollInterval
 }
 
-func (f *Fleet) awaitCalm(ctx context.Context) bool {
+// Census is for a caller that causes the disturbances itself, and never calls Next. It counts the clients
+// that have lost a lock since the start, the others whose locks have less than least left, and the dials.
+func (f *Fleet) Census(least time.Duration) (lost, behind int, dials int64) {
+	for _, h := range f.holders {
+		if left := h.first.Remaining(); left == 0 {
+			lost++
+		} else if left < least {
+			behind++
+		}
+	}
+	return lost, behind, f.dials.Load()
+}
+
+func (f *Fleet) awaitCalm(ctx context.Context, quiet time.Duration) bool {
 	began := time.Now()
 	return poll(ctx, func() bool {
-		return time.Since(*cmp.Or(f.lastDial.Load(), &began)) >= calmTime || time.Since(began) >= calmWaitMax
+		return time.Since(*cmp.Or(f.lastDial.Load(), &began)) >= quiet || time.Since(began) >= calmWaitMax
 	})
 }
 

@@ -40,7 +40,7 @@ func TestAChangeOfLeaderCostsDialsAndNoLock(t *testing.T) {
 	servers := servertest.Cluster(t, 3)
 	f := start(t, servers, Config{Clients: size})
 	servers.StopLeader(t)
-	if d, _ := f.Next(t.Context()); d.Clients != size || d.Lost != 0 || d.Dials < size || !d.AllRenewed {
+	if d, _ := f.Next(t.Context()); d.Clients != size || d.Lost != 0 || d.Dials == 0 || !d.AllRenewed {
 		t.Errorf("%+v", d)
 	}
 }
@@ -56,6 +56,11 @@ func TestALostLockIsCountedOnceAndTakenAgain(t *testing.T) {
 	}
 	if d, _ := f.Next(t.Context()); d.Lost != 1 || !d.AllRenewed || victim.lock.Load().Err() != nil {
 		t.Errorf("%+v", d)
+	}
+	for least, want := range map[time.Duration]int{0: 0, time.Hour: size - 1} {
+		if lost, behind, _ := f.Census(least); lost != 1 || behind != want {
+			t.Errorf("%d lost, and %d have less than %v left", lost, behind, least)
+		}
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()

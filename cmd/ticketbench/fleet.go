@@ -5,11 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"syscall"
 	"time"
 
 	"ticketing/benchmarks/fleet"
 	"ticketing/client"
 )
+
+// descriptorsPerClient allows for a connection to each of three members while the leader changes.
+const descriptorsPerClient = 3
 
 type fleetCommand struct {
 	Addr       []string      `placeholder:"HOST:PORT" help:"Addresses of the servers, as your clients have them (default 127.0.0.1:5225, or those in --secrets-dir)."`
@@ -45,6 +49,12 @@ func (f *fleetCommand) config() (fleet.Config, error) {
 		return fleet.Config{}, errors.New("--clients must be at least 1")
 	case f.For < 0 || f.ConnectFor < 0:
 		return fleet.Config{}, errors.New("--for and --connect-for must not be negative")
+	}
+	// A fleet that runs out of descriptors loses locks, and would blame the servers.
+	var files syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) == nil && uint64(f.Clients) > files.Cur/descriptorsPerClient {
+		return fleet.Config{}, fmt.Errorf("--clients %d: the open-file limit allows %d, with %d descriptors each: raise it (ulimit -n), or run several fleets",
+			f.Clients, files.Cur/descriptorsPerClient, descriptorsPerClient)
 	}
 	access, err := f.Security.access(f.Addr)
 	if err != nil {

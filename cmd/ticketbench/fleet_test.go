@@ -19,11 +19,12 @@ func TestAFleetThatCannotStartSaysWhy(t *testing.T) {
 		code int
 		text string
 	}{
-		"--clients=0":      {exitUsage, "--clients"},
-		"--for=-1s":        {exitUsage, "negative"},
-		"--lease=1ms":      {exitUsage, "lease 1ms"},
-		"--tls-ca=main.go": {exitUsage, "requires --tls"},
-		"--clients=4":      {exitFailure, "server limit reached"},
+		"--clients=0":          {exitUsage, "--clients"},
+		"--clients=2000000000": {exitUsage, "open-file limit"},
+		"--for=-1s":            {exitUsage, "negative"},
+		"--lease=1ms":          {exitUsage, "lease 1ms"},
+		"--tls-ca=main.go":     {exitUsage, "requires --tls"},
+		"--clients=4":          {exitFailure, "server limit reached"},
 	} {
 		if code, _, stderr := bench(append([]string{"fleet", "--addr=" + addr}, args)...); code != want.code || !strings.Contains(stderr, want.text) {
 			t.Errorf("%s ended with %d: %s", args, code, stderr)

@@ -53,7 +53,7 @@ func (n *node) request(ctx context.Context, method, path string) (code int, body
 // httpClient keeps no idle connection, which would not survive a restart of the node.
 func (n *node) httpClient() api.HTTPClient {
 	client := http.Client{Timeout: requestTimeout, Transport: &http.Transport{DialContext: n.dial, DisableKeepAlives: true}}
-	return api.HTTPClient{Do: client.Do}
+	return api.HTTPClient{Do: client.Do, Secret: n.adminSecret}
 }
 
 // Status returns a node's /status.

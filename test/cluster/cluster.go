@@ -42,6 +42,8 @@ type Options struct {
 	SamePorts bool
 	// NoStores leaves it to the caller to create the stores, for example with Convert.
 	NoStores bool
+	// AdminSecret goes with each HTTP request, for nodes that require one.
+	AdminSecret string
 }
 
 // Command says how a server is run.
@@ -112,7 +114,7 @@ func New(opt Options) (c *Cluster, err error) {
 
 // add makes a node. An earlier one with its number counts as removed.
 func (c *Cluster) add(number int, m *Machine) *node {
-	n := &node{number: number, founder: m.Addresses, command: m.Command}
+	n := &node{number: number, founder: m.Addresses, command: m.Command, adminSecret: c.opt.AdminSecret}
 	n.machine.Store(m)
 	if c.opt.Logs != "" {
 		n.log.File = filepath.Join(c.opt.Logs, m.name+".log")

@@ -22,6 +22,8 @@ type node struct {
 	command Command
 	log     Log
 	process atomic.Pointer[Process] // the one started last
+
+	adminSecret string
 }
 
 func (n *node) at() *Machine { return n.machine.Load() }

@@ -3,6 +3,7 @@
 package certtest
 
 import (
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -35,6 +36,8 @@ type Options struct {
 	Begins, Ends time.Duration
 	// ServerOnly forbids client authentication.
 	ServerOnly bool
+	// Key is the certificate's own; nil: a new one for ECDSA.
+	Key crypto.Signer
 }
 
 // NewAuthority makes an authority that lasts for a year.
@@ -96,7 +99,10 @@ func (a *Authority) Issue(o Options) (cert, key []byte) {
 			template.DNSNames = append(template.DNSNames, host)
 		}
 	}
-	own := newKey()
+	own := o.Key
+	if own == nil {
+		own = newKey()
+	}
 	der := must(x509.CreateCertificate(rand.Reader, template, a.cert, own.Public(), a.key))
 	return block("CERTIFICATE", der), block("PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(own)))
 }

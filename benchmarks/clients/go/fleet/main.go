@@ -1,0 +1,41 @@
+// Command fleet is the Go client's program for the benchmark's fleets, which benchmarks/clients/README.md
+// describes. It is also built against the client of release 1.2.0.
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"os"
+	"strings"
+	"time"
+
+	"ticketing/benchmarks/fleet"
+	"ticketing/client"
+)
+
+func main() {
+	var clients int
+	var seconds float64
+	if _, err := fmt.Scan(&clients, &seconds); err != nil {
+		log.Fatal(err)
+	}
+	f, err := fleet.Start(context.Background(), fleet.Config{
+		Addrs:   strings.Split(os.Getenv("TICKET_ADDR"), ","),
+		Options: []client.Option{client.WithCAFile(os.Getenv("TICKET_TLS_CA")), client.WithSecretFile(os.Getenv("TICKET_AUTH_TOKEN_FILE"))},
+		Clients: clients, Connectors: 1, ConnectFor: duration(seconds), Lease: client.DefaultLease,
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Printf("{\"clients\": %d}\n", f.Started.Clients)
+	for {
+		if _, err := fmt.Scan(&seconds); err != nil {
+			return
+		}
+		lost, behind, dials := f.Census(duration(seconds))
+		fmt.Printf("{\"lost\": %d, \"behind\": %d, \"dials\": %d}\n", lost, behind, dials)
+	}
+}
+
+func duration(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"time"
+
+	"ticketing/benchmarks"
+	"ticketing/client"
+)
+
+// fleetCostParts measure what docs/SIZING.md needs to size a cluster by its clients.
+func (c *comparison) fleetCostParts() (parts []part) {
+	for _, kind := range []keyKind{ecdsaP256, rsa2048, rsa4096} {
+		s := c.overTLS("ticketd")
+		create := s.create
+		s.create = func() (nodes, error) {
+			if err := c.newCertificate(kind); err != nil {
+				return nil, err
+			}
+			return create()
+		}
+		parts = append(parts, part{"handshakes", overTLS, func(p part) (results, error) { return c.handshakeCosts(p, kind) }, []*server{s}})
+	}
+	for _, clients := range []int{1000, 10_000} {
+		parts = append(parts, c.fleetPart(fleetRow{name: "holders", title: "Go clients that renew", language: "go", clients: clients}, (*fleetRun).costsAtRest))
+	}
+	return parts
+}
+
+// handshakeCosts has the server's CPU time for a new connection, from the accept to the client's authentication.
+func (c *comparison) handshakeCosts(p part, kind keyKind) (results, error) {
+	s := p.servers[0]
+	measure := func(conns int) (micros float64, err error) {
+		before, err := s.cpuTime()
+		if err != nil {
+			return 0, err
+		}
+		err = benchmarks.Idle(context.Background(), c.config(s, load{conns: conns}, 0), func() error {
+			after, err := s.cpuTime()
+			micros = float64((after - before).Microseconds()) / float64(conns)
+			return err
+		})
+		return micros, err
+	}
+	conns := max(c.size.idle/10, 1)
+	full, err1 := measure(conns)
+	c.tls.client.ClientSessionCache = tls.NewLRUClientSessionCache(1)
+	_, err2 := measure(1) // gets the session
+	resumed, err3 := measure(conns)
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return nil, fmt.Errorf("%v: %w", kind, err)
+	}
+	return results{c.trialRecord(p, s, kind.String(), map[string]any{"full_us": full, "resumed_us": resumed})}, nil
+}
+
+// usage is what a leader, and its two followers together, have used.
+type usage struct{ leaderMicros, followersMicros, leaderBytes, followersBytes float64 }
+
+func (f *fleetRun) usage(leader int) (u usage, err error) {
+	for _, node := range f.members.Numbers() {
+		g := gauges{server: f.server, node: node}
+		cpu, cpuErr := f.server.cpuTimeOf(node)
+		micros, bytes := &u.followersMicros, &u.followersBytes
+		if node == leader {
+			micros, bytes = &u.leaderMicros, &u.leaderBytes
+		}
+		*micros += float64(cpu.Microseconds())
+		*bytes += g.residentBytes()
+		err = errors.Join(err, cpuErr, g.err)
+	}
+	return u, err
+}
+
+// costsAtRest watches a fleet for as long as each client takes to renew once. The time for a renewal
+// includes its share of the keep-alives and heartbeats.
+func (f *fleetRun) costsAtRest() (map[string]any, error) {
+	leader, err := f.leader()
+	if err != nil {
+		return nil, err
+	}
+	empty, err1 := f.usage(leader)
+	clients, err2 := f.connect()
+	connected, err3 := f.usage(leader)
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return nil, err
+	}
+	time.Sleep(client.DefaultLease / 3)
+	renewed, err := f.usage(leader)
+	if now, leaderErr := f.leader(); now != leader {
+		return nil, errors.Join(errors.New("the leader has changed during the measurement"), leaderErr)
+	}
+	return map[string]any{
+		"clients":         clients,
+		"leader_us":       (renewed.leaderMicros - connected.leaderMicros) / clients,
+		"followers_us":    (renewed.followersMicros - connected.followersMicros) / clients,
+		"leader_bytes":    (renewed.leaderBytes - empty.leaderBytes) / clients,
+		"followers_bytes": (renewed.followersBytes - empty.followersBytes) / clients,
+	}, err
+}

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"slices"
+
+	"ticketing/benchmarks"
+)
+
+// fleetLine is a line of the fleets' table. It sums up the runs of one row in the last comparison that had it.
+type fleetLine struct {
+	Title         string
+	Runs, Unhurt  int // Unhurt are the runs in which no lock was lost
+	Clients, Lost string
+	Restart, Kill string // milliseconds until all had renewed
+	Dials         string // of the planned restart of the leader
+}
+
+func (all results) fleetLines() (lines []fleetLine) {
+	for _, row := range slices.Concat(fleetRows, largeFleetRows) {
+		runs := all.ofPart(row.name)
+		if runs == nil {
+			continue
+		}
+		line := fleetLine{Title: row.title, Runs: len(runs), Clients: runs.typical("clients"), Lost: runs.typical("lost"),
+			Restart: runs.typical("restart.renewed_ms"), Kill: runs.typical("kill.renewed_ms"), Dials: runs.typical("restart.dials")}
+		for _, r := range runs {
+			if lost, _ := r.figure("lost"); lost == 0 {
+				line.Unhurt++
+			}
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// typical is the median of a named figure, with the highest value if that differs. It is empty if no record has the figure.
+func (all results) typical(name string) string {
+	var values []float64
+	for _, r := range all {
+		if value, found := r.figure(name); found {
+			values = append(values, value)
+		}
+	}
+	if values == nil {
+		return ""
+	}
+	median, highest := thousands(benchmarks.Median(values)), thousands(slices.Max(values))
+	if median == highest {
+		return median
+	}
+	return median + " (" + highest + ")"
+}

@@ -3,11 +3,14 @@
 //
 // The costly part of a handshake is the answer to the ClientHello, with its key exchange and its
 // signature. A server that computes all of them side by side finishes each after its client has given
-// up and dialled again, so the storm never ends. A Queue therefore computes only a few at a time,
-// none for a client that has left, and the newest first, whose client will wait the longest.
+// up and dialled again, so the storm never ends. A Queue therefore computes only a few at a time, and
+// none for a client that has left.
 //
-// That order would bury a health check under the clients that arrive after it, and a load balancer
-// would then cut off a leader that is only busy. So there are several lanes, which take turns.
+// The oldest goes first, so that a steady load starves nobody. But while clients are giving up, the
+// oldest is about to do so too, and then the newest goes first.
+//
+// A health check must not wait for a storm in either order, or a load balancer would cut off a leader
+// that is only busy. So there are several lanes, which take turns.
 package handshakes
 
 import (
@@ -27,8 +30,8 @@ const (
 	// checkInterval is how often a waiting handshake looks whether its client has left. Until then
 	// it takes a file descriptor, and counts against the limit on connections.
 	checkInterval = time.Second
-	// waitMax leaves time to finish within the 5 s that an HTTP caller has, and the 10 s of a lock client.
-	waitMax = 4 * checkInterval
+	// newestFirstTime is how long the newest goes first in a lane after a client there has given up.
+	newestFirstTime = checkInterval
 	// logInterval is the least time between two warnings of a storm.
 	logInterval = 10 * time.Second
 )
@@ -42,6 +45,9 @@ const (
 	proxyChecks // HTTP connections that a trusted proxy makes for itself, such as its health checks
 	lanes
 )
+
+// waitMax leaves time to finish within the 10 s that a lock client has, and the 5 s of an HTTP caller.
+var waitMax = [lanes]time.Duration{lockClients: 8 * time.Second, httpCallers: 4 * time.Second, proxyChecks: 4 * time.Second}
 
 // ErrDropped is the error of a handshake that was not computed, because its client had left or it had
 // waited too long.
@@ -63,6 +69,7 @@ type Queue struct {
 	mu      sync.Mutex
 	free    int              // slots; there are none while a handshake waits
 	waiting [lanes]list.List // of chan struct{}, which is closed to hand over a slot; the newest is at the back
+	gaveUp  [lanes]time.Time // when a client was last found to have left
 	served  lane             // the one that was handed a slot last
 }
 
@@ -104,11 +111,10 @@ func (q *Queue) inStorm() bool {
 func (q *Queue) acquire(ctx context.Context, l lane, hasLeft func() bool) (waited bool, err error) {
 	p := q.enter(l)
 	if waited = p.turn != nil; waited {
-		err = q.await(ctx, p.turn, hasLeft)
+		err = q.await(ctx, p, hasLeft)
 	}
 	if err == nil && hasLeft() { // the hello may have been in the kernel's backlog for long, too
-		q.abandoned.Inc()
-		err = ErrDropped
+		err = q.abandon(l)
 	}
 	if err != nil {
 		q.leave(p)
@@ -128,12 +134,12 @@ func (q *Queue) enter(l lane) place {
 	return place{l, q.waiting[l].PushBack(turn), turn}
 }
 
-func (q *Queue) await(ctx context.Context, turn <-chan struct{}, hasLeft func() bool) error {
+func (q *Queue) await(ctx context.Context, p place, hasLeft func() bool) error {
 	began, check := time.Now(), time.NewTicker(checkInterval)
 	defer check.Stop()
 	for {
 		select {
-		case <-turn:
+		case <-p.turn:
 			return nil
 		case <-ctx.Done():
 			q.expired.Inc()
@@ -146,13 +152,21 @@ func (q *Queue) await(ctx context.Context, turn <-chan struct{}, hasLeft func() 
 		})
 		switch {
 		case hasLeft():
-			q.abandoned.Inc()
-			return ErrDropped
-		case time.Since(began) >= waitMax:
+			return q.abandon(p.lane)
+		case time.Since(began) >= waitMax[p.lane]:
 			q.expired.Inc()
 			return ErrDropped
 		}
 	}
+}
+
+// abandon records that a client has left, and returns ErrDropped.
+func (q *Queue) abandon(l lane) error {
+	q.abandoned.Inc()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.gaveUp[l] = time.Now()
+	return ErrDropped
 }
 
 // leave gives up what enter has returned, which may have become a slot meanwhile.
@@ -173,12 +187,17 @@ func (q *Queue) leave(p place) {
 // release gives a slot back.
 func (q *Queue) release() { q.leave(place{}) }
 
-// handOver passes a slot to the newest handshake of the next lane that has any. The caller holds mu.
+// handOver passes a slot to a handshake of the next lane that has any. The caller holds mu.
 func (q *Queue) handOver() {
 	for range lanes {
 		q.served = (q.served + 1) % lanes
-		if waiting := &q.waiting[q.served]; waiting.Len() > 0 {
-			close(waiting.Remove(waiting.Back()).(chan struct{}))
+		waiting := &q.waiting[q.served]
+		next := waiting.Front()
+		if time.Since(q.gaveUp[q.served]) < newestFirstTime {
+			next = waiting.Back()
+		}
+		if next != nil {
+			close(waiting.Remove(next).(chan struct{}))
 			return
 		}
 	}

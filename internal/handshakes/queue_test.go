@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -40,7 +41,7 @@ func TestAProcessorIsLeftWhereThereAreTwo(t *testing.T) {
 	}
 }
 
-func TestTheNewestGoesFirstAndThoseThatHaveLeftArePassedOver(t *testing.T) {
+func TestTheOldestGoesFirstUntilOneHasLeftAndThenTheNewest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q, log := newQueue(1)
 		if waited, err := q.acquire(t.Context(), lockClients, stays); waited || err != nil {
@@ -58,9 +59,35 @@ func TestTheNewestGoesFirstAndThoseThatHaveLeftArePassedOver(t *testing.T) {
 		}
 		q.release()
 		synctest.Wait()
-		if !slices.Equal(order, []int{4, 2, 0}) || q.abandoned.Get() != 2 || log.Len() != 0 {
+		if !slices.Equal(order, []int{0, 4, 2}) || q.abandoned.Get() != 2 || log.Len() != 0 {
 			t.Errorf("order %v, %d abandoned, log %q", order, q.abandoned.Get(), log)
 		}
+		expectIdle(t, q, 1)
+	})
+}
+
+// Each caller connects again as soon as it is served, so there is always a newer handshake than the oldest.
+func TestCallersThatWaitAreAllServedUnderASteadyLoad(t *testing.T) {
+	const callers, cost = 100, 20 * time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		q, _ := newQueue(1)
+		var calling sync.WaitGroup
+		// One that gives up changes the order only for a moment.
+		calling.Go(func() { q.acquire(t.Context(), httpCallers, func() bool { return true }) })
+		synctest.Wait()
+		for range callers {
+			calling.Go(func() {
+				for range 10 {
+					if _, err := q.acquire(t.Context(), httpCallers, stays); err != nil {
+						t.Error(err)
+						return
+					}
+					time.Sleep(cost)
+					q.release()
+				}
+			})
+		}
+		calling.Wait()
 		expectIdle(t, q, 1)
 	})
 }
@@ -97,7 +124,7 @@ func TestAWaitEndsWithoutASlot(t *testing.T) {
 			ctx   context.Context
 			left  bool
 			after time.Duration
-		}{{brief, false, checkInterval / 2}, {t.Context(), true, checkInterval}, {t.Context(), false, waitMax}} {
+		}{{brief, false, checkInterval / 2}, {t.Context(), true, checkInterval}, {t.Context(), false, waitMax[lockClients]}} {
 			began := time.Now()
 			if _, err := q.acquire(c.ctx, lockClients, func() bool { return c.left }); !errors.Is(err, ErrDropped) || time.Since(began) != c.after {
 				t.Errorf("%v after %v, want %v", err, time.Since(began), c.after)
@@ -163,7 +190,7 @@ func TestAStormEndsAtTheBestRateHoweverLargeItIs(t *testing.T) {
 			if took := time.Since(began); took > best+best/20 {
 				t.Errorf("%d clients took %v and %d handshakes, at best %v", clients, took, computed.Load(), best)
 			}
-			time.Sleep(waitMax)
+			time.Sleep(waitMax[lockClients])
 			expectIdle(t, q, slots)
 		})
 	}

@@ -55,6 +55,9 @@ func (m maven) buildApplication(version string) *exec.Cmd {
 	must(t, err)
 	for _, jar := range filepath.SplitList(string(libraries)) {
 		name := filepath.Base(jar)
+		if strings.HasSuffix(name, ".pom") { // it has no code; see the POM of ticketlock-shedlock
+			continue
+		}
 		if !strings.HasPrefix(name, "ticketlock-") && !strings.HasPrefix(name, "shedlock-core-") && !strings.HasPrefix(name, "slf4j-api-") {
 			t.Errorf("our artifacts depend on %s", name)
 		}

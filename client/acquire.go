@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"time"
 
 	"ticketing/proto"
@@ -53,7 +54,8 @@ func (p *pool) acquire(ctx context.Context, keys []string, a acquireOptions, opt
 		}
 		if a.outwaitsBusy && errors.Is(err, ErrBusy) && p.waitLeft(&a.request) > 0 {
 			p.client.log.trouble("the server is at its limit; trying again", p.addresses()[0], err)
-			err = p.pause(ctx, &a.request, min(backoff(pauses), p.waitLeft(&a.request)))
+			pause := backoff(pauses)/2 + rand.N(backoff(pauses)/2) // so that many clients do not come back at once
+			err = p.pause(ctx, &a.request, min(pause, p.waitLeft(&a.request)))
 			again = err == nil
 		}
 		if !again {
@@ -92,7 +94,7 @@ func (p *pool) queueOnce(ctx context.Context, r *request) (lock *Lock, again boo
 		// But an older server also denies a key by timing out at once, and asking again would spin.
 		shortened := got.sentAt+r.wait < r.began+r.timeout
 		waited := p.client.now()-got.sentAt >= r.wait/2
-		if !waited && r.wait >= denialWaitMin && !explains(got.by, r) && len(p.client.keyring.secret()) > 0 {
+		if !waited && r.wait >= denialWaitMin && !explains(got.from.features, r) && len(p.client.keyring.secret()) > 0 {
 			got.refusal = ErrDenied
 		}
 		return nil, shortened && waited && got.refusal != ErrDenied, withUnknownOutcome(cmp.Or(got.refusal, ErrTimeout), got.unknown)
@@ -103,7 +105,7 @@ func (p *pool) queueOnce(ctx context.Context, r *request) (lock *Lock, again boo
 		lock.arrivedAt = arrivedAt
 		return lock, false, nil
 	}
-	p.inBackground(request{op: proto.OpRelease, keys: r.keys, id: got.token}, nil)
+	p.giveBack(r, got.token)
 	temporary := errors.Is(err, ErrLost) || errors.Is(err, ErrUnavailable) && ctx.Err() == nil
 	return nil, temporary && p.waitLeft(r) > 0, err
 }

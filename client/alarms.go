@@ -73,6 +73,13 @@ func (s *alarms) count(a *alarm, n int) {
 	}
 }
 
+// watchesLocks reports whether any lock has an alarm, since only those are wakeful.
+func (s *alarms) watchesLocks() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.wakeful > 0
+}
+
 // startTimer makes the timer fire in time for the first alarm. The caller holds mu.
 func (s *alarms) startTimer(now time.Duration) {
 	if len(s.pending) == 0 {

@@ -100,7 +100,7 @@ func TestABlackHoleIsLeftForAServerThatAnswers(t *testing.T) {
 		env.serve("b:1", grantAll)
 		lock, err := env.client.TryAcquire(t.Context(), "k")
 		wantErrors(t, err)
-		if took := env.elapsed(); took > answerTime {
+		if took := env.elapsed(); took > answerTime+answerTimeAfterStall {
 			t.Errorf("acquired after %v", took)
 		}
 		wantErrors(t, lock.Release(t.Context()))

@@ -17,7 +17,7 @@ type call struct {
 	echo        replyKey      // what its answer will echo
 	readsAnswer bool          // its caller must call readAnswer
 	// The connection's mu guards these three.
-	abandoned bool  // no caller waits for it
+	abandoned bool  // no caller waits for it, or it is a probe, which keeps no connection in use
 	removed   bool  // its answer has come, and it is about to complete
 	next      *call // in its chain of the callTable
 
@@ -35,9 +35,9 @@ type call struct {
 type answer struct {
 	op      byte // a reply opcode of package proto; ReplyRefused counts as ReplyTimedOut
 	token   uint64
-	place   uint16        // in a semaphore
-	refusal error         // why an acquire timed out, if the server said: ErrDenied, a *HeldError or a *WaitingPeriodError
-	by      *features     // of the connection
+	place   uint16 // in a semaphore
+	refusal error  // why an acquire timed out, if the server said: ErrDenied, a *HeldError or a *WaitingPeriodError
+	from    *conn
 	breaks  uint64        // the pool's count from before that connection could break
 	sentAt  time.Duration // of the try that was answered
 	since   time.Duration // the decision was made no earlier than this
@@ -51,7 +51,7 @@ func (c *Client) newCall(r *request) *call {
 		cl = &call{wake: make(chan struct{}, 1)}
 		cl.alarm.owner = cl
 	}
-	cl.request = *r
+	cl.request, cl.abandoned = *r, r.probe
 	return cl
 }
 

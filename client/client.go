@@ -120,7 +120,11 @@ func New(addrs []string, options ...Option) (c *Client, err error) {
 // their queues. Held locks are not released; they expire with their leases. Nothing
 // renews them any more, so Close cancels the work of Do, Hold and Elect, with the cause
 // ErrClosed, but it does not wait for that work. Grants that never reached a caller are
-// released, which can take a few seconds if the servers do not answer.
+// released, which can take a few seconds if the servers do not answer. Releases that have failed
+// get a last chance, if the Client is connected.
+//
+// A Client that has had no lock and no call for 25 seconds has closed its connections by itself.
+// It dials again when it is needed, and can be collected without Close.
 func (c *Client) Close() {
 	c.closeOnce.Do(func() {
 		c.mu.Lock()
@@ -137,6 +141,8 @@ func (c *Client) Close() {
 		c.cleanups.Wait()
 		c.endOnline()
 		c.workers.Wait()
+		c.alarms.cancel(&c.main.alarm)
+		c.alarms.cancel(&c.sets.alarm)
 		c.alarms.close()
 		c.log.flush()
 	})

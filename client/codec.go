@@ -9,19 +9,23 @@ import (
 
 // request is what the client asks of a server, in either protocol.
 type request struct {
-	op    proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep or OpWithdraw
-	keys  []string      // sorted
-	id    uint64        // acquire, withdraw: the number that names the acquire, or 0 before it is sent; release, renewal: the token
-	lease time.Duration // acquire, renewal
-	delay time.Duration // release later
-	probe bool          // it has no effect, and only shows that the leader answers
+	op         proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep or OpWithdraw
+	keys       []string      // sorted
+	id         uint64        // acquire, withdraw: the number that names the acquire, or 0 before it is sent; release, renewal: the token
+	lease      time.Duration // acquire, renewal
+	delay      time.Duration // release later
+	probe      bool          // it has no effect, and only shows that the leader answers
+	challenges bool          // it is a probe after a member has announced a leader
 
 	deadline time.Duration // when to stop trying, by the client's clock
 	// readAt is a reading of the clock that was taken just now, or 0. It spares the next try another
 	// one, and is cleared by whatever takes time.
 	readAt     time.Duration
 	background bool  // it cleans up, so Close lets it finish
+	patient    bool  // no caller waits for it, so it searches only as hard as its deadline requires
 	lock       *Lock // if not nil, stop trying when this lock has ended
+
+	delayEnds time.Duration // release later: a repeat asks only for the rest of the delay
 
 	caller *proto.Caller // whom the HTTP gateway asks for; nil everywhere else
 

@@ -19,12 +19,13 @@ import (
 //
 // A connection goes through these phases, never backwards, and can end in any of them:
 //
-//  1. In use. The pool, which holds the Client's connections, sends new requests here.
+//  1. In use. The pool, which holds the Client's connections, may send new requests here,
+//     except while it is in doubt (see doubt.go).
 //  2. Retired. The pool sends new requests elsewhere, but the connection stays open while
 //     any caller waits for an answer on it, because closing it would cost the acquires
 //     that wait at the server their positions in the queues. A connection retires when its
-//     server rejects a request (it does not lead, for example) or is late with an answer,
-//     and when it has to get rid of abandoned calls, whose callers have given up.
+//     server rejects a request (it does not lead, for example), when it is idle, and
+//     when it has to get rid of abandoned calls, whose callers have given up.
 //  3. Lingering. It is retired and no caller waits any more, so the writer sends what is
 //     left and closes the sending side. The server then takes the connection's acquires
 //     out of their queues; with a server that is too old for a request to withdraw one,
@@ -42,8 +43,7 @@ import (
 // Calls are completed without mu, because that may take the mu of a Lock.
 type conn struct {
 	pool      *pool
-	node      *node  // the server at the other end
-	endpoint  string // its ip:port
+	endpoint  *endpoint
 	nc        net.Conn
 	codec     codec
 	features  *features     // those of codec
@@ -53,6 +53,10 @@ type conn struct {
 	wake      chan struct{} // tells the writer to look at out, linger and cause
 	ended     chan struct{} // closed after cause is set, which may then be read without mu
 	alarm     alarm         // see ring
+
+	// grants counts the Locks that were granted here, and that a server may still hold. Under
+	// --release-on-disconnect, closing the connection would free their keys.
+	grants atomic.Int64
 
 	input      input
 	lastReadAt atomic.Int64  // a time.Duration
@@ -78,11 +82,13 @@ type conn struct {
 	// probedAt is when the latest answered probe, a request without effect, was sent. Every
 	// later answer was decided after that. It stays 0 if the protocol can renew a lease.
 	probedAt time.Duration
-	// answered is set once the server has decided a request. That shows that it worked, so
-	// the pool forgets its earlier failures instead of pausing longer before the next dial.
-	answered bool
-	// Each is set while a goroutine looks into a late answer; see late.go.
-	comparing, renewalLate bool
+	// answered is set once the server has decided a request, which shows that it worked.
+	answered     bool
+	lastAnswerAt time.Duration
+	doubt        *doubt // nil unless an answer is late
+	// missedAt is the lastReadAt after which ring has last missed a keep-alive, and lastChanceAt
+	// when it has last found the silence almost too long.
+	missedAt, lastChanceAt time.Duration
 
 	// The phase. Each field is set at most once, and the last two imply the first.
 	retired bool
@@ -90,15 +96,16 @@ type conn struct {
 	cause   error       // set in phase 4: why the connection ended
 }
 
-func newConn(p *pool, n *node, nc net.Conn, codec codec) *conn {
+func newConn(p *pool, e *endpoint, nc net.Conn, codec codec) *conn {
 	now := p.client.now()
 	c := &conn{
-		pool: p, node: n, nc: nc, codec: codec, features: codec.features(), direct: newDirectWriter(nc),
+		pool: p, endpoint: e, nc: nc, codec: codec, features: codec.features(), direct: newDirectWriter(nc),
 		wake: make(chan struct{}, 1), ended: make(chan struct{}), recalled: make(chan struct{}, 1),
 		input: input{unparsed: make([]byte, 0, readBufferBytes)}, loneGap: loneGap,
 		interrupt:   func() { _ = nc.SetReadDeadline(time.Unix(1, 0)) },
-		lastWriteAt: now, lastRequestAt: now,
+		lastWriteAt: now, lastRequestAt: now, missedAt: -1,
 	}
+	c.lastReadAt.Store(int64(now))
 	c.alarm.owner = c
 	return c
 }
@@ -173,7 +180,11 @@ func (c *conn) end(cause error) {
 		cause = errRetired // we closed first, so whatever followed is no fault of the server
 	}
 	c.retire(cause)
-	calls, open, answered := c.calls, c.open, c.answered
+	if c.doubt != nil {
+		c.endDoubt()
+	}
+	calls, open := c.calls, c.open
+	broke := c.answered && (cause != errRetired || c.grants.Load() > 0)
 	c.cause, c.calls, c.out = cause, callTable{}, nil
 	c.mu.Unlock()
 
@@ -184,7 +195,7 @@ func (c *conn) end(cause error) {
 	}
 	_ = c.nc.Close()
 	close(c.ended)
-	if answered {
+	if broke {
 		c.pool.checkLocks()
 	}
 	// An unanswered call may have taken effect, unless the server refused the secret or
@@ -213,14 +224,14 @@ func (c *conn) receive(b []byte) (taken int, err error) {
 		case f.fatal != nil:
 			err = f.fatal
 		case f.leader != "":
-			c.pool.followLeader(f.leader)
+			c.pool.followLeader(c, f.leader)
 		case f.isAnswer:
 			err = c.deliver(f)
 		}
 		taken += n
 	}
 	if moved, ok := err.(movedError); ok {
-		err = c.pool.redirect(c, moved.addr)
+		err = c.pool.redirect(c.endpoint, moved.addr)
 	}
 	if err == ErrAuth {
 		err = c.judgeRefusal()
@@ -249,7 +260,13 @@ func (c *conn) deliver(f *serverFrame) error {
 			c.answered = true
 			c.pool.forgetFailure()
 		}
-		f.by, f.breaks, f.sentAt, f.since = c.features, cl.answer.breaks, cl.sentAt, max(cl.sentAt, c.probedAt)
+		if c.lastAnswerAt = time.Duration(c.lastReadAt.Load()); c.doubt != nil {
+			c.endDoubt()
+		}
+		if c.pool.hasDoubts.Load() {
+			c.pool.outdo(cl.sentAt)
+		}
+		f.from, f.breaks, f.sentAt, f.since = c, cl.answer.breaks, cl.sentAt, max(cl.sentAt, c.probedAt)
 		cl.answer = f.answer
 	}
 	c.retireIfAbandoned()

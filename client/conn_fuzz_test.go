@@ -31,7 +31,7 @@ func FuzzServerBytes(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, keys := newConn(cl.main, &node{}, near, &wire2Codec{offered: &detailedFeatures}), []string{"k"}
+		c, keys := newConn(cl.main, &endpoint{server: &server{}}, near, &wire2Codec{offered: &detailedFeatures}), []string{"k"}
 		calls := []*call{
 			c.send(request{op: proto.OpAcquire, id: 7, keys: keys}), c.send(request{op: proto.OpWithdraw, id: 7, keys: keys}),
 			c.send(request{op: proto.OpKeep, id: 1, keys: keys}), c.send(request{op: proto.OpRelease, id: 1, keys: keys}),
@@ -57,7 +57,7 @@ func FuzzServerBytesOnWire3(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, keys := newConn(outer.sets, &node{}, near, &wire3Codec{addrs: outer.sets.addrs}), []string{"a", "b"}
+		c, keys := newConn(outer.sets, &endpoint{server: &server{}}, near, &wire3Codec{addrs: outer.sets.addresses()}), []string{"a", "b"}
 		calls := []*call{
 			c.send(request{op: proto.OpAcquire, keys: keys}), c.send(request{op: proto.OpAcquire, keys: keys[:1]}),
 			c.send(request{op: proto.OpRelease, id: 1, keys: keys}), c.send(request{op: proto.OpRelease, id: 1, keys: keys[:1]}),

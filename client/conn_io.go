@@ -90,12 +90,10 @@ func (c *conn) ring() {
 		dead = c.lastWriteAt + writeTimeout
 	}
 	if c.features.keepAlives {
-		// A server may send keep-alives only while the connection is idle in both directions, so the
-		// silence counts from our latest request too. Otherwise a client whose requests all wait
-		// would drop a healthy server.
-		dead = min(dead, max(time.Duration(c.lastReadAt.Load()), c.lastRequestAt)+silenceLimit)
+		check, silent := c.checkSilence(now)
+		next, dead = min(next, check), min(dead, silent)
 		if due := c.lastWriteAt + keepAliveEvery; now < due {
-			next = due
+			next = min(next, due)
 		} else if c.linger == nil && len(c.out) == 0 {
 			c.out = proto.AppendKeepAlive(c.out)
 			signal(c.wake)
@@ -106,6 +104,29 @@ func (c *conn) ring() {
 		return
 	}
 	c.pool.client.alarms.set(&c.alarm, min(next, dead), now)
+}
+
+// checkSilence returns when to call it again, and when the connection is dead unless something
+// arrives. The caller holds mu.
+func (c *conn) checkSilence(now time.Duration) (next, dead time.Duration) {
+	heardAt := time.Duration(c.lastReadAt.Load())
+	if missed := heardAt + keepAliveEvery; now < missed {
+		return missed, now + forever
+	}
+	// The probe also gets a word out of a server that sends keep-alives only while both sides are idle.
+	if c.open > 0 && c.missedAt != heardAt {
+		c.missedAt = heardAt
+		c.probeSoon(false)
+	}
+	// After a freeze of the process, this alarm may ring before the reader has taken in what has arrived.
+	// So the last moment of the silence counts only once it has passed with the process running.
+	if almost := heardAt + silenceLimit - answerTimeMin; now < almost {
+		return min(almost, now+answerTime), now + forever
+	}
+	if c.lastChanceAt <= heardAt {
+		c.lastChanceAt = now
+	}
+	return now + forever, c.lastChanceAt + answerTimeMin
 }
 
 // reset closes nc and discards what it has not sent. After an ordinary close, the system

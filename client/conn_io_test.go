@@ -31,10 +31,10 @@ func socketPair(t *testing.T, gap time.Duration) (c *Client, cn *conn, far net.C
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { far.Close(); c.Close() })
-	n := c.main.nodes["a:1"]
-	cn, n.attempt = newConn(c.main, n, near, &wire2Codec{offered: &detailedFeatures}), &attempt{done: make(chan struct{})}
+	e := &endpoint{server: c.main.servers[0], dials: []*attempt{{done: make(chan struct{})}}}
+	cn = newConn(c.main, e, near, &wire2Codec{offered: &detailedFeatures})
 	cn.loneGap = gap
-	c.main.finishDial(n, cn, nil)
+	c.main.finishDial(e, e.dials[0], cn, nil)
 	return c, cn, far
 }
 

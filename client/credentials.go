@@ -69,7 +69,8 @@ type keyring struct {
 	// around it. Servers have refused the first refused of them.
 	spellings   [][]byte
 	refused     int
-	authorities *x509.CertPool // from caFile
+	authorities *x509.CertPool         // from caFile
+	sessions    tls.ClientSessionCache // of servers that authorities vouch for; nil before the first
 }
 
 // trust turns TLS on, with the CA certificates in a file.
@@ -119,8 +120,8 @@ func (k *keyring) readAuthorities() error {
 	authorities, err := credentials.Authorities(k.caFile)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if err == nil {
-		k.authorities = authorities
+	if err == nil && !authorities.Equal(k.authorities) {
+		k.authorities, k.sessions = authorities, nil
 	}
 	return err
 }
@@ -154,4 +155,32 @@ func (k *keyring) tlsConfig() *tls.Config {
 		cfg.RootCAs = k.authorities
 	}
 	return cfg
+}
+
+// resume lets cfg resume a TLS session with the endpoint, which spares the server a signature. An
+// application's own cache stays, and so does its own check of certificates, which resuming would skip.
+func (k *keyring) resume(cfg *tls.Config, endpoint string) {
+	if cfg.ClientSessionCache != nil || cfg.VerifyPeerCertificate != nil {
+		return
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.sessions == nil {
+		k.sessions = tls.NewLRUClientSessionCache(tlsSessionsMax)
+	}
+	cfg.ClientSessionCache = endpointSessions{k.sessions, endpoint}
+}
+
+// endpointSessions keeps apart the members behind one name, since none can resume another's sessions.
+type endpointSessions struct {
+	all      tls.ClientSessionCache
+	endpoint string
+}
+
+func (s endpointSessions) Get(name string) (*tls.ClientSessionState, bool) {
+	return s.all.Get(s.endpoint + " " + name)
+}
+
+func (s endpointSessions) Put(name string, session *tls.ClientSessionState) {
+	s.all.Put(s.endpoint+" "+name, session)
 }

@@ -17,7 +17,7 @@ import (
 //
 // If the lock was lost before work returned, the error matches ErrLost, names the cause, and is
 // joined with work's own error. A lost lock does not mean that work had no effect. Otherwise Do
-// returns work's result, even if the release reaches no server; the lock then ends with its lease.
+// returns work's result, even if the release reaches no server. It is then repeated in the background.
 func (c *Client) Do(ctx context.Context, key string, work func(context.Context, *Lock) error, options ...AcquireOption) error {
 	lock, err := c.main.acquire(ctx, []string{key}, acquireOptions{releases: true}, options)
 	if err != nil {
@@ -76,7 +76,7 @@ func (l *Lock) releaseAfterWork(ctx context.Context, wasValid bool, delay time.D
 	}
 	if !wasValid && delay == 0 && !errors.Is(l.whyEnded(), ErrNotHeld) {
 		// Probably no server answers, and the caller should learn of the loss now.
-		l.pool.releaseInBackground(r)
+		l.releaseInBackground(r, false)
 		return
 	}
 	if ctx.Done() != nil {
@@ -85,9 +85,9 @@ func (l *Lock) releaseAfterWork(ctx context.Context, wasValid bool, delay time.D
 	switch err := l.sendRelease(ctx, &r, wasValid); {
 	case err == nil, errors.Is(err, ErrNotHeld):
 	case delay > 0:
-		l.pool.client.log.warn("could not keep the key for the time asked with WithAtLeast; it becomes free when its lease ends",
+		l.pool.client.log.warn("could not keep the key for the time asked with WithAtLeast; it becomes free when its lease ends, unless a server answers before",
 			"key", l.Key(), "error", err)
 	default:
-		l.pool.client.log.trouble("could not release a lock; it ends with its lease", l.pool.addresses()[0], err)
+		l.pool.client.log.trouble("could not release a lock; trying again until it ends with its lease", l.pool.addresses()[0], err)
 	}
 }

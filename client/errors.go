@@ -124,6 +124,13 @@ func final(err error) bool {
 	return errors.Is(err, ErrAuth) || errors.Is(err, ErrProtocol) || errors.Is(err, ErrArgument) || errors.As(err, new(hopelessError))
 }
 
+// blamesTheServer reports whether a connection was given up for something that another connection
+// to the same server would probably meet too.
+func blamesTheServer(cause error) bool {
+	_, moved := cause.(movedError)
+	return moved || cause == errSilent || cause == ErrNoLeader || cause == errNotActive || cause == errIndeterminate || final(cause)
+}
+
 // failures is what went wrong with the tries of one request.
 type failures struct {
 	last       error // nil: nothing

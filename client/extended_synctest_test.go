@@ -240,8 +240,9 @@ func TestALaggingMemberIsNotTakenForAnOldServer(t *testing.T) {
 func TestAWaitTooLongForAnOldServerIsSplit(t *testing.T) {
 	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) {
+			s.sendKeepAlives()
 			for r, ok := s.next(); ok; r, ok = s.next() {
-				if s.send(proto.AppendKeepAlive(nil)); r.Op != 0 {
+				if r.Op != 0 {
 					reply := timedOut(r)
 					time.AfterFunc(time.Duration(r.Wait)*time.Second, func() { s.send(reply) })
 				}

@@ -7,15 +7,27 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/internal/caller"
 	"ticketing/proto"
 )
 
-// announceAt is a follower that names leader at the given time.
+// takeOverAt is a follower that becomes the leader at the given time, and announces that under a name.
+func (env *testEnv) takeOverAt(at time.Duration, name string) func(*session) {
+	return func(s *session) {
+		pass(at - env.elapsed())
+		s.send(proto.AppendLeader(nil, name))
+		grantAll(s)
+	}
+}
+
+// announceAt is a follower that names leader at the given time, and redirects a request there.
 func (env *testEnv) announceAt(at time.Duration, leader string) func(*session) {
 	return func(s *session) {
 		pass(at - env.elapsed())
 		s.send(proto.AppendLeader(nil, leader))
-		s.wantEnd()
+		if _, ok := s.next(); ok {
+			s.send(proto.AppendMoved(nil, leader))
+		}
 	}
 }
 
@@ -23,7 +35,10 @@ func TestAWaiterLeavesAVanishedLeaderWhenAnotherIsAnnounced(t *testing.T) {
 	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		first := make(chan proto.Request, 1)
 		env.serveInTurn("a:1", func(s *session) { first <- s.want(opQ); s.swallow() }, (*session).wantEnd)
-		env.serveInTurn("b:1", env.announceAt(time.Second, "b:1"), func(s *session) {
+		env.serveInTurn("b:1", func(s *session) {
+			pass(time.Second - env.elapsed())
+			s.send(proto.AppendLeader(nil, "b:1"))
+			s.send(notHeld(s.want(proto.OpRelease)))
 			r := s.want(opQ)
 			if r.Owner != (<-first).Owner || r.Try != 1 || r.WaitMillis != 8800 {
 				t.Errorf("got %+v", r)
@@ -33,7 +48,7 @@ func TestAWaiterLeavesAVanishedLeaderWhenAnotherIsAnnounced(t *testing.T) {
 		})
 		env.mustAcquire()
 		wantAt(t, "acquired", env.elapsed(), time.Second+answerTimeMin)
-		if len(env.dialled("a:1")) != 2 {
+		if pass(spareDelayMax); len(env.dialled("a:1")) != 2 {
 			t.Error("the second connection stayed with the new leader")
 		}
 	})
@@ -70,10 +85,10 @@ func TestAWaiterLeavesAVanishedLeaderWithOneNameForAllMembers(t *testing.T) {
 	withExtendedEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
 		env.useName("127.0.0.1", "127.0.0.2")
 		env.serveInTurn("127.0.0.1:1", (*session).swallow, (*session).wantEnd)
-		env.serveInTurn("127.0.0.2:1", env.announceAt(time.Second, "b.test:1"), grantAll)
+		env.serveInTurn("127.0.0.2:1", env.takeOverAt(time.Second, "b.test:1"))
 		env.mustAcquire()
 		wantAt(t, "acquired", env.elapsed().Truncate(answerTimeMin), time.Second+answerTimeMin)
-		if pass(time.Second); len(env.dialled("127.0.0.1:1")) != 2 {
+		if pass(spareDelayMax); len(env.dialled("127.0.0.1:1")) != 2 {
 			t.Error("the second connection stayed with the new leader")
 		}
 	})
@@ -97,7 +112,7 @@ func TestTheSecondConnectionFindsAMemberThatIsAddedToTheName(t *testing.T) {
 		env.serveInTurn("127.0.0.1:1", grantOnce)
 		env.serve("127.0.0.2:1", (*session).idle)
 		env.mustAcquire()
-		if pass(watchLookupEvery + time.Second); len(env.dialled("127.0.0.2:1")) != 1 {
+		if pass(spareLookupEvery + idleCheckEvery + time.Second); len(env.dialled("127.0.0.2:1")) != 1 {
 			t.Errorf("the new member was dialled at %v", env.dialled("127.0.0.2:1"))
 		}
 	})
@@ -166,7 +181,7 @@ func TestANameForSeveralMachinesDoesNotKeepAWaiterAtAVanishedLeader(t *testing.T
 			withExtendedEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
 				env.useName("127.0.0.1", "127.0.0.2")
 				env.serveInTurn("127.0.0.1:1", (*session).swallow, (*session).wantEnd)
-				env.serveInTurn("127.0.0.2:1", env.announceAt(time.Second, announced), grantAll)
+				env.serveInTurn("127.0.0.2:1", env.takeOverAt(time.Second, announced))
 				env.mustAcquire()
 				wantAt(t, "acquired", env.elapsed().Truncate(answerTimeMin), time.Second+answerTimeMin)
 			})
@@ -210,8 +225,11 @@ func TestAShortLeaseSurvivesAVanishedLeader(t *testing.T) {
 			return addr == "a:1" && env.elapsed() > 0 || s.handshake()
 		}
 		env.serveInTurn("a:1", func(s *session) { s.send(granted(s.want(opQ), 5)); s.swallow() }, (*session).swallow)
-		env.serveInTurn("b:1", env.announceAt(elected, "b:1"), func(s *session) {
-			env.serve("b:1", grantAll)
+		env.serve("b:1", func(s *session) {
+			if env.elapsed() >= elected {
+				grantAll(s)
+				return
+			}
 			s.want(proto.OpRenew)
 			s.send(proto.AppendMoved(nil, "a:1"))
 		})
@@ -246,7 +264,7 @@ func TestAServerMayBeAwayForFourTenthsOfALease(t *testing.T) {
 				time.AfterFunc(from+lease*4/10, func() { env.serve("a:1", grantAll) })
 				lock, err := env.acquire(t.Context(), "k", 0, lease)
 				wantErrors(t, err)
-				lock.Hold(t.Context(), func(context.Context) error { <-lock.Renewed(); return nil })
+				lock.Hold(caller.StopBefore(t.Context(), lease/4), func(context.Context) error { <-lock.Renewed(); return nil })
 				if left := guaranteedPart(lease) - env.elapsed(); left <= lease/4 {
 					t.Errorf("lease %v, outage after %v: renewed with only %v left", lease, from, left)
 				}

@@ -204,6 +204,15 @@ func (s *session) idle() {
 	}
 }
 
+// sendKeepAlives sends one now and every 10 s, for as long as the connection lasts.
+func (s *session) sendKeepAlives() {
+	s.running(func() {
+		for _, err := s.nc.Write(proto.AppendKeepAlive(nil)); err == nil; _, err = s.nc.Write(proto.AppendKeepAlive(nil)) {
+			pass(10 * time.Second)
+		}
+	})
+}
+
 // swallow reads whatever comes until the client closes the connection.
 func (s *session) swallow() {
 	for ok := true; ok; {

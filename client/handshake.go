@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 
 	"ticketing/proto"
 	"ticketing/proto/wire3"
 )
+
+// negotiator does a protocol's handshake with the server at addr.
+type negotiator func(nc net.Conn, addr string, secret []byte) (codec, error)
 
 // Handshake authenticates to the server on nc with secret (nil for none). It is
 // for programs that send protocol frames themselves; a Client does it for each
@@ -82,11 +84,6 @@ func HandshakeWire3(nc net.Conn, secret []byte, f *wire3.Fingerprint, expected f
 	return fmt.Errorf("%w: unexpected handshake response %q", ErrProtocol, verdict)
 }
 
-func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
-	d := net.Dialer{Control: setUserTimeout}
-	return d.DialContext(ctx, "tcp", addr)
-}
-
 // judgeRefusal returns ErrAuth if the server's "authentication failed" is the last word.
 //
 // A server says the same when it has waited in vain for the handshake, because the network or
@@ -102,7 +99,7 @@ func (c *conn) judgeRefusal() error {
 	case client.keyring.refuse(c.secret):
 		return errAnotherSecret
 	}
-	if used { // a refusal of the watch does not explain why a renewal fails
+	if used { // a refusal of the spare does not explain why a renewal fails
 		c.pool.refused.Store(true)
 	}
 	return ErrAuth
@@ -110,72 +107,28 @@ func (c *conn) judgeRefusal() error {
 
 const errAnotherSecret = doubtfulRefusal("the secret was refused, but its file offers another")
 
-// dial connects to n and does the handshakes. The caller starts the connection.
-func (p *pool) dial(ctx context.Context, n *node) (*conn, error) {
-	if ctx.Err() != nil {
-		return nil, ErrClosed
-	}
-	endpoints, err := p.resolve(ctx, n.addr)
-	if err != nil {
-		return nil, err
-	}
-	if n.only != "" {
-		if !slices.Contains(endpoints, n.only) { // that IP address may be somebody else's by now
-			return nil, fmt.Errorf("%s no longer leads to %s", n.addr, n.only)
-		}
-		endpoints = []string{n.only}
-	}
-	p.client.keyring.reload(&p.client.log)
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	cn, err := p.openAny(ctx, n, endpoints)
-	if err != nil && ctx.Err() != nil && !errors.Is(err, ErrProtocol) && !misconfigured(err) {
-		// The context is not the caller's, and should not look like it.
-		return nil, fmt.Errorf("could not connect to %s within %v: %v", n.addr, dialTimeout, err)
-	}
-	return cn, err
-}
-
-// open connects to endpoint, which is one of the IP addresses of n.
-func (p *pool) open(ctx context.Context, n *node, endpoint string) (*conn, error) {
-	raw, err := p.client.dialer(ctx, endpoint)
-	if err != nil {
-		return nil, err
-	}
-	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
-	cn, err := p.handshake(ctx, n, raw)
-	if !stop() && err == nil {
-		err = ctx.Err()
-	}
-	if err != nil {
-		_ = raw.Close()
-		return nil, err
-	}
-	cn.endpoint = endpoint
-	return cn, nil
-}
-
 // handshake does the TLS handshake, if there is one, and then the protocol's.
-func (p *pool) handshake(ctx context.Context, n *node, nc net.Conn) (*conn, error) {
+func (p *pool) handshake(ctx context.Context, e *endpoint, nc net.Conn) (*conn, error) {
 	began, secret := p.client.now(), p.client.keyring.secret()
 	if cfg := p.client.keyring.tlsConfig(); cfg != nil {
 		if cfg.ServerName == "" {
-			cfg.ServerName, _, _ = net.SplitHostPort(n.addr)
+			cfg.ServerName, _, _ = net.SplitHostPort(e.server.addr)
 		}
+		p.client.keyring.resume(cfg, e.address)
 		secure := tls.Client(nc, cfg)
 		if err := secure.HandshakeContext(ctx); err != nil {
 			return nil, tlsError(err)
 		}
 		nc = secure
 	}
-	codec, err := p.negotiate(nc, n.addr, secret)
+	codec, err := p.negotiate(nc, e.server.addr, secret)
 	if errors.Is(err, ErrAuth) && p.client.keyring.refuse(secret) { // only wire 3 refuses this early
 		err = errAnotherSecret
 	}
 	if err != nil {
 		return nil, err
 	}
-	cn := newConn(p, n, nc, codec)
+	cn := newConn(p, e, nc, codec)
 	cn.secret, cn.dialledAt = secret, began
 	return cn, nil
 }

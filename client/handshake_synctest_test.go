@@ -76,11 +76,15 @@ func TestAServerThatNeverGreetsIsLeft(t *testing.T) {
 	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		var far net.Conn
 		env.client.dialer = func(context.Context, string) (near net.Conn, err error) { near, far = pipe(); return near, nil }
-		_, err := env.client.main.dial(t.Context(), &node{addr: "a:1"})
-		if err == nil || errors.Is(err, context.DeadlineExceeded) {
+		p := env.client.main
+		p.mu.Lock()
+		a := p.startDial(&endpoint{server: p.servers[0]})
+		p.mu.Unlock()
+		<-a.done
+		if err := a.err; err == nil || errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("error %v, which is not the caller's", err)
 		}
-		wantAt(t, "gave up", env.elapsed(), dialTimeout)
+		wantAt(t, "gave up", env.elapsed(), dialLimit)
 		far.Close()
 	})
 }

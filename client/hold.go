@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
+
+	"ticketing/internal/caller"
 )
 
 // Hold calls work, and renews the lease three times per lease duration until work
@@ -24,14 +27,17 @@ func (l *Lock) Hold(ctx context.Context, work func(context.Context) error) error
 }
 
 // holder is a running call of hold.
-type holder struct{ cancel context.CancelCauseFunc }
+type holder struct {
+	cancel     context.CancelCauseFunc
+	stopBefore time.Duration // its work is stopped this long before the lease ends
+}
 
 // hold keeps the loss of this lock apart from work's result, which may be the loss of
 // another one.
 func (l *Lock) hold(ctx context.Context, work func(context.Context) error) (loss, result error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	h := &holder{cancel}
+	h := &holder{cancel, caller.StopsBefore(ctx)}
 	if !l.addHolder(h) {
 		return l.whyEnded(), nil
 	}

@@ -151,7 +151,15 @@ func (l *Lock) endLocked(how ending) {
 		close(l.lost)
 	}
 	l.interruptHolders(ErrLost)
-	l.dropRenewal()
+	l.renewal.sent.drop()
+	l.renewal.late.drop()
+}
+
+// notHeld records that a server no longer knows the lock. The caller holds mu.
+func (l *Lock) notHeld() {
+	if l.letGoOfConnection(); l.ending == notEnded {
+		l.endLocked(forgotten)
+	}
 }
 
 // releaseRefused records that the lock was already gone when its holder released it. An answer

@@ -25,7 +25,7 @@ const (
 	// it, beyond the wait that it asked for. An election takes about a second.
 	retryTime = 6 * time.Second
 	// answerTime is how long an answer may take, beyond the wait that was asked
-	// for, before the connection is given up.
+	// for, before the connection is in doubt.
 	answerTime = 3 * time.Second
 	// answerTimeMin replaces it when time is short: for the renewal of a very short
 	// lease, and for a leader whose successor has been announced.
@@ -46,28 +46,46 @@ const (
 	abandonedStay = 2 * time.Second
 	abandonedMax  = 1000
 
-	// dialTimeout is for the connection and the handshake together.
-	dialTimeout = 2 * time.Second
-	// dialHeadStart is how long requests wait for one dial before the next server is tried too.
-	dialHeadStart = 250 * time.Millisecond
+	// dialLimit is for the connection and the handshakes together. Servers give up after 10 s.
+	dialLimit = 15 * time.Second
+	// A caller waits dialHeadStart for one dial before the next endpoint is tried too, and
+	// secondDialTime before the same one is. Work in the background waits at least dialHeadStart for
+	// either, and at most patientPauseMax and patientSecondDialMax. See paceOf.
+	dialHeadStart        = 250 * time.Millisecond
+	secondDialTime       = 2 * time.Second
+	patientSecondDialMax = 5 * time.Second
+	// A caller's pause between two rounds of the search doubles from backoffMin to backoffMax. That of
+	// work in the background is from pauseMin to patientPauseMax.
+	backoffMin      = 20 * time.Millisecond
+	backoffMax      = time.Second
+	pauseMin        = 10 * time.Millisecond
+	patientPauseMax = 2 * time.Second
+	// quietSearchTime is how long a caller waits for the search before that is logged.
+	quietSearchTime = 5 * time.Second
 	// lookupTimeout is for a name lookup, which loses 5 s for each dead name server. A dial waits
-	// only lookupPatience for it if an earlier lookup has worked.
+	// only lookupPatience for it, and needs none within lookupLife of the last.
 	lookupTimeout  = 30 * time.Second
 	lookupPatience = 50 * time.Millisecond
+	lookupLife     = 100 * time.Millisecond
+	// tlsSessionsMax is how many endpoints a TLS session is kept for.
+	tlsSessionsMax = 16
+	// backlogMax is how many releases and withdrawals may wait for a server in the background.
+	backlogMax = 100_000
 	// handshakeStallMin is the age of a connection from which a refusal is put down to a stall.
 	// Servers refuse a wrong secret after 1 s, and give up on a handshake after 10 s.
 	handshakeStallMin = 5 * time.Second
-	// backoffMin and backoffMax are between two attempts at one address. The
-	// time between them doubles with each failure.
-	backoffMin = 20 * time.Millisecond
-	backoffMax = time.Second
 
-	// watchDelay precedes the connection to a second member, which spares short-lived
-	// clients the cost. watchAuthPause replaces it after the secret was rejected.
-	watchDelay     = 100 * time.Millisecond
-	watchAuthPause = time.Minute
-	// watchLookupEvery is how often a name is looked up while it stands for only one server.
-	watchLookupEvery = time.Minute
+	// firstSpareDelay saves short-lived clients the cost of a spare. Later spares wait longer, so that
+	// they do not compete with the renewals of a fleet after a restart.
+	firstSpareDelay        = 100 * time.Millisecond
+	spareDelayMin          = time.Second
+	spareDelayMax          = 5 * time.Second
+	spareDelayAfterRefusal = time.Minute
+	// spareLookupEvery is how often a name is looked up while it stands for only one server.
+	spareLookupEvery = time.Minute
+	// A connection that has not been used for idleTime is closed, at most idleCheckEvery later.
+	idleTime       = 20 * time.Second
+	idleCheckEvery = 5 * time.Second
 	// upgradeCheckEvery is how often a server that lacks features is redialled.
 	upgradeCheckEvery = time.Minute
 	// probesPerLease is the rate of freshnessInterval. A wait costs one such part of the lease.
@@ -79,8 +97,8 @@ const (
 	// is sent. It is longer than the 10 s of the servers, so that theirs come
 	// first and both sides hear something.
 	keepAliveEvery = 12 * time.Second
-	// silenceLimit is how long a server may be silent on an idle connection: a little more
-	// than two of its keep-alives.
+	// silenceLimit is how long a server may be silent: a little more than
+	// two of its keep-alives.
 	silenceLimit = 25 * time.Second
 	// writeTimeout is how long a write may take before the connection is given
 	// up, and userTimeout how long sent bytes may stay unacknowledged.

@@ -27,13 +27,15 @@ type Lock struct {
 	token      uint64
 	place      int
 	lease      time.Duration
-	grantedBy  *features
+	grantedOn  *conn
 	forGateway bool // the gateway drops the Lock at once, and an alarm would keep it for the whole lease
 
 	atLeast   time.Duration // see WithAtLeast
 	arrivedAt time.Duration // when the grant arrived, by the client's clock
 
-	release atomic.Int32 // unreleased, releasedByHolder or releaseSettled
+	release atomic.Int32          // unreleased, releasedByHolder or releaseSettled
+	chore   atomic.Pointer[chore] // repeats a release that has failed
+	letGo   atomic.Bool           // it no longer counts among the grants of its connection
 
 	leaseState
 }
@@ -48,13 +50,21 @@ const (
 )
 
 func newLock(p *pool, r *request, got answer) *Lock {
-	l := &Lock{pool: p, keys: r.keys, token: got.token, place: int(got.place), lease: r.lease, grantedBy: got.by, forGateway: r.caller != nil}
+	l := &Lock{pool: p, keys: r.keys, token: got.token, place: int(got.place), lease: r.lease, grantedOn: got.from, forGateway: r.caller != nil}
 	if r.limit == 0 || len(r.keys) > 1 {
 		l.place = -1
 	}
 	l.until, l.renewal.breaks = got.since+guaranteedPart(r.lease), got.breaks
 	l.alarm.owner, l.alarm.wakeful = l, true
+	got.from.grants.Add(1)
 	return l
+}
+
+// letGoOfConnection lets the connection of the grant become idle, once closing it cannot free the key.
+func (l *Lock) letGoOfConnection() {
+	if !l.letGo.Swap(true) {
+		l.grantedOn.grants.Add(-1)
+	}
 }
 
 // Key returns the locked key; for a Set, the first.
@@ -145,8 +155,9 @@ func (l *Lock) Keep(ctx context.Context) error {
 		if l.renewal.breaks = max(l.renewal.breaks, got.breaks); l.extend(got.since) {
 			return nil
 		}
-	case l.advance() > 0:
-		l.endLocked(forgotten)
+	default:
+		l.advance() // if the deadline has passed, that is the cause
+		l.notHeld()
 	}
 	return ErrLost
 }
@@ -158,6 +169,8 @@ func (l *Lock) Keep(ctx context.Context) error {
 // If an answer is lost and the retry finds the lock gone, Release succeeds,
 // provided that it was called before the lease ran out. It does nothing after ReleaseAfter,
 // or once the work of Do has returned.
+//
+// If no server answers, or ctx ends first, the Client goes on trying in the background, for one lease.
 func (l *Lock) Release(ctx context.Context) error {
 	first := l.release.CompareAndSwap(unreleased, releasedByHolder)
 	if !first && l.release.Load() == releaseSettled {
@@ -177,7 +190,7 @@ func (l *Lock) Release(ctx context.Context) error {
 // If the server is too old for this, the error is ErrUnsupported and the lock is unchanged.
 func (l *Lock) ReleaseAfter(ctx context.Context, delay time.Duration) error {
 	r, err := releaseLater(l.keys, l.token, delay)
-	if err == nil && !l.grantedBy.detailed { // the server may have been upgraded since
+	if err == nil && !l.grantedOn.features.detailed { // the server may have been upgraded since
 		if err = l.pool.client.beginCall(); err == nil {
 			err = l.pool.require(ctx, r)
 			l.pool.client.calls.Done()
@@ -204,11 +217,23 @@ func (l *Lock) giveUp(ctx context.Context, r *request) error {
 
 // sendRelease sends r for a lock that has just ended. wasValid says whether it was valid until then.
 func (l *Lock) sendRelease(ctx context.Context, r *request, wasValid bool) error {
+	// An earlier release in the backlog would undo the delay of this one, and may have got through by now.
+	earlier := l.chore.Load()
+	earlier.stop()
+	repeated := earlier != nil && earlier.wasValid
 	err := l.pool.release(ctx, r)
-	if wasValid && errors.Is(err, ErrNotHeld) {
-		if errors.Is(err, ErrUnknownOutcome) {
-			return nil
-		}
+	if err != nil && !errors.Is(err, ErrNotHeld) {
+		l.releaseInBackground(*r, wasValid || repeated)
+		return err
+	}
+	l.letGoOfConnection()
+	if earlier != nil {
+		l.chore.CompareAndSwap(earlier, nil)
+	}
+	switch {
+	case err == nil, repeated, wasValid && errors.Is(err, ErrUnknownOutcome):
+		return nil
+	case wasValid:
 		l.releaseRefused()
 	}
 	return err

@@ -11,15 +11,16 @@ import (
 // reached, as warnings. An error that goes on is repeated every ten seconds. The handler runs
 // on a goroutine of its own, so one that blocks delays no renewal; it only loses lines.
 //
-// Without this option such errors are not logged. Two warnings go to slog.Default then,
-// because no call returns their errors: see WithAtLeast and Client.Elect.
+// Without this option such errors are not logged. Three warnings go to slog.Default then, because
+// no call returns their errors: that a call has found no server for five seconds, and those of
+// WithAtLeast and Client.Elect.
 func WithLogger(logger *slog.Logger) Option {
 	return func(c *Client) { c.log.logger = logger }
 }
 
 // logQueue keeps the application's log handler away from the Client's goroutines.
 type logQueue struct {
-	logger *slog.Logger // nil: only warn has an effect
+	logger *slog.Logger // nil: only alert and warn have an effect
 
 	mu      sync.Mutex
 	lines   []logLine
@@ -64,14 +65,18 @@ func (q *logQueue) add(level slog.Level, message string, args ...any) {
 	}
 }
 
-// warn logs an error that the application would otherwise never learn of. It gives the line
-// a moment to be written, since the program may be about to exit.
-func (q *logQueue) warn(message string, args ...any) {
+// alert logs an error that the application would otherwise never learn of.
+func (q *logQueue) alert(message string, args ...any) {
 	logger := q.logger
 	if logger == nil {
 		logger = slog.Default()
 	}
 	q.enqueue(logger, slog.LevelWarn, message, args)
+}
+
+// warn is alert, but gives the line a moment to be written, since the program may be about to exit.
+func (q *logQueue) warn(message string, args ...any) {
+	q.alert(message, args...)
 	q.flush()
 }
 

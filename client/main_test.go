@@ -43,6 +43,7 @@ type realServer struct {
 	err error
 	// trust is what a client of its TLS side needs.
 	trust *tls.Config
+	caPEM []byte
 }
 
 // servers are the addresses of a real server, such as 127.0.0.1:5225.
@@ -63,6 +64,7 @@ func (s *realServer) begin() (err error) {
 	}
 	authority := certtest.NewAuthority()
 	s.trust = &tls.Config{RootCAs: authority.Pool()}
+	s.caPEM = authority.PEM
 	cert, key, _, err := authority.Files(s.dir, certtest.Options{})
 	if err != nil {
 		return err

@@ -5,12 +5,17 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"ticketing/client"
+	"ticketing/internal/credentials/certtest"
 	"ticketing/server/servertest"
 	"ticketing/test/cluster"
 )
@@ -64,6 +69,39 @@ func TestCloseOverTLSLeavesTheQueue(t *testing.T) {
 		if err := acquire(t, plain, "tls-queue").Release(t.Context()); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+func TestTLSSessionsAreResumedUntilTheCAFileChanges(t *testing.T) {
+	running, caFile := common.running(), filepath.Join(t.TempDir(), "ca.crt")
+	trust := func(pem []byte) {
+		if err := os.WriteFile(caFile, pem, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	trust(running.caPEM)
+	resumed, sockets := make(chan bool, 100), make(chan net.Conn, 100)
+	c := dial(t, []string{running.TLS},
+		client.WithTLS(&tls.Config{VerifyConnection: func(s tls.ConnectionState) error { resumed <- s.DidResume; return nil }}),
+		client.WithCAFile(caFile),
+		client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {
+			nc, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+			sockets <- nc
+			return nc, err
+		}))
+	reconnectResumes := func() bool {
+		(<-sockets).Close()
+		if err := c.Release(t.Context(), "tls-resume", 2); !errors.Is(err, client.ErrNotHeld) {
+			t.Fatal(err)
+		}
+		return <-resumed
+	}
+	if <-resumed || !reconnectResumes() {
+		t.Error("only the second connection should resume a session")
+	}
+	trust(slices.Concat(running.caPEM, certtest.NewAuthority().PEM))
+	if reconnectResumes() {
+		t.Error("a session has outlived the CA file")
 	}
 }
 

@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"sync"
 	"time"
@@ -17,27 +18,49 @@ import (
 
 // backgroundRenewal is the state of a lock's renewal. The lock's mu guards it.
 type backgroundRenewal struct {
-	queued bool  // it is with the renewer
-	call   *call // it has been sent on conn, and is unanswered; nil otherwise
-	conn   *conn
+	queued bool        // it is with the renewer
+	sent   sentRenewal // the latest, unless it is late
+	// late is the first of the late ones. It keeps its connection from becoming idle, because the
+	// server may always be that slow. Later ones do not, or a stall would pile up connections.
+	late sentRenewal
 	// breaks is the pool's count when a server last confirmed the lock. If the count has grown,
 	// the server may have lost the lock or given it away, and the holder should know now.
 	breaks uint64
 }
 
-func (r *backgroundRenewal) underWay() bool { return r.queued || r.call != nil }
+// sentRenewal is an unanswered renewal, or nothing.
+type sentRenewal struct {
+	call *call
+	conn *conn
+}
 
-// advanceRenewal starts a renewal if one is due, and gives up one that is late. It returns when
+// drop stops waiting for it. Its answer still goes to renewalEnded.
+func (s *sentRenewal) drop() {
+	if s.call != nil {
+		s.conn.abandon(s.call)
+		*s = sentRenewal{}
+	}
+}
+
+func (r *backgroundRenewal) underWay() bool { return r.queued || r.sent.call != nil }
+
+// advanceRenewal starts a renewal if one is due, and another if it is late. It returns when
 // to call it again. The caller holds mu.
 func (l *Lock) advanceRenewal(now time.Duration) (next time.Duration) {
 	r := &l.renewal
-	if r.call != nil && !l.pool.client.closing.Load() {
-		if lateAt := r.call.sentAt + answerTimeOf(&r.call.request); now < lateAt {
+	if cl := r.sent.call; cl != nil && !l.pool.client.closing.Load() {
+		patience := answerTimeOf(&cl.request)
+		if lateAt := cl.sentAt + patience; now < lateAt {
 			return lateAt
 		}
+		if doubted, again := r.sent.conn.answerIsLate(cl, patience); !doubted {
+			return again
+		}
 		l.renewalFailed(errSilent)
-		r.conn.giveUpRenewal(r.call)
-		r.call, r.conn = nil, nil
+		if r.late.call == nil {
+			r.late, r.sent = r.sent, sentRenewal{}
+		}
+		r.sent.drop()
 	}
 	switch due := l.renewalDue(); {
 	case r.underWay():
@@ -47,9 +70,20 @@ func (l *Lock) advanceRenewal(now time.Duration) (next time.Duration) {
 		l.renewalFailed(ErrClosed)
 	default:
 		r.queued = true
-		l.pool.renewer.add(l)
+		l.pool.renewer.add(l.renewBy(now), l)
 	}
 	return l.until
+}
+
+// renewBy is when a renewal would come too late for the work. The caller holds mu.
+func (l *Lock) renewBy(now time.Duration) time.Duration {
+	by := l.until
+	for _, h := range l.holders {
+		if stopAt := l.until - h.stopBefore; stopAt > now {
+			by = min(by, stopAt)
+		}
+	}
+	return by
 }
 
 // renewalDue is when the lock should be renewed, which may be in the past. The caller holds mu.
@@ -82,7 +116,7 @@ func (l *Lock) sendRenewal(cn *conn) {
 	cl := l.pool.client.newCall(&r)
 	cl.renews = l
 	if l.renewal.queued = false; cn.queue(cl, false) == nil {
-		l.renewal.call, l.renewal.conn = cl, cn
+		l.renewal.sent = sentRenewal{cl, cn}
 	}
 	l.advance()
 }
@@ -103,22 +137,25 @@ func (l *Lock) renewalRequest() request {
 }
 
 // renewalEnded takes the result of a background renewal. An answer counts even if the renewal was
-// given up as late: a server that is always that slow would otherwise cost the lock.
+// late: a server that is always that slow would otherwise cost the lock.
 func (l *Lock) renewalEnded(cl *call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.renewal.call == cl {
-		l.renewal.call, l.renewal.conn = nil, nil
-	} else if cl.err != nil { // it was given up, and another has taken its place
+	if cl.err == nil || l.renewal.late.call == cl {
+		l.renewal.late.drop()
+	}
+	if l.renewal.sent.call == cl {
+		l.renewal.sent = sentRenewal{}
+	} else if cl.err != nil { // it was late, and another has taken its place
 		return
 	}
 	switch {
+	case cl.err == nil && cl.answer.op == proto.ReplyNotHeld:
+		l.notHeld()
 	case l.ending != notEnded:
 	case cl.err != nil:
 		l.renewalFailed(cl.err)
 		l.advance()
-	case cl.answer.op == proto.ReplyNotHeld:
-		l.endLocked(forgotten)
 	case cl.request.lease == l.lease:
 		l.renewal.breaks = max(l.renewal.breaks, cl.answer.breaks)
 		l.extend(cl.answer.since)
@@ -128,61 +165,67 @@ func (l *Lock) renewalEnded(cl *call) {
 	}
 }
 
-// dropRenewal stops waiting for the renewal of a lock that has ended. The caller holds mu.
-func (l *Lock) dropRenewal() {
-	if r := &l.renewal; r.call != nil {
-		r.conn.abandon(r.call)
-		r.call, r.conn = nil, nil
-	}
-}
-
 // renewer sends the renewals of one pool. Its goroutine runs only while locks are queued.
 type renewer struct {
 	pool *pool
 
-	mu      sync.Mutex
-	queue   []*Lock
-	running bool
+	mu       sync.Mutex
+	queue    []*Lock
+	deadline time.Duration // the earliest renewBy in queue
+	running  bool
+	// The attempt under way searches at the pace that its deadline allows. A more urgent lock interrupts it.
+	attemptDeadline time.Duration
+	interrupt       func()
 }
 
-func (w *renewer) add(locks ...*Lock) {
+func (w *renewer) add(renewBy time.Duration, l *Lock) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.queue = append(w.queue, locks...)
+	if len(w.queue) == 0 || renewBy < w.deadline {
+		w.deadline = renewBy
+	}
+	w.queue = append(w.queue, l)
+	if w.interrupt != nil && renewBy < w.attemptDeadline && w.pool.current.Load() == nil {
+		w.interrupt()
+	}
 	if !w.running && w.pool.client.beginCall() == nil {
 		w.running = true
 		go w.run()
 	}
 }
 
-// take returns the queued locks. If there are none, run must end.
-func (w *renewer) take() (locks []*Lock) {
+// take returns the queued locks, and their deadline. If there are none, run must end.
+func (w *renewer) take(interrupt func()) (locks []*Lock, deadline time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.pool.client.closing.Load() {
 		locks = w.queue
 	}
-	w.queue, w.running = nil, len(locks) > 0
-	return locks
+	w.queue, w.running, w.attemptDeadline, w.interrupt = nil, len(locks) > 0, w.deadline, interrupt
+	return locks, w.deadline
 }
 
 func (w *renewer) run() {
 	defer w.pool.client.calls.Done()
-	for locks := w.take(); len(locks) > 0; locks = w.take() {
-		w.send(locks)
+	for more := true; more; {
+		ctx, interrupt := context.WithCancel(context.Background())
+		locks, deadline := w.take(interrupt)
+		if more = len(locks) > 0; more {
+			w.send(ctx, locks, deadline)
+		}
+		interrupt()
 	}
 }
 
 // send makes one attempt to find a connection for locks. If that fails, they are queued again.
-func (w *renewer) send(locks []*Lock) {
+func (w *renewer) send(ctx context.Context, locks []*Lock, deadline time.Duration) {
 	p, c := w.pool, w.pool.client
-	// The shortest lease sets the pace of the dials.
 	r := slices.MinFunc(locks, func(a, b *Lock) int { return cmp.Compare(a.lease, b.lease) }).renewalRequest()
-	r.deadline = c.now() + retryTime
+	r.deadline, r.patient = deadline, true
 	var err error
 	for len(locks) > 0 && err == nil {
 		var cn *conn
-		if cn, err = p.connectionFor(c.open, &r); err == nil {
+		if cn, err = p.connectionFor(ctx, &r); err == nil {
 			locks = slices.DeleteFunc(locks, func(l *Lock) bool {
 				if !cn.carries(new(l.renewalRequest())) { // a member that lags behind offers less
 					r.lease = l.lease
@@ -193,23 +236,25 @@ func (w *renewer) send(locks []*Lock) {
 			})
 		}
 	}
-	if err == errOutOfTime {
+	if err == errOutOfTime || err == context.Canceled {
 		err = p.unanswered()
 	}
-	w.add(slices.DeleteFunc(locks, func(l *Lock) bool {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if l.ending == notEnded {
-			l.renewalFailed(err)
-		}
-		return !l.stillNeedsRenewal()
-	})...)
-	if final(err) { // there may be a connection, and then the pool does not back off
-		sleep.For(c.open, renewalRetry(r.lease))
+	if final(err) && p.current.Load() != nil { // no search runs, whose pauses would hold it back
+		sleep.For(c.open, redialPause(&r))
+	}
+	for _, l := range locks {
+		l.requeue(err)
 	}
 }
 
-// renewalRetry is the longest pause between attempts to renew a lease.
-func renewalRetry(lease time.Duration) time.Duration {
-	return min(max(lease/100, backoffMin/2), backoffMax)
+// requeue gives the lock back to the renewer, which has failed with err.
+func (l *Lock) requeue(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ending == notEnded {
+		l.renewalFailed(err)
+	}
+	if l.stillNeedsRenewal() {
+		l.pool.renewer.add(l.renewBy(l.pool.client.now()), l)
+	}
 }

@@ -11,10 +11,11 @@ import (
 // the answers that are still due. The comment on conn describes the whole life.
 
 // callCounts counts the unanswered calls of a connection.
-// Invariant: wanted + abandonedAcquires <= open.
+// Invariant: renewals <= wanted, and wanted + abandonedAcquires <= open.
 type callCounts struct {
-	open   int // all of them
-	wanted int // those whose answer a caller waits for
+	open     int // all of them
+	wanted   int // those whose answer a caller waits for
+	renewals int // those of wanted that are renewals
 	// abandonedAcquires are the acquires that no caller waits for, but that stay in their
 	// queues because the server cannot withdraw them. The last of their waits ends no later
 	// than lastAbandonedUntil, by the client's clock, which means nothing if there are none.
@@ -27,7 +28,9 @@ func (c *conn) count(cl *call, n int) {
 	c.open += n
 	switch {
 	case !cl.abandoned:
-		c.wanted += n
+		if c.wanted += n; cl.request.op == proto.OpKeep {
+			c.renewals += n
+		}
 	case cl.request.op == proto.OpAcquire && !c.features.extended:
 		if c.abandonedAcquires == 0 {
 			c.lastAbandonedUntil = 0
@@ -62,12 +65,11 @@ func (c *conn) retireIfAbandoned() {
 	c.closeWriteIfIdle()
 }
 
-// retire sends new requests to another connection, and unless cause is errRetired,
-// to another server. The caller holds mu.
+// retire sends new requests to another connection. The caller holds mu.
 func (c *conn) retire(cause error) {
 	if !c.retired {
 		c.retired = true
-		c.pool.dropConn(c, cause, c.answered)
+		c.pool.setAside(c, cause, c.answered)
 	}
 }
 
@@ -77,6 +79,30 @@ func (c *conn) closeWriteIfIdle() {
 	if c.retired && c.wanted == 0 && c.linger == nil && c.cause == nil {
 		c.linger = time.AfterFunc(lingerTime, func() { c.end(errRetired) })
 		signal(c.wake)
+	}
+}
+
+// isBusy reports whether the connection is in use, or has just been opened to be used.
+func (c *conn) isBusy(now time.Duration) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.isIdle(now)
+}
+
+// isIdle is called with mu held.
+func (c *conn) isIdle(now time.Duration) bool {
+	if c.lastNumber == 0 && c != c.pool.current.Load() { // a spare is no reason to stay connected, however young
+		return true
+	}
+	return c.wanted == 0 && c.grants.Load() == 0 && now-max(c.lastRequestAt, c.lastAnswerAt) >= idleTime
+}
+
+func (c *conn) closeIfIdle(now time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.isIdle(now) {
+		c.retire(errRetired)
+		c.closeWriteIfIdle()
 	}
 }
 

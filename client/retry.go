@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"math"
 	"time"
 
@@ -37,10 +38,38 @@ func (p *pool) do(ctx context.Context, r *request) (got answer, err error) {
 			got.unknown = failed.unknown
 			return got, nil
 		}
+		if late, ok := err.(lateRenewal); ok {
+			return p.renewAgain(ctx, late.call, r)
+		}
 		if err := p.giveUpAfter(ctx, r, &failed, err); err != nil {
 			return answer{}, err
 		}
 	}
+}
+
+// lateRenewal is the result of a try that is unanswered on a connection in doubt.
+type lateRenewal struct{ call *call }
+
+func (lateRenewal) Error() string { return errSilent.Error() }
+
+// renewAgain sends the renewal r on another connection, because its lease is running, and takes
+// whichever answer comes first. The server may always be as slow as it is with late.
+func (p *pool) renewAgain(ctx context.Context, late *call, r *request) (answer, error) {
+	ctx, stop := context.WithCancel(ctx)
+	watched, deadline := make(chan struct{}), r.deadline
+	go func() {
+		defer close(watched)
+		if p.client.await(ctx, late, deadline, false) && late.err == nil {
+			stop()
+		}
+	}()
+	got, err := p.do(ctx, r)
+	stop()
+	<-watched
+	if err != nil && late.done.Load() && late.err == nil {
+		return late.answer, nil
+	}
+	return got, withUnknownOutcome(err, err != nil && !errors.Is(err, ErrUnknownOutcome))
 }
 
 // require returns ErrUnsupported if the leader could not serve r. It does not send r.
@@ -72,7 +101,7 @@ func (p *pool) retry(ctx context.Context, r *request, try func() error) (failed 
 func (p *pool) startDeadline(r *request) {
 	if r.deadline == 0 {
 		r.readAt = p.client.nowFor(r)
-		r.deadline = r.readAt + retryTime
+		r.deadline, r.delayEnds = r.readAt+retryTime, r.readAt+r.delay
 	}
 }
 
@@ -113,7 +142,7 @@ func (p *pool) mustStop(ctx context.Context, r *request) error {
 // connectionFor returns a connection to the presumed leader that can carry r.
 func (p *pool) connectionFor(ctx context.Context, r *request) (*conn, error) {
 	cn := p.current.Load()
-	if cn != nil && cn.carries(r) {
+	if cn != nil && !cn.isSilent(p.client.nowFor(r)) && cn.carries(r) {
 		p.checkForUpgrade(cn)
 		return cn, nil
 	}
@@ -136,11 +165,10 @@ func (p *pool) connectionFor(ctx context.Context, r *request) (*conn, error) {
 
 // connect is connectionFor if there is no such connection yet.
 func (p *pool) connect(ctx context.Context, r *request) (*conn, error) {
-	maxBackoff := backoffMax
-	if r.op == proto.OpKeep {
-		maxBackoff = renewalRetry(r.lease)
+	cn, err := p.connection(ctx, r)
+	if err == nil && cn.isSilent(p.client.now()) {
+		err = errSilent
 	}
-	cn, err := p.connection(ctx, nil, maxBackoff)
 	if err != nil || cn.carries(r) {
 		return cn, err
 	}
@@ -152,8 +180,8 @@ func (p *pool) connect(ctx context.Context, r *request) (*conn, error) {
 	if _, err := p.try(ctx, cn, &search); err != nil {
 		return nil, err
 	}
-	if cn, err = p.connection(ctx, cn, maxBackoff); err != nil {
-		sleep.For(ctx, maxBackoff) // the pool does not back off from a server that it is connected to
+	if cn, err = p.redial(ctx, r, cn); err != nil {
+		sleep.For(ctx, redialPause(r)) // no search runs, whose pauses would hold it back
 		return nil, err
 	}
 	return cn, cn.features.check(r)
@@ -165,14 +193,18 @@ func (p *pool) connect(ctx context.Context, r *request) (*conn, error) {
 // try fails only if its connection has ended or r must stop. The next one therefore uses another
 // connection, and a late answer to this one cannot be mistaken for the answer to that.
 func (p *pool) try(ctx context.Context, cn *conn, r *request) (answer, error) {
-	c := p.client
 	if r.op == proto.OpAcquire && ctx.Err() != nil {
 		return answer{}, ctx.Err()
 	}
 	if r.lock != nil && r.lock.left() == 0 { // it may have been released while r waited for a connection
 		return answer{}, errOutOfTime
 	}
-	cl := p.send(ctx, cn, r)
+	return p.awaitAnswer(ctx, cn, p.send(ctx, cn, r), r)
+}
+
+// awaitAnswer waits for cl, the latest try of r, on cn.
+func (p *pool) awaitAnswer(ctx context.Context, cn *conn, cl *call, r *request) (answer, error) {
+	c := p.client
 	lateAt := cl.sentAt + r.wait + answerTimeOf(r)
 	probeAt := cl.sentAt + freshnessInterval(cn, r)
 	if cl.readsAnswer {
@@ -186,16 +218,19 @@ func (p *pool) try(ctx context.Context, cn *conn, r *request) (answer, error) {
 			p.cancel(cn, cl, r)
 			return answer{}, abortedError{cause: stop, unknown: r.op != proto.OpAcquire && !r.probe}
 		}
-		switch now := c.now(); {
-		case now < lateAt:
-			cn.abandon(cn.send(probe(r.keys)))
+		if now := c.now(); now < lateAt {
+			cn.send(probe(r.keys))
 			probeAt = now + freshnessInterval(cn, r)
+			continue
+		}
+		var doubted bool
+		switch doubted, lateAt = cn.answerIsLate(cl, answerTimeOf(r)); {
+		case !doubted:
+		case r.probe:
+			return answer{}, abortedError{cause: errSilent}
 		case r.op == proto.OpKeep:
-			cn.giveUpRenewal(cl)
-			return answer{}, abortedError{cause: errSilent, unknown: true}
-		default:
-			cn.answerIsLate(cl) // if that ends the connection, cl fails
-			lateAt = now + answerTime
+			cn.abandon(cl)
+			return answer{}, lateRenewal{cl}
 		}
 	}
 	got, err := cl.answer, cl.err
@@ -206,6 +241,9 @@ func (p *pool) try(ctx context.Context, cn *conn, r *request) (answer, error) {
 // send queues the next try of r on cn. See conn.start for what its caller must do.
 func (p *pool) send(ctx context.Context, cn *conn, r *request) *call {
 	r.wait = p.nextWait(ctx, r, cn.features)
+	if r.op == proto.OpReleaseLater {
+		r.delay = roundUp(max(r.delayEnds-p.client.nowFor(r), 0), time.Millisecond)
+	}
 	// A caller that reads may notice its deadline a little late. That is seconds away at first, but not for a renewal.
 	offersToRead := r.readAt != 0 && r.op != proto.OpKeep
 	if !cn.repeatable(r) {
@@ -232,8 +270,19 @@ func (p *pool) send(ctx context.Context, cn *conn, r *request) *call {
 // answerTimeOf is how long the answer may take beyond the wait. The renewal of a
 // short lease gets less, to leave time for a second try.
 func answerTimeOf(r *request) time.Duration {
-	if r.op == proto.OpKeep {
+	switch {
+	case r.op == proto.OpKeep:
 		return min(answerTime, max(r.lease/3, answerTimeMin))
+	case r.challenges:
+		return answerTimeMin
 	}
 	return answerTime
+}
+
+// redialPause is the pause after the current connection has proved unable to carry r.
+func redialPause(r *request) time.Duration {
+	if r.op == proto.OpKeep {
+		return min(max(r.lease/100, pauseMin), backoffMax)
+	}
+	return backoffMax
 }

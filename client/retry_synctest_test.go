@@ -152,7 +152,7 @@ func TestAServerThatNeverAnswersIsLeft(t *testing.T) {
 		env.serve("a:1", func(s *session) { s.want(proto.OpRelease); s.wantEnd() })
 		env.serve("b:1", grantAll)
 		wantErrors(t, env.client.Release(context.Background(), "k", 1))
-		wantAt(t, "released", env.elapsed(), answerTime)
+		wantAt(t, "released", env.elapsed(), answerTime+answerTimeAfterStall)
 	})
 }
 
@@ -328,9 +328,9 @@ func TestSilenceIsBrokenByKeepAlives(t *testing.T) {
 	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) {
 			r := s.want(proto.OpAcquire)
-			for range 5 { // a minute of silence, but for the client's keep-alives
+			s.sendKeepAlives()
+			for range 5 { // a minute of silence, but for the keep-alives
 				s.want(0)
-				s.send(proto.AppendKeepAlive(nil))
 			}
 			wantAt(t, "fifth keep-alive", env.elapsed(), 5*keepAliveEvery)
 			s.send(granted(r, 1))
@@ -346,21 +346,26 @@ func TestSilenceIsBrokenByKeepAlives(t *testing.T) {
 
 func TestAServerThatVanishedIsLeft(t *testing.T) {
 	withEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
-		env.serve("a:1", func(s *session) { s.want(proto.OpAcquire); s.wantEnd() })
+		env.serve("a:1", func(s *session) { s.want(proto.OpAcquire); s.swallow() })
 		env.serve("b:1", grantAll)
 		_, err := env.acquire(context.Background(), "k", time.Hour, time.Hour)
 		wantErrors(t, err)
-		wantAt(t, "acquired elsewhere", env.elapsed(), silenceLimit)
+		wantAt(t, "acquired elsewhere", env.elapsed(), keepAliveEvery+answerTime+answerTimeAfterStall)
 	})
 }
 
-// While requests go out, a server sends no keep-alives, though all of them wait.
+// While requests go out, a third-party server sends no keep-alives, though all of them wait. It
+// does answer a probe.
 func TestAServerIsNotSilentWhileItIsAsked(t *testing.T) {
 	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", func(s *session) {
 			var waiting []proto.Request
-			for range 5 {
-				waiting = append(waiting, s.want(proto.OpAcquire))
+			for len(waiting) < 5 {
+				if r, _ := s.next(); r.Op == proto.OpAcquire {
+					waiting = append(waiting, r)
+				} else {
+					s.send(notHeld(r))
+				}
 			}
 			for _, r := range waiting {
 				s.send(granted(r, 1))

@@ -450,15 +450,15 @@ func TestHoldOfASetEndsWithIt(t *testing.T) {
 	})
 }
 
-// Version 3 has no keep-alives, so an idle connection may be silent indefinitely.
+// Version 3 has no keep-alives, so a connection may be silent indefinitely.
 func TestASilentConnectionOnWire3Lives(t *testing.T) {
 	withEnv3(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		env.serve("a:1", grantAll3)
 		for range 3 {
-			set, err := env.client.TryAcquireSet(t.Context(), []string{"a", "b"})
+			set, err := env.client.TryAcquireSet(t.Context(), []string{"a", "b"}, WithLease(200*time.Second))
 			wantErrors(t, err)
+			pass(3 * time.Minute)
 			wantErrors(t, set.Release(t.Context()))
-			pass(time.Hour)
 		}
 		if n := len(env.dialled("a:1")); n != 1 {
 			t.Errorf("dialled %d times", n)

@@ -73,7 +73,7 @@ func TestAStalledHandshakeIsNotAWrongSecret(t *testing.T) {
 func TestAWaiterLeavesAVanishedLeaderWhateverAddressIsAnnounced(t *testing.T) {
 	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
 		env.serveInTurn("a:1", (*session).swallow)
-		env.serveInTurn("b:1", env.announceAt(time.Second, "inside:5225"), grantAll)
+		env.serveInTurn("b:1", env.takeOverAt(time.Second, "inside:5225"))
 		env.mustAcquire()
 		wantAt(t, "acquired", env.elapsed(), time.Second+answerTimeMin)
 	})
@@ -86,7 +86,7 @@ func TestAStalledServerCostsNoWaiterItsPosition(t *testing.T) {
 			env.serve("a:1", func(s *session) { pass(stall - env.elapsed()); grantAll(s) })
 			waiter, release := s.want(opX), s.want(proto.OpRelease)
 			pass(stall)
-			s.send(released(release), notHeld(s.want(proto.OpRelease))) // the second is a probe
+			s.send(released(release))
 			pass(time.Second)
 			s.send(granted(waiter, 5))
 			grantAll(s)
@@ -120,7 +120,7 @@ func TestAnAnswerThatComesJustAsItIsLateCostsNoWaiterItsPosition(t *testing.T) {
 		cn := env.client.main.current.Load()
 		answered := cn.send(probe([]string{"k"}))
 		synctest.Wait()
-		cn.answerIsLate(answered)
+		cn.answerIsLate(answered, 0)
 		wantErrors(t, <-result)
 	})
 }

@@ -15,6 +15,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/ticket/internal/guard"
+	"ticketing/internal/caller"
 )
 
 // Run holds the key while the command runs.
@@ -123,7 +124,7 @@ func (h *holder) supervise() error {
 // the deadline is for the job to say, because ticket may learn of that end much later.
 func (h *holder) runRenewing(job *guard.Job) error {
 	err := guard.ErrTooLate // stays if the lock has ended before the job can start
-	h.loss = h.lock.Hold(context.Background(), func(context.Context) error {
+	h.loss = h.lock.Hold(caller.StopBefore(context.Background(), h.flags.stopBefore()), func(context.Context) error {
 		h.result, err = job.Run()
 		return nil
 	})

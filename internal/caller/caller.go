@@ -1,16 +1,18 @@
-// Package caller lets the HTTP gateway tell a Client whom a request is for. It is not an
-// option of the Client because the client ports reject the resulting frame.
+// Package caller lets this project's own programs tell a Client more about a call than its
+// options can.
 package caller
 
 import (
 	"context"
+	"time"
 
 	"ticketing/proto"
 )
 
 type key struct{}
 
-// With returns a context whose requests are made on behalf of c.
+// With returns a context whose requests are made on behalf of c. That is for the HTTP gateway
+// alone, because the client ports reject the resulting frame.
 func With(ctx context.Context, c *proto.Caller) context.Context {
 	return context.WithValue(ctx, key{}, c)
 }
@@ -19,4 +21,18 @@ func With(ctx context.Context, c *proto.Caller) context.Context {
 func From(ctx context.Context) *proto.Caller {
 	c, _ := ctx.Value(key{}).(*proto.Caller)
 	return c
+}
+
+type stopKey struct{}
+
+// StopBefore returns a context for Lock.Hold whose work is stopped d before the lease ends, as that
+// of `ticket run` is. The Client then paces its renewals for that earlier deadline.
+func StopBefore(ctx context.Context, d time.Duration) context.Context {
+	return context.WithValue(ctx, stopKey{}, d)
+}
+
+// StopsBefore returns 0 unless ctx descends from StopBefore.
+func StopsBefore(ctx context.Context) time.Duration {
+	d, _ := ctx.Value(stopKey{}).(time.Duration)
+	return d
 }

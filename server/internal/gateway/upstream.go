@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net"
 	"slices"
@@ -156,7 +157,8 @@ func (u *upstream) start(state State) (err error) {
 	u.members = state.Members
 	members := slices.Sorted(maps.Keys(u.members))
 	first := max(slices.Index(members, state.Leader), 0)
-	if u.client, err = client.New(slices.Concat(members[first:], members[:first]), client.WithDialer(u.dial)); err != nil {
+	quiet := client.WithLogger(slog.New(slog.DiscardHandler)) // the server's own log says when there is no leader
+	if u.client, err = client.New(slices.Concat(members[first:], members[:first]), client.WithDialer(u.dial), quiet); err != nil {
 		return err
 	}
 	u.lastReady = time.Now()

@@ -1,0 +1,135 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"ticketing/proto"
+)
+
+// This file sends the releases and withdrawals that no caller waits for. They are repeated until a
+// server answers or a lease has passed, so that an outage does not leave keys locked for nobody.
+
+// cancel stops waiting for cl, the latest try of r. An acquire is undone, so that
+// no key is held for nobody.
+func (p *pool) cancel(cn *conn, cl *call, r *request) {
+	switch {
+	case cn.repeatable(r):
+		p.withdraw(r, cn)
+	case r.op == proto.OpAcquire: // this server cannot withdraw it, so release what it grants
+		p.client.cleanups.Go(func() {
+			p.client.await(context.Background(), cl, cl.sentAt+forever, false) // Close ends the connection
+			if cl.answer.op == proto.ReplyAcquired {
+				p.giveBack(&cl.request, cl.answer.token)
+			}
+		})
+	}
+	cn.abandon(cl)
+}
+
+// giveBack releases a grant of the acquire r that no caller has got.
+func (p *pool) giveBack(r *request, token uint64) {
+	p.inBackground(&chore{request: request{op: proto.OpRelease, keys: r.keys, id: token}, lease: r.lease})
+}
+
+// withdraw takes the acquire r out of its queues, or releases its grant, if it was sent as an
+// extended request. If its latest try is unanswered, cn must be that try's connection. On any
+// other the withdrawal could arrive first, and the try would then hold the key for nobody.
+func (p *pool) withdraw(r *request, cn *conn) {
+	if r.tries > 0 {
+		p.inBackground(&chore{request: request{op: proto.OpWithdraw, keys: r.keys, id: r.id}, lease: r.lease, first: cn})
+		r.tries = 0
+	}
+}
+
+// releaseInBackground puts the release r of l into the backlog. wasValid says whether l was valid
+// when its holder first gave it up.
+func (l *Lock) releaseInBackground(r request, wasValid bool) {
+	p := l.pool
+	if p.client.beginCall() != nil {
+		return
+	}
+	defer p.client.calls.Done()
+	job := &chore{request: r, lease: l.lease, lock: l, wasValid: wasValid}
+	p.inBackground(job)
+	l.chore.Swap(job).stop()
+}
+
+// chore is an entry of the backlog.
+type chore struct {
+	request request // its deadline, if it has one, ends the first retryTime
+	lease   time.Duration
+	first   *conn // where the first try must go, or nil
+
+	lock     *Lock // whose release it is, or nil
+	wasValid bool
+
+	cancel func()
+	done   chan struct{}
+}
+
+// stop returns once the chore, which may be nil, sends nothing more.
+func (job *chore) stop() {
+	if job != nil {
+		job.cancel()
+		<-job.done
+	}
+}
+
+// inBackground adds job to the backlog. If it has a first connection, its first try is queued there
+// before inBackground returns. Close must be waiting for the caller.
+func (p *pool) inBackground(job *chore) {
+	c, r := p.client, &job.request
+	r.background = true
+	var sent *call
+	if job.first != nil {
+		sent = job.first.send(*r)
+	}
+	p.startDeadline(r)
+	r.readAt = 0
+	eagerUntil := r.deadline
+	ctx, cancel := context.WithCancel(context.Background())
+	job.cancel, job.done = cancel, make(chan struct{})
+	if p.backlog.Add(1) > backlogMax {
+		c.log.trouble("too many releases wait for a server; further keys are left to their leases", p.addresses()[0], ErrUnavailable)
+		cancel()
+	}
+	c.cleanups.Go(func() {
+		defer close(job.done)
+		defer p.backlog.Add(-1)
+		defer cancel()
+		// Close waits for this goroutine, but not for long, and not for servers that are known to be away.
+		defer context.AfterFunc(c.open, func() {
+			if c.now() < eagerUntil || p.current.Load() != nil {
+				time.AfterFunc(lingerTime, cancel)
+			} else {
+				cancel()
+			}
+		})()
+		p.deliver(ctx, job, sent)
+	})
+}
+
+// deliver sends job until it is answered, its time is over or ctx is done. sent is its first try, or nil.
+func (p *pool) deliver(ctx context.Context, job *chore, sent *call) {
+	r := &job.request
+	eagerUntil := r.deadline
+	until := max(eagerUntil, eagerUntil-retryTime+job.lease, r.delayEnds)
+	err := errOutOfTime
+	if r.deadline = until; sent != nil {
+		_, err = p.awaitAnswer(ctx, job.first, sent, r)
+	}
+	for now := p.client.now(); err != nil && !errors.Is(err, ErrArgument) && now < until; now = p.client.now() {
+		if ctx.Err() != nil {
+			return
+		}
+		if r.deadline, r.patient = eagerUntil, now >= eagerUntil; r.patient {
+			r.deadline = until
+		}
+		_, err = p.do(ctx, r)
+	}
+	if job.lock != nil {
+		job.lock.letGoOfConnection()
+	}
+}

@@ -1,0 +1,202 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"ticketing/internal/dial"
+)
+
+// This file runs the dials. A dial belongs to no request, and is not cut short when the search moves on.
+
+// attempt is a dial, up to the end of its handshakes.
+type attempt struct {
+	beganAt time.Duration
+	cancel  func()
+	done    chan struct{}
+	err     error // set before done is closed
+}
+
+func (e *endpoint) youngestDial() *attempt {
+	if len(e.dials) == 0 {
+		return nil
+	}
+	return e.dials[len(e.dials)-1]
+}
+
+// startDial is called with mu held.
+func (p *pool) startDial(e *endpoint) *attempt {
+	ctx, cancel := context.WithTimeout(p.client.online, dialLimit)
+	a := &attempt{beganAt: p.client.now(), cancel: cancel, done: make(chan struct{})}
+	e.dials, e.dialledAt = append(e.dials, a), a.beganAt
+	p.client.workers.Go(func() {
+		defer cancel()
+		cn, err := p.dial(ctx, e)
+		if err != nil && ctx.Err() != nil && !errors.Is(err, ErrProtocol) && !misconfigured(dial.Errors{err}) {
+			// The context is not the caller's, and should not look like it.
+			err = fmt.Errorf("could not connect to %s within %v: %v", e.server.addr, dialLimit, err)
+		}
+		if !p.finishDial(e, a, cn, err) && cn != nil {
+			_ = cn.nc.Close()
+		}
+	})
+	return a
+}
+
+// finishDial publishes the result of a dial, and reports whether cn is kept.
+//
+// It replaces a working connection to the same endpoint only if it has more features. The old one
+// then stays open, because a server may release the locks of a connection that closes.
+func (p *pool) finishDial(e *endpoint, a *attempt, cn *conn, err error) (kept bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	defer close(a.done)
+	if !slices.Contains(e.dials, a) { // another dial has opened
+		return false
+	}
+	e.dials = slices.DeleteFunc(e.dials, func(other *attempt) bool { return other == a })
+	if a.err, e.failure = err, err; err != nil {
+		p.dialFailed(e.server)
+		return false
+	}
+	for _, other := range e.dials {
+		other.cancel()
+	}
+	e.dials, e.server.misconfigured = nil, false
+	if old := p.usableConn(e); old != nil && !cn.features.exceeds(old.features) {
+		return false
+	}
+	p.start(cn)
+	if current := p.current.Load(); current == nil || current.endpoint == e {
+		p.use(cn)
+	}
+	return true
+}
+
+// dialFailed reports s as failed once all its endpoints have. The caller holds mu.
+func (p *pool) dialFailed(s *server) {
+	p.tendSoon()
+	if slices.ContainsFunc(s.endpoints, func(e *endpoint) bool { return e.failure == nil }) || len(s.endpoints) == 0 {
+		p.search.tell(nil)
+		return
+	}
+	p.serverFailed(s, decisive(s.endpoints))
+}
+
+// serverFailed passes err to the requests that wait for the search. The caller holds mu.
+func (p *pool) serverFailed(s *server, err error) {
+	s.misconfigured = misconfigured(err)
+	if p.current.Load() == nil { // otherwise it was only for the spare
+		p.recordFailure(s, err)
+		p.search.tell(err)
+	}
+}
+
+// decisive returns the failures of endpoints. It keeps only those of one IP version if all its endpoints
+// are misconfigured, so that Dial gives up at once instead of waiting for those of the other version. They
+// are normally the same machines: a server with a bad certificate at 127.0.0.1 is not going to appear
+// at ::1 with a better one.
+func decisive(endpoints []*endpoint) (all dial.Errors) {
+	byVersion := map[bool]dial.Errors{}
+	for _, e := range endpoints {
+		all, byVersion[e.isIPv6()] = append(all, e.failure), append(byVersion[e.isIPv6()], e.failure)
+	}
+	for _, errs := range byVersion {
+		if misconfigured(errs) {
+			return errs
+		}
+	}
+	return all
+}
+
+// unfinished describes a lookup or a dial that has not worked, for want of a server that has failed as
+// a whole. It returns nil if there is none. The caller holds mu.
+func (p *pool) unfinished() error {
+	for _, s := range p.servers {
+		if s.lookingUp && s.endpoints == nil {
+			return fmt.Errorf("the name lookup for %s has not finished", s.addr)
+		}
+		for _, e := range s.endpoints {
+			if len(e.dials) > 0 {
+				return fmt.Errorf("could not connect to %s within %v", s.addr, (p.client.now() - e.dials[0].beganAt).Round(time.Millisecond))
+			}
+		}
+	}
+	return nil
+}
+
+// redial dials the endpoint of cn anew, to see whether its server has been upgraded, and returns the
+// connection that is current afterwards.
+func (p *pool) redial(ctx context.Context, r *request, cn *conn) (*conn, error) {
+	p.mu.Lock()
+	a := cn.endpoint.youngestDial()
+	if a == nil {
+		a = p.startDial(cn.endpoint)
+	}
+	p.mu.Unlock()
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-a.done:
+	}
+	if a.err != nil {
+		return nil, a.err
+	}
+	return p.connection(ctx, r)
+}
+
+// checkForUpgrade now and then dials a server that did not offer all features, so that a
+// long-lived client gets to use them.
+func (p *pool) checkForUpgrade(cn *conn) {
+	if cn.features == p.features {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.client.now()-cn.endpoint.dialledAt > upgradeCheckEvery {
+		p.startDial(cn.endpoint)
+	}
+}
+
+func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
+	d := net.Dialer{Control: setUserTimeout}
+	return d.DialContext(ctx, "tcp", addr)
+}
+
+// dial connects to e and does the handshakes. The caller starts the connection.
+func (p *pool) dial(ctx context.Context, e *endpoint) (*conn, error) {
+	if ctx.Err() != nil {
+		return nil, ErrClosed
+	}
+	p.client.keyring.reload(&p.client.log)
+	raw, err := p.client.dialer(ctx, e.address)
+	if err != nil {
+		return nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { _ = raw.Close() })
+	cn, err := p.handshake(ctx, e, raw)
+	if !stop() && err == nil {
+		err = ctx.Err()
+	}
+	if err != nil {
+		_ = raw.Close()
+		return nil, err
+	}
+	return cn, nil
+}
+
+// misconfigured reports whether a dial failed, at every IP address, for a reason
+// that waiting does not remove: an untrusted certificate or an impossible port.
+func misconfigured(err error) bool {
+	each, ok := errors.AsType[dial.Errors](err)
+	return ok && !slices.ContainsFunc(each, func(err error) bool {
+		_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+		_, invalid := errors.AsType[*net.AddrError](err)
+		return !untrusted && !invalid
+	})
+}

@@ -1,0 +1,167 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// This file decides what becomes of a connection whose answer is late. Its server may be gone,
+// and then every call should move at once. Or the server may only be slow, and then closing
+// the connection would throw away its answers, and cost waiters their positions in the queues.
+// So the connection is put in doubt: it takes no new requests, and stays open until another has
+// done better.
+
+// doubt lasts until the server decides a request, or the connection ends.
+type doubt struct {
+	since time.Duration
+	// verdict ends with the doubt, or with errOutdone when another connection has done better.
+	verdict context.Context
+	decide  context.CancelCauseFunc
+	deposed chan struct{} // has a value once a member has announced another leader
+	// graceFrom is when the late answer has had its full answerTime. The renewal of a short lease is late
+	// much sooner, which is no reason to cost waiters their positions.
+	graceFrom time.Duration
+	comparing bool // compare runs; the connection's mu guards it
+}
+
+var errOutdone = errors.New("another connection has been answered")
+
+// answerIsLate puts the connection in doubt, unless its server has decided some request within
+// patience. It reports whether the connection is in doubt, and when to ask again.
+func (c *conn) answerIsLate(cl *call, patience time.Duration) (doubted bool, again time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := c.pool.client.now()
+	if cl.removed || c.cause != nil { // it is about to complete
+		return false, now + patience
+	}
+	if c.answered && now < c.lastAnswerAt+patience {
+		return false, c.lastAnswerAt + patience
+	}
+	c.beginDoubt(now, cl.sentAt+answerTime)
+	if cl.request.challenges {
+		signal(c.doubt.deposed)
+	}
+	return true, now + answerTime
+}
+
+// beginDoubt is called with mu held, before the connection has ended.
+func (c *conn) beginDoubt(now, graceFrom time.Duration) {
+	p := c.pool
+	if c.doubt == nil {
+		c.doubt = &doubt{since: now, graceFrom: graceFrom, deposed: make(chan struct{}, 1)}
+		c.doubt.verdict, c.doubt.decide = context.WithCancelCause(context.Background())
+		p.setAside(c, errSilent, c.answered)
+	}
+	if d := c.doubt; !d.comparing && c.hasWaiting() {
+		d.comparing = true
+		p.track(d, true)
+		keys := c.lastKeys
+		p.client.workers.Go(func() { c.compare(d, keys) })
+	}
+}
+
+// hasWaiting reports whether requests would have to be repeated if the connection is dead. Renewals
+// see to that themselves. The caller holds mu.
+func (c *conn) hasWaiting() bool { return c.wanted > c.renewals }
+
+// endDoubt is called with mu held.
+func (c *conn) endDoubt() {
+	c.doubt.decide(nil)
+	if c.doubt = nil; !c.retired {
+		c.pool.reinstate(c)
+		c.pool.forgetFailure()
+	}
+}
+
+// compare sends probes through the search while requests wait here, and ends the connection if
+// another is answered first. While the servers stall, none is.
+func (c *conn) compare(d *doubt, keys []string) {
+	p := c.pool
+	defer p.track(d, false)
+	for d.verdict.Err() == nil {
+		c.mu.Lock()
+		d.comparing = c.hasWaiting() && !p.client.closing.Load()
+		goOn := d.comparing
+		c.mu.Unlock()
+		if !goOn {
+			return
+		}
+		_, _ = p.do(d.verdict, new(probe(keys))) // its answer, however late, goes to outdo
+	}
+	if context.Cause(d.verdict) != errOutdone {
+		return
+	}
+	select {
+	case <-time.After(max(d.graceFrom-p.client.now(), 0) + answerTimeAfterStall):
+	case <-d.deposed:
+	case <-c.ended:
+	}
+	c.mu.Lock()
+	lost := c.doubt == d
+	c.mu.Unlock()
+	if lost {
+		c.end(errSilent)
+	}
+}
+
+// track adds d to the doubts that outdo decides, or removes it.
+func (p *pool) track(d *doubt, tracked bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if delete(p.doubts, d); tracked {
+		p.doubts[d] = struct{}{}
+	}
+	p.hasDoubts.Store(len(p.doubts) > 0)
+}
+
+// outdo records that a server has decided a request that was sent at sentAt.
+func (p *pool) outdo(sentAt time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for d := range p.doubts {
+		if d.since <= sentAt {
+			d.decide(errOutdone)
+		}
+	}
+}
+
+// challenge asks whether the server still leads, after a member has announced a leader.
+func (c *conn) challenge() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.probeSoon(true)
+}
+
+// probeSoon sends a probe, so that a connection with only waiters has an answer that can be late. One
+// that has carried no request has none to lose, and a probe would only get it closed. The caller holds mu.
+func (c *conn) probeSoon(challenges bool) {
+	if c.cause != nil || c.lastKeys == nil {
+		return
+	}
+	client, r := c.pool.client, probe(c.lastKeys)
+	r.challenges = challenges
+	client.workers.Go(func() {
+		cl := c.send(r)
+		lateAt := cl.sentAt + answerTimeOf(&r)
+		for doubted := false; !doubted && !client.await(client.online, cl, lateAt, false) && client.online.Err() == nil; {
+			doubted, lateAt = c.answerIsLate(cl, answerTimeOf(&r))
+		}
+	})
+}
+
+// isSilent reports whether the server's keep-alives have stopped, and then puts the connection in doubt.
+// Its alarm would end it, but that may not have rung yet if the process has been frozen.
+func (c *conn) isSilent(now time.Duration) bool {
+	if now-time.Duration(c.lastReadAt.Load()) < silenceLimit || !c.features.keepAlives {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.cause == nil {
+		c.beginDoubt(now, now)
+		c.probeSoon(false)
+	}
+	return true
+}

@@ -1,0 +1,394 @@
+package client
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+	"weak"
+
+	"ticketing/proto"
+)
+
+// This file tests the rules of "Recovery" in docs/CLIENTS.md.
+
+// answerAfter is a healthy leader whose answers take d.
+func answerAfter(d time.Duration) func(*session) {
+	return func(s *session) {
+		s.sendKeepAlives()
+		var order sync.Mutex
+		for r, ok := s.next(); ok; r, ok = s.next() {
+			answer := map[proto.Op][]byte{
+				opQ: granted(r, 5), opX: granted(r, 5), proto.OpRenew: kept(r),
+				proto.OpRelease: released(r), proto.OpReleaseLater: released(r), proto.OpWithdraw: withdrawn(r),
+			}[r.Op]
+			s.running(func() {
+				pass(d)
+				order.Lock()
+				defer order.Unlock()
+				s.send(answer)
+			})
+		}
+	}
+}
+
+// grantAndLeave is a leader that grants one acquire and then goes away.
+func grantAndLeave(s *session) {
+	r, _ := s.next()
+	s.send(granted(r, 5))
+}
+
+// recordRequests serves addr from the given time on, and returns what it is sent.
+func (env *testEnv) recordRequests(addr string, from time.Duration) <-chan proto.Request {
+	requests := make(chan proto.Request, 100)
+	time.AfterFunc(from-env.elapsed(), func() {
+		env.serve(addr, func(s *session) {
+			s.sendKeepAlives()
+			for r, ok := s.next(); ok; r, ok = s.next() {
+				switch r.Op {
+				case 0:
+					continue
+				case proto.OpWithdraw:
+					s.send(withdrawn(r))
+				default:
+					s.send(released(r))
+				}
+				requests <- r
+			}
+		})
+	})
+	return requests
+}
+
+func TestSlowAnswersCostNoLockAndFewConnections(t *testing.T) {
+	for _, delay := range []time.Duration{3200 * time.Millisecond, 8 * time.Second, 14 * time.Second} {
+		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+			env.serve("a:1", func(s *session) {
+				env.serve("a:1", answerAfter(delay))
+				s.send(granted(s.want(opX), 5))
+				answerAfter(delay)(s)
+			})
+			wantErrors(t, env.client.Do(t.Context(), "k", workFor(10*time.Minute)))
+			if dials := len(env.dialled("a:1")); dials > 2+int(delay/answerTime) {
+				t.Errorf("%d dials with answers that take %v", dials, delay)
+			}
+		})
+	}
+}
+
+func TestAnAnswerCountsAfterLongerThanAConnectionMayBeIdle(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", func(s *session) { env.serve("a:1", answerAfter(time.Minute)); grantAndLeave(s) })
+		wantErrors(t, env.client.Do(t.Context(), "k", func(context.Context, *Lock) error {
+			for range 120 {
+				if pass(5 * time.Second); len(env.client.main.openConns()) > 12 {
+					t.Fatalf("%d connections", len(env.client.main.openConns()))
+				}
+			}
+			return nil
+		}, WithLease(5*time.Minute)))
+	})
+}
+
+func TestSlowAnswersServeCallers(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", answerAfter(4*time.Second))
+		lock, err := env.acquire(t.Context(), "k", 0, time.Minute)
+		wantErrors(t, err)
+		wantErrors(t, lock.Keep(t.Context()))
+		wantAt(t, "the lease ends", env.elapsed()+lock.Remaining(), 4*time.Second+guaranteedPart(time.Minute))
+		wantErrors(t, lock.Release(t.Context()))
+		wantAt(t, "released", env.elapsed(), 12*time.Second)
+	})
+}
+
+func TestALateAnswerRevivesNoLock(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", func(s *session) {
+			s.send(granted(s.want(opX), 5))
+			answerAfter(21 * time.Second)(s)
+		})
+		lock := env.mustAcquire()
+		wantErrors(t, lock.Hold(t.Context(), func(context.Context) error { pass(35 * time.Second); return nil }), ErrLost)
+	})
+}
+
+func TestASlowHandshakeIsNotAbandoned(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.greet = func(s *session, _ string) bool {
+			if s.detailed = true; env.elapsed() > 0 {
+				pass(9 * time.Second)
+			}
+			return s.handshake()
+		}
+		env.serve("a:1", func(s *session) {
+			env.serve("a:1", answerAfter(0))
+			s.send(granted(s.want(opX), 5))
+			pass(time.Second)
+		})
+		wantErrors(t, env.client.Do(t.Context(), "k", workFor(time.Minute)))
+		if dials := env.dialled("a:1"); len(dials) > 3 {
+			t.Errorf("dialled at %v", dials)
+		}
+	})
+}
+
+// Whenever an outage ends, the rest of the lease is enough to renew it, down to a tenth.
+func TestAnOutageThatEndsBeforeTheLeaseCostsNoLock(t *testing.T) {
+	outages := map[string]func(ctx context.Context) error{
+		"refused": func(context.Context) error { return errRefused },
+		"silent":  func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
+	}
+	for name, fail := range outages {
+		for _, lease := range []time.Duration{10 * time.Second, 30 * time.Second, 2 * time.Minute} {
+			for end := lease / 20; end <= lease*9/10; end += lease / 20 {
+				withExtendedEnv(t, []string{"a:1", "b:1", "c:1"}, func(t *testing.T, env *testEnv) {
+					env.client.dialer = func(ctx context.Context, addr string) (net.Conn, error) {
+						if now := env.elapsed(); now > 0 && now < end {
+							return nil, fail(ctx)
+						}
+						return env.dial(ctx, addr)
+					}
+					env.serveInTurn("a:1", func(s *session) { grantAndLeave(s); pass(time.Millisecond) })
+					env.serve("b:1", answerAfter(0))
+					if err := env.client.Do(t.Context(), "k", workFor(2*lease), WithLease(lease)); err != nil {
+						t.Errorf("%s until %v, with a lease of %v: %v", name, end, lease, err)
+					}
+				})
+			}
+		}
+	}
+}
+
+func TestAMemberThatRefusesTheSecretCostsNoLock(t *testing.T) {
+	withExtendedEnv(t, []string{"a:1", "b:1", "c:1"}, func(t *testing.T, env *testEnv) {
+		refuse := func(s *session) {
+			s.running(s.swallow)
+			pass(time.Second)
+			s.send(proto.AppendError(nil, proto.AuthFailed))
+		}
+		env.serve("a:1", func(s *session) { env.serve("a:1", refuse); grantAndLeave(s) })
+		env.serve("b:1", refuse)
+		env.serve("c:1", answerAfter(0))
+		wantErrors(t, env.client.Do(t.Context(), "k", workFor(time.Minute), WithLease(5*time.Second)))
+	})
+}
+
+func TestSendingDoesNotKeepASilentConnectionAlive(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		ended := make(chan time.Duration)
+		env.serveInTurn("a:1", func(s *session) { s.swallow(); ended <- env.elapsed() })
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		for i := range 10 {
+			time.AfterFunc(time.Duration(i)*2*time.Second, func() { env.client.Acquire(ctx, "k") })
+		}
+		wantAt(t, "the connection ended", <-ended, silenceLimit)
+	})
+}
+
+func TestTheFirstCallAfterAFreezeAvoidsASilentConnection(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		var frozen atomic.Int64
+		env.client.now = func() time.Duration { return env.elapsed() + time.Duration(frozen.Load()) }
+		env.serveInTurn("a:1", func(s *session) { grantAndLeave(s); s.swallow() }, grantAll)
+		env.mustAcquire()
+		frozen.Store(int64(time.Minute))
+		env.mustAcquire()
+		wantAt(t, "acquired", env.elapsed(), 0)
+	})
+}
+
+func TestAReleaseIsRepeatedForOneLease(t *testing.T) {
+	const lease = time.Minute
+	for outage, delivered := range map[time.Duration]bool{12 * time.Second: true, lease - 3*time.Second: true, lease + time.Second: false} {
+		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+			env.serveInTurn("a:1", grantAndLeave)
+			requests := env.recordRequests("a:1", outage)
+			wantErrors(t, env.client.Do(t.Context(), "k", workFor(0), WithLease(lease)))
+			wantAt(t, "Do returned", env.elapsed(), retryTime)
+			pass(outage + patientPauseMax - retryTime)
+			if synctest.Wait(); (len(requests) == 1) != delivered || delivered && (<-requests).Token != 5 {
+				t.Errorf("after an outage of %v, the release was not delivered exactly if the lease lasted", outage)
+			}
+			if n := env.client.main.backlog.Load(); n != 0 {
+				t.Errorf("%d are left in the backlog", n)
+			}
+		})
+	}
+}
+
+func TestAWithdrawalIsRepeatedAfterAnOutage(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		asked := make(chan proto.Request, 1)
+		env.serveInTurn("a:1", func(s *session) { asked <- s.want(opX) })
+		requests := env.recordRequests("a:1", 25*time.Second)
+		_, err := env.client.TryAcquire(t.Context(), "k")
+		wantErrors(t, err, ErrUnavailable, ErrUnknownOutcome)
+		if r := <-requests; r.Op != proto.OpWithdraw || r.Owner != (<-asked).Owner {
+			t.Errorf("got %+v", r)
+		}
+	})
+}
+
+func TestADelayedReleaseReplacesAQueuedOneAndKeepsItsEnd(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", grantAndLeave)
+		requests := env.recordRequests("a:1", time.Minute)
+		lock, err := env.acquire(t.Context(), "k", 0, 2*time.Minute)
+		wantErrors(t, err)
+		wantErrors(t, lock.Release(t.Context()), ErrUnavailable)
+		end := env.elapsed() + time.Hour
+		wantErrors(t, lock.ReleaseAfter(t.Context(), time.Hour), ErrUnavailable)
+		r := <-requests
+		if ends := env.elapsed() + time.Duration(r.DelayMillis)*time.Millisecond; r.Op != proto.OpReleaseLater || ends.Truncate(time.Millisecond) != end {
+			t.Errorf("got %+v, which ends after %v and not %v", r, ends, end)
+		}
+		if pass(time.Minute); len(requests) > 0 {
+			t.Errorf("then came %+v", <-requests)
+		}
+	})
+}
+
+func TestRepeatingAFailedReleaseSucceedsIfTheBacklogWasFirst(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", grantAndLeave)
+		lock := env.mustAcquire()
+		wantErrors(t, lock.Release(t.Context()), ErrUnavailable)
+		env.serve("a:1", func(s *session) {
+			s.send(released(s.want(proto.OpRelease)))
+			s.send(notHeld(s.want(proto.OpRelease)))
+			s.send(notHeld(s.want(proto.OpRelease)))
+		})
+		pass(patientPauseMax + time.Second)
+		wantErrors(t, lock.Release(t.Context()))
+		wantErrors(t, lock.Release(t.Context()), ErrNotHeld)
+	})
+}
+
+func TestTheBacklogIsBoundedAndDoesNotDelayClose(t *testing.T) {
+	var log logBook
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		p := env.client.main
+		p.backlog.Store(backlogMax - 2)
+		for token := range uint64(5) {
+			p.giveBack(&request{keys: []string{"k"}, lease: time.Hour}, 10+token)
+		}
+		pass(retryTime)
+		if n := p.backlog.Load(); n != backlogMax || log.count("too many releases") != 1 {
+			t.Errorf("%d are in the backlog, and the log is %s", n, &log.text)
+		}
+		env.client.Close()
+		wantAt(t, "closed", env.elapsed(), retryTime)
+	}, log.option())
+}
+
+func TestAHolderSitsOutAnElectionOnItsSpare(t *testing.T) {
+	const killed, elected = 3 * time.Second, 3900 * time.Millisecond
+	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", func(s *session) { grantAndLeave(s); pass(killed) })
+		env.serveInTurn("b:1", env.takeOverAt(elected, "b:1"))
+		lock := env.mustAcquire()
+		wantErrors(t, lock.Hold(t.Context(), func(context.Context) error { <-lock.Renewed(); return nil }))
+		wantAt(t, "renewed", env.elapsed(), elected)
+		if old, spare := env.dialled("a:1"), env.dialled("b:1"); len(old) != 2 || old[1] != killed || len(spare) != 1 {
+			t.Errorf("the old leader was dialled at %v, and the new one at %v", old, spare)
+		}
+	})
+}
+
+func TestAHolderDialsSeldomWhileItsLeaseIsLong(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", grantAndLeave)
+		lock := env.mustAcquire()
+		wantErrors(t, lock.Hold(t.Context(), func(context.Context) error { pass(10 * time.Second); return nil }))
+		if dials := env.dialled("a:1"); len(dials) > 12 {
+			t.Errorf("dialled at %v", dials)
+		}
+	})
+}
+
+func TestAShortLeaseHurriesTheSearchOfALongOne(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", func(s *session) { grantAndLeave(s); grantAndLeave(s) })
+		time.AfterFunc(500*time.Millisecond, func() { env.serve("a:1", answerAfter(0)) })
+		long := env.mustAcquire()
+		short, err := env.acquire(t.Context(), "short", 0, 900*time.Millisecond)
+		wantErrors(t, err)
+		wantErrors(t, long.Hold(t.Context(), func(ctx context.Context) error {
+			synctest.Wait()
+			return short.Hold(ctx, func(context.Context) error { pass(5 * time.Second); return nil })
+		}))
+	})
+}
+
+func TestAnIdleClientClosesItsConnectionsAndRemembersTheLeader(t *testing.T) {
+	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", func(s *session) {
+			s.sendKeepAlives()
+			for r, ok := s.next(); ok; r, ok = s.next() {
+				if r.Op != 0 {
+					s.send(proto.AppendMoved(nil, "b:1"))
+				}
+			}
+		})
+		env.serve("b:1", answerAfter(0))
+		lock, err := env.acquire(t.Context(), "k", 0, time.Second)
+		wantErrors(t, err)
+		if pass(time.Hour); len(env.client.main.openConns()) != 2 {
+			t.Error("a connection was closed, although its grant is unreleased")
+		}
+		wantErrors(t, lock.Release(t.Context()))
+		pass(30 * time.Second)
+		if synctest.Wait(); len(env.client.main.openConns()) != 0 || env.client.alarms.watchesLocks() {
+			t.Error("it is still connected")
+		}
+		before := len(env.dialled("a:1"))
+		if env.mustAcquire(); len(env.dialled("a:1")) != before {
+			t.Error("it has forgotten the leader")
+		}
+	})
+}
+
+func TestAnIdleClientIsCollected(t *testing.T) {
+	withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", answerAfter(0))
+		env.serve("b:1", answerAfter(0))
+		c, err := New([]string{"a:1", "b:1"}, WithDialer(env.dial), WithSecret([]byte("secret")))
+		wantErrors(t, err)
+		c.now = env.elapsed
+		wantErrors(t, c.Do(t.Context(), "k", workFor(time.Second)))
+		forgotten := weak.Make(c)
+		pass(time.Minute)
+		for range 3 { // a sync.Pool lives through two collections
+			runtime.GC()
+		}
+		if forgotten.Value() != nil {
+			t.Error("something still refers to the client")
+		}
+	})
+}
+
+func TestACallThatFindsNoServerSaysSo(t *testing.T) {
+	defer slog.SetDefault(slog.Default())
+	for name, dig := range map[string]func(*testEnv){"refused": func(*testEnv) {}, "silent": blackHoles["no challenge"]} {
+		var log logBook
+		slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
+		withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+			dig(env)
+			if _, err := env.client.TryAcquire(t.Context(), "k"); err == nil || log.count("a:1") > 0 {
+				t.Errorf("%s: a single try returns %v, and the log is %s", name, err, &log.text)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			defer cancel()
+			if env.client.Acquire(ctx, "k"); log.count("still looking for a lock server") != 1 {
+				t.Errorf("%s: the log is %s", name, &log.text)
+			}
+		})
+	}
+}

@@ -1,0 +1,264 @@
+package client
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+)
+
+// This file finds the leader while there is no current connection. The search has no goroutine of
+// its own. Each request that waits for it takes the steps that are due at its own pace, so the most
+// urgent one decides, and the search stands still when nobody needs it.
+
+// search is the progress since a connection last worked. The pool's mu guards it.
+type search struct {
+	begun   bool          // it has taken a step
+	beganAt time.Duration // its first
+
+	// round is 0 for the first try. Each later round tries every endpoint once.
+	round   int
+	roundAt time.Duration
+	jitter  float64 // the part of the pause that the next round waits for
+	tried   []*endpoint
+
+	first  *endpoint // the presumed leader, which comes before the others; may be nil
+	naming string    // a leader whose name is being looked up to find first, or ""
+	last   *endpoint // of the latest try; the next one goes on behind it
+
+	dial   *attempt // the dial that has its head start, or nil
+	dialAt time.Duration
+	usedAt time.Duration // when the current connection became that
+
+	news     *news
+	warnedAt time.Duration
+}
+
+// news wakes the requests that wait for the search.
+type news struct {
+	ready   chan struct{}
+	failure error // of a server's dials or lookup, if that is the news; set before ready is closed
+}
+
+func (s *search) tell(failure error) {
+	s.news.failure = failure
+	close(s.news.ready)
+	s.news = &news{ready: make(chan struct{})}
+}
+
+func (s *search) restart() {
+	*s = search{last: s.last, usedAt: s.usedAt, news: s.news, warnedAt: s.warnedAt}
+}
+
+func (s *search) beginRound(round int, now time.Duration) {
+	s.round, s.roundAt, s.jitter, s.tried = round, now, 0.5+rand.Float64()/2, nil
+}
+
+// pace is how hard a request searches.
+type pace struct {
+	pause      time.Duration // between the beginnings of two rounds, at most
+	headStart  time.Duration // before the next endpoint is tried beside a dial
+	secondDial time.Duration // before the same endpoint is
+}
+
+// paceOf returns the pace of r. A caller is in a hurry. Work in the background has time until its
+// deadline, and takes it, so that a fleet of holders does not trample a new leader.
+func (p *pool) paceOf(r *request, now time.Duration) pace {
+	if r.patient {
+		left := r.deadline - now
+		return pace{
+			pause:      min(max(left/10, pauseMin), patientPauseMax),
+			headStart:  min(max(left/10, dialHeadStart), patientPauseMax),
+			secondDial: min(max(left/3, dialHeadStart), patientSecondDialMax),
+		}
+	}
+	pauses := p.search.round
+	if len(p.endpoints()) < 2 { // the first try was a whole round
+		pauses++
+	}
+	return pace{pause: backoff(pauses), headStart: dialHeadStart, secondDial: secondDialTime}
+}
+
+// backoff is a caller's longest pause after so many failures.
+func backoff(failures int) time.Duration {
+	if failures == 0 {
+		return 0
+	}
+	return min(backoffMin<<min(failures-1, 10), backoffMax)
+}
+
+// connection waits for a current connection. It returns early when a server fails, so that r can
+// record that, or give up. The search goes on where it was when r asks again.
+func (p *pool) connection(ctx context.Context, r *request) (*conn, error) {
+	p.searchers.Add(1)
+	defer p.searchers.Add(-1)
+	for {
+		p.mu.Lock()
+		now := p.client.now()
+		wakeAt := p.advance(now, p.paceOf(r, now))
+		cn, news := p.current.Load(), p.search.news
+		warn := cn == nil && p.shouldWarn(r, now)
+		p.mu.Unlock()
+		if cn != nil {
+			return cn, nil
+		}
+		if warn {
+			p.client.log.alert("still looking for a lock server", "at", strings.Join(p.addresses(), ","), "error", p.unanswered())
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(wakeAt - now):
+		case <-news.ready:
+			if news.failure != nil {
+				return nil, news.failure
+			}
+		}
+	}
+}
+
+// shouldWarn reports whether r's caller has waited for long, and is not about to get an error
+// that says why. The caller holds mu.
+func (p *pool) shouldWarn(r *request, now time.Duration) bool {
+	s := &p.search
+	if r.patient || r.background || r.probe || now-max(s.beganAt, r.began) < quietSearchTime || r.deadline-now < answerTime {
+		return false
+	}
+	logged := p.client.log.logger != nil && p.lastFailure != nil
+	if logged || s.warnedAt != 0 && now-s.warnedAt < logRepeatEvery {
+		return false
+	}
+	s.warnedAt = now
+	return true
+}
+
+// advance takes the steps that are due, and returns when the next one is. The caller holds mu.
+func (p *pool) advance(now time.Duration, pace pace) (wakeAt time.Duration) {
+	s := &p.search
+	for p.current.Load() == nil {
+		if !s.begun {
+			s.begun, s.beganAt = true, now
+			s.beginRound(s.round, now)
+		}
+		if s.naming != "" {
+			return now + lookupPatience
+		}
+		if s.dial != nil && !isClosed(s.dial.done) && now < s.dialAt+pace.headStart {
+			return s.dialAt + pace.headStart
+		}
+		s.dial = nil
+		e := p.nextEndpoint()
+		if e == nil && len(s.tried) > 0 {
+			if due := s.roundAt + time.Duration(s.jitter*float64(pace.pause)); now < due {
+				return due
+			}
+			s.beginRound(s.round+1, now)
+			return now // the pace depends on the round
+		}
+		cn := p.usableConn(e)
+		if cn == nil {
+			if readyAt := p.lookUp(now, lookupLife); now < readyAt {
+				return readyAt
+			}
+		}
+		if e == nil { // no name has an address yet; a lookup that ends is news
+			return now + max(pace.pause, dialHeadStart)
+		}
+		s.tried, s.last = append(s.tried, e), e
+		switch running := e.youngestDial(); {
+		case cn != nil:
+			p.use(cn)
+		case running == nil || now-running.beganAt >= pace.secondDial:
+			s.dial, s.dialAt = p.startDial(e), now
+		case e == s.first:
+			s.dial, s.dialAt = running, now
+		}
+		s.first = nil
+	}
+	return now
+}
+
+// nextEndpoint returns the endpoint to try now, or nil if the round is over. The caller holds mu.
+func (p *pool) nextEndpoint() *endpoint {
+	s := &p.search
+	if s.round == 0 && len(s.tried) > 0 {
+		return nil
+	}
+	all := p.endpoints()
+	behind := slices.Index(all, s.last) + 1
+	left := slices.DeleteFunc(slices.Concat(all[behind:], all[:behind]), func(e *endpoint) bool { return slices.Contains(s.tried, e) })
+	if len(left) == 0 {
+		return nil
+	}
+	if slices.Contains(left, s.first) {
+		return s.first
+	}
+	return left[max(slices.IndexFunc(left, func(e *endpoint) bool { return p.usableConn(e) != nil }), 0)]
+}
+
+// followRedirect goes on without a pause, because there is a leader. The caller holds mu.
+func (p *pool) followRedirect(leader string) {
+	p.search.round, p.search.dial = max(p.search.round, 1), nil
+	p.aimAt(leader)
+}
+
+// aimAt has the search try next the leader that a server has named, if that is one of the endpoints.
+// The caller holds mu.
+func (p *pool) aimAt(leader string) {
+	s := &p.search
+	defer s.tell(nil)
+	if e := p.endpointOf(leader); e != nil {
+		s.prefer(e)
+		return
+	}
+	if leader == "" || !slices.ContainsFunc(p.servers, func(each *server) bool { return len(each.endpoints) > 1 }) {
+		return
+	}
+	// One name may stand for all members, while servers name the leader by its own. So the client
+	// finds it as fast as with a list, and still dials no address that it was not given.
+	s.naming = leader
+	p.client.workers.Go(func() {
+		addresses := p.memberAddresses(leader)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if s.naming != leader {
+			return
+		}
+		s.naming = ""
+		if e := oneMachine(slices.DeleteFunc(p.endpoints(), func(e *endpoint) bool { return !slices.Contains(addresses, e.address) })); e != nil {
+			s.prefer(e)
+		}
+		s.tell(nil)
+	})
+}
+
+// prefer puts e first. If the round has tried it and failed, that is for the next round: members go on
+// naming a dead leader for a while.
+func (s *search) prefer(e *endpoint) {
+	if s.first = e; len(e.dials) > 0 {
+		s.tried = slices.DeleteFunc(s.tried, func(tried *endpoint) bool { return tried == e })
+	}
+}
+
+// followLeader handles the announcement, on from, that addr has become the leader. That need not be
+// one of the Client's addresses: it may know the members by mapped ports, for example.
+func (p *pool) followLeader(from *conn, addr string) {
+	p.mu.Lock()
+	named := p.endpointOf(addr)
+	isNamed := func(cn *conn) bool { return named != nil && cn.endpoint.server == named.server }
+	if cn := p.current.Load(); cn == nil || named != nil && !isNamed(cn) {
+		p.current.Store(nil)
+		p.search.restart()
+		p.search.first = from.endpoint
+		p.aimAt(addr)
+	}
+	p.mu.Unlock()
+	// Requests that wait at another server have to move. But the announcement may be out of
+	// date, and leaving a live leader would cost them their positions in the queues.
+	for _, cn := range p.openConns() {
+		if !isNamed(cn) && cn.features.extended {
+			cn.challenge()
+		}
+	}
+}

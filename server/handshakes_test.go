@@ -53,3 +53,27 @@ func TestEveryPortForTLSQueuesItsHandshakesAndNoticesWhoHasLeft(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryPortForTLSResumesSessions(t *testing.T) {
+	cfg := inMemory()
+	cfg.Addresses.TLS, cfg.Addresses.Wire3TLS, cfg.Addresses.HTTPS = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+	cfg.Credentials.TLS = testCertificate(t)
+	at := start(t, cfg).Addresses()
+	for _, address := range []string{at.TLS, at.Wire3TLS, at.HTTPS} {
+		for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+			config := &tls.Config{InsecureSkipVerify: true, MaxVersion: version, ClientSessionCache: tls.NewLRUClientSessionCache(1)}
+			for _, want := range []bool{false, true} {
+				c, err := tls.Dial("tcp", address, config)
+				if err != nil {
+					t.Fatal(err)
+				}
+				// In TLS 1.3 the session comes after the handshake, with the first bytes that are read.
+				fmt.Fprint(c, "GET /healthz HTTP/1.0\r\n\r\n")
+				if _, err := c.Read(make([]byte, 1)); err != nil || c.ConnectionState().DidResume != want {
+					t.Errorf("%s, %s: resumed is not %t, error %v", address, tls.VersionName(version), want, err)
+				}
+				c.Close()
+			}
+		}
+	}
+}

@@ -2,6 +2,7 @@ package loop
 
 import (
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"net/netip"
@@ -98,6 +99,19 @@ func TestARefusedProxyHeaderIsExplained(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// HAProxy resets all connections to a member that fails its check, and some are in their handshakes.
+func TestAProxysResetDoesNotBlameTheCertificate(t *testing.T) {
+	ts, _ := startBehind(t, "127.0.0.1")
+	nc := ts.dialWith(t, tlsListener, proxyHeaderV1)
+	_ = tls.Client(nc, &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(tls.ConnectionState) error {
+		return errors.Join(nc.SetLinger(0), nc.Close(), net.ErrClosed)
+	}}).Handshake()
+	eventually(t, "the handshake has failed", func() bool { return ts.metrics.tlsFailures.Get() == 1 })
+	if ts.log.has(leavesTLS) {
+		t.Errorf("log: %s", ts.log.text())
 	}
 }
 

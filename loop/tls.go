@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"syscall"
 
 	"ticketing/internal/handshakes"
 	"ticketing/loop/internal/socket"
@@ -68,6 +69,9 @@ func (s *Server) handshakeFailed(secure *tls.Conn, err error, fromProxy, crowded
 	}
 	if errors.Is(err, handshakes.ErrDropped) || crowded && (why == leavesTLS || why == silentTLS) {
 		why = "" // the queue warns of a storm, and these words would blame the client's settings
+	}
+	if fromProxy && errors.Is(err, syscall.ECONNRESET) {
+		why = "" // the proxy has given up on this server, and the client had no say
 	}
 	if why == speaksHTTP {
 		_, _ = secure.NetConn().Write([]byte(httpAnswer))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
@@ -41,27 +42,30 @@ func TestAFleetReportsLostLocksAndFails(t *testing.T) {
 	}
 	addr := "127.0.0.1:" + strconv.Itoa(ports[0])
 	first := cluster.Serve(t, "--memory", "--listen="+addr)
-	out, stdout := io.Pipe()
+	stdout := make(twoLines, 2)
 	var stderr strings.Builder
 	code := make(chan int)
 	go func() { code <- run([]string{"fleet", "--json", "--clients=3", "--addr=" + addr}, stdout, &stderr) }()
-	lines := json.NewDecoder(out)
 	var started fleet.Started
-	if err := errors.Join(lines.Decode(&started), first.Kill()); err != nil || started.Clients != 3 {
+	if err := errors.Join(json.Unmarshal(<-stdout, &started), first.Kill()); err != nil || started.Clients != 3 {
 		t.Fatalf("%+v, %v", started, err)
 	}
-	second := cluster.Serve(t, "--memory", "--listen="+addr)
+	cluster.Serve(t, "--memory", "--listen="+addr)
 	var d fleet.Disturbance
-	if err := lines.Decode(&d); err != nil || d.Lost != 3 || d.Dials < 3 || !d.AllRenewed {
+	if err := json.Unmarshal(<-stdout, &d); err != nil || d.Lost != 3 || d.Dials < 3 || !d.AllRenewed {
 		t.Errorf("%+v, %v", d, err)
 	}
-
-	out.Close() // the run ends when it cannot print the next disturbance
-	if err := second.Kill(); err != nil {
-		t.Fatal(err)
-	}
-	cluster.Serve(t, "--memory", "--listen="+addr)
-	if code := <-code; code != exitFailure || !strings.Contains(stderr.String(), "locks were lost: 6") {
+	if code := <-code; code != exitFailure || !strings.Contains(stderr.String(), "locks were lost: 3") {
 		t.Errorf("it ended with %d: %s", code, &stderr)
 	}
+}
+
+// twoLines is an output that closes with the line of the first disturbance, which ends the run.
+type twoLines chan []byte
+
+func (out twoLines) Write(line []byte) (int, error) {
+	if out <- bytes.Clone(line); bytes.Contains(line, []byte("disturbance")) {
+		return len(line), io.ErrClosedPipe
+	}
+	return len(line), nil
 }

@@ -13,7 +13,10 @@ final class Acquisition {
     private final Options options;
     private final long wait;
     private final long waitEndsAt;
+    // Of the latest turn.
+    private Request request;
     private Reply reply;
+    private Lease lease;
 
     Acquisition(Router router, Options options, long wait) {
         this.router = router;
@@ -25,8 +28,23 @@ final class Acquisition {
 
     /** Returns nothing if the key stayed held. */
     Optional<Held> run() throws InterruptedException {
+        try {
+            return takeTurns();
+        } catch (Error e) { // the heap may be full, so the loop gives back whatever has been granted
+            if (request != null) {
+                request.orphaned = true;
+            }
+            if (lease != null) {
+                lease.orphan(0, e);
+            }
+            router.loop.damaged(e);
+            throw e;
+        }
+    }
+
+    private Optional<Held> takeTurns() throws InterruptedException {
         while (true) {
-            Request request = newRequest();
+            request = newRequest();
             reply = router.ask(request);
             if (reply.op() == Reply.BUSY) {
                 throw new BusyException();
@@ -61,14 +79,14 @@ final class Acquisition {
     }
 
     private Request newRequest() {
-        Request request = new Request(Request.Kind.ACQUIRE, options.keys, Request.NO_NUMBER, waitEndsAt + Limits.RETRY_TIME);
-        request.lease = options.lease;
-        request.limit = options.limit;
-        request.note = options.note;
-        request.wait = wait;
-        request.waitEndsAt = waitEndsAt;
-        request.releasesLater = options.atLeast > 0;
-        return request;
+        Request next = new Request(Request.Kind.ACQUIRE, options.keys, Request.NO_NUMBER, waitEndsAt + Limits.RETRY_TIME);
+        next.lease = options.lease;
+        next.limit = options.limit;
+        next.note = options.note;
+        next.wait = wait;
+        next.waitEndsAt = waitEndsAt;
+        next.releasesLater = options.atLeast > 0;
+        return next;
     }
 
     /** Reports whether the try has ended only because the protocol could not express the whole wait. */
@@ -88,18 +106,11 @@ final class Acquisition {
         long drift = options.atLeast - Limits.guaranteedPart(options.atLeast);
         long keptUntil = options.atLeast == 0 ? 0 : clock.now() + options.atLeast + drift;
         int place = options.limit == 0 || options.keys.count() > 1 ? -1 : reply.place();
-        Lease lease = null;
         try {
-            lease = startLease(confirm(granted));
-        } finally {
-            if (lease == null) {
-                router.loop.lock();
-                try {
-                    router.giveBack(options.keys, reply.token());
-                } finally {
-                    router.loop.unlock();
-                }
-            }
+            startLease(confirm(granted));
+        } catch (InterruptedException | RuntimeException e) {
+            router.loop.runLocked(() -> router.cancel(request));
+            throw e;
         }
         Held held = new Held(router, lease, place, keptUntil, granted.connection.features);
         if (options.interrupts) {
@@ -124,18 +135,18 @@ final class Acquisition {
         return renewal.call;
     }
 
-    private Lease startLease(Call confirmed) {
+    private void startLease(Call confirmed) {
         router.loop.lock();
         try {
             if (router.isClosing()) {
                 throw new ClientClosedException();
             }
-            Lease lease = new Lease(router, confirmed, reply.token(), options.automatic);
+            lease = new Lease(router, confirmed, reply.token(), options.automatic);
+            lease.start();
             if (lease.settle() != null) {
                 throw lease.loss();
             }
-            router.grantTaken();
-            return lease;
+            router.grantTaken(request);
         } finally {
             router.loop.unlock();
         }

@@ -11,17 +11,25 @@ final class Call {
     /** How many connections had broken before this one could. */
     final long breaks;
 
-    /** Whether the request has been given up, or has moved to another connection. */
-    boolean abandoned;
     /** The next unanswered call whose answer will look the same. */
     Call next;
 
-    Call(Request request, Connection connection, Clock clock, long breaks) {
+    Call(Request request, Connection connection, long sentAt, long sentAtWall, long breaks) {
         this.request = request;
         this.connection = connection;
+        this.sentAt = sentAt;
+        this.sentAtWall = sentAtWall;
         this.breaks = breaks;
-        sentAtWall = clock.wall();
-        sentAt = clock.now();
         wait = request.nextWait(connection.features, sentAt);
+    }
+
+    /** Reports whether it keeps its connection from being idle. Of late tries only the first does, so that a stall piles up none. */
+    boolean isOpen() {
+        return !request.ended && request.kind != Request.Kind.PROBE && (request.call == this || request.firstLate == this);
+    }
+
+    /** Reports whether its request stays on this connection however late the answer is. */
+    boolean isWaiting() {
+        return isOpen() && !request.movesWhenLate();
     }
 }

@@ -3,6 +3,7 @@ package ticketlock;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.lang.invoke.MethodHandles;
 import java.net.InetAddress;
 import java.nio.file.Path;
 import java.security.NoSuchAlgorithmException;
@@ -20,11 +21,24 @@ import javax.net.ssl.SSLContext;
  * }
  * }</pre>
  *
- * <p>It connects at the first request, so a program can start while the servers are down. Its threads do not keep the JVM alive. It logs
- * warnings to the {@link System.Logger} named {@code ticketlock}.
+ * <p>It connects at the first request, so a program can start while the servers are down. Its threads do not keep the JVM alive, and end
+ * when it has been idle for 20 s. It logs warnings to the {@link System.Logger} named {@code ticketlock}.
  */
 public final class Client implements AutoCloseable {
     private static final String DEFAULT_ADDRESS = "127.0.0.1:5225";
+
+    static {
+        // A class whose initializer has failed for lack of memory stays unusable, so none may be left to run while a lock is held.
+        for (Class<?> host : List.of(Frames.class, Reply.class, Request.class, Features.class, Search.class, LockLostException.class)) {
+            for (Class<?> member : host.getNestMembers()) {
+                try {
+                    MethodHandles.lookup().ensureInitialized(member);
+                } catch (IllegalAccessException e) {
+                    throw new IllegalStateException("BUG: " + member + " is not in the client's package", e);
+                }
+            }
+        }
+    }
 
     private final Router router;
 
@@ -32,8 +46,7 @@ public final class Client implements AutoCloseable {
         SecretsFolder folder = builder.readFolder();
         Log log = new Log(threads);
         Credentials credentials = builder.credentials(folder, log);
-        router = new Router(new Loop(clock, threads), log, builder.addressesOr(folder), resolver, credentials);
-        router.start();
+        router = new Router(clock, threads, log, builder.addressesOr(folder), resolver, credentials);
     }
 
     /**
@@ -72,12 +85,7 @@ public final class Client implements AutoCloseable {
      */
     @Override
     public void close() {
-        router.loop.lock();
-        try {
-            router.close();
-        } finally {
-            router.loop.unlock();
-        }
+        router.loop.runLocked(router::close);
         router.loop.join();
     }
 

@@ -4,18 +4,19 @@ import java.io.IOException;
 import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
-import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
 
 /**
- * One connection to one server, after its handshake. All callers share it, and the loop's mutex guards it.
+ * One connection to one server, after its handshake. All callers share it, and the loop's mutex guards it. Locks do not belong to a
+ * connection: any other can renew and release them.
  *
- * <p>A connection that has retired gets no new requests. It stays open while anybody waits for an answer on it, because closing it would
- * cost the acquires that wait at the server their positions in the queues. Then it lingers for a moment, since a grant may be under way.
- * Locks do not belong to a connection: any other can renew and release them.
+ * <p>A connection to a server that cannot withdraw an acquire retires when one is given up. It gets no new requests, but stays open while
+ * any wait there, to keep their positions in the queues. Then it lingers for a moment, since a grant may be under way.
  */
 final class Connection {
     private static final int BUFFER_BYTES = 16 << 10;
@@ -23,6 +24,36 @@ final class Connection {
     private static final long KEEP_ALIVE_EVERY = 12 * Limits.SECOND;
     /** A little more than two of the server's keep-alives. */
     private static final long SILENCE_LIMIT = 25 * Limits.SECOND;
+    private static final long NEVER = Long.MAX_VALUE;
+
+    /** Says that the server does not lead, and who does. */
+    static final class Redirect extends IOException {
+        private static final long serialVersionUID = 1L;
+
+        final String leader;
+
+        Redirect(String leader) {
+            super("the leader is " + leader + "; check that one of this client's addresses leads to it");
+            this.leader = leader;
+        }
+    }
+
+    /** Says that the server does not lead, and knows nobody who does. */
+    static final class NoLeader extends IOException {
+        private static final long serialVersionUID = 1L;
+
+        NoLeader(String message) {
+            super(message);
+        }
+    }
+
+    static final class Silence extends IOException {
+        private static final long serialVersionUID = 1L;
+
+        Silence() {
+            super("the server stopped responding");
+        }
+    }
 
     final Endpoint endpoint;
     final Features features;
@@ -30,23 +61,30 @@ final class Connection {
     /** Sets the request numbers of this connection apart from those of all others. */
     final long salt;
     final long dialledAt;
+    /** The tokens of the grants that have arrived here and are unreleased. A server may release them when the connection closes. */
+    final Set<Long> grants = new HashSet<>();
     /** When a handshake last showed that the server offers no more than features. */
     long featuresCheckedAt;
-    /** Whether the server has decided a request, which shows that it led. */
-    boolean answered;
+    /** When the server last decided a request, or -1. */
+    long decidedAt = -1;
+    /** When a call other than a probe was last sent or answered, or else when the connection opened. */
+    long usedAt;
+    /** Since when it has been in doubt, or NEVER. */
+    long doubtedAt = NEVER;
+    /** When the call was sent that has put it in doubt. */
+    long lateCallSentAt;
+    /** Whether a member has announced a leader that may be another machine, and the probe for that is unanswered. */
+    boolean deposed;
     /** Of the latest request; null before the first. */
     Keys lastKeys;
-    /** The unanswered probe of a connection that is in doubt, or null. */
-    Call probe;
-    /** The latest probe that the router has compared with one on another connection. It does not do that for an announcement. */
-    Call comparedProbe;
 
     private final Router router;
+    private final Pool pool;
     private final Loop loop;
     private final Transport transport;
     private final SelectionKey selection;
-    private final Loop.Alarm writer;
-    private final Loop.Alarm watchdog;
+    private final Alarms.Alarm writer;
+    private final Alarms.Alarm watchdog;
     private final ByteBuffer in = ByteBuffer.allocate(BUFFER_BYTES);
     private ByteBuffer out = ByteBuffer.allocate(BUFFER_BYTES);
 
@@ -55,21 +93,25 @@ final class Connection {
     private final Map<Long, Call> withdrawals = new HashMap<>();
     private final Map<Long, Call> byToken = new HashMap<>();
     private int unanswered;
-    private int wanted;
+    /** Counts the reads, writes and ends that have begun and not returned. One that an error has cut short stays counted. */
+    private int unfinished;
 
-    /** A server may send keep-alives only while both directions are idle, so a request also ends a silence. */
-    private long silentSince;
+    private long arrivedAt;
     private long lastWriteAt;
-    private long probeDueAt = Long.MAX_VALUE;
-    /** The limit that an announcement has set for the probe. It is kept apart, so that it can be lifted while probeDueAt stays. */
-    private long deposedAt = Long.MAX_VALUE;
-    private long lingersUntil = Long.MAX_VALUE;
+    /** The connection's own unanswered probe, or null. */
+    private Call probe;
+    private long probeLateAt = NEVER;
+    /** When it is reset because another connection has done better, if requests still wait here. */
+    private long losesAt = NEVER;
+    private long lingersUntil = NEVER;
     private boolean retired;
     private boolean ended;
 
-    Connection(Router router, Loop loop, Dial dial) throws IOException {
+    /** The caller then calls watch. */
+    Connection(Router router, Pool pool, Dial dial, long now) throws IOException {
         this.router = router;
-        this.loop = loop;
+        this.pool = pool;
+        loop = router.loop;
         endpoint = dial.endpoint;
         features = dial.features;
         secret = dial.secret;
@@ -77,19 +119,78 @@ final class Connection {
         transport = dial.transport;
         dialledAt = dial.beganAt;
         featuresCheckedAt = dialledAt;
-        selection = loop.register(transport.channel, this);
+        usedAt = now;
+        arrivedAt = now;
+        lastWriteAt = now;
         writer = loop.newAlarm(this::write);
         watchdog = loop.newAlarm(this::watch);
-        silentSince = loop.clock.now();
-        lastWriteAt = silentSince;
-        watchdog.set(silentSince + KEEP_ALIVE_EVERY);
+        selection = loop.register(transport.channel, this);
+    }
+
+    boolean hasEnded() {
+        return ended;
+    }
+
+    /** Reports whether the server has decided a request, which shows that it led. */
+    boolean hasAnswered() {
+        return decidedAt >= 0;
+    }
+
+    boolean isInDoubt() {
+        return doubtedAt != NEVER;
+    }
+
+    boolean isOutdone() {
+        return losesAt != NEVER;
+    }
+
+    /** Reports whether it may become the current connection. */
+    boolean isUsable() {
+        return !ended && !retired && !isInDoubt();
+    }
+
+    boolean isSilent(long now) {
+        return now >= arrivedAt + SILENCE_LIMIT;
+    }
+
+    /** Reports whether closing it could cost an answer or a lock. */
+    boolean isNeeded() {
+        return !grants.isEmpty() || hasCall(Call::isOpen);
+    }
+
+    /** Reports whether a request depends on this connection alone. */
+    boolean hasWaitingRequest() {
+        return hasCall(Call::isWaiting);
+    }
+
+    /** Reports whether a grant may still arrive for an acquire that has been given up. */
+    boolean mayBringGrant() {
+        return retired && !acquires.isEmpty();
+    }
+
+    /** Returns roughly how many unanswered calls do not wait in a key's queue. */
+    int awaitedAtOnce() {
+        return withdrawals.size() + byToken.size();
+    }
+
+    private boolean hasCall(Predicate<Call> wanted) {
+        for (Map<Long, Call> calls : List.of(acquires, withdrawals, byToken)) {
+            for (Call first : calls.values()) {
+                for (Call call = first; call != null; call = call.next) {
+                    if (wanted.test(call)) {
+                        return true;
+                    }
+                }
+            }
+        }
+        return false;
     }
 
     /** Sends a call. A lone caller writes its frame itself. Otherwise the loop does, together with all that are queued by then. */
     void send(Call call) {
+        unfinished++;
         Request request = call.request;
         makeRoom();
-        Frames.write(out, request, call.wait, features);
         Call last = callsLike(request.kind).putIfAbsent(request.id, call);
         if (last != null) {
             while (last.next != null) {
@@ -98,99 +199,95 @@ final class Connection {
             last.next = call;
         }
         unanswered++;
-        wanted += call.abandoned ? 0 : 1;
+        Frames.write(out, request, request.kind == Request.Kind.RELEASE_LATER ? request.nextDelay(call.sentAt) : call.wait, features);
         lastKeys = request.keys;
-        silentSince = call.sentAt;
         lastWriteAt = call.sentAt;
-        if (unanswered > 1 || request.waiter == null || !writeAtOnce()) {
+        markUsed(call, call.sentAt);
+        if (unanswered > 1 || request.waiter == null || unfinished > 1 || !writeAtOnce()) {
             writer.setNow();
+        }
+        if (call.sentAt >= arrivedAt + KEEP_ALIVE_EVERY) {
+            watchdog.setNow();
+        }
+        unfinished--;
+    }
+
+    private void markUsed(Call call, long now) {
+        if (call.request.kind != Request.Kind.PROBE) {
+            usedAt = now;
         }
     }
 
-    /** Sends a probe, unless one is under way. The connection ends if that is not answered by the given time. */
-    void challenge(Keys keys, long dueAt) {
-        if (ended || lingersUntil != Long.MAX_VALUE) {
+    /** Sends a probe, unless one is under way. The connection is in doubt if the server decides nothing within the given time. */
+    void probe(Keys keys, long answerTime, long now) {
+        if (ended || lingersUntil != NEVER) {
             return;
         }
         if (probe == null) {
-            probe = new Call(Request.probe(keys, 0), this, loop.clock, 0);
-            probe.abandoned = true;
+            Request request = Request.probe(keys);
+            request.ended = true; // the router has nothing to do for it
+            probe = new Call(request, this, now, 0, 0);
             send(probe);
         }
-        probeDueAt = Math.min(probeDueAt, dueAt);
-        watchdog.setNoLaterThan(probeDueAt);
+        probeLateAt = Math.min(probeLateAt, now + answerTime);
+        watchdog.setNoLaterThan(probeLateAt);
     }
 
-    /** Challenges a server whose successor seems to have been announced. It gets little time, unless it is spared. */
-    void challengeAsDeposed() {
-        challenge(lastKeys, Long.MAX_VALUE);
-        if (!ended && !isLingering()) {
-            deposedAt = Math.min(deposedAt, loop.clock.now() + Limits.ANSWER_TIME_MIN);
-            watchdog.setNoLaterThan(deposedAt);
+    /** Probes a server whose successor seems to have been announced. */
+    void probeAsDeposed(long now) {
+        if (lastKeys != null) {
+            deposed = true;
+            probe(lastKeys, Limits.ANSWER_TIME_MIN, now);
         }
     }
 
-    /** Lifts the time limit of challengeAsDeposed. */
-    void spare() {
-        deposedAt = Long.MAX_VALUE;
-    }
-
-    /** Records that nobody waits for the call's answer any more. */
-    void abandon(Call call) {
-        call.abandoned = true;
-        wanted--;
-        lingerIfUnwanted();
-    }
-
-    /** Returns how many calls somebody waits for. */
-    int wanted() {
-        return wanted;
-    }
-
-    boolean isLingering() {
-        return !ended && lingersUntil != Long.MAX_VALUE;
+    /** Resets a connection in doubt at the given time, unless the server decides a request first or none waits here. */
+    void outdone(long time) {
+        losesAt = Math.min(losesAt, time);
+        watchdog.setNoLaterThan(losesAt);
     }
 
     void retire() {
         retired = true;
-        if (endpoint.connection == this) {
-            endpoint.connection = null;
-        }
-        lingerIfUnwanted();
+        watchdog.setNow();
+        pool.leave(this, null, loop.clock.now());
     }
 
-    private void lingerIfUnwanted() {
-        if (retired && wanted == 0 && !ended && !isLingering()) {
-            lingersUntil = loop.clock.now() + (unanswered == 0 ? 0 : Limits.LINGER_TIME);
-            watchdog.setNoLaterThan(lingersUntil);
-            writer.setNow();
+    /** Ends the connection if nothing has arrived for too long. The process may have been frozen, so it reads first. */
+    void endIfSilent(long now) {
+        if (isSilent(now)) {
+            read();
+            if (isSilent(now)) {
+                end(new Silence());
+            }
         }
     }
 
-    /** Closes the connection, and hands the calls that are still wanted back to the router. Cause is null if the client chose this. */
+    /** Closes the connection, and has the router take its requests back. Cause is null if the client chose this. */
     void end(Exception cause) {
-        if (ended) {
-            return;
+        if (!ended) {
+            close(cause);
         }
+    }
+
+    private void close(Exception cause) {
+        unfinished++;
         ended = true;
         writer.cancel();
         watchdog.cancel();
         closeSocket();
-        List<Call> calls = new ArrayList<>();
-        for (Map<Long, Call> map : List.of(acquires, withdrawals, byToken)) {
-            for (Call first : map.values()) {
-                for (Call call = first; call != null; call = call.next) {
-                    calls.add(call);
-                }
-            }
-            map.clear();
-        }
-        calls.removeIf(call -> call.abandoned);
-        calls.sort(Comparator.comparingLong(call -> call.sentAt));
-        probe = null;
         // A redirect does not say which request it is for, so it rules out an effect only if there was just one.
-        boolean noEffect = cause instanceof AuthenticationException || cause instanceof Router.Redirect && unanswered == 1;
-        router.connectionEnded(this, cause, calls, noEffect);
+        router.connectionEnded(this, cause, cause instanceof AuthenticationException || cause instanceof Redirect && unanswered == 1);
+    }
+
+    /** If an error has cut a read or write short, bytes may have been lost. Otherwise the connection stays, with its waiters and locks. */
+    void repair(Throwable error) {
+        if (unfinished > 0) {
+            close(new IOException("the client gave up the connection after " + error, error));
+        } else {
+            writer.setNow();
+            watchdog.setNow();
+        }
     }
 
     private void closeSocket() {
@@ -211,10 +308,15 @@ final class Connection {
         if (!ended && selection.isWritable()) {
             write();
         }
+        read();
+    }
+
+    private void read() {
+        unfinished++;
         try {
             boolean more = !ended;
             while (more && transport.read(in) > 0) {
-                silentSince = loop.clock.now();
+                arrivedAt = loop.clock.now();
                 in.flip();
                 for (Reply reply = Frames.read(in); reply != null && !ended; reply = Frames.read(in)) {
                     receive(reply);
@@ -225,17 +327,18 @@ final class Connection {
         } catch (IOException | LockException e) {
             end(e);
         }
+        unfinished--;
     }
 
     private void receive(Reply reply) throws IOException {
         switch (reply.op()) {
-            case Reply.MOVED -> throw new Router.Redirect(reply.text());
-            case Reply.LEADER -> router.leaderAnnounced(reply.text());
+            case Reply.MOVED -> throw new Redirect(reply.text());
+            case Reply.LEADER -> pool.announced(reply.text(), this, arrivedAt);
             case Reply.ERROR -> {
                 switch (reply.text()) {
                     case "auth_failed" -> throw new AuthenticationException();
-                    case "no_leader" -> throw new IOException("the cluster has no leader");
-                    case "not_active" -> throw new IOException("the server is shutting down");
+                    case "no_leader" -> throw new NoLeader("the cluster has no leader");
+                    case "not_active" -> throw new NoLeader("the server is shutting down");
                     default -> throw LockException.protocol("the server reported " + reply.text());
                 }
             }
@@ -246,24 +349,33 @@ final class Connection {
     }
 
     private void deliver(Reply reply, Map<Long, Call> calls) {
-        Call call = calls.get(reply.id());
+        Long id = reply.id();
+        Call call = calls.get(id);
         if (call == null || !reply.answers(call.request.kind)) {
             throw LockException.protocol("the response " + reply.op() + " for " + Quoting.quote(reply.text()) + " matches no request");
         }
         if (call.next == null) {
-            calls.remove(reply.id());
+            calls.remove(id);
         } else {
-            calls.put(reply.id(), call.next);
+            calls.put(id, call.next);
         }
         unanswered--;
-        wanted -= call.abandoned ? 0 : 1;
+        markUsed(call, arrivedAt);
+        decidedAt = arrivedAt;
+        doubtedAt = NEVER;
+        losesAt = NEVER;
         if (call == probe) {
             probe = null;
-            probeDueAt = Long.MAX_VALUE;
-            deposedAt = Long.MAX_VALUE;
+            probeLateAt = NEVER;
+            deposed = false;
+        } else if (probe != null) {
+            probeLateAt = arrivedAt + (deposed ? Limits.ANSWER_TIME_MIN : Limits.ANSWER_TIME);
+            watchdog.setNoLaterThan(probeLateAt);
         }
-        router.answered(call, reply);
-        lingerIfUnwanted();
+        router.answered(call, reply, arrivedAt);
+        if (retired) {
+            watchdog.setNow();
+        }
     }
 
     private Map<Long, Call> callsLike(Request.Kind kind) {
@@ -297,32 +409,57 @@ final class Connection {
     }
 
     private void write() {
+        unfinished++;
         try {
             boolean all = flush();
             selection.interestOps(all ? SelectionKey.OP_READ : SelectionKey.OP_READ | SelectionKey.OP_WRITE);
-            if (all && isLingering() && features == Features.BASIC) {
+            if (all && lingersUntil != NEVER) {
                 transport.channel.shutdownOutput(); // with such a server, this is the only way out of a queue
             }
         } catch (IOException e) {
             end(e);
         }
+        unfinished--;
     }
 
-    private void watch() {
+    /** Does whatever is due, and sets the alarm for what is due next. */
+    void watch() {
         long now = loop.clock.now();
-        long deadAt = Math.min(Math.min(probeDueAt, deposedAt), silentSince + SILENCE_LIMIT);
+        if (now >= Math.min(probeLateAt, losesAt)) { // the process may have been frozen while the answer arrived
+            read();
+        }
+        endIfSilent(now);
+        if (retired && lingersUntil == NEVER && !ended && !hasCall(Call::isOpen)) {
+            lingersUntil = now + (unanswered == 0 ? 0 : Limits.LINGER_TIME);
+            writer.setNow();
+        }
         if (now >= lingersUntil) {
             end(null);
-        } else if (now >= deadAt) {
-            end(Router.silence());
-        } else {
-            if (now >= lastWriteAt + KEEP_ALIVE_EVERY) {
-                makeRoom();
-                out.put(Frames.NEWLINE);
-                lastWriteAt = now;
-                writer.setNow();
-            }
-            watchdog.set(Math.min(Math.min(deadAt, lingersUntil), lastWriteAt + KEEP_ALIVE_EVERY));
+        } else if (now >= losesAt && hasWaitingRequest()) {
+            end(new Silence());
+        } else if (now >= probeLateAt && !ended) {
+            pool.doubt(probe, now);
+            probeLateAt = NEVER;
         }
+        if (!ended) {
+            losesAt = now < losesAt ? losesAt : NEVER;
+            long keepAliveDueAt = keepAlive(now);
+            watchdog.set(Math.min(Math.min(keepAliveDueAt, lingersUntil), Math.min(probeLateAt, losesAt)));
+        }
+    }
+
+    /** Sends a keep-alive if one is due, and a probe if the server's is missing. Returns when to call it again. */
+    private long keepAlive(long now) {
+        boolean missing = now >= arrivedAt + KEEP_ALIVE_EVERY;
+        if (missing && probe == null && hasCall(Call::isOpen)) {
+            probe(lastKeys, Limits.ANSWER_TIME, now);
+        }
+        if (now >= lastWriteAt + KEEP_ALIVE_EVERY) {
+            makeRoom();
+            out.put(Frames.NEWLINE);
+            lastWriteAt = now;
+            writer.setNow();
+        }
+        return Math.min(arrivedAt + (missing ? SILENCE_LIMIT : KEEP_ALIVE_EVERY), lastWriteAt + KEEP_ALIVE_EVERY);
     }
 }

@@ -6,63 +6,93 @@ import java.io.IOException;
 import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
-import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 
-/** Connects to one endpoint and does the handshakes, on a thread of its own. */
+/**
+ * Connects to one endpoint and does the handshakes. It has a thread of its own, because reading files and checking certificates take
+ * time. If the process can start none, the loop takes the same steps on a channel that does not block. Unless a method says otherwise,
+ * its caller holds the loop's mutex.
+ */
 final class Dial {
+    /** Servers give up on a handshake after 10 s. */
+    private static final long TIME_LIMIT = 15 * Limits.SECOND;
+    /** How often a dial without a thread takes its next steps. */
+    private static final long STEP_EVERY = 5 * Limits.MILLISECOND;
+
     final Endpoint endpoint;
     final long beganAt;
 
-    // The result, which may be read once the dial has been reported: either failure, or the other four.
-    Exception failure;
+    // The result, which may be read once the dial has ended without a failure.
     Transport transport;
     Features features;
     String secret;
     long salt;
 
+    private final boolean sharesName;
     private final Loop loop;
     private final Credentials credentials;
-    private final Consumer<Dial> report;
-    private final Loop.Alarm timeout;
+    private final ByteBuffer greeting = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX);
+    private boolean hasThread;
     private volatile SocketChannel channel;
-    private volatile boolean over;
+    private volatile Throwable error;
+    private volatile boolean ended;
 
-    /** The caller holds the loop's mutex. Report is called once, under that mutex, unless the dial is cancelled. */
-    Dial(Endpoint endpoint, Loop loop, Credentials credentials, Consumer<Dial> report) {
+    /** SharesName is whether the endpoint's name also stands for another server. */
+    Dial(Endpoint endpoint, boolean sharesName, Loop loop, Credentials credentials, long now) {
         this.endpoint = endpoint;
+        this.sharesName = sharesName;
         this.loop = loop;
         this.credentials = credentials;
-        this.report = report;
-        beganAt = loop.clock.now();
-        timeout = loop.newAlarm(this::timeOut);
-        timeout.set(beganAt + endpoint.dialTimeout);
+        beganAt = now;
+    }
+
+    /** Pokes the loop when the dial has ended. */
+    void start() {
         try {
-            loop.threads.start("dial", this::run);
-        } catch (OutOfMemoryError e) { // the process is at its limit on threads, which must not end the loop
-            // An alarm reports it, because the caller does not have this dial yet.
-            loop.newAlarm(() -> finish(couldNotConnect(e))).setNow();
+            loop.threads.start("dial", () -> {
+                advance(true);
+                loop.poke();
+            });
+            hasThread = true;
+        } catch (OutOfMemoryError e) { // the process is at its limit on threads
+            hasThread = false;
         }
     }
 
-    /** A JVM that is cold and short of processor time can need longer for every TLS handshake, so the next one gets more time. */
-    private void timeOut() {
-        String limit = Clock.describe(endpoint.dialTimeout / Limits.MILLISECOND);
-        if (channel != null && channel.isConnected()) {
-            endpoint.dialTimeout = Math.min(2 * endpoint.dialTimeout, Limits.DIAL_TIMEOUT_MAX);
+    /** Returns when to call it again, or now if the dial has ended. */
+    long poll(long now) {
+        if (!hasThread && !ended) {
+            advance(false);
         }
-        finish(new IOException("could not connect to " + endpoint.address.text() + " within " + limit));
+        if (!ended && now >= beganAt + TIME_LIMIT) {
+            error = new IOException("no answer within " + Clock.describe(TIME_LIMIT / Limits.MILLISECOND));
+            ended = true;
+        }
+        if (ended) {
+            return now;
+        }
+        return hasThread ? beganAt + TIME_LIMIT : now + STEP_EVERY;
     }
 
-    /** Ends the dial without a report. Closing the channel wakes its thread. */
+    /** Returns why a dial that has ended has failed, or null. */
+    Exception failure() {
+        Throwable cause = error;
+        if (cause == null || cause instanceof LockException) {
+            return (LockException) cause;
+        }
+        String detail = cause.getMessage() == null ? cause.toString() : cause.getMessage();
+        return new IOException("could not connect to " + endpoint.address().text() + ": " + detail, cause);
+    }
+
+    /** Describes a dial that has not ended. */
+    IOException silence() {
+        return new IOException("could not connect to " + endpoint.address().text() + ": no answer so far");
+    }
+
+    /** Closing the channel wakes the dial's thread. */
     void cancel() {
-        over = true;
-        timeout.cancel();
-        close();
-    }
-
-    private void close() {
+        ended = true;
         try {
             if (channel != null) {
                 channel.close();
@@ -72,84 +102,90 @@ final class Dial {
         }
     }
 
-    private void finish(Exception error) {
-        if (over) {
-            return;
-        }
-        if (error != null) {
-            cancel();
-        }
-        over = true;
-        timeout.cancel();
-        failure = error;
-        report.accept(this);
-    }
-
-    private void run() {
+    /** Goes as far as the channel allows, which is to the end if it blocks. The dial's own thread does not hold the mutex. */
+    private void advance(boolean blocking) {
         try {
-            credentials.reload();
-            channel = SocketChannel.open();
-            if (over) { // it was cancelled before there was a channel to close
-                close();
-                return;
+            if (channel == null) {
+                open(blocking);
             }
-            connect();
-            loop.runLocked(() -> finish(null));
-        } catch (LockException e) {
-            loop.runLocked(() -> finish(e));
-        } catch (IOException | RuntimeException e) {
-            loop.runLocked(() -> finish(couldNotConnect(e)));
+            if (channel.finishConnect() && shakeHands()) {
+                ended = true;
+            }
+        } catch (IOException | RuntimeException | Error e) {
+            error = e;
+            ended = true;
         }
     }
 
-    private IOException couldNotConnect(Throwable cause) {
-        String detail = cause.getMessage() == null ? cause.toString() : cause.getMessage();
-        return new IOException("could not connect to " + endpoint.address.text() + ": " + detail, cause);
+    private void open(boolean blocking) throws IOException {
+        credentials.reload();
+        channel = SocketChannel.open();
+        if (ended) { // it was cancelled before there was a channel to close
+            channel.close();
+        }
+        channel.setOption(StandardSocketOptions.TCP_NODELAY, true).configureBlocking(blocking);
+        channel.connect(endpoint.socketAddress());
     }
 
-    private void connect() throws IOException {
-        channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-        channel.connect(endpoint.socketAddress);
-        SSLContext tls = credentials.tls();
-        transport = tls == null ? new Transport(channel) : secure(tls);
-        String nonce = readNonce(transport, endpoint.address);
-        features = Features.of(nonce);
-        salt = Frames.salt(nonce);
-        secret = credentials.secret();
-        transport.write(ByteBuffer.wrap(Frames.digest(secret, nonce)));
-    }
-
-    private Transport secure(SSLContext tls) throws IOException {
+    /** Reports whether the handshakes are complete. */
+    private boolean shakeHands() throws IOException {
+        String nonce;
         try {
-            return new TlsTransport(channel, tls, endpoint.address);
+            if (transport == null) {
+                SSLContext tls = credentials.tls();
+                transport = tls == null ? new Transport(channel) : new TlsTransport(channel, tls, endpoint.address(), sessionPort());
+            }
+            nonce = transport.shakeHands() ? readNonce(transport, greeting, endpoint.address()) : null;
         } catch (SSLException e) {
             throw new IOException("TLS: " + e.getMessage(), e);
         }
+        if (nonce == null) {
+            return false;
+        }
+        features = Features.of(nonce);
+        salt = Frames.salt(nonce);
+        secret = credentials.secret();
+        if (!transport.write(ByteBuffer.wrap(Frames.digest(secret, nonce)))) {
+            throw new IOException("the socket has no room for the answer to the challenge");
+        }
+        return true;
     }
 
-    /** Reads the greeting, and returns its nonce if it is a challenge. */
-    static String readNonce(Transport transport, Address server) throws IOException {
-        String greeting = readGreeting(transport, server);
-        if (!greeting.isEmpty() && greeting.indexOf(' ') < 0) {
+    /** The JDK keeps one TLS session for each name and port. Servers that share both get a port each, which is only a key for that. */
+    private int sessionPort() {
+        return sharesName ? endpoint.socketAddress().hashCode() & 0xFFFF : endpoint.address().port();
+    }
+
+    /** Reads more of the greeting into line, and returns its nonce if it is a challenge. Returns null if it has not arrived whole. */
+    static String readNonce(Transport transport, ByteBuffer line, Address server) throws IOException {
+        String text = readGreeting(transport, line, server);
+        if (text == null) {
+            return null;
+        }
+        String greeting = text.substring(0, text.indexOf('\n'));
+        boolean alone = greeting.length() == text.length() - 1;
+        if (alone && !greeting.isEmpty() && greeting.indexOf(' ') < 0) {
             throw new IOException("the server rejected the connection: " + greeting);
         }
         String nonce = greeting.substring(greeting.indexOf(' ') + 1);
         if (!greeting.startsWith("sha256 ") || nonce.isEmpty()) {
             throw unexpectedGreeting(server);
         }
+        if (!alone) { // the server has given up waiting for the answer, and has said so
+            throw new IOException("the handshake stalled");
+        }
         return nonce;
     }
 
-    private static String readGreeting(Transport transport, Address server) throws IOException {
-        ByteBuffer line = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX);
+    /** Returns all that has arrived once that includes a whole line, or else null. */
+    private static String readGreeting(Transport transport, ByteBuffer line, Address server) throws IOException {
         while (line.hasRemaining()) {
-            transport.read(line);
+            if (transport.read(line) == 0) {
+                return null;
+            }
             String text = new String(line.array(), 0, line.position(), ISO_8859_1);
-            int end = text.indexOf('\n');
-            if (end >= 0 && end < text.length() - 1) {
-                break;
-            } else if (end >= 0) {
-                return text.substring(0, end);
+            if (text.indexOf('\n') >= 0) {
+                return text;
             }
         }
         throw unexpectedGreeting(server);

@@ -3,166 +3,193 @@ package ticketlock;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.function.Consumer;
 
 /**
- * Turns the client's addresses into endpoints. Lookups run in the background and no request waits for one once any has worked, so a
+ * Turns the client's addresses into endpoints. Lookups run in the background, and once one has worked, no dial waits long for another. So a
  * slow or failed name server costs no lock. The loop's mutex guards it.
  */
 final class Directory {
     /** The shortest time between two lookups of one name. */
     static final long LOOKUP_PAUSE = 250 * Limits.MILLISECOND;
-
-    private static final class Entry {
-        final Address address;
-        /** From the last lookup that worked. */
-        List<Endpoint> endpoints = List.of();
-        /** Whether its host is an IP address, so that one lookup was enough. */
-        boolean literal;
-        boolean lookingUp;
-        long lookupBeganAt;
-        long lookupEndedAt = -Limits.FOREVER;
-
-        Entry(Address address) {
-            this.address = address;
-        }
-    }
+    /** How long a dial waits for a lookup, before it uses the result of the last one. */
+    private static final long LOOKUP_PATIENCE = 50 * Limits.MILLISECOND;
 
     private final Resolver resolver;
     private final Loop loop;
     private final Log log;
     private final List<Entry> entries;
-    /** Is told of the end of each lookup, with its error or null. */
-    private final Consumer<Exception> onLookup;
-    private List<Endpoint> endpoints = new ArrayList<>();
+    /** The latest leader that a server has named and that is not among the addresses, or null. It is never dialled. */
+    private Entry stranger;
+    private List<Endpoint> endpoints = List.of();
+    private Exception failure;
 
-    Directory(List<Address> addresses, Resolver resolver, Loop loop, Log log, Consumer<Exception> onLookup) {
+    private final class Entry {
+        final Address address;
+        /** From the last lookup that worked. */
+        List<Endpoint> found = List.of();
+        /** Whether its host is an IP address, so that one lookup was enough. */
+        boolean literal;
+        boolean lookingUp;
+        long beganAt;
+        long endedAt = -Limits.FOREVER;
+        /** What the lookup's thread has left to be collected: an array of IP addresses, an error, or null. */
+        volatile Object result;
+
+        Entry(Address address) {
+            this.address = address;
+        }
+
+        /** Looks the name up if the last lookup is a pause ago, and returns when that is next the case. */
+        long refresh(long pause, long now) {
+            if (literal || lookingUp) {
+                return Long.MAX_VALUE;
+            }
+            if (now >= endedAt + pause) {
+                try {
+                    loop.threads.start("lookup", this::lookUp);
+                    lookingUp = true;
+                    beganAt = now;
+                    return Long.MAX_VALUE;
+                } catch (OutOfMemoryError e) { // the process is at its limit on threads
+                    endedAt = now;
+                    failed(e);
+                }
+            }
+            return endedAt + pause;
+        }
+
+        private void lookUp() {
+            try {
+                result = resolver.lookUp(address.host());
+            } catch (UnknownHostException | RuntimeException | Error e) {
+                result = e;
+            }
+            loop.poke();
+        }
+
+        void collect(long now) {
+            Object collected = result;
+            if (collected == null) {
+                return;
+            }
+            if (collected instanceof InetAddress[] ips) {
+                found = Arrays.stream(ips).distinct().map(ip -> new Endpoint(address, new InetSocketAddress(ip, address.port()))).toList();
+                literal = address.host().equals(ips[0].getHostAddress());
+                endpoints = entries.stream().flatMap(entry -> entry.found.stream()).toList();
+            } else {
+                failed((Throwable) collected);
+            }
+            result = null;
+            lookingUp = false;
+            endedAt = now;
+        }
+
+        private void failed(Throwable cause) {
+            if (this != stranger) { // clients need not be able to look up the members' own names
+                failure = new UnknownHostException("the name lookup failed: " + cause.getMessage());
+                log.trouble("cannot find the lock server " + address.text(), failure);
+            }
+        }
+
+        long patienceEndsAt() {
+            return lookingUp ? beganAt + LOOKUP_PATIENCE : 0;
+        }
+
+        boolean hasSeveralServers() {
+            return found.stream().anyMatch(one -> found.stream().anyMatch(one::isAnotherServer));
+        }
+    }
+
+    Directory(List<Address> addresses, Resolver resolver, Loop loop, Log log) {
         this.resolver = resolver;
         this.loop = loop;
         this.log = log;
-        this.onLookup = onLookup;
         entries = addresses.stream().map(Entry::new).toList();
     }
 
-    /** Returns all endpoints, in the order of the addresses. */
+    /** Returns all endpoints, in the order of the addresses. The client talks to no others. */
     List<Endpoint> endpoints() {
         return endpoints;
     }
 
-    /** Returns the endpoint after the given one, which may be null or out of date. Returns null if there is none at all. */
-    Endpoint after(Endpoint endpoint) {
-        return endpoints.isEmpty() ? null : endpoints.get((endpoints.indexOf(endpoint) + 1) % endpoints.size());
+    /** Returns why there are no endpoints. */
+    Exception whyEmpty() {
+        return failure != null ? failure : new UnknownHostException("the name lookup has not ended");
     }
 
-    /** Returns the first endpoint of an address that comes after the given one, or null. The client talks to no other addresses. */
-    Endpoint named(String address, Endpoint previous) {
-        Endpoint endpoint = previous;
-        for (int i = 0; i < endpoints.size(); i++) {
-            endpoint = after(endpoint);
-            if (endpoint.address.text().equals(address)) {
-                return endpoint;
-            }
+    /** Takes the results of the lookups that have ended. */
+    void collect(long now) {
+        entries.forEach(entry -> entry.collect(now));
+        if (stranger != null) {
+            stranger.collect(now);
         }
-        return null;
-    }
-
-    /** Looks up all addresses, so that the first redirect does not have to wait for a second slow lookup. */
-    void refresh(long now) {
-        refreshEvery(LOOKUP_PAUSE, now);
     }
 
     /** Looks up each name whose last lookup is a pause ago, and returns when that is next the case. */
     long refreshEvery(long pause, long now) {
         long next = Long.MAX_VALUE;
         for (Entry entry : entries) {
-            if (entry.literal || entry.lookingUp) {
-                continue;
-            }
-            if (now < entry.lookupEndedAt + pause) {
-                next = Math.min(next, entry.lookupEndedAt + pause);
-            } else if (startLookup(() -> lookUp(entry))) {
-                entry.lookingUp = true;
-                entry.lookupBeganAt = now;
-            } else {
-                entry.lookupEndedAt = now;
-                next = Math.min(next, now + pause);
-            }
+            next = Math.min(next, entry.refresh(pause, now));
         }
         return next;
     }
 
-    /** Returns when the running lookup of an address will have had this much time, or 0 if none is running. */
-    long patienceEndsAt(Address address, long patience) {
-        for (Entry entry : entries) {
-            if (entry.address == address && entry.lookingUp) {
-                return entry.lookupBeganAt + patience;
-            }
-        }
-        return 0;
-    }
-
     /**
-     * Looks up an address that a server has named, and reports where it leads, under the mutex. There is no report if that fails:
-     * clients need not be able to look up the members' own names.
+     * Returns from when the endpoints may be dialled. An IP address may have left its name, and be somebody else's by now. All names are
+     * looked up, so that a redirect does not have to wait for a second slow lookup.
      */
-    void lookUpMember(String text, Consumer<List<InetSocketAddress>> report) {
-        startLookup(() -> {
-            List<InetSocketAddress> found;
+    long prepareDial(long now) {
+        refreshEvery(LOOKUP_PAUSE, now);
+        return entries.stream().mapToLong(Entry::patienceEndsAt).max().orElseThrow();
+    }
+
+    /** Looks up a leader that a server has named, unless it is among the addresses. It may stand for one of the endpoints. */
+    void lookUpLeader(String text, long now) {
+        if (entryOf(text) == null) {
             try {
-                Address member = Address.parse(text);
-                found = Arrays.stream(resolver.lookUp(member.host())).map(ip -> new InetSocketAddress(ip, member.port())).toList();
-            } catch (IllegalArgumentException | UnknownHostException e) {
-                return;
-            }
-            loop.runLocked(() -> report.accept(found));
-        });
-    }
-
-    /** Returns false if the process is at its limit on threads. That must not end the loop, whose connections may be working. */
-    private boolean startLookup(Runnable lookup) {
-        try {
-            loop.threads.start("lookup", lookup);
-            return true;
-        } catch (OutOfMemoryError e) {
-            return false;
-        }
-    }
-
-    private void lookUp(Entry entry) {
-        try {
-            InetAddress[] found = resolver.lookUp(entry.address.host());
-            loop.runLocked(() -> update(entry, found));
-        } catch (UnknownHostException e) {
-            Exception failure = new UnknownHostException("the name lookup failed: " + e.getMessage());
-            log.trouble("cannot find the lock server " + entry.address.text(), failure);
-            loop.runLocked(() -> lookupEnded(entry, failure));
-        }
-    }
-
-    private void update(Entry entry, InetAddress[] found) {
-        entry.endpoints = Arrays.stream(found).distinct().map(ip -> endpointOf(entry, ip)).toList();
-        entry.literal = entry.address.host().equals(found[0].getHostAddress());
-        endpoints = new ArrayList<>();
-        entries.forEach(each -> endpoints.addAll(each.endpoints));
-        lookupEnded(entry, null);
-    }
-
-    private void lookupEnded(Entry entry, Exception failure) {
-        entry.lookingUp = false;
-        entry.lookupEndedAt = loop.clock.now();
-        onLookup.accept(failure);
-    }
-
-    private static Endpoint endpointOf(Entry entry, InetAddress ip) {
-        InetSocketAddress socketAddress = new InetSocketAddress(ip, entry.address.port());
-        for (Endpoint known : entry.endpoints) {
-            if (known.socketAddress.equals(socketAddress)) {
-                return known;
+                stranger = new Entry(Address.parse(text));
+            } catch (IllegalArgumentException e) {
+                return; // it stands for no endpoint
             }
         }
-        return new Endpoint(entry.address, socketAddress);
+        if (entryOf(text) == stranger) {
+            stranger.refresh(LOOKUP_PAUSE, now);
+        }
+    }
+
+    /** Returns until when the lookup of a leader is worth waiting for. */
+    long patienceEndsAt(String leader) {
+        return stranger != null && entryOf(leader) == stranger ? stranger.patienceEndsAt() : 0;
+    }
+
+    /** Returns the endpoints of a leader that a server has named. A name for several servers does not say which leads, so it has none. */
+    List<Endpoint> endpointsOf(String leader) {
+        Entry entry = entryOf(leader);
+        if (entry == null || entry.hasSeveralServers()) {
+            return List.of();
+        }
+        List<InetSocketAddress> found = entry.found.stream().map(Endpoint::socketAddress).toList();
+        return endpoints.stream().filter(endpoint -> found.contains(endpoint.socketAddress())).toList();
+    }
+
+    /** Reports whether the application has given this very address. */
+    boolean isGiven(String address) {
+        return entries.stream().anyMatch(entry -> entry.address.text().equals(address));
+    }
+
+    /** Reports whether the endpoint's name also stands for another server. */
+    boolean sharesName(Endpoint endpoint) {
+        return entryOf(endpoint.address().text()).hasSeveralServers();
+    }
+
+    private Entry entryOf(String text) {
+        for (Entry entry : entries) {
+            if (entry.address.text().equals(text)) {
+                return entry;
+            }
+        }
+        return stranger != null && stranger.address.text().equals(text) ? stranger : null;
     }
 }

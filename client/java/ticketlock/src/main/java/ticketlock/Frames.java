@@ -56,7 +56,7 @@ final class Frames {
         return bytes;
     }
 
-    /** Appends a request. The buffer must have room for REQUEST_BYTES_MAX. */
+    /** Appends a request, with this try's wait or delay. The buffer must have room for REQUEST_BYTES_MAX. */
     static void write(ByteBuffer out, Request request, long wait, Features features) {
         boolean basic = features == Features.BASIC;
         switch (request.kind) {
@@ -74,7 +74,7 @@ final class Frames {
                     out.put((byte) 'P').putLong(request.id).putInt(millis(request.lease));
                 }
             }
-            case RELEASE_LATER -> out.put((byte) 'D').putLong(request.id).putInt(millis(request.delay));
+            case RELEASE_LATER -> out.put((byte) 'D').putLong(request.id).putInt(millis(wait));
             case WITHDRAW -> out.put((byte) 'W').putLong(request.id);
             default -> out.put((byte) 'R').putLong(request.id);
         }

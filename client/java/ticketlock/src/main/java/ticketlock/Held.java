@@ -65,14 +65,11 @@ public final class Held implements AutoCloseable {
         if (left > 0) {
             return left;
         }
-        loop.lock();
-        try {
-            left = lease.left();
+        return loop.getLocked(() -> {
+            long settled = lease.left();
             lease.advance();
-            return left;
-        } finally {
-            loop.unlock();
-        }
+            return settled;
+        });
     }
 
     /**
@@ -84,30 +81,22 @@ public final class Held implements AutoCloseable {
         if (lease.left() > 0) {
             return;
         }
-        loop.lock();
-        try {
+        loop.runLocked(() -> {
             if (lease.settle() != null) {
                 throw lease.loss();
             }
-        } finally {
-            loop.unlock();
-        }
+        });
     }
 
     /**
-     * Runs an action once if the lock is lost before it is released, or if the client is closed first. All actions of a client share
-     * one thread. One that blocks delays the others, but no renewal. If the process can start no thread, they wait until it can, or until
-     * the client is closed. An action that is added after that, and gets no thread, runs in this call.
+     * Runs an action once, on a thread of the client, if the lock is lost before it is released, or if the client is closed first. The
+     * actions of one lock run in order. One that blocks delays neither a renewal nor another lock's actions. The client keeps a thread
+     * ready for them. An action that is added after the loss to an idle or closed client, and gets no thread, runs in this call.
      */
     public void onLost(Runnable action) {
         Objects.requireNonNull(action, "action");
-        loop.lock();
-        try {
-            lease.onLost(action);
-        } finally {
-            loop.unlock();
-        }
-        router.runStrandedCallbacks();
+        loop.runLocked(() -> lease.onLost(action));
+        router.callbacks.runStranded();
     }
 
     /** Interrupts the thread on a loss, but never once close has begun, when the thread may be doing something else. */
@@ -148,35 +137,20 @@ public final class Held implements AutoCloseable {
         if (Thread.interrupted()) {
             throw new InterruptedException();
         }
-        Request renewal;
-        loop.lock();
         try {
-            renewal = lease.requestRenewal(nanos);
-        } finally {
-            loop.unlock();
-        }
-        try {
-            router.await(renewal);
+            router.await(loop.getLocked(() -> lease.requestRenewal(nanos)));
         } catch (UnavailableException | AuthenticationException e) {
-            record(renewal);
+            loop.runLocked(() -> lease.failed(e));
+            check();
             throw e;
-        }
-        record(renewal);
-    }
-
-    private void record(Request renewal) {
-        loop.lock();
-        try {
-            lease.record(renewal);
-        } finally {
-            loop.unlock();
         }
         check();
     }
 
     /**
      * Closes the lock, but has the server keep the key taken for the delay, whether that ends before or after the lease. The program
-     * may exit meanwhile. A later {@link #close} does nothing. If no server answers, a warning is logged and the lease decides.
+     * may exit meanwhile. A later {@link #close} does nothing. If no server answers within six seconds, a warning is logged, and the
+     * client goes on trying in the background.
      *
      * @throws LockLostException as {@link #close} does
      * @throws ServerTooOldException if the lock was granted by a server before release 1.2.0; it is then still held
@@ -186,42 +160,49 @@ public final class Held implements AutoCloseable {
         if (nanos > 0 && grantedWith != Features.DETAILED) {
             throw new ServerTooOldException("a release after a delay");
         }
-        release(nanos);
+        release(nanos == 0 ? 0 : loop.clock.now() + nanos);
     }
 
     /**
      * Releases the lock, and waits up to six seconds for the answer, even if the thread is interrupted. If the lock was valid until
-     * now, this succeeds although no server may answer; the key is then free when the lease ends. A second call does nothing.
+     * now, this succeeds although no server may answer; the client then goes on trying in the background. A second call does nothing.
      *
      * @throws LockLostException if the lock was lost before this call
      */
     @Override
     public void close() {
-        long rest = keptUntil == 0 ? 0 : Math.max(keptUntil - loop.clock.now(), 0);
-        release(Math.min(Limits.roundUp(rest, Limits.MILLISECOND), Limits.LEASE_MAX));
+        long now = keptUntil == 0 ? 0 : loop.clock.now();
+        release(keptUntil > now ? Math.min(keptUntil, now + Limits.LEASE_MAX) : 0);
     }
 
-    private void release(long delay) {
-        if (!beginClosing()) {
-            return;
+    /** DelayEndsAt is 0 for a release at once. */
+    private void release(long delayEndsAt) {
+        try {
+            if (beginClosing()) {
+                sendRelease(delayEndsAt);
+            }
+        } catch (Error e) { // a block that has filled the heap is closed while the heap may still be full
+            lease.orphan(delayEndsAt, e);
+            throw e;
         }
-        Request.Kind kind = delay > 0 ? Request.Kind.RELEASE_LATER : Request.Kind.RELEASE;
-        Request release = new Request(kind, lease.keys, lease.token, loop.clock.now() + Limits.RETRY_TIME);
-        release.delay = delay;
-        LockLostException loss = null;
+    }
+
+    private void sendRelease(long delayEndsAt) {
+        Request release;
+        LockLostException loss;
         loop.lock();
         try {
-            if (lease.settle() == null) {
-                lease.end(Reason.RELEASED);
-            } else {
-                loss = lease.loss();
-            }
-            if (loss != null && delay == 0) { // probably no server answers, and the caller should learn of the loss now
+            loss = lease.settle() == null ? null : lease.loss();
+            release = lease.newRelease(delayEndsAt, loop.clock.now());
+            if (loss != null && delayEndsAt == 0) { // probably no server answers, and the caller should learn of the loss now
                 router.submit(release);
                 throw loss;
             }
             release.waiter = Thread.currentThread();
             router.submit(release);
+            if (loss == null) {
+                lease.end(Reason.RELEASED);
+            }
         } finally {
             loop.unlock();
         }
@@ -237,10 +218,11 @@ public final class Held implements AutoCloseable {
     }
 
     private void logFailure(Request release) {
-        if (release.failure != null && release.delay > 0) {
-            router.log.warn("could not keep " + lease.keys + " for the time asked; it becomes free when its lease ends", release.failure);
+        if (release.failure != null && release.delayEndsAt > 0) {
+            router.log.warn("could not keep " + lease.keys + " for the time asked; unless a later try works, it becomes free when its"
+                    + " lease ends", release.failure);
         } else if (release.failure != null) {
-            router.log.trouble("could not release a lock; it ends with its lease", release.failure);
+            router.log.trouble("could not release a lock; unless a later try works, it ends with its lease", release.failure);
         }
     }
 

@@ -17,6 +17,7 @@ final class Lease {
     private static final long WALL_TOLERANCE = 2 * Limits.MILLISECOND;
     /** How often per lease the renewals that are nearly due go out together. */
     private static final int BEATS = 30;
+    private static final long NOT_ORPHANED = -1;
 
     final Keys keys;
     final long token;
@@ -27,8 +28,12 @@ final class Lease {
     private final boolean automatic;
     /** The shortest lease that the server accepts. */
     private final long shortest;
-    private final Loop.Alarm alarm;
+    private final Alarms.Alarm alarm;
 
+    /** The longest lease that a server may have granted. */
+    private long longest;
+    /** If an error has kept the holder from releasing the lock, this is the end of the delay that it wanted, or 0. */
+    private volatile long orphanedUntil = NOT_ORPHANED;
     private volatile long until;
     private volatile long untilWall;
     private volatile Reason ending;
@@ -39,11 +44,11 @@ final class Lease {
     /** The renewals that the holder has asked for and waits for. They end with the lock, so that none is sent after its release. */
     private final List<Request> requested = new ArrayList<>();
     private long retryAt;
-    private final List<Runnable> onLost = new ArrayList<>();
+    private List<Runnable> onLost = List.of();
     /** The threads that wait for the end of a doubt. */
     private final List<Thread> doubters = new ArrayList<>();
 
-    /** Confirmed is the call, an acquire or a renewal, from which the lease counts. */
+    /** Confirmed is the call, an acquire or a renewal, from which the lease counts. The caller then calls start. */
     Lease(Router router, Call confirmed, long token, boolean automatic) {
         this.router = router;
         this.token = token;
@@ -53,8 +58,12 @@ final class Lease {
         length = confirmed.request.lease;
         shortest = Math.max(Limits.LEASE_MIN, confirmed.connection.features.unit);
         alarm = router.loop.newAlarm(this::advance);
-        router.leases.add(this);
+        longest = length;
         extend(confirmed);
+    }
+
+    void start() {
+        router.leases.add(this);
         advance();
     }
 
@@ -71,7 +80,7 @@ final class Lease {
     /** Returns how the lock has ended, or null. It first ends one whose time is up, so that no late answer can revive that. */
     Reason ending() {
         if (ending == null && (clock.now() >= until || !mayRenew() && clock.wall() >= untilWall)) {
-            if (renewal != null || requested.stream().anyMatch(request -> !request.done)) {
+            if (renewal != null || requested.stream().anyMatch(request -> !request.ended)) {
                 failure = router.whyUnanswered();
             }
             if (failure == null || failure instanceof ClientClosedException) {
@@ -112,16 +121,44 @@ final class Lease {
     void end(Reason reason) {
         ending = reason;
         alarm.cancel();
-        router.leases.remove(this);
-        if (renewal != null) {
-            router.cancel(renewal);
-            renewal = null;
-        }
+        cancelRenewal();
         requested.forEach(request -> router.fail(request, loss()));
         if (reason != Reason.RELEASED) {
             tellOfLoss();
         }
         wakeDoubters();
+        router.leases.remove(this); // this comes last, so that repair finds a lock whose end was cut short
+    }
+
+    private void cancelRenewal() {
+        if (renewal != null) {
+            router.cancel(renewal);
+            renewal = null;
+        }
+    }
+
+    /** Returns the request that releases the lock. DelayEndsAt is 0 for a release at once. */
+    Request newRelease(long delayEndsAt, long now) {
+        return Request.release(keys, token, longest, delayEndsAt, now);
+    }
+
+    /** Has the loop release a lock that would otherwise be renewed for nobody. It needs neither the mutex nor memory. */
+    void orphan(long delayEndsAt, Error error) {
+        orphanedUntil = delayEndsAt;
+        router.loop.damaged(error);
+    }
+
+    /** Finishes whatever an error may have cut short. */
+    void repair() {
+        if (ending != null) {
+            end(ending);
+        } else if (orphanedUntil != NOT_ORPHANED) {
+            router.submit(newRelease(orphanedUntil, clock.now()));
+            end(Reason.RELEASED);
+        } else {
+            cancelRenewal();
+            advanceSoon();
+        }
     }
 
     /** Submits a renewal for which this thread will wait, or throws if the lock has ended. */
@@ -131,7 +168,9 @@ final class Lease {
         }
         Request request = Request.renewal(keys, token, lease, Math.min(until, clock.now() + Limits.RETRY_TIME));
         request.waiter = Thread.currentThread();
-        requested.removeIf(earlier -> earlier.done);
+        request.renewed = this;
+        longest = Math.max(longest, lease);
+        requested.removeIf(earlier -> earlier.ended);
         requested.add(request);
         router.submit(request);
         return request;
@@ -139,31 +178,36 @@ final class Lease {
 
     void onLost(Runnable action) {
         if (ending() != Reason.RELEASED) {
+            if (onLost.isEmpty()) {
+                onLost = new ArrayList<>();
+            }
             onLost.add(action);
             if (ending != null || router.isClosing()) {
                 tellOfLoss();
+            } else {
+                router.callbacks.expect();
             }
         }
     }
 
     /** Nothing renews the lock from now on, and no thread will be left to announce its end. So the work is told now. */
     void clientClosed() {
-        if (renewal != null) {
-            router.cancel(renewal);
-            renewal = null;
-        }
+        cancelRenewal();
         failure = new ClientClosedException();
         tellOfLoss();
         wakeDoubters();
     }
 
     private void tellOfLoss() {
-        onLost.forEach(router::callBack);
-        onLost.clear();
+        if (!onLost.isEmpty()) {
+            router.callbacks.add(onLost);
+            onLost = List.of();
+            router.callbacks.retrySoon();
+        }
     }
 
     private void wakeDoubters() {
-        doubters.forEach(router.loop::unpark);
+        doubters.forEach(LockSupport::unpark);
         doubters.clear();
     }
 
@@ -184,6 +228,8 @@ final class Lease {
         if (renewal == null && now >= due) {
             // A renewal never shortens a lease, so the shortest one only asks whether the lock is still held.
             renewal = Request.renewal(keys, token, automatic ? length : shortest, Limits.FOREVER);
+            renewal.inBackground = true;
+            renewal.renewed = this;
             renewal.then = this::renewalEnded;
             router.submit(renewal);
         }
@@ -202,28 +248,34 @@ final class Lease {
         return (until - Limits.guaranteedPart(length) + length / 3) / beat * beat;
     }
 
+    /** The client's own renewal fails only if the leader is too old for it. */
     private void renewalEnded(Request ended) {
-        if (ended.failure == null && clock.now() >= until) {
-            failure = new UnavailableException(Router.silence());
-        }
         renewal = null;
-        retryAt = ended.failure == null ? 0 : clock.now() + Limits.renewalRetry(length);
-        record(ended);
+        if (ended.failure != null) {
+            long now = clock.now();
+            retryAt = now + new Pace(false, until - now).pause(0);
+            failed(ended.failure);
+        }
+        advance();
     }
 
-    /** Takes the result of a renewal, be it the client's own or one that the holder has asked for. */
-    void record(Request ended) {
+    void failed(LockException cause) {
+        if (ending() == null) {
+            failure = cause;
+        }
+    }
+
+    /** Takes the answer to any try of any renewal, be it the client's own or one that the holder has asked for. */
+    void record(Call call, Reply reply) {
         if (ending() != null) {
             return;
         }
-        if (ended.failure != null) {
-            failure = ended.failure;
-        } else if (ended.answer.op() == Reply.NOT_HELD) {
+        if (reply.op() == Reply.NOT_HELD) {
             end(Reason.NOT_HELD);
-        } else if (automatic || ended.waiter != null) {
-            extend(ended.call);
+        } else if (automatic || !call.request.inBackground) {
+            extend(call);
         } else { // it was only a check
-            breaks = Math.max(breaks, ended.call.breaks);
+            breaks = Math.max(breaks, call.breaks);
             failure = null;
         }
         advance();

@@ -1,9 +1,8 @@
 package ticketlock;
 
 import java.time.Duration;
-import java.util.concurrent.ThreadLocalRandom;
 
-/** The client's time limits, in nanoseconds. They are those of the Go client. */
+/** The client's time limits, in nanoseconds. docs/internals/RECOVERY.md explains them. */
 final class Limits {
     static final long MILLISECOND = 1_000_000;
     static final long SECOND = 1000 * MILLISECOND;
@@ -19,18 +18,10 @@ final class Limits {
     static final long ANSWER_TIME = 3 * SECOND;
     /** Replaces ANSWER_TIME for the renewal of a very short lease, and for a leader whose successor has been announced. */
     static final long ANSWER_TIME_MIN = 200 * MILLISECOND;
-    /** How far an old connection may lag behind a new one. A server that has stalled serves both when it comes back. */
-    static final long ANSWER_TIME_AFTER_STALL = 500 * MILLISECOND;
     /** How long the answers may take that are under way when a connection or the client is closed. */
     static final long LINGER_TIME = 2 * SECOND;
-
-    /** For the connection and its handshakes together. */
-    static final long DIAL_TIMEOUT = 2 * SECOND;
-    static final long DIAL_TIMEOUT_MAX = 8 * SECOND;
-    /** How long requests wait for one dial before the next server is tried too. */
-    static final long DIAL_HEAD_START = 250 * MILLISECOND;
-    static final long BACKOFF_MIN = 20 * MILLISECOND;
-    static final long BACKOFF_MAX = SECOND;
+    /** How often the client asks for a thread again while the process can start none. */
+    static final long THREAD_RETRY_EVERY = 100 * MILLISECOND;
 
     /** How long the client waits for a warning to be written. */
     static final long LOG_FLUSH_TIME = 200 * MILLISECOND;
@@ -44,20 +35,6 @@ final class Limits {
     /** Returns the part of a lease that the drift of two clocks cannot take away. */
     static long guaranteedPart(long lease) {
         return lease - (2 * lease + DRIFT) / (DRIFT + 1);
-    }
-
-    /** Returns the pause before a dial, with jitter so that many clients do not come back at once. */
-    static long backoff(int failures) {
-        if (failures == 0) {
-            return 0;
-        }
-        long longest = Math.min(BACKOFF_MIN << Math.min(failures - 1, 10), BACKOFF_MAX);
-        return ThreadLocalRandom.current().nextLong(longest / 2, longest);
-    }
-
-    /** Returns the longest pause between attempts to renew a lease. */
-    static long renewalRetry(long lease) {
-        return Math.min(Math.max(lease / 100, BACKOFF_MIN / 2), BACKOFF_MAX);
     }
 
     static long roundUp(long time, long unit) {

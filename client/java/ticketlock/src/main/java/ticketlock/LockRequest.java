@@ -94,7 +94,11 @@ public final class LockRequest {
      */
     public Held acquire() throws InterruptedException {
         Acquisition acquisition = new Acquisition(router, options, options.wait == Options.UNSET ? Limits.FOREVER : options.wait);
-        return acquisition.run().orElseThrow(acquisition::refusal);
+        Optional<Held> held = acquisition.run();
+        if (held.isEmpty()) { // orElseThrow would need memory, for lack of which a lock would be left to nobody
+            throw acquisition.refusal();
+        }
+        return held.get();
     }
 
     /** Is like {@link #acquire}, but returns nothing if the key stays held. Unless a wait was set, it tries once. */

@@ -18,12 +18,22 @@ final class Log {
     private final Map<String, Trouble> latest = new ConcurrentHashMap<>();
 
     Log(Threads threads) {
-        worker = new Worker(threads, "log", LINES_MAX);
+        worker = new Worker(threads, "log", LINES_MAX, 1);
     }
 
     /** Logs an error that the client works around, unless it has just logged the same one. */
     void trouble(String message, Throwable error) {
-        Trouble trouble = new Trouble(String.valueOf(error.getMessage()), System.nanoTime());
+        trouble(message, String.valueOf(error.getMessage()));
+    }
+
+    /** Is like trouble, but writes the line on this thread if it gets no other. The caller does not hold the loop's mutex. */
+    void troubleWithoutThreads(String message, Throwable error) {
+        trouble(message, error);
+        worker.runStranded();
+    }
+
+    void trouble(String message, String detail) {
+        Trouble trouble = new Trouble(detail, System.nanoTime());
         Trouble last = latest.get(message);
         if (last == null || !last.detail.equals(trouble.detail) || trouble.loggedAt - last.loggedAt >= REPEAT_EVERY) {
             latest.put(message, trouble);

@@ -1,117 +1,88 @@
 package ticketlock;
 
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
 import java.nio.channels.SocketChannel;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
 
 /**
  * The one thread that reads all connections of a client and serves all its deadlines, and the one mutex that guards the client's state.
  * Nobody blocks or runs the application's code while holding that mutex. Unless a method says otherwise, its caller holds it.
+ *
+ * <p>The thread exists only while an alarm is set. Any allocation can fail when the application has filled the heap, and leave a change
+ * half done. The thread survives that, and has its owner repair the state before it does anything else.
  */
 final class Loop {
-    /** The longest sleep while an alarm is set. A sleep does not count a suspend, so this is how late one can be noticed. */
+    /** The longest sleep. A sleep does not count a suspend, so this is how late one can be noticed. */
     private static final long SUSPEND_CHECK = Limits.SECOND;
     /** The wall clock has jumped if it gains this much on the monotonic one between two turns. */
     private static final long JUMP_MIN = 100 * Limits.MILLISECOND;
+    /** Gives the application time to free memory. */
+    private static final long PAUSE_AFTER_ERROR = 10 * Limits.MILLISECOND;
+
+    /** What the thread calls, under the mutex. A call that throws is repeated. */
+    interface Owner {
+        void wallClockJumped();
+
+        void poked();
+
+        void repair(Throwable error);
+
+        void loopEnds();
+
+        /** Is called without the mutex, so it may block. */
+        void loopHasEnded();
+    }
 
     final Clock clock;
     final Threads threads;
 
+    private final Owner owner;
     private final ReentrantLock mutex = new ReentrantLock();
-    private final Selector selector;
-    private final TreeSet<Alarm> alarms = new TreeSet<>();
-    private long alarmsMade;
-    private List<Thread> toUnpark = new ArrayList<>();
-    private Thread thread;
-    /** Whether the loop has ended. Its thread may then still be running the application's code. */
-    private volatile boolean ended;
+    private final Alarms alarms = new Alarms(this::wakeBy);
+    /** Null while there is no thread. One that has ended may still be running the application's code. */
+    private volatile Selector selector;
+    private volatile boolean poked;
+    private volatile Throwable damage;
     private boolean stopped;
+    /** How far the wall clock was ahead of the monotonic one in the last turn. */
+    private long lastLead;
     /** When the thread will next look at the alarms; 0 while it is awake or being woken. */
     private long wakesAt;
     private boolean mustWake;
+    // The requests whose waiters are to be woken. They are linked to each other, so that waking needs no memory.
+    private Request firstToUnpark;
+    private Request lastToUnpark;
 
-    /** Runs something on the loop's thread, under the mutex, at a time of the monotonic clock. */
-    final class Alarm implements Comparable<Alarm> {
-        private static final long UNSET = Long.MAX_VALUE;
-
-        private final long number = alarmsMade++;
-        private final Runnable ring;
-        private long at = UNSET;
-
-        private Alarm(Runnable ring) {
-            this.ring = ring;
-        }
-
-        void set(long time) {
-            cancel();
-            at = time;
-            alarms.add(this);
-            if (time < wakesAt) {
-                wake();
-            }
-        }
-
-        void setNoLaterThan(long time) {
-            if (time < at) {
-                set(time);
-            }
-        }
-
-        /** Rings in this turn of the loop or the next, before any alarm that has a time. */
-        void setNow() {
-            setNoLaterThan(0);
-        }
-
-        void cancel() {
-            if (at != UNSET) {
-                alarms.remove(this);
-                at = UNSET;
-            }
-        }
-
-        @Override
-        public int compareTo(Alarm other) {
-            return at != other.at ? Long.compare(at, other.at) : Long.compare(number, other.number);
-        }
-    }
-
-    Loop(Clock clock, Threads threads) {
-        this.threads = threads;
+    Loop(Clock clock, Threads threads, Owner owner) {
         this.clock = clock;
-        try {
-            selector = Selector.open();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+        this.threads = threads;
+        this.owner = owner;
     }
 
-    /**
-     * Starts the thread. It runs onJump after a forward jump of the wall clock, and onEnd when the loop ends, for whatever reason. Last it
-     * runs afterEnd, without the mutex, so that may block.
-     */
-    void start(Runnable onJump, Runnable onEnd, Runnable afterEnd) {
-        thread = threads.start("loop", () -> {
-            try (selector) {
-                try {
-                    run(onJump);
-                } finally {
-                    runLocked(onEnd);
-                }
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            } finally {
-                ended = true;
-                afterEnd.run();
-            }
-        });
+    /** Needs no mutex. */
+    boolean isRunning() {
+        return selector != null;
+    }
+
+    /** Starts the thread unless it is running. That fails if the process is at its limit on threads or on open files. */
+    void start() throws IOException {
+        if (selector != null) {
+            return;
+        }
+        lastLead = clock.wall() - clock.now();
+        Selector opened = Selector.open();
+        try {
+            threads.start("loop", () -> run(opened));
+        } catch (OutOfMemoryError e) {
+            opened.close();
+            throw new IOException("cannot start the client's thread: " + e.getMessage(), e);
+        }
+        selector = opened;
     }
 
     void stop() {
@@ -121,8 +92,23 @@ final class Loop {
 
     /** Waits for the end of the client's threads. The caller does not hold the mutex. */
     void join() {
-        Threads.join(thread, Limits.FOREVER, () -> ended);
+        Threads.waitUntil(() -> !isRunning(), Limits.FOREVER);
         threads.joinAll(Limits.LINGER_TIME);
+    }
+
+    /** Tells the owner that another thread has a result for it. It needs neither the mutex nor memory. */
+    void poke() {
+        poked = true;
+        Selector running = selector;
+        if (running != null) {
+            running.wakeup();
+        }
+    }
+
+    /** Reports that an error may have left a change half done. It needs neither the mutex nor memory. */
+    void damaged(Throwable error) {
+        damage = error;
+        poke();
     }
 
     void lock() {
@@ -131,30 +117,42 @@ final class Loop {
 
     /** Unlocks, and only then wakes other threads, which would otherwise run straight into the mutex. */
     void unlock() {
-        boolean wakeLoop = mustWake;
+        Selector toWake = mustWake ? selector : null;
         mustWake = false;
-        List<Thread> waiters = List.of();
-        if (!toUnpark.isEmpty()) {
-            waiters = toUnpark;
-            toUnpark = new ArrayList<>();
-        }
+        Request request = firstToUnpark;
+        firstToUnpark = null;
+        lastToUnpark = null;
         mutex.unlock();
-        if (wakeLoop) {
-            selector.wakeup();
+        if (toWake != null) {
+            toWake.wakeup();
         }
-        for (Thread waiter : waiters) {
-            LockSupport.unpark(waiter);
+        while (request != null) {
+            Request next = request.nextToUnpark;
+            request.nextToUnpark = null;
+            LockSupport.unpark(request.waiter);
+            request = next;
         }
     }
 
-    /** Takes the mutex for one of the client's own threads, runs the action, and unlocks. */
-    void runLocked(Runnable action) {
-        lockAhead();
+    /** Takes the mutex for one of the application's threads, and returns what the action does. */
+    <T> T getLocked(Supplier<T> action) {
+        lock();
         try {
-            action.run();
+            return action.get();
+        } catch (Error e) {
+            damaged(e);
+            throw e;
         } finally {
             unlock();
         }
+    }
+
+    /** Is like getLocked. */
+    void runLocked(Runnable action) {
+        getLocked(() -> {
+            action.run();
+            return null;
+        });
     }
 
     /**
@@ -168,67 +166,98 @@ final class Loop {
                     return;
                 }
             } catch (InterruptedException e) {
-                continue; // only closing the client ends its threads
+                continue; // only the client ends its threads
             }
         }
     }
 
-    Alarm newAlarm(Runnable ring) {
-        return new Alarm(ring);
+    /** Returns an alarm that rings on the loop's thread, under the mutex. */
+    Alarms.Alarm newAlarm(Runnable ring) {
+        return alarms.new Alarm(ring);
     }
 
-    void unpark(Thread waiter) {
-        toUnpark.add(waiter);
+    /** Wakes the request's waiter when the mutex is unlocked. That happens only once for each request. */
+    void unpark(Request request) {
+        if (lastToUnpark == null) {
+            firstToUnpark = request;
+        } else {
+            lastToUnpark.nextToUnpark = request;
+        }
+        lastToUnpark = request;
     }
 
     /** Makes the thread take a turn. A selector sees new and closed channels, and changed interests, only then. */
     void wake() {
-        mustWake |= wakesAt != 0;
-        wakesAt = 0;
+        wakeBy(0);
+    }
+
+    private void wakeBy(long time) {
+        if (time < wakesAt) {
+            mustWake = true;
+            wakesAt = 0;
+        }
     }
 
     SelectionKey register(SocketChannel channel, Connection connection) throws IOException {
-        wake();
         return channel.configureBlocking(false).register(selector, SelectionKey.OP_READ, connection);
     }
 
-    private void run(Runnable onJump) throws IOException {
-        long lastLead = clock.wall() - clock.now();
+    private void run(Selector own) {
         while (true) {
-            long sleep;
-            lockAhead();
             try {
-                wakesAt = 0;
-                for (SelectionKey key : selector.selectedKeys()) {
-                    ((Connection) key.attachment()).ready();
+                long sleep = takeTurn();
+                if (sleep == 0) {
+                    break;
                 }
-                selector.selectedKeys().clear();
-                long lead = clock.wall() - clock.now();
-                if (lead - lastLead >= JUMP_MIN) {
-                    onJump.run();
-                }
-                lastLead = lead;
-                sleep = ringAlarms();
-                if (stopped) {
-                    return;
-                }
-            } finally {
-                unlock();
+                own.select(Limits.roundUp(sleep, Limits.MILLISECOND) / Limits.MILLISECOND);
+            } catch (IOException | RuntimeException | Error e) { // the JDK wraps some failed allocations
+                damage = e;
+                LockSupport.parkNanos(PAUSE_AFTER_ERROR);
             }
-            selector.select(Limits.roundUp(sleep, Limits.MILLISECOND) / Limits.MILLISECOND);
+        }
+        try {
+            own.close();
+        } catch (IOException e) {
+            return; // it is closed all the same
+        } finally {
+            owner.loopHasEnded();
         }
     }
 
-    /** Rings the alarms that are due, and returns how long to sleep. */
-    private long ringAlarms() {
-        long now = clock.now();
-        while (!alarms.isEmpty() && alarms.first().at <= now) {
-            Alarm due = alarms.first();
-            due.cancel();
-            due.ring.run();
+    /** Returns how long to sleep, or 0 if the thread has nothing more to do. */
+    private long takeTurn() {
+        lockAhead();
+        try {
+            wakesAt = 0;
+            Throwable error = damage;
+            if (error != null) {
+                damage = null;
+                owner.repair(error);
+            }
+            for (SelectionKey key : selector.selectedKeys()) {
+                ((Connection) key.attachment()).ready();
+            }
+            selector.selectedKeys().clear();
+            if (poked) {
+                poked = false;
+                owner.poked();
+            }
+            long now = clock.now();
+            long lead = clock.wall() - now;
+            if (lead - lastLead >= JUMP_MIN) {
+                owner.wallClockJumped();
+            }
+            lastLead = lead;
+            long next = alarms.ringDue(now);
+            if (stopped || next == Long.MAX_VALUE) {
+                owner.loopEnds();
+                selector = null;
+                return 0;
+            }
+            wakesAt = Math.min(next, now + SUSPEND_CHECK);
+            return wakesAt - now;
+        } finally {
+            unlock();
         }
-        long sleep = alarms.isEmpty() ? Limits.FOREVER : Math.min(alarms.first().at - now, SUSPEND_CHECK);
-        wakesAt = now + sleep;
-        return sleep;
     }
 }

@@ -1,296 +1,303 @@
 package ticketlock;
 
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * Holds a client's connections, and tracks which server is presumed to lead. A redirect, an announcement or a failure changes that
- * presumption. The loop's mutex guards it.
- */
+/** Holds a client's dials and connections, and knows which connection is the current one. The loop's mutex guards it. */
 final class Pool {
-    /** Precedes the connection to a second member, which spares short-lived clients the cost. */
-    private static final long WATCH_DELAY = 100 * Limits.MILLISECOND;
-    /** Replaces WATCH_DELAY after the secret was refused. */
-    private static final long WATCH_PAUSE_AFTER_REFUSAL = 60 * Limits.SECOND;
-    /** How often names are looked up while they have no address for a second member. */
-    private static final long WATCH_LOOKUP_EVERY = 60 * Limits.SECOND;
-    /** How long the dial of a second member waits for a lookup, before it uses the result of the last one. */
-    private static final long WATCH_LOOKUP_PATIENCE = 250 * Limits.MILLISECOND;
+    private static final long IDLE_TIME = 20 * Limits.SECOND;
+    /** How far a connection in doubt may lag behind another. A server that has stalled serves both when it comes back. */
+    private static final long GRACE_TIME = 500 * Limits.MILLISECOND;
+    /** The shortest time between two dials that ask a server for its features. */
+    private static final long FEATURE_CHECK_PAUSE = 250 * Limits.MILLISECOND;
+
+    final Search search;
 
     private final Router router;
     private final Loop loop;
     private final Log log;
     private final Credentials credentials;
     private final Directory directory;
+    private final Spare spare;
+    // Both have the oldest first.
     private final List<Connection> connections = new ArrayList<>();
     private final List<Dial> dials = new ArrayList<>();
 
-    /** The presumed leader; null until a lookup has worked. */
+    private Connection current;
+    private long currentSince;
+    /** Of the connection that is or last was the current one; null before the first. */
     private Endpoint leader;
-    /** Whether it is merely the next in the list, and no server has named it. */
-    private boolean guessed;
-    private long presumedAt;
-    /** The address in the latest announcement of a leader. */
-    private String announced;
-    private Endpoint watched;
-    private long watchAt = Long.MAX_VALUE;
+    /** When the client was last seen to have a lock or a request. */
+    private long busyAt;
+    private Dial featureCheck;
     /** Of any server, since one last decided a request. */
     private Exception lastFailure;
     private boolean secretRefused;
 
-    Pool(Router router, Loop loop, Log log, List<Address> addresses, Resolver resolver, Credentials credentials) {
+    Pool(Router router, Log log, List<Address> addresses, Resolver resolver, Credentials credentials) {
         this.router = router;
-        this.loop = loop;
         this.log = log;
         this.credentials = credentials;
-        directory = new Directory(addresses, resolver, loop, log, this::lookupEnded);
+        loop = router.loop;
+        directory = new Directory(addresses, resolver, loop, log);
+        search = new Search(this, directory, log);
+        spare = new Spare(this, directory);
     }
 
-    /** Returns the connection to the presumed leader, or null. */
+    /** Returns the connection that takes new requests, or null. */
     Connection current() {
-        return leader == null ? null : leader.connection;
+        return current;
     }
 
     List<Connection> connections() {
         return List.copyOf(connections);
     }
 
+    /** Returns the newest connection to an endpoint that could become the current one, or null. */
+    Connection connectionTo(Endpoint endpoint) {
+        return connections.stream().filter(each -> each.isUsable() && each.endpoint.equals(endpoint)).reduce(null, (older, newer) -> newer);
+    }
+
+    /** Returns the newest dial of an endpoint that is under way, or null. */
+    Dial dialTo(Endpoint endpoint) {
+        return dials.stream().filter(each -> each.endpoint.equals(endpoint)).reduce(null, (older, newer) -> newer);
+    }
+
     /** Returns why requests get no answer. */
     LockException whyUnanswered() {
-        return secretRefused ? new AuthenticationException() : new UnavailableException(lastFailure);
+        if (secretRefused) {
+            return new AuthenticationException();
+        } else if (directory.endpoints().isEmpty()) {
+            return new UnavailableException(directory.whyEmpty());
+        }
+        return new UnavailableException(lastFailure == null && current == null && !dials.isEmpty() ? dials.get(0).silence() : lastFailure);
     }
 
-    /** Takes the next step towards a connection to the leader, and returns when to call it again. */
-    long search(long now, long pauseMax) {
-        if (leader == null) {
-            directory.refresh(now);
-            return now + Directory.LOOKUP_PAUSE;
-        }
-        if (leader.dial == null && now < leader.nextDialAt(pauseMax)) {
-            return leader.nextDialAt(pauseMax);
-        }
-        dial(leader, now);
-        long headStartEndsAt = Math.max(leader.dial.beganAt, presumedAt) + Limits.DIAL_HEAD_START;
-        if (now < headStartEndsAt) {
-            return headStartEndsAt;
-        }
-        moveOnFrom(leader); // the dial goes on, but a silent server must not use up a short lease
-        return now;
-    }
-
-    /** Dials a server again to see whether it has been upgraded, and returns when to ask again. */
-    long checkFeatures(Connection connection, long now) {
-        if (now >= connection.endpoint.nextDialAt(Limits.BACKOFF_MAX)) {
-            dial(connection.endpoint, now);
-        }
-        return now + Limits.DIAL_HEAD_START;
-    }
-
-    /**
-     * Keeps an idle connection to a second member, and returns when to call it again. A leader whose machine vanishes closes no
-     * connections, so acquires would wait there until its keep-alives are missed. But the other members announce its successor.
-     */
-    long watch(long now) {
-        if (current() == null || current().features == Features.BASIC) {
-            return Long.MAX_VALUE;
-        }
-        List<Endpoint> others = directory.endpoints().stream().filter(this::isAnotherServer).toList();
-        if (others.isEmpty()) { // members join without breaking a connection, so no dial would look for them
-            return directory.refreshEvery(WATCH_LOOKUP_EVERY, now);
-        }
-        if (others.stream().anyMatch(other -> other.connection != null || other.dial != null)) {
-            return Long.MAX_VALUE;
-        }
-        Endpoint next = others.get((others.indexOf(watched) + 1) % others.size());
-        watchAt = watchAt == Long.MAX_VALUE ? now + WATCH_DELAY : watchAt;
-        long at = Math.max(watchAt, next.nextDialAt(Limits.BACKOFF_MAX));
-        if (now < at) {
-            return at;
-        }
-        directory.refresh(now); // the IP address may have left the name, and be somebody else's by now
-        long patienceEndsAt = directory.patienceEndsAt(next.address, WATCH_LOOKUP_PATIENCE);
-        if (now < patienceEndsAt) {
-            return patienceEndsAt;
-        }
-        watched = next;
-        watchAt = Long.MAX_VALUE;
-        dial(next, now);
-        return Long.MAX_VALUE;
-    }
-
-    /** If the leader's IP address has left its name for a while, it has come back as another endpoint. */
-    private boolean isAnotherServer(Endpoint other) {
-        return other.address != leader.address || isAnotherMachine(other.socketAddress, leader.socketAddress);
-    }
-
-    /** Compares two addresses of one name. Its IPv4 and its IPv6 address normally belong to the same machine. */
-    private static boolean isAnotherMachine(InetSocketAddress one, InetSocketAddress other) {
-        return one.getAddress().getClass() == other.getAddress().getClass() && !one.equals(other);
-    }
-
-    /** Returns whether the endpoint's name also stands for another machine. */
-    private boolean sharesName(Endpoint own) {
-        return directory.endpoints().stream()
-                .anyMatch(other -> other.address == own.address && isAnotherMachine(other.socketAddress, own.socketAddress));
-    }
-
-    private void dial(Endpoint endpoint, long now) {
-        if (endpoint.dial == null) {
-            directory.refresh(now);
-            endpoint.dial = new Dial(endpoint, loop, credentials, this::dialEnded);
-            dials.add(endpoint.dial);
-        }
-    }
-
-    private void dialEnded(Dial dial) {
-        Endpoint endpoint = dial.endpoint;
-        Connection old = endpoint.connection;
-        endpoint.dial = null;
-        dials.remove(dial);
+    void use(Connection connection, long now) {
+        current = connection;
+        currentSince = now;
+        leader = connection.endpoint;
+        spare.leaderPresumed(now);
         router.routeSoon();
-        if (dial.failure != null) {
-            dialFailed(endpoint, dial.failure);
-        } else if (old != null && dial.features.compareTo(old.features) <= 0) {
-            old.featuresCheckedAt = dial.beganAt;
-            dial.cancel();
-        } else {
-            try {
-                // An old connection stays open, because a server may release the locks of one that closes.
-                endpoint.connection = new Connection(router, loop, dial);
-                connections.add(endpoint.connection);
-                if (guessed && current() == null) { // requests have moved on from this dial
-                    presume(endpoint, true);
-                }
-            } catch (IOException e) {
-                dial.cancel();
-                dialFailed(endpoint, e);
+    }
+
+    Dial dial(Endpoint endpoint, long now) {
+        Dial dial = new Dial(endpoint, directory.sharesName(endpoint), loop, credentials, now);
+        dials.add(dial);
+        dial.start();
+        router.routeSoon();
+        return dial;
+    }
+
+    /** Dials the current server again to see whether it has been upgraded, and returns when to ask again. */
+    long checkFeatures(long now) {
+        if (featureCheck == null || !dials.contains(featureCheck) && now >= featureCheck.beganAt + FEATURE_CHECK_PAUSE) {
+            featureCheck = dial(current.endpoint, now);
+        }
+        return now + FEATURE_CHECK_PAUSE;
+    }
+
+    /** Takes the results of the lookups and dials that have ended, and returns when to call it again. */
+    long collect(long now) {
+        directory.collect(now);
+        long next = Long.MAX_VALUE;
+        for (Dial dial : List.copyOf(dials)) {
+            long dueAt = dials.contains(dial) ? dial.poll(now) : Long.MAX_VALUE;
+            if (dueAt > now) {
+                next = Math.min(next, dueAt);
+            } else if (dial.failure() != null) {
+                dialFailed(dial, dial.failure());
+            } else {
+                dialOpened(dial, now);
+            }
+        }
+        return next;
+    }
+
+    private void dialOpened(Dial dial, long now) {
+        boolean toCurrent = current != null && current.endpoint.equals(dial.endpoint);
+        boolean upgraded = toCurrent && dial.features.compareTo(current.features) > 0;
+        if (dial == featureCheck && !upgraded) {
+            if (toCurrent) {
+                current.featuresCheckedAt = dial.beganAt;
+            }
+            cancel(dial);
+            return;
+        }
+        Connection connection;
+        try {
+            connection = new Connection(router, this, dial, now);
+        } catch (IOException e) {
+            dialFailed(dial, e);
+            return;
+        }
+        connections.add(connection);
+        dials.remove(dial);
+        connection.watch();
+        dials.stream().filter(other -> other.endpoint.equals(dial.endpoint)).toList().forEach(this::cancel);
+        if (upgraded || current == null && search.isUnderWay()) {
+            use(connection, now);
+        }
+    }
+
+    private void dialFailed(Dial dial, Exception failure) {
+        cancel(dial);
+        if (current == null) { // otherwise no request is held up by this
+            failed(dial.endpoint, failure);
+            if (failure instanceof LockException) {
+                router.failWaitingCallers(failure);
             }
         }
     }
 
-    private void dialFailed(Endpoint endpoint, Exception failure) {
-        if (current() != null) { // no request is held up by this
-            endpoint.failed(loop.clock.now());
-            return;
-        }
-        if (endpoint == leader && failure instanceof LockException) {
-            router.failUnsent(failure);
-        }
-        failed(endpoint, failure);
+    private void cancel(Dial dial) {
+        dial.cancel();
+        dials.remove(dial);
     }
 
-    private void lookupEnded(Exception failure) {
-        if (leader == null && failure != null) {
-            lastFailure = failure;
-        } else if (leader == null || current() == null && !directory.endpoints().contains(leader)) {
-            presume(directory.after(null), true);
+    /** Sees to the spare and closes what is idle, and returns when to call it again. Busy is whether there is a lock or a request. */
+    long maintain(boolean busy, long now) {
+        busyAt = busy ? now : Math.max(busyAt, current == null ? 0 : current.usedAt);
+        boolean clientIsIdle = now >= busyAt + IDLE_TIME;
+        long next = Long.MAX_VALUE;
+        Connection kept = connections.stream().filter(this::mayBeSpare).findFirst().orElse(null);
+        for (Connection connection : connections()) {
+            long idleAt = (connection == current || connection == kept ? busyAt : connection.usedAt) + IDLE_TIME;
+            if (now < idleAt) {
+                next = Math.min(next, idleAt);
+            } else if (connection.isNeeded()) {
+                next = Math.min(next, now + IDLE_TIME);
+            } else {
+                connection.end(null);
+            }
         }
-        router.routeSoon();
+        if (clientIsIdle) {
+            List.copyOf(dials).forEach(this::cancel);
+        } else if (current != null) {
+            next = Math.min(next, spare.keep(leader, now));
+        }
+        return next;
+    }
+
+    private boolean mayBeSpare(Connection connection) {
+        return connection.isUsable() && leader != null && connection.endpoint.isAnotherServer(leader);
     }
 
     /** Records that a server has decided a request. */
-    void answered(Connection connection) {
+    void answered(Call call, long now) {
+        Connection connection = call.connection;
         lastFailure = null;
         secretRefused = false;
-        connection.endpoint.forgetFailures();
+        if (current == null && connection.isUsable()) {
+            use(connection, now);
+        }
+        if (current == connection) {
+            found(connection);
+        }
+        for (int i = 0; i < connections.size(); i++) { // an iterator would cost each answer an allocation
+            Connection other = connections.get(i);
+            if (other.doubtedAt <= call.sentAt) {
+                // A renewal of a short lease is late soon, which must not cost the waiters their positions.
+                other.outdone(other.deposed ? now : Math.max(now, other.lateCallSentAt + Limits.ANSWER_TIME) + GRACE_TIME);
+            }
+        }
     }
 
-    /** Sends new requests to another server, and not to this connection. */
-    void distrust(Connection connection, Exception cause) {
-        boolean inUse = connection == current();
-        boolean wasOpen = connection.endpoint.connection == connection;
-        connection.retire();
+    private void found(Connection connection) {
+        search.found(connection.endpoint);
+        spare.leaderFound();
+    }
+
+    /** Records that a grant no longer keeps its connection open. */
+    void forgetGrant(Long token) {
+        for (int i = 0; i < connections.size(); i++) {
+            connections.get(i).grants.remove(token);
+        }
+    }
+
+    /** Puts the connection of a late call in doubt. */
+    void doubt(Call late, long now) {
+        Connection connection = late.connection;
+        if (!connection.isInDoubt()) {
+            connection.doubtedAt = now;
+            connection.lateCallSentAt = late.sentAt;
+            leave(connection, new Connection.Silence(), now);
+        }
+    }
+
+    /** Returns a connection in doubt on which requests wait, and that no other has outdone yet, or null. */
+    Connection undecided() {
+        return connections.stream().filter(each -> each.isInDoubt() && !each.isOutdone() && each.hasWaitingRequest())
+                .findAny().orElse(null);
+    }
+
+    /** Sends no new requests on a connection. Cause is null if the client chose that. */
+    void leave(Connection connection, Exception cause, long now) {
         router.routeSoon();
-        Endpoint named = cause instanceof Router.Redirect redirect ? directory.named(redirect.leader, connection.endpoint) : null;
-        if (inUse && named == null && !(cause instanceof AuthenticationException)) {
+        boolean wasCurrent = connection == current;
+        if (wasCurrent) {
+            current = null;
+            if (now - currentSince > Limits.ANSWER_TIME && search.isUnderWay()) { // a waiter can go without an answer for hours
+                found(connection);
+            }
+        }
+        if (cause instanceof Connection.Redirect redirect) {
+            if (current == null) { // it is not logged: behind mapped ports, it is the normal way to the leader
+                lastFailure = cause;
+                search.redirected(redirect.leader, now);
+            }
+        } else if (wasCurrent && cause != null) {
             failed(connection.endpoint, cause);
-        } else if (wasOpen) {
-            // After a refusal, the same server is dialled again: that reads the secret's file, which an idle connection has not.
-            connection.endpoint.failed(loop.clock.now());
-            if (inUse && named != null) {
-                presume(named, false);
+            if (cause instanceof Connection.Silence || cause instanceof Connection.NoLeader || cause instanceof AuthenticationException) {
+                search.avoidLastLeader();
             }
         }
     }
 
     /** Forgets a connection that has been closed. Cause is null if the client chose that. */
-    void remove(Connection connection, Exception cause) {
-        connections.remove(connection);
+    void remove(Connection connection, Exception cause, long now) {
         if (cause instanceof AuthenticationException) {
             secretRefused = true;
-            watchAt = loop.clock.now() + WATCH_PAUSE_AFTER_REFUSAL;
+            spare.secretRefused(now);
             credentials.refused(connection.secret);
-            log.trouble("cannot use the lock server " + connection.endpoint.address.text(), cause);
-        }
-        if (cause == null) {
-            connection.retire();
-        } else {
-            distrust(connection, cause);
-        }
-    }
-
-    /** Handles the announcement of a new leader. That need not be one of the client's addresses: it may know mapped ports. */
-    void follow(String address) {
-        announced = address;
-        Endpoint named = directory.named(address, leader);
-        if (named != null) {
-            named.forgetFailures();
-            presume(named, false);
-        }
-        // Requests that wait at another server have to move. But the announcement may be out of date, and leaving a live leader would
-        // cost them their positions in the queues. So its connection ends only if it redirects a probe or does not answer it.
-        boolean challenged = false;
-        for (Connection connection : connections) {
-            boolean isNamed = connection.endpoint == named && !sharesName(named);
-            if (!isNamed && connection.lastKeys != null && connection.features != Features.BASIC) {
-                connection.challengeAsDeposed();
-                challenged = true;
+            if (connection != current) {
+                log.trouble("cannot use the lock server " + connection.endpoint.address().text(), cause);
             }
         }
-        if (challenged) {
-            directory.lookUpMember(address, found -> spareAnnounced(address, found));
-        }
+        leave(connection, cause, now);
+        connections.remove(connection);
     }
 
     /**
-     * A member that has restarted announces the present leader under that leader's own name, and the leader may be slow or far away. But a
-     * name that stands for several machines does not say which of them leads.
+     * Handles the announcement of a leader. Requests that wait at another server have to move. But the announcement may be out of date, or
+     * use another name for the same server, and leaving a live leader would cost them their positions in the queues. So they stay until a
+     * probe shows that another connection does better.
      */
-    private void spareAnnounced(String address, List<InetSocketAddress> found) {
-        for (Connection connection : connections) {
-            InetSocketAddress own = connection.endpoint.socketAddress;
-            if (address.equals(announced) && found.contains(own) && found.stream().noneMatch(other -> isAnotherMachine(other, own))) {
-                connection.spare();
+    void announced(String address, Connection member, long now) {
+        List<Endpoint> named = directory.isGiven(address) ? directory.endpointsOf(address) : List.of();
+        for (Connection connection : connections()) {
+            if (!named.contains(connection.endpoint) && (connection == current || connection.hasWaitingRequest())) {
+                connection.probeAsDeposed(now);
             }
         }
-    }
-
-    private void failed(Endpoint endpoint, Exception failure) {
-        endpoint.failed(loop.clock.now());
-        lastFailure = failure;
-        if (!(failure instanceof Router.Redirect)) { // behind mapped ports, that is the normal way to the leader
-            log.trouble("cannot use the lock server " + endpoint.address.text() + "; trying again", failure);
+        if (current != null && named.contains(current.endpoint)) {
+            return;
         }
-        moveOnFrom(endpoint);
-    }
-
-    private void moveOnFrom(Endpoint endpoint) {
-        if (leader == endpoint) {
-            presume(directory.after(endpoint), true);
+        if (!named.isEmpty()) {
+            current = null;
         }
-    }
-
-    private void presume(Endpoint endpoint, boolean isGuess) {
-        leader = endpoint;
-        guessed = isGuess;
-        presumedAt = loop.clock.now();
+        search.announced(address, member.endpoint, now);
         router.routeSoon();
     }
 
+    private void failed(Endpoint endpoint, Exception failure) {
+        lastFailure = failure;
+        log.trouble("cannot use the lock server " + endpoint.address().text() + "; trying again", failure);
+    }
+
     void close() {
-        dials.forEach(Dial::cancel);
+        List.copyOf(dials).forEach(this::cancel);
         connections().forEach(connection -> connection.end(null));
     }
 }

@@ -1,10 +1,10 @@
 package ticketlock;
 
-import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
-/** One thing to ask of the leader, however many tries that takes. The loop's mutex guards it until it is done. */
+/** One thing to ask of the leader, however many tries that takes. The loop's mutex guards it, except for its result. */
 final class Request {
     enum Kind { ACQUIRE, RENEW, RELEASE, RELEASE_LATER, WITHDRAW, PROBE }
 
@@ -17,9 +17,16 @@ final class Request {
     /** The request number of an acquire or a withdrawal, and otherwise the token. An acquire has NO_NUMBER until it is sent. */
     long id;
     long lease;
-    long delay;
     /** When to stop trying. */
     long deadline;
+    /** Whether it is the client's own renewal, a probe or an entry of the backlog, which outlast every failure. */
+    boolean inBackground;
+    /** Is told of the answer to each try of a renewal. It is null until the grant has become a lock. */
+    Lease renewed;
+
+    // Only for a release or a withdrawal.
+    long backlogEndsAt;
+    long delayEndsAt;
 
     // Only for an acquire.
     int limit = 1;
@@ -29,21 +36,30 @@ final class Request {
     boolean releasesLater;
     /** How many tries were sent that a later one replaces. */
     int tries;
+    boolean granted;
+    /** Whether its caller has left because of an error, and so will not take a grant. */
+    volatile boolean orphaned;
 
     /** Is told of the result under the mutex, if no thread waits for it. */
     Consumer<Request> then;
     Thread waiter;
+    Request nextToUnpark;
 
-    Loop.Alarm alarm;
+    Alarms.Alarm alarm;
     long submittedAt;
     /** The latest try, or null between tries. */
     Call call;
+    /** The oldest late try that may still be answered, or null. */
+    Call firstLate;
     /** Whether an earlier try may have taken effect. */
     boolean repeated;
+    /** Whether it gets no further try. */
+    boolean ended;
     /** The secrets with which servers have refused this request. */
-    final List<String> refusedSecrets = new ArrayList<>();
+    private List<String> refusedSecrets = List.of();
+    private long refusedAt;
 
-    // The result: either answer and call, or failure.
+    // The result: either answer and call, or failure. An entry of the backlog has a failure although it has not ended.
     Reply answer;
     LockException failure;
     volatile boolean done;
@@ -56,8 +72,24 @@ final class Request {
     }
 
     /** Returns a request that has no effect, and that only a leader answers. */
-    static Request probe(Keys keys, long now) {
-        return new Request(Kind.PROBE, keys, NO_TOKEN, now + Limits.RETRY_TIME);
+    static Request probe(Keys keys) {
+        Request request = new Request(Kind.PROBE, keys, NO_TOKEN, Limits.FOREVER);
+        request.inBackground = true;
+        return request;
+    }
+
+    /** Returns the release of a grant with this lease. DelayEndsAt is 0 for a release at once. */
+    static Request release(Keys keys, long token, long lease, long delayEndsAt, long now) {
+        Request request = new Request(delayEndsAt > 0 ? Kind.RELEASE_LATER : Kind.RELEASE, keys, token, now + Limits.RETRY_TIME);
+        request.delayEndsAt = delayEndsAt;
+        request.backlogEndsAt = Math.max(now + lease, delayEndsAt);
+        return request;
+    }
+
+    static Request withdrawal(Request acquire, long now) {
+        Request request = new Request(Kind.WITHDRAW, acquire.keys, acquire.id, now + Limits.RETRY_TIME);
+        request.backlogEndsAt = now + acquire.lease;
+        return request;
     }
 
     static Request renewal(Keys keys, long token, long lease, long deadline) {
@@ -69,6 +101,35 @@ final class Request {
     /** Reports whether this frees a key, so that a client that is closing still sends it. */
     boolean cleansUp() {
         return kind == Kind.RELEASE || kind == Kind.RELEASE_LATER || kind == Kind.WITHDRAW;
+    }
+
+    boolean isInBacklog() {
+        return inBackground && cleansUp();
+    }
+
+    /** Reports whether a late try is repeated on another connection while its own stays open. */
+    boolean movesWhenLate() {
+        return kind == Kind.RENEW || kind == Kind.PROBE;
+    }
+
+    /** Reports whether its latest try is unanswered on this connection. */
+    boolean isOn(Connection connection) {
+        return !ended && call != null && call.connection == connection;
+    }
+
+    void refused(String secret, long now) {
+        refusedSecrets = Stream.concat(refusedSecrets.stream(), Stream.of(secret)).distinct().toList();
+        refusedAt = now;
+    }
+
+    /** Reports whether the connection has a secret that was refused, although its dial has read the file again. */
+    boolean hasNothingNewFor(Connection connection) {
+        return connection.dialledAt >= refusedAt && refusedSecrets.contains(connection.secret);
+    }
+
+    /** Returns the rest of the delay, so that the key becomes free at the same time whichever try takes effect. */
+    long nextDelay(long now) {
+        return Limits.roundUp(Math.max(delayEndsAt - now, 0), Limits.MILLISECOND);
     }
 
     /** Reports whether the next try needs a new number. Servers list that of a basic try, and an extended one must be private. */

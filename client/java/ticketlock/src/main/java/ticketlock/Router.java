@@ -1,6 +1,7 @@
 package ticketlock;
 
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -10,87 +11,45 @@ import java.util.concurrent.locks.LockSupport;
  * Sends each request until a server decides it, its deadline comes or it is cancelled. Unless a method says otherwise, its caller holds
  * the loop's mutex.
  */
-final class Router {
+final class Router implements Loop.Owner {
     /** Servers refuse a wrong secret after 1 s. They say the same after waiting 10 s for a handshake that has stalled. */
     private static final long HANDSHAKE_STALL_MIN = 5 * Limits.SECOND;
     /** How often a server that lacks features is dialled again, so that a long-lived client gets to use them. */
     private static final long UPGRADE_CHECK_EVERY = 60 * Limits.SECOND;
-    /** How often callbacks that have got no thread ask for one again. */
-    private static final long CALLBACK_RETRY_EVERY = 100 * Limits.MILLISECOND;
     private static final int TRIES_MAX = 0xFFFF;
-
-    /** Says that the server does not lead, and who does. */
-    static final class Redirect extends IOException {
-        private static final long serialVersionUID = 1L;
-
-        final String leader;
-
-        Redirect(String leader) {
-            super("the leader is " + leader + "; check that one of this client's addresses leads to it");
-            this.leader = leader;
-        }
-    }
 
     final Loop loop;
     final Log log;
+    final Callbacks callbacks;
     /** The locks that have not ended. */
     final Set<Lease> leases = new LinkedHashSet<>();
 
-    /** Runs the application's actions for lost locks. */
-    private final Worker callbacks;
-    private final Loop.Alarm callbackRetry;
     private final Pool pool;
     private final RequestNumbers numbers = new RequestNumbers();
-    private final Loop.Alarm routing;
-    private final Set<Request> active = new LinkedHashSet<>();
-    /** Those of the active requests that wait for a connection. */
+    private final Alarms.Alarm routing;
+    /** The callers' requests, and releases and withdrawals for their first six seconds. A grant stays until it is taken or given back. */
+    private final Set<Request> foreground = new LinkedHashSet<>();
+    /** The client's own renewals, and the probe. */
+    private final Set<Request> background = new LinkedHashSet<>();
+    /** Those of both that wait for a connection. */
     private final Set<Request> unsent = new LinkedHashSet<>();
-    /** The longest pause before a dial that the unsent requests can afford. */
-    private long pauseMax = Limits.BACKOFF_MAX;
+    private final Backlog backlog;
+    /** Shows whether another connection does better than one that is in doubt. Null if none is needed. */
+    private Request probe;
     /** Counts the events after which a server may have lost a lock, or given it away. */
     private long breaks;
-    /** Counts the grants that callers have neither taken nor given back. A client that is closing waits for them. */
-    private int grantsInTransit;
     private long nextUpgradeCheckAt = UPGRADE_CHECK_EVERY;
     private boolean closing;
     private long closesAt;
-    private volatile boolean closed;
+    private boolean closed;
 
-    Router(Loop loop, Log log, List<Address> addresses, Resolver resolver, Credentials credentials) {
-        this.loop = loop;
+    Router(Clock clock, Threads threads, Log log, List<Address> addresses, Resolver resolver, Credentials credentials) {
         this.log = log;
-        callbacks = new Worker(loop.threads, "callbacks", Integer.MAX_VALUE);
-        callbackRetry = loop.newAlarm(this::retryCallbacks);
-        pool = new Pool(this, loop, log, addresses, resolver, credentials);
+        loop = new Loop(clock, threads, this);
+        callbacks = new Callbacks(loop);
+        pool = new Pool(this, log, addresses, resolver, credentials);
+        backlog = new Backlog(log);
         routing = loop.newAlarm(this::route);
-    }
-
-    void start() {
-        loop.start(this::checkLeases, this::shutDown, this::runStrandedCallbacks);
-    }
-
-    /** Has an action of the application run on another thread, as soon as the process can start one. */
-    void callBack(Runnable action) {
-        if (!callbacks.add(action)) {
-            callbackRetry.setNoLaterThan(loop.clock.now() + CALLBACK_RETRY_EVERY);
-        }
-    }
-
-    private void retryCallbacks() {
-        if (!callbacks.start()) {
-            callbackRetry.set(loop.clock.now() + CALLBACK_RETRY_EVERY);
-        }
-    }
-
-    /** Once the loop has ended, nothing retries, so the callbacks that have no thread get this one. The caller does not hold the mutex. */
-    void runStrandedCallbacks() {
-        if (closed) {
-            callbacks.runStranded();
-        }
-    }
-
-    static IOException silence() {
-        return new IOException("the server stopped responding");
     }
 
     long breaks() {
@@ -107,17 +66,37 @@ final class Router {
 
     /** Submits a request and waits until it is done. An interrupt cancels it. The caller does not hold the mutex. */
     Reply ask(Request request) throws InterruptedException {
-        if (Thread.interrupted()) {
-            throw new InterruptedException();
-        }
         request.waiter = Thread.currentThread();
+        while (true) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+            IOException failure = trySubmit(request);
+            if (failure == null) {
+                return await(request);
+            }
+            log.troubleWithoutThreads("cannot use a lock server; trying again", failure);
+            if (loop.clock.now() >= request.deadline) {
+                throw new UnavailableException(failure);
+            }
+            LockSupport.parkNanos(this, Limits.THREAD_RETRY_EVERY);
+        }
+    }
+
+    /** Returns why the loop cannot be started, or null. */
+    private IOException trySubmit(Request request) {
         loop.lock();
         try {
+            if (!closed) {
+                loop.start();
+            }
             submit(request);
+            return null;
+        } catch (IOException e) {
+            return e;
         } finally {
             loop.unlock();
         }
-        return await(request);
     }
 
     /** Waits for a request whose waiter is this thread. An interrupt cancels it. The caller does not hold the mutex. */
@@ -125,12 +104,7 @@ final class Router {
         while (!request.done) {
             LockSupport.park(this);
             if (Thread.interrupted()) {
-                loop.lock();
-                try {
-                    cancel(request);
-                } finally {
-                    loop.unlock();
-                }
+                loop.runLocked(() -> cancel(request));
                 throw new InterruptedException();
             }
         }
@@ -150,48 +124,53 @@ final class Router {
     }
 
     void submit(Request request) {
-        if (closed || closing && !request.cleansUp()) {
-            request.failure = new ClientClosedException();
-            request.done = true;
+        if (!admit(request)) {
             return;
         }
-        active.add(request);
-        request.alarm = loop.newAlarm(() -> overdue(request));
-        request.submittedAt = loop.clock.now();
         Connection connection = pool.current();
-        if (connection != null && unsent.isEmpty() && connection.features.missing(request) == null) {
-            send(request, connection);
+        long now = request.submittedAt;
+        if (connection != null && unsent.isEmpty() && !connection.isSilent(now) && connection.features.missing(request) == null) {
+            send(request, connection, now);
         } else {
             enqueue(request);
         }
     }
 
-    /** Gives a request up without telling anybody. An acquire is undone, so that no key is held for nobody. */
+    /** Reports whether the request is to be sent. */
+    private boolean admit(Request request) {
+        request.alarm = loop.newAlarm(() -> overdue(request));
+        request.submittedAt = loop.clock.now();
+        if (closed || closing && !request.cleansUp() && request.kind != Request.Kind.PROBE) {
+            finish(request, null, new ClientClosedException());
+            return false;
+        }
+        (request.inBackground ? background : foreground).add(request);
+        try {
+            loop.start();
+            return true;
+        } catch (IOException e) { // the client is idle, so this is the release of a lock that has been lost
+            fail(request, new UnavailableException(e));
+            return false;
+        }
+    }
+
+    /** Gives a request up. An acquire is undone, so that no key is held for nobody. */
     void cancel(Request request) {
-        if (!request.done) {
+        if (!request.ended) {
             giveUp(request);
             forget(request);
-        } else if (request.answer != null && request.answer.op() == Reply.ACQUIRED) {
-            giveBack(request.keys, request.answer.token());
+        } else if (foreground.contains(request)) {
+            submit(Request.release(request.keys, request.answer.token(), request.lease, 0, loop.clock.now()));
+            grantTaken(request);
         }
     }
 
     /** Records that a grant has become a lock, which its holder will release. */
-    void grantTaken() {
-        grantsInTransit--;
+    void grantTaken(Request acquire) {
+        foreground.remove(acquire);
         if (closing) {
             routeSoon();
         }
-    }
-
-    /** Releases a grant that was handed to a caller, but has not become a lock. */
-    void giveBack(Keys keys, long token) {
-        releaseInBackground(keys, token);
-        grantTaken();
-    }
-
-    private void releaseInBackground(Keys keys, long token) {
-        submit(new Request(Request.Kind.RELEASE, keys, token, loop.clock.now() + Limits.RETRY_TIME));
     }
 
     void routeSoon() {
@@ -200,46 +179,49 @@ final class Router {
 
     private void enqueue(Request request) {
         request.call = null;
+        (request.isInBacklog() ? backlog.unsent : unsent).add(request);
         request.alarm.set(request.deadline);
-        if (unsent.isEmpty()) {
-            pauseMax = Limits.BACKOFF_MAX;
-        }
-        if (request.kind == Request.Kind.RENEW) {
-            pauseMax = Math.min(pauseMax, Limits.renewalRetry(request.lease));
-        }
-        unsent.add(request);
         routeSoon();
     }
 
-    private void send(Request request, Connection connection) {
-        Call call = new Call(request, connection, loop.clock, breaks);
+    private void send(Request request, Connection connection, long now) {
+        Call call = new Call(request, connection, now, loop.clock.wall(), breaks);
         if (request.needsNumber(connection.features)) {
             request.id = numbers.next(call);
         }
+        request.alarm.set(Math.min(request.deadline, now + call.wait + request.answerTime()));
         request.call = call;
-        request.alarm.set(Math.min(request.deadline, call.sentAt + call.wait + request.answerTime()));
-        connection.send(call);
-        if (request.kind == Request.Kind.ACQUIRE && connection.features != Features.BASIC) {
-            request.tries++;
+        try {
+            connection.send(call);
+        } finally {
+            if (request.kind == Request.Kind.ACQUIRE && connection.features != Features.BASIC) {
+                request.tries++;
+            }
         }
-        if (connection.features != Features.DETAILED && call.sentAt >= nextUpgradeCheckAt) {
-            nextUpgradeCheckAt = call.sentAt + UPGRADE_CHECK_EVERY;
-            pool.checkFeatures(connection, call.sentAt);
+        if (connection.features != Features.DETAILED && now >= nextUpgradeCheckAt && connection == pool.current()) {
+            nextUpgradeCheckAt = now + UPGRADE_CHECK_EVERY;
+            pool.checkFeatures(now);
         }
     }
 
+    /** Does whatever is due for the requests that wait for a connection, and for the pool. */
     private void route() {
         long now = loop.clock.now();
-        Connection connection = pool.current();
-        if (connection != null) {
-            for (Request request : List.copyOf(unsent)) {
-                dispatch(request, connection, now);
-            }
-        } else if (!unsent.isEmpty()) {
-            routing.setNoLaterThan(pool.search(now, pauseMax));
+        routing.setNoLaterThan(pool.collect(now));
+        adjustProbe();
+        if (pool.current() != null) {
+            pool.current().endIfSilent(now);
+        }
+        if (pool.current() != null) {
+            sendWaiting(now);
+        } else if (unsent.isEmpty() && backlog.unsent.isEmpty()) {
+            pool.search.stop();
+        } else {
+            routing.setNoLaterThan(pool.search.advance(now, pace(now)));
         }
         if (!closing) {
-            routing.setNoLaterThan(pool.watch(now));
+            boolean busy = !leases.isEmpty() || !foreground.isEmpty() || !backlog.entries.isEmpty();
+            routing.setNoLaterThan(pool.maintain(busy, now));
         } else if (now >= closesAt || hasNothingToFree()) {
             loop.stop();
         } else {
@@ -247,132 +229,143 @@ final class Router {
         }
     }
 
-    private boolean hasNothingToFree() {
-        return active.isEmpty() && grantsInTransit == 0 && pool.connections().stream().noneMatch(Router::mayBringGrant);
+    private void adjustProbe() {
+        Connection doubted = pool.undecided();
+        if (probe != null && (doubted == null || probe.ended)) {
+            cancel(probe);
+            probe = null;
+        }
+        if (probe == null && doubted != null && !closed) {
+            probe = Request.probe(doubted.lastKeys);
+            probe.then = ended -> routeSoon();
+            submit(probe);
+        }
     }
 
-    private static boolean mayBringGrant(Connection connection) {
-        return connection.features == Features.BASIC && connection.isLingering();
+    private Pace pace(long now) {
+        long until = now + Limits.FOREVER;
+        for (Request request : background) {
+            until = request.renewed == null ? until : Math.min(until, request.renewed.until());
+        }
+        return new Pace(!foreground.isEmpty(), until - now);
+    }
+
+    /** Renewals go first. The backlog precedes the callers, who may be asking for the same keys again. */
+    private void sendWaiting(long now) {
+        Connection connection = pool.current();
+        List<Request> waiting = new ArrayList<>(unsent.stream().filter(request -> request.inBackground).toList());
+        waiting.addAll(backlog.next(connection));
+        waiting.addAll(unsent.stream().filter(request -> !request.inBackground).toList());
+        for (Request request : waiting) {
+            if (!request.ended && request.call == null && connection == pool.current()) {
+                dispatch(request, connection, now);
+            }
+        }
+    }
+
+    private boolean hasNothingToFree() {
+        List<Connection> connections = pool.connections();
+        return foreground.isEmpty() && (backlog.entries.isEmpty() || connections.isEmpty())
+                && connections.stream().noneMatch(Connection::mayBringGrant);
     }
 
     private void dispatch(Request request, Connection connection, long now) {
         String missing = connection.features.missing(request);
-        if (request.done) {
-            return;
-        } else if (now >= request.deadline || request.tries == TRIES_MAX) {
+        if (now >= request.deadline || request.tries == TRIES_MAX) {
             fail(request, new UnavailableException(pool.whyUnanswered().getCause()));
-        } else if (request.refusedSecrets.contains(connection.secret)) { // its file has been read again, and offers nothing new
+        } else if (!request.inBackground && request.hasNothingNewFor(connection)) {
             fail(request, new AuthenticationException());
         } else if (missing == null) {
             unsent.remove(request);
-            send(request, connection);
-        } else if (!connection.answered) { // this may be a member that lags behind, and only the leader's features count
-            connection.challenge(request.keys, now + Limits.ANSWER_TIME);
+            backlog.unsent.remove(request);
+            send(request, connection, loop.clock.now());
+        } else if (!connection.hasAnswered()) { // this may be a member that lags behind, and only the leader's features count
+            connection.probe(request.keys, Limits.ANSWER_TIME, now);
         } else if (connection.featuresCheckedAt < request.submittedAt) { // the handshake may predate an upgrade
-            routing.setNoLaterThan(pool.checkFeatures(connection, now));
+            routing.setNoLaterThan(pool.checkFeatures(now));
         } else {
+            request.backlogEndsAt = 0; // trying again cannot help
             fail(request, new ServerTooOldException(missing));
         }
     }
 
-    /** Handles a request whose deadline has come, or whose answer is late. */
+    /** Handles a request whose deadline may have come, or whose answer may be late. */
     private void overdue(Request request) {
         long now = loop.clock.now();
         Call call = request.call;
+        long lateAt = call == null ? request.deadline : Math.max(call.sentAt + call.wait, call.connection.decidedAt) + request.answerTime();
         if (now >= request.deadline) {
             fail(request, pool.whyUnanswered());
-            return;
-        }
-        Connection connection = call.connection;
-        if (request.kind != Request.Kind.ACQUIRE) {
-            pool.distrust(connection, silence());
-            connection.abandon(call);
-            request.repeated = true;
-            enqueue(request);
-        } else if (connection.wanted() == 1) {
-            connection.end(silence());
-        } else { // the answers to two tries look alike, so an acquire moves only when its connection has ended
-            pool.distrust(connection, silence());
-            request.alarm.set(Math.min(request.deadline, now + Limits.ANSWER_TIME));
-        }
-        if (connection.wanted() > 0) {
-            connection.challenge(request.keys, Long.MAX_VALUE);
-            if (connection.probe != connection.comparedProbe) {
-                connection.comparedProbe = connection.probe;
-                compare(connection, connection.probe);
+        } else if (now < lateAt) {
+            request.alarm.set(Math.min(request.deadline, lateAt));
+        } else {
+            if (request.movesWhenLate()) {
+                if (request.firstLate == null || request.firstLate.connection.hasEnded()) {
+                    request.firstLate = call;
+                }
+                enqueue(request);
+            } else {
+                request.alarm.set(Math.min(request.deadline, now + Limits.ANSWER_TIME));
             }
+            pool.doubt(call, now);
         }
     }
 
-    /**
-     * Ends a connection if its probe stays unanswered while one on another connection is answered. If the servers have only stalled,
-     * neither is, and the acquires that wait there keep their positions.
-     */
-    private void compare(Connection doubted, Call probe) {
-        if (probe == null || doubted.probe != probe) {
-            return;
-        }
-        Request elsewhere = Request.probe(probe.request.keys, loop.clock.now());
-        elsewhere.then = result -> {
-            if (result.failure instanceof UnavailableException) {
-                compare(doubted, probe);
-            } else if (doubted.probe == probe) {
-                doubted.challenge(result.keys, loop.clock.now() + Limits.ANSWER_TIME_AFTER_STALL);
-            }
-        };
-        submit(elsewhere);
-    }
-
-    void answered(Call call, Reply reply) {
+    /** Takes the answer to any try, also to one that has been given up or repeated elsewhere. */
+    void answered(Call call, Reply reply, long now) {
         Request request = call.request;
-        pool.answered(call.connection);
-        if (!call.connection.answered) {
-            call.connection.answered = true;
+        if (request.renewed != null) {
+            request.renewed.record(call, reply);
+        }
+        pool.answered(call, now);
+        if (!unsent.isEmpty() || !backlog.unsent.isEmpty() || probe != null) {
             routeSoon();
         }
-        if (!call.abandoned) {
-            if (reply.op() == Reply.BUSY && request.tries > 1) { // the server may have refused this try, yet still hold an earlier one
-                withdraw(request, null);
-            } else if (reply.op() == Reply.ACQUIRED) {
-                grantsInTransit++;
-            }
-            request.answer = reply;
-            finish(request);
-        } else if (request.kind == Request.Kind.RENEW && !request.done) { // otherwise a server that is always this slow costs the lock
-            giveUp(request);
+        boolean granted = reply.op() == Reply.ACQUIRED;
+        if (granted && !request.ended) {
+            call.connection.grants.add(reply.token());
+        } else if (granted && call.connection.features == Features.BASIC) {
+            submit(Request.release(request.keys, reply.token(), request.lease, 0, now));
+        } else if (reply.op() == Reply.RELEASED || reply.op() == Reply.NOT_HELD) {
+            pool.forgetGrant(reply.id());
+        } else if (reply.op() == Reply.BUSY && request.tries > 1 && !request.ended) { // the server may still hold an earlier try
+            submit(Request.withdrawal(request, now));
+        }
+        if (!request.ended) {
             request.call = call;
-            request.answer = reply;
-            finish(request);
-        } else if (reply.op() == Reply.ACQUIRED && call.connection.features == Features.BASIC) {
-            releaseInBackground(request.keys, reply.token());
+            finish(request, reply, null);
         }
     }
 
-    void leaderAnnounced(String address) {
-        pool.follow(address);
-    }
-
-    /** Takes back the calls of a connection that has ended. Cause is null if the client chose that. */
-    void connectionEnded(Connection connection, Exception cause, List<Call> calls, boolean noEffect) {
-        boolean stalled = cause instanceof AuthenticationException && !connection.answered
-                && loop.clock.now() - connection.dialledAt >= HANDSHAKE_STALL_MIN;
+    /** Takes back the requests of a connection that has ended. Cause is null if the client chose that. */
+    void connectionEnded(Connection connection, Exception cause, boolean noEffect) {
+        long now = loop.clock.now();
+        boolean stalled = cause instanceof AuthenticationException && !connection.hasAnswered()
+                && now - connection.dialledAt >= HANDSHAKE_STALL_MIN;
         Exception failure = stalled ? new IOException("the handshake stalled") : cause;
-        pool.remove(connection, failure);
-        for (Call call : calls) {
-            call.request.repeated |= !noEffect;
-            enqueue(call.request);
-        }
-        for (Call call : calls) {
-            if (failure instanceof AuthenticationException) {
-                call.request.refusedSecrets.add(connection.secret);
-            } else if (failure instanceof LockException) {
-                fail(call.request, new LockException(failure.getMessage(), null));
-            }
-        }
-        if (connection.answered) { // its server may have restarted without our locks, or may release those of a connection that closes
+        if (connection.hasAnswered() && cause != null) { // its server may have restarted without our locks, or may release them now
             checkLeases();
         }
-        routeSoon();
+        pool.remove(connection, failure, now);
+        List<Request> stranded = requests().stream().filter(request -> request.isOn(connection)).toList();
+        for (Request request : stranded) {
+            request.repeated |= !noEffect;
+            enqueue(request);
+        }
+        for (Request request : stranded) {
+            if (failure instanceof AuthenticationException) {
+                request.refused(connection.secret, now);
+            } else if (failure instanceof LockException && !request.inBackground) {
+                fail(request, new LockException(failure.getMessage(), null));
+            }
+        }
+    }
+
+    private List<Request> requests() {
+        List<Request> all = new ArrayList<>(background);
+        all.addAll(foreground);
+        all.addAll(backlog.entries);
+        return all;
     }
 
     private void checkLeases() {
@@ -380,61 +373,85 @@ final class Router {
         leases.forEach(Lease::advanceSoon);
     }
 
-    /** Fails the requests that wait for a connection, because trying again cannot help. */
-    void failUnsent(Exception cause) {
+    /** Fails the callers that wait for a connection, because trying again cannot help them. */
+    void failWaitingCallers(Exception cause) {
         for (Request request : List.copyOf(unsent)) {
-            fail(request, new LockException(cause.getMessage(), null));
-        }
-    }
-
-    /** Ends a request with a failure, unless it is done. */
-    void fail(Request request, LockException failure) {
-        if (!request.done) {
-            giveUp(request);
-            request.failure = failure;
-            finish(request);
-        }
-    }
-
-    private void giveUp(Request request) {
-        Call call = request.call;
-        if (request.tries > 0) {
-            withdraw(request, call == null ? null : call.connection);
-        }
-        if (call != null) {
-            if (request.kind == Request.Kind.ACQUIRE && call.connection.features == Features.BASIC) {
-                call.connection.retire(); // it cannot be withdrawn, but leaves its queue when the connection closes
+            if (!request.inBackground) {
+                fail(request, new LockException(cause.getMessage(), null));
             }
-            call.connection.abandon(call);
         }
     }
 
-    /** If the acquire has an unanswered try, the withdrawal must follow on that connection. On any other it could arrive first. */
-    private void withdraw(Request acquire, Connection connection) {
-        Request withdrawal = new Request(Request.Kind.WITHDRAW, acquire.keys, acquire.id, loop.clock.now() + Limits.RETRY_TIME);
-        if (connection == null || closed) {
-            submit(withdrawal);
+    /** Tells a request's caller of a failure, unless it has ended. A release or withdrawal goes on in the backlog. */
+    void fail(Request request, LockException failure) {
+        if (request.ended) {
+            return;
+        }
+        if (!closed && !request.inBackground && loop.clock.now() < request.backlogEndsAt && backlog.add(request)) {
+            foreground.remove(request);
+            unsent.remove(request);
+            tell(request, null, failure);
+            request.alarm.setNow();
         } else {
-            active.add(withdrawal);
-            withdrawal.alarm = loop.newAlarm(() -> overdue(withdrawal));
-            send(withdrawal, connection);
+            if (request.cleansUp()) {
+                pool.forgetGrant(request.id);
+            }
+            giveUp(request);
+            finish(request, null, failure);
+        }
+        routeSoon();
+    }
+
+    /** Undoes an acquire. If it has an unanswered try, the withdrawal must follow on that connection: on another it could arrive first. */
+    private void giveUp(Request request) {
+        Connection connection = request.call == null || request.call.connection.hasEnded() ? null : request.call.connection;
+        if (request.tries > 0) {
+            Request withdrawal = Request.withdrawal(request, loop.clock.now());
+            if (connection == null || connection.features == Features.BASIC) {
+                submit(withdrawal);
+            } else if (admit(withdrawal)) {
+                send(withdrawal, connection, withdrawal.submittedAt);
+            }
+        } else if (connection != null && request.kind == Request.Kind.ACQUIRE) {
+            connection.retire(); // a basic acquire cannot be withdrawn, but leaves its queue when the connection closes
         }
     }
 
-    private void finish(Request request) {
-        forget(request);
+    private void finish(Request request, Reply answer, LockException failure) {
+        request.granted = answer != null && answer.op() == Reply.ACQUIRED;
+        try {
+            forget(request);
+        } finally { // nothing would wake the caller of a request that has been forgotten
+            tell(request, answer, failure);
+        }
+    }
+
+    private void tell(Request request, Reply answer, LockException failure) {
+        if (request.done) {
+            return;
+        }
+        request.answer = answer;
+        request.failure = failure;
+        request.done = true;
         if (request.waiter != null) {
-            loop.unpark(request.waiter);
+            loop.unpark(request);
         } else if (request.then != null) {
             request.then.accept(request);
         }
     }
 
     private void forget(Request request) {
-        request.alarm.cancel();
-        active.remove(request);
+        request.ended = true;
+        if (request.alarm != null) {
+            request.alarm.cancel();
+        }
         unsent.remove(request);
-        request.done = true;
+        if (request.inBackground) {
+            background.remove(request);
+            backlog.remove(request);
+        } else if (!request.granted) {
+            foreground.remove(request);
+        }
         if (closing) {
             routeSoon();
         }
@@ -442,25 +459,70 @@ final class Router {
 
     /** Fails all requests but those that free keys. The loop ends when those are done too, or after LINGER_TIME. */
     void close() {
-        if (closing) {
-            return;
+        if (!closing) {
+            closesAt = loop.clock.now() + Limits.LINGER_TIME;
+            closing = true;
+            closed = !loop.isRunning();
+            failAllButCleanups();
         }
-        closing = true;
-        closesAt = loop.clock.now() + Limits.LINGER_TIME;
+    }
+
+    private void failAllButCleanups() {
         List.copyOf(leases).forEach(Lease::clientClosed);
-        for (Request request : List.copyOf(active)) {
-            if (!request.cleansUp()) {
+        for (Request request : requests()) {
+            if (!request.cleansUp() && request != probe) {
                 fail(request, new ClientClosedException());
             }
         }
         routeSoon();
     }
 
-    /** Runs when the loop ends, also if it has died of an error: nobody may be left waiting for it. */
-    private void shutDown() {
-        closed = true;
-        close();
-        List.copyOf(active).forEach(request -> fail(request, new ClientClosedException()));
-        pool.close();
+    @Override
+    public void wallClockJumped() {
+        checkLeases();
+    }
+
+    @Override
+    public void poked() {
+        routeSoon();
+    }
+
+    /** Derives everything anew from which locks, requests and connections there are. */
+    @Override
+    public void repair(Throwable error) {
+        routeSoon();
+        callbacks.retrySoon();
+        pool.connections().forEach(connection -> connection.repair(error));
+        for (Request request : requests()) {
+            if (request.orphaned || request.inBackground && !request.isInBacklog()) {
+                cancel(request);
+            } else if (!request.ended) {
+                if (request.call == null || request.call.connection.hasEnded()) {
+                    request.repeated |= request.call != null;
+                    enqueue(request);
+                }
+                request.alarm.setNow();
+            }
+        }
+        List.copyOf(leases).forEach(Lease::repair);
+        if (closing) {
+            failAllButCleanups();
+        }
+        log.trouble("the lock client has recovered from an error", error.toString());
+    }
+
+    @Override
+    public void loopEnds() {
+        callbacks.dismiss();
+        if (closing) {
+            closed = true;
+            requests().forEach(request -> fail(request, new ClientClosedException()));
+            pool.close();
+        }
+    }
+
+    @Override
+    public void loopHasEnded() {
+        callbacks.runStranded();
     }
 }

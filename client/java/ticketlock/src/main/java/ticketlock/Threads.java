@@ -9,38 +9,38 @@ import java.util.function.BooleanSupplier;
 class Threads {
     private final Set<Thread> started = ConcurrentHashMap.newKeySet();
 
-    /** Starts a daemon thread that inherits no thread-local values from whichever caller happens to need it. */
-    Thread start(String job, Runnable body) {
+    /**
+     * Starts a daemon thread that inherits no thread-local values from whichever caller happens to need it.
+     *
+     * @throws OutOfMemoryError if the process is short of threads or memory; the body then does not run
+     */
+    void start(String job, Runnable body) {
         Thread thread = new Thread(null, body, "ticketlock-".concat(job), 0, false);
         thread.setDaemon(true);
-        thread.start();
-        started.removeIf(other -> !other.isAlive());
-        started.add(thread);
-        return thread;
-    }
-
-    void joinAll(long patience) {
-        long until = System.nanoTime() + patience;
-        for (Thread thread : started) {
-            join(thread, until - System.nanoTime());
+        started.removeIf(other -> other.getState() == Thread.State.TERMINATED);
+        try {
+            started.add(thread);
+            thread.start();
+        } catch (OutOfMemoryError e) {
+            started.remove(thread);
+            throw e;
         }
     }
 
-    /**
-     * Waits for a thread's end. An interrupt does not shorten the wait, and is kept for the caller. It polls, because Thread.join waits
-     * on a monitor, which pins a virtual thread before Java 24.
-     */
-    static void join(Thread thread, long patience) {
-        join(thread, patience, () -> false);
+    void joinAll(long patience) {
+        waitUntil(() -> started.stream().noneMatch(thread -> thread != Thread.currentThread() && thread.isAlive()), patience);
     }
 
-    /** Is like the other join, but also returns as soon as enough says so. */
-    static void join(Thread thread, long patience, BooleanSupplier enough) {
+    /**
+     * An interrupt does not shorten the wait, and is kept for the caller. It polls, because Thread.join waits on a monitor, which pins a
+     * virtual thread before Java 24.
+     */
+    static void waitUntil(BooleanSupplier condition, long patience) {
         long until = System.nanoTime() + patience;
         boolean interrupted = false;
-        while (thread != Thread.currentThread() && thread.isAlive() && !enough.getAsBoolean() && until - System.nanoTime() > 0) {
+        while (!condition.getAsBoolean() && until - System.nanoTime() > 0) {
             interrupted |= Thread.interrupted();
-            LockSupport.parkNanos(thread, Limits.MILLISECOND);
+            LockSupport.parkNanos(condition, Limits.MILLISECOND);
         }
         if (interrupted) {
             Thread.currentThread().interrupt();

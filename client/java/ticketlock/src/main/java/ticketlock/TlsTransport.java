@@ -16,37 +16,42 @@ final class TlsTransport extends Transport {
     private static final ByteBuffer NOTHING = ByteBuffer.allocate(0);
 
     private final SSLEngine engine;
+    private final ServerName name;
     // Between calls, each buffer is ready to be read from.
     private final ByteBuffer received;
     private final ByteBuffer decrypted;
     private final ByteBuffer encrypted;
 
-    /** Does the handshake on a channel that blocks, and checks that the certificate is for the address's host. */
-    TlsTransport(SocketChannel channel, SSLContext context, Address address) throws IOException {
+    /** The certificate must be for the address's host. The context resumes its last session with that host and sessionPort. */
+    TlsTransport(SocketChannel channel, SSLContext context, Address address, int sessionPort) throws IOException {
         super(channel);
-        ServerName name = new ServerName(address);
-        engine = context.createSSLEngine(name.text(), address.port());
+        name = new ServerName(address);
+        engine = context.createSSLEngine(name.text(), sessionPort);
         engine.setUseClientMode(true);
         SSLParameters parameters = engine.getSSLParameters();
-        boolean engineChecksName = !name.isRefusedByJdk();
-        parameters.setEndpointIdentificationAlgorithm(engineChecksName ? "HTTPS" : null);
+        parameters.setEndpointIdentificationAlgorithm(name.isRefusedByJdk() ? null : "HTTPS");
         engine.setSSLParameters(parameters);
         int size = 2 * engine.getSession().getPacketBufferSize();
         received = ByteBuffer.allocate(size).flip();
         decrypted = ByteBuffer.allocate(size).flip();
         encrypted = ByteBuffer.allocate(size).flip();
-
         engine.beginHandshake();
-        while (engine.getHandshakeStatus() != HandshakeStatus.NOT_HANDSHAKING) {
-            if (engine.getHandshakeStatus() == HandshakeStatus.NEED_WRAP) {
-                write(NOTHING);
-            } else if (!decrypt()) {
-                receive();
+    }
+
+    @Override
+    boolean shakeHands() throws IOException {
+        while (write(NOTHING)) {
+            if (engine.getHandshakeStatus() == HandshakeStatus.NOT_HANDSHAKING) {
+                if (name.isRefusedByJdk()) {
+                    name.check((X509Certificate) engine.getSession().getPeerCertificates()[0]);
+                }
+                return true;
+            }
+            if (!decrypt() && receive() == 0) {
+                break;
             }
         }
-        if (!engineChecksName) {
-            name.check((X509Certificate) engine.getSession().getPeerCertificates()[0]);
-        }
+        return false;
     }
 
     @Override

@@ -5,14 +5,19 @@ import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 
 /**
- * The bytes of one connection, in plain TCP. The channel blocks during the handshakes and never afterwards, so that the interrupt of a
- * caller who is writing cannot close it.
+ * The bytes of one connection, in plain TCP. The channel may block during the handshakes and never does afterwards, so that the
+ * interrupt of a caller who is writing cannot close it.
  */
 class Transport {
     final SocketChannel channel;
 
     Transport(SocketChannel channel) {
         this.channel = channel;
+    }
+
+    /** Goes on with the transport's own handshake as far as the channel allows, and reports whether that is complete. */
+    boolean shakeHands() throws IOException {
+        return true;
     }
 
     /** Adds what has arrived to the buffer, and returns how much that was. The end of the stream is an error. */

@@ -148,6 +148,8 @@ class ClientTest {
         assertFalse(held.isValid());
         assertEquals(Reason.NOT_RENEWED, assertThrows(LockLostException.class, () -> held.renew(HOUR)).reason());
         assertThrows(LockLostException.class, held::close);
+        server.expectEnd(); // the connection has been silent for an hour
+        server.hangUp();
         server.answer(server.expect('R'), 'N'); // no renewal came before it
     }
 
@@ -165,7 +167,7 @@ class ClientTest {
     }
 
     @Test
-    void aRenewalThatWasGivenUpAsLateStillCounts() throws Exception {
+    void aLateRenewalStillCounts() throws Exception {
         Held held = hold(request(".d.q").renewOnlyOnRequest(), 'X');
         Caller<Duration> caller = new Caller<>(() -> {
             held.renew(HOUR.multipliedBy(2));
@@ -173,7 +175,10 @@ class ClientTest {
         });
         Frame renewal = server.expect('P');
         clock.now += Limits.ANSWER_TIME;
-        Caller<Void> redial = new Caller<>(server::refuseNextDial);
+        Caller<Void> redial = new Caller<>(() -> {
+            server.stallNextDial().close();
+            return null;
+        });
         passTimeUntil(redial);
         server.answer(renewal, 'K');
         assertTrue(caller.get().compareTo(HOUR) > 0);

@@ -5,12 +5,14 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.io.DataInputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.ByteBuffer;
+import javax.net.ServerSocketFactory;
 
 /** A server that the test plays by hand, one frame at a time. */
 final class FakeServer implements AutoCloseable {
@@ -29,17 +31,32 @@ final class FakeServer implements AutoCloseable {
     private DataInputStream in;
 
     FakeServer(String nonceSuffix) throws IOException {
-        this(nonceSuffix, InetAddress.getLoopbackAddress(), 0);
+        this(nonceSuffix, InetAddress.getLoopbackAddress(), 0, ServerSocketFactory.getDefault());
     }
 
-    FakeServer(String nonceSuffix, InetAddress ip, int port) throws IOException {
-        this.nonceSuffix = nonceSuffix;
-        listener = new ServerSocket(port, 50, ip);
+    FakeServer(String nonceSuffix, InetAddress ip, int port, ServerSocketFactory sockets) throws IOException {
+        this(nonceSuffix, sockets.createServerSocket(port, 50, ip));
         listener.setSoTimeout(60_000);
+    }
+
+    private FakeServer(String nonceSuffix, ServerSocket listener) {
+        this.nonceSuffix = nonceSuffix;
+        this.listener = listener;
+    }
+
+    /** Waits for a further connection to this server, and returns a server that plays that one. */
+    FakeServer another() throws IOException {
+        FakeServer other = new FakeServer(nonceSuffix, listener);
+        other.awaitConnection();
+        return other;
     }
 
     InetAddress ip() {
         return listener.getInetAddress();
+    }
+
+    boolean isClosed() {
+        return listener.isClosed();
     }
 
     int port() {
@@ -52,12 +69,21 @@ final class FakeServer implements AutoCloseable {
 
     /** Returns the next request, which must have this opcode. It accepts a connection if there is none. */
     Frame expect(char op) throws IOException {
+        Frame frame = next();
+        assertEquals(op, frame.op);
+        return frame;
+    }
+
+    Frame next() throws IOException {
         awaitConnection();
         int got = in.read();
         while (got == '\n') {
             got = in.read();
         }
-        assertEquals(op, (char) got);
+        if (got < 0) {
+            throw new EOFException("the client has closed the connection");
+        }
+        char op = (char) got;
         ByteBuffer header = ByteBuffer.wrap(in.readNBytes(switch (op) {
             case 'Q', 'X' -> 21;
             case 'A', 'P', 'D' -> 12;
@@ -80,6 +106,7 @@ final class FakeServer implements AutoCloseable {
     private void accept() throws IOException {
         socket = listener.accept();
         socket.setSoTimeout(60_000);
+        socket.setTcpNoDelay(true);
         in = new DataInputStream(socket.getInputStream());
         send("sha256 nonce" + nonceSuffix + "\n");
         if (in.readNBytes(DIGEST_LINE_BYTES).length < DIGEST_LINE_BYTES) { // on a slow machine, the client has given up on this dial
@@ -87,16 +114,27 @@ final class FakeServer implements AutoCloseable {
         }
     }
 
-    /** Waits for another connection and closes it. The present one stays open. */
-    Void refuseNextDial() throws IOException {
-        listener.accept().close();
-        return null;
+    /** Waits for another connection, and leaves it without a greeting. The present one stays open. */
+    Socket stallNextDial() throws IOException {
+        Socket stalled = listener.accept();
+        stalled.setSoTimeout(60_000);
+        return stalled;
+    }
+
+    /** Fails if a request has arrived. */
+    void expectNothing() throws IOException {
+        assertEquals("", new String(in.readNBytes(in.available()), UTF_8).strip());
     }
 
     void answer(Frame request, char op) throws IOException {
+        answer(request, op, TOKEN);
+    }
+
+    /** The token is for a grant. */
+    void answer(Frame request, char op, long token) throws IOException {
         ByteBuffer frame = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX).put((byte) op);
         if (op == 'A') {
-            frame.putLong(TOKEN);
+            frame.putLong(token);
         }
         frame.putLong(request.id).put((request.text + "\n").getBytes(UTF_8));
         socket.getOutputStream().write(frame.array(), 0, frame.position());

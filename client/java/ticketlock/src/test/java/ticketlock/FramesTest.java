@@ -45,7 +45,6 @@ class FramesTest {
     private static Request request(Kind kind, long id, long time, String... keys) {
         Request request = new Request(kind, new Keys(keys), id, 0);
         request.lease = time;
-        request.delay = time;
         return request;
     }
 
@@ -62,7 +61,7 @@ class FramesTest {
         assertWrites("c keep", request(Kind.RENEW, 42, 30 * SECOND, "order-1"), 0, Features.BASIC);
         assertWrites("c renew", request(Kind.RENEW, 42, 1500 * MILLISECOND, "k"), 0, Features.EXTENDED);
         assertWrites("c withdraw", request(Kind.WITHDRAW, 7, 0, "k"), 0, Features.EXTENDED);
-        assertWrites("c release later", request(Kind.RELEASE_LATER, 42, 1500 * MILLISECOND, "k"), 0, Features.DETAILED);
+        assertWrites("c release later", request(Kind.RELEASE_LATER, 42, 0, "k"), 1500 * MILLISECOND, Features.DETAILED);
         Request set = request(Kind.ACQUIRE, 7, 50 * MILLISECOND, "l", "k");
         set.limit = 3;
         set.tries = 1;

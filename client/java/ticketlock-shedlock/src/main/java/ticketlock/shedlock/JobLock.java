@@ -7,14 +7,17 @@ import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
+import ticketlock.AuthenticationException;
 import ticketlock.Held;
 import ticketlock.LockException;
 import ticketlock.LockLostException;
 import ticketlock.ServerTooOldException;
+import ticketlock.UnavailableException;
 
 /**
  * The lock under which a job runs. Get it with {@link #current()}, and pass its key and token to the resource that the job changes.
@@ -23,20 +26,26 @@ import ticketlock.ServerTooOldException;
 public final class JobLock {
     private static final Duration LEASE_MIN = Duration.ofMillis(50);
     private static final Duration LEASE_MAX = Duration.ofDays(49);
+    /** The client counts on a lease less one part in 500, for the drift of clocks. One in this many leaves room for that. */
+    private static final int DRIFT = 400;
 
     /** The locks that a thread has taken, the innermost first. The lists never change, since ShedLock may unlock on any thread. */
     private static final ThreadLocal<List<JobLock>> OF_THREAD = ThreadLocal.withInitial(List::of);
 
     private final String key;
     private final Held held;
+    /** Tells the provider that the job no longer needs the client. */
+    private final Runnable onRelease;
+    private final AtomicBoolean released = new AtomicBoolean();
     /** It has ShedLock's own deadline, which the server's lease may outlast. An extension replaces it. */
     private volatile LockConfiguration configuration;
     private volatile boolean unlocked;
 
-    JobLock(LockConfiguration configuration, String key, Held held) {
+    JobLock(LockConfiguration configuration, String key, Held held, Runnable onRelease) {
         this.configuration = configuration;
         this.key = key;
         this.held = held;
+        this.onRelease = onRelease;
     }
 
     /**
@@ -51,6 +60,10 @@ public final class JobLock {
     /** Is like {@link #current()}, for the lock with this name in {@code @SchedulerLock}. */
     public static JobLock current(String name) {
         return find(job -> job.name().equals(name), () -> "the lock " + quote(name));
+    }
+
+    static boolean runsOnThisThread() {
+        return OF_THREAD.get().stream().anyMatch(job -> !job.unlocked);
     }
 
     private static JobLock find(Predicate<JobLock> wanted, Supplier<String> what) {
@@ -101,14 +114,14 @@ public final class JobLock {
         OF_THREAD.set(jobs);
     }
 
-    /** Reports whether the lock now lasts as asked. If no server answers, it lasts as long as it would have. */
+    /** Reports whether the lock now lasts as asked. If no server answers before its end, it has been lost. */
     boolean extend(LockConfiguration next) {
         if (isOverdue()) {
             release();
             return false;
         }
         try {
-            held.renew(leaseFor(next));
+            renew(leaseFor(next));
             configuration = next;
             return true;
         } catch (LockException e) {
@@ -117,6 +130,24 @@ public final class JobLock {
             Thread.currentThread().interrupt();
         }
         return false;
+    }
+
+    /** Tries for as long as the lock lasts, because KeepAliveLockProvider gives up for good after one failure. */
+    private void renew(Duration lease) throws InterruptedException {
+        long began = System.nanoTime();
+        while (true) {
+            try {
+                held.renew(lease);
+                return;
+            } catch (UnavailableException | AuthenticationException e) {
+                // The answer to an earlier try may have come late.
+                if (held.remaining().plusNanos(System.nanoTime() - began).compareTo(lease.minus(lease.dividedBy(DRIFT))) >= 0) {
+                    return;
+                } else if (isOverdue()) {
+                    throw e;
+                }
+            }
+        }
     }
 
     void end() {
@@ -129,6 +160,9 @@ public final class JobLock {
 
     /** Does nothing the second time. */
     private void release() {
+        if (released.getAndSet(true)) {
+            return;
+        }
         boolean outlastedOnlyShedLocksDeadline = isOverdue() && held.isValid();
         try {
             held.releaseAfter(delayFor(configuration));
@@ -140,6 +174,8 @@ public final class JobLock {
                     + e.getMessage());
         } catch (ServerTooOldException e) { // only an extension can have asked for a delay
             LOG.log(Level.WARNING, "the job " + quote(name()) + " stays locked until lockAtMostFor ends: " + e.getMessage());
+        } finally {
+            onRelease.run();
         }
     }
 

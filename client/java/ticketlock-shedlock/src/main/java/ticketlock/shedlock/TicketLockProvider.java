@@ -7,6 +7,8 @@ import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.SimpleLock;
@@ -36,13 +38,16 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
 
     private final Client client;
     private final boolean ownsClient;
+    /** Counts the jobs that hold or ask for a lock, and the provider itself until it is closed. The last closes a client of its own. */
+    private final AtomicInteger users = new AtomicInteger(1);
+    private final AtomicBoolean closed = new AtomicBoolean();
 
     /** Makes a provider that shares a client, which stays open when the provider is closed. */
     public TicketLockProvider(Client client) {
         this(client, false);
     }
 
-    private TicketLockProvider(Client client, boolean ownsClient) {
+    TicketLockProvider(Client client, boolean ownsClient) {
         this.client = Objects.requireNonNull(client, "client");
         this.ownsClient = ownsClient;
     }
@@ -64,6 +69,22 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
      */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
+        if (closed.get() && !JobLock.runsOnThisThread()) { // a running job may still call another locked method
+            throw new LockException("cannot lock the job " + quote(configuration.getName()) + ": the provider is closed");
+        }
+        users.incrementAndGet();
+        Optional<SimpleLock> lock = Optional.empty();
+        try {
+            lock = begin(configuration);
+            return lock;
+        } finally {
+            if (lock.isEmpty()) {
+                leave();
+            }
+        }
+    }
+
+    private Optional<SimpleLock> begin(LockConfiguration configuration) {
         String name = configuration.getName();
         long began = System.nanoTime();
         try {
@@ -78,7 +99,7 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
                 held.get().releaseAfter(Duration.ZERO);
                 return Optional.empty();
             }
-            JobLock job = new JobLock(configuration, keyFor(name), held.get());
+            JobLock job = new JobLock(configuration, keyFor(name), held.get(), this::leave);
             job.begin();
             return Optional.of(new Term(job));
         } catch (InterruptedException e) {
@@ -89,10 +110,19 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
         }
     }
 
-    /** Closes the client if it is the provider's own. Spring calls this when it shuts down. */
+    /**
+     * If the client is the provider's own, this refuses new jobs, and closes the client once the running ones have unlocked. It does not
+     * wait for them: Spring calls this when it shuts down, and may stop the scheduler only afterwards.
+     */
     @Override
     public void close() {
-        if (ownsClient) {
+        if (ownsClient && !closed.getAndSet(true)) {
+            leave();
+        }
+    }
+
+    private void leave() {
+        if (users.decrementAndGet() == 0) {
             client.close();
         }
     }

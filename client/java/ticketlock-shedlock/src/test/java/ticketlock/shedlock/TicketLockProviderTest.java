@@ -29,6 +29,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import ticketlock.Client;
+import ticketlock.ClientClosedException;
 import ticketlock.Holder;
 import ticketlock.LockHeldException;
 import ticketlock.test.LockServer;
@@ -167,6 +168,37 @@ class TicketLockProviderTest {
     void aSharedClientStaysOpen() {
         provider.close();
         lock(HOUR, ZERO).unlock();
+    }
+
+    @Test
+    void closingLetsRunningJobsFinishBeforeItClosesItsOwnClient() {
+        Client own = Client.builder().addresses(server.address()).build();
+        TicketLockProvider owner = new TicketLockProvider(own, true);
+        SimpleLock running = owner.lock(configuration("job", HOUR, ZERO)).orElseThrow();
+        assertTrue(owner.lock(configuration("job", HOUR, ZERO)).isEmpty());
+        owner.close();
+        owner.close();
+        CompletableFuture.runAsync(() -> assertThrows(LockException.class, () -> owner.lock(configuration("new", HOUR, ZERO)))).join();
+        owner.lock(configuration("inner", HOUR, ZERO)).orElseThrow().unlock();
+        running.extend(HOUR, ZERO).orElseThrow().unlock();
+        lock(HOUR, ZERO).unlock();
+        assertThrows(ClientClosedException.class, own.lock("job")::tryAcquire);
+    }
+
+    @Test
+    void closingWithoutJobsClosesItsOwnClientAtOnce() {
+        Client own = Client.builder().addresses(server.address()).build();
+        new TicketLockProvider(own, true).close();
+        assertThrows(ClientClosedException.class, own.lock("job")::tryAcquire);
+    }
+
+    @Test
+    void anExtensionInAnOutageFailsOnlyWhenTheLockEnds() {
+        SimpleLock lock = lock(ofSeconds(2), ZERO);
+        server.stop();
+        assertTrue(lock.extend(HOUR, ZERO).isEmpty());
+        assertFalse(JobLock.current().isValid());
+        lock.unlock();
     }
 
     @Test

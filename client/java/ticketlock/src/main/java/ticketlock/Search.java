@@ -1,0 +1,211 @@
+package ticketlock;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ThreadLocalRandom;
+
+/**
+ * Decides which endpoint to try next, and when, while there is no current connection. docs/internals/RECOVERY.md has its rules. The
+ * loop's mutex guards it.
+ */
+final class Search {
+    /** How long a caller waits before the client logs why. */
+    private static final long WARN_AFTER = 5 * Limits.SECOND;
+
+    private enum Phase { FIRST_TRY, PAUSE, ROUND }
+
+    private final Pool pool;
+    private final Directory directory;
+    private final Log log;
+
+    /** The leader that a server has named and that has not been tried since, or null. */
+    private String named;
+    /** Where the first try goes if no endpoint has been named. If it is null, that goes to one after previous. */
+    private Endpoint first;
+    /** The endpoint that was last tried or used, or null. It comes last in a round. */
+    private Endpoint previous;
+
+    private Phase phase = Phase.FIRST_TRY;
+    private final Set<Endpoint> triedInRound = new HashSet<>();
+    private boolean hadRound;
+    private boolean redirected;
+    private int callerRounds;
+    /** When the latest round began, or else the first try. */
+    private long roundBeganAt;
+    /** How much of the next pause is kept, so that many clients do not come back at once. */
+    private double jitter;
+    /** The dial that has a head start, or null. */
+    private Dial dial;
+    private long headStartBeganAt;
+    private long warnAt = Long.MAX_VALUE;
+
+    Search(Pool pool, Directory directory, Log log) {
+        this.pool = pool;
+        this.directory = directory;
+        this.log = log;
+    }
+
+    boolean isUnderWay() {
+        return phase != Phase.FIRST_TRY;
+    }
+
+    /** Ends the search, because nobody waits for it. */
+    void stop() {
+        restart();
+        warnAt = Long.MAX_VALUE;
+    }
+
+    /** Ends the search, because the connection to this endpoint works. */
+    void found(Endpoint leader) {
+        stop();
+        named = null;
+        first = leader;
+        previous = leader;
+    }
+
+    /** Keeps the next first try away from the last leader, unless a server has announced where to go. */
+    void avoidLastLeader() {
+        if (named == null) {
+            first = null;
+        }
+    }
+
+    void announced(String leader, Endpoint member, long now) {
+        restart();
+        name(leader, now);
+        first = member;
+    }
+
+    void redirected(String leader, long now) {
+        name(leader, now);
+        first = null;
+        redirected = true;
+    }
+
+    private void name(String leader, long now) {
+        named = leader;
+        directory.lookUpLeader(leader, now);
+    }
+
+    private void restart() {
+        phase = Phase.FIRST_TRY;
+        hadRound = false;
+        redirected = false;
+        callerRounds = 0;
+        dial = null;
+    }
+
+    /** Makes the tries that are due, and returns when to call it again. */
+    long advance(long now, Pace pace) {
+        if (!pace.callerWaits()) {
+            callerRounds = 0;
+            warnAt = Long.MAX_VALUE;
+        } else if (now >= warnAt) {
+            log.trouble("a call is still waiting for a lock server", pool.whyUnanswered());
+            warnAt = now + WARN_AFTER;
+        } else {
+            warnAt = Math.min(warnAt, now + WARN_AFTER);
+        }
+        long next = now;
+        while (next <= now && pool.current() == null) {
+            next = step(now, pace);
+        }
+        return pool.current() == null ? Math.min(next, warnAt) : Long.MAX_VALUE;
+    }
+
+    /** Returns when the next step is due. */
+    private long step(long now, Pace pace) {
+        if (directory.endpoints().isEmpty()) {
+            return directory.refreshEvery(Directory.LOOKUP_PAUSE, now);
+        }
+        if (now < directory.patienceEndsAt(named)) {
+            return directory.patienceEndsAt(named);
+        }
+        List<Endpoint> leaders = directory.endpointsOf(named);
+        for (Endpoint leader : leaders) { // these cost no handshake, so they need not wait for their turn
+            if (pool.connectionTo(leader) != null || pool.dialTo(leader) != null && !mustDial(leader, now, pace)) {
+                tryEndpoint(leader, leaders, false, now);
+                headStartBeganAt = now;
+                return now;
+            }
+        }
+        if (dial != null && pool.dialTo(dial.endpoint) == dial && now < headStartBeganAt + pace.headStart()) {
+            return headStartBeganAt + pace.headStart();
+        }
+        if (phase == Phase.PAUSE) {
+            return beginRound(now, pace);
+        }
+        Endpoint next = choose(leaders);
+        if (next == null) {
+            phase = Phase.PAUSE;
+            return now;
+        }
+        boolean mustDial = mustDial(next, now, pace);
+        long readyAt = mustDial ? directory.prepareDial(now) : now;
+        if (readyAt <= now) {
+            tryEndpoint(next, leaders, mustDial, now);
+        }
+        return readyAt;
+    }
+
+    private boolean mustDial(Endpoint endpoint, long now, Pace pace) {
+        Dial underWay = pool.dialTo(endpoint);
+        return pool.connectionTo(endpoint) == null && (underWay == null || now >= underWay.beganAt + pace.secondDial());
+    }
+
+    /** Begins a round if the pause is over, and returns when it is. */
+    private long beginRound(long now, Pace pace) {
+        long dueAt = redirected && !hadRound ? now : roundBeganAt + (long) (jitter * pace.pause(callerRounds));
+        if (dueAt <= now) {
+            triedInRound.clear();
+            beginPause(now);
+            phase = Phase.ROUND;
+            hadRound = true;
+            callerRounds++;
+        }
+        return dueAt;
+    }
+
+    private void beginPause(long now) {
+        roundBeganAt = now;
+        jitter = ThreadLocalRandom.current().nextDouble(0.5, 1);
+    }
+
+    /** Returns the best endpoint that the round has left, or null. */
+    private Endpoint choose(List<Endpoint> leaders) {
+        List<Endpoint> candidates = new ArrayList<>(directory.endpoints());
+        Collections.rotate(candidates, previous == null ? 0 : -candidates.indexOf(previous) - 1);
+        if (phase == Phase.ROUND) {
+            candidates.removeAll(triedInRound);
+        }
+        Comparator<Endpoint> worseLast = Comparator.comparing((Endpoint endpoint) -> !leaders.contains(endpoint))
+                .thenComparing(endpoint -> phase == Phase.FIRST_TRY && !endpoint.equals(first))
+                .thenComparing(endpoint -> pool.connectionTo(endpoint) == null);
+        return candidates.stream().min(worseLast).orElse(null);
+    }
+
+    private void tryEndpoint(Endpoint endpoint, List<Endpoint> leaders, boolean mustDial, long now) {
+        if (mustDial) {
+            pool.dial(endpoint, now);
+        }
+        if (phase == Phase.FIRST_TRY) {
+            beginPause(now);
+            phase = Phase.PAUSE;
+        }
+        if (leaders.isEmpty() || leaders.contains(endpoint)) {
+            named = null;
+        }
+        triedInRound.add(endpoint);
+        previous = endpoint;
+        Connection open = pool.connectionTo(endpoint);
+        if (open != null) {
+            pool.use(open, now);
+        }
+        dial = open == null ? pool.dialTo(endpoint) : null;
+        headStartBeganAt = dial == null ? now : dial.beganAt;
+    }
+}

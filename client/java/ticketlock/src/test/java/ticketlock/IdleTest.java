@@ -1,0 +1,68 @@
+package ticketlock;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.lang.ref.WeakReference;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+
+/** The rule "Idle is free". */
+class IdleTest extends Scene {
+    private void release(Held held, FakeServer leader) throws Exception {
+        Caller<Void> closing = Caller.running(held::close);
+        leader.answer(leader.expect('R'), 'R');
+        closing.get();
+    }
+
+    @Test
+    void anIdleClientClosesItsConnectionsAndIsCollected() throws Exception {
+        Held held = holdWithSpare(request());
+        held.onLost(() -> { });
+        release(held, a);
+        held = null;
+        passAlive(20 * SECOND, a, b);
+        a.expectEnd();
+        b.expectEnd();
+        WeakReference<Router> router = new WeakReference<>(router());
+        client = null;
+        await(() -> {
+            System.gc();
+            return router.get() == null;
+        });
+    }
+
+    @Test
+    void anIdleClientRemembersTheLeader() throws Exception {
+        setName(a, b, c);
+        Caller<Held> caller = new Caller<>(request()::acquire);
+        a.expect('X');
+        a.send("M" + address("b.test") + "\n");
+        b.answer(b.expect('X'), 'A');
+        release(caller.get(), b);
+        pass(20 * SECOND);
+        b.expectEnd();
+        b.hangUp();
+        Loop loop = router().loop;
+        await(() -> !loop.isRunning());
+        hold(request(), b);
+    }
+
+    @Test
+    void theSpareStaysWhileThereIsALock() throws Exception {
+        holdWithSpare(request());
+        passAlive(120 * SECOND, a, b);
+        awaitConnections(2);
+        assertEquals(2, count("dial"));
+    }
+
+    /** The server's lease may outlast the client's deadline. */
+    @Test
+    void aGrantKeepsItsConnectionOpenUntilTheServerSaysNotHeld() throws Exception {
+        Held held = hold(request().lease(Duration.ofSeconds(1)).renewOnlyOnRequest(), a);
+        passAlive(60 * SECOND, a);
+        Caller.running(held::close).failsWith(LockLostException.class);
+        a.answer(a.expect('R'), 'N');
+        passAlive(20 * SECOND, a);
+        a.expectEnd();
+    }
+}

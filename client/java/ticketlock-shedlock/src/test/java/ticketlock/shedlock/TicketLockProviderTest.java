@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.logging.Logger;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
@@ -192,6 +193,22 @@ class TicketLockProviderTest {
         assertThrows(ClientClosedException.class, own.lock("job")::tryAcquire);
     }
 
+    /** KeepAliveLockProvider would never extend the lock again. */
+    @Test
+    void anExtensionOutlastsAnOutageOfMoreThanSixSeconds() throws Exception {
+        SimpleLock lock = lock(HOUR, ZERO);
+        signalServer("STOP");
+        var extended = CompletableFuture.supplyAsync(() -> lock.extend(ofHours(5), ZERO));
+        try {
+            assertThrows(TimeoutException.class, () -> extended.get(7, TimeUnit.SECONDS));
+        } finally {
+            signalServer("CONT");
+        }
+        SimpleLock next = extended.get().orElseThrow();
+        assertRemaining(ofHours(5));
+        next.unlock();
+    }
+
     @Test
     void anExtensionInAnOutageFailsOnlyWhenTheLockEnds() {
         SimpleLock lock = lock(ofSeconds(2), ZERO);
@@ -232,6 +249,12 @@ class TicketLockProviderTest {
         assertWarned("the job " + quoted + " has lost its lock");
         assertTrue(assertThrows(IllegalStateException.class, lock::unlock).getMessage().contains(quoted));
         assertTrue(assertThrows(IllegalStateException.class, () -> JobLock.current(name)).getMessage().contains(quoted));
+    }
+
+    private static void signalServer(String signal) throws Exception {
+        ProcessHandle process = ProcessHandle.current().descendants()
+                .filter(child -> child.info().command().orElse("").endsWith("ticketd")).findAny().orElseThrow();
+        assertEquals(0, new ProcessBuilder("sh", "-c", "kill -" + signal + " " + process.pid()).start().waitFor());
     }
 
     private static LockConfiguration configuration(String name, Duration atMost, Duration atLeast) {

@@ -38,9 +38,9 @@ var (
 	backlogPace   = pace{pause: backlogPause, secondDial: backgroundSecondDial, trips: 3}
 )
 
-// holderPace is that of a renewal with so much of its lease left.
+// holderPace is that of a renewal with so much of its lease left. It is repeated without a probe.
 func holderPace(left time.Duration) pace {
-	return pace{pause: min(backlogPause, left/10), secondDial: min(backgroundSecondDial, left/3), trips: 3}
+	return pace{pause: min(backlogPause, left/10), secondDial: min(backgroundSecondDial, left/3), trips: 2}
 }
 
 type oracle struct {

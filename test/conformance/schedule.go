@@ -81,7 +81,9 @@ func (d *drawing) drawUses(onsets []time.Duration) {
 	}
 	// A holder shows its client the way to the leader, so some schedules have none that lasts.
 	if d.random.IntN(4) > 0 {
-		d.uses = append(d.uses, use{finish: d.length(), lease: slices.Max(scheduleLeases)})
+		for _, lease := range scheduleLeases[1:] {
+			d.uses = append(d.uses, use{finish: d.length(), lease: lease})
+		}
 	}
 	d.uses = append(d.uses, use{finish: moment(), lease: slices.Max(scheduleLeases)})
 	for range 4 {
@@ -127,7 +129,7 @@ func (d *drawing) slowLeader() {
 	if d.random.IntN(3) == 0 {
 		d.add(0, member{condition: down}, d.leader) // so that a handshake is slow too
 	}
-	d.add(pick(d, d.between(3, 10), d.between(22, 32)), member{latency: d.between(2, 5)}, d.leader)
+	d.add(pick(d, d.between(3, 10), d.between(22, 32)), member{latency: d.between(2.5, 4.5)}, d.leader)
 }
 
 func (d *drawing) slowNetwork() {

@@ -75,7 +75,11 @@ func (s *scene) start() *adapter {
 	if s.env["TICKET_ADDR"] == "" {
 		s.useProxy()
 	}
-	defer s.world.takeTurnToStart()()
+	// A scene that already has programs does not queue again, since they would run idle meanwhile.
+	if !s.underWay {
+		s.underWay = true
+		defer s.world.takeTurnToStart()()
+	}
 	a := s.launch()
 	defer func(usual time.Duration) { s.patience = usual }(s.patience)
 	s.patience = adapterStartTimeout

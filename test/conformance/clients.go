@@ -8,13 +8,18 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 )
 
 const (
 	adaptersDir = "test/conformance/adapters"
 	// nightlyMarker is a file in the folder of an adapter that costs too much time for CI.
 	nightlyMarker = "nightly"
+	// sampleFile is in the folder of an adapter that is a variant of another. Its lines are regular
+	// expressions for the scenarios that CI runs.
+	sampleFile = "sample"
 )
 
 // client is a client under test.
@@ -23,6 +28,7 @@ type client struct {
 	command    []string // starts its adapter
 	env        []string
 	prepare    string            // a program that builds the adapter; empty if there is none
+	sample     *regexp.Regexp    // the only scenarios that it gets; nil for all
 	cannot     map[string]string // from its ready event
 	stopsEarly float64           // likewise: the part of a lease that its work does not get
 }
@@ -53,9 +59,29 @@ func findClients(o options) (clients []*client, err error) {
 		if _, err := os.Stat(prepare); !errors.Is(err, fs.ErrNotExist) {
 			c.prepare = prepare
 		}
+		if len(o.clients) == 0 && !o.both {
+			if c.sample, err = readSample(filepath.Join(adaptersDir, name, sampleFile)); err != nil {
+				return nil, err
+			}
+		}
 		clients = append(clients, c)
 	}
 	return clients, nil
+}
+
+// readSample returns nil if there is no such file.
+func readSample(path string) (*regexp.Regexp, error) {
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	sample, err := regexp.Compile(strings.ReplaceAll(strings.TrimSpace(string(text)), "\n", "|"))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return sample, nil
 }
 
 // introduce starts the adapter once, to learn what the client cannot do.
@@ -67,7 +93,24 @@ func (c *client) introduce(w *world) error {
 	if r := w.attempt(job{c, ask, standalone}, w.pace); r.failure != nil {
 		return fmt.Errorf("%s: %s\n%s", c.name, r.failure.text, r.transcript)
 	}
-	return c.checkDeclarations()
+	if err := c.checkDeclarations(); err != nil {
+		return err
+	}
+	// If this fails, the scenarios will say why.
+	w.runJob(job{c, scenario{needs: needs(hasTLS), play: rehearse}, standalone})
+	return nil
+}
+
+// rehearse lets an adapter record what it loads for a call over TLS, so that it starts faster from then on.
+func rehearse(s *scene) {
+	s.env["CONFORMANCE_REHEARSAL"] = "1"
+	s.useNewCA()
+	a := s.start()
+	c := a.hold(ask{lease: longLease})
+	c.surviveCut()
+	a.call(ask{once: true}).expectRefusal()
+	c.succeed()
+	a.quit()
 }
 
 // checkDeclarations keeps a misspelt or outdated declaration from going unnoticed.

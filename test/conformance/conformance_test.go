@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -130,6 +131,34 @@ func TestAScenarioThatDoesNotApplyIsShownWithItsReason(t *testing.T) {
 	summary, _ := summarize([]*client{tested}, []result{r})
 	if got := r.describe(false) + summary; !strings.Contains(got, "block: one thread") || !strings.Contains(got, "1 do not apply") {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestWhatASampleLeavesOutIsShown(t *testing.T) {
+	tested := &client{name: "c", sample: regexp.MustCompile("^Wait/")}
+	var results []result
+	for _, group := range []string{"Wait", "Lease"} {
+		results = append(results, worldForTests(t).runJob(job{client: tested, scenario: scenario{group: group, play: func(*scene) {}}}))
+	}
+	summary, _ := summarize([]*client{tested}, results)
+	if got := results[1].describe(false) + summary; !regexp.MustCompile(`(?s)^skip .*Lease.*1 passed.*1 more are not in its sample`).MatchString(got) {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestEachLineOfASampleSelectsAScenario(t *testing.T) {
+	files, _ := filepath.Glob(filepath.Join("adapters", "*", sampleFile))
+	for _, file := range files {
+		sample, err := readSample(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.SplitSeq(sample.String(), "|") {
+			matches := func(s scenario) bool { return regexp.MustCompile(line).MatchString(s.String()) }
+			if !slices.ContainsFunc(options{schedules: 1}.scenarios(), matches) {
+				t.Errorf("%s: no scenario matches %q", file, line)
+			}
+		}
 	}
 }
 

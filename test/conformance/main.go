@@ -76,7 +76,7 @@ func parseOptions(args []string) (o options, err error) {
 	flags.BoolVar(&o.mutations, "mutations", false, "check that each rule's scenarios catch its mutations of the Go client")
 	flags.Uint64Var(&o.seed, "seed", 0, "the seed of the first random schedule; the others count up from it (default: a random one)")
 	flags.IntVar(&o.schedules, "schedules", 3, "how many random schedules each client gets")
-	flags.IntVar(&o.parallel, "parallel", 48, "how many scenarios run at a time")
+	flags.IntVar(&o.parallel, "parallel", 96, "how many scenarios run at a time")
 	flags.IntVar(&o.pace, "pace", 1, "multiply leases and time limits by this, for a slow machine")
 	flags.BoolVar(&o.repeat, "repeat", true, "repeat a scenario at a slower pace if a busy machine may have made it fail")
 	flags.BoolVar(&o.verbose, "v", false, "print the transcript of every scenario")

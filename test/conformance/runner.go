@@ -27,7 +27,8 @@ type failure struct {
 // result is the outcome of a job.
 type result struct {
 	job
-	excuse     string // why it was not run
+	excuse     string // why it does not apply
+	leftOut    bool   // of the client's sample
 	failure    *failure
 	repeated   *failure // of a first attempt on a busy machine
 	transcript string
@@ -87,6 +88,9 @@ func (w *world) runJob(j job) result {
 	if excuse := j.client.excuse(j.scenario); excuse != "" {
 		return result{job: j, excuse: excuse}
 	}
+	if j.client.sample != nil && !j.client.sample.MatchString(j.scenario.String()) {
+		return result{job: j, leftOut: true}
+	}
 	stalled := w.stalls.watch()
 	first := w.attempt(j, w.pace)
 	if first.failure == nil || first.failure.violation || !w.repeat || !stalled() {
@@ -112,6 +116,9 @@ func (r result) describe(verbose bool) string {
 	if r.excuse != "" {
 		return fmt.Sprintf("n/a   %s: %s\n", r.job, r.excuse)
 	}
+	if r.leftOut {
+		return fmt.Sprintf("skip  %s: not in its sample\n", r.job)
+	}
 	verdict, details := "ok", ""
 	if r.repeated != nil {
 		details += "      repeated at a slower pace, since the machine was busy: " + r.repeated.text + "\n"
@@ -130,7 +137,7 @@ func (r result) describe(verbose bool) string {
 func summarize(clients []*client, results []result) (text string, passed bool) {
 	var failures, counts strings.Builder
 	for _, c := range clients {
-		var ok, repeated, failed, excused int
+		var ok, repeated, failed, excused, leftOut int
 		var cost time.Duration
 		for _, r := range results {
 			if r.client != c {
@@ -139,6 +146,8 @@ func summarize(clients []*client, results []result) (text string, passed bool) {
 			switch cost += r.cost; {
 			case r.excuse != "":
 				excused++
+			case r.leftOut:
+				leftOut++
 			case r.failure != nil:
 				failed++
 				fmt.Fprintf(&failures, "FAIL  %s: %s\n", r.job, r.failure.text)
@@ -151,6 +160,9 @@ func summarize(clients []*client, results []result) (text string, passed bool) {
 		}
 		fmt.Fprintf(&counts, "%s: %d passed (%d of them at a slower pace), %d failed, %d do not apply; %.0f s of CPU time\n",
 			c.name, ok, repeated, failed, excused, cost.Seconds())
+		if leftOut > 0 {
+			fmt.Fprintf(&counts, "%s: %d more are not in its sample; -clients %[1]s or -both runs them\n", c.name, leftOut)
+		}
 	}
 	return failures.String() + counts.String(), failures.Len() == 0
 }

@@ -43,6 +43,7 @@ type scene struct {
 	proxy    *proxy.Proxy
 	env      map[string]string // of the adapters
 	adapters int
+	underWay bool // it has started a program
 	cleanups []func()
 	cost     atomic.Int64 // the processor time of the adapters that have ended, in nanoseconds
 }
@@ -152,7 +153,7 @@ func (s *scene) ownCluster() { s.own(startCluster(s.world, s.lease/4)) }
 
 func (s *scene) own(started *servers, err error) {
 	s.must(err)
-	s.servers = started
+	s.servers, s.underWay = started, true
 	s.atEnd(func() { _ = started.close() })
 }
 

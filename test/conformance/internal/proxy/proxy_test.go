@@ -94,6 +94,42 @@ func TestRedirectsNameTheProxyUnlessPortsAreMapped(t *testing.T) {
 	}
 }
 
+func TestADeposedLeaderTurnsAwayWhatItHasNotAnswered(t *testing.T) {
+	p, frames, client, server := connect(t, Config{})
+	replies := bufio.NewReader(client)
+	renewal := proto.AppendRenew(nil, 1, 1500, []byte("k"))
+	p.Depose(0, "too:1") // nothing is unanswered yet
+	p.SetRule(First(Renew, Action{Fate: TurnAway}))
+	must(client.Write(renewal))
+	if got := must(replies.ReadString('\n')); got != "Eno_leader\n" {
+		t.Errorf("got %q, want that there is no leader", got)
+	}
+	must(client.Write(renewal))
+	must(io.ReadFull(server, renewal))
+	p.Announce(0, "next:1")
+	p.Depose(0, "next:1")
+	if got := string(must(io.ReadAll(replies))); got != "Lnext:1\nMnext:1\n" {
+		t.Errorf("got %q, want an announcement, a redirect and the end", got)
+	}
+	client.Close()
+	next(frames, Closed)
+}
+
+// Otherwise the delays of a slow server would add up, as those of a slow network do not.
+func TestAFrameIsReadWhileAnEarlierOneIsKeptBack(t *testing.T) {
+	p, frames, client, _ := connect(t, Config{})
+	over := make(chan struct{})
+	p.SetRule(First(Renew, Action{Until: over}))
+	must(client.Write(proto.AppendRelease(proto.AppendRenew(nil, 1, 1500, []byte("k")), 1, []byte("k"))))
+	client.Close()
+	next(frames, Closed)
+	released := time.Now()
+	close(over)
+	if f := next(frames, Probe); f.At.After(released) {
+		t.Errorf("the second frame counts from %v after the first was let go", f.At.Sub(released))
+	}
+}
+
 func TestHTTPCallsBecomeFrames(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/renew" {

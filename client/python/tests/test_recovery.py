@@ -93,6 +93,18 @@ class KeptIfItCanBe(SimulatedCase):
         self.assertHeld(waiter)
         self.assertEqual(len(self.world.sent("X")), 2)
 
+    def test_the_first_late_renewal_keeps_its_connection_for_a_minute(self):
+        self.addresses = f"{A}:1"
+        self.setUp()
+        hold = self.hold(lease=105)
+        self.world.cut()  # the next connection has no grant
+        self.wait(1)
+        self.world.members[A].answer_time = 60
+        self.wait(90)
+        self.assertLessEqual(len(self.world.open_links()), 10)
+        self.wait(20)
+        self.assertHeld(hold)
+
     def test_a_short_lease_does_not_hurry_a_waiter(self):
         self.addresses = f"{A}:1"
         self.setUp()

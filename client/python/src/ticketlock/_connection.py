@@ -118,7 +118,7 @@ class Connection:
         return (each for each in self._requests() if each.is_open and each.origin is not Origin.PROBE)
 
     def is_idle(self, time: float, idle_time: float) -> bool:
-        if self.grants or any(self.calls()):
+        if self.grants or any(self.calls()) or any(each.awaited for each in self._requests()):
             self._used_at = time
             return False
         return time >= max(self._used_at, self.decided_at) + idle_time

@@ -46,6 +46,7 @@ class Hold:
     _tries = 0  # how often that acquire was sent; 0 if there is nothing to withdraw
     _granted_at = _valid_until = _free_at = -math.inf
     _request: Request | None = None  # the keeper's acquire or latest renewal that is under way
+    _first_late: Request | None = None  # of the renewals since the last confirmed one
     _carrier: Connection | None = None  # of the acquire's latest try, and so of the grant
     _queued = False  # the keeper has taken charge of the acquire
     _stopped = False  # the caller no longer wants the lock
@@ -300,6 +301,9 @@ class Hold:
         if not self.remaining():
             self._announce_loss()
         elif not self._request or self._request.connection:  # otherwise one is waiting for a connection
+            first = self._first_late and self._first_late.connection
+            if not first or first.ended:
+                self._await_late(self._request)
             self._replace_renewal()
             self.due_at = math.inf
             request = self._new_renewal(self.token, self._on_renewed, self._on_unrenewed, self._valid_until)
@@ -316,6 +320,14 @@ class Hold:
         lease = self._claim.lease
         try_, answer_time = (wire.renew(self._key, token, lease), 0), min(max(lease / 3, MIN_ANSWER_TIME), ANSWER_TIME)
         return Request(lambda _: try_, on_answer, on_failure, deadline, answer_time=answer_time)
+
+    def _await_late(self, request: Request | None) -> None:
+        """Let just this late renewal keep its connection open, so that a stall does not pile up connections."""
+        if self._first_late:
+            self._first_late.awaited = False
+        if request:
+            request.awaited = True
+        self._first_late = request
 
     def _replace_renewal(self) -> None:
         if self._request:
@@ -335,6 +347,7 @@ class Hold:
             self._announce_loss()
         elif request.sent_at + self._claim.lease * GUARANTEED >= self._valid_until:
             self._replace_renewal()
+            self._await_late(None)
             self._extend(request.sent_at)
             self._schedule(request.sent_at)
 
@@ -371,6 +384,7 @@ class Hold:
         if self.loss and not self._stopped and not self.lost.is_set:
             self.lost.set()
             self._replace_renewal()
+            self._await_late(None)
             self.router.keeper.log.warn(f"{self._claim} is lost: {self.loss}")
 
     # Releasing.
@@ -468,6 +482,8 @@ class Hold:
     def _finish(self, keep_grant: bool = False) -> None:
         router = self.router
         self._request, self.due_at = None, math.inf
+        if self._first_late:
+            self._await_late(None)
         if self._carrier and not keep_grant:
             self._carrier.grants.discard(self)
         router.renewals.changed.discard(self)

@@ -44,6 +44,7 @@ class Request:
     rank: float = -math.inf  # requests that have waited for a connection go out in this order
     over: bool = False  # it has been answered, has failed or is no longer wanted
     replaced: bool = False  # it is not sent again, but its answer still counts
+    awaited: bool = False  # although it is replaced, its connection stays open for the answer
     # Of the latest try:
     connection: "Connection | None" = None
     sent_at: float = 0

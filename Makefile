@@ -172,13 +172,15 @@ java: build ## lint, compile and test our Java artifacts
 	client/java/check
 
 .PHONY: conformance
-conformance: build ## check every client against the contract of docs/CLIENTS.md, each scenario once
-	$(CONFORMANCE)
+conformance: build ## check every client against the contract of docs/CLIENTS.md, each scenario once, and three random schedules
+	$(CONFORMANCE) -seed $(SIM_SEED)
 
 .PHONY: conformance-full
-conformance-full: build ## the same against a standalone server and a cluster, also for the HTTP examples, and with mutations
-	$(CONFORMANCE) -both
+conformance-full: build ## the same against a standalone server and a cluster, also for the HTTP examples, with 200 schedules and mutations
+	$(CONFORMANCE) -both -schedules 0
+	$(CONFORMANCE) -both -run Random -seed $(SIM_SEED) -schedules 200 -parallel 200
 	$(CONFORMANCE) -mutations
+	NIGHTLY=1 $(TEST) -count=1 -tags compat -run Release120 ./test/conformance
 
 .PHONY: bench
 bench: build ## compare with Redis and etcd, and record results and charts (BENCH=short: a quick trial run)
@@ -317,7 +319,7 @@ test-programs:
 .PHONY: ci
 ci: test-programs ## what CI runs, and how long each part took
 	@.ci/parts "build mutants" --then SIM_SEED=$(TREE_SEED) SEEDS=200 \
-	  "conformance interop python typescript java demo demo-fencing fencing jepsen compat deploy-check" \
+	  "conformance interop python typescript java demo fencing jepsen compat" \
 	  "test race" \
 	  "lint sim explore sim-canary cross-site"
 
@@ -330,5 +332,5 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	  --then NIGHTLY=1 test fuzz-go \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
-	  "conformance-full installed proxies shedlock jepsen-canary bank fencing-all deploy-check image-check kubernetes-check" \
+	  "conformance-full installed proxies shedlock jepsen-canary bank demo-fencing fencing-all deploy-check image-check kubernetes-check" \
 	  "report-browser python-frameworks compat race-tools lint-other fuzz-clients random-mutants"

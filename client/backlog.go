@@ -56,6 +56,14 @@ func (l *Lock) releaseInBackground(r request, wasValid bool) {
 	l.chore.Swap(job).stop()
 }
 
+// lockInBacklog returns the Lock with this first key and token if its release is in the backlog, or nil.
+func (p *pool) lockInBacklog(key string, token uint64) *Lock {
+	if job, ok := p.releases.Load(token); ok && job.(*chore).lock.Key() == key {
+		return job.(*chore).lock
+	}
+	return nil
+}
+
 // chore is an entry of the backlog.
 type chore struct {
 	request request // its deadline, if it has one, ends the first retryTime
@@ -95,8 +103,12 @@ func (p *pool) inBackground(job *chore) {
 		c.log.trouble("too many releases wait for a server; further keys are left to their leases", p.addresses()[0], ErrUnavailable)
 		cancel()
 	}
+	if job.lock != nil && !job.lock.forGateway { // the backlog would pass on an HTTP caller's request without its rights
+		p.releases.Store(job.lock.token, job)
+	}
 	c.cleanups.Go(func() {
 		defer close(job.done)
+		defer p.releases.CompareAndDelete(r.id, job)
 		defer p.backlog.Add(-1)
 		defer cancel()
 		// Close waits for this goroutine, but not for long, and not for servers that are known to be away.

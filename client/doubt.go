@@ -79,15 +79,7 @@ func (c *conn) endDoubt() {
 // another is answered first. While the servers stall, none is.
 func (c *conn) compare(d *doubt, keys []string) {
 	p := c.pool
-	defer p.track(d, false)
-	for d.verdict.Err() == nil {
-		c.mu.Lock()
-		d.comparing = c.hasWaiting() && !p.client.closing.Load()
-		goOn := d.comparing
-		c.mu.Unlock()
-		if !goOn {
-			return
-		}
+	for c.goesOnComparing(d) {
 		_, _ = p.do(d.verdict, new(probe(keys))) // its answer, however late, goes to outdo
 	}
 	if context.Cause(d.verdict) != errOutdone {
@@ -104,6 +96,20 @@ func (c *conn) compare(d *doubt, keys []string) {
 	if lost {
 		c.end(errSilent)
 	}
+}
+
+// goesOnComparing stops the tracking of d if it reports false. That happens under mu, because
+// beginDoubt may start the next comparison at once.
+func (c *conn) goesOnComparing(d *doubt) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if d.verdict.Err() == nil {
+		if d.comparing = c.hasWaiting() && !c.pool.client.closing.Load(); d.comparing {
+			return true
+		}
+	}
+	c.pool.track(d, false)
+	return false
 }
 
 // track adds d to the doubts that outdo decides, or removes it.

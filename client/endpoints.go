@@ -139,6 +139,11 @@ func (p *pool) redirect(e *endpoint, leader string) movedError {
 // when a dial should wait for them. After that it uses the last result that worked, so that a slow
 // or broken name server costs no lock. The caller holds mu.
 func (p *pool) lookUp(now, life time.Duration) (readyAt time.Duration) {
+	// Whoever has waited for the lookups takes their result. A process that is short of CPU time may
+	// need longer than life to get back here, and would never dial.
+	if p.lookupAwaited {
+		life = max(life, lookupTimeout)
+	}
 	if now-p.lookedUpAt >= life {
 		for _, s := range p.servers {
 			if !s.lookingUp {
@@ -147,8 +152,10 @@ func (p *pool) lookUp(now, life time.Duration) (readyAt time.Duration) {
 			}
 		}
 	}
-	if slices.ContainsFunc(p.servers, func(s *server) bool { return s.lookingUp }) {
-		return p.lookedUpAt + lookupPatience
+	readyAt = p.lookedUpAt + lookupPatience
+	p.lookupAwaited = now < readyAt && slices.ContainsFunc(p.servers, func(s *server) bool { return s.lookingUp })
+	if p.lookupAwaited {
+		return readyAt
 	}
 	return now
 }

@@ -220,7 +220,8 @@ func (l *Lock) sendRelease(ctx context.Context, r *request, wasValid bool) error
 	// An earlier release in the backlog would undo the delay of this one, and may have got through by now.
 	earlier := l.chore.Load()
 	earlier.stop()
-	repeated := earlier != nil && earlier.wasValid
+	// "Not held" is then a success, unless a delay is wanted and the earlier one had none.
+	repeated := earlier != nil && earlier.wasValid && (r.op == proto.OpRelease || r.op == earlier.request.op)
 	err := l.pool.release(ctx, r)
 	if err != nil && !errors.Is(err, ErrNotHeld) {
 		l.releaseInBackground(*r, wasValid || repeated)

@@ -29,17 +29,20 @@ type pool struct {
 	hasDoubts atomic.Bool
 	searchers atomic.Int64 // how many requests wait for the search
 	backlog   atomic.Int64 // how many requests inBackground is sending
+	// releases has those among them that release a Lock: a *chore for each token.
+	releases sync.Map
 
 	mu      sync.Mutex
 	servers []*server // one for each address
 	// conns are all whose reader runs. The value says whether one may take new requests, which
 	// it may not if it is retired or in doubt.
-	conns       map[*conn]bool
-	doubts      map[*doubt]struct{} // those that compare is looking into
-	search      search
-	spare       spareState
-	lookedUpAt  time.Duration // when the latest lookups began
-	lastFailure error         // of any server, since one last began to answer
+	conns         map[*conn]bool
+	doubts        map[*doubt]struct{} // those that compare is looking into
+	search        search
+	spare         spareState
+	lookedUpAt    time.Duration // when the latest lookups began
+	lookupAwaited bool          // lookUp has last told its caller to wait for them
+	lastFailure   error         // of any server, since one last began to answer
 }
 
 func newPool(c *Client, addrs []string, negotiate negotiator, best *features) (*pool, error) {

@@ -392,3 +392,99 @@ func TestACallThatFindsNoServerSaysSo(t *testing.T) {
 		})
 	}
 }
+
+// In a process that is short of CPU time, a lookup is no longer fresh when the search gets to use it.
+func TestAStarvedProcessGetsFromLookupToDial(t *testing.T) {
+	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+		const enough = 30
+		var lookups atomic.Int64
+		env.client.now = func() time.Duration { return env.elapsed() + time.Duration(min(lookups.Load(), enough))*lookupLife }
+		env.client.lookup = func(_ context.Context, host string) ([]string, error) {
+			pass(time.Millisecond)
+			lookups.Add(1)
+			return []string{host}, nil
+		}
+		env.serve("a:1", answerAfter(0))
+		env.serve("b:1", answerAfter(0))
+		env.mustAcquire()
+		if pass(time.Second); lookups.Load() > 4 || len(env.client.main.openConns()) != 2 {
+			t.Errorf("%d lookups have led to %d connections", lookups.Load(), len(env.client.main.openConns()))
+		}
+	})
+}
+
+func TestACallThatEndsWhileItsAnswerIsLateSaysSo(t *testing.T) {
+	for name, c := range map[string]struct {
+		redial func(*session)
+		limit  time.Duration
+		want   []error
+	}{
+		"stalled":             {(*session).swallow, time.Hour, []error{ErrUnavailable, errSilent, ErrUnknownOutcome}},
+		"vanished":            {nil, time.Hour, []error{ErrUnavailable, ErrUnknownOutcome}},
+		"vanished, cancelled": {nil, 5 * time.Second, []error{ErrUnavailable, ErrUnknownOutcome, context.DeadlineExceeded}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+				env.serve("a:1", func(s *session) { env.serve("a:1", c.redial); s.swallow() })
+				ctx, cancel := context.WithTimeout(t.Context(), c.limit)
+				defer cancel()
+				_, err := env.client.TryAcquire(ctx, "k")
+				wantErrors(t, err, c.want...)
+			})
+		})
+	}
+}
+
+func TestADelayedReleaseByTokenReplacesAQueuedOne(t *testing.T) {
+	for _, outage := range []time.Duration{retryTime + time.Second, 20 * time.Second} {
+		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+			env.serveInTurn("a:1", grantAndLeave)
+			requests := env.recordRequests("a:1", outage)
+			lock := env.mustAcquire()
+			wantErrors(t, lock.Release(t.Context()), ErrUnavailable)
+			_ = env.client.ReleaseAfter(t.Context(), "k", lock.Token(), time.Hour) // it fails in the long outage
+			if pass(time.Minute); len(requests) != 1 || (<-requests).Op != proto.OpReleaseLater {
+				t.Errorf("after an outage of %v, the server has not got just the delayed release", outage)
+			}
+		})
+	}
+}
+
+func TestADelayedReleaseFailsIfTheBacklogHasFreedTheKey(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", grantAndLeave)
+		lock := env.mustAcquire()
+		wantErrors(t, lock.Release(t.Context()), ErrUnavailable)
+		env.serve("a:1", func(s *session) {
+			s.send(released(s.want(proto.OpRelease)))
+			s.send(notHeld(s.want(proto.OpReleaseLater)))
+		})
+		pass(patientPauseMax + time.Second)
+		wantErrors(t, lock.ReleaseAfter(t.Context(), time.Hour), ErrNotHeld)
+	})
+}
+
+func TestCloseDoesNotWaitForAVanishedLeader(t *testing.T) {
+	withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", func(s *session) { grantAndLeave(s); s.swallow(); <-env.over })
+		env.serve("b:1", answerAfter(0))
+		wantErrors(t, env.client.Do(t.Context(), "k", workFor(20*time.Second)))
+		env.client.Close()
+		wantAt(t, "closed", env.elapsed(), 20*time.Second)
+	})
+}
+
+func TestAnEarlierOutageIsNoReasonToWarn(t *testing.T) {
+	var log logBook
+	defer slog.SetDefault(slog.Default())
+	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		wantErrors(t, env.client.Release(t.Context(), "k", 5), ErrUnavailable)
+		pass(time.Hour)
+		env.serve("a:1", grantAll)
+		wantErrors(t, env.client.Release(t.Context(), "k", 5))
+		if log.count("still looking") > 0 {
+			t.Errorf("the log is %s", &log.text)
+		}
+	})
+}

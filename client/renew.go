@@ -185,7 +185,7 @@ func (w *renewer) add(renewBy time.Duration, l *Lock) {
 		w.deadline = renewBy
 	}
 	w.queue = append(w.queue, l)
-	if w.interrupt != nil && renewBy < w.attemptDeadline && w.pool.current.Load() == nil {
+	if w.interrupt != nil && renewBy < w.attemptDeadline {
 		w.interrupt()
 	}
 	if !w.running && w.pool.client.beginCall() == nil {

@@ -107,11 +107,12 @@ func (c *conn) closeIfIdle(now time.Duration) {
 }
 
 // drain retires the connection if it has abandoned calls, and reports whether it has.
-// Client.Close then waits for its end, so that a grant to one of them is still released.
+// Client.Close then waits for its end, so that a grant to one of them is still released. One in
+// doubt will probably never answer, so it is worth the wait only for acquires that cannot be withdrawn.
 func (c *conn) drain() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.open == c.wanted {
+	if c.open == c.wanted || c.doubt != nil && c.abandonedAcquires == 0 {
 		return false
 	}
 	c.retire(errRetired)

@@ -213,9 +213,12 @@ func (p *pool) awaitAnswer(ctx context.Context, cn *conn, cl *call, r *request) 
 	if min(lateAt, probeAt, r.deadline)-cl.sentAt > briefWait {
 		c.awaitBriefly(ctx, cl)
 	}
-	for !cl.done.Load() && !c.await(ctx, cl, min(lateAt, probeAt, r.deadline), !r.background) {
+	for doubted := false; !cl.done.Load() && !c.await(ctx, cl, min(lateAt, probeAt, r.deadline), !r.background); {
 		if stop := p.mustStop(ctx, r); stop != nil {
 			p.cancel(cn, cl, r)
+			if doubted && (stop == errOutOfTime || p.current.Load() == nil) { // a withdrawal may not arrive either
+				return answer{}, abortedError{cause: errSilent, unknown: true, repeatable: cn.repeatable(r)}
+			}
 			return answer{}, abortedError{cause: stop, unknown: r.op != proto.OpAcquire && !r.probe}
 		}
 		if now := c.now(); now < lateAt {
@@ -223,7 +226,6 @@ func (p *pool) awaitAnswer(ctx context.Context, cn *conn, cl *call, r *request) 
 			probeAt = now + freshnessInterval(cn, r)
 			continue
 		}
-		var doubted bool
 		switch doubted, lateAt = cn.answerIsLate(cl, answerTimeOf(r)); {
 		case !doubted:
 		case r.probe:

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"ticketing/proto"
 )
 
 // This file finds the leader while there is no current connection. The search has no goroutine of
@@ -119,10 +121,10 @@ func (p *pool) connection(ctx context.Context, r *request) (*conn, error) {
 }
 
 // shouldWarn reports whether r's caller has waited for long, and is not about to get an error
-// that says why. The caller holds mu.
+// that says why. Only Dial, whose request has no op, and an acquire can wait that long. The caller holds mu.
 func (p *pool) shouldWarn(r *request, now time.Duration) bool {
 	s := &p.search
-	if r.patient || r.background || r.probe || now-max(s.beganAt, r.began) < quietSearchTime || r.deadline-now < answerTime {
+	if r.op != 0 && r.op != proto.OpAcquire || now-max(s.beganAt, r.began) < quietSearchTime || r.deadline-now < answerTime {
 		return false
 	}
 	logged := p.client.log.logger != nil && p.lastFailure != nil

@@ -15,6 +15,9 @@ import (
 // ErrUnavailable, ErrAuth, ErrProtocol, ErrClosed, ErrArgument and that of ctx. An
 // error also matches ErrUnknownOutcome if an attempt got no answer; that attempt
 // may have released the lock, or may still do so.
+//
+// Prefer Lock.Release for a lock of this Client. Only that is repeated in the background, and lets
+// the connection of the grant become idle.
 func (c *Client) Release(ctx context.Context, key string, token uint64) error {
 	return c.main.releaseKeys(ctx, []string{key}, token)
 }
@@ -27,6 +30,9 @@ func (c *Client) ReleaseAfter(ctx context.Context, key string, token uint64, del
 	r, badDelay := releaseLater(keys, token, delay)
 	if err := errors.Join(badKey, badDelay); err != nil {
 		return err
+	}
+	if l := c.main.lockInBacklog(key, token); l != nil { // that release would undo the delay
+		return l.ReleaseAfter(ctx, delay)
 	}
 	return c.main.release(ctx, &r)
 }

@@ -34,14 +34,23 @@ class KeptIfItCanBe(SimulatedCase):
         self.assertEqual(hold.remaining(), 0)
 
     def test_all_connections_fall_silent(self):
-        for lease in 1, 3, 30:
-            with self.subTest(lease=lease):
+        for lease, others in itertools.product((1, 3, 30), ((), (B, C))):
+            with self.subTest(lease=lease, down=others):
                 self.setUp()
                 hold = self.hold(lease=lease)
-                self.world.kill(B, C)
-                self.world.links[0].silent = True
+                self.world.kill(*others)
+                for link in self.world.links:
+                    link.silent = True
                 self.wait(3 * lease)
                 self.assertHeld(hold)
+
+    def test_a_single_try_does_not_wait_on_a_spare_that_has_fallen_silent_too(self):
+        self.hold(lease=1000)
+        for link in self.world.links:
+            link.silent = True
+        hold = self.ask("other", wait=0)
+        self.wait(4)
+        self.assertHeld(hold)
 
     def test_a_connection_falls_silent_just_after_another_answer(self):
         hold = self.hold(lease=3)
@@ -429,6 +438,21 @@ class SurvivesItsHost(SimulatedCase):
         self.assertTrue(recv.called)
         self.assertHeld(hold)
         self.assertTrue(self.world.links[0].is_open)
+
+    def test_a_former_leader_costs_no_ticks(self):
+        for vanishes in False, True:
+            with self.subTest(vanishes=vanishes):
+                self.setUp()
+                self.hold(lease=1000)
+                self.world.members[A].silent = vanishes
+                self.world.elect(B)
+                self.wait(1)
+                self.hold("warm", lease=1000)
+                self.wait(6)
+                with mock.patch.object(self.router, "tick", wraps=self.router.tick) as tick:
+                    for _ in range(25):
+                        self.ask("other", lease=1000).stop()
+                self.assertLess(tick.call_count, 10)
 
     def test_a_tick_does_not_look_at_every_waiter(self):
         self.hold(lease=1)

@@ -63,7 +63,7 @@ class Connection:
         self.deposed = False  # another leader has been announced since the server last answered
         self.in_doubt = False
         self.doubt_at = math.inf  # when the doubt began, or will begin unless the server answers
-        self.grace_from = math.inf  # the earliest at which its last chance can begin
+        self.late_sent_at = math.inf  # when the oldest request was sent that has been late since the last answer
         self.reset_at = math.inf  # known once another connection has done better
         self.probe: Request | None = None  # the latest probe, which is never repeated on another connection
         self.rules = 0
@@ -169,7 +169,9 @@ class Connection:
             return
         self._close_socket()
         self._owner.connections.remove(self)
-        unanswered, self.pending = [each for each in self._requests() if each.is_open and each is not self.probe], {}
+        if self.probe:
+            self.probe.over = True
+        unanswered, self.pending = [each for each in self._requests() if each.is_open], {}
         self._owner.on_end(self, why, unanswered)
 
     def _close_socket(self) -> None:

@@ -33,8 +33,7 @@ class Doubts:
         self._router.tick_by(-math.inf)
 
     def on_late(self, connection: Connection, request: Request, time: float) -> None:
-        # A renewal of a short lease is late very soon, which must not cost the waiters their positions.
-        connection.grace_from = min(connection.grace_from, request.sent_at + ANSWER_TIME)
+        connection.late_sent_at = min(connection.late_sent_at, request.sent_at)
         if connection.in_doubt:
             return
         # A server that is deciding other requests is only busy. The doubt begins when those stop too.
@@ -50,14 +49,15 @@ class Doubts:
         self._begin(connection, time)
 
     def on_decided(self, connection: Connection, request: Request, time: float) -> None:
-        connection.doubt_at = connection.grace_from = connection.reset_at = math.inf
+        connection.doubt_at = connection.late_sent_at = connection.reset_at = math.inf
         connection.deposed = False
         self.forget(connection)
         for other in self.connections:
-            if request.sent_at >= other.doubt_at:
-                reset_at = time if other.deposed else max(time, other.grace_from) + GRACE_TIME
-                other.reset_at = min(other.reset_at, reset_at)
-                self._router.tick_by(other.reset_at)
+            # A renewal of a short lease is late very soon, which must not cost the waiters their positions.
+            reset_at = time if other.deposed else max(time, other.late_sent_at + ANSWER_TIME) + GRACE_TIME
+            if request.sent_at >= other.doubt_at and reset_at < other.reset_at:
+                other.reset_at = reset_at
+                self._router.tick_by(reset_at)
 
     def forget(self, connection: Connection) -> None:
         if connection.in_doubt:

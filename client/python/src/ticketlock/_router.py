@@ -199,7 +199,7 @@ class Router:
     def on_doubt(self, connection: Connection, time: float) -> None:
         if connection is self.current:
             self.current = None
-        self._search.on_doubt(connection.endpoint, time)
+        self._search.on_doubt(connection, time)
         for call in connection.calls():
             self._search.join(call, time)
 
@@ -257,7 +257,7 @@ class Router:
             if not (endpoint := self._search.choose(connections, waiting, now())):
                 self.tick_by(self._search.due_at)
                 return
-            if opened := [each for each in self.connections if each.is_available and each.endpoint == endpoint]:
+            if opened := [each for each in connections if each.endpoint == endpoint and self._search.may_use(each)]:
                 self._use(opened[-1])
             else:
                 Connection(endpoint, self)

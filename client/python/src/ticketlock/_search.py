@@ -52,6 +52,7 @@ class Search:
         self._hint: str | None = None  # who is said to lead
         self._announcer: Endpoint | None = None
         self._left_at: dict[Endpoint, float] = {}  # when each was last tried or given up
+        self._heard_since = -math.inf  # a spare is passed over if nothing has arrived on it since then
         self._round = -1  # the first try is round 0
         self._round_began = -math.inf
         self._tried: set[Endpoint] = set()  # in this round
@@ -71,7 +72,7 @@ class Search:
         """Return the endpoint to try now, if any. It has an open connection, or is to be dialled."""
         self._directory.refresh(LOOKUP_INTERVAL, self._hint)
         dials = {each.endpoint: each.dialled_at for each in connections if not each.ready}  # the latest of each
-        opened = {each.endpoint for each in connections if each.is_available}
+        opened = {each.endpoint for each in connections if self.may_use(each)}
         known, named = self._directory.endpoints(), self._directory.endpoints_called(self._hint)
         while known:
             self.due_at = self._directory.awaited_until()
@@ -95,8 +96,13 @@ class Search:
         self._hint, self._announcer = address, announcer
         self._round, self._caller_rounds, self._ahead = -1, 0, None
 
-    def on_doubt(self, endpoint: Endpoint, time: float) -> None:
-        self._left_at[endpoint] = time
+    def may_use(self, connection: Connection) -> bool:
+        return connection.is_available and (connection.proven or connection.heard_at >= self._heard_since)
+
+    def on_doubt(self, connection: Connection, time: float) -> None:
+        self._left_at[connection.endpoint] = time
+        if not connection.deposed:  # a firewall that has forgotten one connection has often forgotten all
+            self._heard_since = max(self._heard_since, connection.late_sent_at)
 
     def on_failure(self, endpoint: Endpoint, why: Disconnected, connections: list[Connection], time: float) -> None:
         self._failures[endpoint] = why

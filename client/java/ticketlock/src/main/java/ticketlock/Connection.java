@@ -65,6 +65,8 @@ final class Connection {
     final Set<Long> grants = new HashSet<>();
     /** When a handshake last showed that the server offers no more than features. */
     long featuresCheckedAt;
+    /** When the latest bytes arrived. */
+    long arrivedAt;
     /** When the server last decided a request, or -1. */
     long decidedAt = -1;
     /** When a call other than a probe was last sent or answered, or else when the connection opened. */
@@ -96,7 +98,6 @@ final class Connection {
     /** Counts the reads, writes and ends that have begun and not returned. One that an error has cut short stays counted. */
     private int unfinished;
 
-    private long arrivedAt;
     private long lastWriteAt;
     /** The connection's own unanswered probe, or null. */
     private Call probe;

@@ -21,10 +21,10 @@ final class Lease {
 
     final Keys keys;
     final long token;
+    final long length;
 
     private final Router router;
     private final Clock clock;
-    private final long length;
     private final boolean automatic;
     /** The shortest lease that the server accepts. */
     private final long shortest;

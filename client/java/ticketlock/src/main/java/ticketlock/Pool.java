@@ -222,6 +222,9 @@ final class Pool {
         if (!connection.isInDoubt()) {
             connection.doubtedAt = now;
             connection.lateCallSentAt = late.sentAt;
+            if (!connection.deposed) { // a firewall that has forgotten one connection has often forgotten all
+                search.avoidSilentSince(late.sentAt);
+            }
             leave(connection, new Connection.Silence(), now);
         }
     }

@@ -147,7 +147,11 @@ final class Request {
 
     /** Returns how long an answer may take beyond the wait. The renewal of a short lease gets less, to leave time for a second try. */
     long answerTime() {
-        return kind == Kind.RENEW ? Math.min(Limits.ANSWER_TIME, Math.max(lease / 3, Limits.ANSWER_TIME_MIN)) : Limits.ANSWER_TIME;
+        if (kind != Kind.RENEW) {
+            return Limits.ANSWER_TIME;
+        }
+        long length = inBackground ? renewed.length : lease; // the check of a fixed lease asks for the shortest
+        return Math.min(Limits.ANSWER_TIME, Math.max(length / 3, Limits.ANSWER_TIME_MIN));
     }
 
     /** Returns the reply of a request that is done, or throws its failure with the caller's stack. */

@@ -42,6 +42,7 @@ final class Search {
     private Dial dial;
     private long headStartBeganAt;
     private long warnAt = Long.MAX_VALUE;
+    private long arrivedSince;
 
     Search(Pool pool, Directory directory, Log log) {
         this.pool = pool;
@@ -72,6 +73,11 @@ final class Search {
         if (named == null) {
             first = null;
         }
+    }
+
+    /** Passes over a spare on which nothing has arrived since this time, until something does. */
+    void avoidSilentSince(long time) {
+        arrivedSince = Math.max(arrivedSince, time);
     }
 
     void announced(String leader, Endpoint member, long now) {
@@ -127,7 +133,7 @@ final class Search {
         }
         List<Endpoint> leaders = directory.endpointsOf(named);
         for (Endpoint leader : leaders) { // these cost no handshake, so they need not wait for their turn
-            if (pool.connectionTo(leader) != null || pool.dialTo(leader) != null && !mustDial(leader, now, pace)) {
+            if (connectionTo(leader) != null || pool.dialTo(leader) != null && !mustDial(leader, now, pace)) {
                 tryEndpoint(leader, leaders, false, now);
                 headStartBeganAt = now;
                 return now;
@@ -152,9 +158,14 @@ final class Search {
         return readyAt;
     }
 
+    private Connection connectionTo(Endpoint endpoint) {
+        Connection open = pool.connectionTo(endpoint);
+        return open != null && (open.hasAnswered() || open.arrivedAt >= arrivedSince) ? open : null;
+    }
+
     private boolean mustDial(Endpoint endpoint, long now, Pace pace) {
         Dial underWay = pool.dialTo(endpoint);
-        return pool.connectionTo(endpoint) == null && (underWay == null || now >= underWay.beganAt + pace.secondDial());
+        return connectionTo(endpoint) == null && (underWay == null || now >= underWay.beganAt + pace.secondDial());
     }
 
     /** Begins a round if the pause is over, and returns when it is. */
@@ -184,7 +195,7 @@ final class Search {
         }
         Comparator<Endpoint> worseLast = Comparator.comparing((Endpoint endpoint) -> !leaders.contains(endpoint))
                 .thenComparing(endpoint -> phase == Phase.FIRST_TRY && !endpoint.equals(first))
-                .thenComparing(endpoint -> pool.connectionTo(endpoint) == null);
+                .thenComparing(endpoint -> connectionTo(endpoint) == null);
         return candidates.stream().min(worseLast).orElse(null);
     }
 
@@ -201,7 +212,7 @@ final class Search {
         }
         triedInRound.add(endpoint);
         previous = endpoint;
-        Connection open = pool.connectionTo(endpoint);
+        Connection open = connectionTo(endpoint);
         if (open != null) {
             pool.use(open, now);
         }

@@ -59,6 +59,28 @@ class DoubtTest extends Scene {
         awaitConnections(2);
     }
 
+    /** A firewall that has forgotten one connection has often forgotten all. */
+    @Test
+    void aLateRenewalPassesOverASpareThatHasBeenSilentSinceItWasSent() throws Exception {
+        holdWithSpare(request().lease(Duration.ofSeconds(3)));
+        pass(SECOND);
+        a.expect('P');
+        pass(SECOND);
+        b.expectNothing();
+        assertEquals(3, count("dial"));
+    }
+
+    @Test
+    void theCheckOfAFixedLeaseIsLateByThatLease() throws Exception {
+        hold(request().renewOnlyOnRequest(), a);
+        a.send("Eno_leader\n");
+        a.another().expect('P');
+        pass(3 * SECOND - 1);
+        assertEquals(2, count("dial"));
+        pass(1);
+        assertEquals(3, count("dial"));
+    }
+
     @Test
     void anAnswerIsNotLateWhileTheServerDecidesOthers() throws Exception {
         new Caller<>(request().tryOnce()::acquire);

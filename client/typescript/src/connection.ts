@@ -81,6 +81,8 @@ export class Connection extends Alarm implements Receiver {
   /** Set while an answer is late. The connection then takes no new requests, but its answers count. */
   inDoubt = false;
   readonly dialledAt = now();
+  /** When the latest bytes arrived. */
+  heardAt = this.dialledAt;
   /** When the server last decided a request here; -Infinity if it has not. */
   decidedAt = -Infinity;
   /** Those of the latest request, which give a probe a key that the secret may use. */
@@ -99,8 +101,7 @@ export class Connection extends Alarm implements Receiver {
   private grants = 0;
   /** Basic acquires that nobody waits for. They are still in their queues, since they cannot be withdrawn. */
   private strays = 0;
-  /** When the latest bytes arrived, and the sum of the wall clock's jumps by then. */
-  private heardAt = this.dialledAt;
+  /** The sum of the wall clock's jumps by `heardAt`. */
   private jumpsWhenHeard = 0;
   private lastUsedAt = this.dialledAt;
   private keepAliveAt = 0;

@@ -39,11 +39,16 @@ export class Doubts {
     }
   }
 
+  /** Whether it has yet to answer the probe of a challenge. */
+  isChallenged(connection: Connection): boolean {
+    const ownProbe = this.ownProbes.get(connection);
+    return ownProbe !== undefined && ownProbe.isSent && ownProbe.answerTime === MIN_ANSWER_TIME;
+  }
+
   /** The connection must no longer be the current one. */
   raise(connection: Connection, late: Request): void {
-    const ownProbe = this.ownProbes.get(connection);
     const doubt = new Doubt(this.dispatcher, connection, late);
-    if (ownProbe?.isSent && ownProbe.answerTime === MIN_ANSWER_TIME) {
+    if (this.isChallenged(connection)) {
       doubt.depose();
     }
     connection.inDoubt = true;
@@ -100,10 +105,18 @@ class Doubt extends Alarm {
     } else {
       this.dispatcher.alarms.set(this, time + CHECK_EVERY);
       if (!this.probe) {
-        this.probe = backgroundProbe(this.dispatcher, this.terms);
-        this.probe.submit();
+        this.sendProbe();
       }
     }
+  }
+
+  /** Another probe replaces one that is late. Its answer still counts, as that of any request does. */
+  private sendProbe(): void {
+    this.probe?.cancel();
+    this.probe = backgroundProbe(this.dispatcher, this.terms, () => {
+      this.sendProbe();
+    });
+    this.probe.submit();
   }
 
   outdo(sentAt: number): void {
@@ -128,8 +141,8 @@ class Doubt extends Alarm {
   }
 }
 
-function backgroundProbe(dispatcher: Dispatcher, terms: Terms): Request {
-  const probe = newProbe(dispatcher, terms, Infinity, { answered: () => undefined, failed: () => undefined });
+function backgroundProbe(dispatcher: Dispatcher, terms: Terms, late?: () => void): Request {
+  const probe = newProbe(dispatcher, terms, Infinity, { answered: () => undefined, failed: () => undefined, late });
   probe.background = true;
   return probe;
 }

@@ -93,6 +93,9 @@ export class Pool implements Dispatcher, Owner {
   suspect(connection: Connection, late: Request): void {
     if (connection.phase === "open" && !connection.inDoubt) {
       this.search.drop(connection, silence());
+      if (!this.doubts.isChallenged(connection)) {
+        this.search.avoidSilentSince(late.sentAt); // a firewall that has forgotten one connection has often forgotten all
+      }
       this.doubts.raise(connection, late);
     }
   }

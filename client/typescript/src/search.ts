@@ -38,6 +38,7 @@ export class Search extends Alarm {
   private dial: Connection | undefined;
   private headStartFrom = 0;
   private currentSince = 0;
+  private heardSince = -Infinity;
 
   /** `onUse` is called when there is a new current connection. */
   constructor(
@@ -114,7 +115,7 @@ export class Search extends Alarm {
     }
     this.roundBeganAt ??= time;
     const endpoint = this.nextEndpoint();
-    const open = endpoint && cluster.usableTo(endpoint);
+    const open = endpoint && this.openTo(endpoint);
     if (open) {
       this.use(open);
       return Infinity;
@@ -150,8 +151,18 @@ export class Search extends Alarm {
     }
     const named = this.cluster.endpointsOf(this.named);
     const rank = (endpoint: Endpoint): number =>
-      (named.includes(endpoint) ? 0 : this.round === 0 && endpoint === this.presumed ? 2 : 4) + (this.cluster.usableTo(endpoint) ? 0 : 1);
+      (named.includes(endpoint) ? 0 : this.round === 0 && endpoint === this.presumed ? 2 : 4) + (this.openTo(endpoint) ? 0 : 1);
     return this.cluster.endpoints.filter((each) => !this.tried.has(each)).sort((a, b) => rank(a) - rank(b) || a.failedAt - b.failedAt)[0];
+  }
+
+  private openTo(endpoint: Endpoint): Connection | undefined {
+    const open = this.cluster.usableTo(endpoint);
+    return open && (open.hasAnswered || open.heardAt >= this.heardSince) ? open : undefined;
+  }
+
+  /** Passes over a spare on which nothing has arrived since this time, until something does. */
+  avoidSilentSince(time: number): void {
+    this.heardSince = Math.max(this.heardSince, time);
   }
 
   private beginRound(round: number): void {

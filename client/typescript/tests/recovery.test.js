@@ -120,6 +120,22 @@ describe("Kept if it can be", () => {
     assert.equal(world.sent("probe").length, 0);
   });
 
+  for (const leaseMs of [1000, 3000, HOUR]) {
+    test(`all connections fall silent together, under a lease of ${leaseMs} ms`, async (t) => {
+      const { world, client, held } = await holder(t, 3, { leaseMs });
+      world.links.forEach((link) => (link.silent = true));
+      await world.within(5000, client.acquire("other", { waitMs: 0 }));
+      held.check();
+    });
+  }
+
+  test("a late probe goes on to another member", async (t) => {
+    const { world, client, first } = await holder(t, 2, { leaseMs: HOUR });
+    first.silent = true;
+    world.members[1].answerMs = HOUR;
+    await world.within(19_000, client.acquire("other"));
+  });
+
   test("a single try gets past a member that never answers", async (t) => {
     const world = new World(t, 2);
     world.members[0].answerMs = HOUR;

@@ -160,7 +160,8 @@ final class Pool {
     long maintain(boolean busy, long now) {
         busyAt = busy ? now : Math.max(busyAt, current == null ? 0 : current.usedAt);
         boolean clientIsIdle = now >= busyAt + IDLE_TIME;
-        long next = Long.MAX_VALUE;
+        // The loop ends when no alarm is set, and a grant has none until its caller has made a lock of it.
+        long next = busy ? now + IDLE_TIME : Long.MAX_VALUE;
         Connection kept = connections.stream().filter(this::mayBeSpare).findFirst().orElse(null);
         for (Connection connection : connections()) {
             long idleAt = (connection == current || connection == kept ? busyAt : connection.usedAt) + IDLE_TIME;

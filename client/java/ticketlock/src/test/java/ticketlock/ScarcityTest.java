@@ -29,6 +29,24 @@ class ScarcityTest extends Scene {
         assertTrue(held.isValid());
     }
 
+    /** Until the caller has made a lock of it, the grant is all that the client has. */
+    @Test
+    void theClientsThreadStaysForAGrantWhoseConnectionEndsAtOnce() throws Exception {
+        Caller<Held> caller = new Caller<>(request()::acquire);
+        FakeServer.Frame acquire = a.expect('X');
+        Loop loop = router().loop;
+        outOfThreads = true;
+        loop.lock();
+        try {
+            a.answer(acquire, 'A');
+            a.send("Eno_leader\n");
+        } finally {
+            loop.unlock();
+        }
+        assertTrue(caller.get().isValid());
+        assertTrue(loop.isRunning(), "nothing renews the lock");
+    }
+
     @Test
     void aCallWaitsForTheClientsThreadAndSaysWhy() throws Exception {
         outOfThreads = true;

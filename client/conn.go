@@ -82,8 +82,9 @@ type conn struct {
 	// probedAt is when the latest answered probe, a request without effect, was sent. Every
 	// later answer was decided after that. It stays 0 if the protocol can renew a lease.
 	probedAt time.Duration
-	// answered is set once the server has decided a request, which shows that it worked.
-	answered     bool
+	// answered is set once the server has decided a request, which shows that it worked. The search
+	// reads it without mu.
+	answered     atomic.Bool
 	lastAnswerAt time.Duration
 	doubt        *doubt // nil unless an answer is late
 	// missedAt is the lastReadAt after which ring has last missed a keep-alive, and lastChanceAt
@@ -184,7 +185,7 @@ func (c *conn) end(cause error) {
 		c.endDoubt()
 	}
 	calls, open := c.calls, c.open
-	broke := c.answered && (cause != errRetired || c.grants.Load() > 0)
+	broke := c.answered.Load() && (cause != errRetired || c.grants.Load() > 0)
 	c.cause, c.calls, c.out = cause, callTable{}, nil
 	c.mu.Unlock()
 
@@ -256,8 +257,8 @@ func (c *conn) deliver(f *serverFrame) error {
 		if cl.request.probe && !c.features.renewal {
 			c.probedAt = max(c.probedAt, cl.sentAt)
 		}
-		if !c.answered {
-			c.answered = true
+		if !c.answered.Load() {
+			c.answered.Store(true)
 			c.pool.forgetFailure()
 		}
 		if c.lastAnswerAt = time.Duration(c.lastReadAt.Load()); c.doubt != nil {

@@ -68,7 +68,7 @@ func (p *pool) finishDial(e *endpoint, a *attempt, cn *conn, err error) (kept bo
 		other.cancel()
 	}
 	e.dials, e.server.misconfigured = nil, false
-	if old := p.usableConn(e); old != nil && !cn.features.exceeds(old.features) {
+	if old := p.usableConn(e, p.search.silentSince); old != nil && !cn.features.exceeds(old.features) {
 		return false
 	}
 	p.start(cn)

@@ -36,12 +36,15 @@ func (c *conn) answerIsLate(cl *call, patience time.Duration) (doubted bool, aga
 	if cl.removed || c.cause != nil { // it is about to complete
 		return false, now + patience
 	}
-	if c.answered && now < c.lastAnswerAt+patience {
+	if c.answered.Load() && now < c.lastAnswerAt+patience {
 		return false, c.lastAnswerAt + patience
 	}
+	first := c.doubt == nil
 	c.beginDoubt(now, cl.sentAt+answerTime)
 	if cl.request.challenges {
 		signal(c.doubt.deposed)
+	} else if first {
+		c.pool.passOverSilent(cl.sentAt)
 	}
 	return true, now + answerTime
 }
@@ -52,7 +55,7 @@ func (c *conn) beginDoubt(now, graceFrom time.Duration) {
 	if c.doubt == nil {
 		c.doubt = &doubt{since: now, graceFrom: graceFrom, deposed: make(chan struct{}, 1)}
 		c.doubt.verdict, c.doubt.decide = context.WithCancelCause(context.Background())
-		p.setAside(c, errSilent, c.answered)
+		p.setAside(c, errSilent, c.answered.Load())
 	}
 	if d := c.doubt; !d.comparing && c.hasWaiting() {
 		d.comparing = true

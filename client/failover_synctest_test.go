@@ -230,8 +230,9 @@ func TestAShortLeaseSurvivesAVanishedLeader(t *testing.T) {
 				grantAll(s)
 				return
 			}
-			s.want(proto.OpRenew)
-			s.send(proto.AppendMoved(nil, "a:1"))
+			if _, ok := s.next(); ok { // the spare is passed over, and closed unused
+				s.send(proto.AppendMoved(nil, "a:1"))
+			}
 		})
 		lock, err := env.acquire(t.Context(), "k", 0, lease)
 		wantErrors(t, err)

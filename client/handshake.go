@@ -91,7 +91,7 @@ func HandshakeWire3(nc net.Conn, secret []byte, f *wire3.Fingerprint, expected f
 func (c *conn) judgeRefusal() error {
 	client := c.pool.client
 	c.mu.Lock()
-	answered, used := c.answered, c.lastNumber > 0
+	answered, used := c.answered.Load(), c.lastNumber > 0
 	c.mu.Unlock()
 	switch {
 	case !answered && client.now()-c.dialledAt >= handshakeStallMin:

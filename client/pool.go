@@ -78,10 +78,12 @@ func (p *pool) use(cn *conn) {
 	p.tendSoon()
 }
 
-// usableConn returns the best connection to e that may take new requests, or nil. The caller holds mu.
-func (p *pool) usableConn(e *endpoint) (best *conn) {
+// usableConn returns the best connection to e that may take new requests, or nil. Unless it has had an
+// answer, something must have arrived on it at or after heardSince. The caller holds mu.
+func (p *pool) usableConn(e *endpoint, heardSince time.Duration) (best *conn) {
 	for cn, usable := range p.conns {
-		if usable && cn.endpoint == e && (best == nil || cn.features.exceeds(best.features)) {
+		alive := cn.answered.Load() || time.Duration(cn.lastReadAt.Load()) >= heardSince
+		if usable && alive && cn.endpoint == e && (best == nil || cn.features.exceeds(best.features)) {
 			best = cn
 		}
 	}

@@ -488,3 +488,33 @@ func TestAnEarlierOutageIsNoReasonToWarn(t *testing.T) {
 		}
 	})
 }
+
+// A firewall has forgotten all open connections, and lets new ones through.
+func TestASpareThatFellSilentWithTheLeaderCostsNoLockAndNoTry(t *testing.T) {
+	const forgotten = 500 * time.Millisecond
+	for name, use := range map[string]func(*testEnv, *Lock) error{
+		"holder": func(env *testEnv, lock *Lock) error {
+			return lock.Hold(env.t.Context(), func(context.Context) error { pass(time.Minute); return nil })
+		},
+		"single try": func(env *testEnv, _ *Lock) error {
+			_, err := env.client.TryAcquire(env.t.Context(), "other")
+			return err
+		},
+	} {
+		for _, leader := range []string{"a:1", "b:1"} {
+			t.Run(name+" at "+leader, func(t *testing.T) {
+				withExtendedEnv(t, []string{"a:1", "b:1"}, func(t *testing.T, env *testEnv) {
+					env.serve("a:1", func(s *session) { grantAndLeave(s); s.swallow() })
+					env.serve("b:1", (*session).swallow)
+					lock, err := env.acquire(t.Context(), "k", 0, 3*time.Second)
+					wantErrors(t, err)
+					pass(forgotten)
+					env.serve("a:1", nil)
+					env.serve("b:1", nil)
+					env.serve(leader, answerAfter(0))
+					wantErrors(t, use(env, lock))
+				})
+			})
+		}
+	}
+}

@@ -69,7 +69,7 @@ func (c *conn) retireIfAbandoned() {
 func (c *conn) retire(cause error) {
 	if !c.retired {
 		c.retired = true
-		c.pool.setAside(c, cause, c.answered)
+		c.pool.setAside(c, cause, c.answered.Load())
 	}
 }
 

@@ -33,6 +33,8 @@ type search struct {
 	dialAt time.Duration
 	usedAt time.Duration // when the current connection became that
 
+	silentSince time.Duration // see passOverSilent; 0 if no answer has been late
+
 	news     *news
 	warnedAt time.Duration
 }
@@ -158,7 +160,7 @@ func (p *pool) advance(now time.Duration, pace pace) (wakeAt time.Duration) {
 			s.beginRound(s.round+1, now)
 			return now // the pace depends on the round
 		}
-		cn := p.usableConn(e)
+		cn := p.usableConn(e, s.silentSince)
 		if cn == nil {
 			if readyAt := p.lookUp(now, lookupLife); now < readyAt {
 				return readyAt
@@ -196,7 +198,16 @@ func (p *pool) nextEndpoint() *endpoint {
 	if slices.Contains(left, s.first) {
 		return s.first
 	}
-	return left[max(slices.IndexFunc(left, func(e *endpoint) bool { return p.usableConn(e) != nil }), 0)]
+	return left[max(slices.IndexFunc(left, func(e *endpoint) bool { return p.usableConn(e, s.silentSince) != nil }), 0)]
+}
+
+// passOverSilent keeps the search from connections that have never had an answer, such as the spare,
+// unless something has arrived there since a late request was sent. A firewall that has forgotten one
+// connection has often forgotten all.
+func (p *pool) passOverSilent(sentAt time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.search.silentSince = max(p.search.silentSince, sentAt)
 }
 
 // followRedirect goes on without a pause, because there is a leader. The caller holds mu.

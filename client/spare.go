@@ -109,7 +109,7 @@ func (p *pool) otherMembers(current *conn) []*endpoint {
 // findSpare returns nil if there is none. The caller holds mu.
 func (p *pool) findSpare(current *conn) *conn {
 	for _, e := range p.otherMembers(current) {
-		if cn := p.usableConn(e); cn != nil {
+		if cn := p.usableConn(e, 0); cn != nil {
 			return cn
 		}
 	}

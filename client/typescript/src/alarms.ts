@@ -2,6 +2,8 @@ import { clearTimeout, now, setImmediate, setTimeout } from "./clock.js";
 
 /** Timers stand still during a suspend, so the timer fires at least this often to look for one. */
 const LONGEST_SLEEP = 1000;
+/** The shortest postponement. It is far below the timer's resolution. */
+const NEXT_TURN = 0.001;
 
 /** Something that wants to look at the clock at a certain time. Only Alarms writes its fields. */
 export abstract class Alarm {
@@ -10,6 +12,11 @@ export abstract class Alarm {
 
   get isSet(): boolean {
     return this.heapIndex >= 0;
+  }
+
+  /** Whether it acts on what has not arrived. It then rings only if the sockets have been read since it fell due. */
+  get judgesServer(): boolean {
+    return false;
   }
 
   abstract ring(time: number): void;
@@ -82,8 +89,8 @@ export class Alarms {
     const sleep = Math.min(Math.max(Math.ceil(dueAt - time), 1), LONGEST_SLEEP);
     clearTimeout(this.timer);
     this.firesAt = time + sleep;
-    // After a blocked event loop, timers run before sockets are read. With the immediate, whatever
-    // had arrived when an alarm was due has been read when it rings.
+    // After a blocked event loop, timers run before sockets are read. Without the immediate, an
+    // answer that has long arrived would count as late.
     this.timer = setTimeout(() => setImmediate(this.ringDue, now()), sleep);
     if (this.reasonsToLive === 0) {
       this.timer.unref();
@@ -91,10 +98,15 @@ export class Alarms {
   }
 
   private readonly ringDue = (firedAt: number): void => {
-    this.onWake(now());
-    for (let first = this.heap[0]; first && first.dueAt <= firedAt; first = this.heap[0]) {
-      this.cancel(first);
-      first.ring(now());
+    const time = now();
+    this.onWake(time);
+    for (let first = this.heap[0]; first && first.dueAt <= time; first = this.heap[0]) {
+      if (first.dueAt > firedAt && first.judgesServer) {
+        this.set(first, time + NEXT_TURN); // the loop may have blocked again after it had read
+      } else {
+        this.cancel(first);
+        first.ring(now());
+      }
     }
     if (this.heap[0]) {
       this.arm(this.heap[0].dueAt);

@@ -220,6 +220,10 @@ export class Connection extends Alarm implements Receiver {
     }
   }
 
+  override get judgesServer(): boolean {
+    return true;
+  }
+
   ring(time: number): void {
     if (this.phase === "dialling") {
       this.checkDial(time);

@@ -96,6 +96,10 @@ class Doubt extends Alarm {
     this.graceFrom = late.sentAt + ANSWER_TIME;
   }
 
+  override get judgesServer(): boolean {
+    return true;
+  }
+
   ring(time: number): void {
     // Renewals see to their own repeats. Without other requests, a reset could only free keys.
     if (![...this.connection.requests()].some((request) => request.operation !== "renew" && !isProbe(request))) {

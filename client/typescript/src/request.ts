@@ -136,6 +136,10 @@ export class Request extends Alarm implements Sender {
     this.dispatcher.alarms.set(this, Math.min(dueAt + this.answerTime, this.deadline));
   }
 
+  override get judgesServer(): boolean {
+    return true;
+  }
+
   ring(time: number): void {
     const connection = this.call?.connection;
     if (time >= this.deadline || !connection) {

@@ -1,6 +1,29 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { Alarms, Reminder } = require("../dist/alarms.js");
+const { now } = require("../dist/clock.js");
+const { block } = require("./helpers.js");
+
+test("if the loop blocks after the timer has fired, only the alarms that judge a server wait for its next turn", async () => {
+  let turn = 0;
+  const alarms = new Alarms(() => turn++);
+  const order = [];
+  alarms.keepAlive();
+  await new Promise((resolve) => {
+    // Both timers fire in one turn, and this one's immediate comes first.
+    setTimeout(() => setImmediate(() => {
+      const judge = new Reminder(() => resolve(order.push(`judge in turn ${turn}`)));
+      Object.defineProperty(judge, "judgesServer", { value: true });
+      block(2);
+      alarms.set(judge, now());
+      alarms.set(new Reminder(() => order.push(`renewal in turn ${turn}`)), now());
+      block(2);
+    }), 1);
+    alarms.set(new Reminder(() => {}), 0);
+    block(5);
+  });
+  assert.deepEqual(order, ["renewal in turn 1", "judge in turn 2"]);
+});
 
 test("alarms that were set, moved and cancelled ring in the order of their times", async () => {
   const alarms = new Alarms(() => {});

@@ -51,6 +51,8 @@ export interface Call {
   readonly request: Sender;
   /** Nobody waits for the answer. */
   abandoned: boolean;
+  /** It keeps its connection from being idle. */
+  isOpen: boolean;
   /** The next unanswered call whose answer will look the same. */
   next: Call | undefined;
 }
@@ -95,7 +97,7 @@ export class Connection extends Alarm implements Receiver {
   private readonly withdrawals = new Map<bigint, Call>();
   private readonly byToken = new Map<bigint, Call>();
   private unanswered = 0;
-  /** The calls that somebody waits for, apart from probes. */
+  /** The calls that are open. */
   private awaited = 0;
   /** The grants that have arrived here, and that a server may release when the connection closes. */
   private grants = 0;
@@ -153,7 +155,7 @@ export class Connection extends Alarm implements Receiver {
   }
 
   send(request: Sender): Call {
-    const call: Call = { connection: this, request, abandoned: false, next: undefined };
+    const call: Call = { connection: this, request, abandoned: false, isOpen: !isProbe(request), next: undefined };
     const calls = this.callsFor(request.operation);
     let last = calls.get(request.id);
     if (last) {
@@ -165,7 +167,7 @@ export class Connection extends Alarm implements Receiver {
       calls.set(request.id, call);
     }
     this.unanswered++;
-    this.awaited += isProbe(request) ? 0 : 1;
+    this.awaited += call.isOpen ? 1 : 0;
     this.lastTerms = request.terms;
     this.transport.writeFrame(request, this.level);
     if (request.sentAt - this.heardAt >= KEEP_ALIVE_MISSED) {
@@ -200,8 +202,10 @@ export class Connection extends Alarm implements Receiver {
     this.shedStrays();
   }
 
-  private stopAwaiting({ request }: Call, time: number): void {
-    if (!isProbe(request)) {
+  /** The call no longer counts as open. Unless it is abandoned, its answer is still delivered. */
+  stopAwaiting(call: Call, time: number): void {
+    if (call.isOpen) {
+      call.isOpen = false;
       this.awaited--;
       this.lastUsedAt = time;
     }

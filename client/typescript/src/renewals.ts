@@ -2,9 +2,6 @@ import { renewalAnswerTime } from "./limits.js";
 import { type Dispatcher, Request, type Requester } from "./request.js";
 import type { ReplyFrame, Terms } from "./wire.js";
 
-/** Each unanswered renewal may keep a connection open, so a long stall must not collect them without end. */
-const MAX_UNANSWERED = 8;
-
 /**
  * The unanswered renewals of one grant. One that is late stays where it is, and another is sent, since the lease is
  * running. The requester hears of each answer that is to a later renewal than the answers before.
@@ -49,9 +46,7 @@ export class Renewals implements Requester {
     request.background = this.leaseEnd !== undefined;
     request.leaseEnd = this.leaseEnd ?? Infinity;
     this.unanswered = this.unanswered.filter(({ ended }) => !ended);
-    if (this.unanswered.push(request) > MAX_UNANSWERED) {
-      this.unanswered[1]?.cancel(); // a server that is merely slow answers the oldest first
-    }
+    this.unanswered.push(request);
     this.latest = request;
     request.submit();
   }
@@ -60,6 +55,9 @@ export class Renewals implements Requester {
     if (request === this.latest) {
       request.repeats = false;
       this.send();
+      if (request !== this.unanswered[0]) {
+        request.stopAwaiting(); // or a long stall would collect a connection for each
+      }
     }
   }
 

@@ -181,6 +181,11 @@ export class Request extends Alarm implements Sender {
     return this.call !== undefined;
   }
 
+  /** Lets its connection become idle. Until that closes, the answer still counts. */
+  stopAwaiting(): void {
+    this.call?.connection.stopAwaiting(this.call, now());
+  }
+
   /** A caller is told at once. In the background, another member or a later try may still help. */
   refuse(error: Error): void {
     if (this.background) {

@@ -49,6 +49,13 @@ describe("Kept if it can be", () => {
     }
   });
 
+  test("an answer that takes a minute still counts", async (t) => {
+    const { world, held, leader } = await holder(t, 1, { leaseMs: 150_000 });
+    leader.answerMs = 60_000;
+    await world.pass(160_000);
+    held.check();
+  });
+
   test("a late answer revives no lock", async (t) => {
     const { world, held } = await holder(t, 1);
     world.stalledUntil = world.time + 30_000;
@@ -91,7 +98,7 @@ describe("Kept if it can be", () => {
     await world.pass(10);
     world.stalledUntil = world.time + 280_000;
     await world.pass(279_000);
-    assert.ok(world.open.length < 30, `${world.open.length} connections are open`);
+    assert.ok(world.open.length < 16, `${world.open.length} connections are open`);
     await world.pass(60_000);
     held.check();
     assert.equal(world.sent("acquire").filter(({ key }) => key === "taken").length, 1);

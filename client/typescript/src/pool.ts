@@ -43,11 +43,6 @@ export class Pool implements Dispatcher, Owner {
   private jumpsSeen = jumps(now());
   private whenClean: (() => void) | undefined;
   private closed = false;
-  private readonly refuseWaiting = new Reminder(() => {
-    for (const request of [...take(this.search.waiting), ...take(this.upgrade.waiting)]) {
-      request.fail(new ClientClosedError());
-    }
-  });
 
   constructor(
     servers: readonly Server[],
@@ -77,8 +72,10 @@ export class Pool implements Dispatcher, Owner {
       this.search.drop(current); // the search takes it back if there is something to read on it
     }
     if (this.closed) {
-      this.search.waiting.add(request);
-      this.alarms.set(this.refuseWaiting, 0);
+      const refusal = new Reminder(() => {
+        request.fail(new ClientClosedError());
+      });
+      this.alarms.set(refusal, 0);
     } else {
       this.search.add(request);
     }
@@ -208,7 +205,9 @@ export class Pool implements Dispatcher, Owner {
         for (const connection of this.cluster.connections) {
           connection.end();
         }
-        this.refuseWaiting.ring(now());
+        for (const request of [...take(this.search.waiting), ...take(this.upgrade.waiting)]) {
+          request.fail(new ClientClosedError());
+        }
       });
       this.alarms.keepAlive();
       this.alarms.set(patience, now() + LINGER_TIME);

@@ -23,7 +23,7 @@ export interface Dispatcher {
   readonly alarms: Alarms;
   /** Counts the connections that have broken after their server had decided a request. */
   readonly breaks: number;
-  /** Returns where to send the request. Otherwise it keeps the request, and later has it submitted again or fail. */
+  /** Returns where to send the request. If there is no connection for it yet, the request is later submitted again, or fails. */
   connectionFor(request: Request, time: number, jumped: number): Connection | undefined;
   forget(request: Request): void;
   /** Takes note of a late answer. */

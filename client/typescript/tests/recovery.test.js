@@ -309,6 +309,14 @@ describe("Released in the end", () => {
     assert.deepEqual(world.links.at(-1).requests.map(({ key }) => key), ["a", "b"]);
   });
 
+  test("a closed client dials no more", async (t) => {
+    const { world, client, held } = await holder(t, 3);
+    await world.within(0, client.close());
+    await world.within(2, held.release());
+    await world.pass(1100);
+    assert.deepEqual([world.links.length, world.open.length, world.clientTimer.isOver], [2, 0, true]);
+  });
+
   test("closing waits for the backlog only if there is a connection", async (t) => {
     const { world, client } = await releaseInOutage(t, "down", { leaseMs: HOUR });
     await world.within(0, client.close());

@@ -1,7 +1,7 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 const { Alarms, Reminder } = require("../dist/alarms.js");
-const { now } = require("../dist/clock.js");
+const { now, setTimeout } = require("../dist/clock.js");
 const { block } = require("./helpers.js");
 
 test("if the loop blocks after the timer has fired, only the alarms that judge a server wait for its next turn", async () => {

@@ -58,6 +58,7 @@ class OneNameTest extends Scene {
         pass(SECOND);
         pass(50 * MILLISECOND);
         b.awaitConnection();
+        awaitConnections(2); // a dial that opened during the search would get the renewal
         a.hangUp();
         a.answer(a.expect('P'), 'K');
     }

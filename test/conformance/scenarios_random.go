@@ -116,10 +116,11 @@ func demand(at time.Duration) string {
 // awaitWork reports whether the call has failed, as a single try may.
 func (t *story) awaitWork() (failed bool) {
 	c := t.running
-	for _, end := range c.events("ended") {
+	if ends := c.events("ended"); len(ends) > 0 {
 		if c.has("working") { // it has come since the caller looked
 			return false
 		}
+		end := ends[0]
 		t.forbid(len(end.Errors) == 0, "call %d reported success, although its work never ran", c.number)
 		t.require(t.workBy == never, "needless failure: call %d could have been served by %s: %s", c.number, demand(t.workBy), end.Message)
 		return true

@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"ticketing/internal/quota"
+)
 
 // Vitals are what a server measures about itself, for package checkup to judge.
 type Vitals struct {
@@ -87,11 +91,12 @@ type Settings struct {
 	Rights []NamedRights `json:"rights"`
 }
 
-// NamedRights are the key prefixes that a name in the rights file has rights for, in order.
+// NamedRights are the key prefixes that a name in the rights file has rights for, in order, and its quota.
 type NamedRights struct {
 	Name  string   `json:"name"`
 	Read  []string `json:"read"`
 	Write []string `json:"write"`
+	quota.Quota
 }
 
 // BlindedSecrets is the response to /settings/secrets. Package blind explains the values.

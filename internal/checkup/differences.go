@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ticketing/internal/api"
+	"ticketing/internal/quota"
 )
 
 // group sorts nodes into groups that agree, in the order of their numbers.
@@ -69,7 +70,7 @@ func Rights(files map[int][]api.NamedRights) (found []api.Finding) {
 			if byName[r.Name] == nil {
 				byName[r.Name] = map[int]string{}
 			}
-			byName[r.Name][node] = fmt.Sprintf("read %q and write %q", r.Read, r.Write)
+			byName[r.Name][node] = fmt.Sprintf("read %q and write %q", r.Read, r.Write) + describeQuota(r.Quota)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
@@ -82,6 +83,15 @@ func Rights(files map[int][]api.NamedRights) (found []api.Finding) {
 		}
 	}
 	return found
+}
+
+func describeQuota(q quota.Quota) (text string) {
+	for i, limit := range []int{q.Keys, q.Waiters, q.Connections} {
+		if limit > 0 {
+			text += fmt.Sprintf(", %s %d", []string{"max_keys", "max_waiters", "max_connections"}[i], limit)
+		}
+	}
+	return text
 }
 
 const secretsAdvice = "Whoever has a secret that only some members accept is turned away by the others. " +

@@ -35,7 +35,7 @@ func joinSet(lines [][]byte) []byte {
 func (r *Rights) Identities() (ids []Identity) {
 	set := func(prefixes []string) []string { return slices.Compact(slices.Sorted(slices.Values(prefixes))) }
 	for _, id := range r.identities {
-		ids = append(ids, Identity{Name: id.Name, Read: set(id.Read), Write: set(id.Write)})
+		ids = append(ids, Identity{Name: id.Name, Read: set(id.Read), Write: set(id.Write), Quota: id.Quota})
 	}
 	slices.SortFunc(ids, func(a, b Identity) int { return cmp.Compare(a.Name, b.Name) })
 	return slices.CompactFunc(ids, func(a, b Identity) bool { return a.Name == b.Name })

@@ -3,6 +3,8 @@ package credentials
 import (
 	"crypto/sha256"
 	"fmt"
+
+	"ticketing/internal/quota"
 )
 
 // Right is something that a client may do with a key.
@@ -14,11 +16,12 @@ const (
 	Write Right = "write" // also acquire, renew and release it
 )
 
-// Identity is a name with the key prefixes that it has rights for. It is immutable.
+// Identity is a name with the key prefixes that it has rights for, and its quota. It is immutable.
 type Identity struct {
 	Name  string   `json:"name"`
 	Read  []string `json:"read"`
 	Write []string `json:"write"`
+	quota.Quota
 }
 
 // Unrestricted returns an identity without a name that has every right.
@@ -43,6 +46,16 @@ type Rights struct {
 	secrets [][]byte // in every accepted spelling
 	// identities is keyed by hash, so that the time of a lookup reveals no secret.
 	identities map[secretHash]*Identity
+	quotas     map[string]quota.Quota
+}
+
+// Quotas returns the quota of every name, including those that have none. It is nil without a
+// rights file, and must not be modified.
+func (r *Rights) Quotas() map[string]quota.Quota {
+	if r == nil {
+		return nil
+	}
+	return r.quotas
 }
 
 type secretHash [sha256.Size]byte

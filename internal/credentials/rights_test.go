@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/internal/quota"
 	"ticketing/internal/tomltext"
 )
 
@@ -88,6 +89,29 @@ func TestASessionFollowsReloads(t *testing.T) {
 	}
 }
 
+func TestQuotasFollowReloads(t *testing.T) {
+	const a = "[a]\nsecrets = ['alpha']\n"
+	f := newFolder(t)
+	c := f.clients(a, "old")
+	s, _ := c.Authenticate([]byte("alpha"), "")
+	for _, step := range []struct {
+		fields string
+		want   quota.Quota
+	}{
+		{"max_keys = 10_000\nmax_waiters = 2\nmax_connections = 3", quota.Quota{Keys: 10_000, Waiters: 2, Connections: 3}},
+		{"max_waiters = 1", quota.Quota{Waiters: 1}},
+		{"max_waiters = 0", quota.Quota{Waiters: 1}}, // an invalid file changes nothing
+		{"", quota.Quota{}},
+	} {
+		f.write("rights", a+step.fields)
+		c.Rights.reload(true, slog.New(slog.DiscardHandler))
+		rights := c.Rights.Get()
+		if listed, ok := rights.Quotas()["a"]; s.Quota() != step.want || !ok || listed != step.want || rights.Identities()[0].Quota != step.want {
+			t.Errorf("after %q: the session has %+v, and the list %+v", step.fields, s.Quota(), listed)
+		}
+	}
+}
+
 func TestAPermittedKeyCostsNoAllocation(t *testing.T) {
 	s, _ := newFolder(t).clients(teams, "old").Authenticate([]byte("alpha"), "")
 	key := []byte("a/" + strings.Repeat("k", 100))
@@ -122,6 +146,19 @@ func TestErrorsInTheRightsFileAreLocatedAndRevealNoSecret(t *testing.T) {
 		{a + "write = ['a/*']", `line 3: prefixes have no wildcards: write "a/"`},
 		{a + "write = ['a/, b/']", "line 3"},
 		{a + "read = []\nread = ['']", "line 4"},
+		{a + "max_keys = 0", "[a]: max_keys must be at least 1; for no limit, leave it out"},
+		{a + "max_waiters = -1", "[a]: max_waiters must be at least 1"},
+		{a + "max_connections = 0", "[a]: max_connections must be at least 1"},
+		{a + "max_keys = 'hunter2'", "line 3"},
+		{a + "max_keys = '10'", "each a whole number"},
+		{a + "max_keys = 1.5", "line 3"},
+		{a + "max_keys = 10k", "line 3"},
+		{a + "max_keys = [1]", "line 3"},
+		{a + "max_keys = {}", "line 3"},
+		{a + "max_keys = 99999999999999999999", "line 3"},
+		{a + "max_conns = 10", "max_connections"},
+		{a + "max-keys = 10", "max_keys"},
+		{"max_keys = 10\n" + a, "line 1"},
 		{a + a, "line 3"},
 		{a + "[b]\nsecrets = ['hunter2']", "[b]: one of its secrets is already listed under [a]"},
 		{"['a b']\nsecrets = ['x']", "a name has"},

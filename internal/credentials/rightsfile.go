@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"ticketing/internal/quota"
 )
 
 // TOMLDecoder is the type of tomltext.Decode. The server passes that in, so that the
@@ -30,13 +32,34 @@ func LoadRights(flag, path string, decode TOMLDecoder) (*Reloadable[*Rights], er
 	})
 }
 
-const rightsLayout = `expected [NAME], followed by secrets, write and read, each a list like ["a", "b"]`
+const rightsLayout = `expected [NAME], followed by secrets, write and read, each a list like ["a", "b"], ` +
+	`and max_keys, max_waiters and max_connections, each a whole number like 1000`
 
 // rightsTable is what the file says about one name.
 type rightsTable struct {
 	Secrets []secretValue `toml:"secrets"`
 	Read    []prefixValue `toml:"read"`
 	Write   []prefixValue `toml:"write"`
+
+	MaxKeys        *int `toml:"max_keys"`
+	MaxWaiters     *int `toml:"max_waiters"`
+	MaxConnections *int `toml:"max_connections"`
+}
+
+// quota refuses 0, which some would write for "nothing" and others for "no limit".
+func (t rightsTable) quota() (q quota.Quota, err error) {
+	value := func(field string, n *int) int {
+		if n == nil {
+			return 0
+		}
+		if *n < 1 {
+			err = fmt.Errorf("%s must be at least 1; for no limit, leave it out", field)
+		}
+		return *n
+	}
+	q.Keys, q.Waiters = value("max_keys", t.MaxKeys), value("max_waiters", t.MaxWaiters)
+	q.Connections = value("max_connections", t.MaxConnections)
+	return q, err
 }
 
 func parseRights(text []byte, decode TOMLDecoder) (*Rights, error) {
@@ -44,7 +67,7 @@ func parseRights(text []byte, decode TOMLDecoder) (*Rights, error) {
 	if line, err := decode(trimMark(text), &tables); err != nil {
 		return nil, explainTOML(err, line, trimMark(text))
 	}
-	r := &Rights{identities: map[secretHash]*Identity{}}
+	r := &Rights{identities: map[secretHash]*Identity{}, quotas: map[string]quota.Quota{}}
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		if err := r.add(name, tables[name]); err != nil {
 			return nil, fmt.Errorf("[%s]: %w", name, err)
@@ -103,7 +126,12 @@ func (r *Rights) add(name string, t rightsTable) error {
 	case slices.Contains(t.Secrets, secretValue{}), slices.Contains(slices.Concat(t.Read, t.Write), prefixValue{}):
 		return errors.New(rightsLayout) // the decoder lets {} pass, which must not stand for ""
 	}
-	id := &Identity{Name: name, Read: prefixTexts(t.Read), Write: prefixTexts(t.Write)}
+	q, err := t.quota()
+	if err != nil {
+		return err
+	}
+	r.quotas[name] = q
+	id := &Identity{Name: name, Read: prefixTexts(t.Read), Write: prefixTexts(t.Write), Quota: q}
 	for _, value := range t.Secrets {
 		s := secret{written: []byte(value.text)}
 		hash := hashSecret(s.written)

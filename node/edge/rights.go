@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"ticketing/internal/quota"
 	"ticketing/lock"
 	"ticketing/node/exchange"
 )
@@ -13,6 +14,7 @@ type Rights interface {
 	// Name replaces Client.SecretName.
 	Name() string
 	MayWrite(key []byte) bool
+	Quota() quota.Quota
 }
 
 // authorize reports whether c, which must have Rights, may use all these keys. It also notices

@@ -42,11 +42,11 @@ func requireOperator(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// ownRights tells callers their name and prefixes.
+// ownRights tells callers their name, prefixes and quota.
 func ownRights(w http.ResponseWriter, r *http.Request) {
 	id := callerOf(r).identity()
 	if id == nil {
 		id = credentials.Unrestricted()
 	}
-	writeJSON(w, credentials.Identity{Name: id.Name, Read: notNil(id.Read), Write: notNil(id.Write)})
+	writeJSON(w, credentials.Identity{Name: id.Name, Read: notNil(id.Read), Write: notNil(id.Write), Quota: id.Quota})
 }

@@ -27,7 +27,7 @@ func (s *settings) show(w http.ResponseWriter, _ *http.Request) {
 	shown := api.Settings{Flags: s.cfg.Flags, Rights: []api.NamedRights{}}
 	if s.cfg.Clients != nil && s.cfg.Clients.Rights != nil {
 		for _, id := range s.cfg.Clients.Rights.Get().Identities() {
-			shown.Rights = append(shown.Rights, api.NamedRights{Name: id.Name, Read: notNil(id.Read), Write: notNil(id.Write)})
+			shown.Rights = append(shown.Rights, api.NamedRights{Name: id.Name, Read: notNil(id.Read), Write: notNil(id.Write), Quota: id.Quota})
 		}
 	}
 	writeJSON(w, shown)

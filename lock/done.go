@@ -46,8 +46,7 @@ func (t *Table) markDone(id grantID) {
 	if p.origin == fromBaseRules { // its record and its hash have no room for a profile
 		p.origin = fromAcquireSet
 	}
-	t.profiles.release(g.profile)
-	g.profile = t.profiles.intern(p)
+	g.profile = t.profiles.replace(g.profile, p)
 	t.grantChanged(id, g)
 }
 

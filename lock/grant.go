@@ -116,6 +116,7 @@ func (t *Table) nextToken() uint64 {
 // insertGrant enters a new record into its keys and all indexes.
 func (t *Table) insertGrant(id grantID, g *grant, keys []keyID, place int) {
 	p := t.profiles.At(g.profile)
+	p.account.addHolds(len(keys))
 	g.firstKey = keys[0]
 	if !p.plain() {
 		details := grantDetails{id: id, place: uint16(place)}
@@ -155,6 +156,7 @@ func (t *Table) endGrant(id grantID, reason EndReason) {
 		t.recordEnd(id, keys, reason, ended)
 	}
 	t.grantWillChange(id, g)
+	p.account.addHolds(-len(keys))
 	for _, key := range keys {
 		t.removeHolder(key, id)
 	}
@@ -207,8 +209,7 @@ func (t *Table) forgetRequest(id grantID) {
 	t.grants.byRequest.Remove(t.grants.requestHash(id), id)
 	p := t.profiles.At(g.profile).profile
 	p.origin = fromAcquire
-	t.profiles.release(g.profile)
-	g.owner, g.profile = HashRequest(g.owner), t.profiles.intern(p)
+	g.owner, g.profile = HashRequest(g.owner), t.profiles.replace(g.profile, p)
 	t.grantChanged(id, g)
 }
 

@@ -62,6 +62,7 @@ func (t *Table) checkNow() {
 	t.checkWaiterIndexes()
 	t.checkKeys(c)
 	t.checkProfiles(c)
+	t.checkAccounts()
 	t.checkNotes(c)
 	t.checkHistory()
 }
@@ -387,4 +388,27 @@ func (t *Table) checkProfiles(c census) {
 	for id, refs := range c.refs {
 		assert(ps.At(id).refs == refs && ps.ids[ps.At(id).profile] == id, "a profile counts its references", uint64(id))
 	}
+}
+
+func (t *Table) checkAccounts() {
+	as, want := &t.profiles.accounts, map[*account]account{}
+	add := func(a *account, holds, waiters, refs int) {
+		sum := want[a]
+		want[a] = account{Usage: Usage{sum.Holds + holds, sum.Waiters + waiters}, refs: sum.refs + refs}
+	}
+	t.profiles.Walk(0, math.MaxInt, func(p *profileRecord) {
+		assert(p.account == as.byUser[UserOf(p.secretName, p.address)], "a profile has the account of its user", p.digest)
+		add(p.account, 0, 0, 1)
+	})
+	t.grants.Walk(0, math.MaxInt, func(g *grant) { add(t.profiles.At(g.profile).account, len(t.grantKeys(g, new(keyBuffer))), 0, 0) })
+	t.waiters.claims.Walk(0, math.MaxInt, func(c *claim) { add(t.profiles.At(t.waiters.At(c.waiter).profile).account, 0, 1, 0) })
+	//tidy:unordered sums
+	for user, a := range as.byUser {
+		assert(a.ofName == as.byName[user.Name], "a host's account belongs to that of its name", uint64(a.id))
+		add(a.ofName, a.Holds, a.Waiters, 1)
+	}
+	assert(len(want) == as.Len() && len(as.byUser)+len(as.byName) == as.Len(), "no unused account is left", uint64(as.Len()))
+	as.Walk(0, math.MaxInt, func(a *account) {
+		assert(a.Usage == want[a].Usage && a.refs == want[a].refs, "an account counts its usage and references", uint64(a.id))
+	})
 }

@@ -67,8 +67,9 @@ func (p *profile) hasCall() bool { return p.call != CallID{} }
 
 type profileRecord struct {
 	profile
-	refs   int    // from grants, waiters and client.last; the record is freed at 0
-	digest uint64 // without a note
+	refs    int      // from grants, waiters and client.last; the record is freed at 0
+	digest  uint64   // without a note
+	account *account // the record owns one reference to it
 }
 
 // client is a connection's identity, and a reference to the profile of its last acquire. The
@@ -81,7 +82,8 @@ type client struct {
 // profiles is all profiles in use, and the identities of the connections.
 type profiles struct {
 	container.Slab[profileID, profileRecord]
-	ids map[profile]profileID
+	ids      map[profile]profileID
+	accounts accounts
 
 	clients       map[Conn]*client
 	unnamed       *client // stands for all connections that have no identity
@@ -94,7 +96,7 @@ type profiles struct {
 }
 
 func newProfiles() profiles {
-	return profiles{ids: map[profile]profileID{}, clients: map[Conn]*client{}, unnamed: new(client)}
+	return profiles{ids: map[profile]profileID{}, accounts: newAccounts(), clients: map[Conn]*client{}, unnamed: new(client)}
 }
 
 // of returns a new reference to the profile of an acquire.
@@ -130,9 +132,18 @@ func (ps *profiles) intern(p profile) profileID {
 		var record *profileRecord
 		id, record = ps.Add()
 		record.profile, record.digest = p, profileDigest(&p, nil)
+		record.account = ps.accounts.open(UserOf(p.secretName, p.address))
 		ps.ids[p] = id
 	}
 	ps.retain(id)
+	return id
+}
+
+// replace trades a reference to old for one to p, which has the same sender. The old one goes last, or
+// it might take along the sender's account, in which its grant is still counted.
+func (ps *profiles) replace(old profileID, p profile) profileID {
+	id := ps.intern(p)
+	ps.release(old)
 	return id
 }
 
@@ -143,6 +154,7 @@ func (ps *profiles) release(id profileID) {
 	p.refs--
 	if p.refs == 0 {
 		delete(ps.ids, p.profile)
+		ps.accounts.release(p.account)
 		ps.Remove(id)
 	}
 }

@@ -207,8 +207,8 @@ func (t *Table) resume(id waiterID, c *command) {
 	t.linkWaiter(id)
 }
 
-// linkWaiter enters a waiter into all that depends on its deadline, connection and term: the
-// deadlines, the list of its connection, the queues and the digest.
+// linkWaiter enters a waiter into all that depends on its deadline, connection, profile and term: the
+// deadlines, the list of its connection, the queues, the usage and the digest.
 func (t *Table) linkWaiter(id waiterID) {
 	ws := &t.waiters
 	w := ws.At(id)
@@ -221,6 +221,8 @@ func (t *Table) linkWaiter(id waiterID) {
 			t.joinQueue(c)
 		}
 	}
+	p := t.profiles.At(w.profile)
+	p.account.addWaiters(int(p.keys))
 	ws.digest += t.waiterDigest(w)
 }
 
@@ -233,6 +235,8 @@ func (t *Table) unlinkWaiter(id waiterID) {
 		t.snapshot.waiters.willChange(id)
 	}
 	ws.digest -= t.waiterDigest(w)
+	p := t.profiles.At(w.profile)
+	p.account.addWaiters(-int(p.keys))
 	if w.deadline() != never {
 		ws.deadlines.Remove(id, &w.wait)
 	}

@@ -24,6 +24,9 @@ type TableReader interface {
 	LastToken() uint64
 	Detached() int
 	Stats() lock.Stats
+	SampleKeys(from, most, every int, f func(key []byte)) (next int)
+	UsageByName(f func(name string, u lock.Usage))
+	UsageByUser(from, most int, f func(lock.User, lock.Usage)) (next int)
 }
 
 // Table returns the lock table. It is valid until the next EndRound, in which a snapshot may

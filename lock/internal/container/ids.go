@@ -62,6 +62,16 @@ func (n *idAllocator) take() (number uint32, made bool) {
 	return uint32(c)<<chunkBits | uint32(word*64) | uint32(bit), made
 }
 
+// nextInUse returns the lowest number in use that is at least from, or 0.
+func (n *idAllocator) nextInUse(from int) int {
+	for ; from>>chunkBits < len(n.chunks); from = from&^63 + 64 {
+		if used := ^n.chunks[from>>chunkBits].free[from&chunkMask/64] >> (from % 64); used != 0 {
+			return from + bits.TrailingZeros64(used)
+		}
+	}
+	return 0
+}
+
 // openChunk returns the lowest chunk with a free number.
 func (n *idAllocator) openChunk() int {
 	for i := n.lowest / 64; i < len(n.open); i++ {

@@ -30,6 +30,16 @@ func (s *Slab[I, T]) Remove(id I) {
 	}
 }
 
+// Walk calls f for up to most records, by ID, beginning at the ID from. It returns the ID of the next
+// record, or 0 if there is none. f must not add or remove records.
+func (s *Slab[I, T]) Walk(from, most int, f func(*T)) (next int) {
+	for next = s.ids.nextInUse(max(from, 1)); next != 0 && most > 0; next = s.ids.nextInUse(next + 1) {
+		f(s.At(I(next)))
+		most--
+	}
+	return next
+}
+
 // setChunk stores the chunk that id is in.
 func setChunk[C any](chunks []C, id uint32, chunk C) []C {
 	if c := int(id >> chunkBits); c < len(chunks) {

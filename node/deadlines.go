@@ -110,7 +110,7 @@ func (n *Node) wake() consensus.MonotonicTime {
 	if !n.mayPropose() {
 		return at // whatever allows proposing again is an event, and brings a round of its own
 	}
-	if n.pending.queuedBytes() > 0 {
+	if n.pending.queuedBytes() > 0 || n.mayRelease() {
 		earlier(n.now)
 	}
 	if n.drain.begun() {

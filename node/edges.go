@@ -24,7 +24,7 @@ type edgeProgress struct {
 	draining bool   // it has reported that it admits no more requests
 }
 
-// mark is a connection that gets the answer Settled once all commands that were submitted before
+// mark is a connection that gets the answer Settled once the commands that it has submitted before
 // the mark are applied or given up, and answered. So an edge can close a connection that has sent
 // a malformed frame without losing the answers to its earlier requests.
 type mark struct {
@@ -65,16 +65,24 @@ func (n *Node) AddEdge() int {
 // are answered NoEffect.
 func (n *Node) Submit(edge int, s *exchange.Submission) {
 	rest := s.Commands
-	for _, b := range s.Batches {
+	for i := range s.Batches {
+		b := &s.Batches[i]
 		if b.Ballot == n.lead.ballot && !n.drain.finished() {
-			n.pending.add(rest[:b.Bytes])
+			n.admit(b, rest[:b.Bytes])
 		} else {
 			n.failRequests(rest[:b.Bytes], exchange.NoEffect)
 		}
 		rest = rest[b.Bytes:]
 	}
 	for _, c := range s.Marks {
-		n.edges.marks = append(n.edges.marks, mark{c, n.pending.added})
+		if l := n.held.lines[c]; l != nil {
+			l.marked = true
+		} else {
+			n.mark(c)
+		}
+	}
+	if !n.held.empty() {
+		n.tidyHeld(s)
 	}
 	if p := &n.edges.progress[edge]; s.Draining {
 		p.draining, p.answered = true, s.Answered
@@ -86,6 +94,8 @@ func (n *Node) Submit(edge int, s *exchange.Submission) {
 	n.stats.GivenBack += s.Counts.GivenBack
 	s.Reset()
 }
+
+func (n *Node) mark(c lock.Conn) { n.edges.marks = append(n.edges.marks, mark{c, n.pending.added}) }
 
 // publish completes the Deliveries of this round: it answers the marks that are settled, and
 // adds the View if that has changed.
@@ -111,7 +121,6 @@ func (n *Node) view() exchange.View {
 		Settling:    len(n.lead.former) > 0 || n.drain.handingOver(),
 		Oldest:      n.lead.oldestBallot(),
 		Draining:    n.drain.begun(),
-		Full:        n.pending.queuedBytes() >= pendingBytesMax,
 		Extended:    n.extended(),
 		Detailed:    n.table.Version() >= lock.ReleaseLaterVersion,
 		Self:        n.cfg.Consensus.Node,

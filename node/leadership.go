@@ -75,16 +75,17 @@ func (n *Node) stepDown() {
 	n.lead.giveUpAt = n.now + lateAnswerMax
 	n.lead.former = append(n.lead.former, new(n.lead.term))
 	n.lead.term = term{}
-	n.expiry.throttle = expiryThrottle{}
+	n.expiry.throttle, n.window = expiryThrottle{}, newWindow(n.cfg.WindowBytes)
 	n.upgrade.requested, n.upgrade.proposed = false, false
 }
 
-// stopProposing answers the queued requests with NoEffect, since they never reached the log.
+// stopProposing answers the queued and the held requests with NoEffect, since they never reached the log.
 // The proposed ones may still take effect, so the term keeps them as undecided.
 func (n *Node) stopProposing() {
 	for _, commands := range append(n.pending.full, n.pending.filling) {
 		n.failRequests(commands, exchange.NoEffect)
 	}
+	n.failHeld()
 	n.lead.undecided = n.pending.proposed
 	n.pending.clear()
 }

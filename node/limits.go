@@ -13,10 +13,15 @@ const (
 	// one durable write: larger ones delay what comes behind them.
 	entryBytes = 256 << 10
 
-	// pendingBytesMax bounds what may wait to be proposed, all connections
-	// together. Over it an acquire is answered B, and a connection that sends
-	// anything else is dropped.
+	// pendingBytesMax bounds the commands that are held back, all connections together. Over it the
+	// connection with the most is dropped. It also bounds the forced releases that wait for an entry.
 	pendingBytesMax = 256 << 20
+
+	// The window is at least windowMinBytes, which is about 3,000 requests. It grows up to windowMaxBytes
+	// while a commit takes at most windowDelay more than twice the quickest.
+	windowMinBytes = 128 << 10
+	windowMaxBytes = 8 << 20
+	windowDelay    = 5 * second / 1000
 
 	// expiresPerEntry is the size of the first slice of Expires, so that any number of
 	// deadlines at one instant hold up a request by no more than these. While slices are

@@ -33,6 +33,8 @@ type Config struct {
 	ReuseEntries bool
 	// SnapshotChunkBytes lets the simulator's small tables take several chunks. 0 is the default.
 	SnapshotChunkBytes int
+	// WindowBytes and HeldBytesMax let the few clients of a test overload the node. 0 is the default.
+	WindowBytes, HeldBytesMax int
 }
 
 // Node is the sequencer of a replica. One goroutine at a time may call it.
@@ -44,6 +46,8 @@ type Node struct {
 	table      *lock.Table
 	edges      edges
 	pending    pending
+	held       held
+	window     window
 
 	list         consensus.MemberList // in force, as of the last round or hello
 	others       []member
@@ -81,6 +85,7 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 		table:   table,
 		now:     now,
 		pending: pending{reuse: cfg.ReuseEntries},
+		window:  newWindow(cfg.WindowBytes),
 		expiry:  expiry{lastEntry: now, lastSweep: now},
 
 		snapshot: snapshotter{chunkBytes: cmp.Or(cfg.SnapshotChunkBytes, snapshotChunkBytes)},

@@ -24,12 +24,16 @@ type pending struct {
 // proposal is an entry that this node has proposed.
 type proposal struct {
 	slot    consensus.Slot
+	at      consensus.MonotonicTime
 	payload []byte
 	end     uint64 // the value of pending.taken after its commands
 }
 
 // queuedBytes is how much waits to be proposed.
 func (p *pending) queuedBytes() int { return int(p.added - p.taken) }
+
+// unsettledBytes is how much has been added and is not applied yet.
+func (p *pending) unsettledBytes() int { return int(p.added - p.settled) }
 
 // add copies whole commands to the end of the queue.
 func (p *pending) add(commands []byte) {
@@ -42,12 +46,12 @@ func (p *pending) add(commands []byte) {
 }
 
 // propose makes an entry of the oldest commands, followed by extra.
-func (p *pending) propose(core *consensus.Core, extra []byte) (slot consensus.Slot, commandBytes int) {
+func (p *pending) propose(core *consensus.Core, now consensus.MonotonicTime, extra []byte) (slot consensus.Slot, commandBytes int) {
 	payload := p.takePayload(extra)
 	commandBytes = len(payload) - len(extra)
 	slot = core.Propose(payload)
 	p.taken += uint64(commandBytes)
-	p.proposed = append(p.proposed, proposal{slot, payload, p.taken})
+	p.proposed = append(p.proposed, proposal{slot, now, payload, p.taken})
 	return slot, commandBytes
 }
 

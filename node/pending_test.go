@@ -27,12 +27,12 @@ func TestAnEntryIsClosedOnceItIsFull(t *testing.T) {
 	}
 }
 
-func TestAFullEntryDoesNotWaitForTheOneBeforeIt(t *testing.T) {
+func TestHalfAWindowDoesNotWaitForTheOneBeforeIt(t *testing.T) {
 	leader := newTrio(t).leader(nil)
 	for _, step := range []struct {
 		bytes    int
 		proposes consensus.Slot
-	}{{1, 1}, {entryBytes - 1, 0}, {1, 1}} {
+	}{{1, 1}, {windowMinBytes/2 - 1, 0}, {1, 1}} {
 		last := leader.node.core.State().Last
 		leader.node.pending.add(bytes.Repeat(lock.AppendDrain(nil), step.bytes))
 		if leader.flush(); leader.node.core.State().Last-last != step.proposes {
@@ -47,7 +47,7 @@ func TestTheQueueIsFullExactlyAtItsLimit(t *testing.T) {
 		r.acquire(r.open(edge.V2{}), "k", 0, 60, 1)
 		r.settle()
 		r.node.pending.added += queued
-		if r.node.view().Full != full || errors.Is(r.node.ForceRelease("k", 1001), errPending) != full {
+		if errors.Is(r.node.ForceRelease("k", 1001), errPending) != full {
 			t.Errorf("with %d bytes, it must be full: %t", queued, full)
 		}
 	}

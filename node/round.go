@@ -30,24 +30,28 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 }
 
 // mayPropose reports whether an entry may be proposed now. While the previous one is being
-// synced, commands gather until they fill an entry. They would wait for the disks anyway, and
+// synced, commands gather until they fill an entry, or half of the window. They would wait for the disks anyway, and
 // each entry costs messages and wake-ups on all members.
 func (n *Node) mayPropose() bool {
-	return n.core.Ready() && (!n.core.Syncing() || n.pending.queuedBytes() >= entryBytes) &&
+	return n.core.Ready() && (!n.core.Syncing() || n.waitingBytes() >= min(entryBytes, n.window.bytes/2)) &&
 		!n.expiry.throttle.holdsCommands() && !n.listening()
 }
+
+// waitingBytes is how much waits for an entry, held back or not.
+func (n *Node) waitingBytes() int { return n.pending.queuedBytes() + n.held.bytes }
 
 // propose makes the next entry, if commands wait, leases have expired or log time must move on.
 func (n *Node) propose() {
 	if !n.mayPropose() {
 		return
 	}
+	n.releaseHeld()
 	expires := n.collectExpires()
 	if n.pending.queuedBytes() == 0 && expires == 0 && !n.timeIsDue() {
 		return
 	}
 	// Expires go last, so that a release in the same entry is answered Released, not NotHeld.
-	slot, commandBytes := n.pending.propose(n.core, n.expiry.commands)
+	slot, commandBytes := n.pending.propose(n.core, n.now, n.expiry.commands)
 	n.expiry.lastEntry = n.now
 	n.expiry.throttle.proposed(slot, n.now, commandBytes, expires)
 }
@@ -76,6 +80,9 @@ func (n *Node) take(out *Output) {
 	}
 	applied := n.core.State().Applied
 	n.expiry.throttle.applied(applied, n.now)
+	if p := n.pending.proposed; len(p) > 0 && p[0].slot <= applied {
+		n.window.committed(n.now-p[0].at, !n.held.empty())
+	}
 	n.pending.applied(applied)
 	out.Applied = append(out.Applied, t.Chosen...)
 	if t.WantSnapshot {

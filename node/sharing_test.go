@@ -44,6 +44,7 @@ func TestAKeyThatIsWaitedForExpiresFirst(t *testing.T) {
 		r.acquire(holder, fmt.Sprint(i), 0, 1, 1)
 	}
 	r.acquire(holder, "last", 0, 2, 1)
+	r.settle()
 	r.acquire(waiter, "last", 60, 60, 2)
 	r.settle()
 	r.now += 3 * second

@@ -110,7 +110,7 @@ func (n *Node) Status() Status {
 		Health:       n.clusterHealth(),
 		RejectedBy:   n.core.RejectedAsStale(),
 		Claim:        n.listener.claim,
-		PendingBytes: n.pending.queuedBytes(),
+		PendingBytes: n.waitingBytes(),
 		Counts:       n.stats.Counts,
 		Digests:      append([]Digest(nil), n.stats.digests.list...),
 	}

@@ -51,6 +51,9 @@ func (e *Edge) route(a *exchange.Answer, key []byte) {
 	case exchange.Settled: // the requests before a malformed frame are all decided
 		c.state = Finished
 		e.markDirty(c)
+	case exchange.Evicted:
+		c.state = Overloaded
+		e.markDirty(c)
 	case exchange.Unknown:
 		e.redirect(c, a.ID, unknown)
 	case exchange.NoEffect:
@@ -77,6 +80,6 @@ func (e *Edge) respond(c *Conn, a *exchange.Answer, key []byte) {
 // releaseUndelivered releases a grant that no client can have seen. Otherwise its key would
 // stay locked until the lease ends.
 func (e *Edge) releaseUndelivered(token uint64, key []byte) {
-	e.submit(lock.AppendRevoke(e.submission.Commands, 0, token, key))
+	e.submission.Extend(e.view.Ballot, 0, "", lock.AppendRevoke(e.submission.Commands, 0, token, key))
 	e.submission.Counts.GivenBack++
 }

@@ -26,8 +26,8 @@ type Edge struct {
 	// carry the view's ballot, and the sequencer fails those that have an old one.
 	view       exchange.View
 	submission exchange.Submission // what has collected since the last TakeSubmission
-	// backedUp is set while so many commands wait for the sequencer that no more are accepted.
-	backedUp bool
+	// unfetched is how many bytes of commands the sequencer had left lying at the last TakeSubmission.
+	unfetched int
 	// rejections counts those that were logged since a request was last admitted.
 	rejections int
 	// answered counts the answers received from the sequencer. A draining sequencer waits
@@ -93,7 +93,8 @@ func (e *Edge) Close(c *Conn) {
 	}
 	if e.leads() {
 		c.undelivered.each(e.releaseUndelivered)
-		e.submit(lock.AppendDisconnect(e.submission.Commands, c.id))
+		e.submit(c, lock.AppendDisconnect(e.submission.Commands, c.id))
+		e.submission.Closed = append(e.submission.Closed, c.id)
 	}
 	i := exchange.SlotOf(c.id)
 	e.slots[i].conn, c.dirty = nil, false
@@ -119,19 +120,21 @@ func (e *Edge) eachConn(f func(*Conn)) {
 
 func (e *Edge) leads() bool { return e.view.Ballot != consensus.Ballot{} }
 
-// submit adds a command to the submission. The caller appends the command to
+// submit adds a command of c to the submission. The caller appends the command to
 // e.submission.Commands and passes the result, which saves a copy.
-func (e *Edge) submit(commands []byte) { e.submission.Extend(e.view.Ballot, commands) }
+func (e *Edge) submit(c *Conn, commands []byte) {
+	e.submission.Extend(e.view.Ballot, c.id, c.client.SecretName, commands)
+}
 
 // TakeSubmission appends what the edge has for the sequencer to dst, and reports whether there
 // was anything. If dst has grown very large, the sequencer is stalled, and the edge refuses
-// requests until a later call finds dst smaller.
+// the requests of heavy connections until a later call finds dst smaller.
 func (e *Edge) TakeSubmission(dst *exchange.Submission) bool {
 	some := !e.submission.Empty()
 	if some {
 		e.submission.MoveTo(dst)
 	}
-	e.backedUp = len(dst.Commands) >= queuedBytesMax
+	e.unfetched = len(dst.Commands)
 	return some
 }
 

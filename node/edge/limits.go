@@ -5,8 +5,12 @@ const (
 	// releases and renewals included, before it is dropped.
 	DropFactor = 4
 
-	// queuedBytesMax bounds the commands that wait for a stalled sequencer.
-	queuedBytesMax = 16 << 20
+	// These bound the commands that wait for a stalled sequencer. From the first on, acquires are
+	// answered as busy, and from the second on, any other request ends its connection. Neither
+	// applies to a connection with at most lightInflight requests unanswered.
+	unfetchedBusyBytes = 16 << 20
+	unfetchedDropBytes = 2 * unfetchedBusyBytes
+	lightInflight      = 64
 
 	// rejectionsMax bounds the busy answers that are logged for the history while no request is admitted.
 	rejectionsMax = 256

@@ -15,7 +15,8 @@ func TestAnEdgeLogsItsBusyAnswersWithoutAddingToTheOverload(t *testing.T) {
 	e := edge.New(0)
 	view := func(full, rules4 bool) {
 		ballot := consensus.Ballot{Round: 1, Node: 1}
-		e.Deliver(&exchange.Delivery{View: &exchange.View{Ballot: ballot, MaxInflight: 100, Full: full, Extended: true, Detailed: rules4}})
+		maxInflight := map[bool]int{false: 100, true: 0}[full]
+		e.Deliver(&exchange.Delivery{View: &exchange.View{Ballot: ballot, MaxInflight: maxInflight, Extended: true, Detailed: rules4}})
 	}
 	open := func() *edge.Conn { return e.Open(edge.V2{Extended: true}, edge.Client{Address: "host:1"}) }
 	ask := func(c *edge.Conn) {

@@ -2,8 +2,10 @@ package edge
 
 import (
 	"fmt"
+	"math"
 
 	"ticketing/lock"
+	"ticketing/node/exchange"
 	"ticketing/proto"
 )
 
@@ -66,21 +68,22 @@ func (e *Edge) Receive(c *Conn, b []byte) (used int) {
 	return len(b)
 }
 
-// handle turns r into a command for the sequencer, or refuses it. Under overload an acquire is
+// handle turns r into a command for the sequencer, or refuses it. Beyond the limits an acquire is
 // answered as busy. A release or renewal has no such answer, so the connection is dropped.
 func (e *Edge) handle(c *Conn, r *Request) {
 	e.submission.Counts.Requests++
-	full, inflight := e.view.Full || e.backedUp, c.inflight+len(r.Keys)
+	inflight := c.inflight + len(r.Keys)
+	heavy := inflight > lightInflight
 	switch {
 	case !e.admits(c):
 		e.redirect(c, r.ID, notAdmitted)
 	case c.client.Rights != nil && !c.authorize(r.Keys):
 		e.deny(c, r)
-	case r.Op.acquires() && (full || inflight > e.maxInflight(c)):
+	case r.Op.acquires() && (heavy && e.unfetched >= unfetchedBusyBytes || inflight > e.maxInflight(c)):
 		e.submission.Counts.Busy++
 		e.refuse(c, r.ID, lock.Busy, r.Keys[0])
 		e.logRejection(c, r)
-	case full || inflight > DropFactor*e.maxInflight(c):
+	case heavy && e.unfetched >= unfetchedDropBytes || inflight > DropFactor*e.maxInflight(c):
 		c.state = Overloaded
 		e.markDirty(c)
 	default:
@@ -88,8 +91,20 @@ func (e *Edge) handle(c *Conn, r *Request) {
 		if c.ballot != e.view.Ballot || !c.identified {
 			e.identify(c)
 		}
-		e.submit(appendCommand(e.submission.Commands, c, r))
+		e.submit(c, appendCommand(e.submission.Commands, c, r))
+		if r.Op == Withdraw {
+			e.supersede(r, math.MaxUint16+1)
+		} else if r.Op == AcquireExtended && r.Try > 0 {
+			e.supersede(r, int(r.Try))
+		}
 	}
+}
+
+// supersede tells the sequencer that r takes the place of the tries of its acquire below a number. It may
+// be holding them back with another connection.
+func (e *Edge) supersede(r *Request, below int) {
+	acquire := exchange.Acquire{Number: r.ID, FirstKey: string(r.Keys[0])}
+	e.submission.Superseded = append(e.submission.Superseded, exchange.Supersession{Acquire: acquire, Below: below})
 }
 
 // identify tells the table who the client of c is, for listings and the history. The table
@@ -100,7 +115,7 @@ func (e *Edge) identify(c *Conn) {
 	}
 	if !c.identified && e.view.Extended {
 		c.identified = true
-		e.submit(lock.AppendIdentify(e.submission.Commands, c.id, c.client.Address, c.client.SecretName))
+		e.submit(c, lock.AppendIdentify(e.submission.Commands, c.id, c.client.Address, c.client.SecretName))
 	}
 }
 
@@ -117,7 +132,7 @@ func (e *Edge) logRejection(c *Conn, r *Request) {
 		note = r.Note
 	}
 	e.identify(c)
-	e.submit(lock.AppendRejection(e.submission.Commands, c.id, r.Keys, note))
+	e.submit(c, lock.AppendRejection(e.submission.Commands, c.id, r.Keys, note))
 }
 
 func appendCommand(b []byte, from *Conn, r *Request) []byte {

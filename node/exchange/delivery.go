@@ -8,10 +8,12 @@ const (
 	Unknown lock.Result = 128 + iota
 	// NoEffect: the request will never be decided, and belongs with the leader.
 	NoEffect
-	// Settled answers one of Submission.Marks: all commands before it are applied or given up.
+	// Settled answers one of Submission.Marks: the commands before it are applied or given up.
 	Settled
 	// Refused is a lock.TimedOut that comes with a lock.Refusal, in Delivery.Refusals.
 	Refused
+	// Evicted: the connection's held requests have been dropped to free memory, so it must be closed.
+	Evicted
 
 	// The rest arise within an edge.
 

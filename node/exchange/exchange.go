@@ -20,8 +20,9 @@ const (
 	EdgesMax = 1 << edgeBits
 	SlotsMax = 1 << slotBits
 
-	// BatchBytes is the size at which an edge starts another Batch.
-	BatchBytes = 16 << 10
+	// BatchBytes is the size at which an edge starts another Batch. Under overload, it is about
+	// what a connection gets in one turn.
+	BatchBytes = 4 << 10
 
 	// bufferKeepLen is the most elements for which an emptied buffer keeps room.
 	bufferKeepLen = 256 << 10
@@ -52,8 +53,6 @@ type View struct {
 	// Oldest is the ballot of this node's first term that is not settled; zero if there is none.
 	Oldest   consensus.Ballot
 	Draining bool
-	// Full: too many commands wait to be proposed.
-	Full bool
 	// Extended: rules 3 are active. That never changes back.
 	Extended bool
 	// Detailed: rules 4 are active. Nor does that.

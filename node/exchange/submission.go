@@ -10,10 +10,13 @@ type Submission struct {
 	// Commands are encoded as in the log. Batches divide them, in order.
 	Commands []byte
 	Batches  []Batch
-	// Marks are connections that want the answer Settled once all commands so far
-	// are applied or given up.
-	Marks  []lock.Conn
-	Counts Counts
+	// Marks are connections that want the answer Settled once their commands so far, and all that
+	// are not held back, are applied or given up.
+	Marks []lock.Conn
+	// Closed and Superseded tell the sequencer which of the acquires that it holds back are void.
+	Closed     []lock.Conn
+	Superseded []Supersession
+	Counts     Counts
 	// Redirected has the client's address for each of the first Counts.Redirects that named a leader.
 	Redirected []string
 	// Draining says that the edge admits no more requests, and has dealt with its
@@ -22,9 +25,24 @@ type Submission struct {
 	Answered uint64
 }
 
-// Batch is a run of whole commands that were admitted under one ballot.
+// Acquire names all tries of an acquire that can be repeated.
+type Acquire struct {
+	Number   uint64
+	FirstKey string
+}
+
+// Supersession is a retry or a withdrawal, which takes the place of the tries below a number.
+type Supersession struct {
+	Acquire
+	Below int
+}
+
+// Batch is a run of whole commands that were admitted under one ballot, for one connection and one
+// secret's name. The edge's own commands have neither.
 type Batch struct {
 	Ballot consensus.Ballot
+	Conn   lock.Conn
+	Name   string
 	Bytes  int
 }
 
@@ -34,15 +52,19 @@ type Counts struct {
 	Requests, Busy, Redirects, GivenBack uint64
 }
 
-// Extend replaces Commands by commands, which has one more, admitted under ballot.
-func (s *Submission) Extend(ballot consensus.Ballot, commands []byte) {
+// Extend replaces Commands by commands, which has one more, admitted under ballot for conn and name.
+func (s *Submission) Extend(ballot consensus.Ballot, conn lock.Conn, name string, commands []byte) {
 	last := len(s.Batches) - 1
-	if last < 0 || s.Batches[last].Ballot != ballot || s.Batches[last].Bytes >= BatchBytes {
-		s.Batches = append(s.Batches, Batch{Ballot: ballot})
+	if last < 0 || !s.Batches[last].takes(ballot, conn, name) {
+		s.Batches = append(s.Batches, Batch{Ballot: ballot, Conn: conn, Name: name})
 		last++
 	}
 	s.Batches[last].Bytes += len(commands) - len(s.Commands)
 	s.Commands = commands
+}
+
+func (b *Batch) takes(ballot consensus.Ballot, conn lock.Conn, name string) bool {
+	return b.Conn == conn && b.Ballot == ballot && b.Bytes < BatchBytes && b.Name == name
 }
 
 // redirectedMax bounds Redirected while the sequencer is stalled. It is only for reports.
@@ -63,6 +85,8 @@ func (s *Submission) MoveTo(dst *Submission) {
 	move(&dst.Commands, &s.Commands)
 	move(&dst.Batches, &s.Batches)
 	move(&dst.Marks, &s.Marks)
+	move(&dst.Closed, &s.Closed)
+	move(&dst.Superseded, &s.Superseded)
 	if s.Redirected != nil {
 		dst.AddRedirected(s.Redirected...)
 		s.Redirected = nil
@@ -80,5 +104,8 @@ func (s *Submission) MoveTo(dst *Submission) {
 
 // Reset empties s for reuse.
 func (s *Submission) Reset() {
-	*s = Submission{Commands: recycle(s.Commands), Batches: s.Batches[:0], Marks: s.Marks[:0]}
+	*s = Submission{
+		Commands: recycle(s.Commands), Batches: recycle(s.Batches), Marks: s.Marks[:0],
+		Closed: s.Closed[:0], Superseded: recycle(s.Superseded),
+	}
 }

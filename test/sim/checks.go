@@ -36,6 +36,7 @@ type checks struct {
 	tokens      alwaysRisingTokens
 	rules       alwaysOldRules
 	calm        alwaysCalm
+	fair        alwaysFair
 }
 
 func (c *checks) init(sim *Simulation) {
@@ -134,6 +135,7 @@ func (c *checks) flushed(h *host, out *node.Output) {
 	}
 	c.undelivered.wrote(h, out.Writes)
 	c.notified.wrote(h, out.Writes)
+	c.fair.wrote(h, out.Writes)
 	if h.node.Table().Reserved() > 0 {
 		c.stats.Reserved++
 	}

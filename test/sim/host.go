@@ -145,6 +145,7 @@ func (h *host) config(empty bool) node.Config {
 		PingInterval:       consensus.MonotonicTime(p.PingInterval),
 		MaxInflight:        p.MaxInflight[r.IntN(len(p.MaxInflight))],
 		SnapshotChunkBytes: p.SnapshotChunkBytes,
+		WindowBytes:        p.Overload.WindowBytes,
 		Consensus: consensus.Config{
 			Node:            h.id,
 			List:            h.first,

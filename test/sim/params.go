@@ -28,6 +28,7 @@ type Params struct {
 
 	SnapshotBytes      uint64
 	SnapshotChunkBytes int
+	Overload           OverloadParams
 	SnapshotPause      Time
 
 	Network NetworkParams
@@ -167,6 +168,7 @@ func draw(seed uint64) Params {
 		p.Fault.LongIsolation = 20 * second // ten seconds there are as hours elsewhere
 	}
 	drawSharing(newRNG(seed, streamSharingParams), &p)
+	drawOverload(newRNG(seed, streamOverload), &p)
 	drawRules4(newRNG(seed, streamRules4Params), &p)
 	return p
 }

@@ -26,6 +26,7 @@ const (
 	streamRules4
 	streamChangeParams
 	streamChanges
+	streamOverload
 )
 
 func newRNG(seed, name uint64) rng {

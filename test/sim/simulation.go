@@ -212,6 +212,9 @@ func (sim *Simulation) live() (stuck *Failure) {
 	for _, c := range sim.clients {
 		c.start()
 	}
+	if at := sim.params.Overload.BurstEvery; at != 0 && sim.reduction.Requests == 0 {
+		sim.at(max(at, sim.reduction.Idle), sim.sendHeavyBurst)
+	}
 	if at := sim.params.Sharing.ReaderBurstAt; at != 0 && sim.reduction.Requests == 0 {
 		sim.at(max(at, sim.reduction.Idle), sim.sendReaderBurst)
 	}

@@ -1,0 +1,246 @@
+package node
+
+import (
+	"bytes"
+	"cmp"
+
+	"ticketing/lock"
+	"ticketing/node/exchange"
+)
+
+// Fair service under overload
+//
+// Commands are decided in the order of the log, so a request waits for all that is ahead of it there. The
+// leader therefore keeps that short (see window), and holds the rest back, each command with its
+// connection. When there is room, the secrets' names take turns, and within a name its connections do.
+// So a heavy client waits for its own requests, and a light one does not wait for them. Nobody is refused,
+// because released clients fail on "busy".
+//
+// The commands of one connection keep their order. Between connections, a later command may now overtake
+// an earlier one. That matters in one case: an acquire that is overtaken by its own withdrawal, or by
+// its retry and the release of that, would then hold a key for nobody. So those leave a tombstone.
+
+// held are the commands that the leader has not yet given a place in the log.
+type held struct {
+	bytes int
+	lines map[lock.Conn]*line
+	names map[string]*name
+	turns roster[*name]
+
+	// Tombstones must outlast the runs that were there when they were made. So there are two generations
+	// of both, and the older tombstones go when the last of the older runs has.
+	generation uint64
+	runs       [2]int                      // by generation, modulo 2
+	tombstones [2]map[exchange.Acquire]int // the same; the tries below the value are void
+}
+
+// name is a secret's name, with the lines whose next run is its own.
+type name struct {
+	text  string
+	turns roster[*line]
+}
+
+// line is what is held of one connection.
+type line struct {
+	conn   lock.Conn
+	runs   []run
+	bytes  int
+	marked bool // the connection has asked for a mark behind its commands
+}
+
+// run is a piece of a line: whole commands, or none if all have been dropped.
+type run struct {
+	commands   []byte
+	name       string // of a gateway's connection, that of the HTTP callers
+	generation uint64
+}
+
+// add copies commands to the end of the line of b's connection.
+func (h *held) add(b *exchange.Batch, commands []byte) {
+	if h.lines == nil {
+		h.lines, h.names = map[lock.Conn]*line{}, map[string]*name{}
+	}
+	l := h.lines[b.Conn]
+	if l == nil {
+		l = &line{conn: b.Conn}
+		h.lines[b.Conn] = l
+	}
+	l.bytes, h.bytes = l.bytes+len(commands), h.bytes+len(commands)
+	if len(l.runs) > 0 {
+		if last := &l.runs[len(l.runs)-1]; last.name == b.Name && len(last.commands)+len(commands) <= exchange.BatchBytes {
+			last.commands = append(last.commands, commands...)
+			return
+		}
+	}
+	l.runs = append(l.runs, run{bytes.Clone(commands), b.Name, h.generation})
+	if h.runs[h.generation%2]++; len(l.runs) == 1 {
+		h.enrol(l)
+	}
+}
+
+// enrol makes l wait for its turn under the name of its next run.
+func (h *held) enrol(l *line) {
+	next := &l.runs[0]
+	n := h.names[next.name]
+	if n == nil {
+		n = &name{text: next.name}
+		h.names[n.text] = n
+		h.turns.join(n, len(next.commands))
+	}
+	n.turns.join(l, len(next.commands))
+}
+
+func (h *held) empty() bool { return h.turns.empty() }
+
+// take removes the run whose turn it is, and returns it with its line.
+func (h *held) take() ([]byte, *line) {
+	n := h.turns.first()
+	l := n.turns.first()
+	r := l.runs[0]
+	l.runs[0], l.runs = run{}, l.runs[1:]
+	size := len(r.commands)
+	l.bytes, h.bytes = l.bytes-size, h.bytes-size
+	h.runs[r.generation%2]--
+
+	stays := len(l.runs) > 0 && l.runs[0].name == n.text
+	n.turns.served(size, stays)
+	if h.turns.served(size, !n.turns.empty()); n.turns.empty() {
+		delete(h.names, n.text)
+	}
+	if len(l.runs) == 0 {
+		delete(h.lines, l.conn)
+	} else if !stays {
+		h.enrol(l)
+	}
+	return r.commands, l
+}
+
+// each calls f for every line, in an order that depends on no map.
+func (h *held) each(f func(*line)) {
+	for _, n := range h.turns.entries {
+		for _, l := range n.value.turns.entries {
+			f(l.value)
+		}
+	}
+}
+
+// drop removes the requests of l that unwanted selects. They get no answer.
+func (h *held) drop(l *line, unwanted func(*lock.Sent) bool) {
+	for i := range l.runs {
+		r := &l.runs[i]
+		before := len(r.commands)
+		r.commands = bytes.Clone(lock.DeleteRequests(r.commands, unwanted))
+		l.bytes, h.bytes = l.bytes-before+len(r.commands), h.bytes-before+len(r.commands)
+	}
+}
+
+// bury makes void the held tries that s has superseded.
+func (h *held) bury(s *exchange.Supersession) {
+	graves := &h.tombstones[h.generation%2]
+	if *graves == nil {
+		*graves = map[exchange.Acquire]int{}
+	}
+	(*graves)[s.Acquire] = max((*graves)[s.Acquire], s.Below)
+}
+
+func (h *held) hasTombstones() bool { return len(h.tombstones[0])+len(h.tombstones[1]) > 0 }
+
+func (h *held) isBuried(r *lock.Sent) bool {
+	if !r.Repeatable {
+		return false
+	}
+	a := exchange.Acquire{Number: r.Number, FirstKey: string(r.FirstKey)}
+	return int(r.Try) < max(h.tombstones[0][a], h.tombstones[1][a])
+}
+
+// age forgets the tombstones that no held run can need.
+func (h *held) age() {
+	for h.hasTombstones() && h.runs[(h.generation+1)%2] == 0 {
+		h.generation++
+		h.tombstones[h.generation%2] = nil
+	}
+}
+
+// admit passes an edge's commands on to the log, or holds them back. The edge's own never wait: they
+// free the keys of grants that it could not deliver.
+func (n *Node) admit(b *exchange.Batch, commands []byte) {
+	if b.Conn == 0 || n.held.empty() && n.pending.queuedBytes() < entryBytes && n.pending.unsettledBytes() < n.window.bytes {
+		n.pending.add(commands)
+		return
+	}
+	n.held.add(b, commands)
+}
+
+// tidyHeld applies to the held commands what else an edge has said with s.
+func (n *Node) tidyHeld(s *exchange.Submission) {
+	h := &n.held
+	for i := range s.Superseded {
+		h.bury(&s.Superseded[i])
+	}
+	for _, c := range s.Closed {
+		if l := h.lines[c]; l != nil { // nobody would hear of a grant, but releases and renewals still count
+			h.drop(l, func(r *lock.Sent) bool { return r.Acquires })
+		}
+	}
+	for h.bytes > cmp.Or(n.cfg.HeldBytesMax, pendingBytesMax) && n.evictHeaviest() {
+	}
+}
+
+// evictHeaviest frees memory at the cost of the connection that has the most. Its client finds it closed,
+// and repeats its requests. It reports whether that has freed any.
+func (n *Node) evictHeaviest() bool {
+	heaviest := new(line)
+	n.held.each(func(l *line) {
+		if l.bytes > heaviest.bytes {
+			heaviest = l
+		}
+	})
+	before := heaviest.bytes
+	n.held.drop(heaviest, func(*lock.Sent) bool { return true })
+	if heaviest.bytes == before {
+		return false
+	}
+	n.edges.send(&lock.Outcome{Conn: heaviest.conn, Result: exchange.Evicted})
+	return true
+}
+
+// mayRelease reports whether there are held commands, and room for some.
+func (n *Node) mayRelease() bool {
+	return !n.held.empty() && n.pending.unsettledBytes() < n.window.bytes
+}
+
+// releaseHeld fills the next entry with held commands. It takes only half of the window, so that one
+// entry can be written while another is applied.
+func (n *Node) releaseHeld() {
+	h := &n.held
+	for n.mayRelease() && n.pending.queuedBytes() < min(entryBytes, (n.window.bytes+1)/2) {
+		commands, l := h.take()
+		if h.hasTombstones() {
+			commands = lock.DeleteRequests(commands, func(r *lock.Sent) bool {
+				buried := h.isBuried(r)
+				if buried { // as the table answers a waiter that is withdrawn or replaced
+					n.answer(&lock.Outcome{Result: lock.TimedOut, Conn: l.conn, Owner: r.Number, Key: r.FirstKey, Keys: r.Keys})
+				}
+				return buried
+			})
+		}
+		n.pending.add(commands)
+		if l.marked && len(l.runs) == 0 {
+			n.mark(l.conn)
+		}
+	}
+	h.age()
+}
+
+// failHeld answers all held requests with NoEffect.
+func (n *Node) failHeld() {
+	n.held.each(func(l *line) {
+		for _, r := range l.runs {
+			n.failRequests(r.commands, exchange.NoEffect)
+		}
+		if l.marked {
+			n.mark(l.conn)
+		}
+	})
+	n.held = held{}
+}

@@ -1,0 +1,234 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"ticketing/consensus"
+	"ticketing/node/edge"
+	"ticketing/node/exchange"
+	"ticketing/proto"
+)
+
+// overloaded is a standalone server that decides one turn in each entry.
+func overloaded(t *testing.T, change ...func(*Config)) *replica {
+	return newReplica(t, append([]func(*Config){func(c *Config) { c.WindowBytes, c.MaxInflight = 1, 1<<16 }}, change...)...)
+}
+
+func (r *replica) openNamed(name string) *edge.Conn {
+	c := r.edge.Open(extended, edge.Client{Address: "192.0.2.1:7", SecretName: name})
+	c.Context = extended
+	return c
+}
+
+// flood sends n requests that have no effect.
+func (r *replica) flood(c *edge.Conn, n int) {
+	for i := range uint64(n) {
+		r.release(c, "flood", 1+i)
+	}
+}
+
+func (r *replica) tryNumbered(c *edge.Conn, key string, number uint64, try uint16) {
+	r.edge.Receive(c, proto.AppendAcquireExtended(nil, &proto.Request{Owner: number, LeaseMillis: 60_000, Limit: 1, Try: try, Keys: []byte(key)}))
+}
+
+// runRounds runs so many rounds, with a sync after each.
+func (r *replica) runRounds(rounds int) {
+	for range rounds {
+		r.flush()
+		r.sync()
+	}
+	r.flush()
+}
+
+func (r *replica) lastAnswer(c *edge.Conn) string {
+	if got := r.got[c]; len(got) > 0 {
+		return got[len(got)-1]
+	}
+	return ""
+}
+
+func TestALightClientDoesNotWaitForHeavyOnes(t *testing.T) {
+	for _, name := range []string{"batch", "another team"} {
+		r := overloaded(t)
+		var heavy []*edge.Conn
+		for range 20 {
+			heavy = append(heavy, r.openNamed("batch"))
+			r.flood(heavy[len(heavy)-1], 1000)
+		}
+		light := r.openNamed(name)
+		for i := range 10 {
+			r.runRounds(i)
+			r.acquire(light, fmt.Sprint(i), 0, 60, 1)
+			r.runRounds(6) // two rounds for each: the entry under way, its own, and at most one of another name
+			r.expect(light, fmt.Sprintf("A %d 1 %d", 1001+i, i))
+		}
+		if r.node.held.empty() {
+			t.Fatal("the heavy clients were done too soon")
+		}
+		r.settle()
+		for _, c := range heavy {
+			for i, answer := range r.got[c] {
+				if answer != fmt.Sprintf("N %d flood", i+1) {
+					t.Fatalf("answer %d is %q", i, answer)
+				}
+			}
+			if len(r.got[c]) != 1000 {
+				t.Errorf("a heavy client got %d answers", len(r.got[c]))
+			}
+		}
+	}
+}
+
+func TestNamesShareEquallyHoweverManyConnectionsTheyHave(t *testing.T) {
+	r := overloaded(t)
+	var many []*edge.Conn
+	for range 30 {
+		many = append(many, r.openNamed("many"))
+		r.flood(many[len(many)-1], 500)
+	}
+	one := r.openNamed("one")
+	r.flood(one, 15000)
+	r.runRounds(100)
+	got := 0
+	for _, c := range many {
+		got += len(r.got[c])
+	}
+	if ratio := float64(got) / float64(len(r.got[one])); ratio < 0.8 || ratio > 1.25 {
+		t.Errorf("30 connections of one name got %d answers, and the only one of another %d", got, len(r.got[one]))
+	}
+}
+
+func TestAStreamOfLightClientsStarvesNoHeavyOne(t *testing.T) {
+	var turns roster[string]
+	turns.join("heavy", 4000)
+	for range 10 {
+		turns.join("light", 40)
+	}
+	for range 2000 {
+		if turns.first() == "heavy" {
+			return
+		}
+		turns.served(40, false)
+		turns.join("light", 40)
+	}
+	t.Error("the heavy one never had its turn")
+}
+
+func TestAClosedConnectionLosesItsHeldAcquiresButNotItsReleases(t *testing.T) {
+	r := overloaded(t)
+	c, other := r.openNamed("batch"), r.openNamed("other")
+	r.acquire(c, "held", 0, 60, 1)
+	r.settle()
+	r.flood(c, 500)
+	r.acquire(c, "wanted", 0, 60, 2)
+	r.release(c, "held", 1001)
+	r.flush()
+	r.edge.Close(c)
+	r.settle()
+	r.acquire(other, "held", 0, 60, 1)
+	r.settle()
+	r.expect(other, "A 1002 1 held") // so "wanted" has used no token
+}
+
+func TestAHeldAcquireIsVoidOnceItIsSuperseded(t *testing.T) {
+	supersede := map[string]func(*replica, *edge.Conn){
+		"withdrawn": func(r *replica, c *edge.Conn) { r.edge.Receive(c, proto.AppendWithdraw(nil, 7, []byte("k"))) },
+		"repeated and released": func(r *replica, c *edge.Conn) {
+			r.tryNumbered(c, "k", 7, 1)
+			r.release(c, "k", 1001)
+		},
+	}
+	for name, send := range supersede {
+		t.Run(name, func(t *testing.T) {
+			r := overloaded(t)
+			old, fresh := r.openNamed("batch"), r.openNamed("batch")
+			r.flood(old, 2000)
+			r.tryNumbered(old, "other key", 7, 0)
+			r.tryNumbered(old, "k", 7, 0)
+			r.flush()
+			send(r, fresh)
+			r.settle()
+			if got := r.got[old]; len(got) != 2002 || !slices.Contains(got, "T 7 k") {
+				t.Errorf("the old connection got %d answers, or no time-out", len(got))
+			}
+			r.acquire(fresh, "k", 0, 60, 9)
+			if r.settle(); !strings.HasPrefix(r.lastAnswer(fresh), "A ") {
+				t.Errorf("the key is held for nobody: %q", r.got[fresh])
+			}
+			if r.node.held.hasTombstones() {
+				t.Error("a tombstone is left")
+			}
+		})
+	}
+}
+
+func TestTheHeaviestConnectionPaysWhenMemoryRunsOut(t *testing.T) {
+	r := overloaded(t, func(c *Config) { c.HeldBytesMax = 100_000 })
+	heaviest, heavy := r.openNamed("a"), r.openNamed("b")
+	r.flood(heaviest, 4000)
+	r.flush()
+	r.flood(heavy, 2000)
+	r.settle()
+	if !slices.Contains(r.got[heaviest], "drop") || len(r.got[heavy]) != 2000 || slices.Contains(r.got[heavy], "drop") {
+		t.Errorf("the heaviest ended with %q, and the other got %d answers", r.lastAnswer(heaviest), len(r.got[heavy]))
+	}
+}
+
+func TestHeldRequestsAreAnsweredBeforeTheEnd(t *testing.T) {
+	t.Run("of a malformed stream", func(t *testing.T) {
+		r := overloaded(t)
+		c := r.openNamed("batch")
+		r.flood(c, 1000)
+		r.edge.Receive(c, []byte("?\n"))
+		if r.settle(); len(r.got[c]) != 1001 || r.lastAnswer(c) != "end" {
+			t.Errorf("%d answers, and the last is %q", len(r.got[c]), r.lastAnswer(c))
+		}
+	})
+	t.Run("of a drain", func(t *testing.T) {
+		r := overloaded(t)
+		c := r.openNamed("batch")
+		r.flood(c, 1000)
+		r.flush()
+		for r.node.Drain(); !r.out.Idle; r.sync() {
+			r.flush()
+		}
+		if len(r.got[c]) != 1000 {
+			t.Errorf("%d answers", len(r.got[c]))
+		}
+	})
+	t.Run("of a term", func(t *testing.T) {
+		r := overloaded(t)
+		c := r.openNamed("batch")
+		r.flood(c, 1000)
+		r.submit()
+		r.node.stepDown()
+		answers := r.node.edges.deliveries[0].Answers
+		if len(answers) != 1000 || slices.ContainsFunc(answers, func(a exchange.Answer) bool { return a.Result != exchange.NoEffect }) {
+			t.Errorf("%d answers, or not all are NoEffect", len(answers))
+		}
+	})
+}
+
+func TestTheWindowGrowsOnlyWhileThatCostsNoDelay(t *testing.T) {
+	const millisecond = second / 1000
+	// A commit takes a round trip, and then time for each byte.
+	for _, c := range []struct {
+		roundTrip, perMiB consensus.MonotonicTime
+		least, most       int
+	}{
+		{millisecond, 100 * millisecond, windowMinBytes, 3 * windowMinBytes},
+		{50 * millisecond, 100 * millisecond, 512 << 10, 1 << 20},
+		{50 * millisecond, 0, windowMaxBytes, windowMaxBytes},
+	} {
+		w := newWindow(0)
+		for range 200 {
+			w.committed(c.roundTrip+c.perMiB*consensus.MonotonicTime(w.bytes)>>20, true)
+		}
+		if w.bytes < c.least || w.bytes > c.most {
+			t.Errorf("%+v: the window has %d bytes", c, w.bytes)
+		}
+	}
+}

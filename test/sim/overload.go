@@ -1,0 +1,42 @@
+package sim
+
+import "ticketing/consensus"
+
+// OverloadParams make a leader hold back commands, which takes thousands of requests at its usual window.
+type OverloadParams struct {
+	WindowBytes int  // 0 is the usual window, and no heavy client
+	BurstEvery  Time // the mean time between two bursts of a heavy client
+}
+
+const (
+	// burstRequests is the size of a heavy client's burst, and burstsMax how many a run has.
+	burstRequests = 1200
+	burstsMax     = 2
+	heavyKey      = "heavy"
+)
+
+// drawOverload also lifts the limits that would refuse a burst, or that are meant for small entries.
+func drawOverload(r rng, p *Params) {
+	if !r.chance(0.12) {
+		return
+	}
+	p.Overload = OverloadParams{WindowBytes: r.between(1, 400), BurstEvery: r.span(second, p.Duration/3)}
+	p.MaxInflight, p.Limits = []int{1 << 16}, consensus.Limits{}
+}
+
+// sendHeavyBurst has a client of the leader try one key very often at once.
+func (sim *Simulation) sendHeavyBurst() {
+	if !sim.faulty || sim.checks.stats.HeavyBursts == burstsMax {
+		return
+	}
+	sim.after(sim.params.Overload.BurstEvery, sim.sendHeavyBurst)
+	for _, c := range sim.clients {
+		if s := c.session; s.up && s.extended && !s.wire3 && !c.suspended && s.host.leads() {
+			for range burstRequests {
+				c.send(&op{Op: sim.newRequest([]string{heavyKey}, 1, 0, 500)})
+			}
+			sim.checks.stats.HeavyBursts++
+			return
+		}
+	}
+}

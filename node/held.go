@@ -143,7 +143,11 @@ func (h *held) bury(s *exchange.Supersession) {
 	(*graves)[s.Acquire] = max((*graves)[s.Acquire], s.Below)
 }
 
-func (h *held) hasTombstones() bool { return len(h.tombstones[0])+len(h.tombstones[1]) > 0 }
+func (h *held) tombstoneCount() int { return len(h.tombstones[0]) + len(h.tombstones[1]) }
+func (h *held) hasTombstones() bool { return h.tombstoneCount() > 0 }
+
+// memory is about how many bytes h takes. Tombstones count, because they last as long as the longest line.
+func (h *held) memory() int { return h.bytes + h.tombstoneCount()*tombstoneBytes }
 
 func (h *held) isBuried(r *lock.Sent) bool {
 	if !r.Repeatable {
@@ -182,12 +186,13 @@ func (n *Node) tidyHeld(s *exchange.Submission) {
 			h.drop(l, func(r *lock.Sent) bool { return r.Acquires })
 		}
 	}
-	for h.bytes > cmp.Or(n.cfg.HeldBytesMax, pendingBytesMax) && n.evictHeaviest() {
+	for h.memory() > cmp.Or(n.cfg.HeldBytesMax, pendingBytesMax) && n.evictHeaviest() {
 	}
 }
 
 // evictHeaviest frees memory at the cost of the connection that has the most. Its client finds it closed,
-// and repeats its requests. It reports whether that has freed any.
+// and repeats its requests. It reports whether that has freed any. A connection that needs only one turn is
+// spared: it has no more here than in its read buffer, and keeps no tombstone for long.
 func (n *Node) evictHeaviest() bool {
 	heaviest := new(line)
 	n.held.each(func(l *line) {
@@ -196,6 +201,9 @@ func (n *Node) evictHeaviest() bool {
 		}
 	})
 	before := heaviest.bytes
+	if before <= exchange.BatchBytes {
+		return false
+	}
 	n.held.drop(heaviest, func(*lock.Sent) bool { return true })
 	if heaviest.bytes == before {
 		return false
@@ -204,9 +212,14 @@ func (n *Node) evictHeaviest() bool {
 	return true
 }
 
-// mayRelease reports whether there are held commands, and room for some.
+// decidesHeld reports whether there are held commands, and this node still means to decide them.
+func (n *Node) decidesHeld() bool {
+	return !n.held.empty() && (!n.drain.begun() || n.now < n.drain.heldUntil)
+}
+
+// mayRelease reports whether there are such commands, and room for some.
 func (n *Node) mayRelease() bool {
-	return !n.held.empty() && n.pending.unsettledBytes() < n.window.bytes
+	return n.decidesHeld() && n.pending.unsettledBytes() < n.window.bytes
 }
 
 // releaseHeld fills the next entry with held commands. It takes only half of the window, so that one
@@ -218,7 +231,9 @@ func (n *Node) releaseHeld() {
 		if h.hasTombstones() {
 			commands = lock.DeleteRequests(commands, func(r *lock.Sent) bool {
 				buried := h.isBuried(r)
-				if buried { // as the table answers a waiter that is withdrawn or replaced
+				// The table answers the same to a waiter that is withdrawn or replaced. This answer passes those of
+				// the log, as "busy" does. No client counts a lease from either (see term.go).
+				if buried {
 					n.answer(&lock.Outcome{Result: lock.TimedOut, Conn: l.conn, Owner: r.Number, Key: r.FirstKey, Keys: r.Keys})
 				}
 				return buried

@@ -177,6 +177,43 @@ func TestTheHeaviestConnectionPaysWhenMemoryRunsOut(t *testing.T) {
 	}
 }
 
+func TestTombstonesCountAsMemoryAndCostNoLightConnection(t *testing.T) {
+	r := overloaded(t, func(c *Config) { c.HeldBytesMax = 100_000 })
+	heavy, light := r.openNamed("a"), r.openNamed("b")
+	r.flood(heavy, 1500)
+	for i := range uint64(1200) {
+		r.edge.Receive(r.openNamed("c"), proto.AppendWithdraw(nil, i, []byte("k")))
+	}
+	r.acquire(light, "k", 0, 60, 1)
+	r.flush()
+	if !slices.Contains(r.got[heavy], "drop") {
+		t.Error("the connection that keeps the tombstones alive is still open")
+	}
+	r.runRounds(1300)
+	r.expect(light, "A 1001 1 k")
+}
+
+func TestABacklogDoesNotHoldUpAHandover(t *testing.T) {
+	tr := newTrio(t, func(c *Config) { c.WindowBytes, c.MaxInflight = 1, 1<<16 })
+	leader := tr.leader(nil)
+	c := leader.openNamed("batch")
+	leader.flood(c, 10_000)
+	tr.round()
+	leader.node.Drain()
+	for rounds := 0; tr.ended == nil; rounds++ { // each takes so long that the backlog would need seconds
+		if tr.round(); rounds > 1000 {
+			t.Fatal("the drain does not end")
+		}
+		for _, r := range tr.replicas {
+			r.now += second / 20
+		}
+	}
+	got := leader.got[c]
+	if len(got) < 3 || len(got) > 5000 || !strings.HasPrefix(got[len(got)-2], "M ") {
+		t.Errorf("%d answers, which end with %q", len(got), got[max(0, len(got)-3):])
+	}
+}
+
 func TestHeldRequestsAreAnsweredBeforeTheEnd(t *testing.T) {
 	t.Run("of a malformed stream", func(t *testing.T) {
 		r := overloaded(t)

@@ -17,6 +17,12 @@ const (
 	// connection with the most is dropped. It also bounds the forced releases that wait for an entry.
 	pendingBytesMax = 256 << 20
 
+	// tombstoneBytes is about what a tombstone takes of that.
+	tombstoneBytes = 96
+
+	// drainHeldMax is for how long a draining node goes on deciding held commands.
+	drainHeldMax = second / 2
+
 	// The window is at least windowMinBytes, which is about 3,000 requests. It grows up to windowMaxBytes
 	// while a commit takes at most windowDelay more than twice the quickest.
 	windowMinBytes = 128 << 10

@@ -27,7 +27,7 @@ func TestAnEntryIsClosedOnceItIsFull(t *testing.T) {
 	}
 }
 
-func TestHalfAWindowDoesNotWaitForTheOneBeforeIt(t *testing.T) {
+func TestHalfAWindowDoesNotWaitForTheEntryBeforeIt(t *testing.T) {
 	leader := newTrio(t).leader(nil)
 	for _, step := range []struct {
 		bytes    int
@@ -41,7 +41,7 @@ func TestHalfAWindowDoesNotWaitForTheOneBeforeIt(t *testing.T) {
 	}
 }
 
-func TestTheQueueIsFullExactlyAtItsLimit(t *testing.T) {
+func TestAForcedReleaseIsRefusedExactlyWhenTheQueueIsFull(t *testing.T) {
 	for queued, full := range map[uint64]bool{pendingBytesMax - 1: false, pendingBytesMax: true} {
 		r := newReplica(t)
 		r.acquire(r.open(edge.V2{}), "k", 0, 60, 1)

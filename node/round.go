@@ -30,8 +30,8 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 }
 
 // mayPropose reports whether an entry may be proposed now. While the previous one is being
-// synced, commands gather until they fill an entry, or half of the window. They would wait for the disks anyway, and
-// each entry costs messages and wake-ups on all members.
+// synced, commands gather until they fill an entry, or half of the window. They would wait
+// for the disks anyway, and each entry costs messages and wake-ups on all members.
 func (n *Node) mayPropose() bool {
 	return n.core.Ready() && (!n.core.Syncing() || n.waitingBytes() >= min(entryBytes, n.window.bytes/2)) &&
 		!n.expiry.throttle.holdsCommands() && !n.listening()

@@ -117,10 +117,19 @@ func explainTOML(err error, line int, text []byte) error {
 
 var validName = regexp.MustCompile(`^[\pL\pN._@-]{1,60}$`) // at most 240 bytes, which the log stores whole
 
-func (r *Rights) add(name string, t rightsTable) error {
-	switch {
-	case !validName.MatchString(name):
+// CheckName says why a rights file cannot have that name, or returns nil.
+func CheckName(name string) error {
+	if !validName.MatchString(name) {
 		return errors.New("a name has 1 to 60 letters, digits or any of ._@-")
+	}
+	return nil
+}
+
+func (r *Rights) add(name string, t rightsTable) error {
+	if err := CheckName(name); err != nil {
+		return err
+	}
+	switch {
 	case len(t.Secrets) == 0:
 		return errors.New(`missing secrets = ["..."]`)
 	case slices.Contains(t.Secrets, secretValue{}), slices.Contains(slices.Concat(t.Read, t.Write), prefixValue{}):

@@ -57,6 +57,9 @@ func (bs *bindings) firstOf(conn Conn) grantID {
 	return 0
 }
 
+// HasBoundGrant reports whether a grant would end with conn.
+func (t *Table) HasBoundGrant(conn Conn) bool { return t.bindings.firstOf(conn) != 0 }
+
 // unbindAll lets all grants outlive their connections. It replaces the bindings as a whole, so
 // it takes the same time however many there are, and an open snapshot can keep the old ones.
 func (t *Table) unbindAll() {

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ticketing/loop/internal/socket"
 	"ticketing/proto"
 )
 
@@ -17,7 +16,8 @@ import (
 type gate struct {
 	conns             quota         // client connections, from the accept to the close
 	delayedRejections quota         // connections in phaseAuthFailed
-	lobby             socket.Lobby  // TLS clients that wait for their rejection
+	lobby             lobby         // connections beyond conns
+	owners            owners        // whose the authenticated ones in conns are
 	tls               *tls.Config   // queues each handshake, and then uses Config.TLS
 	enrolments        chan struct{} // bounds the TLS clients that wait for a loop
 
@@ -56,8 +56,34 @@ func (s *Server) reserve() (why proto.Reason) {
 	default:
 		why = proto.TooManyConnections
 	}
-	s.metrics.rejected(why)
 	return why
+}
+
+// mayMakeRoom reports whether a client that reserve has rejected might take another's place.
+func (s *Server) mayMakeRoom(nc net.Conn, why proto.Reason) bool {
+	host := ""
+	if !s.cfg.Proxies.HasPeer(nc) {
+		host = hostOf(nc.RemoteAddr().String())
+	}
+	return why == proto.TooManyConnections && s.gate.owners.mayHaveRoom(host)
+}
+
+// turnedAway reports a client that is rejected before its challenge.
+func (s *Server) turnedAway(nc net.Conn, why proto.Reason) {
+	s.metrics.rejected(why)
+	if why == proto.TooManyConnections {
+		s.admissions.refusedStranger(nc.RemoteAddr().String())
+	}
+}
+
+// release gives up a client's place: in the lobby if it is a guest, and otherwise in conns.
+func (g *gate) release(guest *guest, metrics *loopMetrics) {
+	if guest == nil {
+		g.conns.release()
+		return
+	}
+	g.lobby.leave(guest)
+	metrics.rejected(proto.TooManyConnections)
 }
 
 // assign picks the event loop that has the fewest connections, and counts one more for it.
@@ -70,12 +96,19 @@ func (s *Server) assign() *ioLoop {
 // admitPlain rejects a client or hands it to an event loop. It returns only when the loop has
 // the connection, so that accepting cannot run ahead of serving.
 func (s *Server) admitPlain(nc net.Conn, p *protocol) {
+	var guest *guest
 	if why := s.reserve(); why != "" {
-		reject(nc, p, why)
-		return
+		if s.mayMakeRoom(nc, why) {
+			guest = s.gate.lobby.enter(hostOf(nc.RemoteAddr().String()), true, nil)
+		}
+		if guest == nil {
+			s.turnedAway(nc, why)
+			reject(nc, p, why)
+			return
+		}
 	}
 	c := newConn(p, nil)
-	c.mayNameClient = s.cfg.Proxies.HasPeer(nc)
+	c.guest, c.mayNameClient = guest, s.cfg.Proxies.HasPeer(nc)
 	s.enrolClient(nc, c)
 }
 
@@ -84,7 +117,7 @@ func (s *Server) admitPlain(nc net.Conn, p *protocol) {
 func (s *Server) enrolClient(nc net.Conn, c *conn) {
 	l, client := s.assign(), nc.RemoteAddr().String()
 	if err := l.enrol(nc, c); err != nil {
-		l.unassign(c.protocol)
+		l.unassign(c)
 		s.cfg.Log.Error("could not register connection with the event loop", slog.String("client", client), slog.Any("error", err))
 	}
 }

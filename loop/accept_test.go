@@ -143,11 +143,11 @@ func TestSilentLatecomersOnTheTLSPortBlockNoClient(t *testing.T) {
 		cfg.MaxConns, cfg.Limits.Handshake = 1, time.Hour
 	})
 	first := ts.connect(t)
-	for range 2 * tlsRejectedMax {
+	for range 2 * lobbyMax {
 		ts.dialTLS(t) // and no handshake
 	}
 	eventually(t, "the oldest are pushed out", func() bool {
-		return ts.metric(`ticketd_handshake_failures_total{why="tls"}`) == strconv.Itoa(tlsRejectedMax)
+		return ts.metric(`ticketd_handshake_failures_total{why="tls"}`) == strconv.Itoa(lobbyMax)
 	})
 	if got := ts.dialTLS(t).rest(); got != "too_many_connections\n" {
 		t.Errorf("one that speaks receives %q", got)

@@ -11,6 +11,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/internal/handshakes"
 	"ticketing/internal/proxied"
+	"ticketing/lock"
 	"ticketing/loop/transport"
 	"ticketing/node"
 	"ticketing/node/exchange"
@@ -23,6 +24,7 @@ type Sequencer interface {
 	Submit(edge int, s *exchange.Submission)
 	Persisted(seq uint64)
 	Drain()
+	HasBoundLock(lock.Conn) bool
 	EndRound(now consensus.MonotonicTime, out *node.Output)
 	transport.Sequencer
 }

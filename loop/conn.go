@@ -11,13 +11,13 @@ import (
 // The life of a client's connection
 //
 // An acceptor goroutine counts the new socket against Config.MaxConns, or rejects it if the
-// server is full or stopping. After the TLS handshake, if there is one, the socket goes to
+// server is full or stopping (admission.go has the exceptions). After the TLS handshake, if there is one, the socket goes to
 // the event loop that has the fewest connections. From then on only that loop touches it. The
 // loop's frontend handles the socket, and the loop's edge translates between the client's frames
 // and the sequencer, which decides requests.
 //
-//	phaseChallenged ─┬─▶ phaseOpen ─▶ phaseMalformed ─┬─▶ phaseClosing ─▶ phaseClosed
-//	                 └─▶ phaseAuthFailed ─────────────┘   (any phase may be skipped)
+//	phaseChallenged ─┬─▶ phaseQueued ─▶ phaseOpen ─▶ phaseMalformed ─┬─▶ phaseClosing ─▶ phaseClosed
+//	                 └─▶ phaseAuthFailed ────────────────────────────┘   (any phase may be skipped)
 //
 // A trusted proxy may send a PROXY header first, which is read in phaseChallenged, or on a TLS
 // port before the TLS handshake. The challenge does not wait for it, since it may never come.
@@ -49,6 +49,8 @@ type phase uint8
 const (
 	// phaseChallenged: the client has yet to authenticate. At the deadline it is sent away.
 	phaseChallenged phase = iota
+	// phaseQueued: a guest has authenticated, and waits for a place. At the deadline it is refused.
+	phaseQueued
 	// phaseOpen: requests are read. At the deadline a keep-alive may be due.
 	phaseOpen
 	// phaseMalformed: a frame could not be read. The client gets the error when the sequencer
@@ -66,7 +68,8 @@ const (
 type conn struct {
 	link      link
 	protocol  *protocol
-	handshake handshake // nil once the client has authenticated
+	handshake handshake   // nil once the connection is open
+	client    edge.Client // set when the client has authenticated
 	// edge is set in phaseOpen and phaseMalformed, and nil in all other phases. So the edge
 	// hears of the end of a connection exactly once, when detach clears this field.
 	edge      *edge.Conn
@@ -76,6 +79,13 @@ type conn struct {
 	mayNameClient bool
 	lastSent      consensus.MonotonicTime // the next keep-alive is counted from here
 
+	seat       seat
+	guest      *guest                  // nil unless it is in the lobby, and so not counted in gate.conns
+	replaced   bool                    // it was evicted, and a guest has its count in gate.conns
+	surplus    bool                    // the loop's copy of seat.surplus
+	busy       bool                    // it has sent a request, and has not been idle since
+	lastAnswer consensus.MonotonicTime // when it last became idle
+
 	// queuedBytes is the length of edge.Output when a full socket last kept it from being
 	// written, and 0 after a write. It leaves out the newest answers, so that one large burst
 	// does not get a client dropped before it has had a chance to read.
@@ -84,13 +94,16 @@ type conn struct {
 	backlogIndex int
 
 	// due is its deadline, and heapIndex its index in deadlines.heap, or nowhere. Until it is
-	// closed, only an open wire 3 connection has no deadline, since wire 3 has no keep-alives.
+	// closed, only an open wire 3 connection may have no deadline, since wire 3 has no keep-alives.
 	due       consensus.MonotonicTime
 	heapIndex int
 }
 
 func newConn(p *protocol, secure *socket.TLS) *conn {
-	return &conn{link: newLink(secure), protocol: p, heapIndex: nowhere, backlogIndex: nowhere}
+	c := &conn{link: newLink(secure), protocol: p, heapIndex: nowhere, backlogIndex: nowhere}
+	c.seat.conn = c
+	c.seat.idle.Store(notIdle)
+	return c
 }
 
 // handleBytes takes in what the client has sent, and returns how many bytes it has used. The
@@ -103,8 +116,18 @@ func (f *frontend) handleBytes(c *conn, b []byte) (used int) {
 	}
 	switch c.phase {
 	case phaseChallenged:
+	case phaseQueued:
+		if len(b)-used > queuedBytesMax {
+			f.refuse(c)
+		}
 	case phaseOpen:
+		if c.surplus {
+			f.promote(c)
+		}
 		n := f.edge.Receive(c.edge, b[used:])
+		if !c.busy && c.edge.Inflight() > 0 { // keep-alives and denied requests are no activity
+			c.markBusy()
+		}
 		if !c.requested && n > 0 {
 			f.checkFirstRequest(c, b[used:])
 		}
@@ -166,7 +189,13 @@ func (f *frontend) expire() {
 		}
 		switch c.phase {
 		case phaseOpen:
-			f.keepAlive(c)
+			if c.surplus {
+				f.reviewSurplus(c)
+			} else {
+				f.keepAlive(c)
+			}
+		case phaseQueued:
+			f.refuse(c)
 		case phaseChallenged:
 			f.metrics.handshakeTimeouts.Inc()
 			f.finish(c, c.protocol.authTimedOut)
@@ -182,6 +211,10 @@ func (f *frontend) expire() {
 
 // keepAlive shows a client that has been sent nothing for a while that the server lives.
 func (f *frontend) keepAlive(c *conn) {
+	if c.protocol.keepAlive == nil {
+		f.deadlines.remove(c)
+		return
+	}
 	interval := f.limits.KeepAlive
 	if f.now >= after(c.lastSent, interval) {
 		if c.backlogIndex == nowhere && !f.write(c, c.protocol.keepAlive) {

@@ -14,7 +14,7 @@ import (
 
 // fakeSequencer answers each round's requests after one write, acquires with rising
 // tokens. A key that begins with "wait" is never granted, and one that begins with
-// "huge" a thousand times.
+// "huge" a thousand times. One that begins with "bound" is bound to its connection for ever.
 type fakeSequencer struct {
 	transport.Sequencer // nil: a standalone server calls none of it
 	mu                  sync.Mutex
@@ -23,7 +23,7 @@ type fakeSequencer struct {
 	view                     exchange.View
 	quiet                    map[int]bool // edges that have confirmed the drain
 	asked, deciding, waiting []lock.Command
-	marks                    []lock.Conn
+	marks, bound             []lock.Conn
 	seq                      uint64
 
 	// Tests set these.
@@ -101,6 +101,9 @@ func (f *fakeSequencer) Persisted(seq uint64) {
 }
 
 func (f *fakeSequencer) grant(c lock.Command) {
+	if strings.HasPrefix(c.Key, "bound") {
+		f.bound = append(f.bound, c.Conn)
+	}
 	times := 1
 	if strings.HasPrefix(c.Key, "huge") {
 		times = 1000
@@ -116,6 +119,10 @@ func (f *fakeSequencer) answer(c lock.Command, v lock.Result) {
 	f.downs[exchange.EdgeOf(c.Conn)].Add(&lock.Outcome{
 		Result: v, Conn: c.Conn, Owner: c.Owner, Token: c.Token, Key: []byte(c.Key), Keys: max(1, len(c.Set)),
 	})
+}
+
+func (f *fakeSequencer) HasBoundLock(c lock.Conn) bool {
+	return look(f, func() bool { return slices.Contains(f.bound, c) })
 }
 
 func (f *fakeSequencer) Drain() {

@@ -7,6 +7,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/node/edge"
 	"ticketing/node/exchange"
+	"ticketing/proto"
 )
 
 // frontend serves the clients of one event loop. It authenticates them, keeps their deadlines,
@@ -14,17 +15,23 @@ import (
 // answers into frames. Only its event loop may use it.
 type frontend struct {
 	// These are shared with the rest of the server.
-	clock        func() consensus.MonotonicTime
-	limits       *Limits
-	auth         *Auth
-	log          *slog.Logger
-	misdirected  *misdirectedLog
-	metrics      *loopMetrics
-	gate         *gate
-	life         *lifecycle
-	drain        *drain
-	requestRound func()
-	box          *mailbox
+	clock       func() consensus.MonotonicTime
+	limits      *Limits
+	auth        *Auth
+	log         *slog.Logger
+	misdirected *misdirectedLog
+	metrics     *loopMetrics
+	gate        *gate
+	life        *lifecycle
+	drain       *drain
+	driver      *driver
+	admissions  *admissionLog
+	reserve     func() proto.Reason // Server.reserve
+	box         *mailbox
+	// call runs a function on the frontend's loop, and any goroutine may use it. read handles the
+	// bytes that a connection has left unused. The loop sets both.
+	call func(func())
+	read func(*conn)
 	// load counts the connections that are assigned to this frontend and not closed yet,
 	// including those that are still on their way to its loop. Any goroutine.
 	load atomic.Int64
@@ -49,7 +56,8 @@ func (s *Server) newFrontend(wake func()) *frontend {
 	s.driver.boxes = append(s.driver.boxes, box)
 	f := &frontend{
 		clock: s.cfg.Clock, limits: &s.cfg.Limits, auth: &s.cfg.Auth, log: s.cfg.Log, misdirected: &s.misdirected,
-		metrics: s.metrics, gate: &s.gate, life: &s.life, drain: &s.drain, requestRound: s.driver.request,
+		metrics: s.metrics, gate: &s.gate, life: &s.life, drain: &s.drain, driver: &s.driver,
+		admissions: &s.admissions, reserve: s.reserve,
 		box: box, edge: edge.New(box.edge), timer: newWakeTimer(wake),
 	}
 	f.timing.requests.Histogram = s.metrics.requestSeconds
@@ -102,7 +110,7 @@ func (f *frontend) fetchAnswers() {
 		return
 	}
 	if unblocked := f.box.takeDelivery(&f.delivery); unblocked {
-		f.requestRound()
+		f.driver.request()
 	}
 	f.edge.Deliver(&f.delivery)
 }

@@ -14,6 +14,10 @@ type Auth struct {
 	Secrets func() [][]byte
 	// Rights restricts a client that has proved to know one of them. Nil: no restrictions.
 	Rights func(secret []byte, address string) edge.Rights
+	// Account says what a secret stands for now, and Loads rises whenever that may have changed.
+	// If both are nil, no secret has a name or is ever revoked.
+	Account func(secret []byte) Account
+	Loads   func() uint64
 }
 
 func (a *Auth) secrets() [][]byte {
@@ -26,7 +30,13 @@ func (a *Auth) secrets() [][]byte {
 // connOpened sends a new connection its challenge. The connection may be closed when it
 // returns.
 func (f *frontend) connOpened(c *conn) {
-	f.metrics.connsTotal.Inc()
+	if c.guest == nil {
+		f.metrics.connsTotal.Inc()
+	} else if !f.gate.lobby.follow(c.guest, func() { f.call(c.closeGuest) }) {
+		c.link.close()
+		return
+	}
+	c.seat.frontend = f
 	f.fetchAnswers() // the challenge depends on which rules are active
 	c.handshake = c.protocol.newHandshake(f.edge)
 	if c.protocol.gateway && !f.edge.Extended() {
@@ -36,6 +46,13 @@ func (f *frontend) connOpened(c *conn) {
 	}
 	f.enter(c, phaseChallenged, f.limits.Handshake)
 	f.write(c, c.handshake.challenge())
+}
+
+// closeGuest closes a connection that was pushed out of the lobby, unless it has got in meanwhile.
+func (c *conn) closeGuest() {
+	if c.guest != nil && c.phase != phaseClosed {
+		c.link.close()
+	}
 }
 
 // handleFirstBytes reads a trusted proxy's header, if there is one, and then goes on to handleAuth.
@@ -73,20 +90,26 @@ func (f *frontend) handleAuth(c *conn, b []byte) (used int) {
 		f.misdirected.warn(failure, c.link.remote(), nil)
 		f.delayRejection(c)
 		f.metrics.handshakeFailures.Inc()
-	case used > 0 && f.write(c, c.protocol.welcome):
-		client := edge.Client{Address: c.link.remote()}
+	case used > 0:
+		secret := provedSecret(c.handshake, b, secrets)
+		c.client.Address = c.link.remote()
 		if rights := f.auth.Rights; rights != nil {
-			client.Rights = rights(provedSecret(c.handshake, b, secrets), client.Address)
+			c.client.Rights = rights(secret, c.client.Address)
 		}
-		f.openConn(c, c.handshake.codec(), client)
+		c.seat.host = hostOf(c.client.Address)
+		f.gate.owners.identify(&c.seat, secret)
+		f.admit(c)
 	}
 	return used
 }
 
 // provedSecret returns the secret with which a client has answered the challenge. h.verify
 // does not tell, since it must take the same time for each secret, so this searches by
-// bisection.
+// bisection. It is nil on a server without secrets.
 func provedSecret(h handshake, response []byte, secrets [][]byte) []byte {
+	if len(secrets) == 0 {
+		return nil
+	}
 	for len(secrets) > 1 {
 		half := len(secrets) / 2
 		if used, _ := h.verify(response, secrets[:half]); used > 0 {
@@ -120,4 +143,11 @@ func (f *frontend) delayRejection(c *conn) {
 	}
 	c.phase = phaseAuthFailed
 	f.deadlines.set(c, until)
+	// The leaked clients of a revoked secret come back like this, and must not keep others out either.
+	if c.guest != nil {
+		f.gate.lobby.giveUp(c.guest)
+		return
+	}
+	c.seat.idle.Store(idleSince(f.now, false))
+	f.gate.owners.addRejected(&c.seat)
 }

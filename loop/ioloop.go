@@ -16,7 +16,6 @@ import (
 type ioLoop struct {
 	gnet.BuiltinEventEngine
 	*frontend
-	driver     *driver
 	engine     *gnet.Client
 	anchorPeer net.Conn // keeps the loopAnchor connection open
 	epoll      epoll
@@ -31,8 +30,9 @@ type ioLoop struct {
 }
 
 func (s *Server) newIOLoop() *ioLoop {
-	l := &ioLoop{driver: &s.driver, epoll: noEpoll, busy: s.metrics.loopBusy(len(s.loops))}
+	l := &ioLoop{epoll: noEpoll, busy: s.metrics.loopBusy(len(s.loops))}
 	l.frontend = s.newFrontend(l.turns.post)
+	l.call, l.read = l.turns.call, l.readClient
 	l.turns.run = gnet.RunnableFunc(func(context.Context) error {
 		l.turn()
 		return nil
@@ -178,7 +178,7 @@ func (l *ioLoop) OnClose(g gnet.Conn, _ error) gnet.Action {
 			c.edge.Sent() // the client may have seen a grant, so none may be taken back
 		}
 		l.connClosed(c)
-		l.unassign(c.protocol)
+		l.unassign(c)
 	}
 	l.turns.post()
 	return gnet.None
@@ -186,11 +186,14 @@ func (l *ioLoop) OnClose(g gnet.Conn, _ error) gnet.Action {
 
 // unassign takes a connection out of the counts that admitted it, which makes room for
 // another.
-func (l *ioLoop) unassign(p *protocol) {
+func (l *ioLoop) unassign(c *conn) {
 	l.load.Add(-1)
-	if p.gateway {
+	if c.protocol.gateway {
 		l.gate.lent.release()
-	} else {
-		l.gate.conns.release()
+		return
+	}
+	l.gate.owners.remove(&c.seat)
+	if !c.replaced {
+		l.gate.release(c.guest, l.metrics)
 	}
 }

@@ -63,7 +63,7 @@ const (
 	ConnsMax = 1_000_000
 
 	// descriptorsReserved are kept for all that is not a client: the store,
-	// the log, HTTP, peers, and the second descriptor that a connection has
+	// the log, HTTP, peers, the lobby, and the second descriptor that a connection has
 	// while it is enrolled.
 	descriptorsReserved = 512
 
@@ -118,8 +118,27 @@ const (
 	// authLogInterval is the least time between log lines about failed handshakes.
 	authLogInterval = 5 * time.Second
 
-	// tlsRejectedMax bounds the TLS clients that wait for the reason of their rejection.
-	tlsRejectedMax = 64
+	// admissionLogInterval is the least time between log lines about one name's evictions or refusals.
+	admissionLogInterval = 10 * time.Second
+
+	// lobbyMax bounds the connections beyond Config.MaxConns, and lobbyStay is how long one of them may
+	// take to authenticate before any newcomer may push it out.
+	lobbyMax  = 64
+	lobbyStay = time.Second
+
+	// queuedBytesMax bounds the requests that a guest may send while it waits for a place.
+	queuedBytesMax = 1 << 20
+
+	// surplusMax bounds the idle connections that a name has beyond its quota. Each stays for
+	// surplusStay, in which a holder sends its renewal, and a leaked client does not dial again.
+	surplusMax  = 64
+	surplusStay = time.Second
+
+	// The search for an idle connection looks at seatsSampled of a name's connections, and at no more than
+	// seatsSampledPerHost of one host. It begins with the hostsInOrder largest hosts.
+	seatsSampled        = 2048
+	seatsSampledPerHost = 128
+	hostsInOrder        = 8
 
 	// tlsEnrolmentsMax bounds the TLS clients that wait for a loop, with two descriptors each.
 	tlsEnrolmentsMax = 16

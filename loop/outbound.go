@@ -73,6 +73,9 @@ func (f *frontend) sendOutput(c *conn) {
 	}
 	c.edge.Sent()
 	c.queuedBytes = 0
+	if c.busy && c.link.buffered() == 0 && c.edge.Idle() {
+		f.markIdle(c, f.now)
+	}
 	switch {
 	case c.link.buffered() > 0:
 		f.backlog.add(c)

@@ -37,18 +37,27 @@ func (s *turnScheduler) post() {
 		case state == turnRunning && s.state.CompareAndSwap(turnRunning, turnWanted):
 			return
 		case state == turnNone && s.state.CompareAndSwap(turnNone, turnPosted):
-			s.execute()
+			s.execute(s.run)
 			return
 		}
 	}
 }
 
-func (s *turnScheduler) execute() {
+func (s *turnScheduler) execute(task gnet.Runnable) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.loop != nil {
-		_ = s.loop.Execute(context.Background(), s.run) // fails only if the loop has ended
+		_ = s.loop.Execute(context.Background(), task) // fails only if the loop has ended
 	}
+}
+
+// call runs f on the loop, and a turn after it. Any goroutine.
+func (s *turnScheduler) call(f func()) {
+	s.execute(gnet.RunnableFunc(func(context.Context) error {
+		f()
+		s.post()
+		return nil
+	}))
 }
 
 func (s *turnScheduler) setLoop(loop gnet.EventLoop) {

@@ -20,6 +20,7 @@ type Server struct {
 	drain       drain
 	gate        gate
 	misdirected misdirectedLog
+	admissions  admissionLog
 	driver      driver
 	loops       []*ioLoop
 	transport   *transport.Transport        // nil on a standalone server
@@ -76,12 +77,14 @@ func newServer(cfg Config) *Server {
 	s := &Server{cfg: cfg}
 	s.life.ctx, s.life.cancel = context.WithCancel(context.Background())
 	s.life.done = make(chan struct{})
-	s.gate.lobby.Max = tlsRejectedMax
+	s.gate.lobby.clock = cfg.Clock
+	s.gate.owners = owners{auth: &s.cfg.Auth, accounts: map[string]*Account{}, overQuota: map[string]uint64{}}
 	s.gate.tls, s.gate.enrolments = handshakes.Config(cfg.TLS), make(chan struct{}, tlsEnrolmentsMax)
 	descriptors, _ := ClientDescriptors() // the caller has reported any error
 	s.gate.descriptors, s.gate.localGateway = max(descriptors, cfg.MaxConns), make(chan net.Conn)
 	s.metrics = newLoopMetrics(cfg.Metrics, s)
 	s.misdirected = misdirectedLog{log: cfg.Log, clock: cfg.Clock}
+	s.admissions = admissionLog{log: cfg.Log, metrics: s.metrics, owners: &s.gate.owners}
 	s.driver = driver{
 		sequencer: cfg.Sequencer, clock: cfg.Clock, limits: &s.cfg.Limits, life: &s.life, drain: &s.drain,
 		metrics: &s.metrics.sequencer, disk: s.newDisk(), timer: newWakeTimer(s.driver.request),

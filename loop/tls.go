@@ -14,38 +14,52 @@ import (
 
 // admitTLS starts a goroutine for the TLS handshake. A client that is rejected needs a
 // handshake too, or it could not read why. It waits in the lobby, and does not count against
-// Config.MaxConns.
+// Config.MaxConns. If the lobby is full of clients that may get in, it is closed without one.
 func (s *Server) admitTLS(nc net.Conn, p *protocol) {
-	if why := s.reserve(); why != "" {
-		s.gate.lobby.Enter(nc)
+	why := s.reserve()
+	if why == "" {
+		s.running.Go(func() { s.enrolTLS(nc, p, nil) })
+		return
+	}
+	hopeful := s.mayMakeRoom(nc, why)
+	switch guest := s.gate.lobby.enter(hostOf(nc.RemoteAddr().String()), hopeful, func() { _ = nc.Close() }); {
+	case guest == nil:
+		s.turnedAway(nc, why)
+		_ = nc.Close()
+	case hopeful:
+		s.running.Go(func() { s.enrolTLS(nc, p, guest) })
+	default:
+		s.turnedAway(nc, why)
 		s.running.Go(func() {
-			defer s.gate.lobby.Leave(nc)
+			defer s.gate.lobby.leave(guest)
 			if secure := s.handshakeTLS(nc); secure != nil {
 				reject(secure, p, why)
 			}
 		})
-		return
 	}
-	s.running.Go(func() { s.enrolTLS(nc, p) })
 }
 
-// enrolTLS takes a client that is counted in gate.conns to an event loop.
-func (s *Server) enrolTLS(nc net.Conn, p *protocol) {
+// enrolTLS takes a client to an event loop. It is counted in gate.conns, unless it is a guest.
+func (s *Server) enrolTLS(nc net.Conn, p *protocol, guest *guest) {
 	switch secure := s.handshakeTLS(nc); {
 	case secure == nil:
-		s.gate.conns.release()
 	case s.drain.begun():
-		s.metrics.rejected(proto.ShuttingDown)
+		if guest == nil { // release counts a guest
+			s.metrics.rejected(proto.ShuttingDown)
+		}
 		reject(secure, p, proto.ShuttingDown)
-		s.gate.conns.release()
 	default:
-		client := secure.RemoteAddr().String() // a proxy may have named it, which the socket does not know
-		c := newConn(p, secure)
-		c.link.client = client
 		s.gate.enrolments <- struct{}{}
-		s.enrolClient(nc, c)
-		<-s.gate.enrolments
+		defer func() { <-s.gate.enrolments }()
+		if guest == nil || s.gate.lobby.follow(guest, nil) {
+			client := secure.RemoteAddr().String() // a proxy may have named it, which the socket does not know
+			c := newConn(p, secure)
+			c.guest, c.link.client = guest, client
+			s.enrolClient(nc, c)
+			return
+		}
 	}
+	s.gate.release(guest, s.metrics)
 }
 
 // handshakeTLS closes nc and returns nil if it fails.

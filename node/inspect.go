@@ -33,5 +33,9 @@ type TableReader interface {
 // replace it.
 func (n *Node) Table() TableReader { return n.table }
 
+// HasBoundLock reports whether closing a connection of this node would end a lock. A follower's
+// table has the leader's connections, whose numbers may be the same.
+func (n *Node) HasBoundLock(conn lock.Conn) bool { return n.isLeader() && n.table.HasBoundGrant(conn) }
+
 // Consensus returns the state of the log. It is a part of Status, and costs far less.
 func (n *Node) Consensus() consensus.State { return n.core.State() }

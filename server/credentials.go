@@ -102,7 +102,12 @@ func (k *Credentials) watcher(set *metrics.Set, log *slog.Logger) *credentials.W
 
 // loopAuth gives connections rights only if there is a file of them.
 func loopAuth(clients *credentials.Clients) loop.Auth {
-	auth := loop.Auth{Secrets: clients.Secrets}
+	auth := loop.Auth{Secrets: clients.Secrets, Loads: clients.Loads}
+	auth.Account = func(secret []byte) loop.Account {
+		session, ok := clients.Authenticate(secret, "")
+		id := session.Identity()
+		return loop.Account{Name: id.Name, Revoked: !ok, MaxConns: id.Connections}
+	}
 	if clients.Rights != nil {
 		auth.Rights = func(secret []byte, address string) edge.Rights {
 			session, _ := clients.Authenticate(secret, address) // if it was just removed, it has no rights

@@ -36,6 +36,9 @@ func (c *Clients) Authenticate(secret []byte, address string) (s *Session, ok bo
 	return s, s.Identity() != unauthenticated
 }
 
+// Loads rises whenever a secret may have been added, removed or changed.
+func (c *Clients) Loads() uint64 { return c.Unnamed.loadCount() + c.Rights.loadCount() }
+
 // unauthenticated is the identity of a wrong secret.
 var unauthenticated = &Identity{}
 
@@ -75,7 +78,7 @@ type Session struct {
 
 // Identity returns what the secret stands for now.
 func (s *Session) Identity() *Identity {
-	if loads := s.clients.Unnamed.loadCount() + s.clients.Rights.loadCount(); s.identity == nil || loads != s.loads {
+	if loads := s.clients.Loads(); s.identity == nil || loads != s.loads {
 		s.identity, s.loads = s.clients.identify(s.secret), loads
 	}
 	return s.identity

@@ -59,7 +59,14 @@ func (e *Edge) route(a *exchange.Answer, key []byte) {
 	case exchange.NoEffect:
 		e.redirect(c, a.ID, noEffect)
 	case lock.Granted:
+		c.holds, c.Surplus = c.holds+1, false
 		c.undelivered.add(a.Token, key)
+		e.respond(c, a, key)
+	case lock.Kept:
+		c.holds, c.Surplus = max(c.holds, 1), false
+		e.respond(c, a, key)
+	case lock.Released, lock.NotHeld:
+		c.holds = max(c.holds-1, 0)
 		e.respond(c, a, key)
 	default:
 		e.respond(c, a, key)

@@ -34,6 +34,9 @@ type Client struct {
 type Conn struct {
 	// Context is for the frontend's own use.
 	Context any
+	// Surplus is set by the frontend if the connection is beyond its name's quota. Its new acquires are
+	// then answered as busy. The edge clears it when the client turns out to hold a lock.
+	Surplus bool
 
 	id     lock.Conn
 	codec  Codec
@@ -49,6 +52,7 @@ type Conn struct {
 	// inflight counts the requests that were admitted and are not answered yet. A request
 	// counts once for each of its keys.
 	inflight int
+	holds    int // see MayHoldLock
 	// deferred is the reason for the redirect that the client is owed, or notRefused. While
 	// it is owed one, the connection is in Edge.deferred and none of its requests is admitted.
 	deferred refusal
@@ -64,6 +68,16 @@ func (c *Conn) ID() lock.Conn { return c.id }
 
 // State returns what the frontend must do about c.
 func (c *Conn) State() State { return c.state }
+
+// Inflight returns how many requests of c the sequencer has yet to answer. Waiters are among them.
+func (c *Conn) Inflight() int { return c.inflight }
+
+// Idle reports whether all requests of c have been answered, and all answers sent.
+func (c *Conn) Idle() bool { return c.inflight == 0 && c.deferred == notRefused && len(c.out) == 0 }
+
+// MayHoldLock guesses from the answers to c whether its client holds a lock. The edge does not
+// see leases end, nor what the client does on other connections.
+func (c *Conn) MayHoldLock() bool { return c.holds > 0 }
 
 // Output returns the frames that have accumulated since Sent.
 func (c *Conn) Output() []byte { return c.out }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"time"
 
 	"ticketing/proto"
@@ -54,7 +53,7 @@ func (p *pool) acquire(ctx context.Context, keys []string, a acquireOptions, opt
 		}
 		if a.outwaitsBusy && errors.Is(err, ErrBusy) && p.waitLeft(&a.request) > 0 {
 			p.client.log.trouble("the server is at its limit; trying again", p.addresses()[0], err)
-			pause := backoff(pauses)/2 + rand.N(backoff(pauses)/2) // so that many clients do not come back at once
+			pause := time.Duration(jitter() * float64(backoff(pauses)))
 			err = p.pause(ctx, &a.request, min(pause, p.waitLeft(&a.request)))
 			again = err == nil
 		}

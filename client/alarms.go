@@ -85,7 +85,7 @@ func (s *alarms) startTimer(now time.Duration) {
 	if len(s.pending) == 0 {
 		return
 	}
-	delay := s.pending[0].at - now
+	delay := max(s.pending[0].at-now, timerMin)
 	if s.wakeful > 0 {
 		delay = min(delay, suspendCheck)
 	}

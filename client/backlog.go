@@ -66,9 +66,12 @@ func (p *pool) lockInBacklog(key string, token uint64) *Lock {
 
 // chore is an entry of the backlog.
 type chore struct {
-	request request // its deadline, if it has one, ends the first retryTime
+	request request
 	lease   time.Duration
 	first   *conn // where the first try must go, or nil
+
+	// It searches at a caller's pace until eagerUntil, and is given up at until.
+	eagerUntil, until time.Duration
 
 	lock     *Lock // whose release it is, or nil
 	wasValid bool
@@ -96,7 +99,8 @@ func (p *pool) inBackground(job *chore) {
 	}
 	p.startDeadline(r)
 	r.readAt = 0
-	eagerUntil := r.deadline
+	askedAt := r.deadline - retryTime
+	job.eagerUntil, job.until = r.deadline, max(r.deadline, askedAt+job.lease, r.delayEnds)
 	ctx, cancel := context.WithCancel(context.Background())
 	job.cancel, job.done = cancel, make(chan struct{})
 	if p.backlog.Add(1) > backlogMax {
@@ -108,12 +112,14 @@ func (p *pool) inBackground(job *chore) {
 	}
 	c.cleanups.Go(func() {
 		defer close(job.done)
-		defer p.releases.CompareAndDelete(r.id, job)
+		if job.lock != nil {
+			defer p.releases.CompareAndDelete(job.lock.token, job)
+		}
 		defer p.backlog.Add(-1)
 		defer cancel()
 		// Close waits for this goroutine, but not for long, and not for servers that are known to be away.
 		defer context.AfterFunc(c.open, func() {
-			if c.now() < eagerUntil || p.current.Load() != nil {
+			if c.now() < job.eagerUntil || p.current.Load() != nil {
 				time.AfterFunc(lingerTime, cancel)
 			} else {
 				cancel()
@@ -125,9 +131,7 @@ func (p *pool) inBackground(job *chore) {
 
 // deliver sends job until it is answered, its time is over or ctx is done. sent is its first try, or nil.
 func (p *pool) deliver(ctx context.Context, job *chore, sent *call) {
-	r := &job.request
-	eagerUntil := r.deadline
-	until := max(eagerUntil, eagerUntil-retryTime+job.lease, r.delayEnds)
+	r, eagerUntil, until := &job.request, job.eagerUntil, job.until
 	err := errOutOfTime
 	if r.deadline = until; sent != nil {
 		_, err = p.awaitAnswer(ctx, job.first, sent, r)

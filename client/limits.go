@@ -50,9 +50,10 @@ const (
 	dialLimit = 15 * time.Second
 	// A caller waits dialHeadStart for one dial before the next endpoint is tried too, and
 	// secondDialTime before the same one is. Work in the background waits at least dialHeadStart for
-	// either, and at most patientPauseMax and patientSecondDialMax. See paceOf.
+	// either, and at most patientHeadStartMax and patientSecondDialMax. See paceOf.
 	dialHeadStart        = 250 * time.Millisecond
 	secondDialTime       = 2 * time.Second
+	patientHeadStartMax  = 3 * time.Second
 	patientSecondDialMax = 5 * time.Second
 	// A caller's pause between two rounds of the search doubles from backoffMin to backoffMax. That of
 	// work in the background is from pauseMin to patientPauseMax.
@@ -111,6 +112,10 @@ const (
 	// loneGap of the one before. It then notices a break up to two loneGaps late.
 	loneStreak = 8
 	loneGap    = 2 * time.Millisecond
+
+	// timerMin keeps a timer from being due when it is set. Under testing/synctest, Go runs such a timer on the
+	// caller's thread, and two of them at once crash the race detector (golang/go#78156).
+	timerMin = time.Nanosecond
 
 	// readBufferBytes holds many frames, and more than the longest one.
 	readBufferBytes = 16 << 10

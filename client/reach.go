@@ -23,6 +23,9 @@ func (p *pool) reach(ctx context.Context) error {
 	return err
 }
 
+// onlyConnects reports whether r is the request of reach, which is never sent.
+func (r *request) onlyConnects() bool { return r.op == 0 }
+
 // hopelessError ends the retries.
 type hopelessError struct{ error }
 

@@ -239,8 +239,8 @@ func (w *renewer) send(ctx context.Context, locks []*Lock, deadline time.Duratio
 	if err == errOutOfTime || err == context.Canceled {
 		err = p.unanswered()
 	}
-	if final(err) && p.current.Load() != nil { // no search runs, whose pauses would hold it back
-		sleep.For(c.open, redialPause(&r))
+	if final(err) && p.current.Load() != nil {
+		sleep.For(c.open, p.redialPause(&r))
 	}
 	for _, l := range locks {
 		l.requeue(err)

@@ -181,7 +181,7 @@ func (p *pool) connect(ctx context.Context, r *request) (*conn, error) {
 		return nil, err
 	}
 	if cn, err = p.redial(ctx, r, cn); err != nil {
-		sleep.For(ctx, redialPause(r)) // no search runs, whose pauses would hold it back
+		sleep.For(ctx, p.redialPause(r))
 		return nil, err
 	}
 	return cn, cn.features.check(r)
@@ -281,10 +281,8 @@ func answerTimeOf(r *request) time.Duration {
 	return answerTime
 }
 
-// redialPause is the pause after the current connection has proved unable to carry r.
-func redialPause(r *request) time.Duration {
-	if r.op == proto.OpKeep {
-		return min(max(r.lease/100, pauseMin), backoffMax)
-	}
-	return backoffMax
+// redialPause is the pause after the current connection has proved unable to carry r. No search runs
+// then, whose pauses would hold r back.
+func (p *pool) redialPause(r *request) time.Duration {
+	return min(patientPace(r.deadline-p.client.now()).pause, backoffMax)
 }

@@ -22,7 +22,7 @@ type search struct {
 	// round is 0 for the first try. Each later round tries every endpoint once.
 	round   int
 	roundAt time.Duration
-	jitter  float64 // the part of the pause that the next round waits for
+	jitter  float64 // for the pause before the next round
 	tried   []*endpoint
 
 	first  *endpoint // the presumed leader, which comes before the others; may be nil
@@ -56,8 +56,11 @@ func (s *search) restart() {
 }
 
 func (s *search) beginRound(round int, now time.Duration) {
-	s.round, s.roundAt, s.jitter, s.tried = round, now, 0.5+rand.Float64()/2, nil
+	s.round, s.roundAt, s.jitter, s.tried = round, now, jitter(), nil
 }
+
+// jitter returns the part of a pause that is not skipped. It keeps many clients from coming back at once.
+func jitter() float64 { return 0.5 + rand.Float64()/2 }
 
 // pace is how hard a request searches.
 type pace struct {
@@ -70,18 +73,22 @@ type pace struct {
 // deadline, and takes it, so that a fleet of holders does not trample a new leader.
 func (p *pool) paceOf(r *request, now time.Duration) pace {
 	if r.patient {
-		left := r.deadline - now
-		return pace{
-			pause:      min(max(left/10, pauseMin), patientPauseMax),
-			headStart:  min(max(left/10, dialHeadStart), patientPauseMax),
-			secondDial: min(max(left/3, dialHeadStart), patientSecondDialMax),
-		}
+		return patientPace(r.deadline - now)
 	}
 	pauses := p.search.round
 	if len(p.endpoints()) < 2 { // the first try was a whole round
 		pauses++
 	}
 	return pace{pause: backoff(pauses), headStart: dialHeadStart, secondDial: secondDialTime}
+}
+
+// patientPace is the pace of work in the background that has so much time left.
+func patientPace(left time.Duration) pace {
+	return pace{
+		pause:      min(max(left/10, pauseMin), patientPauseMax),
+		headStart:  min(max(left/3, dialHeadStart), patientHeadStartMax),
+		secondDial: min(max(left/3, dialHeadStart), patientSecondDialMax),
+	}
 }
 
 // backoff is a caller's longest pause after so many failures.
@@ -110,6 +117,9 @@ func (p *pool) connection(ctx context.Context, r *request) (*conn, error) {
 		if warn {
 			p.client.log.alert("still looking for a lock server", "at", strings.Join(p.addresses(), ","), "error", p.unanswered())
 		}
+		if wakeAt <= now {
+			continue
+		}
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
@@ -123,10 +133,10 @@ func (p *pool) connection(ctx context.Context, r *request) (*conn, error) {
 }
 
 // shouldWarn reports whether r's caller has waited for long, and is not about to get an error
-// that says why. Only Dial, whose request has no op, and an acquire can wait that long. The caller holds mu.
+// that says why. Only Dial and an acquire can wait that long. The caller holds mu.
 func (p *pool) shouldWarn(r *request, now time.Duration) bool {
 	s := &p.search
-	if r.op != 0 && r.op != proto.OpAcquire || now-max(s.beganAt, r.began) < quietSearchTime || r.deadline-now < answerTime {
+	if !r.onlyConnects() && r.op != proto.OpAcquire || now-max(s.beganAt, r.began) < quietSearchTime || r.deadline-now < answerTime {
 		return false
 	}
 	logged := p.client.log.logger != nil && p.lastFailure != nil

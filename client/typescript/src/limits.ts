@@ -77,7 +77,7 @@ export function pace(left: number, callerRounds: number | undefined): Pace {
   const pause = clamp(left / 10, 10, 2000);
   const secondDial = clamp(left / 3, 250, 5000);
   if (callerRounds === undefined) {
-    return { pause, headStart: clamp(left / 10, 250, 2000), secondDial };
+    return { pause, headStart: clamp(left / 3, 250, 3000), secondDial };
   }
   return { pause: Math.min(pause, backoff(callerRounds)), headStart: 250, secondDial: Math.min(secondDial, 2000) };
 }

@@ -33,7 +33,7 @@ class Pace:
         return min(pause, 0.01 * 2.0 ** min(caller_rounds, 7), 1) if caller_rounds else 0
 
     def head_start(self, time: float) -> float:
-        return 0.25 if self.has_caller else _clamp((self.lease_ends - time) / 10, 0.25, 2)
+        return 0.25 if self.has_caller else _clamp((self.lease_ends - time) / 3, 0.25, 3)
 
     def second_dial(self, time: float) -> float:
         return _clamp((self.lease_ends - time) / 3, 0.25, 2 if self.has_caller else 5)

@@ -12,7 +12,7 @@ record Pace(boolean callerWaits, long left) {
     private static final long PAUSE_MIN = 10 * Limits.MILLISECOND;
     private static final long PAUSE_MAX = 2 * Limits.SECOND;
     private static final long HEAD_START_MIN = 250 * Limits.MILLISECOND;
-    private static final long HEAD_START_MAX = 2 * Limits.SECOND;
+    private static final long HEAD_START_MAX = 3 * Limits.SECOND;
     private static final long SECOND_DIAL_MAX = 5 * Limits.SECOND;
 
     /** Returns the longest time from the beginning of one round to the next, when callers have waited for so many. */
@@ -26,7 +26,7 @@ record Pace(boolean callerWaits, long left) {
 
     /** Returns how long the search waits for a dial before it tries the next endpoint too. */
     long headStart() {
-        return callerWaits ? HEAD_START_MIN : clamp(left / 10, HEAD_START_MIN, HEAD_START_MAX);
+        return callerWaits ? HEAD_START_MIN : clamp(left / 3, HEAD_START_MIN, HEAD_START_MAX);
     }
 
     /** Returns how old a dial must be before its endpoint gets another. */

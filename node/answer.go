@@ -45,6 +45,12 @@ func (n *Node) answer(o *lock.Outcome) {
 	n.edges.send(o)
 }
 
+// answerUnlogged refuses an acquire that will never be in the log. The answer may pass earlier ones of its
+// connection. That is safe, because no client counts a lease from a refusal (see term.go).
+func (n *Node) answerUnlogged(r *lock.Sent, result lock.Result) {
+	n.answer(&lock.Outcome{Result: result, Conn: r.Conn, Owner: r.Number, Key: r.FirstKey, Keys: r.Keys})
+}
+
 // fail answers a request with exchange.Unknown or exchange.NoEffect.
 func (n *Node) fail(c lock.Conn, owner uint64, keys int, result lock.Result) {
 	n.edges.send(&lock.Outcome{Result: result, Conn: c, Owner: owner, Keys: keys})

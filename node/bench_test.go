@@ -110,7 +110,8 @@ func benchRounds(b *testing.B, size int) float64 {
 	round := func(command func(c lock.Conn, key []byte) []byte) {
 		for e := range benchEdges {
 			for slot, key := range keys[e*size:][:size] {
-				r.up.Extend(r.node.lead.ballot, exchange.ConnID(1, e, slot), "", command(exchange.ConnID(1, e, slot), key))
+				conn := exchange.ConnID(1, e, slot)
+				r.up.Extend(exchange.Origin{Ballot: r.node.lead.ballot, Conn: conn}, command(conn, key))
 			}
 			r.node.Submit(e, &r.up)
 		}

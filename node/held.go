@@ -51,9 +51,17 @@ type line struct {
 // run is a piece of a line: whole commands, or none if all have been dropped.
 type run struct {
 	commands   []byte
-	name       string // of a gateway's connection, that of the HTTP callers
+	sender
 	generation uint64
 }
+
+// sender is whose turn and quota some commands use.
+type sender struct {
+	name    string // of a gateway's connection, that of the HTTP callers
+	surplus bool   // see exchange.Batch
+}
+
+func senderOf(b *exchange.Batch) sender { return sender{b.Name, b.Surplus} }
 
 // add copies commands to the end of the line of b's connection.
 func (h *held) add(b *exchange.Batch, commands []byte) {
@@ -67,12 +75,12 @@ func (h *held) add(b *exchange.Batch, commands []byte) {
 	}
 	l.bytes, h.bytes = l.bytes+len(commands), h.bytes+len(commands)
 	if len(l.runs) > 0 {
-		if last := &l.runs[len(l.runs)-1]; last.name == b.Name && len(last.commands)+len(commands) <= exchange.BatchBytes {
+		if last := &l.runs[len(l.runs)-1]; last.sender == senderOf(b) && len(last.commands)+len(commands) <= exchange.BatchBytes {
 			last.commands = append(last.commands, commands...)
 			return
 		}
 	}
-	l.runs = append(l.runs, run{bytes.Clone(commands), b.Name, h.generation})
+	l.runs = append(l.runs, run{bytes.Clone(commands), senderOf(b), h.generation})
 	if h.runs[h.generation%2]++; len(l.runs) == 1 {
 		h.enrol(l)
 	}
@@ -93,7 +101,7 @@ func (h *held) enrol(l *line) {
 func (h *held) empty() bool { return h.turns.empty() }
 
 // take removes the run whose turn it is, and returns it with its line.
-func (h *held) take() ([]byte, *line) {
+func (h *held) take() (run, *line) {
 	n := h.turns.first()
 	l := n.turns.first()
 	r := l.runs[0]
@@ -112,7 +120,7 @@ func (h *held) take() ([]byte, *line) {
 	} else if !stays {
 		h.enrol(l)
 	}
-	return r.commands, l
+	return r, l
 }
 
 // each calls f for every line, in an order that depends on no map.
@@ -126,10 +134,11 @@ func (h *held) each(f func(*line)) {
 
 // drop removes the requests of l that unwanted selects. They get no answer.
 func (h *held) drop(l *line, unwanted func(*lock.Sent) bool) {
+	var filter lock.Filter
 	for i := range l.runs {
 		r := &l.runs[i]
 		before := len(r.commands)
-		r.commands = bytes.Clone(lock.DeleteRequests(r.commands, unwanted))
+		r.commands = bytes.Clone(filter.Delete(r.commands, unwanted))
 		l.bytes, h.bytes = l.bytes-before+len(r.commands), h.bytes-before+len(r.commands)
 	}
 }
@@ -168,12 +177,15 @@ func (h *held) age() {
 // admit passes an edge's commands on to the log, or holds them back. The edge's own never wait: they
 // free the keys of grants that it could not deliver.
 func (n *Node) admit(b *exchange.Batch, commands []byte) {
-	if b.Conn == 0 || n.held.empty() && n.pending.queuedBytes() < entryBytes && n.pending.unsettledBytes() < n.window.bytes {
-		n.pending.add(commands)
+	if b.Conn == 0 || n.held.empty() && n.pending.queuedBytes() < entryBytes && n.hasRoom() {
+		n.enqueue(senderOf(b), commands)
 		return
 	}
 	n.held.add(b, commands)
 }
+
+// hasRoom reports whether more commands of clients may get a place in the log.
+func (n *Node) hasRoom() bool { return n.pending.unsettledBytes() < n.window.bytes && n.canJudge() }
 
 // tidyHeld applies to the held commands what else an edge has said with s.
 func (n *Node) tidyHeld(s *exchange.Submission) {
@@ -218,28 +230,24 @@ func (n *Node) decidesHeld() bool {
 }
 
 // mayRelease reports whether there are such commands, and room for some.
-func (n *Node) mayRelease() bool {
-	return n.decidesHeld() && n.pending.unsettledBytes() < n.window.bytes
-}
+func (n *Node) mayRelease() bool { return n.decidesHeld() && n.hasRoom() }
 
 // releaseHeld fills the next entry with held commands. It takes only half of the window, so that one
 // entry can be written while another is applied.
 func (n *Node) releaseHeld() {
 	h := &n.held
 	for n.mayRelease() && n.pending.queuedBytes() < min(entryBytes, (n.window.bytes+1)/2) {
-		commands, l := h.take()
+		next, l := h.take()
 		if h.hasTombstones() {
-			commands = lock.DeleteRequests(commands, func(r *lock.Sent) bool {
+			next.commands = n.filter.Delete(next.commands, func(r *lock.Sent) bool {
 				buried := h.isBuried(r)
-				// The table answers the same to a waiter that is withdrawn or replaced. This answer passes those of
-				// the log, as "busy" does. No client counts a lease from either (see term.go).
 				if buried {
-					n.answer(&lock.Outcome{Result: lock.TimedOut, Conn: l.conn, Owner: r.Number, Key: r.FirstKey, Keys: r.Keys})
+					n.answerUnlogged(r, lock.TimedOut) // as the table answers a waiter that is withdrawn or replaced
 				}
 				return buried
 			})
 		}
-		n.pending.add(commands)
+		n.enqueue(next.sender, next.commands)
 		if l.marked && len(l.runs) == 0 {
 			n.mark(l.conn)
 		}

@@ -25,6 +25,7 @@ type TableReader interface {
 	Detached() int
 	Stats() lock.Stats
 	SampleKeys(from, most, every int, f func(key []byte)) (next int)
+	UsageOf(name string) lock.Usage
 	UsageByName(f func(name string, u lock.Usage))
 	UsageByUser(from, most int, f func(lock.User, lock.Usage)) (next int)
 }

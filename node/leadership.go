@@ -88,4 +88,5 @@ func (n *Node) stopProposing() {
 	n.failHeld()
 	n.lead.undecided = n.pending.proposed
 	n.pending.clear()
+	n.quotas.forecast.Applied(n.pending.settled)
 }

@@ -20,6 +20,9 @@ const (
 	// tombstoneBytes is about what a tombstone takes of that.
 	tombstoneBytes = 96
 
+	// keysOvershootMax is by how many keys a name can exceed its quota. See ledger.exceedsKeys.
+	keysOvershootMax = 1000
+
 	// drainHeldMax is for how long a draining node goes on deciding held commands.
 	drainHeldMax = second / 2
 

@@ -35,6 +35,8 @@ type Config struct {
 	SnapshotChunkBytes int
 	// WindowBytes and HeldBytesMax let the few clients of a test overload the node. 0 is the default.
 	WindowBytes, HeldBytesMax int
+	// Quotas returns those in force, or nil. It is called often, and may itself be nil.
+	Quotas func() *Quotas
 }
 
 // Node is the sequencer of a replica. One goroutine at a time may call it.
@@ -48,6 +50,8 @@ type Node struct {
 	pending    pending
 	held       held
 	window     window
+	quotas     quotas
+	filter     lock.Filter
 
 	list         consensus.MemberList // in force, as of the last round or hello
 	others       []member

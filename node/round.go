@@ -84,6 +84,7 @@ func (n *Node) take(out *Output) {
 		n.window.committed(n.now-p[0].at, !n.held.empty())
 	}
 	n.pending.applied(applied)
+	n.quotas.forecast.Applied(n.pending.settled)
 	out.Applied = append(out.Applied, t.Chosen...)
 	if t.WantSnapshot {
 		n.snapshot.begin(n.table)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ticketing/consensus"
+	"ticketing/internal/credentials"
 	"ticketing/internal/memberlist"
 	"ticketing/lock"
 	"ticketing/node"
@@ -112,6 +113,7 @@ func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (nod
 		Upgrade:      node.UpgradeConfig{From: lock.BaseVersion, Delay: consensus.MonotonicTime(c.UpgradeDelay), Stay: c.StayOnVersion},
 		MaxInflight:  int(c.MaxInflight),
 		ReuseEntries: c.Member == nil,
+		Quotas:       quotasIn(c.Credentials.Clients.Rights),
 		WallClock:    func() int64 { return time.Now().UnixNano() },
 	}
 	if c.Member != nil {
@@ -122,6 +124,18 @@ func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (nod
 		cfg.Consensus.SnapshotPause = consensus.MonotonicTime(snapshotPause)
 	}
 	return cfg, nil
+}
+
+// quotasIn follows the reloads of a rights file, which may be nil. Only the sequencer may call the result.
+func quotasIn(file *credentials.Reloadable[*credentials.Rights]) func() *node.Quotas {
+	var loaded *credentials.Rights
+	var quotas *node.Quotas
+	return func() *node.Quotas {
+		if rights := file.Get(); rights != loaded {
+			loaded, quotas = rights, node.NewQuotas(rights.Quotas())
+		}
+		return quotas
+	}
 }
 
 func (c *Config) consensusConfig() consensus.Config {

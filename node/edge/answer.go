@@ -87,6 +87,6 @@ func (e *Edge) respond(c *Conn, a *exchange.Answer, key []byte) {
 // releaseUndelivered releases a grant that no client can have seen. Otherwise its key would
 // stay locked until the lease ends.
 func (e *Edge) releaseUndelivered(token uint64, key []byte) {
-	e.submission.Extend(e.view.Ballot, 0, "", lock.AppendRevoke(e.submission.Commands, 0, token, key))
+	e.submission.Extend(exchange.Origin{Ballot: e.view.Ballot}, lock.AppendRevoke(e.submission.Commands, 0, token, key))
 	e.submission.Counts.GivenBack++
 }

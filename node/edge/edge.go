@@ -123,7 +123,7 @@ func (e *Edge) leads() bool { return e.view.Ballot != consensus.Ballot{} }
 // submit adds a command of c to the submission. The caller appends the command to
 // e.submission.Commands and passes the result, which saves a copy.
 func (e *Edge) submit(c *Conn, commands []byte) {
-	e.submission.Extend(e.view.Ballot, c.id, c.client.SecretName, commands)
+	e.submission.Extend(exchange.Origin{Ballot: e.view.Ballot, Conn: c.id, Name: c.client.SecretName, Surplus: c.Surplus}, commands)
 }
 
 // TakeSubmission appends what the edge has for the sequencer to dst, and reports whether there

@@ -37,13 +37,20 @@ type Supersession struct {
 	Below int
 }
 
-// Batch is a run of whole commands that were admitted under one ballot, for one connection and one
-// secret's name. The edge's own commands have neither.
+// Batch is a run of whole commands.
 type Batch struct {
+	Origin
+	Bytes int
+}
+
+// Origin is what all commands of a Batch have in common: the ballot under which they were admitted, their
+// connection and their secret's name. The edge's own commands have only a ballot.
+type Origin struct {
 	Ballot consensus.Ballot
 	Conn   lock.Conn
 	Name   string
-	Bytes  int
+	// Surplus says that the connection is beyond its name's quota, and may begin nothing new.
+	Surplus bool
 }
 
 // Counts are an edge's statistics since its last Submission.
@@ -52,19 +59,15 @@ type Counts struct {
 	Requests, Busy, Redirects, GivenBack uint64
 }
 
-// Extend replaces Commands by commands, which has one more, admitted under ballot for conn and name.
-func (s *Submission) Extend(ballot consensus.Ballot, conn lock.Conn, name string, commands []byte) {
+// Extend replaces Commands by commands, which has one more.
+func (s *Submission) Extend(from Origin, commands []byte) {
 	last := len(s.Batches) - 1
-	if last < 0 || !s.Batches[last].takes(ballot, conn, name) {
-		s.Batches = append(s.Batches, Batch{Ballot: ballot, Conn: conn, Name: name})
+	if last < 0 || s.Batches[last].Bytes >= BatchBytes || s.Batches[last].Origin != from {
+		s.Batches = append(s.Batches, Batch{Origin: from})
 		last++
 	}
 	s.Batches[last].Bytes += len(commands) - len(s.Commands)
 	s.Commands = commands
-}
-
-func (b *Batch) takes(ballot consensus.Ballot, conn lock.Conn, name string) bool {
-	return b.Conn == conn && b.Ballot == ballot && b.Bytes < BatchBytes && b.Name == name
 }
 
 // redirectedMax bounds Redirected while the sequencer is stalled. It is only for reports.

@@ -56,7 +56,8 @@ const passedMax = 3 * exchange.BatchBytes / 36
 // submits is called before the Submission of e reaches the sequencer.
 func (a *alwaysFair) submits(e *hostEdge) {
 	h, rest := e.host, e.up.Commands
-	if h.sim.params.Overload.WindowBytes == 0 {
+	overloaded := h.sim.params.Overload.WindowBytes != 0
+	if !overloaded && !h.sim.params.hasQuota() { // with a quota, a new leader holds commands back at first
 		return
 	}
 	if a.superseded == nil {
@@ -73,7 +74,8 @@ func (a *alwaysFair) submits(e *hostEdge) {
 				a.first[t], a.last[t] = cmp.Or(a.first[t], a.arrivals), a.arrivals
 			}
 			s := h.sessionOf(c.Conn)
-			if c.Op == 'Q' || s == nil || !h.leads() || b.Ballot != h.term { // a Q may never be proposed
+			mayBeRefused := c.Op == 'Q' || (c.Op == 'A' || c.Op == 'a') && b.Name == limitedName // and never proposed
+			if !overloaded || mayBeRefused || s == nil || !h.leads() || b.Ballot != h.term {
 				continue
 			}
 			if !slices.ContainsFunc(a.waiting, func(w *turnWaiter) bool { return w.session == s }) {

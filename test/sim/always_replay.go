@@ -98,7 +98,7 @@ func (a *alwaysReplay) replied(s *session, frames []byte) {
 }
 
 // claim matches f with the next outcome that is due to its connection. A Busy may also come
-// from the connection's own cap, and a time-out from a leader that has held the request back.
+// from the connection's own cap or a quota, and a time-out from a leader that has held the request back.
 func (a *alwaysReplay) claim(s *session, f *reply) {
 	var due *reply
 	for i := range s.edge.down.due {
@@ -114,7 +114,9 @@ func (a *alwaysReplay) claim(s *session, f *reply) {
 		due = s.replyFor(&d.Outcome)
 		break
 	}
-	if f.Op != 'B' && !s.sim.checks.fair.excuses(s, f) {
+	if f.Op == 'B' {
+		s.sim.checks.quotas.refused(s, f)
+	} else if !s.sim.checks.fair.excuses(s, f) {
 		panic(wrongAnswer(s, f, due))
 	}
 }

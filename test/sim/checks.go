@@ -37,6 +37,7 @@ type checks struct {
 	rules       alwaysOldRules
 	calm        alwaysCalm
 	fair        alwaysFair
+	quotas      alwaysQuotas
 }
 
 func (c *checks) init(sim *Simulation) {
@@ -184,6 +185,7 @@ func (c *checks) table(h *host, installed, first bool) {
 	}
 	if first {
 		c.listed.applied(h, c.replay.model)
+		c.quotas.applied(h)
 	}
 }
 

@@ -21,7 +21,7 @@ func (h *host) accept(s *session) {
 	if s.wire3 {
 		codec = edge.V3{}
 	}
-	s.conn = s.edge.Open(countingCodec{codec, &s.requests}, edge.Client{Address: s.client.name()})
+	s.conn = s.edge.Open(countingCodec{codec, &s.requests}, edge.Client{Address: s.client.name(), SecretName: s.client.secretName()})
 	s.conn.Context = s
 	s.edge.sessions = append(s.edge.sessions, s)
 	h.conns[s.conn.ID()] = s

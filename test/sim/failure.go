@@ -34,6 +34,7 @@ const (
 	checkNoEffect      Check = "no-effect"
 	checkTokens        Check = "tokens"
 	checkUndelivered   Check = "undelivered-grants"
+	checkQuotas        Check = "quotas"
 	checkFair          Check = "fair-service"
 	checkOpenRequests  Check = "open-requests"
 	checkKeySets       Check = "key-sets"

@@ -31,7 +31,7 @@ func (sim *Simulation) sendHeavyBurst() {
 	}
 	sim.after(sim.params.Overload.BurstEvery, sim.sendHeavyBurst)
 	for _, c := range sim.clients {
-		if s := c.session; s.up && s.extended && !s.wire3 && !c.suspended && s.host.leads() {
+		if c.canBurst() {
 			for range burstRequests {
 				c.send(&op{Op: sim.newRequest([]string{heavyKey}, 1, 0, 500)})
 			}
@@ -39,4 +39,10 @@ func (sim *Simulation) sendHeavyBurst() {
 			return
 		}
 	}
+}
+
+// canBurst reports whether c can send a Q to a leader now.
+func (c *client) canBurst() bool {
+	s := c.session
+	return s.up && s.extended && !s.wire3 && !c.suspended && s.host.leads()
 }

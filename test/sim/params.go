@@ -2,6 +2,7 @@ package sim
 
 import (
 	"ticketing/consensus"
+	"ticketing/internal/quota"
 	"ticketing/lock"
 )
 
@@ -28,8 +29,10 @@ type Params struct {
 
 	SnapshotBytes      uint64
 	SnapshotChunkBytes int
-	Overload           OverloadParams
 	SnapshotPause      Time
+
+	Overload OverloadParams
+	Quota    quota.Quota // of half of the clients together
 
 	Network NetworkParams
 	Client  ClientParams
@@ -169,6 +172,7 @@ func draw(seed uint64) Params {
 	}
 	drawSharing(newRNG(seed, streamSharingParams), &p)
 	drawOverload(newRNG(seed, streamOverload), &p)
+	drawQuota(newRNG(seed, streamQuota), &p)
 	drawRules4(newRNG(seed, streamRules4Params), &p)
 	return p
 }
@@ -359,5 +363,5 @@ func (p *Params) mayBeBusy() bool {
 			return true
 		}
 	}
-	return p.capsWaiters() || p.ever(func(s *lock.Settings) bool { return s.MaxKeys < 1<<20 })
+	return p.hasQuota() || p.capsWaiters() || p.ever(func(s *lock.Settings) bool { return s.MaxKeys < 1<<20 })
 }

@@ -27,6 +27,7 @@ const (
 	streamChangeParams
 	streamChanges
 	streamOverload
+	streamQuota
 )
 
 func newRNG(seed, name uint64) rng {

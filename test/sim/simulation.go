@@ -215,6 +215,9 @@ func (sim *Simulation) live() (stuck *Failure) {
 	if at := sim.params.Overload.BurstEvery; at != 0 && sim.reduction.Requests == 0 {
 		sim.at(max(at, sim.reduction.Idle), sim.sendHeavyBurst)
 	}
+	if sim.params.hasQuota() && sim.reduction.Requests == 0 {
+		sim.at(max(sim.params.Duration/4, sim.reduction.Idle), sim.sendPipeline)
+	}
 	if at := sim.params.Sharing.ReaderBurstAt; at != 0 && sim.reduction.Requests == 0 {
 		sim.at(max(at, sim.reduction.Idle), sim.sendReaderBurst)
 	}

@@ -235,7 +235,7 @@ func (m *memoryNode) share(key string, n int) {
 
 // submit passes commands to the node as an edge would.
 func (m *memoryNode) submit(commands []byte) {
-	m.Submit(0, &exchange.Submission{Commands: commands, Batches: []exchange.Batch{{Ballot: m.ballot, Bytes: len(commands)}}})
+	m.Submit(0, &exchange.Submission{Commands: commands, Batches: []exchange.Batch{{Origin: exchange.Origin{Ballot: m.ballot}, Bytes: len(commands)}}})
 }
 
 func tokensOf(locks []api.Lock) (tokens []uint64) {

@@ -1,0 +1,217 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"ticketing/consensus"
+	"ticketing/internal/quota"
+	"ticketing/lock"
+	"ticketing/node/edge"
+	"ticketing/proto"
+)
+
+// withQuota gives the name "team" a quota, and lifts the caps.
+func withQuota(q quota.Quota) func(*Config) {
+	quotas := NewQuotas(map[string]quota.Quota{"team": q, "other": {}})
+	return func(c *Config) {
+		c.Quotas, c.MaxInflight = func() *Quotas { return quotas }, 1<<16
+		c.Settings.MaxKeys, c.Settings.MaxWaiters, c.Settings.MaxWaitersPerKey = 1<<20, 1<<20, 1<<20
+	}
+}
+
+// sendQ sends q for keys, which are separated by spaces.
+func (r *replica) sendQ(c *edge.Conn, keys string, q proto.Request) {
+	q.Keys, q.LeaseMillis = []byte(keys), 60_000
+	r.edge.Receive(c, proto.AppendAcquireExtended(nil, &q))
+}
+
+// tally counts and forgets the answers of c by their letter, as in "A:2 B:1".
+func (r *replica) tally(c *edge.Conn) string {
+	var counts []string
+	for _, letter := range []string{"A", "B", "T"} {
+		n := len(slices.DeleteFunc(slices.Clone(r.got[c]), func(answer string) bool { return answer[:1] != letter }))
+		if n > 0 {
+			counts = append(counts, fmt.Sprint(letter, ":", n))
+		}
+	}
+	delete(r.got, c)
+	return strings.Join(counts, " ")
+}
+
+func TestQuotasHoldAgainstDeepPipelines(t *testing.T) {
+	const depth = 10_000
+	for name, c := range map[string]struct {
+		quota   quota.Quota
+		send    func(r *replica, team, other *edge.Conn, i uint64)
+		answers string
+		usage   lock.Usage
+	}{
+		"leaked locks": {quota.Quota{Keys: 100}, func(r *replica, team, _ *edge.Conn, i uint64) {
+			r.acquire(team, fmt.Sprint(i), 0, 60, i)
+		}, "A:100 B:9900", lock.Usage{Holds: 100}},
+		"sets count for each key": {quota.Quota{Keys: 100}, func(r *replica, team, _ *edge.Conn, i uint64) {
+			r.sendQ(team, fmt.Sprintf("a%d b%[1]d c%[1]d", i), proto.Request{Owner: i, Limit: 1})
+		}, "A:33 B:9967", lock.Usage{Holds: 99}},
+		"waiters count as keys": {quota.Quota{Keys: 100}, func(r *replica, team, _ *edge.Conn, i uint64) {
+			r.acquire(team, "k", 60, 60, i)
+		}, "A:1 B:9900", lock.Usage{Holds: 1, Waiters: 99}},
+		"waiters at keys that were free": {quota.Quota{Waiters: 10}, func(r *replica, team, _ *edge.Conn, i uint64) {
+			r.acquire(team, fmt.Sprint(i/2), 60, 60, i)
+		}, "A:5000 B:4990", lock.Usage{Holds: 5000, Waiters: 10}},
+		"waiters just behind another name": {quota.Quota{Waiters: 10}, func(r *replica, team, other *edge.Conn, i uint64) {
+			if i < 500 { // within one window, in which the connections keep their order
+				r.acquire(other, fmt.Sprint(i), 60, 60, i)
+				r.acquire(team, fmt.Sprint(i), 60, 60, i)
+			}
+		}, "B:490", lock.Usage{Waiters: 10}},
+		"a semaphore has room first": {quota.Quota{Waiters: 10}, func(r *replica, team, _ *edge.Conn, i uint64) {
+			r.sendQ(team, "k", proto.Request{Owner: i, WaitMillis: 60_000, Limit: 4000})
+		}, "A:4000 B:5990", lock.Usage{Holds: 4000, Waiters: 10}},
+		"a try does not wait": {quota.Quota{Waiters: 1}, func(r *replica, team, _ *edge.Conn, i uint64) {
+			r.acquire(team, "k", uint16(60*max(0, 2-int(i))), 60, i)
+		}, "A:1 T:9998", lock.Usage{Holds: 1, Waiters: 1}},
+		"pollers do not use up the keys": {quota.Quota{Keys: 2}, func(r *replica, team, _ *edge.Conn, i uint64) {
+			if i < keysOvershootMax {
+				r.acquire(team, "k", 0, 60, i)
+			}
+		}, "A:1 T:999", lock.Usage{Holds: 1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newReplica(t, withQuota(c.quota))
+			team, other := r.openNamed("team"), r.openNamed("other")
+			for i := range uint64(depth) {
+				c.send(r, team, other, i)
+			}
+			r.settle()
+			if got, usage := r.tally(team), r.node.table.UsageOf("team"); got != c.answers || usage != c.usage {
+				t.Errorf("answers %s with %+v, want %s with %+v", got, usage, c.answers, c.usage)
+			}
+			if got := r.tally(other); strings.Contains(got, "B") {
+				t.Errorf("the other name got %s", got)
+			}
+			if l := r.node.quotas.ledgers["team"]; l.expected != (lock.Expected{}) {
+				t.Errorf("still expected: %v", l.expected)
+			}
+		})
+	}
+}
+
+// The tries find their keys taken, but each is released just ahead of its try.
+func TestTheOvershootOfKeysIsBounded(t *testing.T) {
+	const keys = 2 * keysOvershootMax
+	r := newReplica(t, withQuota(quota.Quota{Keys: 10}), func(c *Config) { c.WindowBytes = 1 << 20 })
+	team, other := r.openNamed("team"), r.openNamed("other")
+	for i := range uint64(keys) {
+		r.acquire(other, fmt.Sprint(i), 0, 60, i)
+	}
+	r.settle()
+	for i := range uint64(keys) {
+		r.release(other, fmt.Sprint(i), 1001+i)
+		r.acquire(team, fmt.Sprint(i), 0, 60, i)
+	}
+	r.settle()
+	if holds := r.node.table.UsageOf("team").Holds; holds != 10+keysOvershootMax {
+		t.Errorf("it holds %d keys", holds)
+	}
+}
+
+func TestAQuotaRefusesOnlyNewAcquires(t *testing.T) {
+	r := newReplica(t, withQuota(quota.Quota{Keys: 3, Waiters: 1}))
+	c, again := r.openNamed("team"), r.openNamed("team")
+	r.sendQ(c, "a", proto.Request{Owner: 1, Limit: 1})
+	r.sendQ(c, "a", proto.Request{Owner: 2, Limit: 1, WaitMillis: 9000})
+	r.sendQ(c, "a", proto.Request{Owner: 3, Limit: 1, WaitMillis: 9000})
+	r.sendQ(c, "b", proto.Request{Owner: 4, Limit: 1, WaitMillis: 9000})
+	r.sendQ(c, "c", proto.Request{Owner: 5, Limit: 1, Try: 1})
+	r.settle()
+	r.expect(c, "B 3 a, B 5 c, A 1001 1 a, A 1002 4 b")
+	if got := r.node.QuotaRefusals("team"); got != (QuotaRefusals{Keys: 1, Waiters: 1}) {
+		t.Errorf("refusals: %+v", got)
+	}
+
+	r.sendQ(again, "b", proto.Request{Owner: 4, Limit: 1, Try: 1})
+	r.sendQ(again, "a", proto.Request{Owner: 2, Limit: 1, WaitMillis: 9000, Try: 1})
+	r.keep(again, "a", 1001, 60)
+	r.edge.Receive(again, proto.AppendWithdraw(nil, 4, []byte("b")))
+	r.release(again, "a", 1001)
+	r.settle()
+	r.expect(again, "A 1003 4 b, K 1001 a, W 4 b, R 1001 a, A 1004 2 a")
+	r.acquire(again, "c", 0, 60, 6)
+	r.settle()
+	r.expect(again, "A 1005 6 c")
+}
+
+func TestASurplusConnectionBeginsNothingNew(t *testing.T) {
+	r := newReplica(t, withQuota(quota.Quota{Connections: 1}))
+	first, surplus := r.openNamed("team"), r.openNamed("team")
+	surplus.Surplus = true
+	r.sendQ(first, "k", proto.Request{Owner: 1, Limit: 1})
+	r.sendQ(first, "k", proto.Request{Owner: 2, Limit: 1, WaitMillis: 9000})
+	r.settle()
+	r.sendQ(surplus, "new", proto.Request{Owner: 3, Limit: 1, Try: 1})
+	r.sendQ(surplus, "k", proto.Request{Owner: 2, Limit: 1, WaitMillis: 9000, Try: 1})
+	r.release(surplus, "k", 1001)
+	r.settle()
+	r.expect(surplus, "B 3 new, R 1001 k, A 1002 2 k")
+	if got := r.node.QuotaRefusals("team"); got != (QuotaRefusals{Connections: 1}) {
+		t.Errorf("refusals: %+v", got)
+	}
+}
+
+func TestQuotasChangeWhileTheNodeRuns(t *testing.T) {
+	var quotas *Quotas
+	r := newReplica(t, func(c *Config) { c.Quotas = func() *Quotas { return quotas } })
+	c := r.openNamed("team")
+	for i, step := range []struct {
+		keys int
+		want string
+	}{{0, "A:1"}, {0, "A:1"}, {1, "B:1"}, {3, "A:1"}, {3, "B:1"}, {0, "A:1"}} {
+		quotas = NewQuotas(map[string]quota.Quota{"team": {Keys: step.keys}})
+		r.acquire(c, fmt.Sprint(i), 0, 60, 1)
+		if r.settle(); r.tally(c) != step.want {
+			t.Errorf("step %d: want %s", i, step.want)
+		}
+	}
+}
+
+func TestHTTPCallersHaveTheQuotasOfTheirNames(t *testing.T) {
+	r := newReplica(t, withQuota(quota.Quota{Keys: 1}))
+	gateway := r.open(edge.Gateway{})
+	for i, name := range []string{"team", "other", "team", "other"} {
+		r.edge.Receive(gateway, proto.AppendCaller(nil, &proto.Caller{Address: "192.0.2.1:7", SecretName: name}))
+		r.sendQ(gateway, fmt.Sprint(i), proto.Request{Owner: uint64(i), Limit: 1})
+	}
+	r.settle()
+	r.expect(gateway, "B 2 2, A 1001 0 0, A 1002 1 1, A 1003 3 3")
+}
+
+// The repeats reach the new leader before its table has their waiters, or knows that they are detached.
+func TestAChangeOfLeaderCostsNoPositionAtAQuota(t *testing.T) {
+	tr := newTrio(t, withQuota(quota.Quota{Keys: 3, Waiters: 2}))
+	old := tr.leader(nil)
+	next := tr.follower(old)
+	c := old.openNamed("team")
+	old.acquire(c, "k", 0, 60, 1)
+	old.acquire(c, "k", 60, 60, 2)
+	old.sendQ(c, "k", proto.Request{Owner: 3, Limit: 1, WaitMillis: 60_000})
+	tr.pass(func() bool { return old.node.table.Waiters() == 2 })
+
+	next.node.Message(old.id(), &consensus.Message{Type: consensus.MsgTransferLeadership, Ballot: old.node.lead.ballot})
+	for !next.node.isLeader() {
+		tr.round()
+	}
+	c = next.openNamed("team")
+	next.sendQ(c, "k", proto.Request{Owner: 3, Limit: 1, WaitMillis: 60_000, Try: 1})
+	next.acquire(c, "k", 60, 60, 2)
+	next.acquire(c, "k", 60, 60, 4)
+	next.release(c, "k", 1001)
+	next.submit()
+	if next.node.lead.phase == termInEffect {
+		t.Fatal("the new leader has caught up too soon")
+	}
+	tr.pass(func() bool { return len(next.got[c]) == 3 })
+	next.expect(c, "B 4 k, R 1001 k, A 1002 2 k")
+}

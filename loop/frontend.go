@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"ticketing/consensus"
+	"ticketing/internal/traffic"
 	"ticketing/node/edge"
 	"ticketing/node/exchange"
 	"ticketing/proto"
@@ -25,6 +26,7 @@ type frontend struct {
 	life        *lifecycle
 	drain       *drain
 	driver      *driver
+	traffic     *traffic.Meter
 	admissions  *admissionLog
 	reserve     func() proto.Reason // Server.reserve
 	box         *mailbox
@@ -46,6 +48,8 @@ type frontend struct {
 	timing    turnTiming
 	closing   closing
 
+	trafficDue consensus.MonotonicTime // see reportTraffic; 0 while the edge has none
+
 	receivedBytes, sentBytes int // since the end of the last exchangeAndRespond
 }
 
@@ -58,7 +62,7 @@ func (s *Server) newFrontend(wake func()) *frontend {
 		clock: s.cfg.Clock, limits: &s.cfg.Limits, auth: &s.cfg.Auth, log: s.cfg.Log, misdirected: &s.misdirected,
 		metrics: s.metrics, gate: &s.gate, life: &s.life, drain: &s.drain, driver: &s.driver,
 		admissions: &s.admissions, reserve: s.reserve,
-		box: box, edge: edge.New(box.edge), timer: newWakeTimer(wake),
+		box: box, edge: edge.New(box.edge), timer: newWakeTimer(wake), traffic: &s.traffic,
 	}
 	f.timing.requests.Histogram = s.metrics.requestSeconds
 	return f
@@ -85,6 +89,7 @@ func (f *frontend) exchangeAndRespond() (drive bool) {
 	drive = f.box.putSubmission(f.edge) || drive // connections that ended meanwhile have left commands
 	f.metrics.traffic(f.receivedBytes, f.sentBytes)
 	f.receivedBytes, f.sentBytes = 0, 0
+	f.reportTraffic()
 	f.timer.set(f.deadlines.next(), f.now)
 	if len(f.backlog.list) > 0 {
 		f.timer.set(after(f.now, retryInterval), f.now)

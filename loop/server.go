@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"ticketing/internal/handshakes"
+	"ticketing/internal/traffic"
 	"ticketing/loop/transport"
 	"ticketing/node"
 )
@@ -21,6 +22,7 @@ type Server struct {
 	gate        gate
 	misdirected misdirectedLog
 	admissions  admissionLog
+	traffic     traffic.Meter
 	driver      driver
 	loops       []*ioLoop
 	transport   *transport.Transport        // nil on a standalone server

@@ -53,7 +53,7 @@ func Start(cfg Config) (*Server, error) {
 	s := &Server{cfg: cfg, stopJobs: stopJobs}
 	s.stop = sync.OnceValue(s.shutDown)
 	s.backend = backend.New(backend.Config{Version: cfg.Version, Member: cfg.Member, Durable: !cfg.Memory, DataDir: cfg.DataDir,
-		Log: cfg.Log, Metrics: set, Describe: s.describe})
+		Log: cfg.Log, Metrics: set, Describe: s.describe, Clients: cfg.Credentials.Clients})
 	s.jobs.Go(func() { s.backend.Monitor(ctx) })
 	// Stop does not wait for this one, because it may be reading a file on a disk that hangs.
 	go cfg.Credentials.watcher(set, cfg.Log.Logger).Run(ctx.Done(), cfg.Reload)

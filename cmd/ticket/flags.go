@@ -27,6 +27,7 @@ type cli struct {
 	Locks   locksFlags   `cmd:"" aliases:"ls" help:"List held locks, oldest first."`
 	Waiters waitersFlags `cmd:"" help:"List who waits for a key, in the order of arrival."`
 	History historyFlags `cmd:"" help:"Show who held a key and who was refused, newest first."`
+	Top     topFlags     `cmd:"" help:"Show which names and hosts use the most keys, waiters, connections and requests."`
 	Watch   watchFlags   `cmd:"" help:"Show who holds a key, and each change as it happens."`
 
 	ForceRelease forceFlags   `cmd:"" help:"Release a lock regardless of its holder."`

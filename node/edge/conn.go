@@ -61,6 +61,7 @@ type Conn struct {
 	// undelivered lists exactly the grants in out. One too few would leave a key locked for
 	// nobody, and one too many would release a lock that the client is using.
 	undelivered grants
+	traffic     connTraffic
 }
 
 // ID returns the connection's number in the log.

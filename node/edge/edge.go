@@ -34,6 +34,7 @@ type Edge struct {
 	// until it equals the number sent, since any of them may be a grant that must be released.
 	answered uint64
 	probes   probes
+	traffic  trafficLog
 
 	slots    []slot      // indexed by exchange.SlotOf
 	free     []int       // the indexes of the slots without a connection
@@ -80,6 +81,7 @@ func (e *Edge) Open(codec Codec, client Client) *Conn {
 	s.conn = &Conn{id: exchange.ConnID(s.generation, e.index, i), codec: codec, client: client}
 	if _, ok := codec.(Gateway); ok {
 		s.conn.id |= lock.GatewayConn
+		s.conn.traffic.callers = map[uint64]Traffic{}
 	}
 	e.submission.Counts.Conns++
 	return s.conn

@@ -16,6 +16,8 @@ const (
 	rejectionsMax = 256
 	// bufferKeepBytes is the largest buffer that a connection keeps for reuse.
 	bufferKeepBytes = 64 << 10
+	// trafficKeepLen is the most entries of Traffic for which an edge keeps room.
+	trafficKeepLen = 4096
 
 	// waitCutMillis is how much earlier than asked a wait ends in wire 3. The third-party
 	// client gives up at the very end of its wait, and would otherwise miss the answer that it

@@ -72,6 +72,7 @@ func (e *Edge) Receive(c *Conn, b []byte) (used int) {
 // answered as busy. A release or renewal has no such answer, so the connection is dropped.
 func (e *Edge) handle(c *Conn, r *Request) {
 	e.submission.Counts.Requests++
+	e.countRequest(c, r)
 	inflight := c.inflight + len(r.Keys)
 	heavy := inflight > lightInflight
 	switch {

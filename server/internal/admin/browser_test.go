@@ -32,6 +32,7 @@ type fakeServer struct {
 	queue    []api.Waiter
 	story    api.Story
 	rates    []Rate
+	usage    api.Usage
 	asked    Query
 	released []Release
 	refusal  error // of a release
@@ -45,7 +46,7 @@ func (s *fakeServer) serve(t *testing.T, tokens ...string) *httptest.Server {
 		Waiters: func(context.Context, Query) ([]api.Waiter, error) { return s.queue, nil },
 		Story:   func(context.Context, Query) (api.Story, error) { return s.story, nil },
 		Rates:   func() []Rate { return s.rates },
-		Release: s.release,
+		Release: s.release, Usage: s.topUsage,
 	}}
 	var list [][]byte
 	for _, token := range tokens {
@@ -75,6 +76,11 @@ func (s *fakeServer) list(_ context.Context, q Query) ([]api.Lock, error) {
 	})
 	slices.SortFunc(found, q.Compare)
 	return found[:min(len(found), q.Limit)], s.err
+}
+
+func (s *fakeServer) topUsage(_ context.Context, q Query) (api.Usage, error) {
+	top := func(rows []api.UsageRow) []api.UsageRow { return api.TopUsage(slices.Clone(rows), q.Sort, q.Limit) }
+	return api.Usage{Names: top(s.usage.Names), Hosts: top(s.usage.Hosts), Prefixes: notNil(s.usage.Prefixes)}, nil
 }
 
 func (s *fakeServer) release(_ context.Context, r Release) error {

@@ -147,8 +147,9 @@ func TestAnOutageThatLastsIsRedInABrowser(t *testing.T) {
 // The height is what a browser's bars leave of a common phone.
 func TestAHeldKeyIsOnAPhonesFirstScreenInABrowser(t *testing.T) {
 	s := trio(2, "leader")
-	s.held = sharedKeys("gpu").held
+	s.held, s.usage = sharedKeys("gpu").held, exampleUsage()
 	p, server := open(t, s, browser.View{Width: 390, Height: 664, Phone: true})
+	awaitText(p, "#by-name", "billing")
 	rows(p, len(s.held))
 	p.Wait("document.querySelector('#locks tbody tr').getBoundingClientRect().bottom <= innerHeight")
 	p.CheckWidth()

@@ -65,6 +65,7 @@ func Handler(cfg Config) http.Handler {
 	private("GET /locks/history", aboutKeys(credentials.Read, historyParams, listOf(h.slots, h.source.History, answerTimeout)))
 	private("GET /locks/story", aboutKeys(credentials.Read, historyParams, serveRows(h.slots, answerTimeout, h.story, storyRows, writeStory)))
 	private("GET /locks/watch", aboutKeys(credentials.Read, watchParams, h.watch))
+	private("GET /usage", aboutKeys(credentials.Read, usageParams, serveRows(h.slots, locksTimeout, h.usage, usageRows, writeUsage)))
 	private("POST /locks/release", requireSameOrigin(cfg.Hosts, aboutKeys(credentials.Write, releaseParams, h.release)))
 	settings := newSettings(&cfg)
 	operators("GET /settings", ignoringParams(settings.show))
@@ -128,7 +129,7 @@ func (h *handler) metrics(w http.ResponseWriter, r *http.Request) {
 	var page bytes.Buffer
 	h.source.Metrics(ctx, &page)
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-	_, _ = page.WriteTo(w) // the client may have disconnected
+	_, _ = w.Write(withoutOtherNames(page.Bytes(), callerOf(r))) // the client may have disconnected
 }
 
 func (h *handler) status(w http.ResponseWriter, r *http.Request) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -78,6 +79,7 @@ type params struct {
 	names    []string
 	needsKey bool
 	limitMax int
+	orders   []string // the values of sort=, unless they are those of locks
 }
 
 var (
@@ -85,6 +87,7 @@ var (
 	historyParams = params{names: []string{"key", "prefix", "contains", "since", "until", "limit"}, limitMax: api.RowsMax}
 	waitersParams = params{names: []string{"key", "limit"}, needsKey: true, limitMax: api.WaitersMax}
 	watchParams   = params{names: []string{"key"}, needsKey: true}
+	usageParams   = params{names: []string{"sort", "limit"}, limitMax: api.RowsMax, orders: api.UsageOrders}
 	releaseParams = params{names: []string{"key", "token"}, needsKey: true}
 )
 
@@ -147,6 +150,10 @@ func (p params) set(q *Query, name, value string) (expected string, ok bool) {
 		q.Until, ok = parseTime(value)
 		return expectedTime, ok
 	case "sort":
+		if p.orders != nil {
+			q.Sort = value
+			return "one of " + strings.Join(p.orders, ", "), slices.Contains(p.orders, value)
+		}
 		if value != "-held" { // the table's own order, which needs no scan
 			q.Sort = value
 		}

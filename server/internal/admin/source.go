@@ -32,6 +32,8 @@ type Source struct {
 	History func(ctx context.Context, q Query) ([]api.EndedLock, error)
 	// Story adds the refusals, the holders of q.Key, and how far back the records reach.
 	Story func(ctx context.Context, q Query) (api.Story, error)
+	// Usage says who uses the server, in the order of q.Sort, which is empty or one of api.UsageOrders.
+	Usage func(ctx context.Context, q Query) (api.Usage, error)
 	// Watch returns the holders of q.Key and, until stop, calls notify for each later
 	// change, one call at a time. An EventStale means that changes were missed.
 	Watch func(ctx context.Context, q Query, notify func(api.Event)) (holders []api.Lock, stop func(), err error)

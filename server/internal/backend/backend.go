@@ -14,6 +14,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"ticketing/internal/api"
+	"ticketing/internal/credentials"
 	"ticketing/internal/logqueue"
 	"ticketing/internal/memberlist"
 	"ticketing/loop"
@@ -32,6 +33,8 @@ type Config struct {
 	// Describe adds the Vitals and Settings that the server knows, and the node does not. It is called
 	// only after Attach, on any goroutine.
 	Describe func(*api.Status)
+	// Clients has the names and their quotas.
+	Clients *credentials.Clients
 }
 
 // Backend answers the questions of the HTTP handlers about one node. It is safe for concurrent
@@ -77,7 +80,7 @@ func (b *Backend) Status(ctx context.Context) (api.Status, error) { return b.mon
 func (b *Backend) Source() admin.Source {
 	src := admin.Source{
 		Ready: b.Ready, Serving: b.serving, Metrics: b.metrics, Status: b.Status, Rates: b.monitor.Rates,
-		Locks: b.Locks, Waiters: b.waiters, History: b.history, Story: b.story, Watch: b.watch,
+		Locks: b.Locks, Waiters: b.waiters, History: b.history, Story: b.story, Watch: b.watch, Usage: b.usage,
 		Release: b.release, Upgrade: b.upgrade,
 	}
 	if b.cfg.Member != nil {

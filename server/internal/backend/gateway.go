@@ -35,6 +35,13 @@ func (b *Backend) State(ctx context.Context) (gateway.State, error) {
 	}, err
 }
 
+// CountRefusal counts an acquire that the gateway has refused by itself.
+func (b *Backend) CountRefusal(name, address string) {
+	if r, err := b.replica(); err == nil {
+		r.Loop.CountRefusedCall(name, address)
+	}
+}
+
 // clientAddresses returns the members that a redirect may name. The contacts are among them,
 // because the member that redirects may have applied a later list than this one.
 func (b *Backend) clientAddresses(r *Replica) map[string]consensus.NodeID {

@@ -127,6 +127,7 @@ func (b *Backend) writeSamples(ctx context.Context, w io.Writer) {
 		writeNodeMetrics(w, &v.node, v.now)
 		metrics.WriteGaugeFloat64(w, "ticketd_waiting_period_seconds", v.grantsIn.Seconds())
 		v.table.write(w, v.node.Serving)
+		b.writeUsageMetrics(ctx, w)
 		if b.cfg.Member != nil {
 			writeClusterMetrics(w, &v.node, new(b.describe(&v)))
 		}

@@ -49,11 +49,11 @@ func (c *call) queue(ctx context.Context) (*client.Lock, error) {
 	cfg := &c.g.cfg
 	defer c.g.waiting.Add(-1)
 	if c.g.waiting.Add(1) > int64(cfg.MaxWaiting) {
-		return nil, busy.errorf("%d calls are already waiting on this node (--max-http-waiters)", cfg.MaxWaiting)
+		return nil, c.refuse(busy.errorf("%d calls are already waiting on this node (--max-http-waiters)", cfg.MaxWaiting))
 	}
 	c.afterResponse = append(c.afterResponse, admin.LongLived(c.r))
 	if !cfg.Node.BorrowDescriptor() {
-		return nil, busy.errorf("this node's limit on open files allows no more waiting calls (ulimit -n)")
+		return nil, c.refuse(busy.errorf("this node's limit on open files allows no more waiting calls (ulimit -n)"))
 	}
 	c.afterResponse = append(c.afterResponse, cfg.Node.ReturnDescriptor)
 	return c.client.Acquire(ctx, c.key, append(options, client.WithWait(c.wait))...)

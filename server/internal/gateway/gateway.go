@@ -39,6 +39,8 @@ type Node interface {
 	Locks(ctx context.Context, q admin.Query) ([]api.Lock, error)
 	// TokensOf returns the tokens with which these calls hold key, by this node's copy of the table.
 	TokensOf(ctx context.Context, key string, calls []CallID) ([]uint64, error)
+	// CountRefusal counts an acquire that goes no further than the gateway. The leader counts the others.
+	CountRefusal(name, address string)
 }
 
 // State is what a Node knows of its cluster.
@@ -176,7 +178,16 @@ func (c *call) admit() (err error) {
 	if c.params, err = c.route.parse(c.r); err != nil {
 		return err
 	}
-	return c.checkRight()
+	if err = c.checkRight(); err != nil && c.route.name == "acquire" {
+		return c.refuse(err)
+	}
+	return err
+}
+
+// refuse counts an acquire that the leader will not hear of, and returns err.
+func (c *call) refuse(err error) error {
+	c.g.cfg.Node.CountRefusal(c.session.Name(), c.r.RemoteAddr)
+	return err
 }
 
 func (c *call) count(status int) {

@@ -88,6 +88,8 @@ func (r *rig) Locks(context.Context, admin.Query) ([]api.Lock, error) {
 	return []api.Lock{{Token: 4711, HeldS: 2, RemainingS: 3, Client: api.Client{Note: "backup"}}}, nil
 }
 
+func (r *rig) CountRefusal(string, string) {}
+
 // TokensOf says that each call holds the key, with its ID's first byte as the token.
 func (r *rig) TokensOf(_ context.Context, _ string, calls []CallID) (tokens []uint64, _ error) {
 	for _, id := range calls {

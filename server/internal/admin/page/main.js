@@ -12,11 +12,13 @@ import { Poller } from "./poll.js";
 import * as release from "./release.js";
 import { loadRights } from "./rights.js";
 import { count, duration, one, put } from "./show.js";
+import * as usage from "./usage.js";
 
 const charts = ["grants", "waits"].map((what) => new Chart(one("#" + what), what));
 const status = new Poller(1000, loadStatus, statusLoaded);
 const rates = new Poller(2000, loadRates, () => {}); // the banner explains a failure
 const lists = new Poller(2000, loadLists, listsLoaded, { paced: true });
+const users = new Poller(2000, usage.load, usage.loaded, { paced: true });
 let tokenTried = false;
 
 async function loadStatus(signal) {
@@ -33,6 +35,7 @@ async function loadStatus(signal) {
   put(one("#conns"), count(s.conns));
   one("#frozen").hidden = s.ready;
   one("#old-rules").hidden = s.rules.active >= 3;
+  one("#usage-scope").hidden = s.mode === "single";
   showNodes(s);
   showHealth(s);
   showFindings(s);
@@ -67,7 +70,7 @@ function listsLoaded(failure) {
 // pollIfVisible starts or stops all requests.
 function pollIfVisible() {
   const locked = !one("#login").hidden;
-  for (const poller of [rates, lists]) locked || document.hidden ? poller.stop() : poller.start();
+  for (const poller of [rates, lists, users]) locked || document.hidden ? poller.stop() : poller.start();
   locked ? status.stop() : status.start(); // a background tab still shows problems in its title
 }
 
@@ -105,6 +108,7 @@ document.addEventListener("visibilitychange", pollIfVisible);
 
 locks.start(() => lists.start());
 history.start(() => lists.start());
+usage.start(() => users.start());
 release.start(() => lists.start(), askForToken);
 showSelectedKey();
 pollIfVisible();

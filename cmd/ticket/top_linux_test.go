@@ -1,0 +1,208 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"golang.org/x/sys/unix"
+
+	"ticketing/client"
+	"ticketing/internal/api"
+	"ticketing/internal/credentials"
+	"ticketing/internal/quota"
+	"ticketing/server"
+	"ticketing/test/cluster"
+	"ticketing/test/rawclient"
+)
+
+func (s *stage) top(args ...string) (u clusterUsage) {
+	s.t.Helper()
+	code, stdout, stderr := s.ticket(append([]string{"top", "--json"}, args...)...)
+	if err := json.Unmarshal([]byte(stdout), &u); code != 0 || err != nil {
+		s.t.Fatalf("exit code %d: %s%s", code, stdout, stderr)
+	}
+	return u
+}
+
+// dialFrom connects from 127.0.0.host.
+func dialFrom(host byte) func(context.Context, string) (net.Conn, error) {
+	return func(ctx context.Context, addr string) (net.Conn, error) {
+		return (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, host)}}).DialContext(ctx, "tcp", addr)
+	}
+}
+
+func (s *stage) clientAt(host byte, options ...client.Option) *client.Client {
+	c := must(client.New([]string{s.servers[0].Addresses().Listen}, append(options, client.WithDialer(dialFrom(host)))...))
+	s.t.Cleanup(c.Close)
+	return c
+}
+
+// callFrom sends an HTTP request such as "POST /acquire?key=k", and returns the body of any response.
+func callFrom(t *testing.T, host byte, member *server.Server, secret, request string) string {
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+		return dialFrom(host)(ctx, addr)
+	}}
+	method, path, _ := strings.Cut(request, " ")
+	body, err := api.HTTPClient{Do: transport.RoundTrip, Secret: secret}.Ask(t.Context(), method, "http://"+member.Addresses().HTTP+path)
+	if err != nil && responseCode(err) == 0 {
+		t.Fatal(err)
+	}
+	return string(body)
+}
+
+// Nobody has a secret. The connections leak at a follower, and the HTTP caller asks one.
+func TestTopHasTheCulpritsHostFirstForEachResource(t *testing.T) {
+	t.Parallel()
+	s := stageCluster(t, unchanged)
+	s.awaitFormed()
+	node := 1 + slices.IndexFunc(s.servers, func(m *server.Server) bool { return must(m.Status(t.Context())).Role == "follower" })
+	follower := s.servers[node-1]
+	s.flags = []string{"--http", follower.Addresses().HTTP}
+	leaker, waiter, renewer := s.clientAt(2), s.clientAt(3), s.clientAt(5)
+	for i := range 7 {
+		must(leaker.TryAcquire(t.Context(), fmt.Sprint("leak/", i), client.WithLease(time.Hour)))
+		go func() { _, _ = waiter.Acquire(t.Context(), "leak/0", client.WithWait(time.Hour)) }()
+		c := must(rawclient.Open(must(dialFrom(4)(t.Context(), follower.Addresses().Listen)), ""))
+		t.Cleanup(func() { c.Close() })
+	}
+	mine := must(renewer.TryAcquire(t.Context(), "mine", client.WithLease(time.Hour)))
+	for order, want := range map[string]string{
+		"keys": `127.0.0.2 +7 `, "waiters": `127.0.0.3 +0 +7 `, "connections": `127.0.0.4 +0 +0 +7 `,
+		"requests": `127.0.0.5 +1 +0 +\d +[\d.]{2,} +0 `, "refusals": `127.0.0.6 +0 +0 +0 +[\d.]+ +(0\.|[1-9])`,
+	} {
+		first := regexp.MustCompile(`\nHOST .*\n` + want + `(?s:.*)\n +7  leak/\n$`)
+		eventually(t, "by "+order+", the first is "+want, func() bool {
+			callFrom(t, 6, follower, "", "POST /acquire?key=mine&wait=0")
+			for range 5 {
+				_ = renewer.Keep(t.Context(), "mine", mine.Token(), time.Hour) // a failure counts too
+			}
+			_, stdout, _ := s.ticket("top", "--sort", order)
+			return first.MatchString(stdout)
+		})
+	}
+	if u := s.top("--limit", "2"); len(u.Hosts) != 2 || len(u.Names) != 1 || u.Names[0].Keys != 8 || u.Names[0].Connections < 10 {
+		t.Errorf("%+v", u)
+	}
+	s.stop(node)
+	s.flags = []string{"--http", s.servers[node%3].Addresses().HTTP}
+	if u := s.top(); !strings.Contains(fmt.Sprint(u.Incomplete), fmt.Sprintf("at node %d are left out", node)) {
+		t.Errorf("without a member: %+v", u)
+	}
+}
+
+func TestTopAndTheMetricsShowATeamOnlyItself(t *testing.T) {
+	t.Parallel()
+	s := stageStandalone(t, func(cfg *server.Config) {
+		cfg.Credentials.Clients = &credentials.Clients{Rights: rightsOf(t, `
+			a = {secrets = ["alpha"], write = ["a/"], max_keys = 50}
+			hidden = {secrets = ["beta"], write = ["hidden/"]}
+			monitor = {secrets = ["gamma"], read = [""]}`)}
+	})
+	only := s.servers[0]
+	for i := range 3 {
+		callFrom(t, 2, only, "alpha", fmt.Sprint("POST /acquire?lease=1h&key=a/", i))
+		must(s.clientAt(3, client.WithSecret([]byte("beta"))).TryAcquire(t.Context(), fmt.Sprint("hidden/", i), client.WithLease(time.Hour)))
+	}
+	callFrom(t, 2, only, "alpha", "POST /acquire?key=other") // the gateway refuses this by itself
+	_, _ = s.clientAt(3, client.WithSecret([]byte("beta"))).TryAcquire(t.Context(), "other")
+	for _, sample := range []string{
+		`keys{name="a"} 3`, `requests_total{name="a"} 4`, `refusals_total{name="a"} 1`, `connections{name="a"} 0`,
+		`keys{name="hidden"} 3`, `refusals_total{name="hidden"} 1`, `waiters{name="monitor"} 0`,
+	} {
+		eventually(t, sample, func() bool {
+			return strings.Contains(callFrom(t, 1, only, "gamma", "GET /metrics"), "\nticketd_name_"+sample+"\n")
+		})
+	}
+	if u := s.top("--auth-token-file", privateFile(t, "gamma")); len(u.Names) != 3 || len(u.Hosts) != 2 || len(u.Prefixes) != 2 {
+		t.Errorf("the monitor sees %+v", u)
+	}
+	u := s.top("--auth-token-file", privateFile(t, "alpha"))
+	if len(u.Names) != 1 || u.Names[0].Keys != 3 || u.Names[0].Quota.Keys != 50 || len(u.Hosts) != 1 || u.Hosts[0].Host != "127.0.0.2" ||
+		!slices.Equal(u.Prefixes, []api.PrefixUsage{{Prefix: "a/", Keys: 3}}) {
+		t.Errorf("a team sees %+v", u)
+	}
+	if page := callFrom(t, 1, only, "alpha", "GET /metrics"); strings.Contains(page, "hidden") || !strings.Contains(page, `keys{name="a"} 3`) {
+		t.Errorf("a team's metrics:\n%s", page)
+	}
+}
+
+func TestTopSaysThatAServerIsTooOld(t *testing.T) {
+	t.Parallel()
+	mux := http.NewServeMux()
+	mux.HandleFunc("/status", func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"node": 1, "role": "single", "ready": true}`)
+	})
+	old := httptest.NewServer(mux)
+	defer old.Close()
+	if _, stderr := wantCode(t, ticket(t, nil, "top", "--http", old.URL), 1); !strings.Contains(stderr, "needs a newer ticketd") {
+		t.Errorf("it says %q", stderr)
+	}
+	for _, bad := range []string{"--sort=age", "--limit=0", "--limit=10001"} {
+		wantCode(t, ticket(t, nil, "top", bad), exitUsage)
+	}
+}
+
+func TestTopRefreshesOnATerminalAndOutlastsTheServer(t *testing.T) {
+	t.Parallel()
+	s := stageStandalone(t, func(*server.Config) {})
+	master, slave := openTerminal(t)
+	if err := unix.IoctlSetWinsize(int(slave.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 200}); err != nil {
+		t.Fatal(err)
+	}
+	cmd := ticket(t, &cluster.Server{HTTP: s.servers[0].Addresses().HTTP}, "top")
+	cmd.Stdout, cmd.Env = slave, append(cmd.Env, "TERM=xterm")
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	slave.Close()
+	defer func() { _, _ = cmd.Process.Kill(), cmd.Wait() }()
+	screen := bufio.NewScanner(master)
+	await := func(text string) {
+		for screen.Scan() {
+			if strings.Contains(screen.Text(), text) {
+				return
+			}
+		}
+		t.Fatalf("it has ended without showing %q", text)
+	}
+	await("REFUSED/S")
+	must(s.clientAt(2).TryAcquire(t.Context(), "k", client.WithLease(time.Hour)))
+	await("127.0.0.2")
+	s.stop(1)
+	await("out of date")
+	await("127.0.0.2")
+}
+
+func TestTopFitsEveryTerminalAndKeepsTheSortedColumn(t *testing.T) {
+	u := api.Usage{PrefixesEstimated: true}
+	for i := range 30 {
+		row := api.UsageRow{Name: strings.Repeat("n", 60), Keys: 1e6, RefusalsPerS: 4711, Quota: quota.Quota{Keys: 1e6}}
+		u.Names = append(u.Names, row)
+		row.Host, row.Quota = fmt.Sprint("192.0.2.", i), quota.Quota{}
+		u.Hosts, u.Prefixes = append(u.Hosts, row), append(u.Prefixes, api.PrefixUsage{Prefix: "\x1b[31m" + strings.Repeat("é", 60), Keys: 9})
+	}
+	control := regexp.MustCompile(`\x1b\[(H|K|J|\?7[lh])`)
+	for width := 1; width <= 130; width++ {
+		for _, height := range []int{1, 5, 13, 24} {
+			screen := control.ReplaceAllString(topScreen("title", []string{"late"}, &u, "refusals", width, height, false), "")
+			lines := strings.Split(screen, "\n")
+			tooWide := slices.ContainsFunc(lines, func(line string) bool { return utf8.RuneCountInString(line) > width })
+			useful := regexp.MustCompile(`(?s)\nnnn[^\n]* 4711\n.*\n192.0.2.0 [^\n]* 4711.*PREFIX\n +~9`).MatchString(screen)
+			if len(lines) > height || tooWide || strings.Contains(screen, "\x1b") || width >= 27 && height >= 13 && !useful {
+				t.Fatalf("%d by %d:\n%s", width, height, screen)
+			}
+		}
+	}
+}

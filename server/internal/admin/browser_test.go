@@ -256,7 +256,7 @@ func TestSortingAndFilteringInABrowser(t *testing.T) {
 	awaitText(p, "#locks tbody tr:last-child", "job/0099")
 	click(p, "[data-sort=key]")
 	awaitText(p, "#locks tbody tr", "job/1499")
-	awaitText(p, "[aria-sort=descending]", "key")
+	awaitText(p, "#locks [aria-sort=descending]", "key")
 	click(p, "#more")
 	rows(p, 1000)
 	p.Press("/")

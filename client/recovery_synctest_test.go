@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -309,6 +310,27 @@ func TestAHolderDialsSeldomWhileItsLeaseIsLong(t *testing.T) {
 		wantErrors(t, lock.Hold(t.Context(), func(context.Context) error { pass(10 * time.Second); return nil }))
 		if dials := env.dialled("a:1"); len(dials) > 12 {
 			t.Errorf("dialled at %v", dials)
+		}
+	})
+}
+
+// In a reconnect storm, each further dial slows the handshakes of the whole fleet.
+func TestAHolderAddsFewDialsWhileHandshakesHang(t *testing.T) {
+	addrs := []string{"a:1", "b:1", "c:1"}
+	withExtendedEnv(t, addrs, func(t *testing.T, env *testEnv) {
+		env.greet = func(s *session, _ string) bool {
+			if s.extended = true; env.elapsed() > 0 {
+				<-env.over
+				return false
+			}
+			return s.handshake()
+		}
+		for _, addr := range addrs {
+			env.serve(addr, func(s *session) { s.send(granted(s.want(opQ), 5)); pass(time.Millisecond) })
+		}
+		wantErrors(t, env.client.Do(t.Context(), "k", untilCancelled), ErrLost)
+		if dials := slices.Concat(env.dialled("a:1"), env.dialled("b:1"), env.dialled("c:1")); len(dials) > 18 {
+			t.Errorf("%d dials, at %v", len(dials), dials)
 		}
 	})
 }

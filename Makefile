@@ -23,10 +23,11 @@ TEMP_DIR    := TMPDIR="$$(.ci/temp-dir)"
 AT_A_TIME   := $(shell echo $$(( $$(nproc) + 2 )))
 TEST        := $(TEMP_DIR) $(GO) test -timeout 30m -vet=off -p $(AT_A_TIME) -parallel $(AT_A_TIME)
 # Packages without goroutines, where the race detector would only cost time; the rest
-# of the product; and the test tools.
+# of the product, of which two take minutes with the detector; and the test tools.
 PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./test/sim ./test/explore
-CONCURRENT  := ./server/... ./client ./internal/credentials/... ./internal/logqueue ./loop ./proto/peer ./storage/... ./cmd/ticket ./cmd/ticketd
-TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) ./test/lint),$(shell $(GO) list ./...))
+CONCURRENT  := ./server/... ./client ./internal/credentials/... ./internal/logqueue ./loop ./proto/peer ./cmd/ticket
+SLOW_TO_RACE := ./storage/... ./cmd/ticketd
+TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) $(SLOW_TO_RACE) ./test/lint),$(shell $(GO) list ./...))
 # Modules that keep the libraries of tests out of the main go.mod, whose versions applications inherit.
 TEST_MODULES := jepsen/bank/goteller test/browser/driver test/fencing/demo test/fencing/recipes
 MUTATE      := $(GO) run ./test/mutation/mutate
@@ -85,7 +86,7 @@ need-gcc:
 .PHONY: race
 race: need-go need-gcc ## the product's tests, shortened, with the race detector and expensive checks
 	$(TEST) -short -tags invariants $(PURE)
-	CGO_ENABLED=1 $(TEST) -race -short -tags invariants $(CONCURRENT)
+	CGO_ENABLED=1 $(TEST) -race -short -tags invariants $(CONCURRENT) $(if $(NIGHTLY),$(SLOW_TO_RACE))
 
 .PHONY: race-tools
 race-tools: need-go need-gcc ## the same for the test and benchmark tools
@@ -333,4 +334,4 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
 	  "conformance-full installed proxies shedlock jepsen-canary bank demo-fencing fencing-all deploy-check image-check kubernetes-check" \
-	  "report-browser python-frameworks compat race-tools lint-other fuzz-clients random-mutants"
+	  "report-browser python-frameworks compat race race-tools lint-other fuzz-clients random-mutants"

@@ -26,3 +26,22 @@ func TestALargeDisconnectGoesOnByItself(t *testing.T) {
 		t.Errorf("%d of %d locks are left after %d entries, want none after 3", left, held, entries)
 	}
 }
+
+func TestALockIsBoundOnlyWhileItWouldEndWithItsConnection(t *testing.T) {
+	for _, binds := range []bool{false, true} {
+		r := newReplica(t, func(c *Config) { c.Settings.ReleaseOnDisconnect = binds })
+		holder, other := r.open(edge.V2{}), r.open(edge.V2{})
+		r.acquire(holder, "k", 0, 600, 1)
+		r.settle()
+		r.keep(other, "k", 1001, 600)
+		r.settle()
+		if r.node.HasBoundLock(holder.ID()) != binds || r.node.HasBoundLock(other.ID()) {
+			t.Errorf("with ReleaseOnDisconnect %v, the wrong connections have a bound lock", binds)
+		}
+		r.release(other, "k", 1001)
+		r.settle()
+		if r.node.HasBoundLock(holder.ID()) {
+			t.Error("a released lock is bound")
+		}
+	}
+}

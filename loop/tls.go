@@ -87,6 +87,9 @@ func (s *Server) handshakeFailed(secure *tls.Conn, err error, fromProxy, crowded
 	if fromProxy && errors.Is(err, syscall.ECONNRESET) {
 		why = "" // the proxy has given up on this server, and the client had no say
 	}
+	if errors.Is(err, net.ErrClosed) {
+		why = "" // it was pushed out of the lobby
+	}
 	if why == speaksHTTP {
 		_, _ = secure.NetConn().Write([]byte(httpAnswer))
 	}

@@ -219,10 +219,10 @@ func TestDoctorFindsSettingsRightsAndSecretsThatDiffer(t *testing.T) {
 	s.awaitFindings(slices.Concat(settings, secrets, []string{"secrets_differ: …(--rights-file): one set on nodes 1 and 2; another on node 3."})...)
 
 	s.restart(3, func(cfg *server.Config) {
-		cfg.Credentials.Clients = &credentials.Clients{Unnamed: secretsOf(t, "z"), Rights: rightsOf(t, fmt.Sprintf(rights, "r", `"a/"`)+"[ops]\nsecrets = [\"o\"]")}
+		cfg.Credentials.Clients = &credentials.Clients{Unnamed: secretsOf(t, "z"), Rights: rightsOf(t, fmt.Sprintf(rights, "r", `"a/"`)+"max_keys = 5\n[ops]\nsecrets = [\"o\"]")}
 	})
 	s.awaitFindings(slices.Concat(settings, secrets, []string{
-		`rights_differ: The rights of billing differ…write ["a/" "b/"] on nodes 1 and 2; read [] and write ["a/"] on node 3`,
+		`rights_differ: The rights of billing differ…write ["a/" "b/"] on nodes 1 and 2; read [] and write ["a/"], max_keys 5 on node 3`,
 		"rights_differ: The rights of ops differ between the members: missing on nodes 1 and 2",
 	})...)
 

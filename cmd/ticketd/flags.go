@@ -38,7 +38,7 @@ type serveFlags struct {
 	SecretsDir     string `group:"security" type:"path" placeholder:"DIR" help:"This host's folder from \"ticketd certs\". It stands in for the flags that name certificates and secrets. All ports then speak only TLS, and --http serves HTTPS; a standalone server listens on all interfaces (default: none)."`
 	AuthTokenFile  string `group:"security" type:"path" placeholder:"FILE" help:"Client secrets, one per line; any is accepted. In all secret files, a line that starts with # is a comment, and must not come first. This or --rights-file is required unless bound to loopback (default: none)."`
 	AdminTokenFile string `group:"security" type:"path" placeholder:"FILE" help:"Admin secrets for --http, one per line, sent as Authorization: Bearer SECRET (default: none)."`
-	RightsFile     string `group:"security" type:"path" placeholder:"FILE" help:"TOML file of named client secrets and the key prefixes that each may read or write. With it, every port requires a secret, on loopback too (default: none)."`
+	RightsFile     string `group:"security" type:"path" placeholder:"FILE" help:"TOML file of named client secrets, the key prefixes that each may read or write, and its quotas. With it, every port requires a secret, on loopback too (default: none)."`
 	TLSCert        string `group:"security" type:"path" placeholder:"FILE" help:"Certificate chain for --listen-tls, --listen3-tls and --listen-https, in PEM. Secret and certificate files are reloaded when they change and on SIGHUP."`
 	TLSKey         string `group:"security" type:"path" placeholder:"FILE" help:"Private key for --tls-cert, in PEM."`
 	Insecure       bool   `group:"security" help:"Allow non-loopback addresses without secrets: anyone who can reach the port can acquire and release any lock."`
@@ -72,7 +72,7 @@ type serveFlags struct {
 	MaxWaitersPerKey uint32 `group:"limits" default:"65536" placeholder:"N" help:"Maximum number of waiting acquires per key (default ${default})."`
 	MaxHTTPWaiters   uint32 `group:"limits" name:"max-http-waiters" default:"10000" placeholder:"N" help:"Maximum number of waiting HTTP calls on this node (default ${default})."`
 	MaxWatchers      uint16 `group:"limits" default:"128" placeholder:"N" help:"Maximum number of streams of /locks/watch on this node. A few more are kept for the watches of operators (default ${default})."`
-	MaxConns         int    `group:"limits" default:"0" placeholder:"N" help:"Maximum number of client connections, which the open-file limit must allow (default: what that allows, at most 50000)."`
+	MaxConns         int    `group:"limits" default:"0" placeholder:"N" help:"Maximum number of client connections, which the open-file limit must allow (default: what that allows, at most 50000). At the limit, a newcomer evicts an idle connection of a name or host that has far more."`
 	IOLoops          int    `group:"limits" name:"io-loops" default:"0" placeholder:"N" help:"Number of event loops that serve clients (default: 1 up to five processors, and one more for every two beyond four)."`
 	MaxInflight      uint32 `group:"limits" default:"65536" placeholder:"N" help:"Maximum number of in-flight requests per connection (default ${default})."`
 

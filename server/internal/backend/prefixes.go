@@ -16,6 +16,8 @@ const (
 	// sampledKeys is about how many held keys are looked at for the prefixes, however many there are.
 	// The estimate for a prefix that has a tenth of them is then off by some 2 %.
 	sampledKeys = 16 << 10
+	// sampledOfPrefixMin keys in a sample give an estimate that is off by about a third.
+	sampledOfPrefixMin = 10
 	// visitGrantsMax bounds the grants that one visit passes over, which takes a few nanoseconds each.
 	visitGrantsMax = 64 << 10
 
@@ -51,12 +53,24 @@ func (b *Backend) topPrefixes(ctx context.Context, q *admin.Query) (top []api.Pr
 		sampled, keys = sampled+len(keys), keys[:0]
 	}
 	top = largestPrefixes(counts, min(q.Limit, prefixesMax))
-	if estimated = every > 1; estimated {
-		for i := range top {
-			top[i].Keys = int(math.Round(float64(top[i].Keys) * float64(held) / float64(sampled)))
-		}
+	if every == 1 {
+		return top, false, nil
 	}
-	return top, estimated, nil
+	return extrapolate(top, float64(held)/float64(sampled)), true, nil
+}
+
+// extrapolate turns counts in a sample into estimates. It claims no more than the sample shows: it keeps
+// two digits, and drops the prefixes that were met too seldom.
+func extrapolate(sample []api.PrefixUsage, factor float64) []api.PrefixUsage {
+	sample = slices.DeleteFunc(sample, func(p api.PrefixUsage) bool { return p.Keys < sampledOfPrefixMin })
+	for i := range sample {
+		keys, unit := float64(sample[i].Keys)*factor, 1.0
+		for keys >= 100*unit {
+			unit *= 10
+		}
+		sample[i].Keys = int(math.Round(keys/unit) * unit)
+	}
+	return sample
 }
 
 // countPrefixes counts the prefixes of key that end with a separator, and the one before the number of a

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"ticketing/internal/api"
 )
 
 func TestPrefixesSayWhereTheKeysAre(t *testing.T) {
@@ -25,5 +27,12 @@ func TestPrefixesSayWhereTheKeysAre(t *testing.T) {
 		if got := fmt.Sprint(largestPrefixes(counts, 3)); got != want {
 			t.Errorf("%s: %s, want %s", patterns, got, want)
 		}
+	}
+}
+
+func TestEstimatesClaimNoMoreThanTheSampleShows(t *testing.T) {
+	sample := []api.PrefixUsage{{Prefix: "a/", Keys: 16_300}, {Prefix: "b/", Keys: 70}, {Prefix: "c/", Keys: 2}}
+	if got := fmt.Sprint(extrapolate(sample, 61.2)); got != "[{a/ 1000000} {b/ 4300}]" {
+		t.Error(got)
 	}
 }

@@ -37,6 +37,7 @@ func (c *comparison) baselineParts() (parts []part) {
 	parts = append(parts,
 		part{"paired-memory", inMemory, c.pairedMemory, c.memoryServers()},
 		part{"paired-three", threeNodes, c.pairedRate, pinned([]*server{c.threeNodes("ticketd").with(parallel), c.threeNodes("baseline").with(parallel)})},
+		c.pairedNeighbourPart(),
 		part{"paired-http", inMemory, c.pairedRate, each(c.withPrograms(c.inMemory, "go", httpLoad, httpLoad), callers(64))},
 		part{"paired-queue", threeNodes, c.pairedRate, each(c.withOwnClients(c.threeNodes, "-keys=one pairs"), callers(64))},
 		part{"paired-hold-go", inMemory, c.pairedHold, c.withOwnClients(c.inMemory, "-keys=own hold")},

@@ -10,7 +10,7 @@ import (
 // It is this low because one commit gave ratios 1.6 times apart on two equal hosts.
 const guardShare = 0.4
 
-// guard fails on a large regression relative to Redis, and on a cliff beyond its bound.
+// guard fails on a large regression relative to Redis, on a cliff beyond its bound, and if one team harms another.
 func (c *comparison) guard(home string) error {
 	recorded, err := readResults(home)
 	if err != nil {
@@ -23,7 +23,7 @@ func (c *comparison) guard(home string) error {
 		pinLike(recorded.against(key{p.name, parallel.name, "redis", 0}), parts[i].servers)
 	}
 	var now results
-	err = c.run(slices.Concat(parts, c.cliffParts()), func(records results) error {
+	err = c.run(slices.Concat(parts, c.cliffParts(), c.neighbourParts()), func(records results) error {
 		now = append(now, records...)
 		return nil
 	})

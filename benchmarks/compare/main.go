@@ -118,6 +118,7 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 	}{
 		{"peers", c.parts()}, {"applications", c.applicationParts()}, {"baseline", c.baselineParts()}, {"cliffs", c.cliffParts()}, {"catchup", c.catchUpParts()},
 		{"fleet", c.fleetParts(fleetRows, runs)}, {"fleet-large", c.fleetParts(largeFleetRows, runs)}, {"fleet-costs", c.fleetCostParts()},
+		{"neighbours", c.neighbourParts()},
 	} {
 		known = append(known, group.name)
 		for _, p := range group.parts {
@@ -137,10 +138,10 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 	return chosen, nil
 }
 
-// chooseFigure returns a part of the applications or of the baseline, or another part with only one of its loads.
+// chooseFigure returns a part of the applications, the baseline or the neighbours, or another part with only one of its loads.
 func (c *comparison) chooseFigure(args []string) ([]part, error) {
 	var names []string
-	for _, p := range slices.Concat(c.applicationParts(), c.baselineParts()) {
+	for _, p := range slices.Concat(c.applicationParts(), c.baselineParts(), c.neighbourParts()) {
 		if slices.Equal(args, []string{p.name}) {
 			return []part{p}, nil
 		}

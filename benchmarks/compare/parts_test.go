@@ -28,7 +28,7 @@ func TestThePartsWithRealServers(t *testing.T) {
 	for name, want := range map[string]int{
 		"memory": 23, "disk": 26, "three": 12, "tls": 6, "latency": 3, "hot": 7, "timeouts": 4, "held": 11, "idle": 3,
 		"failover": 2, "expiry": 1, "catchup": 2, "sizing": 7, "cpu-tls": 2, "paired-memory": 3,
-		"go-wire": 2, "http": 2, "paired-three": 1, "paired-http": 1, "fleet-go": 1, "handshakes": 3, "holders": 2,
+		"go-wire": 2, "http": 2, "paired-three": 1, "paired-http": 1, "paired-neighbour": 1, "fleet-go": 1, "handshakes": 3, "holders": 2,
 	} {
 		t.Run(name, func(t *testing.T) {
 			var records results

@@ -1,6 +1,9 @@
 package sim
 
-import "ticketing/consensus"
+import (
+	"ticketing/consensus"
+	"ticketing/test/history"
+)
 
 // OverloadParams make a leader hold back commands, which takes thousands of requests at its usual window.
 type OverloadParams struct {
@@ -36,6 +39,18 @@ func (sim *Simulation) sendHeavyBurst() {
 				c.send(&op{Op: sim.newRequest([]string{heavyKey}, 1, 0, 500)})
 			}
 			sim.checks.stats.HeavyBursts++
+			last := sim.history[len(sim.history)-1]
+			sim.after(sim.params.Client.Delay*4, func() { sim.withdrawElsewhere(last) })
+			return
+		}
+	}
+}
+
+// withdrawElsewhere takes o back on another connection to its host, which does not wait behind the burst.
+func (sim *Simulation) withdrawElsewhere(o *op) {
+	for _, c := range sim.clients {
+		if c.session != o.session && c.canBurst() && c.session.host == o.session.host {
+			c.send(&op{Op: history.Op{Kind: history.Withdraw, Request: o.Request, Owner: o.Request, Key: heavyKey}})
 			return
 		}
 	}

@@ -113,7 +113,7 @@ func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (nod
 		Upgrade:      node.UpgradeConfig{From: lock.BaseVersion, Delay: consensus.MonotonicTime(c.UpgradeDelay), Stay: c.StayOnVersion},
 		MaxInflight:  int(c.MaxInflight),
 		ReuseEntries: c.Member == nil,
-		Quotas:       quotasIn(c.Credentials.Clients.Rights),
+		Quotas:       quotasIn(c.Credentials.Clients),
 		WallClock:    func() int64 { return time.Now().UnixNano() },
 	}
 	if c.Member != nil {
@@ -126,12 +126,12 @@ func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (nod
 	return cfg, nil
 }
 
-// quotasIn follows the reloads of a rights file, which may be nil. Only the sequencer may call the result.
-func quotasIn(file *credentials.Reloadable[*credentials.Rights]) func() *node.Quotas {
+// quotasIn follows the reloads of the rights file, if there is one. Only the sequencer may call the result.
+func quotasIn(clients *credentials.Clients) func() *node.Quotas {
 	var loaded *credentials.Rights
 	var quotas *node.Quotas
 	return func() *node.Quotas {
-		if rights := file.Get(); rights != loaded {
+		if rights := clients.Rights.Get(); rights != loaded {
 			loaded, quotas = rights, node.NewQuotas(rights.Quotas())
 		}
 		return quotas

@@ -312,6 +312,35 @@ func TestDoctorFindsLimitsThatAreNearlyReached(t *testing.T) {
 	s.awaitFindings(reached...)
 }
 
+func TestAFullTableIsNotOK(t *testing.T) {
+	t.Parallel()
+	small := func(cfg *server.Config) { cfg.MaxKeys = 1 }
+	for _, s := range []*stage{stageStandalone(t, small), stageCluster(t, func(_ int, cfg *server.Config) { small(cfg) })} {
+		s.wantSilence("empty")
+		var addrs []string
+		for _, member := range s.servers {
+			addrs = append(addrs, member.Addresses().Listen)
+		}
+		c := must(client.Dial(t.Context(), addrs))
+		defer c.Close()
+		must(c.Acquire(t.Context(), "k", client.WithLease(time.Hour)))
+		s.awaitFindings("limit: …has reached a limit: 1 of 1 keys")
+		for _, member := range s.servers {
+			s.flags = []string{"--http", member.Addresses().HTTP}
+			eventually(t, "each member's verdict says so", func() bool {
+				_, stdout, _ := s.ticket("status")
+				return strings.HasPrefix(stdout, "DEGRADED: --max-keys is reached")
+			})
+		}
+		eventually(t, "the leader's page has a banner", func() bool {
+			return slices.ContainsFunc(s.servers, func(member *server.Server) bool {
+				problem := must(member.Status(t.Context())).Problem
+				return problem != nil && problem.Title == "Table full"
+			})
+		})
+	}
+}
+
 func TestDoctorFindsAHeapNearItsLimit(t *testing.T) {
 	t.Parallel()
 	cmd := cluster.Command{Program: cluster.Build(t, "ticketing/cmd/ticketd"), Args: []string{"--memory"}}.Standalone()

@@ -25,14 +25,22 @@ func (s *serverStatus) remarks(paint painter) string {
 	return text.String() + renderFindings(slices.Concat(s.splitBrain, checkup.Examine(time.Now(), s.allViews()...)), paint)
 }
 
+// leaderView returns the status of another member that leads, or nil.
+func (s *serverStatus) leaderView() *serverStatus {
+	if i := slices.IndexFunc(s.views, func(view *serverStatus) bool { return view != nil && view.leads() }); i >= 0 {
+		return s.views[i]
+	}
+	return nil
+}
+
 // completeLearners takes the learners' progress from the leader, which alone knows it. With one
 // DNS name for all members, the operator cannot choose to ask the leader.
 func (s *serverStatus) completeLearners() {
-	i := slices.IndexFunc(s.views, func(view *serverStatus) bool { return view != nil && view.leads() })
-	if i < 0 {
+	leader := s.leaderView()
+	if leader == nil {
 		return
 	}
-	for _, seen := range s.views[i].Members {
+	for _, seen := range leader.Members {
 		if j := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.Node == seen.Node && !m.IsVoter() }); j >= 0 {
 			s.Members[j].Lag, s.Members[j].WaitingFor = seen.Lag, seen.WaitingFor
 		}

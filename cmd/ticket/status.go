@@ -169,7 +169,7 @@ func checkReady(a *adminClient, out *output) error {
 
 // verdict says in one line whether all is well.
 func (s *serverStatus) verdict() (textStyle, string) {
-	cluster := api.Assess(s.Members, s.Change)
+	cluster, full := api.Assess(s.Members, s.Change), checkup.FullTable(&cmp.Or(s.leaderView(), s).Status)
 	switch {
 	case !s.Ready:
 		return red, "NOT READY: " + s.NotReady
@@ -177,10 +177,14 @@ func (s *serverStatus) verdict() (textStyle, string) {
 		return red, fmt.Sprintf("DEGRADED: cluster %s has a leader, but there is a second cluster of that name (split brain)", s.Cluster)
 	case s.GrantsInS > 0:
 		return yellow, "DEGRADED: no lock is granted for another " + api.Seconds(s.GrantsInS) + ", so that the leases from before the recovery can end"
+	case s.Cluster != "" && cluster.Summary() != "":
+		return yellow, fmt.Sprintf("DEGRADED: cluster %s has a leader, but %s", s.Cluster, cluster.Summary())
+	case full != "" && s.Cluster != "": // raising the limit takes a rolling restart
+		return red, "DEGRADED: " + full + "; the members are healthy"
+	case full != "":
+		return red, "DEGRADED: " + full
 	case s.Cluster == "":
 		return green, "OK: the standalone server is ready"
-	case cluster.Summary() != "":
-		return yellow, fmt.Sprintf("DEGRADED: cluster %s has a leader, but %s", s.Cluster, cluster.Summary())
 	}
 	voters := len(api.Voters(s.Members))
 	if voters == 1 {

@@ -35,12 +35,12 @@ func metricsOfEachKindOfServer(t *testing.T) []string {
 	secret := filepath.Join(t.TempDir(), "secret") // so that its age is there
 	write(t, secret, "right\n")
 	byTLS := append(issue(t, authority(), certtest.Options{}).args(), "--listen-tls", "127.0.0.1:0")
-	s := serve(t, append(byTLS, "--data-dir", t.TempDir(), "--auth-token-file", secret)...)
+	rights := fileMaker(t, t.TempDir())("rights.toml", teams+"max_keys = 1\n")
+	s := serve(t, append(byTLS, "--data-dir", t.TempDir(), "--auth-token-file", secret, "--rights-file", rights)...)
 	if !acceptsSecret(t, s.Addr, "right") { // a write, so that its time is there
 		t.Fatal("the secret is not known")
 	}
-	_, standalone := s.get("/metrics")
-	pages := []string{standalone}
+	pages := []string{s.wantAs("right", "GET /metrics", 200, "")}
 
 	trio := servingTrio(t)
 	for n := 1; n <= trio.Size(); n++ {

@@ -157,6 +157,30 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is close to its connection limit"
           runbook: docs/OPERATIONS.md#monitoring
+      - alert: TicketdLimitNear
+        # Connections have the alert above. The window bridges an election.
+        expr: >-
+          max by (limit) (max_over_time(ticketd_limit_used{limit!="max-conns"}[1m])
+          / (max_over_time(ticketd_limit_max[1m]) > 0)) >= 0.8
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the limit {{ $labels.limit }} are in use: run ticket top, before all teams are refused"
+          runbook: docs/OPERATIONS.md#find-problems
+      - alert: TicketdQuotaNear
+        expr: max by (name, quota) (max_over_time(ticketd_quota_used[1m]) / max_over_time(ticketd_quota_max[1m])) >= 0.8
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} uses {{ $value | humanizePercentage }} of its {{ $labels.quota }}: run ticket top"
+          runbook: docs/SECURITY.md#quotas
+      - alert: TicketdQuotaReached
+        # A burst can reach a quota and be over between two scrapes.
+        expr: sum by (name, quota) (increase(ticketd_quota_refusals_total[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} is being refused because of its {{ $labels.quota }}: run ticket top"
+          runbook: docs/SECURITY.md#quotas
       - alert: TicketdCredentialsOutdated
         expr: ticketd_credentials_outdated == 1
         for: 5m

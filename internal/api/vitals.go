@@ -12,6 +12,7 @@ type Vitals struct {
 	// Disk is nil with --memory.
 	Disk         *Disk         `json:"disk"`
 	Limits       []Limit       `json:"limits"`
+	Quotas       []QuotaUse    `json:"quotas"`
 	Certificates []Certificate `json:"certificates"`
 	// Outdated are the flags whose files could not be reloaded.
 	Outdated []string `json:"outdated"`
@@ -44,6 +45,26 @@ const (
 	LimitWatchers      = "max-watchers"
 	LimitConns         = "max-conns"
 	LimitMemory        = "memory" // in bytes
+)
+
+// QuotaUse says how much of one of its quotas a name uses.
+type QuotaUse struct {
+	Name string `json:"name"`
+	// Quota is the field in the rights file.
+	Quota string `json:"quota"`
+	Used  uint64 `json:"used"`
+	Max   uint64 `json:"max"`
+	// Refused counts the acquires and connections that this server has refused for it since its start.
+	// Refusing says that it has refused one in the last minute.
+	Refused  uint64 `json:"refused"`
+	Refusing bool   `json:"refusing"`
+}
+
+// The values of QuotaUse.Quota.
+const (
+	QuotaKeys        = "max_keys"
+	QuotaWaiters     = "max_waiters"
+	QuotaConnections = "max_connections"
 )
 
 // Certificate is one that a server presents, or one of a CA that it depends on.

@@ -33,6 +33,7 @@ const (
 	CertificateEnds = "certificate"
 	FileOutdated    = "file_outdated"
 	NearLimit       = "limit"
+	NearQuota       = "quota"
 	Redirects       = "redirects"
 )
 
@@ -43,7 +44,7 @@ func Examine(now time.Time, views ...*api.Status) []api.Finding {
 	for _, s := range views {
 		found = slices.Concat(found, claim(s, name(s)), redirects(s))
 		if s.Vitals != nil {
-			found = slices.Concat(found, disk(s), limits(s), outdatedFiles(s))
+			found = slices.Concat(found, disk(s), limits(s), Quotas(s), outdatedFiles(s))
 		}
 	}
 	Sort(found)

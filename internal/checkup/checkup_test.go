@@ -44,6 +44,10 @@ func summary(found []api.Finding) string {
 
 func TestWhereEachCheckBegins(t *testing.T) {
 	type views = []*api.Status
+	withQuota := func(q api.QuotaUse) func(views) {
+		q.Name = "team"
+		return func(v views) { v[0].Vitals.Quotas = []api.QuotaUse{q} }
+	}
 	for name, c := range map[string]struct {
 		spoil func(views)
 		want  string // the beginning of the only finding
@@ -61,6 +65,13 @@ func TestWhereEachCheckBegins(t *testing.T) {
 			"warning round_trips: A round trip between nodes 1 and 3 takes 101ms, which is too long for --election-timeout 500ms."},
 		"near a limit":  {func(v views) { v[0].Vitals.Limits[0].Used++ }, "warning limit: Node 1 is near a limit: 900 of 1000 keys."},
 		"at a limit":    {func(v views) { v[0].Vitals.Limits[0].Used = 1000 }, "critical limit: Node 1 has reached a limit"},
+		"below a quota": {withQuota(api.QuotaUse{Quota: api.QuotaKeys, Used: 89, Max: 100, Refused: 1}), ""},
+		"near a quota": {withQuota(api.QuotaUse{Quota: api.QuotaKeys, Used: 90, Max: 100}),
+			`warning quota: The name team is near its quota on node 1: it uses 90, and max_keys is 100. At the quota, its acquires are refused. Find its hosts with "ticket top --sort keys"`},
+		"at a quota": {withQuota(api.QuotaUse{Quota: api.QuotaConnections, Used: 5, Max: 5}), "warning quota: The name team has reached its quota"},
+		"a burst at a quota": {withQuota(api.QuotaUse{Quota: api.QuotaWaiters, Max: 5, Refused: 1, Refusing: true}),
+			"warning quota: The name team has in the last minute reached its quota"},
+		"a newer quota": {withQuota(api.QuotaUse{Quota: "max_x", Used: 5, Max: 5}), "warning quota: The name team has reached its quota on node 1: it uses 5, and max_x is 5. Raise it"},
 		"a newer limit": {func(v views) { v[0].Vitals.Limits[0] = api.Limit{Name: "max-x", Used: 9, Max: 10} }, "warning limit: Node 1 is near a limit: 9 of 10 for --max-x."},
 		"a certificate": {func(v views) { v[2].Vitals.Certificates[0].Expires = now.Add(14 * day) },
 			"warning certificate: The certificate of node 3 (--tls-cert) expires in 14 days, on 2030-01-15 00:00 UTC."},

@@ -16,6 +16,9 @@ func Problem(s *api.Status) *api.Problem {
 	if s.GrantsInS > 0 {
 		return waitingPeriod(s)
 	}
+	if full := FullTable(s); full != "" && (s.Mode == "single" || s.Role == "leader") {
+		return &api.Problem{Title: "Table full", What: full, Meaning: `held locks stay held. "ticket top" shows who has filled it.`}
+	}
 	if s.Mode == "single" {
 		return nil
 	}

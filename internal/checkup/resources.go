@@ -2,6 +2,7 @@ package checkup
 
 import (
 	"fmt"
+	"strconv"
 	"time"
 
 	"ticketing/internal/api"
@@ -60,7 +61,7 @@ func roundTrips(views []*api.Status) (found []api.Finding) {
 
 // limitTexts say what each limit counts, and what to do before it is reached.
 var limitTexts = map[string]struct{ unit, advice string }{
-	api.LimitKeys: {"keys", `At the limit, acquires of further keys are refused. Look for leaked locks with "ticket locks", or raise --max-keys (in a cluster, on all members)`},
+	api.LimitKeys: {"keys", `At the limit, acquires of further keys are refused. See who has them with "ticket top", or raise --max-keys (in a cluster, on all members)`},
 	api.LimitWaiters: {"waiters", `At the limit, acquires that would wait are refused. Look for a stuck holder with "ticket locks", ` +
 		"or raise --max-waiters (in a cluster, on all members)"},
 	api.LimitWaitersPerKey: {"waiters for one key", `At the limit, further acquires of that key are refused. Look for a stuck holder with "ticket locks", ` +
@@ -97,4 +98,51 @@ func Limit(s *api.Status, l api.Limit) []api.Finding {
 		severity, state = api.Critical, "has reached"
 	}
 	return []api.Finding{finding(NearLimit, severity, []int{s.Node}, fmt.Sprintf("%s %s a limit: %d of %d %s", name(s), state, l.Used, l.Max, texts.unit), texts.advice)}
+}
+
+// FullTable says which acquires of all teams are refused because the table is at a limit, or returns "".
+// s should be the leader's, since a cluster goes by its limits.
+func FullTable(s *api.Status) string {
+	reached := func(flag string, used int) bool {
+		most, err := strconv.Atoi(s.Settings[flag]) // releases before 1.2.0 do not say
+		return err == nil && used >= most
+	}
+	switch {
+	case reached(api.LimitKeys, s.Keys+s.Reserved):
+		return "--max-keys is reached, so acquires of further keys are refused"
+	case reached(api.LimitWaiters, s.Waiters):
+		return "--max-waiters is reached, so acquires that would wait are refused"
+	}
+	return ""
+}
+
+// quotaTexts say what each quota refuses, and by which column "ticket top" finds the host.
+var quotaTexts = map[string]struct{ refused, column string }{
+	api.QuotaKeys:        {"acquires", "keys"},
+	api.QuotaWaiters:     {"acquires that would wait", "waiters"},
+	api.QuotaConnections: {"further connections", "connections"},
+}
+
+// Quotas finds the names that are at a quota, or near one. That is never critical: it is how the other
+// teams are kept working.
+func Quotas(s *api.Status) (found []api.Finding) {
+	for _, q := range s.Vitals.Quotas {
+		state := "is near"
+		switch {
+		case q.Used >= q.Max:
+			state = "has reached"
+		case q.Refusing:
+			state = "has in the last minute reached"
+		case !IsNear(api.Limit{Used: q.Used, Max: q.Max}):
+			continue
+		}
+		advice := "Raise it in the rights file, or find out what uses it up"
+		if texts, known := quotaTexts[q.Quota]; known { // the server may be newer than this program
+			advice = fmt.Sprintf(`At the quota, its %s are refused. Find its hosts with "ticket top --sort %s", or raise %s in the rights file`,
+				texts.refused, texts.column, q.Quota)
+		}
+		found = append(found, finding(NearQuota, api.Warning, []int{s.Node},
+			fmt.Sprintf("the name %s %s its quota on %s: it uses %d, and %s is %d", q.Name, state, name(s), q.Used, q.Quota, q.Max), advice))
+	}
+	return found
 }

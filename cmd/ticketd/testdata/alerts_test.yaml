@@ -100,6 +100,32 @@ tests:
       - eval_time: 62m
         expr: count by (alertname) (ALERTS{alertstate="firing"})
         exp_samples: [{labels: '{alertname="TicketdAllTargetsMissing"}', value: 1}]
+  # Two leaks, of which one has a quota. Each is at 80% after 40 minutes and full after 50, and the leader
+  # changes in between. A limit of 0 switches its feature off.
+  - interval: 1m
+    input_series:
+      - {series: 'ticketd_limit_used{instance="a",limit="max-keys"}', values: 0+20x40 stale}
+      - {series: 'ticketd_limit_max{instance="a",limit="max-keys"}', values: 1000x40 stale}
+      - {series: 'ticketd_limit_used{instance="b",limit="max-keys"}', values: _x41 820+20x9 1000x10}
+      - {series: 'ticketd_limit_max{instance="b",limit="max-keys"}', values: _x41 1000x20}
+      - {series: 'ticketd_limit_used{instance="b",limit="max-watchers"}', values: 0x60}
+      - {series: 'ticketd_limit_max{instance="b",limit="max-watchers"}', values: 0x60}
+      - {series: 'ticketd_quota_used{instance="b",name="leaky",quota="max_keys"}', values: 0+2x50 100x10}
+      - {series: 'ticketd_quota_max{instance="b",name="leaky",quota="max_keys"}', values: 100x60}
+      - {series: 'ticketd_quota_refusals_total{instance="b",name="leaky",quota="max_keys"}', values: 0x50 2+2x10}
+      - {series: 'ticketd_quota_used{instance="b",name="sound",quota="max_keys"}', values: 79x60}
+      - {series: 'ticketd_quota_max{instance="b",name="sound",quota="max_keys"}', values: 100x60}
+      - {series: 'ticketd_quota_refusals_total{instance="b",name="sound",quota="max_keys"}', values: 7x60}
+    promql_expr_test:
+      - {eval_time: 39m, expr: 'count_over_time(ALERTS{alertname=~".*(Limit|Quota).*"}[39m])', exp_samples: []}
+      - eval_time: 42m
+        expr: count by (alertname, name, limit) (ALERTS{alertname=~".*(Limit|Quota).*",alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="TicketdLimitNear",limit="max-keys"}', value: 1}
+          - {labels: '{alertname="TicketdQuotaNear",name="leaky"}', value: 1}
+      - eval_time: 52m
+        expr: count by (name) (ALERTS{alertname="TicketdQuotaReached",alertstate="firing"})
+        exp_samples: [{labels: '{name="leaky"}', value: 1}]
   # Certificates. One lasts for an hour, one has an intermediate that expires first, and one belongs to
   # a release that reports only its expiry. The warnings for all three begin after 45 minutes.
   - interval: 1m

@@ -144,9 +144,20 @@ func (h *handler) status(w http.ResponseWriter, r *http.Request) {
 	if callerOf(r).session != nil {
 		s.Redirected = s.Redirected[:0] // they may be the hosts of other teams
 		s.Findings = slices.DeleteFunc(s.Findings, func(f api.Finding) bool { return f.Check == checkup.Redirects })
+		hideOtherQuotas(&s, Query{Caller: callerOf(r).identity()})
 	}
 	s.Findings = notNil(s.Findings)
 	writeJSON(w, s)
+}
+
+// hideOtherQuotas leaves in s only the quotas, and the findings about them, that the caller of q may see.
+func hideOtherQuotas(s *api.Status, q Query) {
+	if s.Vitals == nil {
+		return
+	}
+	s.Vitals.Quotas = slices.DeleteFunc(s.Vitals.Quotas, func(u api.QuotaUse) bool { return !q.MaySeeName(u.Name) })
+	s.Findings = append(slices.DeleteFunc(s.Findings, func(f api.Finding) bool { return f.Check == checkup.NearQuota }), checkup.Quotas(s)...)
+	checkup.Sort(s.Findings)
 }
 
 func (h *handler) rates(w http.ResponseWriter, _ *http.Request) {

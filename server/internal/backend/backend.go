@@ -43,6 +43,7 @@ type Backend struct {
 	cfg      Config
 	started  time.Time
 	monitor  *admin.Monitor
+	quotaLog quotaLog
 	attached atomic.Pointer[Replica] // read only by replica
 	stopping atomic.Bool
 }

@@ -131,6 +131,7 @@ func (b *Backend) writeSamples(ctx context.Context, w io.Writer) {
 		if b.cfg.Member != nil {
 			writeClusterMetrics(w, &v.node, new(b.describe(&v)))
 		}
+		b.writeLimitMetrics(ctx, w, b.describe(&v))
 	}
 	if store := b.store(); store != nil {
 		writeStoreMetrics(w, store)

@@ -141,7 +141,12 @@ func (b *Backend) status(ctx context.Context) (api.Status, error) {
 		return api.Status{}, cmp.Or(b.store().fault(), err)
 	}
 	status := b.describe(&v)
-	status.Vitals = &api.Vitals{Disk: b.store().disk()}
+	quotas, err := b.quotas(ctx)
+	if err != nil {
+		return api.Status{}, err
+	}
+	b.quotaLog.note(quotas, time.Now(), b.cfg.Log.Logger)
+	status.Vitals = &api.Vitals{Disk: b.store().disk(), Quotas: quotas}
 	b.cfg.Describe(&status)
 	return status, nil
 }

@@ -2,8 +2,10 @@ package node
 
 import (
 	"errors"
+	"math"
 
 	"ticketing/lock"
+	"ticketing/node/exchange"
 )
 
 var (
@@ -23,10 +25,23 @@ func (n *Node) ForceRelease(key string, token uint64) error {
 	case n.pending.queuedBytes() >= pendingBytesMax:
 		return errPending
 	}
-	command := lock.AppendRevoke
-	if n.extended() {
-		command = lock.AppendForce
-	}
-	n.pending.add(command(nil, 0, token, []byte(key)))
+	n.pending.add(n.appendForce(nil, key, token))
 	return nil
+}
+
+// ForceReleaseInTurn is ForceRelease for one grant of many. Under overload these wait for their turns
+// like the requests of one client, so the caller must bound how many are under way. The node must be
+// Serving. They are lost if its ballot changes.
+func (n *Node) ForceReleaseInTurn(key string, token uint64) {
+	n.admit(&forceLine, n.appendForce(nil, key, token))
+}
+
+// forceLine stands for a client in the turns. No connection has its number, and no secret its name.
+var forceLine = exchange.Batch{Origin: exchange.Origin{Conn: math.MaxUint64, Name: "forced releases"}}
+
+func (n *Node) appendForce(commands []byte, key string, token uint64) []byte {
+	if n.extended() {
+		return lock.AppendForce(commands, 0, token, []byte(key))
+	}
+	return lock.AppendRevoke(commands, 0, token, []byte(key))
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"ticketing/node/edge"
@@ -50,5 +51,35 @@ func TestForcedReleaseRespectsThePendingLimit(t *testing.T) {
 	r.node.pending.added += pendingBytesMax
 	if err := r.node.ForceRelease("k", 1001); !errors.Is(err, errPending) {
 		t.Error(err)
+	}
+}
+
+// Neither side may starve the other: a bulk release is most needed when the server is overloaded.
+func TestForcedReleasesTakeTurnsWithClients(t *testing.T) {
+	const leaked = 2000
+	r := overloaded(t, func(c *Config) { c.Settings.MaxKeys = 2 * leaked })
+	heavy, light := r.openNamed("batch"), r.openNamed("bystander")
+	for i := range leaked {
+		r.acquire(heavy, fmt.Sprint("leak/", i), 0, 60, 1)
+	}
+	r.settle()
+	r.flood(heavy, 10*leaked)
+	r.runRounds(1)
+	for i := range leaked {
+		r.node.ForceReleaseInTurn(fmt.Sprint("leak/", i), uint64(1001+i))
+	}
+	r.acquire(light, "k", 0, 60, 1)
+	r.runRounds(8)
+	r.expect(light, fmt.Sprintf("A %d 1 k", 1001+leaked))
+	if left := r.node.Table().Keys(); left < leaked/2 {
+		t.Errorf("the light client had to wait until only %d locks were left", left)
+	}
+	for range leaked {
+		if r.runRounds(1); r.node.Table().Keys() == 1 {
+			break
+		}
+	}
+	if left := r.node.Table().Keys(); left != 1 || r.node.held.empty() {
+		t.Errorf("%d locks are left, and %d bytes of the heavy client", left, r.node.held.bytes)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -48,9 +49,13 @@ type testServer struct {
 type logBuffer struct {
 	mu   sync.Mutex
 	text strings.Builder
+	full atomic.Bool // writes fail
 }
 
 func (b *logBuffer) Write(line []byte) (int, error) {
+	if b.full.Load() {
+		return 0, io.ErrShortWrite
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.text.Write(line)

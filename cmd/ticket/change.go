@@ -8,7 +8,11 @@ import (
 
 // Run releases a lock regardless of its holder.
 func (f *forceFlags) Run(a *adminClient, out *output) error {
-	query := url.Values{"key": {string(f.Key)}}
+	if f.Key == nil {
+		return f.releaseBulk(a, out)
+	}
+	key := string(*f.Key)
+	query := url.Values{"key": {key}}
 	if f.Token != nil {
 		query.Set("token", strconv.FormatUint(*f.Token, 10))
 	}
@@ -18,7 +22,7 @@ func (f *forceFlags) Run(a *adminClient, out *output) error {
 	return out.result(struct {
 		Key      string `json:"key"`
 		Released bool   `json:"released"`
-	}{string(f.Key), true}, "%s is released\n", printable(string(f.Key)))
+	}{key, true}, "%s is released\n", printable(key))
 }
 
 // Run replaces a store.

@@ -46,15 +46,24 @@ func (a *adminClient) meetCluster(out *output) (*clusterClient, error) {
 	return &clusterClient{admin: a, out: out, known: s}, nil
 }
 
-// converge repeats a request until the leader has carried it out or refused it.
-func (c *clusterClient) converge(method, path string, query url.Values) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), convergePatience)
+// converge is repeat for a request with one response, which it returns.
+func (c *clusterClient) converge(method, path string, query url.Values) (body []byte, err error) {
+	err = c.repeat(context.Background(), func(ctx context.Context, server url.URL) (err error) {
+		body, err = c.admin.ask(ctx, server, method, path, query)
+		return err
+	})
+	return body, err
+}
+
+// repeat sends a request until the leader has carried it out or refused it.
+func (c *clusterClient) repeat(ctx context.Context, send request) error {
+	ctx, cancel := context.WithTimeout(ctx, convergePatience)
 	defer cancel()
 	began, told := time.Now(), ""
 	for reason := errNoLeader.Error(); ; {
-		body, err := c.try(ctx, method, path, query)
+		err := c.try(ctx, send)
 		if code := responseCode(err); err == nil || code != 0 && code != http.StatusMisdirectedRequest && code < http.StatusInternalServerError {
-			return body, err
+			return err
 		}
 		if ctx.Err() == nil {
 			reason = briefly(err)
@@ -64,19 +73,19 @@ func (c *clusterClient) converge(method, path string, query url.Values) ([]byte,
 			c.out.warnf("%s; trying again", reason)
 		}
 		if !sleep.For(ctx, convergePause) {
-			return nil, fmt.Errorf("gave up after %v: %s. It is safe to run the command again", convergePatience, reason)
+			return fmt.Errorf("gave up after %v: %s. It is safe to run the command again", convergePatience, reason)
 		}
 	}
 }
 
-func (c *clusterClient) try(ctx context.Context, method, path string, query url.Values) (body []byte, err error) {
+func (c *clusterClient) try(ctx context.Context, send request) error {
 	leader, _, err := dial.First(ctx, c.candidates(), c.leaderAt, nil)
 	if err != nil {
-		return nil, errNoLeader
+		return errNoLeader
 	}
 	c.known = leader
-	body, c.answered, err = c.admin.askLeader(ctx, leader, method, path, query)
-	return body, err
+	c.answered, err = c.admin.askLeader(ctx, leader, send)
+	return err
 }
 
 // candidate is a way to a member: an address from the user, or else one from the list.

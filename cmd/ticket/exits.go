@@ -35,7 +35,7 @@ var exits = []struct {
 	{exitLost, "run: the lock was lost or about to expire while the command ran"},
 	{exitCannotRun, "run: the command cannot be executed"},
 	{exitNoCommand, "run: the command was not found"},
-	{exitSignal, "Added to the number of the signal that killed the command (run) or interrupted the wait for the lock (run, acquire)"},
+	{exitSignal, "Added to the number of the signal that killed the command (run) or interrupted the wait for the lock (run, acquire) or a bulk release (force-release)"},
 }
 
 // exitError sets the exit code. If err is nil, no message is printed.

@@ -9,6 +9,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/cmd/internal/help"
+	"ticketing/internal/credentials"
 	"ticketing/proto"
 )
 
@@ -30,7 +31,7 @@ type cli struct {
 	Top     topFlags     `cmd:"" help:"Show which names and hosts use the most keys, waiters, connections and requests."`
 	Watch   watchFlags   `cmd:"" help:"Show who holds a key, and each change as it happens."`
 
-	ForceRelease forceFlags   `cmd:"" help:"Release a lock regardless of its holder."`
+	ForceRelease forceFlags   `cmd:"" help:"Release a lock regardless of its holder, or all locks of a prefix or a secret's name."`
 	Member       memberFlags  `cmd:"" help:"List or change the members of a cluster."`
 	ReplaceStore replaceFlags `cmd:"" help:"Replace the store of a cluster member that was lost or is being retired."`
 	Upgrade      upgradeFlags `cmd:"" help:"Switch to the newest rules now. Older releases cannot take over afterwards."`
@@ -166,18 +167,42 @@ func (*locksFlags) Help() string {
     ticket locks --held-for 5m --json`
 }
 
+// forceFlags read no environment variable: TICKET_PREFIX belongs to ticket locks, and must select nothing here.
 type forceFlags struct {
-	Key   lockKey `arg:"" help:"Key to release."`
-	Token *uint64 `arg:"" optional:"" help:"Release only the holder with this token, as listed by ticket locks. Required if several hold the key."`
+	Key        *lockKey `arg:"" optional:"" help:"Key to release."`
+	Token      *uint64  `arg:"" optional:"" help:"Release only the holder with this token, as listed by ticket locks. Required if several hold the key."`
+	Prefix     *string  `env:"-" placeholder:"TEXT" help:"Instead of one key, release all keys with this prefix (default: none)."`
+	SecretName *string  `env:"-" placeholder:"NAME" help:"Instead of one key, release all that was acquired under this name from the rights file (default: none)."`
+	Yes        bool     `short:"y" env:"-" help:"Do not ask before releasing by --prefix or --secret-name."`
+}
+
+// Validate is called by the parser.
+func (f *forceFlags) Validate() error {
+	switch selects := f.Prefix != nil || f.SecretName != nil; {
+	case selects && f.Key != nil:
+		return errors.New("a key cannot be combined with --prefix or --secret-name")
+	case !selects && f.Key == nil:
+		return errors.New("expected a key, --prefix or --secret-name")
+	case f.Prefix != nil && !proto.ValidKey([]byte(*f.Prefix)):
+		return fmt.Errorf("--prefix %q must be 1 to %d bytes of UTF-8 without spaces or line breaks", *f.Prefix, proto.KeyMaxBytes)
+	case f.SecretName != nil:
+		if err := credentials.CheckName(*f.SecretName); err != nil {
+			return fmt.Errorf("--secret-name %q: %w", *f.SecretName, err)
+		}
+	}
+	return nil
 }
 
 // Help is printed below the flags.
 func (*forceFlags) Help() string {
 	return `The holder is not notified. It may keep working until its next renewal or until its lease expires; only fencing (checking tokens at the protected resource) stops its writes.
 
+With --prefix or --secret-name, ticket shows what it would release, and asks. With both, a lock must match both. Locks that are granted after the start stay. It is safe to interrupt the command and run it again. It exits with 1 if the answer is no, or if your secret lacks the right for some of the locks.
+
 Examples:
 
-    ticket force-release report`
+    ticket force-release report
+    ticket force-release --prefix imports/ --yes`
 }
 
 type replaceFlags struct {

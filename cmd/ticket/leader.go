@@ -147,17 +147,22 @@ func (a *adminClient) post(path string, query url.Values) (url.URL, error) {
 	if err != nil {
 		return url.URL{}, cmp.Or(rejected, err)
 	}
-	_, server, err := a.askLeader(context.Background(), leader, http.MethodPost, path, query)
-	return server, err
+	return a.askLeader(context.Background(), leader, func(ctx context.Context, server url.URL) error {
+		_, err := a.ask(ctx, server, http.MethodPost, path, query)
+		return err
+	})
 }
 
-// askLeader returns the response, and the address that gave it. A server takes changes only
+// request sends something to a server, and reads the response.
+type request func(ctx context.Context, server url.URL) error
+
+// askLeader returns the address that has responded. A server takes changes only
 // under its own name. So if it was reached by another, such as the DNS name for all members,
 // and refuses, it is asked again under the listed one, or else under its IP address.
-func (a *adminClient) askLeader(ctx context.Context, leader *serverStatus, method, path string, query url.Values) ([]byte, url.URL, error) {
-	body, err := a.ask(ctx, leader.server, method, path, query)
+func (a *adminClient) askLeader(ctx context.Context, leader *serverStatus, send request) (url.URL, error) {
+	err := send(ctx, leader.server)
 	if responseCode(err) != http.StatusForbidden || leader.LeaderHTTP == leader.server.Host {
-		return body, leader.server, err
+		return leader.server, err
 	}
 	server := leader.server
 	if listed := a.statusOfMember(ctx, leader, leader.LeaderHTTP); listed != nil {
@@ -165,10 +170,9 @@ func (a *adminClient) askLeader(ctx context.Context, leader *serverStatus, metho
 	} else if isPinned(server) && server.Scheme == "http" { // over TLS, any name in the certificate will do
 		server.Host, server.Fragment = net.JoinHostPort(server.Fragment, cmp.Or(server.Port(), "80")), ""
 	} else {
-		return body, server, err
+		return server, err
 	}
-	body, err = a.ask(ctx, server, method, path, query)
-	return body, server, err
+	return server, send(ctx, server)
 }
 
 // responseCode returns the HTTP status of a refusal, and 0 for any other error.

@@ -56,7 +56,7 @@ func fakeMembers(t *testing.T, g globals) (*adminClient, *atomic.Int32) {
 
 func TestCommandsFindAndNameTheirServer(t *testing.T) {
 	t.Parallel()
-	force := (&forceFlags{Key: "k"}).Run
+	force := (&forceFlags{Key: new(lockKey("k"))}).Run
 	locks, status, ready := new(locksFlags).Run, new(statusFlags).Run, (&statusFlags{Ready: true}).Run
 	for i, c := range []struct {
 		run                  func(*adminClient, *output) error

@@ -113,7 +113,7 @@ func TestEveryCommandGetsPastTheFirstAddressOfAName(t *testing.T) {
 		"waiters":       {new(waitersFlags).Run, "KEY", 0},
 		"history":       {(&historyFlags{Limit: 1}).Run, "KEY", 0},
 		"watch":         {(&watchFlags{Key: "k", Count: 1}).Run, "held by nobody", 0},
-		"force-release": {(&forceFlags{Key: "k"}).Run, "released", 1},
+		"force-release": {(&forceFlags{Key: new(lockKey("k"))}).Run, "released", 1},
 		"upgrade":       {new(upgradeFlags).Run, "active", 1},
 		"replace-store": {new(replaceFlags).Run, "now uses", 1},
 		"member list":   {new(memberListFlags).Run, "", 0},

@@ -100,11 +100,21 @@ func (w *watcher) done() bool { return w.printErr != nil || w.Count > 0 && w.pri
 // follow prints a server's stream. It returns nil when the watch is done, or the server
 // is cut off and there is another to try.
 func (w *watcher) follow(server url.URL, hasOthers bool) error {
-	ctx, cancel := context.WithCancelCause(context.Background())
+	query := url.Values{"key": {string(w.Key)}}
+	return w.admin.readStream(context.Background(), server, http.MethodGet, "/locks/watch", query, func(line []byte) (bool, error) {
+		err := w.handle(server, line)
+		return w.done() || w.stale && hasOthers, err
+	})
+}
+
+// readStream passes each line of a response to handle, until that has had enough or fails. The end of
+// the response is an error. a.http must have no Timeout.
+func (a *adminClient) readStream(ctx context.Context, server url.URL, method, path string, query url.Values, handle func(line []byte) (enough bool, err error)) error {
+	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silence := time.AfterFunc(watchSilence, func() { cancel(fmt.Errorf("%s does not respond", showHost(server))) })
 	defer silence.Stop()
-	body, err := w.admin.open(ctx, server, http.MethodGet, "/locks/watch", url.Values{"key": {string(w.Key)}})
+	body, err := a.open(ctx, server, method, path, query)
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
@@ -113,7 +123,7 @@ func (w *watcher) follow(server url.URL, hasOthers bool) error {
 	lines.Buffer(nil, api.BodyMaxBytes)
 	for ; lines.Scan(); silence.Reset(watchSilence) {
 		silence.Stop() // a slow reader of our output is not the server's fault
-		if err := w.handle(server, lines.Bytes()); err != nil || w.done() || w.stale && hasOthers {
+		if enough, err := handle(lines.Bytes()); err != nil || enough {
 			return err
 		}
 	}

@@ -30,6 +30,20 @@ func observeSharingCommands(t *testing.T, v version, f *facts) {
 	f.add("ticket acquire b -n, while 'a b' is held", run(t, v.ticket(t, s, "acquire", "b", "-n")).end)
 }
 
+// An older server must not take a bulk release for anything else.
+func TestABulkReleaseSaysThatAServerIsTooOld(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, released version) {
+		s := released.serveInMemory(t)
+		connect2(t, s.Addr, "").exchange(acquire2(0, 3600, 1, "held"), 1)
+		if r := run(t, today.ticket(t, s, "force-release", "--prefix", "held", "--yes")); r.end == succeeded || !strings.Contains(string(r.stderr), "too old") {
+			t.Errorf("%s\n%s%s", r.end, r.stdout, r.stderr)
+		}
+		if r := run(t, today.ticket(t, s, "locks")); !strings.Contains(string(r.stdout), "held") {
+			t.Errorf("the lock is gone:\n%s%s", r.stdout, r.stderr)
+		}
+	})
+}
+
 // The commands on an operator's machine are upgraded before the servers, or after them.
 func TestCommandsTalkToServersOfAnotherVersion(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, released version) {

@@ -49,7 +49,7 @@ type Config struct {
 func Handler(cfg Config) http.Handler {
 	h := &handler{
 		source: cfg.Source, auth: newAuthMiddleware(&cfg), scans: make(chan struct{}, 1), lookups: make(chan struct{}, lookupsMax),
-		slots: new(listSlots), watchers: &watchers{max: cmp.Or(cfg.MaxWatchers, WatchersDefault), spare: cfg.Spare},
+		bulk: make(chan struct{}, bulkReleasesMax), slots: new(listSlots), watchers: &watchers{max: cmp.Or(cfg.MaxWatchers, WatchersDefault), spare: cfg.Spare},
 	}
 	mux := http.NewServeMux()
 	Probes(mux, cfg.Source)
@@ -67,6 +67,8 @@ func Handler(cfg Config) http.Handler {
 	private("GET /locks/watch", aboutKeys(credentials.Read, watchParams, h.watch))
 	private("GET /usage", aboutKeys(credentials.Read, usageParams, serveRows(h.slots, locksTimeout, h.usage, usageRows, writeUsage)))
 	private("POST /locks/release", requireSameOrigin(cfg.Hosts, aboutKeys(credentials.Write, releaseParams, h.release)))
+	private("GET /locks/bulk-release", aboutSelection(previewParams, h.previewBulk))
+	private("POST /locks/bulk-release", requireSameOrigin(cfg.Hosts, aboutSelection(bulkParams, h.releaseBulk)))
 	settings := newSettings(&cfg)
 	operators("GET /settings", ignoringParams(settings.show))
 	operators("GET /goroutines", ignoringParams(goroutines))
@@ -119,6 +121,7 @@ type handler struct {
 	auth     *authMiddleware
 	scans    chan struct{} // a semaphore
 	lookups  chan struct{} // another
+	bulk     chan struct{} // and one for bulk releases
 	slots    *listSlots
 	watchers *watchers
 }

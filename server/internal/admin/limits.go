@@ -60,6 +60,10 @@ const (
 	// lookupsMax is how many stories, or lists of one key's holders, are collected at a time.
 	lookupsMax = 4
 
+	// bulkReleasesMax bulk releases may run at a time. Each writes a line every bulkProgressInterval.
+	bulkReleasesMax      = 4
+	bulkProgressInterval = 200 * time.Millisecond
+
 	// watchBacklog is how many events a watcher may fall behind before it skips to the
 	// current state.
 	watchBacklog = 256

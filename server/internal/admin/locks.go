@@ -40,7 +40,7 @@ func (h *handler) locks(ctx context.Context, q Query) ([]api.Lock, error) {
 	return inTurn(ctx, h.lookups, q, h.source.Locks)
 }
 
-func inTurn[T any](ctx context.Context, semaphore chan struct{}, q Query, collect func(context.Context, Query) (T, error)) (none T, err error) {
+func inTurn[Q, T any](ctx context.Context, semaphore chan struct{}, q Q, collect func(context.Context, Q) (T, error)) (none T, err error) {
 	select {
 	case semaphore <- struct{}{}:
 		defer func() { <-semaphore }()

@@ -37,6 +37,8 @@ type Source struct {
 	// Watch returns the holders of q.Key and, until stop, calls notify for each later
 	// change, one call at a time. An EventStale means that changes were missed.
 	Watch func(ctx context.Context, q Query, notify func(api.Event)) (holders []api.Lock, stop func(), err error)
+	// PreviewBulk says what ReleaseBulk would end. Only the leader answers.
+	PreviewBulk func(ctx context.Context, s Selection) (api.BulkPreview, error)
 
 	// The rest make a change through the log, and return once it is applied. An error
 	// other than *NotLeaderError, *ConflictError or ErrForeignSet may mean that the outcome
@@ -44,6 +46,9 @@ type Source struct {
 
 	// Release takes a key from its holder.
 	Release func(ctx context.Context, r Release) error
+	// ReleaseBulk ends the selected grants. It calls proceed before each slice, and stops if that
+	// fails. After an error it may be called again.
+	ReleaseBulk func(ctx context.Context, s Selection, proceed func(api.BulkProgress) error) (api.BulkProgress, error)
 	// Replace replaces a member's store. Nil for a standalone server.
 	Replace func(ctx context.Context, r Replacement) error
 	// ChangeMembers returns the list that results. After an error it may be called again.

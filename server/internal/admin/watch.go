@@ -25,8 +25,7 @@ func (h *handler) watch(w http.ResponseWriter, r *http.Request, q Query) {
 	defer leave()
 	w.Header().Set("Connection", "close")
 	defer LongLived(r)()
-	setContentType(w, "application/x-ndjson")
-	w.Header().Set("X-Accel-Buffering", "no") // for nginx
+	setStreamHeaders(w)
 	if r.Method == http.MethodHead {
 		return
 	}
@@ -133,11 +132,7 @@ func (s *stream) heartbeat() { s.writeLine(nil) }
 
 func (s *stream) send(e api.Event) {
 	e.Key = s.query.Key
-	line, err := safejson.Marshal(e)
-	if err != nil {
-		panic(fmt.Sprintf("BUG: no JSON of %+v: %v", e, err))
-	}
-	s.writeLine(line)
+	s.writeLine(jsonLine(e))
 }
 
 // writeLine ends the stream instead if its token or its right has been revoked.
@@ -146,9 +141,30 @@ func (s *stream) writeLine(line []byte) {
 		s.end()
 		return
 	}
-	if _, err := s.w.Write(append(line, '\n')); err != nil || http.NewResponseController(s.w).Flush() != nil {
+	if writeLine(s.w, line) != nil {
 		s.end()
 	}
+}
+
+func setStreamHeaders(w http.ResponseWriter) {
+	setContentType(w, "application/x-ndjson")
+	w.Header().Set("X-Accel-Buffering", "no") // for nginx
+}
+
+func jsonLine(v any) []byte {
+	line, err := safejson.Marshal(v)
+	if err != nil {
+		panic(fmt.Sprintf("BUG: no JSON of %+v: %v", v, err))
+	}
+	return line
+}
+
+// writeLine sends a line of a stream at once.
+func writeLine(w http.ResponseWriter, line []byte) error {
+	if _, err := w.Write(append(line, '\n')); err != nil {
+		return err
+	}
+	return http.NewResponseController(w).Flush()
 }
 
 // backlog passes changes from the event loop to a stream without ever blocking. It

@@ -1,0 +1,272 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"ticketing/client"
+	"ticketing/internal/logqueue"
+	"ticketing/proto"
+	"ticketing/server"
+	"ticketing/test/cluster"
+	"ticketing/test/need"
+	"ticketing/test/rawclient"
+)
+
+// severalSlices is more locks than a bulk release has under way at a time.
+const severalSlices = 20_000
+
+// leak takes the keys "leak/0" and so on as fast as the server grants them.
+func leak(t *testing.T, addr string, locks int) {
+	t.Helper()
+	const depth = 10_000
+	c := must(rawclient.Dial(addr, ""))
+	defer c.Close()
+	var frames []byte
+	for sent, granted := 0, 0; granted < locks; {
+		for frames = frames[:0]; sent < min(locks, granted+2*depth); sent++ {
+			frames = proto.AppendAcquire(frames, 0, 3600, 1, fmt.Append(nil, "leak/", sent))
+		}
+		must(c.Write(frames))
+		for end := min(sent, granted+depth); granted < end; granted++ {
+			if got := must(c.Next()); got.Op != 'A' {
+				t.Fatalf("lock %d: %v", granted, got)
+			}
+		}
+	}
+}
+
+func TestABulkReleaseAsksFirst(t *testing.T) {
+	t.Parallel()
+	s := serveProcess(t)
+	leak(t, s.Addr, 12)
+	for answer, want := range map[string]string{"": "pass --yes", "\n": "nothing was released", "no\n": "nothing was released", "yesterday\n": "nothing was released"} {
+		cmd := ticket(t, s, "force-release", "--prefix", "leak/")
+		cmd.Stdin, cmd.Env = strings.NewReader(answer), append(cmd.Env, "TICKET_YES=1")
+		stdout, stderr := wantCode(t, cmd, exitNo)
+		if !hasPieces(stdout+stderr, `leak/0…leak/9…and 2 more…12 locks with the prefix "leak/"…go on working…Release 12 locks? [y/N]…`+want) {
+			t.Errorf("after %q:\n%s%s", answer, stdout, stderr)
+		}
+	}
+
+	cmd := ticket(t, s, "force-release", "--prefix", "leak/")
+	answer := must(cmd.StdinPipe())
+	_, stderr := running(t, cmd)
+	take(t, s, "leak/later", patience, time.Hour)
+	fmt.Fprintln(answer, "y")
+	waitFor(t, cmd, 0, stderr)
+	if left := heldLocks(t, s); len(left) != 1 || left[0].Key != "leak/later" {
+		t.Errorf("left are %+v", left)
+	}
+	for _, want := range []string{`"selected":1,"released":1,"denied":0}`, `"selected":0,"released":0,"denied":0}`} {
+		if stdout, _ := wantCode(t, ticket(t, s, "force-release", "--prefix", "leak/", "--yes", "--json"), 0); !strings.HasPrefix(stdout, "{") || !strings.Contains(stdout, want) {
+			t.Errorf("want %s in %s", want, stdout)
+		}
+	}
+}
+
+func TestABulkReleaseNeedsASelector(t *testing.T) {
+	t.Parallel()
+	s := serveProcess(t)
+	leak(t, s.Addr, 1)
+	for _, args := range [][]string{
+		{}, {""}, {"--prefix"}, {"--prefix="}, {"--prefix", ""}, {"--prefix", " "}, {"--prefix", "\xff"}, {"--secret-name", ""}, {"--secret-name", "a,b"},
+		{"--prefix", "leak/", "--secret-name", ""}, {"--prefix", "leak/", "leak/0"}, {"--prefix", "leak/", ""},
+	} {
+		cmd := ticket(t, s, append(append([]string{"force-release"}, args...), "--yes")...)
+		cmd.Env = append(cmd.Env, "TICKET_PREFIX=leak/")
+		wantCode(t, cmd, exitUsage)
+	}
+	if len(heldLocks(t, s)) != 1 {
+		t.Error("the lock is gone")
+	}
+}
+
+func TestABulkReleaseChecksTheRightsForEachGrant(t *testing.T) {
+	t.Parallel()
+	s := serveProcess(t, "--admin-token-file", privateFile(t, "root"), "--rights-file", privateFile(t,
+		"[team-a]\nsecrets = ['alpha']\nwrite = ['x/a/']\nread = ['x/seen/']\n[team-b]\nsecrets = ['beta']\nwrite = ['']"))
+	alpha, beta, root := "--auth-token-file="+privateFile(t, "alpha"), "--auth-token-file="+privateFile(t, "beta"), "--admin-token-file="+privateFile(t, "root")
+	for secret, grants := range map[string][]string{
+		alpha: {"x/a/1", "x/a/2 x/a/3"},
+		beta:  {"x/a/4", "x/a/5 x/a/6", "x/a/7 x/hidden/1", "hidden x/a/8", "x/seen/1", "x/hidden/2"},
+	} {
+		for _, keys := range grants {
+			wantCode(t, ticket(t, s, secret, "acquire", keys, "--lease=1h"), 0)
+		}
+	}
+	for _, step := range []struct {
+		secret, args string
+		code         int
+		want         string
+	}{
+		{alpha, "--prefix x/seen/", exitNo, "no write right"},
+		{alpha, "--prefix x/ --secret-name team-a", 0, "released 2 locks"},
+		{alpha, "--prefix x/", exitNo, "team-b 2…leaves 3 locks…released 2 locks…left 3 locks"},
+		{alpha, "--secret-name team-b", exitNo, "found no lock…left 3 locks"},
+		{root, "--secret-name team-a", 0, "found no lock acquired by team-a"},
+		{root, "--prefix x/a/", 0, "keys without the prefix: 2…released 2 locks"},
+		{root, "--secret-name team-b", 0, "x/seen/1…x/hidden/2…released 2 locks"},
+	} {
+		stdout, stderr := wantCode(t, ticket(t, s, append([]string{step.secret, "force-release", "--yes"}, strings.Fields(step.args)...)...), step.code)
+		if got := stdout + stderr; !hasPieces(got, step.want) || step.secret == alpha && strings.Contains(got, "hidden") {
+			t.Errorf("%s: want %q in\n%s", step.args, step.want, got)
+		}
+	}
+}
+
+// bulkTrap catches the first bulk release in the middle: its audit line makes the disks hang.
+type bulkTrap struct {
+	sprung, unfinished atomic.Bool
+	open               func()
+	opened             chan struct{}
+}
+
+func newBulkTrap() *bulkTrap {
+	opened := make(chan struct{})
+	return &bulkTrap{opened: opened, open: sync.OnceFunc(func() { close(opened) })}
+}
+
+// setIn makes the disk of a server hang from the audit line until the trap is opened, or until spared says so.
+func (b *bulkTrap) setIn(cfg *server.Config, spared func() bool) {
+	cfg.Log = logqueue.NewLogger(logqueue.NewWriter(b), "text", slog.LevelInfo)
+	cfg.FS = beforeSyncs(cfg.FS, func() {
+		for b.sprung.Load() && !spared() {
+			select {
+			case <-b.opened:
+				return
+			case <-time.After(time.Millisecond):
+			}
+		}
+	})
+}
+
+func (b *bulkTrap) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte(`msg="bulk forced release"`)) {
+		b.sprung.Store(true)
+	}
+	if bytes.Contains(line, []byte("bulk forced release is not finished here")) {
+		b.unfinished.Store(true)
+	}
+	return len(line), nil
+}
+
+func TestAnInterruptedBulkReleaseCanBeRepeated(t *testing.T) {
+	t.Parallel()
+	trap := newBulkTrap()
+	defer trap.open()
+	s := stageStandalone(t, func(cfg *server.Config) { trap.setIn(cfg, func() bool { return false }) })
+	leak(t, s.servers[0].Addresses().Listen, severalSlices)
+	args := append([]string{"force-release", "--prefix", "leak/", "--yes"}, s.flags...)
+	cmd := ticket(t, nil, args...)
+	_, stderr := running(t, cmd)
+	eventually(t, "the release begins", trap.sprung.Load)
+	_ = cmd.Process.Signal(os.Interrupt)
+	_ = cmd.Wait()
+	if cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGINT || !strings.Contains(stderr.String(), "run the command again") {
+		t.Errorf("%v: %s", cmd.ProcessState, stderr)
+	}
+	eventually(t, "the server stops releasing", trap.unfinished.Load)
+	trap.open()
+	if left := must(s.servers[0].Status(t.Context())).Keys; left < severalSlices/2 {
+		t.Errorf("only %d locks are left", left)
+	}
+	wantCode(t, ticket(t, nil, args...), 0)
+	if left := must(s.servers[0].Status(t.Context())).Keys; left != 0 {
+		t.Errorf("%d locks are left", left)
+	}
+}
+
+func TestABulkReleaseGoesOnAtTheNextLeader(t *testing.T) {
+	t.Parallel()
+	trap := newBulkTrap()
+	defer trap.open()
+	s := stageCluster(t, func(node int, cfg *server.Config) {
+		trap.setIn(cfg, func() bool { return node != 1 && trap.unfinished.Load() })
+	})
+	s.awaitFormed()
+	if code, _, stderr := s.ticket("member", "lead", "1"); code != 0 {
+		t.Fatal(stderr)
+	}
+	leak(t, s.servers[0].Addresses().Listen, severalSlices)
+	cmd := ticket(t, nil, append([]string{"force-release", "--prefix", "leak/"}, s.flags...)...)
+	answer := must(cmd.StdinPipe())
+	_, stderr := running(t, cmd)
+	wantCode(t, ticket(t, nil, "acquire", "leak/later", "--lease=1h", "--addr", s.servers[0].Addresses().Listen), 0)
+	fmt.Fprintln(answer, "y")
+	waitFor(t, cmd, 0, stderr)
+	stdout, _ := wantCode(t, ticket(t, nil, "locks", "--limit=2", "--http", s.servers[1].Addresses().HTTP), 0)
+	if !trap.unfinished.Load() || strings.Count(stdout, "leak/") != 1 || !strings.Contains(stdout, "leak/later") {
+		t.Errorf("the first leader has given up: %v; left are\n%s", trap.unfinished.Load(), stdout)
+	}
+}
+
+// bystand holds locks with short and long leases, and takes ten more each second. Its stop returns the
+// first failure, and the slowest pair.
+func bystand(t *testing.T, addrs []string) (stop func() (time.Duration, error)) {
+	c := must(client.Dial(t.Context(), addrs))
+	t.Cleanup(c.Close)
+	var held []*client.Lock
+	for _, lease := range []time.Duration{3 * time.Second, 30 * time.Second} {
+		held = append(held, must(c.Acquire(t.Context(), fmt.Sprint("own/", lease), client.WithLease(lease))))
+	}
+	var slowest time.Duration
+	var failure error
+	var working sync.WaitGroup
+	stopping, cancel := context.WithCancel(t.Context())
+	working.Go(func() {
+		for tick := time.Tick(100 * time.Millisecond); failure == nil && stopping.Err() == nil; <-tick {
+			began := time.Now()
+			var lock *client.Lock
+			if lock, failure = c.TryAcquire(t.Context(), "own/pair"); failure == nil {
+				failure = lock.Release(t.Context())
+			}
+			slowest = max(slowest, time.Since(began))
+		}
+	})
+	return func() (time.Duration, error) {
+		cancel()
+		working.Wait()
+		for _, lock := range held {
+			failure = cmp.Or(failure, lock.Err(), lock.Release(t.Context()))
+		}
+		return slowest, failure
+	}
+}
+
+// This test is not parallel, because it compares two times.
+func TestAMillionLocksAreFreedAboutAsFastAsTheyWereTaken(t *testing.T) {
+	need.Nightly(t)
+	const locks, ratioMax = 1_000_000, 5
+	c := must(cluster.New(cluster.Options{Program: cluster.Build(t, "ticketing/cmd/ticketd"), Nodes: 3, Dir: t.TempDir(), Args: []string{"--max-keys=1000100"}}))
+	defer c.Close()
+	if err := cmp.Or(c.StartAll(), c.AwaitSettled(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	leader := must(c.Leader(t.Context()))
+	cmd := ticket(t, nil, "force-release", "--prefix", "leak/", "--yes", "--http", c.HTTP(leader))
+	stop := bystand(t, c.Addrs())
+	began := time.Now()
+	leak(t, c.Addrs()[leader-1], locks)
+	taking := time.Since(began)
+	stdout, stderr := wantCode(t, cmd, 0)
+	freeing := time.Since(began) - taking
+	slowest, err := stop()
+	t.Logf("taken in %v, freed in %v, which is %.1f times as long; the bystander's slowest pair took %v", taking, freeing, freeing.Seconds()/taking.Seconds(), slowest)
+	if err != nil {
+		t.Errorf("the bystander: %v", err)
+	}
+	if freeing > ratioMax*taking || !strings.Contains(stdout, fmt.Sprint("\nreleased ", locks, " locks")) || must(c.Status(t.Context(), leader)).Keys != 0 {
+		t.Errorf("%s%s", stdout, stderr)
+	}
+}

@@ -89,6 +89,11 @@ const (
 	behindIntervals = 2
 	behindEntries   = 1000
 
+	// roundTripsKept is of how many pings to a member the shortest round trip counts: by default those of 8 s.
+	roundTripsKept = 16
+	// paceIntervals is for how many ping intervals another member's Pace counts.
+	paceIntervals = 5
+
 	// digestInterval and digestsKept: every node remembers the digest of its
 	// table at the last digestsKept multiples of digestInterval slots.
 	digestInterval = 1024

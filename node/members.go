@@ -112,6 +112,7 @@ func (n *Node) Message(from consensus.NodeID, m *consensus.Message) {
 		w := &sender.watchdog
 		w.answered = w.answered || m.IsAnswer()
 		w.carried(m)
+		w.pace.receive(m)
 	}
 	n.core.Step(from, m)
 }

@@ -28,6 +28,9 @@ type Config struct {
 	WallClock func() int64
 	// StoreCondition returns Healthy, DiskHung or StoreLost at once. Nil: always Healthy.
 	StoreCondition func() Condition
+	// CPUWait returns at once how long the process has lately had to wait for a CPU, or 0 if that is
+	// not known. It may be nil.
+	CPUWait func() consensus.MonotonicTime
 	// ReuseEntries lets the node overwrite an entry's payload in the rounds after it was applied. It
 	// is only for a standalone server whose store keeps no part of a Write.
 	ReuseEntries bool

@@ -49,7 +49,7 @@ func (r *report) ping(from consensus.NodeID) consensus.Message {
 
 // reportIn returns the report that m carries, if any.
 func reportIn(m *consensus.Message) (r report, ok bool) {
-	if m.Type != consensus.MsgPreVote || m.Ballot.Round != 0 || m.Commit>>reportMarkShift != reportMark {
+	if !isPingWith(m, reportMark) {
 		return r, false
 	}
 	for i := range r {
@@ -57,4 +57,8 @@ func reportIn(m *consensus.Message) (r report, ok bool) {
 		r[i].reaches, r[i].condition = b&reachesBit != 0, Condition(b&^reachesBit)
 	}
 	return r, true
+}
+
+func isPingWith(m *consensus.Message, mark consensus.Slot) bool {
+	return m.Type == consensus.MsgPreVote && m.Ballot.Round == 0 && m.Commit>>reportMarkShift == mark
 }

@@ -25,6 +25,7 @@ type watchdog struct {
 	bulkUntil consensus.MonotonicTime
 
 	reports reportExchange // what the pings carry
+	pace    paceExchange
 }
 
 // carried notes a message in either direction, other than this node's own pings.
@@ -75,8 +76,13 @@ func (n *Node) watchMembers(out *Output) {
 	for i := range n.others {
 		m := &n.others[i]
 		ping, redial := m.watchdog.tick(n.now, n.cfg.PingInterval)
-		if reportDue := n.exchangeReports(m); ping || reportDue {
+		if ping = n.exchangeReports(m) || ping; ping {
 			out.Sends = append(out.Sends, consensus.Send{To: m.id, Message: n.stats.health.own.ping(n.cfg.Consensus.Node)})
+		}
+		if m.watchdog.pace.tick(n.now, n.cfg.PingInterval, ping) {
+			if pace := n.ownPace(); pace != (Pace{}) {
+				out.Sends = append(out.Sends, consensus.Send{To: m.id, Message: pace.ping(n.cfg.Consensus.Node)})
+			}
 		}
 		if redial {
 			out.Redials = append(out.Redials, m.id)

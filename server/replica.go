@@ -30,6 +30,7 @@ type replica struct {
 
 	health     *backend.StoreHealth // nil with Config.Memory
 	stopProbes context.CancelFunc
+	cpu        cpuProbe // runs only in a member
 }
 
 // openReplica opens the store and recovers the node from it.
@@ -56,6 +57,7 @@ func openReplica(c *Config) (*replica, error) {
 	}
 	cfg, err := c.nodeConfig(recovered, chunks)
 	cfg.StoreCondition = r.health.Condition
+	cfg.CPUWait = func() consensus.MonotonicTime { return consensus.MonotonicTime(r.cpu.wait.Load()) }
 	if err == nil && recovered.Membership != nil {
 		_, err = memberlist.DecodeRecord(recovered.Membership)
 	}

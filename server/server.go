@@ -71,6 +71,7 @@ func Start(cfg Config) (*Server, error) {
 	}
 	if cfg.Member != nil {
 		s.jobs.Go(func() { s.stopWhenRetired(ctx) })
+		s.jobs.Go(func() { s.replica.cpu.run(ctx) })
 	}
 	return s, nil
 }

@@ -188,6 +188,30 @@ func TestDoctorFindsRoundTripsThatAreTooLong(t *testing.T) {
 	s.awaitFindings("round_trips: A round trip between nodes … and 3 takes …too long for --election-timeout 500ms…to at least ")
 }
 
+func TestDoctorFindsALeaderThatIsFarFromTheOthers(t *testing.T) {
+	t.Parallel()
+	need.Nightly(t) // the figures take ten seconds
+	var delay atomic.Int64
+	delay.Store(int64(100 * time.Millisecond))
+	defer delay.Store(0)
+	s := stageCluster(t, func(node int, cfg *server.Config) {
+		cfg.ElectionTimeout = time.Second
+		if far, _ := cfg.Member.First().Member(3); node != 3 {
+			cfg.Peers = dialThreeAt(delayingLink(t, far.Peer, &delay))
+		}
+	})
+	s.awaitFormed()
+	if code, _, stderr := s.ticket("member", "lead", "3"); code != 0 {
+		t.Fatal(stderr)
+	}
+	e := s.awaitFindings(`slow_leader: The leader, node 3, is far from the other members…"ticket member lead `)
+	command := strings.Fields(strings.Split(e.Findings[0].Advice, `"`)[1])
+	if code, _, stderr := s.ticket(command[1:]...); code != 0 {
+		t.Fatal(stderr)
+	}
+	s.wantSilence("after its advice was followed")
+}
+
 func TestDoctorFindsSettingsRightsAndSecretsThatDiffer(t *testing.T) {
 	t.Parallel()
 	const rights = "[billing]\nsecrets = [%q]\nwrite = [%s]\n"

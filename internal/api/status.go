@@ -125,6 +125,10 @@ type Member struct {
 	DialError string `json:"dial_error"`
 	// RoundTripS is how long its answers have taken lately. It is 0 unless this node has led, or tried to.
 	RoundTripS float64 `json:"round_trip_s"`
+	// QuorumRoundTripS is the shortest recent round trip between it and a quorum, and CPUWaitS how long it
+	// typically waits for a CPU. They are its own report, and both 0 if there is none.
+	QuorumRoundTripS float64 `json:"quorum_round_trip_s"`
+	CPUWaitS         float64 `json:"cpu_wait_s"`
 	// Role is what Status.Role may be. Empty: unknown. Only the leader knows all roles.
 	Role string `json:"role"`
 	// Up: it has answered this node lately. This node itself is up if it is ready.

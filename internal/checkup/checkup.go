@@ -27,6 +27,7 @@ const (
 	SlowDisk        = "slow_disk"
 	DiskSpace       = "disk_space"
 	RoundTrips      = "round_trips"
+	SlowLeader      = "slow_leader"
 	SettingsDiffer  = "settings_differ"
 	RightsDiffer    = "rights_differ"
 	SecretsDiffer   = "secrets_differ"
@@ -40,7 +41,7 @@ const (
 // Examine returns the findings in the statuses of some members of one cluster, worst first. The
 // cluster's health is judged by the first status, and the others add what only they know.
 func Examine(now time.Time, views ...*api.Status) []api.Finding {
-	found := slices.Concat(health(views), addresses(views), roundTrips(views), settings(views), certificates(now, views))
+	found := slices.Concat(health(views), addresses(views), roundTrips(views), slowLeader(views), settings(views), certificates(now, views))
 	for _, s := range views {
 		found = slices.Concat(found, claim(s, name(s)), redirects(s))
 		if s.Vitals != nil {
@@ -62,7 +63,7 @@ func Sort(found []api.Finding) {
 // MayPass reports whether a healthy cluster can show f for a moment: while it starts, elects a
 // leader, or gets over a hiccup of a machine.
 func MayPass(f api.Finding) bool {
-	return slices.Contains([]string{NotReady, HealthUnknown, PeerAddress, FromHere, SlowDisk, RoundTrips,
+	return slices.Contains([]string{NotReady, HealthUnknown, PeerAddress, FromHere, SlowDisk, RoundTrips, SlowLeader,
 		api.FaultLink, api.FaultChange, api.ConditionBehind, api.ConditionLearner}, f.Check)
 }
 

@@ -11,6 +11,14 @@ const (
 	syncsPerTimeout      = 2
 	roundTripsPerTimeout = 5
 
+	// A leader is slow if it delays a call slowLeaderFactor times as long as another member would, and by
+	// slowLeaderExcess more. The zones of one region differ by less than that.
+	slowLeaderFactor = 4
+	slowLeaderExcess = 5 * time.Millisecond
+	// wakeUpsPerCall is about how often a call waits for the leader to get a CPU: for the request, the
+	// disk and the members' answers.
+	wakeUpsPerCall = 4
+
 	// A disk is nearly full if less than freeMinPercent of it is free, and also less than
 	// freeMinBytes, which is more than most stores ever take.
 	freeMinPercent = 10

@@ -110,11 +110,16 @@ func (c *comparison) besideCulprits(p part, t *teams, culprits []culprit) (recor
 		if cancel(); err != nil {
 			return nil, err
 		}
+		// The client's Close ends the work, and the lock's Err shows a loss.
+		go held[lease].Hold(context.Background(), func(ctx context.Context) error { <-ctx.Done(); return nil })
 	}
 	for _, who := range culprits {
 		trial, harm := c.besideCulprit(t, quiet, &who)
 		if trial != nil {
-			trial["kept_lease_of_1_s"] = held[time.Second].Err() == nil // that is only an aim
+			trial["lost_lease_of_1_s"] = 0.0
+			if held[time.Second].Err() != nil { // to keep it is only an aim
+				trial["lost_lease_of_1_s"] = 1.0
+			}
 			records = append(records, c.trialRecord(p, t.server, who.load, trial))
 		}
 		if harm = errors.Join(harm, held[3*time.Second].Err(), held[30*time.Second].Err()); harm != nil {
@@ -188,10 +193,15 @@ func (c *comparison) pairedNeighbourPart() part {
 		if err != nil {
 			return nil, err
 		}
+		if len(runs[ours.server].jobRates) == 0 {
+			return nil, errors.New("no batch job has finished")
+		}
 		trial := pairedFigures("pair_p50_ms", medians[0], medians[1])
 		for prefix, r := range map[string]*neighbourRuns{"": runs[ours.server], "baseline_": runs[theirs.server]} {
-			trial[prefix+"idle_p50_ms"], trial[prefix+"job_pairs_per_s"] = benchmarks.Median(r.idleMillis), benchmarks.Median(r.jobRates)
-			trial[prefix+"job_errors"], trial[prefix+"failed_pairs"] = r.jobErrors, r.failedPairs
+			trial[prefix+"idle_p50_ms"], trial[prefix+"job_errors"], trial[prefix+"failed_pairs"] = benchmarks.Median(r.idleMillis), r.jobErrors, r.failedPairs
+			if len(r.jobRates) > 0 {
+				trial[prefix+"job_pairs_per_s"] = benchmarks.Median(r.jobRates)
+			}
 		}
 		return results{c.trialRecord(p, ours.server, job.name, trial)}, nil
 	}, []*server{ours.server, theirs.server}}
@@ -220,15 +230,22 @@ func (c *comparison) besideBatchJob(r *neighbourRuns, job load) (float64, error)
 	}
 	r.idleMillis = append(r.idleMillis, median(c.size.calm/2))
 
-	var result benchmarks.Result
 	var running sync.WaitGroup
 	length := 2 * c.size.calm
 	running.Go(func() {
-		result, _, err = c.bench(r.server, length, append(job.args(), "--auth-token-file="+r.file(batchTeam)))
+		// An election ends a job, and it must not leave the quiet team alone for that.
+		for end := time.Now().Add(length); time.Now().Before(end); {
+			result, _, err := c.bench(r.server, length, append(job.args(), "--auth-token-file="+r.file(batchTeam)))
+			if r.jobErrors += float64(result.Errors); err != nil {
+				c.logf("%s: the batch job has failed: %v", r.target, err)
+				r.jobErrors++
+				time.Sleep(quietInterval)
+			} else {
+				r.jobRates = append(r.jobRates, result.PairsPerSec)
+			}
+		}
 	})
+	defer running.Wait()
 	time.Sleep(length / 5) // until the job has all its requests in flight
-	beside := median(length * 4 / 5)
-	running.Wait()
-	r.jobRates, r.jobErrors = append(r.jobRates, result.PairsPerSec), r.jobErrors+float64(result.Errors)
-	return beside, err
+	return median(length * 4 / 5), nil
 }

@@ -50,7 +50,7 @@ type line struct {
 
 // run is a piece of a line: whole commands, or none if all have been dropped.
 type run struct {
-	commands   []byte
+	commands []byte
 	sender
 	generation uint64
 }

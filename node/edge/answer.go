@@ -80,7 +80,7 @@ func (e *Edge) refuse(c *Conn, id uint64, result lock.Result, key []byte) {
 }
 
 func (e *Edge) respond(c *Conn, a *exchange.Answer, key []byte) {
-	e.countAnswer(c, a.ID, a.Result)
+	e.countAnswer(c, a.ID, a.Result == lock.TimedOut || a.Result == lock.Busy)
 	c.out = c.codec.Append(c.out, a, key, &e.view)
 	e.markDirty(c)
 }

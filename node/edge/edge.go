@@ -98,6 +98,7 @@ func (e *Edge) Close(c *Conn) {
 		e.submit(c, lock.AppendDisconnect(e.submission.Commands, c.id))
 		e.submission.Closed = append(e.submission.Closed, c.id)
 	}
+	e.endTraffic(c)
 	i := exchange.SlotOf(c.id)
 	e.slots[i].conn, c.dirty = nil, false
 	e.free = append(e.free, i)

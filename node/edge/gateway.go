@@ -28,7 +28,7 @@ func (e *Edge) setCaller(c *Conn, caller *proto.Caller) {
 	}
 	if c.client.Address != caller.Address || c.client.SecretName != caller.SecretName {
 		c.client.Address, c.client.SecretName, c.identified = caller.Address, caller.SecretName, false
-		c.rejected, c.traffic.entry = false, 0
+		c.rejected = false
 	}
 }
 

@@ -34,7 +34,7 @@ func (e *Edge) admits(c *Conn) bool {
 // redirect answers a request that this node does not decide. In wire 2 the answer may have to
 // wait for sendDeferred.
 func (e *Edge) redirect(c *Conn, id uint64, why refusal) {
-	e.countAnswer(c, id, exchange.NoEffect)
+	e.countAnswer(c, id, false)
 	switch {
 	case c.deferred != notRefused:
 		c.deferred = max(c.deferred, why)

@@ -31,7 +31,7 @@ func (e *Edge) routeRefusal(a *exchange.Answer, firstKey []byte, why *lock.Refus
 		e.respondDenied(c, a.ID, firstKey)
 		return
 	}
-	e.countAnswer(c, a.ID, lock.TimedOut)
+	e.countAnswer(c, a.ID, true)
 	const millisecond lock.Time = 1e6
 	c.out = proto.AppendRefused(c.out, a.ID, key, &proto.Refusal{
 		Obstacle: obstacles[why.Reason], Holders: uint32(why.Holders),
@@ -42,7 +42,7 @@ func (e *Edge) routeRefusal(a *exchange.Answer, firstKey []byte, why *lock.Refus
 }
 
 func (e *Edge) respondDenied(c *Conn, id uint64, firstKey []byte) {
-	e.countAnswer(c, id, lock.TimedOut)
+	e.countAnswer(c, id, true)
 	c.out = proto.AppendRefused(c.out, id, firstKey, &proto.Refusal{Obstacle: proto.ObstacleDenied})
 	e.markDirty(c)
 }

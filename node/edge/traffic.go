@@ -14,72 +14,85 @@ type Traffic struct {
 	Requests, Refusals uint64
 }
 
-// trafficLog has the Traffic of the clients that were active. Each connection remembers the number of
-// its entry, so a request costs no look-up, and an idle connection costs nothing.
+// trafficLog says where there is traffic to take, so that an idle connection costs nothing.
 type trafficLog struct {
-	entries []Traffic
-	taken   uint64 // how many entries there were before these; they are numbered from 1
+	active []lock.Conn // connections that have counts; some may be listed twice, or have been closed
+	ended  []Traffic   // of closed connections, and of HTTP callers
 }
 
-// connTraffic is a connection's part of the trafficLog.
+// connTraffic is what a connection has counted. A gateway's counts stay 0, since they are its callers'.
 type connTraffic struct {
-	entry uint64 // the number of its latest; 0 after a change of the caller
-	// callers has the caller of each unanswered acquire of a gateway, by request number. The
-	// answer comes when the connection has long been speaking for others.
+	requests, refusals uint64
+	// callers has the refusal to count for each unanswered acquire of a gateway, by request number. The
+	// answer comes when the connection has long been speaking for others. It is nil for other connections.
 	callers map[uint64]Traffic
 }
 
-func (e *Edge) trafficOf(c *Conn) *Traffic {
-	if c.traffic.entry <= e.traffic.taken {
-		e.beginTraffic(c)
-	}
-	return &e.traffic.entries[c.traffic.entry-e.traffic.taken-1]
-}
-
-func (e *Edge) beginTraffic(c *Conn) {
-	name := c.client.SecretName
-	if c.client.Rights != nil {
-		name = cmp.Or(c.client.Rights.Name(), name) // a revoked secret keeps its last name
-	}
-	e.traffic.entries = append(e.traffic.entries, Traffic{Name: name, Address: c.client.Address})
-	c.traffic.entry = e.traffic.taken + uint64(len(e.traffic.entries))
-}
-
+// countRequest and countAnswer are on the path of every request, and short enough to be inlined.
 func (e *Edge) countRequest(c *Conn, r *Request) {
-	e.trafficOf(c).Requests++
-	if c.traffic.callers != nil && r.Op.acquires() {
+	if c.traffic.requests++; c.traffic.requests == 1 {
+		e.countFirstRequest(c, r)
+	}
+}
+
+func (e *Edge) countFirstRequest(c *Conn, r *Request) {
+	if c.traffic.callers == nil {
+		e.traffic.active = append(e.traffic.active, c.id)
+		return
+	}
+	e.endTraffic(c)
+	if r.Op.acquires() {
 		c.traffic.callers[r.ID] = Traffic{Name: c.client.SecretName, Address: c.client.Address, Refusals: 1}
 	}
 }
 
 // countAnswer must be called for each answer to a request, or a gateway's callers would pile up.
-func (e *Edge) countAnswer(c *Conn, id uint64, result lock.Result) {
-	if refused := result == lock.TimedOut || result == lock.Busy; refused || c.traffic.callers != nil {
+func (e *Edge) countAnswer(c *Conn, id uint64, refused bool) {
+	if refused || c.traffic.callers != nil {
 		e.countRareAnswer(c, id, refused)
 	}
 }
 
-// countRareAnswer is apart so that countAnswer is inlined.
 func (e *Edge) countRareAnswer(c *Conn, id uint64, refused bool) {
 	if c.traffic.callers == nil {
-		e.trafficOf(c).Refusals++
-	} else if refusal, ok := c.traffic.callers[id]; ok && refused {
-		e.traffic.entries = append(e.traffic.entries, refusal)
+		if c.traffic.refusals++; c.traffic.refusals == 1 {
+			e.traffic.active = append(e.traffic.active, c.id)
+		}
+		return
+	}
+	if refusal, ok := c.traffic.callers[id]; ok && refused {
+		e.traffic.ended = append(e.traffic.ended, refusal)
 	}
 	delete(c.traffic.callers, id)
 }
 
-// HasTraffic reports whether TakeTraffic would find any.
-func (e *Edge) HasTraffic() bool { return len(e.traffic.entries) > 0 }
+// endTraffic moves the counts of c to the log.
+func (e *Edge) endTraffic(c *Conn) {
+	t := Traffic{c.client.SecretName, c.client.Address, c.traffic.requests, c.traffic.refusals}
+	if t.Requests+t.Refusals == 0 {
+		return
+	}
+	if c.client.Rights != nil {
+		t.Name = cmp.Or(c.client.Rights.Name(), t.Name) // a revoked secret keeps its last name
+	}
+	e.traffic.ended, c.traffic.requests, c.traffic.refusals = append(e.traffic.ended, t), 0, 0
+}
+
+// HasTraffic reports whether TakeTraffic may find any.
+func (e *Edge) HasTraffic() bool { return len(e.traffic.active)+len(e.traffic.ended) > 0 }
 
 // TakeTraffic calls f for what has been counted since the last call. Until then it takes memory.
 func (e *Edge) TakeTraffic(f func(*Traffic)) {
 	log := &e.traffic
-	for i := range log.entries {
-		f(&log.entries[i])
+	for _, id := range log.active {
+		if c := e.find(id); c != nil {
+			e.endTraffic(c)
+		}
 	}
-	log.taken += uint64(len(log.entries))
-	if log.entries = log.entries[:0]; cap(log.entries) > trafficKeepLen {
-		log.entries = nil
+	for i := range log.ended {
+		f(&log.ended[i])
+	}
+	if log.active, log.ended = log.active[:0], log.ended[:0]; cap(log.ended) > trafficKeepLen {
+		*log = trafficLog{}
 	}
 }

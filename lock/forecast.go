@@ -134,6 +134,12 @@ func (f *Forecast) Add(t *Table, s *Sent, p Prospect, position uint64, e *Expect
 // Applied forgets the acquires before a position, because the table shows what they have done, or
 // they were given up.
 func (f *Forecast) Applied(position uint64) {
+	if len(f.claims) > 0 { // this much is inlined, and is all that a server without quotas pays
+		f.forget(position)
+	}
+}
+
+func (f *Forecast) forget(position uint64) {
 	done := 0
 	for ; done < len(f.claims) && f.claims[done].position < position; done++ {
 		c := &f.claims[done]

@@ -45,7 +45,9 @@ func (n *Node) propose() {
 	if !n.mayPropose() {
 		return
 	}
-	n.releaseHeld()
+	if !n.held.empty() {
+		n.releaseHeld()
+	}
 	expires := n.collectExpires()
 	if n.pending.queuedBytes() == 0 && expires == 0 && !n.timeIsDue() {
 		return

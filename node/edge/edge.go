@@ -126,7 +126,13 @@ func (e *Edge) leads() bool { return e.view.Ballot != consensus.Ballot{} }
 // submit adds a command of c to the submission. The caller appends the command to
 // e.submission.Commands and passes the result, which saves a copy.
 func (e *Edge) submit(c *Conn, commands []byte) {
-	e.submission.Extend(exchange.Origin{Ballot: e.view.Ballot, Conn: c.id, Name: c.client.SecretName, Surplus: c.Surplus}, commands)
+	s := &e.submission
+	// A connection's name can only have changed while it is not identified, which saves comparing it.
+	if b := s.Open(); c.identified && b != nil && b.Conn == c.id && b.Ballot == e.view.Ballot && b.Surplus == c.Surplus {
+		b.Bytes, s.Commands = b.Bytes+len(commands)-len(s.Commands), commands
+		return
+	}
+	s.Extend(exchange.Origin{Ballot: e.view.Ballot, Conn: c.id, Name: c.client.SecretName, Surplus: c.Surplus}, commands)
 }
 
 // TakeSubmission appends what the edge has for the sequencer to dst, and reports whether there

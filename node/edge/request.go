@@ -115,8 +115,8 @@ func (e *Edge) identify(c *Conn) {
 		c.ballot, c.identified = e.view.Ballot, false
 	}
 	if !c.identified && e.view.Extended {
-		c.identified = true
 		e.submit(c, lock.AppendIdentify(e.submission.Commands, c.id, c.client.Address, c.client.SecretName))
+		c.identified = true
 	}
 }
 

@@ -61,13 +61,20 @@ type Counts struct {
 
 // Extend replaces Commands by commands, which has one more.
 func (s *Submission) Extend(from Origin, commands []byte) {
-	last := len(s.Batches) - 1
-	if last < 0 || s.Batches[last].Bytes >= BatchBytes || s.Batches[last].Origin != from {
+	b := s.Open()
+	if b == nil || b.Conn != from.Conn || b.Origin != from { // the connection is the quickest to differ
 		s.Batches = append(s.Batches, Batch{Origin: from})
-		last++
+		b = &s.Batches[len(s.Batches)-1]
 	}
-	s.Batches[last].Bytes += len(commands) - len(s.Commands)
-	s.Commands = commands
+	b.Bytes, s.Commands = b.Bytes+len(commands)-len(s.Commands), commands
+}
+
+// Open returns the last Batch, or nil if there is none or it is full.
+func (s *Submission) Open() *Batch {
+	if last := len(s.Batches) - 1; last >= 0 && s.Batches[last].Bytes < BatchBytes {
+		return &s.Batches[last]
+	}
+	return nil
 }
 
 // redirectedMax bounds Redirected while the sequencer is stalled. It is only for reports.

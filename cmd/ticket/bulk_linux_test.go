@@ -211,37 +211,42 @@ func TestABulkReleaseGoesOnAtTheNextLeader(t *testing.T) {
 	}
 }
 
-// bystand holds locks with short and long leases, and takes ten more each second. Its stop returns the
-// first failure, and the slowest pair.
-func bystand(t *testing.T, addrs []string) (stop func() (time.Duration, error)) {
+// bystand holds locks with short and long leases, and takes ten more each second. Its stop returns how
+// long the slowest pair took.
+func bystand(t *testing.T, addrs []string) (stop func() time.Duration) {
 	c := must(client.Dial(t.Context(), addrs))
 	t.Cleanup(c.Close)
-	var held []*client.Lock
-	for _, lease := range []time.Duration{3 * time.Second, 30 * time.Second} {
-		held = append(held, must(c.Acquire(t.Context(), fmt.Sprint("own/", lease), client.WithLease(lease))))
-	}
-	var slowest time.Duration
-	var failure error
 	var working sync.WaitGroup
 	stopping, cancel := context.WithCancel(t.Context())
-	working.Go(func() {
-		for tick := time.Tick(100 * time.Millisecond); failure == nil && stopping.Err() == nil; <-tick {
-			began := time.Now()
-			var lock *client.Lock
-			if lock, failure = c.TryAcquire(t.Context(), "own/pair"); failure == nil {
-				failure = lock.Release(t.Context())
+	for _, lease := range []time.Duration{3 * time.Second, 30 * time.Second} {
+		lock := must(c.Acquire(t.Context(), fmt.Sprint("own/", lease), client.WithLease(lease)))
+		working.Go(func() {
+			if err := lock.Hold(t.Context(), func(context.Context) error { <-stopping.Done(); return nil }); err != nil {
+				t.Errorf("the bystander's lease of %v: %v", lease, err)
 			}
-			slowest = max(slowest, time.Since(began))
+		})
+	}
+	var slowest time.Duration
+	working.Go(func() {
+		for tick := time.Tick(100 * time.Millisecond); stopping.Err() == nil; <-tick {
+			began := time.Now()
+			lock, err := c.TryAcquire(t.Context(), "own/pair")
+			if err == nil {
+				err = lock.Release(t.Context())
+			}
+			if slowest = max(slowest, time.Since(began)); err != nil {
+				t.Errorf("the bystander's pair: %v", err)
+				return
+			}
 		}
 	})
-	return func() (time.Duration, error) {
+	stop = func() time.Duration {
 		cancel()
 		working.Wait()
-		for _, lock := range held {
-			failure = cmp.Or(failure, lock.Err(), lock.Release(t.Context()))
-		}
-		return slowest, failure
+		return slowest
 	}
+	t.Cleanup(func() { stop() })
+	return stop
 }
 
 // This test is not parallel, because it compares two times.
@@ -261,11 +266,8 @@ func TestAMillionLocksAreFreedAboutAsFastAsTheyWereTaken(t *testing.T) {
 	taking := time.Since(began)
 	stdout, stderr := wantCode(t, cmd, 0)
 	freeing := time.Since(began) - taking
-	slowest, err := stop()
+	slowest := stop()
 	t.Logf("taken in %v, freed in %v, which is %.1f times as long; the bystander's slowest pair took %v", taking, freeing, freeing.Seconds()/taking.Seconds(), slowest)
-	if err != nil {
-		t.Errorf("the bystander: %v", err)
-	}
 	if freeing > ratioMax*taking || !strings.Contains(stdout, fmt.Sprint("\nreleased ", locks, " locks")) || must(c.Status(t.Context(), leader)).Keys != 0 {
 		t.Errorf("%s%s", stdout, stderr)
 	}

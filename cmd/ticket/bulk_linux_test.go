@@ -221,7 +221,8 @@ func bystand(t *testing.T, addrs []string) (stop func() time.Duration) {
 	for _, lease := range []time.Duration{3 * time.Second, 30 * time.Second} {
 		lock := must(c.Acquire(t.Context(), fmt.Sprint("own/", lease), client.WithLease(lease)))
 		working.Go(func() {
-			if err := lock.Hold(t.Context(), func(context.Context) error { <-stopping.Done(); return nil }); err != nil {
+			untilStopped := func(context.Context) error { <-stopping.Done(); return nil }
+			if err := cmp.Or(lock.Hold(t.Context(), untilStopped), lock.Release(t.Context())); err != nil {
 				t.Errorf("the bystander's lease of %v: %v", lease, err)
 			}
 		})
@@ -268,7 +269,10 @@ func TestAMillionLocksAreFreedAboutAsFastAsTheyWereTaken(t *testing.T) {
 	freeing := time.Since(began) - taking
 	slowest := stop()
 	t.Logf("taken in %v, freed in %v, which is %.1f times as long; the bystander's slowest pair took %v", taking, freeing, freeing.Seconds()/taking.Seconds(), slowest)
-	if freeing > ratioMax*taking || !strings.Contains(stdout, fmt.Sprint("\nreleased ", locks, " locks")) || must(c.Status(t.Context(), leader)).Keys != 0 {
-		t.Errorf("%s%s", stdout, stderr)
+	if freeing > ratioMax*taking {
+		t.Errorf("that is more than %d times as long", ratioMax)
+	}
+	if left := must(c.Status(t.Context(), leader)).Keys; left != 0 || !strings.Contains(stdout, fmt.Sprint("\nreleased ", locks, " locks")) {
+		t.Errorf("%d locks are left after\n%s%s", left, stdout, stderr)
 	}
 }

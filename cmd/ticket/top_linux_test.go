@@ -44,7 +44,8 @@ func dialFrom(host byte) func(context.Context, string) (net.Conn, error) {
 }
 
 func (s *stage) clientAt(host byte, options ...client.Option) *client.Client {
-	c := must(client.New([]string{s.servers[0].Addresses().Listen}, append(options, client.WithDialer(dialFrom(host)))...))
+	addrs := inParallel(s.servers, func(member *server.Server) string { return member.Addresses().Listen })
+	c := must(client.New(addrs, append(options, client.WithDialer(dialFrom(host)))...))
 	s.t.Cleanup(c.Close)
 	return c
 }

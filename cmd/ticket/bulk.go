@@ -98,8 +98,8 @@ func (b *bulkRelease) preview() (*api.BulkPreview, error) {
 
 func (b *bulkRelease) explain(err error) error {
 	if responseCode(err) == http.StatusNotFound {
-		return requestError{fmt.Errorf("%s is too old for --prefix and --secret-name: it runs %s, and they need release 1.3.0. Upgrade it, or release one key at a time",
-			showHost(b.cluster.answered), harmless(b.cluster.known.Version)), reasonRefused}
+		return requestError{fmt.Errorf("%s is too old for --prefix and --secret-name, which need release 1.3.0; upgrade it, or release one key at a time",
+			showHost(b.cluster.answered)), reasonRefused}
 	}
 	return b.cluster.admin.explain(err)
 }

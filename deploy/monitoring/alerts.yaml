@@ -166,21 +166,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the limit {{ $labels.limit }} are in use: run ticket top, before all teams are refused"
-          runbook: docs/OPERATIONS.md#find-problems
+          runbook: docs/OPERATIONS.md#one-team-uses-too-much
       - alert: TicketdQuotaNear
         expr: max by (name, quota) (max_over_time(ticketd_quota_used[1m]) / max_over_time(ticketd_quota_max[1m])) >= 0.8
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.name }} uses {{ $value | humanizePercentage }} of its {{ $labels.quota }}: run ticket top"
-          runbook: docs/SECURITY.md#quotas
+          runbook: docs/OPERATIONS.md#one-team-uses-too-much
       - alert: TicketdQuotaReached
         # A burst can reach a quota and be over between two scrapes.
         expr: sum by (name, quota) (increase(ticketd_quota_refusals_total[5m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.name }} is being refused because of its {{ $labels.quota }}: run ticket top"
-          runbook: docs/SECURITY.md#quotas
+          runbook: docs/OPERATIONS.md#one-team-uses-too-much
       - alert: TicketdCredentialsOutdated
         expr: ticketd_credentials_outdated == 1
         for: 5m

@@ -133,8 +133,8 @@ func (s *site) filed() int {
 func (s *site) wantRefused(secret string, host int) {
 	s.t.Helper()
 	c := s.arrive(secret, host, s.acquireFrame("refused")...)
-	if got, _ := io.ReadAll(c.In); len(got) > 0 || slices.Contains(s.fake.keys(), "refused") {
-		s.t.Fatalf("%s on host %d was served, or got the frame %q", secret, host, got)
+	if got, err := c.In.ReadByte(); err == nil || slices.Contains(s.fake.keys(), "refused") {
+		s.t.Fatalf("%s on host %d was served, or got the byte %q", secret, host, got)
 	}
 }
 
@@ -307,23 +307,81 @@ func TestKeepAlivesAreNoActivityButRequestsAre(t *testing.T) {
 	wantClosed(leaked[1])
 }
 
+// holders returns n connections that have been granted a lock, the one that is idle longest first.
+func (s *site) holders(secret string, host, n int) (all []*client) {
+	s.t.Helper()
+	for range n {
+		all = append(all, s.holder(secret, host, "k"))
+	}
+	return all
+}
+
 func TestAHolderIsEvictedOnlyAsTheLastOfAnOwnerThatHasMostOfTheServer(t *testing.T) {
 	s := startSite(t, 6)
-	granted, renewing := s.holder("a", 1, "k"), s.arrive("a", 1, proto.AppendKeep(nil, 1, 30, []byte("k"))...)
+	renewing := s.arrive("a", 1, proto.AppendKeep(nil, 1, 30, []byte("k"))...)
 	renewing.next()
 	s.pass(t, s.clock, time.Millisecond)
-	for range 3 {
-		s.holder("a", 1, "k")
-	}
+	s.holders("a", 1, 4)
 	newest := s.leak("a", 3, 1)[0]
 	s.holder("b", 2, "k")
 	wantClosed(newest)
 	s.holder("c", 2, "k")
-	wantClosed(granted)
-	s.holder("b", 2, "k")
 	wantClosed(renewing)
+
+	s = startSite(t, 6)
+	s.holders("a", 1, 3)
+	s.holders("b", 1, 3)
 	s.wantRefused("c", 2)
-	s.want("a 1: 3", "b 2: 2", "c 2: 1")
+}
+
+func TestALeakCostsALargerTeamNoLock(t *testing.T) {
+	for by, names := range map[string][3]string{"name": {"a", "b", "c"}, "host": {"a", "a", "a"}} {
+		t.Run(by, func(t *testing.T) {
+			team, leaker, third := names[0], names[1], names[2]
+			s := startSite(t, 12)
+			s.holders(team, 1, 10)
+			leaked := s.leak(leaker, 2, 2)
+			s.wantRefused(leaker, 2)
+			s.holder(third, 3, "k")
+			wantClosed(leaked[0])
+			s.want(team+" 1: 10", leaker+" 2: 1", third+" 3: 1")
+		})
+	}
+}
+
+func TestALeakOfLocksAndConnectionsLeavesOthersATenth(t *testing.T) {
+	s := startSite(t, 22)
+	s.holders("a", 1, 22)
+	s.holders("b", 2, 2)
+	s.wantRefused("b", 2)
+	s.want("a 1: 20", "b 2: 2")
+}
+
+func TestHoldersAreTakenFromTheLargestHost(t *testing.T) {
+	for _, newcomer := range []string{"a", "b"} {
+		s := startSite(t, 7)
+		s.holders("a", 1, 2)
+		leaked := s.holders("a", 2, 5)
+		s.holder(newcomer, 3, "k")
+		if s.ConnectionsByHost()[0].Open != 4 {
+			t.Fatalf("the connections are %v", s.ConnectionsByHost())
+		}
+		wantClosed(leaked[0])
+	}
+}
+
+// Without a rights file, the connections of a replaced secret go on renewing their locks.
+func TestARotationCostsNoLock(t *testing.T) {
+	s := startSite(t, 4, func(cfg *Config) { cfg.Rights = nil })
+	s.reload("a", Account{})
+	s.reload("b", Account{})
+	s.holder("a", 1, "k")
+	idle := s.leak("a", 1, 1)[0]
+	s.reload("a", Account{Revoked: true})
+	s.leak("b", 2, 2)
+	s.holder("b", 2, "k")
+	wantClosed(idle)
+	s.wantRefused("b", 2)
 }
 
 func TestARevokedSecretsIdleConnectionsGoFirstAndAll(t *testing.T) {

@@ -11,10 +11,10 @@ import (
 // The life of a client's connection
 //
 // An acceptor goroutine counts the new socket against Config.MaxConns, or rejects it if the
-// server is full or stopping (admission.go has the exceptions). After the TLS handshake, if there is one, the socket goes to
-// the event loop that has the fewest connections. From then on only that loop touches it. The
-// loop's frontend handles the socket, and the loop's edge translates between the client's frames
-// and the sequencer, which decides requests.
+// server is full or stopping (admission.go has the exceptions). After the TLS handshake, if there
+// is one, the socket goes to the event loop that has the fewest connections. From then on only
+// that loop touches it. The loop's frontend handles the socket, and the loop's edge translates
+// between the client's frames and the sequencer, which decides requests.
 //
 //	phaseChallenged ─┬─▶ phaseQueued ─▶ phaseOpen ─▶ phaseMalformed ─┬─▶ phaseClosing ─▶ phaseClosed
 //	                 └─▶ phaseAuthFailed ────────────────────────────┘   (any phase may be skipped)

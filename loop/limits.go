@@ -134,6 +134,10 @@ const (
 	surplusMax  = 64
 	surplusStay = time.Second
 
+	// holderFactor is how many times the newcomer's connections an owner must have before one that seems to
+	// hold a lock is evicted.
+	holderFactor = 10
+
 	// The search for an idle connection looks at seatsSampled of a name's connections, and at no more than
 	// seatsSampledPerHost of one host. It begins with the hostsInOrder largest hosts.
 	seatsSampled        = 2048

@@ -20,8 +20,9 @@ import (
 // makes the shares more even, so clients that dial again at once cannot keep evicting each other.
 //
 // Only an idle connection is taken. The holder of a lock is idle between its renewals, but it would
-// not get back in, and would lose the lock. So it comes last, and for the last two kinds only if its
-// name or host has more than half of all connections: that is a leak of locks and connections together.
+// not get back in, and would lose the lock. So it comes after the others of all four kinds, and only if its
+// name or host has more than half of all connections, and holderFactor times as many as the newcomer's.
+// That gets others past a leak of locks and connections together, and gives a leak little of a large team.
 
 // idleness orders connections by how well they can be spared, the lowest first. It is the time of the
 // last answer, with the bit mayHoldLock, or one of the two values that follow.
@@ -49,6 +50,15 @@ func evenShare(own int) int { return max(2*own, 1) }
 type victim struct {
 	*seat
 	was idleness
+}
+
+// claim reports false if the connection has been used since it was chosen.
+func (v victim) claim() bool { return v.idle.CompareAndSwap(v.was, claimed) }
+
+// mayLoseLock reports whether v seems to hold a lock that it could renew. A revoked secret can still do
+// that on an open connection, unless there is a rights file.
+func (o *owners) mayLoseLock(v victim) bool {
+	return v.was&mayHoldLock != 0 && (!v.account.Revoked || o.auth.Rights == nil)
 }
 
 // mayHaveRoom reports whether some newcomer could evict a connection. If that is false, it can be
@@ -102,16 +112,19 @@ func (o *owners) justifies(s *seat, v victim) bool {
 	switch {
 	case v.group == nil:
 		return false
-	case v.surplus, v.account.Revoked:
+	case v.surplus, v.account.Revoked && !o.mayLoseLock(v):
 		return true
 	case o.atQuota(s):
 		return false
 	}
 	theirs, own := v.group.parent, o.admitted.child(s.account.Name)
-	if theirs == own {
+	if v.account.Name == s.account.Name {
 		theirs, own = v.group, own.child(s.host)
 	}
-	return theirs.count > evenShare(own.count) && (v.was&mayHoldLock == 0 || 2*theirs.count > o.admitted.count)
+	if o.mayLoseLock(v) && (theirs.count <= holderFactor*own.count || 2*theirs.count <= o.admitted.count+o.revoked.count) {
+		return false
+	}
+	return theirs.count > evenShare(own.count)
 }
 
 // claim chooses the connection that s is to replace. bound reports whether a lock would end with a
@@ -122,12 +135,17 @@ func (o *owners) claim(s *seat, bound func(lock.Conn) bool) (v victim, ok bool) 
 	if s.gone {
 		return v, false
 	}
+	var holder victim
 	for hosts := range o.candidates(s) {
-		if v, ok = idlest(hosts, bound); ok && o.justifies(s, v) && v.idle.CompareAndSwap(v.was, claimed) {
+		switch v, ok = idlest(hosts, bound); {
+		case !ok || !o.justifies(s, v):
+		case o.mayLoseLock(v):
+			holder = v
+		case v.claim():
 			return v, true
 		}
 	}
-	return v, false
+	return holder, holder.seat != nil && holder.claim()
 }
 
 // claimSurplus chooses the surplus connection that must go because the name of s has too many.
@@ -139,11 +157,11 @@ func (o *owners) claimSurplus(s *seat) (v victim, ok bool) {
 		return v, false
 	}
 	v, ok = idlest(name.ranked, func(lock.Conn) bool { return false }) // a grant would have promoted it
-	return v, ok && v.idle.CompareAndSwap(v.was, claimed)
+	return v, ok && v.claim()
 }
 
 // idlest returns the connection that has been idle longest, of the first host that has one without a
-// lock, or else of all. It looks only at samples, because the sequencer waits for it.
+// lock, or else of the first that has any. It looks only at samples, because the sequencer waits for it.
 func idlest(hosts []*group, bound func(lock.Conn) bool) (best victim, ok bool) {
 	best.was = claimed
 	offset, seen := 0, 0
@@ -155,9 +173,9 @@ func idlest(hosts []*group, bound func(lock.Conn) bool) (best victim, ok bool) {
 			}
 			host = hosts[hostsInOrder+(i+offset)%others]
 		}
-		left := seatsSampledPerHost
+		left, takesHolders := seatsSampledPerHost, best.seat == nil
 		for s := range host.seats { // from a random start
-			if idle := s.idle.Load(); idle < best.was && !bound(s.id) {
+			if idle := s.idle.Load(); idle < best.was && (takesHolders || idle < mayHoldLock) && !bound(s.id) {
 				best = victim{s, idle}
 			}
 			if seen, left = seen+1, left-1; left == 0 {

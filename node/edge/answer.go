@@ -66,7 +66,9 @@ func (e *Edge) route(a *exchange.Answer, key []byte) {
 		c.holds, c.Surplus = max(c.holds, 1), false
 		e.respond(c, a, key)
 	case lock.Released, lock.NotHeld:
-		c.holds = max(c.holds-1, 0)
+		if a.Token != probeToken {
+			c.holds = max(c.holds-1, 0)
+		}
 		e.respond(c, a, key)
 	default:
 		e.respond(c, a, key)

@@ -23,6 +23,8 @@ import (
 //
 // A guest that gets no place is closed without a frame. Released clients take an error that they do not
 // know for a fault of the protocol and give up, and come back at once after those that they do know.
+// So its challenge says that the server is full, and a keep-alive that it has got in. A client that
+// waits for that can tell its caller why it failed, and that no request has had any effect.
 //
 // A connection beyond its name's quota is opened all the same, since it may have come to renew a lock. It
 // is surplus: the sequencer answers its new acquires as busy, and it is closed after an idle surplusStay.
@@ -106,13 +108,17 @@ func (f *frontend) refuse(c *conn) {
 
 // openClient opens a connection that has authenticated, and is counted in gate.conns.
 func (f *frontend) openClient(c *conn) {
+	welcome := c.protocol.welcome
 	if c.guest != nil {
+		if welcome == nil {
+			welcome = c.protocol.keepAlive
+		}
 		f.gate.lobby.leave(c.guest)
 		c.guest = nil
 		f.metrics.connsTotal.Inc()
 	}
 	account, surplus := f.gate.owners.add(&c.seat)
-	if !f.write(c, c.protocol.welcome) {
+	if !f.write(c, welcome) {
 		return
 	}
 	f.openConn(c, c.handshake.codec(), c.client)

@@ -261,6 +261,28 @@ func TestWithoutNamesOrAProxyTheHostIsKnownBeforeTheChallenge(t *testing.T) {
 	c.acquire(1, "another-host")
 }
 
+func TestAGuestIsToldThatTheServerIsFullAndThenThatItMayGoOn(t *testing.T) {
+	s := startSite(t, 2)
+	full := func(c *client, secret string) bool {
+		challenge := proto.Challenge{Nonce: c.nonce()}
+		c.write(answer(secret, challenge.Nonce))
+		return challenge.Full()
+	}
+	if full(s.dial(t), "a") || full(s.dial(t), "a") {
+		t.Error("a server with room says that it is full")
+	}
+	eventually(t, "both are idle", func() bool {
+		return s.sum(t, func(c *conn) int { return map[phase]int{phaseOpen: 1}[c.phase] }) == 2
+	})
+	for _, try := range []struct{ secret, want string }{{"a", ""}, {"wrong", "\n"}, {"b", "\n"}} {
+		c := s.dial(t)
+		marked := full(c, try.secret)
+		if got, _ := c.In.ReadString('\n'); !marked || got != try.want {
+			t.Errorf("%s: marked as full: %v; then it receives %q, want %q", try.secret, marked, got, try.want)
+		}
+	}
+}
+
 func TestAConnectionInUseIsNeverEvicted(t *testing.T) {
 	for use, key := range map[string]string{"a waiter or another unanswered request": "wait", "a bound lock": "bound"} {
 		t.Run(use, func(t *testing.T) {
@@ -363,9 +385,7 @@ func TestHoldersAreTakenFromTheLargestHost(t *testing.T) {
 		s.holders("a", 1, 2)
 		leaked := s.holders("a", 2, 5)
 		s.holder(newcomer, 3, "k")
-		if s.ConnectionsByHost()[0].Open != 4 {
-			t.Fatalf("the connections are %v", s.ConnectionsByHost())
-		}
+		s.want("a 1: 2", "a 2: 4", newcomer+" 3: 1")
 		wantClosed(leaked[0])
 	}
 }
@@ -510,7 +530,8 @@ func TestAQuotaEndsNoLockAndNoWait(t *testing.T) {
 	renewing := s.arrive("a", 2, proto.AppendKeep(nil, 7, 30, []byte("k"))...)
 	releasing := s.arrive("a", 3, proto.AppendRelease(nil, 8, []byte("k"))...)
 	s.arrive("a", 4, acquire(1, "wait")...)
-	if kept, released := renewing.next(), releasing.next(); kept.Op != 'K' || released.Op != 'R' {
+	kept, _ := renewing.Next()
+	if released, _ := releasing.Next(); kept.Op != 'K' || released.Op != 'R' {
 		t.Fatalf("got %v and %v", kept, released)
 	}
 	eventually(t, "it waits", func() bool { return slices.Contains(s.fake.keys(), "wait") })

@@ -38,7 +38,7 @@ func (f *frontend) connOpened(c *conn) {
 	}
 	c.seat.frontend = f
 	f.fetchAnswers() // the challenge depends on which rules are active
-	c.handshake = c.protocol.newHandshake(f.edge)
+	c.handshake = c.protocol.newHandshake(f.edge, c.guest != nil)
 	if c.protocol.gateway && !f.edge.Extended() {
 		// This member has not yet applied the rules that a gateway needs, so it must try another.
 		f.finish(c, nil)
@@ -146,6 +146,7 @@ func (f *frontend) delayRejection(c *conn) {
 	// The leaked clients of a revoked secret come back like this, and must not keep others out either.
 	if c.guest != nil {
 		f.gate.lobby.giveUp(c.guest)
+		f.write(c, c.protocol.keepAlive) // its client waits for this before it reads frames
 		return
 	}
 	c.seat.idle.Store(idleSince(f.now, false))

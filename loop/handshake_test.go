@@ -222,7 +222,7 @@ func TestRecordedAnswerIsRefused(t *testing.T) {
 func TestNoncesDiffer(t *testing.T) {
 	seen := map[string]bool{}
 	for range 1000 {
-		random := string(protocolWire2(false).newHandshake(edge.New(0)).challenge())
+		random := string(protocolWire2(false).newHandshake(edge.New(0), false).challenge())
 		if seen[random] {
 			t.Fatal("a nonce came twice")
 		}

@@ -12,8 +12,8 @@ import (
 // protocol is what a listener speaks, apart from requests and answers, which are the
 // business of an edge.Codec. A nil frame is one that the protocol does not have.
 type protocol struct {
-	// newHandshake asks the edge which requests the active rules allow.
-	newHandshake func(e *edge.Edge) handshake
+	// newHandshake asks the edge which requests the active rules allow. A guest may yet be refused.
+	newHandshake func(e *edge.Edge, guest bool) handshake
 	// rejected is sent in place of the challenge.
 	rejected func(why proto.Reason) []byte
 
@@ -35,9 +35,12 @@ type handshake interface {
 func protocolWire2(overTLS bool) *protocol {
 	authFailed := proto.AppendError(nil, proto.AuthFailed)
 	return &protocol{
-		newHandshake: func(e *edge.Edge) handshake {
+		newHandshake: func(e *edge.Edge, guest bool) handshake {
 			h := &handshakeWire2{wire2: edge.V2{TLS: overTLS, Extended: e.Extended(), Detailed: e.Detailed()}}
 			rand.Read(h.random[:])
+			if guest {
+				proto.MarkFull(&h.random)
+			}
 			return h
 		},
 		rejected:     func(why proto.Reason) []byte { return proto.AppendRejected(nil, why) },
@@ -92,7 +95,7 @@ func (h *handshakeWire2) verify(b []byte, secrets [][]byte) (used int, failure s
 // back after one. For any other reason it closes silently, after which they reconnect.
 func protocolWire3(w *Wire3) *protocol {
 	return &protocol{
-		newHandshake: func(*edge.Edge) handshake {
+		newHandshake: func(*edge.Edge, bool) handshake {
 			h := &handshakeWire3{fingerprint: &w.Fingerprint, hello: wire3.Hello{Mode: w.Mode, Slot: w.Slot}}
 			rand.Read(h.hello.Nonce[:])
 			return h

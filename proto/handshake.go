@@ -27,7 +27,17 @@ const extendedSuffix = ".q"
 // detailedSuffix ends the nonce of a server that also accepts X and D.
 const detailedSuffix = ".d" + extendedSuffix
 
+// fullPrefix begins the nonce of a server that is full, and must know the client before it can say
+// whether it has room. It follows the digest with a keep-alive, or rejects the client by closing. It
+// cannot say why, because clients that do not know the prefix give up at an unknown error frame.
+const fullPrefix = "is-full-"
+
 var encoding = base64.RawURLEncoding
+
+// MarkFull overwrites the first bytes of random, so that its challenge is Full. Enough of NonceBytes are left.
+func MarkFull(random *[NonceBytes]byte) {
+	_, _ = encoding.Decode(random[:], []byte(fullPrefix)) // it is valid
+}
 
 // AppendChallenge appends the server's first line. random must be NonceBytes from a
 // cryptographic source, new for each connection.
@@ -126,6 +136,10 @@ func (c *Challenge) Extended() bool { return bytes.HasSuffix(c.Nonce, []byte(ext
 
 // Detailed reports whether the server accepts X and D. It then accepts Q, P and W too.
 func (c *Challenge) Detailed() bool { return bytes.HasSuffix(c.Nonce, []byte(detailedSuffix)) }
+
+// Full reports whether the server may still reject the client, by closing after its digest. Otherwise
+// it sends a keep-alive.
+func (c *Challenge) Full() bool { return bytes.HasPrefix(c.Nonce, []byte(fullPrefix)) }
 
 // ParseChallenge reads the server's first line from the front of b. All after the first
 // space is the nonce; a line without a space is a rejection. n is 0 while the line is

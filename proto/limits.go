@@ -58,5 +58,5 @@ const (
 	_ = uint(LineMaxBytes + newlineBytes - ReplyMaxBytes)
 	// The challenge fits into the first line (4 characters for 3 bytes).
 	_ = uint(LineMaxBytes - (len(algorithm) + len(" ") + (NonceBytes*4+2)/3 + len(detailedSuffix)))
-	_ = uint(NonceBytes - nonceMinBytes)
+	_ = uint(NonceBytes - len(fullPrefix)*3/4 - nonceMinBytes)
 )

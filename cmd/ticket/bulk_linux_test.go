@@ -23,9 +23,6 @@ import (
 	"ticketing/test/rawclient"
 )
 
-// severalSlices is more locks than a bulk release has under way at a time.
-const severalSlices = 20_000
-
 // leak takes the keys "leak/0" and so on as fast as the server grants them.
 func leak(t *testing.T, addr string, locks int) {
 	t.Helper()
@@ -125,59 +122,58 @@ func TestABulkReleaseChecksTheRightsForEachGrant(t *testing.T) {
 	}
 }
 
-// bulkTrap catches the first bulk release in the middle: its audit line makes the disks hang.
+// bulkTrap catches the first bulk release in the middle: its audit line makes all disks hang. Once its
+// server has given up, the others recover. Its own does when the trap is opened.
 type bulkTrap struct {
-	sprung, unfinished atomic.Bool
-	open               func()
-	opened             chan struct{}
+	caught           atomic.Pointer[server.Config]
+	unfinished, open atomic.Bool
 }
 
-func newBulkTrap() *bulkTrap {
-	opened := make(chan struct{})
-	return &bulkTrap{opened: opened, open: sync.OnceFunc(func() { close(opened) })}
-}
+func (b *bulkTrap) sprung() bool { return b.caught.Load() != nil }
 
-// setIn makes the disk of a server hang from the audit line until the trap is opened, or until spared says so.
-func (b *bulkTrap) setIn(cfg *server.Config, spared func() bool) {
-	cfg.Log = logqueue.NewLogger(logqueue.NewWriter(b), "text", slog.LevelInfo)
+func (b *bulkTrap) setIn(cfg *server.Config) {
+	cfg.Log = logqueue.NewLogger(logqueue.NewWriter(trapLog{b, cfg}), "text", slog.LevelInfo)
 	cfg.FS = beforeSyncs(cfg.FS, func() {
-		for b.sprung.Load() && !spared() {
-			select {
-			case <-b.opened:
-				return
-			case <-time.After(time.Millisecond):
-			}
-		}
+		_ = cluster.Poll(context.Background(), func() bool { // it fails only if its context ends
+			return !b.sprung() || b.open.Load() || b.unfinished.Load() && b.caught.Load() != cfg
+		})
 	})
 }
 
-func (b *bulkTrap) Write(line []byte) (int, error) {
+// trapLog is the log of one server in a bulkTrap.
+type trapLog struct {
+	trap *bulkTrap
+	of   *server.Config
+}
+
+func (l trapLog) Write(line []byte) (int, error) {
 	if bytes.Contains(line, []byte(`msg="bulk forced release"`)) {
-		b.sprung.Store(true)
+		l.trap.caught.CompareAndSwap(nil, l.of)
 	}
 	if bytes.Contains(line, []byte("bulk forced release is not finished here")) {
-		b.unfinished.Store(true)
+		l.trap.unfinished.Store(true)
 	}
 	return len(line), nil
 }
 
 func TestAnInterruptedBulkReleaseCanBeRepeated(t *testing.T) {
 	t.Parallel()
-	trap := newBulkTrap()
-	defer trap.open()
-	s := stageStandalone(t, func(cfg *server.Config) { trap.setIn(cfg, func() bool { return false }) })
+	var trap bulkTrap
+	defer trap.open.Store(true)
+	s := stageStandalone(t, trap.setIn)
+	const severalSlices = 20_000 // more locks than a bulk release has under way at a time
 	leak(t, s.servers[0].Addresses().Listen, severalSlices)
 	args := append([]string{"force-release", "--prefix", "leak/", "--yes"}, s.flags...)
 	cmd := ticket(t, nil, args...)
 	_, stderr := running(t, cmd)
-	eventually(t, "the release begins", trap.sprung.Load)
+	eventually(t, "the release begins", trap.sprung)
 	_ = cmd.Process.Signal(os.Interrupt)
 	_ = cmd.Wait()
 	if cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGINT || !strings.Contains(stderr.String(), "run the command again") {
 		t.Errorf("%v: %s", cmd.ProcessState, stderr)
 	}
 	eventually(t, "the server stops releasing", trap.unfinished.Load)
-	trap.open()
+	trap.open.Store(true)
 	if left := must(s.servers[0].Status(t.Context())).Keys; left < severalSlices/2 {
 		t.Errorf("only %d locks are left", left)
 	}
@@ -189,26 +185,34 @@ func TestAnInterruptedBulkReleaseCanBeRepeated(t *testing.T) {
 
 func TestABulkReleaseGoesOnAtTheNextLeader(t *testing.T) {
 	t.Parallel()
-	trap := newBulkTrap()
-	defer trap.open()
-	s := stageCluster(t, func(node int, cfg *server.Config) {
-		trap.setIn(cfg, func() bool { return node != 1 && trap.unfinished.Load() })
-	})
+	var trap bulkTrap
+	defer trap.open.Store(true)
+	s := stageCluster(t, func(_ int, cfg *server.Config) { trap.setIn(cfg) })
 	s.awaitFormed()
-	if code, _, stderr := s.ticket("member", "lead", "1"); code != 0 {
-		t.Fatal(stderr)
+	var addrs []string
+	for _, member := range s.servers {
+		addrs = append(addrs, member.Addresses().Listen)
 	}
-	leak(t, s.servers[0].Addresses().Listen, severalSlices)
+	c := must(client.Dial(t.Context(), addrs))
+	defer c.Close()
+	hold := func(key string) { must(c.Acquire(t.Context(), key, client.WithLease(time.Hour))) }
+	for i := range 20 {
+		hold(fmt.Sprint("leak/", i))
+	}
 	cmd := ticket(t, nil, append([]string{"force-release", "--prefix", "leak/"}, s.flags...)...)
 	answer := must(cmd.StdinPipe())
 	_, stderr := running(t, cmd)
-	wantCode(t, ticket(t, nil, "acquire", "leak/later", "--lease=1h", "--addr", s.servers[0].Addresses().Listen), 0)
+	hold("leak/later")
 	fmt.Fprintln(answer, "y")
 	waitFor(t, cmd, 0, stderr)
-	stdout, _ := wantCode(t, ticket(t, nil, "locks", "--limit=2", "--http", s.servers[1].Addresses().HTTP), 0)
-	if !trap.unfinished.Load() || strings.Count(stdout, "leak/") != 1 || !strings.Contains(stdout, "leak/later") {
-		t.Errorf("the first leader has given up: %v; left are\n%s", trap.unfinished.Load(), stdout)
+	if !trap.unfinished.Load() {
+		t.Error("the first leader has not given up")
 	}
+	trap.open.Store(true)
+	eventually(t, "only the later lock is left", func() bool {
+		_, stdout, _ := s.ticket("locks")
+		return strings.Count(stdout, "leak/") == 1 && strings.Contains(stdout, "leak/later")
+	})
 }
 
 // bystand holds locks with short and long leases, and takes ten more each second. Its stop returns how

@@ -14,7 +14,7 @@ const (
 	// A leader is slow if it delays a call slowLeaderFactor times as long as another member would, and by
 	// slowLeaderExcess more. The zones of one region differ by less than that.
 	slowLeaderFactor = 4
-	slowLeaderExcess = 5 * time.Millisecond
+	slowLeaderExcess = 3 * time.Millisecond
 	// wakeUpsPerCall is about how often a call waits for the leader to get a CPU: for the request, the
 	// disk and the members' answers.
 	wakeUpsPerCall = 4

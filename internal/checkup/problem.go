@@ -16,17 +16,16 @@ func Problem(s *api.Status) *api.Problem {
 	if s.GrantsInS > 0 {
 		return waitingPeriod(s)
 	}
-	if full := FullTable(s); full != "" && (s.Mode == "single" || s.Role == "leader") {
-		return &api.Problem{Title: "Table full", What: full, Meaning: `held locks stay held. "ticket top" shows who has filled it.`}
-	}
 	if s.Mode == "single" {
-		return nil
+		return tableFull(s)
 	}
 	a := api.Assess(s.Members, s.Change)
 	switch {
 	case a.Doubt != "":
 		return &api.Problem{Title: "Health unknown", What: capitalize(a.Doubt), Meaning: "locks work, but might not if a node fails. " +
 			"Members of an older release do not report their health; \"ticket status\" asks them."}
+	case a.Faults == nil && s.Role == "leader": // a fault comes first, since raising the limit takes a rolling restart
+		return tableFull(s)
 	case a.Faults == nil:
 		return nil
 	}
@@ -39,6 +38,15 @@ func Problem(s *api.Status) *api.Problem {
 		p.Meaning = "locks still work, even if another node fails."
 	}
 	return p
+}
+
+// tableFull returns nil if the table has room.
+func tableFull(s *api.Status) *api.Problem {
+	full := FullTable(s)
+	if full == "" {
+		return nil
+	}
+	return &api.Problem{Title: "Table full", What: full, Meaning: `held locks stay held. "ticket top" shows who has filled it.`}
 }
 
 func waitingPeriod(s *api.Status) *api.Problem {

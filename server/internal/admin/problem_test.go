@@ -71,3 +71,13 @@ func TestProblemsWhileTheMembersChange(t *testing.T) {
 		}
 	}
 }
+
+func TestAFullTableHidesNoFaultOfAMember(t *testing.T) {
+	for members, want := range map[string]string{"uuu": "--max-keys is reached", "uud": "Node 3 does not answer", "urr": "It is unknown"} {
+		s := clusterStatus(members)
+		s.Role, s.Keys, s.Settings = "leader", 1, map[string]string{api.LimitKeys: "1"}
+		if p := checkup.Problem(&s); p == nil || !strings.HasPrefix(p.What, want) {
+			t.Errorf("%s: the problem is %+v, want %q", members, p, want)
+		}
+	}
+}

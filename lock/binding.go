@@ -60,6 +60,16 @@ func (bs *bindings) firstOf(conn Conn) grantID {
 // HasBoundGrant reports whether a grant would end with conn.
 func (t *Table) HasBoundGrant(conn Conn) bool { return t.bindings.firstOf(conn) != 0 }
 
+// BindingOfRenewal returns the connection with which the grant that s renews would end. It returns 0 if
+// there is none, or s is no renewal.
+func (t *Table) BindingOfRenewal(s *Sent) Conn {
+	c := &s.command
+	if c.op != opKeep && c.op != opRenew {
+		return 0
+	}
+	return t.bindings.connOf(t.holderWithToken(t.keys.find(c.keys.first), c.token))
+}
+
 // unbindAll lets all grants outlive their connections. It replaces the bindings as a whole, so
 // it takes the same time however many there are, and an open snapshot can keep the old ones.
 func (t *Table) unbindAll() {

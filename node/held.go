@@ -17,8 +17,11 @@ import (
 // because released clients fail on "busy".
 //
 // The commands of one connection keep their order. Between connections, a later command may now overtake
-// an earlier one. That matters in one case: an acquire that is overtaken by its own withdrawal, or by
-// its retry and the release of that, would then hold a key for nobody. So those leave a tombstone.
+// an earlier one. That matters in two cases:
+//
+//   - An acquire that is overtaken by its own withdrawal, or by its retry and the release of that, would
+//     hold a key for nobody. So a withdrawal or a retry leaves a tombstone, which voids the earlier tries.
+//   - A renewal must not overtake the disconnect that ends its lock. See disconnectFirst.
 
 // held are the commands that the leader has not yet given a place in the log.
 type held struct {
@@ -46,6 +49,7 @@ type line struct {
 	runs   []run
 	bytes  int
 	marked bool // the connection has asked for a mark behind its commands
+	closed bool // the last of its commands is the disconnect
 }
 
 // run is a piece of a line: whole commands, or none if all have been dropped.
@@ -196,6 +200,7 @@ func (n *Node) tidyHeld(s *exchange.Submission) {
 	for _, c := range s.Closed {
 		if l := h.lines[c]; l != nil { // nobody would hear of a grant, but releases and renewals still count
 			h.drop(l, func(r *lock.Sent) bool { return r.Acquires })
+			l.closed = true
 		}
 	}
 	for h.memory() > cmp.Or(n.cfg.HeldBytesMax, pendingBytesMax) && n.evictHeaviest() {
@@ -233,11 +238,16 @@ func (n *Node) decidesHeld() bool {
 func (n *Node) mayRelease() bool { return n.decidesHeld() && n.hasRoom() }
 
 // releaseHeld fills the next entry with held commands. It takes only half of the window, so that one
-// entry can be written while another is applied.
+// entry can be written while another is applied. Refused acquires fill no entry, so it also limits how much
+// it looks at: one round for millions of them would delay the heartbeats.
 func (n *Node) releaseHeld() {
 	h := &n.held
-	for n.mayRelease() && n.pending.queuedBytes() < min(entryBytes, (n.window.bytes+1)/2) {
+	before, fill := h.bytes, min(entryBytes, (n.window.bytes+1)/2)
+	for n.mayRelease() && n.pending.queuedBytes() < fill && before-h.bytes < entryBytes {
 		next, l := h.take()
+		if n.cfg.Settings.ReleaseOnDisconnect && !l.closed {
+			n.disconnectFirst(next.commands)
+		}
 		if h.hasTombstones() {
 			next.commands = n.filter.Delete(next.commands, func(r *lock.Sent) bool {
 				buried := h.isBuried(r)
@@ -253,6 +263,22 @@ func (n *Node) releaseHeld() {
 		}
 	}
 	h.age()
+}
+
+// disconnectFirst looks among commands for renewals of locks that are bound to closed connections, and lets
+// all that is held of those connections go ahead. A client checks its locks after a break. It would otherwise
+// learn that they last, just before they pass to somebody else.
+func (n *Node) disconnectFirst(commands []byte) {
+	n.filter.Delete(commands, func(r *lock.Sent) bool {
+		if l := n.held.lines[n.table.BindingOfRenewal(r)]; l != nil && l.closed && l.bytes > 0 {
+			for i := range l.runs {
+				n.pending.add(l.runs[i].commands) // there is no acquire among them for a quota to judge
+				l.runs[i].commands = nil
+			}
+			l.bytes, n.held.bytes = 0, n.held.bytes-l.bytes
+		}
+		return false
+	})
 }
 
 // failHeld answers all held requests with NoEffect.

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"ticketing/consensus"
+	"ticketing/internal/quota"
+	"ticketing/lock"
 	"ticketing/node/edge"
 	"ticketing/node/exchange"
 	"ticketing/proto"
@@ -131,6 +133,55 @@ func TestAClosedConnectionLosesItsHeldAcquiresButNotItsReleases(t *testing.T) {
 	r.acquire(other, "held", 0, 60, 1)
 	r.settle()
 	r.expect(other, "A 1002 1 held") // so "wanted" has used no token
+}
+
+// A client that has lost its connection asks on a new one whether its lock has lasted.
+func TestARenewalDoesNotOvertakeTheDisconnectThatEndsItsLock(t *testing.T) {
+	r := overloaded(t, func(c *Config) { c.Settings.ReleaseOnDisconnect = true })
+	old, fresh, bystander := r.open(detailed), r.openNamed("batch"), r.openNamed("other")
+	r.acquire(old, "k", 0, 60, 1)
+	r.acquire(old, "done", 0, 60, 2)
+	r.acquire(bystander, "own", 0, 60, 3)
+	r.settle()
+	r.flood(old, 5000)
+	r.keep(old, "k", 1001, 60)
+	r.edge.Receive(old, proto.AppendReleaseLater(nil, 1002, 60_000, []byte("done")))
+	r.edge.Close(old)
+
+	r.keep(bystander, "own", 1003, 60)
+	r.runRounds(6)
+	r.expect(bystander, "A 1003 3 own, K 1003 own")
+	if !r.node.HasBoundLock(old.ID()) {
+		t.Fatal("the bystander has waited for the closed connection's backlog")
+	}
+
+	r.keep(fresh, "k", 1001, 60)
+	r.acquire(fresh, "done", 0, 60, 4) // the delayed release has still come before the disconnect
+	r.settle()
+	r.expect(fresh, "N 1001 k, T 4 done")
+	if r.node.held.bytes != 0 {
+		t.Errorf("%d bytes count as held", r.node.held.bytes)
+	}
+}
+
+// Refused acquires fill no entry. A leader that is busy with millions of them misses its heartbeats.
+func TestARoundRefusesABoundedNumberOfHeldAcquires(t *testing.T) {
+	const depth = 4 * entryBytes / lock.AcquireMinBytes
+	r := overloaded(t, withQuota(quota.Quota{Keys: 1}))
+	c := r.openNamed("team")
+	for i := range uint64(depth) {
+		r.acquire(c, "k", 60, 60, i)
+	}
+	for answered := 0; answered < depth; answered = len(r.got[c]) {
+		r.flush()
+		r.sync()
+		if now := len(r.got[c]) - answered; now > depth/2 {
+			t.Fatalf("one round has answered %d of %d", now, depth)
+		}
+		if !r.node.held.empty() && r.node.hasRoom() && r.out.Wake != r.now {
+			t.Fatal("the node does not ask for a round for the rest")
+		}
+	}
 }
 
 func TestAHeldAcquireIsVoidOnceItIsSuperseded(t *testing.T) {

@@ -46,9 +46,20 @@ func answerChallenge(nc net.Conn, secret []byte) (*proto.Challenge, error) {
 		case taken != len(line):
 			return nil, fmt.Errorf("%w: unexpected data from server", ErrProtocol)
 		}
-		_, err = nc.Write(append(proto.Digest(secret, ch.Nonce), '\n'))
+		if _, err = nc.Write(append(proto.Digest(secret, ch.Nonce), '\n')); err == nil && ch.Full() {
+			err = awaitAdmission(nc)
+		}
 		return &ch, err
 	}
+}
+
+// awaitAdmission reads the keep-alive with which a full server lets a client in.
+func awaitAdmission(nc net.Conn) error {
+	b := make([]byte, 1)
+	if _, _ = io.ReadFull(nc, b); b[0] != '\n' { // whatever else happens, the server was full
+		return fmt.Errorf("connection rejected: %s", proto.TooManyConnections)
+	}
+	return nil
 }
 
 // HandshakeWire3 is Handshake for wire 3. It waits for the server's

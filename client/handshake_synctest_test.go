@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"ticketing/proto"
 )
@@ -68,6 +69,25 @@ func TestAServerThatRejectsIsRetried(t *testing.T) {
 		wantErrors(t, env.client.Release(context.Background(), "k", 1), ErrUnavailable)
 		if n := len(env.dials["a:1"]); n < 6 || n > 25 {
 			t.Errorf("%d dials in %v", n, retryTime)
+		}
+	})
+}
+
+func TestAFullServerThatClosesAfterTheDigestHasRejectedTheClient(t *testing.T) {
+	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		env.client.dialer = func(context.Context, string) (net.Conn, error) {
+			near, far := pipe()
+			env.running.Go(func() {
+				far.Write([]byte("sha256 is-full-aB3dEf_g\n"))
+				io.ReadFull(far, make([]byte, proto.DigestBytes+1))
+				time.Sleep(time.Millisecond) // time to send a request
+				far.Close()
+			})
+			return near, nil
+		}
+		err := env.client.Release(context.Background(), "k", 1)
+		if wantErrors(t, err, ErrUnavailable); errors.Is(err, ErrUnknownOutcome) || !strings.Contains(err.Error(), "too_many_connections") {
+			t.Errorf("got %v", err)
 		}
 	})
 }

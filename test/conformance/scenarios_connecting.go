@@ -1,14 +1,20 @@
 package main
 
 import (
+	"fmt"
+	"math"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
+	"ticketing/proto"
 	"ticketing/test/conformance/internal/proxy"
+	"ticketing/test/rawclient"
 )
 
 // The rules about reaching a server.
@@ -120,6 +126,32 @@ var findsTheCluster = []scenario{
 		loseLeader(s, s.makeLeaderVanish)
 	}},
 	{name: "a slow leader is announced by its own name", needs: needs(lockProtocol), only: standalone, play: announceSlowLeader},
+	{name: "a full server asks who it is", needs: needs(lockProtocol), only: standalone, play: meetFullServer},
+}
+
+// meetFullServer fills a server from another host, first with waiters, which keep their connections, and then with idle clients.
+func meetFullServer(s *scene) {
+	const places = 3
+	s.ownServer(fmt.Sprint("--max-conns=", places))
+	blocker := s.take("blocker")
+	for owner := range uint64(places) {
+		nc, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}).Dial("tcp", s.servers.addrs[0])
+		s.must(err)
+		s.atEnd(func() { _ = nc.Close() })
+		_, err = rawclient.Open(nc, rivalSecret)
+		s.must(err)
+		_, err = nc.Write(proto.AppendAcquire(nil, math.MaxUint16, 1, owner+1, []byte("blocker")))
+		s.must(err)
+	}
+	s.awaitWaiters("blocker", places)
+	a := s.start()
+	end := a.call(ask{wait: time.Second}).expectRefusal()
+	s.expectAmong(end, "unavailable")
+	s.require(strings.Contains(strings.ReplaceAll(end.Message, "_", " "), "too many connections"), "the error does not say why: %s", end.Message)
+	s.forbid(len(s.frames(proxy.Acquire)) > 0, "the client sent a request before the server had let it in")
+	blocker.release()
+	s.awaitWaiters("blocker", 0)
+	a.hold(ask{lease: longLease}).succeed()
 }
 
 // makeLeaderVanish stops the leader, which is this node, and closes none of its connections.

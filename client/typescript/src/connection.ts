@@ -71,7 +71,7 @@ export class NoService extends Error {}
  * One connection to one server. It matches answers to calls and repeats nothing. It goes through these phases, never
  * backwards, and can end in any of them:
  *
- * - dialling: until it has answered the challenge.
+ * - dialling: until it has answered the challenge, and a full server has let it in.
  * - open: requests can be sent.
  * - lingering: its sending side is closed, which is the only way to take a basic acquire out of its queue. It still
  *   reads, because a grant may be under way.
@@ -107,6 +107,8 @@ export class Connection extends Alarm implements Receiver {
   private jumpsWhenHeard = 0;
   private lastUsedAt = this.dialledAt;
   private keepAliveAt = 0;
+  /** A full server has the digest, and will send a keep-alive or close. */
+  private awaitsAdmission = false;
 
   constructor(
     private readonly owner: Owner,
@@ -269,7 +271,9 @@ export class Connection extends Alarm implements Receiver {
     this.heardAt = now();
     this.jumpsWhenHeard = jumps(this.heardAt);
     try {
-      if (this.phase === "dialling") {
+      if (this.awaitsAdmission) {
+        this.open();
+      } else if (this.phase === "dialling") {
         at = this.greet(data.toString("latin1", 0, end));
       }
       while (at < end && this.phase !== "ended" && this.phase !== "dialling") {
@@ -294,16 +298,24 @@ export class Connection extends Alarm implements Receiver {
       }
       return 0;
     }
-    const { answer, level, salt } = answerChallenge(text.slice(0, length), this.secret);
+    const { answer, level, salt, full } = answerChallenge(text.slice(0, length), this.secret);
     this.transport.writeLine(answer);
     this.level = level;
     this.salt = salt;
+    this.awaitsAdmission = full && text.length === length + 1;
+    if (!this.awaitsAdmission) {
+      this.open();
+    }
+    return length + 1;
+  }
+
+  private open(): void {
+    this.awaitsAdmission = false;
     this.phase = "open";
     this.lastUsedAt = this.heardAt;
     this.keepAliveAt = this.heardAt + KEEP_ALIVE_EVERY;
     this.owner.alarms.set(this, this.keepAliveAt);
     this.owner.opened(this);
-    return length + 1;
   }
 
   private handle(frame: ReplyFrame): void {
@@ -384,7 +396,7 @@ export class Connection extends Alarm implements Receiver {
     this.phase = "ended";
     this.owner.alarms.cancel(this);
     this.transport.close(this.unanswered > 0);
-    this.owner.ended(this, cause);
+    this.owner.ended(this, cause && this.awaitsAdmission ? new Error("the server rejected the connection: too_many_connections") : cause);
     // A redirect does not say which request it is for, so it vouches only for a single one.
     const hadNoEffect = cause instanceof AuthenticationError || (cause instanceof Redirect && this.unanswered === 1);
     const final = cause instanceof AuthenticationError || cause instanceof ProtocolError ? cause : undefined;

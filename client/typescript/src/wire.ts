@@ -205,7 +205,7 @@ function readRefusal(frame: ReplyFrame, header: Buffer, text: string): void {
 }
 
 /** Takes the server's first line without its newline, one character for each byte. */
-export function answerChallenge(line: string, secret: Uint8Array): { answer: string; level: Level; salt: Salt } {
+export function answerChallenge(line: string, secret: Uint8Array): { answer: string; level: Level; salt: Salt; full: boolean } {
   const nonce = /^sha256 (.+)$/.exec(line)?.[1];
   if (nonce === undefined) {
     throw /^\w+$/.test(line)
@@ -217,6 +217,7 @@ export function answerChallenge(line: string, secret: Uint8Array): { answer: str
     answer: `${createHash("sha256").update(secret).update(nonce, "latin1").digest("base64url")}\n`,
     level: nonce.endsWith(".d.q") ? Level.Detailed : nonce.endsWith(".q") ? Level.Extended : Level.Basic,
     salt: [hash.readInt32LE(0), hash.readInt32LE(4)],
+    full: nonce.startsWith("is-full-"),
   };
 }
 

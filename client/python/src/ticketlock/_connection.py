@@ -32,6 +32,7 @@ class Disconnected(Exception):
 
 
 SILENT = Disconnected("no response (is it the right port, and does it need TLS?)")
+FULL = Disconnected("too many connections")
 
 
 class Owner(Protocol):
@@ -73,6 +74,7 @@ class Connection:
         self.received = b""  # what has arrived and is not yet parsed
         self._owner = owner
         self._keeper = owner.keeper
+        self._awaits_admission = False  # a full server has the digest, and will send a keep-alive or close
         self._batch: list[bytes] = []
         self._socket: Socket | None = None
         owner.connections.append(self)
@@ -160,7 +162,7 @@ class Connection:
                 if self.ready or self._answer_greeting():
                     self._dispatch_all()
         except (Disconnected, OSError, EOFError, ValueError) as error:
-            self.close(_explain(error))
+            self.close(FULL if self._awaits_admission else _explain(error))
         if not self.ended:
             self.watch()
 
@@ -218,14 +220,18 @@ class Connection:
             self.read()
 
     def _answer_greeting(self) -> bool:
-        greeting, newline, rest = self.received.partition(b"\n")
-        if not newline and len(greeting) < wire.MAX_RESPONSE_BYTES:
+        if not self._awaits_admission:
+            greeting, newline, rest = self.received.partition(b"\n")
+            if not newline and len(greeting) < wire.MAX_RESPONSE_BYTES:
+                return False
+            nonce = _nonce(greeting)
+            self.stream.send(wire.digest(self.secret, nonce))
+            self.stream.keep_session()
+            self.received, self.rules, self.salt = rest, wire.rules_of(nonce), wire.salt_of(nonce)
+            self._awaits_admission = nonce.startswith(b"is-full-")
+        if self._awaits_admission and not self.received:
             return False
-        nonce = _nonce(greeting)
-        self.stream.send(wire.digest(self.secret, nonce))
-        self.stream.keep_session()
-        self.salt = wire.salt_of(nonce)
-        self.received, self.rules, self.ready = rest, wire.rules_of(nonce), True
+        self.ready, self._awaits_admission = True, False
         self._owner.on_ready(self)
         return True
 

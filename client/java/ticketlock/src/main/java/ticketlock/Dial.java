@@ -34,6 +34,8 @@ final class Dial {
     private final Credentials credentials;
     private final ByteBuffer greeting = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX);
     private boolean hasThread;
+    /** A full server has the digest, and will send a keep-alive or close. */
+    private boolean awaitsAdmission;
     private volatile SocketChannel channel;
     private volatile Throwable error;
     private volatile boolean ended;
@@ -129,6 +131,9 @@ final class Dial {
 
     /** Reports whether the handshakes are complete. */
     private boolean shakeHands() throws IOException {
+        if (awaitsAdmission) {
+            return isAdmitted();
+        }
         String nonce;
         try {
             if (transport == null) {
@@ -147,6 +152,24 @@ final class Dial {
         secret = credentials.secret();
         if (!transport.write(ByteBuffer.wrap(Frames.digest(secret, nonce)))) {
             throw new IOException("the socket has no room for the answer to the challenge");
+        }
+        awaitsAdmission = nonce.startsWith("is-full-");
+        return !awaitsAdmission || isAdmitted();
+    }
+
+    /** Reports whether the keep-alive has arrived with which a full server lets a client in. */
+    private boolean isAdmitted() throws IOException {
+        String rejected = "the server rejected the connection: too_many_connections";
+        ByteBuffer first = ByteBuffer.allocate(1);
+        try {
+            if (transport.read(first) == 0) {
+                return false;
+            }
+        } catch (IOException e) {
+            throw new IOException(rejected, e);
+        }
+        if (first.get(0) != '\n') {
+            throw new IOException(rejected);
         }
         return true;
     }

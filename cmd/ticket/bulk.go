@@ -50,6 +50,9 @@ func (f *forceFlags) releaseBulk(a *adminClient, out *output) error {
 	if err != nil {
 		return a.explain(err)
 	}
+	// Both requests take longer the more locks there are. convergePatience bounds the preview, and
+	// readStream notices a silent server.
+	a.http.Timeout = 0
 	b := &bulkRelease{cluster: cluster, out: out, query: url.Values{}}
 	var selector []string
 	if f.Prefix != nil {
@@ -63,6 +66,9 @@ func (f *forceFlags) releaseBulk(a *adminClient, out *output) error {
 	preview, err := b.preview()
 	if err != nil {
 		return err
+	}
+	if f.SecretName != nil && cluster.known.Rules.Active == 2 {
+		return requestError{errors.New(`locks have no names until rules 3 are active; use --prefix, or see "ticket upgrade"`), reasonRefused}
 	}
 	if preview.Grants == 0 {
 		return b.finish("found no lock " + strings.Join(selector, " ") + " to release")
@@ -182,7 +188,6 @@ func (b *bulkRelease) release() (err error) {
 		case <-ctx.Done():
 		}
 	}()
-	b.cluster.admin.http.Timeout = 0 // readStream notices a silent server
 	b.logged = time.Now()
 	for !b.done && err == nil {
 		err = b.cluster.repeat(ctx, func(_ context.Context, server url.URL) error { return b.releaseAt(ctx, server) })

@@ -6,6 +6,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
 	"os"
 	"strings"
 	"sync"
@@ -79,6 +82,7 @@ func TestABulkReleaseNeedsASelector(t *testing.T) {
 	for _, args := range [][]string{
 		{}, {""}, {"--prefix"}, {"--prefix="}, {"--prefix", ""}, {"--prefix", " "}, {"--prefix", "\xff"}, {"--secret-name", ""}, {"--secret-name", "a,b"},
 		{"--prefix", "leak/", "--secret-name", ""}, {"--prefix", "leak/", "leak/0"}, {"--prefix", "leak/", ""},
+		{"--prefix", "leak/x", "--prefix", "leak/"}, {"--prefix=", "--prefix=leak/"}, {"--secret-name", "a", "--secret-name", "b"},
 	} {
 		cmd := ticket(t, s, append(append([]string{"force-release"}, args...), "--yes")...)
 		cmd.Env = append(cmd.Env, "TICKET_PREFIX=leak/")
@@ -89,10 +93,34 @@ func TestABulkReleaseNeedsASelector(t *testing.T) {
 	}
 }
 
+// Standalone servers have nothing that tells them apart, and one's tokens say nothing about another's locks.
+func TestABulkReleaseStaysWithTheStandaloneServerOfItsPreview(t *testing.T) {
+	previewed, other := url.URL{Host: "previewed"}, url.URL{Host: "other"}
+	c := clusterClient{admin: &adminClient{servers: []url.URL{other, previewed}}, known: &serverStatus{server: previewed}}
+	if got := c.candidates(); len(got) != 1 || got[0].given != previewed {
+		t.Errorf("it may go to %v", got)
+	}
+}
+
+func TestABulkReleaseByNameIsRefusedWhileLocksHaveNoNames(t *testing.T) {
+	t.Parallel()
+	// One response does for the status and for a preview that has found nothing.
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"role":"single","ready":true,"rules":{"active":2}}`)
+	}))
+	defer s.Close()
+	if _, stderr := wantCode(t, ticket(t, nil, "force-release", "--secret-name", "a", "--http", s.URL), exitNo); !strings.Contains(stderr, "ticket upgrade") {
+		t.Error(stderr)
+	}
+	wantCode(t, ticket(t, nil, "force-release", "--prefix", "a", "--http", s.URL), 0)
+}
+
 func TestABulkReleaseChecksTheRightsForEachGrant(t *testing.T) {
 	t.Parallel()
 	s := serveProcess(t, "--admin-token-file", privateFile(t, "root"), "--rights-file", privateFile(t,
-		"[team-a]\nsecrets = ['alpha']\nwrite = ['x/a/']\nread = ['x/seen/']\n[team-b]\nsecrets = ['beta']\nwrite = ['']"))
+		"[team-a]\nsecrets = ['alpha']\nwrite = ['x/a/']\nread = ['x/seen/']\n[team-b]\nsecrets = ['beta']\nwrite = ['']\n"+
+			"[reader]\nsecrets = ['gamma']\nread = ['']"))
+	gamma := "--auth-token-file=" + privateFile(t, "gamma")
 	alpha, beta, root := "--auth-token-file="+privateFile(t, "alpha"), "--auth-token-file="+privateFile(t, "beta"), "--admin-token-file="+privateFile(t, "root")
 	for secret, grants := range map[string][]string{
 		alpha: {"x/a/1", "x/a/2 x/a/3"},
@@ -107,7 +135,8 @@ func TestABulkReleaseChecksTheRightsForEachGrant(t *testing.T) {
 		code         int
 		want         string
 	}{
-		{alpha, "--prefix x/seen/", exitNo, "no write right"},
+		{alpha, "--prefix x/seen/", exitNo, `team-a has no write right for any key with the prefix "x/seen/"`},
+		{gamma, "--secret-name team-a", exitNo, "reader has no write right for any key\n"},
 		{alpha, "--prefix x/ --secret-name team-a", 0, "released 2 locks"},
 		{alpha, "--prefix x/", exitNo, "team-b 2…leaves 3 locks…released 2 locks…left 3 locks"},
 		{alpha, "--secret-name team-b", exitNo, "found no lock…left 3 locks"},

@@ -94,9 +94,13 @@ type candidate struct {
 	listed string
 }
 
-// candidates begins with the server that led last.
+// candidates begins with the server that led last. A standalone server has no successor: any other
+// that the user has named holds other locks.
 func (c *clusterClient) candidates() []candidate {
 	list := []candidate{{given: c.known.server}}
+	if len(c.known.Members) == 0 {
+		return list
+	}
 	for _, server := range c.admin.servers {
 		list = appendNew(list, candidate{given: server})
 	}

@@ -172,12 +172,17 @@ type forceFlags struct {
 	Key        *lockKey `arg:"" optional:"" help:"Key to release."`
 	Token      *uint64  `arg:"" optional:"" help:"Release only the holder with this token, as listed by ticket locks. Required if several hold the key."`
 	Prefix     *string  `env:"-" placeholder:"TEXT" help:"Instead of one key, release all keys with this prefix (default: none)."`
-	SecretName *string  `env:"-" placeholder:"NAME" help:"Instead of one key, release all that was acquired under this name from the rights file (default: none)."`
+	SecretName *string  `env:"-" placeholder:"NAME" help:"Instead of one key, release all locks acquired under this name from the rights file (default: none)."`
 	Yes        bool     `short:"y" env:"-" help:"Do not ask before releasing by --prefix or --secret-name."`
 }
 
 // Validate is called by the parser.
-func (f *forceFlags) Validate() error {
+func (f *forceFlags) Validate(parsed *kong.Context) error {
+	for _, name := range []string{"prefix", "secret-name"} {
+		if timesGiven(parsed, name) > 1 { // the parser would keep the last, which may be the wider one
+			return fmt.Errorf("--%s is given more than once; run the command once for each", name)
+		}
+	}
 	switch selects := f.Prefix != nil || f.SecretName != nil; {
 	case selects && f.Key != nil:
 		return errors.New("a key cannot be combined with --prefix or --secret-name")

@@ -30,6 +30,16 @@ func parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 	return parser.Parse(args)
 }
 
+// timesGiven counts how often a flag is on the command line.
+func timesGiven(parsed *kong.Context, flag string) (n int) {
+	for _, p := range parsed.Path {
+		if p.Flag != nil && p.Flag.Name == flag {
+			n++
+		}
+	}
+	return n
+}
+
 // printHelp corrects the usage line of run: flags after the command would be the
 // command's own.
 func printHelp(options kong.HelpOptions, k *kong.Context) error {

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -65,11 +64,13 @@ func aboutSelection(names []string, next func(http.ResponseWriter, *http.Request
 		s.By, s.Caller = r.RemoteAddr, who.identity()
 		// A prefix that is wholly beyond the caller's rights must not look like one without locks.
 		within := func(own string) bool { return strings.HasPrefix(own, s.Prefix) }
-		if s.Caller != nil && !slices.ContainsFunc(s.Caller.Write, within) {
-			if err := who.session.Check(credentials.Write, s.Prefix); err != nil {
-				http.Error(w, err.Error(), http.StatusForbidden)
-				return
+		if s.Caller != nil && !slices.ContainsFunc(s.Caller.Write, within) && who.session.Check(credentials.Write, s.Prefix) != nil {
+			why := fmt.Sprintf("the secret of %s has no write right for any key", s.Caller.Name)
+			if s.Prefix != "" {
+				why += fmt.Sprintf(" with the prefix %q", s.Prefix)
 			}
+			http.Error(w, why, http.StatusForbidden)
+			return
 		}
 		next(w, r, s)
 	}
@@ -98,10 +99,10 @@ func readSelection(w http.ResponseWriter, r *http.Request, names []string) (s Se
 	return s, nil
 }
 
+// previewBulk goes on for as long as the caller waits. It walks the whole table, so a timeout would put
+// the largest leaks out of reach.
 func (h *handler) previewBulk(w http.ResponseWriter, r *http.Request, s Selection) {
-	ctx, cancel := context.WithTimeout(r.Context(), locksTimeout)
-	defer cancel()
-	preview, err := inTurn(ctx, h.scans, s, h.source.PreviewBulk)
+	preview, err := inTurn(r.Context(), h.previews, s, h.source.PreviewBulk)
 	if err != nil {
 		writeOutcome(w, r, err)
 		return

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"ticketing/internal/api"
 )
@@ -50,6 +52,21 @@ func TestOnlySoManyBulkReleasesRunAtATime(t *testing.T) {
 	if refused != 2 {
 		t.Errorf("%d were refused", refused)
 	}
+}
+
+// A preview walks the whole table, so any limit on its time would be one on the size of a leak.
+func TestAPreviewTakesAsLongAsItsCallerWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		preview := func(ctx context.Context, _ Selection) (api.BulkPreview, error) {
+			time.Sleep(time.Hour)
+			return api.BulkPreview{}, ctx.Err()
+		}
+		r := change("/locks/bulk-release?prefix=k")
+		r.Method = http.MethodGet
+		if code, body := do(Handler(Config{Source: Source{PreviewBulk: preview}, Secrets: func() [][]byte { return [][]byte{[]byte("secret")} }}), r); code != http.StatusOK {
+			t.Errorf("%d, %q", code, body)
+		}
+	})
 }
 
 func TestABulkReleaseCannotBeCausedByAnotherSite(t *testing.T) {

@@ -49,7 +49,8 @@ type Config struct {
 func Handler(cfg Config) http.Handler {
 	h := &handler{
 		source: cfg.Source, auth: newAuthMiddleware(&cfg), scans: make(chan struct{}, 1), lookups: make(chan struct{}, lookupsMax),
-		bulk: make(chan struct{}, bulkReleasesMax), slots: new(listSlots), watchers: &watchers{max: cmp.Or(cfg.MaxWatchers, WatchersDefault), spare: cfg.Spare},
+		previews: make(chan struct{}, 1), bulk: make(chan struct{}, bulkReleasesMax),
+		slots: new(listSlots), watchers: &watchers{max: cmp.Or(cfg.MaxWatchers, WatchersDefault), spare: cfg.Spare},
 	}
 	mux := http.NewServeMux()
 	Probes(mux, cfg.Source)
@@ -121,7 +122,8 @@ type handler struct {
 	auth     *authMiddleware
 	scans    chan struct{} // a semaphore
 	lookups  chan struct{} // another
-	bulk     chan struct{} // and one for bulk releases
+	previews chan struct{} // one for the previews of bulk releases
+	bulk     chan struct{} // and one for the releases themselves
 	slots    *listSlots
 	watchers *watchers
 }

@@ -145,7 +145,8 @@ func (f *topFlags) ask(ctx context.Context, a *adminClient, server url.URL) (u a
 	if err != nil {
 		return u, suggestUpgrade(err)
 	}
-	return u, decode(server, body, &u)
+	err = decode(server, body, &u)
+	return u, err
 }
 
 // askMember tries the HTTP address that s lists for a member, and then those of --http.

@@ -83,11 +83,7 @@ func topTables(u *api.Usage, order string, width, height int) topLines {
 	digits := max(len("KEYS"), len(about+strconv.Itoa(u.Prefixes[0].Keys)))
 	lines = append(lines, topLine{}, topLine{bold, fmt.Sprintf("%*s  PREFIX", digits, "KEYS")})
 	for _, p := range u.Prefixes[:shown[2]] {
-		prefix := printable(p.Prefix)
-		if strings.HasSuffix(prefix, " ") {
-			prefix = strconv.Quote(prefix)
-		}
-		lines = append(lines, topLine{plain, fmt.Sprintf("%*s  %s", digits, about+strconv.Itoa(p.Keys), prefix)})
+		lines = append(lines, topLine{plain, fmt.Sprintf("%*s  %s", digits, about+strconv.Itoa(p.Keys), printable(p.Prefix))})
 	}
 	return lines
 }

@@ -23,7 +23,7 @@ const (
 
 	prefixesMax      = 10 // in a response
 	prefixesOfKeyMax = 6
-	prefixSeparators = "/:.-_|#@=, "
+	prefixSeparators = "/:.-_|#@=,"
 	// A prefix is left out if a longer one has this share of its keys.
 	sameKeysShare = 0.9
 )

@@ -30,7 +30,7 @@ func slowLeader(views []*api.Status) []api.Finding {
 	case delay(leader) < 2*delay(best):
 		return nil // it would only trade one problem for the other
 	case isMuchLonger(wakeUpsPerCall*leader.CPUWaitS, wakeUpsPerCall*best.CPUWaitS):
-		what = fmt.Sprintf("the leader, node %d, is starved of CPU: it waits %v for each turn, and node %d only %v",
+		what = fmt.Sprintf("the leader, node %d, is starved of CPU: it waits %v for a CPU whenever it wakes up, and node %d only %v",
 			leader.Node, shortDuration(leader.CPUWaitS), best.Node, shortDuration(best.CPUWaitS))
 		otherwise = "Then check its CPU limit, and what else runs on its machine. If the problem follows the leadership, all members need more CPU"
 	case isMuchLonger(leader.QuorumRoundTripS, best.QuorumRoundTripS):

@@ -45,7 +45,7 @@ func slowLeader(views []*api.Status) []api.Finding {
 }
 
 func isMuchLonger(seconds, than float64) bool {
-	return seconds >= slowLeaderFactor*than && seconds-than >= slowLeaderExcess.Seconds()
+	return seconds >= slowLeaderFactor*than+slowLeaderExcess.Seconds()
 }
 
 // fitToLead reports whether nothing is known to be wrong with a member that is up.

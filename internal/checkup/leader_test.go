@@ -31,8 +31,9 @@ func TestWhenALeaderIsSlow(t *testing.T) {
 		"no leader":           {apart, idle, func(v views) { v[0].Members[0].Role = "" }, "", ""},
 		"far":                 {apart, idle, nil, far + "a round trip to a quorum takes it 20ms, and node 3 only 200µs.", "3"},
 		"starved":             {figures{2, 0.3, 0.3}, figures{25, 0.5, 0.6}, nil, starved + "it waits 25ms for a CPU whenever it wakes up, and node 2 only 500µs.", "2"},
-		"just starved":        {near, figures{0.9, 0.1, 0.1}, nil, starved, "3"},
-		"not quite starved":   {roundTrips: near, waits: figures{0.8, 0.1, 0.1}},
+		"just starved":        {near, figures{1.2, 0.1, 0.1}, nil, starved, "3"},
+		"not quite starved":   {roundTrips: near, waits: figures{1.1, 0.1, 0.1}},
+		"noise":               {roundTrips: near, waits: figures{1.25, 0.17, 0.5}}, // measured on equal members of a busy machine
 		"far, and all busy":   {apart, figures{3, 3, 3}, nil, far, "3"},
 		"the best is behind":  {apart, idle, func(v views) { v[0].Members[2].Condition = api.ConditionBehind }, far, "2"},
 		"its disk is slow":    {apart, idle, func(v views) { v[2].Vitals.Disk.SyncS = 1 }, far, "2"},

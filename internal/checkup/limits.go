@@ -11,8 +11,8 @@ const (
 	syncsPerTimeout      = 2
 	roundTripsPerTimeout = 5
 
-	// A leader is slow if it delays a call slowLeaderFactor times as long as another member would, and by
-	// slowLeaderExcess more. The zones of one region differ by less than that.
+	// A leader is slow if it delays a call slowLeaderFactor times as long as another member would, plus
+	// slowLeaderExcess. The zones of one region differ by less than that, and so do equal members on busy machines.
 	slowLeaderFactor = 4
 	slowLeaderExcess = 3 * time.Millisecond
 	// wakeUpsPerCall is about how often a call waits for the leader to get a CPU: for the request, the

@@ -57,7 +57,7 @@ const (
 var Checks = []Check{
 	checkAgreement, checkEffective, checkLogTime, checkPromises, checkVotes, checkMembers, checkRules,
 	checkLists, checkChanges, checkQuorum,
-	checkDigests, checkAnswers, checkHolders, checkTokens, checkUndelivered, checkOpenRequests, checkKeySets,
+	checkDigests, checkAnswers, checkHolders, checkTokens, checkUndelivered, checkQuotas, checkFair, checkOpenRequests, checkKeySets,
 	checkLimits, checkQueueOrder, checkGhosts, checkKnownOutcomes, checkListings, checkDeposed, checkNoEffect,
 	checkProtocol, checkLate, checkHandOver, checkCalm, checkHistory, checkStorage, Recovery,
 }

@@ -18,8 +18,8 @@ class SearchTest extends Scene {
         "true, 3600000, 3, 80, 250, 2000",
         "true, 3600000, 99, 1000, 250, 2000",
         "true, 3000, 99, 300, 250, 1000",
-        "false, 3600000, 0, 2000, 2000, 5000",
-        "false, 9000, 0, 900, 900, 3000",
+        "false, 3600000, 0, 2000, 3000, 5000",
+        "false, 6000, 0, 600, 2000, 2000",
         "false, 50, 0, 10, 250, 250"
     })
     void thePaceDependsOnWhoWaits(boolean caller, long left, int rounds, long pause, long headStart, long secondDial) {
@@ -53,7 +53,7 @@ class SearchTest extends Scene {
         pass(SECOND);
         a.hangUp();
         try (Socket silent = a.stallNextDial()) {
-            pass(2 * SECOND);
+            pass(3 * SECOND);
             c.expect('P');
             assertEquals(3, count("dial"));
             assertEquals(0, silent.getInputStream().available());

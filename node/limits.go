@@ -26,9 +26,9 @@ const (
 	// drainHeldMax is for how long a draining node goes on deciding held commands.
 	drainHeldMax = second / 2
 
-	// The window is at least windowMinBytes, which is about 2,400 requests. It grows up to windowMaxBytes
+	// The window is at least windowMinBytes, which is about 3,000 requests. It grows up to windowMaxBytes
 	// while a commit takes at most windowDelay more than twice the quickest.
-	windowMinBytes = 96 << 10
+	windowMinBytes = 128 << 10
 	windowMaxBytes = 8 << 20
 	windowDelay    = 5 * second / 1000
 

@@ -268,8 +268,10 @@ func TestAGuestIsToldThatTheServerIsFullAndThenThatItMayGoOn(t *testing.T) {
 		c.write(answer(secret, challenge.Nonce))
 		return challenge.Full()
 	}
-	if full(s.dial(t), "a") || full(s.dial(t), "a") {
-		t.Error("a server with room says that it is full")
+	for range 2 {
+		if full(s.dial(t), "a") {
+			t.Error("a server with room says that it is full")
+		}
 	}
 	eventually(t, "both are idle", func() bool {
 		return s.sum(t, func(c *conn) int { return map[phase]int{phaseOpen: 1}[c.phase] }) == 2

@@ -1,7 +1,6 @@
 package loop
 
 import (
-	"net"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -131,10 +130,8 @@ func (g *group) hosts(yield func(*group) bool) {
 	}
 }
 
-func hostOf(address string) string {
-	host, _, _ := net.SplitHostPort(address) // a client's address always has a port
-	return host
-}
+// hostOf must name a host as the table does, or "ticket top" would show its connections and its keys in two rows.
+func hostOf(address string) string { return lock.UserOf("", address).Host }
 
 // lock takes the mutex, and catches up with any reload of the secrets.
 func (o *owners) lock() {

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"ticketing/internal/quota"
 	"ticketing/node/edge"
 	"ticketing/proto"
 )
@@ -13,7 +12,6 @@ import (
 type team struct{ name, letters string }
 
 func (t *team) Name() string             { return t.name }
-func (t *team) Quota() quota.Quota       { return quota.Quota{} }
 func (t *team) MayWrite(key []byte) bool { return strings.IndexByte(t.letters, key[0]) >= 0 }
 
 func (r *replica) openAs(t *team) *edge.Conn { return r.edge.Open(extended, edge.Client{Rights: t}) }

@@ -173,17 +173,20 @@ func TestDoctorReportsOnAServerThatHangs(t *testing.T) {
 	}
 }
 
+// delayLinkToThree has any other node dial node 3 through a delayingLink.
+func delayLinkToThree(t *testing.T, node int, cfg *server.Config, delay *atomic.Int64) {
+	if far, _ := cfg.Member.First().Member(3); node != 3 {
+		cfg.Peers = dialThreeAt(delayingLink(t, far.Peer, delay))
+	}
+}
+
 func TestDoctorFindsRoundTripsThatAreTooLong(t *testing.T) {
 	t.Parallel()
 	need.Nightly(t) // a figure takes three seconds
 	var delay atomic.Int64
 	delay.Store(int64(130 * time.Millisecond))
 	defer delay.Store(0)
-	s := stageCluster(t, func(node int, cfg *server.Config) {
-		if far, _ := cfg.Member.First().Member(3); node != 3 {
-			cfg.Peers = dialThreeAt(delayingLink(t, far.Peer, &delay))
-		}
-	})
+	s := stageCluster(t, func(node int, cfg *server.Config) { delayLinkToThree(t, node, cfg, &delay) })
 	s.awaitFormed()
 	s.awaitFindings("round_trips: A round trip between nodes … and 3 takes …too long for --election-timeout 500ms…to at least ")
 }
@@ -196,9 +199,7 @@ func TestDoctorFindsALeaderThatIsFarFromTheOthers(t *testing.T) {
 	defer delay.Store(0)
 	s := stageCluster(t, func(node int, cfg *server.Config) {
 		cfg.ElectionTimeout = time.Second
-		if far, _ := cfg.Member.First().Member(3); node != 3 {
-			cfg.Peers = dialThreeAt(delayingLink(t, far.Peer, &delay))
-		}
+		delayLinkToThree(t, node, cfg, &delay)
 	})
 	s.awaitFormed()
 	if code, _, stderr := s.ticket("member", "lead", "3"); code != 0 {

@@ -88,7 +88,7 @@ func Rights(files map[int][]api.NamedRights) (found []api.Finding) {
 func describeQuota(q quota.Quota) (text string) {
 	for i, limit := range []int{q.Keys, q.Waiters, q.Connections} {
 		if limit > 0 {
-			text += fmt.Sprintf(", %s %d", []string{"max_keys", "max_waiters", "max_connections"}[i], limit)
+			text += fmt.Sprintf(", %s %d", []string{api.QuotaKeys, api.QuotaWaiters, api.QuotaConnections}[i], limit)
 		}
 	}
 	return text

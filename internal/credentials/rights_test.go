@@ -106,8 +106,8 @@ func TestQuotasFollowReloads(t *testing.T) {
 		f.write("rights", a+step.fields)
 		c.Rights.reload(true, slog.New(slog.DiscardHandler))
 		rights := c.Rights.Get()
-		if listed, ok := rights.Quotas()["a"]; s.Quota() != step.want || !ok || listed != step.want || rights.Identities()[0].Quota != step.want {
-			t.Errorf("after %q: the session has %+v, and the list %+v", step.fields, s.Quota(), listed)
+		if listed, ok := rights.Quotas()["a"]; s.Identity().Quota != step.want || !ok || listed != step.want || rights.Identities()[0].Quota != step.want {
+			t.Errorf("after %q: the session has %+v, and the list %+v", step.fields, s.Identity().Quota, listed)
 		}
 	}
 }

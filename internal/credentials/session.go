@@ -4,8 +4,6 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"slices"
-
-	"ticketing/internal/quota"
 )
 
 // Clients decides who may use a server, and for which keys. It is safe for concurrent
@@ -86,9 +84,6 @@ func (s *Session) Identity() *Identity {
 
 // Name returns the secret's name, which may be empty.
 func (s *Session) Name() string { return s.Identity().Name }
-
-// Quota returns the quota of the secret's name.
-func (s *Session) Quota() quota.Quota { return s.Identity().Quota }
 
 // Check returns a *DeniedError, and reports it, unless s has the right for all keys.
 func (s *Session) Check(right Right, keys ...string) error {

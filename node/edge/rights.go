@@ -1,7 +1,6 @@
 package edge
 
 import (
-	"ticketing/internal/quota"
 	"ticketing/lock"
 	"ticketing/node/exchange"
 )
@@ -14,7 +13,6 @@ type Rights interface {
 	// Name replaces Client.SecretName.
 	Name() string
 	MayWrite(key []byte) bool
-	Quota() quota.Quota
 }
 
 // authorize reports whether c, which must have Rights, may use all these keys. It also notices

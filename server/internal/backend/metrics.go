@@ -128,10 +128,11 @@ func (b *Backend) writeSamples(ctx context.Context, w io.Writer) {
 		metrics.WriteGaugeFloat64(w, "ticketd_waiting_period_seconds", v.grantsIn.Seconds())
 		v.table.write(w, v.node.Serving)
 		b.writeUsageMetrics(ctx, w)
+		status := b.describe(&v)
 		if b.cfg.Member != nil {
-			writeClusterMetrics(w, &v.node, new(b.describe(&v)))
+			writeClusterMetrics(w, &v.node, &status)
 		}
-		b.writeLimitMetrics(ctx, w, b.describe(&v))
+		b.writeLimitMetrics(ctx, w, status)
 	}
 	if store := b.store(); store != nil {
 		writeStoreMetrics(w, store)

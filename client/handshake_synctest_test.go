@@ -78,7 +78,7 @@ func TestAFullServerThatClosesAfterTheDigestHasRejectedTheClient(t *testing.T) {
 		env.client.dialer = func(context.Context, string) (net.Conn, error) {
 			near, far := pipe()
 			env.running.Go(func() {
-				far.Write([]byte("sha256 is-full-aB3dEf_g\n"))
+				far.Write([]byte("sha256 aB3dEf_g.f\n"))
 				io.ReadFull(far, make([]byte, proto.DigestBytes+1))
 				time.Sleep(time.Millisecond) // time to send a request
 				far.Close()

@@ -36,12 +36,13 @@ func protocolWire2(overTLS bool) *protocol {
 	authFailed := proto.AppendError(nil, proto.AuthFailed)
 	return &protocol{
 		newHandshake: func(e *edge.Edge, guest bool) handshake {
-			h := &handshakeWire2{wire2: edge.V2{TLS: overTLS, Extended: e.Extended(), Detailed: e.Detailed()}}
-			rand.Read(h.random[:])
-			if guest {
-				proto.MarkFull(&h.random)
+			var random [proto.NonceBytes]byte
+			rand.Read(random[:])
+			offer := proto.Capabilities{Extended: e.Extended(), Detailed: e.Detailed(), Full: guest}
+			return &handshakeWire2{
+				wire2: edge.V2{TLS: overTLS, Extended: offer.Extended, Detailed: offer.Detailed},
+				nonce: offer.Nonce(&random),
 			}
-			return h
 		},
 		rejected:     func(why proto.Reason) []byte { return proto.AppendRejected(nil, why) },
 		authFailed:   authFailed,
@@ -53,39 +54,24 @@ func protocolWire2(overTLS bool) *protocol {
 }
 
 type handshakeWire2 struct {
-	wire2  edge.V2
-	random [proto.NonceBytes]byte
+	wire2 edge.V2
+	nonce []byte
 }
 
 func (h *handshakeWire2) codec() edge.Codec { return h.wire2 }
 
-func (h *handshakeWire2) challenge() []byte {
-	switch {
-	case h.wire2.Detailed:
-		return proto.AppendDetailedChallenge(nil, h.random[:])
-	case h.wire2.Extended:
-		return proto.AppendExtendedChallenge(nil, h.random[:])
-	}
-	return proto.AppendChallenge(nil, h.random[:])
-}
+func (h *handshakeWire2) challenge() []byte { return proto.AppendNonceChallenge(nil, h.nonce) }
 
 func (h *handshakeWire2) verify(b []byte, secrets [][]byte) (used int, failure string) {
-	check := proto.CheckDigest
-	switch {
-	case h.wire2.Detailed:
-		check = proto.CheckDetailedDigest
-	case h.wire2.Extended:
-		check = proto.CheckExtendedDigest
-	}
 	digest, n, ok := proto.ParseChallengeResponse(b)
 	switch {
 	case !ok:
 		return 0, detectProtocol(b)
-	case n == 0, check(secrets, h.random[:], digest):
+	case n == 0, proto.CheckNonceDigest(secrets, h.nonce, digest):
 		return n, ""
 	case len(secrets) == 0:
 		return 0, showsSome
-	case check(nil, h.random[:], digest):
+	case proto.CheckNonceDigest(nil, h.nonce, digest):
 		return 0, showsNone
 	}
 	return 0, showsAnother

@@ -27,7 +27,7 @@ func (c *receiver) feed(b []byte) {
 	for !c.broken {
 		e := event{Request: usedRequest()}
 		n := 0
-		if n, e.reason = proto.ParseDetailedRequest(c.buf, &e.Request); n == 0 && e.reason == "" {
+		if n, e.reason = proto.ParseInspectRequest(c.buf, &e.Request); n == 0 && e.reason == "" {
 			return
 		}
 		if c.broken = e.reason == proto.BadFrame; c.broken {

@@ -50,7 +50,7 @@ const unknownAddress = "-"
 
 // ParseDetailedRequest is ParseExtendedRequest for a server that also accepts X and D.
 func ParseDetailedRequest(b []byte, r *Request) (n int, reason Reason) {
-	return parseExtendedRequest(b, r, true)
+	return parseExtendedRequest(b, r, levelDetailed)
 }
 
 // AppendAcquireDetailed is AppendAcquireExtended for an X frame.
@@ -69,10 +69,19 @@ func AppendReleaseLater(b []byte, token uint64, delayMillis uint32, key []byte) 
 // AppendRefused appends an H frame of at most RefusedMaxBytes. key is the one that was in the
 // way. An address or a note that the frame can't carry is left out.
 func AppendRefused(b []byte, request uint64, key []byte, why *Refusal) []byte {
-	b = binary.BigEndian.AppendUint64(append(b, ReplyRefused), request)
+	return why.appendText(why.appendHeader(append(b, ReplyRefused), request), refusedHeaderBytes, key)
+}
+
+// appendHeader appends the header of an H frame, with which that of an I frame begins.
+func (why *Refusal) appendHeader(b []byte, request uint64) []byte {
+	b = binary.BigEndian.AppendUint64(b, request)
 	b = binary.BigEndian.AppendUint32(append(b, byte(why.Obstacle)), why.Holders)
 	b = binary.BigEndian.AppendUint64(b, why.HeldMillis)
-	b = binary.BigEndian.AppendUint32(b, why.RemainingMillis)
+	return binary.BigEndian.AppendUint32(b, why.RemainingMillis)
+}
+
+// appendText ends an H or I frame.
+func (why *Refusal) appendText(b []byte, headerBytes int, key []byte) []byte {
 	start := len(b)
 	b = append(b, key...)
 	hasNote := validNote(why.Note)
@@ -84,7 +93,7 @@ func AppendRefused(b []byte, request uint64, key []byte, why *Refusal) []byte {
 	if hasNote {
 		b = append(append(b, ' '), why.Note...)
 	}
-	return finish(b, start, RefusedMaxBytes-opcodeBytes-refusedHeaderBytes-newlineBytes)
+	return finish(b, start, RefusedMaxBytes-opcodeBytes-headerBytes-newlineBytes)
 }
 
 // ParseDetailedReply is ParseReply for a client that sends X. For an H frame, r.Owner is the
@@ -94,14 +103,19 @@ func ParseDetailedReply(b []byte, r *Reply, why *Refusal) (n int, ok bool) {
 	if len(b) == 0 || b[0] != ReplyRefused {
 		return ParseReply(b, r)
 	}
-	t, n, broken := text(b, refusedHeaderBytes, RefusedMaxBytes-newlineBytes)
+	return why.parse(b, refusedHeaderBytes, r)
+}
+
+// parse reads what H and I frames have in common.
+func (why *Refusal) parse(b []byte, headerBytes int, r *Reply) (n int, ok bool) {
+	t, n, broken := text(b, headerBytes, RefusedMaxBytes-newlineBytes)
 	if n == 0 {
 		return 0, !broken
 	}
 	key, rest, _ := bytes.Cut(t, space)
 	address, note, _ := bytes.Cut(rest, space)
 	header := b[opcodeBytes:]
-	*r = Reply{Op: ReplyRefused, Owner: binary.BigEndian.Uint64(header), Text: key[:len(key):len(key)]}
+	*r = Reply{Op: b[0], Owner: binary.BigEndian.Uint64(header), Text: key[:len(key):len(key)]}
 	*why = Refusal{
 		Obstacle:        Obstacle(header[8]),
 		Holders:         binary.BigEndian.Uint32(header[9:]),

@@ -20,23 +20,34 @@ const WaitForever = 1<<32 - 1
 // ParseExtendedRequest is ParseRequest for a server that also accepts Q, P and W.
 // An invalid note is dropped; it does not invalidate its request.
 func ParseExtendedRequest(b []byte, r *Request) (n int, reason Reason) {
-	return parseExtendedRequest(b, r, false)
+	return parseExtendedRequest(b, r, levelExtended)
 }
 
-func parseExtendedRequest(b []byte, r *Request, detailed bool) (n int, reason Reason) {
+// level says which requests a parser accepts. Each level includes those before it.
+type level uint8
+
+const (
+	levelExtended level = iota
+	levelDetailed
+	levelInspect
+)
+
+func parseExtendedRequest(b []byte, r *Request, accepted level) (n int, reason Reason) {
 	if n, reason = ParseRequest(b, r); n > 0 || reason == "" {
 		return n, reason
 	}
 	op, headerBytes, lineMaxBytes := Op(b[0]), 0, LineMaxBytes
 	switch {
-	case op == OpAcquireExtended, op == OpAcquireDetailed && detailed:
+	case op == OpAcquireExtended, op == OpAcquireDetailed && accepted >= levelDetailed:
 		headerBytes, lineMaxBytes = extendedHeaderBytes, ExtendedLineMaxBytes
 	case op == OpRenew:
 		headerBytes = renewHeaderBytes
 	case op == OpWithdraw:
 		headerBytes = withdrawHeaderBytes
-	case op == OpReleaseLater && detailed:
+	case op == OpReleaseLater && accepted >= levelDetailed:
 		headerBytes = releaseLaterHeaderBytes
+	case op == OpInspect && accepted >= levelInspect:
+		headerBytes = inspectHeaderBytes
 	default:
 		return 0, BadFrame
 	}
@@ -68,7 +79,7 @@ func (r *Request) setExtended(op Op, header, t []byte) Reason {
 	case OpRenew:
 		r.Token = binary.BigEndian.Uint64(header)
 		r.LeaseMillis = binary.BigEndian.Uint32(header[8:])
-	case OpWithdraw:
+	case OpWithdraw, OpInspect:
 		r.Owner = binary.BigEndian.Uint64(header)
 	case OpReleaseLater:
 		r.Token = binary.BigEndian.Uint64(header)
@@ -77,7 +88,7 @@ func (r *Request) setExtended(op Op, header, t []byte) Reason {
 	switch {
 	case r.Keys == nil && !ValidKey(t):
 		return BadKey
-	case op != OpWithdraw && op != OpReleaseLater && r.LeaseMillis < LeaseMinMillis:
+	case r.LeaseMillis < LeaseMinMillis && op != OpWithdraw && op != OpReleaseLater && op != OpInspect:
 		return BadLease
 	}
 	return ""

@@ -31,6 +31,9 @@ func goldenRequests() map[string]goldenRequest {
 	x := q
 	x.Op = 'X'
 	return map[string]goldenRequest{
+		"inspect":         {proto.AppendInspect(nil, 7, k), proto.Request{Op: 'I', Owner: 7, Key: k}, ""},
+		"inspect, no key": {proto.AppendInspect(nil, 7, nil), proto.Request{Op: 'I'}, proto.BadKey},
+
 		"detailed acquire":    {proto.AppendAcquireDetailed(nil, &x), x, ""},
 		"detailed, 49 ms":     {proto.AppendAcquireDetailed(nil, &proto.Request{LeaseMillis: 49, Keys: k}), proto.Request{Op: 'X'}, proto.BadLease},
 		"release later":       {proto.AppendReleaseLater(nil, 42, 1500, k), proto.Request{Op: 'D', Token: 42, DelayMillis: 1500, Key: k}, ""},
@@ -107,20 +110,26 @@ func goldenReplies() map[string]goldenReply {
 // goldenHandshake are the lines before the first frame.
 func goldenHandshake() map[string][]byte {
 	random := bytes.Repeat([]byte{0xfb, 0xff}, proto.NonceBytes/2)
+	announce := func(c proto.Capabilities) []byte {
+		return proto.AppendNonceChallenge(nil, c.Nonce((*[proto.NonceBytes]byte)(random)))
+	}
 	return map[string][]byte{
-		"c digest":          append(proto.Digest([]byte("secret"), []byte("aB3dEf_g")), '\n'),
-		"s challenge":       proto.AppendChallenge(nil, random),
-		"s challenge, .q":   proto.AppendExtendedChallenge(nil, random),
-		"s challenge, .d.q": proto.AppendDetailedChallenge(nil, random),
-		"s rejected":        proto.AppendRejected(nil, proto.TooManyConnections),
-		"s shutting down":   proto.AppendRejected(nil, proto.ShuttingDown),
+		"c digest":             append(proto.Digest([]byte("secret"), []byte("aB3dEf_g")), '\n'),
+		"s challenge":          proto.AppendChallenge(nil, random),
+		"s challenge, .q":      proto.AppendExtendedChallenge(nil, random),
+		"s challenge, .d.q":    proto.AppendDetailedChallenge(nil, random),
+		"s challenge, .i.d.q":  announce(proto.Capabilities{Inspect: true}),
+		"s challenge, .if.d.q": announce(proto.Capabilities{Inspect: true, Full: true}),
+		"s challenge, .f":      announce(proto.Capabilities{Full: true}),
+		"s rejected":           proto.AppendRejected(nil, proto.TooManyConnections),
+		"s shutting down":      proto.AppendRejected(nil, proto.ShuttingDown),
 	}
 }
 
 func TestFramesAreTheGoldenBytes(t *testing.T) {
 	requests, replies, handshake := goldenRequests(), goldenReplies(), goldenHandshake()
 	golden := prototest.Golden(t)
-	if got, want := len(requests)+len(replies)+len(handshake)+len(goldenRefusals), len(golden); got != want {
+	if got, want := len(requests)+len(replies)+len(handshake)+len(goldenRefusals)+len(goldenInspections), len(golden); got != want {
 		t.Errorf("%d frames here, %d in the file", got, want)
 	}
 	for name, wire := range golden {
@@ -137,6 +146,9 @@ func TestFramesAreTheGoldenBytes(t *testing.T) {
 			} else if why, ok := goldenRefusals[row]; ok && direction == "s" {
 				prototest.EqualBytes(t, proto.AppendRefused(nil, 7, k, &why), wire)
 				checkRefusal(t, wire, 7, k, why)
+			} else if found, ok := goldenInspections[row]; ok && direction == "s" {
+				prototest.EqualBytes(t, proto.AppendInspected(nil, 7, k, &found), wire)
+				checkInspection(t, wire, 7, k, found)
 			} else {
 				t.Error("not known here")
 			}
@@ -157,7 +169,7 @@ func usedReply() proto.Reply {
 func checkRequest(t *testing.T, wire []byte, want proto.Request, reason proto.Reason) {
 	t.Helper()
 	r := usedRequest()
-	n, got := proto.ParseDetailedRequest(wire, &r)
+	n, got := proto.ParseInspectRequest(wire, &r)
 	if n != len(wire) || got != reason {
 		t.Errorf("n = %d of %d, reason %q, want %q", n, len(wire), got, reason)
 	}

@@ -27,16 +27,58 @@ const extendedSuffix = ".q"
 // detailedSuffix ends the nonce of a server that also accepts X and D.
 const detailedSuffix = ".d" + extendedSuffix
 
-// fullPrefix begins the nonce of a server that is full, and must know the client before it can say
-// whether it has room. It follows the digest with a keep-alive, or rejects the client by closing. It
-// cannot say why, because clients that do not know the prefix give up at an unknown error frame.
-const fullPrefix = "is-full-"
+// Further capabilities are letters after a dot, which replace the last random characters:
+//
+//	NONCE = RANDOM [.LETTERS] [.d] [.q]
+//
+// So the nonce keeps the length and the ending that older clients know. The letters d and q are
+// never used, because they could be taken for the suffixes.
+const (
+	letterInspect = "i"
+	letterFull    = "f"
+)
 
 var encoding = base64.RawURLEncoding
 
-// MarkFull overwrites the first bytes of random, so that its challenge is Full. Enough of NonceBytes are left.
-func MarkFull(random *[NonceBytes]byte) {
-	_, _ = encoding.Decode(random[:], []byte(fullPrefix)) // it is valid
+// Capabilities is what a server announces in its nonce. Each of Inspect, Detailed and Extended
+// implies those after it.
+type Capabilities struct {
+	Inspect  bool // it accepts I
+	Detailed bool // it accepts X and D
+	Extended bool // it accepts Q, P and W
+
+	// Full: it must know the client before it can say whether it has room. It follows the digest with a
+	// keep-alive, or rejects the client by closing. It cannot say why, because clients that do not know
+	// this letter give up at an unknown error frame.
+	Full bool
+}
+
+// Nonce returns the nonce that announces c. random must come from a cryptographic source, and be new
+// for each connection.
+func (c Capabilities) Nonce(random *[NonceBytes]byte) []byte {
+	letters, suffix := "", ""
+	switch {
+	case c.Inspect:
+		letters, suffix = letterInspect, detailedSuffix
+	case c.Detailed:
+		suffix = detailedSuffix
+	case c.Extended:
+		suffix = extendedSuffix
+	}
+	if c.Full {
+		letters += letterFull
+	}
+	nonce := encoding.AppendEncode(nil, random[:])
+	if letters != "" {
+		copy(nonce[len(nonce)-len(letters)-len("."):], "."+letters)
+	}
+	return append(nonce, suffix...)
+}
+
+// AppendNonceChallenge appends the server's first line, with a nonce from Capabilities.Nonce.
+func AppendNonceChallenge(b, nonce []byte) []byte {
+	b = append(append(b, algorithm...), ' ')
+	return append(append(b, nonce...), newline)
 }
 
 // AppendChallenge appends the server's first line. random must be NonceBytes from a
@@ -45,8 +87,7 @@ func AppendChallenge(b []byte, random []byte) []byte {
 	if len(random) < nonceMinBytes {
 		panic(fmt.Sprintf("BUG: a nonce of %d random bytes, want at least %d", len(random), nonceMinBytes))
 	}
-	b = append(append(b, algorithm...), ' ')
-	return append(encoding.AppendEncode(b, random), newline)
+	return AppendNonceChallenge(b, encoding.AppendEncode(nil, random))
 }
 
 // AppendExtendedChallenge is AppendChallenge for a server that accepts Q, P and W.
@@ -86,20 +127,21 @@ func Digest(secret, nonce []byte) []byte {
 // secret if there are none. random is what AppendChallenge was given. Its timing reveals
 // neither answer nor which secret matches.
 func CheckDigest(secrets [][]byte, random, answer []byte) bool {
-	return checkDigest(secrets, encoding.AppendEncode(nil, random), answer)
+	return CheckNonceDigest(secrets, encoding.AppendEncode(nil, random), answer)
 }
 
 // CheckExtendedDigest is CheckDigest after AppendExtendedChallenge.
 func CheckExtendedDigest(secrets [][]byte, random, answer []byte) bool {
-	return checkDigest(secrets, append(encoding.AppendEncode(nil, random), extendedSuffix...), answer)
+	return CheckNonceDigest(secrets, append(encoding.AppendEncode(nil, random), extendedSuffix...), answer)
 }
 
 // CheckDetailedDigest is CheckDigest after AppendDetailedChallenge.
 func CheckDetailedDigest(secrets [][]byte, random, answer []byte) bool {
-	return checkDigest(secrets, append(encoding.AppendEncode(nil, random), detailedSuffix...), answer)
+	return CheckNonceDigest(secrets, append(encoding.AppendEncode(nil, random), detailedSuffix...), answer)
 }
 
-func checkDigest(secrets [][]byte, nonce, answer []byte) bool {
+// CheckNonceDigest is CheckDigest after AppendNonceChallenge.
+func CheckNonceDigest(secrets [][]byte, nonce, answer []byte) bool {
 	if len(secrets) == 0 {
 		secrets = [][]byte{nil}
 	}
@@ -137,9 +179,18 @@ func (c *Challenge) Extended() bool { return bytes.HasSuffix(c.Nonce, []byte(ext
 // Detailed reports whether the server accepts X and D. It then accepts Q, P and W too.
 func (c *Challenge) Detailed() bool { return bytes.HasSuffix(c.Nonce, []byte(detailedSuffix)) }
 
+// Inspect reports whether the server accepts I. It then accepts X and D too.
+func (c *Challenge) Inspect() bool { return c.Detailed() && c.hasLetter(letterInspect) }
+
 // Full reports whether the server may still reject the client, by closing after its digest. Otherwise
 // it sends a keep-alive.
-func (c *Challenge) Full() bool { return bytes.HasPrefix(c.Nonce, []byte(fullPrefix)) }
+func (c *Challenge) Full() bool { return c.hasLetter(letterFull) }
+
+func (c *Challenge) hasLetter(letter string) bool {
+	rest := bytes.TrimSuffix(bytes.TrimSuffix(c.Nonce, []byte(extendedSuffix)), []byte(".d"))
+	_, letters, _ := bytes.Cut(rest, []byte("."))
+	return bytes.Contains(letters, []byte(letter))
+}
 
 // ParseChallenge reads the server's first line from the front of b. All after the first
 // space is the nonce; a line without a space is a rejection. n is 0 while the line is

@@ -102,6 +102,48 @@ func TestChallengeIsOneShortLine(t *testing.T) {
 	prototest.MustPanic(t, func() { proto.AppendChallenge(nil, random[:15]) })
 }
 
+func TestANonceAnnouncesItsCapabilitiesAndKeepsItsLength(t *testing.T) {
+	for offer, length := range map[proto.Capabilities]int{
+		{}:                               32,
+		{Extended: true}:                 34,
+		{Extended: true, Detailed: true}: 36,
+		{Extended: true, Detailed: true, Inspect: true}: 36,
+	} {
+		for _, offer.Full = range []bool{false, true} {
+			nonce := offer.Nonce((*[proto.NonceBytes]byte)(random))
+			var c proto.Challenge
+			proto.ParseChallenge(proto.AppendNonceChallenge(nil, nonce), &c)
+			if got := capabilities(c); got != offer || len(nonce) != length {
+				t.Errorf("%+v: %q announces %+v", offer, nonce, got)
+			}
+			if !proto.CheckNonceDigest([][]byte{secret}, nonce, proto.Digest(secret, c.Nonce)) {
+				t.Errorf("%+v: the right digest is refused", offer)
+			}
+		}
+	}
+}
+
+func TestOnlyLettersAfterADotAreCapabilities(t *testing.T) {
+	for nonce, want := range map[string]proto.Capabilities{
+		"if":           {},
+		"if.q":         {Extended: true},
+		"if.d.q":       {Extended: true, Detailed: true},
+		"abc.i":        {},
+		"abc.i.q":      {Extended: true},
+		"abc.f.q":      {Extended: true, Full: true},
+		"abc.xy.d.q":   {Extended: true, Detailed: true},
+		"abc.xfyi.d.q": {Extended: true, Detailed: true, Inspect: true, Full: true},
+	} {
+		if got := capabilities(proto.Challenge{Nonce: []byte(nonce)}); got != want {
+			t.Errorf("%s announces %+v, want %+v", nonce, got, want)
+		}
+	}
+}
+
+func capabilities(c proto.Challenge) proto.Capabilities {
+	return proto.Capabilities{Extended: c.Extended(), Detailed: c.Detailed(), Inspect: c.Inspect(), Full: c.Full()}
+}
+
 func TestRejectedHasNoSpace(t *testing.T) {
 	for _, r := range []proto.Reason{proto.TooManyConnections, proto.ShuttingDown, proto.HTTPPort} {
 		line := proto.AppendRejected(nil, r)

@@ -5,6 +5,9 @@ const (
 	// KeyMaxBytes is the longest key.
 	KeyMaxBytes = 128
 
+	// NameMaxBytes is the longest name that KeyFor maps to a key.
+	NameMaxBytes = 64 << 10
+
 	// LineMaxBytes is the longest frame or challenge, without its newline.
 	LineMaxBytes = 192
 
@@ -23,10 +26,10 @@ const (
 	// HoldersMax is the highest limit of a Q frame. Places are below it.
 	HoldersMax = 1<<16 - 1
 
-	// ReplyMaxBytes is the longest reply other than H, newline included.
+	// ReplyMaxBytes is the longest reply other than H and I, newline included.
 	ReplyMaxBytes = 192
 
-	// RefusedMaxBytes is the longest H frame, newline included.
+	// RefusedMaxBytes is the longest H or I frame, newline included.
 	RefusedMaxBytes = 512
 
 	// TextMaxBytes is the longest text of a reply without a header: the address
@@ -41,6 +44,12 @@ const (
 	DigestBytes = 43
 )
 
+// A mapped key has the beginning of its name, "#", and the beginning of the name's hash in hex.
+const (
+	nameHashBytes      = 16
+	namePrefixMaxBytes = KeyMaxBytes - len("#") - 2*nameHashBytes
+)
+
 // placeMaxDigits is the length of the highest place.
 const placeMaxDigits = 5
 
@@ -53,10 +62,11 @@ const (
 	_ = uint(ReplyMaxBytes - (opcodeBytes + acquiredHeaderBytes + KeyMaxBytes + len(" ") + placeMaxDigits + newlineBytes))
 	_ = uint(ExtendedLineMaxBytes - (opcodeBytes + extendedHeaderBytes + SetMaxKeys*(KeyMaxBytes+len(" ")) + NoteMaxBytes))
 	_ = uint(LineMaxBytes - (opcodeBytes + acquireHeaderBytes + KeyMaxBytes))
-	_ = uint(RefusedMaxBytes - (opcodeBytes + refusedHeaderBytes + KeyMaxBytes + TextMaxBytes + NoteMaxBytes + 2*len(" ") + newlineBytes))
+	_ = uint(RefusedMaxBytes - (opcodeBytes + inspectedHeaderBytes + KeyMaxBytes + TextMaxBytes + NoteMaxBytes + 2*len(" ") + newlineBytes))
 	// Every reply can be parsed.
 	_ = uint(LineMaxBytes + newlineBytes - ReplyMaxBytes)
 	// The challenge fits into the first line (4 characters for 3 bytes).
 	_ = uint(LineMaxBytes - (len(algorithm) + len(" ") + (NonceBytes*4+2)/3 + len(detailedSuffix)))
-	_ = uint(NonceBytes - len(fullPrefix)*3/4 - nonceMinBytes)
+	// Enough of a nonce stays random when it has every letter.
+	_ = uint((NonceBytes*4/3-len("."+letterInspect+letterFull))*3/4 - nonceMinBytes)
 )

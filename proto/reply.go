@@ -26,7 +26,7 @@ type Reply struct {
 	HasPlace bool   // A
 	Place    uint16 // A, if HasPlace
 	Token    uint64 // A R N K
-	Owner    uint64 // A T B W H: the owner or request number
+	Owner    uint64 // A T B W H I: the owner or request number
 	Text     []byte // the key; the address of M and L; the reason of E
 }
 

@@ -17,7 +17,7 @@ type Request struct {
 	Op    Op     // 0 for a keep-alive
 	Wait  uint16 // A: seconds
 	Lease uint16 // A K: seconds, never 0
-	Owner uint64 // A: the owner; Q W: the request number
+	Owner uint64 // A: the owner; Q W I: the request number
 	Token uint64 // R K P D
 	Key   []byte // valid (see ValidKey); Q: the first key
 
@@ -32,7 +32,7 @@ type Request struct {
 
 // ParseRequest reads the first frame of b into r, and returns the bytes to consume. If the
 // frame is incomplete, n is 0, there is no reason, and r is undefined. A keep-alive gives
-// r.Op = 0. Q, P, W, X and D count as unknown opcodes.
+// r.Op = 0. Q, P, W, X, D and I count as unknown opcodes.
 //
 // BadFrame, with n = 0, means that the stream is unusable: an opcode is unknown, or there
 // is no newline within LineMaxBytes.

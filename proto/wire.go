@@ -42,6 +42,11 @@ import "bytes"
 //	later     | D | token u64 | delay u32 | key \n     answered like R
 //	refused   | H | request u64 | obstacle u8 | holders u32 | held u64 | remaining u32 | key address note \n
 //
+// And inspect:
+//
+//	inspect   | I | request u64 | key \n
+//	inspected | I | as the header of H | waiters u32 | key address note \n
+//
 // A header may hold 0x0A, which is the newline: so it is stepped over by its
 // length, and only behind it the newline is looked for.
 const (
@@ -58,6 +63,9 @@ const (
 
 	releaseLaterHeaderBytes = 8 + 4
 	refusedHeaderBytes      = 8 + 1 + 4 + 8 + 4
+
+	inspectHeaderBytes   = 8
+	inspectedHeaderBytes = refusedHeaderBytes + 4
 
 	acquiredHeaderBytes = 8 + 8
 	echoHeaderBytes     = 8 // T B R N K W echo one owner or token

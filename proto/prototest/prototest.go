@@ -4,8 +4,10 @@ package prototest
 import (
 	"bytes"
 	"encoding/hex"
+	"encoding/json"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -43,6 +45,43 @@ func Golden(t *testing.T) map[string][]byte {
 		golden[name] = wire
 	}
 	return golden
+}
+
+// Name is a test vector for the mapping of names to keys.
+type Name struct {
+	About string
+	Name  string
+	Key   string // empty if the name is refused
+}
+
+// Names reads proto/testdata/names.json, from any package of the module.
+func Names(t *testing.T) []Name {
+	t.Helper()
+	const file = "proto/testdata/names.json"
+	dir, err := os.Getwd()
+	if err != nil {
+		t.Fatal(err)
+	}
+	data, err := os.ReadFile(filepath.Join(dir, file))
+	for err != nil && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+		data, err = os.ReadFile(filepath.Join(dir, file))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	var rows []struct {
+		About, Text, Key string
+		Repeat           int
+	}
+	if err := json.Unmarshal(data, &rows); err != nil || len(rows) == 0 {
+		t.Fatalf("%s has %d vectors: %v", file, len(rows), err)
+	}
+	var names []Name
+	for _, r := range rows {
+		names = append(names, Name{About: r.About, Name: strings.Repeat(r.Text, r.Repeat), Key: r.Key})
+	}
+	return names
 }
 
 // EqualBytes requires got to be want.

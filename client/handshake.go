@@ -43,6 +43,9 @@ func answerChallenge(nc net.Conn, secret []byte) (*proto.Challenge, error) {
 			continue
 		case ch.Rejected != nil:
 			return nil, fmt.Errorf("connection rejected: %s", ch.Rejected)
+		case taken != len(line) && line[taken] == proto.ReplyError:
+			// The challenge was held up for so long that the server has given up on the answer.
+			return nil, errors.New("handshake: it stalled until the server gave up")
 		case taken != len(line):
 			return nil, fmt.Errorf("%w: unexpected data from server", ErrProtocol)
 		}

@@ -54,6 +54,15 @@ func TestAGreetingThatIsNoChallenge(t *testing.T) {
 	}
 }
 
+func TestAChallengeThatArrivesWithTheServersTimeoutIsABrokenConnection(t *testing.T) {
+	frame := string(proto.AppendError(nil, proto.AuthFailed))
+	for n := 1; n <= len(frame); n++ {
+		if got, err := greet(t, "secret", "sha256 abc\n"+frame[:n]); err == nil || got != "" || final(err) {
+			t.Errorf("with %q: answered %q, error %v", frame[:n], got, err)
+		}
+	}
+}
+
 // A server that is full is come back to, with pauses.
 func TestAServerThatRejectsIsRetried(t *testing.T) {
 	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {

@@ -10,6 +10,10 @@ import (
 // slowdown is the factor by which leases and time limits grow when a scenario is repeated.
 const slowdown = 3
 
+// scheduleGap is the least time between the starts of two random schedules. Each begins with several
+// calls at once, so many that start together would miss their margins for lack of CPU time.
+const scheduleGap = time.Second
+
 // job is one scenario for one client.
 type job struct {
 	client   *client
@@ -76,6 +80,9 @@ func (w *world) runAll(jobs []job, report func(result)) (results []result) {
 			results = append(results, r)
 			report(r)
 		})
+		if j.scenario.group == randomSchedules {
+			time.Sleep(scheduleGap)
+		}
 	}
 	running.Wait()
 	return results

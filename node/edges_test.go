@@ -120,3 +120,38 @@ func TestAnEdgeIsBusyWhileTheSequencerTakesNothing(t *testing.T) {
 		t.Errorf("no refusal with %d bytes queued", len(r.up.Commands))
 	}
 }
+
+func TestAStalledSequencerCostsOnlyTheHeaviestConnection(t *testing.T) {
+	r := newReplica(t, func(c *Config) { c.MaxInflight = 1 << 30 })
+	release := proto.AppendRelease(nil, 7, bytes.Repeat([]byte("k"), 128))
+	send := func(c *edge.Conn, releases int) {
+		r.edge.Receive(c, bytes.Repeat(release, releases))
+		r.edge.TakeSubmission(&r.up)
+	}
+	// This one fills most of the memory, but in a stall that ends. That must be forgotten.
+	former := r.open(edge.V2{})
+	for len(r.up.Commands) < 30<<20 {
+		send(former, 1000)
+	}
+	r.up = exchange.Submission{}
+
+	heaviest, heavy, bystander := r.open(edge.V2{}), r.open(edge.V2{}), r.open(edge.V2{})
+	for send(bystander, 100); len(r.up.Commands) < 28<<20; {
+		send(heaviest, 1000)
+	}
+	for heaviest.State() == edge.Open && len(r.up.Commands) < 33<<20 {
+		send(heavy, 50)
+		send(bystander, 1)
+	}
+	if heaviest.State() != edge.Overloaded || heavy.State() != edge.Open {
+		t.Errorf("at %d bytes, the heaviest connection is in state %v, and the next in %v", len(r.up.Commands), heaviest.State(), heavy.State())
+	}
+	send(heavy, 100_000)
+	send(bystander, 1)
+	if heavy.State() != edge.Overloaded || len(r.up.Commands) > 33<<20 {
+		t.Errorf("the second connection is in state %v at %d bytes", heavy.State(), len(r.up.Commands))
+	}
+	if bystander.State() != edge.Open || former.State() != edge.Open {
+		t.Errorf("the bystander is in state %v, and the former culprit in %v", bystander.State(), former.State())
+	}
+}

@@ -52,6 +52,7 @@ type Conn struct {
 	// inflight counts the requests that were admitted and are not answered yet. A request
 	// counts once for each of its keys.
 	inflight int
+	excess   int // its part of Edge.excess
 	holds    int // see MayHoldLock
 	// deferred is the reason for the redirect that the client is owed, or notRefused. While
 	// it is owed one, the connection is in Edge.deferred and none of its requests is admitted.

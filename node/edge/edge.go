@@ -28,6 +28,8 @@ type Edge struct {
 	submission exchange.Submission // what has collected since the last TakeSubmission
 	// unfetched is how many bytes of commands the sequencer had left lying at the last TakeSubmission.
 	unfetched int
+	// excess is how many bytes heavy connections have added since that became too many; see addExcess.
+	excess int
 	// rejections counts those that were logged since a request was last admitted.
 	rejections int
 	// answered counts the answers received from the sequencer. A draining sequencer waits
@@ -144,6 +146,10 @@ func (e *Edge) TakeSubmission(dst *exchange.Submission) bool {
 		e.submission.MoveTo(dst)
 	}
 	e.unfetched = len(dst.Commands)
+	if e.excess > 0 && e.unfetched < unfetchedBusyBytes {
+		e.excess = 0
+		e.eachConn(func(c *Conn) { c.excess = 0 })
+	}
 	return some
 }
 

@@ -5,11 +5,13 @@ const (
 	// releases and renewals included, before it is dropped.
 	DropFactor = 4
 
-	// These bound the commands that wait for a stalled sequencer. From the first on, acquires are
-	// answered as busy, and from the second on, any other request ends its connection. Neither
-	// applies to a connection with at most lightInflight requests unanswered.
+	// These bound the commands that wait for a stalled sequencer. From unfetchedBusyBytes on, acquires
+	// are answered as busy, and other requests count as excess. From excessDropBytes on, each
+	// excessStepBytes more end the connection that has the most. None of this applies to a connection
+	// with at most lightInflight requests unanswered.
 	unfetchedBusyBytes = 16 << 20
-	unfetchedDropBytes = 2 * unfetchedBusyBytes
+	excessDropBytes    = 16 << 20
+	excessStepBytes    = 16 << 10
 	lightInflight      = 64
 
 	// rejectionsMax bounds the busy answers that are logged for the history while no request is admitted.

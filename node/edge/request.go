@@ -74,17 +74,17 @@ func (e *Edge) handle(c *Conn, r *Request) {
 	e.submission.Counts.Requests++
 	e.countRequest(c, r)
 	inflight := c.inflight + len(r.Keys)
-	heavy := inflight > lightInflight
+	excess := inflight > lightInflight && e.unfetched >= unfetchedBusyBytes
 	switch {
 	case !e.admits(c):
 		e.redirect(c, r.ID, notAdmitted)
 	case c.client.Rights != nil && !c.authorize(r.Keys):
 		e.deny(c, r)
-	case r.Op.acquires() && (heavy && e.unfetched >= unfetchedBusyBytes || inflight > e.maxInflight(c)):
+	case r.Op.acquires() && (excess || inflight > e.maxInflight(c)):
 		e.submission.Counts.Busy++
 		e.refuse(c, r.ID, lock.Busy, r.Keys[0])
 		e.logRejection(c, r)
-	case heavy && e.unfetched >= unfetchedDropBytes || inflight > DropFactor*e.maxInflight(c):
+	case inflight > DropFactor*e.maxInflight(c):
 		c.state = Overloaded
 		e.markDirty(c)
 	default:
@@ -92,13 +92,35 @@ func (e *Edge) handle(c *Conn, r *Request) {
 		if c.ballot != e.view.Ballot || !c.identified {
 			e.identify(c)
 		}
+		before := len(e.submission.Commands)
 		e.submit(c, appendCommand(e.submission.Commands, c, r))
+		if excess {
+			e.addExcess(c, len(e.submission.Commands)-before)
+		}
 		if r.Op == Withdraw {
 			e.supersede(r, math.MaxUint16+1)
 		} else if r.Op == AcquireExtended && r.Try > 0 {
 			e.supersede(r, int(r.Try))
 		}
 	}
+}
+
+// addExcess counts a command that c has sent to a stalled sequencer. At the bound on memory it drops
+// the connection that has sent the most of them, which is seldom the one that happens to renew next.
+func (e *Edge) addExcess(c *Conn, bytes int) {
+	c.excess += bytes
+	if e.excess += bytes; e.excess < excessDropBytes {
+		return
+	}
+	heaviest := c
+	e.eachConn(func(other *Conn) {
+		if other.state == Open && other.excess > heaviest.excess {
+			heaviest = other
+		}
+	})
+	heaviest.state = Overloaded
+	e.markDirty(heaviest)
+	e.excess -= excessStepBytes
 }
 
 // supersede tells the sequencer that r takes the place of the tries of its acquire below a number. It may

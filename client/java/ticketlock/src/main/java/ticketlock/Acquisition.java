@@ -1,6 +1,7 @@
 package ticketlock;
 
 import java.util.Optional;
+import ticketlock.LockEvent.Outcome;
 import ticketlock.LockLostException.Reason;
 
 /** One call of acquire, on the caller's thread. It takes turns in the queue until it has a usable grant or its wait is over. */
@@ -13,23 +14,42 @@ final class Acquisition {
     private final Options options;
     private final long wait;
     private final long waitEndsAt;
+    /** It is null without an observer. */
+    private final Observation observation;
     // Of the latest turn.
     private Request request;
     private Reply reply;
     private Lease lease;
 
     Acquisition(Router router, Options options, long wait) {
+        options.check();
         this.router = router;
         this.options = options;
         this.wait = wait;
         clock = router.loop.clock;
-        waitEndsAt = clock.now() + wait;
+        long now = clock.now();
+        waitEndsAt = now + wait;
+        observation = router.settings.observer() == null ? null : new Observation(router, options.keys, now);
     }
 
-    /** Returns nothing if the key stayed held. */
-    Optional<Held> run() throws InterruptedException {
+    /** If the key stayed held, this throws if the lock is required, and otherwise returns nothing. */
+    Optional<Held> run(boolean required) throws InterruptedException {
         try {
-            return takeTurns();
+            Optional<Held> held = takeTurns();
+            if (held.isPresent()) {
+                handOver(held.get());
+            } else if (required) {
+                throw refusal();
+            } else {
+                report(Outcome.HELD, null);
+            }
+            return held;
+        } catch (InterruptedException e) {
+            report(Outcome.CANCELLED, e);
+            throw e;
+        } catch (RuntimeException e) {
+            report(e instanceof LockHeldException ? Outcome.HELD : Outcome.FAILED, e);
+            throw e;
         } catch (Error e) { // the heap may be full, so the loop gives back whatever has been granted
             if (request != null) {
                 request.orphaned = true;
@@ -38,7 +58,24 @@ final class Acquisition {
                 lease.orphan(0, e);
             }
             router.loop.damaged(e);
+            report(Outcome.FAILED, e);
             throw e;
+        }
+    }
+
+    private void report(Outcome outcome, Throwable error) {
+        if (observation != null) {
+            observation.callEnded(outcome, error);
+        }
+    }
+
+    private void handOver(Held held) {
+        if (observation != null) {
+            observation.callEnded(Outcome.ACQUIRED, null);
+            held.observeEnd();
+        }
+        if (options.interrupts) {
+            held.interruptOnLoss(Thread.currentThread());
         }
     }
 
@@ -65,13 +102,13 @@ final class Acquisition {
         }
     }
 
-    /** Says why run has returned nothing. */
-    LockHeldException refusal() {
+    /** Says why the key stayed held. */
+    private LockHeldException refusal() {
         if (reply.holder() != null) {
             return new LockHeldException(reply.holder().toString(), reply.holder());
         }
         if (reply.obstacle() == Reply.OBSTACLE_WAITING_PERIOD) {
-            return new LockHeldException("the servers have lost their locks, and grant none until the old leases must have ended", null);
+            return LockHeldException.waitingPeriod();
         }
         boolean reserved = reply.obstacle() == Reply.OBSTACLE_RESERVED;
         String message = reserved ? Quoting.quote(reply.text()) + " is reserved for earlier waiters" : options.keys + " is held";
@@ -79,7 +116,7 @@ final class Acquisition {
     }
 
     private Request newRequest() {
-        Request next = new Request(Request.Kind.ACQUIRE, options.keys, Request.NO_NUMBER, waitEndsAt + Limits.RETRY_TIME);
+        Request next = new Request(Request.Kind.ACQUIRE, options.keys, Request.NO_NUMBER, deadline());
         next.lease = options.lease;
         next.limit = options.limit;
         next.note = options.note;
@@ -89,14 +126,18 @@ final class Acquisition {
         return next;
     }
 
+    private long deadline() {
+        return waitEndsAt + router.settings.leaderTimeout();
+    }
+
     /** Reports whether the try has ended only because the protocol could not express the whole wait. */
     private boolean mustQueueAgain(Call call) {
         boolean waited = clock.now() - call.sentAt >= call.wait / 2;
         // A server before release 1.2.0 denies a key by ending the wait at once.
-        boolean deniedSilently = !waited && call.wait >= DENIAL_WAIT_MIN && call.connection.features != Features.DETAILED
+        boolean deniedSilently = !waited && call.wait >= DENIAL_WAIT_MIN && !call.connection.features.includes(Features.DETAILED)
                 && !call.connection.secret.isEmpty();
         if (deniedSilently || reply.obstacle() == Reply.OBSTACLE_DENIED) {
-            throw new DeniedException(options.keys);
+            throw new DeniedException("lock", options.keys);
         }
         return waited && call.sentAt + call.wait < waitEndsAt && wait > 0;
     }
@@ -107,16 +148,11 @@ final class Acquisition {
         long keptUntil = options.atLeast == 0 ? 0 : clock.now() + options.atLeast + drift;
         int place = options.limit == 0 || options.keys.count() > 1 ? -1 : reply.place();
         try {
-            startLease(confirm(granted));
+            return startLease(confirm(granted), place, keptUntil, granted.connection.features);
         } catch (InterruptedException | RuntimeException e) {
             router.loop.runLocked(() -> router.cancel(request));
             throw e;
         }
-        Held held = new Held(router, lease, place, keptUntil, granted.connection.features);
-        if (options.interrupts) {
-            held.interruptOnLoss(Thread.currentThread());
-        }
-        return held;
     }
 
     /**
@@ -128,25 +164,30 @@ final class Acquisition {
         if (Math.max(now - granted.sentAt, clock.wall() - granted.sentAtWall) <= options.lease / 10) {
             return granted;
         }
-        Request renewal = Request.renewal(options.keys, reply.token(), options.lease, Math.min(now, waitEndsAt) + Limits.RETRY_TIME);
+        // A short leader timeout must not cost the grant while the caller's wait still has time left.
+        long deadline = Math.min(now + Math.max(Limits.RETRY_TIME, router.settings.leaderTimeout()), deadline());
+        Request renewal = Request.renewal(options.keys, reply.token(), options.lease, deadline);
         if (router.ask(renewal).op() == Reply.NOT_HELD) {
             throw new LockLostException(options.keys, Reason.NOT_HELD, null);
         }
         return renewal.call;
     }
 
-    private void startLease(Call confirmed) {
+    private Held startLease(Call confirmed, int place, long keptUntil, Features grantedWith) {
         router.loop.lock();
         try {
             if (router.isClosing()) {
                 throw new ClientClosedException();
             }
-            lease = new Lease(router, confirmed, reply.token(), options.automatic);
+            lease = new Lease(router, confirmed, reply.token(), options);
             lease.start();
-            if (lease.settle() != null) {
-                throw lease.loss();
-            }
+            lease.requireValid();
             router.grantTaken(request);
+            Held held = new Held(router, lease, place, keptUntil, grantedWith, observation);
+            if (options.automatic) {
+                lease.handle = router.misuse.watch(held, lease);
+            }
+            return held;
         } finally {
             router.loop.unlock();
         }

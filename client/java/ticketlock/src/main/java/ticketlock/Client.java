@@ -7,9 +7,12 @@ import java.lang.invoke.MethodHandles;
 import java.net.InetAddress;
 import java.nio.file.Path;
 import java.security.NoSuchAlgorithmException;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Consumer;
 import javax.net.ssl.SSLContext;
 
 /**
@@ -22,14 +25,24 @@ import javax.net.ssl.SSLContext;
  * }</pre>
  *
  * <p>It connects at the first request, so a program can start while the servers are down. Its threads do not keep the JVM alive, and end
- * when it has been idle for 20 s. It logs warnings to the {@link System.Logger} named {@code ticketlock}.
+ * when it has been idle for 20 s. It logs warnings to the {@link System.Logger} named {@code ticketlock}. A handler that blocks loses
+ * lines, but delays no renewal.
+ *
+ * <p>To notice that the leader's machine has vanished, it keeps an idle connection to a second member. While its name has only one
+ * address, it looks the name up once a minute, so it notices when a server has grown into a cluster.
+ *
+ * <p>It outlasts an {@link OutOfMemoryError}. A call that meets one throws it, and the client gives back that call's grant or finishes its
+ * release. Other locks are lost only if the heap stays full until their leases end. If the error strikes in the middle of a read or write,
+ * the client replaces that connection, and its waiters queue again. While the process can start no thread, the client still reconnects
+ * and renews. Only the first call of an idle client needs a new thread: it logs that, and waits for one as it would for a server.
  */
 public final class Client implements AutoCloseable {
     private static final String DEFAULT_ADDRESS = "127.0.0.1:5225";
 
     static {
         // A class whose initializer has failed for lack of memory stays unusable, so none may be left to run while a lock is held.
-        for (Class<?> host : List.of(Frames.class, Reply.class, Request.class, Features.class, Search.class, LockLostException.class)) {
+        for (Class<?> host : List.of(Frames.class, Reply.class, Request.class, Features.class, Search.class, LockLostException.class,
+                LockEvent.class)) {
             for (Class<?> member : host.getNestMembers()) {
                 try {
                     MethodHandles.lookup().ensureInitialized(member);
@@ -46,7 +59,8 @@ public final class Client implements AutoCloseable {
         SecretsFolder folder = builder.readFolder();
         Log log = new Log(threads);
         Credentials credentials = builder.credentials(folder, log);
-        router = new Router(clock, threads, log, builder.addressesOr(folder), resolver, credentials);
+        Settings settings = new Settings(builder.leaderTimeout, builder.observer, Frames.note(DefaultNote.ofThisProcess()));
+        router = new Router(clock, threads, log, builder.addressesOr(folder), resolver, credentials, settings);
     }
 
     /**
@@ -64,24 +78,121 @@ public final class Client implements AutoCloseable {
     }
 
     /**
-     * Begins a request for one key, or for up to 16 that are granted together or not at all. Nothing is sent yet.
+     * Returns the key on the server for a lock's name. A name of up to 128 bytes without spaces or line breaks is its own key. Any other
+     * keeps its first 95 bytes and gets a hash, in the same way in all languages. Every call that takes a name does this by itself.
      *
-     * @throws IllegalArgumentException unless each key is 1 to 128 bytes of UTF-8 without spaces or line breaks, and none is repeated
+     * @throws IllegalArgumentException unless the name is 1 to 65,536 bytes of UTF-8, which has no form for half of a surrogate pair
      */
-    public LockRequest lock(String... keys) {
-        return new LockRequest(router, new Options(new Keys(keys)));
+    public static String keyFor(String name) {
+        return new String(Names.encodedKeyFor(name), UTF_8);
+    }
+
+    /**
+     * Begins a request for one name, or for up to 16 that are granted together or not at all. A name that is given twice counts once.
+     * Nothing is sent yet.
+     *
+     * @throws IllegalArgumentException if {@link #keyFor} refuses a name, or if there are none or too many
+     */
+    public LockRequest lock(String... names) {
+        return new LockRequest(router, new Options(new Keys(names), router.settings.note()));
     }
 
     /** Is like {@link #lock(String...)}. */
-    public LockRequest lock(Collection<String> keys) {
-        return lock(keys.toArray(new String[0]));
+    public LockRequest lock(Collection<String> names) {
+        return lock(names.toArray(new String[0]));
+    }
+
+    /**
+     * Makes a lock last for at least this long from now, whichever process has acquired it. A renewal never shortens a lease. This is
+     * for a lock that has been {@linkplain Held#detach detached}: a {@link Held} does not learn of it.
+     *
+     * @throws LockLostException if the token does not hold the lock, or the secret has no right to it
+     * @throws UnavailableException if no server answered; the renewal may have taken effect
+     */
+    public void renew(String name, long token, Duration lease) throws InterruptedException {
+        renew(List.of(name), token, lease);
+    }
+
+    /** Is like {@link #renew(String, long, Duration)}, for a lock on several names. */
+    public void renew(Collection<String> names, long token, Duration lease) throws InterruptedException {
+        Keys keys = new Keys(names.toArray(new String[0]));
+        long nanos = Limits.checked("the lease", lease, Limits.LEASE_MIN);
+        if (router.ask(Request.renewal(keys, checked(token), nanos, deadline())).op() == Reply.NOT_HELD) {
+            throw new LockLostException(keys, LockLostException.Reason.NOT_HELD, null);
+        }
+    }
+
+    /**
+     * Releases a lock, whichever process has acquired it, and waits for the answer even if the thread is interrupted. This is for a lock
+     * that has been {@linkplain Held#detach detached}: a {@link Held} would notice only at its next renewal.
+     *
+     * @throws LockLostException if the token does not hold the lock, or the secret has no right to it. After a broken connection that
+     *     counts as success, because this call's own first try may have released it
+     * @throws UnavailableException if no server answered; the release may have taken effect, and is not repeated in the background
+     */
+    public void release(String name, long token) {
+        release(List.of(name), token);
+    }
+
+    /** Is like {@link #release(String, long)}, for a lock on several names. */
+    public void release(Collection<String> names, long token) {
+        Keys keys = new Keys(names.toArray(new String[0]));
+        Request release = new Request(Request.Kind.RELEASE, keys, checked(token), deadline());
+        release.waiter = Thread.currentThread();
+        router.loop.runLocked(() -> router.submit(release));
+        Router.awaitUninterruptibly(release);
+        if (release.result().op() == Reply.NOT_HELD && !release.repeated) {
+            throw new LockLostException(keys, LockLostException.Reason.NOT_HELD, null);
+        }
+    }
+
+    private static long checked(long token) {
+        if (token == 0) {
+            throw new IllegalArgumentException("a token is never 0");
+        }
+        return token;
+    }
+
+    /**
+     * Asks who holds a lock, without taking it. The answer can be out of date when it arrives, so it does not replace acquiring.
+     *
+     * @throws DeniedException if the secret has no right to read the key
+     * @throws LockHeldException if the servers have lost their locks, and holders from before may still be at work
+     * @throws ServerTooOldException if the leader is older than release 1.3.0
+     * @throws UnavailableException if no server answered
+     */
+    public Inspection inspect(String name) throws InterruptedException {
+        Keys keys = new Keys(name);
+        Reply reply = router.ask(new Request(Request.Kind.INSPECT, keys, Request.NO_NUMBER, deadline()));
+        if (reply.obstacle() == Reply.OBSTACLE_DENIED) {
+            throw new DeniedException("read", keys);
+        } else if (reply.obstacle() == Reply.OBSTACLE_WAITING_PERIOD) {
+            throw LockHeldException.waitingPeriod();
+        }
+        Optional<Holder> holder = Optional.ofNullable(reply.holder());
+        return new Inspection(keys.names().get(0), holder.map(Holder::holders).orElse(0), reply.waiters(), holder);
+    }
+
+    /**
+     * Returns if a leader can be reached and accepts the secret, for a health check. It takes no lock, needs no right to any key, and
+     * works with any server.
+     *
+     * @throws UnavailableException if no leader answered
+     * @throws AuthenticationException if the server refused the secret
+     */
+    public void ping() throws InterruptedException {
+        router.ask(Request.ping(deadline()));
+    }
+
+    private long deadline() {
+        return router.loop.clock.now() + router.settings.leaderTimeout();
     }
 
     /**
      * Closes the connections and ends the client's threads. Waiting calls leave their queues and throw {@link ClientClosedException}.
      * Held locks are not released, because their work may still be running: they end with their leases, and their
      * {@link Held#onLost} actions run now. It waits up to two seconds for releases that are under way, and as long again for a
-     * name lookup, log handler or callback.
+     * name lookup, log handler or callback. Only a thread that is stuck in one of those outlasts this call.
      */
     @Override
     public void close() {
@@ -91,6 +202,9 @@ public final class Client implements AutoCloseable {
 
     /** Collects the settings of a client. Of two calls that set the same thing, the later wins. */
     public static final class Builder {
+        private long leaderTimeout = Limits.RETRY_TIME;
+        private Consumer<LockEvent> observer;
+
         // Each is null until it is set, so that a secrets folder can tell what is left to it.
         private List<Address> addresses;
         private String secret;
@@ -192,6 +306,26 @@ public final class Client implements AutoCloseable {
         /** Connects over TLS, and trusts only the CA certificates in a PEM file. It is read again like {@link #secretFile}. */
         public Builder caFile(Path file) {
             caFile = Objects.requireNonNull(file, "file");
+            return this;
+        }
+
+        /**
+         * Sets how long a call looks for a leader and waits for its answer, beyond its wait for a key: from 1 ms to 49 days, and six
+         * seconds by default. It does not limit the renewals of a {@link Held}, or the releases that go on in the background. An
+         * election takes about a second, and so does the refusal of a secret, which a shorter time reports as "no server answered".
+         */
+        public Builder leaderTimeout(Duration time) {
+            leaderTimeout = Limits.checked("the leader timeout", time, Limits.MILLISECOND);
+            return this;
+        }
+
+        /**
+         * Reports each acquiring call, and the end of each lock. The first event comes on the caller's thread, just before the call
+         * returns. The second comes on the thread that closes or detaches the lock, or after a loss on a thread of the client. So the
+         * observer must be thread-safe. One that is slow delays no renewal, and what it throws is only logged.
+         */
+        public Builder observer(Consumer<LockEvent> events) {
+            observer = Objects.requireNonNull(events, "observer");
             return this;
         }
 

@@ -1,14 +1,15 @@
 package ticketlock;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.IOException;
 import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
+import java.util.Arrays;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.Predicate;
 
 /**
@@ -61,8 +62,8 @@ final class Connection {
     /** Sets the request numbers of this connection apart from those of all others. */
     final long salt;
     final long dialledAt;
-    /** The tokens of the grants that have arrived here and are unreleased. A server may release them when the connection closes. */
-    final Set<Long> grants = new HashSet<>();
+    /** The grants that have arrived here and are unreleased, by token. A server may release them when the connection closes. */
+    final Map<Long, Keys> grants = new HashMap<>();
     /** When a handshake last showed that the server offers no more than features. */
     long featuresCheckedAt;
     /** When the latest bytes arrived. */
@@ -93,6 +94,7 @@ final class Connection {
     // The unanswered calls, by the number that their answer will echo. Each is the oldest of a list.
     private final Map<Long, Call> acquires = new HashMap<>();
     private final Map<Long, Call> withdrawals = new HashMap<>();
+    private final Map<Long, Call> inspections = new HashMap<>();
     private final Map<Long, Call> byToken = new HashMap<>();
     private int unanswered;
     /** Counts the reads, writes and ends that have begun and not returned. One that an error has cut short stays counted. */
@@ -171,11 +173,11 @@ final class Connection {
 
     /** Returns roughly how many unanswered calls do not wait in a key's queue. */
     int awaitedAtOnce() {
-        return withdrawals.size() + byToken.size();
+        return withdrawals.size() + inspections.size() + byToken.size();
     }
 
     private boolean hasCall(Predicate<Call> wanted) {
-        for (Map<Long, Call> calls : List.of(acquires, withdrawals, byToken)) {
+        for (Map<Long, Call> calls : List.of(acquires, withdrawals, inspections, byToken)) {
             for (Call first : calls.values()) {
                 for (Call call = first; call != null; call = call.next) {
                     if (wanted.test(call)) {
@@ -345,17 +347,27 @@ final class Connection {
             }
             case Reply.RELEASED, Reply.NOT_HELD, Reply.RENEWED -> deliver(reply, byToken);
             case Reply.WITHDRAWN -> deliver(reply, withdrawals);
+            case Reply.INSPECTED -> deliver(reply, inspections);
             default -> deliver(reply, acquires);
         }
     }
 
     private void deliver(Reply reply, Map<Long, Call> calls) {
         Long id = reply.id();
+        Call before = null;
         Call call = calls.get(id);
+        // Calls with one token can name different keys, and only those with the same key are answered in order.
+        while (calls == byToken && call != null && call.next != null
+                && !Arrays.equals(call.request.keys.get(0), reply.text().getBytes(UTF_8))) {
+            before = call;
+            call = call.next;
+        }
         if (call == null || !reply.answers(call.request.kind)) {
             throw LockException.protocol("the response " + reply.op() + " for " + Quoting.quote(reply.text()) + " matches no request");
         }
-        if (call.next == null) {
+        if (before != null) {
+            before.next = call.next;
+        } else if (call.next == null) {
             calls.remove(id);
         } else {
             calls.put(id, call.next);
@@ -382,6 +394,8 @@ final class Connection {
     private Map<Long, Call> callsLike(Request.Kind kind) {
         if (kind == Request.Kind.ACQUIRE) {
             return acquires;
+        } else if (kind == Request.Kind.INSPECT) {
+            return inspections;
         }
         return kind == Request.Kind.WITHDRAW ? withdrawals : byToken;
     }

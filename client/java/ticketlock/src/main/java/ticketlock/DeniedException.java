@@ -1,10 +1,10 @@
 package ticketlock;
 
-/** The secret has no right to lock one of the keys. */
+/** The secret has no right to lock one of the keys, or to inspect the key. */
 public final class DeniedException extends LockException {
     private static final long serialVersionUID = 1L;
 
-    DeniedException(Keys keys) {
-        super("the secret has no right to lock " + keys, null);
+    DeniedException(String action, Keys keys) {
+        super("the secret has no right to " + action + " " + keys, null);
     }
 }

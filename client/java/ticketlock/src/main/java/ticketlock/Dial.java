@@ -153,7 +153,7 @@ final class Dial {
         if (!transport.write(ByteBuffer.wrap(Frames.digest(secret, nonce)))) {
             throw new IOException("the socket has no room for the answer to the challenge");
         }
-        awaitsAdmission = nonce.startsWith("is-full-");
+        awaitsAdmission = Features.hasLetter(nonce, 'f');
         return !awaitsAdmission || isAdmitted();
     }
 

@@ -34,8 +34,12 @@ final class Frames {
     }
 
     private static byte[] sha256(String text) {
+        return sha256(text.getBytes(ISO_8859_1));
+    }
+
+    static byte[] sha256(byte[] bytes) {
         try {
-            return MessageDigest.getInstance("SHA-256").digest(text.getBytes(ISO_8859_1));
+            return MessageDigest.getInstance("SHA-256").digest(bytes);
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException("every Java platform must have SHA-256", e);
         }
@@ -76,13 +80,14 @@ final class Frames {
             }
             case RELEASE_LATER -> out.put((byte) 'D').putLong(request.id).putInt(millis(wait));
             case WITHDRAW -> out.put((byte) 'W').putLong(request.id);
+            case INSPECT -> out.put((byte) 'I').putLong(request.id);
             default -> out.put((byte) 'R').putLong(request.id);
         }
         out.put(request.keys.get(0)).put(NEWLINE);
     }
 
     private static void writeExtendedAcquire(ByteBuffer out, Request request, long wait, Features features) {
-        out.put((byte) (features == Features.DETAILED ? 'X' : 'Q')).putInt(millis(wait)).putInt(millis(request.lease)).putLong(request.id);
+        out.put((byte) (features == Features.EXTENDED ? 'Q' : 'X')).putInt(millis(wait)).putInt(millis(request.lease)).putLong(request.id);
         out.putShort((short) request.limit).putShort((short) request.tries).put((byte) request.keys.count()).put(request.keys.get(0));
         for (int i = 1; i < request.keys.count(); i++) {
             out.put((byte) ' ').put(request.keys.get(i));
@@ -113,7 +118,7 @@ final class Frames {
         int start = in.position();
         char op = (char) (in.get(start) & 0xFF);
         int textStart = start + 1 + headerBytes(op);
-        int limit = start + (op == Reply.REFUSED ? REFUSAL_BYTES_MAX : REPLY_BYTES_MAX);
+        int limit = start + (describesKey(op) ? REFUSAL_BYTES_MAX : REPLY_BYTES_MAX);
         for (int end = textStart; end < in.limit(); end++) {
             if (end >= limit) {
                 throw LockException.protocol("a frame is too long");
@@ -127,10 +132,15 @@ final class Frames {
         return null;
     }
 
+    private static boolean describesKey(char op) {
+        return op == Reply.REFUSED || op == Reply.INSPECTED;
+    }
+
     private static int headerBytes(char op) {
         return switch (op) {
             case Reply.ACQUIRED -> 16;
             case Reply.REFUSED -> 25;
+            case Reply.INSPECTED -> 29;
             case Reply.TIMED_OUT, Reply.BUSY, Reply.RELEASED, Reply.NOT_HELD, Reply.RENEWED, Reply.WITHDRAWN -> 8;
             case Reply.MOVED, Reply.LEADER, Reply.ERROR -> 0;
             default -> throw LockException.protocol("unknown opcode " + (int) op);
@@ -142,23 +152,27 @@ final class Frames {
             if (text.indexOf(' ') >= 0 && !KEY_AND_PLACE.matcher(text).matches()) {
                 throw LockException.protocol("a grant has a malformed place");
             }
-            return new Reply(op, in.getLong(header + 8), in.getLong(header), text, 0, null);
+            return new Reply(op, in.getLong(header + 8), in.getLong(header), text, 0, null, 0);
         }
-        if (op == Reply.REFUSED) {
-            return decodeRefusal(in.slice(header, headerBytes(op)), text.split(" ", 3));
+        if (describesKey(op)) {
+            return decodeDescription(op, in.slice(header, headerBytes(op)), text.split(" ", 3));
         }
-        return new Reply(op, headerBytes(op) == 0 ? 0 : in.getLong(header), 0, text, 0, null);
+        return new Reply(op, headerBytes(op) == 0 ? 0 : in.getLong(header), 0, text, 0, null, 0);
     }
 
-    private static Reply decodeRefusal(ByteBuffer header, String[] words) {
+    private static Reply decodeDescription(char op, ByteBuffer header, String[] words) {
         long id = header.getLong();
         int obstacle = header.get();
+        int holders = header.getInt();
+        Duration heldFor = Duration.ofMillis(header.getLong());
+        Duration remaining = Duration.ofMillis(Integer.toUnsignedLong(header.getInt()));
         Holder holder = null;
-        if (obstacle == Reply.OBSTACLE_HELD || obstacle == Reply.OBSTACLE_DONE) {
+        // A newer server may know more states, and a key that has holders must not look free.
+        if (obstacle == Reply.OBSTACLE_HELD || obstacle == Reply.OBSTACLE_DONE || op == Reply.INSPECTED && holders > 0) {
             String address = words.length < 2 || words[1].equals("-") ? "" : words[1];
-            holder = new Holder(words[0], header.getInt(), words.length < 3 ? "" : words[2], address, Duration.ofMillis(header.getLong()),
-                    Duration.ofMillis(Integer.toUnsignedLong(header.getInt())), obstacle == Reply.OBSTACLE_DONE);
+            String note = words.length < 3 ? "" : words[2];
+            holder = new Holder(words[0], holders, note, address, heldFor, remaining, obstacle == Reply.OBSTACLE_DONE);
         }
-        return new Reply(Reply.REFUSED, id, 0, words[0], obstacle, holder);
+        return new Reply(op, id, 0, words[0], obstacle, holder, op == Reply.INSPECTED ? header.getInt() : 0);
     }
 }

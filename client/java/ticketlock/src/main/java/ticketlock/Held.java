@@ -1,17 +1,23 @@
 package ticketlock;
 
+import java.lang.ref.Reference;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.locks.ReentrantLock;
+import ticketlock.LockEvent.Outcome;
 import ticketlock.LockLostException.Reason;
 
 /**
- * A lock that has been granted. It is renewed until it is closed, and any thread may use or close it.
+ * A lock that has been granted. It is renewed until it is closed, and any thread may use or close it. Garbage collection never
+ * releases it: one that becomes unreachable while it renews itself logs a warning, and goes on being renewed.
  *
  * <p>The server counts a lease from the grant, which comes after the request was sent. So whatever the network does, the lock is held
  * until one lease after that moment, less 0.2% for the drift of two clocks. This does not hold if the server runs with
  * {@code --release-on-disconnect}: it then gives the lock away as soon as a connection breaks.
+ *
+ * <p>A forward jump of the wall clock counts as elapsed time, because the machine may have been suspended. The client then renews at once,
+ * and if the server confirms that, nothing was lost. A lock that is renewed only on request ends if the jump passes its deadline.
  */
 public final class Held implements AutoCloseable {
     private final Router router;
@@ -21,17 +27,52 @@ public final class Held implements AutoCloseable {
     /** Until when the key must stay taken after the work; 0 for no such time. */
     private final long keptUntil;
     private final Features grantedWith;
-    /** Guards closed. The loop's mutex must not: an interrupt can block while it closes a channel, and that would stop all renewals. */
-    private final ReentrantLock closing = new ReentrantLock();
-    /** Whether close or releaseAfter has been called. */
-    private boolean closed;
+    /** It is null without an observer. */
+    private final Observation observation;
+    private final Closing closing = new Closing();
 
-    Held(Router router, Lease lease, int place, long keptUntil, Features grantedWith) {
+    /**
+     * Knows whether the holder has begun to give the lock up. The loop's mutex must not guard that: an interrupt can block while it closes
+     * a channel, and that would stop all renewals. It is apart from Held, which the client must not keep reachable.
+     */
+    private static final class Closing {
+        private final ReentrantLock mutex = new ReentrantLock();
+        private boolean begun;
+
+        /** Reports whether this is the first call. */
+        boolean begin() {
+            mutex.lock();
+            try {
+                boolean first = !begun;
+                begun = true;
+                return first;
+            } finally {
+                mutex.unlock();
+            }
+        }
+
+        /** Runs the action unless closing has begun, and keeps it from beginning meanwhile. Reports whether the action ran. */
+        boolean unlessBegun(Runnable action) {
+            mutex.lock();
+            try {
+                if (begun) {
+                    return false;
+                }
+                action.run();
+                return true;
+            } finally {
+                mutex.unlock();
+            }
+        }
+    }
+
+    Held(Router router, Lease lease, int place, long keptUntil, Features grantedWith, Observation observation) {
         this.router = router;
         this.lease = lease;
         this.place = place;
         this.keptUntil = keptUntil;
         this.grantedWith = grantedWith;
+        this.observation = observation;
         loop = router.loop;
     }
 
@@ -40,7 +81,7 @@ public final class Held implements AutoCloseable {
         return lease.token;
     }
 
-    /** Returns the locked keys, in byte order. */
+    /** Returns the {@linkplain Client#keyFor keys} for the locked names, in byte order. Pass these to a fence, and not the names. */
     public List<String> keys() {
         return lease.keys.names();
     }
@@ -75,23 +116,25 @@ public final class Held implements AutoCloseable {
     /**
      * Returns if the lock is valid. If the wall clock has just jumped past its deadline, this waits for the server's word.
      *
-     * @throws LockLostException if the lock has ended
+     * @throws LockLostException if the lock has ended, or its {@linkplain LockRequest#stopBefore time to stop} has come
      */
     public void check() {
-        if (lease.left() > 0) {
-            return;
+        if (!lease.mayGoOn()) {
+            loop.runLocked(lease::check);
         }
-        loop.runLocked(() -> {
-            if (lease.settle() != null) {
-                throw lease.loss();
-            }
-        });
+    }
+
+    private void requireValid() {
+        if (lease.left() == 0) {
+            loop.runLocked(lease::requireValid);
+        }
     }
 
     /**
-     * Runs an action once, on a thread of the client, if the lock is lost before it is released, or if the client is closed first. The
-     * actions of one lock run in order. One that blocks delays neither a renewal nor another lock's actions. The client keeps a thread
-     * ready for them. An action that is added after the loss to an idle or closed client, and gets no thread, runs in this call.
+     * Runs an action once, on a thread of the client, if the lock is lost before it is released, or if the client is closed or the
+     * {@linkplain LockRequest#stopBefore time to stop} comes first. The actions of one lock run in order. One that blocks delays neither a
+     * renewal nor another lock's actions. The client keeps a thread ready for them. An action that is added after the loss to an idle or
+     * closed client, and gets no thread, runs in this call.
      */
     public void onLost(Runnable action) {
         Objects.requireNonNull(action, "action");
@@ -101,27 +144,25 @@ public final class Held implements AutoCloseable {
 
     /** Interrupts the thread on a loss, but never once close has begun, when the thread may be doing something else. */
     void interruptOnLoss(Thread thread) {
-        onLost(() -> {
-            closing.lock();
-            try {
-                if (!closed) {
-                    thread.interrupt();
-                }
-            } finally {
-                closing.unlock();
-            }
-        });
+        Closing state = closing; // the action must not capture this
+        onLost(() -> state.unlessBegun(thread::interrupt));
     }
 
-    /** Reports whether this is the first call. */
-    private boolean beginClosing() {
-        closing.lock();
-        try {
-            boolean first = !closed;
-            closed = true;
-            return first;
-        } finally {
-            closing.unlock();
+    /**
+     * Has the observer told of a loss from now on, so that this cannot overtake the news of the acquire. The observer may have been slow
+     * with that. If the lock has ended meanwhile, this gives the grant back and throws.
+     */
+    void observeEnd() {
+        boolean usable = loop.getLocked(() -> {
+            if (lease.settle() != null || router.isClosing()) {
+                return false;
+            }
+            lease.observe(observation);
+            return true;
+        });
+        if (!usable) {
+            release(0);
+            throw new ClientClosedException(); // the release has thrown if the lock was lost
         }
     }
 
@@ -133,7 +174,7 @@ public final class Held implements AutoCloseable {
      */
     public void renew(Duration length) throws InterruptedException {
         long nanos = Limits.checked("the lease", length, Limits.LEASE_MIN);
-        check();
+        requireValid();
         if (Thread.interrupted()) {
             throw new InterruptedException();
         }
@@ -141,31 +182,57 @@ public final class Held implements AutoCloseable {
             router.await(loop.getLocked(() -> lease.requestRenewal(nanos)));
         } catch (UnavailableException | AuthenticationException e) {
             loop.runLocked(() -> lease.failed(e));
-            check();
+            requireValid();
             throw e;
         }
-        check();
+        requireValid();
+    }
+
+    /**
+     * Ends this handle without releasing the lock, and returns the token, with which any client can {@linkplain Client#renew(String, long,
+     * Duration) renew} and {@linkplain Client#release(String, long) release} it. The lock lasts for the rest of its lease, and
+     * {@link LockRequest#atLeast} no longer applies. This handle is then invalid and sends nothing more, and closing it does nothing.
+     *
+     * <p>It is unsafe if the server runs with {@code --release-on-disconnect}, which frees the key when this client's connection ends.
+     *
+     * @throws LockLostException if the lock has ended
+     */
+    public long detach() {
+        boolean detached = closing.unlessBegun(() -> {
+            loop.runLocked(() -> {
+                lease.requireValid();
+                lease.end(Reason.RELEASED);
+            });
+            closing.begin();
+        });
+        if (!detached) {
+            throw new LockLostException(lease.keys, Reason.RELEASED, null);
+        }
+        reportEnd(Outcome.DETACHED, loop.clock.now(), null);
+        Reference.reachabilityFence(this);
+        return lease.token;
     }
 
     /**
      * Closes the lock, but has the server keep the key taken for the delay, whether that ends before or after the lease. The program
-     * may exit meanwhile. A later {@link #close} does nothing. If no server answers within six seconds, a warning is logged, and the
-     * client goes on trying in the background.
+     * may exit meanwhile. A later {@link #close} does nothing. If no server answers within the leader timeout, a warning is logged,
+     * and the client goes on trying in the background. A delay of zero frees the key at once, even under {@link LockRequest#atLeast}.
      *
      * @throws LockLostException as {@link #close} does
      * @throws ServerTooOldException if the lock was granted by a server before release 1.2.0; it is then still held
      */
     public void releaseAfter(Duration delay) {
         long nanos = Limits.checked("the delay", delay, 0);
-        if (nanos > 0 && grantedWith != Features.DETAILED) {
-            throw new ServerTooOldException("a release after a delay");
+        if (nanos > 0 && !grantedWith.includes(Features.DETAILED)) {
+            throw new ServerTooOldException("a release after a delay", Request.Kind.RELEASE_LATER);
         }
         release(nanos == 0 ? 0 : loop.clock.now() + nanos);
     }
 
     /**
-     * Releases the lock, and waits up to six seconds for the answer, even if the thread is interrupted. If the lock was valid until
-     * now, this succeeds although no server may answer; the client then goes on trying in the background. A second call does nothing.
+     * Releases the lock, and waits up to the leader timeout for the answer, even if the thread is interrupted. If the lock was valid
+     * until now, this succeeds although no server may answer; the client then goes on trying in the background. It also succeeds after
+     * the time to stop, since it cannot know whether the work was finished. A second call does nothing.
      *
      * @throws LockLostException if the lock was lost before this call
      */
@@ -178,12 +245,31 @@ public final class Held implements AutoCloseable {
     /** DelayEndsAt is 0 for a release at once. */
     private void release(long delayEndsAt) {
         try {
-            if (beginClosing()) {
-                sendRelease(delayEndsAt);
+            if (closing.begin()) {
+                releaseAndReport(delayEndsAt);
             }
         } catch (Error e) { // a block that has filled the heap is closed while the heap may still be full
             lease.orphan(delayEndsAt, e);
             throw e;
+        } finally { // otherwise a lock that is being closed could be taken for one that was dropped
+            Reference.reachabilityFence(this);
+        }
+    }
+
+    private void releaseAndReport(long delayEndsAt) {
+        long now = observation == null ? 0 : loop.clock.now();
+        try {
+            sendRelease(delayEndsAt);
+        } catch (LockLostException e) {
+            reportEnd(lease.outcomeOfLoss(e.reason()), Math.min(now, lease.until()), e);
+            throw e;
+        }
+        reportEnd(Outcome.RELEASED, now, null);
+    }
+
+    private void reportEnd(Outcome outcome, long endedAt, LockLostException loss) {
+        if (observation != null) {
+            observation.lockEnded(outcome, endedAt, loss);
         }
     }
 
@@ -193,11 +279,13 @@ public final class Held implements AutoCloseable {
         loop.lock();
         try {
             loss = lease.settle() == null ? null : lease.loss();
-            release = lease.newRelease(delayEndsAt, loop.clock.now());
+            long now = loop.clock.now();
+            release = lease.newRelease(delayEndsAt, now);
             if (loss != null && delayEndsAt == 0) { // probably no server answers, and the caller should learn of the loss now
                 router.submit(release);
                 throw loss;
             }
+            release.deadline = now + router.settings.leaderTimeout();
             release.waiter = Thread.currentThread();
             router.submit(release);
             if (loss == null) {

@@ -4,7 +4,7 @@ import java.io.Serializable;
 import java.time.Duration;
 
 /**
- * Describes one holder of a key that could not be acquired.
+ * Describes one holder of a key that could not be acquired, or that was inspected.
  *
  * @param key the key that was in the way; for a set, not always the first
  * @param holders how many hold that key

@@ -3,6 +3,7 @@ package ticketlock;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
+import ticketlock.LockEvent.Outcome;
 import ticketlock.LockLostException.Reason;
 
 /**
@@ -22,6 +23,12 @@ final class Lease {
     final Keys keys;
     final long token;
     final long length;
+    final Options options;
+    /** Of the thread that has acquired the lock. The thread itself could keep the lock's handle reachable. */
+    final long threadId = Thread.currentThread().getId();
+    // Only for Misuse.
+    boolean warnedOfSelfWait;
+    Misuse.Handle handle;
 
     private final Router router;
     private final Clock clock;
@@ -44,15 +51,21 @@ final class Lease {
     /** The renewals that the holder has asked for and waits for. They end with the lock, so that none is sent after its release. */
     private final List<Request> requested = new ArrayList<>();
     private long retryAt;
+    /** Why the work was told to stop while the lock was still valid, or null. */
+    private volatile Reason stop;
+    private LockException stopFailure;
+    /** Is told of an end that the holder does not bring about itself. It is null without an observer, and once it has been told. */
+    private Observation observation;
     private List<Runnable> onLost = List.of();
     /** The threads that wait for the end of a doubt. */
     private final List<Thread> doubters = new ArrayList<>();
 
     /** Confirmed is the call, an acquire or a renewal, from which the lease counts. The caller then calls start. */
-    Lease(Router router, Call confirmed, long token, boolean automatic) {
+    Lease(Router router, Call confirmed, long token, Options options) {
         this.router = router;
         this.token = token;
-        this.automatic = automatic;
+        this.options = options;
+        automatic = options.automatic;
         clock = router.loop.clock;
         keys = confirmed.request.keys;
         length = confirmed.request.lease;
@@ -77,19 +90,72 @@ final class Lease {
         return until;
     }
 
+    /** Returns when a renewal would come too late for the work. */
+    long renewBy() {
+        return stop == null ? until - options.stopBefore : until;
+    }
+
+    /** Reports whether the lock is valid, and its time to stop has not come. It needs no mutex. */
+    boolean mayGoOn() {
+        return left() > options.stopBefore && stop == null;
+    }
+
     /** Returns how the lock has ended, or null. It first ends one whose time is up, so that no late answer can revive that. */
     Reason ending() {
         if (ending == null && (clock.now() >= until || !mayRenew() && clock.wall() >= untilWall)) {
-            if (renewal != null || requested.stream().anyMatch(request -> !request.ended)) {
-                failure = router.whyUnanswered();
-            }
-            if (failure == null || failure instanceof ClientClosedException) {
-                end(Reason.NOT_RENEWED);
-            } else {
-                end(failure instanceof AuthenticationException ? Reason.SECRET_REFUSED : Reason.NO_ANSWER);
-            }
+            end(whyUnconfirmed());
         }
         return ending;
+    }
+
+    /** Also brings failure up to date. */
+    private Reason whyUnconfirmed() {
+        if (renewal != null || requested.stream().anyMatch(request -> !request.ended)) {
+            failure = router.whyUnanswered();
+        }
+        if (failure == null || failure instanceof ClientClosedException) {
+            return Reason.NOT_RENEWED;
+        }
+        return failure instanceof AuthenticationException ? Reason.SECRET_REFUSED : Reason.NO_ANSWER;
+    }
+
+    /** Tells the work to stop if the time for that has come. Returns when it will come, or Long.MAX_VALUE. */
+    private long stopIfDue() {
+        if (options.stopBefore == 0 || stop != null || ending != null) {
+            return Long.MAX_VALUE;
+        }
+        long spare = left() - options.stopBefore;
+        if (spare > 0) {
+            return clock.now() + spare;
+        }
+        Reason reason = whyUnconfirmed();
+        stopFailure = failure;
+        stop = reason;
+        tellOfLoss();
+        if (automatic) { // a fixed lease may be left to run out on purpose
+            router.log.write(imminentLoss().getMessage());
+        }
+        return Long.MAX_VALUE;
+    }
+
+    private LockLostException imminentLoss() {
+        return LockLostException.imminent(keys, stop, stopFailure);
+    }
+
+    /** Throws if the lock has ended or its time to stop has come. A stop is still reported after the release. */
+    void check() {
+        settle();
+        stopIfDue();
+        if (stop != null && (ending == null || ending == Reason.RELEASED)) {
+            throw imminentLoss();
+        }
+        requireValid();
+    }
+
+    void requireValid() {
+        if (settle() != null) {
+            throw loss();
+        }
     }
 
     private boolean mayRenew() {
@@ -125,6 +191,7 @@ final class Lease {
         requested.forEach(request -> router.fail(request, loss()));
         if (reason != Reason.RELEASED) {
             tellOfLoss();
+            tellObserver(outcomeOfLoss(reason), observation == null ? null : loss());
         }
         wakeDoubters();
         router.leases.remove(this); // this comes last, so that repair finds a lock whose end was cut short
@@ -154,8 +221,12 @@ final class Lease {
             end(ending);
         } else if (orphanedUntil != NOT_ORPHANED) {
             router.submit(newRelease(orphanedUntil, clock.now()));
+            tellObserver(Outcome.RELEASED, null);
             end(Reason.RELEASED);
         } else {
+            if (stop != null) {
+                tellOfLoss();
+            }
             cancelRenewal();
             advanceSoon();
         }
@@ -163,9 +234,7 @@ final class Lease {
 
     /** Submits a renewal for which this thread will wait, or throws if the lock has ended. */
     Request requestRenewal(long lease) {
-        if (settle() != null) {
-            throw loss();
-        }
+        requireValid();
         Request request = Request.renewal(keys, token, lease, Math.min(until, clock.now() + Limits.RETRY_TIME));
         request.waiter = Thread.currentThread();
         request.renewed = this;
@@ -182,7 +251,7 @@ final class Lease {
                 onLost = new ArrayList<>();
             }
             onLost.add(action);
-            if (ending != null || router.isClosing()) {
+            if (ending != null || stop != null || router.isClosing()) {
                 tellOfLoss();
             } else {
                 router.callbacks.expect();
@@ -195,6 +264,7 @@ final class Lease {
         cancelRenewal();
         failure = new ClientClosedException();
         tellOfLoss();
+        tellObserver(Outcome.LOST, failure);
         wakeDoubters();
     }
 
@@ -202,6 +272,26 @@ final class Lease {
         if (!onLost.isEmpty()) {
             router.callbacks.add(onLost);
             onLost = List.of();
+            router.callbacks.retrySoon();
+        }
+    }
+
+    /** Has a loss reported to the observer. The lock must not have ended. */
+    void observe(Observation observed) {
+        observation = observed;
+    }
+
+    /** Returns the outcome of a lock that has ended without being released. It needs no mutex. */
+    Outcome outcomeOfLoss(Reason reason) {
+        return automatic || reason == Reason.NOT_HELD ? Outcome.LOST : Outcome.EXPIRED;
+    }
+
+    private void tellObserver(Outcome outcome, LockException error) {
+        if (observation != null) {
+            Observation told = observation;
+            long endedAt = Math.min(clock.now(), until);
+            router.callbacks.add(List.of(() -> told.lockEnded(outcome, endedAt, error)));
+            observation = null;
             router.callbacks.retrySoon();
         }
     }
@@ -224,6 +314,7 @@ final class Lease {
         if (clock.wall() >= untilWall) { // after a suspend, the work must not wait a whole lease for the news
             until = Math.min(until, now + Limits.RETRY_TIME);
         }
+        long stopAt = stopIfDue();
         long due = Math.max(renewalDue(), retryAt);
         if (renewal == null && now >= due) {
             // A renewal never shortens a lease, so the shortest one only asks whether the lock is still held.
@@ -233,7 +324,7 @@ final class Lease {
             renewal.then = this::renewalEnded;
             router.submit(renewal);
         }
-        alarm.set(renewal == null ? Math.min(due, until) : until);
+        alarm.set(Math.min(renewal == null ? Math.min(due, until) : until, stopAt));
     }
 
     private long renewalDue() {

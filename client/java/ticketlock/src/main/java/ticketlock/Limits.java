@@ -12,7 +12,7 @@ final class Limits {
     static final long LEASE_MIN = 50 * MILLISECOND;
     static final long LEASE_MAX = 0xFFFF_FFFFL * MILLISECOND;
 
-    /** How long a request looks for a server that answers it, beyond its wait. An election takes about a second. */
+    /** How long a request looks for a server that answers it, and the default leader timeout. An election takes about a second. */
     static final long RETRY_TIME = 6 * SECOND;
     /** How long an answer may take, beyond the wait, before its connection is in doubt. */
     static final long ANSWER_TIME = 3 * SECOND;

@@ -2,7 +2,7 @@ package ticketlock;
 
 import java.util.Optional;
 
-/** The key stayed held for the whole wait. */
+/** The key stayed held for the whole wait, or the servers are in their waiting period, in which they grant no lock. */
 public final class LockHeldException extends LockException {
     private static final long serialVersionUID = 1L;
 
@@ -11,6 +11,10 @@ public final class LockHeldException extends LockException {
     LockHeldException(String message, Holder holder) {
         super(message, null);
         this.holder = holder;
+    }
+
+    static LockHeldException waitingPeriod() {
+        return new LockHeldException("the servers have lost their locks, and grant none until the old leases must have ended", null);
     }
 
     /** Returns who was in the way. It is empty if only earlier waiters were, or if the server is older than release 1.2.0. */

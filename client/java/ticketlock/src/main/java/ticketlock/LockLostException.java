@@ -1,6 +1,9 @@
 package ticketlock;
 
-/** The lock is no longer guaranteed to be held. That does not mean that the work had no effect. */
+/**
+ * The lock is no longer guaranteed to be held, or its {@linkplain LockRequest#stopBefore time to stop} has come. That does not mean that
+ * the work had no effect.
+ */
 public final class LockLostException extends LockException {
     private static final long serialVersionUID = 1L;
 
@@ -14,15 +17,25 @@ public final class LockLostException extends LockException {
         SECRET_REFUSED,
         /** The lease ran out before a renewal was tried: the process was paused, the client was closed, or nobody asked for one. */
         NOT_RENEWED,
-        /** Its holder has released it. */
+        /** Its holder has released or detached it. */
         RELEASED
     }
 
     private final Reason reason;
 
     LockLostException(Keys keys, Reason reason, LockException failure) {
-        super("the lock on " + keys + " is lost: " + describe(reason) + (failure == null ? "" : ": " + failure.getMessage()), failure);
+        this("the lock on " + keys + " is lost: " + describe(reason), reason, failure);
+    }
+
+    private LockLostException(String message, Reason reason, LockException failure) {
+        super(failure == null ? message : message + ": " + failure.getMessage(), failure);
         this.reason = reason;
+    }
+
+    /** Returns the exception for a lock whose time to stop has come. */
+    static LockLostException imminent(Keys keys, Reason reason, LockException failure) {
+        String why = reason == Reason.NOT_RENEWED ? "it has not been renewed" : "renewal has failed";
+        return new LockLostException("the lock on " + keys + " is about to be lost, so its work must stop: " + why, reason, failure);
     }
 
     /** Returns why the lock has ended. */
@@ -35,7 +48,7 @@ public final class LockLostException extends LockException {
             case NO_ANSWER, SECRET_REFUSED -> "the lease ran out while renewal failed";
             case NOT_HELD -> "the server no longer knows it";
             case NOT_RENEWED -> "the lease ran out before it was renewed";
-            case RELEASED -> "it has been released";
+            case RELEASED -> "it has been released or detached";
         };
     }
 }

@@ -8,7 +8,7 @@ import java.util.function.Consumer;
  * Says which lock to acquire, and how. Get one from {@link Client#lock}. It is immutable: each option returns a new one, so it can be
  * kept in a field and used by many threads. An option throws {@link IllegalArgumentException} for a value that is out of range.
  *
- * <p>Locks are not re-entrant. A thread that asks for a key that it holds waits behind itself.
+ * <p>Locks are not re-entrant. A thread that asks for a key that it holds waits behind itself, and logs a warning after 10 s.
  */
 public final class LockRequest {
     private static final int LIMIT_MAX = 0xFFFF;
@@ -46,7 +46,11 @@ public final class LockRequest {
         return waitAtMost(Duration.ZERO);
     }
 
-    /** Says who is asking and why, for listings and for others' errors. It is cut to 120 bytes, and control characters become spaces. */
+    /**
+     * Says who is asking and why, for listings and for others' errors. It is cut to 120 bytes, and control characters become spaces. An
+     * empty note sends none. The default is {@code PROGRAM@HOST pid N}, with the jar or the main class as the program. Outside Linux,
+     * the host is left out unless {@code COMPUTERNAME} or {@code HOSTNAME} is set.
+     */
     public LockRequest note(String note) {
         return with(o -> o.note = Frames.note(note));
     }
@@ -83,26 +87,34 @@ public final class LockRequest {
     }
 
     /**
+     * Tells the work to stop when only this much is left of a lease that no server has confirmed: the {@link Held#onLost} actions run,
+     * {@link #interruptOnLoss} takes effect, and {@link Held#check} throws from then on. Renewal goes on, and the lock stays valid until
+     * its deadline, so that the work can clean up. A forward jump of the wall clock counts as elapsed time.
+     *
+     * <p>It may be at most half of the lease. With {@link #renewOnlyOnRequest}, it must only be shorter than the lease. Acquiring throws
+     * {@link IllegalArgumentException} otherwise. The default is zero, which tells the work when the lock is lost.
+     */
+    public LockRequest stopBefore(Duration time) {
+        return with(o -> o.stopBefore = Limits.checked("stopBefore", time, 0));
+    }
+
+    /**
      * Acquires the lock, waiting in a first-come, first-served queue. Unless a wait was set, it has no limit. Finding a leader may
-     * take six seconds more than the wait.
+     * take the {@linkplain Client.Builder#leaderTimeout leader timeout} beyond the wait.
      *
      * @throws LockHeldException if the key stayed held for the whole wait
      * @throws UnavailableException if no server answered
-     * @throws LockLostException if the grant arrived after its lease, and the wait is over
+     * @throws LockLostException if the grant arrived after its lease, and the wait is over; or if the lock ended while the
+     *     observer ran
      * @throws LockException for the other failures, which its subclasses describe
      * @throws InterruptedException if the thread is interrupted; the request then leaves the queue
      */
     public Held acquire() throws InterruptedException {
-        Acquisition acquisition = new Acquisition(router, options, options.wait == Options.UNSET ? Limits.FOREVER : options.wait);
-        Optional<Held> held = acquisition.run();
-        if (held.isEmpty()) { // orElseThrow would need memory, for lack of which a lock would be left to nobody
-            throw acquisition.refusal();
-        }
-        return held.get();
+        return new Acquisition(router, options, options.wait == Options.UNSET ? Limits.FOREVER : options.wait).run(true).get();
     }
 
     /** Is like {@link #acquire}, but returns nothing if the key stays held. Unless a wait was set, it tries once. */
     public Optional<Held> tryAcquire() throws InterruptedException {
-        return new Acquisition(router, options, options.wait == Options.UNSET ? 0 : options.wait).run();
+        return new Acquisition(router, options, options.wait == Options.UNSET ? 0 : options.wait).run(false);
     }
 }

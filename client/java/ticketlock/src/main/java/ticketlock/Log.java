@@ -48,7 +48,7 @@ final class Log {
     }
 
     /** A line that gets no thread is written with the next one. */
-    private void write(String line) {
+    void write(String line) {
         worker.add(() -> logger.log(Level.WARNING, line));
     }
 }

@@ -30,6 +30,9 @@ final class Loop {
 
         void poked();
 
+        /** Is called in each turn, which is at least once a second. */
+        void turned();
+
         void repair(Throwable error);
 
         void loopEnds();
@@ -242,6 +245,7 @@ final class Loop {
                 poked = false;
                 owner.poked();
             }
+            owner.turned();
             long now = clock.now();
             long lead = clock.wall() - now;
             if (lead - lastLead >= JUMP_MIN) {

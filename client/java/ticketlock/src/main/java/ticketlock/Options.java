@@ -8,14 +8,16 @@ final class Options {
     long lease = 30 * Limits.SECOND;
     long wait = UNSET;
     long atLeast;
+    long stopBefore;
     /** 0 stands for a shared lock. */
     int limit = 1;
-    byte[] note = {};
+    byte[] note;
     boolean automatic = true;
     boolean interrupts;
 
-    Options(Keys keys) {
+    Options(Keys keys, byte[] note) {
         this.keys = keys;
+        this.note = note;
     }
 
     Options(Options other) {
@@ -23,9 +25,19 @@ final class Options {
         lease = other.lease;
         wait = other.wait;
         atLeast = other.atLeast;
+        stopBefore = other.stopBefore;
         limit = other.limit;
         note = other.note;
         automatic = other.automatic;
         interrupts = other.interrupts;
+    }
+
+    /** Checks what depends on several options, which may be set in any order. */
+    void check() {
+        // A renewal is due after a third of the lease, and needs time for its answer.
+        if (automatic ? stopBefore > lease / 2 : stopBefore >= lease) {
+            throw new IllegalArgumentException("stopBefore must be " + (automatic ? "at most half of" : "shorter than") + " the lease of "
+                    + Clock.describe(lease / Limits.MILLISECOND) + ", but is " + Clock.describe(stopBefore / Limits.MILLISECOND));
+        }
     }
 }

@@ -210,10 +210,15 @@ final class Pool {
         spare.leaderFound();
     }
 
-    /** Records that a grant no longer keeps its connection open. */
-    void forgetGrant(Long token) {
+    /** Records that the grant that a request names no longer keeps its connection open. */
+    void forgetGrant(Request request) {
+        Long token = request.id;
         for (int i = 0; i < connections.size(); i++) {
-            connections.get(i).grants.remove(token);
+            Keys granted = connections.get(i).grants.get(token);
+            // A call by token may have the wrong name, and its "not held" then says nothing about the grant.
+            if (granted == request.keys || granted != null && granted.contains(request.keys.get(0))) {
+                connections.get(i).grants.remove(token);
+            }
         }
     }
 

@@ -6,13 +6,15 @@ package ticketlock;
  * @param id the request number or token by which it names its request
  * @param token the token of a grant
  * @param text the key, address or reason
- * @param obstacle why an acquire was refused
- * @param holder who was in its way, or null
+ * @param obstacle why an acquire was refused, or the state of an inspected key
+ * @param holder who was in its way or holds the key, or null
+ * @param waiters how many wait for an inspected key
  */
-record Reply(char op, long id, long token, String text, int obstacle, Holder holder) {
+record Reply(char op, long id, long token, String text, int obstacle, Holder holder, int waiters) {
     static final char ACQUIRED = 'A';
     static final char TIMED_OUT = 'T';
     static final char REFUSED = 'H';
+    static final char INSPECTED = 'I';
     static final char BUSY = 'B';
     static final char RELEASED = 'R';
     static final char NOT_HELD = 'N';
@@ -39,8 +41,9 @@ record Reply(char op, long id, long token, String text, int obstacle, Holder hol
         return switch (kind) {
             case ACQUIRE -> op == ACQUIRED || op == TIMED_OUT || op == REFUSED || op == BUSY;
             case RENEW -> op == RENEWED || op == NOT_HELD;
-            case RELEASE, RELEASE_LATER, PROBE -> op == RELEASED || op == NOT_HELD;
+            case RELEASE, RELEASE_LATER, PROBE, PING -> op == RELEASED || op == NOT_HELD;
             case WITHDRAW -> op == WITHDRAWN;
+            case INSPECT -> op == INSPECTED;
         };
     }
 }

@@ -6,7 +6,7 @@ import java.util.stream.Stream;
 
 /** One thing to ask of the leader, however many tries that takes. The loop's mutex guards it, except for its result. */
 final class Request {
-    enum Kind { ACQUIRE, RENEW, RELEASE, RELEASE_LATER, WITHDRAW, PROBE }
+    enum Kind { ACQUIRE, RENEW, RELEASE, RELEASE_LATER, WITHDRAW, PROBE, PING, INSPECT }
 
     static final long NO_NUMBER = 0;
     /** This never holds a lock: tokens start far above it. */
@@ -14,7 +14,7 @@ final class Request {
 
     final Kind kind;
     final Keys keys;
-    /** The request number of an acquire or a withdrawal, and otherwise the token. An acquire has NO_NUMBER until it is sent. */
+    /** The request number of an acquire, withdrawal or inspection, and otherwise the token. It may be NO_NUMBER until it is sent. */
     long id;
     long lease;
     /** When to stop trying. */
@@ -34,6 +34,8 @@ final class Request {
     long wait;
     long waitEndsAt;
     boolean releasesLater;
+    /** Whether Misuse has yet to look at it. */
+    boolean mayWaitForItself;
     /** How many tries were sent that a later one replaces. */
     int tries;
     boolean granted;
@@ -78,6 +80,11 @@ final class Request {
         return request;
     }
 
+    /** Returns a probe for which a caller waits. A leader answers it whatever rights the secret has. */
+    static Request ping(long deadline) {
+        return new Request(Kind.PING, new Keys("ticketlock/ping"), NO_TOKEN, deadline);
+    }
+
     /** Returns the release of a grant with this lease. DelayEndsAt is 0 for a release at once. */
     static Request release(Keys keys, long token, long lease, long delayEndsAt, long now) {
         Request request = new Request(delayEndsAt > 0 ? Kind.RELEASE_LATER : Kind.RELEASE, keys, token, now + Limits.RETRY_TIME);
@@ -109,7 +116,7 @@ final class Request {
 
     /** Reports whether a late try is repeated on another connection while its own stays open. */
     boolean movesWhenLate() {
-        return kind == Kind.RENEW || kind == Kind.PROBE;
+        return kind == Kind.RENEW || kind == Kind.PROBE || kind == Kind.PING || kind == Kind.INSPECT;
     }
 
     /** Reports whether its latest try is unanswered on this connection. */
@@ -134,6 +141,9 @@ final class Request {
 
     /** Reports whether the next try needs a new number. Servers list that of a basic try, and an extended one must be private. */
     boolean needsNumber(Features features) {
+        if (kind == Kind.INSPECT) {
+            return id == NO_NUMBER;
+        }
         return kind == Kind.ACQUIRE && tries == 0 && (id == NO_NUMBER || features != Features.BASIC);
     }
 

@@ -20,7 +20,9 @@ final class Router implements Loop.Owner {
 
     final Loop loop;
     final Log log;
+    final Settings settings;
     final Callbacks callbacks;
+    final Misuse misuse;
     /** The locks that have not ended. */
     final Set<Lease> leases = new LinkedHashSet<>();
 
@@ -43,10 +45,12 @@ final class Router implements Loop.Owner {
     private long closesAt;
     private boolean closed;
 
-    Router(Clock clock, Threads threads, Log log, List<Address> addresses, Resolver resolver, Credentials credentials) {
+    Router(Clock clock, Threads threads, Log log, List<Address> addresses, Resolver resolver, Credentials credentials, Settings settings) {
         this.log = log;
+        this.settings = settings;
         loop = new Loop(clock, threads, this);
         callbacks = new Callbacks(loop);
+        misuse = new Misuse(this, foreground);
         pool = new Pool(this, log, addresses, resolver, credentials);
         backlog = new Backlog(log);
         routing = loop.newAlarm(this::route);
@@ -91,6 +95,7 @@ final class Router implements Loop.Owner {
                 loop.start();
             }
             submit(request);
+            misuse.submitted(request);
             return null;
         } catch (IOException e) {
             return e;
@@ -198,7 +203,7 @@ final class Router implements Loop.Owner {
                 request.tries++;
             }
         }
-        if (connection.features != Features.DETAILED && now >= nextUpgradeCheckAt && connection == pool.current()) {
+        if (!connection.features.includes(Features.DETAILED) && now >= nextUpgradeCheckAt && connection == pool.current()) {
             nextUpgradeCheckAt = now + UPGRADE_CHECK_EVERY;
             pool.checkFeatures(now);
         }
@@ -245,7 +250,7 @@ final class Router implements Loop.Owner {
     private Pace pace(long now) {
         long until = now + Limits.FOREVER;
         for (Request request : background) {
-            until = request.renewed == null ? until : Math.min(until, request.renewed.until());
+            until = request.renewed == null ? until : Math.min(until, request.renewed.renewBy());
         }
         return new Pace(!foreground.isEmpty(), until - now);
     }
@@ -285,7 +290,7 @@ final class Router implements Loop.Owner {
             routing.setNoLaterThan(pool.checkFeatures(now));
         } else {
             request.backlogEndsAt = 0; // trying again cannot help
-            fail(request, new ServerTooOldException(missing));
+            fail(request, new ServerTooOldException(missing, request.kind));
         }
     }
 
@@ -295,6 +300,10 @@ final class Router implements Loop.Owner {
         Call call = request.call;
         long lateAt = call == null ? request.deadline : Math.max(call.sentAt + call.wait, call.connection.decidedAt) + request.answerTime();
         if (now >= request.deadline) {
+            // Calls that all give up before their answers are late would never put a dead connection in doubt.
+            if (settings.leaderTimeout() <= Limits.ANSWER_TIME && call != null) {
+                call.connection.probe(request.keys, Math.max(lateAt - now, 0), now);
+            }
             fail(request, pool.whyUnanswered());
         } else if (now < lateAt) {
             request.alarm.set(Math.min(request.deadline, lateAt));
@@ -323,11 +332,11 @@ final class Router implements Loop.Owner {
         }
         boolean granted = reply.op() == Reply.ACQUIRED;
         if (granted && !request.ended) {
-            call.connection.grants.add(reply.token());
+            call.connection.grants.put(reply.token(), request.keys);
         } else if (granted && call.connection.features == Features.BASIC) {
             submit(Request.release(request.keys, reply.token(), request.lease, 0, now));
         } else if (reply.op() == Reply.RELEASED || reply.op() == Reply.NOT_HELD) {
-            pool.forgetGrant(reply.id());
+            pool.forgetGrant(request);
         } else if (reply.op() == Reply.BUSY && request.tries > 1 && !request.ended) { // the server may still hold an earlier try
             submit(Request.withdrawal(request, now));
         }
@@ -394,7 +403,7 @@ final class Router implements Loop.Owner {
             request.alarm.setNow();
         } else {
             if (request.cleansUp()) {
-                pool.forgetGrant(request.id);
+                pool.forgetGrant(request);
             }
             giveUp(request);
             finish(request, null, failure);
@@ -485,6 +494,11 @@ final class Router implements Loop.Owner {
     @Override
     public void poked() {
         routeSoon();
+    }
+
+    @Override
+    public void turned() {
+        misuse.findDropped();
     }
 
     /** Derives everything anew from which locks, requests and connections there are. */

@@ -4,7 +4,8 @@ package ticketlock;
 public final class ServerTooOldException extends LockException {
     private static final long serialVersionUID = 1L;
 
-    ServerTooOldException(String feature) {
-        super(feature + " needs a newer server: install ticketd 1.2.0 or later, then run `ticket upgrade`", null);
+    ServerTooOldException(String feature, Request.Kind kind) {
+        super(feature + " needs a newer server: install ticketd " + (kind == Request.Kind.INSPECT ? "1.3.0" : "1.2.0")
+                + " or later, then run `ticket upgrade`", null);
     }
 }

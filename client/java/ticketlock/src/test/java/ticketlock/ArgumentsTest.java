@@ -3,9 +3,14 @@ package ticketlock;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParser;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,10 +18,13 @@ import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
+import ticketlock.LockEvent.Kind;
+import ticketlock.LockEvent.Outcome;
 
 /** No client here sends a request, so none connects. */
 class ArgumentsTest {
@@ -26,14 +34,42 @@ class ArgumentsTest {
     }
 
     @Test
-    void badKeysAreRefused() {
-        for (String key : List.of("", "a b", "a\n", "a\r", "é".repeat(65), "half" + (char) 0xD83D)) {
-            assertRefused("128 bytes", () -> new Keys(key));
+    void namesAreMappedAsTheVectorsSay() throws IOException {
+        JsonArray vectors = JsonParser.parseString(Files.readString(Path.of("../../../proto/testdata/names.json"))).getAsJsonArray();
+        assertFalse(vectors.isEmpty());
+        for (JsonElement element : vectors) {
+            JsonObject vector = element.getAsJsonObject();
+            String name = vector.get("text").getAsString().repeat(vector.get("repeat").getAsInt());
+            if (vector.get("key").isJsonNull()) {
+                assertRefused("1 to 65536 bytes", () -> Client.keyFor(name));
+            } else {
+                assertEquals(vector.get("key").getAsString(), Client.keyFor(name), vector.get("about").getAsString());
+            }
         }
-        assertRefused("twice", () -> new Keys("a", "b", "a"));
+    }
+
+    @Test
+    void halfOfASurrogatePairIsRefusedWhereverItIs() {
+        for (String name : List.of("a" + (char) 0xD83D, (char) 0xDD12 + "a", "a".repeat(200) + (char) 0xD83D)) {
+            assertRefused("surrogate", () -> Client.keyFor(name));
+        }
+    }
+
+    @Test
+    void namesAreMappedThenCountedThenSorted() {
+        assertEquals(List.of("aA", Client.keyFor("a b")), new Keys("a b", "aA", Client.keyFor("a b"), "aA").names());
+        assertEquals(16, new Keys(IntStream.range(0, 40).mapToObj(i -> "name " + i % 16).toArray(String[]::new)).count());
         assertRefused("1 to 16", Keys::new);
         assertRefused("1 to 16", () -> new Keys(IntStream.range(0, 17).mapToObj(String::valueOf).toArray(String[]::new)));
-        assertEquals(List.of("é".repeat(64)), new Keys("é".repeat(64)).names());
+    }
+
+    @Test
+    void theDefaultNoteNamesTheProgramWithoutItsArguments() {
+        assertEquals("billing.jar", DefaultNote.program("/my apps/billing.jar --password x", "/my apps/billing.jar"));
+        assertEquals("billing.jar", DefaultNote.program("lib/billing.jar", ""));
+        assertEquals("Billing", DefaultNote.program("com.example.Billing --password x.y", "com"));
+        assertEquals("Billing", DefaultNote.program("shop.module/Billing", ""));
+        assertEquals("java", DefaultNote.program("", ""));
     }
 
     @Test
@@ -43,8 +79,10 @@ class ArgumentsTest {
         assertEquals(quoted + " has been held for 0 s by " + quoted,
                 new Holder(text, 1, text, "", Duration.ZERO, Duration.ZERO, false).toString());
         assertEquals("\"a\", " + quoted, new Keys(text, "a").toString());
-        assertRefused(quoted, () -> new Keys(text, text));
-        assertRefused("\"a b\\r\\n\\ud83d\"", () -> new Keys("a b\r\n" + (char) 0xD83D));
+        assertEquals(quoted + " has no holder; 2 waiting", new Inspection(text, 0, 2, Optional.empty()).toString());
+        assertEquals("END of " + quoted + ": LOST, waited 0 s, held 0 s",
+                new LockEvent(Kind.END, List.of(text), Outcome.LOST, Duration.ZERO, Duration.ZERO, Optional.empty()).toString());
+        assertEquals("\"a b\\r\\n\\ud83d\"", Quoting.quote("a b\r\n" + (char) 0xD83D));
         assertEquals("null", Quoting.quote(null));
     }
 
@@ -58,6 +96,12 @@ class ArgumentsTest {
             assertRefused("at least", () -> request.atLeast(Duration.ofDays(50)));
             assertRefused("limit", () -> request.limit(0));
             assertRefused("limit", () -> request.limit(65536));
+            assertRefused("stopBefore", () -> request.stopBefore(Duration.ofNanos(-1)));
+            assertRefused("half of the lease of 30 s", request.stopBefore(Duration.ofMillis(15_001))::acquire);
+            assertRefused("shorter than the lease", request.stopBefore(Duration.ofSeconds(30)).renewOnlyOnRequest()::tryAcquire);
+            assertRefused("lease", () -> client.renew("k", 1, Duration.ZERO));
+            assertRefused("token", () -> client.release("k", 0));
+            assertRefused("leader timeout", () -> Client.builder().leaderTimeout(Duration.ZERO));
         }
     }
 

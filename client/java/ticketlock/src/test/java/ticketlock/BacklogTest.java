@@ -11,7 +11,7 @@ import ticketlock.FakeServer.Frame;
 /** The rule "Released in the end". The server's port stays open during an outage, but nobody greets there. */
 class BacklogTest extends Scene {
     /** Returns when a release has had its six seconds, and its caller has returned. */
-    private void releaseInOutage(Runnable release, char op) throws Exception {
+    private void releaseInOutage(Caller.Action release, char op) throws Exception {
         Caller<Void> caller = Caller.running(release);
         a.expect(op);
         a.hangUp();

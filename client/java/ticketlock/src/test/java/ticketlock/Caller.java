@@ -17,7 +17,11 @@ final class Caller<T> extends FutureTask<T> {
         thread.start();
     }
 
-    static Caller<Void> running(Runnable action) {
+    interface Action {
+        void run() throws Exception;
+    }
+
+    static Caller<Void> running(Action action) {
         return new Caller<>(() -> {
             action.run();
             return null;

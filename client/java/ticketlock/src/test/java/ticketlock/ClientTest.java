@@ -77,6 +77,22 @@ class ClientTest {
     }
 
     @Test
+    void aLockWithoutANoteNamesTheProcess() throws Exception {
+        LockRequest request = request(".q");
+        new Caller<>(request::acquire);
+        String text = server.expect('Q').text();
+        assertTrue(text.matches("k [^ @]+@[^ @]+ pid " + ProcessHandle.current().pid()), text);
+        new Caller<>(request.note("")::acquire);
+        assertEquals("k", server.expect('Q').text());
+    }
+
+    @Test
+    void aServerWithoutNotesGetsNone() throws Exception {
+        new Caller<>(request("")::acquire);
+        assertEquals("k", server.expect('A').text());
+    }
+
+    @Test
     void aRetryKeepsItsNumberUnlessServersHaveListedIt() throws Exception {
         Caller<Held> caller = new Caller<>(request("")::acquire);
         long listed = server.expect('A').id();

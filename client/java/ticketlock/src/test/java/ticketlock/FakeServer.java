@@ -21,6 +21,9 @@ final class FakeServer implements AutoCloseable {
 
     /** A request, with its number or token. */
     record Frame(char op, ByteBuffer header, long id, String text) {
+        String key() {
+            return text.split(" ")[0];
+        }
     }
 
     /** What the next connection offers. */
@@ -136,14 +139,21 @@ final class FakeServer implements AutoCloseable {
         if (op == 'A') {
             frame.putLong(token);
         }
-        frame.putLong(request.id).put((request.text + "\n").getBytes(UTF_8));
+        frame.putLong(request.id).put((request.key() + "\n").getBytes(UTF_8));
         socket.getOutputStream().write(frame.array(), 0, frame.position());
     }
 
     /** Answers with an H whose numbers are all 0. */
     void refuse(Frame request, int obstacle) throws IOException {
         ByteBuffer frame = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX).put((byte) 'H').putLong(request.id).put((byte) obstacle);
-        frame.putInt(0).putLong(0).putInt(0).put((request.text + "\n").getBytes(UTF_8));
+        frame.putInt(0).putLong(0).putInt(0).put((request.key() + "\n").getBytes(UTF_8));
+        socket.getOutputStream().write(frame.array(), 0, frame.position());
+    }
+
+    /** Answers with an I whose holder has the note "a b". */
+    void describe(Frame request, int state, int holders, int waiters) throws IOException {
+        ByteBuffer frame = ByteBuffer.allocate(Frames.REPLY_BYTES_MAX).put((byte) 'I').putLong(request.id).put((byte) state);
+        frame.putInt(holders).putLong(0).putInt(0).putInt(waiters).put((request.key() + (holders > 0 ? " - a b\n" : "\n")).getBytes(UTF_8));
         socket.getOutputStream().write(frame.array(), 0, frame.position());
     }
 

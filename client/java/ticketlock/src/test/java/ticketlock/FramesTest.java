@@ -62,12 +62,14 @@ class FramesTest {
         assertWrites("c renew", request(Kind.RENEW, 42, 1500 * MILLISECOND, "k"), 0, Features.EXTENDED);
         assertWrites("c withdraw", request(Kind.WITHDRAW, 7, 0, "k"), 0, Features.EXTENDED);
         assertWrites("c release later", request(Kind.RELEASE_LATER, 42, 0, "k"), 1500 * MILLISECOND, Features.DETAILED);
+        assertWrites("c inspect", request(Kind.INSPECT, 7, 0, "k"), 0, Features.INSPECTING);
         Request set = request(Kind.ACQUIRE, 7, 50 * MILLISECOND, "l", "k");
         set.limit = 3;
         set.tries = 1;
         set.note = Frames.note("a b");
         assertWrites("c extended acquire", set, 5 * SECOND, Features.EXTENDED);
         assertWrites("c detailed acquire", set, 5 * SECOND, Features.DETAILED);
+        assertWrites("c detailed acquire", set, 5 * SECOND, Features.INSPECTING);
         assertArrayEquals(VECTORS.get("c digest"), Frames.digest("secret", "aB3dEf_g"));
     }
 
@@ -87,7 +89,7 @@ class FramesTest {
 
     @Test
     void readsTheFieldsOfReplies() {
-        assertEquals(new Reply('A', 0x1122334455667788L, 0x0001020304050607L, "order-1", 0, null), read("s acquired"));
+        assertEquals(new Reply('A', 0x1122334455667788L, 0x0001020304050607L, "order-1", 0, null, 0), read("s acquired"));
         assertEquals(12, read("s acquired, place").place());
         assertEquals("127.0.0.1:5226", read("s moved").text());
         assertEquals(new Holder("k", 2, "a b", "[::1]:9", Duration.ofMillis(2570), Duration.ofMillis(1500), false),
@@ -96,7 +98,20 @@ class FramesTest {
                 read("s refused, no note").holder());
         assertEquals("", read("s refused, no address").holder().address());
         assertEquals(Reply.OBSTACLE_DENIED, read("s refused, denied").obstacle());
+        assertEquals(read("s refused").holder(), read("s inspected").holder());
+        assertEquals(10, read("s inspected").waiters());
+        assertEquals(read("s refused, no note").holder(), read("s inspected, done").holder());
+        assertNull(read("s inspected, reserved").holder());
         assertNull(read("s keep-alive"));
+    }
+
+    @Test
+    void readsTheLettersOfANonce() {
+        Map.of("if", Features.BASIC, "if.f", Features.BASIC, "if.i.q", Features.EXTENDED, "if.d.q", Features.DETAILED,
+                "if.f.d.q", Features.DETAILED, "if.i.d.q", Features.INSPECTING, "if.zfi.d.q", Features.INSPECTING)
+                .forEach((nonce, features) -> assertEquals(features, Features.of(nonce), nonce));
+        Map.of("if", false, "is-full-x.d.q", false, "if.i.d.q", false, "x.f", true, "x.f.q", true, "x.if.d.q", true)
+                .forEach((nonce, full) -> assertEquals(full, Features.hasLetter(nonce, 'f'), nonce));
     }
 
     @Test

@@ -33,7 +33,7 @@ import net.jqwik.api.Provide;
 class FuzzTest {
     /** The replies of docs/PROTOCOL.md, stated once more. Bytes are strings in Latin-1 here. */
     private static final Pattern REPLY =
-            Pattern.compile("(?s)\n*((?:A.{16}(?:[^\n ]*|[^\n ]+ ([0-9]{1,5}))|(?:H.{25}|[TBRNKW].{8}|[MLE])[^\n]*)\n)");
+            Pattern.compile("(?s)\n*((?:A.{16}(?:[^\n ]*|[^\n ]+ ([0-9]{1,5}))|(?:H.{25}|I.{29}|[TBRNKW].{8}|[MLE])[^\n]*)\n)");
 
     private record Patch(int at, int length, String text) {
         String applyTo(String data) {

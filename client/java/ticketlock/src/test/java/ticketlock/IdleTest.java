@@ -8,12 +8,6 @@ import org.junit.jupiter.api.Test;
 
 /** The rule "Idle is free". */
 class IdleTest extends Scene {
-    private void release(Held held, FakeServer leader) throws Exception {
-        Caller<Void> closing = Caller.running(held::close);
-        leader.answer(leader.expect('R'), 'R');
-        closing.get();
-    }
-
     @Test
     void anIdleClientClosesItsConnectionsAndIsCollected() throws Exception {
         Held held = holdWithSpare(request());
@@ -53,6 +47,20 @@ class IdleTest extends Scene {
         passAlive(120 * SECOND, a, b);
         awaitConnections(2);
         assertEquals(2, count("dial"));
+    }
+
+    @Test
+    void aDetachedGrantKeepsItsConnectionOpenUntilItIsReleasedByItsName() throws Exception {
+        long token = hold().detach();
+        Caller<Void> mistaken = Caller.running(() -> client.release("another", token));
+        a.answer(a.expect('R'), 'N');
+        mistaken.failsWith(LockLostException.class);
+        passAlive(60 * SECOND, a);
+        Caller<Void> releasing = Caller.running(() -> client.release("k", token));
+        a.answer(a.expect('R'), 'R');
+        releasing.get();
+        passAlive(20 * SECOND, a);
+        a.expectEnd();
     }
 
     /** The server's lease may outlast the client's deadline. */

@@ -11,6 +11,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -144,6 +145,12 @@ abstract class Scene {
         return caller.get();
     }
 
+    void release(Held held, FakeServer leader) throws Exception {
+        Caller<Void> closing = Caller.running(held::close);
+        leader.answer(leader.expect('R'), 'R');
+        closing.get();
+    }
+
     /** Takes a lock from a, and lets the client dial b as its spare. */
     Held holdWithSpare(LockRequest request) throws Exception {
         setName(a, b, c);
@@ -164,6 +171,14 @@ abstract class Scene {
 
     void awaitWarning(String text) throws InterruptedException {
         await(() -> warnings.stream().anyMatch(warning -> warning.contains(text)));
+    }
+
+    /** Returns the warnings with this text, once all that have been logged so far are written. */
+    List<String> warningsWith(String text) throws Exception {
+        String last = "the end of " + UUID.randomUUID();
+        router().log.write(last);
+        awaitWarning(last);
+        return warnings.stream().filter(warning -> warning.contains(text)).toList();
     }
 
     static void await(BooleanSupplier condition) throws InterruptedException {

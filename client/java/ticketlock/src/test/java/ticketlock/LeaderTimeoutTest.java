@@ -1,0 +1,100 @@
+package ticketlock;
+
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import ticketlock.FakeServer.Frame;
+
+/** The rule "Fails fast", with a leader timeout of one second. */
+class LeaderTimeoutTest extends Scene {
+    @Override
+    Client.Builder builder() {
+        return Client.builder().leaderTimeout(Duration.ofSeconds(1));
+    }
+
+    private Caller<Void> endsAfter(long time, char op, Caller.Action call) throws Exception {
+        Caller<Void> caller = Caller.running(call);
+        a.expect(op);
+        pass(time - 1);
+        assertFalse(caller.isDone());
+        pass(1);
+        caller.thread.join();
+        return caller;
+    }
+
+    @Test
+    void itLimitsAnAcquireBeyondItsWait() throws Exception {
+        endsAfter(3 * SECOND, 'X', request().waitAtMost(Duration.ofSeconds(2))::acquire).failsWith(UnavailableException.class);
+    }
+
+    @Test
+    void itLimitsAnInspection() throws Exception {
+        a.nonceSuffix = ".i.d.q";
+        endsAfter(SECOND, 'I', () -> client.inspect("k")).failsWith(UnavailableException.class);
+    }
+
+    @Test
+    void itLimitsARenewalByToken() throws Exception {
+        endsAfter(SECOND, 'P', () -> client.renew("k", 7, HOUR)).failsWith(UnavailableException.class);
+    }
+
+    @Test
+    void aReleaseGoesOnInTheBackground() throws Exception {
+        endsAfter(SECOND, 'R', hold()::close).get();
+        a.hangUp();
+        pass(10 * SECOND);
+        a.expect('R');
+    }
+
+    @Test
+    void itDoesNotLimitTheRenewalOfAHandle() throws Exception {
+        Held held = hold();
+        Caller<Void> renewing = Caller.running(() -> held.renew(HOUR));
+        Frame renewal = a.expect('P');
+        pass(2 * SECOND);
+        a.answer(renewal, 'K');
+        renewing.get();
+    }
+
+    @Test
+    void itDoesNotCostALateGrantWhileTheWaitLasts() throws Exception {
+        Caller<Held> caller = new Caller<>(request().lease(Duration.ofSeconds(30))::acquire);
+        Frame acquire = a.expect('X');
+        pass(4 * SECOND);
+        a.answer(acquire, 'A');
+        Frame renewal = a.expect('P');
+        pass(2 * SECOND);
+        a.answer(renewal, 'K');
+        assertTrue(caller.get().isValid());
+    }
+
+    @Test
+    void aPingWorksWithTheOldestServer() throws Exception {
+        a.nonceSuffix = "";
+        Caller<Void> ping = Caller.running(client::ping);
+        a.answer(a.expect('R'), 'N');
+        ping.get();
+    }
+
+    @Test
+    void aPingReportsARefusedSecret() throws Exception {
+        Caller<Void> ping = Caller.running(client::ping);
+        a.expect('R');
+        a.send("Eauth_failed\n");
+        a.hangUp();
+        a.awaitConnection();
+        ping.failsWith(AuthenticationException.class);
+    }
+
+    @Test
+    void pingsThatGiveUpEarlyStillGetAwayFromADeadConnection() throws Exception {
+        setName(a, b);
+        endsAfter(SECOND, 'R', client::ping).failsWith(UnavailableException.class);
+        pass(2 * SECOND);
+        Caller<Void> ping = Caller.running(client::ping);
+        b.answer(b.expect('R'), 'N');
+        ping.get();
+    }
+}

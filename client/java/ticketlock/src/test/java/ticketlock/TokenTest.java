@@ -1,0 +1,86 @@
+package ticketlock;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import ticketlock.FakeServer.Frame;
+import ticketlock.LockLostException.Reason;
+
+/** The rule "By token". */
+class TokenTest extends Scene {
+    @Test
+    void aDetachedHandleIsInvalidAndSendsNothing() throws Exception {
+        Held held = hold(request().lease(Duration.ofSeconds(9)).atLeast(HOUR), a);
+        assertEquals(held.token(), held.detach());
+        assertFalse(held.isValid());
+        held.close();
+        held.releaseAfter(HOUR);
+        assertEquals(Reason.RELEASED, assertThrows(LockLostException.class, () -> held.renew(HOUR)).reason());
+        assertThrows(LockLostException.class, held::detach);
+        pass(5 * SECOND);
+        a.expectNothing();
+    }
+
+    @Test
+    void aLostLockCannotBeDetachedAndIsStillReportedByClose() throws Exception {
+        Held held = hold(request().lease(Duration.ofSeconds(1)).renewOnlyOnRequest(), a);
+        pass(SECOND);
+        assertEquals(Reason.NOT_RENEWED, assertThrows(LockLostException.class, held::detach).reason());
+        assertThrows(LockLostException.class, held::close);
+    }
+
+    @Test
+    void aSetIsRenewedByItsFirstKey() throws Exception {
+        Caller<Void> caller = Caller.running(() -> client.renew(List.of("z", "a b"), 7, HOUR));
+        Frame renewal = a.expect('P');
+        assertEquals(List.of(Client.keyFor("a b"), 7L, 3_600_000), List.of(renewal.text(), renewal.id(), renewal.header().getInt(8)));
+        a.answer(renewal, 'N');
+        assertEquals(Reason.NOT_HELD, caller.failsWith(LockLostException.class).reason());
+    }
+
+    @Test
+    void anInterruptedThreadStillReleases() throws Exception {
+        Caller<Boolean> caller = new Caller<>(() -> {
+            Thread.currentThread().interrupt();
+            client.release("k", 7);
+            return Thread.interrupted();
+        });
+        a.answer(a.expect('R'), 'R');
+        assertTrue(caller.get());
+    }
+
+    @Test
+    void notHeldIsASuccessIfAnEarlierTryMayHaveReleased() throws Exception {
+        Caller<Void> caller = Caller.running(() -> client.release("k", 7));
+        a.expect('R');
+        a.hangUp();
+        a.answer(a.expect('R'), 'N');
+        caller.get();
+    }
+
+    @Test
+    void aReleaseThatReachesNoServerFails() throws Exception {
+        Caller<Void> caller = Caller.running(() -> client.release("k", 7));
+        a.expect('R');
+        pass(6 * SECOND);
+        caller.failsWith(UnavailableException.class);
+    }
+
+    /** A server denies a key at once, ahead of the answers that it still owes. */
+    @Test
+    void anAnswerForAnotherNameIsNotTakenForThatOfTheLock() throws Exception {
+        Held held = hold();
+        Caller<Void> renewing = Caller.running(() -> held.renew(HOUR));
+        Frame renewal = a.expect('P');
+        Caller<Void> mistaken = Caller.running(() -> client.release("another", held.token()));
+        a.answer(a.expect('R'), 'N');
+        a.answer(renewal, 'K');
+        renewing.get();
+        mistaken.failsWith(LockLostException.class);
+    }
+}

@@ -17,6 +17,7 @@ import ticketlock.Client;
 import ticketlock.Held;
 import ticketlock.LockLostException;
 import ticketlock.LockRequest;
+import ticketlock.Names;
 
 /**
  * Keeps ShedLock's locks on a lock server. A job finds its fencing token in {@link JobLock}.
@@ -57,9 +58,9 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
         return new TicketLockProvider(Client.fromEnvironment(), true);
     }
 
-    /** Returns the key for a name in {@code @SchedulerLock}. A name that is a valid key is that key, and any other gets a hash. */
+    /** Returns the key for a name in {@code @SchedulerLock}. That is the one of {@link Client#keyFor}, but no name is refused. */
     public static String keyFor(String name) {
-        return Keys.forName(name);
+        return Names.keyForUnchecked(name);
     }
 
     /**

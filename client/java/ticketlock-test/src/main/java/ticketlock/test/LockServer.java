@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import ticketlock.Client;
+import ticketlock.Names;
 
 /**
  * A real, throw-away ticketd for an application's tests. It listens on a free port of 127.0.0.1,
@@ -75,10 +76,11 @@ public final class LockServer implements AutoCloseable {
      * Takes a key from all its holders, and so makes their locks get lost. All connections are then
      * broken once, so that holders notice within moments, and not at their next renewal.
      *
-     * @param key a key that is held
+     * @param name the name or key of a lock that is held
      * @throws IllegalStateException if nobody holds it, or the server is stopped
      */
-    public synchronized void forceRelease(String key) {
+    public synchronized void forceRelease(String name) {
+        String key = Names.keyForUnchecked(name);
         if (process == null) {
             throw new IllegalStateException("cannot release " + quote(key) + ": the server is stopped");
         }

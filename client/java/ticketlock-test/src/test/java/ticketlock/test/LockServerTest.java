@@ -25,7 +25,7 @@ class LockServerTest {
 
     @Test
     void allHoldersNoticeAForcedReleaseAtOnce() throws Exception {
-        String key = "a&b+größe\"token\":\"1\"";
+        String key = "a&b +größe\"token\":\"1\"";
         try (var server = LockServer.start()) {
             var request = server.client().lock(key).lease(LEASE).shared();
             List<Held> readers = List.of(request.acquire(), request.acquire());

@@ -11,11 +11,22 @@
   <artifactId>ticketlock-test</artifactId>
   <description>A throw-away ticketd for an application's tests</description>
 
+  <properties>
+    <opentelemetry.version>1.68.0</opentelemetry.version>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>ticketlock</groupId>
       <artifactId>ticketlock</artifactId>
       <version>${project.version}</version>
+    </dependency>
+    <!-- For the example in ticketlock.example, which needs a real server. -->
+    <dependency>
+      <groupId>io.opentelemetry</groupId>
+      <artifactId>opentelemetry-sdk-testing</artifactId>
+      <version>${opentelemetry.version}</version>
+      <scope>test</scope>
     </dependency>
   </dependencies>
 

@@ -1,17 +1,22 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
+import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import java.util.logging.Handler;
 import java.util.logging.LogRecord;
 import java.util.logging.Logger;
 import ticketlock.Client;
+import ticketlock.LockEvent;
 
 /** The conformance adapter of the Java client. test/conformance/README.md describes its commands and events. */
 final class Adapter extends Handler {
@@ -26,9 +31,47 @@ final class Adapter extends Handler {
             LOGGER.setUseParentHandlers(false);
             LOGGER.addHandler(adapter);
         }
-        Client client = Client.fromEnvironment();
-        send(event("ready"));
+        Client client = newClient();
+        JsonObject ready = event("ready");
+        ready.addProperty("version", 2);
+        send(ready);
         adapter.serve(client);
+    }
+
+    private static Client newClient() {
+        Client.Builder builder = Client.builder().environment();
+        String leaderTimeout = System.getenv("CONFORMANCE_LEADER_TIMEOUT_MS");
+        if (leaderTimeout != null) {
+            builder.leaderTimeout(Duration.ofMillis(Long.parseLong(leaderTimeout)));
+        }
+        String observerTime = System.getenv("CONFORMANCE_OBSERVER_MS");
+        if (observerTime != null) {
+            builder.observer(event -> observe(event, Long.parseLong(observerTime)));
+        }
+        return builder.build();
+    }
+
+    private static void observe(LockEvent event, long millis) {
+        JsonObject observed = event("observed");
+        observed.addProperty("kind", event.kind().name().toLowerCase(Locale.ROOT));
+        observed.add("keys", array(event.keys()));
+        observed.addProperty("outcome", event.outcome().name().toLowerCase(Locale.ROOT));
+        observed.addProperty("waited_ms", event.waited().toMillis());
+        observed.addProperty("held_ms", event.held().toMillis());
+        event.error().ifPresent(error -> observed.addProperty("message", error.toString()));
+        send(observed);
+        try {
+            Thread.sleep(millis);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        throw new IllegalStateException("the observer fails on purpose");
+    }
+
+    static JsonArray array(List<String> texts) {
+        JsonArray array = new JsonArray();
+        texts.forEach(array::add);
+        return array;
     }
 
     private void serve(Client client) throws IOException {
@@ -38,7 +81,14 @@ final class Adapter extends Handler {
             JsonObject command = JsonParser.parseString(line).getAsJsonObject();
             int call = command.has("call") ? command.get("call").getAsInt() : 0;
             switch (command.get("do").getAsString()) {
-                case "call", "hold_many" -> calls.put(call, new Work(client, command));
+                case "call", "acquire", "hold_many", "inspect", "ping", "renew_token", "release_token" -> {
+                    calls.put(call, new Work(client, command));
+                    calls.get(call).start();
+                }
+                case "nest" -> {
+                    JsonObject inner = command.getAsJsonObject("inner");
+                    calls.put(inner.get("call").getAsInt(), calls.get(call).nest(command));
+                }
                 case "cancel" -> calls.get(call).cancel();
                 case "exit" -> {
                     return;

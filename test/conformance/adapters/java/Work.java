@@ -10,29 +10,51 @@ import java.util.stream.Collectors;
 import ticketlock.AuthenticationException;
 import ticketlock.Client;
 import ticketlock.Held;
+import ticketlock.Holder;
+import ticketlock.Inspection;
 import ticketlock.LockHeldException;
 import ticketlock.LockLostException;
 import ticketlock.LockRequest;
 import ticketlock.ServerTooOldException;
 import ticketlock.UnavailableException;
 
-/** One call of the driver, on a thread of its own. */
+/** One call of the driver, on a thread of its own unless it is nested in another. */
 final class Work {
     /** The work's own error. */
     private static final class Failure extends Exception {
         private static final long serialVersionUID = 1L;
     }
 
+    /** Stands for the empty answer of a try. */
+    private static final class Refusal extends Exception {
+        private static final long serialVersionUID = 1L;
+    }
+
     private final Client client;
     private final JsonObject call;
     private final BlockingQueue<JsonObject> commands = new LinkedBlockingQueue<>();
-    private final Thread thread = new Thread(this::run);
+    /** The calls for the commands "nest" that are among the commands. */
+    private final BlockingQueue<Work> nested = new LinkedBlockingQueue<>();
+    private Thread thread;
 
     Work(Client client, JsonObject call) {
         this.client = client;
         this.call = call;
+    }
+
+    void start() {
+        thread = new Thread(this::run);
         thread.setDaemon(true);
         thread.start();
+    }
+
+    /** Returns the inner call, which this call's work will make on its own thread. */
+    Work nest(JsonObject command) {
+        Work inner = new Work(client, command.getAsJsonObject("inner"));
+        inner.thread = thread;
+        nested.add(inner);
+        tell(command);
+        return inner;
     }
 
     void cancel() {
@@ -44,19 +66,22 @@ final class Work {
     }
 
     private void run() {
-        List<String> keys = call.getAsJsonArray("keys").asList().stream().map(JsonElement::getAsString).toList();
+        JsonObject ended = event("ended");
         List<Throwable> errors = new ArrayList<>();
         try {
-            if (call.get("do").getAsString().equals("hold_many")) {
-                holdMany(keys);
-            } else {
-                hold(keys);
+            switch (call.get("do").getAsString()) {
+                case "acquire" -> holdHandle();
+                case "hold_many" -> holdMany(keys());
+                case "inspect" -> inspect(ended);
+                case "ping" -> client.ping();
+                case "renew_token" -> client.renew(keys(), token(), Duration.ofMillis(call.get("lease_ms").getAsLong()));
+                case "release_token" -> client.release(keys(), token());
+                default -> hold(request(keys()).interruptOnLoss().acquire());
             }
-        } catch (InterruptedException | Failure | RuntimeException e) {
+        } catch (InterruptedException | Failure | Refusal | RuntimeException e) {
             errors.add(e);
             errors.addAll(List.of(e.getSuppressed()));
         }
-        JsonObject ended = event("ended");
         JsonArray names = new JsonArray();
         errors.forEach(error -> names.add(describe(error, ended)));
         ended.add("errors", names);
@@ -64,14 +89,55 @@ final class Work {
         Adapter.send(ended);
     }
 
-    private void hold(List<String> keys) throws InterruptedException, Failure {
-        try (Held held = request(keys).interruptOnLoss().acquire()) {
+    private List<String> keys() {
+        return call.getAsJsonArray("keys").asList().stream().map(JsonElement::getAsString).toList();
+    }
+
+    private long token() {
+        return Long.parseUnsignedLong(call.get("token").getAsString());
+    }
+
+    private void holdHandle() throws InterruptedException, Failure, Refusal {
+        LockRequest request = request(keys());
+        boolean triesOnce = call.has("wait_ms") && call.get("wait_ms").getAsLong() == 0;
+        hold(triesOnce ? request.tryAcquire().orElseThrow(Refusal::new) : request.acquire());
+    }
+
+    private void hold(Held held) throws Failure {
+        try (held) {
             JsonObject working = event("working");
             working.addProperty("token", Long.toUnsignedString(held.token()));
             working.addProperty("place", held.place());
+            working.add("keys", Adapter.array(held.keys()));
             Adapter.send(working);
-            obey(held);
+            try {
+                obey(held);
+            } catch (Failure e) {
+                if (call.has("stop_before_ms")) {
+                    addReasonToStop(held, e);
+                }
+                throw e;
+            }
         }
+    }
+
+    /** Closing cannot know that the work has failed, so docs/JAVA.md has the application ask whether it was told to stop. */
+    private static void addReasonToStop(Held held, Failure failure) {
+        try {
+            held.check();
+        } catch (LockLostException e) {
+            if (held.isValid()) { // otherwise closing reports the loss
+                failure.addSuppressed(e);
+            }
+        }
+    }
+
+    private void inspect(JsonObject ended) throws InterruptedException {
+        Inspection inspection = client.inspect(keys().get(0));
+        ended.addProperty("key", inspection.key());
+        ended.addProperty("holders", inspection.holders());
+        ended.addProperty("waiters", inspection.waiters());
+        inspection.holder().ifPresent(holder -> addHolder(holder, ended));
     }
 
     private void holdMany(List<String> keys) throws InterruptedException, Failure {
@@ -92,6 +158,8 @@ final class Work {
                 case "wait_ms" -> request.waitAtMost(Duration.ofMillis(value.getAsLong()));
                 case "lease_ms" -> request.lease(Duration.ofMillis(value.getAsLong()));
                 case "at_least_ms" -> request.atLeast(Duration.ofMillis(value.getAsLong()));
+                case "stop_before_ms" -> request.stopBefore(Duration.ofMillis(value.getAsLong()));
+                case "fixed" -> value.getAsBoolean() ? request.renewOnlyOnRequest() : request;
                 case "note" -> request.note(value.getAsString());
                 case "limit" -> request.limit(value.getAsInt());
                 case "shared" -> value.getAsBoolean() ? request.shared() : request;
@@ -114,6 +182,16 @@ final class Work {
                         held.releaseAfter(time);
                         Adapter.send(event("released"));
                     }
+                    case "renew" -> {
+                        held.renew(time);
+                        Adapter.send(event("renewed"));
+                    }
+                    case "detach" -> {
+                        JsonObject detached = event("detached");
+                        detached.addProperty("token", Long.toUnsignedString(held.detach()));
+                        Adapter.send(detached);
+                    }
+                    case "nest" -> nested.remove().run();
                     case "finish" -> {
                         if (command.has("fail")) {
                             throw new Failure();
@@ -156,12 +234,9 @@ final class Work {
     /** Returns the driver's name for an error, and adds its details to the event. */
     private static String describe(Throwable error, JsonObject ended) {
         if (error instanceof LockHeldException held) {
-            held.holder().ifPresent(holder -> {
-                JsonObject details = new JsonObject();
-                details.addProperty("note", holder.note());
-                details.addProperty("held_ms", holder.heldFor().toMillis());
-                ended.add("holder", details);
-            });
+            held.holder().ifPresent(holder -> addHolder(holder, ended));
+            return "held";
+        } else if (error instanceof Refusal) {
             return "held";
         } else if (error instanceof LockLostException lost) {
             ended.addProperty("cause", switch (lost.reason()) {
@@ -181,6 +256,13 @@ final class Work {
             return "secret";
         }
         return error instanceof ServerTooOldException ? "unsupported" : "other";
+    }
+
+    private static void addHolder(Holder holder, JsonObject ended) {
+        JsonObject details = new JsonObject();
+        details.addProperty("note", holder.note());
+        details.addProperty("held_ms", holder.heldFor().toMillis());
+        ended.add("holder", details);
     }
 
     private JsonObject event(String name) {

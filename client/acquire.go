@@ -9,12 +9,14 @@ import (
 	"ticketing/proto"
 )
 
-// Acquire locks key. If the key is held, it waits in a first-come, first-served
-// queue. A key is 1 to 128 bytes of UTF-8 without spaces or line breaks.
+// Acquire locks key, which may be any name (see KeyFor). If the key is held, it waits in a
+// first-come, first-served queue. Nothing renews the lock, unless you give AutoRenew or call
+// Lock.Hold. Locks are not re-entrant: a call that has waited for ten seconds behind a lock of the
+// same Client logs a warning, once for each such lock.
 //
 // It returns when the lock is granted, the wait times out (ErrTimeout, see HeldError) or
 // ctx is done. Connecting counts as waiting. If no server can be reached, it retries for six
-// seconds longer than the wait and then returns ErrUnavailable.
+// seconds (see WithLeaderTimeout) longer than the wait and then returns ErrUnavailable.
 //
 // Other errors are ErrBusy, ErrAuth, ErrDenied, ErrProtocol, ErrClosed, ErrArgument,
 // ErrUnsupported, and ErrLost if the grant arrived too late for any of the lease to
@@ -36,20 +38,39 @@ func (c *Client) TryAcquire(ctx context.Context, key string, options ...AcquireO
 	return c.main.acquire(ctx, []string{key}, acquireOptions{once: true}, options)
 }
 
-func (p *pool) acquire(ctx context.Context, keys []string, a acquireOptions, options []AcquireOption) (*Lock, error) {
-	if err := a.apply(keys, options); err != nil {
+// acquire is the way of every call to a lock. a says what kind of call it is.
+func (p *pool) acquire(ctx context.Context, names []string, a acquireOptions, options []AcquireOption) (*Lock, error) {
+	var l *grant
+	err := a.apply(names, options)
+	if a.began = p.client.now(); err == nil {
+		l, err = p.queue(ctx, &a)
+	}
+	if p.client.observer != nil { // after queue, because Close waits for that and the observer may call Close
+		err = p.client.reportAcquire(ctx, &a, l, err)
+	}
+	switch {
+	case err != nil:
 		return nil, err
+	case a.autoRenew && !a.releases:
+		return l.renewingHandle(), nil
+	}
+	return &l.handle, nil
+}
+
+// queue takes turns in the queue until one ends with a usable grant, or the caller's wait is over.
+func (p *pool) queue(ctx context.Context, a *acquireOptions) (*grant, error) {
+	if a.autoRenew && !a.releases && !p.features.renewal {
+		return nil, unsupportedError("AutoRenew " + p.features.remedy)
 	}
 	if err := p.client.beginCall(); err != nil {
 		return nil, err
 	}
 	defer p.client.calls.Done()
-	a.began = p.client.now()
-	a.readAt, a.deadline = a.began, a.began+a.timeout+retryTime
+	a.readAt, a.deadline = a.began, a.began+a.timeout+p.client.leaderTimeout
 	for pauses := 1; ; pauses++ {
 		lock, again, err := p.queueOnce(ctx, &a.request)
 		if err == nil {
-			lock.atLeast = a.atLeast
+			lock.begin(a)
 		}
 		if a.outwaitsBusy && errors.Is(err, ErrBusy) && p.waitLeft(&a.request) > 0 {
 			p.client.log.trouble("the server is at its limit; trying again", p.addresses()[0], err)
@@ -76,7 +97,7 @@ func (p *pool) pause(ctx context.Context, r *request, d time.Duration) error {
 
 // queueOnce takes one turn in the queue. again means that it ended without a
 // usable grant, and that the caller's wait allows another.
-func (p *pool) queueOnce(ctx context.Context, r *request) (lock *Lock, again bool, err error) {
+func (p *pool) queueOnce(ctx context.Context, r *request) (lock *grant, again bool, err error) {
 	r.id, r.tries = 0, 0 // send gives it a number
 	got, err := p.do(ctx, r)
 	switch {
@@ -100,7 +121,7 @@ func (p *pool) queueOnce(ctx context.Context, r *request) (lock *Lock, again boo
 	}
 	arrivedAt := p.client.now()
 	if got.since, err = p.confirm(ctx, r, got, arrivedAt); err == nil {
-		lock = newLock(p, r, got)
+		lock = newGrant(p, r, got)
 		lock.arrivedAt = arrivedAt
 		return lock, false, nil
 	}
@@ -114,7 +135,7 @@ func (p *pool) queueOnce(ctx context.Context, r *request) (lock *Lock, again boo
 // or none of it. Such a grant is renewed first.
 func (p *pool) confirm(ctx context.Context, r *request, got answer, now time.Duration) (since time.Duration, err error) {
 	if p.features.renewal && now-got.since > r.lease/10 {
-		renewal := request{op: proto.OpKeep, keys: r.keys, id: got.token, lease: r.lease, deadline: min(now+retryTime, r.deadline)}
+		renewal := request{op: proto.OpKeep, keys: r.keys, id: got.token, lease: r.lease, deadline: min(now+p.client.leaderTimeout, r.deadline)}
 		if got, err = p.do(ctx, &renewal); err != nil {
 			return 0, err
 		}

@@ -146,8 +146,7 @@ func TestWhatCannotBeSentIsRefused(t *testing.T) {
 			key         string
 			wait, lease time.Duration
 		}{
-			{"", 0, time.Second}, {"a b", 0, time.Second}, {"a\n", 0, time.Second}, {"\xff", 0, time.Second},
-			{strings.Repeat("x", 129), 0, time.Second},
+			{"", 0, time.Second}, {"\xff", 0, time.Second}, {strings.Repeat("x", proto.NameMaxBytes+1), 0, time.Second},
 			{"k", -time.Second, time.Second}, {"k", 0, 0}, {"k", 0, MinLease - 1}, {"k", 0, MaxLease + 1}, {"k", 0, -1},
 		} {
 			_, err := env.acquire(ctx, c.key, c.wait, c.lease)

@@ -45,7 +45,7 @@ func (p *pool) withdraw(r *request, cn *conn) {
 
 // releaseInBackground puts the release r of l into the backlog. wasValid says whether l was valid
 // when its holder first gave it up.
-func (l *Lock) releaseInBackground(r request, wasValid bool) {
+func (l *grant) releaseInBackground(r request, wasValid bool) {
 	p := l.pool
 	if p.client.beginCall() != nil {
 		return
@@ -57,8 +57,8 @@ func (l *Lock) releaseInBackground(r request, wasValid bool) {
 }
 
 // lockInBacklog returns the Lock with this first key and token if its release is in the backlog, or nil.
-func (p *pool) lockInBacklog(key string, token uint64) *Lock {
-	if job, ok := p.releases.Load(token); ok && job.(*chore).lock.Key() == key {
+func (p *pool) lockInBacklog(key string, token uint64) *grant {
+	if job, ok := p.releases.Load(token); ok && job.(*chore).lock.keys[0] == key {
 		return job.(*chore).lock
 	}
 	return nil
@@ -73,7 +73,7 @@ type chore struct {
 	// It searches at a caller's pace until eagerUntil, and is given up at until.
 	eagerUntil, until time.Duration
 
-	lock     *Lock // whose release it is, or nil
+	lock     *grant // whose release it is, or nil
 	wasValid bool
 
 	cancel func()
@@ -99,8 +99,9 @@ func (p *pool) inBackground(job *chore) {
 	}
 	p.startDeadline(r)
 	r.readAt = 0
-	askedAt := r.deadline - retryTime
-	job.eagerUntil, job.until = r.deadline, max(r.deadline, askedAt+job.lease, r.delayEnds)
+	askedAt := r.deadline - c.leaderTimeout
+	job.eagerUntil = askedAt + retryTime
+	job.until = max(job.eagerUntil, askedAt+job.lease, r.delayEnds)
 	ctx, cancel := context.WithCancel(context.Background())
 	job.cancel, job.done = cancel, make(chan struct{})
 	if p.backlog.Add(1) > backlogMax {

@@ -10,7 +10,7 @@ import (
 // answer or with an error. Either one goroutine at a time waits for that, or renews is told.
 type call struct {
 	request request
-	renews  *Lock // set for a renewal in the background, which no goroutine waits for
+	renews  *grant // set for a renewal in the background, which no goroutine waits for
 
 	number      uint64        // on its connection, from 1; 0 if it was never queued
 	sentAt      time.Duration // by the client's clock, before the bytes left
@@ -35,8 +35,9 @@ type call struct {
 type answer struct {
 	op      byte // a reply opcode of package proto; ReplyRefused counts as ReplyTimedOut
 	token   uint64
-	place   uint16 // in a semaphore
-	refusal error  // why an acquire timed out, if the server said: ErrDenied, a *HeldError or a *WaitingPeriodError
+	place   uint16      // in a semaphore
+	refusal error       // why an acquire timed out or an inspect failed, if the server said: ErrDenied, a *HeldError or a *WaitingPeriodError
+	found   *Inspection // for OpInspect, unless there is a refusal
 	from    *conn
 	breaks  uint64        // the pool's count from before that connection could break
 	sentAt  time.Duration // of the try that was answered

@@ -22,6 +22,7 @@ type Client struct {
 	keyring    keyring
 	log        logQueue
 	alarms     alarms
+	ledger     ledger
 	spareCalls sync.Pool // of *call
 
 	// Close waits for three kinds of work, in this order, because each starts or needs the next.
@@ -44,10 +45,14 @@ type config struct {
 	fallback   fallback
 	httpAddrs  []string
 	httpSecret string
-	now        func() time.Duration
-	random     func() uint64
-	lookup     dial.Lookup
-	dialer     func(ctx context.Context, addr string) (net.Conn, error)
+
+	leaderTimeout time.Duration
+	observer      func(context.Context, Event) // may be nil
+
+	now    func() time.Duration
+	random func() uint64
+	lookup dial.Lookup
+	dialer func(ctx context.Context, addr string) (net.Conn, error)
 }
 
 // Option configures how a Client connects.
@@ -64,17 +69,27 @@ func WithDialer(dialer func(ctx context.Context, addr string) (net.Conn, error))
 	}
 }
 
+// WithLeaderTimeout sets how long a call looks for a leader that answers it, beyond its wait, before
+// it returns ErrUnavailable. d must be positive, and is six seconds by default. Renewals and releases
+// in the background go on for as long as without this option.
+//
+// An election takes about a second, and so does a server's refusal of a wrong secret. With a
+// shorter time, calls fail during the first, and report the second as ErrUnavailable.
+func WithLeaderTimeout(d time.Duration) Option {
+	return func(c *Client) { c.leaderTimeout = min(d, forever) }
+}
+
 // Dial connects to a standalone server or to one member of a cluster.
 //
 // addrs are host:port pairs in any order. For a cluster, give one DNS name that has
 // the addresses of all members, or list all members exactly as "ticket member list"
 // shows them: a Client follows redirects only to addresses in this list.
 //
-// Dial tries the addresses in turn until ctx is done, or for a few seconds if ctx
+// Dial tries the addresses in turn until ctx is done, or for the leader timeout if ctx
 // has no deadline, and then returns ErrUnavailable. It returns ErrArgument and
 // ErrProtocol at once, and so ErrUnavailable if every address has an untrusted
 // certificate or an invalid port. All IP addresses of a name are tried.
-// A wrong secret is not detected until the first request.
+// A wrong secret is not detected until the first request, such as Ping.
 func Dial(ctx context.Context, addrs []string, options ...Option) (*Client, error) {
 	c, err := New(addrs, options...)
 	if err != nil {
@@ -90,12 +105,15 @@ func Dial(ctx context.Context, addrs []string, options ...Option) (*Client, erro
 // New is like Dial, but does not connect until the first request. It suits programs
 // that must start while the servers are down. Its only error is ErrArgument.
 func New(addrs []string, options ...Option) (c *Client, err error) {
-	c = &Client{config: config{random: rand.Uint64, lookup: net.DefaultResolver.LookupHost, dialer: dialTCP}}
+	c = &Client{config: config{leaderTimeout: retryTime, random: rand.Uint64, lookup: net.DefaultResolver.LookupHost, dialer: dialTCP}}
 	c.clock.bootTime, c.now = bootTime, c.clock.now
 	c.alarms.now = func() time.Duration { return c.now() } // tests replace c.now
 	c.log.latest = map[troubleKey]trouble{}
 	for _, option := range options {
 		option(c)
+	}
+	if c.leaderTimeout <= 0 {
+		return nil, invalid("leader timeout %v is not positive", c.leaderTimeout)
 	}
 	if addrs, err = c.fallback.fill(&c.keyring, addrs); err != nil {
 		return nil, err
@@ -103,7 +121,7 @@ func New(addrs []string, options ...Option) (c *Client, err error) {
 	if err := c.keyring.load(&c.log); err != nil {
 		return nil, err
 	}
-	c.main, err = newPool(c, addrs, negotiateWire2, &detailedFeatures)
+	c.main, err = newPool(c, addrs, negotiateWire2, &inspectingFeatures)
 	c.sets = c.main
 	if err == nil && c.wire3 != nil {
 		c.sets, err = c.wire3.newPool(c)

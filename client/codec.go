@@ -9,21 +9,22 @@ import (
 
 // request is what the client asks of a server, in either protocol.
 type request struct {
-	op         proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep or OpWithdraw
+	op         proto.Op      // OpAcquire, OpRelease, OpReleaseLater, OpKeep, OpWithdraw or OpInspect
 	keys       []string      // sorted
 	id         uint64        // acquire, withdraw: the number that names the acquire, or 0 before it is sent; release, renewal: the token
 	lease      time.Duration // acquire, renewal
 	delay      time.Duration // release later
 	probe      bool          // it has no effect, and only shows that the leader answers
+	onlyAsks   bool          // it has no effect either, but a caller waits for its answer however late that is
 	challenges bool          // it is a probe after a member has announced a leader
 
 	deadline time.Duration // when to stop trying, by the client's clock
 	// readAt is a reading of the clock that was taken just now, or 0. It spares the next try another
 	// one, and is cleared by whatever takes time.
 	readAt     time.Duration
-	background bool  // it cleans up, so Close lets it finish
-	patient    bool  // no caller waits for it, so it searches only as hard as its deadline requires
-	lock       *Lock // if not nil, stop trying when this lock has ended
+	background bool   // it cleans up, so Close lets it finish
+	patient    bool   // no caller waits for it, so it searches only as hard as its deadline requires
+	lock       *grant // if not nil, stop trying when this lock has ended
 
 	delayEnds time.Duration // release later: a repeat asks only for the rest of the delay
 
@@ -38,6 +39,9 @@ type request struct {
 	note          []byte
 	releasesLater bool // the grant is of no use unless the server accepts OpReleaseLater
 }
+
+// hasEffect reports whether it matters that a try of r may have reached a server.
+func (r *request) hasEffect() bool { return !r.probe && !r.onlyAsks }
 
 // nowFor is the present time, or a little earlier.
 func (c *Client) nowFor(r *request) time.Duration {
@@ -65,6 +69,7 @@ type features struct {
 	sets       bool
 	extended   bool // limits, notes, withdrawal, and retries that replace earlier tries
 	detailed   bool // release later, and refusals that say why
+	inspects   bool
 
 	unit, maxWait, maxLease time.Duration // waits and leases are multiples of unit
 
@@ -80,6 +85,8 @@ func (f *features) check(r *request) error {
 			return unsupportedError("a release after a delay " + extendedFeatures.remedy)
 		}
 		missing = "a release after a delay"
+	case r.op == proto.OpInspect && !f.inspects:
+		return unsupportedError("Inspect requires a server newer than release 1.2.0: install the current ticketd, then run `ticket upgrade`")
 	case len(r.keys) > 1 && !f.sets:
 		missing = "a key set"
 	case r.op == proto.OpAcquire && r.limit != 1 && !f.extended:
@@ -100,7 +107,7 @@ func (f *features) check(r *request) error {
 
 // exceeds reports whether f can express more than other, of the same protocol.
 func (f *features) exceeds(other *features) bool {
-	return f.extended && !other.extended || f.detailed && !other.detailed
+	return f.extended && !other.extended || f.detailed && !other.detailed || f.inspects && !other.inspects
 }
 
 // explains reports whether a server with these features says why it refuses the acquire r. The

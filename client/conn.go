@@ -205,7 +205,7 @@ func (c *conn) end(cause error) {
 	_, moved := cause.(movedError)
 	unknown := !errors.As(cause, new(doubtfulRefusal)) && cause != ErrAuth && (!moved || open > 1)
 	for cl := range calls.all() {
-		cl.err = abortedError{cause: cause, unknown: unknown && !cl.request.probe, repeatable: c.repeatable(&cl.request)}
+		cl.err = abortedError{cause: cause, unknown: unknown && cl.request.hasEffect(), repeatable: c.repeatable(&cl.request)}
 		cl.complete()
 	}
 }

@@ -20,6 +20,7 @@ func FuzzServerBytes(f *testing.F) {
 		proto.AppendKept(proto.AppendReleased(nil, 1, key), 1, key), proto.AppendNotHeld(proto.AppendKept(nil, 1, key), 1, key),
 		proto.AppendWithdrawn(proto.AppendAcquiredPlace(nil, 1, 7, key, 2), 7, key),
 		proto.AppendRefused(nil, 7, key, &proto.Refusal{Obstacle: proto.ObstacleHeld, Holders: 1, Note: key}),
+		proto.AppendInspected(nil, 5, key, &proto.Inspection{Refusal: proto.Refusal{Obstacle: proto.ObstacleHeld, Holders: 1}, Waiters: 2}),
 		proto.AppendMoved(nil, "b:1"), proto.AppendLeader(nil, "b:1"), proto.AppendError(nil, proto.NoLeader), []byte("\n\n"), []byte("?"),
 	} {
 		f.Add(frames)
@@ -31,10 +32,11 @@ func FuzzServerBytes(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, keys := newConn(cl.main, &endpoint{server: &server{}}, near, &wire2Codec{offered: &detailedFeatures}), []string{"k"}
+		c, keys := newConn(cl.main, &endpoint{server: &server{}}, near, &wire2Codec{offered: &inspectingFeatures}), []string{"k"}
 		calls := []*call{
 			c.send(request{op: proto.OpAcquire, id: 7, keys: keys}), c.send(request{op: proto.OpWithdraw, id: 7, keys: keys}),
 			c.send(request{op: proto.OpKeep, id: 1, keys: keys}), c.send(request{op: proto.OpRelease, id: 1, keys: keys}),
+			c.send(request{op: proto.OpInspect, keys: keys}),
 		}
 		feedAndClose(t, c, far, calls, input)
 	})

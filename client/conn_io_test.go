@@ -32,7 +32,7 @@ func socketPair(t *testing.T, gap time.Duration) (c *Client, cn *conn, far net.C
 	}
 	t.Cleanup(func() { far.Close(); c.Close() })
 	e := &endpoint{server: c.main.servers[0], dials: []*attempt{{done: make(chan struct{})}}}
-	cn = newConn(c.main, e, near, &wire2Codec{offered: &detailedFeatures})
+	cn = newConn(c.main, e, near, &wire2Codec{offered: &inspectingFeatures})
 	cn.loneGap = gap
 	c.main.finishDial(e, e.dials[0], cn, nil)
 	return c, cn, far

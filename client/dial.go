@@ -151,9 +151,9 @@ func (p *pool) redial(ctx context.Context, r *request, cn *conn) (*conn, error) 
 }
 
 // checkForUpgrade now and then dials a server that did not offer all features, so that a
-// long-lived client gets to use them.
+// long-lived client gets to use them. Inspect is no reason: it dials by itself when it has to.
 func (p *pool) checkForUpgrade(cn *conn) {
-	if cn.features == p.features {
+	if cn.features == p.features || cn.features.detailed {
 		return
 	}
 	p.mu.Lock()

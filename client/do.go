@@ -12,8 +12,8 @@ import (
 // returned or panicked. The options and the errors until work starts are those of Acquire.
 //
 // work must stop when its context is done: the lock was lost (the cause is then ErrLost), ctx is
-// done, or the Client was closed. Renewal goes on after ctx is done, so work may take its time to
-// wind down. It should fence its writes with the lock's Token.
+// done, the Client was closed, or the time of WithStopBefore has come. Renewal goes on after ctx is
+// done, so work may take its time to wind down. It should fence its writes with the lock's Token.
 //
 // If the lock was lost before work returned, the error matches ErrLost, names the cause, and is
 // joined with work's own error. A lost lock does not mean that work had no effect. Otherwise Do
@@ -36,18 +36,22 @@ func (c *Client) DoSet(ctx context.Context, keys []string, work func(context.Con
 }
 
 // holdAndRelease is hold, followed by the release. That may be the first to find the lock gone.
-func (l *Lock) holdAndRelease(ctx context.Context, work func(context.Context) error) (loss, result error) {
+func (l *grant) holdAndRelease(ctx context.Context, work func(context.Context) error) (loss, result error) {
 	var delay time.Duration // stays 0 if the work never starts
-	mustRelease, wasValid := true, false
+	started, mustRelease, wasValid := false, true, false
 	defer func() { // also if work panics
+		if !started {
+			wasValid = l.end(givenUp, l.pool.client.now())
+		}
 		if mustRelease {
-			l.releaseAfterWork(ctx, wasValid, delay)
+			l.reportEnd(l.releaseAfterWork(ctx, wasValid, delay))
 		}
 		if l.isLost() {
 			loss = l.whyEnded()
 		}
 	}()
 	return l.hold(ctx, func(ctx context.Context) error {
+		started = true
 		defer func() {
 			// This comes first, because the end may wake a goroutine that calls Release.
 			mustRelease = l.release.CompareAndSwap(unreleased, releaseSettled)
@@ -60,7 +64,7 @@ func (l *Lock) holdAndRelease(ctx context.Context, work func(context.Context) er
 
 // restOfAtLeast is the delay that keeps the key for as long as WithAtLeast has asked, even if
 // the clocks drift.
-func (l *Lock) restOfAtLeast() time.Duration {
+func (l *grant) restOfAtLeast() time.Duration {
 	if l.atLeast == 0 {
 		return 0
 	}
@@ -69,7 +73,7 @@ func (l *Lock) restOfAtLeast() time.Duration {
 }
 
 // releaseAfterWork releases the lock after delay. wasValid says whether it outlasted the work.
-func (l *Lock) releaseAfterWork(ctx context.Context, wasValid bool, delay time.Duration) {
+func (l *grant) releaseAfterWork(ctx context.Context, wasValid bool, delay time.Duration) error {
 	r := request{op: proto.OpRelease, keys: l.keys, id: l.token}
 	if delay > 0 {
 		r.op, r.delay = proto.OpReleaseLater, roundUp(delay, time.Millisecond)
@@ -77,17 +81,19 @@ func (l *Lock) releaseAfterWork(ctx context.Context, wasValid bool, delay time.D
 	if !wasValid && delay == 0 && !errors.Is(l.whyEnded(), ErrNotHeld) {
 		// Probably no server answers, and the caller should learn of the loss now.
 		l.releaseInBackground(r, false)
-		return
+		return nil
 	}
 	if ctx.Done() != nil {
 		ctx = context.WithoutCancel(ctx)
 	}
-	switch err := l.sendRelease(ctx, &r, wasValid); {
+	err := l.sendRelease(ctx, &r, wasValid)
+	switch {
 	case err == nil, errors.Is(err, ErrNotHeld):
 	case delay > 0:
 		l.pool.client.log.warn("could not keep the key for the time asked with WithAtLeast; it becomes free when its lease ends, unless a server answers before",
-			"key", l.Key(), "error", err)
+			"key", l.keys[0], "error", err)
 	default:
 		l.pool.client.log.trouble("could not release a lock; trying again until it ends with its lease", l.pool.addresses()[0], err)
 	}
+	return err
 }

@@ -10,6 +10,8 @@
 //
 // [Client.Do] waits for the lock, renews it while the work runs, and releases it.
 // [Client.Acquire], [Lock.Hold] and [Lock.Release] are the same steps one by one.
+// With [AutoRenew], Acquire and a deferred Release need no Hold. [Client.Inspect] asks who
+// holds a key, and [WithObserver] reports waits and holds.
 //
 // A lock is a lease: it ends when it is released or expires, whether or not its
 // holder notices. Each grant has a fencing token that is higher than all earlier

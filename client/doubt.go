@@ -83,7 +83,9 @@ func (c *conn) endDoubt() {
 func (c *conn) compare(d *doubt, keys []string) {
 	p := c.pool
 	for c.goesOnComparing(d) {
-		_, _ = p.do(d.verdict, new(probe(keys))) // its answer, however late, goes to outdo
+		r := probe(keys)
+		r.deadline = p.client.now() + retryTime // WithLeaderTimeout is for callers
+		_, _ = p.do(d.verdict, &r)              // its answer, however late, goes to outdo
 	}
 	if context.Cause(d.verdict) != errOutdone {
 		return
@@ -141,6 +143,14 @@ func (c *conn) challenge() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.probeSoon(true)
+}
+
+// followUp asks whether the server still answers, after a caller has run out of time before its
+// answer could be late. Such callers would otherwise keep choosing a dead connection.
+func (c *conn) followUp() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.probeSoon(false)
 }
 
 // probeSoon sends a probe, so that a connection with only waiters has an answer that can be late. One

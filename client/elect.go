@@ -17,7 +17,7 @@ import (
 	"ticketing/internal/dial"
 )
 
-// Elect campaigns for role, which is a key, and calls lead once this process holds
+// Elect campaigns for role, which is a name, and calls lead once this process holds
 // it. Candidates take turns in the order of their arrival. lead must return when its
 // context is done, and should fence its writes with token.
 //
@@ -58,7 +58,11 @@ func leadOnce(ctx context.Context, lock *Lock, lead func(context.Context, uint64
 	ledToTheEnd := false
 	loss, err := lock.holdAndRelease(ctx, func(ctx context.Context) error {
 		err := lead(ctx, lock.Token())
-		ledToTheEnd = !lock.isLost()
+		stopped := lock.hasStopped(ctx)
+		if stopped && err == nil { // a leader's work is never done
+			err = context.Cause(ctx)
+		}
+		ledToTheEnd = !stopped && !lock.isLost()
 		return err
 	})
 	switch {
@@ -87,20 +91,21 @@ func WithHTTP(addrs []string, secret []byte) Option {
 	return func(c *Client) { c.httpAddrs, c.httpSecret = slices.Clone(addrs), string(secret) }
 }
 
-// Leader returns who holds role, or nil if nobody does. It requires WithHTTP, because
-// the lock protocol has no queries. Any ready member may answer, so the result can be
-// slightly out of date: use it to find the leader, never to decide to act as one.
+// Leader returns who holds role, or nil if nobody does. Unlike Inspect, it requires WithHTTP,
+// and returns the token. Any ready member may answer, so the result can be slightly out of
+// date: use it to find the leader, never to decide to act as one.
 func (c *Client) Leader(ctx context.Context, role string) (*Holder, error) {
-	if _, err := sortedKeys(role); err != nil {
+	key, err := KeyFor(role)
+	if err != nil {
 		return nil, err
 	}
 	if len(c.httpAddrs) == 0 {
 		return nil, invalid("Leader requires WithHTTP")
 	}
-	limited, cancel := context.WithTimeout(ctx, retryTime)
+	limited, cancel := context.WithTimeout(ctx, c.leaderTimeout)
 	defer cancel()
 	holder, _, err := dial.First(limited, c.httpAddrs, func(ctx context.Context, addr string) (*Holder, error) {
-		return c.holderAt(ctx, addr, role)
+		return c.holderAt(ctx, addr, key)
 	}, nil)
 	switch {
 	case err == nil || final(err):

@@ -21,6 +21,7 @@ var (
 	// ErrLost means that the lock is no longer guaranteed to be held. Do, Hold, Elect and
 	// Lock.Err add the cause. That matches ErrNotHeld if a server said that the lock is gone, and
 	// ErrUnavailable, ErrAuth or ErrClosed if the lease ran out because renewals failed.
+	// With WithStopBefore, it also means that the work was stopped because the lease was about to.
 	ErrLost = errors.New("lock lost")
 	// ErrUnavailable means that no server answered in time. The error also wraps the
 	// last failure, and the context's error if the context ended the call.
@@ -33,7 +34,7 @@ var (
 	ErrUnknownOutcome = errors.New("outcome unknown: the request may have taken effect")
 	// ErrAuth means that the server expects a different secret, or none.
 	ErrAuth = errors.New("authentication failed")
-	// ErrDenied means that the secret has no right to lock a key. Servers before release
+	// ErrDenied means that the secret has no right to lock or inspect a key. Servers before release
 	// 1.2.0 signal that only by ending the wait at once, so with a wait below half a second,
 	// and from TryAcquire, the error is ErrTimeout instead.
 	ErrDenied = errors.New("permission denied")
@@ -45,7 +46,8 @@ var (
 	// Nothing was sent.
 	ErrArgument = errors.New("invalid argument")
 	// ErrUnsupported means that the server is too old for a limit, a shared lock, a key
-	// set, a fraction of a second or a release after a delay. Such an error also matches ErrArgument.
+	// set, a fraction of a second, a release after a delay or Inspect. Such an error also
+	// matches ErrArgument.
 	ErrUnsupported = errors.New("not supported by the server")
 )
 

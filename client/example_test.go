@@ -34,6 +34,56 @@ func Example() {
 	// Output: writing invoices
 }
 
+// Acquire and release by separate calls, and have the lease renewed in between.
+func ExampleAutoRenew() {
+	ctx := context.Background()
+	c, err := client.New(servers())
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+
+	lock, err := c.Acquire(ctx, "customer: Ada Lovelace", client.AutoRenew(), client.WithWait(10*time.Second))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer lock.Release(ctx)
+
+	for page := 1; page <= 2 && lock.Err() == nil; page++ { // or select on lock.Lost()
+		fmt.Println("writing page", page)
+	}
+	// Output:
+	// writing page 1
+	// writing page 2
+}
+
+// A web server takes a lock when it queues a job, and the worker releases it.
+func ExampleLock_Detach() {
+	ctx := context.Background()
+	web, err := client.New(servers())
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer web.Close()
+	lock, err := web.TryAcquire(ctx, "export 42", client.WithLease(time.Hour))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer lock.Release(ctx) // does nothing after Detach
+	token, err := lock.Detach()
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	worker, err := client.New(servers())
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer worker.Close()
+	fmt.Println("released with error:", worker.Release(ctx, "export 42", token))
+	// Output: released with error: <nil>
+}
+
 // Several hosts start the same short job at about the same time, and only one runs it.
 func ExampleWithAtLeast() {
 	c, err := client.New(servers())

@@ -98,27 +98,22 @@ type session struct {
 
 	extended bool // set before handshake to offer Q, P and W
 	detailed bool // the same for X and D too
+	inspects bool // the same for I too
 	nonce    byte // set before handshake; the challenge repeats it
 	wasReset atomic.Bool
 }
 
 func (s *session) handshake() bool {
-	random := bytes.Repeat([]byte{s.nonce}, proto.NonceBytes)
-	challenge, check := proto.AppendChallenge, proto.CheckDigest
-	if s.extended {
-		challenge, check = proto.AppendExtendedChallenge, proto.CheckExtendedDigest
-	}
-	if s.detailed {
-		challenge, check = proto.AppendDetailedChallenge, proto.CheckDetailedDigest
-	}
-	if _, err := s.nc.Write(challenge(nil, random)); err != nil {
+	random := [proto.NonceBytes]byte(bytes.Repeat([]byte{s.nonce}, proto.NonceBytes))
+	nonce := proto.Capabilities{Extended: s.extended, Detailed: s.detailed, Inspect: s.inspects}.Nonce(&random)
+	if _, err := s.nc.Write(proto.AppendNonceChallenge(nil, nonce)); err != nil {
 		return false
 	}
 	line, err := s.in.ReadBytes('\n')
 	if err != nil {
 		return false
 	}
-	if !check([][]byte{[]byte("secret")}, random, line[:len(line)-1]) {
+	if !proto.CheckNonceDigest([][]byte{[]byte("secret")}, nonce, line[:len(line)-1]) {
 		s.t.Errorf("digest %q is wrong", line)
 	}
 	return true
@@ -133,6 +128,9 @@ func (s *session) next() (r proto.Request, ok bool) {
 	}
 	if s.detailed {
 		parse = proto.ParseDetailedRequest
+	}
+	if s.inspects {
+		parse = proto.ParseInspectRequest
 	}
 	ok = s.frame(func(b []byte) (int, error) {
 		n, reason := parse(b, &r)

@@ -76,12 +76,16 @@ func errorOfRefusal(key []byte, why *proto.Refusal) error {
 	case proto.ObstacleReserved:
 		return &HeldError{Key: string(key)}
 	case proto.ObstacleHeld, proto.ObstacleDone:
-		return &HeldError{
-			Key: string(key), Holders: int(why.Holders), Note: string(why.Note), Address: string(why.Address),
-			HeldFor:   time.Duration(why.HeldMillis) * time.Millisecond,
-			Remaining: time.Duration(why.RemainingMillis) * time.Millisecond,
-			Done:      why.Obstacle == proto.ObstacleDone,
-		}
+		return heldError(key, why)
 	}
 	return nil
+}
+
+func heldError(key []byte, why *proto.Refusal) *HeldError {
+	return &HeldError{
+		Key: string(key), Holders: int(why.Holders), Note: string(why.Note), Address: string(why.Address),
+		HeldFor:   time.Duration(why.HeldMillis) * time.Millisecond,
+		Remaining: time.Duration(why.RemainingMillis) * time.Millisecond,
+		Done:      why.Obstacle == proto.ObstacleDone,
+	}
 }

@@ -22,26 +22,34 @@ import (
 // Hold does not release the lock: call Release, or let the lease expire. A Release that
 // ends a valid lock while work runs is not a loss, but it cancels work's context.
 // Client.Do acquires, holds and releases in one call.
+//
+// A lock with AutoRenew is still renewed after Hold has returned. For a lock with WithStopBefore,
+// see there; Hold returns ErrArgument if that time is more than half the lease.
 func (l *Lock) Hold(ctx context.Context, work func(context.Context) error) error {
+	if l.stop != nil {
+		if err := checkStopBefore(l.stop.before, l.lease, true); err != nil {
+			return err
+		}
+	}
 	return joinLoss(l.hold(ctx, work))
 }
 
 // holder is a running call of hold.
 type holder struct {
 	cancel     context.CancelCauseFunc
-	stopBefore time.Duration // its work is stopped this long before the lease ends
+	stopBefore time.Duration // its work stops by itself this long before the lease ends; see caller.StopBefore
 }
 
 // hold keeps the loss of this lock apart from work's result, which may be the loss of
 // another one.
-func (l *Lock) hold(ctx context.Context, work func(context.Context) error) (loss, result error) {
+func (l *grant) hold(ctx context.Context, work func(context.Context) error) (loss, result error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	h := &holder{cancel, caller.StopsBefore(ctx)}
-	if !l.addHolder(h) {
-		return l.whyEnded(), nil
-	}
 	defer l.removeHolder(h)
+	if tooLate := l.addHolder(h); tooLate != nil {
+		return tooLate, nil
+	}
 	if context.Cause(ctx) == ErrClosed {
 		return nil, ErrClosed
 	}
@@ -51,20 +59,28 @@ func (l *Lock) hold(ctx context.Context, work func(context.Context) error) (loss
 	}
 	if l.isLost() {
 		loss = l.whyEnded()
+	} else if result != nil && l.hasStopped(ctx) {
+		loss = context.Cause(ctx)
 	}
 	return loss, result
 }
 
-// addHolder starts the renewals, and reports whether the lock is valid.
-func (l *Lock) addHolder(h *holder) bool {
+// addHolder starts the renewals, and returns why it is too late to start work, or nil.
+func (l *grant) addHolder(h *holder) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.holders, l.watched = append(l.holders, h), true
-	return l.advance() > 0
+	switch {
+	case l.advance() == 0:
+		return l.whyEndedLocked()
+	case l.stop != nil:
+		return l.stop.cause
+	}
+	return nil
 }
 
-// removeHolder stops the renewals, unless another call of hold is still running.
-func (l *Lock) removeHolder(h *holder) {
+// removeHolder stops the renewals, unless another call of hold or AutoRenew still wants them.
+func (l *grant) removeHolder(h *holder) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.holders = slices.DeleteFunc(l.holders, func(other *holder) bool { return other == h })
@@ -75,7 +91,7 @@ func joinLoss(loss, result error) error {
 	switch {
 	case loss == nil:
 		return result
-	case result == nil, result == ErrLost: // work has passed on its context's cause
+	case result == nil, result == ErrLost, result == loss: // work has passed on its context's cause
 		return loss
 	}
 	return errors.Join(loss, result)

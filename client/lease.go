@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 	"time"
 )
@@ -16,6 +17,7 @@ const (
 	expired          // its deadline has passed
 	forgotten        // a server has answered "not held"
 	givenUp          // its holder gave it up while it was valid
+	detached         // its holder has passed the token on
 )
 
 // leaseState knows until when a lock is guaranteed to be held, and who wants to hear of its end.
@@ -23,8 +25,10 @@ const (
 type leaseState struct {
 	mu      sync.Mutex
 	until   time.Duration // by the client's clock; never decreases
-	ending  ending        // never goes back to notEnded
 	failure error         // of the latest renewal; nil if that succeeded
+	ending  ending        // never goes back to notEnded
+	unread  bool          // there was a renewal before renewed was made
+	warned  bool          // a call of the same Client has waited behind it, and said so
 
 	// watched is set once somebody has asked whether the lock is valid. Only then does it get an
 	// alarm: a lock that is just acquired and released needs none.
@@ -33,9 +37,13 @@ type leaseState struct {
 	holders []*holder     // while there are any, the lease is renewed
 	lost    chan struct{} // made on demand; closed exactly when ending leaves notEnded
 	renewed chan struct{} // made on demand
-	unread  bool          // there was a renewal before renewed was made
 
 	renewal backgroundRenewal
+
+	// Each of these is nil without its option, and implies watched. The first two never change.
+	stop        *earlyStop
+	observation *observation
+	cleanup     *runtime.Cleanup // see renewingHandle
 }
 
 // guaranteedPart is the part of a lease that clock drift cannot take away.
@@ -44,7 +52,7 @@ func guaranteedPart(lease time.Duration) time.Duration {
 }
 
 // left is 0 once the lock has ended.
-func (l *Lock) left() time.Duration {
+func (l *grant) left() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.leftAt(l.pool.client.now())
@@ -52,7 +60,7 @@ func (l *Lock) left() time.Duration {
 
 // leftAt ends a lock whose deadline has passed, so that a late answer cannot revive a lock that
 // somebody has seen ended. The caller holds mu.
-func (l *Lock) leftAt(now time.Duration) time.Duration {
+func (l *grant) leftAt(now time.Duration) time.Duration {
 	if l.ending != notEnded {
 		return 0
 	}
@@ -65,7 +73,7 @@ func (l *Lock) leftAt(now time.Duration) time.Duration {
 }
 
 // renewalErr is RenewalErr for a caller that holds mu.
-func (l *Lock) renewalErr() error {
+func (l *grant) renewalErr() error {
 	switch {
 	case l.ending != notEnded, l.failure == nil && !l.renewal.underWay():
 		return l.failure
@@ -80,7 +88,7 @@ func (l *Lock) renewalErr() error {
 
 // watch returns what is left of the lease, and makes sure that the lock has its alarm. The
 // caller holds mu.
-func (l *Lock) watch() time.Duration {
+func (l *grant) watch() time.Duration {
 	if l.watched || l.forGateway {
 		return l.leftAt(l.pool.client.now())
 	}
@@ -88,7 +96,7 @@ func (l *Lock) watch() time.Duration {
 	return l.advance()
 }
 
-func (l *Lock) ring() {
+func (l *grant) ring() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.advance()
@@ -96,13 +104,14 @@ func (l *Lock) ring() {
 
 // advance does whatever is due, sets the alarm for what is due next, and returns what is left of
 // the lease. The caller holds mu.
-func (l *Lock) advance() (left time.Duration) {
+func (l *grant) advance() (left time.Duration) {
 	c := l.pool.client
 	now := c.now()
 	if left = l.leftAt(now); left == 0 || !l.watched {
 		return left
 	}
-	c.alarms.set(&l.alarm, min(l.until, l.advanceRenewal(now)), now)
+	next := l.advanceStop(now) // first, so that its cause names no renewal that begins only now
+	c.alarms.set(&l.alarm, min(next, l.advanceRenewal(now)), now)
 	// Close and a broken connection ring the alarms that are set. Looking only now, we miss neither.
 	if c.closing.Load() {
 		l.interruptHolders(ErrClosed)
@@ -112,7 +121,7 @@ func (l *Lock) advance() (left time.Duration) {
 	return left
 }
 
-func (l *Lock) interruptHolders(cause error) {
+func (l *grant) interruptHolders(cause error) {
 	for _, h := range l.holders {
 		h.cancel(cause)
 	}
@@ -120,7 +129,7 @@ func (l *Lock) interruptHolders(cause error) {
 
 // extend records a renewal at since or later. It reports false if the lease has ended anyway:
 // the machine may have been suspended meanwhile. The caller holds mu.
-func (l *Lock) extend(since time.Duration) bool {
+func (l *grant) extend(since time.Duration) bool {
 	l.until, l.failure = max(l.until, since+guaranteedPart(l.lease)), nil
 	if l.advance() == 0 {
 		return false
@@ -132,7 +141,7 @@ func (l *Lock) extend(since time.Duration) bool {
 
 // end reports whether the lock was valid until now, which the caller has just read. If not, its
 // first ending stands.
-func (l *Lock) end(how ending, now time.Duration) (wasValid bool) {
+func (l *grant) end(how ending, now time.Duration) (wasValid bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	wasValid = l.leftAt(now) > 0
@@ -142,10 +151,15 @@ func (l *Lock) end(how ending, now time.Duration) (wasValid bool) {
 	return wasValid
 }
 
-func (l *Lock) endLocked(how ending) {
+func (l *grant) endLocked(how ending) {
 	l.ending = how
 	if l.watched {
 		l.pool.client.alarms.cancel(&l.alarm)
+		l.endStop()
+		l.recordEnd()
+		if l.cleanup != nil {
+			l.cleanup.Stop() // it would keep the Client from being collected
+		}
 	}
 	if l.lost != nil {
 		close(l.lost)
@@ -156,7 +170,7 @@ func (l *Lock) endLocked(how ending) {
 }
 
 // notHeld records that a server no longer knows the lock. The caller holds mu.
-func (l *Lock) notHeld() {
+func (l *grant) notHeld() {
 	if l.letGoOfConnection(); l.ending == notEnded {
 		l.endLocked(forgotten)
 	}
@@ -164,7 +178,7 @@ func (l *Lock) notHeld() {
 
 // releaseRefused records that the lock was already gone when its holder released it. An answer
 // after the deadline does not show that: the lease may have run out while the release was under way.
-func (l *Lock) releaseRefused() {
+func (l *grant) releaseRefused() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.pool.client.now() < l.until {
@@ -174,7 +188,7 @@ func (l *Lock) releaseRefused() {
 
 // renewalFailed keeps err for whyEnded. A context's error is not wrapped, because that context
 // is not the one of the caller who will get the error. The caller holds mu.
-func (l *Lock) renewalFailed(err error) {
+func (l *grant) renewalFailed(err error) {
 	switch {
 	case errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded):
 		if l.failure == nil { // an earlier error says more
@@ -188,17 +202,29 @@ func (l *Lock) renewalFailed(err error) {
 }
 
 // isLost reports whether the lock has ended against its holder's will.
-func (l *Lock) isLost() bool {
+func (l *grant) isLost() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.leftAt(l.pool.client.now()) == 0 && l.ending != givenUp
 }
 
-// whyEnded returns ErrLost with the cause. The lock must have ended.
-func (l *Lock) whyEnded() error {
+func (l *grant) isDetached() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.ending == detached
+}
+
+// whyEnded returns ErrLost with the cause. The lock must have ended.
+func (l *grant) whyEnded() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.whyEndedLocked()
+}
+
+func (l *grant) whyEndedLocked() error {
 	switch {
+	case l.ending == detached:
+		return fmt.Errorf("%w: it has been detached", ErrLost)
 	case l.ending == givenUp:
 		return fmt.Errorf("%w: it has been released", ErrLost)
 	case l.ending == forgotten:

@@ -23,6 +23,7 @@ const (
 const (
 	// retryTime is how long a request goes on looking for a server that answers
 	// it, beyond the wait that it asked for. An election takes about a second.
+	// WithLeaderTimeout replaces it for the requests that a caller waits for.
 	retryTime = 6 * time.Second
 	// answerTime is how long an answer may take, beyond the wait that was asked
 	// for, before the connection is in doubt.
@@ -35,6 +36,15 @@ const (
 	answerTimeAfterStall = 500 * time.Millisecond
 	// denialWaitMin is the shortest wait whose early end is taken for a missing right.
 	denialWaitMin = 500 * time.Millisecond
+
+	// selfWaitTime is how long a call may wait behind a lock of its own Client before that is
+	// logged. It looks at those locks no more often than selfCheckGap.
+	selfWaitTime = 10 * time.Second
+	selfCheckGap = time.Second
+	// ledgerUnwatchedMax is how many locks without an alarm the ledger keeps, and ledgerRoom how
+	// many entries it takes at least before it is pruned again.
+	ledgerUnwatchedMax = 1000
+	ledgerRoom         = 32
 
 	// lingerTime is how long the answers may take that are under way when a
 	// connection is given up, and then how long it may take to release what

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -10,7 +11,7 @@ import (
 )
 
 // Lock is a granted lock. It ends for good when its lease expires, when it is
-// released, or when a renewal finds that it is no longer held.
+// released or detached, or when a renewal finds that it is no longer held.
 //
 // The server counts the lease from the grant, on its own clock. The grant happens
 // after the acquire was sent, and each clock drifts by at most ρ (DriftPPM). So
@@ -21,20 +22,29 @@ import (
 // on the client's clock. From that moment Err returns an error, and the Lost channel is closed.
 // This does not hold if the server runs with --release-on-disconnect: it then gives the lock
 // away as soon as a connection breaks, and the client can only find out afterwards.
-type Lock struct {
+type Lock struct{ *grant }
+
+// grant is the state of a Lock. The Client refers only to this, so that it can notice when the
+// application has dropped a Lock that is still being renewed.
+type grant struct {
+	handle Lock // saves an allocation for all but renewingHandle
+
 	pool       *pool
 	keys       []string
 	token      uint64
 	place      int
 	lease      time.Duration
 	grantedOn  *conn
-	forGateway bool // the gateway drops the Lock at once, and an alarm would keep it for the whole lease
+	limit      uint16 // that the acquire asked for
+	forGateway bool   // the gateway drops the Lock at once, and an alarm would keep it for the whole lease
+	inBlock    bool   // Do, DoSet or Elect releases it
+	autoRenew  bool   // it is renewed until it ends
 
 	atLeast   time.Duration // see WithAtLeast
 	arrivedAt time.Duration // when the grant arrived, by the client's clock
 
-	release atomic.Int32          // unreleased, releasedByHolder or releaseSettled
 	chore   atomic.Pointer[chore] // repeats a release that has failed
+	release atomic.Int32          // unreleased, releasedByHolder or releaseSettled
 	letGo   atomic.Bool           // it no longer counts among the grants of its connection
 
 	leaseState
@@ -49,8 +59,9 @@ const (
 	releaseSettled
 )
 
-func newLock(p *pool, r *request, got answer) *Lock {
-	l := &Lock{pool: p, keys: r.keys, token: got.token, place: int(got.place), lease: r.lease, grantedOn: got.from, forGateway: r.caller != nil}
+func newGrant(p *pool, r *request, got answer) *grant {
+	l := &grant{pool: p, keys: r.keys, token: got.token, place: int(got.place), lease: r.lease, grantedOn: got.from, limit: r.limit, forGateway: r.caller != nil}
+	l.handle.grant = l
 	if r.limit == 0 || len(r.keys) > 1 {
 		l.place = -1
 	}
@@ -60,14 +71,53 @@ func newLock(p *pool, r *request, got answer) *Lock {
 	return l
 }
 
+// begin starts what the options of its acquire ask for. No other goroutine knows l yet.
+func (l *grant) begin(a *acquireOptions) {
+	c := l.pool.client
+	l.atLeast, l.inBlock, l.autoRenew = a.atLeast, a.releases, a.autoRenew || a.releases
+	if a.stopBefore > 0 {
+		l.stop = &earlyStop{before: a.stopBefore, stopping: make(chan struct{})}
+	}
+	if c.observer != nil {
+		l.observation = new(observation)
+	}
+	if a.autoRenew || l.stop != nil || l.observation != nil { // otherwise a block leaves this to hold, which comes next
+		l.mu.Lock()
+		l.watch()
+		l.mu.Unlock()
+	}
+	if !l.forGateway { // its locks belong to many callers
+		c.ledger.add(l)
+	}
+}
+
+// renewingHandle returns a Lock that only the application refers to, and warns if that drops it.
+func (l *grant) renewingHandle() *Lock {
+	handle := &Lock{l}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ending == notEnded {
+		l.cleanup = new(runtime.AddCleanup(handle, (*grant).warnDropped, l))
+	}
+	return handle
+}
+
+func (l *grant) warnDropped() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if c := l.pool.client; l.ending == notEnded && !c.closing.Load() {
+		c.log.alert("a lock with AutoRenew was dropped without Release; it is renewed until the client is closed", "key", l.keys[0])
+	}
+}
+
 // letGoOfConnection lets the connection of the grant become idle, once closing it cannot free the key.
-func (l *Lock) letGoOfConnection() {
+func (l *grant) letGoOfConnection() {
 	if !l.letGo.Swap(true) {
 		l.grantedOn.grants.Add(-1)
 	}
 }
 
-// Key returns the locked key; for a Set, the first.
+// Key returns the locked key, which is KeyFor of its name; for a Set, the first.
 func (l *Lock) Key() string { return l.keys[0] }
 
 // Token returns the fencing token, which is higher than that of every earlier
@@ -90,7 +140,7 @@ func (l *Lock) Err() error {
 
 // Lost returns a channel that is closed as soon as the lock is no longer
 // guaranteed to be held: just before its lease can expire on the server, when a
-// renewal finds it gone, or on Release. After the machine resumes from suspend,
+// renewal finds it gone, or on Release or Detach. After the machine resumes from suspend,
 // this can be up to a second late; Err is never late.
 func (l *Lock) Lost() <-chan struct{} {
 	l.mu.Lock()
@@ -141,7 +191,7 @@ func (l *Lock) Keep(ctx context.Context) error {
 		return ErrLost
 	}
 	r := l.renewalRequest()
-	r.lock, r.deadline = l, l.pool.client.now()+min(left, retryTime)
+	r.lock, r.deadline = l.grant, l.pool.client.now()+min(left, l.pool.client.leaderTimeout)
 	got, err := l.pool.ask(ctx, &r)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -167,8 +217,9 @@ func (l *Lock) Keep(ctx context.Context) error {
 // Client.Release; ErrNotHeld means that the lock had already ended.
 //
 // If an answer is lost and the retry finds the lock gone, Release succeeds,
-// provided that it was called before the lease ran out. It does nothing after ReleaseAfter,
-// or once the work of Do has returned.
+// provided that it was called before the lease ran out. It cannot rule out that the lock was
+// released by force instead. It does nothing after ReleaseAfter or Detach, or once the work of Do
+// has returned.
 //
 // If no server answers, or ctx ends first, the Client goes on trying in the background, for one lease.
 func (l *Lock) Release(ctx context.Context) error {
@@ -190,7 +241,7 @@ func (l *Lock) Release(ctx context.Context) error {
 // If the server is too old for this, the error is ErrUnsupported and the lock is unchanged.
 func (l *Lock) ReleaseAfter(ctx context.Context, delay time.Duration) error {
 	r, err := releaseLater(l.keys, l.token, delay)
-	if err == nil && !l.grantedOn.features.detailed { // the server may have been upgraded since
+	if err == nil && !l.grantedOn.features.detailed && !l.isDetached() { // the server may have been upgraded since
 		if err = l.pool.client.beginCall(); err == nil {
 			err = l.pool.require(ctx, r)
 			l.pool.client.calls.Done()
@@ -203,20 +254,52 @@ func (l *Lock) ReleaseAfter(ctx context.Context, delay time.Duration) error {
 	return l.giveUp(ctx, &r)
 }
 
+// Detach ends the Lock without releasing it, and returns its token. Another process can then renew
+// and release the lock with Client.Keep and Client.Release; otherwise it expires with its lease.
+// The Lock is no longer valid and sends nothing more, so a deferred Release does no harm.
+//
+// If the lock has ended, the error is that of Err. Within the work of Do or Hold it is ErrArgument,
+// and the lock is unchanged. Detach is unsafe if the server runs with --release-on-disconnect,
+// because the lock then still ends with this Client's connection.
+func (l *Lock) Detach() (token uint64, err error) {
+	l.mu.Lock()
+	switch {
+	case l.leftAt(l.pool.client.now()) == 0:
+		err = l.whyEndedLocked()
+	case l.inBlock || len(l.holders) > 0:
+		err = invalid("a lock cannot be detached while Do or Hold runs work under it")
+	default:
+		l.endLocked(detached)
+	}
+	l.mu.Unlock()
+	runtime.KeepAlive(l) // see giveUp
+	if err != nil {
+		return 0, err
+	}
+	l.reportEnd(nil)
+	return l.token, nil
+}
+
 // giveUp ends the lock and sends its release, r. The end cancels the context of the work that
 // holds the lock. If ctx is that context, the release must go on all the same.
 func (l *Lock) giveUp(ctx context.Context, r *request) error {
 	wasLive := ctx.Err() == nil
 	r.readAt = l.pool.client.now()
 	wasValid := l.end(givenUp, r.readAt)
+	runtime.KeepAlive(l) // a Lock that is being ended must not look dropped
+	if !wasValid && l.isDetached() {
+		return nil
+	}
 	if wasLive && context.Cause(ctx) == ErrLost {
 		ctx = context.WithoutCancel(ctx)
 	}
-	return l.sendRelease(ctx, r, wasValid)
+	err := l.sendRelease(ctx, r, wasValid)
+	l.reportEnd(err)
+	return err
 }
 
 // sendRelease sends r for a lock that has just ended. wasValid says whether it was valid until then.
-func (l *Lock) sendRelease(ctx context.Context, r *request, wasValid bool) error {
+func (l *grant) sendRelease(ctx context.Context, r *request, wasValid bool) error {
 	// An earlier release in the backlog would undo the delay of this one, and may have got through by now.
 	earlier := l.chore.Load()
 	earlier.stop()

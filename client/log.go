@@ -11,9 +11,9 @@ import (
 // reached, as warnings. An error that goes on is repeated every ten seconds. The handler runs
 // on a goroutine of its own, so one that blocks delays no renewal; it only loses lines.
 //
-// Without this option such errors are not logged. Three warnings go to slog.Default then, because
-// no call returns their errors: that a call has found no server for five seconds, and those of
-// WithAtLeast and Client.Elect.
+// Without this option such errors are not logged. Some warnings go to slog.Default then, because
+// no call returns their errors: that a call has found no server for five seconds or may be waiting
+// for itself, and those of WithAtLeast, AutoRenew, WithObserver and Client.Elect.
 func WithLogger(logger *slog.Logger) Option {
 	return func(c *Client) { c.log.logger = logger }
 }

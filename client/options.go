@@ -3,7 +3,9 @@ package client
 import (
 	"errors"
 	"fmt"
-	"slices"
+	"os"
+	"path/filepath"
+	"sync"
 	"time"
 
 	"ticketing/proto"
@@ -14,9 +16,11 @@ type AcquireOption func(*acquireOptions)
 
 type acquireOptions struct {
 	request
-	once     bool          // try once; request.timeout is 0 until WithWait sets it
-	atLeast  time.Duration // see WithAtLeast
-	releases bool          // the call releases the lock by itself, as Do does
+	once       bool          // try once; request.timeout is 0 until WithWait sets it
+	atLeast    time.Duration // see WithAtLeast
+	releases   bool          // the call releases the lock by itself, as Do does
+	autoRenew  bool
+	stopBefore time.Duration
 	// outwaitsBusy makes ErrBusy a reason to try again, for as long as the wait lasts.
 	outwaitsBusy bool
 	err          error
@@ -62,10 +66,34 @@ func WithAtLeast(d time.Duration) AcquireOption {
 	}
 }
 
+// AutoRenew makes the Client renew the lock until it is released, detached or lost, as Do does
+// for its work. The context of the acquire has no say in that. Watch Lock.Lost to learn of a loss.
+//
+// If the Lock becomes unreachable before it has ended, the Client logs a warning, and goes on
+// renewing it: the work may still be running. For Do, DoSet and Elect the option changes nothing.
+func AutoRenew() AcquireOption {
+	return func(a *acquireOptions) { a.autoRenew = true }
+}
+
+// WithStopBefore tells the work to stop when only d is left of a lease whose renewal no server has
+// confirmed, so that it can end while the lock is still valid. The context of the work of Do,
+// DoSet, Elect and Lock.Hold is then cancelled, and Lock.Stopping is closed. Renewal goes on, but
+// does not take that back, and Hold starts no more work.
+//
+// If work that was told to stop returns an error, the call's error also matches ErrLost, and
+// names the cause. If it returns nil under a valid lock, it has succeeded. Elect campaigns again
+// in both cases.
+//
+// d is at most half the lease, which leaves time for renewals. For a lock that nothing renews in
+// the background, it may be anything shorter than the lease. The default is 0.
+func WithStopBefore(d time.Duration) AcquireOption {
+	return func(a *acquireOptions) { a.stopBefore = d }
+}
+
 // apply completes a, which so far says only what kind of call it is for.
-func (a *acquireOptions) apply(keys []string, options []AcquireOption) error {
-	a.op, a.lease, a.limit = proto.OpAcquire, DefaultLease, 1
-	a.keys, a.err = sortedKeys(keys...)
+func (a *acquireOptions) apply(names []string, options []AcquireOption) error {
+	a.op, a.lease, a.limit, a.note = proto.OpAcquire, DefaultLease, 1, defaultNote()
+	a.keys, a.err = sortedKeys(names...)
 	if len(options) > 0 {
 		changed := *a // what an option gets is on the heap, which a call without options is spared
 		for _, option := range options {
@@ -78,6 +106,9 @@ func (a *acquireOptions) apply(keys []string, options []AcquireOption) error {
 		a.reject("TryAcquire and TryOnce do not wait")
 	case !a.once && a.timeout == 0:
 		a.timeout = forever
+	}
+	if a.stopBefore != 0 {
+		a.err = errors.Join(a.err, checkStopBefore(a.stopBefore, a.lease, a.autoRenew || a.releases))
 	}
 	a.releasesLater = a.atLeast > 0
 	return a.err
@@ -114,29 +145,21 @@ func Shared() AcquireOption {
 
 // WithNote says who is asking and why. Lists of holders and waiters show the note.
 // It is cut to 120 bytes, and control characters become spaces. A server that does
-// not support notes does not get it.
+// not support notes does not get it. The default is "PROGRAM@HOST pid N", and an
+// empty note sends none.
 func WithNote(note string) AcquireOption {
 	return func(a *acquireOptions) { a.note = proto.CleanNote(note) }
 }
 
-// sortedKeys validates keys and returns a sorted copy.
-func sortedKeys(keys ...string) ([]string, error) {
-	if len(keys) < 1 || len(keys) > SetKeysMax {
-		return nil, invalid("got %d keys, a key set must have 1 to %d", len(keys), SetKeysMax)
+// defaultNote is shared by all requests, and never changed.
+var defaultNote = sync.OnceValue(func() []byte {
+	program := "go"
+	if len(os.Args) > 0 && os.Args[0] != "" {
+		program = filepath.Base(os.Args[0])
 	}
-	sorted := make([]string, len(keys)) // faster than slices.Clone
-	copy(sorted, keys)
-	slices.Sort(sorted)
-	for i, key := range sorted {
-		if !proto.ValidKey([]byte(key)) {
-			return nil, invalid("key %q must be 1 to %d bytes of UTF-8 without spaces or line breaks", key, proto.KeyMaxBytes)
-		}
-		if i > 0 && sorted[i-1] == key {
-			return nil, invalid("duplicate key %q", key)
-		}
-	}
-	return sorted, nil
-}
+	host, _ := os.Hostname() // the rest is still of use
+	return proto.CleanNote(fmt.Sprintf("%s@%s pid %d", program, host, os.Getpid()))
+})
 
 func checkLease(d time.Duration) error {
 	if d < MinLease || d > MaxLease {

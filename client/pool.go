@@ -62,6 +62,7 @@ func (p *pool) start(cn *conn) {
 	c.workers.Go(func() {
 		defer context.AfterFunc(c.online, func() { cn.end(ErrClosed) })()
 		cn.read()
+		c.ledger.prune() // an idle Client should not keep what it has released
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		delete(p.conns, cn)

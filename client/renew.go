@@ -46,7 +46,7 @@ func (r *backgroundRenewal) underWay() bool { return r.queued || r.sent.call != 
 
 // advanceRenewal starts a renewal if one is due, and another if it is late. It returns when
 // to call it again. The caller holds mu.
-func (l *Lock) advanceRenewal(now time.Duration) (next time.Duration) {
+func (l *grant) advanceRenewal(now time.Duration) (next time.Duration) {
 	r := &l.renewal
 	if cl := r.sent.call; cl != nil && !l.pool.client.closing.Load() {
 		patience := answerTimeOf(&cl.request)
@@ -75,9 +75,12 @@ func (l *Lock) advanceRenewal(now time.Duration) (next time.Duration) {
 	return l.until
 }
 
+// isRenewed reports whether the lease is renewed in the background. The caller holds mu.
+func (l *grant) isRenewed() bool { return l.autoRenew || len(l.holders) > 0 }
+
 // renewBy is when a renewal would come too late for the work. The caller holds mu.
-func (l *Lock) renewBy(now time.Duration) time.Duration {
-	by := l.until
+func (l *grant) renewBy(now time.Duration) time.Duration {
+	by := l.stopAt()
 	for _, h := range l.holders {
 		if stopAt := l.until - h.stopBefore; stopAt > now {
 			by = min(by, stopAt)
@@ -87,13 +90,13 @@ func (l *Lock) renewBy(now time.Duration) time.Duration {
 }
 
 // renewalDue is when the lock should be renewed, which may be in the past. The caller holds mu.
-func (l *Lock) renewalDue() time.Duration {
+func (l *grant) renewalDue() time.Duration {
 	switch {
 	case !l.pool.features.renewal:
 		return l.until
 	case l.renewal.breaks != l.pool.breaks.Load():
 		return 0
-	case len(l.holders) == 0:
+	case !l.isRenewed():
 		return l.until
 	}
 	// A third of the lease, rounded down to a common beat. Locks that were acquired at different
@@ -103,14 +106,14 @@ func (l *Lock) renewalDue() time.Duration {
 
 // sendRenewal sends the queued renewal on cn, unless it is no longer needed. That happens under
 // mu, so that no such renewal follows the lock's release.
-func (l *Lock) sendRenewal(cn *conn) {
+func (l *grant) sendRenewal(cn *conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.stillNeedsRenewal() {
 		return
 	}
 	r := l.renewalRequest()
-	if len(l.holders) == 0 { // nobody has asked for a longer lease, and a renewal never shortens one
+	if !l.isRenewed() { // nobody has asked for a longer lease, and a renewal never shortens one
 		r.lease = max(MinLease, cn.features.unit)
 	}
 	cl := l.pool.client.newCall(&r)
@@ -123,7 +126,7 @@ func (l *Lock) sendRenewal(cn *conn) {
 
 // stillNeedsRenewal takes the lock out of the queue if it has ended or its work has returned.
 // The caller holds mu.
-func (l *Lock) stillNeedsRenewal() bool {
+func (l *grant) stillNeedsRenewal() bool {
 	if now := l.pool.client.now(); l.leftAt(now) > 0 && l.renewalDue() <= now {
 		return true
 	}
@@ -132,13 +135,13 @@ func (l *Lock) stillNeedsRenewal() bool {
 	return false
 }
 
-func (l *Lock) renewalRequest() request {
+func (l *grant) renewalRequest() request {
 	return request{op: proto.OpKeep, keys: l.keys, id: l.token, lease: l.lease}
 }
 
 // renewalEnded takes the result of a background renewal. An answer counts even if the renewal was
 // late: a server that is always that slow would otherwise cost the lock.
-func (l *Lock) renewalEnded(cl *call) {
+func (l *grant) renewalEnded(cl *call) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if cl.err == nil || l.renewal.late.call == cl {
@@ -170,7 +173,7 @@ type renewer struct {
 	pool *pool
 
 	mu       sync.Mutex
-	queue    []*Lock
+	queue    []*grant
 	deadline time.Duration // the earliest renewBy in queue
 	running  bool
 	// The attempt under way searches at the pace that its deadline allows. A more urgent lock interrupts it.
@@ -178,7 +181,7 @@ type renewer struct {
 	interrupt       func()
 }
 
-func (w *renewer) add(renewBy time.Duration, l *Lock) {
+func (w *renewer) add(renewBy time.Duration, l *grant) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.queue) == 0 || renewBy < w.deadline {
@@ -195,7 +198,7 @@ func (w *renewer) add(renewBy time.Duration, l *Lock) {
 }
 
 // take returns the queued locks, and their deadline. If there are none, run must end.
-func (w *renewer) take(interrupt func()) (locks []*Lock, deadline time.Duration) {
+func (w *renewer) take(interrupt func()) (locks []*grant, deadline time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.pool.client.closing.Load() {
@@ -218,15 +221,15 @@ func (w *renewer) run() {
 }
 
 // send makes one attempt to find a connection for locks. If that fails, they are queued again.
-func (w *renewer) send(ctx context.Context, locks []*Lock, deadline time.Duration) {
+func (w *renewer) send(ctx context.Context, locks []*grant, deadline time.Duration) {
 	p, c := w.pool, w.pool.client
-	r := slices.MinFunc(locks, func(a, b *Lock) int { return cmp.Compare(a.lease, b.lease) }).renewalRequest()
+	r := slices.MinFunc(locks, func(a, b *grant) int { return cmp.Compare(a.lease, b.lease) }).renewalRequest()
 	r.deadline, r.patient = deadline, true
 	var err error
 	for len(locks) > 0 && err == nil {
 		var cn *conn
 		if cn, err = p.connectionFor(ctx, &r); err == nil {
-			locks = slices.DeleteFunc(locks, func(l *Lock) bool {
+			locks = slices.DeleteFunc(locks, func(l *grant) bool {
 				if !cn.carries(new(l.renewalRequest())) { // a member that lags behind offers less
 					r.lease = l.lease
 					return false
@@ -248,7 +251,7 @@ func (w *renewer) send(ctx context.Context, locks []*Lock, deadline time.Duratio
 }
 
 // requeue gives the lock back to the renewer, which has failed with err.
-func (l *Lock) requeue(err error) {
+func (l *grant) requeue(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ending == notEnded {

@@ -21,7 +21,7 @@ func (p *pool) ask(ctx context.Context, r *request) (answer, error) {
 }
 
 // do sends r until a server decides it. When a connection ends, r goes out again on the next
-// one, until its deadline. If it has none yet, it gets retryTime.
+// one, until its deadline. If it has none yet, it gets the leader timeout.
 func (p *pool) do(ctx context.Context, r *request) (got answer, err error) {
 	if err := p.features.check(r); err != nil {
 		return got, err
@@ -101,7 +101,7 @@ func (p *pool) retry(ctx context.Context, r *request, try func() error) (failed 
 func (p *pool) startDeadline(r *request) {
 	if r.deadline == 0 {
 		r.readAt = p.client.nowFor(r)
-		r.deadline, r.delayEnds = r.readAt+retryTime, r.readAt+r.delay
+		r.deadline, r.delayEnds = r.readAt+p.client.leaderTimeout, r.readAt+r.delay
 	}
 }
 
@@ -207,21 +207,30 @@ func (p *pool) awaitAnswer(ctx context.Context, cn *conn, cl *call, r *request) 
 	c := p.client
 	lateAt := cl.sentAt + r.wait + answerTimeOf(r)
 	probeAt := cl.sentAt + freshnessInterval(cn, r)
+	checkAt := firstSelfCheck(r)
 	if cl.readsAnswer {
 		cn.readAnswer(ctx)
 	}
 	if min(lateAt, probeAt, r.deadline)-cl.sentAt > briefWait {
 		c.awaitBriefly(ctx, cl)
 	}
-	for doubted := false; !cl.done.Load() && !c.await(ctx, cl, min(lateAt, probeAt, r.deadline), !r.background); {
+	for doubted := false; !cl.done.Load() && !c.await(ctx, cl, min(lateAt, probeAt, checkAt, r.deadline), !r.background); {
 		if stop := p.mustStop(ctx, r); stop != nil {
 			p.cancel(cn, cl, r)
 			if doubted && (stop == errOutOfTime || p.current.Load() == nil) { // a withdrawal may not arrive either
-				return answer{}, abortedError{cause: errSilent, unknown: true, repeatable: cn.repeatable(r)}
+				return answer{}, abortedError{cause: errSilent, unknown: r.hasEffect(), repeatable: cn.repeatable(r)}
 			}
-			return answer{}, abortedError{cause: stop, unknown: r.op != proto.OpAcquire && !r.probe}
+			if stop == errOutOfTime && c.leaderTimeout <= answerTime {
+				cn.followUp()
+			}
+			return answer{}, abortedError{cause: stop, unknown: r.op != proto.OpAcquire && r.hasEffect()}
 		}
-		if now := c.now(); now < lateAt {
+		now := c.now()
+		if now >= checkAt {
+			checkAt = c.checkSelfWait(r, now)
+			continue
+		}
+		if now < lateAt {
 			cn.send(probe(r.keys))
 			probeAt = now + freshnessInterval(cn, r)
 			continue

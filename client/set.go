@@ -13,12 +13,12 @@ const SetKeysMax = proto.SetMaxKeys
 // Set is a Lock on several keys, granted atomically with one token and one lease.
 type Set struct{ *Lock }
 
-// Keys returns the locked keys, sorted bytewise.
+// Keys returns the locked keys, which are KeyFor of their names, sorted bytewise.
 func (s *Set) Keys() []string { return slices.Clone(s.keys) }
 
 // AcquireSet locks all of keys atomically, or none. It takes 1 to SetKeysMax
-// distinct keys in any order, and waits in all their queues for as long as
-// WithWait and ctx allow. Concurrent calls cannot deadlock. While it waits, it
+// names in any order, counting one that is repeated once, and waits in all their queues for
+// as long as WithWait and ctx allow. Concurrent calls cannot deadlock. While it waits, it
 // reserves each key in whose queue it has reached the front. A limit applies to
 // each key. The errors are those of Acquire.
 func (c *Client) AcquireSet(ctx context.Context, keys []string, options ...AcquireOption) (*Set, error) {

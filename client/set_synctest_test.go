@@ -153,7 +153,7 @@ func TestASetOfOneIsAKey(t *testing.T) {
 func TestAnInvalidSetIsNotSent(t *testing.T) {
 	withEnv3(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
 		many := strings.Split("a b c d e f g h i j k l m n o p q", " ")
-		for _, keys := range [][]string{nil, {}, {"a", "a"}, {"a b", "c"}, {"", "c"}, many} {
+		for _, keys := range [][]string{nil, {}, {"a\xff", "c"}, {"", "c"}, many} {
 			_, err := env.client.TryAcquireSet(t.Context(), keys)
 			wantErrors(t, err, ErrArgument)
 			wantErrors(t, env.client.ReleaseSet(t.Context(), keys, 1), ErrArgument)

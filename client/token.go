@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"ticketing/proto"
@@ -16,8 +17,8 @@ import (
 // error also matches ErrUnknownOutcome if an attempt got no answer; that attempt
 // may have released the lock, or may still do so.
 //
-// Prefer Lock.Release for a lock of this Client. Only that is repeated in the background, and lets
-// the connection of the grant become idle.
+// Prefer Lock.Release for a lock of this Client. Only that ends the Lock at once, and is repeated
+// in the background.
 func (c *Client) Release(ctx context.Context, key string, token uint64) error {
 	return c.main.releaseKeys(ctx, []string{key}, token)
 }
@@ -31,10 +32,10 @@ func (c *Client) ReleaseAfter(ctx context.Context, key string, token uint64, del
 	if err := errors.Join(badKey, badDelay); err != nil {
 		return err
 	}
-	if l := c.main.lockInBacklog(key, token); l != nil { // that release would undo the delay
-		return l.ReleaseAfter(ctx, delay)
+	if l := c.main.lockInBacklog(keys[0], token); l != nil { // that release would undo the delay
+		return l.handle.ReleaseAfter(ctx, delay)
 	}
-	return c.main.release(ctx, &r)
+	return c.main.releaseByToken(ctx, &r)
 }
 
 func releaseLater(keys []string, token uint64, delay time.Duration) (request, error) {
@@ -49,7 +50,27 @@ func (p *pool) releaseKeys(ctx context.Context, keys []string, token uint64) err
 	if err != nil {
 		return err
 	}
-	return p.release(ctx, &request{op: proto.OpRelease, keys: keys, id: token})
+	return p.releaseByToken(ctx, &request{op: proto.OpRelease, keys: keys, id: token})
+}
+
+func (p *pool) releaseByToken(ctx context.Context, r *request) error {
+	err := p.release(ctx, r)
+	if err == nil || errors.Is(err, ErrNotHeld) {
+		p.noteGone(r)
+	}
+	return err
+}
+
+// noteGone records that a server no longer holds the lock that r names by its token. If this Client
+// has acquired that lock, its connection may become idle, and it is in no call's way.
+func (p *pool) noteGone(r *request) {
+	for _, l := range p.client.ledger.withKey(r.keys[0]) {
+		// Wire 2 names a set by its first key, and wire 3 by all. With other keys, "not held" proves nothing.
+		named := p == p.client.main && l.keys[0] == r.keys[0] || slices.Equal(l.keys, r.keys)
+		if named && l.token == r.id {
+			l.letGoOfConnection()
+		}
+	}
 }
 
 func (p *pool) release(ctx context.Context, r *request) error {
@@ -65,12 +86,19 @@ func (p *pool) release(ctx context.Context, r *request) error {
 // key is the first of its Keys. Keep does not postpone Lost of a Lock; use Lock.Keep
 // for that. The errors are those of Release, and ErrUnsupported.
 func (c *Client) Keep(ctx context.Context, key string, token uint64, lease time.Duration) error {
-	keys, err := sortedKeys(key)
+	return c.KeepSet(ctx, []string{key}, token, lease)
+}
+
+// KeepSet is Keep for a set. keys must be all keys of the set, in any order.
+func (c *Client) KeepSet(ctx context.Context, keys []string, token uint64, lease time.Duration) error {
+	keys, err := sortedKeys(keys...)
 	if err := errors.Join(err, checkLease(lease)); err != nil {
 		return err
 	}
-	got, err := c.main.ask(ctx, &request{op: proto.OpKeep, keys: keys, id: token, lease: roundUp(lease, time.Millisecond)})
+	r := request{op: proto.OpKeep, keys: keys[:1], id: token, lease: roundUp(lease, time.Millisecond)}
+	got, err := c.main.ask(ctx, &r)
 	if err == nil && got.op == proto.ReplyNotHeld {
+		c.main.noteGone(&r)
 		return ErrNotHeld
 	}
 	return err

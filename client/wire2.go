@@ -31,6 +31,10 @@ var (
 		keepAlives: true, renewal: true, sets: true, extended: true, detailed: true,
 		unit: extendedFeatures.unit, maxWait: extendedFeatures.maxWait, maxLease: extendedFeatures.maxLease,
 	}
+	inspectingFeatures = features{
+		keepAlives: true, renewal: true, sets: true, extended: true, detailed: true, inspects: true,
+		unit: extendedFeatures.unit, maxWait: extendedFeatures.maxWait, maxLease: extendedFeatures.maxLease,
+	}
 )
 
 func negotiateWire2(nc net.Conn, _ string, secret []byte) (codec, error) {
@@ -45,6 +49,8 @@ func negotiateWire2(nc net.Conn, _ string, secret []byte) (codec, error) {
 
 func featuresOf(ch *proto.Challenge) *features {
 	switch {
+	case ch.Inspect():
+		return &inspectingFeatures
 	case ch.Detailed():
 		return &detailedFeatures
 	case ch.Extended():
@@ -72,6 +78,9 @@ func (c *wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 		return proto.AppendRelease(b, r.id, key), echo
 	case r.op == proto.OpReleaseLater:
 		return proto.AppendReleaseLater(b, r.id, uint32(r.delay.Milliseconds()), key), echo
+	case r.op == proto.OpInspect: // no server remembers its number, which need only differ on this connection
+		echo.id = cl.number
+		return proto.AppendInspect(b, cl.number, key), echo
 	case r.op == proto.OpWithdraw:
 		return proto.AppendWithdraw(b, r.id, key), echo
 	case r.op == proto.OpKeep && c.offered.extended:
@@ -96,9 +105,9 @@ func (c *wire2Codec) append(b []byte, cl *call) ([]byte, replyKey) {
 
 func (c *wire2Codec) parse(b []byte, f *serverFrame) (n int, ok bool) {
 	var r proto.Reply
-	var why proto.Refusal
+	var found proto.Inspection
 	if c.offered.detailed {
-		n, ok = proto.ParseDetailedReply(b, &r, &why)
+		n, ok = proto.ParseInspectReply(b, &r, &found)
 	} else {
 		n, ok = proto.ParseReply(b, &r)
 	}
@@ -115,7 +124,10 @@ func (c *wire2Codec) parse(b []byte, f *serverFrame) (n int, ok bool) {
 		f.fatal = errorOfReason(proto.Reason(r.Text))
 	case proto.ReplyRefused: // its key is the one in the way, which need not be the first
 		f.isAnswer, f.to = true, replyKey{uint64(proto.OpAcquire), r.Owner}
-		f.key, f.op, f.refusal = nil, proto.ReplyTimedOut, errorOfRefusal(r.Text, &why)
+		f.key, f.op, f.refusal = nil, proto.ReplyTimedOut, errorOfRefusal(r.Text, &found.Refusal)
+	case proto.ReplyInspected:
+		f.isAnswer, f.to = true, replyKey{uint64(proto.OpInspect), r.Owner}
+		f.found, f.refusal = inspectionOf(r.Text, &found)
 	case proto.ReplyAcquired, proto.ReplyTimedOut, proto.ReplyBusy:
 		f.isAnswer, f.to = true, replyKey{uint64(proto.OpAcquire), r.Owner}
 	case proto.ReplyWithdrawn:

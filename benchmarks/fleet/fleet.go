@@ -129,7 +129,7 @@ func (f *Fleet) newHolder(ctx context.Context, key string) (*holder, error) {
 	if err != nil {
 		return nil, err
 	}
-	lock, err := c.TryAcquire(ctx, key, client.WithLease(f.cfg.Lease))
+	lock, err := c.TryAcquire(ctx, key, f.acquireOptions()...)
 	if err != nil {
 		c.Close()
 		return nil, err
@@ -137,6 +137,11 @@ func (f *Fleet) newHolder(ctx context.Context, key string) (*holder, error) {
 	h := &holder{client: c, key: key, first: lock}
 	h.lock.Store(lock)
 	return h, nil
+}
+
+// acquireOptions send no note, so that listings tell the holders apart by their addresses.
+func (f *Fleet) acquireOptions() []client.AcquireOption {
+	return []client.AcquireOption{client.WithLease(f.cfg.Lease), client.WithNote("")}
 }
 
 func (f *Fleet) dial(ctx context.Context, addr string) (net.Conn, error) {
@@ -179,7 +184,7 @@ func (f *Fleet) hold(ctx context.Context, h *holder) {
 			f.lost.Add(1)
 		}
 		for h.lock.Load().Err() != nil && ctx.Err() == nil {
-			if lock, err := h.client.Acquire(ctx, h.key, client.WithLease(f.cfg.Lease)); err == nil {
+			if lock, err := h.client.Acquire(ctx, h.key, f.acquireOptions()...); err == nil {
 				h.lock.Store(lock)
 			} else {
 				sleep.For(ctx, time.Second)

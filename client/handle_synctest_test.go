@@ -1,0 +1,246 @@
+package client
+
+import (
+	"context"
+	"log/slog"
+	"runtime"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+	"weak"
+
+	"ticketing/proto"
+)
+
+// This file tests AutoRenew and Detach, and how they go together with Hold and Keep.
+
+// mustAcquireWith acquires "k".
+func (env *testEnv) mustAcquireWith(options ...AcquireOption) *Lock {
+	env.t.Helper()
+	lock, err := env.client.Acquire(env.t.Context(), "k", options...)
+	if err != nil {
+		env.t.Fatal(err)
+	}
+	return lock
+}
+
+func TestAutoRenewLastsUntilTheRelease(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", func(s *session) {
+			s.send(granted(s.want(opX), 5))
+			for i := range 9 {
+				r := s.want(proto.OpRenew)
+				wantAt(t, "a renewal", env.elapsed(), time.Duration(i+1)*10*time.Second)
+				s.send(kept(r))
+			}
+			s.send(released(s.want(proto.OpRelease)))
+			s.idle()
+		})
+		ctx, cancel := context.WithCancel(t.Context())
+		lock, err := env.client.Acquire(ctx, "k", AutoRenew())
+		wantErrors(t, err)
+		cancel()
+		pass(95 * time.Second)
+		wantErrors(t, lock.Err())
+		wantErrors(t, lock.Release(t.Context()))
+		pass(time.Minute)
+	})
+}
+
+func TestAutoRenewOutlastsHoldAndKeep(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", grantAll)
+		lock := env.mustAcquireWith(AutoRenew())
+		wantErrors(t, lock.Hold(t.Context(), func(context.Context) error { pass(time.Minute); return nil }))
+		wantErrors(t, lock.Keep(t.Context()))
+		pass(time.Hour)
+		wantErrors(t, lock.Err())
+	})
+}
+
+func TestAutoRenewReportsALoss(t *testing.T) {
+	withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", grantThenForget)
+		lock := env.mustAcquireWith(AutoRenew())
+		<-lock.Lost()
+		wantAt(t, "lost", env.elapsed(), DefaultLease/3)
+		wantErrors(t, lock.Err(), ErrLost, ErrNotHeld)
+	})
+}
+
+func TestAutoRenewEndsWithTheClient(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", grantAll)
+		lock := env.mustAcquireWith(AutoRenew())
+		env.client.Close()
+		<-lock.Lost()
+		wantErrors(t, lock.Err(), ErrLost, ErrClosed)
+	})
+}
+
+func TestAutoRenewIsRefusedWhereNothingCanBeRenewed(t *testing.T) {
+	withEnv3(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+		_, err := env.client.AcquireSet(t.Context(), []string{"a", "b"}, AutoRenew())
+		wantErrors(t, err, ErrUnsupported)
+	})
+}
+
+// lineWriter passes on the lines of a log.
+type lineWriter chan string
+
+func (w lineWriter) Write(line []byte) (int, error) {
+	w <- string(line)
+	return len(line), nil
+}
+
+// This runs outside a bubble, as the garbage collector's cleanups do.
+func TestADroppedHandleWarnsAndIsStillRenewed(t *testing.T) {
+	c, _, far := socketPair(t, loneGap)
+	grantAllButHeld(far)
+	lines := make(lineWriter, 10)
+	c.log.logger = slog.New(slog.NewTextHandler(lines, nil))
+	acquire := func(key string, options ...AcquireOption) *Lock {
+		lock, err := c.Acquire(t.Context(), key, append(options, WithLease(time.Hour))...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return lock
+	}
+	acquire("fixed")
+	wantErrors(t, acquire("released", AutoRenew()).Release(t.Context()))
+	_, err := acquire("detached", AutoRenew()).Detach()
+	wantErrors(t, err)
+	kept := acquire("kept", AutoRenew())
+	for _, key := range []string{"first", "second"} { // a line about any other would come before the second
+		dropped := acquire(key, AutoRenew()).grant
+		runtime.GC()
+		if line := <-lines; !strings.Contains(line, "key="+key) {
+			t.Errorf("logged %s", line)
+		}
+		dropped.mu.Lock()
+		if dropped.ending != notEnded || !dropped.isRenewed() {
+			t.Error("it is no longer renewed")
+		}
+		dropped.mu.Unlock()
+	}
+	if len(lines) > 0 {
+		t.Errorf("logged %s", <-lines)
+	}
+	runtime.KeepAlive(kept)
+}
+
+func TestAReleasedHandleDoesNotKeepItsClient(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", answerAfter(0))
+		forgotten := func() weak.Pointer[Client] {
+			var lock *Lock // the Client refers to it, as it would through a method of the application
+			c, err := New([]string{"a:1"}, WithDialer(env.dial), WithSecret([]byte("secret")),
+				WithObserver(func(context.Context, Event) { runtime.KeepAlive(lock) }))
+			wantErrors(t, err)
+			c.now = env.elapsed
+			lock, err = c.Acquire(t.Context(), "k", AutoRenew())
+			wantErrors(t, err)
+			wantErrors(t, lock.Release(t.Context()))
+			return weak.Make(c)
+		}()
+		pass(time.Minute)
+		for range 3 { // a sync.Pool lives through two collections
+			runtime.GC()
+		}
+		if forgotten.Value() != nil {
+			t.Error("something still refers to the client")
+		}
+	})
+}
+
+func TestADetachedLockIsInvalidAndSendsNothing(t *testing.T) {
+	for _, options := range [][]AcquireOption{nil, {AutoRenew()}} {
+		withExtendedEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+			env.serve("a:1", func(s *session) { s.send(granted(s.want(opQ), 5)); s.idle() })
+			lock, ctx := env.mustAcquireWith(options...), t.Context()
+			if token, err := lock.Detach(); token != 5 || err != nil || !isLost(lock) {
+				t.Errorf("got %d and %v; lost: %v", token, err, isLost(lock))
+			}
+			wantLoss(t, lock.Err(), "detached")
+			wantErrors(t, lock.Keep(ctx), ErrLost)
+			wantLoss(t, lock.Hold(ctx, func(context.Context) error { panic("work has started") }), "detached")
+			_, err := lock.Detach()
+			wantLoss(t, err, "detached")
+			wantErrors(t, lock.Release(ctx))
+			wantErrors(t, lock.ReleaseAfter(ctx, time.Second))
+			pass(2 * DefaultLease)
+		})
+	}
+}
+
+func TestALockThatHasEndedCannotBeDetached(t *testing.T) {
+	for cause, end := range map[string]func(*Lock){
+		"ran out":  func(lock *Lock) { jumpClock(lock, lease30) },
+		"released": func(lock *Lock) { _ = lock.Release(context.Background()) },
+	} {
+		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+			env.serve("a:1", grantAll)
+			lock := env.mustAcquire()
+			end(lock)
+			_, err := lock.Detach()
+			wantLoss(t, err, cause)
+		})
+	}
+}
+
+func TestALockCannotBeDetachedUnderItsWork(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", grantAll)
+		work := func(_ context.Context, lock *Lock) error {
+			_, err := lock.Detach()
+			wantErrors(t, err, ErrArgument)
+			pass(time.Minute)
+			return lock.Err()
+		}
+		wantErrors(t, env.client.Do(t.Context(), "k", work))
+		lock := env.mustAcquire()
+		wantErrors(t, lock.Hold(t.Context(), func(ctx context.Context) error { return work(ctx, lock) }))
+		_, err := lock.Detach()
+		wantErrors(t, err)
+	})
+}
+
+func TestTheConnectionOfADetachedLockStaysUntilAServerSaysThatItIsGone(t *testing.T) {
+	ctx := context.Background()
+	for name, tc := range map[string]struct {
+		call   func(*Client) error
+		answer func(proto.Request) []byte
+		closes bool
+	}{
+		"released":           {func(c *Client) error { return c.Release(ctx, "a", 5) }, released, true},
+		"released as a set":  {func(c *Client) error { return c.ReleaseSet(ctx, []string{"b", "a"}, 5) }, released, true},
+		"released later":     {func(c *Client) error { return c.ReleaseAfter(ctx, "a", 5, time.Second) }, released, true},
+		"not held":           {func(c *Client) error { return c.Keep(ctx, "a", 5, time.Second) }, notHeld, true},
+		"renewed":            {func(c *Client) error { return c.Keep(ctx, "a", 5, time.Second) }, kept, false},
+		"with another token": {func(c *Client) error { return c.Release(ctx, "a", 6) }, notHeld, false},
+		"by its second key":  {func(c *Client) error { return c.Release(ctx, "b", 5) }, notHeld, false},
+	} {
+		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+			env.serve("a:1", func(s *session) {
+				s.send(granted(s.want(opX), 5))
+				s.sendKeepAlives()
+				for r, ok := s.next(); ok; r, ok = s.next() {
+					if r.Op != 0 {
+						s.send(tc.answer(r))
+					}
+				}
+			})
+			set, err := env.client.AcquireSet(ctx, []string{"a", "b"}, AutoRenew())
+			wantErrors(t, err)
+			_, err = set.Detach()
+			wantErrors(t, err)
+			pass(time.Hour)
+			_ = tc.call(env.client)
+			pass(30 * time.Second)
+			if synctest.Wait(); len(env.dialled("a:1")) != 1 || (len(env.client.main.openConns()) == 0) != tc.closes {
+				t.Errorf("%s: %d dials, %d connections", name, len(env.dialled("a:1")), len(env.client.main.openConns()))
+			}
+		})
+	}
+}

@@ -1,0 +1,39 @@
+package client
+
+import (
+	"slices"
+
+	"ticketing/proto"
+)
+
+// KeyFor returns the key that stands for name on the server. Every call that takes a key accepts any
+// name, and maps it in this way, as the clients for the other languages do.
+//
+// A name of 1 to 128 bytes without spaces or line breaks is its own key. The key of any other is its
+// first 95 bytes or fewer, with "_" for those characters, then "#" and a hash of the whole name. The
+// error is ErrArgument if name is empty, longer than 64 KiB, or not UTF-8.
+func KeyFor(name string) (string, error) {
+	key, err := proto.KeyFor(name)
+	if err != nil {
+		return "", invalid("%v", err)
+	}
+	return key, nil
+}
+
+// sortedKeys returns the distinct keys for names, in a new slice.
+func sortedKeys(names ...string) (keys []string, err error) {
+	keys = make([]string, len(names))
+	for i, name := range names {
+		if keys[i], err = KeyFor(name); err != nil {
+			return nil, err
+		}
+	}
+	if len(keys) > 1 {
+		slices.Sort(keys)
+		keys = slices.Compact(keys)
+	}
+	if len(keys) < 1 || len(keys) > SetKeysMax {
+		return nil, invalid("got %d keys, a key set must have 1 to %d", len(keys), SetKeysMax)
+	}
+	return keys, nil
+}

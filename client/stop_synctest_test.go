@@ -1,0 +1,175 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"ticketing/proto"
+)
+
+const stopBefore = 8 * time.Second
+
+func TestWorkIsToldToStopWhileItsLockIsValid(t *testing.T) {
+	failed := errors.New("work failed")
+	for name, tc := range map[string]struct {
+		result func(context.Context) error
+		want   []error
+	}{
+		"it succeeds":         {func(context.Context) error { return nil }, nil},
+		"it is cancelled":     {context.Context.Err, []error{ErrLost, ErrUnavailable, errRefused, context.Canceled}},
+		"it passes the cause": {context.Cause, []error{ErrLost, ErrUnavailable}},
+		"it fails":            {func(context.Context) error { return failed }, []error{ErrLost, ErrUnavailable, failed}},
+		"it is too slow":      {func(context.Context) error { pass(stopBefore); return nil }, []error{ErrLost, ErrUnavailable}},
+	} {
+		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+			env.serveInTurn("a:1", grantAndLeave)
+			err := env.client.Do(t.Context(), "k", func(ctx context.Context, lock *Lock) error {
+				<-ctx.Done()
+				<-lock.Stopping()
+				wantAt(t, name+": told to stop", env.elapsed(), lease30-stopBefore)
+				wantErrors(t, context.Cause(ctx), ErrLost, ErrUnavailable)
+				if lock.Err() != nil || isLost(lock) {
+					t.Errorf("%s: the lock has ended", name)
+				}
+				return tc.result(ctx)
+			}, WithStopBefore(stopBefore))
+			if wantErrors(t, err, tc.want...); err != nil && strings.Count(err.Error(), ErrLost.Error()) != 1 {
+				t.Errorf("%s: got %v", name, err)
+			}
+		})
+	}
+}
+
+func TestHealthyWorkIsNeverToldToStop(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", answerAfter(time.Second))
+		failed := errors.New("work failed")
+		err := env.client.Do(t.Context(), "k", func(ctx context.Context, _ *Lock) error {
+			pass(time.Hour)
+			wantErrors(t, ctx.Err())
+			return failed
+		}, WithStopBefore(DefaultLease/2))
+		if err != failed {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+func TestWorkThatItsCallerHasCancelledWasNotStopped(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", grantAndLeave)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		err := env.client.Do(ctx, "k", func(ctx context.Context, lock *Lock) error {
+			cancel()
+			<-lock.Stopping()
+			return ctx.Err()
+		}, WithStopBefore(stopBefore))
+		if err != context.Canceled {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+func TestRenewalGoesOnAfterTheStopButDoesNotTakeItBack(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", grantAndLeave)
+		lock := env.mustAcquireWith(AutoRenew(), WithStopBefore(stopBefore))
+		<-lock.Stopping()
+		wantErrors(t, lock.RenewalErr(), ErrUnavailable)
+		env.serve("a:1", grantAll)
+		pass(time.Hour)
+		wantErrors(t, lock.Err())
+		wantLoss(t, lock.Hold(t.Context(), func(context.Context) error { panic("work has started") }), "about to run out")
+		wantErrors(t, lock.Release(t.Context()))
+	})
+}
+
+// At the pace for the whole lease, the pause before the next try would often reach past the stop.
+func TestRenewalsHurryBeforeTheStop(t *testing.T) {
+	for range 20 {
+		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+			env.serveInTurn("a:1", grantAndLeave)
+			time.AfterFunc(lease30-stopBefore-50*time.Millisecond, func() { env.serve("a:1", grantAll) })
+			lock := env.mustAcquireWith(AutoRenew(), WithStopBefore(stopBefore))
+			if pass(time.Minute); isClosed(lock.Stopping()) {
+				t.Error("it was told to stop, although the server was back in time")
+			}
+		})
+	}
+}
+
+func TestAFixedLeaseHasATimeToStop(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serve("a:1", answerAfter(0))
+		lock := env.mustAcquireWith(WithStopBefore(25 * time.Second))
+		pass(2 * time.Second)
+		wantErrors(t, lock.Keep(t.Context()))
+		wantErrors(t, lock.Hold(t.Context(), func(context.Context) error { panic("work has started") }), ErrArgument)
+		<-lock.Stopping()
+		wantAt(t, "told to stop", env.elapsed(), 2*time.Second+lease30-25*time.Second)
+		wantErrors(t, lock.Err())
+	})
+}
+
+func TestStoppingIsClosedWhenTheLockEnds(t *testing.T) {
+	for _, d := range []time.Duration{0, stopBefore} {
+		withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+			env.serve("a:1", grantAll)
+			lock := env.mustAcquireWith(WithStopBefore(d))
+			before := isClosed(lock.Stopping())
+			if wantErrors(t, lock.Release(t.Context())); before || !isClosed(lock.Stopping()) {
+				t.Errorf("%v: closed before the release: %v", d, before)
+			}
+		})
+	}
+}
+
+func TestWorkDoesNotStartAfterItsTimeToStop(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", grantAndLeave)
+		requests := env.recordRequests("a:1", lease30-time.Second)
+		wantLoss(t, env.client.Do(t.Context(), "k", func(context.Context, *Lock) error { panic("work has started") }, WithStopBefore(stopBefore)),
+			"about to run out")
+		if pass(time.Hour); len(requests) != 1 || (<-requests).Op != proto.OpRelease {
+			t.Error("the lock was not released, or is still renewed")
+		}
+	}, WithObserver(func(_ context.Context, e Event) {
+		if e.Kind == EventAcquire {
+			pass(lease30 - stopBefore)
+		}
+	}))
+}
+
+func TestALeaderThatWasToldToStopCampaignsAgain(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		env.serveInTurn("a:1", grantAndLeave)
+		terms := 0
+		wantErrors(t, env.client.Elect(t.Context(), "k", func(ctx context.Context, _ uint64) error {
+			if terms++; terms == 1 {
+				<-ctx.Done()
+				env.serve("a:1", grantAll)
+			}
+			return nil
+		}, WithStopBefore(stopBefore)))
+		if terms != 2 {
+			t.Errorf("%d terms", terms)
+		}
+	})
+}
+
+func TestTheTimeToStopMustFitTheLease(t *testing.T) {
+	withDetailedEnv(t, func(t *testing.T, env *testEnv) {
+		for _, options := range [][]AcquireOption{
+			{WithStopBefore(-1)}, {WithStopBefore(DefaultLease)}, {WithStopBefore(DefaultLease/2 + 1), AutoRenew()},
+			{WithStopBefore(time.Second), WithLease(time.Second)},
+		} {
+			_, err := env.client.Acquire(t.Context(), "k", options...)
+			wantErrors(t, err, ErrArgument)
+		}
+		wantErrors(t, env.client.Do(t.Context(), "k", workFor(0), WithStopBefore(DefaultLease/2+1)), ErrArgument)
+	})
+}

@@ -18,28 +18,34 @@ const adapterStartTimeout = 3 * time.Minute
 
 // command is a line for an adapter. README.md describes it and event.
 type command struct {
-	Do        string   `json:"do"`
-	Call      int      `json:"call,omitempty"`
-	Keys      []string `json:"keys,omitempty"`
-	WaitMS    *int64   `json:"wait_ms,omitempty"`
-	LeaseMS   int64    `json:"lease_ms,omitempty"`
-	Note      string   `json:"note,omitempty"`
-	Limit     int      `json:"limit,omitempty"`
-	Shared    bool     `json:"shared,omitempty"`
-	AtLeastMS int64    `json:"at_least_ms,omitempty"`
-	MS        int64    `json:"ms,omitempty"`
-	Compute   bool     `json:"compute,omitempty"`
-	Fail      bool     `json:"fail,omitempty"`
+	Do           string   `json:"do"`
+	Call         int      `json:"call,omitempty"`
+	Keys         []string `json:"keys,omitempty"`
+	WaitMS       *int64   `json:"wait_ms,omitempty"`
+	LeaseMS      int64    `json:"lease_ms,omitempty"`
+	Note         *string  `json:"note,omitempty"`
+	Limit        int      `json:"limit,omitempty"`
+	Shared       bool     `json:"shared,omitempty"`
+	AtLeastMS    int64    `json:"at_least_ms,omitempty"`
+	StopBeforeMS int64    `json:"stop_before_ms,omitempty"`
+	Fixed        bool     `json:"fixed,omitempty"`
+	Token        uint64   `json:"token,omitempty,string"`
+	Inner        *command `json:"inner,omitempty"`
+	MS           int64    `json:"ms,omitempty"`
+	Compute      bool     `json:"compute,omitempty"`
+	Fail         bool     `json:"fail,omitempty"`
 }
 
 // event is a line from an adapter.
 type event struct {
 	Event      string            `json:"event"`
+	Version    int               `json:"version"`
 	Cannot     map[string]string `json:"cannot"`
 	StopsEarly float64           `json:"stops_early"`
 	Call       int               `json:"call"`
 	Token      uint64            `json:"token,string"`
 	Place      *int              `json:"place"`
+	Keys       []string          `json:"keys"`
 	Valid      bool              `json:"valid"`
 	Errors     []string          `json:"errors"`
 	Message    string            `json:"message"`
@@ -48,6 +54,17 @@ type event struct {
 		Note   string  `json:"note"`
 		HeldMS float64 `json:"held_ms"`
 	} `json:"holder"`
+
+	// The answer to inspect.
+	Key     string `json:"key"`
+	Holders int    `json:"holders"`
+	Waiters int    `json:"waiters"`
+
+	// What the observer was told.
+	Kind     string  `json:"kind"`
+	Outcome  string  `json:"outcome"`
+	WaitedMS float64 `json:"waited_ms"`
+	HeldMS   float64 `json:"held_ms"`
 
 	from *adapter
 	at   time.Time
@@ -164,6 +181,12 @@ func (a *adapter) awaitUntil(what string, done func() bool) {
 func (a *adapter) await(name string) event {
 	a.awaitUntil(fmt.Sprintf("the event %q", name), func() bool { return len(a.events(name)) > 0 })
 	return a.events(name)[0]
+}
+
+// said returns what the adapter has logged or written to its standard error about a key.
+func (a *adapter) said(key string) []event {
+	lines := slices.Concat(a.events("log"), a.events(complained))
+	return slices.DeleteFunc(lines, func(e event) bool { return !strings.Contains(e.Message, key) })
 }
 
 // quit makes the adapter close its client, and waits until it has exited.

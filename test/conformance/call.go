@@ -17,12 +17,15 @@ type ask struct {
 	lease        time.Duration
 	defaultLease bool
 	note         string
+	emptyNote    bool
 	limit        int
 	shared       bool
 	atLeast      time.Duration
+	stopBefore   time.Duration
+	fixed        bool // only for a handle
 }
 
-// call is one use of the client's one call.
+// call is one use of the client's one call, of a handle, or of a call that has no work.
 type call struct {
 	*adapter
 	number int
@@ -42,7 +45,38 @@ func (a *adapter) hold(asked ask) *call {
 	return c
 }
 
+// holdHandle is hold with a handle.
+func (a *adapter) holdHandle(asked ask) *call {
+	c := a.begin("acquire", asked)
+	c.awaitWorking()
+	return c
+}
+
+// nest makes the work start a call of its own, and does not wait for it.
+func (c *call) nest(asked ask) *call {
+	inner, line := c.newCall("call", asked)
+	c.tell(command{Do: "nest", Inner: &line})
+	return inner
+}
+
+// request starts a call that has no work, such as ping, and does not wait for it.
+func (a *adapter) request(line command) *call {
+	a.calls++
+	c := &call{adapter: a, number: a.calls, sent: time.Now()}
+	c.tell(line)
+	return c
+}
+
+// answer waits for the end of a request.
+func (a *adapter) answer(line command) event { return a.request(line).await("ended") }
+
 func (a *adapter) begin(do string, asked ask) *call {
+	c, line := a.newCall(do, asked)
+	a.send(line)
+	return c
+}
+
+func (a *adapter) newCall(do string, asked ask) (*call, command) {
 	if asked.keys == nil {
 		asked.keys = []string{a.scene.key}
 	}
@@ -52,14 +86,16 @@ func (a *adapter) begin(do string, asked ask) *call {
 	a.calls++
 	line := command{
 		Do: do, Call: a.calls, Keys: asked.keys, LeaseMS: asked.lease.Milliseconds(),
-		Note: asked.note, Limit: asked.limit, Shared: asked.shared, AtLeastMS: asked.atLeast.Milliseconds(),
+		Limit: asked.limit, Shared: asked.shared, AtLeastMS: asked.atLeast.Milliseconds(),
+		StopBeforeMS: asked.stopBefore.Milliseconds(), Fixed: asked.fixed,
+	}
+	if asked.note != "" || asked.emptyNote {
+		line.Note = &asked.note
 	}
 	if asked.once || asked.wait > 0 {
 		line.WaitMS = new(asked.wait.Milliseconds())
 	}
-	c := &call{adapter: a, number: a.calls, key: slices.Min(asked.keys), lease: asked.lease, sent: time.Now()}
-	a.send(line)
-	return c
+	return &call{adapter: a, number: a.calls, key: slices.Min(asked.keys), lease: asked.lease, sent: time.Now()}, line
 }
 
 func (c *call) tell(line command) {

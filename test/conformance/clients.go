@@ -20,6 +20,8 @@ const (
 	// sampleFile is in the folder of an adapter that is a variant of another. Its lines are regular
 	// expressions for the scenarios that CI runs.
 	sampleFile = "sample"
+	// adapterVersion is the version of the commands in README.md. Those of release 1.2.0 had no number.
+	adapterVersion = 2
 )
 
 // client is a client under test.
@@ -29,7 +31,9 @@ type client struct {
 	env        []string
 	prepare    string            // a program that builds the adapter; empty if there is none
 	sample     *regexp.Regexp    // the only scenarios that it gets; nil for all
-	cannot     map[string]string // from its ready event
+	upToDate   bool              // its adapter must have the newest version
+	version    int               // from its ready event
+	cannot     map[string]string // likewise
 	stopsEarly float64           // likewise: the part of a lease that its work does not get
 }
 
@@ -59,6 +63,7 @@ func findClients(o options) (clients []*client, err error) {
 		if _, err := os.Stat(prepare); !errors.Is(err, fs.ErrNotExist) {
 			c.prepare = prepare
 		}
+		c.upToDate = len(o.clients) == 0 // so that CI cannot skip scenarios unnoticed
 		if len(o.clients) == 0 && !o.both {
 			if c.sample, err = readSample(filepath.Join(adaptersDir, name, sampleFile)); err != nil {
 				return nil, err
@@ -88,7 +93,7 @@ func readSample(path string) (*regexp.Regexp, error) {
 func (c *client) introduce(w *world) error {
 	ask := scenario{play: func(s *scene) {
 		ready := s.start().await("ready")
-		c.cannot, c.stopsEarly = ready.Cannot, ready.StopsEarly
+		c.version, c.cannot, c.stopsEarly = ready.Version, ready.Cannot, ready.StopsEarly
 	}}
 	if r := w.attempt(job{c, ask, standalone}, w.pace); r.failure != nil {
 		return fmt.Errorf("%s: %s\n%s", c.name, r.failure.text, r.transcript)
@@ -115,6 +120,9 @@ func rehearse(s *scene) {
 
 // checkDeclarations keeps a misspelt or outdated declaration from going unnoticed.
 func (c *client) checkDeclarations() error {
+	if c.version > adapterVersion || c.upToDate && c.version != adapterVersion {
+		return fmt.Errorf("%s has an adapter of version %d, but this suite has version %d", c.name, c.version, adapterVersion)
+	}
 	known := map[string]bool{randomSchedules: true}
 	for _, s := range allScenarios() {
 		for _, key := range s.excuses() {
@@ -138,6 +146,9 @@ func (c *client) excuse(s scenario) string {
 		if reason := c.cannot[key]; reason != "" {
 			return key + ": " + reason
 		}
+	}
+	if c.version < adapterVersion && !s.fitsVersion1() {
+		return "the adapter was written for release 1.2.0"
 	}
 	return ""
 }

@@ -29,7 +29,7 @@ func firstColumn(t *testing.T, page, heading, cell string) (found []string) {
 }
 
 func TestTheDocumentedContractIsTheTestedOne(t *testing.T) {
-	for heading, groups := range map[string][]group{"## The contract": rules, "### Recovery": recovery, "### Features": features} {
+	for heading, groups := range map[string][]group{"## The contract": rules, "### Recovery": recovery, "### Everyday calls": everydayCalls, "## Features": features} {
 		var tested []string
 		for _, g := range groups {
 			if tested = append(tested, g.name); len(g.scenarios) == 0 {
@@ -67,7 +67,7 @@ func TestEveryRuleHasAMutationThatFitsTheClient(t *testing.T) {
 		}
 	}
 	for _, bug := range bugs {
-		if ruleOf(bug) != randomSchedules && !slices.ContainsFunc(slices.Concat(rules, recovery, features), func(g group) bool { return ruleOf(bug) == g.name }) {
+		if ruleOf(bug) != randomSchedules && !slices.ContainsFunc(slices.Concat(rules, recovery, everydayCalls, features), func(g group) bool { return ruleOf(bug) == g.name }) {
 			t.Errorf("%s names %q, which is no rule or feature", bug.Name, bug.Check)
 		}
 	}
@@ -131,6 +131,28 @@ func TestAScenarioThatDoesNotApplyIsShownWithItsReason(t *testing.T) {
 	summary, _ := summarize([]*client{tested}, []result{r})
 	if got := r.describe(false) + summary; !strings.Contains(got, "block: one thread") || !strings.Contains(got, "1 do not apply") {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestAnAdapterOfRelease120IsToldWhatItMisses(t *testing.T) {
+	old, current := &client{name: "c"}, &client{version: adapterVersion}
+	for _, s := range []scenario{{group: "By token"}, {needs: needs(canExit)}, {needs: needs(hasDefaultLog)}} {
+		r := worldForTests(t).runJob(job{client: old, scenario: s})
+		summary, passed := summarize([]*client{old}, []result{r})
+		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":2.*"cannot"`).MatchString(got) {
+			t.Errorf("got %s", got)
+		}
+		if excuse := current.excuse(s); excuse != "" {
+			t.Errorf("a current adapter is excused: %s", excuse)
+		}
+	}
+	if excuse := old.excuse(scenario{group: "One call"}); excuse != "" {
+		t.Errorf("an old adapter is excused from what it knows: %s", excuse)
+	}
+	for _, refused := range []*client{{upToDate: true}, {version: adapterVersion + 1}} {
+		if err := refused.checkDeclarations(); err == nil {
+			t.Errorf("%+v is accepted", refused)
+		}
 	}
 }
 

@@ -37,10 +37,14 @@ func checkMutations(w *world) error {
 		return err
 	}
 	sound := &client{name: "no bug", command: []string{builtMutant}}
+	if err := sound.introduce(w); err != nil {
+		return err
+	}
 	var mutants []*client
 	var jobs []job
 	for _, bug := range bugs {
-		mutant := &client{name: bug.Name, command: sound.command, env: []string{active.Variable + "=" + bug.Name}}
+		mutant := new(*sound)
+		mutant.name, mutant.env = bug.Name, []string{active.Variable + "=" + bug.Name}
 		for _, s := range w.selected() {
 			if s.group != ruleOf(bug) {
 				continue

@@ -30,6 +30,19 @@ var recovery = []group{
 	{"Never silent", neverSilent},
 }
 
+// everydayCalls are the rules that let code move over from another lock, in any of the languages.
+var everydayCalls = []group{
+	{"Any name", anyName},
+	{"A handle", aHandle},
+	{"By token", byToken},
+	{"Who holds it", whoHoldsIt},
+	{"Not behind itself", notBehindItself},
+	{"Time to stop", timeToStop},
+	{"Fails fast", failsFast},
+	{"Named by default", namedByDefault},
+	{"Observable", observable},
+}
+
 // features are what every client offers.
 var features = []group{
 	{"Wait", waiting},
@@ -73,6 +86,8 @@ const (
 	canReleaseLater    ability = "release_later"
 	canExit            ability = "exit"
 	hasDefaultLog      ability = "default_log"
+	knowsCaller        ability = "know_caller"
+	canUseOldestServer ability = "oldest_server"
 	canReportBoth      ability = "both_errors"
 	livesLong          ability = "long_life"
 	hasNote            ability = "note"
@@ -88,7 +103,7 @@ func needs(abilities ...ability) []ability { return abilities }
 
 // allScenarios begins with those that wait longest, so that the others run meanwhile.
 func allScenarios() (all []scenario) {
-	for _, g := range slices.Concat(recovery, rules, features) {
+	for _, g := range slices.Concat(recovery, everydayCalls, rules, features) {
 		for _, s := range g.scenarios {
 			s.group = g.name
 			all = append(all, s)
@@ -106,6 +121,15 @@ func (s scenario) excuses() []string {
 		keys = append(keys, string(a))
 	}
 	return keys
+}
+
+func (s scenario) isOf(groups []group) bool {
+	return slices.ContainsFunc(groups, func(g group) bool { return g.name == s.group })
+}
+
+// fitsVersion1 reports whether the scenario needs only what adapters knew in release 1.2.0.
+func (s scenario) fitsVersion1() bool {
+	return !s.isOf(everydayCalls) && !slices.Contains(s.needs, canExit) && !slices.Contains(s.needs, hasDefaultLog)
 }
 
 func (s scenario) topologies(both bool) []topology {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -145,9 +144,7 @@ var namesTheHolder = []scenario{
 		holder.succeed()
 	}},
 	{name: "but not beyond the caller's rights", only: standalone, play: func(s *scene) {
-		const outsider = "the-secret-of-another-team"
-		s.ownServer("--rights-file", s.file("rights.toml", fmt.Sprintf("[others]\nsecrets = [%q]\nwrite = [\"others/\"]\n", outsider)))
-		s.writeSecret(outsider)
+		s.limitRights()
 		a := s.start()
 		s.take(s.key)
 		end := a.call(ask{once: true}).expectRefusal()

@@ -22,8 +22,9 @@ import (
 const (
 	// slowLookup is what a dead first name server costs.
 	slowLookup = 5 * time.Second
-	// handshakeStall is longer than the 10 s after which a server says auth_failed.
-	handshakeStall = 11 * time.Second
+	// handshakeTimeout is how long a server waits for the digest before it says auth_failed.
+	handshakeTimeout = 10 * time.Second
+	handshakeStall   = handshakeTimeout + time.Second
 	// slowAnswer is longer than clients wait for a deposed leader, and shorter than for any other.
 	slowAnswer = time.Second
 )
@@ -88,6 +89,11 @@ var findsTheCluster = []scenario{
 		close(over)
 		c.awaitWorking()
 		c.succeed()
+	}},
+	{name: "the challenge arrives together with the server's timeout", needs: needs(lockProtocol), play: func(s *scene) {
+		// After a stall, one read returns the challenge and auth_failed. That says nothing about the secret.
+		s.setRule(proxy.During(handshakeTimeout, proxy.Every(proxy.Challenge, proxy.Action{Fate: proxy.Join})))
+		s.start().hold(ask{lease: longLease}).succeed()
 	}},
 	{name: "the answer to the challenge is held up", needs: needs(lockProtocol), play: func(s *scene) {
 		s.setRule(proxy.First(proxy.Digest, proxy.Action{Delay: handshakeStall}))

@@ -87,7 +87,7 @@ var releasingLater = []scenario{
 		expectLastWord(s)
 	}},
 	{name: "at least is refused before acquiring from an older server", needs: needs(hasAtLeast, canRefuseAtLeast, lockProtocol), play: func(s *scene) {
-		s.startProxy(proxy.Config{OldServerSecret: clientSecret}, s.targets())
+		s.poseAs(proxy.Version110)
 		a := s.start()
 		s.expectAmong(a.call(ask{atLeast: longLease}).expectRefusal(), "unsupported")
 		s.forbid(len(s.frames(proxy.Acquire)) > 0, "the client asked for the key first")

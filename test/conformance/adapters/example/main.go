@@ -11,6 +11,7 @@ import (
 
 const (
 	leftOut      = "an example leaves this feature out"
+	oneProgram   = "an example is one program, and no library with other calls"
 	betweenSteps = "an example acts only between the steps of its work"
 	plainRetries = "an example repeats a request after a fixed time, and does nothing in the background"
 	lookups      = "an example leaves name lookups to its HTTP library"
@@ -28,6 +29,15 @@ var cannot = map[string]string{
 	"Released in the end": plainRetries,
 	"No stampede":         plainRetries,
 	"Idle is free":        "an example has no connection between its requests",
+	"Any name":            "an example passes key=, and not name=",
+	"A handle":            oneProgram,
+	"By token":            oneProgram,
+	"Who holds it":        oneProgram,
+	"Not behind itself":   "an example holds one lock",
+	"Time to stop":        betweenSteps,
+	"Fails fast":          leftOut,
+	"Named by default":    leftOut,
+	"Observable":          oneProgram,
 	"default_log":         "an example has no log",
 	"block":               betweenSteps,
 	"interrupt":           betweenSteps,
@@ -48,7 +58,7 @@ var cannot = map[string]string{
 }
 
 func main() {
-	adapter.Emit("ready", adapter.Fields{"cannot": cannot})
+	adapter.Emit("ready", adapter.Fields{"version": adapter.Version, "cannot": cannot})
 	calls := map[int]*call{}
 	for {
 		line, ok := adapter.NextCommand()

@@ -64,7 +64,9 @@ func (c *call) options() (options []client.AcquireOption) {
 		add(*c.WaitMS > 0, client.WithWait(milliseconds(*c.WaitMS)))
 	}
 	add(c.LeaseMS > 0, client.WithLease(milliseconds(c.LeaseMS)))
-	add(c.Note != "", client.WithNote(c.Note))
+	if c.Note != nil {
+		add(true, client.WithNote(*c.Note))
+	}
 	add(c.Limit > 0, client.WithLimit(c.Limit))
 	add(c.Shared, client.Shared())
 	add(c.AtLeastMS > 0, client.WithAtLeast(milliseconds(c.AtLeastMS)))

@@ -60,7 +60,9 @@ func arguments(line adapter.Command) []string {
 		add(true, "--wait=%dms", *line.WaitMS)
 	}
 	add(line.LeaseMS > 0, "--lease=%dms", line.LeaseMS)
-	add(line.Note != "", "--note=%s", line.Note)
+	if line.Note != nil {
+		add(true, "--note=%s", *line.Note)
+	}
 	add(line.Limit > 0, "--limit=%d", line.Limit)
 	add(line.Shared, "--shared")
 	add(line.AtLeastMS > 0, "--at-least=%dms", line.AtLeastMS)

@@ -11,20 +11,27 @@ import (
 	"time"
 )
 
+// Version is that of the commands and events, for the event "ready".
+const Version = 2
+
 // Command is one line of the input.
 type Command struct {
-	Do        string   `json:"do"`
-	Call      int      `json:"call"`
-	Keys      []string `json:"keys"`
-	WaitMS    *int64   `json:"wait_ms"`
-	LeaseMS   int64    `json:"lease_ms"`
-	Note      string   `json:"note"`
-	Limit     int      `json:"limit"`
-	Shared    bool     `json:"shared"`
-	AtLeastMS int64    `json:"at_least_ms"`
-	MS        int64    `json:"ms"`
-	Compute   bool     `json:"compute"`
-	Fail      bool     `json:"fail"`
+	Do           string   `json:"do"`
+	Call         int      `json:"call"`
+	Keys         []string `json:"keys"`
+	WaitMS       *int64   `json:"wait_ms"`
+	LeaseMS      int64    `json:"lease_ms"`
+	Note         *string  `json:"note"`
+	Limit        int      `json:"limit"`
+	Shared       bool     `json:"shared"`
+	AtLeastMS    int64    `json:"at_least_ms"`
+	StopBeforeMS int64    `json:"stop_before_ms"`
+	Fixed        bool     `json:"fixed"`
+	Token        uint64   `json:"token,string"`
+	Inner        *Command `json:"inner"`
+	MS           int64    `json:"ms"`
+	Compute      bool     `json:"compute"`
+	Fail         bool     `json:"fail"`
 }
 
 // Fields are those of an event.

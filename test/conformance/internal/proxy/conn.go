@@ -52,7 +52,7 @@ func (c *conn) serve(client net.Conn) {
 	}
 	c.proxy.mu.Unlock()
 
-	var frames codec = &wire2{proxy: c.proxy}
+	var frames codec = &wire2{proxy: c.proxy, older: c.proxy.config.Older[c.front]}
 	if c.proxy.config.HTTP {
 		frames = newHTTPCalls()
 	}
@@ -110,6 +110,7 @@ func (c *conn) enqueue(queue chan arrival, a arrival) {
 
 // deliver carries the frames of one direction until its sender has closed.
 func (c *conn) deliver(queue chan arrival, to net.Conn) {
+	var joined []byte
 	for {
 		var a arrival
 		select {
@@ -119,7 +120,7 @@ func (c *conn) deliver(queue chan arrival, to net.Conn) {
 		}
 		switch {
 		case a.err == nil:
-			c.pass(a.Frame, to)
+			joined = c.pass(a.Frame, joined, to)
 			continue
 		case c.silent.Load():
 		case errors.Is(a.err, io.EOF):
@@ -132,19 +133,24 @@ func (c *conn) deliver(queue chan arrival, to net.Conn) {
 	}
 }
 
-// pass ignores errors: if an end is gone, its reader finds out.
-func (c *conn) pass(f Frame, to net.Conn) {
+// pass ignores errors: if an end is gone, its reader finds out. It takes and returns the bytes
+// that wait for the next frame; see Join.
+func (c *conn) pass(f Frame, joined []byte, to net.Conn) []byte {
 	switch action := c.admit(f); action.Fate {
 	case Pass:
 		if f.IsRequest() {
 			c.unanswered.Add(1)
 		}
-		_, _ = to.Write(f.bytes)
+		_, _ = to.Write(append(joined, f.bytes...))
+		return nil
+	case Join:
+		return append(joined, f.bytes...)
 	case Spoil:
 		_, _ = to.Write(wrongDigest())
 	case TurnAway:
 		c.enqueue(c.replies, arrival{Frame: followersAnswer(action.Leader)})
 	}
+	return joined
 }
 
 // admit applies the rule to a frame, and returns once the frame is no longer kept back.

@@ -18,6 +18,7 @@ const (
 	Release      Kind = "release"
 	ReleaseLater Kind = "release later"
 	Withdraw     Kind = "withdraw"
+	Inspect      Kind = "inspect"
 )
 
 // What a server sends.
@@ -29,6 +30,7 @@ const (
 	Released  Kind = "released"
 	NotHeld   Kind = "not held"
 	Withdrawn Kind = "withdrawn"
+	Inspected Kind = "inspected"
 	Redirect  Kind = "redirect"
 )
 
@@ -97,6 +99,8 @@ const (
 	Silence Fate = "silenced"
 	// Cut drops the frame and resets both ends of its connection.
 	Cut Fate = "cut"
+	// Join keeps the frame back, and delivers it in one segment with the next frame that passes.
+	Join Fate = "joined to the next"
 	// Spoil replaces a Digest by a wrong one, so that the server refuses the secret.
 	Spoil Fate = "spoilt"
 	// TurnAway drops a request of wire 2, and answers it as a follower would.

@@ -23,9 +23,10 @@ type Config struct {
 	// MappedPorts leaves redirects as they are, so that they name addresses that the client
 	// does not know. Otherwise they name the proxy's front for that server.
 	MappedPorts bool
-	// OldServerSecret, if it is set, makes the servers look like those of release 1.1.0. That
-	// changes the challenge, so the proxy has to answer the real one with this secret.
-	OldServerSecret string
+	// Older makes the servers behind these fronts look like those of earlier releases. That
+	// changes the challenge, so the proxy has to answer the real one with Secret.
+	Older  map[int]*Version
+	Secret string
 	// Observe is told of each frame before the action is taken, one frame at a time.
 	Observe func(Frame, Action)
 }

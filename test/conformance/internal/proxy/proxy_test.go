@@ -130,6 +130,35 @@ func TestAFrameIsReadWhileAnEarlierOneIsKeptBack(t *testing.T) {
 	}
 }
 
+func TestInspectPassesUnlessTheServerIsOlder(t *testing.T) {
+	request := proto.AppendInspect(nil, '\n', []byte("k"))
+	answer := proto.AppendInspected(nil, '\n', []byte("k"), &proto.Inspection{Waiters: '\n'})
+	for version, want := range map[*Version]string{nil: string(request), Version120: badFrame} {
+		_, frames, client, server := connect(t, Config{Older: map[int]*Version{0: version}})
+		must(client.Write(request))
+		got := make([]byte, len(want))
+		if must(io.ReadFull(server, got)); string(got) != want {
+			t.Errorf("the server got %q, want %q", got, want)
+		}
+		must(server.Write(answer))
+		if asked, answered := next(frames, Inspect), next(frames, Inspected); asked.Text != "k" || answered.Text != "k" {
+			t.Errorf("got %v and %v", asked, answered)
+		}
+	}
+}
+
+func TestAJoinedFrameArrivesWithTheNext(t *testing.T) {
+	p, frames, client, server := connect(t, Config{})
+	p.SetRule(First(Renewed, Action{Fate: Join}))
+	answer := proto.AppendKept(nil, 1, []byte("k"))
+	must(server.Write(answer))
+	next(frames, Renewed)
+	must(server.Write(answer))
+	if got := must(client.Read(make([]byte, 100))); got != 2*len(answer) {
+		t.Errorf("one read has %d bytes, want %d", got, 2*len(answer))
+	}
+}
+
 func TestHTTPCallsBecomeFrames(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/renew" {

@@ -14,20 +14,38 @@ import (
 var requestKinds = map[proto.Op]Kind{
 	proto.OpAcquire: Acquire, proto.OpAcquireExtended: Acquire, proto.OpAcquireDetailed: Acquire,
 	proto.OpKeep: Renew, proto.OpRenew: Renew,
-	proto.OpRelease: Release, proto.OpReleaseLater: ReleaseLater, proto.OpWithdraw: Withdraw,
+	proto.OpRelease: Release, proto.OpReleaseLater: ReleaseLater, proto.OpWithdraw: Withdraw, proto.OpInspect: Inspect,
 }
 
 var replyKinds = map[byte]Kind{
 	proto.ReplyAcquired: Granted, proto.ReplyTimedOut: Refused, proto.ReplyRefused: Refused,
 	proto.ReplyKept: Renewed, proto.ReplyReleased: Released, proto.ReplyNotHeld: NotHeld,
 	proto.ReplyWithdrawn: Withdrawn, proto.ReplyMoved: Redirect, proto.ReplyLeader: Redirect,
+	proto.ReplyInspected: Inspected,
 }
+
+// Version is what sets the server of an earlier release apart on the wire.
+type Version struct {
+	nonceSuffix string
+	parse       func([]byte, *proto.Request) (int, proto.Reason)
+}
+
+// The earlier releases. Each closes a connection on which it gets a request that it does not know.
+var (
+	Version100 = &Version{"", proto.ParseRequest}
+	Version110 = &Version{".q", proto.ParseExtendedRequest}
+	Version120 = &Version{".d.q", proto.ParseDetailedRequest}
+)
+
+// badFrame is a request that no server knows.
+const badFrame = "?\n"
 
 // wire2 is the codec of the lock protocol.
 type wire2 struct {
 	proxy                *Proxy
+	older                *Version // nil if the server appears as it is
 	challenged, answered bool
-	realDigest           atomic.Pointer[[]byte] // replaces the client's; see Config.OldServerSecret
+	realDigest           atomic.Pointer[[]byte] // replaces the client's; see Config.Older
 }
 
 func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
@@ -41,9 +59,14 @@ func (w *wire2) readRequest(in *bufio.Reader) (Frame, error) {
 	}
 	var r proto.Request
 	raw, err := readFrame(in, func(b []byte) (int, bool) {
-		n, reason := proto.ParseDetailedRequest(b, &r)
+		n, reason := proto.ParseInspectRequest(b, &r)
 		return n, reason != proto.BadFrame
 	})
+	if w.older != nil {
+		if _, reason := w.older.parse(raw, new(proto.Request)); reason == proto.BadFrame {
+			raw = []byte(badFrame)
+		}
+	}
 	return Frame{
 		Kind: kindOf(requestKinds, r.Op), Text: string(r.Key), Token: r.Token, bytes: raw,
 		Wait:  time.Duration(r.Wait)*time.Second + time.Duration(r.WaitMillis)*time.Millisecond,
@@ -56,15 +79,16 @@ func (w *wire2) readReply(in *bufio.Reader) (Frame, error) {
 	if !w.challenged {
 		w.challenged = true
 		line, err := in.ReadBytes('\n')
-		if secret := w.proxy.config.OldServerSecret; secret != "" {
+		if w.older != nil {
 			_, nonce, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
-			w.realDigest.Store(new(append(proto.Digest([]byte(secret), nonce), '\n')))
-			line = bytes.Replace(line, []byte(".d.q"), []byte(".q"), 1)
+			w.realDigest.Store(new(append(proto.Digest([]byte(w.proxy.config.Secret), nonce), '\n')))
+			plain, _, _ := bytes.Cut(bytes.TrimSpace(line), []byte("."))
+			line = fmt.Appendf(nil, "%s%s\n", plain, w.older.nonceSuffix)
 		}
 		return Frame{Kind: Challenge, bytes: line}, err
 	}
 	var r proto.Reply
-	raw, err := readFrame(in, func(b []byte) (int, bool) { return proto.ParseDetailedReply(b, &r, new(proto.Refusal)) })
+	raw, err := readFrame(in, func(b []byte) (int, bool) { return proto.ParseInspectReply(b, &r, new(proto.Inspection)) })
 	f := Frame{Kind: kindOf(replyKinds, r.Op), Text: string(r.Text), Token: r.Token, bytes: raw}
 	if f.Kind == Redirect && !w.proxy.config.MappedPorts {
 		if front := slices.IndexFunc(w.proxy.config.Fronts, func(front Front) bool { return front.Server == f.Text }); front >= 0 {

@@ -42,6 +42,7 @@ var layouts = [256]layout{
 	opClock:           {head: 9, since: ExtendedVersion},
 	opDrain:           {head: 1, since: ExtendedVersion},
 	opRejection:       {head: 9, keys: SetMax, texts: 1, textMax: NoteMax, since: ReleaseLaterVersion},
+	OpInspect:         {head: 17, keys: 1, since: neverApplied},
 }
 
 // command is one decoded command. Its slices alias the batch.
@@ -137,7 +138,7 @@ func (c *command) decodeHead(b []byte) {
 		c.token, c.lease = be.Uint64(b[9:]), secondsAt(b[17:])
 	case opRenew, opReleaseLater:
 		c.token, c.lease = be.Uint64(b[9:]), millisAt(b[17:])
-	case opWithdraw:
+	case opWithdraw, OpInspect:
 		c.owner = be.Uint64(b[9:])
 	}
 	c.conn = Conn(be.Uint64(b[1:]))

@@ -12,6 +12,7 @@ const (
 	NotHeld                     // N, to a release or a renewal
 	Mismatch                    // to a release or a renewal that names a key set wrongly
 	Withdrawn                   // W
+	Inspected                   // I; see inspect.go
 )
 
 // Outcome is one decided request.
@@ -26,7 +27,7 @@ type Outcome struct {
 	HasPlace bool
 	Delayed  bool // a Released after which the grant still keeps its keys, until its delay is over
 	// Refusal comes with the TimedOut of a Detailed request whose wait is over or was 0, if
-	// something is still in its way. It may be kept.
+	// something is still in its way, and with Inspected. It may be kept.
 	Refusal *Refusal
 }
 

@@ -1,10 +1,12 @@
 package lock
 
-// Refusal says why an acquire has timed out. Finding that out takes constant time.
+// Refusal says why an acquire has timed out. Finding that out takes constant time. It is also
+// what an inspect finds.
 type Refusal struct {
 	Reason  RefusalReason
 	Key     string // the one in the way, which need not be the first of a set
 	Holders int    // of Key
+	Waiters int    // in the queue of Key; only for an inspect
 
 	// The rest is about the holder of Key that expires first, and zero if there is none.
 	Identity
@@ -86,16 +88,19 @@ func (t *Table) explain(in obstacle) *Refusal {
 	if r.Holders == 0 {
 		return r
 	}
-	holder := t.keys.At(in.key).holder
-	g := t.grants.At(holder)
-	p := t.profiles.At(g.profile)
-	r.Identity, r.Held, r.Remaining = t.grantIdentity(holder), t.now-g.granted, max(g.deadline(), t.now)-t.now
-	switch {
-	case in.hasRoom:
-	case p.done:
-		r.Reason = RefusedDone
-	default:
-		r.Reason = RefusedHeld
+	t.describeHolder(r, t.keys.At(in.key).holder)
+	if in.hasRoom {
+		r.Reason = RefusedReserved
 	}
 	return r
+}
+
+// describeHolder makes holder the reason of r.
+func (t *Table) describeHolder(r *Refusal, holder grantID) {
+	g := t.grants.At(holder)
+	r.Identity, r.Held, r.Remaining = t.grantIdentity(holder), t.now-g.granted, max(g.deadline(), t.now)-t.now
+	r.Reason = RefusedHeld
+	if t.done(holder) {
+		r.Reason = RefusedDone
+	}
 }

@@ -38,7 +38,7 @@ func protocolWire2(overTLS bool) *protocol {
 		newHandshake: func(e *edge.Edge, guest bool) handshake {
 			var random [proto.NonceBytes]byte
 			rand.Read(random[:])
-			offer := proto.Capabilities{Extended: e.Extended(), Detailed: e.Detailed(), Full: guest}
+			offer := proto.Capabilities{Extended: e.Extended(), Detailed: e.Detailed(), Inspect: e.Detailed(), Full: guest}
 			return &handshakeWire2{
 				wire2: edge.V2{TLS: overTLS, Extended: offer.Extended, Detailed: offer.Detailed},
 				nonce: offer.Nonce(&random),

@@ -41,7 +41,11 @@ func (n *Node) applyEffective(e *consensus.Chosen) {
 			n.applyUpgrade(e.Slot, version)
 			batch = nil // time passes as with any entry
 		}
-		n.table.Apply(now, batch, n.routerFor(e))
+		r := n.routerFor(e)
+		n.table.Apply(now, batch, r)
+		if r.term != nil && len(r.term.inspects) > 0 {
+			n.answerInspects(r, e.Slot)
+		}
 	default:
 		panic(fmt.Sprintf("BUG: kind %d in slot %d", e.Kind, e.Slot))
 	}

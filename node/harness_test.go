@@ -180,9 +180,9 @@ func (r *replica) expect(c *edge.Conn, want string) {
 // words turns replies into text: "A 1001 7 key", "T 7 key", "E no_leader".
 func words(t testing.TB, b []byte) (list []string) {
 	var f proto.Reply
-	var why proto.Refusal
+	var why proto.Inspection
 	for len(b) > 0 {
-		n, ok := proto.ParseDetailedReply(b, &f, &why)
+		n, ok := proto.ParseInspectReply(b, &f, &why)
 		if n == 0 || !ok {
 			t.Fatalf("no whole frame: %q", b)
 		}
@@ -192,10 +192,13 @@ func words(t testing.TB, b []byte) (list []string) {
 			list = append(list, fmt.Sprintf("A %d %d %s", f.Token, f.Owner, f.Text))
 		case 'T', 'B', 'W':
 			list = append(list, fmt.Sprintf("%c %d %s", f.Op, f.Owner, f.Text))
-		case 'H':
-			obstacle := [...]string{1: "held", "done", "reserved", "denied", "waiting period"}[why.Obstacle]
-			list = append(list, strings.TrimSpace(fmt.Sprintf("H %d %s %s by %d for %d left %d %s %s",
-				f.Owner, f.Text, obstacle, why.Holders, why.HeldMillis, why.RemainingMillis, why.Address, why.Note)))
+		case 'H', 'I':
+			obstacle := [...]string{"free", "held", "done", "reserved", "denied", "waiting period"}[why.Obstacle]
+			if f.Op == 'I' {
+				obstacle = fmt.Sprintf("(%d waiting) %s", why.Waiters, obstacle)
+			}
+			list = append(list, strings.TrimSpace(fmt.Sprintf("%c %d %s %s by %d for %d left %d %s %s",
+				f.Op, f.Owner, f.Text, obstacle, why.Holders, why.HeldMillis, why.RemainingMillis, why.Address, why.Note)))
 		case 'R', 'N', 'K':
 			list = append(list, fmt.Sprintf("%c %d %s", f.Op, f.Token, f.Text))
 		default:

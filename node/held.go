@@ -57,6 +57,7 @@ type run struct {
 	commands []byte
 	sender
 	generation uint64
+	inspects   bool // see exchange.Batch
 }
 
 // sender is whose turn and quota some commands use.
@@ -80,11 +81,11 @@ func (h *held) add(b *exchange.Batch, commands []byte) {
 	l.bytes, h.bytes = l.bytes+len(commands), h.bytes+len(commands)
 	if len(l.runs) > 0 {
 		if last := &l.runs[len(l.runs)-1]; last.sender == senderOf(b) && len(last.commands)+len(commands) <= exchange.BatchBytes {
-			last.commands = append(last.commands, commands...)
+			last.commands, last.inspects = append(last.commands, commands...), last.inspects || b.Inspects
 			return
 		}
 	}
-	l.runs = append(l.runs, run{bytes.Clone(commands), senderOf(b), h.generation})
+	l.runs = append(l.runs, run{bytes.Clone(commands), senderOf(b), h.generation, b.Inspects})
 	if h.runs[h.generation%2]++; len(l.runs) == 1 {
 		h.enrol(l)
 	}
@@ -182,7 +183,7 @@ func (h *held) age() {
 // free the keys of grants that it could not deliver.
 func (n *Node) admit(b *exchange.Batch, commands []byte) {
 	if b.Conn == 0 || n.held.empty() && n.pending.queuedBytes() < entryBytes && n.hasRoom() {
-		n.enqueue(senderOf(b), commands)
+		n.enqueue(senderOf(b), commands, b.Inspects)
 		return
 	}
 	n.held.add(b, commands)
@@ -198,8 +199,8 @@ func (n *Node) tidyHeld(s *exchange.Submission) {
 		h.bury(&s.Superseded[i])
 	}
 	for _, c := range s.Closed {
-		if l := h.lines[c]; l != nil { // nobody would hear of a grant, but releases and renewals still count
-			h.drop(l, func(r *lock.Sent) bool { return r.Acquires })
+		if l := h.lines[c]; l != nil { // nobody would hear of a grant or an inspection, but releases and renewals still count
+			h.drop(l, func(r *lock.Sent) bool { return r.Acquires || r.Inspects() })
 			l.closed = true
 		}
 	}
@@ -257,7 +258,7 @@ func (n *Node) releaseHeld() {
 				return buried
 			})
 		}
-		n.enqueue(next.sender, next.commands)
+		n.enqueue(next.sender, next.commands, next.inspects)
 		if l.marked && len(l.runs) == 0 {
 			n.mark(l.conn)
 		}
@@ -272,7 +273,7 @@ func (n *Node) disconnectFirst(commands []byte) {
 	n.filter.Delete(commands, func(r *lock.Sent) bool {
 		if l := n.held.lines[n.table.BindingOfRenewal(r)]; l != nil && l.closed && l.bytes > 0 {
 			for i := range l.runs {
-				n.pending.add(l.runs[i].commands) // there is no acquire among them for a quota to judge
+				n.pending.addRun(l.runs[i].commands, l.runs[i].inspects) // there is no acquire among them for a quota to judge
 				l.runs[i].commands = nil
 			}
 			l.bytes, n.held.bytes = 0, n.held.bytes-l.bytes

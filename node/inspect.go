@@ -1,42 +1,56 @@
 package node
 
 import (
+	"bytes"
+	"slices"
+
 	"ticketing/consensus"
 	"ticketing/lock"
 )
 
-// TableReader is the part of lock.Table that shows locks without changing them.
-type TableReader interface {
-	List(f func(*lock.LockInfo) bool)
-	Step(s *lock.Scan, most int, f func(*lock.LockInfo) bool) (end bool)
-	Contended(f func(*lock.LockInfo) bool)
-	Holders(key string, f func(*lock.LockInfo) bool)
-	HoldersFrom(key string, from uint64, f func(*lock.LockInfo) bool)
-	AppendCallTokens(tokens []uint64, key []byte, call lock.CallID, most int) []uint64
-	Queue(key string, f func(*lock.WaiterInfo) bool)
-	History(key string, f func(*lock.End) bool)
-	Refusals(key string, f func(*lock.Refused) bool)
-	Reach(key string, match func(key string) bool) lock.Reach
-	Date(at lock.Time) int64
-	Watch(key string, f func(lock.Change)) (cancel func())
-	Keys() int
-	Reserved() int
-	LastToken() uint64
-	Detached() int
-	Stats() lock.Stats
-	SampleKeys(from, most, every int, f func(key []byte)) (next int)
-	UsageOf(name string) lock.Usage
-	UsageByName(f func(name string, u lock.Usage))
-	UsageByUser(from, most int, f func(lock.User, lock.Usage)) (next int)
+// Inspect
+//
+// A leader cannot answer from its table at once: it may have been deposed without knowing it, and a
+// successor may have granted the key since. It is safe once an entry that it proposed after the
+// request arrived has been applied, because all that was answered anywhere before the request lies
+// ahead of that entry in the log. A mark would not do, since it may settle without any new entry.
+//
+// So an inspect takes the way of every command: it counts as in flight, waits for its turn, and uses up
+// the window. Only when its entry is proposed is it taken out and kept with the term. The entry may
+// then be empty. The answer is routed like an outcome of that entry, and fails like its requests.
+
+// inspects are those that were taken out of one entry.
+type inspects struct {
+	slot     consensus.Slot
+	commands []byte
 }
 
-// Table returns the lock table. It is valid until the next EndRound, in which a snapshot may
-// replace it.
-func (n *Node) Table() TableReader { return n.table }
+// splitInspects separates the inspects from the rest of a payload, which it changes.
+func (p *pending) splitInspects(payload []byte) (rest, taken []byte) {
+	rest = p.filter.Delete(payload, func(r *lock.Sent) bool {
+		if r.Inspects() {
+			taken = lock.AppendInspect(taken, r.Conn, r.Number, r.FirstKey)
+		}
+		return r.Inspects()
+	})
+	if !p.reuse {
+		rest = bytes.Clone(rest) // the log accounts for its length only
+	}
+	return rest, taken
+}
 
-// HasBoundLock reports whether closing a connection of this node would end a lock. A follower's
-// table has the leader's connections, whose numbers may be the same.
-func (n *Node) HasBoundLock(conn lock.Conn) bool { return n.isLeader() && n.table.HasBoundGrant(conn) }
-
-// Consensus returns the state of the log. It is a part of Status, and costs far less.
-func (n *Node) Consensus() consensus.State { return n.core.State() }
+// answerInspects answers those that waited for the entry in slot, which has just been applied.
+func (n *Node) answerInspects(r *router, slot consensus.Slot) {
+	t := r.term
+	i := slices.IndexFunc(t.inspects, func(in inspects) bool { return in.slot == slot })
+	if i < 0 {
+		return
+	}
+	var o lock.Outcome
+	n.filter.Delete(t.inspects[i].commands, func(s *lock.Sent) bool {
+		o = lock.Outcome{Result: lock.Inspected, Conn: s.Conn, Owner: s.Number, Key: s.FirstKey, Keys: 1, Refusal: n.table.Inspect(s.FirstKey)}
+		r.Outcome(&o)
+		return true
+	})
+	t.inspects = slices.Delete(t.inspects, i, i+1)
+}

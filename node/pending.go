@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ticketing/consensus"
+	"ticketing/lock"
 )
 
 // pending holds this leader's commands until they are applied.
@@ -16,6 +17,10 @@ type pending struct {
 	// Offsets in the stream of all commands: how many bytes have been added, taken for an
 	// entry, and applied or given up. Always settled <= taken <= added, and none goes back.
 	added, taken, settled uint64
+	// inspectsUntil is the offset behind the last commands that may have an inspect among them. Only
+	// entries that begin before it are searched for any, so that other requests do not pay for that.
+	inspectsUntil uint64
+	filter        lock.Filter
 
 	reuse bool   // Config.ReuseEntries
 	spare []byte // with reuse, the payload that was applied last, or nil
@@ -45,14 +50,26 @@ func (p *pending) add(commands []byte) {
 	p.added += uint64(len(commands))
 }
 
-// propose makes an entry of the oldest commands, followed by extra.
-func (p *pending) propose(core *consensus.Core, now consensus.MonotonicTime, extra []byte) (slot consensus.Slot, commandBytes int) {
+// addRun is add for the commands of a client.
+func (p *pending) addRun(commands []byte, hasInspects bool) {
+	p.add(commands)
+	if hasInspects {
+		p.inspectsUntil = p.added
+	}
+}
+
+// propose makes an entry of the oldest commands, followed by extra. It returns their inspects, which
+// it leaves out.
+func (p *pending) propose(core *consensus.Core, now consensus.MonotonicTime, extra []byte) (slot consensus.Slot, commandBytes int, inspects []byte) {
 	payload := p.takePayload(extra)
 	commandBytes = len(payload) - len(extra)
+	if p.taken < p.inspectsUntil {
+		payload, inspects = p.splitInspects(payload)
+	}
 	slot = core.Propose(payload)
 	p.taken += uint64(commandBytes)
 	p.proposed = append(p.proposed, proposal{slot, now, payload, p.taken})
-	return slot, commandBytes
+	return slot, commandBytes, inspects
 }
 
 // takePayload removes the oldest commands, and returns them followed by extra. A cluster's log keeps

@@ -84,14 +84,14 @@ func (n *Node) currentQuotas() *Quotas {
 func (n *Node) canJudge() bool { return n.lead.phase == termInEffect || n.currentQuotas() == nil }
 
 // enqueue gives commands their place in the log, except for the acquires beyond a quota. It changes commands.
-func (n *Node) enqueue(from sender, commands []byte) {
+func (n *Node) enqueue(from sender, commands []byte, hasInspects bool) {
 	if all := n.currentQuotas(); all != nil {
 		q := all.byName[from.name]
 		if all.limitWaiters || q.Keys > 0 || from.surplus {
 			commands = n.withinQuota(from, q, commands)
 		}
 	}
-	n.pending.add(commands)
+	n.pending.addRun(commands, hasInspects)
 }
 
 func (n *Node) withinQuota(from sender, q quota.Quota, commands []byte) []byte {

@@ -14,6 +14,11 @@ type team struct{ name, letters string }
 func (t *team) Name() string             { return t.name }
 func (t *team) MayWrite(key []byte) bool { return strings.IndexByte(t.letters, key[0]) >= 0 }
 
+// MayRead also allows the letters that are given in upper case.
+func (t *team) MayRead(key []byte) bool {
+	return strings.IndexByte(strings.ToLower(t.letters), key[0]) >= 0
+}
+
 func (r *replica) openAs(t *team) *edge.Conn { return r.edge.Open(extended, edge.Client{Rights: t}) }
 
 func TestRequestsWithoutTheRightChangeNothing(t *testing.T) {

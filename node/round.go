@@ -53,7 +53,10 @@ func (n *Node) propose() {
 		return
 	}
 	// Expires go last, so that a release in the same entry is answered Released, not NotHeld.
-	slot, commandBytes := n.pending.propose(n.core, n.now, n.expiry.commands)
+	slot, commandBytes, waiting := n.pending.propose(n.core, n.now, n.expiry.commands)
+	if len(waiting) > 0 {
+		n.lead.inspects = append(n.lead.inspects, inspects{slot, waiting})
+	}
 	n.expiry.lastEntry = n.now
 	n.expiry.throttle.proposed(slot, n.now, commandBytes, expires)
 }

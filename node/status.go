@@ -9,7 +9,7 @@ import (
 // made, so on the node that gave them.
 type Counts struct {
 	// NotHeld includes mismatched key sets.
-	Grants, TimeOuts, Busy, Releases, Keeps, NotHeld uint64
+	Grants, TimeOuts, Busy, Releases, Keeps, NotHeld, Inspects uint64
 	// GivenBack are grants that could not be delivered and were released.
 	GivenBack uint64
 	// Expires proposed. Redirects are requests answered M or no_leader.
@@ -35,6 +35,8 @@ func (c *Counts) answered(v lock.Result) {
 		c.Keeps++
 	case lock.NotHeld, lock.Mismatch:
 		c.NotHeld++
+	case lock.Inspected:
+		c.Inspects++
 	}
 }
 

@@ -46,14 +46,16 @@ import (
 // made when the node becomes leader, and dropped when it has lost the lead and owes nothing.
 type term struct {
 	ballot consensus.Ballot
-	// phase only moves forward. Once it is termSuperseded, undecided is empty and nothing
-	// more is added to withheld.
+	// phase only moves forward. Once it is termSuperseded, undecided and inspects are empty, and
+	// nothing more is added to withheld.
 	phase termPhase
 	// clockOffset, added to the stamp of one of the term's entries, gives the time on this
 	// node's clock at which the entry was proposed.
 	clockOffset consensus.MonotonicTime
 	// withheld are outcomes that the table has decided and that are not sent yet, in log order.
 	withheld []withheldAnswer
+	// inspects wait for entries of the term that are not applied yet, by slot.
+	inspects []inspects
 
 	// The rest is zero until the node stops proposing under this ballot.
 
@@ -118,10 +120,13 @@ func (n *Node) failUndecided(t *term, result lock.Result) {
 	for _, p := range t.undecided {
 		n.failRequests(p.payload, result)
 	}
+	for _, in := range t.inspects {
+		n.failRequests(in.commands, result)
+	}
 	if t.phase == termInEffect {
 		n.table.EachWaiting(func(c lock.Conn, owner uint64, keys int) { n.fail(c, owner, keys, result) })
 	}
-	t.undecided, t.phase = nil, termSuperseded
+	t.undecided, t.inspects, t.phase = nil, nil, termSuperseded
 }
 
 // settleTerms sends the withheld answers that are now safe, in log order, and drops the

@@ -104,3 +104,6 @@ func (s *Session) Check(right Right, keys ...string) error {
 func (s *Session) MayWrite(key []byte) bool {
 	return hasAnyPrefix(key, s.Identity().Write) || s.Check(Write, string(key)) == nil
 }
+
+// MayRead is MayWrite for the right to read.
+func (s *Session) MayRead(key []byte) bool { return s.Check(Read, string(key)) == nil }

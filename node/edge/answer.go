@@ -15,10 +15,14 @@ func (e *Edge) Deliver(d *exchange.Delivery) {
 	keys, refusals := d.Keys, d.Refusals
 	for i := range d.Answers {
 		a := &d.Answers[i]
-		if a.Result == exchange.Refused {
+		switch a.Result {
+		case exchange.Refused:
 			e.routeRefusal(a, keys[:a.KeyLen], refusals[0])
 			refusals = refusals[1:]
-		} else {
+		case lock.Inspected:
+			e.routeInspection(a, keys[:a.KeyLen], refusals[0])
+			refusals = refusals[1:]
+		default:
 			e.route(a, keys[:a.KeyLen])
 		}
 		keys = keys[a.KeyLen:]

@@ -15,7 +15,7 @@ type V2 struct {
 	TLS bool
 	// Extended adds the frames Q (acquire), P (renew) and W (withdraw). It requires Edge.Extended.
 	Extended bool
-	// Detailed also adds X (acquire) and D (release later). It requires Edge.Detailed.
+	// Detailed also adds X (acquire), D (release later) and I (inspect). It requires Edge.Detailed.
 	Detailed bool
 }
 
@@ -28,7 +28,7 @@ func (v V2) Parse(b []byte, r *Request) (n int, ok bool) {
 	var reason proto.Reason
 	switch {
 	case v.Detailed:
-		n, reason = proto.ParseDetailedRequest(b, &f)
+		n, reason = proto.ParseInspectRequest(b, &f)
 	case v.Extended:
 		n, reason = proto.ParseExtendedRequest(b, &f)
 	default:
@@ -62,6 +62,8 @@ func (v V2) Parse(b []byte, r *Request) (n int, ok bool) {
 		r.Op, r.DelayMillis = ReleaseLater, f.DelayMillis
 	case proto.OpWithdraw:
 		r.Op = Withdraw
+	case proto.OpInspect:
+		r.Op = Inspect
 	}
 	return n, true
 }

@@ -63,8 +63,8 @@ func New(index int) *Edge { return &Edge{index: index} }
 // Renew and Withdraw.
 func (e *Edge) Extended() bool { return e.view.Extended }
 
-// Detailed reports whether a new connection may have a codec that yields ReleaseLater, and
-// requests that are Detailed.
+// Detailed reports whether a new connection may have a codec that yields ReleaseLater, Inspect,
+// and requests that are Detailed.
 func (e *Edge) Detailed() bool { return e.view.Detailed }
 
 // Open adds an authenticated connection.

@@ -2,7 +2,7 @@ package edge
 
 const (
 	// DropFactor times the in-flight limit is how much a connection may have unanswered,
-	// releases and renewals included, before it is dropped.
+	// releases, renewals and inspects included, before it is dropped.
 	DropFactor = 4
 
 	// These bound the commands that wait for a stalled sequencer. From unfetchedBusyBytes on, acquires

@@ -8,7 +8,7 @@ import (
 	"ticketing/proto"
 )
 
-// Only an X frame of wire 2 asks why it was refused, so these answers need no Codec.
+// Only the frames X and I of wire 2 ask who holds a key, so these answers need no Codec.
 
 var obstacles = [...]proto.Obstacle{
 	lock.RefusedHeld:     proto.ObstacleHeld,
@@ -32,12 +32,41 @@ func (e *Edge) routeRefusal(a *exchange.Answer, firstKey []byte, why *lock.Refus
 		return
 	}
 	e.countAnswer(c, a.ID, true)
+	e.describeHolder(c, a, key, why)
+}
+
+// routeInspection answers an inspect. A client that has lost the right to read meanwhile learns nothing.
+func (e *Edge) routeInspection(a *exchange.Answer, key []byte, found *lock.Refusal) {
+	c := e.find(a.Conn)
+	if c == nil {
+		return
+	}
+	c.inflight -= int(a.Keys)
+	if c.client.Rights != nil && !c.client.Rights.MayRead(key) {
+		e.denyInspect(c, a.ID, key)
+		return
+	}
+	e.describeHolder(c, a, key, found)
+}
+
+// describeHolder sends the H or I frame of a.
+func (e *Edge) describeHolder(c *Conn, a *exchange.Answer, key []byte, why *lock.Refusal) {
 	const millisecond lock.Time = 1e6
-	c.out = proto.AppendRefused(c.out, a.ID, key, &proto.Refusal{
+	frame := proto.Inspection{Waiters: uint32(why.Waiters), Refusal: proto.Refusal{
 		Obstacle: obstacles[why.Reason], Holders: uint32(why.Holders),
 		HeldMillis: uint64(why.Held / millisecond), RemainingMillis: uint32(min(why.Remaining/millisecond, math.MaxUint32)),
 		Address: []byte(why.Address), Note: []byte(why.Note),
-	})
+	}}
+	if a.Result == lock.Inspected {
+		c.out = proto.AppendInspected(c.out, a.ID, key, &frame)
+	} else {
+		c.out = proto.AppendRefused(c.out, a.ID, key, &frame.Refusal)
+	}
+	e.markDirty(c)
+}
+
+func (e *Edge) denyInspect(c *Conn, id uint64, key []byte) {
+	c.out = proto.AppendInspected(c.out, id, key, &proto.Inspection{Refusal: proto.Refusal{Obstacle: proto.ObstacleDenied}})
 	e.markDirty(c)
 }
 

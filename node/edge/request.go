@@ -9,7 +9,7 @@ import (
 	"ticketing/proto"
 )
 
-// Op is the kind of a request. Each becomes a different command of the log.
+// Op is the kind of a request. Each becomes a different command.
 type Op uint8
 
 const (
@@ -23,6 +23,7 @@ const (
 	Renew                     // a renewal; the lease in milliseconds
 	Withdraw                  // takes back an AcquireExtended
 	ReleaseLater              // by one key, after a delay
+	Inspect                   // asks who holds one key
 	SetCaller                 // says whose requests follow; see Gateway
 )
 
@@ -69,7 +70,7 @@ func (e *Edge) Receive(c *Conn, b []byte) (used int) {
 }
 
 // handle turns r into a command for the sequencer, or refuses it. Beyond the limits an acquire is
-// answered as busy. A release or renewal has no such answer, so the connection is dropped.
+// answered as busy. A release, renewal or inspect has no such answer, so the connection is dropped.
 func (e *Edge) handle(c *Conn, r *Request) {
 	e.submission.Counts.Requests++
 	e.countRequest(c, r)
@@ -78,7 +79,7 @@ func (e *Edge) handle(c *Conn, r *Request) {
 	switch {
 	case !e.admits(c):
 		e.redirect(c, r.ID, notAdmitted)
-	case c.client.Rights != nil && !c.authorize(r.Keys):
+	case c.client.Rights != nil && !c.authorize(r):
 		e.deny(c, r)
 	case r.Op.acquires() && (excess || inflight > e.maxInflight(c)):
 		e.submission.Counts.Busy++
@@ -101,6 +102,8 @@ func (e *Edge) handle(c *Conn, r *Request) {
 			e.supersede(r, math.MaxUint16+1)
 		} else if r.Op == AcquireExtended && r.Try > 0 {
 			e.supersede(r, int(r.Try))
+		} else if r.Op == Inspect {
+			e.submission.Batches[len(e.submission.Batches)-1].Inspects = true
 		}
 	}
 }
@@ -180,6 +183,8 @@ func appendCommand(b []byte, from *Conn, r *Request) []byte {
 		return lock.AppendReleaseLater(b, c, r.Token, r.DelayMillis, r.Keys[0])
 	case Renew:
 		return lock.AppendRenew(b, c, r.Token, r.LeaseMillis, r.Keys[0])
+	case Inspect:
+		return lock.AppendInspect(b, c, r.ID, r.Keys[0])
 	case Withdraw:
 		return lock.AppendWithdraw(b, c, r.ID, r.Keys[0])
 	}

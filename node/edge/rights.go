@@ -13,15 +13,14 @@ type Rights interface {
 	// Name replaces Client.SecretName.
 	Name() string
 	MayWrite(key []byte) bool
+	MayRead(key []byte) bool
 }
 
-// authorize reports whether c, which must have Rights, may use all these keys. It also notices
+// authorize reports whether c, which must have Rights, has the rights for r. It also notices
 // when the client's secret has been given another name.
-func (c *Conn) authorize(keys [][]byte) bool {
-	for _, key := range keys {
-		if !c.client.Rights.MayWrite(key) {
-			return false
-		}
+func (c *Conn) authorize(r *Request) bool {
+	if !c.mayUseKeys(r) {
+		return false
 	}
 	if name := c.client.Rights.Name(); name != c.client.SecretName {
 		c.client.SecretName, c.identified = name, false
@@ -29,11 +28,27 @@ func (c *Conn) authorize(keys [][]byte) bool {
 	return true
 }
 
-// deny answers a request for a key that the client may not use. Only an X frame has an answer
+func (c *Conn) mayUseKeys(r *Request) bool {
+	if r.Op == Inspect {
+		return c.client.Rights.MayRead(r.Keys[0])
+	}
+	for _, key := range r.Keys {
+		if !c.client.Rights.MayWrite(key) {
+			return false
+		}
+	}
+	return true
+}
+
+// deny answers a request for a key that the client may not use. Only X and I have an answer
 // for that. The others get answers that every client knows and that reveal nothing about the key.
 func (e *Edge) deny(c *Conn, r *Request) {
 	if r.Op == AcquireExtended && r.Detailed {
 		e.respondDenied(c, r.ID, r.Keys[0])
+		return
+	}
+	if r.Op == Inspect {
+		e.denyInspect(c, r.ID, r.Keys[0])
 		return
 	}
 	e.answer = exchange.Answer{ID: r.ID, Token: r.Token, Result: lock.NotHeld}

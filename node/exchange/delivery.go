@@ -43,14 +43,14 @@ type Answer struct {
 const (
 	answerBytes = 32
 	// refusalBytes is the most that a lock.Refusal takes. It shares all texts but its key and note with the table.
-	refusalBytes = 96 + lock.KeyMax + lock.NoteMax
+	refusalBytes = 104 + lock.KeyMax + lock.NoteMax
 )
 
 // Delivery goes from the sequencer to an edge.
 type Delivery struct {
 	Answers  []Answer
 	Keys     []byte          // of the answers, back to back
-	Refusals []*lock.Refusal // of the answers that are Refused, in their order
+	Refusals []*lock.Refusal // of the answers that are Refused or lock.Inspected, in their order
 	View     *View           // nil: unchanged. It is never modified.
 }
 
@@ -63,7 +63,10 @@ func (d *Delivery) Add(o *lock.Outcome) {
 	a.Keys, a.KeyLen, a.HasPlace, a.Place = uint8(o.Keys), uint8(len(o.Key)), o.HasPlace, uint16(o.Place)
 	d.Keys = append(d.Keys, o.Key...)
 	if o.Refusal != nil {
-		a.Result, d.Refusals = Refused, append(d.Refusals, o.Refusal)
+		d.Refusals = append(d.Refusals, o.Refusal)
+		if o.Result == lock.TimedOut {
+			a.Result = Refused
+		}
 	}
 }
 

@@ -41,6 +41,8 @@ type Supersession struct {
 type Batch struct {
 	Origin
 	Bytes int
+	// Inspects says that there is an inspect among them, which must not enter the log.
+	Inspects bool
 }
 
 // Origin is what all commands of a Batch have in common: the ballot under which they were admitted, their

@@ -17,6 +17,8 @@ const (
 	Keep    Kind = "keep"
 	// Withdraw has Request, and one of its keys.
 	Withdraw Kind = "withdraw"
+	// Inspect has one Key, and Owner as its request number. Its answer has Holders.
+	Inspect Kind = "inspect"
 	// Gone is the end of a connection, as early as the server can have
 	// noticed it: Conn and Call. It matters only with Rules.ReleaseOnDisconnect.
 	Gone Kind = "gone"
@@ -36,6 +38,7 @@ const (
 	NotHeld   Outcome = "N"
 	Kept      Outcome = "K"
 	Withdrawn Outcome = "W"
+	Inspected Outcome = "I"
 	// Moved: the request never holds or ends a key. An acquire may have waited.
 	Moved Outcome = "M"
 	// Mismatched: the release named other keys than those that its token holds,
@@ -70,8 +73,9 @@ type Op struct {
 	// Request is the number of a Q or W, and not 0. Each try is an Op of its own.
 	Request uint64 `json:"request,omitempty,string"`
 	Try     uint16 `json:"try,omitempty"`
-	Limit   int    `json:"limit,omitempty"` // 0 stands for 1
-	Place   *int   `json:"place,omitempty"` // in the answer, if it has one
+	Limit   int    `json:"limit,omitempty"`   // 0 stands for 1
+	Place   *int   `json:"place,omitempty"`   // in the answer, if it has one
+	Holders int    `json:"holders,omitempty"` // in the answer to an inspect
 	// Early is how many nanoseconds too soon a wait may end, as in wire 3.
 	Early   int64   `json:"early,omitempty"`
 	Call    int64   `json:"call"`
@@ -135,6 +139,8 @@ func (o *Op) String() string {
 	switch o.Outcome {
 	case Unknown:
 		return s + ": no answer"
+	case Inspected:
+		return s + fmt.Sprintf(": I holders %d", o.Holders)
 	case Granted:
 		if o.Place != nil {
 			return s + fmt.Sprintf(": A token %d place %d", o.Token, *o.Place)

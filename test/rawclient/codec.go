@@ -27,6 +27,7 @@ type Reply struct {
 	Text     string     // wire 2: a key, an address or a reason
 	HasPlace bool       // wire 2
 	Place    uint16     // wire 2
+	Holders  int        // wire 2: of an inspection
 	ID       uint64     // wire 3
 	Slot     uint8      // wire 3
 	Code     wire3.Code // wire 3
@@ -40,6 +41,10 @@ func (r Reply) String() string {
 	return fmt.Sprintf("%c token %d owner %d %q id %d slot %d code %d", r.Op, r.Token, r.Owner, r.Text, r.ID, r.Slot, r.Code)
 }
 
+// Inspected reports whether r answers an inspect. The same opcode means "indeterminate" in wire 3, where
+// replies have no text.
+func (r Reply) Inspected() bool { return r.Op == proto.ReplyInspected && r.Text != "" }
+
 // Parse decodes the first reply in b and returns its length, 0 if it is incomplete.
 func (v Version) Parse(b []byte) (r Reply, n int, err error) {
 	var ok bool
@@ -49,8 +54,12 @@ func (v Version) Parse(b []byte) (r Reply, n int, err error) {
 		r = Reply{Op: f.Op, Token: f.Token, ID: f.ID, Slot: f.Slot, Code: f.Code}
 	} else {
 		var f proto.Reply
-		n, ok = proto.ParseDetailedReply(b, &f, new(proto.Refusal))
+		var found proto.Inspection
+		n, ok = proto.ParseInspectReply(b, &f, &found)
 		r = Reply{Op: f.Op, Token: f.Token, Owner: f.Owner, Text: string(f.Text), HasPlace: f.HasPlace, Place: f.Place}
+		if f.Op == proto.ReplyInspected {
+			r.Holders = int(found.Holders)
+		}
 	}
 	if !ok {
 		return Reply{}, 0, fmt.Errorf("malformed reply %.200q", b)
@@ -68,6 +77,8 @@ func (v Version) Append(b []byte, id uint64, o *history.Op) []byte {
 	switch set := o.Set != nil; {
 	case v == V2 && o.Kind == history.Withdraw:
 		return proto.AppendWithdraw(b, o.Request, keys[0])
+	case v == V2 && o.Kind == history.Inspect:
+		return proto.AppendInspect(b, o.Owner, keys[0])
 	case v == V2 && o.Request != 0:
 		limit := max(cmp.Or(o.Limit, 1), 0) // history.Shared is 0 in the frame
 		acquire := proto.AppendAcquireExtended
@@ -116,12 +127,14 @@ func (v Version) Answers(r Reply, id uint64, o *history.Op) bool {
 		return o.Kind == history.Acquire && cmp.Or(o.Request, o.Owner) == r.Owner
 	case proto.ReplyWithdrawn:
 		return o.Kind == history.Withdraw && o.Request == r.Owner
+	case proto.ReplyInspected:
+		return o.Kind == history.Inspect && o.Owner == r.Owner
 	case proto.ReplyReleased:
 		return o.Kind == history.Release && o.Token == r.Token
 	case proto.ReplyKept:
 		return o.Kind == history.Keep && o.Token == r.Token
 	}
-	return o.Kind != history.Acquire && o.Token == r.Token
+	return o.Kind != history.Acquire && o.Kind != history.Inspect && o.Token == r.Token
 }
 
 // Outcome is what a history records for a reply that answers a request.
@@ -129,6 +142,8 @@ func (r Reply) Outcome() history.Outcome {
 	switch {
 	case r.Op == proto.ReplyRefused:
 		return history.TimedOut
+	case r.Inspected():
+		return history.Inspected
 	case r.Op == wire3.ReplyAcquiredSet:
 		return history.Granted
 	case r.Op == wire3.ReplyReleasedSet:

@@ -1,0 +1,57 @@
+package lock
+
+// An inspect asks who holds a key. It is no rule of the table, and never enters the log: members
+// of older releases could not read it. It is encoded like a command only so that it can wait for its
+// turn among the other requests of its connection. The leader takes it out of the entry that it
+// proposes, and passes it to Table.Inspect once that entry is applied.
+
+// OpInspect is the Command.Op of an inspect. Its layout is conn:8 request:8 key.
+const OpInspect = '?'
+
+// neverApplied is the version of the rules that an inspect needs, so that Apply panics on one.
+const neverApplied = 255
+
+// AppendInspect appends an inspect. It must be taken out of b before that becomes an entry.
+func AppendInspect(b []byte, c Conn, request uint64, key []byte) []byte {
+	return appendKey(appendHead(b, OpInspect, c, request), key)
+}
+
+// Inspects reports whether s is an inspect.
+func (s *Sent) Inspects() bool { return s.command.op == OpInspect }
+
+// Inspect returns the holders of key that an exclusive try would have met at the end of the last
+// entry. So a standalone server, where a try takes over an expired key, leaves out expired holders.
+// The Reason is 0 if the key has neither holders nor waiters. It changes nothing that is replicated.
+func (t *Table) Inspect(key []byte) *Refusal {
+	k := t.keys.find(key)
+	found := &Refusal{Key: string(key), Waiters: t.queueLen(k)}
+	holder, count := t.holdersInTheWay(k)
+	switch {
+	case t.inWaitingPeriod():
+		found.Reason, found.Remaining = RefusedWaitingPeriod, t.WaitingPeriod()
+	case count > 0:
+		found.Holders = count
+		t.describeHolder(found, holder)
+	case found.Waiters > 0:
+		found.Reason = RefusedReserved
+	}
+	return found
+}
+
+// holdersInTheWay counts the holders of key that no try could end, and returns the first of them
+// to expire. key may be 0.
+func (t *Table) holdersInTheWay(key keyID) (first grantID, count int) {
+	count = t.holderCount(key)
+	switch {
+	case count == 0, t.settings.TakeOverExpired && t.allExpired(key):
+		return 0, 0
+	case !t.settings.TakeOverExpired || !t.firstHolderExpired(key):
+		return t.keys.At(key).holder, count
+	}
+	s := t.sharersOf(key)
+	s.From(expiry{deadline: t.now + 1}, func(_ expiry, id grantID) bool {
+		first = id
+		return false
+	})
+	return first, count - s.expiredAt(t.now)
+}

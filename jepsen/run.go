@@ -31,7 +31,15 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.Workloads, err = possibleWorkloads(o, status.Rules.Active); err != nil {
+	lacksInspect := false
+	if slices.Contains(o.Workloads, workload.Inspect) {
+		asking, cancel := context.WithTimeout(ctx, healthPatience)
+		defer cancel()
+		if lacksInspect, err = workload.LacksInspect(asking, c, leader, o.Secret); err != nil {
+			return nil, fmt.Errorf("ask node %d whether it accepts inspect: %w", leader, err)
+		}
+	}
+	if o.Workloads, err = possibleWorkloads(o, status.Rules.Active, lacksInspect); err != nil {
 		return nil, err
 	}
 	start := time.Now()
@@ -86,17 +94,21 @@ func Run(ctx context.Context, c Cluster, o Options) (*record.Run, error) {
 	return run, err
 }
 
-// possibleWorkloads leaves out what the cluster's rules version cannot serve.
-func possibleWorkloads(o Options, rules uint32) ([]string, error) {
+// possibleWorkloads leaves out what the cluster cannot serve.
+func possibleWorkloads(o Options, rules uint32, lacksInspect bool) ([]string, error) {
 	var possible []string
 	var why error
 	for _, name := range o.Workloads {
-		if rules < 3 && (name == workload.Sharing || name == workload.HTTP) {
+		switch {
+		case rules < 3 && (name == workload.Sharing || name == workload.HTTP):
 			why = fmt.Errorf("the workload %s requires rules 3", name)
-			fmt.Fprintf(o.Log, "%v, and is left out\n", why)
-		} else {
+		case lacksInspect && name == workload.Inspect:
+			why = fmt.Errorf("the workload %s requires servers that accept inspect", name)
+		default:
 			possible = append(possible, name)
+			continue
 		}
+		fmt.Fprintf(o.Log, "%v, and is left out\n", why)
 	}
 	if possible == nil {
 		return nil, why
@@ -146,7 +158,7 @@ func leastCalm(rounds int) int { return (rounds + 1) / 2 }
 // purposes are the counts that show that a workload has done its job.
 var purposes = map[string]string{
 	"handoff": checker.HandOffs, "short-leases": checker.Expiries, "waits": checker.TimeOuts, "sets": checker.SetGrants,
-	workload.Sharing: checker.SharedGrants, workload.HTTP: checker.HTTPGrants,
+	workload.Sharing: checker.SharedGrants, workload.HTTP: checker.HTTPGrants, workload.Inspect: checker.Inspections,
 }
 
 // leftOut names the kinds that were asked for, and says why some do not count.

@@ -21,6 +21,7 @@ const (
 	SharedGrants   = "shared grants"  // with a limit other than 1
 	HTTPGrants     = "HTTP grants"
 	LaterReleases  = "releases with a delay"
+	Inspections    = "inspections"
 	Withdrawals    = "withdrawals"
 	Repeats        = "grants to repeats"   // after an unanswered try
 	Wire3Answers   = "version 3 responses" // released as a key in summaries
@@ -111,6 +112,8 @@ func countOps(r *record.Run, of map[string]int) {
 			of[LaterReleases]++
 		case o.Outcome == history.Withdrawn:
 			of[Withdrawals]++
+		case o.Outcome == history.Inspected:
+			of[Inspections]++
 		case o.Outcome == history.TimedOut:
 			of[TimeOuts]++
 		case o.Outcome == history.Unknown:

@@ -133,7 +133,7 @@ func (s *story) read(line string) (err error) {
 func (s *story) op(line string, wire int) error {
 	op, err := historytest.Line(line)
 	o := record.Op{Op: op, Wire: wire}
-	if o.Outcome == "I" {
+	if o.Outcome == "I" && o.Kind != history.Inspect {
 		o.Outcome, o.Indeterminate = history.Unknown, true
 	}
 	if o.Outcome == "no_leader" {

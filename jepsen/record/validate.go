@@ -24,13 +24,14 @@ var outcomes = map[history.Kind][]history.Outcome{
 	history.Release:  {history.Released, history.NotHeld, history.Mismatched, history.Moved, history.Unknown},
 	history.Keep:     {history.Kept, history.NotHeld, history.Moved, history.Unknown},
 	history.Withdraw: {history.Withdrawn, history.Moved, history.Unknown},
+	history.Inspect:  {history.Inspected, history.Moved, history.Unknown},
 	history.Gone:     {history.Unknown},
 }
 
 func (o *Op) validate() error {
 	switch allowed := outcomes[o.Kind]; {
 	case allowed == nil:
-		return fmt.Errorf(`"kind" is %q: must be acquire, release, keep, withdraw or gone`, o.Kind)
+		return fmt.Errorf(`"kind" is %q: must be acquire, release, keep, withdraw, inspect or gone`, o.Kind)
 	case !slices.Contains(allowed, o.Outcome):
 		return fmt.Errorf(`"outcome" is %q: for %s it must be one of %q`, o.Outcome, o.Kind, allowed)
 	case min(o.Client, o.Conn, o.Node) < 0 || o.Early < 0:
@@ -57,7 +58,7 @@ func (o *Op) validArguments() error {
 	switch acquire := o.Kind == history.Acquire; {
 	case (o.LeaseTime() != 0) != (acquire || o.Kind == history.Keep):
 		return errors.New(`"lease" is required for acquire and keep, and not allowed otherwise`)
-	case (o.Token == 0) != (acquire && o.Outcome != history.Granted || o.Kind == history.Withdraw):
+	case (o.Token == 0) != (acquire && o.Outcome != history.Granted || o.Kind == history.Withdraw || o.Kind == history.Inspect):
 		return errors.New(`"token" is required for a grant, a release and a keep, and not allowed otherwise`)
 	case o.WaitTime() != 0 && !acquire:
 		return errors.New(`"wait" is only allowed for acquire`)
@@ -71,7 +72,7 @@ func (o *Op) validExtension() error {
 	case o.Wait != 0 && o.WaitMillis != 0 || o.Lease != 0 && o.LeaseMillis != 0:
 		return errors.New(`"wait_ms" and "lease_ms" replace "wait" and "lease"`)
 	case !acquire && (o.Request != 0) != (o.Kind == history.Withdraw):
-		return errors.New(`"request" is required for withdraw, and not allowed for release and keep`)
+		return errors.New(`"request" is required for withdraw, and not allowed for release, keep and inspect`)
 	case (o.Try != 0 || o.Limit != 0) && (!acquire || o.Request == 0):
 		return errors.New(`"try" and "limit" are only allowed for an acquire with "request"`)
 	case o.Detailed && (!acquire || o.Request == 0):
@@ -82,6 +83,10 @@ func (o *Op) validExtension() error {
 		return errors.New(`"limit" must be from 1 to 65535, or -1 for a shared lock`)
 	case o.Place != nil && (o.Outcome != history.Granted || *o.Place < 0):
 		return errors.New(`"place" is only allowed for a grant, and must not be negative`)
+	case o.Holders < 0 || o.Holders > 0 && o.Outcome != history.Inspected:
+		return errors.New(`"holders" is only allowed for an answered inspect, and must not be negative`)
+	case o.Kind == history.Inspect && o.Set != nil:
+		return errors.New(`"set" is not allowed for inspect`)
 	}
 	return nil
 }

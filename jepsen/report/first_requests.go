@@ -66,6 +66,8 @@ func asked(o *record.Op) string {
 		return fmt.Sprintf("acquire %s, wait %g s, lease %g s%s", keys, o.WaitTime().Seconds(), o.LeaseTime().Seconds(), extension(o))
 	case history.Keep:
 		return fmt.Sprintf("renew %s, token %d, lease %g s", keys, o.Token, o.LeaseTime().Seconds())
+	case history.Inspect:
+		return "inspect " + keys
 	case history.Withdraw:
 		return fmt.Sprintf("withdraw %s, request %d", keys, o.Request)
 	}
@@ -95,6 +97,8 @@ func answered(o *record.Op) string {
 		return fmt.Sprintf("granted, token %d, place %d", o.Token, *o.Place)
 	case o.Outcome == history.Granted:
 		return fmt.Sprintf("granted, token %d", o.Token)
+	case o.Outcome == history.Inspected:
+		return fmt.Sprintf("holders: %d", o.Holders)
 	case o.Rejection != "":
 		return "rejected: " + o.Rejection
 	}

@@ -40,6 +40,7 @@ type client struct {
 	probes     *keyring
 	httpNumber int          // in the history, for HTTP calls; 0: the next call takes a new one
 	served     map[int]bool // the nodes that have answered an HTTP call since the last one failed
+	inspector  *inspector   // only in the workload Inspect
 
 	hangUp atomic.Pointer[context.CancelFunc] // ends the HTTP call in progress; nil: none
 
@@ -69,6 +70,9 @@ func (c *client) live() {
 		}
 	}
 	c.disconnect()
+	if c.inspector != nil {
+		c.inspector.stop()
+	}
 }
 
 func (c *client) disconnect() {

@@ -222,7 +222,7 @@ func (n *conn) reply(h *serverFrame, at int64) error {
 		if h.HasPlace {
 			cl.op.Place = new(int(h.Place))
 		}
-		cl.op.Rejection = string(h.refusal)
+		cl.op.Holders, cl.op.Rejection = h.Holders, string(h.refusal)
 		cl.op.Indeterminate = h.Outcome() == history.Unknown
 		n.away, n.lost = n.away || h.away, n.lost || cl.op.Indeterminate
 		n.settle(cl, h.Outcome(), token, at)

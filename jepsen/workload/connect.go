@@ -42,13 +42,18 @@ func (c *client) connect() {
 	if c.sleep(c.backoff()) != nil {
 		return
 	}
-	nc, err := c.dial()
+	nc, err := c.dial(c.handshake)
 	if err != nil {
 		c.failures++
 		c.noteUnreachable()
 		c.tryNextNode()
 		return
 	}
+	c.adopt(nc)
+}
+
+// adopt makes nc, which leads to the target node, the client's connection.
+func (c *client) adopt(nc net.Conn) {
 	n := &conn{client: c, id: int(c.pool.conns.Add(1)), node: c.target, nc: nc, ended: make(chan struct{})}
 	c.mu.Lock()
 	c.conn = n
@@ -73,7 +78,7 @@ func (c *client) noteUnreachable() {
 }
 
 // dial opens a connection, handshake included.
-func (c *client) dial() (net.Conn, error) {
+func (c *client) dial(handshake func(net.Conn) error) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(c.pool.stopping, dialTimeout)
 	defer cancel()
 	dial := c.pool.cluster.Dial
@@ -85,7 +90,7 @@ func (c *client) dial() (net.Conn, error) {
 		return nil, err
 	}
 	unhang := context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })
-	err = c.handshake(nc)
+	err = handshake(nc)
 	if !unhang() && err == nil {
 		err = ctx.Err()
 	}

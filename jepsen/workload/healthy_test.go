@@ -145,6 +145,11 @@ var purposes = map[string][]shown{
 			return count(r.Ops, func(o *record.Op) bool { return o.Set != nil && !o.Exclusive() && o.Outcome == history.Granted })
 		}},
 	},
+	Inspect: {
+		{"inspections of held keys", 10, func(r *Result) int {
+			return count(r.Ops, func(o *record.Op) bool { return o.Outcome == history.Inspected && o.Holders == 1 })
+		}},
+	},
 	"waits": {
 		{"grants", 2, answered("waits", history.Granted)},
 		{"waits that timed out", 4, func(r *Result) int {

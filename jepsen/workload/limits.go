@@ -107,6 +107,8 @@ var (
 	httpWait  = secondsSpan{0, 1}
 	httpLease = secondsSpan{5, 6}
 
+	inspectThink = span{150 * time.Millisecond, 250 * time.Millisecond}
+
 	soakThink = span{40 * time.Millisecond, 160 * time.Millisecond}
 	soakLease = secondsSpan{5, 20}
 )
@@ -129,6 +131,13 @@ const (
 	httpClients  = 3 // see deal
 	soakKeys     = 256
 	soakAtOnce   = 8
+)
+
+// A client of the workload inspect holds a key for inspectHeld turns, which outlasts a pause of a node.
+const (
+	inspectClients = 3 // see deal
+	inspectHeld    = 40
+	inspectLease   = 30 // seconds
 )
 
 // How often a client does what it need not, in percent of its grants.

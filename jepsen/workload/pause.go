@@ -61,7 +61,7 @@ func (p *pause) run() error {
 		if _, err := p.rival.release(key, noToken); err != nil || p.lasting.Err() != nil { // finds the leader
 			continue
 		}
-		if nc, err := p.rival.dial(); err == nil {
+		if nc, err := p.rival.dial(p.rival.handshake); err == nil {
 			if err := p.runProcess(nc, key); err != nil {
 				return fmt.Errorf("client process: %w", err)
 			}

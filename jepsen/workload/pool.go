@@ -10,7 +10,7 @@
 //
 // Start reading at pool.go, then client.go (how one finds a leader, asks and
 // waits), conn.go (one connection) and protocol.go (what differs between wire 2
-// and wire 3). The workloads are in workloads.go, register.go, sharing.go and http.go.
+// and wire 3). The workloads are in workloads.go, register.go, sharing.go, http.go and inspect.go.
 package workload
 
 import (
@@ -76,7 +76,7 @@ type Options struct {
 }
 
 // Names are all workloads. Those that need the most clients come first.
-var Names = []string{"contend", "handoff", "sets", Sharing, "waits", "short-leases", "register", "soak", HTTP}
+var Names = []string{"contend", "handoff", "sets", Sharing, "waits", "short-leases", "register", "soak", HTTP, Inspect}
 
 // workload is one turn of what its clients do repeatedly. An error means that the turn
 // was cut short.
@@ -93,6 +93,7 @@ var makers = map[string]func(pool *ClientPool, name string) workload{
 	Sharing:        onKeys(sharingKeys, sharing),
 	"soak":         onKeys(soakKeys, soak),
 	HTTP:           onKeys(httpKeys, overHTTP),
+	Inspect:        onKeys(1, inspects),
 }
 
 // ClientPool is clients at work. Any goroutine may call its methods.
@@ -168,18 +169,21 @@ func Start(g Cluster, o Options) *ClientPool {
 	return c
 }
 
-// deal returns the workload of each client. Beside other workloads, HTTP gets extra clients,
-// because the others need all of theirs to fill queues and semaphores.
+// extraClients are the workloads that get clients of their own beside others, which need all of
+// theirs to fill queues and semaphores.
+var extraClients = map[string]int{HTTP: httpClients, Inspect: inspectClients}
+
+// deal returns the workload of each client.
 func deal(names []string, clients int) (dealt []string) {
-	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == HTTP })
+	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return extraClients[name] > 0 })
 	if len(others) == 0 {
-		return slices.Repeat([]string{HTTP}, clients)
+		others, names = names, nil
 	}
 	for k := range clients {
 		dealt = append(dealt, others[k%len(others)])
 	}
-	if len(others) < len(names) {
-		dealt = append(dealt, slices.Repeat([]string{HTTP}, httpClients)...)
+	for _, name := range names {
+		dealt = append(dealt, slices.Repeat([]string{name}, extraClients[name])...)
 	}
 	return dealt
 }
@@ -187,7 +191,7 @@ func deal(names []string, clients int) (dealt []string) {
 // versionOf alternates wire 2 and wire 3 among a workload's clients, so that both
 // compete for the same keys.
 func (c *ClientPool) versionOf(workload string, place int) rawclient.Version {
-	if c.onlyVersion2 || workload == Sharing {
+	if c.onlyVersion2 || workload == Sharing || workload == Inspect {
 		return rawclient.V2
 	}
 	if workload == "sets" && place%setsGroup < setsGroup-1 {
@@ -198,7 +202,7 @@ func (c *ClientPool) versionOf(workload string, place int) rawclient.Version {
 
 // Kill resets the connection of client k, whose open requests become unknown. The client
 // continues under a new identity. Kill returns false if it has no connection. k counts
-// from 0 and is not its number in the history. One of the extra HTTP callers is hit too.
+// from 0 and is not its number in the history. One of the extra clients is hit too.
 func (c *ClientPool) Kill(k int) bool {
 	if len(c.extra) > 0 {
 		c.extra[k%len(c.extra)].kill()

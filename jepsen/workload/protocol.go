@@ -2,6 +2,7 @@ package workload
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"net"
 
@@ -14,7 +15,7 @@ import (
 // handshake authenticates a new connection to c's target node.
 func (c *client) handshake(nc net.Conn) error {
 	if c.name == Sharing {
-		return extendedHandshake(nc, c.pool.secret, c.pool.rules4)
+		return handshakeIf(nc, c.pool.secret, func(offer *proto.Challenge) bool { return offer.Detailed() || offer.Extended() && !c.pool.rules4 })
 	}
 	if c.version == rawclient.V2 {
 		return lockclient.Handshake(nc, c.pool.secret)
@@ -27,16 +28,21 @@ func (c *client) handshake(nc net.Conn) error {
 	})
 }
 
-// extendedHandshake fails unless the node offers extended requests, and with detailed
-// those of rules 4. A node that has just started may not.
-func extendedHandshake(nc net.Conn, secret []byte, detailed bool) error {
+var errNotOffered = errors.New("the node does not offer the requests of this workload")
+
+// handshakeIf fails with errNotOffered unless the node's challenge offers enough. That of a node
+// which has just started may not.
+func handshakeIf(nc net.Conn, secret []byte, enough func(*proto.Challenge) bool) error {
 	line, err := bufio.NewReader(nc).ReadBytes('\n') // nothing follows until we answer
 	if err != nil {
 		return err
 	}
 	var challenge proto.Challenge
-	if _, ok := proto.ParseChallenge(line, &challenge); !ok || !challenge.Extended() || detailed && !challenge.Detailed() {
-		return fmt.Errorf("no extended requests after the challenge %q", line)
+	if _, ok := proto.ParseChallenge(line, &challenge); !ok || challenge.Nonce == nil {
+		return fmt.Errorf("%q is no challenge", line)
+	}
+	if !enough(&challenge) {
+		return errNotOffered
 	}
 	_, err = nc.Write(append(proto.Digest(secret, challenge.Nonce), '\n'))
 	return err
@@ -71,7 +77,7 @@ func (c *client) parse(b []byte) (h serverFrame, n int, err error) {
 			h.end = errMoved
 		}
 	case wire3.ReplyIndeterminate:
-		h.away = true
+		h.away = !h.Inspected()
 	case proto.ReplyError:
 		switch reason := proto.Reason(h.Text); {
 		case reason == proto.NoLeader || reason == proto.NotActive:

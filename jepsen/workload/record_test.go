@@ -58,7 +58,7 @@ func TestTimesEncloseWhatTheServerSaw(t *testing.T) {
 func TestConnectionsOwnersAndKeysAreUnique(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, 1)
-	names := slices.DeleteFunc(slices.Clone(Names), func(name string) bool { return name == Sharing || name == HTTP }) // the fake lacks them
+	names := slices.DeleteFunc(slices.Clone(Names), func(name string) bool { return name == Sharing || name == HTTP || name == Inspect }) // the fake lacks them
 	c := begin(t, f, 12, names...)
 	for k := range len(c.clients) {
 		works(t, c, 100)

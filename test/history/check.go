@@ -106,6 +106,7 @@ func cheap(ops []Op, keys []*keyLog, r *Rules) []Finding {
 			exclusion, promptness = k.overfull, k.needlessWait
 		}
 		k.partOfSet(f)
+		k.miscounted(f, r)
 		exclusion(f, r)
 		k.unfair(f, r, queued)
 		promptness(f, r)

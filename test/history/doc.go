@@ -10,7 +10,7 @@
 // they are few (joined.go), and a key may be reserved for a waiting set (reservers.go). Shared
 // keys have checks of their own (shared.go). Repeats, withdrawals and sets named by their
 // first key are resolved beforehand (link.go). A release with a delay moves the bounds on
-// the end of its grant (later.go).
+// the end of its grant (later.go). An inspect must find the holders that there are (inspect.go).
 //
 // It does no I/O and uses no randomness.
 //

@@ -33,11 +33,12 @@ var summaries = map[string]string{
 
 // unexplainable says what it means that the search finds no place for an answer.
 var unexplainable = map[Outcome]string{
-	Granted:  "A key was granted when it cannot have been free",
-	TimedOut: "An acquire timed out although nobody can have held the key",
-	Released: "A release succeeded with a token that did not hold the key",
-	Kept:     "A renewal succeeded with a token that did not hold the key",
-	NotHeld:  "A holder was told that its lock was gone before its lease had expired",
+	Granted:   "A key was granted when it cannot have been free",
+	TimedOut:  "An acquire timed out although nobody can have held the key",
+	Released:  "A release succeeded with a token that did not hold the key",
+	Kept:      "A renewal succeeded with a token that did not hold the key",
+	Inspected: "An inspect found a key held when it was free, or free when it was held",
+	NotHeld:   "A holder was told that its lock was gone before its lease had expired",
 }
 
 // add takes a violation; the requests among args are those that show it.

@@ -70,6 +70,8 @@ func (k *keyLog) step(r *Rules, s state, o *Op) (state, bool) {
 		return s, end <= o.Return || k.holds[s.grants-1].later.mayExplain(o)
 	case TimedOut:
 		return s, s.held && !s.mustBeOver(o, s.over)
+	case Inspected:
+		return k.inspect(s, o)
 	}
 	panic(fmt.Sprintf("BUG: %v takes part in the search", o))
 }
@@ -111,7 +113,7 @@ func (k *keyLog) grant(r *Rules, s state, o *Op) (state, bool) {
 // skip it; otherwise it would try every order of a crowd that timed out. That holds for Busy,
 // for NotHeld with an unknown or ended token, and for a time-out if the key was surely held or
 // granted meanwhile, may have been held by an unanswered acquire or reserved for a set, or if
-// its client cancelled it.
+// its client cancelled it. An inspect that finds a holder is like a time-out, but needs a real one.
 func (k *keyLog) droppable(o *Op) bool {
 	switch o.Outcome {
 	case Busy, Mismatched:
@@ -122,6 +124,8 @@ func (k *keyLog) droppable(o *Op) bool {
 	case TimedOut:
 		return o.cancelled() <= o.Return || k.ghosts.overlap(o.Call, o.Return) || k.sure.overlap(o.Call, o.Return) ||
 			k.reservers.overlap(o) || k.grantedWithin(o.Call, o.Return)
+	case Inspected:
+		return o.Holders > 0 && (k.ghosts.overlap(o.Call, o.Return) || k.sure.overlap(o.Call, o.Return))
 	}
 	return false
 }

@@ -133,7 +133,7 @@ func (k *keyLog) needlessWait(f *findings, r *Rules) {
 func (k *keyLog) byToken() (groups []*group) {
 	ops := map[uint64][]*Op{}
 	for _, o := range k.ops {
-		if o.Kind != Acquire || o.Outcome == Granted {
+		if o.Kind != Inspect && (o.Kind != Acquire || o.Outcome == Granted) {
 			ops[o.Token] = append(ops[o.Token], o)
 		}
 	}

@@ -157,6 +157,9 @@ func (a *alwaysDeposed) unknown(h *host, answer exchange.Answer, givingUp bool) 
 		sim.checks.stats.StaleAnswers++
 		return
 	}
+	if s.sentInspect(answer.ID) {
+		return // it is in no entry, so its age is not known here
+	}
 	if !givingUp {
 		checkDeposed.failf("%v reported an unknown outcome to c%d, although the log shows it or still may in time", h, s.client.id)
 	}

@@ -75,7 +75,7 @@ func (a *alwaysFair) submits(e *hostEdge) {
 			}
 			s := h.sessionOf(c.Conn)
 			mayBeRefused := c.Op == 'Q' || (c.Op == 'A' || c.Op == 'a') && b.Name == limitedName // and never proposed
-			if !overloaded || mayBeRefused || s == nil || !h.leads() || b.Ballot != h.term {
+			if !overloaded || mayBeRefused || c.Op == lock.OpInspect || s == nil || !h.leads() || b.Ballot != h.term {
 				continue
 			}
 			if !slices.ContainsFunc(a.waiting, func(w *turnWaiter) bool { return w.session == s }) {

@@ -67,6 +67,7 @@ func (a *alwaysReplay) replay(sim *Simulation, e *consensus.Chosen) []lockmodel.
 		checkAnswers.failf("slot %d has malformed commands: %v", e.Slot, err)
 	}
 	outcomes := a.model.Apply(uint64(e.Now), batch)
+	sim.checks.inspected.replayed(sim, e)
 	for i := range outcomes {
 		if s := a.session(outcomes[i].Conn); s != nil {
 			s.effects.decided(s, e.Origin, &outcomes[i])
@@ -93,6 +94,8 @@ func (a *alwaysReplay) replied(s *session, frames []byte) {
 		h.sim.checks.notified.replied(s, &f)
 		if s.isOutcome(&f) {
 			a.claim(s, &f)
+		} else if f.Inspected() {
+			h.sim.checks.inspected.replied(s, &f)
 		}
 	}
 }

@@ -38,6 +38,7 @@ type checks struct {
 	calm        alwaysCalm
 	fair        alwaysFair
 	quotas      alwaysQuotas
+	inspected   alwaysInspected
 }
 
 func (c *checks) init(sim *Simulation) {

@@ -37,6 +37,9 @@ func (c *client) start() {
 		c.tasks = append(c.tasks, t)
 		t.plan(max(c.sim.reduction.Idle, c.sim.params.Client.StartAt)+c.think(), t.acquire)
 	}
+	if c.sim.params.InspectEvery != 0 {
+		c.sim.after(c.sim.reduction.Idle, c.keepInspecting)
+	}
 }
 
 func (c *client) name() string { return fmt.Sprintf("c%d", c.id) }
@@ -327,6 +330,7 @@ func (c *client) settle(s *session, o *op, r *reply) {
 	if o.Outcome == history.Granted {
 		o.Token = r.Token
 	}
+	o.Holders = r.Holders
 	if r.HasPlace {
 		o.Place = new(int(r.Place))
 	}

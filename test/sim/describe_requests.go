@@ -46,6 +46,8 @@ func (o *op) String() string {
 		return fmt.Sprintf("#%d (c%d acquire %v, wait %g s, lease %g s%s)", o.number, o.Client, keys, o.wait().Seconds(), o.lease().Seconds(), o.extras())
 	case history.Keep:
 		return fmt.Sprintf("#%d (c%d renew %v, %v, lease %g s)", o.number, o.Client, keys, token(o.Token), o.lease().Seconds())
+	case history.Inspect:
+		return fmt.Sprintf("#%d (c%d inspect %v)", o.number, o.Client, keys)
 	case history.Withdraw:
 		return fmt.Sprintf("#%d (c%d withdraw %v, number %04x)", o.number, o.Client, keys, uint16(o.Request))
 	}
@@ -77,6 +79,9 @@ var (
 // String is the opcode and its meaning.
 func (r reply) String() string {
 	meaning := replyNames[r.Op]
+	if r.Inspected() {
+		meaning = fmt.Sprint("inspected, holders: ", r.Holders)
+	}
 	switch r.Op {
 	case 'A', 'S':
 		meaning = fmt.Sprintf("granted, %v", token(r.Token))

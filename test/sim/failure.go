@@ -30,6 +30,7 @@ const (
 	checkGhosts        Check = "ghosts"
 	checkKnownOutcomes Check = "known-outcomes"
 	checkListings      Check = "listings"
+	checkInspects      Check = "inspects"
 	checkDeposed       Check = "deposed-leader"
 	checkNoEffect      Check = "no-effect"
 	checkTokens        Check = "tokens"
@@ -58,7 +59,7 @@ var Checks = []Check{
 	checkAgreement, checkEffective, checkLogTime, checkPromises, checkVotes, checkMembers, checkRules,
 	checkLists, checkChanges, checkQuorum,
 	checkDigests, checkAnswers, checkHolders, checkTokens, checkUndelivered, checkQuotas, checkFair, checkOpenRequests, checkKeySets,
-	checkLimits, checkQueueOrder, checkGhosts, checkKnownOutcomes, checkListings, checkDeposed, checkNoEffect,
+	checkLimits, checkQueueOrder, checkGhosts, checkKnownOutcomes, checkListings, checkInspects, checkDeposed, checkNoEffect,
 	checkProtocol, checkLate, checkHandOver, checkCalm, checkHistory, checkStorage, Recovery,
 }
 

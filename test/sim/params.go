@@ -33,6 +33,8 @@ type Params struct {
 
 	Overload OverloadParams
 	Quota    quota.Quota // of half of the clients together
+	// InspectEvery is the mean time between two inspects of a client; 0 is never.
+	InspectEvery Time
 
 	Network NetworkParams
 	Client  ClientParams
@@ -174,6 +176,7 @@ func draw(seed uint64) Params {
 	drawOverload(newRNG(seed, streamOverload), &p)
 	drawQuota(newRNG(seed, streamQuota), &p)
 	drawRules4(newRNG(seed, streamRules4Params), &p)
+	drawInspects(seed, &p)
 	return p
 }
 

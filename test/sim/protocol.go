@@ -78,7 +78,7 @@ func (s *session) outcomeFrame(o *lockmodel.Outcome) []byte {
 		return proto.AppendAcquired(nil, o.Token, o.Owner, key)
 	case lockmodel.TimedOut:
 		if o.Refusal.Reason != 0 {
-			return refusalFrame(o.Owner, &o.Refusal)
+			return proto.AppendRefused(nil, o.Owner, []byte(o.Refusal.Key), new(refusalOnWire(&o.Refusal)))
 		}
 		return proto.AppendTimedOut(nil, o.Owner, key)
 	case lockmodel.Busy:
@@ -95,15 +95,15 @@ func (s *session) outcomeFrame(o *lockmodel.Outcome) []byte {
 	panic(fmt.Sprintf("BUG: result %d", o.Result))
 }
 
-func refusalFrame(request uint64, why *lockmodel.Refusal) []byte {
+func refusalOnWire(why *lockmodel.Refusal) proto.Refusal {
 	obstacles := [...]proto.Obstacle{
 		lockmodel.RefusedHeld: proto.ObstacleHeld, lockmodel.RefusedDone: proto.ObstacleDone, lockmodel.RefusedReserved: proto.ObstacleReserved,
 		lockmodel.RefusedWaitingPeriod: proto.ObstacleWaitingPeriod,
 	}
-	return proto.AppendRefused(nil, request, []byte(why.Key), &proto.Refusal{
+	return proto.Refusal{
 		Obstacle: obstacles[why.Reason], Holders: uint32(why.Holders), Address: []byte(why.Address), Note: []byte(why.Note),
 		HeldMillis: why.Held / uint64(millisecond), RemainingMillis: uint32(why.Remaining / uint64(millisecond)),
-	})
+	}
 }
 
 func outcomeFrame3(o *lockmodel.Outcome) []byte {

@@ -28,6 +28,8 @@ const (
 	streamChanges
 	streamOverload
 	streamQuota
+	streamInspectParams
+	streamInspects
 )
 
 func newRNG(seed, name uint64) rng {

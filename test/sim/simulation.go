@@ -38,7 +38,7 @@ type Simulation struct {
 	reduction Reduction
 	faults    []fault // that the reduction leaves
 
-	netRand, diskRand, clockRand, clientRand, hostRand, faultRand, wire3Rand, edgeRand, sharingRand, rules4Rand, changeRand rng
+	netRand, diskRand, clockRand, clientRand, hostRand, faultRand, wire3Rand, edgeRand, sharingRand, rules4Rand, changeRand, inspectRand rng
 
 	// faulty: faults have not ended yet.
 	faulty bool
@@ -165,6 +165,7 @@ func newSimulation(seed uint64, opt Options) *Simulation {
 		sharingRand: newRNG(seed, streamSharing),
 		rules4Rand:  newRNG(seed, streamRules4),
 		changeRand:  newRNG(seed, streamChanges),
+		inspectRand: newRNG(seed, streamInspects),
 		lostStores:  map[consensus.StoreID]*image{},
 		faulty:      true,
 		trace:       trace{out: opt.Trace, keep: opt.Explain, hash: seed},

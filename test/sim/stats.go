@@ -33,6 +33,8 @@ type Stats struct {
 	Done, LateFrames int // releases with a delay that a client could rely on; frames sent for them afterwards
 	Explained        int // time-outs that said why
 
+	Inspects, InspectsOfHeldKeys int // that were answered
+
 	Overslept               int // leaders that woke up after another had taken over
 	LateAnswers, LateGrants int // by deposed leaders; grants include renewals
 	StaleAnswers            int // that they had to suppress

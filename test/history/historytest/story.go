@@ -35,9 +35,9 @@ func Story(text string) ([]history.Op, error) {
 //	from to conn key request = answer
 //
 // Times are seconds, requests are A/wait/lease, R/token, K/token/lease, gone,
-// Q/wait/lease/limit/request/try, P/token/lease, D/token/delay and W/request. Answers
-// are those of the protocol, A with its token and place, mismatch, and ? for none. A set
-// is its keys with a plus between them. Owner and client are the connection's
+// Q/wait/lease/limit/request/try, P/token/lease, D/token/delay, W/request and I. Answers
+// are those of the protocol, A with its token and place, I with its holders, mismatch, and ? for none.
+// A set is its keys with a plus between them. Owner and client are the connection's
 // number.
 func Line(line string) (o history.Op, err error) {
 	request, answer, _ := strings.Cut(line, "=")
@@ -68,6 +68,8 @@ func Line(line string) (o history.Op, err error) {
 		o.Kind, o.Token, o.DelayMillis = history.Release, Number(parts[1], &err), millis(parts[2])
 	case "W":
 		o.Kind, o.Request = history.Withdraw, Number(parts[1], &err)
+	case "I":
+		o.Kind = history.Inspect
 	case "gone":
 		o.Kind = history.Gone
 	default:
@@ -81,6 +83,8 @@ func Line(line string) (o history.Op, err error) {
 		if a[2] != "" {
 			o.Place = new(int(Number(a[2], &err)))
 		}
+	case a[0] == "I" && o.Kind == history.Inspect:
+		o.Outcome, o.Holders = history.Inspected, int(Number(a[1], &err))
 	default:
 		o.Outcome = history.Outcome(a[0])
 	}

@@ -40,7 +40,10 @@ func (f *acquireFlags) Run(g *globals, out *output) error {
 // lock connects and waits for the key, or for a signal. Without an error the
 // caller closes the Client.
 func (f *lockFlags) lock(g *globals, out *output, keys keyList, signals <-chan os.Signal) (*client.Client, *client.Lock, error) {
-	out.showSplit(keys)
+	watched := out.hasAudience()
+	if watched {
+		out.showSplit(keys)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	came := make(chan os.Signal, 1)
 	go func() {
@@ -59,6 +62,10 @@ func (f *lockFlags) lock(g *globals, out *output, keys keyList, signals <-chan o
 	case s == nil && err == nil:
 		return c, lock, nil
 	case s == nil:
+		// Nobody reads along in a job, but its refusal may come from a key that it never meant to lock.
+		if reason, _ := diagnose(err); !watched && (reason == reasonHeld || errors.Is(err, client.ErrDenied)) {
+			out.showSplit(keys)
+		}
 		return nil, nil, notDone(keys, "acquired", err)
 	case err == nil:
 		err = release(lock)

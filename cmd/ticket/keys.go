@@ -50,7 +50,31 @@ func (l keyList) first() string { return l.sorted()[0] }
 
 // showSplit names several keys to a person, who may have meant one key with a space in it.
 func (o *output) showSplit(l keyList) {
-	if keys := strings.Split(string(l), " "); len(keys) > 1 && o.hasAudience() {
-		o.warnf("locking %d keys, because a space separates keys: %s", len(keys), strings.Trim(fmt.Sprintf("%q", keys), "[]"))
+	if keys := strings.Split(string(l), " "); len(keys) > 1 && !o.quiet && !o.json {
+		o.warnf("locking %d keys, because a space separates keys: %s; for one lock with that name, use the key that \"ticket key NAME\" prints",
+			len(keys), strings.Trim(fmt.Sprintf("%q", keys), "[]"))
 	}
+}
+
+type keyFlags struct {
+	Name string `arg:"" help:"Any text of up to 64 KiB. Put -- before one that begins with a hyphen."`
+}
+
+// Help is printed below the flags.
+func (*keyFlags) Help() string {
+	return `The client libraries lock any name by mapping it to a key. The other commands take only keys, so give them this one to use the same lock. A name that is a valid key is printed unchanged. No server is asked.
+
+Examples:
+
+    ticket key "nightly report"
+    ticket run "$(ticket key "nightly report")" -- true`
+}
+
+// Run prints the key of a name.
+func (f *keyFlags) Run(out *output) error {
+	key, err := proto.KeyFor(f.Name)
+	if err != nil {
+		return exitError{exitUsage, err}
+	}
+	return out.result(map[string]string{"key": key}, "%s\n", key)
 }

@@ -13,6 +13,7 @@ import (
 	"ticketing/internal/api"
 	"ticketing/internal/credentials"
 	"ticketing/internal/timetext"
+	"ticketing/proto"
 )
 
 // Query holds the parameters of a request about keys. Zero fields match everything.
@@ -83,12 +84,12 @@ type params struct {
 }
 
 var (
-	locksParams   = params{names: []string{"key", "prefix", "contains", "waited", "held_for", "sort", "limit", "after"}, limitMax: api.RowsMax}
-	historyParams = params{names: []string{"key", "prefix", "contains", "since", "until", "limit"}, limitMax: api.RowsMax}
-	waitersParams = params{names: []string{"key", "limit"}, needsKey: true, limitMax: api.WaitersMax}
-	watchParams   = params{names: []string{"key"}, needsKey: true}
+	locksParams   = params{names: []string{"key", "name", "prefix", "contains", "waited", "held_for", "sort", "limit", "after"}, limitMax: api.RowsMax}
+	historyParams = params{names: []string{"key", "name", "prefix", "contains", "since", "until", "limit"}, limitMax: api.RowsMax}
+	waitersParams = params{names: []string{"key", "name", "limit"}, needsKey: true, limitMax: api.WaitersMax}
+	watchParams   = params{names: []string{"key", "name"}, needsKey: true}
 	usageParams   = params{names: []string{"sort", "limit"}, limitMax: api.RowsMax, orders: api.UsageOrders}
-	releaseParams = params{names: []string{"key", "token"}, needsKey: true}
+	releaseParams = params{names: []string{"key", "name", "token"}, needsKey: true}
 )
 
 func (p params) parse(w http.ResponseWriter, r *http.Request) (Query, error) {
@@ -97,6 +98,14 @@ func (p params) parse(w http.ResponseWriter, r *http.Request) (Query, error) {
 		return Query{}, err
 	}
 	q := Query{Key: v.Get("key"), Prefix: v.Get("prefix"), Contains: v.Get("contains"), Limit: rowsDefault}
+	if v.Has("name") {
+		if v.Has("key") {
+			return Query{}, errors.New("key and name are mutually exclusive")
+		}
+		if q.Key, err = proto.KeyFor(v.Get("name")); err != nil {
+			return Query{}, err
+		}
+	}
 	for _, name := range p.names {
 		// An empty filter is no filter, as forms send it. An empty token is most likely an
 		// unset variable, and must not stand for whoever holds the key.
@@ -108,7 +117,7 @@ func (p params) parse(w http.ResponseWriter, r *http.Request) (Query, error) {
 	}
 	switch {
 	case q.Key == "" && (p.needsKey || v.Has("key")):
-		return Query{}, errors.New("missing required parameter: key")
+		return Query{}, errors.New("missing required parameter: key or name")
 	case q.Sort != "" && q.AfterKey != "":
 		return Query{}, errors.New("after cannot be combined with sort")
 	case !q.Until.IsZero() && q.Until.Before(q.Since):

@@ -20,6 +20,9 @@ const visitLocks = 2048
 // to the loop, between which locks come and go.
 type listing struct {
 	query admin.Query
+	// skipsExpired is set on a standalone server. It keeps an expired lock until its next sweep, but
+	// would grant the key to anybody. In a cluster, the lock holds until its expiry is committed.
+	skipsExpired bool
 
 	found  []api.Lock
 	sorted int // how many of found keepBest has kept
@@ -46,7 +49,7 @@ type hold struct {
 
 // Locks lists what q asks for.
 func (b *Backend) Locks(ctx context.Context, q admin.Query) ([]api.Lock, error) {
-	l := &listing{query: q}
+	l := &listing{query: q, skipsExpired: b.cfg.Member == nil}
 	for !l.done {
 		if err := b.inSlice(ctx, l.visit); err != nil {
 			b.later(l.close)
@@ -85,7 +88,7 @@ func dropFormerHolders(locks []api.Lock) []api.Lock {
 // add appends h if the query asks for it and it can still make the list. It reports
 // whether a later lock could.
 func (l *listing) add(h *lock.LockInfo, now lock.Time) bool {
-	if !wanted(h, now, &l.query) {
+	if !wanted(h, now, &l.query) || l.skipsExpired && h.Deadline <= now {
 		return true
 	}
 	if row := show(h, now); l.sorted < l.query.Limit || l.query.Compare(row, l.found[l.sorted-1]) < 0 {

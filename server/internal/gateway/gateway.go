@@ -93,7 +93,8 @@ func (g *Gateway) Waiting() int { return int(g.waiting.Load()) }
 // the node still serves, so that the waiters leave their queues. It takes at most a second.
 func (g *Gateway) Stop() { g.upstream.stop() }
 
-// route is one of the three calls. run sends the response unless it returns an error.
+// route is one of the three calls. run sends the response unless it returns an error. Each also
+// takes one of keyParameters.
 type route struct {
 	name               string
 	required, optional []string
@@ -101,9 +102,9 @@ type route struct {
 }
 
 var routes = []route{
-	{"acquire", []string{"key"}, []string{"wait", "lease", "limit", "shared", "note", "call_id", "abandoned"}, (*call).acquire},
-	{"renew", []string{"key", "token"}, []string{"lease"}, (*call).renew},
-	{"release", []string{"key", "token"}, []string{"after"}, (*call).release},
+	{"acquire", nil, []string{"wait", "lease", "limit", "shared", "note", "call_id", "abandoned"}, (*call).acquire},
+	{"renew", []string{"token"}, []string{"lease"}, (*call).renew},
+	{"release", []string{"token"}, []string{"after"}, (*call).release},
 }
 
 // Register adds the calls to mux. Their server must be an admin.Server.

@@ -66,8 +66,9 @@ func TestOpenAPIDescribesTheParameters(t *testing.T) {
 	}
 	for _, rt := range routes {
 		schema := document().at("paths", "/"+rt.name, "post", "requestBody", "content", "application/json", "schema")
-		got, want := slices.Sorted(maps.Keys(schema.at("properties"))), slices.Concat(rt.required, rt.optional)
-		if slices.Sort(want); !slices.Equal(got, want) || fmt.Sprint(schema["required"]) != fmt.Sprint(rt.required) {
+		got, want := slices.Sorted(maps.Keys(schema.at("properties"))), slices.Concat(keyParameters, rt.required, rt.optional)
+		required, _ := schema["required"].([]any)
+		if slices.Sort(want); !slices.Equal(got, want) || fmt.Sprint(required) != fmt.Sprint(rt.required) {
 			t.Errorf("%s takes %v and requires %v, but is documented as %v", rt.name, want, rt.required, schema)
 		}
 		defaults, _ := rt.parse(post("/", ""))

@@ -18,6 +18,9 @@ import (
 // parameters, or separated by commas.
 const listParameter = "abandoned"
 
+// keyParameters say which lock a call is about. It must have exactly one of them.
+var keyParameters = []string{"key", "name"}
+
 // params are the validated parameters of a call.
 type params struct {
 	key, note   string
@@ -37,8 +40,8 @@ func (rt *route) parse(r *http.Request) (params, error) {
 		return p, err
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if !slices.Contains(rt.required, name) && !slices.Contains(rt.optional, name) {
-			valid := slices.Concat(rt.required, rt.optional)
+		if !slices.Contains(keyParameters, name) && !slices.Contains(rt.required, name) && !slices.Contains(rt.optional, name) {
+			valid := slices.Concat(keyParameters, rt.required, rt.optional)
 			return p, badRequest.errorf("unknown parameter %.40q: expected a form or a JSON object with %s", name, strings.Join(valid, ", "))
 		}
 		if name == listParameter {
@@ -50,6 +53,12 @@ func (rt *route) parse(r *http.Request) (params, error) {
 		if expected, ok := p.set(name, values.Get(name)); !ok {
 			return p, badRequest.errorf("%s %.40q: expected %s", name, values.Get(name), expected)
 		}
+	}
+	switch {
+	case p.key == "":
+		return p, badRequest.errorf("missing required parameter: key or name")
+	case values.Has("key") && values.Has("name"):
+		return p, badRequest.errorf("key and name are mutually exclusive")
 	}
 	for _, name := range rt.required {
 		if !values.Has(name) {
@@ -66,7 +75,7 @@ func (rt *route) parse(r *http.Request) (params, error) {
 }
 
 var (
-	keyForm     = fmt.Sprintf("1 to %d bytes of UTF-8 without spaces or line breaks", proto.KeyMaxBytes)
+	keyForm     = fmt.Sprintf("1 to %d bytes of UTF-8 without spaces or line breaks; for any other text, use name", proto.KeyMaxBytes)
 	limitForm   = fmt.Sprintf("a whole number from 1 to %d; for no limit, use shared=true", proto.HoldersMax)
 	callIDsForm = fmt.Sprintf("up to %d call IDs, each of %s", abandonedMax, callIDForm)
 )
@@ -78,6 +87,9 @@ func (p *params) set(name, value string) (expected string, ok bool) {
 	case "key":
 		p.key = value
 		return keyForm, proto.ValidKey([]byte(value))
+	case "name":
+		p.key, err = proto.KeyFor(value)
+		return "UTF-8 that is not empty", err == nil
 	case "token":
 		// With an exponent, it has been a float and may have been rounded to another holder's token.
 		p.token, err = strconv.ParseUint(value, 10, 64)

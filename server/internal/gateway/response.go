@@ -61,6 +61,7 @@ var (
 type callError struct {
 	errorKind
 	Message string `json:"message"`
+	Key     string `json:"key,omitempty"` // with status 409
 	*holder
 	Warning string `json:"warning,omitempty"`
 
@@ -92,6 +93,8 @@ func asCallError(err error) *callError {
 func (c *call) fail(err error) {
 	e := asCallError(err)
 	switch header := c.w.Header(); e.status {
+	case http.StatusConflict:
+		e.Key = c.key
 	case http.StatusUnauthorized:
 		header.Set("WWW-Authenticate", "Bearer")
 	case http.StatusMethodNotAllowed:

@@ -22,11 +22,11 @@ class ScriptedCase(Case):
         self.listener.settimeout(PATIENCE)
         self.address = f"127.0.0.1:{port}"
         self.time = 0  # is added to the clock, as a suspend would be
-        for module in "_hold", "_router", "_keeper", "_connection", "_lanes", "_addresses", "_backlog":
+        for module in "_hold", "_router", "_keeper", "_connection", "_lanes", "_addresses", "_backlog", "_calls":
             self.patch(f"{module}.now", lambda: _system.now() + self.time)
         for name in (
             *("_connection.DIAL_TIME", "_connection.SILENCE_TIME", "_router.SILENCE_TIME", "_lanes.SILENCE_TIME"),
-            *("_doubts.MISSED_KEEP_ALIVE_TIME", "_hold.ANSWER_TIME", "_hold.RETRY_TIME"),
+            *("_doubts.MISSED_KEEP_ALIVE_TIME", "_hold.ANSWER_TIME"),
         ):
             self.patch(name, 10_000)
         self.patch("_doubts.Doubts.on_late", lambda *_: None)  # simulated.py is for the tests of recovery
@@ -37,8 +37,11 @@ class ScriptedCase(Case):
     def patch(self, name, value):
         self.enterContext(mock.patch(f"ticketlock.{name}", value))
 
+    def new_client(self):
+        return Client(self.address, leader_timeout=10_000)
+
     def lock(self, **options):
-        return lock("k", lease=1000, client=Client(self.address), **options)
+        return lock("k", lease=1000, client=self.new_client(), **options)
 
     def accept(self, nonce=b"nonce.q", listener=None):
         self.peer = self.enterContext((listener or self.listener).accept()[0])

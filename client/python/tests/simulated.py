@@ -237,7 +237,7 @@ def load_copy(name):
     system.socket_pair = lambda: [types.SimpleNamespace(fileno=lambda: sys.maxsize)] * 2
     system.look_up = lambda *args: package.world.look_up(*args)
     system.start_thread = lambda *args: package.world.start_thread(*args)
-    importlib.import_module(f"{name}._lock")
+    importlib.import_module(f"{name}._client")
     package._keeper.THREAD_STAYS = False
     package._keeper.Keeper.own = lambda _, sock: sock
     return package
@@ -259,12 +259,14 @@ class SimulatedCase(unittest.TestCase):
             world.pause_at, self.woken = min(world.pause_at, world.time), True
 
         keeper.post = post
+        keeper.can_serve_caller = lambda: True  # although the test's thread plays both parts
         keeper.log.warn = lambda message, written=None: world.warnings.append(message)
         self.router = self.new_router(self.addresses)
         self.addCleanup(lambda: self.assertNotRegex(str(world.warnings), "internal error|AssertionError"))
 
-    def new_router(self, addresses):
-        return copy._router.Router(copy._client.Client(addresses, secret="s", tls=False)._settings, self.keeper)
+    def new_router(self, addresses, **options):
+        client = copy._client.Client(addresses, secret="s", tls=False, **options)
+        return copy._router.Router(client._settings, self.keeper)
 
     def wait(self, seconds):
         """Run the keeper for this long."""
@@ -286,8 +288,8 @@ class SimulatedCase(unittest.TestCase):
         while self.world.time < end:
             self.world.advance(end)
 
-    def ask(self, key="k", wait=None, lease=30, at_least=0, blocking=False):
-        hold = copy._hold.Hold(copy._claim.make_claim((key,), wait, lease, 1, False, "", at_least), self.router)
+    def ask(self, key="k", wait=None, blocking=False, **options):
+        hold = copy._hold.Hold(copy._claim.make_claim((key,), wait, note="", **options), self.router)
         hold.start(blocking)
         self.wait(0.04)
         return hold
@@ -298,6 +300,12 @@ class SimulatedCase(unittest.TestCase):
         self.wait(0.2)
         self.assertHeld(hold)
         return hold
+
+    def begin(self, call):
+        """Start a call of _calls.py without waiting for it."""
+        call._start()
+        self.wait(0.04)
+        return call
 
     def queue_up(self):
         self.world.holders[b"taken"] = b"rival's!", b""

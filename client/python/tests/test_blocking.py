@@ -103,7 +103,7 @@ class Blocking(ServerCase):
             self.assertRaises(Busy, take, lock("b", client=client))
 
     def test_invalid_arguments(self):
-        for keys in [], [""], ["a b"], ["a\n"], ["é" * 65], ["\udcff"], "abcdefghijklmnopq":
+        for keys in [], [""], ["é" * 32769], ["\udcff"], "abcdefghijklmnopq":
             self.assertRaises(ValueError, lock, *keys)
         invalid = {"wait": (-1, math.nan, 1e9), "lease": (0.049, math.nan, math.inf), "limit": (0, 1.5, 65536)}
         for name, values in invalid.items():

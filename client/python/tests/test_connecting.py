@@ -73,6 +73,10 @@ class Connecting(Case):
             use(client, "a/k")
             self.assertRaises(Denied, use, client, "b/k")
             self.assertRaises(Denied, take, lock("b/k", wait=0, client=client))
+            use(client, "a/a name with spaces")
+            self.assertEqual(client.inspect("a/k").holders, 0)
+            self.assertRaises(Denied, client.inspect, "b/k")
+            Client(server.addr, secret="s").ping()
 
     def test_tls_with_the_certificates_of_ticketd_certs(self):
         subprocess.run([BINARY, "certs", "a.example"], cwd=self.dir, check=True, capture_output=True)

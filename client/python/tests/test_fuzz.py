@@ -20,7 +20,9 @@ CERTIFICATE = ssl.DER_cert_to_PEM_cert(ssl.create_default_context().get_ca_certs
 
 # The responses of docs/PROTOCOL.md, stated once more.
 RESPONSE = re.compile(
-    rb"\n*(?:(A)(.{16})([^\n ]*(?: [0-9]{1,5})?)|(H)(.{25})([^\n]*)|([TBRNKW])(.{8})([^\n]*)|([MLE])()([^\n]*))\n", re.S
+    rb"\n*(?:(A)(.{16})([^\n ]*(?: [0-9]{1,5})?)|(H)(.{25})([^\n]*)|(I)(.{29})([^\n]*)"
+    rb"|([TBRNKW])(.{8})([^\n]*)|([MLE])()([^\n]*))\n",
+    re.S,
 )
 
 
@@ -76,7 +78,7 @@ class Fuzz(unittest.TestCase):
             self.assertEqual([bytes([response.op]), response.header, response.text], parts)
             if response.op == _wire.ACQUIRED:
                 self.assertGreaterEqual(response.place, 0)
-            if response.op == _wire.HELD:
+            if response.op in (_wire.HELD, _wire.INSPECTED):
                 self.assertNotIn(" ", response.holder.address)
             data = data[match.end() :]
         if match := RESPONSE.match(data):

@@ -89,6 +89,24 @@ class Green(ServerCase):
         """
         self.expect(code, "True\n")
 
+    def test_a_handle_moves_between_greenlets_and_only_nesting_is_warned_of(self):
+        code = """
+            import ticketlock._nesting, ticketlock._router
+            ticketlock._nesting.WARN_AFTER, ticketlock._router.TICK = 0, 0.01
+            warnings = []
+            logging.getLogger("ticketlock").addFilter(lambda record: warnings.append(record.getMessage()))
+            def join(greenlet):
+                return (getattr(greenlet, "get", None) or greenlet.wait)()
+            held = join(spawn(acquire, key))
+            print(try_acquire(key, wait=0.2), len(warnings))
+            join(spawn(held.release))
+            with lock(key):
+                while not warnings:
+                    try_acquire(key, wait=0.1)
+            print("waiting for itself" in warnings[0], Client().inspect(key).holders)
+        """
+        self.expect(code, "None 0\nTrue 0\n")
+
     def test_a_forked_child_takes_locks_beside_its_parent(self):
         code = """
             with lock(key): pass

@@ -84,10 +84,8 @@ class Programs(ServerCase):
     def test_the_backlog_does_not_keep_the_process_alive(self):
         with Server() as server:
             program = self.script(f"""
-                import ticketlock._hold
-                client = Client("{server.addr}")
-                with lock(key, lease=3600, client=client):
-                    ticketlock._hold.RETRY_TIME = 0.1
+                client = Client("{server.addr}", leader_timeout=0.1)
+                with lock(key, wait=60, lease=3600, client=client):
                     print(flush=True)
                     input()
                 print(len(client._router().backlog.requests))
@@ -95,6 +93,41 @@ class Programs(ServerCase):
             program.stdout.readline()
         output, _ = program.communicate("\n", PATIENCE)
         self.assertIn("1", output.splitlines())
+
+    def test_handles_do_not_keep_the_process_alive_and_stay_held(self):
+        program = self.script("""
+            acquire(key, shared=True, lease=3600, renew=False)
+            acquire(key, shared=True, lease=3600).detach()
+            kept = acquire(key, shared=True, lease=3600)
+        """)
+        self.assertEqual(self.finish(program), "")
+        self.assertEqual(len(self.holders()), 3)
+
+    def test_a_star_import_does_not_hide_the_standard_module_inspect(self):
+        program = self.start("import inspect\nfrom ticketlock import *\nprint(inspect.ismodule(inspect))")
+        self.assertEqual(self.finish(program), "True\n")
+
+    def test_a_forked_child_cannot_end_its_parents_handle(self):
+        program = self.script("""
+            held = acquire(key, client=Client(observer=lambda event: print(event.outcome, flush=True)))
+            if not os.fork():
+                held.release()
+                os._exit(0)
+            os.wait()
+            print(Client().inspect(key).holders, flush=True)
+            held.release()
+        """)
+        self.assertEqual(self.finish(program), "acquired\n1\nreleased\n")
+
+    def test_the_thread_ends_after_a_ping_in_the_master_of_uwsgi(self):
+        program = self.script("""
+            import types, ticketlock._keeper, ticketlock._router
+            sys.modules["uwsgi"] = types.SimpleNamespace(worker_id=int, mule_id=int)
+            ticketlock._router.KEEPER_EXIT_TIME = 60
+            ping()
+            print(ticketlock._keeper.current_keeper().ended.is_set)
+        """)
+        self.assertEqual(self.finish(program), "True\n")
 
     def test_a_call_fails_without_a_thread_and_the_next_works(self):
         program = self.script("""

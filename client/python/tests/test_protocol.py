@@ -1,11 +1,12 @@
 """Frame by frame, with the test as the server: what a real one does only by chance."""
 
 import socket
+import struct
 
 from scripted import TOKEN, ScriptedCase
 from support import PATIENCE, in_thread, take, until
 
-from ticketlock import Denied, LockLost, Unsupported, _system, _wire
+from ticketlock import Denied, Holder, Inspection, LockLost, Unsupported, _system, _wire
 
 
 class Protocol(ScriptedCase):
@@ -147,6 +148,59 @@ class Protocol(ScriptedCase):
         caller.result(PATIENCE)
         older.setblocking(False)
         self.assertRaises(BlockingIOError, older.recv, 1)
+
+    def test_the_letters_of_a_nonce(self):
+        for nonce, rules, full in (
+            (b"fi", 0, False),
+            (b"fi.q", _wire.RULES_EXTENDED, False),
+            (b"is-full-fi.d.q", _wire.RULES_RELEASE_LATER, False),
+            (b"x.f", 0, True),
+            (b"x.if.q", _wire.RULES_EXTENDED, True),
+            (b"x.z.d.q", _wire.RULES_RELEASE_LATER, False),
+            (b"x.i.d.q", _wire.RULES_AND_INSPECT, False),
+            (b"x.zfi.d.q", _wire.RULES_AND_INSPECT, True),
+        ):
+            self.assertEqual((_wire.rules_of(nonce), _wire.is_full(nonce)), (rules, full), nonce)
+
+    def test_a_challenge_that_arrives_with_its_timeout_is_no_wrong_secret(self):
+        caller = in_thread(take, self.lock())
+        self.enterContext(self.listener.accept()[0]).sendall(b"sha256 nonce.q\nEauth_failed\n")
+        self.accept()
+        self.grant()
+        self.finish(caller)
+
+    def test_an_older_server_answers_a_ping_but_cannot_inspect(self):
+        client = self.new_client()
+        pinging = in_thread(client.ping)
+        self.accept(b"nonce")
+        self.answer(b"R", b"N")
+        pinging.result(PATIENCE)
+        inspecting = in_thread(client.inspect, "k")
+        self.answer(b"R", b"N")
+        self.accept(b"nonce.d.q")
+        self.assertRaisesRegex(Unsupported, "too old for inspect", inspecting.result, PATIENCE)
+
+    def test_an_old_follower_does_not_keep_inspect_from_a_new_leader(self):
+        inspecting = in_thread(self.new_client().inspect, "k")
+        self.accept(b"nonce.d.q")
+        self.expect(b"R")
+        self.peer.sendall(f"M{self.address}\n".encode())
+        self.accept(b"nonce.i.d.q")
+        unknown_state, holders, held, remaining, waiters = 99, 2, 1500, 500, 7
+        header = struct.pack(">BIQII", unknown_state, holders, held, remaining, waiters)
+        self.peer.sendall(b"I" + self.expect(b"I") + header + b"k - two words\n")
+        holder = Holder("k", "two words", "", 2, 1.5, 0.5, False)
+        self.assertEqual(inspecting.result(PATIENCE), Inspection("k", 2, 7, holder))
+
+    def test_a_repeated_release_by_token_may_find_the_lock_gone(self):
+        for ending, outcome in (b"Eno_leader\n", type(None)), (f"M{self.address}\n".encode(), LockLost):
+            caller = in_thread(self.new_client().release, "k", 5)
+            self.accept()
+            self.expect(b"R")
+            self.peer.sendall(ending)
+            self.accept()
+            self.answer(b"R", b"N")
+            self.assertIsInstance(caller.exception(PATIENCE), outcome)
 
     def test_responses_may_arrive_byte_by_byte(self):
         frame = b"\nA" + TOKEN + TOKEN + b"k 2\n"

@@ -59,8 +59,15 @@ class LockServer:
     def force_release(self, key: str) -> None:
         """Take the key from all its holders, and so make their locks get lost. Fails the test if nobody holds it.
 
+        It takes any name, as lock() does.
         All connections are then broken once, so that holders notice within moments, and not at their next renewal.
         """
+        from ticketlock import key_for
+
+        try:
+            key = key_for(key)
+        except ValueError as error:
+            pytest.fail(f"lock_server: {error}")
         self._ask("force_release", key)
 
     def stop(self) -> None:

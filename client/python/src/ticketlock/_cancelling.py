@@ -13,21 +13,21 @@ class Canceller:
         assert task
         self.armed = True
         self.generator = _bare_generator(block)
-        self._task = task
+        self.task = task
         self._earlier = task.cancelling()
         self._fired = False
 
     def cancel(self, message: str) -> None:
-        self._fired = self._task.cancel(message)
+        self._fired = self.task.cancel(message)
 
     def is_abandoned(self) -> bool:
         """Report whether the task can never go on, because its loop was closed. Any thread may ask."""
-        return self._task.get_loop().is_closed() and not self._task.done()
+        return self.task.get_loop().is_closed() and not self.task.done()
 
     def disarm(self) -> bool:
         """Return whether this, and nothing else, has cancelled the task."""
         self.armed = False
-        return self._fired and self._task.uncancel() <= self._earlier
+        return self._fired and self.task.uncancel() <= self._earlier
 
 
 def _bare_generator(frame: types.FrameType) -> str | None:

@@ -7,13 +7,24 @@ import math
 import os
 import re
 import sys
-from typing import NamedTuple
+from typing import NamedTuple, TypedDict
 
 from . import _wire as wire
+from ._names import describe, sorted_keys
 
 Duration = float | datetime.timedelta
 
-_SEPARATOR = re.compile(rb"[ \r\n]")
+
+class Options(TypedDict, total=False):
+    """The keyword arguments that all calls for a handle share."""
+
+    lease: Duration
+    limit: int
+    shared: bool
+    note: str | None
+    at_least: Duration
+    stop_before: Duration
+    renew: bool
 
 
 class Claim(NamedTuple):
@@ -23,19 +34,27 @@ class Claim(NamedTuple):
     limit: int
     note: bytes | None  # None stands for the default, which depends on the process that enters the lock
     at_least: float
+    stop_before: float
+    renews: bool  # otherwise the lease is fixed
 
     def __str__(self) -> str:
-        return "lock " + ", ".join(repr(key.decode()) for key in self.keys)
+        return describe(self.keys)
+
+    @property
+    def decoded_keys(self) -> tuple[str, ...]:
+        return tuple(key.decode() for key in self.keys)
 
 
 def make_claim(
-    keys: tuple[str, ...],
+    names: tuple[str, ...],
     wait: Duration | None,
-    lease: Duration,
-    limit: int,
-    shared: bool,
-    note: str | None,
-    at_least: Duration,
+    lease: Duration = 30,
+    limit: int = 1,
+    shared: bool = False,
+    note: str | None = None,
+    at_least: Duration = 0,
+    stop_before: Duration = 0,
+    renew: bool = True,
 ) -> Claim:
     wait = math.inf if wait is None else to_seconds("wait", wait)
     if not (0 <= wait <= wire.MAX_SECONDS or wait == math.inf):
@@ -44,13 +63,16 @@ def make_claim(
         raise ValueError(f"limit must be an integer from 1 to {wire.MAX_LIMIT}, not {limit!r}")
     if shared and limit != 1:
         raise ValueError("limit and shared cannot be combined: a shared lock has no limit")
+    keys, lease = sorted_keys(names), bounded_seconds("lease", lease, wire.MIN_LEASE)
     return Claim(
-        _sorted_keys(keys),
+        keys,
         wait,
-        bounded_seconds("lease", lease, wire.MIN_LEASE),
+        lease,
         wire.SHARED if shared else limit,
         None if note is None else _clean_note(note),
-        bounded_seconds("at_least", at_least, 0),
+        0 if at_least == 0 else bounded_seconds("at_least", at_least, 0),
+        0 if stop_before == 0 else _time_to_stop(stop_before, lease, renew),
+        renew,
     )
 
 
@@ -77,19 +99,13 @@ def _describe_process(program: str, pid: int) -> bytes:
     return _clean_note(f"{os.path.basename(program) or 'python'}@{_socket.gethostname()} pid {pid}")
 
 
-def _sorted_keys(keys: tuple[str, ...]) -> list[bytes]:
-    distinct = set()
-    for key in keys:
-        if not isinstance(key, str):
-            advice = 'to decorate, write @lock("key")' if callable(key) else "for several, write lock(*keys)"
-            raise TypeError(f"a key must be a str, not {type(key).__name__}; {advice}")
-        encoded = key.encode()
-        if not 1 <= len(encoded) <= wire.MAX_KEY_BYTES or _SEPARATOR.search(encoded):
-            raise ValueError(f"a key must be 1 to {wire.MAX_KEY_BYTES} bytes without spaces or line breaks: {key!r}")
-        distinct.add(encoded)
-    if not 1 <= len(distinct) <= wire.MAX_KEYS:
-        raise ValueError(f"a lock must have 1 to {wire.MAX_KEYS} keys, not {len(distinct)}")
-    return sorted(distinct)
+def _time_to_stop(stop_before: Duration, lease: float, renews: bool) -> float:
+    seconds = bounded_seconds("stop_before", stop_before, 0)
+    if renews and seconds > lease / 2:  # a renewal is sent after a third, and its answer needs time too
+        raise ValueError(f"stop_before must be at most half of the lease of {lease:g} s, not {stop_before!r}")
+    if seconds >= lease:
+        raise ValueError(f"stop_before must be shorter than the lease of {lease:g} s, not {stop_before!r}")
+    return seconds
 
 
 def _clean_note(note: str) -> bytes:

@@ -1,12 +1,19 @@
-"""Client, which ties settings to a process's connections."""
+"""Client, which ties settings to a process's connections, and has the calls that need no block."""
 
 import os
 from collections.abc import Iterable
+from typing import Unpack
 
+from . import _wire as wire
+from ._calls import inspect_call, ping_call, release_call, renew_call
+from ._claim import Duration, Options, make_claim, to_seconds
+from ._errors import Inspection, LockTimeout
 from ._folder import load_folder
 from ._keeper import current_keeper
+from ._lock import Lock, is_coroutine_function
+from ._observer import Observer
 from ._router import Router
-from ._settings import TLS, Settings, load_addresses, load_secret, load_tls
+from ._settings import LEADER_TIMEOUT, TLS, Settings, load_addresses, load_secret, load_tls
 
 
 class Client:
@@ -14,6 +21,7 @@ class Client:
 
     It connects when a lock needs it and disconnects when idle, so there is nothing to close.
     It reads the secret's file and the CA file again for each new connection.
+    It can be pickled, with its secret, unless it has an SSLContext or an observer that cannot.
 
     Args:
         addresses: HOST:PORT of the server or of every member. Default: TICKET_ADDR, or 127.0.0.1:5225.
@@ -21,6 +29,10 @@ class Client:
         tls: Whether to use TLS, or the file of CAs to trust, or a context. Default: TICKET_TLS and TICKET_TLS_CA.
         secrets_dir: A folder that `ticketd certs` has made. Its files `addresses`, `client-secret` and `ca.crt` supply
             what the other arguments and their variables leave open. Default: TICKET_SECRETS_DIR, or none.
+        leader_timeout: Seconds for which a call looks for a leader, beyond its wait. Renewals and releases in the
+            background are not limited by it.
+        observer: Gets a LockEvent for each acquiring call, on the caller's thread or task, and one for the end of each
+            lock: on the thread that releases, or else on one of the client's. What it raises is logged.
     """
 
     def __init__(
@@ -30,10 +42,90 @@ class Client:
         secret: str | bytes | None = None,
         tls: "TLS | None" = None,
         secrets_dir: str | os.PathLike[str] | None = None,
+        leader_timeout: Duration = LEADER_TIMEOUT,
+        observer: Observer | None = None,
     ) -> None:
+        if not 0 < (timeout := to_seconds("leader_timeout", leader_timeout)) <= wire.MAX_SECONDS:
+            raise ValueError(f"leader_timeout must be above 0 and at most {wire.MAX_SECONDS} s, not {leader_timeout!r}")
+        if observer is not None and (not callable(observer) or is_coroutine_function(observer)):
+            raise TypeError(f"observer must be a function, and not an `async def`: {observer!r}")
         folder = load_folder(secrets_dir)
-        self._settings = Settings(load_addresses(addresses, folder), load_secret(secret, folder), load_tls(tls, folder))
+        self._settings = Settings(
+            load_addresses(addresses, folder), load_secret(secret, folder), load_tls(tls, folder), timeout, observer
+        )
         self._routers: dict[object, Router] = {}
+
+    def acquire(self, *names: str, wait: Duration | None = None, **options: Unpack[Options]) -> Lock:
+        """Acquire a lock that lasts until its release() is called, or raise LockTimeout.
+
+        Any thread or task may release it, and garbage collection never does. The arguments are those of lock(), and:
+
+        Args:
+            renew: If False, the lease is fixed: the lock ends with it, unless Lock.renew extends it.
+                stop_before may then be anything shorter than the lease.
+        """
+        return Lock(make_claim(names, wait, **options), self._router)._acquire_handle()
+
+    async def acquire_async(self, *names: str, wait: Duration | None = None, **options: Unpack[Options]) -> Lock:
+        """Like acquire, for asyncio. The loss of the lock cancels no task, except inside `async with held`."""
+        return await Lock(make_claim(names, wait, **options), self._router)._acquire_handle_async()
+
+    def try_acquire(self, *names: str, wait: Duration = 0, **options: Unpack[Options]) -> Lock | None:
+        """Like acquire, but return None if the key is held. It tries once, unless it is given a wait."""
+        try:
+            return self.acquire(*names, wait=wait, **options)
+        except LockTimeout:
+            return None
+
+    async def try_acquire_async(self, *names: str, wait: Duration = 0, **options: Unpack[Options]) -> Lock | None:
+        """Like try_acquire, for asyncio."""
+        try:
+            return await self.acquire_async(*names, wait=wait, **options)
+        except LockTimeout:
+            return None
+
+    def renew(self, names: str | Iterable[str], token: int, lease: Duration) -> None:
+        """Make the lock with this name, or these names, and this token last at least lease seconds from now.
+
+        It is meant for a token from Lock.detach, and never shortens a lease. Raises LockLost if the lock is not held.
+        """
+        renew_call(self._router(), names, token, lease).run()
+
+    async def renew_async(self, names: str | Iterable[str], token: int, lease: Duration) -> None:
+        """Like renew, for asyncio."""
+        await renew_call(self._router(), names, token, lease).run_async()
+
+    def release(self, names: str | Iterable[str], token: int) -> None:
+        """Release the lock with this name, or these names, and this token. Raises LockLost if it is not held.
+
+        It is meant for a token from Lock.detach: a handle that is still attached notices only at its next renewal.
+        If no leader answers, it raises Unavailable, and is not repeated in the background.
+        """
+        release_call(self._router(), names, token).run()
+
+    async def release_async(self, names: str | Iterable[str], token: int) -> None:
+        """Like release, for asyncio."""
+        await release_call(self._router(), names, token).run_async()
+
+    def inspect(self, name: str) -> Inspection:
+        """Ask who holds a key, without taking it.
+
+        Raises Denied without the right to read the key, and Unsupported if the server is too old. While servers that
+        have lost their locks grant none, they cannot know the holders, and it raises LockTimeout as a try would.
+        """
+        return inspect_call(self._router(), name).run()
+
+    async def inspect_async(self, name: str) -> Inspection:
+        """Like inspect, for asyncio."""
+        return await inspect_call(self._router(), name).run_async()
+
+    def ping(self) -> None:
+        """Check that a leader answers and accepts the secret, or raise Unavailable or AuthFailed. It takes no lock."""
+        ping_call(self._router()).run()
+
+    async def ping_async(self) -> None:
+        """Like ping, for asyncio."""
+        await ping_call(self._router()).run_async()
 
     def __getstate__(self) -> dict[str, object]:
         return self.__dict__ | {"_routers": {}}  # connections belong to one process
@@ -48,6 +140,13 @@ _default: dict[str, Client] = {}
 
 def default_client() -> Client:
     return _default.get("client") or _default.setdefault("client", Client())
+
+
+def set_default_client(client: Client) -> None:
+    """Make calls without a `client` use this one. Locks that are held stay as they are."""
+    if not isinstance(client, Client):
+        raise TypeError(f"client must be a Client, not {type(client).__name__}")
+    _default["client"] = client
 
 
 def reset_default_client() -> None:

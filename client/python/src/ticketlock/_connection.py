@@ -18,6 +18,7 @@ from ._system import READABLE, WRITABLE, Socket, now
 DIAL_TIME = 15.0  # includes the handshake, on which a server gives up after 10 s
 SILENCE_TIME = 25.0  # servers send a keep-alive every 10 s
 STALLED_HANDSHAKE_TIME = 5.0  # a server that gives up on a handshake says the same as for a wrong secret
+STALLED_REASON = "the handshake took too long"
 
 
 @dataclasses.dataclass(eq=False)
@@ -57,9 +58,8 @@ class Connection:
         self.ready = False  # the server has greeted, so requests can be sent
         self.retired = False  # it takes no more requests
         self.ended = False
-        self.grants: set[object] = (
-            set()
-        )  # holds that --release-on-disconnect would end with it; any thread may change it
+        # What --release-on-disconnect would end with it: holds, and the tokens of those that were left to the server.
+        self.grants: set[object] = set()  # any thread may change it
         self.suspected = False  # it is to get a probe
         self.deposed = False  # another leader has been announced since the server last answered
         self.in_doubt = False
@@ -225,10 +225,12 @@ class Connection:
             if not newline and len(greeting) < wire.MAX_RESPONSE_BYTES:
                 return False
             nonce = _nonce(greeting)
+            if rest.startswith(b"Eauth_failed\n"):  # no digest has been sent, so the server has given up on it
+                raise Disconnected(STALLED_REASON, broken=True)
             self.stream.send(wire.digest(self.secret, nonce))
             self.stream.keep_session()
             self.received, self.rules, self.salt = rest, wire.rules_of(nonce), wire.salt_of(nonce)
-            self._awaits_admission = nonce.startswith(b"is-full-")
+            self._awaits_admission = wire.is_full(nonce)
         if self._awaits_admission and not self.received:
             return False
         self.ready, self._awaits_admission = True, False
@@ -267,7 +269,7 @@ class Connection:
         if reason != "auth_failed":
             return Disconnected(reason.replace("_", " "))
         if not self.proven and now() - self.dialled_at >= STALLED_HANDSHAKE_TIME:
-            return Disconnected("the handshake took too long")
+            return Disconnected(STALLED_REASON)
         if self.secret != self._owner.settings.secret.read():
             return Disconnected("rejected the previous secret", broken=True)
         return Disconnected("rejected the secret" if self.secret else "requires a secret", wrong_secret=True)

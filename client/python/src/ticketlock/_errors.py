@@ -1,10 +1,11 @@
-"""The exceptions that callers see."""
+"""The exceptions that callers see, and what a server says about a key's holders."""
 
+import dataclasses
 from typing import NamedTuple
 
 
 class Holder(NamedTuple):
-    """Who was in the way of a lock. If several hold the key, this describes one of them."""
+    """Who holds a key. If several hold the key, this describes one of them."""
 
     key: str
     note: str
@@ -20,6 +21,16 @@ class Holder(NamedTuple):
         others = f" (one of {self.holders} holders)" if self.holders > 1 else ""
         done = f", which is done and frees it in {self.remaining:.1f} s" if self.done else ""
         return f"{self.key!r} has been held for {self.held_for:.1f} s by {who}{where}{others}{done}"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Inspection:
+    """The answer of inspect(). It may be out of date by the time it is read, so it is no substitute for a lock."""
+
+    key: str
+    holders: int
+    waiters: int
+    holder: Holder | None  # None if nobody holds the key
 
 
 class LockError(Exception):
@@ -57,3 +68,7 @@ class AuthFailed(LockError):
 
 class Unsupported(LockError):
     """The server is too old for this package, or for this call."""
+
+
+def waiting_period(refusal: str, left: float) -> LockTimeout:
+    return LockTimeout(f"{refusal}: the servers have lost their locks, and grant none for another {left:.0f} s")

@@ -26,6 +26,11 @@ class Hub(Protocol):
         """Run function in a new greenlet of this hub. Any thread may call this."""
 
 
+def current_greenlet() -> object:
+    """Only for a caller that has a hub."""
+    return sys.modules["greenlet"].getcurrent()
+
+
 def current_hub() -> Hub | None:
     """Return the hub that has to run while the caller waits, or None if the caller may block its thread.
 

@@ -1,22 +1,23 @@
 """The life of one lock: acquire, renew, release. Threads, greenlets and tasks only start and stop it."""
 
+import functools
 import math
 import os
 from collections.abc import Callable
 
 from . import _wire as wire
+from ._calls import Call
 from ._claim import Claim, default_note
 from ._connection import Connection
-from ._errors import AuthFailed, Busy, Denied, LockError, LockTimeout, Unavailable
+from ._errors import AuthFailed, Busy, Denied, LockError, LockLost, LockTimeout, Unavailable, waiting_period
 from ._flag import Flag
 from ._lanes import Lane
 from ._request import ANSWER_TIME, MIN_ANSWER_TIME, Origin, Request
 from ._router import Router
-from ._system import now
+from ._system import now, thread_id
 
 DRIFT = 0.001  # the most that the client's and the server's clock may each be off
 GUARANTEED = (1 - DRIFT) / (1 + DRIFT)  # the part of the server's time that has surely not passed on ours
-RETRY_TIME = 6.0  # how long a call looks for a leader, beyond its wait
 MIN_DENIED_WAIT = 0.5  # for an older server a denial is a timeout that comes early, which a shorter wait cannot show
 MAX_SLACK = 0.1  # by how much a renewal may come early, to share a wake-up and a write with others
 
@@ -24,11 +25,12 @@ NOT_HELD = (
     "the server no longer knows it: it was released by force or for a disconnect, "
     "the server has forgotten it, or the right to it was revoked"
 )
+RAN_OUT = "its fixed lease has run out"
 ABANDONED = "its event loop was closed in the middle of the block, so it is no longer renewed"
 
 
 class Hold:
-    """The caller calls start, remaining, check_support and stop. All that they post runs on the keeper.
+    """The caller calls the methods of the first part. All that they post runs on the keeper.
 
     A signal handler can raise an exception anywhere in the caller's part. The caller then calls
     stop, and the keeper works out from the fields below what may have been sent.
@@ -39,31 +41,41 @@ class Hold:
     error: LockError | None = None  # why the lock was not granted
     loss: str | None = None  # how it was lost
     loss_cause: LockError | None = None
+    stop_reason: str | None = None  # why the work was told to stop while the lock was still valid
+    stop_cause: LockError | None = None
+    on_loss: Callable[[], object] | None = None  # called on the keeper
+    detached = False
+    blamed = False  # a warning has said that a call may be waiting for itself behind this lock
+    task: Callable[[], object] | None = None  # a weak reference to the task or greenlet that asked, if one did
     is_abandoned: Callable[[], bool] | None = None  # whether the block can never end, if there is a way to tell
     rules = 0  # the version of the log's rules that the server is known to offer
-    due_at = math.inf  # of the next renewal
+    due_at = math.inf  # of the next renewal, the time to stop, or the end of a fixed lease
     _number = b""  # the request number of the acquire that may be in effect
     _tries = 0  # how often that acquire was sent; 0 if there is nothing to withdraw
-    _granted_at = _valid_until = _free_at = -math.inf
+    granted_at = _valid_until = _free_at = -math.inf
+    _confirmed_at = -math.inf  # when the last request was sent that a server has confirmed
+    _stopped_at = math.inf
     _request: Request | None = None  # the keeper's acquire or latest renewal that is under way
     _first_late: Request | None = None  # of the renewals since the last confirmed one
     _carrier: Connection | None = None  # of the acquire's latest try, and so of the grant
     _queued = False  # the keeper has taken charge of the acquire
     _stopped = False  # the caller no longer wants the lock
     _release_sent = False  # a release may have taken effect that the keeper has no request for
+    _left = False  # it is lost or detached, and the router no longer looks after it
     _ending = False  # the keeper is releasing or withdrawing
 
     def __init__(self, claim: Claim, router: Router) -> None:
         self.decided = Flag()  # token and place, or error, are known
-        self.lost = Flag()
+        self.lost = Flag()  # also set at the time to stop
         self.finished = Flag()  # nothing more is sent, except from the backlog
         self.reported = self.finished  # if the release fails, a new flag that is set once the warning is written
         self.router = router
-        self._claim = claim
+        self.claim = claim
+        self.thread = thread_id()
         self._key = claim.keys[0]
         self._seed = wire.new_seed()  # not on the keeper, which would wait for the GIL after each system call
-        self._began_at = now()
-        self._wait_ends = self._began_at + claim.wait
+        self.began_at = now()
+        self._wait_ends = self.began_at + claim.wait
         self._needs = wire.RULES_RELEASE_LATER if claim.at_least else wire.RULES_EXTENDED
 
     # The caller's part.
@@ -73,7 +85,7 @@ class Hold:
         router = self.router
         router.active.add(self)
         router.used, router.probe_key = True, self._key
-        sent_at = self._began_at
+        sent_at = self.began_at
         if not (may_block and (lane := router.lanes.borrow(self, self._needs, sent_at))):
             router.keeper.post(self._acquire, may_block)
             return
@@ -110,16 +122,43 @@ class Hold:
         self._expire(self.router.trouble)
         return 0
 
-    def check_support(self, on_result: Callable[[LockError | None], object]) -> None:
-        """Find out whether the server can release later."""
-        try_, deadline = (wire.probe(self._key), 0), now() + RETRY_TIME
-        request = Request(lambda _: try_, lambda *_: on_result(None), on_result, deadline, wire.RULES_RELEASE_LATER)
-        self.router.keeper.post(self.router.submit, request)
+    @property
+    def is_waiting(self) -> bool:
+        return not (self.token or self.error or self._stopped)
+
+    @property
+    def ran_out(self) -> bool:
+        return self.loss is RAN_OUT
+
+    def held_for(self) -> float:
+        return max(min(now(), self._stopped_at, self._valid_until) - self.granted_at, 0)
+
+    def lost_error(self) -> LockLost:
+        """Return a new exception that says why the lock has ended, or why its work was told to stop."""
+        if self.inherited():
+            return LockLost(f"{self.claim} belongs to the parent process")
+        ended = "it was detached" if self.detached else "its block has ended, or it was released"
+        lost = LockLost(f"{self.claim} is lost: {self.loss or self.stop_reason or ended}")
+        if cause := self.loss_cause if self.loss else self.stop_cause:
+            lost.__cause__ = cause
+        return lost
+
+    def renewal(self, lease: float) -> Call[None]:
+        """Return the call that makes the lock last at least this long from now."""
+        if self.claim.renews:  # its answer takes the place of an automatic renewal's
+            lease = max(lease, self.claim.lease)
+        frame, on_answer = wire.renew(self._key, self.token, lease), functools.partial(self._on_renewed, lease=lease)
+        return Call(self.router, self._key, frame, wire.RULES_EXTENDED, on_answer, self._valid_until)
+
+    def detach(self) -> None:
+        """Stop renewing, and send no release."""
+        self.detached = True
+        self.stop()
 
     def keep_for(self, delay: float) -> None:
         """Have the release leave the key held for delay seconds from now, and for the claim's at_least."""
         if not self._stopped:
-            at_least = self._granted_at + self._claim.at_least / GUARANTEED if self._claim.at_least else -math.inf
+            at_least = self.granted_at + self.claim.at_least / GUARANTEED if self.claim.at_least else -math.inf
             self._free_at = max(at_least, now() + delay if delay else -math.inf)
 
     def stop(self, may_block: bool = False) -> None:
@@ -127,8 +166,8 @@ class Hold:
         if self.finished.is_set or self.inherited():
             return
         valid = self.remaining()  # this also records an expiry that the keeper had no chance to see
-        self._stopped, self.due_at = True, math.inf
         router, sent_at = self.router, now()
+        self._stopped, self._stopped_at, self.due_at = True, sent_at, math.inf
         # A release with a delay has to follow the last renewal, so the keeper sends it.
         simple = may_block and valid and not self._request and self._free_at == -math.inf
         if not (simple and (lane := router.lanes.borrow(self, wire.RULES_EXTENDED, sent_at))):
@@ -146,7 +185,7 @@ class Hold:
 
     def resume(self) -> None:
         """Send anew what is needed, because the router has forgotten all requests."""
-        if self.loss and not self._stopped:
+        if (self.loss or self.stop_reason) and not self._stopped:
             self.lost.set()
         if self.token or self.error:
             self.decided.set()
@@ -170,12 +209,12 @@ class Hold:
 
     def _take_over_acquire(self, lane: Lane, tag: wire.Tag, wait: float) -> None:
         request = self._new_acquire()
-        request.sent_at = self._began_at
+        request.sent_at = self.began_at
         self.router.take_over(lane, request, tag, wait)
         self._queued = True
 
     def _take_over_decision(self, response: wire.Response) -> None:
-        self._on_decision(response, self._began_at)
+        self._on_decision(response, self.began_at)
         self._queued = True
 
     def _new_acquire(self) -> Request:
@@ -183,25 +222,28 @@ class Hold:
             self._next_try,
             self._on_answer,
             self._fail,
-            self._wait_ends + RETRY_TIME,
+            self._deadline(),
             self._needs,
-            rank=self._began_at,
+            rank=self.began_at,
         )
         return self._request
 
     def _next_try(self, connection: Connection) -> tuple[wire.Frame, float]:
         if not 0 < self._tries <= wire.MAX_TRY:
             self._seed += 1
-            self._number, self._tries = wire.new_number(self._seed, connection.salt, self._began_at), 0
+            self._number, self._tries = wire.new_number(self._seed, connection.salt, self.began_at), 0
         if self._carrier:  # this try replaces any earlier grant
             self._carrier.grants.discard(self)
-        keys, wait, lease, limit, note, _ = self._claim
+        keys, wait, lease, limit, note, _, _, _ = self.claim
         wait = max(self._wait_left(), 0.001) if wait else 0
         note = default_note(self.router.keeper.pid) if note is None else note
         frame = wire.acquire(connection.rules, self._number, self._tries, wait, lease, limit, keys, note)
         self._tries += 1
         self.rules, self._carrier = connection.rules, connection
         return frame, wait
+
+    def _deadline(self) -> float:
+        return self._wait_ends + self.router.settings.leader_timeout
 
     def _wait_left(self) -> float:
         return max(self._wait_ends - now(), 0)
@@ -214,7 +256,7 @@ class Hold:
     def _on_decision(self, response: wire.Response, sent_at: float) -> None:
         self._request = None
         if response.op == wire.BUSY:
-            self._fail(Busy(f"{self._claim} was refused: the server has reached its limit on keys or waiters"))
+            self._fail(Busy(f"{self.claim} was refused: the server has reached its limit on keys or waiters"))
         elif response.op != wire.ACQUIRED:
             self._tries = 0  # nothing is left to withdraw
             self._fail(self._refusal(response))
@@ -225,41 +267,41 @@ class Hold:
 
     def _is_fresh(self, sent_at: float) -> bool:
         """The lease may have begun as early as the request was sent, so a long wait leaves little of it."""
-        return now() - sent_at < self._claim.lease / 10
+        return now() - sent_at < self.claim.lease / 10
 
     def _confirm(self, grant: wire.Response, granted_at: float) -> None:
         """Renew a grant that is not fresh before the block starts. If it has expired, queue again."""
 
         def send() -> None:
             self._replace_renewal()
-            sent.append(self._new_renewal(grant.token, on_answer, self._fail, self._wait_ends + RETRY_TIME))
+            sent.append(self._new_renewal(grant.token, self.claim.lease, on_answer, self._fail, self._deadline()))
             self._request, sent[-1].on_late = sent[-1], send
             self.router.submit(self._request)
 
         def on_answer(request: Request, response: wire.Response) -> None:
             if self.token == grant.token:  # another of these renewals was answered first
-                self._on_renewed(request, response)
+                self._on_renewed(request, response, self.claim.lease)
             elif self._request in sent and not (self._stopped or self.error):
                 self._replace_renewal()
-                if response.op == wire.RENEWED and now() < request.sent_at + self._claim.lease * GUARANTEED:
+                if response.op == wire.RENEWED and now() < request.sent_at + self.claim.lease * GUARANTEED:
                     self._grant(grant, request.sent_at, granted_at)
                 elif self._wait_left():
                     self._queue_again()
                 else:
-                    lease = self._claim.lease
-                    self._fail(LockTimeout(f"{self._claim} was granted too late for a lease of {lease:g} s"))
+                    lease = self.claim.lease
+                    self._fail(LockTimeout(f"{self.claim} was granted too late for a lease of {lease:g} s"))
 
         sent: list[Request] = []
         send()
 
     def _queue_again(self) -> None:
         try_, self._tries = (wire.withdraw(self._key, self._number), 0), 0
-        self._request = Request(lambda _: try_, lambda *_: self._acquire(), self._fail, self._wait_ends + RETRY_TIME)
+        self._request = Request(lambda _: try_, lambda *_: self._acquire(), self._fail, self._deadline())
         self.router.submit(self._request)
 
     def _accept(self, grant: wire.Response, sent_at: float, granted_at: float) -> None:
-        self._granted_at, self.place = granted_at, grant.place if self._claim.limit > 1 else 0
-        self._extend(sent_at)
+        self.granted_at, self.place = granted_at, grant.place if self.claim.limit > 1 else 0
+        self._extend(sent_at, self.claim.lease)
         self.token = grant.token
 
     def _grant(self, grant: wire.Response, sent_at: float, granted_at: float) -> None:
@@ -268,7 +310,7 @@ class Hold:
         self.decided.set()
 
     def _refusal(self, response: wire.Response) -> LockError:
-        claim, reason = self._claim, response.reason
+        claim, reason = self.claim, response.reason
         early = claim.wait >= MIN_DENIED_WAIT and self._wait_left() >= claim.wait / 2
         if reason == wire.REASON_DENIED or (early and not reason):
             return Denied(f"{claim} was refused: the secret has no right to it")
@@ -276,8 +318,7 @@ class Hold:
         if reason == wire.REASON_RESERVED:
             return LockTimeout(f"{message}: {response.holder.key!r} is reserved for earlier waiters")
         if reason == wire.REASON_WAITING_PERIOD:
-            left = response.holder.remaining
-            return LockTimeout(f"{message}: the servers have lost their locks, and grant none for another {left:.0f} s")
+            return waiting_period(message, response.holder.remaining)
         if reason not in (wire.REASON_HELD, wire.REASON_DONE):
             return LockTimeout(message)
         error = LockTimeout(f"{message}: {response.holder}")
@@ -291,8 +332,23 @@ class Hold:
 
     # Renewing.
 
+    def on_due(self) -> None:
+        if self._stopped:
+            return
+        left = self.remaining()
+        if left and now() >= self._time_to_stop():
+            self._tell_to_stop()
+        unchecked = self._confirmed_at < self.router.broke_at
+        if not left or (not self._request and (self.claim.renews or unchecked)):
+            self.renew()
+        else:
+            self._set_alarm(self._next_notice())
+
     def renew(self) -> None:
-        """Renew now, because it is time, the last renewal is late, or a connection has broken."""
+        """Renew now, because it is time, the last renewal is late, or a connection has broken.
+
+        A fixed lease is only checked. It asks for the shortest lease, since a renewal never shortens one.
+        """
         if self._stopped or not self.token:
             return
         if self.is_abandoned and self.is_abandoned():
@@ -305,20 +361,24 @@ class Hold:
             if not first or first.ended:
                 self._await_late(self._request)
             self._replace_renewal()
-            self.due_at = math.inf
-            request = self._new_renewal(self.token, self._on_renewed, self._on_unrenewed, self._valid_until)
-            request.origin, request.on_late, self._request = Origin.RENEWAL, self.renew, request
+            self._set_alarm(self._next_notice())
+            lease, origin = (self.claim.lease, Origin.RENEWAL) if self.claim.renews else (0, Origin.BACKLOG)
+            on_answer = functools.partial(self._on_renewed, lease=lease)
+            request = self._new_renewal(self.token, lease, on_answer, self._on_unrenewed, self._valid_until)
+            request.origin, request.needed_by = origin, self._time_to_stop()
+            request.on_late, self._request = self.renew, request
             self.router.submit(request)
 
     def _new_renewal(
         self,
         token: bytes,
+        lease: float,
         on_answer: Callable[[Request, wire.Response], object],
         on_failure: Callable[[LockError], object],
         deadline: float,
     ) -> Request:
-        lease = self._claim.lease
-        try_, answer_time = (wire.renew(self._key, token, lease), 0), min(max(lease / 3, MIN_ANSWER_TIME), ANSWER_TIME)
+        try_ = wire.renew(self._key, token, max(lease, wire.MIN_LEASE)), 0
+        answer_time = min(max(self.claim.lease / 3, MIN_ANSWER_TIME), ANSWER_TIME)
         return Request(lambda _: try_, on_answer, on_failure, deadline, answer_time=answer_time)
 
     def _await_late(self, request: Request | None) -> None:
@@ -334,21 +394,21 @@ class Hold:
             self.router.replace(self._request)
             self._request = None
 
-    def _on_renewed(self, request: Request, response: wire.Response) -> None:
+    def _on_renewed(self, request: Request, response: wire.Response, lease: float) -> None:
         """Take the answer to any of the lock's renewals."""
         if self._stopped:
             return
-        if response.op != wire.RENEWED and self._carrier:
-            self._carrier.grants.discard(self)
+        if response.op != wire.RENEWED:
+            self._forget_grant()
         if not self.remaining():  # a loss is final, even if the server has renewed the lease after all
             self._announce_loss()
         elif response.op != wire.RENEWED:
             self.loss = NOT_HELD
             self._announce_loss()
-        elif request.sent_at + self._claim.lease * GUARANTEED >= self._valid_until:
+        elif request.sent_at >= self._confirmed_at or request.sent_at + lease * GUARANTEED > self._valid_until:
             self._replace_renewal()
             self._await_late(None)
-            self._extend(request.sent_at)
+            self._extend(request.sent_at, lease)
             self._schedule(request.sent_at)
 
     def _on_unrenewed(self, error: LockError) -> None:
@@ -356,36 +416,82 @@ class Hold:
             self._expire(error)
             self._announce_loss()
 
-    def _extend(self, sent_at: float) -> None:
-        self._valid_until = sent_at + self._claim.lease * GUARANTEED
-        slack = min(self._claim.lease / 30, MAX_SLACK)
-        self.due_at = (sent_at + self._claim.lease / 3) // slack * slack
+    def _extend(self, sent_at: float, lease: float) -> None:
+        self._confirmed_at = sent_at
+        if (until := sent_at + lease * GUARANTEED) > self._valid_until:
+            self._valid_until = until
+        if self.claim.renews:  # a renewal falls due before the time to stop can
+            slack = min(self.claim.lease / 30, MAX_SLACK)
+            self.due_at = (sent_at + self.claim.lease / 3) // slack * slack
+        else:
+            self.due_at = self._next_notice()
 
     def _schedule(self, sent_at: float) -> None:
-        if sent_at < self.router.broke_at:  # then the answer does not show that the lock has survived the break
-            self.due_at = now()
+        # An answer to a request from before a break does not show that the lock has survived the break.
+        self._set_alarm(now() if sent_at < self.router.broke_at else self.due_at)
+
+    def _set_alarm(self, time: float) -> None:
+        self.due_at = time
         self.router.renewals.changed.add(self)
-        self.router.tick_by(self.due_at)
+        self.router.tick_by(time)
+
+    def _time_to_stop(self) -> float:
+        if self.claim.stop_before and not self.stop_reason:
+            return self._valid_until - self.claim.stop_before
+        return math.inf
+
+    def _next_notice(self) -> float:
+        """Return when the work has to be told something. A renewal has its own alarm for the end of the lease."""
+        return min(self._time_to_stop(), math.inf if self.claim.renews else self._valid_until)
+
+    def _tell_to_stop(self) -> None:
+        left = f"only {self.claim.stop_before:g} s were left"
+        if self.claim.renews:
+            why, self.stop_cause = self._why_unrenewed(self.router.trouble)
+            self.stop_reason = f"the work was told to stop when {left} of its lease, because {why}"
+            self.router.keeper.log.warn(f"{self.claim} may soon be lost: {self.stop_reason}")
+        else:
+            self.stop_reason = f"the work was told to stop when {left} of its fixed lease"
+        if self._request:
+            self._request.needed_by = math.inf
+        self.lost.set()
 
     def _expire(self, error: LockError | None) -> None:
         if self.loss:
             return
+        if not self.claim.renews:
+            self.loss = RAN_OUT
+            return
+        why, cause = self._why_unrenewed(error)
+        self.loss_cause, self.loss = cause, f"its lease expired before it could be renewed, because {why}"
+
+    def _why_unrenewed(self, error: LockError | None) -> tuple[str, LockError | None]:
         if isinstance(error, AuthFailed):
-            why = f"the server refused the secret: {error}"
-        elif error or self._request:
+            return f"the server refused the secret: {error}", error
+        if error or self._request:
             error = error or Unavailable("no response")
-            why = f"there was no answer from the server: {error}"
-        else:
-            why = "there was no answer from the server, which this process was too busy or too long paused to ask"
-        self.loss_cause, self.loss = error, f"its lease expired before it could be renewed, because {why}"
+            return f"there was no answer from the server: {error}", error
+        return "there was no answer from the server, which this process was too busy or too long paused to ask", None
 
     def _announce_loss(self) -> None:
         # Not even a lost lock is released before its block ends: the server may still keep others out.
-        if self.loss and not self._stopped and not self.lost.is_set:
+        if self.loss and not self._stopped and not self._left:
             self.lost.set()
             self._replace_renewal()
             self._await_late(None)
-            self.router.keeper.log.warn(f"{self._claim} is lost: {self.loss}")
+            if not self.ran_out:
+                self.router.keeper.log.warn(f"{self.claim} is lost: {self.loss}")
+            if self.on_loss:
+                self.on_loss()
+            self._leave()
+
+    def _leave(self) -> None:
+        """Have the router forget the hold, since nobody may ever release a handle that is lost or detached."""
+        if self._carrier and self._has_grant():
+            self.router.leave_grant(self._carrier, self.token)
+            self._carrier.grants.discard(self)
+        self.due_at, self._left = math.inf, True
+        self.router.active.discard(self)
 
     # Releasing.
 
@@ -393,6 +499,13 @@ class Hold:
         """Undo whatever may have been sent: release the lock, or withdraw the acquire."""
         if self._ending:
             return
+        if self.detached:
+            self._replace_renewal()
+            self._leave()
+            self._finish(keep_grant=True)
+            return
+        if self._left:
+            self.router.active.add(self)
         connection = None  # a withdrawal has to follow its acquire, or it could arrive first
         if request := self._request:
             self.router.drop(request)
@@ -415,20 +528,27 @@ class Hold:
     def _has_grant(self) -> bool:
         return bool(self._carrier and self in self._carrier.grants)
 
+    def _forget_grant(self) -> None:
+        if self._carrier:
+            self._carrier.grants.discard(self)
+            if self._left:
+                self._carrier.grants.discard(self.token)
+
     def _new_withdrawal(self) -> Request:
         """Leave the queue, or release a grant that the caller never saw."""
         try_, asked_at = (wire.withdraw(self._key, self._number), 0), now()
+        deadline = asked_at + self.router.settings.leader_timeout
 
         def on_failure(error: LockError) -> None:
-            until = asked_at + self._claim.lease
+            until = asked_at + self.claim.lease
             if not self._add_to_backlog(request, until) and now() < until:
                 message = (
-                    f"{self._claim} could not be withdrawn, and the backlog is full, so it may be left to its lease"
+                    f"{self.claim} could not be withdrawn, and the backlog is full, so it may be left to its lease"
                 )
                 self.router.keeper.log.warn(f"{message}: {error}")
             self._finish(keep_grant=not request.over)
 
-        request = Request(lambda _: try_, lambda *_: self._finish(), on_failure, asked_at + RETRY_TIME)
+        request = Request(lambda _: try_, lambda *_: self._finish(), on_failure, deadline)
         return request
 
     def _take_over_release(self, lane: Lane, sent_at: float, tag: wire.Tag) -> None:
@@ -448,17 +568,17 @@ class Hold:
 
         def on_failure(error: LockError) -> None:
             end = "ends with its lease, which may be sooner than was asked for" if later else "ends with its lease"
-            if self._add_to_backlog(request, max(asked_at + self._claim.lease, self._free_at)):
+            if self._add_to_backlog(request, max(asked_at + self.claim.lease, self._valid_until, self._free_at)):
                 end += ", unless a later try gets through"
             self.reported = Flag()
-            self.router.keeper.log.warn(f"{self._claim} could not be released, and {end}: {error}", self.reported.set)
+            self.router.keeper.log.warn(f"{self.claim} could not be released, and {end}: {error}", self.reported.set)
             self._finish(keep_grant=not request.over)
 
         request = Request(
             next_try,
             lambda request, response: self._on_released(response, request.repeated),
             on_failure,
-            asked_at + RETRY_TIME,
+            asked_at + self.router.settings.leader_timeout,
             wire.RULES_RELEASE_LATER if later else wire.RULES_EXTENDED,
             repeated=self._release_sent,
         )
@@ -484,8 +604,8 @@ class Hold:
         self._request, self.due_at = None, math.inf
         if self._first_late:
             self._await_late(None)
-        if self._carrier and not keep_grant:
-            self._carrier.grants.discard(self)
+        if not keep_grant:
+            self._forget_grant()
         router.renewals.changed.discard(self)
         router.active.discard(self)
         if not router.lingers:

@@ -1,4 +1,4 @@
-"""The context manager and decorator: it starts and stops a hold, and tells the block of a loss."""
+"""The context manager, decorator and handle: it starts and stops a hold, and tells the work of a loss."""
 
 import contextlib
 import contextvars
@@ -7,17 +7,19 @@ import inspect
 import sys
 import threading
 import warnings
+import weakref
 from collections.abc import AsyncGenerator, Callable, Generator
 from typing import TYPE_CHECKING, Any, Self, TypeVar, cast
 
 from . import _wire as wire
-from ._claim import Claim, Duration, bounded_seconds, make_claim, to_seconds
-from ._client import Client, default_client
-from ._errors import AuthFailed, LockError, LockLost, Unavailable
-from ._flag import Flag
-from ._green import current_hub, hub_for_callbacks
-from ._hold import RETRY_TIME, Hold
+from ._calls import Call, probe_call
+from ._claim import Claim, Duration, bounded_seconds, to_seconds
+from ._errors import AuthFailed, LockLost, Unavailable
+from ._green import current_greenlet, current_hub, hub_for_callbacks
+from ._hold import Hold
 from ._keeper import current_keeper
+from ._observer import Observation
+from ._router import Router
 
 if TYPE_CHECKING:
     from ._cancelling import Canceller  # otherwise only for `async with`, because importing asyncio imports ssl
@@ -34,34 +36,6 @@ _RUNS_LATER = (Generator, AsyncGenerator, contextlib.ContextDecorator, contextli
 _decorating: contextvars.ContextVar["Lock"] = contextvars.ContextVar("ticketlock")
 
 
-def lock(
-    *keys: str,
-    wait: Duration | None = None,
-    lease: Duration = 30,
-    limit: int = 1,
-    shared: bool = False,
-    note: str | None = None,
-    at_least: Duration = 0,
-    client: Client | None = None,
-) -> "Lock":
-    """Hold a lock for one `with` or `async with` block, or for each call of a decorated function.
-
-    The lease is renewed meanwhile. If the lock is lost, the statement raises LockLost. An `async with`
-    block is cancelled at once. A plain block runs on until it ends or calls Lock.check or Lock.sleep.
-
-    Args:
-        keys: 1 to 16 keys, which are granted all together. A key that is given twice counts once.
-        wait: Seconds until LockTimeout is raised. 0 tries once, and None waits without limit.
-        lease: Seconds for which the lock outlives a holder that has died or is cut off.
-        limit: How many may hold the key at once, as a semaphore.
-        shared: Take a read lock, which any number can hold together.
-        note: What listings and others' errors show as the holder. Default: program, host and process ID.
-        at_least: Seconds from the grant for which the key stays held, even if the block ends sooner.
-        client: The servers to use. Default: those in TICKET_ADDR, or 127.0.0.1:5225.
-    """
-    return Lock(make_claim(keys, wait, lease, limit, shared, note, at_least), client)
-
-
 def current_lock() -> "Lock":
     """Return the lock of the innermost running function that is decorated with @lock(...)."""
     if (held := _decorating.get(None)) is None:
@@ -72,25 +46,45 @@ def current_lock() -> "Lock":
 class _Entered(dict[str, Hold]):
     """A lock's hold, once it has one. One call of setdefault decides which thread gets to enter.
 
+    The hold is there a second time, as "unended". One call of pop decides which thread gets to end it.
     The finalizer is here and not in Lock, so that dropping a copy of a Lock releases nothing.
     """
+
+    is_handle = False
+    observation: Observation | None = None
 
     def __del__(self, is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
         # A KeyboardInterrupt can strike before the first line of __exit__, and must not leave the lock renewed forever.
         # Nothing is released at exit, though, when daemon threads may still be in their blocks.
-        if self and not is_finalizing():
-            self["hold"].stop()
+        if not self or is_finalizing():
+            return
+        hold = self["hold"]
+        if not self.is_handle or "unended" not in self:
+            hold.stop()
+            if self.observation:
+                self.observation.on_end_elsewhere()
+        elif hold.claim.renews and hold.remaining():  # its work may still be running
+            warning = f"{hold.claim} was dropped without release(), and is renewed until the process ends"
+            hold.router.keeper.post(hold.router.keeper.log.warn, warning)
 
 
 class Lock:
-    """What lock() returns, and what `as` binds. Any thread may use it during the block."""
+    """What lock() returns and `as` binds, and the handle that acquire() returns. Any thread or task may use it.
+
+    A handle can be used in a `with` or `async with` statement too, which releases it at the end.
+    """
 
     _canceller: "Canceller"
 
-    def __init__(self, claim: Claim, client: Client | None) -> None:
+    def __init__(self, claim: Claim, find_router: Callable[[], Router]) -> None:
         self._entered = _Entered()
         self._claim = claim
-        self._client = client
+        self._find_router = find_router
+
+    @property
+    def keys(self) -> tuple[str, ...]:
+        """The keys that the names stand for, sorted. The fence needs these, and not the names."""
+        return self._claim.decoded_keys
 
     @property
     def token(self) -> int:
@@ -116,19 +110,22 @@ class Lock:
         A server that runs with --release-on-disconnect can end a lock before the clock says so.
         """
         if not self._hold.remaining():
-            raise self._lost()
+            raise self._hold.lost_error()
 
     def sleep(self, seconds: Duration) -> None:
-        """Like time.sleep, but raise LockLost as soon as the lock is lost."""
+        """Like time.sleep, but raise LockLost as soon as the lock is lost, or the time to stop has come."""
         if not (seconds := to_seconds("seconds", seconds)) >= 0:
             raise ValueError(f"seconds must not be negative: {seconds!r}")
         self.check()
         self._hold.lost.wait(seconds)
         self.check()
+        if self._hold.stop_reason:
+            raise self._hold.lost_error()
 
     def on_lost(self, callback: Callable[[], object]) -> None:
-        """Run callback in a new thread if the lock is lost during the block, or already has been.
+        """Run callback in a new thread if the lock is lost before it is released, or already has been.
 
+        With stop_before, it runs at the time to stop instead.
         If gevent or eventlet has patched threads, it runs in a new greenlet.
         """
         if hub := hub_for_callbacks():
@@ -137,32 +134,81 @@ class Lock:
             thread = threading.Thread(target=callback)
             self._hold.lost.then(functools.partial(self._hold.router.keeper.threads.start, thread))
 
+    def renew(self, lease: Duration) -> None:
+        """Make the lock last at least lease seconds from now. This never shortens it.
+
+        Raises LockLost if the lock has ended. After Unavailable, it still has what was left of its lease.
+        """
+        try:
+            self._renewal(lease).run()
+        except (Unavailable, AuthFailed):
+            self.check()
+            raise
+        self.check()
+
+    async def renew_async(self, lease: Duration) -> None:
+        """Like renew, for asyncio."""
+        try:
+            await self._renewal(lease).run_async()
+        except (Unavailable, AuthFailed):
+            self.check()
+            raise
+        self.check()
+
+    def release(self) -> None:
+        """Release the lock. Raises LockLost if it was lost before, which includes a fixed lease that has run out.
+
+        If no leader answers, the release is repeated in the background, and nothing is raised.
+        After an earlier release or detach, this does nothing.
+        """
+        self._require_grant()
+        if self._end(0, None):
+            self._report_loss(None)
+
+    async def release_async(self) -> None:
+        """Like release, for asyncio."""
+        self._require_grant()
+        if await self._end_async(0, None):
+            self._report_loss(None)
+
     def release_after(self, delay: Duration) -> None:
-        """End the lock now, but have the server keep others out for delay seconds more.
+        """End the lock now, but have the server keep others out for delay seconds more, and for the rest of at_least.
 
         If the server is too old for that, this raises Unsupported, and the lock is still held.
         """
-        hold, delay = self._hold, bounded_seconds("delay", delay, 0)
-        checked, errors = self._check_support()
-        checked.wait(RETRY_TIME + HURRIED_EXIT_TIME)
-        self._stop_with_delay(delay, errors)
-        self._wait_for_release(None)
-        if hold.loss:
-            raise self._lost()
+        delay = bounded_seconds("delay", delay, 0)
+        if check := self._check_of_support():
+            check.run()
+        if not self._end(delay, None) or self._hold.loss:
+            raise self._hold.lost_error()
 
     async def release_after_async(self, delay: Duration) -> None:
-        """Like release_after, for an `async with` block."""
-        hold, delay = self._hold, bounded_seconds("delay", delay, 0)
-        checked, errors = self._check_support()
-        await checked.wait_async(RETRY_TIME + HURRIED_EXIT_TIME)
-        self._stop_with_delay(delay, errors)
-        await self._wait_for_release_async(None)
-        if hold.loss:
-            raise self._lost()
+        """Like release_after, for asyncio."""
+        delay = bounded_seconds("delay", delay, 0)
+        if check := self._check_of_support():
+            await check.run_async()
+        if not await self._end_async(delay, None) or self._hold.loss:
+            raise self._hold.lost_error()
+
+    def detach(self) -> int:
+        """End this handle without releasing the lock, and return the token for Client.renew and Client.release.
+
+        The lock lasts for what is left of its lease, whatever at_least says. Raises LockLost if it has ended.
+        This is unsafe with a server that runs with --release-on-disconnect.
+        """
+        hold, entered = self._hold, self._entered
+        if not entered.is_handle or "block" in entered:
+            raise RuntimeError(f"{self._claim} cannot be detached inside its block: take it with acquire()")
+        if not hold.remaining() or not entered.pop("unended", None):
+            raise hold.lost_error()
+        hold.detach()
+        if entered.observation:
+            entered.observation.on_end()
+        return self.token
 
     def __call__(self, function: Function) -> Function:
         """Take a lock like this one for each call of function. current_lock() returns it there."""
-        claim, client = self._claim, self._client
+        claim, find_router = self._claim, self._find_router
         no_generator = f"{claim} cannot decorate a generator, whose body runs only after the call returns"
         if _is_generator_function(function):
             raise TypeError(no_generator)
@@ -175,7 +221,7 @@ class Lock:
             return result
 
         def locked(*args: Any, **kwargs: Any) -> Any:
-            with Lock(claim, client) as held:
+            with Lock(claim, find_router) as held:
                 outer = _decorating.set(held)
                 try:
                     result = function(*args, **kwargs)
@@ -187,7 +233,7 @@ class Lock:
             return covered(result)
 
         async def locked_async(*args: Any, **kwargs: Any) -> Any:
-            async with Lock(claim, client) as held:
+            async with Lock(claim, find_router) as held:
                 outer = _decorating.set(held)
                 try:
                     result = await function(*args, **kwargs)
@@ -195,8 +241,7 @@ class Lock:
                     _decorating.reset(outer)
             return covered(result)
 
-        asynchronous = inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(type(function).__call__)
-        return cast(Function, functools.wraps(function)(locked_async if asynchronous else locked))
+        return cast(Function, functools.wraps(function)(locked_async if is_coroutine_function(function) else locked))
 
     def __bool__(self) -> bool:
         if not self._entered:
@@ -205,150 +250,203 @@ class Lock:
         return True
 
     def __enter__(self) -> Self:
+        if self._entered.is_handle:
+            self._enter_handle()
+            return self
         hold = self._new_hold()
         try:
             hold.router.keeper.log.hub = hub_for_callbacks()
-            hold.start(may_block=not current_hub())
+            if hub := current_hub():
+                hold.task = weakref.ref(current_greenlet())
+            hold.start(may_block=not hub)
             hold.decided.wait()
             self._check_grant()
             return self
-        except BaseException:
+        except BaseException as error:
             hold.stop()
-            hold.finished.wait(self._withdrawal_time())
-            self._wait_for_keeper()
+            try:
+                hold.finished.wait(self._withdrawal_time())
+                hold.router.wait_for_keeper()
+            finally:
+                self._observe_failure(error)
             raise
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        try:
-            hold = self._hold
-            hold.keep_for(0)
-            may_wait = hold.router.keeper.can_serve_caller()
-            hold.stop(may_block=may_wait and not current_hub())
-        except BaseException:  # raised by a signal handler
-            self._hold.keep_for(0)
-            self._hold.stop()
-            raise
-        if not hold.inherited():
-            if may_wait:
-                self._wait_for_release(error)
-                self._wait_for_keeper()
-            self._report_loss(error)
+        self._end(0, error)
+        self._report_loss(error)
 
     async def __aenter__(self) -> Self:
         from ._cancelling import Canceller
 
         canceller = Canceller(sys._getframe(1))
-        hold = self._new_hold()
-        try:
-            hold.router.keeper.log.hub = hub_for_callbacks()
-            hold.is_abandoned = canceller.is_abandoned
-            hold.start(may_block=False)
-            await hold.decided.wait_async()
-            self._check_grant()
-            self._canceller = canceller
-            hold.lost.then_on_this_loop(functools.partial(_interrupt, canceller, self._claim, hold))
-            return self
-        except BaseException:
-            hold.stop()
-            if not canceller.is_abandoned():  # otherwise its coroutine is being destroyed, and cannot await
-                await hold.finished.wait_async(self._withdrawal_time())
-                self._wait_for_keeper()
-            raise
+        if self._entered.is_handle:
+            self._enter_handle()
+            self._hold.is_abandoned = canceller.is_abandoned
+        else:
+            await self._acquire_async(canceller)
+        self._canceller = canceller
+        self._hold.lost.then_on_this_loop(functools.partial(_interrupt, canceller, self._hold))
+        return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        hold = self._hold
-        hold.keep_for(0)
-        hold.stop()
-        cancelled = self._canceller.disarm() and isinstance(error, sys.modules["asyncio"].CancelledError)
-        if not hold.inherited():
-            if not self._canceller.is_abandoned():
-                await self._wait_for_release_async(error)
-                self._wait_for_keeper()
-            self._report_loss(None if cancelled else error)
+        canceller = self._canceller
+        cancelled = canceller.disarm() and isinstance(error, sys.modules["asyncio"].CancelledError)
+        await self._end_async(0, error, may_wait=not canceller.is_abandoned())
+        if cancelled and not self._hold.inherited():
+            raise self._hold.lost_error()
+        self._report_loss(error)
 
     @property
     def _hold(self) -> Hold:
         if not self._entered:
-            raise RuntimeError(f"{self._claim} is not acquired: use it in a `with` statement")
+            raise RuntimeError(f"{self._claim} is not acquired: use it in a `with` statement, or call acquire()")
         return self._entered["hold"]
+
+    # Acquiring. A lock becomes a handle last, so that it is still released if its caller is interrupted before.
+
+    def _acquire_handle(self) -> Self:
+        self.__enter__()
+        self._entered.is_handle = True
+        return self
+
+    async def _acquire_handle_async(self) -> Self:
+        from ._cancelling import Canceller
+
+        await self._acquire_async(Canceller(sys._getframe()))
+        self._hold.is_abandoned = None  # a handle may outlive its event loop
+        self._entered.is_handle = True
+        return self
+
+    async def _acquire_async(self, canceller: "Canceller") -> None:
+        hold = self._new_hold()
+        try:
+            hold.router.keeper.log.hub = hub_for_callbacks()
+            hold.is_abandoned, hold.task = canceller.is_abandoned, weakref.ref(canceller.task)
+            hold.start(may_block=False)
+            await hold.decided.wait_async()
+            self._check_grant()
+        except BaseException as error:
+            hold.stop()
+            if not canceller.is_abandoned():  # otherwise its coroutine is being destroyed, and cannot await
+                try:
+                    await hold.finished.wait_async(self._withdrawal_time())
+                    hold.router.wait_for_keeper()
+                finally:
+                    self._observe_failure(error)
+            raise
 
     def _new_hold(self) -> Hold:
         if not current_keeper().can_serve_caller():
             raise RuntimeError(f"{self._claim} cannot be taken in a finalizer, such as __del__: nothing could renew it")
-        # The default client is looked up only now, so that importing a decorated function reads no settings.
-        hold = Hold(self._claim, (self._client or default_client())._router())
-        if self._entered.setdefault("hold", hold) is not hold:
+        hold, entered = Hold(self._claim, self._find_router()), self._entered
+        if entered.setdefault("hold", hold) is not hold:
             raise RuntimeError(f"{self._claim} has been used: call lock() for each `with` statement")
+        entered["unended"] = hold
+        if (observer := hold.router.settings.observer) is not None:
+            entered.observation = Observation(observer, hold)
         return hold
+
+    def _enter_handle(self) -> None:
+        if "block" in self._entered:
+            raise RuntimeError(f"{self._claim} has been used: a handle serves one `with` statement")
+        self._entered["block"] = self._hold
+        self.check()
 
     def _check_grant(self) -> None:
         if error := self._hold.error:
             raise error
         self.check()  # a pause, or a busy event loop, may have left the grant waiting
+        if observation := self._entered.observation:
+            observation.on_acquired()
+            self.check()  # and the observer may have been slow
 
-    def _check_support(self) -> tuple[Flag, list[LockError | None]]:
-        """Ask whether the server can release later. Once the flag is set, the list has one item: None, or why not."""
-        self.check()
-        checked, errors = Flag(), list[LockError | None]()
-
-        def on_result(error: LockError | None) -> None:
-            errors.append(error)
-            checked.set()
-
-        if self._hold.rules >= wire.RULES_RELEASE_LATER:
-            on_result(None)
-        else:
-            self._hold.check_support(on_result)
-        return checked, errors
-
-    def _stop_with_delay(self, delay: float, errors: list[LockError | None]) -> None:
-        if not errors:  # the request was forgotten when memory ran out
-            raise Unavailable("no lock server is available (no response)")
-        if errors[0]:
-            raise errors[0]
-        self._hold.keep_for(delay)
-        self._hold.stop()
+    def _observe_failure(self, error: BaseException) -> None:
+        if observation := self._entered.observation:
+            observation.on_failure(error)
 
     def _withdrawal_time(self) -> float:
         # After these errors, no server is likely to answer.
         return 0 if isinstance(self._hold.error, Unavailable | AuthFailed) else HURRIED_EXIT_TIME
 
+    # Renewing and releasing.
+
+    def _require_grant(self) -> None:
+        if not self._hold.token:
+            raise RuntimeError(f"{self._claim} cannot be released, because it has not been granted")
+
+    def _renewal(self, lease: Duration) -> Call[None]:
+        lease = bounded_seconds("lease", lease, wire.MIN_LEASE)
+        self.check()
+        return self._hold.renewal(lease)
+
+    def _check_of_support(self) -> Call[None] | None:
+        """Return the call that asks whether the server can release later, unless that is known."""
+        self.check()
+        if self._hold.rules >= wire.RULES_RELEASE_LATER:
+            return None
+        return probe_call(self._hold.router, self._claim.keys[0], wire.RULES_RELEASE_LATER)
+
+    def _end(self, delay: float, error: BaseException | None) -> bool:
+        """Release the lock and wait for that. If another call has ended it, only wait, and return False."""
+        try:
+            hold = self._hold
+            may_wait = hold.router.keeper.can_serve_caller()
+            if is_first := self._entered.pop("unended", None) is hold:
+                hold.keep_for(delay)
+                hold.stop(may_block=may_wait and not current_hub())
+        except BaseException:  # raised by a signal handler
+            self._hold.keep_for(delay)
+            self._hold.stop()
+            raise
+        try:
+            if may_wait and not hold.inherited():
+                if not hold.finished.is_set:
+                    hold.finished.wait(self._release_time(error))
+                if hold.reported is not hold.finished:
+                    hold.reported.wait(WARNING_TIME)
+                hold.router.wait_for_keeper()
+        finally:
+            self._observe_end(may_wait)
+        return is_first
+
+    async def _end_async(self, delay: float, error: BaseException | None, may_wait: bool = True) -> bool:
+        hold = self._hold
+        if is_first := self._entered.pop("unended", None) is hold:
+            hold.keep_for(delay)
+            hold.stop()
+        try:
+            if may_wait and not hold.inherited():
+                await hold.finished.wait_async(self._release_time(error))
+                if hold.reported is not hold.finished:
+                    await hold.reported.wait_async(WARNING_TIME)
+                hold.router.wait_for_keeper()
+        finally:
+            self._observe_end(may_wait)
+        return is_first
+
+    def _observe_end(self, on_this_thread: bool) -> None:
+        if not (observation := self._entered.observation):
+            return
+        if on_this_thread:
+            observation.on_end()
+        else:
+            observation.on_end_elsewhere()
+
     def _release_time(self, error: BaseException | None) -> float:
-        return HURRIED_EXIT_TIME if error or self._hold.loss else RETRY_TIME + HURRIED_EXIT_TIME
-
-    def _wait_for_release(self, error: BaseException | None) -> None:
         hold = self._hold
-        if not hold.finished.is_set:
-            hold.finished.wait(self._release_time(error))
-        if hold.reported is not hold.finished:
-            hold.reported.wait(WARNING_TIME)
-
-    async def _wait_for_release_async(self, error: BaseException | None) -> None:
-        hold = self._hold
-        await hold.finished.wait_async(self._release_time(error))
-        if hold.reported is not hold.finished:
-            await hold.reported.wait_async(WARNING_TIME)
-
-    def _wait_for_keeper(self) -> None:
-        """In a process that is about to be forked from C, wait until the keeper's thread has ended."""
-        router = self._hold.router
-        if not router.lingers and not router.active and router.keeper.ticking <= {router}:
-            router.keeper.ended.wait(HURRIED_EXIT_TIME)
+        return HURRIED_EXIT_TIME if error or hold.loss else hold.router.settings.leader_timeout + HURRIED_EXIT_TIME
 
     def _report_loss(self, error: BaseException | None) -> None:
-        if self._hold.loss and not isinstance(error, LockLost):
-            if error is None:
-                raise self._lost()
-            error.add_note(str(self._lost()))
-
-    def _lost(self) -> LockLost:
+        """Work that was told to stop, but has ended normally under a valid lock, is a success."""
         hold = self._hold
-        if hold.inherited():
-            return LockLost(f"{self._claim} belongs to the parent process")
-        lost = LockLost(f"{self._claim} is lost: {hold.loss or 'its block has ended, or has released it'}")
-        if hold.loss_cause:
-            lost.__cause__ = hold.loss_cause
-        return lost
+        if (hold.loss or (error and hold.stop_reason)) and not isinstance(error, LockLost) and not hold.inherited():
+            if error is None:
+                raise hold.lost_error()
+            error.add_note(str(hold.lost_error()))
+
+
+def is_coroutine_function(function: object) -> bool:
+    return inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(type(function).__call__)
 
 
 def _is_generator_function(function: object) -> bool:
@@ -356,10 +454,10 @@ def _is_generator_function(function: object) -> bool:
     return any(inspect.isgeneratorfunction(each) or inspect.isasyncgenfunction(each) for each in called)
 
 
-def _interrupt(canceller: "Canceller", claim: Claim, hold: Hold) -> None:
+def _interrupt(canceller: "Canceller", hold: Hold) -> None:
     if not canceller.armed:
         return
-    message = f"{claim} is lost: {hold.loss}"
+    claim, message = hold.claim, str(hold.lost_error())
     if canceller.generator:
         hold.router.keeper.log.warn(
             f"{claim} was lost in the asynchronous generator {canceller.generator}. If that is paused at a `yield`, "

@@ -1,6 +1,7 @@
-"""Warnings, which reach the application's log handlers without making anybody wait for those."""
+"""Warnings and other callbacks, which reach the application's code without making anybody wait for that."""
 
 import collections
+import functools
 import logging
 import math
 from collections.abc import Callable
@@ -11,37 +12,53 @@ from ._system import new_mutex, now
 logger = logging.getLogger("ticketlock")
 
 BACKLOG = 10_000  # if a handler never returns, only the latest warnings are kept
-START_TIME = 1.0  # if a writer has not begun after this, the next warning starts another
+START_TIME = 1.0  # if a runner has not begun after this, the next callback starts another
+
+RunInThread = Callable[[Callable[[], object], str], object]
 
 
-class Log:
-    """A process's warnings. A thread or greenlet writes them, and ends when there are no more."""
+class Callbacks:
+    """A queue of functions. A thread or greenlet calls them in order, and ends when there are no more."""
 
-    def __init__(self, run_in_thread: Callable[[Callable[[], object], str], object]) -> None:
+    def __init__(self, run_in_thread: RunInThread, thread_name: str, capacity: int) -> None:
         self._run_in_thread = run_in_thread
-        self.hub: Hub | None = None  # where threads are patched, handlers expect to run in a greenlet
-        self._backlog: collections.deque[tuple[str, Callable[[], object] | None]] = collections.deque(maxlen=BACKLOG)
-        self._writing = new_mutex()
-        self._writer_due = -math.inf  # so that a burst of warnings does not start a thread each
+        self._thread_name = thread_name
+        self.hub: Hub | None = None  # where threads are patched, the application expects to run in a greenlet
+        self._backlog: collections.deque[Callable[[], object]] = collections.deque(maxlen=capacity)
+        self._running = new_mutex()
+        self._runner_due = -math.inf  # so that a burst does not start a thread for each
 
-    def warn(self, message: str, written: Callable[[], object] | None = None) -> None:
-        self._backlog.append((message, written))
-        if self._writing.locked() or now() < self._writer_due:
+    def add(self, callback: Callable[[], object]) -> None:
+        self._backlog.append(callback)
+        if self._running.locked() or now() < self._runner_due:
             return
-        self._writer_due = now() + START_TIME
+        self._runner_due = now() + START_TIME
         if self.hub:
-            self.hub.spawn(self._write)
+            self.hub.spawn(self._run)
         else:
-            self._run_in_thread(self._write, "ticketlock-log")
+            self._run_in_thread(self._run, self._thread_name)
 
-    def _write(self) -> None:
-        self._writer_due = -math.inf
-        while self._backlog and self._writing.acquire(False):
+    def _run(self) -> None:
+        self._runner_due = -math.inf
+        while self._backlog and self._running.acquire(False):
             try:
                 while self._backlog:
-                    message, written = self._backlog.popleft()
-                    logger.warning("%s", message)
-                    if written:
-                        written()
+                    self._backlog.popleft()()
             finally:
-                self._writing.release()
+                self._running.release()
+
+
+class Log(Callbacks):
+    """A process's warnings."""
+
+    def __init__(self, run_in_thread: RunInThread) -> None:
+        super().__init__(run_in_thread, "ticketlock-log", BACKLOG)
+
+    def warn(self, message: str, written: Callable[[], object] | None = None) -> None:
+        self.add(functools.partial(_write, message, written))
+
+
+def _write(message: str, written: Callable[[], object] | None) -> None:
+    logger.warning("%s", message)
+    if written:
+        written()

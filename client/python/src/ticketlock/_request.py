@@ -41,6 +41,7 @@ class Request:
     answer_time: float = ANSWER_TIME
     on_late: Callable[[], object] | None = None  # replaces it with another; if None, it stays where it is
     repeated: bool = False  # an earlier, unanswered try may have taken effect
+    needed_by: float = math.inf  # of a renewal: when the work would be told to stop
     rank: float = -math.inf  # requests that have waited for a connection go out in this order
     over: bool = False  # it has been answered, has failed or is no longer wanted
     replaced: bool = False  # it is not sent again, but its answer still counts

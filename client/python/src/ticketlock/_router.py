@@ -6,7 +6,7 @@ docs/internals/RECOVERY.md has the design, and the reasons for its times.
 import itertools
 import math
 import operator
-from typing import Protocol
+from typing import TYPE_CHECKING, Any
 
 from . import _wire as wire
 from ._addresses import Directory, Endpoint
@@ -17,6 +17,8 @@ from ._doubts import Doubts
 from ._errors import LockError, Unsupported
 from ._keeper import Keeper, in_uwsgi_master
 from ._lanes import Lane, Lanes
+from ._log import Callbacks
+from ._nesting import warn_of_nesting
 from ._request import ANSWER_TIME, Origin, Request, new_probe
 from ._search import Search, refused_secret
 from ._settings import Settings
@@ -24,18 +26,19 @@ from ._spare import Spare
 from ._stream import Sessions
 from ._system import now
 
+if TYPE_CHECKING:
+    from ._calls import Call
+    from ._hold import Hold
+
 TICK = 1.0  # timers stop while the machine is suspended, so no sleep is longer than this
 IDLE_TIME = 20.0
 WORKED_TIME = 3.0  # a waiter gets no answer, so a connection that stays the current one for this long has worked
+KEEPER_EXIT_TIME = 1.0
+MAX_EVENTS = 100_000  # if the observer never returns, only the latest are kept
+MAX_LEFT_GRANTS = 10_000  # for each connection; with more, it stays open for good
 
 _NOT_NEEDED = Disconnected("no longer needed")
-
-
-class Renewable(Protocol):
-    due_at: float
-
-    def renew(self) -> None: ...
-    def resume(self) -> None: ...
+_UNCOUNTED_GRANTS = object()
 
 
 class Router:
@@ -47,20 +50,22 @@ class Router:
         self.sessions: Sessions = {}
         self.lanes = Lanes(self)
         self.backlog = Backlog()
+        self.calls: set[Call[Any]] = set()
+        self.events = Callbacks(keeper.threads.start_daemon, "ticketlock-observer", MAX_EVENTS)
         # Any thread may change these three.
-        self.active: set[Renewable] = set()  # from the start of the acquire to the end of the release
+        self.active: set[Hold] = set()  # from the start of the acquire to the loss, or the end of the release
         self.used = False  # whether a lock was entered since the last tick
         self.probe_key = b""  # a key in use, because the secret may have no right to others
         self.next_tick = math.inf
         self.broke_at = -math.inf  # when a connection that had worked last ended
         self.connections: list[Connection] = []
         self._directory = Directory(settings.addresses, keeper, self._on_lookup)
-        self._current_since = self._idle_since = -math.inf
+        self._current_since = self._idle_since = self._nesting_due_at = -math.inf
         self._forget_requests()
 
     def _forget_requests(self) -> None:
         self.current: Connection | None = None  # where the keeper sends new requests
-        self.renewals = Alarms[Renewable]()
+        self.renewals: Alarms[Hold] = Alarms()
         self._second_opinion: Connection | None = None
         self._next_opinion_at = -math.inf
         self._unsent: dict[Request, None] = {}  # a set that keeps its order
@@ -78,7 +83,12 @@ class Router:
     def trouble(self) -> LockError | None:
         return self._search.trouble
 
-    # For holds.
+    def wait_for_keeper(self) -> None:
+        """For callers. In a process that is about to be forked from C, wait until the keeper's thread has ended."""
+        if not self.lingers and not self.active and self.keeper.ticking <= {self}:
+            self.keeper.ended.wait(KEEPER_EXIT_TIME)
+
+    # For holds and calls.
 
     def submit(self, request: Request, preferred: Connection | None = None) -> None:
         connection = preferred if preferred and not preferred.retired else self.current
@@ -115,6 +125,15 @@ class Router:
         request.replaced = True
         self._unsent.pop(request, None)
 
+    def leave_grant(self, connection: Connection, token: bytes) -> None:
+        """Keep the connection open for a grant that no hold looks after: another process may renew it by its token."""
+        connection.grants.add(token if len(connection.grants) < MAX_LEFT_GRANTS else _UNCOUNTED_GRANTS)
+
+    def forget_grant(self, token: bytes) -> None:
+        """Note that a grant that may have been left has ended."""
+        for connection in self.connections:
+            connection.grants.discard(token)
+
     def add_lane(self) -> None:
         if self.lingers and (leader := self.current) and leader.proven:
             self.lanes.add(leader.endpoint, now())
@@ -138,7 +157,9 @@ class Router:
         for request in self._alarms.pop_due(time):
             self._on_due(request, time)
         for hold in self.renewals.pop_due(time):
-            hold.renew()
+            hold.on_due()
+        if time >= self._nesting_due_at:
+            self._nesting_due_at = warn_of_nesting(self.active.copy(), time, self.keeper.log.warn)
         self._doubts.compare()
         self._find_leader()
         self._check_search(time)
@@ -159,6 +180,8 @@ class Router:
             self._put_aside(request)
         for hold in self.active.copy():
             hold.resume()
+        for call in self.calls.copy():
+            call.resume()
 
     # For connections.
 
@@ -287,8 +310,7 @@ class Router:
         self._second_opinion = None
         for request in list(self._unsent):
             if connection.rules < request.rules:
-                lack = f"{connection.endpoint.address} lacks rules {request.rules}"
-                self._fail(request, Unsupported(f"{lack}: upgrade ticketd, then run `ticket upgrade`"))
+                self._fail(request, _too_old(connection.endpoint.address, request.rules))
         if self.current and connection.rules <= self.current.rules:
             connection.close(_NOT_NEEDED)
         else:
@@ -365,10 +387,11 @@ class Router:
             request.on_failure(error)
 
     def _is_idle(self, time: float) -> bool:
-        lingers = self.lingers
-        if self.used or self.active or self.backlog.requests:
+        busy = self.active or self.calls
+        needed = self.backlog.requests or any(each.grants for each in self.connections)
+        if self.used or busy or needed:
             self.used, self._idle_since = False, time
-        if self.active or (lingers and (self.backlog.requests or time - self._idle_since < IDLE_TIME)):
+        if busy or (self.lingers and (needed or time - self._idle_since < IDLE_TIME)):
             return False
         # A caller becomes active before it borrows a lane. So once the keeper has them all, nobody can slip in.
         return all(each.take(self) for each in self.connections) and not self.active
@@ -381,3 +404,8 @@ class Router:
         self._forget_requests()
         self.next_tick = math.inf
         self.keeper.ticking.discard(self)
+
+
+def _too_old(address: str, rules: int) -> Unsupported:
+    lack = "is too old for inspect" if rules == wire.RULES_AND_INSPECT else f"lacks rules {rules}"
+    return Unsupported(f"{address} {lack}: upgrade ticketd, then run `ticket upgrade`")

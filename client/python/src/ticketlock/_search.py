@@ -24,7 +24,7 @@ class Pace:
         if request.origin is Origin.CALLER:
             self.has_caller = True
         elif request.origin is Origin.RENEWAL:
-            self.lease_ends = min(self.lease_ends, request.deadline)
+            self.lease_ends = min(self.lease_ends, request.deadline, request.needed_by)
 
     def pause(self, time: float, caller_rounds: int) -> float:
         pause = _clamp((self.lease_ends - time) / 10, 0.01, 2)

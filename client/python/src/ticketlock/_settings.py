@@ -14,6 +14,10 @@ from ._log import logger
 if TYPE_CHECKING:
     import ssl  # otherwise only when TLS is used, because gevent has to patch it before anybody imports it
 
+    from ._observer import Observer
+
+LEADER_TIMEOUT = 6.0
+
 TLS: TypeAlias = "bool | str | os.PathLike[str] | ssl.SSLContext"
 T = TypeVar("T")
 
@@ -76,6 +80,8 @@ class Settings:
     addresses: list[str]
     secret: SecretSource
     tls: TLSSource
+    leader_timeout: float = LEADER_TIMEOUT  # how long a call looks for a leader, beyond its wait
+    observer: "Observer | None" = None
 
 
 def load_addresses(given: str | Iterable[str] | None, folder: Folder = NO_FOLDER) -> list[str]:

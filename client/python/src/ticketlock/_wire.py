@@ -17,18 +17,21 @@ MAX_KEY_BYTES = 128
 MAX_NOTE_BYTES = 120
 MAX_RESPONSE_BYTES = 512
 MAX_LIMIT = MAX_TRY = 65535
+MAX_TOKEN = 2**64 - 1
 SHARED = 0  # as a limit
 
 # The versions of the log's rules that a handshake can offer.
 RULES_EXTENDED = 3  # Q, P and W
 RULES_RELEASE_LATER = 4  # D and X
+RULES_AND_INSPECT = RULES_RELEASE_LATER + 1  # I needs no rules of its own, but is offered only together with those
 
 # The opcodes of responses.
 ACQUIRED, TIMED_OUT, HELD, BUSY, RELEASED, RENEWED, NOT_HELD, WITHDRAWN, MOVED, LEADER, ERROR = b"ATHBRKNWMLE"
+INSPECTED = ord("I")
 _KEEP_ALIVE = ord("\n")
 _MAX_PLACE_DIGITS = 5
 
-# The reasons in a response HELD.
+# The reasons in a response HELD, which are also the states in a response INSPECTED.
 REASON_HELD, REASON_DONE, REASON_RESERVED, REASON_DENIED, REASON_WAITING_PERIOD = 1, 2, 3, 4, 5
 
 # A response belongs to the oldest unanswered request with the same tag: a kind, and a request number or token.
@@ -38,6 +41,7 @@ Tag = tuple[str, bytes]
 _LAYOUTS = {
     ACQUIRED: (16, "acquire", 8),
     HELD: (25, "acquire", 0),
+    INSPECTED: (29, "inspect", 0),
     WITHDRAWN: (8, "withdraw", 0),
     **dict.fromkeys((TIMED_OUT, BUSY), (8, "acquire", 0)),
     **dict.fromkeys((RELEASED, RENEWED, NOT_HELD), (8, "token", 0)),
@@ -65,12 +69,16 @@ class Response(NamedTuple):
 
     @property
     def reason(self) -> int:
-        """Why an acquire was refused, or 0 if the server does not say."""
-        return self.header[8] if self.op == HELD else 0
+        """Why an acquire was refused, or 0 if the server does not say. For inspect, the state of the key."""
+        return self.header[8] if self.op in (HELD, INSPECTED) else 0
+
+    @property
+    def waiters(self) -> int:
+        return int.from_bytes(self.header[_HELD.size :])
 
     @property
     def holder(self) -> Holder:
-        reason, holders, held, remaining = _HELD.unpack(self.header)
+        reason, holders, held, remaining = _HELD.unpack_from(self.header)
         key, address, note = [*self.text.decode(errors="replace").split(" ", 2), "", ""][:3]
         address = "" if address == "-" else address
         return Holder(key, note, address, holders, held / 1000, remaining / 1000, reason == REASON_DONE)
@@ -82,7 +90,17 @@ def digest(secret: bytes, nonce: bytes) -> bytes:
 
 
 def rules_of(nonce: bytes) -> int:
-    return RULES_RELEASE_LATER if nonce.endswith(b".d.q") else RULES_EXTENDED if nonce.endswith(b".q") else 0
+    if nonce.endswith(b".d.q"):
+        return RULES_AND_INSPECT if b"i" in _capabilities(nonce) else RULES_RELEASE_LATER
+    return RULES_EXTENDED if nonce.endswith(b".q") else 0
+
+
+def is_full(nonce: bytes) -> bool:
+    return b"f" in _capabilities(nonce)
+
+
+def _capabilities(nonce: bytes) -> bytes:
+    return nonce.removesuffix(b".q").removesuffix(b".d").partition(b".")[2]
 
 
 def salt_of(nonce: bytes) -> int:
@@ -124,6 +142,10 @@ def release_later(key: bytes, token: bytes, delay: float) -> Frame:
 
 def withdraw(key: bytes, number: bytes) -> Frame:
     return ("withdraw", number), b"W%b%b\n" % (number, key)
+
+
+def inspect(key: bytes, number: bytes) -> Frame:
+    return ("inspect", number), b"I%b%b\n" % (number, key)
 
 
 def probe(key: bytes) -> Frame:

@@ -1,0 +1,172 @@
+"""Calls that are one request and its answer: inspect, ping, and renewing or releasing by token."""
+
+import math
+from collections.abc import Callable, Iterable
+from typing import Generic, TypeVar
+
+from . import _wire as wire
+from ._claim import Duration, bounded_seconds
+from ._errors import Denied, Inspection, LockError, LockLost, waiting_period
+from ._flag import Flag
+from ._green import hub_for_callbacks
+from ._names import describe, encode_key, sorted_keys
+from ._request import Request
+from ._router import Router
+from ._system import now
+
+T = TypeVar("T")
+
+PING_KEY = b"ticketlock/ping"
+
+
+class Call(Generic[T]):
+    """The caller calls run or run_async, once. The other methods run on the keeper, and so does `interpret`.
+
+    That turns the answer into the call's result, or raises a LockError.
+    """
+
+    _result: T
+    _error: LockError | None = None
+    _request: Request | None = None
+
+    def __init__(
+        self,
+        router: Router,
+        key: bytes,
+        frame: wire.Frame,
+        rules: int,
+        interpret: Callable[[Request, wire.Response], T],
+        latest: float = math.inf,
+    ) -> None:
+        self._router, self._key, self._frame, self._rules, self._interpret = router, key, frame, rules, interpret
+        self._deadline = min(now() + router.settings.leader_timeout, latest)
+        self._done = Flag()
+
+    def run(self) -> T:
+        try:
+            self._start()
+            self._done.wait()
+        except BaseException:
+            self._router.keeper.post(self._finish)
+            raise
+        return self._outcome()
+
+    async def run_async(self) -> T:
+        try:
+            self._start()
+            await self._done.wait_async()
+        except BaseException:
+            self._router.keeper.post(self._finish)
+            raise
+        return self._outcome()
+
+    def _start(self) -> None:
+        keeper = self._router.keeper
+        if not keeper.can_serve_caller():
+            raise RuntimeError("no request can be sent from a finalizer, such as __del__")
+        keeper.log.hub = hub_for_callbacks()
+        keeper.post(self._register)
+
+    def _outcome(self) -> T:
+        self._router.wait_for_keeper()
+        if self._error:
+            raise self._error
+        return self._result
+
+    def _register(self) -> None:
+        router = self._router
+        router.calls.add(self)
+        router.used, router.probe_key = True, router.probe_key or self._key
+        self.resume()
+
+    def resume(self) -> None:
+        """Send the request: for the first time, or because the router has forgotten all requests."""
+        try_, repeated = (self._frame, 0), self._request is not None
+        if self._request:
+            self._router.drop(self._request)
+        self._request = Request(
+            lambda _: try_, self._on_answer, self._on_failure, self._deadline, self._rules, repeated=repeated
+        )
+        self._router.submit(self._request)
+
+    def _on_answer(self, request: Request, response: wire.Response) -> None:
+        try:
+            self._result = self._interpret(request, response)
+        except LockError as error:
+            self._error = error.with_traceback(None)  # the keeper's frames mean nothing to the caller
+        self._finish()
+
+    def _on_failure(self, error: LockError) -> None:
+        self._error = error
+        self._finish()
+
+    def _finish(self) -> None:
+        router = self._router
+        if self._request:
+            router.drop(self._request)
+        self._done.set()
+        router.calls.discard(self)
+        if not router.lingers:
+            router.tick_by(-math.inf)
+
+
+def probe_call(router: Router, key: bytes, rules: int) -> Call[None]:
+    """Succeeds once a leader has answered that offers these rules."""
+    return Call(router, key, wire.probe(key), rules, lambda *_: None)
+
+
+def ping_call(router: Router) -> Call[None]:
+    # A server answers a key that the secret has no right to all the same, but logs it. So prefer one that is in use.
+    return probe_call(router, router.probe_key or PING_KEY, 0)
+
+
+def inspect_call(router: Router, name: str) -> Call[Inspection]:
+    key = encode_key(name)
+
+    def interpret(_: Request, response: wire.Response) -> Inspection:
+        holder, refused = response.holder, f"{key.decode()!r} cannot be inspected"
+        if response.reason == wire.REASON_DENIED:
+            raise Denied(f"{refused}: the secret has no right to read it")
+        if response.reason == wire.REASON_WAITING_PERIOD:
+            raise waiting_period(refused, holder.remaining)
+        return Inspection(key.decode(), holder.holders, response.waiters, holder if holder.holders else None)
+
+    return Call(router, key, wire.inspect(key, wire.new_seed().to_bytes(8)), wire.RULES_AND_INSPECT, interpret)
+
+
+def renew_call(router: Router, names: str | Iterable[str], token: int, lease: Duration) -> Call[None]:
+    keys, encoded = _identify(names, token)
+    frame = wire.renew(keys[0], encoded, bounded_seconds("lease", lease, wire.MIN_LEASE))
+
+    def interpret(_: Request, response: wire.Response) -> None:
+        if response.op != wire.RENEWED:
+            router.forget_grant(encoded)
+            raise _not_held(keys, token)
+
+    return Call(router, keys[0], frame, wire.RULES_EXTENDED, interpret)
+
+
+def release_call(router: Router, names: str | Iterable[str], token: int) -> Call[None]:
+    keys, encoded = _identify(names, token)
+
+    def interpret(request: Request, response: wire.Response) -> None:
+        router.forget_grant(encoded)
+        if response.op == wire.NOT_HELD and not request.repeated:  # otherwise an earlier try may have released it
+            raise _not_held(keys, token)
+
+    return Call(router, keys[0], wire.release(keys[0], encoded), wire.RULES_EXTENDED, interpret)
+
+
+def _identify(names: str | Iterable[str], token: int) -> tuple[list[bytes], bytes]:
+    if not isinstance(token, int) or isinstance(token, bool):
+        raise TypeError(f"token must be an int, not {type(token).__name__}")
+    if not 1 <= token <= wire.MAX_TOKEN:
+        raise ValueError(f"token must be from 1 to {wire.MAX_TOKEN}, not {token}")
+    if isinstance(names, bytes) or not isinstance(names, Iterable):
+        raise TypeError(f"names must be a str or several, not {type(names).__name__}")
+    return sorted_keys([names] if isinstance(names, str) else names), token.to_bytes(8)
+
+
+def _not_held(keys: list[bytes], token: int) -> LockLost:
+    why = "it has expired or was released, or the secret has no right to it"
+    return LockLost(f"{describe(keys)} is lost: the server no longer knows it under token {token}: {why}")

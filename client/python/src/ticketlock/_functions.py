@@ -1,0 +1,119 @@
+"""The package's functions. Each takes a `client`, and uses the default client without one."""
+
+from collections.abc import Iterable
+from typing import Unpack
+
+from ._claim import Duration, Options, make_claim
+from ._client import Client, default_client
+from ._errors import Inspection
+from ._lock import Lock
+from ._router import Router
+
+
+def lock(
+    *keys: str,
+    wait: Duration | None = None,
+    lease: Duration = 30,
+    limit: int = 1,
+    shared: bool = False,
+    note: str | None = None,
+    at_least: Duration = 0,
+    stop_before: Duration = 0,
+    client: Client | None = None,
+) -> Lock:
+    """Hold a lock for one `with` or `async with` block, or for each call of a decorated function.
+
+    The lease is renewed meanwhile. If the lock is lost, the statement raises LockLost. An `async with`
+    block is cancelled at once. A plain block runs on until it ends or calls Lock.check or Lock.sleep.
+
+    Args:
+        keys: 1 to 16 names, which are granted all together. Any text is a name (see key_for). One that is given
+            twice counts once, so lock("gpu", "gpu", limit=4) takes one place.
+        wait: Seconds until LockTimeout is raised. 0 tries once, and None waits without limit.
+        lease: Seconds for which the lock outlives a holder that has died or is cut off. At least 0.05.
+        limit: How many may hold the key at once, as a semaphore.
+        shared: Take a read lock, which any number can hold together.
+        note: What listings and others' errors show as the holder, cut to 120 bytes. "" sends none.
+            Default: program, host and process ID.
+        at_least: Seconds from the grant for which the key stays held, even if the block ends sooner. If the server
+            is too old for that, Unsupported is raised before anything is acquired.
+        stop_before: Tell the work to stop when only this many seconds are left of a lease that could not be renewed:
+            an `async with` block is cancelled, Lock.sleep raises LockLost, and the callbacks of Lock.on_lost run.
+            The lock stays valid, and work that still ends normally is a success. At most half of the lease.
+        client: The servers to use. Default: those in TICKET_ADDR, or 127.0.0.1:5225.
+    """
+    claim = make_claim(keys, wait, lease, limit, shared, note, at_least, stop_before)
+    return Lock(claim, client._router if client else _default_router)
+
+
+def acquire(
+    *names: str, wait: Duration | None = None, client: Client | None = None, **options: Unpack[Options]
+) -> Lock:
+    """Acquire a lock that lasts until its release() is called, or raise LockTimeout. See Client.acquire."""
+    return (client or default_client()).acquire(*names, wait=wait, **options)
+
+
+async def acquire_async(
+    *names: str, wait: Duration | None = None, client: Client | None = None, **options: Unpack[Options]
+) -> Lock:
+    """Like acquire, for asyncio."""
+    return await (client or default_client()).acquire_async(*names, wait=wait, **options)
+
+
+def try_acquire(
+    *names: str, wait: Duration = 0, client: Client | None = None, **options: Unpack[Options]
+) -> Lock | None:
+    """Like acquire, but return None if the key is held. It tries once, unless it is given a wait."""
+    return (client or default_client()).try_acquire(*names, wait=wait, **options)
+
+
+async def try_acquire_async(
+    *names: str, wait: Duration = 0, client: Client | None = None, **options: Unpack[Options]
+) -> Lock | None:
+    """Like try_acquire, for asyncio."""
+    return await (client or default_client()).try_acquire_async(*names, wait=wait, **options)
+
+
+def renew(names: str | Iterable[str], token: int, lease: Duration, *, client: Client | None = None) -> None:
+    """Make the lock with this token last at least lease seconds from now. See Client.renew."""
+    (client or default_client()).renew(names, token, lease)
+
+
+async def renew_async(names: str | Iterable[str], token: int, lease: Duration, *, client: Client | None = None) -> None:
+    """Like renew, for asyncio."""
+    await (client or default_client()).renew_async(names, token, lease)
+
+
+def release(names: str | Iterable[str], token: int, *, client: Client | None = None) -> None:
+    """Release the lock with this token. See Client.release."""
+    (client or default_client()).release(names, token)
+
+
+async def release_async(names: str | Iterable[str], token: int, *, client: Client | None = None) -> None:
+    """Like release, for asyncio."""
+    await (client or default_client()).release_async(names, token)
+
+
+def inspect(name: str, *, client: Client | None = None) -> Inspection:
+    """Ask who holds a key, without taking it. See Client.inspect."""
+    return (client or default_client()).inspect(name)
+
+
+async def inspect_async(name: str, *, client: Client | None = None) -> Inspection:
+    """Like inspect, for asyncio."""
+    return await (client or default_client()).inspect_async(name)
+
+
+def ping(*, client: Client | None = None) -> None:
+    """Check the address, the secret and the leader. See Client.ping."""
+    (client or default_client()).ping()
+
+
+async def ping_async(*, client: Client | None = None) -> None:
+    """Like ping, for asyncio."""
+    await (client or default_client()).ping_async()
+
+
+def _default_router() -> Router:
+    # The default client is looked up only when a lock is entered, so that importing a decorated function reads nothing.
+    return default_client()._router()

@@ -1,0 +1,254 @@
+"""Fixed leases, the time to stop, the leader timeout and the warning of nesting, on a simulated cluster."""
+
+import math
+import weakref
+from unittest import mock
+
+from simulated import A, B, C, SimulatedCase, copy
+
+
+class FixedLeases(SimulatedCase):
+    def test_it_runs_out_in_silence_and_only_its_connection_stays(self):
+        hold = self.hold(renew=False)
+        self.wait(29.5)
+        self.assertFalse(hold.lost.is_set)
+        self.wait(0.3)
+        self.assertTrue(hold.lost.is_set and hold.ran_out)
+        self.wait(100)
+        self.assertEqual((self.world.sent("P"), self.world.warnings, self.router.active), ([], [], set()))
+        self.assertTrue(self.world.sent("X")[0].link.is_open)
+        hold.stop()
+        self.wait(22)
+        self.assertEqual((self.world.holders, self.world.open_links()), ({}, []))
+
+    def test_a_break_checks_it_without_extending_it(self):
+        kept, gone = self.hold(renew=False), self.hold("gone", renew=False)
+        ends = self.world.time + kept.remaining()
+        del self.world.holders[b"gone"]
+        self.wait(10)
+        self.world.cut()
+        self.wait(1)
+        self.assertIn("no longer knows", gone.loss)
+        self.assertEqual([int.from_bytes(frame.header[8:]) for frame in self.world.sent("P")], [50, 50])
+        self.assertAlmostEqual(self.world.time + kept.remaining(), ends)
+        self.wait(20)
+        self.assertTrue(kept.lost.is_set)
+
+    def test_an_outage_is_not_logged_for_it(self):
+        hold = self.hold(renew=False)
+        self.world.kill(A, B, C)
+        self.wait(60)
+        self.assertTrue(hold.lost.is_set and hold.ran_out)
+        self.assertEqual((self.world.warnings, self.keeper.ticking), ([], set()))
+
+    def test_an_extension_counts_from_its_request_and_moves_the_time_to_stop(self):
+        hold = self.hold(renew=False, stop_before=5)
+        self.wait(20)
+        self.world.members[A].answer_time = 2
+        self.begin(hold.renewal(100))
+        self.wait(94)
+        self.assertAlmostEqual(hold.remaining(), 5.76, delta=0.05)
+        self.assertFalse(hold.lost.is_set)
+        self.wait(1)
+        self.assertTrue(hold.lost.is_set)
+        self.assertHeld(hold)
+
+    def test_an_extension_whose_answer_comes_too_late_revives_nothing(self):
+        hold = self.hold(renew=False)
+        self.wait(28)
+        self.world.members[A].answer_time = 2.5
+        call = self.begin(hold.renewal(100))
+        self.wait(3)
+        self.assertTrue(call._done.is_set)
+        self.assertEqual(hold.remaining(), 0)
+
+    def test_a_lock_that_renews_itself_goes_on_after_any_extension(self):
+        for lease in 1, 100:
+            with self.subTest(lease=lease):
+                self.setUp()
+                hold = self.hold()
+                self.world.links[0].swallows = "P"
+                self.wait(11)
+                self.begin(hold.renewal(lease))
+                self.wait(40)
+                self.assertGreater(hold.remaining(), max(lease - 41, 19))
+                self.wait(200)
+                self.assertHeld(hold)
+
+
+class ByToken(SimulatedCase):
+    def test_a_detached_grant_keeps_its_connection_until_a_server_says_that_it_is_over(self):
+        for by_release in True, False:
+            with self.subTest(by_release=by_release):
+                self.setUp()
+                hold = self.hold()
+                hold.detach()
+                self.wait(100)
+                (acquire,) = self.world.frames
+                self.assertTrue(acquire.link.is_open)
+                token = int.from_bytes(hold.token)
+                if by_release:
+                    self.begin(copy._calls.release_call(self.router, "k", token))
+                else:
+                    self.world.holders.clear()
+                    self.begin(copy._calls.renew_call(self.router, "k", token, 30))
+                self.wait(22)
+                self.assertEqual((self.world.holders, self.world.open_links()), ({}, []))
+
+    def test_a_renewal_that_waits_for_a_server_is_not_sent_after_detach(self):
+        hold = self.hold()
+        self.world.kill(A, B, C)
+        self.wait(12)
+        hold.detach()
+        self.world.members[A].down = False
+        self.wait(60)
+        self.assertEqual([frame.op for frame in self.world.frames], ["X"])
+
+    def test_detached_grants_take_bounded_memory(self):
+        self.enterContext(mock.patch.object(copy._router, "MAX_LEFT_GRANTS", 3))
+        for number in range(10):
+            self.hold(f"k{number}").detach()
+        self.wait(100)
+        self.assertLessEqual(len(self.router.current.grants), 4)
+
+    def test_a_call_survives_a_lack_of_memory(self):
+        self.world.members[A].answer_time = 1
+        call = self.begin(copy._calls.ping_call(self.router))
+        with mock.patch.object(self.router, "_check_search", side_effect=[MemoryError, *[None] * 100]):
+            self.wait(3)
+        self.assertIn("MemoryError", str(self.world.warnings))
+        self.assertTrue(call._done.is_set and not call._error)
+
+
+class TimeToStop(SimulatedCase):
+    def test_it_never_comes_while_renewals_are_answered(self):
+        hold = self.hold(stop_before=15)
+        self.world.members[A].answer_time = 2
+        self.wait(300)
+        self.assertFalse(hold.lost.is_set)
+
+    def test_the_work_is_told_in_time_and_renewal_goes_on(self):
+        for fault in "down", "silent":
+            with self.subTest(fault):
+                self.setUp()
+                hold = self.hold(stop_before=8)
+                for member in self.world.members.values():
+                    setattr(member, fault, True)
+                if fault == "down":
+                    self.world.cut()
+                self.wait(hold.remaining() - 8.01)
+                self.assertFalse(hold.lost.is_set)
+                self.wait(0.02)
+                self.assertTrue(hold.lost.is_set)
+                self.assertIn("no answer from the server", str(hold.lost_error()))
+                self.assertIsInstance(hold.lost_error().__cause__, copy._errors.Unavailable)
+                setattr(self.world.members[A], fault, False)
+                self.wait(100)
+                self.assertHeld(hold)
+
+    def test_the_search_hurries_towards_it(self):
+        hold = self.hold(lease=60, stop_before=30)
+        self.world.kill(A, B, C)
+        self.wait(hold.remaining() - 30.05)
+        self.world.members[A].down = False
+        self.wait(10)
+        self.assertFalse(hold.lost.is_set)
+
+    def test_a_loss_afterwards_is_still_logged(self):
+        hold = self.hold(stop_before=8)
+        self.world.kill(A, B, C)
+        self.wait(31)
+        self.assertIn("its lease expired", self.world.warnings[-1])
+        self.assertIn("its lease expired", str(hold.lost_error()))
+
+
+class FailsFast(SimulatedCase):
+    def setUp(self):
+        super().setUp()
+        self.router = self.new_router(self.addresses, leader_timeout=0.5)
+
+    def test_calls_give_up_at_the_timeout(self):
+        self.world.leader = None
+        hold, call = self.ask(wait=0), self.begin(copy._calls.ping_call(self.router))
+        self.wait(0.4)
+        self.assertFalse(hold.error or call._error)
+        self.wait(0.1)
+        self.assertTrue(hold.error and call._error)
+
+    def test_renewals_and_the_backlog_try_for_as_long_as_without_it(self):
+        kept, released = self.hold(), self.hold("released")
+        self.world.kill(A, B, C)
+        released.stop()
+        self.wait(0.51)
+        self.assertTrue(released.finished.is_set)
+        self.wait(20)
+        self.world.members[A].down = False
+        self.wait(20)
+        self.assertHeld(kept)
+        self.assertEqual(list(self.world.holders), [b"k"])
+
+
+class NotBehindItself(SimulatedCase):
+    """The simulated servers give a key to one holder only, so the holds of a semaphore are put together by hand."""
+
+    def warnings(self):
+        return [warning for warning in self.world.warnings if "waiting for itself" in warning]
+
+    def test_one_warning_for_each_grant(self):
+        outer = self.hold()
+        self.wait(33)
+        first, _ = self.ask(), self.ask()
+        self.wait(9.8)
+        self.assertEqual(self.warnings(), [])
+        self.wait(1.3)
+        self.assertEqual(len(self.warnings()), 1)
+        self.assertIn("'k'", self.warnings()[0])
+        self.wait(60)
+        outer.stop()
+        self.wait(9.8)
+        self.assertHeld(first)
+        self.assertEqual(len(self.warnings()), 1, "the new grant is not 10 s old")
+        self.wait(1.3)
+        self.assertEqual(len(self.warnings()), 2)
+
+    def test_a_wait_behind_another_client_is_quiet(self):
+        self.hold()
+        self.queue_up()
+        self.wait(60)
+        self.assertEqual(self.warnings(), [])
+
+    def is_warned(self, holders, waiter):
+        """Each is a claim's options, with the thread and task of its caller."""
+
+        def make(thread=1, task=None, names=("k",), **options):
+            hold = copy._hold.Hold(copy._claim.make_claim(names, None, **options), self.router)
+            hold.thread, hold.task = thread, task and weakref.ref(task)
+            return hold
+
+        holds, warnings = [make(**options) for options in holders], []
+        for hold in holds:
+            hold.token, hold.granted_at, hold._valid_until = b"token", self.world.time, math.inf
+        copy._nesting.warn_of_nesting([*holds, make(**waiter)], self.world.time + 10, warnings.append)
+        self.assertLessEqual(len(warnings), 1)
+        return bool(warnings)
+
+    def test_who_is_in_the_way(self):
+        first, second = {"task": mock.Mock()}, {"task": mock.Mock()}
+        shared, two = {"shared": True}, {"limit": 2}
+        for about, holders, waiter, expected in (
+            ("another thread", [{"thread": 2}], {}, False),
+            ("another task", [first], second, False),
+            ("the same task", [first], first, True),
+            ("a task inside a plain block", [{}], first, True),
+            ("a plain block inside a task", [first], {}, True),
+            ("readers", [shared], shared, False),
+            ("a writer behind a reader", [shared], {}, True),
+            ("a reader behind a writer", [{}], shared, True),
+            ("a semaphore with room", [two], two, False),
+            ("a semaphore that another thread will leave", [two, two | {"thread": 2}], two, False),
+            ("a semaphore that it has filled", [two, two], two, True),
+            ("sets that overlap", [{"names": ("a", "k", "z")}], {"names": ("b", "k", "z")}, True),
+            ("another key", [{"names": ("a",)}], {}, False),
+        ):
+            with self.subTest(about):
+                self.assertEqual(self.is_warned(holders, waiter), expected)

@@ -1,48 +1,96 @@
-"""The work of the adapters that use a plain `with` statement."""
+"""The calls of the adapters that use the blocking API."""
 
 import contextlib
 import queue
 import time
 from collections.abc import Callable
 
-from events import Command, WorkFailed, make_lock, obey, send, send_working
+from events import Command, WorkFailed, describe, make_lock, obey, options_of, send, send_ended, send_working
 
 import ticketlock
 
+calls: dict[int, "Call"] = {}
+
 
 class Call:
-    def __init__(self, command: Command, sleep: Callable[[float], object] = time.sleep) -> None:
+    def __init__(
+        self, command: Command, cancellation: type[BaseException], sleep: Callable[[float], object] = time.sleep
+    ) -> None:
         self.number = command["call"]
-        self.commands: queue.Queue[Command] = queue.Queue()
+        self._commands: queue.Queue[Command] = queue.Queue()
+        self.is_working = False
         self._asked = command
+        self._cancellation = cancellation
         self._sleep = sleep
+        calls[self.number] = self
 
-    def acquire(self, stack: contextlib.ExitStack) -> ticketlock.Lock:
-        keys = self._asked["keys"]
-        if self._asked["do"] == "hold_many":
-            locks = [stack.enter_context(make_lock(self._asked, key)) for key in keys]
-            return locks[0]
-        return stack.enter_context(make_lock(self._asked, *keys))
+    def tell(self, command: Command) -> None:
+        if command["do"] == "nest":  # commands for the inner call may come before the work has made it
+            Call(command["inner"], self._cancellation, self._sleep)
+        self._commands.put(command)
 
-    def work(self, held: ticketlock.Lock, cancellation: type[BaseException]) -> None:
+    def run(self, before_end: Callable[[], object] = lambda: None) -> None:
+        error, answer = None, {}
+        try:
+            answer = self._carry_out() or {}
+        except BaseException as caught:
+            error = caught
+        before_end()
+        send_ended(self.number, error, self._cancellation, **answer)
+
+    def _carry_out(self) -> Command | None:
+        asked, keys = self._asked, self._asked.get("keys", [])
+        match asked["do"]:
+            case "call":
+                with make_lock(asked, *keys) as held:
+                    self._work(held)
+            case "hold_many":
+                with contextlib.ExitStack() as stack:
+                    locks = [stack.enter_context(make_lock(asked, key)) for key in keys]
+                    self._work(locks[0])
+            case "acquire":
+                self._work_with_handle()
+            case "inspect":
+                return describe(ticketlock.inspect(*keys))
+            case "ping":
+                ticketlock.ping()
+            case "renew_token":
+                ticketlock.renew(keys, int(asked["token"]), asked["lease_ms"] / 1000)
+            case "release_token":
+                ticketlock.release(keys, int(asked["token"]))
+        return None
+
+    def _work_with_handle(self) -> None:
+        acquire = ticketlock.try_acquire if self._asked.get("wait_ms") == 0 else ticketlock.acquire
+        if not (held := acquire(*self._asked["keys"], **options_of(self._asked))):
+            raise ticketlock.LockTimeout("try_acquire has returned None")
+        try:
+            self._work(held)
+        finally:
+            held.release()
+
+    def _work(self, held: ticketlock.Lock) -> None:
+        self.is_working = True
         held.on_lost(lambda: send("interrupted", call=self.number))
-        if self._asked["do"] == "hold_many":
-            send("working", call=self.number)
-        else:
-            send_working(self.number, held)
+        send_working(self._asked, held)
         while True:
             try:
-                match command := self.commands.get():
+                match command := self._commands.get():
                     case {"do": "finish", "fail": True}:
                         raise WorkFailed("the work has failed")
                     case {"do": "finish"}:
                         return
                     case {"do": "cancel"}:
-                        raise cancellation
+                        raise self._cancellation
                     case {"do": "release_later"}:
                         held.release_after(command["ms"] / 1000)
                         send("released", call=self.number)
+                    case {"do": "renew"}:
+                        held.renew(command["ms"] / 1000)
+                        send("renewed", call=self.number)
+                    case {"do": "nest"}:
+                        calls[command["inner"]["call"]].run()
                     case _:
                         obey(command, held, self._sleep)
-            except cancellation:
+            except self._cancellation:
                 send("interrupted", call=self.number)

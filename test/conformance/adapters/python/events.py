@@ -11,6 +11,7 @@ import ticketlock
 
 Command = dict[str, Any]
 
+CALLS = ("call", "hold_many", "acquire", "inspect", "ping", "renew_token", "release_token")
 ERRORS = {
     ticketlock.LockTimeout: "held",
     ticketlock.LockLost: "lost",
@@ -29,38 +30,74 @@ def send(event: str, **fields: object) -> None:
     os.write(1, json.dumps({"event": event, **fields}).encode() + b"\n")  # one write, so that threads need no mutex
 
 
-def make_lock(command: Command, *keys: str) -> ticketlock.Lock:
+def get_ready(sleep: Callable[[float], object] = time.sleep) -> None:
+    def observe(event: ticketlock.LockEvent) -> None:
+        times = {"waited_ms": round(event.waited * 1000), "held_ms": round(event.held * 1000)}
+        message = repr(event.error) if event.error else ""
+        send("observed", kind=event.kind, keys=event.keys, outcome=event.outcome, message=message, **times)
+        sleep(int(os.environ["CONFORMANCE_OBSERVER_MS"]) / 1000)
+        raise RuntimeError("the observer has failed")
+
+    options: Command = {"observer": observe} if "CONFORMANCE_OBSERVER_MS" in os.environ else {}
+    if timeout := os.environ.get("CONFORMANCE_LEADER_TIMEOUT_MS"):
+        options["leader_timeout"] = int(timeout) / 1000
+    if options:  # otherwise the first call makes the default client
+        ticketlock.set_default_client(ticketlock.Client(**options))
+    send("ready", version=2, cannot={})
+
+
+def options_of(command: Command) -> Command:
     options: Command = {name: command[name] for name in ("note", "limit", "shared") if name in command}
-    options |= {name: command[f"{name}_ms"] / 1000 for name in ("wait", "lease", "at_least") if f"{name}_ms" in command}
-    return ticketlock.lock(*keys, **options)
+    for name in "wait", "lease", "at_least", "stop_before":
+        if f"{name}_ms" in command:
+            options[name] = command[f"{name}_ms"] / 1000
+    return options | {"renew": False} if command.get("fixed") else options
 
 
-def send_working(call: int, held: ticketlock.Lock) -> None:
-    send("working", call=call, token=str(held.token), place=held.place)
+def make_lock(command: Command, *keys: str) -> ticketlock.Lock:
+    return ticketlock.lock(*keys, **options_of(command))
 
 
-def send_ended(call: int, error: BaseException | None, cancellation: type[BaseException]) -> None:
+def describe(inspection: ticketlock.Inspection) -> Command:
+    holder = describe_holder(inspection.holder)
+    return {"key": inspection.key, "holders": inspection.holders, "waiters": inspection.waiters, "holder": holder}
+
+
+def describe_holder(holder: ticketlock.Holder | None) -> Command | None:
+    return {"note": holder.note, "held_ms": round(holder.held_for * 1000)} if holder else None
+
+
+def send_working(asked: Command, held: ticketlock.Lock) -> None:
+    if asked["do"] == "hold_many":
+        send("working", call=asked["call"])
+    else:
+        send("working", call=asked["call"], token=str(held.token), place=held.place, keys=held.keys)
+
+
+def send_ended(call: int, error: BaseException | None, cancellation: type[BaseException], **answer: object) -> None:
     if error is None:
-        send("ended", call=call, errors=[])
+        send("ended", call=call, errors=[], **answer)
         return
     notes = getattr(error, "__notes__", [])
     message = "\n".join([f"{type(error).__name__}: {error}", *notes])
     errors = [(ERRORS | {WorkFailed: "work", cancellation: "cancelled"}).get(type(error), "other")]
     errors += ["lost" for note in notes if " is lost: " in note]
-    holder = getattr(error, "holder", None)
     send(
         "ended",
         call=call,
         errors=errors,
         message=message,
         cause=next((cause for words, cause in CAUSES.items() if words in message), ""),
-        holder=holder and {"note": holder.note, "held_ms": round(holder.held_for * 1000)},
+        holder=describe_holder(getattr(error, "holder", None)),
     )
 
 
 def obey(command: Command, held: ticketlock.Lock, sleep: Callable[[float], object] = time.sleep) -> None:
     """Carry out one of the commands that never yield to an event loop."""
     call, seconds = command["call"], command.get("ms", 0) / 1000
+    if command["do"] == "detach":
+        send("detached", call=call, token=str(held.detach()))
+        return
     if command["do"] == "block":
         end = time.monotonic() + seconds
         while (left := end - time.monotonic()) > 0:

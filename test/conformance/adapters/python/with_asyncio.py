@@ -1,40 +1,82 @@
 """The adapter for asyncio. Each call is a task, and a caller cancels that."""
 
 import asyncio
+import collections
 import contextlib
 import json
 import os
 import sys
 
-from events import Command, LogHandler, WorkFailed, make_lock, obey, send, send_ended, send_working
+from events import (
+    CALLS,
+    Command,
+    LogHandler,
+    WorkFailed,
+    describe,
+    get_ready,
+    make_lock,
+    obey,
+    options_of,
+    send,
+    send_ended,
+    send_working,
+)
 
 import ticketlock
 
 LONGEST_COMMAND = 2**24
 
+queues = collections.defaultdict[int, asyncio.Queue[Command]](asyncio.Queue)
 
-async def run(asked: Command, commands: asyncio.Queue[Command]) -> None:
-    call = asked["call"]
+
+async def run(asked: Command) -> None:
+    error, answer = None, {}
     try:
-        if asked["do"] == "hold_many":
+        answer = await carry_out(asked) or {}
+    except BaseException as caught:
+        error = caught
+    send_ended(asked["call"], error, asyncio.CancelledError, **answer)
+
+
+async def carry_out(asked: Command) -> Command | None:
+    keys = asked.get("keys", [])
+    match asked["do"]:
+        case "call":
+            async with make_lock(asked, *keys) as held:
+                await work(asked, held)
+        case "hold_many":
             async with contextlib.AsyncExitStack() as stack:
-                locks = [await stack.enter_async_context(make_lock(asked, key)) for key in asked["keys"]]
-                send("working", call=call)
-                await work(call, locks[0], commands)
-        else:
-            async with make_lock(asked, *asked["keys"]) as held:
-                send_working(call, held)
-                await work(call, held, commands)
-    except BaseException as error:
-        send_ended(call, error, asyncio.CancelledError)
-    else:
-        send_ended(call, None, asyncio.CancelledError)
+                locks = [await stack.enter_async_context(make_lock(asked, key)) for key in keys]
+                await work(asked, locks[0])
+        case "acquire":
+            await work_with_handle(asked)
+        case "inspect":
+            return describe(await ticketlock.inspect_async(*keys))
+        case "ping":
+            await ticketlock.ping_async()
+        case "renew_token":
+            await ticketlock.renew_async(keys, int(asked["token"]), asked["lease_ms"] / 1000)
+        case "release_token":
+            await ticketlock.release_async(keys, int(asked["token"]))
+    return None
 
 
-async def work(call: int, held: ticketlock.Lock, commands: asyncio.Queue[Command]) -> None:
+async def work_with_handle(asked: Command) -> None:
+    acquire = ticketlock.try_acquire_async if asked.get("wait_ms") == 0 else ticketlock.acquire_async
+    if not (held := await acquire(*asked["keys"], **options_of(asked))):
+        raise ticketlock.LockTimeout("try_acquire_async has returned None")
+    try:
+        await work(asked, held)
+    finally:
+        await held.release_async()
+
+
+async def work(asked: Command, held: ticketlock.Lock) -> None:
+    call = asked["call"]
+    send_working(asked, held)
     while True:
         try:
-            match command := await commands.get():
+            match command := await queues[call].get():
                 case {"do": "finish", "fail": True}:
                     raise WorkFailed("the work has failed")
                 case {"do": "finish"}:
@@ -42,6 +84,11 @@ async def work(call: int, held: ticketlock.Lock, commands: asyncio.Queue[Command
                 case {"do": "release_later"}:
                     await held.release_after_async(command["ms"] / 1000)
                     send("released", call=call)
+                case {"do": "renew"}:
+                    await held.renew_async(command["ms"] / 1000)
+                    send("renewed", call=call)
+                case {"do": "nest"}:
+                    await run(command["inner"])
                 case _:
                     obey(command, held)
         except asyncio.CancelledError:
@@ -51,20 +98,21 @@ async def work(call: int, held: ticketlock.Lock, commands: asyncio.Queue[Command
 async def main() -> None:
     lines = asyncio.StreamReader(LONGEST_COMMAND)
     await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
-    log, queues, tasks = LogHandler(), dict[int, asyncio.Queue[Command]](), dict[int, asyncio.Task[None]]()
-    send("ready", cannot={})
+    log, tasks = LogHandler(), dict[int, asyncio.Task[None]]()
+    get_ready()
     async for line in lines:
         command = json.loads(line)
         if command["do"] == "exit":
             return
         if command["do"] == "block_log":
             log.block()
-        elif command["do"] in ("call", "hold_many"):
-            commands = queues[command["call"]] = asyncio.Queue()
-            tasks[command["call"]] = asyncio.create_task(run(command, commands))
+        elif command["do"] in CALLS:
+            tasks[command["call"]] = asyncio.create_task(run(command))
         elif command["do"] == "cancel":
             tasks[command["call"]].cancel()
         else:
+            if command["do"] == "nest":
+                tasks[command["inner"]["call"]] = tasks[command["call"]]
             queues[command["call"]].put_nowait(command)
     os._exit(0)
 

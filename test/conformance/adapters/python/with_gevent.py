@@ -5,39 +5,28 @@ from gevent import monkey
 monkey.patch_all()
 
 # ruff: noqa: E402
-import contextlib
 import json
 import os
 import sys
 
 import gevent
-from blocking import Call
-from events import LogHandler, send, send_ended
+from blocking import Call, calls
+from events import CALLS, LogHandler, get_ready
 from gevent.fileobject import FileObjectPosix
 
-
-def run(call: Call) -> None:
-    try:
-        with contextlib.ExitStack() as stack:
-            call.work(call.acquire(stack), gevent.GreenletExit)
-    except BaseException as error:
-        send_ended(call.number, error, gevent.GreenletExit)
-    else:
-        send_ended(call.number, None, gevent.GreenletExit)
-
-
-log, calls, greenlets = LogHandler(), dict[int, Call](), dict[int, gevent.Greenlet]()
-send("ready", cannot={})
+log, greenlets, sleep = LogHandler(), dict[int, gevent.Greenlet](), monkey.get_original("time", "sleep")
+get_ready(sleep)
 for command in map(json.loads, FileObjectPosix(0, "rb")):
     if command["do"] == "exit":
         sys.exit()
     if command["do"] == "block_log":
         log.block()
-    elif command["do"] in ("call", "hold_many"):
-        call = calls[command["call"]] = Call(command, sleep=monkey.get_original("time", "sleep"))
-        greenlets[call.number] = gevent.spawn(run, call)
+    elif command["do"] in CALLS:
+        greenlets[command["call"]] = gevent.spawn(Call(command, gevent.GreenletExit, sleep).run)
     elif command["do"] == "cancel":
         greenlets[command["call"]].kill(block=False)
     else:
-        calls[command["call"]].commands.put(command)
+        if command["do"] == "nest":
+            greenlets[command["inner"]["call"]] = greenlets[command["call"]]
+        calls[command["call"]].tell(command)
 os._exit(0)

@@ -8,7 +8,7 @@ module.exports = [
   { ignores: ["**/dist/", "**/out/"] },
   js.configs.recommended,
   { rules: { curly: "error", eqeqeq: "error", "max-len": ["error", { code: 150 }] } },
-  { files: ["**/*.js"], languageOptions: { sourceType: "commonjs" } },
+  { files: ["**/*.js"], ignores: ["**/next/**"], languageOptions: { sourceType: "commonjs" } },
   { languageOptions: { globals: Object.fromEntries(nodeGlobals.map((name) => [name, "readonly"])) } },
   ...typescript.configs.strict.map((config) => ({ ...config, files: ["**/*.mts"] })),
   ...typescript.configs.strictTypeChecked.map((config) => ({ ...config, files: ["**/src/*.ts"] })),

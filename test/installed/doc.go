@@ -1,4 +1,5 @@
 // Package installed tests the clients as a user gets them. Each is installed into a project
 // outside the clone, from the package of a release and from a clone, and holds a lock there
-// over TLS with a secret while the leader is killed. "make installed" runs it.
+// over TLS with a secret while the leader is killed. The npm package also runs beside
+// third-party tools. "make installed" runs it.
 package installed

@@ -2,9 +2,9 @@ import { Reminder } from "./alarms.js";
 import type { Wish } from "./arguments.js";
 import { jumps, now } from "./clock.js";
 import type { Connection } from "./connection.js";
-import { ClientClosedError, LockHeldError, LockLostError, PermissionError, ServerBusyError, UnavailableError } from "./errors.js";
+import { ClientClosedError, LockHeldError, LockLostError, PermissionError, ServerBusyError, UnavailableError, waitingPeriodError } from "./errors.js";
 import { Lease } from "./lease.js";
-import { backoff, guaranteedPart, jitter, RETRY_TIME } from "./limits.js";
+import { backoff, guaranteedPart, jitter } from "./limits.js";
 import type { Activity, Pool } from "./pool.js";
 import { quote } from "./quoting.js";
 import { Renewals } from "./renewals.js";
@@ -28,6 +28,8 @@ export function acquire(pool: Pool, wish: Wish): Promise<Lease> {
 
 /** One call's way to a lock. It takes turns in the queue until one ends with a usable grant, or its wait is over. */
 class Acquisition implements Activity, Requester, AbortListener {
+  readonly isGranted = false;
+  readonly since = now();
   private readonly waitUntil: number;
   /** Dials, retries and the renewal of a late grant all count against this. */
   private readonly deadline: number;
@@ -46,13 +48,18 @@ class Acquisition implements Activity, Requester, AbortListener {
     private readonly resolve: (lease: Lease) => void,
     private readonly reject: (reason: unknown) => void,
   ) {
-    this.waitUntil = now() + wish.wait;
-    this.deadline = this.waitUntil + RETRY_TIME;
+    this.waitUntil = this.since + wish.wait;
+    this.deadline = this.waitUntil + pool.leaderTimeout;
+  }
+
+  get terms(): Wish {
+    return this.wish;
   }
 
   begin(): void {
     this.pool.activities.add(this);
     this.pool.alarms.keepAlive();
+    this.pool.nesting.callBegan(this.since);
     listen(this.wish.signal, this);
     this.queue();
   }
@@ -80,7 +87,7 @@ class Acquisition implements Activity, Requester, AbortListener {
     } else if (frame === grant && age > wish.lease / 10) {
       // The lease must be assumed to have begun when the request was sent, so after a long wait little of it is left.
       this.renewals = new Renewals(this.pool, wish, grant.token, this);
-      this.renewals.sendForCaller(Math.min(time + RETRY_TIME, this.deadline));
+      this.renewals.sendForCaller(Math.min(time + this.pool.leaderTimeout, this.deadline));
     } else if (frame.reply === Reply.NotHeld || age >= guaranteedPart(wish.lease)) {
       this.queueAgainOr(new LockLostError(wish.keys[0], frame.reply === Reply.NotHeld ? "not-held" : "not-renewed"));
     } else {
@@ -100,8 +107,7 @@ class Acquisition implements Activity, Requester, AbortListener {
     } else if (!endedEarly && request.sentAt + request.wait < this.waitUntil && request.wait > 0) {
       this.queue(); // the protocol could not express the whole wait
     } else if (frame.inWaitingPeriod) {
-      const why = "was not granted: the servers have lost their locks, and grant none until the old leases must have ended";
-      this.aborted(new LockHeldError(key, undefined, why));
+      this.aborted(waitingPeriodError(key, "was not granted"));
     } else {
       this.aborted(new LockHeldError(key, frame.holder));
     }

@@ -66,7 +66,7 @@ export class Alarms {
     alarm.heapIndex = -1;
   }
 
-  /** Whether the client has a lock, a call, or a cleanup in its first six seconds. */
+  /** Whether the client has a call, a lock other than a fixed handle, or a cleanup within its leader timeout. */
   get keepsAlive(): boolean {
     return this.reasonsToLive > 0;
   }

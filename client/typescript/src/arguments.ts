@@ -1,10 +1,13 @@
 // Checks what callers pass. They may have no type checker, and the server's errors do not say which request was bad.
 
+import { hostname } from "node:os";
+import { basename, isAbsolute } from "node:path";
 import { inspect } from "node:util";
-import { DEFAULT_LEASE, MAX_BASIC_DURATION, MAX_DURATION, MAX_HOLDERS, MAX_KEY_BYTES, MAX_KEYS, MAX_NOTE_BYTES, MIN_LEASE } from "./limits.js";
+import { DEFAULT_LEASE, MAX_BASIC_DURATION, MAX_DURATION, MAX_HOLDERS, MAX_NOTE_BYTES, MAX_TOKEN, MIN_LEASE } from "./limits.js";
+import { keysFor } from "./names.js";
 import type { ClientOptions, Keys, LockOptions } from "./options.js";
-import { escapeUnprintable, quote } from "./quoting.js";
-import { Level, type Terms } from "./wire.js";
+import { escapeUnprintable } from "./quoting.js";
+import { cutToBytes, Level, type Terms } from "./wire.js";
 
 /** The checked arguments of an acquire. */
 export interface Wish extends Terms {
@@ -12,6 +15,11 @@ export interface Wish extends Terms {
   readonly atLeast: number;
   readonly signal: AbortSignal | undefined;
   readonly needs: Level;
+  readonly renews: boolean;
+  /** 0 if the work is not told to stop before the lock ends. */
+  readonly stopBefore: number;
+  /** The lock is for `withLock`, and not for a handle. */
+  readonly isBlock: boolean;
 }
 
 /** For each option, the results of `typeof` that it may have. */
@@ -25,6 +33,8 @@ const LOCK_OPTIONS: Types<LockOptions> = {
   limit: ["number"],
   shared: ["boolean"],
   atLeastMs: ["number"],
+  renew: ["boolean"],
+  stopBeforeMs: ["number"],
 };
 
 const CLIENT_OPTIONS: Types<ClientOptions> = {
@@ -34,6 +44,8 @@ const CLIENT_OPTIONS: Types<ClientOptions> = {
   caFile: ["string"],
   secretsDir: ["string"],
   logger: ["object", "function"],
+  leaderTimeoutMs: ["number"],
+  observer: ["function"],
 };
 
 /** Also refuses unknown names, since a misspelt `waitMs` would otherwise mean a wait without limit. */
@@ -66,9 +78,9 @@ export function checkClientOptions(options: ClientOptions): void {
   }
 }
 
-export function checkWish(keys: Keys, options: LockOptions): Wish {
+export function checkWish(keys: Keys, options: LockOptions, isBlock: boolean): Wish {
   checkTypes(options, LOCK_OPTIONS);
-  const { waitMs = Infinity, leaseMs = DEFAULT_LEASE, atLeastMs = 0, limit = 1, shared, signal, note } = options;
+  const { waitMs = Infinity, leaseMs = DEFAULT_LEASE, atLeastMs = 0, limit = 1, shared, signal, note, renew = true, stopBeforeMs } = options;
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_HOLDERS) {
     throw new RangeError(`limit must be a whole number from 1 to ${MAX_HOLDERS}, not ${limit}`);
   }
@@ -78,14 +90,37 @@ export function checkWish(keys: Keys, options: LockOptions): Wish {
   if (signal && typeof signal.addEventListener !== "function") {
     throw new TypeError("signal must be an AbortSignal");
   }
-  const sorted = checkKeys(keys);
+  const sorted = keysFor(keys);
   const wait = checkDuration("waitMs", waitMs, 0, Infinity);
   const lease = checkDuration("leaseMs", leaseMs, MIN_LEASE);
   const atLeast = checkDuration("atLeastMs", atLeastMs, 0);
   const wholeSeconds = lease % 1000 === 0 && lease <= MAX_BASIC_DURATION && (wait === Infinity || wait % 1000 === 0);
   const basic = wholeSeconds && sorted.length === 1 && limit === 1 && !shared;
   const needs = atLeast > 0 ? Level.Detailed : basic ? Level.Basic : Level.Extended;
-  return { keys: sorted, lease, limit: shared ? 0 : limit, note: note ? cleanNote(note) : "", wait, atLeast, signal, needs };
+  return {
+    keys: sorted,
+    lease,
+    limit: shared ? 0 : limit,
+    note: note === undefined ? defaultNote() : note && cleanNote(note),
+    wait,
+    atLeast,
+    signal,
+    needs,
+    renews: renew,
+    stopBefore: stopBeforeMs === undefined ? 0 : checkStopBefore(stopBeforeMs, lease, renew),
+    isBlock,
+  };
+}
+
+function checkStopBefore(value: number, lease: number, renews: boolean): number {
+  const stopBefore = checkDuration("stopBeforeMs", value, 0);
+  if (renews && value > lease / 2) {
+    throw new RangeError(`stopBeforeMs must be at most half of leaseMs (${lease}), to leave time for renewals, not ${value}`);
+  }
+  if (stopBefore >= lease) {
+    throw new RangeError(`stopBeforeMs must be less than leaseMs (${lease}), not ${value}`);
+  }
+  return stopBefore;
 }
 
 /** Returns the duration, rounded up to a millisecond. */
@@ -99,36 +134,29 @@ export function checkDuration(name: string, value: unknown, min: number, max = M
   return Math.ceil(value);
 }
 
-function checkKeys(keys: unknown): Terms["keys"] {
-  if (!Array.isArray(keys)) {
-    return [checkKey(keys)];
+export function checkToken(token: unknown): bigint {
+  if (typeof token !== "bigint") {
+    throw new TypeError(`a token must be a bigint, not ${escapeUnprintable(inspect(token))}; convert its text with BigInt()`);
   }
-  // The server wants the order of bytes, which is not JavaScript's order of UTF-16 units.
-  const [first, ...rest] = Array.from(keys, checkKey).sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
-  if (first === undefined || keys.length > MAX_KEYS) {
-    throw new RangeError(`a key set must have 1 to ${MAX_KEYS} keys, not ${keys.length}`);
+  if (token < 1n || token > MAX_TOKEN) {
+    throw new RangeError(`a token must be from 1 to ${MAX_TOKEN}, not ${token}`);
   }
-  if (new Set(keys).size < keys.length) {
-    throw new RangeError(`the keys of a set must differ: ${[first, ...rest].map(quote).join(", ")}`);
-  }
-  return [first, ...rest];
+  return token;
 }
 
-/** Half a surrogate pair has no UTF-8, so different keys with one would become the same key. */
-const FORBIDDEN_IN_KEY = /[ \r\n\p{Surrogate}]/u;
+/** The pid is kept with it, because a startup snapshot carries this into other processes. */
+let described = { pid: 0, note: "" };
 
-function checkKey(key: unknown): string {
-  if (typeof key !== "string") {
-    throw new TypeError(`a key must be a string, not ${escapeUnprintable(inspect(key))}`);
+function defaultNote(): string {
+  if (described.pid !== process.pid) {
+    // Node makes the path of a script absolute. Under `node -e` this is an argument, which others must not see.
+    const script = process.argv[1] ?? "";
+    described = { pid: process.pid, note: cleanNote(`${isAbsolute(script) ? basename(script) : "node"}@${hostname()} pid ${process.pid}`) };
   }
-  if (key === "" || FORBIDDEN_IN_KEY.test(key) || Buffer.byteLength(key) > MAX_KEY_BYTES) {
-    throw new RangeError(`key ${quote(key)} must be 1 to ${MAX_KEY_BYTES} bytes of UTF-8 without spaces or line breaks`);
-  }
-  return key;
+  return described.note;
 }
 
 /** Returns what a server accepts of a note. */
 function cleanNote(note: string): string {
-  const clean = note.slice(0, MAX_NOTE_BYTES + 1).replace(/\p{Control}/gu, " ");
-  return clean.slice(0, new TextEncoder().encodeInto(clean, new Uint8Array(MAX_NOTE_BYTES)).read);
+  return cutToBytes(note.slice(0, MAX_NOTE_BYTES + 1).replace(/\p{Control}/gu, " "), MAX_NOTE_BYTES);
 }

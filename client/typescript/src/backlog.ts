@@ -1,7 +1,7 @@
 import { now } from "./clock.js";
 import type { Connection } from "./connection.js";
 import { ClientClosedError } from "./errors.js";
-import { MAX_BACKLOG, RETRY_TIME } from "./limits.js";
+import { MAX_BACKLOG } from "./limits.js";
 import type { Log } from "./log.js";
 import { quote } from "./quoting.js";
 import { type Dispatcher, Request, type Requester } from "./request.js";
@@ -10,11 +10,11 @@ import { Level, type ReplyFrame, type Terms } from "./wire.js";
 const NEEDS = { release: Level.Basic, withdraw: Level.Extended, "release later": Level.Detailed };
 
 /**
- * Sees releases and withdrawals through. For six seconds such a cleanup is like any call, and keeps the process alive.
+ * Sees releases and withdrawals through. For the leader timeout such a cleanup is like any call, and keeps the process alive.
  * Then it joins the backlog proper, which is repeated in the background while the key may still be taken.
  */
 export class Backlog {
-  /** How many cleanups are in their first six seconds, and how many are past them. */
+  /** How many cleanups are within their leader timeout, and how many are past it. */
   fresh = 0;
   size = 0;
 
@@ -25,7 +25,7 @@ export class Backlog {
     private readonly onShrink: () => void,
   ) {}
 
-  /** `arrivedOn` is the connection that stays open for the grant. `caller` hears how the first six seconds have ended. */
+  /** `arrivedOn` is the connection that stays open for the grant. `caller` hears how the first try has ended, within the leader timeout. */
   release(terms: Terms, token: bigint, arrivedOn?: Connection, delay = 0, caller?: Requester): void {
     new Cleanup(this, delay > 0 ? "release later" : "release", terms, token, delay, arrivedOn, caller).begin();
   }
@@ -78,7 +78,7 @@ class Cleanup implements Requester {
 
   begin(connection?: Connection): void {
     this.backlog.countFresh(1);
-    const request = this.newRequest(this.askedAt + RETRY_TIME);
+    const request = this.newRequest(this.askedAt + this.backlog.dispatcher.leaderTimeout);
     if (connection?.phase === "open") {
       request.sendOn(connection);
     } else {

@@ -1,20 +1,29 @@
 import { types } from "node:util";
 import { acquire } from "./acquisition.js";
-import { checkClientOptions, checkWish } from "./arguments.js";
+import { checkClientOptions, checkDuration, checkToken, checkWish, type Wish } from "./arguments.js";
+import { now } from "./clock.js";
 import { Credentials } from "./credentials.js";
 import { readEnvironment } from "./environment.js";
-import { ClientClosedError, LockHeldError, LockLostError } from "./errors.js";
+import { ClientClosedError, LockHeldError } from "./errors.js";
 import { readFolder, withFiles } from "./folder.js";
-import type { Held } from "./held.js";
+import { LeaseHandle } from "./handle.js";
+import type { Handle, Held, Renewable } from "./held.js";
 import type { Lease } from "./lease.js";
+import { MIN_LEASE, RETRY_TIME } from "./limits.js";
 import { Log } from "./log.js";
+import { keyFor, keysFor } from "./names.js";
+import { type LockEvent, notify, type Observer } from "./observer.js";
 import type { ClientOptions, Keys, LockOptions } from "./options.js";
 import { Pool } from "./pool.js";
+import { type Inspection, inspectKey, ping, releaseByToken, renewByToken } from "./queries.js";
 import { quote } from "./quoting.js";
 import { parseServers } from "./servers.js";
 
 /** What to do while a lock is held. */
 export type Work<Result> = (held: Held) => Result | PromiseLike<Result>;
+
+/** Work under a fixed lease, which it can extend. */
+type FixedWork<Result> = (held: Renewable) => Result | PromiseLike<Result>;
 
 function isPromiseLike<Result>(value: Result | PromiseLike<Result>): value is PromiseLike<Result> {
   return typeof (value as Partial<PromiseLike<Result>> | null | undefined)?.then === "function";
@@ -34,6 +43,7 @@ function isGeneratorFunction(work: object): boolean {
  */
 export class Client implements AsyncDisposable {
   readonly #pool: Pool;
+  readonly #observer: Observer | undefined;
   #warnedOfGenerator = false;
 
   /**
@@ -42,10 +52,12 @@ export class Client implements AsyncDisposable {
    */
   constructor(addresses: string | readonly string[], options: ClientOptions = {}) {
     checkClientOptions(options);
+    const leaderTimeout = checkDuration("leaderTimeoutMs", options.leaderTimeoutMs ?? RETRY_TIME, 1);
     const log = new Log(options.logger ?? console);
     const folder = readFolder("secretsDir", options.secretsDir);
     const servers = parseServers(Array.isArray(addresses) && addresses.length === 0 ? (folder.addresses ?? []) : addresses);
-    this.#pool = new Pool(servers, new Credentials(withFiles(options, folder), log), log);
+    this.#pool = new Pool(servers, new Credentials(withFiles(options, folder), log), log, leaderTimeout);
+    this.#observer = options.observer;
   }
 
   /**
@@ -61,15 +73,16 @@ export class Client implements AsyncDisposable {
   /**
    * Acquires a lock, renews it while `work` runs, releases it, and returns the result of `work`. Locks are not
    * re-entrant: a second call for the same key waits for the first. A generator function is refused with `TypeError`,
-   * because its body would run only after the release.
+   * because its body would run only after the release. The first work that returns a generator causes a warning.
    *
    * It rejects with `LockHeldError` if the key stays held for the whole wait, and with `UnavailableError` if no server
-   * has answered six seconds after that. If the lock is lost before `work` has returned, it rejects with
+   * has answered one leader timeout after that. If the lock is lost before `work` has returned, it rejects with
    * `LockLostError`, whose `cause` is the work's own error if there is one.
    */
   withLock<Result>(keys: Keys, work: Work<Result>): Promise<Result>;
+  withLock<Result>(keys: Keys, options: LockOptions & { renew: false }, work: FixedWork<Result>): Promise<Result>;
   withLock<Result>(keys: Keys, options: LockOptions | undefined, work: Work<Result>): Promise<Result>;
-  async withLock<Result>(keys: Keys, second: LockOptions | Work<Result> = {}, third?: Work<Result>): Promise<Result> {
+  async withLock<Result>(keys: Keys, second: LockOptions | Work<Result> = {}, third?: FixedWork<Result>): Promise<Result> {
     const [options, work] = typeof second === "function" && third === undefined ? [{}, second] : [second as LockOptions, third];
     if (typeof work !== "function") {
       throw new TypeError("the last argument of withLock must be a function");
@@ -77,19 +90,19 @@ export class Client implements AsyncDisposable {
     if (isGeneratorFunction(work)) {
       throw new TypeError(`withLock cannot take a generator function, whose body would run after the release: ${GENERATOR_ADVICE}`);
     }
-    const lease = await acquire(this.#pool, checkWish(keys, options));
-    while (!this.#mayStart(lease, options)) {
-      await this.#reconsider(lease, options);
+    const wish = checkWish(keys, options, true);
+    const lease = await this.#acquire(wish);
+    while (!this.#mayStart(lease, wish)) {
+      await this.#reconsider(lease, wish);
     }
     let result: Result;
     try {
       // An await lets other callbacks run. If one blocks, work that has returned in time would count as late.
-      const outcome = work(lease);
+      const outcome = work(new LeaseHandle(lease));
       result = isPromiseLike(outcome) ? await outcome : outcome;
     } catch (error) {
       await lease.finish();
-      const { loss } = lease;
-      throw !loss || error === loss ? error : new LockLostError(loss.key, loss.reason, loss.lastError, { cause: error });
+      throw lease.failure(error);
     }
     await lease.finish();
     const { loss } = lease;
@@ -104,18 +117,28 @@ export class Client implements AsyncDisposable {
     return result;
   }
 
-  /** Acquires a lock for `await using`, or for a `release` of your own. Until then it is renewed, and keeps the process alive. */
-  async acquire(keys: Keys, options: LockOptions = {}): Promise<Held> {
-    const lease = await acquire(this.#pool, checkWish(keys, options));
-    while (!this.#mayStart(lease, options)) {
-      await this.#reconsider(lease, options);
+  /**
+   * Acquires a lock for `await using`, or for a `release` of your own. Unless `renew` is false, it is renewed until then, and
+   * keeps the process alive. If such a handle is garbage collected, the client logs a warning and goes on renewing it.
+   */
+  acquire(keys: Keys, options?: LockOptions): Promise<Handle>;
+  /** Mocks take their type from the last signature, so a `Held` is enough for them. */
+  acquire(keys: Keys, options?: LockOptions): Promise<Held>;
+  async acquire(keys: Keys, options: LockOptions = {}): Promise<Handle> {
+    const wish = checkWish(keys, options, false);
+    const lease = await this.#acquire(wish);
+    while (!this.#mayStart(lease, wish)) {
+      await this.#reconsider(lease, wish);
     }
-    return lease;
+    return (lease.handle = new LeaseHandle(lease));
   }
 
   /** Like `acquire`, but tries once unless `waitMs` is given, and returns null if the key stays held. */
-  async tryAcquire(keys: Keys, options: LockOptions = {}): Promise<Held | null> {
-    checkWish(keys, options); // before a copy hides what is wrong with the options
+  tryAcquire(keys: Keys, options?: LockOptions): Promise<Handle | null>;
+  /** Mocks take their type from the last signature, so a `Held` is enough for them. */
+  tryAcquire(keys: Keys, options?: LockOptions): Promise<Held | null>;
+  async tryAcquire(keys: Keys, options: LockOptions = {}): Promise<Handle | null> {
+    checkWish(keys, options, false); // before a copy hides what is wrong with the options
     try {
       return await this.acquire(keys, { ...options, waitMs: options.waitMs ?? 0 });
     } catch (error) {
@@ -126,19 +149,85 @@ export class Client implements AsyncDisposable {
     }
   }
 
+  /**
+   * Makes the lock with this name and token last at least `leaseMs` from the start of the call. For a set, give all its names.
+   * It rejects with `LockLostError` if the lock is not held with that token.
+   */
+  async renew(keys: Keys, token: bigint, leaseMs: number): Promise<void> {
+    await renewByToken(this.#openPool(), keysFor(keys), checkToken(token), checkDuration("leaseMs", leaseMs, MIN_LEASE));
+  }
+
+  /**
+   * Releases the lock with this name and token. For a set, give all its names. It rejects with `LockLostError` if the lock is
+   * not held with that token, and with `UnavailableError` if no server answers; nothing is then repeated in the background.
+   * Detach the lock's handle first, which would otherwise count as valid until its next renewal.
+   */
+  async release(keys: Keys, token: bigint): Promise<void> {
+    await releaseByToken(this.#openPool(), keysFor(keys), checkToken(token));
+  }
+
+  /**
+   * Asks who holds a key, without taking it. It rejects with `PermissionError` if the secret may not read the key, with
+   * `UnsupportedError` if the server is too old, and with `LockHeldError` while servers that have lost their locks grant none.
+   */
+  async inspect(name: string): Promise<Inspection> {
+    return await inspectKey(this.#openPool(), keyFor(name));
+  }
+
+  /** Checks the address and the secret, and that a leader answers within the leader timeout. It takes no lock. */
+  async ping(): Promise<void> {
+    await ping(this.#openPool());
+  }
+
+  #openPool(): Pool {
+    if (this.#pool.closing) {
+      throw new ClientClosedError();
+    }
+    return this.#pool;
+  }
+
+  #acquire(wish: Wish): Promise<Lease> {
+    return this.#observer ? this.#acquireObserved(wish, this.#observer) : acquire(this.#pool, wish);
+  }
+
+  /** The observer may take its time, so the caller must ask again whether the work may start. */
+  async #acquireObserved(wish: Wish, observer: Observer): Promise<Lease> {
+    const report = (event: Omit<LockEvent, "keys">): void => {
+      notify(observer, { ...event, keys: [...wish.keys] }, this.#pool.log);
+    };
+    const beganAt = now();
+    try {
+      const lease = await acquire(this.#pool, wish);
+      while (!this.#mayStart(lease, wish)) {
+        await this.#reconsider(lease, wish);
+      }
+      const waitedMs = now() - beganAt;
+      lease.onEnd = (reason, heldMs, error) => {
+        const outcome = reason === "released" || reason === "expired" || reason === "detached" ? reason : "lost";
+        report({ kind: "end", outcome, waitedMs, heldMs, error });
+      };
+      report({ kind: "acquire", outcome: "acquired", waitedMs, heldMs: 0 });
+      return lease;
+    } catch (error) {
+      const outcome = wish.signal?.aborted && error === wish.signal.reason ? "cancelled" : error instanceof LockHeldError ? "held" : "failed";
+      report({ kind: "acquire", outcome, waitedMs: now() - beganAt, heldMs: 0, error });
+      throw error;
+    }
+  }
+
   /** Other callbacks have run since the grant arrived. One may have blocked the event loop, or aborted the call. */
-  #mayStart(lease: Lease, { signal }: LockOptions): boolean {
+  #mayStart(lease: Lease, { signal }: Wish): boolean {
     return lease.valid && !signal?.aborted && !this.#pool.closing;
   }
 
   /** Gives the lock back and throws, unless it was only in doubt. */
-  async #reconsider(lease: Lease, options: LockOptions): Promise<void> {
+  async #reconsider(lease: Lease, wish: Wish): Promise<void> {
     if (!this.#pool.closing) {
       await lease.settleDoubt();
     }
-    if (!this.#mayStart(lease, options)) {
+    if (!this.#mayStart(lease, wish)) {
       void lease.finish(0);
-      options.signal?.throwIfAborted();
+      wish.signal?.throwIfAborted();
       throw lease.loss ?? new ClientClosedError();
     }
   }

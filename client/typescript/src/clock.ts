@@ -1,9 +1,16 @@
 import { performance } from "node:perf_hooks";
 import * as timers from "node:timers";
+import { runInNewContext, runInThisContext } from "node:vm";
 
 // These are taken now, so that the fake timers of an application's tests do not stop the client.
 export const { clearTimeout, setImmediate, setTimeout } = timers;
-export const nextTick: (callback: () => void) => void = process.nextTick.bind(process);
+
+// Jest can install its fakes before any module loads. They replace the globals of its sandbox, which `runInThisContext` is outside of.
+const realProcess = runInThisContext("process") as NodeJS.Process;
+export const nextTick: (callback: () => void) => void = realProcess.nextTick.bind(realProcess);
+
+/** Reads the wall clock. Advancing a fake one would look like a suspend. A new context has the real one, but takes time to make. */
+export const wallClock = String(Date.now).startsWith("function now() { [native code]") ? Date.now : (runInNewContext("Date.now") as () => number);
 
 // Node's monotonic clock stands still while the machine is suspended, but leases go on. The wall
 // clock goes on too, so whatever it gains on the monotonic clock may have been a suspend.
@@ -14,13 +21,13 @@ const TOLERANCE = 4;
 /** Reads the monotonic clock. */
 export const now: () => number = performance.now.bind(performance);
 
-let offset = Date.now() - now();
+let offset = wallClock() - now();
 let jumped = 0;
 
 /** Returns the sum of the wall clock's forward jumps. `time` is a fresh result of `now`. */
 export function jumps(time: number): number {
-  if (Math.abs(Date.now() - time - offset) > TOLERANCE) {
-    const current = Date.now() - now(); // read again, since the process may have been paused after `time`
+  if (Math.abs(wallClock() - time - offset) > TOLERANCE) {
+    const current = wallClock() - now(); // read again, since the process may have been paused after `time`
     jumped += current - offset > TOLERANCE ? current - offset : 0;
     offset = current;
   }

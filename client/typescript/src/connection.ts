@@ -96,6 +96,8 @@ export class Connection extends Alarm implements Receiver {
   private readonly acquires = new Map<bigint, Call>();
   private readonly withdrawals = new Map<bigint, Call>();
   private readonly byToken = new Map<bigint, Call>();
+  private readonly inspections = new Map<bigint, Call>();
+  private readonly tables = [this.byToken, this.withdrawals, this.inspections, this.acquires];
   private unanswered = 0;
   /** The calls that are open. */
   private awaited = 0;
@@ -180,7 +182,7 @@ export class Connection extends Alarm implements Receiver {
 
   /** Lists the requests that wait for an answer here. */
   *requests(): Generator<Sender> {
-    for (const calls of [this.byToken, this.withdrawals, this.acquires]) {
+    for (const calls of this.tables) {
       for (let call of calls.values() as Iterable<Call | undefined>) {
         for (; call; call = call.next) {
           if (!call.abandoned) {
@@ -192,7 +194,16 @@ export class Connection extends Alarm implements Receiver {
   }
 
   private callsFor(operation: Operation): Map<bigint, Call> {
-    return operation === "acquire" ? this.acquires : operation === "withdraw" ? this.withdrawals : this.byToken;
+    switch (operation) {
+      case "acquire":
+        return this.acquires;
+      case "withdraw":
+        return this.withdrawals;
+      case "inspect":
+        return this.inspections;
+      default:
+        return this.byToken;
+    }
   }
 
   abandon(call: Call): void {
@@ -335,6 +346,9 @@ export class Connection extends Alarm implements Receiver {
       case Reply.Withdrawn:
         this.deliver(this.withdrawals, frame);
         return;
+      case Reply.Inspected:
+        this.deliver(this.inspections, frame);
+        return;
       case Reply.Released:
       case Reply.Renewed:
       case Reply.NotHeld:
@@ -403,7 +417,7 @@ export class Connection extends Alarm implements Receiver {
     for (const request of this.requests()) {
       request.interrupt(!hadNoEffect, final);
     }
-    for (const calls of [this.byToken, this.withdrawals, this.acquires]) {
+    for (const calls of this.tables) {
       calls.clear();
     }
     this.countStrays(-this.strays);

@@ -16,10 +16,6 @@ export class Doubts {
 
   constructor(private readonly dispatcher: Dispatcher) {}
 
-  missedKeepAlive(connection: Connection): void {
-    this.test(connection, ANSWER_TIME);
-  }
-
   /** A member has announced a leader that may be another machine. */
   challenge(connection: Connection): void {
     this.doubts.get(connection)?.depose();
@@ -27,7 +23,7 @@ export class Doubts {
   }
 
   /** Gives a connection an answer that can be late, which waiters have not. */
-  private test(connection: Connection, answerTime: number): void {
+  test(connection: Connection, answerTime = ANSWER_TIME): void {
     const earlier = this.ownProbes.get(connection);
     const isBeingTested = connection.inDoubt || (earlier?.isSent && earlier.answerTime <= answerTime);
     if (connection.phase === "open" && connection.lastTerms && !isBeingTested) {

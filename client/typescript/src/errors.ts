@@ -37,6 +37,11 @@ export class LockHeldError extends LockError {
   }
 }
 
+/** `what` says what the waiting period means for the key. */
+export function waitingPeriodError(key: string, what: string): LockHeldError {
+  return new LockHeldError(key, undefined, `${what}: the servers have lost their locks, and grant none until the old leases must have ended`);
+}
+
 function describeHolder({ note, address, heldMs, remainingMs, done, count }: Holder): string {
   return [
     `has been held for ${heldMs / 1000} s`,
@@ -54,15 +59,17 @@ const LOSSES = {
   "not-renewed": "the lease ran out before it was renewed, because the event loop was blocked or the process was paused",
   "clock-jump": "the machine was suspended or its clock was set forward, and no server has confirmed the lock since",
   closed: "the lease ran out after the client was closed",
+  expired: "its fixed lease ran out",
   released: "it has been released",
+  detached: "it has been detached",
 } as const;
 
 /** Why a lock is no longer guaranteed to be held. */
 export type LossReason = keyof typeof LOSSES;
 
 /**
- * The lock is no longer guaranteed to be held. That does not mean that the work had no effect.
- * If the work failed too, its error is the `cause`.
+ * The lock is no longer guaranteed to be held, or with `stopBeforeMs` soon will not be. That does not mean that the work had
+ * no effect. If the work failed too, its error is the `cause`.
  */
 export class LockLostError extends LockError {
   override name = "LockLostError";
@@ -73,8 +80,10 @@ export class LockLostError extends LockError {
     /** Why renewal failed, if it did. */
     readonly lastError?: Error,
     options?: { cause?: unknown },
+    /** What the message says after the key. */
+    why = `lost: ${LOSSES[reason]}`,
   ) {
-    super(`lock ${quote(key)} lost: ${LOSSES[reason]}${lastError ? `: ${lastError.message}` : ""}`, options);
+    super(`lock ${quote(key)} ${why}${lastError ? `: ${lastError.message}` : ""}`, options);
   }
 }
 
@@ -88,7 +97,7 @@ export class AuthenticationError extends LockError {
   override name = "AuthenticationError";
 }
 
-/** The secret has no right to lock the key. */
+/** The secret has no right to lock the key, or for `inspect` to read it. */
 export class PermissionError extends LockError {
   override name = "PermissionError";
 }
@@ -115,6 +124,24 @@ export class ClientClosedError extends LockError {
   constructor() {
     super("the client is closed");
   }
+}
+
+// A process can have several copies of this package, as Next.js makes for its pages and its routes, and they may share a
+// client. So each class also recognises the errors of the other copies, by a symbol that all of them know.
+const CLASSES = {
+  LockError, LockHeldError, LockLostError, UnavailableError, AuthenticationError, PermissionError, ServerBusyError, UnsupportedError,
+  ProtocolError, ClientClosedError,
+};
+for (const [name, type] of Object.entries(CLASSES)) {
+  const brand = Symbol.for(`ticketlock.${name}`);
+  Object.defineProperty(type.prototype, brand, { value: true });
+  Object.defineProperty(type, Symbol.hasInstance, {
+    value(this: unknown, value: unknown): boolean {
+      // An application's subclass inherits this method, and must recognise only its own instances.
+      const isBranded = this === type && typeof value === "object" && value !== null && brand in value;
+      return isBranded || Function.prototype[Symbol.hasInstance].call(this, value);
+    },
+  });
 }
 
 /** Returns what was thrown as an Error. `instanceof` would fail for Node's own errors under Jest. */

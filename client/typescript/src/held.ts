@@ -1,18 +1,18 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-/** A lock that is held, and renewed until it is released. */
+/** A lock that is held. Unless its lease is fixed, it is renewed until it is released. */
 export interface Held extends AsyncDisposable {
   /** The key; for a set, the first of `keys`. */
   readonly key: string;
-  /** All keys, in byte order. */
+  /** The keys for all its names, in byte order. A fence must use these, and not the names. */
   readonly keys: readonly string[];
   /** The fencing token, which is higher than that of every earlier grant. Give it to whatever the lock protects. */
   readonly token: bigint;
   /** A number from 0 to `limit - 1` that no other holder of the key has. Undefined for a shared lock and for a set. */
   readonly place: number | undefined;
   /**
-   * Aborts when the work should stop: the lock is lost or released, the caller's signal has aborted, or the client was
-   * closed. It needs the event loop to do so, which `check` does not.
+   * Aborts when the work should stop: the lock has ended, only `stopBeforeMs` is left of it, the caller's signal has
+   * aborted, or the client was closed. It needs the event loop to do so, which `check` does not.
    */
   readonly signal: AbortSignal;
   /**
@@ -29,13 +29,32 @@ export interface Held extends AsyncDisposable {
   /**
    * Releases the lock, or with `atLeastMs` has the server do so when that time is over. Rejects with `LockLostError` if
    * the lock had been lost. It succeeds even if no server can be reached; the key is then free after one lease.
-   * A second release does nothing.
+   * A second release does nothing. If the block of an `await using` threw too, you get a `SuppressedError` with both errors.
    */
   release(): Promise<void>;
 
   /**
-   * Like `release`, but the key stays taken for `delayMs`. For this client the lock ends at once. With a server before
+   * Like `release`, but the key stays taken for `delayMs`, which replaces `atLeastMs`. For this client the lock ends at once. With a server before
    * release 1.2.0, it rejects with `UnsupportedError` and the lock is unchanged.
    */
   releaseAfter(delayMs: number): Promise<void>;
+}
+
+/** A lock whose lease the program can extend. */
+export interface Renewable extends Held {
+  /**
+   * Makes the lock last at least `leaseMs` from now. It never shortens the lease. It rejects with `LockLostError` if the lock
+   * has ended, and with `UnavailableError` if no server answers within the leader timeout; the lock then keeps its deadline.
+   */
+  renew(leaseMs: number): Promise<void>;
+}
+
+/** A lock from `acquire` or `tryAcquire`, which the program must release, detach or, if its lease is fixed, leave to expire. */
+export interface Handle extends Renewable {
+  /**
+   * Returns the token, with which any client can `renew` and `release` the lock. This handle becomes invalid and sends nothing
+   * more, not even for `atLeastMs`, and the key stays locked for the rest of the lease. It throws `LockLostError` if the lock
+   * is not valid. It is unsafe with a server that runs with `--release-on-disconnect`.
+   */
+  detach(): bigint;
 }

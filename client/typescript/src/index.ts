@@ -1,4 +1,4 @@
-// The package is compiled once, to CommonJS. So `import` and `require` give the same classes, and `instanceof` works across them.
+// Node gets CommonJS for both `import` and `require`, so that they give the same classes. Bundlers get ES modules: see prepare.js.
 
 export { Client, type Work } from "./client.js";
 export {
@@ -15,6 +15,9 @@ export {
   UnavailableError,
   UnsupportedError,
 } from "./errors.js";
-export type { Held } from "./held.js";
+export type { Handle, Held, Renewable } from "./held.js";
 export type { Logger } from "./log.js";
+export { keyFor } from "./names.js";
+export type { LockEvent } from "./observer.js";
 export type { ClientOptions, Keys, LockOptions } from "./options.js";
+export type { Inspection } from "./queries.js";

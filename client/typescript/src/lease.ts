@@ -1,42 +1,61 @@
-import { inspect } from "node:util";
 import { Alarm } from "./alarms.js";
-import { checkDuration, type Wish } from "./arguments.js";
+import type { Wish } from "./arguments.js";
 import { jumps, now } from "./clock.js";
 import type { Connection } from "./connection.js";
 import { ClientClosedError, LockLostError, type LossReason } from "./errors.js";
-import type { Held } from "./held.js";
-import { guaranteedPart, MAX_DURATION, renewalAnswerTime, RETRY_TIME } from "./limits.js";
+import { guaranteedPart, MAX_DURATION, MIN_LEASE, renewalAnswerTime } from "./limits.js";
 import type { Activity, Pool } from "./pool.js";
-import { escapeUnprintable, quote } from "./quoting.js";
+import { Question } from "./question.js";
+import { quote } from "./quoting.js";
 import { Renewals } from "./renewals.js";
-import { newProbe, type Request, type Requester } from "./request.js";
+import type { Request, Requester } from "./request.js";
 import { type AbortListener, listen, stopListening } from "./signals.js";
-import { Level, Reply, type ReplyFrame } from "./wire.js";
+import { Level, PROBE_TOKEN, Reply, type ReplyFrame, type Terms } from "./wire.js";
 
 /** Renewals fall due on a common beat, so that locks of all ages share their wake-ups and writes. */
 const BEATS_PER_LEASE = 30;
 
 const UNLESS_REPEATED = "it ends with its lease, unless a later try reaches a server";
 
-/** A granted lock. It knows its deadline, renews itself, and remembers why it ended. */
-export class Lease extends Alarm implements Held, Activity, Requester, AbortListener {
+/** Hears once how a lock has ended. `loss` is undefined if its holder has released or detached it. */
+export type EndListener = (reason: LossReason, heldFor: number, loss: LockLostError | undefined) => void;
+
+const droppedHandles = new FinalizationRegistry<Lease>((lease) => {
+  lease.handleDropped();
+});
+
+/** A granted lock. It knows its deadline, renews itself unless its lease is fixed, and remembers why it ended. */
+export class Lease extends Alarm implements Activity, Requester, AbortListener {
+  readonly isGranted = true;
+  /** When the grant arrived. */
+  readonly since: number;
   readonly token: bigint;
   readonly place: number | undefined;
+  /** They have the longest lease that has been asked for, since a release is worth repeating for that long. */
+  terms: Terms;
+  onEnd: EndListener | undefined;
+  /** The application's handle, until the first renewal begins to watch it. Most locks end before that, and save the cost. */
+  handle: object | undefined;
 
-  // The pool leads to the secret, so nothing that prints or serialises a lock may reach it.
   readonly #pool: Pool;
   readonly #wish: Wish;
-  readonly #arrivedAt: number;
   /** The connection that brought the grant. It must stay open until a server no longer has the grant. */
   #arrivedOn: Connection | undefined;
-  /** The latest acquire or renewal that a server has confirmed. The lease counts from when it was sent. */
+  /** The confirmed acquire or renewal whose lease ends last. That lease counts from when it was sent. */
   #confirmed: Request;
+  /** The latest confirmed request that the client has sent by itself. The next falls due by it. */
+  #latest: Request;
   #renewals: Renewals | undefined;
+  /** The application's own renewals that are under way. */
+  #extensions: Set<Question> | undefined;
+  /** Set once the work has been told to stop ahead of the deadline. */
+  #stop: LockLostError | undefined;
   /** Set while only a jump of the wall clock says that the lease is over: when to stop waiting for a server's word. */
   #doubtUntil: number | undefined;
   #whenDoubtEnds: (() => void) | undefined;
   /** Why the lock has ended. Once it is set, no late answer revives the lock. */
   #ending: LossReason | undefined;
+  #endedAt = 0;
   #lastError: Error | undefined;
   #error: LockLostError | undefined;
   #controller: AbortController | undefined;
@@ -48,11 +67,14 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
     this.place = wish.limit === 0 || wish.keys.length > 1 ? undefined : grant.place;
     this.#pool = pool;
     this.#wish = wish;
-    this.#arrivedAt = arrivedAt;
+    this.terms = wish;
+    this.since = arrivedAt;
     this.#arrivedOn = arrivedOn;
-    this.#confirmed = confirmed;
+    this.#confirmed = this.#latest = confirmed;
     pool.activities.add(this);
-    pool.alarms.keepAlive();
+    if (this.#keepsAlive) {
+      pool.alarms.keepAlive();
+    }
     this.ring(now());
   }
 
@@ -60,11 +82,12 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
     return this.#wish.keys[0];
   }
 
-  get keys(): readonly string[] {
-    return [...this.#wish.keys];
+  /** A handle with a fixed lease may be left to expire, and needs no process for that. */
+  get #keepsAlive(): boolean {
+    return this.#wish.renews || this.#wish.isBlock;
   }
 
-  get remainingMs(): number {
+  get remaining(): number {
     return this.#left(now());
   }
 
@@ -86,6 +109,8 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
       this.#controller = new AbortController();
       if (this.#ending) {
         this.aborted(this.#whyNotValid());
+      } else if (this.#stop) {
+        this.aborted(this.#stop);
       } else if (signal?.aborted) {
         this.aborted(signal.reason);
       } else if (this.#pool.closing) {
@@ -102,9 +127,16 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
     controller?.abort(reason);
   }
 
+  /** The application's listeners must not run in the middle of the client's work. */
+  #abortSoon(reason: () => LockLostError): void {
+    void Promise.resolve().then(() => {
+      this.aborted(reason());
+    });
+  }
+
   /** The deadline by the monotonic clock alone. */
   get #until(): number {
-    return this.#confirmed.sentAt + guaranteedPart(this.#wish.lease);
+    return this.#confirmed.sentAt + guaranteedPart(this.#confirmed.terms.lease);
   }
 
   /** Returns what is left of the lease, and ends the lock if that is nothing. */
@@ -116,7 +148,9 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
     if (left > 0) {
       return left;
     }
-    if (time >= this.#until) {
+    if (!this.#wish.renews) {
+      this.#expire("expired");
+    } else if (time >= this.#until) {
       this.#expire("not-renewed");
     } else if (this.#doubtUntil === undefined) {
       this.#doubtUntil = time + renewalAnswerTime(this.#wish.lease);
@@ -128,16 +162,23 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
   }
 
   #expire(reason: LossReason): void {
-    const pool = this.#pool;
-    if (pool.closing) {
+    if (this.#pool.closing && reason !== "expired") {
       this.#end("closed");
-    } else if (this.#renewals?.isUnderWay) {
-      // A server takes a second to refuse a secret, and the latest renewal may not have waited that long.
-      this.#lastError = pool.refusal ?? this.#renewals.setback ?? pool.unavailable();
-      this.#end(pool.refusal ? "secret-refused" : "no-answer");
+    } else if (this.#awaitsRenewal) {
+      this.#lastError = this.#whyUnconfirmed();
+      this.#end(this.#pool.refusal ? "secret-refused" : "no-answer");
     } else {
       this.#end(reason);
     }
+  }
+
+  get #awaitsRenewal(): boolean {
+    return Boolean(this.#wish.renews ? this.#renewals?.isUnderWay : this.#extensions?.size);
+  }
+
+  #whyUnconfirmed(): Error {
+    // A server takes a second to refuse a secret, and the latest renewal may not have waited that long.
+    return this.#pool.refusal ?? this.#renewals?.setback ?? this.#pool.unavailable();
   }
 
   #end(reason: LossReason): void {
@@ -145,20 +186,37 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
     this.#stopRenewing();
     this.#pool.alarms.cancel(this);
     this.#whenDoubtEnds?.();
+    this.#extensions?.forEach((extension) => {
+      extension.cancel(this.#whyNotValid());
+    });
     if (this.#controller) {
       stopListening(this.#wish.signal, this);
-      // The application's listeners must not run in the middle of the client's work, but `check` already throws.
-      void Promise.resolve().then(() => {
-        this.aborted(this.#whyNotValid());
-      });
+      this.#abortSoon(() => this.#whyNotValid()); // `check` already throws
+    }
+    if (this.onEnd) {
+      this.#endedAt = now();
+      // A release is reported when it is over, since its answer can still reveal a loss.
+      if (reason !== "released") {
+        void this.#reportEndAfter(Promise.resolve());
+      }
     }
   }
 
+  async #reportEndAfter(step: Promise<void>): Promise<void> {
+    await step;
+    const { onEnd } = this;
+    this.onEnd = undefined;
+    onEnd?.(this.#ending ?? "released", this.#endedAt - this.since, this.loss);
+  }
+
   #stopRenewing(): void {
-    if (this.#pool.activities.delete(this)) {
+    if (this.#pool.activities.delete(this) && this.#keepsAlive) {
       this.#pool.alarms.letExit();
     }
-    this.#renewals?.cancel();
+    if (this.#renewals) {
+      this.#renewals.cancel();
+      droppedHandles.unregister(this);
+    }
   }
 
   #whyNotValid(): LockLostError {
@@ -168,9 +226,9 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
     return (this.#error ??= new LockLostError(this.key, this.#ending, this.#lastError));
   }
 
-  /** Starts a renewal if one is due, and sets the alarm for what is due next. */
+  /** Starts a renewal or stops the work if that is due, and sets the alarm for what is due next. */
   ring(time: number): void {
-    this.#left(time);
+    const left = this.#left(time);
     if (this.#ending) {
       return;
     }
@@ -178,22 +236,78 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
     if (!this.#renewals?.isUnderWay && !this.#pool.closing) {
       const due = this.#renewalDue(time);
       if (due <= time) {
-        this.#renewals ??= new Renewals(this.#pool, this.#wish, this.token, this);
-        this.#renewals.sendInBackground(time + this.#left(time));
+        this.#renew(time + left);
       } else {
         next = Math.min(next, due);
+      }
+    }
+    const { stopBefore } = this.#wish;
+    if (stopBefore > 0 && !this.#stop) {
+      const stopAt = time + left - stopBefore;
+      if (stopAt <= time) {
+        this.#tellToStop();
+      } else {
+        next = Math.min(next, stopAt);
       }
     }
     this.#pool.alarms.set(this, next);
   }
 
   #renewalDue(time: number): number {
-    const { sentAt, breaksWhenSent, jumpsWhenSent } = this.#confirmed;
-    if (breaksWhenSent !== this.#pool.breaks || jumpsWhenSent !== jumps(time)) {
+    const { sentAt, breaksWhenSent, jumpsWhenSent } = this.#latest;
+    if (breaksWhenSent !== this.#pool.breaks) {
       return time;
     }
+    if (!this.#wish.renews) {
+      return Infinity;
+    }
     const due = sentAt + this.#wish.lease / 3;
-    return due - (due % (this.#wish.lease / BEATS_PER_LEASE));
+    return jumpsWhenSent === jumps(time) ? due - (due % (this.#wish.lease / BEATS_PER_LEASE)) : time;
+  }
+
+  #renew(until: number): void {
+    const wish = this.#wish;
+    if (!this.#renewals) {
+      // A fixed lock asks for the shortest lease, which checks it after a break without extending it.
+      this.#renewals = new Renewals(this.#pool, wish.renews ? wish : { ...wish, lease: MIN_LEASE }, this.token, this);
+      this.#renewals.answerTime = renewalAnswerTime(wish.lease);
+    }
+    this.#renewals.sendInBackground(until);
+    if (this.handle && wish.renews) {
+      droppedHandles.register(this.handle, this, this);
+      this.handle = undefined;
+    }
+  }
+
+  /** The lock is not released, because its work may still run. */
+  handleDropped(): void {
+    this.#pool.log.warn(
+      `the lock on ${quote(this.key)} was dropped without a release, and is renewed until the process ends. ` +
+        "Release it in a finally block, or acquire it with renew: false if it should expire",
+    );
+  }
+
+  #tellToStop(): void {
+    const stop = (this.#stop =
+      this.#wish.renews || this.#awaitsRenewal
+        ? this.#stopError(this.#pool.refusal ? "secret-refused" : "no-answer", this.#whyUnconfirmed())
+        : this.#stopError("expired"));
+    this.#abortSoon(() => stop);
+  }
+
+  #stopError(reason: LossReason, lastError?: Error, options?: { cause: unknown }): LockLostError {
+    const why = `was about to end: the work was told to stop ${this.#wish.stopBefore} ms before the end of its lease`;
+    return new LockLostError(this.key, reason, lastError, options, why);
+  }
+
+  /** Returns what `withLock` rejects with if the work has thrown this. */
+  failure(thrown: unknown): unknown {
+    const { loss } = this;
+    const stop = this.#stop;
+    if (loss) {
+      return thrown === loss ? loss : new LockLostError(loss.key, loss.reason, loss.lastError, { cause: thrown });
+    }
+    return !stop || thrown === stop ? thrown : this.#stopError(stop.reason, stop.lastError, { cause: thrown });
   }
 
   recheck(time: number): void {
@@ -201,6 +315,11 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
   }
 
   answered(renewal: Request, frame: ReplyFrame): void {
+    this.#latest = renewal;
+    this.#takeAnswer(renewal, frame, this.#wish.renews);
+  }
+
+  #takeAnswer(renewal: Request, frame: ReplyFrame, mayExtend: boolean): void {
     if (this.#ending) {
       return;
     }
@@ -210,10 +329,33 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
       this.#end("not-held");
       return;
     }
-    this.#confirmed = renewal;
-    this.#doubtUntil = undefined;
+    if (mayExtend && leaseEnd(renewal) >= leaseEnd(this.#confirmed)) {
+      this.#confirmed = renewal;
+      this.#doubtUntil = undefined;
+    }
     this.ring(now());
     this.#whenDoubtEnds?.();
+  }
+
+  /** The application's own renewal. The end of the lock cancels it, so that none follows a release. */
+  async extend(lease: number): Promise<void> {
+    this.#throwIfEnded();
+    if (this.#pool.closing) {
+      throw new ClientClosedError();
+    }
+    const terms = { ...this.#wish, lease };
+    this.terms = lease > this.terms.lease ? terms : this.terms;
+    const extension = new Question(this.#pool);
+    const extensions = (this.#extensions ??= new Set()).add(extension);
+    const { request, frame } = await extension.askUntilAnswered("renew", terms, this.token).finally(() => extensions.delete(extension));
+    this.#takeAnswer(request, frame, true);
+    this.#throwIfEnded();
+  }
+
+  #throwIfEnded(): void {
+    if (!this.valid && this.#ending) {
+      throw this.#whyNotValid();
+    }
   }
 
   failed(): void {
@@ -227,49 +369,44 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
 
   /** The error for a lock that has ended against its holder's will, and otherwise undefined. */
   get loss(): LockLostError | undefined {
-    return this.#ending && this.#ending !== "released" ? this.#whyNotValid() : undefined;
+    return this.#ending && this.#ending !== "released" && this.#ending !== "detached" ? this.#whyNotValid() : undefined;
   }
 
   /** Releases the lock unless that has been done. It never rejects: see `loss`. */
   finish(delay = this.#restOfAtLeast()): Promise<void> {
-    return (this.#release ??= this.valid || this.#ending ? this.#sendRelease(delay) : this.#releaseAfterDoubt(delay));
-  }
-
-  async release(): Promise<void> {
-    await this.#releaseOnce(this.#restOfAtLeast());
-  }
-
-  async releaseAfter(delayMs: number): Promise<void> {
-    const delay = checkDuration("delayMs", delayMs, 0);
-    if (delay > 0 && this.#confirmed.level < Level.Detailed && !this.#release) {
-      // The server may have been upgraded since. If not, the lock must stay as it is.
-      this.#pool.alarms.keepAlive(); // a lock that is lost no longer does so
-      await new Promise((resolve, reject) => {
-        const probe = newProbe(this.#pool, this.#wish, now() + RETRY_TIME, {
-          answered: resolve,
-          failed: (_, error) => {
-            reject(error);
-          },
-        });
-        probe.needs = Level.Detailed;
-        probe.submit();
-      }).finally(() => {
-        this.#pool.alarms.letExit();
-      });
+    if (!this.#release) {
+      const release = this.valid || this.#ending ? this.#sendRelease(delay) : this.#releaseAfterDoubt(delay);
+      this.#release = this.onEnd ? this.#reportEndAfter(release) : release;
     }
-    await this.#releaseOnce(delay);
+    return this.#release;
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.release();
-  }
-
-  async #releaseOnce(delay: number): Promise<void> {
+  async release(delay = this.#restOfAtLeast()): Promise<void> {
     const first = !this.#release;
     await this.finish(delay);
     const { loss } = this;
     if (first && loss) {
       throw loss;
+    }
+  }
+
+  async releaseAfter(delay: number): Promise<void> {
+    if (delay > 0 && this.#latest.level < Level.Detailed && !this.#release) {
+      // The server may have been upgraded since. If not, the lock must stay as it is.
+      await new Question(this.#pool).ask("release", this.#wish, PROBE_TOKEN, Level.Detailed);
+    }
+    await this.release(delay);
+  }
+
+  detach(): void {
+    if (this.#wish.isBlock) {
+      throw new TypeError("the lock of withLock cannot be detached; take it with acquire");
+    }
+    this.check();
+    this.#end("detached");
+    this.#release ??= Promise.resolve();
+    if (this.#arrivedOn) {
+      this.#pool.detached.add(this.key, this.token, this.#arrivedOn);
     }
   }
 
@@ -280,7 +417,7 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
       return 0;
     }
     const drift = atLeast - guaranteedPart(atLeast);
-    return Math.min(Math.max(Math.ceil(this.#arrivedAt + atLeast + drift - now()), 0), MAX_DURATION);
+    return Math.min(Math.max(Math.ceil(this.since + atLeast + drift - now()), 0), MAX_DURATION);
   }
 
   /** Waits until a server has said whether the jump of the wall clock has cost the lock. */
@@ -312,12 +449,12 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
     } else if (delay === 0) {
       // Probably no server answers, and the caller should learn of the loss now.
       if (this.#ending !== "not-held") {
-        pool.backlog.release(this.#wish, this.token, this.#arrivedOn);
+        pool.backlog.release(this.terms, this.token, this.#arrivedOn);
       }
       return Promise.resolve();
     }
     return new Promise((resolve) => {
-      pool.backlog.release(this.#wish, this.token, this.#arrivedOn, delay, {
+      pool.backlog.release(this.terms, this.token, this.#arrivedOn, delay, {
         answered: (request, { reply }) => {
           // "Not held" proves nothing if an earlier try may have worked, or if the lease has run out on the way.
           if (reply === Reply.NotHeld && wasValid && !request.repeated && now() < this.#until) {
@@ -337,13 +474,9 @@ export class Lease extends Alarm implements Held, Activity, Requester, AbortList
       });
     });
   }
+}
 
-  /** Has the token as a string, since JSON has no bigint. */
-  toJSON(): object {
-    return { keys: this.keys, token: String(this.token), place: this.place };
-  }
-
-  [inspect.custom](): string {
-    return `Held ${escapeUnprintable(inspect({ keys: this.keys, token: this.token, place: this.place, valid: this.valid }))}`;
-  }
+/** Returns when a request's lease ends, on a clock that counts the wall clock's jumps. */
+function leaseEnd({ sentAt, jumpsWhenSent, terms }: Request): number {
+  return sentAt + jumpsWhenSent + guaranteedPart(terms.lease);
 }

@@ -7,11 +7,13 @@ export const MAX_DURATION = 2 ** 32 - 1;
 /** A basic request counts whole seconds in 16 bits. */
 export const MAX_BASIC_DURATION = 65_535_000;
 export const MAX_KEY_BYTES = 128;
+export const MAX_NAME_BYTES = 65_536;
 export const MAX_KEYS = 16;
 export const MAX_NOTE_BYTES = 120;
 export const MAX_HOLDERS = 65_535;
+export const MAX_TOKEN = 2n ** 64n - 1n;
 
-/** How long a request looks for a server that answers it, beyond its wait. */
+/** How long a request looks for a server that answers it, beyond its wait. `leaderTimeoutMs` replaces it for callers. */
 export const RETRY_TIME = 6000;
 /** How long an answer may take, beyond the wait, before its connection is in doubt. */
 export const ANSWER_TIME = 3000;
@@ -32,6 +34,10 @@ export const KEEP_ALIVE_MISSED = 12_000;
 export const MAX_SILENCE = 25_000;
 export const MAX_IDLE_TIME = 20_000;
 export const MAX_BACKLOG = 100_000;
+/** How many detached grants a client remembers. */
+export const MAX_DETACHED = 10_000;
+/** How long a call waits behind a lock of its own client before that is logged. */
+export const SELF_WAIT_TIME = 10_000;
 
 const MIN_BACKOFF = 20;
 const MAX_BACKOFF = 1000;

@@ -1,5 +1,6 @@
 import type { ConnectionOptions } from "node:tls";
 import type { Logger } from "./log.js";
+import type { Observer } from "./observer.js";
 
 /** How a client connects. */
 export interface ClientOptions {
@@ -18,6 +19,17 @@ export interface ClientOptions {
   secretsDir?: string | undefined;
   /** Takes warnings. The default is `console`. */
   logger?: Logger | undefined;
+  /**
+   * How long a call looks for a leader that answers, beyond its wait: 6 s by default. It does not limit the renewals and
+   * releases in the background. A server takes a second to refuse a secret, so a shorter time reports that as `UnavailableError`.
+   */
+  leaderTimeoutMs?: number | undefined;
+  /**
+   * Hears of each acquire and of each lock's end. An acquire and a release are reported in their caller's async context, before
+   * the call returns. The client logs the observer's errors, and does not await its result. An observer that blocks stops the
+   * event loop like any other code, and with it all renewals.
+   */
+  observer?: Observer | undefined;
 }
 
 /** What to ask for with a key. */
@@ -28,7 +40,10 @@ export interface LockOptions {
   leaseMs?: number | undefined;
   /** Ends the wait, and later aborts `held.signal`. The lock is still renewed until the work has returned. */
   signal?: AbortSignal | undefined;
-  /** Says who is asking and why, in lists of holders and in other callers' errors. It is cut to 120 bytes. */
+  /**
+   * Says who is asking and why, in lists of holders and in other callers' errors. It is cut to 120 bytes. The default is
+   * `PROGRAM@HOST pid N`, and an empty note sends none.
+   */
   note?: string | undefined;
   /** Makes the key a semaphore for at most this many holders. See `held.place`. */
   limit?: number | undefined;
@@ -39,7 +54,18 @@ export interface LockOptions {
    * may exit. If it dies during the work, the key is free after one lease, so choose a lease that is no shorter.
    */
   atLeastMs?: number | undefined;
+  /**
+   * With `false` the lease is fixed: the lock ends after `leaseMs` unless `held.renew` extends it. Such a handle may be left to
+   * expire, and does not keep the process alive.
+   */
+  renew?: boolean | undefined;
+  /**
+   * Aborts `held.signal` when only this much is left of the lease, which gives the work time to stop under a valid lock. Renewal
+   * goes on. It may be at most half of the lease, or with `renew: false` anything less than the lease. If the work then fails,
+   * `withLock` rejects with `LockLostError`. If it returns under a valid lock, that is a success.
+   */
+  stopBeforeMs?: number | undefined;
 }
 
-/** One key, or up to 16 that are locked together. A key is 1 to 128 bytes of UTF-8 without spaces or line breaks. */
+/** One name, or up to 16 different ones that are locked together. A name is any text of 1 to 65,536 bytes: see `keyFor`. */
 export type Keys = string | readonly string[];

@@ -4,10 +4,12 @@ import { jumps, now } from "./clock.js";
 import { Cluster } from "./cluster.js";
 import { type Connection, type Owner, silence } from "./connection.js";
 import type { Credentials } from "./credentials.js";
+import { DetachedGrants } from "./detached.js";
 import { Doubts } from "./doubts.js";
 import { AuthenticationError, ClientClosedError } from "./errors.js";
 import { LINGER_TIME } from "./limits.js";
 import type { Log } from "./log.js";
+import { type Claim, Nesting } from "./nesting.js";
 import { type Dispatcher, type Request, take } from "./request.js";
 import { Search } from "./search.js";
 import type { Server } from "./servers.js";
@@ -16,7 +18,7 @@ import { Upgrade } from "./upgrade.js";
 import { Level, type Terms } from "./wire.js";
 
 /** An acquire or a held lock. */
-export interface Activity {
+export interface Activity extends Claim {
   /** A connection has broken or the wall clock has jumped, so a lock may be gone. */
   recheck(time: number): void;
   clientClosed(): void;
@@ -29,6 +31,8 @@ export class Pool implements Dispatcher, Owner {
   });
   readonly activities = new Set<Activity>();
   readonly backlog: Backlog;
+  readonly detached = new DetachedGrants();
+  readonly nesting: Nesting;
   breaks = 0;
   /** Set when a server refuses the secret, until one answers a request. */
   refusal: AuthenticationError | undefined;
@@ -48,7 +52,9 @@ export class Pool implements Dispatcher, Owner {
     servers: readonly Server[],
     readonly credentials: Credentials,
     readonly log: Log,
+    readonly leaderTimeout: number,
   ) {
+    this.nesting = new Nesting(this.activities, this.alarms, log);
     this.backlog = new Backlog(this, log, () => {
       this.checkIfClean();
     });
@@ -66,7 +72,9 @@ export class Pool implements Dispatcher, Owner {
   connectionFor(request: Request, time: number, jumped: number): Connection | undefined {
     const { current } = this.search;
     if (current?.isUsable(time, jumped)) {
-      return current.level === Level.Detailed || this.upgrade.admits(request, current, time) ? current : undefined;
+      // Only an inspect is reason to ask a server that offers everything else whether it has been upgraded.
+      const suffices = current.level >= Level.Detailed && current.level >= request.needs;
+      return suffices || this.upgrade.admits(request, current, time) ? current : undefined;
     }
     if (current) {
       this.search.drop(current); // the search takes it back if there is something to read on it
@@ -131,7 +139,12 @@ export class Pool implements Dispatcher, Owner {
   }
 
   missedKeepAlive(connection: Connection): void {
-    this.doubts.missedKeepAlive(connection);
+    this.test(connection);
+  }
+
+  /** Sends a probe, which puts the connection in doubt if it is dead. */
+  test(connection: Connection): void {
+    this.doubts.test(connection);
   }
 
   announced(member: Connection, leader: string): void {
@@ -201,6 +214,7 @@ export class Pool implements Dispatcher, Owner {
         this.closed = true;
         this.alarms.cancel(patience);
         this.alarms.cancel(this.spare);
+        this.alarms.cancel(this.nesting);
         this.alarms.letExit();
         for (const connection of this.cluster.connections) {
           connection.end();
@@ -220,7 +234,7 @@ export class Pool implements Dispatcher, Owner {
     return this.closing;
   }
 
-  /** A closing client does not wait for a backlog that has no connection, since that has tried for six seconds already. */
+  /** A closing client does not wait for a backlog that has no connection, since that has tried for the leader timeout already. */
   private checkIfClean(): void {
     if (this.whenClean && this.backlog.fresh === 0) {
       if (this.backlog.size === 0 || ![...this.cluster.connections].some(({ phase }) => phase === "open")) {

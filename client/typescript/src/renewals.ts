@@ -5,8 +5,12 @@ import type { ReplyFrame, Terms } from "./wire.js";
 /**
  * The unanswered renewals of one grant. One that is late stays where it is, and another is sent, since the lease is
  * running. The requester hears of each answer that is to a later renewal than the answers before.
+ * The probes of a ping are repeated in the same way.
  */
 export class Renewals implements Requester {
+  operation: "renew" | "release" = "renew";
+  /** How long an answer may take before it is late. */
+  answerTime: number;
   /** The oldest comes first. */
   private unanswered: Request[] = [];
   /** The one that is repeated until a server decides it, or until it is late. */
@@ -19,7 +23,9 @@ export class Renewals implements Requester {
     private readonly terms: Terms,
     private readonly token: bigint,
     private readonly requester: Requester,
-  ) {}
+  ) {
+    this.answerTime = renewalAnswerTime(terms.lease);
+  }
 
   /** Whether no renewal has been answered since one was last asked for. */
   get isUnderWay(): boolean {
@@ -41,8 +47,8 @@ export class Renewals implements Requester {
   }
 
   private send(): void {
-    const request = new Request(this.dispatcher, "renew", this.terms, this.token, this.deadline, this);
-    request.answerTime = renewalAnswerTime(this.terms.lease);
+    const request = new Request(this.dispatcher, this.operation, this.terms, this.token, this.deadline, this);
+    request.answerTime = this.answerTime;
     request.background = this.leaseEnd !== undefined;
     request.leaseEnd = this.leaseEnd ?? Infinity;
     this.unanswered = this.unanswered.filter(({ ended }) => !ended);

@@ -21,6 +21,8 @@ export interface Requester {
 /** What a request needs from its client. */
 export interface Dispatcher {
   readonly alarms: Alarms;
+  /** How long a caller's request looks for a server that answers it, beyond its wait. */
+  readonly leaderTimeout: number;
   /** Counts the connections that have broken after their server had decided a request. */
   readonly breaks: number;
   /** Returns where to send the request. If there is no connection for it yet, the request is later submitted again, or fails. */

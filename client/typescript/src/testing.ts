@@ -9,6 +9,7 @@ import { text } from "node:stream/consumers";
 import { Client } from "./client.js";
 import { clearTimeout, setTimeout } from "./clock.js";
 import { asError } from "./errors.js";
+import { keyFor } from "./names.js";
 import type { ClientOptions } from "./options.js";
 import { quote } from "./quoting.js";
 
@@ -77,10 +78,11 @@ export class TestServer implements AsyncDisposable {
   }
 
   /**
-   * Takes the key from all its holders, and so makes their locks get lost. It rejects if nobody holds it.
+   * Takes a name's key from all its holders, and so makes their locks get lost. It rejects if nobody holds it.
    * All connections are then broken once, so that holders notice within moments and not at their next renewal.
    */
-  async forceRelease(key: string): Promise<void> {
+  async forceRelease(name: string): Promise<void> {
+    const key = keyFor(name);
     const holders = (await this.#ask("GET", "/locks", { key, limit: String(MAX_ROWS) })) as { token: string }[];
     if (holders.length === 0 || holders.length === MAX_ROWS) {
       throw new Error(`cannot release ${quote(key)}: ${holders.length === 0 ? "nobody holds it" : "it has too many holders"}`);

@@ -16,10 +16,17 @@ const RETRY_DELAY = 200;
 const BACKGROUND_RETRY_DELAY = 2000;
 
 const UPGRADE = "install the current ticketd, then run `ticket upgrade`";
-const REMEDIES = {
-  extended: `a limit, a shared lock, a key set, a fraction of a second or a lease above 18 hours requires release 1.1.0 on the server: ${UPGRADE}`,
-  detailed: `atLeastMs and releaseAfter require release 1.2.0 on the server: ${UPGRADE}`,
-};
+
+function remedy(needs: Level): string {
+  switch (needs) {
+    case Level.Inspect:
+      return `inspect requires release 1.3.0 on the server: ${UPGRADE}`;
+    case Level.Detailed:
+      return `atLeastMs and releaseAfter require release 1.2.0 on the server: ${UPGRADE}`;
+    default:
+      return `a limit, a shared lock, a key set, a fraction of a second or a lease above 18 hours requires release 1.1.0 on the server: ${UPGRADE}`;
+  }
+}
 
 /**
  * Finds out what the leader offers now. The current connection's handshake may predate an upgrade, or come from a member
@@ -66,7 +73,8 @@ export class Upgrade {
     newProbe(this.dispatcher, terms, time + RETRY_TIME, {
       answered: () => {
         const { current } = this.search;
-        this.dial = current && current.level < Level.Detailed ? this.cluster.dial(current.endpoint) : undefined;
+        const wanted = [...this.waiting].some(({ needs }) => needs === Level.Inspect) ? Level.Inspect : Level.Detailed;
+        this.dial = current && current.level < wanted ? this.cluster.dial(current.endpoint) : undefined;
         if (!this.dial) {
           this.retryAfter(RETRY_DELAY);
         }
@@ -96,7 +104,7 @@ export class Upgrade {
     }
     this.dial = undefined;
     for (const request of [...this.waiting].filter(({ needs }) => needs > fresh.level)) {
-      request.refuse(new UnsupportedError(REMEDIES[request.needs === Level.Detailed ? "detailed" : "extended"]));
+      request.refuse(new UnsupportedError(remedy(request.needs)));
     }
     if (fresh.level > current.level) {
       this.search.use(fresh); // the old one stays open until it is idle

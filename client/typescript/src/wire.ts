@@ -9,9 +9,10 @@ export enum Level {
   Basic,
   Extended,
   Detailed,
+  Inspect,
 }
 
-export type Operation = "acquire" | "renew" | "release" | "release later" | "withdraw";
+export type Operation = "acquire" | "renew" | "release" | "release later" | "withdraw" | "inspect";
 
 /** The opcodes of a server's frames. */
 export enum Reply {
@@ -20,6 +21,7 @@ export enum Reply {
   Busy = 0x42,
   Error = 0x45,
   Refused = 0x48,
+  Inspected = 0x49,
   Renewed = 0x4b,
   Leader = 0x4c,
   Moved = 0x4d,
@@ -42,7 +44,7 @@ export interface Terms {
 export interface RequestFrame {
   readonly operation: Operation;
   readonly terms: Terms;
-  /** The request number of an acquire or withdrawal, and otherwise the token. */
+  /** The request number of an acquire, a withdrawal or an inspect, and otherwise the token. */
   readonly id: bigint;
   readonly wait: number;
   readonly delay: number;
@@ -57,12 +59,14 @@ export interface ReplyFrame {
   /** Only for Acquired. */
   token: bigint;
   place: number;
-  /** The address or reason of Moved, Leader and Error; the key of Refused. */
+  /** The address or reason of Moved, Leader and Error; the key of Refused and Inspected. */
   text: string;
-  /** Only for Refused. */
+  /** Only for Refused and Inspected. */
   denied: boolean;
   inWaitingPeriod: boolean;
   holder: Holder | undefined;
+  /** Only for Inspected. */
+  waiters: number;
   /** The offset of the first byte after the frame. */
   end: number;
 }
@@ -76,6 +80,11 @@ export const NEWLINE = 0x0a;
 const SPACE = 0x20;
 const NANOSECONDS_PER_MS = 1e6;
 const OBSTACLE = { held: 1, done: 2, denied: 4, waitingPeriod: 5 };
+
+/** Returns as many whole characters as fit into so many bytes of UTF-8. */
+export function cutToBytes(text: string, bytes: number): string {
+  return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytes)).read);
+}
 
 /** Writes a frame at `at`, where there must be room for MAX_REQUEST_BYTES, and returns its end. */
 export function writeRequest(out: Buffer, at: number, request: RequestFrame, level: Level): number {
@@ -96,7 +105,7 @@ export function writeRequest(out: Buffer, at: number, request: RequestFrame, lev
         next = out.writeBigUInt64BE(id, next);
         break;
       }
-      opcode = level === Level.Detailed ? "X" : "Q";
+      opcode = level >= Level.Detailed ? "X" : "Q";
       next = out.writeUInt32BE(Math.min(request.wait, MAX_DURATION), next);
       next = out.writeUInt32BE(terms.lease, next);
       next = out.writeBigUInt64BE(id, next);
@@ -118,6 +127,9 @@ export function writeRequest(out: Buffer, at: number, request: RequestFrame, lev
     case "release":
       opcode = "R";
       break;
+    case "inspect":
+      opcode = "I";
+      break;
     case "withdraw":
       opcode = "W";
   }
@@ -133,6 +145,7 @@ const HEADER_BYTES: [number, Reply[]][] = [
   [8, [Reply.TimedOut, Reply.Busy, Reply.Released, Reply.NotHeld, Reply.Renewed, Reply.Withdrawn]],
   [16, [Reply.Acquired]],
   [25, [Reply.Refused]],
+  [29, [Reply.Inspected]],
 ];
 const LAYOUTS = new Map<number, { reply: Reply; header: number }>(
   HEADER_BYTES.flatMap(([header, replies]) => replies.map((reply) => [reply, { reply, header }] as const)),
@@ -146,7 +159,7 @@ export function readReply(data: Buffer, at: number, end: number): ReplyFrame | u
   }
   const { reply, header } = layout;
   const frame: ReplyFrame = {
-    reply, id: 0n, token: 0n, place: 0, text: "", denied: false, inWaitingPeriod: false, holder: undefined, end: at + 1,
+    reply, id: 0n, token: 0n, place: 0, text: "", denied: false, inWaitingPeriod: false, holder: undefined, waiters: 0, end: at + 1,
   };
   if (reply === Reply.KeepAlive) {
     return frame;
@@ -172,8 +185,8 @@ export function readReply(data: Buffer, at: number, end: number): ReplyFrame | u
     frame.place = spaceAt < 0 ? 0 : readPlace(data.toString("latin1", spaceAt + 1, textEnd));
   } else {
     frame.id = data.readBigUInt64BE(at + 1);
-    if (reply === Reply.Refused) {
-      readRefusal(frame, data.subarray(at + 9, textAt), data.toString("utf8", textAt, textEnd));
+    if (reply === Reply.Refused || reply === Reply.Inspected) {
+      readState(frame, data.subarray(at + 9, textAt), data.toString("utf8", textAt, textEnd));
     }
   }
   return frame;
@@ -186,20 +199,24 @@ function readPlace(digits: string): number {
   return Number(digits);
 }
 
-function readRefusal(frame: ReplyFrame, header: Buffer, text: string): void {
+function readState(frame: ReplyFrame, header: Buffer, text: string): void {
   const [key = "", address = "-", ...note] = text.split(" ");
   const obstacle = header[0];
   frame.text = key;
   frame.denied = obstacle === OBSTACLE.denied;
   frame.inWaitingPeriod = obstacle === OBSTACLE.waitingPeriod;
-  if (obstacle === OBSTACLE.held || obstacle === OBSTACLE.done) {
+  const count = header.readUInt32BE(1);
+  const isInspected = frame.reply === Reply.Inspected;
+  frame.waiters = isInspected ? header.readUInt32BE(17) : 0;
+  // An inspect must not report a key as free because its state is one that a later release has added.
+  if (isInspected ? count > 0 : obstacle === OBSTACLE.held || obstacle === OBSTACLE.done) {
     frame.holder = {
       note: note.join(" "),
       address: address === "-" ? "" : address,
       heldMs: Number(header.readBigUInt64BE(5)),
       remainingMs: header.readUInt32BE(13),
       done: obstacle === OBSTACLE.done,
-      count: header.readUInt32BE(1),
+      count,
     };
   }
 }
@@ -213,11 +230,13 @@ export function answerChallenge(line: string, secret: Uint8Array): { answer: str
       : new ProtocolError(`unexpected greeting ${JSON.stringify(line)}; is this the lock server's port?`);
   }
   const hash = createHash("sha256").update(nonce, "latin1").digest();
+  const [, letters = ""] = nonce.replace(/(\.d)?(\.q)?$/, "").split(".");
+  const detailed = letters.includes("i") ? Level.Inspect : Level.Detailed;
   return {
     answer: `${createHash("sha256").update(secret).update(nonce, "latin1").digest("base64url")}\n`,
-    level: nonce.endsWith(".d.q") ? Level.Detailed : nonce.endsWith(".q") ? Level.Extended : Level.Basic,
+    level: nonce.endsWith(".d.q") ? detailed : nonce.endsWith(".q") ? Level.Extended : Level.Basic,
     salt: [hash.readInt32LE(0), hash.readInt32LE(4)],
-    full: nonce.startsWith("is-full-"),
+    full: letters.includes("f"),
   };
 }
 

@@ -10,18 +10,19 @@ const { setImmediate } = require("node:timers/promises");
 const { inspect } = require("node:util");
 const { runInNewContext } = require("node:vm");
 const { Client, LockHeldError, LockLostError } = require("ticketlock");
-const { aborted, block, isFree, start, until } = require("./helpers.js");
+const { aborted, block, isFree, moveWallClock, start, until } = require("./helpers.js");
 
 test("bad arguments are refused, and nothing is locked", async (t) => {
   const { client } = await start(t);
   const many = Array.from({ length: 17 }, (_, i) => `k${i}`);
-  for (const keys of ["", "a b", "a\n", "a\r", "é".repeat(65), "\ud800", [], many, ["k", "k"]]) {
+  for (const keys of ["", "é".repeat(32_769), "\ud800", `${"k".repeat(200)}\udc00`, [], many]) {
     await assert.rejects(client.withLock(keys, assert.fail), RangeError, inspect(keys));
   }
   for (const keys of [undefined, null, 7, [7], new Set(["k"])]) {
     await assert.rejects(client.withLock(keys, assert.fail), TypeError, inspect(keys));
   }
   const outOfRange = { waitMs: [-1, NaN], leaseMs: [49, 2 ** 32, Infinity], limit: [0, 1.5, 65_536], atLeastMs: [-1, 2 ** 32] };
+  outOfRange.stopBeforeMs = [-1, 15_001];
   for (const [name, values] of Object.entries(outOfRange)) {
     for (const value of values) {
       await assert.rejects(client.withLock("k", { [name]: value }, assert.fail), { name: "RangeError", message: new RegExp(name) });
@@ -41,6 +42,10 @@ test("bad settings are refused", (t) => {
   }
   for (const options of [{ token: "x" }, { secret: "x", secretFile: "y" }, { tls: "yes" }, { tls: false, caFile: "x" }, { logger: {} }]) {
     assert.throws(() => new Client("127.0.0.1:1", options), TypeError, inspect(options));
+  }
+  assert.throws(() => new Client("127.0.0.1:1", { observer: {} }), TypeError);
+  for (const leaderTimeoutMs of [0, -1, NaN, Infinity]) {
+    assert.throws(() => new Client("127.0.0.1:1", { leaderTimeoutMs }), { name: "RangeError", message: /leaderTimeoutMs/ });
   }
   assert.throws(() => new Client("127.0.0.1:1", { secretFile: `${__filename}.missing` }), /ENOENT/);
   assert.throws(() => new Client("127.0.0.1:1", { caFile: __filename }), /no certificate/);
@@ -135,8 +140,7 @@ test("messages escape whatever cannot be printed in a key or a note", async (t) 
   const held = await client.acquire(key, { note: 'a "b"\u2028\u202e' });
   await assert.rejects(client.acquire(key, { waitMs: 0 }), mentions(`${escaped} has been held`));
   await assert.rejects(client.acquire(key, { waitMs: 0 }), mentions(String.raw`by "a \"b\"\u2028\u202e"`));
-  await assert.rejects(client.acquire(`${key}\n`), mentions(`${escaped.slice(0, -1)}\\n"`));
-  await assert.rejects(client.acquire([key, key]), mentions(escaped));
+  await assert.rejects(client.acquire(`${key}\n\ud800`), mentions(`${escaped.slice(0, -1)}\\n\\ud800"`));
   assert.doesNotMatch(inspect(held), /[^\n -~é]/);
   await held.release();
   assert.throws(() => held.check(), mentions(escaped));
@@ -223,8 +227,7 @@ test("the answer to a renewal counts although the client has sent another by the
   await client.withLock("warm", () => {});
   const leaseMs = 3_600_000;
   await client.withLock("k", { leaseMs }, async (held) => {
-    const realNow = Date.now;
-    t.mock.method(Date, "now", () => realNow() + leaseMs / 2); // a jump causes the first renewal
+    moveWallClock(leaseMs / 2); // a jump causes the first renewal
     assert.ok(held.remainingMs < leaseMs / 2);
     await until(() => held.remainingMs > leaseMs / 2);
   });

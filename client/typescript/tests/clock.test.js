@@ -1,15 +1,10 @@
 // A suspend looks like a forward jump of the wall clock. The conformance suite can cause neither.
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
-const { aborted, block, start, until } = require("./helpers.js");
+const { aborted, block, moveWallClock, runNode, start, until } = require("./helpers.js");
 
 const HOUR = 3_600_000;
 const leaseMs = HOUR / 2;
-
-function moveWallClock(by) {
-  const before = Date.now;
-  Date.now = () => before() + by;
-}
 
 test("a jump beyond the lease makes the lock invalid until a renewal is confirmed", async (t) => {
   const { client } = await start(t);
@@ -100,4 +95,13 @@ test("an application's fake timers do not stop the client", async (t) => {
     await aborted(signal);
   };
   await assert.rejects(client.withLock("k", work), { reason: "not-held" });
+});
+
+test("advancing a fake clock is no jump, whether it was installed before the package was loaded or after", async (t) => {
+  const { server } = await start(t);
+  const [load, fake] = ['const { Client } = require("ticketlock");', "let fakeTime = 0; Date.now = () => fakeTime;"];
+  const use = `Client.fromEnvironment().withLock("k", (held) => { fakeTime = 1e13; console.log(held.valid); });`;
+  for (const program of [load + fake + use, fake + load + use]) {
+    assert.equal(await runNode(t, server.env, "-e", program).nextLine(), "true");
+  }
 });

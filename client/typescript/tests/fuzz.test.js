@@ -52,7 +52,7 @@ function read(data, piece) {
 }
 
 // The replies of docs/PROTOCOL.md, stated once more.
-const REPLY = /^(?:\n|A.{16}[^\n ]*(?: ([0-9]{1,5}))?\n|(?:H.{25}|[TBRNKW].{8}|[MLE])[^\n]*\n)/s;
+const REPLY = /^(?:\n|A.{16}[^\n ]*(?: ([0-9]{1,5}))?\n|(?:H.{25}|I.{29}|[TBRNKW].{8}|[MLE])[^\n]*\n)/s;
 
 test("replies are read as the protocol says, however they are split", () => {
   const badPlaces = ["x", "-1", "1 2", ""].map((place) => `A${"\0".repeat(16)}k ${place}\n`);

@@ -3,6 +3,7 @@ const { once } = require("node:events");
 const { createInterface } = require("node:readline");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { TestServer } = require("ticketlock/testing");
+const clock = require("../dist/clock.js");
 
 /** Returns a server that ends with the test, and a client that logs nothing. */
 async function start(t) {
@@ -29,6 +30,12 @@ function block(ms) {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
+/** Sets the client's wall clock forward or back. Replacing Date.now would not do, since the client ignores fake timers. */
+function moveWallClock(by) {
+  const before = clock.wallClock;
+  clock.wallClock = () => before() + by;
+}
+
 async function isFree(client, key) {
   const held = await client.tryAcquire(key);
   await held?.release();
@@ -43,4 +50,4 @@ function runNode(t, env, ...args) {
   return { child, nextLine: async () => (await lines.next()).value, exitCode: once(child, "exit").then(([code]) => code) };
 }
 
-module.exports = { aborted, block, isFree, runNode, start, until };
+module.exports = { aborted, block, isFree, moveWallClock, runNode, start, until };

@@ -23,14 +23,16 @@ async function numberOfCopy(t, nonce, { elapsed = 0, elapsedOnWall = 0 } = {}) {
   let [time, wall] = [0, 0];
   t.mock.method(crypto, "randomFillSync", (numbers) => numbers.fill(0x0123456789abcdefn));
   t.mock.method(performance, "now", () => time);
-  t.mock.method(Date, "now", () => wall);
   const { Client } = loadAgain();
+  const clock = require("../dist/clock.js");
+  clock.wallClock = () => wall;
+  clock.jumps(time); // to the client, the wall clock has been set back, which counts for nothing
   [time, wall] = [elapsed, elapsedOnWall];
 
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const client = new Client(`127.0.0.1:${server.address().port}`, { logger: { warn() {} } });
-  const refused = assert.rejects(client.acquire("k", { waitMs: 0 }), { name: "LockHeldError" });
+  const refused = assert.rejects(client.acquire("k", { waitMs: 0, note: "" }), { name: "LockHeldError" });
   const [socket] = await once(server, "connection");
   socket.write(`sha256 ${nonce}\n`);
   let received = Buffer.alloc(0);

@@ -16,6 +16,31 @@ test("import and require give the same classes", async () => {
   }
 });
 
+test("the errors of another copy of the package are recognised, each by its own classes", async () => {
+  const [ours, theirs] = [require("ticketlock"), await import("../dist/esm/index.js")];
+  assert.deepEqual(Object.keys(theirs).sort(), Object.keys(ours).sort());
+  const names = Object.keys(ours).filter((name) => name.endsWith("Error"));
+  for (const name of names) {
+    assert.notEqual(theirs[name], ours[name]);
+    const error = new theirs[name]();
+    assert.deepEqual(names.filter((each) => error instanceof ours[each]).sort(), [...new Set(["LockError", name])].sort());
+  }
+  class OwnError extends ours.LockHeldError {}
+  assert.ok(new OwnError() instanceof OwnError && new OwnError() instanceof theirs.LockHeldError);
+  assert.ok(!(new ours.LockHeldError() instanceof OwnError));
+  assert.ok(![null, undefined, "text", new Error(), { name: "LockError" }].some((value) => value instanceof ours.LockError));
+});
+
+test("bundlers get ES modules, which need no require", async (t) => {
+  const { nextLine } = runNode(t, {}, "--conditions=module", "--input-type=module", "-e", `
+    import { createRequire } from "node:module";
+    import { TestServer } from "ticketlock/testing";
+    import { Client } from "ticketlock";
+    const client = new Client((await TestServer.start()).address);
+    await client.withLock("k", () => console.log(Object.keys(createRequire(process.cwd() + "/").cache).length, "CommonJS modules"));`);
+  assert.equal(await nextLine(), "0 CommonJS modules");
+});
+
 test("await using works through TypeScript", async (t) => {
   assert.equal(await runNode(t, {}, "types/out/using.mjs").exitCode, 0);
 });

@@ -2,18 +2,9 @@
 const assert = require("node:assert/strict");
 const { describe, test } = require("node:test");
 const limits = require("../dist/limits.js");
-const { World } = require("./simulation.js");
+const { holder, World } = require("./simulation.js");
 
 const HOUR = 3_600_000;
-
-/** Returns a client that holds the key "k", and has its spare if there are several members. */
-async function holder(t, members, options) {
-  const world = new World(t, members);
-  const client = world.client();
-  const held = await world.within(100, client.acquire("k", options));
-  await world.pass(200);
-  return { world, client, held, first: world.links[0], leader: world.leader };
-}
 
 async function addWaiter({ world, client }, signal) {
   client.acquire("taken", { signal }).catch(() => {});

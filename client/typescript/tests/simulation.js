@@ -45,7 +45,7 @@ class Link {
     }
     this.world.after(this.member.handshakeMs, () => {
       this.openedAt = this.closedAt === undefined ? this.world.time : undefined;
-      this.say("sha256 nonce.d.q\n");
+      this.say(this.member.greeting);
       this.#keepAlive();
     });
   }
@@ -71,7 +71,8 @@ class Link {
 
   writeFrame({ operation, terms, id, delay }) {
     const { world, member } = this;
-    const request = { operation: id === PROBE_TOKEN ? "probe" : operation, key: terms.keys[0], id, delay, at: world.time, link: this };
+    const { keys: [key], lease } = terms;
+    const request = { operation: id === PROBE_TOKEN ? "probe" : operation, key, lease, id, delay, at: world.time, link: this };
     this.requests.push(request);
     world.requests.push(request);
     const answer = this.#answer(request);
@@ -89,7 +90,10 @@ class Link {
       return world.leader ? `M${world.leader.address}\n` : "Eno_leader\n";
     }
     if (operation === "acquire") {
-      return key === "taken" ? undefined : frame("A", ++world.token, id);
+      return world.taken.has(key) ? undefined : frame("A", ++world.token, id);
+    }
+    if (operation === "inspect") {
+      return frame("I", id).replace(/k\n$/, `${String.fromCharCode(world.inspectedState).padEnd(21, "\0")}k\n`);
     }
     return frame(operation === "probe" || world.forgotten.has(key) ? "N" : ({ renew: "K", withdraw: "W" }[operation] ?? "R"), id);
   }
@@ -102,7 +106,7 @@ class Link {
   }
 }
 
-/** Members grant every key except "taken", for which an acquire waits for ever. */
+/** Members grant every key except those in `taken`, for which an acquire waits for ever. */
 class World {
   time = 1_000_000;
   /** The sum of the wall clock's jumps. */
@@ -112,8 +116,11 @@ class World {
   requests = [];
   logged = [];
   lookups = [];
+  taken = new Set(["taken"]);
   /** Keys that the leader says are not held. */
   forgotten = new Set();
+  /** The state in the answer to an inspect, whose numbers are all 0. */
+  inspectedState = 0;
   /** No answer leaves before this time. */
   stalledUntil = 0;
   /** The IP addresses of each name. */
@@ -124,7 +131,7 @@ class World {
   constructor(t, size) {
     // The state of a member is "up", "down", "vanished" or "refusing".
     this.members = Array.from({ length: size }, (_, i) => `192.0.2.${i + 1}`)
-      .map((ip) => ({ ip, address: `${ip}:5225`, state: "up", handshakeMs: 1, answerMs: 1 }));
+      .map((ip) => ({ ip, address: `${ip}:5225`, state: "up", handshakeMs: 1, answerMs: 1, greeting: "sha256 nonce.i.d.q\n" }));
     this.leader = this.members[0];
     const world = this;
     replace(t, clock, "now", () => this.time);
@@ -143,8 +150,8 @@ class World {
     });
   }
 
-  client(addresses = this.members.map(({ address }) => address)) {
-    return new Client(addresses, { logger: { warn: (message) => this.logged.push(message) } });
+  client(addresses = this.members.map(({ address }) => address), options = {}) {
+    return new Client(addresses, { logger: { warn: (message) => this.logged.push(message) }, ...options });
   }
 
   after(ms, callback) {
@@ -196,4 +203,13 @@ class World {
   }
 }
 
-module.exports = { World };
+/** Returns a client that holds the key "k", and has its spare if there are several members. */
+async function holder(t, members, options, clientOptions) {
+  const world = new World(t, members);
+  const client = world.client(undefined, clientOptions);
+  const held = await world.within(100, client.acquire("k", options));
+  await world.pass(200);
+  return { world, client, held, first: world.links[0], leader: world.leader };
+}
+
+module.exports = { holder, World };

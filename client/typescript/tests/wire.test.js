@@ -46,10 +46,13 @@ const requests = {
   "c release later": [Level.Detailed, "release later", 42n, { delay: 1500 }],
   "c release later, 0 ms": [Level.Detailed, "release later", 42n],
   "c release later, bad": [Level.Detailed, "release later", 42n, { delay: 1500, keys: ["a b"] }],
+  "c inspect": [Level.Inspect, "inspect", 7n],
+  "c inspect, no key": [Level.Inspect, "inspect", 7n, { keys: [""] }],
 };
 
 const holder = { note: "", address: "", heldMs: 0, remainingMs: 0, done: false, count: 1 };
 const refused = { reply: Reply.Refused, id: 7n, text: "k" };
+const inspected = { ...refused, reply: Reply.Inspected };
 const reasons = ["auth_failed", "no_leader", "not_active", "bad_frame", "bad_key", "bad_lease"];
 const replies = {
   "s acquired": { reply: Reply.Acquired, token: 0x0001020304050607n, id: OWNER },
@@ -70,10 +73,24 @@ const replies = {
   "s refused, no address": { ...refused, holder: { ...holder, note: "a b" } },
   "s refused, reserved": refused,
   "s refused, denied": { ...refused, denied: true },
+  "s inspected": { ...inspected, waiters: 10, holder: { ...holder, note: "a b", address: "[::1]:9", heldMs: 2570, remainingMs: 1500, count: 2 } },
+  "s inspected, done": { ...inspected, holder: { ...holder, address: "[::1]:9", remainingMs: 2 ** 32 - 1, done: true } },
+  "s inspected, no address": { ...inspected, holder: { ...holder, note: "a b" } },
+  "s inspected, free": inspected,
+  "s inspected, reserved": { ...inspected, waiters: 3 },
+  "s inspected, denied": { ...inspected, denied: true },
+  "s inspected, waiting period": { ...inspected, inWaitingPeriod: true },
   ...Object.fromEntries(reasons.map((text) => [`s ${text}`, { reply: Reply.Error, text }])),
 };
 
-const challenges = { "s challenge": Level.Basic, "s challenge, .q": Level.Extended, "s challenge, .d.q": Level.Detailed };
+const challenges = {
+  "s challenge": [Level.Basic, false],
+  "s challenge, .q": [Level.Extended, false],
+  "s challenge, .d.q": [Level.Detailed, false],
+  "s challenge, .i.d.q": [Level.Inspect, false],
+  "s challenge, .if.d.q": [Level.Inspect, true],
+  "s challenge, .f": [Level.Basic, true],
+};
 const rejections = ["s rejected", "s shutting down"];
 
 test("every vector is tested", () => {
@@ -93,7 +110,7 @@ test("replies are read, but only once they are complete", () => {
   for (const [name, fields] of Object.entries(replies)) {
     const data = Buffer.concat([Buffer.from("\n"), vectors.get(name), Buffer.from("\n")]);
     const end = data.length - 1;
-    const empty = { id: 0n, token: 0n, place: 0, text: "", denied: false, inWaitingPeriod: false, holder: undefined };
+    const empty = { id: 0n, token: 0n, place: 0, text: "", denied: false, inWaitingPeriod: false, holder: undefined, waiters: 0 };
     assert.deepEqual(readReply(data, 1, data.length), { ...empty, ...fields, end }, name);
     for (let size = 2; size < end; size++) {
       assert.equal(readReply(data, 1, size), undefined, name);
@@ -107,6 +124,12 @@ test("a refusal can name the waiting period", () => {
   assert.ok(readReply(data, 0, data.length).inWaitingPeriod);
 });
 
+test("an unknown state with holders counts as held", () => {
+  const data = Buffer.from(vectors.get("s inspected"));
+  data[9] = 99;
+  assert.equal(readReply(data, 0, data.length).holder.count, 2);
+});
+
 test("a malformed reply is an error", () => {
   for (const text of ["?\n", `E${"x".repeat(600)}`]) {
     assert.throws(() => readReply(Buffer.from(text), 0, text.length), ProtocolError);
@@ -117,9 +140,12 @@ test("the handshake", () => {
   const secret = Buffer.from("secret");
   const line = (name) => vectors.get(name).toString("latin1").trimEnd();
   assert.equal(answerChallenge("sha256 aB3dEf_g", secret).answer, vectors.get("c digest").toString());
-  for (const [name, level] of Object.entries(challenges)) {
-    assert.equal(answerChallenge(line(name), secret).level, level);
+  const offer = (challenge) => ["level", "full"].map((field) => answerChallenge(challenge, secret)[field]);
+  for (const [name, expected] of Object.entries(challenges)) {
+    assert.deepEqual(offer(line(name)), expected, name);
   }
+  assert.deepEqual(offer("sha256 if.d.q"), [Level.Detailed, false]);
+  assert.deepEqual(offer("sha256 nonce.xiz.d.q"), [Level.Inspect, false]);
   for (const name of rejections) {
     assert.throws(() => answerChallenge(line(name), secret), { name: "Error", message: new RegExp(line(name)) });
   }

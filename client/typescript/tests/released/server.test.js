@@ -41,6 +41,19 @@ test("a release with a delay says what it needs, and changes nothing", async (t)
   });
 });
 
+test("inspect says what it needs, while names, ping, fixed leases and calls by token work", async (t) => {
+  const { client } = await start(t);
+  await client.ping();
+  const held = await client.acquire("a name", { renew: false });
+  await assert.rejects(client.inspect("a name"), needs("1.3.0"));
+  await held.renew(60_000);
+  const token = held.detach();
+  await client.renew("a name", token, 90_500);
+  assert.equal(await isFree(client, "a name"), false);
+  await client.release("a name", token);
+  assert.ok(await isFree(client, "a name"));
+});
+
 test("the features of release 1.1.0 work, or say what they need", async (t) => {
   const { client } = await start(t);
   for (const [keys, options] of [["k", { limit: 2 }], ["k", { shared: true }], [["k", "l"], {}], ["k", { leaseMs: 30_500 }]]) {

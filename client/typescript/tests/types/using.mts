@@ -1,10 +1,10 @@
 // An application's TypeScript. It is compiled against the package's declarations, and package.test.js runs it.
 import assert from "node:assert/strict";
-import { Client, type Held, LockLostError } from "ticketlock";
+import { Client, type Held, type Inspection, keyFor, type LockEvent, LockLostError } from "ticketlock";
 import { TestServer } from "ticketlock/testing";
 
 await using server = await TestServer.start();
-await using client = new Client(server.address);
+await using client = new Client(server.address, { observer: (event: LockEvent) => event.waitedMs });
 
 const token: bigint = await client.withLock("report", { waitMs: 1000 }, (held: Held) => held.token);
 {
@@ -23,5 +23,22 @@ await assert.rejects(async () => {
     }
   });
 }, LockLostError);
+const detached: bigint = (await client.acquire("the report", { renew: false })).detach();
+const inspection: Inspection = await client.inspect("the report");
+assert.equal(inspection.key, keyFor("the report"));
+await client.release("the report", detached);
+await client.withLock("report", { renew: false }, async (held) => {
+  await held.renew(60_000);
+  // @ts-expect-error Only a handle can be detached.
+  assert.throws(() => held.detach(), TypeError);
+});
+
+// An application's tests may make a Held of their own, and have a mock of acquire return it.
+const nothing = (): Promise<void> => Promise.resolve();
+const fake: Held = {
+  ...{ key: "k", keys: ["k"], token, place: 0, signal: AbortSignal.abort(), valid: true, remainingMs: 1 },
+  ...{ check: nothing, release: nothing, releaseAfter: nothing, [Symbol.asyncDispose]: nothing },
+};
+fake satisfies Awaited<ReturnType<Client["acquire"] | Client["tryAcquire"]>>;
 // @ts-expect-error The option is called waitMs.
 await assert.rejects(client.acquire("report", { wait: 1 }), TypeError);

@@ -7,6 +7,7 @@ const ticketlock = require("../../../../client/typescript");
 const CANNOT = {
   block: "a blocked event loop renews nothing",
   block_log: "a log handler that never returns blocks the event loop",
+  know_caller: "only an AsyncLocalStorage could tell tasks apart, and that would slow every promise of the process",
 };
 const ERRORS = {
   held: ticketlock.LockHeldError,
@@ -24,7 +25,20 @@ function emit(event, fields) {
 }
 
 const logger = { warn: (message) => emit("log", { message }) };
-const client = ticketlock.Client.fromEnvironment(process.env.CONFORMANCE_DEFAULT_LOG ? {} : { logger });
+const { CONFORMANCE_DEFAULT_LOG, CONFORMANCE_LEADER_TIMEOUT_MS, CONFORMANCE_OBSERVER_MS } = process.env;
+
+function observer({ kind, keys, outcome, waitedMs, heldMs, error }) {
+  emit("observed", { kind, keys, outcome, waited_ms: Math.round(waitedMs), held_ms: Math.round(heldMs), message: error?.message });
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(CONFORMANCE_OBSERVER_MS));
+  throw new Error("the observer has a bug");
+}
+
+const client = ticketlock.Client.fromEnvironment({
+  logger: CONFORMANCE_DEFAULT_LOG ? undefined : logger,
+  leaderTimeoutMs: CONFORMANCE_LEADER_TIMEOUT_MS ? Number(CONFORMANCE_LEADER_TIMEOUT_MS) : undefined,
+  observer: CONFORMANCE_OBSERVER_MS ? observer : undefined,
+});
+const calls = new Map();
 
 class Call {
   controller = new AbortController();
@@ -33,6 +47,7 @@ class Call {
 
   constructor(command) {
     this.command = command;
+    calls.set(command.call, this);
   }
 
   emit(event, fields) {
@@ -40,20 +55,56 @@ class Call {
   }
 
   async run() {
-    const { keys, wait_ms: waitMs, lease_ms: leaseMs, at_least_ms: atLeastMs, note, limit, shared } = this.command;
-    const options = { waitMs, leaseMs, atLeastMs, note, limit, shared, signal: this.controller.signal };
     try {
-      await (this.command.do === "call" ? client.withLock(keys, options, (held) => this.work(held)) : this.holdMany(keys, options));
-      this.emit("ended", { errors: [] });
+      this.emit("ended", { errors: [], ...(await this.carryOut()) });
     } catch (error) {
       this.emit("ended", this.describe(error));
+    }
+  }
+
+  /** Returns the further fields of the event "ended", if there are any. */
+  async carryOut() {
+    const { keys, wait_ms: waitMs, lease_ms: leaseMs, at_least_ms: atLeastMs, stop_before_ms: stopBeforeMs } = this.command;
+    const { note, limit, shared, fixed, token } = this.command;
+    const options = { waitMs, leaseMs, atLeastMs, stopBeforeMs, note, limit, shared, renew: !fixed, signal: this.controller.signal };
+    switch (this.command.do) {
+      case "call":
+        return client.withLock(keys, options, (held) => this.work(held));
+      case "acquire":
+        return this.useHandle(keys, options);
+      case "hold_many":
+        return this.holdMany(keys, options);
+      case "inspect": {
+        const { holder, ...counts } = await client.inspect(keys[0]);
+        return { ...counts, holder: describeHolder(holder) };
+      }
+      case "ping":
+        return client.ping();
+      case "renew_token":
+        return client.renew(keys, BigInt(token), leaseMs);
+      case "release_token":
+        return client.release(keys, BigInt(token));
+      default:
+        throw new Error(`unknown command ${this.command.do}`);
+    }
+  }
+
+  async useHandle(keys, options) {
+    const held = await (options.waitMs === 0 ? client.tryAcquire(keys, options) : client.acquire(keys, options));
+    if (!held) {
+      return { errors: ["held"] };
+    }
+    try {
+      await this.work(held);
+    } finally {
+      await held.release();
     }
   }
 
   async work(held) {
     const interrupted = () => this.emit("interrupted");
     held.signal.addEventListener("abort", interrupted);
-    this.emit("working", { token: String(held.token), place: held.place });
+    this.emit("working", { token: String(held.token), place: held.place, keys: held.keys });
     for await (const [order] of this.orders) {
       switch (order.do) {
         case "check_after_pause":
@@ -65,6 +116,16 @@ class Call {
         case "release_later":
           await held.releaseAfter(order.ms);
           this.emit("released");
+          break;
+        case "renew":
+          await held.renew(order.ms);
+          this.emit("renewed");
+          break;
+        case "detach":
+          this.emit("detached", { token: String(held.detach()) });
+          break;
+        case "nest":
+          await new Call(order.inner).run();
           break;
         case "finish":
           held.signal.removeEventListener("abort", interrupted);
@@ -94,9 +155,13 @@ class Call {
       errors: errors.length > 0 ? errors : ["other"],
       message: error.message,
       cause: CAUSES[error.reason],
-      holder: error.holder && { note: error.holder.note, held_ms: error.holder.heldMs },
+      holder: describeHolder(error.holder),
     };
   }
+}
+
+function describeHolder(holder) {
+  return holder && { note: holder.note, held_ms: holder.heldMs };
 }
 
 /** Reads the clock before it announces itself, since the pause may follow at once. */
@@ -108,20 +173,18 @@ function spinUntilPaused(gap, announce) {
   }
 }
 
-const calls = new Map();
 createInterface({ input: process.stdin })
   .on("line", (line) => {
     const command = JSON.parse(line);
-    if (command.do === "call" || command.do === "hold_many") {
-      calls.set(command.call, new Call(command));
-      calls.get(command.call).run();
-    } else if (command.do === "exit") {
+    if (command.do === "exit") {
       process.stdin.unref();
     } else if (command.do === "cancel") {
       calls.get(command.call).controller.abort();
-    } else {
+    } else if (calls.has(command.call)) {
       calls.get(command.call).inbox.emit("order", command);
+    } else {
+      new Call(command).run();
     }
   })
   .on("close", () => client.close());
-emit("ready", { cannot: CANNOT });
+emit("ready", { version: 2, cannot: CANNOT });

@@ -1,0 +1,49 @@
+// Maps names to keys, as "Names" in docs/PROTOCOL.md defines it. All clients must agree, or they would not exclude each other.
+
+import { createHash } from "node:crypto";
+import { inspect } from "node:util";
+import { MAX_KEY_BYTES, MAX_KEYS, MAX_NAME_BYTES } from "./limits.js";
+import { escapeUnprintable, quote } from "./quoting.js";
+import { cutToBytes, type Terms } from "./wire.js";
+
+const HASH_DIGITS = 32;
+const PREFIX_BYTES = MAX_KEY_BYTES - "#".length - HASH_DIGITS;
+const FORBIDDEN_IN_KEY = /[ \r\n\p{Surrogate}]/u;
+
+/**
+ * Returns the key that a name locks, as `held.keys` and the server's listings show it. A name of at most 128 bytes without
+ * spaces or line breaks is its own key. It throws `RangeError` if the name is empty, is longer than 65,536 bytes of UTF-8,
+ * or contains half of a surrogate pair.
+ */
+export function keyFor(name: string): string {
+  if (typeof name !== "string") {
+    throw new TypeError(`a lock's name must be a string, not ${escapeUnprintable(inspect(name))}`);
+  }
+  const bytes = Buffer.byteLength(name);
+  if (bytes === 0 || bytes > MAX_NAME_BYTES) {
+    throw new RangeError(`a lock's name must be 1 to ${MAX_NAME_BYTES} bytes of UTF-8, not ${bytes}`);
+  }
+  if (bytes <= MAX_KEY_BYTES && !FORBIDDEN_IN_KEY.test(name)) {
+    return name;
+  }
+  const prefix = cutToBytes(name, PREFIX_BYTES);
+  // Half a surrogate pair has no UTF-8, so different names with one would become the same key.
+  if (/\p{Surrogate}/u.test(name)) {
+    throw new RangeError(`the name that begins with ${quote(prefix)} is not Unicode text: it contains half of a surrogate pair`);
+  }
+  return `${prefix.replace(/[ \r\n]/g, "_")}#${createHash("sha256").update(name).digest("hex").slice(0, HASH_DIGITS)}`;
+}
+
+/** Returns the distinct keys for one name or several, in the order that the server wants. */
+export function keysFor(names: string | readonly string[]): Terms["keys"] {
+  if (!Array.isArray(names)) {
+    return [keyFor(names as string)];
+  }
+  const distinct = [...new Set(Array.from(names, keyFor))];
+  // That is the order of bytes, which is not JavaScript's order of UTF-16 units.
+  const [first, ...rest] = distinct.sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
+  if (first === undefined || distinct.length > MAX_KEYS) {
+    throw new RangeError(`a key set must have 1 to ${MAX_KEYS} keys, not ${distinct.length}`);
+  }
+  return [first, ...rest];
+}

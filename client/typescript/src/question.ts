@@ -1,0 +1,72 @@
+import { now } from "./clock.js";
+import type { Pool } from "./pool.js";
+import { Renewals } from "./renewals.js";
+import { Request, type Requester } from "./request.js";
+import { Level, type Operation, type ReplyFrame, type Terms } from "./wire.js";
+
+export interface Answer {
+  readonly request: Request;
+  readonly frame: ReplyFrame;
+}
+
+/** A request other than an acquire, whose caller waits for the leader's answer. Until then it keeps the process alive. */
+export class Question implements Requester {
+  /** Rejects with `UnavailableError` after the client's leader timeout. */
+  readonly answer: Promise<Answer>;
+  private readonly deadline: number;
+  private resolve!: (answer: Answer) => void;
+  private reject!: (error: Error) => void;
+  private sender: Request | Renewals | undefined;
+
+  constructor(private readonly pool: Pool) {
+    this.deadline = now() + pool.leaderTimeout;
+    this.answer = new Promise((resolve, reject) => {
+      this.resolve = resolve;
+      this.reject = reject;
+    });
+  }
+
+  /** Sends a request that is repeated when its connection ends. */
+  ask(operation: Operation, terms: Terms, id: bigint, needs = Level.Basic): Promise<Answer> {
+    const request = (this.sender = new Request(this.pool, operation, terms, id, this.deadline, this));
+    request.needs = needs;
+    this.pool.alarms.keepAlive();
+    request.submit();
+    return this.answer;
+  }
+
+  /** Sends a renewal or a probe. No connection is reset for those, so they are also repeated when their answer is late. */
+  askUntilAnswered(operation: "renew" | "release", terms: Terms, token: bigint): Promise<Answer> {
+    const renewals = (this.sender = new Renewals(this.pool, terms, token, this));
+    renewals.operation = operation;
+    this.pool.alarms.keepAlive();
+    renewals.sendForCaller(this.deadline);
+    return this.answer;
+  }
+
+  answered(request: Request, frame: ReplyFrame): void {
+    this.end();
+    this.resolve({ request, frame });
+  }
+
+  failed(request: Request, error: Error): void {
+    this.cancel(error);
+    // A short leader timeout ends a call before its answer is late. Later calls must not run into the same dead connection.
+    if (request.connection) {
+      this.pool.test(request.connection);
+    }
+  }
+
+  cancel(error: Error): void {
+    this.end();
+    this.reject(error);
+  }
+
+  private end(): void {
+    if (this.sender) {
+      this.sender.cancel();
+      this.sender = undefined;
+      this.pool.alarms.letExit();
+    }
+  }
+}

@@ -13,6 +13,7 @@ type team struct{ name, letters string }
 
 func (t *team) Name() string             { return t.name }
 func (t *team) MayWrite(key []byte) bool { return strings.IndexByte(t.letters, key[0]) >= 0 }
+func (t *team) Revoked() bool            { return t.letters == "" }
 
 // MayRead also allows the letters that are given in upper case.
 func (t *team) MayRead(key []byte) bool {
@@ -47,6 +48,28 @@ func TestRequestsWithoutTheRightChangeNothing(t *testing.T) {
 	r.release(b, "b", 1001)
 	r.settle()
 	r.expect(b, "R 1001 b")
+}
+
+// Through the log, a probe shows that the leader still has a quorum.
+func TestAProbeNeedsNoRightButAValidSecret(t *testing.T) {
+	r := newReplica(t)
+	rights := &team{"A", "a"}
+	c := r.openAs(rights)
+	r.release(c, "ping", 1)
+	r.flush()
+	r.expect(c, "")
+	r.settle()
+	r.expect(c, "N 1 ping")
+
+	before := r.node.Digest()
+	r.keep(c, "ping", 1, 60)
+	rights.letters = ""
+	r.release(c, "ping", 1)
+	r.settle()
+	r.expect(c, "N 1 ping, N 1 ping")
+	if r.node.Digest() != before {
+		t.Error("a denied request reached the log")
+	}
 }
 
 func TestTheRightForTheFirstKeyDoesNotReleaseASet(t *testing.T) {

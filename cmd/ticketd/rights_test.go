@@ -100,6 +100,17 @@ func TestATeamCannotTakeOrReleaseAnothersLock(t *testing.T) {
 	s.awaitLog(`missing right" name=team-a right=write key=b/x`)
 }
 
+func TestAProbeIsNotCountedAsDenied(t *testing.T) {
+	t.Parallel()
+	s, _ := serveTeams(t)
+	for wire, options := range map[int][]goclient.Option{2: nil, 3: {goclient.WithWire3([]string{s.Wire3}, "")}} {
+		if err := s.clientWith("alpha", options...).Release(t.Context(), "ticketlock/ping", 1); !errors.Is(err, goclient.ErrNotHeld) {
+			t.Errorf("wire %d: %v", wire, err)
+		}
+	}
+	s.wantAs("alpha", "GET /metrics", 200, "ticketd_denied_requests_total 0")
+}
+
 func TestATeamCannotSeeOrForceAnothersLock(t *testing.T) {
 	t.Parallel()
 	s, _ := serveTeams(t, "--pprof", "--admin-token-file", fileMaker(t, t.TempDir())("admin", "root"))

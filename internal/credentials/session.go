@@ -31,7 +31,7 @@ func (c *Clients) Secrets() [][]byte {
 // is false and the session has no rights.
 func (c *Clients) Authenticate(secret []byte, address string) (s *Session, ok bool) {
 	s = &Session{clients: c, secret: secret, address: address}
-	return s, s.Identity() != unauthenticated
+	return s, !s.Revoked()
 }
 
 // Loads rises whenever a secret may have been added, removed or changed.
@@ -84,6 +84,9 @@ func (s *Session) Identity() *Identity {
 
 // Name returns the secret's name, which may be empty.
 func (s *Session) Name() string { return s.Identity().Name }
+
+// Revoked reports whether the secret stands for nobody now.
+func (s *Session) Revoked() bool { return s.Identity() == unauthenticated }
 
 // Check returns a *DeniedError, and reports it, unless s has the right for all keys.
 func (s *Session) Check(right Right, keys ...string) error {

@@ -45,6 +45,10 @@ type Request struct {
 	Caller                  proto.Caller
 }
 
+func (r *Request) isProbe() bool {
+	return r.Token == probeToken && (r.Op == Release || r.Op == ReleaseSet)
+}
+
 // Receive handles the whole frames in b, and returns how many bytes it has used. It never
 // stops reading to slow a client down: third-party clients queue thousands of waiting acquires
 // on one connection, and the releases that will serve them come behind.

@@ -14,6 +14,8 @@ type Rights interface {
 	Name() string
 	MayWrite(key []byte) bool
 	MayRead(key []byte) bool
+	// Revoked reports whether the client's secret has been removed since it connected.
+	Revoked() bool
 }
 
 // authorize reports whether c, which must have Rights, has the rights for r. It also notices
@@ -29,8 +31,11 @@ func (c *Conn) authorize(r *Request) bool {
 }
 
 func (c *Conn) mayUseKeys(r *Request) bool {
-	if r.Op == Inspect {
+	switch {
+	case r.Op == Inspect:
 		return c.client.Rights.MayRead(r.Keys[0])
+	case r.isProbe() && !c.client.Rights.Revoked():
+		return true // it changes and reveals nothing, and a client that pings does not know its prefixes
 	}
 	for _, key := range r.Keys {
 		if !c.client.Rights.MayWrite(key) {

@@ -244,3 +244,9 @@ func TestTheConnectionOfADetachedLockStaysUntilAServerSaysThatItIsGone(t *testin
 		})
 	}
 }
+
+func TestTheZeroLockCanStandInForARealOne(t *testing.T) {
+	if lock := new(Lock); lock.Token() != 0 || lock.Place() != 0 {
+		t.Errorf("got token %d and place %d", lock.Token(), lock.Place())
+	}
+}

@@ -122,12 +122,22 @@ func (l *Lock) Key() string { return l.keys[0] }
 
 // Token returns the fencing token, which is higher than that of every earlier
 // grant of any key.
-func (l *Lock) Token() uint64 { return l.token }
+func (l *Lock) Token() uint64 {
+	if l.grant == nil { // applications test their work with the zero Lock
+		return 0
+	}
+	return l.token
+}
 
 // Place returns a number from 0 to the limit minus one (see WithLimit) that no other
 // holder of the key has. Use it to pick one of several resources. It is -1 for a
 // shared lock and for several keys.
-func (l *Lock) Place() int { return l.place }
+func (l *Lock) Place() int {
+	if l.grant == nil { // see Token
+		return 0
+	}
+	return l.place
+}
 
 // Err returns nil while the lock is guaranteed to be held, and afterwards ErrLost with the cause.
 // It asks the clock, so it is right even if the process has just been paused or suspended.

@@ -29,7 +29,7 @@ CONCURRENT  := ./server/... ./client ./internal/credentials/... ./internal/logqu
 SLOW_TO_RACE := ./storage/... ./cmd/ticketd
 TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) $(SLOW_TO_RACE) ./test/lint),$(shell $(GO) list ./...))
 # Modules that keep the libraries of tests out of the main go.mod, whose versions applications inherit.
-TEST_MODULES := jepsen/bank/goteller test/browser/driver test/fencing/demo test/fencing/recipes
+TEST_MODULES := jepsen/bank/goteller test/browser/driver test/fencing/demo test/fencing/recipes test/opentelemetry
 MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
 TAGS        := invariants,benchparts,canary,browser,compat,fencing,installed,proxies,shedlock
@@ -153,6 +153,10 @@ python: build ## test our Python package with the oldest and the newest Python
 python-frameworks: build ## test our Python package in gunicorn, uWSGI, Celery, Django and multiprocessing
 	@.ci/install redis-server gcc
 	client/python/integration/run frameworks --numprocesses 4
+
+.PHONY: opentelemetry
+opentelemetry: need-go ## test the Go client's example for OpenTelemetry, with the real SDK and a server
+	$(TEMP_DIR) $(GO) test -C test/opentelemetry -count=1 .
 
 .PHONY: shedlock
 shedlock: need-go ## test the ShedLock provider on a cluster: ShedLock's own suite, and Spring while the leader is killed
@@ -334,4 +338,4 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
 	  "conformance-full installed proxies shedlock jepsen-canary bank demo-fencing fencing-all deploy-check image-check kubernetes-check" \
-	  "report-browser python-frameworks compat race race-tools lint-other fuzz-clients random-mutants"
+	  "report-browser python-frameworks opentelemetry compat race race-tools lint-other fuzz-clients random-mutants"

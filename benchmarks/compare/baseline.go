@@ -26,6 +26,17 @@ var cpuParts = []struct {
 	{"cpu-three", threeNodes, (*comparison).threeNodes, shapes},
 }
 
+// clientParts are the programs with which each client's rate is compared with that of the baseline's client.
+var clientParts = []struct {
+	language, ours, theirs string
+	many                   int // callers
+}{
+	{"go", "bin/ours -keys=own do", "bin/ours-baseline -keys=own do", 64},
+	{"python", pythonWith("client/python/src", "pairs"), pythonWith("bin/python-baseline", "pairs"), 16},
+	{"typescript", typescriptLoad + "ticketlock", "node bin/typescript-baseline/load.js ticketlock", 64},
+	{"java", "java Load ticketlock", "java @bin/java-baseline Load ticketlock", 64},
+}
+
 func (c *comparison) baselineParts() (parts []part) {
 	for _, p := range cpuParts {
 		var servers []*server
@@ -42,7 +53,14 @@ func (c *comparison) baselineParts() (parts []part) {
 		part{"paired-queue", threeNodes, c.pairedRate, each(c.withOwnClients(c.threeNodes, "-keys=one pairs"), callers(64))},
 		part{"paired-hold-go", inMemory, c.pairedHold, c.withOwnClients(c.inMemory, "-keys=own hold")},
 		part{"paired-hold-python", inMemory, c.pairedHold, c.withPrograms(c.inMemory, "python-baseline",
-			pythonHold("client/python/src"), pythonHold("bin/python-baseline"))})
+			pythonWith("client/python/src", "hold"), pythonWith("bin/python-baseline", "hold"))})
+	for _, p := range clientParts {
+		servers := c.withPrograms(c.inMemory, p.language+"-baseline", p.ours, p.theirs)
+		for _, s := range servers {
+			s.with(callers(1), callers(p.many))
+		}
+		parts = append(parts, part{"paired-" + p.language, inMemory, c.pairedRate, servers})
+	}
 	kills := 5 * c.size.paired // most of a failover is a random delay
 	return append(parts, part{"paired-failover", threeNodes, c.failover(kills), []*server{c.threeNodes("ticketd"), c.threeNodes("baseline")}})
 }
@@ -59,9 +77,9 @@ func (c *comparison) withOwnClients(create func(string, ...string) *server, args
 	return c.withPrograms(create, "go-baseline", "bin/ours "+args, "bin/ours-baseline "+args)
 }
 
-// pythonHold is the command that holds locks with the package in dir.
-func pythonHold(dir string) string {
-	return "env PYTHONPATH=" + dir + " " + pythonLoad + "ticketlock hold"
+// pythonWith is the command that runs a workload with the package in dir.
+func pythonWith(dir, workload string) string {
+	return "env PYTHONPATH=" + dir + " " + pythonLoad + "ticketlock " + workload
 }
 
 // inTurn measures each server count times, and reverses their order each time.

@@ -14,7 +14,7 @@ import (
 )
 
 func main() {
-	load.Main(map[string]func(load.Run) (load.Figures, error){"pairs": connected(pairs), "hold": connected(hold)})
+	load.Main(map[string]func(load.Run) (load.Figures, error){"pairs": connected(pairs), "do": connected(do), "hold": connected(hold)})
 }
 
 func connected(workload func(*client.Client, load.Run) (load.Figures, error)) func(load.Run) (load.Figures, error) {
@@ -40,6 +40,13 @@ func pairs(c *client.Client, r load.Run) (load.Figures, error) {
 			return err
 		}
 		return lock.Release(ctx)
+	})
+}
+
+// do makes each pair with the one call that applications use, which also sets up renewal.
+func do(c *client.Client, r load.Run) (load.Figures, error) {
+	return r.Pairs(func(ctx context.Context, _ int, key string) error {
+		return c.Do(ctx, key, func(context.Context, *client.Lock) error { return nil })
 	})
 }
 

@@ -61,7 +61,7 @@ func TestEveryRuleHasAMutationThatFitsTheClient(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, rule := range slices.Concat(rules, recovery) {
+	for _, rule := range slices.Concat(rules, recovery, everydayCalls) {
 		if !slices.ContainsFunc(bugs, func(b mutation.Bug) bool { return ruleOf(b) == rule.name }) {
 			t.Errorf("%q has no mutation", rule.name)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log"
+	"maps"
 	"strconv"
 	"sync"
 	"time"
@@ -17,20 +18,17 @@ const ordersMax = 16
 
 var errWork = errors.New("the work has failed")
 
-// call is one use of Client.Do, with the commands for its work.
+// call is one use of the client, with the commands for its work.
 type call struct {
 	adapter.Command
 	client *client.Client
-	cancel context.CancelFunc
+	cancel context.CancelFunc // nil if it is nested
 	orders chan adapter.Command
+	inner  chan *call // one for each order to nest
 }
 
-// held is what a Lock and a Set have in common.
-type held interface {
-	Token() uint64
-	Place() int
-	Err() error
-	ReleaseAfter(context.Context, time.Duration) error
+func newCall(c *client.Client, line adapter.Command) *call {
+	return &call{Command: line, client: c, orders: make(chan adapter.Command, ordersMax), inner: make(chan *call, ordersMax)}
 }
 
 func milliseconds(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
@@ -42,15 +40,89 @@ func (c *call) emit(event string, more adapter.Fields) {
 
 func (c *call) run(ctx context.Context) {
 	var err error
-	switch {
-	case c.Do == "hold_many":
+	var answer adapter.Fields
+	switch c.Do {
+	case "call":
+		err = c.do(ctx)
+	case "acquire":
+		err = c.useHandle(ctx)
+	case "hold_many":
 		err = c.holdMany(ctx)
-	case len(c.Keys) == 1:
-		err = c.client.Do(ctx, c.Keys[0], func(ctx context.Context, lock *client.Lock) error { return c.work(ctx, lock) }, c.options()...)
-	default:
-		err = c.client.DoSet(ctx, c.Keys, func(ctx context.Context, set *client.Set) error { return c.work(ctx, set) }, c.options()...)
+	case "inspect":
+		answer, err = c.inspect(ctx)
+	case "ping":
+		err = c.client.Ping(ctx)
+	case "renew_token", "release_token":
+		err = asLoss(c.byToken(ctx))
 	}
-	c.emit("ended", describe(err))
+	end := describe(err)
+	maps.Copy(end, answer)
+	c.emit("ended", end)
+}
+
+func (c *call) do(ctx context.Context) error {
+	if len(c.Keys) == 1 {
+		return c.client.Do(ctx, c.Keys[0], func(ctx context.Context, lock *client.Lock) error {
+			return c.work(ctx, lock, lock.Key())
+		}, c.options()...)
+	}
+	return c.client.DoSet(ctx, c.Keys, func(ctx context.Context, set *client.Set) error {
+		return c.work(ctx, set.Lock, set.Keys()...)
+	}, c.options()...)
+}
+
+func (c *call) useHandle(ctx context.Context) error {
+	lock, keys, err := c.acquire(ctx)
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.work(ctx, lock, keys...), asLoss(lock.Release(context.WithoutCancel(ctx))))
+}
+
+// asLoss translates the "not held" of a release or a call by token, which in Go is an error of its own.
+func asLoss(err error) error {
+	if errors.Is(err, client.ErrNotHeld) {
+		return errors.Join(client.ErrLost, err)
+	}
+	return err
+}
+
+func (c *call) acquire(ctx context.Context) (lock *client.Lock, keys []string, err error) {
+	if len(c.Keys) == 1 {
+		if lock, err = c.client.Acquire(ctx, c.Keys[0], c.options()...); err != nil {
+			return nil, nil, err
+		}
+		return lock, []string{lock.Key()}, nil
+	}
+	set, err := c.client.AcquireSet(ctx, c.Keys, c.options()...)
+	if err != nil {
+		return nil, nil, err
+	}
+	return set.Lock, set.Keys(), nil
+}
+
+func (c *call) inspect(ctx context.Context) (adapter.Fields, error) {
+	found, err := c.client.Inspect(ctx, c.Keys[0])
+	if err != nil {
+		return nil, err
+	}
+	answer := adapter.Fields{"key": found.Key, "holders": found.Holders, "waiters": found.Waiters}
+	if found.Holders > 0 {
+		answer["holder"] = holder(found.Note, found.HeldFor)
+	}
+	return answer, nil
+}
+
+func (c *call) byToken(ctx context.Context) error {
+	switch renew, single := c.Do == "renew_token", len(c.Keys) == 1; {
+	case renew && single:
+		return c.client.Keep(ctx, c.Keys[0], c.Token, milliseconds(c.LeaseMS))
+	case renew:
+		return c.client.KeepSet(ctx, c.Keys, c.Token, milliseconds(c.LeaseMS))
+	case single:
+		return c.client.Release(ctx, c.Keys[0], c.Token)
+	}
+	return c.client.ReleaseSet(ctx, c.Keys, c.Token)
 }
 
 func (c *call) options() (options []client.AcquireOption) {
@@ -70,11 +142,13 @@ func (c *call) options() (options []client.AcquireOption) {
 	add(c.Limit > 0, client.WithLimit(c.Limit))
 	add(c.Shared, client.Shared())
 	add(c.AtLeastMS > 0, client.WithAtLeast(milliseconds(c.AtLeastMS)))
+	add(c.StopBeforeMS > 0, client.WithStopBefore(milliseconds(c.StopBeforeMS)))
+	add(c.Do == "acquire" && !c.Fixed, client.AutoRenew())
 	return options
 }
 
-func (c *call) work(ctx context.Context, lock held) error {
-	c.emit("working", adapter.Fields{"token": strconv.FormatUint(lock.Token(), 10), "place": lock.Place()})
+func (c *call) work(ctx context.Context, lock *client.Lock, keys ...string) error {
+	c.emit("working", adapter.Fields{"token": strconv.FormatUint(lock.Token(), 10), "place": lock.Place(), "keys": keys})
 	defer context.AfterFunc(ctx, func() { c.emit("interrupted", adapter.Fields{}) })()
 	for {
 		switch order := <-c.orders; order.Do {
@@ -92,6 +166,19 @@ func (c *call) work(ctx context.Context, lock held) error {
 				return err
 			}
 			c.emit("released", adapter.Fields{})
+		case "renew": // Keep always renews for the lock's own lease
+			if err := lock.Keep(ctx); err != nil {
+				return err
+			}
+			c.emit("renewed", adapter.Fields{})
+		case "detach":
+			token, err := lock.Detach()
+			if err != nil {
+				return err
+			}
+			c.emit("detached", adapter.Fields{"token": strconv.FormatUint(token, 10)})
+		case "nest":
+			(<-c.inner).run(ctx)
 		case "finish":
 			if order.Fail {
 				return errWork
@@ -155,10 +242,14 @@ func describe(err error) adapter.Fields {
 	case errors.Is(err, client.ErrUnavailable):
 		end["cause"] = "no_answer"
 	}
-	if holder, ok := errors.AsType[*client.HeldError](err); ok {
-		end["holder"] = adapter.Fields{"note": holder.Note, "held_ms": holder.HeldFor.Milliseconds()}
+	if held, ok := errors.AsType[*client.HeldError](err); ok {
+		end["holder"] = holder(held.Note, held.HeldFor)
 	}
 	return end
+}
+
+func holder(note string, heldFor time.Duration) adapter.Fields {
+	return adapter.Fields{"note": note, "held_ms": heldFor.Milliseconds()}
 }
 
 func matching(err error, targets map[string]error) (names []string) {

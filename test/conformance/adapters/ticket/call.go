@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -31,10 +32,24 @@ type call struct {
 	stderr *errorStream
 }
 
+// keysFor returns what `ticket key` prints for the names. It drops repeats, which `ticket run` refuses.
+func keysFor(ticket string, names []string) (keys []string, err error) {
+	for _, name := range names {
+		printed, err := exec.Command(ticket, "key", "--", name).CombinedOutput()
+		if err != nil {
+			return nil, fmt.Errorf("%w: %s", err, printed)
+		}
+		keys = append(keys, strings.TrimSuffix(string(printed), "\n"))
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys), nil
+}
+
 func startCall(ticket string, line adapter.Command) *call {
 	self, err := os.Executable()
 	adapter.Must(err)
-	c := &call{ticket: exec.Command(ticket, append(arguments(line), "--", self, "work", strconv.Itoa(line.Call))...), stderr: newErrorStream()}
+	args := slices.Concat(arguments(line), []string{"--", self, "work", strconv.Itoa(line.Call)}, line.Keys)
+	c := &call{ticket: exec.Command(ticket, args...), stderr: newErrorStream()}
 	c.ticket.Stdout, c.ticket.Stderr = os.Stdout, c.stderr.writer
 	c.ticket.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	c.orders, err = c.ticket.StdinPipe()
@@ -63,6 +78,7 @@ func arguments(line adapter.Command) []string {
 	if line.Note != nil {
 		add(true, "--note=%s", *line.Note)
 	}
+	add(line.StopBeforeMS > 0, "--stop-before=%dms", line.StopBeforeMS)
 	add(line.Limit > 0, "--limit=%d", line.Limit)
 	add(line.Shared, "--shared")
 	add(line.AtLeastMS > 0, "--at-least=%dms", line.AtLeastMS)

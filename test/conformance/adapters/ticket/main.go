@@ -10,12 +10,22 @@ import (
 	"ticketing/test/conformance/internal/adapter"
 )
 
+const otherCommands = "this adapter drives ticket run; scripts have ticket acquire, renew, release and locks"
+
 var cannot = map[string]string{
 	"check_after_pause": "a command does not ask whether its lock is valid: it is stopped by signals",
 	"hold_many":         "one ticket run holds one lock, with one timer",
 	"long_life":         "each call is a new process",
 	"release_later":     "a command cannot end its lock before it exits; scripts have ticket release --after",
 	"refuse_at_least":   "with an older server, ticket run waits instead",
+	"A handle":          otherCommands,
+	"By token":          otherCommands,
+	"Who holds it":      otherCommands,
+	"Not behind itself": "each call is a new process, which knows no other grant",
+	"Fails fast":        "ticket run has no leader timeout, and ticket status is the health check",
+	"Observable":        "a script has the exit code instead of a callback",
+
+	"Time to stop/the lock stays valid, and is renewed": "a command that got SIGTERM has lost its lock",
 }
 
 // stopsEarly is the default of --stop-before, as a part of the lease.
@@ -23,11 +33,11 @@ const stopsEarly = 0.25
 
 func main() {
 	if os.Args[1] == "work" {
-		work(os.Args[2])
+		work(os.Args[2], os.Args[3:])
 		return
 	}
 	runtime.LockOSThread() // each ticket is killed when the thread that started it ends
-	adapter.Emit("ready", adapter.Fields{"cannot": cannot, "stops_early": stopsEarly})
+	adapter.Emit("ready", adapter.Fields{"version": adapter.Version, "cannot": cannot, "stops_early": stopsEarly})
 	calls := map[int]*call{}
 	for {
 		line, ok := adapter.NextCommand()
@@ -35,6 +45,11 @@ func main() {
 		case !ok, line.Do == "exit":
 			return
 		case line.Do == "call":
+			var err error
+			if line.Keys, err = keysFor(os.Args[1], line.Keys); err != nil {
+				adapter.Emit("ended", adapter.Fields{"call": line.Call, "errors": []string{"other"}, "message": err.Error()})
+				continue
+			}
 			calls[line.Call] = startCall(os.Args[1], line)
 		case line.Do == "block_log":
 			for _, c := range calls {

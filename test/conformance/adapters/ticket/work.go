@@ -13,7 +13,7 @@ import (
 )
 
 // work is the command of `ticket run`. For a command, a lock is valid until SIGTERM arrives.
-func work(number string) {
+func work(number string, keys []string) {
 	tell := func(event string, more adapter.Fields) {
 		more["call"] = json.Number(number)
 		adapter.Emit(event, more)
@@ -22,7 +22,7 @@ func work(number string) {
 	defer stop()
 	defer context.AfterFunc(interrupted, func() { tell("interrupted", adapter.Fields{}) })()
 
-	started := adapter.Fields{"token": os.Getenv("TICKET_TOKEN")}
+	started := adapter.Fields{"token": os.Getenv("TICKET_TOKEN"), "keys": keys}
 	if place, err := strconv.Atoi(os.Getenv("TICKET_PLACE")); err == nil {
 		started["place"] = place
 	}

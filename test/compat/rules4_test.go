@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/proto"
 	"ticketing/test/cluster"
+	"ticketing/test/rawclient"
 )
 
 // serveNewestRules returns once the server offers all that its version has.
@@ -100,4 +102,21 @@ func TestHTTPCallsInAMixedCluster(t *testing.T) {
 			t.Errorf("release later: %d %s", r.code, r.body)
 		}
 	}
+}
+
+// Inspect needs no new rules, so the members that confirm the leader's entry may be older.
+func TestInspectAmongMembersOfRelease120(t *testing.T) {
+	t.Parallel()
+	d := newJoinedCluster(t, today, release120, release120)
+	_, err := d.client().Acquire(patiently(t), "k", client.WithLease(3*time.Minute))
+	must(t, err)
+	await(t, "an inspect to find the holder", func() bool {
+		changeMembers(d, "lead", "1")
+		c, err := rawclient.Dial(d.nodes[0].Addr, "")
+		must(t, err)
+		defer c.Close()
+		r, err := c.Ask(proto.AppendInspect(nil, 7, []byte("k")))
+		return err == nil && r.Inspected() && r.Holders == 1
+	})
+	d.settle() // an inspect in the log would have stopped the others
 }

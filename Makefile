@@ -185,7 +185,7 @@ conformance-full: build ## the same against a standalone server and a cluster, a
 	$(CONFORMANCE) -both -schedules 0
 	$(CONFORMANCE) -both -run Random -seed $(SIM_SEED) -schedules 200 -parallel 200
 	$(CONFORMANCE) -mutations
-	NIGHTLY=1 $(TEST) -count=1 -tags compat -run Release120 ./test/conformance
+	postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql NIGHTLY=1 $(TEST) -count=1 -tags compat -run Release120 ./test/conformance
 
 .PHONY: bench
 bench: build ## compare with Redis and etcd, and record results and charts (BENCH=short: a quick trial run)

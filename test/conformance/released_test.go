@@ -5,6 +5,7 @@ package main
 import (
 	"os/exec"
 	"regexp"
+	"strings"
 	"testing"
 
 	"ticketing/test/cluster"
@@ -27,5 +28,24 @@ func TestSchedulesFailTheClientsOfRelease120(t *testing.T) {
 		for _, failure := range failures {
 			t.Log(failure)
 		}
+	}
+}
+
+// Servers are not always upgraded first. In the ordinary run, only the proxy makes them look old.
+func TestTheEverydayCallsWorkWithAServerOfRelease120(t *testing.T) {
+	need.Nightly(t)
+	var selected []string
+	for _, s := range allScenarios() {
+		// The other scenarios of this rule need a server that answers inspect.
+		if s.isOf(everydayCalls) && (s.group != "Who holds it" || s.name == tooOldToInspect) {
+			selected = append(selected, regexp.QuoteMeta(s.String()))
+		}
+	}
+	driver := exec.Command(cluster.Build(t, "ticketing/test/conformance"), "-ticketd", cluster.Release120.Program(t, "ticketd"),
+		"-clients", "go,python,python-asyncio,typescript,java,ticket", "-run", strings.Join(selected, "|"))
+	driver.Dir = "../.."
+	report, err := driver.CombinedOutput()
+	if t.Logf("%s", report); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -67,9 +67,9 @@ func TestNPMInstallsFromAClone(t *testing.T) {
 func TestTheNodeClientWithReleasedServers(t *testing.T) {
 	t.Parallel()
 	run(t, "../..", "client/typescript/build")
-	for name, release := range map[string]cluster.Release{"1.0.0": cluster.Release100, "1.1.0": cluster.Release110} {
-		t.Run(name, func(t *testing.T) {
-			run(t, "../../client/typescript", "env", "RELEASE="+name, "TICKETLOCK_TICKETD="+release.Program(t, "ticketd"),
+	for _, release := range cluster.Releases {
+		t.Run(release.Name, func(t *testing.T) {
+			run(t, "../../client/typescript", "env", "RELEASE="+release.Name, "TICKETLOCK_TICKETD="+release.Program(t, "ticketd"),
 				"node", "--test", "--test-timeout=600000", "tests/released/server.test.js")
 		})
 	}

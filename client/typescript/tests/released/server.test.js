@@ -4,6 +4,7 @@ const { test } = require("node:test");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { isFree, start, until } = require("../helpers.js");
 
+const isBefore120 = ["1.0.0", "1.1.0"].includes(process.env.RELEASE);
 const needs = (release) => ({ name: "UnsupportedError", message: new RegExp(`release ${release} on the server`) });
 
 test("a lock is held, renewed, refused to others and passed on", async (t) => {
@@ -11,7 +12,10 @@ test("a lock is held, renewed, refused to others and passed on", async (t) => {
   let next;
   await client.withLock("k", { leaseMs: 3000, note: "first" }, async (held) => {
     next = client.withLock("k", ({ token }) => assert.ok(token > held.token));
-    await assert.rejects(client.acquire("k", { waitMs: 1000 }), { name: "LockHeldError", holder: undefined });
+    await assert.rejects(client.acquire("k", { waitMs: 1000 }), ({ name, holder }) => {
+      assert.deepEqual([name, holder?.note], ["LockHeldError", isBefore120 ? undefined : "first"]);
+      return true;
+    });
     await sleep(2500); // with the wait above, that is more than the lease
     assert.equal(await client.tryAcquire("k"), null);
   });
@@ -32,8 +36,13 @@ test("a cancelled acquire holds nothing", async (t) => {
   await until(async () => (await isFree(client, "k")) && isFree(client, "free"));
 });
 
-test("a release with a delay says what it needs, and changes nothing", async (t) => {
+test("a release with a delay works, or says what it needs and changes nothing", async (t) => {
   const { client } = await start(t);
+  if (!isBefore120) {
+    await client.withLock("k", { atLeastMs: 3_600_000 }, () => {});
+    assert.equal(await isFree(client, "k"), false);
+    return;
+  }
   await assert.rejects(client.withLock("k", { atLeastMs: 1000 }, assert.fail), needs("1.2.0"));
   await client.withLock("k", { waitMs: 0 }, async (held) => {
     await assert.rejects(held.releaseAfter(1000), needs("1.2.0"));

@@ -249,6 +249,20 @@ describe("Fails fast", () => {
     });
   }
 
+  for (const state of ["up", "down"]) {
+    test(`closing the client ends the calls that wait for a server that is ${state}`, async (t) => {
+      const { world, client, held, first, leader } = await holder(t, 1, { leaseMs: HOUR });
+      first.silent = true;
+      if (state === "down") {
+        world.cut(leader, state);
+      }
+      const waiting = [...Object.values(calls).map((call) => call(client)), held.renew(HOUR)];
+      const ended = waiting.map((call) => assert.rejects(call, { name: "ClientClosedError" }));
+      await world.within(2100, Promise.all([client.close(), ...ended]));
+      assert.ok(!world.clientTimer?.hasRef);
+    });
+  }
+
   test("a release returns after the leader timeout, while renewals and the backlog go on", async (t) => {
     const { world, client, held, leader } = await holder(t, 1, {}, { leaderTimeoutMs: 500 });
     const kept = await world.within(10, client.acquire("kept"));

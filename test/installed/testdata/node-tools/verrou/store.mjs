@@ -1,4 +1,4 @@
-import { errors } from "@verrou/core";
+import { E_LOCK_NOT_OWNED } from "@verrou/core";
 
 /**
  * Verrou's LockStore on a ticketlock client. Verrou names a holder by an owner where the server wants a token, so the store
@@ -46,7 +46,7 @@ export class TicketStore {
   #ownedBy(key, owner) {
     const lock = this.#locks.get(key);
     if (lock?.owner !== owner || !lock.held.valid) {
-      throw new errors.E_LOCK_NOT_OWNED();
+      throw new E_LOCK_NOT_OWNED();
     }
     return lock.held;
   }

@@ -15,12 +15,13 @@ export GORACE := atexit_sleep_ms=0
 # Only a VERSION from the command line is stamped or tagged. Otherwise the programs know their own.
 RELEASE     := $(if $(filter command,$(origin VERSION)),$(VERSION))
 LDFLAGS     := -X ticketing/cmd/internal/build.version=$(RELEASE)
-PROGRAMS    := ./cmd/...
+# The tools for benchmarks and faults need Linux.
+PROGRAMS    := $(if $(filter Darwin,$(shell uname)),./cmd/ticketd ./cmd/ticket,./cmd/...)
 TEMP_DIR    := TMPDIR="$$(.ci/temp-dir)"
 # More packages and more tests at a time than processors, since many tests mostly wait. Go's
 # own time limit of ten minutes is too short on a machine that runs other targets as well.
 # `make lint` runs vet.
-AT_A_TIME   := $(shell echo $$(( $$(nproc) + 2 )))
+AT_A_TIME   := $(shell echo $$(( $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2 )))
 TEST        := $(TEMP_DIR) $(GO) test -timeout 30m -vet=off -p $(AT_A_TIME) -parallel $(AT_A_TIME)
 # Packages without goroutines, where the race detector would only cost time; the rest
 # of the product, of which two take minutes with the detector; and the test tools.
@@ -116,8 +117,9 @@ lint: need-go ## gofmt, vet, staticcheck, mypy, Ruff, the rules of test/lint/, m
 	done
 
 .PHONY: lint-other
-lint-other: need-go ## vet what needs builds of its own: ticket for macOS and FreeBSD, the charts and the rival clients
-	GOOS=darwin $(GO) vet ./cmd/ticket/...
+lint-other: need-go ## vet what needs builds of its own: macOS, ticket for FreeBSD, the charts and the rival clients
+	GOOS=darwin $(GO) vet ./cmd/ticket/... ./server/servertest
+	for arch in arm64 amd64; do GOOS=darwin GOARCH=$$arch $(GO) build -o /dev/null ./cmd/ticketd ./cmd/ticket ./server/servertest || exit; done
 	GOOS=freebsd $(GO) vet ./cmd/ticket/...
 	$(GO) vet -C benchmarks/charts .
 	$(GO) vet -C benchmarks/clients/go/rivals .
@@ -186,6 +188,13 @@ conformance-full: build ## the same against a standalone server and a cluster, a
 	$(CONFORMANCE) -both -run Random -seed $(SIM_SEED) -schedules 200 -parallel 200
 	$(CONFORMANCE) -mutations
 	postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql NIGHTLY=1 $(TEST) -count=1 -tags compat -run Release120 ./test/conformance
+
+.PHONY: portable
+portable: build ## run the conformance suite and servertest's tests on Linux with the code that macOS uses
+	$(GO) run $(STATICCHECK) -tags invariants,portable -tests=false -checks inherit,-U1000 ./internal/handshakes ./loop/... ./storage
+	$(TEST) -tags portable ./server/servertest
+	$(GO) build -tags portable -o bin/portable/ ./cmd/ticketd
+	$(CONFORMANCE) -ticketd bin/portable/ticketd -both -schedules 0
 
 .PHONY: bench
 bench: build ## compare with Redis and etcd, and record results and charts (BENCH=short: a quick trial run)
@@ -278,7 +287,7 @@ cross-site: need-go ## check in Chromium that a page of another site cannot take
 
 .PHONY: packages
 packages: need-go ## build an archive, a .deb and a container image for this machine, and the clients' packages, into dist/
-	version=$$(deploy/packaging/version); GZIP_LEVEL=1 deploy/packaging/build "$$version" "$$($(GO) env GOHOSTARCH)"; \
+	version=$$(deploy/packaging/version); GZIP_LEVEL=1 deploy/packaging/build "$$version" "linux_$$($(GO) env GOHOSTARCH)"; \
 	  deploy/packaging/wheel "$$version"; deploy/packaging/npm "$$version"; deploy/packaging/jars "$$version"
 
 .PHONY: release
@@ -337,5 +346,5 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	  --then NIGHTLY=1 test fuzz-go \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
-	  "conformance-full installed proxies shedlock jepsen-canary bank demo-fencing fencing-all deploy-check image-check kubernetes-check" \
+	  "conformance-full portable installed proxies shedlock jepsen-canary bank demo-fencing fencing-all deploy-check image-check kubernetes-check" \
 	  "report-browser python-frameworks opentelemetry compat race race-tools lint-other fuzz-clients random-mutants"

@@ -81,8 +81,8 @@ func readGoClocks() (mono, wall time.Duration) {
 
 func readBootTime() time.Duration {
 	var ts unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
-		panic(fmt.Sprintf("BUG: read CLOCK_BOOTTIME: %v", err))
+	if err := unix.ClockGettime(bootClockID, &ts); err != nil {
+		panic(fmt.Sprintf("BUG: read the clock that counts suspends: %v", err))
 	}
 	return time.Duration(ts.Nano())
 }

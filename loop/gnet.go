@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"syscall"
 
 	"github.com/panjf2000/gnet/v2"
 	"golang.org/x/sys/unix"
@@ -81,7 +82,14 @@ func ownZone(a net.Addr) {
 }
 
 func socketPair() (a, b net.Conn, err error) {
-	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+	// macOS has no SOCK_CLOEXEC, so the lock keeps a child process from inheriting the sockets.
+	syscall.ForkLock.RLock()
+	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM, 0)
+	if err == nil {
+		unix.CloseOnExec(fds[0])
+		unix.CloseOnExec(fds[1])
+	}
+	syscall.ForkLock.RUnlock()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -103,7 +111,7 @@ func (l gnetLog) Infof(format string, args ...any)  { l.log.Debug(fmt.Sprintf(fo
 func (l gnetLog) Warnf(format string, args ...any)  { l.log.Warn(fmt.Sprintf(format, args...)) }
 func (l gnetLog) Errorf(format string, args ...any) { l.log.Error(fmt.Sprintf(format, args...)) }
 
-// Fatalf is not called on Linux.
+// Fatalf is not called on Linux or macOS.
 func (l gnetLog) Fatalf(format string, args ...any) {
 	panic("BUG: gnet: " + fmt.Sprintf(format, args...))
 }

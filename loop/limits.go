@@ -103,12 +103,8 @@ const (
 	retriesPerTurn = 1024
 	retryInterval  = 2 * time.Millisecond
 
-	// awaitMax is how long a loop waits for an event by itself. A task that gnet has noticed
-	// together with a request, such as a new connection, is delayed by that much at most.
-	awaitMax = 5 * time.Millisecond
-
-	// yieldInterval is how often such a loop lets gnet yield. After 10 ms without that, Go's monitor
-	// thread would take the processor from it, and then wake every 20 µs for a while.
+	// yieldInterval is how often a loop that waits by itself lets gnet yield. After 10 ms without that,
+	// Go's monitor thread would take the processor from it, and then wake every 20 µs for a while.
 	yieldInterval = 3 * time.Millisecond
 
 	// sleepMax is the longest that a timer is set for. Go's timers stand still while the
@@ -165,7 +161,8 @@ func ClientDescriptors() (int, error) {
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &l); err != nil {
 		return 0, fmt.Errorf("read the limit on open files: %w", err)
 	}
-	if l.Cur < l.Max {
+	// macOS reports no hard limit, but refuses to go beyond the soft limit that Go has set at startup.
+	if l.Cur < l.Max && l.Max != unix.RLIM_INFINITY {
 		l.Cur = l.Max
 		if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &l); err != nil {
 			return 0, fmt.Errorf("raise the limit on open files to %d: %w", l.Max, err)

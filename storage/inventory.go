@@ -44,7 +44,7 @@ func (inv *inventoryFS) identify(name string) (id fileID, err error) {
 		return id, err
 	}
 	if stat, ok := info.Sys().(*syscall.Stat_t); ok {
-		id = fileID{stat.Dev, stat.Ino}
+		id = fileID{uint64(stat.Dev), stat.Ino} // Dev is an int32 on macOS
 	}
 	return id, nil
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"reflect"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -131,6 +132,9 @@ func (f *serveFlags) watch(ctx context.Context, s *server.Server, cfg server.Con
 func (f *serveFlags) logStartup(cfg *server.Config, log *slog.Logger) {
 	m := cfg.Member
 	log.Info("starting ticketd", "version", version, "pid", os.Getpid())
+	if runtime.GOOS != "linux" {
+		log.Warn("this build is for development: run production servers on Linux", "system", runtime.GOOS)
+	}
 	switch {
 	case f.Insecure && f.AuthTokenFile == "":
 		log.Warn("running with --insecure and no --auth-token-file: anyone who can reach this server can acquire and release any lock")

@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
 	"ticketing/internal/netconn"
 	"ticketing/internal/proxied"
 )
@@ -113,11 +111,7 @@ func (c *Conn) hasLeft() bool {
 		return true
 	}
 	ended := false
-	err = raw.Control(func(fd uintptr) {
-		// Unlike a read, this sees the end of the stream behind an alert that has not been read.
-		n, _ := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
-		ended = n > 0
-	})
+	err = raw.Control(func(fd uintptr) { ended = streamHasEnded(int(fd)) })
 	return ended || err != nil
 }
 

@@ -10,7 +10,7 @@
 // goroutines as soon as it is imported, so a leak check needs goleak.IgnoreCurrent or the like.
 //
 // They use real sockets and the real clock, so they cannot run in a testing/synctest bubble.
-// Like ticketd, this package builds only on Linux.
+// Like ticketd, this package builds only on Linux and macOS.
 //
 // Functions that take a testing.TB report a failure with its Fatalf. So call them from the
 // goroutine that runs the test.

@@ -61,7 +61,7 @@ func TestReleaseMakesNotesAndTag(t *testing.T) {
 		r.run("deploy/release " + version)
 		r.want("git describe --dirty; git log --format=%s", "v1.2.3\nRelease 1.2.3\nfirst")
 		r.want("git show v1.2.3:internal/release/VERSION", "1.2.3")
-		r.want("cat dist/built", "1.2.3 amd64 arm64")
+		r.want("cat dist/built", "1.2.3 linux_amd64 linux_arm64 darwin_amd64 darwin_arm64")
 		r.want("cat dist/wheel", "1.2.3")
 		r.want("cat dist/npm", "1.2.3")
 		r.want("cat dist/jars", "1.2.3")

@@ -48,10 +48,9 @@ func (t *Timeouts) Set(_, _ string, raw syscall.RawConn) error {
 	}
 	if err := raw.Control(func(fd uintptr) {
 		set(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1)
-		set(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, t.KeepAliveIdleSeconds)
-		set(fd, unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, t.KeepAliveIntervalSeconds)
-		set(fd, unix.IPPROTO_TCP, unix.TCP_KEEPCNT, keepAliveProbes)
-		set(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(t.User.Milliseconds()))
+		for option, value := range t.tcpOptions() {
+			set(fd, unix.IPPROTO_TCP, option, value)
+		}
 	}); err != nil {
 		return err
 	}

@@ -1,3 +1,5 @@
+//go:build !portable
+
 package socket
 
 import (
@@ -17,4 +19,14 @@ func Send(fd int, b []byte) (int, error) {
 		return 0, errno
 	}
 	return int(n), nil
+}
+
+// tcpOptions returns the values of the socket options at the level of TCP.
+func (t *Timeouts) tcpOptions() map[int]int {
+	return map[int]int{
+		unix.TCP_KEEPIDLE:     t.KeepAliveIdleSeconds,
+		unix.TCP_KEEPINTVL:    t.KeepAliveIntervalSeconds,
+		unix.TCP_KEEPCNT:      keepAliveProbes,
+		unix.TCP_USER_TIMEOUT: int(t.User.Milliseconds()),
+	}
 }

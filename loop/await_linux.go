@@ -1,7 +1,10 @@
+//go:build !portable
+
 package loop
 
 import (
 	"reflect"
+	"time"
 
 	"github.com/panjf2000/gnet/v2"
 	"golang.org/x/sys/unix"
@@ -12,6 +15,10 @@ import (
 // sleep. With one request at a time this is a quarter of the server's processor time.
 //
 // So a loop that has nothing left to do waits by itself, until gnet's poll would find an event.
+
+// awaitMax is how long a loop waits for an event by itself. A task that gnet has noticed
+// together with a request, such as a new connection, is delayed by that much at most.
+const awaitMax = 5 * time.Millisecond
 
 // epoll is the descriptor that a gnet loop polls. It is readable while any of the loop's sockets
 // is ready, or a task has been posted.

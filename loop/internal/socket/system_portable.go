@@ -1,0 +1,17 @@
+//go:build !linux || portable
+
+package socket
+
+import "golang.org/x/sys/unix"
+
+// Send writes as much of b as the socket, which must not block, takes at once.
+func Send(fd int, b []byte) (int, error) {
+	n, err := unix.Write(fd, b)
+	return max(n, 0), err
+}
+
+// tcpOptions returns those socket options at the level of TCP that macOS shares with Linux. Without
+// the others, the kernel takes its default time to notice that the other machine has vanished.
+func (t *Timeouts) tcpOptions() map[int]int {
+	return map[int]int{unix.TCP_KEEPINTVL: t.KeepAliveIntervalSeconds, unix.TCP_KEEPCNT: keepAliveProbes}
+}

@@ -1,6 +1,7 @@
 """The fixture lock_server, as the tests of an application use it."""
 
 import contextlib
+import json
 import multiprocessing
 import os
 import pathlib
@@ -14,7 +15,7 @@ import time
 
 import pytest
 
-from ticketlock import LockLost, lock
+from ticketlock import LockLost, inspect, lock
 
 PATIENCE = 60
 LONG_LEASE = 3600  # no renewal comes due during a test
@@ -177,6 +178,48 @@ def test_it():
 )
 def test_a_missing_or_wrong_program_is_explained(project, program, message):
     assert re.search(message, project.run(TAKES_A_LOCK, env={"PATH": "", "TICKETLOCK_TICKETD": program}, code=1))
+
+
+def test_a_running_server_is_emptied_for_each_test_and_needs_no_program(project, lock_server):
+    source = """
+import pytest
+from ticketlock import LockLost, acquire, lock
+
+@pytest.mark.parametrize("attempt", [1, 2])
+def test_it(lock_server, attempt):
+    for _ in range(2):
+        acquire('left<&"behind', wait=0, limit=2, lease=3600).detach()
+    with pytest.raises(LockLost), lock("report", lease=3600) as held:
+        lock_server.force_release("report")
+        held.sleep(60)
+    with pytest.raises(LockLost), lock("report", lease=1) as held:
+        lock_server.stop()
+        held.sleep(60)
+"""
+    project.run(source, env=running(lock_server.address, lock_server.http_address))
+    assert inspect('left<&"behind').holders == 2  # so that was the server
+
+
+def test_a_running_server_that_keeps_its_locks_is_refused(project, tmp_path):
+    flags = [f"--data-dir={tmp_path}/store", "--listen=127.0.0.1:0", "--http=127.0.0.1:0", "--log-format=json"]
+    with subprocess.Popen(["ticketd", "serve", *flags], stderr=subprocess.PIPE) as server:
+        try:
+            ready = next(line for line in map(json.loads, server.stderr) if line["msg"] == "ready")
+            output = project.run(TAKES_A_LOCK, env=running(ready["listen"], ready["http"]), code=1)
+            assert "must run with --memory" in output
+        finally:
+            server.kill()
+
+
+def test_a_running_server_that_is_misnamed_or_silent_is_explained(project, lock_server):
+    assert "must both be HOST:PORT" in project.run(TAKES_A_LOCK, env=running(lock_server.address, ""), code=1)
+    lock_server.stop()
+    output = project.run(TAKES_A_LOCK, env=running(lock_server.address, lock_server.http_address), code=1)
+    assert f"does not answer HTTP at {lock_server.http_address}" in output
+
+
+def running(address, http_address):
+    return {"PATH": "", "TICKETLOCK_TEST_ADDR": address, "TICKETLOCK_TEST_HTTP": http_address}
 
 
 def test_as_a_user_other_than_root_with_the_program_from_the_variable(project):

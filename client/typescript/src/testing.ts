@@ -19,7 +19,23 @@ const MAX_ROWS = 10_000;
 const MAX_TRIES = 5;
 const HOW_TO_GET_IT =
   "Install the .deb or unpack the archive of a ticketd release, or run `make build` in a clone of its repository, " +
-  "which writes bin/ticketd. Then put it on PATH, or set TICKETLOCK_TICKETD to its path.";
+  "which writes bin/ticketd. Then put it on PATH, or set TICKETLOCK_TICKETD to its path. " +
+  "To use a server that is already running, set TICKETLOCK_TEST_ADDR and TICKETLOCK_TEST_HTTP.";
+
+interface Address {
+  host: string;
+  port: number;
+}
+
+interface Holder {
+  key: string;
+  token: string;
+}
+
+interface Addresses {
+  locks: Address;
+  http: Address;
+}
 
 /** Runs the server as its child, and kills it at the end of its input. So the server also ends if the test's process is killed. */
 const KEEPER = `
@@ -40,13 +56,18 @@ export class TestServer implements AsyncDisposable {
   readonly #clients: Client[] = [];
   #address = "";
   #keeper: ChildProcess | undefined;
-  #ports: { locks: number; http: number } | undefined;
+  // Both are undefined while the server is stopped. Clients are let through only once it is ready.
+  #locks: Address | undefined;
+  #http: Address | undefined;
 
   private constructor() {
     // See start.
   }
 
-  /** Starts the program that TICKETLOCK_TICKETD names, or else `ticketd` from PATH. */
+  /**
+   * Starts the program that TICKETLOCK_TICKETD names, or else `ticketd` from PATH. If TICKETLOCK_TEST_ADDR and
+   * TICKETLOCK_TEST_HTTP name a server that is already running, it releases all locks of that one, and uses it.
+   */
   static async start(): Promise<TestServer> {
     const server = new TestServer();
     await once(server.#relay.listen({ host: "127.0.0.1", port: 0, exclusive: true }), "listening");
@@ -83,20 +104,18 @@ export class TestServer implements AsyncDisposable {
    */
   async forceRelease(name: string): Promise<void> {
     const key = keyFor(name);
-    const holders = (await this.#ask("GET", "/locks", { key, limit: String(MAX_ROWS) })) as { token: string }[];
+    const holders = await this.#list({ key });
     if (holders.length === 0 || holders.length === MAX_ROWS) {
       throw new Error(`cannot release ${quote(key)}: ${holders.length === 0 ? "nobody holds it" : "it has too many holders"}`);
     }
-    for (const { token } of holders) {
-      await this.#ask("POST", "/locks/release", { key, token });
-    }
+    await this.#release(holders);
     this.#breakConnections();
   }
 
   /** Kills the server, to test an outage. Its locks are lost when their leases end. */
   async stop(): Promise<void> {
     const keeper = this.#keeper;
-    this.#keeper = this.#ports = undefined;
+    this.#keeper = this.#locks = this.#http = undefined;
     this.#breakConnections();
     if (keeper?.exitCode === null && keeper.signalCode === null) {
       keeper.ref();
@@ -108,6 +127,22 @@ export class TestServer implements AsyncDisposable {
   /** Replaces the server, stopped or not, with a new one at the same address. It knows no locks. */
   async restart(): Promise<void> {
     await this.stop();
+    const running = findRunningServer();
+    await (running ? this.#adopt(running) : this.#spawn());
+  }
+
+  /** Closes the clients from `client`, and stops the server for good. */
+  async close(): Promise<void> {
+    await Promise.all(this.#clients.map((client) => client.close()));
+    this.#relay.close();
+    await this.stop();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #spawn(): Promise<void> {
     const named = process.env.TICKETLOCK_TICKETD;
     const program = named?.trim() ? named : "ticketd";
     const flags = ["serve", "--memory", "--listen=127.0.0.1:0", "--http=127.0.0.1:0", "--log-format=json"];
@@ -116,10 +151,10 @@ export class TestServer implements AsyncDisposable {
     this.#keeper = keeper;
     const impatience = setTimeout(() => void this.stop(), PATIENCE);
     try {
-      const ports = await readPorts(keeper.stdout);
-      this.#ports = { locks: 0, http: ports.http };
+      const { locks, http } = await readAddresses(keeper.stdout);
+      this.#http = http;
       await this.#awaitNewestRules();
-      this.#ports = ports;
+      this.#locks = locks;
     } catch (error) {
       throw new Error(`cannot start ${program}: ${asError(error).message}\n${HOW_TO_GET_IT}`, { cause: error });
     } finally {
@@ -133,15 +168,40 @@ export class TestServer implements AsyncDisposable {
     }
   }
 
-  /** Closes the clients from `client`, and stops the server for good. */
-  async close(): Promise<void> {
-    await Promise.all(this.#clients.map((client) => client.close()));
-    this.#relay.close();
-    await this.stop();
+  /** Releases all locks of a running server, unless it could be one that somebody relies on. */
+  async #adopt({ locks, http }: Addresses): Promise<void> {
+    this.#http = http;
+    let late = false as boolean;
+    const impatience = setTimeout(() => (late = true), PATIENCE);
+    try {
+      const { mode, durable } = (await this.#ask("GET", "/status")) as { mode: string; durable: boolean };
+      if (mode !== "single" || durable) {
+        throw new Error("it must run with --memory, because the tests release all its locks");
+      }
+      for (let holders = await this.#list({}); holders.length > 0; holders = await this.#list({})) {
+        if (late) {
+          throw new Error("it does not become empty: another program is using it");
+        }
+        await this.#release(holders);
+      }
+      await this.#awaitNewestRules();
+      this.#locks = locks;
+    } catch (error) {
+      this.#http = undefined;
+      throw new Error(`cannot use the server at ${http.host}:${http.port}: ${asError(error).message}`, { cause: error });
+    } finally {
+      clearTimeout(impatience);
+    }
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
+  async #list(query: Record<string, string>): Promise<Holder[]> {
+    return (await this.#ask("GET", "/locks", { ...query, limit: String(MAX_ROWS) })) as Holder[];
+  }
+
+  async #release(holders: Holder[]): Promise<void> {
+    for (const { key, token } of holders) {
+      await this.#ask("POST", "/locks/release", { key, token });
+    }
   }
 
   /** Until they are active, the server refuses some kinds of request. A server of release 1.0.0 lists none. */
@@ -156,11 +216,11 @@ export class TestServer implements AsyncDisposable {
   }
 
   #forward(client: Socket): void {
-    if (!this.#ports?.locks) {
+    if (!this.#locks) {
       client.destroy();
       return;
     }
-    const server = connect({ host: "127.0.0.1", port: this.#ports.locks, noDelay: true });
+    const server = connect({ ...this.#locks, noDelay: true });
     for (const [from, to] of [[client, server], [server, client]] as const) {
       this.#sockets.add(from.unref());
       from.on("error", () => to.destroy()).on("close", () => this.#sockets.delete(from));
@@ -193,11 +253,12 @@ export class TestServer implements AsyncDisposable {
 
   /** Does not use `fetch`, which tests often replace. */
   async #askOnce(method: string, route: string, query: Record<string, string>): Promise<unknown> {
-    if (!this.#ports) {
+    if (!this.#http) {
       throw new Error("the server is stopped");
     }
     const path = `${route}?${new URLSearchParams(query).toString()}`;
-    const options = { host: "127.0.0.1", port: this.#ports.http, method, path, headers: { "Ticketd-Admin": "1" }, agent: false };
+    // A server refuses host names that it does not know, such as that of its container.
+    const options = { ...this.#http, method, path, headers: { "Ticketd-Admin": "1", Host: "localhost" }, agent: false };
     // A reset during the body also makes `text` reject. Without a listener it would end the process.
     const sent = request(options).on("error", () => undefined).end();
     const [response] = (await once(sent, "response")) as [NodeJS.ReadableStream & { statusCode: number }];
@@ -210,13 +271,30 @@ export class TestServer implements AsyncDisposable {
   }
 }
 
+/** Returns the addresses of a running server, if the environment names one. */
+function findRunningServer(): Addresses | undefined {
+  const [locks = "", http = ""] = [process.env.TICKETLOCK_TEST_ADDR?.trim(), process.env.TICKETLOCK_TEST_HTTP?.trim()];
+  if (!locks && !http) {
+    return undefined;
+  }
+  if (![locks, http].every((address) => /^[^,/]+:\d{1,5}$/.test(address))) {
+    throw new Error("TICKETLOCK_TEST_ADDR and TICKETLOCK_TEST_HTTP must both be HOST:PORT");
+  }
+  return { locks: splitAddress(locks), http: splitAddress(http) };
+}
+
+function splitAddress(address: string): Address {
+  const colon = address.lastIndexOf(":");
+  return { host: address.slice(0, colon).replace(/^\[|\]$/g, ""), port: Number(address.slice(colon + 1)) };
+}
+
 /** Reads the server's log up to the line that says where it listens. */
-async function readPorts(log: NodeJS.ReadableStream): Promise<{ locks: number; http: number }> {
+async function readAddresses(log: NodeJS.ReadableStream): Promise<Addresses> {
   const output: string[] = [];
   for await (const line of createInterface({ input: log })) {
     if (line.includes('"msg":"ready"')) {
       const { listen, http } = JSON.parse(line) as { listen: string; http: string };
-      return { locks: Number(listen.split(":").pop()), http: Number(http.split(":").pop()) };
+      return { locks: splitAddress(listen), http: splitAddress(http) };
     }
     output.push(line);
   }

@@ -1,7 +1,11 @@
 const assert = require("node:assert/strict");
-const { existsSync, readdirSync, readFileSync } = require("node:fs");
+const { spawn } = require("node:child_process");
+const { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } = require("node:fs");
+const { tmpdir } = require("node:os");
 const { join } = require("node:path");
+const { createInterface } = require("node:readline");
 const { test } = require("node:test");
+const { Client } = require("ticketlock");
 const { TestServer } = require("ticketlock/testing");
 const { isFree, runNode, start, until } = require("./helpers.js");
 
@@ -92,6 +96,52 @@ test("the test server refuses to release a free key, and forgets its locks in a 
   await server.restart();
   await until(() => !held.valid);
   assert.ok(await isFree(client, "k"));
+});
+
+/** Starts a ticketd as a container would, and names it in the variables until the test ends. */
+async function nameRunningServer(t, flag) {
+  const flags = ["serve", flag, "--listen=127.0.0.1:0", "--http=127.0.0.1:0", "--log-format=json"];
+  const ticketd = spawn(process.env.TICKETLOCK_TICKETD, flags, { stdio: ["ignore", "ignore", "pipe"] });
+  t.after(() => {
+    ticketd.kill("SIGKILL");
+    delete process.env.TICKETLOCK_TEST_ADDR;
+    delete process.env.TICKETLOCK_TEST_HTTP;
+  });
+  for await (const line of createInterface({ input: ticketd.stderr })) {
+    const { msg, listen, http } = JSON.parse(line);
+    if (msg === "ready") {
+      Object.assign(process.env, { TICKETLOCK_TEST_ADDR: listen, TICKETLOCK_TEST_HTTP: http });
+      return listen;
+    }
+  }
+  assert.fail("ticketd has not started");
+}
+
+test("the test server empties a server that is already running, and uses it", async (t) => {
+  const direct = new Client(await nameRunningServer(t, "--memory"));
+  t.after(() => direct.close());
+  const key = 'left<&"behind';
+  for (const limit of [2, 2]) {
+    (await direct.acquire(key, { limit, leaseMs: 3_600_000 })).detach();
+  }
+  const { server, client } = await start(t);
+  assert.ok(await isFree(client, key));
+
+  const held = await client.acquire("k", { leaseMs: 1000 });
+  assert.equal((await direct.inspect("k")).holders, 1);
+  await server.stop();
+  await until(() => !held.valid);
+  await server.restart();
+  assert.ok(await isFree(client, "k"));
+});
+
+test("the test server refuses a running server that keeps its locks, or is misnamed", async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), "ticketlock-"));
+  await nameRunningServer(t, `--data-dir=${directory}`);
+  t.after(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
+  await assert.rejects(TestServer.start(), /must run with --memory/);
+  process.env.TICKETLOCK_TEST_HTTP = "";
+  await assert.rejects(TestServer.start(), /must both be HOST:PORT/);
 });
 
 test("the test server keeps no process alive, and ends with one that is killed", async (t) => {

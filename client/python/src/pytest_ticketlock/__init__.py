@@ -12,16 +12,19 @@ nor the package before coverage is measured.
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 import pytest
 
 __all__ = ["LockServer"]
 
 PROGRAM_VARIABLE = "TICKETLOCK_TICKETD"
+# These name a server that is already running, which is then used in place of the program.
+ADDRESS_VARIABLE, HTTP_VARIABLE = "TICKETLOCK_TEST_ADDR", "TICKETLOCK_TEST_HTTP"
 # With these, a client would offer the throw-away server the credentials of a real one, and be refused.
 CREDENTIAL_VARIABLES = [
     "TICKET_SECRETS_DIR",
@@ -32,7 +35,8 @@ CREDENTIAL_VARIABLES = [
 ]
 HOW_TO_GET_IT = (
     "Install the .deb or unpack the archive of a ticketd release, or run `make build` in a clone of its repository, "
-    f"which writes bin/ticketd. Then put it on PATH, or set {PROGRAM_VARIABLE} to its path."
+    f"which writes bin/ticketd. Then put it on PATH, or set {PROGRAM_VARIABLE} to its path. "
+    f"To use a server that is already running, set {ADDRESS_VARIABLE} and {HTTP_VARIABLE}."
 )
 
 
@@ -44,11 +48,11 @@ class LockServer:
         http_address: HOST:PORT of the HTTP API, as in TICKET_HTTP.
     """
 
-    def __init__(self, program: str) -> None:
+    def __init__(self, program: str, running: Sequence[str] = ()) -> None:
         keeper = os.path.join(os.path.dirname(__file__), "_keeper.py")
         # A session of its own keeps Ctrl-C from the server, which the test's clean-up may still need.
         self._keeper = subprocess.Popen(
-            [sys.executable, "-I", "-S", keeper, program],
+            [sys.executable, "-I", "-S", keeper, program, *running],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             start_new_session=True,
@@ -100,7 +104,8 @@ class LockServer:
 
 @pytest.fixture(scope="session")
 def _lock_server_of_session() -> Iterator[LockServer]:
-    server = LockServer(_find_program())
+    running = _find_running_server()
+    server = LockServer(f"the server at {running[0]}" if running else _find_program(), running)
     yield server
     server._close()
 
@@ -126,6 +131,16 @@ def _forget_default_client() -> None:
     from ticketlock import reset_default_client
 
     reset_default_client()
+
+
+def _find_running_server() -> list[str]:
+    """Return its lock address and its HTTP address, or nothing if the environment names no server."""
+    addresses = [os.environ.get(name, "").strip() for name in (ADDRESS_VARIABLE, HTTP_VARIABLE)]
+    if not any(addresses):
+        return []
+    if not all(re.fullmatch(r"[^,/]+:[0-9]{1,5}", address) for address in addresses):
+        pytest.fail(f"lock_server: {ADDRESS_VARIABLE} and {HTTP_VARIABLE} must both be HOST:PORT", pytrace=False)
+    return addresses
 
 
 def _find_program() -> str:

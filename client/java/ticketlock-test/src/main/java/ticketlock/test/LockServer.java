@@ -5,6 +5,8 @@ import static ticketlock.Quoting.quote;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.Map;
+import java.util.Optional;
 import ticketlock.Client;
 import ticketlock.Names;
 
@@ -24,32 +26,43 @@ import ticketlock.Names;
  * {@link #close}, or else with the JVM, even if that is killed. This class is thread-safe.
  */
 public final class LockServer implements AutoCloseable {
-    private final Path program;
+    private final Server.Source source;
     private final Relay relay;
     private final Client client;
-    private ServerProcess process; // null while the server is stopped
+    private Server current; // null while the server is stopped
     private boolean closed;
 
-    private LockServer(Path program) throws IOException {
-        this.program = program;
+    private LockServer(Server.Source source) throws IOException {
+        this.source = source;
         relay = new Relay();
         client = Client.builder().addresses(relay.address()).build();
     }
 
     /**
      * Starts the program that {@code TICKETLOCK_TICKETD} names, or else {@code ticketd} from {@code PATH}.
+     * If {@code TICKETLOCK_TEST_ADDR} and {@code TICKETLOCK_TEST_HTTP} name a server that is already running,
+     * it releases all locks of that one, and uses it. Tests must then run one at a time.
      *
      * @return a server that grants locks
-     * @throws IllegalStateException if the program is missing or does not start
+     * @throws IllegalStateException if the program is missing or does not start, or the running server cannot be used
      */
     public static LockServer start() {
-        return start(ServerProcess.findProgram(System.getenv()));
+        return start(System.getenv());
+    }
+
+    static LockServer start(Map<String, String> environment) {
+        Optional<RunningServer> running = RunningServer.find(environment);
+        return running.isPresent() ? start(running.get()::emptied) : start(ServerProcess.findProgram(environment));
     }
 
     static LockServer start(Path program) {
+        return start(() -> new ServerProcess(program));
+    }
+
+    private static LockServer start(Server.Source source) {
         LockServer server;
         try {
-            server = new LockServer(program);
+            server = new LockServer(source);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -81,11 +94,11 @@ public final class LockServer implements AutoCloseable {
      */
     public synchronized void forceRelease(String name) {
         String key = Names.keyForUnchecked(name);
-        if (process == null) {
+        if (current == null) {
             throw new IllegalStateException("cannot release " + quote(key) + ": the server is stopped");
         }
         try {
-            new OperatorRoutes(process.httpPort()).forceRelease(key);
+            new OperatorRoutes(current.http()).forceRelease(key);
         } catch (IOException e) {
             throw new IllegalStateException("cannot release " + quote(key) + ": " + e.getMessage(), e);
         }
@@ -95,9 +108,10 @@ public final class LockServer implements AutoCloseable {
     /** Kills the server, to test an outage. Its locks are lost when their leases end. */
     public synchronized void stop() {
         relay.leadNowhere();
-        if (process != null) {
-            process.kill();
-            process = null;
+        relay.breakConnections();
+        if (current != null) {
+            current.stop();
+            current = null;
         }
     }
 
@@ -108,9 +122,9 @@ public final class LockServer implements AutoCloseable {
         }
         stop();
         try {
-            process = new ServerProcess(program);
-            new OperatorRoutes(process.httpPort()).awaitNewestRules();
-            relay.leadTo(process.lockPort());
+            current = source.open();
+            new OperatorRoutes(current.http()).awaitNewestRules();
+            relay.leadTo(current.locks());
         } catch (IOException e) {
             throw new IllegalStateException(e.getMessage(), e);
         } catch (InterruptedException e) {

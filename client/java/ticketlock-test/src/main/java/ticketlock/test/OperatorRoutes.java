@@ -5,10 +5,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
+import java.net.InetSocketAddress;
 import java.net.Proxy;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.util.List;
+import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -16,10 +18,15 @@ import java.util.regex.Pattern;
  * What a test needs of a server's HTTP port. Patterns are enough to read the answers, and spare
  * users a JSON library: in a key or note, the server escapes every quotation mark.
  */
-record OperatorRoutes(int port) {
+record OperatorRoutes(InetSocketAddress address) {
     private static final int ROWS_MAX = 10_000;
     private static final int POLL_MILLIS = 5;
+    private static final int HEX = 16;
     private static final Pattern TOKEN = Pattern.compile("\"token\":\\s*\"(\\d+)\"");
+    private static final Pattern HOLDER = Pattern.compile("\"key\":\\s*\"((?:[^\"\\\\]|\\\\.)*)\",\\s*" + TOKEN.pattern());
+    private static final Pattern ESCAPE = Pattern.compile("\\\\(?:u(\\p{XDigit}{4})|.)");
+    private static final Pattern STANDALONE = Pattern.compile("\"mode\":\\s*\"single\"");
+    private static final Pattern IN_MEMORY = Pattern.compile("\"durable\":\\s*false");
     private static final Pattern READY = Pattern.compile("\"ready\":\\s*true");
     private static final Pattern RULES = Pattern.compile("\"active\":\\s*(\\d+)[^}]*\"newest\":\\s*(\\d+)");
 
@@ -57,8 +64,38 @@ record OperatorRoutes(int port) {
         }
     }
 
+    /** Releases all locks, unless the server could be one that somebody relies on. */
+    void releaseAll() throws IOException {
+        String status = call("GET", "/status");
+        if (!STANDALONE.matcher(status).find() || !IN_MEMORY.matcher(status).find()) {
+            throw new IOException("it must run with --memory, because the tests release all its locks");
+        }
+        long deadline = System.nanoTime() + ServerProcess.PATIENCE.toNanos();
+        while (true) {
+            List<MatchResult> holders = HOLDER.matcher(call("GET", "/locks?limit=" + ROWS_MAX)).results().toList();
+            if (holders.isEmpty()) {
+                return;
+            }
+            if (System.nanoTime() - deadline > 0) {
+                throw new IOException("it does not become empty: another program is using it");
+            }
+            for (MatchResult holder : holders) {
+                call("POST", "/locks/release?key=" + URLEncoder.encode(unescape(holder.group(1)), UTF_8) + "&token=" + holder.group(2));
+            }
+        }
+    }
+
+    /** Decodes the text between the quotation marks of a JSON string. */
+    private static String unescape(String json) {
+        return ESCAPE.matcher(json).replaceAll(escape -> Matcher.quoteReplacement(escape.group(1) == null
+                ? escape.group().translateEscapes()
+                : Character.toString(Integer.parseInt(escape.group(1), HEX))));
+    }
+
     private String call(String method, String path) throws IOException {
-        URI uri = URI.create("http://127.0.0.1:" + port + path);
+        // A server refuses host names that it does not know, such as that of its container, but no IP address.
+        String ip = address.getAddress().getHostAddress();
+        URI uri = URI.create("http://" + (ip.contains(":") ? "[" + ip + "]" : ip) + ":" + address.getPort() + path);
         HttpURLConnection http = (HttpURLConnection) uri.toURL().openConnection(Proxy.NO_PROXY);
         http.setRequestMethod(method);
         http.setRequestProperty("Ticketd-Admin", "1");

@@ -30,8 +30,8 @@ final class Relay implements AutoCloseable {
         return LOOPBACK + ":" + listener.getLocalPort();
     }
 
-    void leadTo(int port) {
-        target = new InetSocketAddress(LOOPBACK, port);
+    void leadTo(InetSocketAddress server) {
+        target = server;
     }
 
     /** Turns new connections away. The port of a stopped server may soon be somebody else's. */

@@ -6,6 +6,7 @@ import java.io.BufferedReader;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -18,14 +19,15 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** One run of ticketd, on ports that the system chooses. */
-final class ServerProcess {
+final class ServerProcess implements Server {
     /** Bounds each wait for the server. Machines that run tests are often overloaded. */
     static final Duration PATIENCE = Duration.ofMinutes(1);
 
     private static final String PROGRAM_VARIABLE = "TICKETLOCK_TICKETD";
     private static final String HOW_TO_GET_IT = "Install the .deb or unpack the archive of a ticketd release, "
             + "or run `make build` in a clone of its repository, which writes bin/ticketd. "
-            + "Then put it on PATH, or set " + PROGRAM_VARIABLE + " to its path.";
+            + "Then put it on PATH, or set " + PROGRAM_VARIABLE + " to its path. "
+            + "To use a server that is already running, set " + RunningServer.VARIABLES + ".";
 
     /**
      * Kills the server when standard input ends. Unlike a shutdown hook, that also works if the JVM is
@@ -56,10 +58,10 @@ final class ServerProcess {
         try {
             readyLine = ready.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException e) {
-            kill();
+            stop();
             throw new IOException(program + " did not start. Its output:\n" + output, e);
         } catch (InterruptedException e) {
-            kill();
+            stop();
             throw e;
         }
     }
@@ -81,16 +83,19 @@ final class ServerProcess {
         throw new IllegalStateException(problem + ". " + HOW_TO_GET_IT);
     }
 
-    int lockPort() {
-        return port("listen");
+    @Override
+    public InetSocketAddress locks() {
+        return address("listen");
     }
 
-    int httpPort() {
-        return port("http");
+    @Override
+    public InetSocketAddress http() {
+        return address("http");
     }
 
     /** Returns when the server has gone, also on an interrupted thread. */
-    void kill() {
+    @Override
+    public void stop() {
         try {
             keeper.getOutputStream().close();
         } catch (IOException e) {
@@ -99,12 +104,12 @@ final class ServerProcess {
         keeper.onExit().join();
     }
 
-    private int port(String field) {
+    private InetSocketAddress address(String field) {
         Matcher address = Pattern.compile('"' + field + "\":\"[^\"]*:(\\d+)\"").matcher(readyLine);
         if (!address.find()) {
             throw new IllegalStateException("ticketd has logged no address for " + field + ": " + readyLine);
         }
-        return Integer.parseInt(address.group(1));
+        return new InetSocketAddress("127.0.0.1", Integer.parseInt(address.group(1)));
     }
 
     /** Reads to the end, or else the server would block on a full pipe. */

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
+import ticketlock.Client;
 import ticketlock.Held;
 import ticketlock.LockLostException;
 
@@ -102,6 +103,46 @@ class LockServerTest {
         Path program = script(folder, "echo no room left >&2; exit 1");
         assertFails("no room left", () -> LockServer.start(program));
         assertEquals(0, ProcessHandle.current().descendants().count());
+    }
+
+    @Test
+    void emptiesAndUsesAServerThatIsAlreadyRunning() throws Exception {
+        var running = new ServerProcess(ServerProcess.findProgram(System.getenv()));
+        String key = "a<&\\\t$1größe\",\"token\":\"1\"";
+        try (var direct = Client.builder().addresses(naming(running).get("TICKETLOCK_TEST_ADDR")).build()) {
+            for (int i = 0; i < 2; i++) {
+                direct.lock(key).lease(LEASE).shared().acquire().detach();
+            }
+            try (var server = LockServer.start(naming(running))) {
+                server.client().lock(key).tryOnce().acquire().close();
+                Held held = server.client().lock("report").lease(Duration.ofSeconds(1)).acquire();
+                assertEquals(1, direct.inspect("report").holders());
+                server.stop();
+                awaitLoss(held);
+                server.restart();
+                server.client().lock("report").tryOnce().acquire().close();
+            }
+            direct.ping();
+        } finally {
+            running.stop();
+        }
+    }
+
+    @Test
+    void refusesARunningServerThatKeepsItsLocksOrIsMisnamed(@TempDir Path folder) throws Exception {
+        Path ticketd = ServerProcess.findProgram(System.getenv());
+        var running = new ServerProcess(script(folder, "shift 2; exec '" + ticketd + "' serve --data-dir='" + folder + "/store' \"$@\""));
+        try {
+            assertFails("must run with --memory", () -> LockServer.start(naming(running)));
+        } finally {
+            running.stop();
+        }
+        assertFails("must both be HOST:PORT", () -> LockServer.start(Map.of("TICKETLOCK_TEST_ADDR", "127.0.0.1:5225")));
+    }
+
+    private static Map<String, String> naming(Server server) {
+        return Map.of("TICKETLOCK_TEST_ADDR", "127.0.0.1:" + server.locks().getPort(),
+                "TICKETLOCK_TEST_HTTP", "localhost:" + server.http().getPort());
     }
 
     private static Path script(Path folder, String text) throws Exception {

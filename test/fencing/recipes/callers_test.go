@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/proto"
 	"ticketing/test/need"
 )
 
@@ -43,23 +44,26 @@ func TestTheClaimOutlastsARollbackOfTheRead(t *testing.T) {
 	forEachCaller(t, readFails, func(r recipe) []edit { return []edit{r.noClaim} })
 	t.Run("MariaDB", func(t *testing.T) {
 		checkTwice(t, func(t *testing.T, f files) error { return readFails(t, mariaDBRecipe.setUp(t, f)) },
-			edit{"transfer_mariadb.py", "fenced(conn, keys, held.token)  #", "#"})
+			edit{"transfer_mariadb.py", "fenced(conn, held.keys, held.token)  #", "#"})
 	})
 }
 
 func TestASetIsFencedAtEachKeyInByteOrder(t *testing.T) {
 	forEachCaller(t, func(t *testing.T, b bench) error {
-		const source, target = `ä\142`, "Z" // a dictionary has them in this order
+		// A dictionary has them in this order, and the first is too long to be part of a key.
+		source, target := `ä\142`+strings.Repeat("ä", proto.KeyMaxBytes/2), "Z"
+		sourceKey, err := proto.KeyFor("account/" + source)
+		must(t, err)
 		b.exec(t, "INSERT INTO accounts VALUES ($1, 100), ($2, 100)", source, target)
 		b.exec(t, "ALTER TABLE ticket_fences ADD arrival serial")
 		b.startHolder(t, longLease).read(payment{source, target, 10})
 		var got string
 		must(t, b.db.QueryRow("SELECT string_agg(convert_from(key, 'UTF8'), ' ' ORDER BY arrival) FROM ticket_fences").Scan(&got))
-		if want := "account/" + target + " account/" + source; got != want {
+		if want := "account/" + target + " " + sourceKey; got != want {
 			return fmt.Errorf("the keys were fenced as %q, want %q", got, want)
 		}
 		return nil
-	}, func(r recipe) []edit { return []edit{r.noOrder, r.onlyOneKey, r.keyAsText} })
+	}, func(r recipe) []edit { return []edit{r.noOrder, r.onlyOneKey, r.keyAsText, r.nameAsKey} })
 }
 
 func TestASerializationFailureDoesNotEndTheJob(t *testing.T) {

@@ -23,7 +23,7 @@ type recipe struct {
 	fenceOff, constantToken edit
 
 	// These take one rule each out of a recipe that calls PostgreSQL's function.
-	noClaim, noRetry, noOrder, onlyOneKey, keyAsText edit
+	noClaim, noRetry, noOrder, onlyOneKey, keyAsText, nameAsKey edit
 }
 
 var (
@@ -48,27 +48,30 @@ func pythonLease(file string) edit {
 var withFunction = []recipe{{
 	name: "Python", newStore: newPostgreSQL, driver: pythonDriver("psycopg"), lease: pythonLease("transfer.py"),
 	fenceOff: functionOff, constantToken: functionConst,
-	noClaim:    edit{"transfer.py", "fenced(conn, keys, held.token)  #", "#"},
+	noClaim:    edit{"transfer.py", "fenced(conn, held.keys, held.token)  #", "#"},
 	noRetry:    edit{"fence.py", `"40001"`, `""`},
-	noOrder:    edit{"fence.py", "sorted(", "list("},
+	noOrder:    edit{"fence.py", "sorted(key.encode() for key in keys)", "[key.encode() for key in reversed(keys)]"},
 	onlyOneKey: edit{"fence.py", "for key in keys)", "for key in keys[:1])"},
 	keyAsText:  edit{"fence.py", "key.encode()", "key"},
+	nameAsKey:  edit{"transfer.py", "held.keys", "names"},
 }, {
 	name: "Django", newStore: newPostgreSQL, driver: pythonDriver("django"), lease: pythonLease("bank/views.py"),
 	fenceOff: functionOff, constantToken: functionConst,
-	noClaim:    edit{"bank/views.py", "fenced(keys, held.token)  #", "#"},
+	noClaim:    edit{"bank/views.py", "fenced(held.keys, held.token)  #", "#"},
 	noRetry:    edit{"bank/fence.py", `"40001"`, `""`},
-	noOrder:    edit{"bank/fence.py", "sorted(", "list("},
+	noOrder:    edit{"bank/fence.py", "sorted(key.encode() for key in keys)", "[key.encode() for key in reversed(keys)]"},
 	onlyOneKey: edit{"bank/fence.py", "for key in keys)", "for key in keys[:1])"},
 	keyAsText:  edit{"bank/fence.py", "key.encode()", "key"},
+	nameAsKey:  edit{"bank/views.py", "held.keys", "names"},
 }, {
 	name: "Go", newStore: newPostgreSQL, driver: goDriver, lease: edit{"transfer.go", "30*time.Second", "time.Duration(lease)"},
 	fenceOff: functionOff, constantToken: functionConst,
-	noClaim:    edit{"transfer.go", "fenced(ctx, db, keys, set.Token(), claim)", "claim(nil)"},
+	noClaim:    edit{"transfer.go", "fenced(ctx, db, set.Keys(), set.Token(), claim)", "claim(nil)"},
 	noRetry:    edit{"fence.go", `"40001"`, `""`},
-	noOrder:    edit{"fence.go", "slices.Sorted", "slices.Collect"},
+	noOrder:    edit{"fence.go", "range slices.Sorted(slices.Values(keys))", "range slices.Backward(keys)"},
 	onlyOneKey: edit{"fence.go", "Values(keys)", "Values(keys[:1])"},
 	keyAsText:  edit{"fence.go", "[]byte(key)", "key"},
+	nameAsKey:  edit{"transfer.go", "set.Keys()", "names"},
 }, {
 	name: "Node", newStore: newPostgreSQL, driver: nodeDriver, lease: edit{"transfer.mjs", "30_000", "process.env.LEASE * 1000"},
 	fenceOff: functionOff, constantToken: functionConst,
@@ -77,6 +80,7 @@ var withFunction = []recipe{{
 	noOrder:    edit{"fence.mjs", "of held.keys", "of held.keys.toReversed()"},
 	onlyOneKey: edit{"fence.mjs", "of held.keys", "of held.keys.slice(0, 1)"},
 	keyAsText:  edit{"fence.mjs", "Buffer.from(key)", "key"},
+	nameAsKey:  edit{"transfer.mjs", "fenced(pool, held", "fenced(pool, { token: held.token, keys: [`account/${target}`, `account/${source}`] }"},
 }, {
 	// "ticket run" ends the job as soon as the lock is in doubt. On a busy machine that could happen
 	// before the test has stopped it, so this lease is longer than the others.
@@ -88,6 +92,7 @@ var withFunction = []recipe{{
 	noOrder:    edit{"transfer", "ORDER BY convert_to(key, 'UTF8')", ""},
 	onlyOneKey: edit{"transfer", `\g`, `LIMIT 1 \g`},
 	keyAsText:  edit{"transfer", "convert_to(key, 'UTF8')", "key::bytea"},
+	nameAsKey:  edit{"transfer", "ticket key", "printf %s"},
 }}
 
 var columnRecipe = recipe{

@@ -149,7 +149,13 @@ interop: build ## the published Python and Rust clients against our server; with
 .PHONY: python
 python: build ## test our Python package with the oldest and the newest Python
 	client/python/tests/run
-	client/python/integration/run fixture
+	@.ci/install redis-server
+	client/python/integration/run redis client/python/integration/test_fixture.py # one installation serves both
+
+.PHONY: redis-py
+redis-py: build ## run redis-py's own lock tests against our class and a cluster, and ours with older versions of redis-py
+	@.ci/install redis-server
+	client/python/integration/run redis_py
 
 .PHONY: python-frameworks
 python-frameworks: build ## test our Python package in gunicorn, uWSGI, Celery, Django and multiprocessing
@@ -347,4 +353,4 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
 	  "conformance-full portable installed proxies shedlock jepsen-canary bank demo-fencing fencing-all deploy-check image-check kubernetes-check" \
-	  "report-browser python-frameworks opentelemetry compat race race-tools lint-other fuzz-clients random-mutants"
+	  "report-browser python-frameworks redis-py opentelemetry compat race race-tools lint-other fuzz-clients random-mutants"

@@ -63,13 +63,15 @@ func documentedExamples(t *testing.T) []example {
 
 // Every block in a runnable language is marked as run or as about another product. make
 // interop runs Python and Rust (run3: wire 3), TestGoExamples runs Go, and test/module and
-// make python run the blocks that are marked as tests.
+// make python run the blocks that are marked as tests. make python also runs those for Redis and Django.
 func TestExamplesAreMarked(t *testing.T) {
 	for _, e := range documentedExamples(t) {
 		switch e.language {
 		case "sh", "console", "python", "rust", "go":
 			special := e.language == "rust" && e.mark == "run3" || e.mark == "test" && (e.file == "GO.md" || e.file == "PYTHON.md")
 			special = special || e.mark == "fencing" && e.file == "FENCING.md" // make fencing runs these
+			special = special || e.language == "go" && e.mark == "body"
+			special = special || e.language == "python" && (e.mark == "redis" || e.mark == "django")
 			if e.mark != "run" && e.mark != "theirs" && !special {
 				t.Errorf("%s:%d: a block of %s has to be marked run or theirs", e.file, e.line, e.language)
 			}

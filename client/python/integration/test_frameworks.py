@@ -2,8 +2,6 @@
 
 import concurrent.futures
 import contextlib
-import http.client
-import json
 import os
 import pathlib
 import signal
@@ -14,27 +12,10 @@ import time
 
 import celery
 import pytest
+from helpers import PATIENCE, get, redis_server, until
 
-PATIENCE = 60
 LEASE = 3  # as in apps/jobs.py
 JOBS = 3
-
-
-def until(condition):
-    deadline = time.monotonic() + PATIENCE
-    while not (result := condition()):
-        assert time.monotonic() < deadline, "the condition never came true"
-        time.sleep(0.02)
-    return result
-
-
-def get(address, path):
-    with contextlib.closing(http.client.HTTPConnection(address, timeout=PATIENCE)) as connection:
-        connection.request("GET", path)
-        response = connection.getresponse()
-        body = response.read()
-    assert response.status == 200, body
-    return json.loads(body)
 
 
 class Trial:
@@ -140,19 +121,14 @@ def test_multiprocessing(trial, method):
 
 
 def test_celery(trial):
-    path = trial.folder / "redis"
-    broker = f"redis+socket://{path}"
-    with (
-        trial.running(["redis-server", "--port", "0", "--unixsocket", path, "--save", ""]),
-        trial.running(
+    def call(name):
+        with celery.Celery(broker=broker, backend=broker) as app:  # one of them cannot serve several threads
+            return app.send_task(name).get(PATIENCE)
+
+    with redis_server(trial.folder) as url:
+        broker = url.replace("unix://", "redis+socket://")
+        with trial.running(
             ["celery", "--app=tasks", "worker", "--pool=prefork", "--concurrency=2", "--without-mingle"],
             env={"CELERY_BROKER_URL": broker, "CELERY_RESULT_BACKEND": broker},
-        ),
-    ):
-        until(path.exists)
-
-        def call(name):
-            with celery.Celery(broker=broker, backend=broker) as app:  # one of them cannot serve several threads
-                return app.send_task(name).get(PATIENCE)
-
-        trial.check(call)
+        ):
+            trial.check(call)

@@ -1,0 +1,135 @@
+"""redis-py's Lock, held on a ticketd server.
+
+    with r.lock("report", timeout=60, lock_class=ticketlock.redis.Lock) as lock:
+        write_report(lock.held.token)
+
+The twin for asyncio is ticketlock.redis.asyncio.Lock. The manual is docs/REDIS-PY.md in ticketd's repository.
+"""
+
+import contextlib
+import inspect
+from typing import Any, Literal
+
+import redis.lock
+from redis.exceptions import LockNotOwnedError, RedisError
+
+import ticketlock
+
+from .._wire import MIN_LEASE
+from . import _shared as shared
+
+__all__ = ["Lock"]
+
+_ACQUIRE = inspect.signature(redis.lock.Lock.acquire)
+
+
+class Lock(shared.Translation, redis.lock.Lock):
+    """A lock with the arguments, methods and exceptions of the installed redis-py, on ticketlock's default client.
+
+    Only the methods that talk to Redis are replaced. A lock with a timeout ends then unless it is extended. One without
+    is renewed until it is released or the process ends. Garbage collection releases neither.
+    """
+
+    def acquire(self, *args: Any, **kwargs: Any) -> bool:
+        """Take redis-py's arguments, and wait in the server's queue. Nothing polls, so `sleep` has no effect."""
+        token = self._acquire(*self._wait_and_token(_ACQUIRE, args, kwargs))
+        if token is not None:
+            self.local.token = token
+        return token is not None
+
+    def do_acquire(self, token: Any) -> bool:
+        return self._acquire(0, token) is not None
+
+    def locked(self) -> bool:
+        """Ask the server whether anybody holds the lock."""
+        with self._redis_errors():
+            try:
+                return ticketlock.inspect(self._key).holders > 0
+            except ticketlock.LockTimeout:  # the servers have lost their locks, whose holders may still be at work
+                return True
+
+    def owned(self) -> bool:
+        """Ask the server whether the lock is held with `local.token`.
+
+        If the token came from elsewhere, the answer is False during the lock's last tenth of a second.
+        """
+        if (token := self.local.token) is None:
+            return False
+        try:
+            with self._redis_errors():
+                return self._confirm(self._owner(token))
+        except LockNotOwnedError:
+            return False
+
+    def do_release(self, expected_token: Any) -> None:
+        """Release the lock that is held with this token, whichever process has acquired it."""
+        with self._releasing(expected_token):
+            owner = self._owner(expected_token)
+            if owner.held:
+                owner.held.release()
+            else:
+                # The server releases a lock that has expired, but does not renew it, and redis-py reports the overrun.
+                self._renew(owner, MIN_LEASE)
+                ticketlock.release(self._key, owner.fencing_token)
+        if owner.recorded:
+            with contextlib.suppress(RedisError):  # the lock is released, and a leftover record does no harm
+                self.redis.eval(shared.DELETE_RECORD, 1, self._record_name(expected_token), owner.fencing_token)
+
+    def do_extend(self, additional_time: Any, replace_ttl: bool) -> Literal[True]:
+        """Extend the lock. Unlike Redis, the server never shortens it."""
+        self._check_expires()
+        token = self.local.token
+        with self._redis_errors():
+            owner = self._owner(token)
+            left = 0 if replace_ttl else self._time_left(owner)
+            self._prolong(token, owner, left + float(additional_time))
+        return True
+
+    def do_reacquire(self) -> Literal[True]:
+        """Make the lock last at least for its timeout from now."""
+        token = self.local.token
+        with self._redis_errors():
+            self._prolong(token, self._owner(token), self._lease())
+        return True
+
+    def _acquire(self, wait: float | None, token: Any) -> bytes | None:
+        chosen = shared.chosen_token(token)
+        with self._redis_errors():
+            try:
+                held = ticketlock.acquire(self._key, wait=wait, lease=self._lease(), renew=not self.timeout)
+            except ticketlock.LockTimeout:
+                return None
+        if chosen is not None:
+            try:
+                self.redis.set(self._record_name(chosen), held.token, px=self._record_life())
+            except BaseException:
+                with contextlib.suppress(ticketlock.LockLost):
+                    held.release()
+                raise
+        return self._note_grant(held, chosen)
+
+    def _owner(self, token: Any) -> shared.Owner:
+        return self._local_owner(token) or self._remote_owner(token, self.redis.get(self._record_name(token)))
+
+    def _time_left(self, owner: shared.Owner) -> float:
+        return owner.held.remaining if owner.held else shared.time_left(ticketlock.inspect(self._key))
+
+    def _confirm(self, owner: shared.Owner) -> bool:
+        # Otherwise a loop that polls owned() would keep the lock for ever. Where the server cannot tell, renew anyway.
+        with contextlib.suppress(ticketlock.Unsupported, ticketlock.LockTimeout):
+            if (left := self._time_left(owner)) < shared.CONFIRMABLE_TIME:
+                return left > 0 and owner.held is not None
+        self._renew(owner, MIN_LEASE)
+        return True
+
+    def _prolong(self, token: Any, owner: shared.Owner, seconds: float) -> None:
+        lease = shared.to_lease(seconds)
+        self._renew(owner, lease)
+        if owner.recorded:
+            self.redis.eval(shared.PROLONG_RECORD, 1, self._record_name(token), shared.milliseconds(lease))
+
+    def _renew(self, owner: shared.Owner, lease: float) -> None:
+        if owner.held:
+            owner.held.renew(lease)
+        else:
+            ticketlock.renew(self._key, owner.fencing_token, lease)

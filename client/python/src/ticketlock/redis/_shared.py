@@ -1,0 +1,215 @@
+"""What the blocking Lock and the asyncio Lock have in common: how redis-py's terms translate into ours.
+
+redis-py identifies a holder by `lock.local.token`, which applications pass to other processes. Our server identifies it
+by its fencing token. So the default token spells out the fencing token. One that the application has chosen cannot, and
+a record in Redis leads from it to the fencing token. Losing the record never frees a lock.
+"""
+
+import contextlib
+import dataclasses
+import inspect
+import math
+import os
+import re
+from collections.abc import Iterator
+from typing import Any
+
+from redis import exceptions
+
+import ticketlock
+
+from .._wire import MAX_SECONDS, MIN_LEASE
+
+RENEWED_LEASE = 30.0  # of a lock without a timeout
+# The server confirms a token only by renewing it. With this much time left, the shortest renewal changes nothing.
+CONFIRMABLE_TIME = 2 * MIN_LEASE
+
+# Like redis-py's, a default token has 32 hexadecimal digits, so it fits wherever the application stores those.
+_TOKEN_MARK = b"ticketlk".hex().encode()
+_DEFAULT_TOKEN = re.compile(_TOKEN_MARK + rb"([0-9a-f]{16})")
+
+# A later holder may have chosen the same token, so only the record of this fencing token is deleted.
+DELETE_RECORD = "return redis.call('get', KEYS[1]) == ARGV[1] and redis.call('del', KEYS[1])"
+# Like the lease, the record's life is never shortened. A record without an expiry keeps none.
+PROLONG_RECORD = (
+    "local left = redis.call('pttl', KEYS[1]) "
+    "return left >= 0 and left < tonumber(ARGV[1]) and redis.call('pexpire', KEYS[1], ARGV[1])"
+)
+
+# None of these is a LockError, which applications take for "somebody else has the lock".
+_REDIS_ERRORS: dict[type[Exception], type[Exception]] = {
+    ticketlock.Unavailable: exceptions.ConnectionError,
+    ticketlock.Busy: exceptions.ConnectionError,
+    ticketlock.AuthFailed: exceptions.AuthenticationError,
+    ticketlock.Denied: exceptions.NoPermissionError,
+}
+
+
+@dataclasses.dataclass
+class Grant:
+    """A lock that this process has acquired."""
+
+    token: bytes
+    held: ticketlock.Lock
+    renewed: bool
+    recorded: bool  # the application has chosen the token, so Redis has a record of it
+    released: bool = False
+    pid: int = dataclasses.field(default_factory=os.getpid)
+
+
+@dataclasses.dataclass(frozen=True)
+class Owner:
+    """What a token of redis-py stands for."""
+
+    fencing_token: int
+    recorded: bool
+    held: ticketlock.Lock | None = None  # None if only the server knows whether the lock is still held
+
+
+class Translation:
+    """The part of a Lock that does no I/O. redis-py's constructor sets the attributes."""
+
+    redis: Any
+    name: Any
+    timeout: Any
+    blocking: Any
+    blocking_timeout: Any
+    local: Any
+
+    @property
+    def held(self) -> ticketlock.Lock:
+        """The lock that acquire() got, for its fencing token `held.token`, its `keys` and its `check()`.
+
+        Like `local.token`, it belongs to the thread unless thread_local is False. Do not release it directly.
+        """
+        if not (grant := self._grant(getattr(self.local, "token", None))):
+            raise self._error(exceptions.LockError, "it has not been acquired through this object")
+        return grant.held
+
+    def register_scripts(self) -> None:
+        """Do nothing, because redis-py's scripts are not used."""
+
+    @property
+    def _key(self) -> str:
+        # Redis takes any bytes, such as a digest. Escaping can make two names share a lock, but never splits one.
+        name = _to_bytes(self.name).decode(errors="backslashreplace")
+        try:
+            return ticketlock.key_for(name)
+        except ValueError as error:
+            raise exceptions.DataError(str(error)) from error
+
+    def _wait_and_token(self, signature: inspect.Signature, args: Any, kwargs: Any) -> tuple[float | None, Any]:
+        """Read the arguments of acquire(), whose order depends on the version of redis-py."""
+        given = signature.bind(self, *args, **kwargs).arguments
+        blocking, wait = given.get("blocking"), given.get("blocking_timeout")
+        if not (self.blocking if blocking is None else blocking):
+            wait = 0
+        elif wait is None:
+            wait = self.blocking_timeout
+        return None if wait is None or wait > MAX_SECONDS else max(wait, 0), given.get("token")
+
+    def _lease(self) -> float:
+        if not self.timeout:
+            return RENEWED_LEASE
+        if self.timeout < 0:
+            raise exceptions.DataError(f"the timeout of a lock must not be negative: {self.timeout!r}")
+        return to_lease(self.timeout)
+
+    def _note_grant(self, held: ticketlock.Lock, chosen: bytes | None) -> bytes:
+        token = default_token(held.token) if chosen is None else chosen
+        self.local.grant = Grant(token, held, renewed=not self.timeout, recorded=chosen is not None)
+        return token
+
+    def _grant(self, token: Any) -> Grant | None:
+        grant: Grant | None = getattr(self.local, "grant", None)
+        return grant if grant and token is not None and grant.token == _to_bytes(token) else None
+
+    def _local_owner(self, token: Any) -> Owner | None:
+        """Return the owner if this object has acquired the lock and still knows its state."""
+        grant = self._grant(token)
+        if not grant or grant.released or grant.pid != os.getpid():
+            return None
+        if grant.renewed or grant.held.remaining:
+            return Owner(grant.held.token, grant.recorded, grant.held)
+        # The timeout has passed, but whoever was given the token may have extended the lock.
+        return None if grant.recorded else Owner(grant.held.token, recorded=False)
+
+    def _remote_owner(self, token: Any, record: bytes | str | None) -> Owner:
+        if record is not None:
+            return Owner(int(record), recorded=True)
+        if default := _DEFAULT_TOKEN.fullmatch(_to_bytes(token)):
+            return Owner(int(default[1], 16), recorded=False)
+        raise self._error(exceptions.LockNotOwnedError, "it is not held with this token")
+
+    def _record_name(self, token: Any) -> bytes:
+        return b"ticketlock %s %s" % (self._key.encode(), _to_bytes(token))  # a key has no space
+
+    def _record_life(self) -> int | None:
+        return milliseconds(self._lease()) if self.timeout else None
+
+    def _check_expires(self) -> None:
+        """redis-py refuses a timeout of None itself, and leaves one of 0 to Redis, which answers like this."""
+        if not self.timeout:
+            raise self._error(exceptions.LockNotOwnedError, "it has no timeout to extend")
+
+    @contextlib.contextmanager
+    def _releasing(self, token: Any) -> Iterator[None]:
+        """Note a release once it has an outcome, so that one that was interrupted can be repeated."""
+        grant = self._grant(token)  # now, because the next holder may share `local`
+        try:
+            with self._redis_errors():
+                yield
+        except exceptions.LockNotOwnedError:
+            if grant:
+                grant.released = True
+            raise
+        if grant:
+            grant.released = True
+
+    @contextlib.contextmanager
+    def _redis_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except ticketlock.LockLost as error:
+            raise self._error(exceptions.LockNotOwnedError, str(error)) from error
+        except ticketlock.LockError as error:
+            raise _REDIS_ERRORS.get(type(error), exceptions.ResponseError)(str(error)) from error
+
+    def _error(self, kind: type[exceptions.LockError], why: str) -> exceptions.LockError:
+        error = kind(f"Cannot use the lock {self.name!r}: {why}")
+        error.lock_name = self.name  # the constructor of older versions does not take it
+        return error
+
+
+def default_token(fencing_token: int) -> bytes:
+    return b"%s%016x" % (_TOKEN_MARK, fencing_token)
+
+
+def chosen_token(token: Any) -> bytes | None:
+    return None if token is None else _to_bytes(token)
+
+
+def to_lease(seconds: float) -> float:
+    """Round a short time up. A long one is refused, because the lock must not end sooner than was asked for."""
+    if not seconds <= MAX_SECONDS:
+        raise exceptions.DataError(f"a lock can have a timeout of up to {MAX_SECONDS} seconds, not {seconds!r}")
+    return max(float(seconds), MIN_LEASE)
+
+
+def milliseconds(seconds: float) -> int:
+    return math.ceil(seconds * 1000)
+
+
+def time_left(inspection: ticketlock.Inspection) -> float:
+    return inspection.holder.remaining if inspection.holder else 0
+
+
+def _to_bytes(value: object) -> bytes:
+    """Accept what redis-py accepts as a name or a value."""
+    if isinstance(value, str):
+        return value.encode()
+    if isinstance(value, bytes | bytearray | memoryview):
+        return bytes(value)
+    if isinstance(value, int | float) and not isinstance(value, bool):
+        return repr(value).encode()
+    raise exceptions.DataError(f"a lock's name or token must be a str, bytes or a number, not {type(value).__name__}")

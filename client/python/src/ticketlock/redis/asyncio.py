@@ -1,0 +1,129 @@
+"""redis-py's Lock for asyncio, held on a ticketd server. It mirrors ticketlock.redis.Lock line by line.
+
+async with r.lock("report", timeout=60, lock_class=ticketlock.redis.asyncio.Lock) as lock:
+    await write_report(lock.held.token)
+"""
+
+import contextlib
+import inspect
+from typing import Any, Literal
+
+import redis.asyncio.lock
+from redis.exceptions import LockNotOwnedError, RedisError
+
+import ticketlock
+
+from .._wire import MIN_LEASE
+from . import _shared as shared
+
+__all__ = ["Lock"]
+
+_ACQUIRE = inspect.signature(redis.asyncio.lock.Lock.acquire)
+
+
+class Lock(shared.Translation, redis.asyncio.lock.Lock):
+    """The twin of ticketlock.redis.Lock. As in redis-py, the loss of a lock cancels no task."""
+
+    async def acquire(self, *args: Any, **kwargs: Any) -> bool:
+        """Take redis-py's arguments, and wait in the server's queue. Nothing polls, so `sleep` has no effect."""
+        token = await self._acquire(*self._wait_and_token(_ACQUIRE, args, kwargs))
+        if token is not None:
+            self.local.token = token
+        return token is not None
+
+    async def do_acquire(self, token: Any) -> bool:
+        return await self._acquire(0, token) is not None
+
+    async def locked(self) -> bool:
+        """Ask the server whether anybody holds the lock."""
+        with self._redis_errors():
+            try:
+                return (await ticketlock.inspect_async(self._key)).holders > 0
+            except ticketlock.LockTimeout:  # the servers have lost their locks, whose holders may still be at work
+                return True
+
+    async def owned(self) -> bool:
+        """Ask the server whether the lock is held with `local.token`.
+
+        If the token came from elsewhere, the answer is False during the lock's last tenth of a second.
+        """
+        if (token := self.local.token) is None:
+            return False
+        try:
+            with self._redis_errors():
+                return await self._confirm(await self._owner(token))
+        except LockNotOwnedError:
+            return False
+
+    async def do_release(self, expected_token: Any) -> None:
+        """Release the lock that is held with this token, whichever process has acquired it."""
+        with self._releasing(expected_token):
+            owner = await self._owner(expected_token)
+            if owner.held:
+                await owner.held.release_async()
+            else:
+                # The server releases a lock that has expired, but does not renew it, and redis-py reports the overrun.
+                await self._renew(owner, MIN_LEASE)
+                await ticketlock.release_async(self._key, owner.fencing_token)
+        if owner.recorded:
+            with contextlib.suppress(RedisError):  # the lock is released, and a leftover record does no harm
+                await self.redis.eval(shared.DELETE_RECORD, 1, self._record_name(expected_token), owner.fencing_token)
+
+    async def do_extend(self, additional_time: Any, replace_ttl: bool) -> Literal[True]:
+        """Extend the lock. Unlike Redis, the server never shortens it."""
+        self._check_expires()
+        token = self.local.token
+        with self._redis_errors():
+            owner = await self._owner(token)
+            left = 0 if replace_ttl else await self._time_left(owner)
+            await self._prolong(token, owner, left + float(additional_time))
+        return True
+
+    async def do_reacquire(self) -> Literal[True]:
+        """Make the lock last at least for its timeout from now."""
+        token = self.local.token
+        with self._redis_errors():
+            await self._prolong(token, await self._owner(token), self._lease())
+        return True
+
+    async def _acquire(self, wait: float | None, token: Any) -> bytes | None:
+        chosen = shared.chosen_token(token)
+        with self._redis_errors():
+            try:
+                held = await ticketlock.acquire_async(self._key, wait=wait, lease=self._lease(), renew=not self.timeout)
+            except ticketlock.LockTimeout:
+                return None
+        if chosen is not None:
+            try:
+                await self.redis.set(self._record_name(chosen), held.token, px=self._record_life())
+            except BaseException:
+                with contextlib.suppress(ticketlock.LockLost):
+                    await held.release_async()
+                raise
+        return self._note_grant(held, chosen)
+
+    async def _owner(self, token: Any) -> shared.Owner:
+        return self._local_owner(token) or self._remote_owner(token, await self.redis.get(self._record_name(token)))
+
+    async def _time_left(self, owner: shared.Owner) -> float:
+        return owner.held.remaining if owner.held else shared.time_left(await ticketlock.inspect_async(self._key))
+
+    async def _confirm(self, owner: shared.Owner) -> bool:
+        # Otherwise a loop that polls owned() would keep the lock for ever. Where the server cannot tell, renew anyway.
+        with contextlib.suppress(ticketlock.Unsupported, ticketlock.LockTimeout):
+            if (left := await self._time_left(owner)) < shared.CONFIRMABLE_TIME:
+                return left > 0 and owner.held is not None
+        await self._renew(owner, MIN_LEASE)
+        return True
+
+    async def _prolong(self, token: Any, owner: shared.Owner, seconds: float) -> None:
+        lease = shared.to_lease(seconds)
+        await self._renew(owner, lease)
+        if owner.recorded:
+            await self.redis.eval(shared.PROLONG_RECORD, 1, self._record_name(token), shared.milliseconds(lease))
+
+    async def _renew(self, owner: shared.Owner, lease: float) -> None:
+        if owner.held:
+            await owner.held.renew_async(lease)
+        else:
+            await ticketlock.renew_async(self._key, owner.fencing_token, lease)

@@ -41,6 +41,52 @@ func TestGoExamples(t *testing.T) {
 	}
 }
 
+// bodiesProgram takes the server's address and a list of functions, and calls those in turn.
+const bodiesProgram = `package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"time"
+
+	"ticketing/client"
+)
+
+func main() {
+	c, err := client.New([]string{%q})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	for where, body := range map[string]func() error{%s} {
+		if err := body(); err != nil {
+			log.Fatal(where, ": ", err)
+		}
+	}
+}
+`
+
+// The blocks that are only the body of a function share one program, because each build takes a second.
+func TestGoExamplesThatAreBodies(t *testing.T) {
+	if testing.Short() {
+		need.Capability(t, "a run without -short") // documents are the same with the race detector
+	}
+	t.Parallel()
+	var functions strings.Builder
+	for _, e := range documentedExamples(t) {
+		if e.language == "go" && e.mark == "body" {
+			fmt.Fprintf(&functions, "\"%s:%d\": func() error {\n%s},\n", e.file, e.line, e.text)
+		}
+	}
+	if out := runGo(t, fmt.Sprintf(bodiesProgram, serve(t).Addr, &functions)); !bigNumber.MatchString(out) {
+		t.Errorf("they name no token: %s", out)
+	}
+}
+
 // runGo builds a program offline, requires it to succeed, and returns its output.
 func runGo(t *testing.T, program string) string {
 	t.Helper()

@@ -72,9 +72,10 @@ test("no module imports itself through others, not even for a type", () => {
 test("the examples of the documents run", async (t) => {
   const { server } = await start(t);
   for (const page of ["docs/TYPESCRIPT.md", "docs/MIGRATION.md", "client/typescript/README.md", "README.md"]) {
-    const examples = [...readFileSync(join(__dirname, "../../..", page), "utf8").matchAll(/^```js node\n(.*?)^```$/gms)];
+    const examples = [...readFileSync(join(__dirname, "../../..", page), "utf8").matchAll(/^```js (node|body)\n(.*?)^```$/gms)];
     assert.ok(examples.length > 0, page);
-    for (const [, example] of examples) {
+    for (const [, mark, code] of examples) {
+      const example = mark === "body" ? `import { Client } from "ticketlock"; const locks = Client.fromEnvironment();\n${code}` : code;
       assert.doesNotMatch(example, /(fromEnvironment|new Client)\([^()]*\)\s*\./, `${page} makes a client for one call`);
       const { exitCode } = runNode(t, { ...server.env, NODE_TEST_CONTEXT: undefined }, "--input-type=module", "-e", example);
       assert.equal(await exitCode, 0, example);

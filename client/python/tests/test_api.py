@@ -113,6 +113,17 @@ class Decorator(ServerCase):
             reset_default_client()
             self.assertRaises(ValueError, job)
 
+    def test_a_lazy_client_is_resolved_by_each_call_and_not_before(self):
+        class Lazy:
+            def __getattr__(self, name):
+                return getattr(clients.pop(), name)
+
+        clients = []
+        job = lock(self.key, client=Lazy())(self.holders)
+        clients += [self.client] * 2
+        self.assertTrue(job() and job())
+        self.assertEqual(clients, [])
+
 
 class Details(ServerCase):
     def refusal(self):

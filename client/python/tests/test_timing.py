@@ -4,7 +4,7 @@ import math
 import weakref
 from unittest import mock
 
-from simulated import A, B, C, SimulatedCase, copy
+from simulated import PROBE_TOKEN, A, B, C, SimulatedCase, copy
 
 
 class FixedLeases(SimulatedCase):
@@ -174,6 +174,13 @@ class FailsFast(SimulatedCase):
         self.assertFalse(hold.error or call._error)
         self.wait(0.1)
         self.assertTrue(hold.error and call._error)
+
+    def test_a_ping_probes_its_own_key_whatever_is_locked(self):
+        self.hold()
+        with mock.patch.object(self.world, "serve", wraps=self.world.serve) as serve:
+            call = self.begin(copy._calls.ping_call(self.router))
+        serve.assert_called_once_with(mock.ANY, "R", PROBE_TOKEN, b"ticketlock/ping")
+        self.assertTrue(call._done.is_set and not call._error)
 
     def test_renewals_and_the_backlog_try_for_as_long_as_without_it(self):
         kept, released = self.hold(), self.hold("released")

@@ -116,8 +116,7 @@ def probe_call(router: Router, key: bytes, rules: int) -> Call[None]:
 
 
 def ping_call(router: Router) -> Call[None]:
-    # A server answers a key that the secret has no right to all the same, but logs it. So prefer one that is in use.
-    return probe_call(router, router.probe_key or PING_KEY, 0)
+    return probe_call(router, PING_KEY, 0)  # a leader answers it whatever the secret's rights are
 
 
 def inspect_call(router: Router, name: str) -> Call[Inspection]:

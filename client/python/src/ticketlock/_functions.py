@@ -1,5 +1,6 @@
 """The package's functions. Each takes a `client`, and uses the default client without one."""
 
+import functools
 from collections.abc import Iterable
 from typing import Unpack
 
@@ -43,7 +44,7 @@ def lock(
         client: The servers to use. Default: those in TICKET_ADDR, or 127.0.0.1:5225.
     """
     claim = make_claim(keys, wait, lease, limit, shared, note, at_least, stop_before)
-    return Lock(claim, client._router if client else _default_router)
+    return Lock(claim, functools.partial(_router_of, client))
 
 
 def acquire(
@@ -114,6 +115,6 @@ async def ping_async(*, client: Client | None = None) -> None:
     await (client or default_client()).ping_async()
 
 
-def _default_router() -> Router:
-    # The default client is looked up only when a lock is entered, so that importing a decorated function reads nothing.
-    return default_client()._router()
+def _router_of(client: Client | None) -> Router:
+    # Only when a lock is entered, so that importing a decorated function reads no settings and resolves no lazy proxy.
+    return (client or default_client())._router()

@@ -11,7 +11,6 @@ from collections.abc import Callable
 
 from opentelemetry.metrics import Meter
 from opentelemetry.trace import StatusCode, Tracer
-
 from ticketlock import LockEvent
 
 BUCKETS = [0.001, 0.005, 0.025, 0.1, 0.5, 2.5, 10, 60, 300]  # the SDK's own suit milliseconds

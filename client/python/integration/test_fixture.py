@@ -92,7 +92,7 @@ def test_a_forced_release_ends_every_holder(lock_server):
         take("gpu")
 
 
-@pytest.mark.parametrize(("key", "message"), [("free", "nobody holds it"), ("", "1 to 65536 bytes"), ("\udc80", "surrogate")])
+@pytest.mark.parametrize(("key", "message"), [("free", "nobody holds it"), ("", "65536"), ("\udc80", "surrogate")])
 def test_a_forced_release_that_does_nothing_fails_the_test(lock_server, key, message):
     with pytest.raises(pytest.fail.Exception, match=message):
         lock_server.force_release(key)

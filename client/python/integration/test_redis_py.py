@@ -129,4 +129,6 @@ def test_older_version(version, tmp_path):
     is_in_use = f"import redis; assert redis.__version__ == {version!r}"
     subprocess.run([sys.executable, "-c", is_in_use], env=env, check=True)
     command = ["pytest", "--quiet", "-p", "no:cacheprovider", f"--basetemp={tmp_path / 't'}", HERE / "test_redis.py"]
+    if version == "4.2.0":  # django-redis passes an argument that this version's Redis.lock does not take
+        command += ["-k", "not django"]
     subprocess.run(command, env=env, check=True)

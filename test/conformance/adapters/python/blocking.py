@@ -1,6 +1,7 @@
 """The calls of the adapters that use the blocking API."""
 
 import contextlib
+import operator
 import queue
 import time
 from collections.abc import Callable
@@ -9,16 +10,24 @@ from events import Command, WorkFailed, describe, make_lock, obey, options_of, s
 
 import ticketlock
 
+Acquirer = Callable[[Callable[[], ticketlock.Lock]], ticketlock.Lock]  # runs an acquiring call on some thread
+
 calls: dict[int, "Call"] = {}
 
 
 class Call:
     def __init__(
-        self, command: Command, cancellation: type[BaseException], sleep: Callable[[float], object] = time.sleep
+        self,
+        command: Command,
+        cancellation: type[BaseException],
+        sleep: Callable[[float], object] = time.sleep,
+        acquirer: Acquirer = operator.call,
     ) -> None:
         self.number = command["call"]
+        self.keys = command.get("keys", [])
+        self.acquirer = acquirer
+        self.is_working = self.has_ended = False
         self._commands: queue.Queue[Command] = queue.Queue()
-        self.is_working = False
         self._asked = command
         self._cancellation = cancellation
         self._sleep = sleep
@@ -26,28 +35,25 @@ class Call:
 
     def tell(self, command: Command) -> None:
         if command["do"] == "nest":  # commands for the inner call may come before the work has made it
-            Call(command["inner"], self._cancellation, self._sleep)
+            Call(command["inner"], self._cancellation, self._sleep, self.acquirer)
         self._commands.put(command)
 
-    def run(self, before_end: Callable[[], object] = lambda: None) -> None:
+    def run(self) -> None:
         error, answer = None, {}
         try:
             answer = self._carry_out() or {}
         except BaseException as caught:
             error = caught
-        before_end()
+        self.has_ended = True
         send_ended(self.number, error, self._cancellation, **answer)
 
     def _carry_out(self) -> Command | None:
-        asked, keys = self._asked, self._asked.get("keys", [])
+        asked, keys = self._asked, self.keys
         match asked["do"]:
             case "call":
-                with make_lock(asked, *keys) as held:
-                    self._work(held)
+                self._work_in_blocks(make_lock(asked, *keys))
             case "hold_many":
-                with contextlib.ExitStack() as stack:
-                    locks = [stack.enter_context(make_lock(asked, key)) for key in keys]
-                    self._work(locks[0])
+                self._work_in_blocks(*(make_lock(asked, key) for key in keys))
             case "acquire":
                 self._work_with_handle()
             case "inspect":
@@ -60,10 +66,23 @@ class Call:
                 ticketlock.release(keys, int(asked["token"]))
         return None
 
-    def _work_with_handle(self) -> None:
+    def _work_in_blocks(self, *locks: ticketlock.Lock) -> None:
+        def enter() -> ticketlock.Lock:
+            for lock in locks:
+                stack.enter_context(lock)
+            return locks[0]
+
+        with contextlib.ExitStack() as stack:
+            self._work(self.acquirer(enter))
+
+    def _acquire_handle(self) -> ticketlock.Lock:
         acquire = ticketlock.try_acquire if self._asked.get("wait_ms") == 0 else ticketlock.acquire
-        if not (held := acquire(*self._asked["keys"], **options_of(self._asked))):
+        if not (held := acquire(*self.keys, **options_of(self._asked))):
             raise ticketlock.LockTimeout("try_acquire has returned None")
+        return held
+
+    def _work_with_handle(self) -> None:
+        held = self.acquirer(self._acquire_handle)
         try:
             self._work(held)
         finally:

@@ -1,20 +1,49 @@
 """The adapter for threads. Each call has a thread, and a caller cancels with Ctrl-C.
 
-Only the main thread gets KeyboardInterrupt, so it takes the call whenever it is free.
+Only the main thread gets KeyboardInterrupt, so it does a call's acquiring whenever it can.
 """
 
+import functools
 import json
+import operator
 import os
 import queue
 import signal
 import sys
 import threading
+from collections.abc import Callable
+from concurrent.futures import Future
 
 from blocking import Call, calls
-from events import CALLS, LogHandler, get_ready
+from events import CALLS, Command, LogHandler, get_ready
 
-for_main_thread: queue.SimpleQueue[Call | None] = queue.SimpleQueue()
-on_main_thread: list[Call] = []
+import ticketlock
+
+for_main_thread: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
+
+
+def on_main_thread(acquire: Callable[[], ticketlock.Lock]) -> ticketlock.Lock:
+    outcome = Future[ticketlock.Lock]()
+    for_main_thread.put(functools.partial(settle, outcome, acquire))
+    return outcome.result()
+
+
+def settle(outcome: Future[ticketlock.Lock], acquire: Callable[[], ticketlock.Lock]) -> None:
+    try:
+        outcome.set_result(acquire())
+    except BaseException as error:
+        outcome.set_exception(error)
+
+
+def suits_main_thread(command: Command) -> bool:
+    """It must be free. It must not hold one of the keys either, since only a nested call may wait for itself."""
+    keys = set(command.get("keys", []))
+    served = (call for call in calls.values() if call.acquirer is on_main_thread and not call.has_ended)
+    return all(call.is_working and keys.isdisjoint(call.keys) for call in served)
+
+
+def is_waiting_on_main_thread(call: Call) -> bool:
+    return call.acquirer is on_main_thread and not (call.is_working or call.has_ended)
 
 
 def read_commands() -> None:
@@ -25,16 +54,12 @@ def read_commands() -> None:
         if command["do"] == "block_log":
             log.block()
         elif command["do"] in CALLS:
-            call = Call(command, KeyboardInterrupt)
-            if on_main_thread:
-                threading.Thread(target=call.run).start()
-            else:
-                on_main_thread.append(call)
-                for_main_thread.put(call)
-        elif (call := calls[command["call"]]) in on_main_thread and command["do"] == "cancel" and not call.is_working:
+            acquirer = on_main_thread if suits_main_thread(command) else operator.call
+            threading.Thread(target=Call(command, KeyboardInterrupt, acquirer=acquirer).run).start()
+        elif command["do"] == "cancel" and is_waiting_on_main_thread(calls[command["call"]]):
             signal.pthread_kill(main_thread, signal.SIGINT)
         else:
-            call.tell(command)
+            calls[command["call"]].tell(command)
     os._exit(0)
 
 
@@ -42,5 +67,5 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 main_thread, log = threading.get_ident(), LogHandler()
 get_ready()
 threading.Thread(target=read_commands).start()
-while next_call := for_main_thread.get():
-    next_call.run(before_end=on_main_thread.clear)
+while job := for_main_thread.get():
+    job()

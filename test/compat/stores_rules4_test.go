@@ -48,7 +48,7 @@ func callID(part string) string { return fmt.Sprintf("%032x", requestNumbers[par
 func fillRules4Table(d *deployment, c *client.Client, part string) {
 	fillRules3Table(d, c, part)
 	t, leader := d.t, d.leader()
-	done, err := c.Acquire(patiently(t), part+"/done", client.WithLease(time.Hour))
+	done, err := c.Acquire(patiently(t), part+"/done", client.WithLease(time.Hour), client.WithNote(""))
 	must(t, err)
 	must(t, c.ReleaseAfter(t.Context(), done.Key(), done.Token(), 10*time.Hour))
 	call := "POST /acquire?lease=10h&key=" + part + "/called"

@@ -285,6 +285,26 @@ var failsFast = []scenario{
 		s.expectAmong(a.answer(ping), "secret")
 		s.forbid(len(s.frames(proxy.Acquire)) > 0, "the client asked for a key")
 	}},
+	leavesADeadConnection("pings", func(*scene) command { return ping }),
+	leavesADeadConnection("inspects", func(s *scene) command { return inspect(s.key) }),
+	leavesADeadConnection("renewals by token", func(s *scene) command {
+		return renewToken(s.challenge(s.key, 0).awaitVerdict().token, longLease, s.key)
+	}),
+}
+
+// leavesADeadConnection repeats a call that gives up before its answer is late. Unless the client doubts
+// the connection all the same, each call fails until the connection has been silent for too long.
+func leavesADeadConnection(calls string, prepare func(*scene) command) scenario {
+	return scenario{name: calls + " that give up early do not stay on a dead connection", needs: needs(lockProtocol), play: func(s *scene) {
+		s.env["CONFORMANCE_LEADER_TIMEOUT_MS"] = fmt.Sprint(shortTimeout.Milliseconds())
+		s.useProxy()
+		a, line := s.start(), prepare(s)
+		s.expect(a.answer(line))
+		s.silenceAll()
+		for began := time.Now(); len(a.answer(line).Errors) > 0; {
+			s.require(time.Since(began) < silenceMax/2, "%s still fail after %v, although a new connection would work", calls, silenceMax/2)
+		}
+	}}
 }
 
 func expectFast(s *scene, took time.Duration) {

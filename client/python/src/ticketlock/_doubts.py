@@ -48,6 +48,12 @@ class Doubts:
                     self.suspect(other)
         self._begin(connection, time)
 
+    def on_given_up(self, connection: Connection) -> None:
+        """A call has given up before its answer was late. Without a probe, each next one would take the same way."""
+        probed = connection.probe and connection.probe.is_open
+        if connection is self._router.current and not probed:
+            self._router.probe(connection, ANSWER_TIME)
+
     def on_decided(self, connection: Connection, request: Request, time: float) -> None:
         connection.doubt_at = connection.late_sent_at = connection.reset_at = math.inf
         connection.deposed = False

@@ -371,6 +371,8 @@ class Router:
     def _on_due(self, request: Request, time: float) -> None:
         if time >= request.deadline:
             self._fail(request, self._error())
+            if request.connection and time < request.late_at:
+                self._doubts.on_given_up(request.connection)
         elif connection := request.connection:
             request.late_at = time + request.answer_time
             self._alarms.changed.add(request)

@@ -113,7 +113,7 @@ public final class Client implements AutoCloseable {
         renew(List.of(name), token, lease);
     }
 
-    /** Is like {@link #renew(String, long, Duration)}, for a lock on several names. */
+    /** Is like {@link #renew(String, long, Duration)}, for a lock on several names. Pass all of them. */
     public void renew(Collection<String> names, long token, Duration lease) throws InterruptedException {
         Keys keys = new Keys(names.toArray(new String[0]));
         long nanos = Limits.checked("the lease", lease, Limits.LEASE_MIN);
@@ -134,7 +134,7 @@ public final class Client implements AutoCloseable {
         release(List.of(name), token);
     }
 
-    /** Is like {@link #release(String, long)}, for a lock on several names. */
+    /** Is like {@link #release(String, long)}, for a lock on several names. Pass all of them. */
     public void release(Collection<String> names, long token) {
         Keys keys = new Keys(names.toArray(new String[0]));
         Request release = new Request(Request.Kind.RELEASE, keys, checked(token), deadline());

@@ -2,6 +2,7 @@ package ticketlock;
 
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /** Holds a client's dials and connections, and knows which connection is the current one. The loop's mutex guards it. */
@@ -215,8 +216,8 @@ final class Pool {
         Long token = request.id;
         for (int i = 0; i < connections.size(); i++) {
             Keys granted = connections.get(i).grants.get(token);
-            // A call by token may have the wrong name, and its "not held" then says nothing about the grant.
-            if (granted == request.keys || granted != null && granted.contains(request.keys.get(0))) {
+            // A server knows a grant by its first key. A call by token may name another, and its "not held" then proves nothing.
+            if (granted != null && Arrays.equals(granted.get(0), request.keys.get(0))) {
                 connections.get(i).grants.remove(token);
             }
         }

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.lang.ref.WeakReference;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** The rule "Idle is free". */
@@ -50,13 +51,13 @@ class IdleTest extends Scene {
     }
 
     @Test
-    void aDetachedGrantKeepsItsConnectionOpenUntilItIsReleasedByItsName() throws Exception {
-        long token = hold().detach();
-        Caller<Void> mistaken = Caller.running(() -> client.release("another", token));
+    void aDetachedGrantKeepsItsConnectionOpenUntilItIsReleasedByItsNames() throws Exception {
+        long token = hold(client.lock("first", "second").lease(HOUR), a).detach();
+        Caller<Void> mistaken = Caller.running(() -> client.release("second", token));
         a.answer(a.expect('R'), 'N');
         mistaken.failsWith(LockLostException.class);
         passAlive(60 * SECOND, a);
-        Caller<Void> releasing = Caller.running(() -> client.release("k", token));
+        Caller<Void> releasing = Caller.running(() -> client.release(List.of("second", "first"), token));
         a.answer(a.expect('R'), 'R');
         releasing.get();
         passAlive(20 * SECOND, a);

@@ -95,6 +95,16 @@ class ByToken(SimulatedCase):
                 self.wait(22)
                 self.assertEqual((self.world.holders, self.world.open_links()), ({}, []))
 
+    def test_not_held_for_another_key_says_nothing_about_a_detached_grant(self):
+        hold = self.hold()
+        hold.detach()
+        token = int.from_bytes(hold.token)
+        self.begin(copy._calls.renew_call(self.router, "later", token, 30))
+        self.begin(copy._calls.release_call(self.router, "later", token))
+        self.wait(100)
+        self.assertEqual([frame.op for frame in self.world.frames], ["X", "P", "R"])
+        self.assertTrue(self.world.frames[0].link.is_open)
+
     def test_a_renewal_that_waits_for_a_server_is_not_sent_after_detach(self):
         hold = self.hold()
         self.world.kill(A, B, C)

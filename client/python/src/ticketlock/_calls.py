@@ -139,7 +139,7 @@ def renew_call(router: Router, names: str | Iterable[str], token: int, lease: Du
 
     def interpret(_: Request, response: wire.Response) -> None:
         if response.op != wire.RENEWED:
-            router.forget_grant(encoded)
+            router.forget_grant(keys[0], encoded)
             raise _not_held(keys, token)
 
     return Call(router, keys[0], frame, wire.RULES_EXTENDED, interpret)
@@ -149,7 +149,7 @@ def release_call(router: Router, names: str | Iterable[str], token: int) -> Call
     keys, encoded = _identify(names, token)
 
     def interpret(request: Request, response: wire.Response) -> None:
-        router.forget_grant(encoded)
+        router.forget_grant(keys[0], encoded)
         if response.op == wire.NOT_HELD and not request.repeated:  # otherwise an earlier try may have released it
             raise _not_held(keys, token)
 

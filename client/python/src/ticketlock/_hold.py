@@ -488,7 +488,7 @@ class Hold:
     def _leave(self) -> None:
         """Have the router forget the hold, since nobody may ever release a handle that is lost or detached."""
         if self._carrier and self._has_grant():
-            self.router.leave_grant(self._carrier, self.token)
+            self.router.leave_grant(self._carrier, self._key, self.token)
             self._carrier.grants.discard(self)
         self.due_at, self._left = math.inf, True
         self.router.active.discard(self)
@@ -532,7 +532,7 @@ class Hold:
         if self._carrier:
             self._carrier.grants.discard(self)
             if self._left:
-                self._carrier.grants.discard(self.token)
+                self._carrier.grants.discard((self._key, self.token))
 
     def _new_withdrawal(self) -> Request:
         """Leave the queue, or release a grant that the caller never saw."""

@@ -125,14 +125,14 @@ class Router:
         request.replaced = True
         self._unsent.pop(request, None)
 
-    def leave_grant(self, connection: Connection, token: bytes) -> None:
+    def leave_grant(self, connection: Connection, key: bytes, token: bytes) -> None:
         """Keep the connection open for a grant that no hold looks after: another process may renew it by its token."""
-        connection.grants.add(token if len(connection.grants) < MAX_LEFT_GRANTS else _UNCOUNTED_GRANTS)
+        connection.grants.add((key, token) if len(connection.grants) < MAX_LEFT_GRANTS else _UNCOUNTED_GRANTS)
 
-    def forget_grant(self, token: bytes) -> None:
-        """Note that a grant that may have been left has ended."""
+    def forget_grant(self, key: bytes, token: bytes) -> None:
+        """Note that a grant that may have been left has ended. A server knows it only by its first key."""
         for connection in self.connections:
-            connection.grants.discard(token)
+            connection.grants.discard((key, token))
 
     def add_lane(self) -> None:
         if self.lingers and (leader := self.current) and leader.proven:

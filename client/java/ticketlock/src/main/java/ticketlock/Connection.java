@@ -26,6 +26,8 @@ final class Connection {
     /** A little more than two of the server's keep-alives. */
     private static final long SILENCE_LIMIT = 25 * Limits.SECOND;
     private static final long NEVER = Long.MAX_VALUE;
+    /** Bounds the grants that were detached or left to expire. Usually no server ever tells this client that they have ended. */
+    private static final int LEFT_GRANTS_MAX = 10_000;
 
     /** Says that the server does not lead, and who does. */
     static final class Redirect extends IOException {
@@ -97,6 +99,8 @@ final class Connection {
     private final Map<Long, Call> inspections = new HashMap<>();
     private final Map<Long, Call> byToken = new HashMap<>();
     private int unanswered;
+    /** Whether it has had too many grants to remember, and so is never idle. */
+    private boolean hasUncountedGrants;
     /** Counts the reads, writes and ends that have begun and not returned. One that an error has cut short stays counted. */
     private int unfinished;
 
@@ -156,9 +160,20 @@ final class Connection {
         return now >= arrivedAt + SILENCE_LIMIT;
     }
 
+    /** Records a grant. LookedAfter is at least the number of grants that the client still means to release. */
+    void addGrant(long token, Keys keys, int lookedAfter) {
+        if (grants.size() >= lookedAfter + LEFT_GRANTS_MAX) {
+            hasUncountedGrants = true;
+            grants.clear();
+        }
+        if (!hasUncountedGrants) {
+            grants.put(token, keys);
+        }
+    }
+
     /** Reports whether closing it could cost an answer or a lock. */
     boolean isNeeded() {
-        return !grants.isEmpty() || hasCall(Call::isOpen);
+        return hasUncountedGrants || !grants.isEmpty() || hasCall(Call::isOpen);
     }
 
     /** Reports whether a request depends on this connection alone. */

@@ -332,7 +332,7 @@ final class Router implements Loop.Owner {
         }
         boolean granted = reply.op() == Reply.ACQUIRED;
         if (granted && !request.ended) {
-            call.connection.grants.put(reply.token(), request.keys);
+            call.connection.addGrant(reply.token(), request.keys, leases.size() + foreground.size() + backlog.entries.size());
         } else if (granted && call.connection.features == Features.BASIC) {
             submit(Request.release(request.keys, reply.token(), request.lease, 0, now));
         } else if (reply.op() == Reply.RELEASED || reply.op() == Reply.NOT_HELD) {

@@ -64,6 +64,23 @@ class IdleTest extends Scene {
         a.expectEnd();
     }
 
+    @Test
+    void detachedGrantsTakeBoundedMemoryAndStillKeepTheirConnectionOpen() throws Exception {
+        int count = 10_002;
+        Caller<Void> detaching = Caller.running(() -> {
+            for (int i = 0; i < count; i++) {
+                request().acquire().detach();
+            }
+        });
+        for (int i = 0; i < count; i++) {
+            a.answer(a.expect('X'), 'A', FakeServer.TOKEN + i);
+        }
+        detaching.get();
+        passAlive(60 * SECOND, a);
+        Pool pool = pool();
+        assertEquals(List.of(0), router().loop.getLocked(() -> pool.connections().stream().map(each -> each.grants.size()).toList()));
+    }
+
     /** The server's lease may outlast the client's deadline. */
     @Test
     void aGrantKeepsItsConnectionOpenUntilTheServerSaysNotHeld() throws Exception {

@@ -131,6 +131,12 @@ abstract class Scene {
         return (Router) field.get(client);
     }
 
+    Pool pool() throws ReflectiveOperationException {
+        Field field = Router.class.getDeclaredField("pool");
+        field.setAccessible(true);
+        return (Pool) field.get(router());
+    }
+
     LockRequest request() {
         return client.lock("k").lease(HOUR);
     }
@@ -162,9 +168,7 @@ abstract class Scene {
     }
 
     void awaitConnections(int count) throws Exception {
-        Field field = Router.class.getDeclaredField("pool");
-        field.setAccessible(true);
-        Pool pool = (Pool) field.get(router());
+        Pool pool = pool();
         Loop loop = router().loop;
         await(() -> loop.getLocked(() -> pool.connections().size()) == count);
     }

@@ -68,6 +68,24 @@ class Finalizers(ServerCase):
         self.assertIn("finalizer", self.output_of(code))
         self.assertIn("finalizer", self.output_of(code + "    with lock(key): pass\n"))
 
+    def test_a_call_while_the_interpreter_shuts_down_does_not_wait_for_a_new_keeper(self):
+        code = """
+            import ticketlock._keeper, ticketlock._router
+            ticketlock._keeper.THREAD_STAYS = False
+            ticketlock._router.IDLE_TIME, ticketlock._router.TICK = 0, 0.01
+            client = ticketlock.Client()
+            client.ping()
+            client._router().keeper.ended.wait()
+            class Resource:
+                def __del__(self, client=client, write=sys.stdout.write, RuntimeError=RuntimeError):
+                    try:
+                        client.release("k", 5)
+                    except RuntimeError as error:
+                        write(f"{error}")
+            resource = Resource()
+        """
+        self.assertIn("finalizer", self.output_of(code))
+
     def test_dropping_a_copy_releases_nothing(self):
         with self.lock() as held:
             copy.copy(held)

@@ -66,6 +66,8 @@ class Keeper:
             with contextlib.suppress(BlockingIOError):  # it is ringing already
                 self._ringing.send(b"\0")
             return
+        if sys.is_finalizing():  # a new thread would never run, so waiting for it would hang the exit
+            return
         # The new thread locks _running itself. If this one did, a KeyboardInterrupt could leave it locked for nobody.
         started = new_mutex()
         started.acquire()

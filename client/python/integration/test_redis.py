@@ -184,6 +184,22 @@ def test_extending(new_lock):
             assert expected - 100 < remaining() < expected + 1
 
 
+def test_small_extensions_of_a_long_timeout_add_up(new_lock):
+    with new_lock(timeout=1_000_000) as lock:
+        for _ in range(5):
+            lock.extend(1000)
+        assert remaining() == pytest.approx(1_005_000, abs=PATIENCE)
+
+
+def test_extensions_that_overlap_add_up(lock_server):
+    async def main():
+        async with ticketlock.redis.asyncio.Lock(redis.asyncio.from_url(NO_REDIS), "k", 1000) as lock:
+            await asyncio.gather(*(lock.extend(1000) for _ in range(3)))
+            assert remaining() == pytest.approx(4000, abs=PATIENCE)
+
+    asyncio.run(main())
+
+
 @pytest.mark.parametrize("timeout", [None, 600])
 def test_a_forced_release_is_noticed(new_lock, lock_server, timeout):
     lock = new_lock(timeout=timeout)
@@ -263,6 +279,22 @@ def test_a_chosen_token_that_cannot_be_recorded_leaves_no_lock(new_lock):
     with pytest.raises(redis.ConnectionError):
         lock.acquire(token="mine")
     assert (lock.local.token, lock.locked()) == (None, False)
+
+
+def test_no_work_starts_if_the_lock_ends_while_its_token_is_recorded(new_lock):
+    lock, successors = new_lock(timeout=0.3), []
+    record = lock.redis.set
+
+    def record_late(*args, **kwargs):
+        successors.append(ticketlock.acquire("k", wait=PATIENCE))
+        return record(*args, **kwargs)
+
+    lock.redis.set = record_late
+    while not successors:  # on a busy machine, the lock can end even sooner
+        with pytest.raises(LockNotOwnedError):
+            lock.acquire(token="mine")
+    assert lock.local.token is None
+    successors[0].release()
 
 
 def test_thread_local(r):

@@ -65,8 +65,8 @@ class Lock(shared.Translation, redis.lock.Lock):
         """Release the lock that is held with this token, whichever process has acquired it."""
         with self._releasing(expected_token):
             owner = self._owner(expected_token)
-            if owner.held:
-                owner.held.release()
+            if owner.grant:
+                owner.grant.held.release()
             else:
                 # The server releases a lock that has expired, but does not renew it, and redis-py reports the overrun.
                 self._renew(owner, MIN_LEASE)
@@ -78,18 +78,14 @@ class Lock(shared.Translation, redis.lock.Lock):
     def do_extend(self, additional_time: Any, replace_ttl: bool) -> Literal[True]:
         """Extend the lock. Unlike Redis, the server never shortens it."""
         self._check_expires()
-        token = self.local.token
         with self._redis_errors():
-            owner = self._owner(token)
-            left = 0 if replace_ttl else self._time_left(owner)
-            self._prolong(token, owner, left + float(additional_time))
+            self._prolong(self.local.token, float(additional_time), from_now=replace_ttl)
         return True
 
     def do_reacquire(self) -> Literal[True]:
         """Make the lock last at least for its timeout from now."""
-        token = self.local.token
         with self._redis_errors():
-            self._prolong(token, self._owner(token), self._lease())
+            self._prolong(self.local.token, self._lease(), from_now=True)
         return True
 
     def _acquire(self, wait: float | None, token: Any) -> bytes | None:
@@ -102,6 +98,8 @@ class Lock(shared.Translation, redis.lock.Lock):
         if chosen is not None:
             try:
                 self.redis.set(self._record_name(chosen), held.token, px=self._record_life())
+                with self._redis_errors():
+                    held.check()  # Redis may have taken longer than the timeout
             except BaseException:
                 with contextlib.suppress(ticketlock.LockLost):
                     held.release()
@@ -112,24 +110,30 @@ class Lock(shared.Translation, redis.lock.Lock):
         return self._local_owner(token) or self._remote_owner(token, self.redis.get(self._record_name(token)))
 
     def _time_left(self, owner: shared.Owner) -> float:
-        return owner.held.remaining if owner.held else shared.time_left(ticketlock.inspect(self._key))
+        if owner.grant:
+            return owner.grant.held.remaining
+        return shared.time_left(ticketlock.inspect(self._key))
 
     def _confirm(self, owner: shared.Owner) -> bool:
         # Otherwise a loop that polls owned() would keep the lock for ever. Where the server cannot tell, renew anyway.
         with contextlib.suppress(ticketlock.Unsupported, ticketlock.LockTimeout):
             if (left := self._time_left(owner)) < shared.CONFIRMABLE_TIME:
-                return left > 0 and owner.held is not None
+                return left > 0 and owner.grant is not None
         self._renew(owner, MIN_LEASE)
         return True
 
-    def _prolong(self, token: Any, owner: shared.Owner, seconds: float) -> None:
-        lease = shared.to_lease(seconds)
+    def _prolong(self, token: Any, seconds: float, from_now: bool) -> None:
+        owner = self._owner(token)
+        if owner.grant:
+            lease = owner.grant.move_end(seconds, from_now)
+        else:
+            lease = shared.to_lease(seconds if from_now else self._time_left(owner) + seconds)
         self._renew(owner, lease)
         if owner.recorded:
             self.redis.eval(shared.PROLONG_RECORD, 1, self._record_name(token), shared.milliseconds(lease))
 
     def _renew(self, owner: shared.Owner, lease: float) -> None:
-        if owner.held:
-            owner.held.renew(lease)
+        if owner.grant:
+            owner.grant.held.renew(lease)
         else:
             ticketlock.renew(self._key, owner.fencing_token, lease)

@@ -18,6 +18,8 @@ from redis import exceptions
 
 import ticketlock
 
+from .._hold import GUARANTEED
+from .._system import now
 from .._wire import MAX_SECONDS, MIN_LEASE
 
 RENEWED_LEASE = 30.0  # of a lock without a timeout
@@ -53,8 +55,20 @@ class Grant:
     held: ticketlock.Lock
     renewed: bool
     recorded: bool  # the application has chosen the token, so Redis has a record of it
+    ends_at: float  # when Redis would end it, if it has a timeout
     released: bool = False
     pid: int = dataclasses.field(default_factory=os.getpid)
+
+    def move_end(self, seconds: float, from_now: bool) -> float:
+        """Return the lease that makes the lock end this much later, or no sooner than this long from now.
+
+        Adding to `held.remaining` would lose its margin for clock drift with each call. The end moves before the
+        server has answered, so that calls that overlap add up.
+        """
+        time = now()
+        lease = to_lease(seconds if from_now else self.ends_at - time + seconds)
+        self.ends_at = max(self.ends_at, time + lease)
+        return lease
 
 
 @dataclasses.dataclass(frozen=True)
@@ -63,7 +77,7 @@ class Owner:
 
     fencing_token: int
     recorded: bool
-    held: ticketlock.Lock | None = None  # None if only the server knows whether the lock is still held
+    grant: Grant | None = None  # None if only the server knows whether the lock is still held
 
 
 class Translation:
@@ -117,7 +131,8 @@ class Translation:
 
     def _note_grant(self, held: ticketlock.Lock, chosen: bytes | None) -> bytes:
         token = default_token(held.token) if chosen is None else chosen
-        self.local.grant = Grant(token, held, renewed=not self.timeout, recorded=chosen is not None)
+        ends_at = now() + held.remaining / GUARANTEED
+        self.local.grant = Grant(token, held, renewed=not self.timeout, recorded=chosen is not None, ends_at=ends_at)
         return token
 
     def _grant(self, token: Any) -> Grant | None:
@@ -130,7 +145,7 @@ class Translation:
         if not grant or grant.released or grant.pid != os.getpid():
             return None
         if grant.renewed or grant.held.remaining:
-            return Owner(grant.held.token, grant.recorded, grant.held)
+            return Owner(grant.held.token, grant.recorded, grant)
         # The timeout has passed, but whoever was given the token may have extended the lock.
         return None if grant.recorded else Owner(grant.held.token, recorded=False)
 

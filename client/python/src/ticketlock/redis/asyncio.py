@@ -59,8 +59,8 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
         """Release the lock that is held with this token, whichever process has acquired it."""
         with self._releasing(expected_token):
             owner = await self._owner(expected_token)
-            if owner.held:
-                await owner.held.release_async()
+            if owner.grant:
+                await owner.grant.held.release_async()
             else:
                 # The server releases a lock that has expired, but does not renew it, and redis-py reports the overrun.
                 await self._renew(owner, MIN_LEASE)
@@ -72,18 +72,14 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
     async def do_extend(self, additional_time: Any, replace_ttl: bool) -> Literal[True]:
         """Extend the lock. Unlike Redis, the server never shortens it."""
         self._check_expires()
-        token = self.local.token
         with self._redis_errors():
-            owner = await self._owner(token)
-            left = 0 if replace_ttl else await self._time_left(owner)
-            await self._prolong(token, owner, left + float(additional_time))
+            await self._prolong(self.local.token, float(additional_time), from_now=replace_ttl)
         return True
 
     async def do_reacquire(self) -> Literal[True]:
         """Make the lock last at least for its timeout from now."""
-        token = self.local.token
         with self._redis_errors():
-            await self._prolong(token, await self._owner(token), self._lease())
+            await self._prolong(self.local.token, self._lease(), from_now=True)
         return True
 
     async def _acquire(self, wait: float | None, token: Any) -> bytes | None:
@@ -96,6 +92,8 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
         if chosen is not None:
             try:
                 await self.redis.set(self._record_name(chosen), held.token, px=self._record_life())
+                with self._redis_errors():
+                    held.check()  # Redis may have taken longer than the timeout
             except BaseException:
                 with contextlib.suppress(ticketlock.LockLost):
                     await held.release_async()
@@ -106,24 +104,30 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
         return self._local_owner(token) or self._remote_owner(token, await self.redis.get(self._record_name(token)))
 
     async def _time_left(self, owner: shared.Owner) -> float:
-        return owner.held.remaining if owner.held else shared.time_left(await ticketlock.inspect_async(self._key))
+        if owner.grant:
+            return owner.grant.held.remaining
+        return shared.time_left(await ticketlock.inspect_async(self._key))
 
     async def _confirm(self, owner: shared.Owner) -> bool:
         # Otherwise a loop that polls owned() would keep the lock for ever. Where the server cannot tell, renew anyway.
         with contextlib.suppress(ticketlock.Unsupported, ticketlock.LockTimeout):
             if (left := await self._time_left(owner)) < shared.CONFIRMABLE_TIME:
-                return left > 0 and owner.held is not None
+                return left > 0 and owner.grant is not None
         await self._renew(owner, MIN_LEASE)
         return True
 
-    async def _prolong(self, token: Any, owner: shared.Owner, seconds: float) -> None:
-        lease = shared.to_lease(seconds)
+    async def _prolong(self, token: Any, seconds: float, from_now: bool) -> None:
+        owner = await self._owner(token)
+        if owner.grant:
+            lease = owner.grant.move_end(seconds, from_now)
+        else:
+            lease = shared.to_lease(seconds if from_now else await self._time_left(owner) + seconds)
         await self._renew(owner, lease)
         if owner.recorded:
             await self.redis.eval(shared.PROLONG_RECORD, 1, self._record_name(token), shared.milliseconds(lease))
 
     async def _renew(self, owner: shared.Owner, lease: float) -> None:
-        if owner.held:
-            await owner.held.renew_async(lease)
+        if owner.grant:
+            await owner.grant.held.renew_async(lease)
         else:
             await ticketlock.renew_async(self._key, owner.fencing_token, lease)

@@ -91,6 +91,11 @@ public final class Held implements AutoCloseable {
         return place;
     }
 
+    /** Returns how many may hold each key at once, or 0 for a shared lock. */
+    int limit() {
+        return lease.options.limit;
+    }
+
     /** Reports whether the lock is guaranteed to be held. It asks the clock, so it is right even straight after a pause. */
     public boolean isValid() {
         return left() > 0;
@@ -284,6 +289,11 @@ public final class Held implements AutoCloseable {
             if (loss != null && delayEndsAt == 0) { // probably no server answers, and the caller should learn of the loss now
                 router.submit(release);
                 throw loss;
+            }
+            if (!lease.options.awaitsReleaseAfterStop && delayEndsAt == 0 && !lease.mayGoOn()) {
+                router.submit(release);
+                lease.end(Reason.RELEASED);
+                return;
             }
             release.deadline = now + router.settings.leaderTimeout();
             release.waiter = Thread.currentThread();

@@ -8,7 +8,8 @@ import java.util.function.Consumer;
  * Says which lock to acquire, and how. Get one from {@link Client#lock}. It is immutable: each option returns a new one, so it can be
  * kept in a field and used by many threads. An option throws {@link IllegalArgumentException} for a value that is out of range.
  *
- * <p>Locks are not re-entrant. A thread that asks for a key that it holds waits behind itself, and logs a warning after 10 s.
+ * <p>Locks are not re-entrant, except through {@link #asLock}. A thread that asks for a key that it holds waits behind itself, and logs a
+ * warning after 10 s.
  */
 public final class LockRequest {
     private static final int LIMIT_MAX = 0xFFFF;
@@ -116,5 +117,19 @@ public final class LockRequest {
     /** Is like {@link #acquire}, but returns nothing if the key stays held. Unless a wait was set, it tries once. */
     public Optional<Held> tryAcquire() throws InterruptedException {
         return new Acquisition(router, options, options.wait == Options.UNSET ? 0 : options.wait).run(false);
+    }
+
+    /**
+     * Returns this lock as a {@link java.util.concurrent.locks.Lock}, which is re-entrant for each thread. Nothing is sent yet.
+     *
+     * @throws IllegalArgumentException if the request has several names, {@link #shared} or a {@link #limit}
+     */
+    public LockView asLock() {
+        return new LockView(router, options, false);
+    }
+
+    /** Is like {@link #asLock}, which is its write lock. */
+    public ReadWriteLockView asReadWriteLock() {
+        return new ReadWriteLockView(router, options);
     }
 }

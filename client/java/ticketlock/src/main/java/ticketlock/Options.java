@@ -14,6 +14,8 @@ final class Options {
     byte[] note;
     boolean automatic = true;
     boolean interrupts;
+    /** A view does not wait: Spring's leader election announces that it has stepped down only when its unlock has returned. */
+    boolean awaitsReleaseAfterStop = true;
 
     Options(Keys keys, byte[] note) {
         this.keys = keys;
@@ -30,6 +32,7 @@ final class Options {
         note = other.note;
         automatic = other.automatic;
         interrupts = other.interrupts;
+        awaitsReleaseAfterStop = other.awaitsReleaseAfterStop;
     }
 
     /** Checks what depends on several options, which may be set in any order. */

@@ -23,6 +23,7 @@ final class Router implements Loop.Owner {
     final Settings settings;
     final Callbacks callbacks;
     final Misuse misuse;
+    final Holds holds = new Holds();
     /** The locks that have not ended. */
     final Set<Lease> leases = new LinkedHashSet<>();
 

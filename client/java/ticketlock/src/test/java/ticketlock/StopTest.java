@@ -22,6 +22,28 @@ class StopTest extends Scene {
     }
 
     @Test
+    void aViewRefusesEntryAndUnlocksWithoutWaitingForAServer() throws Exception {
+        LockView lock = stopping().asLock();
+        CountDownLatch entered = new CountDownLatch(1);
+        CountDownLatch stopped = new CountDownLatch(1);
+        Caller<Void> holder = Caller.running(() -> {
+            lock.lock();
+            lock.held().onLost(stopped::countDown);
+            entered.countDown();
+            stopped.await();
+            assertThrows(LockLostException.class, lock::tryLock);
+            lock.unlock();
+        });
+        a.answer(a.expect('X'), 'A');
+        entered.await();
+        pass(4 * SECOND);
+        a.expect('P');
+        pass(STOP_AT - 4 * SECOND);
+        holder.get();
+        a.expect('R');
+    }
+
+    @Test
     void theWorkIsToldWhileTheLockIsValidAndRenewalGoesOn() throws Exception {
         Held held = hold(stopping(), a);
         CountDownLatch told = new CountDownLatch(2);

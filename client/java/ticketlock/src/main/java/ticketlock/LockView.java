@@ -1,0 +1,178 @@
+package ticketlock;
+
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.Lock;
+
+/**
+ * A lock on the server, seen as a {@link Lock} that is re-entrant for each thread. Get one from {@link LockRequest#asLock}.
+ *
+ * <p>All views of one name from one client are the same lock, and a view has no state of its own. The options that count are those of the
+ * view through which a thread has first entered. Each thread queues on the server by itself, so the lock is fair among all processes. A
+ * {@link Held} from {@link LockRequest#acquire} is another holder, even on the same thread.
+ *
+ * <p>Unlike a lock in memory, it can be lost. Entering it again then throws {@link LockLostException}, and so does the last
+ * {@link #unlock}. The locking methods also throw what {@link LockRequest#acquire} does, for example if no server answers. A call that
+ * throws has not entered the lock. If a thread ends without unlocking, the lock stays held, and the client logs a warning.
+ */
+public final class LockView implements Lock {
+    private final Router router;
+    private final Options options;
+    private final String key;
+    private final boolean shared;
+
+    /** One of the ways to ask the server. It returns nothing if the key stayed held. */
+    private interface Attempt {
+        Optional<Held> run() throws InterruptedException;
+    }
+
+    LockView(Router router, Options request, boolean shared) {
+        if (request.limit != 1 || request.keys.count() != 1) {
+            throw new IllegalArgumentException("a Lock has one name, and neither shared() nor limit(); for a read lock, use"
+                    + " asReadWriteLock().readLock()");
+        }
+        request.check();
+        this.router = router;
+        this.shared = shared;
+        options = new Options(request);
+        options.limit = shared ? 0 : 1;
+        options.awaitsReleaseAfterStop = false;
+        key = options.keys.names().get(0);
+    }
+
+    /**
+     * Waits for the lock, without limit unless the request has {@link LockRequest#waitAtMost}. An interrupt is kept for later, but sends
+     * the thread to the end of the queue.
+     *
+     * @throws LockHeldException if the request has a wait, and the key stayed held
+     * @throws IllegalStateException if this is the write lock, and the thread holds only the read lock
+     */
+    @Override
+    public void lock() {
+        long began = router.loop.clock.now();
+        enterUninterruptibly(() -> acquire(Math.max(longestWait() - (router.loop.clock.now() - began), 0), true));
+    }
+
+    /** Is like {@link #lock}, but an interrupt ends it. */
+    @Override
+    public void lockInterruptibly() throws InterruptedException {
+        enter(() -> acquire(longestWait(), true));
+    }
+
+    /** Asks the server once, whatever wait the request has. It does not overtake waiters. */
+    @Override
+    public boolean tryLock() {
+        return enterUninterruptibly(() -> acquire(0, false));
+    }
+
+    /** Waits for this long, whatever wait the request has. Finding a leader may take the leader timeout beyond that. */
+    @Override
+    public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
+        Duration wait = Duration.ofNanos(Math.max(unit.toNanos(time), 0));
+        return enter(() -> new LockRequest(router, options).waitAtMost(wait).tryAcquire());
+    }
+
+    private long longestWait() {
+        return options.wait == Options.UNSET ? Limits.FOREVER : options.wait;
+    }
+
+    private Optional<Held> acquire(long wait, boolean required) throws InterruptedException {
+        return new Acquisition(router, options, Limits.roundUp(wait, Limits.MILLISECOND)).run(required);
+    }
+
+    private boolean enterUninterruptibly(Attempt attempt) {
+        boolean interrupted = false;
+        try {
+            while (true) {
+                try {
+                    return enter(attempt);
+                } catch (InterruptedException e) {
+                    interrupted = true;
+                }
+            }
+        } finally {
+            if (interrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+
+    private boolean enter(Attempt attempt) throws InterruptedException {
+        if (Thread.interrupted()) {
+            throw new InterruptedException();
+        }
+        Holds.Hold hold = router.holds.find(key);
+        if (hold == null) {
+            Optional<Held> held = attempt.run();
+            if (held.isEmpty()) {
+                return false;
+            }
+            hold = router.holds.add(key, held.get());
+        } else if (!shared && hold.count(false) == 0) {
+            throw new IllegalStateException("this thread holds the read lock on " + options.keys + ", so it would wait for itself for the"
+                    + " write lock; unlock the read lock first");
+        } else {
+            hold.held.check(); // callers such as Spring's leader election enter again to learn whether they still hold the lock
+        }
+        hold.change(shared, 1);
+        return true;
+    }
+
+    /**
+     * Counts down, also after a loss, and releases the lock once the thread has left both the read lock and the write lock. After the
+     * {@linkplain LockRequest#stopBefore time to stop}, it does not wait for the server's answer.
+     *
+     * @throws IllegalMonitorStateException if this thread has not entered the lock
+     * @throws LockLostException if this was the last unlock, and the lock had been lost; the thread may then lock anew
+     */
+    @Override
+    public void unlock() {
+        Holds.Hold hold = requireHold();
+        hold.change(shared, -1);
+        if (hold.count(true) == 0 && hold.count(false) == 0) {
+            router.holds.remove(key);
+            hold.held.close();
+        }
+    }
+
+    /** Returns how often this thread has entered the lock and not yet left it. A loss does not change that. */
+    public int holdCount() {
+        Holds.Hold hold = router.holds.find(key);
+        return hold == null ? 0 : hold.count(shared);
+    }
+
+    /**
+     * Returns this thread's grant, to check it or to pass it to a {@link Fence}. End it with {@link #unlock}, and not by closing it.
+     *
+     * @throws IllegalMonitorStateException if this thread has not entered the lock
+     */
+    public Held held() {
+        return requireHold().held;
+    }
+
+    /** Returns the fencing token of {@link #held}. Entering again does not change it. */
+    public long token() {
+        return held().token();
+    }
+
+    private Holds.Hold requireHold() {
+        Holds.Hold hold = router.holds.find(key);
+        if (hold == null || hold.count(shared) == 0) {
+            throw new IllegalMonitorStateException("this thread does not hold the " + this);
+        }
+        return hold;
+    }
+
+    /** Throws {@link UnsupportedOperationException}. */
+    @Override
+    public Condition newCondition() {
+        throw new UnsupportedOperationException("a lock on a server has no conditions");
+    }
+
+    @Override
+    public String toString() {
+        return (shared ? "read lock on " : "lock on ") + options.keys;
+    }
+}

@@ -9,6 +9,8 @@ import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
 import ticketlock.Client;
+import ticketlock.Fence;
+import ticketlock.FencedOffException;
 import ticketlock.Held;
 import ticketlock.LockException;
 
@@ -41,8 +43,7 @@ final class Teller {
                         Long.parseLong(words[5])));
                 System.out.println("done");
             } catch (SQLException | LockException e) {
-                boolean stale = e instanceof SQLException sql && Fence.STALE_TOKEN.equals(sql.getSQLState());
-                System.out.println(stale ? "refused" : "failed " + e.toString().replace('\n', ' '));
+                System.out.println(e instanceof FencedOffException ? "refused" : "failed " + e.toString().replace('\n', ' '));
             }
         }
     }
@@ -59,12 +60,12 @@ final class Teller {
     private void transfer(Client client, Order order) throws IOException, InterruptedException, SQLException {
         connect();
         try (Held held = client.lock(order.key).lease(lease).waitAtMost(wait).acquire()) {
-            Balances balances = Fence.run(database, held, () -> read(order));
+            Balances balances = Fence.fenced(database, held, () -> read(order));
             System.out.println("read " + held.token());
             if (!"write".equals(input.readLine())) {
                 throw new IOException("the input has ended before the line \"write\"");
             }
-            Fence.run(database, held, () -> write(order, balances));
+            Fence.fenced(database, held, () -> write(order, balances));
         }
     }
 

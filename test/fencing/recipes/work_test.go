@@ -6,9 +6,7 @@ import (
 	"cmp"
 	"database/sql"
 	"fmt"
-	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -57,17 +55,12 @@ var helpers = []helper{
 	{"MariaDB with autocommit", newMariaDB, runs("python", "work.py", "mariadb", "autocommit"), []trait{onMariaDB, takesKeys, untyped}},
 }
 
-var javaBlock = regexp.MustCompile("(?ms)^// Fence.java\n[^`]*")
-
-// javaDriver compiles the class of docs/JAVA.md.
+// javaDriver compiles Work.java with the client.
 func javaDriver(t *testing.T, _ files, dir string) []string {
-	text, err := os.ReadFile("../../../docs/JAVA.md")
-	must(t, err)
-	must(t, os.WriteFile(filepath.Join(dir, "Fence.java"), javaBlock.Find(text), 0o644))
 	client, err := filepath.Abs("../../../client/java")
 	must(t, err)
 	const script = `jars=$("$0/classpath" org.postgresql:postgresql:42.7.8)
-		"$0/compile" "$1/classes" "$jars" "$1/Fence.java" "$1/Work.java"
+		"$0/compile" "$1/classes" "$jars" "$1/Work.java"
 		cp "${jars%/*}"/postgresql-*.jar postgresql.jar`
 	_, err = output(command(dir, nil, "sh", "-ec", script, client, dir))
 	must(t, err)

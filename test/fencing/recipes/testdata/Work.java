@@ -5,9 +5,11 @@ import java.sql.SQLException;
 import java.util.List;
 import java.util.Scanner;
 import ticketlock.Client;
+import ticketlock.Fence;
+import ticketlock.FencedOffException;
 import ticketlock.Held;
 
-/** Runs the class Fence of docs/JAVA.md as work_test.go describes. */
+/** Runs Fence.fenced as work_test.go describes. */
 final class Work {
     public static void main(String[] arguments) throws InterruptedException, SQLException {
         URI url = URI.create(System.getenv("DATABASE_URL"));
@@ -19,10 +21,9 @@ final class Work {
             for (Scanner input = new Scanner(System.in); input.hasNextLine();) {
                 List<String> fields = List.of(input.nextLine().split("\\|"));
                 try {
-                    System.out.println(Fence.run(database, held, () -> work(database, fields.subList(1, fields.size()))));
+                    System.out.println(Fence.fenced(database, held, () -> work(database, fields.subList(1, fields.size()))));
                 } catch (SQLException | RuntimeException e) {
-                    boolean stale = e instanceof SQLException sql && Fence.STALE_TOKEN.equals(sql.getSQLState());
-                    System.out.println(stale ? "refused" : "failed " + e.toString().replace('\n', ' '));
+                    System.out.println(e instanceof FencedOffException ? "refused" : "failed " + e.toString().replace('\n', ' '));
                 }
             }
         }

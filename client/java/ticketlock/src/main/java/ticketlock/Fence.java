@@ -1,0 +1,121 @@
+package ticketlock;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Objects;
+
+/**
+ * Makes PostgreSQL refuse a holder whose lock has passed to somebody else. The database needs the function {@code ticket_fence}, and
+ * docs/FENCING.md has the rules. It covers locks, read locks, semaphores, and sets of names without a limit.
+ *
+ * <p>The fence does not ask whether the lock is still valid. If it has been lost but no successor has claimed the key, the transaction
+ * may commit, which is harmless. So the commit tells whether the work was done, even if closing the lock then reports a loss.
+ */
+public final class Fence {
+    private static final String STALE_TOKEN = "TK001";
+    private static final String SERIALIZATION_FAILURE = "40001";
+
+    /** The reads and writes of one transaction. It must neither commit nor roll back. */
+    @FunctionalInterface
+    public interface Work<T> {
+        /** Does the work on the connection that was given to {@link Fence#fenced}. */
+        T run() throws SQLException;
+    }
+
+    private Fence() {
+    }
+
+    /**
+     * Fences the open transaction, which must not have read anything yet. No other holder gets past the fence until it ends.
+     *
+     * @throws FencedOffException if a newer holder has claimed one of the keys
+     * @throws IllegalStateException if the connection is in autocommit mode
+     * @throws IllegalArgumentException if the lock has several names and a limit
+     */
+    public static void fence(Connection connection, Held held) throws SQLException {
+        if (held.limit() > 1 && held.keys().size() > 1) {
+            throw new IllegalArgumentException("the fence does not cover several names with a limit, as in the " + held);
+        }
+        if (connection.getAutoCommit()) {
+            throw new IllegalStateException("the fence does not work in autocommit mode: begin a transaction, or use Fence.fenced");
+        }
+        try (var claim = connection.prepareStatement("SELECT ticket_fence(?, ?, ?, ?)")) {
+            for (String key : held.keys()) { // they are in byte order, so two sets cannot deadlock
+                claim.setBytes(1, key.getBytes(UTF_8));
+                claim.setLong(2, held.token());
+                claim.setInt(3, Math.max(held.place(), 0));
+                claim.setBoolean(4, held.limit() == 0);
+                claim.execute();
+            }
+        } catch (SQLException e) {
+            if (STALE_TOKEN.equals(e.getSQLState())) {
+                throw new FencedOffException(held, e);
+            }
+            throw e;
+        }
+    }
+
+    /**
+     * Runs the work in a fenced transaction of its own, and returns its result only if that transaction was committed. After a
+     * serialization failure it runs the work again. The connection must be in autocommit mode, and is so again afterwards.
+     *
+     * @throws FencedOffException if a newer holder has claimed one of the keys
+     * @throws IllegalStateException if a transaction may be open already, or the work has ended the fenced one
+     */
+    public static <T> T fenced(Connection connection, Held held, Work<T> work) throws SQLException {
+        Objects.requireNonNull(work, "work");
+        if (!connection.getAutoCommit()) {
+            throw new IllegalStateException("the fence must come first, but autocommit is off, so a transaction may be open already;"
+                    + " to join that, use Fence.fence");
+        }
+        connection.setAutoCommit(false);
+        T result;
+        try {
+            result = commit(connection, held, work);
+        } catch (Throwable e) {
+            try {
+                connection.rollback(); // or turning autocommit on would commit half of the work
+                connection.setAutoCommit(true);
+            } catch (SQLException broken) {
+                e.addSuppressed(broken);
+            }
+            throw e;
+        }
+        try {
+            connection.setAutoCommit(true);
+        } catch (SQLException broken) {
+            // The work is committed, and a caller that got an error might repeat it. The connection's next use reports the failure.
+        }
+        return result;
+    }
+
+    private static <T> T commit(Connection connection, Held held, Work<T> work) throws SQLException {
+        while (true) {
+            try {
+                fence(connection, held);
+                long began = transactionId(connection);
+                T result = work.run();
+                if (transactionId(connection) != began) {
+                    throw new IllegalStateException("the work has ended the fenced transaction");
+                }
+                connection.commit();
+                return result;
+            } catch (SQLException e) {
+                if (!SERIALIZATION_FAILURE.equals(e.getSQLState())) { // that one says nothing about the token
+                    throw e;
+                }
+                connection.rollback();
+            }
+        }
+    }
+
+    /** Fails if the transaction is aborted, which commit() would roll back without an error. */
+    private static long transactionId(Connection connection) throws SQLException {
+        try (var query = connection.prepareStatement("SELECT txid_current()"); var row = query.executeQuery()) {
+            row.next();
+            return row.getLong(1);
+        }
+    }
+}

@@ -1,0 +1,15 @@
+package ticketlock;
+
+import java.sql.SQLException;
+
+/**
+ * The database has refused a stale token, because a newer holder has claimed the key. The transaction can no longer commit. To try again,
+ * acquire the lock again and read again.
+ */
+public final class FencedOffException extends LockException {
+    private static final long serialVersionUID = 1L;
+
+    FencedOffException(Held held, SQLException refusal) {
+        super("the " + held + " is fenced off: a newer holder has claimed it in the database", refusal);
+    }
+}

@@ -174,7 +174,12 @@ shedlock: need-go ## test the ShedLock provider on a cluster: ShedLock's own sui
 .PHONY: installed
 installed: need-go ## install the last commit's clients into projects outside the clone, and hold a lock there through a failover
 	@.ci/install node=nodejs npm javac=default-jdk-headless mvn=maven
-	$(TEST) -count=1 -tags installed ./test/installed
+	$(TEST) -count=1 -tags installed -skip TestSpring ./test/installed
+
+.PHONY: spring
+spring: need-go ## test the last commit's starter in an application outside the clone, with Spring Boot 3 and 4, PostgreSQL and faults
+	@.ci/install javac=default-jdk-headless mvn=maven
+	postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql $(TEST) -count=1 -tags installed -run TestSpring ./test/installed
 
 .PHONY: typescript
 typescript: build ## compile, lint and test our npm package
@@ -352,5 +357,5 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	  --then NIGHTLY=1 test fuzz-go \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
-	  "conformance-full portable installed proxies shedlock jepsen-canary bank demo-fencing fencing-all deploy-check image-check kubernetes-check" \
+	  "conformance-full portable installed proxies shedlock spring jepsen-canary bank demo-fencing fencing-all deploy-check image-check kubernetes-check" \
 	  "report-browser python-frameworks redis-py opentelemetry compat race race-tools lint-other fuzz-clients random-mutants"

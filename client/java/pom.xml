@@ -12,6 +12,7 @@
     <module>ticketlock</module>
     <module>ticketlock-test</module>
     <module>ticketlock-shedlock</module>
+    <module>ticketlock-spring-boot-starter</module>
   </modules>
 
   <properties>

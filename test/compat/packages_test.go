@@ -26,6 +26,8 @@ func observeJava(t *testing.T, v version, f *facts) {
 	must(t, err)
 	below, err := filepath.Glob(filepath.Join(v.source(t), "client/java/*/src/main/java/ticketlock/*/*.java"))
 	must(t, err)
+	// The starter compiles only with Spring, which is too large a download for CI.
+	below = slices.DeleteFunc(below, func(file string) bool { return strings.Contains(file, "/ticketlock-spring-boot-starter/") })
 	shedLock := output(t, repositoryRoot, exec.Command("client/java/classpath", "net.javacrumbs.shedlock:shedlock-core:6.6.1"))
 	classes := t.TempDir()
 	classPath := classes + ":" + strings.TrimSpace(string(shedLock))

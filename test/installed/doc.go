@@ -2,4 +2,6 @@
 // outside the clone, from the package of a release and from a clone, and holds a lock there
 // over TLS with a secret while the leader is killed. The npm package also runs beside
 // third-party tools. "make installed" runs it.
+//
+// "make spring" runs the tests of the Spring Boot starter, in the application in testdata/spring.
 package installed

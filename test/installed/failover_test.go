@@ -96,6 +96,15 @@ func startSecureCluster(t *testing.T) (nodes *cluster.Cluster, settings []string
 
 // tokens returns those with which the leader sees key held, separated by spaces.
 func tokens(ctx context.Context, t *testing.T, nodes *cluster.Cluster) string {
+	var found []string
+	for _, holder := range holders(ctx, t, nodes, key) {
+		found = append(found, fmt.Sprint(holder.Token))
+	}
+	return strings.Join(found, " ")
+}
+
+// holders returns those of a key, as the leader sees them.
+func holders(ctx context.Context, t *testing.T, nodes *cluster.Cluster, key string) (found []api.Lock) {
 	leader, err := nodes.Leader(ctx)
 	must(t, err)
 	code, body, err := nodes.AdminGet(ctx, leader, "/locks?key="+key)
@@ -103,13 +112,8 @@ func tokens(ctx context.Context, t *testing.T, nodes *cluster.Cluster) string {
 	if code != http.StatusOK {
 		t.Fatalf("list the holders: %d %s", code, body)
 	}
-	var holders []api.Lock
-	must(t, json.Unmarshal([]byte(body), &holders))
-	var found []string
-	for _, holder := range holders {
-		found = append(found, fmt.Sprint(holder.Token))
-	}
-	return strings.Join(found, " ")
+	must(t, json.Unmarshal([]byte(body), &found))
+	return found
 }
 
 // clone returns a new clone of this repository's last commit, in which nothing has been built.

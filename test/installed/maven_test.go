@@ -14,13 +14,8 @@ import (
 // Both ways are those of docs/JAVA.md.
 func TestJavaFromTheJars(t *testing.T) {
 	const version = "1.2.3-rc1"
-	source, dist, maven := clone(t), t.TempDir(), newMaven(t)
-	run(t, source, "deploy/packaging/jars", version, dist)
-	must(t, os.RemoveAll(source))
-	for _, artifact := range []string{"ticketlock", "ticketlock-shedlock", "ticketlock-test"} {
-		name := artifact + "-" + version
-		maven.run(dist, "install:install-file", "-Dfile="+name+".jar", "-DpomFile="+name+".pom")
-	}
+	maven := newMaven(t)
+	maven.installJars(version)
 	holdThroughFailover(t, maven.buildApplication(version))
 	maven.wantApplicationToChooseShedLock(version)
 }
@@ -44,6 +39,17 @@ func newMaven(t *testing.T) maven { return maven{t, t.TempDir()} }
 func (m maven) run(dir string, args ...string) {
 	m.t.Helper()
 	run(m.t, dir, append([]string{"mvn", "--batch-mode", "--quiet", "-Dmaven.repo.local=" + m.repository}, args...)...)
+}
+
+// installJars builds the jars of a release from the last commit, and installs them.
+func (m maven) installJars(version string) {
+	source, dist := clone(m.t), m.t.TempDir()
+	run(m.t, source, "deploy/packaging/jars", version, dist)
+	must(m.t, os.RemoveAll(source))
+	for _, artifact := range []string{"ticketlock", "ticketlock-shedlock", "ticketlock-spring-boot-starter", "ticketlock-test"} {
+		name := artifact + "-" + version
+		m.run(dist, "install:install-file", "-Dfile="+name+".jar", "-DpomFile="+name+".pom")
+	}
 }
 
 // buildApplication compiles testdata/maven outside the clone, and returns the command that runs it.

@@ -15,7 +15,7 @@ const projectRoot = "../.."
 var filesWithTheNumber = []string{
 	"internal/release/VERSION", "client/python/src/ticketlock/__init__.py", "client/java/pom.xml",
 	"client/typescript/package.json", "client/typescript/package-lock.json",
-	"docs/JAVA.md", "docs/PYTHON.md", "docs/SHEDLOCK.md", "docs/TYPESCRIPT.md",
+	"docs/JAVA.md", "docs/PYTHON.md", "docs/SHEDLOCK.md", "docs/SPRING.md", "docs/TYPESCRIPT.md",
 }
 
 // repository is a temporary git repository. All its commits have the same time.

@@ -1,0 +1,44 @@
+package ticketlock.spring;
+
+import jakarta.persistence.EntityManager;
+import java.util.List;
+import java.util.Map;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.springframework.orm.jpa.EntityManagerHolder;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
+
+/**
+ * Brings the entities that this thread has loaded up to date. A flush would write stale values under a valid token, and clearing the
+ * persistence context would detach the caller's entities, whose later changes would then be dropped.
+ */
+final class LoadedEntities {
+    private static final boolean HAS_HIBERNATE = ClassUtils.isPresent("org.hibernate.Session", LoadedEntities.class.getClassLoader());
+
+    private LoadedEntities() {
+    }
+
+    static void refresh() {
+        for (Object resource : List.copyOf(TransactionSynchronizationManager.getResourceMap().values())) {
+            if (resource instanceof EntityManagerHolder holder) {
+                refresh(holder.getEntityManager());
+            }
+        }
+    }
+
+    private static void refresh(EntityManager manager) {
+        if (!HAS_HIBERNATE) {
+            throw new IllegalStateException("the fence needs Hibernate, because JPA has no way to list the loaded entities");
+        }
+        SessionImplementor session = manager.unwrap(SessionImplementor.class);
+        if (session.isDirty()) {
+            throw new IllegalStateException("the fence must come first, but an entity has changes that are not flushed; they may rest on"
+                    + " what was read before the lock");
+        }
+        for (Map.Entry<Object, ?> loaded : session.getPersistenceContext().reentrantSafeEntityEntries().clone()) {
+            if (manager.contains(loaded.getKey())) {
+                manager.refresh(loaded.getKey());
+            }
+        }
+    }
+}

@@ -1,0 +1,162 @@
+package ticketlock.spring;
+
+import java.lang.reflect.Method;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.aopalliance.aop.Advice;
+import org.aopalliance.intercept.MethodInterceptor;
+import org.aopalliance.intercept.MethodInvocation;
+import org.apache.commons.logging.LogFactory;
+import org.springframework.aop.Pointcut;
+import org.springframework.aop.PointcutAdvisor;
+import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.aop.support.annotation.AnnotationMatchingPointcut;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.core.MethodClassKey;
+import org.springframework.core.Ordered;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.core.annotation.AnnotationUtils;
+import org.springframework.dao.CannotAcquireLockException;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.interceptor.BeanFactoryTransactionAttributeSourceAdvisor;
+import org.springframework.transaction.interceptor.TransactionAttributeSource;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
+import ticketlock.Client;
+import ticketlock.LockLostException;
+
+/** Runs {@link TicketLock} methods under their locks. It looks other beans up late, because Spring creates advisors very early. */
+final class LockAdvisor implements PointcutAdvisor, Ordered, SmartInitializingSingleton {
+    private final ConfigurableListableBeanFactory beans;
+    private final Pointcut pointcut = new AnnotationMatchingPointcut(null, TicketLock.class, true);
+    private final MethodInterceptor interceptor = this::invoke;
+    private final Map<MethodClassKey, Plan> plans = new ConcurrentHashMap<>();
+
+    /** Joins says whether the method works in its caller's transaction, if there is one. */
+    private record Plan(LockedMethod method, boolean joins) {
+    }
+
+    LockAdvisor(ConfigurableListableBeanFactory beans) {
+        this.beans = beans;
+    }
+
+    @Override
+    public Pointcut getPointcut() {
+        return pointcut;
+    }
+
+    @Override
+    public Advice getAdvice() {
+        return interceptor;
+    }
+
+    /** Is just outside the transaction advice. So by default it is inside Spring Security's, and a denied call takes no lock. */
+    @Override
+    public int getOrder() {
+        int transactions = beans.getBeanProvider(BeanFactoryTransactionAttributeSourceAdvisor.class).stream()
+                .mapToInt(Ordered::getOrder).min().orElse(LOWEST_PRECEDENCE);
+        if (transactions == HIGHEST_PRECEDENCE) {
+            throw new IllegalStateException("@TicketLock must run outside @Transactional, so the order in @EnableTransactionManagement"
+                    + " must not be HIGHEST_PRECEDENCE");
+        }
+        return transactions - 1;
+    }
+
+    /** Refuses at startup the methods that cannot be locked, also those of lazy beans. */
+    @Override
+    public void afterSingletonsInstantiated() {
+        for (String name : beans.getBeanNamesForType(Object.class)) {
+            Class<?> type = AutoProxyUtils.determineTargetClass(beans, name);
+            if (type != null && AnnotationUtils.isCandidateClass(type, TicketLock.class)) {
+                Class<?> written = ClassUtils.getUserClass(type);
+                for (Method method : methodsOf(written)) {
+                    if (AnnotatedElementUtils.hasAnnotation(method, TicketLock.class)) {
+                        plan(method, written);
+                    }
+                }
+            }
+        }
+    }
+
+    private static Method[] methodsOf(Class<?> type) {
+        try {
+            return ReflectionUtils.getUniqueDeclaredMethods(type, ReflectionUtils.USER_DECLARED_METHODS);
+        } catch (IllegalStateException e) { // a library's class may refer to absent ones; Spring makes no proxy for such a class either
+            return new Method[0];
+        }
+    }
+
+    private Plan plan(Method called, Class<?> type) {
+        Method method = AopUtils.getMostSpecificMethod(called, type);
+        MethodClassKey key = new MethodClassKey(method, type);
+        Plan plan = plans.get(key);
+        if (plan == null) { // computeIfAbsent would not do, since creating a bean may call a locked method
+            plan = new Plan(describe(method), joinsCallersTransaction(method, type));
+            plans.put(key, plan);
+        }
+        return plan;
+    }
+
+    private LockedMethod describe(Method method) {
+        Client client = beans.getBean(Client.class);
+        TicketLockProperties properties = beans.getBean(TicketLockProperties.class);
+        try {
+            return new LockedMethod(method, client, properties.lease(), beans::resolveEmbeddedValue);
+        } catch (RuntimeException e) {
+            throw new IllegalStateException("@TicketLock cannot lock " + ClassUtils.getQualifiedMethodName(method) + ": " + e.getMessage(),
+                    e);
+        }
+    }
+
+    private boolean joinsCallersTransaction(Method method, Class<?> type) {
+        return beans.getBeanProvider(TransactionAttributeSource.class).stream()
+                .map(source -> source.getTransactionAttribute(method, type))
+                .noneMatch(own -> own != null && (own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW
+                        || own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_NOT_SUPPORTED));
+    }
+
+    private Object invoke(MethodInvocation invocation) throws Throwable {
+        Plan plan = plan(invocation.getMethod(), ClassUtils.getUserClass(AopProxyUtils.ultimateTargetClass(invocation.getThis())));
+        var lock = new TransactionalLock(plan.method.requestFor(invocation.getArguments()), plan.method.shared, plan.joins);
+        acquire(lock, invocation.getMethod());
+        CurrentLock call = CurrentLock.enter(lock.held());
+        Object result;
+        try {
+            result = invocation.proceed();
+        } catch (Throwable e) {
+            try {
+                lock.unlock();
+            } catch (LockLostException lost) {
+                e.addSuppressed(lost);
+            }
+            throw e;
+        } finally {
+            call.leave();
+        }
+        try {
+            lock.unlock();
+        } catch (LockLostException lost) {
+            if (!call.hasFencedCommit()) {
+                throw lost;
+            }
+            // A caller that got an error might repeat the work.
+            LogFactory.getLog(LockAdvisor.class).warn("a fenced transaction has been committed, but " + lost.getMessage());
+        }
+        return result;
+    }
+
+    private static void acquire(TransactionalLock lock, Method method) throws InterruptedException {
+        try {
+            lock.lockInterruptibly();
+        } catch (InterruptedException e) {
+            if (ReflectionUtils.declaresException(method, InterruptedException.class)) {
+                throw e;
+            }
+            Thread.currentThread().interrupt();
+            throw new CannotAcquireLockException("interrupted while waiting for the " + lock, e);
+        }
+    }
+}

@@ -1,0 +1,131 @@
+package ticketlock.spring;
+
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.function.UnaryOperator;
+import org.springframework.boot.convert.DurationStyle;
+import org.springframework.context.expression.MethodBasedEvaluationContext;
+import org.springframework.core.DefaultParameterNameDiscoverer;
+import org.springframework.core.KotlinDetector;
+import org.springframework.core.ParameterNameDiscoverer;
+import org.springframework.core.ReactiveAdapterRegistry;
+import org.springframework.core.ResolvableType;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.expression.spel.SpelNode;
+import org.springframework.expression.spel.ast.CompoundExpression;
+import org.springframework.expression.spel.ast.PropertyOrFieldReference;
+import org.springframework.expression.spel.ast.VariableReference;
+import org.springframework.expression.spel.standard.SpelExpression;
+import org.springframework.expression.spel.standard.SpelExpressionParser;
+import ticketlock.Client;
+import ticketlock.LockRequest;
+
+/** What {@link TicketLock} says about one method. Making one checks all that can be checked without a call. */
+final class LockedMethod {
+    private static final ParameterNameDiscoverer PARAMETER_NAMES = new DefaultParameterNameDiscoverer();
+    /** Results whose work goes on after the call. They are given by name, because their libraries may be absent. */
+    private static final Set<String> DEFERRED = Set.of(
+            "java.util.concurrent.Callable",
+            "java.util.concurrent.CompletionStage",
+            "java.util.concurrent.Flow$Publisher",
+            "java.util.concurrent.Future",
+            "java.util.stream.BaseStream",
+            "kotlin.sequences.Sequence",
+            "kotlinx.coroutines.Job",
+            "kotlinx.coroutines.flow.Flow",
+            "org.reactivestreams.Publisher",
+            "org.springframework.web.context.request.async.DeferredResult",
+            "org.springframework.web.context.request.async.WebAsyncTask",
+            "org.springframework.web.servlet.mvc.method.annotation.ResponseBodyEmitter",
+            "org.springframework.web.servlet.mvc.method.annotation.StreamingResponseBody");
+
+    final boolean shared;
+
+    private final Method method;
+    private final Client client;
+    private final SpelExpression key;
+    private final Duration lease;
+    /** It is null for a wait without limit. */
+    private final Duration wait;
+
+    /** Throws IllegalArgumentException or a parser's exception for a method that cannot be locked as it asks. */
+    LockedMethod(Method method, Client client, Duration defaultLease, UnaryOperator<String> placeholders) {
+        TicketLock annotation = AnnotatedElementUtils.findMergedAnnotation(method, TicketLock.class);
+        this.method = method;
+        this.client = client;
+        shared = annotation.shared();
+        key = new SpelExpressionParser().parseRaw(annotation.key());
+        lease = annotation.lease().isEmpty() ? defaultLease : DurationStyle.detectAndParse(placeholders.apply(annotation.lease()));
+        wait = annotation.waitAtMost().isEmpty() ? null : DurationStyle.detectAndParse(placeholders.apply(annotation.waitAtMost()));
+
+        if ((method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC | Modifier.FINAL)) != 0) {
+            throw new IllegalArgumentException("Spring cannot intercept a private, static or final method, so it would run unlocked");
+        }
+        if (KotlinDetector.isSuspendingFunction(method) || isDeferred(ResolvableType.forMethodReturnType(method))) {
+            throw new IllegalArgumentException("its work would go on after the call, when the lock is released; put the annotation on a"
+                    + " method that returns when its work is done");
+        }
+        checkNames(key.getAST(), true, variables());
+        request("any"); // refuses times that are out of range
+    }
+
+    LockRequest requestFor(Object[] arguments) {
+        return request(LockNames.of(key.getValue(new MethodBasedEvaluationContext(null, method, arguments, PARAMETER_NAMES))));
+    }
+
+    private LockRequest request(String name) {
+        LockRequest request = client.lock(name).lease(lease);
+        return wait == null ? request : request.waitAtMost(wait);
+    }
+
+    private static boolean isDeferred(ResolvableType result) {
+        Class<?> type = result.toClass();
+        if (isA(type, Set.of("org.springframework.http.HttpEntity"))) {
+            return isDeferred(result.getGeneric());
+        }
+        return isA(type, DEFERRED) || ReactiveAdapterRegistry.getSharedInstance().getAdapter(type) != null;
+    }
+
+    private static boolean isA(Class<?> type, Set<String> names) {
+        if (type == null) {
+            return false;
+        }
+        for (Class<?> implemented : type.getInterfaces()) {
+            if (isA(implemented, names)) {
+                return true;
+            }
+        }
+        return names.contains(type.getName()) || isA(type.getSuperclass(), names);
+    }
+
+    private Set<String> variables() {
+        Set<String> variables = new HashSet<>(Set.of("#this"));
+        String[] names = PARAMETER_NAMES.getParameterNames(method);
+        for (int i = 0; i < method.getParameterCount(); i++) {
+            variables.add("#p" + i);
+            variables.add("#a" + i);
+            if (names != null) {
+                variables.add("#" + names[i]);
+            }
+        }
+        return variables;
+    }
+
+    /** An unknown variable would count as null, and so give all calls one lock. OnRoot says that no object precedes the node. */
+    private static void checkNames(SpelNode node, boolean onRoot, Set<String> variables) {
+        if (node instanceof VariableReference && !variables.contains(node.toStringAST())) {
+            throw new IllegalArgumentException("it has no parameter " + node.toStringAST() + "; names of parameters need the compiler's"
+                    + " option -parameters, and #p0 is the first in any case");
+        }
+        if (node instanceof PropertyOrFieldReference && onRoot) {
+            throw new IllegalArgumentException("its key is an expression, so write '" + node.toStringAST() + "' for that text, or #"
+                    + node.toStringAST() + " for a parameter");
+        }
+        for (int i = 0; i < node.getChildCount(); i++) {
+            checkNames(node.getChild(i), onRoot && !(node instanceof CompoundExpression && i > 0), variables);
+        }
+    }
+}

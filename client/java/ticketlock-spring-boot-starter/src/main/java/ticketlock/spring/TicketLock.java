@@ -1,0 +1,54 @@
+package ticketlock.spring;
+
+import java.lang.annotation.Documented;
+import java.lang.annotation.ElementType;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.lang.annotation.Target;
+
+/**
+ * Runs a bean's method under a lock, which is re-entrant for each thread.
+ *
+ * <pre>
+ * &#64;TicketLock(key = "'account/' + #name")
+ * &#64;Transactional
+ * public void deposit(String name, long amount) {
+ *     fence.fence();
+ *     accounts.findById(name).orElseThrow().add(amount);
+ * }
+ * </pre>
+ *
+ * <p>The lock is taken before the method's own transaction begins, and released after that has ended. In a caller's transaction, it is
+ * kept until that ends, as {@link TransactionalLock} describes. As with all of Spring's proxies, a call from within the same bean is not
+ * intercepted, and so takes no lock.
+ *
+ * <p>If the lock is lost while the method runs, the call throws {@link ticketlock.LockLostException} when the method returns. If the
+ * method has committed a {@linkplain TransactionFence fenced} transaction, the loss is only logged, because the work is done. A thread that
+ * is interrupted while it waits gets {@link InterruptedException} if the method declares that. Otherwise it stays interrupted, and gets
+ * {@link org.springframework.dao.CannotAcquireLockException}.
+ *
+ * <p>The application does not start if the method is private, static or final, or if its work would outlive the call: if it returns a
+ * future, a reactive type, a stream or one of Spring MVC's asynchronous results, or is a suspending function of Kotlin.
+ */
+@Documented
+@Retention(RetentionPolicy.RUNTIME)
+@Target(ElementType.METHOD)
+public @interface TicketLock {
+    /**
+     * The lock's name, in Spring's expression language. The arguments are {@code #name}, or {@code #p0} and so on by position. A constant
+     * needs quotes, as in {@code "'report'"}.
+     */
+    String key();
+
+    /**
+     * How long to wait before the call throws {@link ticketlock.LockHeldException}, such as {@code "30s"} or {@code "${a.property}"}.
+     * {@code "0s"} tries once. By default there is no limit.
+     */
+    String waitAtMost() default "";
+
+    /** How long a dead holder blocks the lock, written like {@link #waitAtMost}. The default is the property {@code ticketlock.lease}. */
+    String lease() default "";
+
+    /** Whether to take the read lock instead of the write lock. */
+    boolean shared() default false;
+}

@@ -1,0 +1,144 @@
+package ticketlock.spring;
+
+import io.micrometer.core.instrument.binder.MeterBinder;
+import java.util.List;
+import java.util.function.Consumer;
+import javax.sql.DataSource;
+import net.javacrumbs.shedlock.core.LockProvider;
+import org.springframework.aop.config.AopConfigUtils;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.support.BeanDefinitionRegistry;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Import;
+import org.springframework.context.annotation.ImportBeanDefinitionRegistrar;
+import org.springframework.context.annotation.Role;
+import org.springframework.core.type.AnnotationMetadata;
+import org.springframework.integration.support.locks.LockRegistry;
+import org.springframework.jdbc.core.JdbcTemplate;
+import ticketlock.Client;
+import ticketlock.LockEvent;
+import ticketlock.shedlock.TicketLockProvider;
+
+/**
+ * Sets up the client and {@link TicketLock}, and whatever else the application has the library for. An application's own client, fence,
+ * registry or ShedLock provider replaces the starter's.
+ */
+@AutoConfiguration(afterName = {
+    "org.springframework.boot.autoconfigure.jdbc.DataSourceAutoConfiguration", // Boot 3
+    "org.springframework.boot.jdbc.autoconfigure.DataSourceAutoConfiguration"})
+@EnableConfigurationProperties(TicketLockProperties.class)
+@Import(TicketLockAutoConfiguration.Proxies.class)
+public class TicketLockAutoConfiguration {
+    TicketLockAutoConfiguration() {
+    }
+
+    @Bean
+    static ClientCloser ticketlockClientCloser() {
+        return new ClientCloser();
+    }
+
+    @Bean(destroyMethod = "")
+    @ConditionalOnMissingBean
+    Client ticketlockClient(TicketLockProperties properties, ClientCloser closer, ObjectProvider<Consumer<LockEvent>> observers) {
+        List<Consumer<LockEvent>> all = observers.orderedStream().toList();
+        return closer.build(properties.clientBuilder(), event -> all.forEach(observer -> observer.accept(event)));
+    }
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static LockAdvisor ticketlockAdvisor(ConfigurableListableBeanFactory beans) {
+        return new LockAdvisor(beans);
+    }
+
+    /** Without this, {@code spring.aop.auto=false} would let locked methods run unlocked. */
+    static class Proxies implements ImportBeanDefinitionRegistrar {
+        @Override
+        public void registerBeanDefinitions(AnnotationMetadata importer, BeanDefinitionRegistry registry) {
+            AopConfigUtils.registerAutoProxyCreatorIfNecessary(registry);
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(JdbcTemplate.class)
+    static class Jdbc {
+        @Bean
+        @ConditionalOnMissingBean
+        @ConditionalOnSingleCandidate(DataSource.class)
+        TransactionFence ticketlockFence(DataSource dataSource) {
+            return new TransactionFence(dataSource);
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(LockRegistry.class)
+    static class Integration {
+        @Bean
+        @ConditionalOnMissingBean(LockRegistry.class)
+        TicketLockRegistry ticketlockRegistry(Client client, TicketLockProperties properties) {
+            return new TicketLockRegistry(client, properties.lease());
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(LockProvider.class)
+    static class ShedLock {
+        @Bean
+        @ConditionalOnMissingBean(LockProvider.class)
+        TicketLockProvider ticketlockProvider(Client client) {
+            return new TicketLockProvider(client);
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(MeterBinder.class)
+    static class Micrometer {
+        @Bean
+        LockMetrics ticketlockMetrics() {
+            return new LockMetrics();
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(org.springframework.boot.actuate.autoconfigure.health.ConditionalOnEnabledHealthIndicator.class)
+    static class HealthForBoot3 {
+        @Bean
+        @ConditionalOnMissingBean(name = "ticketlockHealthIndicator")
+        @org.springframework.boot.actuate.autoconfigure.health.ConditionalOnEnabledHealthIndicator("ticketlock")
+        org.springframework.boot.actuate.health.HealthIndicator ticketlockHealthIndicator(Client client) {
+            return new org.springframework.boot.actuate.health.AbstractHealthIndicator("no lock server is usable") {
+                @Override
+                protected void doHealthCheck(org.springframework.boot.actuate.health.Health.Builder health) throws InterruptedException {
+                    client.ping();
+                    health.up();
+                }
+            };
+        }
+    }
+
+    /** Boot 4 has moved the same classes to other packages. */
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(org.springframework.boot.health.autoconfigure.contributor.ConditionalOnEnabledHealthIndicator.class)
+    static class HealthForBoot4 {
+        @Bean
+        @ConditionalOnMissingBean(name = "ticketlockHealthIndicator")
+        @org.springframework.boot.health.autoconfigure.contributor.ConditionalOnEnabledHealthIndicator("ticketlock")
+        org.springframework.boot.health.contributor.HealthIndicator ticketlockHealthIndicator(Client client) {
+            return new org.springframework.boot.health.contributor.AbstractHealthIndicator("no lock server is usable") {
+                @Override
+                protected void doHealthCheck(org.springframework.boot.health.contributor.Health.Builder health)
+                        throws InterruptedException {
+                    client.ping();
+                    health.up();
+                }
+            };
+        }
+    }
+}

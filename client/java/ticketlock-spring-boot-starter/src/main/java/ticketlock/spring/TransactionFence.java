@@ -1,0 +1,172 @@
+package ticketlock.spring;
+
+import java.util.List;
+import java.util.concurrent.locks.Lock;
+import javax.sql.DataSource;
+import org.springframework.core.Ordered;
+import org.springframework.jdbc.core.ConnectionCallback;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.transaction.IllegalTransactionStateException;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
+import ticketlock.Fence;
+import ticketlock.Held;
+import ticketlock.LockView;
+
+/**
+ * Makes PostgreSQL refuse a Spring transaction whose lock has passed to somebody else. Call it first in each transaction. It works for
+ * JDBC, and for JPA with Hibernate. The database needs the function {@code ticket_fence}, and docs/FENCING.md has the rules.
+ *
+ * <p>Entities that were loaded before the lock may be out of date, as happens with {@code spring.jpa.open-in-view}. So the fence claims the
+ * key without a flush, and then refreshes every loaded entity in place, with a query for each. It does that once for each lock and
+ * transaction. It cannot refresh values that were copied out of an entity.
+ *
+ * <p>The commit of a fenced transaction fails if one of its statements has failed, even if that was caught. PostgreSQL would roll it back
+ * without an error.
+ */
+public final class TransactionFence {
+    private static final boolean HAS_JPA = isPresent("org.springframework.orm.jpa.EntityManagerHolder")
+            && isPresent("jakarta.persistence.EntityManager");
+
+    private final DataSource dataSource;
+    private final JdbcTemplate jdbc;
+
+    /** Makes a fence for the transactions on this database. The starter has a bean for the only or primary one. */
+    public TransactionFence(DataSource dataSource) {
+        this.dataSource = dataSource;
+        jdbc = new JdbcTemplate(dataSource);
+    }
+
+    private static boolean isPresent(String type) {
+        return ClassUtils.isPresent(type, TransactionFence.class.getClassLoader());
+    }
+
+    /**
+     * Is like {@link #fence(Held)}, for the locks of all {@link TicketLock} methods that this thread is in.
+     *
+     * @throws IllegalStateException if there is none
+     */
+    public void fence() {
+        fence(CurrentLock.all());
+    }
+
+    /** Is like {@link #fence(Held)}, for a lock from the registry or a {@link LockView}, which this thread holds. */
+    public void fence(Lock lock) {
+        if (lock instanceof TransactionalLock transactional) {
+            fence(transactional.held());
+        } else if (lock instanceof LockView view) {
+            fence(view.held());
+        } else {
+            throw new IllegalArgumentException("only a lock from ticketlock has a fencing token, and not " + lock);
+        }
+    }
+
+    /**
+     * Fences the current transaction. No other holder gets past the fence until that ends.
+     *
+     * @throws ticketlock.FencedOffException if a newer holder has claimed the key
+     * @throws IllegalTransactionStateException if no transaction is open on this database, or a suspended one of this thread has passed
+     *     the same fence
+     * @throws IllegalStateException if an entity has changes that are not flushed; they may rest on what was read before the lock
+     * @throws jakarta.persistence.EntityNotFoundException if the row of a loaded entity has been deleted
+     */
+    public void fence(Held held) {
+        fence(List.of(held));
+    }
+
+    private void fence(List<Held> locks) {
+        if (!TransactionSynchronizationManager.isActualTransactionActive() || !TransactionSynchronizationManager.isSynchronizationActive()
+                || !TransactionSynchronizationManager.hasResource(dataSource)) {
+            throw new IllegalTransactionStateException("the fence works only inside a transaction on its DataSource, such as that of a"
+                    + " @Transactional method");
+        }
+        List<Claim> claims = locks.stream().map(this::claim).toList();
+        if (HAS_JPA && claims.stream().anyMatch(claim -> !claim.refreshed)) {
+            LoadedEntities.refresh();
+            claims.forEach(claim -> claim.refreshed = true);
+        }
+    }
+
+    private Claim claim(Held held) {
+        Key key = new Key(dataSource, held);
+        Claim claim = (Claim) TransactionSynchronizationManager.getResource(key);
+        if (claim == null) {
+            claim = new Claim(key);
+            TransactionSynchronizationManager.registerSynchronization(claim);
+            TransactionSynchronizationManager.bindResource(key, claim);
+        } else if (claim.suspended) {
+            throw new IllegalTransactionStateException("an outer transaction of this thread has passed the fence of the " + held
+                    + ", so another one, as with REQUIRES_NEW, would wait for it for good");
+        }
+        // A repeated claim changes nothing, unless a rollback to a savepoint has undone the first.
+        jdbc.execute((ConnectionCallback<Void>) connection -> {
+            Fence.fence(connection, held);
+            return null;
+        });
+        return claim;
+    }
+
+    /** Finds a claim among the resources of the thread. It stays there while its transaction is suspended. */
+    private record Key(DataSource dataSource, Held held) {
+    }
+
+    /** Follows a fenced transaction to its end. */
+    private final class Claim implements TransactionSynchronization {
+        private final Key key;
+        private final long transaction = transactionId();
+        private boolean refreshed;
+        private boolean suspended;
+        private boolean ended;
+
+        Claim(Key key) {
+            this.key = key;
+        }
+
+        /** Fails if the transaction is aborted. */
+        private long transactionId() {
+            return jdbc.queryForObject("SELECT txid_current()", Long.class);
+        }
+
+        /** The application's own callbacks come later, since they may pass the fence in a transaction of their own. */
+        @Override
+        public int getOrder() {
+            return Ordered.HIGHEST_PRECEDENCE;
+        }
+
+        @Override
+        public void suspend() {
+            suspended = true;
+        }
+
+        @Override
+        public void resume() {
+            suspended = false;
+        }
+
+        @Override
+        public void beforeCommit(boolean readOnly) {
+            if (transactionId() != transaction) {
+                throw new IllegalTransactionStateException("the work has ended the fenced transaction");
+            }
+        }
+
+        @Override
+        public void afterCommit() {
+            CurrentLock.recordFencedCommit(key.held());
+            end();
+        }
+
+        @Override
+        public void afterCompletion(int status) {
+            end();
+        }
+
+        private void end() {
+            if (!ended) {
+                ended = true;
+                TransactionSynchronizationManager.unbindResource(key);
+            }
+        }
+    }
+}

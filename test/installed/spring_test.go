@@ -1,0 +1,303 @@
+//go:build installed
+
+package installed
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"ticketing/test/cluster"
+	"ticketing/test/database"
+)
+
+const (
+	springSchema = `
+		CREATE TABLE counter (name text PRIMARY KEY, total bigint NOT NULL);
+		CREATE TABLE label (id bigint PRIMARY KEY, counter_name text);`
+	quickJVM = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1"
+	// batch is how many increments each of the two processes commits in a round.
+	batch = 100
+)
+
+// The same jar of the starter serves both generations of Boot.
+func TestSpring(t *testing.T) {
+	const version = "1.2.5-spring"
+	t.Setenv("JAVA_TOOL_OPTIONS", quickJVM)
+	t.Setenv("TICKETLOCK_TICKETD", cluster.Build(t, "ticketing/cmd/ticketd"))
+	for _, name := range []string{
+		"TICKET_ADDR", "TICKET_AUTH_TOKEN_FILE", "TICKET_TLS", "TICKET_SECRETS_DIR", "TICKETLOCK_TEST_ADDR", "TICKETLOCK_TEST_HTTP",
+	} {
+		t.Setenv(name, "")
+	}
+	// Downloading Spring takes minutes, so this repository is kept, except for our own artifacts.
+	repository, err := filepath.Abs("../../.cache/spring/repository")
+	must(t, err)
+	must(t, os.RemoveAll(filepath.Join(repository, "ticketlock")))
+	maven{t, repository}.installJars(version)
+	postgres, err := database.StartPostgreSQL()
+	must(t, err)
+	t.Cleanup(func() { must(t, postgres.Stop()) })
+
+	for _, with := range []struct{ boot, shedLock string }{{"3.5.16", "6.6.1"}, {"4.2.0", "7.9.0"}} {
+		t.Run("Boot "+with.boot, func(t *testing.T) {
+			app := &springApplication{dir: t.TempDir(), postgres: postgres, database: with.boot}
+			app.createDatabase(t)
+			app.build(maven{t, repository}, strings.NewReplacer(
+				"BOOT_VERSION", with.boot, "SHEDLOCK_VERSION", with.shedLock, "TICKETLOCK_VERSION", version))
+			t.Run("its own tests", func(t *testing.T) { maven{t, repository}.run(app.dir, "test", "-DfailIfNoTests") })
+			t.Run("fewer libraries", app.testFewerLibraries)
+			t.Run("two processes", app.testTwoProcesses)
+		})
+	}
+}
+
+// springApplication is testdata/spring, outside the clone.
+type springApplication struct {
+	dir       string
+	libraries []string // without those of its tests
+	postgres  *database.PostgreSQL
+	database  string
+}
+
+func (a *springApplication) createDatabase(t *testing.T) {
+	address, err := a.postgres.Create(t.Context(), a.database, springSchema)
+	must(t, err)
+	parsed, err := url.Parse(address)
+	must(t, err)
+	password, _ := parsed.User.Password()
+	t.Setenv("SPRING_DATASOURCE_URL", "jdbc:postgresql://"+parsed.Host+parsed.RequestURI())
+	t.Setenv("SPRING_DATASOURCE_USERNAME", parsed.User.Username())
+	t.Setenv("SPRING_DATASOURCE_PASSWORD", password)
+}
+
+func (a *springApplication) build(m maven, versions *strings.Replacer) {
+	t, pom := m.t, filepath.Join(a.dir, "pom.xml")
+	must(t, os.CopyFS(a.dir, os.DirFS("testdata/spring")))
+	template, err := os.ReadFile(pom)
+	must(t, err)
+	must(t, os.WriteFile(pom, []byte(versions.Replace(string(template))), 0o600))
+	m.run(a.dir, "compile", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath", "-DincludeScope=runtime",
+		"-Dmdep.outputFile=libraries")
+	libraries, err := os.ReadFile(filepath.Join(a.dir, "libraries"))
+	must(t, err)
+	a.libraries = filepath.SplitList(string(libraries))
+}
+
+// classPath leaves out the jars whose names contain one of the words.
+func (a *springApplication) classPath(without ...string) string {
+	return "target/classes:" + strings.Join(slices.DeleteFunc(slices.Clone(a.libraries), func(jar string) bool {
+		return slices.ContainsFunc(without, func(word string) bool { return strings.Contains(filepath.Base(jar), word) })
+	}), ":")
+}
+
+func (a *springApplication) number(t *testing.T, query string) int {
+	text, err := a.postgres.Query(t.Context(), a.database, query)
+	must(t, err)
+	number, err := strconv.Atoi(strings.TrimSpace(text))
+	must(t, err)
+	return number
+}
+
+func (a *springApplication) testFewerLibraries(t *testing.T) {
+	server := cluster.Serve(t, "--memory")
+	jpa := []string{"jpa", "hibernate", "persistence-api", "spring-orm", "spring-data", "boot-data", "aspect"}
+	for want, without := range map[string][]string{
+		"locked and fenced; beans: [ticketlockFence]": jpa,
+		"locked; beans: []":                           slices.Concat(jpa, []string{"jdbc", "boot-sql", "Hikari"}),
+	} {
+		got := run(t, a.dir, "java", "-cp", a.classPath(without...), "minimal.Minimal", "--ticketlock.addresses="+server.Addr)
+		if !strings.Contains(got, want+"\n") {
+			t.Errorf("without %v, want %q, got:\n%s", without, want, got)
+		}
+	}
+}
+
+func (a *springApplication) testTwoProcesses(t *testing.T) {
+	nodes, settings := startSecureCluster(t)
+	first, second := a.start(t, settings), a.start(t, settings)
+	must(t, first.AwaitReady())
+	must(t, second.AwaitReady())
+	pair := workers{a, nodes, first, second}
+
+	t.Run("with the fence, faults lose nothing", func(t *testing.T) {
+		const rounds = 10
+		got := pair.count(t, "fenced", func() {
+			for round := range rounds {
+				// The rounds differ in the fault, and in the process that it hits.
+				pair.first, pair.second = pair.second, pair.first
+				switch round % 3 {
+				case 0:
+					pair.pauseHolder(t, "fenced", "locked")
+				case 1:
+					pair.pauseHolder(t, "fenced", "read")
+				case 2:
+					pair.killLeader(t, "fenced")
+				}
+			}
+		})
+		if want := rounds * 2 * batch; got.row != want || got.commits != want || got.refusals == 0 {
+			t.Errorf("got %+v, want a row and commits of %d, and refusals", got, want)
+		}
+	})
+	t.Run("without the fence, they lose updates", func(t *testing.T) {
+		if got := pair.count(t, "unfenced", func() { pair.pauseHolder(t, "unfenced", "read") }); got.row >= got.commits {
+			t.Errorf("got %+v, so the test with the fence proves nothing", got)
+		}
+	})
+	t.Run("a lock inside the transaction loses nothing", func(t *testing.T) {
+		got := pair.count(t, "inside", func() { pair.delayCommit(t, "inside") })
+		if got.row != 2*batch || got.commits != 2*batch {
+			t.Errorf("got %+v, want a row and commits of %d", got, 2*batch)
+		}
+	})
+	t.Run("without the late release, it loses updates", func(t *testing.T) {
+		if got := pair.count(t, "early", func() { pair.delayCommit(t, "early") }); got.row >= got.commits {
+			t.Errorf("got %+v, so the test with the late release proves nothing", got)
+		}
+	})
+}
+
+// worker is a process of the application. Application.java describes what it reads and prints.
+type worker struct {
+	*cluster.Process
+	input  io.Writer
+	output *cluster.Log
+	// orders is how many it has been given, and stalls how many of those asked it to stall.
+	orders, stalls int
+}
+
+func (a *springApplication) start(t *testing.T, settings []string) *worker {
+	cmd := exec.Command("java", "-cp", a.classPath(), "example.Application", "--ticketlock.lease=2s")
+	cmd.Dir, cmd.Env = a.dir, append(os.Environ(), settings...)
+	input, err := cmd.StdinPipe()
+	must(t, err)
+	output := &cluster.Log{File: filepath.Join(t.TempDir(), "output")}
+	process, err := cluster.Start(cmd, output, func(line string) bool { return line == "ready" })
+	must(t, err)
+	t.Cleanup(func() {
+		must(t, process.Kill())
+		if t.Failed() {
+			t.Logf("a process printed:\n%s", output.Tail())
+		}
+	})
+	return &worker{Process: process, input: input, output: output}
+}
+
+func (w *worker) tell(t *testing.T, line string) {
+	_, err := fmt.Fprintln(w.input, line)
+	must(t, err)
+}
+
+// printed returns how many lines begin with the text.
+func (w *worker) printed(text string) (count int) {
+	for _, line := range w.output.Lines() {
+		if strings.HasPrefix(line.Text, text) {
+			count++
+		}
+	}
+	return count
+}
+
+func (w *worker) add(t *testing.T, counter, stallAt string) {
+	w.orders++
+	w.tell(t, fmt.Sprint(counter, " ", batch, " ", stallAt))
+}
+
+// stall has the worker add a batch, and waits until its first increment has reached the point.
+func (w *worker) stall(t *testing.T, counter, point string) {
+	w.stalls++
+	w.add(t, counter, point)
+	await(t, "the stall", func() bool { return w.printed("stalled") == w.stalls })
+}
+
+func (w *worker) isDone() bool { return w.printed("done") == w.orders }
+
+type workers struct {
+	app           *springApplication
+	nodes         *cluster.Cluster
+	first, second *worker
+}
+
+type counts struct{ row, commits, refusals int }
+
+// count makes the counter, and runs the rounds.
+func (w workers) count(t *testing.T, counter string, rounds func()) counts {
+	w.app.number(t, "INSERT INTO counter VALUES ('"+counter+"', 0) RETURNING total")
+	rounds()
+	both := func(text string) int { return w.first.printed(text+counter) + w.second.printed(text+counter) }
+	got := counts{w.row(t, counter), both("committed "), both("refused ")}
+	t.Logf("%+v", got)
+	return got
+}
+
+func (w workers) row(t *testing.T, counter string) int {
+	return w.app.number(t, "SELECT total FROM counter WHERE name = '"+counter+"'")
+}
+
+func (w workers) finish(t *testing.T) {
+	await(t, "the end of the round", func() bool { return w.first.isDone() && w.second.isDone() })
+}
+
+// pauseHolder stops the first process until the second has had its lock. The second then either
+// commits its whole batch, or waits at the fence for the first one's transaction.
+func (w workers) pauseHolder(t *testing.T, counter, point string) {
+	w.first.stall(t, counter, point)
+	must(t, w.first.Signal(syscall.SIGSTOP))
+	w.second.add(t, counter, "never")
+	await(t, "the next holder", func() bool {
+		return w.second.isDone() || w.app.number(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'") > 0
+	})
+	must(t, w.first.Signal(syscall.SIGCONT))
+	w.first.tell(t, "go on")
+	w.finish(t)
+}
+
+// killLeader does that while the first process holds the lock and the second waits for it.
+func (w workers) killLeader(t *testing.T, counter string) {
+	w.first.stall(t, counter, "read")
+	w.second.add(t, counter, "never")
+	w.awaitSecond(t, counter)
+	leader, err := w.nodes.Leader(t.Context())
+	must(t, err)
+	must(t, w.nodes.Kill(leader))
+	w.first.tell(t, "go on")
+	w.finish(t)
+	must(t, w.nodes.Start(leader))
+	must(t, w.nodes.AwaitSettled(t.Context()))
+}
+
+// delayCommit holds the first process up between its unlock and its commit.
+func (w workers) delayCommit(t *testing.T, counter string) {
+	w.first.stall(t, counter, "unlocked")
+	w.second.add(t, counter, "never")
+	w.awaitSecond(t, counter)
+	w.first.tell(t, "go on")
+	w.finish(t)
+}
+
+// awaitSecond waits until the second process queues for the lock, or has finished.
+func (w workers) awaitSecond(t *testing.T, counter string) {
+	await(t, "the second process", func() bool {
+		holders := holders(t.Context(), t, w.nodes, "counter/"+counter)
+		return w.second.isDone() || len(holders) > 0 && holders[0].Waiters > 0
+	})
+}
+
+func await(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	if cluster.Poll(ctx, condition) != nil {
+		t.Fatalf("waited in vain for %s", what)
+	}
+}

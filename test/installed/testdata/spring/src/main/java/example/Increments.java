@@ -1,0 +1,62 @@
+package example;
+
+import java.util.concurrent.locks.Lock;
+import java.util.function.Consumer;
+import org.springframework.stereotype.Service;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import ticketlock.Client;
+import ticketlock.spring.TicketLock;
+import ticketlock.spring.TransactionFence;
+
+/** Adds 1 to a counter in several ways. Each tells the caller which point it has reached. */
+@Service
+public class Increments {
+    private final Counters counters;
+    private final TransactionFence fence;
+    private final Client client;
+
+    Increments(Counters counters, TransactionFence fence, Client client) {
+        this.counters = counters;
+        this.fence = fence;
+        this.client = client;
+    }
+
+    @TicketLock(key = "'counter/' + #name")
+    @Transactional
+    public void fenced(String name, Consumer<String> reached) {
+        reached.accept("locked");
+        fence.fence();
+        increment(name, reached);
+    }
+
+    @TicketLock(key = "'counter/' + #name")
+    @Transactional
+    public void unfenced(String name, Consumer<String> reached) {
+        increment(name, reached);
+    }
+
+    /** The client's own lock knows nothing of transactions, and so has no late release. */
+    public void withPlainLock(String name, Consumer<String> reached) {
+        Lock lock = client.lock("counter/" + name).asLock();
+        lock.lock();
+        try {
+            increment(name, reached);
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    private void increment(String name, Consumer<String> reached) {
+        Counter counter = counters.findById(name).orElseThrow();
+        reached.accept("read");
+        counter.increment();
+        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+            @Override
+            public void afterCommit() {
+                reached.accept("committed");
+            }
+        });
+    }
+}

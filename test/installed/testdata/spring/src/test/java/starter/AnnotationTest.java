@@ -1,0 +1,243 @@
+package starter;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
+import org.springframework.beans.BeanUtils;
+import org.springframework.dao.CannotAcquireLockException;
+import org.springframework.http.ResponseEntity;
+import org.springframework.scheduling.annotation.Async;
+import org.springframework.scheduling.annotation.EnableAsync;
+import org.springframework.web.context.request.async.DeferredResult;
+import reactor.core.publisher.Mono;
+import ticketlock.Client;
+import ticketlock.Held;
+import ticketlock.LockHeldException;
+import ticketlock.LockLostException;
+import ticketlock.spring.CurrentLock;
+import ticketlock.spring.TicketLock;
+
+class AnnotationTest extends WithServer {
+    record Order(String customer, int number) {
+    }
+
+    @EnableAsync
+    static class Jobs {
+        @TicketLock(key = "'order/' + #order.customer + '/' + #p1")
+        public Held forOrder(Order order, int part) {
+            return CurrentLock.held();
+        }
+
+        @TicketLock(key = "#key", waitAtMost = "${wait:0s}", lease = "1h")
+        public <T> T under(Object key, Supplier<T> work) {
+            return work.get();
+        }
+
+        @TicketLock(key = "'shared'", shared = true, waitAtMost = "0s")
+        public void read() throws InterruptedException {
+        }
+
+        @TicketLock(key = "'response'")
+        public ResponseEntity<?> respond() {
+            return ResponseEntity.ok(CurrentLock.held().isValid());
+        }
+
+        @Async
+        @TicketLock(key = "'later'")
+        public void later(CompletableFuture<Boolean> wasValid) {
+            wasValid.complete(CurrentLock.held().isValid());
+        }
+    }
+
+    private interface JobsTest {
+        void run(Jobs jobs, Client client) throws Exception;
+    }
+
+    private static void withJobs(JobsTest test) {
+        starter().withBean(Jobs.class).run(context -> test.run(context.getBean(Jobs.class), context.getBean(Client.class)));
+    }
+
+    @Test
+    void theKeyComesFromTheArguments() {
+        withJobs((jobs, client) -> {
+            assertThat(jobs.forOrder(new Order("Ann Lee", 1), 2).keys()).containsExactly(Client.keyFor("order/Ann Lee/2"));
+            assertThat(isHeld("order/Ann Lee/2")).isFalse();
+            UUID id = UUID.randomUUID();
+            assertThat(jobs.under(id, () -> isHeld(id.toString()))).isTrue();
+            assertThat(jobs.under(7, () -> CurrentLock.held().remaining())).isGreaterThan(Duration.ofMinutes(50));
+            for (Object key : new Object[] {null, "", new Object(), List.of("a"), new byte[1]}) {
+                assertThatThrownBy(() -> jobs.under(key, () -> null)).isInstanceOf(IllegalArgumentException.class);
+            }
+            assertThatThrownBy(CurrentLock::held).isInstanceOf(IllegalStateException.class);
+        });
+    }
+
+    @Test
+    void itIsTheClientsReentrantLock() {
+        withJobs((jobs, client) -> jobs.under("k", () -> {
+            assertThat(jobs.under("k", CurrentLock::held)).isSameAs(CurrentLock.held()).isSameAs(client.lock("k").asLock().held());
+            assertThat(isHeld("k")).isTrue();
+            return null;
+        }));
+    }
+
+    @Test
+    void readersShareAndAWriterIsRefused() {
+        withJobs((jobs, client) -> {
+            try (Held reader = SERVER.client().lock("shared").shared().acquire()) {
+                jobs.read();
+                assertThatThrownBy(() -> jobs.under(reader.keys().get(0), () -> null)).isInstanceOf(LockHeldException.class);
+            }
+        });
+    }
+
+    @Test
+    void aFailureReleasesAndALossIsReported() {
+        withJobs((jobs, client) -> {
+            assertThatThrownBy(() -> jobs.under("k", () -> List.of().get(0))).isInstanceOf(IndexOutOfBoundsException.class);
+            assertThat(isHeld("k")).isFalse();
+            assertThatThrownBy(() -> jobs.under("k", () -> {
+                takeAway(CurrentLock.held());
+                return null;
+            })).isInstanceOf(LockLostException.class);
+            assertThatThrownBy(() -> jobs.under("k", () -> {
+                takeAway(CurrentLock.held());
+                throw new ArithmeticException();
+            })).isInstanceOf(ArithmeticException.class)
+                    .satisfies(e -> assertThat(e.getSuppressed()).hasExactlyElementsOfTypes(LockLostException.class));
+        });
+    }
+
+    @Test
+    void anInterruptIsThrownOrKept() {
+        withJobs((jobs, client) -> {
+            Thread.currentThread().interrupt();
+            assertThatThrownBy(() -> jobs.under("k", () -> null)).isInstanceOf(CannotAcquireLockException.class);
+            assertThatThrownBy(jobs::read).isInstanceOf(InterruptedException.class);
+        });
+    }
+
+    @Test
+    void anOrdinaryResponseIsAllowed() {
+        withJobs((jobs, client) -> assertThat(jobs.respond().getBody()).isEqualTo(true));
+    }
+
+    @Test
+    void anAsynchronousMethodLocksOnItsOwnThread() {
+        withJobs((jobs, client) -> {
+            var wasValid = new CompletableFuture<Boolean>();
+            jobs.later(wasValid);
+            assertThat(wasValid.get()).isTrue();
+        });
+    }
+
+    interface Named {
+        @TicketLock(key = "#p0")
+        List<String> keys(String name);
+    }
+
+    static class Implementation implements Named {
+        @Override
+        public List<String> keys(String name) {
+            return CurrentLock.held().keys();
+        }
+    }
+
+    @Test
+    void anInterfaceMayHaveTheAnnotation() {
+        starter().withBean(Implementation.class).run(context -> assertThat(context.getBean(Named.class).keys("k")).containsExactly("k"));
+    }
+
+    static class ReturnsFuture {
+        @TicketLock(key = "'k'")
+        public CompletableFuture<String> work() {
+            return null;
+        }
+    }
+
+    static class ReturnsMono {
+        @TicketLock(key = "'k'")
+        public Mono<String> work() {
+            return null;
+        }
+    }
+
+    static class ReturnsStream {
+        @TicketLock(key = "'k'")
+        public Stream<String> work() {
+            return null;
+        }
+    }
+
+    static class ReturnsDeferredResult {
+        @TicketLock(key = "'k'")
+        public DeferredResult<String> work() {
+            return null;
+        }
+    }
+
+    static class ReturnsStreamInResponse {
+        @TicketLock(key = "'k'")
+        public ResponseEntity<Stream<String>> work() {
+            return null;
+        }
+    }
+
+    static class IsPrivate {
+        @TicketLock(key = "'k'")
+        private void work() {
+        }
+    }
+
+    static class IsFinal {
+        @TicketLock(key = "'k'")
+        public final void work() {
+        }
+    }
+
+    static class MisspellsParameter {
+        @TicketLock(key = "'k/' + #nmae")
+        public void work(String name) {
+        }
+    }
+
+    static class LacksQuotes {
+        @TicketLock(key = "nightly/report")
+        public void work() {
+        }
+    }
+
+    static class HasTooShortLease {
+        @TicketLock(key = "'k'", lease = "1ms")
+        public void work() {
+        }
+    }
+
+    static Stream<Arguments> mistakes() {
+        return Stream.of(Arguments.of(ReturnsFuture.class, "after the call"), Arguments.of(ReturnsMono.class, "after the call"),
+                Arguments.of(ReturnsStream.class, "after the call"), Arguments.of(IsPrivate.class, "would run unlocked"),
+                Arguments.of(ReturnsDeferredResult.class, "after the call"), Arguments.of(ReturnsStreamInResponse.class, "after the call"),
+                Arguments.of(IsFinal.class, "would run unlocked"), Arguments.of(MisspellsParameter.class, "no parameter #nmae"),
+                Arguments.of(LacksQuotes.class, "write 'nightly'"), Arguments.of(HasTooShortLease.class, "the lease must be"));
+    }
+
+    @ParameterizedTest
+    @MethodSource("mistakes")
+    <T> void aMistakeStopsTheStart(Class<T> bean, String message) {
+        for (boolean lazy : List.of(false, true)) {
+            starter().withBean("mistaken", bean, () -> BeanUtils.instantiateClass(bean),
+                    definition -> definition.setLazyInit(lazy))
+                    .run(context -> assertThat(context).getFailure().hasMessageContainingAll(bean.getName() + ".work", message));
+        }
+    }
+}

@@ -1,0 +1,179 @@
+package starter;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import example.Application;
+import io.micrometer.core.instrument.MeterRegistry;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import net.javacrumbs.shedlock.core.LockProvider;
+import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
+import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.springframework.beans.factory.DisposableBean;
+import org.springframework.boot.SpringApplication;
+import org.springframework.context.ApplicationContext;
+import org.springframework.core.Ordered;
+import org.springframework.integration.support.locks.DefaultLockRegistry;
+import org.springframework.integration.support.locks.LockRegistry;
+import org.springframework.test.util.ReflectionTestUtils;
+import org.springframework.transaction.annotation.EnableTransactionManagement;
+import org.springframework.transaction.interceptor.BeanFactoryTransactionAttributeSourceAdvisor;
+import ticketlock.Client;
+import ticketlock.ClientClosedException;
+import ticketlock.Held;
+import ticketlock.LockEvent;
+import ticketlock.shedlock.JobLock;
+import ticketlock.spring.CurrentLock;
+import ticketlock.spring.TicketLock;
+import ticketlock.test.Link;
+
+/** The client's properties and life, and the beans for other libraries. */
+class BeansTest extends WithServer {
+    static class Job {
+        @TicketLock(key = "'job'")
+        public Duration run() {
+            return CurrentLock.held().remaining();
+        }
+    }
+
+    /** The class of the health differs between Boot 3 and 4. */
+    private static String health(ApplicationContext context) {
+        Object health = ReflectionTestUtils.invokeMethod(context.getBean("ticketlockHealthIndicator"), "health");
+        return health.toString();
+    }
+
+    @Test
+    void healthFollowsTheServer() throws Exception {
+        try (Link link = new Link(SERVER)) {
+            starter().withPropertyValues("ticketlock.addresses=" + link.address()).run(context -> {
+                assertThat(health(context)).startsWith("UP");
+                link.cut();
+                assertThat(health(context)).startsWith("DOWN").contains("UnavailableException");
+            });
+        }
+        starter().withPropertyValues("management.health.ticketlock.enabled=false")
+                .run(context -> assertThat(context).doesNotHaveBean("ticketlockHealthIndicator"));
+    }
+
+    @Test
+    void actuatorFindsTheTimersAndTheHealth() throws Exception {
+        try (var context = SpringApplication.run(Application.class, "--ticketlock.addresses=" + SERVER.address())) {
+            Client client = context.getBean(Client.class);
+            try (Held held = client.lock("timed").acquire()) {
+                assertThat(client.lock(held.keys()).tryAcquire()).isEmpty();
+            }
+            MeterRegistry meters = context.getBean(MeterRegistry.class);
+            assertThat(meters.get("lock.wait.duration").tag("outcome", "acquired").timer().count()).isOne();
+            assertThat(meters.get("lock.wait.duration").tag("outcome", "held").timer().count()).isOne();
+            assertThat(meters.get("lock.hold.duration").tag("outcome", "released").timer().count()).isOne();
+            Object found = ReflectionTestUtils.invokeMethod(context.getBean("healthContributorRegistry"), "getContributor", "ticketlock");
+            assertThat(found).isNotNull();
+        }
+    }
+
+    static class Observer implements Consumer<LockEvent> {
+        int events;
+
+        @Override
+        public void accept(LockEvent event) {
+            events++;
+        }
+    }
+
+    @Test
+    void propertiesAndObserversReachTheClient(@TempDir Path directory) throws Exception {
+        starter().withBean(Job.class).withBean(Observer.class).withPropertyValues("ticketlock.lease=1h").run(context -> {
+            assertThat(context.getBean(Job.class).run()).isGreaterThan(Duration.ofMinutes(50));
+            assertThat(context.getBean(Observer.class).events).isEqualTo(2);
+        });
+        Path missing = directory.resolve("missing");
+        String secret = "ticketlock.secret-file=" + Files.writeString(directory.resolve("secret"), "the-secret-of-this-test\n");
+        Stream.of(List.of("ticketlock.address=127.0.0.1:1"), List.of("ticketlock.lease=1ms"), List.of("ticketlock.leader-timeout=0s"),
+                List.of("ticketlock.secret-file=" + missing), List.of("ticketlock.ca-file=" + missing),
+                List.of("ticketlock.secrets-dir=" + missing), List.of(secret, "ticketlock.secret=another"))
+                .forEach(bad -> starter().withPropertyValues(bad.toArray(String[]::new))
+                        .run(context -> assertThat(context).as("with %s", bad).hasFailed()));
+        starter().withPropertyValues("ticketlock.tls=true", "ticketlock.leader-timeout=500ms")
+                .run(context -> assertThat(health(context)).startsWith("DOWN"));
+    }
+
+    @Test
+    void theApplicationsOwnBeansWin() {
+        starter().withBean(Client.class, SERVER::client, definition -> definition.setDestroyMethodName(""))
+                .withBean(DefaultLockRegistry.class).withBean(LockProvider.class, () -> configuration -> Optional.empty())
+                .run(context -> assertThat(context).hasSingleBean(Client.class).hasSingleBean(LockRegistry.class)
+                        .hasSingleBean(LockProvider.class));
+    }
+
+    @EnableSchedulerLock(defaultLockAtMostFor = "1m")
+    static class ScheduledJob {
+        @SchedulerLock(name = "scheduled")
+        public String run() {
+            return JobLock.current().key();
+        }
+    }
+
+    @Test
+    void shedLockGetsAProvider() {
+        starter().withBean(ScheduledJob.class).run(context -> assertThat(context.getBean(ScheduledJob.class).run()).isEqualTo("scheduled"));
+    }
+
+    @EnableTransactionManagement(order = 0)
+    static class EarlyTransactions {
+    }
+
+    @Test
+    void theLockStaysOutsideTheTransactionAdvice() {
+        starter().withBean(EarlyTransactions.class).run(context -> assertThat(context.getBean("ticketlockAdvisor", Ordered.class)
+                .getOrder()).isLessThan(context.getBean(BeanFactoryTransactionAttributeSourceAdvisor.class).getOrder()));
+    }
+
+    /** Stands for an executor that finishes its tasks when it is destroyed. Spring knows of no dependency on the client. */
+    static class Drainer implements DisposableBean {
+        Runnable task;
+
+        @Override
+        public void destroy() {
+            task.run();
+        }
+    }
+
+    @Test
+    void theClientIsClosedAfterAllOtherBeans() {
+        var ranWith = new CompletableFuture<Client>();
+        starter().withBean(Drainer.class).withBean(Job.class).run(context -> {
+            Job job = context.getBean(Job.class);
+            Client client = context.getBean(Client.class);
+            context.getBean(Drainer.class).task = () -> {
+                job.run();
+                ranWith.complete(client);
+            };
+        });
+        assertThat(ranWith).isCompleted();
+        assertThatThrownBy(ranWith.join()::ping).isInstanceOf(ClientClosedException.class);
+    }
+
+    @Test
+    void workThatWasOnlyInterruptedStillUnlocks() {
+        starter().withBean(Drainer.class).run(context -> {
+            Held held = context.getBean(Client.class).lock("interrupted").lease(Duration.ofHours(1)).acquire();
+            Thread closing = Thread.currentThread();
+            context.getBean(Drainer.class).task = () -> new Thread(() -> {
+                while (closing.getState() != Thread.State.TIMED_WAITING) {
+                    Thread.onSpinWait();
+                }
+                held.close();
+            }).start();
+        });
+        assertThat(isHeld("interrupted")).isFalse();
+    }
+}

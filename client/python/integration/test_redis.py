@@ -111,6 +111,13 @@ def test_the_lock_is_on_our_server_and_needs_no_redis(new_lock):
         assert lock.held.token > first
 
 
+def test_replacing_a_script_is_warned_of(r, caplog):
+    lock = r.lock("k", lock_class=ticketlock.redis.Lock)
+    assert not caplog.messages
+    lock.lua_extend = r.register_script("return 1")
+    assert caplog.messages == ["lua_extend has no effect on a lock of ticketlock; extend() takes replace_ttl=True"]
+
+
 def test_a_held_lock_is_refused(new_lock):
     with ticketlock.lock("k"):
         lock = new_lock(blocking_timeout=0.05)

@@ -19,6 +19,7 @@ from redis import exceptions
 import ticketlock
 
 from .._hold import GUARANTEED
+from .._log import logger
 from .._system import now
 from .._wire import MAX_SECONDS, MIN_LEASE
 
@@ -99,6 +100,12 @@ class Translation:
         if not (grant := self._grant(getattr(self.local, "token", None))):
             raise self._error(exceptions.LockError, "it has not been acquired through this object")
         return grant.held
+
+    def __setattr__(self, name: str, value: object) -> None:
+        # Some schedulers replace the script, so that extend() sets the time. Here each call would add to it.
+        if name.startswith("lua_"):
+            logger.warning("%s has no effect on a lock of ticketlock; extend() takes replace_ttl=True", name)
+        super().__setattr__(name, value)
 
     def register_scripts(self) -> None:
         """Do nothing, because redis-py's scripts are not used."""

@@ -144,7 +144,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     if (this.#ending) {
       return 0;
     }
-    const left = this.#until - time - (jumps(time) - this.#confirmed.jumpsWhenSent);
+    const left = this.#until - (jumps(time) - this.#confirmed.jumpsWhenSent) - time;
     if (left > 0) {
       return left;
     }
@@ -232,7 +232,8 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     if (this.#ending) {
       return;
     }
-    let next = Math.min(this.#until, this.#doubtUntil ?? Infinity);
+    // After a suspend, the lease ends sooner than the monotonic clock says.
+    let next = Math.min(this.#until, this.#doubtUntil ?? time + left);
     if (!this.#renewals?.isUnderWay && !this.#pool.closing) {
       const due = this.#renewalDue(time);
       if (due <= time) {

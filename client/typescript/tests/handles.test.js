@@ -94,6 +94,19 @@ describe("A fixed lease", () => {
   });
 });
 
+for (const renew of [false, true]) {
+  test(`after a suspend within the lease, the signal aborts in time although nobody asks the lock, with renew: ${renew}`, async (t) => {
+    const { world, held, leader } = await holder(t, 1, { renew, leaseMs: 60_000 });
+    const { signal } = held;
+    leader.state = "vanished";
+    world.jumped += 50_000;
+    await world.pass(9000);
+    assert.equal(signal.aborted, false);
+    await world.pass(renew ? 4000 : 1000); // a renewing lock waits three seconds for a server's word
+    assert.equal(signal.reason?.reason, renew ? "no-answer" : "expired");
+  });
+}
+
 describe("By token", () => {
   test("another process renews and releases what has been detached, after the first has exited", async (t) => {
     const { server, client } = await start(t);

@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import { quote } from "./quoting.js";
 
 /** The base of this package's errors. A bad argument is a `TypeError` or a `RangeError` instead. */
@@ -146,5 +147,8 @@ for (const [name, type] of Object.entries(CLASSES)) {
 
 /** Returns what was thrown as an Error. `instanceof` would fail for Node's own errors under Jest. */
 export function asError(thrown: unknown): Error {
-  return typeof thrown === "object" && thrown !== null && "message" in thrown ? (thrown as Error) : new Error(String(thrown));
+  if (typeof thrown !== "object" || thrown === null) {
+    return new Error(String(thrown));
+  }
+  return "message" in thrown ? (thrown as Error) : new Error(inspect(thrown)); // `String` throws for some objects
 }

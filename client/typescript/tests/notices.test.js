@@ -175,6 +175,13 @@ describe("Observable", () => {
     assert.deepEqual(outcomes(), ["acquire acquired", "end lost LockLostError"]);
   });
 
+  test("an observer may throw what cannot be turned into a string", async (t) => {
+    const { world, client } = observed(t, () => Promise.reject(Object.create(null)));
+    await world.within(100, client.withLock("k", () => {}));
+    await world.pass(1);
+    assert.match(world.logged.join(), /the observer has failed/);
+  });
+
   for (const [name, fail] of Object.entries({ throws: () => assert.fail("a bug"), rejects: async () => assert.fail("a bug") })) {
     test(`an observer that ${name} is logged, and changes nothing`, async (t) => {
       const { world, client, outcomes } = observed(t, fail);

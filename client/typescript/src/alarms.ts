@@ -5,7 +5,12 @@ const LONGEST_SLEEP = 1000;
 /** The shortest postponement. It is far below the timer's resolution. */
 const NEXT_TURN = 0.001;
 
-/** Something that wants to look at the clock at a certain time. Only Alarms writes its fields. */
+/**
+ * Something that wants to look at the clock at a certain time. Only Alarms writes its fields.
+ *
+ * Use a Reminder instead of adding a subclass. V8 reads a field quickly only where it has met at most four classes, so a
+ * fifth would slow every acquire and release.
+ */
 export abstract class Alarm {
   dueAt = 0;
   heapIndex = -1;
@@ -24,8 +29,15 @@ export abstract class Alarm {
 
 /** An alarm that calls a function. */
 export class Reminder extends Alarm {
-  constructor(readonly ring: (time: number) => void) {
+  constructor(
+    readonly ring: (time: number) => void,
+    private readonly options?: { judgesServer: boolean },
+  ) {
     super();
+  }
+
+  override get judgesServer(): boolean {
+    return this.options?.judgesServer ?? false;
   }
 }
 

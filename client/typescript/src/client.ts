@@ -83,14 +83,15 @@ export class Client implements AsyncDisposable {
   withLock<Result>(keys: Keys, options: LockOptions & { renew: false }, work: FixedWork<Result>): Promise<Result>;
   withLock<Result>(keys: Keys, options: LockOptions | undefined, work: Work<Result>): Promise<Result>;
   async withLock<Result>(keys: Keys, second: LockOptions | Work<Result> = {}, third?: FixedWork<Result>): Promise<Result> {
-    const [options, work] = typeof second === "function" && third === undefined ? [{}, second] : [second as LockOptions, third];
+    const lacksOptions = typeof second === "function" && third === undefined;
+    const work = lacksOptions ? second : third;
     if (typeof work !== "function") {
       throw new TypeError("the last argument of withLock must be a function");
     }
     if (isGeneratorFunction(work)) {
       throw new TypeError(`withLock cannot take a generator function, whose body would run after the release: ${GENERATOR_ADVICE}`);
     }
-    const wish = checkWish(keys, options, true);
+    const wish = checkWish(keys, lacksOptions ? {} : (second as LockOptions), true);
     const lease = await this.#acquire(wish);
     while (!this.#mayStart(lease, wish)) {
       await this.#reconsider(lease, wish);

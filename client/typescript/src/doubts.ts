@@ -1,4 +1,4 @@
-import { Alarm } from "./alarms.js";
+import { Reminder } from "./alarms.js";
 import { now } from "./clock.js";
 import { type Connection, isProbe, silence } from "./connection.js";
 import { ANSWER_TIME, ANSWER_TIME_AFTER_STALL, MIN_ANSWER_TIME } from "./limits.js";
@@ -73,7 +73,7 @@ export class Doubts {
 }
 
 /** Looks for a connection that does better than one in doubt, and then resets that one, so that its requests are repeated. */
-class Doubt extends Alarm {
+class Doubt {
   private readonly since = now();
   private readonly terms: Terms;
   /** The renewal of a short lease is late much sooner than this, which must not cost a waiter its position. */
@@ -81,19 +81,20 @@ class Doubt extends Alarm {
   private probe: Request | undefined;
   private isOutdone = false;
   private isDeposed = false;
+  private readonly alarm = new Reminder(
+    (time) => {
+      this.ring(time);
+    },
+    { judgesServer: true },
+  );
 
   constructor(
     private readonly dispatcher: Dispatcher,
     private readonly connection: Connection,
     late: Request,
   ) {
-    super();
     this.terms = late.terms;
     this.graceFrom = late.sentAt + ANSWER_TIME;
-  }
-
-  override get judgesServer(): boolean {
-    return true;
   }
 
   ring(time: number): void {
@@ -103,7 +104,7 @@ class Doubt extends Alarm {
     } else if (this.isOutdone) {
       this.connection.end(silence());
     } else {
-      this.dispatcher.alarms.set(this, time + CHECK_EVERY);
+      this.dispatcher.alarms.set(this.alarm, time + CHECK_EVERY);
       if (!this.probe) {
         this.sendProbe();
       }
@@ -123,7 +124,7 @@ class Doubt extends Alarm {
     if (sentAt >= this.since && !this.isOutdone) {
       this.isOutdone = true;
       // A server that has stalled serves both connections at about the same time.
-      this.dispatcher.alarms.set(this, this.isDeposed ? 0 : Math.max(now(), this.graceFrom) + ANSWER_TIME_AFTER_STALL);
+      this.dispatcher.alarms.set(this.alarm, this.isDeposed ? 0 : Math.max(now(), this.graceFrom) + ANSWER_TIME_AFTER_STALL);
     }
   }
 
@@ -131,13 +132,13 @@ class Doubt extends Alarm {
   depose(): void {
     this.isDeposed = true;
     if (this.isOutdone) {
-      this.dispatcher.alarms.set(this, 0);
+      this.dispatcher.alarms.set(this.alarm, 0);
     }
   }
 
   end(): void {
     this.probe?.cancel();
-    this.dispatcher.alarms.cancel(this);
+    this.dispatcher.alarms.cancel(this.alarm);
   }
 }
 

@@ -1,4 +1,4 @@
-import { Alarm, type Alarms } from "./alarms.js";
+import { type Alarms, Reminder } from "./alarms.js";
 import { MAX_HOLDERS, SELF_WAIT_TIME } from "./limits.js";
 import type { Log } from "./log.js";
 import { quote } from "./quoting.js";
@@ -27,24 +27,25 @@ interface Holding {
  * Warns of a call that has waited long behind a lock of its own client, since locked code may have asked for its key again.
  * Only an AsyncLocalStorage could tell that from a call of another task, and that would slow every promise of the process.
  */
-export class Nesting extends Alarm {
+export class Nesting {
+  readonly alarm = new Reminder((time) => {
+    this.ring(time);
+  });
   private readonly reported = new WeakSet<Claim>();
 
   constructor(
     private readonly claims: ReadonlySet<Claim>,
     private readonly alarms: Alarms,
     private readonly log: Log,
-  ) {
-    super();
-  }
+  ) {}
 
   callBegan(time: number): void {
-    if (!this.isSet) {
-      this.alarms.set(this, time + SELF_WAIT_TIME);
+    if (!this.alarm.isSet) {
+      this.alarms.set(this.alarm, time + SELF_WAIT_TIME);
     }
   }
 
-  ring(time: number): void {
+  private ring(time: number): void {
     const claims = [...this.claims];
     const old = claims.filter(({ since }) => since + SELF_WAIT_TIME <= time);
     const holdings = this.byKey(old.filter(({ isGranted }) => isGranted));
@@ -58,7 +59,7 @@ export class Nesting extends Alarm {
     }
     if (claims.some(({ isGranted }) => !isGranted)) {
       const nextToAge = claims.reduce((first, { since }) => (since + SELF_WAIT_TIME > time ? Math.min(first, since) : first), time);
-      this.alarms.set(this, Math.max(nextToAge + SELF_WAIT_TIME, time + MIN_PAUSE));
+      this.alarms.set(this.alarm, Math.max(nextToAge + SELF_WAIT_TIME, time + MIN_PAUSE));
     }
   }
 

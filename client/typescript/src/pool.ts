@@ -213,8 +213,8 @@ export class Pool implements Dispatcher, Owner {
       this.closing = clean.then(() => {
         this.closed = true;
         this.alarms.cancel(patience);
-        this.alarms.cancel(this.spare);
-        this.alarms.cancel(this.nesting);
+        this.alarms.cancel(this.spare.alarm);
+        this.alarms.cancel(this.nesting.alarm);
         this.alarms.letExit();
         for (const connection of this.cluster.connections) {
           connection.end();

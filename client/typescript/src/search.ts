@@ -1,4 +1,4 @@
-import { Alarm, type Alarms } from "./alarms.js";
+import { type Alarms, Reminder } from "./alarms.js";
 import { now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { type Connection, NoService, Redirect } from "./connection.js";
@@ -14,7 +14,7 @@ const QUIET_SEARCH_TIME = 5000;
 const EXIT_GAP = 50;
 
 /** Finds the leader, since only it decides requests. See "The search" in docs/internals/RECOVERY.md. */
-export class Search extends Alarm {
+export class Search {
   /** The connection to the presumed leader. */
   current: Connection | undefined;
   /** The requests that wait for one. */
@@ -39,6 +39,9 @@ export class Search extends Alarm {
   private headStartFrom = 0;
   private currentSince = 0;
   private heardSince = -Infinity;
+  private readonly alarm = new Reminder((time) => {
+    this.ring(time);
+  });
 
   /** `onUse` is called when there is a new current connection. */
   constructor(
@@ -46,9 +49,7 @@ export class Search extends Alarm {
     private readonly alarms: Alarms,
     private readonly log: Log,
     private readonly onUse: () => void,
-  ) {
-    super();
-  }
+  ) {}
 
   add(request: Request): void {
     this.waiting.add(request);
@@ -58,12 +59,12 @@ export class Search extends Alarm {
   /** Goes through the alarm, so that the search never runs in the middle of another change. */
   goOn(): void {
     const dueAt = this.alarms.keepsAlive ? 0 : now() + EXIT_GAP;
-    if (!this.current && (!this.isSet || this.dueAt > 0)) {
-      this.alarms.set(this, dueAt);
+    if (!this.current && (!this.alarm.isSet || this.alarm.dueAt > 0)) {
+      this.alarms.set(this.alarm, dueAt);
     }
   }
 
-  ring(time: number): void {
+  private ring(time: number): void {
     if (this.current) {
       return;
     }
@@ -89,7 +90,7 @@ export class Search extends Alarm {
       wakeAt = this.step(time, pace(leaseEnd - time, callerWaits ? this.callerRounds : undefined));
     }
     if (wakeAt < Infinity) {
-      this.alarms.set(this, time < logAt ? Math.min(wakeAt, logAt) : wakeAt);
+      this.alarms.set(this.alarm, time < logAt ? Math.min(wakeAt, logAt) : wakeAt);
     }
   }
 

@@ -1,4 +1,4 @@
-import { Alarm, type Alarms } from "./alarms.js";
+import { type Alarms, Reminder } from "./alarms.js";
 import { now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import type { Connection } from "./connection.js";
@@ -17,17 +17,18 @@ const LOOKUP_EVERY = 60_000;
  * Keeps an unused connection to a second member. A leader whose machine vanishes closes nothing, so acquires would wait
  * there until its keep-alives are missed. But the other members announce its successor.
  */
-export class Spare extends Alarm {
+export class Spare {
   connection: Connection | undefined;
+  readonly alarm = new Reminder((time) => {
+    this.ring(time);
+  });
   private isFirst = true;
 
   constructor(
     private readonly cluster: Cluster,
     private readonly search: Search,
     private readonly alarms: Alarms,
-  ) {
-    super();
-  }
+  ) {}
 
   /** Called when there is a new current connection, which may be the spare or lead to the same member. */
   check(): void {
@@ -35,24 +36,24 @@ export class Spare extends Alarm {
     if (current && this.connection && !this.cluster.othersThan(current.endpoint).includes(this.connection.endpoint)) {
       this.connection = undefined;
     }
-    if (!this.connection && !this.isSet) {
-      this.alarms.set(this, now() + (this.isFirst ? FIRST_DELAY : laterDelay()));
+    if (!this.connection && !this.alarm.isSet) {
+      this.alarms.set(this.alarm, now() + (this.isFirst ? FIRST_DELAY : laterDelay()));
     }
   }
 
   ended(connection: Connection, cause: Error | undefined): void {
     if (connection === this.connection) {
       this.connection = undefined;
-      this.alarms.set(this, now() + (cause instanceof AuthenticationError ? DELAY_AFTER_REFUSAL : laterDelay()));
+      this.alarms.set(this.alarm, now() + (cause instanceof AuthenticationError ? DELAY_AFTER_REFUSAL : laterDelay()));
     }
     if (!cause && this.cluster.connections.size === 0) {
       // The client is idle or closed, and must keep no timer.
       this.isFirst = true;
-      this.alarms.cancel(this);
+      this.alarms.cancel(this.alarm);
     }
   }
 
-  ring(time: number): void {
+  private ring(time: number): void {
     const { cluster } = this;
     const { current } = this.search;
     if (!current) {
@@ -69,7 +70,7 @@ export class Spare extends Alarm {
     if (this.connection) {
       this.isFirst = false;
     } else {
-      this.alarms.set(this, time + MIN_DELAY);
+      this.alarms.set(this.alarm, time + MIN_DELAY);
     }
   }
 }

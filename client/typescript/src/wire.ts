@@ -78,6 +78,7 @@ export const MAX_REQUEST_BYTES = 2301;
 export const MAX_REPLY_BYTES = 512;
 export const NEWLINE = 0x0a;
 const SPACE = 0x20;
+const MAX_ASCII = 0x7f;
 const NANOSECONDS_PER_MS = 1e6;
 const OBSTACLE = { held: 1, done: 2, denied: 4, waitingPeriod: 5 };
 
@@ -86,15 +87,45 @@ export function cutToBytes(text: string, bytes: number): string {
   return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytes)).read);
 }
 
+/** Buffer's own methods for 64 bits compute with bigints, each of which is an allocation. */
+const uint64 = new DataView(new ArrayBuffer(8));
+
+function readUint64(data: Buffer, at: number): bigint {
+  uint64.setInt32(0, data.readInt32BE(at));
+  uint64.setInt32(4, data.readInt32BE(at + 4));
+  return uint64.getBigUint64(0);
+}
+
+function writeUint64(out: Buffer, value: bigint, at: number): number {
+  uint64.setBigUint64(0, value);
+  for (let i = 0; i < 8; i++) {
+    out[at + i] = uint64.getUint8(i);
+  }
+  return at + 8;
+}
+
+/** Writes UTF-8, and returns its end. Keys and notes are short and mostly ASCII, for which a loop is faster than `out.write`. */
+function writeText(out: Buffer, text: string, at: number): number {
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i);
+    if (code > MAX_ASCII) {
+      return at + out.write(text, at);
+    }
+    out[at + i] = code;
+  }
+  return at + text.length;
+}
+
 /** Writes a frame at `at`, where there must be room for MAX_REQUEST_BYTES, and returns its end. */
 export function writeRequest(out: Buffer, at: number, request: RequestFrame, level: Level): number {
   const { terms, id } = request;
   const basic = level === Level.Basic;
   let text = terms.keys[0];
+  let note = "";
   let opcode: string;
   let next = at + 1;
   if (request.operation !== "acquire") {
-    next = out.writeBigUInt64BE(id, next);
+    next = writeUint64(out, id, next);
   }
   switch (request.operation) {
     case "acquire":
@@ -102,18 +133,18 @@ export function writeRequest(out: Buffer, at: number, request: RequestFrame, lev
         opcode = "A";
         next = out.writeUInt16BE(request.wait / 1000, next);
         next = out.writeUInt16BE(terms.lease / 1000, next);
-        next = out.writeBigUInt64BE(id, next);
+        next = writeUint64(out, id, next);
         break;
       }
       opcode = level >= Level.Detailed ? "X" : "Q";
       next = out.writeUInt32BE(Math.min(request.wait, MAX_DURATION), next);
       next = out.writeUInt32BE(terms.lease, next);
-      next = out.writeBigUInt64BE(id, next);
+      next = writeUint64(out, id, next);
       next = out.writeUInt16BE(terms.limit, next);
       next = out.writeUInt16BE(request.tries, next);
       next = out.writeUInt8(terms.keys.length, next);
       text = terms.keys.length > 1 ? terms.keys.join(" ") : text;
-      text = terms.note ? `${text} ${terms.note}` : text;
+      note = terms.note;
       break;
     case "renew":
       opcode = basic ? "K" : "P";
@@ -134,7 +165,11 @@ export function writeRequest(out: Buffer, at: number, request: RequestFrame, lev
       opcode = "W";
   }
   out[at] = opcode.charCodeAt(0);
-  next += out.write(text, next);
+  next = writeText(out, text, next);
+  if (note) {
+    out[next] = SPACE;
+    next = writeText(out, note, next + 1);
+  }
   out[next] = NEWLINE;
   return next + 1;
 }
@@ -180,11 +215,11 @@ export function readReply(data: Buffer, at: number, end: number): ReplyFrame | u
   if (header === 0) {
     frame.text = data.toString("utf8", textAt, textEnd);
   } else if (reply === Reply.Acquired) {
-    frame.token = data.readBigUInt64BE(at + 1);
-    frame.id = data.readBigUInt64BE(at + 9);
+    frame.token = readUint64(data, at + 1);
+    frame.id = readUint64(data, at + 9);
     frame.place = spaceAt < 0 ? 0 : readPlace(data.toString("latin1", spaceAt + 1, textEnd));
   } else {
-    frame.id = data.readBigUInt64BE(at + 1);
+    frame.id = readUint64(data, at + 1);
     if (reply === Reply.Refused || reply === Reply.Inspected) {
       readState(frame, data.subarray(at + 9, textAt), data.toString("utf8", textAt, textEnd));
     }

@@ -69,6 +69,12 @@ test("no module imports itself through others, not even for a type", () => {
   readdirSync(directory).forEach((name) => visit(name, []));
 });
 
+test("Alarm has no more subclasses than V8 handles quickly", () => {
+  const folder = join(__dirname, "../src");
+  const subclasses = readdirSync(folder).flatMap((file) => readFileSync(join(folder, file), "utf8").match(/\w+(?= extends Alarm\b)/g) ?? []);
+  assert.deepEqual(subclasses.sort(), ["Connection", "Lease", "Reminder", "Request"]);
+});
+
 test("the examples of the documents run", async (t) => {
   const { server } = await start(t);
   for (const page of ["docs/TYPESCRIPT.md", "docs/MIGRATION.md", "client/typescript/README.md", "README.md"]) {

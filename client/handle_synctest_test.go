@@ -246,7 +246,12 @@ func TestTheConnectionOfADetachedLockStaysUntilAServerSaysThatItIsGone(t *testin
 }
 
 func TestTheZeroLockCanStandInForARealOne(t *testing.T) {
-	if lock := new(Lock); lock.Token() != 0 || lock.Place() != 0 {
-		t.Errorf("got token %d and place %d", lock.Token(), lock.Place())
+	set := Set{new(Lock)}
+	if set.Token() != 0 || set.Place() != 0 || set.Keys() != nil {
+		t.Errorf("got token %d, place %d and keys %q", set.Token(), set.Place(), set.Keys())
 	}
+	if isClosed(set.Renewed()) {
+		t.Error("it reports a renewal")
+	}
+	wantErrors(t, set.RenewalErr())
 }

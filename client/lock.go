@@ -117,27 +117,25 @@ func (l *grant) letGoOfConnection() {
 	}
 }
 
+// state lets the zero Lock, with which applications test their work, serve the methods that need no Client.
+func (l *Lock) state() *grant {
+	if l.grant == nil {
+		return new(grant)
+	}
+	return l.grant
+}
+
 // Key returns the locked key, which is KeyFor of its name; for a Set, the first.
 func (l *Lock) Key() string { return l.keys[0] }
 
 // Token returns the fencing token, which is higher than that of every earlier
 // grant of any key.
-func (l *Lock) Token() uint64 {
-	if l.grant == nil { // applications test their work with the zero Lock
-		return 0
-	}
-	return l.token
-}
+func (l *Lock) Token() uint64 { return l.state().token }
 
 // Place returns a number from 0 to the limit minus one (see WithLimit) that no other
 // holder of the key has. Use it to pick one of several resources. It is -1 for a
 // shared lock and for several keys.
-func (l *Lock) Place() int {
-	if l.grant == nil { // see Token
-		return 0
-	}
-	return l.place
-}
+func (l *Lock) Place() int { return l.state().place }
 
 // Err returns nil while the lock is guaranteed to be held, and afterwards ErrLost with the cause.
 // It asks the clock, so it is right even if the process has just been paused or suspended.
@@ -174,22 +172,24 @@ func (l *Lock) Remaining() time.Duration {
 // Renewed returns a channel that receives a value after each renewal, for a caller
 // that passes Remaining on to a watchdog. Unread values are merged into one.
 func (l *Lock) Renewed() <-chan struct{} {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.renewed == nil {
-		if l.renewed = make(chan struct{}, 1); l.unread {
-			signal(l.renewed)
+	g := l.state()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.renewed == nil {
+		if g.renewed = make(chan struct{}, 1); g.unread {
+			signal(g.renewed)
 		}
 	}
-	return l.renewed
+	return g.renewed
 }
 
 // RenewalErr says why the lease has not been renewed, for a watchdog that stops the work before
 // the lock is lost. It is nil if the latest renewal was confirmed and no other is under way.
 func (l *Lock) RenewalErr() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.renewalErr()
+	g := l.state()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.renewalErr()
 }
 
 // Keep renews the lease once, so that it expires no earlier than one lease

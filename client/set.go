@@ -14,7 +14,7 @@ const SetKeysMax = proto.SetMaxKeys
 type Set struct{ *Lock }
 
 // Keys returns the locked keys, which are KeyFor of their names, sorted bytewise.
-func (s *Set) Keys() []string { return slices.Clone(s.keys) }
+func (s *Set) Keys() []string { return slices.Clone(s.state().keys) }
 
 // AcquireSet locks all of keys atomically, or none. It takes 1 to SetKeysMax
 // names in any order, counting one that is repeated once, and waits in all their queues for

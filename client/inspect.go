@@ -57,7 +57,8 @@ func inspectionOf(key []byte, found *proto.Inspection) (*Inspection, error) {
 
 // Ping checks the addresses and the secret, and that a leader answers. It takes no lock, needs no
 // right to any key, and works with servers of every release. Use it for a health check, with
-// WithLeaderTimeout or a deadline on ctx.
+// WithLeaderTimeout or a deadline on ctx. The secret is checked when a connection opens, so Ping does
+// not notice that it has been removed since.
 //
 // The errors are ErrUnavailable, ErrAuth, ErrProtocol, ErrClosed and that of ctx.
 func (c *Client) Ping(ctx context.Context) error {

@@ -63,3 +63,16 @@ func TestBadNamesAreRefused(t *testing.T) {
 		t.Errorf("a key with a space: %s", refusal.text)
 	}
 }
+
+// Only the status is read, because the server then resets the connection, on which it has left bytes unread.
+func TestANameThatDoesNotFitTheHeaderIsRefused(t *testing.T) {
+	s := startServing(t, inMemory())
+	response, err := s.http.Post("http://"+s.Addresses().HTTP+"/acquire?name="+strings.Repeat("x", 32<<10), "", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusRequestHeaderFieldsTooLarge {
+		t.Errorf("got %s", response.Status)
+	}
+}

@@ -112,6 +112,8 @@ func TestBadInputIsExplained(t *testing.T) {
 		r.start(post("/acquire", "[]", asJSON))(400, "JSON object")
 		r.start(post("/acquire?key=k", "<key/>", "Content-Type: text/xml"))(415, "neither a form nor JSON")
 		r.start(post("/acquire", "key=k&note="+strings.Repeat("x", bodyMaxBytes)))(413, "longer than")
+		r.start(post("/acquire", "name="+strings.Repeat("x", bodyMaxBytes)))(413, "longer than")
+		r.start(post("/acquire", `{"name":"a \ud800"}`, asJSON))(400, "surrogate")
 		get := post("/acquire?key=k", "")
 		get.Method = http.MethodGet
 		r.start(get)(405, "use POST")

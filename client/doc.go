@@ -16,8 +16,8 @@
 // A lock is a lease: it ends when it is released or expires, whether or not its
 // holder notices. Each grant has a fencing token that is higher than all earlier
 // ones. The protected resource should refuse a holder once a later one has claimed
-// it, as docs/FENCING.md shows; nothing else protects against a holder that is paused
-// past the end of its lease. A running holder learns of the end from its context,
+// it, which [Fence] and [Fenced] make PostgreSQL do; nothing else protects against a holder
+// that is paused past the end of its lease. A running holder learns of the end from its context,
 // [Lock.Err] or [Lock.Lost]. That is in time unless the server runs with
 // --release-on-disconnect.
 //

@@ -23,6 +23,9 @@ var (
 	// ErrUnavailable, ErrAuth or ErrClosed if the lease ran out because renewals failed.
 	// With WithStopBefore, it also means that the work was stopped because the lease was about to.
 	ErrLost = errors.New("lock lost")
+	// ErrFencedOff means that the database has refused the token, because a newer holder has
+	// claimed the key. The transaction has no effect. See Fence.
+	ErrFencedOff = errors.New("fenced off")
 	// ErrUnavailable means that no server answered in time. The error also wraps the
 	// last failure, and the context's error if the context ended the call.
 	ErrUnavailable = errors.New("no server answered")

@@ -77,7 +77,7 @@ export class Client implements AsyncDisposable {
    *
    * It rejects with `LockHeldError` if the key stays held for the whole wait, and with `UnavailableError` if no server
    * has answered one leader timeout after that. If the lock is lost before `work` has returned, it rejects with
-   * `LockLostError`, whose `cause` is the work's own error if there is one.
+   * `LockLostError`, whose `cause` is the work's own error if there is one. The lock's `FencedOffError` is passed on as it is.
    */
   withLock<Result>(keys: Keys, work: Work<Result>): Promise<Result>;
   withLock<Result>(keys: Keys, options: LockOptions & { renew: false }, work: FixedWork<Result>): Promise<Result>;

@@ -88,6 +88,19 @@ export class LockLostError extends LockError {
   }
 }
 
+/** The database has refused the token, because a newer holder has claimed the key. The transaction has no effect. */
+export class FencedOffError extends LockError {
+  override name = "FencedOffError";
+
+  constructor(
+    readonly key: string,
+    readonly token: bigint,
+    options?: { cause?: unknown },
+  ) {
+    super(`the token ${String(token)} is stale: a newer holder has claimed the key ${quote(key)}`, options);
+  }
+}
+
 /** No server answered in time. The message has the last failure of each, and `cause` is the latest. */
 export class UnavailableError extends LockError {
   override name = "UnavailableError";
@@ -131,7 +144,7 @@ export class ClientClosedError extends LockError {
 // client. So each class also recognises the errors of the other copies, by a symbol that all of them know.
 const CLASSES = {
   LockError, LockHeldError, LockLostError, UnavailableError, AuthenticationError, PermissionError, ServerBusyError, UnsupportedError,
-  ProtocolError, ClientClosedError,
+  ProtocolError, ClientClosedError, FencedOffError,
 };
 for (const [name, type] of Object.entries(CLASSES)) {
   const brand = Symbol.for(`ticketlock.${name}`);

@@ -26,6 +26,10 @@ export class LeaseHandle implements Handle {
     return [...this.#lease.terms.keys];
   }
 
+  get limit(): number {
+    return this.#lease.terms.limit || Infinity;
+  }
+
   get signal(): AbortSignal {
     return this.#lease.signal;
   }

@@ -10,6 +10,8 @@ export interface Held extends AsyncDisposable {
   readonly token: bigint;
   /** A number from 0 to `limit - 1` that no other holder of the key has. Undefined for a shared lock and for a set. */
   readonly place: number | undefined;
+  /** How many may hold each key at once, which is `Infinity` for a shared lock. Only an application's own `Held` may leave it out. */
+  readonly limit?: number;
   /**
    * Aborts when the work should stop: the lock has ended, only `stopBeforeMs` is left of it, the caller's signal has
    * aborted, or the client was closed. It needs the event loop to do so, which `check` does not.

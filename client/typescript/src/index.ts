@@ -4,6 +4,7 @@ export { Client, type Work } from "./client.js";
 export {
   AuthenticationError,
   ClientClosedError,
+  FencedOffError,
   type Holder,
   LockError,
   LockHeldError,
@@ -15,6 +16,7 @@ export {
   UnavailableError,
   UnsupportedError,
 } from "./errors.js";
+export { fence, fenced, type PgClient, type PgPool, type PgPoolClient } from "./fence.js";
 export type { Handle, Held, Renewable } from "./held.js";
 export type { Logger } from "./log.js";
 export { keyFor } from "./names.js";

@@ -2,7 +2,7 @@ import { Alarm } from "./alarms.js";
 import type { Wish } from "./arguments.js";
 import { jumps, now } from "./clock.js";
 import type { Connection } from "./connection.js";
-import { ClientClosedError, LockLostError, type LossReason } from "./errors.js";
+import { ClientClosedError, FencedOffError, LockLostError, type LossReason } from "./errors.js";
 import { guaranteedPart, MAX_DURATION, MIN_LEASE, renewalAnswerTime } from "./limits.js";
 import type { Activity, Pool } from "./pool.js";
 import { Question } from "./question.js";
@@ -305,6 +305,9 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
   failure(thrown: unknown): unknown {
     const { loss } = this;
     const stop = this.#stop;
+    if (thrown instanceof FencedOffError && thrown.token === this.token) {
+      return thrown; // it says more than the loss does: that the transaction has no effect
+    }
     if (loss) {
       return thrown === loss ? loss : new LockLostError(loss.key, loss.reason, loss.lastError, { cause: thrown });
     }

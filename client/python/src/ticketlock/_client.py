@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from typing import Unpack
 
 from . import _wire as wire
+from ._atomic import warn_if_in_atomic_block
 from ._calls import inspect_call, ping_call, release_call, renew_call
 from ._claim import Duration, Options, make_claim, to_seconds
 from ._errors import Inspection, LockTimeout
@@ -102,6 +103,7 @@ class Client:
         If no leader answers, it raises Unavailable, and is not repeated in the background.
         """
         release_call(self._router(), names, token).run()
+        warn_if_in_atomic_block("a lock that was released by its token")
 
     async def release_async(self, names: str | Iterable[str], token: int) -> None:
         """Like release, for asyncio."""

@@ -54,6 +54,10 @@ class LockLost(LockError):
     """
 
 
+class FencedOff(LockError):
+    """The database has refused the token, because a newer holder has claimed the key. The transaction has no effect."""
+
+
 class Busy(LockError):
     """The server has reached its limit on keys or waiters."""
 

@@ -12,6 +12,7 @@ from collections.abc import AsyncGenerator, Callable, Generator
 from typing import TYPE_CHECKING, Any, Self, TypeVar, cast
 
 from . import _wire as wire
+from ._atomic import warn_if_in_atomic_block
 from ._calls import Call, probe_call
 from ._claim import Claim, Duration, bounded_seconds, to_seconds
 from ._errors import AuthFailed, LockLost, Unavailable
@@ -75,6 +76,7 @@ class Lock:
     """
 
     _canceller: "Canceller"
+    _decorated: Callable[..., object] | None = None  # the function whose call has this lock
 
     def __init__(self, claim: Claim, find_router: Callable[[], Router]) -> None:
         self._entered = _Entered()
@@ -221,7 +223,9 @@ class Lock:
             return result
 
         def locked(*args: Any, **kwargs: Any) -> Any:
-            with Lock(claim, find_router) as held:
+            held = Lock(claim, find_router)
+            held._decorated = function
+            with held:
                 outer = _decorating.set(held)
                 try:
                     result = function(*args, **kwargs)
@@ -407,6 +411,8 @@ class Lock:
                 hold.router.wait_for_keeper()
         finally:
             self._observe_end(may_wait)
+        if is_first:  # Django has no atomic blocks in asynchronous code, so _end_async need not look
+            warn_if_in_atomic_block(self._claim, self._decorated)
         return is_first
 
     async def _end_async(self, delay: float, error: BaseException | None, may_wait: bool = True) -> bool:

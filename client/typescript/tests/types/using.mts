@@ -1,6 +1,6 @@
 // An application's TypeScript. It is compiled against the package's declarations, and package.test.js runs it.
 import assert from "node:assert/strict";
-import { Client, type Held, type Inspection, keyFor, type LockEvent, LockLostError } from "ticketlock";
+import { Client, fenced, type Held, type Inspection, keyFor, type LockEvent, LockLostError, type PgPoolClient } from "ticketlock";
 import { TestServer } from "ticketlock/testing";
 
 await using server = await TestServer.start();
@@ -40,5 +40,12 @@ const fake: Held = {
   ...{ check: nothing, release: nothing, releaseAfter: nothing, [Symbol.asyncDispose]: nothing },
 };
 fake satisfies Awaited<ReturnType<Client["acquire"] | Client["tryAcquire"]>>;
+// The work gets the pool's own type of client. These overloads are those of node-postgres.
+interface Pool {
+  totalCount: number;
+  connect(): Promise<PgPoolClient & { own: number }>;
+  connect(callback: (error: Error | undefined) => void): void;
+}
+export const inferred = (pool: Pool): Promise<number> => fenced(pool, fake, (db) => db.own);
 // @ts-expect-error The option is called waitMs.
 await assert.rejects(client.acquire("report", { wait: 1 }), TypeError);

@@ -1,0 +1,137 @@
+package client
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+)
+
+// The SQLSTATE codes that the fence acts on.
+const (
+	staleToken           = "TK001"
+	serializationFailure = "40001"
+)
+
+// Held is a *Lock or a *Set.
+type Held interface{ granted() *grant }
+
+func (l *Lock) granted() *grant {
+	if l == nil {
+		return nil
+	}
+	return l.grant
+}
+
+func (s *Set) granted() *grant {
+	if s == nil {
+		return nil
+	}
+	return s.Lock.granted()
+}
+
+// Database is a *sql.DB or a *sql.Conn.
+type Database interface {
+	BeginTx(context.Context, *sql.TxOptions) (*sql.Tx, error)
+}
+
+// Fence makes PostgreSQL refuse tx if the lock has passed to somebody else. Call it before tx reads
+// anything. No other holder then gets past the fence until tx ends. The database needs the function
+// ticket_fence, and docs/FENCING.md has the rules.
+//
+// The error matches ErrFencedOff if a newer holder has claimed one of the keys. That needs a driver
+// whose errors have a method SQLState, such as pgx. It is ErrArgument for a Set with a limit.
+//
+// Fence does not ask whether the lock is still valid. If it was lost but no successor has claimed
+// its keys, tx may commit, which is harmless.
+func Fence(ctx context.Context, tx *sql.Tx, held Held) error {
+	l, err := fenceable(held)
+	if err != nil {
+		return err
+	}
+	if tx == nil {
+		return invalid("the fence needs a transaction")
+	}
+	for _, key := range l.keys { // they are in byte order, so two sets cannot deadlock
+		_, err := tx.ExecContext(ctx, "SELECT ticket_fence($1, $2, $3, $4)", []byte(key), int64(l.token), max(l.place, 0), l.limit == 0)
+		if sqlState(err) == staleToken {
+			return fmt.Errorf("%w: %w", ErrFencedOff, err)
+		} else if err != nil {
+			return fmt.Errorf("fence %q: %w", key, err)
+		}
+	}
+	return nil
+}
+
+// Fenced runs work in a transaction that begins with Fence, and returns nil only if that transaction
+// was committed. After a serialization failure it runs work again. Work must neither commit nor
+// roll back. If it is nil, Fenced only claims the keys.
+//
+// A commit that ctx cancels has an unknown outcome. So pass your own context, and not the one that
+// Do cancels when the lock is lost.
+func Fenced(ctx context.Context, db Database, held Held, work func(*sql.Tx) error) error {
+	if _, err := fenceable(held); err != nil {
+		return err
+	}
+	for {
+		if err := commitFenced(ctx, db, held, work); sqlState(err) != serializationFailure {
+			return err
+		}
+	}
+}
+
+func commitFenced(ctx context.Context, db Database, held Held, work func(*sql.Tx) error) error {
+	tx, err := db.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback() // does nothing after the commit
+	if err := Fence(ctx, tx, held); err != nil {
+		return err
+	}
+	if work != nil {
+		if err := runWithin(ctx, tx, work); err != nil {
+			return err
+		}
+	}
+	return tx.Commit()
+}
+
+// runWithin fails if work has ended or aborted tx, which not every driver's Commit would report.
+func runWithin(ctx context.Context, tx *sql.Tx, work func(*sql.Tx) error) error {
+	const transactionID = "SELECT txid_current()"
+	var before, after int64
+	if err := tx.QueryRowContext(ctx, transactionID).Scan(&before); err != nil {
+		return err
+	}
+	if err := work(tx); err != nil {
+		return err
+	}
+	if err := tx.QueryRowContext(ctx, transactionID).Scan(&after); err != nil {
+		return fmt.Errorf("the fenced transaction is no longer open: %w", err)
+	}
+	if after != before {
+		return errors.New("the work has ended the fenced transaction")
+	}
+	return nil
+}
+
+func fenceable(held Held) (*grant, error) {
+	if held == nil || held.granted() == nil {
+		return nil, invalid("the fence needs a lock that was granted")
+	}
+	l := held.granted()
+	if l.limit > 1 && len(l.keys) > 1 {
+		return nil, invalid("the fence does not cover several keys with a limit")
+	}
+	return l, nil
+}
+
+// sqlState returns the code of an error that the database has sent, and "" for anything else.
+func sqlState(err error) string {
+	var sent interface{ SQLState() string }
+	if errors.As(err, &sent) {
+		return sent.SQLState()
+	}
+	return ""
+}

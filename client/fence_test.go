@@ -1,0 +1,28 @@
+package client_test
+
+import (
+	"errors"
+	"testing"
+
+	"ticketing/client"
+)
+
+// test/fencing/recipes tests the fence against PostgreSQL.
+func TestTheFenceRefusesBadArguments(t *testing.T) {
+	c := dial(t, servers())
+	limited, err := c.AcquireSet(t.Context(), []string{t.Name() + "/a", t.Name() + "/b"}, client.WithLimit(2))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer limited.Release(t.Context())
+	for i, held := range []client.Held{nil, (*client.Lock)(nil), (*client.Set)(nil), &client.Lock{}, &client.Set{}, limited} {
+		if err := client.Fenced(t.Context(), nil, held, nil); !errors.Is(err, client.ErrArgument) {
+			t.Errorf("lock %d: got %v", i, err)
+		}
+	}
+	lock := acquire(t, c, t.Name())
+	defer lock.Release(t.Context())
+	if err := client.Fence(t.Context(), nil, lock); !errors.Is(err, client.ErrArgument) {
+		t.Errorf("without a transaction, got %v", err)
+	}
+}

@@ -1,0 +1,92 @@
+"""The fence for Django's connections to PostgreSQL.
+
+    with lock("account/alice") as held:
+        fenced(held, lambda: Account.objects.filter(name="alice").update(balance=110))
+
+The database needs the function ticket_fence, and docs/FENCING.md has the rules. The fence does not ask whether the
+lock is still valid. If it was lost but no successor has claimed its keys, the transaction commits, which is harmless.
+"""
+
+from collections.abc import Callable
+from typing import Any, TypeVar, overload
+
+from django.db import DatabaseError, transaction  # type: ignore[import-not-found]
+
+from ._fence import (
+    FENCE,
+    SERIALIZATION_FAILURE,
+    STALE_TOKEN,
+    TRANSACTION_ID,
+    WORK_ENDED_TRANSACTION,
+    fence_arguments,
+    fenced_off,
+    require_finished,
+)
+from ._lock import Lock
+
+__all__ = ["fence", "fenced"]
+
+Result = TypeVar("Result")
+
+
+def fence(held: Lock, *, using: str | None = None) -> None:
+    """Fence the atomic block, which must not have read anything yet. No other holder gets past until it ends.
+
+    Raises FencedOff if a newer holder has claimed one of the keys, and RuntimeError in autocommit mode.
+    """
+    connection = transaction.get_connection(using)
+    if connection.vendor != "postgresql":
+        raise RuntimeError(f"the fence needs PostgreSQL, but the database {connection.alias!r} is {connection.vendor}")
+    if connection.get_autocommit():
+        raise RuntimeError("the fence does not work in autocommit mode: use transaction.atomic, or fenced")
+    for arguments in fence_arguments(held):
+        try:
+            _ask(connection, FENCE, *arguments)
+        except DatabaseError as error:
+            if _sqlstate(error) == STALE_TOKEN:
+                raise fenced_off(*arguments[:2]) from error
+            raise
+
+
+@overload
+def fenced(held: Lock, *, using: str | None = None) -> None: ...
+@overload
+def fenced(held: Lock, work: Callable[[], Result], *, using: str | None = None) -> Result: ...
+def fenced(held: Lock, work: Callable[[], object] = lambda: None, *, using: str | None = None) -> object:
+    """Run work in a fenced transaction of its own, and return its result only if that was committed.
+
+    After a serialization failure, work runs again. Without work, this only claims the keys. A QuerySet is lazy, so
+    work must evaluate it, as with list(), or it is read without the fence.
+    Raises FencedOff as fence does, and RuntimeError inside an atomic block or if work ends the fenced transaction.
+    """
+    connection = transaction.get_connection(using)
+    if not connection.in_atomic_block and not connection.get_autocommit():
+        raise RuntimeError("fenced needs AUTOCOMMIT, without which an atomic block does not commit")
+    while True:
+        began = None
+        try:
+            with transaction.atomic(using, durable=True):  # refuses to run inside another transaction
+                fence(held, using=using)
+                began = _ask(connection, TRANSACTION_ID)
+                result = work()
+                require_finished(result)
+                if _ask(connection, TRANSACTION_ID) != began:  # this also fails after set_rollback
+                    raise RuntimeError(WORK_ENDED_TRANSACTION)
+                return result
+        except DatabaseError as error:
+            if _sqlstate(error) != SERIALIZATION_FAILURE:
+                raise
+            # The failure may come from an on_commit callback, and committed work must not be repeated.
+            if began is not None and _ask(connection, "SELECT txid_status(%s)", began) == "committed":
+                raise
+
+
+def _ask(connection: Any, query: str, *arguments: object) -> object:
+    with connection.cursor() as cursor:
+        cursor.execute(query, arguments)
+        return cursor.fetchone()[0]
+
+
+def _sqlstate(error: BaseException) -> object:
+    """Django wraps the error of psycopg or psycopg2, which both have diagnostics."""
+    return getattr(getattr(error.__cause__, "diag", None), "sqlstate", None)

@@ -1,0 +1,147 @@
+"""The fence for PostgreSQL through psycopg 3, which the application installs.
+
+    with lock("account/alice") as held:
+        fenced(conn, held, lambda: conn.execute("UPDATE ..."))
+
+The database needs the function ticket_fence, and docs/FENCING.md has the rules. The fence does not ask whether the
+lock is still valid. If it was lost but no successor has claimed its keys, the transaction commits, which is harmless.
+"""
+
+from collections.abc import Awaitable, Callable
+from typing import Any, TypeVar, overload
+
+from psycopg import AsyncConnection, AsyncCursor, Connection, Cursor, Error
+from psycopg.pq import TransactionStatus
+from psycopg.rows import tuple_row
+
+from ._fence import (
+    FENCE,
+    SERIALIZATION_FAILURE,
+    STALE_TOKEN,
+    TRANSACTION_ID,
+    WORK_ENDED_TRANSACTION,
+    fence_arguments,
+    fenced_off,
+    require_finished,
+)
+from ._lock import Lock
+
+__all__ = ["fence", "fence_async", "fenced", "fenced_async"]
+
+Result = TypeVar("Result")
+
+_ROLLED_BACK = "the work has raised psycopg.Rollback"
+
+
+def fence(conn: Connection[Any], held: Lock) -> None:
+    """Fence conn's transaction, which must not have read anything yet. No other holder gets past until it ends.
+
+    Raises FencedOff if a newer holder has claimed one of the keys, and RuntimeError in autocommit mode.
+    """
+    _require_kind(conn, Connection)
+    _require_transaction(conn)
+    for arguments in fence_arguments(held):
+        try:
+            _ask(conn, FENCE, arguments)
+        except Error as error:
+            if error.sqlstate == STALE_TOKEN:
+                raise fenced_off(*arguments[:2]) from error
+            raise
+
+
+async def fence_async(conn: AsyncConnection[Any], held: Lock) -> None:
+    """Like fence, for asyncio."""
+    _require_kind(conn, AsyncConnection)
+    _require_transaction(conn)
+    for arguments in fence_arguments(held):
+        try:
+            await _ask_async(conn, FENCE, arguments)
+        except Error as error:
+            if error.sqlstate == STALE_TOKEN:
+                raise fenced_off(*arguments[:2]) from error
+            raise
+
+
+@overload
+def fenced(conn: Connection[Any], held: Lock) -> None: ...
+@overload
+def fenced(conn: Connection[Any], held: Lock, work: Callable[[], Result]) -> Result: ...
+def fenced(conn: Connection[Any], held: Lock, work: Callable[[], object] = lambda: None) -> object:
+    """Run work in a fenced transaction of its own, and return its result only if that was committed.
+
+    After a serialization failure, work runs again. Without work, this only claims the keys.
+    Raises FencedOff as fence does, and RuntimeError if a transaction is open already or work ends the fenced one.
+    """
+    _require_kind(conn, Connection)
+    _require_no_transaction(conn)
+    while True:
+        try:
+            with conn.transaction():
+                fence(conn, held)
+                began = _ask(conn, TRANSACTION_ID)
+                result = work()
+                require_finished(result)
+                if _ask(conn, TRANSACTION_ID) != began:
+                    raise RuntimeError(WORK_ENDED_TRANSACTION)
+                return result
+            raise RuntimeError(_ROLLED_BACK)
+        except Error as error:
+            if error.sqlstate != SERIALIZATION_FAILURE:
+                raise
+
+
+@overload
+async def fenced_async(conn: AsyncConnection[Any], held: Lock) -> None: ...
+@overload
+async def fenced_async(conn: AsyncConnection[Any], held: Lock, work: Callable[[], Awaitable[Result]]) -> Result: ...
+async def fenced_async(
+    conn: AsyncConnection[Any], held: Lock, work: Callable[[], Awaitable[object]] | None = None
+) -> object:
+    """Like fenced, for asyncio.
+
+    A commit that is cancelled has an unknown outcome, and `async with lock()` cancels its block when the lock is lost.
+    If the outcome matters, take the lock with acquire_async, and end it with release_async.
+    """
+    _require_kind(conn, AsyncConnection)
+    _require_no_transaction(conn)
+    while True:
+        try:
+            async with conn.transaction():
+                await fence_async(conn, held)
+                began = await _ask_async(conn, TRANSACTION_ID)
+                result = None if work is None else await work()
+                if await _ask_async(conn, TRANSACTION_ID) != began:
+                    raise RuntimeError(WORK_ENDED_TRANSACTION)
+                return result
+            raise RuntimeError(_ROLLED_BACK)
+        except Error as error:
+            if error.sqlstate != SERIALIZATION_FAILURE:
+                raise
+
+
+def _require_kind(conn: object, kind: type) -> None:
+    if not isinstance(conn, kind):
+        raise TypeError(f"this call needs a psycopg.{kind.__name__}, not {type(conn).__name__}")
+
+
+def _require_transaction(conn: Connection[Any] | AsyncConnection[Any]) -> None:
+    # In pipeline mode, a connection with unanswered statements is "active" even outside of a transaction.
+    if conn.autocommit and conn.info.transaction_status in (TransactionStatus.IDLE, TransactionStatus.ACTIVE):
+        raise RuntimeError("the fence does not work in autocommit mode: begin a transaction, or use fenced")
+
+
+def _require_no_transaction(conn: Connection[Any] | AsyncConnection[Any]) -> None:
+    if not conn.closed and conn.info.transaction_status != TransactionStatus.IDLE:
+        raise RuntimeError("the fence must come first, but a transaction is already open")
+
+
+def _ask(conn: Connection[Any], query: str, arguments: tuple[object, ...] = ()) -> object:
+    """Ignore the application's cursor and row factories, and wait for the answer even in pipeline mode."""
+    with Cursor(conn, row_factory=tuple_row) as cursor:
+        return cursor.execute(query, arguments).fetchone()
+
+
+async def _ask_async(conn: AsyncConnection[Any], query: str, arguments: tuple[object, ...] = ()) -> object:
+    async with AsyncCursor(conn, row_factory=tuple_row) as cursor:
+        await cursor.execute(query, arguments)
+        return await cursor.fetchone()

@@ -1,0 +1,133 @@
+// The fence for PostgreSQL through node-postgres, which the application installs. docs/FENCING.md has the rules.
+
+import { FencedOffError } from "./errors.js";
+import type { Held } from "./held.js";
+
+const STALE_TOKEN = "TK001";
+const SERIALIZATION_FAILURE = "40001";
+const NO_TRANSACTION = "25P01";
+
+/** What the fence needs of a `Client` of node-postgres. */
+export interface PgClient {
+  query(text: string, values?: unknown[]): Promise<{ command: string; rows: unknown[] }>;
+}
+
+/** What `fenced` needs of the clients of a `Pool`. */
+export interface PgPoolClient extends PgClient {
+  on(event: "error", listener: () => void): unknown;
+  off(event: "error", listener: () => void): unknown;
+  release(destroy: boolean): void;
+}
+
+/** What `fenced` needs of a `Pool` of node-postgres. */
+export interface PgPool<Db extends PgPoolClient> {
+  readonly totalCount: number;
+  connect(): Promise<Db>;
+  /** Not used. TypeScript infers `Db` only if the overloads line up with those of `Pool`. */
+  connect(callback: never): void;
+}
+
+/**
+ * Fences the open transaction of `db`, which must not have read anything yet. No other holder gets past the fence until it ends.
+ * It rejects with `FencedOffError` if a newer holder has claimed one of the keys, and with `TypeError` in autocommit mode.
+ *
+ * It does not ask whether the lock is still valid. If that was lost but no successor has claimed its keys, the transaction may
+ * commit, which is harmless.
+ */
+export async function fence(db: PgClient, held: Held): Promise<void> {
+  checkHeld(held);
+  if (isPool(db)) {
+    throw new TypeError("fence needs the client that has the transaction, and not a pool: use pool.connect, or fenced");
+  }
+  try {
+    await db.query("SAVEPOINT ticket_fence; RELEASE SAVEPOINT ticket_fence");
+  } catch (error) {
+    throw sqlState(error) === NO_TRANSACTION ? new TypeError("the fence does not work in autocommit mode: send BEGIN, or use fenced") : error;
+  }
+  await claim(db, held);
+}
+
+/** Claims the lock's keys, in a transaction that does nothing else. */
+export function fenced<Db extends PgPoolClient>(pool: PgPool<Db>, held: Held): Promise<void>;
+/**
+ * Runs `work` in a fenced transaction on a client of the pool, and returns its result only if that transaction was committed. After a
+ * serialization failure it runs `work` again. The work must neither commit nor roll back. It rejects with `FencedOffError` as `fence` does.
+ */
+export function fenced<Db extends PgPoolClient, Result>(
+  pool: PgPool<Db>, held: Held, work: (db: Db) => Result | PromiseLike<Result>,
+): Promise<Result>;
+export async function fenced<Db extends PgPoolClient>(pool: PgPool<Db>, held: Held, work: (db: Db) => unknown = ignore): Promise<unknown> {
+  checkHeld(held);
+  if (!isPool(pool)) {
+    throw new TypeError("fenced needs a Pool of node-postgres; to join the transaction of a client, use fence");
+  }
+  for (;;) {
+    const db = await pool.connect();
+    let committed = false;
+    try {
+      db.on("error", ignore); // if the database closes the connection, the next query fails
+      const result = await commit(db, held, work);
+      committed = true;
+      db.off("error", ignore);
+      return result;
+    } catch (error) {
+      if (sqlState(error) !== SERIALIZATION_FAILURE) {
+        throw error;
+      }
+    } finally {
+      db.release(!committed); // closing the connection rolls back
+    }
+  }
+}
+
+async function commit<Db extends PgClient>(db: Db, held: Held, work: (db: Db) => unknown): Promise<unknown> {
+  await db.query("BEGIN");
+  await claim(db, held);
+  const began = await transactionId(db);
+  const result = await work(db);
+  if ((await transactionId(db)) !== began) {
+    throw new Error("the work has ended the fenced transaction");
+  }
+  if ((await db.query("COMMIT")).command !== "COMMIT") {
+    throw new Error("the fenced transaction was rolled back, because a query that the work did not await has failed");
+  }
+  return result;
+}
+
+async function claim(db: PgClient, held: Held): Promise<void> {
+  for (const key of held.keys) { // they are in byte order, so two sets cannot deadlock
+    try {
+      await db.query("SELECT ticket_fence($1, $2, $3, $4)", [Buffer.from(key), held.token, held.place ?? 0, held.limit === Infinity]);
+    } catch (error) {
+      throw sqlState(error) === STALE_TOKEN ? new FencedOffError(key, held.token, { cause: error }) : error;
+    }
+  }
+}
+
+/** Fails if the transaction is aborted. */
+async function transactionId(db: PgClient): Promise<string> {
+  const { rows } = await db.query("SELECT txid_current()::text AS id");
+  return (rows[0] as { id: string }).id;
+}
+
+function checkHeld(held: unknown): void {
+  const { keys, token, limit = 1 } = (held ?? {}) as Partial<Held>;
+  if (!Array.isArray(keys) || keys.length === 0 || typeof token !== "bigint") {
+    throw new TypeError("the fence needs the held lock");
+  }
+  if (keys.length > 1 && limit > 1 && limit !== Infinity) {
+    throw new RangeError("the fence does not cover several names with a limit");
+  }
+}
+
+function isPool(value: unknown): boolean {
+  return typeof value === "object" && value !== null && "totalCount" in value;
+}
+
+function sqlState(error: unknown): unknown {
+  return (error as { code?: unknown } | null | undefined)?.code;
+}
+
+function ignore(): undefined {
+  return undefined;
+}

@@ -1,0 +1,31 @@
+// test/fencing/recipes tests the fence against PostgreSQL.
+const assert = require("node:assert/strict");
+const { test } = require("node:test");
+const pg = require("pg");
+const { fence, fenced, FencedOffError, LockLostError } = require("ticketlock");
+const { start } = require("./helpers.js");
+
+test("the fence refuses bad arguments before it connects", async (t) => {
+  const { client } = await start(t);
+  const [pool, db] = [new pg.Pool(), new pg.Client()];
+  pool.connect = pool.query = db.connect = db.query = () => assert.fail("the database was used");
+  await client.withLock("k", async (held) => {
+    await assert.rejects(fence(pool, held), /not a pool/);
+    await assert.rejects(fenced(db, held), /needs a Pool/);
+    for (const wrong of [undefined, "k", held.token, { keys: [], token: 1n }, { keys: "k", token: 1n }, { keys: ["k"], token: 1 }]) {
+      await assert.rejects(fence(db, wrong), /needs the held lock/);
+      await assert.rejects(fenced(pool, wrong), /needs the held lock/);
+    }
+  });
+});
+
+test("a loss does not hide the lock's own FencedOffError, and that of another lock does not hide the loss", async (t) => {
+  const { client, server } = await start(t);
+  const failAfterLoss = (offset) => client.withLock("k", { renew: false }, async (held) => {
+    await server.forceRelease(held.key);
+    await assert.rejects(held.renew(60_000), LockLostError);
+    throw new FencedOffError(held.key, held.token + offset);
+  });
+  await assert.rejects(failAfterLoss(0n), FencedOffError);
+  await assert.rejects(failAfterLoss(1n), (error) => error instanceof LockLostError && error.cause instanceof FencedOffError);
+});

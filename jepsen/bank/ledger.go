@@ -26,10 +26,12 @@ const (
 var sabotage = map[Fence]string{
 	FenceOff: `
 		DROP FUNCTION ticket_fence;
-		CREATE FUNCTION ticket_fence(key bytea, token bigint) RETURNS void LANGUAGE sql AS '';`,
+		CREATE FUNCTION ticket_fence(key bytea, token bigint, place integer DEFAULT 0, shared boolean DEFAULT false)
+		RETURNS void LANGUAGE sql AS '';`,
 	ConstantToken: `
 		ALTER FUNCTION ticket_fence RENAME TO shipped_fence;
-		CREATE FUNCTION ticket_fence(key bytea, token bigint) RETURNS void LANGUAGE sql AS 'SELECT shipped_fence(key, 1)';`,
+		CREATE FUNCTION ticket_fence(key bytea, token bigint, place integer DEFAULT 0, shared boolean DEFAULT false)
+		RETURNS void LANGUAGE sql AS 'SELECT shipped_fence(key, 1)';`,
 }
 
 //go:embed schema.sql

@@ -5,6 +5,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"log"
@@ -12,11 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
+	_ "github.com/jackc/pgx/v5/stdlib"
 
 	"ticketing/client"
-	"ticketing/deploy/fencing"
 )
 
 type order struct {
@@ -27,7 +26,7 @@ type order struct {
 
 type teller struct {
 	input *bufio.Scanner
-	conn  *pgx.Conn
+	db    *sql.DB
 }
 
 func main() {
@@ -37,7 +36,11 @@ func main() {
 	}
 	defer locks.Close()
 	options := []client.AcquireOption{client.WithLease(milliseconds("BANK_LEASE_MS")), client.WithWait(milliseconds("BANK_WAIT_MS"))}
-	t := &teller{input: bufio.NewScanner(os.Stdin)}
+	db, err := sql.Open("pgx", os.Getenv("BANK_DATABASE"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	t := &teller{input: bufio.NewScanner(os.Stdin), db: db}
 	fmt.Println("ready")
 	for t.input.Scan() {
 		var o order
@@ -46,7 +49,7 @@ func main() {
 		}
 		report(locks.Do(context.Background(), o.key, func(_ context.Context, lock *client.Lock) error {
 			// The lock's context is ignored on purpose: only the fence is to stop a stale write.
-			return t.transfer(context.Background(), o, lock.Token())
+			return t.transfer(context.Background(), o, lock)
 		}, options...))
 	}
 }
@@ -60,42 +63,29 @@ func milliseconds(variable string) time.Duration {
 }
 
 func report(err error) {
-	switch refusal, ok := errors.AsType[*pgconn.PgError](err); {
+	switch {
 	case err == nil:
 		fmt.Println("done")
-	case ok && refusal.Code == fencing.StaleToken:
+	case errors.Is(err, client.ErrFencedOff):
 		fmt.Println("refused")
 	default:
 		fmt.Println("failed", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 }
 
-func (t *teller) transfer(ctx context.Context, o order, token uint64) (err error) {
-	if t.conn == nil || t.conn.IsClosed() {
-		if t.conn, err = pgx.Connect(ctx, os.Getenv("BANK_DATABASE")); err != nil {
-			return err
-		}
-	}
-	fenced := func(statements func(pgx.Tx) error) error {
-		return pgx.BeginFunc(ctx, t.conn, func(tx pgx.Tx) error {
-			if _, err := tx.Exec(ctx, "SELECT ticket_fence($1, $2)", []byte(o.key), int64(token)); err != nil {
-				return err
-			}
-			return statements(tx)
-		})
-	}
+func (t *teller) transfer(ctx context.Context, o order, lock *client.Lock) error {
 	var payer, payee int64
-	if err := fenced(func(tx pgx.Tx) error {
-		return tx.QueryRow(ctx, "SELECT * FROM bank_read($1, $2)", o.from, o.to).Scan(&payer, &payee)
+	if err := client.Fenced(ctx, t.db, lock, func(tx *sql.Tx) error {
+		return tx.QueryRowContext(ctx, "SELECT * FROM bank_read($1, $2)", o.from, o.to).Scan(&payer, &payee)
 	}); err != nil {
 		return err
 	}
-	fmt.Println("read", token)
+	fmt.Println("read", lock.Token())
 	if !t.input.Scan() {
 		return errors.New("the input has ended")
 	}
-	return fenced(func(tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, "SELECT bank_write($1, $2, $3, $4, $5)", o.id, o.from, payer-o.amount, o.to, payee+o.amount)
+	return client.Fenced(ctx, t.db, lock, func(tx *sql.Tx) error {
+		_, err := tx.ExecContext(ctx, "SELECT bank_write($1, $2, $3, $4, $5)", o.id, o.from, payer-o.amount, o.to, payee+o.amount)
 		return err
 	})
 }

@@ -4,22 +4,19 @@ import asyncio
 import sys
 
 from psycopg import AsyncConnection
-from teller import DATABASE, FENCE, LEASE, READ, WAIT, WRITE, Order, reported
-from ticketlock import LockError, lock
+from teller import DATABASE, LEASE, READ, WAIT, WRITE, Order, reported
+from ticketlock import Lock, LockError, lock
+from ticketlock.psycopg import fenced_async
 
 
-async def transfer(order: Order, token: int, lines: asyncio.StreamReader) -> None:
+async def transfer(order: Order, held: Lock, lines: asyncio.StreamReader) -> None:
     # A cancellation can leave a connection in any state, so each transfer has its own.
     async with await AsyncConnection.connect(DATABASE) as connection:
-        async with connection.transaction():
-            await connection.execute(FENCE, (order.key.encode(), token))
-            cursor = await connection.execute(READ, (order.payer, order.payee))
-            (balances,) = await cursor.fetchall()
-        print("read", token)
+        cursor = await fenced_async(connection, held, lambda: connection.execute(READ, (order.payer, order.payee)))
+        (balances,) = await cursor.fetchall()
+        print("read", held.token)
         await lines.readuntil(b"\n")
-        async with connection.transaction():
-            await connection.execute(FENCE, (order.key.encode(), token))
-            await connection.execute(WRITE, order.applied_to(balances))
+        await fenced_async(connection, held, lambda: connection.execute(WRITE, order.applied_to(balances)))
 
 
 async def main() -> None:
@@ -32,7 +29,7 @@ async def main() -> None:
         order = Order.parse(line.decode())
         with reported(LockError):
             async with lock(order.key, wait=WAIT, lease=LEASE) as held:
-                await transfer(order, held.token, lines)
+                await transfer(order, held, lines)
 
 
 asyncio.run(main())

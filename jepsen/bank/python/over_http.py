@@ -70,7 +70,8 @@ def transfer(order: Order, database: Database) -> None:
     try:
         if call("/renew", key=order.key, token=token, lease=LEASE)[0] != 200:
             raise CallFailed("the lock was lost before the work began")
-        database.transfer(order, int(token))
+        claim = order.key.encode(), int(token)
+        database.transfer(order, int(token), lambda db: db.execute("SELECT ticket_fence(%s, %s)", claim))
     finally:
         status = 200
         with suppress(CallFailed):  # the lease ends by itself

@@ -7,12 +7,12 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 
 import psycopg
+from ticketlock import FencedOff
 
 DATABASE = os.environ["BANK_DATABASE"]
 LEASE = int(os.environ["BANK_LEASE_MS"]) / 1000
 WAIT = int(os.environ["BANK_WAIT_MS"]) / 1000
 
-FENCE = "SELECT ticket_fence(%s, %s)"
 READ = "SELECT * FROM bank_read(%s, %s)"
 WRITE = "SELECT bank_write(%s, %s, %s, %s, %s)"
 STALE_TOKEN = "TK001"
@@ -41,8 +41,10 @@ def reported(lock_error: type[Exception]) -> Iterator[None]:
     """Prints the outcome of the block. An unexpected exception ends the teller, and so fails the run."""
     try:
         yield
+    except FencedOff:
+        print("refused")
     except (psycopg.Error, lock_error) as error:
-        if isinstance(error, psycopg.Error) and error.sqlstate == STALE_TOKEN:
+        if isinstance(error, psycopg.Error) and error.sqlstate == STALE_TOKEN:  # the HTTP teller has only a token
             print("refused")
         else:
             print("failed", type(error).__name__, *str(error).split())
@@ -56,19 +58,19 @@ class Database:
     def __init__(self) -> None:
         self._connection = psycopg.connect(DATABASE)
 
-    def transfer(self, order: Order, token: int) -> None:
+    def transfer(self, order: Order, token: int, fence: Callable[[psycopg.Connection], object]) -> None:
         """Never asks whether the lock is still held: only the fence is to stop a stale write."""
         if self._connection.closed:
             self._connection = psycopg.connect(DATABASE)
         connection = self._connection
         with connection.transaction():
-            connection.execute(FENCE, (order.key.encode(), token))
+            fence(connection)
             (balances,) = connection.execute(READ, (order.payer, order.payee)).fetchall()
         print("read", token)
         if not sys.stdin.readline():
             sys.exit()
         with connection.transaction():
-            connection.execute(FENCE, (order.key.encode(), token))
+            fence(connection)
             connection.execute(WRITE, order.applied_to(balances))
 
 

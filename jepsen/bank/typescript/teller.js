@@ -1,9 +1,8 @@
 // The teller for the TypeScript client's withLock. jepsen/README.md describes the lines that it reads and prints.
 const { createInterface } = require("node:readline");
 const { Pool } = require("pg");
-const { Client } = require("../../../client/typescript");
+const { Client, fenced, FencedOffError } = require("../../../client/typescript");
 
-const STALE_TOKEN = "TK001";
 const options = { leaseMs: Number(process.env.BANK_LEASE_MS), waitMs: Number(process.env.BANK_WAIT_MS) };
 const locks = Client.fromEnvironment();
 const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
@@ -14,19 +13,9 @@ const pool = new Pool({ connectionString: process.env.BANK_DATABASE, max: 1 });
 pool.on("error", ignore).on("connect", (db) => db.on("error", ignore));
 
 /** Runs one statement in a fenced transaction, and returns its first row. */
-async function fenced(key, token, text, values) {
-  const db = await pool.connect();
-  let failed = true;
-  try {
-    await db.query("BEGIN");
-    await db.query("SELECT ticket_fence($1, $2)", [Buffer.from(key), token]);
-    const { rows } = await db.query({ text, values, rowMode: "array" });
-    await db.query("COMMIT");
-    failed = false;
-    return rows[0];
-  } finally {
-    db.release(failed); // closing the connection rolls back
-  }
+async function run(held, text, values) {
+  const { rows } = await fenced(pool, held, (db) => db.query({ text, values, rowMode: "array" }));
+  return rows[0];
 }
 
 async function nextLine() {
@@ -37,11 +26,11 @@ async function nextLine() {
 /** Never asks whether the lock is still held: only the fence is to stop a stale write. */
 async function transfer(order) {
   const [, id, key, payer, payee, amount] = order.split(" ");
-  await locks.withLock(key, options, async ({ token }) => {
-    const [paying, paid] = (await fenced(key, token, "SELECT * FROM bank_read($1, $2)", [payer, payee])).map(BigInt);
-    console.log(`read ${token}`);
+  await locks.withLock(key, options, async (held) => {
+    const [paying, paid] = (await run(held, "SELECT * FROM bank_read($1, $2)", [payer, payee])).map(BigInt);
+    console.log(`read ${held.token}`);
     await nextLine();
-    await fenced(key, token, "SELECT bank_write($1, $2, $3, $4, $5)", [id, payer, paying - BigInt(amount), payee, paid + BigInt(amount)]);
+    await run(held, "SELECT bank_write($1, $2, $3, $4, $5)", [id, payer, paying - BigInt(amount), payee, paid + BigInt(amount)]);
   });
 }
 
@@ -49,7 +38,7 @@ function outcomeOf(error) {
   if (error instanceof TypeError || error instanceof RangeError) {
     throw error; // a bug ends the teller, and so fails the run
   }
-  return [error.code, error.cause?.code].includes(STALE_TOKEN) ? "refused" : `failed ${String(error).replace(/\s+/g, " ")}`;
+  return error instanceof FencedOffError ? "refused" : `failed ${String(error).replace(/\s+/g, " ")}`;
 }
 
 async function main() {

@@ -2,14 +2,13 @@ package main
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
+	_ "github.com/jackc/pgx/v5/stdlib"
 
 	"ticketing/client"
-	"ticketing/deploy/fencing"
 )
 
 const (
@@ -40,18 +39,18 @@ func (j job) deposit(ctx context.Context, slowWork func()) error {
 	defer locks.Close()
 	committed := false
 	err = locks.Do(ctx, key, func(_ context.Context, lock *client.Lock) error {
-		balance, err := j.transaction(ctx, lock.Token(), readBalance)
+		balance, err := j.transaction(ctx, lock, readBalance)
 		if err != nil {
 			return err
 		}
 		say(j.Name, "gets the lock with token %d, and reads %d.", lock.Token(), balance)
 		slowWork()
 		balance += j.Amount
-		_, err = j.transaction(ctx, lock.Token(), "UPDATE account SET balance = $1 RETURNING balance", balance)
+		_, err = j.transaction(ctx, lock, "UPDATE account SET balance = $1 RETURNING balance", balance)
 		if committed = err == nil; committed {
 			say(j.Name, "writes %d.", balance)
-		} else if isStale(err) {
-			say(j.Name, "tries to write %d, and is REFUSED. PostgreSQL says:\n       %v", balance, err)
+		} else if errors.Is(err, client.ErrFencedOff) {
+			say(j.Name, "tries to write %d, and is REFUSED:\n       %v", balance, err)
 		}
 		return err
 	}, client.WithLease(lease))
@@ -64,30 +63,24 @@ func (j job) deposit(ctx context.Context, slowWork func()) error {
 
 // transaction runs a statement that returns one number, behind the fence if the job uses it.
 // It always commits, so the job's read is also its claim.
-func (j job) transaction(ctx context.Context, token uint64, statement string, args ...any) (result int64, err error) {
-	conn, err := pgx.Connect(ctx, j.Database)
+func (j job) transaction(ctx context.Context, lock *client.Lock, statement string, args ...any) (result int64, err error) {
+	db, err := sql.Open("pgx", j.Database)
 	if err != nil {
 		return 0, err
 	}
-	defer conn.Close(ctx)
-	err = pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		if j.Fenced {
-			if _, err := tx.Exec(ctx, "SELECT ticket_fence($1, $2)", []byte(key), token); err != nil {
-				return err
-			}
-		}
-		return tx.QueryRow(ctx, statement, args...).Scan(&result)
-	})
+	defer db.Close()
+	if j.Fenced {
+		err = client.Fenced(ctx, db, lock, func(tx *sql.Tx) error {
+			return tx.QueryRowContext(ctx, statement, args...).Scan(&result)
+		})
+	} else {
+		err = db.QueryRowContext(ctx, statement, args...).Scan(&result)
+	}
 	return result, err
 }
 
 // query is for the demo's own statements, which take no lock.
 func (j job) query(ctx context.Context, statement string, args ...any) (int64, error) {
 	j.Fenced = false
-	return j.transaction(ctx, 0, statement, args...)
-}
-
-func isStale(err error) bool {
-	refusal, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && refusal.Code == fencing.StaleToken
+	return j.transaction(ctx, nil, statement, args...)
 }

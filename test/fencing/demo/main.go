@@ -72,7 +72,7 @@ func run(ctx context.Context, ticketd string) (err error) {
 	}
 	fmt.Printf("   CORRUPTED: both deposits were committed, so Alice should have %d. She has %d.\n", opening+firstDeposit+secondDeposit, balance)
 
-	fmt.Println("\n2. The same jobs, but every transaction begins with SELECT ticket_fence(key, token)")
+	fmt.Println("\n2. The same jobs, but every transaction goes through client.Fenced")
 	fenced := job{Locks: locks.Addr, Database: url, Fenced: true}
 	if refused, balance, err = overtake(ctx, fenced); err != nil {
 		return err
@@ -87,6 +87,6 @@ func run(ctx context.Context, ticketd string) (err error) {
 		return fmt.Errorf("after both deposits the balance is %d", balance)
 	}
 	fmt.Printf("   CORRECT: Alice has %d.\n", balance)
-	fmt.Println("\nNo lock server can stop a late write, but the database can. docs/FENCING.md has recipes to copy.")
+	fmt.Println("\nNo lock server can stop a late write, but the database can. docs/FENCING.md has the call for each language.")
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"syscall"
 
+	"ticketing/client"
 	"ticketing/test/cluster"
 )
 
@@ -86,7 +87,7 @@ func runPausedJob(ctx context.Context, settings string) error {
 		fmt.Fprintln(os.Stderr, hasRead)
 		_, _ = os.Stdin.Read(make([]byte, 1))
 	})
-	if isStale(err) {
+	if errors.Is(err, client.ErrFencedOff) {
 		os.Exit(exitRefused)
 	}
 	return err

@@ -244,7 +244,7 @@ fencing: build ## test the recipes of docs/FENCING.md against PostgreSQL
 	$(TEMP_DIR) test/fencing/recipes/run
 
 .PHONY: fencing-all
-fencing-all: build ## the same with MariaDB and S3 too, and with more mutations
+fencing-all: build ## the same with SQLAlchemy, Prisma, MySQL, MariaDB and S3 too, and with more mutations
 	NIGHTLY=1 test/fencing/recipes/run
 
 .PHONY: mutants

@@ -5,6 +5,7 @@ package recipes
 import (
 	"database/sql"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,7 +22,8 @@ func forEachCaller(t *testing.T, check func(*testing.T, bench) error, mutations 
 	for _, r := range withFunction {
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
-			checkTwice(t, func(t *testing.T, f files) error { return check(t, r.setUp(t, f)) }, need.Size(nil, mutations(r))...)
+			edits := slices.DeleteFunc(mutations(r), func(e edit) bool { return e == edit{} })
+			checkTwice(t, func(t *testing.T, f files) error { return check(t, r.setUp(t, f)) }, need.Size(nil, edits)...)
 		})
 	}
 }
@@ -44,7 +46,7 @@ func TestTheClaimOutlastsARollbackOfTheRead(t *testing.T) {
 	forEachCaller(t, readFails, func(r recipe) []edit { return []edit{r.noClaim} })
 	t.Run("MariaDB", func(t *testing.T) {
 		checkTwice(t, func(t *testing.T, f files) error { return readFails(t, mariaDBRecipe.setUp(t, f)) },
-			edit{"transfer_mariadb.py", "fenced(conn, held.keys, held.token)  #", "#"})
+			edit{"transfer_mysql.py", "fenced(conn, held.keys, held.token)  #", "#"})
 	})
 }
 
@@ -127,7 +129,7 @@ func TestACommittedTransferIsASuccessEvenIfTheLockWasLost(t *testing.T) {
 // failsWith returns a check that runs a command among the page's files, and requires it to fail with a message.
 func failsWith(newStore func(*testing.T, files) *store, message string, args ...string) func(*testing.T, files) error {
 	return func(t *testing.T, f files) error {
-		out, err := output(command(f.save(t), append(newStore(t, f).env, "TICKET_TOKEN=1"), args...))
+		out, err := output(command(f.save(t), append(newStore(t, f).env, "TICKET_TOKEN=1", startLocks(t)), args...))
 		if err == nil {
 			return fmt.Errorf("%q succeeds", args)
 		}
@@ -139,68 +141,51 @@ func failsWith(newStore func(*testing.T, files) *store, message string, args ...
 }
 
 const (
-	psycopgStart = "import os, psycopg, fence; conn = psycopg.connect(os.environ['DATABASE_URL'], autocommit=True)\n"
-	djangoStart  = "import mysite.start; from bank import fence; from django.db import transaction\n"
+	withHeld     = "import ticketlock; held = ticketlock.acquire('k', renew=False)\n"
+	psycopgStart = withHeld + "import holder; from ticketlock.psycopg import *; conn = holder.connect_postgresql()\n"
+	djangoStart  = withHeld + "import mysite.start; from ticketlock.django import *; from django.db import transaction\n"
 )
 
-func TestAutocommitIsRefused(t *testing.T) {
+// workCases have this for the packages' fences.
+func TestTheCronJobRefusesAutocommit(t *testing.T) {
 	t.Parallel()
-	t.Run("Python", func(t *testing.T) {
-		checkTwice(t, failsWith(newPostgreSQL, "autocommit mode", "python", "-c", psycopgStart+"fence.fence(conn, ['k'], 1)"),
-			edit{"fence.py", "if conn.autocommit", "if False"})
-	})
-	t.Run("Django", func(t *testing.T) {
-		checkTwice(t, failsWith(newPostgreSQL, "autocommit mode", "python", "-c", djangoStart+"fence.fence(['k'], 1)"),
-			edit{"bank/fence.py", "not connection.in_atomic_block", "False"})
-	})
-	t.Run("cron", func(t *testing.T) {
-		check := failsWith(newPostgreSQL, "SAVEPOINT can only be used in transaction blocks", "sh", "transfer", "alice", "bob", "10")
-		checkTwice(t, func(t *testing.T, f files) error {
-			return check(t, f.with(t, edit{"transfer", "--single-transaction", ""}))
-		},
-			edit{"transfer", "SAVEPOINT fenced_transaction; -- fails in autocommit mode\n$sql\n; RELEASE", "$sql\n--"})
-	})
-	t.Run("Go", func(t *testing.T) {
-		_, err := compileGo(page(t).with(t, edit{"fence.go", "fence(ctx, tx,", "fence(ctx, db,"}).save(t))
-		if err == nil || !strings.Contains(err.Error(), "does not implement pgx.Tx") {
-			t.Errorf("want the compiler to refuse a pool, got %v", err)
-		}
-	})
+	check := failsWith(newPostgreSQL, "SAVEPOINT can only be used in transaction blocks", "sh", "transfer", "alice", "bob", "10")
+	checkTwice(t, func(t *testing.T, f files) error {
+		return check(t, f.with(t, edit{"transfer", "--single-transaction", ""}))
+	},
+		edit{"transfer", "SAVEPOINT fenced_transaction; -- fails in autocommit mode\n$sql\n; RELEASE", "$sql\n--"})
 }
 
 // With AUTOCOMMIT off, Django's atomic block is only a savepoint, and commits nothing.
 func TestDjangoRefusesManualTransactions(t *testing.T) {
 	t.Parallel()
-	checkTwice(t, failsWith(newPostgreSQL, "needs AUTOCOMMIT", "python", "-c", djangoStart+"transaction.set_autocommit(False); fence.fenced(['k'], 1)"),
-		edit{"bank/fence.py", "connection.get_autocommit()", "True"})
+	checkTwice(t, failsWith(newPostgreSQL, "needs AUTOCOMMIT", "python", "-c", djangoStart+"transaction.set_autocommit(False); fenced(held)"),
+		edit{pythonPackage + "django.py", "not connection.get_autocommit()", "False"})
 }
 
 // Inside another transaction the fence would not come first, and the claim would not be committed.
 func TestAnOpenTransactionIsRefused(t *testing.T) {
 	t.Parallel()
 	t.Run("Python", func(t *testing.T) {
-		checkTwice(t, failsWith(newPostgreSQL, "already open", "python", "-c", psycopgStart+"with conn.transaction(): fence.fenced(conn, ['k'], 1)"),
-			edit{"fence.py", "!= TransactionStatus.IDLE", "is None"})
+		checkTwice(t, failsWith(newPostgreSQL, "already open", "python", "-c", psycopgStart+"with conn.transaction(): fenced(conn, held)"),
+			edit{pythonPackage + "psycopg.py", "!= TransactionStatus.IDLE", "is None"})
 	})
 	t.Run("Django", func(t *testing.T) {
-		checkTwice(t, failsWith(newPostgreSQL, "cannot be nested", "python", "-c", djangoStart+"with transaction.atomic(): fence.fenced(['k'], 1)"),
-			edit{"bank/fence.py", "durable=True", ""})
+		checkTwice(t, failsWith(newPostgreSQL, "cannot be nested", "python", "-c", djangoStart+"with transaction.atomic(): fenced(held)"),
+			edit{pythonPackage + "django.py", ", durable=True", ""})
 	})
 	t.Run("column", func(t *testing.T) {
 		const program = "import holder, transfer_column; conn = holder.connect_postgresql(); conn.execute('SELECT 1'); transfer_column.transfer(conn, 'alice', 'bob', 10)"
-		checkTwice(t, func(t *testing.T, f files) error {
-			withLocks := func(t *testing.T, f files) *store {
-				s := newPostgreSQLWithColumn(t, f)
-				s.env = append(s.env, startLocks(t))
-				return s
-			}
-			return failsWith(withLocks, "already open", "python", "-c", program)(t, f)
-		}, edit{"transfer_column.py", "!= TransactionStatus.IDLE", "is None"})
+		checkTwice(t, failsWith(newPostgreSQLWithColumn, "already open", "python", "-c", program),
+			edit{"transfer_column.py", "!= TransactionStatus.IDLE", "is None"})
 	})
-	t.Run("MariaDB", func(t *testing.T) {
-		const program = "import holder, transfer_mariadb; conn = holder.connect_mariadb(); conn.begin(); transfer_mariadb.fenced(conn, ['k'], 1)"
-		checkTwice(t, failsWith(newMariaDB, "already open", "python", "-c", program), edit{"transfer_mariadb.py", "if cursor.fetchone()[0]", "if False"})
-	})
+	for _, r := range []recipe{mariaDBRecipe, mySQLRecipe} {
+		t.Run(r.name, func(t *testing.T) {
+			const program = "import holder, transfer_mysql; conn = holder.connect_mysql(); conn.query('SELECT * FROM accounts'); transfer_mysql.fenced(conn, ['k'], 1)"
+			checkTwice(t, failsWith(r.newStore, "already open", "python", "-c", program),
+				edit{"transfer_mysql.py", "if conn.server_status", "if 0"})
+		})
+	}
 }
 
 // See testdata/s3_races.py.

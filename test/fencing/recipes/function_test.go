@@ -5,12 +5,13 @@ package recipes
 import (
 	"database/sql"
 	"fmt"
+	"strings"
 	"testing"
 
 	"ticketing/deploy/fencing"
 )
 
-// The rules of ticket_fence itself: PostgreSQL's function and MariaDB's procedure.
+// The rules of ticket_fence itself: PostgreSQL's function and the procedures of MariaDB and MySQL.
 
 // A call is one transaction that calls the fence.
 type call struct {
@@ -53,8 +54,8 @@ func (s *store) play(t *testing.T, calls ...call) error {
 func pg(old, new string) []edit    { return []edit{{sqlFile, old, new}} }
 func maria(old, new string) []edit { return []edit{{"mariadb.sql", old, new}} }
 
-// inBothDatabases is checkTwice for PostgreSQL and MariaDB, with the mutations of each.
-func inBothDatabases(t *testing.T, check func(*testing.T, *store) error, inPostgreSQL, inMariaDB []edit) {
+// inEachDatabase is checkTwice for PostgreSQL, MariaDB and MySQL. The last two take the same mutations.
+func inEachDatabase(t *testing.T, check func(*testing.T, *store) error, inPostgreSQL, inMariaDB []edit) {
 	t.Parallel()
 	t.Run("PostgreSQL", func(t *testing.T) {
 		t.Parallel()
@@ -63,6 +64,14 @@ func inBothDatabases(t *testing.T, check func(*testing.T, *store) error, inPostg
 	t.Run("MariaDB", func(t *testing.T) {
 		t.Parallel()
 		checkTwice(t, func(t *testing.T, f files) error { return check(t, newMariaDB(t, f)) }, inMariaDB...)
+	})
+	t.Run("MySQL", func(t *testing.T) {
+		t.Parallel()
+		var inMySQL []edit
+		for _, e := range inMariaDB {
+			inMySQL = append(inMySQL, edit{"mysql.sql", e.old, e.new})
+		}
+		checkTwice(t, func(t *testing.T, f files) error { return check(t, newMySQL(t, f)) }, inMySQL...)
 	})
 }
 
@@ -121,13 +130,13 @@ func TestWhichTokensPass(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBothDatabases(t, func(t *testing.T, s *store) error { return s.play(t, rule.calls...) }, rule.postgres, rule.mariaDB)
+			inEachDatabase(t, func(t *testing.T, s *store) error { return s.play(t, rule.calls...) }, rule.postgres, rule.mariaDB)
 		})
 	}
 }
 
 func TestBadArgumentsAreRefused(t *testing.T) {
-	inBothDatabases(t, func(t *testing.T, s *store) error {
+	inEachDatabase(t, func(t *testing.T, s *store) error {
 		k := []byte("k")
 		for _, args := range [][]any{
 			{k, 0, 0, false}, {k, -1, 0, false}, {k, 1, -1, false}, {[]byte{}, 1, 0, false},
@@ -147,7 +156,7 @@ func TestBadArgumentsAreRefused(t *testing.T) {
 // An implementation that only reads the row when the token is the same would let a newer holder
 // claim, and read, in the middle of the former holder's last transaction.
 func TestAnEqualTokenLocksTheRow(t *testing.T) {
-	inBothDatabases(t, func(t *testing.T, s *store) error {
+	inEachDatabase(t, func(t *testing.T, s *store) error {
 		must(t, s.play(t, call{token: 1}))
 		must(t, call{token: 1}.in(s.begin(t, sql.LevelDefault), s))
 		if free := s.number(t, "SELECT count(*) FROM (SELECT 1 FROM ticket_fences FOR UPDATE SKIP LOCKED) AS free"); free != 0 {
@@ -189,8 +198,12 @@ func (s *store) awaitBlocked(t *testing.T) {
 
 // This takes the real ten seconds. Without the timeout it would hang, so the mutations are in the next test.
 func TestAStalledHolderDoesNotBlockTheNextForGood(t *testing.T) {
-	inBothDatabases(t, func(t *testing.T, s *store) error {
+	inEachDatabase(t, func(t *testing.T, s *store) error {
 		stalled := s.begin(t, sql.LevelDefault)
+		if strings.Contains(t.Name(), "/MySQL/") { // there this is up to the caller, and workCases check the recipe
+			_, err := stalled.Exec("SET SESSION wait_timeout = 10")
+			must(t, err)
+		}
 		must(t, call{token: 1}.in(stalled, s))
 		_, err := stalled.Exec("UPDATE accounts SET balance = 0")
 		must(t, err)
@@ -227,15 +240,19 @@ func TestTheIdleTimeoutIsLoweredForOneTransaction(t *testing.T) {
 	}, edit{sqlFile, "idle_now = '0' OR", ""}, edit{sqlFile, "idle_now > stall_limit", "true"}, edit{sqlFile, "::text, true)", "::text, false)"})
 }
 
-func TestMariaDBRefusesAutocommit(t *testing.T) {
+func TestTheProceduresRefuseAutocommit(t *testing.T) {
 	t.Parallel()
-	checkTwice(t, func(t *testing.T, f files) error {
-		s := newMariaDB(t, f)
-		if _, err := s.db.Exec(s.callFence, "k", 1, 0, false); sqlState(err) != "25000" {
-			return fmt.Errorf("got %v", err)
+	check := func(newStore func(*testing.T, files) *store) func(*testing.T, files) error {
+		return func(t *testing.T, f files) error {
+			s := newStore(t, f)
+			if _, err := s.db.Exec(s.callFence, "k", 1, 0, false); sqlState(err) != "25000" {
+				return fmt.Errorf("got %v", err)
+			}
+			return nil
 		}
-		return nil
-	}, maria("@@autocommit AND", "false AND")...)
+	}
+	t.Run("MariaDB", func(t *testing.T) { checkTwice(t, check(newMariaDB), maria("@@autocommit AND", "false AND")...) })
+	t.Run("MySQL", func(t *testing.T) { checkTwice(t, check(newMySQL), edit{"mysql.sql", "RELEASE SAVEPOINT", "-- "}) })
 }
 
 func TestInstallingAgainKeepsTheTokens(t *testing.T) {

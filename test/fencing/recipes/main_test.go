@@ -24,6 +24,7 @@ const patience = 2 * time.Minute
 var (
 	postgreSQL = onDemand(database.StartPostgreSQL)
 	mariaDB    = onDemand(database.StartMariaDB)
+	mySQL      = onDemand(database.StartMySQL)
 	minIO      = onDemand(database.StartMinIO)
 
 	startedMu sync.Mutex

@@ -19,8 +19,14 @@ import (
 type files map[string]string
 
 const (
-	pagePath = "../../../docs/FENCING.md"
+	root     = "../../../"
+	pagePath = root + "docs/FENCING.md"
 	sqlFile  = "postgresql.sql"
+
+	// An edit can also name these files of the packages. The test then gets an edited copy of the package.
+	pythonPackage = "client/python/src/ticketlock/"
+	goFence       = "client/fence.go"
+	nodeFence     = "client/typescript/dist/fence.js"
 )
 
 // block is a marked block of the page, whose first comment names its file.
@@ -28,7 +34,7 @@ var block = regexp.MustCompile("(?ms)^```\\w+ fencing\n((?:#![^\n]*\n)?(?:#|//|-
 
 var readPage = sync.OnceValues(func() ([]byte, error) { return os.ReadFile(pagePath) })
 
-// page returns what a user copies: the page's files, and the shipped SQL file.
+// page returns what a user copies: the page's files, the examples, and the shipped SQL file.
 func page(t *testing.T) files {
 	t.Helper()
 	text, err := readPage()
@@ -40,7 +46,19 @@ func page(t *testing.T) files {
 	if marked := strings.Count(string(text), " fencing\n"); marked != len(found)-1 {
 		t.Fatalf("the page has %d marked blocks, but they name %d files", marked, len(found)-1)
 	}
+	examples, err := filepath.Glob(root + "docs/examples/fencing/*")
+	must(t, err)
+	for _, path := range examples {
+		found[filepath.Base(path)] = readFile(t, path)
+	}
 	return found
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	must(t, err)
+	return string(text)
 }
 
 // An edit replaces every occurrence of a text in one file.
@@ -51,6 +69,9 @@ func (f files) with(t *testing.T, edits ...edit) files {
 	t.Helper()
 	edited := maps.Clone(f)
 	for _, e := range edits {
+		if edited[e.file] == "" && strings.HasPrefix(e.file, "client/") {
+			edited[e.file] = readFile(t, root+e.file)
+		}
 		if !strings.Contains(edited[e.file], e.old) {
 			t.Fatalf("%s no longer contains %q; adapt the test", e.file, e.old)
 		}
@@ -65,6 +86,10 @@ func (f files) save(t *testing.T) (dir string) {
 	dir = t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS("testdata")))
 	for name, text := range f {
+		if module, ok := strings.CutPrefix(name, pythonPackage); ok { // Python looks in dir first
+			name = "ticketlock/" + module
+			must(t, os.CopyFS(filepath.Join(dir, "ticketlock"), os.DirFS(root+pythonPackage)))
+		}
 		path := filepath.Join(dir, name)
 		must(t, os.MkdirAll(filepath.Dir(path), 0o755))
 		must(t, os.WriteFile(path, []byte(text), 0o755))
@@ -72,12 +97,13 @@ func (f files) save(t *testing.T) (dir string) {
 	return dir
 }
 
-// A new block needs a test. This list says that somebody has written one.
+// A new block or example needs a test. This list says that somebody has written one.
 func TestEveryFileOfThePageIsKnown(t *testing.T) {
 	want := []string{
-		"accounts.sql", "bank/fence.py", "bank/migrations/0002_fence.py", "bank/models.py", "bank/test_views.py", "bank/views.py",
-		"column.sql", "crontab", "fence.go", "fence.mjs", "fence.py", "mariadb.sql", sqlFile, "test_transfer.py",
-		"transfer", "transfer.go", "transfer.mjs", "transfer.py", "transfer_column.py", "transfer_mariadb.py", "transfer_s3.py",
+		"README.md", "accounts.sql", "bank/migrations/0002_fence.py", "bank/models.py", "bank/test_views.py", "bank/views.py",
+		"column.sql", "crontab", "mariadb.sql", "mysql.sql", sqlFile, "schema.prisma", "test_transfer.py",
+		"transfer", "transfer.go", "transfer.mjs", "transfer.py", "transfer_async.py", "transfer_column.py",
+		"transfer_mysql.py", "transfer_prisma.mjs", "transfer_s3.py", "transfer_sqlalchemy.py",
 	}
 	if got := slices.Sorted(maps.Keys(page(t))); !slices.Equal(got, want) {
 		t.Errorf("the page has %q, want %q", got, want)
@@ -95,7 +121,7 @@ func TestTheWheelHasTheSQLFile(t *testing.T) {
 	}
 }
 
-func TestTheFirstExample(t *testing.T) {
+func TestTheExampleInPlainSQL(t *testing.T) {
 	t.Parallel()
 	text, err := readPage()
 	must(t, err)

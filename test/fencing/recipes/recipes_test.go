@@ -3,6 +3,7 @@
 package recipes
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,7 +13,7 @@ import (
 	"ticketing/test/cluster"
 )
 
-// A recipe is one transfer of the page, with what the tests need to run it and to break it.
+// A recipe is one transfer of the page or the examples, with what the tests need to run it and to break it.
 type recipe struct {
 	name     string
 	newStore func(*testing.T, files) *store
@@ -22,7 +23,8 @@ type recipe struct {
 	lease                   edit
 	fenceOff, constantToken edit
 
-	// These take one rule each out of a recipe that calls PostgreSQL's function.
+	// These take one rule each out of a recipe that calls PostgreSQL's function. One that
+	// is given the held lock cannot confuse names and keys, and has no nameAsKey.
 	noClaim, noRetry, noOrder, onlyOneKey, keyAsText, nameAsKey edit
 }
 
@@ -44,44 +46,64 @@ func pythonLease(file string) edit {
 	return edit{file, "lease=30", `lease=float(__import__("os").environ["LEASE"])`}
 }
 
+// inPython completes a recipe that uses the Python package's fence. claim is the call that file begins with.
+func inPython(name, driver, file, claim string, newStore func(*testing.T, files) *store, noRetry edit) recipe {
+	const shared = pythonPackage + "_fence.py"
+	return recipe{
+		name: name, newStore: newStore, driver: pythonDriver(driver), lease: pythonLease(file),
+		fenceOff: functionOff, constantToken: functionConst,
+		noClaim:    edit{file, claim + "  #", "#"},
+		noRetry:    noRetry,
+		noOrder:    edit{shared, "in claim.keys", "in claim.keys[::-1]"},
+		onlyOneKey: edit{shared, "in claim.keys", "in claim.keys[:1]"},
+		keyAsText:  edit{shared, "(key, held.token", "(key.decode(), held.token"},
+	}
+}
+
+// withoutRetry makes a file miss serialization failures.
+func withoutRetry(file string) edit { return edit{file, `"40001"`, `"none"`} }
+
 // withFunction are the recipes that call PostgreSQL's function.
-var withFunction = []recipe{{
-	name: "Python", newStore: newPostgreSQL, driver: pythonDriver("psycopg"), lease: pythonLease("transfer.py"),
-	fenceOff: functionOff, constantToken: functionConst,
-	noClaim:    edit{"transfer.py", "fenced(conn, held.keys, held.token)  #", "#"},
-	noRetry:    edit{"fence.py", `"40001"`, `""`},
-	noOrder:    edit{"fence.py", "sorted(key.encode() for key in keys)", "[key.encode() for key in reversed(keys)]"},
-	onlyOneKey: edit{"fence.py", "for key in keys)", "for key in keys[:1])"},
-	keyAsText:  edit{"fence.py", "key.encode()", "key"},
-	nameAsKey:  edit{"transfer.py", "held.keys", "names"},
-}, {
-	name: "Django", newStore: newPostgreSQL, driver: pythonDriver("django"), lease: pythonLease("bank/views.py"),
-	fenceOff: functionOff, constantToken: functionConst,
-	noClaim:    edit{"bank/views.py", "fenced(held.keys, held.token)  #", "#"},
-	noRetry:    edit{"bank/fence.py", `"40001"`, `""`},
-	noOrder:    edit{"bank/fence.py", "sorted(key.encode() for key in keys)", "[key.encode() for key in reversed(keys)]"},
-	onlyOneKey: edit{"bank/fence.py", "for key in keys)", "for key in keys[:1])"},
-	keyAsText:  edit{"bank/fence.py", "key.encode()", "key"},
-	nameAsKey:  edit{"bank/views.py", "held.keys", "names"},
-}, {
+var withFunction = []recipe{
+	inPython("Python", "psycopg", "transfer.py", "fenced(conn, held)", newPostgreSQL, withoutRetry(pythonPackage+"_fence.py")),
+	inPython("asyncio", "asyncio", "transfer_async.py", "await fenced_async(conn, held)", newPostgreSQL, withoutRetry(pythonPackage+"_fence.py")),
+	inPython("Django", "django", "bank/views.py", "fenced(held)", newPostgreSQL, withoutRetry(pythonPackage+"_fence.py")),
+	inPython("SQLAlchemy", "sqlalchemy", "transfer_sqlalchemy.py", "fenced(engine, held)", newNightlyPostgreSQL, withoutRetry("transfer_sqlalchemy.py")),
+	goRecipe, nodeRecipe, prismaRecipe, cronRecipe,
+}
+
+var goRecipe = recipe{
 	name: "Go", newStore: newPostgreSQL, driver: goDriver, lease: edit{"transfer.go", "30*time.Second", "time.Duration(lease)"},
 	fenceOff: functionOff, constantToken: functionConst,
-	noClaim:    edit{"transfer.go", "fenced(ctx, db, set.Keys(), set.Token(), claim)", "claim(nil)"},
-	noRetry:    edit{"fence.go", `"40001"`, `""`},
-	noOrder:    edit{"fence.go", "range slices.Sorted(slices.Values(keys))", "range slices.Backward(keys)"},
-	onlyOneKey: edit{"fence.go", "Values(keys)", "Values(keys[:1])"},
-	keyAsText:  edit{"fence.go", "[]byte(key)", "key"},
-	nameAsKey:  edit{"transfer.go", "set.Keys()", "names"},
-}, {
-	name: "Node", newStore: newPostgreSQL, driver: nodeDriver, lease: edit{"transfer.mjs", "30_000", "process.env.LEASE * 1000"},
+	noClaim:    edit{"transfer.go", "client.Fenced(ctx, db, set, nil)", "error(nil)"},
+	noRetry:    withoutRetry(goFence),
+	noOrder:    edit{goFence, "range l.keys", "range []string{l.keys[1], l.keys[0]}"},
+	onlyOneKey: edit{goFence, "range l.keys", "range l.keys[:1]"},
+	keyAsText:  edit{goFence, "[]byte(key)", "key"},
+}
+
+var nodeRecipe = recipe{
+	name: "Node", newStore: newPostgreSQL, driver: nodeDriver("holder.mjs"), lease: edit{"transfer.mjs", "30_000", "process.env.LEASE * 1000"},
 	fenceOff: functionOff, constantToken: functionConst,
 	noClaim:    edit{"transfer.mjs", "await fenced(pool, held); //", "//"},
-	noRetry:    edit{"fence.mjs", `"40001"`, `""`},
-	noOrder:    edit{"fence.mjs", "of held.keys", "of held.keys.toReversed()"},
-	onlyOneKey: edit{"fence.mjs", "of held.keys", "of held.keys.slice(0, 1)"},
-	keyAsText:  edit{"fence.mjs", "Buffer.from(key)", "key"},
-	nameAsKey:  edit{"transfer.mjs", "fenced(pool, held", "fenced(pool, { token: held.token, keys: [`account/${target}`, `account/${source}`] }"},
-}, {
+	noRetry:    withoutRetry(nodeFence),
+	noOrder:    edit{nodeFence, "of held.keys", "of held.keys.toReversed()"},
+	onlyOneKey: edit{nodeFence, "of held.keys", "of held.keys.slice(0, 1)"},
+	keyAsText:  edit{nodeFence, "Buffer.from(key)", "key"},
+}
+
+var prismaRecipe = recipe{
+	name: "Prisma", newStore: newNightlyPostgreSQL, driver: nodeDriver("holder.mjs", "prisma"),
+	lease:    edit{"transfer_prisma.mjs", "leaseMs: 30_000", "leaseMs: process.env.LEASE * 1000"},
+	fenceOff: functionOff, constantToken: functionConst,
+	noClaim:    edit{"transfer_prisma.mjs", "await fenced(prisma, held); //", "//"},
+	noRetry:    withoutRetry("transfer_prisma.mjs"),
+	noOrder:    edit{"transfer_prisma.mjs", "of held.keys", "of held.keys.toReversed()"},
+	onlyOneKey: edit{"transfer_prisma.mjs", "of held.keys", "of held.keys.slice(0, 1)"},
+	keyAsText:  edit{"transfer_prisma.mjs", "Buffer.from(key)", "key"},
+}
+
+var cronRecipe = recipe{
 	// "ticket run" ends the job as soon as the lock is in doubt. On a busy machine that could happen
 	// before the test has stopped it, so this lease is longer than the others.
 	name: "cron", newStore: newPostgreSQL, lease: edit{"crontab", "--lease 30s", `--lease "$((4 * LEASE))"`},
@@ -93,7 +115,7 @@ var withFunction = []recipe{{
 	onlyOneKey: edit{"transfer", `\g`, `LIMIT 1 \g`},
 	keyAsText:  edit{"transfer", "convert_to(key, 'UTF8')", "key::bytea"},
 	nameAsKey:  edit{"transfer", "ticket key", "printf %s"},
-}}
+}
 
 var columnRecipe = recipe{
 	name: "column", newStore: newPostgreSQLWithColumn, driver: pythonDriver("column"), lease: pythonLease("transfer_column.py"),
@@ -102,45 +124,66 @@ var columnRecipe = recipe{
 }
 
 var mariaDBRecipe = recipe{
-	name: "MariaDB", newStore: newMariaDB, driver: pythonDriver("mariadb"), lease: pythonLease("transfer_mariadb.py"),
+	name: "MariaDB", newStore: newMariaDB, driver: pythonDriver("mysql"), lease: pythonLease("transfer_mysql.py"),
 	fenceOff:      edit{"mariadb.sql", "token < lowest_valid", "false"},
-	constantToken: edit{"transfer_mariadb.py", "held.token", "1"},
+	constantToken: edit{"transfer_mysql.py", "held.token", "1"},
 }
 
-var allRecipes = append(slices.Clone(withFunction), columnRecipe, mariaDBRecipe, recipe{
+var mySQLRecipe = recipe{
+	name: "MySQL", newStore: newMySQL, driver: mariaDBRecipe.driver, lease: mariaDBRecipe.lease,
+	fenceOff:      edit{"mysql.sql", "token < lowest_valid", "false"},
+	constantToken: mariaDBRecipe.constantToken,
+}
+
+var allRecipes = append(slices.Clone(withFunction), columnRecipe, mariaDBRecipe, mySQLRecipe, recipe{
 	name: "S3", newStore: newS3, driver: pythonDriver("s3"), lease: pythonLease("transfer_s3.py"),
 	fenceOff:      edit{"transfer_s3.py", `token < stored["token"]`, "False"},
 	constantToken: edit{"transfer_s3.py", "held.token", "1"},
 })
 
-func nodeDriver(t *testing.T, _ files, dir string) []string {
-	linkNodeModules(t, dir)
-	return []string{"node", "holder.mjs"}
+// nodeDriver gives the driver the packages that the script "run" has built and installed.
+func nodeDriver(args ...string) func(*testing.T, files, string) []string {
+	return func(t *testing.T, f files, dir string) []string {
+		client, modules := absolute(t, "client/typescript"), filepath.Join(dir, "node_modules")
+		must(t, os.Mkdir(modules, 0o755))
+		must(t, os.Symlink(filepath.Join(client, "node_modules/pg"), filepath.Join(modules, "pg")))
+		must(t, os.Symlink(absolute(t, ".cache/fencing-prisma/node_modules/@prisma"), filepath.Join(modules, "@prisma")))
+		if edited := f[nodeFence]; edited != "" {
+			copied := t.TempDir()
+			must(t, os.CopyFS(copied, os.DirFS(filepath.Join(client, "dist"))))
+			must(t, os.WriteFile(filepath.Join(copied, filepath.Base(nodeFence)), []byte(edited), 0o644))
+			client = copied
+		}
+		must(t, os.Symlink(client, filepath.Join(modules, "ticketlock")))
+		return append([]string{"node"}, args...)
+	}
 }
 
-// linkNodeModules gives dir the two packages, which the script "run" has built and installed.
-func linkNodeModules(t *testing.T, dir string) {
-	client, err := filepath.Abs("../../../client/typescript")
+// absolute takes a path from the root of the repository.
+func absolute(t *testing.T, path string) string {
+	path, err := filepath.Abs(root + path)
 	must(t, err)
-	modules := filepath.Join(dir, "node_modules")
-	must(t, os.Mkdir(modules, 0o755))
-	must(t, os.Symlink(client, filepath.Join(modules, "ticketlock")))
-	must(t, os.Symlink(filepath.Join(client, "node_modules/pg"), filepath.Join(modules, "pg")))
+	return path
 }
 
-// goPrograms has one build for each text of the Go recipe.
+// goPrograms has one build for each text of the Go recipe and of the package's fence.
 var goPrograms sync.Map
 
 func goDriver(t *testing.T, f files, dir string) []string {
-	build, _ := goPrograms.LoadOrStore(f["fence.go"]+f["transfer.go"], sync.OnceValues(func() (string, error) { return compileGo(dir) }))
+	var flags []string
+	if f[goFence] != "" {
+		overlay, err := json.Marshal(map[string]files{"Replace": {absolute(t, goFence): filepath.Join(dir, goFence)}})
+		must(t, err)
+		flags = []string{"-overlay", filepath.Join(dir, "overlay.json")}
+		must(t, os.WriteFile(flags[1], overlay, 0o644))
+	}
+	build, _ := goPrograms.LoadOrStore(f[goFence]+f["transfer.go"], sync.OnceValues(func() (string, error) {
+		// Compile puts its flags just before the package, where go build takes more files.
+		return cluster.Compile(filepath.Join(dir, "holder.go"), append(flags, filepath.Join(dir, "transfer.go"))...)
+	}))
 	program, err := build.(func() (string, error))()
 	must(t, err)
 	return []string{program}
-}
-
-func compileGo(dir string) (program string, err error) {
-	// Compile puts its "flags" just before the package, where go build takes more files.
-	return cluster.Compile(filepath.Join(dir, "holder.go"), filepath.Join(dir, "fence.go"), filepath.Join(dir, "transfer.go"))
 }
 
 // A bench is a recipe with a store and a lock server of its own.

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	_ "github.com/jackc/pgx/v5/stdlib"
 
+	"ticketing/test/database"
 	"ticketing/test/need"
 )
 
@@ -49,13 +50,27 @@ func newPostgreSQLWithColumn(t *testing.T, f files) *store {
 	return s
 }
 
+// newNightlyPostgreSQL is for the libraries that only the nightly run installs.
+func newNightlyPostgreSQL(t *testing.T, f files) *store {
+	need.Nightly(t)
+	return newPostgreSQL(t, f)
+}
+
 func newMariaDB(t *testing.T, f files) *store {
 	need.Nightly(t)
-	m := mariaDB(t)
+	return newWithProcedure(t, mariaDB(t), f["mariadb.sql"]+f["accounts.sql"])
+}
+
+func newMySQL(t *testing.T, f files) *store {
+	need.Nightly(t)
+	return newWithProcedure(t, mySQL(t), f["mysql.sql"]+f["accounts.sql"])
+}
+
+func newWithProcedure(t *testing.T, m *database.MySQL, script string) *store {
 	s := &store{name: newName(), callFence: "CALL ticket_fence(?, ?, ?, ?)"}
-	must(t, m.Create(s.name, f["mariadb.sql"]+f["accounts.sql"]))
+	must(t, m.Create(s.name, script))
 	s.open(t, "mysql", fmt.Sprintf("%s:%s@tcp(%s)/%s", m.User, m.Password, m.Addr(), s.name))
-	s.env = []string{fmt.Sprintf("DATABASE_URL=mariadb://%s:%s@%s/%s", m.User, m.Password, m.Addr(), s.name)}
+	s.env = []string{fmt.Sprintf("DATABASE_URL=mysql://%s:%s@%s/%s", m.User, m.Password, m.Addr(), s.name)}
 	return s
 }
 

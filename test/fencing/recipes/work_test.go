@@ -7,52 +7,65 @@ import (
 	"database/sql"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
 
-// One list of cases for the helper "fenced" of every recipe. It may report success only if the
+// One list of cases for the "fenced" of every package and recipe. It may report success only if the
 // transaction that it has fenced was committed.
 
-// A helper is a recipe's "fenced", behind a driver in testdata.
+// A helper is one "fenced", behind a driver in testdata.
 //
 // The driver reads lines whose fields are separated by "|". The first has the keys as JSON, and
 // the others are the steps of the work. A step is a statement, which follows "try " if the work
 // catches its failure, or one of "commit()", "rollback()" and "raise()", which the driver does in
 // the way of its language. It then prints committed, refused, or "failed" and the error.
+//
+// In place of the keys, a driver with takesOptions gets an object with "names", "shared", "limit"
+// and "call". With a limit, another holder takes the first place. The call "fence" has the driver
+// begin and commit the transaction itself, and "autocommit" has it call fence without one.
 type helper struct {
 	name     string
 	newStore func(*testing.T, files) *store
 	driver   func(t *testing.T, f files, dir string) []string
-	traits   []trait
+	traits   trait
 }
 
-// A trait is something that only some helpers have, and without which a case cannot be stated.
+// A trait is something that only some helpers have, and without which a case cannot be stated. Each is a bit.
 type trait int
 
 const (
-	onPostgreSQL trait = iota + 1
-	onMariaDB
-	takesKeys // and not a held lock, which always has some
-	untyped   // so that no compiler refuses a string in place of a list
+	onPostgreSQL trait = 1 << iota
+	onMySQL            // or MariaDB
+	takesKeys          // and not a held lock, which always has some
+	untyped            // so that no compiler refuses a string in place of the keys or the lock, or a connection without a transaction
+	takesOptions
+	joins // it has a "fence" too
+)
+
+const (
+	shipped     = onPostgreSQL | takesOptions | joins
+	withPyMySQL = onMySQL | takesKeys | untyped
 )
 
 var helpers = []helper{
-	{"Python", newPostgreSQL, runs("python", "work.py", "psycopg"), []trait{onPostgreSQL, takesKeys, untyped}},
-	{"Python with autocommit", newPostgreSQL, runs("python", "work.py", "psycopg", "autocommit"), []trait{onPostgreSQL, takesKeys, untyped}},
-	{"Django", newPostgreSQL, runs("python", "work.py", "django"), []trait{onPostgreSQL, takesKeys, untyped}},
+	{"Python", newPostgreSQL, runs("python", "work.py", "psycopg"), shipped | untyped},
+	{"Python with autocommit", newPostgreSQL, runs("python", "work.py", "psycopg", "autocommit"), shipped | untyped},
+	{"asyncio", newPostgreSQL, runs("python", "work_async.py"), shipped | untyped},
+	{"Django", newPostgreSQL, runs("python", "work.py", "django"), shipped | untyped},
+	{"Django with psycopg2", newNightlyPostgreSQL, runs("python", "work.py", "django", "psycopg2"), shipped | untyped},
+	{"SQLAlchemy", newNightlyPostgreSQL, runs("python", "work.py", "sqlalchemy"), onPostgreSQL | takesOptions | untyped},
 	{"Go", newPostgreSQL, func(t *testing.T, f files, dir string) []string {
 		return append(goDriver(t, f, dir), "work")
-	}, []trait{onPostgreSQL, takesKeys}},
-	{"Node", newPostgreSQL, func(t *testing.T, _ files, dir string) []string {
-		linkNodeModules(t, dir)
-		return []string{"node", "work.mjs"}
-	}, []trait{onPostgreSQL, takesKeys, untyped}},
-	{"Java", newPostgreSQL, javaDriver, []trait{onPostgreSQL}},
-	{"cron", newPostgreSQL, runs("sh", "cron/work"), []trait{onPostgreSQL}},
-	{"MariaDB", newMariaDB, runs("python", "work.py", "mariadb"), []trait{onMariaDB, takesKeys, untyped}},
-	{"MariaDB with autocommit", newMariaDB, runs("python", "work.py", "mariadb", "autocommit"), []trait{onMariaDB, takesKeys, untyped}},
+	}, shipped},
+	{"Node", newPostgreSQL, nodeDriver("work.mjs"), shipped | untyped},
+	{"Prisma", newNightlyPostgreSQL, nodeDriver("work.mjs", "prisma"), onPostgreSQL | takesOptions},
+	{"Java", newPostgreSQL, javaDriver, onPostgreSQL},
+	{"cron", newPostgreSQL, runs("sh", "cron/work"), onPostgreSQL},
+	{"MariaDB", newMariaDB, runs("python", "work.py", "mysql"), withPyMySQL},
+	{"MariaDB with autocommit", newMariaDB, runs("python", "work.py", "mysql", "autocommit"), withPyMySQL},
+	{"MySQL", newMySQL, runs("python", "work.py", "mysql"), withPyMySQL},
+	{"MySQL with autocommit", newMySQL, runs("python", "work.py", "mysql", "autocommit"), withPyMySQL},
 }
 
 // javaDriver compiles Work.java with the client.
@@ -70,13 +83,14 @@ func javaDriver(t *testing.T, _ files, dir string) []string {
 const (
 	failed   = "failed"
 	bothKeys = `["account/alice","account/bob"]`
+	joining  = `{"names":["account/bob"],"call":"fence"}`
 	first    = "INSERT INTO done VALUES (1)"
 	second   = "INSERT INTO done VALUES (2)"
 	toAlice  = "UPDATE accounts SET balance = 0 WHERE name = 'alice'"
 	toBob    = "UPDATE accounts SET balance = 0 WHERE name = 'bob'"
 )
 
-var workCases = []struct {
+type workCase struct {
 	name  string
 	needs trait
 	keys  string // bothKeys if empty
@@ -84,15 +98,19 @@ var workCases = []struct {
 	// rival runs before the work, and what it returns runs beside the work.
 	rival   func(*testing.T, *store) func()
 	outcome string
-	stored  int64 // the sum of what first and second have left
-}{
+	stored  int64  // the sum of what first and second have left
+	says    string // part of the error
+	claims  string // the rows of ticket_fences, if they matter
+}
+
+var workCases = []workCase{
 	{name: "plain work", steps: []string{first, second}, outcome: committed, stored: 3},
 	{name: "no work", outcome: committed},
 	{name: "a stale token", rival: claimBob, steps: []string{first}, outcome: refused},
 	{name: "a failed statement", steps: []string{first, first}, outcome: failed},
 	{name: "an error of the work's own", steps: []string{first, "raise()"}, outcome: failed},
 	{name: "a caught failure that aborts the transaction", needs: onPostgreSQL, steps: []string{first, "try " + first}, outcome: failed},
-	{name: "a caught failure that undoes one statement", needs: onMariaDB, steps: []string{first, "try " + first, second}, outcome: committed, stored: 3},
+	{name: "a caught failure that undoes one statement", needs: onMySQL, steps: []string{first, "try " + first, second}, outcome: committed, stored: 3},
 	{name: "a failure inside a savepoint", steps: []string{first, "SAVEPOINT s", "try " + first, "ROLLBACK TO SAVEPOINT s", second}, outcome: committed, stored: 3},
 	{name: "a failure at the commit", needs: onPostgreSQL, outcome: failed, steps: []string{
 		first, "CREATE TABLE late (n int UNIQUE DEFERRABLE INITIALLY DEFERRED)", "INSERT INTO late VALUES (1), (1)",
@@ -102,11 +120,21 @@ var workCases = []struct {
 	{name: "ROLLBACK and another transaction", steps: []string{first, "ROLLBACK", "BEGIN", second}, outcome: failed},
 	{name: "COMMIT and another transaction", steps: []string{first, "COMMIT", "BEGIN", second}, outcome: failed, stored: 1},
 	{name: "a commit through the driver", steps: []string{"commit()", "BEGIN", second}, outcome: failed},
-	{name: "an implicit commit", needs: onMariaDB, steps: []string{first, "CREATE TABLE other (n int)", second}, outcome: failed, stored: 1},
-	{name: "a deadlock", needs: onMariaDB, rival: deadlock, steps: []string{first, toAlice, toBob, second}, outcome: committed, stored: 3},
-	{name: "a caught deadlock", needs: onMariaDB, rival: deadlock, steps: []string{first, toAlice, "try " + toBob, second}, outcome: failed},
+	{name: "an implicit commit", needs: onMySQL, steps: []string{first, "CREATE TABLE other (n int)", second}, outcome: failed, stored: 1},
+	{name: "a deadlock", needs: onMySQL, rival: deadlock, steps: []string{first, toAlice, toBob, second}, outcome: committed, stored: 3},
+	{name: "a caught deadlock", needs: onMySQL, rival: deadlock, steps: []string{first, toAlice, "try " + toBob, second}, outcome: failed},
 	{name: "no keys", needs: takesKeys, keys: `[]`, steps: []string{first}, outcome: failed},
-	{name: "a string in place of a list", needs: untyped, keys: `"account/bob"`, steps: []string{first}, outcome: failed},
+	{name: "a string in place of the keys or the lock", needs: untyped, keys: `"account/bob"`, steps: []string{first}, outcome: failed},
+	{name: "a limit on stalls", needs: onMySQL, steps: []string{"INSERT INTO done VALUES (@@wait_timeout)"}, outcome: committed, stored: 10},
+	{name: "a set", needs: onPostgreSQL, outcome: committed, claims: "account/alice 0 writer, account/bob 0 writer"},
+	{name: "a read lock", needs: takesOptions, keys: `{"names":["a"],"shared":true}`, outcome: committed, claims: "a 0 reader"},
+	{name: "a set of read locks", needs: takesOptions, keys: `{"names":["b","a"],"shared":true}`, outcome: committed, claims: "a 0 reader, b 0 reader"},
+	{name: "a semaphore", needs: takesOptions, keys: `{"names":["a"],"limit":2}`, outcome: committed, claims: "a 1 writer"},
+	{name: "a set with a limit", needs: takesOptions, keys: `{"names":["a","b"],"limit":2}`, steps: []string{first}, outcome: failed, says: "with a limit"},
+	{name: "joining", needs: joins, keys: joining, steps: []string{first}, outcome: committed, stored: 1, claims: "account/bob 0 writer"},
+	{name: "joining with a stale token", needs: joins, keys: joining, rival: claimBob, steps: []string{first}, outcome: refused},
+	{name: "autocommit", needs: joins | untyped, keys: `{"names":["a"],"call":"autocommit"}`, steps: []string{first}, outcome: failed, says: "autocommit mode"},
+	// Not every driver connects again, so this case comes last.
 	{name: "a caught loss of the connection", needs: onPostgreSQL, steps: []string{first, "try SELECT pg_terminate_backend(pg_backend_pid())"}, outcome: failed},
 }
 
@@ -118,8 +146,9 @@ func claimBob(t *testing.T, s *store) func() {
 // deadlock takes the accounts in the other order. InnoDB rolls back the transaction that has
 // written less, which is the work's, whichever of the two closes the cycle.
 func deadlock(t *testing.T, s *store) func() {
+	const many = "INSERT INTO done WITH RECURSIVE r (n) AS (SELECT 100 UNION SELECT n + 1 FROM r WHERE n < 999) SELECT n FROM r"
 	tx := s.begin(t, sql.LevelDefault)
-	for _, statement := range []string{toBob, "INSERT INTO done SELECT seq FROM seq_100_to_999"} {
+	for _, statement := range []string{toBob, many} {
 		_, err := tx.Exec(statement)
 		must(t, err)
 	}
@@ -143,26 +172,50 @@ func TestSuccessMeansThatTheFencedTransactionWasCommitted(t *testing.T) {
 			s, dir := h.newStore(t, f), f.save(t)
 			s.exec(t, "CREATE TABLE done (n int PRIMARY KEY)")
 			worker := startHolder(t, dir, append(s.env, startLocks(t)), h.driver(t, f, dir)...)
+			if h.traits&onPostgreSQL != 0 {
+				s.exec(t, readFile(t, releasedFunction))
+				for _, c := range workCases[:len(workCases)-1] {
+					c.name += ", with the function of 1.2.0"
+					c.try(t, h, s, worker)
+				}
+				s.exec(t, f[sqlFile])
+			}
 			for _, c := range workCases {
-				if c.needs != 0 && !slices.Contains(h.traits, c.needs) {
-					continue
-				}
-				s.exec(t, "DELETE FROM done")
-				s.exec(t, "DELETE FROM ticket_fences")
-				beside := func() {}
-				if c.rival != nil {
-					beside = c.rival(t, s)
-				}
-				worker.tell(strings.Join(append([]string{cmp.Or(c.keys, bothKeys)}, c.steps...), "|"))
-				beside()
-				answer, stored := worker.hear(), s.number(t, "SELECT coalesce(sum(n), 0) FROM done")
-				report := fmt.Sprintf("%s: stored %d, and %s", c.name, stored, answer)
-				if outcome, _, _ := strings.Cut(answer, " "); outcome != c.outcome || stored != c.stored {
-					t.Errorf("%s; want %d and %s", report, c.stored, c.outcome)
-				} else {
-					t.Log(report)
-				}
+				c.try(t, h, s, worker)
 			}
 		})
+	}
+}
+
+// releasedFunction is the file of release 1.2.0, which many databases still have.
+const releasedFunction = "testdata/postgresql-1.2.0.sql"
+
+func (c workCase) try(t *testing.T, h helper, s *store, worker *holder) {
+	if h.traits&c.needs != c.needs {
+		return
+	}
+	s.exec(t, "DELETE FROM done")
+	s.exec(t, "DELETE FROM ticket_fences")
+	beside := func() {}
+	if c.rival != nil {
+		beside = c.rival(t, s)
+	}
+	worker.tell(strings.Join(append([]string{cmp.Or(c.keys, bothKeys)}, c.steps...), "|"))
+	beside()
+	answer, stored := worker.hear(), s.number(t, "SELECT coalesce(sum(n), 0) FROM done")
+	report := fmt.Sprintf("%s: stored %d, and %s", c.name, stored, answer)
+	if outcome, _, _ := strings.Cut(answer, " "); outcome != c.outcome || stored != c.stored || !strings.Contains(answer, c.says) {
+		t.Errorf("%s; want %d and %s %s", report, c.stored, c.outcome, c.says)
+	} else {
+		t.Log(report)
+	}
+	if c.claims != "" {
+		const rows = `SELECT coalesce(string_agg(concat_ws(' ', convert_from(key, 'UTF8'), place,
+			CASE writer_token WHEN 0 THEN 'reader' ELSE 'writer' END), ', ' ORDER BY key), '') FROM ticket_fences`
+		var claims string
+		must(t, s.db.QueryRow(rows).Scan(&claims))
+		if claims != c.claims {
+			t.Errorf("%s: the claims are %q, want %q", c.name, claims, c.claims)
+		}
 	}
 }

@@ -1,10 +1,11 @@
 // Holder runs the page's Go recipe as holder_test.go describes, or, with the argument "work",
-// its helper "fenced" as work_test.go describes.
+// the package's fence as work_test.go describes.
 package main
 
 import (
 	"bufio"
 	"context"
+	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,8 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
+	_ "github.com/jackc/pgx/v5/stdlib"
 
 	"ticketing/client"
 )
@@ -25,15 +25,13 @@ func main() {
 	ctx := context.Background()
 	locks, err := client.FromEnvironment()
 	check(err)
-	db, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
+	db, err := sql.Open("pgx", os.Getenv("DATABASE_URL"))
 	check(err)
 	input := bufio.NewScanner(os.Stdin)
 	if len(os.Args) > 1 {
 		for input.Scan() {
 			fields := strings.Split(input.Text(), "|")
-			var keys []string
-			check(json.Unmarshal([]byte(fields[0]), &keys))
-			report(fenced(ctx, db, keys, 1, func(tx pgx.Tx) error { return work(ctx, tx, fields[1:]) }))
+			report(runCase(ctx, locks, db, fields[0], func(tx *sql.Tx) error { return work(ctx, tx, fields[1:]) }))
 		}
 		return
 	}
@@ -53,19 +51,52 @@ func main() {
 	}
 }
 
-func work(ctx context.Context, tx pgx.Tx, steps []string) (err error) {
+func runCase(ctx context.Context, locks *client.Client, db *sql.DB, keys string, work func(*sql.Tx) error) error {
+	var wish struct {
+		Names  []string
+		Shared bool
+		Limit  int
+		Call   string
+	}
+	if json.Unmarshal([]byte(keys), &wish.Names) != nil {
+		check(json.Unmarshal([]byte(keys), &wish))
+	}
+	options := []client.AcquireOption{client.WithLimit(max(wish.Limit, 1))}
+	if wish.Shared {
+		options = []client.AcquireOption{client.Shared()}
+	}
+	var held *client.Set
+	for range max(wish.Limit, 1) {
+		var err error
+		held, err = locks.AcquireSet(ctx, wish.Names, options...)
+		check(err)
+		defer held.Release(ctx)
+	}
+	if wish.Call == "" {
+		return client.Fenced(ctx, db, held, work)
+	}
+	tx, err := db.BeginTx(ctx, nil)
+	check(err)
+	defer tx.Rollback()
+	if err := client.Fence(ctx, tx, held.Lock); err != nil {
+		return err
+	}
+	return errors.Join(work(tx), tx.Commit())
+}
+
+func work(ctx context.Context, tx *sql.Tx, steps []string) (err error) {
 	for _, step := range steps {
 		switch statement, caught := strings.CutPrefix(step, "try "); {
 		case step == "raise()":
 			err = errors.New("the work's own")
 		case step == "commit()":
-			err = tx.Commit(ctx)
+			err = tx.Commit()
 		case step == "rollback()":
-			err = tx.Rollback(ctx)
+			err = tx.Rollback()
 		case caught:
-			_, _ = tx.Exec(ctx, statement)
+			_, _ = tx.ExecContext(ctx, statement)
 		default:
-			_, err = tx.Exec(ctx, statement)
+			_, err = tx.ExecContext(ctx, statement)
 		}
 		if err != nil {
 			return err
@@ -76,7 +107,7 @@ func work(ctx context.Context, tx pgx.Tx, steps []string) (err error) {
 
 func report(err error) {
 	switch {
-	case errors.Is(err, errStaleToken):
+	case errors.Is(err, client.ErrFencedOff):
 		fmt.Println("refused")
 	case err == nil:
 		fmt.Println("committed")

@@ -1,10 +1,8 @@
-// Runs the page's Node recipe as holder_test.go describes.
+// Runs the page's Node recipe, or with the argument "prisma" that for Prisma, as holder_test.go describes.
 import { createInterface } from "node:readline";
-import pg from "pg";
-import { LockLostError } from "ticketlock";
-import { transfer } from "./transfer.mjs";
+import { database, describe, usesPrisma } from "./database.mjs";
 
-const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL, allowExitOnIdle: true });
+const { transfer } = await import(usesPrisma ? "./transfer_prisma.mjs" : "./transfer.mjs");
 const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 
 async function slowWork() {
@@ -14,10 +12,10 @@ async function slowWork() {
 
 async function attempt(source, target, amount) {
   try {
-    await transfer(pool, source, target, BigInt(amount), slowWork);
+    await transfer(database, source, target, BigInt(amount), slowWork);
     return "committed";
   } catch (error) {
-    return (error instanceof LockLostError ? error.cause : error)?.code === "TK001" ? "refused" : String(error);
+    return describe(error);
   }
 }
 

@@ -1,4 +1,4 @@
-"""Runs one of the page's Python recipes as holder_test.go describes."""
+"""Runs one of the Python recipes as holder_test.go describes."""
 
 import importlib
 import os
@@ -13,7 +13,14 @@ def connect_postgresql():
     return psycopg.connect(os.environ["DATABASE_URL"])
 
 
-def connect_mariadb():
+def connect_sqlalchemy():
+    import sqlalchemy
+
+    url = sqlalchemy.make_url(os.environ["DATABASE_URL"])
+    return sqlalchemy.create_engine(url.set(drivername="postgresql+psycopg"))
+
+
+def connect_mysql():
     import pymysql
 
     url = urlsplit(os.environ["DATABASE_URL"])
@@ -28,11 +35,15 @@ def connect_s3():
     return bucket.connect()
 
 
-def call_function(module, connection, source, target, amount):
+def is_refusal(error):
+    return type(error).__name__ in ("FencedOff", "StaleToken")
+
+
+def call_function(transfer, source, target, amount):
     try:
-        module.transfer(connection, source, target, int(amount))
+        transfer(source, target, int(amount))
     except Exception as error:
-        if type(error).__name__ == "StaleToken":
+        if is_refusal(error):
             return "refused"
         raise
     return "committed"
@@ -45,18 +56,34 @@ def call_view(source, target, amount):
     return {200: "committed", 503: "refused"}[response.status_code]
 
 
+def load_asyncio():
+    import asyncio
+
+    import psycopg
+
+    runner, module = asyncio.Runner(), importlib.import_module("transfer_async")
+    module.slow_work = partial(asyncio.to_thread, slow_work)
+    conn = runner.run(psycopg.AsyncConnection.connect(os.environ["DATABASE_URL"]))
+    return partial(call_function, lambda *arguments: runner.run(module.transfer(conn, *arguments)))
+
+
 def load(recipe):
     if recipe == "django":
         importlib.import_module("mysite.start")
-        return importlib.import_module("bank.views"), call_view
+        importlib.import_module("bank.views").slow_work = slow_work
+        return call_view
+    if recipe == "asyncio":
+        return load_asyncio()
     name, connect = {
         "psycopg": ("transfer", connect_postgresql),
         "column": ("transfer_column", connect_postgresql),
-        "mariadb": ("transfer_mariadb", connect_mariadb),
+        "sqlalchemy": ("transfer_sqlalchemy", connect_sqlalchemy),
+        "mysql": ("transfer_mysql", connect_mysql),
         "s3": ("transfer_s3", connect_s3),
     }[recipe]
     module = importlib.import_module(name)
-    return module, partial(call_function, module, connect())
+    module.slow_work = slow_work
+    return partial(call_function, partial(module.transfer, connect()))
 
 
 def slow_work():
@@ -65,8 +92,7 @@ def slow_work():
 
 
 def main():
-    module, transfer = load(sys.argv[1])
-    module.slow_work = slow_work
+    transfer = load(sys.argv[1])
     while line := sys.stdin.readline():
         try:
             print(transfer(*line.split()), flush=True)

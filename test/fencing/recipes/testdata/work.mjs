@@ -1,20 +1,45 @@
-// Runs the helper "fenced" of the page's Node recipe as work_test.go describes.
+// Runs the package's fence, or with the argument "prisma" that of the recipe for Prisma, as work_test.go describes.
 import { createInterface } from "node:readline";
-import pg from "pg";
-import { fenced } from "./fence.mjs";
+import { Client, fence } from "ticketlock";
+import { database, describe, usesPrisma } from "./database.mjs";
 
-const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL, allowExitOnIdle: true });
+const { fenced } = await import(usesPrisma ? "./transfer_prisma.mjs" : "ticketlock");
+const locks = Client.fromEnvironment();
 
 async function work(db, steps) {
+  const send = (statement) => (usesPrisma ? db.$executeRawUnsafe(statement) : db.query(statement));
   for (const step of steps) {
-    if (step === "raise()") throw new Error("the work's own");
-    if (step.startsWith("try ")) await db.query(step.slice("try ".length)).catch(() => {});
-    else await db.query(step.replace(/^(commit|rollback)\(\)$/, "$1"));
+    if (step === "raise()") {
+      throw new Error("the work's own");
+    } else if (step.startsWith("try ")) {
+      await send(step.slice("try ".length)).catch(() => {});
+    } else {
+      await send(step.replace(/^(commit|rollback)\(\)$/, "$1"));
+    }
   }
+}
+
+async function join(held, steps, begins) {
+  const db = await database.connect();
+  try {
+    await work(db, begins ? ["BEGIN"] : []);
+    await fence(db, held);
+    await work(db, [...steps, "COMMIT"]);
+  } finally {
+    db.release(true);
+  }
+}
+
+function runCase(wish, steps) {
+  if (typeof wish === "string") {
+    return fenced(database, wish, (db) => work(db, steps));
+  }
+  const { names = wish, call, ...options } = Array.isArray(wish) ? {} : wish;
+  const run = (held) => (call ? join(held, steps, call === "fence") : fenced(database, held, (db) => work(db, steps)));
+  return locks.withLock(names, options, options.limit ? () => locks.withLock(names, options, run) : run);
 }
 
 for await (const line of createInterface({ input: process.stdin })) {
   const [keys, ...steps] = line.split("|");
-  const outcome = fenced(pool, { keys: JSON.parse(keys), token: 1n }, (db) => work(db, steps));
-  console.log(await outcome.then(() => "committed", (error) => (error.code === "TK001" ? "refused" : `failed ${error}`)));
+  console.log(await runCase(JSON.parse(keys), steps).then(() => "committed", describe));
 }

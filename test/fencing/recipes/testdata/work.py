@@ -1,68 +1,128 @@
-"""Runs the helper "fenced" of one of the page's Python recipes as work_test.go describes."""
+"""Runs one of the blocking fences in Python as work_test.go describes."""
 
 import importlib
 import json
 import sys
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
-from typing import Any
+from typing import Any, NoReturn
+
+from ticketlock import lock
 
 import holder
 
-Actions = dict[str, Callable[[], object]]
+
+class Psycopg:
+    def __init__(self) -> None:
+        self.module = importlib.import_module("ticketlock.psycopg")
+        self.conn = holder.connect_postgresql()
+        self.conn.autocommit = "autocommit" in sys.argv
+        self.execute, self.commit, self.transaction = self.conn.execute, self.conn.commit, self.conn.transaction
+        self.rollback = partial(throw, importlib.import_module("psycopg").Rollback)
+        self.fence, self.fenced = partial(self.module.fence, self.conn), partial(self.module.fenced, self.conn)
+
+    @contextmanager
+    def autocommit(self) -> Iterator[None]:
+        before, self.conn.autocommit = self.conn.autocommit, True
+        try:
+            yield
+        finally:
+            self.conn.autocommit = before
 
 
-def load(recipe: str, autocommit: bool) -> tuple[Callable[..., object], Any, Actions]:
-    """Returns the helper, its connection, and the steps that are no statements."""
-    if recipe == "django":
+class Django:
+    autocommit = ExitStack  # it is the default
+
+    def __init__(self) -> None:
+        if "psycopg2" in sys.argv:
+            sys.modules["psycopg"] = None  # Django prefers it
         importlib.import_module("mysite.start")
         from django.db import connection, transaction
+        from ticketlock.django import fence, fenced
 
-        actions = {"commit()": transaction.commit, "rollback()": partial(transaction.set_rollback, True)}
-        return importlib.import_module("bank.fence").fenced, connection, actions
-    if recipe == "mariadb":
-        conn = holder.connect_mariadb()
-        conn.autocommit(autocommit)
-        actions = {"commit()": conn.commit, "rollback()": conn.rollback}
-        return partial(importlib.import_module("transfer_mariadb").fenced, conn), conn, actions
-    import psycopg
-
-    conn = holder.connect_postgresql()
-    conn.autocommit = autocommit
-    actions = {"commit()": conn.commit, "rollback()": partial(throw, psycopg.Rollback)}
-    return partial(importlib.import_module("fence").fenced, conn), conn, actions
+        self.fence, self.fenced, self.transaction = fence, fenced, transaction.atomic
+        self.commit, self.rollback = transaction.commit, partial(transaction.set_rollback, True)
+        self.execute = lambda statement: connection.cursor().execute(statement)
 
 
-def throw(kind: type[Exception]) -> None:
+class SQLAlchemy:
+    def __init__(self) -> None:
+        self.engine = holder.connect_sqlalchemy()
+
+    def fenced(self, held: object, work: Callable[[], None]) -> None:
+        def in_session(session: Any) -> None:
+            self.commit, self.rollback = session.commit, session.rollback
+            self.execute = lambda statement: session.connection().exec_driver_sql(statement)
+            work()
+
+        importlib.import_module("transfer_sqlalchemy").fenced(self.engine, held, in_session)
+
+
+class MySQL:
+    def __init__(self) -> None:
+        self.conn = holder.connect_mysql()
+        self.conn.autocommit("autocommit" in sys.argv)
+        self.execute, self.commit, self.rollback = self.conn.query, self.conn.commit, self.conn.rollback
+
+    def fenced(self, keys: object, work: Callable[[], None]) -> None:
+        try:
+            importlib.import_module("transfer_mysql").fenced(self.conn, keys, 1, lambda _: work())
+        finally:
+            if not self.conn.cursor().execute("SELECT 1 FROM DUAL WHERE @@wait_timeout = @@global.wait_timeout"):
+                sys.exit("the helper has not restored wait_timeout")
+
+
+def throw(kind: type[Exception]) -> NoReturn:
     raise kind
 
 
-def work(conn: Any, actions: Actions, steps: list[str], attempts: list[None], *_: object) -> None:
+def work(database: Any, steps: list[str], attempts: list[None]) -> None:
     attempts.append(None)
     if len(attempts) > 2:
         sys.exit(f"the helper keeps repeating {steps}")
     for step in steps:
         if step == "raise()":
             throw(LookupError)
-        elif step in actions:
-            actions[step]()
+        elif step in ("commit()", "rollback()"):
+            getattr(database, step.removesuffix("()"))()
         elif step.startswith("try "):
             with suppress(Exception):
-                conn.cursor().execute(step.removeprefix("try "))
+                database.execute(step.removeprefix("try "))
         else:
-            conn.cursor().execute(step)
+            database.execute(step)
+
+
+def serve(run_case: Callable[[Any, str | None, list[str]], object], takes_keys: bool = False) -> None:
+    """Call run_case with the lock, the name of the call and the steps of each line, and print the outcome."""
+    for line in sys.stdin:
+        keys, *steps = line.strip().split("|")
+        held = wish = json.loads(keys)
+        options = wish if isinstance(wish, dict) else {"names": wish}
+        names, call = options.pop("names"), options.pop("call", None)
+        try:
+            with ExitStack() as locks:
+                if not takes_keys and not isinstance(wish, str):
+                    for _ in range(options.get("limit", 1)):
+                        held = locks.enter_context(lock(*names, **options))
+                run_case(held, call, steps)
+            print("committed", flush=True)
+        except Exception as error:
+            print("refused" if holder.is_refusal(error) else f"failed {error!r}", flush=True)
 
 
 def main() -> None:
-    fenced, conn, actions = load(sys.argv[1], "autocommit" in sys.argv)
-    for line in sys.stdin:
-        keys, *steps = line.strip().split("|")
-        try:
-            fenced(json.loads(keys), 1, partial(work, conn, actions, steps, []))
-            print("committed", flush=True)
-        except Exception as error:
-            print("refused" if type(error).__name__ == "StaleToken" else f"failed {error!r}", flush=True)
+    database: Any = {"psycopg": Psycopg, "django": Django, "sqlalchemy": SQLAlchemy, "mysql": MySQL}[sys.argv[1]]()
+
+    def run_case(held: object, call: str | None, steps: list[str]) -> None:
+        if not call:
+            database.fenced(held, partial(work, database, steps, []))
+            return
+        with database.transaction() if call == "fence" else database.autocommit():
+            database.fence(held)
+            work(database, steps, [])
+
+    serve(run_case, takes_keys=isinstance(database, MySQL))
 
 
 if __name__ == "__main__":

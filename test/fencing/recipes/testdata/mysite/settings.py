@@ -13,7 +13,8 @@ DATABASES = {
         "PASSWORD": url.password,
         "NAME": url.path[1:],
         "ATOMIC_REQUESTS": True,  # the view must work in spite of it
-    }
+    },
+    "other": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:", "TEST": {"MIGRATE": False}},
 }
 INSTALLED_APPS = ["bank"]
 ROOT_URLCONF = "mysite.urls"

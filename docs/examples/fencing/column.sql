@@ -1,0 +1,2 @@
+-- Tokens are too large for INTEGER.
+ALTER TABLE accounts ADD token BIGINT NOT NULL DEFAULT 0;

@@ -1,0 +1,156 @@
+"""What work_test.go cannot state for all languages: Django's warning, and the corners of Django and psycopg."""
+
+import asyncio
+import os
+import subprocess
+import sys
+from contextlib import ExitStack
+
+import psycopg
+import psycopg.rows
+import pytest
+import ticketlock
+import ticketlock.django
+import ticketlock.psycopg
+from django.db import OperationalError, connection, transaction
+from django.utils.decorators import method_decorator
+from ticketlock import FencedOff, acquire, lock
+
+pytestmark = pytest.mark.usefixtures("lock_server")
+with_commits = pytest.mark.django_db(transaction=True, databases="__all__")
+
+
+@pytest.fixture
+def places(caplog):
+    """Return a function that lists the places that the warnings so far have named."""
+    return lambda: [record.args[1] for record in caplog.records if "atomic block" in record.getMessage()]
+
+
+def line(function, offset):
+    return f"{__file__}:{function.__code__.co_firstlineno + offset}"
+
+
+@with_commits
+def test_each_place_is_warned_of_once(places):
+    def view():
+        with lock("k"):
+            pass
+        acquire("k").release()
+        ticketlock.release("k", acquire("k").detach())
+        with ExitStack() as stack:
+            stack.enter_context(lock("k"))
+
+    for _ in range(2):
+        with transaction.atomic():
+            view()
+    assert places() == [line(view, offset) for offset in (1, 3, 4, 5)]
+
+
+@with_commits
+def test_the_place_of_a_decorator_is_its_function(places):
+    def first():
+        pass
+
+    def second():
+        pass
+
+    class View:
+        def post(self):
+            pass
+
+    method = View.post
+    View.post = method_decorator(lock("k"))(method)
+    for view in [lock("k")(first), lock("k")(second), View().post] * 2:
+        transaction.atomic(view)()  # as ATOMIC_REQUESTS does
+    assert places() == [line(first, 0), line(second, 0), line(method, 0)]
+
+
+@with_commits
+def test_every_database_counts(caplog):
+    with transaction.atomic(using="other"), lock("k"):
+        pass
+    assert "database 'other'" in caplog.text
+
+
+@with_commits
+def test_the_right_order_is_quiet(places):
+    with lock("k"), transaction.atomic():
+        pass
+    with transaction.atomic():
+        transaction.on_commit(acquire("k").release)
+    assert places() == []
+
+
+@pytest.mark.django_db
+def test_a_test_case_has_blocks_of_its_own(places):
+    with lock("k") as held:
+        assert ticketlock.django.fenced(held, lambda: 7) == 7
+    assert places() == []
+    with transaction.atomic(), lock("k"):
+        pass
+    assert len(places()) == 1
+
+
+def test_a_release_does_not_load_the_settings():
+    program = """if True:
+        import django.conf, django.db, ticketlock
+        ticketlock.acquire("k").release()
+        assert not django.conf.settings.configured"""
+    environment = {**os.environ, "DJANGO_SETTINGS_MODULE": "mysite.settings"}
+    subprocess.run([sys.executable, "-c", program], check=True, env=environment)
+
+
+@with_commits
+def test_only_uncommitted_work_is_repeated():
+    def fail():
+        connection.cursor().execute("DO $$ BEGIN RAISE SQLSTATE '40001'; END $$")
+
+    def work():
+        attempts.append(None)
+        assert len(attempts) <= 2
+        if len(attempts) == 1:
+            fail()
+        transaction.on_commit(fail)
+
+    attempts = []
+    with lock("k") as held, pytest.raises(OperationalError):
+        ticketlock.django.fenced(held, work)
+    assert len(attempts) == 2
+
+
+@with_commits
+def test_another_kind_of_database_is_refused():
+    with lock("k") as held, pytest.raises(RuntimeError, match="'other' is sqlite"):
+        ticketlock.django.fenced(held, using="other")
+
+
+@pytest.fixture
+def conn():
+    settings = {"autocommit": True, "cursor_factory": psycopg.RawCursor, "row_factory": psycopg.rows.dict_row}
+    with psycopg.connect(os.environ["DATABASE_URL"], **settings) as opened:
+        opened.execute("DELETE FROM ticket_fences")
+        yield opened
+
+
+def test_a_pipeline_hides_neither_autocommit_nor_a_stale_token(conn):
+    with lock("k") as former:
+        pass
+    with lock("k") as held, conn.pipeline():
+        ticketlock.psycopg.fenced(conn, held)
+        with pytest.raises(FencedOff, match="'k'"), conn.transaction():
+            ticketlock.psycopg.fence(conn, former)
+        conn.execute("SELECT 1")
+        with pytest.raises(RuntimeError, match="autocommit"):
+            ticketlock.psycopg.fence(conn, held)
+
+
+def test_work_that_would_run_after_the_commit_is_refused(conn):
+    def generator():
+        yield
+
+    with lock("k") as held:
+        for work in generator, lambda: asyncio.sleep(0):
+            with pytest.raises(TypeError, match="would not cover"):
+                ticketlock.psycopg.fenced(conn, held, work)
+        with pytest.raises(TypeError, match="AsyncConnection"):
+            asyncio.run(ticketlock.psycopg.fenced_async(conn, held))

@@ -60,13 +60,23 @@ const LOSSES = {
   "not-renewed": "the lease ran out before it was renewed, because the event loop was blocked or the process was paused",
   "clock-jump": "the machine was suspended or its clock was set forward, and no server has confirmed the lock since",
   closed: "the lease ran out after the client was closed",
-  expired: "its fixed lease ran out",
   released: "it has been released",
-  detached: "it has been detached",
 } as const;
 
 /** Why a lock is no longer guaranteed to be held. */
 export type LossReason = keyof typeof LOSSES;
+
+/** The client tells more endings apart than `LossReason` does, where a new value would break an exhaustive switch. */
+export type Ending = LossReason | "expired" | "detached";
+
+export function reasonFor(ending: Ending): LossReason {
+  return ending === "expired" ? "not-renewed" : ending === "detached" ? "released" : ending;
+}
+
+export function endingError(key: string, ending: Ending, lastError?: Error, options?: { cause: unknown }): LockLostError {
+  const why = { ...LOSSES, expired: "its fixed lease ran out", detached: "it has been detached" }[ending];
+  return new LockLostError(key, reasonFor(ending), lastError, options, `lost: ${why}`);
+}
 
 /**
  * The lock is no longer guaranteed to be held, or with `stopBeforeMs` soon will not be. That does not mean that the work had

@@ -2,7 +2,7 @@ import { Alarm } from "./alarms.js";
 import type { Wish } from "./arguments.js";
 import { jumps, now } from "./clock.js";
 import type { Connection } from "./connection.js";
-import { ClientClosedError, FencedOffError, LockLostError, type LossReason } from "./errors.js";
+import { ClientClosedError, type Ending, endingError, FencedOffError, LockLostError, reasonFor } from "./errors.js";
 import { guaranteedPart, MAX_DURATION, MIN_LEASE, renewalAnswerTime } from "./limits.js";
 import type { Activity, Pool } from "./pool.js";
 import { Question } from "./question.js";
@@ -18,7 +18,7 @@ const BEATS_PER_LEASE = 30;
 const UNLESS_REPEATED = "it ends with its lease, unless a later try reaches a server";
 
 /** Hears once how a lock has ended. `loss` is undefined if its holder has released or detached it. */
-export type EndListener = (reason: LossReason, heldFor: number, loss: LockLostError | undefined) => void;
+export type EndListener = (reason: Ending, heldFor: number, loss: LockLostError | undefined) => void;
 
 const droppedHandles = new FinalizationRegistry<Lease>((lease) => {
   lease.handleDropped();
@@ -54,7 +54,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
   #doubtUntil: number | undefined;
   #whenDoubtEnds: (() => void) | undefined;
   /** Why the lock has ended. Once it is set, no late answer revives the lock. */
-  #ending: LossReason | undefined;
+  #ending: Ending | undefined;
   #endedAt = 0;
   #lastError: Error | undefined;
   #error: LockLostError | undefined;
@@ -161,7 +161,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     return 0;
   }
 
-  #expire(reason: LossReason): void {
+  #expire(reason: Ending): void {
     if (this.#pool.closing && reason !== "expired") {
       this.#end("closed");
     } else if (this.#awaitsRenewal) {
@@ -181,7 +181,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     return this.#pool.refusal ?? this.#renewals?.setback ?? this.#pool.unavailable();
   }
 
-  #end(reason: LossReason): void {
+  #end(reason: Ending): void {
     this.#ending = reason;
     this.#stopRenewing();
     this.#pool.alarms.cancel(this);
@@ -223,7 +223,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     if (!this.#ending) {
       return new LockLostError(this.key, "clock-jump");
     }
-    return (this.#error ??= new LockLostError(this.key, this.#ending, this.#lastError));
+    return (this.#error ??= endingError(this.key, this.#ending, this.#lastError));
   }
 
   /** Starts a renewal or stops the work if that is due, and sets the alarm for what is due next. */
@@ -296,9 +296,9 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     this.#abortSoon(() => stop);
   }
 
-  #stopError(reason: LossReason, lastError?: Error, options?: { cause: unknown }): LockLostError {
+  #stopError(reason: Ending, lastError?: Error, options?: { cause: unknown }): LockLostError {
     const why = `was about to end: the work was told to stop ${this.#wish.stopBefore} ms before the end of its lease`;
-    return new LockLostError(this.key, reason, lastError, options, why);
+    return new LockLostError(this.key, reasonFor(reason), lastError, options, why);
   }
 
   /** Returns what `withLock` rejects with if the work has thrown this. */
@@ -309,7 +309,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
       return thrown; // it says more than the loss does: that the transaction has no effect
     }
     if (loss) {
-      return thrown === loss ? loss : new LockLostError(loss.key, loss.reason, loss.lastError, { cause: thrown });
+      return thrown === loss ? loss : endingError(loss.key, this.#ending ?? loss.reason, loss.lastError, { cause: thrown });
     }
     return !stop || thrown === stop ? thrown : this.#stopError(stop.reason, stop.lastError, { cause: thrown });
   }

@@ -16,11 +16,11 @@ describe("A fixed lease", () => {
     await world.pass(2700);
     assert.deepEqual([held.valid, world.clientTimer.hasRef], [true, false]);
     await world.pass(100);
-    assert.equal(signal.reason.reason, "expired");
+    assert.equal(signal.reason.reason, "not-renewed");
     await world.pass(60_000);
     assert.deepEqual([world.sent("renew"), world.sent("release"), world.logged], [[], [], []]);
-    await assert.rejects(held.renew(1000), { name: "LockLostError", reason: "expired" });
-    await assert.rejects(held.release(), { name: "LockLostError", reason: "expired" });
+    await assert.rejects(held.renew(1000), { name: "LockLostError", reason: "not-renewed", message: /its fixed lease ran out/ });
+    await assert.rejects(held.release(), { name: "LockLostError", reason: "not-renewed", message: /its fixed lease ran out/ });
   });
 
   test("work that outlasts it keeps the process alive, and fails", async (t) => {
@@ -28,7 +28,7 @@ describe("A fixed lease", () => {
     const call = world.client().withLock("k", fixed, () => new Promise((resolve) => world.after(4000, resolve)));
     await world.pass(1000);
     assert.ok(world.clientTimer.hasRef);
-    await assert.rejects(world.within(5000, call), { reason: "expired" });
+    await assert.rejects(world.within(5000, call), { reason: "not-renewed", message: /its fixed lease ran out/ });
   });
 
   for (const renew of [false, true]) {
@@ -90,7 +90,7 @@ describe("A fixed lease", () => {
   test("a suspend counts against it", async (t) => {
     const { world, held } = await holder(t, 1, fixed);
     world.jumped += 3000;
-    assert.throws(() => held.check(), { reason: "expired" });
+    assert.throws(() => held.check(), { reason: "not-renewed", message: /its fixed lease ran out/ });
   });
 });
 
@@ -103,7 +103,7 @@ for (const renew of [false, true]) {
     await world.pass(9000);
     assert.equal(signal.aborted, false);
     await world.pass(renew ? 4000 : 1000); // a renewing lock waits three seconds for a server's word
-    assert.equal(signal.reason?.reason, renew ? "no-answer" : "expired");
+    assert.equal(signal.reason?.reason, renew ? "no-answer" : "not-renewed");
   });
 }
 
@@ -140,8 +140,8 @@ describe("By token", () => {
     const { world, client, held } = await holder(t, 1, { atLeastMs: HOUR });
     const { signal } = held;
     const token = held.detach();
-    assert.throws(() => held.check(), { reason: "detached" });
-    assert.throws(() => held.detach(), { reason: "detached" });
+    assert.throws(() => held.check(), { reason: "released", message: /detached/ });
+    assert.throws(() => held.detach(), { reason: "released", message: /detached/ });
     await held.release();
     await held.releaseAfter(1000);
     await world.pass(60_000);

@@ -49,7 +49,7 @@ describe("Time to stop", () => {
     const { world, client, held } = await holder(t, 1, fixed);
     await world.within(10, held.renew(20_000));
     await world.pass(11_000);
-    assert.deepEqual([held.valid, held.signal.reason.reason], [true, "expired"]);
+    assert.deepEqual([held.valid, held.signal.reason.reason], [true, "not-renewed"]);
     const other = await world.within(10, client.acquire("other", fixed));
     await world.within(10, other.renew(20_000));
     await world.pass(10_900);

@@ -1,6 +1,6 @@
 // An application's TypeScript. It is compiled against the package's declarations, and package.test.js runs it.
 import assert from "node:assert/strict";
-import { Client, fenced, type Held, type Inspection, keyFor, type LockEvent, LockLostError, type PgPoolClient } from "ticketlock";
+import { Client, fenced, type Held, type Inspection, keyFor, type LockEvent, LockLostError, type LossReason, type PgPoolClient } from "ticketlock";
 import { TestServer } from "ticketlock/testing";
 
 await using server = await TestServer.start();
@@ -47,5 +47,7 @@ interface Pool {
   connect(callback: (error: Error | undefined) => void): void;
 }
 export const inferred = (pool: Pool): Promise<number> => fenced(pool, fake, (db) => db.own);
+// An application may have an exhaustive switch over the reasons, so there can be no further one.
+"closed" as LossReason satisfies "no-answer" | "secret-refused" | "not-held" | "not-renewed" | "clock-jump" | "closed" | "released";
 // @ts-expect-error The option is called waitMs.
 await assert.rejects(client.acquire("report", { wait: 1 }), TypeError);

@@ -88,7 +88,7 @@ func TestOnlyThePartsThatCompareSpeedArePinned(t *testing.T) {
 		}
 	}
 	const want = "memory disk three tls latency hot timeouts go python typescript java go-three go-queue go-wire http " +
-		"paired-three paired-http paired-queue paired-hold-go paired-hold-python"
+		"paired-three paired-http paired-queue paired-hold-go paired-hold-python paired-go paired-python paired-typescript paired-java"
 	if err != nil || strings.Join(got, " ") != want {
 		t.Errorf("got %v, error %v", got, err)
 	}

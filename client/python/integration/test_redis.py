@@ -6,6 +6,7 @@ import contextlib
 import gc
 import inspect
 import os
+import re
 import subprocess
 import sys
 import time
@@ -413,3 +414,19 @@ def test_django_redis_as_documented(r, redis_url, tmp_path):
     """
     run_python(application, cwd=tmp_path, env=os.environ | {"DJANGO_SETTINGS_MODULE": "settings"})
     assert r.keys() == [b":1:data"]
+
+
+def test_the_warning_about_an_atomic_block_names_each_place_in_the_application(r, redis_url):
+    application = f"""if True:
+        import logging, sys, django.conf, django.db.transaction, redis, ticketlock.redis
+        logging.basicConfig(stream=sys.stdout)
+        database = dict(ENGINE="django.db.backends.sqlite3", NAME=":memory:")
+        django.conf.settings.configure(DATABASES=dict(default=database))
+        lock = ticketlock.redis.Lock(redis.Redis.from_url({redis_url!r}), "report")
+        with django.db.transaction.atomic():
+            with lock:
+                pass
+            lock.acquire()
+            lock.release()
+    """
+    assert re.findall(r"ended at (\S+),", run_python(application)) == ["<string>:8", "<string>:11"]

@@ -7,6 +7,9 @@ from types import FrameType
 
 from ._log import logger
 
+# The packages through which an application ends a lock. ticketlock.redis.Lock inherits its release from redis-py.
+_LIBRARIES = ("ticketlock", "contextlib", "redis")
+
 _warned: dict[str, object] = {}  # by place in the application's code
 
 
@@ -46,6 +49,6 @@ def _place_of_function(function: Callable[..., object]) -> str:
 
 def _place_of_caller() -> str:
     frame: FrameType = sys._getframe()
-    while frame.f_back and frame.f_globals.get("__name__", "").partition(".")[0] in ("ticketlock", "contextlib"):
+    while frame.f_back and frame.f_globals.get("__name__", "").partition(".")[0] in _LIBRARIES:
         frame = frame.f_back
     return f"{frame.f_code.co_filename}:{frame.f_lineno}"

@@ -1,5 +1,6 @@
 // The fence for PostgreSQL through node-postgres, which the application installs. docs/FENCING.md has the rules.
 
+import { types } from "node:util";
 import { FencedOffError } from "./errors.js";
 import type { Held } from "./held.js";
 
@@ -51,7 +52,8 @@ export async function fence(db: PgClient, held: Held): Promise<void> {
 export function fenced<Db extends PgPoolClient>(pool: PgPool<Db>, held: Held): Promise<void>;
 /**
  * Runs `work` in a fenced transaction on a client of the pool, and returns its result only if that transaction was committed. After a
- * serialization failure it runs `work` again. The work must neither commit nor roll back. It rejects with `FencedOffError` as `fence` does.
+ * serialization failure it runs `work` again. The work must neither commit nor roll back. It rejects with `FencedOffError` as `fence` does,
+ * and with `TypeError` if the work returns a generator, whose body would run after the commit.
  */
 export function fenced<Db extends PgPoolClient, Result>(
   pool: PgPool<Db>, held: Held, work: (db: Db) => Result | PromiseLike<Result>,
@@ -85,6 +87,9 @@ async function commit<Db extends PgClient>(db: Db, held: Held, work: (db: Db) =>
   await claim(db, held);
   const began = await transactionId(db);
   const result = await work(db);
+  if (types.isGeneratorObject(result)) {
+    throw new TypeError("the fence would not cover the generator that the work has returned: run the loop over it inside the work");
+  }
   if ((await transactionId(db)) !== began) {
     throw new Error("the work has ended the fenced transaction");
   }

@@ -1,5 +1,6 @@
 // test/fencing/recipes tests the fence against PostgreSQL.
 const assert = require("node:assert/strict");
+const { EventEmitter } = require("node:events");
 const { test } = require("node:test");
 const pg = require("pg");
 const { fence, fenced, FencedOffError, LockLostError } = require("ticketlock");
@@ -17,6 +18,26 @@ test("the fence refuses bad arguments before it connects", async (t) => {
       await assert.rejects(fenced(pool, wrong), /needs the held lock/);
     }
   });
+});
+
+test("fenced commits no work whose body would run after the commit", async (t) => {
+  const { client } = await start(t);
+  const [statements, releases] = [[], []];
+  const db = Object.assign(new EventEmitter(), {
+    query: async (text) => ({ command: statements[statements.push(text) - 1], rows: [{ id: "1" }] }),
+    release: (destroy) => releases.push(destroy),
+  });
+  const pool = { totalCount: 0, connect: async () => db };
+  async function* rows() {
+    yield await db.query("UPDATE");
+  }
+  await client.withLock("k", async (held) => {
+    for (const work of [rows, async () => rows(), function* () { yield 1; }]) {
+      await assert.rejects(fenced(pool, held, work), { name: "TypeError", message: /generator/ });
+    }
+  });
+  assert.ok(!statements.includes("COMMIT"));
+  assert.deepEqual(releases, [true, true, true]);
 });
 
 test("a loss does not hide the lock's own FencedOffError, and that of another lock does not hide the loss", async (t) => {

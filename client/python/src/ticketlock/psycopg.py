@@ -7,6 +7,7 @@ The database needs the function ticket_fence, and docs/FENCING.md has the rules.
 lock is still valid. If it was lost but no successor has claimed its keys, the transaction commits, which is harmless.
 """
 
+import sys
 from collections.abc import Awaitable, Callable
 from typing import Any, TypeVar, overload
 
@@ -74,6 +75,7 @@ def fenced(conn: Connection[Any], held: Lock, work: Callable[[], object] = lambd
     """
     _require_kind(conn, Connection)
     _require_no_transaction(conn)
+    handled_by_caller = sys.exception()
     while True:
         try:
             with conn.transaction():
@@ -86,7 +88,7 @@ def fenced(conn: Connection[Any], held: Lock, work: Callable[[], object] = lambd
                 return result
             raise RuntimeError(_ROLLED_BACK)
         except Error as error:
-            if error.sqlstate != SERIALIZATION_FAILURE:
+            if error.sqlstate != SERIALIZATION_FAILURE or _hides_interruption(error, handled_by_caller):
                 raise
 
 
@@ -104,19 +106,27 @@ async def fenced_async(
     """
     _require_kind(conn, AsyncConnection)
     _require_no_transaction(conn)
+    handled_by_caller = sys.exception()
     while True:
         try:
             async with conn.transaction():
                 await fence_async(conn, held)
                 began = await _ask_async(conn, TRANSACTION_ID)
                 result = None if work is None else await work()
+                require_finished(result)
                 if await _ask_async(conn, TRANSACTION_ID) != began:
                     raise RuntimeError(WORK_ENDED_TRANSACTION)
                 return result
             raise RuntimeError(_ROLLED_BACK)
         except Error as error:
-            if error.sqlstate != SERIALIZATION_FAILURE:
+            if error.sqlstate != SERIALIZATION_FAILURE or _hides_interruption(error, handled_by_caller):
                 raise
+
+
+def _hides_interruption(error: Error, handled_by_caller: BaseException | None) -> bool:
+    """psycopg 3.2 raises a statement's own error in place of a cancellation or Ctrl-C that comes at the same time."""
+    hidden = error.__context__
+    return hidden is not None and hidden is not handled_by_caller and not isinstance(hidden, Exception)
 
 
 def _require_kind(conn: object, kind: type) -> None:

@@ -154,3 +154,55 @@ def test_work_that_would_run_after_the_commit_is_refused(conn):
                 ticketlock.psycopg.fenced(conn, held, work)
         with pytest.raises(TypeError, match="AsyncConnection"):
             asyncio.run(ticketlock.psycopg.fenced_async(conn, held))
+
+
+def run_fenced_async(work):
+    async def run():
+        async with await psycopg.AsyncConnection.connect(os.environ["DATABASE_URL"]) as conn, lock("k") as held:
+            return await ticketlock.psycopg.fenced_async(conn, held, lambda: work(conn))
+
+    return asyncio.run(run())
+
+
+def test_a_statement_that_was_not_awaited_is_no_success():
+    async def work(conn):
+        return conn.execute("SELECT 1")
+
+    with pytest.raises(TypeError, match="would not cover"):
+        run_fenced_async(work)
+
+
+def fail_once_during(interruption):
+    """Return work that ends as a statement of psycopg 3.2 does if it fails while it is being cancelled."""
+    interruptions = [interruption]
+
+    def work(*_):
+        try:
+            if interruptions:
+                raise interruptions.pop()
+        except interruption:
+            raise psycopg.errors.SerializationFailure  # noqa: B904
+
+    return work
+
+
+def test_interrupted_work_is_not_repeated(conn):
+    with lock("k") as held, pytest.raises(psycopg.errors.SerializationFailure):
+        ticketlock.psycopg.fenced(conn, held, fail_once_during(SystemExit))
+    work = fail_once_during(asyncio.CancelledError)
+    with pytest.raises(psycopg.errors.SerializationFailure):
+        run_fenced_async(lambda _: asyncio.sleep(0, work()))
+
+
+def test_work_that_cleans_up_after_an_interruption_is_repeated(conn):
+    def work():
+        if failures:
+            raise failures.pop()
+        return 7
+
+    failures = [psycopg.errors.SerializationFailure()]
+    with lock("k") as held:
+        try:
+            raise SystemExit
+        except SystemExit:
+            assert ticketlock.psycopg.fenced(conn, held, work) == 7

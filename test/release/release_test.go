@@ -71,6 +71,12 @@ func TestReleaseMakesNotesAndTag(t *testing.T) {
 	}
 }
 
+func TestOnlySomeArchitecturesHaveMacOS(t *testing.T) {
+	r := newRepository(t)
+	r.run("ARCHES='riscv64 arm64' deploy/release 1.2.3")
+	r.want("cat dist/built", "1.2.3 linux_riscv64 linux_arm64 darwin_arm64")
+}
+
 func TestAReleaseHasTheNotesOfItsCandidates(t *testing.T) {
 	r := newRepository(t)
 	for _, version := range []string{"1.2.3-rc1", "1.2.3"} {

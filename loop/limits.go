@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"runtime"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -161,8 +162,8 @@ func ClientDescriptors() (int, error) {
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &l); err != nil {
 		return 0, fmt.Errorf("read the limit on open files: %w", err)
 	}
-	// macOS reports no hard limit, but refuses to go beyond the soft limit that Go has set at startup.
-	if l.Cur < l.Max && l.Max != unix.RLIM_INFINITY {
+	// On macOS the hard limit may be more than the kernel allows, and Go has set the most that it does.
+	if l.Cur < l.Max && runtime.GOOS == "linux" {
 		l.Cur = l.Max
 		if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &l); err != nil {
 			return 0, fmt.Errorf("raise the limit on open files to %d: %w", l.Max, err)

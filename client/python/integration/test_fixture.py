@@ -7,6 +7,7 @@ import os
 import pathlib
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import sysconfig
@@ -15,6 +16,7 @@ import time
 
 import pytest
 
+from pytest_ticketlock._keeper import Relay, split_address
 from ticketlock import LockLost, inspect, lock
 
 PATIENCE = 60
@@ -97,6 +99,19 @@ def test_a_forced_release_that_does_nothing_fails_the_test(lock_server, key, mes
     with pytest.raises(pytest.fail.Exception, match=message):
         lock_server.force_release(key)
     take("still-works")
+
+
+def test_the_relay_outlives_a_connection_that_was_aborted_before_it_was_accepted(monkeypatch):
+    accept, failures = socket.socket.accept, [ConnectionAbortedError()]
+
+    def accept_as_macos_does(listener):
+        if failures:
+            raise failures.pop()
+        return accept(listener)
+
+    monkeypatch.setattr(socket.socket, "accept", accept_as_macos_does)
+    with socket.create_connection(split_address(Relay().address), timeout=PATIENCE) as client:
+        assert client.recv(1) == b""  # a relay without a server hangs up
 
 
 def test_an_outage_and_its_end(lock_server):

@@ -55,7 +55,8 @@ class Relay:
 
     def _accept(self) -> None:
         while True:
-            threading.Thread(target=self._serve, args=[self._listener.accept()[0]], daemon=True).start()
+            with contextlib.suppress(ConnectionAbortedError):  # how macOS reports a client that has left already
+                threading.Thread(target=self._serve, args=[self._listener.accept()[0]], daemon=True).start()
 
     def _serve(self, client: socket.socket) -> None:
         self._connections.add(client)  # before the target is read, so that a stop cannot miss it

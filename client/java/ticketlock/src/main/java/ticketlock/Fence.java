@@ -57,6 +57,11 @@ public final class Fence {
         }
     }
 
+    /** Only claims the keys, in a transaction of its own, as {@link #fenced(Connection, Held, Work)} does. It begins a job of several. */
+    public static void fenced(Connection connection, Held held) throws SQLException {
+        fenced(connection, held, () -> null);
+    }
+
     /**
      * Runs the work in a fenced transaction of its own, and returns its result only if that transaction was committed. After a
      * serialization failure it runs the work again. The connection must be in autocommit mode, and is so again afterwards.

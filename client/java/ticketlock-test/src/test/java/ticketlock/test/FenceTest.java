@@ -99,6 +99,15 @@ class FenceTest {
     }
 
     @Test
+    void withoutWorkTheClaimIsCommitted() throws Exception {
+        try (Held held = client.lock("k").acquire()) {
+            Fence.fenced(connection, held);
+            assertEquals(List.of("k", held.token(), 0, false), arguments);
+            assertEquals(List.of("commit"), endings);
+        }
+    }
+
+    @Test
     void aSerializationFailureRepeatsTheTransaction() throws Exception {
         try (Held held = client.lock("k").acquire()) {
             assertEquals("done", Fence.fenced(connection, held, () -> {

@@ -94,20 +94,20 @@ final class LockAdvisor implements PointcutAdvisor, Ordered, SmartInitializingSi
         MethodClassKey key = new MethodClassKey(method, type);
         Plan plan = plans.get(key);
         if (plan == null) { // computeIfAbsent would not do, since creating a bean may call a locked method
-            plan = new Plan(describe(method), joinsCallersTransaction(method, type));
+            plan = new Plan(describe(method, type), joinsCallersTransaction(method, type));
             plans.put(key, plan);
         }
         return plan;
     }
 
-    private LockedMethod describe(Method method) {
+    private LockedMethod describe(Method method, Class<?> type) {
         Client client = beans.getBean(Client.class);
         TicketLockProperties properties = beans.getBean(TicketLockProperties.class);
         try {
-            return new LockedMethod(method, client, properties.lease(), beans::resolveEmbeddedValue);
+            return new LockedMethod(method, type, client, properties.lease(), beans::resolveEmbeddedValue);
         } catch (RuntimeException e) {
-            throw new IllegalStateException("@TicketLock cannot lock " + ClassUtils.getQualifiedMethodName(method) + ": " + e.getMessage(),
-                    e);
+            throw new IllegalStateException("@TicketLock cannot lock " + ClassUtils.getQualifiedMethodName(method, type) + ": "
+                    + e.getMessage(), e);
         }
     }
 

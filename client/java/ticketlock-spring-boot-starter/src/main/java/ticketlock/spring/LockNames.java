@@ -1,10 +1,26 @@
 package ticketlock.spring;
 
 import java.util.Collection;
+import org.springframework.core.convert.TypeDescriptor;
+import org.springframework.expression.TypeConverter;
+import org.springframework.expression.spel.support.StandardTypeConverter;
 import org.springframework.util.ClassUtils;
 
 /** Turns the objects that Spring uses as keys into the names of locks. */
 final class LockNames {
+    /** Applies {@link #of} to the objects that an expression turns into text, as in {@code 'account/' + #account}. */
+    static final TypeConverter PARTS = new StandardTypeConverter() {
+        @Override
+        public boolean canConvert(TypeDescriptor source, TypeDescriptor target) {
+            return target.getType() == String.class || super.canConvert(source, target);
+        }
+
+        @Override
+        public Object convertValue(Object value, TypeDescriptor source, TypeDescriptor target) {
+            return value != null && target.getType() == String.class ? of(value) : super.convertValue(value, source, target);
+        }
+    };
+
     private LockNames() {
     }
 

@@ -41,6 +41,7 @@ final class LockedMethod {
             "org.springframework.web.context.request.async.WebAsyncTask",
             "org.springframework.web.servlet.mvc.method.annotation.ResponseBodyEmitter",
             "org.springframework.web.servlet.mvc.method.annotation.StreamingResponseBody");
+    private static final Set<String> LIFECYCLE = Set.of("jakarta.annotation.PostConstruct", "jakarta.annotation.PreDestroy");
 
     final boolean shared;
 
@@ -52,7 +53,7 @@ final class LockedMethod {
     private final Duration wait;
 
     /** Throws IllegalArgumentException or a parser's exception for a method that cannot be locked as it asks. */
-    LockedMethod(Method method, Client client, Duration defaultLease, UnaryOperator<String> placeholders) {
+    LockedMethod(Method method, Class<?> beanType, Client client, Duration defaultLease, UnaryOperator<String> placeholders) {
         TicketLock annotation = AnnotatedElementUtils.findMergedAnnotation(method, TicketLock.class);
         this.method = method;
         this.client = client;
@@ -64,7 +65,11 @@ final class LockedMethod {
         if ((method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC | Modifier.FINAL)) != 0) {
             throw new IllegalArgumentException("Spring cannot intercept a private, static or final method, so it would run unlocked");
         }
-        if (KotlinDetector.isSuspendingFunction(method) || isDeferred(ResolvableType.forMethodReturnType(method))) {
+        if (LIFECYCLE.stream().anyMatch(name -> AnnotatedElementUtils.isAnnotated(method, name))) {
+            throw new IllegalArgumentException("Spring does not intercept a @PostConstruct or @PreDestroy method, so it would run"
+                    + " unlocked; let it call a locked method of another bean");
+        }
+        if (KotlinDetector.isSuspendingFunction(method) || isDeferred(ResolvableType.forMethodReturnType(method, beanType))) {
             throw new IllegalArgumentException("its work would go on after the call, when the lock is released; put the annotation on a"
                     + " method that returns when its work is done");
         }
@@ -73,7 +78,9 @@ final class LockedMethod {
     }
 
     LockRequest requestFor(Object[] arguments) {
-        return request(LockNames.of(key.getValue(new MethodBasedEvaluationContext(null, method, arguments, PARAMETER_NAMES))));
+        var context = new MethodBasedEvaluationContext(null, method, arguments, PARAMETER_NAMES);
+        context.setTypeConverter(LockNames.PARTS);
+        return request(LockNames.of(key.getValue(context)));
     }
 
     private LockRequest request(String name) {

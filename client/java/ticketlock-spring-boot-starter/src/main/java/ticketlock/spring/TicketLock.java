@@ -27,8 +27,9 @@ import java.lang.annotation.Target;
  * is interrupted while it waits gets {@link InterruptedException} if the method declares that. Otherwise it stays interrupted, and gets
  * {@link org.springframework.dao.CannotAcquireLockException}.
  *
- * <p>The application does not start if the method is private, static or final, or if its work would outlive the call: if it returns a
- * future, a reactive type, a stream or one of Spring MVC's asynchronous results, or is a suspending function of Kotlin.
+ * <p>The application does not start if the method is private, static or final, if it has {@code @PostConstruct} or {@code @PreDestroy}, or
+ * if its work would outlive the call: if it is declared to return a future, a reactive type, a stream or one of Spring MVC's asynchronous
+ * results, or is a suspending function of Kotlin.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)
@@ -36,7 +37,8 @@ import java.lang.annotation.Target;
 public @interface TicketLock {
     /**
      * The lock's name, in Spring's expression language. The arguments are {@code #name}, or {@code #p0} and so on by position. A constant
-     * needs quotes, as in {@code "'report'"}.
+     * needs quotes, as in {@code "'report'"}. An object in the name stands for its {@code toString()}. The call throws
+     * {@link IllegalArgumentException} for a collection, and for an object that has no {@code toString()} of its own.
      */
     String key();
 

@@ -49,7 +49,22 @@ public class TicketLockAutoConfiguration {
     @ConditionalOnMissingBean
     Client ticketlockClient(TicketLockProperties properties, ClientCloser closer, ObjectProvider<Consumer<LockEvent>> observers) {
         List<Consumer<LockEvent>> all = observers.orderedStream().toList();
-        return closer.build(properties.clientBuilder(), event -> all.forEach(observer -> observer.accept(event)));
+        return closer.build(properties.clientBuilder(), event -> tellAll(all, event));
+    }
+
+    /** An observer that fails hides nothing from the others. The client logs the last failure. */
+    private static void tellAll(List<Consumer<LockEvent>> observers, LockEvent event) {
+        RuntimeException failure = null;
+        for (Consumer<LockEvent> observer : observers) {
+            try {
+                observer.accept(event);
+            } catch (RuntimeException e) {
+                failure = e;
+            }
+        }
+        if (failure != null) {
+            throw failure;
+        }
     }
 
     @Bean

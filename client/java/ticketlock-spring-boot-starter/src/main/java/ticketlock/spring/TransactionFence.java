@@ -1,11 +1,15 @@
 package ticketlock.spring;
 
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.List;
 import java.util.concurrent.locks.Lock;
 import javax.sql.DataSource;
 import org.springframework.core.Ordered;
+import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.core.ConnectionCallback;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -23,11 +27,12 @@ import ticketlock.LockView;
  * transaction. It cannot refresh values that were copied out of an entity.
  *
  * <p>The commit of a fenced transaction fails if one of its statements has failed, even if that was caught. PostgreSQL would roll it back
- * without an error.
+ * without an error. A rollback to a savepoint undoes a later claim, so the fence then claims again before the commit.
  */
 public final class TransactionFence {
     private static final boolean HAS_JPA = isPresent("org.springframework.orm.jpa.EntityManagerHolder")
             && isPresent("jakarta.persistence.EntityManager");
+    private static final String TRANSACTION_ID = "SELECT txid_current()";
 
     private final DataSource dataSource;
     private final JdbcTemplate jdbc;
@@ -99,11 +104,7 @@ public final class TransactionFence {
             throw new IllegalTransactionStateException("an outer transaction of this thread has passed the fence of the " + held
                     + ", so another one, as with REQUIRES_NEW, would wait for it for good");
         }
-        // A repeated claim changes nothing, unless a rollback to a savepoint has undone the first.
-        jdbc.execute((ConnectionCallback<Void>) connection -> {
-            Fence.fence(connection, held);
-            return null;
-        });
+        claim.send(); // a repeated claim changes nothing, unless a rollback to a savepoint has undone the first
         return claim;
     }
 
@@ -117,15 +118,40 @@ public final class TransactionFence {
         private final long transaction = transactionId();
         private boolean refreshed;
         private boolean suspended;
+        private boolean mayBeUndone;
         private boolean ended;
+        /** Why a commit will not be one of the fenced transaction, or null. */
+        private RuntimeException lateFailure;
 
         Claim(Key key) {
             this.key = key;
         }
 
-        /** Fails if the transaction is aborted. */
+        void send() {
+            jdbc.execute((ConnectionCallback<Void>) connection -> {
+                Fence.fence(connection, key.held());
+                return null;
+            });
+            mayBeUndone = false;
+        }
+
+        /** Fails only if the transaction cannot commit. JdbcTemplate would also fail after the transaction's timeout. */
         private long transactionId() {
-            return jdbc.queryForObject("SELECT txid_current()", Long.class);
+            Connection connection = DataSourceUtils.getConnection(dataSource);
+            try (var query = connection.prepareStatement(TRANSACTION_ID); var row = query.executeQuery()) {
+                row.next();
+                return row.getLong(1);
+            } catch (SQLException e) {
+                throw new UncategorizedSQLException("checking the fenced transaction", TRANSACTION_ID, e);
+            } finally {
+                DataSourceUtils.releaseConnection(connection, dataSource);
+            }
+        }
+
+        private void requireSameTransaction() {
+            if (transactionId() != transaction) {
+                throw new IllegalTransactionStateException("the work has ended the fenced transaction");
+            }
         }
 
         /** The application's own callbacks come later, since they may pass the fence in a transaction of their own. */
@@ -145,14 +171,33 @@ public final class TransactionFence {
         }
 
         @Override
+        public void savepointRollback(Object savepoint) {
+            mayBeUndone = true;
+        }
+
+        @Override
         public void beforeCommit(boolean readOnly) {
-            if (transactionId() != transaction) {
-                throw new IllegalTransactionStateException("the work has ended the fenced transaction");
+            requireSameTransaction();
+            if (mayBeUndone) {
+                send();
+            }
+        }
+
+        /** Checks again, since the application's callbacks have run after beforeCommit. Spring would only log what this throws. */
+        @Override
+        public void beforeCompletion() {
+            try {
+                requireSameTransaction();
+            } catch (RuntimeException e) {
+                lateFailure = e;
             }
         }
 
         @Override
         public void afterCommit() {
+            if (lateFailure != null) {
+                throw lateFailure;
+            }
             CurrentLock.recordFencedCommit(key.held());
             end();
         }

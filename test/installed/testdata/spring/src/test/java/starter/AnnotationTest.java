@@ -3,6 +3,8 @@ package starter;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import jakarta.annotation.PostConstruct;
+import jakarta.annotation.PreDestroy;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
@@ -36,6 +38,11 @@ class AnnotationTest extends WithServer {
         @TicketLock(key = "'order/' + #order.customer + '/' + #p1")
         public Held forOrder(Order order, int part) {
             return CurrentLock.held();
+        }
+
+        @TicketLock(key = "'part/' + #part")
+        public List<String> forPart(Object part) {
+            return CurrentLock.held().keys();
         }
 
         @TicketLock(key = "#key", waitAtMost = "${wait:0s}", lease = "1h")
@@ -79,6 +86,19 @@ class AnnotationTest extends WithServer {
                 assertThatThrownBy(() -> jobs.under(key, () -> null)).isInstanceOf(IllegalArgumentException.class);
             }
             assertThatThrownBy(CurrentLock::held).isInstanceOf(IllegalStateException.class);
+        });
+    }
+
+    /** An object's default text has its identity in it, so every call would get a lock of its own. */
+    @Test
+    void aPartOfAKeyMustBeTheSameInEveryProcess() {
+        withJobs((jobs, client) -> {
+            assertThat(jobs.forPart(7L)).containsExactly("part/7");
+            assertThat(jobs.forPart(Thread.State.NEW)).containsExactly("part/NEW");
+            assertThat(jobs.forPart(new Order("Ann", 1))).containsExactly(Client.keyFor("part/Order[customer=Ann, number=1]"));
+            for (Object part : new Object[] {new Object(), new Jobs(), List.of(new Object()), new Object[] {new Object()}}) {
+                assertThatThrownBy(() -> jobs.forPart(part)).isInstanceOf(IllegalArgumentException.class);
+            }
         });
     }
 
@@ -193,6 +213,30 @@ class AnnotationTest extends WithServer {
         }
     }
 
+    static class Generic<T> {
+        @TicketLock(key = "'k'")
+        public T work() {
+            return null;
+        }
+    }
+
+    static class InheritsFuture extends Generic<CompletableFuture<String>> {
+    }
+
+    static class InitializesBean {
+        @PostConstruct
+        @TicketLock(key = "'k'")
+        public void work() {
+        }
+    }
+
+    static class DestroysBean {
+        @PreDestroy
+        @TicketLock(key = "'k'")
+        public void work() {
+        }
+    }
+
     static class IsPrivate {
         @TicketLock(key = "'k'")
         private void work() {
@@ -228,6 +272,8 @@ class AnnotationTest extends WithServer {
                 Arguments.of(ReturnsStream.class, "after the call"), Arguments.of(IsPrivate.class, "would run unlocked"),
                 Arguments.of(ReturnsDeferredResult.class, "after the call"), Arguments.of(ReturnsStreamInResponse.class, "after the call"),
                 Arguments.of(IsFinal.class, "would run unlocked"), Arguments.of(MisspellsParameter.class, "no parameter #nmae"),
+                Arguments.of(InheritsFuture.class, "after the call"), Arguments.of(InitializesBean.class, "would run unlocked"),
+                Arguments.of(DestroysBean.class, "would run unlocked"),
                 Arguments.of(LacksQuotes.class, "write 'nightly'"), Arguments.of(HasTooShortLease.class, "the lease must be"));
     }
 

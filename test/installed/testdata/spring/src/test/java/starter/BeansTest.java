@@ -22,6 +22,7 @@ import org.springframework.beans.factory.DisposableBean;
 import org.springframework.boot.SpringApplication;
 import org.springframework.context.ApplicationContext;
 import org.springframework.core.Ordered;
+import org.springframework.core.annotation.Order;
 import org.springframework.integration.support.locks.DefaultLockRegistry;
 import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.test.util.ReflectionTestUtils;
@@ -104,6 +105,22 @@ class BeansTest extends WithServer {
                         .run(context -> assertThat(context).as("with %s", bad).hasFailed()));
         starter().withPropertyValues("ticketlock.tls=true", "ticketlock.leader-timeout=500ms")
                 .run(context -> assertThat(health(context)).startsWith("DOWN"));
+    }
+
+    @Order(0)
+    static class FailingObserver implements Consumer<LockEvent> {
+        @Override
+        public void accept(LockEvent event) {
+            throw new ArithmeticException();
+        }
+    }
+
+    @Test
+    void anObserverThatFailsHidesNothingFromTheOthers() {
+        starter().withBean(Job.class).withBean(FailingObserver.class).withBean(Observer.class).run(context -> {
+            context.getBean(Job.class).run();
+            assertThat(context.getBean(Observer.class).events).isEqualTo(2);
+        });
     }
 
     @Test

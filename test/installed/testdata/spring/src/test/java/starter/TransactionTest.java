@@ -7,14 +7,18 @@ import example.Application;
 import example.Counter;
 import example.Counters;
 import example.Increments;
+import example.Label;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.EntityNotFoundException;
+import jakarta.persistence.PersistenceContext;
 import java.util.Collections;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.locks.Lock;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
@@ -23,12 +27,14 @@ import org.springframework.context.annotation.Import;
 import org.springframework.dao.DataAccessException;
 import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
 import ticketlock.FencedOffException;
 import ticketlock.Held;
 import ticketlock.LockLostException;
@@ -57,6 +63,8 @@ class TransactionTest extends WithServer {
     JdbcTemplate jdbc;
     @Autowired
     EntityManagerFactory factory;
+    @PersistenceContext
+    EntityManager entities;
 
     static class Scopes {
         @Transactional
@@ -264,6 +272,54 @@ class TransactionTest extends WithServer {
         assertThat(total()).isZero();
     }
 
+    private static void beforeCommit(Runnable callback) {
+        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+            @Override
+            public void beforeCommit(boolean readOnly) {
+                callback.run();
+            }
+        });
+    }
+
+    @Test
+    void aFailureThatACallbackHasCaughtDoesNotLookLikeACommit() {
+        Runnable update = () -> {
+            fence.fence();
+            jdbc.update("UPDATE counter SET total = 1 WHERE name = 'c'");
+        };
+        Runnable fail = () -> assertThatThrownBy(() -> jdbc.execute("SELECT 1 / 0")).isInstanceOf(DataAccessException.class);
+        assertThatThrownBy(() -> in.lockedTransaction(() -> {
+            update.run();
+            beforeCommit(fail);
+        })).isInstanceOf(DataAccessException.class);
+        assertThatThrownBy(() -> in.transaction(() -> beforeCommit(() -> in.lock(KEY, () -> {
+            update.run();
+            fail.run();
+        })))).isInstanceOf(DataAccessException.class);
+        assertThat(total()).isZero();
+        assertThat(isHeld(KEY)).isFalse();
+        assertThat(TransactionSynchronizationManager.getResourceMap()).isEmpty();
+    }
+
+    /** Spring has savepoints only with JDBC's transaction manager. */
+    @Test
+    void aClaimThatASavepointHasUndoneIsRepeatedBeforeTheCommit() {
+        var transactions = new TransactionTemplate(new JdbcTransactionManager(jdbc.getDataSource()));
+        Consumer<Runnable> write = meanwhile -> in.lock(KEY, () -> transactions.executeWithoutResult(status -> {
+            Object savepoint = status.createSavepoint();
+            fence.fence();
+            status.rollbackToSavepoint(savepoint);
+            meanwhile.run();
+            jdbc.update("UPDATE counter SET total = 100 WHERE name = 'c'");
+        }));
+        write.accept(TransactionTest::nothing);
+        assertThatThrownBy(() -> write.accept(() -> {
+            takeAway(CurrentLock.held());
+            elsewhere(this::fencedIncrement);
+        })).isInstanceOf(FencedOffException.class);
+        assertThat(total()).isEqualTo(101);
+    }
+
     @Test
     void theFenceNeedsALockAndOneTransaction() {
         assertThatThrownBy(() -> in.transaction(fence::fence)).hasMessageContaining("no @TicketLock method");
@@ -305,6 +361,19 @@ class TransactionTest extends WithServer {
             jdbc.update("DELETE FROM counter WHERE name = 'c'");
             assertThatThrownBy(this::fencedIncrement).isInstanceOf(EntityNotFoundException.class);
         });
+    }
+
+    @Test
+    void aChangedCollectionAndAPendingInsertOrDeleteAreUnflushedChanges() {
+        jdbc.update("INSERT INTO label VALUES (1, 'c')");
+        List<Runnable> changes = List.of(() -> counter().labels().remove(0), () -> entities.persist(new Label()),
+                () -> entities.remove(entities.find(Label.class, 1L)));
+        for (Runnable change : changes) {
+            assertThatThrownBy(() -> in.transaction(() -> {
+                change.run();
+                fencedIncrement();
+            })).hasMessageContaining("not flushed");
+        }
     }
 
     @Test

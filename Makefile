@@ -87,12 +87,12 @@ need-gcc:
 .PHONY: race
 race: need-go need-gcc ## the product's tests, shortened, with the race detector and expensive checks
 	$(TEST) -short -tags invariants $(PURE)
-	CGO_ENABLED=1 $(TEST) -race -short -tags invariants $(CONCURRENT) $(if $(NIGHTLY),$(SLOW_TO_RACE))
+	.ci/race $(TEST) -race -short -tags invariants $(CONCURRENT) $(if $(NIGHTLY),$(SLOW_TO_RACE))
 
 .PHONY: race-tools
 race-tools: need-go need-gcc ## the same for the test and benchmark tools
 	CGO_ENABLED=1 $(TEST) -race -short -tags invariants ./test/sim -run TestASingleServer # many runs at a time
-	CGO_ENABLED=1 $(TEST) -race -short -tags invariants $(TOOLS)
+	.ci/race $(TEST) -race -short -tags invariants $(TOOLS)
 
 .PHONY: compat
 compat: need-go ## check today's programs against the released ones: fixtures, upgrades and downgrades

@@ -21,13 +21,13 @@ func TestJSONEverywhere(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	front := changes(t, s, false)
-	lock := take(t, s, "held", time.Second, time.Minute)
+	lock := take(t, s, "held", time.Second, time.Hour)
 	for _, c := range []struct {
 		args           string
 		code           int
 		stdout, stderr string // must be in there
 	}{
-		{"acquire k", 0, `"token":"`, ""},
+		{"acquire k --lease=1h", 0, `"token":"`, ""},
 		{"acquire k --wait=x", exitUsage, "", `"exit_code":2`},
 		{"acquire held --wait=0s", exitNotAcquired, "", `","exit_code":75,"reason":"held"}`},
 		{"run held --wait=0s -- true", exitNotAcquired, "", `"exit_code":75`},

@@ -125,8 +125,12 @@ func zombie(pid int) bool {
 // The exit code of a command that was stopped is not taken for success.
 func TestALostLockOverridesTheExitCode(t *testing.T) {
 	t.Parallel()
-	_, stderr := wantCode(t, ticket(t, serve(t), "run", "k", "--lease=2s", "--no-keep", "--stop-before=1s", "--",
-		"sh", "-c", `trap "exit 0" TERM; sleep 1000 & wait`), exitLost)
+	var stderr string
+	// On a busy machine, the time to stop may come before the command has started.
+	for lease := 2 * time.Second; lease < time.Minute && (stderr == "" || strings.Contains(stderr, "too little of the lease")); lease *= 4 {
+		_, stderr = wantCode(t, ticket(t, serve(t), "run", "k", "--lease="+lease.String(), "--no-keep", "--stop-before=1s", "--",
+			"sh", "-c", `trap "exit 0" TERM; sleep 1000 & wait`), exitLost)
+	}
 	for _, want := range []string{"sent SIGTERM to the command", "which --no-keep does not renew; the command ended with: "} {
 		if !strings.Contains(stderr, want) {
 			t.Errorf("no %q in %q", want, stderr)

@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import net.javacrumbs.shedlock.core.LockProvider;
@@ -182,14 +183,17 @@ class BeansTest extends WithServer {
     @Test
     void workThatWasOnlyInterruptedStillUnlocks() {
         starter().withBean(Drainer.class).run(context -> {
-            Held held = context.getBean(Client.class).lock("interrupted").lease(Duration.ofHours(1)).acquire();
+            Client client = context.getBean(Client.class);
+            Held held = client.lock("interrupted").lease(Duration.ofHours(1)).acquire();
             Thread closing = Thread.currentThread();
-            context.getBean(Drainer.class).task = () -> new Thread(() -> {
+            context.getBean(Drainer.class).task = () -> new Thread(new FutureTask<>(() -> {
                 while (closing.getState() != Thread.State.TIMED_WAITING) {
                     Thread.onSpinWait();
                 }
+                client.ping(); // a client that is closing waits too, but refuses this
                 held.close();
-            }).start();
+                return null;
+            })).start();
         });
         assertThat(isHeld("interrupted")).isFalse();
     }

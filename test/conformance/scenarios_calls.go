@@ -299,7 +299,8 @@ func leavesADeadConnection(calls string, prepare func(*scene) command) scenario 
 		s.env["CONFORMANCE_LEADER_TIMEOUT_MS"] = fmt.Sprint(shortTimeout.Milliseconds())
 		s.useProxy()
 		a, line := s.start(), prepare(s)
-		s.expect(a.answer(line))
+		// On a busy machine, the first connection can take longer than the leader timeout.
+		s.poll("a first answer", func() bool { return len(a.answer(line).Errors) == 0 })
 		s.silenceAll()
 		for began := time.Now(); len(a.answer(line).Errors) > 0; {
 			s.require(time.Since(began) < silenceMax/2, "%s still fail after %v, although a new connection would work", calls, silenceMax/2)

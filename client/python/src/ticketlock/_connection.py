@@ -115,6 +115,9 @@ class Connection:
         request.late_at = request.sent_at + wait + request.answer_time
         self.pending.setdefault(tag, []).append(request)
 
+    def has_open_probe(self) -> bool:
+        return self.probe is not None and self.probe.is_open
+
     def calls(self) -> Iterator[Request]:
         """Return the requests that somebody still needs an answer to."""
         return (each for each in self._requests() if each.is_open and each.origin is not Origin.PROBE)

@@ -50,8 +50,7 @@ class Doubts:
 
     def on_given_up(self, connection: Connection) -> None:
         """A call has given up before its answer was late. Without a probe, each next one would take the same way."""
-        probed = connection.probe and connection.probe.is_open
-        if connection is self._router.current and not probed:
+        if connection is self._router.current and not connection.has_open_probe():
             self._router.probe(connection, ANSWER_TIME)
 
     def on_decided(self, connection: Connection, request: Request, time: float) -> None:
@@ -84,7 +83,7 @@ class Doubts:
         missed_at = connection.heard_at + MISSED_KEEP_ALIVE_TIME
         if suspected:
             self._router.probe(connection, MIN_ANSWER_TIME)
-        elif time >= missed_at and not (connection.probe and connection.probe.is_open) and any(connection.calls()):
+        elif time >= missed_at and not connection.has_open_probe() and any(connection.calls()):
             self._router.probe(connection, ANSWER_TIME)
         return min(connection.doubt_at, missed_at if time < missed_at else math.inf)
 

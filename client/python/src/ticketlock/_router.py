@@ -298,7 +298,7 @@ class Router:
                 connection.send(request, time)
                 self.watch(request)
         too_old = any(connection.rules < request.rules for request in self._unsent)
-        asking = self._second_opinion or (connection.probe and connection.probe.is_open)
+        asking = self._second_opinion or connection.has_open_probe()
         if too_old and not asking and now() >= self._next_opinion_at:
             self.probe(connection, ANSWER_TIME).on_answer = lambda *_: self._ask_second_opinion(connection.endpoint)
 

@@ -1,5 +1,5 @@
 # Gives the members of compose.yaml TLS, with the folders of `ticketd certs`. Each folder must
-# belong to the image's user (65532). How to use it: docs/DEPLOY.md.
+# belong to the image's user (65532). How to use it: docs/CONTAINERS.md.
 x-environment: &environment
   TICKETD_SECRETS_DIR: /secrets
   TICKET_SECRETS_DIR: /secrets

@@ -1,5 +1,5 @@
 # A three-node cluster for trying things out. It does not survive the loss of its one machine.
-# This file alone has no TLS, and compose.tls.yaml adds it. How to start it: docs/DEPLOY.md.
+# This file alone has no TLS, and compose.tls.yaml adds it. How to start it: docs/CONTAINERS.md.
 name: ticketd
 
 x-node: &node
@@ -18,7 +18,7 @@ x-node: &node
   # One name for all members, so that clients need no new settings when the members change.
   networks: {default: {aliases: [locks]}}
   # Without a limit, because a failure such as a full disk may pass. Docker cannot make an
-  # exception for a removed member, so take its service away: docs/DEPLOY.md.
+  # exception for a removed member, so take its service away: docs/CONTAINERS.md.
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]

@@ -1,5 +1,5 @@
 # Gives a member whose volume is lost a new one, with a store that takes its place in the cluster.
-# NODE stands for the member's number. How to apply it: docs/DEPLOY.md.
+# NODE stands for the member's number. How to apply it: docs/CONTAINERS.md.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

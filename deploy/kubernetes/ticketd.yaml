@@ -62,7 +62,7 @@ metadata:
   namespace: ticketd
 spec:
   serviceName: ticketd
-  # This does not change the members, and a removed member's pod restarts until this is lowered: docs/DEPLOY.md.
+  # This does not change the members, and a removed member's pod restarts until this is lowered: docs/CONTAINERS.md.
   replicas: 3
   # Pod ticketd-N is node N.
   ordinals: {start: 1}

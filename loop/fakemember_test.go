@@ -92,6 +92,8 @@ func (f *fakeMember) List() consensus.MemberList {
 	return consensus.MemberList{Members: append(consensus.Founders(1).Members, f.Contacts()...)}
 }
 
+func (f *fakeMember) Forming() bool { return false }
+
 func (f *fakeMember) CheckMembers(node.MemberRequest) (node.Progress, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -33,6 +33,9 @@ type JoinRequest struct {
 	Addresses consensus.Addresses
 	// Replaces is the member whose number it takes, and whose store is dropped; 0: none.
 	Replaces consensus.NodeID
+	// InPlace requires that member to have the joiner's peer address. A joiner that has taken the number
+	// from an old list would otherwise evict whichever machine has it now.
+	InPlace bool
 
 	force bool // drop that store even if it answers
 }
@@ -115,6 +118,9 @@ func (n *Node) planJoin(list consensus.MemberList, r *JoinRequest) ([]consensus.
 		answers := m.Node == n.cfg.Consensus.Node || n.Up(m.Node)
 		switch {
 		case m.Node == r.Replaces:
+			if r.InPlace && !strings.EqualFold(m.Peer, r.Addresses.Peer) {
+				return nil, fmt.Errorf("node %d is at %s now, and not at %s", m.Node, m.Peer, r.Addresses.Peer)
+			}
 			if answers && !r.force {
 				return nil, fmt.Errorf("node %d still answers: check the node number, or stop that node first", m.Node)
 			}

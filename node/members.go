@@ -155,6 +155,9 @@ func (n *Node) isolated() bool {
 // Membership is what this node has recorded of the cluster's stores.
 func (n *Node) Membership() consensus.MembershipRecord { return n.core.Membership() }
 
+// Forming reports whether this node is a founder that has never had a vote.
+func (n *Node) Forming() bool { return n.core.Membership().State == consensus.MemberUnformed }
+
 // List returns the member list in force.
 func (n *Node) List() consensus.MemberList { return n.core.List() }
 

@@ -69,6 +69,7 @@ type Status struct {
 	Serving   bool
 	// Listening says that a sole voter does not serve yet, because it has only just started.
 	Listening bool
+	Forming   bool   // see Node.Forming
 	Leader    string // as clients know it; empty on a standalone server or if unknown
 	Keys      int    // holds: a key counts once for each holder
 	Reserved  int    // free keys, kept for a set that waits for another
@@ -100,6 +101,7 @@ func (n *Node) Status() Status {
 	return Status{
 		Consensus:    n.core.State(),
 		Serving:      n.Serving(),
+		Forming:      n.Forming(),
 		Listening:    n.listening(),
 		Leader:       n.view().LeaderAddress.Plain,
 		Keys:         n.table.Keys(),

@@ -57,7 +57,7 @@ func (c *Config) OtherPeers() (addresses []string) {
 // httpHosts returns the configured names of the HTTP server.
 func (c *Config) httpHosts() []string {
 	hosts := append([]string{c.Addresses.HTTP}, c.HTTPHosts...)
-	if c.Member != nil {
+	if c.Own.HTTP != "" {
 		hosts = append(hosts, c.Own.HTTP)
 	}
 	return hosts

@@ -87,7 +87,7 @@ func ensureStore(dir string, opt Options) error {
 	}
 	e := &Error{File: dir, What: "no store here", Kind: ErrMissing}
 	if opt.Identity.Mode == ModeCluster {
-		e.Advice = "if the volume is not mounted, mount it; if this member is new, create its store with `ticketd join` or `ticketd init`"
+		e.Advice = "if the volume is not mounted, mount it; if this member is new, start it with --members and without --require-store, or create its store with `ticketd join` or `ticketd init`"
 	} else {
 		e.Advice = "if the volume is not mounted, mount it; if this server is new, start it once without --require-store"
 	}

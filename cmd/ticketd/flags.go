@@ -7,6 +7,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/cmd/internal/help"
+	"ticketing/internal/bootstrap"
 	"ticketing/internal/memberlist"
 )
 
@@ -15,8 +16,8 @@ import (
 type cli struct {
 	Serve   serveFlags   `cmd:"" help:"Run a standalone server, or with --cluster one cluster member. Logs \"ready\" once it accepts clients."`
 	Certs   certsFlags   `cmd:"" help:"Make the CA, certificates and secrets: one folder for each host, and one for clients. Run it again to add a host or to renew."`
-	Init    initFlags    `cmd:"" help:"Create the data directory of a new cluster's member, or convert a standalone server's (run once)."`
-	Join    joinFlags    `cmd:"" help:"Add a member to a running cluster, and create its data directory (run once)."`
+	Init    initFlags    `cmd:"" help:"Convert a standalone server's data directory, or create that of a new cluster's member by hand (run once). \"serve --members\" creates it automatically."`
+	Join    joinFlags    `cmd:"" help:"Add a member to a running cluster by hand, and create its data directory. \"serve --members\" does that automatically."`
 	Recover recoverFlags `cmd:"" help:"Begin a cluster anew on one surviving member, after the loss of a majority. All locks are lost."`
 	Version versionFlags `cmd:"" help:"Print the version and, with --data-dir, the identity of that store."`
 	Help    help.Command `cmd:"" help:"Show help for a command."`
@@ -51,7 +52,9 @@ type serveFlags struct {
 	GrantAfter    time.Duration `group:"store" placeholder:"DURATION" help:"If the store is new, and at every start with --memory, grant nothing for this long, so that the leases from a lost store can end. Give the longest lease in use. It does nothing to a store that has been used, so it can stay set. In a new cluster, set it on all members (default: no wait)."`
 	StayOnVersion bool          `group:"store" help:"Do not switch to newer rules automatically, so that the previous release can still take over. On one member it holds for the whole cluster."`
 
-	Cluster           string        `group:"cluster" placeholder:"NAME" help:"Run as a member of this cluster, using the store created by \"ticketd init\" or \"ticketd join\"."`
+	Cluster           string        `group:"cluster" placeholder:"NAME" help:"Run as a member of this cluster. Without --members, the store must exist."`
+	Members           string        `group:"cluster" placeholder:"HOST,..." help:"All machines of the cluster, this one included. A machine without a store joins them, or takes back its place. If all three or five answer and belong to no cluster, they found one, so set --grant-after too. Once there is a store, its list wins. For other ports than 5225, 5226 and 5280, give entries of the form CLIENT,PEER[,http=A][,tls=A][,wire3=A] with spaces between them (default: none)."`
+	Address           string        `group:"cluster" placeholder:"HOST" help:"This machine's entry in --members (default: the one that resolves to an address of this machine)."`
 	ListenPeer        string        `group:"cluster" placeholder:"HOST:PORT" help:"Address for connections from other members (default: the member's configured address)."`
 	Peer              []string      `group:"cluster" sep:" " placeholder:"N=ADDRESS" help:"Dial member N here instead of at its listed address; for this member's own number, listen here. ADDRESS is HOST:PORT of the peer port, or as for \"ticketd join --address\". Needed only while most addresses in the list are wrong. Once the list gives N another address, that comes first. May be repeated (default: none)."`
 	ClusterSecretFile string        `group:"cluster" type:"path" placeholder:"FILE" help:"Cluster secrets, one per line. The first is sent, any is accepted. Required unless bound to loopback (default: none)."`
@@ -81,6 +84,7 @@ type serveFlags struct {
 	LogHistory bool       `group:"logging" help:"Also write each record of the history to the log, as a line of JSON."`
 	Pprof      bool       `group:"logging" help:"Serve Go profiles at /debug/pprof/ of --http."`
 
+	machines  bootstrap.Machines    // from Members
 	overrides *memberlist.Overrides // from Peer; nil until a member has loaded them
 }
 
@@ -102,9 +106,10 @@ func (*serveFlags) Help() string {
 
     ticketd serve --data-dir ./data
     ticketd serve --data-dir ./data --secrets-dir ./a.example
-    ticketd serve --data-dir ./data --secrets-dir ./a.example --cluster prod
+    ticketd serve --data-dir ./data --secrets-dir ./a.example --cluster prod \
+        --members a.example,b.example,c.example --grant-after 1m
 
-The first serves this machine only. The second also serves other machines, over TLS, with the folder that "ticketd certs a.example" has made. The third runs a cluster member, whose store "ticketd init" or "ticketd join" has made.`
+The first serves this machine only. The second also serves other machines, over TLS, with the folder that "ticketd certs a.example" has made. The third runs a cluster member: start each machine with this line and its own folder, in any order.`
 }
 
 type versionFlags struct {

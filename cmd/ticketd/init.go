@@ -44,10 +44,18 @@ func (f *initFlags) Run(out *output, parsed *kong.Context) error {
 	return forOwner(f.DataDir, func() error { return create(out) })
 }
 
+func checkClusterName(name string) error {
+	if name == "" || len(name) > nameMaxBytes || strings.ContainsFunc(name, notInName) {
+		return usage("--cluster %q: expected 1 to %d letters, digits, dots, dashes and underscores", name, nameMaxBytes)
+	}
+	return nil
+}
+
 func (f *initFlags) check() error {
+	if err := checkClusterName(f.Cluster); err != nil {
+		return err
+	}
 	switch {
-	case f.Cluster == "" || len(f.Cluster) > nameMaxBytes || strings.ContainsFunc(f.Cluster, notInName):
-		return usage("--cluster %q: expected 1 to %d letters, digits, dots, dashes and underscores", f.Cluster, nameMaxBytes)
 	case f.Address != "" && (f.Member != nil || f.Node != nil || f.Join):
 		return usage("--address begins a cluster of one, and cannot be combined with --member, --node or --join; to add a member, use \"ticketd join\"")
 	case f.Address == "" && f.Convert:

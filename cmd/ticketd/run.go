@@ -40,7 +40,13 @@ func (f *serveFlags) Run(out *output, parsed *kong.Context, cfg *server.Config) 
 	cfg.Reload = reload
 	signal.Notify(reload, syscall.SIGHUP) // before the wait, which a reload must not end
 	signal.Ignore(syscall.SIGPIPE)        // the server outlives the reader of its log
-	err := f.awaitAddresses(cfg, realNetwork(), log.Logger)
+	err := f.awaitStore(*cfg)
+	if err == nil {
+		err = f.configureAddresses(cfg)
+	}
+	if err == nil {
+		err = f.awaitAddresses(cfg, realNetwork(), log.Logger)
+	}
 	if err == nil {
 		err = f.serve(cfg)
 	} else if errors.Is(err, context.Canceled) {
@@ -53,7 +59,8 @@ func (f *serveFlags) Run(out *output, parsed *kong.Context, cfg *server.Config) 
 		log.Error("ticketd exiting", "error", err)
 		return errRetired
 	case err != nil:
-		return logged(log, err)
+		log.Error("ticketd exiting", "error", err)
+		return errLogged
 	}
 	log.Info("stopped")
 	return nil
@@ -68,11 +75,6 @@ func flagValues(parsed *kong.Context) map[string]string {
 		}
 	}
 	return values
-}
-
-func logged(log *logqueue.Logger, err error) error {
-	log.Error("ticketd exiting", "error", err)
-	return errLogged
 }
 
 // serve tunes the process, and runs a server in it until a signal comes or the server fails.
@@ -148,6 +150,7 @@ func (f *serveFlags) logStartup(cfg *server.Config, log *slog.Logger) {
 	}
 	if m != nil {
 		log.Info("running as a cluster member", "cluster", m.Cluster, "node", m.Self, "members", len(cfg.Listed.Members), "store", storage.ID(m.Store).String())
+		f.warnOfOtherMembers(cfg.Listed, log)
 	}
 	if f.Peer != nil {
 		log.Warn("--peer overrides the member list until that changes: correct the list with \"ticket member set\", then remove the flag", "peer", strings.Join(f.Peer, " "))

@@ -20,12 +20,15 @@ const (
 // upgradeDelay overrides Config.UpgradeDelay. Tests set it with -ldflags -X.
 var upgradeDelay string
 
-// configure checks the flags, reads the files that they name, and fills in cfg.
+// configure checks the flags, reads the files that they name, and fills in the parts of cfg that need no store.
 func (f *serveFlags) configure(cfg *server.Config) (err error) {
 	if err := f.useSecretsDir(f.Cluster != ""); err != nil {
 		return err
 	}
 	if err := f.check(); err != nil {
+		return err
+	}
+	if err := f.readMembers(); err != nil {
 		return err
 	}
 	if cfg.Credentials, err = f.readSecrets(); err != nil {
@@ -37,14 +40,6 @@ func (f *serveFlags) configure(cfg *server.Config) (err error) {
 	if err := f.configureProxies(cfg); err != nil {
 		return err
 	}
-	if f.Cluster != "" { // a member never creates a store, or falls back to standalone mode
-		if cfg.Member, err = memberlist.Read(cfg.FS, f.DataDir, f.Cluster); err == nil {
-			cfg.Listed, err = cfg.Member.Latest(cfg.FS, f.DataDir)
-		}
-		if err != nil {
-			return logged(cfg.Log, err)
-		}
-	}
 	if upgradeDelay != "" {
 		if cfg.UpgradeDelay, err = time.ParseDuration(upgradeDelay); err != nil {
 			panic("BUG: " + err.Error())
@@ -52,7 +47,18 @@ func (f *serveFlags) configure(cfg *server.Config) (err error) {
 	}
 	f.copySettings(cfg)
 	cfg.Version, cfg.Built = version, build.Date()
-	if cfg.Member != nil {
+	return nil
+}
+
+// configureAddresses completes cfg. A member takes its addresses from its store.
+func (f *serveFlags) configureAddresses(cfg *server.Config) (err error) {
+	if f.Cluster != "" { // a member never falls back to standalone mode
+		if cfg.Member, err = memberlist.Read(cfg.FS, f.DataDir, f.Cluster); err == nil {
+			cfg.Listed, err = cfg.Member.Latest(cfg.FS, f.DataDir)
+		}
+		if err != nil {
+			return err
+		}
 		if err := f.loadOverrides(cfg); err != nil {
 			return err
 		}

@@ -35,10 +35,26 @@ type notifier struct {
 // notifySystemd reports on a running server until ctx ends. Without systemd it does
 // nothing.
 func notifySystemd(ctx context.Context, health func(context.Context) (alive bool, notReady error), cfg server.Config) {
-	if os.Getenv("NOTIFY_SOCKET") == "" {
-		return
+	if n := newNotifier(health, cfg); n != nil {
+		n.run(ctx)
 	}
-	n := notifier{send: systemdSender(cfg.Log.Logger), health: health, interval: healthCheckInterval}
+}
+
+// notifySystemdOfWait is notifySystemd for a machine that waits to become a member. It reports its
+// start at once, or a tool that starts one machine after the other would never get to the second.
+func notifySystemdOfWait(ctx context.Context, health func(context.Context) (alive bool, notReady error), cfg server.Config) {
+	if n := newNotifier(health, cfg); n != nil {
+		n.send(daemon.SdNotifyReady)
+		n.reportHealth(ctx)
+	}
+}
+
+// newNotifier returns nil without systemd.
+func newNotifier(health func(context.Context) (alive bool, notReady error), cfg server.Config) *notifier {
+	if os.Getenv("NOTIFY_SOCKET") == "" {
+		return nil
+	}
+	n := &notifier{send: systemdSender(cfg.Log.Logger), health: health, interval: healthCheckInterval}
 	if cfg.Member != nil {
 		n.leaderWait = min(leaderWaitElections*cfg.ElectionTimeout, leaderWaitMax)
 	}
@@ -47,7 +63,7 @@ func notifySystemd(ctx context.Context, health func(context.Context) (alive bool
 	} else if timeout > 0 {
 		n.interval = min(n.interval, timeout/4)
 	}
-	n.run(ctx)
+	return n
 }
 
 func systemdSender(log *slog.Logger) func(state string) {
@@ -62,6 +78,10 @@ func systemdSender(log *slog.Logger) func(state string) {
 func (n *notifier) run(ctx context.Context) {
 	defer n.send(daemon.SdNotifyStopping + "\nSTATUS=stopping")
 	n.reportStart(ctx)
+	n.reportHealth(ctx)
+}
+
+func (n *notifier) reportHealth(ctx context.Context) {
 	for sleep.For(ctx, n.interval) {
 		alive, notReady := n.check(ctx)
 		state := statusLine(notReady)

@@ -32,7 +32,7 @@ func (t *Transport) admit(nc net.Conn) {
 // serve authenticates a member, and hands its connection to the server.
 func (t *Transport) serve(nc net.Conn) error {
 	_ = nc.SetDeadline(time.Now().Add(t.limits.Handshake))
-	secure, who, err := t.serverHandshake(nc)
+	secure, who, err := serverHandshake(nc, t.cfg, peer.ServerHandshake)
 	t.lobby.Leave(nc)
 	if rejected, ok := errors.AsType[*peer.RejectedError](err); ok && rejected.Namesake != nil {
 		t.inRound(func() { t.handleClaim(*rejected.Namesake, nc.RemoteAddr().String()) })

@@ -39,14 +39,14 @@ func authenticate(nc net.Conn, cfg *tls.Config, address string, handshake func(n
 }
 
 // serverHandshake is clientHandshake for the accepting side. secure is nil without TLS.
-func (t *Transport) serverHandshake(nc net.Conn) (secure *socket.TLS, who peer.Member, err error) {
-	if t.cfg.TLS == nil {
-		who, err = peer.ServerHandshake(nc, t.cfg.Self())
+func serverHandshake[T any](nc net.Conn, cfg *Config, handshake func(net.Conn, peer.Identity) (T, error)) (secure *socket.TLS, who T, err error) {
+	if cfg.TLS == nil {
+		who, err = handshake(nc, cfg.Self())
 		return nil, who, err
 	}
-	secure = socket.NewTLS(nc, t.cfg.TLS())
+	secure = socket.NewTLS(nc, cfg.TLS())
 	if err = secure.Handshake(); err == nil {
-		who, err = peer.ServerHandshake(secure.Conn, t.cfg.Self()) // binds the proof to the session
+		who, err = handshake(secure.Conn, cfg.Self()) // binds the proof to the session
 	}
 	return secure, who, explainTLSError(err)
 }

@@ -36,6 +36,7 @@ type Joined struct {
 	Config  [32]byte         // the hash of its first member list
 	Node    consensus.NodeID // the new member's number; 0 from Describe
 	List    consensus.MemberList
+	Forming bool // see peer.Answer
 }
 
 // Describe asks the member at cfg.Address for its list, or any one if that is a name for several. It tries once.
@@ -205,5 +206,5 @@ func (v *visiting) ask(r *peer.JoinRequest) (peer.Answer, error) {
 }
 
 func (v *visiting) describe(a peer.Answer) Joined {
-	return Joined{Cluster: v.host.Cluster, Config: v.host.Config, Node: a.Node, List: a.List}
+	return Joined{Cluster: v.host.Cluster, Config: v.host.Config, Node: a.Node, List: a.List, Forming: a.Forming}
 }

@@ -63,6 +63,7 @@ type Sequencer interface {
 	ChunkRead(r consensus.ChunkRead, data []byte)
 	Contacts() []consensus.Member
 	List() consensus.MemberList
+	Forming() bool
 	CheckMembers(r node.MemberRequest) (node.Progress, error)
 	RequestMembers(r node.MemberRequest) (node.Progress, error)
 }

@@ -79,7 +79,7 @@ func (t *Transport) askReplica(r *peer.JoinRequest, step joinStep) (a peer.Answe
 
 // answer runs on the driving goroutine. accepted says that this node leads, and has not refused r.
 func (t *Transport) answer(r *peer.JoinRequest, step joinStep) (a peer.Answer, accepted bool) {
-	a.List = t.driver.Sequencer.List()
+	a.List, a.Forming = t.driver.Sequencer.List(), t.driver.Sequencer.Forming()
 	if r == nil {
 		return a, false
 	}
@@ -87,7 +87,7 @@ func (t *Transport) answer(r *peer.JoinRequest, step joinStep) (a peer.Answer, a
 		a.Refusal = err.Error()
 		return a, false
 	}
-	progress, err := step(node.MemberRequest{Join: &node.JoinRequest{Store: r.Store, Addresses: r.Addresses, Replaces: r.Replaces}})
+	progress, err := step(node.MemberRequest{Join: &node.JoinRequest{Store: r.Store, Addresses: r.Addresses, Replaces: r.Replaces, InPlace: r.InPlace}})
 	switch {
 	case errors.Is(err, node.ErrNotLeader):
 		if a.Leader = t.leaderAddress(); a.Leader == "" {

@@ -23,7 +23,8 @@
 // # Visitors
 //
 // "ticketd join" uses the same handshake with a mark in its nonce (visit.go). It then sends
-// questions instead of frames (question.go).
+// questions instead of frames (question.go). A machine that has no store yet only completes the
+// handshake (applicant.go).
 //
 // # Frames
 //

@@ -63,28 +63,13 @@ func prove(c net.Conn, h *hello, secrets [][]byte) (other *hello, t *transcript,
 // node of the cluster, whether listed or not: this member's list may be out of date.
 func ServerHandshake(c net.Conn, self Identity) (Member, error) {
 	self.check()
-	other, raw, err := readHello(c)
+	other, t, err := challenge(c, &self)
 	if err != nil {
-		return Member{}, err
-	}
-	own := newHello(&self, other.node).append(nil)
-	if _, err := c.Write(own); err != nil {
-		return Member{}, fmt.Errorf("send hello: %w", err)
-	}
-	if err := other.checkVersion(); err != nil {
-		return Member{}, err // the dialler has our version, and logs the same
-	}
-	channel, err := binding(c)
-	if err != nil {
-		return Member{}, err
-	}
-	t := &transcript{secrets: self.Secrets, channel: channel, dialler: raw, acceptor: own}
-	if err := t.await(c, diallerProves); err != nil {
 		return Member{}, err
 	}
 	if err := t.decide(c, acceptorAnswers, self.objection(other)); err != nil {
 		if rejected, ok := errors.AsType[*RejectedError](err); ok && other.cluster == self.Cluster && len(self.Secrets) > 0 {
-			rejected.Namesake = &Dialler{Node: other.node, Store: other.store, To: other.to}
+			rejected.Namesake = other.dialler()
 		}
 		return Member{}, err
 	}
@@ -93,6 +78,29 @@ func ServerHandshake(c net.Conn, self Identity) (Member, error) {
 	}
 	return other.member(), nil
 }
+
+// challenge exchanges hellos as the acceptor, and checks the first proof.
+func challenge(c net.Conn, self *Identity) (*hello, *transcript, error) {
+	other, raw, err := readHello(c)
+	if err != nil {
+		return nil, nil, err
+	}
+	own := newHello(self, other.node).append(nil)
+	if _, err := c.Write(own); err != nil {
+		return nil, nil, fmt.Errorf("send hello: %w", err)
+	}
+	if err := other.checkVersion(); err != nil {
+		return nil, nil, err // the dialler has our version, and logs the same
+	}
+	channel, err := binding(c)
+	if err != nil {
+		return nil, nil, err
+	}
+	t := &transcript{secrets: self.Secrets, channel: channel, dialler: raw, acceptor: own}
+	return other, t, t.await(c, diallerProves)
+}
+
+func (h *hello) dialler() *Dialler { return &Dialler{Node: h.node, Store: h.store, To: h.to} }
 
 // await reads the remote proof. One with a reason is a rejection.
 func (t *transcript) await(c net.Conn, at step) error {

@@ -21,11 +21,14 @@ type JoinRequest struct {
 	Store     consensus.StoreID
 	Addresses consensus.Addresses
 	Replaces  consensus.NodeID // the member whose place it takes; 0: none
+	InPlace   bool             // only if that member has the same peer address; release 1.2.0 ignores it
 }
 
-// Answer is what a member tells a visitor. All fields but List answer a JoinRequest.
+// Answer is what a member tells a visitor. All fields but List and Forming answer a JoinRequest.
 type Answer struct {
 	List consensus.MemberList // in force at that member
+	// Forming says that the member is a founder that has never had a vote.
+	Forming bool
 	// Node is the number of the new member once it is in the list, and 0 until then.
 	Node consensus.NodeID
 	// WaitingFor says why it is not in the list yet.
@@ -49,6 +52,7 @@ type (
 		TLS      string            `json:"tls"`
 		Wire3    string            `json:"wire3"`
 		Replaces consensus.NodeID  `json:"replaces"`
+		InPlace  bool              `json:"in_place,omitempty"`
 	}
 	wireAnswer struct {
 		List       []byte           `json:"list"`
@@ -56,6 +60,7 @@ type (
 		WaitingFor string           `json:"waiting_for"`
 		Leader     string           `json:"leader"`
 		Refusal    string           `json:"refusal"`
+		Forming    bool             `json:"forming,omitempty"`
 	}
 )
 
@@ -64,7 +69,7 @@ func Ask(c io.ReadWriter, r *JoinRequest) (Answer, error) {
 	var question wireQuestion
 	if r != nil {
 		at := r.Addresses
-		question.Join = &wireJoin{r.Store, at.Client, at.Peer, at.HTTP, at.TLS, at.Wire3, r.Replaces}
+		question.Join = &wireJoin{r.Store, at.Client, at.Peer, at.HTTP, at.TLS, at.Wire3, r.Replaces, r.InPlace}
 	}
 	if err := writeJSON(c, question); err != nil {
 		return Answer{}, err
@@ -74,7 +79,7 @@ func Ask(c io.ReadWriter, r *JoinRequest) (Answer, error) {
 		return Answer{}, err
 	}
 	list, err := consensus.DecodeMemberList(a.List)
-	return Answer{List: list, Node: a.Node, WaitingFor: a.WaitingFor, Leader: a.Leader, Refusal: a.Refusal}, err
+	return Answer{List: list, Forming: a.Forming, Node: a.Node, WaitingFor: a.WaitingFor, Leader: a.Leader, Refusal: a.Refusal}, err
 }
 
 // ReadQuestion returns what was passed to Ask. The error is io.EOF if the visitor has left.
@@ -85,12 +90,12 @@ func ReadQuestion(c io.Reader) (*JoinRequest, error) {
 	}
 	j := question.Join
 	at := consensus.Addresses{Client: j.Client, Peer: j.Peer, HTTP: j.HTTP, TLS: j.TLS, Wire3: j.Wire3}
-	return &JoinRequest{Store: j.Store, Addresses: at, Replaces: j.Replaces}, nil
+	return &JoinRequest{Store: j.Store, Addresses: at, Replaces: j.Replaces, InPlace: j.InPlace}, nil
 }
 
 // WriteAnswer answers the question that was read last.
 func WriteAnswer(c io.Writer, a Answer) error {
-	return writeJSON(c, wireAnswer{consensus.AppendMemberList(nil, a.List), a.Node, a.WaitingFor, a.Leader, a.Refusal})
+	return writeJSON(c, wireAnswer{consensus.AppendMemberList(nil, a.List), a.Node, a.WaitingFor, a.Leader, a.Refusal, a.Forming})
 }
 
 func writeJSON(c io.Writer, v any) error {

@@ -46,5 +46,8 @@ func VisitHandshake(c net.Conn, secrets [][]byte, node consensus.NodeID) (Host, 
 	if err := t.write(c, diallerAnswers, ""); err != nil {
 		return Host{}, fmt.Errorf("send handshake response: %w", err)
 	}
+	if other.node == 0 {
+		return Host{}, &ApplicantError{Cluster: other.cluster, Config: other.config}
+	}
 	return Host{Cluster: other.cluster, Config: other.config, Node: other.node}, nil
 }

@@ -46,6 +46,8 @@ type Backend struct {
 	quotaLog quotaLog
 	attached atomic.Pointer[Replica] // read only by replica
 	stopping atomic.Bool
+
+	startReason atomic.Pointer[string] // see ExplainStart
 }
 
 // Replica holds the parts that exist only between startup and shutdown.

@@ -3,6 +3,7 @@ package backend
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"ticketing/node"
 )
@@ -14,8 +15,14 @@ func (b *Backend) replica() (*Replica, error) {
 	if r := b.attached.Load(); r != nil {
 		return r, nil
 	}
+	if reason := b.startReason.Load(); reason != nil {
+		return nil, fmt.Errorf("%w, and waiting to become a member: %s", errStarting, *reason)
+	}
 	return nil, errStarting
 }
+
+// ExplainStart adds to "starting" why this machine has no store yet.
+func (b *Backend) ExplainStart(reason string) { b.startReason.Store(&reason) }
 
 // onLoop runs f on the event loop and returns its result. f must be quick.
 func onLoop[T any](ctx context.Context, b *Backend, f func(*Replica) T) (found T, err error) {

@@ -11,6 +11,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/api"
+	"ticketing/internal/bootstrap"
 	"ticketing/internal/checkup"
 	"ticketing/internal/memberlist"
 	"ticketing/lock"
@@ -125,6 +126,9 @@ func memberReady(n *node.Status, self consensus.NodeID) error {
 	case n.RejectedBy != 0:
 		return fmt.Errorf("node %d rejects this store as a stale copy, so this node takes no part: "+
 			"if it is a second process, stop it; otherwise replace the store", n.RejectedBy)
+	case n.Forming:
+		return errors.New("not a voting member yet: waiting for the other members to finish the founding. " +
+			"If all of them run and reach each other, a store was lost meanwhile. If they have a leader, replace this store; if all say this, " + bootstrap.RepairFounding)
 	case role == consensus.RoleLeader:
 		return errors.New("leader has lost contact with a majority")
 	case role == consensus.RoleLearner && n.Consensus.Leader != 0:

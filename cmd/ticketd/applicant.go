@@ -1,0 +1,164 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"os/signal"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"ticketing/consensus"
+	"ticketing/internal/bootstrap"
+	"ticketing/internal/sleep"
+	"ticketing/server"
+	"ticketing/storage"
+)
+
+// This file is the part of "serve --members" that comes before there is a store.
+
+const (
+	// A new reason to wait is logged after reasonInterval at the earliest, since some errors differ each
+	// time. The same reason is logged again after reasonReminder.
+	reasonInterval = 2 * time.Second
+	reasonReminder = time.Minute
+)
+
+// readMembers parses --members.
+func (f *serveFlags) readMembers() (err error) {
+	switch {
+	case f.Members == "" && f.Address != os.Getenv("TICKETD_ADDRESS"): // the variable may be there for init and join
+		return usage("--address requires --members")
+	case f.Members == "":
+		return nil
+	case f.Cluster == "":
+		return usage("--members requires --cluster")
+	}
+	if f.machines, err = bootstrap.ParseMachines(f.Members); err != nil {
+		return usage("--members: %w (separate hosts with commas, and entries with ports with spaces)", err)
+	}
+	return checkClusterName(f.Cluster)
+}
+
+// awaitStore lets a machine without a store found or join a cluster. It returns context.Canceled
+// if it is stopped before that.
+func (f *serveFlags) awaitStore(cfg server.Config) error {
+	if f.machines == nil || f.RequireStore || !cfg.LacksStore() {
+		return nil
+	}
+	cfg.Log.Info("there is no store yet, so this machine will found or join a cluster", "dir", cfg.DataDir, "members", f.machines.String())
+	status := &waitStatus{log: cfg.Log.Logger, reason: "asking the other machines"}
+	var jobs sync.WaitGroup
+	defer jobs.Wait()
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
+	defer stop()
+	jobs.Go(func() { notifySystemdOfWait(ctx, status.health, cfg) })
+
+	plan, err := f.awaitPlan(ctx, &cfg, status)
+	if err == nil {
+		var others []string
+		for _, m := range plan.Others() {
+			others = append(others, m.Peer)
+		}
+		check := loopbackCheck{realNetwork(), cfg.Own, others, cfg.Addresses, func() bool { return false }, cfg.Log.Logger}
+		jobs.Go(func() { check.run(ctx) })
+		err = server.Apply(ctx, cfg, plan, status.set)
+	}
+	if ctx.Err() != nil {
+		return context.Canceled
+	}
+	return err
+}
+
+// awaitPlan waits until this machine has one of the listed addresses, and puts that into cfg. It makes the
+// checks of a member's start, so that the cluster gets no member that could not start.
+func (f *serveFlags) awaitPlan(ctx context.Context, cfg *server.Config, status *waitStatus) (*bootstrap.Plan, error) {
+	for {
+		own, err := f.findSelf(ctx, realNetwork())
+		if err == nil {
+			cfg.Own = own.Addresses
+			err = f.checkMove(ctx, cfg, server.Addresses{})
+		}
+		if err == nil {
+			return &bootstrap.Plan{Cluster: f.Cluster, Machines: f.machines, Own: own, Store: consensus.StoreID(storage.NewID())}, nil
+		}
+		if !errors.As(err, new(lateError)) {
+			return nil, err
+		}
+		status.set(err.Error())
+		if !sleep.For(ctx, networkRetry) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// findSelf returns this machine's entry in --members.
+func (f *serveFlags) findSelf(ctx context.Context, n network) (bootstrap.Machine, error) {
+	if f.Address != "" {
+		own, err := f.machines.Find(f.Address)
+		if err != nil {
+			return own, usage("--address %w", err)
+		}
+		return own, nil
+	}
+	var local bootstrap.Machines
+	reasons := []string{"no entry of --members has an address of this machine: add it to the list, or name its entry with --address"}
+	for _, m := range f.machines {
+		if ip, err := n.resolve(ctx, m.Peer); err != nil {
+			reasons = append(reasons, err.Error())
+		} else if n.has(ip) {
+			local = append(local, m)
+		}
+	}
+	switch len(local) {
+	case 0:
+		return bootstrap.Machine{}, lateError{errors.New(strings.Join(reasons, "; "))}
+	case 1:
+		return local[0], nil
+	}
+	return bootstrap.Machine{}, usage("several entries of --members are on this machine (%s): choose one with --address", local)
+}
+
+// warnOfOtherMembers logs a difference between --members and the stored list. It does no harm until a
+// machine loses its store, and then goes by the flag.
+func (f *serveFlags) warnOfOtherMembers(stored consensus.MemberList, log *slog.Logger) {
+	if f.machines == nil || f.machines.Match(stored) {
+		return
+	}
+	var peers []string
+	for _, m := range stored.Members {
+		peers = append(peers, m.Peer)
+	}
+	log.Warn("--members differs from the stored member list, which wins: update it on every machine once the membership change is done",
+		"members", f.machines.String(), "stored", strings.Join(peers, " "))
+}
+
+// waitStatus tells the log and systemd why the machine is no member yet. It is safe for concurrent use.
+type waitStatus struct {
+	log *slog.Logger
+
+	mu       sync.Mutex
+	reason   string
+	logged   string
+	loggedAt time.Time
+}
+
+func (s *waitStatus) set(reason string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.reason = reason
+	if age := time.Since(s.loggedAt); age >= reasonReminder || age >= reasonInterval && reason != s.logged {
+		s.logged, s.loggedAt = reason, time.Now()
+		s.log.Warn("waiting to become a member", "reason", reason)
+	}
+}
+
+// health reports a waiting machine as alive, because a restart would not help it.
+func (s *waitStatus) health(context.Context) (alive bool, notReady error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return true, errors.New("waiting to become a member: " + s.reason)
+}

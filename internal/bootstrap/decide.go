@@ -1,0 +1,159 @@
+package bootstrap
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ticketing/consensus"
+	"ticketing/internal/memberaddr"
+	"ticketing/internal/memberlist"
+	"ticketing/proto/peer"
+)
+
+// The repairs that a waiting machine can name. No store is ever discarded without an operator.
+const (
+	// RepairMajority stops the waiting machines because "ticketd recover" refuses while a member's address answers.
+	RepairMajority = `stop the waiting machines, run "ticketd recover" on one surviving member and start it, then start the waiting machines again`
+	RepairFounding = "stop ticketd on all founders, empty their data directories, and start them again with --grant-after"
+	RepairFounder  = "restore that list everywhere, or stop that machine, empty its data directory and start it again"
+)
+
+// Report is what another machine has said about itself.
+type Report struct {
+	Machine
+	Err error // why it has not answered; the other fields are then zero
+
+	Cluster string
+	Hash    [32]byte             // of its cluster's first list, or of its Plan
+	List    consensus.MemberList // empty if it is an applicant
+	Forming bool                 // it is a founder that has never had a vote
+}
+
+func (r Report) isApplicant() bool { return r.Err == nil && len(r.List.Members) == 0 }
+
+// knowsStores tells a member from a founder that is merely ahead of the others, whose list has no store IDs yet.
+func (r Report) knowsStores() bool {
+	return slices.ContainsFunc(r.List.Members, func(m consensus.Member) bool { return m.Store != consensus.StoreID{} })
+}
+
+// Decision is the next step of an applicant. Exactly one of Found, Join and Wait is set.
+type Decision struct {
+	Found *memberlist.List  // create a founder's store with this list
+	Join  *peer.JoinRequest // send this request
+	Via   []string          // to any of these peer addresses
+	Wait  string            // the reason, worded for the operator
+}
+
+func wait(format string, args ...any) Decision { return Decision{Wait: fmt.Sprintf(format, args...)} }
+
+// Decide takes a report for each of p.Others, and the members that have lately dialled this
+// process. It remembers nothing, so call it with new reports after each attempt that has failed.
+func (p *Plan) Decide(reports []Report, diallers []peer.Dialler) Decision {
+	members := slices.DeleteFunc(slices.Clone(reports), func(r Report) bool {
+		return r.Cluster != p.Cluster || !r.knowsStores() || r.Forming
+	})
+	if len(members) == 0 {
+		return p.decideFounding(reports)
+	}
+	newest := slices.MaxFunc(members, func(a, b Report) int { return cmp.Compare(a.List.Slot, b.List.Slot) })
+	var via []string
+	for _, r := range members {
+		if !sameCluster(r, newest) {
+			return wait("%s and %s belong to two different clusters named %s: stop the stray one", r.Peer, newest.Peer, p.Cluster)
+		}
+		via = append(via, r.Peer)
+	}
+	d := p.decideJoining(newest.List, reports, diallers)
+	if d.Join != nil {
+		d.Via = via
+	}
+	return d
+}
+
+// sameCluster goes by the stores if one of the two is a founder that has applied no list, and so has no cluster ID.
+func sameCluster(a, b Report) bool {
+	if none := (consensus.ClusterID{}); a.List.Cluster != none && b.List.Cluster != none {
+		return a.List.Cluster == b.List.Cluster
+	}
+	return slices.ContainsFunc(a.List.Members, func(m consensus.Member) bool { return hasStore(b.List, m.Node, m.Store) })
+}
+
+func hasStore(list consensus.MemberList, n consensus.NodeID, store consensus.StoreID) bool {
+	m, listed := list.Member(n)
+	return listed && m.Store == store
+}
+
+// decideFounding is Decide if no member of a cluster has answered.
+func (p *Plan) decideFounding(reports []Report) Decision {
+	var obstacles []string
+	for _, r := range reports {
+		if obstacle := p.obstacle(r); obstacle != "" {
+			obstacles = append(obstacles, obstacle)
+		}
+	}
+	if n := len(p.Machines); n != 3 && n != 5 {
+		obstacles = append(obstacles, fmt.Sprintf("there is no cluster to join, and a new one needs three or five machines in --members, not %d", n))
+	}
+	if obstacles != nil {
+		return Decision{Wait: strings.Join(obstacles, "; ")}
+	}
+	if i := slices.IndexFunc(reports, Report.knowsStores); i >= 0 {
+		return wait("the founding cannot finish, because %s expects a store that this machine has lost: %s", reports[i].Peer, RepairFounding)
+	}
+	founders := p.founders()
+	if err := founders.CheckOptionalAddresses(); err != nil {
+		return wait("--members: %v", err)
+	}
+	return Decision{Found: founders}
+}
+
+// obstacle says why no cluster may be founded with this machine, if there is a reason.
+func (p *Plan) obstacle(r Report) string {
+	switch {
+	case r.Err != nil: // it may have a store, and locks in it
+		return fmt.Sprintf("no answer from %s (%v)", r.Peer, r.Err)
+	case r.Cluster != p.Cluster:
+		return fmt.Sprintf("%s has --cluster %s, and this machine has %s", r.Peer, r.Cluster, p.Cluster)
+	case r.Hash == p.Hash():
+		return ""
+	case r.isApplicant():
+		return fmt.Sprintf("%s has another --members than this machine: give all the same list, and restart them", r.Peer)
+	}
+	return fmt.Sprintf("%s has begun to found a cluster with another list: %s", r.Peer, RepairFounder)
+}
+
+// decideJoining is Decide if a cluster with this list has answered. Whether a member is silent is left
+// to the leader, which refuses to replace one that answers.
+func (p *Plan) decideJoining(list consensus.MemberList, reports []Report, diallers []peer.Dialler) Decision {
+	at, err := memberaddr.ParseAddress(p.Own.Name, list.Members[0].Addresses) // adds the cluster's ports for TLS and wire 3
+	if err != nil {
+		return wait("--members: %v", err)
+	}
+	request := &peer.JoinRequest{Store: p.Store, Addresses: at}
+	if old, listed := p.Own.in(list); listed && old.Store != p.Store {
+		// A clone with this machine's settings would otherwise evict the real member during a reboot.
+		if !slices.ContainsFunc(diallers, func(d peer.Dialler) bool { return d.To == old.Node && hasStore(list, d.Node, d.Store) }) {
+			return wait("the cluster lists %s as node %d, but no member has dialled this process there: "+
+				"if this lasts, check that the address leads to this machine", old.Peer, old.Node)
+		}
+		request.Replaces, request.InPlace = old.Node, true
+	}
+	if lost := p.votersWithoutStore(list, reports); 2*len(lost) >= list.Voters() {
+		return wait("the cluster has no majority, because the stores of %s are missing. If a disk is only not mounted, mount it. Otherwise %s",
+			strings.Join(lost, " and "), RepairMajority)
+	}
+	return Decision{Join: request}
+}
+
+// votersWithoutStore returns the addresses of the voters whose machines are applicants.
+func (p *Plan) votersWithoutStore(list consensus.MemberList, reports []Report) (addresses []string) {
+	for _, m := range list.Members {
+		applies := p.Own.IsAt(m.Peer) || slices.ContainsFunc(reports, func(r Report) bool { return r.IsAt(m.Peer) && r.isApplicant() })
+		if m.Voter && applies {
+			addresses = append(addresses, m.Peer)
+		}
+	}
+	return addresses
+}

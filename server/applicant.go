@@ -1,0 +1,189 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"ticketing/internal/bootstrap"
+	"ticketing/internal/handshakes"
+	"ticketing/internal/memberaddr"
+	"ticketing/internal/memberlist"
+	"ticketing/internal/sleep"
+	"ticketing/loop/transport"
+	"ticketing/proto/peer"
+	"ticketing/server/internal/backend"
+	"ticketing/storage"
+)
+
+const (
+	// applyInterval is the pause between two attempts to become a member.
+	applyInterval = 500 * time.Millisecond
+	// joinTimeout ends an attempt to join, so that the applicant looks at the other machines again.
+	// The next attempt goes on where this one has ended.
+	joinTimeout = 5 * time.Second
+)
+
+// applicant is a machine that has no store yet, and tries to become a member.
+type applicant struct {
+	cfg   *Config
+	plan  *bootstrap.Plan
+	port  *transport.ApplicantPort
+	joins int // attempts so far
+}
+
+// Apply founds or joins a cluster, as package bootstrap decides, and returns nil once cfg.DataDir has
+// a store. It tries until ctx ends, and calls waiting after each attempt that has failed. Meanwhile
+// only the peer port and the HTTP ports are open, and nothing is granted.
+func Apply(ctx context.Context, cfg Config, plan *bootstrap.Plan, waiting func(reason string)) error {
+	if err := cfg.complete(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	set, log := metrics.NewSet(), cfg.Log.Logger
+	go cfg.Credentials.watcher(set, log).Run(ctx.Done(), cfg.Reload)
+
+	b := backend.New(backend.Config{Version: cfg.Version, Log: cfg.Log, Metrics: set, Clients: cfg.Credentials.Clients})
+	w := newWeb(&cfg, b, set, handshakes.NewQueue(cfg.HandshakeSlots, set, log))
+	defer w.close()
+	defer w.gateway.Stop()
+	if err := w.listen(); err != nil {
+		return err
+	}
+	a := applicant{cfg: &cfg, plan: plan}
+	if err := a.open(); err != nil {
+		return err
+	}
+	defer a.port.Close()
+
+	for cfg.LacksStore() { // a disk that is mounted late brings its store along
+		reason, err := a.attempt(ctx)
+		if reason == "" {
+			return err
+		}
+		if ctx.Err() == nil {
+			b.ExplainStart(reason)
+			waiting(reason)
+		}
+		if !sleep.For(ctx, applyInterval) {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// LacksStore reports whether DataDir is missing or empty. Anything else in it is for Start to judge.
+func (c *Config) LacksStore() bool {
+	_, err := storage.Identify(c.DataDir, c.storeOptions())
+	return errors.Is(err, storage.ErrMissing)
+}
+
+func (c *Config) storeOptions() storage.Options {
+	return storage.Options{FS: c.FS, Logger: c.Log.Logger}
+}
+
+// open first tries the data directory, or the cluster would get a member that cannot have a store. It does
+// not keep the directory reserved: that would not cover a disk that is mounted there meanwhile.
+func (a *applicant) open() error {
+	c := a.cfg
+	dir, err := storage.Reserve(c.DataDir, c.storeOptions())
+	if err == nil {
+		err = dir.Close()
+	}
+	if err != nil && !errors.Is(err, storage.ErrExists) {
+		return err
+	}
+	self := func() peer.Identity {
+		return peer.Identity{Cluster: a.plan.Cluster, Config: a.plan.Hash(), Secrets: c.Credentials.ClusterSecrets.Get()}
+	}
+	a.port, err = transport.ListenAsApplicant(&transport.Config{
+		Self: self, TLS: configOf(c.Credentials.PeerTLS), Listen: c.Addresses.Peer, ElectionTimeout: c.ElectionTimeout,
+	}, c.Log.Logger)
+	return portError(err)
+}
+
+// attempt creates the store, or says what it waits for. An error is one that waiting cannot mend.
+func (a *applicant) attempt(ctx context.Context) (reason string, err error) {
+	switch d := a.plan.Decide(a.survey(ctx), a.port.Diallers()); {
+	case d.Found != nil:
+		return "", a.found(d.Found)
+	case d.Join != nil:
+		return a.join(ctx, d)
+	default:
+		return d.Wait, nil
+	}
+}
+
+// survey asks all other machines at once.
+func (a *applicant) survey(ctx context.Context) []bootstrap.Report {
+	others := a.plan.Others()
+	reports := make([]bootstrap.Report, len(others))
+	var asking sync.WaitGroup
+	for i, m := range others {
+		asking.Go(func() { reports[i] = a.ask(ctx, m) })
+	}
+	asking.Wait()
+	return reports
+}
+
+func (a *applicant) ask(ctx context.Context, m bootstrap.Machine) bootstrap.Report {
+	member, err := transport.Describe(ctx, a.contact(m.Peer))
+	if other, ok := errors.AsType[*peer.ApplicantError](err); ok {
+		return bootstrap.Report{Machine: m, Cluster: other.Cluster, Hash: other.Config}
+	}
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		err = op.Err // the rest names ports that differ each time
+	}
+	if err != nil {
+		return bootstrap.Report{Machine: m, Err: err}
+	}
+	return bootstrap.Report{Machine: m, Cluster: member.Cluster, Hash: member.Config, List: member.List, Forming: member.Forming}
+}
+
+func (a *applicant) contact(address string) transport.JoinConfig {
+	k := &a.cfg.Credentials
+	via := transport.JoinConfig{Address: address, Secrets: k.ClusterSecrets.Get()}
+	if k.PeerTLS != nil {
+		via.TLS = k.PeerTLS.Get().Config
+	}
+	return via
+}
+
+func (a *applicant) found(founders *memberlist.List) error {
+	c := a.cfg
+	c.Log.Info("founding a cluster, because none of the machines belongs to one", "cluster", founders.Cluster, "node", founders.Self)
+	if c.GrantAfter == 0 {
+		c.Log.Warn("founding without --grant-after: if all stores are ever lost, the machines found a new cluster " +
+			"that grants keys which are still held; set it to the longest lease in use")
+	}
+	return founders.CreateStore(c.FS, c.DataDir)
+}
+
+// join asks another member each time, because one may be cut off from the leader.
+func (a *applicant) join(ctx context.Context, d bootstrap.Decision) (reason string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	defer cancel()
+	a.joins++
+	waitingFor := "the leader"
+	joined, err := transport.Join(ctx, a.contact(d.Via[a.joins%len(d.Via)]), *d.Join, func(what string) { waitingFor = what })
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Sprintf("the join waits for %s. Start the members that are down. Only if a majority of the stores is lost for good, %s",
+			waitingFor, bootstrap.RepairMajority), nil
+	case err != nil:
+		return "could not join: " + err.Error(), nil
+	}
+	m, err := memberlist.FromList(joined.Cluster, joined.Config, joined.Node, joined.List)
+	if err != nil {
+		return "", err
+	}
+	a.cfg.Log.Info("joined the cluster", "cluster", m.Cluster, "node", m.Self,
+		"addresses", memberaddr.Format(m.Own().Addresses), "replaces_a_voter", m.Own().Replacing)
+	return "", m.CreateStore(a.cfg.FS, a.cfg.DataDir)
+}

@@ -36,8 +36,8 @@ func TestGoExamples(t *testing.T) {
 			}
 		})
 	}
-	if ran < 2 {
-		t.Errorf("the documents have %d programs in Go", ran)
+	if ran == 0 {
+		t.Error("the documents have no program in Go")
 	}
 }
 

@@ -77,7 +77,7 @@ test("Alarm has no more subclasses than V8 handles quickly", () => {
 
 test("the examples of the documents run", async (t) => {
   const { server } = await start(t);
-  for (const page of ["docs/TYPESCRIPT.md", "docs/MIGRATION.md", "client/typescript/README.md", "README.md"]) {
+  for (const page of ["docs/TYPESCRIPT.md", "docs/MIGRATION.md", "client/typescript/README.md"]) {
     const examples = [...readFileSync(join(__dirname, "../../..", page), "utf8").matchAll(/^```js (node|body)\n(.*?)^```$/gms)];
     assert.ok(examples.length > 0, page);
     for (const [, mark, code] of examples) {

@@ -5,6 +5,11 @@
             lock_server.force_release("report")
             held.sleep(10)
 
+During the test, TICKET_ADDR and TICKET_HTTP name this server, the variables for secrets and TLS are unset, and the
+default client is reset. An earlier Client keeps its own servers, and so does a process that was started before the
+first such test. A run without the fixture starts no server. Each worker of pytest-xdist starts its own, so do not
+combine xdist with TICKETLOCK_TEST_ADDR.
+
 pytest imports this module in every run, before any conftest.py. That is why it is not part of the package ticketlock,
 and imports that only when the fixture is used: asyncio and ssl must not be loaded before gevent has patched them,
 nor the package before coverage is measured.
@@ -65,6 +70,7 @@ class LockServer:
 
         It takes any name, as lock() does.
         All connections are then broken once, so that holders notice within moments, and not at their next renewal.
+        Wait for that with Lock.sleep. Waiters may change their order.
         """
         from ticketlock import key_for
 

@@ -4,6 +4,25 @@
         write_report(held.token)
 
 The manual is docs/PYTHON.md in ticketd's repository.
+
+One thread renews the leases of all clients in a process, and never calls your code. It starts with the first call and
+ends with the last connection, except on Python 3.12. Importing the package or decorating a function starts no thread,
+opens no socket, and imports neither ssl nor asyncio.
+
+- After a cancellation, KeyboardInterrupt, gevent.Timeout or another exception, a waiting request leaves its queue, and
+  a block's lock is released. Your code waits up to a second for that.
+- If the process is killed, also by an unhandled SIGTERM, its requests leave their queues, and its locks end with their
+  leases. So does the lock of a block whose event loop is closed without cancelling its task.
+- Garbage collection releases a lock from lock(), but not a handle.
+- If no thread can be started, held locks are still renewed, and warnings and callbacks are delayed. A call raises
+  RuntimeError if the renewing thread is not running.
+- If memory runs out for a moment, the client logs a warning and connects anew. Locks stay held, but waiters may lose
+  their positions.
+- A finalizer such as __del__ gets RuntimeError if it takes a lock on the renewing thread, or at the very end of the
+  program. Use atexit instead.
+
+The logger "ticketlock" warns of a lost lock, of a release that has reached no leader, and of a call or renewal that
+has found none for five seconds. The ticket command's lock options, such as TICKET_SHARED, are ignored.
 """
 
 from ._client import Client, reset_default_client, set_default_client

@@ -20,7 +20,9 @@ from ._settings import LEADER_TIMEOUT, TLS, Settings, load_addresses, load_secre
 class Client:
     """A server or cluster, for `lock(..., client=)`. Threads, event loops and forked children can share it.
 
-    It connects when a lock needs it and disconnects when idle, so there is nothing to close.
+    It connects when a lock needs it and disconnects after 20 idle seconds, so there is nothing to close.
+    It uses one connection in each process, a second in a cluster, others while answers are late, and up to 16 more
+    for threads that lock often.
     It reads the secret's file and the CA file again for each new connection.
     It can be pickled, with its secret, unless it has an SSLContext or an observer that cannot.
 

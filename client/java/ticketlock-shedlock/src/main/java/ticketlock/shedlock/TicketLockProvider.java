@@ -58,7 +58,10 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
         return new TicketLockProvider(Client.fromEnvironment(), true);
     }
 
-    /** Returns the key for a name in {@code @SchedulerLock}. That is the one of {@link Client#keyFor}, but no name is refused. */
+    /**
+     * Returns the key for a name in {@code @SchedulerLock}. That is the one of {@link Client#keyFor}, but no name is refused: it may be
+     * longer than 64 KiB, and an unpaired surrogate becomes {@code _} in the key and counts as {@code ?} in the hash.
+     */
     public static String keyFor(String name) {
         return Names.keyForUnchecked(name);
     }

@@ -245,6 +245,7 @@ func TestRefusalsSayWhyAndChangeNothing(t *testing.T) {
 		"join with --replaces 4":             join(0, addressesAt(4)),
 		"have a tls= address":                join(0, withoutTLS),
 		"has a wire3= address":               join(0, withWire3),
+		"node 3 is at c:3 now":               {Join: &JoinRequest{Store: consensus.StoreID{99}, Addresses: free, Replaces: 3, InPlace: true}},
 		"has no store ID":                    {Join: &JoinRequest{Addresses: free}},
 		"already belongs to node 2":          {Join: &JoinRequest{Store: consensus.StoreID{2}, Addresses: free, Replaces: 3}},
 	} {

@@ -122,7 +122,7 @@ lint-other: need-go ## vet what needs builds of its own: macOS, ticket for FreeB
 	for arch in arm64 amd64; do GOOS=darwin GOARCH=$$arch $(GO) build -o /dev/null ./cmd/ticketd ./cmd/ticket ./server/servertest || exit; done
 	GOOS=freebsd $(GO) vet ./cmd/ticket/...
 	$(GO) vet -C benchmarks/charts .
-	$(GO) vet -C benchmarks/clients/go/rivals .
+	$(GO) vet -C benchmarks/clients/go/rivals ./...
 
 .PHONY: fuzz
 fuzz: fuzz-go fuzz-clients ## run every fuzz target
@@ -208,7 +208,7 @@ portable: build ## run the conformance suite and servertest's tests on Linux wit
 	$(CONFORMANCE) -ticketd bin/portable/ticketd -both -schedules 0
 
 .PHONY: bench
-bench: build ## compare with Redis and etcd, and record results and charts (BENCH=short: a quick trial run)
+bench: build ## compare with Redis, etcd and ZooKeeper, and record results and charts (BENCH=short: a quick trial run)
 	benchmarks/run $(BENCH)
 
 .PHONY: bench-guard

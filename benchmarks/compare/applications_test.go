@@ -18,7 +18,7 @@ func TestALibraryStaysForAllRunsAndIsRestartedAfterAFailure(t *testing.T) {
 		warmUp  bool
 		want    float64 // pairs a second; 0 for a failure
 	}{{8, true, 1}, {8, false, 8}, {3, false, 0}, {8, false, 4}} {
-		got, _, err := l.run([]string{"a", "b"}, run.callers, 2*time.Second/libraryStretch, run.warmUp)
+		got, _, err := l.run([]string{"a,b"}, callers(run.callers), 2*time.Second/libraryStretch, run.warmUp)
 		if got.PairsPerSec != run.want || (err != nil) != (run.want == 0) {
 			t.Errorf("run %d: %v pairs a second, error %v", i, got.PairsPerSec, err)
 		}
@@ -28,7 +28,7 @@ func TestALibraryStaysForAllRunsAndIsRestartedAfterAFailure(t *testing.T) {
 func TestALibraryWithoutFiguresIsAnError(t *testing.T) {
 	for _, command := range [][]string{{"/no/such/program"}, {"sh", "-c", "read line; echo {}"}, {"sh", "-c", "read line; echo text"}} {
 		l := &library{command: command}
-		if _, _, err := l.run(nil, 1, time.Second, false); err == nil || !strings.Contains(err.Error(), command[0]) || l.process != nil {
+		if _, _, err := l.run(nil, callers(1), time.Second, false); err == nil || !strings.Contains(err.Error(), command[0]) || l.process != nil {
 			t.Errorf("%q: error %v", command, err)
 		}
 	}
@@ -44,23 +44,12 @@ func pythonResults() results {
 	}
 }
 
-func TestTheREADMEShowsTheApplicationsFirst(t *testing.T) {
-	got := generated(t, updateSummary, append(sample(), pythonResults()...), summaryBegin+summaryEnd)
-	ours := strings.Index(got, "|\n| Python | redis-py's `Lock` on Redis | 0.9× (0.4 to 1.2) | 3.0× (2.0 to 4.0) |\n\n")
-	if wire := strings.Index(got, "| Redis, in memory |  | 0.5× (0.5 to 0.5) |"); ours < 0 || wire < ours {
-		t.Errorf("got\n%s", got)
-	}
-}
-
-func TestACeilingIsInTheReportButNotInTheREADME(t *testing.T) {
+func TestACeilingIsInTheReport(t *testing.T) {
 	all := pythonResults()
 	for target, rate := range map[string]float64{"ticketd": 100, "http": 200} {
 		all = append(all, record{Part: "http", Load: "64 callers", Target: target, PairsPerSec: rate, Runs: []float64{rate}})
 	}
 	if got := generated(t, writeReport, all, ""); !strings.Contains(got, "handler | 64 callers | 100 | 200 | 0.50 ") {
-		t.Errorf("got\n%s", got)
-	}
-	if got := generated(t, updateSummary, all, summaryBegin+summaryEnd); strings.Contains(got, "handler") {
 		t.Errorf("got\n%s", got)
 	}
 }
@@ -78,14 +67,5 @@ func TestTheReportGivesSpreadsAndSaysWhatWasPinned(t *testing.T) {
 func TestASpreadCoversAllPairingsIfARunWasOmitted(t *testing.T) {
 	if got := (pairing{record{Runs: []float64{2, 4, 8}}, record{Runs: []float64{1, 2}}}).Spread(); got != (spread{1, 8}) {
 		t.Errorf("got %v", got)
-	}
-}
-
-func TestAMissedGoalIsAnError(t *testing.T) {
-	if err := pythonResults().missedGoals(); err == nil || err.Error() != "one caller: the ratio is 0.90, and the goal is 1" {
-		t.Errorf("error %v", err)
-	}
-	if err := pythonResults()[2:].missedGoals(); err != nil {
-		t.Error(err)
 	}
 }

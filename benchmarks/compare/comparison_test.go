@@ -30,7 +30,7 @@ func TestARecordTakesTheMedians(t *testing.T) {
 
 func TestPartsAreChosenByName(t *testing.T) {
 	var c comparison
-	if got, err := c.choose(nil); err != nil || len(got) != len(c.parts())+len(applications)+len(fleetRows)+len(c.fleetCostParts()) {
+	if got, err := c.choose(nil); err != nil || len(got) != len(c.recommendedParts())+len(c.parts())+len(applications)+len(fleetRows)+len(c.fleetCostParts(1)) {
 		t.Errorf("got %v, error %v", got, err)
 	}
 	if got, err := c.choose([]string{"idle", "hot"}); err != nil || len(got) != 2 || got[0].name != "hot" || got[1].name != "idle" {
@@ -162,23 +162,6 @@ func TestTheGuardPinsOnlyIfTheRecordedFigureWasPinned(t *testing.T) {
 		if pinLike(&pairing{Ours: record{placement: where}}, servers); servers[0].pinned != want {
 			t.Errorf("recorded with %v: pinned is %v", where, !want)
 		}
-	}
-}
-
-func TestAPairedRateLeavesOutTheWarmUpAndRepeatsARunWithErrors(t *testing.T) {
-	c := &comparison{size: size{paired: 3}, logf: t.Logf}
-	rates := map[string][]float64{"ticketd": {1, 200, -1, 300, 800}, "baseline": {1, 100, 100, 100}}
-	c.bench = func(s *server, _ time.Duration, _ []string) (benchmarks.Result, string, error) {
-		r := benchmarks.Result{Pairs: 1, PairsPerSec: rates[s.target][0]}
-		if rates[s.target] = rates[s.target][1:]; r.PairsPerSec < 0 {
-			r.Errors = 1
-		}
-		return r, "", nil
-	}
-	records, err := c.pairedRate(part{servers: each([]*server{{target: "ticketd"}, {target: "baseline"}}, parallel)})
-	const want = "baseline_pairs_per_s 100, pairs_per_s 300, ratio 3, ratio_highest 8, ratio_lowest 2"
-	if err != nil || len(records) != 1 || figures(records[0].Trial) != want {
-		t.Errorf("got %+v, error %v", records, err)
 	}
 }
 

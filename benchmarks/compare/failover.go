@@ -11,14 +11,12 @@ import (
 
 // failover kills the leaders of idle clusters in turn, and measures the time until
 // the next grant.
-func (c *comparison) failover(kills int) func(part) (results, error) {
-	return func(p part) (records results, err error) {
-		gaps, err := inTurn(p.servers, kills, (*server).failOver)
-		for i, ms := range gaps {
-			records = append(records, c.trialRecord(p, p.servers[i], p.name, map[string]any{"p50_ms": benchmarks.Median(ms), "max_ms": slices.Max(ms), "gaps_ms": ms}))
-		}
-		return records, err
+func (c *comparison) failover(p part) (records results, err error) {
+	gaps, err := inTurn(p.servers, c.size.kills, (*server).failOver)
+	for i, ms := range gaps {
+		records = append(records, c.trialRecord(p, p.servers[i], p.name, map[string]any{"p50_ms": benchmarks.Median(ms), "max_ms": slices.Max(ms), "gaps_ms": ms}))
 	}
+	return records, err
 }
 
 // failOver kills the leader, and restarts it once another node grants locks.

@@ -3,12 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"math"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
@@ -43,7 +41,8 @@ type fleetRow struct {
 	key         keyKind
 	target      string // of the servers; empty: ticketd
 	haproxy     bool
-	leaderOnly  bool // the only disturbance is the planned restart of the leader
+	spreadOver  time.Duration // if not 0, the clients connect at an even rate in this time; only in Go
+	leaderOnly  bool          // the only disturbance is the planned restart of the leader
 }
 
 var fleetRows = []fleetRow{
@@ -63,11 +62,13 @@ var largeFleetRows = []fleetRow{
 
 // fleetPrograms are described in benchmarks/clients/README.md, and prepared by benchmarks/run.
 var fleetPrograms = map[string]string{
-	"go":         "bin/fleet",
-	"go-1.2.0":   "bin/fleet-1.2.0",
-	"python":     "python3 -B benchmarks/clients/python/fleet.py",
-	"typescript": "node benchmarks/clients/typescript/fleet.js",
-	"java":       "java Fleet",
+	"go":          "bin/fleet",
+	"go-1.2.0":    "bin/fleet-1.2.0",
+	"go-baseline": "bin/fleet-baseline",
+	"go-etcd":     "bin/etcdfleet",
+	"python":      "python3 -B benchmarks/clients/python/fleet.py",
+	"typescript":  "node benchmarks/clients/typescript/fleet.js",
+	"java":        "java Fleet",
 }
 
 // fleetRuns is how often each row is run.
@@ -92,9 +93,9 @@ type fleetRun struct {
 	*comparison
 	fleetRow
 	server    *server
-	members   *cluster.Cluster
-	https     []string // the nodes' addresses for HAProxy's health checks
-	addrs     []string // that the clients are given
+	members   *cluster.Cluster // nil for etcd
+	https     []string         // the nodes' addresses for HAProxy's health checks
+	addrs     []string         // that the clients are given
 	processes []*library
 }
 
@@ -106,9 +107,9 @@ type census struct {
 
 func (c *comparison) fleetPart(row fleetRow, measure func(*fleetRun) (map[string]any, error)) part {
 	f := &fleetRun{comparison: c, fleetRow: row}
-	f.server = &server{target: cmp.Or(row.target, "ticketd"), adminSecret: rand.Text(), create: f.createNodes,
-		library: c.library(row.language, fleetPrograms[row.language], 0),
-		command: "three nodes of ticketd serve --cluster=NAME --data-dir=DIR, with secrets, and TLS with " + row.key.String()}
+	f.server = c.secureCluster(cmp.Or(row.target, "ticketd"))
+	f.server.create, f.server.library = f.createNodes, c.library(row.language, fleetPrograms[row.language], 0)
+	f.server.command += " with " + row.key.String()
 	if row.haproxy {
 		f.server.proxy = "haproxy"
 	}
@@ -121,20 +122,15 @@ func (c *comparison) fleetPart(row fleetRow, measure func(*fleetRun) (map[string
 	}, []*server{f.server}}
 }
 
-func (f *fleetRun) secretFile(of string) string { return filepath.Join(f.scratch, of+"-secret") }
-
-func (f *fleetRun) createNodes() (_ nodes, err error) {
-	err = f.newCertificate(f.key)
-	for of, secret := range map[string]string{"client": rand.Text(), "cluster": rand.Text(), "admin": f.server.adminSecret} {
-		err = errors.Join(err, os.WriteFile(f.secretFile(of), []byte(secret), 0o600))
+func (f *fleetRun) createNodes() (nodes, error) {
+	if err := f.newCertificate(f.key); err != nil {
+		return nil, err
 	}
+	options, err := f.secureOptions(f.server)
 	if err != nil {
 		return nil, err
 	}
-	commands := slices.Repeat([]cluster.Command{{Program: f.ticketdProgram(f.server.target), Args: []string{
-		"--tls-cert", f.tls.cert, "--tls-key", f.tls.key, "--peer-tls-cert", f.tls.cert, "--peer-tls-key", f.tls.key, "--peer-tls-ca", f.tls.ca,
-		"--auth-token-file", f.secretFile("client"), "--cluster-secret-file", f.secretFile("cluster"), "--admin-token-file", f.secretFile("admin"),
-	}}}, 3)
+	commands := options.Commands
 	if f.haproxy {
 		if f.https, err = freeAddrs(len(commands)); err != nil {
 			return nil, err
@@ -143,8 +139,7 @@ func (f *fleetRun) createNodes() (_ nodes, err error) {
 			commands[i].Args = slices.Concat(commands[i].Args, []string{"--trusted-proxies", "127.0.0.1", "--listen-https", addr})
 		}
 	}
-	f.members, err = cluster.New(cluster.Options{Commands: commands, Nodes: len(commands), Dir: filepath.Join(f.scratch, "nodes"), TLS: true,
-		AdminSecret: f.server.adminSecret})
+	f.members, err = cluster.New(options)
 	return f.members, err
 }
 
@@ -167,15 +162,17 @@ func (f *fleetRun) run(measure func(*fleetRun) (map[string]any, error)) (_ map[s
 		defer func() { err = errors.Join(err, balancer.Kill()) }()
 		f.addrs = []string{addr}
 	}
-	defer func() {
-		for _, process := range f.processes {
-			process.stop()
-		}
-	}()
+	defer f.disconnect()
 	return measure(f)
 }
 
-// connect starts the fleet, and returns its size once it is calm. Each process connects one client at a time.
+func (f *fleetRun) disconnect() {
+	for _, process := range f.processes {
+		process.stop()
+	}
+}
+
+// connect starts the fleet, and returns its size. Each process connects one client at a time.
 func (f *fleetRun) connect() (clients float64, err error) {
 	most, within := min(f.clients, f.size.fleet), fleetStepMax/2
 	count := max(min(runtime.NumCPU(), fleetProcessesMax), (most+fleetProcessClients-1)/fleetProcessClients)
@@ -184,7 +181,10 @@ func (f *fleetRun) connect() (clients float64, err error) {
 	}
 	// In a session of its own, a process gets one share of the processors however many threads it has.
 	command := slices.Concat([]string{"setsid", "env", "TICKET_ADDR=" + strings.Join(f.addrs, ","), "TICKET_TLS=true",
-		"TICKET_TLS_CA=" + f.tls.ca, "TICKET_AUTH_TOKEN_FILE=" + f.secretFile("client")}, f.server.library.command)
+		"TICKET_TLS_CA=" + f.tls.ca, "TICKET_AUTH_TOKEN_FILE=" + f.server.secretFile}, f.server.library.command)
+	if f.spreadOver > 0 {
+		command = append(command, "-spread="+f.spreadOver.String())
+	}
 	for range count {
 		process := &library{command: command}
 		if err := process.start(); err != nil {
@@ -199,7 +199,7 @@ func (f *fleetRun) connect() (clients float64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	return got.Clients, f.awaitCalm()
+	return got.Clients, nil
 }
 
 // ask gives all processes their lines at the same time.
@@ -262,6 +262,9 @@ type disturbance struct {
 // ends early once a lock is lost.
 func (f *fleetRun) disturbances() (map[string]any, error) {
 	clients, err := f.connect()
+	if err == nil {
+		err = f.awaitCalm()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -289,6 +292,10 @@ func (f *fleetRun) disturbances() (map[string]any, error) {
 }
 
 func (f *fleetRun) leader() (int, error) {
+	if f.members == nil {
+		leader, err := f.server.leaderGauges()
+		return leader.node, err
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), fleetStepMax)
 	defer cancel()
 	return f.members.Leader(ctx)

@@ -5,14 +5,22 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"ticketing/benchmarks"
 	"ticketing/client"
 )
 
+const (
+	// renewalPeriod is the time between two renewals of a lock with the default lease.
+	renewalPeriod = client.DefaultLease / 3
+	// The sizes of the idle fleets. The larger is also measured on etcd and on the baseline.
+	fewHolders, manyHolders = 1000, 10_000
+)
+
 // fleetCostParts measure what docs/SIZING.md needs to size a cluster by its clients.
-func (c *comparison) fleetCostParts() (parts []part) {
+func (c *comparison) fleetCostParts(runs int) (parts []part) {
 	for _, kind := range []keyKind{ecdsaP256, rsa2048, rsa4096} {
 		s := c.overTLS("ticketd")
 		create := s.create
@@ -24,10 +32,42 @@ func (c *comparison) fleetCostParts() (parts []part) {
 		}
 		parts = append(parts, part{"handshakes", overTLS, func(p part) (results, error) { return c.handshakeCosts(p, kind) }, []*server{s}})
 	}
-	for _, clients := range []int{1000, 10_000} {
-		parts = append(parts, c.fleetPart(fleetRow{name: "holders", title: "Go clients that renew", language: "go", clients: clients}, (*fleetRun).costsAtRest))
+	holders := func(target, language string, clients int) part {
+		return c.fleetPart(c.holderRow(target, language, clients), (*fleetRun).costsAtRest)
+	}
+	parts = append(parts, holders("ticketd", "go", fewHolders), c.etcdHolders())
+	for run := range runs {
+		turn := []part{holders("ticketd", "go", manyHolders)}
+		if c.ticketdProgram("baseline") != "" {
+			turn = append(turn, holders("baseline", "go-baseline", manyHolders))
+		}
+		if run%2 == 1 {
+			slices.Reverse(turn)
+		}
+		parts = append(parts, turn...)
 	}
 	return parts
+}
+
+func (c *comparison) holderRow(target, language string, clients int) fleetRow {
+	return fleetRow{name: "holders", title: holdersLoad(clients), target: target, language: language, clients: clients, spreadOver: c.size.spreadOver}
+}
+
+func holdersLoad(clients int) string { return thousands(float64(clients)) + " idle holders" }
+
+// etcdHolders is a fleet of etcd's clients, each with a session and a mutex.
+func (c *comparison) etcdHolders() part {
+	f := &fleetRun{comparison: c, fleetRow: c.holderRow("etcd", "go-etcd", manyHolders), server: c.etcd(3)}
+	f.server.library = c.library(f.language, fleetPrograms[f.language], 0)
+	return part{f.name, threeNodes, func(p part) (results, error) {
+		f.addrs = f.server.Addrs()
+		defer f.disconnect()
+		trial, err := f.costsAtRest()
+		if err != nil {
+			return nil, err
+		}
+		return results{c.trialRecord(p, f.server, f.title, trial)}, nil
+	}, []*server{f.server}}
 }
 
 // handshakeCosts has the server's CPU time for a new connection, from the accept to the client's authentication.
@@ -57,15 +97,16 @@ func (c *comparison) handshakeCosts(p part, kind keyKind) (results, error) {
 }
 
 // usage is what a leader, and its two followers together, have used.
-type usage struct{ leaderMicros, followersMicros, leaderBytes, followersBytes float64 }
+type usage struct{ leaderMicros, followersMicros, leaderBytes, followersBytes, leaderWritten float64 }
 
 func (f *fleetRun) usage(leader int) (u usage, err error) {
-	for _, node := range f.members.Numbers() {
+	for node := 1; node <= len(f.server.Addrs()); node++ {
 		g := gauges{server: f.server, node: node}
 		cpu, cpuErr := f.server.cpuTimeOf(node)
 		micros, bytes := &u.followersMicros, &u.followersBytes
 		if node == leader {
 			micros, bytes = &u.leaderMicros, &u.leaderBytes
+			u.leaderWritten = g.proc("io", "write_bytes")
 		}
 		*micros += float64(cpu.Microseconds())
 		*bytes += g.residentBytes()
@@ -87,8 +128,16 @@ func (f *fleetRun) costsAtRest() (map[string]any, error) {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return nil, err
 	}
-	time.Sleep(client.DefaultLease / 3)
-	renewed, err := f.usage(leader)
+	time.Sleep(renewalPeriod)
+	renewed, err1 := f.usage(leader)
+	// A fleet that has stopped renewing would look cheap.
+	got, err2 := f.census(time.Now().Add(-renewalPeriod * 3 / 2))
+	if err := errors.Join(err1, err2); err != nil {
+		return nil, err
+	}
+	if got.Lost+got.Behind > 0 {
+		return nil, fmt.Errorf("%v locks were lost, and %v were not renewed in time", got.Lost, got.Behind)
+	}
 	if now, leaderErr := f.leader(); now != leader {
 		return nil, errors.Join(errors.New("the leader has changed during the measurement"), leaderErr)
 	}
@@ -98,5 +147,7 @@ func (f *fleetRun) costsAtRest() (map[string]any, error) {
 		"followers_us":    (renewed.followersMicros - connected.followersMicros) / clients,
 		"leader_bytes":    (renewed.leaderBytes - empty.leaderBytes) / clients,
 		"followers_bytes": (renewed.followersBytes - empty.followersBytes) / clients,
-	}, err
+		"members_us":      (renewed.leaderMicros + renewed.followersMicros - connected.leaderMicros - connected.followersMicros) / clients,
+		"written_bytes":   (renewed.leaderWritten - connected.leaderWritten) / clients,
+	}, nil
 }

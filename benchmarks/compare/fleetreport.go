@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 
 	"ticketing/benchmarks"
@@ -33,14 +34,25 @@ func (all results) fleetLines() (lines []fleetLine) {
 	return lines
 }
 
-// typical is the median of a named figure, with the highest value if that differs. It is empty if no record has the figure.
-func (all results) typical(name string) string {
-	var values []float64
+// holderRuns groups the last comparison's idle fleets by server and size, and leaves out the baseline.
+func (all results) holderRuns() []results {
+	runs := slices.DeleteFunc(all.ofPart("holders"), func(r record) bool { return r.Target == "baseline" })
+	return groupBy(runs, func(r record) string { return fmt.Sprint(r.Target, r.Trial["clients"]) })
+}
+
+// values has a named figure of each record that has it.
+func (all results) values(name string) (values []float64) {
 	for _, r := range all {
 		if value, found := r.figure(name); found {
 			values = append(values, value)
 		}
 	}
+	return values
+}
+
+// typical is the median of a named figure, with the highest value if that differs. It is empty if no record has the figure.
+func (all results) typical(name string) string {
+	values := all.values(name)
 	if values == nil {
 		return ""
 	}

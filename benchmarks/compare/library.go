@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ticketing/benchmarks"
+	"ticketing/test/cluster"
 )
 
 const (
@@ -24,11 +25,11 @@ const (
 )
 
 // library is a program that loads a server through a lock library, in place of ticketbench. It stays
-// for all rounds, so that its compiler warms up only once. For each line "CALLERS SECONDS" of its
-// input it makes a run, and prints the seconds and pairs as JSON.
+// for all rounds, so that its compiler warms up only once. For each line "CALLERS SECONDS [MODE]" of
+// its input it makes a run, and prints the seconds and pairs as JSON.
 type library struct {
 	language string
-	command  []string // the servers' addresses follow it
+	command  []string // server.libraryArgs follow it
 	warmUps  int      // how many times longer than usual the warm-up is
 	http     bool     // it gets the address of the HTTP API instead
 
@@ -46,15 +47,26 @@ func (c *comparison) library(language, command string, warmUps int) *library {
 	return &library{language: language, command: words, warmUps: warmUps, http: command == httpLoad}
 }
 
+// libraryArgs are the addresses, and for a secure cluster the files of the CA and of the secret.
+func (s *server) libraryArgs() []string {
+	switch {
+	case s.library.http:
+		return []string{s.HTTP(1)}
+	case s.secretFile != "":
+		return []string{strings.Join(s.nodes.(*cluster.Cluster).AddrsTLS(), ","), s.caFile, s.secretFile}
+	}
+	return []string{strings.Join(s.Addrs(), ",")}
+}
+
 // run starts the program if need be, and ends it after a failure.
-func (l *library) run(addrs []string, callers int, length time.Duration, warmUp bool) (result benchmarks.Result, command string, err error) {
+func (l *library) run(args []string, work load, length time.Duration, warmUp bool) (result benchmarks.Result, command string, err error) {
 	if length *= libraryStretch; warmUp {
 		length *= time.Duration(l.warmUps)
 	}
-	line := fmt.Sprint(callers, length.Seconds())
+	line := strings.TrimSpace(fmt.Sprintln(work.pipeline, length.Seconds(), work.flags))
 	command = fmt.Sprintf("echo %s | %s ADDR", line, strings.Join(l.command, " "))
 	if l.process == nil {
-		if err := l.start(strings.Join(addrs, ",")); err != nil {
+		if err := l.start(args...); err != nil {
 			return result, command, fmt.Errorf("%s: %w", command, err)
 		}
 	}

@@ -16,15 +16,16 @@ import (
 
 // machine is what the figures of one comparison have in common.
 type machine struct {
-	Time    string  `json:"time"`
-	Commit  string  `json:"commit"`
-	CPU     string  `json:"cpu"`
-	CPUs    int     `json:"cpus"`
-	Kernel  string  `json:"kernel"`
-	Go      string  `json:"go"`
-	Redis   string  `json:"redis,omitempty"` // its version, where it takes part
-	Etcd    string  `json:"etcd,omitempty"`  // the same
-	FsyncUS float64 `json:"fsync_us"`        // median time to append 4 KiB and make them durable
+	Time      string  `json:"time"`
+	Commit    string  `json:"commit"`
+	CPU       string  `json:"cpu"`
+	CPUs      int     `json:"cpus"`
+	Kernel    string  `json:"kernel"`
+	Go        string  `json:"go"`
+	Redis     string  `json:"redis,omitempty"`     // its version, where it takes part
+	Etcd      string  `json:"etcd,omitempty"`      // the same
+	ZooKeeper string  `json:"zookeeper,omitempty"` // the same
+	FsyncUS   float64 `json:"fsync_us"`            // median time to append 4 KiB and make them durable
 	// Busy is the load average before the comparison. Other work distorts the figures.
 	Busy     float64 `json:"busy"`
 	Baseline string  `json:"baseline,omitempty"` // the other ticketd's version
@@ -48,6 +49,8 @@ func (c *comparison) inspectMachine(parts []part) (err error) {
 			c.machine.Redis, err = redisVersions()
 		case "etcd":
 			c.machine.Etcd, err = etcdVersion(c.program("etcdserver"))
+		case "zookeeper":
+			c.machine.ZooKeeper, err = output("java", "ZooKeeperNode", "--version")
 		case "baseline":
 			if c.ticketdProgram(name) == "" {
 				return errors.New("set BASELINE to the commit or ticketd program to compare with")

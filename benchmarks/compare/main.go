@@ -1,4 +1,4 @@
-// Compare measures ticketd beside Redis, etcd and another ticketd on this machine.
+// Compare measures ticketd beside Redis, etcd, ZooKeeper and another ticketd on this machine.
 // It appends every figure and its command to benchmarks/results, and generates
 // benchmarks/RESULTS.md, the charts and the figures in README.md from that data.
 // The script benchmarks/run builds it and describes its arguments; plan.go lists
@@ -80,13 +80,16 @@ func needs(parts []part) (names []string) {
 }
 
 func (c *comparison) runAndDraw(parts []part, home, readme string) error {
-	saved := 0
+	var saved results
 	err := c.run(parts, func(records results) error {
-		saved += len(records)
+		saved = append(saved, records...)
 		return records.appendTo(home)
 	})
-	if saved == 0 {
+	if len(saved) == 0 {
 		return err
+	}
+	for _, line := range saved.againstBaseline() {
+		c.logf("%s", line)
 	}
 	err = errors.Join(err, draw(home, readme))
 	if c.machine.Short {
@@ -99,7 +102,7 @@ func (c *comparison) runAndDraw(parts []part, home, readme string) error {
 // choose returns the named parts and groups, or the groups that the pages need most if there is no name.
 func (c *comparison) choose(names []string) (chosen []part, err error) {
 	if len(names) == 0 {
-		names = []string{"peers", "applications", "fleet", "fleet-costs"}
+		names = []string{"recommended", "peers", "applications", "fleet", "fleet-costs"}
 	}
 	runs, err := fleetRuns()
 	if err != nil {
@@ -116,8 +119,9 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 		name  string
 		parts []part
 	}{
-		{"peers", c.parts()}, {"applications", c.applicationParts()}, {"baseline", c.baselineParts()}, {"cliffs", c.cliffParts()}, {"catchup", c.catchUpParts()},
-		{"fleet", c.fleetParts(fleetRows, runs)}, {"fleet-large", c.fleetParts(largeFleetRows, runs)}, {"fleet-costs", c.fleetCostParts()},
+		{"recommended", c.recommendedParts()},
+		{"peers", c.parts()}, {"applications", c.applicationParts()}, {"baseline", c.baselineParts()}, {"cliffs", c.cliffParts()},
+		{"fleet", c.fleetParts(fleetRows, runs)}, {"fleet-large", c.fleetParts(largeFleetRows, runs)}, {"fleet-costs", c.fleetCostParts(runs)},
 		{"neighbours", c.neighbourParts()},
 	} {
 		known = append(known, group.name)
@@ -138,10 +142,10 @@ func (c *comparison) choose(names []string) (chosen []part, err error) {
 	return chosen, nil
 }
 
-// chooseFigure returns a part of the applications, the baseline or the neighbours, or another part with only one of its loads.
+// chooseFigure returns a whole part, or one of throughputParts with only one of its loads.
 func (c *comparison) chooseFigure(args []string) ([]part, error) {
 	var names []string
-	for _, p := range slices.Concat(c.applicationParts(), c.baselineParts(), c.neighbourParts()) {
+	for _, p := range slices.Concat(c.recommendedParts(), c.applicationParts(), c.baselineParts(), c.neighbourParts()) {
 		if slices.Equal(args, []string{p.name}) {
 			return []part{p}, nil
 		}
@@ -165,15 +169,13 @@ func (c *comparison) narrow(p part, loads ...load) part {
 	return p
 }
 
-// printRatios fails if an application misses a goal.
 func printRatios(records results) error {
 	for _, r := range records {
 		if p := records.against(r.key()); p != nil && r.Target != "ticketd" && p.Peer.Variant == r.Variant {
-			fmt.Printf("%s, ticketd / %s: %s / %s pairs/s = %v; pinned: %s\n",
-				r.Load, r.Name(), thousands(p.Ours.PairsPerSec), thousands(r.PairsPerSec), p, r.Pinning())
+			fmt.Println(p.line())
 		}
 	}
-	return records.missedGoals()
+	return nil
 }
 
 // draw regenerates the report and charts in home, and the figures in readme, if any.

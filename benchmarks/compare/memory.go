@@ -15,7 +15,7 @@ func (c *comparison) withHeldKeys(p part) (records results, err error) {
 		if err := s.readResident(&r.EmptyBytes); err != nil {
 			return nil, err
 		}
-		if r.Command, err = c.fillAndWeigh(s, pipelined, &r.ResidentBytes); err != nil {
+		if r.Command, err = c.fillAndWeigh(s, &r.ResidentBytes); err != nil {
 			return nil, err
 		}
 		if s.held == c.size.many {
@@ -28,8 +28,8 @@ func (c *comparison) withHeldKeys(p part) (records results, err error) {
 }
 
 // fillAndWeigh acquires the keys that s is to hold, and then reads its memory.
-func (c *comparison) fillAndWeigh(s *server, l load, resident *uint64) (command string, err error) {
-	result, command, err := c.bench(s, 0, append(l.args(), fmt.Sprint("--hold=", s.held)))
+func (c *comparison) fillAndWeigh(s *server, resident *uint64) (command string, err error) {
+	result, command, err := c.bench(s, 0, append(pipelined.args(), fmt.Sprint("--hold=", s.held)))
 	if err != nil {
 		return "", err
 	}
@@ -37,40 +37,6 @@ func (c *comparison) fillAndWeigh(s *server, l load, resident *uint64) (command 
 		return "", fmt.Errorf("%s granted only %d of %d keys", s.target, result.Pairs, s.held)
 	}
 	return command, s.readResident(resident)
-}
-
-// memoryServers are ticketd and the baseline for each of lockKinds.
-func (c *comparison) memoryServers() (servers []*server) {
-	for range lockKinds {
-		for _, target := range []string{"ticketd", "baseline"} {
-			servers = append(servers, c.inMemory(target, c.maxKeys()).holding(c.size.many))
-		}
-	}
-	return servers
-}
-
-// pairedMemory compares the memory for many locks with the baseline's, and that for locks with
-// notes with that for the same locks without.
-func (c *comparison) pairedMemory(p part) (records results, err error) {
-	var withoutNotes [2]uint64
-	for i, l := range lockKinds {
-		var resident [2]uint64 // of ticketd, and of the baseline
-		for j := range resident {
-			if _, err := c.fillAndWeigh(p.servers[2*i+j], l, &resident[j]); err != nil {
-				return records, err
-			}
-		}
-		ours, theirs := float64(resident[0]), float64(resident[1])
-		trial := map[string]any{"resident_mb": ours / 1e6, "baseline_resident_mb": theirs / 1e6, "ratio": ours / theirs}
-		switch l {
-		case extendedLocks:
-			withoutNotes = resident
-		case notedLocks:
-			trial["ratio_to_no_notes"], trial["baseline_ratio_to_no_notes"] = ours/float64(withoutNotes[0]), theirs/float64(withoutNotes[1])
-		}
-		records = append(records, c.trialRecord(p, p.servers[2*i], l.name, trial))
-	}
-	return records, nil
 }
 
 // idle measures the memory of idle connections.

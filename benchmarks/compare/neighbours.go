@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"ticketing/benchmarks"
 	"ticketing/client"
 	"ticketing/internal/api"
 	"ticketing/proto"
@@ -61,7 +60,7 @@ func (c *comparison) neighbourParts() []part {
 	for _, who := range culprits {
 		names[who.name] = who.quota
 	}
-	t := c.sharedByTeams("ticketd", names, fmt.Sprint("--max-keys=", 2*keys), fmt.Sprint("--max-waiters=", 2*waiters), fmt.Sprint("--max-conns=", conns))
+	t := c.sharedByTeams(names, fmt.Sprint("--max-keys=", 2*keys), fmt.Sprint("--max-waiters=", 2*waiters), fmt.Sprint("--max-conns=", conns))
 	return []part{{"neighbours", threeNodes, func(p part) (results, error) { return c.besideCulprits(p, t, culprits) }, []*server{t.server}}}
 }
 
@@ -179,73 +178,4 @@ func (c *comparison) topBlames(t *teams, who *culprit) error {
 		err = fmt.Errorf("by %s, ticket top shows %+v", who.column, usage.Names)
 	}
 	return err
-}
-
-// pairedNeighbourPart compares with the baseline what a batch job costs the quiet team, and the job's own rate.
-func (c *comparison) pairedNeighbourPart() part {
-	names := map[string]string{quietTeam: "", batchTeam: ""}
-	ours, theirs := c.sharedByTeams("ticketd", names), c.sharedByTeams("baseline", names)
-	job := load{conns: 40, pipeline: 4096 * c.size.many / fullSize.many}
-	job.name = "beside " + thousands(float64(job.conns*job.pipeline)) + " requests in flight"
-	return part{"paired-neighbour", threeNodes, func(p part) (results, error) {
-		runs := map[*server]*neighbourRuns{ours.server: {teams: ours}, theirs.server: {teams: theirs}}
-		medians, err := inTurn(p.servers, c.size.rounds, func(s *server) (float64, error) { return c.besideBatchJob(runs[s], job) })
-		if err != nil {
-			return nil, err
-		}
-		if len(runs[ours.server].jobRates) == 0 {
-			return nil, errors.New("no batch job has finished")
-		}
-		trial := pairedFigures("pair_p50_ms", medians[0], medians[1])
-		for prefix, r := range map[string]*neighbourRuns{"": runs[ours.server], "baseline_": runs[theirs.server]} {
-			trial[prefix+"idle_p50_ms"], trial[prefix+"job_errors"], trial[prefix+"failed_pairs"] = benchmarks.Median(r.idleMillis), r.jobErrors, r.failedPairs
-			if len(r.jobRates) > 0 {
-				trial[prefix+"job_pairs_per_s"] = benchmarks.Median(r.jobRates)
-			}
-		}
-		return results{c.trialRecord(p, ours.server, job.name, trial)}, nil
-	}, []*server{ours.server, theirs.server}}
-}
-
-// neighbourRuns are the further figures of one cluster in pairedNeighbourPart.
-type neighbourRuns struct {
-	*teams
-	idleMillis, jobRates   []float64
-	jobErrors, failedPairs float64
-}
-
-// besideBatchJob returns the median of the quiet team's pairs in milliseconds, including any that fail.
-func (c *comparison) besideBatchJob(r *neighbourRuns, job load) (float64, error) {
-	quiet, err := r.dialQuiet()
-	if err != nil {
-		return 0, err
-	}
-	defer quiet.Close()
-	median := func(length time.Duration) float64 {
-		ctx, cancel := context.WithTimeout(context.Background(), length)
-		defer cancel()
-		took, failed := quietPairs(ctx, quiet)
-		r.failedPairs += float64(len(failed))
-		return percentiles(took)["p50_ms"].(float64)
-	}
-	r.idleMillis = append(r.idleMillis, median(c.size.calm/2))
-
-	var running sync.WaitGroup
-	length := 2 * c.size.calm
-	running.Go(func() {
-		// An election ends a job, and it must not leave the quiet team alone for that.
-		for end := time.Now().Add(length); time.Now().Before(end); {
-			result, _, err := c.bench(r.server, length, append(job.args(), "--auth-token-file="+r.file(batchTeam)))
-			if r.jobErrors += float64(result.Errors); err != nil {
-				c.logf("%s: the batch job has failed: %v", r.target, err)
-				r.jobErrors++
-				time.Sleep(quietInterval)
-			} else {
-				r.jobRates = append(r.jobRates, result.PairsPerSec)
-			}
-		}
-	})
-	defer running.Wait()
-	time.Sleep(length / 5) // until the job has all its requests in flight
-	return median(length * 4 / 5), nil
 }

@@ -4,6 +4,7 @@ package main
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -18,17 +19,19 @@ func TestThePartsWithRealServers(t *testing.T) {
 	need.Program(t, "redis-server")
 	bin := t.TempDir()
 	_, err1 := output("go", "build", "-o", bin, "../../cmd/ticketd", "../../cmd/ticketbench", "../echoserver",
-		"../httpserver", "../clients/go/httpload", "../clients/go/ours", "../clients/go/fleet")
+		"../httpserver", "../syncserver", "../clients/go/httpload", "../clients/go/ours", "../clients/go/fleet")
 	_, err2 := output("go", "build", "-C", "../etcdserver", "-o", filepath.Join(bin, "etcdserver"), ".")
-	if err := errors.Join(err1, err2); err != nil {
+	_, err3 := output("go", "build", "-C", "../clients/go/rivals", "-o", bin, "./...")
+	asBaseline := func(program string) error { return os.Symlink(program, filepath.Join(bin, program+"-baseline")) }
+	if err := errors.Join(err1, err2, err3, asBaseline("ours"), asBaseline("fleet")); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("REDIS_SERVERS", "redis-server")
 	t.Setenv("BASELINE", filepath.Join(bin, "ticketd"))
 	for name, want := range map[string]int{
-		"memory": 23, "disk": 26, "three": 12, "tls": 6, "latency": 3, "hot": 7, "timeouts": 4, "held": 11, "idle": 3,
-		"failover": 2, "expiry": 1, "catchup": 2, "sizing": 7, "cpu-tls": 2, "paired-memory": 3,
-		"go-wire": 2, "http": 2, "paired-three": 1, "paired-http": 1, "paired-neighbour": 1, "fleet-go": 1, "handshakes": 3, "holders": 2,
+		"memory": 23, "disk": 26, "three": 12, "tls": 8, "latency": 3, "hot": 7, "timeouts": 4, "held": 11, "idle": 3,
+		"failover": 2, "expiry": 1, "sizing": 7, "cpu-tls": 2,
+		"go-wire": 2, "http": 2, "recommended-go": 19, "fleet-go": 1, "handshakes": 3, "holders": 4,
 	} {
 		t.Run(name, func(t *testing.T) {
 			var records results
@@ -56,13 +59,16 @@ func checkRecord(t *testing.T, r record) {
 		complete = r.PairsPerSec > 0
 	case heldMemory, idleMemory:
 		complete = r.ResidentBytes > 1<<20 && r.EmptyBytes > 1<<20 && r.Held+r.Conns > 0
-	case "failover", "expiry", withStore, withEmptyStore:
+	case "failover", "expiry":
 		complete = strings.Contains(figures(r.Trial), "p50_ms")
 	}
 	if name, ok := map[string]string{"fleet-go": "kill.renewed_ms", "handshakes": "resumed_us", "holders": "leader_us"}[r.Part]; ok {
 		_, complete = r.figure(name)
 	}
-	if r.Part == "sizing" || r.Part == "cpu-tls" || strings.HasPrefix(r.Part, "paired-") {
+	if r.Part == recommendedGo {
+		complete = r.PairsPerSec > 0
+	}
+	if r.Part == "sizing" || r.Part == "cpu-tls" {
 		complete = r.Trial["resident_bytes_each"] != nil || r.Trial["ratio"] != nil
 	}
 	if !complete || r.Go == "" || r.FsyncUS <= 0 || r.Command == "" ||

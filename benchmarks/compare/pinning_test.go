@@ -81,14 +81,13 @@ func TestServersAndGeneratorsStartOnTheirOwnProcessors(t *testing.T) {
 
 func TestOnlyThePartsThatCompareSpeedArePinned(t *testing.T) {
 	var got []string
-	parts, err := (&comparison{}).choose([]string{"peers", "applications", "baseline", "cliffs", "catchup"})
+	parts, err := (&comparison{}).choose([]string{"peers", "applications", "baseline", "cliffs", "recommended"})
 	for _, p := range parts {
 		if slices.ContainsFunc(p.servers, func(s *server) bool { return s.pinned }) {
 			got = append(got, p.name)
 		}
 	}
-	const want = "memory disk three tls latency hot timeouts go python typescript java go-three go-queue go-wire http " +
-		"paired-three paired-http paired-queue paired-hold-go paired-hold-python paired-go paired-python paired-typescript paired-java"
+	const want = "recommended-go recommended-java memory disk three tls latency hot timeouts go python typescript java go-wire http"
 	if err != nil || strings.Join(got, " ") != want {
 		t.Errorf("got %v, error %v", got, err)
 	}

@@ -20,26 +20,24 @@ type size struct {
 
 	fleet      int           // the most clients of a fleet
 	connectFor time.Duration // sets the size of a fleet that has no fixed one
+	spreadOver time.Duration // in which idle holders connect: whole periods of renewal, so that they renew at an even rate
 
 	paired       int // runs of ticketd, and as many of the baseline
 	pairedLength time.Duration
 	steady       time.Duration // of the load that shows the cliffs
 	calm         time.Duration // for which the usual latency is measured, before an event
-
-	renewed int           // locks that a client holds
-	lease   time.Duration // of those
 }
 
 var (
 	fullSize = size{
 		rounds: 5, length: 800 * time.Millisecond, warm: 400 * time.Millisecond, many: 1_000_000, idle: 10_000, kills: 10,
 		paired: 20, pairedLength: 500 * time.Millisecond, steady: 65 * time.Second, calm: 5 * time.Second,
-		renewed: 10_000, lease: 30 * time.Second, fleet: 100_000, connectFor: 5 * time.Second,
+		fleet: 100_000, connectFor: 5 * time.Second, spreadOver: 2 * renewalPeriod,
 	}
 	shortSize = size{
 		rounds: 1, length: 200 * time.Millisecond, warm: 50 * time.Millisecond, many: 20_000, idle: 500, kills: 2,
 		paired: 2, pairedLength: 50 * time.Millisecond, steady: 2 * time.Second, calm: time.Second,
-		renewed: 500, lease: 2 * time.Second, fleet: 50, connectFor: time.Second,
+		fleet: 50, connectFor: time.Second,
 	}
 )
 
@@ -56,7 +54,7 @@ const (
 type load struct {
 	name                  string
 	conns, pipeline, keys int
-	flags                 string // further ones
+	flags                 string // further ones; for a library, the last word of its line
 }
 
 func (l load) at(rate float64) load {
@@ -95,13 +93,6 @@ var (
 	most = load{"open loop at 80 % of its maximum", 64, 64, 0, ""}
 )
 
-// lockKinds are the ways to fill a server whose memory is compared with the baseline's.
-var (
-	extendedLocks = load{"locks from Q frames", 64, 16, 0, "--extended"}
-	notedLocks    = load{"locks from Q frames, each with its own note", 64, 16, 0, "--notes"}
-	lockKinds     = []load{{"locks from A frames", 64, 16, 0, ""}, extendedLocks, notedLocks}
-)
-
 // shapes are the loads that every server gets.
 var shapes = []load{serial, parallel, pipelined, deep}
 
@@ -128,7 +119,7 @@ type part struct {
 	servers      []*server
 }
 
-// throughputParts make the headline figures.
+// throughputParts compare the servers alone, without client libraries.
 func (c *comparison) throughputParts() []part {
 	parts := []part{
 		{"memory", inMemory, c.closedAndOpen, append(each(c.besideRedis(c.inMemory("ticketd")), allLoads...), c.echo(shapes...))},
@@ -136,7 +127,7 @@ func (c *comparison) throughputParts() []part {
 			each(c.besideRedis(c.onDisk("ticketd"), "--appendonly", "yes", "--appendfsync", "always"), allLoads...),
 			c.etcd(1, shapes...), disk(serial))},
 		{"three", threeNodes, c.closedAndOpen, []*server{c.threeNodes("ticketd").with(shapes...), c.etcd(3, shapes...)}},
-		{"tls", overTLS, c.rounds, each(c.besideRedis(c.overTLS("ticketd")), serial, parallel)},
+		{"tls", overTLS, c.rounds, each(append(c.besideRedis(c.overTLS("ticketd")), c.inMemory("plain")), serial, parallel)},
 	}
 	for _, p := range parts {
 		pinned(p.servers)
@@ -159,7 +150,7 @@ func (c *comparison) parts() []part {
 		{"timeouts", inMemory, c.withHeldKeys, pinned(timeouts)},
 		{"held", inMemory, c.withHeldKeys, each(held, parallel, pipelined)},
 		{"idle", inMemory, c.idle, c.besideRedis(c.inMemory("ticketd"))},
-		{"failover", threeNodes, c.failover(c.size.kills), []*server{c.threeNodes("ticketd"), c.etcd(3)}},
+		{"failover", threeNodes, c.failover, []*server{c.threeNodes("ticketd"), c.etcd(3)}},
 		{"expiry", threeNodes, c.expiry, []*server{c.threeNodes("ticketd")}},
 	}, c.sizingParts())
 }

@@ -33,14 +33,6 @@ var millionKeyRows = []row{
 	{"p99 of other clients' acquires meanwhile", "mass-expiry", massExpiry, "others_during.p99_ms", "%.1f ms"},
 }
 
-var catchUpRows = []row{
-	{"p99 of other clients' acquires while the follower is down", "catchup", withStore, "others_usual.p99_ms", "%.1f ms"},
-	{"Time to catch up with its store", "catchup", withStore, "caught_up_s", "%.1f s"},
-	{"p99 of other clients' acquires meanwhile", "catchup", withStore, "others_during.p99_ms", "%.1f ms"},
-	{"Time to catch up with an empty store", "catchup", withEmptyStore, "caught_up_s", "%.1f s"},
-	{"p99 of other clients' acquires meanwhile", "catchup", withEmptyStore, "others_during.p99_ms", "%.1f ms"},
-}
-
 var sequencerRows = []row{
 	{"Time per round", "sequencer", "sequencer", "round_us", "%.2f µs"},
 	{"Time per command", "sequencer", "sequencer", "command_us", "%.2f µs"},

@@ -101,6 +101,7 @@ var (
 	serverNames = map[string]string{
 		"ticketd": "ticketd", "baseline": "baseline", "redis": "Redis", "etcd": "etcd", "echo": "bare gnet echo", "disk": "disk alone",
 		"wire": "ticketd under ticketbench", "http": "bare net/http handler", oldRelease: "ticketd 1.2.0",
+		"plain": "ticketd without TLS", "sync": "bare synced writes", "zookeeper": "ZooKeeper",
 	}
 )
 
@@ -108,6 +109,7 @@ var (
 
 func (r record) Name() string              { return strings.TrimSpace(serverNames[r.Target] + " " + r.Variant) }
 func (r record) ResidentMB() float64       { return float64(r.ResidentBytes) / 1e6 }
+func (r record) MaxMillis() float64        { return r.Max / 1000 }
 func (r record) EmptyMB() float64          { return float64(r.EmptyBytes) / 1e6 }
 func (r record) TimeoutsPerRound() float64 { return float64(r.TimedOut) / float64(len(r.Runs)) }
 

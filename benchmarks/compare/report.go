@@ -16,7 +16,7 @@ import (
 //go:embed report.tmpl
 var templateText string
 
-var templates = template.Must(template.New("report").Funcs(template.FuncMap{"thousands": thousands, "rough": rough}).Parse(templateText))
+var templates = template.Must(template.New("report").Funcs(template.FuncMap{"thousands": thousands, "rough": rough, "typical": results.typical}).Parse(templateText))
 
 // report is the latest of each figure, arranged for the tables and charts.
 type report struct {
@@ -25,13 +25,15 @@ type report struct {
 	Machines     []string
 	Versions     []string
 	Throughput   []section
-	Summary      []section // the rows of the README's table; a pairing is nil if it was not measured
+	Recommended  []recommendedLine
+	Relative     []section // of parts whose rates would invite a comparison with those of another part
+	Holders      []results
 	Applications []applicationRow
 	Fleets       []fleetLine
 	Errors       uint64
 
-	Timeouts, Paced, Open, Memory, Failover, Loops, Sizing, Handshakes, Holders results
-	Expiry, MillionKeys, CatchUp, Sequencer                                     []reading
+	Timeouts, Paced, Open, Memory, Failover, Loops, Sizing, Handshakes results
+	Expiry, MillionKeys, Sequencer                                     []reading
 }
 
 type section struct {
@@ -40,12 +42,13 @@ type section struct {
 }
 
 func newReport(all results) *report {
-	r := &report{all: all, Loops: all.ofPart("loops"), Sizing: all.ofPart("sizing")}
-	r.Fleets, r.Handshakes, r.Holders = all.fleetLines(), all.ofPart("handshakes"), all.ofPart("holders")
-	for _, p := range []struct{ name, title string }{{"memory", inMemory}, {"tls", overTLS}, {"disk", onDisk}, {"three", threeNodes}, {"hot", "one hot key, in memory"}} {
-		r.addThroughput(p.title, p.name, 0)
+	r := &report{all: all, Recommended: all.recommendedLines(), Loops: all.ofPart("loops"), Sizing: all.ofPart("sizing")}
+	r.Fleets, r.Handshakes, r.Holders = all.fleetLines(), all.ofPart("handshakes"), all.holderRuns()
+	for _, p := range []struct{ name, title string }{{"memory", inMemory}, {"disk", onDisk}, {"three", threeNodes}, {"hot", "one hot key, in memory"}} {
+		r.Throughput = append(r.Throughput, all.sections(p.title, p.name, 0)...)
 		r.Open = append(r.Open, all.ofEachServer(p.name, 0, half.name, most.name)...)
 	}
+	r.Relative = all.sections(overTLS, "tls", 0)
 	heldCounts := map[int]bool{}
 	for _, record := range all {
 		heldCounts[record.Held] = true
@@ -54,7 +57,7 @@ func newReport(all results) *report {
 		r.addMachine(record.machine)
 	}
 	for _, held := range slices.Sorted(maps.Keys(heldCounts)) {
-		r.addThroughput(thousands(float64(held))+" other keys held, in memory", "held", held)
+		r.Relative = append(r.Relative, all.sections(thousands(float64(held))+" other keys held, in memory", "held", held)...)
 		r.Memory = append(r.Memory, all.ofEachServer("held", held, heldMemory)...)
 	}
 	r.Memory = append(r.Memory, all.ofEachServer("idle", 0, idleMemory)...)
@@ -62,11 +65,7 @@ func newReport(all results) *report {
 	r.Applications, r.Paced = all.applicationRows(), all.ofPart("latency")
 	r.Failover = all.ofEachServer("failover", 0, "failover")
 	r.Expiry, r.MillionKeys = all.readings(expiryRows), all.readings(millionKeyRows)
-	r.CatchUp, r.Sequencer = all.readings(catchUpRows), all.readings(sequencerRows)
-	r.addSummary("Redis, in memory", "memory", "redis")
-	r.addSummary("Redis, synced to disk", "disk", "redis")
-	r.addSummary("etcd, one node", "disk", "etcd")
-	r.addSummary("etcd, three nodes", "three", "etcd")
+	r.Sequencer = all.readings(sequencerRows)
 	return r
 }
 
@@ -75,7 +74,7 @@ func (r *report) addMachine(m machine) {
 	if text := fmt.Sprintf("%d × %s, %s", m.CPUs, m.CPU, m.Kernel); !slices.Contains(r.Machines, text) {
 		r.Machines = append(r.Machines, text)
 	}
-	for _, v := range []struct{ program, version string }{{"Go", strings.TrimPrefix(m.Go, "go")}, {"Redis", m.Redis}, {"etcd", m.Etcd}} {
+	for _, v := range []struct{ program, version string }{{"Go", strings.TrimPrefix(m.Go, "go")}, {"Redis", m.Redis}, {"etcd", m.Etcd}, {"ZooKeeper", m.ZooKeeper}} {
 		if text := v.program + " " + v.version; v.version != "" && !slices.Contains(r.Versions, text) {
 			r.Versions = append(r.Versions, text)
 		}
@@ -94,34 +93,31 @@ func (r *report) SyncTimes() string {
 	return fmt.Sprintf("%.0f to %.0f µs", low, high)
 }
 
-func (r *report) addSummary(title, part, peer string) {
-	row := section{Title: title}
-	for _, l := range []load{serial, parallel, pipelined} {
-		row.Pairings = append(row.Pairings, r.all.against(key{part, l.name, peer, 0}))
+// SingleServer lists each client's ratio to its Redis lock, with the most callers.
+func (r *report) SingleServer() string {
+	var ratios []string
+	for _, row := range r.Applications {
+		if p := row.Pairings[len(row.Pairings)-1]; p.Peer.Target == "redis" {
+			ratios = append(ratios, rough(p.Ratio())+"× in "+row.Client)
+		}
 	}
-	r.Summary = append(r.Summary, row)
+	return strings.Join(ratios, ", ")
 }
 
-// Rate is ticketd's pairs per second with 64 connections in a part, or "".
-func (r *report) Rate(part string) string {
-	if found := r.all.latest(key{part, parallel.name, "ticketd", 0}); found != nil {
-		return thousands(found[0].PairsPerSec)
-	}
-	return ""
-}
-
-func (r *report) addThroughput(title, part string, held int) {
+// sections has one section with the pairings of a part, or none if the part was never measured.
+func (all results) sections(title, part string, held int) []section {
 	var pairings []*pairing
 	for _, l := range append(slices.Clone(allLoads), hotFew, hotMany) {
-		for _, peer := range serverOrder[1:] {
-			if p := r.all.against(key{part, l.name, peer, held}); p != nil {
+		for _, peer := range slices.Concat(serverOrder[1:], []string{"plain"}) {
+			if p := all.against(key{part, l.name, peer, held}); p != nil {
 				pairings = append(pairings, p)
 			}
 		}
 	}
-	if pairings != nil {
-		r.Throughput = append(r.Throughput, section{title, pairings})
+	if pairings == nil {
+		return nil
 	}
+	return []section{{title, pairings}}
 }
 
 func writeReport(all results, file string) error {
@@ -175,6 +171,9 @@ func figures(fields map[string]any) string {
 
 // rough formats a ratio. The figures vary too much for a third digit to mean anything.
 func rough(ratio float64) string {
+	if ratio < 0.995 {
+		return fmt.Sprintf("%.2f", ratio)
+	}
 	if ratio < 9.95 {
 		return fmt.Sprintf("%.1f", ratio)
 	}

@@ -169,6 +169,12 @@ func (p pairing) String() string {
 	return fmt.Sprintf("%.2f (%.2f to %.2f)", p.Ratio(), s.Low, s.High)
 }
 
+// line is for the terminal.
+func (p pairing) line() string {
+	return fmt.Sprintf("%s, ticketd / %s: %s / %s pairs/s = %v; pinned: %s",
+		p.Peer.Load, p.Peer.Name(), thousands(p.Ours.PairsPerSec), thousands(p.Peer.PairsPerSec), p, p.Peer.Pinning())
+}
+
 // spread is the lowest and the highest value of a figure in the rounds.
 type spread struct{ Low, High float64 }
 

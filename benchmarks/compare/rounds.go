@@ -65,7 +65,7 @@ func (c *comparison) rounds(p part) (records results, err error) {
 		if r.runs != nil {
 			r.summarise(r.runs)
 			text := fmt.Sprintf("%s, %s: %s, %d keys held: %.0f pairs/s", p.name, r.Load, r.Name(), r.Held, r.PairsPerSec)
-			if r.server.library == nil { // a library measures no latency
+			if r.server.library == nil { // a library measures no percentiles
 				text += fmt.Sprintf(", p50 %.0f µs, p99 %.0f µs", r.P50, r.P99)
 			}
 			c.logf("%s", text)
@@ -91,11 +91,7 @@ func (c *comparison) runOnce(s *server, l load, length time.Duration, warmUp boo
 	if s.library == nil {
 		return c.bench(s, length, l.args())
 	}
-	addrs := s.Addrs()
-	if s.library.http {
-		addrs = []string{s.HTTP(1)}
-	}
-	return s.library.run(addrs, l.pipeline, length, warmUp)
+	return s.library.run(s.libraryArgs(), l, length, warmUp)
 }
 
 func (c *comparison) runCell(cell *cell, warmUp bool) error {

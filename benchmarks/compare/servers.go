@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -21,7 +22,7 @@ const oldRelease = "ticketd-1.2.0"
 
 // server is a server, cluster or disk that takes part in a comparison.
 type server struct {
-	target  string // "baseline" is the other ticketd, and "wire" is ours under ticketbench beside a client
+	target  string // a key of serverNames
 	variant string // of several with one target
 	tls     bool
 	command string   // for the record
@@ -32,8 +33,9 @@ type server struct {
 	create  func() (nodes, error)
 	nodes   // set while it runs
 
-	proxy       string // the program that its part puts in front of it, if any
-	adminSecret string
+	proxy              string // the program that its part puts in front of it, if any
+	adminSecret        string
+	caFile, secretFile string // for the clients of a secure cluster
 }
 
 // nodes are a server's processes, numbered from 1: a *cluster.Cluster or *processes.
@@ -75,8 +77,11 @@ func (s *server) stop() error {
 
 // protocol is the server's --target for ticketbench.
 func (s *server) protocol() string {
-	if s.target == "baseline" || s.target == "wire" {
+	switch s.target {
+	case "baseline", "wire", "plain":
 		return "ticketd"
+	case "sync":
+		return "echo"
 	}
 	return s.target
 }
@@ -124,6 +129,34 @@ func (c *comparison) threeNodes(target string, args ...string) *server {
 		}}
 }
 
+// secureCluster is the recommended setup: three members on disk, with TLS and secrets.
+func (c *comparison) secureCluster(target string) *server {
+	s := &server{target: target, adminSecret: rand.Text(), command: "three nodes of ticketd serve --cluster=NAME --data-dir=DIR, with secrets, and TLS"}
+	s.create = func() (nodes, error) {
+		options, err := c.secureOptions(s)
+		if err != nil {
+			return nil, err
+		}
+		return cluster.New(options)
+	}
+	return s
+}
+
+// secureOptions writes the secrets of a secure cluster, and describes its members.
+func (c *comparison) secureOptions(s *server) (_ cluster.Options, err error) {
+	dir := filepath.Join(c.scratch, "secure-"+s.target)
+	file := func(of string) string { return dir + "-" + of + "-secret" }
+	for of, secret := range map[string]string{"client": rand.Text(), "cluster": rand.Text(), "admin": s.adminSecret} {
+		err = errors.Join(err, os.WriteFile(file(of), []byte(secret), 0o600))
+	}
+	s.caFile, s.secretFile = c.tls.ca, file("client")
+	commands := slices.Repeat([]cluster.Command{{Program: c.ticketdProgram(s.target), Args: []string{
+		"--tls-cert", c.tls.cert, "--tls-key", c.tls.key, "--peer-tls-cert", c.tls.cert, "--peer-tls-key", c.tls.key, "--peer-tls-ca", c.tls.ca,
+		"--auth-token-file", file("client"), "--cluster-secret-file", file("cluster"), "--admin-token-file", file("admin"),
+	}}}, 3)
+	return cluster.Options{Commands: commands, Nodes: len(commands), Dir: dir, TLS: true, AdminSecret: s.adminSecret}, err
+}
+
 // besideRedis returns ours, and each Redis with and without I/O threads. They use TLS
 // and hold keys if ours does.
 func (c *comparison) besideRedis(ours *server, args ...string) []*server {
@@ -168,6 +201,35 @@ func (c *comparison) etcd(count int, loads ...load) *server {
 		})}
 }
 
+func (c *comparison) zooKeeper() *server {
+	const count = 3
+	return &server{target: "zookeeper", command: "three nodes of ZooKeeper (benchmarks/clients/java/ZooKeeperNode.java)",
+		create: func() (nodes, error) {
+			electionPorts, err := cluster.FreePorts(count)
+			if err != nil {
+				return nil, err
+			}
+			return newProcesses(count, func(p *processes, i int) *exec.Cmd {
+				args := []string{"ZooKeeperNode", strconv.Itoa(i + 1), filepath.Join(c.scratch, fmt.Sprint("zookeeper", i))}
+				for j, port := range electionPorts {
+					args = append(args, fmt.Sprintf("%s:%d;%s", p.otherAddrs[j], port, p.addrs[j]))
+				}
+				return exec.Command("java", args...)
+			})()
+		}}
+}
+
+// syncedEcho shows the least that a replicated write costs. The first process stands for a leader, and the second for a follower.
+func (c *comparison) syncedEcho() *server {
+	return &server{target: "sync", command: "syncserver relay, in front of syncserver write (benchmarks/syncserver)",
+		create: newProcesses(2, func(p *processes, i int) *exec.Cmd {
+			if i == 0 {
+				return exec.Command(c.program("syncserver"), "relay", p.addrs[0], p.addrs[1])
+			}
+			return exec.Command(c.program("syncserver"), "write", p.addrs[1], filepath.Join(c.scratch, "synced"))
+		})}
+}
+
 // echo shows what the sockets cost alone.
 func (c *comparison) echo(loads ...load) *server {
 	return &server{target: "echo", loads: loads, command: "echoserver (benchmarks/echoserver)",
@@ -189,7 +251,7 @@ func disk(loads ...load) *server {
 // processes are the nodes of any server but a ticketd cluster.
 type processes struct {
 	command           func(p *processes, i int) *exec.Cmd
-	addrs, otherAddrs []string // for clients; for etcd's peers or ticketd's HTTP
+	addrs, otherAddrs []string // for clients; for peers, or for ticketd's HTTP
 	running           map[int]*cluster.Process
 }
 
@@ -211,7 +273,7 @@ func freeAddrs(count int) (addrs []string, err error) {
 	return addrs, err
 }
 
-// readyLine matches those of etcdserver, echoserver and httpserver, ticketd, and Redis.
+// readyLine matches those of the benchmark's own servers, ticketd, and Redis.
 var readyLine = regexp.MustCompile(`^ready$|msg=ready|Ready to accept connections`)
 
 // start launches the nodes from first to last before it waits for any, since a node

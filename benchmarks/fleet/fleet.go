@@ -46,6 +46,8 @@ type Config struct {
 	Connectors int
 	// ConnectFor, if it is not 0, makes the fleet smaller than Clients if fewer connect in that time.
 	ConnectFor time.Duration
+	// SpreadOver is the least time in which the clients connect, at an even rate.
+	SpreadOver time.Duration
 	Lease      time.Duration
 }
 
@@ -104,6 +106,7 @@ func (f *Fleet) connect(ctx, holdCtx context.Context) error {
 	for range cmp.Or(f.cfg.Connectors, runtime.GOMAXPROCS(0)) {
 		connecting.Go(func() {
 			for n := numbers.Add(1); n <= int64(f.cfg.Clients) && ctx.Err() == nil; n = numbers.Add(1) {
+				sleep.For(ctx, f.cfg.SpreadOver*time.Duration(n)/time.Duration(f.cfg.Clients)-time.Since(began))
 				h, err := f.newHolder(ctx, fmt.Sprint(prefix, n))
 				if err != nil {
 					fail(fmt.Errorf("client %d: %w", n, err))

@@ -2,6 +2,7 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -9,6 +10,11 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.LongAccumulator;
+import org.apache.curator.framework.CuratorFramework;
+import org.apache.curator.framework.CuratorFrameworkFactory;
+import org.apache.curator.framework.recipes.locks.InterProcessMutex;
+import org.apache.curator.retry.ExponentialBackoffRetry;
 import org.redisson.Redisson;
 import org.redisson.api.RLock;
 import org.redisson.api.RedissonClient;
@@ -16,13 +22,14 @@ import org.redisson.config.Config;
 import ticketlock.Client;
 
 /**
- * Loads a server through one library, with its default settings: {@code Load ticketlock|redisson ADDRESS}. For each line
- * "CALLERS SECONDS" of its input it makes a run, and prints the figures as JSON. Each caller has a key of its own.
+ * Loads a server through one library, with its default settings:
+ * {@code Load ticketlock|redisson|curator ADDRESSES [CA_FILE SECRET_FILE]}. For each line "CALLERS SECONDS [one-key]" of its input
+ * it makes a run, and prints the figures as JSON. Without "one-key", each caller has a key of its own.
  */
 final class Load {
-    /** Acquires a key and releases it. */
-    private interface Pair {
-        void make(String key) throws InterruptedException;
+    /** Waits for a key, and returns what releases it. */
+    private interface Locks {
+        AutoCloseable acquire(String key) throws Exception;
     }
 
     private Load() {
@@ -31,7 +38,7 @@ final class Load {
     public static void main(String[] arguments) {
         int status = 0;
         try {
-            serve(connect(arguments[0], arguments[1]));
+            serve(connect(arguments));
         } catch (IOException | InterruptedException | ExecutionException | RuntimeException e) {
             e.printStackTrace();
             status = 1;
@@ -39,43 +46,72 @@ final class Load {
         System.exit(status); // Redisson's threads would keep the program alive
     }
 
-    private static Pair connect(String library, String address) {
-        if (library.equals("ticketlock")) {
-            Client client = Client.builder().addresses(address).build();
-            return key -> client.lock(key).acquire().close();
+    private static Locks connect(String[] arguments) {
+        return switch (arguments[0]) {
+            case "ticketlock" -> ticketlock(arguments);
+            case "redisson" -> redisson(arguments[1]);
+            case "curator" -> curator(arguments[1]);
+            default -> throw new IllegalArgumentException("unknown library " + arguments[0]);
+        };
+    }
+
+    private static Locks ticketlock(String[] arguments) {
+        Client.Builder builder = Client.builder().addresses(arguments[1].split(","));
+        if (arguments.length > 2) {
+            builder.caFile(Path.of(arguments[2])).secretFile(Path.of(arguments[3]));
         }
-        if (!library.equals("redisson")) {
-            throw new IllegalArgumentException("unknown library " + library);
-        }
+        Client client = builder.build();
+        return key -> client.lock(key).acquire();
+    }
+
+    private static Locks curator(String addresses) {
+        CuratorFramework curator = CuratorFrameworkFactory.newClient(addresses, new ExponentialBackoffRetry(1000, 3));
+        curator.start();
+        return key -> {
+            InterProcessMutex mutex = new InterProcessMutex(curator, "/" + key);
+            mutex.acquire();
+            return mutex::release;
+        };
+    }
+
+    private static Locks redisson(String address) {
         Config config = new Config();
         config.useSingleServer().setAddress("redis://" + address);
         RedissonClient redisson = Redisson.create(config);
         return key -> {
             RLock lock = redisson.getLock(key);
             lock.lock();
-            lock.unlock();
+            return lock::unlock;
         };
     }
 
-    private static void serve(Pair pair) throws IOException, InterruptedException, ExecutionException {
+    private static void serve(Locks locks) throws IOException, InterruptedException, ExecutionException {
         ExecutorService threads = Executors.newCachedThreadPool();
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line = input.readLine(); line != null; line = input.readLine()) {
             String[] words = line.split(" ");
-            run(threads, pair, Integer.parseInt(words[0]), Double.parseDouble(words[1]));
+            boolean oneKey = words.length > 2;
+            if (oneKey && !words[2].equals("one-key")) {
+                throw new IllegalArgumentException("unknown mode " + words[2]);
+            }
+            run(threads, locks, Integer.parseInt(words[0]), Double.parseDouble(words[1]), oneKey);
         }
     }
 
-    private static void run(ExecutorService threads, Pair pair, int callers, double seconds)
+    private static void run(ExecutorService threads, Locks locks, int callers, double seconds, boolean oneKey)
             throws InterruptedException, ExecutionException {
         long began = System.nanoTime();
+        LongAccumulator longestWait = new LongAccumulator(Math::max, 0);
         List<Callable<Long>> loops = new ArrayList<>();
         for (int caller = 0; caller < callers; caller++) {
-            String key = "key-" + caller;
+            String key = "key-" + (oneKey ? 0 : caller);
             loops.add(() -> {
                 long pairs = 0;
-                for (; System.nanoTime() - began < seconds * 1e9; pairs++) {
-                    pair.make(key);
+                for (long asked = System.nanoTime(); asked - began < seconds * 1e9; asked = System.nanoTime()) {
+                    AutoCloseable held = locks.acquire(key);
+                    longestWait.accumulate(System.nanoTime() - asked);
+                    held.close();
+                    pairs++;
                 }
                 return pairs;
             });
@@ -84,6 +120,7 @@ final class Load {
         for (Future<Long> pairs : threads.invokeAll(loops)) {
             total += pairs.get();
         }
-        System.out.println("{\"seconds\": " + (System.nanoTime() - began) / 1e9 + ", \"pairs\": " + total + "}");
+        System.out.println("{\"seconds\": " + (System.nanoTime() - began) / 1e9 + ", \"pairs\": " + total
+                + ", \"max_us\": " + longestWait.get() / 1000 + "}");
     }
 }

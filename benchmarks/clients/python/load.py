@@ -1,6 +1,6 @@
 """Loads a server through one library, and prints the figures of each run as JSON.
 
-`load.py ticketlock|redis-py pairs|hold ADDRESS` makes a run for each line "CALLERS SECONDS" of its input.
+`load.py ticketlock|redis-py ADDRESS` makes a run for each line "CALLERS SECONDS" of its input.
 """
 
 import contextlib
@@ -52,20 +52,8 @@ def pairs(new_lock: NewLock, threads: int, seconds: float) -> dict[str, float]:
     return {"seconds": took, "pairs": count}
 
 
-def hold(new_lock: NewLock, locks: int, lease: float) -> dict[str, float]:
-    """Only the holding is measured, for one lease. Releasing fails if a lock was lost."""
-    with contextlib.ExitStack() as stack:
-        for number in range(locks):
-            stack.enter_context(new_lock(f"bench:{number}", lease))
-        time.sleep(WARM_UP)
-        began, used = time.monotonic(), time.process_time()
-        time.sleep(lease)
-        return {"seconds": time.monotonic() - began, "generator_cpu_s": time.process_time() - used}
-
-
 if __name__ == "__main__":
-    _, library, workload, address = sys.argv
-    workloads: dict[str, Callable[[NewLock, int, float], dict[str, float]]] = {"pairs": pairs, "hold": hold}
-    run, new_lock = workloads[workload], connect(library, address)
+    _, library, address = sys.argv
+    new_lock = connect(library, address)
     for callers, seconds in map(str.split, sys.stdin):
-        print(json.dumps(run(new_lock, int(callers), float(seconds))), flush=True)
+        print(json.dumps(pairs(new_lock, int(callers), float(seconds))), flush=True)

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"log"
 	"os"
@@ -15,6 +16,8 @@ import (
 )
 
 func main() {
+	spread := flag.Duration("spread", 0, "connect the clients at an even rate in this time")
+	flag.Parse()
 	var clients int
 	var seconds float64
 	if _, err := fmt.Scan(&clients, &seconds); err != nil {
@@ -23,7 +26,7 @@ func main() {
 	f, err := fleet.Start(context.Background(), fleet.Config{
 		Addrs:   strings.Split(os.Getenv("TICKET_ADDR"), ","),
 		Options: []client.Option{client.WithCAFile(os.Getenv("TICKET_TLS_CA")), client.WithSecretFile(os.Getenv("TICKET_AUTH_TOKEN_FILE"))},
-		Clients: clients, Connectors: 1, ConnectFor: duration(seconds), Lease: client.DefaultLease,
+		Clients: clients, Connectors: 1, ConnectFor: duration(seconds), SpreadOver: *spread, Lease: client.DefaultLease,
 	})
 	if err != nil {
 		log.Fatal(err)

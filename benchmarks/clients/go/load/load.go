@@ -34,10 +34,12 @@ const (
 
 // Run describes one measurement.
 type Run struct {
-	Addrs      []string
-	Goroutines int
-	Keys       Keys
-	Duration   time.Duration
+	Addrs              []string
+	CAFile, SecretFile string // empty without TLS
+	Goroutines         int
+	Clients            int // which the goroutines share
+	Keys               Keys
+	Duration           time.Duration
 }
 
 // Figures are the results of a Run, under the names that ticketbench gives them.
@@ -49,24 +51,23 @@ type Figures struct {
 	Writes           float64 `json:"writes"`
 }
 
-// Main takes the arguments "[-keys KEYS] WORKLOAD ADDRESSES". For each line "CALLERS SECONDS" of its
-// input it runs the workload, and prints the figures as JSON.
+// Main takes the arguments "[-keys KEYS] WORKLOAD ADDRESSES [CA_FILE SECRET_FILE]". For each line
+// "CALLERS SECONDS [one-key|own-clients]" of its input it runs the workload, and prints the figures as JSON.
 func Main(workloads map[string]func(Run) (Figures, error)) {
 	log.SetFlags(0)
 	keys := flag.String("keys", string(Unique), "unique, own or one")
 	flag.Parse()
-	r := Run{Addrs: strings.Split(flag.Arg(1), ","), Keys: Keys(*keys)}
+	r := Run{Addrs: strings.Split(flag.Arg(1), ","), CAFile: flag.Arg(2), SecretFile: flag.Arg(3), Keys: Keys(*keys)}
 	workload := workloads[flag.Arg(0)]
 	if workload == nil || r.Keys != Unique && r.Keys != Own && r.Keys != One {
 		log.Fatalf("unknown workload %q or keys %q", flag.Arg(0), r.Keys)
 	}
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
-		var seconds float64
-		if _, err := fmt.Sscan(input.Text(), &r.Goroutines, &seconds); err != nil {
-			log.Fatalf("%q is not CALLERS SECONDS: %v", input.Text(), err)
+		run, err := r.withLine(input.Text())
+		if err != nil {
+			log.Fatalf("%q is not CALLERS SECONDS [one-key|own-clients]: %v", input.Text(), err)
 		}
-		r.Duration = time.Duration(seconds * float64(time.Second))
-		got, err := workload(r)
+		got, err := workload(run)
 		if err == nil {
 			err = json.NewEncoder(os.Stdout).Encode(got)
 		}
@@ -74,6 +75,26 @@ func Main(workloads map[string]func(Run) (Figures, error)) {
 			log.Fatal(err)
 		}
 	}
+}
+
+// withLine completes r with a line of the input.
+func (r Run) withLine(line string) (Run, error) {
+	var seconds float64
+	var mode string
+	if n, err := fmt.Sscan(line, &r.Goroutines, &seconds, &mode); n < 2 {
+		return r, err
+	}
+	r.Duration, r.Clients = time.Duration(seconds*float64(time.Second)), 1
+	switch mode {
+	case "":
+	case "one-key":
+		r.Keys = One
+	case "own-clients":
+		r.Clients = r.Goroutines
+	default:
+		return r, fmt.Errorf("unknown mode %q", mode)
+	}
+	return r, nil
 }
 
 // Pair acquires and releases key for the goroutine with the given number, from 0.

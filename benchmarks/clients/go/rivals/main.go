@@ -23,11 +23,14 @@ func main() {
 }
 
 func redisPairs(r load.Run) (load.Figures, error) {
-	c := redis.NewClient(&redis.Options{Addr: r.Addrs[0]})
-	defer c.Close()
-	locks := redislock.New(c)
-	return r.Pairs(func(ctx context.Context, _ int, key string) error {
-		lock, err := locks.Obtain(ctx, key, lease, nil)
+	clients := make([]*redislock.Client, r.Clients)
+	for i := range clients {
+		c := redis.NewClient(&redis.Options{Addr: r.Addrs[0]})
+		defer c.Close()
+		clients[i] = redislock.New(c)
+	}
+	return r.Pairs(func(ctx context.Context, goroutine int, key string) error {
+		lock, err := clients[goroutine%len(clients)].Obtain(ctx, key, lease, nil)
 		if err != nil {
 			return err
 		}

@@ -15,7 +15,7 @@ type certsFlags struct {
 
 	Name      []string `env:"-" placeholder:"NAME[:PORT]" help:"A name for every certificate, such as the DNS name for all members, or a load balancer's. Clients dial the first one that was ever given. May be repeated (default: clients dial the hosts)."`
 	Dir       string   `env:"-" default:"ticketd-secrets" placeholder:"DIR" help:"Where the folders are (default ./${default})."`
-	Renew     bool     `env:"-" help:"Replace the certificates of the hosts that are named, or else of all."`
+	Renew     bool     `env:"-" help:"Replace the certificates of the hosts that are named, or else of all, even if they are not about to expire."`
 	Days      int      `env:"-" default:"730" placeholder:"N" help:"How long a new certificate is valid (default ${default})."`
 	Remove    []string `env:"-" placeholder:"NAME" help:"Forget a host, or one name. May be repeated (default: none)."`
 	Overwrite bool     `env:"-" help:"After you have changed a secret or ca.crt in DIR/ca: replace the copies in the other folders."`
@@ -24,6 +24,8 @@ type certsFlags struct {
 // Help is printed below the flags.
 func (*certsFlags) Help() string {
 	return `The first run creates DIR/ca, with a CA and three secrets, and later runs never change those. Keep that folder off the servers. Copy DIR/HOST to its server, for "ticketd serve --secrets-dir", and DIR/clients to the clients, for TICKET_SECRETS_DIR. Hosts and names are remembered, so a later run needs only the new ones. If clients reach a host at another port than 5225, write HOST:PORT.
+
+The command can be repeated. Each run renews the certificates that have less than 30 days left, or less than about a third of --days if that is shorter, and writes nothing if nothing is due. --days is not remembered. The CA is never renewed; the command warns in its last 30 days.
 
 Examples:
 

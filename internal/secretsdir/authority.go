@@ -20,10 +20,17 @@ const (
 	AuthorityDays = 3650
 	// clockSlack lets a machine whose clock is behind accept a new certificate.
 	clockSlack = 24 * time.Hour
+	// A certificate is renewed in its last 30 days, or once it has only a third of a new one's
+	// lifetime left, if that is less. Both come before credentials.WarnFrom, so a regular run prevents the alert.
+	renewalWindow  = 30 * 24 * time.Hour
+	renewalDivisor = 3
 )
 
 // keyPair is a certificate and its private key, in PEM.
 type keyPair struct{ cert, key []byte }
+
+// end returns when the certificate expires. It must be well-formed.
+func (p keyPair) end() time.Time { return credentials.ParseCertificates(p.cert)[0].NotAfter }
 
 // authority signs certificates.
 type authority struct {
@@ -75,6 +82,14 @@ func (a *authority) limit(end time.Time) time.Time {
 		return a.cert.NotAfter
 	}
 	return end
+}
+
+// dueForRenewal reports whether a certificate that ends at end is to be replaced by one that is valid
+// for days. That is never true of the replacement, not even if the CA's own end cuts it short.
+func (a *authority) dueForRenewal(end, now time.Time, days int) bool {
+	next := now.AddDate(0, 0, days)
+	window := min(renewalWindow, (next.Sub(now)+clockSlack)/renewalDivisor)
+	return end.Sub(now) < window && a.limit(next).After(end)
 }
 
 // vouchesFor reports whether p is a usable certificate of this CA for exactly these names.

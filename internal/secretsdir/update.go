@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"ticketing/internal/clientenv"
-	"ticketing/internal/credentials"
 )
 
 // Request is the command line of "ticketd certs".
@@ -37,7 +36,7 @@ type Result struct {
 	NewAuthority bool
 	AuthorityEnd time.Time
 	Folders      []Folder // those of the hosts, and then the one for clients
-	Warnings     []string // about what has been written, each once
+	Warnings     []string // about the CA and what has been written, each once
 }
 
 // Folder is the outcome for one folder.
@@ -81,6 +80,7 @@ func Update(r Request) (result Result, err error) {
 	if result.Folders, err = r.plan(s); err != nil {
 		return result, err
 	}
+	result.Warnings = authorityWarnings(s.authority.cert, r.Now)
 	for _, f := range result.Folders {
 		result.Warnings = append(result.Warnings, f.warnings...)
 	}
@@ -189,7 +189,7 @@ func (r *Request) planCertificate(s *source, h Host, f *Folder) (err error) {
 	}
 	f.Names = s.roster.certified(h)
 	renew := r.Renew && (len(r.Hosts) == 0 || slices.ContainsFunc(r.Hosts, h.sameFolder))
-	if renew || !s.authority.vouchesFor(p, f.Names, r.Now) {
+	if renew || !s.authority.vouchesFor(p, f.Names, r.Now) || s.authority.dueForRenewal(p.end(), r.Now, r.Days) {
 		if p, err = s.authority.issue(f.Names, r.Now, r.Days); err != nil {
 			return fmt.Errorf("the certificate for %s: %w", h.folder(), err)
 		}
@@ -197,7 +197,7 @@ func (r *Request) planCertificate(s *source, h Host, f *Folder) (err error) {
 		f.put(clientenv.CertificateFile, p.cert)
 		f.warnings = append(f.warnings, nameWarnings(f.Names)...)
 	}
-	f.End = credentials.ParseCertificates(p.cert)[0].NotAfter
+	f.End = p.end()
 	return nil
 }
 

@@ -2,6 +2,7 @@ package secretsdir
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -52,7 +53,7 @@ func (f folders) read(name string) []byte {
 func (f folders) write(name string, text []byte) { f.must(os.WriteFile(f.at(name), text, 0o600)) }
 
 func (f folders) try(r Request, hosts ...string) (Result, error) {
-	r.Dir, r.Days = f.dir, 30
+	r.Dir, r.Days = f.dir, cmp.Or(r.Days, 30)
 	if r.Now.IsZero() {
 		r.Now = time.Now()
 	}
@@ -314,6 +315,31 @@ func TestNamesThatSomeRuntimeRefusesArePointedOut(t *testing.T) {
 		if !strings.HasPrefix(fmt.Sprint(warnings), want) || len(warnings) > 1 {
 			t.Errorf("%s: %q", name, warnings)
 		}
+	}
+}
+
+func TestTheSameRunRenewsOnceWhatIsAboutToExpire(t *testing.T) {
+	const day = 24 * time.Hour
+	for days, window := range map[int]time.Duration{1: 16 * time.Hour, 29: 10 * day, 730: 30 * day} {
+		f, r := newFolders(t), Request{Days: days, Now: time.Now().UTC()}
+		end := f.update(r, "a").Folders[0].End
+		r.Now = end.Add(-window - time.Minute)
+		f.changes("", r, "a")
+		r.Now = end.Add(-window + time.Minute)
+		if old := credentials.ParseCertificates(f.read("a/tls.crt"))[0]; r.Now.After(credentials.WarnFrom(old.NotBefore, end, false)) {
+			t.Errorf("%d days: the alert comes before the renewal", days)
+		}
+		f.changes("a/tls.crt a/tls.key", r, "a")
+		f.changes("", r, "a")
+	}
+}
+
+func TestACAThatIsAboutToExpireGetsAWarningAndNoEndlessRenewals(t *testing.T) {
+	f := newFolders(t, "a")
+	late := Request{Now: time.Now().AddDate(0, 0, AuthorityDays-2)}
+	f.changes("a/tls.crt a/tls.key", late)
+	if got := f.changes("", late).Warnings; len(got) != 1 || !strings.Contains(got[0], "the CA expires on") {
+		t.Errorf("the warnings are %q", got)
 	}
 }
 

@@ -1,11 +1,13 @@
 package secretsdir
 
 import (
+	"crypto/x509"
 	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"ticketing/internal/clientenv"
 	"ticketing/internal/credentials"
@@ -29,6 +31,16 @@ func rotationWarnings(source string, old, next []byte) (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("%s has several secrets: give only its first line to a program that sends the whole file, such as Prometheus", source))
 	}
 	return warnings
+}
+
+// authorityWarnings says that the CA is about to expire. It is never replaced automatically, because
+// every client must trust the new one first.
+func authorityWarnings(ca *x509.Certificate, now time.Time) []string {
+	if now.Before(credentials.WarnFrom(ca.NotBefore, ca.NotAfter, true)) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the CA expires on %s, and no certificate can be renewed beyond that day; "+
+		`to replace it, follow "Rotating secrets and certificates" in SECURITY.md`, ca.NotAfter.Format(time.DateOnly))}
 }
 
 // irregular matches what DNS allows but the rules for host names do not: an underscore, or a hyphen at either end of a label.

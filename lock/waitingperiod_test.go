@@ -61,18 +61,18 @@ func TestLongestLease(t *testing.T) {
 		{AppendReleaseLater(nil, 1, 1, 30_000, key), 30 * second, 30 * second},
 	} {
 		table.Apply(table.now+second, step.batch, &discard{})
-		if in, after := LongestLeaseIn(step.batch), table.LongestLease(); in != step.inBatch || after != step.afterward {
-			t.Errorf("%q: %d in the batch, and %d in the table", step.batch, in, after)
+		if in, after := LongestLeaseIn(step.batch), table.LongestLease(); in.Length != step.inBatch || after != (KeyLease{"k", step.afterward}) {
+			t.Errorf("%q: %v in the batch, and %v in the table", step.batch, in, after)
 		}
 	}
-	if got := inAWaitingPeriod().LongestLease(); got != 60*second {
-		t.Errorf("in a waiting period: %d", got)
+	if got := inAWaitingPeriod().LongestLease(); got != (KeyLease{Length: 60 * second}) {
+		t.Errorf("in a waiting period: %v", got)
 	}
 }
 
 func TestLongestLeaseInStopsAtBytesThatAreNoCommand(t *testing.T) {
-	if got := LongestLeaseIn(append(AppendAcquire(nil, 1, 1, 0, 5, []byte("k")), 0xff)); got != 5*second {
-		t.Errorf("got %d", got)
+	if got := LongestLeaseIn(append(AppendAcquire(nil, 1, 1, 0, 5, []byte("k")), 0xff)); got != (KeyLease{"k", 5 * second}) {
+		t.Errorf("got %v", got)
 	}
 }
 

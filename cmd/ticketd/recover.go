@@ -20,8 +20,10 @@ type recoverFlags struct {
 	GrantAfter time.Duration `required:"" placeholder:"DURATION" help:"Grant nothing for this long after the start, so that the old leases can end. It must cover the longest lease in use."`
 	TokenFloor uint64        `placeholder:"N" help:"Tokens start above N. They also start above the clock's seed, and 2^32 above the last token that this store knows (default 0)."`
 	Gone       []int         `env:"-" placeholder:"N" help:"Member N has stopped for good. Needed for each member that this machine cannot check, as when it has no name server or no route. May be repeated (default: none)."`
-	DryRun     bool          `env:"-" help:"Make the checks, and print the longest lease that this store knows, but change nothing."`
-	Force      bool          `env:"-" help:"Go on although this store knows of a lease that is longer than --grant-after, is damaged, has never caught up, has left its cluster, or is its only voter."`
+	DryRun     bool          `env:"-" help:"Make the checks, and print the longest lease that this store knows and its key, but change nothing."`
+
+	IgnoreLongestLease bool `env:"-" help:"Go on although this store knows of a lease that is longer than --grant-after. First make sure that nobody holds such a lease."`
+	Force              bool `env:"-" help:"Go on although this store is damaged, has never caught up, has left its cluster, or is its only voter. Implies --ignore-longest-lease."`
 }
 
 // Run begins a new cluster on a survivor of one that has lost its majority.
@@ -34,12 +36,12 @@ func (f *recoverFlags) Run(out *output, parsed *kong.Context) error {
 		return usage("--token-floor %d leaves too few tokens: it must be at most %d", f.TokenFloor, server.TokenFloorMax)
 	}
 	recovery := provision.Recovery{
-		GrantAfter: f.GrantAfter, TokenFloor: f.TokenFloor, Force: f.Force, DryRun: f.DryRun,
+		GrantAfter: f.GrantAfter, TokenFloor: f.TokenFloor, IgnoreLongestLease: f.IgnoreLongestLease, Force: f.Force, DryRun: f.DryRun,
 		Probe: provision.SystemNetwork().Probe,
 		Probed: func(m consensus.Member, found provision.Finding) {
 			fmt.Fprintf(out.stdout, "node %d at %s %v\n", m.Node, m.Peer, found)
 		},
-		Found: func(longestLease time.Duration, unreadable error) { printLongestLease(out, longestLease, unreadable) },
+		Found: func(longest provision.Lease, unreadable error) { printLongestLease(out, longest, unreadable) },
 	}
 	for _, n := range f.Gone {
 		if n < 1 || n > consensus.MaxMembers {
@@ -56,11 +58,11 @@ func (f *recoverFlags) Run(out *output, parsed *kong.Context) error {
 	})
 }
 
-func printLongestLease(out *output, longest time.Duration, unreadable error) {
+func printLongestLease(out *output, longest provision.Lease, unreadable error) {
 	switch {
 	case unreadable != nil:
 		fmt.Fprintf(out.stderr, "ticketd: %v\n", unreadable)
-	case longest == 0:
+	case longest.Length == 0:
 		fmt.Fprintln(out.stdout, "this store knows of no lease, but it has only the recent requests, and may have missed the last")
 	default:
 		fmt.Fprintf(out.stdout, "the longest lease that this store knows is %v; that may be only the rest of one, "+

@@ -92,7 +92,7 @@ func identityOf(t *testing.T, fs vfs.FS, dir string) storage.Identity {
 func recovery(grantAfter time.Duration) Recovery {
 	return Recovery{
 		GrantAfter: grantAfter, Probe: runningAt(""),
-		Probed: func(consensus.Member, Finding) {}, Found: func(time.Duration, error) {},
+		Probed: func(consensus.Member, Finding) {}, Found: func(Lease, error) {},
 	}
 }
 
@@ -150,7 +150,7 @@ func TestRecoveryBeginsAClusterOfOne(t *testing.T) {
 	fs, old := survivorStore(t, consensus.MembershipRecord{})
 	r := recovery(time.Minute)
 	var longest time.Duration
-	r.Found = func(lease time.Duration, _ error) { longest = lease }
+	r.Found = func(lease Lease, _ error) { longest = lease.Length }
 	_, _, err := r.Run(fs, dir)
 	must(t, err)
 	m, err := memberlist.Read(fs, dir, "blue")
@@ -207,6 +207,26 @@ func TestARecoveryThatIsRefusedChangesNothing(t *testing.T) {
 	}
 }
 
+func TestTheLongestLeaseIsNamedAndCanBeIgnoredAlone(t *testing.T) {
+	retired, m := survivorStore(t, consensus.MembershipRecord{Retired: consensus.Removed})
+	released, held := []byte("released"), []byte("held")
+	fs := write(t, vfs.NewMem(), m.Identity(), logOf(lock.ExtendedVersion,
+		lock.AppendAcquire(nil, 1, 1, 0, 120, released), lock.AppendRelease(nil, 1, seed+1, released), lock.AppendAcquire(nil, 1, 2, 0, 30, held)))
+	_, _, err := recovery(time.Second).Run(fs, dir)
+	wantError(t, err, `a lease of 2m0s (key "released")`)
+	wantError(t, err, `still had 30s (key "held")`)
+	r := recovery(30 * time.Second)
+	_, _, err = r.Run(fs, dir)
+	wantError(t, err, "no lease in use would outlast it")
+
+	r.IgnoreLongestLease = true
+	_, _, err = r.Run(retired, dir)
+	wantError(t, err, "this store is removed")
+	if next, _, err := r.Run(fs, dir); err != nil || next.GrantAfter != r.GrantAfter {
+		t.Errorf("got %+v, %v", next, err)
+	}
+}
+
 func TestADamagedSurvivorNeedsForce(t *testing.T) {
 	fs, _ := survivorStore(t, consensus.MembershipRecord{})
 	must(t, fs.Remove(dir+"/WATERMARK"))
@@ -230,7 +250,7 @@ func TestADamagedSurvivorStillProbesTheMembersThatItsRecordNames(t *testing.T) {
 	must(t, errors.Join(db.Set([]byte("stray"), nil, pebble.Sync), db.Close()))
 	r := recovery(time.Minute)
 	r.Force, r.Probe = true, runningAt("d:2")
-	r.Found = func(_ time.Duration, unreadable error) { wantError(t, unreadable, "corrupt") }
+	r.Found = func(_ Lease, unreadable error) { wantError(t, unreadable, "corrupt") }
 	_, _, err = r.Run(fs, dir)
 	wantError(t, err, "node 4 still answers")
 }

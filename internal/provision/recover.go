@@ -27,8 +27,9 @@ const unseenGrants = 1 << 32
 type Recovery struct {
 	GrantAfter time.Duration
 	TokenFloor uint64
-	// Force goes on although the store may be the wrong one (see checkFitness), or knows of a lease
-	// that is longer than GrantAfter.
+	// IgnoreLongestLease goes on although the store knows of a lease that is longer than GrantAfter.
+	IgnoreLongestLease bool
+	// Force does so too, and also if the store may be the wrong one (see checkFitness).
 	Force  bool
 	DryRun bool
 	// Gone are the members that the operator knows to be stopped for good. It counts only for those
@@ -40,7 +41,7 @@ type Recovery struct {
 	Probed func(consensus.Member, Finding)
 	// Found is told the longest lease that the survivor knows, or why it can't tell. That comes
 	// before any refusal, so that an operator who tries a value learns a better one.
-	Found func(longestLease time.Duration, unreadable error)
+	Found func(longest Lease, unreadable error)
 }
 
 // Run sets the store in dir aside, and creates the store of the new cluster's only member. already
@@ -169,12 +170,21 @@ func (r Recovery) checkGone(others []consensus.Member) error {
 // checkKnowledge returns the doubts that Force overrides, or nil. It names the lease beside any other,
 // or an operator who forces that one would never learn of it.
 func (r Recovery) checkKnowledge(old *survivor) error {
-	var tooShort error
-	if r.GrantAfter < old.longestLease {
-		tooShort = fmt.Errorf("--grant-after %v is shorter than a lease of %v, so a key could get two holders; "+
-			"give a longer time, or stop the holders of such leases and add --force", r.GrantAfter, old.longestLease)
+	return errors.Join(checkFitness(old), r.checkLeases(old))
+}
+
+// checkLeases refuses a waiting period that a known lease outlasts. It also names the longest that
+// is in use, which an operator who dismisses a released one would otherwise overlook.
+func (r Recovery) checkLeases(old *survivor) error {
+	if r.IgnoreLongestLease || r.GrantAfter >= old.longestLease.Length {
+		return nil
 	}
-	return errors.Join(checkFitness(old), tooShort)
+	inUse := "no lease in use would outlast it, but a client may have taken one since"
+	if r.GrantAfter < old.longestInUse.Length {
+		inUse = fmt.Sprint("the longest lease in use still had ", old.longestInUse)
+	}
+	return fmt.Errorf("--grant-after %v is shorter than a lease of %v, so a key could get two holders; at the end of this store's log, %s; "+
+		"give a longer time, or make sure that nobody holds a longer lease and add --ignore-longest-lease", r.GrantAfter, old.longestLease, inUse)
 }
 
 // checkFitness returns why this may be the wrong store to recover from, or nil.

@@ -31,7 +31,8 @@ func examine(store *storage.Stopped) (s *survivor, err error) {
 		return nil, err
 	}
 	if s.rules == 0 { // a waiting period that has not begun is still owed in full
-		s.longestLease = s.GrantAfter
+		s.longestLease = Lease{Length: s.GrantAfter}
+		s.longestInUse = s.longestLease
 	}
 	if s.latest, err = s.LatestOf(s.record); err != nil || s.record == nil {
 		return s, err

@@ -13,8 +13,8 @@ import (
 )
 
 // recoverOn runs "ticketd recover" for a node.
-func (s *site) recoverOn(n int, grantAfter time.Duration) (output string, err error) {
-	return cluster.Run(ticketd(s.t), "recover", "--data-dir", s.Dir(n), "--grant-after", grantAfter.String())
+func (s *site) recoverOn(n int, grantAfter time.Duration, flags ...string) (output string, err error) {
+	return cluster.Run(ticketd(s.t), append([]string{"recover", "--data-dir", s.Dir(n), "--grant-after", grantAfter.String()}, flags...)...)
 }
 
 // wantRefusal requires a command to have failed, and said why.
@@ -69,7 +69,9 @@ func TestARecoveredClusterShutsOutOldMembersAndGrowsWhileItWaits(t *testing.T) {
 	s.wantRefusal(err, "node 2 still answers")
 	s.must(s.Kill(2))
 	_, err = s.recoverOn(3, time.Minute)
-	s.wantRefusal(err, "the longest lease that this store knows is 1h0m0s")
+	s.wantRefusal(err, `the longest lease that this store knows is 1h0m0s (key "job")`)
+	_, err = s.recoverOn(3, time.Minute, "--ignore-longest-lease", "--dry-run")
+	s.must(err)
 	_, err = s.recoverOn(3, time.Hour)
 	s.must(err)
 

@@ -159,10 +159,6 @@ func checkJoiner(others []consensus.Member, joiner consensus.Member) error {
 	} else if err != nil {
 		return err
 	}
-	if learners := numbers(others, func(m consensus.Member) bool { return !m.Voter }); len(learners) >= consensus.MaxLearners {
-		return fmt.Errorf("%s have no vote yet, and a cluster has at most %d learners: wait until they are promoted, or remove one",
-			consensus.NameNodes(learners), consensus.MaxLearners)
-	}
 	// Clients of a kind that only some members serve would have no service under the others.
 	for _, kind := range []struct {
 		name string
@@ -178,7 +174,30 @@ func checkJoiner(others []consensus.Member, joiner consensus.Member) error {
 			return fmt.Errorf("the other members have a %s= address, and the new one has none: all members must serve the same clients", kind.name)
 		}
 	}
-	return nil
+	return checkRoom(others, joiner)
+}
+
+// NoRoomYetError refuses a join only until the learners that came first have been promoted.
+type NoRoomYetError struct {
+	error
+	Learners []consensus.NodeID
+}
+
+// checkRoom returns an error if the cluster has as many learners as it can have.
+func checkRoom(others []consensus.Member, joiner consensus.Member) error {
+	learners := numbers(others, func(m consensus.Member) bool { return !m.Voter })
+	if len(learners) < consensus.MaxLearners {
+		return nil
+	}
+	full := fmt.Sprintf("%s have no vote yet, and a cluster has at most %d learners", consensus.NameNodes(learners), consensus.MaxLearners)
+	voters := len(others) - len(learners)
+	if joiner.Replacing {
+		voters++ // the one that it replaces is still listed
+	}
+	if voters >= consensus.MaxVoters {
+		return fmt.Errorf("%s and %d voters: remove a member first", full, consensus.MaxVoters)
+	}
+	return NoRoomYetError{fmt.Errorf("%s: wait until they are promoted, or remove one", full), learners}
 }
 
 func planSet(list consensus.MemberList, r MemberRequest) ([]consensus.Member, error) {

@@ -280,6 +280,20 @@ func TestAJoinerGetsItsNumberAndWhetherItReplacesAVoter(t *testing.T) {
 	expectIn(t, outcome(leader.RequestMembers(f.joinRequest(0))), "nodes 3 and 4 have no vote yet")
 }
 
+func TestAJoinWaitsOnlyForLearnersThatCanBePromoted(t *testing.T) {
+	for _, c := range []struct {
+		otherVoters      int
+		replacing, waits bool
+	}{{1, false, true}, {4, false, true}, {5, false, false}, {3, true, true}, {4, true, false}} {
+		others := append(founders(c.otherVoters).Members, consensus.Member{Node: 6}, consensus.Member{Node: 7})
+		err := checkRoom(others, consensus.Member{Replacing: c.replacing})
+		expectIn(t, err, "at most 2 learners")
+		if errors.As(err, new(NoRoomYetError)) != c.waits {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
 func TestAJoinerMayDifferOnlyWhereTheMembersDo(t *testing.T) {
 	others := founders(2).Members
 	others[0].TLS, others[0].Wire3 = "", "a:4"

@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	"ticketing/internal/api"
+	"ticketing/internal/memberaddr"
 )
 
 // Run shows the leader's list or, if there is no leader, that of a member that answers.
@@ -45,12 +46,26 @@ func (f *memberRemoveFlags) Run(a *adminClient, out *output) error {
 	if err != nil {
 		return err
 	}
-	query, unknown, err := c.queryFor(f.Nodes...)
+	list, err := c.memberList()
 	if err != nil {
 		return err
 	}
-	for _, node := range unknown {
-		out.warnf("node %d is not a member", node) // no error, since the command may be run again
+	query, members := storesQuery(list), addressesByNode(list)
+	for _, member := range f.Members {
+		node, err := member.Find(members)
+		if err != nil {
+			return exitError{exitUsage, err}
+		}
+		if _, listed := members[node]; !listed {
+			out.warnf("%v is not a member", member) // no error, since the command may be run again
+		}
+		// Removing a free number changes nothing, but waits for an interrupted removal to end.
+		if node = cmp.Or(node, freeNumber(members)); node != 0 {
+			query.Add("node", strconv.Itoa(node))
+		}
+	}
+	if !query.Has("node") {
+		return showList(out, &api.MemberPlan{Done: !f.DryRun, Members: list, Advice: []string{}})
 	}
 	return c.changeMembers("/members/remove", query, f.DryRun, showList)
 }
@@ -61,34 +76,32 @@ func (f *memberSetFlags) Run(a *adminClient, out *output) error {
 	if err != nil {
 		return err
 	}
-	query, _, err := c.queryFor(f.Node)
+	list, err := c.memberList()
 	if err != nil {
 		return err
 	}
+	node, err := findMember(list, f.Member)
+	if moved := f.movedMember(list); errors.Is(err, errNotAMember) && moved != nil {
+		out.warnf("%v is not a member, and node %d has the new address already", f.Member, moved.Node)
+		node, err = moved.Node, nil
+	}
+	if err != nil {
+		return err
+	}
+	query := storesQuery(list)
+	query.Set("node", strconv.Itoa(node))
 	query.Set("address", f.Address)
 	return c.changeMembers("/members/set", query, f.DryRun, showList)
 }
 
-// queryFor names the nodes, and the stores that are listed now. That ties a request to these
-// very members, whoever gets their numbers while it is being repeated.
-func (c *clusterClient) queryFor(nodes ...int) (query url.Values, unknown []int, err error) {
-	var list api.MemberList
-	if err := c.convergeJSON(http.MethodGet, "/members", nil, &list); err != nil {
-		return nil, nil, err
-	}
-	query = url.Values{}
-	for _, m := range list.Members {
-		if m.Store != "" {
-			query.Add("store", m.Store)
+// movedMember returns the member that has exactly the new addresses, as after an earlier run, or nil.
+func (f *memberSetFlags) movedMember(list []api.ListedMember) *api.ListedMember {
+	for _, m := range list {
+		if wanted, err := memberaddr.ParseAddress(f.Address, listedAddresses(m)); err == nil && wanted == listedAddresses(m) {
+			return &m
 		}
 	}
-	for _, node := range nodes {
-		query.Add("node", strconv.Itoa(node))
-		if !slices.ContainsFunc(list.Members, func(m api.ListedMember) bool { return m.Node == node }) {
-			unknown = append(unknown, node)
-		}
-	}
-	return query, unknown, nil
+	return nil
 }
 
 // Run moves the leadership.
@@ -97,9 +110,71 @@ func (f *memberLeadFlags) Run(a *adminClient, out *output) error {
 	if err != nil {
 		return err
 	}
-	return c.changeMembers("/members/lead", url.Values{"node": {strconv.Itoa(f.Node)}}, false, func(out *output, plan *api.MemberPlan) error {
-		return out.result(plan, "node %d is the leader\n", f.Node)
+	list, err := c.memberList()
+	if err != nil {
+		return err
+	}
+	node, err := findMember(list, f.Member)
+	if err != nil {
+		return err
+	}
+	return c.changeMembers("/members/lead", url.Values{"node": {strconv.Itoa(node)}}, false, func(out *output, plan *api.MemberPlan) error {
+		return out.result(plan, "node %d is the leader\n", node)
 	})
+}
+
+func (c *clusterClient) memberList() ([]api.ListedMember, error) {
+	var list api.MemberList
+	err := c.convergeJSON(http.MethodGet, "/members", nil, &list)
+	return list.Members, err
+}
+
+// storesQuery names the stores that are listed now. That ties a request to these very members,
+// whoever gets their numbers while it is being repeated.
+func storesQuery(list []api.ListedMember) url.Values {
+	query := url.Values{}
+	for _, m := range list {
+		if m.Store != "" {
+			query.Add("store", m.Store)
+		}
+	}
+	return query
+}
+
+var errNotAMember = errors.New(`not a member; "ticket member list" shows the addresses`)
+
+// findMember returns a member's number. It leaves a number that is not listed for the leader to refuse.
+func findMember(list []api.ListedMember, member memberaddr.Selector) (int, error) {
+	node, err := member.Find(addressesByNode(list))
+	switch {
+	case err != nil:
+		return 0, exitError{exitUsage, err}
+	case node == 0:
+		return 0, requestError{fmt.Errorf("%v is %w", member, errNotAMember), reasonRefused}
+	}
+	return node, nil
+}
+
+func listedAddresses(m api.ListedMember) memberaddr.Addresses {
+	return memberaddr.Addresses{Client: m.Client, Peer: m.Peer, HTTP: m.HTTP, TLS: m.TLS, Wire3: m.Wire3}
+}
+
+func addressesByNode(list []api.ListedMember) map[int]memberaddr.Addresses {
+	members := map[int]memberaddr.Addresses{}
+	for _, m := range list {
+		members[m.Node] = listedAddresses(m)
+	}
+	return members
+}
+
+// freeNumber returns a number that no member has, or 0 if all are taken.
+func freeNumber(members map[int]memberaddr.Addresses) int {
+	for node := memberaddr.NodeMax; node > 0; node-- {
+		if _, taken := members[node]; !taken {
+			return node
+		}
+	}
+	return 0
 }
 
 // meetMembers is meetCluster for the commands that make no sense on a standalone server.

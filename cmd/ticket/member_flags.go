@@ -1,12 +1,6 @@
 package main
 
-import (
-	"fmt"
-	"slices"
-)
-
-// nodeMax is the highest number that a member can have.
-const nodeMax = 7
+import "ticketing/internal/memberaddr"
 
 type memberFlags struct {
 	List   memberListFlags   `cmd:"" aliases:"ls" help:"List the members and their addresses."`
@@ -17,7 +11,7 @@ type memberFlags struct {
 
 // Help is printed above the commands.
 func (*memberFlags) Help() string {
-	return `To add a member, run "ticketd join" on the new machine. Held locks stay held through every change. A command that was interrupted can be run again.`
+	return `To add a member, run "ticketd serve --members" on the new machine. Held locks stay held through every change. A command that was interrupted can be run again. Write a host or address as "ticket member list" shows it, because names are not resolved.`
 }
 
 type memberListFlags struct{}
@@ -32,31 +26,25 @@ Examples:
 }
 
 type memberRemoveFlags struct {
-	Nodes  []int `arg:"" name:"node" help:"Numbers of the members, which are removed in one step."`
-	DryRun bool  `env:"-" help:"Only show the list that would result, and which clients would need new settings."`
+	Members []memberaddr.Selector `arg:"" name:"member" help:"The host, address or number of each member. All are removed in one step."`
+	DryRun  bool                  `env:"-" help:"Only show the list that would result, and which clients would need new settings."`
 }
-
-// Validate is called by the parser.
-func (f *memberRemoveFlags) Validate() error { return checkNodes(f.Nodes...) }
 
 // Help is printed below the flags.
 func (*memberRemoveFlags) Help() string {
-	return `The command is refused if the voters that answer would not be a majority. If it removes the leader, it moves the leadership first. When it has returned, the removed members are no longer needed; those that run exit by themselves.
+	return `The command is refused if the voters that answer would not be a majority. If it removes the leader, it moves the leadership first. When it has returned, the removed members are no longer needed; those that run exit by themselves. A member that is not listed gets a warning and is no error, so that the command can be repeated.
 
 Examples:
 
-    ticket member remove 4 5 --dry-run
+    ticket member remove d.example e.example --dry-run
     ticket member remove 4 5`
 }
 
 type memberSetFlags struct {
-	Node    int    `arg:"" help:"Number of the member."`
-	Address string `required:"" env:"-" placeholder:"HOST" help:"Its new host, with the default ports, or CLIENT,PEER[,http=A][,tls=A][,wire3=A]."`
-	DryRun  bool   `env:"-" help:"Only show the list that would result, and which clients would need new settings."`
+	Member  memberaddr.Selector `arg:"" help:"The present host, address or number of the member."`
+	Address string              `required:"" env:"-" placeholder:"HOST" help:"Its new host, with the default ports, or CLIENT,PEER[,http=A][,tls=A][,wire3=A]."`
+	DryRun  bool                `env:"-" help:"Only show the list that would result, and which clients would need new settings."`
 }
-
-// Validate is called by the parser.
-func (f *memberSetFlags) Validate() error { return checkNodes(f.Node) }
 
 // Help is printed below the flags.
 func (*memberSetFlags) Help() string {
@@ -64,15 +52,12 @@ func (*memberSetFlags) Help() string {
 
 Examples:
 
-    ticket member set 2 --address e.example`
+    ticket member set b.example --address e.example`
 }
 
 type memberLeadFlags struct {
-	Node int `arg:"" help:"Number of a voter."`
+	Member memberaddr.Selector `arg:"" help:"The host, address or number of a voter."`
 }
-
-// Validate is called by the parser.
-func (f *memberLeadFlags) Validate() error { return checkNodes(f.Node) }
 
 // Help is printed below the flags.
 func (*memberLeadFlags) Help() string {
@@ -80,12 +65,5 @@ func (*memberLeadFlags) Help() string {
 
 Examples:
 
-    ticket member lead 1`
-}
-
-func checkNodes(nodes ...int) error {
-	if i := slices.IndexFunc(nodes, func(node int) bool { return node < 1 || node > nodeMax }); i >= 0 {
-		return fmt.Errorf("node %d: members are numbered from 1 to %d", nodes[i], nodeMax)
-	}
-	return nil
+    ticket member lead a.example`
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"ticketing/internal/memberaddr"
 )
 
 // changingCluster is members with the HTTP hosts n1 to n3. The host "all" leads to the leader,
@@ -43,7 +45,7 @@ func (c *changingCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/status":
 		fmt.Fprintf(w, `{"role":%q,"ready":true,"leader_http":"%s:1","members":[{"http":"n1:1"},{"http":"n2:1"},{"http":"n3:1"}]}`, role, c.leader)
 	case r.URL.Path == "/members":
-		fmt.Fprint(w, `{"members":[{"node":1,"voter":true,"client":"n1:2","store":"aa"},{"node":4,"client":"n4:2"}]}`)
+		fmt.Fprint(w, `{"members":[{"node":1,"voter":true,"client":"n1:2","peer":"both:1","store":"aa"},{"node":4,"client":"n4:2","peer":"both:4"}]}`)
 	case host == "all":
 		http.Error(w, "unknown host", http.StatusForbidden)
 	case role != "leader":
@@ -60,6 +62,7 @@ func (c *changingCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func TestMemberCommandsFollowTheLeaderUntilTheyAreDone(t *testing.T) {
 	t.Parallel()
+	type selector = memberaddr.Selector
 	type script = []func(*changingCluster, http.ResponseWriter)
 	done := func(_ *changingCluster, w http.ResponseWriter) {
 		fmt.Fprint(w, `{"done":true,"members":[{"node":2,"voter":true,"client":"n2:2"}],"advice":[]}`)
@@ -75,7 +78,7 @@ func TestMemberCommandsFollowTheLeaderUntilTheyAreDone(t *testing.T) {
 		c.leader = "n2"
 		w.WriteHeader(http.StatusMisdirectedRequest)
 	}
-	remove := (&memberRemoveFlags{Nodes: []int{1}}).Run
+	remove := (&memberRemoveFlags{Members: []selector{{Node: 1}}}).Run
 	for name, c := range map[string]struct {
 		run    func(*adminClient, *output) error
 		http   string
@@ -92,11 +95,18 @@ func TestMemberCommandsFollowTheLeaderUntilTheyAreDone(t *testing.T) {
 		"a refusal":                     {remove, "n1:1", false, script{answer(409, "no majority would be left")}, exitNo, []string{"refused: no majority would be left"}},
 		"an old server":                 {remove, "n1:1", false, script{answer(404, "not found")}, exitNo, []string{"release 1.2.0"}},
 		"JSON":                          {remove, "n1:1", true, script{done}, 0, []string{`{"done":true,`, `"advice":["Tell the clients."]}`}},
-		"run again":                     {(&memberRemoveFlags{Nodes: []int{5}}).Run, "n1:1", false, script{done}, 0, []string{"node 5 is not a member", "node=5&store=aa]"}},
-		"a dry run":                     {(&memberSetFlags{Node: 2, Address: "e", DryRun: true}).Run, "n1:1", false, nil, 0, []string{"Tell the clients.", "nothing was changed", "planned:2"}},
-		"a bad address":                 {(&memberSetFlags{Node: 2, Address: "e"}).Run, "n1:1", false, script{answer(400, "no port")}, exitUsage, []string{"address=e&node=2&store=aa]", "no port"}},
-		"lead":                          {(&memberLeadFlags{Node: 2}).Run, "n1:1", false, script{handsOver, done}, 0, []string{"[n1/members/lead?node=2]", "[n2/", "node 2 is the leader"}},
-		"list":                          {new(memberListFlags).Run, "n2:1", false, nil, 0, []string{"NODE VOTES CLIENT STORE", "1 yes n1:2 aa", "4 no n4:2 -"}},
+		"run again":                     {(&memberRemoveFlags{Members: []selector{{Node: 5}}}).Run, "n1:1", false, script{done}, 0, []string{"node 5 is not a member", "node=5&store=aa]"}},
+		"a dry run":                     {(&memberSetFlags{Member: selector{Node: 2}, Address: "e", DryRun: true}).Run, "n1:1", false, nil, 0, []string{"Tell the clients.", "nothing was changed", "planned:2"}},
+		"a bad address":                 {(&memberSetFlags{Member: selector{Node: 2}, Address: "e"}).Run, "n1:1", false, script{answer(400, "no port")}, exitUsage, []string{"address=e&node=2&store=aa]", "no port"}},
+		"lead":                          {(&memberLeadFlags{Member: selector{Node: 2}}).Run, "n1:1", false, script{handsOver, done}, 0, []string{"[n1/members/lead?node=2]", "[n2/", "node 2 is the leader"}},
+		"remove by address":             {(&memberRemoveFlags{Members: []selector{{Address: "n4"}, {Address: "both:1"}}}).Run, "n1:1", false, script{done}, 0, []string{"?node=4&node=1&store=aa]"}},
+		"remove by address again":       {(&memberRemoveFlags{Members: []selector{{Address: "n5"}}}).Run, "n1:1", false, script{done}, 0, []string{"n5 is not a member", "?node=7&store=aa]"}},
+		"a host of two members":         {(&memberRemoveFlags{Members: []selector{{Address: "both"}}}).Run, "n1:1", false, nil, exitUsage, []string{"nodes 1 and 4"}},
+		"set by address":                {(&memberSetFlags{Member: selector{Address: "n4"}, Address: "e"}).Run, "n1:1", false, script{done}, 0, []string{"address=e&node=4&"}},
+		"set by address again":          {(&memberSetFlags{Member: selector{Address: "old"}, Address: "n4:2,both:4"}).Run, "n1:1", false, script{done}, 0, []string{"already", "&node=4&"}},
+		"set by a wrong address":        {(&memberSetFlags{Member: selector{Address: "typo"}, Address: "n4"}).Run, "n1:1", false, nil, exitNo, []string{"typo is not a member"}},
+		"lead by address":               {(&memberLeadFlags{Member: selector{Address: "n4"}}).Run, "n1:1", false, script{done}, 0, []string{"lead?node=4]", "node 4 is the leader"}},
+		"list":                          {new(memberListFlags).Run, "n2:1", false, nil, 0, []string{"NODE VOTES CLIENT PEER STORE", "1 yes n1:2 both:1 aa", "4 no n4:2 both:4 -"}},
 		"standalone":                    {new(memberListFlags).Run, "single:1", false, nil, exitNo, []string{"init --convert"}},
 		"a slow replacement":            {(&replaceFlags{Node: 2, Store: "ab"}).Run, "n1:1", false, script{answer(503, "not yet"), handsOver, done}, 0, []string{"[n2/members/replace", "now uses store ab"}},
 	} {
@@ -131,7 +141,7 @@ func TestMemberCommandsFollowTheLeaderUntilTheyAreDone(t *testing.T) {
 
 func TestMemberCommandsRejectBadNumbers(t *testing.T) {
 	t.Parallel()
-	for _, line := range []string{"", "remove", "remove 0", "remove 2 45", "remove two", "set 2", "set 8 --address a", "lead", "lead 1 2"} {
+	for _, line := range []string{"", "remove", "remove 0", "remove 2 45", "remove 4,5", "set 2", "set 8 --address a", "lead", "lead 1 2"} {
 		var printed strings.Builder
 		if code := run(strings.Fields("member "+line), &printed, &printed); code != exitUsage {
 			t.Errorf("%q: exit code %d: %s", line, code, &printed)

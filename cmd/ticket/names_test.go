@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	"ticketing/internal/credentials/certtest"
+	"ticketing/internal/memberaddr"
 )
 
 // namedMember is a fake member that is a "leader", a "follower", "cut off" or "silent". No member
@@ -117,9 +118,9 @@ func TestEveryCommandGetsPastTheFirstAddressOfAName(t *testing.T) {
 		"upgrade":       {new(upgradeFlags).Run, "active", 1},
 		"replace-store": {new(replaceFlags).Run, "now uses", 1},
 		"member list":   {new(memberListFlags).Run, "", 0},
-		"member remove": {(&memberRemoveFlags{Nodes: []int{2}}).Run, "", 1},
-		"member set":    {(&memberSetFlags{Node: 2}).Run, "", 1},
-		"member lead":   {(&memberLeadFlags{Node: 2}).Run, "is the leader", 1},
+		"member remove": {(&memberRemoveFlags{Members: []memberaddr.Selector{{Node: 2}}}).Run, "", 1},
+		"member set":    {(&memberSetFlags{Member: memberaddr.Selector{Node: 2}}).Run, "", 1},
+		"member lead":   {(&memberLeadFlags{Member: memberaddr.Selector{Node: 2}}).Run, "is the leader", 1},
 		"the holder in a refusal": {func(a *adminClient, _ *output) error {
 			_, err := a.oldestHolder(t.Context(), "k")
 			return err

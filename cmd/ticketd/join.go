@@ -21,11 +21,11 @@ import (
 type joinFlags struct {
 	Via string `arg:"" name:"member" placeholder:"HOST[:PORT]" help:"The peer address of any running member (the default port is 5226)."`
 
-	DataDir  string        `required:"" type:"path" placeholder:"DIR" help:"Data directory to create; must be empty or not exist."`
-	Address  string        `required:"" placeholder:"HOST|CLIENT,PEER[,http=A][,tls=A][,wire3=A]" help:"Where others reach the new member. A bare host implies the ports 5225 for clients, 5226 for members and 5280 for HTTP, and the cluster's ports for TLS and wire 3."`
-	Replaces *int          `placeholder:"N" help:"Take the number and the vote of this member, which must be down, and whose store is never admitted again (default: add a member)."`
-	Cluster  string        `placeholder:"NAME" help:"Fail unless the cluster has this name (default: any)."`
-	Timeout  time.Duration `default:"1m" placeholder:"DURATION" help:"How long to wait for the cluster to add the member (default ${default})."`
+	DataDir  string               `required:"" type:"path" placeholder:"DIR" help:"Data directory to create; must be empty or not exist."`
+	Address  string               `required:"" placeholder:"HOST|CLIENT,PEER[,http=A][,tls=A][,wire3=A]" help:"Where others reach the new member. A bare host implies the ports 5225 for clients, 5226 for members and 5280 for HTTP, and the cluster's ports for TLS and wire 3."`
+	Replaces *memberaddr.Selector `placeholder:"HOST[:PORT]|N" help:"Take the number and the vote of the member that is listed with this host, address or number. It must be down, and its store is never admitted again (default: add a member)."`
+	Cluster  string               `placeholder:"NAME" help:"Fail unless the cluster has this name (default: any)."`
+	Timeout  time.Duration        `default:"1m" placeholder:"DURATION" help:"How long to wait for the cluster to answer, for earlier joiners to be promoted, and for the member to be added (default ${default})."`
 
 	SecretsDir        string `type:"path" placeholder:"DIR" help:"The new member's folder from \"ticketd certs\". It stands in for the four flags below (default: none)."`
 	ClusterSecretFile string `type:"path" placeholder:"FILE" help:"Cluster secrets, as for \"ticketd serve\" (default: none)."`
@@ -63,10 +63,7 @@ func (f *joinFlags) Run(out *output, parsed *kong.Context) error {
 
 // check validates the flags, and returns the addresses as far as they are known without the cluster.
 func (f *joinFlags) check() (at consensus.Addresses, err error) {
-	switch {
-	case f.Replaces != nil && (*f.Replaces < 1 || *f.Replaces > consensus.MaxMembers):
-		return at, usage("--replaces %d: members are numbered from 1 to %d", *f.Replaces, consensus.MaxMembers)
-	case f.Timeout <= 0:
+	if f.Timeout <= 0 {
 		return at, usage("--timeout must be positive")
 	}
 	if at, err = memberaddr.ParseAddress(f.Address, consensus.Addresses{}); err != nil {
@@ -101,11 +98,19 @@ func (f *joinFlags) contact(at consensus.Addresses) (via transport.JoinConfig, e
 func (f *joinFlags) join(out *output, via transport.JoinConfig, dir *storage.Reserved) error {
 	ctx, cancel := context.WithTimeout(context.Background(), f.Timeout)
 	defer cancel()
-	request, err := f.prepare(ctx, out, via)
+	progress := func(waitingFor string) { fmt.Fprintf(out.stderr, "waiting for %s\n", waitingFor) }
+	cluster, err := transport.AwaitCluster(ctx, via, progress)
 	if err != nil {
 		return err
 	}
-	joined, err := transport.Join(ctx, via, request, func(waitingFor string) { fmt.Fprintf(out.stderr, "waiting for %s\n", waitingFor) })
+	if f.Cluster != "" && f.Cluster != cluster.Cluster {
+		return fmt.Errorf("%s belongs to cluster %q, and --cluster is %q", via.Address, cluster.Cluster, f.Cluster)
+	}
+	request, err := f.prepare(out, cluster.List)
+	if err != nil {
+		return err
+	}
+	joined, err := transport.Join(ctx, via, request, progress)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("%w; the member may have been added all the same, and it is safe to run this command again", err)
 	}
@@ -125,28 +130,40 @@ func (f *joinFlags) join(out *output, via transport.JoinConfig, dir *storage.Res
 	return nil
 }
 
-// prepare asks for the list, completes the addresses, and says what the change means for clients.
-func (f *joinFlags) prepare(ctx context.Context, out *output, via transport.JoinConfig) (r peer.JoinRequest, err error) {
-	cluster, err := transport.Describe(ctx, via)
-	switch {
-	case err != nil:
-		return r, err
-	case f.Cluster != "" && f.Cluster != cluster.Cluster:
-		return r, fmt.Errorf("%s belongs to cluster %q, and --cluster is %q", via.Address, cluster.Cluster, f.Cluster)
-	case len(cluster.List.Members) == 0:
-		return r, fmt.Errorf("%s knows of no members; ask another", via.Address)
-	}
+// prepare completes the request from the cluster's list, and says what the change means for clients.
+func (f *joinFlags) prepare(out *output, list consensus.MemberList) (r peer.JoinRequest, err error) {
 	r.Store = consensus.StoreID(storage.NewID())
-	if f.Replaces != nil {
-		r.Replaces = consensus.NodeID(*f.Replaces)
-	}
-	if r.Addresses, err = memberaddr.ParseAddress(f.Address, cluster.List.Members[0].Addresses); err != nil {
+	if r.Addresses, err = memberaddr.ParseAddress(f.Address, list.Members[0].Addresses); err != nil {
 		return r, usage("--address %w", err)
 	}
-	for _, advice := range memberaddr.ClientAdvice(cluster.List, expectedList(cluster.List, r)) {
+	if r.Replaces, err = f.replaced(list.Members); err != nil {
+		return r, err
+	}
+	// An interrupted run has taken the old address off the list, and left a learner whose place this one gets.
+	interrupted := slices.ContainsFunc(list.Members, func(m consensus.Member) bool { return m.Replacing && m.Peer == r.Addresses.Peer })
+	if f.Replaces != nil && r.Replaces == 0 && !interrupted {
+		return r, fmt.Errorf("--replaces: %v is not a member; write the address as `ticket member list` shows it, or leave the flag out to add a member", f.Replaces)
+	}
+	for _, advice := range memberlist.ClientAdvice(list, expectedList(list, r)) {
 		fmt.Fprintln(out.stdout, advice)
 	}
 	return r, nil
+}
+
+// replaced returns the number that --replaces stands for. It is 0 without the flag, or if no member has that address.
+func (f *joinFlags) replaced(members []consensus.Member) (consensus.NodeID, error) {
+	if f.Replaces == nil {
+		return 0, nil
+	}
+	addresses := map[int]memberaddr.Addresses{}
+	for _, m := range members {
+		addresses[int(m.Node)] = m.Addresses
+	}
+	node, err := f.Replaces.Find(addresses)
+	if err != nil {
+		return 0, usage("--replaces: %w", err)
+	}
+	return consensus.NodeID(node), nil
 }
 
 // expectedList is what the leader will make of r, as far as it matters to clients. A learner that an
@@ -185,9 +202,11 @@ func (f *joinFlags) confirm(out *output, via transport.JoinConfig, at consensus.
 	} else if err := checkStillMember(m, cluster.Config, cluster.List, via.Address); err != nil {
 		return fmt.Errorf("%s: %w", f.DataDir, err)
 	}
-	if f.Replaces != nil && *f.Replaces != int(m.Self) {
+	if replaced, err := f.replaced(m.Members); err != nil {
+		return err
+	} else if replaced != 0 && replaced != m.Self {
 		return fmt.Errorf("%s: this store has joined as node %d, and not in the place of node %d; start it, and once it has caught up, "+
-			"`ticket member remove %[3]d` gives it the vote", f.DataDir, m.Self, *f.Replaces)
+			"`ticket member remove %[3]d` gives it the vote", f.DataDir, m.Self, replaced)
 	}
 	if err := verifyStore(f.DataDir); errors.Is(err, storage.ErrDamaged) {
 		return fmt.Errorf("%w; while the other members have a leader, join again with a new data directory and --replaces %d", err, m.Self)

@@ -49,6 +49,7 @@ func TestWrongUseOfTheCommandsThatMakeAStore(t *testing.T) {
 		{join + " --address localhost,localhost", "missing port"},
 		{join + " --address localhost --replaces 0", "numbered from 1 to 7"},
 		{join + " --address localhost --replaces 257", "numbered from 1 to 7"},
+		{join + " --address localhost --replaces 192.0.2", "expected a member's number"},
 		{join + " --address localhost --timeout 0s", "--timeout"},
 		{join + " --address localhost --peer-tls-cert x", "must be set together"},
 		{join + " --address localhost --cluster-secret-file " + filepath.Join(parent, "none"), "--cluster-secret-file"},
@@ -83,7 +84,9 @@ func TestTheStoreOfARunningServerIsNotConverted(t *testing.T) {
 // Nothing answers at the peer address, so an error about the directory shows that it comes first.
 func TestJoinChecksItsDirectoryBeforeItAsksTheCluster(t *testing.T) {
 	address, nobody := freeAddress(t)
-	join := func(dir string) []string { return []string{"join", nobody, "--address", address, "--data-dir", dir} }
+	join := func(dir string) []string {
+		return []string{"join", nobody, "--address", address, "--data-dir", dir, "--timeout", "100ms"}
+	}
 	foreign, used := t.TempDir(), t.TempDir()
 	notes := fileMaker(t, foreign)("notes", "x")
 	makeMember(t, used)
@@ -92,7 +95,7 @@ func TestJoinChecksItsDirectoryBeforeItAsksTheCluster(t *testing.T) {
 	wantOutcome(t, exitFailure, "already contains a store", join(used)...)
 	empty := t.TempDir()
 	for range 2 {
-		wantOutcome(t, exitFailure, "connection refused", join(empty)...)
+		wantOutcome(t, exitFailure, "gave up waiting for an answer from the peer port at "+nobody, join(empty)...)
 	}
 }
 

@@ -98,7 +98,7 @@ func (r Recovery) take(fs vfs.FS, dir string) (*storage.Stopped, error) {
 	store, err := storage.Take(dir, options(fs))
 	if missing, ok := errors.AsType[*storage.Error](err); ok && errors.Is(err, storage.ErrMissing) {
 		missing.Advice = "run this on a member that still has its store; if none has, create a new cluster " +
-			"with `ticketd init`, and start it with `ticketd serve --grant-after DURATION`"
+			"with `ticketd serve --members HOSTS --grant-after DURATION`"
 	}
 	return store, err
 }
@@ -136,8 +136,8 @@ func (r Recovery) checkAlone(others []consensus.Member) error {
 		}
 	}
 	if answering != nil {
-		return fmt.Errorf("%s; if a majority of the voters can still run, do not recover, but replace the others with "+
-			"`ticketd join --replaces`; otherwise stop every old member first", strings.Join(answering, ", and "))
+		return fmt.Errorf("%s; if a majority of the voters can still run, do not recover, but replace the others: start each with an empty data directory and "+
+			"`ticketd serve --members`; otherwise stop every old member first", strings.Join(answering, ", and "))
 	}
 	if err := r.checkGone(others); err != nil || unchecked == nil {
 		return err

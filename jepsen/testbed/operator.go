@@ -18,9 +18,10 @@ import (
 
 const (
 	// takenUpInLog is what the leader logs before it acts on a command of ticket, and takenUpInJoin
-	// what ticketd join prints when the leader has begun.
-	takenUpInLog  = "change of members"
-	takenUpInJoin = "waiting for"
+	// what ticketd join prints when the leader has begun, unless it goes on as in unansweredJoin.
+	takenUpInLog   = "change of members"
+	takenUpInJoin  = "waiting for"
+	unansweredJoin = "waiting for an answer"
 	// takenUpInterval is short, since a change takes only milliseconds.
 	takenUpInterval = 2 * time.Millisecond
 )
@@ -136,7 +137,7 @@ func (o *Operator) run(ctx context.Context, cmd *exec.Cmd, started func(pid int)
 	started(p.PID())
 	defer context.AfterFunc(ctx, func() { _ = p.Kill() })()
 	for ; takenUp != nil && p.Running(); time.Sleep(takenUpInterval) {
-		if strings.Contains(log.String(), takenUpInJoin) || o.requests() != requests {
+		if strings.Contains(strings.ReplaceAll(log.String(), unansweredJoin, ""), takenUpInJoin) || o.requests() != requests {
 			takenUp()
 			break
 		}

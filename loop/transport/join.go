@@ -51,6 +51,30 @@ func Describe(ctx context.Context, cfg JoinConfig) (Joined, error) {
 	return v.describe(a), err
 }
 
+// AwaitCluster repeats Describe until a member answers with a list, or ctx ends. It fails at once
+// if waiting can't help, as with a wrong secret. It calls progress like Join.
+func AwaitCluster(ctx context.Context, cfg JoinConfig, progress func(waitingFor string)) (Joined, error) {
+	for waitingFor := ""; ; {
+		cluster, err := Describe(ctx, cfg)
+		if err == nil && len(cluster.List.Members) > 0 || needsOperator(err) {
+			return cluster, err
+		}
+		next := cfg.Address + " to become a member of a cluster"
+		if err != nil {
+			next = "an answer from " + withoutAddresses(err)
+		}
+		if next != waitingFor && ctx.Err() == nil {
+			waitingFor = next
+			progress(waitingFor)
+		}
+		if !sleep.For(ctx, joinRetry) {
+			return Joined{}, fmt.Errorf("gave up waiting for %s: %w", cmp.Or(waitingFor, next), ctx.Err())
+		}
+	}
+}
+
+func needsOperator(err error) bool { return isRejection(err) || errors.Is(err, peer.ErrNoVisits) }
+
 // Join asks the cluster to add a store as a learner, and returns when that is done. It fails at
 // once if cfg.Address does not answer or the leader refuses. Otherwise it follows the leader
 // until ctx ends, and calls progress whenever it waits for something else than before.
@@ -70,7 +94,7 @@ func Join(ctx context.Context, cfg JoinConfig, r peer.JoinRequest, progress func
 		case err == nil && a.Node != 0:
 			return j.visit.describe(a), nil
 		case ctx.Err() != nil:
-		case isRejection(err), errors.Is(err, peer.ErrNoVisits):
+		case needsOperator(err):
 			return Joined{}, err
 		case err != nil:
 			a.WaitingFor, pause = "an answer from "+withoutAddresses(err), joinRetry

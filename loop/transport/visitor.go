@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"ticketing/consensus"
 	"ticketing/internal/memberaddr"
 	"ticketing/node"
 	"ticketing/proto/peer"
@@ -88,7 +89,10 @@ func (t *Transport) answer(r *peer.JoinRequest, step joinStep) (a peer.Answer, a
 		return a, false
 	}
 	progress, err := step(node.MemberRequest{Join: &node.JoinRequest{Store: r.Store, Addresses: r.Addresses, Replaces: r.Replaces, InPlace: r.InPlace}})
-	switch {
+	switch noRoom, mustWait := errors.AsType[node.NoRoomYetError](err); {
+	case mustWait:
+		a.WaitingFor = fmt.Sprintf("%s to be started and promoted, or one to be removed (a cluster has at most %d learners)",
+			consensus.NameNodes(noRoom.Learners), consensus.MaxLearners)
 	case errors.Is(err, node.ErrNotLeader):
 		if a.Leader = t.leaderAddress(); a.Leader == "" {
 			a.WaitingFor = waitingForLeader

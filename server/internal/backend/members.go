@@ -10,6 +10,7 @@ import (
 	"ticketing/internal/api"
 	"ticketing/internal/logqueue"
 	"ticketing/internal/memberaddr"
+	"ticketing/internal/memberlist"
 	"ticketing/internal/sleep"
 	"ticketing/node"
 	"ticketing/server/internal/admin"
@@ -51,9 +52,9 @@ func (b *Backend) changeMembers(ctx context.Context, c admin.MemberChange) (api.
 	if err != nil {
 		return api.MemberPlan{}, err
 	}
-	shown := api.MemberPlan{Members: showList(plan.after), Advice: memberaddr.ClientAdvice(plan.before, plan.after)}
+	shown := api.MemberPlan{Members: showList(plan.after), Advice: memberlist.ClientAdvice(plan.before, plan.after)}
 	if successor, named := plan.before.Member(plan.request.Lead); named {
-		shown.Advice = []string{memberaddr.LeaderAdvice(successor)}
+		shown.Advice = []string{memberlist.LeaderAdvice(successor)}
 	}
 	if c.DryRun {
 		return shown, nil

@@ -1,4 +1,4 @@
-package memberaddr
+package memberlist
 
 import (
 	"fmt"

@@ -110,3 +110,26 @@ func (t *Table) withdraw(c *command) {
 	}
 	t.answer(Withdrawn, c)
 }
+
+// Renewal describes a renewal that is not in the log yet.
+type Renewal struct {
+	Conn       Conn
+	Lease      Time // that it asks for
+	Held, Left Time // of its grant: since that was made, and until its deadline
+}
+
+// PeekRenewal describes the first command of batch as of now, and returns its length. That is 0 unless the
+// command renews a grant whose lease is running.
+func (t *Table) PeekRenewal(batch []byte, now Time) (r Renewal, size int) {
+	if op := batch[0]; op != opKeep && op != opRenew {
+		return Renewal{}, 0
+	}
+	var c command
+	size = c.decode(batch)
+	id := t.holderWithToken(t.keys.find(c.keys.first), c.token)
+	if id == 0 || now >= t.grants.At(id).deadline() {
+		return Renewal{}, 0
+	}
+	g := t.grants.At(id)
+	return Renewal{Conn: c.conn, Lease: c.lease, Held: now - g.granted, Left: g.deadline() - now}, size
+}

@@ -42,6 +42,9 @@ func (r *router) Outcome(o *lock.Outcome) {
 
 func (n *Node) answer(o *lock.Outcome) {
 	n.stats.answered(o.Result)
+	if o.Result == lock.Kept {
+		n.noteRenewed(o.Conn)
+	}
 	n.edges.send(o)
 }
 

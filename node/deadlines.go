@@ -110,7 +110,10 @@ func (n *Node) wake() consensus.MonotonicTime {
 	if !n.mayPropose() {
 		return at // whatever allows proposing again is an event, and brings a round of its own
 	}
-	if n.pending.queuedBytes() > 0 || n.mayRelease() {
+	if t, ok := n.commandsDue(); ok {
+		earlier(t)
+	}
+	if n.mayRelease() {
 		earlier(n.now)
 	}
 	if n.drain.begun() {

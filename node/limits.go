@@ -32,6 +32,11 @@ const (
 	windowMaxBytes = 8 << 20
 	windowDelay    = 5 * second / 1000
 
+	// A renewal is routine once one of routineLeaseParts of its lease has passed, and while routineLeftMin
+	// is left. Clients renew after about a third.
+	routineLeaseParts = 4
+	routineLeftMin    = lock.Time(2 * second)
+
 	// expiresPerEntry is the size of the first slice of Expires, so that any number of
 	// deadlines at one instant hold up a request by no more than these. While slices are
 	// full, the size doubles up to expiresDoublings times. See expiryThrottle for the

@@ -34,6 +34,9 @@ type Config struct {
 	// ReuseEntries lets the node overwrite an entry's payload in the rounds after it was applied. It
 	// is only for a standalone server whose store keeps no part of a Write.
 	ReuseEntries bool
+	// RenewalGap is the least time between two entries that have only routine renewals. It must be well
+	// below routineLeftMin. With 0, no renewal waits.
+	RenewalGap consensus.MonotonicTime
 	// SnapshotChunkBytes lets the simulator's small tables take several chunks. 0 is the default.
 	SnapshotChunkBytes int
 	// WindowBytes and HeldBytesMax let the few clients of a test overload the node. 0 is the default.
@@ -53,6 +56,7 @@ type Node struct {
 	pending    pending
 	held       held
 	window     window
+	renewals   renewals
 	quotas     quotas
 	filter     lock.Filter
 

@@ -33,14 +33,17 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 // synced, commands gather until they fill an entry, or half of the window. They would wait
 // for the disks anyway, and each entry costs messages and wake-ups on all members.
 func (n *Node) mayPropose() bool {
-	return n.core.Ready() && (!n.core.Syncing() || n.waitingBytes() >= min(entryBytes, n.window.bytes/2)) &&
+	return n.core.Ready() && (!n.core.Syncing() || n.entryIsFull()) &&
 		!n.expiry.throttle.holdsCommands() && !n.listening()
 }
+
+// entryIsFull reports whether so many commands wait that it is no use gathering more.
+func (n *Node) entryIsFull() bool { return n.waitingBytes() >= min(entryBytes, n.window.bytes/2) }
 
 // waitingBytes is how much waits for an entry, held back or not.
 func (n *Node) waitingBytes() int { return n.pending.queuedBytes() + n.held.bytes }
 
-// propose makes the next entry, if commands wait, leases have expired or log time must move on.
+// propose makes the next entry, if commands are due, leases have expired or log time must move on.
 func (n *Node) propose() {
 	if !n.mayPropose() {
 		return
@@ -49,9 +52,11 @@ func (n *Node) propose() {
 		n.releaseHeld()
 	}
 	expires := n.collectExpires()
-	if n.pending.queuedBytes() == 0 && expires == 0 && !n.timeIsDue() {
+	n.findRoutineRenewals()
+	if at, ok := n.commandsDue(); (!ok || at > n.now) && expires == 0 && !n.timeIsDue() {
 		return
 	}
+	n.beginRenewalGap()
 	// Expires go last, so that a release in the same entry is answered Released, not NotHeld.
 	slot, commandBytes, waiting := n.pending.propose(n.core, n.now, n.expiry.commands)
 	if len(waiting) > 0 {

@@ -15,6 +15,10 @@ import (
 	"ticketing/storage"
 )
 
+// renewalGap bounds the syncs of an idle fleet to 20 a second. It is a quarter of the shortest time after
+// which a client doubts its connection. Without a store an entry costs next to nothing, so there is no gap.
+const renewalGap = 50 * time.Millisecond
+
 // snapshotBytes is the least log growth between snapshots. It keeps the store small
 // and the replay at startup short.
 const snapshotBytes = 16 << 20
@@ -122,6 +126,7 @@ func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (nod
 		cfg.PingInterval, cfg.TLSOnClientPort = cfg.Consensus.ElectionTimeout, c.TLSOnly
 	}
 	if !c.Memory {
+		cfg.RenewalGap = consensus.MonotonicTime(renewalGap)
 		cfg.Consensus.SnapshotBytes = snapshotBytes
 		cfg.Consensus.SnapshotPause = consensus.MonotonicTime(snapshotPause)
 	}

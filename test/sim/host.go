@@ -146,6 +146,7 @@ func (h *host) config(empty bool) node.Config {
 		MaxInflight:        p.MaxInflight[r.IntN(len(p.MaxInflight))],
 		SnapshotChunkBytes: p.SnapshotChunkBytes,
 		WindowBytes:        p.Overload.WindowBytes,
+		RenewalGap:         consensus.MonotonicTime(p.RenewalGap),
 		Quotas:             p.quotas(),
 		Consensus: consensus.Config{
 			Node:            h.id,

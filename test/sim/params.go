@@ -35,6 +35,8 @@ type Params struct {
 	Quota    quota.Quota // of half of the clients together
 	// InspectEvery is the mean time between two inspects of a client; 0 is never.
 	InspectEvery Time
+	// RenewalGap is that of node.Config. Unless it is 0, holders send routine renewals.
+	RenewalGap Time
 
 	Network NetworkParams
 	Client  ClientParams
@@ -177,6 +179,7 @@ func draw(seed uint64) Params {
 	drawQuota(newRNG(seed, streamQuota), &p)
 	drawRules4(newRNG(seed, streamRules4Params), &p)
 	drawInspects(seed, &p)
+	drawRenewals(seed, &p)
 	return p
 }
 

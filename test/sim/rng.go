@@ -30,6 +30,7 @@ const (
 	streamQuota
 	streamInspectParams
 	streamInspects
+	streamRenewalParams
 )
 
 func newRNG(seed, name uint64) rng {

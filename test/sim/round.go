@@ -28,7 +28,9 @@ func (h *host) endRound(life int) {
 		e.sendSubmission()
 	}
 	h.inRound = false
-	h.node.EndRound(h.clock.read(h.sim.now), &h.out)
+	now := h.clock.read(h.sim.now)
+	h.node.EndRound(now, &h.out)
+	h.countWaitingRenewals(now)
 	if h.out.Err != nil {
 		panic(fmt.Sprintf("BUG: the log can't be followed: %v", h.out.Err))
 	}

@@ -37,6 +37,20 @@ func TestASingleServerKeepsItsPromises(t *testing.T) { keepTheirPromises(t, alon
 
 func TestClustersKeepTheirPromises(t *testing.T) { keepTheirPromises(t, asDrawn) }
 
+func TestRunsInWhichRenewalsWaitKeepTheirPromises(t *testing.T) {
+	waited := 0
+	for seed := uint64(firstRenewingSeed); seed < firstRenewingSeed+30; seed += 10 {
+		r := Run(seed, asDrawn(seed))
+		if r.Failed() {
+			t.Errorf("seed %d: %v", seed, r.Failure)
+		}
+		waited += r.Stats.RenewalsWaited
+	}
+	if waited == 0 {
+		t.Error("no renewal has waited")
+	}
+}
+
 func TestTheSameSeedGivesTheSameSimulation(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+need.Size[uint64](2, 5); seed++ {
 		var hashes []uint64

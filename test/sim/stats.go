@@ -35,6 +35,8 @@ type Stats struct {
 
 	Inspects, InspectsOfHeldKeys int // that were answered
 
+	RenewalsWaited int // rounds that left routine renewals for a later entry
+
 	Overslept               int // leaders that woke up after another had taken over
 	LateAnswers, LateGrants int // by deposed leaders; grants include renewals
 	StaleAnswers            int // that they had to suppress

@@ -121,7 +121,9 @@ func (t *task) settled(o *op) {
 	case o.Outcome == history.Kept:
 		t.grant.until = max(t.grant.until, c.safeUntil(o))
 		c.sim.checks.held(t.grant)
-		t.plan(c.think(), t.release)
+		if !t.renewsRoutinely() {
+			t.plan(c.think(), t.release)
+		}
 	default:
 		if o.Kind == history.Keep || t.grant != nil && o.Token != t.grant.token {
 			t.plan(c.think(), t.release)

@@ -24,6 +24,7 @@ type fakeMember struct {
 	reads           []consensus.ChunkRead
 	sayHello        bool
 	meetError       error
+	forming         bool
 	keptOut         bool
 	copies          []consensus.Copy // of the next flush
 	rejections      []string
@@ -92,7 +93,7 @@ func (f *fakeMember) List() consensus.MemberList {
 	return consensus.MemberList{Members: append(consensus.Founders(1).Members, f.Contacts()...)}
 }
 
-func (f *fakeMember) Forming() bool { return false }
+func (f *fakeMember) Forming() bool { return f.forming }
 
 func (f *fakeMember) CheckMembers(node.MemberRequest) (node.Progress, error) {
 	f.mu.Lock()

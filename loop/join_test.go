@@ -72,6 +72,26 @@ func TestJoinAsksUntilItIsDone(t *testing.T) {
 	}
 }
 
+func TestWhatAnApplicantGoesByCrossesThePeerPort(t *testing.T) {
+	for _, set := range []bool{false, true} {
+		ms := startMember(t, func(cfg *Config) {
+			f := cfg.Sequencer.(*fakeMember)
+			f.forming = set
+			f.request = func(r node.MemberRequest) (node.Progress, error) {
+				if r.Join.InPlace != set {
+					t.Errorf("the leader gets %+v, want InPlace %t", r.Join, set)
+				}
+				return node.Progress{Done: true, Node: 3}, nil
+			}
+		})
+		request := joiner
+		request.InPlace = set
+		if got, err := transport.Join(t.Context(), ms.joinConfig(), request, func(string) {}); err != nil || got.Forming != set || got.Store != identity(1).Store {
+			t.Errorf("joined as %+v, %v, want Forming %t", got, err, set)
+		}
+	}
+}
+
 // startFollower starts a member that takes the one at leader for its node 2, and for the leader.
 func startFollower(t *testing.T, leader *memberServer) *memberServer {
 	return startMember(t, func(cfg *Config) {

@@ -27,35 +27,28 @@ const (
 	// joinTimeout ends an attempt to join, so that the applicant looks at the other machines again.
 	// The next attempt goes on where this one has ended.
 	joinTimeout = 5 * time.Second
+	// listenTime is longer than a member's longest pause between two dials.
+	listenTime = 4 * time.Second
 )
 
 // applicant is a machine that has no store yet, and tries to become a member.
 type applicant struct {
-	cfg   *Config
-	plan  *bootstrap.Plan
-	port  *transport.ApplicantPort
-	joins int // attempts so far
+	cfg    *Config
+	plan   *bootstrap.Plan
+	port   *transport.ApplicantPort
+	opened time.Time // the port
+	joins  int       // attempts so far
 }
 
 // Apply founds or joins a cluster, as package bootstrap decides, and returns nil once cfg.DataDir has
 // a store. It tries until ctx ends, and calls waiting after each attempt that has failed. Meanwhile
 // only the peer port and the HTTP ports are open, and nothing is granted.
 func Apply(ctx context.Context, cfg Config, plan *bootstrap.Plan, waiting func(reason string)) error {
-	if err := cfg.complete(); err != nil {
+	probes, err := ServeProbes(cfg)
+	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	set, log := metrics.NewSet(), cfg.Log.Logger
-	go cfg.Credentials.watcher(set, log).Run(ctx.Done(), cfg.Reload)
-
-	b := backend.New(backend.Config{Version: cfg.Version, Log: cfg.Log, Metrics: set, Clients: cfg.Credentials.Clients})
-	w := newWeb(&cfg, b, set, handshakes.NewQueue(cfg.HandshakeSlots, set, log))
-	defer w.close()
-	defer w.gateway.Stop()
-	if err := w.listen(); err != nil {
-		return err
-	}
+	defer probes.Close()
 	a := applicant{cfg: &cfg, plan: plan}
 	if err := a.open(); err != nil {
 		return err
@@ -68,7 +61,7 @@ func Apply(ctx context.Context, cfg Config, plan *bootstrap.Plan, waiting func(r
 			return err
 		}
 		if ctx.Err() == nil {
-			b.ExplainStart(reason)
+			probes.Explain(reason)
 			waiting(reason)
 		}
 		if !sleep.For(ctx, applyInterval) {
@@ -76,6 +69,38 @@ func Apply(ctx context.Context, cfg Config, plan *bootstrap.Plan, waiting func(r
 		}
 	}
 	return nil
+}
+
+// Probes are the HTTP ports of a machine that has no store. /healthz passes, and what needs a node fails.
+type Probes struct {
+	web  *web
+	stop chan struct{}
+}
+
+// ServeProbes opens the HTTP ports, and reloads cfg.Credentials until Close.
+func ServeProbes(cfg Config) (*Probes, error) {
+	if err := cfg.complete(); err != nil {
+		return nil, err
+	}
+	set, log := metrics.NewSet(), cfg.Log.Logger
+	b := backend.New(backend.Config{Version: cfg.Version, Log: cfg.Log, Metrics: set, Clients: cfg.Credentials.Clients})
+	p := &Probes{web: newWeb(&cfg, b, set, handshakes.NewQueue(cfg.HandshakeSlots, set, log)), stop: make(chan struct{})}
+	go cfg.Credentials.watcher(set, log).Run(p.stop, cfg.Reload)
+	if err := p.web.listen(); err != nil {
+		p.Close()
+		return nil, err
+	}
+	return p, nil
+}
+
+// Explain sets the reason with which requests fail.
+func (p *Probes) Explain(reason string) { p.web.backend.ExplainStart(reason) }
+
+// Close returns when the ports are free.
+func (p *Probes) Close() {
+	close(p.stop)
+	p.web.gateway.Stop()
+	p.web.close()
 }
 
 // LacksStore reports whether DataDir is missing or empty. Anything else in it is for Start to judge.
@@ -105,18 +130,21 @@ func (a *applicant) open() error {
 	a.port, err = transport.ListenAsApplicant(&transport.Config{
 		Self: self, TLS: configOf(c.Credentials.PeerTLS), Listen: c.Addresses.Peer, ElectionTimeout: c.ElectionTimeout,
 	}, c.Log.Logger)
+	a.opened = time.Now()
 	return portError(err)
 }
 
 // attempt creates the store, or says what it waits for. An error is one that waiting cannot mend.
 func (a *applicant) attempt(ctx context.Context) (reason string, err error) {
 	switch d := a.plan.Decide(a.survey(ctx), a.port.Diallers()); {
+	case d.Wait != "":
+		return d.Wait, nil
+	case time.Since(a.opened) < listenTime && (d.Join == nil || !d.Join.InPlace): // these decisions rest on not being dialled
+		return "listening for members that may know this machine", nil
 	case d.Found != nil:
 		return "", a.found(d.Found)
-	case d.Join != nil:
-		return a.join(ctx, d)
 	default:
-		return d.Wait, nil
+		return a.join(ctx, d)
 	}
 }
 
@@ -143,7 +171,7 @@ func (a *applicant) ask(ctx context.Context, m bootstrap.Machine) bootstrap.Repo
 	if err != nil {
 		return bootstrap.Report{Machine: m, Err: err}
 	}
-	return bootstrap.Report{Machine: m, Cluster: member.Cluster, Hash: member.Config, List: member.List, Forming: member.Forming}
+	return bootstrap.Report{Machine: m, Cluster: member.Cluster, Hash: member.Config, List: member.List, Store: member.Store, Forming: member.Forming}
 }
 
 func (a *applicant) contact(address string) transport.JoinConfig {
@@ -185,5 +213,8 @@ func (a *applicant) join(ctx context.Context, d bootstrap.Decision) (reason stri
 	}
 	a.cfg.Log.Info("joined the cluster", "cluster", m.Cluster, "node", m.Self,
 		"addresses", memberaddr.Format(m.Own().Addresses), "replaces_a_voter", m.Own().Replacing)
+	for _, advice := range memberlist.ClientAdvice(d.List, joined.List) {
+		a.cfg.Log.Warn("clients may need new settings", "advice", advice)
+	}
 	return "", m.CreateStore(a.cfg.FS, a.cfg.DataDir)
 }

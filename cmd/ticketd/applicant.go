@@ -13,6 +13,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/bootstrap"
+	"ticketing/internal/memberaddr"
 	"ticketing/internal/sleep"
 	"ticketing/server"
 	"ticketing/storage"
@@ -76,11 +77,13 @@ func (f *serveFlags) awaitStore(cfg server.Config) error {
 // awaitPlan waits until this machine has one of the listed addresses, and puts that into cfg. It makes the
 // checks of a member's start, so that the cluster gets no member that could not start.
 func (f *serveFlags) awaitPlan(ctx context.Context, cfg *server.Config, status *waitStatus) (*bootstrap.Plan, error) {
+	var probes *server.Probes
+	var bound server.Addresses
 	for {
 		own, err := f.findSelf(ctx, realNetwork())
 		if err == nil {
 			cfg.Own = own.Addresses
-			err = f.checkMove(ctx, cfg, server.Addresses{})
+			err = f.checkMove(ctx, cfg, bound)
 		}
 		if err == nil {
 			return &bootstrap.Plan{Cluster: f.Cluster, Machines: f.machines, Own: own, Store: consensus.StoreID(storage.NewID())}, nil
@@ -88,11 +91,34 @@ func (f *serveFlags) awaitPlan(ctx context.Context, cfg *server.Config, status *
 		if !errors.As(err, new(lateError)) {
 			return nil, err
 		}
+		if probes == nil {
+			if probes, bound = f.earlyProbes(ctx, *cfg); probes != nil {
+				defer probes.Close()
+			}
+		}
+		if probes != nil {
+			probes.Explain(err.Error())
+		}
 		status.set(err.Error())
 		if !sleep.For(ctx, networkRetry) {
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// earlyProbes serves --http, if that is set, before the machine has its listed address. A liveness probe
+// would otherwise restart it. It returns nil on any failure, which awaitPlan reports once the address is there.
+func (f *serveFlags) earlyProbes(ctx context.Context, cfg server.Config) (*server.Probes, server.Addresses) {
+	if f.HTTP == nil {
+		return nil, server.Addresses{}
+	}
+	cfg.Addresses = server.Addresses{HTTP: *f.HTTP}
+	if f.readCertificates(&cfg.Credentials, consensus.Addresses{}) == nil && f.checkNetwork(ctx, &cfg, realNetwork()) == nil {
+		if probes, err := server.ServeProbes(cfg); err == nil {
+			return probes, cfg.Addresses
+		}
+	}
+	return nil, server.Addresses{}
 }
 
 // findSelf returns this machine's entry in --members.
@@ -128,12 +154,12 @@ func (f *serveFlags) warnOfOtherMembers(stored consensus.MemberList, log *slog.L
 	if f.machines == nil || f.machines.Match(stored) {
 		return
 	}
-	var peers []string
+	var entries []string
 	for _, m := range stored.Members {
-		peers = append(peers, m.Peer)
+		entries = append(entries, memberaddr.Format(m.Addresses))
 	}
 	log.Warn("--members differs from the stored member list, which wins: update it on every machine once the membership change is done",
-		"members", f.machines.String(), "stored", strings.Join(peers, " "))
+		"members", f.machines.String(), "stored", strings.Join(entries, " "))
 }
 
 // waitStatus tells the log and systemd why the machine is no member yet. It is safe for concurrent use.

@@ -200,6 +200,7 @@ func TestTheSameLineFoundsRepairsAndGrowsACluster(t *testing.T) {
 
 	r.listed = 5
 	r.start(3, 4)
+	r.awaitLog(r.running[4], "Clients that list the members must add")
 	r.awaitVoters()
 	r.expectRefused("kept")
 
@@ -209,6 +210,26 @@ func TestTheSameLineFoundsRepairsAndGrowsACluster(t *testing.T) {
 	r.awaitLog(r.running[1], "--members differs from the stored member list")
 	r.listed = 5
 	r.awaitVoters()
+
+	// With the old list, three empty machines would otherwise found a cluster beside the other two.
+	r.wipe(0, 1, 2)
+	r.listed = 3
+	r.start(0, 1, 2)
+	for i := range r.listed {
+		r.awaitNotReady(i, "dials this machine, and is not in --members")
+	}
+}
+
+// A machine dials nobody before it has found itself, so this address is only looked at.
+func TestAMachineWithoutItsAddressAnswersProbes(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, 3)
+	p := r.launch(command("serve", "--cluster=prod", "--data-dir", r.dataDir(0), "--members=203.0.113.1", "--http", r.machines[0].HTTP))
+	r.awaitNotReady(0, "no entry of --members has an address of this machine")
+	if status, body := r.get(0, "/healthz"); status != http.StatusOK {
+		t.Errorf("/healthz: %d %s", status, body)
+	}
+	p.stop()
 }
 
 func TestTheLossOfTwoStoresNeedsARecoveryAndOfAllAWaitingPeriod(t *testing.T) {

@@ -92,7 +92,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} answers HTTP but decides no requests: check its disk, its CPU and its log"
+          summary: "{{ $labels.instance }} answers HTTP but decides no requests: see in its /readyz whether it waits to become a member, or check its disk, its CPU and its log"
           runbook: docs/OPERATIONS.md#disk-failures
       - alert: TicketdLeaderChangesOften
         expr: max(increase(ticketd_leader_changes_total[15m])) > 5

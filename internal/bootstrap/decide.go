@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"ticketing/consensus"
-	"ticketing/internal/memberaddr"
 	"ticketing/internal/memberlist"
 	"ticketing/proto/peer"
 )
@@ -15,7 +14,8 @@ import (
 // The repairs that a waiting machine can name. No store is ever discarded without an operator.
 const (
 	// RepairMajority stops the waiting machines because "ticketd recover" refuses while a member's address answers.
-	RepairMajority = `stop the waiting machines, run "ticketd recover" on one surviving member and start it, then start the waiting machines again`
+	RepairMajority = `stop the waiting machines and the surviving members, run "ticketd recover" on one survivor and start it, ` +
+		"empty the data directory of any other survivor, then start the waiting machines again"
 	RepairFounding = "stop ticketd on all founders, empty their data directories, and start them again with --grant-after"
 	RepairFounder  = "restore that list everywhere, or stop that machine, empty its data directory and start it again"
 )
@@ -28,7 +28,8 @@ type Report struct {
 	Cluster string
 	Hash    [32]byte             // of its cluster's first list, or of its Plan
 	List    consensus.MemberList // empty if it is an applicant
-	Forming bool                 // it is a founder that has never had a vote
+	Store   consensus.StoreID
+	Forming bool // it is a founder that has never had a vote
 }
 
 func (r Report) isApplicant() bool { return r.Err == nil && len(r.List.Members) == 0 }
@@ -42,8 +43,11 @@ func (r Report) knowsStores() bool {
 type Decision struct {
 	Found *memberlist.List  // create a founder's store with this list
 	Join  *peer.JoinRequest // send this request
-	Via   []string          // to any of these peer addresses
 	Wait  string            // the reason, worded for the operator
+
+	// These go with Join.
+	Via  []string             // the peer addresses of the members that have answered
+	List consensus.MemberList // the newest of their lists
 }
 
 func wait(format string, args ...any) Decision { return Decision{Wait: fmt.Sprintf(format, args...)} }
@@ -55,7 +59,7 @@ func (p *Plan) Decide(reports []Report, diallers []peer.Dialler) Decision {
 		return r.Cluster != p.Cluster || !r.knowsStores() || r.Forming
 	})
 	if len(members) == 0 {
-		return p.decideFounding(reports)
+		return p.decideFounding(reports, diallers)
 	}
 	newest := slices.MaxFunc(members, func(a, b Report) int { return cmp.Compare(a.List.Slot, b.List.Slot) })
 	var via []string
@@ -67,7 +71,7 @@ func (p *Plan) Decide(reports []Report, diallers []peer.Dialler) Decision {
 	}
 	d := p.decideJoining(newest.List, reports, diallers)
 	if d.Join != nil {
-		d.Via = via
+		d.Via, d.List = via, newest.List
 	}
 	return d
 }
@@ -86,7 +90,7 @@ func hasStore(list consensus.MemberList, n consensus.NodeID, store consensus.Sto
 }
 
 // decideFounding is Decide if no member of a cluster has answered.
-func (p *Plan) decideFounding(reports []Report) Decision {
+func (p *Plan) decideFounding(reports []Report, diallers []peer.Dialler) Decision {
 	var obstacles []string
 	for _, r := range reports {
 		if obstacle := p.obstacle(r); obstacle != "" {
@@ -98,6 +102,11 @@ func (p *Plan) decideFounding(reports []Report) Decision {
 	}
 	if obstacles != nil {
 		return Decision{Wait: strings.Join(obstacles, "; ")}
+	}
+	for _, d := range diallers { // an outdated list may name none of the members that are left
+		if !slices.ContainsFunc(reports, func(r Report) bool { return r.Store == d.Store }) {
+			return wait("a member of a cluster named %s dials this machine, and is not in --members: if this lasts, add it there, or stop it", p.Cluster)
+		}
 	}
 	if i := slices.IndexFunc(reports, Report.knowsStores); i >= 0 {
 		return wait("the founding cannot finish, because %s expects a store that this machine has lost: %s", reports[i].Peer, RepairFounding)
@@ -127,17 +136,22 @@ func (p *Plan) obstacle(r Report) string {
 // decideJoining is Decide if a cluster with this list has answered. Whether a member is silent is left
 // to the leader, which refuses to replace one that answers.
 func (p *Plan) decideJoining(list consensus.MemberList, reports []Report, diallers []peer.Dialler) Decision {
-	at, err := memberaddr.ParseAddress(p.Own.Name, list.Members[0].Addresses) // adds the cluster's ports for TLS and wire 3
-	if err != nil {
-		return wait("--members: %v", err)
+	request := &peer.JoinRequest{Store: p.Store, Addresses: p.Own.Addresses}
+	dialledAs := func(m consensus.Member) bool {
+		return slices.ContainsFunc(diallers, func(d peer.Dialler) bool { return d.To == m.Node && hasStore(list, d.Node, d.Store) })
 	}
-	request := &peer.JoinRequest{Store: p.Store, Addresses: at}
-	if old, listed := p.Own.in(list); listed && old.Store != p.Store {
-		// A clone with this machine's settings would otherwise evict the real member during a reboot.
-		if !slices.ContainsFunc(diallers, func(d peer.Dialler) bool { return d.To == old.Node && hasStore(list, d.Node, d.Store) }) {
-			return wait("the cluster lists %s as node %d, but no member has dialled this process there: "+
-				"if this lasts, check that the address leads to this machine", old.Peer, old.Node)
+	switch old, listed := p.Own.in(list); {
+	case !listed:
+		// It would become a spare that looks healthy, while the cluster stays short of a voter.
+		if i := slices.IndexFunc(list.Members, dialledAs); i >= 0 {
+			return wait("the cluster dials this machine as %s, but --members calls it %s: spell it as the cluster does, or remove that member",
+				list.Members[i].Peer, p.Own.Peer)
 		}
+	case old.Store == p.Store: // an earlier attempt has got this far
+	case !dialledAs(old): // a clone with this machine's settings would otherwise evict the real member during a reboot
+		return wait("the cluster lists %s as node %d, but no member has dialled this process there: "+
+			"if this lasts, check that the address leads to this machine", old.Peer, old.Node)
+	default:
 		request.Replaces, request.InPlace = old.Node, true
 	}
 	if lost := p.votersWithoutStore(list, reports); 2*len(lost) >= list.Voters() {

@@ -67,7 +67,7 @@ func TestDecisions(t *testing.T) {
 	empty := func(members string) Report { return Report{Cluster: "prod", Hash: planOf(t, members).Hash()} }
 	ahead := func(members string) Report {
 		r := empty(members)
-		r.List, r.Forming = planOf(t, members).founders().First(), true
+		r.List, r.Store, r.Forming = planOf(t, members).founders().First(), consensus.StoreID{'b'}, true
 		return r
 	}
 	// A store's ID is the name of its machine.
@@ -91,24 +91,23 @@ func TestDecisions(t *testing.T) {
 		stray    = func(r *Report) { r.List.Cluster[0] = 2 }
 		noID     = func(r *Report) { r.List.Cluster[0] = 0 }
 		added    = func(r *Report) { r.List.Members[0].Store, r.List.Members[0].Voter = consensus.StoreID{99}, false }
-		wire3    = func(r *Report) { r.List.Members[0].Wire3 = "b:5228" }
-		fromB    = peer.Dialler{Node: 2, Store: consensus.StoreID{'b'}, To: 1}
-		misled   = peer.Dialler{Node: 2, Store: consensus.StoreID{'b'}, To: 3}
-		stranger = peer.Dialler{Node: 2, Store: consensus.StoreID{'x'}, To: 1}
-		nobody   peer.Dialler
+		fromB    = []peer.Dialler{{Node: 2, Store: consensus.StoreID{'b'}, To: 1}}
+		misled   = []peer.Dialler{{Node: 2, Store: consensus.StoreID{'b'}, To: 3}}
+		stranger = []peer.Dialler{{Node: 2, Store: consensus.StoreID{'x'}, To: 1}}
+		nobody   []peer.Dialler
 	)
-	check := func(members string, dialler peer.Dialler, want string, reports ...Report) {
+	check := func(members string, diallers []peer.Dialler, want string, reports ...Report) {
 		t.Helper()
 		p := planOf(t, members)
 		for i, m := range p.Others() {
 			reports[i].Machine = m
 		}
-		d := p.Decide(reports, []peer.Dialler{dialler})
+		d := p.Decide(reports, diallers)
 		got := d.Wait
 		if d.Found != nil {
 			got = "FOUND"
 		} else if j := d.Join; j != nil {
-			got = fmt.Sprintf("JOIN as %d, in place: %t, via %v, wire 3: %s", j.Replaces, j.InPlace, d.Via, j.Addresses.Wire3)
+			got = fmt.Sprintf("JOIN as %d, in place: %t, via %v", j.Replaces, j.InPlace, d.Via)
 		}
 		if !strings.Contains(got, want) {
 			t.Errorf("it decides %q, want %q", got, want)
@@ -121,6 +120,7 @@ func TestDecisions(t *testing.T) {
 	check(abc, nobody, RepairFounder, empty(abc), ahead("a,c,d"))
 	check(abc, nobody, "c:5226 has --cluster test", empty(abc), member("c", renamed))
 	check("a,b", nobody, "three or five", empty("a,b"))
+	check(abc, stranger, "is not in --members", ahead(abc), empty(abc))
 	check("a", nobody, "three or five")
 	const mixed = "a b c:1,c:2,wire3=c:3"
 	check(mixed, nobody, "for all members or for none", empty(mixed), empty(mixed))
@@ -128,7 +128,7 @@ func TestDecisions(t *testing.T) {
 	check(abc, fromB, "no answer from c", member(abc, forming), silent) // c may be a voter
 
 	check(abc, nobody, "JOIN as 0, in place: false, via [b:5226]", member("b"), silent)
-	check("a,b", nobody, "wire 3: a:5228", member("b,c,d", wire3))
+	check(abc, fromB, "dials this machine as alias:5226", member("alias,b,c"), silent)
 	check(abc, fromB, "JOIN as 0", member(abc), member("b,c,d", later))
 	check(abc, nobody, "JOIN as 0", member(abc, added), silent)
 	check(abc, nobody, "two different clusters", member("b"), member("c", stray))
@@ -136,8 +136,8 @@ func TestDecisions(t *testing.T) {
 
 	check(abc, fromB, "JOIN as 1, in place: true, via [b:5226 c:5226]", member(abc, noID), member(abc, later))
 	check(abc, fromB, "JOIN as 1", member(abc), silent)
-	for _, dialler := range []peer.Dialler{nobody, misled, stranger} {
-		check(abc, dialler, "no member has dialled this process", member(abc), member(abc))
+	for _, diallers := range [][]peer.Dialler{nobody, misled, stranger} {
+		check(abc, diallers, "no member has dialled this process", member(abc), member(abc))
 	}
 	check(abc, fromB, RepairMajority, member(abc), empty(abc))
 	check(abc, fromB, "JOIN as 1", member("a,b,c,d,e"), empty(abc))

@@ -96,11 +96,11 @@ func hostOf(address string) string {
 	return host
 }
 
-// Match reports whether these machines are exactly the members of list.
+// Match reports whether these machines are exactly the members of list, with all their addresses.
 func (ms Machines) Match(list consensus.MemberList) bool {
 	return len(ms) == len(list.Members) && !slices.ContainsFunc(ms, func(m Machine) bool {
-		_, listed := m.in(list)
-		return !listed
+		listed, _ := m.in(list)
+		return listed.Addresses != m.Addresses
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -55,7 +56,7 @@ type store struct {
 
 type applicant struct {
 	plan     Plan
-	dials    []peer.Dialler
+	dials    map[peer.Dialler]consensus.MonotonicTime
 	began    consensus.MonotonicTime // this attempt
 	reports  []Report
 	decision *Decision
@@ -115,6 +116,7 @@ func (w *world) start(h *host) {
 	}
 	if s == nil {
 		h.applicant = &applicant{plan: Plan{Cluster: "prod", Machines: h.list, Own: h.Machine, Store: w.newID()}, began: w.now}
+		h.applicant.dials = map[peer.Dialler]consensus.MonotonicTime{}
 		return
 	}
 	recovered, chunks := s.read()
@@ -170,7 +172,8 @@ func (w *world) apply(h *host) {
 	case len(a.reports) < len(others):
 		a.reports = append(a.reports, w.ask(h, w.at(others[len(a.reports)].Peer)))
 	case a.decision == nil:
-		a.decision = new(a.plan.Decide(a.reports, a.dials))
+		maps.DeleteFunc(a.dials, func(_ peer.Dialler, at consensus.MonotonicTime) bool { return w.now > at+second })
+		a.decision = new(a.plan.Decide(a.reports, slices.Collect(maps.Keys(a.dials))))
 	case a.decision.Found != nil:
 		w.note("%s founds with %s", h.Name, a.plan.Machines)
 		w.checkFounder(a)
@@ -192,7 +195,7 @@ func (w *world) ask(from, h *host) Report {
 	case w.reaches(from, h) && h.applicant != nil:
 		return Report{Machine: h.Machine, Cluster: "prod", Hash: h.applicant.plan.Hash()}
 	case w.reaches(from, h) && h.member != nil:
-		return Report{Machine: h.Machine, Cluster: "prod", Hash: h.store.Hash(), List: h.member.List(), Forming: h.member.Forming()}
+		return Report{Machine: h.Machine, Cluster: "prod", Hash: h.store.Hash(), List: h.member.List(), Store: h.store.Store, Forming: h.member.Forming()}
 	}
 	return Report{Machine: h.Machine, Err: errors.New("silent")}
 }
@@ -279,9 +282,7 @@ func (w *world) dial(from *host) {
 			m.links[contact.Node] = l
 		case w.rng.IntN(5) > 0: // the pause between two dials
 		case h.applicant != nil:
-			if d := (peer.Dialler{Node: own.Self, Store: own.Store, To: contact.Node}); !slices.Contains(h.applicant.dials, d) {
-				h.applicant.dials = append(h.applicant.dials, d)
-			}
+			h.applicant.dials[peer.Dialler{Node: own.Self, Store: own.Store, To: contact.Node}] = w.now
 		case h.member != nil && h.store.Self == contact.Node && h.store.Hash() == own.Hash():
 			m.links[contact.Node] = &link{host: h, to: h.member}
 			m.PeerConnected(contact.Node, node.Dialled{Address: contact.Peer})

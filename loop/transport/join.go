@@ -36,6 +36,9 @@ type Joined struct {
 	Config  [32]byte         // the hash of its first member list
 	Node    consensus.NodeID // the new member's number; 0 from Describe
 	List    consensus.MemberList
+
+	// These describe the member that has answered.
+	Store   consensus.StoreID
 	Forming bool // see peer.Answer
 }
 
@@ -230,5 +233,5 @@ func (v *visiting) ask(r *peer.JoinRequest) (peer.Answer, error) {
 }
 
 func (v *visiting) describe(a peer.Answer) Joined {
-	return Joined{Cluster: v.host.Cluster, Config: v.host.Config, Node: a.Node, List: a.List, Forming: a.Forming}
+	return Joined{Cluster: v.host.Cluster, Config: v.host.Config, Node: a.Node, List: a.List, Store: v.host.Store, Forming: a.Forming}
 }

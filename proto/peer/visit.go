@@ -25,6 +25,7 @@ type Host struct {
 	Cluster string
 	Config  [32]byte // see Identity.Config
 	Node    consensus.NodeID
+	Store   consensus.StoreID
 }
 
 // VisitHandshake is ClientHandshake for a visitor, which may then call Ask. node is the
@@ -49,5 +50,5 @@ func VisitHandshake(c net.Conn, secrets [][]byte, node consensus.NodeID) (Host, 
 	if other.node == 0 {
 		return Host{}, &ApplicantError{Cluster: other.cluster, Config: other.config}
 	}
-	return Host{Cluster: other.cluster, Config: other.config, Node: other.node}, nil
+	return Host{Cluster: other.cluster, Config: other.config, Node: other.node, Store: other.store}, nil
 }

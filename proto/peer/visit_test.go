@@ -30,7 +30,7 @@ func TestAVisitorNeedsOnlyTheSecret(t *testing.T) {
 	host, o := newPipe().visit(secrets("one"), member(2))
 	wantError(t, "visitor", o.diallerErr, "")
 	wantError(t, "member", o.acceptorErr, "")
-	if host != (Host{Cluster: "blue", Config: [32]byte{7}, Node: 2}) || !o.accepted.Visitor {
+	if host != (Host{Cluster: "blue", Config: [32]byte{7}, Node: 2, Store: member(2).Store}) || !o.accepted.Visitor {
 		t.Errorf("the visitor has found %+v, the member %+v", host, o.accepted)
 	}
 	for name, wrong := range map[string][][]byte{"another": secrets("two"), "none": nil} {

@@ -13,6 +13,7 @@ import (
 	"ticketing/client"
 	"ticketing/server/servertest"
 	"ticketing/test/nameserver"
+	"ticketing/test/require"
 )
 
 func TestCandidatesLeadInTurn(t *testing.T) {
@@ -28,7 +29,7 @@ func TestCandidatesLeadInTurn(t *testing.T) {
 				return <-resign
 			}, client.WithNote(name))
 		}()
-		await(t, func() bool { return len(elected) == 1 })
+		require.Eventually(t, "one candidate is elected", func() bool { return len(elected) == 1 })
 		awaitWaiters(t, s, "role", i)
 	}
 	for _, name := range names {
@@ -37,7 +38,7 @@ func TestCandidatesLeadInTurn(t *testing.T) {
 			t.Errorf("leader %+v, %v, want %s with token %d", leader, err, name, token)
 		}
 		resign <- nil
-		check(t, <-ended)
+		require.NoError(t, <-ended)
 	}
 	if leader, err := c.Leader(t.Context(), "role"); leader != nil || err != nil {
 		t.Errorf("leader %+v, %v, want none", leader, err)
@@ -64,7 +65,7 @@ func TestLeaderTrustsOnlyReadyServersAndRunningLeases(t *testing.T) {
 			fmt.Fprint(w, tc.body)
 		}))
 		c, err := client.New([]string{s.Listener.Addr().String()}, client.WithHTTP([]string{s.URL}, []byte("token")))
-		check(t, err)
+		require.NoError(t, err)
 		if leader, err := c.Leader(t.Context(), "role"); leader != nil || !errors.Is(err, tc.want) {
 			t.Errorf("%+v: got %+v, %v", tc, leader, err)
 		}
@@ -75,7 +76,7 @@ func TestLeaderTrustsOnlyReadyServersAndRunningLeases(t *testing.T) {
 
 func TestLeaderGetsPastTheFirstAddressesOfAName(t *testing.T) {
 	names, err := nameserver.Start("127.0.0.1:0")
-	check(t, err)
+	require.NoError(t, err)
 	defer names.Close()
 	defer func(usual *net.Resolver) { net.DefaultResolver = usual }(net.DefaultResolver)
 	net.DefaultResolver = names.Resolver()
@@ -88,7 +89,7 @@ func TestLeaderGetsPastTheFirstAddressesOfAName(t *testing.T) {
 	} {
 		members = append(members, netip.AddrFrom4([4]byte{127, 0, 0, byte(i + 1)}))
 		ln, err := net.Listen("tcp", net.JoinHostPort(members[i].String(), port))
-		check(t, err)
+		require.NoError(t, err)
 		_, port, _ = net.SplitHostPort(ln.Addr().String())
 		s := &http.Server{Handler: member}
 		defer s.Close()
@@ -97,7 +98,7 @@ func TestLeaderGetsPastTheFirstAddressesOfAName(t *testing.T) {
 	names.Set("locks.test", nameserver.Record{Addresses: members})
 	name := "locks.test:" + port
 	c, err := client.New([]string{name}, client.WithHTTP([]string{name}, nil))
-	check(t, err)
+	require.NoError(t, err)
 	defer c.Close()
 	if leader, err := c.Leader(t.Context(), "role"); leader == nil || leader.Note != name {
 		t.Errorf("got %+v, %v", leader, err)

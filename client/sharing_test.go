@@ -14,29 +14,15 @@ import (
 	"ticketing/client"
 	"ticketing/internal/api"
 	"ticketing/server/servertest"
-	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func await(t *testing.T, done func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	check(t, cluster.Poll(ctx, done))
-}
 
 func awaitWaiters(t *testing.T, s *servertest.Servers, key string, n int) {
 	t.Helper()
 	web := api.HTTPClient{Do: (&http.Transport{DisableKeepAlives: true}).RoundTrip}
-	await(t, func() bool {
+	require.Eventually(t, "the waiters are listed", func() bool {
 		var waiters []api.Waiter
-		check(t, web.GetJSON(t.Context(), "http://"+s.HTTPAddrs()[0]+"/locks/waiters?limit=1000&key="+key, &waiters))
+		require.NoError(t, web.GetJSON(t.Context(), "http://"+s.HTTPAddrs()[0]+"/locks/waiters?limit=1000&key="+key, &waiters))
 		return len(waiters) == n
 	})
 }
@@ -58,7 +44,7 @@ func TestAllKindsAreGrantedInArrivalOrder(t *testing.T) {
 	s := servertest.Start(t)
 	c := dial(t, s.Addrs())
 	first, err := c.Acquire(t.Context(), "order", client.Shared())
-	check(t, err)
+	require.NoError(t, err)
 	kinds := []client.AcquireOption{client.WithLimit(1), client.Shared(), client.Shared(), client.WithLimit(2), client.WithLimit(1), client.Shared()}
 	tokens := make([]uint64, len(kinds))
 	var all sync.WaitGroup
@@ -71,7 +57,7 @@ func TestAllKindsAreGrantedInArrivalOrder(t *testing.T) {
 	awaitWaiters(t, s, "order", len(kinds)+1)
 	cancel()
 	awaitWaiters(t, s, "order", len(kinds))
-	check(t, first.Release(t.Context()))
+	require.NoError(t, first.Release(t.Context()))
 	if all.Wait(); !slices.IsSorted(tokens) {
 		t.Errorf("tokens %v", tokens)
 	}
@@ -82,7 +68,7 @@ func TestAStreamOfReadersDoesNotStarveAWriter(t *testing.T) {
 	t.Parallel()
 	c := dial(t, servertest.Start(t).Addrs())
 	reader, err := c.Acquire(t.Context(), "stream", client.Shared())
-	check(t, err)
+	require.NoError(t, err)
 	var reading atomic.Bool
 	reading.Store(true)
 	var writer sync.WaitGroup
@@ -93,13 +79,13 @@ func TestAStreamOfReadersDoesNotStarveAWriter(t *testing.T) {
 			}
 		})
 	})
-	await(t, func() bool {
+	require.Eventually(t, "a new reader has to wait", func() bool {
 		next, err := c.TryAcquire(t.Context(), "stream", client.Shared())
 		if !errors.Is(err, client.ErrTimeout) {
-			check(t, err)
+			require.NoError(t, err)
 		}
 		reading.Store(err == nil)
-		check(t, reader.Release(t.Context()))
+		require.NoError(t, reader.Release(t.Context()))
 		reader = next
 		return err != nil
 	})
@@ -120,7 +106,7 @@ func TestTenThousandCallsWaitOnOneClient(t *testing.T) {
 	for i := range keys {
 		key := fmt.Sprint("crowd-", i)
 		gate, err := c.Acquire(t.Context(), key, client.WithLease(time.Hour))
-		check(t, err)
+		require.NoError(t, err)
 		gates = append(gates, gate)
 		for range perKey {
 			all.Go(func() { use(t, c, key, func(*client.Lock) {}) })
@@ -128,7 +114,7 @@ func TestTenThousandCallsWaitOnOneClient(t *testing.T) {
 		awaitWaiters(t, s, key, perKey)
 	}
 	for _, gate := range gates {
-		check(t, gate.Release(t.Context()))
+		require.NoError(t, gate.Release(t.Context()))
 	}
 	all.Wait()
 }

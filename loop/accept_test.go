@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ticketing/loop/internal/socket"
+	"ticketing/test/require"
 )
 
 // tiredListener fails a few times before each connection.
@@ -87,10 +88,10 @@ func TestIPv6ZoneNameIsNotReusedAsABuffer(t *testing.T) {
 		ts.admitPlain(accepted, protocolWire2(false))
 		for i := range len(zone) {
 			c.write([]byte("x"))
-			eventually(t, "the byte arrives", func() bool { return ts.buffered(t) == i+1 })
+			require.Eventually(t, "the byte arrives", func() bool { return ts.buffered(t) == i+1 })
 		}
 		c.Close()
-		eventually(t, "it has ended", func() bool { return ts.gate.conns.Load() == 0 })
+		require.Eventually(t, "it has ended", func() bool { return ts.gate.conns.Load() == 0 })
 	}
 	if zone != "lo" {
 		t.Errorf("the interface is called %q now", zone)
@@ -124,7 +125,7 @@ func TestMaxConnsHoldsUnderAStorm(t *testing.T) {
 	}
 	func() {
 		defer close(goOn)
-		eventually(t, "all but two are rejected", func() bool { return ts.metric(tooManyConnections) == "18" })
+		require.Eventually(t, "all but two are rejected", func() bool { return ts.metric(tooManyConnections) == "18" })
 	}()
 	admitted := slices.DeleteFunc(clients, func(c *client) bool {
 		line, _ := c.In.ReadString('\n')
@@ -146,14 +147,14 @@ func TestSilentLatecomersOnTheTLSPortBlockNoClient(t *testing.T) {
 	for range 2 * lobbyMax {
 		ts.dialTLS(t) // and no handshake
 	}
-	eventually(t, "the oldest are pushed out", func() bool {
+	require.Eventually(t, "the oldest are pushed out", func() bool {
 		return ts.metric(`ticketd_handshake_failures_total{why="tls"}`) == strconv.Itoa(lobbyMax)
 	})
 	if got := ts.dialTLS(t).rest(); got != "too_many_connections\n" {
 		t.Errorf("one that speaks receives %q", got)
 	}
 	first.Close()
-	eventually(t, "there is room", func() bool { return ts.metric("ticketd_connections") == "0" })
+	require.Eventually(t, "there is room", func() bool { return ts.metric("ticketd_connections") == "0" })
 	if got := ts.connectTLS(t).acquire(1, "k"); got.Op != 'A' {
 		t.Errorf("got %+v", got)
 	}

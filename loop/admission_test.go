@@ -17,6 +17,7 @@ import (
 	"ticketing/internal/proxied"
 	"ticketing/node/edge"
 	"ticketing/proto"
+	"ticketing/test/require"
 )
 
 // site is a server with a stopped clock behind a proxy, which lets a test choose the host of each client.
@@ -117,7 +118,7 @@ func (s *site) leak(secret string, host, n int) (all []*client) {
 	for range n {
 		before := s.filed()
 		all = append(all, s.arrive(secret, host))
-		eventually(s.t, "it is in", func() bool { return s.filed() > before })
+		require.Eventually(s.t, "it is in", func() bool { return s.filed() > before })
 		s.pass(s.t, s.clock, time.Millisecond)
 	}
 	return all
@@ -153,7 +154,7 @@ func (s *site) want(want ...string) {
 func (s *site) wantMetrics(want map[string]string) {
 	s.t.Helper()
 	for _, name := range slices.Sorted(maps.Keys(want)) {
-		eventually(s.t, name+" is "+want[name], func() bool { return s.metric(name) == want[name] })
+		require.Eventually(s.t, name+" is "+want[name], func() bool { return s.metric(name) == want[name] })
 	}
 }
 
@@ -217,7 +218,7 @@ func TestManyNewcomersAtOnceGetNoMoreThanTheirShare(t *testing.T) {
 	for range 25 {
 		newcomers = append(newcomers, s.arrive("b", 2, acquire(1, "k")...))
 	}
-	eventually(t, "all wait", func() bool {
+	require.Eventually(t, "all wait", func() bool {
 		return s.sum(t, func(c *conn) int { return map[phase]int{phaseQueued: 1}[c.phase] }) == len(newcomers)
 	})
 	s.driver.busy.Store(false)
@@ -273,7 +274,7 @@ func TestAGuestIsToldThatTheServerIsFullAndThenThatItMayGoOn(t *testing.T) {
 			t.Error("a server with room says that it is full")
 		}
 	}
-	eventually(t, "both are idle", func() bool {
+	require.Eventually(t, "both are idle", func() bool {
 		return s.sum(t, func(c *conn) int { return map[phase]int{phaseOpen: 1}[c.phase] }) == 2
 	})
 	for _, try := range []struct{ secret, want string }{{"a", ""}, {"wrong", "\n"}, {"b", "\n"}} {
@@ -292,7 +293,7 @@ func TestAConnectionInUseIsNeverEvicted(t *testing.T) {
 			for range 3 {
 				s.arrive("a", 1, acquire(1, key)...)
 			}
-			eventually(t, "all have asked", func() bool { return len(s.fake.keys()) == 3 })
+			require.Eventually(t, "all have asked", func() bool { return len(s.fake.keys()) == 3 })
 			s.pass(t, s.clock, time.Millisecond)
 			s.pass(t, s.clock, time.Millisecond)
 			s.wantRefused("b", 2)
@@ -441,7 +442,7 @@ func TestConnectionsFollowARename(t *testing.T) {
 	s.reload("a", Account{Name: "new"})
 	s.want("b 1: 1", "new 1: 2")
 	first.Close()
-	eventually(t, "the close is counted", func() bool {
+	require.Eventually(t, "the close is counted", func() bool {
 		return maps.Equal(s.ConnectionsByName(), map[string]NameConnections{"b": {Open: 1}, "new": {Open: 1}})
 	})
 }
@@ -454,7 +455,7 @@ func TestAGuestThatWaitsForAStalledSequencerCostsNothingLasting(t *testing.T) {
 	leaves.Close()
 	_, _ = floods.Write(make([]byte, queuedBytesMax+1)) // it may be cut off
 	s.wantMetrics(map[string]string{tooManyConnections: "2"})
-	eventually(t, "the last waits", func() bool {
+	require.Eventually(t, "the last waits", func() bool {
 		return s.sum(t, func(c *conn) int { return map[phase]int{phaseQueued: 1}[c.phase] }) == 1
 	})
 	s.clock.at.Add(uint64(DefaultLimits().Handshake))
@@ -536,7 +537,7 @@ func TestAQuotaEndsNoLockAndNoWait(t *testing.T) {
 	if released, _ := releasing.Next(); kept.Op != 'K' || released.Op != 'R' {
 		t.Fatalf("got %v and %v", kept, released)
 	}
-	eventually(t, "it waits", func() bool { return slices.Contains(s.fake.keys(), "wait") })
+	require.Eventually(t, "it waits", func() bool { return slices.Contains(s.fake.keys(), "wait") })
 	for range 3 {
 		s.pass(t, s.clock, surplusStay)
 	}

@@ -24,6 +24,8 @@ import (
 	"ticketing/proto"
 	"ticketing/proto/peer"
 	"ticketing/storage/storagetest"
+	"ticketing/test/faultproxy"
+	"ticketing/test/require"
 )
 
 // memoryStore is a store in memory that outlives its server.
@@ -84,8 +86,8 @@ func (d *memoryStore) snapshot() *consensus.SnapshotMeta {
 type cluster struct {
 	t      *testing.T
 	stores [3]*memoryStore
-	links  [3][3]*proxy // from, to
-	procs  [3]*process  // nil: down
+	links  [3][3]*faultproxy.Proxy // from, to
+	procs  [3]*process             // nil: down
 	change func(*Config)
 
 	electionTimeout time.Duration
@@ -110,7 +112,9 @@ func (c *cluster) startAll(delay time.Duration) *cluster {
 	for i := range c.stores {
 		c.stores[i] = newMemoryStore(byte(i + 1))
 		for j := range c.links[i] {
-			c.links[i][j] = newProxy(c.t, delay)
+			c.links[i][j] = faultproxy.New(c.t)
+			c.links[i][j].There.Delay(delay)
+			c.links[i][j].Back.Delay(delay)
 		}
 	}
 	for i := range c.procs {
@@ -150,7 +154,7 @@ func (c *cluster) start(i int) {
 		c.t.Fatal(err)
 	}
 	for j := range c.links {
-		c.links[j][i].lead(p.transport.Addr().String())
+		c.links[j][i].SetTarget(p.transport.Addr().String())
 	}
 	c.procs[i] = p
 	c.t.Cleanup(func() { p.stop(c.t) })
@@ -171,7 +175,7 @@ func (c *cluster) nodeConfig(i int) node.Config {
 	for j := range 3 {
 		cfg.Consensus.List.Members[j].Addresses = consensus.Addresses{Client: clientAddress(j)}
 		if link := c.links[i][j]; link != nil {
-			cfg.Consensus.List.Members[j].Peer = link.address()
+			cfg.Consensus.List.Members[j].Peer = link.Addr()
 		}
 	}
 	return cfg
@@ -198,7 +202,7 @@ func (c *cluster) status(i int) (st node.Status, d node.Digest) {
 // that run follow.
 func (c *cluster) leader(not int) (leader int) {
 	c.t.Helper()
-	eventually(c.t, "one serves and all follow it", func() bool {
+	require.Eventually(c.t, "one serves and all follow it", func() bool {
 		leader = -1
 		for i, p := range c.procs {
 			if p == nil {
@@ -224,7 +228,7 @@ func (c *cluster) leader(not int) (leader int) {
 // alike waits until the tables of all that run are equal, and at the same slot.
 func (c *cluster) alike() {
 	c.t.Helper()
-	eventually(c.t, "all tables are equal", func() bool {
+	require.Eventually(c.t, "all tables are equal", func() bool {
 		var digests []node.Digest
 		for i, p := range c.procs {
 			if p != nil {
@@ -359,20 +363,20 @@ func TestMembersFindEachOtherAgain(t *testing.T) {
 	cl.acquire(1, "before")
 	var dials [3]string
 	for i, p := range c.procs {
-		eventually(t, "both others are connected", func() bool { return p.metric("ticketd_peers_connected") == "2" })
+		require.Eventually(t, "both others are connected", func() bool { return p.metric("ticketd_peers_connected") == "2" })
 		dials[i] = p.metric("ticketd_peer_dials_total")
 	}
 	for _, row := range c.links {
 		for _, link := range row {
-			link.drop()
+			link.Drop()
 		}
 	}
 	for i, p := range c.procs {
-		eventually(t, "it dials again", func() bool { return p.metric("ticketd_peer_dials_total") != dials[i] })
-		eventually(t, "both others are connected", func() bool { return p.metric("ticketd_peers_connected") == "2" })
+		require.Eventually(t, "it dials again", func() bool { return p.metric("ticketd_peer_dials_total") != dials[i] })
+		require.Eventually(t, "both others are connected", func() bool { return p.metric("ticketd_peers_connected") == "2" })
 	}
 	tries := 0
-	eventually(t, "a lock is granted", func() bool { // the lost connections may still cause an election
+	require.Eventually(t, "a lock is granted", func() bool { // the lost connections may still cause an election
 		tries++
 		return c.procs[c.leader(-1)].connect(t).acquire(1, fmt.Sprint("after", tries)).Op == 'A'
 	})
@@ -387,7 +391,7 @@ func TestALeaderThatIsCutOffIsReplacedAndComesBack(t *testing.T) {
 	cl.acquire(1, "before")
 	c.cut(old, true)
 	var leader int
-	eventually(t, "another serves", func() bool {
+	require.Eventually(t, "another serves", func() bool {
 		for i := range c.procs {
 			if st, _ := c.status(i); i != old && st.Serving {
 				leader = i
@@ -399,7 +403,7 @@ func TestALeaderThatIsCutOffIsReplacedAndComesBack(t *testing.T) {
 	if got := c.procs[leader].connect(t).acquire(2, "meanwhile"); got.Op != 'A' {
 		t.Fatalf("got %+v", got)
 	}
-	eventually(t, "the old one serves no more", func() bool { st, _ := c.status(old); return !st.Serving })
+	require.Eventually(t, "the old one serves no more", func() bool { st, _ := c.status(old); return !st.Serving })
 	cl.write(acquire(1, "late"))
 	if got := cl.next(); got.Op == 'A' {
 		t.Errorf("it answers %+v", got)
@@ -415,8 +419,8 @@ func TestALeaderThatIsCutOffIsReplacedAndComesBack(t *testing.T) {
 // cut takes away all links of a member, or restores them.
 func (c *cluster) cut(i int, off bool) {
 	for j := range c.links {
-		c.links[i][j].cut(off)
-		c.links[j][i].cut(off)
+		c.links[i][j].Refuse(off)
+		c.links[j][i].Refuse(off)
 	}
 }
 
@@ -437,7 +441,7 @@ func TestAMemberThatWasAwayFetchesASnapshot(t *testing.T) {
 	if n := c.procs[away].metric("ticketd_peer_received_bytes_total"); len(n) < 6 {
 		t.Errorf("only %s bytes have come to it", n)
 	}
-	eventually(t, "its snapshot is on its disk, too", func() bool {
+	require.Eventually(t, "its snapshot is on its disk, too", func() bool {
 		s := c.stores[away].snapshot()
 		return s != nil && s.Chunks > 1
 	})
@@ -455,7 +459,7 @@ func TestAWipedStoreIsRejectedUntilItReplacesTheOldOne(t *testing.T) {
 	c.stores[wiped].join = true
 	c.start(wiped)
 	const want = "unknown store"
-	eventually(t, "both sides say why", func() bool {
+	require.Eventually(t, "both sides say why", func() bool {
 		return c.procs[wiped].log.has("rejected by peer: unknown store 0900") && c.procs[leader].log.has(want)
 	})
 	replace := func() (err error) {
@@ -466,8 +470,8 @@ func TestAWipedStoreIsRejectedUntilItReplacesTheOldOne(t *testing.T) {
 		}
 		return err
 	}
-	eventually(t, "the new store is put in its place", func() bool { return replace() == nil })
-	eventually(t, "it votes", func() (votes bool) {
+	require.Eventually(t, "the new store is put in its place", func() bool { return replace() == nil })
+	require.Eventually(t, "it votes", func() (votes bool) {
 		p := c.procs[wiped]
 		if err := p.Do(t.Context(), func() { votes = p.node.Membership().State == consensus.MemberVoter }); err != nil {
 			t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 
 	"ticketing/node/edge"
 	"ticketing/proto"
+	"ticketing/test/require"
 )
 
 // docs/internals/SPEC.md D12: a half-close is the end of the connection, and what was received
@@ -26,7 +27,7 @@ func TestHalfCloseEndsTheConnection(t *testing.T) {
 	if err := c.Conn.Conn.(*net.TCPConn).CloseWrite(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })
+	require.Eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })
 	if got := ts.fake.keys(); len(got) != 2 {
 		t.Fatalf("requests taken in: %q", got)
 	}
@@ -44,10 +45,10 @@ func TestClosedConnectionIsNoticed(t *testing.T) {
 			ts := start(t, nil)
 			c := ts.connect(t)
 			c.write(acquire(1, "wait"))
-			eventually(t, "it waits", func() bool { return len(ts.fake.keys()) == 1 })
+			require.Eventually(t, "it waits", func() bool { return len(ts.fake.keys()) == 1 })
 			_ = c.Conn.Conn.(*net.TCPConn).SetLinger(linger)
 			c.Close()
-			eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })
+			require.Eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })
 		})
 	}
 }
@@ -62,18 +63,18 @@ func TestReplyToAResetConnectionCountsAsUnsent(t *testing.T) {
 	})
 	t.Cleanup(store.release)
 	c := ts.connect(t)
-	eventually(t, "it is open", func() bool { return look(ts.fake, func() bool { return ts.fake.open == 1 }) })
+	require.Eventually(t, "it is open", func() bool { return look(ts.fake, func() bool { return ts.fake.open == 1 }) })
 	fd := ts.onlySocket(t)
 	c.write(acquire(7, "k"))
-	eventually(t, "the request is taken in", func() bool { return len(ts.fake.keys()) == 1 })
+	require.Eventually(t, "the request is taken in", func() bool { return len(ts.fake.keys()) == 1 })
 	_ = c.Conn.Conn.(*net.TCPConn).SetLinger(0)
 	c.Close()
-	eventually(t, "the reset has come", func() bool {
+	require.Eventually(t, "the reset has come", func() bool {
 		info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
 		return err == nil && info.State == unix.BPF_TCP_CLOSE
 	})
 	store.release()
-	eventually(t, "the grant comes back", func() bool { return slices.Equal(ts.fake.givenBack(), []uint64{1}) })
+	require.Eventually(t, "the grant comes back", func() bool { return slices.Equal(ts.fake.givenBack(), []uint64{1}) })
 }
 
 // onlySocket is the descriptor of the one connection that there is.
@@ -95,10 +96,10 @@ func TestNewConnectionGetsNothingOfAnOldOne(t *testing.T) {
 	for i := range clients {
 		c := ts.connect(t)
 		c.write(append(acquire(uint64(i), "old"), "Z"[:i%2]...))
-		eventually(t, "it is taken in", func() bool { return len(ts.fake.keys()) == i+1 })
+		require.Eventually(t, "it is taken in", func() bool { return len(ts.fake.keys()) == i+1 })
 		c.Close()
 	}
-	eventually(t, "all are gone", func() bool { return ts.gate.conns.Load() == 0 })
+	require.Eventually(t, "all are gone", func() bool { return ts.gate.conns.Load() == 0 })
 	var fresh []*client
 	for range clients {
 		fresh = append(fresh, ts.connect(t))
@@ -123,7 +124,7 @@ func TestTooManyConnectionsAreRejected(t *testing.T) {
 		t.Fatalf("counted %q", got)
 	}
 	first.Close()
-	eventually(t, "there is room", func() bool { return ts.gate.conns.Load() == 1 })
+	require.Eventually(t, "there is room", func() bool { return ts.gate.conns.Load() == 1 })
 	if got := ts.connect(t).acquire(1, "k"); got.Op != 'A' {
 		t.Fatalf("got %+v", got)
 	}
@@ -168,8 +169,8 @@ func TestThousandsOfConnections(t *testing.T) {
 	for _, c := range clients {
 		c.Close()
 	}
-	eventually(t, "all have ended", func() bool { return ts.gate.conns.Load() == 0 })
-	eventually(t, "descriptors are back", func() bool { return openFiles(t) <= before })
+	require.Eventually(t, "all have ended", func() bool { return ts.gate.conns.Load() == 0 })
+	require.Eventually(t, "descriptors are back", func() bool { return openFiles(t) <= before })
 	clear(clients)
 	if grown := heapBytes() - heapBefore; grown > 4<<20 {
 		t.Fatalf("the heap has grown by %d bytes", grown)
@@ -211,7 +212,7 @@ func TestKeepAliveIsSentAfterSilence(t *testing.T) {
 	received := ts.metric("ticketd_received_bytes_total")
 	ts.pass(t, clock, 6*time.Second)
 	c.write([]byte("\n")) // a client that is not silent, and receives nothing
-	eventually(t, "it arrives", func() bool { return ts.metric("ticketd_received_bytes_total") != received })
+	require.Eventually(t, "it arrives", func() bool { return ts.metric("ticketd_received_bytes_total") != received })
 	ts.pass(t, clock, 4*time.Second)
 	if got := c.next(); got.Op != 0 {
 		t.Fatalf("got %+v", got)
@@ -246,8 +247,8 @@ func TestDroppedConnectionIsClosed(t *testing.T) {
 	if b, _ := c.In.Peek(1); len(b) != 0 {
 		t.Fatalf("got %q", b)
 	}
-	eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })
-	eventually(t, "the grant comes back", func() bool { return len(ts.fake.givenBack()) == 1 })
+	require.Eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })
+	require.Eventually(t, "the grant comes back", func() bool { return len(ts.fake.givenBack()) == 1 })
 	if !ts.log.has("closing client connection") || ts.metric("ticketd_connections_dropped_total") != "1" {
 		t.Fatal("not logged or not counted")
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ticketing/lock"
+	"ticketing/test/require"
 )
 
 // docs/internals/SPEC.md D19: nothing is answered before it is durable.
@@ -25,7 +26,7 @@ func TestNothingIsAnsweredBeforeItIsDurable(t *testing.T) {
 			c.acquire(1, "before")
 			store.holdUp()
 			c.write(acquire(2, "k"))
-			eventually(t, "it is taken in", func() bool { return len(ts.fake.keys()) == 2 })
+			require.Eventually(t, "it is taken in", func() bool { return len(ts.fake.keys()) == 2 })
 			_ = c.SetReadDeadline(time.Now().Add(20 * time.Millisecond))
 			if b, err := c.In.Peek(1); err == nil {
 				t.Fatalf("answered while the write is under way: %q", b)
@@ -54,11 +55,11 @@ func TestRequestsDuringAWriteShareTheNext(t *testing.T) {
 			for range clients {
 				all = append(all, ts.connect(t))
 			}
-			eventually(t, "all are open", func() bool { return look(ts.fake, func() bool { return ts.fake.open == clients }) })
+			require.Eventually(t, "all are open", func() bool { return look(ts.fake, func() bool { return ts.fake.open == clients }) })
 			first := ts.connect(t)
 			store.holdUp()
 			first.write(acquire(1, "k"))
-			eventually(t, "a write is under way", func() bool { return len(ts.fake.keys()) == 1 })
+			require.Eventually(t, "a write is under way", func() bool { return len(ts.fake.keys()) == 1 })
 			for _, c := range all {
 				c.write(acquire(2, "k"))
 			}
@@ -147,7 +148,7 @@ func TestSlowWriteIsLogged(t *testing.T) {
 	c := ts.connect(t)
 	store.holdUp()
 	c.write(acquire(1, "k"))
-	eventually(t, "it is logged", func() bool { return ts.log.has("slow disk") })
+	require.Eventually(t, "it is logged", func() bool { return ts.log.has("slow disk") })
 	store.release()
 	c.next()
 	if got := ts.metric("ticketd_write_seconds_count"); got != "1" {
@@ -166,7 +167,7 @@ func TestDoHasATimeLimit(t *testing.T) {
 	c := ts.connect(t)
 	store.holdUp()
 	c.write(acquire(1, "k"))
-	eventually(t, "the loop is held up", func() bool { return len(ts.fake.keys()) == 1 })
+	require.Eventually(t, "the loop is held up", func() bool { return len(ts.fake.keys()) == 1 })
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
 	ran := make(chan bool, 1)

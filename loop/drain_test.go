@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ticketing/proto"
+	"ticketing/test/require"
 )
 
 // What is in flight is answered, what comes later gets
@@ -23,11 +24,11 @@ func TestDrainAnswersWhatIsInFlight(t *testing.T) {
 			waiting, late := ts.connect(t), ts.connect(t)
 			waiting.write(acquire(1, "wait"))
 			late.acquire(2, "before")
-			eventually(t, "it waits", func() bool { return len(ts.fake.keys()) == 2 })
+			require.Eventually(t, "it waits", func() bool { return len(ts.fake.keys()) == 2 })
 			inFlight := ts.connect(t)
 			store.holdUp()
 			inFlight.write(acquire(3, "k"))
-			eventually(t, "it is in flight", func() bool { return len(ts.fake.keys()) == 3 })
+			require.Eventually(t, "it is in flight", func() bool { return len(ts.fake.keys()) == 3 })
 			ts.Drain(0)
 			if got := ts.dial(t).rest(); got != "shutting_down\n" {
 				t.Fatalf("a newcomer got %q", got)
@@ -60,7 +61,7 @@ func TestRequestWhileDrainingIsRefused(t *testing.T) {
 	c.acquire(1, "k")
 	look(ts.fake, func() int { ts.fake.stuck = true; return 0 })
 	ts.Drain(0)
-	eventually(t, "the replica drains", func() bool { return look(ts.fake, func() bool { return ts.fake.draining }) })
+	require.Eventually(t, "the replica drains", func() bool { return look(ts.fake, func() bool { return ts.fake.draining }) })
 	if got := c.acquire(2, "k"); got.Text != string(proto.NotActive) {
 		t.Fatalf("got %+v", got)
 	}
@@ -77,7 +78,7 @@ func TestDrainHasATimeLimit(t *testing.T) {
 	c.acquire(1, "k")
 	clock.at.Add(uint64(time.Hour)) // in which nothing happens: the time begins with the Drain
 	ts.Drain(time.Second)
-	eventually(t, "the replica drains", func() bool { return look(ts.fake, func() bool { return ts.fake.draining }) })
+	require.Eventually(t, "the replica drains", func() bool { return look(ts.fake, func() bool { return ts.fake.draining }) })
 	ts.pass(t, clock, DefaultLimits().Drain-time.Second-time.Millisecond)
 	select {
 	case <-ts.Done():

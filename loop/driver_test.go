@@ -12,6 +12,7 @@ import (
 	"ticketing/node/edge"
 	"ticketing/node/exchange"
 	"ticketing/proto"
+	"ticketing/test/require"
 )
 
 // startReal runs a standalone server with a real sequencer, three loops and a TLS port.
@@ -90,7 +91,7 @@ func TestWorkThatArrivesDuringARoundGetsAnother(t *testing.T) {
 		}
 	}
 	ts.driver.call(again)
-	eventually(t, "all calls have run", func() bool { return left.Load() == 0 })
+	require.Eventually(t, "all calls have run", func() bool { return left.Load() == 0 })
 }
 
 func TestUnfetchedAnswersHoldBackCommands(t *testing.T) {

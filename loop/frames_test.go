@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"ticketing/proto"
+	"ticketing/test/require"
 )
 
 // script is requests of all kinds, well and badly formed, whose answers do not
@@ -184,7 +185,7 @@ func TestBrokenStreamIsAnsweredAndClosed(t *testing.T) {
 					t.Fatalf("got %q", got)
 				}
 				c.Close()
-				eventually(t, "the connection has ended", func() bool { return ts.gate.conns.Load() == 0 })
+				require.Eventually(t, "the connection has ended", func() bool { return ts.gate.conns.Load() == 0 })
 				if got := ts.fake.keys(); len(got) != 1 {
 					t.Fatalf("requests taken in: %q", got)
 				}
@@ -207,7 +208,7 @@ func TestBrokenStreamDoesNotWaitForEver(t *testing.T) {
 	t.Cleanup(store.release)
 	c := ts.connect(t)
 	c.write(append(acquire(1, "k"), 'Z'))
-	eventually(t, "the request is taken in", func() bool { return len(ts.fake.keys()) == 1 })
+	require.Eventually(t, "the request is taken in", func() bool { return len(ts.fake.keys()) == 1 })
 	ts.pass(t, clock, DefaultLimits().Linger)
 	if got := c.rest(); got != "Ebad_frame\n" {
 		t.Fatalf("got %q", got)

@@ -9,6 +9,7 @@ import (
 	"ticketing/node/exchange"
 	"ticketing/proto"
 	"ticketing/proto/wire3"
+	"ticketing/test/require"
 )
 
 func TestWaiterKeepsItsPositionAtTheSuccessor(t *testing.T) {
@@ -48,7 +49,7 @@ func TestWire3RetryIsRefusedTogetherWithTheClose(t *testing.T) {
 		t.Errorf("wire 2 got %q", got)
 	}
 	v3.write(acquire3(2, "c"))
-	eventually(t, "the refusal is kept back", func() (kept bool) {
+	require.Eventually(t, "the refusal is kept back", func() (kept bool) {
 		p.visit(t, func(f *frontend) { kept = kept || f.closing.phase == closingWithholding })
 		return kept && p.metric("ticketd_requests_total") == "3"
 	})

@@ -12,6 +12,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/node/edge"
 	"ticketing/proto"
+	"ticketing/test/require"
 )
 
 // testClock advances only when the test moves it.
@@ -101,7 +102,7 @@ func TestWrongDigestIsHeldBack(t *testing.T) {
 	ts := start(t, withClock(clock))
 	c := ts.dial(t)
 	c.write(answer("wrong", c.nonce()))
-	eventually(t, "one is held", func() bool { return ts.heldNow() == 1 })
+	require.Eventually(t, "one is held", func() bool { return ts.heldNow() == 1 })
 	ts.pass(t, clock, 999*time.Millisecond)
 	if ts.heldNow() != 1 {
 		t.Fatal("let go too early")
@@ -127,7 +128,7 @@ func TestDelayedRejectionsAreBounded(t *testing.T) {
 	for i := range 2 {
 		c := ts.dial(t)
 		c.write(answer("wrong", c.nonce()))
-		eventually(t, "it is held", func() bool { return ts.heldNow() == i+1 })
+		require.Eventually(t, "it is held", func() bool { return ts.heldNow() == i+1 })
 	}
 	c := ts.dial(t)
 	c.write(answer("wrong", c.nonce()))
@@ -136,7 +137,7 @@ func TestDelayedRejectionsAreBounded(t *testing.T) {
 	}
 	// A disconnect frees its slot.
 	ts.pass(t, clock, time.Second)
-	eventually(t, "none is held", func() bool { return ts.heldNow() == 0 })
+	require.Eventually(t, "none is held", func() bool { return ts.heldNow() == 0 })
 }
 
 // Errors: auth_failed when there is no answer within 10 s, however busy the
@@ -151,7 +152,7 @@ func TestHandshakeHasATimeLimit(t *testing.T) {
 			ts.pass(t, clock, time.Second)
 		}
 		c.write([]byte("x"))
-		eventually(t, "the byte arrives", func() bool { return ts.buffered(t) == i+1 })
+		require.Eventually(t, "the byte arrives", func() bool { return ts.buffered(t) == i+1 })
 	}
 	ts.pass(t, clock, 999*time.Millisecond)
 	if n := ts.gate.conns.Load(); n != 1 {
@@ -241,7 +242,7 @@ func TestConnectionCutAtEveryByte(t *testing.T) {
 		c.write(b[:n])
 		c.Close()
 	}
-	eventually(t, "all connections have ended", func() bool { return ts.gate.conns.Load() == 0 })
+	require.Eventually(t, "all connections have ended", func() bool { return ts.gate.conns.Load() == 0 })
 	ts.visit(t, func(*frontend) {})
 	ts.round(t)
 	if got := len(ts.fake.keys()); got != 1 {

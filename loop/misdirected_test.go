@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
+	"ticketing/test/require"
 )
 
 // The log tells an operator what kind of client has connected.
@@ -58,7 +59,7 @@ func TestMisdirectedClientsAreLogged(t *testing.T) {
 				cfg.Secrets = secrets(tc.secrets...)
 			})
 			tc.come(t, ts)
-			eventually(t, "it is logged", func() bool { return ts.log.has(tc.want) })
+			require.Eventually(t, "it is logged", func() bool { return ts.log.has(tc.want) })
 		})
 	}
 }
@@ -77,7 +78,7 @@ func TestAnAbandonedTLSHandshakeIsLogged(t *testing.T) {
 	if err := client.Handshake(); err == nil {
 		t.Fatal("it has stayed")
 	}
-	eventually(t, "it is logged", func() bool { return ts.log.has(leavesTLS) })
+	require.Eventually(t, "it is logged", func() bool { return ts.log.has(leavesTLS) })
 }
 
 // The server does not speak first on the TLS port, so it can answer a browser.
@@ -92,7 +93,7 @@ func TestABrowserOnThePortForTLSIsAnswered(t *testing.T) {
 	if got := c.rest(); !strings.HasPrefix(got, "HTTP/1.0 400 ") || !strings.Contains(got, "for lock clients") {
 		t.Errorf("got %q", got)
 	}
-	eventually(t, "it is logged", func() bool { return ts.log.has(speaksHTTP) })
+	require.Eventually(t, "it is logged", func() bool { return ts.log.has(speaksHTTP) })
 }
 
 // A client without TLS waits for the server to speak first.
@@ -106,7 +107,7 @@ func TestAPlainClientOnTheTLSPortIsLogged(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, _ = io.ReadAll(ts.adopt(t, nc))
-	eventually(t, "it is logged", func() bool { return ts.log.has(silentTLS) })
+	require.Eventually(t, "it is logged", func() bool { return ts.log.has(silentTLS) })
 }
 
 // Misdirected clients are logged at a limited rate, and port probes not at all.
@@ -123,7 +124,7 @@ func TestMisdirectedClientsDoNotFloodTheLog(t *testing.T) {
 		}
 		nc.Close()
 	}
-	eventually(t, "all have failed", func() bool { return ts.metric(`ticketd_handshake_failures_total{why="tls"}`) == "10" })
+	require.Eventually(t, "all have failed", func() bool { return ts.metric(`ticketd_handshake_failures_total{why="tls"}`) == "10" })
 	ts.pass(t, clock, 0)
 	if got := ts.log.text(); strings.Contains(got, "WARN") {
 		t.Errorf("a port probe is logged: %s", got)
@@ -135,10 +136,10 @@ func TestMisdirectedClientsDoNotFloodTheLog(t *testing.T) {
 		}
 	}
 	come()
-	eventually(t, "all are counted", func() bool { return ts.metric(`ticketd_handshake_failures_total{why="digest"}`) == "10" })
+	require.Eventually(t, "all are counted", func() bool { return ts.metric(`ticketd_handshake_failures_total{why="digest"}`) == "10" })
 	ts.pass(t, clock, authLogInterval)
 	come()
-	eventually(t, "all are counted", func() bool { return ts.metric(`ticketd_handshake_failures_total{why="digest"}`) == "20" })
+	require.Eventually(t, "all are counted", func() bool { return ts.metric(`ticketd_handshake_failures_total{why="digest"}`) == "20" })
 	if n := strings.Count(ts.log.text(), showsSome); n != 2 {
 		t.Errorf("%d lines for 20 misdirected clients, want one for each time", n)
 	}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ticketing/proto"
+	"ticketing/test/require"
 )
 
 // hugeKey is answered with a thousand grants.
@@ -45,7 +46,7 @@ func (c *client) flood(t *testing.T, ts *testServer, mib int) {
 		if _, err := c.Write(acquire(uint64(i), hugeKey)); err != nil {
 			return // dropped
 		}
-		eventually(t, "the request is taken in, or the client dropped", func() bool {
+		require.Eventually(t, "the request is taken in, or the client dropped", func() bool {
 			return len(ts.fake.keys()) > asked || ts.goneCount() > 0
 		})
 		ts.round(t)
@@ -78,7 +79,7 @@ func TestSlowReaderIsDropped(t *testing.T) {
 	ts := start(t, func(cfg *Config) { cfg.Limits.OutboundBytes = 1 << 20 })
 	c := ts.connect(t)
 	c.flood(t, ts, 64)
-	eventually(t, "it is dropped", func() bool { return ts.goneCount() == 1 })
+	require.Eventually(t, "it is dropped", func() bool { return ts.goneCount() == 1 })
 	if !ts.log.has("not reading responses") || ts.metric("ticketd_connections_dropped_total") != "1" {
 		t.Fatal("not logged or not counted")
 	}
@@ -113,7 +114,7 @@ func TestBackedUpRepliesArriveInOrder(t *testing.T) {
 			t.Fatalf("token %d where %d was due", got.Token, want)
 		}
 	}
-	eventually(t, "nothing waits any more", func() bool { return ts.queued(t) == 0 })
+	require.Eventually(t, "nothing waits any more", func() bool { return ts.queued(t) == 0 })
 	ts.visit(t, func(f *frontend) {
 		if n := len(f.backlog.list); n != 0 {
 			t.Errorf("%d connections still wait for their socket", n)
@@ -148,7 +149,7 @@ func TestDisconnectWithRepliesQueued(t *testing.T) {
 	c.flood(t, ts, 1)
 	_ = c.Conn.Conn.(*net.TCPConn).SetLinger(0)
 	c.Close()
-	eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })
+	require.Eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })
 	if n := len(ts.fake.givenBack()) * hugeGrantBytes; n < 1<<20 {
 		t.Fatalf("%d bytes unsent", n)
 	}

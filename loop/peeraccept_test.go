@@ -8,6 +8,7 @@ import (
 
 	"ticketing/loop/transport"
 	"ticketing/proto/peer"
+	"ticketing/test/require"
 )
 
 func TestANonMemberIsRejected(t *testing.T) {
@@ -27,7 +28,7 @@ func TestANonMemberIsRejected(t *testing.T) {
 			if _, err := peer.ClientHandshake(newLine(t, ms.reach(t)), who, 1); err == nil {
 				t.Error("it is let in")
 			}
-			eventually(t, "it is logged and counted", func() bool {
+			require.Eventually(t, "it is logged and counted", func() bool {
 				return ms.log.has(c.want) && ms.metric(`ticketd_peer_refusals_total{by="this_node"}`) == "1"
 			})
 		})
@@ -47,7 +48,7 @@ func TestSilentPeersDoNotBlockMembers(t *testing.T) {
 			t.Errorf("an unauthenticated peer got %+v", f)
 		}
 	}
-	eventually(t, "the member is met", func() bool { met, _ := ms.received(); return len(met) == 1 })
+	require.Eventually(t, "the member is met", func() bool { met, _ := ms.received(); return len(met) == 1 })
 }
 
 func TestASilentPeerIsClosed(t *testing.T) {
@@ -56,5 +57,5 @@ func TestASilentPeerIsClosed(t *testing.T) {
 	if n, err := l.Read(make([]byte, 1)); n != 0 || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("%d bytes, %v", n, err)
 	}
-	eventually(t, "it is logged", func() bool { return ms.log.has("no hello from peer: i/o timeout") })
+	require.Eventually(t, "it is logged", func() bool { return ms.log.has("no hello from peer: i/o timeout") })
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ticketing/consensus"
+	"ticketing/test/require"
 )
 
 func TestChunksAreReadOffTheLoop(t *testing.T) {
@@ -17,7 +18,7 @@ func TestChunksAreReadOffTheLoop(t *testing.T) {
 		defer ms.fake.mu.Unlock()
 		return len(ms.fake.chunks), ms.fake.chunks[consensus.ChunkRead{Gen: 1, Index: 5}], ms.fake.chunks[consensus.ChunkRead{Gen: 2, Index: 6}]
 	}
-	eventually(t, "both are answered", func() bool { n, _, _ := chunks(); return n == 2 })
+	require.Eventually(t, "both are answered", func() bool { n, _, _ := chunks(); return n == 2 })
 	if _, here, gone := chunks(); !bytes.Equal(here, []byte{5}) || gone != nil {
 		t.Errorf("read %v, and of what is gone %v", here, gone)
 	}

@@ -8,19 +8,20 @@ import (
 	"ticketing/consensus"
 	"ticketing/loop/transport"
 	"ticketing/proto/peer"
+	"ticketing/test/require"
 )
 
 // hellos waits until the replica has been given n hellos.
 func (ms *memberServer) hellos(t *testing.T, n int) {
 	t.Helper()
-	eventually(t, "the hellos have arrived", func() bool { met, _ := ms.received(); return len(met) == n })
+	require.Eventually(t, "the hellos have arrived", func() bool { met, _ := ms.received(); return len(met) == n })
 }
 
 // expectHeard fails unless the replica gets a message that node 2 sends on l.
 func (ms *memberServer) expectHeard(t *testing.T, l *line) {
 	t.Helper()
 	l.say(beatFrame(2, 1))
-	eventually(t, "the member is heard", func() bool { _, messages := ms.received(); return len(messages) == 1 })
+	require.Eventually(t, "the member is heard", func() bool { _, messages := ms.received(); return len(messages) == 1 })
 }
 
 func TestCopiedStoreIsRejectedAndItsMemberStaysConnected(t *testing.T) {
@@ -61,7 +62,7 @@ func TestCopiedStoreDoesNotHideItsMembersDisconnect(t *testing.T) {
 	ms.join(t, identity(2)).say(copyHelloFrame(2))
 	ms.hellos(t, 2)
 	member.Close()
-	eventually(t, "node 2 is lost", func() bool {
+	require.Eventually(t, "node 2 is lost", func() bool {
 		return look(ms.fake.fakeSequencer, func() bool { return slices.Equal(ms.fake.lost, []consensus.NodeID{2}) })
 	})
 }
@@ -71,7 +72,7 @@ func TestTheReplicaLearnsWhyItWasRejected(t *testing.T) {
 	l := ms.accept(t, 3)
 	l.hello()
 	l.say(peer.AppendRejected(nil, "stale"))
-	eventually(t, "the replica is told", func() bool {
+	require.Eventually(t, "the replica is told", func() bool {
 		return look(ms.fake.fakeSequencer, func() bool { return slices.Equal(ms.fake.rejections, []string{"3: stale"}) })
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/node"
 	"ticketing/proto/peer"
+	"ticketing/test/require"
 )
 
 // listen returns a port for a member that the test plays.
@@ -45,7 +46,7 @@ func TestANewMemberIsDialledAndARemovedOneIsHungUpOn(t *testing.T) {
 	two.hello()
 	three.hello()
 	fromThree.say(helloFrame(3))
-	eventually(t, "node 3 is met", func() bool { met, _ := ms.received(); return len(met) == 1 })
+	require.Eventually(t, "node 3 is met", func() bool { met, _ := ms.received(); return len(met) == 1 })
 	if ms.metric(roundTrips3) != "0" {
 		t.Fatal("node 3 has no histogram")
 	}
@@ -91,7 +92,7 @@ func TestANumberThatGoesToAnotherStoreEndsTheOldConnections(t *testing.T) {
 	out, in := ms.accept(t, 2), ms.join(t, identity(2))
 	out.hello()
 	in.say(helloFrame(2))
-	eventually(t, "node 2 is met", func() bool { met, _ := ms.received(); return len(met) == 1 })
+	require.Eventually(t, "node 2 is met", func() bool { met, _ := ms.received(); return len(met) == 1 })
 	successor, who := contact(2, ms.others[0]), identity(2)
 	successor.Store[1], who.Store[1] = 1, 1
 	ms.setContacts(successor)
@@ -106,11 +107,11 @@ func TestTheHelloOfAnUnlistedMemberReachesTheReplica(t *testing.T) {
 	l := ms.join(t, identity(2))
 	answer := consensus.Message{Type: consensus.MsgHeartbeatResponse, Ballot: consensus.Ballot{Round: 1, Node: 1}}
 	l.say(helloFrame(2), peer.AppendMessage(nil, &answer))
-	eventually(t, "it is heard", func() bool { met, m := ms.received(); return len(met) == 1 && len(m) == 1 })
+	require.Eventually(t, "it is heard", func() bool { met, m := ms.received(); return len(met) == 1 && len(m) == 1 })
 	ms.setContacts(contact(2, ms.others[0]))
 	ms.accept(t, 2).hello()
 	l.say(beatFrame(2, 1))
-	eventually(t, "its connection has lasted", func() bool { _, m := ms.received(); return len(m) == 2 })
+	require.Eventually(t, "its connection has lasted", func() bool { _, m := ms.received(); return len(m) == 2 })
 }
 
 // choicesForTwo has node 2 dialled at these addresses, and the others at their listed ones.
@@ -167,5 +168,5 @@ func TestAMemberThatIsReachedButNeverConnectsIsSilent(t *testing.T) {
 		t.Errorf("silent: %q", got)
 	}
 	ms.join(t, current(2))
-	eventually(t, "nobody is silent", func() bool { return silent() == nil })
+	require.Eventually(t, "nobody is silent", func() bool { return silent() == nil })
 }

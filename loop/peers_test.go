@@ -16,6 +16,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/loop/transport"
 	"ticketing/proto/peer"
+	"ticketing/test/require"
 )
 
 func TestAConnectionBeginsWithTheHelloAndMessagesFollowInOrder(t *testing.T) {
@@ -24,7 +25,7 @@ func TestAConnectionBeginsWithTheHelloAndMessagesFollowInOrder(t *testing.T) {
 	if h := l.hello(); h != helloOf(1) {
 		t.Fatalf("hello %+v", h)
 	}
-	eventually(t, "the connection counts", func() bool { return ms.metric("ticketd_peers_connected") == "1" })
+	require.Eventually(t, "the connection counts", func() bool { return ms.metric("ticketd_peers_connected") == "1" })
 	ms.want(func(f *fakeMember) {
 		for slot := range consensus.Slot(100) {
 			f.sends = append(f.sends, consensus.Send{To: 2, Message: beat(1, slot)}, consensus.Send{To: 3, Message: beat(1, slot)})
@@ -61,13 +62,13 @@ func TestAMessageIsHandedOnWhileItsSenderIsAdmitted(t *testing.T) {
 	ms := startMember(t, nil)
 	l := ms.join(t, identity(2))
 	l.say(beatFrame(2, 1)) // before any hello
-	eventually(t, "it is ignored", func() bool { return ms.metric(ignored) == "1" })
+	require.Eventually(t, "it is ignored", func() bool { return ms.metric(ignored) == "1" })
 	ms.want(func(f *fakeMember) { f.keptOut = true })
 	l.say(helloFrame(2), beatFrame(2, 2))
-	eventually(t, "it is ignored too", func() bool { return ms.metric(ignored) == "2" })
+	require.Eventually(t, "it is ignored too", func() bool { return ms.metric(ignored) == "2" })
 	ms.want(func(f *fakeMember) { f.keptOut = false })
 	l.say(beatFrame(2, 3))
-	eventually(t, "a message is handed on", func() bool { _, m := ms.received(); return len(m) > 0 })
+	require.Eventually(t, "a message is handed on", func() bool { _, m := ms.received(); return len(m) > 0 })
 	met, messages := ms.received()
 	if len(met) != 1 || met[0] != helloOf(2) || len(messages) != 1 || messages[0].Slot != 3 {
 		t.Errorf("met %+v, heard %+v", met, messages)
@@ -85,16 +86,16 @@ func TestAMembersDisconnectIsReported(t *testing.T) {
 	first, second, silent := ms.join(t, identity(2)), ms.join(t, identity(2)), ms.join(t, identity(3))
 	first.say(helloFrame(2))
 	second.say(helloFrame(2))
-	eventually(t, "both have said hello", func() bool { met, _ := ms.received(); return len(met) == 2 })
-	eventually(t, "all are there", func() bool { return ms.incoming() == 3 })
+	require.Eventually(t, "both have said hello", func() bool { met, _ := ms.received(); return len(met) == 2 })
+	require.Eventually(t, "all are there", func() bool { return ms.incoming() == 3 })
 	first.Close()
 	silent.Close()
-	eventually(t, "two have ended", func() bool { return ms.incoming() == 1 })
+	require.Eventually(t, "two have ended", func() bool { return ms.incoming() == 1 })
 	if got := lost(); len(got) != 0 {
 		t.Errorf("lost %v, and node 2 has a connection left and node 3 never said hello", got)
 	}
 	second.Close()
-	eventually(t, "node 2 is lost", func() bool { return slices.Equal(lost(), []consensus.NodeID{2}) })
+	require.Eventually(t, "node 2 is lost", func() bool { return slices.Equal(lost(), []consensus.NodeID{2}) })
 }
 
 func TestLargeMessagesPassBothWays(t *testing.T) {
@@ -109,7 +110,7 @@ func TestLargeMessagesPassBothWays(t *testing.T) {
 		m := large(i)
 		in.say(peer.AppendMessage(nil, &m))
 	}
-	eventually(t, "all have come", func() bool { _, m := ms.received(); return len(m) == 5 })
+	require.Eventually(t, "all have come", func() bool { _, m := ms.received(); return len(m) == 5 })
 	_, messages := ms.received()
 	for i, m := range messages {
 		if want := large(byte(i)); !bytes.Equal(m.Data, want.Data) {
@@ -178,7 +179,7 @@ func TestARejectedPeerThatStaysIsClosed(t *testing.T) {
 		t.Fatalf("%d connections before the moment is over", n)
 	}
 	ms.pass(t, clock, 1)
-	eventually(t, "it is closed", func() bool { return ms.incoming() == 0 })
+	require.Eventually(t, "it is closed", func() bool { return ms.incoming() == 0 })
 }
 
 // incoming counts the connections that members have to the server.
@@ -247,7 +248,7 @@ func TestAMemberThatRefusesIsNotDialledBecauseItConnects(t *testing.T) {
 	l.say(peer.AppendRejected(nil, "no"))
 	ms.lost(t)
 	ms.join(t, identity(2)).say(helloFrame(2))
-	eventually(t, "it is met", func() bool { met, _ := ms.received(); return len(met) == 1 })
+	require.Eventually(t, "it is met", func() bool { met, _ := ms.received(); return len(met) == 1 })
 	_ = ms.others[0].(*net.TCPListener).SetDeadline(time.Now().Add(10 * transport.ReconnectPause))
 	if nc, err := ms.others[0].Accept(); err == nil {
 		nc.Close()
@@ -260,7 +261,7 @@ func longBackOff(cfg *Config) { cfg.Limits.Peer.Retry, cfg.Limits.Peer.RetryMax 
 // lost waits until no member is connected any more.
 func (ms *memberServer) lost(t *testing.T) {
 	t.Helper()
-	eventually(t, "the connection is lost", func() bool { return ms.metric("ticketd_peers_connected") == "0" })
+	require.Eventually(t, "the connection is lost", func() bool { return ms.metric("ticketd_peers_connected") == "0" })
 }
 
 func TestAnUnexpectedFrameClosesADialledConnection(t *testing.T) {
@@ -271,7 +272,7 @@ func TestAnUnexpectedFrameClosesADialledConnection(t *testing.T) {
 	if f := l.next(); f.Type != 0 {
 		t.Errorf("got %+v", f)
 	}
-	eventually(t, "it is logged", func() bool { return ms.log.has("unexpected data from peer") })
+	require.Eventually(t, "it is logged", func() bool { return ms.log.has("unexpected data from peer") })
 	if _, messages := ms.received(); len(messages) > 0 {
 		t.Error("the message is handed on")
 	}
@@ -301,7 +302,7 @@ func TestAMemberThatNeverReadsDoesNotGrowMemory(t *testing.T) {
 		}
 		return ms.metric(`ticketd_peer_dropped_messages_total{why="backed_up"}`) > "1"
 	}
-	eventually(t, "messages are dropped", full)
+	require.Eventually(t, "messages are dropped", full)
 	if got := ms.connect(t).acquire(1, "k"); got.Op != 'A' {
 		t.Fatalf("a client got %+v", got)
 	}
@@ -321,11 +322,11 @@ func TestAMemberThatNeverReadsDoesNotGrowMemory(t *testing.T) {
 func TestTheConnectionsOfOneMemberAreBounded(t *testing.T) {
 	ms := startMember(t, nil)
 	first := ms.join(t, identity(2))
-	eventually(t, "it is there", func() bool { return ms.incoming() == 1 })
+	require.Eventually(t, "it is there", func() bool { return ms.incoming() == 1 })
 	for i := range transport.IncomingMax {
 		ms.join(t, identity(2)).say(helloFrame(2))
 		// Until a hello is read no connection is in use, and the server keeps one fewer.
-		eventually(t, "its hello is read", func() bool {
+		require.Eventually(t, "its hello is read", func() bool {
 			hellos, _ := ms.received()
 			return len(hellos) == i+1
 		})
@@ -333,7 +334,7 @@ func TestTheConnectionsOfOneMemberAreBounded(t *testing.T) {
 	if f := first.next(); f.Type != 0 {
 		t.Errorf("the oldest got %+v", f)
 	}
-	eventually(t, "as many as there may be", func() bool { return ms.incoming() == transport.IncomingMax })
+	require.Eventually(t, "as many as there may be", func() bool { return ms.incoming() == transport.IncomingMax })
 }
 
 // A server ends at once, whatever its members are doing, and leaves nothing open.
@@ -361,14 +362,14 @@ func (ms *memberServer) endCloses(t *testing.T, before int, lines ...*line) {
 	for _, ln := range ms.others {
 		ln.Close()
 	}
-	eventually(t, "as many descriptors are open as before", func() bool { return openFiles(t) <= before })
+	require.Eventually(t, "as many descriptors are open as before", func() bool { return openFiles(t) <= before })
 }
 
 func TestMemberConnectionsHaveShortTimeouts(t *testing.T) {
 	ms := startMember(t, nil)
 	out, in := ms.accept(t, 2), ms.join(t, identity(2))
 	for _, l := range []*line{out, in} {
-		eventually(t, "the server's end has short timeouts", func() bool {
+		require.Eventually(t, "the server's end has short timeouts", func() bool {
 			fd := otherEnd(l)
 			user, _ := unix.GetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT)
 			idle, _ := unix.GetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE)

@@ -11,6 +11,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/proto/peer"
+	"ticketing/test/require"
 )
 
 // membersTLS presents a certificate from signer, and trusts the test's authority.
@@ -63,7 +64,7 @@ func TestMembersTalkOverTLS(t *testing.T) {
 	large := consensus.Message{Type: consensus.MsgChunk, Meta: consensus.SnapshotMeta{Chunks: 1},
 		Data: bytes.Repeat([]byte{7}, consensus.MaxChunk)}
 	in.say(peer.AppendMessage(nil, &large))
-	eventually(t, "it has come", func() bool { _, m := ms.received(); return len(m) == 1 })
+	require.Eventually(t, "it has come", func() bool { _, m := ms.received(); return len(m) == 1 })
 	if _, m := ms.received(); !bytes.Equal(m[0].Data, large.Data) {
 		t.Error("a message has changed")
 	}
@@ -73,7 +74,7 @@ func TestMembersTalkOverTLS(t *testing.T) {
 	}
 	out.Close()
 	in.Close()
-	eventually(t, "both have ended", func() bool {
+	require.Eventually(t, "both have ended", func() bool {
 		return ms.metric("ticketd_peers_connected") == "0" && ms.incoming() == 0
 	})
 	ms.acceptTLS(t, 2).hello() // and is dialled again
@@ -90,7 +91,7 @@ func TestATLSMemberLearnsWhyItIsRejected(t *testing.T) {
 	if f := l.next(); f.Type != 0 {
 		t.Errorf("and then %+v", f)
 	}
-	eventually(t, "it is gone", func() bool { return ms.incoming() == 0 })
+	require.Eventually(t, "it is gone", func() bool { return ms.incoming() == 0 })
 }
 
 // The rejected side reads the reason.
@@ -100,7 +101,7 @@ func TestARefusalOverTLSIsRead(t *testing.T) {
 	l.hello()
 	l.say(peer.AppendRejected(nil, "store 01 is not the one of node 1"))
 	l.Close()
-	eventually(t, "it is logged", func() bool { return ms.log.has("rejected by peer: store 01 is not the one of node 1") })
+	require.Eventually(t, "it is logged", func() bool { return ms.log.has("rejected by peer: store 01 is not the one of node 1") })
 }
 
 // A peer without TLS or without a trusted certificate is rejected even if it knows the
@@ -128,7 +129,7 @@ func TestMembersThatAreRefusedOverTLS(t *testing.T) {
 			if _, err := peer.ClientHandshake(nc, identity(2), 1); err == nil {
 				t.Fatal("it is let in")
 			}
-			eventually(t, "it is logged", func() bool { return ms.log.has(tc.want) })
+			require.Eventually(t, "it is logged", func() bool { return ms.log.has(tc.want) })
 		})
 	}
 }
@@ -166,7 +167,7 @@ func TestMembersThatThisNodeRefusesOverTLS(t *testing.T) {
 				t.Errorf("the one without TLS says %v", err)
 			}
 			nc.Close()
-			eventually(t, "it is logged", func() bool { return ms.log.has(tc.want) })
+			require.Eventually(t, "it is logged", func() bool { return ms.log.has(tc.want) })
 		})
 	}
 }
@@ -181,7 +182,7 @@ func TestAMemberOverTLSThatNeverReadsDoesNotGrowMemory(t *testing.T) {
 		cfg.Limits.DrainFlush = 10 * time.Millisecond
 	})
 	ms.acceptTLS(t, 2).hello()
-	eventually(t, "messages are dropped", func() bool {
+	require.Eventually(t, "messages are dropped", func() bool {
 		ms.want(func(f *fakeMember) {
 			f.sends = append(f.sends, consensus.Send{To: 2, Message: consensus.Message{Type: consensus.MsgChunk,
 				Meta: consensus.SnapshotMeta{Chunks: 1}, Data: make([]byte, consensus.MaxChunk/2)}})
@@ -216,7 +217,7 @@ func TestThreeServersOverTLS(t *testing.T) {
 	c.alike()
 	for _, row := range c.links {
 		for _, link := range row {
-			link.drop()
+			link.Drop()
 		}
 	}
 	c.leader(-1)

@@ -11,6 +11,7 @@ import (
 
 	"ticketing/internal/proxied"
 	"ticketing/node/edge"
+	"ticketing/test/require"
 )
 
 const (
@@ -93,7 +94,7 @@ func TestARefusedProxyHeaderIsExplained(t *testing.T) {
 				nc := ts.dialWith(t, kind, "")
 				_, _ = io.WriteString(nc, tc.sent+strings.Repeat("a", 64))
 				_, _ = io.Copy(io.Discard, nc) // until the server closes or resets it
-				eventually(t, tc.logged, func() bool { return ts.log.has(tc.logged) })
+				require.Eventually(t, tc.logged, func() bool { return ts.log.has(tc.logged) })
 				if len(admitted) > 0 {
 					t.Errorf("port %d has admitted %s", kind, <-admitted)
 				}
@@ -109,7 +110,7 @@ func TestAProxysResetDoesNotBlameTheCertificate(t *testing.T) {
 	_ = tls.Client(nc, &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(tls.ConnectionState) error {
 		return errors.Join(nc.SetLinger(0), nc.Close(), net.ErrClosed)
 	}}).Handshake()
-	eventually(t, "the handshake has failed", func() bool { return ts.metrics.tlsFailures.Get() == 1 })
+	require.Eventually(t, "the handshake has failed", func() bool { return ts.metrics.tlsFailures.Get() == 1 })
 	if ts.log.has(leavesTLS) {
 		t.Errorf("log: %s", ts.log.text())
 	}

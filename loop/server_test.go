@@ -122,19 +122,6 @@ func (ts *testServer) round(t *testing.T) {
 	}
 }
 
-// eventually polls f until it is true.
-func eventually(t *testing.T, what string, f func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); ; <-time.After(time.Millisecond) {
-		if f() {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("not so after %v: %s", patience, what)
-		}
-	}
-}
-
 // metric returns the value of one line of the metrics page, or "".
 func (ts *testServer) metric(name string) string {
 	var b strings.Builder

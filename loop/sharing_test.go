@@ -9,6 +9,7 @@ import (
 	"ticketing/lock"
 	"ticketing/node"
 	"ticketing/proto"
+	"ticketing/test/require"
 )
 
 // share is a Q that waits for ever, for a lease of an hour.
@@ -88,7 +89,7 @@ func TestExtendedRequestsAreOfferedOnceTheirRulesAreActive(t *testing.T) {
 	if err := p.Do(t.Context(), func() { _ = p.node.Upgrade() }); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the challenge offers them", offered)
+	require.Eventually(t, "the challenge offers them", offered)
 	p.round(t) // all edges know
 	p.connect(t).expect(share(1, 1, 0, "new", ""), reply{Op: 'A', Token: 2, Owner: 1, Text: "new"})
 	early.write(answer("", nonce))
@@ -119,7 +120,7 @@ func TestDetailedRequestsAreOfferedOnceTheirRulesAreActive(t *testing.T) {
 	if err := p.Do(t.Context(), func() { _ = p.node.Upgrade() }); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the challenge offers them", offered)
+	require.Eventually(t, "the challenge offers them", offered)
 	p.round(t) // all edges know
 	if p.connectTLS(t).expect(later, reply{Op: 'R', Token: 1, Text: "k"}); !p.holder(t, "k").Done {
 		t.Errorf("%+v", p.holder(t, "k"))

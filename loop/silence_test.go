@@ -1,6 +1,10 @@
 package loop
 
-import "testing"
+import (
+	"testing"
+
+	"ticketing/test/require"
+)
 
 // Package node checks how long this takes, in virtual time.
 func TestMembersDialAgainWhenAProxySwallowsEverything(t *testing.T) {
@@ -8,14 +12,14 @@ func TestMembersDialAgainWhenAProxySwallowsEverything(t *testing.T) {
 	c := newCluster(t)
 	before, _ := c.status(c.leader(-1))
 	for i := range c.links {
-		eventually(t, "all members are connected", func() bool { return c.procs[i].metric("ticketd_peers_connected") == "2" })
+		require.Eventually(t, "all members are connected", func() bool { return c.procs[i].metric("ticketd_peers_connected") == "2" })
 	}
 	for i := range c.links {
 		for _, p := range c.links[i] {
-			p.swallow()
+			p.There.Silence()
 		}
 	}
-	eventually(t, "a new leader serves", func() bool {
+	require.Eventually(t, "a new leader serves", func() bool {
 		after, _ := c.status(c.leader(-1))
 		return after.Serving && before.Consensus.Ballot.Less(after.Consensus.Ballot)
 	})

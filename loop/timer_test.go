@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ticketing/consensus"
+	"ticketing/test/require"
 )
 
 // docs/internals/SPEC.md D17: the loop sets its timer to exactly the time that the replica asks for,
@@ -16,10 +17,10 @@ func TestTimerIsSetToTheTimeThatTheSequencerAsksFor(t *testing.T) {
 	ts := start(t, func(cfg *Config) { cfg.Clock = func() consensus.MonotonicTime { return now } })
 	look(ts.fake, func() int { ts.fake.wake, ts.fake.flushed = want, nil; return 0 })
 	ts.driver.request()
-	eventually(t, "the alarm starts rounds", func() bool {
+	require.Eventually(t, "the alarm starts rounds", func() bool {
 		return look(ts.fake, func() int { return len(ts.fake.flushed) }) >= 10
 	})
-	eventually(t, "the alarm is set to the wake time", func() bool {
+	require.Eventually(t, "the alarm is set to the wake time", func() bool {
 		var at consensus.MonotonicTime
 		return ts.Do(t.Context(), func() { at = ts.driver.timer.at }) == nil && at == want
 	})
@@ -29,7 +30,7 @@ func TestTimerIsSetToTheTimeThatTheSequencerAsksFor(t *testing.T) {
 // does nothing.
 func TestIdleServerSleeps(t *testing.T) {
 	ts := start(t, nil)
-	eventually(t, "there is no round for a while", func() bool {
+	require.Eventually(t, "there is no round for a while", func() bool {
 		rounds := ts.metric("ticketd_rounds_total")
 		<-time.After(50 * time.Millisecond)
 		return ts.metric("ticketd_rounds_total") == rounds
@@ -52,7 +53,7 @@ func TestEndlessSequencerWorkBlocksNoClient(t *testing.T) {
 		t.Fatalf("only %d rounds", n)
 	}
 	c.Close()
-	eventually(t, "the connection has ended", func() bool { return ts.gate.conns.Load() == 0 })
+	require.Eventually(t, "the connection has ended", func() bool { return ts.gate.conns.Load() == 0 })
 }
 
 func TestWakeTimerKeepsTheEarliest(t *testing.T) {

@@ -9,12 +9,13 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/node"
+	"ticketing/test/require"
 )
 
 // atLeast waits for a metric to reach a value.
 func (ts *testServer) atLeast(t *testing.T, name string, want float64) {
 	t.Helper()
-	eventually(t, fmt.Sprint(name, " reaches ", want), func() bool {
+	require.Eventually(t, fmt.Sprint(name, " reaches ", want), func() bool {
 		got, err := strconv.ParseFloat(ts.metric(name), 64)
 		return err == nil && got >= want
 	})
@@ -95,7 +96,7 @@ func newDistantCluster(t *testing.T, electionTimeout time.Duration, change func(
 func TestTheLogSaysThatRoundTripsAreTooLong(t *testing.T) {
 	t.Parallel()
 	c := newDistantCluster(t, 500*time.Millisecond, func(*Config) {})
-	eventually(t, "a member says why no leader lasts", func() (said bool) {
+	require.Eventually(t, "a member says why no leader lasts", func() (said bool) {
 		for _, p := range c.procs {
 			said = said || p.log.has("round trips are too long for --election-timeout")
 		}
@@ -106,7 +107,7 @@ func TestTheLogSaysThatRoundTripsAreTooLong(t *testing.T) {
 func TestTheLogSaysThatALinkIsTooSlowForTheHandshake(t *testing.T) {
 	t.Parallel()
 	c := newDistantCluster(t, 500*time.Millisecond, shortHandshake)
-	eventually(t, "it names the flag", func() bool { return c.procs[0].log.has("on a slow link, raise --election-timeout") })
+	require.Eventually(t, "it names the flag", func() bool { return c.procs[0].log.has("on a slow link, raise --election-timeout") })
 }
 
 // shortHandshake is too short for distant members, as the default is with TLS.
@@ -116,7 +117,7 @@ func TestDistantMembersServeWithTheAdvisedTimeout(t *testing.T) {
 	t.Parallel()
 	c := newDistantCluster(t, 3*time.Second, shortHandshake)
 	var leader int
-	eventually(t, "a lock is granted", func() bool {
+	require.Eventually(t, "a lock is granted", func() bool {
 		leader = c.leader(-1)
 		return c.procs[leader].connect(t).acquire(1, "k").Op == 'A'
 	})

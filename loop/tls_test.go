@@ -12,6 +12,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/loop/internal/socket"
+	"ticketing/test/require"
 )
 
 // authority signs the certificates of these tests.
@@ -66,7 +67,7 @@ func TestClientsOverTLSAndWithout(t *testing.T) {
 	}
 	secure.Close()
 	plain.Close()
-	eventually(t, "both have ended", func() bool { return ts.gate.conns.Load() == 0 && ts.goneCount() == 2 })
+	require.Eventually(t, "both have ended", func() bool { return ts.gate.conns.Load() == 0 && ts.goneCount() == 2 })
 }
 
 // Over TLS too, answers do not depend on segments: frames cut anywhere, thousands in one record.
@@ -104,7 +105,7 @@ func TestRefusalsOverTLS(t *testing.T) {
 		t.Fatalf("got %q", got)
 	}
 	c.Close()
-	eventually(t, "both have ended", func() bool { return ts.gate.conns.Load() == 0 })
+	require.Eventually(t, "both have ended", func() bool { return ts.gate.conns.Load() == 0 })
 	ts.connectTLS(t).acquire(1, "k")
 	ts.connectTLS(t).acquire(1, "k")
 	if got := ts.dialTLS(t).rest(); got != "too_many_connections\n" {
@@ -128,7 +129,7 @@ func TestTLSHandshakeHasATimeLimit(t *testing.T) {
 		go io.WriteString(c, text) // it may be cut off in the middle
 		_, _ = io.ReadAll(c)       // a TLS alert, at most
 	}
-	eventually(t, "all are counted", func() bool { return ts.metric(`ticketd_handshake_failures_total{why="tls"}`) == "4" })
+	require.Eventually(t, "all are counted", func() bool { return ts.metric(`ticketd_handshake_failures_total{why="tls"}`) == "4" })
 }
 
 // Clients that never start the TLS handshake do not block others.
@@ -187,7 +188,7 @@ func TestSlowReaderOverTLSIsDropped(t *testing.T) {
 	})
 	c := ts.connectTLS(t)
 	c.flood(t, ts, 64)
-	eventually(t, "it is dropped", func() bool { return ts.goneCount() == 1 })
+	require.Eventually(t, "it is dropped", func() bool { return ts.goneCount() == 1 })
 	back := ts.fake.givenBack()
 	if n := len(back) * hugeGrantBytes; n < 1<<19 { // the rest of the limit had been taken
 		t.Fatalf("%d bytes unsent", n)
@@ -222,7 +223,7 @@ func TestDrainOverTLS(t *testing.T) {
 	})
 	c := ts.connectTLS(t)
 	c.write(acquire(1, "wait"))
-	eventually(t, "it waits", func() bool { return len(ts.fake.keys()) == 1 })
+	require.Eventually(t, "it waits", func() bool { return len(ts.fake.keys()) == 1 })
 	ts.Drain(0)
 	if got := c.rest(); got != "Eno_leader\n" {
 		t.Fatalf("got %q", got)
@@ -238,7 +239,7 @@ func TestHalfCloseOverTLS(t *testing.T) {
 	if err := c.Conn.Conn.(*tls.Conn).CloseWrite(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 && len(ts.fake.keys()) == 1 })
+	require.Eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 && len(ts.fake.keys()) == 1 })
 }
 
 // docs/internals/SPEC.md D12: so is a record that can't be decrypted, after the requests before it.
@@ -252,7 +253,7 @@ func TestABadTLSRecordEndsTheConnection(t *testing.T) {
 	if _, err := io.ReadAll(c.In); socket.Alert(err) == nil {
 		t.Errorf("in place of an alert: %v", err)
 	}
-	eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 && len(ts.fake.keys()) == 1 })
+	require.Eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 && len(ts.fake.keys()) == 1 })
 }
 
 // docs/internals/SPEC.md D12: after a half-close over TLS, each grant is either delivered or released.
@@ -267,7 +268,7 @@ func TestHalfClosedTLSClientGetsEveryGrantThatIsNotReleased(t *testing.T) {
 	if err := c.Conn.Conn.(*tls.Conn).CloseWrite(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })
+	require.Eventually(t, "the replica hears of it", func() bool { return ts.goneCount() == 1 })
 	got, err := io.ReadAll(c.In)
 	if err != nil {
 		t.Fatal(err)
@@ -306,5 +307,5 @@ func TestManyTLSConnections(t *testing.T) {
 	for _, c := range left {
 		c.Close()
 	}
-	eventually(t, "descriptors are back", func() bool { return openFiles(t) < before })
+	require.Eventually(t, "descriptors are back", func() bool { return openFiles(t) < before })
 }

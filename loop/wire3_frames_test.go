@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"ticketing/proto/wire3"
+	"ticketing/test/require"
 )
 
 // script3 is requests of all kinds in wire 3, well and badly formed.
@@ -163,7 +164,7 @@ func TestABrokenStreamOnWire3IsClosed(t *testing.T) {
 			other, c := ts.connect3(t), ts.connect3(t)
 			b := append(acquire3(1, "before"), garbage...)
 			go c.Write(append(b, acquire3(2, "behind")...)) // it may be cut off in the middle
-			eventually(t, "it is noticed", func() bool { return ts.metric("ticketd_bad_frames_total") == "1" })
+			require.Eventually(t, "it is noticed", func() bool { return ts.metric("ticketd_bad_frames_total") == "1" })
 			store.release()
 			if got := c.next(); got.ID != 1 || got.Op != wire3.ReplyAcquired {
 				t.Fatalf("got %+v", got)

@@ -12,6 +12,7 @@ import (
 	"ticketing/proto"
 	"ticketing/proto/wire3"
 	"ticketing/test/rawclient"
+	"ticketing/test/require"
 )
 
 // withWire3 enables wire 3, as the third member.
@@ -121,7 +122,7 @@ func TestClientsOfBothProtocolVersions(t *testing.T) {
 	for _, c := range []io.Closer{two, twoTLS, three, secure} {
 		c.Close()
 	}
-	eventually(t, "all have ended", func() bool { return ts.gate.conns.Load() == 0 && ts.goneCount() == 4 })
+	require.Eventually(t, "all have ended", func() bool { return ts.gate.conns.Load() == 0 && ts.goneCount() == 4 })
 }
 
 // Any of several secrets is accepted. Only a wrong digest gets the byte 0, after which
@@ -187,7 +188,7 @@ func TestSecretsMustMatchOnWire3(t *testing.T) {
 			if n := len(ts.fake.keys()); n != 0 {
 				t.Fatalf("%d requests of an unauthenticated client were accepted", n)
 			}
-			eventually(t, "it is logged", func() bool { return ts.log.has(tc.logged) })
+			require.Eventually(t, "it is logged", func() bool { return ts.log.has(tc.logged) })
 			if len(tc.server) == 0 { // the others notice nothing
 				other.write(other.digest(""))
 				other.welcome()
@@ -211,7 +212,7 @@ func TestTemporaryRejectionsOnWire3AreSilent(t *testing.T) {
 		ts := start(t, func(cfg *Config) { withWire3(cfg); cfg.Clock = clock.read })
 		c := ts.dial3(t)
 		c.write(c.digest("")[:wire3.DigestBytes-1])
-		eventually(t, "it is known", func() bool { return ts.gate.conns.Load() == 1 })
+		require.Eventually(t, "it is known", func() bool { return ts.gate.conns.Load() == 1 })
 		ts.pass(t, clock, DefaultLimits().Handshake)
 		if got, _ := io.ReadAll(c.In); len(got) > 0 { // the end is a reset, perhaps
 			t.Errorf("got %q", got)
@@ -292,11 +293,11 @@ func TestSlowReaderOnWire3IsDropped(t *testing.T) {
 				if _, err := c.Write(acquire3(id, hugeKey)); err != nil {
 					break
 				}
-				eventually(t, "the request is taken in, or the client dropped", func() bool {
+				require.Eventually(t, "the request is taken in, or the client dropped", func() bool {
 					return len(ts.fake.keys()) > asked || ts.goneCount() > 0
 				})
 			}
-			eventually(t, "it is dropped", func() bool { return ts.goneCount() == 1 })
+			require.Eventually(t, "it is dropped", func() bool { return ts.goneCount() == 1 })
 			got, _ := io.ReadAll(c.In) // ends in a reset, perhaps
 			seen := tokens3(t, got)
 			back := ts.fake.givenBack()
@@ -344,12 +345,12 @@ func TestDrainOnWire3(t *testing.T) {
 	waiting, late, inFlight := ts.connect3(t), ts.connect3(t), ts.connect3(t)
 	waiting.write(acquire3(1, "wait"))
 	late.mustAcquire3(1, "before")
-	eventually(t, "it waits", func() bool { return len(ts.fake.keys()) == 2 })
+	require.Eventually(t, "it waits", func() bool { return len(ts.fake.keys()) == 2 })
 	store.holdUp()
 	inFlight.write(acquire3(3, "k", "l"))
-	eventually(t, "it is in flight", func() bool { return len(ts.fake.keys()) == 3 })
+	require.Eventually(t, "it is in flight", func() bool { return len(ts.fake.keys()) == 3 })
 	ts.Drain(0)
-	eventually(t, "the replica drains", func() bool { return look(ts.fake, func() bool { return ts.fake.draining }) })
+	require.Eventually(t, "the replica drains", func() bool { return look(ts.fake, func() bool { return ts.fake.draining }) })
 	late.write(acquire3(4, "late"))
 	if got := late.next(); got.Op != wire3.ReplyError || got.Code != wire3.NotActive {
 		t.Errorf("got %+v", got)

@@ -17,6 +17,7 @@ import (
 	"ticketing/internal/logqueue"
 	"ticketing/proto"
 	"ticketing/test/rawclient"
+	"ticketing/test/require"
 )
 
 // Every test also shows that its servers leave no goroutine behind.
@@ -160,12 +161,4 @@ func releaseFrame(token uint64, key string) []byte {
 }
 
 // must fails the test if a request failed.
-func must(t *testing.T) func(rawclient.Reply, error) rawclient.Reply {
-	return func(r rawclient.Reply, err error) rawclient.Reply {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return r
-	}
-}
+var must = require.Result[rawclient.Reply]

@@ -11,6 +11,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 func TestAnotherIdentityIsAConversionOnlyUntilAMemberHasRunOnTheStore(t *testing.T) {
@@ -37,7 +38,7 @@ func TestAnotherIdentityIsAConversionOnlyUntilAMemberHasRunOnTheStore(t *testing
 
 func TestAConversionIsABatchOfItsOwnAndReportsEachFailure(t *testing.T) {
 	fs := vfs.NewMem()
-	must(t, Create("/data", optionsFor(fs, standalone)))
+	require.NoError(t, Create("/data", optionsFor(fs, standalone)))
 	convert := func(opt Options) error {
 		s, err := Take("/data", opt)
 		if err != nil {
@@ -48,9 +49,9 @@ func TestAConversionIsABatchOfItsOwnAndReportsEachFailure(t *testing.T) {
 	files := copyFiles(t, fs)
 	for tried := map[string]bool{}; failUntried(t, tried, files, convert); {
 	}
-	must(t, convert(testOptions(fs)))
+	require.NoError(t, convert(testOptions(fs)))
 	s, _, _, err := Open("/data", optionsFor(fs, converted))
-	must(t, err)
+	require.NoError(t, err)
 	defer s.Close()
 	if s.progress.batch != 2 {
 		t.Errorf("batch %d follows the creation", s.progress.batch)
@@ -71,14 +72,14 @@ func TestAllThatRootHasMadeOfAStoreAndNothingElseGoesToTheOwner(t *testing.T) {
 	}
 	owners := map[string]uint32{"000001.log": owner, "000002.log": 0, "000003.log": other, "notes": 0, identityFile: owner, watermarkFile: owner}
 	for name := range owners {
-		must(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
-	must(t, os.Link(filepath.Join(dir, "000002.log"), filepath.Join(dir, "second name")))
-	must(t, os.Chown(filepath.Join(dir, "000003.log"), other, other))
-	must(t, errors.Join(GiveToOwner(dir), GiveToOwner(filepath.Join(dir, "missing"))))
+	require.NoError(t, os.Link(filepath.Join(dir, "000002.log"), filepath.Join(dir, "second name")))
+	require.NoError(t, os.Chown(filepath.Join(dir, "000003.log"), other, other))
+	require.NoError(t, errors.Join(GiveToOwner(dir), GiveToOwner(filepath.Join(dir, "missing"))))
 	for name, want := range owners {
 		info, err := os.Stat(filepath.Join(dir, name))
-		must(t, err)
+		require.NoError(t, err)
 		if got := info.Sys().(*syscall.Stat_t).Uid; got != want {
 			t.Errorf("%s belongs to user %d, want %d", name, got, want)
 		}

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ticketing/test/require"
 )
 
 // crashableFS is Pebble's file system in memory, made safe to crash while an engine works on it.
@@ -54,12 +56,12 @@ func TestACrashInMemoryMayComeDuringAnyOperation(t *testing.T) {
 	})
 	for range rounds {
 		lock, err := fs.Lock("/first")
-		must(t, err)
-		must(t, fs.Link("/first", "/second"))
+		require.NoError(t, err)
+		require.NoError(t, fs.Link("/first", "/second"))
 		file, err := fs.ReuseForWrite("/second", "/third", vfs.WriteCategoryUnspecified)
-		must(t, err)
-		must(t, file.Close())
-		must(t, lock.Close())
+		require.NoError(t, err)
+		require.NoError(t, file.Close())
+		require.NoError(t, lock.Close())
 	}
 	crashing.Wait()
 }

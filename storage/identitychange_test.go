@@ -12,11 +12,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ticketing/storage/storagetest"
+	"ticketing/test/require"
 )
 
 func TestEveryFailureWhileSupersedingIsReportedAsItself(t *testing.T) {
 	fs := vfs.NewMem()
-	must(t, Create("/data", optionsFor(fs, standalone)))
+	require.NoError(t, Create("/data", optionsFor(fs, standalone)))
 	whole := copyFiles(t, fs)
 	supersede := func(opt Options) error {
 		s, err := Take("/data", opt)
@@ -43,20 +44,20 @@ func TestEveryFailureWhileSupersedingIsReportedAsItself(t *testing.T) {
 
 func TestFinishingLeavesADirectoryAloneInWhichNothingWasInterrupted(t *testing.T) {
 	fs := vfs.NewMem()
-	must(t, FinishSuperseding("/data", testOptions(fs)))
+	require.NoError(t, FinishSuperseding("/data", testOptions(fs)))
 	running, _, _, err := Open("/data", testOptions(fs))
-	must(t, err)
-	must(t, FinishSuperseding("/data", testOptions(fs)))
-	must(t, finishSuperseding("/data", testOptions(fs), nil)) // as if another process had just finished
-	must(t, running.Close())
+	require.NoError(t, err)
+	require.NoError(t, FinishSuperseding("/data", testOptions(fs)))
+	require.NoError(t, finishSuperseding("/data", testOptions(fs), nil)) // as if another process had just finished
+	require.NoError(t, running.Close())
 }
 
 func TestSupersedingLeavesTheOperatorsFilesInPlace(t *testing.T) {
 	fs := vfs.NewMem()
-	must(t, Create("/data", optionsFor(fs, standalone)))
-	must(t, writeTextFile(fs, "/data/notes", nil))
-	must(t, changeStore(fs, func(s *Stopped) error { return s.Supersede(successor) }))
-	must(t, errorOf(fs.Stat("/data/notes")))
+	require.NoError(t, Create("/data", optionsFor(fs, standalone)))
+	require.NoError(t, writeTextFile(fs, "/data/notes", nil))
+	require.NoError(t, changeStore(fs, func(s *Stopped) error { return s.Supersede(successor) }))
+	require.NoError(t, errorOf(fs.Stat("/data/notes")))
 }
 
 func TestAStoreIsGivenNoIdentityThatItCannotHave(t *testing.T) {
@@ -69,22 +70,22 @@ func TestAStoreIsGivenNoIdentityThatItCannotHave(t *testing.T) {
 		"superseded without one":      func(s *Stopped) error { return s.Supersede(nameless) },
 	} {
 		fs := vfs.NewMem()
-		must(t, Create("/data", optionsFor(fs, standalone)))
+		require.NoError(t, Create("/data", optionsFor(fs, standalone)))
 		func() {
 			defer func() {
 				if why, _ := recover().(string); !strings.HasPrefix(why, "BUG") {
 					t.Errorf("it is %s", name)
 				}
 			}()
-			must(t, changeStore(fs, change))
+			require.NoError(t, changeStore(fs, change))
 		}()
 	}
 }
 
 func TestAConvertedStoreKeepsItsTimeOfCreation(t *testing.T) {
 	fs := vfs.NewMem()
-	must(t, Create("/data", optionsFor(fs, standalone)))
-	must(t, changeStore(fs, func(s *Stopped) error {
+	require.NoError(t, Create("/data", optionsFor(fs, standalone)))
+	require.NoError(t, changeStore(fs, func(s *Stopped) error {
 		before := s.Identity()
 		err := s.Convert(converted)
 		if after := s.Identity(); after.Created != before.Created || after.Mode != ModeCluster {
@@ -116,15 +117,15 @@ func (r racingFS) Lock(name string) (io.Closer, error) {
 
 func TestWhatAnotherProcessDidBeforeTheLockWasTakenIsNoticed(t *testing.T) {
 	fs := vfs.NewMem()
-	create := func() { must(t, Create("/data", optionsFor(fs, standalone))) }
+	create := func() { require.NoError(t, Create("/data", optionsFor(fs, standalone))) }
 	if _, err := Reserve("/data", testOptions(racingFS{fs, create})); !errors.Is(err, ErrExists) {
 		t.Errorf("after a creation: %v", err)
 	}
-	convert := func() { must(t, changeStore(fs, func(s *Stopped) error { return s.Convert(converted) })) }
+	convert := func() { require.NoError(t, changeStore(fs, func(s *Stopped) error { return s.Convert(converted) })) }
 	if _, _, _, err := Open("/data", optionsFor(racingFS{fs, convert}, standalone)); err == nil || errors.Is(err, ErrDamaged) {
 		t.Errorf("after a conversion: %v", err)
 	}
-	must(t, changeStore(fs, func(*Stopped) error { return nil })) // neither has kept the lock
+	require.NoError(t, changeStore(fs, func(*Stopped) error { return nil })) // neither has kept the lock
 }
 
 func TestReservingShowsThatTheDirectoryCanBeWritten(t *testing.T) {
@@ -136,9 +137,9 @@ func TestReservingShowsThatTheDirectoryCanBeWritten(t *testing.T) {
 
 func TestADraftOfAnIdentityIsRemovedWhenTheStoreOpens(t *testing.T) {
 	fs := vfs.NewMem()
-	must(t, Create("/data", optionsFor(fs, standalone)))
-	must(t, writeTextFile(fs, "/data/"+nextFile, identityText(successor.complete())))
-	must(t, holds(fs, "/data", standalone, storagetest.NewModel()))
+	require.NoError(t, Create("/data", optionsFor(fs, standalone)))
+	require.NoError(t, writeTextFile(fs, "/data/"+nextFile, identityText(successor.complete())))
+	require.NoError(t, holds(fs, "/data", standalone, storagetest.NewModel()))
 	if _, err := fs.Stat("/data/" + nextFile); err == nil {
 		t.Error("it is still there")
 	}
@@ -147,7 +148,7 @@ func TestADraftOfAnIdentityIsRemovedWhenTheStoreOpens(t *testing.T) {
 func TestReadingTheMembershipOfAStoppedStoreLeavesNoFileOpen(t *testing.T) {
 	used, _ := usedStore(t, standalone)
 	fs := newBrittleFS(used, nil)
-	must(t, changeStore(fs, func(s *Stopped) error { return errorOf(s.Membership()) }))
+	require.NoError(t, changeStore(fs, func(s *Stopped) error { return errorOf(s.Membership()) }))
 	if open := fs.openFiles(); len(open) > 0 {
 		t.Errorf("%v are still open", open)
 	}

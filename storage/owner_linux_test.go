@@ -10,17 +10,18 @@ import (
 	"testing"
 
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 // dirWithRootsFile returns a directory of that user and group, with a store's file that root has made.
 func dirWithRootsFile(t *testing.T, user, group int) *os.Root {
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, identityFile), nil, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, identityFile), nil, 0o600))
 	if os.Geteuid() != 0 || os.Chown(dir, user, group) != nil {
 		need.Capability(t, "the right to give files away")
 	}
 	root, err := os.OpenRoot(dir)
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { root.Close() })
 	return root
 }
@@ -48,7 +49,7 @@ func TestEachFailureToGiveFilesToTheOwnerIsReported(t *testing.T) {
 		0o100: syscall.EACCES, // it can't be listed
 		0o700: syscall.EPERM,  // the file can't be given away
 	} {
-		must(t, os.Chmod(root.Name(), mode))
+		require.NoError(t, os.Chmod(root.Name(), mode))
 		if err := withFileRightsOf(owner, func() error { return giveFiles(root) }); !errors.Is(err, want) {
 			t.Errorf("with mode %v: got %v, want %v", mode, err, want)
 		}
@@ -58,9 +59,9 @@ func TestEachFailureToGiveFilesToTheOwnerIsReported(t *testing.T) {
 func TestFilesInADirectoryOfRootKeepTheirGroup(t *testing.T) {
 	const group = 1234
 	root := dirWithRootsFile(t, 0, group)
-	must(t, GiveToOwner(root.Name()))
+	require.NoError(t, GiveToOwner(root.Name()))
 	info, err := root.Stat(identityFile)
-	must(t, err)
+	require.NoError(t, err)
 	if info.Sys().(*syscall.Stat_t).Gid == group {
 		t.Error("the file has got the group of the directory")
 	}

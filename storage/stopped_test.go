@@ -13,6 +13,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/storage/storagetest"
+	"ticketing/test/require"
 )
 
 var (
@@ -27,27 +28,20 @@ func optionsFor(fs vfs.FS, id Identity) Options {
 	return o
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // usedStore returns a closed store in /data that has tables and a log, and what it holds.
 func usedStore(t *testing.T, id Identity) (*crashableFS, *storagetest.Model) {
 	t.Helper()
 	fs, m := newCrashableFS(), storagetest.NewModel()
-	must(t, Create("/data", optionsFor(fs, id)))
+	require.NoError(t, Create("/data", optionsFor(fs, id)))
 	w := storagetest.NewWrites(rand.New(rand.NewPCG(storagetest.Seed(t, 1), 0)), m, 100)
 	for range 2 {
 		s, _, _, err := Open("/data", optionsFor(fs, id))
-		must(t, err)
+		require.NoError(t, err)
 		ws := []consensus.Write{{Membership: []byte("record")}}
 		m.Write(ws)
-		must(t, s.Write(ws))
-		must(t, s.Write(w.Next()))
-		must(t, s.Close())
+		require.NoError(t, s.Write(ws))
+		require.NoError(t, s.Write(w.Next()))
+		require.NoError(t, s.Close())
 		m.Reopen()
 	}
 	return fs, m
@@ -86,7 +80,7 @@ func (c *crashes) crash(where string) {
 func crashAtEachStep(t *testing.T, fs *crashableFS, percents []int, change func(*Stopped) error, check func(left vfs.FS, finished bool) error) {
 	t.Helper()
 	c := &crashes{fs: fs, percents: percents, rng: rand.New(rand.NewPCG(storagetest.Seed(t, 1), 0))}
-	must(t, changeStore(errorfs.Wrap(fs, c), change))
+	require.NoError(t, changeStore(errorfs.Wrap(fs, c), change))
 	c.crash("nothing")
 	for i, left := range c.left {
 		if err := check(left, i >= len(c.left)-len(percents)); err != nil {
@@ -119,7 +113,7 @@ func holds(fs vfs.FS, dir string, id Identity, want *storagetest.Model) error {
 func TestAConversionSurvivesACrashAtEachStep(t *testing.T) {
 	fs, contents := usedStore(t, standalone)
 	oldFile, err := readTextFile(fs, "/data/STORE")
-	must(t, err)
+	require.NoError(t, err)
 	convert := func(s *Stopped) error { return s.Convert(converted) }
 	crashAtEachStep(t, fs, []int{0, 50, 100}, convert, func(left vfs.FS, finished bool) error {
 		if !finished && holds(left, "/data", standalone, contents) == nil {
@@ -130,7 +124,7 @@ func TestAConversionSurvivesACrashAtEachStep(t *testing.T) {
 		if err := holds(left, "/data", converted, contents); err != nil {
 			return err
 		}
-		must(t, writeTextFile(left, "/data/STORE", oldFile))
+		require.NoError(t, writeTextFile(left, "/data/STORE", oldFile))
 		if err := changeStore(left, func(s *Stopped) error { _, _, err := s.Read(); return err }); !errors.Is(err, ErrDamaged) {
 			return fmt.Errorf("with the standalone server's identity file put back: %v", err)
 		}
@@ -173,13 +167,13 @@ func TestSupersedingSurvivesACrashAtEachStep(t *testing.T) {
 func TestAStoreInUseCannotBeTaken(t *testing.T) {
 	fs, contents := usedStore(t, standalone)
 	running, _, _, err := Open("/data", optionsFor(fs, standalone))
-	must(t, err)
+	require.NoError(t, err)
 	if _, err := Take("/data", testOptions(fs)); !errors.Is(err, ErrLocked) {
 		t.Errorf("got %v", err)
 	}
-	must(t, running.Close())
+	require.NoError(t, running.Close())
 	s, err := Take("/data", testOptions(fs))
-	must(t, err)
+	require.NoError(t, err)
 	defer s.Close()
 	if record, err := s.Membership(); err != nil || !bytes.Equal(record, contents.Membership) {
 		t.Errorf("membership record %q, %v", record, err)
@@ -192,10 +186,10 @@ func TestAStoreInUseCannotBeTaken(t *testing.T) {
 func TestAReservedDirectoryKeepsOthersOut(t *testing.T) {
 	fs := vfs.NewMem()
 	r, err := Reserve("/data", testOptions(fs))
-	must(t, err)
+	require.NoError(t, err)
 	if err := Create("/data", testOptions(fs)); !errors.Is(err, ErrLocked) {
 		t.Errorf("got %v", err)
 	}
-	must(t, errors.Join(r.Create(successor), r.Close()))
-	must(t, holds(fs, "/data", successor, storagetest.NewModel()))
+	require.NoError(t, errors.Join(r.Create(successor), r.Close()))
+	require.NoError(t, holds(fs, "/data", successor, storagetest.NewModel()))
 }

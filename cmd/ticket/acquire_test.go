@@ -14,6 +14,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 func TestAKeyIsAcquiredAndReleased(t *testing.T) {
@@ -65,7 +66,7 @@ func TestAnAcquireWaitsItsTurn(t *testing.T) {
 	cmd := ticket(t, s, "acquire", "k")
 	done := make(chan int)
 	go func() { code, _, _ := finish(t, cmd); done <- code }()
-	eventually(t, "one waits", func() bool { return hasWaiter(t, s) })
+	require.Eventually(t, "one waits", func() bool { return hasWaiter(t, s) })
 	if err := lock.Release(context.Background()); err != nil {
 		t.Error(err)
 	}
@@ -164,12 +165,12 @@ func signalEndsTheWait(t *testing.T, s *cluster.Server, cmd *exec.Cmd) {
 		t.Fatal(err)
 	}
 	waiting := func() bool { return hasWaiter(t, s) }
-	eventually(t, "one waits", waiting)
+	require.Eventually(t, "one waits", waiting)
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	waitFor(t, cmd, exitSignal+int(syscall.SIGTERM), &printed)
-	eventually(t, "nobody waits", func() bool { return !waiting() })
+	require.Eventually(t, "nobody waits", func() bool { return !waiting() })
 }
 
 func TestTicketOverTLS(t *testing.T) {

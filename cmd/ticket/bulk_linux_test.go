@@ -24,22 +24,23 @@ import (
 	"ticketing/test/cluster"
 	"ticketing/test/need"
 	"ticketing/test/rawclient"
+	"ticketing/test/require"
 )
 
 // leak takes the keys "leak/0" and so on as fast as the server grants them.
 func leak(t *testing.T, addr string, locks int) {
 	t.Helper()
 	const depth = 10_000
-	c := must(rawclient.Dial(addr, ""))
+	c := require.Value(rawclient.Dial(addr, ""))
 	defer c.Close()
 	var frames []byte
 	for sent, granted := 0, 0; granted < locks; {
 		for frames = frames[:0]; sent < min(locks, granted+2*depth); sent++ {
 			frames = proto.AppendAcquire(frames, 0, 3600, 1, fmt.Append(nil, "leak/", sent))
 		}
-		must(c.Write(frames))
+		require.Value(c.Write(frames))
 		for end := min(sent, granted+depth); granted < end; granted++ {
-			if got := must(c.Next()); got.Op != 'A' {
+			if got := require.Value(c.Next()); got.Op != 'A' {
 				t.Fatalf("lock %d: %v", granted, got)
 			}
 		}
@@ -60,7 +61,7 @@ func TestABulkReleaseAsksFirst(t *testing.T) {
 	}
 
 	cmd := ticket(t, s, "force-release", "--prefix", "leak/")
-	answer := must(cmd.StdinPipe())
+	answer := require.Value(cmd.StdinPipe())
 	_, stderr := running(t, cmd)
 	take(t, s, "leak/later", patience, time.Hour)
 	fmt.Fprintln(answer, "y")
@@ -195,19 +196,19 @@ func TestAnInterruptedBulkReleaseCanBeRepeated(t *testing.T) {
 	args := append([]string{"force-release", "--prefix", "leak/", "--yes"}, s.flags...)
 	cmd := ticket(t, nil, args...)
 	_, stderr := running(t, cmd)
-	eventually(t, "the release begins", trap.sprung)
+	require.Eventually(t, "the release begins", trap.sprung)
 	_ = cmd.Process.Signal(os.Interrupt)
 	_ = cmd.Wait()
 	if cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGINT || !strings.Contains(stderr.String(), "run the command again") {
 		t.Errorf("%v: %s", cmd.ProcessState, stderr)
 	}
-	eventually(t, "the server stops releasing", trap.unfinished.Load)
+	require.Eventually(t, "the server stops releasing", trap.unfinished.Load)
 	trap.open.Store(true)
-	if left := must(s.servers[0].Status(t.Context())).Keys; left < severalSlices/2 {
+	if left := require.Value(s.servers[0].Status(t.Context())).Keys; left < severalSlices/2 {
 		t.Errorf("only %d locks are left", left)
 	}
 	wantCode(t, ticket(t, nil, args...), 0)
-	if left := must(s.servers[0].Status(t.Context())).Keys; left != 0 {
+	if left := require.Value(s.servers[0].Status(t.Context())).Keys; left != 0 {
 		t.Errorf("%d locks are left", left)
 	}
 }
@@ -222,14 +223,14 @@ func TestABulkReleaseGoesOnAtTheNextLeader(t *testing.T) {
 	for _, member := range s.servers {
 		addrs = append(addrs, member.Addresses().Listen)
 	}
-	c := must(client.Dial(t.Context(), addrs))
+	c := require.Value(client.Dial(t.Context(), addrs))
 	defer c.Close()
-	hold := func(key string) { must(c.Acquire(t.Context(), key, client.WithLease(time.Hour))) }
+	hold := func(key string) { require.Value(c.Acquire(t.Context(), key, client.WithLease(time.Hour))) }
 	for i := range 20 {
 		hold(fmt.Sprint("leak/", i))
 	}
 	cmd := ticket(t, nil, append([]string{"force-release", "--prefix", "leak/"}, s.flags...)...)
-	answer := must(cmd.StdinPipe())
+	answer := require.Value(cmd.StdinPipe())
 	_, stderr := running(t, cmd)
 	hold("leak/later")
 	fmt.Fprintln(answer, "y")
@@ -238,7 +239,7 @@ func TestABulkReleaseGoesOnAtTheNextLeader(t *testing.T) {
 		t.Error("the first leader has not given up")
 	}
 	trap.open.Store(true)
-	eventually(t, "only the later lock is left", func() bool {
+	require.Eventually(t, "only the later lock is left", func() bool {
 		_, stdout, _ := s.ticket("locks")
 		return strings.Count(stdout, "leak/") == 1 && strings.Contains(stdout, "leak/later")
 	})
@@ -247,12 +248,12 @@ func TestABulkReleaseGoesOnAtTheNextLeader(t *testing.T) {
 // bystand holds locks with short and long leases, and takes ten more each second. Its stop returns how
 // long the slowest pair took.
 func bystand(t *testing.T, addrs []string) (stop func() time.Duration) {
-	c := must(client.Dial(t.Context(), addrs))
+	c := require.Value(client.Dial(t.Context(), addrs))
 	t.Cleanup(c.Close)
 	var working sync.WaitGroup
 	stopping, cancel := context.WithCancel(t.Context())
 	for _, lease := range []time.Duration{3 * time.Second, 30 * time.Second} {
-		lock := must(c.Acquire(t.Context(), fmt.Sprint("own/", lease), client.WithLease(lease)))
+		lock := require.Value(c.Acquire(t.Context(), fmt.Sprint("own/", lease), client.WithLease(lease)))
 		working.Go(func() {
 			untilStopped := func(context.Context) error { <-stopping.Done(); return nil }
 			if err := cmp.Or(lock.Hold(t.Context(), untilStopped), lock.Release(t.Context())); err != nil {
@@ -287,12 +288,11 @@ func bystand(t *testing.T, addrs []string) (stop func() time.Duration) {
 func TestAMillionLocksAreFreedAboutAsFastAsTheyWereTaken(t *testing.T) {
 	need.Nightly(t)
 	const locks, ratioMax = 1_000_000, 5
-	c := must(cluster.New(cluster.Options{Program: cluster.Build(t, "ticketing/cmd/ticketd"), Nodes: 3, Dir: t.TempDir(), Args: []string{"--max-keys=1000100"}}))
-	defer c.Close()
+	c := cluster.ForTest(t, cluster.Options{Nodes: 3, Args: []string{"--max-keys=1000100"}})
 	if err := cmp.Or(c.StartAll(), c.AwaitSettled(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	leader := must(c.Leader(t.Context()))
+	leader := require.Value(c.Leader(t.Context()))
 	cmd := ticket(t, nil, "force-release", "--prefix", "leak/", "--yes", "--http", c.HTTP(leader))
 	stop := bystand(t, c.Addrs())
 	began := time.Now()
@@ -305,7 +305,7 @@ func TestAMillionLocksAreFreedAboutAsFastAsTheyWereTaken(t *testing.T) {
 	if freeing > ratioMax*taking {
 		t.Errorf("that is more than %d times as long", ratioMax)
 	}
-	if left := must(c.Status(t.Context(), leader)).Keys; left != 0 || !strings.Contains(stdout, fmt.Sprint("\nreleased ", locks, " locks")) {
+	if left := require.Value(c.Status(t.Context(), leader)).Keys; left != 0 || !strings.Contains(stdout, fmt.Sprint("\nreleased ", locks, " locks")) {
 		t.Errorf("%d locks are left after\n%s%s", left, stdout, stderr)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 func TestAShortCronJobRunsOnOneHost(t *testing.T) {
@@ -47,7 +48,7 @@ func TestSIGINTAfterTheCommandHasExitedIsNotSwallowed(t *testing.T) {
 	s := newScene(t)
 	cmd := s.start("ticket run k --at-least=1h -- work brief")
 	worker := s.await("done").pid
-	eventually(t, "the command is collected", func() bool { return reaped(worker) })
+	require.Eventually(t, "the command is collected", func() bool { return reaped(worker) })
 	s.must(cmd.Process.Signal(syscall.SIGINT))
 	s.wantEnd(cmd, diedOfSIGINT)
 	wantFree(t, ticket(t, s.server))

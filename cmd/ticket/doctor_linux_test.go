@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/base64"
@@ -25,8 +26,10 @@ import (
 	"ticketing/internal/credentials/certtest"
 	"ticketing/server"
 	"ticketing/test/cluster"
+	"ticketing/test/faultproxy"
 	"ticketing/test/need"
 	"ticketing/test/rawclient"
+	"ticketing/test/require"
 )
 
 const day = 24 * time.Hour
@@ -44,9 +47,9 @@ func TestDoctorSaysNothingAboutAHealthyCluster(t *testing.T) {
 		s.wantSilence("with a new leader")
 	}
 	// Until here, silence could have come from a lack of figures.
-	eventually(t, "disks and round trips are measured", func() bool {
+	require.Eventually(t, "disks and round trips are measured", func() bool {
 		return slices.ContainsFunc(s.servers, func(member *server.Server) bool {
-			status := must(member.Status(t.Context()))
+			status := require.Value(member.Status(t.Context()))
 			return status.Vitals.Disk.SyncS > 0 && status.Member(status.Node%3+1).RoundTripS > 0
 		})
 	})
@@ -89,7 +92,7 @@ func TestDoctorFindsAMemberThatIsNotAtItsListedAddresses(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "report")
 	_, _, stderr := s.ticket("doctor", "--settle", "0", "--report", path)
-	if report := string(must(os.ReadFile(path))); !hasPieces(report, "does not answer…= node 2 /goroutines =…= node 3 =…not available") || !hasPieces(stderr, "lacks…node 3") {
+	if report := string(require.Value(os.ReadFile(path))); !hasPieces(report, "does not answer…= node 2 /goroutines =…= node 3 =…not available") || !hasPieces(stderr, "lacks…node 3") {
 		t.Errorf("%s\n%s", stderr, report)
 	}
 
@@ -112,7 +115,7 @@ func TestDoctorFindsABrokenLinkBetweenFollowers(t *testing.T) {
 	need.Nightly(t)
 	s := stageCluster(t, unchanged)
 	s.awaitFormed()
-	nowhere := fmt.Sprint("127.0.0.1:", must(cluster.FreePorts(1))[0])
+	nowhere := fmt.Sprint("127.0.0.1:", require.Value(cluster.FreePorts(1))[0])
 	s.restart(2, func(cfg *server.Config) { cfg.Peers = dialThreeAt(nowhere) })
 	if code, _, stderr := s.ticket("member", "lead", "1"); code != 0 {
 		t.Fatal(stderr)
@@ -146,11 +149,11 @@ func TestDoctorFindsAFullDisk(t *testing.T) {
 	s.awaitFindings("disk_space: The disk of node 3 is nearly full: 30 of 1000 MB")
 
 	// The page shows what its own server finds, and ticket status what all do.
-	status := must(s.servers[2].Status(t.Context()))
+	status := require.Value(s.servers[2].Status(t.Context()))
 	if !slices.ContainsFunc(status.Findings, func(f api.Finding) bool { return f.Check == "disk_space" }) {
 		t.Errorf("/status has %+v", status.Findings)
 	}
-	eventually(t, "ticket status names it, and keeps its verdict", func() bool {
+	require.Eventually(t, "ticket status names it, and keeps its verdict", func() bool {
 		_, stdout, _ := s.ticket("status")
 		return hasPieces(stdout, "OK: …node 3 is nearly full")
 	})
@@ -168,25 +171,27 @@ func TestDoctorReportsOnAServerThatHangs(t *testing.T) {
 	s.awaitFindings("not_ready: The server at …the disk hangs")
 	path := filepath.Join(t.TempDir(), "report")
 	s.ticket("doctor", "--settle", "0", "--report", path)
-	if report := string(must(os.ReadFile(path))); !hasPieces(report, "ticketd_disk_hung 1…/goroutines =…beforeSyncs") {
+	if report := string(require.Value(os.ReadFile(path))); !hasPieces(report, "ticketd_disk_hung 1…/goroutines =…beforeSyncs") {
 		t.Error(report)
 	}
 }
 
-// delayLinkToThree has any other node dial node 3 through a delayingLink.
-func delayLinkToThree(t *testing.T, node int, cfg *server.Config, delay *atomic.Int64) {
+// delayLinkToThree has any other node dial node 3 through a proxy that delays what it sends.
+func delayLinkToThree(t *testing.T, node int, cfg *server.Config, delay time.Duration) {
 	if far, _ := cfg.Member.First().Member(3); node != 3 {
-		cfg.Peers = dialThreeAt(delayingLink(t, far.Peer, delay))
+		proxy := faultproxy.New(t)
+		proxy.SetTarget(far.Peer)
+		proxy.There.Delay(delay)
+		context.AfterFunc(t.Context(), func() { proxy.There.Delay(0) }) // so that the members stop quickly
+		cfg.Peers = dialThreeAt(proxy.Addr())
 	}
 }
 
 func TestDoctorFindsRoundTripsThatAreTooLong(t *testing.T) {
 	t.Parallel()
 	need.Nightly(t) // a figure takes three seconds
-	var delay atomic.Int64
-	delay.Store(int64(130 * time.Millisecond))
-	defer delay.Store(0)
-	s := stageCluster(t, func(node int, cfg *server.Config) { delayLinkToThree(t, node, cfg, &delay) })
+	const delay = 130 * time.Millisecond
+	s := stageCluster(t, func(node int, cfg *server.Config) { delayLinkToThree(t, node, cfg, delay) })
 	s.awaitFormed()
 	s.awaitFindings("round_trips: A round trip between nodes … and 3 takes …too long for --election-timeout 500ms…to at least ")
 }
@@ -194,12 +199,10 @@ func TestDoctorFindsRoundTripsThatAreTooLong(t *testing.T) {
 func TestDoctorFindsALeaderThatIsFarFromTheOthers(t *testing.T) {
 	t.Parallel()
 	need.Nightly(t) // the figures take ten seconds
-	var delay atomic.Int64
-	delay.Store(int64(100 * time.Millisecond))
-	defer delay.Store(0)
+	const delay = 100 * time.Millisecond
 	s := stageCluster(t, func(node int, cfg *server.Config) {
 		cfg.ElectionTimeout = time.Second
-		delayLinkToThree(t, node, cfg, &delay)
+		delayLinkToThree(t, node, cfg, delay)
 	})
 	s.awaitFormed()
 	if code, _, stderr := s.ticket("member", "lead", "3"); code != 0 {
@@ -263,9 +266,9 @@ func TestDoctorFindsSettingsRightsAndSecretsThatDiffer(t *testing.T) {
 func withTLS(t *testing.T, cfg *server.Config, ca *certtest.Authority, ends time.Duration) (pair credentials.Pair) {
 	cert, key := ca.Issue(certtest.Options{Begins: -90 * day, Ends: ends})
 	pair = credentials.Pair{Cert: privateFile(t, string(cert)), Key: privateFile(t, string(key))}
-	cfg.Credentials.TLS, cfg.TLSOnly = must(credentials.ForClients(pair, "")), true
+	cfg.Credentials.TLS, cfg.TLSOnly = require.Value(credentials.ForClients(pair, "")), true
 	if cfg.Member != nil {
-		cfg.Credentials.PeerTLS = must(credentials.ForMembers(pair, "", privateFile(t, string(ca.PEM)), cfg.Addresses.Peer))
+		cfg.Credentials.PeerTLS = require.Value(credentials.ForMembers(pair, "", privateFile(t, string(ca.PEM)), cfg.Addresses.Peer))
 	}
 	return pair
 }
@@ -309,11 +312,11 @@ func TestDoctorFindsLimitsThatAreNearlyReached(t *testing.T) {
 		cfg.MaxKeys, cfg.MaxWaiters, cfg.MaxWaitersPerKey, cfg.MaxHTTPWaiters, cfg.MaxConns, cfg.MaxWatchers = 10, 3, 2, 3, 20, 1
 	})
 	at := s.servers[0].Addresses()
-	c := must(client.Dial(t.Context(), []string{at.Listen}))
+	c := require.Value(client.Dial(t.Context(), []string{at.Listen}))
 	defer c.Close()
 	for i := range 9 {
 		s.wantSilence(fmt.Sprint(i, " keys of 10"))
-		must(c.Acquire(t.Context(), fmt.Sprint("k", i), client.WithLease(time.Hour)))
+		require.Value(c.Acquire(t.Context(), fmt.Sprint("k", i), client.WithLease(time.Hour)))
 	}
 	keys := "limit: The server is near a limit: 9 of 10 keys…--max-keys"
 	s.awaitFindings(keys)
@@ -323,12 +326,12 @@ func TestDoctorFindsLimitsThatAreNearlyReached(t *testing.T) {
 	}
 	wait("k0")
 	wait("k1")
-	eventually(t, "two wait", func() bool { return must(s.servers[0].Status(t.Context())).Waiters == 2 })
+	require.Eventually(t, "two wait", func() bool { return require.Value(s.servers[0].Status(t.Context())).Waiters == 2 })
 	s.awaitFindings(keys) // but not for one key
 	wait("k1")
-	watch := must(api.HTTPClient{Do: http.DefaultClient.Do}.Open(t.Context(), http.MethodGet, "http://"+at.HTTP+"/locks/watch?key=k0"))
+	watch := require.Value(api.HTTPClient{Do: http.DefaultClient.Do}.Open(t.Context(), http.MethodGet, "http://"+at.HTTP+"/locks/watch?key=k0"))
 	for range 17 {
-		defer must(rawclient.Dial(at.Listen, "")).Close()
+		defer require.Value(rawclient.Dial(at.Listen, "")).Close()
 	}
 	reached := []string{keys, "limit: The server has reached a limit: 3 of 3 waiters.", "limit: …2 of 2 waiters for one key",
 		"limit: …3 of 3 waiting HTTP calls", "limit: … of 20 client connections"}
@@ -346,20 +349,20 @@ func TestAFullTableIsNotOK(t *testing.T) {
 		for _, member := range s.servers {
 			addrs = append(addrs, member.Addresses().Listen)
 		}
-		c := must(client.Dial(t.Context(), addrs))
+		c := require.Value(client.Dial(t.Context(), addrs))
 		defer c.Close()
-		must(c.Acquire(t.Context(), "k", client.WithLease(time.Hour)))
+		require.Value(c.Acquire(t.Context(), "k", client.WithLease(time.Hour)))
 		s.awaitFindings("limit: …has reached a limit: 1 of 1 keys")
 		for _, member := range s.servers {
 			s.flags = []string{"--http", member.Addresses().HTTP}
-			eventually(t, "each member's verdict says so", func() bool {
+			require.Eventually(t, "each member's verdict says so", func() bool {
 				_, stdout, _ := s.ticket("status")
 				return strings.HasPrefix(stdout, "DEGRADED: --max-keys is reached")
 			})
 		}
-		eventually(t, "the leader's page has a banner", func() bool {
+		require.Eventually(t, "the leader's page has a banner", func() bool {
 			return slices.ContainsFunc(s.servers, func(member *server.Server) bool {
-				problem := must(member.Status(t.Context())).Problem
+				problem := require.Value(member.Status(t.Context())).Problem
 				return problem != nil && problem.Title == "Table full"
 			})
 		})
@@ -376,7 +379,7 @@ func TestDoctorFindsAHeapNearItsLimit(t *testing.T) {
 	// Only a real process has flags.
 	path := filepath.Join(t.TempDir(), "report")
 	s.ticket("doctor", "--report", path)
-	if report := string(must(os.ReadFile(path))); !hasPieces(report, `/settings =…"election-timeout": "500ms"…"memory": "true"`) {
+	if report := string(require.Value(os.ReadFile(path))); !hasPieces(report, `/settings =…"election-timeout": "500ms"…"memory": "true"`) {
 		t.Error(report)
 	}
 }
@@ -390,19 +393,19 @@ func TestTheReportHasAllMembersAndNoSecret(t *testing.T) {
 			AdminSecrets: secretsOf(t, secrets[0]+"\n"+secrets[1]), ClusterSecrets: secretsOf(t, secrets[2]),
 			Clients: &credentials.Clients{Unnamed: secretsOf(t, secrets[3]), Rights: rightsOf(t, fmt.Sprintf("[team]\nsecrets = [%q]\nwrite = [\"key-\"]", secrets[4]))},
 		}
-		key := string(must(os.ReadFile(withTLS(t, cfg, ca, 90*day).Key)))
+		key := string(require.Value(os.ReadFile(withTLS(t, cfg, ca, 90*day).Key)))
 		secrets = append(secrets, strings.Split(key, "\n")[2]) // the first line is mostly the same for all keys
 	})
 	s.trust(ca)
 	s.flags = append(s.flags, "--admin-token-file", privateFile(t, secrets[0]), "--auth-token-file", privateFile(t, secrets[4]))
 	s.wantSilence("with TLS and secrets")
 	web := api.HTTPClient{Do: (&http.Transport{TLSClientConfig: &tls.Config{RootCAs: ca.Pool()}, DisableKeepAlives: true}).RoundTrip, Secret: secrets[4]}
-	must(web.Ask(t.Context(), http.MethodPost, s.flags[1]+"/acquire?lease=1h&key="+secrets[5]+"&note="+secrets[6]))
+	require.Value(web.Ask(t.Context(), http.MethodPost, s.flags[1]+"/acquire?lease=1h&key="+secrets[5]+"&note="+secrets[6]))
 
 	path := filepath.Join(t.TempDir(), "report")
 	code, stdout, stderr := s.ticket("doctor", "--settle", "1m", "--report", path)
-	report := string(must(os.ReadFile(path)))
-	if mode := must(os.Stat(path)).Mode(); code != 0 || stdout != "" || mode != 0o600 || strings.Contains(report, "not available") {
+	report := string(require.Value(os.ReadFile(path)))
+	if mode := require.Value(os.Stat(path)).Mode(); code != 0 || stdout != "" || mode != 0o600 || strings.Contains(report, "not available") {
 		t.Errorf("exit code %d, mode %v, and\n%s%s%s", code, mode, stdout, stderr, report)
 	}
 	for node := 1; node <= 3; node++ {
@@ -429,7 +432,7 @@ func TestTheReportHasAllMembersAndNoSecret(t *testing.T) {
 		}
 	}
 
-	if code, _, stderr := s.ticket("doctor", "--report", path); code != exitNo || string(must(os.ReadFile(path))) != report {
+	if code, _, stderr := s.ticket("doctor", "--report", path); code != exitNo || string(require.Value(os.ReadFile(path))) != report {
 		t.Errorf("onto an existing file: exit code %d, and %s", code, stderr)
 	}
 	for _, route := range []string{"/goroutines", "/settings", "/settings/secrets"} {

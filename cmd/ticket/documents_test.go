@@ -8,37 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"ticketing/test/markdown"
 	"ticketing/test/need"
 )
 
 // example is a fenced block of a document.
 type example struct {
-	file     string
-	line     int    // of the opening fence
-	language string // sh, console, ...
-	mark     string // run: a test runs it; theirs: it is about another product
-	text     string
-}
-
-var fence = regexp.MustCompile("^```(\\S*) ?(.*)$")
-
-// parseExamples returns the fenced blocks of a document.
-func parseExamples(file, document string) []example {
-	var blocks []example
-	var open *example
-	for i, line := range strings.Split(document, "\n") {
-		m := fence.FindStringSubmatch(line)
-		switch {
-		case m != nil && open == nil:
-			open = &example{file: file, line: i + 1, language: m[1], mark: m[2]}
-		case m != nil:
-			blocks = append(blocks, *open)
-			open = nil
-		case open != nil:
-			open.text += line + "\n"
-		}
-	}
-	return blocks
+	file string
+	markdown.Block
 }
 
 // documentedExamples reads the documents of the project.
@@ -55,7 +32,9 @@ func documentedExamples(t *testing.T) []example {
 			if err != nil {
 				t.Fatal(err)
 			}
-			all = append(all, parseExamples(filepath.Base(file), string(text))...)
+			for _, block := range markdown.Blocks(string(text)) {
+				all = append(all, example{filepath.Base(file), block})
+			}
 		}
 	}
 	return all
@@ -66,14 +45,14 @@ func documentedExamples(t *testing.T) []example {
 // make python run the blocks that are marked as tests. make python also runs those for Redis and Django.
 func TestExamplesAreMarked(t *testing.T) {
 	for _, e := range documentedExamples(t) {
-		switch e.language {
+		switch e.Language {
 		case "sh", "console", "python", "rust", "go":
-			special := e.language == "rust" && e.mark == "run3" || e.mark == "test" && (e.file == "GO.md" || e.file == "PYTHON.md")
-			special = special || e.mark == "fencing" && e.file == "FENCING.md" // make fencing runs these
-			special = special || e.language == "go" && e.mark == "body"
-			special = special || e.language == "python" && (e.mark == "redis" || e.mark == "django")
-			if e.mark != "run" && e.mark != "theirs" && !special {
-				t.Errorf("%s:%d: a block of %s has to be marked run or theirs", e.file, e.line, e.language)
+			special := e.Language == "rust" && e.Mark == "run3" || e.Mark == "test" && (e.file == "GO.md" || e.file == "PYTHON.md")
+			special = special || e.Mark == "fencing" && e.file == "FENCING.md" // make fencing runs these
+			special = special || e.Language == "go" && e.Mark == "body"
+			special = special || e.Language == "python" && (e.Mark == "redis" || e.Mark == "django")
+			if e.Mark != "run" && e.Mark != "theirs" && !special {
+				t.Errorf("%s:%d: a block of %s has to be marked run or theirs", e.file, e.Line, e.Language)
 			}
 		}
 	}
@@ -86,14 +65,14 @@ func TestExamples(t *testing.T) {
 	t.Parallel()
 	ran := map[string]int{}
 	for _, e := range documentedExamples(t) {
-		run := map[string]func(*testing.T, func(string) (string, error), string){"sh": runScript, "console": runTranscript}[e.language]
-		if e.mark != "run" || run == nil {
+		run := map[string]func(*testing.T, func(string) (string, error), string){"sh": runScript, "console": runTranscript}[e.Language]
+		if e.Mark != "run" || run == nil {
 			continue
 		}
-		ran[e.language]++
-		t.Run(fmt.Sprintf("%s:%d", e.file, e.line), func(t *testing.T) {
+		ran[e.Language]++
+		t.Run(fmt.Sprintf("%s:%d", e.file, e.Line), func(t *testing.T) {
 			t.Parallel()
-			run(t, reader(t), e.text)
+			run(t, reader(t), e.Text)
 		})
 	}
 	if ran["sh"] == 0 || ran["console"] == 0 {
@@ -168,14 +147,6 @@ var (
 func stable(text string) string {
 	text = seconds.ReplaceAllString(bigNumber.ReplaceAllString(text, "N"), "S")
 	return strings.TrimSpace(blanks.ReplaceAllString(text, " "))
-}
-
-func TestParseExamples(t *testing.T) {
-	got := parseExamples("x.md", "text\n```sh run\na\nb\n```\n```\nc\n```\n")
-	want := []example{{"x.md", 2, "sh", "run", "a\nb\n"}, {"x.md", 6, "", "", "c\n"}}
-	if len(got) != 2 || got[0] != want[0] || got[1] != want[1] {
-		t.Errorf("got %+v", got)
-	}
 }
 
 func TestStableKeepsWhatMatters(t *testing.T) {

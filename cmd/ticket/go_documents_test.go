@@ -22,15 +22,15 @@ func TestGoExamples(t *testing.T) {
 	t.Parallel()
 	ran := 0
 	for _, e := range documentedExamples(t) {
-		if e.language != "go" || e.mark != "run" {
+		if e.Language != "go" || e.Mark != "run" {
 			continue
 		}
 		ran++
-		t.Run(fmt.Sprintf("%s:%d", e.file, e.line), func(t *testing.T) {
-			if !strings.Contains(e.text, documentedAddr) {
+		t.Run(fmt.Sprintf("%s:%d", e.file, e.Line), func(t *testing.T) {
+			if !strings.Contains(e.Text, documentedAddr) {
 				t.Fatalf("it does not connect to %s", documentedAddr)
 			}
-			out := runGo(t, strings.ReplaceAll(e.text, documentedAddr, serve(t).Addr))
+			out := runGo(t, strings.ReplaceAll(e.Text, documentedAddr, serve(t).Addr))
 			if !bigNumber.MatchString(out) {
 				t.Errorf("it names no token: %s", out)
 			}
@@ -78,8 +78,8 @@ func TestGoExamplesThatAreBodies(t *testing.T) {
 	t.Parallel()
 	var functions strings.Builder
 	for _, e := range documentedExamples(t) {
-		if e.language == "go" && e.mark == "body" {
-			fmt.Fprintf(&functions, "\"%s:%d\": func() error {\n%s},\n", e.file, e.line, e.text)
+		if e.Language == "go" && e.Mark == "body" {
+			fmt.Fprintf(&functions, "\"%s:%d\": func() error {\n%s},\n", e.file, e.Line, e.Text)
 		}
 	}
 	if out := runGo(t, fmt.Sprintf(bodiesProgram, serve(t).Addr, &functions)); !bigNumber.MatchString(out) {

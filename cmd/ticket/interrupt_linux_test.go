@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"ticketing/test/require"
 )
 
 // diedOfSIGINT is how os.ProcessState describes that end.
@@ -101,9 +103,9 @@ func TestSIGINTWhileWaitingKillsTicket(t *testing.T) {
 				if err := cmd.Start(); err != nil {
 					t.Fatal(err)
 				}
-				eventually(t, "ticket is in the queue", func() bool { return hasWaiter(t, s) })
+				require.Eventually(t, "ticket is in the queue", func() bool { return hasWaiter(t, s) })
 				wantEndAfter(t, interrupt, cmd, diedOfSIGINT)
-				eventually(t, "ticket has left the queue", func() bool { return !hasWaiter(t, s) })
+				require.Eventually(t, "ticket has left the queue", func() bool { return !hasWaiter(t, s) })
 			})
 		}
 	}

@@ -139,15 +139,6 @@ func waitFor(t *testing.T, cmd *exec.Cmd, wantCode int, stderr fmt.Stringer) {
 	}
 }
 
-func eventually(t *testing.T, what string, f func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !f(); <-time.After(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("never: " + what)
-		}
-	}
-}
-
 // take acquires a key with the Go client, or fails the test.
 func take(t *testing.T, s *cluster.Server, key string, wait, lease time.Duration) *client.Lock {
 	t.Helper()

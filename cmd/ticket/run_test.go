@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // wantFree checks that nobody holds the key.
@@ -150,7 +151,7 @@ func TestALostLockEndsAChildThatHoldsOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitFor(t, cmd, exitLost, stderr)
-	eventually(t, "the child has ended", func() bool { return reaped(child) || zombie(child) })
+	require.Eventually(t, "the child has ended", func() bool { return reaped(child) || zombie(child) })
 }
 
 // closedPipe returns a pipe without a reader.

@@ -15,6 +15,7 @@ import (
 
 	"ticketing/cmd/ticket/internal/guard"
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 func init() {
@@ -122,12 +123,7 @@ func sceneAround(t *testing.T, server *cluster.Server) *scene {
 	return s
 }
 
-func (s *scene) must(err error) {
-	s.Helper()
-	if err != nil {
-		s.Fatal(err)
-	}
-}
+func (s *scene) must(err error) { s.Helper(); require.NoError(s, err) }
 
 func (s *scene) path(name string) string { return filepath.Join(s.dir, name) }
 
@@ -138,7 +134,7 @@ func (s *scene) read(name string) string {
 
 func (s *scene) awaitFile(name, want string) {
 	s.Helper()
-	eventually(s.T, name+" is written", func() bool { return strings.HasSuffix(s.read(name), "\n") })
+	require.Eventually(s.T, name+" is written", func() bool { return strings.HasSuffix(s.read(name), "\n") })
 	if text := strings.TrimSpace(s.read(name)); text != want {
 		s.Fatalf("%s contains %q, want %q", name, text, want)
 	}
@@ -186,7 +182,7 @@ func (s *scene) entries(event string) (list []entry) {
 
 func (s *scene) await(event string) entry {
 	s.Helper()
-	eventually(s.T, "the log shows "+event, func() bool { return strings.Contains(s.read("log"), event+"\n") })
+	require.Eventually(s.T, "the log shows "+event, func() bool { return strings.Contains(s.read("log"), event+"\n") })
 	return s.entries(event)[0]
 }
 
@@ -195,7 +191,7 @@ func (s *scene) awaitWork() {
 	s.Helper()
 	count := func() int { return strings.Count(s.read("log"), "work\n") }
 	before := count()
-	eventually(s.T, "the work continues", func() bool { return count() >= before+10 })
+	require.Eventually(s.T, "the work continues", func() bool { return count() >= before+10 })
 }
 
 func (s *scene) wantCount(event string, want int) {
@@ -209,7 +205,7 @@ func exited(pid int) bool { return zombie(pid) || reaped(pid) }
 
 func (s *scene) awaitExit(pid int) {
 	s.Helper()
-	eventually(s.T, fmt.Sprint("process ", pid, " has exited"), func() bool { return exited(pid) })
+	require.Eventually(s.T, fmt.Sprint("process ", pid, " has exited"), func() bool { return exited(pid) })
 }
 
 // procStatus is a field of /proc/PID/status.
@@ -222,7 +218,7 @@ func procStatus(pid int, field string) string {
 
 func (s *scene) awaitSuspended(pid int) {
 	s.Helper()
-	eventually(s.T, "the process is suspended", func() bool { return strings.HasPrefix(procStatus(pid, "State"), "T") })
+	require.Eventually(s.T, "the process is suspended", func() bool { return strings.HasPrefix(procStatus(pid, "State"), "T") })
 }
 
 // ancestor finds the nearest process with this name above a worker of the scene.
@@ -242,7 +238,7 @@ const nextHolder = "ticket run k -- work brief"
 func (s *scene) queue() *exec.Cmd {
 	s.Helper()
 	next := s.start(nextHolder)
-	eventually(s.T, "the next holder waits", func() bool { return hasWaiter(s.T, s.server) })
+	require.Eventually(s.T, "the next holder waits", func() bool { return hasWaiter(s.T, s.server) })
 	return next
 }
 

@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"ticketing/test/require"
 )
 
 func TestThreeCommandsWithALimitOfTwo(t *testing.T) {
@@ -33,7 +35,7 @@ func TestThreeCommandsWithALimitOfTwo(t *testing.T) {
 	if err := third.Start(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the third waits", func() bool { return hasWaiter(t, s) })
+	require.Eventually(t, "the third waits", func() bool { return hasWaiter(t, s) })
 	stopSecond()
 	if waitFor(t, third, 0, &output); output.String() != "1\n" {
 		t.Errorf("the third got place %q", &output)

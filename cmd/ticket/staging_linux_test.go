@@ -5,12 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -25,6 +22,7 @@ import (
 	"ticketing/internal/tomltext"
 	"ticketing/server"
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // stage is real servers in this process, on which a test stages a problem for ticket doctor.
@@ -33,13 +31,6 @@ type stage struct {
 	configs []server.Config // by node-1
 	servers []*server.Server
 	flags   []string // for each run of ticket
-}
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
 }
 
 func stagedConfig() server.Config {
@@ -58,7 +49,7 @@ func stageStandalone(t *testing.T, change func(*server.Config)) *stage {
 
 // stageCluster starts three members, and does not wait for an election.
 func stageCluster(t *testing.T, change func(node int, cfg *server.Config)) *stage {
-	ports := must(cluster.FreePorts(9))
+	ports := require.Value(cluster.FreePorts(9))
 	var entries []string
 	for i := range 3 {
 		entries = append(entries, fmt.Sprintf("%d=127.0.0.1:%d,127.0.0.1:%d,http=127.0.0.1:%d", i+1, ports[3*i], ports[3*i+1], ports[3*i+2]))
@@ -66,7 +57,7 @@ func stageCluster(t *testing.T, change func(node int, cfg *server.Config)) *stag
 	configs := make([]server.Config, len(entries))
 	for i := range configs {
 		cfg := stagedConfig()
-		cfg.Member = must(memberlist.New("staged", i+1, false, entries))
+		cfg.Member = require.Value(memberlist.New("staged", i+1, false, entries))
 		cfg.Addresses = server.MemberAddresses(cfg.Member.Own().Addresses)
 		if err := cfg.Member.CreateStore(cfg.FS, cfg.DataDir); err != nil {
 			t.Fatal(err)
@@ -83,7 +74,7 @@ func startStage(t *testing.T, configs ...server.Config) *stage {
 	s := &stage{t: t, configs: configs}
 	t.Cleanup(func() { inParallel(s.servers, (*server.Server).Stop) })
 	for _, cfg := range configs {
-		s.servers = append(s.servers, must(server.Start(cfg)))
+		s.servers = append(s.servers, require.Value(server.Start(cfg)))
 	}
 	s.flags = []string{"--http", s.servers[0].Addresses().HTTP}
 	return s
@@ -94,12 +85,12 @@ func (s *stage) restart(node int, change func(*server.Config)) {
 	s.stop(node)
 	change(&s.configs[node-1])
 	// A process that another test is starting has a copy of the old listeners until its exec.
-	eventually(s.t, "the member's ports are free", func() bool {
+	require.Eventually(s.t, "the member's ports are free", func() bool {
 		started, err := server.Start(s.configs[node-1])
 		if errors.Is(err, syscall.EADDRINUSE) {
 			return false
 		}
-		s.servers[node-1] = must(started, err)
+		s.servers[node-1] = require.Value(started, err)
 		return true
 	})
 }
@@ -113,7 +104,7 @@ func (s *stage) stop(node int) {
 // awaitFormed returns once every member votes, so that the cluster does without any one.
 func (s *stage) awaitFormed() {
 	s.t.Helper()
-	eventually(s.t, "the cluster has formed", func() bool {
+	require.Eventually(s.t, "the cluster has formed", func() bool {
 		return !slices.ContainsFunc(s.servers, func(member *server.Server) bool {
 			status, err := member.Status(s.t.Context())
 			return err != nil || !status.SurvivesLoss
@@ -177,7 +168,7 @@ func (s *stage) keepBusy(clients int) {
 		addrs = append(addrs, member.Addresses().Listen)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	c := must(client.Dial(ctx, addrs))
+	c := require.Value(client.Dial(ctx, addrs))
 	var all sync.WaitGroup
 	for range clients {
 		all.Go(func() {
@@ -196,11 +187,11 @@ func (s *stage) keepBusy(clients int) {
 }
 
 func secretsOf(t *testing.T, text string) *credentials.Reloadable[[][]byte] {
-	return must(credentials.Secrets("--secrets", privateFile(t, text)))
+	return require.Value(credentials.Secrets("--secrets", privateFile(t, text)))
 }
 
 func rightsOf(t *testing.T, text string) *credentials.Reloadable[*credentials.Rights] {
-	return must(credentials.LoadRights("--rights-file", privateFile(t, text), tomltext.Decode))
+	return require.Value(credentials.LoadRights("--rights-file", privateFile(t, text), tomltext.Decode))
 }
 
 // beforeSyncs returns a file system that calls wait before each sync.
@@ -218,48 +209,4 @@ type fullFS struct{ vfs.FS }
 
 func (fullFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: 30e6, TotalBytes: 1e9, UsedBytes: 970e6}, nil
-}
-
-// delayingLink returns an address that leads to target. What is sent there arrives late by delay.
-func delayingLink(t *testing.T, target string, delay *atomic.Int64) string {
-	ln := must(net.Listen("tcp", "127.0.0.1:0"))
-	t.Cleanup(func() { ln.Close() })
-	go func() {
-		for in, err := ln.Accept(); err == nil; in, err = ln.Accept() {
-			go carryLate(in, target, delay)
-		}
-	}()
-	return ln.Addr().String()
-}
-
-func carryLate(in net.Conn, target string, delay *atomic.Int64) {
-	defer in.Close()
-	out, err := net.Dial("tcp", target)
-	if err != nil {
-		return
-	}
-	type packet struct {
-		bytes []byte
-		due   time.Time
-	}
-	underWay := make(chan packet, 1024)
-	defer close(underWay)
-	go func() {
-		_, _ = io.Copy(in, out)
-		in.Close()
-	}()
-	go func() {
-		defer out.Close()
-		for p := range underWay {
-			time.Sleep(time.Until(p.due))
-			_, _ = out.Write(p.bytes) // the copy above notices the end
-		}
-	}()
-	for buffer := make([]byte, 4096); ; {
-		n, err := in.Read(buffer)
-		if err != nil {
-			return
-		}
-		underWay <- packet{slices.Clone(buffer[:n]), time.Now().Add(time.Duration(delay.Load()))}
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 func TestAStoppedCommandHoldsTheLockUntilItsDescendantsExit(t *testing.T) {
@@ -101,7 +102,7 @@ func (f failure) inject(s *scene, lease time.Duration) *exec.Cmd {
 		cmd.Stderr = f.output(s.T)
 	}
 	id, began := s.launch(cmd).Process.Pid, time.Now()
-	eventually(s.T, "the work starts", func() bool { return s.read("log") != "" || time.Since(began) > lease })
+	require.Eventually(s.T, "the work starts", func() bool { return s.read("log") != "" || time.Since(began) > lease })
 	if s.read("log") == "" {
 		s.must(cmd.Process.Kill())
 		return f.inject(s, 2*lease)
@@ -226,7 +227,7 @@ func TestSIGINTDuringTheReleaseIsNotSwallowed(t *testing.T) {
 	guard := s.ancestor(worker, "lock-guard")
 	s.must(s.server.Signal(syscall.SIGSTOP))
 	s.must(syscall.Kill(worker, syscall.SIGTERM))
-	eventually(t, "the guard is collected", func() bool { return reaped(guard) })
+	require.Eventually(t, "the guard is collected", func() bool { return reaped(guard) })
 	s.must(cmd.Process.Signal(syscall.SIGINT))
 	s.must(s.server.Signal(syscall.SIGCONT))
 	s.wantEnd(cmd, diedOfSIGINT)

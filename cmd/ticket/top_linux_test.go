@@ -25,6 +25,7 @@ import (
 	"ticketing/server"
 	"ticketing/test/cluster"
 	"ticketing/test/rawclient"
+	"ticketing/test/require"
 )
 
 func (s *stage) top(args ...string) (u clusterUsage) {
@@ -45,7 +46,7 @@ func dialFrom(host byte) func(context.Context, string) (net.Conn, error) {
 
 func (s *stage) clientAt(host byte, options ...client.Option) *client.Client {
 	addrs := inParallel(s.servers, func(member *server.Server) string { return member.Addresses().Listen })
-	c := must(client.New(addrs, append(options, client.WithDialer(dialFrom(host)))...))
+	c := require.Value(client.New(addrs, append(options, client.WithDialer(dialFrom(host)))...))
 	s.t.Cleanup(c.Close)
 	return c
 }
@@ -68,23 +69,23 @@ func TestTopHasTheCulpritsHostFirstForEachResource(t *testing.T) {
 	t.Parallel()
 	s := stageCluster(t, unchanged)
 	s.awaitFormed()
-	node := 1 + slices.IndexFunc(s.servers, func(m *server.Server) bool { return must(m.Status(t.Context())).Role == "follower" })
+	node := 1 + slices.IndexFunc(s.servers, func(m *server.Server) bool { return require.Value(m.Status(t.Context())).Role == "follower" })
 	follower := s.servers[node-1]
 	s.flags = []string{"--http", follower.Addresses().HTTP}
 	leaker, waiter, renewer := s.clientAt(2), s.clientAt(3), s.clientAt(5)
 	for i := range 7 {
-		must(leaker.TryAcquire(t.Context(), fmt.Sprint("leak/", i), client.WithLease(time.Hour)))
+		require.Value(leaker.TryAcquire(t.Context(), fmt.Sprint("leak/", i), client.WithLease(time.Hour)))
 		go func() { _, _ = waiter.Acquire(t.Context(), "leak/0", client.WithWait(time.Hour)) }()
-		c := must(rawclient.Open(must(dialFrom(4)(t.Context(), follower.Addresses().Listen)), ""))
+		c := require.Value(rawclient.Open(require.Value(dialFrom(4)(t.Context(), follower.Addresses().Listen)), ""))
 		t.Cleanup(func() { c.Close() })
 	}
-	mine := must(renewer.TryAcquire(t.Context(), "mine", client.WithLease(time.Hour)))
+	mine := require.Value(renewer.TryAcquire(t.Context(), "mine", client.WithLease(time.Hour)))
 	for order, want := range map[string]string{
 		"keys": `127.0.0.2 +7 `, "waiters": `127.0.0.3 +0 +7 `, "connections": `127.0.0.4 +0 +0 +7 `,
 		"requests": `127.0.0.5 +1 +0 +\d +[\d.]{2,} +0 `, "refusals": `127.0.0.6 +0 +0 +0 +[\d.]+ +(0\.|[1-9])`,
 	} {
 		first := regexp.MustCompile(`\nHOST .*\n` + want + `(?s:.*)\n +7  leak/\n$`)
-		eventually(t, "by "+order+", the first is "+want, func() bool {
+		require.Eventually(t, "by "+order+", the first is "+want, func() bool {
 			callFrom(t, 6, follower, "", "POST /acquire?key=mine&wait=0")
 			for range 5 {
 				_ = renewer.Keep(t.Context(), "mine", mine.Token(), time.Hour) // a failure counts too
@@ -114,7 +115,7 @@ func TestTopAndTheMetricsShowATeamOnlyItself(t *testing.T) {
 	only := s.servers[0]
 	for i := range 3 {
 		callFrom(t, 2, only, "alpha", fmt.Sprint("POST /acquire?lease=1h&key=a/", i))
-		must(s.clientAt(3, client.WithSecret([]byte("beta"))).TryAcquire(t.Context(), fmt.Sprint("hidden/", i), client.WithLease(time.Hour)))
+		require.Value(s.clientAt(3, client.WithSecret([]byte("beta"))).TryAcquire(t.Context(), fmt.Sprint("hidden/", i), client.WithLease(time.Hour)))
 	}
 	callFrom(t, 2, only, "alpha", "POST /acquire?key=other") // the gateway refuses this by itself
 	_, _ = s.clientAt(3, client.WithSecret([]byte("beta"))).TryAcquire(t.Context(), "other")
@@ -122,7 +123,7 @@ func TestTopAndTheMetricsShowATeamOnlyItself(t *testing.T) {
 		`keys{name="a"} 3`, `requests_total{name="a"} 4`, `refusals_total{name="a"} 1`, `connections{name="a"} 0`,
 		`keys{name="hidden"} 3`, `refusals_total{name="hidden"} 1`, `waiters{name="monitor"} 0`,
 	} {
-		eventually(t, sample, func() bool {
+		require.Eventually(t, sample, func() bool {
 			return strings.Contains(callFrom(t, 1, only, "gamma", "GET /metrics"), "\nticketd_name_"+sample+"\n")
 		})
 	}
@@ -179,7 +180,7 @@ func TestTopRefreshesOnATerminalAndOutlastsTheServer(t *testing.T) {
 		t.Fatalf("it has ended without showing %q", text)
 	}
 	await("REFUSED/S")
-	must(s.clientAt(2).TryAcquire(t.Context(), "k", client.WithLease(time.Hour)))
+	require.Value(s.clientAt(2).TryAcquire(t.Context(), "k", client.WithLease(time.Hour)))
 	await("127.0.0.2")
 	s.stop(1)
 	await("out of date")

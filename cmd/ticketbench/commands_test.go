@@ -10,6 +10,7 @@ import (
 	"ticketing/benchmarks"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // The test binary is ticketbench itself if this variable is set.
@@ -22,48 +23,39 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // guardedCluster returns a follower's TLS address and the CA's file. The secret is in
 // the file "secret" of the new working directory.
 func guardedCluster(t *testing.T) (follower, ca string) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	cert, key, ca, err := certtest.NewAuthority().Files(dir, certtest.Options{})
-	check(t, err)
-	check(t, os.WriteFile("secret", []byte("a secret for the benchmark\n"), 0o600))
-	c, err := cluster.New(cluster.Options{Program: cluster.Build(t, "ticketing/cmd/ticketd"), Dir: dir, Nodes: 3, TLS: true,
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile("secret", []byte("a secret for the benchmark\n"), 0o600))
+	c := cluster.ForTest(t, cluster.Options{Dir: dir, Nodes: 3, TLS: true,
 		Args: []string{"--tls-cert", cert, "--tls-key", key, "--auth-token-file=secret", "--election-timeout=3s"}})
-	check(t, err)
-	t.Cleanup(func() { c.Close() })
-	check(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	leader, err := c.Leader(t.Context())
-	check(t, err)
+	require.NoError(t, err)
 	return c.AddrsTLS()[leader%3], ca
 }
 
 func TestTwoProcessesOnAGuardedClusterGiveOneHistogram(t *testing.T) {
 	follower, ca := guardedCluster(t)
 	self, err := os.Executable()
-	check(t, err)
+	require.NoError(t, err)
 	var generators []*exec.Cmd
 	for _, name := range []string{"a", "b"} {
 		cmd := exec.CommandContext(t.Context(), self, "--addr", follower, "--tls", "--tls-ca", ca, "--auth-token-file=secret",
 			"--conns=4", "--pipeline=64", "--threads=2", "--rate=100", "--for=1500ms", "--json", "--histogram-log", name, "--per-second", name+".csv")
 		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), asProgram+"=1"), &strings.Builder{}, t.Output()
-		check(t, cmd.Start())
+		require.NoError(t, cmd.Start())
 		generators = append(generators, cmd)
 	}
 	slowest := 0.0
 	for _, cmd := range generators {
 		var r benchmarks.Result
-		check(t, cmd.Wait())
-		check(t, json.Unmarshal([]byte(cmd.Stdout.(*strings.Builder).String()), &r))
+		require.NoError(t, cmd.Wait())
+		require.NoError(t, json.Unmarshal([]byte(cmd.Stdout.(*strings.Builder).String()), &r))
 		if slowest = max(slowest, r.Max); r.Pairs != 150 || r.CPUSeconds <= 0 {
 			t.Errorf("got %#v", r)
 		}

@@ -14,6 +14,7 @@ import (
 	"ticketing/server"
 	"ticketing/test/cluster"
 	"ticketing/test/rawclient"
+	"ticketing/test/require"
 )
 
 // The test binary doubles as the server, so the race detector covers that too.
@@ -166,12 +167,4 @@ func release(token uint64, key string) []byte {
 }
 
 // must fails the test if a request failed.
-func must(t *testing.T) func(reply, error) reply {
-	return func(r reply, err error) reply {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return r
-	}
-}
+var must = require.Result[reply]

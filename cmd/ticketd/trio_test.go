@@ -16,6 +16,7 @@ import (
 	"ticketing/storage"
 	"ticketing/test/cluster"
 	"ticketing/test/rawclient"
+	"ticketing/test/require"
 )
 
 // patientElection prevents spurious elections on a busy machine.
@@ -43,22 +44,7 @@ func newTrioIn(t *testing.T, dirs []string, args ...string) *trio {
 func newTrioOf(t *testing.T, opt cluster.Options) *trio {
 	t.Helper()
 	opt.Program, opt.Dir, opt.Nodes, opt.Env = os.Args[0], t.TempDir(), 3, []string{runAsServer + "=1", "TICKETD_IO_LOOPS=3"}
-	f, err := cluster.New(opt)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &trio{f, t}
-	t.Cleanup(func() {
-		if err := f.Close(); err != nil {
-			t.Error(err)
-		}
-		if t.Failed() {
-			for n := 1; n <= f.Size(); n++ {
-				t.Logf("log of node %d:\n%s", n, f.Log(n))
-			}
-		}
-	})
-	return c
+	return &trio{cluster.ForTest(t, opt), t}
 }
 
 // servingTrio returns a running cluster whose members agree on a leader.
@@ -91,12 +77,7 @@ func (c *trio) metrics(n int) string {
 	return page
 }
 
-func (c *trio) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
+func (c *trio) must(err error) { c.t.Helper(); require.NoError(c.t, err) }
 
 // wait returns once cond holds.
 func (c *trio) wait(what string, cond func() bool) {

@@ -11,6 +11,7 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/test/cluster"
+	"ticketing/test/markdown"
 	"ticketing/test/need"
 )
 
@@ -43,7 +44,7 @@ func TestJudgeTheDocumentedExample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	history := string(regexp.MustCompile("(?s)```json\n(.*?)```").FindSubmatch(page)[1])
+	history := markdown.Texts(string(page), "json", "")[0]
 	const busy = `{"client":2,"conn":2,"kind":"acquire","key":"b","lease":1,"call":1,"return":2,"outcome":"B"}`
 	for _, c := range []struct {
 		ops, header, want string
@@ -98,11 +99,7 @@ func TestRunWithTheExamples(t *testing.T) {
 
 func TestRunOnAnAttachedCluster(t *testing.T) {
 	need.Nightly(t)
-	c, err := cluster.New(cluster.Options{Program: cluster.Build(t, "ticketing/cmd/ticketd"), Nodes: 3, Dir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := cluster.ForTest(t, cluster.Options{Nodes: 3})
 	if err := c.StartAll(); err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/internal/memberlist"
+	"ticketing/test/require"
 )
 
 // networkOf has one name with these IP addresses. Dialling one gives its error.
@@ -140,7 +141,7 @@ func TestAMemberThatCannotBeCheckedMustBeNamedAsGone(t *testing.T) {
 		}
 		r.Probed = func(m consensus.Member, f Finding) { shown[m.Node] = f.Presence }
 		if _, _, err := r.Run(fs, dir); c.want == "" {
-			must(t, err)
+			require.NoError(t, err)
 		} else {
 			wantError(t, err, c.want)
 		}
@@ -153,8 +154,8 @@ func TestAMemberThatCannotBeCheckedMustBeNamedAsGone(t *testing.T) {
 func TestMembersAreAlsoProbedWherePeerHasPutThem(t *testing.T) {
 	fs, m := survivorStore(t, consensus.MembershipRecord{})
 	var flags memberlist.Overrides
-	must(t, flags.Load(fs, dir, map[consensus.NodeID]consensus.Addresses{3: {Peer: "new:2"}}, m.First()))
-	must(t, flags.Update(fs, dir, m.First()))
+	require.NoError(t, flags.Load(fs, dir, map[consensus.NodeID]consensus.Addresses{3: {Peer: "new:2"}}, m.First()))
+	require.NoError(t, flags.Update(fs, dir, m.First()))
 	r := recovery(time.Minute)
 	r.Probe = runningAt("new:2")
 	_, _, err := r.Run(fs, dir)

@@ -17,6 +17,7 @@ import (
 	"ticketing/internal/memberlist"
 	"ticketing/lock"
 	"ticketing/storage"
+	"ticketing/test/require"
 )
 
 const (
@@ -25,13 +26,6 @@ const (
 )
 
 var here = consensus.Addresses{Client: "b:1", Peer: "b:2"}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func wantError(t *testing.T, err error, text string) {
 	t.Helper()
@@ -59,8 +53,8 @@ func write(t *testing.T, fs vfs.FS, id storage.Identity, w consensus.Write) vfs.
 	opt := options(fs)
 	opt.Identity, opt.Create = id, true
 	s, _, _, err := storage.Open(dir, opt)
-	must(t, err)
-	must(t, errors.Join(s.Write([]consensus.Write{w}), s.Close()))
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(s.Write([]consensus.Write{w}), s.Close()))
 	return fs
 }
 
@@ -73,7 +67,7 @@ func standaloneStore(t *testing.T, w consensus.Write) vfs.FS {
 func survivorStore(t *testing.T, record consensus.MembershipRecord) (vfs.FS, *memberlist.List) {
 	t.Helper()
 	m, err := memberlist.New("blue", 2, false, []string{"1=a:1,a:2", "2=b:1,b:2", "3=c:1,c:2"})
-	must(t, err)
+	require.NoError(t, err)
 	m.Store = consensus.StoreID{2}
 	key := []byte("k")
 	w := logOf(lock.ExtendedVersion, lock.AppendAcquire(nil, 1, 1, 0, 60, key), lock.AppendRelease(nil, 1, seed+1, key))
@@ -85,7 +79,7 @@ func survivorStore(t *testing.T, record consensus.MembershipRecord) (vfs.FS, *me
 func identityOf(t *testing.T, fs vfs.FS, dir string) storage.Identity {
 	t.Helper()
 	s, err := storage.Inspect(dir, options(fs))
-	must(t, err)
+	require.NoError(t, err)
 	return s.Identity
 }
 
@@ -114,14 +108,14 @@ func TestConvertNeedsRules4(t *testing.T) {
 		t.Errorf("the store has become %+v", id)
 	}
 	_, _, err = Convert(standaloneStore(t, logOf(lock.BaseVersion, lock.EncodeUpgrade(lock.Version))), dir, "blue", here)
-	must(t, err)
+	require.NoError(t, err)
 }
 
 func TestConvertKeepsTheStoreAndMayBeRepeated(t *testing.T) {
 	fs := standaloneStore(t, logOf(lock.Version))
 	before := identityOf(t, fs, dir)
 	_, _, err := Convert(fs, dir, "typo", here)
-	must(t, err)
+	require.NoError(t, err)
 	m, already, err := Convert(fs, dir, "blue", here)
 	if err != nil || already || storage.ID(m.Store) != before.Store {
 		t.Fatalf("with another name before the first start: %+v, %t, %v", m, already, err)
@@ -152,9 +146,9 @@ func TestRecoveryBeginsAClusterOfOne(t *testing.T) {
 	var longest time.Duration
 	r.Found = func(lease Lease, _ error) { longest = lease.Length }
 	_, _, err := r.Run(fs, dir)
-	must(t, err)
+	require.NoError(t, err)
 	m, err := memberlist.Read(fs, dir, "blue")
-	must(t, err)
+	require.NoError(t, err)
 	got := fmt.Sprint(longest, m.GrantAfter, m.TokenFloor, m.Generation, m.Self, len(m.Members), m.Own().Addresses)
 	if want := fmt.Sprint(time.Minute, time.Minute, seed+1+1<<32, 1, 2, 1, here); got != want || m.Hash() != old.Hash() || m.Store == old.Store {
 		t.Errorf("got %s, want %s, in %+v", got, want, m)
@@ -197,7 +191,7 @@ func TestARecoveryThatIsRefusedChangesNothing(t *testing.T) {
 		r := recovery(time.Minute)
 		c.change(&r)
 		if _, _, err := r.Run(fs, dir); c.want == "" {
-			must(t, err)
+			require.NoError(t, err)
 		} else {
 			wantError(t, err, c.want)
 		}
@@ -229,7 +223,7 @@ func TestTheLongestLeaseIsNamedAndCanBeIgnoredAlone(t *testing.T) {
 
 func TestADamagedSurvivorNeedsForce(t *testing.T) {
 	fs, _ := survivorStore(t, consensus.MembershipRecord{})
-	must(t, fs.Remove(dir+"/WATERMARK"))
+	require.NoError(t, fs.Remove(dir+"/WATERMARK"))
 	r := recovery(time.Minute)
 	_, _, err := r.Run(fs, dir)
 	wantError(t, err, "add --force")
@@ -246,8 +240,8 @@ func TestADamagedSurvivorStillProbesTheMembersThatItsRecordNames(t *testing.T) {
 	}}
 	fs, _ := survivorStore(t, consensus.MembershipRecord{List: grown, Newest: grown})
 	db, err := pebble.Open(dir, &pebble.Options{FS: fs})
-	must(t, err)
-	must(t, errors.Join(db.Set([]byte("stray"), nil, pebble.Sync), db.Close()))
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(db.Set([]byte("stray"), nil, pebble.Sync), db.Close()))
 	r := recovery(time.Minute)
 	r.Force, r.Probe = true, runningAt("d:2")
 	r.Found = func(_ Lease, unreadable error) { wantError(t, unreadable, "corrupt") }

@@ -9,6 +9,7 @@ import (
 	"ticketing/consensus"
 	"ticketing/internal/memberlist"
 	"ticketing/lock"
+	"ticketing/test/require"
 )
 
 // wantForceNeeded requires that a recovery is refused with a text, unless it is forced.
@@ -19,7 +20,7 @@ func wantForceNeeded(t *testing.T, fs vfs.FS, text string) {
 	wantError(t, err, text)
 	r.Force = true
 	_, _, err = r.Run(fs, dir)
-	must(t, err)
+	require.NoError(t, err)
 }
 
 // pairAt returns a list of the voter 1 and the survivor, node 2.
@@ -33,19 +34,19 @@ func pairAt(slot consensus.Slot, survivorVotes bool) consensus.MemberList {
 // Such a store would pass for one of a cluster that has no leases, and has never issued a token.
 func TestASurvivorThatNeverCaughtUpNeedsForce(t *testing.T) {
 	founder, err := memberlist.New("blue", 2, true, []string{"1=a:1,a:2", "2=b:1,b:2", "3=c:1,c:2"})
-	must(t, err)
+	require.NoError(t, err)
 	joiner, err := memberlist.FromList("blue", [32]byte{1}, 2, pairAt(2, false))
-	must(t, err)
+	require.NoError(t, err)
 	for _, m := range []*memberlist.List{founder, joiner} {
 		fs := vfs.NewMem()
-		must(t, m.CreateStore(fs, dir))
+		require.NoError(t, m.CreateStore(fs, dir))
 		wantForceNeeded(t, fs, "never caught up")
 	}
 	wantForceNeeded(t, write(t, vfs.NewMem(), joiner.Identity(), logOf(lock.Version)), "never caught up")
 
 	caughtUp := logOf(lock.Version, lock.AppendAcquire(nil, 1, 1, 0, 60, []byte("k")))
 	_, _, err = recovery(time.Hour).Run(write(t, vfs.NewMem(), joiner.Identity(), caughtUp), dir)
-	must(t, err)
+	require.NoError(t, err)
 }
 
 // --force overrides all of them at once, so none may hide behind another.

@@ -18,6 +18,7 @@ import (
 
 	"ticketing/internal/clientenv"
 	"ticketing/internal/credentials"
+	"ticketing/test/require"
 )
 
 // folders is a directory of "ticketd certs".
@@ -34,12 +35,7 @@ func newFolders(t *testing.T, hosts ...string) folders {
 	return f
 }
 
-func (f folders) must(err error) {
-	f.t.Helper()
-	if err != nil {
-		f.t.Fatal(err)
-	}
-}
+func (f folders) must(err error) { f.t.Helper(); require.NoError(f.t, err) }
 
 func (f folders) at(name string) string { return filepath.Join(f.dir, name) }
 

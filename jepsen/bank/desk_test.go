@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ticketing/jepsen/record"
-	"ticketing/test/cluster"
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 // deskOf has a teller that runs script once it has read its first order. It needs no database.
@@ -26,13 +26,6 @@ func deskOf(t *testing.T, script string) *desk {
 	d := &desk{bank: b, program: program, rand: rand.New(rand.NewPCG(need.Seed(t), 0))}
 	t.Cleanup(d.dismiss)
 	return d
-}
-
-func eventually(t *testing.T, done func() bool) {
-	t.Helper()
-	if err := cluster.Poll(t.Context(), done); err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestWhatATellerMayAnswer(t *testing.T) {
@@ -74,7 +67,7 @@ func TestAStalledTellerWritesOnlyAfterItsSuccessor(t *testing.T) {
 		state, _, _ := readStat(fmt.Sprintf("/proc/%d/stat", child))
 		return state
 	}
-	eventually(t, func() bool {
+	require.Eventually(t, "the child is stopped", func() bool {
 		child, _ = strconv.Atoi(strings.TrimSpace(d.log.String()))
 		return state() == "T"
 	})
@@ -83,5 +76,5 @@ func TestAStalledTellerWritesOnlyAfterItsSuccessor(t *testing.T) {
 		t.Errorf("%v: %+v", err, transfer)
 	}
 	d.dismiss()
-	eventually(t, func() bool { return state() == "" || state() == "Z" })
+	require.Eventually(t, "the child has ended", func() bool { return state() == "" || state() == "Z" })
 }

@@ -79,14 +79,10 @@ func TestMalformedMembers(t *testing.T) {
 
 func TestAttach(t *testing.T) {
 	secret, token := []byte("the secret of the clients"), []byte("the-token-of-the-admin")
-	own, err := cluster.New(cluster.Options{
-		Program: cluster.Build(t, "ticketing/cmd/ticketd"), Nodes: 3, Dir: t.TempDir(), Wire3: true,
+	own := cluster.ForTest(t, cluster.Options{
+		Nodes: 3, Wire3: true,
 		Args: []string{"--auth-token-file", executable(t, string(secret)), "--admin-token-file", executable(t, string(token))},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer own.Close()
 	var m []Member
 	for i, wire3 := range own.AddrsWire3() {
 		m = append(m, Member{HTTP: own.HTTP(i + 1), Wire3: wire3})

@@ -12,6 +12,7 @@ import (
 	"ticketing/client"
 	"ticketing/internal/api"
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 const ticketd = "ticketing/cmd/ticketd"
@@ -59,12 +60,7 @@ func begin(t *testing.T, opt Options) *scene {
 	return s
 }
 
-func (s *scene) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
+func (s *scene) must(err error) { s.t.Helper(); require.NoError(s.t, err) }
 
 // nothingLeft fails the test if there is a mount or a loop device under dir. Namespaces
 // belong to no directory, so TestMain looks for them.
@@ -99,11 +95,7 @@ func loopDevices(t *testing.T, dir string) (devices []string) {
 
 func (s *scene) wait(what string, is func() bool) {
 	s.t.Helper()
-	for end := time.Now().Add(patience); !is(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			s.t.Fatalf("timed out waiting until %s", what)
-		}
-	}
+	require.Eventually(s.t, what, is)
 }
 
 func (s *scene) leader() int {

@@ -12,6 +12,8 @@ import (
 
 	"ticketing/consensus"
 	"ticketing/proto/peer"
+	"ticketing/test/faultproxy"
+	"ticketing/test/require"
 )
 
 // testLinks are links whose ends are a test's connections instead of nodes.
@@ -46,12 +48,7 @@ func newTestLinks(t *testing.T, netns bool) *testLinks {
 	return w
 }
 
-func (w *testLinks) must(err error) {
-	w.t.Helper()
-	if err != nil {
-		w.t.Fatal(err)
-	}
-}
+func (w *testLinks) must(err error) { w.t.Helper(); require.NoError(w.t, err) }
 
 // at calls f where node n is.
 func (w *testLinks) at(n int, f func(host string)) {
@@ -318,7 +315,7 @@ func TestAResetIsHandedOn(t *testing.T) {
 	for _, of := range []int{0, 1} {
 		one, two := w.connect(1, 2)
 		ends := []net.Conn{one, two}
-		abort(ends[of].(*net.TCPConn))
+		faultproxy.Abort(ends[of].(*net.TCPConn))
 		hearsAReset(t, ends[1-of])
 	}
 }
@@ -328,7 +325,7 @@ func TestMuchGoesThroughAProxy(t *testing.T) {
 	t.Parallel()
 	w := newTestLinks(t, false)
 	one, two := w.connect(1, 2)
-	much := make([]byte, 8*pumpBytes*pumpPieces)
+	much := make([]byte, 8*faultproxy.BufferBytes)
 	for i := range much {
 		much[i] = byte(i * i >> 8)
 	}
@@ -376,7 +373,7 @@ func TestASilentHopPassesOnlyNewConnections(t *testing.T) {
 	w := newTestLinks(t, false)
 	one, two := w.connect(1, 2)
 	w.must(w.Silence(1, 2))
-	say(t, one, string(make([]byte, 16*pumpBytes*pumpPieces))) // more than all buffers hold
+	say(t, one, string(make([]byte, 16*faultproxy.BufferBytes))) // more than all buffers hold
 	one.Close()
 	wantSilence(t, two)
 	if _, discarded, _ := w.Disturbed(); discarded == 0 {

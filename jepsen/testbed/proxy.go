@@ -1,11 +1,9 @@
 package testbed
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"strconv"
 	"sync"
@@ -13,13 +11,12 @@ import (
 
 	"ticketing/proto/peer"
 	"ticketing/test/cluster"
+	"ticketing/test/faultproxy"
 )
 
 const (
 	introTimeout = 5 * time.Second // for a member to introduce itself
 	dialTimeout  = 2 * time.Second
-	pumpBytes    = 32 << 10 // the size of one read
-	pumpPieces   = 64       // how many reads a proxy buffers
 )
 
 // proxies stand before the nodes: what one sends to another goes through them. A
@@ -32,14 +29,14 @@ type proxies struct {
 	sources sync.Map       // node -> the *net.TCPAddr that its connections come from; see Masquerade
 	back    func(front int) string
 	dialler identify
-	links   map[[2]int]*link // by who sends and who is sent to
-	ctx     context.Context  // until close
+	links   map[[2]int]*faultproxy.Link // by who sends and who is sent to
+	ctx     context.Context             // until close
 	end     context.CancelFunc
 	running sync.WaitGroup
 }
 
 func newProxies(nodes, frontsPerNode int, names bool) (links, error) {
-	p := &proxies{nodes: nodes, links: map[[2]int]*link{}}
+	p := &proxies{nodes: nodes, links: map[[2]int]*faultproxy.Link{}}
 	p.ctx, p.end = context.WithCancel(context.Background())
 	ports, err := cluster.FreePorts(nodes * frontsPerNode) // they stay reserved after a Move
 	if err != nil {
@@ -60,7 +57,7 @@ func newProxies(nodes, frontsPerNode int, names bool) (links, error) {
 	}
 	for to := 1; to <= nodes; to++ {
 		for from := 1; from <= nodes; from++ {
-			p.links[[2]int{from, to}] = &link{}
+			p.links[[2]int{from, to}] = &faultproxy.Link{}
 		}
 	}
 	return p, nil
@@ -131,7 +128,7 @@ func (p *proxies) serve(c *net.TCPConn, front int) {
 		return
 	}
 	there, back := p.links[[2]int{from, to}], p.links[[2]int{to, from}]
-	if there == nil || !there.pass(p.ctx) {
+	if there == nil || !there.Pass(p.ctx) {
 		return
 	}
 	dialler := net.Dialer{Timeout: dialTimeout}
@@ -140,100 +137,46 @@ func (p *proxies) serve(c *net.TCPConn, front int) {
 	}
 	nc, err := dialler.DialContext(p.ctx, "tcp", p.back(front)) // fails if that is empty
 	if err != nil {
-		if back.pass(p.ctx) {
-			abort(c)
+		if back.Pass(p.ctx) {
+			faultproxy.Abort(c)
 		}
 		return
 	}
-	d := nc.(*net.TCPConn)
-	defer d.Close()
-	defer context.AfterFunc(p.ctx, func() { _ = d.Close() })()
-	r := &relay{in: c, out: d}
-	there.conns.Store(r, nil)
-	defer there.conns.Delete(r)
-	if _, err := d.Write(intro); err != nil {
-		return
-	}
-	var both sync.WaitGroup
-	both.Go(func() { there.carry(p.ctx, r, c, d) })
-	both.Go(func() { back.carry(p.ctx, r, d, c) })
-	both.Wait()
+	defer nc.Close()
+	faultproxy.Relay(p.ctx, there, back, c, nc.(*net.TCPConn), intro)
 }
 
-// abort ends a connection by RST.
-func abort(c *net.TCPConn) {
-	_ = c.SetLinger(0) // it is closed in any case
-	_ = c.Close()
+func (p *proxies) Cut(from, to int) error {
+	p.links[[2]int{from, to}].Cut(true)
+	return nil
 }
 
-// piece is some bytes, or the end, and when that may go on.
-type piece struct {
-	bytes []byte
-	end   error // why src says no more; nil: it does
-	due   time.Time
+func (p *proxies) Heal(from, to int) error {
+	p.links[[2]int{from, to}].Cut(false)
+	return nil
 }
 
-// carry hands on to dst what src says, and how it ends.
-func (l *link) carry(ctx context.Context, r *relay, src, dst *net.TCPConn) {
-	pieces := make(chan piece, pumpPieces)
-	var writing sync.WaitGroup
-	writing.Go(func() {
-		for piece := range pieces {
-			if !l.release(ctx, piece, dst) {
-				break
-			}
-		}
-		for range pieces { // nobody is there to take them
-		}
-	})
-	defer writing.Wait()
-	defer close(pieces)
-	b := make([]byte, pumpBytes)
-	for l.pass(ctx) {
-		n, err := src.Read(b)
-		if r.silent.Load() {
-			if l.discarded.Add(int64(n)); err != nil {
-				return
-			}
-			continue
-		}
-		delay := time.Duration(l.delay.Load())
-		if delay > 0 {
-			l.delayed.Add(int64(n))
-		}
-		due := time.Now().Add(delay)
-		if n > 0 {
-			pieces <- piece{bytes: bytes.Clone(b[:n]), due: due}
-		}
-		if err != nil {
-			pieces <- piece{end: err, due: due}
-			return
-		}
-	}
+func (p *proxies) Delay(from, to int, d time.Duration) error {
+	p.links[[2]int{from, to}].Delay(d)
+	return nil
 }
 
-// release hands a piece on when it is due and the link is open. It fails if no more
-// can be handed on.
-func (l *link) release(ctx context.Context, piece piece, dst *net.TCPConn) bool {
-	timer := time.NewTimer(time.Until(piece.due))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
+func (p *proxies) Reset(from, to int) error {
+	p.links[[2]int{from, to}].Reset()
+	return nil
+}
+
+func (p *proxies) Silence(from, to int) error {
+	p.links[[2]int{from, to}].Silence()
+	return nil
+}
+
+func (p *proxies) Disturbed() (delayed, discarded, reset int64) {
+	for _, l := range p.links {
+		late, lost, aborted := l.Disturbed()
+		delayed, discarded, reset = delayed+late, discarded+lost, reset+aborted
 	}
-	if !l.pass(ctx) {
-		return false
-	}
-	switch {
-	case piece.end == nil:
-		_, err := dst.Write(piece.bytes)
-		return err == nil // else dst says so itself, the other way
-	case errors.Is(piece.end, io.EOF):
-		_ = dst.CloseWrite() // likewise
-	default:
-		abort(dst)
-	}
-	return false
+	return delayed, discarded, reset
 }
 
 func (p *proxies) close() error {

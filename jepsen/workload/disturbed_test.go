@@ -11,6 +11,7 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
+	"ticketing/test/require"
 )
 
 // settledSince counts answers to requests that were sent after at.
@@ -29,7 +30,7 @@ func (c *ClientPool) settledSince(at int64) (n int) {
 func works(t *testing.T, c *ClientPool, answers int) {
 	t.Helper()
 	from := c.now()
-	eventually(t, fmt.Sprintf("%d answers", answers), func() bool { return c.settledSince(from) >= answers })
+	require.Eventually(t, fmt.Sprintf("%d answers", answers), func() bool { return c.settledSince(from) >= answers })
 }
 
 func TestAServerThatIsKilledAndComesBack(t *testing.T) {
@@ -101,7 +102,7 @@ func TestClientsKilledOneAfterTheOther(t *testing.T) {
 	for k := range len(c.clients) {
 		works(t, c, 20)
 		killed := 0
-		eventually(t, "a client is killed while it waits", func() bool {
+		require.Eventually(t, "a client is killed while it waits", func() bool {
 			c.Kill(k)
 			killed++
 			return count(c.soFar().Ops, func(o *record.Op) bool {
@@ -111,7 +112,7 @@ func TestClientsKilledOneAfterTheOther(t *testing.T) {
 	}
 	works(t, c, 20)
 	wantUnknownAndExplained(t, c, false)
-	eventually(t, "the server has seen as many resets as clients", f.look(func() bool {
+	require.Eventually(t, "the server has seen as many resets as clients", f.look(func() bool {
 		resets := 0
 		for _, made := range f.made {
 			if errors.Is(made.ended, syscall.ECONNRESET) {
@@ -128,7 +129,7 @@ func TestABlackHoleNeitherReadsNorSendsNorHangsUp(t *testing.T) {
 	c := begin(t, f, 2, "soak")
 	works(t, c, 20)
 	f.muted(true)
-	eventually(t, "the server's answers are due", f.look(func() bool {
+	require.Eventually(t, "the server's answers are due", f.look(func() bool {
 		for _, made := range f.made {
 			if len(made.kept) == 0 || made.inflight > 0 {
 				return false
@@ -144,7 +145,7 @@ func TestABlackHoleNeitherReadsNorSendsNorHangsUp(t *testing.T) {
 	}
 	all := func(*record.Op) bool { return true }
 	asked := blackholed(c.soFar(), all)
-	eventually(t, "the client has given up", func() bool {
+	require.Eventually(t, "the client has given up", func() bool {
 		return blackholed(c.soFar(), func(o *record.Op) bool { return o.Return == 0 }) == 0
 	})
 	works(t, c, 100) // as another client sees it, some time passes
@@ -163,7 +164,7 @@ func TestABlackHoleNeitherReadsNorSendsNorHangsUp(t *testing.T) {
 		return true
 	})()
 	c.Blackhole(0, false)
-	eventually(t, "it goes on as another client", func() bool { return c.soFar().clients() == 3 })
+	require.Eventually(t, "it goes on as another client", func() bool { return c.soFar().clients() == 3 })
 	r = finish(t, c)
 	wantExplained(t, r, false, false)
 	wantRetired(t, r)
@@ -201,7 +202,7 @@ func TestAClientKilledInABlackHole(t *testing.T) {
 	works(t, c, 2)
 	c.Blackhole(0, true)
 	c.Kill(0)
-	eventually(t, "the server sees its end", f.look(func() bool { return len(f.conns) == 0 }))
+	require.Eventually(t, "the server sees its end", f.look(func() bool { return len(f.conns) == 0 }))
 	c.Blackhole(0, false)
 	works(t, c, 1)
 	r := wantUnknownAndExplained(t, c, false)
@@ -214,7 +215,7 @@ func TestRedirectsAreFollowed(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, 3)
 	c := begin(t, f, 20, "contend", "soak") // not all of them begin at the leader
-	eventually(t, "a client is redirected", func() bool { return count(c.soFar().Ops, outcome(history.Moved)) > 0 })
+	require.Eventually(t, "a client is redirected", func() bool { return count(c.soFar().Ops, outcome(history.Moved)) > 0 })
 	works(t, c, 100)
 	r := finish(t, c)
 	wantExplained(t, r, false, true)
@@ -279,7 +280,7 @@ func TestNodesThatCannotBeTalkedToArePassedBy(t *testing.T) {
 	t.Parallel()
 	f := newFake(t, 3)
 	c := begin(t, deaf{f, 2, 3}, 6, "contend")
-	eventually(t, "all clients work", func() bool { return c.soFar().clients() == len(c.clients) })
+	require.Eventually(t, "all clients work", func() bool { return c.soFar().clients() == len(c.clients) })
 	r := finish(t, c)
 	wantExplained(t, r, false, true)
 }
@@ -300,7 +301,7 @@ func TestStopWaitsForAnswersAndNoLongerThanItMay(t *testing.T) {
 	waiting := func(o *record.Op) bool { return o.Return == 0 && o.Wait > 0 }
 	for _, patient := range []bool{true, false} {
 		c := begin(t, f, 4, "waits")
-		eventually(t, "clients wait", func() bool { return count(c.soFar().Ops, waiting) > 2 })
+		require.Eventually(t, "clients wait", func() bool { return count(c.soFar().Ops, waiting) > 2 })
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		if !patient {
 			cancel()

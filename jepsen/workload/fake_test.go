@@ -17,6 +17,7 @@ import (
 	"ticketing/proto"
 	"ticketing/proto/wire3"
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // fake is a cluster in this process: the real lock table behind nodes of which one
@@ -338,7 +339,7 @@ func (f *fake) muted(on bool) {
 
 // lead lets another node lead, at a moment when no client waits for an answer.
 func (f *fake) lead(node int) {
-	eventually(f.t, "nothing is in flight", func() bool {
+	require.Eventually(f.t, "nothing is in flight", func() bool {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		for _, c := range f.conns {

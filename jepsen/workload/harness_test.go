@@ -65,19 +65,6 @@ func breakOff(t *testing.T, c *ClientPool) (r Result, unknown int) {
 	return c.Stop(ctx), unknown
 }
 
-// eventually waits for what others do in their own time.
-func eventually(t *testing.T, what string, f func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); ; <-time.After(20 * time.Millisecond) {
-		if f() {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("not so after %v: %s", patience, what)
-		}
-	}
-}
-
 // soFar is a copy of what is in the recorder of a pool at work. Requests that are
 // under way have no Return.
 func (c *ClientPool) soFar() Result {

@@ -14,6 +14,7 @@ import (
 	"ticketing/proto/wire3"
 	"ticketing/test/cluster"
 	"ticketing/test/history"
+	"ticketing/test/require"
 )
 
 // single is a lone ticketd, which may come back at another address.
@@ -85,20 +86,12 @@ func (c trio) fingerprint() string { return c.shown }
 
 func newTrio(t *testing.T) trio {
 	t.Helper()
-	f, err := cluster.New(cluster.Options{Program: cluster.Build(t, "ticketing/cmd/ticketd"), Dir: t.TempDir(), Nodes: 3, Wire3: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := f.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	f := cluster.ForTest(t, cluster.Options{Nodes: 3, Wire3: true})
 	if err := f.StartAll(); err != nil {
 		t.Fatal(err)
 	}
 	c := trio{Cluster: f}
-	eventually(t, "a node shows its fingerprint", func() bool {
+	require.Eventually(t, "a node shows its fingerprint", func() bool {
 		s, err := f.Status(t.Context(), c.mustLead(t))
 		c.shown = s.Fingerprint
 		return err == nil

@@ -6,6 +6,7 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
+	"ticketing/test/require"
 )
 
 func TestWhatAnHTTPResponseMeans(t *testing.T) {
@@ -48,7 +49,7 @@ func TestHTTPCallersThatHangUpAreExplained(t *testing.T) {
 	s := &single{}
 	s.begin(t, "--memory")
 	c := begin(t, s, 4, HTTP)
-	eventually(t, "some callers hang up during an acquire", func() bool {
+	require.Eventually(t, "some callers hang up during an acquire", func() bool {
 		c.Kill(0)
 		c.Kill(1)
 		return count(c.soFar().Ops, func(o *record.Op) bool { return o.Kind == history.Withdraw }) >= 2

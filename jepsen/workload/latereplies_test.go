@@ -8,6 +8,7 @@ import (
 	"ticketing/proto"
 	"ticketing/test/history"
 	"ticketing/test/rawclient"
+	"ticketing/test/require"
 )
 
 func TestAnAnswerOfADeposedLeaderIsRecorded(t *testing.T) {
@@ -16,7 +17,7 @@ func TestAnAnswerOfADeposedLeaderIsRecorded(t *testing.T) {
 	c := begin(t, f, 1, "contend")
 	works(t, c, 20)
 	f.look(func() bool { f.late = true; return true })()
-	eventually(t, "the answer is received", func() bool { return len(c.soFar().UnexpectedReplies) > 0 })
+	require.Eventually(t, "the answer is received", func() bool { return len(c.soFar().UnexpectedReplies) > 0 })
 	works(t, c, 50)
 	r := finish(t, c)
 	// In wire 3 a rejection ends only the request, not the connection.

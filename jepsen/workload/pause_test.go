@@ -6,6 +6,7 @@ import (
 
 	"ticketing/jepsen/record"
 	"ticketing/test/history"
+	"ticketing/test/require"
 )
 
 func TestAStoppedProcessLosesItsLock(t *testing.T) {
@@ -14,8 +15,8 @@ func TestAStoppedProcessLosesItsLock(t *testing.T) {
 	s.begin(t, "--memory")
 	c := begin(t, s, 1, "short-leases")
 	effect, resume := c.Pause()
-	eventually(t, "the rival has the lock", func() bool { return effect() != "" })
-	eventually(t, "the time for the work is over", func() bool { return c.now() > c.soFar().Facts[0].At+int64(childWork) })
+	require.Eventually(t, "the rival has the lock", func() bool { return effect() != "" })
+	require.Eventually(t, "the time for the work is over", func() bool { return c.now() > c.soFar().Facts[0].At+int64(childWork) })
 	resumed := c.now()
 	if err := resume(); err != nil {
 		t.Fatal(err)
@@ -33,7 +34,7 @@ func TestAStoppedProcessLosesItsLock(t *testing.T) {
 func TestAttemptsThatReachNoServerAreRecorded(t *testing.T) {
 	t.Parallel()
 	c := begin(t, &single{}, 2, "contend") // it has no address
-	eventually(t, "some attempts", func() bool { return len(c.soFar().Ops) > 3 })
+	require.Eventually(t, "some attempts", func() bool { return len(c.soFar().Ops) > 3 })
 	r := finish(t, c)
 	wantExplained(t, r, true, false)
 	for _, o := range r.Ops {

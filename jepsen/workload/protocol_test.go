@@ -11,13 +11,14 @@ import (
 	"ticketing/proto/wire3"
 	"ticketing/test/history"
 	"ticketing/test/rawclient"
+	"ticketing/test/require"
 )
 
 func TestBothWiresWantTheSameKeys(t *testing.T) {
 	t.Parallel()
 	names := []string{"contend", "register", "handoff"}
 	c := begin(t, newFake(t, 1), 2*len(names), names...)
-	eventually(t, "each workload has keys that were granted in wire 2 and in wire 3", func() bool {
+	require.Eventually(t, "each workload has keys that were granted in wire 2 and in wire 3", func() bool {
 		r := c.soFar()
 		on := map[string]int{} // by key
 		both := map[string]bool{}

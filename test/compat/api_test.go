@@ -12,6 +12,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"ticketing/test/require"
 )
 
 // publicPackages are the only ones whose Go API is promised.
@@ -34,7 +36,7 @@ func observeAPI(t *testing.T, v version, f *facts) {
 	a := api{f, map[types.Object]bool{}}
 	for _, path := range v.publicPackages() {
 		pkg, err := compiled.Import(path)
-		must(t, err)
+		require.NoError(t, err)
 		for _, name := range pkg.Scope().Names() {
 			a.addObject(pkg.Scope().Lookup(name))
 		}

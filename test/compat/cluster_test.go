@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ticketing/internal/credentials/certtest"
+	"ticketing/test/require"
 )
 
 // unseenStore is a well-formed id that no store has.
@@ -89,13 +90,13 @@ func observeUp(d *deployment, f *facts) {
 	t, leader := d.t, d.leader()
 	follower := d.except(leader)[0]
 	isUp := func(s status) bool { return s.Members[leader.number-1].Up }
-	await(t, "the leader to be up", func() bool { return isUp(follower.status()) })
+	require.Eventually(t, "the leader to be up", func() bool { return isUp(follower.status()) })
 	for _, n := range d.except(follower) {
-		must(t, n.Signal(syscall.SIGSTOP))
+		require.NoError(t, n.Signal(syscall.SIGSTOP))
 	}
 	f.add("a member that is connected but silent stays up in a follower's /status", staysTrue(t, follower.Server, 20*electionTimeout, isUp))
 	for _, n := range d.except(follower) {
-		must(t, n.Signal(syscall.SIGCONT))
+		require.NoError(t, n.Signal(syscall.SIGCONT))
 	}
 	d.settle()
 }
@@ -104,11 +105,11 @@ func observeUp(d *deployment, f *facts) {
 func observeReplacement(d *deployment, v version, f *facts) {
 	t, lost := d.t, d.except(d.leader())[0]
 	lost.stop(syscall.SIGKILL)
-	must(t, os.RemoveAll(lost.dir))
-	must(t, d.cluster.Init(lost.number, true))
+	require.NoError(t, os.RemoveAll(lost.dir))
+	require.NoError(t, d.cluster.Init(lost.number, true))
 	lost.start(lost.command)
 	var r result
-	await(t, "ticket replace-store to succeed", func() bool {
+	require.Eventually(t, "ticket replace-store to succeed", func() bool {
 		r = run(t, v.ticket(t, d.leader().Server, "replace-store", "--json", strconv.Itoa(lost.number), d.cluster.Store(lost.number)))
 		return r.end == succeeded
 	})
@@ -129,7 +130,7 @@ func observeMistypedReplacement(d *deployment, f *facts) {
 		code = replace(leader, member, "")
 	})
 	f.add("POST /members/replace, a healthy member by an unseen store", code)
-	await(d.t, "a forced replacement", func() bool {
+	require.Eventually(d.t, "a forced replacement", func() bool {
 		leader := d.leader()
 		if leader == member {
 			member = d.except(leader)[0]

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // observeCommands notes exit codes, and the output that scripts read.
@@ -84,12 +85,12 @@ func observeInterruptedWait(t *testing.T, v version, f *facts) {
 			connect2(t, s.Addr, "").exchange(acquire2(0, 3600, 1, "held"), 1)
 			cmd := v.ticket(t, s, strings.Fields(line)...)
 			wait := start(t, cmd)
-			await(t, "ticket to join the queue", func() bool { return statusOf(t, s).Waiters > 0 })
-			must(t, cmd.Process.Signal(sig))
+			require.Eventually(t, "ticket to join the queue", func() bool { return statusOf(t, s).Waiters > 0 })
+			require.NoError(t, cmd.Process.Signal(sig))
 			f.add(fmt.Sprintf("ticket %s, signal %d while waiting", cmd.Args[1], sig), wait().end)
 
-			must(t, s.Signal(sig))
-			await(t, "ticketd to stop", func() bool { return !s.Running() })
+			require.NoError(t, s.Signal(sig))
+			require.Eventually(t, "ticketd to stop", func() bool { return !s.Running() })
 			f.add(fmt.Sprintf("ticketd serve, signal %d", sig), fmt.Sprint("exit status ", s.ExitCode()))
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // Releases 1.0.0 and 1.1.0 send the first line of a secret file even if it starts with #. This follows
@@ -69,20 +70,18 @@ type secretRotation struct {
 
 func newSecretRotation(t *testing.T, release cluster.Release, secrets string) *secretRotation {
 	program := release.Program(t, "ticketd")
-	c, err := cluster.New(cluster.Options{Program: program, Nodes: 3, Dir: t.TempDir()})
-	must(t, err)
-	t.Cleanup(func() { _ = c.Close() })
+	c := cluster.ForTest(t, cluster.Options{Program: program, Nodes: 3})
 	r := &secretRotation{c, t, t.TempDir(), release.Program(t, "ticket")}
 	for node := 1; node <= c.Size(); node++ {
 		r.configure(node, program, secrets)
 	}
-	must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	return r
 }
 
 func (r *secretRotation) write(name, text string) string {
 	path := filepath.Join(r.dir, name)
-	must(r.t, os.WriteFile(path, []byte(text), 0o600))
+	require.NoError(r.t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
@@ -96,11 +95,11 @@ func (r *secretRotation) configure(node int, program, secrets string) {
 func (r *secretRotation) restart(node int, program, secrets string) {
 	r.t.Helper()
 	r.t.Logf("node %d restarts as %s with %q", node, program, secrets)
-	must(r.t, r.Kill(node))
+	require.NoError(r.t, r.Kill(node))
 	r.configure(node, program, secrets)
-	must(r.t, r.Start(node))
+	require.NoError(r.t, r.Start(node))
 	for n := 1; n <= r.Size(); n++ {
-		await(r.t, fmt.Sprintf("node %d to reach both others", n), func() bool {
+		require.Eventually(r.t, fmt.Sprintf("node %d to reach both others", n), func() bool {
 			code, metrics, err := r.AdminGet(patiently(r.t), n, "/metrics")
 			return err == nil && code == http.StatusOK && strings.Contains(metrics, "ticketd_peers_connected 2\n") && r.Ready(patiently(r.t), n)
 		})

@@ -14,6 +14,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // electionTimeout is the default of --election-timeout.
@@ -50,7 +51,7 @@ func newStandalone(t *testing.T, dir string) *deployment {
 // covers the nonce in which a member tells what it runs.
 func newCluster(t *testing.T, v version, flags ...string) *deployment {
 	c, err := cluster.New(cluster.Options{Program: v.program(t, "ticketd"), Nodes: 3, Dir: t.TempDir(), Wire3: true})
-	must(t, err)
+	require.NoError(t, err)
 	d := &deployment{t: t, cluster: c}
 	flags = append(flags, "--cluster", cluster.Name, "--cluster-secret-file", secretFile(t))
 	for i := range c.Size() {
@@ -62,7 +63,7 @@ func newCluster(t *testing.T, v version, flags ...string) *deployment {
 // newJoinedCluster starts a member of each version. They have stores of format 2.
 func newJoinedCluster(t *testing.T, versions ...version) *deployment {
 	machines, err := cluster.New(cluster.Options{Dir: t.TempDir(), Wire3: true})
-	must(t, err)
+	require.NoError(t, err)
 	d, secret := &deployment{t: t}, secretFile(t)
 	var addresses []string
 	for range versions {
@@ -94,7 +95,7 @@ func (n *node) flag(name string) string { return n.flags[slices.Index(n.flags, n
 
 func freeAddrs(t *testing.T, count int) (addrs []string) {
 	ports, err := cluster.FreePorts(count)
-	must(t, err)
+	require.NoError(t, err)
 	for _, port := range ports {
 		addrs = append(addrs, fmt.Sprint("127.0.0.1:", port))
 	}
@@ -125,8 +126,8 @@ func (n *node) start(c cluster.Command) {
 func (n *node) stop(sig syscall.Signal) {
 	n.t.Helper()
 	n.mustRun()
-	must(n.t, n.Signal(sig))
-	await(n.t, "the node to stop", func() bool { return !n.Running() })
+	require.NoError(n.t, n.Signal(sig))
+	require.Eventually(n.t, "the node to stop", func() bool { return !n.Running() })
 	// A starved server gives up a graceful stop with 1. A panic exits with 2.
 	if code := n.ExitCode(); code > 1 {
 		n.t.Fatalf("node %d exited with %d", n.number, code)
@@ -181,7 +182,7 @@ func (d *deployment) except(these ...*node) []*node {
 
 func (d *deployment) leader() (leader *node) {
 	d.t.Helper()
-	await(d.t, "a leader", func() bool {
+	require.Eventually(d.t, "a leader", func() bool {
 		for _, n := range d.running() {
 			if n.status().leads() {
 				leader = n
@@ -200,7 +201,7 @@ func (d *deployment) settle() {
 		applied = max(applied, n.status().Applied) // the leader may have been deposed
 	}
 	for _, n := range d.running() {
-		await(d.t, fmt.Sprintf("node %d to catch up", n.number), func() bool {
+		require.Eventually(d.t, fmt.Sprintf("node %d to catch up", n.number), func() bool {
 			s := n.status()
 			return s.Ready && s.Applied >= applied
 		})
@@ -211,7 +212,7 @@ func (d *deployment) settle() {
 // in between.
 func (d *deployment) inOneTerm(f func(leader *node)) {
 	d.t.Helper()
-	await(d.t, "a stable leader", func() bool {
+	require.Eventually(d.t, "a stable leader", func() bool {
 		leader := d.leader()
 		before := leader.status()
 		f(leader)
@@ -244,7 +245,7 @@ func (d *deployment) elect(n *node) {
 // writeEntry adds an entry to the log that changes no lock.
 func (d *deployment) writeEntry(c *client.Client) {
 	d.t.Helper()
-	await(d.t, "a log entry", func() bool { return errors.Is(c.Release(d.t.Context(), "free", 1), client.ErrNotHeld) })
+	require.Eventually(d.t, "a log entry", func() bool { return errors.Is(c.Release(d.t.Context(), "free", 1), client.ErrNotHeld) })
 }
 
 // addrs are the client addresses of both protocol versions. All nodes have to be running.
@@ -260,7 +261,7 @@ func (d *deployment) client() *client.Client {
 	d.t.Helper()
 	addrs, addrs3 := d.addrs()
 	c, err := client.Dial(patiently(d.t), addrs, client.WithWire3(addrs3, d.nodes[0].status().Fingerprint))
-	must(d.t, err)
+	require.NoError(d.t, err)
 	d.t.Cleanup(c.Close)
 	return c
 }

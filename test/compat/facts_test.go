@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ticketing/test/require"
 )
 
 // facts are lines of the form "subject => value", in the order of observation.
@@ -77,7 +79,7 @@ func (f facts) about(fact string) (values []string) {
 func readLines(t *testing.T, name string) []string {
 	t.Helper()
 	text, err := os.ReadFile(name)
-	must(t, err)
+	require.NoError(t, err)
 	return slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" || line[0] == '#' })
 }
 

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"ticketing/test/require"
 )
 
 // observeDetailedRequests notes the answers to the frames X and D.
@@ -82,7 +84,7 @@ func observeMembership(t *testing.T, v version, f *facts) {
 	}
 	f.addResult("ticket member remove 2 3 --json", run(t, v.ticket(t, d.leader().Server, "member", "remove", "2", "3", "--json")))
 	removed := d.nodes[1]
-	await(t, "a removed member to exit", func() bool { return !removed.Running() })
+	require.Eventually(t, "a removed member to exit", func() bool { return !removed.Running() })
 	f.add("ticketd serve, when it is removed", fmt.Sprint("exit status ", removed.ExitCode()))
 
 	d.nodes[0].stop(syscall.SIGTERM)
@@ -100,7 +102,7 @@ func observeCerts(t *testing.T, v version, f *facts) {
 		cmd.Dir = dir
 		f.add("ticketd "+line, run(t, cmd).end)
 	}
-	must(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
+	require.NoError(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			f.add(path, "written")
 		}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ticketing/test/require"
 )
 
 var record = flag.Bool("record", false, "record the fixtures that are missing, each from its release")
@@ -94,10 +96,10 @@ func (x fixture) recordMissing(t *testing.T, name string) {
 			continue
 		}
 		t.Run(release.Name, func(t *testing.T) {
-			must(t, os.MkdirAll(filepath.Dir(file), 0o755))
+			require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
 			f := facts{"# Recorded from commit " + release.Commit[:7] + ". Do not edit: see test/compat/doc.go."}
 			x.observe(t, release, &f)
-			must(t, os.WriteFile(file, []byte(strings.Join(f, "\n")+"\n"), 0o644))
+			require.NoError(t, os.WriteFile(file, []byte(strings.Join(f, "\n")+"\n"), 0o644))
 		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // Members of releases 1.0.0 and 1.1.0 take today's health reports for plain pings, and send none themselves.
@@ -24,24 +25,22 @@ func TestStatusJudgesAMixedCluster(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, err := cluster.New(cluster.Options{Program: first, Nodes: 3, Dir: t.TempDir()})
-			must(t, err)
-			t.Cleanup(func() { must(t, c.Close()) })
-			must(t, c.StartAll()) // so that the rules are ones that every release knows
-			_, err = c.Leader(patiently(t))
-			must(t, err)
+			c := cluster.ForTest(t, cluster.Options{Program: first, Nodes: 3})
+			require.NoError(t, c.StartAll()) // so that the rules are ones that every release knows
+			_, err := c.Leader(patiently(t))
+			require.NoError(t, err)
 			for node := 1; node <= 3; node++ {
-				must(t, c.Stop(node))
+				require.NoError(t, c.Stop(node))
 			}
 			secrets := t.TempDir()
 			start := func(node int, program, secret string) {
 				file := filepath.Join(secrets, fmt.Sprint(node))
-				must(t, os.WriteFile(file, []byte(secret), 0o600))
+				require.NoError(t, os.WriteFile(file, []byte(secret), 0o600))
 				c.SetCommand(node, cluster.Command{Program: program, Args: []string{"--cluster-secret-file", file, "--election-timeout=2s"}})
-				must(t, c.Start(node))
+				require.NoError(t, c.Start(node))
 			}
 			awaitVerdict := func(node int, verdict string) {
-				await(t, fmt.Sprintf("node %d to say %q", node, verdict), func() bool {
+				require.Eventually(t, fmt.Sprintf("node %d to say %q", node, verdict), func() bool {
 					status := exec.Command(cluster.Build(t, "ticketing/cmd/ticket"), "status", "--http", c.HTTP(node))
 					return strings.Contains(string(run(t, status).stdout), verdict)
 				})
@@ -50,14 +49,14 @@ func TestStatusJudgesAMixedCluster(t *testing.T) {
 				start(node, current, "common\none\nother\n")
 			}
 			leader, err := c.Leader(patiently(t))
-			must(t, err)
+			require.NoError(t, err)
 			a, b := leader%3+1, (leader+1)%3+1
 			restartFollowers := func(secretA, secretB string) {
 				awaitVerdict(leader, "OK: ")
-				must(t, c.Stop(a))
+				require.NoError(t, c.Stop(a))
 				start(a, followers[0], secretA)
 				awaitVerdict(a, "OK: ")
-				must(t, c.Stop(b))
+				require.NoError(t, c.Stop(b))
 				start(b, followers[1], secretB)
 			}
 			restartFollowers("common\none\nother\n", "common\none\nother\n")
@@ -76,7 +75,7 @@ func checkDoctor(t *testing.T, http string, mixed, beforeRules4 bool) {
 	path := filepath.Join(t.TempDir(), "report")
 	got := run(t, exec.Command(cluster.Build(t, "ticketing/cmd/ticket"), "doctor", "--http", http, "--settle", "1m", "--report", path))
 	report, err := os.ReadFile(path)
-	must(t, err)
+	require.NoError(t, err)
 	findings := strings.Count(string(got.stdout), "\n") / 2
 	if findings > 1 || findings == 1 && !(mixed && strings.Contains(string(got.stdout), "different versions")) ||
 		strings.Contains(string(got.stderr), "runs an older release") != beforeRules4 || strings.Count(string(report), "\nticketd_keys ") != 3 {

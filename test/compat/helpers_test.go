@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 const (
@@ -28,30 +29,16 @@ const (
 	tokenFloor = "4611686018427387904"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func patiently(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	if err := cluster.Poll(patiently(t), done); err != nil {
-		t.Fatalf("waiting for %s: %v", what, err)
-	}
-}
-
 // secretFile returns a file, not executable, that contains secret.
 func secretFile(t *testing.T) string {
 	name := filepath.Join(t.TempDir(), "secret")
-	must(t, os.WriteFile(name, []byte(secret+"\n"), 0o600))
+	require.NoError(t, os.WriteFile(name, []byte(secret+"\n"), 0o600))
 	return name
 }
 
@@ -72,9 +59,9 @@ func requestWithBody(t *testing.T, addr, route, body string, headers ...string) 
 	method, path, _ := strings.Cut(route, " ")
 	var r response
 	// A server hangs up on a client that is silent for a second, as a starved one can be.
-	await(t, "a response to "+route+" from "+addr, func() bool {
+	require.Eventually(t, "a response to "+route+" from "+addr, func() bool {
 		req, err := http.NewRequestWithContext(patiently(t), method, "http://"+addr+path, strings.NewReader(body))
-		must(t, err)
+		require.NoError(t, err)
 		for _, header := range headers {
 			name, value, _ := strings.Cut(header, ": ")
 			req.Header.Set(name, value)
@@ -96,7 +83,7 @@ func requestWithBody(t *testing.T, addr, route, body string, headers ...string) 
 func get(t *testing.T, addr, path string, headers ...string) []byte {
 	t.Helper()
 	var r response
-	await(t, "GET "+path+" to succeed", func() bool {
+	require.Eventually(t, "GET "+path+" to succeed", func() bool {
 		r = request(t, addr, "GET "+path, headers...)
 		return r.code == http.StatusOK
 	})
@@ -124,7 +111,7 @@ func start(t *testing.T, cmd *exec.Cmd) (wait func() result) {
 	if cmd.Stderr == nil {
 		cmd.Stderr = &stderr
 	}
-	must(t, cmd.Start())
+	require.NoError(t, cmd.Start())
 	kill := func() { _ = cmd.Process.Kill() }
 	t.Cleanup(kill)
 	return func() result {

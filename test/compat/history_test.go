@@ -10,6 +10,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/lock"
+	"ticketing/test/require"
 )
 
 // A lock that the release granted ends after the switch. Its record survives a crash of
@@ -28,7 +29,7 @@ func TestHistoryIsInTheStoreAfterTheSwitch(t *testing.T) {
 		d.padLog(c, snapshotBytes)
 		for _, n := range d.nodes {
 			var tokens []uint64
-			await(t, "a snapshot with history", func() bool {
+			require.Eventually(t, "a snapshot with history", func() bool {
 				if tokens = d.storedEnds(n); len(tokens) == 0 {
 					d.padLog(c, snapshotBytes/4)
 				}
@@ -54,7 +55,7 @@ func listed(d *deployment, key string) (listedLock, bool) {
 
 // holdForLong returns a lock that has been held long enough for its end to be notable.
 func holdForLong(d *deployment, c *client.Client, key string) (l listedLock) {
-	await(d.t, key+" to be held for a second", func() (held bool) {
+	require.Eventually(d.t, key+" to be held for a second", func() (held bool) {
 		_, _ = c.TryAcquire(d.t.Context(), key, client.WithLease(time.Hour))
 		l, held = listed(d, key)
 		return held && l.Remaining < 3598.9
@@ -63,7 +64,7 @@ func holdForLong(d *deployment, c *client.Client, key string) (l listedLock) {
 }
 
 func releaseLongHeld(d *deployment, c *client.Client, l listedLock) {
-	await(d.t, l.Key+" to be released", func() bool {
+	require.Eventually(d.t, l.Key+" to be released", func() bool {
 		_ = c.Release(d.t.Context(), l.Key, l.Token)
 		_, held := listed(d, l.Key)
 		return !held
@@ -78,10 +79,10 @@ func (d *deployment) storedEnds(n *node) (tokens []uint64) {
 	}
 	restorer := lock.NewRestorer()
 	for _, chunk := range chunks {
-		must(d.t, restorer.Add(chunk))
+		require.NoError(d.t, restorer.Add(chunk))
 	}
 	table, err := restorer.Table()
-	must(d.t, err)
+	require.NoError(d.t, err)
 	table.History("", func(e *lock.End) bool {
 		tokens = append(tokens, e.Token)
 		return true

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 // serveRules3 returns once the server has applied its first entry, and so takes lock calls.
 func (v version) serveRules3(t *testing.T, args ...string) *cluster.Server {
 	s := v.serveInMemory(t, args...)
-	await(t, "rules 3", func() bool { return statusOf(t, s).Rules.Active >= rules3 })
+	require.Eventually(t, "rules 3", func() bool { return statusOf(t, s).Rules.Active >= rules3 })
 	return s
 }
 
@@ -95,7 +96,7 @@ func observeInspection(t *testing.T, v version, f *facts) {
 	nextEvent()
 	c.exchange(acquire2(0, 3600, 1, "forced"), 1)
 	nextEvent()
-	await(t, "a sample of the rates", func() bool { return strings.Contains(string(get(t, s.HTTP, "/status/rates")), "grants_per_s") })
+	require.Eventually(t, "a sample of the rates", func() bool { return strings.Contains(string(get(t, s.HTTP, "/status/rates")), "grants_per_s") })
 	for _, route := range []string{
 		"GET /status/rates", "GET /rights", "GET /locks?key=s", "GET /locks?sort=key", "GET /locks?sort=holder", "GET /locks?sort=held",
 		"GET /locks?sort=remaining", "GET /locks?sort=-waiters", "GET /locks?sort=no-such-order", fmt.Sprintf("GET /locks?after=%d:s", nthToken(1)),
@@ -109,17 +110,17 @@ func observeInspection(t *testing.T, v version, f *facts) {
 // watch begins to watch a key. It returns a function that adds the next event to f.
 func watch(t *testing.T, s *cluster.Server, key string, f *facts) (next func()) {
 	req, err := http.NewRequestWithContext(patiently(t), http.MethodGet, "http://"+s.HTTP+"/locks/watch?key="+key, nil)
-	must(t, err)
+	require.NoError(t, err)
 	resp, err := http.DefaultClient.Do(req)
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = resp.Body.Close() })
 	f.add("GET /locks/watch?key="+key, fmt.Sprint(resp.StatusCode, " ", resp.Header.Get("Content-Type")))
 	events := json.NewDecoder(bufio.NewReader(resp.Body))
 	return func() {
 		var line json.RawMessage
 		var e struct{ Event, Reason string }
-		must(t, events.Decode(&line))
-		must(t, json.Unmarshal(line, &e))
+		require.NoError(t, events.Decode(&line))
+		require.NoError(t, json.Unmarshal(line, &e))
 		f.addJSON(strings.TrimSpace("event "+e.Event+" "+e.Reason), line)
 	}
 }
@@ -128,7 +129,7 @@ func watch(t *testing.T, s *cluster.Server, key string, f *facts) (next func()) 
 func observeRights(t *testing.T, v version, f *facts) {
 	const team = "the-secret-of-a-team-with-rights"
 	rights := filepath.Join(t.TempDir(), "rights.toml")
-	must(t, os.WriteFile(rights, []byte("[team]\nsecrets = [\""+team+"\"]\nwrite = [\"own/\"]\nread = [\"seen/\"]\n"), 0o600))
+	require.NoError(t, os.WriteFile(rights, []byte("[team]\nsecrets = [\""+team+"\"]\nwrite = [\"own/\"]\nread = [\"seen/\"]\n"), 0o600))
 	s := v.serveInMemory(t, "--rights-file", rights, "--auth-token-file", secretFile(t))
 	all := connect2(t, s.Addr, secret)
 	all.exchange(acquire2(0, 3600, 1, "seen/a")+acquire2(0, 3600, 2, "hidden/a"), 2)
@@ -139,7 +140,7 @@ func observeRights(t *testing.T, v version, f *facts) {
 	})
 	const teamHeader = "Authorization: Bearer " + team
 	var locks []struct{ Key, Name string }
-	must(t, json.Unmarshal(get(t, s.HTTP, "/locks", teamHeader), &locks))
+	require.NoError(t, json.Unmarshal(get(t, s.HTTP, "/locks", teamHeader), &locks))
 	f.add("the keys and names that the team sees", locks)
 	for _, route := range []string{
 		"GET /rights", "GET /metrics", "GET /locks/waiters?key=seen/a", "GET /locks/waiters?key=hidden/a",

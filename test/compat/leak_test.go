@@ -20,6 +20,7 @@ import (
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/cluster"
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 // A Go client of release 1.2.0 that nobody closes keeps a connection to the leader and one to a
@@ -28,17 +29,15 @@ func TestLeakedClientsOfRelease120KeepNobodyOutAndEvictNobody(t *testing.T) {
 	t.Parallel()
 	maxConns, dir := need.Size(20, 200), t.TempDir()
 	cert, key, ca, err := certtest.NewAuthority().Files(dir, certtest.Options{})
-	must(t, err)
+	require.NoError(t, err)
 	rights := filepath.Join(dir, "rights")
-	must(t, os.WriteFile(rights, fmt.Appendf(nil, "[leaker]\nsecrets = [%q]\nwrite = ['']\n[other]\nsecrets = ['other']\nwrite = ['']", secret), 0o600))
-	c, err := cluster.New(cluster.Options{
+	require.NoError(t, os.WriteFile(rights, fmt.Appendf(nil, "[leaker]\nsecrets = [%q]\nwrite = ['']\n[other]\nsecrets = ['other']\nwrite = ['']", secret), 0o600))
+	c := cluster.ForTest(t, cluster.Options{
 		Program: today.program(t, "ticketd"), Dir: dir, Nodes: 3, TLS: true, AdminSecret: "other", Env: []string{"TICKETD_IO_LOOPS=3"},
 		Args: []string{"--tls-cert", cert, "--tls-key", key, "--rights-file", rights, "--cluster-secret-file", secretFile(t),
 			"--max-conns", strconv.Itoa(maxConns), "--election-timeout=2s"},
 	})
-	must(t, err)
-	t.Cleanup(func() { must(t, c.Close()) })
-	must(t, c.StartAll())
+	require.NoError(t, c.StartAll())
 	sum := func(metric string) (n int) {
 		sample := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(metric) + ` (\d+)$`)
 		for _, number := range c.Numbers() {
@@ -50,9 +49,9 @@ func TestLeakedClientsOfRelease120KeepNobodyOutAndEvictNobody(t *testing.T) {
 		return n
 	}
 	_, err = c.Leader(patiently(t))
-	must(t, err)
+	require.NoError(t, err)
 	leakClients(t, release120, 4*maxConns, c.AddrsTLS(), ca)
-	await(t, "all members to be full", func() bool { return sum("ticketd_connections") == 3*maxConns })
+	require.Eventually(t, "all members to be full", func() bool { return sum("ticketd_connections") == 3*maxConns })
 
 	var dials atomic.Int64
 	dialer := client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {
@@ -62,17 +61,17 @@ func TestLeakedClientsOfRelease120KeepNobodyOutAndEvictNobody(t *testing.T) {
 	var locks []*client.Lock
 	for i := range 3 {
 		other, err := client.New(c.AddrsTLS(), client.WithCAFile(ca), client.WithSecret([]byte("other")), dialer)
-		must(t, err)
+		require.NoError(t, err)
 		t.Cleanup(other.Close)
 		l, err := other.Acquire(patiently(t), fmt.Sprint(i), client.WithLease(10*time.Minute))
-		must(t, err)
+		require.NoError(t, err)
 		locks = append(locks, l)
 	}
 	const refused = `ticketd_connections_refused_total{name="leaker"}`
 	before := sum(refused)
-	await(t, "the leaked clients to dial again", func() bool { return sum(refused) > before+4*maxConns })
+	require.Eventually(t, "the leaked clients to dial again", func() bool { return sum(refused) > before+4*maxConns })
 	for _, l := range locks {
-		must(t, l.Release(patiently(t)))
+		require.NoError(t, l.Release(patiently(t)))
 	}
 	leakers, others := sum(`ticketd_connections_evicted_total{name="leaker"}`), sum(`ticketd_connections_evicted_total{name="other"}`)
 	if leakers == 0 || leakers > int(dials.Load()) || others > 0 {
@@ -83,13 +82,13 @@ func TestLeakedClientsOfRelease120KeepNobodyOutAndEvictNobody(t *testing.T) {
 // leakClients starts a program that leaks Go clients of a release, and returns when each has tried to take a lock.
 func leakClients(t *testing.T, v version, count int, addrs []string, ca string) {
 	source, err := filepath.Abs("testdata/leak/main.go")
-	must(t, err)
+	require.NoError(t, err)
 	program := filepath.Join(t.TempDir(), "leak")
 	output(t, v.source(t), exec.Command("go", "build", "-buildvcs=false", "-trimpath", "-o", program, source))
 	cmd := exec.Command(program, strconv.Itoa(count))
 	cmd.Env = append(os.Environ(), "TICKET_ADDR="+strings.Join(addrs, ","), "TICKET_AUTH_TOKEN_FILE="+secretFile(t), "TICKET_TLS=1", "TICKET_TLS_CA="+ca)
 	p, err := cluster.Start(cmd, new(cluster.Log), func(line string) bool { return strings.HasPrefix(line, "leaked") })
-	must(t, err)
-	t.Cleanup(func() { must(t, p.Kill()) })
-	must(t, p.AwaitReady())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, p.Kill()) })
+	require.NoError(t, p.AwaitReady())
 }

@@ -11,6 +11,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/test/fencing"
+	"ticketing/test/require"
 )
 
 const longestSetLease = 250 * time.Second
@@ -42,11 +43,11 @@ func startLoad(d *deployment) *load {
 	l := &load{deployment: d, c: d.client(), done: map[string]uint64{}}
 	addrs, _ := d.addrs()
 	var err error
-	await(t, "the workers to connect", func() bool {
+	require.Eventually(t, "the workers to connect", func() bool {
 		l.workers, err = fencing.StartLoad(t.Context(), addrs, clients, keys, hold)
 		return err == nil
 	})
-	t.Cleanup(func() { must(t, l.workers.Stop()) })
+	t.Cleanup(func() { require.NoError(t, l.workers.Stop()) })
 	l.held = l.hold(l.newKey)
 	l.check()
 	return l
@@ -60,7 +61,7 @@ func (l *load) newKey() string {
 
 func (l *load) holdAnotherSet() {
 	l.t.Helper()
-	await(l.t, "a key set", func() bool {
+	require.Eventually(l.t, "a key set", func() bool {
 		set, err := l.c.TryAcquireSet(l.t.Context(), []string{l.newKey(), l.newKey()}, client.WithLease(longestSetLease))
 		if err != nil {
 			return false
@@ -81,7 +82,7 @@ func (l *load) useRules3() {
 		l.places = append(l.places, l.hold(func() string { return key }, sharing, client.WithNote("load")))
 	}
 	lock := l.hold(l.newKey)
-	await(l.t, "a forced release", func() bool {
+	require.Eventually(l.t, "a forced release", func() bool {
 		request(l.t, l.leader().HTTP, fmt.Sprintf("POST /locks/release?key=%s&token=%d", lock.Key(), lock.Token()), adminHeader)
 		l.settle()
 		_, held := listed(l.deployment, lock.Key())
@@ -94,7 +95,7 @@ func (l *load) useRules3() {
 func (l *load) useRules4() {
 	l.t.Helper()
 	lock := l.hold(l.newKey)
-	await(l.t, "a release with a delay", func() bool {
+	require.Eventually(l.t, "a release with a delay", func() bool {
 		return l.c.ReleaseAfter(l.t.Context(), lock.Key(), lock.Token(), 10*time.Hour) == nil
 	})
 	l.done[lock.Key()] = lock.Token()
@@ -103,7 +104,7 @@ func (l *load) useRules4() {
 // hold acquires a lock for longer than any test, and asks for a key before each attempt.
 func (l *load) hold(key func() string, options ...client.AcquireOption) (lock *client.Lock) {
 	l.t.Helper()
-	await(l.t, "a lock to hold", func() bool {
+	require.Eventually(l.t, "a lock to hold", func() bool {
 		var err error
 		lock, err = l.c.TryAcquire(l.t.Context(), key(), append(options, client.WithLease(10*time.Hour))...)
 		return err == nil
@@ -129,7 +130,7 @@ func (l *load) check() {
 	l.t.Helper()
 	l.settle()
 	goal := l.workers.Writes() + 3
-	await(l.t, "the workers to make progress", func() bool { return l.workers.Writes() >= goal })
+	require.Eventually(l.t, "the workers to make progress", func() bool { return l.workers.Writes() >= goal })
 	l.holdAnotherSet()
 	rules := l.leader().status().Rules.Active
 	if rules >= rules3 {
@@ -138,7 +139,7 @@ func (l *load) check() {
 	if rules >= rules4 {
 		l.useRules4()
 	}
-	await(l.t, "a renewal of the held lock", func() bool {
+	require.Eventually(l.t, "a renewal of the held lock", func() bool {
 		err := l.held.Keep(l.t.Context())
 		if errors.Is(err, client.ErrLost) {
 			l.t.Fatalf("the held lock: %v", err)

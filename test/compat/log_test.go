@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // observeLog notes the log lines that supervisors and auditors look for.
@@ -24,7 +25,7 @@ func observeLog(t *testing.T, v version, f *facts) {
 
 	var log cluster.Log
 	p, err := cluster.Start(command.Standalone(), &log, nil)
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = p.Kill() })
 	forceRelease()
 	f.add("ticketd serve --log-format json stops cleanly", p.Stop() == nil)
@@ -41,14 +42,14 @@ func observeLog(t *testing.T, v version, f *facts) {
 	wait := start(t, cmd)
 	f.add("a forced release that can't be logged is accepted", forceRelease())
 	f.add("a forced release that can't be logged frees the key", !bytes.Contains(get(t, addrs[1], "/locks"), []byte(`"held"`)))
-	must(t, cmd.Process.Kill())
+	require.NoError(t, cmd.Process.Kill())
 	wait()
 }
 
 func brokenPipe(t *testing.T) *os.File {
 	r, w, err := os.Pipe()
-	must(t, err)
-	must(t, r.Close())
+	require.NoError(t, err)
+	require.NoError(t, r.Close())
 	t.Cleanup(func() { _ = w.Close() })
 	return w
 }

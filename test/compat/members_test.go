@@ -16,6 +16,7 @@ import (
 
 	"ticketing/test/cluster"
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 // A cluster of a release replaces a machine, grows to five and shrinks to three. A standalone server of a
@@ -45,7 +46,7 @@ func TestVersionsJoinEachOtherAndRollBack(t *testing.T) {
 					l.check()
 				}
 				for _, v := range []version{released, today} {
-					await(t, "ticket status of "+v.Name+" to find no fault", func() bool {
+					require.Eventually(t, "ticket status of "+v.Name+" to find no fault", func() bool {
 						return bytes.Contains(run(t, v.ticket(t, d.leader().Server, "status")).stdout, []byte("OK: "))
 					})
 				}
@@ -83,7 +84,7 @@ func changeCluster(l *load, released version) {
 	// The load's clients know only the first three addresses, so one of those machines must lead.
 	lost := d.nodes[2]
 	lost.stop(syscall.SIGKILL)
-	must(t, os.RemoveAll(lost.dir))
+	require.NoError(t, os.RemoveAll(lost.dir))
 	succeed(t, joinCommand(d, c.Machine(1).Peer, c.Machine(3), secret, "--replaces", "3"))
 	wantReleaseRefusesNewStore(lost, released)
 	lost.start(today.server(t))
@@ -131,7 +132,7 @@ func growStandalone(l *load, released version) {
 	d.settle()
 
 	machines, err := cluster.New(cluster.Options{Dir: t.TempDir(), Wire3: true})
-	must(t, err)
+	require.NoError(t, err)
 	for range 2 {
 		m := newMachine(t, machines)
 		succeed(t, joinCommand(d, strings.Split(address, ",")[1], m, secret))
@@ -154,7 +155,7 @@ func growStandalone(l *load, released version) {
 func newMachine(t *testing.T, c *cluster.Cluster) *cluster.Machine {
 	t.Helper()
 	m, err := c.NewMachine(cluster.Site{})
-	must(t, err)
+	require.NoError(t, err)
 	return m
 }
 
@@ -177,7 +178,7 @@ func changeMembers(d *deployment, args ...string) {
 
 func awaitVoters(d *deployment, voters int) {
 	d.t.Helper()
-	await(d.t, strconv.Itoa(voters)+" voters", func() bool {
+	require.Eventually(d.t, strconv.Itoa(voters)+" voters", func() bool {
 		var list struct {
 			Members []struct{ Voter bool }
 			Change  any

@@ -10,6 +10,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 var (
@@ -21,7 +22,7 @@ var (
 // observeMetrics gives a standalone server a reason to export every metric that it has.
 func observeMetrics(t *testing.T, v version, f *facts) {
 	cert, key, _, err := certtest.NewAuthority().Files(t.TempDir(), certtest.Options{})
-	must(t, err)
+	require.NoError(t, err)
 	s := cluster.StartServer(t, v.server(t, "--data-dir", t.TempDir(), "--max-conns", "1",
 		"--listen-tls", anyPort, "--tls-cert", cert, "--tls-key", key,
 		"--auth-token-file", secretFile(t), "--admin-token-file", secretFile(t)).Standalone())

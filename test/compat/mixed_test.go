@@ -14,6 +14,7 @@ import (
 
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 func TestRollingUpgradeAndBack(t *testing.T) {
@@ -62,7 +63,7 @@ func TestClusterOfThreeVersions(t *testing.T) {
 func TestMixedClusterWithASecretSavedOnWindows(t *testing.T) {
 	forEach(t, oldestInCI(releases(rules2)), func(t *testing.T, released version) {
 		secret := filepath.Join(t.TempDir(), "secret")
-		must(t, os.WriteFile(secret, []byte("\ufeff\"word\" \r\n"), 0o600))
+		require.NoError(t, os.WriteFile(secret, []byte("\ufeff\"word\" \r\n"), 0o600))
 		d := newCluster(t, released, "--cluster-secret-file", secret)
 		d.startNew(released)
 		roll(startLoad(d), today, []int{0})
@@ -87,7 +88,7 @@ func roll(l *load, v version, order []int) {
 
 func peerTLSFlags(t *testing.T, o certtest.Options) []string {
 	cert, key, ca, err := certtest.NewAuthority().Files(t.TempDir(), o)
-	must(t, err)
+	require.NoError(t, err)
 	return []string{"--peer-tls-cert", cert, "--peer-tls-key", key, "--peer-tls-ca", ca}
 }
 
@@ -131,7 +132,7 @@ func TestMemberCatchesUpFromSnapshotOfOtherVersion(t *testing.T) {
 					d.writeEntry(l.c)
 				}
 				_, err := d.cluster.AwaitEqualDigests(patiently(t), from)
-				must(t, err)
+				require.NoError(t, err)
 			})
 		}
 	})
@@ -147,7 +148,7 @@ func TestIdleMixedClusterKeepsItsConnections(t *testing.T) {
 		}
 		for _, leader := range d.nodes[:2] {
 			// A stall may cause a redial, but only a bug causes one in every period.
-			await(t, "a period without a dial", func() bool {
+			require.Eventually(t, "a period without a dial", func() bool {
 				d.elect(leader)
 				before := dialCounts(d)
 				return staysTrue(t, leader.Server, 8*electionTimeout, status.leads) && slices.Equal(before, dialCounts(d))

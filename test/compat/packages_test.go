@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 // observeNPM notes the entry points of the npm package, and their exports with types and members.
@@ -23,9 +24,9 @@ func observeNPM(t *testing.T, v version, f *facts) {
 // observeJava notes the public API of the Java artifacts. Each has a package of its own.
 func observeJava(t *testing.T, v version, f *facts) {
 	sources, err := filepath.Glob(filepath.Join(v.source(t), "client/java/*/src/main/java/ticketlock/*.java"))
-	must(t, err)
+	require.NoError(t, err)
 	below, err := filepath.Glob(filepath.Join(v.source(t), "client/java/*/src/main/java/ticketlock/*/*.java"))
-	must(t, err)
+	require.NoError(t, err)
 	// The starter compiles only with Spring, which is too large a download for CI.
 	below = slices.DeleteFunc(below, func(file string) bool { return strings.Contains(file, "/ticketlock-spring-boot-starter/") })
 	shedLock := output(t, repositoryRoot, exec.Command("client/java/classpath", "net.javacrumbs.shedlock:shedlock-core:6.6.1"))

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 func observeProtocol3(t *testing.T, v version, f *facts) {
@@ -44,7 +45,7 @@ func observeProtocol3(t *testing.T, v version, f *facts) {
 
 func connect3(t *testing.T, s *cluster.Server, secret string) *wire {
 	fingerprint, err := hex.DecodeString(statusOf(t, s).Fingerprint)
-	must(t, err)
+	require.NoError(t, err)
 	w := dialWire(t, s.Wire3, readFrame3)
 	magic, versionAndMode, slot, nonce := w.read(8), w.read(3), w.read(1), w.read(16)
 	mac := hmac.New(sha256.New, []byte(secret))

@@ -16,6 +16,7 @@ import (
 	"ticketing/proto"
 	"ticketing/test/cluster"
 	"ticketing/test/rawclient"
+	"ticketing/test/require"
 )
 
 // serveNewestRules returns once the server offers all that its version has.
@@ -30,13 +31,13 @@ func TestGoClientWithoutRules4(t *testing.T) {
 	forEach(t, beforeRules4, func(t *testing.T, released version) {
 		ctx, s := patiently(t), released.serveNewestRules(t)
 		c, err := client.Dial(ctx, []string{s.Addr})
-		must(t, err)
+		require.NoError(t, err)
 		defer c.Close()
 		idle := func(context.Context, *client.Lock) error { return nil }
 		if err := c.Do(ctx, "job", idle, client.WithAtLeast(time.Hour)); !errors.Is(err, client.ErrUnsupported) {
 			t.Errorf("at least: %v", err)
 		}
-		must(t, c.Do(ctx, "job", func(ctx context.Context, lock *client.Lock) error {
+		require.NoError(t, c.Do(ctx, "job", func(ctx context.Context, lock *client.Lock) error {
 			if lock.Token() != nthToken(1) {
 				t.Errorf("token %d: the refused call has taken the lock", lock.Token())
 			}
@@ -48,7 +49,7 @@ func TestGoClientWithoutRules4(t *testing.T) {
 			}
 			return lock.Keep(ctx)
 		}))
-		must(t, c.Do(ctx, "job", idle, client.TryOnce()))
+		require.NoError(t, c.Do(ctx, "job", idle, client.TryOnce()))
 	})
 }
 
@@ -94,7 +95,7 @@ func TestHTTPCallsInAMixedCluster(t *testing.T) {
 		{upgraded, old, ""},
 	} {
 		d.elect(c.leader)
-		await(t, "a grant", func() bool {
+		require.Eventually(t, "a grant", func() bool {
 			r := request(t, c.called.HTTP, fmt.Sprint("POST /acquire?shared=true&key=", i, c.parameters))
 			return r.code == http.StatusOK
 		})
@@ -109,11 +110,11 @@ func TestInspectAmongMembersOfRelease120(t *testing.T) {
 	t.Parallel()
 	d := newJoinedCluster(t, today, release120, release120)
 	_, err := d.client().Acquire(patiently(t), "k", client.WithLease(3*time.Minute))
-	must(t, err)
-	await(t, "an inspect to find the holder", func() bool {
+	require.NoError(t, err)
+	require.Eventually(t, "an inspect to find the holder", func() bool {
 		changeMembers(d, "lead", "1")
 		c, err := rawclient.Dial(d.nodes[0].Addr, "")
-		must(t, err)
+		require.NoError(t, err)
 		defer c.Close()
 		r, err := c.Ask(proto.AppendInspect(nil, 7, []byte("k")))
 		return err == nil && r.Inspected() && r.Holders == 1

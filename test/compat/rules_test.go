@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // From older rules, a store switches straight to today's.
@@ -99,7 +100,7 @@ func TestWaiterKeepsItsPlaceThroughTheSwitch(t *testing.T) {
 		d.startAll(today.server(t))
 		c := connect2(t, d.leader().Addr, "")
 		c.exchange(acquire2(0, 3600, 1, "a")+acquire2(3600, 3600, 2, "a"), 1)
-		await(t, "the waiter", func() bool { return d.leader().status().Waiters == 1 })
+		require.Eventually(t, "the waiter", func() bool { return d.leader().status().Waiters == 1 })
 		upgrade(d)
 		awaitRules(d, today.Rules)
 		want := fmt.Sprintf("[%x %x]", "R"+u64(nthToken(1))+"a\n", "A"+u64(nthToken(2))+u64(2)+"a\n")
@@ -157,7 +158,7 @@ func TestUpgradeIsRefusedWhileAMemberIsDownOrOld(t *testing.T) {
 		odd.stop(syscall.SIGKILL)
 		for _, n := range d.running() {
 			// Its last answers may still be on their way.
-			await(t, "the member to stay down", func() bool {
+			require.Eventually(t, "the member to stay down", func() bool {
 				return staysTrue(t, n.Server, electionTimeout, func(s status) bool { return !s.Members[odd.number-1].Up })
 			})
 		}
@@ -200,7 +201,7 @@ func TestNewClusterWithAnOldMemberStartsWithOldRules(t *testing.T) {
 
 func upgrade(d *deployment) {
 	d.t.Helper()
-	await(d.t, "ticket upgrade to succeed", func() bool {
+	require.Eventually(d.t, "ticket upgrade to succeed", func() bool {
 		return run(d.t, today.ticket(d.t, d.leader().Server, "upgrade")).end == succeeded
 	})
 }
@@ -208,7 +209,7 @@ func upgrade(d *deployment) {
 func wantUpgradeRefused(d *deployment, odd *node) {
 	t := d.t
 	t.Helper()
-	await(t, "the upgrade to be refused", func() bool {
+	require.Eventually(t, "the upgrade to be refused", func() bool {
 		leader := d.leader()
 		if leader == odd {
 			d.elect(d.except(odd)[0])
@@ -229,7 +230,7 @@ const (
 
 func awaitHTTPAnswer(d *deployment, route, want string) {
 	for _, n := range d.nodes {
-		await(d.t, route+" to answer with "+want, func() bool {
+		require.Eventually(d.t, route+" to answer with "+want, func() bool {
 			return bytes.Contains(request(d.t, n.HTTP, route).body, []byte(want))
 		})
 	}
@@ -242,7 +243,7 @@ func wantSwitchPending(d *deployment, released version) {
 			d.t.Fatalf("node %d has rules %+v, want %d active and a reason why not %d", n.number, rules, released.Rules, today.Rules)
 		}
 	}
-	await(d.t, "ticket status to show both versions", func() bool {
+	require.Eventually(d.t, "ticket status to show both versions", func() bool {
 		out := run(d.t, today.ticket(d.t, d.leader().Server, "status")).stdout
 		return namesVersion(out, released.Rules) && namesVersion(out, today.Rules)
 	})
@@ -262,7 +263,7 @@ func wantNoAutomaticSwitch(n *node, released version) {
 func awaitRules(d *deployment, want int) {
 	d.t.Helper()
 	for _, n := range d.nodes {
-		await(d.t, fmt.Sprintf("node %d to switch", n.number), func() bool {
+		require.Eventually(d.t, fmt.Sprintf("node %d to switch", n.number), func() bool {
 			rules := n.status().Rules
 			return rules.Active == want && rules.WaitingFor == ""
 		})
@@ -276,7 +277,7 @@ func wantReleaseRefusesStores(d *deployment, released version) {
 	for _, n := range d.nodes {
 		// Release 1.0.0 panics on the entry of the switch. It explains its refusal once
 		// the snapshot that follows the switch is stored.
-		await(t, "the released program to name the version that it refuses", func() bool {
+		require.Eventually(t, "the released program to name the version that it refuses", func() bool {
 			n.stop(syscall.SIGTERM)
 			r := run(t, n.serve(released.server(t)))
 			explained := r.end == "exit status 1" && namesVersion(r.stderr, today.Rules)

@@ -11,6 +11,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/storage"
+	"ticketing/test/require"
 )
 
 // snapshotBytes is how much log makes a server take a snapshot.
@@ -63,13 +64,13 @@ func (d *deployment) padLog(c *client.Client, bytes int) {
 // readSnapshot reads a stopped node's store. It opens a copy, because opening writes.
 func (n *node) readSnapshot() [][]byte {
 	dir := n.t.TempDir()
-	must(n.t, os.CopyFS(dir, os.DirFS(n.dir)))
+	require.NoError(n.t, os.CopyFS(dir, os.DirFS(n.dir)))
 	options := storage.Options{Logger: slog.New(slog.DiscardHandler), OnFatal: func(err error) { panic(err) }}
 	summary, err := storage.Inspect(dir, options)
-	must(n.t, err)
+	require.NoError(n.t, err)
 	options.Identity = summary.Identity
 	store, _, chunks, err := storage.Open(dir, options)
-	must(n.t, err)
-	must(n.t, store.Close())
+	require.NoError(n.t, err)
+	require.NoError(n.t, store.Close())
 	return chunks
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // digestInterval is the number of log entries between two digests in /status.
@@ -32,7 +33,7 @@ func (s status) leads() bool { return s.Ready && (s.Role == "leader" || s.Role =
 
 func statusOf(t *testing.T, server *cluster.Server) (s status) {
 	t.Helper()
-	must(t, json.Unmarshal(get(t, server.HTTP, "/status"), &s))
+	require.NoError(t, json.Unmarshal(get(t, server.HTTP, "/status"), &s))
 	return s
 }
 
@@ -40,7 +41,7 @@ func statusOf(t *testing.T, server *cluster.Server) (s status) {
 func staysTrue(t *testing.T, server *cluster.Server, period time.Duration, condition func(status) bool) (holds bool) {
 	t.Helper()
 	end := statusOf(t, server).Uptime + period.Seconds()
-	await(t, "the server's uptime to advance", func() bool {
+	require.Eventually(t, "the server's uptime to advance", func() bool {
 		s := statusOf(t, server)
 		holds = condition(s)
 		return !holds || s.Uptime >= end

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/test/require"
 )
 
 var rules3Stores = recordedStores{release110, "store-rules3", fillRules3Table, observeRules3Table}
@@ -17,12 +18,12 @@ var rules3Stores = recordedStores{release110, "store-rules3", fillRules3Table, o
 var requestNumbers = map[string]uint64{"snapshot": 1001, "log": 1002}
 
 func fillRules3Table(d *deployment, c *client.Client, part string) {
-	await(d.t, "rules 3", func() bool { return d.leader().status().Rules.Active >= rules3 })
+	require.Eventually(d.t, "rules 3", func() bool { return d.leader().status().Rules.Active >= rules3 })
 	t, leader := d.t, d.leader()
 	acquire := func(key string, options ...client.AcquireOption) *client.Lock {
 		options = append([]client.AcquireOption{client.WithLease(10 * time.Hour), client.WithNote("note of " + key)}, options...)
 		lock, err := c.Acquire(patiently(t), part+key, options...)
-		must(t, err)
+		require.NoError(t, err)
 		return lock
 	}
 	acquire("/held")
@@ -37,7 +38,7 @@ func fillRules3Table(d *deployment, c *client.Client, part string) {
 	// The history gets a record for each reason. The wait makes the locks above old enough for one.
 	acquire("/expired", client.WithLease(1500*time.Millisecond))
 	acquire("/expired")
-	must(t, gap.Release(t.Context()))
+	require.NoError(t, gap.Release(t.Context()))
 	acquire("/forced")
 	output(t, "", release110.ticket(t, leader.Server, "force-release", part+"/forced"))
 
@@ -51,7 +52,7 @@ func fillRules3Table(d *deployment, c *client.Client, part string) {
 	before := leader.status().Waiters
 	c2.send(request2{wait: hour, lease: hour, number: number + 30, limit: 1, keys: []string{part + "/reserved", part + "/shared"}, note: "a waiter"}.frame())
 	c2.send(acquire2(3600, 3600, 1, part+"/held"))
-	await(t, "the waiters", func() bool { return leader.status().Waiters == before+3 })
+	require.Eventually(t, "the waiters", func() bool { return leader.status().Waiters == before+3 })
 }
 
 func observeRules3Table(d *deployment, f *facts) {
@@ -100,6 +101,6 @@ type listedEnd struct {
 }
 
 func historyOf(n *node) (ends []listedEnd) {
-	must(n.t, json.Unmarshal(get(n.t, n.HTTP, "/locks/history?limit=10000"), &ends))
+	require.NoError(n.t, json.Unmarshal(get(n.t, n.HTTP, "/locks/history?limit=10000"), &ends))
 	return ends
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/test/require"
 )
 
 var rules4Stores = recordedStores{release120, "store-rules4", fillRules4Table, observeRules4Table}
@@ -36,7 +37,7 @@ func (s recordedStores) observeJoined(t *testing.T, v version, f *facts) {
 			Store, Client, Peer, HTTP, Wire3 string
 		}
 	}
-	must(t, json.Unmarshal(get(t, d.leader().HTTP, "/members"), &list))
+	require.NoError(t, json.Unmarshal(get(t, d.leader().HTTP, "/members"), &list))
 	for _, m := range list.Members {
 		f.add(fmt.Sprint("member ", m.Node), fmt.Sprintf("%+v", m))
 	}
@@ -49,8 +50,8 @@ func fillRules4Table(d *deployment, c *client.Client, part string) {
 	fillRules3Table(d, c, part)
 	t, leader := d.t, d.leader()
 	done, err := c.Acquire(patiently(t), part+"/done", client.WithLease(time.Hour), client.WithNote(""))
-	must(t, err)
-	must(t, c.ReleaseAfter(t.Context(), done.Key(), done.Token(), 10*time.Hour))
+	require.NoError(t, err)
+	require.NoError(t, c.ReleaseAfter(t.Context(), done.Key(), done.Token(), 10*time.Hour))
 	call := "POST /acquire?lease=10h&key=" + part + "/called"
 	granted, refused := request(t, leader.HTTP, call+"&call_id="+callID(part)), request(t, leader.HTTP, call+"&note=refused")
 	if granted.code != http.StatusOK || refused.code != http.StatusConflict {
@@ -70,7 +71,7 @@ func observeRules4Table(d *deployment, f *facts) {
 		var story struct {
 			Refusals []struct{ ID, Key, Note string }
 		}
-		must(t, json.Unmarshal(get(t, n.HTTP, "/locks/story?contains=/called"), &story))
+		require.NoError(t, json.Unmarshal(get(t, n.HTTP, "/locks/story?contains=/called"), &story))
 		f.add(node+"refusals", story.Refusals)
 	}
 	observeRules3Table(d, f)
@@ -78,7 +79,7 @@ func observeRules4Table(d *deployment, f *facts) {
 		var answer struct {
 			Tokens []string `json:"abandoned_tokens"`
 		}
-		must(t, json.Unmarshal(request(t, d.leader().HTTP, "POST /acquire?key="+part+"/called&abandoned="+callID(part)).body, &answer))
+		require.NoError(t, json.Unmarshal(request(t, d.leader().HTTP, "POST /acquire?key="+part+"/called&abandoned="+callID(part)).body, &answer))
 		f.add(part+": the tokens of an abandoned call", answer.Tokens)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/test/require"
 )
 
 // fixtureAddr is an address in the recorded stores. Members can't be given others later,
@@ -37,7 +38,7 @@ func fixtureMemberFlags() (flags []string) {
 
 // reserveFixtureAddrs makes concurrent test runs take turns.
 func reserveFixtureAddrs(t *testing.T) {
-	await(t, fixtureAddr(0, 0)+" to be free", func() bool {
+	require.Eventually(t, fixtureAddr(0, 0)+" to be free", func() bool {
 		ln, err := net.Listen("tcp", fixtureAddr(0, 0))
 		if err == nil {
 			t.Cleanup(func() { _ = ln.Close() })
@@ -89,9 +90,9 @@ func (s recordedStores) observeIn(d *deployment, v version, f *facts, root, suff
 		moveToArchive(t, root, archive)
 	}
 	stores, err := zip.OpenReader(archive)
-	must(t, err)
+	require.NoError(t, err)
 	defer stores.Close()
-	must(t, os.CopyFS(root, stores))
+	require.NoError(t, os.CopyFS(root, stores))
 	d.startAll(v.server(t))
 	s.observe(d, f)
 }
@@ -135,7 +136,7 @@ type listedLock struct {
 }
 
 func locksOf(n *node) (locks []listedLock) {
-	must(n.t, json.Unmarshal(get(n.t, n.HTTP, "/locks?limit=10000"), &locks))
+	require.NoError(n.t, json.Unmarshal(get(n.t, n.HTTP, "/locks?limit=10000"), &locks))
 	return locks
 }
 
@@ -158,7 +159,7 @@ func fillRules2Table(d *deployment, c *client.Client, part string) {
 	t, leader := d.t, d.leader()
 	acquire := func(key string, lease time.Duration) *client.Lock {
 		lock, err := c.Acquire(patiently(t), part+key, client.WithLease(lease))
-		must(t, err)
+		require.NoError(t, err)
 		return lock
 	}
 	acquire("/held", 10*time.Hour)
@@ -166,23 +167,23 @@ func fillRules2Table(d *deployment, c *client.Client, part string) {
 	acquire("/after-expiry", time.Second)
 	acquire("/after-expiry", time.Hour)
 	_, err := c.TryAcquireSet(t.Context(), []string{part + "/set-a", part + "/set-b"}, client.WithLease(longestSetLease))
-	must(t, err)
+	require.NoError(t, err)
 	c2 := connect2(t, leader.Addr, "")
 	c2.exchange(renew2(acquire("/renewed", time.Hour).Token(), 5*3600, part+"/renewed"), 1)
 	acquire("/forced", time.Hour)
 	output(t, "", release100.ticket(t, leader.Server, "force-release", part+"/forced"))
-	must(t, acquire("/released", time.Hour).Release(t.Context()))
+	require.NoError(t, acquire("/released", time.Hour).Release(t.Context()))
 
 	c2.send(acquire2(3600, 3600, 1, part+"/held"))
 	connect3(t, leader.Server, "").send(acquireSet3(1, 255, 250, part+"/held", part+"/reserved"))
-	await(t, "two waiters", func() bool { return leader.status().Waiters >= 2 })
+	require.Eventually(t, "two waiters", func() bool { return leader.status().Waiters >= 2 })
 }
 
 func moveToArchive(t *testing.T, dir, archive string) {
 	var b bytes.Buffer
 	w := zip.NewWriter(&b)
-	must(t, w.AddFS(os.DirFS(dir)))
-	must(t, w.Close())
-	must(t, os.WriteFile(archive, b.Bytes(), 0o644))
-	must(t, os.RemoveAll(dir))
+	require.NoError(t, w.AddFS(os.DirFS(dir)))
+	require.NoError(t, w.Close())
+	require.NoError(t, os.WriteFile(archive, b.Bytes(), 0o644))
+	require.NoError(t, os.RemoveAll(dir))
 }

@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // tryAcquire asks for a new key. It returns the opcode of the answer, or "" if the server
@@ -33,7 +34,7 @@ func tryAcquire(t *testing.T, s *cluster.Server) (op string, token uint64) {
 
 func mustGrant(d *deployment) (token uint64) {
 	d.t.Helper()
-	await(d.t, "a grant", func() bool {
+	require.Eventually(d.t, "a grant", func() bool {
 		_, token = tryAcquire(d.t, d.leader().Server)
 		return token != 0
 	})
@@ -43,7 +44,7 @@ func mustGrant(d *deployment) (token uint64) {
 // rollbackFloor runs the shell expression that the manual gives for a rollback.
 func rollbackFloor(t *testing.T) string {
 	page, err := os.ReadFile(filepath.Join(repositoryRoot, "docs/UPGRADING.md"))
-	must(t, err)
+	require.NoError(t, err)
 	m := regexp.MustCompile("`--token-floor (\\$\\(\\([^`]*\\)\\))`").FindSubmatch(page)
 	if m == nil {
 		t.Fatal("UPGRADING.md does not say which --token-floor a rollback needs")
@@ -101,7 +102,7 @@ func crash(n *node) {
 	if op, _ := tryAcquire(n.t, n.Server); op != "" {
 		n.t.Fatalf("the release answers %q, so this test does not ruin its store", op)
 	}
-	await(n.t, "the release to panic", func() bool { return !n.Running() })
+	require.Eventually(n.t, "the release to panic", func() bool { return !n.Running() })
 	n.Server = nil
 }
 
@@ -109,7 +110,7 @@ func floorFlag(floor uint64) string { return fmt.Sprint("--token-floor=", floor)
 
 func awaitLog(n *node, text string) {
 	n.t.Helper()
-	await(n.t, "the log to say "+text, func() bool { return strings.Contains(n.Log.String(), text) })
+	require.Eventually(n.t, "the log to say "+text, func() bool { return strings.Contains(n.Log.String(), text) })
 }
 
 func TestNewStoreThatAReleaseRuinedWithTheHighestFloorServesAgain(t *testing.T) {
@@ -161,10 +162,10 @@ func TestStoreThatAReleaseBroughtNearTheLastTokenOpens(t *testing.T) {
 					d = newCluster(t, released)
 				}
 				d.startAll(released.server(t, floorFlag(floor)))
-				await(t, "a token", func() bool { tryAcquire(t, d.leader().Server); return len(locksOf(d.leader())) > 0 })
+				require.Eventually(t, "a token", func() bool { tryAcquire(t, d.leader().Server); return len(locksOf(d.leader())) > 0 })
 				for range 2 { // the second start applies the acquire that found no token
 					d.startAll(today.server(t, floorFlag(floor)))
-					await(t, "an acquire to get busy", func() bool {
+					require.Eventually(t, "an acquire to get busy", func() bool {
 						op, _ := tryAcquire(t, d.leader().Server)
 						return op == "B"
 					})

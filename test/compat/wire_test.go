@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"ticketing/test/require"
 )
 
 // wire is a connection for transcripts. Unlike test/rawclient it uses none of the
@@ -27,14 +29,14 @@ type wire struct {
 
 func dialWire(t *testing.T, addr string, readFrame func(*wire) string) *wire {
 	c, err := net.DialTimeout("tcp", addr, patience)
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
 	return &wire{Conn: c, t: t, in: bufio.NewReader(c), readFrame: readFrame}
 }
 
 // read returns n bytes, or fewer if the server has closed the connection.
 func (w *wire) read(n int) string {
-	must(w.t, w.SetDeadline(time.Now().Add(patience)))
+	require.NoError(w.t, w.SetDeadline(time.Now().Add(patience)))
 	b := make([]byte, n)
 	n, err := io.ReadFull(w.in, b)
 	if errors.Is(err, os.ErrDeadlineExceeded) {

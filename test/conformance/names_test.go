@@ -18,6 +18,7 @@ import (
 	"ticketing/test/cluster"
 	"ticketing/test/database"
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 // locker is one way to lock a name.
@@ -42,8 +43,8 @@ func TestNamesAreTheSameLockEverywhereAndInShedLockOfRelease120(t *testing.T) {
 	t.Chdir("../..")
 	o := options{clients: []string{"go", "python", "typescript", "java", "ticket"}, ticketd: cluster.Build(t, "ticketing/cmd/ticketd"), pace: 1}
 	clients, err := findClients(o)
-	must(t, err)
-	must(t, prepare(o, clients, t.TempDir()))
+	require.NoError(t, err)
+	require.NoError(t, prepare(o, clients, t.TempDir()))
 	fence := startFence(t)
 	vectors := slices.DeleteFunc(prototest.Names(t), func(v prototest.Name) bool { return v.Key == "" })
 
@@ -74,7 +75,7 @@ func TestNamesAreTheSameLockEverywhereAndInShedLockOfRelease120(t *testing.T) {
 		keys = append(keys, fmt.Sprintf("%x", v.Key))
 	}
 	rows, err := fence.query("SELECT encode(key, 'hex') FROM ticket_fences ORDER BY key")
-	must(t, err)
+	require.NoError(t, err)
 	if got, want := strings.Fields(rows), slices.Compact(slices.Sorted(slices.Values(keys))); !slices.Equal(got, want) {
 		t.Errorf("the fence has the rows\n%q\nwant one for each key:\n%q", got, want)
 	}
@@ -149,15 +150,15 @@ func httpLocker(s *scene) locker {
 // shedLockJob compiles testdata/ShedLockJob.java with the client and the provider of release 1.2.0.
 func shedLockJob(t *testing.T) *client {
 	libraries, err := exec.Command("../../client/java/classpath", "net.javacrumbs.shedlock:shedlock-core:6.6.1", "com.google.code.gson:gson:2.13.2").Output()
-	must(t, err)
+	require.NoError(t, err)
 	released := filepath.Join(cluster.Release120.Source(t), "client/java")
 	provider, err := filepath.Glob(released + "/ticketlock-shedlock/src/main/java/ticketlock/shedlock/*.java")
-	must(t, err)
+	require.NoError(t, err)
 	program, err := filepath.Abs("testdata/ShedLockJob.java")
-	must(t, err)
+	require.NoError(t, err)
 	classes, classPath := t.TempDir(), strings.TrimSpace(string(libraries))
 	_, err = cluster.Run(released+"/compile", append([]string{classes, classPath, program}, provider...)...)
-	must(t, err)
+	require.NoError(t, err)
 	return &client{name: "ShedLock", command: []string{"java", "-cp", classes + ":" + classPath, "ShedLockJob"}}
 }
 
@@ -168,10 +169,10 @@ type fence struct {
 
 func startFence(t *testing.T) fence {
 	server, err := database.StartPostgreSQL()
-	must(t, err)
-	t.Cleanup(func() { must(t, server.Stop()) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, server.Stop()) })
 	_, err = server.Create(t.Context(), "names", "")
-	must(t, err)
+	require.NoError(t, err)
 	return fence{func(statements string) (string, error) { return server.Query(t.Context(), "names", statements) }}
 }
 
@@ -184,12 +185,5 @@ func (f fence) claim(g *grant) error {
 func play(t *testing.T, w *world, story func(*scene)) {
 	if r := w.attempt(job{&client{}, scenario{play: story}, standalone}, w.pace); r.failure != nil {
 		t.Fatalf("%s\n%s", r.failure.text, r.transcript)
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"ticketing/client"
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // A crowd is a process with many clients, each with its own connections:
@@ -47,7 +48,7 @@ const (
 func startCrowd(t *testing.T, host cluster.Host, command []string) *crowd {
 	cmd := exec.Command(command[0], command[1:]...)
 	stdin, err := cmd.StdinPipe()
-	must(t, err)
+	require.NoError(t, err)
 	c := &crowd{stdin: stdin}
 	c.Process, err = cluster.StartOn(host, cmd, &cluster.Log{}, func(line string) bool {
 		var got turn
@@ -62,8 +63,8 @@ func startCrowd(t *testing.T, host cluster.Host, command []string) *crowd {
 		c.turns = append(c.turns, got)
 		return false
 	})
-	must(t, err)
-	t.Cleanup(func() { must(t, c.Kill()) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, c.Kill()) })
 	return c
 }
 
@@ -75,8 +76,8 @@ func (c *crowd) turnsSoFar() []turn {
 
 // finish lets every client complete its turn.
 func (c *crowd) finish(t *testing.T) []turn {
-	must(t, c.stdin.Close())
-	await(t, "every client has finished", func() bool { return !c.Running() })
+	require.NoError(t, c.stdin.Close())
+	require.Eventually(t, "every client has finished", func() bool { return !c.Running() })
 	if code := c.ExitCode(); code != 0 {
 		t.Errorf("the clients exited with %d", code)
 	}

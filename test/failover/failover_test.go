@@ -7,6 +7,7 @@ import (
 
 	"ticketing/jepsen/testbed"
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 const (
@@ -58,7 +59,7 @@ func TestGoWaitersLoseNothingWhenTheLeaderVanishes(t *testing.T) {
 func TestPublishedWaitersAreStrandedWhenTheLeaderVanishes(t *testing.T) {
 	forLibraries(t, need.Size([]string{"python"}, []string{"python", "rust2"}), func(t *testing.T, l library) {
 		tr, reappear := cutOffLeader(t, l, expiringLease)
-		await(t, "the waiters' places are given up", func() bool { return tr.status(tr.beside).Places.GivenUp > uint64(crowdSize/2) })
+		require.Eventually(t, "the waiters' places are given up", func() bool { return tr.status(tr.beside).Places.GivenUp > uint64(crowdSize/2) })
 		if s := tr.status(tr.beside); s.Waiters > crowdSize/2 {
 			t.Errorf("%d waiters have found the new leader", s.Waiters)
 		}
@@ -72,19 +73,19 @@ func TestPublishedWaitersAreStrandedWhenTheLeaderVanishes(t *testing.T) {
 func cutOffLeader(t *testing.T, l library, lease time.Duration) (tr *trial, reappear func()) {
 	need.Capability(t, testbed.Missing("netns"))
 	network, err := testbed.New(testbed.Options{Program: serverProgram(t), Dir: t.TempDir(), Nodes: 3, Netns: true, Args: electionFlags()})
-	must(t, err)
-	t.Cleanup(func() { must(t, network.Close()) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, network.Close()) })
 	tr = startTrial(t, network.Cluster, l, lease)
 	tr.awaitRound()
 	leader := tr.awaitHealthy()
 	for ; leader == tr.beside; leader = tr.awaitHealthy() { // the crowd would vanish too
-		must(t, errors.Join(tr.nodes.Stop(leader), tr.nodes.Start(leader)))
+		require.NoError(t, errors.Join(tr.nodes.Stop(leader), tr.nodes.Start(leader)))
 		tr.awaitRound()
 	}
 	a, b := followers(leader)
-	await(t, "the clients are connected to followers too", func() bool { return tr.status(a).Conns+tr.status(b).Conns >= crowdSize })
+	require.Eventually(t, "the clients are connected to followers too", func() bool { return tr.status(a).Conns+tr.status(b).Conns >= crowdSize })
 	changeLinks := func(change func(from, to int) error) {
-		must(t, errors.Join(change(leader, a), change(leader, b), change(a, leader), change(b, leader)))
+		require.NoError(t, errors.Join(change(leader, a), change(leader, b), change(a, leader), change(b, leader)))
 	}
 	changeLinks(network.Cut)
 	return tr, func() { changeLinks(network.Heal) }

@@ -7,14 +7,15 @@ import (
 	"ticketing/lock"
 	"ticketing/storage"
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // readLog returns the entries in the store of a stopped node.
 func readLog(t *testing.T, dir string) []consensus.Entry {
 	identity := storage.Identity{Mode: storage.ModeCluster, Cluster: cluster.Name}
 	store, recovered, _, err := storage.Open(dir, storage.Options{Identity: identity})
-	must(t, err)
-	must(t, store.Close())
+	require.NoError(t, err)
+	require.NoError(t, store.Close())
 	if recovered.Snapshot != nil {
 		t.Fatal("the trial was too long: a snapshot has replaced the start of the log")
 	}
@@ -29,7 +30,7 @@ func replay(t *testing.T, entries []consensus.Entry) *checker {
 		switch {
 		case e.Kind == consensus.KindLeaderStart && leader.Less(e.Origin):
 			settings, err := lock.DecodeSettings(e.Payload)
-			must(t, err)
+			require.NoError(t, err)
 			leader, c.now = e.Origin, max(c.now, lock.Time(e.Stamp))
 			c.beginTerm()
 			table.Start(c.now, settings)
@@ -44,7 +45,7 @@ func replay(t *testing.T, entries []consensus.Entry) *checker {
 // applyEntry applies one command at a time, which orders the outcomes among them.
 func applyEntry(t *testing.T, table *lock.Table, c *checker, batch []byte) {
 	if version, ok := lock.DecodeUpgrade(batch); ok {
-		must(t, table.Upgrade(version))
+		require.NoError(t, table.Upgrade(version))
 		batch = nil
 	}
 	table.Apply(c.now, nil, c)

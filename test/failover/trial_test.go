@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"ticketing/jepsen/testbed"
 	"ticketing/test/cluster"
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 var (
@@ -71,22 +71,6 @@ func forLibraries(t *testing.T, names []string, test func(*testing.T, library)) 
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	if cluster.Poll(ctx, done) != nil {
-		t.Fatalf("timed out waiting until %s", what)
-	}
-}
-
 func serverProgram(t *testing.T) string {
 	if *ticketd != "" {
 		return *ticketd
@@ -97,13 +81,10 @@ func serverProgram(t *testing.T) string {
 func loopbackCluster(t *testing.T) *cluster.Cluster {
 	dir := t.TempDir()
 	secret := filepath.Join(dir, "secret")
-	must(t, os.WriteFile(secret, []byte(testbed.Secret), 0o600))
-	nodes, err := cluster.New(cluster.Options{
+	require.NoError(t, os.WriteFile(secret, []byte(testbed.Secret), 0o600))
+	return cluster.ForTest(t, cluster.Options{
 		Program: serverProgram(t), Nodes: 3, Dir: dir, Wire3: true, Args: append(electionFlags(), "--auth-token-file", secret),
 	})
-	must(t, err)
-	t.Cleanup(func() { must(t, nodes.Close()) })
-	return nodes
 }
 
 // trial is a crowd at work on three nodes.
@@ -117,7 +98,7 @@ type trial struct {
 
 func startTrial(t *testing.T, nodes *cluster.Cluster, l library, lease time.Duration) *trial {
 	tr := &trial{t: t, nodes: nodes, random: rand.New(rand.NewPCG(need.Seed(t), 0))}
-	must(t, nodes.StartAll())
+	require.NoError(t, nodes.StartAll())
 	tr.beside, _ = followers(tr.awaitHealthy())
 	addrs := nodes.Addrs()
 	if l.version3 {
@@ -131,7 +112,7 @@ func startTrial(t *testing.T, nodes *cluster.Cluster, l library, lease time.Dura
 func followers(leader int) (a, b int) { return leader%3 + 1, (leader+1)%3 + 1 }
 
 func (tr *trial) status(node int) (s api.Status) {
-	await(tr.t, "the node shows its status", func() bool {
+	require.Eventually(tr.t, "the node shows its status", func() bool {
 		var err error
 		s, err = tr.nodes.Status(tr.t.Context(), node)
 		return err == nil
@@ -141,7 +122,7 @@ func (tr *trial) status(node int) (s api.Status) {
 
 // awaitHealthy waits until all nodes are ready and use their newest rules.
 func (tr *trial) awaitHealthy() (leader int) {
-	await(tr.t, "all nodes are ready", func() bool {
+	require.Eventually(tr.t, "all nodes are ready", func() bool {
 		leader = 0
 		for node := 1; node <= tr.nodes.Size(); node++ {
 			s := tr.status(node)
@@ -160,7 +141,7 @@ func (tr *trial) awaitHealthy() (leader int) {
 // awaitRound waits until every client has had another turn, and a random time more.
 func (tr *trial) awaitRound() {
 	from, least := len(tr.crowd.turnsSoFar()), crowdSize+tr.random.IntN(crowdSize/4)
-	await(tr.t, "every client has had a turn", func() bool {
+	require.Eventually(tr.t, "every client has had a turn", func() bool {
 		if !tr.crowd.Running() {
 			tr.t.Fatal("the clients have exited")
 		}
@@ -177,8 +158,8 @@ func (tr *trial) restartLeaders(end func(node int) error) {
 	for range faults {
 		tr.awaitRound()
 		leader := tr.awaitHealthy()
-		must(tr.t, end(leader))
-		must(tr.t, tr.nodes.Start(leader))
+		require.NoError(tr.t, end(leader))
+		require.NoError(tr.t, tr.nodes.Start(leader))
 	}
 }
 
@@ -190,7 +171,7 @@ func (tr *trial) finish(allowed cost, leastResumed int) {
 	turns, leader := tr.crowd.finish(t), tr.awaitHealthy()
 	// Without followers the leader cannot hand over, which would add a term to the log.
 	a, b := followers(leader)
-	must(t, errors.Join(tr.nodes.Kill(a), tr.nodes.Kill(b), tr.nodes.Stop(leader)))
+	require.NoError(t, errors.Join(tr.nodes.Kill(a), tr.nodes.Kill(b), tr.nodes.Stop(leader)))
 	c := replay(t, readLog(t, tr.nodes.Dir(leader)))
 	total := c.compare(turns, allowed)
 	t.Logf("%d turns, %d leaders, %d places resumed, cost %+v, %d findings", len(turns), c.term, c.resumed, total, len(c.findings))

@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+
+	"ticketing/test/require"
 )
 
 // fileMaxBytes keeps the fuzzer fast: a store's log file has megabytes.
@@ -20,14 +22,14 @@ const fileMaxBytes = 8 << 10
 func StoreFiles(t testing.TB, pattern string) (files [][]byte) {
 	for _, name := range fixtures(t, "store-*.zip") {
 		archive, err := zip.OpenReader(name)
-		check(t, err)
+		require.NoError(t, err)
 		defer archive.Close()
 		for _, file := range archive.File {
 			if matches, _ := path.Match(pattern, path.Base(file.Name)); matches {
 				r, err := file.Open()
-				check(t, err)
+				require.NoError(t, err)
 				data, err := io.ReadAll(io.LimitReader(r, fileMaxBytes))
-				check(t, err)
+				require.NoError(t, err)
 				files = append(files, data)
 			}
 		}
@@ -44,7 +46,7 @@ func Queries(t testing.TB, route string) (queries []string) {
 	request := regexp.MustCompile(`(?:GET|POST) (?:` + route + `)\?(\S+) =>`)
 	for _, name := range fixtures(t, "http*.txt") {
 		text, err := os.ReadFile(name)
-		check(t, err)
+		require.NoError(t, err)
 		for _, match := range request.FindAllSubmatch(text, -1) {
 			queries = append(queries, string(match[1]))
 		}
@@ -59,7 +61,7 @@ func Queries(t testing.TB, route string) (queries []string) {
 // fixtures returns the files of all releases that match pattern.
 func fixtures(t testing.TB, pattern string) []string {
 	dir, err := os.Getwd()
-	check(t, err)
+	require.NoError(t, err)
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		first, _ := filepath.Glob(filepath.Join(dir, "test/compat/testdata", pattern))
 		later, _ := filepath.Glob(filepath.Join(dir, "test/compat/testdata/*", pattern))
@@ -68,11 +70,4 @@ func fixtures(t testing.TB, pattern string) []string {
 		}
 	}
 	return nil
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -17,6 +17,7 @@ import (
 	"ticketing/internal/api"
 	"ticketing/internal/credentials/certtest"
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 const (
@@ -36,33 +37,33 @@ func holdThroughFailover(t *testing.T, program *exec.Cmd) {
 	nodes, settings := startSecureCluster(t)
 	program.Env = append(program.Environ(), settings...)
 	input, err := program.StdinPipe()
-	must(t, err)
+	require.NoError(t, err)
 	var output cluster.Log
 	holder, err := cluster.Start(program, &output, func(line string) bool { return strings.HasPrefix(line, "holding ") })
-	must(t, err)
+	require.NoError(t, err)
 	defer holder.Kill()
-	must(t, holder.AwaitReady())
+	require.NoError(t, holder.AwaitReady())
 	var token string
 	_, rest, _ := strings.Cut(output.String(), "holding ")
 	_, err = fmt.Sscan(rest, &token)
-	must(t, err)
+	require.NoError(t, err)
 
 	leader, err := nodes.Leader(ctx)
-	must(t, err)
-	must(t, nodes.Kill(leader))
+	require.NoError(t, err)
+	require.NoError(t, nodes.Kill(leader))
 	_, err = nodes.Leader(ctx)
-	must(t, err)
+	require.NoError(t, err)
 	// Only renewals by the new leader can keep the lock for longer than a lease.
 	end := time.Now().Add(lease * 3 / 2)
-	must(t, cluster.Poll(ctx, func() bool {
+	require.NoError(t, cluster.Poll(ctx, func() bool {
 		if got := tokens(ctx, t, nodes); got != token {
 			t.Fatalf("the key is held with %q, want the token %s. The program's output:\n%s", got, token, &output)
 		}
 		return time.Now().After(end)
 	}))
 
-	must(t, input.Close())
-	must(t, cluster.Poll(ctx, func() bool { return !holder.Running() }))
+	require.NoError(t, input.Close())
+	require.NoError(t, cluster.Poll(ctx, func() bool { return !holder.Running() }))
 	if holder.ExitCode() != 0 {
 		t.Fatalf("the program exited with %d:\n%s", holder.ExitCode(), &output)
 	}
@@ -75,20 +76,18 @@ func holdThroughFailover(t *testing.T, program *exec.Cmd) {
 func startSecureCluster(t *testing.T) (nodes *cluster.Cluster, settings []string) {
 	dir := t.TempDir()
 	certificate, privateKey, ca, err := certtest.NewAuthority().Files(dir, certtest.Options{})
-	must(t, err)
+	require.NoError(t, err)
 	secretFile := filepath.Join(dir, "secret")
-	must(t, os.WriteFile(secretFile, []byte("the-secret-of-the-installed-client\n"), 0o600))
-	nodes, err = cluster.New(cluster.Options{
-		Program: cluster.Build(t, "ticketing/cmd/ticketd"), Nodes: 3, Dir: dir, TLS: true,
+	require.NoError(t, os.WriteFile(secretFile, []byte("the-secret-of-the-installed-client\n"), 0o600))
+	nodes = cluster.ForTest(t, cluster.Options{
+		Nodes: 3, Dir: dir, TLS: true,
 		Args: []string{"--tls-cert", certificate, "--tls-key", privateKey, "--auth-token-file", secretFile},
 	})
-	must(t, err)
-	t.Cleanup(func() { must(t, nodes.Close()) })
-	must(t, nodes.StartAll())
+	require.NoError(t, nodes.StartAll())
 	// While a node does not vote yet, the others could not replace the leader.
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	must(t, nodes.AwaitSettled(ctx))
+	require.NoError(t, nodes.AwaitSettled(ctx))
 	return nodes, []string{
 		"TICKET_ADDR=" + strings.Join(nodes.AddrsTLS(), ","), "TICKET_AUTH_TOKEN_FILE=" + secretFile, "TICKET_TLS=1", "TICKET_TLS_CA=" + ca,
 	}
@@ -106,13 +105,13 @@ func tokens(ctx context.Context, t *testing.T, nodes *cluster.Cluster) string {
 // holders returns those of a key, as the leader sees them.
 func holders(ctx context.Context, t *testing.T, nodes *cluster.Cluster, key string) (found []api.Lock) {
 	leader, err := nodes.Leader(ctx)
-	must(t, err)
+	require.NoError(t, err)
 	code, body, err := nodes.AdminGet(ctx, leader, "/locks?key="+key)
-	must(t, err)
+	require.NoError(t, err)
 	if code != http.StatusOK {
 		t.Fatalf("list the holders: %d %s", code, body)
 	}
-	must(t, json.Unmarshal([]byte(body), &found))
+	require.NoError(t, json.Unmarshal([]byte(body), &found))
 	return found
 }
 
@@ -133,11 +132,4 @@ func run(t *testing.T, dir string, command ...string) string {
 		t.Fatalf("%v: %v\n%s", command, err, output)
 	}
 	return string(output)
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

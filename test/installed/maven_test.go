@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"ticketing/test/require"
 )
 
 // Both ways are those of docs/JAVA.md.
@@ -24,7 +26,7 @@ func TestJavaFromAClone(t *testing.T) {
 	const version = "1.2.4"
 	source, maven := clone(t), newMaven(t)
 	maven.run(source, "-f", "client/java", "-Drevision="+version, "-Dmaven.test.skip", "install")
-	must(t, os.RemoveAll(source))
+	require.NoError(t, os.RemoveAll(source))
 	holdThroughFailover(t, maven.buildApplication(version))
 }
 
@@ -45,7 +47,7 @@ func (m maven) run(dir string, args ...string) {
 func (m maven) installJars(version string) {
 	source, dist := clone(m.t), m.t.TempDir()
 	run(m.t, source, "deploy/packaging/jars", version, dist)
-	must(m.t, os.RemoveAll(source))
+	require.NoError(m.t, os.RemoveAll(source))
 	for _, artifact := range []string{"ticketlock", "ticketlock-shedlock", "ticketlock-spring-boot-starter", "ticketlock-test"} {
 		name := artifact + "-" + version
 		m.run(dist, "install:install-file", "-Dfile="+name+".jar", "-DpomFile="+name+".pom")
@@ -55,10 +57,10 @@ func (m maven) installJars(version string) {
 // buildApplication compiles testdata/maven outside the clone, and returns the command that runs it.
 func (m maven) buildApplication(version string) *exec.Cmd {
 	t, dir := m.t, m.t.TempDir()
-	must(t, os.CopyFS(dir, os.DirFS("testdata/maven")))
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/maven")))
 	m.run(dir, "-Dticketlock.version="+version, "compile", "dependency:build-classpath", "-Dmdep.outputFile=libraries")
 	libraries, err := os.ReadFile(filepath.Join(dir, "libraries"))
-	must(t, err)
+	require.NoError(t, err)
 	for _, jar := range filepath.SplitList(string(libraries)) {
 		name := filepath.Base(jar)
 		if strings.HasSuffix(name, ".pom") { // it has no code; see the POM of ticketlock-shedlock
@@ -91,11 +93,11 @@ func (m maven) wantApplicationToChooseShedLock(version string) {
 		ours + dependency(shedLock, "shedlock-provider-inmemory", "6.6.1", "test"): "6.6.1",
 	} {
 		t, dir := m.t, m.t.TempDir()
-		must(t, os.WriteFile(filepath.Join(dir, "pom.xml"), []byte("<project><modelVersion>4.0.0</modelVersion><groupId>example</groupId>"+
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "pom.xml"), []byte("<project><modelVersion>4.0.0</modelVersion><groupId>example</groupId>"+
 			"<artifactId>application</artifactId><version>1</version><dependencies>"+dependencies+"</dependencies></project>"), 0o600))
 		m.run(dir, "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath", "-DincludeScope=compile", "-Dmdep.outputFile=libraries")
 		libraries, err := os.ReadFile(filepath.Join(dir, "libraries"))
-		must(t, err)
+		require.NoError(t, err)
 		if !strings.Contains(string(libraries), "shedlock-core-"+want+".jar") {
 			t.Errorf("%s\ngot %s, want shedlock-core %s", dependencies, libraries, want)
 		}

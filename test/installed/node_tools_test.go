@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"ticketing/test/require"
 )
 
 // nodeTools is a project that has the npm package beside the third-party tools of
@@ -25,8 +27,8 @@ func TestTheNodeClientWithOtherTools(t *testing.T) {
 
 	t.Run("OpenTelemetry", func(t *testing.T) {
 		example, err := os.ReadFile("../../docs/examples/opentelemetry.mjs")
-		must(t, err)
-		must(t, os.WriteFile(filepath.Join(tools.dir, "opentelemetry.mjs"), example, 0o644))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(filepath.Join(tools.dir, "opentelemetry.mjs"), example, 0o644))
 		tools.expect(t, "# pass 1", "node", "--test-reporter=tap", "opentelemetry.test.mjs")
 	})
 	t.Run("esbuild", func(t *testing.T) {
@@ -49,7 +51,7 @@ func TestTheNodeClientWithOtherTools(t *testing.T) {
 	})
 	t.Run("Verrou fails without a server", func(t *testing.T) {
 		for _, number := range nodes.Numbers() {
-			must(t, nodes.Stop(number))
+			require.NoError(t, nodes.Stop(number))
 		}
 		output, err := tools.try(t, "node", "verrou/run.mjs")
 		// Two tests of the suite never ask for a lock.
@@ -61,7 +63,7 @@ func TestTheNodeClientWithOtherTools(t *testing.T) {
 
 func installNodeTools(t *testing.T) (dir string) {
 	dir = t.TempDir()
-	must(t, os.CopyFS(dir, os.DirFS("testdata/node-tools")))
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/node-tools")))
 	run(t, dir, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund")
 	run(t, "../..", "deploy/packaging/npm", "1.2.3", dir)
 	run(t, dir, "npm", "install", "--no-save", "--ignore-scripts", "--no-audit", "--no-fund", "./ticketlock-1.2.3.tgz")

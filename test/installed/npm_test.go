@@ -11,13 +11,14 @@ import (
 	"testing"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // npmProject returns a new project that has run npm install with these arguments.
 func npmProject(t *testing.T, args ...string) (dir string) {
 	dir = t.TempDir()
-	must(t, os.CopyFS(dir, os.DirFS("testdata/npm")))
-	must(t, os.WriteFile(filepath.Join(dir, "package.json"), []byte("{}"), 0o644))
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/npm")))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "package.json"), []byte("{}"), 0o644))
 	run(t, dir, append([]string{"npm", "install", "--no-audit", "--no-fund"}, args...)...)
 	return dir
 }
@@ -38,19 +39,19 @@ func TestTheNPMTarball(t *testing.T) {
 		run(t, source, "deploy/packaging/npm", "1.2.3-rc1")
 		var err error
 		builds[i], err = os.ReadFile(filepath.Join(source, name))
-		must(t, err)
+		require.NoError(t, err)
 	}
 	if !bytes.Equal(builds[0], builds[1]) {
 		t.Error("two builds of the tarball differ")
 	}
 	project := npmProject(t, filepath.Join(source, name))
-	must(t, os.RemoveAll(source))
+	require.NoError(t, os.RemoveAll(source))
 	if got := strings.TrimSpace(run(t, project, "node", "-p", "require('ticketlock/package.json').version")); got != "1.2.3-rc1" {
 		t.Errorf("the package has the version %s", got)
 	}
 	for _, file := range []string{"LICENSE", "NOTICE", "fencing/postgresql.sql", "dist/index.d.ts", "dist/testing.js"} {
 		_, err := os.Stat(filepath.Join(project, "node_modules/ticketlock", file))
-		must(t, err)
+		require.NoError(t, err)
 	}
 	holdWithNode(t, project)
 }
@@ -60,7 +61,7 @@ func TestNPMInstallsFromAClone(t *testing.T) {
 	t.Parallel()
 	source := clone(t)
 	project := npmProject(t, "--install-links", filepath.Join(source, "client/typescript"))
-	must(t, os.RemoveAll(source))
+	require.NoError(t, os.RemoveAll(source))
 	holdWithNode(t, project)
 }
 

@@ -3,7 +3,6 @@
 package installed
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net/url"
@@ -18,6 +17,7 @@ import (
 
 	"ticketing/test/cluster"
 	"ticketing/test/database"
+	"ticketing/test/require"
 )
 
 const (
@@ -41,12 +41,12 @@ func TestSpring(t *testing.T) {
 	}
 	// Downloading Spring takes minutes, so this repository is kept, except for our own artifacts.
 	repository, err := filepath.Abs("../../.cache/spring/repository")
-	must(t, err)
-	must(t, os.RemoveAll(filepath.Join(repository, "ticketlock")))
+	require.NoError(t, err)
+	require.NoError(t, os.RemoveAll(filepath.Join(repository, "ticketlock")))
 	maven{t, repository}.installJars(version)
 	postgres, err := database.StartPostgreSQL()
-	must(t, err)
-	t.Cleanup(func() { must(t, postgres.Stop()) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, postgres.Stop()) })
 
 	for _, with := range []struct{ boot, shedLock string }{{"3.5.16", "6.6.1"}, {"4.2.0", "7.9.0"}} {
 		t.Run("Boot "+with.boot, func(t *testing.T) {
@@ -71,9 +71,9 @@ type springApplication struct {
 
 func (a *springApplication) createDatabase(t *testing.T) {
 	address, err := a.postgres.Create(t.Context(), a.database, springSchema)
-	must(t, err)
+	require.NoError(t, err)
 	parsed, err := url.Parse(address)
-	must(t, err)
+	require.NoError(t, err)
 	password, _ := parsed.User.Password()
 	t.Setenv("SPRING_DATASOURCE_URL", "jdbc:postgresql://"+parsed.Host+parsed.RequestURI())
 	t.Setenv("SPRING_DATASOURCE_USERNAME", parsed.User.Username())
@@ -82,14 +82,14 @@ func (a *springApplication) createDatabase(t *testing.T) {
 
 func (a *springApplication) build(m maven, versions *strings.Replacer) {
 	t, pom := m.t, filepath.Join(a.dir, "pom.xml")
-	must(t, os.CopyFS(a.dir, os.DirFS("testdata/spring")))
+	require.NoError(t, os.CopyFS(a.dir, os.DirFS("testdata/spring")))
 	template, err := os.ReadFile(pom)
-	must(t, err)
-	must(t, os.WriteFile(pom, []byte(versions.Replace(string(template))), 0o600))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(pom, []byte(versions.Replace(string(template))), 0o600))
 	m.run(a.dir, "compile", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath", "-DincludeScope=runtime",
 		"-Dmdep.outputFile=libraries")
 	libraries, err := os.ReadFile(filepath.Join(a.dir, "libraries"))
-	must(t, err)
+	require.NoError(t, err)
 	a.libraries = filepath.SplitList(string(libraries))
 }
 
@@ -102,9 +102,9 @@ func (a *springApplication) classPath(without ...string) string {
 
 func (a *springApplication) number(t *testing.T, query string) int {
 	text, err := a.postgres.Query(t.Context(), a.database, query)
-	must(t, err)
+	require.NoError(t, err)
 	number, err := strconv.Atoi(strings.TrimSpace(text))
-	must(t, err)
+	require.NoError(t, err)
 	return number
 }
 
@@ -125,8 +125,8 @@ func (a *springApplication) testFewerLibraries(t *testing.T) {
 func (a *springApplication) testTwoProcesses(t *testing.T) {
 	nodes, settings := startSecureCluster(t)
 	first, second := a.start(t, settings), a.start(t, settings)
-	must(t, first.AwaitReady())
-	must(t, second.AwaitReady())
+	require.NoError(t, first.AwaitReady())
+	require.NoError(t, second.AwaitReady())
 	pair := workers{a, nodes, first, second}
 
 	t.Run("with the fence, faults lose nothing", func(t *testing.T) {
@@ -180,12 +180,12 @@ func (a *springApplication) start(t *testing.T, settings []string) *worker {
 	cmd := exec.Command("java", "-cp", a.classPath(), "example.Application", "--ticketlock.lease=2s")
 	cmd.Dir, cmd.Env = a.dir, append(os.Environ(), settings...)
 	input, err := cmd.StdinPipe()
-	must(t, err)
+	require.NoError(t, err)
 	output := &cluster.Log{File: filepath.Join(t.TempDir(), "output")}
 	process, err := cluster.Start(cmd, output, func(line string) bool { return line == "ready" })
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() {
-		must(t, process.Kill())
+		require.NoError(t, process.Kill())
 		if t.Failed() {
 			t.Logf("a process printed:\n%s", output.Tail())
 		}
@@ -195,7 +195,7 @@ func (a *springApplication) start(t *testing.T, settings []string) *worker {
 
 func (w *worker) tell(t *testing.T, line string) {
 	_, err := fmt.Fprintln(w.input, line)
-	must(t, err)
+	require.NoError(t, err)
 }
 
 // printed returns how many lines begin with the text.
@@ -217,7 +217,7 @@ func (w *worker) add(t *testing.T, counter, stallAt string) {
 func (w *worker) stall(t *testing.T, counter, point string) {
 	w.stalls++
 	w.add(t, counter, point)
-	await(t, "the stall", func() bool { return w.printed("stalled") == w.stalls })
+	require.Eventually(t, "the stall", func() bool { return w.printed("stalled") == w.stalls })
 }
 
 func (w *worker) isDone() bool { return w.printed("done") == w.orders }
@@ -245,19 +245,19 @@ func (w workers) row(t *testing.T, counter string) int {
 }
 
 func (w workers) finish(t *testing.T) {
-	await(t, "the end of the round", func() bool { return w.first.isDone() && w.second.isDone() })
+	require.Eventually(t, "the end of the round", func() bool { return w.first.isDone() && w.second.isDone() })
 }
 
 // pauseHolder stops the first process until the second has had its lock. The second then either
 // commits its whole batch, or waits at the fence for the first one's transaction.
 func (w workers) pauseHolder(t *testing.T, counter, point string) {
 	w.first.stall(t, counter, point)
-	must(t, w.first.Signal(syscall.SIGSTOP))
+	require.NoError(t, w.first.Signal(syscall.SIGSTOP))
 	w.second.add(t, counter, "never")
-	await(t, "the next holder", func() bool {
+	require.Eventually(t, "the next holder", func() bool {
 		return w.second.isDone() || w.app.number(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'") > 0
 	})
-	must(t, w.first.Signal(syscall.SIGCONT))
+	require.NoError(t, w.first.Signal(syscall.SIGCONT))
 	w.first.tell(t, "go on")
 	w.finish(t)
 }
@@ -268,12 +268,12 @@ func (w workers) killLeader(t *testing.T, counter string) {
 	w.second.add(t, counter, "never")
 	w.awaitSecond(t, counter)
 	leader, err := w.nodes.Leader(t.Context())
-	must(t, err)
-	must(t, w.nodes.Kill(leader))
+	require.NoError(t, err)
+	require.NoError(t, w.nodes.Kill(leader))
 	w.first.tell(t, "go on")
 	w.finish(t)
-	must(t, w.nodes.Start(leader))
-	must(t, w.nodes.AwaitSettled(t.Context()))
+	require.NoError(t, w.nodes.Start(leader))
+	require.NoError(t, w.nodes.AwaitSettled(t.Context()))
 }
 
 // delayCommit holds the first process up between its unlock and its commit.
@@ -287,17 +287,8 @@ func (w workers) delayCommit(t *testing.T, counter string) {
 
 // awaitSecond waits until the second process queues for the lock, or has finished.
 func (w workers) awaitSecond(t *testing.T, counter string) {
-	await(t, "the second process", func() bool {
+	require.Eventually(t, "the second process", func() bool {
 		holders := holders(t.Context(), t, w.nodes, "counter/"+counter)
 		return w.second.isDone() || len(holders) > 0 && holders[0].Waiters > 0
 	})
-}
-
-func await(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	if cluster.Poll(ctx, condition) != nil {
-		t.Fatalf("waited in vain for %s", what)
-	}
 }

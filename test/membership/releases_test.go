@@ -52,11 +52,7 @@ func BenchmarkRejoin(b *testing.B) {
 
 func TestAJoinAmongReleasesSaysWhatToDo(t *testing.T) {
 	for _, release := range []cluster.Release{cluster.Release100, cluster.Release110} {
-		c, err := cluster.New(cluster.Options{Program: release.Program(t, "ticketd"), Nodes: members, Dir: t.TempDir()})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
+		c := cluster.ForTest(t, cluster.Options{Program: release.Program(t, "ticketd"), Nodes: members})
 		m, err := c.NewMachine(cluster.Site{Command: cluster.Command{Program: ticketd(t)}})
 		if err := errors.Join(err, c.Start(1)); err != nil {
 			t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"ticketing/internal/api"
 	"ticketing/jepsen/testbed"
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 const (
@@ -52,12 +53,7 @@ func newScene(t testing.TB, opt testbed.Options) *scene {
 	return s
 }
 
-func (s *scene) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
+func (s *scene) must(err error) { s.t.Helper(); require.NoError(s.t, err) }
 
 func (s *scene) patiently() context.Context {
 	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
@@ -67,11 +63,7 @@ func (s *scene) patiently() context.Context {
 
 func (s *scene) await(what string, done func() bool) {
 	s.t.Helper()
-	for end := time.Now().Add(patience); !done(); time.Sleep(pollInterval) {
-		if time.Now().After(end) {
-			s.t.Fatalf("timed out waiting until %s", what)
-		}
-	}
+	require.Eventually(s.t, what, done)
 }
 
 // status is empty if the node does not answer.

@@ -14,6 +14,7 @@ import (
 	"ticketing/client"
 	"ticketing/test/cluster"
 	"ticketing/test/nameserver"
+	"ticketing/test/require"
 )
 
 // names answers all lookups of this process, so that its clients find the members as in production.
@@ -53,17 +54,7 @@ func newSite(t testing.TB, opt cluster.Options) *site {
 	s := &site{t: t}
 	s.allow(3 * patience)
 	s.must(os.WriteFile(secret, []byte("known to the members of a test"), 0o600))
-	var err error
-	s.Cluster, err = cluster.New(opt)
-	s.must(err)
-	t.Cleanup(func() {
-		s.must(s.Close())
-		for _, n := range s.Numbers() {
-			if t.Failed() {
-				t.Logf("log of node %d:\n%s", n, s.Log(n))
-			}
-		}
-	})
+	s.Cluster = cluster.ForTest(t, opt)
 	_, port, _ := net.SplitHostPort(s.Machine(1).Client)
 	s.name = "locks" + port + ".test"
 	for _, n := range s.Numbers() {
@@ -88,20 +79,11 @@ func (s *site) allow(d time.Duration) {
 	s.ctx = ctx
 }
 
-func (s *site) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
+func (s *site) must(err error) { s.t.Helper(); require.NoError(s.t, err) }
 
 func (s *site) await(what string, done func() bool) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, patience)
-	defer cancel()
-	if cluster.Poll(ctx, done) != nil {
-		s.t.Fatalf("timed out waiting until %s", what)
-	}
+	require.Eventually(s.t, what, done)
 }
 
 func (s *site) awaitLog(n int, text string) {

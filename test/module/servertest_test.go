@@ -3,13 +3,11 @@ package module
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
-)
 
-// documentedTest matches a block of Go that a page marks as a test file.
-var documentedTest = regexp.MustCompile("(?ms)^```go test\n(.*?)^```$")
+	"ticketing/test/markdown"
+)
 
 // leakCheck fails the package if a goroutine that was started during its tests outlives them.
 const leakCheck = `package invoices
@@ -29,12 +27,12 @@ func TestTheDocumentedTestPassesInAnotherModuleAndLeaksNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	examples := documentedTest.FindAllStringSubmatch(read(t, "docs/GO.md"), -1)
+	examples := markdown.Texts(read(t, "docs/GO.md"), "go", "test")
 	if len(examples) != 1 {
 		t.Fatalf("docs/GO.md has %d blocks that are marked as a test, want 1", len(examples))
 	}
 	dir := t.TempDir()
-	write(t, filepath.Join(dir, "invoices_test.go"), examples[0][1])
+	write(t, filepath.Join(dir, "invoices_test.go"), examples[0])
 	write(t, filepath.Join(dir, "main_test.go"), leakCheck)
 	write(t, filepath.Join(dir, "go.sum"), read(t, "go.sum"))
 	if err := os.Symlink(clone, filepath.Join(dir, "clone")); err != nil { // its path may contain spaces

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 const (
@@ -46,14 +47,14 @@ func TestTwoSpringApplicationsRunEachTickOnce(t *testing.T) {
 	var killedAt []time.Time
 	for round := range kills {
 		leader, err := nodes.Leader(ctx)
-		must(t, err)
+		require.NoError(t, err)
 		// Each kill hits another part of the period, the first one the tick itself.
 		time.Sleep(time.Until((tickAt(time.Now()) + 1).time().Add(period * time.Duration(round) / kills)))
 		killedAt = append(killedAt, time.Now())
-		must(t, nodes.Kill(leader))
+		require.NoError(t, nodes.Kill(leader))
 		apps.awaitTick(ctx, t, tickAt(time.Now().Add(excused))+1)
-		must(t, nodes.Start(leader))
-		must(t, nodes.AwaitSettled(ctx))
+		require.NoError(t, nodes.Start(leader))
+		require.NoError(t, nodes.AwaitSettled(ctx))
 	}
 	last := tickAt(time.Now())
 	apps.awaitTick(ctx, t, last)
@@ -90,16 +91,16 @@ func startApplication(t *testing.T, classPath string, nodes *cluster.Cluster) *c
 	cmd.Env = environment(nodes)
 	output := &cluster.Log{File: filepath.Join(t.TempDir(), "output")}
 	process, err := cluster.Start(cmd, output, func(line string) bool { return line == "started" })
-	must(t, err)
-	t.Cleanup(func() { must(t, process.Kill()) })
-	must(t, process.AwaitReady())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, process.Kill()) })
+	require.NoError(t, process.AwaitReady())
 	return output
 }
 
 // awaitTick waits until every application is through with this tick or a later one.
 func (apps applications) awaitTick(ctx context.Context, t *testing.T, wanted tick) {
 	for _, output := range apps {
-		must(t, cluster.Poll(ctx, func() bool {
+		require.NoError(t, cluster.Poll(ctx, func() bool {
 			return slices.ContainsFunc(output.Lines(), func(line cluster.Line) bool {
 				var n tick
 				_, err := fmt.Sscanf(line.Text, "tried %d", &n)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 const module = "ticketlock-shedlock"
@@ -27,11 +28,9 @@ func TestShedLocksOwnSuite(t *testing.T) {
 }
 
 func startCluster(t *testing.T) *cluster.Cluster {
-	nodes, err := cluster.New(cluster.Options{Program: cluster.Build(t, "ticketing/cmd/ticketd"), Nodes: 3, Dir: t.TempDir()})
-	must(t, err)
-	t.Cleanup(func() { must(t, nodes.Close()) })
-	must(t, nodes.StartAll())
-	must(t, nodes.AwaitSettled(t.Context()))
+	nodes := cluster.ForTest(t, cluster.Options{Nodes: 3})
+	require.NoError(t, nodes.StartAll())
+	require.NoError(t, nodes.AwaitSettled(t.Context()))
 	return nodes
 }
 
@@ -39,7 +38,7 @@ func startCluster(t *testing.T) *cluster.Cluster {
 func copySources(t *testing.T) string {
 	dir := t.TempDir()
 	_, err := cluster.Run("../../client/java/copy-sources", dir)
-	must(t, err)
+	require.NoError(t, err)
 	return dir
 }
 
@@ -66,13 +65,6 @@ func testClassPath(t *testing.T, nodes *cluster.Cluster) string {
 	maven(t, dir, nodes, "test-compile", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath", "-Dmdep.outputFile=target/libraries")
 	target := filepath.Join(dir, module, "target")
 	libraries, err := os.ReadFile(filepath.Join(target, "libraries"))
-	must(t, err)
+	require.NoError(t, err)
 	return target + "/classes:" + target + "/test-classes:" + string(libraries)
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

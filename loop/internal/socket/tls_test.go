@@ -19,14 +19,8 @@ import (
 	"golang.org/x/crypto/chacha20poly1305"
 
 	"ticketing/internal/credentials/certtest"
+	"ticketing/test/require"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 // session is a server that has finished its handshake, and a client whose records the test carries.
 type session struct {
@@ -38,7 +32,7 @@ type session struct {
 
 func newSession(t *testing.T, version uint16) *session {
 	t.Helper()
-	pair := must(tls.X509KeyPair(certtest.NewAuthority().Issue(certtest.Options{})))
+	pair := require.Value(tls.X509KeyPair(certtest.NewAuthority().Issue(certtest.Options{})))
 	near, far := net.Pipe()
 	s := &session{server: NewTLS(near, &tls.Config{Certificates: []tls.Certificate{pair}}), below: recordStream{Conn: far}}
 	s.client = tls.Client(&s.below, &tls.Config{InsecureSkipVerify: true, MaxVersion: version, KeyLogWriter: &s.keyLog})
@@ -53,7 +47,7 @@ func newSession(t *testing.T, version uint16) *session {
 }
 
 func (s *session) clientSends(b []byte) (records []byte) {
-	must(s.client.Write(b))
+	require.Value(s.client.Write(b))
 	return slices.Clone(s.below.take())
 }
 
@@ -76,7 +70,7 @@ func TestRecordsMayBeCutAnywhere(t *testing.T) {
 		for _, size := range []int{1, 5, 1000, 1 << 20} {
 			got := []byte("kept")
 			for part := range slices.Chunk(s.clientSends(want), size) {
-				got = must(s.server.Decrypt(got, part))
+				got = require.Value(s.server.Decrypt(got, part))
 				clear(part) // the loop reuses its buffer
 			}
 			if string(got) != "kept"+string(want) {
@@ -128,18 +122,18 @@ type keyUpdater struct {
 
 func (s *session) keyUpdater() *keyUpdater {
 	secret := regexp.MustCompile(`CLIENT_TRAFFIC_SECRET_0 \w+ (\w+)`).FindStringSubmatch(s.keyLog.String())[1]
-	return &keyUpdater{suite: s.client.ConnectionState().CipherSuite, secret: must(hex.DecodeString(secret))}
+	return &keyUpdater{suite: s.client.ConnectionState().CipherSuite, secret: require.Value(hex.DecodeString(secret))}
 }
 
 func (k *keyUpdater) derive(label string, length int) []byte {
 	info := append([]byte{0, byte(length), byte(len("tls13 " + label))}, "tls13 "+label+"\x00"...)
-	return must(hkdf.Expand(sha256.New, k.secret, string(info), length))
+	return require.Value(hkdf.Expand(sha256.New, k.secret, string(info), length))
 }
 
 func (k *keyUpdater) record(contentType byte, content string) []byte {
-	aead := must(chacha20poly1305.New(k.derive("key", 32)))
+	aead := require.Value(chacha20poly1305.New(k.derive("key", 32)))
 	if k.suite == tls.TLS_AES_128_GCM_SHA256 {
-		aead = must(cipher.NewGCM(must(aes.NewCipher(k.derive("key", 16)))))
+		aead = require.Value(cipher.NewGCM(require.Value(aes.NewCipher(k.derive("key", 16)))))
 	}
 	nonce := k.derive("iv", 12)
 	binary.BigEndian.PutUint64(nonce[4:], binary.BigEndian.Uint64(nonce[4:])^k.sequence)
@@ -162,7 +156,7 @@ func TestKeyUpdatesAreAnsweredWithTheNextWrite(t *testing.T) {
 	for range 3 {
 		var got []byte
 		for part := range slices.Chunk(k.updateAndSend("request"), 1) {
-			got = must(s.server.Decrypt(got, part))
+			got = require.Value(s.server.Decrypt(got, part))
 		}
 		answer, _ := s.clientReads(s.server.Encrypt([]byte("answer")))
 		if string(got) != "request" || string(answer) != "answer" {
@@ -188,7 +182,7 @@ func TestWhatWasReadAheadSurvivesDetach(t *testing.T) {
 	near, far := net.Pipe()
 	s.server.below.Conn = near
 	go far.Write(slices.Concat(s.clientSends([]byte("a")), s.clientSends([]byte("b"))))
-	must(s.server.Read(make([]byte, 1)))
+	require.Value(s.server.Read(make([]byte, 1)))
 	s.server.Detach()
 	if got, err := s.server.Decrypt(nil, nil); string(got) != "b" || err != nil {
 		t.Errorf("got %q, %v", got, err)

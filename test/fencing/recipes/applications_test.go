@@ -5,6 +5,8 @@ package recipes
 import (
 	"strings"
 	"testing"
+
+	"ticketing/test/require"
 )
 
 // The page's own tests, run as it says. They must notice a fence that lets everybody through.
@@ -27,7 +29,7 @@ func TestTheDjangoApplication(t *testing.T) {
 		delete(f, migration)
 		dir := f.save(t)
 		_, err := output(command(dir, s.env, "sh", "-ec", "python manage.py makemigrations bank; mv later.py "+migration))
-		must(t, err)
+		require.NoError(t, err)
 		return pytest(t, dir, s, "--ds=mysite.settings", "bank")
 	}, functionOff)
 }
@@ -47,5 +49,5 @@ func TestWhatIsSpecialToPython(t *testing.T) {
 	f = f.with(t, edit{"bank/migrations/0002_fence.py", `[("bank", "0001_initial")]`, "[]"})
 	f["bank/migrations/__init__.py"], f["bank/models.py"] = "", ""
 	_, err := output(command(f.save(t), newPostgreSQL(t, f).env, "pytest", "-q", "--ds=mysite.settings", "test_package.py"))
-	must(t, err)
+	require.NoError(t, err)
 }

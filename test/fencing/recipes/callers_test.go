@@ -11,6 +11,7 @@ import (
 
 	"ticketing/proto"
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 // The rules that a caller of ticket_fence must obey.
@@ -55,12 +56,12 @@ func TestASetIsFencedAtEachKeyInByteOrder(t *testing.T) {
 		// A dictionary has them in this order, and the first is too long to be part of a key.
 		source, target := `ä\142`+strings.Repeat("ä", proto.KeyMaxBytes/2), "Z"
 		sourceKey, err := proto.KeyFor("account/" + source)
-		must(t, err)
+		require.NoError(t, err)
 		b.exec(t, "INSERT INTO accounts VALUES ($1, 100), ($2, 100)", source, target)
 		b.exec(t, "ALTER TABLE ticket_fences ADD arrival serial")
 		b.startHolder(t, longLease).read(payment{source, target, 10})
 		var got string
-		must(t, b.db.QueryRow("SELECT string_agg(convert_from(key, 'UTF8'), ' ' ORDER BY arrival) FROM ticket_fences").Scan(&got))
+		require.NoError(t, b.db.QueryRow("SELECT string_agg(convert_from(key, 'UTF8'), ' ' ORDER BY arrival) FROM ticket_fences").Scan(&got))
 		if want := "account/" + target + " " + sourceKey; got != want {
 			return fmt.Errorf("the keys were fenced as %q, want %q", got, want)
 		}
@@ -72,13 +73,13 @@ func TestASerializationFailureDoesNotEndTheJob(t *testing.T) {
 	forEachCaller(t, func(t *testing.T, b bench) error {
 		b.exec(t, "ALTER DATABASE "+b.name+" SET default_transaction_isolation = serializable")
 		former := b.begin(t, sql.LevelDefault)
-		must(t, call{key: "account/alice", token: 1}.in(former, b.store))
+		require.NoError(t, call{key: "account/alice", token: 1}.in(former, b.store))
 		_, err := former.Exec("SET LOCAL idle_in_transaction_session_timeout = 0") // the holder may be slow to start
-		must(t, err)
+		require.NoError(t, err)
 		h := b.startHolder(t, longLease)
 		h.tell("alice bob 10")
 		b.awaitBlocked(t)
-		must(t, former.Commit())
+		require.NoError(t, former.Commit())
 		if answer := h.hear(); answer != hasRead {
 			return fmt.Errorf("the job ended with %q", answer)
 		}
@@ -117,7 +118,7 @@ func TestACommittedTransferIsASuccessEvenIfTheLockWasLost(t *testing.T) {
 			h.stop()
 			for _, key := range []string{"account/alice", "accounts"} { // each recipe holds one of them
 				_, err := output(command(b.dir, b.holderEnv, "ticket", "run", key, "--wait", patience.String(), "--", "true"))
-				must(t, err)
+				require.NoError(t, err)
 			}
 			if !h.write() || b.balances(t)["alice"] != 90 {
 				t.Error("the transfer was not committed")
@@ -194,7 +195,7 @@ func TestOnS3AClaimBetweenTheCheckAndTheWriteWins(t *testing.T) {
 	const file = "transfer_s3.py"
 	check := func(t *testing.T, f files) error {
 		out, err := output(command(f.save(t), newS3(t, f).env, "python", "s3_races.py"))
-		must(t, err)
+		require.NoError(t, err)
 		if out != "" {
 			return fmt.Errorf("%s", out)
 		}

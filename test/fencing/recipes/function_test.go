@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"ticketing/deploy/fencing"
+	"ticketing/test/require"
 )
 
 // The rules of ticket_fence itself: PostgreSQL's function and the procedures of MariaDB and MySQL.
@@ -40,9 +41,9 @@ func (s *store) play(t *testing.T, calls ...call) error {
 			t.Fatal(err)
 		}
 		if refused || c.rollBack {
-			must(t, tx.Rollback())
+			require.NoError(t, tx.Rollback())
 		} else {
-			must(t, tx.Commit())
+			require.NoError(t, tx.Commit())
 		}
 		if refused != c.refused {
 			return fmt.Errorf("call %d, %+v: got %v", i+1, c, err)
@@ -144,7 +145,7 @@ func TestBadArgumentsAreRefused(t *testing.T) {
 		} {
 			tx := s.begin(t, sql.LevelDefault)
 			_, err := tx.Exec(s.callFence, args...)
-			must(t, tx.Rollback())
+			require.NoError(t, tx.Rollback())
 			if sqlState(err) != "22023" {
 				return fmt.Errorf("%v: got %v", args, err)
 			}
@@ -157,8 +158,8 @@ func TestBadArgumentsAreRefused(t *testing.T) {
 // claim, and read, in the middle of the former holder's last transaction.
 func TestAnEqualTokenLocksTheRow(t *testing.T) {
 	inEachDatabase(t, func(t *testing.T, s *store) error {
-		must(t, s.play(t, call{token: 1}))
-		must(t, call{token: 1}.in(s.begin(t, sql.LevelDefault), s))
+		require.NoError(t, s.play(t, call{token: 1}))
+		require.NoError(t, call{token: 1}.in(s.begin(t, sql.LevelDefault), s))
 		if free := s.number(t, "SELECT count(*) FROM (SELECT 1 FROM ticket_fences FOR UPDATE SKIP LOCKED) AS free"); free != 0 {
 			return fmt.Errorf("%d row is not locked", free)
 		}
@@ -174,24 +175,24 @@ func TestAnOldSnapshotFailsInsteadOfReadingOldData(t *testing.T) {
 	t.Parallel()
 	checkTwice(t, func(t *testing.T, f files) error {
 		s := newPostgreSQL(t, f)
-		must(t, s.play(t, call{token: 1}))
+		require.NoError(t, s.play(t, call{token: 1}))
 		former, newer := s.begin(t, sql.LevelDefault), s.begin(t, sql.LevelRepeatableRead)
-		must(t, call{token: 1}.in(former, s))
+		require.NoError(t, call{token: 1}.in(former, s))
 		result := make(chan error, 1)
 		go func() { result <- call{token: 2}.in(newer, s) }()
 		s.awaitBlocked(t)
-		must(t, former.Commit())
+		require.NoError(t, former.Commit())
 		if err := <-result; sqlState(err) != "40001" {
 			return fmt.Errorf("got %v, want a serialization failure", err)
 		}
-		must(t, newer.Rollback())
+		require.NoError(t, newer.Rollback())
 		return s.play(t, call{token: 2})
 	}, pg("    INSERT INTO", "PERFORM FROM ticket_fences WHERE highest_token = token FOR UPDATE; IF FOUND THEN RETURN; END IF; INSERT INTO")...)
 }
 
 // awaitBlocked waits until a session of PostgreSQL waits for a lock in this database.
 func (s *store) awaitBlocked(t *testing.T) {
-	await(t, "a blocked transaction", func() bool {
+	require.Eventually(t, "a blocked transaction", func() bool {
 		return s.number(t, "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'") > 0
 	})
 }
@@ -202,16 +203,16 @@ func TestAStalledHolderDoesNotBlockTheNextForGood(t *testing.T) {
 		stalled := s.begin(t, sql.LevelDefault)
 		if strings.Contains(t.Name(), "/MySQL/") { // there this is up to the caller, and workCases check the recipe
 			_, err := stalled.Exec("SET SESSION wait_timeout = 10")
-			must(t, err)
+			require.NoError(t, err)
 		}
-		must(t, call{token: 1}.in(stalled, s))
+		require.NoError(t, call{token: 1}.in(stalled, s))
 		_, err := stalled.Exec("UPDATE accounts SET balance = 0")
-		must(t, err)
+		require.NoError(t, err)
 		next := s.begin(t, sql.LevelDefault)
 		result := make(chan error, 1)
 		go func() { result <- call{token: 2}.in(next, s) }()
-		await(t, "the next holder's claim", func() bool { return len(result) > 0 })
-		must(t, <-result)
+		require.Eventually(t, "the next holder's claim", func() bool { return len(result) > 0 })
+		require.NoError(t, <-result)
 		if stalled.Commit() == nil || s.balances(t)["alice"] != 100 {
 			t.Error("the stalled holder's write took effect")
 		}
@@ -228,10 +229,10 @@ func TestTheIdleTimeoutIsLoweredForOneTransaction(t *testing.T) {
 		for before, want := range map[int64]int64{0: 10_000, 86_400_000: 10_000, 9_000: 9_000} {
 			s.exec(t, fmt.Sprint("SET idle_in_transaction_session_timeout = ", before))
 			tx := s.begin(t, sql.LevelDefault)
-			must(t, call{token: 1}.in(tx, s))
+			require.NoError(t, call{token: 1}.in(tx, s))
 			var during int64
-			must(t, tx.QueryRow(show).Scan(&during))
-			must(t, tx.Commit())
+			require.NoError(t, tx.QueryRow(show).Scan(&during))
+			require.NoError(t, tx.Commit())
 			if after := s.number(t, show); during != want || after != before {
 				return fmt.Errorf("the timeout went from %d to %d and then to %d ms", before, during, after)
 			}
@@ -258,9 +259,9 @@ func TestTheProceduresRefuseAutocommit(t *testing.T) {
 func TestInstallingAgainKeepsTheTokens(t *testing.T) {
 	t.Parallel()
 	s := newPostgreSQL(t, page(t))
-	must(t, s.play(t, call{token: 2}))
+	require.NoError(t, s.play(t, call{token: 2}))
 	s.exec(t, fencing.PostgreSQL)
-	must(t, s.play(t, call{token: 1, refused: true}))
+	require.NoError(t, s.play(t, call{token: 1, refused: true}))
 }
 
 // The application has only the rights that the page names. It has a table of the same name in a
@@ -270,7 +271,7 @@ func TestEveryCallerUsesTheSameTable(t *testing.T) {
 	checkTwice(t, func(t *testing.T, f files) error {
 		s := newPostgreSQL(t, f)
 		s.db.SetMaxOpenConns(1)
-		must(t, s.play(t, call{token: 2}))
+		require.NoError(t, s.play(t, call{token: 2}))
 		s.exec(t, fmt.Sprintf(`CREATE ROLE %s; GRANT SELECT, INSERT, UPDATE ON ticket_fences TO %[1]s;
 			CREATE SCHEMA AUTHORIZATION %[1]s; SET ROLE %[1]s;
 			CREATE TABLE %[1]s.ticket_fences (LIKE public.ticket_fences INCLUDING ALL)`, s.name))

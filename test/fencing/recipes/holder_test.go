@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // A holder is a process that runs a recipe, through one of the drivers in testdata.
@@ -44,11 +45,11 @@ func startHolder(t *testing.T, dir string, env []string, args ...string) *holder
 	h := &holder{t: t, cmd: cmd, lines: make(chan string, 16)}
 	var err error
 	h.input, err = cmd.StdinPipe()
-	must(t, err)
+	require.NoError(t, err)
 	out, err := cmd.StdoutPipe()
-	must(t, err)
+	require.NoError(t, err)
 	h.process, err = cluster.Start(cmd, &h.log, nil)
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		h.signal(syscall.SIGKILL, everybody)
 		<-h.process.Ended()
@@ -131,7 +132,7 @@ func (h *holder) signal(sig syscall.Signal, chosen func(name string) bool) {
 		return
 	}
 	paths, err := filepath.Glob("/proc/[0-9]*/stat")
-	must(h.t, err)
+	require.NoError(h.t, err)
 	names, children := map[string]string{}, map[string][]string{}
 	for _, path := range paths {
 		stat, _ := os.ReadFile(path) // the process may have ended

@@ -3,7 +3,6 @@
 package recipes
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,6 +14,7 @@ import (
 
 	"ticketing/test/cluster"
 	"ticketing/test/database"
+	"ticketing/test/require"
 )
 
 // patience bounds every wait for something that must happen.
@@ -46,7 +46,7 @@ func onDemand[S stopper](start func() (S, error)) func(*testing.T) S {
 	return func(t *testing.T) S {
 		t.Helper()
 		server, err := once()
-		must(t, err)
+		require.NoError(t, err)
 		return server
 	}
 }
@@ -60,22 +60,6 @@ func TestMain(m *testing.M) {
 		}
 	}
 	os.Exit(code)
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	if cluster.Poll(ctx, done) != nil {
-		t.Fatalf("gave up waiting for %s", what)
-	}
 }
 
 // startLocks starts a lock server, and returns the variable that leads clients to it.
@@ -108,7 +92,7 @@ func output(cmd *exec.Cmd) (string, error) {
 func checkTwice(t *testing.T, check func(*testing.T, files) error, mutations ...edit) {
 	t.Run("as written", func(t *testing.T) {
 		t.Parallel()
-		must(t, check(t, page(t)))
+		require.NoError(t, check(t, page(t)))
 	})
 	for i, mutation := range mutations {
 		t.Run(fmt.Sprint("mutation ", i+1), func(t *testing.T) {

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"ticketing/deploy/fencing"
+	"ticketing/test/markdown"
+	"ticketing/test/require"
 )
 
 // files maps the name of a file to its text.
@@ -29,8 +31,8 @@ const (
 	nodeFence     = "client/typescript/dist/fence.js"
 )
 
-// block is a marked block of the page, whose first comment names its file.
-var block = regexp.MustCompile("(?ms)^```\\w+ fencing\n((?:#![^\n]*\n)?(?:#|//|--) (\\S+)\n.*?)^```$")
+// fileComment matches the first comment of a marked block, which names its file.
+var fileComment = regexp.MustCompile(`^(?:#!.*\n)?(?:#|//|--) (\S+)\n`)
 
 var readPage = sync.OnceValues(func() ([]byte, error) { return os.ReadFile(pagePath) })
 
@@ -38,16 +40,18 @@ var readPage = sync.OnceValues(func() ([]byte, error) { return os.ReadFile(pageP
 func page(t *testing.T) files {
 	t.Helper()
 	text, err := readPage()
-	must(t, err)
+	require.NoError(t, err)
 	found := files{sqlFile: fencing.PostgreSQL}
-	for _, m := range block.FindAllStringSubmatch(string(text), -1) {
-		found[m[2]] = m[1]
+	for _, b := range markdown.Blocks(string(text)) {
+		if m := fileComment.FindStringSubmatch(b.Text); m != nil && b.Mark == "fencing" {
+			found[m[1]] = b.Text
+		}
 	}
 	if marked := strings.Count(string(text), " fencing\n"); marked != len(found)-1 {
 		t.Fatalf("the page has %d marked blocks, but they name %d files", marked, len(found)-1)
 	}
 	examples, err := filepath.Glob(root + "docs/examples/fencing/*")
-	must(t, err)
+	require.NoError(t, err)
 	for _, path := range examples {
 		found[filepath.Base(path)] = readFile(t, path)
 	}
@@ -57,7 +61,7 @@ func page(t *testing.T) files {
 func readFile(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)
-	must(t, err)
+	require.NoError(t, err)
 	return string(text)
 }
 
@@ -84,15 +88,15 @@ func (f files) with(t *testing.T, edits ...edit) files {
 func (f files) save(t *testing.T) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	must(t, os.CopyFS(dir, os.DirFS("testdata")))
+	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata")))
 	for name, text := range f {
 		if module, ok := strings.CutPrefix(name, pythonPackage); ok { // Python looks in dir first
 			name = "ticketlock/" + module
-			must(t, os.CopyFS(filepath.Join(dir, "ticketlock"), os.DirFS(root+pythonPackage)))
+			require.NoError(t, os.CopyFS(filepath.Join(dir, "ticketlock"), os.DirFS(root+pythonPackage)))
 		}
 		path := filepath.Join(dir, name)
-		must(t, os.MkdirAll(filepath.Dir(path), 0o755))
-		must(t, os.WriteFile(path, []byte(text), 0o755))
+		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o755))
 	}
 	return dir
 }
@@ -113,9 +117,9 @@ func TestEveryFileOfThePageIsKnown(t *testing.T) {
 func TestTheWheelHasTheSQLFile(t *testing.T) {
 	t.Parallel()
 	folder, err := output(command(t.TempDir(), nil, "python", "-c", "import ticketlock; print(*ticketlock.__path__)"))
-	must(t, err)
+	require.NoError(t, err)
 	text, err := os.ReadFile(filepath.Join(strings.TrimSpace(folder), "fencing", sqlFile))
-	must(t, err)
+	require.NoError(t, err)
 	if string(text) != fencing.PostgreSQL {
 		t.Error("the wheel has another text")
 	}
@@ -124,9 +128,8 @@ func TestTheWheelHasTheSQLFile(t *testing.T) {
 func TestTheExampleInPlainSQL(t *testing.T) {
 	t.Parallel()
 	text, err := readPage()
-	must(t, err)
-	_, rest, _ := strings.Cut(string(text), "```sql\n")
-	example, _, _ := strings.Cut(rest, "```")
+	require.NoError(t, err)
+	example := markdown.Texts(string(text), "sql", "")[0]
 	s := newPostgreSQL(t, page(t))
 	s.exec(t, example)
 	if got := s.balances(t)["alice"]; got != 110 {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // A recipe is one transfer of the page or the examples, with what the tests need to run it and to break it.
@@ -145,16 +146,16 @@ var allRecipes = append(slices.Clone(withFunction), columnRecipe, mariaDBRecipe,
 func nodeDriver(args ...string) func(*testing.T, files, string) []string {
 	return func(t *testing.T, f files, dir string) []string {
 		client, modules := absolute(t, "client/typescript"), filepath.Join(dir, "node_modules")
-		must(t, os.Mkdir(modules, 0o755))
-		must(t, os.Symlink(filepath.Join(client, "node_modules/pg"), filepath.Join(modules, "pg")))
-		must(t, os.Symlink(absolute(t, ".cache/fencing-prisma/node_modules/@prisma"), filepath.Join(modules, "@prisma")))
+		require.NoError(t, os.Mkdir(modules, 0o755))
+		require.NoError(t, os.Symlink(filepath.Join(client, "node_modules/pg"), filepath.Join(modules, "pg")))
+		require.NoError(t, os.Symlink(absolute(t, ".cache/fencing-prisma/node_modules/@prisma"), filepath.Join(modules, "@prisma")))
 		if edited := f[nodeFence]; edited != "" {
 			copied := t.TempDir()
-			must(t, os.CopyFS(copied, os.DirFS(filepath.Join(client, "dist"))))
-			must(t, os.WriteFile(filepath.Join(copied, filepath.Base(nodeFence)), []byte(edited), 0o644))
+			require.NoError(t, os.CopyFS(copied, os.DirFS(filepath.Join(client, "dist"))))
+			require.NoError(t, os.WriteFile(filepath.Join(copied, filepath.Base(nodeFence)), []byte(edited), 0o644))
 			client = copied
 		}
-		must(t, os.Symlink(client, filepath.Join(modules, "ticketlock")))
+		require.NoError(t, os.Symlink(client, filepath.Join(modules, "ticketlock")))
 		return append([]string{"node"}, args...)
 	}
 }
@@ -162,7 +163,7 @@ func nodeDriver(args ...string) func(*testing.T, files, string) []string {
 // absolute takes a path from the root of the repository.
 func absolute(t *testing.T, path string) string {
 	path, err := filepath.Abs(root + path)
-	must(t, err)
+	require.NoError(t, err)
 	return path
 }
 
@@ -173,16 +174,16 @@ func goDriver(t *testing.T, f files, dir string) []string {
 	var flags []string
 	if f[goFence] != "" {
 		overlay, err := json.Marshal(map[string]files{"Replace": {absolute(t, goFence): filepath.Join(dir, goFence)}})
-		must(t, err)
+		require.NoError(t, err)
 		flags = []string{"-overlay", filepath.Join(dir, "overlay.json")}
-		must(t, os.WriteFile(flags[1], overlay, 0o644))
+		require.NoError(t, os.WriteFile(flags[1], overlay, 0o644))
 	}
 	build, _ := goPrograms.LoadOrStore(f[goFence]+f["transfer.go"], sync.OnceValues(func() (string, error) {
 		// Compile puts its flags just before the package, where go build takes more files.
 		return cluster.Compile(filepath.Join(dir, "holder.go"), append(flags, filepath.Join(dir, "transfer.go"))...)
 	}))
 	program, err := build.(func() (string, error))()
-	must(t, err)
+	require.NoError(t, err)
 	return []string{program}
 }
 

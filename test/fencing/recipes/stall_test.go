@@ -17,6 +17,7 @@ import (
 
 	"ticketing/deploy/fencing"
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 // What happens to a caller of the fence when another transaction has the row and does not end.
@@ -79,21 +80,21 @@ func (s *store) newSchema(t *testing.T) *store {
 // function that reports whether the session still exists.
 func (s *store) freeze(t *testing.T, how stall, calls ...call) (isAlive func() bool) {
 	conn, err := pgconn.Connect(t.Context(), s.url)
-	must(t, err)
+	require.NoError(t, err)
 	statements := "BEGIN;"
 	for _, c := range calls {
 		statements += fmt.Sprintf("SELECT ticket_fence('%s', %d, %d, %t);", cmp.Or(c.key, "k"), c.token, c.place, c.shared)
 	}
 	// Without the idle timeout, only the next caller can end the session.
 	statements += "SET LOCAL idle_in_transaction_session_timeout = 0; INSERT INTO accounts VALUES (pg_backend_pid(), 0)"
-	must(t, conn.Exec(t.Context(), statements).Close())
+	require.NoError(t, conn.Exec(t.Context(), statements).Close())
 	for _, message := range how.messages {
 		conn.Frontend().Send(message)
 	}
-	must(t, conn.Frontend().Flush())
+	require.NoError(t, conn.Frontend().Flush())
 	t.Cleanup(func() { conn.Conn().Close() })
 	session := fmt.Sprint("SELECT count(*) FROM pg_stat_activity WHERE pid = ", conn.PID())
-	await(t, "the stall", func() bool {
+	require.Eventually(t, "the stall", func() bool {
 		return s.number(t, session+" AND state = 'active' AND wait_event = '"+how.waitEvent+"'") == 1
 	})
 	return func() bool { return s.number(t, session+" AND xact_start IS NOT NULL") == 1 }
@@ -176,7 +177,7 @@ func TestHoldersOfOtherRowsAreNotTerminated(t *testing.T) {
 		"schema":   s.newSchema(t).freeze(t, inCopy, call{token: 1}),
 	}
 	s.freeze(t, inCopy, call{token: 1})
-	must(t, s.try(t, call{token: 2}))
+	require.NoError(t, s.try(t, call{token: 2}))
 	for what, isAlive := range others {
 		if !isAlive() {
 			t.Errorf("the holder of another %s was terminated", what)
@@ -191,7 +192,7 @@ func TestAFormerHolderOfAnotherRoleNeedsTheGrant(t *testing.T) {
 	if err := s.newRole(t).try(t, call{token: 2}); sqlState(err) != blocked || !strings.Contains(err.Error(), "may not terminate") {
 		t.Errorf("without the grant, got %v", err)
 	}
-	must(t, s.newRole(t, "pg_signal_backend").try(t, call{token: 2}))
+	require.NoError(t, s.newRole(t, "pg_signal_backend").try(t, call{token: 2}))
 }
 
 // This is also a transaction that has called the function of release 1.2.0.
@@ -233,12 +234,12 @@ func TestTheCallersLockTimeoutIsKept(t *testing.T) {
 	if err := s.try(t, call{token: 2}, short); sqlState(err) != blocked {
 		t.Errorf("got %v", err)
 	}
-	await(t, "a call that gets through", func() bool { return s.try(t, call{token: 3}, short) == nil })
+	require.Eventually(t, "a call that gets through", func() bool { return s.try(t, call{token: 3}, short) == nil })
 	for _, before := range []string{"0", "50ms", "1d"} {
 		tx := s.begin(t, sql.LevelDefault)
 		var after string
-		must(t, tx.QueryRow("SELECT set_config('lock_timeout', $1, true), ticket_fence('k', 3), current_setting('lock_timeout')", before).Scan(new(any), new(any), &after))
-		must(t, tx.Commit())
+		require.NoError(t, tx.QueryRow("SELECT set_config('lock_timeout', $1, true), ticket_fence('k', 3), current_setting('lock_timeout')", before).Scan(new(any), new(any), &after))
+		require.NoError(t, tx.Commit())
 		if after != before {
 			t.Errorf("lock_timeout went from %s to %s", before, after)
 		}
@@ -254,7 +255,7 @@ func TestADeadlockAtTheFenceIsDetected(t *testing.T) {
 	keys, results := []string{"a", "b"}, make(chan error, 2)
 	txs := []*sql.Tx{s.begin(t, sql.LevelDefault), s.begin(t, sql.LevelDefault)}
 	for i, tx := range txs {
-		must(t, call{key: keys[i], token: 1}.in(tx, s))
+		require.NoError(t, call{key: keys[i], token: 1}.in(tx, s))
 	}
 	for i, tx := range txs {
 		go func() { results <- call{key: keys[1-i], token: 1}.in(tx, s) }()
@@ -280,11 +281,11 @@ func TestMariaDBClosesAFrozenHolder(t *testing.T) {
 			checkTwice(t, func(t *testing.T, f files) error {
 				s := newMariaDB(t, f)
 				frozen := s.begin(t, sql.LevelDefault)
-				must(t, call{token: 1}.in(frozen, s))
+				require.NoError(t, call{token: 1}.in(frozen, s))
 				// Without the idle timeout, only a network timeout can end the session.
 				for _, statement := range []string{toAlice, "SET SESSION idle_transaction_timeout = 0"} {
 					_, err := frozen.Exec(statement)
-					must(t, err)
+					require.NoError(t, err)
 				}
 				go frozen.QueryContext(t.Context(), statement) // nobody reads the rows
 				if err := s.try(t, call{token: 2}); err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"ticketing/test/database"
 	"ticketing/test/need"
+	"ticketing/test/require"
 )
 
 // A store has the accounts of alice and bob, with 100 each.
@@ -38,7 +39,7 @@ func newPostgreSQL(t *testing.T, f files) *store {
 	s := &store{name: newName(), callFence: "SELECT ticket_fence($1, $2, $3, $4)"}
 	// The file that Create has run is run again, perhaps with edits.
 	url, err := postgreSQL(t).Create(t.Context(), s.name, f[sqlFile]+f["accounts.sql"])
-	must(t, err)
+	require.NoError(t, err)
 	s.open(t, "pgx", url)
 	s.env = []string{"DATABASE_URL=" + url}
 	return s
@@ -68,7 +69,7 @@ func newMySQL(t *testing.T, f files) *store {
 
 func newWithProcedure(t *testing.T, m *database.MySQL, script string) *store {
 	s := &store{name: newName(), callFence: "CALL ticket_fence(?, ?, ?, ?)"}
-	must(t, m.Create(s.name, script))
+	require.NoError(t, m.Create(s.name, script))
 	s.open(t, "mysql", fmt.Sprintf("%s:%s@tcp(%s)/%s", m.User, m.Password, m.Addr(), s.name))
 	s.env = []string{fmt.Sprintf("DATABASE_URL=mysql://%s:%s@%s/%s", m.User, m.Password, m.Addr(), s.name)}
 	return s
@@ -84,11 +85,11 @@ func newS3(t *testing.T, f files) *store {
 	}
 	dir := f.save(t)
 	_, err := output(command(dir, env, "python", "bucket.py", "create"))
-	must(t, err)
+	require.NoError(t, err)
 	return &store{env: env, balances: func(t *testing.T) (balances map[string]int64) {
 		out, err := output(command(dir, env, "python", "bucket.py", "balances"))
-		must(t, err)
-		must(t, json.Unmarshal([]byte(out), &balances))
+		require.NoError(t, err)
+		require.NoError(t, json.Unmarshal([]byte(out), &balances))
 		return balances
 	}}
 }
@@ -97,7 +98,7 @@ func (s *store) open(t *testing.T, driver, address string) {
 	var err error
 	s.url = address
 	s.db, err = sql.Open(driver, address)
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { s.db.Close() })
 	s.balances = func(t *testing.T) map[string]int64 {
 		return map[string]int64{
@@ -110,12 +111,12 @@ func (s *store) open(t *testing.T, driver, address string) {
 func (s *store) exec(t *testing.T, statement string, args ...any) {
 	t.Helper()
 	_, err := s.db.ExecContext(t.Context(), statement, args...)
-	must(t, err)
+	require.NoError(t, err)
 }
 
 func (s *store) number(t *testing.T, query string) (n int64) {
 	t.Helper()
-	must(t, s.db.QueryRowContext(t.Context(), query).Scan(&n))
+	require.NoError(t, s.db.QueryRowContext(t.Context(), query).Scan(&n))
 	return n
 }
 
@@ -123,7 +124,7 @@ func (s *store) number(t *testing.T, query string) (n int64) {
 func (s *store) begin(t *testing.T, level sql.IsolationLevel) *sql.Tx {
 	t.Helper()
 	tx, err := s.db.BeginTx(t.Context(), &sql.TxOptions{Isolation: level})
-	must(t, err)
+	require.NoError(t, err)
 	return tx
 }
 

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"ticketing/test/require"
 )
 
 // One list of cases for the "fenced" of every package and recipe. It may report success only if the
@@ -71,12 +73,12 @@ var helpers = []helper{
 // javaDriver compiles Work.java with the client.
 func javaDriver(t *testing.T, _ files, dir string) []string {
 	client, err := filepath.Abs("../../../client/java")
-	must(t, err)
+	require.NoError(t, err)
 	const script = `jars=$("$0/classpath" org.postgresql:postgresql:42.7.8)
 		"$0/compile" "$1/classes" "$jars" "$1/Work.java"
 		cp "${jars%/*}"/postgresql-*.jar postgresql.jar`
 	_, err = output(command(dir, nil, "sh", "-ec", script, client, dir))
-	must(t, err)
+	require.NoError(t, err)
 	return []string{"java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", "classes:postgresql.jar", "Work"}
 }
 
@@ -139,7 +141,7 @@ var workCases = []workCase{
 }
 
 func claimBob(t *testing.T, s *store) func() {
-	must(t, s.play(t, call{key: "account/bob", token: 1 << 62}))
+	require.NoError(t, s.play(t, call{key: "account/bob", token: 1 << 62}))
 	return func() {}
 }
 
@@ -150,15 +152,15 @@ func deadlock(t *testing.T, s *store) func() {
 	tx := s.begin(t, sql.LevelDefault)
 	for _, statement := range []string{toBob, many} {
 		_, err := tx.Exec(statement)
-		must(t, err)
+		require.NoError(t, err)
 	}
 	return func() {
-		await(t, "the work's update", func() bool {
+		require.Eventually(t, "the work's update", func() bool {
 			return s.number(t, `SELECT count(*) FROM information_schema.processlist WHERE db = database() AND info = "`+toBob+`"`) > 0
 		})
 		_, err := tx.Exec(toAlice)
-		must(t, err)
-		must(t, tx.Rollback())
+		require.NoError(t, err)
+		require.NoError(t, tx.Rollback())
 	}
 }
 
@@ -213,7 +215,7 @@ func (c workCase) try(t *testing.T, h helper, s *store, worker *holder) {
 		const rows = `SELECT coalesce(string_agg(concat_ws(' ', convert_from(key, 'UTF8'), place,
 			CASE writer_token WHEN 0 THEN 'reader' ELSE 'writer' END), ', ' ORDER BY key), '') FROM ticket_fences`
 		var claims string
-		must(t, s.db.QueryRow(rows).Scan(&claims))
+		require.NoError(t, s.db.QueryRow(rows).Scan(&claims))
 		if claims != c.claims {
 			t.Errorf("%s: the claims are %q, want %q", c.name, claims, c.claims)
 		}

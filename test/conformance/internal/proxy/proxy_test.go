@@ -11,19 +11,13 @@ import (
 	"time"
 
 	"ticketing/proto"
+	"ticketing/test/require"
 )
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
 
 func start(t *testing.T, config Config, server string) (*Proxy, <-chan Frame) {
 	frames := make(chan Frame, 100)
 	config.Fronts, config.Observe = []Front{{"127.0.0.1:0", server}}, func(f Frame, _ Action) { frames <- f }
-	p := must(Start(config))
+	p := require.Value(Start(config))
 	t.Cleanup(p.Close)
 	return p, frames
 }
@@ -38,15 +32,15 @@ func next(frames <-chan Frame, kind Kind) Frame {
 
 // connect returns both ends of a connection through a proxy, after the handshake.
 func connect(t *testing.T, config Config) (p *Proxy, frames <-chan Frame, client, server net.Conn) {
-	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	listener := require.Value(net.Listen("tcp", "127.0.0.1:0"))
 	defer listener.Close()
 	p, frames = start(t, config, listener.Addr().String())
-	client = must(net.Dial("tcp", p.Addrs()[0]))
-	server = must(listener.Accept())
+	client = require.Value(net.Dial("tcp", p.Addrs()[0]))
+	server = require.Value(listener.Accept())
 	t.Cleanup(func() { client.Close(); server.Close() })
 	for _, ends := range [][2]net.Conn{{server, client}, {client, server}} {
-		must(io.WriteString(ends[0], "handshake\n"))
-		must(bufio.NewReader(ends[1]).ReadString('\n'))
+		require.Value(io.WriteString(ends[0], "handshake\n"))
+		require.Value(bufio.NewReader(ends[1]).ReadString('\n'))
 	}
 	return p, frames, client, server
 }
@@ -55,9 +49,9 @@ func TestOneFrameIsSwallowedAndTheCloseArrives(t *testing.T) {
 	p, frames, client, server := connect(t, Config{})
 	p.SetRule(First(Renew, Action{Fate: Swallow}))
 	renewal := proto.AppendRenew(nil, '\n', 1500, []byte("k")) // a newline in the header
-	must(client.Write(append(renewal, renewal...)))
+	require.Value(client.Write(append(renewal, renewal...)))
 	client.Close()
-	if got := must(io.ReadAll(server)); string(got) != string(renewal) {
+	if got := require.Value(io.ReadAll(server)); string(got) != string(renewal) {
 		t.Errorf("the server got %q, want %q", got, renewal)
 	}
 	if f := next(frames, Renew); f.Text != "k" || f.Token != '\n' || f.Lease != 1500*time.Millisecond {
@@ -68,9 +62,9 @@ func TestOneFrameIsSwallowedAndTheCloseArrives(t *testing.T) {
 func TestASilencedConnectionStaysSilent(t *testing.T) {
 	p, frames, client, server := connect(t, Config{})
 	p.SetRule(First(Renew, Action{Fate: Silence}))
-	must(client.Write(proto.AppendRelease(proto.AppendRenew(nil, 1, 1500, []byte("k")), 1, []byte("k"))))
+	require.Value(client.Write(proto.AppendRelease(proto.AppendRenew(nil, 1, 1500, []byte("k")), 1, []byte("k"))))
 	next(frames, Probe) // nobody was granted that token
-	must(server.Write(proto.AppendKept(nil, 1, []byte("k"))))
+	require.Value(server.Write(proto.AppendKept(nil, 1, []byte("k"))))
 	next(frames, Renewed)
 	p.CutAll()
 	for _, end := range []net.Conn{client, server} {
@@ -83,12 +77,12 @@ func TestASilencedConnectionStaysSilent(t *testing.T) {
 func TestRedirectsNameTheProxyUnlessPortsAreMapped(t *testing.T) {
 	for _, mapped := range []bool{false, true} {
 		p, _, client, server := connect(t, Config{MappedPorts: mapped})
-		must(server.Write(proto.AppendMoved(nil, server.LocalAddr().String())))
+		require.Value(server.Write(proto.AppendMoved(nil, server.LocalAddr().String())))
 		want := p.Addrs()[0]
 		if mapped {
 			want = server.LocalAddr().String()
 		}
-		if got := must(bufio.NewReader(client).ReadString('\n')); got != "M"+want+"\n" {
+		if got := require.Value(bufio.NewReader(client).ReadString('\n')); got != "M"+want+"\n" {
 			t.Errorf("mapped %v: got %q, want %s", mapped, got, want)
 		}
 	}
@@ -100,15 +94,15 @@ func TestADeposedLeaderTurnsAwayWhatItHasNotAnswered(t *testing.T) {
 	renewal := proto.AppendRenew(nil, 1, 1500, []byte("k"))
 	p.Depose(0, "too:1") // nothing is unanswered yet
 	p.SetRule(First(Renew, Action{Fate: TurnAway}))
-	must(client.Write(renewal))
-	if got := must(replies.ReadString('\n')); got != "Eno_leader\n" {
+	require.Value(client.Write(renewal))
+	if got := require.Value(replies.ReadString('\n')); got != "Eno_leader\n" {
 		t.Errorf("got %q, want that there is no leader", got)
 	}
-	must(client.Write(renewal))
-	must(io.ReadFull(server, renewal))
+	require.Value(client.Write(renewal))
+	require.Value(io.ReadFull(server, renewal))
 	p.Announce(0, "next:1")
 	p.Depose(0, "next:1")
-	if got := string(must(io.ReadAll(replies))); got != "Lnext:1\nMnext:1\n" {
+	if got := string(require.Value(io.ReadAll(replies))); got != "Lnext:1\nMnext:1\n" {
 		t.Errorf("got %q, want an announcement, a redirect and the end", got)
 	}
 	client.Close()
@@ -120,7 +114,7 @@ func TestAFrameIsReadWhileAnEarlierOneIsKeptBack(t *testing.T) {
 	p, frames, client, _ := connect(t, Config{})
 	over := make(chan struct{})
 	p.SetRule(First(Renew, Action{Until: over}))
-	must(client.Write(proto.AppendRelease(proto.AppendRenew(nil, 1, 1500, []byte("k")), 1, []byte("k"))))
+	require.Value(client.Write(proto.AppendRelease(proto.AppendRenew(nil, 1, 1500, []byte("k")), 1, []byte("k"))))
 	client.Close()
 	next(frames, Closed)
 	released := time.Now()
@@ -135,12 +129,12 @@ func TestInspectPassesUnlessTheServerIsOlder(t *testing.T) {
 	answer := proto.AppendInspected(nil, '\n', []byte("k"), &proto.Inspection{Waiters: '\n'})
 	for version, want := range map[*Version]string{nil: string(request), Version120: badFrame} {
 		_, frames, client, server := connect(t, Config{Older: map[int]*Version{0: version}})
-		must(client.Write(request))
+		require.Value(client.Write(request))
 		got := make([]byte, len(want))
-		if must(io.ReadFull(server, got)); string(got) != want {
+		if require.Value(io.ReadFull(server, got)); string(got) != want {
 			t.Errorf("the server got %q, want %q", got, want)
 		}
-		must(server.Write(answer))
+		require.Value(server.Write(answer))
 		if asked, answered := next(frames, Inspect), next(frames, Inspected); asked.Text != "k" || answered.Text != "k" {
 			t.Errorf("got %v and %v", asked, answered)
 		}
@@ -151,10 +145,10 @@ func TestAJoinedFrameArrivesWithTheNext(t *testing.T) {
 	p, frames, client, server := connect(t, Config{})
 	p.SetRule(First(Renewed, Action{Fate: Join}))
 	answer := proto.AppendKept(nil, 1, []byte("k"))
-	must(server.Write(answer))
+	require.Value(server.Write(answer))
 	next(frames, Renewed)
-	must(server.Write(answer))
-	if got := must(client.Read(make([]byte, 100))); got != 2*len(answer) {
+	require.Value(server.Write(answer))
+	if got := require.Value(client.Read(make([]byte, 100))); got != 2*len(answer) {
 		t.Errorf("one read has %d bytes, want %d", got, 2*len(answer))
 	}
 }
@@ -164,14 +158,14 @@ func TestHTTPCallsBecomeFrames(t *testing.T) {
 		if r.URL.Path == "/renew" {
 			w.WriteHeader(http.StatusConflict)
 		}
-		must(io.WriteString(w, `{"key":"k","token":"7"}`))
+		require.Value(io.WriteString(w, `{"key":"k","token":"7"}`))
 	}))
 	defer server.Close()
 	p, frames := start(t, Config{HTTP: true}, server.Listener.Addr().String())
 	post := func(route, body string) error {
 		response, err := server.Client().Post("http://"+p.Addrs()[0]+route, "", strings.NewReader(body))
 		if err == nil {
-			must(io.ReadAll(response.Body))
+			require.Value(io.ReadAll(response.Body))
 		}
 		return err
 	}

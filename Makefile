@@ -5,6 +5,8 @@ SHELL := /bin/bash
 
 GO          ?= go
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
+ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 # Test what is shipped: no cgo, no local paths. Exported, so that the programs that
 # tests build share one build cache with everything else.
 export CGO_ENABLED := 0
@@ -23,12 +25,17 @@ TEMP_DIR    := TMPDIR="$$(.ci/temp-dir)"
 # `make lint` runs vet.
 AT_A_TIME   := $(shell echo $$(( $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2 )))
 TEST        := $(TEMP_DIR) $(GO) test -timeout 30m -vet=off -p $(AT_A_TIME) -parallel $(AT_A_TIME)
-# Packages without goroutines, where the race detector would only cost time; the rest
-# of the product, of which two take minutes with the detector; and the test tools.
+# What users run or import. The product is these packages and all of ours that they import.
+SHIPPED     := ./cmd/ticketd ./cmd/ticket ./client ./server/servertest
+PRODUCT      = $(shell $(GO) list -deps -f '{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}' $(SHIPPED))
+# Packages without goroutines, where the race detector would only cost time.
 PURE        := ./proto ./proto/wire3 ./lock/... ./consensus ./node ./test/sim ./test/explore
-CONCURRENT  := ./server/... ./client ./internal/credentials/... ./internal/logqueue ./loop ./proto/peer ./cmd/ticket
-SLOW_TO_RACE := ./storage/... ./cmd/ticketd
-TOOLS        = $(filter-out $(shell $(GO) list $(PURE) $(CONCURRENT) $(SLOW_TO_RACE) ./test/lint),$(shell $(GO) list ./...))
+# CI has no time to race the tests of these: the first two take minutes, and the small ones also run
+# in the tests of the packages that import them. Two of those own goroutines, and stay in CI.
+RACE_NIGHTLY = $(filter-out %/credentials %/logqueue,$(shell $(GO) list ./storage ./cmd/ticketd \
+                 ./internal/... ./cmd/internal/... ./cmd/ticket/internal/... ./loop/internal/... ./node/...))
+CONCURRENT   = $(filter-out $(shell $(GO) list $(PURE)) $(if $(NIGHTLY),,$(RACE_NIGHTLY)),$(PRODUCT))
+TOOLS        = $(filter-out $(PRODUCT) $(shell $(GO) list $(PURE) ./test/lint),$(shell $(GO) list ./...))
 # Modules that keep the libraries of tests out of the main go.mod, whose versions applications inherit.
 TEST_MODULES := jepsen/bank/goteller test/browser/driver test/fencing/demo test/fencing/recipes test/opentelemetry
 MUTATE      := $(GO) run ./test/mutation/mutate
@@ -87,7 +94,7 @@ need-gcc:
 .PHONY: race
 race: need-go need-gcc ## the product's tests, shortened, with the race detector and expensive checks
 	$(TEST) -short -tags invariants $(PURE)
-	.ci/race $(TEST) -race -short -tags invariants $(CONCURRENT) $(if $(NIGHTLY),$(SLOW_TO_RACE))
+	.ci/race $(TEST) -race -short -tags invariants $(CONCURRENT)
 
 .PHONY: race-tools
 race-tools: need-go need-gcc ## the same for the test and benchmark tools
@@ -123,6 +130,14 @@ lint-other: need-go ## vet what needs builds of its own: macOS, ticket for FreeB
 	GOOS=freebsd $(GO) vet ./cmd/ticket/...
 	$(GO) vet -C benchmarks/charts .
 	$(GO) vet -C benchmarks/clients/go/rivals ./...
+
+.PHONY: actionlint
+actionlint: need-go ## check the workflow for GitHub Actions
+	$(GO) run $(ACTIONLINT) .github/workflows/*.yml
+
+.PHONY: govulncheck
+govulncheck: need-go ## look for known vulnerabilities in the Go code that the product calls; needs the internet
+	$(GO) run $(GOVULNCHECK) $(SHIPPED)
 
 .PHONY: fuzz
 fuzz: fuzz-go fuzz-clients ## run every fuzz target
@@ -358,4 +373,4 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
 	  "conformance-full portable installed proxies shedlock spring jepsen-canary bank demo-fencing fencing-all deploy-check image-check kubernetes-check" \
-	  "report-browser python-frameworks redis-py opentelemetry compat race race-tools lint-other fuzz-clients random-mutants"
+	  "report-browser python-frameworks redis-py opentelemetry compat race race-tools lint-other actionlint fuzz-clients random-mutants"

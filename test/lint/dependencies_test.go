@@ -9,10 +9,10 @@ import (
 var (
 	required = regexp.MustCompile(`(?m)^\s*(?:require )?(\S+\.\S+/\S+) (v\S+)$`) // lines with // indirect have more
 	listed   = regexp.MustCompile("(?m)^\\| `(\\S+\\.\\S+/\\S+)`.*? \\| (v\\S+) \\| \\S")
-	tool     = regexp.MustCompile(`(?m)^STATICCHECK := (\S+)/cmd/staticcheck@(v\S+)$`)
+	tool     = regexp.MustCompile(`(?m)^[A-Z]+ +:= (\S+)/cmd/\w+@(v\S+)$`)
 )
 
-// checkDependencies compares go.mod, the modules of the tests, and the tool that the Makefile pins, with
+// checkDependencies compares go.mod, the modules of the tests, and the tools that the Makefile pins, with
 // the tables of the page of dependencies.
 func checkDependencies(t *tree) []string {
 	doc := t.page("DEPENDENCIES.md")

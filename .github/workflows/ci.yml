@@ -1,0 +1,91 @@
+# The jobs call the targets that a person runs; see docs/internals/TESTING.md.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+    inputs:
+      target:
+        description: The make target to run on Linux
+        type: choice
+        options: [ci, nightly]
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+env:
+  GO_VERSION: "1.26.x" # go.mod names the oldest release, which lacks the later security fixes
+
+jobs:
+  linux:
+    runs-on: ubuntu-24.04
+    # The targets install Debian's packages, and need root for namespaces and disk faults. This
+    # image also has gcc, and Rust for the third-party clients.
+    container:
+      image: rust:1.90-bookworm
+      options: --privileged --init --tmpfs /dev/shm:rw,exec,size=6g
+    env:
+      TARGET: ${{ inputs.target || (github.event_name == 'schedule' && 'nightly' || 'ci') }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # the compatibility tests build the releases from their commits
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ env.GO_VERSION }}
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - name: Prepare the container
+        run: |
+          chown -R root: . # git refuses a clone of another user
+          apt-get update
+          apt-get install -y --no-install-recommends python3-pip python3-venv
+      - run: make "$TARGET"
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ env.GO_VERSION }}
+      - run: make build
+      - run: go test ./server/servertest
+      - name: Hold a lock with the built programs
+        run: |
+          bin/ticketd serve --listen 127.0.0.1:5225 --http 127.0.0.1:5280 --data-dir "$RUNNER_TEMP/data" &
+          server=$!
+          curl --fail --silent --show-error --retry 30 --retry-delay 1 --retry-connrefused http://127.0.0.1:5280/readyz
+          bin/ticket run demo -- true
+          kill "$server"
+          wait "$server"
+
+  audit:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ env.GO_VERSION }}
+          check-latest: true
+      - run: make --keep-going actionlint govulncheck

@@ -49,7 +49,7 @@ func changes(t *testing.T, s *cluster.Server, asMember bool) (addr string) {
 		case r.URL.Path == "/status" && asMember:
 			fmt.Fprintln(w, `{"role":"leader","ready":true}`)
 		case strings.HasPrefix(r.URL.Path, "/members") && asMember:
-			fmt.Fprintln(w, `{"members":[{"node":1,"voter":true}]}`)
+			fmt.Fprintln(w, `{"members":[{"node":1,"voter":true,"peer":"a.example:5226"},{"node":2,"voter":true,"peer":"b.example:5226"}]}`)
 		case r.Method == http.MethodGet:
 			behind.ServeHTTP(w, r)
 		case r.Header.Get("Ticketd-Admin") != "1":

@@ -18,7 +18,7 @@ func TestTheHTTPExamplesWorkWithTheSetup(t *testing.T) {
 		need.Program(t, program)
 	}
 	r.must(os.CopyFS(r.network.path("/usr/examples"), os.DirFS(examplesFolder)))
-	r.follow(r.blocks[tenHeading][0])
+	r.startCluster()
 	r.network.run(operator, "ticketd certs --dir stranger a.example --name locks.example")
 	r.network.run(operator, "cp -r ticketd-secrets/clients other-ca && cp stranger/clients/ca.crt other-ca")
 	const secure = "https://locks.example:5280"

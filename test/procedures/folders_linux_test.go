@@ -18,7 +18,7 @@ func (s *site) copyFolder(host, user, dir string) {
 
 func (r *reader) copyToHomes(hosts []string) {
 	for _, host := range hosts {
-		r.copyFolder(host, operator, host+".example")
+		r.copyFolder(host, operator, homeSecrets)
 	}
 }
 
@@ -36,12 +36,12 @@ func (r *reader) copyAndAwaitReload(hosts []string) {
 		for file, flag := range map[string]string{
 			"client-secret": "--auth-token-file", "admin-secret": "--admin-token-file", "cluster-secret": "--cluster-secret-file",
 		} {
-			if path := host + ".example/" + file; r.machine(host).run(operator, "cat %s", path) != r.network.run(operator, "cat ticketd-secrets/%s", path) {
+			if r.machine(host).run(operator, "cat %s/%s", homeSecrets, file) != r.network.run(operator, "cat ticketd-secrets/%s.example/%s", host, file) {
 				reloaded = flag + ": reloaded"
 			}
 		}
 		before := strings.Count(r.logOf(host), reloaded)
-		r.copyFolder(host, operator, host+".example")
+		r.copyFolder(host, operator, homeSecrets)
 		r.awaitLog(host, reloaded, before+1)
 	}
 }
@@ -63,7 +63,7 @@ func (s *site) awaitLog(host, text string, times int) {
 	}
 }
 
-// serve starts a server from the operator's shell, and returns once it has logged that it is ready.
+// serve starts a server from the operator's shell. It does not wait, because a founder needs the others to get ready.
 func (m *machine) serve(command string) {
 	s := m.site
 	s.t.Helper()
@@ -74,5 +74,4 @@ func (m *machine) serve(command string) {
 	server.Stderr = log
 	s.must(server.Start())
 	s.t.Cleanup(func() { _ = server.Wait() }) // the end of the test kills it
-	s.awaitLog(m.name, "msg=ready", 1)
 }

@@ -65,3 +65,11 @@ func (h *holder) finish() int {
 	}
 	return h.cmd.ProcessState.ExitCode()
 }
+
+// expectKept ends the work, which must have had its lock all along.
+func (h *holder) expectKept() {
+	h.t.Helper()
+	if code := h.finish(); code != 0 {
+		h.t.Errorf("the holder has exited with %d", code)
+	}
+}

@@ -44,6 +44,10 @@ func systemctl(args []string) error {
 }
 
 func startService() error {
+	// This is the unit's StateDirectory.
+	if err := exec.Command("install", "-d", "-m", "700", "-o", serviceUser, "-g", serviceUser, "/var/lib/ticketd").Run(); err != nil {
+		return err
+	}
 	if err := exec.Command(serviceScript, "load-settings").Run(); err != nil {
 		return err
 	}
@@ -77,7 +81,10 @@ func startService() error {
 			return errors.New("the server has exited")
 		}
 	}
-	return errors.Join(os.WriteFile(pidFile, []byte(strconv.Itoa(server.Process.Pid)), 0o644), exec.Command(serviceScript, "record-start").Run())
+	pid := strconv.Itoa(server.Process.Pid)
+	record := exec.Command(serviceScript, "record-start")
+	record.Env = append(os.Environ(), "MAINPID="+pid)
+	return errors.Join(os.WriteFile(pidFile, []byte(pid), 0o644), record.Run())
 }
 
 func stopService() error {

@@ -58,15 +58,10 @@ func newBalanced(t *testing.T) *balanced {
 	b.balancer.run(root, "printf '%%s\\n' haproxy:x:61003:61003::/: www-data:x:33:33::/: >>/etc/passwd; printf '%%s\\n' haproxy:x:61003: www-data:x:33: >>/etc/group")
 	b.user.run(root, "cp -r %sclients /run; cp %[1]sa.example/admin-secret /run", secrets)
 
-	var list []string
-	for i, host := range memberHosts {
-		list = append(list, fmt.Sprintf("--member %d=%s.example:5225,%[2]s.example:5226,http=%[2]s.example:5280", i+1, host))
+	for _, host := range memberHosts {
 		b.user.run(root, "ip route add blackhole %s", addressOf(host))
-	}
-	for i, host := range memberHosts {
 		b.machine(host).run(root, `export TICKETD_SECRETS_DIR=%s%s.example TICKETD_DATA_DIR=/run/store TICKETD_CLUSTER=prod %s
-			ticketd init --node %d %s
-			%s ticketd serve >>$SITE/$MACHINE.log 2>&1 &`, secrets, host, strings.Join(prepare[1], " "), i+1, strings.Join(list, " "), favoured)
+			%s ticketd serve --members a.example,b.example,c.example >>$SITE/$MACHINE.log 2>&1 &`, secrets, host, strings.Join(prepare[1], " "), favoured)
 	}
 	b.leader()
 	return b

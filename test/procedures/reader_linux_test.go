@@ -49,8 +49,8 @@ func checkBlocks(t *testing.T, blocks map[string][][]string, want map[string]int
 	for heading, list := range blocks {
 		got[heading] = len(list)
 		for _, line := range slices.Concat(list...) {
-			known := prompt.MatchString(line)
-			for _, action := range actions {
+			known := prompt.MatchString(asCommand(line))
+			for _, action := range actions() {
 				known = known || action.words.MatchString(line)
 			}
 			if !known {
@@ -78,11 +78,22 @@ type reader struct {
 // prompt has the machines, # for root or $ for the operator, and the command. A comment has no machine.
 var prompt = regexp.MustCompile(`(?s)^(?:\$|([a-e](?:,[a-e])*)([#$])) (.+)$`)
 
+var setList = regexp.MustCompile(`^# On (.+), set (TICKETD_MEMBERS=\S+)$`)
+
+// asCommand spells out an edit of the member list, and leaves other lines as they are.
+func asCommand(line string) string {
+	m := setList.FindStringSubmatch(line)
+	if m == nil {
+		return line
+	}
+	return betweenHosts.ReplaceAllString(m[1], ",") + "# sed -i /^TICKETD_MEMBERS=/d /etc/default/ticketd; echo " + m[2] + " >>/etc/default/ticketd"
+}
+
 // follow carries out the lines of a block.
 func (r *reader) follow(lines []string) {
 	r.t.Helper()
 	for _, line := range lines {
-		line = r.changed(line)
+		line = asCommand(r.changed(line))
 		r.t.Log(line)
 		switch m := prompt.FindStringSubmatch(line); {
 		case m == nil:
@@ -138,47 +149,58 @@ func (r *reader) onMachine(m *machine, sign, command string) string {
 	return m.run(user, "%s", command)
 }
 
-// actions are the steps that the page gives in words. Each gets the hosts that its first group names.
-var actions = []struct {
+// action is a step that the page gives in words. It gets the hosts that the first group names.
+type action struct {
 	words *regexp.Regexp
 	do    func(r *reader, hosts []string)
-}{
-	{regexp.MustCompile(`^# Prepare (.+)\.$`), (*reader).prepare},
-	{regexp.MustCompile(`^# Copy (?:their folders|its folder) in ticketd-secrets to (.+)\.$`), (*reader).copyToHomes},
-	{regexp.MustCompile(`^# Copy their folders to ` + serviceSecrets + ` on (.+)\.$`), (*reader).copyToServices},
-	{regexp.MustCompile(`^# Copy the changed files to (.+), and wait until they log "reloaded"\.$`), (*reader).copyAndAwaitReload},
-	// The only client uses its folder where it was made.
-	{regexp.MustCompile(`^# Copy clients/ca\.crt to (every client)\.$`), func(*reader, []string) {}},
-	{regexp.MustCompile(`^# Give the new secret to (everybody) who sends it\.$`), func(*reader, []string) {}},
-	{regexp.MustCompile(`^# Add (.+) to locks\.example\.$`), func(r *reader, hosts []string) { r.share(append(r.shared, hosts...)...) }},
-	{regexp.MustCompile(`^# Take (.+) out of locks\.example\.$`), func(r *reader, hosts []string) {
-		r.share(slices.DeleteFunc(r.shared, func(host string) bool { return slices.Contains(hosts, host) })...)
-	}},
-	{regexp.MustCompile(`^# (.+) ha(?:s|ve) failed for good\.$`), func(r *reader, hosts []string) {
-		for _, host := range hosts {
-			r.machine(host).run(root, "ip link set eth0 down") // so that no connection is closed in good order
-			r.machine(host).destroy()
-		}
-	}},
-	{regexp.MustCompile(`^# Give (.) the second address .\.new\.example\.$`), func(r *reader, hosts []string) {
-		r.machine(hosts[0]).run(root, "ip address add %s/24 dev eth0", addressOf(hosts[0]+".new"))
-	}},
-	{regexp.MustCompile(`^# (.+) have lost their addresses, and are now (.\.new\.example(, | and |\.$))+`), func(r *reader, hosts []string) {
-		for _, host := range hosts {
-			r.machine(host).run(root, "ip address flush dev eth0; ip address add %s/24 dev eth0", addressOf(host+".new"))
-		}
-	}},
-	{regexp.MustCompile(`^# Move /var/lib/ticketd from (. to .)\.$`), func(r *reader, hosts []string) {
-		r.machine(hosts[0]).run(root, "tar -C /var/lib -cf $SITE/store.tar --remove-files ticketd")
-		r.machine(hosts[1]).run(root, "tar -C /var/lib -xf $SITE/store.tar")
-	}},
+}
+
+// actions is no variable, because some of them follow further lines.
+func actions() []action {
+	return []action{
+		{regexp.MustCompile(`^# (.+) were re-imaged, and wait without a store\.$`), func(r *reader, hosts []string) {
+			r.reimage(hosts...)
+			for _, host := range hosts {
+				r.awaitLog(host, "ticketd recover", 1) // the reason names the repair
+			}
+		}},
+		{regexp.MustCompile(`^# Prepare (.+)\.$`), (*reader).prepare},
+		{regexp.MustCompile(`^# Copy ticketd-secrets/HOST to ~/` + homeSecrets + ` on (.+)\.$`), (*reader).copyToHomes},
+		{regexp.MustCompile(`^# Copy ticketd-secrets/HOST to ` + serviceSecrets + ` on (.+)\.$`), (*reader).copyToServices},
+		{regexp.MustCompile(`^# Copy the changed files to (.+), and wait until they log "reloaded"\.$`), (*reader).copyAndAwaitReload},
+		// The only client uses its folder where it was made.
+		{regexp.MustCompile(`^# Copy clients/ca\.crt to (every client)\.$`), func(*reader, []string) {}},
+		{regexp.MustCompile(`^# Give the new secret to (everybody) who sends it\.$`), func(*reader, []string) {}},
+		{regexp.MustCompile(`^# Add (.+) to locks\.example\.$`), func(r *reader, hosts []string) { r.share(append(r.shared, hosts...)...) }},
+		{regexp.MustCompile(`^# Take (.+) out of locks\.example\.$`), func(r *reader, hosts []string) {
+			r.share(slices.DeleteFunc(r.shared, func(host string) bool { return slices.Contains(hosts, host) })...)
+		}},
+		{regexp.MustCompile(`^# (.+) ha(?:s|ve) failed for good\.$`), func(r *reader, hosts []string) {
+			for _, host := range hosts {
+				r.machine(host).run(root, "ip link set eth0 down") // so that no connection is closed in good order
+				r.machine(host).destroy()
+			}
+		}},
+		{regexp.MustCompile(`^# Give (.) the second address .\.new\.example\.$`), func(r *reader, hosts []string) {
+			r.machine(hosts[0]).run(root, "ip address add %s/24 dev eth0", addressOf(hosts[0]+".new"))
+		}},
+		{regexp.MustCompile(`^# (.+) have lost their addresses, and are now (.\.new\.example(, | and |\.$))+`), func(r *reader, hosts []string) {
+			for _, host := range hosts {
+				r.machine(host).run(root, "ip address flush dev eth0; ip address add %s/24 dev eth0", addressOf(host+".new"))
+			}
+		}},
+		{regexp.MustCompile(`^# Move /var/lib/ticketd from (. to .)\.$`), func(r *reader, hosts []string) {
+			r.machine(hosts[0]).run(root, "tar -C /var/lib -cf $SITE/store.tar --remove-files ticketd")
+			r.machine(hosts[1]).run(root, "tar -C /var/lib -xf $SITE/store.tar")
+		}},
+	}
 }
 
 var betweenHosts = regexp.MustCompile(`, | and | to `)
 
 func (r *reader) act(line string) {
 	r.t.Helper()
-	for _, action := range actions {
+	for _, action := range actions() {
 		if m := action.words.FindStringSubmatch(line); m != nil {
 			action.do(r, betweenHosts.Split(m[1], -1))
 			return
@@ -187,10 +209,34 @@ func (r *reader) act(line string) {
 	r.t.Fatalf("the test cannot carry out %q", line)
 }
 
+// rewritten returns the lines with each old text replaced by the new one that follows it.
+func rewritten(lines []string, oldAndNew ...string) (result []string) {
+	changes := strings.NewReplacer(oldAndNew...)
+	for _, line := range lines {
+		result = append(result, changes.Replace(line))
+	}
+	return result
+}
+
+// withShortWait spares a test the minute for which a new cluster grants nothing.
+func withShortWait(lines []string) []string {
+	return rewritten(lines, "--grant-after 1m", "--grant-after 1s", "GRANT_AFTER=1m", "GRANT_AFTER=1s")
+}
+
 func (r *reader) prepare(hosts []string) {
 	for _, host := range hosts {
-		for _, line := range r.blocks[prepareHeading][0] {
-			r.machine(host).run(root, "%s", prompt.FindStringSubmatch(r.changed(line))[3])
-		}
+		r.follow(rewritten(r.blocks[prepareHeading][0], "d# ", host+"# ", " on d.", " on "+host+"."))
+	}
+}
+
+// reimage destroys all these machines, and then sets up new ones at their addresses.
+func (r *reader) reimage(hosts ...string) {
+	for _, host := range hosts {
+		r.network.run(root, "ip link delete to-%s", host)
+		r.machine(host).destroy()
+		delete(r.machines, host)
+	}
+	for _, host := range hosts {
+		r.follow(rewritten(readBlocks(r.t, setupPage)[serviceHeading][0], "a,b,c# ", host+"# ", " on a, b and c.", " on "+host+"."))
 	}
 }

@@ -17,8 +17,9 @@ func (r *reader) await(command, pattern string) {
 func TestTheOperatorSeesEachStepAndMistake(t *testing.T) {
 	t.Parallel()
 	eachWay(t, func(r *reader, h *holder, _ bool) {
+		// Only a store that is made by hand gives a member that has joined and never started.
 		join := "d# ticketd join " + sharedName + " --address d.example --data-dir /var/lib/ticketd --secrets-dir " + serviceSecrets
-		r.follow([]string{"# Prepare d.", "# Add d to locks.example.", join, join})
+		r.follow([]string{"# Prepare d.", "# Add d to locks.example.", "d# " + makeDataDir, join, join})
 		r.await("ticket status", "^Node 4 does not answer at its listed address d.example:5226")
 		r.await("ticket status", "^OK.* 3 voters")
 		r.follow([]string{"d# systemctl start ticketd"})
@@ -27,9 +28,9 @@ func TestTheOperatorSeesEachStepAndMistake(t *testing.T) {
 		}
 		r.follow([]string{"$ ticket status --ready --http d.example:5280", "$ ticket status"})
 
-		r.follow([]string{"$ ticket member set 3 --address e.example"})
+		r.follow([]string{"$ ticket member set c.example --address e.example"})
 		r.await("ticket status --http a.example:5280", "^Node 3 does not answer at its listed address e.example:5226")
-		r.follow([]string{"$ ticket member set 3 --address c.example"})
+		r.follow([]string{"$ ticket member set e.example --address c.example"})
 		r.await("ticket status", "^OK.* 3 voters")
 
 		r.follow([]string{"$ ticket member lead 2"})
@@ -43,7 +44,7 @@ func TestTheOperatorSeesEachStepAndMistake(t *testing.T) {
 		remove := "ticket member remove 1 --http a.example:5280"
 		r.follow([]string{"$ for ms in $(seq 10 10 200); do timeout -s KILL ${ms}e-3 " + remove + " >/dev/null 2>&1 || true; done", "$ ticket member remove 1"})
 		r.await("ticket status", "^OK.* 3 voters")
-		r.expectVoters("2=b 3=c 4=d")
+		r.expectVoters("b c d as 2 3 4")
 
 		r.follow([]string{"d# systemctl stop ticketd"})
 		r.await("ticket status", "^DEGRADED.* node 4 does not answer")
@@ -51,8 +52,6 @@ func TestTheOperatorSeesEachStepAndMistake(t *testing.T) {
 			r.t.Errorf("a removal that leaves no majority: %v, %s", err, out)
 		}
 		h.check()
-		if code := h.finish(); code != 0 {
-			r.t.Errorf("the holder has exited with %d", code)
-		}
+		h.expectKept()
 	})
 }

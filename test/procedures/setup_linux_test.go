@@ -16,35 +16,24 @@ const (
 	setupPage    = "../../docs/SETUP.md"
 	securityPage = "../../docs/SECURITY.md"
 
-	tenHeading     = "Ten commands"
-	lookHeading    = "Look at the cluster"
+	startHeading   = "Start the cluster"
+	healthHeading  = "Check its health"
+	lockHeading    = "Take a lock"
 	serviceHeading = "Run it as a service"
 	renewHeading   = "Renew the certificates"
-	addHeading     = "Add a host or a name"
 	rotateHeading  = "Rotating secrets and certificates" // on securityPage
 )
 
 var usualPorts = []uint16{5225, 5226, 5280}
 
-// A command for several machines counts once for each, and so does each part of a line that has several.
-func TestTheSetupTakesTenCommands(t *testing.T) {
+func TestTheSetupIsOneCommandAndTheSameLineOnEachMachine(t *testing.T) {
 	blocks := readBlocks(t, setupPage)
-	checkBlocks(t, blocks, map[string]int{tenHeading: 1, lookHeading: 1, serviceHeading: 1, renewHeading: 1, addHeading: 1})
-	commands := 0
-	for _, line := range blocks[tenHeading][0] {
-		if m := prompt.FindStringSubmatch(line); m != nil {
-			unquoted := quoted.ReplaceAllString(m[3], "")
-			commands += (1 + strings.Count(m[1], ",")) * len(strings.FieldsFunc(unquoted, func(r rune) bool { return strings.ContainsRune(";&|", r) }))
-		} else if !strings.HasPrefix(line, "# Copy ") {
-			t.Errorf("%q is a step that is not counted", line)
-		}
-	}
-	if commands > 10 {
-		t.Errorf("the setup takes %d commands", commands)
+	checkBlocks(t, blocks, map[string]int{startHeading: 1, healthHeading: 1, lockHeading: 1, serviceHeading: 1, renewHeading: 1})
+	want := regexp.MustCompile(`^\$ ticketd certs [\w .-]+\n# Copy .+\na,b,c\$ ticketd serve [\w .,-]+ --grant-after [\w -]+$`)
+	if got := strings.Join(blocks[startHeading][0], "\n"); !want.MatchString(got) {
+		t.Errorf("the setup is:\n%s", got)
 	}
 }
-
-var quoted = regexp.MustCompile(`'[^']*'|"[^"]*"`)
 
 // newSetup has machines with nothing but the programs, and a capture of all that passes between them.
 func newSetup(t *testing.T) (*reader, *capture) {
@@ -57,26 +46,29 @@ func newSetup(t *testing.T) (*reader, *capture) {
 	return r, r.capture()
 }
 
-// clientLines is the number of the clients' commands, which end the first block.
-const clientLines = 3
+// startCluster follows the page up to the first locks.
+func (r *reader) startCluster() {
+	r.t.Helper()
+	r.follow(withShortWait(r.blocks[startHeading][0]))
+	r.follow(r.blocks[healthHeading][0])
+	r.expectService()
+}
 
 // expectService runs the commands of the clients. They use a new key each time.
 func (r *reader) expectService() {
 	r.t.Helper()
-	block := r.blocks[tenHeading][0]
-	key := fmt.Sprint("report", len(r.printed))
 	before := len(r.printed)
-	for _, line := range block[len(block)-clientLines:] {
-		r.follow([]string{strings.ReplaceAll(line, "report", key)})
-	}
-	r.expectServed(r.printed[before:])
-}
-
-func (r *reader) expectServed(printed string) {
-	r.t.Helper()
-	if !strings.Contains(printed, "Python holds the lock") || !strings.Contains(printed, `"token"`) {
+	r.follow(rewritten(r.blocks[lockHeading][0], "report", fmt.Sprint("report", before)))
+	if printed := r.printed[before:]; !strings.Contains(printed, "Python holds the lock") || !strings.Contains(printed, `"token"`) {
 		r.t.Fatalf("Python and curl were not both served:\n%s", printed)
 	}
+}
+
+// addFourth starts d with the line of the others, and with itself in the list.
+func (r *reader) addFourth() {
+	r.t.Helper()
+	r.follow([]string{"$ ticketd certs d.example", "# Add d to locks.example."})
+	r.follow(rewritten(r.blocks[startHeading][0][1:], "a, b and c", "d", "a,b,c$", "d$", "c.example", "c.example,d.example"))
 }
 
 const asAdmin = " --secrets-dir ticketd-secrets/a.example"
@@ -100,11 +92,10 @@ func (r *reader) expectNoClearText(c *capture) {
 func TestTheSetupServesPythonAndCurlWithNothingInClear(t *testing.T) {
 	t.Parallel()
 	r, c := newSetup(t)
-	r.follow(r.blocks[tenHeading][0])
-	r.expectServed(r.printed)
-	r.await("ticket status"+asAdmin, "^OK.* 3 voters")
-	r.follow(r.blocks[lookHeading][0])
-	for _, leader := range []string{"2", "3"} { // so that clients are redirected, and calls are passed on
+	r.follow(r.blocks[startHeading][0])
+	r.follow(r.blocks[healthHeading][0])
+	r.expectService()
+	for _, leader := range []string{"b.example", "c.example"} { // so that clients are redirected, and calls are passed on
 		r.follow([]string{"$ ticket member lead " + leader + asAdmin})
 		r.expectService()
 	}
@@ -118,7 +109,7 @@ func TestTheSetupServesPythonAndCurlWithNothingInClear(t *testing.T) {
 	if strings.Contains(r.network.run(operator, "cat ticketd-secrets/clients/ca.crt"), oldCA) {
 		t.Error("the clients still trust the old CA")
 	}
-	r.follow(r.blocks[addHeading][0])
+	r.addFourth()
 	r.await("ticket status"+asAdmin, "^Node 4 is a spare")
 	r.expectService()
 	r.expectNoClearText(c)
@@ -130,8 +121,7 @@ func TestEachSecretIsRotatedWithoutLockingAnybodyOut(t *testing.T) {
 		t.Run(secret, func(t *testing.T) {
 			t.Parallel()
 			r, _ := newSetup(t)
-			r.follow(r.blocks[tenHeading][0])
-			r.await("ticket status"+asAdmin, "^OK.* 3 voters")
+			r.startCluster()
 			old := r.network.run(operator, "cat ticketd-secrets/ca/%s", secret)
 			r.changes = strings.NewReplacer("ca/client-secret", "ca/"+secret)
 			for _, line := range readBlocks(t, securityPage)[rotateHeading][0] {
@@ -149,38 +139,47 @@ func TestEachSecretIsRotatedWithoutLockingAnybodyOut(t *testing.T) {
 func TestTheSetupAsAService(t *testing.T) {
 	t.Parallel()
 	r, c := newSetup(t)
-	r.follow(r.blocks[tenHeading][0][:1])
-	r.follow(r.blocks[serviceHeading][0])
+	r.follow(r.blocks[startHeading][0][:1])
+	r.follow(withShortWait(r.blocks[serviceHeading][0]))
+	r.follow(r.blocks[healthHeading][0])
 	r.expectService()
-	r.await("ticket status"+asAdmin, "^OK.* 3 voters")
 	r.expectNoClearText(c)
 }
 
-// Until c's name is published, the others reach it only at the address from which it connects, so it gets no vote.
+// Until d's name is published, the others reach it only at the address from which it connects, so it gets no vote.
 func TestAMemberWhoseNameIsPublishedLateGetsItsVote(t *testing.T) {
 	t.Parallel()
 	r, _ := newSetup(t)
-	r.publish("c.example")
-	r.machine("c").run(root, "echo %s c.example >>/etc/hosts", addressOf("c"))
-	block := r.blocks[tenHeading][0]
-	r.follow(block[:len(block)-clientLines])
-	r.awaitLog("a", "node=3 address="+addressOf("c")+":5226", 1)
-	r.publish("c.example", "c")
+	r.startCluster()
+	r.follow([]string{"$ ticket member remove c.example" + asAdmin})
+	r.publish("d.example")
+	r.machine("d").run(root, "echo %s d.example >>/etc/hosts", addressOf("d"))
+	r.addFourth()
+	r.awaitLog("a", "node=3 address="+addressOf("d")+":5226", 1)
+	r.publish("d.example", "d")
 	r.await("ticket status"+asAdmin, "^OK.* 3 voters")
+}
+
+func TestTheFoundersWaitForANameThatIsPublishedLate(t *testing.T) {
+	t.Parallel()
+	r, _ := newSetup(t)
+	r.publish("c.example")
+	r.follow(withShortWait(r.blocks[startHeading][0]))
+	r.await("curl -sS --cacert ticketd-secrets/clients/ca.crt https://a.example:5280/readyz", "c.example")
+	r.awaitLog("c", "waiting", 1)
+	r.publish("c.example", "c")
+	r.follow(r.blocks[healthHeading][0])
+	r.expectService()
 }
 
 // The same secrets without TLS, to show that the capture notices clear text on each port.
 func TestTheCaptureFindsClearText(t *testing.T) {
 	t.Parallel()
 	r, c := newSetup(t)
-	r.follow(r.blocks[tenHeading][0][:2])
-	const serve = "ticketd serve --cluster prod --data-dir data --cluster-secret-file a.example/cluster-secret " +
-		"--auth-token-file a.example/client-secret --admin-token-file a.example/admin-secret"
+	r.follow(rewritten(withShortWait(r.blocks[startHeading][0]), "--secrets-dir secrets",
+		"--cluster-secret-file secrets/cluster-secret --auth-token-file secrets/client-secret --admin-token-file secrets/admin-secret"))
 	r.follow([]string{
-		"a$ ticketd init --cluster prod --address a.example --data-dir data",
-		"a$ " + serve,
-		"b$ ticketd join a.example --address b.example --data-dir data --cluster-secret-file b.example/cluster-secret",
-		"$ ticket acquire report --addr a.example:5225 --auth-token-file ticketd-secrets/clients/client-secret",
+		"$ ticket acquire report --wait 2m --addr locks.example:5225 --auth-token-file ticketd-secrets/clients/client-secret",
 		"$ curl -fsS a.example:5280/healthz",
 	})
 	if _, inClear := c.finish(); !slices.Equal(slices.Sorted(maps.Keys(inClear)), usualPorts) {

@@ -20,6 +20,8 @@ const (
 	nameServerIP = "192.0.2.254"
 	// serviceSecrets is where the service has its folder from "ticketd certs".
 	serviceSecrets = "/etc/ticketd/secrets"
+	// homeSecrets is where the operator has it, to start a server from a shell.
+	homeSecrets = "secrets"
 )
 
 // site is the machines of one test, and their network.
@@ -138,7 +140,8 @@ func (s *site) machine(name string) *machine {
 		"ip", "link", "add", "name", "to-"+name, "master", "switch", "up", "type", "veth", "peer", "name", "eth0", "netns", m.pid()).CombinedOutput(); err != nil {
 		s.t.Fatalf("%v: %s", err, out)
 	}
-	m.run(root, "ip address add %s/24 dev eth0; ip link set eth0 up", addressOf(name))
+	// A machine that is re-imaged keeps its hardware address.
+	m.run(root, "ip address add %s/24 dev eth0; ip link set eth0 address 02:00:00:00:00:0%s up", addressOf(name), name)
 	s.equip(m)
 	return m
 }

@@ -206,7 +206,7 @@ func (c *Core) checkOwnStore(h *Hello, theirs MemberList) error {
 	if theirs.exists() {
 		listed, ok := theirs.Member(c.cfg.Node)
 		if !ok {
-			return fmt.Errorf("peer's cluster has no node %d any more: add this machine with ticketd join", c.cfg.Node)
+			return fmt.Errorf("peer's cluster has no node %d any more: start this machine with --members and a new data directory", c.cfg.Node)
 		}
 		own = listed.Store
 	}

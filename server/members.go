@@ -37,7 +37,7 @@ func (e RetiredError) Error() string {
 	case consensus.NotRetired, consensus.Removed:
 	}
 	return fmt.Sprintf("node %d %s, and will never serve again: disable this service, and keep %s until \"ticket status\" says OK for the cluster; "+
-		"to use this machine again, run \"ticketd join\" with a new data directory%s", e.Node, what, e.DataDir, unless)
+		"to use this machine again, start it with --members and a new data directory%s", e.Node, what, e.DataDir, unless)
 }
 
 // retiredError returns nil for NotRetired.

@@ -87,7 +87,7 @@ func ensureStore(dir string, opt Options) error {
 	}
 	e := &Error{File: dir, What: "no store here", Kind: ErrMissing}
 	if opt.Identity.Mode == ModeCluster {
-		e.Advice = "if the volume is not mounted, mount it; if this member is new, start it with --members and without --require-store, or create its store with `ticketd join` or `ticketd init`"
+		e.Advice = "if the volume is not mounted, mount it; if this member is new or its store is lost, start it with --members and without --require-store"
 	} else {
 		e.Advice = "if the volume is not mounted, mount it; if this server is new, start it once without --require-store"
 	}
@@ -116,7 +116,7 @@ func checkIdentity(dir string, opt Options) (Identity, error) {
 
 func mismatch(file, what string, id Identity) error {
 	advice := "run `ticketd serve` without --cluster, make it a cluster's first member with `ticketd init --convert`, " +
-		"or choose another directory (`ticketd join` creates one for a further member)"
+		"or choose another directory (with --members, a further member creates its store there)"
 	if id.Mode == ModeCluster {
 		advice = fmt.Sprintf("run `ticketd serve --cluster %s`, or choose another directory", id.Cluster)
 	}

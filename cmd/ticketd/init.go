@@ -175,9 +175,9 @@ func printStart(out *output, m *memberlist.List, dir, secretsDir string) {
 }
 
 func printGrowth(out *output, m *memberlist.List, secretsDir string) {
-	flags := "--data-dir DIR --address HOST"
+	flags := "--members ALL_HOSTS --grant-after LONGEST_LEASE --data-dir DIR"
 	if secretsDir != "" {
-		flags += " --secrets-dir ITS_FOLDER"
+		flags += " --secrets-dir ITS_SECRETS"
 	}
-	fmt.Fprintf(out.stdout, "to add a member, run on its machine: ticketd join %s %s\n", m.Own().Peer, flags)
+	fmt.Fprintf(out.stdout, "to add a member, run on its machine: ticketd serve --cluster %s %s\n", m.Cluster, flags)
 }

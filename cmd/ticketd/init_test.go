@@ -71,7 +71,7 @@ func TestStoresThatAMemberRefuses(t *testing.T) {
 		code int
 		want string
 	}{
-		{"no store", func(*testing.T, string) {}, []string{"--cluster=blue"}, exitFailure, "ticketd init"},
+		{"no store", func(*testing.T, string) {}, []string{"--cluster=blue"}, exitFailure, "start it with --members"},
 		{"a lone server's", func(t *testing.T, dir string) { serve(t, "--data-dir", dir).stop() }, []string{"--cluster=blue"}, exitFailure, "created in single mode"},
 		{"another cluster's", makeMember, []string{"--cluster=green"}, exitFailure, `cluster \"blue\"`},
 		{"a member's, standalone", makeMember, nil, exitFailure, "--cluster blue"},

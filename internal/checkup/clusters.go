@@ -78,9 +78,9 @@ func (s Server) describe() string {
 
 // ExplainClaim says why a sole voter grants nothing, and what to do. The texts call it by the name server.
 func ExplainClaim(c *api.Claim, server string) (what, advice string) {
-	dialler, number, remove := "a member", "N", ""
+	dialler, former, remove := "a member", "its former member", ""
 	if c.Node != 0 {
-		dialler, number = fmt.Sprintf("node %d (store %s)", c.Node, c.Store), fmt.Sprint(c.DialledAs)
+		dialler, former = fmt.Sprintf("node %d (store %s)", c.Node, c.Store), fmt.Sprint("node ", c.DialledAs)
 	}
 	what = fmt.Sprintf("%s grants nothing, because %s of another cluster of its name has dialled it", server, dialler)
 	if c.Host != "" {
@@ -90,7 +90,7 @@ func ExplainClaim(c *api.Claim, server string) (what, advice string) {
 		remove = "remove the file " + c.File + ", "
 	}
 	return what, "if that cluster is the stray one, stop all its members, " + remove + "and restart this server, which keeps all its locks; " +
-		`if "ticketd init" was repeated on this server by mistake, stop it, and run "ticketd join --replaces ` + number + `" with a new data directory`
+		`if "ticketd init" was repeated on this server by mistake, stop it, and start it with --members and a new data directory, to replace ` + former
 }
 
 // claim is what a sole voter itself knows of a second cluster.

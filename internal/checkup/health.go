@@ -14,10 +14,10 @@ var faultAdvice = map[string]struct{ severity, text string }{
 	api.ConditionStoreLost: {api.Critical, `Its files were deleted, moved or replaced. Read "Disk failures" in the manual before you restart it`},
 	api.ConditionDiskHung:  {api.Critical, "Check the kernel log and the volume. The member carries on by itself when the disk recovers"},
 	api.ConditionStopping:  {api.Warning, "Stop no other member until it is back"},
-	api.ConditionLearner:   {api.Warning, `Wait until it has caught up. If its store is new, finish replacing the old one with "ticket replace-store"`},
+	api.ConditionLearner:   {api.Warning, "Wait until it has caught up. In a new cluster, start all members. Otherwise read its log"},
 	api.ConditionBehind:    {api.Warning, "Wait, or check its link, its disk and its CPU"},
 	api.FaultLink:          {api.Warning, "Read the logs of both, and check the firewall in both directions. Stop no other member meanwhile"},
-	api.FaultTwoVoters:     {api.Warning, `Add a third member with "ticketd join", or wait until it has caught up`},
+	api.FaultTwoVoters:     {api.Warning, `Start a third machine with "ticketd serve --members", or wait until it has caught up`},
 	api.FaultChange:        {api.Warning, "Stop no member until it is done"},
 }
 
@@ -107,7 +107,8 @@ func address(views []*api.Status, m *api.Member) (f api.Finding, unanswered bool
 	if fallback != "" {
 		advice += fmt.Sprintf(". It is dialled at %s instead. Correct its name in DNS, or its address with \"ticket member set %d\"", fallback, m.Node)
 	} else {
-		advice += fmt.Sprintf(". Start it. If it runs, read its log, open its port, or correct its address with \"ticket member set %d\"", m.Node)
+		advice += fmt.Sprintf(". Start it. If it runs, read its log, open its port, or correct its address with \"ticket member set %d\"", m.Node) +
+			`. If it is lost, read "Replace a machine" in the manual`
 	}
 	severity := api.Warning
 	if m.IsVoter() && !m.Up {

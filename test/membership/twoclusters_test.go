@@ -130,7 +130,7 @@ func (r reimaging) check(t *testing.T, program string) {
 	if status, err := s.Status(s.ctx, r.node); err != nil || status.Ready || status.ClaimedBy == nil || *status.ClaimedBy != claim {
 		t.Fatalf("after a restart: %+v, %v", status, err)
 	}
-	advice := fmt.Sprint("ticketd join --replaces ", r.node)
+	advice := fmt.Sprint("--members and a new data directory, to replace node ", r.node)
 	if _, why, _ := s.AdminGet(s.ctx, r.node, "/readyz"); !strings.Contains(why, advice) || !strings.Contains(why, claim.Store) {
 		t.Errorf("/readyz says %q", why)
 	}

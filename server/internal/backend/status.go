@@ -134,7 +134,7 @@ func memberReady(n *node.Status, self consensus.NodeID) error {
 	case role == consensus.RoleLearner && n.Consensus.Leader != 0:
 		return errors.New("not a voting member yet: catching up with the leader")
 	case role == consensus.RoleLearner && !spare:
-		return errors.New("not a voting member yet: waiting for the other members, or for \"ticket replace-store\"")
+		return errors.New("not a voting member yet: waiting for the other members (after \"init --join\", for \"ticket replace-store\")")
 	}
 	return errors.New("no leader")
 }

@@ -36,7 +36,8 @@ func (e RetiredError) Error() string {
 		unless = "; but if this is the original, and a copy of it was grown, stop that cluster, and run \"ticketd recover\" here"
 	case consensus.NotRetired, consensus.Removed:
 	}
-	return fmt.Sprintf("node %d %s, and will never serve again: disable this service, and keep %s until \"ticket status\" says OK for the cluster; "+
+	return fmt.Sprintf("node %d %s, and will never serve again: disable this service, update --members on every machine, "+
+		"and keep %s until \"ticket status\" says OK for the cluster; "+
 		"to use this machine again, start it with --members and a new data directory%s", e.Node, what, e.DataDir, unless)
 }
 

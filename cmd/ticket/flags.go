@@ -219,7 +219,7 @@ type replaceFlags struct {
 
 // Help is printed below the flags.
 func (*replaceFlags) Help() string {
-	return `The old store is permanently removed from the cluster. The new one votes once it has caught up. "ticketd join --replaces" does the same in one step, and allows another address. Without --http, this command asks the addresses in --secrets-dir, and 127.0.0.1:5280. It does not use --addr.
+	return `The old store is permanently removed from the cluster. The new one votes once it has caught up. With "ticketd serve --members", a machine that has lost its store does this by itself. Without --http, this command asks the addresses in --secrets-dir, and 127.0.0.1:5280. It does not use --addr.
 
 Examples:
 

@@ -235,6 +235,9 @@ func (c *clusterClient) convergeJSON(method, path string, query url.Values, v an
 }
 
 func showList(out *output, plan *api.MemberPlan) error {
+	if plan.Done {
+		out.warnf("if the servers have --members, update it on every machine to match this list")
+	}
 	return out.result(plan, "%s", listTable(plan.Members).render(out.paint))
 }
 

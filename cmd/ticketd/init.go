@@ -57,7 +57,7 @@ func (f *initFlags) check() error {
 	}
 	switch {
 	case f.Address != "" && (f.Member != nil || f.Node != nil || f.Join):
-		return usage("--address begins a cluster of one, and cannot be combined with --member, --node or --join; to add a member, use \"ticketd join\"")
+		return usage("--address begins a cluster of one, and cannot be combined with --member, --node or --join; to add a member, use \"ticketd serve --members\"")
 	case f.Address == "" && f.Convert:
 		return usage("--convert requires --address")
 	case f.Address == "" && (f.Member == nil || f.Node == nil):

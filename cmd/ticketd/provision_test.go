@@ -43,7 +43,7 @@ func TestWrongUseOfTheCommandsThatMakeAStore(t *testing.T) {
 		{initOne + " --address localhost:5225", "expected a host without a port"},
 		{initOne + " --address 0.0.0.0", "others can't dial"},
 		{initOne + " --address localhost --node 1", "cannot be combined"},
-		{initOne + " --address localhost --join", "ticketd join"},
+		{initOne + " --address localhost --join", "ticketd serve --members"},
 		{initOne + " --convert", "--convert requires --address"},
 		{join, "--address"},
 		{join + " --address localhost,localhost", "missing port"},

@@ -107,8 +107,8 @@ func address(views []*api.Status, m *api.Member) (f api.Finding, unanswered bool
 	if fallback != "" {
 		advice += fmt.Sprintf(". It is dialled at %s instead. Correct its name in DNS, or its address with \"ticket member set %d\"", fallback, m.Node)
 	} else {
-		advice += fmt.Sprintf(". Start it. If it runs, read its log, open its port, or correct its address with \"ticket member set %d\"", m.Node) +
-			`. If it is lost, read "Replace a machine" in the manual`
+		advice += fmt.Sprintf(`. If it runs, read its log, which says what it waits for; you may have to open its port, or correct its address `+
+			`with "ticket member set %d". Otherwise start it, or read "Replace a machine" in the manual`, m.Node)
 	}
 	severity := api.Warning
 	if m.IsVoter() && !m.Up {

@@ -167,6 +167,9 @@ func TestALockIsKeptThroughEachProcedure(t *testing.T) {
 				if !regexp.MustCompile(c.advice).MatchString(r.printed) {
 					r.t.Errorf("no command has said %q", c.advice)
 				}
+				if !strings.Contains(r.printed, "--members, update it") {
+					r.t.Error("no command has said to update the list")
+				}
 				if !regexp.MustCompile(c.audit).MatchString(r.logs()) {
 					r.t.Errorf("no member has logged %s", c.audit)
 				}

@@ -1,10 +1,13 @@
 package main
 
 import (
+	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -93,6 +96,33 @@ func TestTheServiceKeepsItsDataDirectoryAndSaysSo(t *testing.T) {
 		stdout, stderr := s.run("serve", "TICKETD_DATA_DIR="+dir)
 		if stdout != "serve --data-dir "+s.dir+"/data\n" || strings.Contains(stderr, "TICKETD_DATA_DIR") != warns {
 			t.Errorf("%q: ran %q and warned %q", dir, stdout, stderr)
+		}
+	}
+}
+
+func TestTheServiceRequiresAStoreOnceOneHasAppeared(t *testing.T) {
+	for _, appears := range []bool{true, false} {
+		s := newServiceScript(t)
+		server := exec.CommandContext(t.Context(), "sleep", "600")
+		output, input, err := os.Pipe()
+		if err := errors.Join(err, server.Start(), os.Mkdir(s.dir+"/data", 0o700)); err != nil {
+			t.Fatal(err)
+		}
+		record := exec.Command("sh", s.dir+"/script", "record-start")
+		record.Env, record.Stdout = append(os.Environ(), "MAINPID="+strconv.Itoa(server.Process.Pid)), input
+		if err := errors.Join(record.Run(), input.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if appears {
+			s.write("data/STORE", "")
+		}
+		_, _ = server.Process.Kill(), server.Wait()
+		// The pipe ends with the process that the step has left behind.
+		if _, err := io.ReadAll(output); errors.Join(err, output.Close()) != nil {
+			t.Fatal("cannot read the step's output:", err)
+		}
+		if stdout, _ := s.run("serve"); strings.Contains(stdout, "--require-store") != appears {
+			t.Errorf("a store appeared: %v, and the next start ran %q", appears, stdout)
 		}
 	}
 }

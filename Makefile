@@ -108,7 +108,7 @@ compat: need-go ## check today's programs against the released ones: fixtures, u
 	$(TEST) -count=1 -tags compat -run 'AmongReleases|Release120' ./test/membership
 
 .PHONY: lint
-lint: need-go ## gofmt, vet, staticcheck, mypy, Ruff, the rules of test/lint/, module files
+lint: need-go ## gofmt, vet, staticcheck, mypy, Ruff, ansible-lint, the rules of test/lint/, module files
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs -r ls -d 2>/dev/null | xargs -r gofmt -l); \
 	  [ -z "$$bad" ] || { echo "gofmt -w these: $$bad" >&2; exit 1; }
 	$(GO) vet ./...
@@ -117,6 +117,7 @@ lint: need-go ## gofmt, vet, staticcheck, mypy, Ruff, the rules of test/lint/, m
 	$(GO) run $(STATICCHECK) -checks inherit,-U1000 ./... # the stubs of the expensive checks look unused
 	$(TEST) -count=1 ./test/lint
 	.ci/mypy
+	.ci/ansible env -C deploy/ansible ansible-lint --offline --strict --profile production -q
 	$(GO) mod tidy -diff
 	$(GO) mod verify
 	for module in $(TEST_MODULES); do \
@@ -328,6 +329,10 @@ release-check: need-go ## check that two builds of a release are identical
 deploy-check: need-go ## install, run, upgrade and purge the package under systemd (Debian, root)
 	deploy/trials/systemd
 
+.PHONY: ansible-check
+ansible-check: need-go ## run the playbook against three machines, which are upgraded and re-imaged under load (Debian, root)
+	deploy/trials/ansible
+
 .PHONY: procedures
 procedures: need-go ## follow docs/SETUP.md and MEMBERS.md on machines made of namespaces (root); make nightly does too
 	@.ci/install ip=iproute2 curl jq php=php-cli ruby /usr/bin/python3=python3
@@ -372,5 +377,5 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	  --then NIGHTLY=1 test fuzz-go \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
-	  "conformance-full portable installed proxies shedlock spring jepsen-canary bank demo-fencing fencing-all deploy-check image-check kubernetes-check" \
+	  "conformance-full portable installed proxies shedlock spring jepsen-canary bank demo-fencing fencing-all deploy-check ansible-check image-check kubernetes-check" \
 	  "report-browser python-frameworks redis-py opentelemetry compat race race-tools lint-other actionlint fuzz-clients random-mutants"

@@ -1,0 +1,8 @@
+# The second verdict is that of a full lock table, whose limit takes a restart to raise.
+- name: Wait until all members are healthy
+  ansible.builtin.command: "{{ ticketd_status_command }}"
+  register: ticketd_verdict
+  changed_when: false
+  until: ticketd_verdict.stdout is match('OK.* voters|.*the members are healthy')
+  retries: "{{ ticketd_health_retries }}"
+  delay: 2

@@ -1,0 +1,19 @@
+# None of this affects a running server before its next start.
+- name: Copy the package
+  ansible.builtin.copy:
+    src: "{{ ticketd_package }}"
+    dest: /var/cache/ticketd.deb
+    mode: "0644"
+  register: ticketd_package_copy
+
+- name: Install the package
+  ansible.builtin.apt:
+    deb: /var/cache/ticketd.deb
+    allow_downgrade: true
+  when: not (ansible_check_mode and ticketd_package_copy is changed)
+
+- name: Write the settings
+  ansible.builtin.template:
+    src: settings.j2
+    dest: /etc/default/ticketd
+    mode: "0644"

@@ -352,6 +352,7 @@ image-check: need-go ## run the container image, alone and with Compose (Debian,
 kubernetes-check: need-go ## check the Kubernetes files against a real API server, and run their pods (root, micromamba)
 	@.ci/install curl jq python3
 	$(GO) mod download # the trial has no network
+	deploy/trials/released-programs
 	deploy/trials/control-plane deploy/trials/node/run deploy/trials/manifests
 	deploy/trials/control-plane deploy/trials/node/run deploy/trials/kubernetes
 	deploy/trials/control-plane deploy/trials/rollout

@@ -2,41 +2,35 @@
 # This file alone has no TLS, and compose.tls.yaml adds it. How to start it: docs/CONTAINERS.md.
 name: ticketd
 
+# Variables and not flags, because an older release ignores those that it does not know.
+# compose.tls.yaml replaces them all, so export MEMBERS and GRANT_AFTER instead of editing them here.
+x-environment: &environment
+  TICKETD_MEMBERS: ${MEMBERS:-node1,node2,node3}
+  # It must cover the longest lease in use. If all volumes are lost, nothing else prevents two holders.
+  TICKETD_GRANT_AFTER: ${GRANT_AFTER:-1m}
+  TICKETD_AUTH_TOKEN_FILE: /run/secrets/auth
+  TICKETD_CLUSTER_SECRET_FILE: /run/secrets/cluster
+  TICKETD_ADMIN_TOKEN_FILE: /run/secrets/admin
+  TICKET_AUTH_TOKEN_FILE: /run/secrets/auth
+  TICKET_ADMIN_TOKEN_FILE: /run/secrets/admin
+  # "true" serves HTTP lock calls without TLS. Their secrets then cross the network in clear.
+  TICKETD_ALLOW_PLAIN_HTTP: "false"
+
 x-node: &node
   image: ticketd:local
   command: [serve, --cluster=compose, "--listen=0.0.0.0:5225", "--listen3=0.0.0.0:5228", "--listen-peer=0.0.0.0:5226", "--http=0.0.0.0:5280"]
-  # Variables, so that `ticketd join` and `ticket` find the secrets too.
-  environment:
-    TICKETD_AUTH_TOKEN_FILE: /run/secrets/auth
-    TICKETD_CLUSTER_SECRET_FILE: /run/secrets/cluster
-    TICKETD_ADMIN_TOKEN_FILE: /run/secrets/admin
-    TICKET_AUTH_TOKEN_FILE: /run/secrets/auth
-    TICKET_ADMIN_TOKEN_FILE: /run/secrets/admin
-    # "true" serves HTTP lock calls without TLS. Their secrets then cross the network in clear.
-    TICKETD_ALLOW_PLAIN_HTTP: "false"
   secrets: [auth, cluster, admin]
   # One name for all members, so that clients need no new settings when the members change.
   networks: {default: {aliases: [locks]}}
   # Without a limit, because a failure such as a full disk may pass. Docker cannot make an
   # exception for a removed member, so take its service away: docs/CONTAINERS.md.
   restart: unless-stopped
+  # A member without a store waits for the others, which `up --wait` must not take for a failure.
+  healthcheck: {start_period: 2m}
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   stop_grace_period: 10s
-
-x-init: &init
-  image: ticketd:local
-  profiles: [init]
-  network_mode: none
-  read_only: true
-  cap_drop: [ALL]
-  environment:
-    TICKETD_CLUSTER: compose
-    TICKETD_MEMBER: >-
-      1=node1:5225,node1:5226,http=node1:5280
-      2=node2:5225,node2:5226,http=node2:5280
-      3=node3:5225,node3:5226,http=node3:5280
 
 services:
   node1:
@@ -45,6 +39,7 @@ services:
     build:
       context: ..
       dockerfile: deploy/Dockerfile
+    environment: {<<: *environment, TICKETD_ADDRESS: node1}
     volumes: ["node1:/var/lib/ticketd"]
     ports:
       - ${PUBLISH_ON:-127.0.0.1}:5280:5280
@@ -52,6 +47,7 @@ services:
       - ${PUBLISH_ON:-127.0.0.1}:5251:5228
   node2:
     <<: *node
+    environment: {<<: *environment, TICKETD_ADDRESS: node2}
     volumes: ["node2:/var/lib/ticketd"]
     ports:
       - ${PUBLISH_ON:-127.0.0.1}:5281:5280
@@ -59,6 +55,7 @@ services:
       - ${PUBLISH_ON:-127.0.0.1}:5252:5228
   node3:
     <<: *node
+    environment: {<<: *environment, TICKETD_ADDRESS: node3}
     volumes: ["node3:/var/lib/ticketd"]
     ports:
       - ${PUBLISH_ON:-127.0.0.1}:5282:5280
@@ -67,6 +64,7 @@ services:
   node4:
     <<: *node
     profiles: [five]
+    environment: {<<: *environment, TICKETD_ADDRESS: node4}
     volumes: ["node4:/var/lib/ticketd"]
     ports:
       - ${PUBLISH_ON:-127.0.0.1}:5283:5280
@@ -75,24 +73,12 @@ services:
   node5:
     <<: *node
     profiles: [five]
+    environment: {<<: *environment, TICKETD_ADDRESS: node5}
     volumes: ["node5:/var/lib/ticketd"]
     ports:
       - ${PUBLISH_ON:-127.0.0.1}:5284:5280
       - ${PUBLISH_ON:-127.0.0.1}:5245:5225
       - ${PUBLISH_ON:-127.0.0.1}:5255:5228
-
-  init1:
-    <<: *init
-    command: [init, --node=1]
-    volumes: ["node1:/var/lib/ticketd"]
-  init2:
-    <<: *init
-    command: [init, --node=2]
-    volumes: ["node2:/var/lib/ticketd"]
-  init3:
-    <<: *init
-    command: [init, --node=3]
-    volumes: ["node3:/var/lib/ticketd"]
 
 volumes:
   node1:

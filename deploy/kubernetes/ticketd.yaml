@@ -1,11 +1,24 @@
-# A three-member cluster. Create the secret `ticketd` and apply init.yaml first.
+# A three-member cluster. Create the secret `ticketd` first: docs/CONTAINERS.md.
 # This file alone has no TLS, and kustomization.yaml adds it.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: ticketd-cluster
+  namespace: ticketd
+# Variables and not flags, because an older release ignores those that it does not know.
+data:
+  TICKETD_CLUSTER: kubernetes
+  # One for each replica. Only a pod without a store needs the list, so members need no restart after a change.
+  TICKETD_MEMBERS: ticketd-1.ticketd.ticketd.svc.cluster.local,ticketd-2.ticketd.ticketd.svc.cluster.local,ticketd-3.ticketd.ticketd.svc.cluster.local
+  # It must cover the longest lease in use. If all volumes are lost, nothing else prevents two holders.
+  TICKETD_GRANT_AFTER: 1m
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: ticketd-settings
   namespace: ticketd
-# For the members, for the job of replace.yaml, and for `ticket` in a member's pod. A change here makes
+# For the members, and for `ticket` in a member's pod. A change here makes
 # no pod outdated, so run `kubectl rollout restart` before deploy/kubernetes/roll.
 data:
   TICKETD_AUTH_TOKEN_FILE: /etc/ticketd/auth
@@ -62,9 +75,9 @@ metadata:
   namespace: ticketd
 spec:
   serviceName: ticketd
-  # This does not change the members, and a removed member's pod restarts until this is lowered: docs/CONTAINERS.md.
+  # Change it together with TICKETD_MEMBERS. Lowering it removes no member: docs/CONTAINERS.md.
   replicas: 3
-  # Pod ticketd-N is node N.
+  # A pod's name is part of its member's address. The member's number may be another.
   ordinals: {start: 1}
   # The first pod cannot become ready until the others are running.
   podManagementPolicy: Parallel
@@ -80,6 +93,7 @@ spec:
       enableServiceLinks: false
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 15
+      # A local volume is created where its pod first runs, so this keeps the volumes apart too.
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -104,10 +118,13 @@ spec:
             - --http=0.0.0.0:5280
             - --log-format=json
           envFrom:
+            - configMapRef: {name: ticketd-cluster}
             - configMapRef: {name: ticketd-settings}
           env:
-            - name: TICKETD_CLUSTER
-              valueFrom: {configMapKeyRef: {name: ticketd-members, key: cluster}}
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: TICKETD_ADDRESS
+              value: $(POD_NAME).ticketd.ticketd.svc.cluster.local
           ports:
             - {name: locks, containerPort: 5225}
             - {name: peers, containerPort: 5226}

@@ -19,3 +19,13 @@ func TestNoDeploymentEndsServiceByItself(t *testing.T) {
 		}
 	}
 }
+
+func TestContainersWaitBeforeANewClusterGrants(t *testing.T) {
+	files := mustProject(t).files
+	waits := regexp.MustCompile(`(?m)^ *TICKETD_GRANT_AFTER: (\$\{GRANT_AFTER:-)?[1-9]`)
+	for _, file := range []string{"deploy/compose.yaml", "deploy/compose.tls.yaml", "deploy/kubernetes/ticketd.yaml"} {
+		if !waits.Match(files[file]) {
+			t.Errorf("%s sets no TICKETD_GRANT_AFTER, so the loss of all volumes gives two holders", file)
+		}
+	}
+}

@@ -1,13 +1,14 @@
-"""Stands in for the scheduler, the kubelet and DNS of a Kubernetes cluster; see the script `run`.
+"""Stands in for the kubelets, the provisioner of local volumes and DNS of a Kubernetes cluster; see the script `run`.
 
 Each pod of the namespace ticketd runs with its own arguments, variables, volumes, user and probes, in
-a network namespace and a root directory of its own. Affinities, resources and the probes' timing are ignored.
+a network namespace and a root directory of its own. Resource limits and the probes' timing are ignored.
 """
 
 import base64
 import itertools
 import json
 import os
+import re
 import shlex
 import shutil
 import ssl
@@ -15,6 +16,7 @@ import subprocess
 import sys
 import time
 import urllib.error
+import urllib.parse
 import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
@@ -38,7 +40,8 @@ PROBE_TRUST.verify_mode = ssl.CERT_NONE
 def call(method: str, path: str, body: Object | None = None) -> Object:
     kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
     data = None if body is None else json.dumps(body).encode()
-    request = urllib.request.Request(API + path, data, {"Authorization": "Bearer trial", "Content-Type": kind}, method=method)
+    url = urllib.parse.urljoin(API, path)
+    request = urllib.request.Request(url, data, {"Authorization": "Bearer trial", "Content-Type": kind}, method=method)
     with urllib.request.urlopen(request, context=API_TRUST) as response:
         answer: Object = json.load(response)
     return answer
@@ -48,16 +51,39 @@ def run(*command: object) -> None:
     subprocess.run([str(word) for word in command], check=True)
 
 
-def environment(container: Object) -> dict[str, str]:
+def environment(container: Object, pod: Object) -> dict[str, str]:
     variables = {"PATH": "/usr/bin", "TICKETD_DATA_DIR": "/var/lib/ticketd"}  # the image's
     for source in container.get("envFrom", []):
         variables |= call("GET", "configmaps/" + source["configMapRef"]["name"])["data"]
     for variable in container.get("env", []):
         if source := variable.get("valueFrom", {}).get("configMapKeyRef"):
             variables[variable["name"]] = call("GET", "configmaps/" + source["name"])["data"][source["key"]]
+        elif source := variable.get("valueFrom", {}).get("fieldRef"):
+            part, field = source["fieldPath"].split(".")
+            variables[variable["name"]] = pod[part][field]
         else:
-            variables[variable["name"]] = variable["value"]
+            variables[variable["name"]] = re.sub(r"\$\((\w+)\)", lambda match: variables.get(match[1], match[0]), variable["value"])
     return variables
+
+
+def provision() -> None:
+    """Gives each claim a volume that is tied to the node that the scheduler has chosen for its first pod."""
+    existing = {volume["metadata"]["name"] for volume in call("GET", "/api/v1/persistentvolumes")["items"]}
+    for claim in call("GET", "persistentvolumeclaims")["items"]:
+        metadata = claim["metadata"]
+        node = metadata.get("annotations", {}).get("volume.kubernetes.io/selected-node")
+        if node is None or metadata["uid"] in existing:
+            continue
+        on_node = {"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}
+        spec = {
+            "claimRef": {field: metadata[field] for field in ("namespace", "name", "uid")},
+            "storageClassName": claim["spec"]["storageClassName"],
+            "accessModes": claim["spec"]["accessModes"],
+            "capacity": claim["spec"]["resources"]["requests"],
+            "local": {"path": str(WORK / "volumes" / metadata["uid"])},
+            "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [on_node]}]}},
+        }
+        call("POST", "/api/v1/persistentvolumes", {"metadata": {"name": metadata["uid"]}, "spec": spec})
 
 
 def directory_of(volume: Object, pod: Object) -> Path:
@@ -86,10 +112,9 @@ class Sandbox:
     def __init__(self, pod: Object) -> None:
         self.pod = pod
         (self.container,) = pod["spec"]["containers"]
-        variables = environment(self.container)
+        variables = environment(self.container, pod)
         volumes = {volume["name"]: directory_of(volume, pod) for volume in pod["spec"].get("volumes", [])}
         self.name: str = pod["metadata"]["name"]
-        call("POST", f"pods/{self.name}/binding", {"metadata": pod["metadata"], "target": {"name": "stand-in"}})
         number = next(self.numbers)
         self.link, self.address = f"pod{number}", f"192.0.2.{number}"
         self.home = WORK / "pods" / self.name
@@ -112,7 +137,7 @@ class Sandbox:
         root = self.home / "root"
         (root / "etc").mkdir(parents=True)
         os.link(WORK / "hosts", root / "etc/hosts")
-        mounts = {"/usr/bin": WORK / "bin", "/proc": Path("/proc")}
+        mounts = {"/usr/bin": WORK / "images" / self.container["image"], "/proc": Path("/proc")}
         for mount in self.container.get("volumeMounts", []):
             source = mounts[mount["mountPath"]] = volumes[mount["name"]] / mount.get("subPath", "")
             if not source.exists():
@@ -188,7 +213,7 @@ def tend(pod: Object, sandboxes: dict[str, Sandbox]) -> None:
             call("DELETE", f"pods/{name}", {"gracePeriodSeconds": 0, "preconditions": {"uid": uid}})
     elif uid in sandboxes:
         sandboxes[uid].report(pod)
-    elif not (WORK / "pods" / name).exists():
+    elif "nodeName" in pod["spec"] and not (WORK / "pods" / name).exists():
         sandboxes[uid] = Sandbox(pod)
 
 
@@ -203,6 +228,7 @@ def publish(sandboxes: dict[str, Sandbox]) -> None:
 def main() -> None:
     sandboxes: dict[str, Sandbox] = {}
     while True:
+        provision()
         pods = call("GET", "pods")["items"]
         for uid in sandboxes.keys() - {pod["metadata"]["uid"] for pod in pods}:
             if sandboxes[uid].stop():

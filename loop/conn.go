@@ -222,5 +222,11 @@ func (f *frontend) keepAlive(c *conn) {
 		}
 		c.lastSent = f.now
 	}
-	f.deadlines.set(c, after(c.lastSent, interval))
+	f.deadlines.set(c, keepAliveDue(c.lastSent, interval))
+}
+
+// keepAliveDue is rounded up to a common beat, so that thousands of idle connections share their wake-ups.
+func keepAliveDue(lastSent consensus.MonotonicTime, interval time.Duration) consensus.MonotonicTime {
+	beat := consensus.MonotonicTime(max(interval/keepAliveBeats, 1))
+	return (after(lastSent, interval) + beat - 1) / beat * beat
 }

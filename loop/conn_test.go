@@ -219,6 +219,15 @@ func TestKeepAliveIsSentAfterSilence(t *testing.T) {
 	}
 }
 
+func TestKeepAlivesShareABeatAndAreNeverEarly(t *testing.T) {
+	const beat = 100 * time.Millisecond
+	for sent, want := range map[time.Duration]time.Duration{0: 0, 1: beat, beat: beat, beat + 1: 2 * beat} {
+		if got := keepAliveDue(after(0, sent), 10*time.Second); got != after(0, 10*time.Second+want) {
+			t.Errorf("last output at %v: the keep-alive is due at %v", sent, time.Duration(got))
+		}
+	}
+}
+
 // With TCP_USER_TIMEOUT of 15 s a vanished peer is noticed soon
 // after the keep-alive.
 func TestConnectionsInheritTheSocketOptions(t *testing.T) {

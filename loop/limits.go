@@ -58,6 +58,9 @@ func DefaultLimits() Limits {
 }
 
 const (
+	// keepAliveBeats is how often in Limits.KeepAlive the keep-alives that are due go out together.
+	keepAliveBeats = 100
+
 	// ConnsDefault bounds the client connections where the system allows more, unless the operator asks for more.
 	ConnsDefault = 50_000
 	// ConnsMax is the most that an operator can ask for. One event loop can number that many.

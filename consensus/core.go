@@ -24,6 +24,9 @@ type Config struct {
 	// Heartbeat and ElectionTimeout in nanoseconds; unused by a standalone server.
 	Heartbeat       MonotonicTime
 	ElectionTimeout MonotonicTime
+	// CommitNoticesMax is how many Accepts without entries a follower gets between two heartbeats. Their only
+	// news is the commit index, which on a busy log comes with the next entry anyway. 0: no limit.
+	CommitNoticesMax int
 	// DriftPPM is how far the rate of any member's clock may be from true
 	// time, in parts per million. 0: 1000.
 	DriftPPM uint32

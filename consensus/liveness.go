@@ -91,6 +91,7 @@ func (c *Core) sendHeartbeats() {
 	c.leadership.heartbeatAt = c.now + c.cfg.Heartbeat
 	for _, to := range c.contacts.nodes {
 		f := &c.leadership.followers[to-1]
+		f.notices = 0
 		c.send(to, Message{
 			Type:   MsgHeartbeat,
 			Ballot: c.promised,

@@ -9,6 +9,7 @@ type progress struct {
 	durable    Slot             // up to here its log has been on its disk
 	learner    bool             // its acknowledgements are not votes
 	commit     Slot             // the commit index last sent to it
+	notices    int              // Accepts without entries since the last heartbeat
 	ackedAt    MonotonicTime    // send time of the last heartbeat that it answered, plus 1; 0: none
 	advancedAt MonotonicTime    // when match last rose with largeInflightBytes in flight, plus 1; 0: never
 	rewound    MonotonicTime    // Nacks for messages sent before this are stale
@@ -83,8 +84,17 @@ func (c *Core) stream() {
 			c.sendAccept(to, f, shared)
 		}
 		if f.commit < c.commit && len(f.inflight) == 0 {
-			c.sendAccept(to, f, nil)
+			c.sendCommitNotice(to, f)
 		}
+	}
+}
+
+// sendCommitNotice tells a follower the commit index, or leaves that to the next entry or heartbeat. No
+// client waits for a follower to apply an entry, and each message wakes the follower up.
+func (c *Core) sendCommitNotice(to NodeID, f *progress) {
+	if most := c.cfg.CommitNoticesMax; most == 0 || f.notices < most {
+		f.notices++
+		c.sendAccept(to, f, nil)
 	}
 }
 

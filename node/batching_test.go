@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"ticketing/consensus"
 	"ticketing/node/edge"
 )
 
@@ -33,6 +34,37 @@ func TestCommandsGatherWhileThePreviousEntryIsSynced(t *testing.T) {
 		leader.flush()
 		if entries, left := leader.node.core.State().Last-before, leader.node.pending.queuedBytes(); entries != 2 || left > 0 {
 			t.Errorf("%s: %d entries, and %d bytes are not proposed", name, entries, left)
+		}
+	}
+}
+
+func TestABusyLeaderLeavesTheCommitIndexToTheNextEntryOrHeartbeat(t *testing.T) {
+	const most = 3
+	tr := newTrio(t, func(c *Config) { c.Consensus.CommitNoticesMax = most })
+	leader := tr.leader(nil)
+	follower, c := tr.follower(leader), leader.open(edge.V2{})
+	heartbeat := false
+	tr.drop = func(_ consensus.NodeID, s *consensus.Send) bool {
+		heartbeat = heartbeat || s.Message.Type == consensus.MsgHeartbeat
+		return false
+	}
+	awaitHeartbeat := func() {
+		heartbeat = false
+		tr.pass(func() bool { return heartbeat })
+	}
+	lag := func() int { return leader.node.table.Keys() - follower.node.table.Keys() }
+	for burst := range 2 {
+		awaitHeartbeat()
+		for i, want := range []int{0, 0, 0, 1, 1, 1} {
+			leader.acquire(c, fmt.Sprint("key", 10*burst+i), 0, 60, 1)
+			for tr.round() {
+			}
+			if lag() != want {
+				t.Errorf("burst %d, entry %d: the follower lacks %d keys, want %d", burst, i, lag(), want)
+			}
+		}
+		if awaitHeartbeat(); lag() != 0 {
+			t.Errorf("burst %d: the follower lacks %d keys after a heartbeat", burst, lag())
 		}
 	}
 }

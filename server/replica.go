@@ -19,6 +19,10 @@ import (
 // which a client doubts its connection. Without a store an entry costs next to nothing, so there is no gap.
 const renewalGap = 50 * time.Millisecond
 
+// commitNoticesMax keeps the followers' listings current while there are few entries, as when somebody tries
+// commands by hand. After a burst they lag by one heartbeat at most.
+const commitNoticesMax = 8
+
 // snapshotBytes is the least log growth between snapshots. It keeps the store small
 // and the replay at startup short.
 const snapshotBytes = 16 << 20
@@ -151,13 +155,14 @@ func (c *Config) consensusConfig() consensus.Config {
 		return consensus.Config{Node: 1, List: consensus.Founders(1)}
 	}
 	return consensus.Config{
-		Node:            m.Self,
-		List:            m.First(),
-		Store:           m.Store,
-		Join:            m.Join,
-		Heartbeat:       consensus.MonotonicTime(c.Heartbeat),
-		ElectionTimeout: consensus.MonotonicTime(c.ElectionTimeout),
-		Seed:            rand.Uint64(),
+		Node:             m.Self,
+		List:             m.First(),
+		Store:            m.Store,
+		Join:             m.Join,
+		CommitNoticesMax: commitNoticesMax,
+		Heartbeat:        consensus.MonotonicTime(c.Heartbeat),
+		ElectionTimeout:  consensus.MonotonicTime(c.ElectionTimeout),
+		Seed:             rand.Uint64(),
 	}
 }
 

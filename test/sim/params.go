@@ -37,6 +37,8 @@ type Params struct {
 	InspectEvery Time
 	// RenewalGap is that of node.Config. Unless it is 0, holders send routine renewals.
 	RenewalGap Time
+	// CommitNoticesMax is that of consensus.Config.
+	CommitNoticesMax int
 
 	Network NetworkParams
 	Client  ClientParams
@@ -141,6 +143,9 @@ const (
 	runRequests = 2000
 )
 
+// firstUnrecordedSeed is above those that are recorded as catching mutations, which depend on their timing.
+const firstUnrecordedSeed = 1000
+
 // draw returns the parameters of a seed, without changes of members.
 func draw(seed uint64) Params {
 	r := newRNG(seed, streamSwarm)
@@ -180,6 +185,9 @@ func draw(seed uint64) Params {
 	drawRules4(newRNG(seed, streamRules4Params), &p)
 	drawInspects(seed, &p)
 	drawRenewals(seed, &p)
+	if p.RenewalGap > 0 || seed >= firstUnrecordedSeed {
+		p.CommitNoticesMax = 1 + int(seed%8)
+	}
 	return p
 }
 

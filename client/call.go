@@ -29,7 +29,16 @@ type call struct {
 	// left from an earlier use of the call, so it proves nothing.
 	wake  chan struct{}
 	alarm alarm
+
+	sleeper atomic.Int32 // see conn.expectCallers
 }
+
+// The values of call.sleeper.
+const (
+	callerElsewhere int32 = iota
+	callerAsleep          // in awaitBriefly
+	callerExpected        // still there, and counted in conn.expected
+)
 
 // answer is what a server decided. Times are by the client's clock.
 type answer struct {
@@ -81,12 +90,16 @@ func (cl *call) ring() { signal(cl.wake) }
 //
 // It reads no clock, and leaves the alarm set. The next use of the call then finds an alarm that
 // rings soon enough, so a busy caller touches the heap of alarms only once in each briefWait.
-func (c *Client) awaitBriefly(ctx context.Context, cl *call) {
+func (c *Client) awaitBriefly(ctx context.Context, cn *conn, cl *call) {
 	if !cl.alarm.isSet.Load() {
 		c.alarms.set(&cl.alarm, cl.sentAt+briefWait, cl.sentAt)
 	}
 	if !c.closing.Load() { // as in await, this comes after the alarm
+		cl.sleeper.Store(callerAsleep)
 		cl.sleep(ctx)
+		if cl.sleeper.Swap(callerElsewhere) == callerExpected {
+			cn.expectFewer(1)
+		}
 	}
 }
 

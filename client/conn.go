@@ -47,7 +47,8 @@ type conn struct {
 	nc        net.Conn
 	codec     codec
 	features  *features     // those of codec
-	direct    *directWriter // nil if only the writer can write
+	direct    *directWriter // for a plain connection; see servesLoneCallers
+	records   *recordSocket // the same for TLS
 	secret    []byte        // that the handshake used
 	dialledAt time.Duration
 	wake      chan struct{} // tells the writer to look at out, linger and cause
@@ -61,6 +62,7 @@ type conn struct {
 	input      input
 	lastReadAt atomic.Int64  // a time.Duration
 	crowded    atomic.Bool   // the latest read has answered several calls, whose callers may be about to send more
+	expected   atomic.Int32  // how many of those callers have not run yet; see expectCallers
 	recalled   chan struct{} // tells the reader that it no longer stands aside
 	interrupt  func()        // makes the present or the next readOnce return errInterrupted
 	loneGap    time.Duration // the constant, except in tests
@@ -69,6 +71,7 @@ type conn struct {
 	out         []byte        // frames that nobody has begun to write
 	spare       []byte        // the buffer of the last write, which becomes out at the next
 	writing     bool          // the writer or a lone caller is in a write
+	hasUnsent   bool          // a lone caller has left bytes in records for the writer
 	lastWriteAt time.Duration // when the latest write began
 	reader      readerRole
 	ownReads    uint64 // how often a caller has begun to read
@@ -100,7 +103,7 @@ type conn struct {
 func newConn(p *pool, e *endpoint, nc net.Conn, codec codec) *conn {
 	now := p.client.now()
 	c := &conn{
-		pool: p, endpoint: e, nc: nc, codec: codec, features: codec.features(), direct: newDirectWriter(nc),
+		pool: p, endpoint: e, nc: nc, codec: codec, features: codec.features(), direct: newDirectWriter(nc), records: recordSocketOf(nc),
 		wake: make(chan struct{}, 1), ended: make(chan struct{}), recalled: make(chan struct{}, 1),
 		input: input{unparsed: make([]byte, 0, readBufferBytes)}, loneGap: loneGap,
 		interrupt:   func() { _ = nc.SetReadDeadline(time.Unix(1, 0)) },

@@ -14,22 +14,66 @@ import (
 // A lone caller writes its frame itself, if the socket takes it without blocking. Otherwise the
 // writer is woken, and whatever other callers queue until it runs goes out in the same write.
 func (c *conn) flush(lone bool) {
-	if !lone || c.writing || c.direct == nil {
+	if !lone || c.writing || c.hasUnsent || !c.servesLoneCallers() {
+		gathers := c.expected.Load() > 0 && len(c.out) < gatherBytes
 		c.mu.Unlock()
-		signal(c.wake)
+		if !gathers {
+			signal(c.wake)
+		}
 		return
 	}
 	buf := c.beginWrite(c.lastRequestAt)
 	c.mu.Unlock()
-	n := c.direct.write(buf)
+	n, hasUnsent := c.writeDirectly(buf)
 	c.mu.Lock()
+	c.hasUnsent = hasUnsent
 	if n < len(buf) { // the writer waits for room, or finds out what is wrong
 		c.out, buf = append(buf[:copy(buf, buf[n:])], c.out...), c.out
 	}
 	c.endWrite(buf)
-	more := len(c.out) > 0 || c.linger != nil
+	more := c.needsWriter()
 	c.mu.Unlock()
 	if more {
+		signal(c.wake)
+	}
+}
+
+// servesLoneCallers reports whether a lone caller may write and read for itself.
+func (c *conn) servesLoneCallers() bool { return c.direct != nil || c.records != nil }
+
+// writeDirectly returns how much of b it has taken without blocking, and whether some of that is still
+// in records. The writer finds any error when it tries the rest.
+func (c *conn) writeDirectly(b []byte) (taken int, hasUnsent bool) {
+	if c.records == nil {
+		return c.direct.write(b), false
+	}
+	c.records.setNonblocking(true)
+	taken, _ = c.nc.Write(b)
+	return taken, c.records.setNonblocking(false)
+}
+
+// needsWriter reports whether the writer has work. The caller holds mu.
+func (c *conn) needsWriter() bool { return len(c.out) > 0 || c.hasUnsent || c.linger != nil }
+
+// expectCallers is called before the callers of answered are woken. Until the last of them has run, new
+// frames do not wake the writer. It would start on another thread with the first few, and those would cost
+// every server a synced write of their own, for which the others then wait.
+//
+// This waits only for Go's scheduler, and never for what a caller does next.
+func (c *conn) expectCallers(answered []*call) {
+	absent := int32(0)
+	c.expected.Add(int32(len(answered))) // first, because a caller may also wake up for another reason
+	for _, cl := range answered {
+		if !cl.sleeper.CompareAndSwap(callerAsleep, callerExpected) {
+			absent++
+		}
+	}
+	c.expectFewer(absent)
+}
+
+// expectFewer wakes the writer once no caller is expected any more.
+func (c *conn) expectFewer(by int32) {
+	if c.expected.Add(-by) == 0 {
 		signal(c.wake)
 	}
 }
@@ -56,14 +100,18 @@ func (c *conn) write() {
 			c.mu.Unlock()
 			return
 		}
-		if c.writing || len(c.out) == 0 && c.linger == nil { // a lone caller wakes us again if need be
+		if c.writing || !c.needsWriter() { // a lone caller wakes us again if need be
 			c.mu.Unlock()
 			continue
 		}
 		buf := c.beginWrite(c.pool.client.now())
-		last = c.linger != nil
+		last, c.hasUnsent = c.linger != nil, false
 		c.mu.Unlock()
-		if _, err := c.nc.Write(buf); err != nil {
+		_, err := c.nc.Write(buf)
+		if err == nil && c.records != nil {
+			err = c.records.flush() // TLS does not touch the socket if buf is empty
+		}
+		if err != nil {
 			c.end(err)
 			return
 		}

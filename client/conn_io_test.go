@@ -3,18 +3,51 @@ package client
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
+	"errors"
 	"math"
 	"net"
 	"strings"
 	"testing"
 	"time"
 
+	"ticketing/internal/credentials/certtest"
 	"ticketing/proto"
 )
 
 // socketPair returns both ends of a TCP connection on loopback, and a Client that uses the first.
 // gap replaces loneGap.
 func socketPair(t *testing.T, gap time.Duration) (c *Client, cn *conn, far net.Conn) {
+	return socketPairOver(t, gap, plainTCP)
+}
+
+// layer turns the ends of a TCP connection into those that the Client and the server use.
+type layer func(t *testing.T, near, far net.Conn) (net.Conn, net.Conn)
+
+func plainTCP(_ *testing.T, near, far net.Conn) (net.Conn, net.Conn) { return near, far }
+
+func overTLS(t *testing.T, near, far net.Conn) (net.Conn, net.Conn) {
+	authority := certtest.NewAuthority()
+	cert, err := tls.X509KeyPair(authority.Issue(certtest.Options{Hosts: []string{"a"}}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	client := tls.Client(beneathTLS(near), &tls.Config{RootCAs: authority.Pool(), ServerName: "a"})
+	server := tls.Server(far, &tls.Config{Certificates: []tls.Certificate{cert}})
+	accepted := make(chan error)
+	go func() { accepted <- server.Handshake() }()
+	if err := errors.Join(client.Handshake(), <-accepted); err != nil {
+		t.Fatal(err)
+	}
+	return client, server
+}
+
+func withAndWithoutTLS(t *testing.T, test func(*testing.T, layer)) {
+	t.Run("plain", func(t *testing.T) { test(t, plainTCP) })
+	t.Run("TLS", func(t *testing.T) { test(t, overTLS) })
+}
+
+func socketPairOver(t *testing.T, gap time.Duration, over layer) (c *Client, cn *conn, far net.Conn) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -30,6 +63,7 @@ func socketPair(t *testing.T, gap time.Duration) (c *Client, cn *conn, far net.C
 	if err != nil {
 		t.Fatal(err)
 	}
+	near, far = over(t, near, far)
 	t.Cleanup(func() { far.Close(); c.Close() })
 	e := &endpoint{server: c.main.servers[0], dials: []*attempt{{done: make(chan struct{})}}}
 	cn = newConn(c.main, e, near, &wire2Codec{offered: &inspectingFeatures})
@@ -104,18 +138,63 @@ func TestAPairAllocatesNextToNothing(t *testing.T) {
 
 // A lone caller writes for itself, and must not block or tear a frame when the socket is full.
 func TestTheWriterTakesOverWhatTheSocketRefuses(t *testing.T) {
-	_, cn, far := socketPair(t, loneGap)
-	const lines = 400
-	line := strings.Repeat("x", 64<<10) + "\n"
-	for i := range lines {
+	withAndWithoutTLS(t, func(t *testing.T, over layer) {
+		_, cn, far := socketPairOver(t, loneGap, over)
+		const lines = 400
+		line := strings.Repeat("x", 64<<10) + "\n"
+		for i := range lines {
+			cn.mu.Lock()
+			cn.out = append(append(cn.out, byte('a'+i%26)), line...)
+			cn.flush(true)
+		}
+		in := bufio.NewReader(far)
+		for i := range lines {
+			if got, err := in.ReadString('\n'); got != string(rune('a'+i%26))+line {
+				t.Fatalf("line %d has %d bytes, error %v", i, len(got), err)
+			}
+		}
+	})
+}
+
+// No later frame comes to push the rest out.
+func TestTheWriterFinishesALoneCallersLastWrite(t *testing.T) {
+	withAndWithoutTLS(t, func(t *testing.T, over layer) {
+		_, cn, far := socketPairOver(t, loneGap, over)
+		line := strings.Repeat("x", 16<<20) + "\n"
 		cn.mu.Lock()
-		cn.out = append(append(cn.out, byte('a'+i%26)), line...)
+		cn.out = append(cn.out, line...)
 		cn.flush(true)
+		_ = far.SetReadDeadline(time.Now().Add(keepAliveEvery - time.Second))
+		if got, err := bufio.NewReader(far).ReadString('\n'); got != line {
+			t.Fatalf("%d bytes, error %v", len(got), err)
+		}
+	})
+}
+
+func TestFramesGatherUntilTheLastWokenCallerHasRun(t *testing.T) {
+	cn := &conn{wake: make(chan struct{}, 1)}
+	queue := func(bytes int) {
+		cn.mu.Lock()
+		cn.out = make([]byte, bytes)
+		cn.flush(false)
 	}
-	in := bufio.NewReader(far)
-	for i := range lines {
-		if got, err := in.ReadString('\n'); got != string(rune('a'+i%26))+line {
-			t.Fatalf("line %d has %d bytes, error %v", i, len(got), err)
+	expectWriter := func(when string, want bool) {
+		t.Helper()
+		if woken := isClosed(cn.wake); woken != want { // that takes the signal
+			t.Errorf("%s: the writer was woken: %v", when, woken)
 		}
 	}
+	answered := []*call{{}, {}, {}} // nobody waits for the last
+	answered[0].sleeper.Store(callerAsleep)
+	answered[1].sleeper.Store(callerAsleep)
+	cn.expectCallers(answered)
+	cn.expectFewer(1)
+	queue(gatherBytes - 1)
+	expectWriter("one caller is left", false)
+	queue(gatherBytes)
+	expectWriter("the buffer is full", true)
+	cn.expectFewer(1)
+	expectWriter("the last caller has run, and sends nothing", true)
+	queue(1)
+	expectWriter("a later frame", true)
 }

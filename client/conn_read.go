@@ -41,7 +41,7 @@ func (c *conn) read() {
 		case err == errInterrupted: // that was meant for a caller
 		case err != nil:
 			return
-		case answers != 1 || c.direct == nil || time.Duration(c.lastReadAt.Load()-previous) > c.loneGap:
+		case answers != 1 || !c.servesLoneCallers() || time.Duration(c.lastReadAt.Load()-previous) > c.loneGap:
 			streak = 0
 		case streak < loneStreak:
 			streak++
@@ -64,9 +64,11 @@ func (c *conn) readOnce() (answers int, err error) {
 	case err == nil:
 	case err == io.EOF:
 		err = io.ErrUnexpectedEOF
-	case c.direct != nil && errors.Is(err, os.ErrDeadlineExceeded):
+	case c.servesLoneCallers() && errors.Is(err, os.ErrDeadlineExceeded):
 		_ = c.nc.SetReadDeadline(time.Time{}) // that fails only on a closed socket, and so does the next read
-		return 0, errInterrupted
+		if err = nil; n == 0 {                // TLS can return bytes together with the error
+			return 0, errInterrupted
+		}
 	}
 	c.lastReadAt.Store(int64(c.pool.client.now()))
 	b := in.unparsed[:len(in.unparsed)+n]
@@ -75,7 +77,9 @@ func (c *conn) readOnce() (answers int, err error) {
 
 	// The callers are woken only now, or they would compete with receive for mu.
 	answers = len(in.answered)
-	c.crowded.Store(answers > 1)
+	if c.crowded.Store(answers > 1); answers > 1 {
+		c.expectCallers(in.answered)
+	}
 	for _, cl := range in.answered {
 		cl.complete()
 	}

@@ -17,10 +17,10 @@ type loneCaller struct {
 }
 
 // newLoneCaller with a gap of an hour leaves no timer that could make up for a missing wake-up.
-func newLoneCaller(t *testing.T, gap time.Duration) *loneCaller {
+func newLoneCaller(t *testing.T, gap time.Duration, over layer) *loneCaller {
 	t.Parallel()
 	l := &loneCaller{}
-	l.Client, l.cn, l.far = socketPair(t, gap)
+	l.Client, l.cn, l.far = socketPairOver(t, gap, over)
 	l.waiting = grantAllButHeld(l.far)
 	l.loopUntilAlone(t)
 	return l
@@ -62,51 +62,63 @@ func soon[T any](t *testing.T, c <-chan T) (value T) {
 }
 
 func TestCancellingGetsALoneCallerOutOfItsRead(t *testing.T) {
-	l := newLoneCaller(t, time.Hour)
-	ctx, cancel := context.WithCancel(t.Context())
-	result := l.waitInBackground(ctx)
-	cancel()
-	if err := soon(t, result); !errors.Is(err, context.Canceled) {
-		t.Fatal(err)
-	}
-	l.cleanups.Wait() // for the answer to the withdrawal
-	makePair(t.Context(), t, l.Client)
+	withAndWithoutTLS(t, func(t *testing.T, over layer) {
+		l := newLoneCaller(t, time.Hour, over)
+		ctx, cancel := context.WithCancel(t.Context())
+		result := l.waitInBackground(ctx)
+		cancel()
+		if err := soon(t, result); !errors.Is(err, context.Canceled) {
+			t.Fatal(err)
+		}
+		l.cleanups.Wait() // for the answer to the withdrawal
+		makePair(t.Context(), t, l.Client)
+	})
 }
 
 func TestOthersAreAnsweredWhileALoneCallerWaits(t *testing.T) {
-	l := newLoneCaller(t, time.Hour)
-	l.waitInBackground(t.Context())
-	makePair(t.Context(), t, l.Client)
+	withAndWithoutTLS(t, func(t *testing.T, over layer) {
+		l := newLoneCaller(t, time.Hour, over)
+		l.waitInBackground(t.Context())
+		makePair(t.Context(), t, l.Client)
+	})
 }
 
 func TestACallThatNobodyWaitsForRecallsTheReader(t *testing.T) {
-	l := newLoneCaller(t, time.Hour)
-	for cl := l.cn.send(probe([]string{"k"})); !cl.done.Load(); {
-		soon(t, cl.wake)
-	}
-	l.loopUntilAlone(t)
+	withAndWithoutTLS(t, func(t *testing.T, over layer) {
+		l := newLoneCaller(t, time.Hour, over)
+		for cl := l.cn.send(probe([]string{"k"})); !cl.done.Load(); {
+			soon(t, cl.wake)
+		}
+		l.loopUntilAlone(t)
+	})
 }
 
 // The context of a call may end just as its answer arrives.
 func TestALateInterruptionHarmsNobody(t *testing.T) {
-	l := newLoneCaller(t, time.Hour)
-	for range 2 { // it hits a caller, and then the reader's goroutine
-		l.cn.interrupt()
-		makePair(t.Context(), t, l.Client)
-	}
+	withAndWithoutTLS(t, func(t *testing.T, over layer) {
+		l := newLoneCaller(t, time.Hour, over)
+		for range 2 { // it hits a caller, and then the reader's goroutine
+			l.cn.interrupt()
+			makePair(t.Context(), t, l.Client)
+		}
+	})
 }
 
 func TestABreakIsNoticedWhileTheReaderStandsAside(t *testing.T) {
-	l := newLoneCaller(t, 50*time.Millisecond)
-	l.far.Close()
-	soon(t, l.cn.ended)
+	withAndWithoutTLS(t, func(t *testing.T, over layer) {
+		l := newLoneCaller(t, 50*time.Millisecond, over)
+		l.far.Close()
+		soon(t, l.cn.ended)
+	})
 }
 
 func TestCloseGetsALoneCallerOutOfItsRead(t *testing.T) {
-	l := newLoneCaller(t, 50*time.Millisecond)
-	result := l.waitInBackground(context.Background())
-	go l.Close()
-	if err := soon(t, result); !errors.Is(err, ErrClosed) {
-		t.Fatal(err)
-	}
+	withAndWithoutTLS(t, func(t *testing.T, over layer) {
+		l := newLoneCaller(t, 50*time.Millisecond, over)
+		result := l.waitInBackground(context.Background())
+		go l.Close()
+		if err := soon(t, result); !errors.Is(err, ErrClosed) {
+			t.Fatal(err)
+		}
+	})
 }

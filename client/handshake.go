@@ -129,7 +129,7 @@ func (p *pool) handshake(ctx context.Context, e *endpoint, nc net.Conn) (*conn, 
 			cfg.ServerName, _, _ = net.SplitHostPort(e.server.addr)
 		}
 		p.client.keyring.resume(cfg, e.address)
-		secure := tls.Client(nc, cfg)
+		secure := tls.Client(beneathTLS(nc), cfg)
 		if err := secure.HandshakeContext(ctx); err != nil {
 			return nil, tlsError(err)
 		}

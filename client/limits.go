@@ -127,6 +127,10 @@ const (
 	// caller's thread, and two of them at once crash the race detector (golang/go#78156).
 	timerMin = time.Nanosecond
 
+	// gatherBytes of frames are written even if more callers are about to send theirs, so that
+	// the servers can work meanwhile.
+	gatherBytes = 8 << 10
+
 	// readBufferBytes holds many frames, and more than the longest one.
 	readBufferBytes = 16 << 10
 

@@ -212,7 +212,7 @@ func (p *pool) awaitAnswer(ctx context.Context, cn *conn, cl *call, r *request) 
 		cn.readAnswer(ctx)
 	}
 	if min(lateAt, probeAt, r.deadline)-cl.sentAt > briefWait {
-		c.awaitBriefly(ctx, cl)
+		c.awaitBriefly(ctx, cn, cl)
 	}
 	for doubted := false; !cl.done.Load() && !c.await(ctx, cl, min(lateAt, probeAt, checkAt, r.deadline), !r.background); {
 		if stop := p.mustStop(ctx, r); stop != nil {

@@ -3,24 +3,28 @@
 package bootstrap
 
 import (
-	"strings"
+	"slices"
 	"testing"
 
+	"ticketing/test/mutation"
 	"ticketing/test/mutation/active"
 )
 
 func TestMutantFoundingsAreCaught(t *testing.T) {
 	defer func() { active.Bug = "" }()
-	for bug, want := range map[string]string{
-		"silence-taken-for-empty":   "has a formed store",
-		"formed-without-a-founder":  "without the founder",
-		"founder-ahead-is-a-member": "do not become one cluster",
-	} {
-		t.Run(bug, func(t *testing.T) {
-			active.Bug = bug
+	bugs := slices.DeleteFunc(mutation.Bugs(), func(b mutation.Bug) bool { return b.Check != t.Name() })
+	if len(bugs) == 0 {
+		t.Fatal("no mutation names this test")
+	}
+	for _, bug := range bugs {
+		t.Run(bug.Name, func(t *testing.T) {
+			active.Bug = bug.Name
 			for seed := range uint64(500) {
-				if w := run(seed, map[string]int{}); w.err != nil && strings.Contains(w.err.Error(), want) {
+				if w := run(seed, map[string]int{}); w.err != nil {
 					t.Logf("seed %d: %v", seed, w.err)
+					if active.Bug = ""; run(seed, map[string]int{}).err != nil {
+						t.Error("it fails without the mutation too")
+					}
 					return
 				}
 			}

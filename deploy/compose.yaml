@@ -3,7 +3,7 @@
 name: ticketd
 
 # Variables and not flags, because an older release ignores those that it does not know.
-# compose.tls.yaml replaces them all, so export MEMBERS and GRANT_AFTER instead of editing them here.
+# compose.tls.yaml replaces them all, so set MEMBERS and GRANT_AFTER in .env, and not here.
 x-environment: &environment
   TICKETD_MEMBERS: ${MEMBERS:-node1,node2,node3}
   # It must cover the longest lease in use. If all volumes are lost, nothing else prevents two holders.

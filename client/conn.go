@@ -190,6 +190,10 @@ func (c *conn) end(cause error) {
 	calls, open := c.calls, c.open
 	broke := c.answered.Load() && (cause != errRetired || c.grants.Load() > 0)
 	c.cause, c.calls, c.out = cause, callTable{}, nil
+	closing := c.nc
+	if c.records != nil && (c.writing || c.hasUnsent) {
+		closing = c.records // TLS would wait five seconds to get its last alert past a write that is stuck
+	}
 	c.mu.Unlock()
 
 	c.pool.client.alarms.cancel(&c.alarm)
@@ -197,7 +201,7 @@ func (c *conn) end(cause error) {
 	if c.features.extended && open > 0 {
 		reset(c.nc)
 	}
-	_ = c.nc.Close()
+	_ = closing.Close()
 	close(c.ended)
 	if broke {
 		c.pool.checkLocks()

@@ -122,3 +122,14 @@ func TestCloseGetsALoneCallerOutOfItsRead(t *testing.T) {
 		}
 	})
 }
+
+func TestAConnectionEndsAlthoughALoneCallersRecordsAreStuck(t *testing.T) {
+	_, cn, _ := socketPairOver(t, loneGap, overTLS)
+	cn.records.mu.Lock() // as the writer does while the socket is full
+	defer cn.records.mu.Unlock()
+	cn.mu.Lock()
+	cn.hasUnsent = true
+	cn.mu.Unlock()
+	go cn.end(ErrClosed)
+	soon(t, cn.ended)
+}

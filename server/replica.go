@@ -15,7 +15,7 @@ import (
 	"ticketing/storage"
 )
 
-// renewalGap bounds the syncs of an idle fleet to 20 a second. It is a quarter of the shortest time after
+// renewalGap gives routine renewals 20 entries a second. It is a quarter of the shortest time after
 // which a client doubts its connection. Without a store an entry costs next to nothing, so there is no gap.
 const renewalGap = 50 * time.Millisecond
 

@@ -3,6 +3,8 @@
   ansible.builtin.command: "{{ ticketd_status_command }}"
   register: ticketd_verdict
   changed_when: false
-  until: ticketd_verdict.stdout is match('OK.* voters|.*the members are healthy')
+  until: >-
+    ticketd_verdict.stdout is match('OK.* voters|.*the members are healthy')
+    or ticketd_accept_waiting_period | default(false) and ticketd_verdict.stdout is match('DEGRADED: no lock is granted')
   retries: "{{ ticketd_health_retries }}"
   delay: 2

@@ -29,6 +29,8 @@
     group: ticketd
     mode: "0640"
     directory_mode: "0750"
+  throttle: 1 # an interruption between the certificate and its key then affects only one member
+  when: not ansible_check_mode or (ticketd_secrets_dir ~ '/' ~ inventory_hostname) is directory
   diff: false
   no_log: true
 

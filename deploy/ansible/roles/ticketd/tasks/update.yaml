@@ -1,3 +1,15 @@
+# What has made one member fail must not reach a second. A waiting period is no failure.
+- name: Check the other members before anything is installed
+  when: not ansible_check_mode
+  block:
+    - name: Wait until the member may be updated
+      ansible.builtin.import_tasks: healthy.yaml
+      vars:
+        ticketd_accept_waiting_period: true
+  rescue:
+    - name: Stop with the reason
+      ansible.builtin.include_tasks: explain.yaml
+
 - name: Install the package and the settings
   ansible.builtin.import_tasks: install.yaml
 

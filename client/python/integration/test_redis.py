@@ -223,11 +223,12 @@ def test_a_forced_release_is_noticed(new_lock, lock_server, timeout):
 
 if "raise_on_release_error" in inspect.signature(redis.lock.Lock).parameters:
 
-    def test_raise_on_release_error(new_lock, lock_server):
-        with new_lock(raise_on_release_error=False):
-            lock_server.force_release("k")
-        with pytest.raises(LockNotOwnedError), new_lock():
-            lock_server.force_release("k")
+    def test_raise_on_release_error(new_lock):
+        # force_release would also break the connection, and a release that is repeated cannot tell who ended the lock.
+        with new_lock(raise_on_release_error=False) as lock:
+            ticketlock.release("k", lock.held.token)
+        with pytest.raises(LockNotOwnedError), new_lock() as lock:
+            ticketlock.release("k", lock.held.token)
 
 
 @pytest.mark.parametrize("chosen", [None, "job 7"])

@@ -56,7 +56,9 @@ func (f *serveFlags) awaitStore(cfg server.Config) error {
 	defer jobs.Wait()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
-	jobs.Go(func() { notifySystemdOfWait(ctx, status.health, cfg) })
+	if n := newNotifier(status.health, cfg); n != nil {
+		jobs.Go(func() { n.reportWait(ctx) })
+	}
 
 	plan, err := f.awaitPlan(ctx, &cfg, status)
 	if err == nil {

@@ -69,7 +69,10 @@ func (r *rack) launch(cmd *exec.Cmd) *process {
 	p.Process, err = cluster.Start(cmd, &p.Log, nil)
 	r.succeed(err)
 	r.t.Cleanup(func() {
-		if p.kill(); r.t.Failed() {
+		if p.kill(); strings.Contains(p.Log.String(), "DATA RACE") { // a killed process has no exit code that says so
+			r.t.Error("the server has a data race")
+		}
+		if r.t.Failed() {
 			r.t.Logf("%v:\n%s", cmd.Args, &p.Log)
 		}
 	})

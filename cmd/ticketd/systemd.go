@@ -40,15 +40,6 @@ func notifySystemd(ctx context.Context, health func(context.Context) (alive bool
 	}
 }
 
-// notifySystemdOfWait is notifySystemd for a machine that waits to become a member. It reports its
-// start at once, or a tool that starts one machine after the other would never get to the second.
-func notifySystemdOfWait(ctx context.Context, health func(context.Context) (alive bool, notReady error), cfg server.Config) {
-	if n := newNotifier(health, cfg); n != nil {
-		n.send(daemon.SdNotifyReady)
-		n.reportHealth(ctx)
-	}
-}
-
 // newNotifier returns nil without systemd.
 func newNotifier(health func(context.Context) (alive bool, notReady error), cfg server.Config) *notifier {
 	if os.Getenv("NOTIFY_SOCKET") == "" {
@@ -78,6 +69,13 @@ func systemdSender(log *slog.Logger) func(state string) {
 func (n *notifier) run(ctx context.Context) {
 	defer n.send(daemon.SdNotifyStopping + "\nSTATUS=stopping")
 	n.reportStart(ctx)
+	n.reportHealth(ctx)
+}
+
+// reportWait is run for a machine that waits to become a member. It reports the start at once, or
+// a tool that starts one machine after the other would never get to the second.
+func (n *notifier) reportWait(ctx context.Context) {
+	n.send(daemon.SdNotifyReady)
 	n.reportHealth(ctx)
 }
 

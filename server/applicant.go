@@ -161,7 +161,7 @@ func (a *applicant) survey(ctx context.Context) []bootstrap.Report {
 }
 
 func (a *applicant) ask(ctx context.Context, m bootstrap.Machine) bootstrap.Report {
-	member, err := transport.Describe(ctx, a.contact(m.Peer))
+	member, err := transport.Describe(ctx, a.cfg.Credentials.JoinConfig(m.Peer))
 	if other, ok := errors.AsType[*peer.ApplicantError](err); ok {
 		return bootstrap.Report{Machine: m, Cluster: other.Cluster, Hash: other.Config}
 	}
@@ -172,15 +172,6 @@ func (a *applicant) ask(ctx context.Context, m bootstrap.Machine) bootstrap.Repo
 		return bootstrap.Report{Machine: m, Err: err}
 	}
 	return bootstrap.Report{Machine: m, Cluster: member.Cluster, Hash: member.Config, List: member.List, Store: member.Store, Forming: member.Forming}
-}
-
-func (a *applicant) contact(address string) transport.JoinConfig {
-	k := &a.cfg.Credentials
-	via := transport.JoinConfig{Address: address, Secrets: k.ClusterSecrets.Get()}
-	if k.PeerTLS != nil {
-		via.TLS = k.PeerTLS.Get().Config
-	}
-	return via
 }
 
 func (a *applicant) found(founders *memberlist.List) error {
@@ -199,7 +190,7 @@ func (a *applicant) join(ctx context.Context, d bootstrap.Decision) (reason stri
 	defer cancel()
 	a.joins++
 	waitingFor := "the leader"
-	joined, err := transport.Join(ctx, a.contact(d.Via[a.joins%len(d.Via)]), *d.Join, func(what string) { waitingFor = what })
+	joined, err := transport.Join(ctx, a.cfg.Credentials.JoinConfig(d.Via[a.joins%len(d.Via)]), *d.Join, func(what string) { waitingFor = what })
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Sprintf("the join waits for %s. Start the members that are down. Only if a majority of the stores is lost for good, %s",

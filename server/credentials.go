@@ -12,6 +12,7 @@ import (
 
 	"ticketing/internal/credentials"
 	"ticketing/loop"
+	"ticketing/loop/transport"
 	"ticketing/node/edge"
 )
 
@@ -62,6 +63,15 @@ func configOf(c *credentials.Reloadable[*credentials.Certificate]) func() *tls.C
 		return nil
 	}
 	return func() *tls.Config { return c.Get().Config }
+}
+
+// JoinConfig says how to visit the member at a peer address with the current secrets and certificate.
+func (k *Credentials) JoinConfig(address string) transport.JoinConfig {
+	via := transport.JoinConfig{Address: address, Secrets: k.ClusterSecrets.Get()}
+	if k.PeerTLS != nil {
+		via.TLS = k.PeerTLS.Get().Config
+	}
+	return via
 }
 
 // watcher registers the credentials' metrics and returns the watcher that reloads them.

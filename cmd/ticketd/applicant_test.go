@@ -21,6 +21,7 @@ import (
 	"ticketing/internal/api"
 	"ticketing/internal/bootstrap"
 	"ticketing/test/cluster"
+	"ticketing/test/require"
 )
 
 // rack is machines on loopback that all run "serve --members".
@@ -35,22 +36,15 @@ type rack struct {
 func newRack(t *testing.T, size int) *rack {
 	r := &rack{t: t, dir: t.TempDir(), listed: 3, running: make([]*process, size)}
 	ports, err := cluster.FreePorts(3 * size)
-	r.succeed(err)
+	require.NoError(r.t, err)
 	var entries []string
 	for p := range slices.Chunk(ports, 3) {
 		entries = append(entries, fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d,http=127.0.0.1:%d", p[0], p[1], p[2]))
 	}
 	r.machines, err = bootstrap.ParseMachines(strings.Join(entries, " "))
-	r.succeed(err)
-	r.succeed(os.WriteFile(r.dir+"/secret", []byte("known to the members of a test"), 0o600))
+	require.NoError(r.t, err)
+	require.NoError(r.t, os.WriteFile(r.dir+"/secret", []byte("known to the members of a test"), 0o600))
 	return r
-}
-
-func (r *rack) succeed(err error) {
-	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
 }
 
 func (r *rack) dataDir(i int) string { return filepath.Join(r.dir, fmt.Sprint(i)) }
@@ -67,7 +61,7 @@ func (r *rack) launch(cmd *exec.Cmd) *process {
 	p := &process{new(cluster.Server), r.t}
 	var err error
 	p.Process, err = cluster.Start(cmd, &p.Log, nil)
-	r.succeed(err)
+	require.NoError(r.t, err)
 	r.t.Cleanup(func() {
 		if p.kill(); strings.Contains(p.Log.String(), "DATA RACE") { // a killed process has no exit code that says so
 			r.t.Error("the server has a data race")
@@ -88,7 +82,7 @@ func (r *rack) start(machines ...int) {
 func (r *rack) wipe(machines ...int) {
 	for _, i := range machines {
 		r.running[i].kill()
-		r.succeed(os.RemoveAll(r.dataDir(i)))
+		require.NoError(r.t, os.RemoveAll(r.dataDir(i)))
 	}
 }
 
@@ -143,7 +137,7 @@ func (r *rack) tryLock(key string) error {
 		addresses = append(addresses, m.Client)
 	}
 	c, err := lockclient.New(addresses, lockclient.WithLeaderTimeout(patience))
-	r.succeed(err)
+	require.NoError(r.t, err)
 	r.t.Cleanup(c.Close)
 	_, err = c.TryAcquire(r.t.Context(), key, lockclient.WithLease(time.Hour))
 	return err
@@ -189,7 +183,7 @@ func TestTheSameLineFoundsRepairsAndGrowsACluster(t *testing.T) {
 	r := newRack(t, 5)
 	r.start(2, 0, 1)
 	r.awaitVoters()
-	r.succeed(r.tryLock("kept"))
+	require.NoError(t, r.tryLock("kept"))
 
 	r.wipe(0)
 	if code, _, stderr := outcome(t, r.command(0, "--require-store")); code != exitFailure || !strings.Contains(stderr, "no store here") {
@@ -240,7 +234,7 @@ func TestTheLossOfTwoStoresNeedsARecoveryAndOfAllAWaitingPeriod(t *testing.T) {
 	r := newRack(t, 3)
 	r.start(0, 1, 2)
 	r.awaitVoters()
-	r.succeed(r.tryLock("kept"))
+	require.NoError(t, r.tryLock("kept"))
 
 	r.wipe(0, 1)
 	r.start(0, 1)
@@ -272,8 +266,8 @@ func TestAWaitingMachineServesFromADiskThatIsMountedLate(t *testing.T) {
 	}
 	r.start(0)
 	r.awaitNotReady(0, "no answer from")
-	r.succeed(os.RemoveAll(r.dataDir(0)))
-	r.succeed(os.Rename(disk, r.dataDir(0)))
+	require.NoError(t, os.RemoveAll(r.dataDir(0)))
+	require.NoError(t, os.Rename(disk, r.dataDir(0)))
 	r.awaitLog(r.running[0], "msg=ready")
 }
 

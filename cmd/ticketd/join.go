@@ -85,11 +85,10 @@ func (f *joinFlags) contact(at consensus.Addresses) (via transport.JoinConfig, e
 		PeerTLSCert: f.PeerTLSCert, PeerTLSKey: f.PeerTLSKey, PeerTLSCA: f.PeerTLSCA,
 	}
 	k, err := serve.readAsMember(at)
-	if err == nil && k.PeerTLS != nil {
-		via.TLS = k.PeerTLS.Get().Config
+	if err != nil {
+		return via, err
 	}
-	via.Secrets = k.ClusterSecrets.Get()
-	return via, err
+	return k.JoinConfig(via.Address), nil
 }
 
 // join creates the store only once the cluster has added it, since the leader chooses its number. If it

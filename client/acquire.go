@@ -24,7 +24,8 @@ import (
 // hold the key. A grant that arrives after ctx is done is released.
 //
 // The client knows when it sent the request, but not when the lease began. After a
-// long wait, Acquire therefore renews the lease before it returns.
+// long wait, Acquire therefore renews the lease before it returns. A wait is long if it
+// exceeds a tenth of the lease.
 func (c *Client) Acquire(ctx context.Context, key string, options ...AcquireOption) (*Lock, error) {
 	return c.main.acquire(ctx, []string{key}, acquireOptions{}, options)
 }

@@ -139,7 +139,7 @@ func New(addrs []string, options ...Option) (c *Client, err error) {
 // renews them any more, so Close cancels the work of Do, Hold and Elect, with the cause
 // ErrClosed, but it does not wait for that work. Grants that never reached a caller are
 // released, which can take a few seconds if the servers do not answer. Releases that have failed
-// get a last chance, if the Client is connected.
+// get a last chance, if the Client is connected. Pending releases get up to two seconds.
 //
 // A Client that has had no lock and no call for 25 seconds has closed its connections by itself.
 // It dials again when it is needed, and can be collected without Close.

@@ -21,6 +21,7 @@ var (
 	// ErrLost means that the lock is no longer guaranteed to be held. Do, Hold, Elect and
 	// Lock.Err add the cause. That matches ErrNotHeld if a server said that the lock is gone, and
 	// ErrUnavailable, ErrAuth or ErrClosed if the lease ran out because renewals failed.
+	// It matches none of them if the process was paused and missed its renewal.
 	// With WithStopBefore, it also means that the work was stopped because the lease was about to.
 	ErrLost = errors.New("lock lost")
 	// ErrFencedOff means that the database has refused the token, because a newer holder has

@@ -225,6 +225,9 @@ func (l *Lock) Keep(ctx context.Context) error {
 // Release releases the lock, which passes to the first waiter. Lost is closed
 // before the request is sent, whatever its outcome. The errors are those of
 // Client.Release; ErrNotHeld means that the lock had already ended.
+// That includes a second Release, and is the only sign of a forced release since the last
+// renewal. A standalone server can accept a release up to five seconds after the lease has
+// ended, so call Err first.
 //
 // If an answer is lost and the retry finds the lock gone, Release succeeds,
 // provided that it was called before the lease ran out. It cannot rule out that the lock was
@@ -247,6 +250,7 @@ func (l *Lock) Release(ctx context.Context) error {
 // ReleaseAfter is like Release, but the key stays taken for delay, from 0 to MaxLease, whether
 // that ends before or after the lease. The server sees to that, so the program may exit. For
 // this Client the lock ends at once, and a deferred Release does not undo the delay.
+// A delay of 0 frees the key at once, even under WithAtLeast.
 //
 // If the server is too old for this, the error is ErrUnsupported and the lock is unchanged.
 func (l *Lock) ReleaseAfter(ctx context.Context, delay time.Duration) error {

@@ -39,7 +39,8 @@ function isGeneratorFunction(work: object): boolean {
 
 /**
  * Takes locks from one server or cluster. Make one for the process or worker thread, and share it. It connects at the
- * first call, and keeps the process alive only while it waits for, holds or releases a lock.
+ * first call, and keeps the process alive only while it waits for, holds or releases a lock. A TCP connect that is
+ * under way can delay the exit by a second, and a name lookup for as long as the name server takes.
  */
 export class Client implements AsyncDisposable {
   readonly #pool: Pool;

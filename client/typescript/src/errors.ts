@@ -1,7 +1,10 @@
 import { inspect } from "node:util";
 import { quote } from "./quoting.js";
 
-/** The base of this package's errors. A bad argument is a `TypeError` or a `RangeError` instead. */
+/**
+ * The base of this package's errors. A bad argument is a `TypeError` or a `RangeError` instead. `instanceof` recognises
+ * the errors of every copy of the package, such as those that Next.js makes.
+ */
 export class LockError extends Error {
   override name = "LockError";
 }
@@ -63,7 +66,10 @@ const LOSSES = {
   released: "it has been released",
 } as const;
 
-/** Why a lock is no longer guaranteed to be held. */
+/**
+ * Why a lock is no longer guaranteed to be held.
+ * `not-renewed` includes a fixed lease that ran out, and `released` includes `detach`.
+ */
 export type LossReason = keyof typeof LOSSES;
 
 /** The client tells more endings apart than `LossReason` does, where a new value would break an exhaustive switch. */

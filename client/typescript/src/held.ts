@@ -19,7 +19,8 @@ export interface Held extends AsyncDisposable {
   readonly signal: AbortSignal;
   /**
    * Whether the lock is guaranteed to be held. It asks the clock, so it is right even just after a pause. A server that
-   * runs with `--release-on-disconnect` voids that guarantee.
+   * runs with `--release-on-disconnect` voids that guarantee. If the wall clock jumps beyond the rest of the lease, a
+   * renewing lock is invalid until a server confirms it, and lost if none does within three seconds.
    */
   readonly valid: boolean;
   /** How long the lock is guaranteed to last without a renewal; 0 if it is not valid. */
@@ -56,7 +57,7 @@ export interface Handle extends Renewable {
   /**
    * Returns the token, with which any client can `renew` and `release` the lock. This handle becomes invalid and sends nothing
    * more, not even for `atLeastMs`, and the key stays locked for the rest of the lease. It throws `LockLostError` if the lock
-   * is not valid. It is unsafe with a server that runs with `--release-on-disconnect`.
+   * is not valid. It is unsafe with a server that runs with `--release-on-disconnect`. Inside `withLock` it is an error.
    */
   detach(): bigint;
 }

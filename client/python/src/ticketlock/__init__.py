@@ -20,6 +20,11 @@ opens no socket, and imports neither ssl nor asyncio.
   their positions.
 - A finalizer such as __del__ gets RuntimeError if it takes a lock on the renewing thread, or at the very end of the
   program. Use atexit instead.
+- In a forked child, check() on a lock of the parent raises, and a release does nothing. Python 3.12 and later warn if
+  you fork while the renewing thread is running.
+- uWSGI works with and without lazy-apps. Release a lock that you take while the application loads before uWSGI forks.
+  A release that fails there is not repeated.
+- gevent and eventlet may patch before or after the import, or not at all.
 
 The logger "ticketlock" warns of a lost lock, of a release that has reached no leader, and of a call or renewal that
 has found none for five seconds. The ticket command's lock options, such as TICKET_SHARED, are ignored.

@@ -63,7 +63,10 @@ class Busy(LockError):
 
 
 class Unavailable(LockError):
-    """No server answered in time, or the cluster has no leader."""
+    """No server answered in time, or the cluster has no leader.
+
+    It is raised at once if every address has an untrusted certificate or speaks another protocol.
+    """
 
 
 class AuthFailed(LockError):

@@ -27,6 +27,9 @@ def lock(
     The lease is renewed meanwhile. If the lock is lost, the statement raises LockLost. An `async with`
     block is cancelled at once. A plain block runs on until it ends or calls Lock.check or Lock.sleep.
 
+    Do not yield inside `async with lock(...)` in an asynchronous generator: a loss would give the consuming task
+    CancelledError instead of LockLost. A generator under @contextlib.asynccontextmanager is fine.
+
     Args:
         keys: 1 to 16 names, which are granted all together. Any text is a name (see key_for). One that is given
             twice counts once, so lock("gpu", "gpu", limit=4) takes one place.

@@ -196,7 +196,7 @@ class Lock:
         """End this handle without releasing the lock, and return the token for Client.renew and Client.release.
 
         The lock lasts for what is left of its lease, whatever at_least says. Raises LockLost if it has ended.
-        This is unsafe with a server that runs with --release-on-disconnect.
+        This is unsafe with a server that runs with --release-on-disconnect. Detaching a lock from lock() is an error.
         """
         hold, entered = self._hold, self._entered
         if not entered.is_handle or "block" in entered:

@@ -5,6 +5,10 @@
 
 The database needs the function ticket_fence, and docs/FENCING.md has the rules. The fence does not ask whether the
 lock is still valid. If it was lost but no successor has claimed its keys, the transaction commits, which is harmless.
+
+A lock that ends inside an atomic block is released before the commit. The logger "ticketlock" warns of that, once for
+each place in your code, whether or not you use the fence. The atomic blocks of a TestCase do not count. Inside any
+other, fenced raises Django's "A durable atomic block cannot be nested".
 """
 
 from collections.abc import Callable

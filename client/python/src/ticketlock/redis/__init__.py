@@ -4,6 +4,17 @@
         write_report(lock.held.token)
 
 The twin for asyncio is ticketlock.redis.asyncio.Lock. The manual is docs/REDIS-PY.md in ticketd's repository.
+
+- The names b"a" and "a" are one lock, and bytes need not be UTF-8.
+- acquire() raises LockNotOwnedError if the timeout has passed before it can return, as after a stall of the event loop.
+- If another process releases a lock without a timeout, the process that acquired it logs that it has lost it.
+- Until its own timeout has passed, the object that acquired a lock knows nothing of extensions from elsewhere, and its
+  extend() does not add to them.
+
+Redis is used only to record a token that you choose, and to look up a token that came from elsewhere. The server knows
+only fencing tokens, so the record says which one yours stands for. It ends with the lock's release or timeout, and so
+stays behind if a lock without a timeout is lost. If Redis loses it, the lock stays held, but other processes get
+LockNotOwnedError.
 """
 
 import contextlib

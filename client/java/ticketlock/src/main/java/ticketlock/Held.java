@@ -199,6 +199,7 @@ public final class Held implements AutoCloseable {
      * {@link LockRequest#atLeast} no longer applies. This handle is then invalid and sends nothing more, and closing it does nothing.
      *
      * <p>It is unsafe if the server runs with {@code --release-on-disconnect}, which frees the key when this client's connection ends.
+     * Unlike in our other clients, it is allowed inside the block, because block and handle are one type.
      *
      * @throws LockLostException if the lock has ended
      */

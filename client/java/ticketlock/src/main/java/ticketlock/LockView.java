@@ -11,7 +11,7 @@ import java.util.concurrent.locks.Lock;
  *
  * <p>All views of one name from one client are the same lock, and a view has no state of its own. The options that count are those of the
  * view through which a thread has first entered. Each thread queues on the server by itself, so the lock is fair among all processes. A
- * {@link Held} from {@link LockRequest#acquire} is another holder, even on the same thread.
+ * {@link Held} from {@link LockRequest#acquire} is another holder, even on the same thread. A name that nobody holds takes no memory.
  *
  * <p>Unlike a lock in memory, it can be lost. Entering it again then throws {@link LockLostException}, and so does the last
  * {@link #unlock}. The locking methods also throw what {@link LockRequest#acquire} does, for example if no server answers. A call that

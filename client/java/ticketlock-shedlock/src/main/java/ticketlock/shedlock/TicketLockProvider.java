@@ -29,7 +29,9 @@ import ticketlock.Names;
  * }
  * </pre>
  *
- * <p>{@code lockAtMostFor} is the lease, which is renewed only when ShedLock extends the lock.
+ * <p>{@code lockAtMostFor} is the lease, which is renewed only when ShedLock extends the lock. An extension cannot shorten the server's
+ * lease. It returns empty only when the lock has ended or the thread is interrupted. After ShedLock's own deadline, it releases the key and
+ * returns empty.
  */
 public final class TicketLockProvider implements ExtensibleLockProvider, AutoCloseable {
     static final Logger LOG = System.getLogger("ticketlock.shedlock");

@@ -12,7 +12,8 @@ import ticketlock.Client;
 import ticketlock.LockEvent;
 
 /**
- * Closes the client after the application's work has ended.
+ * Closes the client after the application's work has ended. Locks that are still held then get 5 s to be released, and otherwise end with
+ * their leases.
  *
  * <p>Spring destroys beans in the reverse order of their creation, and nothing tells it that an executor's tasks need the client. This
  * class is a post-processor only because those are created before all ordinary beans, and so are destroyed after them.

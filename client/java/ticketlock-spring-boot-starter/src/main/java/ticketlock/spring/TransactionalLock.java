@@ -21,6 +21,10 @@ import ticketlock.ReadWriteLockView;
  * <p>Until then, only that transaction may enter again. Another one on the same thread, as with {@code REQUIRES_NEW}, would not see its
  * writes, and gets an {@link IllegalTransactionStateException}. If the lock is lost before the commit, the transaction is rolled back
  * with a {@link LockLostException}.
+ *
+ * <p>Before the last unlock, any transaction of the thread may enter. Two that change the same row can then lose an update, unless both
+ * call the {@link TransactionFence}, which refuses the inner one. A {@link TicketLock} method that itself has {@code REQUIRES_NEW} releases
+ * when its own transaction ends.
  */
 public final class TransactionalLock implements Lock {
     private final LockView view;

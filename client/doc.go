@@ -32,6 +32,12 @@
 // role with one leader. [Client.AcquireSet] locks several keys at once. Against an
 // older server, calls that it cannot serve fail with [ErrUnsupported].
 //
+// A server of release 1.0.0 knows neither retries nor withdrawals. A repeated acquire can
+// wait behind its own lost grant there, and its error then matches both [ErrTimeout] and
+// [ErrUnknownOutcome]. A cancelled acquire leaves its queue only when the Client closes the
+// connection, once nothing else waits on it. Under --release-on-disconnect that also ends the
+// locks that were granted over this connection, which the Client detects at once.
+//
 // All methods are safe for concurrent use. [Lock] explains how long a lock is
 // valid. To test an application against real servers, use ticketing/server/servertest.
 //

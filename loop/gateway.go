@@ -69,8 +69,8 @@ func (f *frontend) openGateway(c *conn, b []byte) (used int) {
 	return 0
 }
 
-// BorrowDescriptor reserves a file descriptor for an HTTP connection. A third of them is
-// never lent, so that HTTP cannot keep other clients out. Any goroutine.
+// BorrowDescriptor reserves a file descriptor for an HTTP connection. A third of them, or MaxConns
+// if that is fewer, is never lent, so that HTTP cannot keep other clients out. Any goroutine.
 func (s *Server) BorrowDescriptor() bool {
 	g := &s.gate
 	return g.lent.acquire(g.descriptors - max(int(g.conns.Load()), min(s.cfg.MaxConns, g.descriptors/3)))

@@ -24,8 +24,12 @@ func readPage(t *testing.T) string {
 }
 
 func TestConversationOnThePageIsWhatItSays(t *testing.T) {
+	exchanges, err := os.ReadFile("../docs/examples/exchanges.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
 	line := regexp.MustCompile(`(?m)^([CS])  ([0-9a-f ]+?)      (.+)$`)
-	lines := line.FindAllStringSubmatch(readPage(t), -1)
+	lines := line.FindAllStringSubmatch(string(exchanges), -1)
 	if len(lines) < 15 {
 		t.Fatalf("%d lines found", len(lines))
 	}

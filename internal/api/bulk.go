@@ -11,7 +11,7 @@ type BulkPreview struct {
 	OtherKeys int `json:"other_keys"`
 	// Denied are the selected grants that the caller may see, but not end.
 	Denied int `json:"denied"`
-	// Oldest are the first few of the Grants.
+	// Oldest are the first ten of the Grants.
 	Oldest []Lock `json:"oldest"`
 }
 

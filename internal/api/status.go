@@ -70,7 +70,8 @@ type Status struct {
 	// endangers the service now.
 	Findings []Finding `json:"findings"`
 	// Vitals and Settings are nil from releases 1.0.0 and 1.1.0. Settings are those in which the
-	// members of a cluster should agree, by the name of their flag.
+	// members of a cluster should agree, by the name of their flag: the timeouts, the limits that do
+	// not depend on the machine, and the flags that change what clients see.
 	Vitals   *Vitals           `json:"vitals"`
 	Settings map[string]string `json:"settings"`
 }

@@ -15,14 +15,14 @@ type Usage struct {
 	// Names has a row for each secret's name, and Hosts one for each name at each host.
 	Names []UsageRow `json:"names"`
 	Hosts []UsageRow `json:"hosts"`
-	// Prefixes are those with the most held keys, the largest first.
+	// Prefixes are the ten with the most held keys, the largest first.
 	Prefixes []PrefixUsage `json:"prefixes"`
 	// PrefixesEstimated means that there were too many keys to look at all.
 	PrefixesEstimated bool `json:"prefixes_estimated"`
 }
 
 // UsageRow is what a name uses, at one host or at all. Keys and Waiters are those of the cluster, and
-// count a key set once for each key. The other figures are those of one member.
+// count a key set once for each key. The other figures are those of one member. An HTTP call counts at the leader.
 type UsageRow struct {
 	Name         string  `json:"name"`
 	Host         string  `json:"host,omitzero"`

@@ -47,7 +47,7 @@ const (
 	LimitMemory        = "memory" // in bytes
 )
 
-// QuotaUse says how much of one of its quotas a name uses.
+// QuotaUse says how much of one of its quotas a name uses. A caller gets only those that it may see.
 type QuotaUse struct {
 	Name string `json:"name"`
 	// Quota is the field in the rights file.

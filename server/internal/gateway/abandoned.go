@@ -15,6 +15,10 @@ import (
 // its caller has gone, and release or withdraw the grant. For the same reason the ID is not the
 // request number of the acquire: a repeat would take over the grant, and that node's withdrawal
 // would then end it under its holder.
+//
+// Nor is there an Idempotency-Key header that hands the lock to a repeated call. The server could
+// not tell a delayed copy of a call from a new call, and two hosts that both used their job's name
+// as that key would both get the lock.
 
 // CallID names one call of /acquire. Zero is none.
 type CallID = [16]byte

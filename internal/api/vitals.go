@@ -124,6 +124,6 @@ type NamedRights struct {
 type BlindedSecrets struct {
 	// Own has one value for each flag that names a file of secrets.
 	Own map[string]string `json:"own"`
-	// Again maps each value in the request to the same, blinded once more.
+	// Again maps each value in the request to the same, blinded once more. A request has at most 32.
 	Again map[string]string `json:"again"`
 }

@@ -53,13 +53,11 @@ type turnWaiter struct {
 // passedMax is three turns of the shortest commands that a heavy client sends.
 const passedMax = 3 * exchange.BatchBytes / 36
 
-// submits is called before the Submission of e reaches the sequencer.
+// submits is called before the Submission of e reaches the sequencer. It notes the tries in every run, because
+// a crowd or a stall makes a leader hold commands back even with the usual window.
 func (a *alwaysFair) submits(e *hostEdge) {
 	h, rest := e.host, e.up.Commands
 	overloaded := h.sim.params.Overload.WindowBytes != 0
-	if !overloaded && !h.sim.params.hasQuota() { // with a quota, a new leader holds commands back at first
-		return
-	}
 	if a.superseded == nil {
 		a.superseded, a.overtaker = map[uint64]int{}, map[numberInTerm]tryInTerm{}
 		a.first, a.last = map[tryInTerm]int{}, map[tryInTerm]int{}

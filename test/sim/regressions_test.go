@@ -5,7 +5,9 @@ import (
 	"testing"
 
 	"ticketing/consensus"
+	"ticketing/internal/quota"
 	"ticketing/lock"
+	"ticketing/test/history"
 )
 
 // regressions stage bugs, mostly past ones, that random runs rarely meet. They are scripts,
@@ -160,5 +162,29 @@ func TestSlowClientsAreNotTakenForStuck(t *testing.T) {
 	}})
 	if r.Failed() || r.Simulated < 10*runDuration {
 		t.Errorf("after %.0f s: %v", r.Simulated.Seconds(), r.Failure)
+	}
+}
+
+// A crowd fills even the usual window, so any leader may hold a try back until it has been withdrawn.
+func TestATryThatIsWithdrawnBehindACrowdMayTimeOutWithoutTheLog(t *testing.T) {
+	sim := quietRun(1, 3, 20*second, ChangeParams{SwitchOff: 1}) // such a run has the newest rules
+	p := &sim.params
+	sim.reduction.Clients, p.Overload, p.Quota, p.SyncTime = nil, OverloadParams{}, quota.Quota{}, 50*millisecond
+	p.MaxInflight = []int{1 << 16}
+	sim.at(15*second, sim.sendReaderBurst)
+	sim.at(15*second+30*millisecond, func() {
+		for _, c := range sim.clients {
+			if c.canBurst() {
+				q := sim.newRequest([]string{"late"}, 1, 1000, 1000)
+				c.send(&op{Op: q})
+				c.send(&op{Op: history.Op{Kind: history.Withdraw, Request: q.Request, Owner: q.Request, Key: q.Key}})
+			}
+		}
+	})
+	if f := sim.run(); f != nil {
+		t.Fatal(f)
+	}
+	if sim.checks.stats.SupersededWhileHeld == 0 {
+t.Error("no try was held back until its withdrawal")
 	}
 }

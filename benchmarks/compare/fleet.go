@@ -172,7 +172,7 @@ func (f *fleetRun) disconnect() {
 	}
 }
 
-// connect starts the fleet, and returns its size. Each process connects one client at a time.
+// connect starts the fleet, and returns its size. Each process connects one client at a time, unless they are spread.
 func (f *fleetRun) connect() (clients float64, err error) {
 	most, within := min(f.clients, f.size.fleet), fleetStepMax/2
 	count := max(min(runtime.NumCPU(), fleetProcessesMax), (most+fleetProcessClients-1)/fleetProcessClients)

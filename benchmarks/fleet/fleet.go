@@ -46,9 +46,21 @@ type Config struct {
 	Connectors int
 	// ConnectFor, if it is not 0, makes the fleet smaller than Clients if fewer connect in that time.
 	ConnectFor time.Duration
-	// SpreadOver is the least time in which the clients connect, at an even rate.
+	// SpreadOver is the least time in which the clients connect, at an even rate. If it is not 0, they also
+	// renew at an even rate, for which their leases differ a little. Next does not allow for that.
 	SpreadOver time.Duration
 	Lease      time.Duration
+}
+
+// leaseOf returns the lease of the nth client. A client rounds the times of its renewals to a beat that depends on
+// the lease and on its machine's clock. With equal leases the whole fleet would renew in bursts, which cost the
+// servers far less than clients on many machines do.
+func (cfg Config) leaseOf(n int64) time.Duration {
+	if cfg.SpreadOver == 0 {
+		return cfg.Lease
+	}
+	const steps = 1000 // from 95% to 105% of the lease
+	return cfg.Lease + cfg.Lease/10*time.Duration(n%steps-steps/2)/steps
 }
 
 // Fleet is a running fleet. Only one goroutine at a time may call its methods.
@@ -70,6 +82,7 @@ type Fleet struct {
 type holder struct {
 	client *client.Client
 	key    string
+	lease  time.Duration
 	first  *client.Lock
 	lock   atomic.Pointer[client.Lock] // the latest, which may have been lost
 }
@@ -107,7 +120,7 @@ func (f *Fleet) connect(ctx, holdCtx context.Context) error {
 		connecting.Go(func() {
 			for n := numbers.Add(1); n <= int64(f.cfg.Clients) && ctx.Err() == nil; n = numbers.Add(1) {
 				sleep.For(ctx, f.cfg.SpreadOver*time.Duration(n)/time.Duration(f.cfg.Clients)-time.Since(began))
-				h, err := f.newHolder(ctx, fmt.Sprint(prefix, n))
+				h, err := f.newHolder(ctx, fmt.Sprint(prefix, n), f.cfg.leaseOf(n))
 				if err != nil {
 					fail(fmt.Errorf("client %d: %w", n, err))
 					return
@@ -126,25 +139,25 @@ func (f *Fleet) connect(ctx, holdCtx context.Context) error {
 	return context.Cause(ctx)
 }
 
-func (f *Fleet) newHolder(ctx context.Context, key string) (*holder, error) {
+func (f *Fleet) newHolder(ctx context.Context, key string, lease time.Duration) (*holder, error) {
 	own := []client.Option{client.WithDialer(f.dial), client.WithLogger(slog.New(slog.DiscardHandler))}
 	c, err := client.New(f.cfg.Addrs, slices.Concat(f.cfg.Options, own)...)
 	if err != nil {
 		return nil, err
 	}
-	lock, err := c.TryAcquire(ctx, key, f.acquireOptions()...)
+	lock, err := c.TryAcquire(ctx, key, acquireOptions(lease)...)
 	if err != nil {
 		c.Close()
 		return nil, err
 	}
-	h := &holder{client: c, key: key, first: lock}
+	h := &holder{client: c, key: key, lease: lease, first: lock}
 	h.lock.Store(lock)
 	return h, nil
 }
 
 // acquireOptions send no note, so that listings tell the holders apart by their addresses.
-func (f *Fleet) acquireOptions() []client.AcquireOption {
-	return []client.AcquireOption{client.WithLease(f.cfg.Lease), client.WithNote("")}
+func acquireOptions(lease time.Duration) []client.AcquireOption {
+	return []client.AcquireOption{client.WithLease(lease), client.WithNote("")}
 }
 
 func (f *Fleet) dial(ctx context.Context, addr string) (net.Conn, error) {
@@ -187,7 +200,7 @@ func (f *Fleet) hold(ctx context.Context, h *holder) {
 			f.lost.Add(1)
 		}
 		for h.lock.Load().Err() != nil && ctx.Err() == nil {
-			if lock, err := h.client.Acquire(ctx, h.key, f.acquireOptions()...); err == nil {
+			if lock, err := h.client.Acquire(ctx, h.key, acquireOptions(h.lease)...); err == nil {
 				h.lock.Store(lock)
 			} else {
 				sleep.For(ctx, time.Second)

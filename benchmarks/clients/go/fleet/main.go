@@ -23,10 +23,14 @@ func main() {
 	if _, err := fmt.Scan(&clients, &seconds); err != nil {
 		log.Fatal(err)
 	}
+	connectors := 1
+	if *spread > 0 {
+		connectors = 16 // one that waits for each grant cannot keep up the rate
+	}
 	f, err := fleet.Start(context.Background(), fleet.Config{
 		Addrs:   strings.Split(os.Getenv("TICKET_ADDR"), ","),
 		Options: []client.Option{client.WithCAFile(os.Getenv("TICKET_TLS_CA")), client.WithSecretFile(os.Getenv("TICKET_AUTH_TOKEN_FILE"))},
-		Clients: clients, Connectors: 1, ConnectFor: duration(seconds), SpreadOver: *spread, Lease: client.DefaultLease,
+		Clients: clients, Connectors: connectors, ConnectFor: duration(seconds), SpreadOver: *spread, Lease: client.DefaultLease,
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -20,7 +20,7 @@ func TestTheDocsSayWhichFaultWorksWhere(t *testing.T) {
 		{NeedNodes},
 	}
 	flags := map[string]string{NeedOldProgram: "`--old-program` ", NeedScript: "`--fault-script` ", NeedClocks: "a mutant build ",
-		NeedOperator: "Release 1.2.0, and no `--old-program` "}
+		NeedOperator: "Release 1.2.0, also as `--old-program` "}
 	table := "| Fault | `--netns` (root) | `--proxy`, root | `--proxy`, unprivileged | `--attach` | Also requires |\n|---|---|---|---|---|---|\n"
 	for _, k := range Kinds {
 		if needs[k] == nil {

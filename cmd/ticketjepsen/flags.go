@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"ticketing/jepsen/bank"
+	"ticketing/jepsen/testbed"
 )
 
 type flags struct {
@@ -65,10 +66,18 @@ func (f *flags) checkCombinations(k *kong.Context) error {
 		return errors.New("--workload-program can't reach the nodes with --netns; use --proxy")
 	case f.Netns && f.Bank != nil:
 		return errors.New("the tellers of --bank can't reach the nodes with --netns; use --proxy")
-	case f.OldProgram != "" && f.Bank != nil:
-		return errors.New("--bank requires the newest rules, which --old-program keeps the cluster from activating")
+	case f.Bank != nil && f.hasOldRules():
+		return errors.New("--bank requires " + newestRules)
 	}
 	return nil
+}
+
+const newestRules = "the newest rules (no --old-program from before release 1.2.0)"
+
+// hasOldRules reports whether --old-program keeps the cluster from activating the newest rules,
+// which came with the same release as membership changes.
+func (f *flags) hasOldRules() bool {
+	return f.OldProgram != "" && !testbed.CanChangeMembers(f.OldProgram)
 }
 
 // given reports whether the command line or the environment turns a flag on.

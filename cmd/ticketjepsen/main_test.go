@@ -184,6 +184,20 @@ func TestARunSaysWhyItsDefaultFaultsLackChangesOfTheMembers(t *testing.T) {
 	}
 }
 
+func TestAnOldProgramRulesOutOnlyWhatItLacks(t *testing.T) {
+	mutant := write(t, filepath.Join(t.TempDir(), "mutant"), "#!/bin/sh\necho --replaces\n")
+	release120 := write(t, filepath.Join(t.TempDir(), "old"), "#!/bin/sh\n[ $1 = join ] && echo --replaces\n")
+	s := settingsOf(t, []string{"--proxy", "--program", mutant, "--old-program", release120})
+	s.self = write(t, filepath.Join(t.TempDir(), "ticket"), "") // so that there is a ticket next to this program
+	if lack := jepsen.Lack(jepsen.KindMembers, s.missing); lack != "" {
+		t.Errorf("membership changes require %s", lack)
+	}
+	if lack := jepsen.Lack(jepsen.KindClock, s.missing); !strings.Contains(lack, "--old-program") {
+		t.Errorf("clock faults require %q, although the old program does not know their flag", lack)
+	}
+	expect(t, exitNoVerdict, "--bank must name executables", "--program", mutant, "--old-program", release120, "--bank", "/none")
+}
+
 func TestTheOutcomeComesLast(t *testing.T) {
 	for _, c := range []struct {
 		result, failure, last string

@@ -112,11 +112,14 @@ func (s *settings) missing(what string) string {
 	case jepsen.NeedOldProgram:
 		return when(s.OldProgram == "", "--old-program")
 	case jepsen.NeedClocks:
-		return when(!testbed.CanSkewClock(s.Program), "a mutant build (make mutants; --program bin/mutant/ticketd)")
+		return cmp.Or(
+			when(!testbed.CanSkewClock(s.Program), "a mutant build (make mutants; --program bin/mutant/ticketd)"),
+			when(s.OldProgram != "" && !testbed.CanSkewClock(s.OldProgram), "a mutant build as --old-program too"),
+		)
 	case jepsen.NeedOperator:
 		_, noTicket := exec.LookPath(s.ticket())
 		return cmp.Or(
-			when(s.OldProgram != "", "the newest rules (no --old-program)"),
+			when(s.hasOldRules(), newestRules),
 			when(!testbed.CanChangeMembers(s.Program), "a server of release 1.2.0 or later"),
 			when(noTicket != nil, "the program ticket next to this one"),
 		)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"ticketing/test/cluster"
+	"ticketing/test/markdown"
 )
 
 // haproxyPage has the configuration, so that the benchmark measures what users are told to run.
@@ -18,8 +19,11 @@ const haproxyPage = "docs/PROXIES.md"
 // haproxyConfig adapts the page's first block to this machine. The balancer listens on front, for lock clients and
 // for HTTPS, and the three members have the addresses locks and https.
 func haproxyConfig(page, caFile string, front, locks, https []string) (string, error) {
-	_, config, _ := strings.Cut(page, "```haproxy\n")
-	config, _, _ = strings.Cut(config, "```")
+	blocks := markdown.Texts(page, "haproxy", "")
+	if len(blocks) == 0 {
+		return "", fmt.Errorf("%s no longer has a configuration for HAProxy", haproxyPage)
+	}
+	config := blocks[0]
 	changes := [][2]string{
 		{"user haproxy", ""}, {"group haproxy", ""}, {"/etc/ssl/ticketd-ca.crt", caFile},
 		{"bind :5225", "bind " + front[0]}, {"bind :5280", "bind " + front[1]},

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ticketing/test/markdown"
 )
 
 // readBlocks returns the lines of each code block, by the heading above it. The title counts as "".
@@ -21,10 +23,8 @@ func readBlocks(t *testing.T, page string) map[string][][]string {
 		if i == 0 {
 			heading = ""
 		}
-		for j, part := range strings.Split(section, "```") {
-			if j%2 == 1 {
-				blocks[heading] = append(blocks[heading], joinContinued(strings.Split(strings.TrimSpace(part), "\n")[1:]))
-			}
+		for _, block := range markdown.Blocks(section) {
+			blocks[heading] = append(blocks[heading], joinContinued(strings.Split(strings.TrimSpace(block.Text), "\n")))
 		}
 	}
 	return blocks

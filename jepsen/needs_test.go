@@ -19,7 +19,7 @@ func TestTheDocsSayWhichFaultWorksWhere(t *testing.T) {
 		{NeedDisks, NeedWallClock},
 		{NeedNodes},
 	}
-	flags := map[string]string{NeedOldProgram: "`--old-program` ", NeedScript: "`--fault-script` ", NeedClocks: "a mutant build ",
+	flags := map[string]string{NeedOldProgram: "`--old-program` ", NeedScript: "`--fault-script` ", NeedClocks: "a mutant build, also as `--old-program` ",
 		NeedOperator: "Release 1.2.0, also as `--old-program` "}
 	table := "| Fault | `--netns` (root) | `--proxy`, root | `--proxy`, unprivileged | `--attach` | Also requires |\n|---|---|---|---|---|---|\n"
 	for _, k := range Kinds {

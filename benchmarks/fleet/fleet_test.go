@@ -87,3 +87,19 @@ func TestATimeForConnectingLimitsTheFleet(t *testing.T) {
 		t.Errorf("%d clients", got)
 	}
 }
+
+func TestASpreadFleetHasManyLeasesAroundTheGivenOne(t *testing.T) {
+	cfg := Config{Lease: 30 * time.Second}
+	if got := cfg.leaseOf(1); got != cfg.Lease {
+		t.Errorf("a fleet that is not spread has a lease of %v", got)
+	}
+	cfg.SpreadOver = time.Second
+	leases, sum := map[int64]bool{}, time.Duration(0)
+	for n := range int64(1000) {
+		leases[cfg.leaseOf(n).Milliseconds()] = true
+		sum += cfg.leaseOf(n)
+	}
+	if mean := (sum / 1000).Round(10 * time.Millisecond); len(leases) != 1000 || mean != cfg.Lease {
+		t.Errorf("%d different leases with a mean of %v", len(leases), mean)
+	}
+}

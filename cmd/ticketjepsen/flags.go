@@ -67,12 +67,10 @@ func (f *flags) checkCombinations(k *kong.Context) error {
 	case f.Netns && f.Bank != nil:
 		return errors.New("the tellers of --bank can't reach the nodes with --netns; use --proxy")
 	case f.Bank != nil && f.hasOldRules():
-		return errors.New("--bank requires " + newestRules)
+		return fmt.Errorf("--bank requires the newest rules, but --old-program %s is not a ticketd of release 1.2.0 or later", f.OldProgram)
 	}
 	return nil
 }
-
-const newestRules = "the newest rules (no --old-program from before release 1.2.0)"
 
 // hasOldRules reports whether --old-program keeps the cluster from activating the newest rules,
 // which came with the same release as membership changes.

@@ -119,7 +119,7 @@ func (s *settings) missing(what string) string {
 	case jepsen.NeedOperator:
 		_, noTicket := exec.LookPath(s.ticket())
 		return cmp.Or(
-			when(s.hasOldRules(), newestRules),
+			when(s.hasOldRules(), "the newest rules (no --old-program from before release 1.2.0)"),
 			when(!testbed.CanChangeMembers(s.Program), "a server of release 1.2.0 or later"),
 			when(noTicket != nil, "the program ticket next to this one"),
 		)

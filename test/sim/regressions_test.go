@@ -185,6 +185,6 @@ func TestATryThatIsWithdrawnBehindACrowdMayTimeOutWithoutTheLog(t *testing.T) {
 		t.Fatal(f)
 	}
 	if sim.checks.stats.SupersededWhileHeld == 0 {
-t.Error("no try was held back until its withdrawal")
+		t.Error("no try was held back until its withdrawal")
 	}
 }

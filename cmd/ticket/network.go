@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"syscall"
 	"time"
 
 	"ticketing/client"
@@ -74,6 +76,10 @@ func (n network) listens(ctx context.Context, endpoint string) error {
 	switch {
 	case err == nil:
 		_ = conn.Close()
+	case errors.Is(err, syscall.ECONNRESET):
+		// Something accepted the connection and reset it, as a proxy may during an election.
+		// Whether connect already sees that reset depends only on how soon this process runs again.
+		return nil
 	case ctx.Err() != nil:
 		return fmt.Errorf("%s does not respond", endpoint)
 	}

@@ -13,7 +13,8 @@ import (
 	"ticketing/client"
 )
 
-// In fakeNetwork only 127.0.0.3 accepts, 127.0.0.2 is silent, and names stand for both.
+// In fakeNetwork 127.0.0.3 accepts, 127.0.0.2 is silent, and names stand for both.
+// 127.0.0.4 accepts and resets the connection before the caller has seen it. All others refuse.
 var fakeNetwork = network{
 	lookup: func(context.Context, string) ([]string, error) { return []string{"127.0.0.2", "127.0.0.3"}, nil },
 	connect: func(ctx context.Context, _, addr string) (net.Conn, error) {
@@ -24,6 +25,8 @@ var fakeNetwork = network{
 		case "127.0.0.3":
 			conn, _ := net.Pipe()
 			return conn, nil
+		case "127.0.0.4":
+			return nil, &net.OpError{Op: "dial", Err: syscall.ECONNRESET}
 		}
 		return nil, syscall.ECONNREFUSED
 	},
@@ -34,6 +37,7 @@ func TestOneTryKnowsWithinASecondIfNoServerIsThere(t *testing.T) {
 		"127.0.0.1:1":                         client.ErrUnavailable,
 		"127.0.0.2:1 127.0.0.2:2 127.0.0.2:3": client.ErrUnavailable,
 		"127.0.0.1:1 127.0.0.2:1 127.0.0.3:1": nil,
+		"127.0.0.1:1 127.0.0.4:1":             nil,
 		"locks.test:1":                        nil,
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -58,7 +58,17 @@ func commandsFor(codec edge.Codec, rules uint32, stream []byte) []byte {
 	e.Close(c)
 	var up exchange.Submission
 	e.TakeSubmission(&up)
-	return up.Commands
+	var commands []byte
+	var filter lock.Filter
+	for _, batch := range up.Batches {
+		run := up.Commands[:batch.Bytes]
+		up.Commands = up.Commands[batch.Bytes:]
+		if batch.Inspects { // The node keeps inspects out of the log, but looks for them only in such a batch.
+			run = filter.Delete(run, (*lock.Sent).Inspects)
+		}
+		commands = append(commands, run...)
+	}
+	return commands
 }
 
 // extremeRequests are streams with every kind of request at the limits of a command.
@@ -88,6 +98,7 @@ func extremeRequests() (streams [][]byte) {
 			v2 = proto.AppendAcquireDetailed(append(proto.AppendCaller(nil, &proto.Caller{CallID: [16]byte{1}}), v2...), &proto.Request{
 				LeaseMillis: math.MaxUint32, Keys: bytes.Join(keys, []byte(" ")), Note: bytes.Repeat([]byte("n"), lock.NoteMax),
 			})
+			v2 = proto.AppendInspect(v2, most, keys[0])
 			v2 = proto.AppendReleaseLater(v2, 1, math.MaxUint32, keys[0])
 			streams = append(streams, v2, v2[bytes.IndexByte(v2, '\n')+1:])
 		}

@@ -82,8 +82,9 @@ func TestASearchWithoutEndIsInconclusive(t *testing.T) {
 	}
 	op(history.Op{Kind: history.Acquire, Lease: 1, Return: 1, Outcome: history.Granted, Token: 7})
 	const second = historytest.Second
-	for range 60 { // the key may be free by then, or not
-		op(history.Op{Conn: 2, Kind: history.Acquire, Lease: 1, Call: 2 * second, Return: 10 * second, Outcome: history.TimedOut})
+	// The key may be free by then, or not. The times are staggered, so that no time-out implies another.
+	for i := range int64(60) {
+		op(history.Op{Conn: 2, Kind: history.Acquire, Lease: 1, Call: 2*second + i, Return: 10*second + i, Outcome: history.TimedOut})
 	}
 	for range 2 { // refuted only by trying every order of the others
 		op(history.Op{Conn: 1, Kind: history.Release, Token: 7, Call: 5 * second, Return: 6 * second, Outcome: history.Released})

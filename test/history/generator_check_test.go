@@ -139,12 +139,19 @@ func TestFalsifiedHistoriesAreRefused(t *testing.T) {
 	})
 }
 
+// timedOutCrowd is 60 acquires that time out at about the same time. They are staggered, so that
+// none lies within the time of another, which the search would then leave out.
+func timedOutCrowd(call, answer int64) (ops []history.Op) {
+	for i := range int64(60) {
+		ops = append(ops, history.Op{Conn: 3 + int(i), Kind: history.Acquire, Key: "k", Lease: 1, Call: call + i, Return: answer + i, Outcome: history.TimedOut})
+	}
+	return ops
+}
+
 // A search that has too much to do says so.
 func TestASearchThatIsCutShortIsInconclusive(t *testing.T) {
 	ops := []history.Op{{Conn: 1, Kind: history.Acquire, Key: "k", Lease: 1, Return: 1, Outcome: history.Granted, Token: 7}}
-	for i := range 60 { // the key may be free by then, or not
-		ops = append(ops, history.Op{Conn: 2 + i, Kind: history.Acquire, Key: "k", Lease: 1, Call: 2 * historytest.Second, Return: 10 * historytest.Second, Outcome: history.TimedOut})
-	}
+	ops = append(ops, timedOutCrowd(2*historytest.Second, 10*historytest.Second)...) // the key may be free by then, or not
 	// Released twice: refuted only by trying every order of the others.
 	for range 2 {
 		ops = append(ops, history.Op{Conn: 1, Kind: history.Release, Key: "k", Token: 7, Call: 5 * historytest.Second, Return: 6 * historytest.Second, Outcome: history.Released})
@@ -167,9 +174,7 @@ func TestALateReleaseCostsNoSearch(t *testing.T) {
 		{Conn: 1, Kind: history.Acquire, Key: "k", Lease: 1, Return: 1, Outcome: history.Granted, Token: 7},
 		{Conn: 2, Kind: history.Acquire, Key: "k", Wait: 60, Lease: 60, Call: 2, Return: 9 * historytest.Second, Outcome: history.Granted, Token: 8},
 	}
-	for i := range 60 {
-		ops = append(ops, history.Op{Conn: 3 + i, Kind: history.Acquire, Key: "k", Lease: 1, Call: 3, Return: 9 * historytest.Second, Outcome: history.TimedOut})
-	}
+	ops = append(ops, timedOutCrowd(3, 9*historytest.Second)...)
 	ops = append(ops, history.Op{Conn: 1, Kind: history.Release, Key: "k", Token: 7, Call: 8 * historytest.Second, Return: 9 * historytest.Second, Outcome: history.Released})
 	if f := history.Check(ops, history.Rules{Search: 10 * time.Second}); f.Verdict != history.Explained {
 		t.Errorf("got %v (%s)", f.Verdict, f.Why)
@@ -192,13 +197,7 @@ func TestACrowdAcrossAGrantCostsNoSearch(t *testing.T) {
 func crowdCostsNoSearch(t *testing.T, grant history.Op, released int64) {
 	t.Helper()
 	grant.Conn, grant.Kind, grant.Key, grant.Outcome, grant.Token = 1, history.Acquire, "k", history.Granted, 7
-	ops := []history.Op{grant}
-	for range 60 {
-		ops = append(ops, history.Op{
-			Conn: 2, Kind: history.Acquire, Key: "k", Lease: 1,
-			Call: 2 * historytest.Second, Return: 10 * historytest.Second, Outcome: history.TimedOut,
-		})
-	}
+	ops := append([]history.Op{grant}, timedOutCrowd(2*historytest.Second, 10*historytest.Second)...)
 	for range 2 {
 		ops = append(ops, history.Op{
 			Conn: 1, Kind: history.Release, Key: "k", Token: 7,

@@ -116,11 +116,7 @@ func (g *group) searched() []porcupine.Operation {
 		}
 	}
 	slices.SortStableFunc(ops, func(a, b *Op) int { return cmp.Compare(a.Call, b.Call) })
-	var list []porcupine.Operation
-	for _, o := range ops {
-		list = append(list, operation(o))
-	}
-	return list
+	return withoutImplied(ops)
 }
 
 // droppable is keyLog.droppable for a set: a time-out needs one unavailable key, and NotHeld

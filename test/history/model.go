@@ -132,14 +132,38 @@ func (k *keyLog) droppable(o *Op) bool {
 
 // searched is what takes part in the search.
 func (k *keyLog) searched() []porcupine.Operation {
-	var ops []porcupine.Operation
+	var ops []*Op
 	for _, o := range k.ops {
 		// A set that timed out needs one key for it, which may be another.
 		if alone := o.Set == nil || o.Outcome != TimedOut; alone && !k.droppable(o) {
-			ops = append(ops, operation(o))
+			ops = append(ops, o)
 		}
 	}
-	return ops
+	return withoutImplied(ops)
+}
+
+// withoutImplied turns ops, which are sorted by call, into the input of the search. Inspects and
+// time-outs only observe whether a key is held. One of them is left out if another observed the same
+// within its time, because it can take effect right after that other one. The search would otherwise
+// try every subset of a crowd that waited through a stall.
+func withoutImplied(ops []*Op) (searched []porcupine.Operation) {
+	type observation struct {
+		key  string
+		held bool
+	}
+	firstReturn := map[observation]int64{} // among the requests that were called later
+	for _, o := range slices.Backward(ops) {
+		if o.Set == nil && (o.Outcome == Inspected || o.Outcome == TimedOut) {
+			seen := observation{o.Key, o.Outcome == TimedOut || o.Holders > 0}
+			if at, ok := firstReturn[seen]; ok && at <= o.Return {
+				continue
+			}
+			firstReturn[seen] = o.Return
+		}
+		searched = append(searched, operation(o))
+	}
+	slices.Reverse(searched)
+	return searched
 }
 
 func operation(o *Op) porcupine.Operation {

@@ -1,6 +1,7 @@
 package history_test
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -24,6 +25,7 @@ func TestWhatIsLeftOutOfTheSearchChangesNoVerdict(t *testing.T) {
 		var ops []history.Op
 		ops, rules.Calm = historytest.GenerateStalled(rng, rules.TakeOverExpired)
 		ops = loosen(misplace(ops, rng), rng)
+		ops = append(ops, inspectsAround(ops[rng.IntN(len(ops))], rng)...)
 		for _, e := range history.Explain(ops, rules) {
 			// Either search can run out of time on a busy machine. The counts below show that most did not.
 			if e.Whole == porcupine.Unknown || e.Pruned == porcupine.Unknown {
@@ -37,6 +39,35 @@ func TestWhatIsLeftOutOfTheSearchChangesNoVerdict(t *testing.T) {
 	if verdicts[porcupine.Ok] < 100 || verdicts[porcupine.Illegal] < 50 {
 		t.Errorf("-seed %d: %v are too few", *firstSeed, verdicts)
 	}
+}
+
+// A stall answers a crowd all at once. The search must not try each subset of that crowd
+// before it finds that it began with a wrong guess, or that there is no explanation.
+func TestACrowdWithOneAnswerGetsAVerdict(t *testing.T) {
+	for _, keys := range []string{"k", "j+k"} {
+		for _, request := range []string{"I = I 1", "I = I 0", "A/0/2 = T"} {
+			story := fmt.Sprintf("0.0 0.1 1 %s A/0/9 = A 10\n 0.2 2.0 1 %[1]s R/10 = R\n", keys)
+			for i := range 60 {
+				story += fmt.Sprintf("1.%02d 2.0%d %d k %s\n", i, i%6, 2+i%6, request)
+			}
+			for last, want := range map[string]history.Verdict{"I 0": history.Explained, "I 1": history.Violated} {
+				if got := history.Check(parseStory(t, story+"3.0 3.1 1 k I = "+last), history.Rules{Search: time.Minute}); got.Verdict != want {
+					t.Errorf("%s with a crowd of %q, and then %q: %v: %s", keys, request, last, got.Verdict, got.Why)
+				}
+			}
+		}
+	}
+}
+
+// inspectsAround returns a few inspects that overlap the answer to o. Their own answers are guesses.
+func inspectsAround(o history.Op, rng *rand.Rand) (inspects []history.Op) {
+	for range 4 {
+		inspects = append(inspects, history.Op{
+			Kind: history.Inspect, Key: o.Keys()[0], Outcome: history.Inspected, Holders: rng.IntN(2),
+			Call: max(0, o.Return-rng.Int64N(2*historytest.Second)), Return: o.Return + rng.Int64N(2*historytest.Second),
+		})
+	}
+	return inspects
 }
 
 // misplace moves some time-outs to other times, shorter or longer ones. It forgets

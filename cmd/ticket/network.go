@@ -76,7 +76,7 @@ func (n network) listens(ctx context.Context, endpoint string) error {
 	switch {
 	case err == nil:
 		_ = conn.Close()
-	case errors.Is(err, syscall.ECONNRESET):
+	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
 		// Something accepted the connection and reset it, as a proxy may during an election.
 		// Whether connect already sees that reset depends only on how soon this process runs again.
 		return nil

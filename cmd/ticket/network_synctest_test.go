@@ -14,7 +14,8 @@ import (
 )
 
 // In fakeNetwork 127.0.0.3 accepts, 127.0.0.2 is silent, and names stand for both.
-// 127.0.0.4 accepts and resets the connection before the caller has seen it. All others refuse.
+// 127.0.0.4 accepts and resets the connection before connect returns. So does 127.0.0.5, after
+// a FIN. All others refuse.
 var fakeNetwork = network{
 	lookup: func(context.Context, string) ([]string, error) { return []string{"127.0.0.2", "127.0.0.3"}, nil },
 	connect: func(ctx context.Context, _, addr string) (net.Conn, error) {
@@ -27,6 +28,8 @@ var fakeNetwork = network{
 			return conn, nil
 		case "127.0.0.4":
 			return nil, &net.OpError{Op: "dial", Err: syscall.ECONNRESET}
+		case "127.0.0.5":
+			return nil, &net.OpError{Op: "dial", Err: syscall.EPIPE}
 		}
 		return nil, syscall.ECONNREFUSED
 	},
@@ -38,6 +41,7 @@ func TestOneTryKnowsWithinASecondIfNoServerIsThere(t *testing.T) {
 		"127.0.0.2:1 127.0.0.2:2 127.0.0.2:3": client.ErrUnavailable,
 		"127.0.0.1:1 127.0.0.2:1 127.0.0.3:1": nil,
 		"127.0.0.1:1 127.0.0.4:1":             nil,
+		"127.0.0.1:1 127.0.0.5:1":             nil,
 		"locks.test:1":                        nil,
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -203,6 +203,25 @@ func TestAFloodOfInspectsHoldsUpNoLightClient(t *testing.T) {
 	}
 }
 
+// Held batches of one connection are merged. The result has an inspect if any of them had one.
+func TestAnInspectAmongHeldCommandsStaysOutOfTheLog(t *testing.T) {
+	r := overloaded(t)
+	heavy, c := r.open(detailed), r.open(detailed)
+	r.floodWithInspects(heavy, 20_000)
+	r.flush()
+	r.acquire(c, "a", 0, 60, 1)
+	r.flush()
+	r.inspect(c, 2, "b")
+	r.flush()
+	r.acquire(c, "c", 0, 60, 3)
+	r.edge.Close(heavy)
+	r.settle()
+	r.expect(c, "A 1001 1 a, A 1002 3 c, I 2 b "+isFree)
+	if slices.Contains(r.loggedOps(), lock.OpInspect) {
+		t.Error("the log has an inspect")
+	}
+}
+
 func TestHeldInspectsEndWithTheirConnection(t *testing.T) {
 	r := overloaded(t)
 	c := r.open(detailed)

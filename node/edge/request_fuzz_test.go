@@ -46,7 +46,7 @@ type discard struct{}
 
 func (discard) Outcome(*lock.Outcome) {}
 
-// commandsFor returns what a leader's edge proposes for a connection that sends stream and closes.
+// commandsFor returns what reaches the log from a connection that sends stream and closes.
 func commandsFor(codec edge.Codec, rules uint32, stream []byte) []byte {
 	e := edge.New(0)
 	e.Deliver(&exchange.Delivery{View: &exchange.View{

@@ -139,8 +139,8 @@ func TestFalsifiedHistoriesAreRefused(t *testing.T) {
 	})
 }
 
-// timedOutCrowd is 60 acquires that time out at about the same time. They are staggered, so that
-// none lies within the time of another, which the search would then leave out.
+// timedOutCrowd is 60 acquires that time out at about the same time. The search leaves out a
+// time-out that encloses another, so these are staggered.
 func timedOutCrowd(call, answer int64) (ops []history.Op) {
 	for i := range int64(60) {
 		ops = append(ops, history.Op{Conn: 3 + int(i), Kind: history.Acquire, Key: "k", Lease: 1, Call: call + i, Return: answer + i, Outcome: history.TimedOut})

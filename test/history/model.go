@@ -143,15 +143,16 @@ func (k *keyLog) searched() []porcupine.Operation {
 }
 
 // withoutImplied turns ops, which are sorted by call, into the input of the search. Inspects and
-// time-outs only observe whether a key is held. One of them is left out if another observed the same
-// within its time, because it can take effect right after that other one. The search would otherwise
-// try every subset of a crowd that waited through a stall.
+// time-outs observe whether a key is held. One of them is left out if another observed the same, was
+// called no earlier and returned no later: right after that other one, it is correct and changes nothing.
+// This spares the search most subsets of a crowd that a stall answered at once. It does not help with
+// a crowd whose answers arrived one by one, in the order of the calls.
 func withoutImplied(ops []*Op) (searched []porcupine.Operation) {
 	type observation struct {
 		key  string
 		held bool
 	}
-	firstReturn := map[observation]int64{} // among the requests that were called later
+	firstReturn := map[observation]int64{} // the earliest among the kept requests that follow in ops
 	for _, o := range slices.Backward(ops) {
 		if o.Set == nil && (o.Outcome == Inspected || o.Outcome == TimedOut) {
 			seen := observation{o.Key, o.Outcome == TimedOut || o.Holders > 0}

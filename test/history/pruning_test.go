@@ -59,6 +59,25 @@ func TestACrowdWithOneAnswerGetsAVerdict(t *testing.T) {
 	}
 }
 
+func TestAnAnswerImpliesNothingAboutOtherKeys(t *testing.T) {
+	// Sets have joined the keys a, b and c, of which only b is held.
+	const joined = `0.0 0.1 1 a+b+c A/0/9 = A 10
+		0.2 0.3 1 a+b+c R/10 = R
+		0.4 2.0 1 b A/0/9 = A 11
+		`
+	for right, wrong := range map[string]string{
+		"1.2 1.3 2 b I = I 1":     "1.0 1.5 3 a I = I 1",
+		"1.2 1.3 2 a+b A/0/9 = T": "1.0 1.5 3 a+c A/0/9 = T",
+	} {
+		if found := history.Search(parseStory(t, joined+right), strict); len(found) != 0 {
+			t.Errorf("%s: %v", right, found)
+		}
+		if found := history.Search(parseStory(t, joined+right+"\n"+wrong), strict); len(found) != 1 || found[0].Verdict != history.Violated {
+			t.Errorf("%s around %s: %v", wrong, right, found)
+		}
+	}
+}
+
 // inspectsAround returns a few inspects that overlap the answer to o. Their own answers are guesses.
 func inspectsAround(o history.Op, rng *rand.Rand) (inspects []history.Op) {
 	for range 4 {

@@ -94,6 +94,10 @@ func (s *Scenario) cluster(args []string) error {
 			return fmt.Errorf("unknown setting %s", key)
 		}
 	}
+	if cfg.ElectionTimeout != 0 && cfg.Heartbeat == 0 {
+		// Each answer would cause the next heartbeat, so that settle would never end.
+		return fmt.Errorf("election needs a heartbeat above zero")
+	}
 	switch {
 	case !stores:
 		s.Sim = NewSimulation(cfg, rates)
@@ -118,6 +122,9 @@ func duration(text string) time.Duration {
 	d, err := time.ParseDuration(text)
 	if err != nil {
 		panic(err)
+	}
+	if d < 0 {
+		panic(fmt.Errorf("the duration %s is negative", text))
 	}
 	return d
 }

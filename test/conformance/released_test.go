@@ -36,8 +36,9 @@ func TestTheEverydayCallsWorkWithAServerOfRelease120(t *testing.T) {
 	need.Nightly(t)
 	var selected []string
 	for _, s := range allScenarios() {
-		// The other scenarios of this rule need a server that answers inspect.
-		if s.isOf(everydayCalls) && (s.group != "Who holds it" || s.name == tooOldToInspect) {
+		// Release 1.2.0 does not answer inspect, and only one scenario expects that.
+		inspects := s.group == "Who holds it" || strings.HasPrefix(s.name, "inspects ")
+		if s.isOf(everydayCalls) && (!inspects || s.name == tooOldToInspect) {
 			selected = append(selected, regexp.QuoteMeta(s.String()))
 		}
 	}

@@ -93,6 +93,14 @@ func TestReleaseWithoutVersionOnlyBuilds(t *testing.T) {
 	r.want("tail -n 1 dist/NOTES.md", "- New.")
 }
 
+func TestAReleaseKeepsItsNotesInACloneWithoutItsTag(t *testing.T) {
+	r := newRepository(t)
+	r.run("deploy/release 1.2.3; git tag -d v1.2.3; deploy/release")
+	r.want("tail -n 1 dist/NOTES.md", "- New.")
+	r.run("deploy/release 1.2.3")
+	r.want("git describe --dirty; git log --format=%s", "v1.2.3\nRelease 1.2.3\nfirst")
+}
+
 func TestReleaseRefusesMistakes(t *testing.T) {
 	for script, want := range map[string]string{
 		"deploy/release 8f22b58":                     "not a version",

@@ -108,6 +108,8 @@ func TestReleaseRefusesMistakes(t *testing.T) {
 		"deploy/release 1.2.3; deploy/release 1.2.4": "nothing under Unreleased",
 
 		"git tag v1.2.3; git commit --allow-empty -m next; deploy/release 1.2.3": "belongs to another commit",
+
+		"deploy/release 1.2.3; git tag -d v1.2.3; git commit --allow-empty -m next; deploy/release 1.2.3": "check it out",
 	} {
 		if out, err := newRepository(t).try(script); err == nil || !strings.Contains(out, want) {
 			t.Errorf("%s: got %v and %q, want a failure with %q", script, err, out, want)

@@ -230,6 +230,7 @@ bench: build ## compare with Redis, etcd and ZooKeeper, and record results and c
 .PHONY: bench-guard
 bench-guard: build ## check for a large slowdown relative to Redis, for cliffs with a million keys, and for costs that grow
 	$(TEST) ./server/internal/backend -run '^$$' -bench SequencerCosts -benchtime 1x
+	$(GO) test ./cmd/ticket -run '^$$' -bench FreeingAMillionLocks -benchtime 1x # with its stores on disk
 	@.ci/install redis-server
 	benchmarks/run guard
 

@@ -22,13 +22,12 @@ import (
 	"ticketing/proto"
 	"ticketing/server"
 	"ticketing/test/cluster"
-	"ticketing/test/need"
 	"ticketing/test/rawclient"
 	"ticketing/test/require"
 )
 
 // leak takes the keys "leak/0" and so on as fast as the server grants them.
-func leak(t *testing.T, addr string, locks int) {
+func leak(t testing.TB, addr string, locks int) {
 	t.Helper()
 	const depth = 10_000
 	c := require.Value(rawclient.Dial(addr, ""))
@@ -247,7 +246,7 @@ func TestABulkReleaseGoesOnAtTheNextLeader(t *testing.T) {
 
 // bystand holds locks with short and long leases, and takes ten more each second. Its stop returns how
 // long the slowest pair took.
-func bystand(t *testing.T, addrs []string) (stop func() time.Duration) {
+func bystand(t testing.TB, addrs []string) (stop func() time.Duration) {
 	c := require.Value(client.Dial(t.Context(), addrs))
 	t.Cleanup(c.Close)
 	var working sync.WaitGroup
@@ -284,28 +283,28 @@ func bystand(t *testing.T, addrs []string) (stop func() time.Duration) {
 	return stop
 }
 
-// This test is not parallel, because it compares two times.
-func TestAMillionLocksAreFreedAboutAsFastAsTheyWereTaken(t *testing.T) {
-	need.Nightly(t)
+// BenchmarkFreeingAMillionLocks fails unless they are freed about as fast as they were taken. It needs an
+// idle machine, so make bench-guard runs it: beside other tests, this load can cost the cluster its leader.
+func BenchmarkFreeingAMillionLocks(b *testing.B) {
 	const locks, ratioMax = 1_000_000, 5
-	c := cluster.ForTest(t, cluster.Options{Nodes: 3, Args: []string{"--max-keys=1000100"}})
-	if err := cmp.Or(c.StartAll(), c.AwaitSettled(t.Context())); err != nil {
-		t.Fatal(err)
+	c := cluster.ForTest(b, cluster.Options{Nodes: 3, Args: []string{"--max-keys=1000100"}})
+	if err := cmp.Or(c.StartAll(), c.AwaitSettled(b.Context())); err != nil {
+		b.Fatal(err)
 	}
-	leader := require.Value(c.Leader(t.Context()))
-	cmd := ticket(t, nil, "force-release", "--prefix", "leak/", "--yes", "--http", c.HTTP(leader))
-	stop := bystand(t, c.Addrs())
+	leader := require.Value(c.Leader(b.Context()))
+	cmd := ticket(b, nil, "force-release", "--prefix", "leak/", "--yes", "--http", c.HTTP(leader))
+	stop := bystand(b, c.Addrs())
 	began := time.Now()
-	leak(t, c.Addrs()[leader-1], locks)
+	leak(b, c.Addrs()[leader-1], locks)
 	taking := time.Since(began)
-	stdout, stderr := wantCode(t, cmd, 0)
+	stdout, stderr := wantCode(b, cmd, 0)
 	freeing := time.Since(began) - taking
 	slowest := stop()
-	t.Logf("taken in %v, freed in %v, which is %.1f times as long; the bystander's slowest pair took %v", taking, freeing, freeing.Seconds()/taking.Seconds(), slowest)
+	b.Logf("taken in %v, freed in %v, which is %.1f times as long; the bystander's slowest pair took %v", taking, freeing, freeing.Seconds()/taking.Seconds(), slowest)
 	if freeing > ratioMax*taking {
-		t.Errorf("that is more than %d times as long", ratioMax)
+		b.Errorf("that is more than %d times as long", ratioMax)
 	}
-	if left := require.Value(c.Status(t.Context(), leader)).Keys; left != 0 || !strings.Contains(stdout, fmt.Sprint("\nreleased ", locks, " locks")) {
-		t.Errorf("%d locks are left after\n%s%s", left, stdout, stderr)
+	if left := require.Value(c.Status(b.Context(), leader)).Keys; left != 0 || !strings.Contains(stdout, fmt.Sprint("\nreleased ", locks, " locks")) {
+		b.Errorf("%d locks are left after\n%s%s", left, stdout, stderr)
 	}
 }

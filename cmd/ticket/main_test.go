@@ -56,7 +56,7 @@ func serveProcess(t *testing.T, args ...string) *cluster.Server {
 
 // program returns the path of ticket. This binary can stand in for it, and does so under the
 // race detector. But it starts much more slowly, because it contains the server.
-func program(t *testing.T) string {
+func program(t testing.TB) string {
 	t.Helper()
 	if build, _ := debug.ReadBuildInfo(); !slices.Contains(build.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		return cluster.Build(t, "ticketing/cmd/ticket")
@@ -69,7 +69,7 @@ func program(t *testing.T) string {
 }
 
 // ticket returns a command that is set up for the addresses of s.
-func ticket(t *testing.T, s *cluster.Server, args ...string) *exec.Cmd {
+func ticket(t testing.TB, s *cluster.Server, args ...string) *exec.Cmd {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	t.Cleanup(cancel)
@@ -85,7 +85,7 @@ func ticket(t *testing.T, s *cluster.Server, args ...string) *exec.Cmd {
 }
 
 // finish runs cmd to its end.
-func finish(t *testing.T, cmd *exec.Cmd) (code int, stdout, stderr string) {
+func finish(t testing.TB, cmd *exec.Cmd) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
@@ -97,7 +97,7 @@ func finish(t *testing.T, cmd *exec.Cmd) (code int, stdout, stderr string) {
 	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
 }
 
-func wantCode(t *testing.T, cmd *exec.Cmd, want int) (stdout, stderr string) {
+func wantCode(t testing.TB, cmd *exec.Cmd, want int) (stdout, stderr string) {
 	t.Helper()
 	code, stdout, stderr := finish(t, cmd)
 	if code != want {

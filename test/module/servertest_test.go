@@ -38,8 +38,9 @@ func TestTheDocumentedTestPassesInAnotherModuleAndLeaksNothing(t *testing.T) {
 	if err := os.Symlink(clone, filepath.Join(dir, "clone")); err != nil { // its path may contain spaces
 		t.Fatal(err)
 	}
-	// The libraries come from the user's module cache, so that they are not compiled again.
-	env := append(os.Environ(), "GOPROXY=off", "GOFLAGS=-trimpath -mod=mod", "CGO_ENABLED=0", "GOWORK=off")
+	// The libraries come from the user's module cache, so that they are not compiled again. Downloads
+	// must stay allowed: a new module reads the go.mod files of older versions, which our own build never fetches.
+	env := append(os.Environ(), "GOFLAGS=-trimpath -mod=mod", "CGO_ENABLED=0", "GOWORK=off")
 	run(t, dir, env, "go mod init example.org/invoices")
 	run(t, dir, env, "go mod edit -require ticketing@v0.0.0 -replace ticketing=./clone")
 	if out := run(t, dir, env, "go test -v -count=1 -vet=off ."); !strings.Contains(out, "--- PASS") {

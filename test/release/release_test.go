@@ -101,6 +101,13 @@ func TestAReleaseKeepsItsNotesInACloneWithoutItsTag(t *testing.T) {
 	r.want("git describe --dirty; git log --format=%s", "v1.2.3\nRelease 1.2.3\nfirst")
 }
 
+func TestAFailedReleaseCanBeRevertedAndMadeAgain(t *testing.T) {
+	r := newRepository(t)
+	r.run("! BUILD_STATUS=1 deploy/release 1.2.3")
+	r.run("git revert --no-edit HEAD; git commit --allow-empty -m fix; deploy/release 1.2.3")
+	r.want("git describe; git log -2 --format=%s", "v1.2.3\nRelease 1.2.3\nfix")
+}
+
 func TestReleaseRefusesMistakes(t *testing.T) {
 	for script, want := range map[string]string{
 		"deploy/release 8f22b58":                     "not a version",
@@ -109,7 +116,9 @@ func TestReleaseRefusesMistakes(t *testing.T) {
 
 		"git tag v1.2.3; git commit --allow-empty -m next; deploy/release 1.2.3": "belongs to another commit",
 
-		"deploy/release 1.2.3; git tag -d v1.2.3; git commit --allow-empty -m next; deploy/release 1.2.3": "check it out",
+		"deploy/release 1.2.3; git tag -d v1.2.3; git commit --allow-empty -m next; deploy/release 1.2.3": "already has 1.2.3",
+
+		"deploy/release 1.0.0": "already has 1.0.0",
 	} {
 		if out, err := newRepository(t).try(script); err == nil || !strings.Contains(out, want) {
 			t.Errorf("%s: got %v and %q, want a failure with %q", script, err, out, want)

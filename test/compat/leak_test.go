@@ -50,8 +50,9 @@ func TestLeakedClientsOfRelease120KeepNobodyOutAndEvictNobody(t *testing.T) {
 	}
 	_, err = c.Leader(patiently(t))
 	require.NoError(t, err)
-	leakClients(t, release120, 4*maxConns, c.AddrsTLS(), ca)
+	stopAsking := leakClients(t, release120, 4*maxConns, c.AddrsTLS(), ca)
 	require.Eventually(t, "all members to be full", func() bool { return sum("ticketd_connections") == 3*maxConns })
+	stopAsking()
 
 	var dials atomic.Int64
 	dialer := client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {
@@ -79,16 +80,23 @@ func TestLeakedClientsOfRelease120KeepNobodyOutAndEvictNobody(t *testing.T) {
 	}
 }
 
-// leakClients starts a program that leaks Go clients of a release, and returns when each has tried to take a lock.
-func leakClients(t *testing.T, v version, count int, addrs []string, ca string) {
+// leakClients starts a program that leaks Go clients of a release. Each asks for a lock until it gets it
+// or stopAsking is called. A time limit would not do: a client dials the leader only during a call, so
+// on a busy machine too few would connect.
+func leakClients(t *testing.T, v version, count int, addrs []string, ca string) (stopAsking func()) {
 	source, err := filepath.Abs("testdata/leak/main.go")
 	require.NoError(t, err)
 	program := filepath.Join(t.TempDir(), "leak")
 	output(t, v.source(t), exec.Command("go", "build", "-buildvcs=false", "-trimpath", "-o", program, source))
 	cmd := exec.Command(program, strconv.Itoa(count))
 	cmd.Env = append(os.Environ(), "TICKET_ADDR="+strings.Join(addrs, ","), "TICKET_AUTH_TOKEN_FILE="+secretFile(t), "TICKET_TLS=1", "TICKET_TLS_CA="+ca)
+	stdin, err := cmd.StdinPipe()
+	require.NoError(t, err)
 	p, err := cluster.Start(cmd, new(cluster.Log), func(line string) bool { return strings.HasPrefix(line, "leaked") })
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, p.Kill()) })
-	require.NoError(t, p.AwaitReady())
+	return func() {
+		require.NoError(t, stdin.Close())
+		require.NoError(t, p.AwaitReady())
+	}
 }

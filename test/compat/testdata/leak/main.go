@@ -1,10 +1,12 @@
 // Command leak opens a Go client for each lock and closes none. It takes their number as its argument,
-// and everything else from the environment. It prints a line when all have tried, and never exits.
+// and everything else from the environment. The clients ask for their locks until they have had them
+// or stdin is closed. Then it prints a line, and never exits.
 package main
 
 import (
 	"context"
 	"fmt"
+	"io"
 	"log"
 	"os"
 	"strconv"
@@ -19,6 +21,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	ctx, stopAsking := context.WithCancel(context.Background())
 	var tried sync.WaitGroup
 	for i := range count {
 		c, err := client.FromEnvironment()
@@ -26,13 +29,16 @@ func main() {
 			log.Fatal(err)
 		}
 		tried.Go(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-			defer cancel()
-			if l, err := c.Acquire(ctx, fmt.Sprint("leaker/", i)); err == nil { // the server may be full
-				_ = l.Release(ctx)
+			for ctx.Err() == nil {
+				if l, err := c.Acquire(ctx, fmt.Sprint("leaker/", i)); err == nil { // the server may be full
+					_ = l.Release(ctx)
+					return
+				}
 			}
 		})
 	}
+	_, _ = io.Copy(io.Discard, os.Stdin)
+	stopAsking()
 	tried.Wait()
 	fmt.Println("leaked")
 	time.Sleep(time.Hour)

@@ -182,7 +182,7 @@ func tableJobs() []job {
 			t.times(10_000, func(i int) []byte { return t.request(numberedKey(n+i), 1, 0) })
 			w.time(func() { t.Digest() })
 		}},
-		{"snapshot and restore", usualTable, flat, func(b *testing.B, n int, w *stopwatch) {
+		{"snapshot and restore", usualResizedTable, flat, func(b *testing.B, n int, w *stopwatch) {
 			t, restorer := newBareTable(b).locks(n).locks(n), lock.NewRestorer()
 			var snapshot *lock.Snapshot
 			w.time(func() { snapshot = t.Snapshot() })
@@ -210,7 +210,7 @@ func slicedJobs() []job {
 			w.time(func() { t.apply(disconnect) })
 			t.settleWaiters(w)
 		}},
-		{"disconnect with many bound grants", usualTable, flat, func(b *testing.B, n int, w *stopwatch) {
+		{"disconnect with many bound grants", usualResizedTable, flat, func(b *testing.B, n int, w *stopwatch) {
 			t := newBareTable(b, releaseOnDisconnect).locks(n)
 			w.time(func() { t.apply(disconnect) })
 			t.settleWaiters(w)

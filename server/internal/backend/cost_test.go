@@ -23,6 +23,12 @@ const (
 	usualCrowd = 6_000
 )
 
+// usualResizedTable is the usual size for jobs whose longest stretch is spent on resizing the index.
+// Its segments split and merge in waves, because all are about equally full. The part of a wave that
+// falls into one slice levels off only at about this size, so a smaller table would make a bounded
+// cost look like growth. Ten times this size still fits a bareTable.
+const usualResizedTable = 100_000
+
 // Bounds on the cost at ten times the size, as a multiple of the usual cost. They leave room
 // for deeper trees and for a table that outgrows the processor's caches.
 const (

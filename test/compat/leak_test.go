@@ -51,7 +51,8 @@ func TestLeakedClientsOfRelease120KeepNobodyOutAndEvictNobody(t *testing.T) {
 	_, err = c.Leader(patiently(t))
 	require.NoError(t, err)
 	stopAsking := leakClients(t, release120, 4*maxConns, c.AddrsTLS(), ca)
-	require.Eventually(t, "all members to be full", func() bool { return sum("ticketd_connections") == 3*maxConns })
+	const admitted = `ticketd_name_connections{name="leaker"}` // ticketd_connections also counts handshakes, which may yet fail
+	require.Eventually(t, "all members to be full", func() bool { return sum(admitted) == 3*maxConns })
 	stopAsking()
 
 	var dials atomic.Int64
@@ -81,8 +82,8 @@ func TestLeakedClientsOfRelease120KeepNobodyOutAndEvictNobody(t *testing.T) {
 }
 
 // leakClients starts a program that leaks Go clients of a release. Each asks for a lock until it gets it
-// or stopAsking is called. A time limit would not do: a client dials the leader only during a call, so
-// on a busy machine too few would connect.
+// or stopAsking is called. A time limit would not do: a client that has never connected dials only during
+// a call, so on a busy machine too few would connect.
 func leakClients(t *testing.T, v version, count int, addrs []string, ca string) (stopAsking func()) {
 	source, err := filepath.Abs("testdata/leak/main.go")
 	require.NoError(t, err)

@@ -25,7 +25,7 @@ const (
 
 // usualResizedTable is the usual size for jobs whose longest stretch is spent on resizing the index.
 // Its segments split and merge in waves, because all are about equally full. The part of a wave that
-// falls into one slice levels off only at about this size, so a smaller table would make a bounded
+// falls into one slice rises steeply below this size, so a smaller table would make a bounded
 // cost look like growth. Ten times this size still fits a bareTable.
 const usualResizedTable = 100_000
 

@@ -50,10 +50,10 @@ func TestLeakedClientsOfRelease120KeepNobodyOutAndEvictNobody(t *testing.T) {
 	}
 	_, err = c.Leader(patiently(t))
 	require.NoError(t, err)
-	stopAsking := leakClients(t, release120, 4*maxConns, c.AddrsTLS(), ca)
+	stopLeaking := leakClients(t, release120, 4*maxConns, c.AddrsTLS(), ca)
 	const admitted = `ticketd_name_connections{name="leaker"}` // ticketd_connections also counts handshakes, which may yet fail
 	require.Eventually(t, "all members to be full", func() bool { return sum(admitted) == 3*maxConns })
-	stopAsking()
+	stopLeaking()
 
 	var dials atomic.Int64
 	dialer := client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {
@@ -81,10 +81,10 @@ func TestLeakedClientsOfRelease120KeepNobodyOutAndEvictNobody(t *testing.T) {
 	}
 }
 
-// leakClients starts a program that leaks Go clients of a release. Each asks for a lock until it gets it
-// or stopAsking is called. A time limit would not do: a client that has never connected dials only during
-// a call, so on a busy machine too few would connect.
-func leakClients(t *testing.T, v version, count int, addrs []string, ca string) (stopAsking func()) {
+// leakClients starts a program that leaks at least count Go clients of a release, and more until stopLeaking
+// is called. A fixed number would not do: on a busy machine some give up before they have connected, and
+// those never dial again.
+func leakClients(t *testing.T, v version, count int, addrs []string, ca string) (stopLeaking func()) {
 	source, err := filepath.Abs("testdata/leak/main.go")
 	require.NoError(t, err)
 	program := filepath.Join(t.TempDir(), "leak")

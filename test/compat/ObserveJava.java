@@ -23,7 +23,7 @@ public final class ObserveJava {
     public static void main(String[] args) throws Exception {
         Path classes = Path.of(args[0]);
         try (Stream<Path> files = Files.walk(classes.resolve("ticketlock"))) {
-            for (Path file : files.filter(Files::isRegularFile).toList()) {
+            for (Path file : files.filter(path -> path.toString().endsWith(".class")).toList()) {
                 String name = classes.relativize(file).toString().replace(".class", "").replace('/', '.');
                 Class<?> type = Class.forName(name, false, ObserveJava.class.getClassLoader());
                 if (isPublic(type)) {
@@ -49,7 +49,9 @@ public final class ObserveJava {
     private static void observeType(Class<?> type) throws IllegalAccessException {
         String name = type.getName();
         fact(name, type.isInterface() ? "interface" : "class");
-        if (!Modifier.isFinal(type.getModifiers()) && !type.isSealed()) {
+        if (type.isAnnotation()) {
+            observeAttributes(type);
+        } else if (!Modifier.isFinal(type.getModifiers()) && !type.isSealed()) {
             Stream<Method> toImplement = Stream.of(type.getMethods()).filter(m -> Modifier.isAbstract(m.getModifiers()));
             fact(name, "can be extended by implementing " + toImplement.map(Method::getName).sorted().toList());
         }
@@ -57,6 +59,19 @@ public final class ObserveJava {
             observeCall("new " + name, constructor, name);
         }
         observeMembers(name, type);
+    }
+
+    /** An annotation may gain attributes, as long as they have defaults. */
+    private static void observeAttributes(Class<?> annotation) {
+        Set<String> required = new TreeSet<>();
+        for (Method attribute : annotation.getDeclaredMethods()) {
+            if (attribute.getDefaultValue() == null) {
+                required.add(attribute.getName());
+            } else {
+                fact(annotation.getName() + "." + attribute.getName() + "()", "default \"" + attribute.getDefaultValue() + "\"");
+            }
+        }
+        fact(annotation.getName(), "requires " + required);
     }
 
     /** Inherited members count as the type's own, so that one may move to a supertype. */

@@ -32,7 +32,7 @@ func observeSharingCommands(t *testing.T, v version, f *facts) {
 
 // An older server must not take a bulk release for anything else.
 func TestABulkReleaseSaysThatAServerIsTooOld(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, released version) {
+	forEach(t, []version{release100, release110, release120}, func(t *testing.T, released version) {
 		s := released.serveInMemory(t)
 		connect2(t, s.Addr, "").exchange(acquire2(0, 3600, 1, "held"), 1)
 		if r := run(t, today.ticket(t, s, "force-release", "--prefix", "held", "--yes")); r.end == succeeded || !strings.Contains(string(r.stderr), "too old") {

@@ -54,6 +54,12 @@ var fixtures = map[string]fixture{
 	"membership":         {observeMembership, releases(rules4)},
 	"certs":              {observeCerts, releases(rules4)},
 
+	// What came with release 1.3.0.
+	"spring":            {observeSpringStarter, since(release130)},
+	"python-fences":     {observePythonFences, since(release130)},
+	"protocol2-inspect": {observeInspectRequests, since(release130)},
+	"names-and-usage":   {observeNamesAndUsage, since(release130)},
+
 	// The facts of a store are those of one archive, so each has one release.
 	"store-standalone":        {rules2Stores.observeStandalone, []version{rules2Stores.release}},
 	"store-members":           {rules2Stores.observeMembers, []version{rules2Stores.release}},

@@ -25,7 +25,7 @@ def observe_function(name: str, function: Callable[..., object]) -> None:
         by_name = p.kind in (p.KEYWORD_ONLY, p.VAR_KEYWORD)
         fact(f"{name}({p.name})", p.kind.name if by_name else f"{p.kind.name} at {position}")
         if p.default is not p.empty:
-            fact(f"{name}({p.name})", f"default {p.default!r}")
+            fact(f"{name}({p.name})", "default function" if inspect.isfunction(p.default) else f"default {p.default!r}")
         elif p.kind not in (p.VAR_POSITIONAL, p.VAR_KEYWORD):
             required.append(p.name)
     fact(f"{name} requires", required)
@@ -112,7 +112,18 @@ def observe_plugin() -> None:
         observe_class(f"pytest_ticketlock.{name}", getattr(plugin, name))
 
 
-if "--rules4" in sys.argv:
+def observe_fences() -> None:
+    """Stand-ins for Django and psycopg, which need not be installed, let their modules be imported."""
+    for library in ("django", "django.db", "psycopg", "psycopg.pq", "psycopg.rows"):
+        sys.modules[library] = mock.MagicMock()
+    for module in map(importlib.import_module, ("ticketlock.django", "ticketlock.psycopg")):
+        for name in module.__all__:
+            observe_function(f"{module.__name__}.{name}", getattr(module, name))
+
+
+if "--fences" in sys.argv:
+    observe_fences()
+elif "--rules4" in sys.argv:
     observe_refusal()
     observe_plugin()
 else:

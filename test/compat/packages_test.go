@@ -3,6 +3,9 @@
 package compat
 
 import (
+	"encoding/json"
+	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -27,7 +30,7 @@ func observeJava(t *testing.T, v version, f *facts) {
 	require.NoError(t, err)
 	below, err := filepath.Glob(filepath.Join(v.source(t), "client/java/*/src/main/java/ticketlock/*/*.java"))
 	require.NoError(t, err)
-	// The starter compiles only with Spring, which is too large a download for CI.
+	// The starter compiles only with Spring, so observeSpringStarter has it.
 	below = slices.DeleteFunc(below, func(file string) bool { return strings.Contains(file, "/ticketlock-spring-boot-starter/") })
 	shedLock := output(t, repositoryRoot, exec.Command("client/java/classpath", "net.javacrumbs.shedlock:shedlock-core:6.6.1"))
 	classes := t.TempDir()
@@ -37,11 +40,41 @@ func observeJava(t *testing.T, v version, f *facts) {
 	f.addLines(output(t, "", exec.Command("java", "-cp", classPath, "ObserveJava", classes)))
 }
 
+// observeSpringStarter notes the public API of the starter, and its properties with their types and defaults.
+func observeSpringStarter(t *testing.T, v version, f *facts) {
+	const module = "ticketlock-spring-boot-starter"
+	java := filepath.Join(v.source(t), "client", "java")
+	listed := filepath.Join(t.TempDir(), "libraries")
+	maven := exec.Command("mvn", "--quiet", "--batch-mode", "--projects", module, "--also-make", "compile",
+		"org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath", "-DincludeScope=compile", "-Dmdep.outputFile="+listed)
+	maven.Env = append(os.Environ(), "MAVEN_OPTS=-XX:+UseSerialGC -XX:TieredStopAtLevel=1 "+os.Getenv("MAVEN_OPTS"))
+	output(t, java, maven)
+	libraries, err := os.ReadFile(listed) // of the module that was built last, which is the starter
+	require.NoError(t, err)
+	classes := filepath.Join(java, module, "target", "classes")
+	f.addLines(output(t, "", exec.Command("java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+		"-cp", classes+":"+string(libraries), "ObserveJava.java", classes)))
+
+	described, err := os.ReadFile(filepath.Join(classes, "META-INF", "spring-configuration-metadata.json"))
+	require.NoError(t, err)
+	var metadata struct {
+		Properties []struct {
+			Name, Type   string
+			DefaultValue any
+		}
+	}
+	require.NoError(t, json.Unmarshal(described, &metadata))
+	for _, property := range metadata.Properties {
+		f.add("property "+property.Name, property.Type)
+		f.add("property "+property.Name, fmt.Sprint("default ", property.DefaultValue))
+	}
+}
+
 // Servers are usually upgraded long before the applications. The release brings its own conformance
 // suite, since today's also asks for what has been corrected since.
 func TestReleasedClientsKeepTheirContractWithTodaysServer(t *testing.T) {
 	const sample = "^Note/|^Names the holder/after a wait|^Release later/at least keeps|/the leader is killed$"
-	forEach(t, releases(rules4), func(t *testing.T, released version) {
+	forEach(t, newestInCI(releases(rules4)), func(t *testing.T, released version) {
 		report := output(t, released.source(t), exec.Command("go", "run", "-buildvcs=false", "./test/conformance",
 			"-ticketd", today.program(t, "ticketd"), "-clients", "go,python,typescript,java", "-run", need.Size(sample, ".")))
 		t.Logf("%s", report)

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -32,6 +33,7 @@ var (
 	release100 = version{cluster.Release100}
 	release110 = version{cluster.Release110}
 	release120 = version{cluster.Release120}
+	release130 = version{cluster.Release130}
 	today      = version{cluster.Release{Name: "today", Rules: rules4}}
 )
 
@@ -45,6 +47,12 @@ func releases(rules int) (all []version) {
 		}
 	}
 	return all
+}
+
+// since returns the given release and all later ones, oldest first.
+func since(first version) []version {
+	all := releases(first.Rules)
+	return all[slices.Index(all, first):]
 }
 
 // beforeRules4 are the releases whose stores have a switch ahead of them, and whose members cannot change.

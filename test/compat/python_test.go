@@ -18,6 +18,11 @@ func observePythonRules4(t *testing.T, v version, f *facts) {
 	observePythonWith(t, v, v, f, "--rules4")
 }
 
+// observePythonFences notes the API of the fences for Django and psycopg.
+func observePythonFences(t *testing.T, v version, f *facts) {
+	observePythonWith(t, v, v, f, "--fences")
+}
+
 func observePythonWith(t *testing.T, v, server version, f *facts, args ...string) {
 	file := secretFile(t)
 	s := server.serveRules3(t, "--auth-token-file", file)

@@ -2,9 +2,9 @@ package ticketlock;
 
 /**
  * The lock is no longer guaranteed to be held, or its {@linkplain LockRequest#stopBefore time to stop} has come. That does not mean that
- * the work had no effect.
+ * the work had no effect. The subclass {@link LockLostAfterCommitException} says that it had.
  */
-public final class LockLostException extends LockException {
+public class LockLostException extends LockException {
     private static final long serialVersionUID = 1L;
 
     /** Why a lock has ended. */
@@ -30,6 +30,11 @@ public final class LockLostException extends LockException {
     private LockLostException(String message, Reason reason, LockException failure) {
         super(failure == null ? message : message + ": " + failure.getMessage(), failure);
         this.reason = reason;
+    }
+
+    LockLostException(String message, LockLostException loss) {
+        super(message, loss.getCause());
+        reason = loss.reason;
     }
 
     /** Returns the exception for a lock whose time to stop has come. */

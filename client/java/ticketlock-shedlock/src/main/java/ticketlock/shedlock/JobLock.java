@@ -62,18 +62,24 @@ public final class JobLock {
         return find(job -> job.name().equals(name), () -> "the lock " + quote(name));
     }
 
-    static boolean runsOnThisThread() {
-        return OF_THREAD.get().stream().anyMatch(job -> !job.unlocked);
+    /** Returns the locks of all jobs on this thread, the innermost first. The list is empty outside a job. */
+    public static List<JobLock> all() {
+        return OF_THREAD.get().stream().filter(job -> !job.unlocked).toList();
     }
 
     private static JobLock find(Predicate<JobLock> wanted, Supplier<String> what) {
-        return OF_THREAD.get().stream().filter(job -> !job.unlocked).filter(wanted).findFirst().orElseThrow(
+        return all().stream().filter(wanted).findFirst().orElseThrow(
                 () -> new IllegalStateException("this thread runs no job under " + what.get() + " of a TicketLockProvider"));
     }
 
     /** Returns the fencing token. An extension does not change it. */
     public long token() {
         return held.token();
+    }
+
+    /** Returns the grant, to pass it to a fence. Leave it to ShedLock to renew and close it. */
+    public Held held() {
+        return held;
     }
 
     /** Returns the key on the server. See {@link TicketLockProvider#keyFor}. */

@@ -75,7 +75,7 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
      */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
-        if (closed.get() && !JobLock.runsOnThisThread()) { // a running job may still call another locked method
+        if (closed.get() && JobLock.all().isEmpty()) { // a running job may still call another locked method
             throw new LockException("cannot lock the job " + quote(configuration.getName()) + ": the provider is closed");
         }
         users.incrementAndGet();

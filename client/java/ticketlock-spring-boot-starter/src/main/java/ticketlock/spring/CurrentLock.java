@@ -9,12 +9,15 @@ public final class CurrentLock {
     private static final ThreadLocal<CurrentLock> INNERMOST = new ThreadLocal<>();
 
     private final Held held;
+    /** The method's class and name, which Spring gives to its transaction as a name. */
+    private final String method;
     /** Of the locked method that has called this one, or null. */
     private final CurrentLock outer = INNERMOST.get();
     private boolean fencedCommit;
 
-    private CurrentLock(Held held) {
+    private CurrentLock(Held held, String method) {
         this.held = held;
+        this.method = method;
     }
 
     /**
@@ -26,13 +29,19 @@ public final class CurrentLock {
         return innermost().held;
     }
 
-    /** Returns the grants of all locked methods on this thread, in the order in which they were taken. There is at least one. */
+    /** Returns the grants of all locked methods on this thread, the innermost first. */
     static List<Held> all() {
         List<Held> all = new ArrayList<>();
-        for (CurrentLock call = innermost(); call != null; call = call.outer) {
-            all.add(0, call.held);
+        for (CurrentLock call = INNERMOST.get(); call != null; call = call.outer) {
+            all.add(call.held);
         }
-        return all.stream().distinct().toList();
+        return all;
+    }
+
+    /** Returns the innermost call if it is one of this method, and otherwise null. */
+    static CurrentLock ofMethod(String method) {
+        CurrentLock call = INNERMOST.get();
+        return call != null && call.method.equals(method) ? call : null;
     }
 
     private static CurrentLock innermost() {
@@ -44,10 +53,14 @@ public final class CurrentLock {
         return call;
     }
 
-    static CurrentLock enter(Held held) {
-        CurrentLock call = new CurrentLock(held);
+    static CurrentLock enter(Held held, String method) {
+        CurrentLock call = new CurrentLock(held, method);
         INNERMOST.set(call);
         return call;
+    }
+
+    Held grant() {
+        return held;
     }
 
     void leave() {
@@ -63,6 +76,11 @@ public final class CurrentLock {
         for (CurrentLock call = INNERMOST.get(); call != null; call = call.outer) {
             call.fencedCommit |= call.held == fenced;
         }
+    }
+
+    /** The fence of an inner transaction does not excuse a loss once the method's own transaction has ended without one. */
+    void forgetFencedCommit() {
+        fencedCommit = false;
     }
 
     boolean hasFencedCommit() {

@@ -20,9 +20,7 @@ import org.springframework.core.Ordered;
 import org.springframework.core.annotation.AnnotatedElementUtils;
 import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.dao.CannotAcquireLockException;
-import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.interceptor.BeanFactoryTransactionAttributeSourceAdvisor;
-import org.springframework.transaction.interceptor.TransactionAttributeSource;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 import ticketlock.Client;
@@ -35,8 +33,7 @@ final class LockAdvisor implements PointcutAdvisor, Ordered, SmartInitializingSi
     private final MethodInterceptor interceptor = this::invoke;
     private final Map<MethodClassKey, Plan> plans = new ConcurrentHashMap<>();
 
-    /** Joins says whether the method works in its caller's transaction, if there is one. */
-    private record Plan(LockedMethod method, boolean joins) {
+    private record Plan(LockedMethod method, OwnTransaction transaction, String name) {
     }
 
     LockAdvisor(ConfigurableListableBeanFactory beans) {
@@ -94,7 +91,8 @@ final class LockAdvisor implements PointcutAdvisor, Ordered, SmartInitializingSi
         MethodClassKey key = new MethodClassKey(method, type);
         Plan plan = plans.get(key);
         if (plan == null) { // computeIfAbsent would not do, since creating a bean may call a locked method
-            plan = new Plan(describe(method, type), joinsCallersTransaction(method, type));
+            plan = new Plan(describe(method, type), new OwnTransaction(beans, method, type),
+                    ClassUtils.getQualifiedMethodName(method, type));
             plans.put(key, plan);
         }
         return plan;
@@ -111,18 +109,12 @@ final class LockAdvisor implements PointcutAdvisor, Ordered, SmartInitializingSi
         }
     }
 
-    private boolean joinsCallersTransaction(Method method, Class<?> type) {
-        return beans.getBeanProvider(TransactionAttributeSource.class).stream()
-                .map(source -> source.getTransactionAttribute(method, type))
-                .noneMatch(own -> own != null && (own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW
-                        || own.getPropagationBehavior() == TransactionDefinition.PROPAGATION_NOT_SUPPORTED));
-    }
-
     private Object invoke(MethodInvocation invocation) throws Throwable {
         Plan plan = plan(invocation.getMethod(), ClassUtils.getUserClass(AopProxyUtils.ultimateTargetClass(invocation.getThis())));
-        var lock = new TransactionalLock(plan.method.requestFor(invocation.getArguments()), plan.method.shared, plan.joins);
+        var lock = new TransactionalLock(plan.method.requestFor(invocation.getArguments()), plan.method.shared,
+                plan.transaction.joinsCallers(), plan.transaction::manager);
         acquire(lock, invocation.getMethod());
-        CurrentLock call = CurrentLock.enter(lock.held());
+        CurrentLock call = CurrentLock.enter(lock.held(), plan.name);
         Object result;
         try {
             result = invocation.proceed();
@@ -143,7 +135,7 @@ final class LockAdvisor implements PointcutAdvisor, Ordered, SmartInitializingSi
                 throw lost;
             }
             // A caller that got an error might repeat the work.
-            LogFactory.getLog(LockAdvisor.class).warn("a fenced transaction has been committed, but " + lost.getMessage());
+            LogFactory.getLog(LockAdvisor.class).warn("after a fenced transaction: " + lost.getMessage());
         }
         return result;
     }

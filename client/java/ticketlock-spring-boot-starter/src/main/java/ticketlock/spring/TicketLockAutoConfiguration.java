@@ -73,6 +73,12 @@ public class TicketLockAutoConfiguration {
         return new LockAdvisor(beans);
     }
 
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static TransactionWatcher ticketlockTransactionWatcher() {
+        return new TransactionWatcher();
+    }
+
     /** Without this, {@code spring.aop.auto=false} would let locked methods run unlocked. */
     static class Proxies implements ImportBeanDefinitionRegistrar {
         @Override

@@ -31,6 +31,7 @@ public final class TicketLockRegistry implements LockRegistry {
      */
     @Override
     public TransactionalLock obtain(Object key) {
-        return new TransactionalLock(client.lock(LockNames.of(key)).lease(lease).stopBefore(lease.dividedBy(3)), false, true);
+        return new TransactionalLock(client.lock(LockNames.of(key)).lease(lease).stopBefore(lease.dividedBy(3)), false, true,
+                () -> null);
     }
 }

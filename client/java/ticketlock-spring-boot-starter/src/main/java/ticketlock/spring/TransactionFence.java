@@ -2,6 +2,7 @@ package ticketlock.spring;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.Lock;
 import javax.sql.DataSource;
@@ -17,6 +18,7 @@ import org.springframework.util.ClassUtils;
 import ticketlock.Fence;
 import ticketlock.Held;
 import ticketlock.LockView;
+import ticketlock.shedlock.JobLock;
 
 /**
  * Makes PostgreSQL refuse a Spring transaction whose lock has passed to somebody else. Call it first in each transaction. It works for
@@ -32,6 +34,8 @@ import ticketlock.LockView;
 public final class TransactionFence {
     private static final boolean HAS_JPA = isPresent("org.springframework.orm.jpa.EntityManagerHolder")
             && isPresent("jakarta.persistence.EntityManager");
+    private static final boolean HAS_SHEDLOCK = isPresent("net.javacrumbs.shedlock.core.LockProvider")
+            && isPresent("ticketlock.shedlock.JobLock");
     private static final String TRANSACTION_ID = "SELECT txid_current()";
 
     private final DataSource dataSource;
@@ -48,12 +52,35 @@ public final class TransactionFence {
     }
 
     /**
-     * Is like {@link #fence(Held)}, for the locks of all {@link TicketLock} methods that this thread is in.
+     * Is like {@link #fence(Held)}, for the locks of all {@link TicketLock} methods that this thread is in. Outside such methods, it is
+     * for the locks of the thread's ShedLock jobs. Inside them it leaves a job's lock alone, because the method is correct under its own
+     * lock even if the job has overrun. To fence both, also pass {@code JobLock.current().held()}.
      *
-     * @throws IllegalStateException if there is none
+     * <p>It skips an outer lock whose fence a suspended transaction of this thread has passed, as with {@code REQUIRES_NEW}. That
+     * transaction keeps the next holder out until after this one has ended.
+     *
+     * @throws IllegalStateException if this thread is in neither a locked method nor a job
      */
     public void fence() {
-        fence(CurrentLock.all());
+        List<Held> innermostFirst = CurrentLock.all();
+        if (innermostFirst.isEmpty() && HAS_SHEDLOCK) {
+            innermostFirst = JobLock.all().stream().map(job -> job.held()).toList();
+        }
+        if (innermostFirst.isEmpty()) {
+            throw new IllegalStateException("this thread runs no @TicketLock method and no @SchedulerLock job; a call from within the same"
+                    + " bean bypasses the annotation");
+        }
+        List<Held> outermostFirst = new ArrayList<>();
+        for (Held held : innermostFirst) {
+            if (outermostFirst.isEmpty() || !isClaimedBySuspendedTransaction(held)) {
+                outermostFirst.add(0, held);
+            }
+        }
+        fence(outermostFirst.stream().distinct().toList());
+    }
+
+    private boolean isClaimedBySuspendedTransaction(Held held) {
+        return TransactionSynchronizationManager.getResource(new Key(dataSource, held)) instanceof Claim claim && claim.suspended;
     }
 
     /** Is like {@link #fence(Held)}, for a lock from the registry or a {@link LockView}, which this thread holds. */
@@ -105,6 +132,7 @@ public final class TransactionFence {
                     + ", so another one, as with REQUIRES_NEW, would wait for it for good");
         }
         claim.send(); // a repeated claim changes nothing, unless a rollback to a savepoint has undone the first
+        OpenTransaction.recordFence(dataSource, held);
         return claim;
     }
 

@@ -18,15 +18,18 @@ final class LoadedEntities {
     private LoadedEntities() {
     }
 
-    static void refresh() {
-        for (Object resource : List.copyOf(TransactionSynchronizationManager.getResourceMap().values())) {
-            if (resource instanceof EntityManagerHolder holder) {
-                refresh(holder.getEntityManager());
+    static void refresh(Object... named) {
+        List<EntityManager> managers = TransactionSynchronizationManager.getResourceMap().values().stream()
+                .filter(EntityManagerHolder.class::isInstance).map(holder -> ((EntityManagerHolder) holder).getEntityManager()).toList();
+        for (Object entity : named) {
+            if (entity == null || managers.stream().noneMatch(manager -> manager.contains(entity))) {
+                throw new IllegalArgumentException("the fence can refresh only a managed entity");
             }
         }
+        managers.forEach(LoadedEntities::refreshAll);
     }
 
-    private static void refresh(EntityManager manager) {
+    private static void refreshAll(EntityManager manager) {
         if (!HAS_HIBERNATE) {
             throw new IllegalStateException("the fence needs Hibernate, because JPA has no way to list the loaded entities");
         }

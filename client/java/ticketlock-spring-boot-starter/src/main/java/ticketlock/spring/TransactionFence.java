@@ -83,6 +83,19 @@ public final class TransactionFence {
         return TransactionSynchronizationManager.getResource(new Key(dataSource, held)) instanceof Claim claim && claim.suspended;
     }
 
+    /**
+     * Is like {@link #fence()}, and also brings these entities up to date if their versions have changed. Name an entity only if nothing
+     * that the transaction does rests on its earlier values.
+     *
+     * @throws IllegalArgumentException if one of them is not a managed entity, such as a detached one
+     */
+    public void fenceAndRefresh(Object... entities) {
+        if (!HAS_JPA && entities.length > 0) {
+            throw new IllegalArgumentException("only JPA entities can be refreshed, and this application has no JPA");
+        }
+        fence(CurrentLock.all(), entities);
+    }
+
     /** Is like {@link #fence(Held)}, for a lock from the registry or a {@link LockView}, which this thread holds. */
     public void fence(Lock lock) {
         if (lock instanceof TransactionalLock transactional) {
@@ -107,15 +120,15 @@ public final class TransactionFence {
         fence(List.of(held));
     }
 
-    private void fence(List<Held> locks) {
+    private void fence(List<Held> locks, Object... named) {
         if (!TransactionSynchronizationManager.isActualTransactionActive() || !TransactionSynchronizationManager.isSynchronizationActive()
                 || !TransactionSynchronizationManager.hasResource(dataSource)) {
             throw new IllegalTransactionStateException("the fence works only inside a transaction on its DataSource, such as that of a"
                     + " @Transactional method");
         }
         List<Claim> claims = locks.stream().map(this::claim).toList();
-        if (HAS_JPA && claims.stream().anyMatch(claim -> !claim.refreshed)) {
-            LoadedEntities.refresh();
+        if (HAS_JPA && (named.length > 0 || claims.stream().anyMatch(claim -> !claim.refreshed))) {
+            LoadedEntities.refresh(named);
             claims.forEach(claim -> claim.refreshed = true);
         }
     }

@@ -6,8 +6,9 @@ import math
 import queue
 import tempfile
 import unittest
+import weakref
 
-from support import PATIENCE, Case, ServerCase, in_thread, until
+from support import PATIENCE, SHORT_LEASE, Case, ServerCase, in_thread, until
 from ticketd import Server, free_port, secret_file
 
 import ticketlock
@@ -69,6 +70,20 @@ class Handles(ServerCase):
         self.assertEqual(len(self.holders()), 2)
         (hold,) = (each for each in self.client._router().active.copy() if each.token == token.to_bytes(8))
         self.assertTrue(hold.remaining() and hold.due_at < math.inf)
+
+    def test_the_client_forgets_a_fixed_lease_whose_handle_is_dropped(self):
+        def acquire_async(**options):
+            return asyncio.run(self.client.acquire_async(self.key, **options))
+
+        for count, acquire in enumerate([self.acquire, acquire_async], 1):
+            hold = weakref.ref(acquire(shared=True, lease=HOUR, renew=False)._hold)
+            until(lambda hold=hold: gc.collect() >= 0 and not hold())
+            self.assertEqual(len(self.holders()), count)
+
+    def test_a_callback_is_told_of_the_end_of_a_fixed_lease_whose_handle_is_dropped(self):
+        told = queue.SimpleQueue()
+        self.acquire(lease=SHORT_LEASE, stop_before=SHORT_LEASE - 0.3, renew=False).on_lost(lambda: told.put(True))
+        self.assertTrue(told.get(timeout=PATIENCE))
 
     def test_a_fixed_lease_is_extended_and_never_shortened(self):
         held = self.acquire(lease=600, renew=False)

@@ -1,5 +1,6 @@
 """Fixed leases, the time to stop, the leader timeout and the warning of nesting, on a simulated cluster."""
 
+import gc
 import math
 import weakref
 from unittest import mock
@@ -33,6 +34,78 @@ class FixedLeases(SimulatedCase):
         self.assertAlmostEqual(self.world.time + kept.remaining(), ends)
         self.wait(20)
         self.assertTrue(kept.lost.is_set)
+
+    def test_a_dropped_one_is_forgotten_and_not_checked(self):
+        holds = [self.hold(f"throttle/{number}", lease=3600, renew=False) for number in range(20)]
+        self.wait(2)
+        references = [weakref.ref(hold) for hold in holds]
+        while holds:
+            holds.pop().on_dropped()
+        self.wait(100)
+        gc.collect()
+        self.assertEqual([each() for each in references], [None] * 20)
+        self.assertTrue(self.world.sent("X")[0].link.is_open)
+        self.world.cut()
+        self.wait(100)
+        self.assertEqual({frame.op for frame in self.world.frames}, {"X"})
+        self.assertEqual((len(self.world.holders), self.world.warnings, self.keeper.ticking), (20, [], set()))
+
+    def test_a_dropped_one_is_checked_for_a_callback_but_not_for_an_observer(self):
+        awaited, observed, ends = self.hold("awaited", renew=False), self.hold("observed", renew=False), []
+        awaited.lost.then(int)
+        observed.on_loss = lambda: ends.append(observed.ran_out)
+        awaited.on_dropped()
+        observed.on_dropped()
+        self.world.cut()
+        self.wait(29)
+        self.assertEqual(([frame.header[:8] for frame in self.world.sent("P")], ends), ([awaited.token], []))
+        self.wait(2)
+        self.assertEqual((ends, self.router.active), ([True], set()))
+
+    def test_a_check_that_waits_for_a_server_is_not_sent_once_it_is_dropped(self):
+        for on_loss in None, int:
+            with self.subTest(observed=bool(on_loss)):
+                self.setUp()
+                hold = self.hold(renew=False)
+                hold.on_loss = on_loss
+                self.world.kill(A, B, C)
+                self.wait(1)
+                hold.on_dropped()
+                self.wait(1)
+                self.world.members[A].down = False
+                self.wait(10)
+                self.assertEqual(self.world.sent("P"), [])
+
+    def wait_for_the_taken_key(self, seconds, **options):
+        self.world.holders[b"taken"] = b"rival's!", b""
+        waiter = self.ask("taken", lease=100, **options)
+        self.wait(seconds)
+        self.free_the_taken_key()
+        return waiter
+
+    def test_it_counts_from_the_end_of_the_wait(self):
+        for seconds in 0.3, 9, 50:
+            with self.subTest(seconds=seconds):
+                self.setUp()
+                self.assertAlmostEqual(self.wait_for_the_taken_key(seconds, renew=False).remaining(), 99.7, delta=0.01)
+
+    def test_no_other_grant_is_renewed_at_once(self):
+        self.assertHeld(self.wait_for_the_taken_key(9))
+        self.world.members[A].answer_time = 1
+        tried = self.ask(wait=0, renew=False)
+        self.wait(2)
+        self.assertHeld(tried)
+        self.assertEqual(self.world.sent("P"), [])
+
+    def test_it_is_granted_even_if_the_renewal_after_a_short_wait_gets_no_answer(self):
+        self.world.after(5.01, lambda: setattr(self.world, "stalled_until", self.world.time + 1000))
+        waiter = self.wait_for_the_taken_key(5, renew=False)
+        self.wait(5.8)
+        self.assertTrue(waiter.is_waiting)
+        self.wait(0.2)
+        self.assertAlmostEqual(waiter.remaining(), 88.7, delta=0.1)
+        self.wait(89)
+        self.assertTrue(waiter.lost.is_set and waiter.ran_out)
 
     def test_an_outage_is_not_logged_for_it(self):
         hold = self.hold(renew=False)
@@ -104,6 +177,16 @@ class ByToken(SimulatedCase):
         self.wait(100)
         self.assertEqual([frame.op for frame in self.world.frames], ["X", "P", "R"])
         self.assertTrue(self.world.frames[0].link.is_open)
+
+    def test_a_redirect_does_not_turn_not_held_into_success(self):
+        self.world.leader = B
+        calls = [copy._calls.release_call(self.router, key, 7) for key in ("a", "b", "c")]
+        for call in calls:
+            call._start()
+        self.wait(1)
+        self.assertEqual([frame.link.ip for frame in self.world.sent("R")], [A] * 3 + [B] * 3)
+        for call in calls:
+            self.assertRaises(copy._errors.LockLost, call._outcome)
 
     def test_a_renewal_that_waits_for_a_server_is_not_sent_after_detach(self):
         hold = self.hold()

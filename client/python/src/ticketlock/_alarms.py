@@ -36,6 +36,10 @@ class Alarms(Generic[T]):
         self._schedule()
         return self._heap[0][0] if self._heap else math.inf
 
+    def on_cancelled(self) -> None:
+        """Note that an entry is outdated. Otherwise the heap would be tidied only when it grows."""
+        self._tidy_size -= 1
+
     def _schedule(self) -> None:
         for item in self.changed.copy():
             self.changed.discard(item)

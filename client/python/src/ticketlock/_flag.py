@@ -52,6 +52,10 @@ class Flag:
         self.is_set = False
         self._callbacks: dict[Callable[[], object], bool] = {}
 
+    @property
+    def has_callbacks(self) -> bool:
+        return bool(self._callbacks)
+
     def set(self) -> None:
         self.is_set = True
         if self._callbacks:

@@ -19,6 +19,7 @@ from ._system import now, thread_id
 DRIFT = 0.001  # the most that the client's and the server's clock may each be off
 GUARANTEED = (1 - DRIFT) / (1 + DRIFT)  # the part of the server's time that has surely not passed on ours
 MIN_DENIED_WAIT = 0.5  # for an older server a denial is a timeout that comes early, which a shorter wait cannot show
+QUEUED_TIME = 0.25  # a grant that takes longer than this has probably waited in the queue
 MAX_SLACK = 0.1  # by how much a renewal may come early, to share a wake-up and a write with others
 
 NOT_HELD = (
@@ -61,6 +62,7 @@ class Hold:
     _queued = False  # the keeper has taken charge of the acquire
     _stopped = False  # the caller no longer wants the lock
     _release_sent = False  # a release may have taken effect that the keeper has no request for
+    _dropped = False  # the program no longer has the handle of this fixed lease, and only the observer awaits its end
     _left = False  # it is lost or detached, and the router no longer looks after it
     _ending = False  # the keeper is releasing or withdrawing
 
@@ -154,6 +156,16 @@ class Hold:
         """Stop renewing, and send no release."""
         self.detached = True
         self.stop()
+
+    def on_dropped(self) -> None:
+        """The program has dropped the handle of a fixed lease. Unless a callback awaits its loss, send nothing more."""
+        if self.lost.has_callbacks:
+            return
+        if self.on_loss:
+            self._dropped = True
+            self.router.keeper.post(self._replace_renewal)
+        else:
+            self.detach()
 
     def keep_for(self, delay: float) -> None:
         """Have the release leave the key held for delay seconds from now, and for the claim's at_least."""
@@ -263,18 +275,36 @@ class Hold:
         elif self._is_fresh(sent_at):
             self._grant(response, sent_at, now())
         else:
-            self._confirm(response, now())
+            self._confirm(response, sent_at, now())
 
     def _is_fresh(self, sent_at: float) -> bool:
-        """The lease may have begun as early as the request was sent, so a long wait leaves little of it."""
-        return now() - sent_at < self.claim.lease / 10
+        """The lease may have begun as early as the request was sent, so a long wait leaves little of it.
 
-    def _confirm(self, grant: wire.Response, granted_at: float) -> None:
-        """Renew a grant that is not fresh before the block starts. If it has expired, queue again."""
+        No later renewal gives a fixed lease that time back, so there even a short wait counts.
+        """
+        longest = QUEUED_TIME if self.claim.wait and not self.claim.renews else math.inf
+        return now() - sent_at < min(self.claim.lease / 10, longest)
+
+    def _confirm(self, grant: wire.Response, sent_at: float, granted_at: float) -> None:
+        """Renew a grant that is not fresh before the block starts. If it has expired, queue again.
+
+        If nine tenths of the lease are left, the caller gets the grant even if no server answers the renewal.
+        """
+        deadline, tenth = self._deadline(), self.claim.lease / 10
+        is_optional = granted_at - sent_at < tenth
+        if is_optional:
+            deadline = min(deadline, granted_at + min(tenth, self.router.settings.leader_timeout))
+
+        def on_failure(error: LockError) -> None:
+            if is_optional:
+                self._request = None
+                self._grant(grant, sent_at, granted_at)
+            else:
+                self._fail(error)
 
         def send() -> None:
             self._replace_renewal()
-            sent.append(self._new_renewal(grant.token, self.claim.lease, on_answer, self._fail, self._deadline()))
+            sent.append(self._new_renewal(grant.token, self.claim.lease, on_answer, on_failure, deadline))
             self._request, sent[-1].on_late = sent[-1], send
             self.router.submit(self._request)
 
@@ -356,6 +386,8 @@ class Hold:
             self.loss, self.is_abandoned = self.loss or ABANDONED, None
         if not self.remaining():
             self._announce_loss()
+        elif self._dropped:
+            self._set_alarm(self._next_notice())
         elif not self._request or self._request.connection:  # otherwise one is waiting for a connection
             first = self._first_late and self._first_late.connection
             if not first or first.ended:
@@ -491,6 +523,7 @@ class Hold:
             self.router.leave_grant(self._carrier, self._key, self.token)
             self._carrier.grants.discard(self)
         self.due_at, self._left = math.inf, True
+        self.router.renewals.on_cancelled()
         self.router.active.discard(self)
 
     # Releasing.

@@ -64,7 +64,9 @@ class _Entered(dict[str, Hold]):
             hold.stop()
             if self.observation:
                 self.observation.on_end_elsewhere()
-        elif hold.claim.renews and hold.remaining():  # its work may still be running
+        elif hold.remaining() and not hold.claim.renews:
+            hold.on_dropped()
+        elif hold.remaining():  # its work may still be running
             warning = f"{hold.claim} was dropped without release(), and is renewed until the process ends"
             hold.router.keeper.post(hold.router.keeper.log.warn, warning)
 

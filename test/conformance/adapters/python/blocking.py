@@ -1,12 +1,24 @@
 """The calls of the adapters that use the blocking API."""
 
 import contextlib
+import gc
 import operator
 import queue
 import time
 from collections.abc import Callable
 
-from events import Command, WorkFailed, describe, make_lock, obey, options_of, send, send_ended, send_working
+from events import (
+    Command,
+    WorkFailed,
+    describe,
+    make_lock,
+    obey,
+    options_of,
+    send,
+    send_ended,
+    send_working,
+    throttle_options,
+)
 
 import ticketlock
 
@@ -56,6 +68,10 @@ class Call:
                 self._work_in_blocks(*(make_lock(asked, key) for key in keys))
             case "acquire":
                 self._work_with_handle()
+            case "throttle":
+                for key in keys:
+                    ticketlock.acquire(key, **throttle_options(asked))
+                gc.collect()
             case "inspect":
                 return describe(ticketlock.inspect(*keys))
             case "ping":

@@ -11,7 +11,7 @@ import ticketlock
 
 Command = dict[str, Any]
 
-CALLS = ("call", "hold_many", "acquire", "inspect", "ping", "renew_token", "release_token")
+CALLS = ("call", "hold_many", "acquire", "throttle", "inspect", "ping", "renew_token", "release_token")
 ERRORS = {
     ticketlock.LockTimeout: "held",
     ticketlock.LockLost: "lost",
@@ -56,6 +56,10 @@ def options_of(command: Command) -> Command:
 
 def make_lock(command: Command, *keys: str) -> ticketlock.Lock:
     return ticketlock.lock(*keys, **options_of(command))
+
+
+def throttle_options(command: Command) -> Command:
+    return {"wait": 0, "lease": command["lease_ms"] / 1000, "renew": False}
 
 
 def describe(inspection: ticketlock.Inspection) -> Command:

@@ -3,6 +3,7 @@
 import asyncio
 import collections
 import contextlib
+import gc
 import json
 import os
 import sys
@@ -20,6 +21,7 @@ from events import (
     send,
     send_ended,
     send_working,
+    throttle_options,
 )
 
 import ticketlock
@@ -50,6 +52,10 @@ async def carry_out(asked: Command) -> Command | None:
                 await work(asked, locks[0])
         case "acquire":
             await work_with_handle(asked)
+        case "throttle":
+            for key in keys:
+                await ticketlock.acquire_async(key, **throttle_options(asked))
+            gc.collect()
         case "inspect":
             return describe(await ticketlock.inspect_async(*keys))
         case "ping":

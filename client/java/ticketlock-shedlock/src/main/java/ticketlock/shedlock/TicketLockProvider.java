@@ -40,6 +40,7 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
     private static final Duration USUAL_TRY = Duration.ofSeconds(1);
 
     private final Client client;
+    private final String prefix;
     private final boolean ownsClient;
     /** Counts the jobs that hold or ask for a lock, and the provider itself until it is closed. The last closes a client of its own. */
     private final AtomicInteger users = new AtomicInteger(1);
@@ -47,22 +48,29 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
 
     /** Makes a provider that shares a client, which stays open when the provider is closed. */
     public TicketLockProvider(Client client) {
-        this(client, false);
+        this(client, "");
     }
 
-    TicketLockProvider(Client client, boolean ownsClient) {
+    /** Makes a provider that shares a client, and puts the prefix before each job's name to keep applications apart. */
+    public TicketLockProvider(Client client, String prefix) {
+        this(client, prefix, false);
+    }
+
+    TicketLockProvider(Client client, String prefix, boolean ownsClient) {
         this.client = Objects.requireNonNull(client, "client");
+        this.prefix = Objects.requireNonNull(prefix, "prefix");
         this.ownsClient = ownsClient;
     }
 
     /** Returns a provider with a client of its own, from {@link Client#fromEnvironment}. */
     public static TicketLockProvider fromEnvironment() {
-        return new TicketLockProvider(Client.fromEnvironment(), true);
+        return new TicketLockProvider(Client.fromEnvironment(), "", true);
     }
 
     /**
      * Returns the key for a name in {@code @SchedulerLock}. That is the one of {@link Client#keyFor}, but no name is refused: it may be
-     * longer than 64 KiB, and an unpaired surrogate becomes {@code _} in the key and counts as {@code ?} in the hash.
+     * longer than 64 KiB, and an unpaired surrogate becomes {@code _} in the key and counts as {@code ?} in the hash. If the provider
+     * has a prefix, put it before the name.
      */
     public static String keyFor(String name) {
         return Names.keyForUnchecked(name);
@@ -105,7 +113,7 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
                 held.get().releaseAfter(Duration.ZERO);
                 return Optional.empty();
             }
-            JobLock job = new JobLock(configuration, keyFor(name), held.get(), this::leave);
+            JobLock job = new JobLock(configuration, keyFor(prefix + name), held.get(), this::leave);
             job.begin();
             return Optional.of(new Term(job));
         } catch (InterruptedException e) {
@@ -134,7 +142,7 @@ public final class TicketLockProvider implements ExtensibleLockProvider, AutoClo
     }
 
     private Optional<Held> tryOnce(LockConfiguration configuration, long began) throws InterruptedException {
-        LockRequest request = client.lock(keyFor(configuration.getName()))
+        LockRequest request = client.lock(keyFor(prefix + configuration.getName()))
                 .lease(JobLock.leaseFor(configuration))
                 .renewOnlyOnRequest()
                 .atLeast(JobLock.delayFor(configuration)) // so that an old server is refused before the job runs

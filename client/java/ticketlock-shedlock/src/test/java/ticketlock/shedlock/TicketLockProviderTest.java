@@ -174,7 +174,7 @@ class TicketLockProviderTest {
     @Test
     void closingLetsRunningJobsFinishBeforeItClosesItsOwnClient() {
         Client own = Client.builder().addresses(server.address()).build();
-        TicketLockProvider owner = new TicketLockProvider(own, true);
+        TicketLockProvider owner = new TicketLockProvider(own, "", true);
         SimpleLock running = owner.lock(configuration("job", HOUR, ZERO)).orElseThrow();
         assertTrue(owner.lock(configuration("job", HOUR, ZERO)).isEmpty());
         owner.close();
@@ -189,7 +189,7 @@ class TicketLockProviderTest {
     @Test
     void closingWithoutJobsClosesItsOwnClientAtOnce() {
         Client own = Client.builder().addresses(server.address()).build();
-        new TicketLockProvider(own, true).close();
+        new TicketLockProvider(own, "", true).close();
         assertThrows(ClientClosedException.class, own.lock("job")::tryAcquire);
     }
 

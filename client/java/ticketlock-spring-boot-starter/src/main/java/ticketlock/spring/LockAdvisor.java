@@ -102,7 +102,7 @@ final class LockAdvisor implements PointcutAdvisor, Ordered, SmartInitializingSi
         Client client = beans.getBean(Client.class);
         TicketLockProperties properties = beans.getBean(TicketLockProperties.class);
         try {
-            return new LockedMethod(method, type, client, properties.lease(), beans::resolveEmbeddedValue);
+            return new LockedMethod(method, type, client, properties, beans::resolveEmbeddedValue);
         } catch (RuntimeException e) {
             throw new IllegalStateException("@TicketLock cannot lock " + ClassUtils.getQualifiedMethodName(method, type) + ": "
                     + e.getMessage(), e);

@@ -7,11 +7,14 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.Consumer;
 import ticketlock.LockEvent;
 
-/** Times each wait and each hold. Keys are no tags, since their number has no bound. */
-final class LockMetrics implements MeterBinder, Consumer<LockEvent> {
+/**
+ * Times each wait and each hold. Keys are no tags, since their number has no bound.
+ *
+ * <p>It must not be a Consumer, because Spring Cloud Stream takes every bean of that type for one of the application's functions.
+ */
+final class LockMetrics implements MeterBinder, StarterObserver {
     private final List<MeterRegistry> registries = new CopyOnWriteArrayList<>();
 
     @Override
@@ -20,7 +23,7 @@ final class LockMetrics implements MeterBinder, Consumer<LockEvent> {
     }
 
     @Override
-    public void accept(LockEvent event) {
+    public void observe(LockEvent event) {
         if (event.kind() == LockEvent.Kind.ACQUIRE) {
             record("lock.wait.duration", "How long a call waited for a lock", event, event.waited());
         } else {

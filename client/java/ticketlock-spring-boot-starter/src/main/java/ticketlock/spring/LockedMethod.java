@@ -18,8 +18,7 @@ import org.springframework.expression.spel.SpelNode;
 import org.springframework.expression.spel.ast.CompoundExpression;
 import org.springframework.expression.spel.ast.PropertyOrFieldReference;
 import org.springframework.expression.spel.ast.VariableReference;
-import org.springframework.expression.spel.standard.SpelExpression;
-import org.springframework.expression.spel.standard.SpelExpressionParser;
+import org.springframework.util.ClassUtils;
 import ticketlock.Client;
 import ticketlock.LockRequest;
 
@@ -47,19 +46,21 @@ final class LockedMethod {
 
     private final Method method;
     private final Client client;
-    private final SpelExpression key;
+    private final String prefix;
+    private final KeyExpression key;
     private final Duration lease;
     /** It is null for a wait without limit. */
     private final Duration wait;
 
     /** Throws IllegalArgumentException or a parser's exception for a method that cannot be locked as it asks. */
-    LockedMethod(Method method, Class<?> beanType, Client client, Duration defaultLease, UnaryOperator<String> placeholders) {
+    LockedMethod(Method method, Class<?> beanType, Client client, TicketLockProperties properties, UnaryOperator<String> placeholders) {
         TicketLock annotation = AnnotatedElementUtils.findMergedAnnotation(method, TicketLock.class);
         this.method = method;
         this.client = client;
         shared = annotation.shared();
-        key = new SpelExpressionParser().parseRaw(annotation.key());
-        lease = annotation.lease().isEmpty() ? defaultLease : DurationStyle.detectAndParse(placeholders.apply(annotation.lease()));
+        prefix = properties.prefix();
+        key = new KeyExpression(ClassUtils.getQualifiedMethodName(method, beanType), annotation.key(), placeholders);
+        lease = annotation.lease().isEmpty() ? properties.lease() : DurationStyle.detectAndParse(placeholders.apply(annotation.lease()));
         wait = annotation.waitAtMost().isEmpty() ? null : DurationStyle.detectAndParse(placeholders.apply(annotation.waitAtMost()));
 
         if ((method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC | Modifier.FINAL)) != 0) {
@@ -73,18 +74,16 @@ final class LockedMethod {
             throw new IllegalArgumentException("its work would go on after the call, when the lock is released; put the annotation on a"
                     + " method that returns when its work is done");
         }
-        checkNames(key.getAST(), true, variables());
+        checkNames(key.tree(), true, variables());
         request("any"); // refuses times that are out of range
     }
 
     LockRequest requestFor(Object[] arguments) {
-        var context = new MethodBasedEvaluationContext(null, method, arguments, PARAMETER_NAMES);
-        context.setTypeConverter(LockNames.PARTS);
-        return request(LockNames.of(key.getValue(context)));
+        return request(key.evaluate(new MethodBasedEvaluationContext(null, method, arguments, PARAMETER_NAMES)));
     }
 
-    private LockRequest request(String name) {
-        LockRequest request = client.lock(name).lease(lease);
+    private LockRequest request(Object name) {
+        LockRequest request = client.lock(LockNames.of(prefix, name)).lease(lease);
         return wait == null ? request : request.waitAtMost(wait);
     }
 

@@ -22,8 +22,9 @@ import java.lang.annotation.Target;
  * kept until that ends, as {@link TransactionalLock} describes. As with all of Spring's proxies, a call from within the same bean is not
  * intercepted, and so takes no lock.
  *
- * <p>If the lock is lost while the method runs, the call throws {@link ticketlock.LockLostException} when the method returns. If the
- * method has committed a {@linkplain TransactionFence fenced} transaction, the loss is only logged, because the work is done. A thread that
+ * <p>If the lock is lost while the method runs, its own transaction is rolled back, and the call throws
+ * {@link ticketlock.LockLostException}. If a transaction has been committed by the time that the loss shows, the call throws the subclass
+ * {@link ticketlock.LockLostAfterCommitException}. If that was {@linkplain TransactionFence fenced}, the loss is only logged. A thread that
  * is interrupted while it waits gets {@link InterruptedException} if the method declares that. Otherwise it stays interrupted, and gets
  * {@link org.springframework.dao.CannotAcquireLockException}.
  *
@@ -38,7 +39,9 @@ public @interface TicketLock {
     /**
      * The lock's name, in Spring's expression language. The arguments are {@code #name}, or {@code #p0} and so on by position. A constant
      * needs quotes, as in {@code "'report'"}. An object in the name stands for its {@code toString()}. The call throws
-     * {@link IllegalArgumentException} for a collection, and for an object that has no {@code toString()} of its own.
+     * {@link IllegalArgumentException} for a collection, and for an object that has no {@code toString()} of its own. A part that is null
+     * becomes {@code null} in the name, with a warning. Placeholders are resolved inside quotes, as in {@code "'${region}/report'"}. The
+     * property {@code ticketlock.prefix} comes before the name.
      */
     String key();
 

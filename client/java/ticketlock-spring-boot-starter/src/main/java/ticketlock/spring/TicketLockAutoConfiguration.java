@@ -1,12 +1,12 @@
 package ticketlock.spring;
 
 import io.micrometer.core.instrument.binder.MeterBinder;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 import javax.sql.DataSource;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.aop.config.AopConfigUtils;
-import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.support.BeanDefinitionRegistry;
@@ -20,6 +20,7 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.ImportBeanDefinitionRegistrar;
 import org.springframework.context.annotation.Role;
+import org.springframework.core.ResolvableType;
 import org.springframework.core.type.AnnotationMetadata;
 import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -47,8 +48,11 @@ public class TicketLockAutoConfiguration {
 
     @Bean(destroyMethod = "")
     @ConditionalOnMissingBean
-    Client ticketlockClient(TicketLockProperties properties, ClientCloser closer, ObjectProvider<Consumer<LockEvent>> observers) {
-        List<Consumer<LockEvent>> all = observers.orderedStream().toList();
+    Client ticketlockClient(TicketLockProperties properties, ClientCloser closer, ConfigurableListableBeanFactory beans) {
+        // Injection would fall back on any Consumer whose type argument is unknown, such as one for the application's messages.
+        ResolvableType observer = ResolvableType.forClassWithGenerics(Consumer.class, LockEvent.class);
+        List<Consumer<LockEvent>> all = new ArrayList<>(beans.<Consumer<LockEvent>>getBeanProvider(observer).orderedStream().toList());
+        beans.getBeanProvider(StarterObserver.class).forEach(own -> all.add(own::observe));
         return closer.build(properties.clientBuilder(), event -> tellAll(all, event));
     }
 
@@ -104,7 +108,7 @@ public class TicketLockAutoConfiguration {
         @Bean
         @ConditionalOnMissingBean(LockRegistry.class)
         TicketLockRegistry ticketlockRegistry(Client client, TicketLockProperties properties) {
-            return new TicketLockRegistry(client, properties.lease());
+            return new TicketLockRegistry(client, properties.lease(), properties.prefix());
         }
     }
 
@@ -113,8 +117,8 @@ public class TicketLockAutoConfiguration {
     static class ShedLock {
         @Bean
         @ConditionalOnMissingBean(LockProvider.class)
-        TicketLockProvider ticketlockProvider(Client client) {
-            return new TicketLockProvider(client);
+        TicketLockProvider ticketlockProvider(Client client, TicketLockProperties properties) {
+            return new TicketLockProvider(client, properties.prefix());
         }
     }
 

@@ -2,8 +2,10 @@ package ticketlock.spring;
 
 import java.time.Duration;
 import java.util.Objects;
-import org.springframework.integration.support.locks.LockRegistry;
+import org.springframework.dao.CannotAcquireLockException;
+import org.springframework.integration.support.locks.RenewableLockRegistry;
 import ticketlock.Client;
+import ticketlock.Held;
 
 /**
  * Gives Spring Integration locks on the server. They are the same locks as those of {@link TicketLock} and
@@ -13,25 +15,58 @@ import ticketlock.Client;
  * it again then throws. So an elected leader that is cut off steps down before another can be elected, if its heartbeat is shorter.
  * After a forced release, it steps down within a third of the lease and one heartbeat.
  */
-public final class TicketLockRegistry implements LockRegistry {
+public final class TicketLockRegistry implements RenewableLockRegistry {
     private final Client client;
     private final Duration lease;
+    private final String prefix;
 
     /** Makes a registry whose locks renew themselves. The lease says how long a dead holder blocks one. */
     public TicketLockRegistry(Client client, Duration lease) {
+        this(client, lease, "");
+    }
+
+    /** Makes a registry that puts the prefix before the name of each lock, as the property {@code ticketlock.prefix} does. */
+    public TicketLockRegistry(Client client, Duration lease, String prefix) {
         this.client = Objects.requireNonNull(client, "client");
         this.lease = lease;
-        client.lock("any").lease(lease); // refuses a lease that is out of range now, and not at the first use
+        this.prefix = Objects.requireNonNull(prefix, "prefix");
+        client.lock(prefix + "any").lease(lease); // refuses a bad prefix or lease now, and not at the first use
     }
 
     /**
-     * Returns the lock whose name is the key's {@code toString()}.
+     * Returns the lock whose name is the prefix and the key's {@code toString()}.
      *
      * @throws IllegalArgumentException if the key is null, a collection, or has no {@code toString()} of its own
      */
     @Override
     public TransactionalLock obtain(Object key) {
-        return new TransactionalLock(client.lock(LockNames.of(key)).lease(lease).stopBefore(lease.dividedBy(3)), false, true,
-                () -> null);
+        var request = client.lock(LockNames.of(prefix, key)).lease(lease).stopBefore(lease.dividedBy(3));
+        return new TransactionalLock(request, false, true, () -> null);
+    }
+
+    /** Is like {@link #renewLock(Object, Duration)}, for the registry's lease. */
+    @Override
+    public void renewLock(Object key) {
+        renewLock(key, lease);
+    }
+
+    /**
+     * Has the server confirm that this thread's lock lasts for at least this long from now. The lock renews itself anyway, and a renewal
+     * never shortens it. This implements a method that Spring Integration has had since version 7.
+     *
+     * @throws IllegalMonitorStateException if this thread does not hold the lock
+     * @throws ticketlock.LockLostException if the lock has been lost, or its time to stop has come
+     * @throws ticketlock.UnavailableException if no server answered
+     * @throws CannotAcquireLockException if the thread is interrupted, which it then stays
+     */
+    public void renewLock(Object key, Duration timeToLive) {
+        Held held = obtain(key).held();
+        held.check();
+        try {
+            held.renew(timeToLive);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new CannotAcquireLockException("interrupted while renewing the " + held, e);
+        }
     }
 }

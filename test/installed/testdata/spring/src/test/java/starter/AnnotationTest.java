@@ -261,6 +261,12 @@ class AnnotationTest extends WithServer {
         }
     }
 
+    static class LacksQuotesAroundPlaceholder {
+        @TicketLock(key = "${region}/report")
+        public void work() {
+        }
+    }
+
     static class HasTooShortLease {
         @TicketLock(key = "'k'", lease = "1ms")
         public void work() {
@@ -274,6 +280,7 @@ class AnnotationTest extends WithServer {
                 Arguments.of(IsFinal.class, "would run unlocked"), Arguments.of(MisspellsParameter.class, "no parameter #nmae"),
                 Arguments.of(InheritsFuture.class, "after the call"), Arguments.of(InitializesBean.class, "would run unlocked"),
                 Arguments.of(DestroysBean.class, "would run unlocked"),
+                Arguments.of(LacksQuotesAroundPlaceholder.class, "placeholder in quotes"),
                 Arguments.of(LacksQuotes.class, "write 'nightly'"), Arguments.of(HasTooShortLease.class, "the lease must be"));
     }
 

@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import example.Application;
 import io.micrometer.core.instrument.MeterRegistry;
+import java.lang.reflect.Modifier;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -21,21 +23,29 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.context.ApplicationContext;
+import org.springframework.context.annotation.Bean;
 import org.springframework.core.Ordered;
 import org.springframework.core.annotation.Order;
 import org.springframework.integration.support.locks.DefaultLockRegistry;
 import org.springframework.integration.support.locks.LockRegistry;
+import org.springframework.integration.support.locks.RenewableLockRegistry;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.test.util.ReflectionTestUtils;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.interceptor.BeanFactoryTransactionAttributeSourceAdvisor;
+import org.springframework.util.ClassUtils;
 import ticketlock.Client;
 import ticketlock.ClientClosedException;
 import ticketlock.Held;
 import ticketlock.LockEvent;
+import ticketlock.LockLostException;
 import ticketlock.shedlock.JobLock;
 import ticketlock.spring.CurrentLock;
 import ticketlock.spring.TicketLock;
+import ticketlock.spring.TicketLockRegistry;
+import ticketlock.spring.TransactionalLock;
 import ticketlock.test.Link;
 
 /** The client's properties and life, and the beans for other libraries. */
@@ -108,6 +118,52 @@ class BeansTest extends WithServer {
                 .run(context -> assertThat(health(context)).startsWith("DOWN"));
     }
 
+    /** Libraries such as Spring Cloud Stream take the beans of such types for the application's own. */
+    @Test
+    void noBeanHasAGeneralTypeOfTheJdk() {
+        starter().withBean(DriverManagerDataSource.class).run(context -> {
+            var names = Stream.of(context.getBeanDefinitionNames()).filter(name -> name.startsWith("ticketlock")).toList();
+            assertThat(names).contains("ticketlockMetrics", "ticketlockFence", "ticketlockRegistry", "ticketlockProvider");
+            for (String name : names) {
+                assertThat(ClassUtils.getAllInterfacesAsSet(context.getBean(name))).as(name)
+                        .filteredOn(type -> type != AutoCloseable.class).noneMatch(type -> type.getName().startsWith("java."));
+            }
+        });
+    }
+
+    static class Consumers {
+        final List<Object> events = new ArrayList<>();
+        final List<Object> messages = new ArrayList<>();
+
+        @Bean
+        @ConditionalOnProperty("observe")
+        Consumer<LockEvent> observer() {
+            return events::add;
+        }
+
+        @Bean
+        Consumer<String> orders() {
+            return messages::add;
+        }
+
+        @Bean
+        @SuppressWarnings("rawtypes")
+        Consumer anything() {
+            return messages::add;
+        }
+    }
+
+    @Test
+    void onlyConsumersOfLockEventsObserve() {
+        for (boolean observe : List.of(false, true)) {
+            starter().withUserConfiguration(Consumers.class).withBean(Job.class).withPropertyValues("observe=" + observe).run(context -> {
+                context.getBean(Job.class).run();
+                assertThat(context.getBean(Consumers.class).events).hasSize(observe ? 2 : 0);
+                assertThat(context.getBean(Consumers.class).messages).isEmpty();
+            });
+        }
+    }
+
     @Order(0)
     static class FailingObserver implements Consumer<LockEvent> {
         @Override
@@ -143,6 +199,48 @@ class BeansTest extends WithServer {
     @Test
     void shedLockGetsAProvider() {
         starter().withBean(ScheduledJob.class).run(context -> assertThat(context.getBean(ScheduledJob.class).run()).isEqualTo("scheduled"));
+    }
+
+    @Test
+    void thePrefixComesBeforeTheNamesOfTheAnnotationTheRegistryAndShedLock() {
+        starter().withBean(AnnotationTest.Jobs.class).withBean(ScheduledJob.class).withPropertyValues("ticketlock.prefix=billing/")
+                .run(context -> {
+                    var jobs = context.getBean(AnnotationTest.Jobs.class);
+                    var registry = context.getBean(TicketLockRegistry.class);
+                    try (Held ofAnotherApplication = SERVER.client().lock(List.of("k", "scheduled")).acquire()) {
+                        assertThat(jobs.under("k", () -> registry.obtain("k").held().keys())).containsExactly("billing/k");
+                        assertThat(context.getBean(ScheduledJob.class).run()).isEqualTo("billing/scheduled");
+                        ofAnotherApplication.check();
+                    }
+                    assertThatThrownBy(() -> jobs.under("", () -> null)).isInstanceOf(IllegalArgumentException.class);
+                    assertThatThrownBy(() -> registry.obtain("")).isInstanceOf(IllegalArgumentException.class);
+                });
+    }
+
+    static class Renewer {
+        final RenewableLockRegistry registry;
+
+        Renewer(RenewableLockRegistry registry) {
+            this.registry = registry;
+        }
+    }
+
+    @Test
+    void theRegistryRenewsOnRequest() {
+        starter().withBean(Renewer.class).withPropertyValues("ticketlock.prefix=billing/").run(context -> {
+            RenewableLockRegistry registry = context.getBean(Renewer.class).registry;
+            assertThatThrownBy(() -> registry.renewLock("k")).isInstanceOf(IllegalMonitorStateException.class);
+            var lock = (TransactionalLock) registry.obtain("k");
+            lock.lock();
+            registry.renewLock("k");
+            context.getBean(TicketLockRegistry.class).renewLock("k", Duration.ofHours(1));
+            assertThat(lock.held().remaining()).isGreaterThan(Duration.ofMinutes(50));
+            SERVER.client().release("billing/k", lock.held().token());
+            assertThatThrownBy(() -> registry.renewLock("k")).isInstanceOf(LockLostException.class);
+            assertThatThrownBy(lock::unlock).isInstanceOf(LockLostException.class);
+        });
+        assertThat(TicketLockRegistry.class.getMethods()).as("methods that this version of Spring Integration has added")
+                .noneMatch(method -> Modifier.isAbstract(method.getModifiers()));
     }
 
     @EnableTransactionManagement(order = 0)

@@ -3,137 +3,28 @@ package starter;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import example.Application;
 import example.Counter;
-import example.Counters;
-import example.Increments;
 import example.Label;
-import jakarta.persistence.EntityManager;
-import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.EntityNotFoundException;
-import jakarta.persistence.PersistenceContext;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.springframework.beans.factory.annotation.Autowired;
-import org.springframework.boot.test.context.SpringBootTest;
-import org.springframework.context.annotation.Import;
+import org.junit.jupiter.api.condition.EnabledIf;
 import org.springframework.dao.DataAccessException;
-import org.springframework.integration.support.locks.LockRegistry;
-import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.support.JdbcTransactionManager;
-import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.IllegalTransactionStateException;
-import org.springframework.transaction.annotation.Propagation;
-import org.springframework.transaction.annotation.Transactional;
-import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 import ticketlock.FencedOffException;
-import ticketlock.Held;
-import ticketlock.LockLostException;
 import ticketlock.spring.CurrentLock;
 import ticketlock.spring.TicketLock;
-import ticketlock.spring.TransactionFence;
-import ticketlock.spring.TransactionalLock;
 
-/** The late release and the fence, with PostgreSQL. */
-@SpringBootTest(classes = Application.class)
-@Import(TransactionTest.Scopes.class)
-class TransactionTest extends WithServer {
-    static final String KEY = "counter/c";
-
-    @Autowired
-    Scopes in;
-    @Autowired
-    Increments increments;
-    @Autowired
-    Counters counters;
-    @Autowired
-    TransactionFence fence;
-    @Autowired
-    LockRegistry registry;
-    @Autowired
-    JdbcTemplate jdbc;
-    @Autowired
-    EntityManagerFactory factory;
-    @PersistenceContext
-    EntityManager entities;
-
-    static class Scopes {
-        @Transactional
-        public void transaction(Runnable work) {
-            work.run();
-        }
-
-        @Transactional(propagation = Propagation.REQUIRES_NEW)
-        public void newTransaction(Runnable work) {
-            work.run();
-        }
-
-        @TicketLock(key = "#key")
-        public void lock(String key, Runnable work) {
-            work.run();
-        }
-
-        @TicketLock(key = "'counter/c'", shared = true)
-        public void readLock(Runnable work) {
-            work.run();
-        }
-
-        @TicketLock(key = "'counter/c'")
-        @Transactional
-        public void lockedTransaction(Runnable work) {
-            work.run();
-        }
-
-        @TicketLock(key = "'counter/c'")
-        @Transactional(propagation = Propagation.REQUIRES_NEW)
-        public void lockedNewTransaction(Runnable work) {
-            work.run();
-        }
-    }
-
-    @BeforeEach
-    void resetCounter() {
-        jdbc.execute("DELETE FROM label; DELETE FROM counter WHERE name = 'c'; INSERT INTO counter VALUES ('c', 0)");
-    }
-
-    private long total() {
-        return jdbc.queryForObject("SELECT total FROM counter WHERE name = 'c'", Long.class);
-    }
-
-    private Counter counter() {
-        return counters.findById("c").orElseThrow();
-    }
-
-    private void fencedIncrement() {
-        increments.fenced("c", point -> { });
-    }
-
-    private static void nothing() {
-    }
-
-    private static void elsewhere(Runnable work) {
-        CompletableFuture.runAsync(work).join();
-    }
-
-    /** Does what spring.jpa.open-in-view does for a request. */
-    private void inRequest(Runnable work) {
-        try (EntityManager manager = factory.createEntityManager()) {
-            TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(manager));
-            work.run();
-        } finally {
-            TransactionSynchronizationManager.unbindResource(factory);
-        }
-    }
-
+/** The late release and the fence. */
+class TransactionTest extends WithDatabase {
     @Test
     void theLastUnlockTakesEffectAtTheCommitOrRollback() {
         Lock lock = registry.obtain(KEY);
@@ -195,30 +86,11 @@ class TransactionTest extends WithServer {
     @Test
     void aCallbackAfterTheCommitMayLockAndFenceAgain() {
         in.transaction(() -> {
-            TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-                @Override
-                public void afterCommit() {
-                    in.lockedNewTransaction(TransactionTest.this::fencedIncrement);
-                }
-            });
+            afterCommit(() -> in.lockedNewTransaction(this::fencedIncrement));
             fencedIncrement();
         });
         assertThat(total()).isEqualTo(2);
         assertThat(isHeld(KEY)).isFalse();
-    }
-
-    @Test
-    void aLossBeforeTheCommitRollsBack() {
-        assertThatThrownBy(() -> in.transaction(() -> {
-            TransactionalLock lock = (TransactionalLock) registry.obtain(KEY);
-            lock.lock();
-            Held held = lock.held();
-            counter().increment();
-            lock.unlock();
-            takeAway(held);
-        })).isInstanceOf(LockLostException.class);
-        assertThat(total()).isZero();
-        fencedIncrement();
     }
 
     @Test
@@ -241,6 +113,32 @@ class TransactionTest extends WithServer {
     }
 
     @Test
+    void aNewTransactionUnderAnotherLockPassesTheFence() {
+        Runnable inner = () -> in.newTransactionUnderAnotherLock(() -> {
+            fence.fence();
+            counter().increment();
+        });
+        in.lockedTransaction(() -> {
+            fence.fence();
+            inner.run();
+        });
+        assertThat(total()).isOne();
+        assertThatThrownBy(() -> in.lockedTransaction(() -> { // without its own fence, the outer transaction keeps nobody out
+            takeAway(CurrentLock.held());
+            elsewhere(this::fencedIncrement);
+            inner.run();
+        })).isInstanceOf(FencedOffException.class);
+        assertThatThrownBy(() -> in.lockedTransaction(() -> {
+            fence.fence();
+            in.newTransactionUnderAnotherLock(() -> {
+                takeAway(CurrentLock.held());
+                elsewhere(() -> in.newTransactionUnderAnotherLock(fence::fence));
+                fence.fence();
+            });
+        })).isInstanceOf(FencedOffException.class);
+    }
+
+    @Test
     void readersDoNotFenceEachOtherOff() {
         in.readLock(() -> {
             elsewhere(() -> in.readLock(() -> in.transaction(fence::fence)));
@@ -248,23 +146,20 @@ class TransactionTest extends WithServer {
         });
     }
 
+    /** Only PostgreSQL aborts a transaction when one of its statements fails. */
     @Test
-    void aLossIsNoFailureOnceAFencedTransactionIsCommitted() {
-        in.lockedTransaction(() -> {
-            fence.fence();
-            counter().increment();
-            takeAway(CurrentLock.held());
-        });
-        assertThat(total()).isEqualTo(1);
-    }
-
-    @Test
+    @EnabledIf("starter.Database#isPostgreSQL")
     void aCaughtFailureDoesNotLookLikeACommit() {
         assertThatThrownBy(() -> in.lockedTransaction(() -> {
             fence.fence();
             jdbc.update("UPDATE counter SET total = 1 WHERE name = 'c'");
             assertThatThrownBy(() -> jdbc.execute("SELECT 1 / 0")).isInstanceOf(DataAccessException.class);
         })).isInstanceOf(DataAccessException.class);
+        assertThat(total()).isZero();
+    }
+
+    @Test
+    void aRollbackByTheWorkDoesNotLookLikeACommit() {
         assertThatThrownBy(() -> in.lockedTransaction(() -> {
             fence.fence();
             jdbc.execute("ROLLBACK");
@@ -272,16 +167,8 @@ class TransactionTest extends WithServer {
         assertThat(total()).isZero();
     }
 
-    private static void beforeCommit(Runnable callback) {
-        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-            @Override
-            public void beforeCommit(boolean readOnly) {
-                callback.run();
-            }
-        });
-    }
-
     @Test
+    @EnabledIf("starter.Database#isPostgreSQL")
     void aFailureThatACallbackHasCaughtDoesNotLookLikeACommit() {
         Runnable update = () -> {
             fence.fence();

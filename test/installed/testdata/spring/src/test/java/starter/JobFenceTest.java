@@ -1,0 +1,68 @@
+package starter;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockProvider;
+import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.annotation.Autowired;
+import ticketlock.FencedOffException;
+import ticketlock.shedlock.JobLock;
+
+/** The fence in a ShedLock job. */
+class JobFenceTest extends WithDatabase {
+    @Autowired
+    LockProvider provider;
+
+    private void job(String name, Runnable work) {
+        new DefaultLockingTaskExecutor(provider).executeWithLock(work,
+                new LockConfiguration(Instant.now(), name, Duration.ofHours(1), Duration.ZERO));
+    }
+
+    private void fencedWrite() {
+        in.transaction(() -> {
+            fence.fence();
+            counter().increment();
+        });
+    }
+
+    /** Runs the work in a job that the next run has overtaken. */
+    private void lateJob(Runnable work) {
+        job("report", () -> {
+            takeAway(JobLock.current().held());
+            elsewhere(() -> job("report", this::fencedWrite));
+            work.run();
+        });
+    }
+
+    @Test
+    void aLateJobIsFencedOff() {
+        List<Runnable> writes = List.of(this::fencedWrite, () -> job("inner", this::fencedWrite),
+                () -> in.lockedTransaction(() -> fence.fence(JobLock.current().held())));
+        for (Runnable write : writes) {
+            assertThatThrownBy(() -> lateJob(write)).isInstanceOf(FencedOffException.class);
+        }
+        assertThat(total()).as("the writes of the next runs").isEqualTo(writes.size());
+    }
+
+    @Test
+    void aLockedMethodRestsOnItsOwnLock() {
+        lateJob(this::fencedIncrement);
+        assertThat(total()).isEqualTo(2);
+    }
+
+    @Test
+    void aFencedJobMayCallOthersThatHaveNewTransactions() {
+        job("report", () -> in.transaction(() -> {
+            fence.fence();
+            in.lockedNewTransaction(this::fencedWrite);
+            job("inner", () -> in.newTransaction(this::fencedWrite));
+        }));
+        assertThat(total()).isEqualTo(2);
+    }
+}

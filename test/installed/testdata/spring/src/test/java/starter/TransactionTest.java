@@ -4,10 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import example.Counter;
-import example.Label;
-import jakarta.persistence.EntityNotFoundException;
 import java.util.Collections;
-import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Executors;
 import java.util.concurrent.locks.Lock;
@@ -234,33 +231,6 @@ class TransactionTest extends WithDatabase {
             });
         });
         assertThat(total()).isEqualTo(2);
-    }
-
-    @Test
-    void anEntityThatWasChangedOrDeletedMeanwhileIsAnError() {
-        inRequest(() -> {
-            counter().increment();
-            assertThatThrownBy(this::fencedIncrement).hasMessageContaining("not flushed");
-        });
-        assertThat(total()).isZero();
-        inRequest(() -> {
-            counter();
-            jdbc.update("DELETE FROM counter WHERE name = 'c'");
-            assertThatThrownBy(this::fencedIncrement).isInstanceOf(EntityNotFoundException.class);
-        });
-    }
-
-    @Test
-    void aChangedCollectionAndAPendingInsertOrDeleteAreUnflushedChanges() {
-        jdbc.update("INSERT INTO label VALUES (1, 'c')");
-        List<Runnable> changes = List.of(() -> counter().labels().remove(0), () -> entities.persist(new Label()),
-                () -> entities.remove(entities.find(Label.class, 1L)));
-        for (Runnable change : changes) {
-            assertThatThrownBy(() -> in.transaction(() -> {
-                change.run();
-                fencedIncrement();
-            })).hasMessageContaining("not flushed");
-        }
     }
 
     @Test

@@ -1,0 +1,131 @@
+package ticketlock.spring;
+
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.TypedQuery;
+import java.sql.Connection;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.hibernate.CacheMode;
+import org.hibernate.Filter;
+import org.hibernate.FlushMode;
+import org.hibernate.SessionBuilder;
+import org.hibernate.SessionFactory;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.internal.FilterImpl;
+import org.hibernate.persister.collection.CollectionPersister;
+import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.type.EntityType;
+import org.hibernate.type.Type;
+
+/**
+ * Reads copies of loaded entities and of their loaded collections, with one query for each entity type and one for each collection
+ * property. The copies belong to a second session on the same connection, so they show what the transaction itself has flushed.
+ */
+final class FreshRows {
+    /** Far below every driver's limit on parameters, even for composite IDs, whose long lists would overflow PostgreSQL's stack. */
+    private static final int IDS_PER_QUERY = 1000;
+
+    private final SessionImplementor reader;
+
+    private FreshRows(SessionImplementor reader) {
+        this.reader = reader;
+    }
+
+    /** Gives each entity its copy, and then runs the work. The copies are usable until that returns. */
+    static void read(SessionImplementor session, List<LoadedEntity> entities, Runnable work) {
+        if (entities.isEmpty()) {
+            return;
+        }
+        session.doWork(connection -> {
+            try (SessionImplementor reader = openReader(session, connection)) {
+                FreshRows rows = new FreshRows(reader);
+                // A filter must not make an entity look deleted, but it decides what a collection contains.
+                List.copyOf(reader.getLoadQueryInfluencers().getEnabledFilterNames()).forEach(reader::disableFilter);
+                rows.readEntities(entities);
+                session.getLoadQueryInfluencers().getEnabledFilters().values().forEach(rows::enable);
+                rows.readCollections(entities);
+                entities.forEach(entity -> entity.compareWithCopyIn(reader));
+                work.run();
+            }
+        });
+    }
+
+    private static SessionImplementor openReader(SessionImplementor session, Connection connection) {
+        SessionFactory factory = session.getFactory();
+        SessionBuilder builder = factory.withOptions().connection(connection).autoJoinTransactions(false).flushMode(FlushMode.MANUAL)
+                .clearEventListeners();
+        if (session.getTenantIdentifierValue() != null) {
+            builder.tenantIdentifier(session.getTenantIdentifierValue());
+        }
+        SessionImplementor reader = (SessionImplementor) builder.openSession();
+        reader.setCacheMode(CacheMode.IGNORE);
+        reader.setFetchBatchSize(IDS_PER_QUERY); // for associations to classes that can have no proxy
+        return reader;
+    }
+
+    private void enable(Filter filter) {
+        Filter copy = reader.enableFilter(filter.getName());
+        ((FilterImpl) filter).getParameters().forEach((name, value) -> {
+            if (value instanceof Collection<?> list) {
+                copy.setParameterList(name, list);
+            } else if (value instanceof Object[] list) {
+                copy.setParameterList(name, list);
+            } else {
+                copy.setParameter(name, value);
+            }
+        });
+    }
+
+    private void readEntities(List<LoadedEntity> entities) {
+        Map<EntityPersister, List<Object>> ids = new LinkedHashMap<>();
+        for (LoadedEntity entity : entities) {
+            ids.computeIfAbsent(entity.entry().getPersister(), type -> new ArrayList<>()).add(entity.entry().getId());
+        }
+        ids.forEach((type, ofType) -> query(type, neverLazyAssociations(type), ofType));
+    }
+
+    private void readCollections(List<LoadedEntity> entities) {
+        Map<CollectionPersister, List<Object>> ownerIds = new LinkedHashMap<>();
+        for (LoadedEntity entity : entities) {
+            for (CollectionPersister role : entity.loadedCollectionRoles()) {
+                ownerIds.computeIfAbsent(role, absent -> new ArrayList<>()).add(entity.entry().getId());
+            }
+        }
+        ownerIds.forEach((role, ids) -> {
+            EntityPersister owner = role.getOwnerEntityPersister();
+            query(owner, List.of(role.getRole().substring(owner.getEntityName().length() + 1)), ids);
+        });
+    }
+
+    /** Returns the associations that Hibernate would load with a query for each row, unless they are joined. */
+    private static List<String> neverLazyAssociations(EntityPersister type) {
+        List<String> names = new ArrayList<>();
+        Type[] properties = type.getPropertyTypes();
+        for (int i = 0; i < properties.length; i++) {
+            if (properties[i] instanceof EntityType association
+                    && (association.isOneToOne() || !association.isReferenceToPrimaryKey() || association.isNullable())) {
+                names.add(type.getPropertyNames()[i]);
+            }
+        }
+        return names;
+    }
+
+    /** The results stay in the reader's persistence context. */
+    private void query(EntityPersister type, List<String> fetched, List<Object> ids) {
+        StringBuilder text = new StringBuilder("SELECT e FROM " + type.getEntityName() + " e");
+        fetched.forEach(path -> text.append(" LEFT JOIN FETCH e.").append(path));
+        text.append(" WHERE id(e) IN :ids");
+        EntityManager manager = reader;
+        for (int from = 0; from < ids.size(); from += IDS_PER_QUERY) {
+            TypedQuery<Object> query = manager.createQuery(text.toString(), Object.class);
+            if (type.getMappedClass() != Map.class) {
+                // An empty graph makes eager associations lazy.
+                query.setHint("jakarta.persistence.fetchgraph", manager.createEntityGraph(type.getMappedClass()));
+            }
+            query.setParameter("ids", ids.subList(from, Math.min(from + IDS_PER_QUERY, ids.size()))).getResultList();
+        }
+    }
+}

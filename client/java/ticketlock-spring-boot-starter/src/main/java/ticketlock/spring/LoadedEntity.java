@@ -1,0 +1,216 @@
+package ticketlock.spring;
+
+import java.sql.Blob;
+import java.sql.Clob;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Set;
+import org.hibernate.LockMode;
+import org.hibernate.bytecode.enhance.spi.LazyPropertyInitializer;
+import org.hibernate.engine.spi.EntityEntry;
+import org.hibernate.engine.spi.PersistenceContext;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.engine.spi.Status;
+import org.hibernate.persister.collection.CollectionPersister;
+import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.type.CollectionType;
+import org.hibernate.type.ComponentType;
+import org.hibernate.type.Type;
+
+/**
+ * An entity during one refresh. Each property has three values: the <i>loaded</i> one, which the session last read or wrote, the
+ * <i>current</i> one in the entity, and the <i>fresh</i> one in the database. The entity is <i>dirty</i> if a current value differs from
+ * the loaded one, and <i>changed</i> if a fresh one does.
+ */
+final class LoadedEntity {
+    private static final Object UNFETCHED = LazyPropertyInitializer.UNFETCHED_PROPERTY;
+
+    private final SessionImplementor session;
+    private final PropertyValues values;
+    private final Object instance;
+    private final EntityEntry entry;
+    private final EntityPersister persister;
+    private final Type[] types;
+    private final Object[] current;
+    private final Object[] loaded;
+    private final List<LoadedCollection> collections = new ArrayList<>();
+    private final BitSet changedProperties = new BitSet();
+    /** Is null if the row is gone. */
+    private Object[] fresh;
+    private Object freshVersion;
+
+    LoadedEntity(SessionImplementor session, PropertyValues values, Object instance, EntityEntry entry) {
+        this.session = session;
+        this.values = values;
+        this.instance = instance;
+        this.entry = entry;
+        persister = entry.getPersister();
+        types = persister.getPropertyTypes();
+        current = persister.getValues(instance);
+        loaded = entry.getLoadedState() != null ? entry.getLoadedState() : current; // a read-only entity has no loaded state
+        findCollections(types, current);
+    }
+
+    private void findCollections(Type[] propertyTypes, Object[] propertyValues) {
+        for (int i = 0; i < propertyTypes.length; i++) {
+            if (propertyValues[i] == UNFETCHED) {
+                continue;
+            }
+            if (propertyTypes[i] instanceof CollectionType type) {
+                collections.add(new LoadedCollection(session, values, instance, type, propertyValues[i]));
+            } else if (propertyTypes[i] instanceof ComponentType type) {
+                findCollections(type.getSubtypes(), type.getPropertyValues(propertyValues[i]));
+            }
+        }
+    }
+
+    Object instance() {
+        return instance;
+    }
+
+    EntityEntry entry() {
+        return entry;
+    }
+
+    List<CollectionPersister> loadedCollectionRoles() {
+        return collections.stream().filter(LoadedCollection::isLoaded).map(LoadedCollection::role).toList();
+    }
+
+    void compareWithCopyIn(SessionImplementor reader) {
+        PersistenceContext copies = reader.getPersistenceContextInternal();
+        Object copy = copies.getEntity(entry.getEntityKey());
+        EntityEntry ofCopy = copy == null ? null : copies.getEntry(copy);
+        if (ofCopy == null || ofCopy.getPersister() != persister) {
+            return;
+        }
+        // The loaded state is the row itself, whereas a @PostLoad method may have changed the copy.
+        fresh = ofCopy.getLoadedState() != null ? ofCopy.getLoadedState().clone() : persister.getValues(copy);
+        freshVersion = ofCopy.getVersion();
+        for (int i = 0; i < types.length; i++) {
+            if (loaded[i] == UNFETCHED || types[i] instanceof CollectionType) {
+                continue;
+            }
+            if (fresh[i] == UNFETCHED) {
+                fresh[i] = ((LazyPropertyInitializer) persister).initializeLazyProperty(persister.getPropertyNames()[i], copy, reader);
+            }
+            changedProperties.set(i, !values.same(types[i], loaded[i], fresh[i]));
+        }
+        collections.forEach(collection -> collection.compareWithCopyIn(reader));
+    }
+
+    boolean isGone() {
+        return fresh == null;
+    }
+
+    boolean isRemoved() {
+        return entry.getStatus() == Status.DELETED;
+    }
+
+    /** Returns whether Hibernate will refuse to write the entity. With {@code @OptimisticLocking}, the columns serve as the version. */
+    boolean isOutdated() {
+        if (isGone()) {
+            return true;
+        }
+        if (persister.isVersioned()) {
+            return !values.same(persister.getVersionType(), entry.getVersion(), freshVersion);
+        }
+        return persister.optimisticLockStyle().isAllOrDirty() && isRowChanged();
+    }
+
+    boolean isChanged() {
+        return !changedProperties.isEmpty() || collections.stream().anyMatch(LoadedCollection::isChanged);
+    }
+
+    /**
+     * Leaves out what the entity never writes, such as a formula, since that also follows the program's changes to other entities. A large
+     * object is a new locator each time it is read, so it only seems changed.
+     */
+    private boolean isRowChanged() {
+        return changedProperties.stream().anyMatch(i -> isWritable(i) && !(fresh[i] instanceof Blob || fresh[i] instanceof Clob));
+    }
+
+    boolean isDirty() {
+        for (int i = 0; i < types.length; i++) {
+            if (isWritable(i) && isDirty(i)) {
+                return true;
+            }
+        }
+        return isRemoved() || collections.stream().anyMatch(collection -> collection.isOwned() && collection.isDirty());
+    }
+
+    private boolean isDirty(int property) {
+        return current[property] != loaded[property]
+                && (loaded[property] == UNFETCHED || !values.same(types[property], loaded[property], current[property]));
+    }
+
+    private boolean isWritable(int property) {
+        return persister.getPropertyUpdateability()[property];
+    }
+
+    /**
+     * Returns whether an unflushed change may rest on a value that somebody else has changed. Nobody can have changed a row since this
+     * transaction wrote it, so there a difference is the work of the database, which rounds numbers and runs triggers.
+     */
+    boolean hasConflict() {
+        boolean changedByOthers = entry.getLockMode() != LockMode.WRITE && isRowChanged()
+                || collections.stream().anyMatch(collection -> collection.isOwned() && collection.isChanged());
+        return changedByOthers && isDirty() || collections.stream().anyMatch(LoadedCollection::hasConflict);
+    }
+
+    /** Takes over each changed property that is not dirty, in such a way that Hibernate finds nothing to write. */
+    void updateProperties() {
+        if (changedProperties.isEmpty()) {
+            return;
+        }
+        for (int i : changedProperties.stream().filter(property -> !isDirty(property)).toArray()) {
+            Object value = values.update(types[i], current[i], fresh[i], instance);
+            persister.setValue(instance, i, value);
+            loaded[i] = types[i].deepCopy(value, session.getFactory());
+        }
+        if (persister.isVersioned()) {
+            entry.postInsert(freshVersion); // despite its name, this only sets the version
+        }
+        if (persister.hasNaturalIdentifier()) {
+            Object naturalId = persister.getNaturalIdMapping().extractNaturalIdFromEntity(instance);
+            session.getPersistenceContextInternal().getNaturalIdResolutions().cacheResolutionFromLoad(entry.getId(), naturalId, persister);
+        }
+        if (persister.canWriteToCache()) {
+            session.getFactory().getCache().evictEntityData(persister.getEntityName(), entry.getId());
+        }
+    }
+
+    void updateCollections(Set<Object> changedEntities) {
+        collections.forEach(collection -> collection.update(changedEntities));
+    }
+
+    /** They may derive transient fields from the persistent ones. */
+    void runPostLoadCallbacks() {
+        session.getFactory().getEventEngine().getCallbackRegistry().postLoad(instance);
+    }
+
+    /** Unlike EntityManager.detach, this does not cascade to other entities, whose changes would be dropped. */
+    void detach() {
+        PersistenceContext context = session.getPersistenceContextInternal();
+        List<Object> before = detachedState();
+        FencedSession.of(session).replaced().watchDetached(toString(), () -> !detachedState().equals(before));
+        collections.forEach(LoadedCollection::detach);
+        context.removeEntityHolder(entry.getEntityKey());
+        context.removeEntry(instance);
+    }
+
+    private List<Object> detachedState() {
+        List<Object> state = new ArrayList<>();
+        Object[] now = persister.getValues(instance);
+        for (int i = 0; i < types.length; i++) {
+            state.add(now[i] == UNFETCHED ? UNFETCHED : values.snapshot(types[i], now[i]));
+        }
+        collections.forEach(collection -> state.add(collection.snapshot()));
+        return state;
+    }
+
+    @Override
+    public String toString() {
+        return persister.getEntityName() + " with the ID " + entry.getId();
+    }
+}

@@ -1,0 +1,136 @@
+package ticketlock.spring;
+
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.EntityNotFoundException;
+import jakarta.persistence.OptimisticLockException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.hibernate.Hibernate;
+import org.hibernate.engine.spi.EntityEntry;
+import org.hibernate.engine.spi.SessionImplementor;
+import org.hibernate.engine.spi.Status;
+import org.hibernate.proxy.HibernateProxy;
+
+/**
+ * Decides what the fence does with the entities of one Hibernate session. It compares each with its row, and never flushes.
+ *
+ * <ol>
+ * <li>An entity whose row is unchanged is left alone, with or without unflushed changes.
+ * <li>An entity whose version has changed, or whose row is gone, is <i>outdated</i>. It is left alone too, so that writing it fails as it
+ *     does without the fence. It is updated only if the program names it in the call, or looks it up again: see {@link Lookups}.
+ * <li>Any other changed entity is updated in place. If it has unflushed changes, the fence throws.
+ * </ol>
+ *
+ * <p>Hibernate's own refresh does not serve: it takes a query for each entity, cascades to others, and replaces the collections and
+ * embeddables that the program may have kept.
+ */
+final class SessionRefresh {
+    private final SessionImplementor session;
+
+    SessionRefresh(SessionImplementor session) {
+        this.session = session;
+    }
+
+    static SessionRefresh of(EntityManager manager) {
+        return new SessionRefresh(manager.unwrap(SessionImplementor.class));
+    }
+
+    /** Unlike EntityManager.contains, this accepts any object. */
+    boolean manages(Object entity) {
+        if (entity instanceof HibernateProxy proxy) {
+            return proxy.getHibernateLazyInitializer().getSession() == session;
+        }
+        return entity != null && session.getPersistenceContextInternal().isEntryFor(entity);
+    }
+
+    void atFence(Object[] named) {
+        Set<Object> wanted = Collections.newSetFromMap(new IdentityHashMap<>());
+        for (Object entity : named) {
+            if (manages(entity)) {
+                wanted.add(Hibernate.unproxy(entity));
+            }
+        }
+        PropertyValues values = new PropertyValues(session);
+        List<LoadedEntity> entities = loadedEntities(values);
+        FreshRows.read(session, entities, () -> {
+            // Every refusal comes before the first update.
+            entities.forEach(entity -> check(entity, wanted.contains(entity.instance())));
+            List<LoadedEntity> toUpdate = new ArrayList<>();
+            for (LoadedEntity entity : entities) {
+                if (entity.isOutdated() && !wanted.contains(entity.instance())) {
+                    FencedSession.of(session).lookups().await(entity.instance(), entity.entry());
+                } else if (!entity.isRemoved()) {
+                    toUpdate.add(entity);
+                }
+            }
+            update(toUpdate, entities);
+        });
+    }
+
+    /**
+     * Updates an outdated entity that the program is looking up. One with unflushed changes stays outdated, so that its flush fails.
+     *
+     * @param mayDetach whether to detach the entity if its row is gone
+     * @return whether the entity has been updated or detached
+     */
+    boolean atLookup(Object instance, EntityEntry entry, boolean mayDetach) {
+        LoadedEntity entity = new LoadedEntity(session, new PropertyValues(session), instance, entry);
+        if (entity.isDirty()) {
+            return false;
+        }
+        FreshRows.read(session, List.of(entity), () -> {
+            if (!entity.isGone()) {
+                check(entity, true);
+                update(List.of(entity), List.of(entity));
+            } else if (mayDetach) {
+                entity.detach();
+            }
+        });
+        return !entity.isGone() || mayDetach;
+    }
+
+    private List<LoadedEntity> loadedEntities(PropertyValues values) {
+        List<LoadedEntity> entities = new ArrayList<>();
+        for (Map.Entry<Object, EntityEntry> loaded : session.getPersistenceContextInternal().reentrantSafeEntityEntries()) {
+            EntityEntry entry = loaded.getValue();
+            Status status = entry.getStatus();
+            if ((status == Status.MANAGED || status == Status.READ_ONLY || status == Status.DELETED) && entry.isExistsInDatabase()
+                    && Hibernate.isInitialized(loaded.getKey())) {
+                entities.add(new LoadedEntity(session, values, loaded.getKey(), entry));
+            }
+        }
+        return entities;
+    }
+
+    private static void check(LoadedEntity entity, boolean named) {
+        if (entity.isOutdated()) {
+            if (!named) {
+                return;
+            }
+            if (entity.isGone()) {
+                throw new EntityNotFoundException("the fence cannot refresh " + entity + ", because its row has been deleted");
+            }
+            if (entity.isDirty()) {
+                throw new OptimisticLockException("the fence cannot refresh " + entity + ", because its changes are not flushed and rest"
+                        + " on an earlier version", null, entity.instance());
+            }
+        }
+        if (entity.hasConflict()) {
+            throw new IllegalStateException(entity + " has changed in the database, and also has changes that are not flushed and may rest"
+                    + " on what was read before the lock; call the fence before you change it");
+        }
+    }
+
+    /** The collections come second, since the place of an element in a set depends on its values. */
+    private static void update(List<LoadedEntity> toUpdate, List<LoadedEntity> compared) {
+        Set<Object> changed = Collections.newSetFromMap(new IdentityHashMap<>());
+        compared.stream().filter(LoadedEntity::isChanged).forEach(entity -> changed.add(entity.instance()));
+        toUpdate.forEach(LoadedEntity::updateProperties);
+        toUpdate.forEach(entity -> entity.updateCollections(changed));
+        toUpdate.stream().filter(entity -> changed.contains(entity.instance())).forEach(LoadedEntity::runPostLoadCallbacks);
+    }
+}

@@ -1,0 +1,38 @@
+-- The tables of example.shop.Shop, for PostgreSQL and MariaDB, with the rows that each test begins with.
+CREATE TABLE IF NOT EXISTS refund (id bigint PRIMARY KEY, version bigint, code varchar(20), amount bigint);
+CREATE TABLE IF NOT EXISTS refund_note (refund_id bigint, note varchar(20));
+CREATE TABLE IF NOT EXISTS cart (id bigint PRIMARY KEY, total bigint, touched timestamp(6) NULL, city varchar(20), settings varchar(20));
+CREATE TABLE IF NOT EXISTS cart_item (cart_id bigint, item varchar(20));
+CREATE TABLE IF NOT EXISTS cart_stop (cart_id bigint, place int, town varchar(20));
+CREATE TABLE IF NOT EXISTS cart_price (cart_id bigint, item varchar(20), price bigint);
+CREATE TABLE IF NOT EXISTS cart_size (cart_id bigint, place int, size int);
+CREATE TABLE IF NOT EXISTS cart_phone (cart_id bigint, phone varchar(20));
+CREATE TABLE IF NOT EXISTS cart_refund (cart_id bigint, refund_id bigint);
+CREATE TABLE IF NOT EXISTS line (id bigint PRIMARY KEY, amount bigint, cart_id bigint, refund_id bigint);
+CREATE TABLE IF NOT EXISTS parcel (id bigint PRIMARY KEY, line_id bigint, town varchar(20), grams bigint);
+CREATE TABLE IF NOT EXISTS parcel_detail (id bigint PRIMARY KEY, remark varchar(20));
+CREATE TABLE IF NOT EXISTS stock (aisle bigint, board varchar(20), amount bigint, PRIMARY KEY (aisle, board));
+CREATE TABLE IF NOT EXISTS delivery (aisle bigint, board varchar(20), version bigint, amount bigint, PRIMARY KEY (aisle, board));
+CREATE TABLE IF NOT EXISTS payment (id bigint PRIMARY KEY, amount bigint);
+CREATE TABLE IF NOT EXISTS card (id bigint PRIMARY KEY, holder varchar(20));
+CREATE TABLE IF NOT EXISTS rate (id bigint PRIMARY KEY, amount bigint);
+CREATE TABLE IF NOT EXISTS voucher (id bigint PRIMARY KEY, amount bigint);
+
+DELETE FROM refund; INSERT INTO refund VALUES (1, 0, 'first', 10), (2, 0, 'second', 10);
+DELETE FROM refund_note; INSERT INTO refund_note VALUES (1, 'old');
+DELETE FROM cart; INSERT INTO cart VALUES (1, 10, NULL, 'old', 'red');
+DELETE FROM cart_item; INSERT INTO cart_item VALUES (1, 'a'), (1, 'b');
+DELETE FROM cart_stop; INSERT INTO cart_stop VALUES (1, 0, 'a'), (1, 1, 'b');
+DELETE FROM cart_price; INSERT INTO cart_price VALUES (1, 'a', 1);
+DELETE FROM cart_size; INSERT INTO cart_size VALUES (1, 0, 1000);
+DELETE FROM cart_phone; INSERT INTO cart_phone VALUES (1, 'a');
+DELETE FROM cart_refund; INSERT INTO cart_refund VALUES (1, 1);
+DELETE FROM line; INSERT INTO line VALUES (1, 10, 1, 1), (2, 20, 1, NULL);
+DELETE FROM parcel; INSERT INTO parcel VALUES (1, 1, 'old', 10), (2, NULL, 'old', 10);
+DELETE FROM parcel_detail; INSERT INTO parcel_detail VALUES (1, 'old');
+DELETE FROM stock; INSERT INTO stock VALUES (1, 'a', 10);
+DELETE FROM delivery; INSERT INTO delivery VALUES (1, 'a', 0, 10);
+DELETE FROM payment; INSERT INTO payment VALUES (1, 10);
+DELETE FROM card; INSERT INTO card VALUES (1, 'old');
+DELETE FROM rate; INSERT INTO rate VALUES (1, 10);
+DELETE FROM voucher; INSERT INTO voucher VALUES (1, 10);

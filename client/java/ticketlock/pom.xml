@@ -11,6 +11,11 @@
   <artifactId>ticketlock</artifactId>
   <description>The Java client of ticketd. It has no dependencies.</description>
 
+  <properties>
+    <!-- The jar carries the fence's SQL. A build in a copy of client/java names this directory on the command line. -->
+    <fencing.directory>${project.basedir}/../../../deploy/fencing</fencing.directory>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>net.jqwik</groupId>
@@ -27,6 +32,18 @@
   </dependencies>
 
   <build>
+    <resources>
+      <resource>
+        <directory>src/main/resources</directory>
+      </resource>
+      <resource>
+        <directory>${fencing.directory}</directory>
+        <targetPath>ticketlock/fencing</targetPath>
+        <includes>
+          <include>*.sql</include>
+        </includes>
+      </resource>
+    </resources>
     <plugins>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>

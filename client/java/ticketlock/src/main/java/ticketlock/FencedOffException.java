@@ -9,7 +9,8 @@ import java.sql.SQLException;
 public final class FencedOffException extends LockException {
     private static final long serialVersionUID = 1L;
 
-    FencedOffException(Held held, SQLException refusal) {
+    /** Makes the exception for a fence that has called the database itself, and got this refusal. */
+    public FencedOffException(Held held, SQLException refusal) {
         super("the " + held + " is fenced off: a newer holder has claimed it in the database", refusal);
     }
 }

@@ -92,7 +92,7 @@ public final class Held implements AutoCloseable {
     }
 
     /** Returns how many may hold each key at once, or 0 for a shared lock. */
-    int limit() {
+    public int limit() {
         return lease.options.limit;
     }
 

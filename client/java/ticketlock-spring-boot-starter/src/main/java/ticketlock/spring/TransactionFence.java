@@ -3,7 +3,10 @@ package ticketlock.spring;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.locks.Lock;
 import javax.sql.DataSource;
 import org.springframework.core.Ordered;
@@ -12,31 +15,32 @@ import org.springframework.jdbc.core.ConnectionCallback;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.transaction.IllegalTransactionStateException;
+import org.springframework.transaction.TransactionException;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
-import ticketlock.Fence;
 import ticketlock.Held;
 import ticketlock.LockView;
 import ticketlock.shedlock.JobLock;
 
 /**
- * Makes PostgreSQL refuse a Spring transaction whose lock has passed to somebody else. Call it first in each transaction. It works for
- * JDBC, and for JPA with Hibernate. The database needs the function {@code ticket_fence}, and docs/FENCING.md has the rules.
+ * Makes the database refuse a Spring transaction whose lock has passed to somebody else. Call it first in each transaction. It works for
+ * JDBC, and for JPA with Hibernate, on PostgreSQL, MySQL and MariaDB. The database needs {@code ticket_fence}, whose SQL is on the class
+ * path in {@code ticketlock/fencing}. docs/FENCING.md has the rules.
  *
  * <p>Entities that were loaded before the lock may be out of date, as happens with {@code spring.jpa.open-in-view}. So the fence claims the
- * key without a flush, and then refreshes every loaded entity in place, with a query for each. It does that once for each lock and
- * transaction. It cannot refresh values that were copied out of an entity.
+ * key without a flush, and then refreshes in place those whose rows have changed. It does that once for each lock and transaction. An
+ * entity whose version has changed is refreshed only when the program looks it up again or names it in {@link #fenceAndRefresh}; otherwise
+ * writing it fails as it does without the fence. Detached entities, and values that were copied out of an entity, are not refreshed.
  *
- * <p>The commit of a fenced transaction fails if one of its statements has failed, even if that was caught. PostgreSQL would roll it back
- * without an error. A rollback to a savepoint undoes a later claim, so the fence then claims again before the commit.
+ * <p>The commit fails if the fence has refused the transaction or the database has aborted it, even if the program has caught that error.
+ * A rollback to a savepoint undoes a later claim, so the fence then claims again before the commit.
  */
 public final class TransactionFence {
-    private static final boolean HAS_JPA = isPresent("org.springframework.orm.jpa.EntityManagerHolder")
+    static final boolean HAS_JPA = isPresent("org.springframework.orm.jpa.EntityManagerHolder")
             && isPresent("jakarta.persistence.EntityManager");
     private static final boolean HAS_SHEDLOCK = isPresent("net.javacrumbs.shedlock.core.LockProvider")
             && isPresent("ticketlock.shedlock.JobLock");
-    private static final String TRANSACTION_ID = "SELECT txid_current()";
 
     private final DataSource dataSource;
     private final JdbcTemplate jdbc;
@@ -88,6 +92,8 @@ public final class TransactionFence {
      * that the transaction does rests on its earlier values.
      *
      * @throws IllegalArgumentException if one of them is not a managed entity, such as a detached one
+     * @throws jakarta.persistence.OptimisticLockException if one of them has a new version, and also unflushed changes
+     * @throws jakarta.persistence.EntityNotFoundException if the row of one of them has been deleted
      */
     public void fenceAndRefresh(Object... entities) {
         if (!HAS_JPA && entities.length > 0) {
@@ -113,8 +119,9 @@ public final class TransactionFence {
      * @throws ticketlock.FencedOffException if a newer holder has claimed the key
      * @throws IllegalTransactionStateException if no transaction is open on this database, or a suspended one of this thread has passed
      *     the same fence
-     * @throws IllegalStateException if an entity has changes that are not flushed; they may rest on what was read before the lock
-     * @throws jakarta.persistence.EntityNotFoundException if the row of a loaded entity has been deleted
+     * @throws org.springframework.dao.ConcurrencyFailureException if the transaction reads from a snapshot that is older than the last
+     *     holder's commit
+     * @throws IllegalStateException if an entity without a new version has changed in the database, and also has unflushed changes
      */
     public void fence(Held held) {
         fence(List.of(held));
@@ -137,16 +144,41 @@ public final class TransactionFence {
         Key key = new Key(dataSource, held);
         Claim claim = (Claim) TransactionSynchronizationManager.getResource(key);
         if (claim == null) {
-            claim = new Claim(key);
+            claim = new Claim(key, currentTransaction());
             TransactionSynchronizationManager.registerSynchronization(claim);
             TransactionSynchronizationManager.bindResource(key, claim);
         } else if (claim.suspended) {
             throw new IllegalTransactionStateException("an outer transaction of this thread has passed the fence of the " + held
                     + ", so another one, as with REQUIRES_NEW, would wait for it for good");
         }
-        claim.send(); // a repeated claim changes nothing, unless a rollback to a savepoint has undone the first
+        if (claim.inPlace) {
+            claim.requireInPlace(); // or sending it again would hide that the transaction has been rolled back
+        }
+        claim.send(); // the program may have rolled back to a savepoint that Spring does not know of
         OpenTransaction.recordFence(dataSource, held);
         return claim;
+    }
+
+    /** All claims of one transaction share this. */
+    private FencedTransaction currentTransaction() {
+        for (TransactionSynchronization callback : TransactionSynchronizationManager.getSynchronizations()) {
+            if (callback instanceof Claim other && other.key.dataSource() == dataSource) {
+                return other.transaction;
+            }
+        }
+        return onConnection(connection -> FencedTransaction.on(dataSource, connection));
+    }
+
+    /** Fails only if the transaction cannot commit. JdbcTemplate would also fail after the transaction's timeout. */
+    private <T> T onConnection(ConnectionCallback<T> query) {
+        Connection connection = DataSourceUtils.getConnection(dataSource);
+        try {
+            return query.doInConnection(connection);
+        } catch (SQLException e) {
+            throw new UncategorizedSQLException("checking the fenced transaction", null, e);
+        } finally {
+            DataSourceUtils.releaseConnection(connection, dataSource);
+        }
     }
 
     /** Finds a claim among the resources of the thread. It stays there while its transaction is suspended. */
@@ -156,42 +188,38 @@ public final class TransactionFence {
     /** Follows a fenced transaction to its end. */
     private final class Claim implements TransactionSynchronization {
         private final Key key;
-        private final long transaction = transactionId();
+        private final FencedTransaction transaction;
+        /** The savepoints that were set after the claim, so that a rollback to them leaves it in place. */
+        private final Set<Object> laterSavepoints = Collections.newSetFromMap(new IdentityHashMap<>());
         private boolean refreshed;
         private boolean suspended;
-        private boolean mayBeUndone;
+        /** It is false after a refusal, and after a rollback to an earlier savepoint. The commit must then claim again. */
+        private boolean inPlace;
         private boolean ended;
         /** Why a commit will not be one of the fenced transaction, or null. */
         private RuntimeException lateFailure;
 
-        Claim(Key key) {
+        Claim(Key key, FencedTransaction transaction) {
             this.key = key;
+            this.transaction = transaction;
         }
 
         void send() {
+            if (!inPlace) {
+                laterSavepoints.clear();
+            }
+            inPlace = false;
             jdbc.execute((ConnectionCallback<Void>) connection -> {
-                Fence.fence(connection, key.held());
+                transaction.claim(connection, key.held());
                 return null;
             });
-            mayBeUndone = false;
+            inPlace = true;
         }
 
-        /** Fails only if the transaction cannot commit. JdbcTemplate would also fail after the transaction's timeout. */
-        private long transactionId() {
-            Connection connection = DataSourceUtils.getConnection(dataSource);
-            try (var query = connection.prepareStatement(TRANSACTION_ID); var row = query.executeQuery()) {
-                row.next();
-                return row.getLong(1);
-            } catch (SQLException e) {
-                throw new UncategorizedSQLException("checking the fenced transaction", TRANSACTION_ID, e);
-            } finally {
-                DataSourceUtils.releaseConnection(connection, dataSource);
-            }
-        }
-
-        private void requireSameTransaction() {
-            if (transactionId() != transaction) {
-                throw new IllegalTransactionStateException("the work has ended the fenced transaction");
+        void requireInPlace() {
+            if (!onConnection(connection -> transaction.stillHasClaim(connection, key.held()))) {
+                throw new IllegalTransactionStateException("the work has ended the fenced transaction, or has gone on after an error"
+                        + " that ended it");
             }
         }
 
@@ -212,15 +240,43 @@ public final class TransactionFence {
         }
 
         @Override
+        public void savepoint(Object savepoint) {
+            laterSavepoints.add(savepoint);
+        }
+
+        @Override
         public void savepointRollback(Object savepoint) {
-            mayBeUndone = true;
+            inPlace &= laterSavepoints.contains(savepoint);
         }
 
         @Override
         public void beforeCommit(boolean readOnly) {
-            requireSameTransaction();
-            if (mayBeUndone) {
-                send();
+            try {
+                if (!inPlace) {
+                    send();
+                }
+                requireInPlace();
+            } catch (TransactionException e) {
+                rollBack(e);
+                throw e;
+            }
+        }
+
+        /**
+         * Spring takes a TransactionException for a failed commit, and does not roll back. Turning autocommit on again would then commit
+         * the work, or Hibernate would never give its connection back.
+         */
+        private void rollBack(TransactionException reason) {
+            try {
+                onConnection(connection -> {
+                    connection.rollback();
+                    return null;
+                });
+                if (HAS_JPA) {
+                    JpaTransactions.rollBack(dataSource);
+                }
+            } catch (RuntimeException e) {
+                reason.addSuppressed(e);
             }
         }
 
@@ -228,7 +284,7 @@ public final class TransactionFence {
         @Override
         public void beforeCompletion() {
             try {
-                requireSameTransaction();
+                requireInPlace();
             } catch (RuntimeException e) {
                 lateFailure = e;
             }

@@ -94,6 +94,7 @@ func (t *Table) grant(r requester, note noteID, since Time, keys []keyID) {
 		place = t.lowestFreePlace(keys[0])
 	}
 	t.insertGrant(id, g, keys, place)
+	t.observers.stats.Grants++
 	if !t.observers.untimed {
 		t.observers.stats.Waited.add(t.now - since)
 	}

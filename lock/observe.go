@@ -13,6 +13,9 @@ type observers struct {
 
 // Stats counts what this process has applied, a replayed log included.
 type Stats struct {
+	// Grants cannot be read from the tokens, which skip ahead at a new store, a restart, a floor or a recovery.
+	Grants uint64
+
 	// Positions in queues that were kept for detached waiters, and what became of them. A
 	// waiter for several keys has a position at each.
 	PositionsKept, PositionsResumed, PositionsGivenUp uint64

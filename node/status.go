@@ -76,6 +76,8 @@ type Status struct {
 	Waiters   int
 	Conns     int
 	LastToken uint64
+	// GrantsApplied is how many grants this process has applied, as a leader or a follower.
+	GrantsApplied uint64
 	// Waits is how many acquires have begun to wait since the log began.
 	Waits uint64
 	// Followers are what a leader knows of the members, by NodeID-1; nil where
@@ -117,6 +119,8 @@ func (n *Node) Status() Status {
 		PendingBytes: n.waitingBytes(),
 		Counts:       n.stats.Counts,
 		Digests:      append([]Digest(nil), n.stats.digests.list...),
+
+		GrantsApplied: n.table.Stats().Grants,
 	}
 }
 

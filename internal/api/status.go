@@ -46,6 +46,8 @@ type Status struct {
 	LastToken  uint64  `json:"last_token,string"`
 	WaitsTotal uint64  `json:"waits_total"`
 	UptimeS    float64 `json:"uptime_s"`
+	// GrantsApplied counts the grants that this process has applied. It is the source of /status/rates, and is not sent.
+	GrantsApplied uint64 `json:"-"`
 	// Durable is false with --memory.
 	Durable bool `json:"durable"`
 	// Fingerprint identifies the server or cluster to clients of wire 3:

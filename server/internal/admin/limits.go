@@ -80,7 +80,4 @@ const (
 	sampleInterval = time.Second
 	samplesKept    = 3600
 	ratesMax       = 360
-
-	// grantsMaxPerSecond is beyond any server: tokens that rise faster were skipped.
-	grantsMaxPerSecond = 50e6
 )

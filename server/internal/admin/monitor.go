@@ -65,9 +65,10 @@ func (m *Monitor) Run(stop <-chan struct{}) {
 }
 
 func newSample(before, now *api.Status, begin, end time.Time) sample {
-	s := sample{begin: begin, end: end, grants: now.LastToken - before.LastToken, waits: now.WaitsTotal - before.WaitsTotal}
-	s.known = before.Ready && now.Ready && !before.CatchingUp() && float64(s.grants) < grantsMaxPerSecond*end.Sub(begin).Seconds()
-	return s
+	return sample{
+		begin: begin, end: end, known: before.Ready && now.Ready && !before.CatchingUp(),
+		grants: now.GrantsApplied - before.GrantsApplied, waits: now.WaitsTotal - before.WaitsTotal,
+	}
 }
 
 func (m *Monitor) add(s sample) {

@@ -24,9 +24,13 @@ func TestRatesCoverAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rates := monitored(t, 4001, func(second uint64) api.Status {
 			s := clusterStatus("uuu")
-			s.LastToken, s.WaitsTotal, s.Ready = 7*second, 2*second, second != 1005
+			s.GrantsApplied, s.WaitsTotal, s.Ready = 7*second, 2*second, second != 1005
+			s.LastToken = s.GrantsApplied
 			if second > 2005 {
-				s.LastToken += 1e12 // a token floor
+				s.LastToken += 1e12 // a new leader's token floor
+			}
+			if second > 2505 {
+				s.LastToken += 1000 // one that is so near that it could pass for grants
 			}
 			if second == 3005 {
 				s.Members[0].Lag = new(uint64(api.LagMaxEntries + 1))
@@ -41,7 +45,7 @@ func TestRatesCoverAnHour(t *testing.T) {
 				t.Errorf("%v s ago: %v grants, %v waits", r.AgoS, *r.Grants, *r.Waits)
 			}
 		}
-		if len(rates) != ratesMax || rates[0].AgoS+rates[0].ForS != 3600 || unknown != 3 {
+		if len(rates) != ratesMax || rates[0].AgoS+rates[0].ForS != 3600 || unknown != 2 {
 			t.Errorf("%d points from %+v, %d unknown", len(rates), rates[0], unknown)
 		}
 	})

@@ -181,7 +181,8 @@ func (b *Backend) describe(v *loopSnapshot) api.Status {
 		UptimeS:    time.Since(b.started).Seconds(),
 		Durable:    b.cfg.Durable,
 
-		Fingerprint: memberlist.HexFingerprint(b.cfg.Member),
+		GrantsApplied: n.GrantsApplied,
+		Fingerprint:   memberlist.HexFingerprint(b.cfg.Member),
 	}
 	if err := cmp.Or(b.store().fault(), b.readiness(n)); err != nil {
 		status.Ready, status.NotReady = false, err.Error()

@@ -156,3 +156,23 @@ func TestAHeldKeyIsOnAPhonesFirstScreenInABrowser(t *testing.T) {
 	picture(p, "phone-first-screen")
 	quiet(t, p, server, "")
 }
+
+func TestASemaphoreIsOneKeyWithOneQueueInABrowser(t *testing.T) {
+	p, server := open(t, sharedKeys("gpu"), wide)
+	const oneWaiter = "[...document.querySelectorAll('#locks .pill')].map((e) => e.innerText).join() === '1'"
+	rows(p, 4)
+	awaitText(p, "#h-locks", "Held locks")
+	awaitText(p, "#count", "4 on 3 keys")
+	p.Wait(oneWaiter)
+	click(p, "[data-sort=key]")
+	awaitText(p, "#locks tbody tr", "from")
+	p.Wait(oneWaiter)
+	click(p, "#locks .pill")
+	rows(p, 2)
+	p.Wait(oneWaiter)
+	click(p, "#locks .release") // of the holder whose row shows the waiter
+	click(p, "#ask-yes")
+	rows(p, 1)
+	p.Wait(oneWaiter)
+	quiet(t, p, server, "")
+}

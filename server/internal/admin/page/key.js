@@ -26,7 +26,7 @@ export function showSelectedKey() {
   one("#h-key").replaceChildren(keyText(key));
   one("#link").value = location.origin + location.pathname + fragment(key);
   put(one("#copy"), "Copy link");
-  put(one("#h-locks"), key ? "Holders" : "Held keys");
+  put(one("#h-locks"), key ? "Holders" : "Held locks");
 }
 
 export async function loadQueue(key, signal) {

@@ -31,33 +31,43 @@ function waitersLink(lock) {
   return link;
 }
 
-function update(r, lock) {
+// waiters shows a key's queue only in the first of its rows, because all its holders have the same one.
+function waiters(lock, isFirstOfKey) {
+  if (!lock.waiters) return make("span", "soft", "–");
+  return isFirstOfKey ? waitersLink(lock) : make("span", "soft", "see above");
+}
+
+function update(r, lock, isFirstOfKey) {
   if (!r.lock || r.lock.done !== lock.done) r.who.replaceChildren(...client(lock, kindOf(lock), lock.done && "done"));
   r.lock = lock;
   r.element.querySelector(".release").hidden = !mayWrite(lock.key);
   put(r.held, duration(lock.held_s));
   put(r.left, lock.remaining_s > 0 ? duration(lock.remaining_s) : lock.done ? "released" : "expired");
   r.left.classList.toggle("warn", lock.remaining_s <= 0 && !lock.done);
-  setChildren(r.waiting, [lock.waiters ? waitersLink(lock) : make("span", "soft", "–")]);
+  setChildren(r.waiting, [waiters(lock, isFirstOfKey)]);
   return r;
 }
 
 // showRows leaves rows in place where it can, because one may have the focus.
 function showRows(locks) {
+  const seen = new Set();
   rows = new Map(locks.map((lock) => {
-    const id = lock.token + " " + lock.key;
-    return [id, update(rows.get(id) ?? newRow(lock), lock)];
+    const id = lock.token + " " + lock.key, isFirstOfKey = !seen.has(lock.key);
+    seen.add(lock.key);
+    return [id, update(rows.get(id) ?? newRow(lock), lock, isFirstOfKey)];
   }));
   const body = one("#locks tbody"), wanted = new Set([...rows.values()].map((r) => r.element));
   for (const e of [...body.children]) if (!wanted.has(e)) e.remove();
   [...wanted].forEach((e, i) => { if (body.children[i] !== e) body.insertBefore(e, body.children[i] ?? null); });
 }
 
-function caption(n, query) {
+function caption(locks, query) {
+  const n = locks.length, keys = new Set(locks.map((lock) => lock.key)).size;
   const shown = (n === limit ? "the first " : "") + count(n);
   if (n === 0 || query.key) return n > 1 ? shown : "";
   const of = query.contains || query.waited ? (n === 1 ? " matches" : " match") : n === limit && total > n && seesAllKeys() ? " of " + count(total) : "";
-  return shown + of + (n > 1 && orders[sort] ? ", " + orders[sort] : "");
+  const on = keys < n && n < limit ? " on " + plural(keys, "key") : "";
+  return shown + on + of + (n > 1 && orders[sort] ? ", " + orders[sort] : "");
 }
 
 function emptyText(query) {
@@ -75,13 +85,13 @@ export async function load(filter, signal) {
   one("#locks").hidden = locks.length === 0;
   one("#empty").hidden = locks.length > 0;
   one("#more").hidden = locks.length < limit || limit === many;
-  put(one("#count"), caption(locks.length, query));
+  put(one("#count"), caption(locks, query));
   setChildren(one("#empty"), [make("span", "", ...emptyText(query))]);
 }
 
-// setTotals takes the number of held keys, and whether this node can release them.
-export function setTotals(keys, canRelease) {
-  total = keys;
+// setTotals takes the number of held locks, in which a key counts once for each holder, and whether this node can release them.
+export function setTotals(locks, canRelease) {
+  total = locks;
   one("#locks").classList.toggle("read-only", !canRelease);
 }
 

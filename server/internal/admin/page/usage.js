@@ -15,7 +15,7 @@ function figure(label, n, quota, used = n) {
 
 const usageRow = (u, ...who) => row(
   cell("who", "", ...who),
-  figure("keys", u.keys, u.max_keys, u.keys + u.waiters),
+  figure("locks", u.keys, u.max_keys, u.keys + u.waiters),
   figure("waiters", u.waiters, u.max_waiters),
   figure("connections", u.connections, u.max_connections),
   cell("num", "requests/s", rate(u.requests_per_s)),
@@ -30,7 +30,7 @@ export async function load(signal) {
   setChildren(one("#by-name"), first(usage.names).map(nameRow));
   setChildren(one("#by-host"), first(usage.hosts).map(hostRow));
   setChildren(one("#prefixes tbody"), usage.prefixes.slice(0, 2 * limit).map((p) => row(
-    cell("key", "", keyText(p.prefix)), cell("num", "keys", about + count(p.keys)))));
+    cell("key", "", keyText(p.prefix)), cell("num", "locks", about + count(p.keys)))));
   one("#usage").hidden = usage.hosts.length === 0;
   one("#prefixes").hidden = usage.prefixes.length === 0;
   one("#usage-more").hidden = limit === few && usage.names.length <= few && usage.hosts.length <= few;

@@ -88,6 +88,7 @@ func (f *lockFlags) connectAndAcquire(ctx context.Context, g *globals, out *outp
 	if err != nil {
 		return nil, nil, err
 	}
+	out.warnIfHeldAsName(waiting, c, keys)
 	rest := f.wait()
 	if rest != forever {
 		rest -= time.Since(log.began)
@@ -194,5 +195,5 @@ func notDone(keys keyList, verb string, err error) error {
 	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrUnavailable):
 		err = fmt.Errorf("%w: %w", client.ErrUnavailable, err) // the deadline is ticket's own
 	}
-	return exitError{code, fmt.Errorf("%s not %s: %w", printable(string(keys)), verb, explain(err))}
+	return exitError{code, fmt.Errorf("%s not %s: %w", printable(string(keys)), verb, keys.explainNotHeld(explain(err)))}
 }

@@ -1,18 +1,38 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"ticketing/client"
 	"ticketing/proto"
 )
+
+// adviceForNames is for a user who has given the name that a program passes to a client library.
+const adviceForNames = `for one lock with that name, use the key that "ticket key NAME" prints`
+
+// nameCheckTimeout limits how long the question for a warning can delay an acquire.
+const nameCheckTimeout = time.Second
+
+// withAdviceForNames adds the advice to the error about an argument, if the client libraries would take it as a name.
+func withAdviceForNames(err error, argument string) error {
+	if _, noName := proto.KeyFor(argument); err == nil || noName != nil {
+		return err
+	}
+	return fmt.Errorf("%w; %s", err, adviceForNames)
+}
 
 // lockKey is a key that the protocol accepts.
 type lockKey string
 
 // Validate is called by the parser.
-func (k lockKey) Validate() error {
+func (k lockKey) Validate() error { return withAdviceForNames(k.check(), string(k)) }
+
+func (k lockKey) check() error {
 	if !proto.ValidKey([]byte(k)) {
 		return fmt.Errorf("key %q must be 1 to %d bytes of UTF-8 without spaces or line breaks", string(k), proto.KeyMaxBytes)
 	}
@@ -22,9 +42,11 @@ func (k lockKey) Validate() error {
 // keyList is one key, or several with a space between each two.
 type keyList string
 
-// Validate is called by the parser. Surplus spaces are an error, so that "$a $b"
-// with an empty variable does not silently lock less.
-func (l keyList) Validate() error {
+// Validate is called by the parser.
+func (l keyList) Validate() error { return withAdviceForNames(l.check(), string(l)) }
+
+// check refuses surplus spaces, so that "$a $b" with an empty variable does not silently lock less.
+func (l keyList) check() error {
 	keys := l.sorted()
 	if len(keys) > proto.SetMaxKeys {
 		return fmt.Errorf("%d keys: at most %d can be locked together", len(keys), proto.SetMaxKeys)
@@ -36,7 +58,7 @@ func (l keyList) Validate() error {
 		if i > 0 && key == keys[i-1] {
 			return fmt.Errorf("key %q is listed twice", key)
 		}
-		if err := lockKey(key).Validate(); err != nil {
+		if err := lockKey(key).check(); err != nil {
 			return err
 		}
 	}
@@ -45,15 +67,39 @@ func (l keyList) Validate() error {
 
 func (l keyList) sorted() []string { return slices.Sorted(strings.SplitSeq(string(l), " ")) }
 
+func (l keyList) hasSeveral() bool { return strings.Contains(string(l), " ") }
+
 // first is the key by which a server renews and releases all of them.
 func (l keyList) first() string { return l.sorted()[0] }
 
 // showSplit names several keys to a person, who may have meant one key with a space in it.
 func (o *output) showSplit(l keyList) {
 	if keys := strings.Split(string(l), " "); len(keys) > 1 && !o.quiet && !o.json {
-		o.warnf("locking %d keys, because a space separates keys: %s; for one lock with that name, use the key that \"ticket key NAME\" prints",
-			len(keys), strings.Trim(fmt.Sprintf("%q", keys), "[]"))
+		o.warnf("locking %d keys, because a space separates keys: %s; %s",
+			len(keys), strings.Trim(fmt.Sprintf("%q", keys), "[]"), adviceForNames)
 	}
+}
+
+// warnIfHeldAsName warns if somebody holds the whole of l as one name, which its keys do not exclude. That is almost
+// surely a mistake, so even --quiet prints it. A job that means several keys stays silent, and cron sends no mail for it.
+func (o *output) warnIfHeldAsName(ctx context.Context, c *client.Client, l keyList) {
+	if !l.hasSeveral() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, nameCheckTimeout)
+	defer cancel()
+	// The acquire goes ahead without an answer, as from a server that is too old for the question.
+	if found, err := c.Inspect(ctx, string(l)); err == nil && found.Holders > 0 {
+		o.warnf("the lock named %q is held, but this command does not wait for it, because a space separates keys; %s", l, adviceForNames)
+	}
+}
+
+// explainNotHeld completes the error of a renewal or release, whose token may belong to the whole of l as one name.
+func (l keyList) explainNotHeld(err error) error {
+	if l.hasSeveral() && errors.Is(err, client.ErrNotHeld) {
+		return fmt.Errorf("%w; a space separates keys, so %s", err, adviceForNames)
+	}
+	return err
 }
 
 type keyFlags struct {

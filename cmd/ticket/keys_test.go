@@ -43,3 +43,52 @@ func TestARefusedJobLearnsThatItsArgumentWasSplit(t *testing.T) {
 		}
 	}
 }
+
+// A job that locks several keys on purpose must stay silent, or cron would mail its owner after every run.
+func TestAJobLearnsThatItRunsBesideTheHolderOfItsName(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	const name = "monthly report"
+	if _, got := wantCode(t, ticket(t, s, "run", name, "true"), 0); got != "" {
+		t.Errorf("while nobody holds the name, run prints %q", got)
+	}
+	key, _ := wantCode(t, ticket(t, s, "key", name), 0)
+	take(t, s, strings.TrimSpace(key), time.Second, time.Hour)
+	for _, args := range [][]string{
+		{"run", name, "true"}, {"run", "-n", "--quiet", name, "true"}, {"run", "--json", name, "true"}, {"acquire", "--lease=1h", name},
+	} {
+		if _, got := wantCode(t, ticket(t, s, args...), 0); !strings.Contains(got, "does not wait") || !strings.Contains(got, "ticket key") {
+			t.Errorf("%q prints %q", args, got)
+		}
+	}
+	for _, word := range strings.Fields(name) {
+		wantCode(t, ticket(t, s, "acquire", "-n", word), exitNotAcquired)
+	}
+}
+
+func TestTheErrorForANameLeadsToTicketKey(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	check := func(code int, leads bool, args ...string) {
+		t.Helper()
+		if _, got := wantCode(t, ticket(t, s, args...), code); strings.Contains(got, "ticket key") != leads {
+			t.Errorf("%q prints %q", args, got)
+		}
+	}
+	long := strings.Repeat("x", 129)
+	for _, command := range []string{"force-release", "locks", "waiters", "history", "watch"} {
+		check(exitUsage, true, command, "monthly report")
+	}
+	for _, name := range []string{long, "two\nlines", "two  spaces", "bye bye", "a b c d e f g h i j k l m n o p q"} {
+		check(exitUsage, true, "run", name, "true")
+	}
+	check(exitUsage, true, "acquire", long)
+	for _, command := range []string{"renew", "release"} {
+		check(exitUsage, true, command, long, "1")
+		check(exitNo, true, command, "monthly report", "1")
+		check(exitNo, false, command, "report", "1")
+	}
+	for _, noName := range []string{"", "caf\xe9"} {
+		check(exitUsage, false, "acquire", noName)
+	}
+}

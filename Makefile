@@ -174,7 +174,7 @@ redis-py: build ## run redis-py's own lock tests against our class and a cluster
 	client/python/integration/run redis_py
 
 .PHONY: python-frameworks
-python-frameworks: build ## test our Python package in gunicorn, uWSGI, Celery, Django and multiprocessing
+python-frameworks: build ## test our Python package in gunicorn, uWSGI, Celery, Django, FastAPI and multiprocessing
 	@.ci/install redis-server gcc
 	client/python/integration/run frameworks --numprocesses 4
 

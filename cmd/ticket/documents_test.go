@@ -42,7 +42,8 @@ func documentedExamples(t *testing.T) []example {
 
 // Every block in a runnable language is marked as run or as about another product. make
 // interop runs Python and Rust (run3: wire 3), TestGoExamples runs Go, and test/module and
-// make python run the blocks that are marked as tests. make python also runs those for Redis and Django.
+// make python run the blocks that are marked as tests. make python also runs those for Redis and Django,
+// and make python-frameworks the one for FastAPI.
 func TestExamplesAreMarked(t *testing.T) {
 	for _, e := range documentedExamples(t) {
 		switch e.Language {
@@ -50,7 +51,7 @@ func TestExamplesAreMarked(t *testing.T) {
 			special := e.Language == "rust" && e.Mark == "run3" || e.Mark == "test" && (e.file == "GO.md" || e.file == "PYTHON.md")
 			special = special || e.Mark == "fencing" && e.file == "FENCING.md" // make fencing runs these
 			special = special || e.Language == "go" && e.Mark == "body"
-			special = special || e.Language == "python" && (e.Mark == "redis" || e.Mark == "django")
+			special = special || e.Language == "python" && (e.Mark == "redis" || e.Mark == "django" || e.Mark == "fastapi")
 			if e.Mark != "run" && e.Mark != "theirs" && !special {
 				t.Errorf("%s:%d: a block of %s has to be marked run or theirs", e.file, e.Line, e.Language)
 			}

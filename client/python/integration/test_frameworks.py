@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import http.client
 import os
 import pathlib
 import signal
@@ -11,11 +12,15 @@ import sys
 import time
 
 import celery
+import documents
 import pytest
 from helpers import PATIENCE, get, redis_server, until
 
+import ticketlock
+
 LEASE = 3  # as in apps/jobs.py
 JOBS = 3
+FASTAPI_THREADS = 40
 
 
 class Trial:
@@ -46,13 +51,18 @@ class Trial:
             process.wait()
             print(log.read_text())
 
-    def check_site(self, command):
-        """Check a web server. {fd} in its command line stands for a listening socket."""
+    @contextlib.contextmanager
+    def serving(self, command):
+        """Run a web server, and yield its address. {fd} in its command line stands for a listening socket."""
         with socket.create_server(("127.0.0.1", 0)) as listener:
             fd, address = listener.fileno(), f"127.0.0.1:{listener.getsockname()[1]}"
             with self.running(command.format(fd=fd, python=sys.executable).split(), pass_fds=[fd]):
                 listener.close()
-                self.check(lambda name: get(address, f"/{name}"))
+                yield address
+
+    def check_site(self, command):
+        with self.serving(command) as address:
+            self.check(lambda name: get(address, f"/{name}"))
 
     def check(self, call):
         """call(name) runs a function of apps/jobs.py in the application, and returns the ID of the process."""
@@ -132,3 +142,83 @@ def test_celery(trial):
             env={"CELERY_BROKER_URL": broker, "CELERY_RESULT_BACKEND": broker},
         ):
             trial.check(call)
+
+
+def serving_fastapi(trial, *edits):
+    """Run the manual's application. Each edit is a text in it and its replacement."""
+    [(_, code)] = documents.examples("python", "fastapi")
+    for old, new in edits:
+        assert old in code
+        code = code.replace(old, new)
+    (trial.folder / "main.py").write_text(code)
+    return trial.serving("gunicorn --bind=fd://{fd} --worker-class=uvicorn.workers.UvicornWorker main:app")
+
+
+def await_waiters(trial, key, count):
+    until(lambda: get(trial.lock_server.http_address, f"/locks?key={key}")[0]["waiters"] == count)
+
+
+@contextlib.contextmanager
+def requested(address, path):
+    """Send a request, and yield a function that waits for the status of its response."""
+    with contextlib.closing(http.client.HTTPConnection(address, timeout=PATIENCE)) as connection:
+        connection.request("GET", path)
+        yield lambda: connection.getresponse().status
+
+
+def test_fastapi_serves_more_waiters_than_it_has_threads(trial):
+    requests = FASTAPI_THREADS + 10
+    with serving_fastapi(trial) as address, concurrent.futures.ThreadPoolExecutor(requests) as threads:
+        with ticketlock.lock("report/busy"):
+            answers = [threads.submit(get, address, "/reports/busy") for _ in range(requests)]
+            await_waiters(trial, "report/busy", requests)
+            assert get(address, "/reports/other")["token"]
+        assert len({answer.result()["token"] for answer in answers}) == requests
+        assert get(trial.lock_server.http_address, "/locks") == []
+
+
+def test_fastapi_answers_a_timeout_with_503(trial):
+    with (
+        serving_fastapi(trial, ("wait=30", "wait=0")) as address,
+        ticketlock.lock("report/busy"),
+        requested(address, "/reports/busy") as status,
+    ):
+        assert status() == 503
+
+
+def test_fastapi_fails_a_request_that_has_lost_its_lock(trial):
+    setup = """
+import contextlib, fastapi, ticketlock
+
+app = FastAPI(exception_handlers={ticketlock.LockLost: lambda *_: fastapi.Response(status_code=409)})
+
+def lose(held):
+    ticketlock.release(held.keys, held.token)
+    with contextlib.suppress(ticketlock.LockLost):
+        held.renew(60)
+"""
+    edits = ("app = FastAPI()", setup), ("held.token}", "lose(held)}")
+    with serving_fastapi(trial, *edits) as address, requested(address, "/reports/lost") as status:
+        assert status() == 409
+
+
+def test_fastapi_with_a_plain_dependency_hangs_and_the_log_says_why(trial):
+    """All threads but one wait for another key, so that releasing it ends the hang."""
+    log = trial.folder / "gunicorn.log"
+    edits = ("async ", ""), ("wait=30", "wait=None")
+    with serving_fastapi(trial, *edits) as address, contextlib.ExitStack() as requests:
+
+        def request(name):
+            return requests.enter_context(requested(address, f"/reports/{name}"))
+
+        with ticketlock.lock("report/other"):
+            statuses = [request("other") for _ in range(FASTAPI_THREADS - 1)]
+            await_waiters(trial, "report/other", FASTAPI_THREADS - 1)
+            with ticketlock.lock("report/busy"):
+                statuses += [request("busy"), request("busy")]
+                await_waiters(trial, "report/busy", 1)
+                get(address, "/openapi.json")  # needs no thread; after it, the second request is waiting for one
+            # The first request has the lock, and its thread has gone on to wait for it on behalf of the second.
+            [warning] = until(lambda: [line for line in log.read_text().splitlines() if "report/busy" in line])
+        assert {status() for status in statuses} == {200}
+    assert "pool" in warning and "FastAPI" in warning and "async def" in warning

@@ -33,13 +33,22 @@ def warn_of_nesting(holds: Iterable["Hold"], time: float, warn: Callable[[str], 
             if time < warn_at:
                 due_at = min(due_at, warn_at)
                 continue
-            warn(
-                f"{waiter.claim} may be waiting for itself: for {WARN_AFTER:g} s, {key.decode()!r} has been held by a "
-                "lock that the same thread or task has acquired, and locks are not re-entrant"
-            )
+            warn(_describe(waiter, key))
             for grant in grants:
                 grant.blamed = True
     return due_at
+
+
+def _describe(waiter: "Hold", key: bytes) -> str:
+    """Name each possible cause. A nested call looks the same as a pool's thread that has gone on to another job."""
+    found = f"{waiter.claim} is waiting, and for {WARN_AFTER:g} s {key.decode()!r} has been held by a lock that"
+    nested = "If the call comes from the locked code, it is waiting for itself: locks are not re-entrant"
+    if waiter.task:
+        return f"{found} the same thread or task has acquired. {nested}"
+    return (
+        f"{found} the same thread has acquired. {nested}. If the thread belongs to a pool, the waiters may have taken "
+        "all threads, so that the holder cannot go on. In FastAPI, make a dependency that holds a lock an `async def`"
+    )
 
 
 def _index(holds: Iterable["Hold"]) -> Holders:

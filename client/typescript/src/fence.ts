@@ -53,7 +53,8 @@ export function fenced<Db extends PgPoolClient>(pool: PgPool<Db>, held: Held): P
 /**
  * Runs `work` in a fenced transaction on a client of the pool, and returns its result only if that transaction was committed. After a
  * serialization failure it runs `work` again. The work must neither commit nor roll back. It rejects with `FencedOffError` as `fence` does,
- * and with `TypeError` if the work returns a generator, whose body would run after the commit.
+ * and with `TypeError` if the work returns a generator, whose body would run after the commit. If the database closes the connection
+ * between two queries, it rejects with the database's error.
  */
 export function fenced<Db extends PgPoolClient, Result>(
   pool: PgPool<Db>, held: Held, work: (db: Db) => Result | PromiseLike<Result>,
@@ -66,15 +67,19 @@ export async function fenced<Db extends PgPoolClient>(pool: PgPool<Db>, held: He
   for (;;) {
     const db = await pool.connect();
     let committed = false;
+    let connectionError: unknown;
+    const onError = (error?: unknown): void => {
+      connectionError ??= error; // the first has the database's reason
+    };
     try {
-      db.on("error", ignore); // if the database closes the connection, the next query fails
+      db.on("error", onError);
       const result = await commit(db, held, work);
       committed = true;
-      db.off("error", ignore);
+      db.off("error", onError);
       return result;
     } catch (error) {
       if (sqlState(error) !== SERIALIZATION_FAILURE) {
-        throw error;
+        throw isUnqueryable(error) ? connectionError ?? error : error;
       }
     } finally {
       db.release(!committed); // closing the connection rolls back
@@ -131,6 +136,11 @@ function isPool(value: unknown): boolean {
 
 function sqlState(error: unknown): unknown {
   return (error as { code?: unknown } | null | undefined)?.code;
+}
+
+/** Recognises how node-postgres refuses a query after the connection has failed. That error has neither a code nor a cause. */
+function isUnqueryable(error: unknown): boolean {
+  return types.isNativeError(error) && error.message.endsWith("is not queryable");
 }
 
 function ignore(): undefined {

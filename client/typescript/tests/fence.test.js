@@ -50,3 +50,20 @@ test("a loss does not hide the lock's own FencedOffError, and that of another lo
   await assert.rejects(failAfterLoss(0n), FencedOffError);
   await assert.rejects(failAfterLoss(1n), (error) => error instanceof LockLostError && error.cause instanceof FencedOffError);
 });
+
+test("fenced rejects with the connection's first error, unless the work has one of its own", async (t) => {
+  const { client } = await start(t);
+  const [closed, own] = [Object.assign(new Error("terminating connection"), { code: "25P03" }), new Error("the work's own")];
+  const connect = async () => Object.assign(new pg.Client(), { query: async () => ({ rows: [{ id: "1" }] }), release() {} });
+  const closeAnd = (then) => (db) => {
+    delete db.query; // from here on, node-postgres answers
+    db._handleErrorEvent(closed);
+    db._handleErrorEvent(new Error("Connection terminated unexpectedly"));
+    return then(db);
+  };
+  await client.withLock("k", async (held) => {
+    for (const [then, expected] of [[() => {}, closed], [(db) => db.query("SELECT 1"), closed], [() => Promise.reject(own), own]]) {
+      await assert.rejects(fenced({ totalCount: 0, connect }, held, closeAnd(then)), (error) => error === expected);
+    }
+  });
+});

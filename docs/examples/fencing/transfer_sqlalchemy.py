@@ -1,8 +1,8 @@
 """The fence for SQLAlchemy's ORM, on an engine that uses psycopg 3."""
 
-import psycopg
+import logging
+
 from sqlalchemy import BigInteger, func, select, update
-from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 from ticketlock import LockLost, lock
 from ticketlock.psycopg import fence
@@ -26,6 +26,7 @@ def fenced(engine, held, work=lambda session: None):
     """Run work in a fenced transaction of a new session, commit, and return its result. It may run more than once."""
     transaction_id = select(func.txid_current())  # fails if the transaction is aborted
     while True:
+        finished = False
         try:
             # Expired objects would be read again after the commit, without the fence.
             with Session(engine, expire_on_commit=False) as session, session.begin():
@@ -34,10 +35,19 @@ def fenced(engine, held, work=lambda session: None):
                 result = work(session)
                 if session.scalar(transaction_id) != began:
                     raise RuntimeError("the work has ended the fenced transaction")
+                finished = True
                 return result
-        except (psycopg.Error, DBAPIError) as error:
-            if getattr(error, "orig", error).sqlstate != "40001":
+        except Exception as error:
+            if finished and is_committed(engine, began):  # a caller that got an exception might repeat the work
+                logging.exception("the fenced work is committed, but something failed afterwards, such as a listener")
+                return result
+            if getattr(getattr(error, "orig", error), "sqlstate", None) != "40001":
                 raise
+
+
+def is_committed(engine, transaction_id):
+    with engine.connect() as connection:
+        return connection.scalar(select(func.txid_status(transaction_id))) == "committed"
 
 
 def transfer(engine, source, target, amount):

@@ -7,6 +7,7 @@ import (
 	"database/sql"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -20,8 +21,8 @@ import (
 //
 // The driver reads lines whose fields are separated by "|". The first has the keys as JSON, and
 // the others are the steps of the work. A step is a statement, which follows "try " if the work
-// catches its failure, or one of "commit()", "rollback()" and "raise()", which the driver does in
-// the way of its language. It then prints committed, refused, or "failed" and the error.
+// catches its failure, or one of "commit()", "rollback()", "raise()" and "stall()", which the driver does in
+// the way of its language. A stall lasts a second. It then prints committed, refused, or "failed" and the error.
 //
 // In place of the keys, a driver with takesOptions gets an object with "names", "shared", "limit"
 // and "call". With a limit, another holder takes the first place. The call "fence" has the driver
@@ -42,7 +43,8 @@ const (
 	takesKeys          // and not a held lock, which always has some
 	untyped            // so that no compiler refuses a string in place of the keys or the lock, or a connection without a transaction
 	takesOptions
-	joins // it has a "fence" too
+	joins     // it has a "fence" too
+	callsBack // the work can register a callback for after the commit, and the step "callback()" registers one that fails
 )
 
 const (
@@ -54,9 +56,9 @@ var helpers = []helper{
 	{"Python", newPostgreSQL, runs("python", "work.py", "psycopg"), shipped | untyped},
 	{"Python with autocommit", newPostgreSQL, runs("python", "work.py", "psycopg", "autocommit"), shipped | untyped},
 	{"asyncio", newPostgreSQL, runs("python", "work_async.py"), shipped | untyped},
-	{"Django", newPostgreSQL, runs("python", "work.py", "django"), shipped | untyped},
-	{"Django with psycopg2", newNightlyPostgreSQL, runs("python", "work.py", "django", "psycopg2"), shipped | untyped},
-	{"SQLAlchemy", newNightlyPostgreSQL, runs("python", "work.py", "sqlalchemy"), onPostgreSQL | takesOptions | untyped},
+	{"Django", newPostgreSQL, runs("python", "work.py", "django"), shipped | untyped | callsBack},
+	{"Django with psycopg2", newNightlyPostgreSQL, runs("python", "work.py", "django", "psycopg2"), shipped | untyped | callsBack},
+	{"SQLAlchemy", newNightlyPostgreSQL, runs("python", "work.py", "sqlalchemy"), onPostgreSQL | takesOptions | untyped | callsBack},
 	{"Go", newPostgreSQL, func(t *testing.T, f files, dir string) []string {
 		return append(goDriver(t, f, dir), "work")
 	}, shipped},
@@ -101,7 +103,7 @@ type workCase struct {
 	rival   func(*testing.T, *store) func()
 	outcome string
 	stored  int64  // the sum of what first and second have left
-	says    string // part of the error
+	says    string // a regular expression for the error
 	claims  string // the rows of ticket_fences, if they matter
 }
 
@@ -117,6 +119,7 @@ var workCases = []workCase{
 	{name: "a failure at the commit", needs: onPostgreSQL, outcome: failed, steps: []string{
 		first, "CREATE TABLE late (n int UNIQUE DEFERRABLE INITIALLY DEFERRED)", "INSERT INTO late VALUES (1), (1)",
 	}},
+	{name: "a failure after the commit", needs: callsBack, steps: []string{first, "callback()"}, outcome: committed, stored: 1},
 	{name: "ROLLBACK", steps: []string{first, "ROLLBACK"}, outcome: failed},
 	{name: "a rollback through the driver", steps: []string{first, "rollback()"}, outcome: failed},
 	{name: "ROLLBACK and another transaction", steps: []string{first, "ROLLBACK", "BEGIN", second}, outcome: failed},
@@ -189,6 +192,29 @@ func TestSuccessMeansThatTheFencedTransactionWasCommitted(t *testing.T) {
 	}
 }
 
+// The database says why it closes a connection while no statement runs, so that error has no statement to go to.
+func TestAHolderThatStalledLearnsWhyItsConnectionWasClosed(t *testing.T) {
+	t.Parallel()
+	stall := []string{first, "SET LOCAL idle_in_transaction_session_timeout = 1", "stall()"}
+	for _, h := range helpers {
+		if h.traits&onPostgreSQL == 0 {
+			continue
+		}
+		t.Run(h.name, func(t *testing.T) {
+			t.Parallel()
+			f := page(t)
+			s, dir := h.newStore(t, f), f.save(t)
+			s.exec(t, "CREATE TABLE done (n int PRIMARY KEY)")
+			driver := h.driver(t, f, dir)
+			for _, c := range []workCase{{name: "at the end", steps: stall}, {name: "before a statement", steps: append(stall, second)}} {
+				// The second is psycopg's own error, with or without the fence, if it sees the end of the connection first.
+				c.outcome, c.says = failed, "idle-in-transaction timeout|server closed the connection"
+				c.try(t, h, s, startHolder(t, dir, append(s.env, startLocks(t)), driver...))
+			}
+		})
+	}
+}
+
 // releasedFunction is the file of release 1.2.0, which many databases still have.
 const releasedFunction = "testdata/postgresql-1.2.0.sql"
 
@@ -206,7 +232,8 @@ func (c workCase) try(t *testing.T, h helper, s *store, worker *holder) {
 	beside()
 	answer, stored := worker.hear(), s.number(t, "SELECT coalesce(sum(n), 0) FROM done")
 	report := fmt.Sprintf("%s: stored %d, and %s", c.name, stored, answer)
-	if outcome, _, _ := strings.Cut(answer, " "); outcome != c.outcome || stored != c.stored || !strings.Contains(answer, c.says) {
+	says := regexp.MustCompile(c.says).MatchString(answer)
+	if outcome, _, _ := strings.Cut(answer, " "); outcome != c.outcome || stored != c.stored || !says {
 		t.Errorf("%s; want %d and %s %s", report, c.stored, c.outcome, c.says)
 	} else {
 		t.Log(report)

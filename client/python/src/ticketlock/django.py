@@ -27,6 +27,7 @@ from ._fence import (
     require_finished,
 )
 from ._lock import Lock
+from ._log import logger
 
 __all__ = ["fence", "fenced"]
 
@@ -62,14 +63,23 @@ def fenced(held: Lock, work: Callable[[], object] = lambda: None, *, using: str 
     After a serialization failure, work runs again. Without work, this only claims the keys. A QuerySet is lazy, so
     work must evaluate it, as with list(), or it is read without the fence.
     Raises FencedOff as fence does, and RuntimeError inside an atomic block or if work ends the fenced transaction.
+    The exception of an on_commit callback is logged and not raised, because the work has been committed by then.
     """
     connection = transaction.get_connection(using)
     if not connection.in_atomic_block and not connection.get_autocommit():
         raise RuntimeError("fenced needs AUTOCOMMIT, without which an atomic block does not commit")
+    in_test_case = connection.in_atomic_block  # which never commits, and may count the work's callbacks
+    committed = False
+
+    def note_commit() -> None:
+        nonlocal committed
+        committed = True
+
     while True:
-        began = None
         try:
             with transaction.atomic(using, durable=True):  # refuses to run inside another transaction
+                if not in_test_case:
+                    transaction.on_commit(note_commit, using)  # the first callback, so no other can fail before it
                 fence(held, using=using)
                 began = _ask(connection, TRANSACTION_ID)
                 result = work()
@@ -77,11 +87,11 @@ def fenced(held: Lock, work: Callable[[], object] = lambda: None, *, using: str 
                 if _ask(connection, TRANSACTION_ID) != began:  # this also fails after set_rollback
                     raise RuntimeError(WORK_ENDED_TRANSACTION)
                 return result
-        except DatabaseError as error:
-            if _sqlstate(error) != SERIALIZATION_FAILURE:
-                raise
-            # The failure may come from an on_commit callback, and committed work must not be repeated.
-            if began is not None and _ask(connection, "SELECT txid_status(%s)", began) == "committed":
+        except Exception as error:
+            if committed:  # a caller that got an exception might repeat the work
+                logger.exception("the fenced work is committed, but an on_commit callback failed, and no later one ran")
+                return result
+            if not isinstance(error, DatabaseError) or _sqlstate(error) != SERIALIZATION_FAILURE:
                 raise
 
 

@@ -1,9 +1,13 @@
+import static java.util.concurrent.CompletableFuture.delayedExecutor;
+import static java.util.concurrent.TimeUnit.SECONDS;
+
 import java.net.URI;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Scanner;
+import java.util.concurrent.CompletableFuture;
 import ticketlock.Client;
 import ticketlock.Fence;
 import ticketlock.FencedOffException;
@@ -34,6 +38,7 @@ final class Work {
             try (var statement = database.createStatement()) {
                 switch (step) {
                     case "raise()" -> throw new IllegalArgumentException("the work's own");
+                    case "stall()" -> CompletableFuture.runAsync(() -> { }, delayedExecutor(1, SECONDS)).join();
                     case "commit()" -> database.commit();
                     case "rollback()" -> database.rollback();
                     default -> statement.execute(step.replaceFirst("^try ", ""));

@@ -89,6 +89,8 @@ func work(ctx context.Context, tx *sql.Tx, steps []string) (err error) {
 		switch statement, caught := strings.CutPrefix(step, "try "); {
 		case step == "raise()":
 			err = errors.New("the work's own")
+		case step == "stall()":
+			time.Sleep(time.Second)
 		case step == "commit()":
 			err = tx.Commit()
 		case step == "rollback()":

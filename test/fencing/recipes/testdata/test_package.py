@@ -12,7 +12,7 @@ import pytest
 import ticketlock
 import ticketlock.django
 import ticketlock.psycopg
-from django.db import OperationalError, connection, transaction
+from django.db import IntegrityError, connection, transaction
 from django.utils.decorators import method_decorator
 from ticketlock import FencedOff, acquire, lock
 
@@ -113,9 +113,56 @@ def test_only_uncommitted_work_is_repeated():
         transaction.on_commit(fail)
 
     attempts = []
-    with lock("k") as held, pytest.raises(OperationalError):
+    with lock("k") as held:
         ticketlock.django.fenced(held, work)
     assert len(attempts) == 2
+
+
+def execute(statement):
+    connection.cursor().execute(statement)
+
+
+@with_commits
+@pytest.mark.parametrize(
+    "callback",
+    [
+        lambda: acquire("k", wait=0),  # a LockError, which the page's view would take for a transfer that has failed
+        lambda: 1 / 0,
+        lambda: execute("SELECT pg_terminate_backend(pg_backend_pid())"),
+    ],
+)
+def test_a_callback_that_fails_after_the_commit_is_logged_and_the_work_succeeds(callback, caplog):
+    def work():
+        execute("INSERT INTO done VALUES (1)")
+        transaction.on_commit(callback)
+        return 7
+
+    execute("DROP TABLE IF EXISTS done; CREATE TABLE done (n int)")
+    with lock("k") as held:
+        assert ticketlock.django.fenced(held, work) == 7
+    [record] = caplog.records
+    assert record.levelname == "ERROR" and record.exc_info and "on_commit" in record.getMessage()
+    connection.close()
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT n FROM done")
+        assert cursor.fetchall() == [(1,)]
+
+
+@with_commits
+def test_a_commit_that_fails_is_raised_and_runs_no_callback():
+    def work():
+        transaction.on_commit(pytest.fail)
+        execute("CREATE TABLE late (n int UNIQUE DEFERRABLE INITIALLY DEFERRED); INSERT INTO late VALUES (1), (1)")
+
+    with lock("k") as held, pytest.raises(IntegrityError):
+        ticketlock.django.fenced(held, work)
+
+
+@pytest.mark.django_db
+def test_a_test_case_captures_only_the_callbacks_of_the_work(django_capture_on_commit_callbacks):
+    with lock("k") as held, django_capture_on_commit_callbacks() as callbacks:
+        ticketlock.django.fenced(held, lambda: transaction.on_commit(print))
+    assert callbacks == [print]
 
 
 @with_commits

@@ -1,5 +1,6 @@
 // Runs the package's fence, or with the argument "prisma" that of the recipe for Prisma, as work_test.go describes.
 import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Client, fence } from "ticketlock";
 import { database, describe, usesPrisma } from "./database.mjs";
 
@@ -11,6 +12,8 @@ async function work(db, steps) {
   for (const step of steps) {
     if (step === "raise()") {
       throw new Error("the work's own");
+    } else if (step === "stall()") {
+      await sleep(1000);
     } else if (step.startsWith("try ")) {
       await send(step.slice("try ".length)).catch(() => {});
     } else {

@@ -3,6 +3,7 @@
 import importlib
 import json
 import sys
+import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
@@ -43,6 +44,7 @@ class Django:
 
         self.fence, self.fenced, self.transaction = fence, fenced, transaction.atomic
         self.commit, self.rollback = transaction.commit, partial(transaction.set_rollback, True)
+        self.callback = partial(transaction.on_commit, partial(throw, LookupError))
         self.execute = lambda statement: connection.cursor().execute(statement)
 
 
@@ -51,8 +53,11 @@ class SQLAlchemy:
         self.engine = holder.connect_sqlalchemy()
 
     def fenced(self, held: object, work: Callable[[], None]) -> None:
+        from sqlalchemy.event import listen
+
         def in_session(session: Any) -> None:
             self.commit, self.rollback = session.commit, session.rollback
+            self.callback = partial(listen, session, "after_commit", lambda _: throw(LookupError))
             self.execute = lambda statement: session.connection().exec_driver_sql(statement)
             work()
 
@@ -84,7 +89,9 @@ def work(database: Any, steps: list[str], attempts: list[None]) -> None:
     for step in steps:
         if step == "raise()":
             throw(LookupError)
-        elif step in ("commit()", "rollback()"):
+        elif step == "stall()":
+            time.sleep(1)
+        elif step in ("commit()", "rollback()", "callback()"):
             getattr(database, step.removesuffix("()"))()
         elif step.startswith("try "):
             with suppress(Exception):

@@ -16,6 +16,8 @@ async def work(conn: Any, steps: list[str]) -> None:
     for step in steps:
         if step == "raise()":
             throw(LookupError)
+        elif step == "stall()":
+            await asyncio.sleep(1)
         elif step == "rollback()":
             throw(psycopg.Rollback)
         elif step == "commit()":

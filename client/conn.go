@@ -207,10 +207,10 @@ func (c *conn) end(cause error) {
 		c.pool.checkLocks()
 	}
 	// An unanswered call may have taken effect, unless the server refused the secret or
-	// redirected that very call. A redirect in wire 2 does not say which request it is for,
-	// so we know that only if there was just one.
+	// redirected the client. One redirect stands for all unanswered requests: a server that cannot
+	// rule out their effect says "no leader" instead.
 	_, moved := cause.(movedError)
-	unknown := !errors.As(cause, new(doubtfulRefusal)) && cause != ErrAuth && (!moved || open > 1)
+	unknown := !errors.As(cause, new(doubtfulRefusal)) && cause != ErrAuth && !moved
 	for cl := range calls.all() {
 		cl.err = abortedError{cause: cause, unknown: unknown && cl.request.hasEffect(), repeatable: c.repeatable(&cl.request)}
 		cl.complete()

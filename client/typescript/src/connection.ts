@@ -411,8 +411,8 @@ export class Connection extends Alarm implements Receiver {
     this.owner.alarms.cancel(this);
     this.transport.close(this.unanswered > 0);
     this.owner.ended(this, cause && this.awaitsAdmission ? new Error("the server rejected the connection: too_many_connections") : cause);
-    // A redirect does not say which request it is for, so it vouches only for a single one.
-    const hadNoEffect = cause instanceof AuthenticationError || (cause instanceof Redirect && this.unanswered === 1);
+    // One redirect stands for all unanswered requests. A server that cannot rule out their effect says "no leader" instead.
+    const hadNoEffect = cause instanceof AuthenticationError || cause instanceof Redirect;
     const final = cause instanceof AuthenticationError || cause instanceof ProtocolError ? cause : undefined;
     for (const request of this.requests()) {
       request.interrupt(!hadNoEffect, final);

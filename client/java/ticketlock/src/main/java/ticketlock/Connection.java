@@ -294,8 +294,8 @@ final class Connection {
         writer.cancel();
         watchdog.cancel();
         closeSocket();
-        // A redirect does not say which request it is for, so it rules out an effect only if there was just one.
-        router.connectionEnded(this, cause, cause instanceof AuthenticationException || cause instanceof Redirect && unanswered == 1);
+        // One redirect stands for all unanswered requests. A server that cannot rule out their effect says "no leader" instead.
+        router.connectionEnded(this, cause, cause instanceof AuthenticationException || cause instanceof Redirect);
     }
 
     /** If an error has cut a read or write short, bytes may have been lost. Otherwise the connection stays, with its waiters and locks. */

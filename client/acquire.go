@@ -25,7 +25,7 @@ import (
 //
 // The client knows when it sent the request, but not when the lease began. After a
 // long wait, Acquire therefore renews the lease before it returns. A wait is long if it
-// exceeds a tenth of the lease.
+// exceeds a tenth of the lease or, without AutoRenew, a quarter of a second.
 func (c *Client) Acquire(ctx context.Context, key string, options ...AcquireOption) (*Lock, error) {
 	return c.main.acquire(ctx, []string{key}, acquireOptions{}, options)
 }
@@ -54,6 +54,8 @@ func (p *pool) acquire(ctx context.Context, names []string, a acquireOptions, op
 		return nil, err
 	case a.autoRenew && !a.releases:
 		return l.renewingHandle(), nil
+	case l.observation != nil && !l.autoRenew && l.stop == nil:
+		return l.observedHandle(), nil
 	}
 	return &l.handle, nil
 }
@@ -69,7 +71,7 @@ func (p *pool) queue(ctx context.Context, a *acquireOptions) (*grant, error) {
 	defer p.client.calls.Done()
 	a.readAt, a.deadline = a.began, a.began+a.timeout+p.client.leaderTimeout
 	for pauses := 1; ; pauses++ {
-		lock, again, err := p.queueOnce(ctx, &a.request)
+		lock, again, err := p.queueOnce(ctx, &a.request, !a.autoRenew && !a.releases)
 		if err == nil {
 			lock.begin(a)
 		}
@@ -97,8 +99,8 @@ func (p *pool) pause(ctx context.Context, r *request, d time.Duration) error {
 }
 
 // queueOnce takes one turn in the queue. again means that it ended without a
-// usable grant, and that the caller's wait allows another.
-func (p *pool) queueOnce(ctx context.Context, r *request) (lock *grant, again bool, err error) {
+// usable grant, and that the caller's wait allows another. fixed means that nothing will renew the lease.
+func (p *pool) queueOnce(ctx context.Context, r *request, fixed bool) (lock *grant, again bool, err error) {
 	r.id, r.tries = 0, 0 // send gives it a number
 	got, err := p.do(ctx, r)
 	switch {
@@ -121,7 +123,7 @@ func (p *pool) queueOnce(ctx context.Context, r *request) (lock *grant, again bo
 		return nil, shortened && waited && got.refusal != ErrDenied, withUnknownOutcome(cmp.Or(got.refusal, ErrTimeout), got.unknown)
 	}
 	arrivedAt := p.client.now()
-	if got.since, err = p.confirm(ctx, r, got, arrivedAt); err == nil {
+	if got.since, err = p.confirm(ctx, r, got, arrivedAt, fixed); err == nil {
 		lock = newGrant(p, r, got)
 		lock.arrivedAt = arrivedAt
 		return lock, false, nil
@@ -133,11 +135,21 @@ func (p *pool) queueOnce(ctx context.Context, r *request) (lock *grant, again bo
 
 // confirm returns the time from which the lease of a new grant counts. The client must assume
 // that it began when the request was sent, so after a long wait the caller would get little
-// or none of it. Such a grant is renewed first.
-func (p *pool) confirm(ctx context.Context, r *request, got answer, now time.Duration) (since time.Duration, err error) {
-	if p.features.renewal && now-got.since > r.lease/10 {
-		renewal := request{op: proto.OpKeep, keys: r.keys, id: got.token, lease: r.lease, deadline: min(now+p.client.leaderTimeout, r.deadline)}
-		if got, err = p.do(ctx, &renewal); err != nil {
+// or none of it. Such a grant is renewed first. So is a fixed lease after a shorter wait, because no
+// later renewal makes up for that.
+func (p *pool) confirm(ctx context.Context, r *request, got answer, now time.Duration, fixed bool) (since time.Duration, err error) {
+	switch age := now - got.since; {
+	case !p.features.renewal:
+	case age > r.lease/10:
+		if got, err = p.renewGrant(ctx, r, got.token, now+p.client.leaderTimeout); err != nil {
+			return 0, err
+		}
+		now = p.client.now()
+	case fixed && r.timeout > 0 && age > fixedLeaseWaitMax:
+		renewed, err := p.renewGrant(ctx, r, got.token, now+min(p.client.leaderTimeout, r.lease/10))
+		if err == nil {
+			got = renewed
+		} else if ctx.Err() != nil || errors.Is(err, ErrClosed) { // after any other failure, most of the lease is left
 			return 0, err
 		}
 		now = p.client.now()
@@ -146,6 +158,11 @@ func (p *pool) confirm(ctx context.Context, r *request, got answer, now time.Dur
 		return 0, ErrLost
 	}
 	return got.since, nil
+}
+
+// renewGrant renews what the acquire r has been granted, before its caller gets the lock.
+func (p *pool) renewGrant(ctx context.Context, r *request, token uint64, giveUpAt time.Duration) (answer, error) {
+	return p.do(ctx, &request{op: proto.OpKeep, keys: r.keys, id: token, lease: r.lease, deadline: min(giveUpAt, r.deadline)})
 }
 
 func (p *pool) waitLeft(r *request) time.Duration {

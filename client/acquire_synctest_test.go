@@ -226,7 +226,10 @@ func TestCancelAtTheInstantOfTheGrant(t *testing.T) {
 						backs <- n
 						return
 					}
-					if r.Op == proto.OpRelease {
+					switch r.Op {
+					case proto.OpKeep:
+						s.send(kept(r))
+					case proto.OpRelease:
 						n++
 						s.send(released(r))
 					}

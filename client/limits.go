@@ -37,6 +37,9 @@ const (
 	// denialWaitMin is the shortest wait whose early end is taken for a missing right.
 	denialWaitMin = 500 * time.Millisecond
 
+	// fixedLeaseWaitMax is how much of a fixed lease a wait may use up before the grant is renewed.
+	fixedLeaseWaitMax = 250 * time.Millisecond
+
 	// selfWaitTime is how long a call may wait behind a lock of its own Client before that is
 	// logged. It looks at those locks no more often than selfCheckGap.
 	selfWaitTime = 10 * time.Second

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"ticketing/proto"
 )
@@ -27,7 +28,7 @@ type Lock struct{ *grant }
 // grant is the state of a Lock. The Client refers only to this, so that it can notice when the
 // application has dropped a Lock that is still being renewed.
 type grant struct {
-	handle Lock // saves an allocation for all but renewingHandle
+	handle Lock // saves an allocation for all but renewingHandle and observedHandle
 
 	pool       *pool
 	keys       []string
@@ -100,6 +101,23 @@ func (l *grant) renewingHandle() *Lock {
 		l.cleanup = new(runtime.AddCleanup(handle, (*grant).warnDropped, l))
 	}
 	return handle
+}
+
+// observedHandle returns a Lock that only the application refers to. An observer gives every lock an
+// alarm, but a fixed lease that the application has dropped should still cost no request.
+func (l *grant) observedHandle() *Lock {
+	handle := &Lock{l}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.observation.handle = new(weak.Make(handle))
+	return handle
+}
+
+// isLeftToExpire reports whether this is a fixed lease of whose loss nobody could learn, so that it
+// is not worth a check after a break. The caller holds mu.
+func (l *grant) isLeftToExpire() bool {
+	o := l.observation
+	return o != nil && o.handle != nil && o.handle.Value() == nil && l.lost == nil && !l.isRenewed()
 }
 
 func (l *grant) warnDropped() {

@@ -83,7 +83,7 @@ func TestEachEndIsObservedOnce(t *testing.T) {
 	}
 	handle := func(use func(*Lock), options ...AcquireOption) func(*testEnv) {
 		return func(env *testEnv) {
-			lock := env.mustAcquireWith(options...)
+			lock := env.mustAcquireWith(append(options, TryOnce())...) // so that the slow grant is not renewed
 			pass(2 * time.Second)
 			use(lock)
 		}

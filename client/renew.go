@@ -92,7 +92,7 @@ func (l *grant) renewBy(now time.Duration) time.Duration {
 // renewalDue is when the lock should be renewed, which may be in the past. The caller holds mu.
 func (l *grant) renewalDue() time.Duration {
 	switch {
-	case !l.pool.features.renewal:
+	case !l.pool.features.renewal, l.isLeftToExpire():
 		return l.until
 	case l.renewal.breaks != l.pool.breaks.Load():
 		return 0

@@ -21,7 +21,7 @@ const (
 	// expressions for the scenarios that CI runs.
 	sampleFile = "sample"
 	// adapterVersion is the version of the commands in README.md. Those of release 1.2.0 had no number.
-	adapterVersion = 2
+	adapterVersion = 3
 )
 
 // client is a client under test.
@@ -147,10 +147,18 @@ func (c *client) excuse(s scenario) string {
 			return key + ": " + reason
 		}
 	}
-	if c.version < adapterVersion && !s.fitsVersion1() {
-		return "the adapter was written for release 1.2.0"
+	if c.version < s.version() {
+		return "the adapter was written for release " + c.release()
 	}
 	return ""
+}
+
+// release returns the last release whose commands an outdated adapter knows.
+func (c *client) release() string {
+	if c.version == 2 {
+		return "1.3.0"
+	}
+	return "1.2.0"
 }
 
 func (c *client) speaksHTTP() bool { return c.cannot[string(lockProtocol)] != "" }

@@ -139,7 +139,7 @@ func TestAnAdapterOfRelease120IsToldWhatItMisses(t *testing.T) {
 	for _, s := range []scenario{{group: "By token"}, {needs: needs(canExit)}, {needs: needs(hasDefaultLog)}} {
 		r := worldForTests(t).runJob(job{client: old, scenario: s})
 		summary, passed := summarize([]*client{old}, []result{r})
-		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":2.*"cannot"`).MatchString(got) {
+		if got := r.describe(false) + summary; !passed || !regexp.MustCompile(`(?s)^n/a .*release 1.2.0.*"version":3.*"cannot"`).MatchString(got) {
 			t.Errorf("got %s", got)
 		}
 		if excuse := current.excuse(s); excuse != "" {
@@ -152,6 +152,15 @@ func TestAnAdapterOfRelease120IsToldWhatItMisses(t *testing.T) {
 	for _, refused := range []*client{{upToDate: true}, {version: adapterVersion + 1}} {
 		if err := refused.checkDeclarations(); err == nil {
 			t.Errorf("%+v is accepted", refused)
+		}
+	}
+}
+
+func TestAnAdapterOfRelease130MissesOnlyThrottles(t *testing.T) {
+	old := &client{version: 2}
+	for _, s := range allScenarios() {
+		if excuse := old.excuse(s); strings.Contains(excuse, "release 1.3.0") != slices.Contains(s.needs, canThrottle) {
+			t.Errorf("%v has the excuse %q", s, excuse)
 		}
 	}
 }

@@ -33,7 +33,7 @@ var recovery = []group{
 // everydayCalls are the rules that let code move over from another lock, in any of the languages.
 var everydayCalls = []group{
 	{"Any name", anyName},
-	{"A handle", aHandle},
+	{"A handle", slices.Concat(fixedLeases, aHandle)},
 	{"By token", byToken},
 	{"Who holds it", whoHoldsIt},
 	{"Not behind itself", notBehindItself},
@@ -85,6 +85,7 @@ const (
 	canHoldMany        ability = "hold_many"
 	canReleaseLater    ability = "release_later"
 	canExit            ability = "exit"
+	canThrottle        ability = "throttle"
 	hasDefaultLog      ability = "default_log"
 	knowsCaller        ability = "know_caller"
 	canUseOldestServer ability = "oldest_server"
@@ -127,9 +128,15 @@ func (s scenario) isOf(groups []group) bool {
 	return slices.ContainsFunc(groups, func(g group) bool { return g.name == s.group })
 }
 
-// fitsVersion1 reports whether the scenario needs only what adapters knew in release 1.2.0.
-func (s scenario) fitsVersion1() bool {
-	return !s.isOf(everydayCalls) && !slices.Contains(s.needs, canExit) && !slices.Contains(s.needs, hasDefaultLog)
+// version returns the oldest version of the adapters' commands that has all that the scenario needs.
+func (s scenario) version() int {
+	switch {
+	case slices.Contains(s.needs, canThrottle):
+		return 3
+	case s.isOf(everydayCalls), slices.Contains(s.needs, canExit), slices.Contains(s.needs, hasDefaultLog):
+		return 2
+	}
+	return 0
 }
 
 func (s scenario) topologies(both bool) []topology {

@@ -145,6 +145,36 @@ var byToken = []scenario{
 		s.expect(second.answer(releaseToken(rivals, names[0])))
 		s.take(key)
 	}},
+	{name: "a redirect of several releases does not turn not held into success", needs: needs(lockProtocol), play: func(s *scene) {
+		a, keys := s.start(), numberedKeys(s, 2)
+		handle, detached := a.holdHandle(ask{keys: keys[:1], lease: longLease}), a.holdHandle(ask{keys: keys[1:], lease: longLease})
+		detached.detach()
+		for _, c := range []*call{handle, detached} {
+			s.release(c.key, c.token)
+			s.take(c.key)
+		}
+		s.setRule(redirectTogether(2, s.proxy.Addrs()))
+		handle.tell(command{Do: "finish"})
+		s.expect(a.answer(releaseToken(detached.token, detached.key)), "lost")
+		s.expect(handle.await("ended"), "lost")
+	}},
+}
+
+// redirectTogether answers the next releases with a redirect to the same member, but only once all of them have come.
+func redirectTogether(releases int, addrs []string) proxy.Rule {
+	allOpen := make(chan struct{})
+	return func(f proxy.Frame) proxy.Action {
+		switch {
+		case f.Kind == proxy.Redirect:
+			return proxy.Action{Until: allOpen}
+		case f.Kind != proxy.Release || releases == 0:
+			return proxy.Action{}
+		}
+		if releases--; releases == 0 {
+			close(allOpen)
+		}
+		return proxy.Action{Fate: proxy.TurnAway, Leader: addrs[f.Front]}
+	}
 }
 
 func inspect(name string) command { return command{Do: "inspect", Keys: []string{name}} }

@@ -14,6 +14,8 @@ import { Level, Reply, type ReplyFrame } from "./wire.js";
 
 /** Servers before release 1.2.0 deny a key by ending the wait at once. This is the shortest wait for which that shows. */
 const MIN_WAIT_FOR_DENIAL = 500;
+/** How much of a fixed lease a wait may use up before the grant is renewed. */
+const MAX_FIXED_LEASE_WAIT = 250;
 
 /** Waits for a lock whose lease has most of its time left. */
 export function acquire(pool: Pool, wish: Wish): Promise<Lease> {
@@ -39,6 +41,8 @@ class Acquisition implements Activity, Requester, AbortListener {
   private grantArrivedAt = 0;
   private grantArrivedOn: Connection | undefined;
   private renewals: Renewals | undefined;
+  /** Set while the grant is being renewed, but has enough of its lease left to do without: the acquire that brought it. */
+  private fallback: Request | undefined;
   private pause: Reminder | undefined;
   private pauses = 0;
 
@@ -73,7 +77,8 @@ class Acquisition implements Activity, Requester, AbortListener {
 
   answered(request: Request, frame: ReplyFrame): void {
     const time = now();
-    const age = time - request.sentAt + jumps(time) - request.jumpsWhenSent;
+    const age = ageOf(request, time);
+    this.fallback = undefined;
     if (frame.reply === Reply.Acquired) {
       this.grant = frame;
       this.grantArrivedAt = time;
@@ -86,12 +91,29 @@ class Acquisition implements Activity, Requester, AbortListener {
       this.refused(request, frame, time);
     } else if (frame === grant && age > wish.lease / 10) {
       // The lease must be assumed to have begun when the request was sent, so after a long wait little of it is left.
-      this.renewals = new Renewals(this.pool, wish, grant.token, this);
-      this.renewals.sendForCaller(Math.min(time + this.pool.leaderTimeout, this.deadline));
-    } else if (frame.reply === Reply.NotHeld || age >= guaranteedPart(wish.lease)) {
-      this.queueAgainOr(new LockLostError(wish.keys[0], frame.reply === Reply.NotHeld ? "not-held" : "not-renewed"));
+      this.renewGrant(grant, time + this.pool.leaderTimeout);
+    } else if (frame === grant && !wish.renews && wish.wait > 0 && age > MAX_FIXED_LEASE_WAIT) {
+      // No later renewal will make up for the wait.
+      this.fallback = request;
+      this.renewGrant(grant, time + Math.min(this.pool.leaderTimeout, wish.lease / 10));
+    } else if (frame.reply === Reply.NotHeld) {
+      this.queueAgainOr(new LockLostError(wish.keys[0], "not-held"));
     } else {
-      this.resolve(new Lease(this.pool, wish, grant, request, this.grantArrivedAt, this.grantArrivedOn));
+      this.accept(grant, request, age);
+    }
+  }
+
+  private renewGrant(grant: ReplyFrame, giveUpAt: number): void {
+    this.renewals = new Renewals(this.pool, this.wish, grant.token, this);
+    this.renewals.sendForCaller(Math.min(giveUpAt, this.deadline));
+  }
+
+  /** Hands the lock over, unless its lease has run out. That counts from the confirmed request, which has this age. */
+  private accept(grant: ReplyFrame, confirmed: Request, age: number): void {
+    if (age >= guaranteedPart(this.wish.lease)) {
+      this.queueAgainOr(new LockLostError(this.wish.keys[0], "not-renewed"));
+    } else {
+      this.resolve(new Lease(this.pool, this.wish, grant, confirmed, this.grantArrivedAt, this.grantArrivedOn));
       this.end();
     }
   }
@@ -130,7 +152,9 @@ class Acquisition implements Activity, Requester, AbortListener {
   }
 
   failed(_: Request, error: Error): void {
-    if (this.grant && error instanceof UnavailableError) {
+    if (this.grant && this.fallback) {
+      this.accept(this.grant, this.fallback, ageOf(this.fallback, now()));
+    } else if (this.grant && error instanceof UnavailableError) {
       this.queueAgainOr(error);
     } else {
       this.aborted(error);
@@ -178,4 +202,9 @@ class Acquisition implements Activity, Requester, AbortListener {
       this.pool.alarms.letExit();
     }
   }
+}
+
+/** Returns how long ago a request was sent, on a clock that counts the wall clock's jumps. */
+function ageOf({ sentAt, jumpsWhenSent }: Request, time: number): number {
+  return time - sentAt + jumps(time) - jumpsWhenSent;
 }

@@ -132,7 +132,9 @@ export class Client implements AsyncDisposable {
     while (!this.#mayStart(lease, wish)) {
       await this.#reconsider(lease, wish);
     }
-    return (lease.handle = new LeaseHandle(lease));
+    const handle = new LeaseHandle(lease);
+    lease.handOut(handle);
+    return handle;
   }
 
   /** Like `acquire`, but tries once unless `waitMs` is given, and returns null if the key stays held. */

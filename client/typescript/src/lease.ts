@@ -34,9 +34,11 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
   /** They have the longest lease that has been asked for, since a release is worth repeating for that long. */
   terms: Terms;
   onEnd: EndListener | undefined;
-  /** The application's handle, until the first renewal begins to watch it. Most locks end before that, and save the cost. */
-  handle: object | undefined;
 
+  /** The handle of a renewing lock, until the first renewal begins to watch it. Most locks end before that, and save the cost. */
+  #handle: object | undefined;
+  /** The application has dropped this fixed lease, and cannot learn of its loss. So it is not worth a check after a break. */
+  #isLeftToExpire = false;
   readonly #pool: Pool;
   readonly #wish: Wish;
   /** The connection that brought the grant. It must stay open until a server no longer has the grant. */
@@ -213,8 +215,8 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
     if (this.#pool.activities.delete(this) && this.#keepsAlive) {
       this.#pool.alarms.letExit();
     }
-    if (this.#renewals) {
-      this.#renewals.cancel();
+    if (this.#renewals || !this.#wish.renews) {
+      this.#renewals?.cancel();
       droppedHandles.unregister(this);
     }
   }
@@ -256,7 +258,7 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
 
   #renewalDue(time: number): number {
     const { sentAt, breaksWhenSent, jumpsWhenSent } = this.#latest;
-    if (breaksWhenSent !== this.#pool.breaks) {
+    if (breaksWhenSent !== this.#pool.breaks && !this.#isLeftToExpire) {
       return time;
     }
     if (!this.#wish.renews) {
@@ -274,18 +276,41 @@ export class Lease extends Alarm implements Activity, Requester, AbortListener {
       this.#renewals.answerTime = renewalAnswerTime(wish.lease);
     }
     this.#renewals.sendInBackground(until);
-    if (this.handle && wish.renews) {
-      droppedHandles.register(this.handle, this, this);
-      this.handle = undefined;
+    if (this.#handle) {
+      droppedHandles.register(this.#handle, this, this);
+      this.#handle = undefined;
+    }
+  }
+
+  /** Takes note of the application's handle, in order to notice when it is dropped. */
+  handOut(handle: object): void {
+    if (this.#wish.renews) {
+      this.#handle = handle;
+    } else {
+      droppedHandles.register(handle, this, this);
     }
   }
 
   /** The lock is not released, because its work may still run. */
   handleDropped(): void {
-    this.#pool.log.warn(
-      `the lock on ${quote(this.key)} was dropped without a release, and is renewed until the process ends. ` +
-        "Release it in a finally block, or acquire it with renew: false if it should expire",
-    );
+    if (this.#wish.renews) {
+      this.#pool.log.warn(
+        `the lock on ${quote(this.key)} was dropped without a release, and is renewed until the process ends. ` +
+          "Release it in a finally block, or acquire it with renew: false if it should expire",
+      );
+    } else if (!this.#controller) {
+      this.#leaveToExpire();
+    }
+  }
+
+  /** An observer still needs the alarm for the end of the lease. Without one, the client forgets the lock. */
+  #leaveToExpire(): void {
+    this.#isLeftToExpire = true;
+    this.#renewals?.cancel();
+    if (!this.onEnd) {
+      this.#stopRenewing();
+      this.#pool.alarms.cancel(this);
+    }
   }
 
   #tellToStop(): void {

@@ -87,6 +87,48 @@ describe("A fixed lease", () => {
     assert.throws(() => held.check(), { reason: "not-held" });
   });
 
+  for (const [name, options, left] of [
+    ["a grant that has waited is renewed first", {}, 59_000],
+    ["a single try is not renewed for being slow", { waitMs: 0 }, 58_000],
+  ]) {
+    test(name, async (t) => {
+      const { world, client } = await holder(t, 1, fixed);
+      world.stalledUntil = world.time + 1000;
+      const held = await world.within(1100, client.acquire("slow", { renew: false, leaseMs: 60_000, ...options }));
+      assert.equal(Math.floor(held.remainingMs / 1000) * 1000, left);
+    });
+  }
+
+  test("a dropped handle is forgotten, unless its signal is in use or an observer waits for its end", async (t) => {
+    const { nextLine } = runNode(t, {}, "--expose-gc", "-e", `
+      const world = new (require("./simulation.js").World)({ after() {} }, 1);
+      const ends = [];
+      const plain = world.client();
+      const observed = world.client(undefined, { observer: ({ kind, outcome }) => kind === "end" && ends.push(outcome) });
+      const take = (client, key, signal) => world.within(100, client.acquire(key, { renew: false, leaseMs: 60_000, signal }));
+      const collect = async () => {
+        for (let i = 0; i < 10; i++) {
+          await world.pass(1);
+          gc();
+        }
+      };
+      (async () => {
+        // The client refers to the options' signal for as long as it knows the lock.
+        const option = new WeakRef(new AbortController().signal);
+        await take(plain, "dropped", option.deref()).then(() => {});
+        await take(observed, "observed").then(() => {});
+        const signal = await take(plain, "listened-to").then((held) => held.signal);
+        await take(plain, "latest").then(() => {}); // the connection remembers the options of its latest request
+        await collect();
+        const isForgotten = !option.deref();
+        world.forgotten.add("listened-to");
+        world.cut(world.leader);
+        await world.pass(60_000);
+        console.log(JSON.stringify([isForgotten, world.sent("renew").map(({ key }) => key), signal.reason.reason, ends]));
+      })();`);
+    assert.deepEqual(JSON.parse(await nextLine()), [true, ["listened-to"], "not-held", ["expired"]]);
+  });
+
   test("a suspend counts against it", async (t) => {
     const { world, held } = await holder(t, 1, fixed);
     world.jumped += 3000;

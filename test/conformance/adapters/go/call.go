@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log"
 	"maps"
+	"runtime"
 	"strconv"
 	"sync"
 	"time"
@@ -48,6 +49,8 @@ func (c *call) run(ctx context.Context) {
 		err = c.useHandle(ctx)
 	case "hold_many":
 		err = c.holdMany(ctx)
+	case "throttle":
+		err = c.throttle(ctx)
 	case "inspect":
 		answer, err = c.inspect(ctx)
 	case "ping":
@@ -219,6 +222,16 @@ func (c *call) holdMany(ctx context.Context) error {
 	close(finish)
 	ended.Wait()
 	return errors.Join(errs...)
+}
+
+func (c *call) throttle(ctx context.Context) error {
+	for _, key := range c.Keys {
+		if _, err := c.client.TryAcquire(ctx, key, c.options()...); err != nil {
+			return err
+		}
+	}
+	runtime.GC()
+	return nil
 }
 
 // describe returns the fields of the event "ended".

@@ -72,6 +72,7 @@ final class Work {
             switch (call.get("do").getAsString()) {
                 case "acquire" -> holdHandle();
                 case "hold_many" -> holdMany(keys());
+                case "throttle" -> throttle();
                 case "inspect" -> inspect(ended);
                 case "ping" -> client.ping();
                 case "renew_token" -> client.renew(keys(), token(), Duration.ofMillis(call.get("lease_ms").getAsLong()));
@@ -148,6 +149,13 @@ final class Work {
         Adapter.send(event("working"));
         obey(locks.get(0));
         locks.forEach(Held::close);
+    }
+
+    private void throttle() throws InterruptedException, Refusal {
+        for (String key : keys()) {
+            request(List.of(key)).renewOnlyOnRequest().tryAcquire().orElseThrow(Refusal::new);
+        }
+        System.gc();
     }
 
     private LockRequest request(List<String> keys) {

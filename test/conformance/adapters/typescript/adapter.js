@@ -2,6 +2,7 @@
 const { EventEmitter, on } = require("node:events");
 const { writeSync } = require("node:fs");
 const { createInterface } = require("node:readline");
+const { setImmediate } = require("node:timers/promises");
 const ticketlock = require("../../../../client/typescript");
 
 const CANNOT = {
@@ -74,6 +75,8 @@ class Call {
         return this.useHandle(keys, options);
       case "hold_many":
         return this.holdMany(keys, options);
+      case "throttle":
+        return throttle(keys, leaseMs).finally(collectGarbage);
       case "inspect": {
         const { holder, ...counts } = await client.inspect(keys[0]);
         return { ...counts, holder: describeHolder(holder) };
@@ -160,6 +163,17 @@ class Call {
   }
 }
 
+async function throttle(keys, leaseMs) {
+  const handles = await Promise.all(keys.map((key) => client.tryAcquire(key, { leaseMs, renew: false })));
+  return { errors: handles.includes(null) ? ["held"] : [] };
+}
+
+/** Waits for the next turn of the event loop, since the objects of this one may still be reachable. */
+async function collectGarbage() {
+  await setImmediate();
+  globalThis.gc();
+}
+
 function describeHolder(holder) {
   return holder && { note: holder.note, held_ms: holder.heldMs };
 }
@@ -187,4 +201,4 @@ createInterface({ input: process.stdin })
     }
   })
   .on("close", () => client.close());
-emit("ready", { version: 2, cannot: CANNOT });
+emit("ready", { version: 3, cannot: CANNOT });

@@ -8,6 +8,8 @@ import ticketlock.LockLostException.Reason;
 final class Acquisition {
     /** The shortest wait whose early end is taken for a missing right. */
     private static final long DENIAL_WAIT_MIN = 500 * Limits.MILLISECOND;
+    /** How much of a fixed lease a wait may use up before the grant is renewed. */
+    private static final long FIXED_LEASE_WAIT_MAX = 250 * Limits.MILLISECOND;
 
     private final Router router;
     private final Clock clock;
@@ -161,12 +163,23 @@ final class Acquisition {
      */
     private Call confirm(Call granted) throws InterruptedException {
         long now = clock.now();
-        if (Math.max(now - granted.sentAt, clock.wall() - granted.sentAtWall) <= options.lease / 10) {
+        long age = Math.max(now - granted.sentAt, clock.wall() - granted.sentAtWall);
+        if (age > options.lease / 10) {
+            // A short leader timeout must not cost the grant while the caller's wait still has time left.
+            return renewGrant(now + Math.max(Limits.RETRY_TIME, router.settings.leaderTimeout()));
+        }
+        if (options.automatic || wait == 0 || age <= FIXED_LEASE_WAIT_MAX) {
             return granted;
         }
-        // A short leader timeout must not cost the grant while the caller's wait still has time left.
-        long deadline = Math.min(now + Math.max(Limits.RETRY_TIME, router.settings.leaderTimeout()), deadline());
-        Request renewal = Request.renewal(options.keys, reply.token(), options.lease, deadline);
+        try { // no later renewal will make up for the wait
+            return renewGrant(now + Math.min(options.lease / 10, router.settings.leaderTimeout()));
+        } catch (UnavailableException | AuthenticationException e) { // most of the lease is left even so
+            return granted;
+        }
+    }
+
+    private Call renewGrant(long giveUpAt) throws InterruptedException {
+        Request renewal = Request.renewal(options.keys, reply.token(), options.lease, Math.min(giveUpAt, deadline()));
         if (router.ask(renewal).op() == Reply.NOT_HELD) {
             throw new LockLostException(options.keys, Reason.NOT_HELD, null);
         }
@@ -184,9 +197,7 @@ final class Acquisition {
             lease.requireValid();
             router.grantTaken(request);
             Held held = new Held(router, lease, place, keptUntil, grantedWith, observation);
-            if (options.automatic) {
-                lease.handle = router.misuse.watch(held, lease);
-            }
+            lease.handle = router.misuse.watch(held, lease);
             return held;
         } finally {
             router.loop.unlock();

@@ -96,6 +96,26 @@ public final class Held implements AutoCloseable {
         return lease.options.limit;
     }
 
+    boolean isFixed() {
+        return !lease.options.automatic;
+    }
+
+    boolean hasFixedLeaseEnded() {
+        return isFixed() && lease.left() == 0 && loop.getLocked(lease::ending) != null;
+    }
+
+    /** Runs the action under the loop's mutex when the lock ends, or at once if it has ended. An error may make it run twice. */
+    void onEnd(Runnable action) {
+        loop.runLocked(() -> lease.onEnd(action));
+    }
+
+    /** Records that the application can now ask about the grant of a view. */
+    void expose() {
+        if (isFixed()) { // any other lease is renewed after a break in any case
+            loop.runLocked(lease::expose);
+        }
+    }
+
     /** Reports whether the lock is guaranteed to be held. It asks the clock, so it is right even straight after a pause. */
     public boolean isValid() {
         return left() > 0;
@@ -144,6 +164,7 @@ public final class Held implements AutoCloseable {
     public void onLost(Runnable action) {
         Objects.requireNonNull(action, "action");
         loop.runLocked(() -> lease.onLost(action));
+        Reference.reachabilityFence(this); // the client forgets a fixed lease that is dropped before it has an action
         router.callbacks.runStranded();
     }
 

@@ -26,8 +26,9 @@ final class Lease {
     final Options options;
     /** Of the thread that has acquired the lock. The thread itself could keep the lock's handle reachable. */
     final long threadId = Thread.currentThread().getId();
-    // Only for Misuse.
+    /** Only for Misuse. */
     boolean warnedOfSelfWait;
+    /** Refers to the Held while the application can reach that. It is null until there is one. */
     Misuse.Handle handle;
 
     private final Router router;
@@ -57,6 +58,9 @@ final class Lease {
     /** Is told of an end that the holder does not bring about itself. It is null without an observer, and once it has been told. */
     private Observation observation;
     private List<Runnable> onLost = List.of();
+    /** See Held.onEnd. It may be null. */
+    private Runnable onEnd;
+    private boolean exposed;
     /** The threads that wait for the end of a doubt. */
     private final List<Thread> doubters = new ArrayList<>();
 
@@ -66,6 +70,7 @@ final class Lease {
         this.token = token;
         this.options = options;
         automatic = options.automatic;
+        exposed = options.exposed;
         clock = router.loop.clock;
         keys = confirmed.request.keys;
         length = confirmed.request.lease;
@@ -194,7 +199,38 @@ final class Lease {
             tellObserver(outcomeOfLoss(reason), observation == null ? null : loss());
         }
         wakeDoubters();
+        if (onEnd != null) {
+            onEnd.run();
+        }
         router.leases.remove(this); // this comes last, so that repair finds a lock whose end was cut short
+    }
+
+    void onEnd(Runnable action) {
+        onEnd = action;
+        if (ending != null) {
+            action.run();
+        }
+    }
+
+    void expose() {
+        if (!exposed) {
+            exposed = true;
+            advance();
+        }
+    }
+
+    /** Reports whether this is a fixed lease of whose loss nobody could learn, so that it is not worth a check after a break. */
+    private boolean isLeftToExpire() {
+        return !automatic && onLost.isEmpty() && (!exposed || handle != null && handle.refersTo(null));
+    }
+
+    /** Is called when the application has dropped a fixed lease. An observer still needs the alarm for its end. */
+    void forgetIfLeftToExpire() {
+        if (isLeftToExpire() && observation == null) {
+            cancelRenewal();
+            alarm.cancel();
+            router.leases.remove(this);
+        }
     }
 
     private void cancelRenewal() {
@@ -328,6 +364,9 @@ final class Lease {
     }
 
     private long renewalDue() {
+        if (isLeftToExpire()) {
+            return until;
+        }
         if (breaks != router.breaks() || automatic && clock.wall() >= untilWall) {
             return 0;
         }

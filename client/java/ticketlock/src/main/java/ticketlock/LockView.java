@@ -16,6 +16,11 @@ import java.util.concurrent.locks.Lock;
  * <p>Unlike a lock in memory, it can be lost. Entering it again then throws {@link LockLostException}, and so does the last
  * {@link #unlock}. The locking methods also throw what {@link LockRequest#acquire} does, for example if no server answers. A call that
  * throws has not entered the lock. If a thread ends without unlocking, the lock stays held, and the client logs a warning.
+ *
+ * <p>A {@linkplain LockRequest#renewOnlyOnRequest fixed lease} may be left to expire without an unlock. Once it has ended, entering asks
+ * the server for a new grant, and the unlock that matches the old entry still throws {@link LockLostException}. A thread remembers such
+ * entries for its latest 64 names. Older ones no longer count in {@link #holdCount}, and while there are any, an unlock that matches no
+ * entry is taken for one of theirs.
  */
 public final class LockView implements Lock {
     private final Router router;
@@ -39,6 +44,7 @@ public final class LockView implements Lock {
         options = new Options(request);
         options.limit = shared ? 0 : 1;
         options.awaitsReleaseAfterStop = false;
+        options.exposed = false;
         key = options.keys.names().get(0);
     }
 
@@ -103,21 +109,45 @@ public final class LockView implements Lock {
         if (Thread.interrupted()) {
             throw new InterruptedException();
         }
-        Holds.Hold hold = router.holds.find(key);
-        if (hold == null) {
-            Optional<Held> held = attempt.run();
-            if (held.isEmpty()) {
-                return false;
+        if (enterAgain()) {
+            return true;
+        }
+        Optional<Held> held = attempt.run();
+        if (held.isEmpty()) {
+            return false;
+        }
+        try {
+            if (router.holds.get() == null) {
+                router.holds.set(new Holds());
             }
-            hold = router.holds.add(key, held.get());
-        } else if (!shared && hold.count(false) == 0) {
+            router.holds.get().add(key, held.get(), shared);
+        } catch (OutOfMemoryError e) { // nobody could unlock the grant, and it would be renewed for good
+            held.get().close();
+            throw e;
+        }
+        return true;
+    }
+
+    /** Returns false if the thread has to ask the server: it has no grant, or only a fixed lease that has ended. */
+    private boolean enterAgain() {
+        Holds holds = router.holds.get();
+        Held held = holds == null ? null : holds.currentGrant(key);
+        if (held == null || held.hasFixedLeaseEnded()) {
+            return false;
+        }
+        if (!shared && holds.holdsOnlyReadLock(key)) {
             throw new IllegalStateException("this thread holds the read lock on " + options.keys + ", so it would wait for itself for the"
                     + " write lock; unlock the read lock first");
-        } else {
-            hold.held.check(); // callers such as Spring's leader election enter again to learn whether they still hold the lock
         }
-        hold.change(shared, 1);
-        return true;
+        held.expose();
+        try {
+            held.check(); // callers such as Spring's leader election enter again to learn whether they still hold the lock
+        } catch (LockLostException e) {
+            if (!held.hasFixedLeaseEnded()) {
+                throw e;
+            }
+        }
+        return holds.enterAgain(key, shared);
     }
 
     /**
@@ -125,22 +155,27 @@ public final class LockView implements Lock {
      * {@linkplain LockRequest#stopBefore time to stop}, it does not wait for the server's answer.
      *
      * @throws IllegalMonitorStateException if this thread has not entered the lock
-     * @throws LockLostException if this was the last unlock, and the lock had been lost; the thread may then lock anew
+     * @throws LockLostException if this was the last unlock under a grant that had been lost or had expired; the thread may then lock anew
      */
     @Override
     public void unlock() {
-        Holds.Hold hold = requireHold();
-        hold.change(shared, -1);
-        if (hold.count(true) == 0 && hold.count(false) == 0) {
-            router.holds.remove(key);
-            hold.held.close();
+        Holds holds = requireEntry();
+        Held left = holds.leave(options.keys, key, shared);
+        if (holds.isEmpty()) {
+            router.holds.remove();
+        }
+        if (left != null) {
+            left.close();
         }
     }
 
-    /** Returns how often this thread has entered the lock and not yet left it. A loss does not change that. */
+    /**
+     * Returns how often this thread has entered the lock and not yet left it. A loss does not change that. While the thread has a new
+     * grant after the end of a fixed lease, only the entries under the new one count.
+     */
     public int holdCount() {
-        Holds.Hold hold = router.holds.find(key);
-        return hold == null ? 0 : hold.count(shared);
+        Holds holds = router.holds.get();
+        return holds == null ? 0 : holds.count(key, shared);
     }
 
     /**
@@ -149,20 +184,31 @@ public final class LockView implements Lock {
      * @throws IllegalMonitorStateException if this thread has not entered the lock
      */
     public Held held() {
-        return requireHold().held;
+        Held held = grant();
+        held.expose();
+        return held;
     }
 
-    /** Returns the fencing token of {@link #held}. Entering again does not change it. */
+    /** Returns the fencing token of {@link #held}. Entering again does not change it, unless a fixed lease has ended. */
     public long token() {
-        return held().token();
+        return grant().token();
     }
 
-    private Holds.Hold requireHold() {
-        Holds.Hold hold = router.holds.find(key);
-        if (hold == null || hold.count(shared) == 0) {
+    private Held grant() {
+        Held held = requireEntry().latestGrant(key, shared);
+        if (held == null) {
+            throw Holds.expiry(options.keys);
+        }
+        return held;
+    }
+
+    /** Returns the thread's holds, which have an entry of this lock or may have forgotten one. */
+    private Holds requireEntry() {
+        Holds holds = router.holds.get();
+        if (holds == null || holds.latestGrant(key, shared) == null && !holds.hasForgottenEntries()) {
             throw new IllegalMonitorStateException("this thread does not hold the " + this);
         }
-        return hold;
+        return holds;
     }
 
     /** Throws {@link UnsupportedOperationException}. */

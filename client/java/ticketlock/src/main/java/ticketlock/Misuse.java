@@ -11,7 +11,7 @@ import java.util.Map;
 
 /**
  * Warns of two mistakes that would keep a key held in silence: a thread that waits behind its own lock, and a lock that was dropped
- * without being closed. It changes nothing about the locks. The loop's mutex guards it.
+ * without being closed. Dropping a fixed lease is no mistake, and lets the client forget it. The loop's mutex guards this class.
  */
 final class Misuse {
     private static final long WARN_AFTER = 10 * Limits.SECOND;
@@ -48,7 +48,9 @@ final class Misuse {
     void findDropped() {
         for (Reference<? extends Held> handle = dropped.poll(); handle != null; handle = dropped.poll()) {
             Lease lease = ((Handle) handle).lease;
-            if (lease.ending() == null) {
+            if (!lease.options.automatic) {
+                lease.forgetIfLeftToExpire();
+            } else if (lease.ending() == null) {
                 router.log.write("the lock on " + lease.keys + " has become unreachable without being closed; it goes on being renewed,"
                         + " because its work may still be running");
             }

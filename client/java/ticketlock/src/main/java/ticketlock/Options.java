@@ -16,6 +16,8 @@ final class Options {
     boolean interrupts;
     /** A view does not wait: Spring's leader election announces that it has stepped down only when its unlock has returned. */
     boolean awaitsReleaseAfterStop = true;
+    /** Whether the application gets the Held. A view keeps it until it is asked for. */
+    boolean exposed = true;
 
     Options(Keys keys, byte[] note) {
         this.keys = keys;
@@ -33,6 +35,7 @@ final class Options {
         automatic = other.automatic;
         interrupts = other.interrupts;
         awaitsReleaseAfterStop = other.awaitsReleaseAfterStop;
+        exposed = other.exposed;
     }
 
     /** Checks what depends on several options, which may be set in any order. */

@@ -23,7 +23,8 @@ final class Router implements Loop.Owner {
     final Settings settings;
     final Callbacks callbacks;
     final Misuse misuse;
-    final Holds holds = new Holds();
+    /** It is set only for the threads that have entered a LockView. */
+    final ThreadLocal<Holds> holds = new ThreadLocal<>();
     /** The locks that have not ended. */
     final Set<Lease> leases = new LinkedHashSet<>();
 

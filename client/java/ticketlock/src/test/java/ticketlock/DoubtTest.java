@@ -72,13 +72,14 @@ class DoubtTest extends Scene {
 
     @Test
     void theCheckOfAFixedLeaseIsLateByThatLease() throws Exception {
-        hold(request().renewOnlyOnRequest(), a);
+        Held held = hold(request().renewOnlyOnRequest(), a);
         a.send("Eno_leader\n");
         a.another().expect('P');
         pass(3 * SECOND - 1);
         assertEquals(2, count("dial"));
         pass(1);
         assertEquals(3, count("dial"));
+        assertTrue(held.isValid()); // a dropped one would not be checked
     }
 
     @Test

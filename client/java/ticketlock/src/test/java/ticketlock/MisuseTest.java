@@ -96,11 +96,4 @@ class MisuseTest extends Scene {
         awaitCollection(List.of(caller.get()));
         awaitWarning(DROPPED);
     }
-
-    private static void awaitCollection(List<WeakReference<Held>> handles) throws InterruptedException {
-        await(() -> {
-            System.gc();
-            return handles.stream().allMatch(handle -> handle.refersTo(null));
-        });
-    }
 }

@@ -1,6 +1,7 @@
 package ticketlock;
 
 import java.io.IOException;
+import java.lang.ref.WeakReference;
 import java.lang.reflect.Field;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
@@ -189,6 +190,13 @@ abstract class Scene {
         while (!condition.getAsBoolean()) {
             Thread.sleep(1);
         }
+    }
+
+    static void awaitCollection(List<? extends WeakReference<?>> references) throws InterruptedException {
+        await(() -> {
+            System.gc();
+            return references.stream().allMatch(reference -> reference.refersTo(null));
+        });
     }
 
     /** Moves the clock, after and before the client has done all that is due. */

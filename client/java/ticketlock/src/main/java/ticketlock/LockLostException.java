@@ -2,7 +2,7 @@ package ticketlock;
 
 /**
  * The lock is no longer guaranteed to be held, or its {@linkplain LockRequest#stopBefore time to stop} has come. That does not mean that
- * the work had no effect. The subclass {@link LockLostAfterCommitException} says that it had.
+ * the work had no effect. The subclass {@link CommittedLockLostException} says that it had.
  */
 public class LockLostException extends LockException {
     private static final long serialVersionUID = 1L;

@@ -24,7 +24,7 @@ import java.lang.annotation.Target;
  *
  * <p>If the lock is lost while the method runs, its own transaction is rolled back, and the call throws
  * {@link ticketlock.LockLostException}. If a transaction has been committed by the time that the loss shows, the call throws the subclass
- * {@link ticketlock.LockLostAfterCommitException}. If that was {@linkplain TransactionFence fenced}, the loss is only logged. A thread that
+ * {@link ticketlock.CommittedLockLostException}. If that was {@linkplain TransactionFence fenced}, the loss is only logged. A thread that
  * is interrupted while it waits gets {@link InterruptedException} if the method declares that. Otherwise it stays interrupted, and gets
  * {@link org.springframework.dao.CannotAcquireLockException}.
  *

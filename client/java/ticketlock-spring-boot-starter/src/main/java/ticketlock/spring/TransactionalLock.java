@@ -6,8 +6,8 @@ import java.util.concurrent.locks.Lock;
 import java.util.function.Supplier;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.TransactionManager;
+import ticketlock.CommittedLockLostException;
 import ticketlock.Held;
-import ticketlock.LockLostAfterCommitException;
 import ticketlock.LockLostException;
 import ticketlock.LockRequest;
 import ticketlock.LockView;
@@ -22,7 +22,7 @@ import ticketlock.ReadWriteLockView;
  * outermost ends, or until that of the manager which a {@link TicketLock} method's own {@code @Transactional} uses.
  *
  * <p>Before the commit, JPA's changes are flushed and the lock is checked. If it has been lost, the transaction is rolled back with a
- * {@link LockLostException}. If only the release shows the loss, the caller gets a {@link LockLostAfterCommitException}, after all other
+ * {@link LockLostException}. If only the release shows the loss, the caller gets a {@link CommittedLockLostException}, after all other
  * callbacks of the transaction have run. A transaction that has passed the lock's {@link TransactionFence} commits, and the loss is logged.
  *
  * <p>Before the last unlock, any transaction of the thread may enter. Two that change the same row can then lose an update, unless both
@@ -94,7 +94,7 @@ public final class TransactionalLock implements Lock {
     /**
      * Outside a transaction, this is {@link LockView#unlock}.
      *
-     * @throws LockLostAfterCommitException if the lock was lost, and the latest transaction under it has been committed
+     * @throws CommittedLockLostException if the lock was lost, and the latest transaction under it has been committed
      */
     @Override
     public void unlock() {
@@ -116,7 +116,7 @@ public final class TransactionalLock implements Lock {
         try {
             view.unlock();
         } catch (LockLostException loss) {
-            throw committed ? new LockLostAfterCommitException(loss) : loss;
+            throw committed ? new CommittedLockLostException(loss) : loss;
         }
     }
 

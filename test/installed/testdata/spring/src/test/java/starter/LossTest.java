@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import ticketlock.CommittedLockLostException;
 import ticketlock.Held;
-import ticketlock.LockLostAfterCommitException;
 import ticketlock.LockLostException;
 import ticketlock.spring.CurrentLock;
 import ticketlock.spring.TransactionalLock;
@@ -96,7 +96,7 @@ class LossTest extends WithDatabase {
         assertThatThrownBy(() -> run(shape, held -> {
             counter().increment();
             takeAwayUnnoticed(held);
-        })).isInstanceOfSatisfying(LockLostAfterCommitException.class,
+        })).isInstanceOfSatisfying(CommittedLockLostException.class,
                 loss -> assertThat(loss.reason()).isEqualTo(LockLostException.Reason.NOT_HELD)).hasMessageContaining("has committed");
         assertThat(total()).isOne();
     }
@@ -121,7 +121,7 @@ class LossTest extends WithDatabase {
             takeAwayUnnoticed(held);
             throw new ArithmeticException();
         })).isInstanceOf(ArithmeticException.class).satisfies(
-                e -> assertThat(e.getSuppressed()).noneMatch(LockLostAfterCommitException.class::isInstance));
+                e -> assertThat(e.getSuppressed()).noneMatch(CommittedLockLostException.class::isInstance));
     }
 
     @Test
@@ -134,7 +134,7 @@ class LossTest extends WithDatabase {
             in.lock("also lost", () -> takeAwayUnnoticed(CurrentLock.held()));
             afterCommit(() -> ran.add("later, held: " + isHeld("kept")));
             beforeCommit(() -> afterCommit(() -> ran.add("last")));
-        })).isInstanceOf(LockLostAfterCommitException.class).satisfies(e -> assertThat(e.getSuppressed()).hasSize(1));
+        })).isInstanceOf(CommittedLockLostException.class).satisfies(e -> assertThat(e.getSuppressed()).hasSize(1));
         assertThat(ran).containsExactly("earlier", "later, held: false", "last");
     }
 
@@ -144,8 +144,8 @@ class LossTest extends WithDatabase {
             takeAway(held);
             in.transaction(() -> counter().increment());
         };
-        assertThatThrownBy(() -> underRegistrysLock(commit)).isInstanceOf(LockLostAfterCommitException.class);
-        assertThatThrownBy(() -> in.lock(KEY, () -> commit.accept(CurrentLock.held()))).isInstanceOf(LockLostAfterCommitException.class);
+        assertThatThrownBy(() -> underRegistrysLock(commit)).isInstanceOf(CommittedLockLostException.class);
+        assertThatThrownBy(() -> in.lock(KEY, () -> commit.accept(CurrentLock.held()))).isInstanceOf(CommittedLockLostException.class);
         assertThat(total()).isEqualTo(2);
         assertThatThrownBy(() -> underRegistrysLock(commit.andThen(held -> in.transaction(() -> {
             throw new ArithmeticException();
@@ -165,7 +165,7 @@ class LossTest extends WithDatabase {
         assertThatThrownBy(() -> in.lockedTransaction(() -> {
             in.newTransactionUnderAnotherLock(fence::fence);
             takeAwayUnnoticed(CurrentLock.held());
-        })).isInstanceOf(LockLostAfterCommitException.class);
+        })).isInstanceOf(CommittedLockLostException.class);
     }
 
     @Test

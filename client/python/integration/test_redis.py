@@ -3,19 +3,26 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import functools
 import gc
 import inspect
 import os
+import pickle
 import re
 import subprocess
 import sys
 import time
+import types
 
+import celery
 import pytest
+import redbeat.schedulers
 import redis
 import redis.asyncio
+import valkey
+import valkey.asyncio
 from documents import against, examples
-from helpers import NO_REDIS, PATIENCE, redis_server, until
+from helpers import NO_REDIS, PATIENCE, Awaited, redis_server, until
 from redis.exceptions import DataError, LockError, LockNotOwnedError
 from ticketd import Server, secret_file
 
@@ -23,30 +30,6 @@ import ticketlock
 import ticketlock.redis.asyncio
 
 DOCUMENTED_REDIS = "redis://127.0.0.1:6379"
-
-
-class Awaited:
-    """Lets a test call a lock for asyncio as it calls a blocking one."""
-
-    def __init__(self, lock, run):
-        self._lock, self._run = lock, run
-
-    def __getattr__(self, name):
-        attribute = getattr(self._lock, name)
-        if not inspect.ismethod(attribute):
-            return attribute
-
-        async def call(*args, **kwargs):
-            return await attribute(*args, **kwargs)
-
-        return lambda *args, **kwargs: self._run(call(*args, **kwargs))
-
-    def __enter__(self):
-        self.__aenter__()
-        return self
-
-    def __exit__(self, *error):
-        return self.__aexit__(*error)
 
 
 @pytest.fixture(scope="session")
@@ -67,11 +50,11 @@ def new_lock(request, r, redis_url):
     """Returns a function that makes a lock with a Redis client of its own."""
     with asyncio.Runner() as runner, contextlib.ExitStack() as clients:
 
-        def new(name="k", url=redis_url, **options):
+        def new(name="k", url=redis_url, library=redis, **options):
             if request.param == "blocking":
-                client = clients.enter_context(redis.Redis.from_url(url))
+                client = clients.enter_context(library.from_url(url))
                 return client.lock(name, lock_class=ticketlock.redis.Lock, **options)
-            client = redis.asyncio.Redis.from_url(url)
+            client = library.asyncio.from_url(url)
             clients.callback(lambda: runner.run(client.connection_pool.disconnect()))
             return Awaited(client.lock(name, lock_class=ticketlock.redis.asyncio.Lock, **options), runner.run)
 
@@ -117,6 +100,31 @@ def test_replacing_a_script_is_warned_of(r, caplog):
     assert not caplog.messages
     lock.lua_extend = r.register_script("return 1")
     assert caplog.messages == ["lua_extend has no effect on a lock of ticketlock; extend() takes replace_ttl=True"]
+
+
+def test_only_the_script_of_redbeat_makes_extend_set_the_time(new_lock, caplog):
+    script = redbeat.schedulers.LUA_EXTEND_TO_SCRIPT
+    with new_lock(timeout=1000) as lock:
+        for text, expected, warnings in (script, 2000, 0), (script, 2000, 0), (script + " -- changed", 4000, 1):
+            lock.lua_extend = lock.redis.register_script(text)
+            assert lock.extend(2000)
+            assert (remaining(), len(caplog.messages)) == (pytest.approx(expected, abs=PATIENCE), warnings)
+
+
+def test_the_lock_of_redbeat_ends_one_timeout_after_its_last_tick(r, redis_url):
+    class Redis(redis.Redis):
+        lock = functools.partialmethod(redis.Redis.lock, lock_class=ticketlock.redis.Lock)
+
+    app = celery.Celery(broker="memory://", set_as_current=False)
+    app.conf.update(redbeat_redis_url=redis_url, redbeat_lock_timeout=1000)
+    app.redbeat_redis = Redis.from_url(redis_url, decode_responses=True)
+    scheduler = redbeat.RedBeatScheduler(app)
+    redbeat.schedulers.acquire_distributed_beat_lock(types.SimpleNamespace(scheduler=scheduler))
+    for _ in range(3):
+        scheduler.tick()
+    assert 1000 - PATIENCE < remaining("redbeat::lock") <= 1000
+    scheduler.close()
+    assert remaining("redbeat::lock") == 0
 
 
 def test_a_held_lock_is_refused(new_lock):
@@ -197,6 +205,21 @@ def test_small_extensions_of_a_long_timeout_add_up(new_lock):
         for _ in range(5):
             lock.extend(1000)
         assert remaining() == pytest.approx(1_005_000, abs=PATIENCE)
+
+
+def test_extend_adds_to_an_extension_from_elsewhere(new_lock):
+    with new_lock(timeout=1000) as lock:
+        assert with_token(new_lock(timeout=1000), lock.local.token).extend(1000) and lock.extend(1000)
+        assert remaining() == pytest.approx(3000, abs=PATIENCE)
+
+
+def test_extend_adds_on_a_server_that_is_too_old_for_inspect(new_lock, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr("ticketlock._wire.rules_of", lambda _: ticketlock._wire.RULES_RELEASE_LATER)
+        lock = new_lock(timeout=1000)
+        assert lock.acquire() and lock.extend(1000) and lock.extend(1000)
+    ticketlock.reset_default_client()
+    assert remaining() == pytest.approx(3000, abs=PATIENCE)
 
 
 def test_extensions_that_overlap_add_up(lock_server):
@@ -384,11 +407,90 @@ def test_an_outage_is_a_connection_error(new_lock, lock_server):
         assert isinstance(raised.value.__cause__, ticketlock.Unavailable)
 
 
+@pytest.fixture
+def long_outage(new_lock):
+    """Switches to a server with a store. Returns a context manager, in which that is down and leases have passed."""
+
+    @contextlib.contextmanager
+    def outage(*holds):
+        server.kill()
+        ticketlock.set_default_client(ticketlock.Client(server.addr, leader_timeout=0.05))
+        for hold in holds:  # only the client's clock runs meanwhile, so there is no need to wait for the 30 s
+            hold._valid_until = 0
+            hold.router.keeper.post(hold.renew)
+            until(lambda hold=hold: hold in (each._hold for each in hold.router.calls.copy()))
+        yield
+        server.start()
+        ticketlock.set_default_client(client)
+
+    with Server(durable=True) as server:
+        client = ticketlock.Client(server.addr, leader_timeout=PATIENCE)
+        ticketlock.set_default_client(client)
+        yield outage
+
+
+def test_a_lock_without_a_timeout_survives_an_outage_but_its_handle_stays_lost(new_lock, long_outage, caplog):
+    with new_lock() as lock:
+        with long_outage(lock.held._hold):
+            assert lock.held.remaining == 0
+        until(lambda: "is renewed again" in caplog.text)
+        assert (lock.owned(), new_lock().acquire(blocking=False)) == (True, False)
+        with pytest.raises(ticketlock.LockLost):
+            lock.held.check()
+    assert not lock.locked()
+
+
+def test_only_an_application_that_has_seen_the_loss_gives_up_its_lock_without_a_release(new_lock, long_outage, caplog):
+    names = "told/dropped", "told/acquired-again", "listening/dropped", "dropped", "acquired-again"
+    locks = {name: new_lock(name) for name in names}
+    assert all(lock.acquire() for lock in locks.values())
+    locks["listening/dropped"].held.on_lost(int)
+    with long_outage(*(lock.held._hold for lock in locks.values())):
+        for name in names:
+            if name.startswith("told"):
+                with pytest.raises(ticketlock.LockLost):
+                    locks[name].held.check()
+            if name.endswith("dropped"):
+                del locks[name]
+            else:
+                with pytest.raises(redis.ConnectionError):
+                    locks[name].acquire(blocking=False)
+        gc.collect()
+    until(lambda: caplog.text.count("is renewed again") >= 2)
+    assert sorted(re.findall(r"lock '(.*)' is renewed again", caplog.text)) == ["acquired-again", "dropped"]
+
+
 def test_a_wrong_secret_is_an_authentication_error(new_lock, tmp_path):
     with Server(f"--auth-token-file={secret_file(tmp_path, 'the secret of this test')}") as server:
         ticketlock.set_default_client(ticketlock.Client(server.addr, secret="another secret"))
         with pytest.raises(redis.AuthenticationError):
             new_lock().acquire(blocking=False)
+
+
+def test_a_client_of_valkey_gets_errors_that_both_libraries_catch(new_lock, lock_server):
+    def assert_raises(name, call):
+        with pytest.raises(getattr(valkey.exceptions, name)) as raised:
+            call()
+        assert isinstance(pickle.loads(pickle.dumps(raised.value)), getattr(redis.exceptions, name))
+        assert repr(raised.value) and str(raised.value)
+        return raised.value
+
+    new = functools.partial(new_lock, library=valkey)
+    with new() as lock:
+        assert_raises("LockError", new(blocking_timeout=0).__enter__)
+        assert_raises("LockError", lambda: lock.extend(1))
+    for call in lock.release, lock.reacquire, lambda: lock.extend(1), lambda: lock.held:
+        assert_raises("LockError", call)
+    assert lock.acquire(token="mine")
+    new().do_release("mine")
+    assert not lock.owned()
+    assert assert_raises("LockNotOwnedError", lock.release).lock_name == "k"
+    assert lock.local.token is None
+    assert_raises("DataError", new(name="").acquire)
+    assert_raises("DataError", lambda: lock.acquire(token=object()))
+    ticketlock.set_default_client(ticketlock.Client(leader_timeout=0.05))
+    lock_server.stop()
+    assert isinstance(assert_raises("ConnectionError", lock.locked).__cause__, ticketlock.Unavailable)
 
 
 def test_the_documented_examples(r, redis_url):

@@ -1,7 +1,7 @@
 """redis-py's own lock tests, from its source distribution, run against ticketlock.redis and a cluster of three.
 
-redis_py/conftest.py puts our class into them. The other slow tests of that class are here too: a failover, and
-test_redis.py with older versions of redis-py.
+redis_py/conftest.py puts our class into them. The other slow tests of that class are here too: a failover, an
+outage, and test_redis.py with older versions of redis-py.
 """
 
 import contextlib
@@ -17,9 +17,10 @@ from xml.etree import ElementTree
 import pytest
 import redis
 from cluster import NODES, Cluster
-from helpers import NO_REDIS, redis_server
+from helpers import NO_REDIS, redis_server, until
 
 import ticketlock.redis
+from ticketlock.redis._shared import RENEWED_LEASE
 
 HERE = pathlib.Path(__file__).parent
 THEIR_FILES = {"tests/test_lock.py": "test_blocking.py", "tests/test_asyncio/test_lock.py": "test_asyncio.py"}
@@ -119,6 +120,22 @@ def test_a_lock_survives_a_failover(timeout):
             cluster.leader()
             assert lock.owned()
             assert not ticketlock.redis.Lock(r, "k").acquire(blocking=False)
+        assert not lock.locked()
+
+
+def test_a_lock_without_a_timeout_survives_an_outage_of_the_whole_cluster(caplog):
+    with Cluster() as cluster:
+        ticketlock.set_default_client(ticketlock.Client(cluster.addrs))
+        r = redis.Redis.from_url(NO_REDIS)
+        with ticketlock.redis.Lock(r, "k") as lock:
+            for node in range(NODES):
+                cluster.kill(node)
+            until(lambda: "is lost" in caplog.text)
+            for node in range(NODES):
+                cluster.start(node)
+            cluster.leader()
+            assert not ticketlock.redis.Lock(r, "k").acquire(blocking_timeout=RENEWED_LEASE + 1)
+            assert lock.owned()
         assert not lock.locked()
 
 

@@ -29,6 +29,7 @@ from ._system import now
 if TYPE_CHECKING:
     from ._calls import Call
     from ._hold import Hold
+    from ._retainer import Retainer
 
 TICK = 1.0  # timers stop while the machine is suspended, so no sleep is longer than this
 IDLE_TIME = 20.0
@@ -50,7 +51,7 @@ class Router:
         self.sessions: Sessions = {}
         self.lanes = Lanes(self)
         self.backlog = Backlog()
-        self.calls: set[Call[Any]] = set()
+        self.calls: set[Call[Any] | Retainer] = set()
         self.events = Callbacks(keeper.threads.start_daemon, "ticketlock-observer", MAX_EVENTS)
         # Any thread may change these three.
         self.active: set[Hold] = set()  # from the start of the acquire to the loss, or the end of the release
@@ -65,7 +66,7 @@ class Router:
 
     def _forget_requests(self) -> None:
         self.current: Connection | None = None  # where the keeper sends new requests
-        self.renewals: Alarms[Hold] = Alarms()
+        self.renewals: Alarms[Hold | Retainer] = Alarms()
         self._second_opinion: Connection | None = None
         self._next_opinion_at = -math.inf
         self._unsent: dict[Request, None] = {}  # a set that keeps its order

@@ -8,8 +8,13 @@ The twin for asyncio is ticketlock.redis.asyncio.Lock. The manual is docs/REDIS-
 - The names b"a" and "a" are one lock, and bytes need not be UTF-8.
 - acquire() raises LockNotOwnedError if the timeout has passed before it can return, as after a stall of the event loop.
 - If another process releases a lock without a timeout, the process that acquired it logs that it has lost it.
-- Until its own timeout has passed, the object that acquired a lock knows nothing of extensions from elsewhere, and its
-  extend() does not add to them.
+- extend() asks the server how much time is left, and then renews the lock. So if two objects extend a lock at the same
+  moment, only one addition may count. If the server is older than 1.3.0, the object that acquired the lock adds only
+  to the time that it knows of.
+- An object that has a timeout can extend a lock without one, given its token. Redis refuses that.
+- After an outage that was longer than its lease, a lock without a timeout is renewed again, but `lock.held` stays lost.
+  If you have seen that loss in `lock.held`, the renewal also ends when you drop the object or acquire with it again.
+- If the release of such a lock raises ConnectionError, you can repeat it. Otherwise the lock ends with its lease.
 
 Redis is used only to record a token that you choose, and to look up a token that came from elsewhere. The server knows
 only fencing tokens, so the record says which one yours stands for. It ends with the lock's release or timeout, and so
@@ -22,7 +27,7 @@ import inspect
 from typing import Any, Literal
 
 import redis.lock
-from redis.exceptions import LockNotOwnedError, RedisError
+from redis.exceptions import LockNotOwnedError
 
 import ticketlock
 
@@ -34,6 +39,7 @@ __all__ = ["Lock"]
 _ACQUIRE = inspect.signature(redis.lock.Lock.acquire)
 
 
+@shared.with_errors_of_client("__enter__", "release", "extend", "reacquire")
 class Lock(shared.Translation, redis.lock.Lock):
     """A lock with the arguments, methods and exceptions of the installed redis-py, on ticketlock's default client.
 
@@ -62,7 +68,7 @@ class Lock(shared.Translation, redis.lock.Lock):
     def owned(self) -> bool:
         """Ask the server whether the lock is held with `local.token`.
 
-        If the token came from elsewhere, the answer is False during the lock's last tenth of a second.
+        During the last tenth of a second before the timeout, the answer may be False.
         """
         if (token := self.local.token) is None:
             return False
@@ -76,21 +82,23 @@ class Lock(shared.Translation, redis.lock.Lock):
         """Release the lock that is held with this token, whichever process has acquired it."""
         with self._releasing(expected_token):
             owner = self._owner(expected_token)
-            if owner.grant:
-                owner.grant.held.release()
+            if owner.grant and owner.grant.held.remaining:
+                with owner.grant.ignoring_expiry():
+                    owner.grant.held.release()
             else:
                 # The server releases a lock that has expired, but does not renew it, and redis-py reports the overrun.
                 self._renew(owner, MIN_LEASE)
-                ticketlock.release(self._key, owner.fencing_token)
+                owner.client.release(self._key, owner.fencing_token)
         if owner.recorded:
-            with contextlib.suppress(RedisError):  # the lock is released, and a leftover record does no harm
+            with contextlib.suppress(self._client_error):  # the lock is released, and a leftover record does no harm
                 self.redis.eval(shared.DELETE_RECORD, 1, self._record_name(expected_token), owner.fencing_token)
 
     def do_extend(self, additional_time: Any, replace_ttl: bool) -> Literal[True]:
         """Extend the lock. Unlike Redis, the server never shortens it."""
-        self._check_expires()
+        from_now = replace_ttl or shared.is_redbeat_script(self.lua_extend)
         with self._redis_errors():
-            self._prolong(self.local.token, float(additional_time), from_now=replace_ttl)
+            self._check_expires()
+            self._prolong(self.local.token, float(additional_time), from_now)
         return True
 
     def do_reacquire(self) -> Literal[True]:
@@ -100,8 +108,9 @@ class Lock(shared.Translation, redis.lock.Lock):
         return True
 
     def _acquire(self, wait: float | None, token: Any) -> bytes | None:
-        chosen = shared.chosen_token(token)
+        self._before_acquire()
         with self._redis_errors():
+            chosen = shared.chosen_token(token)
             try:
                 held = ticketlock.acquire(self._key, wait=wait, lease=self._lease(), renew=not self.timeout)
             except ticketlock.LockTimeout:
@@ -121,30 +130,34 @@ class Lock(shared.Translation, redis.lock.Lock):
         return self._local_owner(token) or self._remote_owner(token, self.redis.get(self._record_name(token)))
 
     def _time_left(self, owner: shared.Owner) -> float:
-        if owner.grant:
-            return owner.grant.held.remaining
-        return shared.time_left(ticketlock.inspect(self._key))
+        """Ask the server, since the lock may have been extended from elsewhere. A grant can do without the answer."""
+        if not (grant := owner.grant):
+            return shared.time_left(ticketlock.inspect(self._key))
+        if grant.may_inspect:
+            with contextlib.suppress(ticketlock.Denied, ticketlock.Unsupported, ticketlock.LockTimeout):
+                return shared.time_left(grant.client.inspect(self._key))
+        return grant.held.remaining
 
     def _confirm(self, owner: shared.Owner) -> bool:
         # Otherwise a loop that polls owned() would keep the lock for ever. Where the server cannot tell, renew anyway.
         with contextlib.suppress(ticketlock.Unsupported, ticketlock.LockTimeout):
-            if (left := self._time_left(owner)) < shared.CONFIRMABLE_TIME:
+            if owner.may_end_soon and (left := self._time_left(owner)) < shared.CONFIRMABLE_TIME:
                 return left > 0 and owner.grant is not None
         self._renew(owner, MIN_LEASE)
         return True
 
     def _prolong(self, token: Any, seconds: float, from_now: bool) -> None:
         owner = self._owner(token)
-        if owner.grant:
-            lease = owner.grant.move_end(seconds, from_now)
-        else:
-            lease = shared.to_lease(seconds if from_now else self._time_left(owner) + seconds)
+        lease = shared.to_lease(seconds) if from_now else owner.add_time(self._time_left(owner), seconds)
         self._renew(owner, lease)
+        if owner.grant and from_now:
+            owner.grant.note_lease(lease)
         if owner.recorded:
             self.redis.eval(shared.PROLONG_RECORD, 1, self._record_name(token), shared.milliseconds(lease))
 
     def _renew(self, owner: shared.Owner, lease: float) -> None:
         if owner.grant:
-            owner.grant.held.renew(lease)
-        else:
-            ticketlock.renew(self._key, owner.fencing_token, lease)
+            with contextlib.suppress(ticketlock.LockLost):  # by the clock, perhaps, while the server still has the lock
+                owner.grant.held.renew(lease)
+                return
+        owner.client.renew(self._key, owner.fencing_token, lease)

@@ -7,21 +7,25 @@ a record in Redis leads from it to the fencing token. Losing the record never fr
 
 import contextlib
 import dataclasses
+import functools
+import hashlib
 import inspect
 import math
 import os
 import re
-from collections.abc import Iterator
-from typing import Any
+from collections.abc import Callable, Iterator
+from typing import Any, TypeVar
 
 from redis import exceptions
 
 import ticketlock
 
-from .._hold import GUARANTEED
+from .._client import default_client
+from .._hold import NOT_HELD
 from .._log import logger
 from .._system import now
-from .._wire import MAX_SECONDS, MIN_LEASE
+from .._wire import MAX_SECONDS, MIN_LEASE, RULES_AND_INSPECT
+from ._retained import RetainedLock
 
 RENEWED_LEASE = 30.0  # of a lock without a timeout
 # The server confirms a token only by renewing it. With this much time left, the shortest renewal changes nothing.
@@ -39,6 +43,10 @@ PROLONG_RECORD = (
     "return left >= 0 and left < tonumber(ARGV[1]) and redis.call('pexpire', KEYS[1], ARGV[1])"
 )
 
+# RedBeat replaces lua_extend with a script that sets the time instead of adding to it. This is the SHA-256 of its
+# words, joined by single spaces. They are the same from RedBeat 2.0.0 to 2.4.2.
+_REDBEAT_SCRIPT = "b39a6eec215c12cc8e657136284fe9a375c8b153b515917fa6a09b92a76e3b26"
+
 # None of these is a LockError, which applications take for "somebody else has the lock".
 _REDIS_ERRORS: dict[type[Exception], type[Exception]] = {
     ticketlock.Unavailable: exceptions.ConnectionError,
@@ -47,6 +55,8 @@ _REDIS_ERRORS: dict[type[Exception], type[Exception]] = {
     ticketlock.Denied: exceptions.NoPermissionError,
 }
 
+LockClass = TypeVar("LockClass", bound=type["Translation"])
+
 
 @dataclasses.dataclass
 class Grant:
@@ -54,22 +64,28 @@ class Grant:
 
     token: bytes
     held: ticketlock.Lock
-    renewed: bool
+    retained: RetainedLock | None  # what the application sees of `held`, if the lock has no timeout
     recorded: bool  # the application has chosen the token, so Redis has a record of it
-    ends_at: float  # when Redis would end it, if it has a timeout
+    ends_at: float  # when Redis would end it, if it has a timeout and nobody else has extended it
     released: bool = False
     pid: int = dataclasses.field(default_factory=os.getpid)
+    client: ticketlock.Client = dataclasses.field(default_factory=default_client)
 
-    def move_end(self, seconds: float, from_now: bool) -> float:
-        """Return the lease that makes the lock end this much later, or no sooner than this long from now.
+    @property
+    def may_inspect(self) -> bool:
+        return self.held._hold.rules >= RULES_AND_INSPECT
 
-        Adding to `held.remaining` would lose its margin for clock drift with each call. The end moves before the
-        server has answered, so that calls that overlap add up.
-        """
-        time = now()
-        lease = to_lease(seconds if from_now else self.ends_at - time + seconds)
-        self.ends_at = max(self.ends_at, time + lease)
-        return lease
+    @contextlib.contextmanager
+    def ignoring_expiry(self) -> Iterator[None]:
+        """For the release of a lock that was valid a moment ago, when its work was already done."""
+        try:
+            yield
+        except ticketlock.LockLost:
+            if self.held._hold.loss is NOT_HELD:
+                raise
+
+    def note_lease(self, lease: float) -> None:
+        self.ends_at = max(self.ends_at, now() + lease)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -79,6 +95,26 @@ class Owner:
     fencing_token: int
     recorded: bool
     grant: Grant | None = None  # None if only the server knows whether the lock is still held
+
+    @property
+    def client(self) -> ticketlock.Client:
+        return self.grant.client if self.grant else default_client()
+
+    @property
+    def may_end_soon(self) -> bool:
+        """Whether even the shortest renewal could make the lock last longer than it should."""
+        return not (self.grant and (self.grant.retained or self.grant.held.remaining >= CONFIRMABLE_TIME))
+
+    def add_time(self, left: float, seconds: float) -> float:
+        """Return the lease that makes the lock end this much later. `left` is what it is known to have at least.
+
+        A grant's end moves before the server has answered, so that calls that overlap add up.
+        """
+        if not self.grant:
+            return to_lease(left + seconds)
+        lease = to_lease(max(self.grant.ends_at - now(), left) + seconds)
+        self.grant.note_lease(lease)
+        return lease
 
 
 class Translation:
@@ -90,6 +126,7 @@ class Translation:
     blocking: Any
     blocking_timeout: Any
     local: Any
+    lua_extend: Any
 
     @property
     def held(self) -> ticketlock.Lock:
@@ -98,12 +135,12 @@ class Translation:
         Like `local.token`, it belongs to the thread unless thread_local is False. Do not release it directly.
         """
         if not (grant := self._grant(getattr(self.local, "token", None))):
-            raise self._error(exceptions.LockError, "it has not been acquired through this object")
-        return grant.held
+            with self._redis_errors():
+                raise self._error(exceptions.LockError, "it has not been acquired through this object")
+        return grant.retained or grant.held
 
     def __setattr__(self, name: str, value: object) -> None:
-        # Some schedulers replace the script, so that extend() sets the time. Here each call would add to it.
-        if name.startswith("lua_"):
+        if name.startswith("lua_") and not (name == "lua_extend" and is_redbeat_script(value)):
             logger.warning("%s has no effect on a lock of ticketlock; extend() takes replace_ttl=True", name)
         super().__setattr__(name, value)
 
@@ -136,10 +173,15 @@ class Translation:
             raise exceptions.DataError(f"the timeout of a lock must not be negative: {self.timeout!r}")
         return to_lease(self.timeout)
 
+    def _before_acquire(self) -> None:
+        grant: Grant | None = getattr(self.local, "grant", None)
+        if grant and grant.retained:
+            grant.retained._before_acquire()
+
     def _note_grant(self, held: ticketlock.Lock, chosen: bytes | None) -> bytes:
         token = default_token(held.token) if chosen is None else chosen
-        ends_at = now() + held.remaining / GUARANTEED
-        self.local.grant = Grant(token, held, renewed=not self.timeout, recorded=chosen is not None, ends_at=ends_at)
+        retained = None if self.timeout else RetainedLock(held)
+        self.local.grant = Grant(token, held, retained, recorded=chosen is not None, ends_at=now() + self._lease())
         return token
 
     def _grant(self, token: Any) -> Grant | None:
@@ -151,7 +193,7 @@ class Translation:
         grant = self._grant(token)
         if not grant or grant.released or grant.pid != os.getpid():
             return None
-        if grant.renewed or grant.held.remaining:
+        if grant.retained or grant.held.remaining:
             return Owner(grant.held.token, grant.recorded, grant)
         # The timeout has passed, but whoever was given the token may have extended the lock.
         return None if grant.recorded else Owner(grant.held.token, recorded=False)
@@ -177,7 +219,10 @@ class Translation:
     @contextlib.contextmanager
     def _releasing(self, token: Any) -> Iterator[None]:
         """Note a release once it has an outcome, so that one that was interrupted can be repeated."""
-        grant = self._grant(token)  # now, because the next holder may share `local`
+        with self._redis_errors():
+            grant = self._grant(token)  # now, because the next holder may share `local`
+        if grant and grant.retained:
+            grant.retained._before_release()  # even if the release fails, the lock is then free within one lease
         try:
             with self._redis_errors():
                 yield
@@ -190,6 +235,32 @@ class Translation:
 
     @contextlib.contextmanager
     def _redis_errors(self) -> Iterator[None]:
+        """Raise the exceptions of the library that the lock's client is from."""
+        try:
+            with self._errors_of_redis_py():
+                yield
+        except exceptions.RedisError as error:
+            if not self._has_valkey_client:
+                raise
+            from ._valkey import for_both_libraries
+
+            raise for_both_libraries(error) from error.__cause__
+
+    @property
+    def _has_valkey_client(self) -> bool:
+        return any(each.__module__.startswith("valkey.") for each in type(self.redis).__mro__)
+
+    @property
+    def _client_error(self) -> type[Exception]:
+        """The base class of what the commands of the lock's client raise."""
+        if not self._has_valkey_client:
+            return exceptions.RedisError
+        from ._valkey import ValkeyError
+
+        return ValkeyError
+
+    @contextlib.contextmanager
+    def _errors_of_redis_py(self) -> Iterator[None]:
         try:
             yield
         except ticketlock.LockLost as error:
@@ -201,6 +272,37 @@ class Translation:
         error = kind(f"Cannot use the lock {self.name!r}: {why}")
         error.lock_name = self.name  # the constructor of older versions does not take it
         return error
+
+
+def with_errors_of_client(*names: str) -> Callable[[LockClass], LockClass]:
+    """Decorate a Lock, so that these methods, which it inherits from redis-py, suit a client of valkey-py too.
+
+    Which of them are coroutine functions depends on the version of redis-py.
+    """
+
+    def override(cls: type[Any], name: str) -> None:
+        def call(self: Translation, *args: Any, **kwargs: Any) -> Any:
+            with self._redis_errors():
+                return getattr(super(cls, self), name)(*args, **kwargs)
+
+        async def call_async(self: Translation, *args: Any, **kwargs: Any) -> Any:
+            with self._redis_errors():
+                return await getattr(super(cls, self), name)(*args, **kwargs)
+
+        inherited = getattr(cls, name)
+        setattr(cls, name, functools.wraps(inherited)(call_async if inspect.iscoroutinefunction(inherited) else call))
+
+    def decorate(cls: LockClass) -> LockClass:
+        for name in names:
+            override(cls, name)
+        return cls
+
+    return decorate
+
+
+def is_redbeat_script(script: object) -> bool:
+    text = getattr(script, "script", None)
+    return isinstance(text, str) and hashlib.sha256(" ".join(text.split()).encode()).hexdigest() == _REDBEAT_SCRIPT
 
 
 def default_token(fencing_token: int) -> bytes:

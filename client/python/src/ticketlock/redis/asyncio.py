@@ -9,7 +9,7 @@ import inspect
 from typing import Any, Literal
 
 import redis.asyncio.lock
-from redis.exceptions import LockNotOwnedError, RedisError
+from redis.exceptions import LockNotOwnedError
 
 import ticketlock
 
@@ -21,6 +21,7 @@ __all__ = ["Lock"]
 _ACQUIRE = inspect.signature(redis.asyncio.lock.Lock.acquire)
 
 
+@shared.with_errors_of_client("__aenter__", "release", "extend", "reacquire")
 class Lock(shared.Translation, redis.asyncio.lock.Lock):
     """The twin of ticketlock.redis.Lock. As in redis-py, the loss of a lock cancels no task."""
 
@@ -45,7 +46,7 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
     async def owned(self) -> bool:
         """Ask the server whether the lock is held with `local.token`.
 
-        If the token came from elsewhere, the answer is False during the lock's last tenth of a second.
+        During the last tenth of a second before the timeout, the answer may be False.
         """
         if (token := self.local.token) is None:
             return False
@@ -59,21 +60,23 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
         """Release the lock that is held with this token, whichever process has acquired it."""
         with self._releasing(expected_token):
             owner = await self._owner(expected_token)
-            if owner.grant:
-                await owner.grant.held.release_async()
+            if owner.grant and owner.grant.held.remaining:
+                with owner.grant.ignoring_expiry():
+                    await owner.grant.held.release_async()
             else:
                 # The server releases a lock that has expired, but does not renew it, and redis-py reports the overrun.
                 await self._renew(owner, MIN_LEASE)
-                await ticketlock.release_async(self._key, owner.fencing_token)
+                await owner.client.release_async(self._key, owner.fencing_token)
         if owner.recorded:
-            with contextlib.suppress(RedisError):  # the lock is released, and a leftover record does no harm
+            with contextlib.suppress(self._client_error):  # the lock is released, and a leftover record does no harm
                 await self.redis.eval(shared.DELETE_RECORD, 1, self._record_name(expected_token), owner.fencing_token)
 
     async def do_extend(self, additional_time: Any, replace_ttl: bool) -> Literal[True]:
         """Extend the lock. Unlike Redis, the server never shortens it."""
-        self._check_expires()
+        from_now = replace_ttl or shared.is_redbeat_script(self.lua_extend)
         with self._redis_errors():
-            await self._prolong(self.local.token, float(additional_time), from_now=replace_ttl)
+            self._check_expires()
+            await self._prolong(self.local.token, float(additional_time), from_now)
         return True
 
     async def do_reacquire(self) -> Literal[True]:
@@ -83,8 +86,9 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
         return True
 
     async def _acquire(self, wait: float | None, token: Any) -> bytes | None:
-        chosen = shared.chosen_token(token)
+        self._before_acquire()
         with self._redis_errors():
+            chosen = shared.chosen_token(token)
             try:
                 held = await ticketlock.acquire_async(self._key, wait=wait, lease=self._lease(), renew=not self.timeout)
             except ticketlock.LockTimeout:
@@ -104,30 +108,34 @@ class Lock(shared.Translation, redis.asyncio.lock.Lock):
         return self._local_owner(token) or self._remote_owner(token, await self.redis.get(self._record_name(token)))
 
     async def _time_left(self, owner: shared.Owner) -> float:
-        if owner.grant:
-            return owner.grant.held.remaining
-        return shared.time_left(await ticketlock.inspect_async(self._key))
+        """Ask the server, since the lock may have been extended from elsewhere. A grant can do without the answer."""
+        if not (grant := owner.grant):
+            return shared.time_left(await ticketlock.inspect_async(self._key))
+        if grant.may_inspect:
+            with contextlib.suppress(ticketlock.Denied, ticketlock.Unsupported, ticketlock.LockTimeout):
+                return shared.time_left(await grant.client.inspect_async(self._key))
+        return grant.held.remaining
 
     async def _confirm(self, owner: shared.Owner) -> bool:
         # Otherwise a loop that polls owned() would keep the lock for ever. Where the server cannot tell, renew anyway.
         with contextlib.suppress(ticketlock.Unsupported, ticketlock.LockTimeout):
-            if (left := await self._time_left(owner)) < shared.CONFIRMABLE_TIME:
+            if owner.may_end_soon and (left := await self._time_left(owner)) < shared.CONFIRMABLE_TIME:
                 return left > 0 and owner.grant is not None
         await self._renew(owner, MIN_LEASE)
         return True
 
     async def _prolong(self, token: Any, seconds: float, from_now: bool) -> None:
         owner = await self._owner(token)
-        if owner.grant:
-            lease = owner.grant.move_end(seconds, from_now)
-        else:
-            lease = shared.to_lease(seconds if from_now else await self._time_left(owner) + seconds)
+        lease = shared.to_lease(seconds) if from_now else owner.add_time(await self._time_left(owner), seconds)
         await self._renew(owner, lease)
+        if owner.grant and from_now:
+            owner.grant.note_lease(lease)
         if owner.recorded:
             await self.redis.eval(shared.PROLONG_RECORD, 1, self._record_name(token), shared.milliseconds(lease))
 
     async def _renew(self, owner: shared.Owner, lease: float) -> None:
         if owner.grant:
-            await owner.grant.held.renew_async(lease)
-        else:
-            await ticketlock.renew_async(self._key, owner.fencing_token, lease)
+            with contextlib.suppress(ticketlock.LockLost):  # by the clock, perhaps, while the server still has the lock
+                await owner.grant.held.renew_async(lease)
+                return
+        await owner.client.renew_async(self._key, owner.fencing_token, lease)

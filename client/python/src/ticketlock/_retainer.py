@@ -1,0 +1,72 @@
+"""Keeps a lock on the server through an outage that is longer than its lease. Only ticketlock.redis does that.
+
+A lease does not run while all servers are down, so they still have the lock when they are back. Its handle has been
+lost by the clock, and stays lost. But code that was written for Redis never asks, and goes on working. So the lock is
+renewed by its token, until a server answers that it is not held.
+"""
+
+import functools
+import math
+
+from . import _wire as wire
+from ._hold import NOT_HELD, Hold
+from ._request import Origin, Request
+from ._system import now
+
+
+class Retainer:
+    """It begins when the hold is lost. Any thread may create it and call stop. The rest runs on the keeper."""
+
+    due_at = math.inf  # of the next renewal
+    _request: Request | None = None
+    _stopped = False
+    _confirmed = False  # a server has renewed the lock since the hold was lost
+
+    def __init__(self, hold: Hold) -> None:
+        self._hold, self._router = hold, hold.router
+        hold.lost.then(functools.partial(self._router.keeper.post, self._begin))
+
+    def stop(self) -> None:
+        """Leave the lock to its lease."""
+        self._stopped = True
+        if self._hold.loss and not self._hold.inherited():
+            self._router.keeper.post(self._end)
+
+    def resume(self) -> None:
+        """Send a renewal, in place of the last one if that has no answer."""
+        router, claim, time = self._router, self._hold.claim, now()
+        if self._request:
+            router.replace(self._request)
+        try_ = wire.renew(claim.keys[0], self._hold.token, claim.lease), 0
+        # The search is paced as for a lease that has most of its time left, since that is what the servers have.
+        self._request = Request(lambda _: try_, self._on_answer, origin=Origin.RENEWAL, needed_by=time + claim.lease)
+        router.submit(self._request)
+        self.due_at = time + claim.lease / 3
+        router.renewals.changed.add(self)
+        router.tick_by(self.due_at)
+
+    on_due = resume
+
+    def _begin(self) -> None:
+        if not self._stopped and self._hold.loss is not NOT_HELD:
+            self._router.calls.add(self)
+            self.resume()
+
+    def _on_answer(self, _: Request, response: wire.Response) -> None:
+        if self._stopped:
+            return
+        claim, log = self._hold.claim, self._router.keeper.log
+        if response.op != wire.RENEWED:
+            if self._confirmed:  # otherwise the hold's own warning still stands
+                log.warn(f"{claim} is lost: {NOT_HELD}")
+            self._router.forget_grant(claim.keys[0], self._hold.token)
+            self._end()
+        elif not self._confirmed:
+            self._confirmed = True
+            log.warn(f"{claim} is renewed again: the server has kept it, and nobody else has held it")
+
+    def _end(self) -> None:
+        self._stopped, self.due_at = True, math.inf
+        if self._request:
+            self._router.drop(self._request)
+        self._router.calls.discard(self)

@@ -1,0 +1,47 @@
+"""The handle of a lock without a timeout, as the application sees it in `lock.held`."""
+
+from collections.abc import Callable
+
+import ticketlock
+
+from .._retainer import Retainer
+
+
+class RetainedLock(ticketlock.Lock):
+    """A second view of a handle, whose lock is kept through outages. It notes whether the application learns of a loss.
+
+    An application that has learnt of one need not release the lock. So the lock is given up once such an application
+    drops it or asks for it anew, which would otherwise wait for ever.
+    """
+
+    _is_told = False  # the application has seen the loss, or has a callback for it
+
+    def __init__(self, held: ticketlock.Lock) -> None:
+        super().__init__(held._claim, held._find_router)
+        self._entered = held._entered
+        self._retainer = Retainer(held._hold)
+
+    def __del__(self) -> None:
+        if self._is_told:
+            self._retainer.stop()
+
+    @property
+    def remaining(self) -> float:
+        if not (left := super().remaining):
+            self._is_told = True
+        return left
+
+    def check(self) -> None:
+        if not self.remaining:
+            super().check()
+
+    def on_lost(self, callback: Callable[[], object]) -> None:
+        self._is_told = True
+        super().on_lost(callback)
+
+    def _before_acquire(self) -> None:
+        if self._is_told and not self.remaining:
+            self._retainer.stop()
+
+    def _before_release(self) -> None:
+        self._retainer.stop()

@@ -166,12 +166,12 @@ interop: build ## the published Python and Rust clients against our server; with
 python: build ## test our Python package with the oldest and the newest Python
 	client/python/tests/run
 	@.ci/install redis-server
-	client/python/integration/run redis client/python/integration/test_fixture.py # one installation serves both
+	client/python/integration/run redis client/python/integration/test_{differential,fixture}.py # one installation serves all
 
 .PHONY: redis-py
-redis-py: build ## run redis-py's own lock tests against our class and a cluster, and ours with older versions of redis-py
+redis-py: build ## test our class with redis-py's own tests, with its older versions, and against Redis (NIGHTLY=1: 500 sequences)
 	@.ci/install redis-server
-	client/python/integration/run redis_py
+	client/python/integration/run redis_py client/python/integration/test_differential.py
 
 .PHONY: python-frameworks
 python-frameworks: build ## test our Python package in gunicorn, uWSGI, Celery, Django, FastAPI and multiprocessing

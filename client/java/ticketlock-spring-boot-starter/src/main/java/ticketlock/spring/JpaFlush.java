@@ -10,6 +10,7 @@ import org.springframework.orm.jpa.JpaTransactionManager;
 import org.springframework.transaction.TransactionManager;
 import org.springframework.transaction.TransactionStatus;
 import org.springframework.transaction.TransactionSystemException;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
 
@@ -22,14 +23,32 @@ final class JpaFlush {
 
     static void beforeCommit(TransactionManager manager, TransactionStatus status) {
         if (manager instanceof JpaTransactionManager jpa && !status.isReadOnly()
-                && TransactionSynchronizationManager.getResource(jpa.getResourceFactory()) instanceof EntityManagerHolder holder
-                && !flushesOnlyOnRequest(holder.getEntityManager())) {
-            flush(status, holder.getEntityManager());
+                && TransactionSynchronizationManager.getResource(jpa.getResourceFactory()) instanceof EntityManagerHolder holder) {
+            EntityManager entities = holder.getEntityManager();
+            if (HAS_HIBERNATE && entities.getDelegate() instanceof Session session) {
+                flushInsteadOfTheCommit(status, entities, session);
+            } else {
+                flush(status, entities);
+            }
         }
     }
 
-    private static boolean flushesOnlyOnRequest(EntityManager entities) {
-        return HAS_HIBERNATE && entities.getDelegate() instanceof Session session && session.getHibernateFlushMode() == FlushMode.MANUAL;
+    /** A second flush would write an entity again if Hibernate always finds it dirty, as with a converted class that lacks equals(). */
+    private static void flushInsteadOfTheCommit(TransactionStatus status, EntityManager entities, Session session) {
+        FlushMode mode = session.getHibernateFlushMode();
+        if (mode == FlushMode.MANUAL) {
+            return;
+        }
+        flush(status, entities);
+        session.setHibernateFlushMode(FlushMode.MANUAL);
+        TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+            @Override
+            public void afterCompletion(int outcome) {
+                if (session.isOpen()) { // with open-in-view, it serves later transactions
+                    session.setHibernateFlushMode(mode);
+                }
+            }
+        });
     }
 
     private static void flush(TransactionStatus status, EntityManager entities) {

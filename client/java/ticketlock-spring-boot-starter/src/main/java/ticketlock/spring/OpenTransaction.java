@@ -37,7 +37,6 @@ final class OpenTransaction implements TransactionSynchronization {
     private final Map<Held, TransactionalLock> kept = new LinkedHashMap<>();
     /** The locked method whose own transaction this is, or null. */
     private CurrentLock owner;
-    private boolean callbacksSuspended;
     private boolean ended;
     /** What the releases have thrown, until it is reported. */
     private RuntimeException failure;
@@ -78,7 +77,9 @@ final class OpenTransaction implements TransactionSynchronization {
 
     /** A transaction of another manager suspends the callbacks of this one, but leaves its connection with the thread. */
     private boolean isActive() {
-        return !callbacksSuspended || manager instanceof ResourceTransactionManager known && uses(known.getResourceFactory());
+        boolean innermost = TransactionSynchronizationManager.isSynchronizationActive()
+                && TransactionSynchronizationManager.getSynchronizations().contains(this);
+        return innermost || manager instanceof ResourceTransactionManager known && uses(known.getResourceFactory());
     }
 
     private boolean uses(Object resourceFactory) {
@@ -143,16 +144,6 @@ final class OpenTransaction implements TransactionSynchronization {
     @Override
     public int getOrder() {
         return Ordered.HIGHEST_PRECEDENCE;
-    }
-
-    @Override
-    public void suspend() {
-        callbacksSuspended = true;
-    }
-
-    @Override
-    public void resume() {
-        callbacksSuspended = false;
     }
 
     /** For a watched manager, the check comes later: after the application's callbacks and a flush. */

@@ -79,6 +79,7 @@ public class TicketLockAutoConfiguration {
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    @ConditionalOnClass(name = "org.springframework.transaction.TransactionExecutionListener") // since Spring 6.1
     static TransactionWatcher ticketlockTransactionWatcher() {
         return new TransactionWatcher();
     }

@@ -56,6 +56,23 @@ final class TransactionWatcher implements BeanPostProcessor, PriorityOrdered {
             transaction.checkLocks();
         }
 
+        @Override
+        public void afterCommit(TransactionExecution execution, Throwable failure) {
+            recordEnd(execution, failure == null);
+        }
+
+        @Override
+        public void afterRollback(TransactionExecution execution, Throwable failure) {
+            recordEnd(execution, false);
+        }
+
+        /** The transaction's callbacks may have run transactions of their own, whose outcome is not that of the work. */
+        private static void recordEnd(TransactionExecution execution, boolean committed) {
+            if (execution.isNewTransaction() && !execution.isReadOnly()) {
+                Commits.recordEnd(committed);
+            }
+        }
+
         /** Returns null for a savepoint, and if the manager has turned Spring's callbacks off. */
         private OpenTransaction transactionOf(TransactionExecution execution) {
             return execution.isNewTransaction() ? OpenTransaction.innermost(manager) : null;

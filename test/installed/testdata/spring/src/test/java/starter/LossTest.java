@@ -7,6 +7,8 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import example.Label;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.hibernate.FlushMode;
@@ -16,6 +18,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.springframework.transaction.interceptor.TransactionAspectSupport;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import ticketlock.CommittedLockLostException;
 import ticketlock.Held;
@@ -175,6 +179,40 @@ class LossTest extends WithDatabase {
             in.newTransaction(() -> counter().increment());
         })).isInstanceOf(LockLostException.class);
         assertThat(total()).isOne();
+    }
+
+    @Test
+    void theTransactionOfACallbackDoesNotChangeWhatTheCallerIsTold() {
+        Runnable rollBack = () -> TransactionAspectSupport.currentTransactionStatus().setRollbackOnly();
+        BiConsumer<Runnable, Runnable> lose = (work, callback) -> in.lockedTransaction(() -> {
+            takeAwayUnnoticed(CurrentLock.held());
+            work.run();
+            TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                @Override
+                public void afterCompletion(int status) {
+                    in.newTransaction(callback);
+                }
+            });
+        });
+        assertThatThrownBy(() -> lose.accept(WithDatabase::nothing, rollBack)).isInstanceOf(CommittedLockLostException.class);
+        assertThatThrownBy(() -> lose.accept(rollBack, WithDatabase::nothing)).isExactlyInstanceOf(LockLostException.class);
+    }
+
+    @Test
+    void eachCommitOfARequestFlushesOnce() {
+        AtomicInteger flushes = new AtomicInteger();
+        inRequest(() -> {
+            entities.unwrap(Session.class).addEventListeners(new SessionEventListener() {
+                @Override
+                public void flushStart() {
+                    flushes.incrementAndGet();
+                }
+            });
+            in.lockedTransaction(() -> counter().increment());
+            in.transaction(() -> counter().increment());
+        });
+        assertThat(flushes).hasValue(2);
+        assertThat(total()).isEqualTo(2);
     }
 
     /** Returns the types of the exception and its causes, and what the database has kept. */

@@ -18,7 +18,6 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import org.springframework.transaction.support.TransactionTemplate;
 import ticketlock.FencedOffException;
 import ticketlock.spring.CurrentLock;
-import ticketlock.spring.TicketLock;
 
 /** The late release and the fence. */
 class TransactionTest extends WithDatabase {

@@ -13,12 +13,15 @@ import org.junit.jupiter.api.Test;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Primary;
+import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.jdbc.support.JdbcUtils;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import ticketlock.Held;
 import ticketlock.LockLostException;
 import ticketlock.spring.CurrentLock;
@@ -114,6 +117,18 @@ class TwoManagersTest extends WithServer {
             assertThat(isHeld(KEY)).isFalse();
             in.newOrders(() -> in.audit(in::lock));
             assertThat(isHeld(KEY)).isFalse();
+        }));
+    }
+
+    @Test
+    void aTransactionThatWasAbandonedKeepsNoLock() {
+        withScopes((in, context) -> WithDatabase.elsewhere(() -> {
+            var orders = context.getBean("orders", JdbcTransactionManager.class);
+            orders.getTransaction(null);
+            var holder = (ConnectionHolder) TransactionSynchronizationManager.unbindResource(orders.getDataSource());
+            JdbcUtils.closeConnection(holder.getConnection());
+            TransactionSynchronizationManager.clear();
+            in.lock();
         }));
     }
 

@@ -17,7 +17,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /**
  * Lowers a connection's timeouts for one fenced transaction, so that a holder that stalls in it blocks the next one for ten seconds at
- * most. In MySQL and MariaDB such settings last for the whole session, so the pool's next user would inherit them if they were not restored.
+ * most. In MySQL and MariaDB such settings last for the whole session, so they are restored for the pool's next user.
  */
 final class MySqlTimeouts implements TransactionSynchronization {
     private static final long STALL_LIMIT_SECONDS = 10;

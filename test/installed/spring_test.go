@@ -112,7 +112,7 @@ func (a *springApplication) testFewerLibraries(t *testing.T) {
 	server := cluster.Serve(t, "--memory")
 	jpa := []string{"jpa", "hibernate", "persistence-api", "spring-orm", "spring-data", "boot-data", "aspect"}
 	for want, without := range map[string][]string{
-		"locked and fenced; beans: [ticketlockFence]": jpa,
+		"locked and fenced; beans: [ticketlockFence]": slices.Concat(jpa, []string{"shedlock"}),
 		"locked; beans: []":                           slices.Concat(jpa, []string{"jdbc", "boot-sql", "Hikari"}),
 	} {
 		got := run(t, a.dir, "java", "-cp", a.classPath(without...), "minimal.Minimal", "--ticketlock.addresses="+server.Addr)

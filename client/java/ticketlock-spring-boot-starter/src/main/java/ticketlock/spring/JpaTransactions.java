@@ -1,5 +1,7 @@
 package ticketlock.spring;
 
+import jakarta.persistence.EntityTransaction;
+import java.util.function.Consumer;
 import javax.sql.DataSource;
 import org.springframework.orm.jpa.EntityManagerFactoryInfo;
 import org.springframework.orm.jpa.EntityManagerHolder;
@@ -23,12 +25,20 @@ final class JpaTransactions {
         return false;
     }
 
-    /** Rolls back the transaction of the entity manager that works on this data source, if there is one. */
     static void rollBack(DataSource dataSource) {
+        ifActive(dataSource, EntityTransaction::rollback);
+    }
+
+    static void setRollbackOnly(DataSource dataSource) {
+        ifActive(dataSource, EntityTransaction::setRollbackOnly);
+    }
+
+    /** Acts on the transaction of the entity manager that works on this data source, if there is one. */
+    private static void ifActive(DataSource dataSource, Consumer<EntityTransaction> action) {
         TransactionSynchronizationManager.getResourceMap().forEach((factory, resource) -> {
             if (factory instanceof EntityManagerFactoryInfo info && info.getDataSource() == dataSource
                     && resource instanceof EntityManagerHolder holder && holder.getEntityManager().getTransaction().isActive()) {
-                holder.getEntityManager().getTransaction().rollback();
+                action.accept(holder.getEntityManager().getTransaction());
             }
         });
     }

@@ -45,6 +45,8 @@ final class MySqlTransaction implements FencedTransaction {
             "UPDATE ticket_fences SET writer_token = writer_token + ?, highest_token = ? WHERE lock_key = ? AND lock_place = ?";
 
     private final long mark = MARKS.nextLong();
+    /** A claim that fails, as in a deadlock, may roll the transaction back before there is a mark. So that is final, as in PostgreSQL. */
+    private boolean claimFailed;
 
     /** What a key's two rows contain. */
     private record Rows(long writerToken, long highestToken, long writerTransactions, long mark) {
@@ -77,6 +79,7 @@ final class MySqlTransaction implements FencedTransaction {
                 claimKey(connection, key, held);
             }
         } catch (SQLException e) {
+            claimFailed = true;
             if (STALE_TOKEN.equals(e.getSQLState())) {
                 throw new FencedOffException(held, e);
             }
@@ -116,6 +119,9 @@ final class MySqlTransaction implements FencedTransaction {
     /** The mark survives a commit by the program, which is harmless until another holder claims the key and so replaces the mark. */
     @Override
     public boolean stillHasClaim(Connection connection, Held held) throws SQLException {
+        if (claimFailed) {
+            return false;
+        }
         for (String key : held.keys()) {
             if (read(connection, READ_LATEST, key, held).mark() != mark) {
                 return false;

@@ -13,6 +13,7 @@ import org.springframework.core.Ordered;
 import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.core.ConnectionCallback;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.TransactionException;
@@ -66,9 +67,14 @@ public final class TransactionFence {
      * @throws IllegalStateException if this thread is in neither a locked method nor a job
      */
     public void fence() {
+        fence(locksOfThread());
+    }
+
+    private List<Held> locksOfThread() {
         List<Held> innermostFirst = CurrentLock.all();
         if (innermostFirst.isEmpty() && HAS_SHEDLOCK) {
-            innermostFirst = JobLock.all().stream().map(job -> job.held()).toList();
+            // A lambda would become a method with JobLock in its signature, and Spring could not inspect this class without that jar.
+            innermostFirst = JobLock.all().stream().map(JobLock::held).toList();
         }
         if (innermostFirst.isEmpty()) {
             throw new IllegalStateException("this thread runs no @TicketLock method and no @SchedulerLock job; a call from within the same"
@@ -80,7 +86,7 @@ public final class TransactionFence {
                 outermostFirst.add(0, held);
             }
         }
-        fence(outermostFirst.stream().distinct().toList());
+        return outermostFirst.stream().distinct().toList();
     }
 
     private boolean isClaimedBySuspendedTransaction(Held held) {
@@ -99,7 +105,7 @@ public final class TransactionFence {
         if (!HAS_JPA && entities.length > 0) {
             throw new IllegalArgumentException("only JPA entities can be refreshed, and this application has no JPA");
         }
-        fence(CurrentLock.all(), entities);
+        fence(locksOfThread(), entities);
     }
 
     /** Is like {@link #fence(Held)}, for a lock from the registry or a {@link LockView}, which this thread holds. */
@@ -257,23 +263,25 @@ public final class TransactionFence {
                 }
                 requireInPlace();
             } catch (TransactionException e) {
-                rollBack(e);
+                // Spring takes this exception for a failed commit, and does not roll back. Turning autocommit on again would then commit
+                // the work, or Hibernate would never give its connection back.
+                discardWork(e, () -> JpaTransactions.rollBack(dataSource));
                 throw e;
             }
         }
 
-        /**
-         * Spring takes a TransactionException for a failed commit, and does not roll back. Turning autocommit on again would then commit
-         * the work, or Hibernate would never give its connection back.
-         */
-        private void rollBack(TransactionException reason) {
+        /** Rolls the connection back, tells Spring so, and takes the given step if the application has JPA. */
+        private void discardWork(TransactionException reason, Runnable stepForJpa) {
+            if (TransactionSynchronizationManager.getResource(dataSource) instanceof ConnectionHolder holder) {
+                holder.setRollbackOnly();
+            }
             try {
                 onConnection(connection -> {
                     connection.rollback();
                     return null;
                 });
                 if (HAS_JPA) {
-                    JpaTransactions.rollBack(dataSource);
+                    stepForJpa.run();
                 }
             } catch (RuntimeException e) {
                 reason.addSuppressed(e);
@@ -285,6 +293,9 @@ public final class TransactionFence {
         public void beforeCompletion() {
             try {
                 requireInPlace();
+            } catch (TransactionException e) { // Spring goes on to commit, so nothing must be left to store
+                lateFailure = e;
+                discardWork(e, () -> JpaTransactions.setRollbackOnly(dataSource));
             } catch (RuntimeException e) {
                 lateFailure = e;
             }

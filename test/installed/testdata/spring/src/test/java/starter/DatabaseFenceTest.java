@@ -9,6 +9,7 @@ import example.Application;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.BeforeEach;
@@ -172,6 +173,30 @@ class DatabaseFenceTest extends WithServer {
                 assertThat(total()).isZero();
             }
         }
+    }
+
+    /** InnoDB ends a deadlock by rolling back the transaction that has written less, so the rival writes more. */
+    @Test
+    @DisabledIf("starter.Database#isPostgreSQL")
+    void aTransactionWhoseClaimHasDeadlockedCommitsNothing() {
+        List<Consumer<Held>> waysToGoOn = List.of(held -> increment(), this::fencedIncrement);
+        waysToGoOn.forEach(goOn -> assertThatThrownBy(() -> holding(KEY, held -> transaction(() -> {
+            increment();
+            var rivalHasClaimed = new CompletableFuture<Void>();
+            var rival = CompletableFuture.runAsync(() -> transaction(() -> {
+                fence.fence(held);
+                for (int i = 0; i < 20; i++) {
+                    jdbc.update("INSERT INTO counter VALUES (?, 0)", UUID.randomUUID().toString());
+                }
+                rivalHasClaimed.complete(null);
+                jdbc.queryForList("SELECT total FROM counter WHERE name = 'd' FOR UPDATE");
+            }), task -> new Thread(task).start());
+            CompletableFuture.anyOf(rivalHasClaimed, rival).join();
+            assertThatThrownBy(() -> fence.fence(held)).hasMessageContaining("Deadlock");
+            rival.join();
+            goOn.accept(held);
+        }))).isInstanceOf(IllegalTransactionStateException.class));
+        assertThat(total()).isZero();
     }
 
     /** Spring has savepoints only with JDBC's transaction manager. */

@@ -43,6 +43,7 @@ class JobFenceTest extends WithDatabase {
     @Test
     void aLateJobIsFencedOff() {
         List<Runnable> writes = List.of(this::fencedWrite, () -> job("inner", this::fencedWrite),
+                () -> in.transaction(() -> fence.fenceAndRefresh(counter())),
                 () -> in.lockedTransaction(() -> fence.fence(JobLock.current().held())));
         for (Runnable write : writes) {
             assertThatThrownBy(() -> lateJob(write)).isInstanceOf(FencedOffException.class);
@@ -61,6 +62,7 @@ class JobFenceTest extends WithDatabase {
         job("report", () -> in.transaction(() -> {
             fence.fence();
             in.lockedNewTransaction(this::fencedWrite);
+            job("refreshing", () -> in.newTransaction(fence::fenceAndRefresh));
             job("inner", () -> in.newTransaction(this::fencedWrite));
         }));
         assertThat(total()).isEqualTo(2);

@@ -14,6 +14,7 @@ import org.junit.jupiter.api.condition.EnabledIf;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.support.JdbcTransactionManager;
 import org.springframework.transaction.IllegalTransactionStateException;
+import org.springframework.transaction.TransactionException;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 import ticketlock.FencedOffException;
@@ -117,6 +118,7 @@ class TransactionTest extends WithDatabase {
         in.lockedTransaction(() -> {
             fence.fence();
             inner.run();
+            in.newTransactionUnderAnotherLock(() -> fence.fenceAndRefresh(counter()));
         });
         assertThat(total()).isOne();
         assertThatThrownBy(() -> in.lockedTransaction(() -> { // without its own fence, the outer transaction keeps nobody out
@@ -163,6 +165,27 @@ class TransactionTest extends WithDatabase {
         assertThat(total()).isZero();
     }
 
+    /** A deadlock has the effect of this ROLLBACK in MySQL and MariaDB. */
+    @Test
+    void workThatGoesOnAfterARollbackInACallbackCommitsNothing() {
+        Runnable work = () -> {
+            fence.fence();
+            beforeCommit(() -> {
+                jdbc.execute("ROLLBACK");
+                jdbc.update("UPDATE counter SET total = 100 WHERE name = 'c'");
+            });
+        };
+        var withoutJpa = new TransactionTemplate(new JdbcTransactionManager(jdbc.getDataSource()));
+        assertThatThrownBy(() -> in.lock(KEY, () -> withoutJpa.executeWithoutResult(status -> work.run())))
+                .isInstanceOf(TransactionException.class);
+        assertThat(total()).isZero();
+        assertThatThrownBy(() -> in.lockedTransaction(() -> {
+            counter().increment(); // Hibernate writes this after all callbacks
+            work.run();
+        })).isInstanceOf(TransactionException.class);
+        assertThat(total()).isZero();
+    }
+
     @Test
     @EnabledIf("starter.Database#isPostgreSQL")
     void aFailureThatACallbackHasCaughtDoesNotLookLikeACommit() {
@@ -206,6 +229,7 @@ class TransactionTest extends WithDatabase {
     @Test
     void theFenceNeedsALockAndOneTransaction() {
         assertThatThrownBy(() -> in.transaction(fence::fence)).hasMessageContaining("no @TicketLock method");
+        assertThatThrownBy(() -> in.transaction(() -> fence.fenceAndRefresh(counter()))).hasMessageContaining("no @TicketLock method");
         assertThatThrownBy(() -> in.lock(KEY, fence::fence)).isInstanceOf(IllegalTransactionStateException.class);
         assertThatThrownBy(() -> in.lockedTransaction(() -> {
             fence.fence();

@@ -189,6 +189,19 @@ class SilenceIsNoticed(SimulatedCase):
         self.assertHeld(self.ask("other"))
         self.assertEqual(len(self.world.links), 1)
 
+    def test_the_keeper_leaves_a_lane_alone_once_the_next_caller_has_it(self):
+        for key in "abc":
+            self.hold(key, lease=1000, blocking=True)
+        self.world.members[A].answer_time = 0.15  # so the caller hands the lane over
+        hold = copy._hold.Hold(copy._claim.make_claim(("k",), None, note=""), self.router)
+        hold.start(True)
+        self.freeze(1)
+        self.keeper._turn()  # its tick reads the answer
+        self.assertHeld(hold)
+        lane = self.router.lanes.borrow("the next caller", 0, self.world.time)
+        self.wait(0.01)
+        self.assertTrue(lane.is_taken_by("the next caller"))
+
     def test_a_single_try_gets_past_silent_lanes(self):
         for key in "abc":
             self.hold(key, lease=1000, blocking=True)

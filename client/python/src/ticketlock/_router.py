@@ -111,7 +111,11 @@ class Router:
         self.tick_by(-math.inf if lane.suspected else request.deadline)
         lane.expect(request, tag, wait)
         self.watch(request)
-        self.keeper.soon(lane.read)
+        self.keeper.soon(self._read_lane, lane)
+
+    def _read_lane(self, lane: Lane) -> None:
+        if lane.take(self):  # otherwise a tick has read the answer first, and the lane is another caller's by now
+            lane.read()
 
     def watch(self, request: Request) -> None:
         """Look at the request when it is late, and at its deadline."""

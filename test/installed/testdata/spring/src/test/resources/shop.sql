@@ -15,6 +15,8 @@ CREATE TABLE IF NOT EXISTS stock (aisle bigint, board varchar(20), amount bigint
 CREATE TABLE IF NOT EXISTS delivery (aisle bigint, board varchar(20), version bigint, amount bigint, PRIMARY KEY (aisle, board));
 CREATE TABLE IF NOT EXISTS payment (id bigint PRIMARY KEY, amount bigint);
 CREATE TABLE IF NOT EXISTS card (id bigint PRIMARY KEY, holder varchar(20));
+CREATE TABLE IF NOT EXISTS member (name char(5) PRIMARY KEY, amount bigint);
+CREATE TABLE IF NOT EXISTS member_badge (member_name char(5), badge varchar(20));
 CREATE TABLE IF NOT EXISTS rate (id bigint PRIMARY KEY, amount bigint);
 CREATE TABLE IF NOT EXISTS voucher (id bigint PRIMARY KEY, amount bigint);
 
@@ -34,5 +36,7 @@ DELETE FROM stock; INSERT INTO stock VALUES (1, 'a', 10);
 DELETE FROM delivery; INSERT INTO delivery VALUES (1, 'a', 0, 10);
 DELETE FROM payment; INSERT INTO payment VALUES (1, 10);
 DELETE FROM card; INSERT INTO card VALUES (1, 'old');
+DELETE FROM member; INSERT INTO member VALUES ('alice', 10);
+DELETE FROM member_badge;
 DELETE FROM rate; INSERT INTO rate VALUES (1, 10);
 DELETE FROM voucher; INSERT INTO voucher VALUES (1, 10);

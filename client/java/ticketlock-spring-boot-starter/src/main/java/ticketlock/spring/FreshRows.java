@@ -5,20 +5,25 @@ import jakarta.persistence.TypedQuery;
 import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.hibernate.CacheMode;
 import org.hibernate.Filter;
 import org.hibernate.FlushMode;
+import org.hibernate.Hibernate;
+import org.hibernate.Session;
 import org.hibernate.SessionBuilder;
 import org.hibernate.SessionFactory;
+import org.hibernate.engine.spi.EntityKey;
 import org.hibernate.engine.spi.SessionImplementor;
 import org.hibernate.internal.FilterImpl;
 import org.hibernate.persister.collection.CollectionPersister;
 import org.hibernate.persister.entity.EntityPersister;
 import org.hibernate.type.EntityType;
 import org.hibernate.type.Type;
+import org.springframework.util.ClassUtils;
 
 /**
  * Reads copies of loaded entities and of their loaded collections, with one query for each entity type and one for each collection
@@ -27,8 +32,11 @@ import org.hibernate.type.Type;
 final class FreshRows {
     /** Far below every driver's limit on parameters, even for composite IDs, whose long lists would overflow PostgreSQL's stack. */
     private static final int IDS_PER_QUERY = 1000;
+    /** Hibernate has it since 6.3. */
+    private static final boolean HAS_FETCH_BATCH_SIZE = ClassUtils.hasMethod(Session.class, "setFetchBatchSize", int.class);
 
     private final SessionImplementor reader;
+    private final Map<LoadedEntity, Object> copies = new HashMap<>();
 
     private FreshRows(SessionImplementor reader) {
         this.reader = reader;
@@ -47,7 +55,7 @@ final class FreshRows {
                 rows.readEntities(entities);
                 session.getLoadQueryInfluencers().getEnabledFilters().values().forEach(rows::enable);
                 rows.readCollections(entities);
-                entities.forEach(entity -> entity.compareWithCopyIn(reader));
+                entities.forEach(entity -> entity.compareWith(rows.copies.get(entity), reader));
                 work.run();
             }
         });
@@ -57,12 +65,14 @@ final class FreshRows {
         SessionFactory factory = session.getFactory();
         SessionBuilder builder = factory.withOptions().connection(connection).autoJoinTransactions(false).flushMode(FlushMode.MANUAL)
                 .clearEventListeners();
-        if (session.getTenantIdentifierValue() != null) {
+        if (session.getTenantIdentifier() != null) {
             builder.tenantIdentifier(session.getTenantIdentifierValue());
         }
         SessionImplementor reader = (SessionImplementor) builder.openSession();
         reader.setCacheMode(CacheMode.IGNORE);
-        reader.setFetchBatchSize(IDS_PER_QUERY); // for associations to classes that can have no proxy
+        if (HAS_FETCH_BATCH_SIZE) {
+            reader.setFetchBatchSize(IDS_PER_QUERY); // for associations to classes that can have no proxy
+        }
         return reader;
     }
 
@@ -80,23 +90,35 @@ final class FreshRows {
     }
 
     private void readEntities(List<LoadedEntity> entities) {
-        Map<EntityPersister, List<Object>> ids = new LinkedHashMap<>();
-        for (LoadedEntity entity : entities) {
-            ids.computeIfAbsent(entity.entry().getPersister(), type -> new ArrayList<>()).add(entity.entry().getId());
+        Map<EntityPersister, List<LoadedEntity>> byType = new LinkedHashMap<>();
+        entities.forEach(entity -> byType.computeIfAbsent(entity.entry().getPersister(), type -> new ArrayList<>()).add(entity));
+        byType.forEach(this::readEntities);
+    }
+
+    private void readEntities(EntityPersister type, List<LoadedEntity> entities) {
+        List<String> fetched = neverLazyAssociations(type);
+        Map<EntityKey, Object> rows = new HashMap<>();
+        for (Object row : query(type, fetched, entities)) {
+            rows.put(reader.getPersistenceContextInternal().getEntry(row).getEntityKey(), row);
         }
-        ids.forEach((type, ofType) -> query(type, neverLazyAssociations(type), ofType));
+        entities.forEach(entity -> copies.put(entity, rows.get(entity.entry().getEntityKey())));
+        // A database that ignores case or trailing spaces may spell an ID in another way than the program did.
+        List<LoadedEntity> missed = entities.stream().filter(entity -> copies.get(entity) == null).toList();
+        if (!query(type, fetched, missed).isEmpty()) {
+            missed.forEach(entity -> query(type, fetched, List.of(entity)).forEach(row -> copies.put(entity, row)));
+        }
     }
 
     private void readCollections(List<LoadedEntity> entities) {
-        Map<CollectionPersister, List<Object>> ownerIds = new LinkedHashMap<>();
+        Map<CollectionPersister, List<LoadedEntity>> owners = new LinkedHashMap<>();
         for (LoadedEntity entity : entities) {
             for (CollectionPersister role : entity.loadedCollectionRoles()) {
-                ownerIds.computeIfAbsent(role, absent -> new ArrayList<>()).add(entity.entry().getId());
+                owners.computeIfAbsent(role, absent -> new ArrayList<>()).add(entity);
             }
         }
-        ownerIds.forEach((role, ids) -> {
+        owners.forEach((role, ofRole) -> {
             EntityPersister owner = role.getOwnerEntityPersister();
-            query(owner, List.of(role.getRole().substring(owner.getEntityName().length() + 1)), ids);
+            query(owner, List.of(role.getRole().substring(owner.getEntityName().length() + 1)), ofRole);
         });
     }
 
@@ -113,19 +135,22 @@ final class FreshRows {
         return names;
     }
 
-    /** The results stay in the reader's persistence context. */
-    private void query(EntityPersister type, List<String> fetched, List<Object> ids) {
+    private List<Object> query(EntityPersister type, List<String> fetched, List<LoadedEntity> entities) {
+        List<Object> ids = entities.stream().map(entity -> entity.entry().getId()).toList();
         StringBuilder text = new StringBuilder("SELECT e FROM " + type.getEntityName() + " e");
         fetched.forEach(path -> text.append(" LEFT JOIN FETCH e.").append(path));
         text.append(" WHERE id(e) IN :ids");
         EntityManager manager = reader;
+        List<Object> rows = new ArrayList<>();
         for (int from = 0; from < ids.size(); from += IDS_PER_QUERY) {
             TypedQuery<Object> query = manager.createQuery(text.toString(), Object.class);
             if (type.getMappedClass() != Map.class) {
                 // An empty graph makes eager associations lazy.
                 query.setHint("jakarta.persistence.fetchgraph", manager.createEntityGraph(type.getMappedClass()));
             }
-            query.setParameter("ids", ids.subList(from, Math.min(from + IDS_PER_QUERY, ids.size()))).getResultList();
+            query.setParameter("ids", ids.subList(from, Math.min(from + IDS_PER_QUERY, ids.size())));
+            query.getResultList().forEach(row -> rows.add(Hibernate.unproxy(row)));
         }
+        return rows;
     }
 }

@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.hibernate.Hibernate;
 import org.hibernate.collection.spi.AbstractPersistentCollection;
 import org.hibernate.collection.spi.PersistentCollection;
@@ -103,9 +104,10 @@ final class LoadedCollection {
         return propertyValue != wrapper.getValue() || (isLoaded() ? !same(loadedItems(), items(wrapper)) : wrapper.hasQueuedOperations());
     }
 
-    void compareWithCopyIn(SessionImplementor reader) {
-        if (isLoaded()) {
-            copy = reader.getPersistenceContextInternal().getCollection(key);
+    void compareWith(Object copyOfOwner, SessionImplementor reader) {
+        Object ownerKey = isLoaded() ? type.getKeyOfOwner(copyOfOwner, reader) : null;
+        if (ownerKey != null) {
+            copy = reader.getPersistenceContextInternal().getCollection(new CollectionKey(role, ownerKey));
             changed = copy != null && !same(loadedItems(), freshItems());
         }
     }
@@ -135,21 +137,31 @@ final class LoadedCollection {
         }
         if (copy != null && (changed || isInWrongOrder(changedEntities)) && !isDirty()) {
             replaceBacking(freshItemsOfThisSession());
-            context.getCollectionEntry(wrapper).postInitialize(wrapper, session);
+            takeSnapshot();
         }
     }
 
-    /** The values of an entity decide its place in a set, and under {@code @OrderBy}. */
+    /** Registers the wrapper anew, since the direct way differs between the versions of Hibernate 6. */
+    private void takeSnapshot() {
+        if (wrapper.getStoredSnapshot() != null) {
+            context.removeCollectionEntry(wrapper);
+            context.removeCollectionByKey(key);
+            context.addInitializedCollection(role, wrapper, key.getKey());
+        }
+    }
+
+    /** The values of an entity decide its place in a set, among the keys of a map, and under {@code @OrderBy}. */
     private boolean isInWrongOrder(Set<Object> changedEntities) {
-        if (changedEntities.isEmpty() || !elementType.isEntityType()) {
+        if (changedEntities.isEmpty()) {
             return false;
         }
         List<Item> items = items(wrapper);
-        if (items.stream().map(Item::element).noneMatch(entity -> Hibernate.isInitialized(entity)
-                && changedEntities.contains(Hibernate.unproxy(entity)))) {
+        if (items.stream().flatMap(item -> Stream.of(item.key(), item.element()))
+                .noneMatch(value -> Hibernate.isInitialized(value) && changedEntities.contains(Hibernate.unproxy(value)))) {
             return false;
         }
         return wrapper instanceof Set<?> set && items.stream().anyMatch(item -> !set.contains(item.element()))
+                || wrapper instanceof Map<?, ?> map && items.stream().anyMatch(item -> !map.containsKey(item.key()))
                 || (role.hasOrdering() || role.hasManyToManyOrdering()) && !comparable(items).equals(comparable(freshItems()));
     }
 
@@ -179,7 +191,7 @@ final class LoadedCollection {
     private void replaceBacking(List<Item> items) {
         Object old = backing(wrapper);
         List<Item> before = itemsOf(old);
-        FencedSession.of(session).replaced().watch(owner, "an iterator, view or array of " + role.getRole(),
+        FencedSession.of(session).changes().watchReplaced(owner, "an iterator, view or array of " + role.getRole(),
                 () -> !identical(before, itemsOf(old)));
         Object backing = backing(copy);
         contentFields(wrapper).forEach(field -> ReflectionUtils.setField(field, wrapper, ReflectionUtils.getField(field, copy)));

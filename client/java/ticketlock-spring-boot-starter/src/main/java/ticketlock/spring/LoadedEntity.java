@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.hibernate.LockMode;
 import org.hibernate.bytecode.enhance.spi.LazyPropertyInitializer;
 import org.hibernate.engine.spi.EntityEntry;
@@ -77,10 +78,9 @@ final class LoadedEntity {
         return collections.stream().filter(LoadedCollection::isLoaded).map(LoadedCollection::role).toList();
     }
 
-    void compareWithCopyIn(SessionImplementor reader) {
-        PersistenceContext copies = reader.getPersistenceContextInternal();
-        Object copy = copies.getEntity(entry.getEntityKey());
-        EntityEntry ofCopy = copy == null ? null : copies.getEntry(copy);
+    /** @param copy is null if there is no row */
+    void compareWith(Object copy, SessionImplementor reader) {
+        EntityEntry ofCopy = copy == null ? null : reader.getPersistenceContextInternal().getEntry(copy);
         if (ofCopy == null || ofCopy.getPersister() != persister) {
             return;
         }
@@ -96,7 +96,7 @@ final class LoadedEntity {
             }
             changedProperties.set(i, !values.same(types[i], loaded[i], fresh[i]));
         }
-        collections.forEach(collection -> collection.compareWithCopyIn(reader));
+        collections.forEach(collection -> collection.compareWith(copy, reader));
     }
 
     boolean isGone() {
@@ -107,7 +107,7 @@ final class LoadedEntity {
         return entry.getStatus() == Status.DELETED;
     }
 
-    /** Returns whether Hibernate will refuse to write the entity. With {@code @OptimisticLocking}, the columns serve as the version. */
+    /** Returns whether the entity has a new version or no row. With {@code @OptimisticLocking}, the columns serve as the version. */
     boolean isOutdated() {
         if (isGone()) {
             return true;
@@ -153,9 +153,22 @@ final class LoadedEntity {
      * transaction wrote it, so there a difference is the work of the database, which rounds numbers and runs triggers.
      */
     boolean hasConflict() {
-        boolean changedByOthers = entry.getLockMode() != LockMode.WRITE && isRowChanged()
+        boolean changedByOthers = !isWrittenByThisTransaction() && isRowChanged()
                 || collections.stream().anyMatch(collection -> collection.isOwned() && collection.isChanged());
         return changedByOthers && isDirty() || collections.stream().anyMatch(LoadedCollection::hasConflict);
+    }
+
+    boolean hasConflictOutsideVersion() {
+        return collectionsOutsideVersion().anyMatch(LoadedCollection::hasConflict);
+    }
+
+    /** Hibernate checks no version when only such a collection changes, as with {@code mappedBy}. */
+    private Stream<LoadedCollection> collectionsOutsideVersion() {
+        return collections.stream().filter(collection -> !persister.isVersioned() || !collection.role().isVersioned());
+    }
+
+    private boolean isWrittenByThisTransaction() {
+        return entry.getLockMode() == LockMode.WRITE;
     }
 
     /** Takes over each changed property that is not dirty, in such a way that Hibernate finds nothing to write. */
@@ -173,7 +186,7 @@ final class LoadedEntity {
         }
         if (persister.hasNaturalIdentifier()) {
             Object naturalId = persister.getNaturalIdMapping().extractNaturalIdFromEntity(instance);
-            session.getPersistenceContextInternal().getNaturalIdResolutions().cacheResolutionFromLoad(entry.getId(), naturalId, persister);
+            context().getNaturalIdResolutions().cacheResolutionFromLoad(entry.getId(), naturalId, persister);
         }
         if (persister.canWriteToCache()) {
             session.getFactory().getCache().evictEntityData(persister.getEntityName(), entry.getId());
@@ -184,19 +197,35 @@ final class LoadedEntity {
         collections.forEach(collection -> collection.update(changedEntities));
     }
 
+    void updateCollectionsOutsideVersion(Set<Object> changedEntities) {
+        collectionsOutsideVersion().forEach(collection -> collection.update(changedEntities));
+    }
+
     /** They may derive transient fields from the persistent ones. */
     void runPostLoadCallbacks() {
         session.getFactory().getEventEngine().getCallbackRegistry().postLoad(instance);
     }
 
+    /** Makes a write of a gone entity fail. Hibernate would not notice if the row is only hidden, as after a soft delete. */
+    void refuseWrites() {
+        if (!isWrittenByThisTransaction()) {
+            FencedSession.of(session).changes().watchGone(instance, toString(), () -> context().getEntry(instance) == entry && !isRemoved()
+                    && new LoadedEntity(session, values, instance, entry).isDirty());
+        }
+    }
+
+    private PersistenceContext context() {
+        return session.getPersistenceContextInternal();
+    }
+
     /** Unlike EntityManager.detach, this does not cascade to other entities, whose changes would be dropped. */
     void detach() {
-        PersistenceContext context = session.getPersistenceContextInternal();
         List<Object> before = detachedState();
-        FencedSession.of(session).replaced().watchDetached(toString(), () -> !detachedState().equals(before));
+        FencedSession.of(session).changes().watchDetached(instance, toString(), () -> !detachedState().equals(before));
         collections.forEach(LoadedCollection::detach);
-        context.removeEntityHolder(entry.getEntityKey());
-        context.removeEntry(instance);
+        context().removeEntity(entry.getEntityKey());
+        context().removeProxy(entry.getEntityKey());
+        context().removeEntry(instance);
     }
 
     private List<Object> detachedState() {

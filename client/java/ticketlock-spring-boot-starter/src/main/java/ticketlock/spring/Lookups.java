@@ -5,6 +5,7 @@ import java.lang.reflect.Field;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 import org.hibernate.LockMode;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.EntityKey;
@@ -19,6 +20,8 @@ import org.springframework.util.ReflectionUtils;
  * <p>Evicting the entity would be simpler. But the lookup would then return a second instance, and changes to the first would be lost.
  */
 final class Lookups {
+    private static final Pattern QUERY_CLASS = Pattern.compile("^org\\.hibernate\\.(query\\.|procedure\\.|.*Scrollable)");
+
     private final SessionImplementor session;
     private final PersistenceContext context;
     private final Map<EntityKey, Outdated> awaited = new HashMap<>();
@@ -37,6 +40,10 @@ final class Lookups {
             awaited.put(entry.getEntityKey(), new Outdated(entity, entry));
             observeQueries();
         }
+    }
+
+    void forget(EntityEntry entry) {
+        awaited.remove(entry.getEntityKey());
     }
 
     void byId(String entityName, Object id) {
@@ -111,7 +118,8 @@ final class Lookups {
                 .dropWhile(frame -> isIn(frame, Lookups.class.getName()))
                 .takeWhile(frame -> isIn(frame, "org.hibernate.") || isIn(frame, "java.")).toList());
         if (callers.stream().limit(1).anyMatch(frame -> frame.getMethodName().equals("claimEntityHolderIfPossible"))) {
-            return callers.stream().noneMatch(frame -> isIn(frame, "org.hibernate.loader."));
+            return callers.stream().anyMatch(frame -> QUERY_CLASS.matcher(frame.getClassName()).find())
+                    && callers.stream().noneMatch(frame -> isIn(frame, "org.hibernate.loader."));
         }
         return callers.stream().dropWhile(frame -> isIn(frame, "org.hibernate.engine.")).limit(1)
                 .anyMatch(frame -> frame.getClassName().contains("MultiIdEntityLoader"));

@@ -138,8 +138,8 @@ final class PropertyValues {
     void watch(Type type, Object value, Object owner) {
         if (value != null && type.isMutable()) {
             Object before = snapshot(type, value);
-            FencedSession.of(session).replaced().watch(owner, "a " + value.getClass().getName() + " of a " + owner.getClass().getName(),
-                    () -> !Objects.equals(before, comparable(type, value)));
+            String description = "a " + value.getClass().getName() + " of a " + owner.getClass().getName();
+            FencedSession.of(session).changes().watchReplaced(owner, description, () -> !Objects.equals(before, comparable(type, value)));
         }
     }
 

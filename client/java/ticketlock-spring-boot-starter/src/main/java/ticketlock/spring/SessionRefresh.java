@@ -9,6 +9,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.hibernate.Hibernate;
 import org.hibernate.engine.spi.EntityEntry;
 import org.hibernate.engine.spi.SessionImplementor;
@@ -22,6 +23,7 @@ import org.hibernate.proxy.HibernateProxy;
  * <li>An entity whose row is unchanged is left alone, with or without unflushed changes.
  * <li>An entity whose version has changed, or whose row is gone, is <i>outdated</i>. It is left alone too, so that writing it fails as it
  *     does without the fence. It is updated only if the program names it in the call, or looks it up again: see {@link Lookups}.
+ *     A collection that the version does not protect follows the other two rules by itself.
  * <li>Any other changed entity is updated in place. If it has unflushed changes, the fence throws.
  * </ol>
  *
@@ -56,19 +58,7 @@ final class SessionRefresh {
         }
         PropertyValues values = new PropertyValues(session);
         List<LoadedEntity> entities = loadedEntities(values);
-        FreshRows.read(session, entities, () -> {
-            // Every refusal comes before the first update.
-            entities.forEach(entity -> check(entity, wanted.contains(entity.instance())));
-            List<LoadedEntity> toUpdate = new ArrayList<>();
-            for (LoadedEntity entity : entities) {
-                if (entity.isOutdated() && !wanted.contains(entity.instance())) {
-                    FencedSession.of(session).lookups().await(entity.instance(), entity.entry());
-                } else if (!entity.isRemoved()) {
-                    toUpdate.add(entity);
-                }
-            }
-            update(toUpdate, entities);
-        });
+        FreshRows.read(session, entities, () -> refresh(entities, entity -> wanted.contains(entity.instance())));
     }
 
     /**
@@ -84,8 +74,7 @@ final class SessionRefresh {
         }
         FreshRows.read(session, List.of(entity), () -> {
             if (!entity.isGone()) {
-                check(entity, true);
-                update(List.of(entity), List.of(entity));
+                refresh(List.of(entity), named -> true);
             } else if (mayDetach) {
                 entity.detach();
             }
@@ -106,31 +95,45 @@ final class SessionRefresh {
         return entities;
     }
 
-    private static void check(LoadedEntity entity, boolean named) {
-        if (entity.isOutdated()) {
-            if (!named) {
-                return;
-            }
-            if (entity.isGone()) {
-                throw new EntityNotFoundException("the fence cannot refresh " + entity + ", because its row has been deleted");
-            }
-            if (entity.isDirty()) {
-                throw new OptimisticLockException("the fence cannot refresh " + entity + ", because its changes are not flushed and rest"
-                        + " on an earlier version", null, entity.instance());
-            }
-        }
-        if (entity.hasConflict()) {
-            throw new IllegalStateException(entity + " has changed in the database, and also has changes that are not flushed and may rest"
-                    + " on what was read before the lock; call the fence before you change it");
-        }
-    }
-
-    /** The collections come second, since the place of an element in a set depends on its values. */
-    private static void update(List<LoadedEntity> toUpdate, List<LoadedEntity> compared) {
+    private void refresh(List<LoadedEntity> entities, Predicate<LoadedEntity> isNamed) {
+        List<LoadedEntity> toUpdate = new ArrayList<>();
+        List<LoadedEntity> outdated = new ArrayList<>();
         Set<Object> changed = Collections.newSetFromMap(new IdentityHashMap<>());
-        compared.stream().filter(LoadedEntity::isChanged).forEach(entity -> changed.add(entity.instance()));
+        // Every refusal comes before the first update.
+        for (LoadedEntity entity : entities) {
+            boolean staysOutdated = entity.isOutdated() && !isNamed.test(entity);
+            if (entity.isOutdated() && !staysOutdated) {
+                requireRefreshable(entity);
+            }
+            if (staysOutdated ? entity.hasConflictOutsideVersion() : entity.hasConflict()) {
+                throw new IllegalStateException(entity + " has changed in the database, and also has changes that are not flushed and may"
+                        + " rest on what was read before the lock; call the fence before you change it");
+            }
+            if (entity.isChanged()) {
+                changed.add(entity.instance());
+            }
+            if (!entity.isRemoved()) {
+                (staysOutdated ? outdated : toUpdate).add(entity);
+            }
+        }
+        outdated.forEach(entity -> FencedSession.of(session).lookups().await(entity.instance(), entity.entry()));
+        outdated.stream().filter(LoadedEntity::isGone).forEach(LoadedEntity::refuseWrites);
+        toUpdate.forEach(entity -> FencedSession.forget(session, entity.instance(), entity.entry()));
+
+        // The collections come second, since the place of an element in a set depends on its values.
         toUpdate.forEach(LoadedEntity::updateProperties);
         toUpdate.forEach(entity -> entity.updateCollections(changed));
+        outdated.forEach(entity -> entity.updateCollectionsOutsideVersion(changed));
         toUpdate.stream().filter(entity -> changed.contains(entity.instance())).forEach(LoadedEntity::runPostLoadCallbacks);
+    }
+
+    private static void requireRefreshable(LoadedEntity outdated) {
+        if (outdated.isGone()) {
+            throw new EntityNotFoundException("the fence cannot refresh " + outdated + ", because its row has been deleted");
+        }
+        if (outdated.isDirty()) {
+            throw new OptimisticLockException("the fence cannot refresh " + outdated + ", because its changes are not flushed and rest on"
+                    + " an earlier version", null, outdated.instance());
+        }
     }
 }

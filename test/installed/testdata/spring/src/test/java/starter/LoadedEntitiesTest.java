@@ -8,6 +8,7 @@ import example.shop.Shop.Card;
 import example.shop.Shop.Cart;
 import example.shop.Shop.Delivery;
 import example.shop.Shop.Line;
+import example.shop.Shop.Member;
 import example.shop.Shop.Parcel;
 import example.shop.Shop.Payment;
 import example.shop.Shop.Rate;
@@ -272,11 +273,24 @@ class LoadedEntitiesTest extends WithDatabase {
     }
 
     @Test
-    void aCollectionFollowsTheOrderOfItsElements() {
+    void aCollectionFollowsTheOrderAndTheHashCodesOfItsElements() {
         inRequest(() -> {
             Cart cart = wholeCart();
-            rival("UPDATE line SET amount = 30 WHERE id = 1");
-            fenced(() -> assertThat(cart.lines).extracting(line -> line.id).containsExactly(2L, 1L));
+            rival("UPDATE line SET amount = 30 WHERE id = 1", "UPDATE refund SET code = 'rival' WHERE id = 1");
+            fenced(() -> {
+                assertThat(cart.lines).extracting(line -> line.id).containsExactly(2L, 1L);
+                assertThat(cart.refunds.contains(refund())).isTrue();
+            });
+        });
+    }
+
+    @Test
+    void anIdMayBeSpelledInAnotherWayThanInItsRow() {
+        inRequest(() -> {
+            jdbc.update("INSERT INTO member VALUES ('bob', 10)");
+            Member member = entities.find(Member.class, Database.isMariaDB() ? "BOB" : "bob");
+            rival("UPDATE member SET amount = 20");
+            fenced(() -> assertThat(member.amount).isEqualTo(20));
         });
     }
 
@@ -410,6 +424,8 @@ class LoadedEntitiesTest extends WithDatabase {
                 Map.entry("a change", kept -> kept.amount++),
                 Map.entry("a change to a collection", kept -> kept.notes.add("mine")),
                 Map.entry("a removal", kept -> entities.remove(kept)),
+                Map.entry("delete", kept -> refunds.delete(kept)),
+                Map.entry("a pessimistic lock", kept -> entities.lock(kept, LockModeType.PESSIMISTIC_WRITE)),
                 Map.entry("save", kept -> refunds.save(kept).amount++),
                 Map.entry("an optimistic lock", kept -> entities.lock(kept, LockModeType.OPTIMISTIC_FORCE_INCREMENT)),
                 Map.entry("a change before a lookup", kept -> {
@@ -425,7 +441,8 @@ class LoadedEntitiesTest extends WithDatabase {
         return eachInRequest(afterTheFence, work -> {
             Refund kept = refund();
             rival(NEW_VERSION);
-            assertThatThrownBy(() -> fenced(() -> work.accept(kept))).isInstanceOf(OptimisticLockingFailureException.class);
+            assertThatThrownBy(() -> fenced(() -> work.accept(kept)))
+                    .isInstanceOfAny(OptimisticLockingFailureException.class, OptimisticLockException.class);
             assertThat(number("SELECT amount FROM refund WHERE id = 1")).isEqualTo(20);
         });
     }
@@ -486,6 +503,23 @@ class LoadedEntitiesTest extends WithDatabase {
             rival(NEW_VERSION);
             fenced(() -> assertThat(((Refund) lookup.get()).amount()).isEqualTo(20));
             assertThat(proxy.amount()).isEqualTo(20);
+        });
+    }
+
+    @Test
+    void aCollectionThatTheVersionDoesNotProtectIsUpdatedByItself() {
+        inRequest(() -> {
+            Refund kept = refund();
+            Stream.of(kept.lines, kept.notes).forEach(Hibernate::initialize);
+            rival(NEW_VERSION, "UPDATE line SET refund_id = 1", "DELETE FROM refund_note");
+            fenced(() -> {
+                assertThat(kept.lines).hasSize(2);
+                assertThat(kept.notes).containsExactly("old");
+                assertThat(kept.version).isZero();
+            });
+            kept.lines.remove(0);
+            rival("INSERT INTO line VALUES (3, 30, NULL, 1)");
+            assertThatThrownBy(() -> fenced(WithDatabase::nothing)).hasMessageContaining("not flushed");
         });
     }
 
@@ -615,9 +649,42 @@ class LoadedEntitiesTest extends WithDatabase {
                         assertThat(entities.find(Stock.class, deleted.shelf)).isNull();
                     }
                     deleted.amount++;
-                })).hasStackTraceContaining(lookUp ? "a change cannot be stored" : "OptimisticLock");
+                })).isInstanceOf(OptimisticLockingFailureException.class);
             });
         }
+    }
+
+    @TestFactory
+    Stream<DynamicTest> aChangeToAnEntityWhoseRowIsOnlyHiddenFails() {
+        Map<String, Consumer<Member>> changes = Map.of(
+                "before the fence", member -> {
+                    member.amount++;
+                    fenced(WithDatabase::nothing);
+                },
+                "after the fence", member -> fenced(() -> member.amount++),
+                "to a collection", member -> fenced(() -> member.badges.add("mine")),
+                "that a query would flush", member -> fenced(() -> {
+                    member.amount++;
+                    entities.createQuery("FROM Member").getResultList();
+                }));
+        return eachInRequest(changes, change -> {
+            Member member = entities.find(Member.class, "alice");
+            rival("UPDATE member SET amount = 0");
+            assertThatThrownBy(() -> change.accept(member)).hasStackTraceContaining("has been deleted");
+            assertThat(texts("SELECT amount FROM member UNION ALL SELECT 1 FROM member_badge")).containsExactly("0");
+        });
+    }
+
+    @Test
+    void anEntityWhoseRowIsBackCanBeChangedAgain() {
+        inRequest(() -> {
+            Member member = entities.find(Member.class, "alice");
+            rival("UPDATE member SET amount = 0");
+            fenced(() -> assertThat(member.badges).isEmpty());
+            rival("UPDATE member SET amount = 20");
+            fenced(() -> member.amount++);
+        });
+        assertThat(number("SELECT amount FROM member")).isEqualTo(21);
     }
 
     // Cost

@@ -42,6 +42,7 @@ import org.hibernate.annotations.NaturalId;
 import org.hibernate.annotations.OptimisticLockType;
 import org.hibernate.annotations.OptimisticLocking;
 import org.hibernate.annotations.ParamDef;
+import org.hibernate.annotations.SQLRestriction;
 
 /** Entities with each kind of mapping that the fence has to deal with. The file shop.sql has their tables and rows. */
 public final class Shop {
@@ -61,10 +62,26 @@ public final class Shop {
         @CollectionTable(name = "refund_note")
         @Column(name = "note")
         public List<String> notes;
+        @OneToMany(mappedBy = "refund")
+        public List<Line> lines;
 
         /** A proxy passes on only the calls of methods. */
         public long amount() {
             return amount;
+        }
+
+        public String code() {
+            return code;
+        }
+
+        @Override
+        public boolean equals(Object other) {
+            return other instanceof Refund refund && code.equals(refund.code());
+        }
+
+        @Override
+        public int hashCode() {
+            return code.hashCode();
         }
     }
 
@@ -217,6 +234,19 @@ public final class Shop {
     @Entity(name = "Card")
     public static class Card extends Payment {
         public String holder;
+    }
+
+    @Entity(name = "Member")
+    @SQLRestriction("amount > 0")
+    public static class Member {
+        /** PostgreSQL pads this column with spaces, and MariaDB ignores its case. */
+        @Id
+        public String name;
+        public long amount;
+        @ElementCollection
+        @CollectionTable(name = "member_badge")
+        @Column(name = "badge")
+        public Set<String> badges;
     }
 
     @Entity(name = "Rate")

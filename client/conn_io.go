@@ -158,7 +158,7 @@ func (c *conn) ring() {
 // arrives. The caller holds mu.
 func (c *conn) checkSilence(now time.Duration) (next, dead time.Duration) {
 	heardAt := time.Duration(c.lastReadAt.Load())
-	if missed := heardAt + keepAliveEvery; now < missed {
+	if missed := heardAt + keepAliveMissed; now < missed {
 		return missed, now + forever
 	}
 	// The probe also gets a word out of a server that sends keep-alives only while both sides are idle.

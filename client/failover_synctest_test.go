@@ -135,11 +135,11 @@ func TestTheSecondConnectionAvoidsAnAddressThatHasLeftTheName(t *testing.T) {
 	withExtendedEnv(t, []string{"locks.test:1"}, func(t *testing.T, env *testEnv) {
 		env.changeName([]string{"127.0.0.1", "127.0.0.2"}, []string{"127.0.0.1", "127.0.0.3"})
 		env.serveInTurn("127.0.0.1:1", grantOnce)
-		env.serve("127.0.0.2:1", (*session).idle)
+		env.serve("127.0.0.2:1", func(*session) { pass(time.Second) }) // the first spare comes while the first lookup is fresh
 		env.serve("127.0.0.3:1", (*session).idle)
 		env.mustAcquire()
-		pass(time.Second)
-		if old, next := env.dialled("127.0.0.2:1"), env.dialled("127.0.0.3:1"); len(old) != 0 || len(next) != 1 {
+		pass(2*time.Second + spareDelayMax)
+		if old, next := env.dialled("127.0.0.2:1"), env.dialled("127.0.0.3:1"); len(old) != 1 || len(next) != 1 {
 			t.Errorf("the old address was dialled at %v, and the new one at %v", old, next)
 		}
 	})

@@ -20,6 +20,7 @@ const (
 	MaxLease = math.MaxUint32 * time.Millisecond
 )
 
+// The timers that all clients share must agree with testdata/timers.txt.
 const (
 	// retryTime is how long a request goes on looking for a server that answers
 	// it, beyond the wait that it asked for. An election takes about a second.
@@ -80,7 +81,7 @@ const (
 	// only lookupPatience for it, and needs none within lookupLife of the last.
 	lookupTimeout  = 30 * time.Second
 	lookupPatience = 50 * time.Millisecond
-	lookupLife     = 100 * time.Millisecond
+	lookupLife     = 250 * time.Millisecond
 	// tlsSessionsMax is how many endpoints a TLS session is kept for.
 	tlsSessionsMax = 16
 	// backlogMax is how many releases and withdrawals may wait for a server in the background.
@@ -111,6 +112,8 @@ const (
 	// is sent. It is longer than the 10 s of the servers, so that theirs come
 	// first and both sides hear something.
 	keepAliveEvery = 12 * time.Second
+	// keepAliveMissed is how long a server must be silent for one of its keep-alives to be missing.
+	keepAliveMissed = 12 * time.Second
 	// silenceLimit is how long a server may be silent: a little more than
 	// two of its keep-alives.
 	silenceLimit = 25 * time.Second

@@ -25,8 +25,8 @@ class ScriptedCase(Case):
         for module in "_hold", "_router", "_keeper", "_connection", "_lanes", "_addresses", "_backlog", "_calls":
             self.patch(f"{module}.now", lambda: _system.now() + self.time)
         for name in (
-            *("_connection.DIAL_TIME", "_connection.SILENCE_TIME", "_router.SILENCE_TIME", "_lanes.SILENCE_TIME"),
-            *("_doubts.MISSED_KEEP_ALIVE_TIME", "_hold.ANSWER_TIME"),
+            *("_connection.DIAL_LIMIT", "_connection.SILENCE_LIMIT", "_router.SILENCE_LIMIT", "_lanes.SILENCE_LIMIT"),
+            *("_doubts.KEEP_ALIVE_MISSED", "_hold.ANSWER_TIME"),
         ):
             self.patch(name, 10_000)
         self.patch("_doubts.Doubts.on_late", lambda *_: None)  # simulated.py is for the tests of recovery

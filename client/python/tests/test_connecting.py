@@ -126,7 +126,7 @@ class Connecting(Case):
 
     def test_a_server_that_starts_late(self):
         server = Server()
-        self.enterContext(mock.patch("ticketlock._search.WARN_AFTER", 0.5))
+        self.enterContext(mock.patch("ticketlock._search.QUIET_SEARCH_TIME", 0.5))
         with self.assertLogs("ticketlock") as logs:
             waiter = in_thread(use, Client(server.addr))
             until(lambda: f"{server.addr}: connection refused" in str(logs.output))

@@ -10,12 +10,11 @@ import { quote } from "./quoting.js";
 import { Renewals } from "./renewals.js";
 import { NO_NUMBER, Request, type Requester } from "./request.js";
 import { type AbortListener, listen, stopListening } from "./signals.js";
+import { FIXED_LEASE_WAIT_MAX } from "./timers.js";
 import { Level, Reply, type ReplyFrame } from "./wire.js";
 
 /** Servers before release 1.2.0 deny a key by ending the wait at once. This is the shortest wait for which that shows. */
 const MIN_WAIT_FOR_DENIAL = 500;
-/** How much of a fixed lease a wait may use up before the grant is renewed. */
-const MAX_FIXED_LEASE_WAIT = 250;
 
 /** Waits for a lock whose lease has most of its time left. */
 export function acquire(pool: Pool, wish: Wish): Promise<Lease> {
@@ -92,7 +91,7 @@ class Acquisition implements Activity, Requester, AbortListener {
     } else if (frame === grant && age > wish.lease / 10) {
       // The lease must be assumed to have begun when the request was sent, so after a long wait little of it is left.
       this.renewGrant(grant, time + this.pool.leaderTimeout);
-    } else if (frame === grant && !wish.renews && wish.wait > 0 && age > MAX_FIXED_LEASE_WAIT) {
+    } else if (frame === grant && !wish.renews && wish.wait > 0 && age > FIXED_LEASE_WAIT_MAX) {
       // No later renewal will make up for the wait.
       this.fallback = request;
       this.renewGrant(grant, time + Math.min(this.pool.leaderTimeout, wish.lease / 10));

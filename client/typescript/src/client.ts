@@ -9,7 +9,7 @@ import { readFolder, withFiles } from "./folder.js";
 import { LeaseHandle } from "./handle.js";
 import type { Handle, Held, Renewable } from "./held.js";
 import type { Lease } from "./lease.js";
-import { MIN_LEASE, RETRY_TIME } from "./limits.js";
+import { MIN_LEASE } from "./limits.js";
 import { Log } from "./log.js";
 import { keyFor, keysFor } from "./names.js";
 import { type LockEvent, notify, type Observer } from "./observer.js";
@@ -18,6 +18,7 @@ import { Pool } from "./pool.js";
 import { type Inspection, inspectKey, ping, releaseByToken, renewByToken } from "./queries.js";
 import { quote } from "./quoting.js";
 import { parseServers } from "./servers.js";
+import { RETRY_TIME } from "./timers.js";
 
 /** What to do while a lock is held. */
 export type Work<Result> = (held: Held) => Result | PromiseLike<Result>;

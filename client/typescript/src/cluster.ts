@@ -3,9 +3,7 @@ import { Connection, type Owner, slowDial } from "./connection.js";
 import { asError, ProtocolError, UnavailableError } from "./errors.js";
 import type { Log } from "./log.js";
 import { type Endpoint, Server } from "./servers.js";
-
-/** How long the search uses the result of a lookup without asking again. */
-const LOOKUP_LIFE = 250;
+import { LOOKUP_LIFE } from "./timers.js";
 
 /** What the client knows of the servers: their endpoints, its connections to them, and what has gone wrong. */
 export class Cluster {

@@ -2,8 +2,9 @@ import { Alarm, type Alarms } from "./alarms.js";
 import { jumps, now } from "./clock.js";
 import type { Credentials } from "./credentials.js";
 import { asError, AuthenticationError, ProtocolError } from "./errors.js";
-import { DIAL_TIMEOUT, EXIT_DELAY, KEEP_ALIVE_MISSED, LINGER_TIME, MAX_IDLE_TIME, MAX_SILENCE } from "./limits.js";
+import { EXIT_DELAY, LINGER_TIME } from "./limits.js";
 import type { Endpoint } from "./servers.js";
+import { DIAL_LIMIT, HANDSHAKE_STALL_MIN, IDLE_TIME, KEEP_ALIVE_MISSED, SILENCE_LIMIT } from "./timers.js";
 import { type Receiver, Transport } from "./transport.js";
 import { answerChallenge, Level, MAX_REPLY_BYTES, NEWLINE, PROBE_TOKEN, readReply, Reply } from "./wire.js";
 import type { Operation, ReplyFrame, RequestFrame, Salt, Terms } from "./wire.js";
@@ -11,8 +12,6 @@ import type { Operation, ReplyFrame, RequestFrame, Salt, Terms } from "./wire.js
 const KEEP_ALIVE_EVERY = 6250;
 /** How often a slow TCP connect checks whether it is all that keeps the process alive. */
 const EXIT_CHECK_EVERY = 100;
-/** Servers refuse a wrong secret after 1 s, and say the same when they have waited 10 s for a stalled handshake. */
-const STALLED_HANDSHAKE_AGE = 5000;
 
 /** A request, as its connection sees it. */
 export interface Sender extends RequestFrame {
@@ -145,7 +144,7 @@ export class Connection extends Alarm implements Receiver {
    * the wall clock may have been a suspend, which is reason enough to avoid a connection, but not to end it.
    */
   isUsable(time: number, jumped: number): boolean {
-    return this.phase === "open" && !this.inDoubt && time - this.heardAt + jumped - this.jumpsWhenHeard < MAX_SILENCE;
+    return this.phase === "open" && !this.inDoubt && time - this.heardAt + jumped - this.jumpsWhenHeard < SILENCE_LIMIT;
   }
 
   /** Keeps the connection from being idle, until `grantEnded` is called. */
@@ -244,7 +243,7 @@ export class Connection extends Alarm implements Receiver {
   ring(time: number): void {
     if (this.phase === "dialling") {
       this.checkDial(time);
-    } else if (this.phase === "lingering" || this.dueAt >= this.heardAt + MAX_SILENCE) {
+    } else if (this.phase === "lingering" || this.dueAt >= this.heardAt + SILENCE_LIMIT) {
       this.end(silence()); // by dueAt, since what has arrived after that may not have been read
     } else {
       this.checkOpen(time);
@@ -253,15 +252,15 @@ export class Connection extends Alarm implements Receiver {
 
   private checkDial(time: number): void {
     const { alarms } = this.owner;
-    if (this.dueAt >= this.dialledAt + DIAL_TIMEOUT || (this.isConnecting && !alarms.keepsAlive)) {
+    if (this.dueAt >= this.dialledAt + DIAL_LIMIT || (this.isConnecting && !alarms.keepsAlive)) {
       this.end(slowDial(this, time));
     } else {
-      alarms.set(this, this.isConnecting ? time + EXIT_CHECK_EVERY : this.dialledAt + DIAL_TIMEOUT);
+      alarms.set(this, this.isConnecting ? time + EXIT_CHECK_EVERY : this.dialledAt + DIAL_LIMIT);
     }
   }
 
   private checkOpen(time: number): void {
-    const idleAt = this.owner.neededAt(this, time) + MAX_IDLE_TIME;
+    const idleAt = this.owner.neededAt(this, time) + IDLE_TIME;
     if (time >= idleAt) {
       this.end();
       return;
@@ -274,7 +273,7 @@ export class Connection extends Alarm implements Receiver {
     if (missed && this.awaited > 0) {
       this.owner.missedKeepAlive(this);
     }
-    this.owner.alarms.set(this, Math.min(idleAt, this.keepAliveAt, this.heardAt + (missed ? MAX_SILENCE : KEEP_ALIVE_MISSED)));
+    this.owner.alarms.set(this, Math.min(idleAt, this.keepAliveAt, this.heardAt + (missed ? SILENCE_LIMIT : KEEP_ALIVE_MISSED)));
   }
 
   receive(data: Buffer, end: number): number {
@@ -366,7 +365,7 @@ export class Connection extends Alarm implements Receiver {
       case "not_active":
         return new NoService("the server is shutting down");
       case "auth_failed":
-        if (!this.hasAnswered && now() - this.dialledAt >= STALLED_HANDSHAKE_AGE) {
+        if (!this.hasAnswered && now() - this.dialledAt >= HANDSHAKE_STALL_MIN) {
           return new NoService("the handshake stalled");
         }
         return this.owner.credentials.refuse(this.secret)

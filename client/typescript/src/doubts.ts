@@ -1,8 +1,8 @@
 import { Reminder } from "./alarms.js";
 import { now } from "./clock.js";
 import { type Connection, isProbe, silence } from "./connection.js";
-import { ANSWER_TIME, ANSWER_TIME_AFTER_STALL, MIN_ANSWER_TIME } from "./limits.js";
 import { type Dispatcher, newProbe, type Request } from "./request.js";
+import { ANSWER_TIME, ANSWER_TIME_AFTER_STALL, ANSWER_TIME_MIN } from "./timers.js";
 import type { Terms } from "./wire.js";
 
 /** How often a doubt checks whether its probe is still needed. */
@@ -19,7 +19,7 @@ export class Doubts {
   /** A member has announced a leader that may be another machine. */
   challenge(connection: Connection): void {
     this.doubts.get(connection)?.depose();
-    this.test(connection, MIN_ANSWER_TIME);
+    this.test(connection, ANSWER_TIME_MIN);
   }
 
   /** Gives a connection an answer that can be late, which waiters have not. */
@@ -38,7 +38,7 @@ export class Doubts {
   /** Whether it has yet to answer the probe of a challenge. */
   isChallenged(connection: Connection): boolean {
     const ownProbe = this.ownProbes.get(connection);
-    return ownProbe !== undefined && ownProbe.isSent && ownProbe.answerTime === MIN_ANSWER_TIME;
+    return ownProbe !== undefined && ownProbe.isSent && ownProbe.answerTime === ANSWER_TIME_MIN;
   }
 
   /** The connection must no longer be the current one. */

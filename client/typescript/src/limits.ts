@@ -1,4 +1,17 @@
-// All times in this package are milliseconds. All clients have the same, and docs/internals/RECOVERY.md explains them.
+// All times in this package are milliseconds. Those that all clients share are in timers.ts.
+
+import {
+  ANSWER_TIME,
+  ANSWER_TIME_MIN,
+  BACKOFF_MAX,
+  BACKOFF_MIN,
+  DIAL_HEAD_START,
+  PATIENT_HEAD_START_MAX,
+  PATIENT_PAUSE_MAX,
+  PATIENT_SECOND_DIAL_MAX,
+  PAUSE_MIN,
+  SECOND_DIAL_TIME,
+} from "./timers.js";
 
 export const DEFAULT_LEASE = 30_000;
 export const MIN_LEASE = 50;
@@ -13,34 +26,16 @@ export const MAX_NOTE_BYTES = 120;
 export const MAX_HOLDERS = 65_535;
 export const MAX_TOKEN = 2n ** 64n - 1n;
 
-/** How long a request looks for a server that answers it, beyond its wait. `leaderTimeoutMs` replaces it for callers. */
-export const RETRY_TIME = 6000;
-/** How long an answer may take, beyond the wait, before its connection is in doubt. */
-export const ANSWER_TIME = 3000;
-/** Replaces ANSWER_TIME for a very short lease, and for a leader whose successor has been announced. */
-export const MIN_ANSWER_TIME = 200;
-/** How far an old connection may lag behind a new one when a stalled server comes back. */
-export const ANSWER_TIME_AFTER_STALL = 500;
 /** How long a closing connection or client waits for answers that are under way. */
 export const LINGER_TIME = 2000;
 
-/** For the connection and its handshakes together. Servers give up on a handshake after 10 s. */
-export const DIAL_TIMEOUT = 15_000;
 /** Node cannot exit during a TCP connect or a name lookup. This is how long one may take that only the backlog needs. */
 export const EXIT_DELAY = 1000;
-/** Servers send a keep-alive after 10 s of silence, so after this time one is missing. */
-export const KEEP_ALIVE_MISSED = 12_000;
-/** A connection on which nothing has arrived for this long is dead. */
-export const MAX_SILENCE = 25_000;
-export const MAX_IDLE_TIME = 20_000;
 export const MAX_BACKLOG = 100_000;
 /** How many detached grants a client remembers. */
 export const MAX_DETACHED = 10_000;
 /** How long a call waits behind a lock of its own client before that is logged. */
 export const SELF_WAIT_TIME = 10_000;
-
-const MIN_BACKOFF = 20;
-const MAX_BACKOFF = 1000;
 
 /** Each clock is assumed to be off by at most this much. */
 const DRIFT = 0.001;
@@ -52,12 +47,12 @@ export function guaranteedPart(lease: number): number {
 
 /** The renewal of a short lease gets less than ANSWER_TIME, which leaves time for a second try. */
 export function renewalAnswerTime(lease: number): number {
-  return Math.min(ANSWER_TIME, Math.max(lease / 3, MIN_ANSWER_TIME));
+  return Math.min(ANSWER_TIME, Math.max(lease / 3, ANSWER_TIME_MIN));
 }
 
 /** Returns the pause after so many failures, before `jitter`. */
 export function backoff(failures: number): number {
-  return failures === 0 ? 0 : Math.min(MIN_BACKOFF * 2 ** (failures - 1), MAX_BACKOFF);
+  return failures === 0 ? 0 : Math.min(BACKOFF_MIN * 2 ** (failures - 1), BACKOFF_MAX);
 }
 
 /** Returns the part of a pause that is not skipped. It keeps many clients from coming back at once. */
@@ -80,12 +75,16 @@ export interface Pace {
  * `callerRounds` is how many rounds callers have waited for, and undefined if none waits.
  */
 export function pace(left: number, callerRounds: number | undefined): Pace {
-  const pause = clamp(left / 10, 10, 2000);
-  const secondDial = clamp(left / 3, 250, 5000);
+  const pause = clamp(left / 10, PAUSE_MIN, PATIENT_PAUSE_MAX);
+  const secondDial = clamp(left / 3, DIAL_HEAD_START, PATIENT_SECOND_DIAL_MAX);
   if (callerRounds === undefined) {
-    return { pause, headStart: clamp(left / 3, 250, 3000), secondDial };
+    return { pause, headStart: clamp(left / 3, DIAL_HEAD_START, PATIENT_HEAD_START_MAX), secondDial };
   }
-  return { pause: Math.min(pause, backoff(callerRounds)), headStart: 250, secondDial: Math.min(secondDial, 2000) };
+  return {
+    pause: Math.min(pause, backoff(callerRounds)),
+    headStart: DIAL_HEAD_START,
+    secondDial: Math.min(secondDial, SECOND_DIAL_TIME),
+  };
 }
 
 function clamp(value: number, least: number, most: number): number {

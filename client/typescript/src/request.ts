@@ -1,7 +1,8 @@
 import { Alarm, type Alarms } from "./alarms.js";
 import { jumps, now } from "./clock.js";
 import type { Call, Connection, Sender } from "./connection.js";
-import { ANSWER_TIME, MAX_BASIC_DURATION, MAX_DURATION } from "./limits.js";
+import { MAX_BASIC_DURATION, MAX_DURATION } from "./limits.js";
+import { ANSWER_TIME } from "./timers.js";
 import { Level, newRequestNumber, type Operation, PROBE_TOKEN, type ReplyFrame, type Terms } from "./wire.js";
 
 /** The id of an acquire until it is sent. */

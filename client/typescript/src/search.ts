@@ -3,13 +3,12 @@ import { now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import { type Connection, NoService, Redirect } from "./connection.js";
 import { ProtocolError } from "./errors.js";
-import { ANSWER_TIME, jitter, type Pace, pace } from "./limits.js";
+import { jitter, type Pace, pace } from "./limits.js";
 import type { Log } from "./log.js";
 import { type Request, take } from "./request.js";
 import type { Endpoint } from "./servers.js";
+import { ANSWER_TIME, QUIET_SEARCH_TIME } from "./timers.js";
 
-/** A search is logged if it takes much longer than an election. */
-const QUIET_SEARCH_TIME = 5000;
 /** Separates the dials and lookups of the backlog, so that the process finds a moment in which it can exit. */
 const EXIT_GAP = 50;
 

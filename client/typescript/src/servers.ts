@@ -4,9 +4,7 @@ import type { ConnectionOptions } from "node:tls";
 import { now } from "./clock.js";
 import { asError } from "./errors.js";
 import { EXIT_DELAY } from "./limits.js";
-
-/** How long a dial waits for a name lookup. */
-const LOOKUP_PATIENCE = 50;
+import { LOOKUP_PATIENCE } from "./timers.js";
 
 /** One IP address of a server, and how the client has fared there. */
 export class Endpoint {

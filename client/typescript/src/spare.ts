@@ -4,14 +4,7 @@ import type { Cluster } from "./cluster.js";
 import type { Connection } from "./connection.js";
 import { AuthenticationError } from "./errors.js";
 import type { Search } from "./search.js";
-
-/** Precedes the first spare, which saves short-lived clients its cost. */
-const FIRST_DELAY = 100;
-/** Later ones wait for a random time in this range, so that they do not compete with a fleet's renewals. */
-const [MIN_DELAY, MAX_DELAY] = [1000, 5000];
-const DELAY_AFTER_REFUSAL = 60_000;
-/** How often names are looked up while there is no spare. */
-const LOOKUP_EVERY = 60_000;
+import { FIRST_SPARE_DELAY, SPARE_DELAY_AFTER_REFUSAL, SPARE_DELAY_MAX, SPARE_DELAY_MIN, SPARE_LOOKUP_EVERY } from "./timers.js";
 
 /**
  * Keeps an unused connection to a second member. A leader whose machine vanishes closes nothing, so acquires would wait
@@ -37,14 +30,14 @@ export class Spare {
       this.connection = undefined;
     }
     if (!this.connection && !this.alarm.isSet) {
-      this.alarms.set(this.alarm, now() + (this.isFirst ? FIRST_DELAY : laterDelay()));
+      this.alarms.set(this.alarm, now() + (this.isFirst ? FIRST_SPARE_DELAY : laterDelay()));
     }
   }
 
   ended(connection: Connection, cause: Error | undefined): void {
     if (connection === this.connection) {
       this.connection = undefined;
-      this.alarms.set(this.alarm, now() + (cause instanceof AuthenticationError ? DELAY_AFTER_REFUSAL : laterDelay()));
+      this.alarms.set(this.alarm, now() + (cause instanceof AuthenticationError ? SPARE_DELAY_AFTER_REFUSAL : laterDelay()));
     }
     if (!cause && this.cluster.connections.size === 0) {
       // The client is idle or closed, and must keep no timer.
@@ -62,7 +55,7 @@ export class Spare {
     // A lookup or a connect keeps the process alive, so an idle client starts neither.
     if (this.alarms.keepsAlive) {
       // Members come and go without breaking the connection to the leader, so no search would look for them.
-      cluster.lookUp(time, LOOKUP_EVERY);
+      cluster.lookUp(time, SPARE_LOOKUP_EVERY);
       const others = cluster.othersThan(current.endpoint).sort((a, b) => a.failedAt - b.failedAt);
       const [existing] = others.flatMap((other) => cluster.usableTo(other) ?? cluster.dialsTo(other));
       this.connection = existing ?? (others[0] && cluster.dial(others[0]));
@@ -70,11 +63,11 @@ export class Spare {
     if (this.connection) {
       this.isFirst = false;
     } else {
-      this.alarms.set(this.alarm, time + MIN_DELAY);
+      this.alarms.set(this.alarm, time + SPARE_DELAY_MIN);
     }
   }
 }
 
 function laterDelay(): number {
-  return MIN_DELAY + Math.random() * (MAX_DELAY - MIN_DELAY);
+  return SPARE_DELAY_MIN + Math.random() * (SPARE_DELAY_MAX - SPARE_DELAY_MIN);
 }

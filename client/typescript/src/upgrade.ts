@@ -3,9 +3,9 @@ import { now } from "./clock.js";
 import type { Cluster } from "./cluster.js";
 import type { Connection } from "./connection.js";
 import { UnavailableError, UnsupportedError } from "./errors.js";
-import { RETRY_TIME } from "./limits.js";
 import { type Dispatcher, newProbe, type Request, take } from "./request.js";
 import type { Search } from "./search.js";
+import { RETRY_TIME } from "./timers.js";
 import { Level, type Terms } from "./wire.js";
 
 /** How often a server that lacks features is dialled again, to see whether it has been upgraded. */

@@ -85,7 +85,7 @@ test("a process exits with a backlog, although its server's machine answers no c
     }).listen({ host: "127.0.0.1", port: 0, backlog: 1 }, () => console.log(listener.address().port));`);
   const port = await machine.nextLine();
   const user = runNode(t, {}, "-e", `
-    Object.assign(require("../dist/limits.js"), { RETRY_TIME: 1000, ANSWER_TIME: 100, DIAL_TIMEOUT: Infinity });
+    Object.assign(require("../dist/timers.js"), { RETRY_TIME: 1000, ANSWER_TIME: 100, DIAL_LIMIT: Infinity });
     const client = new (require("ticketlock").Client)("127.0.0.1:${port}", { logger: { warn() {} } });
     client.acquire("k", { leaseMs: 3_600_000 }).then((held) => {
       process.once("SIGUSR2", () => held.release().then(() => console.log(process.getActiveResourcesInfo().includes("ConnectWrap"))));
@@ -105,7 +105,7 @@ test("an idle client closes its connection, and is collected", limit, async (t) 
   const { server } = await start(t);
   const { nextLine, exitCode } = runNode(t, server.env, "--expose-gc", "-e", `
     const clock = require("../dist/clock.js");
-    require("../dist/limits.js").MAX_SILENCE = Infinity; // so only idleness can end the connection
+    require("../dist/timers.js").SILENCE_LIMIT = Infinity; // so only idleness can end the connection
     const sockets = [];
     require("node:diagnostics_channel").subscribe("net.client.socket", ({ socket }) => sockets.push(new WeakRef(socket)));
     async function use() {

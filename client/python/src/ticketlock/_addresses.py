@@ -10,8 +10,8 @@ from typing import Any, NamedTuple
 from ._keeper import Keeper
 from ._settings import split_address
 from ._system import look_up, now, start_thread
+from ._timers import LOOKUP_PATIENCE
 
-PATIENCE = 0.05  # how long the search waits for a lookup
 LOOKUP_TIME = 30.0  # a lookup cannot be cancelled, but after this another may begin
 
 
@@ -103,7 +103,7 @@ class Directory:
 
     def awaited_until(self) -> float:
         began = [name.began_at for name in self._names + self._unlisted if name.began_at is not None]
-        return max(began, default=-math.inf) + PATIENCE
+        return max(began, default=-math.inf) + LOOKUP_PATIENCE
 
 
 class Lookup:

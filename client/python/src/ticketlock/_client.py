@@ -14,7 +14,8 @@ from ._keeper import current_keeper
 from ._lock import Lock, is_coroutine_function
 from ._observer import Observer
 from ._router import Router
-from ._settings import LEADER_TIMEOUT, TLS, Settings, load_addresses, load_secret, load_tls
+from ._settings import TLS, Settings, load_addresses, load_secret, load_tls
+from ._timers import RETRY_TIME
 
 
 class Client:
@@ -45,7 +46,7 @@ class Client:
         secret: str | bytes | None = None,
         tls: "TLS | None" = None,
         secrets_dir: str | os.PathLike[str] | None = None,
-        leader_timeout: Duration = LEADER_TIMEOUT,
+        leader_timeout: Duration = RETRY_TIME,
         observer: Observer | None = None,
     ) -> None:
         if not 0 < (timeout := to_seconds("leader_timeout", leader_timeout)) <= wire.MAX_SECONDS:

@@ -14,10 +14,8 @@ from ._request import Origin, Request
 from ._settings import Settings
 from ._stream import Sessions, Stream, TLSStream
 from ._system import READABLE, WRITABLE, Socket, now
+from ._timers import DIAL_LIMIT, HANDSHAKE_STALL_MIN, SILENCE_LIMIT
 
-DIAL_TIME = 15.0  # includes the handshake, on which a server gives up after 10 s
-SILENCE_TIME = 25.0  # servers send a keep-alive every 10 s
-STALLED_HANDSHAKE_TIME = 5.0  # a server that gives up on a handshake says the same as for a wrong secret
 STALLED_REASON = "the handshake took too long"
 
 
@@ -95,7 +93,7 @@ class Connection:
 
     @property
     def silent_at(self) -> float:
-        return self.heard_at + SILENCE_TIME if self.ready else self.dialled_at + DIAL_TIME
+        return self.heard_at + SILENCE_LIMIT if self.ready else self.dialled_at + DIAL_LIMIT
 
     def take(self, user: object) -> bool:
         """Report whether user may use the connection. Only lanes have several users."""
@@ -271,7 +269,7 @@ class Connection:
     def _refusal(self, reason: str) -> Disconnected:
         if reason != "auth_failed":
             return Disconnected(reason.replace("_", " "))
-        if not self.proven and now() - self.dialled_at >= STALLED_HANDSHAKE_TIME:
+        if not self.proven and now() - self.dialled_at >= HANDSHAKE_STALL_MIN:
             return Disconnected(STALLED_REASON)
         if self.secret != self._owner.settings.secret.read():
             return Disconnected("rejected the previous secret", broken=True)

@@ -6,13 +6,12 @@ from typing import TYPE_CHECKING
 
 from ._connection import Connection, Disconnected
 from ._lanes import Lane
-from ._request import ANSWER_TIME, MIN_ANSWER_TIME, Origin, Request, new_probe
+from ._request import Origin, Request, new_probe
+from ._timers import ANSWER_TIME, ANSWER_TIME_AFTER_STALL, ANSWER_TIME_MIN, KEEP_ALIVE_MISSED
 
 if TYPE_CHECKING:
     from ._router import Router
 
-MISSED_KEEP_ALIVE_TIME = 12.0  # servers send one every 10 s
-GRACE_TIME = 0.5  # a server that has stalled serves all its connections at about the same time
 
 _OUTDONE = Disconnected("no response in time")
 
@@ -59,7 +58,7 @@ class Doubts:
         self.forget(connection)
         for other in self.connections:
             # A renewal of a short lease is late very soon, which must not cost the waiters their positions.
-            reset_at = time if other.deposed else max(time, other.late_sent_at + ANSWER_TIME) + GRACE_TIME
+            reset_at = time if other.deposed else max(time, other.late_sent_at + ANSWER_TIME) + ANSWER_TIME_AFTER_STALL
             if request.sent_at >= other.doubt_at and reset_at < other.reset_at:
                 other.reset_at = reset_at
                 self._router.tick_by(reset_at)
@@ -80,9 +79,9 @@ class Doubts:
             if any(connection.calls()):  # otherwise it stays: closing it could free keys
                 connection.close(_OUTDONE)
             return math.inf
-        missed_at = connection.heard_at + MISSED_KEEP_ALIVE_TIME
+        missed_at = connection.heard_at + KEEP_ALIVE_MISSED
         if suspected:
-            self._router.probe(connection, MIN_ANSWER_TIME)
+            self._router.probe(connection, ANSWER_TIME_MIN)
         elif time >= missed_at and not connection.has_open_probe() and any(connection.calls()):
             self._router.probe(connection, ANSWER_TIME)
         return min(connection.doubt_at, missed_at if time < missed_at else math.inf)

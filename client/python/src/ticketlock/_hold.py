@@ -12,14 +12,14 @@ from ._connection import Connection
 from ._errors import AuthFailed, Busy, Denied, LockError, LockLost, LockTimeout, Unavailable, waiting_period
 from ._flag import Flag
 from ._lanes import Lane
-from ._request import ANSWER_TIME, MIN_ANSWER_TIME, Origin, Request
+from ._request import Origin, Request
 from ._router import Router
 from ._system import now, thread_id
+from ._timers import ANSWER_TIME, ANSWER_TIME_MIN, FIXED_LEASE_WAIT_MAX
 
 DRIFT = 0.001  # the most that the client's and the server's clock may each be off
 GUARANTEED = (1 - DRIFT) / (1 + DRIFT)  # the part of the server's time that has surely not passed on ours
 MIN_DENIED_WAIT = 0.5  # for an older server a denial is a timeout that comes early, which a shorter wait cannot show
-QUEUED_TIME = 0.25  # a grant that takes longer than this has probably waited in the queue
 MAX_SLACK = 0.1  # by how much a renewal may come early, to share a wake-up and a write with others
 
 NOT_HELD = (
@@ -282,7 +282,7 @@ class Hold:
 
         No later renewal gives a fixed lease that time back, so there even a short wait counts.
         """
-        longest = QUEUED_TIME if self.claim.wait and not self.claim.renews else math.inf
+        longest = FIXED_LEASE_WAIT_MAX if self.claim.wait and not self.claim.renews else math.inf
         return now() - sent_at < min(self.claim.lease / 10, longest)
 
     def _confirm(self, grant: wire.Response, sent_at: float, granted_at: float) -> None:
@@ -410,7 +410,7 @@ class Hold:
         deadline: float,
     ) -> Request:
         try_ = wire.renew(self._key, token, max(lease, wire.MIN_LEASE)), 0
-        answer_time = min(max(self.claim.lease / 3, MIN_ANSWER_TIME), ANSWER_TIME)
+        answer_time = min(max(self.claim.lease / 3, ANSWER_TIME_MIN), ANSWER_TIME)
         return Request(lambda _: try_, on_answer, on_failure, deadline, answer_time=answer_time)
 
     def _await_late(self, request: Request | None) -> None:

@@ -10,9 +10,10 @@ import math
 
 from . import _wire as wire
 from ._addresses import Endpoint
-from ._connection import SILENCE_TIME, Connection, Owner
+from ._connection import Connection, Owner
 from ._stream import Stream
 from ._system import HUNG_UP, READABLE, new_poller, now
+from ._timers import SILENCE_LIMIT
 
 MAX_LANES = 16
 PATIENCE_MS = 100  # how long a caller waits for its answer before it hands over
@@ -103,7 +104,7 @@ class Lanes:
 
     def borrow(self, user: object, rules: int, time: float) -> Lane | None:
         for lane in self.all:
-            if lane.rules >= rules and time < lane.heard_at + SILENCE_TIME and lane.take(user):
+            if lane.rules >= rules and time < lane.heard_at + SILENCE_LIMIT and lane.take(user):
                 return lane
         return None
 

@@ -8,12 +8,10 @@ from typing import TYPE_CHECKING
 
 from . import _wire as wire
 from ._errors import LockError
+from ._timers import ANSWER_TIME
 
 if TYPE_CHECKING:
     from ._connection import Connection
-
-ANSWER_TIME = 3.0  # an answer is late this long after it was due
-MIN_ANSWER_TIME = 0.2
 
 
 class Origin(enum.Enum):

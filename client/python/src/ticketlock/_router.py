@@ -12,19 +12,20 @@ from . import _wire as wire
 from ._addresses import Directory, Endpoint
 from ._alarms import Alarms
 from ._backlog import Backlog
-from ._connection import SILENCE_TIME, SILENT, Connection, Disconnected
+from ._connection import SILENT, Connection, Disconnected
 from ._doubts import Doubts
 from ._errors import LockError, Unsupported
 from ._keeper import Keeper, in_uwsgi_master
 from ._lanes import Lane, Lanes
 from ._log import Callbacks
 from ._nesting import warn_of_nesting
-from ._request import ANSWER_TIME, Origin, Request, new_probe
+from ._request import Origin, Request, new_probe
 from ._search import Search, refused_secret
 from ._settings import Settings
 from ._spare import Spare
 from ._stream import Sessions
 from ._system import now
+from ._timers import ANSWER_TIME, IDLE_TIME, SILENCE_LIMIT
 
 if TYPE_CHECKING:
     from ._calls import Call
@@ -32,8 +33,6 @@ if TYPE_CHECKING:
     from ._retainer import Retainer
 
 TICK = 1.0  # timers stop while the machine is suspended, so no sleep is longer than this
-IDLE_TIME = 20.0
-WORKED_TIME = 3.0  # a waiter gets no answer, so a connection that stays the current one for this long has worked
 KEEPER_EXIT_TIME = 1.0
 MAX_EVENTS = 100_000  # if the observer never returns, only the latest are kept
 MAX_LEFT_GRANTS = 10_000  # for each connection; with more, it stays open for good
@@ -95,7 +94,7 @@ class Router:
         connection = preferred if preferred and not preferred.retired else self.current
         time = now()
         # After a freeze of the process, the tick first has to find out whether the connection is alive.
-        if connection and connection.rules >= request.rules and time < connection.heard_at + SILENCE_TIME:
+        if connection and connection.rules >= request.rules and time < connection.heard_at + SILENCE_LIMIT:
             connection.send(request, time)
             self.watch(request)
         else:
@@ -340,7 +339,8 @@ class Router:
             self._end_search()
 
     def _end_search_if_worked(self, time: float) -> None:
-        if self._search.is_on and time >= self._current_since + WORKED_TIME:
+        # A waiter gets no answer, so a connection that stays the current one for this long has worked.
+        if self._search.is_on and time >= self._current_since + ANSWER_TIME:
             self._end_search()
 
     def _end_search(self) -> None:

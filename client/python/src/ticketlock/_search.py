@@ -8,9 +8,18 @@ from ._connection import SILENT, Connection, Disconnected
 from ._errors import AuthFailed, LockError, Unavailable
 from ._request import Origin, Request
 from ._system import jitter
-
-LOOKUP_INTERVAL = 1.0  # between the lookups of a name
-WARN_AFTER = 5.0  # an outage that is shorter, such as an election, is not logged
+from ._timers import (
+    BACKOFF_MAX,
+    BACKOFF_MIN,
+    DIAL_HEAD_START,
+    LOOKUP_LIFE,
+    PATIENT_HEAD_START_MAX,
+    PATIENT_PAUSE_MAX,
+    PATIENT_SECOND_DIAL_MAX,
+    PAUSE_MIN,
+    QUIET_SEARCH_TIME,
+    SECOND_DIAL_TIME,
+)
 
 
 class Pace:
@@ -27,16 +36,19 @@ class Pace:
             self.lease_ends = min(self.lease_ends, request.deadline, request.needed_by)
 
     def pause(self, time: float, caller_rounds: int) -> float:
-        pause = _clamp((self.lease_ends - time) / 10, 0.01, 2)
+        pause = _clamp((self.lease_ends - time) / 10, PAUSE_MIN, PATIENT_PAUSE_MAX)
         if not self.has_caller:
             return pause
-        return min(pause, 0.01 * 2.0 ** min(caller_rounds, 7), 1) if caller_rounds else 0
+        return min(pause, BACKOFF_MIN * 2.0 ** min(caller_rounds - 1, 10), BACKOFF_MAX) if caller_rounds else 0
 
     def head_start(self, time: float) -> float:
-        return 0.25 if self.has_caller else _clamp((self.lease_ends - time) / 3, 0.25, 3)
+        if self.has_caller:
+            return DIAL_HEAD_START
+        return _clamp((self.lease_ends - time) / 3, DIAL_HEAD_START, PATIENT_HEAD_START_MAX)
 
     def second_dial(self, time: float) -> float:
-        return _clamp((self.lease_ends - time) / 3, 0.25, 2 if self.has_caller else 5)
+        longest = SECOND_DIAL_TIME if self.has_caller else PATIENT_SECOND_DIAL_MAX
+        return _clamp((self.lease_ends - time) / 3, DIAL_HEAD_START, longest)
 
 
 class Search:
@@ -66,11 +78,11 @@ class Search:
         self.is_on = True
         self._pace.add(request)
         if self._warn_at is None and request.origin in (Origin.CALLER, Origin.RENEWAL):
-            self._warn_at = time + WARN_AFTER
+            self._warn_at = time + QUIET_SEARCH_TIME
 
     def choose(self, connections: list[Connection], waiting: Iterable[Request], time: float) -> Endpoint | None:
         """Return the endpoint to try now, if any. It has an open connection, or is to be dialled."""
-        self._directory.refresh(LOOKUP_INTERVAL, self._hint)
+        self._directory.refresh(LOOKUP_LIFE, self._hint)
         dials = {each.endpoint: each.dialled_at for each in connections if not each.ready}  # the latest of each
         opened = {each.endpoint for each in connections if self.may_use(each)}
         known, named = self._directory.endpoints(), self._directory.endpoints_called(self._hint)

@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Generic, TypeAlias, TypeVar
 
 from ._folder import NO_FOLDER, Folder, read_variable
 from ._log import logger
+from ._timers import RETRY_TIME
 
 if TYPE_CHECKING:
     import ssl  # otherwise only when TLS is used, because gevent has to patch it before anybody imports it
 
     from ._observer import Observer
 
-LEADER_TIMEOUT = 6.0
 
 TLS: TypeAlias = "bool | str | os.PathLike[str] | ssl.SSLContext"
 T = TypeVar("T")
@@ -80,7 +80,7 @@ class Settings:
     addresses: list[str]
     secret: SecretSource
     tls: TLSSource
-    leader_timeout: float = LEADER_TIMEOUT  # how long a call looks for a leader, beyond its wait
+    leader_timeout: float = RETRY_TIME  # how long a call looks for a leader, beyond its wait
     observer: "Observer | None" = None
 
 

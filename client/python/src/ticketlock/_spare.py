@@ -9,11 +9,7 @@ import math
 from ._addresses import Directory, Endpoint
 from ._connection import Connection
 from ._system import jitter
-
-FIRST_PAUSE = 0.1
-MIN_PAUSE, MAX_PAUSE = 1.0, 5.0  # later spares must not compete with the renewals of a fleet
-REFUSED_PAUSE = 60.0
-LOOKUP_INTERVAL = 60.0
+from ._timers import FIRST_SPARE_DELAY, SPARE_DELAY_AFTER_REFUSAL, SPARE_DELAY_MAX, SPARE_DELAY_MIN, SPARE_LOOKUP_EVERY
 
 
 class Spare:
@@ -39,20 +35,24 @@ class Spare:
             self._is_first &= not self.connection
             return None
         # Members come and go without breaking the connection to the leader, so no search would look for them.
-        self._directory.refresh(LOOKUP_INTERVAL)
+        self._directory.refresh(SPARE_LOOKUP_EVERY)
         taken = {each.endpoint for each in connections}
         free = [each for each in self._directory.endpoints() if current.endpoint.differs(each) and each not in taken]
         if not free:
             self._next_dial = None
             return None
         if self._next_dial is None:
-            self._next_dial = time + (FIRST_PAUSE if self._is_first else jitter.uniform(MIN_PAUSE, MAX_PAUSE))
+            self._next_dial = time + (FIRST_SPARE_DELAY if self._is_first else _later_delay())
         self._next_dial = max(self._next_dial, self._refused_until)
         if time < self._next_dial:
             return None
-        self._is_first, self._next_dial = False, time + jitter.uniform(MIN_PAUSE, MAX_PAUSE)
+        self._is_first, self._next_dial = False, time + _later_delay()
         self._turn += 1
         return free[self._turn % len(free)]
 
     def on_refused_secret(self, time: float) -> None:
-        self._refused_until = time + REFUSED_PAUSE
+        self._refused_until = time + SPARE_DELAY_AFTER_REFUSAL
+
+
+def _later_delay() -> float:
+    return jitter.uniform(SPARE_DELAY_MIN, SPARE_DELAY_MAX)

@@ -8,8 +8,6 @@ import ticketlock.LockLostException.Reason;
 final class Acquisition {
     /** The shortest wait whose early end is taken for a missing right. */
     private static final long DENIAL_WAIT_MIN = 500 * Limits.MILLISECOND;
-    /** How much of a fixed lease a wait may use up before the grant is renewed. */
-    private static final long FIXED_LEASE_WAIT_MAX = 250 * Limits.MILLISECOND;
 
     private final Router router;
     private final Clock clock;
@@ -166,9 +164,9 @@ final class Acquisition {
         long age = Math.max(now - granted.sentAt, clock.wall() - granted.sentAtWall);
         if (age > options.lease / 10) {
             // A short leader timeout must not cost the grant while the caller's wait still has time left.
-            return renewGrant(now + Math.max(Limits.RETRY_TIME, router.settings.leaderTimeout()));
+            return renewGrant(now + Math.max(Timers.RETRY_TIME, router.settings.leaderTimeout()));
         }
-        if (options.automatic || wait == 0 || age <= FIXED_LEASE_WAIT_MAX) {
+        if (options.automatic || wait == 0 || age <= Timers.FIXED_LEASE_WAIT_MAX) {
             return granted;
         }
         try { // no later renewal will make up for the wait

@@ -202,7 +202,7 @@ public final class Client implements AutoCloseable {
 
     /** Collects the settings of a client. Of two calls that set the same thing, the later wins. */
     public static final class Builder {
-        private long leaderTimeout = Limits.RETRY_TIME;
+        private long leaderTimeout = Timers.RETRY_TIME;
         private Consumer<LockEvent> observer;
 
         // Each is null until it is set, so that a secrets folder can tell what is left to it.

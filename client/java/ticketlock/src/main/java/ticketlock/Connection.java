@@ -23,8 +23,6 @@ final class Connection {
     private static final int BUFFER_BYTES = 16 << 10;
     /** Longer than the 10 s of the servers, so that their keep-alives come first. */
     private static final long KEEP_ALIVE_EVERY = 12 * Limits.SECOND;
-    /** A little more than two of the server's keep-alives. */
-    private static final long SILENCE_LIMIT = 25 * Limits.SECOND;
     private static final long NEVER = Long.MAX_VALUE;
     /** Bounds the grants that were detached or left to expire. Usually no server ever tells this client that they have ended. */
     private static final int LEFT_GRANTS_MAX = 10_000;
@@ -157,7 +155,7 @@ final class Connection {
     }
 
     boolean isSilent(long now) {
-        return now >= arrivedAt + SILENCE_LIMIT;
+        return now >= arrivedAt + Timers.SILENCE_LIMIT;
     }
 
     /** Records a grant. LookedAfter is at least the number of grants that the client still means to release. */
@@ -224,7 +222,7 @@ final class Connection {
         if (unanswered > 1 || request.waiter == null || unfinished > 1 || !writeAtOnce()) {
             writer.setNow();
         }
-        if (call.sentAt >= arrivedAt + KEEP_ALIVE_EVERY) {
+        if (call.sentAt >= arrivedAt + Timers.KEEP_ALIVE_MISSED) {
             watchdog.setNow();
         }
         unfinished--;
@@ -255,7 +253,7 @@ final class Connection {
     void probeAsDeposed(long now) {
         if (lastKeys != null) {
             deposed = true;
-            probe(lastKeys, Limits.ANSWER_TIME_MIN, now);
+            probe(lastKeys, Timers.ANSWER_TIME_MIN, now);
         }
     }
 
@@ -397,7 +395,7 @@ final class Connection {
             probeLateAt = NEVER;
             deposed = false;
         } else if (probe != null) {
-            probeLateAt = arrivedAt + (deposed ? Limits.ANSWER_TIME_MIN : Limits.ANSWER_TIME);
+            probeLateAt = arrivedAt + (deposed ? Timers.ANSWER_TIME_MIN : Timers.ANSWER_TIME);
             watchdog.setNoLaterThan(probeLateAt);
         }
         router.answered(call, reply, arrivedAt);
@@ -480,9 +478,9 @@ final class Connection {
 
     /** Sends a keep-alive if one is due, and a probe if the server's is missing. Returns when to call it again. */
     private long keepAlive(long now) {
-        boolean missing = now >= arrivedAt + KEEP_ALIVE_EVERY;
+        boolean missing = now >= arrivedAt + Timers.KEEP_ALIVE_MISSED;
         if (missing && probe == null && hasCall(Call::isOpen)) {
-            probe(lastKeys, Limits.ANSWER_TIME, now);
+            probe(lastKeys, Timers.ANSWER_TIME, now);
         }
         if (now >= lastWriteAt + KEEP_ALIVE_EVERY) {
             makeRoom();
@@ -490,6 +488,6 @@ final class Connection {
             lastWriteAt = now;
             writer.setNow();
         }
-        return Math.min(arrivedAt + (missing ? SILENCE_LIMIT : KEEP_ALIVE_EVERY), lastWriteAt + KEEP_ALIVE_EVERY);
+        return Math.min(arrivedAt + (missing ? Timers.SILENCE_LIMIT : Timers.KEEP_ALIVE_MISSED), lastWriteAt + KEEP_ALIVE_EVERY);
     }
 }

@@ -15,8 +15,6 @@ import javax.net.ssl.SSLException;
  * its caller holds the loop's mutex.
  */
 final class Dial {
-    /** Servers give up on a handshake after 10 s. */
-    private static final long TIME_LIMIT = 15 * Limits.SECOND;
     /** How often a dial without a thread takes its next steps. */
     private static final long STEP_EVERY = 5 * Limits.MILLISECOND;
 
@@ -67,14 +65,14 @@ final class Dial {
         if (!hasThread && !ended) {
             advance(false);
         }
-        if (!ended && now >= beganAt + TIME_LIMIT) {
-            error = new IOException("no answer within " + Clock.describe(TIME_LIMIT / Limits.MILLISECOND));
+        if (!ended && now >= beganAt + Timers.DIAL_LIMIT) {
+            error = new IOException("no answer within " + Clock.describe(Timers.DIAL_LIMIT / Limits.MILLISECOND));
             ended = true;
         }
         if (ended) {
             return now;
         }
-        return hasThread ? beganAt + TIME_LIMIT : now + STEP_EVERY;
+        return hasThread ? beganAt + Timers.DIAL_LIMIT : now + STEP_EVERY;
     }
 
     /** Returns why a dial that has ended has failed, or null. */

@@ -11,11 +11,6 @@ import java.util.List;
  * slow or failed name server costs no lock. The loop's mutex guards it.
  */
 final class Directory {
-    /** The shortest time between two lookups of one name. */
-    static final long LOOKUP_PAUSE = 250 * Limits.MILLISECOND;
-    /** How long a dial waits for a lookup, before it uses the result of the last one. */
-    private static final long LOOKUP_PATIENCE = 50 * Limits.MILLISECOND;
-
     private final Resolver resolver;
     private final Loop loop;
     private final Log log;
@@ -94,7 +89,7 @@ final class Directory {
         }
 
         long patienceEndsAt() {
-            return lookingUp ? beganAt + LOOKUP_PATIENCE : 0;
+            return lookingUp ? beganAt + Timers.LOOKUP_PATIENCE : 0;
         }
 
         boolean hasSeveralServers() {
@@ -141,7 +136,7 @@ final class Directory {
      * looked up, so that a redirect does not have to wait for a second slow lookup.
      */
     long prepareDial(long now) {
-        refreshEvery(LOOKUP_PAUSE, now);
+        refreshEvery(Timers.LOOKUP_LIFE, now);
         return entries.stream().mapToLong(Entry::patienceEndsAt).max().orElseThrow();
     }
 
@@ -155,7 +150,7 @@ final class Directory {
             }
         }
         if (entryOf(text) == stranger) {
-            stranger.refresh(LOOKUP_PAUSE, now);
+            stranger.refresh(Timers.LOOKUP_LIFE, now);
         }
     }
 

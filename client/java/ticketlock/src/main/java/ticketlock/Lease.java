@@ -271,7 +271,7 @@ final class Lease {
     /** Submits a renewal for which this thread will wait, or throws if the lock has ended. */
     Request requestRenewal(long lease) {
         requireValid();
-        Request request = Request.renewal(keys, token, lease, Math.min(until, clock.now() + Limits.RETRY_TIME));
+        Request request = Request.renewal(keys, token, lease, Math.min(until, clock.now() + Timers.RETRY_TIME));
         request.waiter = Thread.currentThread();
         request.renewed = this;
         longest = Math.max(longest, lease);
@@ -348,7 +348,7 @@ final class Lease {
         }
         long now = clock.now();
         if (clock.wall() >= untilWall) { // after a suspend, the work must not wait a whole lease for the news
-            until = Math.min(until, now + Limits.RETRY_TIME);
+            until = Math.min(until, now + Timers.RETRY_TIME);
         }
         long stopAt = stopIfDue();
         long due = Math.max(renewalDue(), retryAt);

@@ -2,7 +2,7 @@ package ticketlock;
 
 import java.time.Duration;
 
-/** The client's time limits, in nanoseconds. docs/internals/RECOVERY.md explains them. */
+/** The client's time limits, in nanoseconds. Those that all clients share are in {@link Timers}. */
 final class Limits {
     static final long MILLISECOND = 1_000_000;
     static final long SECOND = 1000 * MILLISECOND;
@@ -12,12 +12,6 @@ final class Limits {
     static final long LEASE_MIN = 50 * MILLISECOND;
     static final long LEASE_MAX = 0xFFFF_FFFFL * MILLISECOND;
 
-    /** How long a request looks for a server that answers it, and the default leader timeout. An election takes about a second. */
-    static final long RETRY_TIME = 6 * SECOND;
-    /** How long an answer may take, beyond the wait, before its connection is in doubt. */
-    static final long ANSWER_TIME = 3 * SECOND;
-    /** Replaces ANSWER_TIME for the renewal of a very short lease, and for a leader whose successor has been announced. */
-    static final long ANSWER_TIME_MIN = 200 * MILLISECOND;
     /** How long the answers may take that are under way when a connection or the client is closed. */
     static final long LINGER_TIME = 2 * SECOND;
     /** How often the client asks for a thread again while the process can start none. */

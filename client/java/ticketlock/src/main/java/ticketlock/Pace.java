@@ -6,32 +6,26 @@ package ticketlock;
  * @param left what remains of the lease that ends first, of those that are being renewed in the background
  */
 record Pace(boolean callerWaits, long left) {
-    private static final long CALLER_PAUSE_MIN = 20 * Limits.MILLISECOND;
-    private static final long CALLER_PAUSE_MAX = Limits.SECOND;
-    private static final long CALLER_SECOND_DIAL = 2 * Limits.SECOND;
-    private static final long PAUSE_MIN = 10 * Limits.MILLISECOND;
-    private static final long PAUSE_MAX = 2 * Limits.SECOND;
-    private static final long HEAD_START_MIN = 250 * Limits.MILLISECOND;
-    private static final long HEAD_START_MAX = 3 * Limits.SECOND;
-    private static final long SECOND_DIAL_MAX = 5 * Limits.SECOND;
-
     /** Returns the longest time from the beginning of one round to the next, when callers have waited for so many. */
     long pause(int callerRounds) {
-        long pause = clamp(left / 10, PAUSE_MIN, PAUSE_MAX);
+        long pause = clamp(left / 10, Timers.PAUSE_MIN, Timers.PATIENT_PAUSE_MAX);
         if (!callerWaits) {
             return pause;
         }
-        return callerRounds == 0 ? 0 : Math.min(pause, Math.min(CALLER_PAUSE_MIN << Math.min(callerRounds - 1, 10), CALLER_PAUSE_MAX));
+        if (callerRounds == 0) {
+            return 0;
+        }
+        return Math.min(pause, Math.min(Timers.BACKOFF_MIN << Math.min(callerRounds - 1, 10), Timers.BACKOFF_MAX));
     }
 
     /** Returns how long the search waits for a dial before it tries the next endpoint too. */
     long headStart() {
-        return callerWaits ? HEAD_START_MIN : clamp(left / 3, HEAD_START_MIN, HEAD_START_MAX);
+        return callerWaits ? Timers.DIAL_HEAD_START : clamp(left / 3, Timers.DIAL_HEAD_START, Timers.PATIENT_HEAD_START_MAX);
     }
 
     /** Returns how old a dial must be before its endpoint gets another. */
     long secondDial() {
-        return clamp(left / 3, HEAD_START_MIN, callerWaits ? CALLER_SECOND_DIAL : SECOND_DIAL_MAX);
+        return clamp(left / 3, Timers.DIAL_HEAD_START, callerWaits ? Timers.SECOND_DIAL_TIME : Timers.PATIENT_SECOND_DIAL_MAX);
     }
 
     private static long clamp(long time, long min, long max) {

@@ -7,9 +7,6 @@ import java.util.List;
 
 /** Holds a client's dials and connections, and knows which connection is the current one. The loop's mutex guards it. */
 final class Pool {
-    private static final long IDLE_TIME = 20 * Limits.SECOND;
-    /** How far a connection in doubt may lag behind another. A server that has stalled serves both when it comes back. */
-    private static final long GRACE_TIME = 500 * Limits.MILLISECOND;
     /** The shortest time between two dials that ask a server for its features. */
     private static final long FEATURE_CHECK_PAUSE = 250 * Limits.MILLISECOND;
 
@@ -160,16 +157,16 @@ final class Pool {
     /** Sees to the spare and closes what is idle, and returns when to call it again. Busy is whether there is a lock or a request. */
     long maintain(boolean busy, long now) {
         busyAt = busy ? now : Math.max(busyAt, current == null ? 0 : current.usedAt);
-        boolean clientIsIdle = now >= busyAt + IDLE_TIME;
+        boolean clientIsIdle = now >= busyAt + Timers.IDLE_TIME;
         // The loop ends when no alarm is set, and a grant has none until its caller has made a lock of it.
-        long next = busy ? now + IDLE_TIME : Long.MAX_VALUE;
+        long next = busy ? now + Timers.IDLE_TIME : Long.MAX_VALUE;
         Connection kept = connections.stream().filter(this::mayBeSpare).findFirst().orElse(null);
         for (Connection connection : connections()) {
-            long idleAt = (connection == current || connection == kept ? busyAt : connection.usedAt) + IDLE_TIME;
+            long idleAt = (connection == current || connection == kept ? busyAt : connection.usedAt) + Timers.IDLE_TIME;
             if (now < idleAt) {
                 next = Math.min(next, idleAt);
             } else if (connection.isNeeded()) {
-                next = Math.min(next, now + IDLE_TIME);
+                next = Math.min(next, now + Timers.IDLE_TIME);
             } else {
                 connection.end(null);
             }
@@ -201,7 +198,8 @@ final class Pool {
             Connection other = connections.get(i);
             if (other.doubtedAt <= call.sentAt) {
                 // A renewal of a short lease is late soon, which must not cost the waiters their positions.
-                other.outdone(other.deposed ? now : Math.max(now, other.lateCallSentAt + Limits.ANSWER_TIME) + GRACE_TIME);
+                long graceFrom = Math.max(now, other.lateCallSentAt + Timers.ANSWER_TIME);
+                other.outdone(other.deposed ? now : graceFrom + Timers.ANSWER_TIME_AFTER_STALL);
             }
         }
     }
@@ -248,7 +246,7 @@ final class Pool {
         boolean wasCurrent = connection == current;
         if (wasCurrent) {
             current = null;
-            if (now - currentSince > Limits.ANSWER_TIME && search.isUnderWay()) { // a waiter can go without an answer for hours
+            if (now - currentSince > Timers.ANSWER_TIME && search.isUnderWay()) { // a waiter can go without an answer for hours
                 found(connection);
             }
         }

@@ -87,14 +87,14 @@ final class Request {
 
     /** Returns the release of a grant with this lease. DelayEndsAt is 0 for a release at once. */
     static Request release(Keys keys, long token, long lease, long delayEndsAt, long now) {
-        Request request = new Request(delayEndsAt > 0 ? Kind.RELEASE_LATER : Kind.RELEASE, keys, token, now + Limits.RETRY_TIME);
+        Request request = new Request(delayEndsAt > 0 ? Kind.RELEASE_LATER : Kind.RELEASE, keys, token, now + Timers.RETRY_TIME);
         request.delayEndsAt = delayEndsAt;
         request.backlogEndsAt = Math.max(now + lease, delayEndsAt);
         return request;
     }
 
     static Request withdrawal(Request acquire, long now) {
-        Request request = new Request(Kind.WITHDRAW, acquire.keys, acquire.id, now + Limits.RETRY_TIME);
+        Request request = new Request(Kind.WITHDRAW, acquire.keys, acquire.id, now + Timers.RETRY_TIME);
         request.backlogEndsAt = now + acquire.lease;
         return request;
     }
@@ -158,10 +158,10 @@ final class Request {
     /** Returns how long an answer may take beyond the wait. The renewal of a short lease gets less, to leave time for a second try. */
     long answerTime() {
         if (kind != Kind.RENEW) {
-            return Limits.ANSWER_TIME;
+            return Timers.ANSWER_TIME;
         }
         long length = inBackground ? renewed.length : lease; // the check of a fixed lease asks for the shortest
-        return Math.min(Limits.ANSWER_TIME, Math.max(length / 3, Limits.ANSWER_TIME_MIN));
+        return Math.min(Timers.ANSWER_TIME, Math.max(length / 3, Timers.ANSWER_TIME_MIN));
     }
 
     /** Returns the reply of a request that is done, or throws its failure with the caller's stack. */

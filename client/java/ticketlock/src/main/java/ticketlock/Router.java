@@ -12,8 +12,6 @@ import java.util.concurrent.locks.LockSupport;
  * the loop's mutex.
  */
 final class Router implements Loop.Owner {
-    /** Servers refuse a wrong secret after 1 s. They say the same after waiting 10 s for a handshake that has stalled. */
-    private static final long HANDSHAKE_STALL_MIN = 5 * Limits.SECOND;
     /** How often a server that lacks features is dialled again, so that a long-lived client gets to use them. */
     private static final long UPGRADE_CHECK_EVERY = 60 * Limits.SECOND;
     private static final int TRIES_MAX = 0xFFFF;
@@ -287,7 +285,7 @@ final class Router implements Loop.Owner {
             backlog.unsent.remove(request);
             send(request, connection, loop.clock.now());
         } else if (!connection.hasAnswered()) { // this may be a member that lags behind, and only the leader's features count
-            connection.probe(request.keys, Limits.ANSWER_TIME, now);
+            connection.probe(request.keys, Timers.ANSWER_TIME, now);
         } else if (connection.featuresCheckedAt < request.submittedAt) { // the handshake may predate an upgrade
             routing.setNoLaterThan(pool.checkFeatures(now));
         } else {
@@ -303,7 +301,7 @@ final class Router implements Loop.Owner {
         long lateAt = call == null ? request.deadline : Math.max(call.sentAt + call.wait, call.connection.decidedAt) + request.answerTime();
         if (now >= request.deadline) {
             // Calls that all give up before their answers are late would never put a dead connection in doubt.
-            if (settings.leaderTimeout() <= Limits.ANSWER_TIME && call != null) {
+            if (settings.leaderTimeout() <= Timers.ANSWER_TIME && call != null) {
                 call.connection.probe(request.keys, Math.max(lateAt - now, 0), now);
             }
             fail(request, pool.whyUnanswered());
@@ -316,7 +314,7 @@ final class Router implements Loop.Owner {
                 }
                 enqueue(request);
             } else {
-                request.alarm.set(Math.min(request.deadline, now + Limits.ANSWER_TIME));
+                request.alarm.set(Math.min(request.deadline, now + Timers.ANSWER_TIME));
             }
             pool.doubt(call, now);
         }
@@ -352,7 +350,7 @@ final class Router implements Loop.Owner {
     void connectionEnded(Connection connection, Exception cause, boolean noEffect) {
         long now = loop.clock.now();
         boolean stalled = cause instanceof AuthenticationException && !connection.hasAnswered()
-                && now - connection.dialledAt >= HANDSHAKE_STALL_MIN;
+                && now - connection.dialledAt >= Timers.HANDSHAKE_STALL_MIN;
         Exception failure = stalled ? new IOException("the handshake stalled") : cause;
         if (connection.hasAnswered() && cause != null) { // its server may have restarted without our locks, or may release them now
             checkLeases();

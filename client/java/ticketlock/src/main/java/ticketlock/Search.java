@@ -13,9 +13,6 @@ import java.util.concurrent.ThreadLocalRandom;
  * loop's mutex guards it.
  */
 final class Search {
-    /** How long a caller waits before the client logs why. */
-    private static final long WARN_AFTER = 5 * Limits.SECOND;
-
     private enum Phase { FIRST_TRY, PAUSE, ROUND }
 
     private final Pool pool;
@@ -112,9 +109,9 @@ final class Search {
             warnAt = Long.MAX_VALUE;
         } else if (now >= warnAt) {
             log.trouble("a call is still waiting for a lock server", pool.whyUnanswered());
-            warnAt = now + WARN_AFTER;
+            warnAt = now + Timers.QUIET_SEARCH_TIME;
         } else {
-            warnAt = Math.min(warnAt, now + WARN_AFTER);
+            warnAt = Math.min(warnAt, now + Timers.QUIET_SEARCH_TIME);
         }
         long next = now;
         while (next <= now && pool.current() == null) {
@@ -126,7 +123,7 @@ final class Search {
     /** Returns when the next step is due. */
     private long step(long now, Pace pace) {
         if (directory.endpoints().isEmpty()) {
-            return directory.refreshEvery(Directory.LOOKUP_PAUSE, now);
+            return directory.refreshEvery(Timers.LOOKUP_LIFE, now);
         }
         if (now < directory.patienceEndsAt(named)) {
             return directory.patienceEndsAt(named);

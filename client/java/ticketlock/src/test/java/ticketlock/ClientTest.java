@@ -190,7 +190,7 @@ class ClientTest {
             return held.remaining();
         });
         Frame renewal = server.expect('P');
-        clock.now += Limits.ANSWER_TIME;
+        clock.now += Timers.ANSWER_TIME;
         Caller<Void> redial = new Caller<>(() -> {
             server.stallNextDial().close();
             return null;

@@ -82,7 +82,7 @@ class OneNameTest extends Scene {
         Frame acquire = a.expect('X');
         announce(b, address("a.test"));
         Frame probe = a.expect('R');
-        pass(2 * Limits.ANSWER_TIME_MIN);
+        pass(2 * Timers.ANSWER_TIME_MIN);
         FakeServer second = a.another();
         Frame rival = second.expect('R');
         a.answer(probe, 'N');
@@ -101,7 +101,7 @@ class OneNameTest extends Scene {
         a.expect('X');
         announce(b, address.replace("PORT", String.valueOf(a.port())));
         a.expect('R');
-        pass(Limits.ANSWER_TIME_MIN);
+        pass(Timers.ANSWER_TIME_MIN);
         b.answer(b.expect('R'), 'N');
         a.expectReset();
         b.answer(b.expect('P'), 'K');

@@ -1,0 +1,57 @@
+package client
+
+import (
+	"maps"
+	"os"
+	"regexp"
+	"testing"
+	"time"
+)
+
+func TestTheTimersAreThoseOfAllClients(t *testing.T) {
+	text, err := os.ReadFile("testdata/timers.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	shared := map[string]time.Duration{}
+	for _, line := range regexp.MustCompile(`(?m)^(\w+) +(\d+)$`).FindAllStringSubmatch(string(text), -1) {
+		if shared[line[1]], err = time.ParseDuration(line[2] + "ms"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	own := map[string]time.Duration{
+		"RETRY_TIME":              retryTime,
+		"ANSWER_TIME":             answerTime,
+		"ANSWER_TIME_MIN":         answerTimeMin,
+		"ANSWER_TIME_AFTER_STALL": answerTimeAfterStall,
+		"FIXED_LEASE_WAIT_MAX":    fixedLeaseWaitMax,
+
+		"BACKOFF_MIN":             backoffMin,
+		"BACKOFF_MAX":             backoffMax,
+		"DIAL_HEAD_START":         dialHeadStart,
+		"SECOND_DIAL_TIME":        secondDialTime,
+		"PAUSE_MIN":               pauseMin,
+		"PATIENT_PAUSE_MAX":       patientPauseMax,
+		"PATIENT_HEAD_START_MAX":  patientHeadStartMax,
+		"PATIENT_SECOND_DIAL_MAX": patientSecondDialMax,
+		"QUIET_SEARCH_TIME":       quietSearchTime,
+
+		"LOOKUP_PATIENCE": lookupPatience,
+		"LOOKUP_LIFE":     lookupLife,
+
+		"DIAL_LIMIT":          dialLimit,
+		"HANDSHAKE_STALL_MIN": handshakeStallMin,
+		"KEEP_ALIVE_MISSED":   keepAliveMissed,
+		"SILENCE_LIMIT":       silenceLimit,
+		"IDLE_TIME":           idleTime,
+
+		"FIRST_SPARE_DELAY":         firstSpareDelay,
+		"SPARE_DELAY_MIN":           spareDelayMin,
+		"SPARE_DELAY_MAX":           spareDelayMax,
+		"SPARE_DELAY_AFTER_REFUSAL": spareDelayAfterRefusal,
+		"SPARE_LOOKUP_EVERY":        spareLookupEvery,
+	}
+	if !maps.Equal(own, shared) {
+		t.Errorf("the client has the timers\n%v\nbut testdata/timers.txt has\n%v", own, shared)
+	}
+}

@@ -243,7 +243,9 @@ class Sequence:
     def _wait(self, who: int, options: Options, seconds: float) -> tuple[object, object]:
         """Have a new object wait until the lock ends: by itself if that is soon, or else by a release."""
         pair = self._pairs[who] = self._new_pair(options)
-        free_at = max(self._our_end.earliest, time.monotonic()) if self._holder.options.timeout else math.inf
+        began = time.monotonic()
+        # When our lock can be free at the earliest.
+        free_at = math.inf if self._their_end.latest == math.inf else max(self._our_end.earliest, began)
 
         def acquire_theirs() -> tuple[object, float]:
             return outcome(pair.theirs.acquire, blocking_timeout=PATIENCE), time.monotonic()
@@ -253,8 +255,6 @@ class Sequence:
             their_call.result()
             free_at = min(free_at, time.monotonic())
 
-        if not self._our_end.is_held:
-            free_at = time.monotonic()
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
             their_call = pool.submit(acquire_theirs)
             our_call = pool.submit(outcome, pair.ours.acquire, blocking_timeout=PATIENCE)
@@ -262,6 +262,8 @@ class Sequence:
                 time.sleep(seconds)
                 self._release_holder(before_our_release)
             (theirs, their_grant_at), ours = their_call.result(), our_call.result()
+        if self._their_end.latest == math.inf and self._has_paused_since(self._granted_at):
+            free_at = began
         self._head_start = max(their_grant_at - free_at, 0)
         self.log.append(f"a new object {who} with {options} waits for {seconds} s or less -> {theirs}, ours {ours}")
         if theirs is not True:

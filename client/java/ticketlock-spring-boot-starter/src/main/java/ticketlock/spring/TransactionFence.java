@@ -34,7 +34,7 @@ import ticketlock.shedlock.JobLock;
  * entity whose version has changed is refreshed only when the program looks it up again or names it in {@link #fenceAndRefresh}; otherwise
  * writing it fails as it does without the fence. Detached entities, and values that were copied out of an entity, are not refreshed.
  *
- * <p>The commit fails if the fence has refused the transaction or the database has aborted it, even if the program has caught that error.
+ * <p>The commit fails if the database has refused the claim or aborted the transaction, even if the program has caught that error.
  * A rollback to a savepoint undoes a later claim, so the fence then claims again before the commit.
  */
 public final class TransactionFence {

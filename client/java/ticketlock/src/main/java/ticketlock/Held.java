@@ -109,7 +109,7 @@ public final class Held implements AutoCloseable {
         loop.runLocked(() -> lease.onEnd(action));
     }
 
-    /** Records that the application can now ask about the grant of a view. */
+    /** Records that the application can now ask about the grant of a view. After a break, this may wait for a server. */
     void expose() {
         if (isFixed()) { // any other lease is renewed after a break in any case
             loop.runLocked(lease::expose);

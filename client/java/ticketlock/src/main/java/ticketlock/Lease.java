@@ -3,6 +3,7 @@ package ticketlock;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import ticketlock.LockEvent.Outcome;
 import ticketlock.LockLostException.Reason;
 
@@ -60,6 +61,7 @@ final class Lease {
     private List<Runnable> onLost = List.of();
     /** See Held.onEnd. It may be null. */
     private Runnable onEnd;
+    /** Whether the application has been able to ask if the lock is valid. See Held.expose. */
     private boolean exposed;
     /** The threads that wait for the end of a doubt. */
     private final List<Thread> doubters = new ArrayList<>();
@@ -169,19 +171,24 @@ final class Lease {
 
     /** Waits until the lock is either valid or has ended, which takes at most RETRY_TIME. It lets go of the mutex meanwhile. */
     Reason settle() {
+        awaitServerWhile(() -> left() == 0, Long.MAX_VALUE);
+        return ending;
+    }
+
+    /** Waits while there is a doubt and the lock has not ended, but not beyond giveUpAt. An interrupt is kept for later. */
+    private void awaitServerWhile(BooleanSupplier inDoubt, long giveUpAt) {
         boolean interrupted = false;
-        while (left() == 0 && ending() == null) {
+        while (inDoubt.getAsBoolean() && ending() == null && clock.now() < giveUpAt) {
             advance();
             doubters.add(Thread.currentThread());
             router.loop.unlock();
             interrupted |= Thread.interrupted();
-            LockSupport.parkNanos(this, until - clock.now());
+            LockSupport.parkNanos(this, Math.min(until, giveUpAt) - clock.now());
             router.loop.lock();
         }
         if (interrupted) {
             Thread.currentThread().interrupt();
         }
-        return ending;
     }
 
     /** Returns a new exception each time, because one cannot suppress itself. The lock must have ended. */
@@ -212,10 +219,12 @@ final class Lease {
         }
     }
 
+    /** Makes up for a check that was left out after a break, and waits briefly for its answer. It lets go of the mutex meanwhile. */
     void expose() {
         if (!exposed) {
             exposed = true;
             advance();
+            awaitServerWhile(() -> renewal != null, clock.now() + Math.min(Timers.ANSWER_TIME, router.settings.leaderTimeout()));
         }
     }
 
@@ -381,6 +390,7 @@ final class Lease {
     /** The client's own renewal fails only if the leader is too old for it. */
     private void renewalEnded(Request ended) {
         renewal = null;
+        wakeDoubters();
         if (ended.failure != null) {
             long now = clock.now();
             retryAt = now + new Pace(false, until - now).pause(0);

@@ -20,7 +20,8 @@ import java.util.concurrent.locks.Lock;
  * <p>A {@linkplain LockRequest#renewOnlyOnRequest fixed lease} may be left to expire without an unlock. Once it has ended, entering asks
  * the server for a new grant, and the unlock that matches the old entry still throws {@link LockLostException}. A thread remembers such
  * entries for its latest 64 names. Older ones no longer count in {@link #holdCount}, and while there are any, an unlock that matches no
- * entry is taken for one of theirs.
+ * entry is taken for one of theirs. If a connection has broken since the grant of a fixed lease, the first re-entry or call of
+ * {@link #held} asks the server whether the lock is still held, and waits up to three seconds for the answer.
  */
 public final class LockView implements Lock {
     private final Router router;

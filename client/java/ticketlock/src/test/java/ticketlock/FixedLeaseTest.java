@@ -48,6 +48,19 @@ class FixedLeaseTest extends Scene {
         a.expectNothing();
     }
 
+    private void answerCheck(char answer) {
+        Caller.running(() -> a.answer(a.expect('P'), answer));
+    }
+
+    /** Returns a view whose grant has not been checked since its connection broke. */
+    private LockView enterAndBreak() throws Exception {
+        LockView lock = fixed("k").asLock();
+        enterAnew(lock);
+        a.hangUp();
+        awaitConnections(0);
+        return lock;
+    }
+
     private Caller<Held> grantAfterHalfASecond(LockRequest request) throws Exception {
         Caller<Held> caller = new Caller<>(request::acquire);
         FakeServer.Frame acquire = a.expect('X');
@@ -96,8 +109,37 @@ class FixedLeaseTest extends Scene {
         expectOnlyCheckOf("job", 'N');
         assertFalse(held.isValid());
 
-        throttle.held();
-        assertEquals("throttle", a.expect('P').key());
+        answerCheck('N');
+        assertFalse(throttle.held().isValid());
+    }
+
+    @Test
+    void enteringAgainAfterABreakDoesNotRelyOnALostGrant() throws Exception {
+        LockView lock = enterAndBreak();
+        Caller.running(() -> {
+            a.answer(a.expect('P'), 'N');
+            a.answer(a.expect('X'), 'T');
+        });
+        assertFalse(lock.tryLock());
+    }
+
+    @Test
+    void enteringAgainAfterABreakKeepsAGrantThatIsConfirmed() throws Exception {
+        LockView lock = enterAndBreak();
+        answerCheck('K');
+        assertTrue(lock.tryLock());
+        assertEquals(2, lock.holdCount());
+    }
+
+    @Test
+    void aLateCheckWithoutAnAnswerLeavesTheGrantValid() throws Exception {
+        LockView lock = enterAndBreak();
+        Caller<Void> server = Caller.running(() -> {
+            a.expect('P');
+            pass(Timers.ANSWER_TIME);
+        });
+        assertTrue(lock.held().isValid());
+        server.get();
     }
 
     @Test

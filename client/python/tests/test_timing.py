@@ -178,6 +178,13 @@ class Retaining(SimulatedCase):
         self.wait(30)
         self.assertEqual(self.keeper.ticking, set())
 
+    def test_it_ends_when_the_lost_handle_is_released_during_the_outage(self):
+        hold, _ = self.retain()
+        self.world.kill(A, B, C)
+        self.wait(40)
+        hold.stop()
+        self.assertEqual(self.outage(100), math.inf)
+
     def test_a_long_outage_is_no_stampede(self):
         self.retain()
         self.world.kill(A, B, C)

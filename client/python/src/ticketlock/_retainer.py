@@ -25,6 +25,7 @@ class Retainer:
     def __init__(self, hold: Hold) -> None:
         self._hold, self._router = hold, hold.router
         hold.lost.then(functools.partial(self._router.keeper.post, self._begin))
+        hold.finished.then(self.stop)  # a release of the handle itself may never reach a server
 
     def stop(self) -> None:
         """Leave the lock to its lease."""

@@ -14,7 +14,7 @@ The twin for asyncio is ticketlock.redis.asyncio.Lock. The manual is docs/REDIS-
 - An object that has a timeout can extend a lock without one, given its token. Redis refuses that.
 - After an outage that was longer than its lease, a lock without a timeout is renewed again, but `lock.held` stays lost.
   If you have seen that loss in `lock.held`, the renewal also ends when you drop the object or acquire with it again.
-- If the release of such a lock raises ConnectionError, you can repeat it. Otherwise the lock ends with its lease.
+- If the release of such a lock raises ConnectionError, the lock ends with its lease once the servers are back.
 
 Redis is used only to record a token that you choose, and to look up a token that came from elsewhere. The server knows
 only fencing tokens, so the record says which one yours stands for. It ends with the lock's release or timeout, and so

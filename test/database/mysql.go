@@ -1,6 +1,7 @@
 package database
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"os"
@@ -59,7 +60,24 @@ func (m *MySQL) serve(program string, args []string) error {
 
 // Create makes a database, and gives script to the command-line client, as a user would.
 func (m *MySQL) Create(database, script string) error {
-	cmd := exec.Command(m.client, "--no-defaults", "--host=127.0.0.1", "--port="+m.port, "--user="+m.User, "--password="+m.Password)
+	cmd := exec.Command(m.client, m.login()...)
 	cmd.Stdin = strings.NewReader(fmt.Sprintf("CREATE DATABASE %s;\nUSE %[1]s;\n%s", database, script))
 	return run(cmd)
+}
+
+// Query runs statements with the command-line client, and returns the rows that they select: a line
+// for each, with tabs between the columns.
+func (m *MySQL) Query(ctx context.Context, database, statements string) (string, error) {
+	cmd := exec.CommandContext(ctx, m.client, append(m.login(), "--batch", "--skip-column-names", "--database="+database)...)
+	var complaints strings.Builder
+	cmd.Stdin, cmd.Stderr = strings.NewReader(statements), &complaints
+	rows, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("run %s: %w: %s", m.client, err, &complaints)
+	}
+	return string(rows), nil
+}
+
+func (m *MySQL) login() []string {
+	return []string{"--no-defaults", "--host=127.0.0.1", "--port=" + m.port, "--user=" + m.User, "--password=" + m.Password}
 }

@@ -5,7 +5,6 @@ package installed
 import (
 	"fmt"
 	"io"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,13 +16,15 @@ import (
 
 	"ticketing/test/cluster"
 	"ticketing/test/database"
+	"ticketing/test/need"
 	"ticketing/test/require"
 )
 
 const (
-	springSchema = `
-		CREATE TABLE counter (name text PRIMARY KEY, total bigint NOT NULL);
-		CREATE TABLE label (id bigint PRIMARY KEY, counter_name text);`
+	springDatabase = "application"
+	springSchema   = `
+		CREATE TABLE counter (name varchar(100) PRIMARY KEY, total bigint NOT NULL);
+		CREATE TABLE label (id bigint PRIMARY KEY, counter_name varchar(100));`
 	quickJVM = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1"
 	// batch is how many increments each of the two processes commits in a round.
 	batch = 100
@@ -44,19 +45,26 @@ func TestSpring(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, os.RemoveAll(filepath.Join(repository, "ticketlock")))
 	maven{t, repository}.installJars(version)
-	postgres, err := database.StartPostgreSQL()
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, postgres.Stop()) })
 
-	for _, with := range []struct{ boot, shedLock string }{{"3.5.16", "6.6.1"}, {"4.2.0", "7.9.0"}} {
+	for _, with := range []struct {
+		boot, shedLock string
+		moreServers    []database.SpringServer
+	}{
+		{"3.5.16", "6.6.1", nil},
+		{"4.2.0", "7.9.0", need.Size(nil, []database.SpringServer{database.MySQLForSpring})},
+	} {
 		t.Run("Boot "+with.boot, func(t *testing.T) {
-			app := &springApplication{dir: t.TempDir(), postgres: postgres, database: with.boot}
-			app.createDatabase(t)
+			app := &springApplication{dir: t.TempDir()}
 			app.build(maven{t, repository}, strings.NewReplacer(
 				"BOOT_VERSION", with.boot, "SHEDLOCK_VERSION", with.shedLock, "TICKETLOCK_VERSION", version))
-			t.Run("its own tests", func(t *testing.T) { maven{t, repository}.run(app.dir, "test", "-DfailIfNoTests") })
-			t.Run("fewer libraries", app.testFewerLibraries)
-			t.Run("two processes", app.testTwoProcesses)
+			for _, server := range slices.Concat(database.SpringServers, with.moreServers) {
+				t.Run(server.Name, func(t *testing.T) {
+					app.useDatabase(t, server)
+					t.Run("its own tests", func(t *testing.T) { maven{t, repository}.run(app.dir, "test", "-DfailIfNoTests") })
+					t.Run("fewer libraries", app.testFewerLibraries)
+					t.Run("two processes", app.testTwoProcesses)
+				})
+			}
 		})
 	}
 }
@@ -65,19 +73,21 @@ func TestSpring(t *testing.T) {
 type springApplication struct {
 	dir       string
 	libraries []string // without those of its tests
-	postgres  *database.PostgreSQL
-	database  string
+	database  database.ForSpring
 }
 
-func (a *springApplication) createDatabase(t *testing.T) {
-	address, err := a.postgres.Create(t.Context(), a.database, springSchema)
+// useDatabase starts a server, which the application uses until the test ends.
+func (a *springApplication) useDatabase(t *testing.T, kind database.SpringServer) {
+	server, err := kind.Start()
 	require.NoError(t, err)
-	parsed, err := url.Parse(address)
+	t.Cleanup(func() { require.NoError(t, server.Stop()) })
+	environment, err := server.CreateForSpring(t.Context(), springDatabase, springSchema)
 	require.NoError(t, err)
-	password, _ := parsed.User.Password()
-	t.Setenv("SPRING_DATASOURCE_URL", "jdbc:postgresql://"+parsed.Host+parsed.RequestURI())
-	t.Setenv("SPRING_DATASOURCE_USERNAME", parsed.User.Username())
-	t.Setenv("SPRING_DATASOURCE_PASSWORD", password)
+	for _, setting := range environment {
+		name, value, _ := strings.Cut(setting, "=")
+		t.Setenv(name, value)
+	}
+	a.database = server
 }
 
 func (a *springApplication) build(m maven, versions *strings.Replacer) {
@@ -100,12 +110,24 @@ func (a *springApplication) classPath(without ...string) string {
 	}), ":")
 }
 
+// number returns the last column of the last row that the statements select.
 func (a *springApplication) number(t *testing.T, query string) int {
-	text, err := a.postgres.Query(t.Context(), a.database, query)
+	text, err := a.database.Query(t.Context(), springDatabase, query)
 	require.NoError(t, err)
-	number, err := strconv.Atoi(strings.TrimSpace(text))
+	text = strings.TrimSpace(text)
+	number, err := strconv.Atoi(text[strings.LastIndexAny(text, "\t\n")+1:])
 	require.NoError(t, err)
 	return number
+}
+
+// waitsInDatabase says whether a transaction waits for a row that another one has locked.
+func (a *springApplication) waitsInDatabase(t *testing.T) bool {
+	query := "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
+	if _, isMySQL := a.database.(*database.MySQL); isMySQL {
+		// The table innodb_trx would not do: it is a cache that stays as it is while somebody polls it.
+		query = "SHOW GLOBAL STATUS LIKE 'Innodb_row_lock_current_waits'"
+	}
+	return a.number(t, query) > 0
 }
 
 func (a *springApplication) testFewerLibraries(t *testing.T) {
@@ -232,7 +254,8 @@ type counts struct{ row, commits, refusals int }
 
 // count makes the counter, and runs the rounds.
 func (w workers) count(t *testing.T, counter string, rounds func()) counts {
-	w.app.number(t, "INSERT INTO counter VALUES ('"+counter+"', 0) RETURNING total")
+	_, err := w.app.database.Query(t.Context(), springDatabase, "INSERT INTO counter VALUES ('"+counter+"', 0)")
+	require.NoError(t, err)
 	rounds()
 	both := func(text string) int { return w.first.printed(text+counter) + w.second.printed(text+counter) }
 	got := counts{w.row(t, counter), both("committed "), both("refused ")}
@@ -254,9 +277,7 @@ func (w workers) pauseHolder(t *testing.T, counter, point string) {
 	w.first.stall(t, counter, point)
 	require.NoError(t, w.first.Signal(syscall.SIGSTOP))
 	w.second.add(t, counter, "never")
-	require.Eventually(t, "the next holder", func() bool {
-		return w.second.isDone() || w.app.number(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'") > 0
-	})
+	require.Eventually(t, "the next holder", func() bool { return w.second.isDone() || w.app.waitsInDatabase(t) })
 	require.NoError(t, w.first.Signal(syscall.SIGCONT))
 	w.first.tell(t, "go on")
 	w.finish(t)

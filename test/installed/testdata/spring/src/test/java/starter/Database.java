@@ -1,12 +1,8 @@
 package starter;
 
-/** Says which database the tests have. A test for only one of them has, for example, {@code @EnabledIf("starter.Database#isMariaDB")}. */
+/** Says which database the tests have. A test for MySQL and MariaDB has {@code @DisabledIf("starter.Database#isPostgreSQL")}. */
 public final class Database {
     private Database() {
-    }
-
-    public static boolean isMariaDB() {
-        return System.getenv("SPRING_DATASOURCE_URL").startsWith("jdbc:mariadb:");
     }
 
     public static boolean isPostgreSQL() {

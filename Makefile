@@ -40,7 +40,8 @@ TOOLS        = $(filter-out $(PRODUCT) $(shell $(GO) list $(PURE) ./test/lint),$
 TEST_MODULES := jepsen/bank/goteller test/browser/driver test/fencing/demo test/fencing/recipes test/opentelemetry
 MUTATE      := $(GO) run ./test/mutation/mutate
 CONFORMANCE := $(TEMP_DIR) $(GO) run ./test/conformance -ticketd bin/ticketd
-TAGS        := invariants,benchparts,canary,browser,compat,fencing,installed,proxies,shedlock
+WITH_DATABASES := postgresql=$$(test/database/install postgresql); mariadb=$$(test/database/install mariadb); PATH=$$PATH:$$postgresql:$$mariadb
+TAGS        := invariants,benchparts,canary,browser,compat,fencing,installed,jpa,proxies,shedlock
 # Inputs per fuzz target. A duration fails now and then before Go 1.27 (go.dev/issue/75804).
 FUZZTIME    ?= 100000x
 # The same for the clients in other languages, whose fuzzers are slower.
@@ -50,6 +51,8 @@ DURATION    ?= 2m
 SIM_SEED    ?= $(SEED)
 SEEDS       ?= 1000
 MUTANTS     ?= 300
+# How many programs `make jpa` runs on each database. If it is empty, 30, or 500 with NIGHTLY=1.
+JPA_PROGRAMS ?=
 # CI's sample of seeds changes with every change, and is the same when it is run again.
 TREE_SEED    = $(shell echo $$(( 0x$$(git rev-parse 'HEAD^{tree}' | cut -c1-8) )))
 # What `make bench` measures: see benchmarks/README.md.
@@ -193,9 +196,15 @@ installed: need-go ## install the last commit's clients into projects outside th
 	$(TEST) -count=1 -tags installed -skip TestSpring ./test/installed
 
 .PHONY: spring
-spring: need-go ## test the last commit's starter in an application outside the clone, with Spring Boot 3 and 4, PostgreSQL and faults
+spring: need-go ## test the last commit's starter in an application outside the clone, with Spring Boot 3 and 4, databases and faults
 	@.ci/install javac=default-jdk-headless mvn=maven
-	postgresql=$$(test/database/install postgresql); PATH=$$PATH:$$postgresql $(TEST) -count=1 -tags installed -run TestSpring ./test/installed
+	$(if $(filter 1,$(NIGHTLY)),mysql=$$(test/database/install mysql); PATH=$$mysql:$$PATH;) \
+	  $(WITH_DATABASES) $(TEST) -count=1 -tags installed -run TestSpring ./test/installed
+
+.PHONY: jpa
+jpa: need-go ## run random JPA programs with and without the starter's fence, on PostgreSQL and MariaDB (SEED=1 JPA_PROGRAMS=30)
+	@.ci/install javac=default-jdk-headless mvn=maven
+	$(WITH_DATABASES) $(TEST) -count=1 -tags jpa -v ./test/jpa -seed $(SIM_SEED) $(if $(JPA_PROGRAMS),-programs $(JPA_PROGRAMS))
 
 .PHONY: typescript
 typescript: build ## compile, lint and test our npm package
@@ -366,7 +375,7 @@ test-programs:
 .PHONY: ci
 ci: test-programs ## what CI runs, and how long each part took
 	@.ci/parts "build mutants" --then SIM_SEED=$(TREE_SEED) SEEDS=200 \
-	  "conformance interop python typescript java demo fencing jepsen compat" \
+	  "conformance interop python typescript java demo fencing jpa jepsen compat" \
 	  "test race" \
 	  "lint sim explore sim-canary cross-site"
 
@@ -379,5 +388,5 @@ nightly: test-programs ## what takes too long for CI, with all failures listed a
 	  --then NIGHTLY=1 test fuzz-go \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) TICKETD_IO_LOOPS=3 "interop jepsen jepsen-members" "sim explore" \
 	  --then NIGHTLY=1 SIM_SEED=$(TREE_SEED) \
-	  "conformance-full portable installed proxies shedlock spring jepsen-canary bank demo-fencing fencing-all deploy-check ansible-check image-check kubernetes-check" \
+	  "conformance-full portable installed proxies shedlock spring jpa jepsen-canary bank demo-fencing fencing-all deploy-check ansible-check image-check kubernetes-check" \
 	  "report-browser python-frameworks redis-py opentelemetry compat race race-tools lint-other actionlint fuzz-clients random-mutants"

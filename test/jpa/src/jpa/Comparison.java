@@ -1,0 +1,70 @@
+package jpa;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/** Runs programs with one fence, and compares that with its promises and with other runs of the same program. */
+final class Comparison {
+    /** How often each kind of run has occurred, which shows whether the programs test anything. */
+    final Map<String, Integer> tally = new TreeMap<>();
+    private final Application application;
+    private final Fencing fencing;
+
+    /** The promises that a run has broken, and its exception, if any. */
+    record Verdict(List<String> faults, RuntimeException failure) {
+        boolean isBad() {
+            return !faults.isEmpty();
+        }
+    }
+
+    Comparison(Application application, Fencing fencing) {
+        this.application = application;
+        this.fencing = fencing;
+    }
+
+    /** Alone, a program reads the same, ends in the same way and leaves the same rows as without the fence. */
+    Verdict alone(Program program) {
+        Run fenced = Run.alone(application, program, fencing);
+        List<String> faults = new ArrayList<>(fenced.ledger.faults);
+        count("alone", fenced);
+        if (fenced.excuse.isPresent()) { // it has lost a lock
+            return new Verdict(faults, fenced.failure);
+        }
+        Run plain = Run.alone(application, program, Fencing.NONE);
+        if (!fenced.outcome().equals(plain.outcome())) {
+            faults.add("the program " + fenced.outcome() + ", but without the fence it " + plain.outcome());
+        } else {
+            fenced.rows.differencesFrom(plain.rows).forEach(difference -> faults.add("only with the fence, " + difference));
+            if (!fenced.reads.equals(plain.reads)) {
+                faults.add("the program reads " + fenced.reads + ", but without the fence " + plain.reads);
+            }
+        }
+        return new Verdict(faults, fenced.failure);
+    }
+
+    /**
+     * Beside rivals, the {@link Referee} must not object. A program may fail only if the referee has an excuse, or if the program
+     * is right neither without the fence nor with the refresh of release 1.3.0.
+     */
+    Verdict besideRivals(Program program) {
+        Run fenced = Run.besideRivals(application, program, fencing);
+        List<String> faults = new ArrayList<>(fenced.ledger.faults);
+        count("beside rivals", fenced);
+        if (fenced.failure != null && fenced.excuse.isEmpty()) {
+            Stream.of(Fencing.NONE, Fencing.refreshingEverything(application.entities))
+                    .filter(other -> Run.besideRivals(application, program.firstSteps(fenced.stepsBegun), other).isRight()).findFirst()
+                    .ifPresent(other -> faults.add("the program " + fenced.outcome() + ", but that step is right with " + other));
+        }
+        return new Verdict(faults, fenced.failure);
+    }
+
+    private void count(String how, Run run) {
+        String end = run.failure == null ? "ended normally" : run.excuse.isPresent() ? "failed with an excuse" : "failed otherwise";
+        tally.merge(how + ", " + end, 1, Integer::sum);
+        tally.merge("commits of rivals", run.ledger.now(), Integer::sum);
+        tally.merge("runs in which a rival gave up", run.rivalGaveUp ? 1 : 0, Integer::sum);
+    }
+}

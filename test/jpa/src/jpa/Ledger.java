@@ -1,0 +1,67 @@
+package jpa;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import jpa.Key.Cell;
+import wallets.Part;
+
+/** What the database must hold, to judge by the commits that were reported in one run of a program, and what the rivals have done. */
+final class Ledger {
+    private static final long INITIAL_SUM = 1 + 2;
+
+    /** The promises that the run has broken. */
+    final List<String> faults = new ArrayList<>();
+    private final Map<Cell, Long> sums = new HashMap<>();
+    private final Map<Key, Integer> lastRivalCommit = new HashMap<>();
+    private final Map<Key, Long> rivalsVersion = new HashMap<>();
+    private int rivalCommits;
+
+    Ledger(List<Key> wallets) {
+        wallets.forEach(key -> create(sums, key));
+    }
+
+    static void create(Map<Cell, Long> sums, Key key) {
+        for (Part part : Part.values()) {
+            sums.put(key.cell(part), INITIAL_SUM);
+        }
+    }
+
+    /** Returns a copy. A deleted wallet has no cells. */
+    Map<Cell, Long> sums() {
+        return new HashMap<>(sums);
+    }
+
+    void commit(Map<Cell, Long> newSums) {
+        sums.clear();
+        sums.putAll(newSums);
+    }
+
+    boolean exists(Key key) {
+        return sums.containsKey(key.cell(Part.BALANCE));
+    }
+
+    /** Time is measured in the commits of rivals. */
+    int now() {
+        return rivalCommits;
+    }
+
+    void rivalCommitted(Key key) {
+        rivalCommits++;
+        lastRivalCommit.put(key, rivalCommits);
+    }
+
+    void rivalLeftVersion(Key key, long version) {
+        rivalsVersion.put(key, version);
+    }
+
+    boolean rivalCommittedSince(Key key, int time) {
+        return lastRivalCommit.getOrDefault(key, 0) > time;
+    }
+
+    /** Says whether a rival has changed the version, or deleted the versioned wallet, since it had this version. */
+    boolean isOutdated(Key key, long version) {
+        return key.isVersioned() && version < rivalsVersion.getOrDefault(key, 0L);
+    }
+}

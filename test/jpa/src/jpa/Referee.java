@@ -1,0 +1,243 @@
+package jpa;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+import jpa.Key.Cell;
+import wallets.Part;
+
+/**
+ * Watches what one {@link Actor} does and sees, and says when its transaction must not commit, and when it may fail. It knows
+ * the promises of docs/SPRING.md, and nothing of how the fence keeps them.
+ */
+final class Referee {
+    private static final int NEVER = Integer.MAX_VALUE;
+
+    private final Ledger ledger;
+    /** Is true for repeatable read, where a transaction sees the database as it was at its first read. */
+    private final boolean hasSnapshots;
+    private final Map<Key, Sighting> lastSightings = new HashMap<>();
+    /** When each wallet was first loaded, or last fenced. */
+    private final Map<Key, Integer> knownSince = new HashMap<>();
+    /** When a lock last passed the fence for the first time in its transaction. */
+    private int lastFence;
+    /** Between transactions, this is the next one, which will write what has been changed in the meantime. */
+    private Transaction transaction = new Transaction();
+
+    /** The version that the program got when it looked a wallet up or named it, and the time of the last fence before that. */
+    private record Sighting(long version, int lastFence) {
+    }
+
+    /** The amounts that a transaction adds to a cell and removes from it. None is in both. */
+    private record Change(long added, long removed) {
+        static final Change NONE = new Change(0, 0);
+
+        Change then(Change next) {
+            return new Change((added | next.added) & ~next.removed, removed | next.removed & ~added);
+        }
+    }
+
+    /** Its times are those of {@link Ledger#now}. */
+    private static final class Transaction {
+        int began = NEVER;
+        int firstRead = NEVER;
+        final Map<Cell, Change> changes = new HashMap<>();
+        final Set<Key> created = new HashSet<>();
+        final Set<Key> deleted = new HashSet<>();
+        final Set<Key> versionChecked = new HashSet<>();
+        /** For each wallet that the program has tried to change, what it knew at the first attempt. */
+        final Map<Key, Sighting> basis = new HashMap<>();
+        /** The same, only for the attempts that a version protects. */
+        final Map<Key, Sighting> versionedBasis = new HashMap<>();
+        final Set<Key> used = new HashSet<>();
+        final Set<Key> fenced = new HashSet<>();
+        /** When each lost lock was lost. */
+        final Map<Key, Integer> lost = new HashMap<>();
+        final Set<Key> lostDuringCommit = new HashSet<>();
+        /** These are faults only if the transaction commits. */
+        final List<String> staleReads = new ArrayList<>();
+        final List<String> excuses = new ArrayList<>();
+    }
+
+    Referee(Ledger ledger, boolean hasSnapshots) {
+        this.ledger = ledger;
+        this.hasSnapshots = hasSnapshots;
+    }
+
+    void began() {
+        transaction.began = ledger.now();
+    }
+
+    void readDatabase() {
+        if (transaction.began != NEVER) {
+            transaction.firstRead = Math.min(transaction.firstRead, ledger.now());
+        }
+    }
+
+    void contextCleared() {
+        knownSince.clear();
+    }
+
+    void used(Key key) {
+        transaction.used.add(key);
+    }
+
+    /** The program has looked the wallet up, or has named it in a call of the fence. */
+    void sawVersion(Key key, long version) {
+        lastSightings.put(key, new Sighting(version, lastFence));
+        knownSince.putIfAbsent(key, ledger.now());
+        boolean isDeleted = !expectedSums().containsKey(key.cell(Part.BALANCE));
+        if (transaction.fenced.contains(key) && (isDeleted || ledger.isOutdated(key, version))) {
+            transaction.staleReads.add("after its fence, the program got an outdated " + key);
+        }
+    }
+
+    long knownVersion(Key key) {
+        return lastSightings.get(key).version;
+    }
+
+    void read(Cell cell, long sum) {
+        Key key = cell.key();
+        boolean isProtected = transaction.fenced.contains(key) && !ledger.isOutdated(key, knownVersion(key));
+        Long expected = expectedSums().get(cell);
+        if ((isProtected || !ledger.rivalCommittedSince(key, 0)) && expected != null && expected != sum) {
+            transaction.staleReads.add("the program read " + Rows.amounts(sum) + " in " + cell + ", which held "
+                    + Rows.amounts(expected));
+        }
+    }
+
+    void changed(Cell cell, long added, long removed) {
+        transaction.changes.merge(cell, new Change(added, removed), Change::then);
+        noteBasis(cell.key(), cell.part().changesVersion());
+    }
+
+    void checkedVersion(Key key) {
+        transaction.versionChecked.add(key);
+        noteBasis(key, true);
+    }
+
+    void created(Key key) {
+        transaction.created.add(key);
+    }
+
+    void deleted(Key key) {
+        transaction.deleted.add(key);
+        noteBasis(key, true);
+    }
+
+    private void noteBasis(Key key, boolean changesVersion) {
+        transaction.basis.putIfAbsent(key, lastSightings.get(key));
+        if (changesVersion) {
+            transaction.versionedBasis.putIfAbsent(key, lastSightings.get(key));
+        }
+    }
+
+    void lost(Key key, boolean duringCommit) {
+        if (duringCommit) {
+            transaction.lostDuringCommit.add(key);
+        } else {
+            transaction.lost.put(key, ledger.now());
+        }
+    }
+
+    void callsFence(List<Key> locks) {
+        for (Key key : transaction.basis.keySet()) {
+            if (!transaction.fenced.contains(key) && ledger.rivalCommittedSince(key, knownSince.getOrDefault(key, NEVER))) {
+                transaction.excuses.add("the program and a rival had both changed " + key + " before the fence");
+            }
+        }
+        locks.forEach(key -> reasonToRefuse(key).ifPresent(transaction.excuses::add));
+        transaction.used.addAll(locks);
+    }
+
+    void passedFence(List<Key> locks) {
+        for (Key key : locks) {
+            reasonToRefuse(key).ifPresent(reason -> ledger.faults.add("the fence did not throw, although " + reason));
+            if (transaction.fenced.add(key)) {
+                lastFence = ledger.now();
+            }
+            knownSince.replace(key, ledger.now());
+        }
+    }
+
+    private Optional<String> reasonToRefuse(Key key) {
+        if (ledger.rivalCommittedSince(key, transaction.lost.getOrDefault(key, NEVER))) {
+            return Optional.of("a newer holder had claimed " + key);
+        }
+        if (hasSnapshots && ledger.rivalCommittedSince(key, transaction.firstRead)) {
+            return Optional.of("the snapshot was older than the commit of the last holder of " + key);
+        }
+        return Optional.empty();
+    }
+
+    /** The transaction has returned, or has thrown the exception which says that it has committed. */
+    void committed(boolean lossWasReported) {
+        List<String> objections = new ArrayList<>(transaction.staleReads);
+        transaction.versionedBasis.forEach((key, seen) -> {
+            if (ledger.isOutdated(key, seen.version) && reliesOnVersion(key)) {
+                objections.add("it rests on version " + seen.version + " of " + key + ", which a rival had changed");
+            }
+        });
+        Map<Cell, Long> sums = expectedSums();
+        transaction.changes.forEach((cell, change) -> {
+            if (change.added != 0 && !sums.containsKey(cell) && !transaction.deleted.contains(cell.key())) {
+                objections.add("it added to " + cell + ", which a rival had deleted");
+            }
+        });
+        unfenced(transaction.lost.keySet()).forEach(key -> objections.add("the lock " + key + " had been lost, and was not fenced"));
+        if (!lossWasReported) {
+            unfenced(transaction.lostDuringCommit).forEach(key -> objections.add("the loss of the lock " + key + " was not reported"));
+        }
+        objections.forEach(objection -> ledger.faults.add("a transaction has committed, although " + objection));
+        ledger.commit(sums);
+        if (!lossWasReported) { // otherwise the program ends here, and the exception needs an excuse
+            transaction = new Transaction();
+        }
+    }
+
+    private boolean reliesOnVersion(Key key) {
+        boolean isChanged = Stream.of(Part.values()).filter(Part::changesVersion)
+                .anyMatch(part -> !transaction.changes.getOrDefault(key.cell(part), Change.NONE).equals(Change.NONE));
+        return isChanged || transaction.deleted.contains(key) || transaction.versionChecked.contains(key);
+    }
+
+    private List<Key> unfenced(Set<Key> keys) {
+        return keys.stream().filter(key -> !transaction.fenced.contains(key)).toList();
+    }
+
+    /** Returns why the current transaction may fail even with a perfect fence, if there is a reason. */
+    Optional<String> excuse() {
+        List<String> excuses = new ArrayList<>(transaction.excuses);
+        if (!unfenced(transaction.lost.keySet()).isEmpty() || !unfenced(transaction.lostDuringCommit).isEmpty()) {
+            excuses.add("a lock was lost, and not fenced");
+        }
+        transaction.basis.forEach((key, seen) -> {
+            if (ledger.isOutdated(key, seen.version) && ledger.rivalCommittedSince(key, seen.lastFence)) {
+                excuses.add("after a rival had changed " + key + ", the program changed it without a fence and a new lookup");
+            }
+        });
+        for (Key key : transaction.used) {
+            if (!ledger.exists(key) && ledger.rivalCommittedSince(key, 0)) {
+                excuses.add("the program used " + key + ", which a rival had deleted");
+            }
+            if (hasSnapshots && ledger.rivalCommittedSince(key, transaction.began)) {
+                excuses.add("the program used " + key + ", whose last change may be missing from the snapshot");
+            }
+        }
+        return excuses.stream().findFirst();
+    }
+
+    /** Returns what the database would hold if the transaction committed now. */
+    private Map<Cell, Long> expectedSums() {
+        Map<Cell, Long> sums = ledger.sums();
+        transaction.created.forEach(key -> Ledger.create(sums, key));
+        transaction.changes.forEach((cell, change) -> sums.computeIfPresent(cell, (same, sum) -> sum & ~change.removed | change.added));
+        sums.keySet().removeIf(cell -> transaction.deleted.contains(cell.key()));
+        return sums;
+    }
+}

@@ -1,0 +1,12 @@
+package wallets;
+
+import jakarta.persistence.Embeddable;
+
+@Embeddable
+public class Address {
+    private long postcode;
+
+    Amounts amounts() {
+        return Amounts.inField(() -> postcode, sum -> postcode = sum);
+    }
+}

@@ -53,6 +53,12 @@ public class Increments {
         reached.accept("read");
         counter.increment();
         TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+            /** By now the starter has checked the lock, so only the fence can protect the commit. */
+            @Override
+            public void beforeCompletion() {
+                reached.accept("checked");
+            }
+
             @Override
             public void afterCommit() {
                 reached.accept("committed");

@@ -77,9 +77,16 @@ public final class Main {
     /** Shows that the checks can fail. */
     private void checkThatWrongFencesAreCaught() {
         System.out.println("Wrong fences, which must be caught:");
-        Fencing refreshing = Fencing.refreshingEverything(application.entities);
         wantCaught(Fencing.ALWAYS_THROWS, "but without the fence it ends normally", comparison -> comparison::alone);
         wantCaught(Fencing.ALWAYS_THROWS, "but that step is right with no fence", comparison -> comparison::besideRivals);
+        if ("1".equals(System.getenv("NIGHTLY"))) {
+            checkThatSubtlerFencesAreCaught();
+        }
+    }
+
+    /** These need more programs than CI has time for. */
+    private void checkThatSubtlerFencesAreCaught() {
+        Fencing refreshing = Fencing.refreshingEverything(application.entities);
         wantCaught(Fencing.NONE, "the database differs from the reported commits", comparison -> comparison::besideRivals);
         wantCaught(Fencing.NONE, "but that step is right with " + refreshing, comparison -> comparison::besideRivals);
         wantCaught(refreshing, "the database differs from the reported commits", comparison -> comparison::alone);

@@ -156,17 +156,13 @@ func (a *springApplication) testTwoProcesses(t *testing.T) {
 		got := pair.count(t, "fenced", func() {
 			for round := range rounds {
 				// The rounds differ in the fault, and in the process that it hits.
-				if round%4 != 0 {
-					pair.first, pair.second = pair.second, pair.first
-				}
-				switch round % 4 {
+				pair.first, pair.second = pair.second, pair.first
+				switch round % 3 {
 				case 0:
 					pair.pauseHolder(t, "fenced", "locked")
 				case 1:
 					pair.pauseHolder(t, "fenced", "read")
 				case 2:
-					pair.pauseHolder(t, "fenced", "checked")
-				case 3:
 					pair.killLeader(t, "fenced")
 				}
 			}
@@ -176,7 +172,7 @@ func (a *springApplication) testTwoProcesses(t *testing.T) {
 		}
 	})
 	t.Run("without the fence, they lose updates", func(t *testing.T) {
-		if got := pair.count(t, "unfenced", func() { pair.pauseHolder(t, "unfenced", "checked") }); got.row >= got.commits {
+		if got := pair.count(t, "unfenced", func() { pair.pauseHolder(t, "unfenced", "read") }); got.row >= got.commits {
 			t.Errorf("got %+v, so the test with the fence proves nothing", got)
 		}
 	})

@@ -50,9 +50,9 @@ public class Application {
     private void increment(String name, Consumer<String> reached) {
         switch (name) {
             case "fenced" -> increments.fenced(name, reached);
-            case "unfenced" -> increments.unfenced(name, reached);
+            case "unfenced" -> increments.withPlainLock(name, () -> increments.increment(name, reached));
             case "inside" -> inTransaction(() -> increments.unfenced(name, reached), reached);
-            case "early" -> inTransaction(() -> increments.withPlainLock(name, reached), reached);
+            case "early" -> inTransaction(() -> increments.withPlainLock(name, () -> increments.increment(name, reached)), reached);
             default -> throw new AssertionError("there is no counter " + name);
         }
     }

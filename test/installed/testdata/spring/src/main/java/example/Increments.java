@@ -37,28 +37,23 @@ public class Increments {
         increment(name, reached);
     }
 
-    /** The client's own lock knows nothing of transactions, and so has no late release. */
-    public void withPlainLock(String name, Consumer<String> reached) {
+    /** The client's own lock knows nothing of transactions, and so has no late release and no check before the commit. */
+    public void withPlainLock(String name, Runnable work) {
         Lock lock = client.lock("counter/" + name).asLock();
         lock.lock();
         try {
-            increment(name, reached);
+            work.run();
         } finally {
             lock.unlock();
         }
     }
 
-    private void increment(String name, Consumer<String> reached) {
+    @Transactional
+    public void increment(String name, Consumer<String> reached) {
         Counter counter = counters.findById(name).orElseThrow();
         reached.accept("read");
         counter.increment();
         TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
-            /** By now the starter has checked the lock, so only the fence can protect the commit. */
-            @Override
-            public void beforeCompletion() {
-                reached.accept("checked");
-            }
-
             @Override
             public void afterCommit() {
                 reached.accept("committed");

@@ -16,7 +16,7 @@ sealed interface FencedTransaction permits PostgreSqlTransaction, MySqlTransacti
             // MySQL's driver calls every server MySQL, and only the version tells them apart.
             boolean isMariaDb = product.equals("MariaDB") || database.getDatabaseProductVersion().contains("MariaDB");
             MySqlTimeouts.lowerForThisTransaction(dataSource, isMariaDb);
-            return new MySqlTransaction();
+            return new MySqlTransaction(dataSource);
         }
         return new PostgreSqlTransaction(connection); // the databases that are built on PostgreSQL have names of their own
     }

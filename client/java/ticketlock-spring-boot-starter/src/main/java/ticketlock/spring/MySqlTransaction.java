@@ -7,6 +7,11 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.SQLException;
 import java.sql.SQLTransactionRollbackException;
+import java.util.Collections;
+import java.util.Map;
+import java.util.WeakHashMap;
+import java.util.concurrent.ConcurrentHashMap;
+import javax.sql.DataSource;
 import ticketlock.FencedOffException;
 import ticketlock.Held;
 
@@ -44,6 +49,10 @@ final class MySqlTransaction implements FencedTransaction {
     private static final String COUNT_AND_MARK =
             "UPDATE ticket_fences SET writer_token = writer_token + ?, highest_token = ? WHERE lock_key = ? AND lock_place = ?";
 
+    /** What each grant found in the rows of its keys before it first wrote them. */
+    private static final Map<Held, Map<KeyInDatabase, Rows>> FOUND_BY_GRANT = Collections.synchronizedMap(new WeakHashMap<>());
+
+    private final DataSource dataSource;
     private final long mark = MARKS.nextLong();
     /** A claim that fails, as in a deadlock, may roll the transaction back before there is a mark. So that is final, as in PostgreSQL. */
     private boolean claimFailed;
@@ -55,9 +64,16 @@ final class MySqlTransaction implements FencedTransaction {
         }
 
         /** A reader changes no data, so a snapshot may miss its transaction. */
-        boolean showTheSameWritersAs(Rows other) {
-            return writerToken == other.writerToken && writerTransactions == other.writerTransactions;
+        boolean includeTheWritersOf(Rows other) {
+            return writerToken >= other.writerToken && writerTransactions >= other.writerTransactions;
         }
+    }
+
+    private record KeyInDatabase(DataSource dataSource, String key) {
+    }
+
+    MySqlTransaction(DataSource dataSource) {
+        this.dataSource = dataSource;
     }
 
     @Override
@@ -91,7 +107,7 @@ final class MySqlTransaction implements FencedTransaction {
         // This comes before the procedure, because a transaction sees a row that it has written itself whatever its snapshot is.
         // A stale token is left to the procedure, whose error does not invite another try.
         Rows latest = read(connection, READ_LATEST, key, held);
-        if (!latest.refuse(held) && !latest.showTheSameWritersAs(read(connection, READ_SNAPSHOT, key, held))) {
+        if (!latest.refuse(held) && !read(connection, READ_SNAPSHOT, key, held).includeTheWritersOf(leftByLastHolder(latest, key, held))) {
             throw oldSnapshot(held, null);
         }
         try (var call = connection.prepareStatement("CALL ticket_fence(?, ?, ?, ?)")) {
@@ -108,6 +124,13 @@ final class MySqlTransaction implements FencedTransaction {
             update.setInt(4, counterPlace(held));
             update.execute();
         }
+    }
+
+    /** A snapshot may miss the holder's own transactions, such as one with REQUIRES_NEW, as it does without the fence. */
+    private Rows leftByLastHolder(Rows latest, String key, Held held) {
+        Map<KeyInDatabase, Rows> found = FOUND_BY_GRANT.computeIfAbsent(held, grant -> new ConcurrentHashMap<>());
+        boolean isOwn = latest.writerToken() == held.token();
+        return found.merge(new KeyInDatabase(dataSource, key), latest, (first, now) -> isOwn ? first : now);
     }
 
     /** Has the SQLSTATE with which PostgreSQL refuses the same, so that Spring turns both into a ConcurrencyFailureException. */

@@ -143,6 +143,26 @@ class DatabaseFenceTest extends WithServer {
         assertThat(total()).isEqualTo(3);
     }
 
+    /** PostgreSQL refuses both under repeatable read, which is not its default. */
+    @Test
+    @DisabledIf("starter.Database#isPostgreSQL")
+    void aSnapshotMayMissTheHoldersOwnTransactionButThatHidesNoEarlierHolder() {
+        Consumer<Held> fenceInTwoTransactions = held -> {
+            otherTransaction(() -> fence.fence(held));
+            fencedIncrement(held);
+        };
+        transaction(() -> {
+            total();
+            holding(KEY, fenceInTwoTransactions);
+        });
+        assertThatThrownBy(() -> transaction(() -> {
+            total();
+            otherTransaction(() -> holding(KEY, this::fencedIncrement));
+            holding(KEY, fenceInTwoTransactions);
+        })).isInstanceOf(ConcurrencyFailureException.class);
+        assertThat(total()).isEqualTo(2);
+    }
+
     @Test
     void aRefusalThatTheProgramHasCaughtCommitsNothing() {
         Held stale = staleGrant();

@@ -288,7 +288,7 @@ class LoadedEntitiesTest extends WithDatabase {
     void anIdMayBeSpelledInAnotherWayThanInItsRow() {
         inRequest(() -> {
             jdbc.update("INSERT INTO member VALUES ('bob', 10)");
-            Member member = entities.find(Member.class, Database.isMariaDB() ? "BOB" : "bob");
+            Member member = entities.find(Member.class, Database.isPostgreSQL() ? "bob" : "BOB");
             rival("UPDATE member SET amount = 20");
             fenced(() -> assertThat(member.amount).isEqualTo(20));
         });

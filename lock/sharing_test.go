@@ -160,7 +160,7 @@ func TestStatsCountPositionsAndTimes(t *testing.T) {
 	table.Apply(GracePeriod, nil, &discard{})
 	restored := copyOf(t, table)
 	restored.Inherit(table)
-	if got, want := fmt.Sprint(restored.Stats()), "{3 1 2 {[1 0 0 0 0 0 0 1 0 0 0 0 0 0 0 0 0] 2} {[0 0 0 0 0 0 1 0 0 0 0 0 0 0 0 0 0] 1}}"; got != want {
+	if got, want := fmt.Sprint(restored.Stats()), "{2 3 1 2 {[1 0 0 0 0 0 0 1 0 0 0 0 0 0 0 0 0] 2} {[0 0 0 0 0 0 1 0 0 0 0 0 0 0 0 0 0] 1}}"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

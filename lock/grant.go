@@ -102,7 +102,7 @@ func (t *Table) grant(r requester, note noteID, since Time, keys []keyID) {
 		t.notifyWatchers(id, keys, 0)
 	}
 	o := t.newOutcome(Granted, r.conn, r.owner, t.keys.Bytes(keys[0]), len(keys))
-	o.Token, o.Place, o.HasPlace = g.token(), place, numbered
+	o.Token, o.Place, o.HasPlace, o.LeaseSeconds = g.token(), place, numbered, leaseSeconds(r.leaseMillis)
 	t.observers.sink.Outcome(o)
 }
 

@@ -26,10 +26,14 @@ type Outcome struct {
 	Place    int    // the grant's index in a semaphore, if HasPlace
 	HasPlace bool
 	Delayed  bool // a Released after which the grant still keeps its keys, until its delay is over
+	// LeaseSeconds is what is left of the lease after Granted or Kept, rounded up and at most 18 hours. Otherwise it means nothing.
+	LeaseSeconds uint16
 	// Refusal comes with the TimedOut of a Detailed request whose wait is over or was 0, if
 	// something is still in its way, and with Inspected. It may be kept.
 	Refusal *Refusal
 }
+
+func leaseSeconds(millis uint32) uint16 { return uint16((min(millis, 65_535_000) + 999) / 1000) }
 
 // PromisesTime reports whether a client concludes from o that a grant lasts for some time.
 func (o *Outcome) PromisesTime() bool { return o.Result == Granted || o.Result == Kept || o.Delayed }
@@ -37,7 +41,7 @@ func (o *Outcome) PromisesTime() bool { return o.Result == Granted || o.Result =
 // Sink takes outcomes in the order of docs/internals/TABLE.md. It must not call the Table, nor keep o.
 type Sink interface{ Outcome(o *Outcome) }
 
-// answer reports any outcome of a command but Granted.
+// answer reports any outcome of a command but Granted and Kept.
 func (t *Table) answer(v Result, c *command) {
 	o := t.newOutcome(v, c.conn, c.owner, c.keys.first, c.keys.count)
 	o.Token = c.token

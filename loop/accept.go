@@ -2,6 +2,7 @@ package loop
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"log/slog"
 	"net"
@@ -9,17 +10,19 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ticketing/lock"
+	"ticketing/loop/internal/admission"
 	"ticketing/proto"
 )
 
 // gate is what all listeners and frontends share to admit clients. Any goroutine.
 type gate struct {
-	conns             quota         // client connections, from the accept to the close
-	delayedRejections quota         // connections in phaseAuthFailed
-	lobby             lobby         // connections beyond conns
-	owners            owners        // whose the authenticated ones in conns are
-	tls               *tls.Config   // queues each handshake, and then uses Config.TLS
-	enrolments        chan struct{} // bounds the TLS clients that wait for a loop
+	conns             quota              // the slots in use, each from the accept to the close
+	delayedRejections quota              // connections in phaseAuthFailed
+	pending           pendingList        // connections beyond conns that are not open yet
+	registry          admission.Registry // the authenticated connections, by name and host
+	tls               *tls.Config        // queues each handshake, and then uses Config.TLS
+	enrolments        chan struct{}      // bounds the TLS clients that wait for a loop
 
 	descriptors  int           // how many file descriptors conns and lent may use together
 	lent         quota         // descriptors in use by HTTP connections and gateways
@@ -46,8 +49,12 @@ func (s *Server) ConnsMax() int {
 	return min(s.cfg.MaxConns, s.gate.descriptors-int(s.gate.lent.Load()))
 }
 
-// reserve counts a new client in gate.conns, or says why it is rejected.
-func (s *Server) reserve() (why proto.Reason) {
+// Connections counts the authenticated lock clients of this server, by name and by host. The name of a secret that
+// has none is empty, and a revoked secret keeps its last. Any goroutine.
+func (s *Server) Connections() admission.Counts { return s.gate.registry.Counts() }
+
+// takeSlot counts a client in gate.conns, or says why there is no slot for it.
+func (s *Server) takeSlot() (why proto.Reason) {
 	switch {
 	case s.drain.begun():
 		why = proto.ShuttingDown
@@ -59,30 +66,50 @@ func (s *Server) reserve() (why proto.Reason) {
 	return why
 }
 
-// mayMakeRoom reports whether a client that reserve has rejected might take another's place.
-func (s *Server) mayMakeRoom(nc net.Conn, why proto.Reason) bool {
-	host := ""
-	if !s.cfg.Proxies.HasPeer(nc) {
-		host = hostOf(nc.RemoteAddr().String())
+// unknownName stands for the name of a client that has not authenticated. No secret has it.
+const unknownName = "(unknown)"
+
+// hasChance reports whether a client for which takeSlot has failed might get in all the same. Any other is
+// rejected before its challenge, which makes every client back off.
+func (s *Server) hasChance(nc net.Conn, p *protocol, why proto.Reason) bool {
+	var u lock.User // a proxy names the host later
+	if s.cfg.Rights != nil {
+		u.Name = unknownName
 	}
-	return why == proto.TooManyConnections && s.gate.owners.mayHaveRoom(host)
+	if !s.cfg.Proxies.HasPeer(nc) {
+		u.Host = hostOf(nc.RemoteAddr().String())
+	}
+	r, known := &s.gate.registry, u.Name != unknownName && u.Host != ""
+	return why == proto.TooManyConnections &&
+		(r.HasChance(u, false) || p.hasRenewals && r.HasChance(u, true) && (!known || s.mayHoldLock(u)))
+}
+
+// hostOf must name a host as the table does, or "ticket top" would show its connections and its keys in two rows.
+func hostOf(address string) string { return lock.UserOf("", address).Host }
+
+// mayHoldLock asks the table about the clients of a host. It gives them the benefit of the doubt if the round is late.
+func (s *Server) mayHoldLock(u lock.User) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), lookUpTimeout)
+	defer cancel()
+	holds := false
+	return s.DoSlice(ctx, func() { holds = s.cfg.Sequencer.MayHoldLock(u) }) != nil || holds
 }
 
 // turnedAway reports a client that is rejected before its challenge.
 func (s *Server) turnedAway(nc net.Conn, why proto.Reason) {
 	s.metrics.rejected(why)
 	if why == proto.TooManyConnections {
-		s.admissions.refusedStranger(nc.RemoteAddr().String())
+		s.admissions.refused(unknownName, nc.RemoteAddr().String())
 	}
 }
 
-// release gives up a client's place: in the lobby if it is a guest, and otherwise in conns.
-func (g *gate) release(guest *guest, metrics *loopMetrics) {
-	if guest == nil {
+// release gives up a client's place among the pending connections, or its slot if it is not pending.
+func (g *gate) release(pending *pendingConn, metrics *loopMetrics) {
+	if pending == nil {
 		g.conns.release()
 		return
 	}
-	g.lobby.leave(guest)
+	g.pending.remove(pending)
 	metrics.rejected(proto.TooManyConnections)
 }
 
@@ -96,20 +123,26 @@ func (s *Server) assign() *ioLoop {
 // admitPlain rejects a client or hands it to an event loop. It returns only when the loop has
 // the connection, so that accepting cannot run ahead of serving.
 func (s *Server) admitPlain(nc net.Conn, p *protocol) {
-	var guest *guest
-	if why := s.reserve(); why != "" {
-		if s.mayMakeRoom(nc, why) {
-			guest = s.gate.lobby.enter(hostOf(nc.RemoteAddr().String()), true, nil)
-		}
-		if guest == nil {
-			s.turnedAway(nc, why)
-			reject(nc, p, why)
-			return
-		}
+	if c := s.screen(nc, p); c != nil {
+		s.enrolClient(nc, c)
+	}
+}
+
+// screen returns a connection that has a slot or is pending. Or it rejects the client, and returns nil.
+func (s *Server) screen(nc net.Conn, p *protocol) *conn {
+	var pending *pendingConn
+	why := s.takeSlot()
+	if why != "" && s.hasChance(nc, p, why) {
+		pending = s.gate.pending.add(hostOf(nc.RemoteAddr().String()), false, nil)
+	}
+	if why != "" && pending == nil {
+		s.turnedAway(nc, why)
+		reject(nc, p, why)
+		return nil
 	}
 	c := newConn(p, nil)
-	c.guest, c.mayNameClient = guest, s.cfg.Proxies.HasPeer(nc)
-	s.enrolClient(nc, c)
+	c.pending, c.hasSlot, c.mayNameClient = pending, pending == nil, s.cfg.Proxies.HasPeer(nc)
+	return c
 }
 
 // enrolClient hands a connection to an event loop, which keeps a duplicate of its descriptor,

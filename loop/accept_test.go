@@ -144,11 +144,11 @@ func TestSilentLatecomersOnTheTLSPortBlockNoClient(t *testing.T) {
 		cfg.MaxConns, cfg.Limits.Handshake = 1, time.Hour
 	})
 	first := ts.connect(t)
-	for range 2 * lobbyMax {
+	for range 2 * pendingMax {
 		ts.dialTLS(t) // and no handshake
 	}
 	require.Eventually(t, "the oldest are pushed out", func() bool {
-		return ts.metric(`ticketd_handshake_failures_total{why="tls"}`) == strconv.Itoa(lobbyMax)
+		return ts.metric(`ticketd_handshake_failures_total{why="tls"}`) == strconv.Itoa(pendingMax)
 	})
 	if got := ts.dialTLS(t).rest(); got != "too_many_connections\n" {
 		t.Errorf("one that speaks receives %q", got)

@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"bytes"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"ticketing/internal/proxied"
+	"ticketing/lock"
 	"ticketing/node/edge"
 	"ticketing/proto"
 	"ticketing/test/require"
@@ -124,11 +126,13 @@ func (s *site) leak(secret string, host, n int) (all []*client) {
 	return all
 }
 
-func (s *site) filed() int {
-	o := &s.gate.owners
-	o.lock()
-	defer o.mu.Unlock()
-	return o.admitted.count + o.revoked.count + o.surplus.count
+// filed rises with each connection that gets a slot.
+func (s *site) filed() (n int) {
+	counts := s.Connections()
+	for _, name := range []string{"", "a", "b", "c"} {
+		n += counts.ByName[name] + int(counts.OverQuota[name])
+	}
+	return n
 }
 
 func (s *site) wantRefused(secret string, host int) {
@@ -143,8 +147,8 @@ func (s *site) wantRefused(secret string, host int) {
 func (s *site) want(want ...string) {
 	s.t.Helper()
 	var got []string
-	for _, h := range s.ConnectionsByHost() {
-		got = append(got, fmt.Sprintf("%s %s: %d", h.Name, h.Host[len("192.0.2."):], h.Open))
+	for h, open := range s.Connections().ByHost {
+		got = append(got, fmt.Sprintf("%s %s: %d", h.Name, h.Host[len("192.0.2."):], open))
 	}
 	if slices.Sort(got); !slices.Equal(got, want) {
 		s.t.Fatalf("the connections are %q, want %q", got, want)
@@ -247,7 +251,9 @@ func TestAnOnlyConnectionIsNotEvicted(t *testing.T) {
 func TestWithoutNamesOrAProxyTheHostIsKnownBeforeTheChallenge(t *testing.T) {
 	ts := start(t, func(cfg *Config) { cfg.MaxConns = 2 })
 	for range 2 {
-		ts.connect(t).acquire(1, "k")
+		c := ts.connect(t)
+		c.write(proto.AppendRelease(nil, c.acquire(1, "k").Token, []byte("k")))
+		c.next()
 	}
 	if got := ts.dial(t).rest(); got != "too_many_connections\n" || !ts.log.has("largest_host=127.0.0.1 host_connections=2") {
 		t.Errorf("the same host receives %q, and the log has %s", got, ts.log.text())
@@ -262,7 +268,7 @@ func TestWithoutNamesOrAProxyTheHostIsKnownBeforeTheChallenge(t *testing.T) {
 	c.acquire(1, "another-host")
 }
 
-func TestAGuestIsToldThatTheServerIsFullAndThenThatItMayGoOn(t *testing.T) {
+func TestAPendingClientIsToldThatTheServerIsFullAndThenThatItMayGoOn(t *testing.T) {
 	s := startSite(t, 2)
 	full := func(c *client, secret string) bool {
 		challenge := proto.Challenge{Nonce: c.nonce()}
@@ -304,23 +310,6 @@ func TestAConnectionInUseIsNeverEvicted(t *testing.T) {
 	}
 }
 
-// The victim is chosen on another goroutine than the one that reads its requests.
-func TestARequestAfterTheClaimSavesAConnection(t *testing.T) {
-	s := startSite(t, 2)
-	leaked := s.leak("a", 1, 2)
-	newcomer := &seat{account: &Account{Name: "b"}}
-	v, ok := s.gate.owners.claim(newcomer, s.fake.HasBoundLock)
-	if !ok {
-		t.Fatal("no victim")
-	}
-	leaked[0].acquire(1, "bound")
-	s.visit(t, func(f *frontend) {
-		if f == v.frontend && f.claimHolds(v.conn) {
-			t.Error("it would be closed")
-		}
-	})
-}
-
 func TestKeepAlivesAreNoActivityButRequestsAre(t *testing.T) {
 	s := startSite(t, 3)
 	leaked := s.leak("a", 1, 3)
@@ -341,21 +330,16 @@ func (s *site) holders(secret string, host, n int) (all []*client) {
 	return all
 }
 
-func TestAHolderIsEvictedOnlyAsTheLastOfAnOwnerThatHasMostOfTheServer(t *testing.T) {
+func TestAHolderIsEvictedOnlyOnceItsLeaseHasEnded(t *testing.T) {
 	s := startSite(t, 6)
 	renewing := s.arrive("a", 1, proto.AppendKeep(nil, 1, 30, []byte("k"))...)
 	renewing.next()
-	s.pass(t, s.clock, time.Millisecond)
-	s.holders("a", 1, 4)
-	newest := s.leak("a", 3, 1)[0]
+	s.pass(t, s.clock, time.Second)
+	s.holders("a", 1, 5)
+	s.wantRefused("b", 2)
+	s.pass(t, s.clock, fakeLeaseSeconds*time.Second-time.Second)
 	s.holder("b", 2, "k")
-	wantClosed(newest)
-	s.holder("c", 2, "k")
 	wantClosed(renewing)
-
-	s = startSite(t, 6)
-	s.holders("a", 1, 3)
-	s.holders("b", 1, 3)
 	s.wantRefused("c", 2)
 }
 
@@ -374,23 +358,130 @@ func TestALeakCostsALargerTeamNoLock(t *testing.T) {
 	}
 }
 
-func TestALeakOfLocksAndConnectionsLeavesOthersATenth(t *testing.T) {
-	s := startSite(t, 22)
-	s.holders("a", 1, 22)
-	s.holders("b", 2, 2)
-	s.wantRefused("b", 2)
-	s.want("a 1: 20", "b 2: 2")
+// mayHold makes the table say that the name holds a lock on a host.
+func (s *site) mayHold(name string, host int) {
+	s.fake.mu.Lock()
+	defer s.fake.mu.Unlock()
+	s.fake.holders = append(s.fake.holders, lock.User{Name: name, Host: fmt.Sprint("192.0.2.", host)})
 }
 
-func TestHoldersAreTakenFromTheLargestHost(t *testing.T) {
-	for _, newcomer := range []string{"a", "b"} {
-		s := startSite(t, 7)
-		s.holders("a", 1, 2)
-		leaked := s.holders("a", 2, 5)
-		s.holder(newcomer, 3, "k")
-		s.want("a 1: 2", "a 2: 4", newcomer+" 3: 1")
-		wantClosed(leaked[0])
+// inReserve returns a connection that has sent an acquire, and has had a probe answered in place of it.
+func (s *site) inReserve(secret string, host int, key string) *client {
+	s.t.Helper()
+	c := s.arrive(secret, host, proto.AppendRelease(acquire(1, key), 1, []byte("probe"))...)
+	if got, err := c.Next(); got.Op != 'R' || slices.Contains(s.fake.keys(), key) {
+		s.t.Fatalf("got %v, %v, and the sequencer has seen %q", got, err, s.fake.keys())
 	}
+	return c
+}
+
+func renewInReserve(c *client) {
+	c.t.Helper()
+	c.write(proto.AppendKeep(nil, 7, 30, []byte("k")))
+	kept, _ := c.Next()
+	if granted, _ := c.Next(); kept.Op != 'K' || granted.Op != 'A' {
+		c.t.Fatalf("got %v and %v", kept, granted)
+	}
+}
+
+func TestAConnectionThatRenewsInTheReserveTakesAnIdleSlot(t *testing.T) {
+	for _, port := range []listenerKind{plainListener, tlsListener} {
+		s := startSite(t, 4, func(cfg *Config) { cfg.IOLoops = 3 })
+		s.port = port
+		leaked := s.leak("a", 1, 4)
+		s.wantRefused("a", 1)
+		s.mayHold("a", 1)
+		renewInReserve(s.inReserve("a", 1, "next"))
+		wantClosed(leaked[0])
+		s.want("a 1: 4")
+		s.wantMetrics(map[string]string{"ticketd_connections": "4", "ticketd_connections_total": "5", tooManyConnections: "1"})
+	}
+}
+
+func TestAConnectionStaysInTheReserveOnlyWhileItsLeaseRuns(t *testing.T) {
+	s := startSite(t, 4)
+	for range 4 {
+		s.arrive("a", 1, acquire(1, "wait")...)
+	}
+	require.Eventually(t, "all wait", func() bool { return len(s.fake.keys()) == 4 })
+	s.mayHold("b", 2)
+	holder, other := s.inReserve("b", 2, "next"), s.inReserve("b", 2, "never")
+	renewInReserve(holder)
+	s.pass(t, s.clock, trialTime)
+	if got := other.rest(); got != "" || slices.Contains(s.fake.keys(), "never") {
+		t.Errorf("the connection that did not renew receives %q, and the sequencer has seen %q", got, s.fake.keys())
+	}
+	s.wantMetrics(map[string]string{"ticketd_connections": "4", tooManyConnections: "1", `ticketd_connections_refused_total{name="b"}`: "1"})
+	holder.acquire(2, "still-open")
+	s.pass(t, s.clock, fakeLeaseSeconds*time.Second)
+	wantClosed(holder)
+}
+
+func TestOneHostCannotFillTheReserve(t *testing.T) {
+	s := startSite(t, 4)
+	s.holders("a", 1, 4)
+	s.mayHold("a", 1)
+	s.mayHold("a", 2)
+	oldest := s.inReserve("a", 1, "never")
+	s.pass(t, s.clock, time.Millisecond)
+	for range reserveMax - 1 {
+		s.inReserve("a", 1, "never")
+	}
+	s.wantRefused("a", 1)
+	renewInReserve(s.inReserve("a", 2, "next"))
+	wantClosed(oldest)
+}
+
+func TestAFloodOfAcquiresInTheReserveIsCutOffWithoutAFrame(t *testing.T) {
+	s := startSite(t, 4)
+	s.holders("a", 1, 4)
+	s.mayHold("a", 1)
+	c, frame := s.inReserve("a", 1, "never"), acquire(2, "never")
+	_, _ = c.Write(bytes.Repeat(frame, 2*queuedBytesMax/len(frame))) // it may be cut off
+	s.wantMetrics(map[string]string{tooManyConnections: "1", "ticketd_bad_frames_total": "0"})
+}
+
+func TestAClientThatEndsTLSWhileItWaitsForASlotLeavesItFree(t *testing.T) {
+	s := startSite(t, 2)
+	s.port = tlsListener
+	s.leak("a", 1, 2)
+	s.driver.halt()
+	c := s.arrive("b", 2)
+	require.NoError(t, c.Conn.Conn.(*tls.Conn).CloseWrite())
+	require.Eventually(t, "it is closing", func() bool {
+		return s.sum(t, func(c *conn) int { return map[phase]int{phaseClosing: 1}[c.phase] }) == 1
+	})
+	s.driver.busy.Store(false)
+	s.round(t)
+	s.visit(t, func(*frontend) {})
+	s.visit(t, func(*frontend) {})
+	c.Close()
+	s.wantMetrics(map[string]string{tooManyConnections: "1", "ticketd_connections": "1"})
+}
+
+func TestWire3HasNoRenewalsAndSoNoReserve(t *testing.T) {
+	s := startSite(t, 4)
+	s.port = wire3Listener
+	s.holders("a", 1, 4)
+	s.mayHold("a", 1)
+	s.wantRefused("a", 1)
+}
+
+func TestWithoutNamesOnlyAHostWithALockIsChallengedForTheReserve(t *testing.T) {
+	ts := start(t, func(cfg *Config) { cfg.MaxConns = 4 })
+	for range 4 {
+		ts.connect(t).acquire(1, "k")
+	}
+	require.Eventually(t, "a rejection", func() bool { // a late round would lead to a challenge
+		line, _ := ts.dial(t).In.ReadString('\n')
+		return line == "too_many_connections\n"
+	})
+	ts.fake.mu.Lock()
+	ts.fake.holders = []lock.User{{Host: "127.0.0.1"}}
+	ts.fake.mu.Unlock()
+	c := ts.dial(t)
+	c.write(append(answer("", c.nonce()), acquire(1, "next")...))
+	renewInReserve(c)
 }
 
 // Without a rights file, the connections of a replaced secret go on renewing their locks.
@@ -422,7 +513,7 @@ func TestARevokedSecretsIdleConnectionsGoFirstAndAll(t *testing.T) {
 
 func TestClientsWithAWrongSecretKeepNobodyOut(t *testing.T) {
 	s := startSite(t, 2)
-	for i := range 2 + 2*lobbyMax {
+	for i := range 2 + 2*pendingMax {
 		s.arrive("wrong", 1)
 		s.wantMetrics(map[string]string{`ticketd_handshake_failures_total{why="digest"}`: strconv.Itoa(i + 1)})
 		s.visit(t, func(*frontend) {})
@@ -443,11 +534,11 @@ func TestConnectionsFollowARename(t *testing.T) {
 	s.want("b 1: 1", "new 1: 2")
 	first.Close()
 	require.Eventually(t, "the close is counted", func() bool {
-		return maps.Equal(s.ConnectionsByName(), map[string]NameConnections{"b": {Open: 1}, "new": {Open: 1}})
+		return maps.Equal(s.Connections().ByName, map[string]int{"b": 1, "new": 1})
 	})
 }
 
-func TestAGuestThatWaitsForAStalledSequencerCostsNothingLasting(t *testing.T) {
+func TestAPendingClientThatWaitsForAStalledSequencerCostsNothingLasting(t *testing.T) {
 	s := startSite(t, 2)
 	s.leak("a", 1, 2)
 	s.driver.halt()
@@ -467,11 +558,11 @@ func TestAGuestThatWaitsForAStalledSequencerCostsNothingLasting(t *testing.T) {
 	s.wantMetrics(map[string]string{tooManyConnections: "3", "ticketd_connections": "2"})
 }
 
-func TestAFullLobbyKeepsItsHandshakesAndComputesNoOthers(t *testing.T) {
+func TestAFullPendingListKeepsItsHandshakesAndComputesNoOthers(t *testing.T) {
 	s := startSite(t, 2)
 	s.leak("a", 1, 2)
 	var silent []*client
-	for range lobbyMax {
+	for range pendingMax {
 		silent = append(silent, s.dial(t))
 		silent[len(silent)-1].nonce()
 	}
@@ -481,26 +572,26 @@ func TestAFullLobbyKeepsItsHandshakesAndComputesNoOthers(t *testing.T) {
 	if nc, err := tls.Dial("tcp", s.AddrTLS().String(), &tls.Config{InsecureSkipVerify: true}); err == nil {
 		t.Errorf("a handshake was computed: %v", nc.Close())
 	}
-	s.pass(t, s.clock, lobbyStay)
+	s.pass(t, s.clock, pendingStay)
 	s.holder("b", 2, "k")
 	wantClosed(silent[0])
 }
 
-func TestOneHostCannotFillTheLobby(t *testing.T) {
-	l, closed := lobby{clock: newTestClock().read}, 0
-	for range lobbyMax {
-		l.enter("leaker", true, func() { closed++ })
+func TestOneHostCannotFillThePendingList(t *testing.T) {
+	l, closed := pendingList{clock: newTestClock().read}, 0
+	for range pendingMax {
+		l.add("leaker", false, func() { closed++ })
 	}
 	in := 0
-	for range lobbyMax {
-		if l.enter("other", true, nil) != nil {
+	for range pendingMax {
+		if l.add("other", false, nil) != nil {
 			in++
 		}
-		if l.enter("leaker", true, nil) != nil || l.enter("third", false, nil) != nil {
-			t.Fatal("the leaker, or a guest without hope, has pushed another out")
+		if l.add("leaker", false, nil) != nil || l.add("third", true, nil) != nil {
+			t.Fatal("the leaker, or a rejected connection, has pushed another out")
 		}
 	}
-	if want := (lobbyMax + 2) / 3; in != want || closed != want {
+	if want := (pendingMax + 2) / 3; in != want || closed != want {
 		t.Errorf("%d got in and %d were closed, want %d", in, closed, want)
 	}
 }
@@ -516,10 +607,10 @@ func TestAnIdleConnectionBeyondTheQuotaIsClosedOnEveryPort(t *testing.T) {
 		s.reload("a", Account{Name: "a", MaxConns: 2})
 		leaked := s.leak("a", 1, 3)
 		s.leak("b", 2, 3)
-		if got := s.ConnectionsByName()["a"]; got != (NameConnections{Open: 2, OverQuota: 1}) || s.surplusAtTheEdges() != 1 {
+		if got := s.Connections(); got.ByName["a"] != 2 || got.OverQuota["a"] != 1 || s.surplusAtTheEdges() != 1 {
 			t.Errorf("got %+v, and %d surplus", got, s.surplusAtTheEdges())
 		}
-		s.pass(t, s.clock, surplusStay)
+		s.pass(t, s.clock, trialTime)
 		wantClosed(leaked[2])
 		s.wantMetrics(map[string]string{"ticketd_connections": "5"})
 		s.wantLog("name=a client=192.0.2.1:40000 max_connections=2")
@@ -539,7 +630,7 @@ func TestAQuotaEndsNoLockAndNoWait(t *testing.T) {
 	}
 	require.Eventually(t, "it waits", func() bool { return slices.Contains(s.fake.keys(), "wait") })
 	for range 3 {
-		s.pass(t, s.clock, surplusStay)
+		s.pass(t, s.clock, trialTime)
 	}
 	wantClosed(releasing)
 	s.want("a 1: 1", "a 2: 1")
@@ -550,7 +641,7 @@ func TestAReloadOfTheQuotaClosesNothingAndMakesRoomAtOnce(t *testing.T) {
 	s := startSite(t, 9)
 	s.leak("a", 1, 3)
 	s.reload("a", Account{Name: "a", MaxConns: 1})
-	s.pass(t, s.clock, surplusStay)
+	s.pass(t, s.clock, trialTime)
 	surplus := s.leak("a", 2, 2)
 	s.want("a 1: 3")
 	s.reload("a", Account{Name: "a", MaxConns: 4})
@@ -558,11 +649,12 @@ func TestAReloadOfTheQuotaClosesNothingAndMakesRoomAtOnce(t *testing.T) {
 	surplus[1].next()
 	s.want("a 1: 3", "a 2: 1")
 	s.reload("a", Account{Name: "a"})
-	s.pass(t, s.clock, surplusStay)
+	s.pass(t, s.clock, trialTime)
 	s.want("a 1: 3", "a 2: 2")
 }
 
 func TestTheSurplusOfANameIsBoundedAndEvictsNobodyElse(t *testing.T) {
+	const surplusMax = 64 // as SECURITY.md says
 	s := startSite(t, 2*surplusMax)
 	s.reload("a", Account{Name: "a", MaxConns: 1})
 	leaked := s.leak("a", 1, 1+surplusMax)

@@ -25,6 +25,7 @@ type Sequencer interface {
 	Persisted(seq uint64)
 	Drain()
 	HasBoundLock(lock.Conn) bool
+	MayHoldLock(lock.User) bool
 	EndRound(now consensus.MonotonicTime, out *node.Output)
 	transport.Sequencer
 }

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"ticketing/consensus"
+	"ticketing/lock"
+	"ticketing/loop/internal/admission"
 	"ticketing/loop/internal/socket"
 	"ticketing/node/edge"
 )
@@ -49,7 +51,7 @@ type phase uint8
 const (
 	// phaseChallenged: the client has yet to authenticate. At the deadline it is sent away.
 	phaseChallenged phase = iota
-	// phaseQueued: a guest has authenticated, and waits for a place. At the deadline it is refused.
+	// phaseQueued: a pending connection has authenticated, and waits for a slot. At the deadline it is refused.
 	phaseQueued
 	// phaseOpen: requests are read. At the deadline a keep-alive may be due.
 	phaseOpen
@@ -70,6 +72,7 @@ type conn struct {
 	protocol  *protocol
 	handshake handshake   // nil once the connection is open
 	client    edge.Client // set when the client has authenticated
+	account   Account     // of its secret at that time
 	// edge is set in phaseOpen and phaseMalformed, and nil in all other phases. So the edge
 	// hears of the end of a connection exactly once, when detach clears this field.
 	edge      *edge.Conn
@@ -79,12 +82,18 @@ type conn struct {
 	mayNameClient bool
 	lastSent      consensus.MonotonicTime // the next keep-alive is counted from here
 
-	seat       seat
-	guest      *guest                  // nil unless it is in the lobby, and so not counted in gate.conns
-	replaced   bool                    // it was evicted, and a guest has its count in gate.conns
-	surplus    bool                    // the loop's copy of seat.surplus
-	busy       bool                    // it has sent a request, and has not been idle since
-	lastAnswer consensus.MonotonicTime // when it last became idle
+	// Other goroutines use these three to choose a victim. id is set before entry.IdleAt first changes, and stays 0
+	// if the connection is never opened.
+	entry    admission.Conn
+	frontend *frontend
+	id       lock.Conn
+
+	hasSlot   bool          // it is counted in gate.conns
+	pending   *pendingConn  // nil unless it is pending
+	reserve   *reserveCodec // nil unless it is in the reserve, and its acquires are kept back
+	searching bool          // it is between findSlot and endSearch
+	overQuota bool          // it is beyond its name's quota
+	busy      bool          // it has sent a request, and has not been sent all its answers since
 
 	// queuedBytes is the length of edge.Output when a full socket last kept it from being
 	// written, and 0 after a write. It leaves out the newest answers, so that one large burst
@@ -101,8 +110,8 @@ type conn struct {
 
 func newConn(p *protocol, secure *socket.TLS) *conn {
 	c := &conn{link: newLink(secure), protocol: p, heapIndex: nowhere, backlogIndex: nowhere}
-	c.seat.conn = c
-	c.seat.idle.Store(notIdle)
+	c.entry.Context = c
+	c.entry.IdleAt.Store(admission.InUse)
 	return c
 }
 
@@ -110,19 +119,19 @@ func newConn(p *protocol, secure *socket.TLS) *conn {
 // rest is an incomplete frame, which the caller passes again with the next bytes. The
 // connection may be closed when it returns.
 func (f *frontend) handleBytes(c *conn, b []byte) (used int) {
-	f.fetchAnswers() // so that requests are admitted by the latest news of who leads
+	f.fetchBetweenTurns() // so that requests are admitted by the latest news of who leads
 	if c.phase == phaseChallenged {
 		used = f.handleFirstBytes(c, b)
 	}
+	if c.phase == phaseQueued && len(b)-used > queuedBytesMax ||
+		c.phase == phaseOpen && c.reserve != nil && len(c.reserve.keptBack) > queuedBytesMax {
+		f.refuse(c)
+	}
 	switch c.phase {
-	case phaseChallenged:
-	case phaseQueued:
-		if len(b)-used > queuedBytesMax {
-			f.refuse(c)
-		}
+	case phaseChallenged, phaseQueued:
 	case phaseOpen:
-		if c.surplus {
-			f.promote(c)
+		if c.overQuota {
+			f.checkQuota(c)
 		}
 		n := f.edge.Receive(c.edge, b[used:])
 		if !c.busy && c.edge.Inflight() > 0 { // keep-alives and denied requests are no activity
@@ -189,8 +198,8 @@ func (f *frontend) expire() {
 		}
 		switch c.phase {
 		case phaseOpen:
-			if c.surplus {
-				f.reviewSurplus(c)
+			if c.onTrial() {
+				f.review(c)
 			} else {
 				f.keepAlive(c)
 			}

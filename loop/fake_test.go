@@ -27,9 +27,10 @@ type fakeSequencer struct {
 	seq                      uint64
 
 	// Tests set these.
-	lost  error
-	stuck bool // never Idle
-	wake  consensus.MonotonicTime
+	lost    error
+	stuck   bool // never Idle
+	holders []lock.User
+	wake    consensus.MonotonicTime
 
 	// Tests look at these.
 	token      uint64
@@ -40,6 +41,9 @@ type fakeSequencer struct {
 	largest    int      // requests in one entry
 	flushed    []consensus.MonotonicTime
 }
+
+// fakeLeaseSeconds is the length of every lease, whatever was asked for.
+const fakeLeaseSeconds = 30
 
 func newFakeReplica() *fakeSequencer {
 	return &fakeSequencer{
@@ -118,11 +122,16 @@ func (f *fakeSequencer) grant(c lock.Command) {
 func (f *fakeSequencer) answer(c lock.Command, v lock.Result) {
 	f.downs[exchange.EdgeOf(c.Conn)].Add(&lock.Outcome{
 		Result: v, Conn: c.Conn, Owner: c.Owner, Token: c.Token, Key: []byte(c.Key), Keys: max(1, len(c.Set)),
+		LeaseSeconds: fakeLeaseSeconds,
 	})
 }
 
 func (f *fakeSequencer) HasBoundLock(c lock.Conn) bool {
 	return look(f, func() bool { return slices.Contains(f.bound, c) })
+}
+
+func (f *fakeSequencer) MayHoldLock(u lock.User) bool {
+	return look(f, func() bool { return slices.Contains(f.holders, u) })
 }
 
 func (f *fakeSequencer) Drain() {

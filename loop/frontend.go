@@ -28,7 +28,7 @@ type frontend struct {
 	driver      *driver
 	traffic     *traffic.Meter
 	admissions  *admissionLog
-	reserve     func() proto.Reason // Server.reserve
+	takeSlot    func() proto.Reason // Server.takeSlot
 	box         *mailbox
 	// call runs a function on the frontend's loop, and any goroutine may use it. read handles the
 	// bytes that a connection has left unused. The loop sets both.
@@ -61,7 +61,7 @@ func (s *Server) newFrontend(wake func()) *frontend {
 	f := &frontend{
 		clock: s.cfg.Clock, limits: &s.cfg.Limits, auth: &s.cfg.Auth, log: s.cfg.Log, misdirected: &s.misdirected,
 		metrics: s.metrics, gate: &s.gate, life: &s.life, drain: &s.drain, driver: &s.driver,
-		admissions: &s.admissions, reserve: s.reserve,
+		admissions: &s.admissions, takeSlot: s.takeSlot,
 		box: box, edge: edge.New(box.edge), timer: newWakeTimer(wake), traffic: &s.traffic,
 	}
 	f.timing.requests.Histogram = s.metrics.requestSeconds
@@ -77,6 +77,7 @@ func (f *frontend) exchangeAndRespond() (drive bool) {
 	}
 	f.timer.ack()
 	f.now = f.clock()
+	f.edge.Now = f.now
 	phase := f.drain.phase() // before the answers are fetched: see continueDrain
 	f.fetchAnswers()
 	f.timing.submitting(f.edge)
@@ -105,6 +106,14 @@ func (f *frontend) exchangeAndRespond() (drive bool) {
 func (f *frontend) respondToChanged() {
 	if f.closing.phase != closingWithholding {
 		f.edge.VisitChanged(func(c *edge.Conn) { f.respond(c.Context.(*conn)) })
+	}
+}
+
+// fetchBetweenTurns is fetchAnswers for a caller whose f.now may be old. Leases must not be counted from that.
+func (f *frontend) fetchBetweenTurns() {
+	if f.box.hasDelivery.Load() {
+		f.edge.Now = f.clock()
+		f.fetchAnswers()
 	}
 }
 

@@ -4,8 +4,12 @@ import (
 	"errors"
 
 	"ticketing/internal/proxied"
+	"ticketing/loop/internal/admission"
 	"ticketing/node/edge"
 )
+
+// Account is what a client's secret stands for.
+type Account = admission.Account
 
 // Auth says who may connect. Its functions are called for each client, on any goroutine.
 type Auth struct {
@@ -30,15 +34,15 @@ func (a *Auth) secrets() [][]byte {
 // connOpened sends a new connection its challenge. The connection may be closed when it
 // returns.
 func (f *frontend) connOpened(c *conn) {
-	if c.guest == nil {
+	if c.pending == nil {
 		f.metrics.connsTotal.Inc()
-	} else if !f.gate.lobby.follow(c.guest, func() { f.call(c.closeGuest) }) {
+	} else if !f.gate.pending.setClose(c.pending, func() { f.call(c.closePending) }) {
 		c.link.close()
 		return
 	}
-	c.seat.frontend = f
-	f.fetchAnswers() // the challenge depends on which rules are active
-	c.handshake = c.protocol.newHandshake(f.edge, c.guest != nil)
+	c.frontend = f
+	f.fetchBetweenTurns() // the challenge depends on which rules are active
+	c.handshake = c.protocol.newHandshake(f.edge, c.pending != nil)
 	if c.protocol.gateway && !f.edge.Extended() {
 		// This member has not yet applied the rules that a gateway needs, so it must try another.
 		f.finish(c, nil)
@@ -48,9 +52,9 @@ func (f *frontend) connOpened(c *conn) {
 	f.write(c, c.handshake.challenge())
 }
 
-// closeGuest closes a connection that was pushed out of the lobby, unless it has got in meanwhile.
-func (c *conn) closeGuest() {
-	if c.guest != nil && c.phase != phaseClosed {
+// closePending closes a connection that was pushed out of the pending list, unless it has got in meanwhile.
+func (c *conn) closePending() {
+	if c.pending != nil && c.phase != phaseClosed {
 		c.link.close()
 	}
 }
@@ -96,8 +100,7 @@ func (f *frontend) handleAuth(c *conn, b []byte) (used int) {
 		if rights := f.auth.Rights; rights != nil {
 			c.client.Rights = rights(secret, c.client.Address)
 		}
-		c.seat.host = hostOf(c.client.Address)
-		f.gate.owners.identify(&c.seat, secret)
+		c.account = f.gate.registry.Identify(&c.entry, secret, hostOf(c.client.Address))
 		f.admit(c)
 	}
 	return used
@@ -144,11 +147,11 @@ func (f *frontend) delayRejection(c *conn) {
 	c.phase = phaseAuthFailed
 	f.deadlines.set(c, until)
 	// The leaked clients of a revoked secret come back like this, and must not keep others out either.
-	if c.guest != nil {
-		f.gate.lobby.giveUp(c.guest)
+	if c.pending != nil {
+		c.pending.rejected.Store(true)
 		f.write(c, c.protocol.keepAlive) // its client waits for this before it reads frames
 		return
 	}
-	c.seat.idle.Store(idleSince(f.now, false))
-	f.gate.owners.addRejected(&c.seat)
+	c.entry.IdleAt.Store(uint64(f.now))
+	f.gate.registry.AddRejected(&c.entry)
 }

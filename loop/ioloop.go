@@ -9,6 +9,7 @@ import (
 	"github.com/panjf2000/gnet/v2"
 
 	"ticketing/consensus"
+	"ticketing/proto"
 )
 
 // ioLoop is a gnet event loop with the frontend of its clients. The first one also reads
@@ -192,8 +193,13 @@ func (l *ioLoop) unassign(c *conn) {
 		l.gate.lent.release()
 		return
 	}
-	l.gate.owners.remove(&c.seat)
-	if !c.replaced {
-		l.gate.release(c.guest, l.metrics)
+	l.gate.registry.Remove(&c.entry)
+	if c.hasSlot {
+		l.gate.conns.release()
+	}
+	if c.pending != nil {
+		l.gate.release(c.pending, l.metrics)
+	} else if c.reserve != nil {
+		l.metrics.rejected(proto.TooManyConnections)
 	}
 }

@@ -67,8 +67,8 @@ const (
 	ConnsMax = 1_000_000
 
 	// descriptorsReserved are kept for all that is not a client: the store,
-	// the log, HTTP, peers, the lobby, and the second descriptor that a connection has
-	// while it is enrolled.
+	// the log, HTTP, peers, pending connections, the reserve, and the second descriptor that a
+	// connection has while it is enrolled.
 	descriptorsReserved = 512
 
 	// IOLoopsMax bounds the event loops. Each takes four of the reserved descriptors.
@@ -121,28 +121,25 @@ const (
 	// admissionLogInterval is the least time between log lines about one name's evictions or refusals.
 	admissionLogInterval = 10 * time.Second
 
-	// lobbyMax bounds the connections beyond Config.MaxConns, and lobbyStay is how long one of them may
+	// pendingMax bounds the pending connections of a full server, and pendingStay is how long one of them may
 	// take to authenticate before any newcomer may push it out.
-	lobbyMax  = 64
-	lobbyStay = time.Second
+	pendingMax  = 64
+	pendingStay = time.Second
 
-	// queuedBytesMax bounds the requests that a guest may send while it waits for a place.
+	// queuedBytesMax bounds the requests that a connection may send ahead while it waits for a slot.
 	queuedBytesMax = 1 << 20
 
-	// surplusMax bounds the idle connections that a name has beyond its quota. Each stays for
-	// surplusStay, in which a holder sends its renewal, and a leaked client does not dial again.
-	surplusMax  = 64
-	surplusStay = time.Second
+	// reserveMax is how many connections a full server keeps open beyond Config.MaxConns for holders. A server
+	// with fewer than reserveMinSlots has no reserve, and rejects a client before its challenge as all releases do.
+	reserveMax      = 64
+	reserveMinSlots = 4
 
-	// holderFactor is how many times the newcomer's connections an owner must have before one that seems to
-	// hold a lock is evicted.
-	holderFactor = 10
+	// trialTime is how long a connection in the reserve, or beyond its name's quota, has to renew a lock. A leaked
+	// client does not dial again during that time.
+	trialTime = time.Second
 
-	// The search for an idle connection looks at seatsSampled of a name's connections, and at no more than
-	// seatsSampledPerHost of one host. It begins with the hostsInOrder largest hosts.
-	seatsSampled        = 2048
-	seatsSampledPerHost = 128
-	hostsInOrder        = 8
+	// lookUpTimeout bounds how long an acceptor waits for the sequencer.
+	lookUpTimeout = 100 * time.Millisecond
 
 	// tlsEnrolmentsMax bounds the TLS clients that wait for a loop, with two descriptors each.
 	tlsEnrolmentsMax = 16

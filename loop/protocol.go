@@ -12,15 +12,16 @@ import (
 // protocol is what a listener speaks, apart from requests and answers, which are the
 // business of an edge.Codec. A nil frame is one that the protocol does not have.
 type protocol struct {
-	// newHandshake asks the edge which requests the active rules allow. A guest may yet be refused.
-	newHandshake func(e *edge.Edge, guest bool) handshake
+	// newHandshake asks the edge which requests the active rules allow. A full server may yet refuse the client.
+	newHandshake func(e *edge.Edge, full bool) handshake
 	// rejected is sent in place of the challenge.
 	rejected func(why proto.Reason) []byte
 
 	welcome, authFailed, authTimedOut, malformed, keepAlive []byte
 
-	gateway   bool // see protocolGateway
-	hasOwners bool // its clients may send the acquire frame A
+	gateway     bool // see protocolGateway
+	hasOwners   bool // its clients may send the acquire frame A
+	hasRenewals bool // so its clients may use the reserve of a full server
 }
 
 // handshake authenticates one connection.
@@ -35,10 +36,10 @@ type handshake interface {
 func protocolWire2(overTLS bool) *protocol {
 	authFailed := proto.AppendError(nil, proto.AuthFailed)
 	return &protocol{
-		newHandshake: func(e *edge.Edge, guest bool) handshake {
+		newHandshake: func(e *edge.Edge, full bool) handshake {
 			var random [proto.NonceBytes]byte
 			rand.Read(random[:])
-			offer := proto.Capabilities{Extended: e.Extended(), Detailed: e.Detailed(), Inspect: e.Detailed(), Full: guest}
+			offer := proto.Capabilities{Extended: e.Extended(), Detailed: e.Detailed(), Inspect: e.Detailed(), Full: full}
 			return &handshakeWire2{
 				wire2: edge.V2{TLS: overTLS, Extended: offer.Extended, Detailed: offer.Detailed},
 				nonce: offer.Nonce(&random),
@@ -50,6 +51,7 @@ func protocolWire2(overTLS bool) *protocol {
 		malformed:    proto.AppendError(nil, proto.BadFrame),
 		keepAlive:    proto.AppendKeepAlive(nil),
 		hasOwners:    true,
+		hasRenewals:  true,
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"ticketing/internal/handshakes"
 	"ticketing/internal/traffic"
+	"ticketing/loop/internal/admission"
 	"ticketing/loop/transport"
 	"ticketing/node"
 )
@@ -79,14 +80,17 @@ func newServer(cfg Config) *Server {
 	s := &Server{cfg: cfg}
 	s.life.ctx, s.life.cancel = context.WithCancel(context.Background())
 	s.life.done = make(chan struct{})
-	s.gate.lobby.clock = cfg.Clock
-	s.gate.owners = owners{auth: &s.cfg.Auth, accounts: map[string]*Account{}, overQuota: map[string]uint64{}}
+	s.gate.pending.clock = cfg.Clock
+	s.gate.registry = admission.Registry{HasRights: cfg.Rights != nil, Account: cfg.Account, Loads: cfg.Loads}
+	if cfg.MaxConns >= reserveMinSlots {
+		s.gate.registry.Reserve = reserveMax
+	}
 	s.gate.tls, s.gate.enrolments = handshakes.Config(cfg.TLS), make(chan struct{}, tlsEnrolmentsMax)
 	descriptors, _ := ClientDescriptors() // the caller has reported any error
 	s.gate.descriptors, s.gate.localGateway = max(descriptors, cfg.MaxConns), make(chan net.Conn)
 	s.metrics = newLoopMetrics(cfg.Metrics, s)
 	s.misdirected = misdirectedLog{log: cfg.Log, clock: cfg.Clock}
-	s.admissions = admissionLog{log: cfg.Log, metrics: s.metrics, owners: &s.gate.owners}
+	s.admissions = admissionLog{log: cfg.Log, metrics: s.metrics, registry: &s.gate.registry}
 	s.driver = driver{
 		sequencer: cfg.Sequencer, clock: cfg.Clock, limits: &s.cfg.Limits, life: &s.life, drain: &s.drain,
 		metrics: &s.metrics.sequencer, disk: s.newDisk(), timer: newWakeTimer(s.driver.request),

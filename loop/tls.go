@@ -13,25 +13,25 @@ import (
 )
 
 // admitTLS starts a goroutine for the TLS handshake. A client that is rejected needs a
-// handshake too, or it could not read why. It waits in the lobby, and does not count against
-// Config.MaxConns. If the lobby is full of clients that may get in, it is closed without one.
+// handshake too, or it could not read why. It is pending meanwhile, and has no slot.
+// If the list of pending connections is full of clients that may get in, it is closed without a handshake.
 func (s *Server) admitTLS(nc net.Conn, p *protocol) {
-	why := s.reserve()
+	why := s.takeSlot()
 	if why == "" {
 		s.running.Go(func() { s.enrolTLS(nc, p, nil) })
 		return
 	}
-	hopeful := s.mayMakeRoom(nc, why)
-	switch guest := s.gate.lobby.enter(hostOf(nc.RemoteAddr().String()), hopeful, func() { _ = nc.Close() }); {
-	case guest == nil:
+	hasChance := s.hasChance(nc, p, why)
+	switch pending := s.gate.pending.add(hostOf(nc.RemoteAddr().String()), !hasChance, func() { _ = nc.Close() }); {
+	case pending == nil:
 		s.turnedAway(nc, why)
 		_ = nc.Close()
-	case hopeful:
-		s.running.Go(func() { s.enrolTLS(nc, p, guest) })
+	case hasChance:
+		s.running.Go(func() { s.enrolTLS(nc, p, pending) })
 	default:
 		s.turnedAway(nc, why)
 		s.running.Go(func() {
-			defer s.gate.lobby.leave(guest)
+			defer s.gate.pending.remove(pending)
 			if secure := s.handshakeTLS(nc); secure != nil {
 				reject(secure, p, why)
 			}
@@ -39,27 +39,27 @@ func (s *Server) admitTLS(nc net.Conn, p *protocol) {
 	}
 }
 
-// enrolTLS takes a client to an event loop. It is counted in gate.conns, unless it is a guest.
-func (s *Server) enrolTLS(nc net.Conn, p *protocol, guest *guest) {
+// enrolTLS takes a client to an event loop. It has a slot, unless it is pending.
+func (s *Server) enrolTLS(nc net.Conn, p *protocol, pending *pendingConn) {
 	switch secure := s.handshakeTLS(nc); {
 	case secure == nil:
 	case s.drain.begun():
-		if guest == nil { // release counts a guest
+		if pending == nil { // release counts a pending connection
 			s.metrics.rejected(proto.ShuttingDown)
 		}
 		reject(secure, p, proto.ShuttingDown)
 	default:
 		s.gate.enrolments <- struct{}{}
 		defer func() { <-s.gate.enrolments }()
-		if guest == nil || s.gate.lobby.follow(guest, nil) {
+		if pending == nil || s.gate.pending.setClose(pending, nil) {
 			client := secure.RemoteAddr().String() // a proxy may have named it, which the socket does not know
 			c := newConn(p, secure)
-			c.guest, c.link.client = guest, client
+			c.pending, c.hasSlot, c.link.client = pending, pending == nil, client
 			s.enrolClient(nc, c)
 			return
 		}
 	}
-	s.gate.release(guest, s.metrics)
+	s.gate.release(pending, s.metrics)
 }
 
 // handshakeTLS closes nc and returns nil if it fails.
@@ -88,7 +88,7 @@ func (s *Server) handshakeFailed(secure *tls.Conn, err error, fromProxy, crowded
 		why = "" // the proxy has given up on this server, and the client had no say
 	}
 	if errors.Is(err, net.ErrClosed) {
-		why = "" // it was pushed out of the lobby
+		why = "" // it was pushed out of the pending connections
 	}
 	if why == speaksHTTP {
 		_, _ = secure.NetConn().Write([]byte(httpAnswer))

@@ -63,16 +63,16 @@ func (e *Edge) route(a *exchange.Answer, key []byte) {
 	case exchange.NoEffect:
 		e.redirect(c, a.ID, noEffect)
 	case lock.Granted:
-		c.holds, c.Surplus = c.holds+1, false
+		c.Surplus = false
 		c.undelivered.add(a.Token, key)
+		c.leases.started(a, e.Now)
 		e.respond(c, a, key)
 	case lock.Kept:
-		c.holds, c.Surplus = max(c.holds, 1), false
+		c.Surplus = false
+		c.leases.started(a, e.Now)
 		e.respond(c, a, key)
 	case lock.Released, lock.NotHeld:
-		if a.Token != probeToken {
-			c.holds = max(c.holds-1, 0)
-		}
+		c.leases.ended(a.Token)
 		e.respond(c, a, key)
 	default:
 		e.respond(c, a, key)

@@ -53,7 +53,7 @@ type Conn struct {
 	// counts once for each of its keys.
 	inflight int
 	excess   int // its part of Edge.excess
-	holds    int // see MayHoldLock
+	leases   leases
 	// deferred is the reason for the redirect that the client is owed, or notRefused. While
 	// it is owed one, the connection is in Edge.deferred and none of its requests is admitted.
 	deferred refusal
@@ -76,10 +76,6 @@ func (c *Conn) Inflight() int { return c.inflight }
 
 // Idle reports whether all requests of c have been answered, and all answers sent.
 func (c *Conn) Idle() bool { return c.inflight == 0 && c.deferred == notRefused && len(c.out) == 0 }
-
-// MayHoldLock guesses from the answers to c whether its client holds a lock. The edge does not
-// see leases end, nor what the client does on other connections.
-func (c *Conn) MayHoldLock() bool { return c.holds > 0 }
 
 // Output returns the frames that have accumulated since Sent.
 func (c *Conn) Output() []byte { return c.out }

@@ -21,6 +21,9 @@ import (
 // Edge serves some of a replica's connections. One goroutine at a time may use it
 // and its Conns.
 type Edge struct {
+	// Now is set by the frontend before it calls Deliver. Conn.LeaseEnd counts leases from it.
+	Now consensus.MonotonicTime
+
 	index int
 	// view is what the sequencer last said about itself. It may be out of date, so commands
 	// carry the view's ballot, and the sequencer fails those that have an old one.

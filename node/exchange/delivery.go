@@ -30,14 +30,15 @@ const (
 // Answer is a response, independent of the protocol. The sequencer gives exactly
 // one to each request of a connection that stays open.
 type Answer struct {
-	Conn     lock.Conn
-	ID       uint64 // the request's number or owner
-	Token    uint64
-	Result   lock.Result
-	Keys     uint8 // how many the request named
-	KeyLen   uint8 // of the first, in Delivery.Keys
-	HasPlace bool
-	Place    uint16 // the grant's index in a semaphore, if HasPlace
+	Conn         lock.Conn
+	ID           uint64 // the request's number or owner
+	Token        uint64
+	Result       lock.Result
+	Keys         uint8 // how many the request named
+	KeyLen       uint8 // of the first, in Delivery.Keys
+	HasPlace     bool
+	Place        uint16 // the grant's index in a semaphore, if HasPlace
+	LeaseSeconds uint16 // see lock.Outcome
 }
 
 const (
@@ -61,6 +62,7 @@ func (d *Delivery) Add(o *lock.Outcome) {
 	a := &d.Answers[len(d.Answers)-1]
 	a.Conn, a.ID, a.Token, a.Result = o.Conn, o.Owner, o.Token, o.Result
 	a.Keys, a.KeyLen, a.HasPlace, a.Place = uint8(o.Keys), uint8(len(o.Key)), o.HasPlace, uint16(o.Place)
+	a.LeaseSeconds = o.LeaseSeconds
 	d.Keys = append(d.Keys, o.Key...)
 	if o.Refusal != nil {
 		d.Refusals = append(d.Refusals, o.Refusal)

@@ -30,7 +30,7 @@ func (b *Backend) quotas(ctx context.Context) ([]api.QuotaUse, error) {
 	}
 	names := slices.Sorted(maps.Keys(all))
 	return onLoop(ctx, b, func(r *Replica) []api.QuotaUse {
-		uses, conns := []api.QuotaUse{}, r.Loop.ConnectionsByName()
+		uses, conns := []api.QuotaUse{}, r.Loop.Connections()
 		for _, name := range names {
 			add := func(field string, used, most int, refused uint64) {
 				if most > 0 {
@@ -42,7 +42,7 @@ func (b *Backend) quotas(ctx context.Context) ([]api.QuotaUse, error) {
 				add(api.QuotaKeys, used.Holds+used.Waiters, q.Keys, refused.Keys)
 				add(api.QuotaWaiters, used.Waiters, q.Waiters, refused.Waiters)
 			}
-			add(api.QuotaConnections, conns[name].Open, q.Connections, conns[name].OverQuota+refused.Connections)
+			add(api.QuotaConnections, conns.ByName[name], q.Connections, conns.OverQuota[name]+refused.Connections)
 		}
 		return uses
 	})

@@ -57,8 +57,8 @@ func (b *Backend) usage(ctx context.Context, q admin.Query) (api.Usage, error) {
 		return api.Usage{}, err
 	}
 	hosts := usageRows{}
-	for _, c := range r.Loop.ConnectionsByHost() {
-		hosts.at(lock.User{Name: c.Name, Host: c.Host}).Connections = c.Open
+	for user, open := range r.Loop.Connections().ByHost {
+		hosts.at(user).Connections = open
 	}
 	byName, byUser := r.Loop.RecentTraffic()
 	for name, counts := range byName {
@@ -88,10 +88,8 @@ func (b *Backend) usageByName(ctx context.Context, r *Replica) (usageRows, error
 	if err != nil {
 		return nil, err
 	}
-	for name, c := range r.Loop.ConnectionsByName() {
-		if c.Open > 0 {
-			names.at(lock.User{Name: name}).Connections = c.Open
-		}
+	for name, open := range r.Loop.Connections().ByName {
+		names.at(lock.User{Name: name}).Connections = open
 	}
 	for name, quota := range b.cfg.Clients.Rights.Get().Quotas() {
 		names.at(lock.User{Name: name}).Quota = quota

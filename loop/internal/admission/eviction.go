@@ -1,0 +1,144 @@
+package admission
+
+import (
+	"cmp"
+	"slices"
+
+	"ticketing/consensus"
+	"ticketing/lock"
+)
+
+// A server has a fixed number of slots for connections. When all are taken, two rules apply:
+//
+//  1. A newcomer evicts the longest idle connection of whoever has the most, first by the name of the secret and
+//     then by host, but only if its own name or host has fewer than half as many. Connections with a wrong or
+//     revoked secret, or beyond their quota, go first and to any newcomer.
+//  2. Otherwise a newcomer that may hold a lock enters a small reserve, which is shared by rule 1 too. Once it has
+//     renewed a lease there, it may evict anybody's idle connection.
+//
+// A connection is idle if its IdleAt has come, and closing it would release no lock.
+
+const (
+	overQuotaMax = 64   // bounds the idle connections that a name has beyond its quota
+	sampleMax    = 1024 // bounds the connections that one search looks at, because the sequencer waits for it
+)
+
+// Newcomer is an identified connection that needs a slot.
+type Newcomer struct {
+	*Conn
+	MayHold    bool // some client with its name and host holds a lock
+	HasRenewed bool // it has renewed a lease in the reserve, and the lease is running
+}
+
+// Victim is a connection that was idle when it was chosen. It must be passed to Evict.
+type Victim struct {
+	*Conn
+	NameConns, HostConns int // how many its name and its host had
+	idleAt               uint64
+}
+
+// FairShare is how many connections a name or host may keep against a newcomer whose own has so many. The
+// margin keeps an evicted client that dials again from evicting the next.
+func FairShare(own int) int { return max(2*own, 1) }
+
+func (r *Registry) reserveIsFull() bool { return r.counts[owner{reserved, all, all}] >= r.Reserve }
+
+// mayEvict reports whether n may take the place of v, should v be idle.
+func (r *Registry) mayEvict(n Newcomer, v *Conn) bool {
+	theirs, own := owner{v.class, v.name, all}, owner{v.class, n.account.Name, all}
+	if v.name == own.name {
+		theirs.host, own.host = v.host, n.host
+	}
+	switch v.class {
+	case admitted:
+		return n.HasRenewed || !r.atQuota(n.account) && r.counts[theirs] > FairShare(r.counts[own])
+	case reserved:
+		return n.MayHold && n.class == unlisted && r.reserveIsFull() && r.counts[theirs] > FairShare(r.counts[own])
+	}
+	return v.class != unlisted
+}
+
+// sample yields all connections, or on a large server every nth. Each call begins with another.
+func (r *Registry) sample(yield func(*Conn) bool) {
+	r.searches++
+	step := len(r.conns)/sampleMax + 1
+	for i := r.searches % step; i < len(r.conns) && yield(r.conns[i]); i += step {
+	}
+}
+
+// choose returns the eligible connection that goes first among those whose IdleAt has come. Its Conn may be nil.
+func (r *Registry) choose(now consensus.MonotonicTime, eligible func(*Conn) bool) (best Victim) {
+	for c := range r.sample {
+		idleAt, cannotRenew := c.IdleAt.Load(), c.class == revoked && r.HasRights
+		if idleAt == InUse || idleAt > uint64(now) && !cannotRenew || c.chosen || !eligible(c) {
+			continue
+		}
+		v := Victim{c, r.counts[owner{c.class, c.name, all}], r.counts[c.owner], idleAt}
+		if best.Conn == nil || cmp.Or(cmp.Compare(v.class, best.class), best.NameConns-v.NameConns,
+			best.HostConns-v.HostConns, cmp.Compare(v.idleAt, best.idleAt)) < 0 {
+			best = v
+		}
+	}
+	if best.Conn != nil {
+		best.chosen = true
+	}
+	return best
+}
+
+// HasChance reports whether a newcomer with that name and host could get in if all connections were idle.
+func (r *Registry) HasChance(u lock.User, mayHold bool) bool {
+	r.lock()
+	defer r.mu.Unlock()
+	n := Newcomer{Conn: &Conn{owner: owner{host: u.Host}, account: &Account{Name: u.Name}}, MayHold: mayHold}
+	return mayHold && !r.reserveIsFull() || slices.ContainsFunc(slices.Collect(r.sample), func(v *Conn) bool { return r.mayEvict(n, v) })
+}
+
+// Place chooses the connection that n is to replace at a full server. If there is none, it lets n into the
+// reserve if it may, and reports whether n is there.
+func (r *Registry) Place(n Newcomer, now consensus.MonotonicTime, hasBoundLock func(*Conn) bool) (v Victim, inReserve bool) {
+	r.lock()
+	defer r.mu.Unlock()
+	if n.closed {
+		return v, false
+	}
+	v = r.choose(now, func(c *Conn) bool { return r.mayEvict(n, c) && !hasBoundLock(c) })
+	if v.Conn == nil && n.MayHold && !r.reserveIsFull() {
+		r.move(n.Conn, reserved)
+	}
+	return v, n.class == reserved
+}
+
+// Excess chooses a connection to close if the name of c, which is beyond its quota, has too many such.
+func (r *Registry) Excess(c *Conn, now consensus.MonotonicTime) Victim {
+	r.lock()
+	defer r.mu.Unlock()
+	tooMany := r.counts[owner{unwanted, c.name, all}] > overQuotaMax
+	return r.choose(now, func(v *Conn) bool { return tooMany && v.class == unwanted && v.name == c.name })
+}
+
+// Eviction describes an evicted connection.
+type Eviction struct {
+	Account
+	Unwanted  bool // it was beyond its quota or had a wrong secret, so it would have been closed anyway
+	InReserve bool // it had no slot, so the newcomer gets its place in the reserve
+}
+
+// Evict gives the place of v to n, which has no Conn after Excess. The caller must then close v. It returns nil if v
+// has been used since it was chosen, or if other newcomers have changed the counts so that it may stay.
+func (r *Registry) Evict(v Victim, n Newcomer) *Eviction {
+	r.lock()
+	defer r.mu.Unlock()
+	v.chosen = false
+	allowed := n.Conn == nil && v.class == unwanted || n.Conn != nil && !n.closed && r.mayEvict(n, v.Conn)
+	if !allowed || v.IdleAt.Load() != v.idleAt {
+		return nil
+	}
+	e := &Eviction{*v.account, v.class == unwanted, v.class == reserved}
+	r.move(v.Conn, unlisted)
+	if e.InReserve {
+		r.move(n.Conn, reserved)
+	} else if n.Conn != nil {
+		r.add(n.Conn, n.HasRenewed)
+	}
+	return e
+}

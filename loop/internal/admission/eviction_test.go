@@ -1,0 +1,61 @@
+package admission
+
+import (
+	"strconv"
+	"testing"
+)
+
+// The rules are tested with whole servers in package loop. These tests cover what needs a large or a stopped one.
+
+func identified(r *Registry, host string) *Conn {
+	c := new(Conn)
+	r.Identify(c, nil, host)
+	return c
+}
+
+func TestASearchIsBoundedAndTheNextOnesFindWhatItMissed(t *testing.T) {
+	const samples = 10
+	r := new(Registry)
+	var conns []*Conn
+	for i := range samples*sampleMax - 2 {
+		conns = append(conns, identified(r, strconv.Itoa(i/2)))
+		r.Add(conns[i], false)
+	}
+	for _, free := range conns[5000 : 5000+samples] {
+		found := false
+		for range samples {
+			asked := 0
+			v, _ := r.Place(Newcomer{Conn: identified(r, "new")}, 1, func(c *Conn) bool {
+				asked++
+				return c != free
+			})
+			found = found || v.Conn == free
+			if asked > sampleMax {
+				t.Fatalf("%d connections were looked at", asked)
+			}
+		}
+		if !found {
+			t.Fatal("the only idle connection was not found")
+		}
+	}
+}
+
+func TestAVictimStaysIfSomethingHasChangedSinceItWasChosen(t *testing.T) {
+	for change, apply := range map[string]func(r *Registry, victim, other, newcomer *Conn){
+		"nothing":               func(*Registry, *Conn, *Conn, *Conn) {},
+		"it has sent a request": func(_ *Registry, victim, _, _ *Conn) { victim.IdleAt.Store(InUse) },
+		"it has closed":         func(r *Registry, victim, _, _ *Conn) { r.Remove(victim) },
+		"it is its host's last": func(r *Registry, _, other, _ *Conn) { r.Remove(other) },
+		"the newcomer has gone": func(r *Registry, _, _, newcomer *Conn) { r.Remove(newcomer) },
+	} {
+		r := new(Registry)
+		victim, other, newcomer := identified(r, "old"), identified(r, "old"), identified(r, "new")
+		r.Add(victim, false)
+		r.Add(other, false)
+		v, _ := r.Place(Newcomer{Conn: newcomer}, 1, func(c *Conn) bool { return c != victim })
+		apply(r, victim, other, newcomer)
+		if evicted := r.Evict(v, Newcomer{Conn: newcomer}) != nil; evicted != (change == "nothing") {
+			t.Errorf("%s: evicted: %v", change, evicted)
+		}
+	}
+}

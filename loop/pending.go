@@ -1,0 +1,85 @@
+package loop
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ticketing/consensus"
+	"ticketing/loop/internal/admission"
+)
+
+// pendingList bounds the pending connections: those that a full server has accepted beyond Config.MaxConns,
+// and has neither let in nor closed yet. Any goroutine may use it.
+//
+// A full list does not always push out its oldest connection. In a storm that would end each
+// handshake just before it is finished, and nobody would get in.
+type pendingList struct {
+	clock func() consensus.MonotonicTime
+
+	mu    sync.Mutex
+	conns []*pendingConn // oldest first
+}
+
+type pendingConn struct {
+	host     string
+	since    consensus.MonotonicTime
+	rejected atomic.Bool // it only waits to be told that it cannot get in
+	close    func()      // guarded by the mutex; must not block; nil while the connection is on its way to a loop
+}
+
+// add makes room in a full list by closing another connection. It returns nil if none has to make way.
+func (l *pendingList) add(host string, rejected bool, close func()) *pendingConn {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := &pendingConn{host: host, since: l.clock(), close: close}
+	p.rejected.Store(rejected)
+	if len(l.conns) == pendingMax {
+		i := l.toPushOut(p)
+		if i < 0 {
+			return nil
+		}
+		if close := l.conns[i].close; close != nil {
+			close()
+		}
+		l.conns = slices.Delete(l.conns, i, i+1)
+	}
+	l.conns = append(l.conns, p)
+	return p
+}
+
+// toPushOut returns the index of the connection that must make way for a newcomer, or -1. That is the oldest
+// that is rejected, has been pending for pendingStay, or comes from a host with more than its fair share.
+func (l *pendingList) toPushOut(newcomer *pendingConn) int {
+	if i := slices.IndexFunc(l.conns, func(p *pendingConn) bool { return p.rejected.Load() }); i >= 0 {
+		return i
+	}
+	if time.Duration(newcomer.since-l.conns[0].since) >= pendingStay {
+		return 0
+	}
+	counts, most := make(map[string]int, pendingMax), 0
+	for _, p := range l.conns {
+		counts[p.host]++
+		most = max(most, counts[p.host])
+	}
+	if newcomer.rejected.Load() || most <= admission.FairShare(counts[newcomer.host]) {
+		return -1
+	}
+	return slices.IndexFunc(l.conns, func(p *pendingConn) bool { return counts[p.host] == most })
+}
+
+// setClose says how p is closed from now on, and reports whether it is still in the list.
+func (l *pendingList) setClose(p *pendingConn, close func()) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p.close = close
+	return slices.Contains(l.conns, p)
+}
+
+// remove forgets p, which may have been pushed out already.
+func (l *pendingList) remove(p *pendingConn) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.conns = slices.DeleteFunc(l.conns, func(other *pendingConn) bool { return other == p })
+}

@@ -1,0 +1,58 @@
+package edge
+
+import (
+	"math/bits"
+
+	"ticketing/consensus"
+	"ticketing/node/exchange"
+)
+
+// leases knows until when the leases run that were granted or renewed on one connection, so that a full server
+// does not evict a holder. It takes constant time and memory, and errs only towards a later end.
+type leases struct {
+	recent [4]lease // indexed by the last bits of the token
+	// older stands for all leases that others have pushed out of recent. It has the latest of their ends, and the
+	// sum of the hashes of their tokens. A release subtracts its hash, so the sum is 0 when all are released.
+	older lease
+}
+
+type lease struct {
+	token uint64
+	end   consensus.MonotonicTime // 0 once it is released
+}
+
+// LeaseEnd returns when the last lease ends that was granted or renewed on c and not released there, or 0.
+func (c *Conn) LeaseEnd() consensus.MonotonicTime {
+	l := &c.leases
+	return max(l.recent[0].end, l.recent[1].end, l.recent[2].end, l.recent[3].end, l.older.end)
+}
+
+// started records a grant or a renewal.
+func (l *leases) started(a *exchange.Answer, now consensus.MonotonicTime) {
+	x := &l.recent[a.Token%4]
+	old, token := *x, a.Token
+	*x = lease{token, now + consensus.MonotonicTime(a.LeaseSeconds)*1e9}
+	if old.end > now && old.token != token {
+		if l.older.end <= now {
+			l.older.token = 0
+		}
+		l.older.token += hashToken(old.token)
+		if old.end > l.older.end {
+			l.older.end = old.end
+		}
+	}
+}
+
+func (l *leases) ended(token uint64) {
+	if x := &l.recent[token%4]; x.token == token {
+		x.end = 0
+	} else if token != probeToken {
+		l.older.token -= hashToken(token)
+		if l.older.token == 0 {
+			l.older.end = 0
+		}
+	}
+}
+
+// hashToken is not linear, so that different sets of neighbouring tokens have different sums.
+func hashToken(token uint64) uint64 { return bits.ReverseBytes64(token*0x9e3779b97f4a7c15) * token }

@@ -1,7 +1,9 @@
 """Threads that send their requests themselves, and hand over to the keeper when the answer is not the usual one."""
 
 import contextlib
+import pathlib
 import signal
+import tempfile
 import threading
 import types
 from unittest import mock
@@ -10,7 +12,7 @@ from cluster import Cluster
 from support import PATIENCE, SHORT_LEASE, ServerCase, await_renewal, in_thread, take, until
 from ticketd import Server
 
-from ticketlock import Client, LockLost, LockTimeout, _keeper, _lanes, lock
+from ticketlock import Busy, Client, LockLost, LockTimeout, _keeper, _lanes, lock
 
 
 def with_a_lane(address):
@@ -64,6 +66,37 @@ class Lanes(ServerCase):
             client = Client(server.addr)
             for _ in range(50):
                 take(lock("k", wait=0, client=client))
+
+    def test_a_lane_beyond_the_quota_fails_no_call(self):
+        rights = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "rights")
+        rights.touch(0o600)
+        for patience in (0, PATIENCE * 1000):  # the keeper reads the answer, or the caller does
+            for quota in (1, 3):
+                rights.write_text(f'[team]\nsecrets = ["s"]\nwrite = [""]\nmax_connections = {quota}')
+                with Server(f"--rights-file={rights}") as server, mock.patch.object(_lanes, "PATIENCE_MS", patience):
+                    self.work_until_a_lane_fails(Client(server.addr, secret="s"))
+
+    def test_a_full_server_gets_no_lane(self):
+        with Server("--max-conns=4") as server:
+            client = Client(server.addr)
+            with lock("held", lease=600, client=client):  # so the server would let a lane into its reserve
+                self.work_until_a_lane_fails(client)
+            self.assertNotRegex(server.log(), r"refused a connection.* name=.none")  # none has authenticated
+
+    def work_until_a_lane_fails(self, client):
+        def work(key):
+            while client._router().lanes._next_dial < 0:
+                take(lock(key, wait=0, client=client))
+
+        for worker in [in_thread(work, f"k{i}") for i in range(8)]:
+            worker.result(PATIENCE)
+
+    def test_a_limit_on_keys_is_reported_through_a_new_lane_too(self):
+        with Server("--max-keys=1") as server:
+            client = Client(server.addr)
+            with lock("held", lease=600, client=client):
+                for _ in range(20):
+                    self.assertRaises(Busy, take, lock("k", wait=0, client=client))
 
     def test_a_restart_is_noticed_at_once(self):
         with Server() as server:

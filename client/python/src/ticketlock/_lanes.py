@@ -10,7 +10,7 @@ import math
 
 from . import _wire as wire
 from ._addresses import Endpoint
-from ._connection import Connection, Owner
+from ._connection import FULL, Connection, Owner
 from ._stream import Stream
 from ._system import HUNG_UP, READABLE, new_poller, now
 from ._timers import SILENCE_LIMIT
@@ -31,6 +31,8 @@ class Lane(Connection):
         # a KeyboardInterrupt strikes, the keeper can find the lane and take it back.
         self._taken: dict[str, object] = {"by": owner}
         self._poller = new_poller()
+        self.refused = False  # the server has no room for it
+        self._may_acquire = False  # an acquire was not answered as busy, so the lane is within max_connections
         super().__init__(endpoint, owner)
 
     @property
@@ -71,11 +73,30 @@ class Lane(Connection):
             if _comes_from_signal_handler(error):
                 raise
             return None
-        if not response or response.tag != frame[0] or end != len(self.received):
+        if not response or response.tag != frame[0] or end != len(self.received) or self._may_be_refusal(response):
             return None
         self.received = b""
         self.heard_at = self.decided_at = now()
         return response
+
+    def _may_be_refusal(self, response: wire.Response) -> bool:
+        """Report whether the response may only mean that the lane is beyond its name's quota of connections."""
+        if response.op in (wire.ACQUIRED, wire.TIMED_OUT, wire.HELD):
+            self._may_acquire = True
+        return response.op == wire.BUSY and not self._may_acquire
+
+    def _dispatch(self, response: wire.Response) -> None:
+        if self._may_be_refusal(response):
+            self.refused = True
+            self.close(FULL)  # it has no grants, and the router repeats the acquire on another connection
+        else:
+            super()._dispatch(response)
+
+    def _answer_greeting(self) -> bool:
+        greeting, newline, _ = self.received.partition(b"\n")
+        if newline and wire.is_full(greeting):
+            raise FULL  # before the digest, so that the server evicts nobody for a lane
+        return super()._answer_greeting()
 
     def _on_hang_up(self) -> None:
         if self.take(self._owner):
@@ -113,6 +134,8 @@ class Lanes:
             self.all += (Lane(endpoint, self._owner),)
 
     def forget_retired(self, failed_at: float | None = None) -> None:
+        if any(lane.refused for lane in self.all):
+            failed_at = now()
         self.all = tuple(lane for lane in self.all if not lane.retired)
         if failed_at is not None:
             self._next_dial = failed_at + PAUSE_AFTER_FAILURE

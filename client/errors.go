@@ -13,8 +13,8 @@ import (
 var (
 	// ErrTimeout means that the key stayed locked for the whole wait. See HeldError for who held it.
 	ErrTimeout = errors.New("the key is held")
-	// ErrBusy means that the server has reached its limit on keys or waiters.
-	ErrBusy = errors.New("server limit reached")
+	// ErrBusy means that a quota or the server's limit on keys, waiters or requests is reached.
+	ErrBusy = errors.New("server limit reached (on keys, waiters or requests), or a quota")
 	// ErrNotHeld means that the key is not held with this token: the lease has expired
 	// or the lock was released.
 	ErrNotHeld = errors.New("lock not held with this token")

@@ -138,7 +138,7 @@ class Acquisition implements Activity, Requester, AbortListener {
     if (request.tries > 1) {
       request.withdraw(); // the server has refused this try, but may still have an earlier one
     }
-    const error = new ServerBusyError("the server has reached its limit on keys or waiters");
+    const error = new ServerBusyError("a quota or the server's limit on keys, waiters or requests is reached");
     if (time >= this.waitUntil) {
       this.aborted(error);
       return;

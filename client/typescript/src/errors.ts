@@ -132,7 +132,7 @@ export class PermissionError extends LockError {
   override name = "PermissionError";
 }
 
-/** The server stayed at its limit on keys or waiters for the whole wait. */
+/** A quota or the server's limit on keys, waiters or requests was reached for the whole wait. */
 export class ServerBusyError extends LockError {
   override name = "ServerBusyError";
 }

@@ -81,7 +81,7 @@ func asCallError(err error) *callError {
 	case errors.Is(err, client.ErrNotHeld):
 		return notHeld.errorf("the key is not held with this token: the lease has expired, or the lock was released")
 	case errors.Is(err, client.ErrBusy):
-		return busy.errorf("the server is overloaded, or at --max-keys, --max-waiters or --max-waiters-per-key")
+		return busy.errorf("the server is overloaded, or at --max-keys, --max-waiters, --max-waiters-per-key or a quota of this secret's name")
 	case errors.Is(err, client.ErrLost):
 		return errLeaseOver
 	case errors.Is(err, client.ErrClosed):

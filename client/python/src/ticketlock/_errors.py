@@ -59,7 +59,7 @@ class FencedOff(LockError):
 
 
 class Busy(LockError):
-    """The server has reached its limit on keys or waiters."""
+    """A quota or the server's limit on keys, waiters or requests is reached."""
 
 
 class Unavailable(LockError):

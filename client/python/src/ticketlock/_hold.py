@@ -268,7 +268,8 @@ class Hold:
     def _on_decision(self, response: wire.Response, sent_at: float) -> None:
         self._request = None
         if response.op == wire.BUSY:
-            self._fail(Busy(f"{self.claim} was refused: the server has reached its limit on keys or waiters"))
+            why = "a quota or the server's limit on keys, waiters or requests is reached"
+            self._fail(Busy(f"{self.claim} was refused: {why}"))
         elif response.op != wire.ACQUIRED:
             self._tries = 0  # nothing is left to withdraw
             self._fail(self._refusal(response))

@@ -1,10 +1,10 @@
 package ticketlock;
 
-/** The server has reached its limit on keys or waiters. */
+/** A quota or the server's limit on keys, waiters or requests is reached. */
 public final class BusyException extends LockException {
     private static final long serialVersionUID = 1L;
 
     BusyException() {
-        super("the server has reached its limit on keys or waiters", null);
+        super("a quota or the server's limit on keys, waiters or requests is reached", null);
     }
 }

@@ -43,6 +43,7 @@ func (l *leases) started(a *exchange.Answer, now consensus.MonotonicTime) {
 	}
 }
 
+// ended records that a token was released, or that the client was told that it does not hold it.
 func (l *leases) ended(token uint64) {
 	if x := &l.recent[token%4]; x.token == token {
 		x.end = 0

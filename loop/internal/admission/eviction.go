@@ -2,7 +2,6 @@ package admission
 
 import (
 	"cmp"
-	"slices"
 
 	"ticketing/consensus"
 	"ticketing/lock"
@@ -13,8 +12,8 @@ import (
 //  1. A newcomer evicts the longest idle connection of whoever has the most, first by the name of the secret and
 //     then by host, but only if its own name or host has fewer than half as many. Connections with a wrong or
 //     revoked secret, or beyond their quota, go first and to any newcomer.
-//  2. Otherwise a newcomer that may hold a lock enters a small reserve, which is shared by rule 1 too. Once it has
-//     renewed a lease there, it may evict anybody's idle connection.
+//  2. Otherwise a newcomer that may hold a lock enters a small reserve. If that is full, it may evict an idle
+//     connection from it by rule 1. Once it has renewed a lease there, it may evict anybody's idle connection.
 //
 // A connection is idle if its IdleAt has come, and closing it would release no lock.
 
@@ -37,8 +36,8 @@ type Victim struct {
 	idleAt               uint64
 }
 
-// FairShare is how many connections a name or host may keep against a newcomer whose own has so many. The
-// margin keeps an evicted client that dials again from evicting the next.
+// FairShare is how many connections a name or host may keep, if the newcomer's name or host has own connections.
+// The margin keeps an evicted client that dials again from evicting the next.
 func FairShare(own int) int { return max(2*own, 1) }
 
 func (r *Registry) reserveIsFull() bool { return r.counts[owner{reserved, all, all}] >= r.Reserve }
@@ -58,9 +57,8 @@ func (r *Registry) mayEvict(n Newcomer, v *Conn) bool {
 	return v.class != unlisted
 }
 
-// sample yields all connections, or on a large server every nth. Each call begins with another.
+// sample yields all connections, or on a large server every nth. Raising r.searches selects the next sample.
 func (r *Registry) sample(yield func(*Conn) bool) {
-	r.searches++
 	step := len(r.conns)/sampleMax + 1
 	for i := r.searches % step; i < len(r.conns) && yield(r.conns[i]); i += step {
 	}
@@ -79,6 +77,7 @@ func (r *Registry) choose(now consensus.MonotonicTime, eligible func(*Conn) bool
 			best = v
 		}
 	}
+	r.searches++
 	if best.Conn != nil {
 		best.chosen = true
 	}
@@ -90,7 +89,16 @@ func (r *Registry) HasChance(u lock.User, mayHold bool) bool {
 	r.lock()
 	defer r.mu.Unlock()
 	n := Newcomer{Conn: &Conn{owner: owner{host: u.Host}, account: &Account{Name: u.Name}}, MayHold: mayHold}
-	return mayHold && !r.reserveIsFull() || slices.ContainsFunc(slices.Collect(r.sample), func(v *Conn) bool { return r.mayEvict(n, v) })
+	if mayHold && !r.reserveIsFull() {
+		return true
+	}
+	for v := range r.sample {
+		if r.mayEvict(n, v) {
+			return true // the sample stays, so that Place looks at it next
+		}
+	}
+	r.searches++
+	return false
 }
 
 // Place chooses the connection that n is to replace at a full server. If there is none, it lets n into the
@@ -108,12 +116,14 @@ func (r *Registry) Place(n Newcomer, now consensus.MonotonicTime, hasBoundLock f
 	return v, n.class == reserved
 }
 
-// Excess chooses a connection to close if the name of c, which is beyond its quota, has too many such.
+// Excess chooses a connection to close if the name of c has more than overQuotaMax connections beyond its quota.
 func (r *Registry) Excess(c *Conn, now consensus.MonotonicTime) Victim {
 	r.lock()
 	defer r.mu.Unlock()
-	tooMany := r.counts[owner{unwanted, c.name, all}] > overQuotaMax
-	return r.choose(now, func(v *Conn) bool { return tooMany && v.class == unwanted && v.name == c.name })
+	if r.counts[owner{unwanted, c.name, all}] <= overQuotaMax {
+		return Victim{}
+	}
+	return r.choose(now, func(v *Conn) bool { return v.class == unwanted && v.name == c.name })
 }
 
 // Eviction describes an evicted connection.
@@ -123,8 +133,8 @@ type Eviction struct {
 	InReserve bool // it had no slot, so the newcomer gets its place in the reserve
 }
 
-// Evict gives the place of v to n, which has no Conn after Excess. The caller must then close v. It returns nil if v
-// has been used since it was chosen, or if other newcomers have changed the counts so that it may stay.
+// Evict gives the place of v to n, and the caller must then close v. For a victim of Excess, n is the zero Newcomer.
+// Evict returns nil if v has been used since it was chosen, or if other newcomers have changed the counts so that it may stay.
 func (r *Registry) Evict(v Victim, n Newcomer) *Eviction {
 	r.lock()
 	defer r.mu.Unlock()

@@ -3,6 +3,8 @@ package admission
 import (
 	"strconv"
 	"testing"
+
+	"ticketing/lock"
 )
 
 // The rules are tested with whole servers in package loop. These tests cover what needs a large or a stopped one.
@@ -36,6 +38,27 @@ func TestASearchIsBoundedAndTheNextOnesFindWhatItMissed(t *testing.T) {
 		}
 		if !found {
 			t.Fatal("the only idle connection was not found")
+		}
+	}
+}
+
+// A real client's attempt makes several searches, and only the last of them chooses.
+func TestRepeatedAttemptsFindTheOnlyIdleConnection(t *testing.T) {
+	for idle := range 4 {
+		r := new(Registry)
+		var conns []*Conn
+		for i := range 3*sampleMax + 1 {
+			conns = append(conns, identified(r, "old"))
+			r.Add(conns[i], false)
+		}
+		var v Victim
+		for range 4 {
+			if v.Conn == nil && r.HasChance(lock.User{Host: "new"}, false) {
+				v, _ = r.Place(Newcomer{Conn: identified(r, "new")}, 1, func(c *Conn) bool { return c != conns[idle] })
+			}
+		}
+		if v.Conn != conns[idle] {
+			t.Errorf("connection %d was not found", idle)
 		}
 	}
 }

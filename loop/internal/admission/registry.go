@@ -36,7 +36,7 @@ type Conn struct {
 	closed  bool
 }
 
-// owner is what connections are counted by. In a count of several hosts or names, those fields are all.
+// owner is what connections are counted by. A total over all hosts, or all names, has the constant all in that field.
 type owner struct {
 	class      class
 	name, host string
@@ -48,9 +48,9 @@ const all = "*"
 type class uint8
 
 const (
-	unlisted class = iota
-	unwanted       // it is beyond its name's quota, or waits to be told that its secret is wrong
-	revoked        // its secret is revoked, and it counts for the name that the secret had last
+	unlisted class = iota // it is not counted: not yet, or no longer
+	unwanted              // it is beyond its name's quota, or waits to be told that its secret is wrong
+	revoked               // its secret is revoked, and it counts for the name that the secret had last
 	admitted
 	reserved // it is in the reserve, and has no slot
 )
@@ -66,7 +66,7 @@ type Registry struct {
 	mu        sync.Mutex
 	conns     []*Conn
 	counts    map[owner]int
-	searches  int                 // so far; each looks at another sample
+	searches  int                 // selects the sample that the next search looks at
 	accounts  map[string]*Account // by secret, as of loads
 	loads     uint64
 	overQuota map[string]uint64
@@ -96,7 +96,8 @@ func (r *Registry) lock() {
 	}
 }
 
-// move counts c in a class, under the name that its secret has now. The secret decides between admitted and revoked.
+// move counts c in a class, under the name that its secret has now. If to is admitted or revoked, it
+// takes whichever of the two fits the secret.
 func (r *Registry) move(c *Conn, to class) {
 	if c.class == unlisted {
 		c.index, r.conns = len(r.conns), append(r.conns, c)

@@ -43,6 +43,11 @@ type request struct {
 // hasEffect reports whether it matters that a try of r may have reached a server.
 func (r *request) hasEffect() bool { return !r.probe && !r.onlyAsks }
 
+// isForHeldLock reports whether r is a renewal or a release.
+func (r *request) isForHeldLock() bool {
+	return r.op == proto.OpKeep || r.op == proto.OpReleaseLater || r.op == proto.OpRelease && !r.probe
+}
+
 // nowFor is the present time, or a little earlier.
 func (c *Client) nowFor(r *request) time.Duration {
 	if r.readAt != 0 {

@@ -12,8 +12,8 @@ import (
 	"ticketing/proto/wire3"
 )
 
-// negotiator does a protocol's handshake with the server at addr.
-type negotiator func(nc net.Conn, addr string, secret []byte) (codec, error)
+// negotiator does a protocol's handshake with the server at addr. See answerChallenge for wantsReserve.
+type negotiator func(nc net.Conn, addr string, secret []byte, wantsReserve bool) (codec, error)
 
 // Handshake authenticates to the server on nc with secret (nil for none). It is
 // for programs that send protocol frames themselves; a Client does it for each
@@ -21,12 +21,13 @@ type negotiator func(nc net.Conn, addr string, secret []byte) (codec, error)
 // once; it reports failure with an E frame. Handshake is limited only by the
 // deadlines of nc, and does not close nc on failure.
 func Handshake(nc net.Conn, secret []byte) error {
-	_, err := answerChallenge(nc, secret)
+	_, err := answerChallenge(nc, secret, true)
 	return err
 }
 
-// answerChallenge also returns the challenge.
-func answerChallenge(nc net.Conn, secret []byte) (*proto.Challenge, error) {
+// answerChallenge also returns the challenge. Unless wantsReserve is set, it declines the reserve that a full
+// server keeps for holders. An acquire would get no answer there, and its caller would not learn why.
+func answerChallenge(nc net.Conn, secret []byte, wantsReserve bool) (*proto.Challenge, error) {
 	line := make([]byte, 0, proto.LineMaxBytes+1)
 	for {
 		n, err := nc.Read(line[len(line):cap(line)])
@@ -49,7 +50,11 @@ func answerChallenge(nc net.Conn, secret []byte) (*proto.Challenge, error) {
 		case taken != len(line):
 			return nil, fmt.Errorf("%w: unexpected data from server", ErrProtocol)
 		}
-		if _, err = nc.Write(append(proto.Digest(secret, ch.Nonce), '\n')); err == nil && ch.Full() {
+		response := append(proto.Digest(secret, ch.Nonce), '\n')
+		if ch.Full() && !wantsReserve {
+			response = proto.AppendKeepAlive(response)
+		}
+		if _, err = nc.Write(response); err == nil && ch.Full() {
 			err = awaitAdmission(nc)
 		}
 		return &ch, err
@@ -135,7 +140,7 @@ func (p *pool) handshake(ctx context.Context, e *endpoint, nc net.Conn) (*conn, 
 		}
 		nc = secure
 	}
-	codec, err := p.negotiate(nc, e.server.addr, secret)
+	codec, err := p.negotiate(nc, e.server.addr, secret, p.holders.Load() > 0 || p.client.alarms.watchesLocks())
 	if errors.Is(err, ErrAuth) && p.client.keyring.refuse(secret) { // only wire 3 refuses this early
 		err = errAnotherSecret
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"ticketing/internal/caller"
 	"ticketing/proto"
 )
 
@@ -99,6 +100,39 @@ func TestAFullServerThatClosesAfterTheDigestHasRejectedTheClient(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
+}
+
+// In the reserve an acquire gets no answer. Its caller would take that for a held key, or for an unknown outcome.
+func TestOnlyACallForAHeldLockAcceptsTheReserveOfAFullServer(t *testing.T) {
+	for name, try := range map[string]struct {
+		call     func(context.Context, *Client) error
+		declines bool
+	}{
+		"dial":                  {func(ctx context.Context, c *Client) error { return c.main.reach(ctx) }, true},
+		"ping":                  {func(ctx context.Context, c *Client) error { return c.Ping(ctx) }, true},
+		"acquire":               {func(ctx context.Context, c *Client) error { _, err := c.Acquire(ctx, "k"); return err }, true},
+		"renew":                 {func(ctx context.Context, c *Client) error { return c.Keep(ctx, "k", 7, time.Minute) }, false},
+		"release":               {func(ctx context.Context, c *Client) error { return c.Release(ctx, "k", 7) }, false},
+		"dial for ticket renew": {func(ctx context.Context, c *Client) error { return c.main.reach(caller.AsHolder(ctx)) }, false},
+	} {
+		withEnv(t, []string{"a:1"}, func(t *testing.T, env *testEnv) {
+			env.client.dialer = func(context.Context, string) (net.Conn, error) {
+				near, far := pipe()
+				env.running.Go(func() {
+					defer far.Close()
+					far.Write([]byte("sha256 aB3dEf_g.f\n"))
+					b := make([]byte, 100)
+					if n, _ := far.Read(b); n > 0 && strings.HasSuffix(string(b[:n]), "\n\n") != try.declines {
+						t.Errorf("%s: the client sent %q", name, b[:n])
+					}
+				})
+				return near, nil
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			wantErrors(t, try.call(ctx, env.client), ErrUnavailable, context.DeadlineExceeded)
+		})
+	}
 }
 
 func TestAServerThatNeverGreetsIsLeft(t *testing.T) {

@@ -28,6 +28,7 @@ type pool struct {
 	// hasDoubts spares each answer a look at doubts.
 	hasDoubts atomic.Bool
 	searchers atomic.Int64 // how many requests wait for the search
+	holders   atomic.Int64 // how many of those are for a lock that is held, and so may use a full server's reserve
 	backlog   atomic.Int64 // how many requests inBackground is sending
 	// releases has those among them that release a Lock: a *chore for each token.
 	releases sync.Map

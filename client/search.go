@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"ticketing/internal/caller"
 	"ticketing/proto"
 )
 
@@ -104,6 +105,10 @@ func backoff(failures int) time.Duration {
 func (p *pool) connection(ctx context.Context, r *request) (*conn, error) {
 	p.searchers.Add(1)
 	defer p.searchers.Add(-1)
+	if r.isForHeldLock() || caller.IsHolder(ctx) {
+		p.holders.Add(1)
+		defer p.holders.Add(-1)
+	}
 	for {
 		p.mu.Lock()
 		now := p.client.now()

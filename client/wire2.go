@@ -37,8 +37,8 @@ var (
 	}
 )
 
-func negotiateWire2(nc net.Conn, _ string, secret []byte) (codec, error) {
-	challenge, err := answerChallenge(nc, secret)
+func negotiateWire2(nc net.Conn, _ string, secret []byte, wantsReserve bool) (codec, error) {
+	challenge, err := answerChallenge(nc, secret, wantsReserve)
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,8 @@ import (
 //
 // A refused connection is closed without a frame, because released clients give up after an error that they do not
 // know, and come back at once after one that they know. So the challenge says that the server is full, and a
-// keep-alive tells the client that it may send requests.
+// keep-alive tells the client that it may send requests. A client that has nothing to renew can decline the reserve,
+// with a keep-alive of its own behind the digest, and is then refused at once.
 //
 // Two kinds of open connections are on trial, since they may have come to renew a lock: those in the reserve, and
 // those beyond their name's quota. Each is reviewed every trialTime, and is closed if it is idle.
@@ -40,7 +41,8 @@ func (f *frontend) markIdle(c *conn, now consensus.MonotonicTime) {
 	}
 }
 
-// checkIdleAt returns entry.IdleAt. It first marks c as busy if c is owed an answer that the edge gave by itself.
+// checkIdleAt returns entry.IdleAt. It first marks c as busy if an answer to c is unsent. That can be so without
+// markBusy, because the edge answers some requests without the sequencer, such as denied ones.
 func (c *conn) checkIdleAt() consensus.MonotonicTime {
 	if c.edge != nil && (c.link.buffered() > 0 || !c.edge.Idle()) {
 		c.markBusy()
@@ -67,13 +69,13 @@ func (f *frontend) admit(c *conn) {
 
 // findSlot is step 1, for a connection that is pending or in the reserve.
 func (f *frontend) findSlot(c *conn) {
-	if c.searching || c.phase == phaseClosed {
+	if c.searching || c.phase > phaseOpen { // one that is ending needs no slot, or has one already
 		return
 	}
 	c.searching = true
 	n, table := admission.Newcomer{Conn: &c.entry, HasRenewed: f.hasLease(c)}, f.driver.sequencer
 	f.driver.calls.addSlice(func() {
-		n.MayHold = c.protocol.hasRenewals && table.MayHoldLock(lock.UserOf(c.account.Name, c.client.Address))
+		n.MayHold = c.mayUseReserve && table.MayHoldLock(lock.UserOf(c.account.Name, c.client.Address))
 		v, inReserve := f.gate.registry.Place(n, f.clock(), func(v *admission.Conn) bool { return table.HasBoundLock(connOf(v).id) })
 		if v.Conn == nil {
 			f.call(func() { f.endSearch(c, false, inReserve) })
@@ -109,8 +111,8 @@ func (f *frontend) evict(v admission.Victim, n admission.Newcomer) {
 	}
 }
 
-// endSearch is step 3. inherits says that c has got the slot of a victim. A connection that is open already is in
-// the reserve, and stays there without a slot unless it is idle.
+// endSearch is step 3. inherits says that c has got the slot of a victim. If c is open already, it is in the
+// reserve. Should it get no slot, it is closed if it is idle, and stays in the reserve otherwise.
 func (f *frontend) endSearch(c *conn, inherits, inReserve bool) {
 	if c.phase == phaseClosed {
 		if inherits {
@@ -188,7 +190,8 @@ func (f *frontend) checkQuota(c *conn) {
 
 func (c *conn) onTrial() bool { return c.overQuota || !c.hasSlot && !c.protocol.gateway }
 
-// review is called at the deadline of an open connection that is on trial.
+// review is called at the deadline of an open connection that is on trial. One in the reserve looks for a slot
+// again. One beyond its quota is closed once it has been idle for trialTime.
 func (f *frontend) review(c *conn) {
 	if c.overQuota {
 		f.checkQuota(c)

@@ -459,6 +459,40 @@ func TestAClientThatEndsTLSWhileItWaitsForASlotLeavesItFree(t *testing.T) {
 	s.wantMetrics(map[string]string{tooManyConnections: "1", "ticketd_connections": "1"})
 }
 
+func TestAConnectionThatIsEndingLooksForNoSlot(t *testing.T) {
+	s := startSite(t, 4)
+	s.leak("a", 1, 4)
+	s.mayHold("a", 1)
+	c := s.arrive("a", 1, proto.AppendRelease(nil, 1, []byte("probe"))...)
+	c.next()
+	s.driver.halt()
+	c.write(append(proto.AppendKeep(nil, 7, 30, []byte("k")), "malformed\n"...))
+	require.Eventually(t, "the bad frame is read", func() bool { return s.metric("ticketd_bad_frames_total") == "1" })
+	s.driver.busy.Store(false)
+	s.driver.request()
+	wantClosed(c)
+	s.round(t)
+	s.visit(t, func(*frontend) {})
+	c.Close()
+	s.wantMetrics(map[string]string{tooManyConnections: "1", "ticketd_connections": "4"})
+	s.want("a 1: 4")
+}
+
+func TestAClientThatDeclinesTheReserveIsRefusedAtOnce(t *testing.T) {
+	for _, port := range []listenerKind{plainListener, tlsListener} {
+		s := startSite(t, 4)
+		s.port = port
+		s.leak("a", 1, 4)
+		s.mayHold("a", 1)
+		if got, err := s.arrive("a", 1, proto.AppendKeepAlive(nil)...).In.ReadByte(); err == nil {
+			t.Errorf("it got the byte %q", got)
+		}
+		if !s.served(s.arrive("b", 2, append(proto.AppendKeepAlive(nil), acquire(1, "k")...)...)) {
+			t.Error("it did not get the slot that it may take")
+		}
+	}
+}
+
 func TestWire3HasNoRenewalsAndSoNoReserve(t *testing.T) {
 	s := startSite(t, 4)
 	s.port = wire3Listener

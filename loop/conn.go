@@ -80,6 +80,8 @@ type conn struct {
 	requested bool // its first request has been read
 	// mayNameClient is set while a trusted proxy may still begin the stream with a PROXY header.
 	mayNameClient bool
+	// mayUseReserve is set if its protocol has renewals, and its client has not declined the reserve.
+	mayUseReserve bool
 	lastSent      consensus.MonotonicTime // the next keep-alive is counted from here
 
 	// Other goroutines use these three to choose a victim. id is set before entry.IdleAt first changes, and stays 0

@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"bytes"
 	"errors"
 
 	"ticketing/internal/proxied"
@@ -101,6 +102,7 @@ func (f *frontend) handleAuth(c *conn, b []byte) (used int) {
 			c.client.Rights = rights(secret, c.client.Address)
 		}
 		c.account = f.gate.registry.Identify(&c.entry, secret, hostOf(c.client.Address))
+		c.mayUseReserve = c.protocol.hasRenewals && !bytes.HasPrefix(b[used:], c.protocol.keepAlive)
 		f.admit(c)
 	}
 	return used

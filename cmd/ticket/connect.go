@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ticketing/client"
+	"ticketing/internal/caller"
 )
 
 // leaderAllowance is how much longer than its wait a command may take to find a leader and
@@ -55,11 +56,11 @@ func (g *globals) dialOnce(ctx context.Context, log clientLog) (*client.Client, 
 	return c, err
 }
 
-// request connects, and calls send with the rest of leaderAllowance.
+// request connects for a renewal or a release, and calls send with the rest of leaderAllowance.
 func (g *globals) request(send func(context.Context, *client.Client) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), leaderAllowance)
 	defer cancel()
-	c, err := g.dial(ctx, clientLog{out: g.out})
+	c, err := g.dial(caller.AsHolder(ctx), clientLog{out: g.out})
 	if err != nil {
 		return err
 	}

@@ -36,3 +36,12 @@ func StopsBefore(ctx context.Context) time.Duration {
 	d, _ := ctx.Value(stopKey{}).(time.Duration)
 	return d
 }
+
+type holderKey struct{}
+
+// AsHolder returns a context for a Dial whose Client is about to renew or release a lock by its token, as that
+// of `ticket renew` is. A full server may then let it into the reserve for holders.
+func AsHolder(ctx context.Context) context.Context { return context.WithValue(ctx, holderKey{}, true) }
+
+// IsHolder reports whether ctx descends from AsHolder.
+func IsHolder(ctx context.Context) bool { return ctx.Value(holderKey{}) != nil }

@@ -45,7 +45,7 @@ func (r *request) hasEffect() bool { return !r.probe && !r.onlyAsks }
 
 // isForHeldLock reports whether r is a renewal or a release.
 func (r *request) isForHeldLock() bool {
-	return r.op == proto.OpKeep || r.op == proto.OpReleaseLater || r.op == proto.OpRelease && !r.probe
+	return r.op == proto.OpKeep || r.op == proto.OpReleaseLater || r.op == proto.OpRelease && r.hasEffect()
 }
 
 // nowFor is the present time, or a little earlier.

@@ -182,7 +182,7 @@ func (h *held) age() {
 // admit passes an edge's commands on to the log, or holds them back. The edge's own never wait: they
 // free the keys of grants that it could not deliver.
 func (n *Node) admit(b *exchange.Batch, commands []byte) {
-	if b.Conn == 0 || n.held.empty() && n.pending.queuedBytes() < entryBytes && n.hasRoom() {
+	if b.Conn == 0 || n.held.empty() && n.pending.queuedBytes() < n.window.entry && n.hasRoom() {
 		n.enqueue(senderOf(b), commands, b.Inspects)
 		return
 	}
@@ -243,7 +243,7 @@ func (n *Node) mayRelease() bool { return n.decidesHeld() && n.hasRoom() }
 // it looks at: one round for millions of them would delay the heartbeats.
 func (n *Node) releaseHeld() {
 	h := &n.held
-	before, fill := h.bytes, min(entryBytes, (n.window.bytes+1)/2)
+	before, fill := h.bytes, min(n.window.entry, (n.window.bytes+1)/2)
 	for n.mayRelease() && n.pending.queuedBytes() < fill && before-h.bytes < entryBytes {
 		next, l := h.take()
 		if n.cfg.Settings.ReleaseOnDisconnect && !l.closed {

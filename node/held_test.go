@@ -311,7 +311,7 @@ func TestTheWindowGrowsOnlyWhileThatCostsNoDelay(t *testing.T) {
 		{50 * millisecond, 100 * millisecond, 512 << 10, 1 << 20},
 		{50 * millisecond, 0, windowMaxBytes, windowMaxBytes},
 	} {
-		w := newWindow(0)
+		w := newWindow(&Config{})
 		for range 200 {
 			w.committed(c.roundTrip+c.perMiB*consensus.MonotonicTime(w.bytes)>>20, true)
 		}

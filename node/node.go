@@ -41,6 +41,8 @@ type Config struct {
 	SnapshotChunkBytes int
 	// WindowBytes and HeldBytesMax let the few clients of a test overload the node. 0 is the default.
 	WindowBytes, HeldBytesMax int
+	// EntryBytes scales down the entries of queued commands, and the window with them. 0 is the default.
+	EntryBytes int
 	// Quotas returns those in force, or nil. It is called often, and may itself be nil.
 	Quotas func() *Quotas
 }
@@ -96,7 +98,7 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 		table:   table,
 		now:     now,
 		pending: pending{reuse: cfg.ReuseEntries},
-		window:  newWindow(cfg.WindowBytes),
+		window:  newWindow(&cfg),
 		expiry:  expiry{lastEntry: now, lastSweep: now},
 
 		snapshot: snapshotter{chunkBytes: cmp.Or(cfg.SnapshotChunkBytes, snapshotChunkBytes)},

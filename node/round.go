@@ -38,7 +38,7 @@ func (n *Node) mayPropose() bool {
 }
 
 // entryIsFull reports whether so many commands wait that it is no use gathering more.
-func (n *Node) entryIsFull() bool { return n.waitingBytes() >= min(entryBytes, n.window.bytes/2) }
+func (n *Node) entryIsFull() bool { return n.waitingBytes() >= min(n.window.entry, n.window.bytes/2) }
 
 // waitingBytes is how much waits for an entry, held back or not.
 func (n *Node) waitingBytes() int { return n.pending.queuedBytes() + n.held.bytes }

@@ -1,6 +1,10 @@
 package node
 
-import "ticketing/consensus"
+import (
+	"cmp"
+
+	"ticketing/consensus"
+)
 
 // window is how many bytes of commands may have a place in the log without being applied. A light client
 // waits for about that much, so it should be small. But no more than that is decided in each commit
@@ -8,15 +12,14 @@ import "ticketing/consensus"
 type window struct {
 	bytes    int
 	min, max int
+	entry    int                     // the size of a full entry
 	quickest consensus.MonotonicTime // the shortest commit of this term; 0 before the first
 }
 
-// newWindow returns one that stays at fixed, unless that is 0.
-func newWindow(fixed int) window {
-	if fixed > 0 {
-		return window{bytes: fixed, min: fixed, max: fixed}
-	}
-	return window{bytes: windowMinBytes, min: windowMinBytes, max: windowMaxBytes}
+func newWindow(cfg *Config) window {
+	entry := cmp.Or(cfg.EntryBytes, entryBytes)
+	least, most := cmp.Or(cfg.WindowBytes, entry*windowMinBytes/entryBytes), cmp.Or(cfg.WindowBytes, entry*(windowMaxBytes/entryBytes))
+	return window{bytes: least, min: least, max: most, entry: entry}
 }
 
 // committed notes how long an entry took from its proposal until it was applied, and whether commands are held.

@@ -23,6 +23,7 @@ type flags struct {
 	Seeds   int           `help:"Number of simulations to run, starting at --seed." default:"1"`
 	For     time.Duration `help:"Run as many simulations as fit in this time, starting at --seed. Takes precedence over --seeds." placeholder:"60s"`
 	Changes bool          `help:"Change the members in every simulation. Without it, every third seed from 51 on does."`
+	Load    bool          `help:"Overload a cluster of finite speed, and look for clients that pay for the load of others."`
 	Shrink  bool          `help:"If a run fails, search for one that fails alike with fewer faults, clients and requests in less time, and show that."`
 	Bug     string        `help:"Enable this mutation; 'help' lists them." placeholder:"NAME"`
 	Canary  bool          `help:"Require each mutation, or just --bug, to be caught by the check named for it: with its recorded seed, or else within --seeds simulations."`
@@ -82,8 +83,10 @@ func (f *flags) overriding(given *kong.Flag) string {
 		return "--bug help"
 	case f.Explore != nil && name != "explore" && name != "bug":
 		return "--explore"
-	case f.Canary && (single || name == "shrink" || name == "changes" || name == "coverage"):
+	case f.Canary && (single || name == "shrink" || name == "changes" || name == "coverage" || name == "load"):
 		return "--canary"
+	case f.Load && (single && name != "verbose" || name == "shrink" || name == "changes" || name == "coverage"):
+		return "--load"
 	case f.Coverage && single:
 		return "--coverage"
 	case f.For > 0 && single:
@@ -124,7 +127,9 @@ func (f *flags) reduce() (err error) {
 	return opt.Validate(f.Seed)
 }
 
-func (f *flags) options() sim.Options { return sim.Options{Changes: f.Changes, Reduction: f.reduction} }
+func (f *flags) options() sim.Options {
+	return sim.Options{Changes: f.Changes, Load: f.Load, Reduction: f.reduction}
+}
 
 func isNone(words []string) bool { return slices.Equal(words, []string{"none"}) }
 
@@ -152,6 +157,9 @@ func (f *flags) command() string {
 	}
 	if f.Changes {
 		line += " --changes"
+	}
+	if f.Load {
+		line += " --load"
 	}
 	r := &f.reduction
 	faults, clients := join(r.Faults) != "none", join(r.Clients) != "none"

@@ -29,9 +29,12 @@ func show(f *flags, r sim.Result, stdout, stderr io.Writer) int {
 			code = cmp.Or(code, exitUsage)
 		}
 	}
-	if r.Failed() {
+	switch {
+	case r.Failed():
 		printFailure(f, r, stdout)
-	} else {
+	case f.Load:
+		fmt.Fprintf(stdout, "%s\nhash %016x\n", extent(r), r.Hash)
+	default:
 		fmt.Fprintf(stdout, "%s, %+v\nhash %016x\n", extent(r), r.Stats, r.Hash)
 	}
 	return code
@@ -70,6 +73,9 @@ func printFailure(f *flags, r sim.Result, stdout io.Writer) {
 }
 
 func nextSteps(f *flags, failure *sim.Failure) (steps []string) {
+	if f.Load {
+		return []string{"-v"}
+	}
 	if !f.Shrink {
 		steps = append(steps, "--shrink")
 	}

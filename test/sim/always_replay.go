@@ -119,7 +119,7 @@ func (a *alwaysReplay) claim(s *session, f *reply) {
 	}
 	if f.Op == 'B' {
 		s.sim.checks.quotas.refused(s, f)
-	} else if !s.sim.checks.fair.excuses(s, f) {
+	} else if !s.sim.checks.superseded.excuses(s, f) {
 		panic(wrongAnswer(s, f, due))
 	}
 }

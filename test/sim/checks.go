@@ -36,7 +36,7 @@ type checks struct {
 	tokens      alwaysRisingTokens
 	rules       alwaysOldRules
 	calm        alwaysCalm
-	fair        alwaysFair
+	superseded  alwaysSuperseded
 	quotas      alwaysQuotas
 	inspected   alwaysInspected
 }
@@ -137,7 +137,7 @@ func (c *checks) flushed(h *host, out *node.Output) {
 	}
 	c.undelivered.wrote(h, out.Writes)
 	c.notified.wrote(h, out.Writes)
-	c.fair.wrote(h, out.Writes)
+	c.superseded.wrote(h, out.Writes)
 	if h.node.Table().Reserved() > 0 {
 		c.stats.Reserved++
 	}

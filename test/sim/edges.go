@@ -79,7 +79,7 @@ func (e *hostEdge) sendSubmission() {
 }
 
 func (e *hostEdge) upArrives() {
-	e.host.sim.checks.fair.submits(e)
+	e.host.sim.checks.superseded.submits(e)
 	e.host.sim.checks.quotas.submits(e)
 	e.host.node.Submit(e.index, &e.up.Submission)
 	e.host.sim.checks.undelivered.submitted(e)

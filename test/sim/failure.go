@@ -36,7 +36,7 @@ const (
 	checkTokens        Check = "tokens"
 	checkUndelivered   Check = "undelivered-grants"
 	checkQuotas        Check = "quotas"
-	checkFair          Check = "fair-service"
+	checkSuperseded    Check = "superseded-tries"
 	checkOpenRequests  Check = "open-requests"
 	checkKeySets       Check = "key-sets"
 	checkProtocol      Check = "protocol"
@@ -45,6 +45,10 @@ const (
 	checkCalm          Check = "calm"
 	checkHistory       Check = "history"
 	checkStorage       Check = "storage"
+
+	checkLoss      Check = "needless-loss"
+	checkLightWait Check = "light-clients"
+	checkRenewals  Check = "renewal-order"
 
 	// Recovery fails if the cluster is stuck after the faults have ended.
 	Recovery Check = "recovery"
@@ -58,10 +62,14 @@ const (
 var Checks = []Check{
 	checkAgreement, checkEffective, checkLogTime, checkPromises, checkVotes, checkMembers, checkRules,
 	checkLists, checkChanges, checkQuorum,
-	checkDigests, checkAnswers, checkHolders, checkTokens, checkUndelivered, checkQuotas, checkFair, checkOpenRequests, checkKeySets,
+	checkDigests, checkAnswers, checkHolders, checkTokens, checkUndelivered, checkQuotas, checkSuperseded, checkOpenRequests, checkKeySets,
 	checkLimits, checkQueueOrder, checkGhosts, checkKnownOutcomes, checkListings, checkInspects, checkDeposed, checkNoEffect,
 	checkProtocol, checkLate, checkHandOver, checkCalm, checkHistory, checkStorage, Recovery,
+	checkLoss, checkLightWait, checkRenewals,
 }
+
+// NeedsLoad reports whether only runs with Options.Load make this check.
+func (c Check) NeedsLoad() bool { return c == checkLoss || c == checkLightWait || c == checkRenewals }
 
 // Failure is what ended a run.
 type Failure struct {

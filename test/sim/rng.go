@@ -31,6 +31,7 @@ const (
 	streamInspectParams
 	streamInspects
 	streamRenewalParams
+	streamLoad
 )
 
 func newRNG(seed, name uint64) rng {

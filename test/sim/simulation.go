@@ -57,6 +57,9 @@ type Options struct {
 	Members int
 	// Changes makes an operator change the members, which otherwise depends on the seed.
 	Changes bool
+	// Load makes it a run with load (see load.go). Members, Changes and Reduction then have no effect, and the
+	// Result has neither Stats nor Timeline.
+	Load bool
 	// Explain keeps the trace, for Failure.Details and for Timeline, Filter and LeadUp of the Result.
 	Explain bool
 	Reduction
@@ -87,6 +90,9 @@ func (r *Result) Failed() bool { return r.Failure != nil }
 
 // Run simulates the run of a seed.
 func Run(seed uint64, opt Options) Result {
+	if opt.Load {
+		return runWithLoad(seed, opt)
+	}
 	sim := newSimulation(seed, opt)
 	defer sim.close()
 	res := Result{Seed: seed, Members: len(sim.hosts)}

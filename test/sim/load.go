@@ -1,0 +1,183 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"ticketing/consensus"
+)
+
+// A run with load
+//
+// Other runs have few requests and many faults, and check each step against a model. A run with load has tens of
+// thousands of requests, and a cluster of finite speed. It judges only what its clients see:
+//
+//   - A holder keeps its locks if a third of its lease covers ten commits, and the time to renew each lock of its
+//     name once at that name's share. Names share half of what the cluster can decide.
+//   - A light client gets its answer within ten commits, and the time for one request of each connection of its name.
+//   - A renewal never succeeds after the lock's release or disconnect, or under a name that has no right to it.
+//
+// load_cluster.go has the servers, load_conn.go the connections, load_clients.go the clients that the first two
+// rules are about, and load_probes.go those that test the third.
+
+const (
+	// loadEntryBytes is a sixteenth of the usual size of an entry. All amounts of load are multiples of it, so a run
+	// needs a sixteenth of the requests that would overload a real server.
+	loadEntryBytes = 16 << 10
+	// promisedCommits is the number of commits in the first two rules.
+	promisedCommits = 10
+	// requestOverheadBytes is at least what a request takes in the log beside its key, and callerBytes what an HTTP
+	// call takes in addition.
+	requestOverheadBytes = 32
+	callerBytes          = 32
+)
+
+// loadParams describe the cluster of a run with load at its slowest.
+type loadParams struct {
+	Members             int
+	LinkDelay, SyncTime Time    // one way between members; 0 for --memory
+	EntryTime           Time    // that a member takes to apply a full entry
+	Speedup             float64 // of links and disks while they are fast
+	Names               int
+	ReleaseOnDisconnect bool
+}
+
+func drawLoadParams(r rng) loadParams {
+	commit := r.span(10*millisecond, 400*millisecond)
+	p := loadParams{
+		Members: oneOf(r, []int{1, 3, 3}), SyncTime: commit, EntryTime: Time(float64(commit) / oneOf(r, []float64{0.5, 1, 2, 4, 8})),
+		Speedup: oneOf(r, []float64{2, 5, 20, 100}), Names: oneOf(r, []int{1, 1, 2, 3}), ReleaseOnDisconnect: r.chance(0.2),
+	}
+	if p.Members > 1 {
+		p.LinkDelay = r.span(0, commit/2)
+		p.SyncTime -= 2 * p.LinkDelay
+	} else if r.chance(0.5) {
+		p.SyncTime = 0
+	}
+	return p
+}
+
+// commitTime is how long a full entry takes to be decided if nothing is ahead of it.
+func (p *loadParams) commitTime() Time { return 2*p.LinkDelay + p.SyncTime + p.EntryTime }
+
+// timeAtShare is how long a name needs for so many bytes of requests.
+func (p *loadParams) timeAtShare(bytes int) Time {
+	perEntry := p.EntryTime
+	if p.Members == 1 {
+		perEntry += p.SyncTime // a standalone server writes and applies one entry at a time
+	}
+	return perEntry * Time(2*p.Names*bytes) / loadEntryBytes
+}
+
+// loadRun is one run with load.
+type loadRun struct {
+	queue
+	loadParams
+	rand  rng
+	trace trace
+
+	members              []*loadMember
+	near                 *loadMember // the follower whose links to the first leader may be fast; nil if standalone
+	slowLinks, slowDisks bool
+
+	gateway  *loadConn // that all HTTP callers share
+	holders  []*holder
+	lights   []*lightClient
+	starts   []func()       // of the clients that begin when the holders have their locks
+	locks    map[string]int // by name: the bytes that one renewal of each lock takes
+	requests map[string]int // by name: the bytes that one request of each connection takes
+	clients  []int
+	sent     int    // requests
+	numbers  uint64 // that have been used for requests
+	faults   []int
+}
+
+func runWithLoad(seed uint64, opt Options) (res Result) {
+	r := &loadRun{rand: newRNG(seed, streamLoad), trace: trace{out: opt.Trace, keep: opt.Explain, hash: seed}}
+	r.loadParams, r.locks, r.requests = drawLoadParams(r.rand), map[string]int{}, map[string]int{}
+	r.trace.line(0, "--", "world", "%+v", r.loadParams)
+	defer func() {
+		res = Result{Seed: seed, Hash: r.trace.hash, Simulated: r.now, Members: r.Members, Requests: r.sent}
+		res.Faults, res.Clients, res.lines = r.faults, r.clients, r.trace.lines
+		if failure := recover(); failure != nil {
+			res.Failure = failureOf(failure)
+		}
+	}()
+	r.startCluster()
+	r.drawClients()
+	duration := r.startHolders()
+	for _, start := range r.starts {
+		r.after(r.rand.span(0, duration/4), start)
+	}
+	for range r.rand.between(1, 4) {
+		r.after(r.rand.span(0, duration/2), r.changeSpeed)
+	}
+	if !r.ReleaseOnDisconnect && r.rand.chance(0.5) { // with it, a break is meant to cost locks
+		r.after(r.rand.span(duration/4, duration/2), r.interrupt)
+	}
+	for end := r.now + duration; r.step(end); {
+	}
+	for _, h := range r.holders {
+		h.checkLeases()
+	}
+	for _, l := range r.lights {
+		l.checkWait()
+	}
+	return res
+}
+
+// await runs until something has happened that nothing should delay.
+func (r *loadRun) await(what string, happened func() bool) {
+	for limit := r.now + 1000*r.commitTime(); !happened(); {
+		if !r.step(limit) {
+			panic(Recovery.failure("the run waits in vain for %s", what))
+		}
+	}
+}
+
+// startHolders lets the holders acquire their locks, and returns how long the run must go on to judge them.
+func (r *loadRun) startHolders() (duration Time) {
+	for _, h := range r.holders {
+		third := promisedCommits*r.commitTime() + r.timeAtShare(r.locks[h.name])
+		h.start(3 * r.rand.span(third, third+third/10))
+		duration = max(duration, 2*h.lease)
+	}
+	r.await("the holders' locks", func() bool {
+		return !slices.ContainsFunc(r.holders, func(h *holder) bool { return len(h.locks) < h.count })
+	})
+	return duration
+}
+
+func (r *loadRun) fault(format string, args ...any) {
+	r.faults = append(r.faults, len(r.faults))
+	r.trace.line(r.now, "--", "fault", format, args...)
+}
+
+// changeSpeed makes commits slower or faster without ending the term.
+func (r *loadRun) changeSpeed() {
+	if r.near != nil && r.near != r.leader() && r.leader() != nil && r.rand.chance(0.2) {
+		r.near.stopped = true
+	} else {
+		r.slowLinks, r.slowDisks = r.rand.chance(0.8), r.rand.chance(0.8)
+	}
+	r.fault("slow links: %v, slow disks: %v, near follower stopped: %v", r.slowLinks, r.slowDisks, r.near != nil && r.near.stopped)
+}
+
+// interrupt changes the leader, or breaks a holder's connection.
+func (r *loadRun) interrupt() {
+	leader := r.leader()
+	successor := slices.IndexFunc(r.members, func(m *loadMember) bool { return m != leader && !m.stopped })
+	if leader != nil && successor >= 0 && r.rand.chance(0.5) {
+		next := r.members[successor]
+		r.fault("n%d takes over from n%d", next.id, leader.id)
+		r.near = nil // it may be needed for a majority from now on
+		next.node.Message(leader.id, &consensus.Message{Type: consensus.MsgTransferLeadership, Ballot: leader.node.Consensus().Ballot})
+		next.wantRound()
+		return
+	}
+	h := oneOf(r.rand, r.holders)
+	r.fault("the connection of %v breaks", h.caller)
+	h.conn.reconnect()
+}
+
+func (r *loadRun) drawName() string { return fmt.Sprint("team-", r.rand.IntN(r.Names)) }

@@ -249,9 +249,10 @@ bench-parts: need-go need-gcc ## try the benchmark's parts briefly, with real se
 	CGO_ENABLED=1 $(TEST) -race -count=1 -tags benchparts ./benchmarks/compare -run TestThePartsWithRealServers
 
 .PHONY: sim
-sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED (1)
+sim: build ## run the simulator with SEEDS (1000) seeds, starting at SEED (1), and a quarter as many with load
 	$(TEST) ./test/sim -count=1 -run TestRegressionScenariosPass
 	bin/ticketsim --seed $(SIM_SEED) --seeds $(SEEDS)
+	bin/ticketsim --load --seed $(SIM_SEED) --seeds $$((($(SEEDS) + 3) / 4))
 
 .PHONY: explore
 explore: build ## try every order of events in the replicated log, within small bounds; with NIGHTLY=1, large ones

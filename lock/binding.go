@@ -63,11 +63,10 @@ func (t *Table) HasBoundGrant(conn Conn) bool { return t.bindings.firstOf(conn) 
 // BindingOfRenewal returns the connection with which the grant that s renews would end. It returns 0 if
 // there is none, or s is no renewal.
 func (t *Table) BindingOfRenewal(s *Sent) Conn {
-	c := &s.command
-	if c.op != opKeep && c.op != opRenew {
+	if !s.Renews() {
 		return 0
 	}
-	return t.bindings.connOf(t.holderWithToken(t.keys.find(c.keys.first), c.token))
+	return t.bindings.connOf(t.holderWithToken(t.keys.find(s.FirstKey), s.Token))
 }
 
 // unbindAll lets all grants outlive their connections. It replaces the bindings as a whole, so

@@ -36,9 +36,9 @@ import (
 // round that follows then sees the work of step 1. Both ways, a round takes the work.
 //
 // A holder does not start again for ever, because its own sockets are waiting. After
-// roundsInARow rounds, or after one if rounds wait for the disk, it leaves wanted set and
-// posts a turn to an event loop (request). That turn begins after the post, and every turn
-// calls drive if it finds wanted set. So the duty to run a round is passed on, never dropped.
+// roundsInARow rounds, or after one if rounds wait for the disk or the sequencer is overloaded, it
+// leaves wanted set and posts a turn to an event loop (request). That turn begins after the post, and
+// every turn calls drive if it finds wanted set. So the duty to run a round is passed on, never dropped.
 //
 // A round that leaves work undone sets wanted itself, and step d finds it. Work that is due
 // later sets a timer, which calls request. Only the end of the server breaks the chain:
@@ -61,6 +61,8 @@ type driver struct {
 	wanted   atomic.Bool
 	nextLoop atomic.Uint32 // spreads the rounds of request over the event loops
 	calls    callQueue
+	// overloaded is Output.Overloaded of the last round.
+	overloaded atomic.Bool
 
 	// The rest belongs to the holder of busy.
 
@@ -97,8 +99,8 @@ func (d *driver) drive(self *mailbox) {
 		if !d.wanted.Load() {
 			return
 		}
-		if d.disk.blocks() {
-			break // the caller's answers must not wait for another sync
+		if d.disk.blocks() || d.overloaded.Load() {
+			break // the caller's answers must not wait for another sync, nor its sockets for another entry
 		}
 	}
 	d.request()
@@ -148,6 +150,9 @@ func (d *driver) round(self *mailbox) {
 	}
 	if len(d.unwritten) > 0 {
 		d.wanted.Store(true)
+	}
+	if d.overloaded.Load() != d.out.Overloaded {
+		d.overloaded.Store(d.out.Overloaded)
 	}
 	d.wakeAt(d.out.Wake, now)
 	d.wakeAt(d.advanceDrain(now, frontendsFinished), now)

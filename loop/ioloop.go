@@ -53,7 +53,7 @@ func (l *ioLoop) turn() {
 		drive = l.box.hasDelivery.Load() && l.exchangeAndRespond()
 	}
 	l.recordBusy()
-	l.turns.end()
+	l.turns.end(l.driver.overloaded.Load())
 }
 
 func (l *ioLoop) recordBusy() { l.busy.Update((uptime() - l.timing.end()).Seconds()) }

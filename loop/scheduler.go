@@ -72,12 +72,13 @@ func (s *turnScheduler) socketsPolled() { s.inARow = 0 }
 // begin and end are called around each turn.
 func (s *turnScheduler) begin() { s.state.Store(turnRunning) }
 
-func (s *turnScheduler) end() {
+// With pollFirst, the loop reads its sockets before the next turn.
+func (s *turnScheduler) end(pollFirst bool) {
 	if s.state.Swap(turnNone) != turnWanted {
 		return
 	}
 	s.inARow++
-	if s.inARow < turnsInARow {
+	if s.inARow < turnsInARow && !pollFirst {
 		s.post()
 		return
 	}

@@ -113,7 +113,7 @@ func (n *Node) wake() consensus.MonotonicTime {
 	if t, ok := n.commandsDue(); ok {
 		earlier(t)
 	}
-	if n.mayRelease() {
+	if n.mayFillEntry() {
 		earlier(n.now)
 	}
 	if n.drain.begun() {

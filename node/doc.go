@@ -6,7 +6,7 @@
 //
 // It keeps two rules:
 //
-//  1. Nothing is decided before it is chosen. Commands queue up (edges.go), become one
+//  1. Nothing is decided before it is chosen. Commands queue up (edges.go, overload.go), become one
 //     log entry at the end of the round (round.go), and change the table only when
 //     consensus returns that entry as chosen (apply.go).
 //  2. A request is proposed only under the ballot under which its edge admitted it, and

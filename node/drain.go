@@ -31,9 +31,9 @@ type drain struct {
 	// handOverBy is when the node stops waiting for a successor. It is 0 until the node first
 	// tries to hand over.
 	handOverBy consensus.MonotonicTime
-	// heldUntil is when the node stops deciding the commands that it holds back. A backlog may take longer
+	// queuesUntil is when the node stops deciding queued commands. A backlog may take longer
 	// than a stop is allowed, and nobody can renew a lease meanwhile. The rest is redirected.
-	heldUntil consensus.MonotonicTime
+	queuesUntil consensus.MonotonicTime
 	// announcedUnder is the ballot of the last term in which logDrain has queued its command.
 	// A node that is elected again must repeat the command, which may have been lost with the
 	// earlier term.
@@ -52,7 +52,7 @@ func (d *drain) handingOver() bool { return d.phase == drainAnswering && d.hasLe
 // successor's first entry is applied and the waiters are redirected, or that has failed.
 func (n *Node) Drain() {
 	n.drain.phase = max(n.drain.phase, drainAnswering)
-	n.drain.hasLed, n.drain.heldUntil = n.isLeader(), cmp.Or(n.drain.heldUntil, n.now+drainHeldMax)
+	n.drain.hasLed, n.drain.queuesUntil = n.isLeader(), cmp.Or(n.drain.queuesUntil, n.now+drainQueuesMax)
 	n.logDrain()
 }
 
@@ -95,7 +95,7 @@ func (n *Node) drained() bool {
 		return false // an edge may still send a request, or release a grant that it cannot deliver
 	case n.isLeader() && n.isolated():
 		return true // no other member answers, so nothing can be decided or handed over
-	case n.pending.queuedBytes() > 0, n.decidesHeld(), n.isLeader() && n.inFlight():
+	case n.pending.queuedBytes() > 0, n.servesQueues(), n.isLeader() && n.inFlight():
 		return false // commands are still to be decided
 	}
 	return (!d.hasLed || n.handedOver()) && !n.lead.answersLag()

@@ -75,14 +75,17 @@ func (n *Node) Submit(edge int, s *exchange.Submission) {
 		rest = rest[b.Bytes:]
 	}
 	for _, c := range s.Marks {
-		if l := n.held.lines[c]; l != nil {
-			l.marked = true
+		if queued := n.queues.conns[c]; queued != nil {
+			queued.marked = true
 		} else {
 			n.mark(c)
 		}
 	}
-	if !n.held.empty() {
-		n.tidyHeld(s)
+	if !n.queues.empty() {
+		for i := range s.Superseded {
+			n.queues.tombstones.add(&s.Superseded[i])
+		}
+		n.boundMemory()
 	}
 	if p := &n.edges.progress[edge]; s.Draining {
 		p.draining, p.answered = true, s.Answered

@@ -33,11 +33,11 @@ func (n *Node) ForceRelease(key string, token uint64) error {
 // like the requests of one client, so the caller must bound how many are under way. The node must be
 // Serving. They are lost if its ballot changes.
 func (n *Node) ForceReleaseInTurn(key string, token uint64) {
-	n.admit(&forceLine, n.appendForce(nil, key, token))
+	n.admit(&forcedReleases, n.appendForce(nil, key, token))
 }
 
-// forceLine stands for a client in the turns. No connection has its number, and no secret its name.
-var forceLine = exchange.Batch{Origin: exchange.Origin{Conn: math.MaxUint64, Name: "forced releases"}}
+// forcedReleases stands for a client in the turns. No connection has its number, and no secret its name.
+var forcedReleases = exchange.Batch{Origin: exchange.Origin{Conn: math.MaxUint64, Name: "forced releases"}}
 
 func (n *Node) appendForce(commands []byte, key string, token uint64) []byte {
 	if n.extended() {

@@ -79,7 +79,7 @@ func TestForcedReleasesTakeTurnsWithClients(t *testing.T) {
 			break
 		}
 	}
-	if left := r.node.Table().Keys(); left != 1 || r.node.held.empty() {
-		t.Errorf("%d locks are left, and %d bytes of the heavy client", left, r.node.held.bytes)
+	if left := r.node.Table().Keys(); left != 1 || r.node.queues.empty() {
+		t.Errorf("%d locks are left, and %d bytes of the heavy client", left, r.node.queues.bytes)
 	}
 }

@@ -79,13 +79,13 @@ func (n *Node) stepDown() {
 	n.upgrade.requested, n.upgrade.proposed = false, false
 }
 
-// stopProposing answers the queued and the held requests with NoEffect, since they never reached the log.
+// stopProposing answers the requests that are in no entry yet with NoEffect.
 // The proposed ones may still take effect, so the term keeps them as undecided.
 func (n *Node) stopProposing() {
 	for _, commands := range append(n.pending.full, n.pending.filling) {
 		n.failRequests(commands, exchange.NoEffect)
 	}
-	n.failHeld()
+	n.failQueued()
 	n.lead.undecided = n.pending.proposed
 	n.pending.clear()
 	n.quotas.forecast.Applied(n.pending.settled)

@@ -13,24 +13,24 @@ const (
 	// one durable write: larger ones delay what comes behind them.
 	entryBytes = 256 << 10
 
-	// pendingBytesMax bounds the commands that are held back, all connections together. Over it the
+	// pendingBytesMax bounds the queued commands, all connections together. Over it the
 	// connection with the most is dropped. It also bounds the forced releases that wait for an entry.
 	pendingBytesMax = 256 << 20
 
-	// tombstoneBytes is about what a tombstone takes of that.
-	tombstoneBytes = 96
+	// runBytes and mapEntryBytes are about what a queued run takes of that beside its commands, and what a tombstone
+	// or an indexed token takes.
+	runBytes      = 256
+	mapEntryBytes = 96
 
 	// keysOvershootMax is by how many keys a name can exceed its quota. See ledger.exceedsKeys.
 	keysOvershootMax = 1000
 
-	// drainHeldMax is for how long a draining node goes on deciding held commands.
-	drainHeldMax = second / 2
+	// drainQueuesMax is for how long a draining node goes on deciding queued commands.
+	drainQueuesMax = second / 2
 
-	// The window is at least windowMinBytes, which is about 3,000 requests. It grows up to windowMaxBytes
-	// while a commit takes at most windowDelay more than twice the quickest.
-	windowMinBytes = 128 << 10
-	windowMaxBytes = 8 << 20
-	windowDelay    = 5 * second / 1000
+	// The window is at least half an entry, which is about 3,000 requests, and at most windowEntriesMax entries,
+	// which is as many as the log lets be in flight.
+	windowEntriesMax = 16
 
 	// A renewal is routine once one of routineLeaseParts of its lease has passed, and while routineLeftMin
 	// is left. Clients renew after about a third.

@@ -39,8 +39,8 @@ type Config struct {
 	RenewalGap consensus.MonotonicTime
 	// SnapshotChunkBytes lets the simulator's small tables take several chunks. 0 is the default.
 	SnapshotChunkBytes int
-	// WindowBytes and HeldBytesMax let the few clients of a test overload the node. 0 is the default.
-	WindowBytes, HeldBytesMax int
+	// WindowBytes and QueueBytesMax let the few clients of a test overload the node. 0 is the default.
+	WindowBytes, QueueBytesMax int
 	// EntryBytes scales down the entries of queued commands, and the window with them. 0 is the default.
 	EntryBytes int
 	// Quotas returns those in force, or nil. It is called often, and may itself be nil.
@@ -56,7 +56,7 @@ type Node struct {
 	table      *lock.Table
 	edges      edges
 	pending    pending
-	held       held
+	queues     *queues
 	window     window
 	renewals   renewals
 	quotas     quotas
@@ -98,6 +98,7 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 		table:   table,
 		now:     now,
 		pending: pending{reuse: cfg.ReuseEntries},
+		queues:  newQueues(),
 		window:  newWindow(&cfg),
 		expiry:  expiry{lastEntry: now, lastSweep: now},
 

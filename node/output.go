@@ -30,6 +30,9 @@ type Output struct {
 	Applied []consensus.Chosen
 	// Wake is when EndRound must be called though nothing happened; 0 is never.
 	Wake consensus.MonotonicTime
+	// Overloaded says that commands are queued. The caller should read its sockets between rounds, because a renewal
+	// can go first only once it is read.
+	Overloaded bool
 	// Idle says that a draining node has nothing in flight and nothing unanswered.
 	Idle bool
 	// Err says that this program can't follow the log any further, since a newer one

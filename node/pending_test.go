@@ -32,7 +32,7 @@ func TestHalfAWindowDoesNotWaitForTheEntryBeforeIt(t *testing.T) {
 	for _, step := range []struct {
 		bytes    int
 		proposes consensus.Slot
-	}{{1, 1}, {windowMinBytes/2 - 1, 0}, {1, 1}} {
+	}{{1, 1}, {leader.node.window.min/2 - 1, 0}, {1, 1}} {
 		last := leader.node.core.State().Last
 		leader.node.pending.add(bytes.Repeat(lock.AppendDrain(nil), step.bytes))
 		if leader.flush(); leader.node.core.State().Last-last != step.proposes {

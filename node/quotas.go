@@ -3,6 +3,7 @@ package node
 import (
 	"ticketing/internal/quota"
 	"ticketing/lock"
+	"ticketing/node/exchange"
 )
 
 // Quotas
@@ -83,25 +84,27 @@ func (n *Node) currentQuotas() *Quotas {
 // entries of the one before, and with them a waiter that is about to be repeated.
 func (n *Node) canJudge() bool { return n.lead.phase == termInEffect || n.currentQuotas() == nil }
 
-// enqueue gives commands their place in the log, except for the acquires beyond a quota. It changes commands.
-func (n *Node) enqueue(from sender, commands []byte, hasInspects bool) {
+// place gives commands their place in the log, except for the acquires beyond a quota. It changes commands, and returns
+// those that must wait.
+func (n *Node) place(b *exchange.Batch, commands []byte) (rest []byte) {
 	if all := n.currentQuotas(); all != nil {
-		q := all.byName[from.name]
-		if all.limitWaiters || q.Keys > 0 || from.surplus {
-			commands = n.withinQuota(from, q, commands)
+		q := all.byName[b.Name]
+		if all.limitWaiters || q.Keys > 0 || b.Surplus {
+			commands = n.withinQuota(b, q, commands)
 		}
 	}
-	n.pending.addRun(commands, hasInspects)
+	n.pending.addRun(commands, b.Inspects)
+	return nil
 }
 
-func (n *Node) withinQuota(from sender, q quota.Quota, commands []byte) []byte {
-	l, forecast, used := n.quotas.ledgerOf(from.name, q), &n.quotas.forecast, n.table.UsageOf(from.name)
+func (n *Node) withinQuota(b *exchange.Batch, q quota.Quota, commands []byte) []byte {
+	l, forecast, used := n.quotas.ledgerOf(b.Name, q), &n.quotas.forecast, n.table.UsageOf(b.Name)
 	return n.filter.Delete(commands, func(r *lock.Sent) bool {
 		if !r.Acquires {
 			return false
 		}
 		prospect := forecast.Predict(n.table, r)
-		refusals := l.exceeded(q, used, from.surplus, prospect, r.Keys)
+		refusals := l.exceeded(q, used, b.Surplus, prospect, r.Keys)
 		if refusals == nil {
 			forecast.Add(n.table, r, prospect, n.pending.added, &l.expected)
 			return false

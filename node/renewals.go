@@ -68,7 +68,7 @@ func (n *Node) findRoutineRenewals() {
 // commandsDue returns when the queued commands need an entry, or false if there are none.
 func (n *Node) commandsDue() (at consensus.MonotonicTime, ok bool) {
 	at = n.now
-	if n.renewals.routineUntil == n.pending.added && n.held.empty() && !n.drain.begun() {
+	if n.renewals.routineUntil == n.pending.added && n.queues.empty() && !n.drain.begun() {
 		at = max(at, n.renewals.nextEntry)
 	}
 	return at, n.pending.queuedBytes() > 0

@@ -15,6 +15,7 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 	n.watchMembers(out)
 	n.tickUpgrade()
 	n.promoteLearners()
+	n.window.adjust(now, &n.pending, n.queues.root.hasRuns())
 	n.propose()
 	n.snapshot.writeChunk(n.core)
 	n.take(out)
@@ -25,6 +26,7 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 	n.finishDrain(out)
 	n.publish(out)
 	out.Leader = n.lead.leader
+	out.Overloaded = !n.queues.empty()
 	out.Wake = n.wake()
 	out.Err = n.fatalErr
 }
@@ -38,18 +40,18 @@ func (n *Node) mayPropose() bool {
 }
 
 // entryIsFull reports whether so many commands wait that it is no use gathering more.
-func (n *Node) entryIsFull() bool { return n.waitingBytes() >= min(n.window.entry, n.window.bytes/2) }
+func (n *Node) entryIsFull() bool { return n.waitingBytes() >= n.window.fullEntry() }
 
-// waitingBytes is how much waits for an entry, held back or not.
-func (n *Node) waitingBytes() int { return n.pending.queuedBytes() + n.held.bytes }
+// waitingBytes is how much waits for an entry, in the queues or with a place in the log.
+func (n *Node) waitingBytes() int { return n.pending.queuedBytes() + n.queues.bytes }
 
 // propose makes the next entry, if commands are due, leases have expired or log time must move on.
 func (n *Node) propose() {
 	if !n.mayPropose() {
 		return
 	}
-	if !n.held.empty() {
-		n.releaseHeld()
+	if !n.queues.empty() {
+		n.fillEntry()
 	}
 	expires := n.collectExpires()
 	n.findRoutineRenewals()
@@ -90,9 +92,6 @@ func (n *Node) take(out *Output) {
 	}
 	applied := n.core.State().Applied
 	n.expiry.throttle.applied(applied, n.now)
-	if p := n.pending.proposed; len(p) > 0 && p[0].slot <= applied {
-		n.window.committed(n.now-p[0].at, !n.held.empty())
-	}
 	n.pending.applied(applied)
 	n.quotas.forecast.Applied(n.pending.settled)
 	out.Applied = append(out.Applied, t.Chosen...)

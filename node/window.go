@@ -6,30 +6,59 @@ import (
 	"ticketing/consensus"
 )
 
-// window is how many bytes of commands may have a place in the log without being applied. A light client
-// waits for about that much, so it should be small. But no more than that is decided in each commit
-// time, so it grows while that costs no delay: with a slow disk or a long way to the other members.
+// window is how many bytes of commands may have a place in the log without being applied. A light client waits for
+// that much, so it should be small. But no more than that is decided in each commit time, so a slow disk or a distant
+// member needs a large one. While commands are queued, the leader measures how long a window of them takes:
+//
+//   - If that is at most one and a half times the reference, the window is doubled.
+//   - Otherwise either commands wait in the log, or the network or a disk has become slower. The window is quartered,
+//     which ends any such waiting, and the next measurement becomes the reference.
+//
+// While nothing is queued, it is halved in each commit time.
 type window struct {
-	bytes    int
-	min, max int
-	entry    int                     // the size of a full entry
-	quickest consensus.MonotonicTime // the shortest commit of this term; 0 before the first
+	bytes, min, max int
+	entry           int                     // the most bytes that queued commands add to an entry
+	reference       consensus.MonotonicTime // 0 until it has been measured
+	began           consensus.MonotonicTime // when the measurement began; 0 if none is under way
+	settled, added  uint64                  // pending.settled at that time, and pending.added when the size last changed
 }
 
 func newWindow(cfg *Config) window {
 	entry := cmp.Or(cfg.EntryBytes, entryBytes)
-	least, most := cmp.Or(cfg.WindowBytes, entry*windowMinBytes/entryBytes), cmp.Or(cfg.WindowBytes, entry*(windowMaxBytes/entryBytes))
-	return window{bytes: least, min: least, max: most, entry: entry}
+	least := cmp.Or(cfg.WindowBytes, entry/2)
+	return window{bytes: least, min: least, max: cmp.Or(cfg.WindowBytes, entry*windowEntriesMax), entry: entry}
 }
 
-// committed notes how long an entry took from its proposal until it was applied, and whether commands are held.
-func (w *window) committed(took consensus.MonotonicTime, holding bool) {
-	if w.quickest == 0 || took < w.quickest {
-		w.quickest = max(took, 1)
+// fullEntry is at most half of the window, so that one entry can be written while another is applied.
+func (w *window) fullEntry() int { return min(w.entry, (w.bytes+1)/2) }
+
+// adjust is called at the start of a round, so that a measurement includes the time to apply the entries.
+func (w *window) adjust(now consensus.MonotonicTime, p *pending, queued bool) {
+	switch decided := p.settled - w.settled; {
+	case !queued:
+		w.began = 0
+		if w.bytes > w.min && p.settled >= w.added {
+			w.resize(w.bytes/2, p)
+		}
+	case w.began == 0:
+		if p.settled >= w.added { // what a larger window has let in is applied
+			w.began, w.settled = now, p.settled
+		}
+	case decided >= uint64(w.bytes):
+		took := (now - w.began) * consensus.MonotonicTime(w.bytes) / consensus.MonotonicTime(decided)
+		if w.reference == 0 || took < w.reference || w.bytes == w.min {
+			w.reference = took
+		}
+		if took <= w.reference+w.reference/2 {
+			w.began, w.settled = now, p.settled
+			w.resize(w.bytes*2, p)
+		} else {
+			w.began, w.reference = 0, 0
+			w.resize(w.bytes/4, p)
+		}
 	}
-	if holding && took <= 2*w.quickest+windowDelay {
-		w.bytes = min(w.bytes+w.bytes/8, w.max)
-	} else {
-		w.bytes = max(w.bytes-w.bytes/8, w.min)
-	}
+}
+
+func (w *window) resize(bytes int, p *pending) {
+	w.bytes, w.added = min(max(bytes, w.min), w.max), p.added
 }

@@ -46,7 +46,8 @@ type Conn struct {
 	// identified says that a command under that ballot has told the table who the client is.
 	// It is cleared when the ballot or the client changes.
 	identified bool
-	rejected   bool // its last request was logged as rejected, or followed one that was
+	identify   string // that command
+	rejected   bool   // its last request was logged as rejected, or followed one that was
 	state      State
 	dirty      bool // it is in Edge.dirty, and VisitChanged has yet to visit it
 	// inflight counts the requests that were admitted and are not answered yet. A request

@@ -100,8 +100,8 @@ func (e *Edge) Close(c *Conn) {
 	}
 	if e.leads() {
 		c.undelivered.each(e.releaseUndelivered)
-		e.submit(c, lock.AppendDisconnect(e.submission.Commands, c.id))
-		e.submission.Closed = append(e.submission.Closed, c.id)
+		last := exchange.Origin{Ballot: e.view.Ballot, Conn: c.id, Disconnect: true}
+		e.submission.Extend(last, lock.AppendDisconnect(e.submission.Commands, c.id))
 	}
 	e.endTraffic(c)
 	i := exchange.SlotOf(c.id)
@@ -137,7 +137,7 @@ func (e *Edge) submit(c *Conn, commands []byte) {
 		b.Bytes, s.Commands = b.Bytes+len(commands)-len(s.Commands), commands
 		return
 	}
-	s.Extend(exchange.Origin{Ballot: e.view.Ballot, Conn: c.id, Name: c.client.SecretName, Surplus: c.Surplus}, commands)
+	s.Extend(exchange.Origin{Ballot: e.view.Ballot, Conn: c.id, Name: c.client.SecretName, Identify: c.identify, Surplus: c.Surplus}, commands)
 }
 
 // TakeSubmission appends what the edge has for the sequencer to dst, and reports whether there

@@ -102,12 +102,17 @@ func (e *Edge) handle(c *Conn, r *Request) {
 		if excess {
 			e.addExcess(c, len(e.submission.Commands)-before)
 		}
-		if r.Op == Withdraw {
+		switch r.Op {
+		case Withdraw:
 			e.supersede(r, math.MaxUint16+1)
-		} else if r.Op == AcquireExtended && r.Try > 0 {
-			e.supersede(r, int(r.Try))
-		} else if r.Op == Inspect {
+		case AcquireExtended:
+			if r.Try > 0 {
+				e.supersede(r, int(r.Try))
+			}
+		case Inspect:
 			e.submission.Batches[len(e.submission.Batches)-1].Inspects = true
+		case Keep, Renew:
+			e.submission.Batches[len(e.submission.Batches)-1].Renewals = true
 		}
 	}
 }
@@ -130,8 +135,8 @@ func (e *Edge) addExcess(c *Conn, bytes int) {
 	e.excess -= excessStepBytes
 }
 
-// supersede tells the sequencer that r takes the place of the tries of its acquire below a number. It may
-// be holding them back with another connection.
+// supersede tells the sequencer that r takes the place of the tries of its acquire below a number. They may
+// be queued with another connection.
 func (e *Edge) supersede(r *Request, below int) {
 	acquire := exchange.Acquire{Number: r.ID, FirstKey: string(r.Keys[0])}
 	e.submission.Superseded = append(e.submission.Superseded, exchange.Supersession{Acquire: acquire, Below: below})
@@ -144,7 +149,9 @@ func (e *Edge) identify(c *Conn) {
 		c.ballot, c.identified = e.view.Ballot, false
 	}
 	if !c.identified && e.view.Extended {
-		e.submit(c, lock.AppendIdentify(e.submission.Commands, c.id, c.client.Address, c.client.SecretName))
+		commands := lock.AppendIdentify(e.submission.Commands, c.id, c.client.Address, c.client.SecretName)
+		c.identify = string(commands[len(e.submission.Commands):])
+		e.submit(c, commands)
 		c.identified = true
 	}
 }

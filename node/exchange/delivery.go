@@ -12,7 +12,7 @@ const (
 	Settled
 	// Refused is a lock.TimedOut that comes with a lock.Refusal, in Delivery.Refusals.
 	Refused
-	// Evicted: the connection's held requests have been dropped to free memory, so it must be closed.
+	// Evicted: the connection's queued requests have been dropped to free memory, so it must be closed.
 	Evicted
 
 	// The rest arise within an edge.

@@ -11,10 +11,9 @@ type Submission struct {
 	Commands []byte
 	Batches  []Batch
 	// Marks are connections that want the answer Settled once their commands so far, and all that
-	// are not held back, are applied or given up.
+	// are not queued, are applied or given up.
 	Marks []lock.Conn
-	// Closed and Superseded tell the sequencer which of the acquires that it holds back are void.
-	Closed     []lock.Conn
+	// Superseded tells the sequencer which of the queued acquires are void.
 	Superseded []Supersession
 	Counts     Counts
 	// Redirected has the client's address for each of the first Counts.Redirects that named a leader.
@@ -43,6 +42,8 @@ type Batch struct {
 	Bytes int
 	// Inspects says that there is an inspect among them, which must not enter the log.
 	Inspects bool
+	// Renewals says that there is a renewal among them, which may go first under overload.
+	Renewals bool
 }
 
 // Origin is what all commands of a Batch have in common: the ballot under which they were admitted, their
@@ -51,8 +52,13 @@ type Origin struct {
 	Ballot consensus.Ballot
 	Conn   lock.Conn
 	Name   string
+	// Identify is the command that says who has sent them, or empty before rules 3. The first Batch
+	// of a caller begins with it.
+	Identify string
 	// Surplus says that the connection is beyond its name's quota, and may begin nothing new.
 	Surplus bool
+	// Disconnect says that the only command is the connection's last.
+	Disconnect bool
 }
 
 // Counts are an edge's statistics since its last Submission.
@@ -97,7 +103,6 @@ func (s *Submission) MoveTo(dst *Submission) {
 	move(&dst.Commands, &s.Commands)
 	move(&dst.Batches, &s.Batches)
 	move(&dst.Marks, &s.Marks)
-	move(&dst.Closed, &s.Closed)
 	move(&dst.Superseded, &s.Superseded)
 	if s.Redirected != nil {
 		dst.AddRedirected(s.Redirected...)
@@ -118,6 +123,6 @@ func (s *Submission) MoveTo(dst *Submission) {
 func (s *Submission) Reset() {
 	*s = Submission{
 		Commands: recycle(s.Commands), Batches: recycle(s.Batches), Marks: s.Marks[:0],
-		Closed: s.Closed[:0], Superseded: recycle(s.Superseded),
+		Superseded: recycle(s.Superseded),
 	}
 }

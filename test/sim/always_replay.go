@@ -101,7 +101,7 @@ func (a *alwaysReplay) replied(s *session, frames []byte) {
 }
 
 // claim matches f with the next outcome that is due to its connection. A Busy may also come
-// from the connection's own cap or a quota, and a time-out from a leader that has held the request back.
+// from the connection's own cap or a quota, and a time-out from a leader that had the request in a queue.
 func (a *alwaysReplay) claim(s *session, f *reply) {
 	var due *reply
 	for i := range s.edge.down.due {

@@ -14,7 +14,7 @@ import (
 //
 //   - A holder keeps its locks if a third of its lease covers ten commits, and the time to renew each lock of its
 //     name once at that name's share. Names share half of what the cluster can decide.
-//   - A light client gets its answer within ten commits, and the time for one request of each connection of its name.
+//   - A light client gets its answer within ten commits, and the time for up to 4 KiB of each connection of its name.
 //   - A renewal never succeeds after the lock's release or disconnect, or under a name that has no right to it.
 //
 // load_cluster.go has the servers, load_conn.go the connections, load_clients.go the clients that the first two
@@ -26,6 +26,8 @@ const (
 	loadEntryBytes = 16 << 10
 	// promisedCommits is the number of commits in the first two rules.
 	promisedCommits = 10
+	// connectionBytes is the 4 KiB of the second rule.
+	connectionBytes = 4 << 10
 	// requestOverheadBytes is at least what a request takes in the log beside its key, and callerBytes what an HTTP
 	// call takes in addition.
 	requestOverheadBytes = 32
@@ -45,7 +47,7 @@ type loadParams struct {
 func drawLoadParams(r rng) loadParams {
 	commit := r.span(10*millisecond, 400*millisecond)
 	p := loadParams{
-		Members: oneOf(r, []int{1, 3, 3}), SyncTime: commit, EntryTime: Time(float64(commit) / oneOf(r, []float64{0.5, 1, 2, 4, 8})),
+		Members: oneOf(r, []int{1, 3, 3}), SyncTime: commit, EntryTime: Time(float64(commit) / oneOf(r, []float64{1, 2, 4, 8, 16})),
 		Speedup: oneOf(r, []float64{2, 5, 20, 100}), Names: oneOf(r, []int{1, 1, 2, 3}), ReleaseOnDisconnect: r.chance(0.2),
 	}
 	if p.Members > 1 {
@@ -60,13 +62,19 @@ func drawLoadParams(r rng) loadParams {
 // commitTime is how long a full entry takes to be decided if nothing is ahead of it.
 func (p *loadParams) commitTime() Time { return 2*p.LinkDelay + p.SyncTime + p.EntryTime }
 
+// timePerEntry is the inverse of what the cluster can decide. A standalone server writes an entry and then applies it.
+// In a cluster the writes overlap, but a follower applies the earlier entries before it writes the next ones. So even
+// with the largest window, the leader and a follower apply one after the other.
+func (p *loadParams) timePerEntry() Time {
+	if p.Members == 1 {
+		return p.SyncTime + p.EntryTime
+	}
+	return 2 * p.EntryTime
+}
+
 // timeAtShare is how long a name needs for so many bytes of requests.
 func (p *loadParams) timeAtShare(bytes int) Time {
-	perEntry := p.EntryTime
-	if p.Members == 1 {
-		perEntry += p.SyncTime // a standalone server writes and applies one entry at a time
-	}
-	return perEntry * Time(2*p.Names*bytes) / loadEntryBytes
+	return p.timePerEntry() * Time(2*p.Names*bytes) / loadEntryBytes
 }
 
 // loadRun is one run with load.
@@ -85,7 +93,7 @@ type loadRun struct {
 	lights   []*lightClient
 	starts   []func()       // of the clients that begin when the holders have their locks
 	locks    map[string]int // by name: the bytes that one renewal of each lock takes
-	requests map[string]int // by name: the bytes that one request of each connection takes
+	requests map[string]int // by name: the bytes of its connections that a light client may wait for
 	clients  []int
 	sent     int    // requests
 	numbers  uint64 // that have been used for requests
@@ -107,13 +115,13 @@ func runWithLoad(seed uint64, opt Options) (res Result) {
 	r.drawClients()
 	duration := r.startHolders()
 	for _, start := range r.starts {
-		r.after(r.rand.span(0, duration/4), start)
+		r.after(r.rand.span(0, duration/8), start)
 	}
 	for range r.rand.between(1, 4) {
-		r.after(r.rand.span(0, duration/2), r.changeSpeed)
+		r.after(r.rand.span(0, duration/3), r.changeSpeed)
 	}
 	if !r.ReleaseOnDisconnect && r.rand.chance(0.5) { // with it, a break is meant to cost locks
-		r.after(r.rand.span(duration/4, duration/2), r.interrupt)
+		r.after(r.rand.span(duration/8, duration/2), r.interrupt)
 	}
 	for end := r.now + duration; r.step(end); {
 	}
@@ -140,7 +148,7 @@ func (r *loadRun) startHolders() (duration Time) {
 	for _, h := range r.holders {
 		third := promisedCommits*r.commitTime() + r.timeAtShare(r.locks[h.name])
 		h.start(3 * r.rand.span(third, third+third/10))
-		duration = max(duration, 2*h.lease)
+		duration = max(duration, 3*h.lease/2)
 	}
 	r.await("the holders' locks", func() bool {
 		return !slices.ContainsFunc(r.holders, func(h *holder) bool { return len(h.locks) < h.count })

@@ -8,6 +8,9 @@ import (
 // longLease outlasts every run with load.
 const longLease = 10_000 * second
 
+// floodDepth is how many renewals of each kind a flood has in flight.
+const floodDepth = 1000
+
 // drawClients makes the clients of a run with load. None has sent anything when it returns.
 func (r *loadRun) drawClients() {
 	for range r.rand.between(1, 3) {
@@ -49,10 +52,7 @@ type renewedLock struct {
 func (r *loadRun) addHolder() {
 	h := &holder{caller: r.newCaller("holder", r.drawName(), r.rand.chance(0.25)), prefix: r.drawPrefix()}
 	size := h.requestBytes(h.key(0))
-	fullCommit := int(loadEntryBytes * r.commitTime() / r.EntryTime) // the bytes that the cluster can decide in that time
-	if r.Members == 1 {
-		fullCommit = loadEntryBytes
-	}
+	fullCommit := loadEntryBytes * r.commitTime() / r.timePerEntry() // the bytes that the cluster can decide in that time
 	h.count = max(1, int(oneOf(r.rand, []float64{0, 0.2, 1, 3})*float64(fullCommit))/size/r.Names)
 	r.locks[h.name] += h.count * size
 	r.requests[h.name] += size
@@ -115,25 +115,29 @@ func (h *holder) checkLeases() {
 	}
 }
 
-// addJob adds workers that acquire keys as fast as they can. Most jobs release them, and some let them expire.
-// Half of the time the job has the connection of a holder.
+// addJob adds workers that acquire keys as fast as they can. Some jobs let one key in ten expire. More would
+// distort the run, because slices of Expires are not scaled down with the entries. A single worker may use the
+// connection of a holder.
 func (r *loadRun) addJob() {
 	name, http, prefix, releases := r.drawName(), r.rand.chance(0.2), r.drawPrefix(), r.rand.chance(0.8)
 	workers := oneOf(r.rand, []int{1, 1, 10, 100, 400})
-	depth := max(1, oneOf(r.rand, []int{1, 8, 40})*loadEntryBytes/len(prefix)/workers)
+	depth := max(1, oneOf(r.rand, []int{1, 8, 24})*loadEntryBytes/len(prefix)/workers)
 	r.trace.line(r.now, "--", "start", "a job of %s, with %d workers and %d requests of each in flight", name, workers, depth)
 	for range workers {
 		c := oneOf(r.rand, r.holders).caller
 		if workers > 1 || r.rand.chance(0.5) {
 			c = r.newCaller("worker", name, http)
 		}
-		r.requests[c.name] += c.requestBytes(prefix)
+		r.requests[c.name] += min(depth*c.requestBytes(prefix), connectionBytes)
 		var next func(*loadRequest)
 		next = func(q *loadRequest) {
-			if q != nil && q.ok && q.lease != 0 && releases {
+			switch key := fmt.Sprint(prefix, r.numbers); {
+			case q != nil && q.ok && q.lease == longLease:
 				c.release(q.keys, q.token, next)
-			} else {
-				c.acquire(fmt.Sprint(prefix, r.numbers), promisedCommits*r.commitTime()+50*millisecond, next)
+			case releases || r.numbers%10 != 0:
+				c.acquire(key, longLease, next)
+			default:
+				c.acquire(key, promisedCommits*r.commitTime()+50*millisecond, next)
 			}
 		}
 		r.starts = append(r.starts, func() {
@@ -151,7 +155,7 @@ func (r *loadRun) addRenewalFlood() {
 	callers := make([]*caller, oneOf(r.rand, []int{1, 20, 200}))
 	for i := range callers {
 		callers[i] = r.newCaller("flood", name, false)
-		r.requests[name] += callers[i].requestBytes(prefix)
+		r.requests[name] += min(floodDepth/len(callers)*callers[i].requestBytes(prefix), connectionBytes)
 	}
 	r.locks[name] += locks * callers[0].requestBytes(prefix)
 	r.trace.line(r.now, "--", "start", "a flood of renewals of %s, on %d connections", name, len(callers))
@@ -160,7 +164,7 @@ func (r *loadRun) addRenewalFlood() {
 	for i := range locks {
 		r.starts = append(r.starts, func() {
 			callers[0].acquire(fmt.Sprint(prefix, i), longLease, func(q *loadRequest) {
-				for j := range 1000 / locks {
+				for j := range floodDepth / locks {
 					c := callers[j%len(callers)]
 					c.renew(q.keys, q.token, longLease, again)
 					c.renew(q.keys, 1<<50+r.numbers, longLease, again)

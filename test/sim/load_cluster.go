@@ -103,6 +103,9 @@ func (m *loadMember) round() {
 	for i := range m.out.Applied {
 		applied += len(m.out.Applied[i].Payload)
 	}
+	if applied > 0 && m.node.Serving() {
+		m.run.trace.line(m.run.now, fmt.Sprint("n", m.id), "apply", "%d entries with %d bytes", len(m.out.Applied), applied)
+	}
 	m.run.after(m.run.EntryTime*Time(applied)/loadEntryBytes, m.finishRound)
 }
 

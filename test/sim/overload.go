@@ -5,7 +5,7 @@ import (
 	"ticketing/test/history"
 )
 
-// OverloadParams make a leader hold back commands, which takes thousands of requests at its usual window.
+// OverloadParams make a leader queue commands, which takes thousands of requests at its usual window.
 type OverloadParams struct {
 	WindowBytes int  // 0 is the usual window, and no heavy client
 	BurstEvery  Time // the mean time between two bursts of a heavy client

@@ -37,6 +37,21 @@ func TestASingleServerKeepsItsPromises(t *testing.T) { keepTheirPromises(t, alon
 
 func TestClustersKeepTheirPromises(t *testing.T) { keepTheirPromises(t, asDrawn) }
 
+func TestNoClientPaysForTheLoadOfOthers(t *testing.T) {
+	Many(*firstSeed, max(1, *runCount/4), 0, func(uint64) Options { return Options{Load: true} }, func(r Result) bool {
+		if r.Failed() {
+			t.Errorf("seed %d: %v (again: ticketsim --load --seed %[1]d)", r.Seed, r.Failure)
+		}
+		return true
+	})
+}
+
+func TestTheSameSeedGivesTheSameRunWithLoad(t *testing.T) {
+	if a, b := Run(*firstSeed, Options{Load: true}), Run(*firstSeed, Options{Load: true}); a.Hash != b.Hash {
+		t.Errorf("seed %d: hashes %016x and %016x", *firstSeed, a.Hash, b.Hash)
+	}
+}
+
 func TestRunsInWhichRenewalsWaitKeepTheirPromises(t *testing.T) {
 	waited := 0
 	for seed := uint64(firstRenewingSeed); seed < firstRenewingSeed+30; seed += 10 {

@@ -67,7 +67,7 @@ func TestALightClientDoesNotWaitForHeavyOnes(t *testing.T) {
 			r.runRounds(6) // two rounds for each: the entry under way, its own, and at most one of another name
 			r.expect(light, fmt.Sprintf("A %d 1 %d", 1001+i, i))
 		}
-		if r.node.held.empty() {
+		if r.node.queues.empty() {
 			t.Fatal("the heavy clients were done too soon")
 		}
 		r.settle()
@@ -104,22 +104,96 @@ func TestNamesShareEquallyHoweverManyConnectionsTheyHave(t *testing.T) {
 }
 
 func TestAStreamOfLightClientsStarvesNoHeavyOne(t *testing.T) {
-	var turns roster[string]
-	turns.join("heavy", 4000)
-	for range 10 {
-		turns.join("light", 40)
+	r := overloaded(t)
+	light := make([]*edge.Conn, 10)
+	for i := range light {
+		light[i] = r.openNamed("batch")
 	}
-	for range 2000 {
-		if turns.first() == "heavy" {
+	heavy := r.openNamed("batch")
+	r.flood(heavy, 500)
+	for range 20_000 {
+		if len(r.got[heavy]) == 500 {
 			return
 		}
-		turns.served(40, false)
-		turns.join("light", 40)
+		for _, c := range light {
+			if c.Inflight() == 0 {
+				r.flood(c, 1)
+			}
+		}
+		r.runRounds(1)
 	}
-	t.Error("the heavy one never had its turn")
+	t.Errorf("the heavy client has got only %d answers", len(r.got[heavy]))
 }
 
-func TestAClosedConnectionLosesItsHeldAcquiresButNotItsReleases(t *testing.T) {
+func TestARenewalPassesTheBacklogOfItsConnection(t *testing.T) {
+	r := overloaded(t)
+	c := r.openNamed("batch")
+	r.acquire(c, "k", 0, 60, 1)
+	r.settle()
+	r.flood(c, 900)
+	r.keep(c, "k", 5000, 60)
+	r.keep(c, "k", 1001, 60)
+	r.runRounds(3)
+	if !slices.Contains(r.got[c], "K 1001 k") || len(r.got[c]) > 600 {
+		t.Errorf("after %d answers, the last is %q", len(r.got[c]), r.lastAnswer(c))
+	}
+	if r.settle(); r.lastAnswer(c) != "N 5000 k" {
+		t.Errorf("a renewal that holds nothing has passed %q", r.lastAnswer(c))
+	}
+	if q := r.node.queues; q.memory() != 0 || len(q.conns)+len(q.shares) != 0 {
+		t.Errorf("left over: %d bytes, %d connections, %d shares", q.memory(), len(q.conns), len(q.shares))
+	}
+}
+
+// The edge says who a caller is only when the caller changes, so the log must end with the caller that came last.
+func TestHTTPCallersKeepTheirNamesWhenTheyPassEachOther(t *testing.T) {
+	r := overloaded(t)
+	gateway := r.open(edge.Gateway{})
+	for _, name := range []string{"heavy", "light"} {
+		r.edge.Receive(gateway, proto.AppendCaller(nil, &proto.Caller{Address: "192.0.2.1:7", SecretName: name}))
+		if name == "heavy" {
+			r.flood(gateway, 900)
+		}
+		r.acquire(gateway, name, 0, 60, 1)
+	}
+	r.settle()
+	r.acquire(gateway, "later", 0, 60, 2)
+	r.settle()
+	heavy, light := r.node.table.UsageOf("heavy").Holds, r.node.table.UsageOf("light").Holds
+	if heavy != 1 || light != 2 || !slices.Contains(r.got[gateway], "A 1001 1 light") {
+		t.Errorf("the heavy name holds %d keys and the light one %d, or the light one has waited", heavy, light)
+	}
+}
+
+// Clients renew at once after a change of leader, when the table of the new one may still lack their grants.
+func TestANewLeaderLetsRenewalsOfUnknownGrantsGoFirst(t *testing.T) {
+	tr := newTrio(t, func(c *Config) { c.WindowBytes, c.MaxInflight = 1, 1<<16 })
+	old := tr.leader(nil)
+	next := tr.follower(old)
+	c := old.openNamed("batch")
+	old.acquire(c, "k", 0, 60, 1)
+	for len(old.got[c]) == 0 {
+		tr.drop = func(_ consensus.NodeID, s *consensus.Send) bool { return s.To == next.id() }
+		tr.round()
+	}
+	tr.drop = nil
+	next.node.Message(old.id(), &consensus.Message{Type: consensus.MsgTransferLeadership, Ballot: old.node.lead.ballot})
+	for !next.node.isLeader() {
+		tr.round()
+	}
+	if next.node.table.Keys() != 0 {
+		t.Fatal("the new leader has caught up too soon")
+	}
+	c = next.openNamed("batch")
+	next.flood(c, 900)
+	next.keep(c, "k", 1001, 60)
+	tr.pass(func() bool { return len(next.got[c]) == 901 })
+	if i := slices.Index(next.got[c], "K 1001 k"); i < 0 || i > 450 {
+		t.Errorf("the renewal has answer %d", i)
+	}
+}
+
+func TestAClosedConnectionLosesItsQueuedAcquiresButNotItsReleases(t *testing.T) {
 	r := overloaded(t)
 	c, other := r.openNamed("batch"), r.openNamed("other")
 	r.acquire(c, "held", 0, 60, 1)
@@ -159,13 +233,13 @@ func TestARenewalDoesNotOvertakeTheDisconnectThatEndsItsLock(t *testing.T) {
 	r.acquire(fresh, "done", 0, 60, 4) // the delayed release has still come before the disconnect
 	r.settle()
 	r.expect(fresh, "N 1001 k, T 4 done")
-	if r.node.held.bytes != 0 {
-		t.Errorf("%d bytes count as held", r.node.held.bytes)
+	if r.node.queues.bytes != 0 {
+		t.Errorf("%d bytes count as queued", r.node.queues.bytes)
 	}
 }
 
 // Refused acquires fill no entry. A leader that is busy with millions of them misses its heartbeats.
-func TestARoundRefusesABoundedNumberOfHeldAcquires(t *testing.T) {
+func TestARoundRefusesABoundedNumberOfQueuedAcquires(t *testing.T) {
 	const depth = 4 * entryBytes / lock.AcquireMinBytes
 	r := overloaded(t, withQuota(quota.Quota{Keys: 1}))
 	c := r.openNamed("team")
@@ -178,13 +252,13 @@ func TestARoundRefusesABoundedNumberOfHeldAcquires(t *testing.T) {
 		if now := len(r.got[c]) - answered; now > depth/2 {
 			t.Fatalf("one round has answered %d of %d", now, depth)
 		}
-		if !r.node.held.empty() && r.node.hasRoom() && r.out.Wake != r.now {
+		if !r.node.queues.empty() && r.node.hasRoom() && r.out.Wake != r.now {
 			t.Fatal("the node does not ask for a round for the rest")
 		}
 	}
 }
 
-func TestAHeldAcquireIsVoidOnceItIsSuperseded(t *testing.T) {
+func TestAQueuedAcquireIsVoidOnceItIsSuperseded(t *testing.T) {
 	supersede := map[string]func(*replica, *edge.Conn){
 		"withdrawn": func(r *replica, c *edge.Conn) { r.edge.Receive(c, proto.AppendWithdraw(nil, 7, []byte("k"))) },
 		"repeated and released": func(r *replica, c *edge.Conn) {
@@ -209,7 +283,7 @@ func TestAHeldAcquireIsVoidOnceItIsSuperseded(t *testing.T) {
 			if r.settle(); !strings.HasPrefix(r.lastAnswer(fresh), "A ") {
 				t.Errorf("the key is held for nobody: %q", r.got[fresh])
 			}
-			if r.node.held.hasTombstones() {
+			if r.node.queues.tombstones.len() > 0 {
 				t.Error("a tombstone is left")
 			}
 		})
@@ -217,7 +291,7 @@ func TestAHeldAcquireIsVoidOnceItIsSuperseded(t *testing.T) {
 }
 
 func TestTheHeaviestConnectionPaysWhenMemoryRunsOut(t *testing.T) {
-	r := overloaded(t, func(c *Config) { c.HeldBytesMax = 100_000 })
+	r := overloaded(t, func(c *Config) { c.QueueBytesMax = 100_000 })
 	heaviest, heavy := r.openNamed("a"), r.openNamed("b")
 	r.flood(heaviest, 4000)
 	r.flush()
@@ -229,7 +303,7 @@ func TestTheHeaviestConnectionPaysWhenMemoryRunsOut(t *testing.T) {
 }
 
 func TestTombstonesCountAsMemoryAndCostNoLightConnection(t *testing.T) {
-	r := overloaded(t, func(c *Config) { c.HeldBytesMax = 100_000 })
+	r := overloaded(t, func(c *Config) { c.QueueBytesMax = 100_000 })
 	heavy, light := r.openNamed("a"), r.openNamed("b")
 	r.flood(heavy, 1500)
 	for i := range uint64(1200) {
@@ -265,7 +339,7 @@ func TestABacklogDoesNotHoldUpAHandover(t *testing.T) {
 	}
 }
 
-func TestHeldRequestsAreAnsweredBeforeTheEnd(t *testing.T) {
+func TestQueuedRequestsAreAnsweredBeforeTheEnd(t *testing.T) {
 	t.Run("of a malformed stream", func(t *testing.T) {
 		r := overloaded(t)
 		c := r.openNamed("batch")
@@ -300,23 +374,30 @@ func TestHeldRequestsAreAnsweredBeforeTheEnd(t *testing.T) {
 	})
 }
 
-func TestTheWindowGrowsOnlyWhileThatCostsNoDelay(t *testing.T) {
+func TestTheWindowFollowsTheNetwork(t *testing.T) {
 	const millisecond = second / 1000
-	// A commit takes a round trip, and then time for each byte.
-	for _, c := range []struct {
+	w, p, now := newWindow(&Config{}), new(pending), second
+	// A commit takes a round trip, or the time for its bytes if that is longer. Each step begins where the last has ended.
+	for _, step := range []struct {
 		roundTrip, perMiB consensus.MonotonicTime
+		queued            bool
 		least, most       int
 	}{
-		{millisecond, 100 * millisecond, windowMinBytes, 3 * windowMinBytes},
-		{50 * millisecond, 100 * millisecond, 512 << 10, 1 << 20},
-		{50 * millisecond, 0, windowMaxBytes, windowMaxBytes},
+		{millisecond, 100 * millisecond, true, w.min, 2 * w.min},
+		{100 * millisecond, 100 * millisecond, true, 512 << 10, 2 << 20},
+		{300 * millisecond, millisecond, true, w.max, w.max},
+		{300 * millisecond, millisecond, false, w.min, w.min},
+		{200 * millisecond, 100 * millisecond, true, 1 << 20, 4 << 20},
+		{millisecond, 100 * millisecond, true, w.min, 2 * w.min},
 	} {
-		w := newWindow(&Config{})
-		for range 200 {
-			w.committed(c.roundTrip+c.perMiB*consensus.MonotonicTime(w.bytes)>>20, true)
-		}
-		if w.bytes < c.least || w.bytes > c.most {
-			t.Errorf("%+v: the window has %d bytes", c, w.bytes)
+		for commits := range 40 {
+			p.added = p.settled + uint64(w.bytes)
+			now += max(step.roundTrip, step.perMiB*consensus.MonotonicTime(w.bytes)>>20)
+			p.settled = p.added
+			w.adjust(now, p, step.queued)
+			if commits > 20 && (w.bytes < step.least || w.bytes > step.most) {
+				t.Fatalf("%+v: after %d commits the window has %d bytes", step, commits, w.bytes)
+			}
 		}
 	}
 }

@@ -1,0 +1,161 @@
+package node
+
+import (
+	"cmp"
+
+	"ticketing/lock"
+	"ticketing/node/exchange"
+)
+
+// Overload
+//
+// A request waits for all that is ahead of it in the log. So the leader keeps the log short (window.go), and queues
+// the other commands (queues.go). They take turns (turns.go), in which the renewals of held locks have half of the
+// log to themselves. Nobody is refused, because released clients fail on "busy".
+//
+// A command may therefore pass an earlier one. It never passes these:
+//
+//   - A request with the same token on its connection, because clients match answers by that order. It joins the
+//     queue of that request.
+//   - The Identify of its caller, because the table checks the name. See identify.
+//   - If it is a renewal, the disconnect that ends its lock. See disconnectFirst.
+
+// admit gives an edge's commands their place in the log, or queues them. The edge's own never wait: they free the
+// keys of grants that it could not deliver.
+func (n *Node) admit(b *exchange.Batch, commands []byte) {
+	q := n.queues
+	if b.Disconnect && q.conns[b.Conn] != nil {
+		q.conns[b.Conn].closed = true
+		n.takeAll(q.conns[b.Conn], func(r *run, commands []byte) []byte { // nobody would hear of a grant or an inspection
+			return n.filter.Delete(commands, func(s *lock.Sent) bool { return s.Acquires || s.Inspects() })
+		})
+		return
+	}
+	if b.Conn == 0 || b.Disconnect || q.empty() && n.pending.queuedBytes() < n.window.entry && n.hasRoom() {
+		commands = n.place(b, commands)
+	}
+	if len(commands) > 0 {
+		q.add(b, commands, n.goesFirst)
+	}
+}
+
+// goesFirst reports whether r renews a held lock. The table of a new leader may still lack the newest grants.
+func (n *Node) goesFirst(r *lock.Sent) bool {
+	return r.Renews() && (n.table.Holds(r) || n.lead.phase == termAhead && r.Token > n.table.LastToken())
+}
+
+func (n *Node) hasRoom() bool { return n.pending.unsettledBytes() < n.window.bytes && n.canJudge() }
+
+// servesQueues reports whether commands are queued, and this node still means to decide them.
+func (n *Node) servesQueues() bool {
+	return !n.queues.empty() && (!n.drain.begun() || n.now < n.drain.queuesUntil)
+}
+
+// mayFillEntry reports whether some of those commands can have a place in the log now.
+func (n *Node) mayFillEntry() bool { return n.servesQueues() && n.queues.root.hasRuns() && n.hasRoom() }
+
+// fillEntry fills the next entry from the queues. Refused acquires fill no entry, so it also limits how much it looks
+// at: one round for millions of them would delay the heartbeats.
+func (n *Node) fillEntry() {
+	q := n.queues
+	for before := q.bytes; n.mayFillEntry() && n.pending.queuedBytes() < n.window.fullEntry() && before-q.bytes < entryBytes; {
+		r := q.root.next()
+		size := len(r.commands)
+		if r.Renewals && n.cfg.Settings.ReleaseOnDisconnect && !r.conn.closed {
+			n.disconnectFirst(r.commands)
+		}
+		n.takeRun(r, n.placeRun)
+		q.served(r, size-len(r.commands))
+	}
+	q.tombstones.age()
+}
+
+func (n *Node) placeRun(r *run, commands []byte) (rest []byte) {
+	if t := &n.queues.tombstones; t.len() > 0 {
+		commands = n.filter.Delete(commands, func(s *lock.Sent) bool {
+			void := t.void(s)
+			if void {
+				n.answerUnlogged(s, lock.TimedOut) // as the table answers a waiter that is withdrawn or replaced
+			}
+			return void
+		})
+	}
+	n.identify(r.conn, r.Identify)
+	return n.place(&r.Batch, commands)
+}
+
+// identify logs an Identify for c, unless that is the last one in the log.
+func (n *Node) identify(c *connQueues, command string) {
+	if c.logged != command {
+		c.logged = command
+		n.pending.add([]byte(command))
+	}
+}
+
+// disconnectFirst looks among commands for renewals of locks that are bound to closed connections, and logs all that
+// those connections have queued. Otherwise a client that checks its locks after a break would learn that they last,
+// just before they pass to somebody else.
+func (n *Node) disconnectFirst(commands []byte) {
+	for r := range n.filter.Each(commands) {
+		if c := n.queues.conns[n.table.BindingOfRenewal(r)]; c != nil && c.closed {
+			n.takeAll(c, n.placeRun)
+		}
+	}
+}
+
+// takeRun is queues.take. After the last run of a connection, it logs what has waited for that.
+func (n *Node) takeRun(r *run, use func(*run, []byte) (rest []byte)) {
+	if !n.queues.take(r, func(commands []byte) []byte { return use(r, commands) }) {
+		return
+	}
+	if r.conn.closed {
+		n.pending.add(lock.AppendDisconnect(nil, r.Conn))
+	} else {
+		n.identify(r.conn, r.conn.latest) // the edge will not repeat it
+	}
+	if r.conn.marked {
+		n.mark(r.Conn)
+	}
+}
+
+func (n *Node) takeAll(c *connQueues, use func(*run, []byte) (rest []byte)) {
+	for e := c.runs.Front(); e != nil; {
+		r := e.Value.(*run)
+		e = e.Next()
+		n.takeRun(r, use)
+	}
+}
+
+// boundMemory drops the requests of the connection that has the most, until the queues fit. Its client finds it
+// closed, and repeats them. A connection that needs only one turn is spared: it has no more here than in its read buffer.
+func (n *Node) boundMemory() {
+	for n.queues.memory() > cmp.Or(n.cfg.QueueBytesMax, pendingBytesMax) {
+		heaviest := &connQueues{bytes: exchange.BatchBytes}
+		//tidy:unordered the number of a connection breaks ties
+		for _, c := range n.queues.conns {
+			if c.id != forcedReleases.Conn && cmp.Or(c.bytes-heaviest.bytes, cmp.Compare(heaviest.id, c.id)) > 0 {
+				heaviest = c
+			}
+		}
+		if heaviest.id == 0 {
+			return
+		}
+		n.takeAll(heaviest, func(*run, []byte) []byte { return nil })
+		n.edges.send(&lock.Outcome{Conn: heaviest.id, Result: exchange.Evicted})
+	}
+}
+
+// failQueued answers all queued requests with NoEffect.
+func (n *Node) failQueued() {
+	q := n.queues
+	for q.resume(); !q.empty(); {
+		r := q.root.next()
+		size := len(r.commands)
+		n.failRequests(r.commands, exchange.NoEffect)
+		if q.take(r, func([]byte) []byte { return nil }) && r.conn.marked {
+			n.mark(r.Conn)
+		}
+		q.served(r, size)
+	}
+	n.queues = newQueues()
+}

@@ -1,0 +1,151 @@
+package node
+
+import (
+	"bytes"
+	"container/list"
+
+	"ticketing/lock"
+	"ticketing/node/exchange"
+)
+
+// queues hold the commands for which the window has no room yet.
+type queues struct {
+	turns
+	conns      map[lock.Conn]*connQueues // those that have runs
+	tokens     map[connToken]tokenQueue  // of the connections that are indexed
+	bytes      int                       // of all commands
+	tombstones tombstones
+	filter     lock.Filter
+}
+
+// connQueues is what one connection has in all queues.
+type connQueues struct {
+	id             lock.Conn
+	runs           list.List // oldest first
+	bytes          int
+	logged, latest string // two values of Origin.Identify: the last in the log, and the last that the edge has sent
+	indexed        bool   // its requests count in queues.tokens, which is needed once it has more than one queue
+	marked, closed bool   // it has asked for a mark; its disconnect waits behind its runs
+}
+
+// run is what a queue gives up in one turn: whole commands with the same Origin. A run that loses them all leaves
+// its connection at once, and its queue at its turn.
+type run struct {
+	exchange.Batch
+	commands   []byte
+	queue      *share
+	conn       *connQueues
+	element    *list.Element // in conn.runs
+	generation uint64        // see tombstones
+}
+
+type connToken struct {
+	conn  lock.Conn
+	token uint64
+}
+
+// tokenQueue is the one queue that has all requests of a connection with a token.
+type tokenQueue struct {
+	queue    *share
+	requests int
+}
+
+func newQueues() *queues {
+	q := &queues{conns: map[lock.Conn]*connQueues{}, tokens: map[connToken]tokenQueue{}}
+	q.shares, q.renewals.parent, q.others.parent = map[shareID]*share{}, &q.root, &q.root
+	return q
+}
+
+func (q *queues) empty() bool { return len(q.root.children) == 0 && len(q.paused) == 0 }
+
+// memory is about how many bytes q takes.
+func (q *queues) memory() int {
+	return q.bytes + (q.tombstones.runs[0]+q.tombstones.runs[1])*runBytes + (q.tombstones.len()+len(q.tokens))*mapEntryBytes
+}
+
+// add copies the commands of b to their queues. goesFirst selects the renewals that get a queue of their own.
+func (q *queues) add(b *exchange.Batch, commands []byte, goesFirst func(*lock.Sent) bool) {
+	commands, identifies := bytes.CutPrefix(commands, []byte(b.Identify))
+	c := q.conns[b.Conn]
+	if c == nil {
+		c = &connQueues{id: b.Conn}
+		q.conns[b.Conn] = c
+		if !identifies {
+			c.logged = b.Identify
+		}
+	}
+	c.latest = b.Identify
+	if first := c.runs.Front(); !c.indexed && (b.Renewals || first != nil && first.Value.(*run).Name != b.Name) {
+		c.indexed = true
+		for e := first; e != nil; e = e.Next() {
+			q.countTokens(e.Value.(*run), e.Value.(*run).commands, 1)
+		}
+	}
+	if !c.indexed || len(commands) == 0 {
+		q.push(q.queue(b.Name, 0, b.Conn), c, b, commands)
+		return
+	}
+	for r, command := range q.filter.Each(commands) {
+		queue := q.tokens[connToken{b.Conn, r.Token}].queue
+		if queue == nil && goesFirst(r) {
+			queue = q.queue(b.Name, r.Token, b.Conn)
+		} else if queue == nil {
+			queue = q.queue(b.Name, 0, b.Conn)
+		}
+		q.push(queue, c, b, command)
+	}
+}
+
+// push adds commands to a queue. The first run of a queue never grows, because its size has decided when it is due.
+func (q *queues) push(queue *share, c *connQueues, b *exchange.Batch, commands []byte) {
+	var r *run
+	if last := len(queue.runs) - 1; last > 0 {
+		r = queue.runs[last]
+	}
+	if r == nil || r.element == nil || r.Origin != b.Origin || len(r.commands)+len(commands) > exchange.BatchBytes {
+		r = &run{Batch: *b, queue: queue, conn: c, generation: q.tombstones.generation}
+		r.element, queue.runs = c.runs.PushBack(r), append(queue.runs, r)
+		q.tombstones.runs[r.generation%2]++
+	}
+	r.commands, r.Inspects, r.Renewals = append(r.commands, commands...), r.Inspects || b.Inspects, r.Renewals || b.Renewals
+	c.bytes, q.bytes = c.bytes+len(commands), q.bytes+len(commands)
+	q.countTokens(r, commands, 1)
+	queue.join()
+}
+
+// countTokens adds step to the count of each token in commands, which join or leave r.
+func (q *queues) countTokens(r *run, commands []byte, step int) {
+	if !r.conn.indexed {
+		return
+	}
+	for s := range q.filter.Each(commands) {
+		id := connToken{r.Conn, s.Token}
+		if requests := q.tokens[id].requests + step; s.Token != 0 && requests > 0 {
+			q.tokens[id] = tokenQueue{r.queue, requests}
+		} else {
+			delete(q.tokens, id)
+		}
+	}
+}
+
+// take passes the commands of r to use, which returns those that are to stay. It reports whether that has removed the
+// last run of the connection.
+func (q *queues) take(r *run, use func(commands []byte) (rest []byte)) (last bool) {
+	if r.element == nil {
+		return false
+	}
+	c, before := r.conn, len(r.commands)
+	q.countTokens(r, r.commands, -1)
+	r.commands = append([]byte(nil), use(r.commands)...)
+	q.countTokens(r, r.commands, 1)
+	c.bytes, q.bytes = c.bytes-before+len(r.commands), q.bytes-before+len(r.commands)
+	if len(r.commands) == 0 {
+		c.runs.Remove(r.element)
+		r.element = nil
+		q.tombstones.runs[r.generation%2]--
+	}
+	if c.runs.Len() == 0 {
+		delete(q.conns, c.id)
+	}
+	return c.runs.Len() == 0
+}

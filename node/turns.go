@@ -1,0 +1,119 @@
+package node
+
+import (
+	"container/heap"
+
+	"ticketing/lock"
+)
+
+// turns decides which queue is served next. The queues are the leaves of a tree of shares:
+//
+//	root ─┬─ renewals ── tenant ── grant ── connection
+//	      └─ others ──── tenant ── connection
+//
+// A tenant is a secret's name. The children of a share get equal numbers of bytes while they have commands.
+type turns struct {
+	root, renewals, others share
+	shares                 map[shareID]*share // those below the three; each exists only while it has runs
+	paused                 []*share           // tenants that wait for an entry to be applied
+}
+
+// share is a node of that tree. It uses fair queueing: a child is due when it would have finished its next run if all
+// children were served side by side. So a newcomer with a small run goes before those that wait with large ones.
+// Every run moves the clock on, so a stream of such newcomers starves nobody.
+type share struct {
+	shareID
+	used, due      uint64 // on the parent's clock: before its next run, and after it
+	listed, paused bool   // it is in parent.children; it is in turns.paused
+
+	clock    uint64 // the bytes that a child has had if it has always had runs
+	children shareHeap
+	runs     []*run // of a queue, oldest first
+}
+
+type shareID struct {
+	parent *share
+	tenant string
+	number uint64 // a token or a connection
+}
+
+func (t *turns) child(id shareID) *share {
+	s := t.shares[id]
+	if s == nil {
+		s = &share{shareID: id}
+		t.shares[id] = s
+	}
+	return s
+}
+
+// queue returns the queue for a connection's renewals of the grant with a token, or with token 0 for its other commands.
+func (t *turns) queue(tenant string, token uint64, conn lock.Conn) *share {
+	if token == 0 {
+		return t.child(shareID{t.child(shareID{&t.others, tenant, 0}), "", uint64(conn)})
+	}
+	return t.child(shareID{t.child(shareID{t.child(shareID{&t.renewals, tenant, 0}), "", token}), "", uint64(conn)})
+}
+
+func (s *share) hasRuns() bool { return len(s.runs) > 0 || len(s.children) > 0 }
+
+// next returns the run whose turn it is within s, which must have one.
+func (s *share) next() *run {
+	for len(s.runs) == 0 {
+		s = s.children[0]
+	}
+	return s.runs[0]
+}
+
+// join lets s, which has runs, and the shares above it wait for their turns.
+func (s *share) join() {
+	for ; s.parent != nil && !s.listed && !s.paused; s = s.parent {
+		s.listed, s.used, s.due = true, s.parent.clock, s.parent.clock+uint64(len(s.next().commands))
+		heap.Push(&s.parent.children, s)
+	}
+}
+
+// served ends the turn of r, which has lost so many bytes. If any are left, its tenant is paused.
+func (t *turns) served(r *run, bytes int) {
+	if s := r.queue; len(r.commands) == 0 {
+		s.runs[0], s.runs = nil, s.runs[1:]
+	} else {
+		s.parent.paused, t.paused = true, append(t.paused, s.parent)
+	}
+	for s := r.queue; s.parent != nil; s = s.parent {
+		p := s.parent
+		p.clock = max(p.clock, min(s.due, max(s.used, p.clock+uint64(bytes/len(p.children))+1)))
+		s.used += uint64(bytes)
+		s.listed = s.hasRuns() && !s.paused
+		if s.listed {
+			s.due = s.used + uint64(len(s.next().commands))
+			heap.Fix(&p.children, 0)
+			continue
+		}
+		heap.Pop(&p.children)
+		if !s.paused {
+			delete(t.shares, s.shareID)
+		}
+	}
+}
+
+func (t *turns) resume() {
+	for _, s := range t.paused {
+		s.paused = false
+		s.join()
+	}
+	t.paused = nil
+}
+
+// shareHeap is a heap.Interface with the share that is due soonest first.
+type shareHeap []*share
+
+func (h shareHeap) Len() int           { return len(h) }
+func (h shareHeap) Less(i, j int) bool { return h[i].due < h[j].due }
+func (h shareHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *shareHeap) Push(x any)        { *h = append(*h, x.(*share)) }
+
+func (h *shareHeap) Pop() any {
+	last := len(*h) - 1
+	(*h)[last], *h = nil, (*h)[:last]
+	return nil
+}

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"fmt"
-
 	"ticketing/consensus"
 	"ticketing/lock"
 )
@@ -61,13 +59,9 @@ func (n *Node) fail(c lock.Conn, owner uint64, keys int, result lock.Result) {
 
 // failRequests fails those of the commands that a client waits for.
 func (n *Node) failRequests(commands []byte, result lock.Result) {
-	list, err := lock.Decode(commands)
-	if err != nil {
-		panic(fmt.Sprintf("BUG: commands of an edge: %v", err))
-	}
-	for _, c := range list {
-		if c.Answered() {
-			n.fail(c.Conn, c.Owner, max(1, len(c.Set)), result)
+	for r := range n.filter.Each(commands) {
+		if r.Answered {
+			n.fail(r.Conn, r.Number, r.Keys, result)
 		}
 	}
 }

@@ -104,7 +104,7 @@ func (n *Node) wake() consensus.MonotonicTime {
 	if n.listening() && n.listener.until != 0 {
 		earlier(n.listener.until)
 	}
-	if n.snapshot.wantsRound(n.core) {
+	if n.snapshot.wantsRound(n.core) || len(n.abandoned) > 0 {
 		earlier(n.now)
 	}
 	if !n.mayPropose() {

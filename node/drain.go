@@ -82,7 +82,7 @@ func (n *Node) finishDrain(out *Output) {
 	}
 	n.giveUpFormerTerms()
 	n.drain.phase = drainFinished
-	out.Idle = true
+	out.Idle = len(n.abandoned) == 0
 }
 
 // drained reports whether there is nothing left that is worth waiting for. It begins the

@@ -104,7 +104,7 @@ func (n *Node) mark(c lock.Conn) { n.edges.marks = append(n.edges.marks, mark{c,
 // adds the View if that has changed.
 func (n *Node) publish(out *Output) {
 	e := &n.edges
-	for len(e.marks) > 0 && e.marks[0].offset <= n.pending.settled && !n.lead.answersLag() {
+	for len(e.marks) > 0 && e.marks[0].offset <= n.pending.settled && !n.lead.answersLag() && len(n.abandoned) == 0 {
 		e.send(&lock.Outcome{Conn: e.marks[0].conn, Result: exchange.Settled})
 		e.marks = e.marks[1:]
 	}

@@ -85,7 +85,7 @@ func (n *Node) stopProposing() {
 	for _, commands := range append(n.pending.full, n.pending.filling) {
 		n.failRequests(commands, exchange.NoEffect)
 	}
-	n.failQueued()
+	n.abandonQueues()
 	n.lead.undecided = n.pending.proposed
 	n.pending.clear()
 	n.quotas.forecast.Applied(n.pending.settled)

@@ -57,6 +57,7 @@ type Node struct {
 	edges      edges
 	pending    pending
 	queues     *queues
+	abandoned  []*queues // those of earlier terms that still have requests to answer
 	window     window
 	renewals   renewals
 	quotas     quotas

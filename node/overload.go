@@ -144,18 +144,3 @@ func (n *Node) boundMemory() {
 		n.edges.send(&lock.Outcome{Conn: heaviest.id, Result: exchange.Evicted})
 	}
 }
-
-// failQueued answers all queued requests with NoEffect.
-func (n *Node) failQueued() {
-	q := n.queues
-	for q.resume(); !q.empty(); {
-		r := q.root.next()
-		size := len(r.commands)
-		n.failRequests(r.commands, exchange.NoEffect)
-		if q.take(r, func([]byte) []byte { return nil }) && r.conn.marked {
-			n.mark(r.Conn)
-		}
-		q.served(r, size)
-	}
-	n.queues = newQueues()
-}

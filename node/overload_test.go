@@ -12,6 +12,7 @@ import (
 	"ticketing/node/edge"
 	"ticketing/node/exchange"
 	"ticketing/proto"
+	"ticketing/proto/wire3"
 )
 
 // overloaded is a standalone server that decides one turn in each entry.
@@ -372,6 +373,48 @@ func TestQueuedRequestsAreAnsweredBeforeTheEnd(t *testing.T) {
 			t.Errorf("%d answers, or not all are NoEffect", len(answers))
 		}
 	})
+}
+
+// The answers of one round are all in memory at once.
+func TestALeaderThatStopsAnswersItsBacklogInSlices(t *testing.T) {
+	const depth = 60_000
+	for name, stop := range map[string]func(tr *trio, leader *replica){
+		"deposed": func(tr *trio, leader *replica) {
+			tr.follower(leader).node.Message(leader.id(), &consensus.Message{Type: consensus.MsgTransferLeadership, Ballot: leader.node.lead.ballot})
+		},
+		"drained without a successor": func(tr *trio, leader *replica) {
+			tr.cut = leader.id()
+			leader.node.Drain()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tr := newTrio(t, func(c *Config) { c.WindowBytes, c.MaxInflight = 1, 1<<16 })
+			leader := tr.leader(nil)
+			stop(tr, leader)
+			two, three := leader.openNamed("batch"), leader.open(edge.V3{})
+			leader.flood(two, depth)
+			for i := range uint64(depth) {
+				leader.edge.Receive(three, wire3.AppendAcquire(nil, 1+i, 0, 60, []byte("k")))
+			}
+			for rounds := 0; !two.Idle() || !three.Idle(); rounds++ {
+				before := two.Inflight() + three.Inflight()
+				if tr.ended != nil || rounds > 1000 {
+					t.Fatalf("%d requests get no answer", before)
+				}
+				tr.round()
+				if answers := before - two.Inflight() - three.Inflight(); answers > depth/2 {
+					t.Fatalf("one round has made %d answers", answers)
+				}
+				for _, r := range tr.replicas {
+					r.now += second / 50
+				}
+			}
+			redirects := slices.DeleteFunc(leader.got[two], func(answer string) bool { return answer[0] != 'M' && answer[0] != 'E' })
+			if len(redirects) != 1 || len(leader.got[three]) < depth {
+				t.Errorf("wire 2 has got the redirects %q, and wire 3 %d answers", redirects, len(leader.got[three]))
+			}
+		})
+	}
 }
 
 func TestTheWindowFollowsTheNetwork(t *testing.T) {

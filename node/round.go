@@ -10,6 +10,9 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 	out.reset()
 	n.now = now
 	n.core.Tick(now)
+	if len(n.abandoned) > 0 {
+		n.failAbandoned()
+	}
 	n.beginListening()
 	n.observeLeader(n.core.State())
 	n.watchMembers(out)
@@ -26,7 +29,7 @@ func (n *Node) EndRound(now consensus.MonotonicTime, out *Output) {
 	n.finishDrain(out)
 	n.publish(out)
 	out.Leader = n.lead.leader
-	out.Overloaded = !n.queues.empty()
+	out.Overloaded = !n.queues.empty() || len(n.abandoned) > 0
 	out.Wake = n.wake()
 	out.Err = n.fatalErr
 }

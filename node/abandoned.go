@@ -1,0 +1,35 @@
+package node
+
+import "ticketing/node/exchange"
+
+// A leader that stops proposing owes an answer to each queued request, and there may be millions. To make them all in
+// one round would double its memory and delay its heartbeats. So it answers a slice in each round, in the order of the
+// turns. Holders and light clients are then the first to be sent to the next leader.
+
+// abandonQueues makes sure that no queued command gets a place in the log.
+func (n *Node) abandonQueues() {
+	n.queues.resume()
+	if !n.queues.empty() {
+		n.abandoned = append(n.abandoned, n.queues)
+	}
+	n.queues = newQueues()
+	n.failAbandoned()
+}
+
+// failAbandoned answers the next slice of abandoned requests with NoEffect.
+func (n *Node) failAbandoned() {
+	for bytes := 0; len(n.abandoned) > 0 && bytes < entryBytes; {
+		q := n.abandoned[0]
+		r := q.root.next()
+		size := len(r.commands)
+		n.failRequests(r.commands, exchange.NoEffect)
+		if q.take(r, func([]byte) []byte { return nil }) && r.conn.marked {
+			n.mark(r.Conn)
+		}
+		q.served(r, size)
+		bytes += size
+		if q.empty() {
+			n.abandoned[0], n.abandoned = nil, n.abandoned[1:]
+		}
+	}
+}

@@ -88,5 +88,5 @@ func (n *Node) stopProposing() {
 	n.abandonQueues()
 	n.lead.undecided = n.pending.proposed
 	n.pending.clear()
-	n.quotas.forecast.Applied(n.pending.settled)
+	n.quotas.forget(n.pending.settled)
 }

@@ -22,8 +22,8 @@ const (
 	runBytes      = 256
 	mapEntryBytes = 96
 
-	// keysOvershootMax is by how many keys a name can exceed its quota. See ledger.exceedsKeys.
-	keysOvershootMax = 1000
+	// overshootKeys is by how many keys a tenant can exceed its quota of keys or waiters.
+	overshootKeys = 1000
 
 	// drainQueuesMax is for how long a draining node goes on deciding queued commands.
 	drainQueuesMax = second / 2

@@ -43,8 +43,10 @@ type Config struct {
 	WindowBytes, QueueBytesMax int
 	// EntryBytes scales down the entries of queued commands, and the window with them. 0 is the default.
 	EntryBytes int
+	// OvershootKeys lets the few requests of a test exceed a quota by less. It is at least lock.SetMax, or 0 for the default.
+	OvershootKeys int
 	// Quotas returns those in force, or nil. It is called often, and may itself be nil.
-	Quotas func() *Quotas
+	Quotas func() Quotas
 }
 
 // Node is the sequencer of a replica. One goroutine at a time may call it.
@@ -99,6 +101,7 @@ func New(cfg Config, rec consensus.Recovered, chunks [][]byte, now consensus.Mon
 		table:   table,
 		now:     now,
 		pending: pending{reuse: cfg.ReuseEntries},
+		quotas:  quotas{ledgers: map[string]*ledger{}, numbers: map[uint64]int{}, firstKeys: map[string]int{}},
 		queues:  newQueues(),
 		window:  newWindow(&cfg),
 		expiry:  expiry{lastEntry: now, lastSweep: now},

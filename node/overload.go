@@ -44,7 +44,7 @@ func (n *Node) goesFirst(r *lock.Sent) bool {
 	return r.Renews() && (n.table.Holds(r) || n.lead.phase == termAhead && r.Token > n.table.LastToken())
 }
 
-func (n *Node) hasRoom() bool { return n.pending.unsettledBytes() < n.window.bytes && n.canJudge() }
+func (n *Node) hasRoom() bool { return n.pending.unsettledBytes() < n.window.bytes }
 
 // servesQueues reports whether commands are queued, and this node still means to decide them.
 func (n *Node) servesQueues() bool {

@@ -245,7 +245,7 @@ func TestARoundRefusesABoundedNumberOfQueuedAcquires(t *testing.T) {
 	r := overloaded(t, withQuota(quota.Quota{Keys: 1}))
 	c := r.openNamed("team")
 	for i := range uint64(depth) {
-		r.acquire(c, "k", 60, 60, i)
+		r.acquire(c, "k", 0, 60, i)
 	}
 	for answered := 0; answered < depth; answered = len(r.got[c]) {
 		r.flush()

@@ -1,140 +1,124 @@
 package node
 
 import (
+	"cmp"
+	"math"
+
 	"ticketing/internal/quota"
 	"ticketing/lock"
 	"ticketing/node/exchange"
 )
 
-// Quotas
+// A quota is no rule of the log: members may have different rights files, and older releases know none. So the leader
+// answers "busy" just before an acquire would get its place in the log, and the table never hears of it.
 //
-// A quota is no rule of the log: members may have different rights files, and older releases know none. So
-// the leader answers "busy" just before a command gets its place in the log, and the table never hears of it.
-//
-// An acquire counts from then on, and not only once it is applied (see lock.Forecast). So the depth of a
-// pipeline does not matter. The repeat of a waiter or a grant always passes, and only acquires are judged.
+// The leader compares the quota with the table's counts, which lack the acquires that are not applied yet. Those may
+// exceed a tenant's room by overshootKeys, and its further commands wait. The retry of an accepted acquire always passes.
 
-// Quotas are those of all names at one time. They are immutable.
-type Quotas struct {
-	byName map[string]quota.Quota
-	// limitWaiters says that some name has a quota of waiters. Whether its acquire would wait depends
-	// on those of all names.
-	limitWaiters bool
-}
+// Quotas are those of all tenants at one time. They must not change.
+type Quotas map[string]quota.Quota
 
-// NewQuotas keeps byName, which must not change. It returns nil if no name has a quota.
-func NewQuotas(byName map[string]quota.Quota) *Quotas {
-	q, some := &Quotas{byName: byName}, false
-	//tidy:unordered each is only looked at
-	for _, limits := range byName {
-		some, q.limitWaiters = some || limits != quota.Quota{}, q.limitWaiters || limits.Waiters > 0
-	}
-	if !some {
-		return nil
-	}
-	return q
-}
-
-// QuotaRefusals counts the acquires that were refused for each of a name's quotas.
+// QuotaRefusals counts the acquires that were refused for each of a tenant's quotas.
 type QuotaRefusals struct{ Keys, Waiters, Connections uint64 }
 
-// quotas is what the sequencer needs to enforce them.
+// quotas is what the sequencer knows of the tenants that have had a quota.
 type quotas struct {
-	forecast lock.Forecast
-	ledgers  map[string]*ledger // of the names that have had a quota
-	others   ledger             // of all the rest
+	ledgers   map[string]*ledger
+	unapplied []acceptedAcquire // in the order of the log
+	numbers   map[uint64]int    // how many of those have each request number
+	firstKeys map[string]int    // and each first key
 }
 
 type ledger struct {
-	expected lock.Expected
-	refusals QuotaRefusals
+	unappliedKeys int
+	refusals      QuotaRefusals
 }
 
-func (qs *quotas) ledgerOf(name string, q quota.Quota) *ledger {
-	if q == (quota.Quota{}) {
-		return &qs.others
-	}
-	if qs.ledgers == nil {
-		qs.ledgers = map[string]*ledger{}
-	}
-	l := qs.ledgers[name]
-	if l == nil {
-		l = new(ledger)
-		qs.ledgers[name] = l
-	}
-	return l
+type acceptedAcquire struct {
+	exchange.Acquire
+	ledger *ledger
+	keys   int
+	end    uint64 // pending.added behind it
 }
 
-// QuotaRefusals returns those of a name since the node was made.
+// QuotaRefusals returns those of a tenant since the node was made.
 func (n *Node) QuotaRefusals(name string) QuotaRefusals {
-	if l := n.quotas.ledgers[name]; l != nil {
-		return l.refusals
-	}
-	return QuotaRefusals{}
+	return cmp.Or(n.quotas.ledgers[name], new(ledger)).refusals
 }
 
-func (n *Node) currentQuotas() *Quotas {
-	if n.cfg.Quotas == nil {
-		return nil
-	}
-	return n.cfg.Quotas()
-}
-
-// canJudge reports whether the table is recent enough for the quotas. A new leader's may lack the last
-// entries of the one before, and with them a waiter that is about to be repeated.
-func (n *Node) canJudge() bool { return n.lead.phase == termInEffect || n.currentQuotas() == nil }
-
-// place gives commands their place in the log, except for the acquires beyond a quota. It changes commands, and returns
-// those that must wait.
+// place gives commands their place in the log, except for the acquires beyond a quota. It returns those that must wait
+// until an entry has been applied.
 func (n *Node) place(b *exchange.Batch, commands []byte) (rest []byte) {
-	if all := n.currentQuotas(); all != nil {
-		q := all.byName[b.Name]
-		if all.limitWaiters || q.Keys > 0 || b.Surplus {
-			commands = n.withinQuota(b, q, commands)
+	if n.cfg.Quotas != nil {
+		if q := n.cfg.Quotas()[b.Name]; q != (quota.Quota{}) {
+			return n.placeWithinQuota(b, q, commands)
 		}
 	}
 	n.pending.addRun(commands, b.Inspects)
 	return nil
 }
 
-func (n *Node) withinQuota(b *exchange.Batch, q quota.Quota, commands []byte) []byte {
-	l, forecast, used := n.quotas.ledgerOf(b.Name, q), &n.quotas.forecast, n.table.UsageOf(b.Name)
-	return n.filter.Delete(commands, func(r *lock.Sent) bool {
-		if !r.Acquires {
-			return false
+func (n *Node) placeWithinQuota(b *exchange.Batch, q quota.Quota, commands []byte) (rest []byte) {
+	qs, used := &n.quotas, n.table.UsageOf(b.Name)
+	if qs.ledgers[b.Name] == nil {
+		qs.ledgers[b.Name] = new(ledger)
+	}
+	l := qs.ledgers[b.Name]
+	keysLeft, waitersLeft := cmp.Or(q.Keys, math.MaxInt)-used.Holds-used.Waiters, cmp.Or(q.Waiters, math.MaxInt)-used.Waiters
+	rest = commands
+	for r, command := range n.filter.Each(commands) {
+		var refusals *uint64
+		switch {
+		case !r.Acquires:
+		case n.lead.phase != termInEffect: // a new leader's table may lack the waiter that r repeats
+			return rest
+		case q.Connections > 0 && b.Surplus:
+			refusals = &l.refusals.Connections
+		case r.Keys > keysLeft:
+			refusals = &l.refusals.Keys
+		case r.Keys > waitersLeft && n.table.WouldWait(r, qs.firstKeys[string(r.FirstKey)] > 0):
+			refusals = &l.refusals.Waiters
 		}
-		prospect := forecast.Predict(n.table, r)
-		refusals := l.exceeded(q, used, b.Surplus, prospect, r.Keys)
-		if refusals == nil {
-			forecast.Add(n.table, r, prospect, n.pending.added, &l.expected)
-			return false
+		switch {
+		case !r.Acquires:
+			n.pending.addRun(command, b.Inspects)
+		case refusals != nil && !n.isRetry(r):
+			*refusals++
+			n.answerUnlogged(r, lock.Busy)
+		case l.unappliedKeys+r.Keys-cmp.Or(n.cfg.OvershootKeys, overshootKeys) > max(0, min(keysLeft, waitersLeft)):
+			return rest
+		default:
+			n.pending.add(command)
+			a := acceptedAcquire{exchange.Acquire{Number: r.Number, FirstKey: string(r.FirstKey)}, l, r.Keys, n.pending.added}
+			qs.unapplied = append(qs.unapplied, a)
+			qs.count(&a, 1)
 		}
-		*refusals++
-		n.answerUnlogged(r, lock.Busy)
-		return true
-	})
-}
-
-// exceeded returns the counter of the quota that refuses an acquire of so many keys, or nil if it may pass.
-func (l *ledger) exceeded(q quota.Quota, used lock.Usage, surplus bool, prospect lock.Prospect, keys int) *uint64 {
-	switch {
-	case prospect == lock.WillReplace:
-		return nil
-	case q.Connections > 0 && surplus:
-		return &l.refusals.Connections
-	case q.Keys > 0 && l.exceedsKeys(used, keys, q.Keys):
-		return &l.refusals.Keys
-	case q.Waiters > 0 && prospect == lock.WillWait && used.Waiters+l.expected[lock.WillWait]+keys > q.Waiters:
-		return &l.refusals.Waiters
+		rest = rest[len(command):]
 	}
 	return nil
 }
 
-// exceedsKeys reports whether so many more keys would be too many. Waiters count, since nothing is checked when
-// their turn comes. Tries at a taken key do not, or pollers would use up the quota. But the key may be released
-// just before such a try, so their number is what the quota can be overshot by, and is bounded.
-func (l *ledger) exceedsKeys(used lock.Usage, keys, most int) bool {
-	e := &l.expected
-	likely := used.Holds + used.Waiters + e[lock.WillHold] + e[lock.WillWait] + keys
-	return likely > most || likely+e[lock.WillFail]+e[lock.WillReplace]-keysOvershootMax > most
+// isRetry reports whether an earlier try of r is in the table, or on its way there. A try above 0 is no proof of that.
+func (n *Node) isRetry(r *lock.Sent) bool {
+	return r.Try > 0 && n.quotas.numbers[r.Number] > 0 || n.table.Repeats(r)
+}
+
+// forget drops the acquires that are applied or given up.
+func (qs *quotas) forget(settled uint64) {
+	for ; len(qs.unapplied) > 0 && qs.unapplied[0].end <= settled; qs.unapplied = qs.unapplied[1:] {
+		qs.count(&qs.unapplied[0], -1)
+	}
+}
+
+func (qs *quotas) count(a *acceptedAcquire, step int) {
+	a.ledger.unappliedKeys += step * a.keys
+	addCount(qs.numbers, a.Number, step)
+	addCount(qs.firstKeys, a.FirstKey, step)
+}
+
+func addCount[K comparable](counts map[K]int, key K, step int) {
+	counts[key] += step
+	if counts[key] == 0 {
+		delete(counts, key)
+	}
 }

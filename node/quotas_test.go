@@ -15,9 +15,9 @@ import (
 
 // withQuota gives the name "team" a quota, and lifts the caps.
 func withQuota(q quota.Quota) func(*Config) {
-	quotas := NewQuotas(map[string]quota.Quota{"team": q, "other": {}})
+	quotas := Quotas{"team": q, "other": {}}
 	return func(c *Config) {
-		c.Quotas, c.MaxInflight = func() *Quotas { return quotas }, 1<<16
+		c.Quotas, c.MaxInflight = func() Quotas { return quotas }, 1<<16
 		c.Settings.MaxKeys, c.Settings.MaxWaiters, c.Settings.MaxWaitersPerKey = 1<<20, 1<<20, 1<<20
 	}
 }
@@ -45,77 +45,75 @@ func TestQuotasHoldAgainstDeepPipelines(t *testing.T) {
 	const depth = 10_000
 	for name, c := range map[string]struct {
 		quota   quota.Quota
-		send    func(r *replica, team, other *edge.Conn, i uint64)
+		send    func(r *replica, team *edge.Conn, i uint64)
 		answers string
 		usage   lock.Usage
 	}{
-		"leaked locks": {quota.Quota{Keys: 100}, func(r *replica, team, _ *edge.Conn, i uint64) {
+		"leaked locks": {quota.Quota{Keys: 100}, func(r *replica, team *edge.Conn, i uint64) {
 			r.acquire(team, fmt.Sprint(i), 0, 60, i)
-		}, "A:100 B:9900", lock.Usage{Holds: 100}},
-		"sets count for each key": {quota.Quota{Keys: 100}, func(r *replica, team, _ *edge.Conn, i uint64) {
+		}, "A:1100 B:8900", lock.Usage{Holds: 1100}},
+		"sets count for each key": {quota.Quota{Keys: 100}, func(r *replica, team *edge.Conn, i uint64) {
 			r.sendQ(team, fmt.Sprintf("a%d b%[1]d c%[1]d", i), proto.Request{Owner: i, Limit: 1})
-		}, "A:33 B:9967", lock.Usage{Holds: 99}},
-		"waiters count as keys": {quota.Quota{Keys: 100}, func(r *replica, team, _ *edge.Conn, i uint64) {
+		}, "A:366 B:9634", lock.Usage{Holds: 1098}},
+		"waiters count as keys": {quota.Quota{Keys: 100}, func(r *replica, team *edge.Conn, i uint64) {
 			r.acquire(team, "k", 60, 60, i)
-		}, "A:1 B:9900", lock.Usage{Holds: 1, Waiters: 99}},
-		"waiters at keys that were free": {quota.Quota{Waiters: 10}, func(r *replica, team, _ *edge.Conn, i uint64) {
+		}, "A:1 B:8900", lock.Usage{Holds: 1, Waiters: 1099}},
+		"waiters at keys that were free": {quota.Quota{Waiters: 10}, func(r *replica, team *edge.Conn, i uint64) {
 			r.acquire(team, fmt.Sprint(i/2), 60, 60, i)
-		}, "A:5000 B:4990", lock.Usage{Holds: 5000, Waiters: 10}},
-		"waiters just behind another name": {quota.Quota{Waiters: 10}, func(r *replica, team, other *edge.Conn, i uint64) {
-			if i < 500 { // within one window, in which the connections keep their order
-				r.acquire(other, fmt.Sprint(i), 60, 60, i)
-				r.acquire(team, fmt.Sprint(i), 60, 60, i)
-			}
-		}, "B:490", lock.Usage{Waiters: 10}},
-		"a semaphore has room first": {quota.Quota{Waiters: 10}, func(r *replica, team, _ *edge.Conn, i uint64) {
+		}, "A:5000 B:4495", lock.Usage{Holds: 5000, Waiters: 505}},
+		"a semaphore has room first": {quota.Quota{Waiters: 10}, func(r *replica, team *edge.Conn, i uint64) {
 			r.sendQ(team, "k", proto.Request{Owner: i, WaitMillis: 60_000, Limit: 4000})
-		}, "A:4000 B:5990", lock.Usage{Holds: 4000, Waiters: 10}},
-		"a try does not wait": {quota.Quota{Waiters: 1}, func(r *replica, team, _ *edge.Conn, i uint64) {
+		}, "A:4000 B:5960", lock.Usage{Holds: 4000, Waiters: 40}},
+		"a try does not wait": {quota.Quota{Waiters: 1}, func(r *replica, team *edge.Conn, i uint64) {
 			r.acquire(team, "k", uint16(60*max(0, 2-int(i))), 60, i)
 		}, "A:1 T:9998", lock.Usage{Holds: 1, Waiters: 1}},
-		"pollers do not use up the keys": {quota.Quota{Keys: 2}, func(r *replica, team, _ *edge.Conn, i uint64) {
-			if i < keysOvershootMax {
-				r.acquire(team, "k", 0, 60, i)
-			}
-		}, "A:1 T:999", lock.Usage{Holds: 1}},
+		"pollers do not use up the keys": {quota.Quota{Keys: 2}, func(r *replica, team *edge.Conn, i uint64) {
+			r.acquire(team, "k", 0, 60, i)
+		}, "A:1 T:9999", lock.Usage{Holds: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newReplica(t, withQuota(c.quota))
-			team, other := r.openNamed("team"), r.openNamed("other")
+			team := r.openNamed("team")
 			for i := range uint64(depth) {
-				c.send(r, team, other, i)
+				c.send(r, team, i)
 			}
 			r.settle()
 			if got, usage := r.tally(team), r.node.table.UsageOf("team"); got != c.answers || usage != c.usage {
 				t.Errorf("answers %s with %+v, want %s with %+v", got, usage, c.answers, c.usage)
 			}
-			if got := r.tally(other); strings.Contains(got, "B") {
-				t.Errorf("the other name got %s", got)
-			}
-			if l := r.node.quotas.ledgers["team"]; l.expected != (lock.Expected{}) {
-				t.Errorf("still expected: %v", l.expected)
+			if qs := &r.node.quotas; qs.ledgers["team"].unappliedKeys+len(qs.unapplied)+len(qs.numbers)+len(qs.firstKeys) != 0 {
+				t.Errorf("acquires still count as unapplied: %+v", qs)
 			}
 		})
 	}
 }
 
-// The tries find their keys taken, but each is released just ahead of its try.
-func TestTheOvershootOfKeysIsBounded(t *testing.T) {
-	const keys = 2 * keysOvershootMax
-	r := newReplica(t, withQuota(quota.Quota{Keys: 10}), func(c *Config) { c.WindowBytes = 1 << 20 })
+func TestOnlyItsOwnTenantWaitsForAQuota(t *testing.T) {
+	r := newReplica(t, withQuota(quota.Quota{Keys: 10}))
 	team, other := r.openNamed("team"), r.openNamed("other")
-	for i := range uint64(keys) {
-		r.acquire(other, fmt.Sprint(i), 0, 60, i)
-	}
-	r.settle()
-	for i := range uint64(keys) {
-		r.release(other, fmt.Sprint(i), 1001+i)
+	for i := range uint64(2 * overshootKeys) {
 		r.acquire(team, fmt.Sprint(i), 0, 60, i)
 	}
-	r.settle()
-	if holds := r.node.table.UsageOf("team").Holds; holds != 10+keysOvershootMax {
-		t.Errorf("it holds %d keys", holds)
+	r.acquire(other, "k", 0, 60, 1)
+	r.runRounds(1)
+	if got := r.tally(other); got != "A:1" {
+		t.Errorf("after one entry, the other tenant has got %q", got)
 	}
+}
+
+// The quota fills up while the first try is in the log, and is not applied yet.
+func TestAQuotaPassesTheRetryOfAnAcquireThatIsOnItsWay(t *testing.T) {
+	r := newReplica(t, withQuota(quota.Quota{Keys: 1}))
+	first, again := r.openNamed("team"), r.openNamed("team")
+	r.sendQ(first, "a", proto.Request{Owner: 1, Limit: 1})
+	r.flush()
+	r.sendQ(first, "b", proto.Request{Owner: 2, Limit: 1})
+	r.runRounds(1)
+	r.expect(first, "A 1001 1 a")
+	r.sendQ(again, "b", proto.Request{Owner: 2, Limit: 1, Try: 1})
+	r.sendQ(again, "c", proto.Request{Owner: 3, Limit: 1, Try: 1})
+	r.settle()
+	r.expect(again, "B 3 c, A 1003 2 b")
 }
 
 func TestAQuotaRefusesOnlyNewAcquires(t *testing.T) {
@@ -123,11 +121,13 @@ func TestAQuotaRefusesOnlyNewAcquires(t *testing.T) {
 	c, again := r.openNamed("team"), r.openNamed("team")
 	r.sendQ(c, "a", proto.Request{Owner: 1, Limit: 1})
 	r.sendQ(c, "a", proto.Request{Owner: 2, Limit: 1, WaitMillis: 9000})
+	r.settle()
 	r.sendQ(c, "a", proto.Request{Owner: 3, Limit: 1, WaitMillis: 9000})
 	r.sendQ(c, "b", proto.Request{Owner: 4, Limit: 1, WaitMillis: 9000})
+	r.settle()
 	r.sendQ(c, "c", proto.Request{Owner: 5, Limit: 1, Try: 1})
 	r.settle()
-	r.expect(c, "B 3 a, B 5 c, A 1001 1 a, A 1002 4 b")
+	r.expect(c, "A 1001 1 a, B 3 a, A 1002 4 b, B 5 c")
 	if got := r.node.QuotaRefusals("team"); got != (QuotaRefusals{Keys: 1, Waiters: 1}) {
 		t.Errorf("refusals: %+v", got)
 	}
@@ -162,14 +162,14 @@ func TestASurplusConnectionBeginsNothingNew(t *testing.T) {
 }
 
 func TestQuotasChangeWhileTheNodeRuns(t *testing.T) {
-	var quotas *Quotas
-	r := newReplica(t, func(c *Config) { c.Quotas = func() *Quotas { return quotas } })
+	var quotas Quotas
+	r := newReplica(t, func(c *Config) { c.Quotas = func() Quotas { return quotas } })
 	c := r.openNamed("team")
 	for i, step := range []struct {
 		keys int
 		want string
 	}{{0, "A:1"}, {0, "A:1"}, {1, "B:1"}, {3, "A:1"}, {3, "B:1"}, {0, "A:1"}} {
-		quotas = NewQuotas(map[string]quota.Quota{"team": {Keys: step.keys}})
+		quotas = Quotas{"team": {Keys: step.keys}}
 		r.acquire(c, fmt.Sprint(i), 0, 60, 1)
 		if r.settle(); r.tally(c) != step.want {
 			t.Errorf("step %d: want %s", i, step.want)
@@ -183,9 +183,9 @@ func TestHTTPCallersHaveTheQuotasOfTheirNames(t *testing.T) {
 	for i, name := range []string{"team", "other", "team", "other"} {
 		r.edge.Receive(gateway, proto.AppendCaller(nil, &proto.Caller{Address: "192.0.2.1:7", SecretName: name}))
 		r.sendQ(gateway, fmt.Sprint(i), proto.Request{Owner: uint64(i), Limit: 1})
+		r.settle()
 	}
-	r.settle()
-	r.expect(gateway, "B 2 2, A 1001 0 0, A 1002 1 1, A 1003 3 3")
+	r.expect(gateway, "A 1001 0 0, A 1002 1 1, B 2 2, A 1003 3 3")
 }
 
 // The repeats reach the new leader before its table has their waiters, or knows that they are detached.

@@ -96,7 +96,10 @@ func (n *Node) take(out *Output) {
 	applied := n.core.State().Applied
 	n.expiry.throttle.applied(applied, n.now)
 	n.pending.applied(applied)
-	n.quotas.forecast.Applied(n.pending.settled)
+	if len(t.Chosen) > 0 {
+		n.quotas.forget(n.pending.settled)
+		n.queues.resume()
+	}
 	out.Applied = append(out.Applied, t.Chosen...)
 	if t.WantSnapshot {
 		n.snapshot.begin(n.table)

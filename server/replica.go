@@ -137,16 +137,9 @@ func (c *Config) nodeConfig(recovered consensus.Recovered, chunks [][]byte) (nod
 	return cfg, nil
 }
 
-// quotasIn follows the reloads of the rights file, if there is one. Only the sequencer may call the result.
-func quotasIn(clients *credentials.Clients) func() *node.Quotas {
-	var loaded *credentials.Rights
-	var quotas *node.Quotas
-	return func() *node.Quotas {
-		if rights := clients.Rights.Get(); rights != loaded {
-			loaded, quotas = rights, node.NewQuotas(rights.Quotas())
-		}
-		return quotas
-	}
+// quotasIn follows the reloads of the rights file, if there is one.
+func quotasIn(clients *credentials.Clients) func() node.Quotas {
+	return func() node.Quotas { return clients.Rights.Get().Quotas() }
 }
 
 func (c *Config) consensusConfig() consensus.Config {

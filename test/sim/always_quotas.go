@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ticketing/internal/quota"
+	"ticketing/lock"
 	"ticketing/lock/lockmodel"
 	"ticketing/node"
 )
@@ -30,9 +31,9 @@ func drawQuota(r rng, p *Params) {
 
 func (p *Params) hasQuota() bool { return p.Quota != quota.Quota{} }
 
-func (p *Params) quotas() func() *node.Quotas {
-	quotas := node.NewQuotas(map[string]quota.Quota{limitedName: p.Quota})
-	return func() *node.Quotas { return quotas }
+func (p *Params) quotas() func() node.Quotas {
+	quotas := node.Quotas{limitedName: p.Quota}
+	return func() node.Quotas { return quotas }
 }
 
 func (c *client) secretName() string {
@@ -102,11 +103,11 @@ func (a *alwaysQuotas) refused(s *session, f *reply) {
 	}
 }
 
-// applied looks at a table after a round. Only repeats, and tries at a key that is released just then, may
-// exceed a quota. A task of a client has one of those open at a time.
+// applied looks at a table after a round. Beyond the stated overshoot, only repeats may exceed a quota. A task of a
+// client has one of those open at a time.
 func (a *alwaysQuotas) applied(h *host) {
 	p, used := &h.sim.params, h.node.Table().UsageOf(limitedName)
-	slack := p.Client.Count / 2 * p.Client.Tasks * p.Client.Keys
+	slack := lock.SetMax + p.Client.Count/2*p.Client.Tasks*p.Client.Keys
 	if q := p.Quota; q.Keys > 0 && used.Holds+used.Waiters > q.Keys+slack || q.Waiters > 0 && used.Waiters > q.Waiters+slack {
 		checkQuotas.failf("on %v, a name with the quota %+v has %+v", h, q, used)
 	}

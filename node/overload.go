@@ -16,7 +16,7 @@ import (
 // A command may therefore pass an earlier one. It never passes these:
 //
 //   - A request with the same token on its connection, because clients match answers by that order. It joins the
-//     queue of that request.
+//     queue of that request. A release instead takes the earlier renewals into its own queue. See queues.demote.
 //   - The Identify of its caller, because the table checks the name. See identify.
 //   - If it is a renewal, the disconnect that ends its lock. See disconnectFirst.
 

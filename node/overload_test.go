@@ -444,3 +444,41 @@ func TestTheWindowFollowsTheNetwork(t *testing.T) {
 		}
 	}
 }
+
+// A client may unlock and lock again without waiting for the answers, while a renewal of the old lock is still queued.
+func TestOnlyRenewalsChangeTheOrderOfAConnection(t *testing.T) {
+	for name, release := range map[string][]byte{
+		"release":         proto.AppendRelease(nil, 1001, []byte("k")),
+		"delayed release": proto.AppendReleaseLater(nil, 1001, 1, []byte("k")),
+	} {
+		for _, backlog := range []string{"renewals", "others"} {
+			t.Run(name+" behind "+backlog, func(t *testing.T) {
+				r := overloaded(t)
+				c, busy := r.open(detailed), r.open(detailed)
+				r.acquire(c, "k", 0, 60, 1)
+				r.settle()
+				r.flood(busy, 300)
+				for range 600 {
+					if backlog == "renewals" {
+						r.keep(c, "k", 1001, 60)
+					} else {
+						r.flood(c, 1)
+					}
+				}
+				r.acquire(c, "before", 0, 60, 2)
+				r.keep(c, "k", 1001, 60)
+				r.edge.Receive(c, release)
+				r.acquire(c, "after", 0, 60, 3)
+				r.keep(c, "k", 1001, 60)
+				r.settle()
+				r.got[c] = slices.DeleteFunc(r.got[c], func(answer string) bool {
+					return answer[0] == 'K' || strings.HasSuffix(answer, "flood")
+				})
+				r.expect(c, "A 1001 1 k, A 1002 2 before, R 1001 k, A 1003 3 after, N 1001 k")
+				if q := r.node.queues; q.memory() != 0 || len(q.conns)+len(q.shares) != 0 {
+					t.Errorf("left over: %d bytes, %d connections, %d shares", q.memory(), len(q.conns), len(q.shares))
+				}
+			})
+		}
+	}
+}

@@ -91,9 +91,23 @@ func (q *queues) add(b *exchange.Batch, commands []byte, goesFirst func(*lock.Se
 			queue = q.queue(b.Name, r.Token, b.Conn)
 		} else if queue == nil {
 			queue = q.queue(b.Name, 0, b.Conn)
+		} else if !r.Renews() && queue.parent.parent != &q.others {
+			queue = q.demote(queue, q.queue(b.Name, 0, b.Conn))
 		}
 		q.push(queue, c, b, command)
 	}
+}
+
+// demote moves a connection's renewals of a grant to its queue for other commands, and returns that queue. The release
+// of the grant can then follow the renewals, and still keep its order with the connection's acquires.
+func (q *queues) demote(renewals, others *share) *share {
+	for _, r := range renewals.runs {
+		q.take(r, func(commands []byte) []byte {
+			q.push(others, r.conn, &r.Batch, commands)
+			return nil
+		})
+	}
+	return others
 }
 
 // push adds commands to a queue. The first run of a queue never grows, because its size has decided when it is due.

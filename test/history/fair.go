@@ -7,7 +7,7 @@ import (
 
 // queuedSince returns when each waiting acquire is known to have been queued: once a later
 // request on its connection was answered from the log. A renewal proves nothing, because under
-// overload it may pass the acquire, and so may a release that follows it.
+// overload it may pass the acquire.
 func queuedSince(ops []Op) map[*Op]int64 {
 	byConn := map[int][]*Op{}
 	for i := range ops {
@@ -18,19 +18,12 @@ func queuedSince(ops []Op) map[*Op]int64 {
 	since := map[*Op]int64{}
 	for _, list := range byConn {
 		slices.SortStableFunc(list, func(a, b *Op) int { return cmp.Compare(a.Call, b.Call) })
-		renewed := map[uint64]bool{}
-		for _, o := range list {
-			if o.Kind == Keep {
-				renewed[o.Token] = true
-			}
-		}
 		next := int64(Never) // the first answer to something sent later
 		for _, o := range slices.Backward(list) {
 			if o.Kind == Acquire && o.known() && next < o.Return {
 				since[o] = next
 			}
-			mayPass := o.Kind != Acquire && renewed[o.Token]
-			if o.known() && !mayPass && o.Outcome != Busy { // B may come without the log
+			if o.known() && o.Kind != Keep && o.Outcome != Busy { // B may come without the log
 				next = min(next, o.Return)
 			}
 		}

@@ -20,6 +20,9 @@ type Sent struct {
 	command command
 }
 
+// Key returns the key with an index below s.Keys. It aliases the batch.
+func (s *Sent) Key(i int) []byte { return s.command.keys.at(i) }
+
 // Renews reports whether s is a renewal.
 func (s *Sent) Renews() bool { return s.command.op == opKeep || s.command.op == opRenew }
 

@@ -16,11 +16,14 @@ func (t *Table) Repeats(s *Sent) bool {
 	return s.command.op == opAcquire && t.inGracePeriod() && t.firstDetachedOf(ownerAtKey{s.Number, t.keys.find(s.FirstKey)}) != 0
 }
 
-// WouldWait reports whether the acquire s would become a waiter. wanted says that another acquire of its first
-// key is ahead of it in the log.
+// MayWait reports whether the acquire s waits if it cannot be granted at once.
+func (t *Table) MayWait(s *Sent) bool { return !t.triesOnce(&s.command) }
+
+// WouldWait reports whether the acquire s would become a waiter. wanted says that another acquire of one of its
+// keys is ahead of it in the log.
 func (t *Table) WouldWait(s *Sent, wanted bool) bool {
 	s.command.hash = t.keys.Hash(s.FirstKey)
 	a := attempt{command: &s.command, arrival: math.MaxUint64}
 	t.assess(&a)
-	return (!a.available || wanted && a.limit == exclusive) && !t.triesOnce(a.command)
+	return (!a.available || wanted && a.limit == exclusive) && t.MayWait(s)
 }

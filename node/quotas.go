@@ -26,7 +26,7 @@ type quotas struct {
 	ledgers   map[string]*ledger
 	unapplied []acceptedAcquire // in the order of the log
 	numbers   map[uint64]int    // how many of those have each request number
-	firstKeys map[string]int    // and each first key
+	keys      map[string]int    // how many of those have each key
 }
 
 type ledger struct {
@@ -35,9 +35,9 @@ type ledger struct {
 }
 
 type acceptedAcquire struct {
-	exchange.Acquire
+	number uint64
+	keys   []string
 	ledger *ledger
-	keys   int
 	end    uint64 // pending.added behind it
 }
 
@@ -65,6 +65,7 @@ func (n *Node) placeWithinQuota(b *exchange.Batch, q quota.Quota, commands []byt
 	}
 	l := qs.ledgers[b.Name]
 	keysLeft, waitersLeft := cmp.Or(q.Keys, math.MaxInt)-used.Holds-used.Waiters, cmp.Or(q.Waiters, math.MaxInt)-used.Waiters
+	overshoot := cmp.Or(n.cfg.OvershootKeys, overshootKeys)
 	rest = commands
 	for r, command := range n.filter.Each(commands) {
 		var refusals *uint64
@@ -76,7 +77,7 @@ func (n *Node) placeWithinQuota(b *exchange.Batch, q quota.Quota, commands []byt
 			refusals = &l.refusals.Connections
 		case r.Keys > keysLeft:
 			refusals = &l.refusals.Keys
-		case r.Keys > waitersLeft && n.table.WouldWait(r, qs.firstKeys[string(r.FirstKey)] > 0):
+		case r.Keys > waitersLeft && n.table.WouldWait(r, qs.wanted(r)):
 			refusals = &l.refusals.Waiters
 		}
 		switch {
@@ -85,13 +86,13 @@ func (n *Node) placeWithinQuota(b *exchange.Batch, q quota.Quota, commands []byt
 		case refusals != nil && !n.isRetry(r):
 			*refusals++
 			n.answerUnlogged(r, lock.Busy)
-		case l.unappliedKeys+r.Keys-cmp.Or(n.cfg.OvershootKeys, overshootKeys) > max(0, min(keysLeft, waitersLeft)):
+		case l.unappliedKeys+r.Keys-overshoot > max(0, min(keysLeft, waitersLeft)):
 			return rest
+		case l.unappliedKeys > 0 && l.unappliedKeys+r.Keys-overshoot > waitersLeft && n.mayAddWaiter(r):
+			return rest // the overshoot is used up, and the table will soon know whether r would wait
 		default:
 			n.pending.add(command)
-			a := acceptedAcquire{exchange.Acquire{Number: r.Number, FirstKey: string(r.FirstKey)}, l, r.Keys, n.pending.added}
-			qs.unapplied = append(qs.unapplied, a)
-			qs.count(&a, 1)
+			qs.accept(r, l, n.pending.added)
 		}
 		rest = rest[len(command):]
 	}
@@ -103,6 +104,31 @@ func (n *Node) isRetry(r *lock.Sent) bool {
 	return r.Try > 0 && n.quotas.numbers[r.Number] > 0 || n.table.Repeats(r)
 }
 
+// mayAddWaiter reports whether an acquire that is not applied yet could make r a new waiter.
+func (n *Node) mayAddWaiter(r *lock.Sent) bool {
+	return n.table.MayWait(r) && n.quotas.wanted(r) && !n.isRetry(r)
+}
+
+// wanted reports whether r has a key in common with an acquire that is not applied yet.
+func (qs *quotas) wanted(r *lock.Sent) bool {
+	for i := range r.Keys {
+		if qs.keys[string(r.Key(i))] > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// accept counts r as unapplied until the commands up to the offset end are settled.
+func (qs *quotas) accept(r *lock.Sent, l *ledger, end uint64) {
+	a := acceptedAcquire{r.Number, make([]string, r.Keys), l, end}
+	for i := range a.keys {
+		a.keys[i] = string(r.Key(i))
+	}
+	qs.unapplied = append(qs.unapplied, a)
+	qs.count(&a, 1)
+}
+
 // forget drops the acquires that are applied or given up.
 func (qs *quotas) forget(settled uint64) {
 	for ; len(qs.unapplied) > 0 && qs.unapplied[0].end <= settled; qs.unapplied = qs.unapplied[1:] {
@@ -111,9 +137,11 @@ func (qs *quotas) forget(settled uint64) {
 }
 
 func (qs *quotas) count(a *acceptedAcquire, step int) {
-	a.ledger.unappliedKeys += step * a.keys
-	addCount(qs.numbers, a.Number, step)
-	addCount(qs.firstKeys, a.FirstKey, step)
+	a.ledger.unappliedKeys += step * len(a.keys)
+	addCount(qs.numbers, a.number, step)
+	for _, key := range a.keys {
+		addCount(qs.keys, key, step)
+	}
 }
 
 func addCount[K comparable](counts map[K]int, key K, step int) {

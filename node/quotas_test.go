@@ -81,7 +81,7 @@ func TestQuotasHoldAgainstDeepPipelines(t *testing.T) {
 			if got, usage := r.tally(team), r.node.table.UsageOf("team"); got != c.answers || usage != c.usage {
 				t.Errorf("answers %s with %+v, want %s with %+v", got, usage, c.answers, c.usage)
 			}
-			if qs := &r.node.quotas; qs.ledgers["team"].unappliedKeys+len(qs.unapplied)+len(qs.numbers)+len(qs.firstKeys) != 0 {
+			if qs := &r.node.quotas; qs.ledgers["team"].unappliedKeys+len(qs.unapplied)+len(qs.numbers)+len(qs.keys) != 0 {
 				t.Errorf("acquires still count as unapplied: %+v", qs)
 			}
 		})
@@ -214,4 +214,39 @@ func TestAChangeOfLeaderCostsNoPositionAtAQuota(t *testing.T) {
 	}
 	tr.pass(func() bool { return len(next.got[c]) == 3 })
 	next.expect(c, "B 4 k, R 1001 k, A 1002 2 k")
+}
+
+// Each entry brings acquires of keys that the table shows as free, and nearly all of them have to wait.
+func TestWaitersExceedTheirQuotaOnlyOnce(t *testing.T) {
+	const most, burst = 10, 400
+	for name, request := range map[string]func(key, i uint64) (keys string, limit uint16){
+		"semaphores": func(key, _ uint64) (string, uint16) { return fmt.Sprint(key), 2 },
+		"sets":       func(key, i uint64) (string, uint16) { return fmt.Sprintf("a%d-%d z%[1]d", key, i), 1 },
+		"readers behind a writer": func(key, i uint64) (string, uint16) {
+			return fmt.Sprint(key), uint16(1 + min(i, 1)*burst)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newReplica(t, withQuota(quota.Quota{Waiters: most}))
+			team := r.openNamed("team")
+			for key := range uint64(10) {
+				for i := range uint64(burst) {
+					keys, limit := request(key, i)
+					r.sendQ(team, keys, proto.Request{Owner: 1 + key*burst + i, WaitMillis: 60_000, Limit: limit})
+				}
+				r.settle()
+			}
+			if waiters := r.node.table.UsageOf("team").Waiters; waiters > most+overshootKeys {
+				t.Errorf("%d waiters under a quota of %d", waiters, most)
+			}
+
+			delete(r.got, team)
+			for i := range uint64(burst) {
+				r.acquire(team, fmt.Sprint("free", i), 60, 60, i)
+			}
+			if r.runRounds(1); r.tally(team) != fmt.Sprint("A:", burst) {
+				t.Error("acquires of free keys are refused or held up")
+			}
+		})
+	}
 }

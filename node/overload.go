@@ -20,8 +20,9 @@ import (
 //   - The Identify of its caller, because the table checks the name. See identify.
 //   - If it is a renewal, the disconnect that ends its lock. See disconnectFirst.
 
-// admit gives an edge's commands their place in the log, or queues them. The edge's own never wait: they free the
-// keys of grants that it could not deliver.
+// admit gives an edge's commands their place in the log, or queues them. Commands without a connection are never
+// queued, because they free the keys of grants that the edge could not deliver. A disconnect waits only for the queued
+// commands of its own connection.
 func (n *Node) admit(b *exchange.Batch, commands []byte) {
 	q := n.queues
 	if b.Disconnect && q.conns[b.Conn] != nil {
@@ -70,6 +71,7 @@ func (n *Node) fillEntry() {
 	q.tombstones.age()
 }
 
+// placeRun is place for the commands of a run. It answers the void tries instead of logging them.
 func (n *Node) placeRun(r *run, commands []byte) (rest []byte) {
 	if t := &n.queues.tombstones; t.len() > 0 {
 		commands = n.filter.Delete(commands, func(s *lock.Sent) bool {
@@ -84,7 +86,7 @@ func (n *Node) placeRun(r *run, commands []byte) (rest []byte) {
 	return n.place(&r.Batch, commands)
 }
 
-// identify logs an Identify for c, unless that is the last one in the log.
+// identify logs command, which is an Identify of c, unless the log already names that caller for c.
 func (n *Node) identify(c *connQueues, command string) {
 	if c.logged != command {
 		c.logged = command
@@ -103,7 +105,8 @@ func (n *Node) disconnectFirst(commands []byte) {
 	}
 }
 
-// takeRun is queues.take. After the last run of a connection, it logs what has waited for that.
+// takeRun is queues.take. If r was the last run of its connection, it also logs the disconnect or the newest Identify,
+// and passes on the connection's mark.
 func (n *Node) takeRun(r *run, use func(*run, []byte) (rest []byte)) {
 	if !n.queues.take(r, func(commands []byte) []byte { return use(r, commands) }) {
 		return
@@ -111,7 +114,7 @@ func (n *Node) takeRun(r *run, use func(*run, []byte) (rest []byte)) {
 	if r.conn.closed {
 		n.pending.add(lock.AppendDisconnect(nil, r.Conn))
 	} else {
-		n.identify(r.conn, r.conn.latest) // the edge will not repeat it
+		n.identify(r.conn, r.conn.latest) // the edge sends this caller's next requests without an Identify
 	}
 	if r.conn.marked {
 		n.mark(r.Conn)

@@ -20,22 +20,24 @@ type queues struct {
 
 // connQueues is what one connection has in all queues.
 type connQueues struct {
-	id             lock.Conn
-	runs           list.List // oldest first
-	bytes          int
-	logged, latest string // two values of Origin.Identify: the last in the log, and the last that the edge has sent
-	indexed        bool   // its requests count in queues.tokens, which is needed once it has more than one queue
-	marked, closed bool   // it has asked for a mark; its disconnect waits behind its runs
+	id      lock.Conn
+	runs    list.List // oldest first
+	bytes   int
+	logged  string // the connection's last Identify in the log
+	latest  string // the last Identify that the edge has sent for it
+	indexed bool   // queues.tokens counts its requests, because it may have more than one queue
+	marked  bool   // its mark waits behind its runs
+	closed  bool   // its disconnect waits behind its runs
 }
 
-// run is what a queue gives up in one turn: whole commands with the same Origin. A run that loses them all leaves
-// its connection at once, and its queue at its turn.
+// run is what a queue gives up in one turn: whole commands with the same Origin. A run that is emptied out of
+// turn is removed from connQueues.runs at once, but stays in its queue until its turn comes.
 type run struct {
 	exchange.Batch
 	commands   []byte
 	queue      *share
 	conn       *connQueues
-	element    *list.Element // in conn.runs
+	element    *list.Element // in conn.runs; nil once the run is removed from there
 	generation uint64        // see tombstones
 }
 

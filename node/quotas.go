@@ -13,7 +13,7 @@ import (
 // answers "busy" just before an acquire would get its place in the log, and the table never hears of it.
 //
 // The leader compares the quota with the table's counts, which lack the acquires that are not applied yet. Those may
-// exceed a tenant's room by overshootKeys, and its further commands wait. The retry of an accepted acquire always passes.
+// exceed a tenant's room by overshootKeys, and its further commands wait. The retry of an accepted acquire is never refused.
 
 // Quotas are those of all tenants at one time. They must not change.
 type Quotas map[string]quota.Quota
@@ -38,7 +38,7 @@ type acceptedAcquire struct {
 	number uint64
 	keys   []string
 	ledger *ledger
-	end    uint64 // pending.added behind it
+	end    uint64 // the value of pending.added just after the acquire was added
 }
 
 // QuotaRefusals returns those of a tenant since the node was made.

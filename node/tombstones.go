@@ -10,8 +10,8 @@ import (
 // So there are two generations of both, and the older tombstones go with the last of the older runs.
 type tombstones struct {
 	generation uint64
-	runs       [2]int                      // by generation, modulo 2
-	voidBelow  [2]map[exchange.Acquire]int // the same
+	runs       [2]int                      // how many are queued, by generation modulo 2
+	voidBelow  [2]map[exchange.Acquire]int // the tombstones, indexed like runs: tries below the value are void
 }
 
 func (t *tombstones) len() int { return len(t.voidBelow[0]) + len(t.voidBelow[1]) }

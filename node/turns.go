@@ -14,7 +14,7 @@ import (
 // A tenant is a secret's name. The children of a share get equal numbers of bytes while they have commands.
 type turns struct {
 	root, renewals, others share
-	shares                 map[shareID]*share // those below the three; each exists only while it has runs
+	shares                 map[shareID]*share // all other shares; each exists only while it has runs
 	paused                 []*share           // tenants that wait for an entry to be applied
 }
 
@@ -23,10 +23,12 @@ type turns struct {
 // Every run moves the clock on, so a stream of such newcomers starves nobody.
 type share struct {
 	shareID
-	used, due      uint64 // on the parent's clock: before its next run, and after it
-	listed, paused bool   // it is in parent.children; it is in turns.paused
+	used   uint64 // the time on the parent's clock at which the share's next run begins
+	due    uint64 // the time at which that run ends
+	listed bool   // the share is in parent.children
+	paused bool   // the share is in turns.paused
 
-	clock    uint64 // the bytes that a child has had if it has always had runs
+	clock    uint64 // time in bytes: how many a child would have been served by now, had it always had runs
 	children shareHeap
 	runs     []*run // of a queue, oldest first
 }
@@ -72,7 +74,8 @@ func (s *share) join() {
 	}
 }
 
-// served ends the turn of r, which has lost so many bytes. If any are left, its tenant is paused.
+// served ends the turn of r, from which so many bytes were taken. Commands that are left in r wait for a quota, so
+// their tenant is paused.
 func (t *turns) served(r *run, bytes int) {
 	if s := r.queue; len(r.commands) == 0 {
 		s.runs[0], s.runs = nil, s.runs[1:]
@@ -81,6 +84,7 @@ func (t *turns) served(r *run, bytes int) {
 	}
 	for s := r.queue; s.parent != nil; s = s.parent {
 		p := s.parent
+		// The clock advances by one child's part of the bytes, but stays between the beginning and the end of the run.
 		p.clock = max(p.clock, min(s.due, max(s.used, p.clock+uint64(bytes/len(p.children))+1)))
 		s.used += uint64(bytes)
 		s.listed = s.hasRuns() && !s.paused
@@ -96,6 +100,7 @@ func (t *turns) served(r *run, bytes int) {
 	}
 }
 
+// resume lets the paused tenants take turns again.
 func (t *turns) resume() {
 	for _, s := range t.paused {
 		s.paused = false

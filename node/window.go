@@ -20,7 +20,8 @@ type window struct {
 	entry           int                     // the most bytes that queued commands add to an entry
 	reference       consensus.MonotonicTime // 0 until it has been measured
 	began           consensus.MonotonicTime // when the measurement began; 0 if none is under way
-	settled, added  uint64                  // pending.settled at that time, and pending.added when the size last changed
+	settled         uint64                  // pending.settled when the measurement began
+	added           uint64                  // pending.added when the size last changed
 }
 
 func newWindow(cfg *Config) window {

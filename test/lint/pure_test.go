@@ -16,7 +16,7 @@ var pure = []string{"proto", "proto/wire3", "lock", "lock/internal/container", "
 // harmless is what they may use of the standard library. Not in it: the clock,
 // files, sockets, locks, logging, and whatever is seeded afresh in each process.
 var harmless = []string{
-	"bytes", "cmp", "container/heap", "crypto/hmac", "crypto/sha256", "crypto/subtle", "encoding/base64",
+	"bytes", "cmp", "container/heap", "container/list", "crypto/hmac", "crypto/sha256", "crypto/subtle", "encoding/base64",
 	"encoding/binary", "encoding/hex", "errors", "fmt", "hash", "hash/crc32", "hash/fnv", "io",
 	"iter", "maps", "math", "math/bits", "math/rand/v2", "slices", "sort", "strconv", "strings",
 	"unicode", "unicode/utf8",

@@ -239,9 +239,19 @@ final class LoadedCollection {
         return items(wrapper).stream().map(item -> new Item(item.key(), values.snapshot(elementType, item.element()))).toList();
     }
 
+    /** If the program adds to a mappedBy collection before it is loaded, Hibernate's snapshot has that element although no row does. */
     private List<Item> loadedItems() {
         Object stored = wrapper.getStoredSnapshot();
-        return stored == null ? items(wrapper) : itemsOf(stored); // an immutable collection has no snapshot
+        List<Item> items = stored == null ? items(wrapper) : itemsOf(stored); // an immutable collection has no snapshot
+        return isOwned() || !wrapper.isDirty() ? items : items.stream().filter(item -> hasRow(item.element())).toList();
+    }
+
+    private boolean hasRow(Object element) {
+        if (!Hibernate.isInitialized(element)) {
+            return true;
+        }
+        EntityEntry entry = context.getEntry(Hibernate.unproxy(element));
+        return entry != null && entry.isExistsInDatabase();
     }
 
     /** Leaves out an entity that the program has removed but not flushed. In the collection, a cascade would persist it again. */

@@ -48,6 +48,8 @@ func TestTheTimersAreThoseOfAllClients(t *testing.T) {
 		"FIRST_SPARE_DELAY":         firstSpareDelay,
 		"SPARE_DELAY_MIN":           spareDelayMin,
 		"SPARE_DELAY_MAX":           spareDelayMax,
+		"FURTHER_SPARE_DELAY_MIN":   furtherSpareDelayMin,
+		"FURTHER_SPARE_DELAY_MAX":   furtherSpareDelayMax,
 		"SPARE_DELAY_AFTER_REFUSAL": spareDelayAfterRefusal,
 		"SPARE_LOOKUP_EVERY":        spareLookupEvery,
 	}

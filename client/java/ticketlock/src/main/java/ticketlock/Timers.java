@@ -30,6 +30,8 @@ final class Timers {
     static final long FIRST_SPARE_DELAY = 100 * Limits.MILLISECOND;
     static final long SPARE_DELAY_MIN = Limits.SECOND;
     static final long SPARE_DELAY_MAX = 5 * Limits.SECOND;
+    static final long FURTHER_SPARE_DELAY_MIN = 5 * Limits.SECOND;
+    static final long FURTHER_SPARE_DELAY_MAX = 20 * Limits.SECOND;
     static final long SPARE_DELAY_AFTER_REFUSAL = 60 * Limits.SECOND;
     static final long SPARE_LOOKUP_EVERY = 60 * Limits.SECOND;
 

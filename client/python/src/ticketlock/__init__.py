@@ -44,6 +44,7 @@ from ._errors import (
     Unavailable,
     Unsupported,
 )
+from ._event import LockEvent
 from ._functions import (
     acquire,
     acquire_async,
@@ -61,7 +62,6 @@ from ._functions import (
 from ._functions import inspect as inspect
 from ._lock import Lock, current_lock
 from ._names import key_for
-from ._observer import LockEvent
 
 __version__ = "1.4.0"  # deploy/packaging/wheel puts the version of its build here
 

@@ -5,7 +5,7 @@ import contextlib
 import dataclasses
 import math
 from collections.abc import Callable
-from typing import Any, NamedTuple
+from typing import Any, ClassVar, NamedTuple
 
 from ._keeper import Keeper
 from ._settings import split_address
@@ -109,6 +109,9 @@ class Directory:
 class Lookup:
     """It runs in a thread of its own, which all clients of the process share that want the same address."""
 
+    # The keeper is part of the key because a forked child has a new one, and none of its parent's threads.
+    _under_way: ClassVar[dict[tuple[Keeper, str], "Lookup"]] = {}
+
     def __init__(self, keeper: Keeper, address: str) -> None:
         self.began_at = now()
         self.names: set[Name] = set()
@@ -121,9 +124,9 @@ class Lookup:
 
     @classmethod
     def join(cls, keeper: Keeper, name: Name) -> None:
-        lookup = keeper.lookups.get(name.address)
+        lookup = cls._under_way.get((keeper, name.address))
         if not lookup or now() >= lookup.began_at + LOOKUP_TIME:
-            lookup = keeper.lookups[name.address] = cls(keeper, name.address)
+            lookup = cls._under_way[keeper, name.address] = cls(keeper, name.address)
         lookup.names.add(name)
         name.began_at = now()
 
@@ -136,8 +139,8 @@ class Lookup:
             self._keeper.post(self._end, endpoints, failure)
 
     def _end(self, endpoints: list[Endpoint], error: str) -> None:
-        if self._keeper.lookups.get(self._address) is self:
-            del self._keeper.lookups[self._address]
+        if self._under_way.get((self._keeper, self._address)) is self:
+            del self._under_way[self._keeper, self._address]
         for name in self.names:
             name.store(endpoints, error)
 

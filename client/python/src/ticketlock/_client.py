@@ -9,10 +9,10 @@ from ._atomic import warn_if_in_atomic_block
 from ._calls import inspect_call, ping_call, release_call, renew_call
 from ._claim import Duration, Options, make_claim, to_seconds
 from ._errors import Inspection, LockTimeout
+from ._event import Observer
 from ._folder import load_folder
 from ._keeper import current_keeper
 from ._lock import Lock, is_coroutine_function
-from ._observer import Observer
 from ._router import Router
 from ._settings import TLS, Settings, load_addresses, load_secret, load_tls
 from ._timers import RETRY_TIME

@@ -2,22 +2,32 @@
 
 import math
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from ._connection import Connection, Disconnected
 from ._lanes import Lane
 from ._request import Origin, Request, new_probe
 from ._timers import ANSWER_TIME, ANSWER_TIME_AFTER_STALL, ANSWER_TIME_MIN, KEEP_ALIVE_MISSED
 
-if TYPE_CHECKING:
-    from ._router import Router
-
-
 _OUTDONE = Disconnected("no response in time")
 
 
+class Routing(Protocol):
+    """The Router, as the doubts see it."""
+
+    connections: list[Connection]
+    current: Connection | None
+    probe_key: bytes
+
+    def submit(self, request: Request) -> None: ...
+    def replace(self, request: Request) -> None: ...
+    def probe(self, connection: Connection, answer_time: float) -> Request: ...
+    def tick_by(self, time: float) -> None: ...
+    def on_doubt(self, connection: Connection, time: float) -> None: ...
+
+
 class Doubts:
-    def __init__(self, router: "Router") -> None:
+    def __init__(self, router: Routing) -> None:
         self.connections: list[Connection] = []  # those in doubt
         self.probe: Request | None = None  # the latest that has gone through the search
         self._router = router

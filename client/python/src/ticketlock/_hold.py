@@ -8,11 +8,10 @@ from collections.abc import Callable
 from . import _wire as wire
 from ._calls import Call
 from ._claim import Claim, default_note
-from ._connection import Connection
 from ._errors import AuthFailed, Busy, Denied, LockError, LockLost, LockTimeout, Unavailable, waiting_period
 from ._flag import Flag
 from ._lanes import Lane
-from ._request import Origin, Request
+from ._request import Carrier, Origin, Request
 from ._router import Router
 from ._system import now, thread_id
 from ._timers import ANSWER_TIME, ANSWER_TIME_MIN, FIXED_LEASE_WAIT_MAX
@@ -58,7 +57,7 @@ class Hold:
     _stopped_at = math.inf
     _request: Request | None = None  # the keeper's acquire or latest renewal that is under way
     _first_late: Request | None = None  # of the renewals since the last confirmed one
-    _carrier: Connection | None = None  # of the acquire's latest try, and so of the grant
+    _carrier: Carrier | None = None  # of the acquire's latest try, and so of the grant
     _queued = False  # the keeper has taken charge of the acquire
     _stopped = False  # the caller no longer wants the lock
     _release_sent = False  # a release may have taken effect that the keeper has no request for
@@ -240,7 +239,7 @@ class Hold:
         )
         return self._request
 
-    def _next_try(self, connection: Connection) -> tuple[wire.Frame, float]:
+    def _next_try(self, connection: Carrier) -> tuple[wire.Frame, float]:
         if not 0 < self._tries <= wire.MAX_TRY:
             self._seed += 1
             self._number, self._tries = wire.new_number(self._seed, connection.salt, self.began_at), 0
@@ -595,7 +594,7 @@ class Hold:
         asked_at = now()
         later = self._free_at > asked_at
 
-        def next_try(_: Connection) -> tuple[wire.Frame, float]:
+        def next_try(_: Carrier) -> tuple[wire.Frame, float]:
             if later:
                 return wire.release_later(self._key, self.token, max(self._free_at - now(), 0)), 0
             return wire.release(self._key, self.token), 0

@@ -11,15 +11,13 @@ import os
 import sys
 import traceback
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any
 
 from ._flag import LONGEST_SLEEP, Flag, wakeups
 from ._log import Log
+from ._roles import Ticking
 from ._system import READABLE, Socket, jitter, new_mutex, new_poller, now, sleep, socket_pair, start_thread, thread_id
 from ._threads import Threads
-
-if TYPE_CHECKING:
-    from ._addresses import Lookup
 
 # Python 3.12 starts no thread once the program is exiting, so a lock in an atexit handler needs the one that exists.
 THREAD_STAYS = sys.version_info[:2] == (3, 12)
@@ -28,23 +26,15 @@ PAUSE_AFTER_ERROR = 0.02
 _NEXT_TICK = operator.attrgetter("next_tick")
 
 
-class Ticking(Protocol):
-    next_tick: float
-
-    def tick(self, time: float) -> None: ...
-    def start_over(self) -> None: ...
-
-
 class Keeper:
     """Any thread may call post and can_serve_caller. Everything else is for the keeper's own thread."""
 
     def __init__(self) -> None:
         self.pid = os.getpid()
         jitter.seed()  # or forked workers would all back off alike
-        self.threads = Threads(self)
-        self.log = Log(self.threads.start_daemon)
-        self.lookups: dict[str, Lookup] = {}  # those under way, by address
         self.ticking: set[Ticking] = set()
+        self.threads = Threads(self.post, self.ticking)
+        self.log = Log(self.threads.start_daemon)
         self.ended = Flag()  # set when the latest thread has ended
         self._inbox: collections.deque[tuple[Callable[..., object], tuple[Any, ...]]] = collections.deque()
         self._running = new_mutex()

@@ -5,20 +5,17 @@ It looks at all of a client's locks now and then, so that an acquire has nothing
 
 import collections
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING
 
 from . import _wire as wire
-
-if TYPE_CHECKING:
-    from ._hold import Hold
+from ._roles import ActiveHold
 
 WARN_AFTER = 10.0
 
 # For a key and a thread: the locks that each of its tasks holds. None stands for code that runs in no task.
-Holders = dict[tuple[bytes, int], dict[object, list["Hold"]]]
+Holders = dict[tuple[bytes, int], dict[object, list[ActiveHold]]]
 
 
-def warn_of_nesting(holds: Iterable["Hold"], time: float, warn: Callable[[str], object]) -> float:
+def warn_of_nesting(holds: Iterable[ActiveHold], time: float, warn: Callable[[str], object]) -> float:
     """Write the warnings that are due, and return when the next can be."""
     due_at = time + WARN_AFTER  # for a call or a grant that is yet to come
     if not (waiters := [hold for hold in holds if hold.is_waiting]):
@@ -39,7 +36,7 @@ def warn_of_nesting(holds: Iterable["Hold"], time: float, warn: Callable[[str], 
     return due_at
 
 
-def _describe(waiter: "Hold", key: bytes) -> str:
+def _describe(waiter: ActiveHold, key: bytes) -> str:
     """Name each possible cause. A nested call looks the same as a pool's thread that has gone on to another job."""
     found = f"{waiter.claim} is waiting, and for {WARN_AFTER:g} s {key.decode()!r} has been held by a lock that"
     nested = "If the call comes from the locked code, it is waiting for itself: locks are not re-entrant"
@@ -51,7 +48,7 @@ def _describe(waiter: "Hold", key: bytes) -> str:
     )
 
 
-def _index(holds: Iterable["Hold"]) -> Holders:
+def _index(holds: Iterable[ActiveHold]) -> Holders:
     holders: Holders = collections.defaultdict(lambda: collections.defaultdict(list))
     for hold in holds:
         if hold.remaining():
@@ -60,7 +57,7 @@ def _index(holds: Iterable["Hold"]) -> Holders:
     return holders
 
 
-def _in_the_way(waiter: "Hold", by_task: dict[object, list["Hold"]]) -> list["Hold"]:
+def _in_the_way(waiter: ActiveHold, by_task: dict[object, list[ActiveHold]]) -> list[ActiveHold]:
     """Return the grants that may be the waiter's own, if those alone leave no room for it."""
     if waiter.task:
         own = by_task.get(_task_of(waiter), []) + by_task.get(None, [])
@@ -70,7 +67,7 @@ def _in_the_way(waiter: "Hold", by_task: dict[object, list["Hold"]]) -> list["Ho
     return own if len(own) >= limit else []
 
 
-def _task_of(hold: "Hold") -> object:
+def _task_of(hold: ActiveHold) -> object:
     if not hold.task:
         return None
     task = hold.task()

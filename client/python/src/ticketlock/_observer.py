@@ -1,50 +1,19 @@
 """What a client's observer is told of one lock, and on which thread."""
 
-import dataclasses
 import functools
 import traceback
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from ._errors import LockTimeout
+from ._event import LockEvent, Observer, Outcome
 from ._green import hub_for_callbacks
+from ._hold import Hold
 from ._system import now
-
-if TYPE_CHECKING:
-    from ._hold import Hold
-
-Outcome: TypeAlias = Literal["acquired", "held", "cancelled", "failed", "released", "lost", "expired", "detached"]
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class LockEvent:
-    """What the observer of a Client gets: once for each acquiring call, and once more when its lock ends.
-
-    Attributes:
-        kind: "acquire" or "end".
-        keys: The lock's keys.
-        outcome: For "acquire": "acquired", "held" (by others, for the whole wait), "cancelled" or "failed".
-            For "end": "released", "lost", "expired" (a fixed lease ran out) or "detached".
-        waited: Seconds that the acquiring call took.
-        held: Seconds from the grant to the end. It is 0 for "acquire".
-        error: What ended the acquiring call without a lock, or the LockLost of a lock that was lost.
-    """
-
-    kind: Literal["acquire", "end"]
-    keys: tuple[str, ...]
-    outcome: Outcome
-    waited: float
-    held: float
-    error: BaseException | None
-
-
-Observer: TypeAlias = Callable[[LockEvent], object]
 
 
 class Observation:
     """It exists only if the client has an observer. Any thread may report the end, and the first report counts."""
 
-    def __init__(self, observer: Observer, hold: "Hold") -> None:
+    def __init__(self, observer: Observer, hold: Hold) -> None:
         self._observer = observer
         self._hold = hold
         self._waited: float | None = None

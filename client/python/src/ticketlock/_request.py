@@ -4,14 +4,21 @@ import dataclasses
 import enum
 import math
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from . import _wire as wire
 from ._errors import LockError
 from ._timers import ANSWER_TIME
 
-if TYPE_CHECKING:
-    from ._connection import Connection
+
+class Carrier(Protocol):
+    """The Connection that carries a try, as the sender of the request sees it."""
+
+    rules: int
+    salt: int
+    grants: set[object]
+    in_doubt: bool
+    ended: bool
 
 
 class Origin(enum.Enum):
@@ -30,7 +37,7 @@ def ignore(*_: object) -> None:
 @dataclasses.dataclass(eq=False, slots=True)
 class Request:
     # Takes the connection that will carry the try. Returns the frame, and for how long the server may queue it.
-    next_try: Callable[["Connection"], tuple[wire.Frame, float]]
+    next_try: Callable[[Carrier], tuple[wire.Frame, float]]
     on_answer: Callable[["Request", wire.Response], object] = ignore
     on_failure: Callable[[LockError], object] = ignore
     deadline: float = math.inf
@@ -45,7 +52,7 @@ class Request:
     replaced: bool = False  # it is not sent again, but its answer still counts
     awaited: bool = False  # although it is replaced, its connection stays open for the answer
     # Of the latest try:
-    connection: "Connection | None" = None
+    connection: Carrier | None = None
     sent_at: float = 0
     late_at: float = math.inf
 

@@ -6,7 +6,6 @@ docs/internals/RECOVERY.md has the design, and the reasons for its times.
 import itertools
 import math
 import operator
-from typing import TYPE_CHECKING, Any
 
 from . import _wire as wire
 from ._addresses import Directory, Endpoint
@@ -19,18 +18,14 @@ from ._keeper import Keeper, in_uwsgi_master
 from ._lanes import Lane, Lanes
 from ._log import Callbacks
 from ._nesting import warn_of_nesting
-from ._request import Origin, Request, new_probe
+from ._request import Carrier, Origin, Request, new_probe
+from ._roles import ActiveHold, Renewing, Resumable
 from ._search import Search, refused_secret
 from ._settings import Settings
 from ._spare import Spare
 from ._stream import Sessions
 from ._system import now
 from ._timers import ANSWER_TIME, IDLE_TIME, SILENCE_LIMIT
-
-if TYPE_CHECKING:
-    from ._calls import Call
-    from ._hold import Hold
-    from ._retainer import Retainer
 
 TICK = 1.0  # timers stop while the machine is suspended, so no sleep is longer than this
 KEEPER_EXIT_TIME = 1.0
@@ -50,10 +45,10 @@ class Router:
         self.sessions: Sessions = {}
         self.lanes = Lanes(self)
         self.backlog = Backlog()
-        self.calls: set[Call[Any] | Retainer] = set()
+        self.calls: set[Resumable] = set()
         self.events = Callbacks(keeper.threads.start_daemon, "ticketlock-observer", MAX_EVENTS)
         # Any thread may change these three.
-        self.active: set[Hold] = set()  # from the start of the acquire to the loss, or the end of the release
+        self.active: set[ActiveHold] = set()  # from the start of the acquire to the loss, or the end of the release
         self.used = False  # whether a lock was entered since the last tick
         self.probe_key = b""  # a key in use, because the secret may have no right to others
         self.next_tick = math.inf
@@ -65,7 +60,7 @@ class Router:
 
     def _forget_requests(self) -> None:
         self.current: Connection | None = None  # where the keeper sends new requests
-        self.renewals: Alarms[Hold | Retainer] = Alarms()
+        self.renewals: Alarms[Renewing] = Alarms()
         self._second_opinion: Connection | None = None
         self._next_opinion_at = -math.inf
         self._unsent: dict[Request, None] = {}  # a set that keeps its order
@@ -90,8 +85,8 @@ class Router:
 
     # For holds and calls.
 
-    def submit(self, request: Request, preferred: Connection | None = None) -> None:
-        connection = preferred if preferred and not preferred.retired else self.current
+    def submit(self, request: Request, preferred: Carrier | None = None) -> None:
+        connection = preferred if isinstance(preferred, Connection) and not preferred.retired else self.current
         time = now()
         # After a freeze of the process, the tick first has to find out whether the connection is alive.
         if connection and connection.rules >= request.rules and time < connection.heard_at + SILENCE_LIMIT:
@@ -129,7 +124,7 @@ class Router:
         request.replaced = True
         self._unsent.pop(request, None)
 
-    def leave_grant(self, connection: Connection, key: bytes, token: bytes) -> None:
+    def leave_grant(self, connection: Carrier, key: bytes, token: bytes) -> None:
         """Keep the connection open for a grant that no hold looks after: another process may renew it by its token."""
         connection.grants.add((key, token) if len(connection.grants) < MAX_LEFT_GRANTS else _UNCOUNTED_GRANTS)
 
@@ -376,9 +371,9 @@ class Router:
     def _on_due(self, request: Request, time: float) -> None:
         if time >= request.deadline:
             self._fail(request, self._error())
-            if request.connection and time < request.late_at:
+            if isinstance(request.connection, Connection) and time < request.late_at:
                 self._doubts.on_given_up(request.connection)
-        elif connection := request.connection:
+        elif isinstance(connection := request.connection, Connection):
             request.late_at = time + request.answer_time
             self._alarms.changed.add(request)
             self._doubts.on_late(connection, request, time)

@@ -8,14 +8,13 @@ import re
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Generic, TypeAlias, TypeVar
 
+from ._event import Observer
 from ._folder import NO_FOLDER, Folder, read_variable
 from ._log import logger
 from ._timers import RETRY_TIME
 
 if TYPE_CHECKING:
     import ssl  # otherwise only when TLS is used, because gevent has to patch it before anybody imports it
-
-    from ._observer import Observer
 
 
 TLS: TypeAlias = "bool | str | os.PathLike[str] | ssl.SSLContext"
@@ -81,7 +80,7 @@ class Settings:
     secret: SecretSource
     tls: TLSSource
     leader_timeout: float = RETRY_TIME  # how long a call looks for a leader, beyond its wait
-    observer: "Observer | None" = None
+    observer: Observer | None = None
 
 
 def load_addresses(given: str | Iterable[str] | None, folder: Folder = NO_FOLDER) -> list[str]:

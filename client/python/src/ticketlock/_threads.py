@@ -4,12 +4,9 @@ import collections
 import math
 import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
+from ._roles import Ticking
 from ._system import now, start_thread
-
-if TYPE_CHECKING:
-    from ._keeper import Keeper
 
 RETRY_INTERVAL = 0.1
 
@@ -17,9 +14,11 @@ RETRY_INTERVAL = 0.1
 class Threads:
     """If the process is at its limit on threads, the keeper tries again until one starts."""
 
-    def __init__(self, keeper: "Keeper") -> None:
+    def __init__(self, post: Callable[..., None], ticking: set[Ticking]) -> None:
+        """Take the keeper's method `post` and its set `ticking`."""
         self.next_tick = math.inf
-        self._keeper = keeper
+        self._post = post
+        self._ticking = ticking
         self._waiting: collections.deque[threading.Thread] = collections.deque()
 
     def start(self, thread: threading.Thread) -> None:
@@ -27,7 +26,7 @@ class Threads:
         try:
             start_thread(_start, (thread,))  # Thread.start waits for the thread, which the keeper must not do
         except (RuntimeError, MemoryError):
-            self._keeper.post(self._start_later, thread)
+            self._post(self._start_later, thread)
 
     def start_daemon(self, function: Callable[[], object], name: str) -> None:
         self.start(threading.Thread(target=function, name=name, daemon=True))
@@ -41,14 +40,14 @@ class Threads:
                 return
             self._waiting.popleft()
         self.next_tick = math.inf
-        self._keeper.ticking.discard(self)
+        self._ticking.discard(self)
 
     def start_over(self) -> None:
         """Nothing can have been left half done."""
 
     def _start_later(self, thread: threading.Thread) -> None:
         self.next_tick = min(self.next_tick, now() + RETRY_INTERVAL)
-        self._keeper.ticking.add(self)
+        self._ticking.add(self)
         self._waiting.append(thread)
 
 

@@ -1,0 +1,47 @@
+"""What the keeper and the router ask of the objects that they serve.
+
+The modules of those objects import the keeper and the router, so importing their classes would make a cycle.
+"""
+
+from collections.abc import Callable
+from typing import Protocol
+
+from ._alarms import Timed
+from ._claim import Claim
+
+
+class Ticking(Protocol):
+    """A Router or Threads, as the keeper sees it."""
+
+    next_tick: float
+
+    def tick(self, time: float) -> None: ...
+    def start_over(self) -> None: ...
+
+
+class Resumable(Protocol):
+    """A Hold, Call or Retainer, which can send its requests again when the router has forgotten them."""
+
+    def resume(self) -> None: ...
+
+
+class Renewing(Timed, Protocol):
+    """A Hold or Retainer, which has an alarm for its next renewal."""
+
+    def on_due(self) -> None: ...
+
+
+class ActiveHold(Resumable, Protocol):
+    """A Hold, as the router and the warning about nested calls see it."""
+
+    claim: Claim
+    thread: int
+    task: Callable[[], object] | None
+    began_at: float
+    granted_at: float
+    blamed: bool
+
+    @property
+    def is_waiting(self) -> bool: ...
+    def remaining(self) -> float: ...
+    def renew(self) -> None: ...

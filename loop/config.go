@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
@@ -70,6 +71,8 @@ type Config struct {
 	// MaxConns is at least 1 and at most what ClientDescriptors returned.
 	MaxConns int
 	Limits   Limits
+	// MaxLease bounds leases, unless it is 0. It is a number of milliseconds that fits into 32 bits.
+	MaxLease time.Duration
 
 	Log     *slog.Logger
 	Metrics *metrics.Set

@@ -64,6 +64,7 @@ func (s *Server) newFrontend(wake func()) *frontend {
 		admissions: &s.admissions, takeSlot: s.takeSlot,
 		box: box, edge: edge.New(box.edge), timer: newWakeTimer(wake), traffic: &s.traffic,
 	}
+	f.edge.MaxLeaseMillis = uint32(s.cfg.MaxLease.Milliseconds())
 	f.timing.requests.Histogram = s.metrics.requestSeconds
 	return f
 }

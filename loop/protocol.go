@@ -39,7 +39,9 @@ func protocolWire2(overTLS bool) *protocol {
 		newHandshake: func(e *edge.Edge, full bool) handshake {
 			var random [proto.NonceBytes]byte
 			rand.Read(random[:])
-			offer := proto.Capabilities{Extended: e.Extended(), Detailed: e.Detailed(), Inspect: e.Detailed(), Full: full}
+			offer := proto.Capabilities{
+				Extended: e.Extended(), Detailed: e.Detailed(), Inspect: e.Detailed(), Full: full, MaxLeaseMillis: e.MaxLeaseMillis,
+			}
 			return &handshakeWire2{
 				wire2: edge.V2{TLS: overTLS, Extended: offer.Extended, Detailed: offer.Detailed},
 				nonce: offer.Nonce(&random),

@@ -6,6 +6,7 @@ import (
 	"crypto/subtle"
 	"encoding/base64"
 	"fmt"
+	"strconv"
 )
 
 // Before the first frame, one line goes each way:
@@ -38,6 +39,10 @@ const (
 	letterFull    = "f"
 )
 
+// letterMaxLease comes last of the letters, and is followed by Capabilities.MaxLeaseMillis in decimal. The two
+// replace no random characters, so they make the nonce longer.
+const letterMaxLease = "m"
+
 var encoding = base64.RawURLEncoding
 
 // Capabilities is what a server announces in its nonce. Each of Inspect, Detailed and Extended
@@ -51,6 +56,10 @@ type Capabilities struct {
 	// keep-alive, or rejects the client by closing. It cannot say why, because clients that do not know
 	// this letter give up at an unknown error frame.
 	Full bool
+
+	// MaxLeaseMillis, unless it is 0, is the longest lease, renewal or delay of a release that it accepts.
+	// It answers a longer acquire with B, and the others with N.
+	MaxLeaseMillis uint32
 }
 
 // Nonce returns the nonce that announces c. random must come from a cryptographic source, and be new
@@ -71,6 +80,12 @@ func (c Capabilities) Nonce(random *[NonceBytes]byte) []byte {
 	nonce := encoding.AppendEncode(nil, random[:])
 	if letters != "" {
 		copy(nonce[len(nonce)-len(letters)-len("."):], "."+letters)
+	}
+	if c.MaxLeaseMillis != 0 {
+		if letters == "" {
+			nonce = append(nonce, '.')
+		}
+		nonce = strconv.AppendUint(append(nonce, letterMaxLease...), uint64(c.MaxLeaseMillis), 10)
 	}
 	return append(nonce, suffix...)
 }
@@ -186,10 +201,20 @@ func (c *Challenge) Inspect() bool { return c.Detailed() && c.hasLetter(letterIn
 // it sends a keep-alive.
 func (c *Challenge) Full() bool { return c.hasLetter(letterFull) }
 
-func (c *Challenge) hasLetter(letter string) bool {
+// MaxLeaseMillis returns the server's limit on leases, or 0 if it has none. See Capabilities.MaxLeaseMillis.
+func (c *Challenge) MaxLeaseMillis() uint32 {
+	_, after, _ := bytes.Cut(c.letters(), []byte(letterMaxLease))
+	digits := after[:len(after)-len(bytes.TrimLeft(after, "0123456789"))]
+	millis, _ := strconv.ParseUint(string(digits), 10, 32) // 0 without digits, and the highest value on overflow
+	return uint32(millis)
+}
+
+func (c *Challenge) hasLetter(letter string) bool { return bytes.Contains(c.letters(), []byte(letter)) }
+
+func (c *Challenge) letters() []byte {
 	rest := bytes.TrimSuffix(bytes.TrimSuffix(c.Nonce, []byte(extendedSuffix)), []byte(".d"))
 	_, letters, _ := bytes.Cut(rest, []byte("."))
-	return bytes.Contains(letters, []byte(letter))
+	return letters
 }
 
 // ParseChallenge reads the server's first line from the front of b. All after the first

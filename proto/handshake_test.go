@@ -123,6 +123,20 @@ func TestANonceAnnouncesItsCapabilitiesAndKeepsItsLength(t *testing.T) {
 	}
 }
 
+func TestANonceAnnouncesTheLimitOnLeasesBesideAnyCapabilities(t *testing.T) {
+	for _, offer := range []proto.Capabilities{
+		{}, {Full: true}, {Extended: true}, {Extended: true, Detailed: true, Inspect: true, Full: true},
+	} {
+		without := string(offer.Nonce((*[proto.NonceBytes]byte)(random)))
+		for _, offer.MaxLeaseMillis = range []uint32{proto.LeaseMinMillis, 1<<32 - 1} {
+			nonce := offer.Nonce((*[proto.NonceBytes]byte)(random))
+			if got := capabilities(proto.Challenge{Nonce: nonce}); got != offer || string(nonce[:32]) != without[:32] {
+				t.Errorf("%+v: %q announces %+v", offer, nonce, got)
+			}
+		}
+	}
+}
+
 func TestOnlyLettersAfterADotAreCapabilities(t *testing.T) {
 	for nonce, want := range map[string]proto.Capabilities{
 		"if":           {},
@@ -133,6 +147,9 @@ func TestOnlyLettersAfterADotAreCapabilities(t *testing.T) {
 		"abc.f.q":      {Extended: true, Full: true},
 		"abc.xy.d.q":   {Extended: true, Detailed: true},
 		"abc.xfyi.d.q": {Extended: true, Detailed: true, Inspect: true, Full: true},
+		"m50":          {},
+		"abc.m.q":      {Extended: true},
+		"abc.m50x7":    {MaxLeaseMillis: 50},
 	} {
 		if got := capabilities(proto.Challenge{Nonce: []byte(nonce)}); got != want {
 			t.Errorf("%s announces %+v, want %+v", nonce, got, want)
@@ -141,7 +158,9 @@ func TestOnlyLettersAfterADotAreCapabilities(t *testing.T) {
 }
 
 func capabilities(c proto.Challenge) proto.Capabilities {
-	return proto.Capabilities{Extended: c.Extended(), Detailed: c.Detailed(), Inspect: c.Inspect(), Full: c.Full()}
+	return proto.Capabilities{
+		Extended: c.Extended(), Detailed: c.Detailed(), Inspect: c.Inspect(), Full: c.Full(), MaxLeaseMillis: c.MaxLeaseMillis(),
+	}
 }
 
 func TestRejectedHasNoSpace(t *testing.T) {

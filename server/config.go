@@ -48,6 +48,7 @@ type Config struct {
 	RequireStore bool
 	TokenFloor   uint64
 	GrantAfter   time.Duration
+	MaxLease     time.Duration
 
 	Heartbeat       time.Duration
 	ElectionTimeout time.Duration
@@ -128,6 +129,9 @@ func (c *Config) complete() (err error) {
 		return ConfigError{errors.New("a cluster member needs a store, so Memory must not be set")}
 	case c.Credentials.TLS == nil && (c.TLSOnly || c.Addresses.TLS != "" || c.Addresses.Wire3TLS != "" || c.Addresses.HTTPS != ""):
 		return ConfigError{errors.New("an address for TLS needs Credentials.TLS")}
+	}
+	if err := CheckMaxLease(c.MaxLease); err != nil {
+		return ConfigError{err}
 	}
 	if c.Member != nil && c.Member.Self > wire3.SlotsMax && (c.Addresses.Wire3 != "" || c.Addresses.Wire3TLS != "") {
 		c.Addresses.Wire3, c.Addresses.Wire3TLS = "", ""

@@ -10,9 +10,12 @@ import (
 // GrantAfterMax is the longest waiting period. It covers the longest lease that a client can ask for.
 const GrantAfterMax = 50 * 24 * time.Hour
 
+// OwnWaitingPeriod returns the waiting period that this server's flags ask for.
+func (c *Config) OwnWaitingPeriod() time.Duration { return max(c.GrantAfter, c.MaxLease) }
+
 // waitingPeriod returns for how long nothing is to be granted if this node begins the log.
 func (c *Config) waitingPeriod(recovered consensus.Recovered) lock.Time {
-	length := c.GrantAfter
+	length := c.OwnWaitingPeriod()
 	if c.Member != nil {
 		length = max(length, c.Member.GrantAfter)
 	}

@@ -62,6 +62,13 @@ func TestWrongUseOfTheCommandsThatMakeAStore(t *testing.T) {
 		{recovery + " --grant-after 1m --gone 0", "numbered from 1 to 7"},
 		{recovery + " --grant-after 1m --gone 2,257", "numbered from 1 to 7"},
 		{"serve --grant-after=-1s", "--grant-after"},
+		{recovery + " --max-lease 0s", "--grant-after or --max-lease is required"},
+		{recovery + " --grant-after 1m --max-lease=-1s", "--max-lease"},
+		{"serve --max-lease 10", "--max-lease"},
+		{"serve --max-lease=-1s", "from 50ms to 49 days"},
+		{"serve --max-lease 49ms", "from 50ms to 49 days"},
+		{"serve --max-lease 1200h", "from 50ms to 49 days"},
+		{"serve --max-lease 1.0005s", "whole milliseconds"},
 	})
 	if contents(t, parent) != "" {
 		t.Error("something was made")

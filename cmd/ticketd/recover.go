@@ -16,27 +16,29 @@ import (
 )
 
 type recoverFlags struct {
-	DataDir    string        `required:"" type:"path" placeholder:"DIR" help:"Data directory of one surviving member. Stop it and all other old members first."`
-	GrantAfter time.Duration `required:"" placeholder:"DURATION" help:"Grant nothing for this long after the start, so that the old leases can end. It must cover the longest lease in use."`
-	TokenFloor uint64        `placeholder:"N" help:"Tokens start above N. They also start above the clock's seed, and 2^32 above the last token that this store knows (default 0)."`
-	Gone       []int         `env:"-" placeholder:"N" help:"Member N has stopped for good. Needed for each member that this machine cannot check, as when it has no name server or no route. May be repeated (default: none)."`
-	DryRun     bool          `env:"-" help:"Make the checks, and print the longest lease that this store knows and its key, but change nothing."`
+	DataDir    string         `required:"" type:"path" placeholder:"DIR" help:"Data directory of one surviving member. Stop it and all other old members first."`
+	GrantAfter *time.Duration `placeholder:"DURATION" help:"Grant nothing for this long after the start, so that the old leases can end. It must cover the longest lease in use. This or --max-lease is required, and the longer one counts."`
+	MaxLease   time.Duration  `placeholder:"DURATION" help:"The --max-lease of the old members, in place of --grant-after. The store does not keep the limit, so give it to \"ticketd serve\" too."`
+	TokenFloor uint64         `placeholder:"N" help:"Tokens start above N. They also start above the clock's seed, and 2^32 above the last token that this store knows (default 0)."`
+	Gone       []int          `env:"-" placeholder:"N" help:"Member N has stopped for good. Needed for each member that this machine cannot check, as when it has no name server or no route. May be repeated (default: none)."`
+	DryRun     bool           `env:"-" help:"Make the checks, and print the longest lease that this store knows and its key, but change nothing."`
 
-	IgnoreLongestLease bool `env:"-" help:"Go on although this store knows of a lease that is longer than --grant-after. First make sure that nobody holds such a lease."`
+	IgnoreLongestLease bool `env:"-" help:"Go on although this store knows of a lease that is longer than --grant-after and --max-lease. First make sure that nobody holds such a lease."`
 	Force              bool `env:"-" help:"Go on although this store is damaged, has never caught up, has left its cluster, or is its only voter. Implies --ignore-longest-lease."`
 }
 
 // Run begins a new cluster on a survivor of one that has lost its majority.
 func (f *recoverFlags) Run(out *output, parsed *kong.Context) error {
 	warnOfVariables(out, parsed)
-	if err := checkGrantAfter(f.GrantAfter); err != nil {
+	period, err := f.waitingPeriod()
+	if err != nil {
 		return err
 	}
 	if f.TokenFloor > server.TokenFloorMax {
 		return usage("--token-floor %d leaves too few tokens: it must be at most %d", f.TokenFloor, server.TokenFloorMax)
 	}
 	recovery := provision.Recovery{
-		GrantAfter: f.GrantAfter, TokenFloor: f.TokenFloor, IgnoreLongestLease: f.IgnoreLongestLease, Force: f.Force, DryRun: f.DryRun,
+		GrantAfter: period, TokenFloor: f.TokenFloor, IgnoreLongestLease: f.IgnoreLongestLease, Force: f.Force, DryRun: f.DryRun,
 		Probe: provision.SystemNetwork().Probe,
 		Probed: func(m consensus.Member, found provision.Finding) {
 			fmt.Fprintf(out.stdout, "node %d at %s %v\n", m.Node, m.Peer, found)
@@ -56,6 +58,17 @@ func (f *recoverFlags) Run(out *output, parsed *kong.Context) error {
 		}
 		return err
 	})
+}
+
+// waitingPeriod returns the longer of --grant-after and --max-lease. Only an explicit --grant-after=0s turns it off.
+func (f *recoverFlags) waitingPeriod() (time.Duration, error) {
+	var grantAfter time.Duration
+	if f.GrantAfter != nil {
+		grantAfter = *f.GrantAfter
+	} else if f.MaxLease == 0 {
+		return 0, usage("--grant-after or --max-lease is required: give the longest lease that any client uses")
+	}
+	return max(grantAfter, f.MaxLease), checkLeaseFlags(grantAfter, f.MaxLease)
 }
 
 func printLongestLease(out *output, longest provision.Lease, unreadable error) {

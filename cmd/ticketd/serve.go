@@ -73,7 +73,7 @@ func (f *serveFlags) configureAddresses(cfg *server.Config) (err error) {
 // copySettings copies the flags that go into cfg as they are.
 func (f *serveFlags) copySettings(cfg *server.Config) {
 	cfg.DataDir, cfg.Memory, cfg.RequireStore, cfg.TokenFloor = f.DataDir, f.Memory, f.RequireStore, f.TokenFloor
-	cfg.GrantAfter, cfg.TLSOnly = f.GrantAfter, f.SecretsDir != ""
+	cfg.GrantAfter, cfg.MaxLease, cfg.TLSOnly = f.GrantAfter, f.MaxLease, f.SecretsDir != ""
 	cfg.Heartbeat, cfg.ElectionTimeout, cfg.StayOnVersion = f.Heartbeat, f.ElectionTimeout, f.StayOnVersion
 	cfg.WaitZeroBlocks, cfg.ReleaseOnDisconnect = f.WaitZero == "block", f.ReleaseOnDisconnect
 	cfg.AllowPlainHTTP = f.AllowPlainHTTP
@@ -102,7 +102,7 @@ func (f *serveFlags) check() error {
 	case f.AllowPlainHTTP && f.HTTP != nil && *f.HTTP == "":
 		return usage("--allow-plain-http requires --http")
 	}
-	if err := checkGrantAfter(f.GrantAfter); err != nil {
+	if err := checkLeaseFlags(f.GrantAfter, f.MaxLease); err != nil {
 		return err
 	}
 	if err := f.checkCluster(); err != nil {
@@ -111,9 +111,12 @@ func (f *serveFlags) check() error {
 	return f.checkTLS()
 }
 
-func checkGrantAfter(d time.Duration) error {
-	if d < 0 || d > server.GrantAfterMax {
-		return usage("--grant-after %v: expected 0s to %v, which covers the longest possible lease", d, server.GrantAfterMax)
+func checkLeaseFlags(grantAfter, maxLease time.Duration) error {
+	if grantAfter < 0 || grantAfter > server.GrantAfterMax {
+		return usage("--grant-after %v: expected 0s to %v, which covers the longest possible lease", grantAfter, server.GrantAfterMax)
+	}
+	if err := server.CheckMaxLease(maxLease); err != nil {
+		return usage("%v", err)
 	}
 	return nil
 }

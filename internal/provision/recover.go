@@ -183,8 +183,8 @@ func (r Recovery) checkLeases(old *survivor) error {
 	if r.GrantAfter < old.longestInUse.Length {
 		inUse = fmt.Sprint("the longest lease in use still had ", old.longestInUse)
 	}
-	return fmt.Errorf("--grant-after %v is shorter than a lease of %v, so a key could get two holders; at the end of this store's log, %s; "+
-		"give a longer time, or make sure that nobody holds a longer lease and add --ignore-longest-lease", r.GrantAfter, old.longestLease, inUse)
+	return fmt.Errorf("a waiting period of %v is shorter than a lease of %v, so a key could get two holders; at the end of this store's log, %s; "+
+		"give a longer --grant-after, or make sure that nobody holds a longer lease and add --ignore-longest-lease", r.GrantAfter, old.longestLease, inUse)
 }
 
 // checkFitness returns why this may be the wrong store to recover from, or nil.

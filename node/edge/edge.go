@@ -23,6 +23,9 @@ import (
 type Edge struct {
 	// Now is set by the frontend before it calls Deliver. Conn.LeaseEnd counts leases from it.
 	Now consensus.MonotonicTime
+	// MaxLeaseMillis bounds leases, renewals and the delays of releases, unless it is 0. The frontend
+	// sets it before it opens a connection.
+	MaxLeaseMillis uint32
 
 	index int
 	// view is what the sequencer last said about itself. It may be out of date, so commands

@@ -78,14 +78,22 @@ func (e *Edge) Receive(c *Conn, b []byte) (used int) {
 func (e *Edge) handle(c *Conn, r *Request) {
 	e.submission.Counts.Requests++
 	e.countRequest(c, r)
+	if !e.admits(c) {
+		e.redirect(c, r.ID, notAdmitted)
+		return
+	}
+	if c.client.Rights != nil && !c.authorize(r) {
+		e.deny(c, r)
+		return
+	}
+	tooLong := e.exceedsMaxLease(r)
+	if tooLong && !r.Op.acquires() {
+		r.neutralize()
+	}
 	inflight := c.inflight + len(r.Keys)
 	excess := inflight > lightInflight && e.unfetched >= unfetchedBusyBytes
 	switch {
-	case !e.admits(c):
-		e.redirect(c, r.ID, notAdmitted)
-	case c.client.Rights != nil && !c.authorize(r):
-		e.deny(c, r)
-	case r.Op.acquires() && (excess || inflight > e.maxInflight(c)):
+	case r.Op.acquires() && (tooLong || excess || inflight > e.maxInflight(c)):
 		e.submission.Counts.Busy++
 		e.refuse(c, r.ID, lock.Busy, r.Keys[0])
 		e.logRejection(c, r)
